@@ -16,7 +16,7 @@ var layers = []struct {
 	level int
 	pkgs  string
 }{
-	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks"},
+	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/textfile"},
 	{1, "internal/mqi internal/attr internal/mqsc internal/esql"},
 	{2, "internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
 	{3, "internal/qmgr"},
