@@ -1531,67 +1531,215 @@ var enum236 = []EnumVal{
 }
 
 var enum237 = []EnumVal{
+	{Word: "MQINPUT"},
+	{Word: "MQOUTPUT"},
+	{Word: "MQREPLY"},
+	{Word: "MQGET"},
+	{Word: "COMPUTE"},
+	{Word: "FILTER"},
+	{Word: "AGGRCTL"},
+	{Word: "AGGRREQ"},
+	{Word: "AGGREPLY"},
+	{Word: "TRACE"},
+	{Word: "TRYCATCH"},
+	{Word: "THROW"},
+	{Word: "FLOWORD"},
+	{Word: "PASSTHRU"},
+	{Word: "LABEL"},
+	{Word: "ROUTELBL"},
+}
+
+var enum238 = []EnumVal{
+	{Word: "MSG"},
+	{Word: "LOCENV"},
+	{Word: "LEMSG"},
+	{Word: "EXC"},
+	{Word: "EXCMSG"},
+	{Word: "EXCLE"},
+	{Word: "ALL"},
+}
+
+var enum239 = []EnumVal{
+	{Word: "PASSALL"},
+	{Word: "PASSID"},
+	{Word: "DEFAULT"},
+	{Word: "NONE"},
+}
+
+var enum240 = []EnumVal{
+	{Word: "NONE"},
+	{Word: "HEADERS"},
+	{Word: "ALL"},
+}
+
+var enum241 = []EnumVal{
+	{Word: "QUEUE"},
+	{Word: "REPLY"},
+	{Word: "LIST"},
+}
+
+var enum242 = []EnumVal{
+	{Word: "BLOB"},
+	{Word: "XMLNSC"},
+	{Word: "XMLNS"},
+	{Word: "XML"},
+	{Word: "JSON"},
+}
+
+var enum243 = []EnumVal{
+	{Word: "MSG"},
+	{Word: "LOCENV"},
+	{Word: "LEMSG"},
+	{Word: "NONE"},
+}
+
+var enum244 = []EnumVal{
+	{Word: "DEFAULT"},
+	{Word: "USERID"},
+	{Word: "QORDER"},
+}
+
+var enum245 = []EnumVal{
+	{Word: "AUTO"},
+	{Word: "YES"},
+	{Word: "NO"},
+	{Word: "QDEF"},
+}
+
+var enum246 = []EnumVal{
+	{Word: "LAST"},
+	{Word: "FIRST"},
+}
+
+var enum247 = []EnumVal{
+	{Word: "YES"},
+	{Word: "NO"},
+	{Word: "AUTO"},
+}
+
+var enum248 = []EnumVal{
+	{Word: "LOG"},
+	{Word: "FILE"},
+	{Word: "NONE"},
+}
+
+var enum249 = []EnumVal{
+	{Word: "NODE"},
+}
+
+var enum250 = []EnumVal{
+	{Word: "FLOW"},
+	{Word: "NODE"},
+	{Word: "WIRE"},
+	{Word: "THREAD"},
+}
+
+var enum251 = []EnumVal{
+	{Word: "RUNNING"},
+	{Word: "STOPPING"},
+	{Word: "STOPPED"},
+}
+
+var enum252 = []EnumVal{
+	{Word: "BASE"},
+	{Word: "POOL"},
+	{Word: "TIMEOUT"},
+}
+
+var enum253 = []EnumVal{
+	{Word: "IDLE"},
+	{Word: "BUSY"},
+}
+
+var enum254 = []EnumVal{
+	{Word: "OFF"},
+	{Word: "ON"},
+}
+
+var enum255 = []EnumVal{
+	{Word: "SUMMARY"},
+	{Word: "OPEN"},
+}
+
+var enum256 = []EnumVal{
+	{Word: "OPEN"},
+	{Word: "CTLWAIT"},
+	{Word: "TIMINGOUT"},
+	{Word: "STALLED"},
+}
+
+var enum257 = []EnumVal{
+	{Word: "QUIESCE"},
+	{Word: "FORCE"},
+}
+
+var enum258 = []EnumVal{
+	{Word: "TIMEOUT"},
+	{Word: "DISCARD"},
+}
+
+var enum259 = []EnumVal{
 	{Word: "YES", Const: "MQRAR_YES", Num: mqi.MQRAR_YES, HasNum: true},
 	{Word: "NO", Const: "MQRAR_NO", Num: mqi.MQRAR_NO, HasNum: true},
 }
 
-var enum238 = []EnumVal{
+var enum260 = []EnumVal{
 	{Word: "ALL", Const: "MQCHLD_ALL", Num: mqi.MQCHLD_ALL, HasNum: true, ShowOnly: true},
 	{Word: "PRIVATE", Const: "MQCHLD_PRIVATE", Num: mqi.MQCHLD_PRIVATE, HasNum: true},
 	{Word: "SHARED", Const: "MQCHLD_SHARED", Num: mqi.MQCHLD_SHARED, HasNum: true},
 	{Word: "FIXSHARED", Const: "MQCHLD_FIXSHARED", Num: mqi.MQCHLD_FIXSHARED, HasNum: true},
 }
 
-var enum239 = []EnumVal{
+var enum261 = []EnumVal{
 	{Word: "QMGRTBL", Const: "MQCHTAB_Q_MGR", Num: mqi.MQCHTAB_Q_MGR, HasNum: true},
 	{Word: "CLNTTBL", Const: "MQCHTAB_CLNTCONN", Num: mqi.MQCHTAB_CLNTCONN, HasNum: true},
 }
 
-var enum240 = []EnumVal{
+var enum262 = []EnumVal{
 	{Word: "NO", Const: "MQIS_NO", Num: mqi.MQIS_NO, HasNum: true},
 	{Word: "YES", Const: "MQIS_YES", Num: mqi.MQIS_YES, HasNum: true},
 }
 
-var enum241 = []EnumVal{
+var enum263 = []EnumVal{
 	{Word: "QMGR", Const: "MQINBD_Q_MGR", Num: mqi.MQINBD_Q_MGR, HasNum: true},
 	{Word: "GROUP", Const: "MQINBD_GROUP", Num: mqi.MQINBD_GROUP, HasNum: true},
 }
 
-var enum242 = []EnumVal{
+var enum264 = []EnumVal{
 	{Word: "YES", Const: "MQPO_YES", Num: mqi.MQPO_YES, HasNum: true},
 	{Word: "NO", Const: "MQPO_NO", Num: mqi.MQPO_NO, HasNum: true},
 }
 
-var enum243 = []EnumVal{
+var enum265 = []EnumVal{
 	{Word: "RETAINED", Const: "MQCLRT_RETAINED", Num: mqi.MQCLRT_RETAINED, HasNum: true},
 }
 
-var enum244 = []EnumVal{
+var enum266 = []EnumVal{
 	{Word: "LOCAL", Const: "MQCLRS_LOCAL", Num: mqi.MQCLRS_LOCAL, HasNum: true},
 }
 
-var enum245 = []EnumVal{
+var enum267 = []EnumVal{
 	{Word: "COMMIT", Const: "MQIDO_COMMIT", Num: mqi.MQIDO_COMMIT, HasNum: true},
 	{Word: "BACKOUT", Const: "MQIDO_BACKOUT", Num: mqi.MQIDO_BACKOUT, HasNum: true},
 }
 
-var enum246 = []EnumVal{
+var enum268 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 	{Word: "TERMINATE", Const: "MQMODE_TERMINATE", Num: mqi.MQMODE_TERMINATE, HasNum: true},
 }
 
-var enum247 = []EnumVal{
+var enum269 = []EnumVal{
 	{Word: "STOPPED", Const: "MQCHS_STOPPED", Num: mqi.MQCHS_STOPPED, HasNum: true},
 	{Word: "INACTIVE", Const: "MQCHS_INACTIVE", Num: mqi.MQCHS_INACTIVE, HasNum: true},
 }
 
-var enum248 = []EnumVal{
+var enum270 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REFRESH_REPOSITORY_NO", Num: mqi.MQCFO_REFRESH_REPOSITORY_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REFRESH_REPOSITORY_YES", Num: mqi.MQCFO_REFRESH_REPOSITORY_YES, HasNum: true},
 }
 
-var enum249 = []EnumVal{
+var enum271 = []EnumVal{
 	{Word: "ALL", Const: "MQOT_ALL", Num: mqi.MQOT_ALL, HasNum: true},
 	{Word: "AUTHINFO", Const: "MQOT_AUTH_INFO", Num: mqi.MQOT_AUTH_INFO, HasNum: true},
 	{Word: "AUTHREC", Const: "MQOT_AUTH_REC", Num: mqi.MQOT_AUTH_REC, HasNum: true},
@@ -1613,30 +1761,30 @@ var enum249 = []EnumVal{
 	{Word: "TOPIC", Const: "MQOT_TOPIC", Num: mqi.MQOT_TOPIC, HasNum: true},
 }
 
-var enum250 = []EnumVal{
+var enum272 = []EnumVal{
 	{Word: "CONFIGEV", Const: "MQRT_CONFIGURATION", Num: mqi.MQRT_CONFIGURATION, HasNum: true},
 	{Word: "EXPIRY", Const: "MQRT_EXPIRY", Num: mqi.MQRT_EXPIRY, HasNum: true},
 	{Word: "NSPROC", Const: "MQRT_NSPROC", Num: mqi.MQRT_NSPROC, HasNum: true},
 	{Word: "PROXYSUB", Const: "MQRT_PROXYSUB", Num: mqi.MQRT_PROXYSUB, HasNum: true},
 }
 
-var enum251 = []EnumVal{
+var enum273 = []EnumVal{
 	{Word: "AUTHSERV", Const: "MQSECTYPE_AUTHSERV", Num: mqi.MQSECTYPE_AUTHSERV, HasNum: true},
 	{Word: "CLASSES", Const: "MQSECTYPE_CLASSES", Num: mqi.MQSECTYPE_CLASSES, HasNum: true},
 	{Word: "CONNAUTH", Const: "MQSECTYPE_CONNAUTH", Num: mqi.MQSECTYPE_CONNAUTH, HasNum: true},
 	{Word: "SSL", Const: "MQSECTYPE_SSL", Num: mqi.MQSECTYPE_SSL, HasNum: true},
 }
 
-var enum252 = []EnumVal{
+var enum274 = []EnumVal{
 	{Word: "FORCEREMOVE", Const: "MQACT_FORCE_REMOVE", Num: mqi.MQACT_FORCE_REMOVE, HasNum: true},
 }
 
-var enum253 = []EnumVal{
+var enum275 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REMOVE_QUEUES_NO", Num: mqi.MQCFO_REMOVE_QUEUES_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REMOVE_QUEUES_YES", Num: mqi.MQCFO_REMOVE_QUEUES_YES, HasNum: true},
 }
 
-var enum254 = []EnumVal{
+var enum276 = []EnumVal{
 	{Word: "ADVANCELOG", Const: "MQACT_ADVANCE_LOG", Num: mqi.MQACT_ADVANCE_LOG, HasNum: true},
 	{Word: "STATISTICS", Const: "MQACT_COLLECT_STATISTICS", Num: mqi.MQACT_COLLECT_STATISTICS, HasNum: true},
 	{Word: "PUBSUB", Const: "MQACT_PUBSUB", Num: mqi.MQACT_PUBSUB, HasNum: true},
@@ -1644,12 +1792,12 @@ var enum254 = []EnumVal{
 	{Word: "REDUCELOG", Const: "MQACT_REDUCE_LOG", Num: mqi.MQACT_REDUCE_LOG, HasNum: true},
 }
 
-var enum255 = []EnumVal{
+var enum277 = []EnumVal{
 	{Word: "DB2", Const: "MQQMFAC_DB2", Num: mqi.MQQMFAC_DB2, HasNum: true},
 	{Word: "IMSBRIDGE", Const: "MQQMFAC_IMS_BRIDGE", Num: mqi.MQQMFAC_IMS_BRIDGE, HasNum: true},
 }
 
-var enum256 = []EnumVal{
+var enum278 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 }
@@ -1704,27 +1852,36 @@ var schemas = [...]Schema{
 	{Kind: "ENTAUTH", Attrs: attrs45},
 	{Kind: "GROUP", Attrs: attrs46},
 	{Kind: "POLICY", Attrs: attrs47},
-	{Kind: "*", Attrs: attrs48},
-	{Kind: "CLEAR TOPICSTR", Attrs: attrs49},
-	{Kind: "PING CHANNEL", Attrs: attrs50},
-	{Kind: "RESET CHANNEL", Attrs: attrs51},
-	{Kind: "RESOLVE CHANNEL", Attrs: attrs52},
-	{Kind: "STOP CHANNEL", Attrs: attrs53},
-	{Kind: "PURGE CHANNEL", Attrs: attrs54},
-	{Kind: "STOP CONN", Attrs: attrs55},
-	{Kind: "START CHINIT", Attrs: attrs56},
-	{Kind: "START LISTENER", Attrs: attrs57},
-	{Kind: "STOP LISTENER", Attrs: attrs58},
-	{Kind: "REFRESH CLUSTER", Attrs: attrs59},
-	{Kind: "REFRESH QMGR", Attrs: attrs60},
-	{Kind: "REFRESH SECURITY", Attrs: attrs61},
-	{Kind: "RESET CLUSTER", Attrs: attrs62},
-	{Kind: "RESET QMGR", Attrs: attrs63},
-	{Kind: "RESUME QMGR", Attrs: attrs64},
-	{Kind: "SUSPEND QMGR", Attrs: attrs65},
-	{Kind: "DELETE SUB", Attrs: attrs66},
-	{Kind: "ALTER SUB", Attrs: attrs67},
-	{Kind: "DISPLAY CFSTATUS", Attrs: attrs68},
+	{Kind: "FLOW", Attrs: attrs48},
+	{Kind: "FNODE", Attrs: attrs49},
+	{Kind: "FWIRE", Attrs: attrs50},
+	{Kind: "ESQL", Attrs: attrs51},
+	{Kind: "AGGRPOL", Attrs: attrs52},
+	{Kind: "FLSTATUS", Attrs: attrs53},
+	{Kind: "AGGRSTATUS", Attrs: attrs54},
+	{Kind: "STOP FLOW", Attrs: attrs55},
+	{Kind: "RESOLVE AGGR", Attrs: attrs56},
+	{Kind: "*", Attrs: attrs57},
+	{Kind: "CLEAR TOPICSTR", Attrs: attrs58},
+	{Kind: "PING CHANNEL", Attrs: attrs59},
+	{Kind: "RESET CHANNEL", Attrs: attrs60},
+	{Kind: "RESOLVE CHANNEL", Attrs: attrs61},
+	{Kind: "STOP CHANNEL", Attrs: attrs62},
+	{Kind: "PURGE CHANNEL", Attrs: attrs63},
+	{Kind: "STOP CONN", Attrs: attrs64},
+	{Kind: "START CHINIT", Attrs: attrs65},
+	{Kind: "START LISTENER", Attrs: attrs66},
+	{Kind: "STOP LISTENER", Attrs: attrs67},
+	{Kind: "REFRESH CLUSTER", Attrs: attrs68},
+	{Kind: "REFRESH QMGR", Attrs: attrs69},
+	{Kind: "REFRESH SECURITY", Attrs: attrs70},
+	{Kind: "RESET CLUSTER", Attrs: attrs71},
+	{Kind: "RESET QMGR", Attrs: attrs72},
+	{Kind: "RESUME QMGR", Attrs: attrs73},
+	{Kind: "SUSPEND QMGR", Attrs: attrs74},
+	{Kind: "DELETE SUB", Attrs: attrs75},
+	{Kind: "ALTER SUB", Attrs: attrs76},
+	{Kind: "DISPLAY CFSTATUS", Attrs: attrs77},
 }
 
 // QLOCAL
@@ -3256,158 +3413,340 @@ var attrs47 = []Attr{
 	{Name: "ACTION", Type: TEnum, Default: "REPLACE", Enum: enum236, Define: Option, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION},
 }
 
-// *
+// FLOW
 var attrs48 = []Attr{
+	{Name: "FLOW", Type: TName, MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Positional: true, Required: true},
+	{Name: "ADDINST", Type: TInt, Doc: "extra threads, shared by the input nodes", Default: "0", Max: 255, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "APPLNAME", Type: TString, Doc: "value of ApplicationLabel in ESQL", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "AUTOSTART", Type: TEnum, Doc: "start with the queue manager", Default: "YES", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "DESCR", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "ESQL", Type: TListName, Doc: "ESQL objects that hold the modules; names may end in *; blank means all", MaxLen: 48, MaxItems: 256, Define: Yes, Alter: Yes, Display: Yes, Generic: true},
+	{Name: "LIKE", Type: TName, Doc: "flow whose attributes, nodes and wires are copied", MaxLen: 48, Define: Option},
+	{Name: "ALTDATE", Type: TDate, Display: Yes},
+	{Name: "ALTTIME", Type: TTime, Display: Yes},
+	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Define: Option},
+}
+
+// FNODE
+var attrs49 = []Attr{
+	{Name: "FNODE", Type: TName, MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Positional: true, Required: true},
+	{Name: "FLOW", Type: TName, Doc: "flow that the node belongs to", MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Required: true},
+	{Name: "NTYPE", Type: TEnum, Doc: "node type", Enum: enum237, Define: Yes, Alter: Selector, Display: Yes, Required: true},
+	{Name: "AGGRNAME", Type: TString, Doc: "AGGRCTL, AGGREPLY: name that ties a fan-out to its fan-in", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "ALLMSGS", Type: TEnum, Doc: "MQINPUT: wait until a whole message group is available", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "BROWSE", Type: TEnum, Doc: "MQINPUT, MQGET: leave the message on the queue", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "BYCORID", Type: TEnum, Doc: "MQGET: match the CorrelId at MQMDLOC", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "BYMSGID", Type: TEnum, Doc: "MQGET: match the MsgId at MQMDLOC", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "CMPMODE", Type: TEnum, Doc: "COMPUTE: trees that the module builds; the others pass through", Default: "MSG", Enum: enum238, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "COMITGRP", Type: TEnum, Doc: "MQINPUT: commit at the end of a message group; needs LOGORDER(YES)", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "CONTEXT", Type: TEnum, Doc: "MQOUTPUT, MQREPLY: context fields taken from the MQMD in the tree", Default: "PASSALL", Enum: enum239, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "CONVERT", Type: TEnum, Doc: "MQINPUT, MQGET: convert to the queue manager's CCSID", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "COPYMSG", Type: TEnum, Doc: "MQGET: part of the input message that the output message starts with", Default: "NONE", Enum: enum240, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "DESCR", Type: TString, Doc: "also the value of NodeLabel in ESQL", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "DESTMODE", Type: TEnum, Doc: "MQOUTPUT: put to QNAME, the reply-to queue or LocalEnvironment.Destination.MQ", Default: "QUEUE", Enum: enum241, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "DOMAIN", Type: TEnum, Doc: "MQINPUT, MQGET: parser of the body", Default: "BLOB", Enum: enum242, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "EXCNUM", Type: TInt, Doc: "THROW: exception number", Default: "3001", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "EXCTEXT", Type: TString, Doc: "THROW: exception text", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "EXTERNAL", Type: TListString, Doc: "COMPUTE, FILTER: 'name=value' for EXTERNAL variables", MaxLen: 4096, MaxItems: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "FOLDER", Type: TString, Doc: "AGGRREQ: name of the reply in the aggregated message", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "GENMODE", Type: TEnum, Doc: "MQGET: trees that the node builds; the others pass through", Default: "MSG", Enum: enum243, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "LABEL", Type: TString, Doc: "LABEL: name used by ROUTELBL and PROPAGATE TO LABEL", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "LOGORDER", Type: TEnum, Doc: "MQINPUT: get message groups in logical order", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "MATCHCID", Type: THex, Doc: "MQINPUT: get only this CorrelId", Default: "000000000000000000000000000000000000000000000000", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "MATCHMID", Type: THex, Doc: "MQINPUT: get only this MsgId", Default: "000000000000000000000000000000000000000000000000", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "MODULE", Type: TString, Doc: "COMPUTE, FILTER: ESQL module, optionally with its schema", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "MQMDLOC", Type: TString, Doc: "MQGET: MQMD that holds the identifiers to match", Default: "InputRoot.MQMD", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "NEWCORID", Type: TEnum, Doc: "MQOUTPUT: generate a CorrelId", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "NEWMSGID", Type: TEnum, Doc: "MQOUTPUT: generate a MsgId", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "ORDMODE", Type: TEnum, Doc: "MQINPUT: messages that must not run concurrently", Default: "DEFAULT", Enum: enum244, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "OUTLOC", Type: TString, Doc: "MQGET: where the result is placed", Default: "OutputRoot", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "PERSIST", Type: TEnum, Doc: "MQOUTPUT, MQREPLY: persistence; AUTO takes it from the message", Default: "AUTO", Enum: enum245, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "QMNAME", Type: TName, Doc: "MQOUTPUT: destination queue manager", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "QNAME", Type: TName, Doc: "MQINPUT, MQOUTPUT, MQGET: queue", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "REPLYQ", Type: TName, Doc: "MQOUTPUT: reply-to queue of a request", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "REPLYQM", Type: TName, Doc: "MQOUTPUT: reply-to queue manager of a request", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "REQUEST", Type: TEnum, Doc: "MQOUTPUT: put a request message with a new MsgId", Default: "NO", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "RESLOC", Type: TString, Doc: "MQGET: part of the retrieved message that is the result", Default: "ResultRoot", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "RTMODE", Type: TEnum, Doc: "ROUTELBL: entry of the router list to use", Default: "LAST", Enum: enum246, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TIMEOUT", Type: TInt, Doc: "AGGRCTL: seconds to wait for replies; 0 means no limit", Default: "0", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TMOLOC", Type: TString, Doc: "AGGRCTL: field that overrides the timeout", Default: "LocalEnvironment.Aggregation.Timeout", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TOPIC", Type: TString, Doc: "MQINPUT: value of Properties.Topic", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TRANMODE", Type: TEnum, Doc: "MQINPUT, MQGET, AGGREPLY: use syncpoint; for MQOUTPUT and MQREPLY the default is AUTO", Default: "YES", Enum: enum247, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TRDEST", Type: TEnum, Doc: "TRACE: the queue manager's log, errors/flowtrace.log or nowhere", Default: "LOG", Enum: enum248, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TRNUM", Type: TInt, Doc: "TRACE: message number in the log", Default: "3051", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TRTEXT", Type: TString, Doc: "TRACE: text with ${expression} placeholders", MaxLen: 8192, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "UNKTMO", Type: TInt, Doc: "AGGREPLY: seconds to hold an unknown reply", Default: "0", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "WAITINT", Type: TInt, Doc: "MQGET: milliseconds to wait; -1 means no limit", Default: "1000", Min: -1, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "ALTDATE", Type: TDate, Display: Yes},
+	{Name: "ALTTIME", Type: TTime, Display: Yes},
+	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Define: Option},
+}
+
+// FWIRE
+var attrs50 = []Attr{
+	{Name: "FWIRE", Type: TName, Doc: "name of the flow", MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Positional: true, Required: true},
+	{Name: "FROM", Type: TName, Doc: "source node", MaxLen: 48, Define: Yes, Display: Yes, Required: true},
+	{Name: "FTERM", Type: TName, Doc: "output terminal of the source node", Default: "OUT", MaxLen: 48, Define: Yes, Display: Yes},
+	{Name: "TO", Type: TName, Doc: "target node", MaxLen: 48, Define: Yes, Display: Yes, Required: true},
+	{Name: "TTERM", Type: TName, Doc: "input terminal of the target node", Default: "IN", MaxLen: 48, Define: Yes, Display: Yes},
+	{Name: "SEQ", Type: TInt, Doc: "order among the wires of one terminal", Default: "0", Max: 9999, Define: Yes, Display: Yes},
+	{Name: "DEFORDER", Type: TInt, Doc: "definition order, which decides between equal SEQ values", Default: "0", Max: 9223372036854775807, Display: Yes},
+	{Name: "ALTDATE", Type: TDate, Display: Yes},
+	{Name: "ALTTIME", Type: TTime, Display: Yes},
+	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Define: Option},
+}
+
+// ESQL
+var attrs51 = []Attr{
+	{Name: "ESQL", Type: TName, MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Positional: true, Required: true},
+	{Name: "DESCR", Type: TString, MaxLen: 64, Define: Yes, Display: Yes},
+	{Name: "SRCFILE", Type: TString, Doc: "file that runmqsc reads and sends, relative to the script", MaxLen: 1024, Define: Yes, Display: Yes},
+	{Name: "MODULES", Type: TListString, Doc: "modules in the source", MaxLen: 256, Display: Yes},
+	{Name: "LINES", Type: TInt, Default: "0", Max: 9223372036854775807, Display: Yes},
+	{Name: "SHA256", Type: TString, Doc: "digest of the source", MaxLen: 64, Display: Yes},
+	{Name: "SOURCE", Type: TString, Doc: "the text, with the escapes \\n, \\\\ and \\xNN; displayed only on request", MaxLen: 4194304, Define: Yes, Display: Yes},
+	{Name: "ALTDATE", Type: TDate, Display: Yes},
+	{Name: "ALTTIME", Type: TTime, Display: Yes},
+	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Define: Option},
+}
+
+// AGGRPOL
+var attrs52 = []Attr{
+	{Name: "AGGRPOL", Type: TName, Doc: "an aggregate name, or DEFAULT", MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Positional: true, Required: true},
+	{Name: "DESCR", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "QPREFIX", Type: TName, Doc: "use the queues SYSTEM.BROKER.AGGR.prefix.*", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TIMEOUT", Type: TIntOrEnum, Doc: "seconds; overrides TIMEOUT of the AGGRCTL nodes", Default: "NODE", Max: 999999999, Enum: enum249, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "TMOTHRDS", Type: TInt, Doc: "threads that process timeouts", Default: "1", Min: 1, Max: 64, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "ALTDATE", Type: TDate, Display: Yes},
+	{Name: "ALTTIME", Type: TTime, Display: Yes},
+	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Define: Option},
+}
+
+// FLSTATUS
+var attrs53 = []Attr{
+	{Name: "FLOW", Type: TName, Syn: []string{"FLSTATUS"}, MaxLen: 48, Display: Yes, Positional: true, Required: true, Generic: true},
+	{Name: "TYPE", Type: TEnum, Enum: enum250, Display: Yes},
+	{Name: "STATUS", Type: TEnum, Enum: enum251, Display: Yes},
+	{Name: "FNODE", Type: TName, Doc: "the node, or the node that owns the thread", MaxLen: 48, Display: Yes},
+	{Name: "NTYPE", Type: TEnum, Enum: enum237, Display: Yes},
+	{Name: "FROM", Type: TName, MaxLen: 48, Display: Yes},
+	{Name: "FTERM", Type: TName, MaxLen: 48, Display: Yes},
+	{Name: "TO", Type: TName, MaxLen: 48, Display: Yes},
+	{Name: "TTERM", Type: TName, MaxLen: 48, Display: Yes},
+	{Name: "THREAD", Type: TInt, Doc: "thread number", Max: 9223372036854775807, Display: Yes},
+	{Name: "ROLE", Type: TEnum, Enum: enum252, Display: Yes},
+	{Name: "STATE", Type: TEnum, Enum: enum253, Display: Yes},
+	{Name: "INPUTS", Type: TInt, Doc: "number of MQINPUT nodes", Max: 9223372036854775807, Display: Yes},
+	{Name: "MSGSIN", Type: TInt, Doc: "messages got by input nodes, including retries", Max: 9223372036854775807, Display: Yes},
+	{Name: "MSGSOUT", Type: TInt, Doc: "messages put by output nodes, including those backed out", Max: 9223372036854775807, Display: Yes},
+	{Name: "BACKOUTS", Type: TInt, Max: 9223372036854775807, Display: Yes},
+	{Name: "EXCEPTIONS", Type: TInt, Max: 9223372036854775807, Display: Yes},
+	{Name: "MSGS", Type: TInt, Doc: "messages through the node, wire or thread", Max: 9223372036854775807, Display: Yes},
+	{Name: "EXCS", Type: TInt, Doc: "exceptions raised by the node", Max: 9223372036854775807, Display: Yes},
+	{Name: "AVGUSEC", Type: TInt, Doc: "mean microseconds per message, without downstream nodes", Max: 9223372036854775807, Display: Yes},
+	{Name: "THREADS", Type: TInt, Doc: "threads of input nodes", Max: 9223372036854775807, Display: Yes},
+	{Name: "THREADMAX", Type: TInt, Doc: "INPUTS plus ADDINST", Max: 9223372036854775807, Display: Yes},
+	{Name: "WAITTHRD", Type: TInt, Doc: "input nodes waiting for a pool thread", Max: 9223372036854775807, Display: Yes},
+	{Name: "INFLIGHT", Type: TInt, Doc: "messages being processed", Max: 9223372036854775807, Display: Yes},
+	{Name: "POOLUSE", Type: TInt, Doc: "pool threads held", Max: 9223372036854775807, Display: Yes},
+	{Name: "COMPAT", Type: TEnum, Doc: "whether MQSI_AGGR_COMPAT_MODE is set", Enum: enum254, Display: Yes},
+	{Name: "WARN", Type: TListString, Doc: "warnings from START FLOW", MaxLen: 16, Display: Yes},
+	{Name: "LASTERR", Type: TString, MaxLen: 1024, Display: Yes},
+	{Name: "LASTMSGD", Type: TDate, Display: Yes},
+	{Name: "LASTMSGT", Type: TTime, Display: Yes},
+}
+
+// AGGRSTATUS
+var attrs54 = []Attr{
+	{Name: "AGGRNAME", Type: TString, Syn: []string{"AGGRSTATUS"}, MaxLen: 256, Display: Yes, Positional: true, Required: true, Generic: true},
+	{Name: "TYPE", Type: TEnum, Enum: enum255, Display: Yes},
+	{Name: "FLOW", Type: TName, Doc: "running fan-in flow, or NONE", MaxLen: 48, Display: Yes},
+	{Name: "QPREFIX", Type: TName, MaxLen: 8, Display: Yes},
+	{Name: "OPEN", Type: TInt, Doc: "open aggregations", Max: 9223372036854775807, Display: Yes},
+	{Name: "COMPLETED", Type: TInt, Max: 9223372036854775807, Display: Yes},
+	{Name: "TIMEDOUT", Type: TInt, Max: 9223372036854775807, Display: Yes},
+	{Name: "UNKSTORED", Type: TInt, Doc: "unknown replies held now", Max: 9223372036854775807, Display: Yes},
+	{Name: "UNKPROP", Type: TInt, Doc: "replies sent to the UNKNOWN terminal", Max: 9223372036854775807, Display: Yes},
+	{Name: "POISON", Type: TInt, Doc: "timeouts abandoned after repeated failures", Max: 9223372036854775807, Display: Yes},
+	{Name: "STALLED", Type: TInt, Doc: "open aggregations that can neither complete nor time out", Max: 9223372036854775807, Display: Yes},
+	{Name: "OLDEST", Type: TInt, Doc: "age of the oldest open aggregation, in seconds", Max: 9223372036854775807, Display: Yes},
+	{Name: "TMOQDEPTH", Type: TInt, Doc: "pending timers", Max: 9223372036854775807, Display: Yes},
+	{Name: "AGGRID", Type: THex, MaxLen: 48, Display: Yes},
+	{Name: "STATE", Type: TEnum, Enum: enum256, Display: Yes},
+	{Name: "EXPECT", Type: TInt, Doc: "requests sent", Max: 9223372036854775807, Display: Yes},
+	{Name: "RECVD", Type: TInt, Doc: "replies stored", Max: 9223372036854775807, Display: Yes},
+	{Name: "LOST", Type: TInt, Doc: "nonpersistent replies lost in a restart", Max: 9223372036854775807, Display: Yes},
+	{Name: "CREATED", Type: TString, Doc: "UTC", MaxLen: 20, Display: Yes},
+	{Name: "DEADLINE", Type: TString, Doc: "UTC", MaxLen: 20, Display: Yes},
+}
+
+// STOP FLOW
+var attrs55 = []Attr{
+	{Name: "MODE", Type: TEnum, Doc: "FORCE backs out work still running after 5 seconds", Default: "QUIESCE", Enum: enum257, Define: Option, Alter: Option, Display: Selector},
+}
+
+// RESOLVE AGGR
+var attrs56 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum258, Define: Option, Alter: Option, Display: Selector, Required: true},
+	{Name: "AGGRNAME", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, Required: true},
+	{Name: "OLDER", Type: TInt, Doc: "only aggregations at least this many seconds old", Default: "0", Max: 999999999, Define: Option, Alter: Option, Display: Selector},
+}
+
+// *
+var attrs57 = []Attr{
 	{Name: "ALL", Type: TGroup, Doc: "all attributes", Display: Selector},
-	{Name: "AUTHREC", Type: TEnum, Doc: "delete the authority records of the object too", Default: "YES", Enum: enum237, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_AUTHREC", ID: mqi.MQIACF_REMOVE_AUTHREC},
-	{Name: "CHLDISP", Type: TEnum, Scope: "s4", Default: "PRIVATE", Enum: enum238, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_DISP", ID: mqi.MQIACH_CHANNEL_DISP, ZOS: true},
-	{Name: "CHLTABLE", Type: TEnum, Doc: "table of server or of client channels", Default: "QMGRTBL", Enum: enum239, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_TABLE", ID: mqi.MQIACH_CHANNEL_TABLE},
+	{Name: "AUTHREC", Type: TEnum, Doc: "delete the authority records of the object too", Default: "YES", Enum: enum259, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_AUTHREC", ID: mqi.MQIACF_REMOVE_AUTHREC},
+	{Name: "CHLDISP", Type: TEnum, Scope: "s4", Default: "PRIVATE", Enum: enum260, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_DISP", ID: mqi.MQIACH_CHANNEL_DISP, ZOS: true},
+	{Name: "CHLTABLE", Type: TEnum, Doc: "table of server or of client channels", Default: "QMGRTBL", Enum: enum261, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_TABLE", ID: mqi.MQIACH_CHANNEL_TABLE},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "FORCE", Type: TFlag, Doc: "change although the object is in use", Enum: enum34, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
-	{Name: "IGNSTATE", Type: TEnum, Doc: "succeed when the object is already in the wanted state", Default: "NO", Enum: enum240, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_IGNORE_STATE", ID: mqi.MQIACF_IGNORE_STATE},
-	{Name: "INDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum241, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_INBOUND_DISP", ID: mqi.MQIACH_INBOUND_DISP, ZOS: true},
+	{Name: "IGNSTATE", Type: TEnum, Doc: "succeed when the object is already in the wanted state", Default: "NO", Enum: enum262, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_IGNORE_STATE", ID: mqi.MQIACF_IGNORE_STATE},
+	{Name: "INDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum263, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_INBOUND_DISP", ID: mqi.MQIACH_INBOUND_DISP, ZOS: true},
 	{Name: "LIKE", Type: TString, Doc: "object whose values stand for those left out", MaxLen: 10240, Define: Option, Alter: Option, Display: Selector},
-	{Name: "PURGE", Type: TFlag, Neg: "NOPURGE", Doc: "delete although messages are there", Default: "NO", Enum: enum242, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
+	{Name: "PURGE", Type: TFlag, Neg: "NOPURGE", Doc: "delete although messages are there", Default: "NO", Enum: enum264, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum27, Define: Option, Alter: Option, Display: Selector, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 	{Name: "WHERE", Type: TString, Doc: "filter: keyword, operator, value", Display: Selector},
 }
 
 // CLEAR TOPICSTR
-var attrs49 = []Attr{
-	{Name: "CLRTYPE", Type: TEnum, Syn: []string{"CLTRTYPE"}, Scope: "s0", Enum: enum243, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_TYPE", ID: mqi.MQIACF_CLEAR_TYPE, Required: true},
-	{Name: "SCOPE", Type: TEnum, Scope: "s0", Default: "LOCAL", Enum: enum244, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_SCOPE", ID: mqi.MQIACF_CLEAR_SCOPE},
+var attrs58 = []Attr{
+	{Name: "CLRTYPE", Type: TEnum, Syn: []string{"CLTRTYPE"}, Scope: "s0", Enum: enum265, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_TYPE", ID: mqi.MQIACF_CLEAR_TYPE, Required: true},
+	{Name: "SCOPE", Type: TEnum, Scope: "s0", Default: "LOCAL", Enum: enum266, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_CLEAR_SCOPE", ID: mqi.MQIACF_CLEAR_SCOPE},
 	{Name: "TOPICSTR", Type: TString, MaxLen: 10240, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
 }
 
 // PING CHANNEL
-var attrs50 = []Attr{
+var attrs59 = []Attr{
 	{Name: "DATALEN", Type: TInt, Doc: "length of the test data", Default: "64", Min: 16, Max: 32768, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_DATA_COUNT", ID: mqi.MQIACH_DATA_COUNT},
 }
 
 // RESET CHANNEL
-var attrs51 = []Attr{
+var attrs60 = []Attr{
 	{Name: "SEQNUM", Type: TInt, Default: "1", Min: 1, Max: 999999999, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_MSG_SEQUENCE_NUMBER", ID: mqi.MQIACH_MSG_SEQUENCE_NUMBER},
 }
 
 // RESOLVE CHANNEL
-var attrs52 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum245, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_IN_DOUBT", ID: mqi.MQIACH_IN_DOUBT, Required: true},
+var attrs61 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum267, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_IN_DOUBT", ID: mqi.MQIACH_IN_DOUBT, Required: true},
 }
 
 // STOP CHANNEL
-var attrs53 = []Attr{
+var attrs62 = []Attr{
 	{Name: "CLIENTID", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CLIENT_ID", ID: mqi.MQCACH_CLIENT_ID},
 	{Name: "CONNAME", Type: TString, MaxLen: 264, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum246, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum268, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "STATUS", Type: TEnum, Default: "STOPPED", Enum: enum247, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
+	{Name: "STATUS", Type: TEnum, Default: "STOPPED", Enum: enum269, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_STATUS", ID: mqi.MQIACH_CHANNEL_STATUS},
 }
 
 // PURGE CHANNEL
-var attrs54 = []Attr{
+var attrs63 = []Attr{
 	{Name: "CLIENTID", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_CLIENT_ID", ID: mqi.MQCACH_CLIENT_ID},
 }
 
 // STOP CONN
-var attrs55 = []Attr{
+var attrs64 = []Attr{
 	{Name: "CONN", Type: THex, MaxLen: 16, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID, Positional: true, Required: true},
 	{Name: "EXTCONN", Type: THex, MaxLen: 32, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_CONNECTION_ID", ID: mqi.MQBACF_CONNECTION_ID},
 }
 
 // START CHINIT
-var attrs56 = []Attr{
+var attrs65 = []Attr{
 	{Name: "ENVPARM", Type: TString, MaxLen: 100, Define: Option, Alter: Option, Display: Selector, ZOS: true},
 	{Name: "INITQ", Type: TName, Default: "SYSTEM.CHANNEL.INITQ", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_INITIATION_Q_NAME", ID: mqi.MQCA_INITIATION_Q_NAME},
 }
 
 // START LISTENER
-var attrs57 = []Attr{
+var attrs66 = []Attr{
 	{Name: "IPADDR", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_IP_ADDRESS", ID: mqi.MQCACH_IP_ADDRESS},
 	{Name: "LUNAME", Type: TString, MaxLen: 8, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_LU_NAME", ID: mqi.MQCACH_LU_NAME, ZOS: true},
 	{Name: "PORT", Type: TInt, Max: 65535, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_PORT_NUMBER", ID: mqi.MQIACH_PORT_NUMBER},
 }
 
 // STOP LISTENER
-var attrs58 = []Attr{
+var attrs67 = []Attr{
 	{Name: "IPADDR", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACH_IP_ADDRESS", ID: mqi.MQCACH_IP_ADDRESS},
 	{Name: "PORT", Type: TInt, Max: 65535, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_PORT_NUMBER", ID: mqi.MQIACH_PORT_NUMBER},
 }
 
 // REFRESH CLUSTER
-var attrs59 = []Attr{
+var attrs68 = []Attr{
 	{Name: "CLUSTER", Type: TName, Doc: "cluster, or * for all", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum248, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
+	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum270, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
 }
 
 // REFRESH QMGR
-var attrs60 = []Attr{
+var attrs69 = []Attr{
 	{Name: "INCLINT", Type: TInt, Doc: "minutes", Default: "0", Max: 999999, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_INTERVAL", ID: mqi.MQIACF_REFRESH_INTERVAL},
 	{Name: "NAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_OBJECT_NAME", ID: mqi.MQCACF_OBJECT_NAME, Generic: true},
-	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum249, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
-	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum250, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
+	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum271, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum272, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
 }
 
 // REFRESH SECURITY
-var attrs61 = []Attr{
-	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum251, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
+var attrs70 = []Attr{
+	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum273, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
 }
 
 // RESET CLUSTER
-var attrs62 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum252, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+var attrs71 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum274, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true},
 	{Name: "QMID", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum253, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
+	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
 }
 
 // RESET QMGR
-var attrs63 = []Attr{
+var attrs72 = []Attr{
 	{Name: "CHILD", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CHILD", ID: mqi.MQCA_CHILD},
 	{Name: "PARENT", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_PARENT", ID: mqi.MQCA_PARENT},
-	{Name: "TYPE", Type: TEnum, Enum: enum254, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+	{Name: "TYPE", Type: TEnum, Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 }
 
 // RESUME QMGR
-var attrs64 = []Attr{
+var attrs73 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum255, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
 }
 
 // SUSPEND QMGR
-var attrs65 = []Attr{
+var attrs74 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum255, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum256, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 }
 
 // DELETE SUB
-var attrs66 = []Attr{
+var attrs75 = []Attr{
 	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 }
 
 // ALTER SUB
-var attrs67 = []Attr{
+var attrs76 = []Attr{
 	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 }
 
 // DISPLAY CFSTATUS
-var attrs68 = []Attr{
+var attrs77 = []Attr{
 	{Name: "SMDS", Type: TName, MaxLen: 4, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_CF_SMDS", ID: mqi.MQCACF_CF_SMDS, Generic: true, ZOS: true},
 }
 
 // verbs are all commands.
 var verbs = [...]Verb{
+	{Verb: "ALTER", Object: "AGGRPOL", NeedName: NameRequired, Priority: 2, Optional: []string{"DESCR", "QPREFIX", "TIMEOUT", "TMOTHRDS"}, Success: "AMQ8981I"},
 	{Verb: "ALTER", Object: "AUTHINFO", NeedName: NameRequired, Priority: 1, Required: []string{"AUTHTYPE"}, Optional: []string{"ADOPTCTX", "AUTHENMD", "AUTHORMD", "AUTHTYPE", "BASEDNG", "BASEDNU", "CHCKCLNT", "CHCKLOCL", "CLASSGRP", "CLASSUSR", "CMDSCOPE", "CONNAME", "DESCR", "FAILDLAY", "FINDGRP", "GRPFIELD", "LDAPPWD", "LDAPUSER", "NESTGRP", "OCSPURL", "QSGDISP", "SECCOMM", "SHORTUSR", "USRFIELD"}, Success: "AMQ8567I", PCF: "MQCMD_CHANGE_AUTH_INFO", PCFNum: mqi.MQCMD_CHANGE_AUTH_INFO},
 	{Verb: "ALTER", Object: "BUFFPOOL", NeedName: NameOptional, Priority: 3, Optional: []string{"BUFFERS", "LOCATION", "PAGECLAS"}},
 	{Verb: "ALTER", Object: "CFSTRUCT", NeedName: NameRequired, Priority: 1, Optional: []string{"CFCONLOS", "CFLEVEL", "DESCR", "DSBLOCK", "DSBUFS", "DSEXPAND", "DSGROUP", "OFFLD1SZ", "OFFLD1TH", "OFFLD2SZ", "OFFLD2TH", "OFFLD3SZ", "OFFLD3TH", "OFFLOAD", "RECAUTO", "RECOVER"}, Success: "AMQ8587I", PCF: "MQCMD_CHANGE_CF_STRUC", PCFNum: mqi.MQCMD_CHANGE_CF_STRUC},
 	{Verb: "ALTER", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Required: []string{"CHLTYPE"}, Optional: []string{"AFFINITY", "AMQPKA", "BACKLOG", "BATCHHB", "BATCHINT", "BATCHLIM", "BATCHSZ", "CERTLABL", "CHLTYPE", "CLNTWGHT", "CLUSNL", "CLUSTER", "CLWLPRTY", "CLWLRANK", "CLWLWGHT", "CMDSCOPE", "COMPHDR", "COMPMSG", "CONNAME", "CONVERT", "DEFRECON", "DESCR", "DISCINT", "HBINT", "JAASCFG", "KAINT", "LOCLADDR", "LONGRTY", "LONGTMR", "MAXINST", "MAXINSTC", "MAXMSGL", "MCANAME", "MCATYPE", "MCAUSER", "MODENAME", "MONCHL", "MRDATA", "MREXIT", "MRRTY", "MRTMR", "MSGDATA", "MSGEXIT", "NETPRTY", "NPMSPEED", "PASSWORD", "PORT", "PROPCTL", "PROTOCOL", "PUTAUT", "QMNAME", "QSGDISP", "RCVDATA", "RCVEXIT", "SCYDATA", "SCYEXIT", "SENDDATA", "SENDEXIT", "SEQWRAP", "SHARECNV", "SHORTRTY", "SHORTTMR", "SSLCAUTH", "SSLCIPH", "SSLKEYP", "SSLKEYR", "SSLPEER", "STATCHL", "TMPMODEL", "TMPQPRFX", "TPNAME", "TPROOT", "TRPTYPE", "USECLTID", "USEDLQ", "USERID", "XMITQ"}, Success: "AMQ8016I", PCF: "MQCMD_CHANGE_CHANNEL", PCFNum: mqi.MQCMD_CHANGE_CHANNEL},
 	{Verb: "ALTER", Object: "COMMINFO", NeedName: NameRequired, Priority: 2, Optional: []string{"BRIDGE", "CCSID", "COMMEV", "DESCR", "ENCODING", "GRPADDR", "MCHBINT", "MCPROP", "MONINT", "MSGHIST", "NSUBHIST", "PORT"}, Success: "AMQ8856I", PCF: "MQCMD_CHANGE_COMM_INFO", PCFNum: mqi.MQCMD_CHANGE_COMM_INFO},
+	{Verb: "ALTER", Object: "FLOW", NeedName: NameRequired, Priority: 2, Optional: []string{"ADDINST", "APPLNAME", "AUTOSTART", "DESCR", "ESQL"}, Success: "AMQ8981I"},
+	{Verb: "ALTER", Object: "FNODE", NeedName: NameRequired, Priority: 2, Required: []string{"FLOW"}, Optional: []string{"AGGRNAME", "ALLMSGS", "BROWSE", "BYCORID", "BYMSGID", "CMPMODE", "COMITGRP", "CONTEXT", "CONVERT", "COPYMSG", "DESCR", "DESTMODE", "DOMAIN", "EXCNUM", "EXCTEXT", "EXTERNAL", "FLOW", "FOLDER", "GENMODE", "LABEL", "LOGORDER", "MATCHCID", "MATCHMID", "MODULE", "MQMDLOC", "NEWCORID", "NEWMSGID", "NTYPE", "ORDMODE", "OUTLOC", "PERSIST", "QMNAME", "QNAME", "REPLYQ", "REPLYQM", "REQUEST", "RESLOC", "RTMODE", "TIMEOUT", "TMOLOC", "TOPIC", "TRANMODE", "TRDEST", "TRNUM", "TRTEXT", "UNKTMO", "WAITINT"}, Success: "AMQ8981I"},
 	{Verb: "ALTER", Object: "LISTENER", NeedName: NameRequired, Priority: 1, Required: []string{"TRPTYPE"}, Optional: []string{"BACKLOG", "CONTROL", "DESCR", "IPADDR", "PORT", "TRPTYPE"}, Success: "AMQ8623I", PCF: "MQCMD_CHANGE_LISTENER", PCFNum: mqi.MQCMD_CHANGE_LISTENER},
 	{Verb: "ALTER", Object: "NAMELIST", NeedName: NameRequired, Priority: 1, Optional: []string{"CMDSCOPE", "DESCR", "NAMES", "QSGDISP"}, Success: "AMQ8551I", PCF: "MQCMD_CHANGE_NAMELIST", PCFNum: mqi.MQCMD_CHANGE_NAMELIST},
 	{Verb: "ALTER", Object: "PROCESS", NeedName: NameRequired, Priority: 1, Optional: []string{"APPLICID", "APPLTYPE", "CMDSCOPE", "DESCR", "ENVRDATA", "QSGDISP", "USERDATA"}, Success: "AMQ8012I", PCF: "MQCMD_CHANGE_PROCESS", PCFNum: mqi.MQCMD_CHANGE_PROCESS},
@@ -3428,11 +3767,16 @@ var verbs = [...]Verb{
 	{Verb: "BACKUP", Object: "CFSTRUCT", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "EXCLINT"}, PCF: "MQCMD_BACKUP_CF_STRUC", PCFNum: mqi.MQCMD_BACKUP_CF_STRUC},
 	{Verb: "CLEAR", Object: "QLOCAL", NeedName: NameRequired, Priority: 1, Optional: []string{"CMDSCOPE", "QSGDISP"}, Success: "AMQ8022I", PCF: "MQCMD_CLEAR_Q", PCFNum: mqi.MQCMD_CLEAR_Q},
 	{Verb: "CLEAR", Object: "TOPICSTR", NeedName: NameRequired, Priority: 1, Required: []string{"CLRTYPE"}, Optional: []string{"CLRTYPE", "CLTRTYPE", "CMDSCOPE", "SCOPE"}, Success: "AMQ8758I", PCF: "MQCMD_CLEAR_TOPIC_STRING", PCFNum: mqi.MQCMD_CLEAR_TOPIC_STRING},
+	{Verb: "DEFINE", Object: "AGGRPOL", NeedName: NameRequired, Priority: 2, Optional: []string{"DESCR", "NOREPLACE", "QPREFIX", "REPLACE", "TIMEOUT", "TMOTHRDS"}, Success: "AMQ8980I"},
 	{Verb: "DEFINE", Object: "AUTHINFO", NeedName: NameRequired, Priority: 1, Required: []string{"AUTHTYPE", "~CONNAME?AUTHTYPE=CRLLDAP,IDPWLDAP", "~OCSPURL?AUTHTYPE=OCSP"}, Optional: []string{"ADOPTCTX", "AUTHENMD", "AUTHORMD", "AUTHTYPE", "BASEDNG", "BASEDNU", "CHCKCLNT", "CHCKLOCL", "CLASSGRP", "CLASSUSR", "CMDSCOPE", "CONNAME", "DESCR", "FAILDLAY", "FINDGRP", "GRPFIELD", "LDAPPWD", "LDAPUSER", "LIKE", "NESTGRP", "NOREPLACE", "OCSPURL", "QSGDISP", "REPLACE", "SECCOMM", "SHORTUSR", "USRFIELD"}, Success: "AMQ8563I", PCF: "MQCMD_CREATE_AUTH_INFO", PCFNum: mqi.MQCMD_CREATE_AUTH_INFO},
 	{Verb: "DEFINE", Object: "BUFFPOOL", NeedName: NameOptional, Priority: 3, Optional: []string{"BUFFERS", "FIXED4KB", "LOCATION", "NOREPLACE", "PAGECLAS", "REPLACE"}},
 	{Verb: "DEFINE", Object: "CFSTRUCT", NeedName: NameRequired, Priority: 1, Optional: []string{"CFCONLOS", "CFLEVEL", "DESCR", "DSBLOCK", "DSBUFS", "DSEXPAND", "DSGROUP", "LIKE", "NOREPLACE", "OFFLD1SZ", "OFFLD1TH", "OFFLD2SZ", "OFFLD2TH", "OFFLD3SZ", "OFFLD3TH", "OFFLOAD", "RECAUTO", "RECOVER", "REPLACE"}, Success: "AMQ8586I", PCF: "MQCMD_CREATE_CF_STRUC", PCFNum: mqi.MQCMD_CREATE_CF_STRUC},
 	{Verb: "DEFINE", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Required: []string{"CHLTYPE", "~XMITQ?CHLTYPE=SDR,SVR", "~CONNAME?CHLTYPE=SDR,RQSTR,CLNTCONN,CLUSSDR"}, Optional: []string{"AFFINITY", "AMQPKA", "BACKLOG", "BATCHHB", "BATCHINT", "BATCHLIM", "BATCHSZ", "CERTLABL", "CHLTYPE", "CLNTWGHT", "CLUSNL", "CLUSTER", "CLWLPRTY", "CLWLRANK", "CLWLWGHT", "CMDSCOPE", "COMPHDR", "COMPMSG", "CONNAME", "CONVERT", "DEFRECON", "DESCR", "DISCINT", "HBINT", "JAASCFG", "KAINT", "LIKE", "LOCLADDR", "LONGRTY", "LONGTMR", "MAXINST", "MAXINSTC", "MAXMSGL", "MCANAME", "MCATYPE", "MCAUSER", "MODENAME", "MONCHL", "MRDATA", "MREXIT", "MRRTY", "MRTMR", "MSGDATA", "MSGEXIT", "NETPRTY", "NOREPLACE", "NPMSPEED", "PASSWORD", "PORT", "PROPCTL", "PROTOCOL", "PUTAUT", "QMNAME", "QSGDISP", "RCVDATA", "RCVEXIT", "REPLACE", "SCYDATA", "SCYEXIT", "SENDDATA", "SENDEXIT", "SEQWRAP", "SHARECNV", "SHORTRTY", "SHORTTMR", "SSLCAUTH", "SSLCIPH", "SSLKEYP", "SSLKEYR", "SSLPEER", "STATCHL", "TMPMODEL", "TMPQPRFX", "TPNAME", "TPROOT", "TRPTYPE", "USECLTID", "USEDLQ", "USERID", "XMITQ"}, Success: "AMQ8014I", PCF: "MQCMD_CREATE_CHANNEL", PCFNum: mqi.MQCMD_CREATE_CHANNEL},
 	{Verb: "DEFINE", Object: "COMMINFO", NeedName: NameRequired, Priority: 2, Optional: []string{"BRIDGE", "CCSID", "COMMEV", "DESCR", "ENCODING", "GRPADDR", "LIKE", "MCHBINT", "MCPROP", "MONINT", "MSGHIST", "NOREPLACE", "NSUBHIST", "PORT", "REPLACE", "TYPE"}, Success: "AMQ8855I", PCF: "MQCMD_CREATE_COMM_INFO", PCFNum: mqi.MQCMD_CREATE_COMM_INFO},
+	{Verb: "DEFINE", Object: "ESQL", NeedName: NameRequired, Priority: 2, Required: []string{"SRCFILE|SOURCE"}, Optional: []string{"DESCR", "NOREPLACE", "REPLACE", "SOURCE", "SRCFILE"}, Success: "AMQ8980I"},
+	{Verb: "DEFINE", Object: "FLOW", NeedName: NameRequired, Priority: 2, Optional: []string{"ADDINST", "APPLNAME", "AUTOSTART", "DESCR", "ESQL", "LIKE", "NOREPLACE", "REPLACE"}, Success: "AMQ8980I"},
+	{Verb: "DEFINE", Object: "FNODE", NeedName: NameRequired, Priority: 2, Required: []string{"FLOW", "NTYPE"}, Optional: []string{"AGGRNAME", "ALLMSGS", "BROWSE", "BYCORID", "BYMSGID", "CMPMODE", "COMITGRP", "CONTEXT", "CONVERT", "COPYMSG", "DESCR", "DESTMODE", "DOMAIN", "EXCNUM", "EXCTEXT", "EXTERNAL", "FLOW", "FOLDER", "GENMODE", "LABEL", "LOGORDER", "MATCHCID", "MATCHMID", "MODULE", "MQMDLOC", "NEWCORID", "NEWMSGID", "NOREPLACE", "NTYPE", "ORDMODE", "OUTLOC", "PERSIST", "QMNAME", "QNAME", "REPLACE", "REPLYQ", "REPLYQM", "REQUEST", "RESLOC", "RTMODE", "TIMEOUT", "TMOLOC", "TOPIC", "TRANMODE", "TRDEST", "TRNUM", "TRTEXT", "UNKTMO", "WAITINT"}, Success: "AMQ8980I"},
+	{Verb: "DEFINE", Object: "FWIRE", NeedName: NameRequired, Priority: 2, Required: []string{"FROM", "TO"}, Optional: []string{"FROM", "FTERM", "NOREPLACE", "REPLACE", "SEQ", "TO", "TTERM"}, Success: "AMQ8980I"},
 	{Verb: "DEFINE", Object: "LISTENER", NeedName: NameRequired, Priority: 1, Required: []string{"TRPTYPE"}, Optional: []string{"BACKLOG", "CONTROL", "DESCR", "IPADDR", "LIKE", "NOREPLACE", "PORT", "REPLACE", "TRPTYPE"}, Success: "AMQ8626I", PCF: "MQCMD_CREATE_LISTENER", PCFNum: mqi.MQCMD_CREATE_LISTENER},
 	{Verb: "DEFINE", Object: "LOG", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "COPY"}},
 	{Verb: "DEFINE", Object: "MAXSMSGS", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}},
@@ -3447,12 +3791,17 @@ var verbs = [...]Verb{
 	{Verb: "DEFINE", Object: "STGCLASS", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "DESCR", "LIKE", "NOREPLACE", "PASSTKTA", "PSID", "QSGDISP", "REPLACE", "XCFGNAME", "XCFMNAME"}, PCF: "MQCMD_CREATE_STG_CLASS", PCFNum: mqi.MQCMD_CREATE_STG_CLASS},
 	{Verb: "DEFINE", Object: "SUB", NeedName: NameRequired, Priority: 1, Required: []string{"~TOPICSTR|TOPICOBJ|LIKE", "~DEST?DESTCLAS=PROVIDED,"}, Optional: []string{"CMDSCOPE", "DEST", "DESTCLAS", "DESTCORL", "DESTQMGR", "EXPIRY", "LIKE", "NOREPLACE", "PSPROP", "PUBACCT", "PUBAPPID", "PUBPRTY", "REPLACE", "REQONLY", "SELECTOR", "SUBLEVEL", "SUBNAME", "SUBSCOPE", "SUBUSER", "TOPICOBJ", "TOPICSTR", "USERDATA", "VARUSER", "WSCHEMA"}, Success: "AMQ8094I", PCF: "MQCMD_CREATE_SUBSCRIPTION", PCFNum: mqi.MQCMD_CREATE_SUBSCRIPTION},
 	{Verb: "DEFINE", Object: "TOPIC", NeedName: NameRequired, Priority: 1, Required: []string{"~TOPICSTR|LIKE"}, Optional: []string{"CAPEXPRY", "CLROUTE", "CLUSTER", "CMDSCOPE", "COMMINFO", "CUSTOM", "DEFPRESP", "DEFPRTY", "DEFPSIST", "DESCR", "DURSUB", "LIKE", "MCAST", "MDURMDL", "MNDURMDL", "NOREPLACE", "NPMSGDLV", "PMSGDLV", "PROXYSUB", "PUB", "PUBSCOPE", "QSGDISP", "REPLACE", "SUB", "SUBSCOPE", "TOPICSTR", "TYPE", "USEDLQ", "WILDCARD"}, Success: "AMQ8690I", PCF: "MQCMD_CREATE_TOPIC", PCFNum: mqi.MQCMD_CREATE_TOPIC},
+	{Verb: "DELETE", Object: "AGGRPOL", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8982I"},
 	{Verb: "DELETE", Object: "AUTHINFO", NeedName: NameRequired, Priority: 1, Optional: []string{"CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8564I", PCF: "MQCMD_DELETE_AUTH_INFO", PCFNum: mqi.MQCMD_DELETE_AUTH_INFO},
 	{Verb: "DELETE", Object: "AUTHREC", NeedName: NameNone, Priority: 1, Required: []string{"OBJTYPE", "PRINCIPAL|GROUP", "PROFILE?OBJTYPE=QUEUE,CHANNEL,TOPIC,PROCESS,NAMELIST,AUTHINFO,CLNTCONN,COMMINFO,LISTENER,SERVICE,RQMNAME"}, Optional: []string{"GROUP", "IGNSTATE", "OBJTYPE", "PRINCIPAL", "PROFILE"}, Success: "AMQ8863I", PCF: "MQCMD_DELETE_AUTH_REC", PCFNum: mqi.MQCMD_DELETE_AUTH_REC},
 	{Verb: "DELETE", Object: "BUFFPOOL", NeedName: NameOptional, Priority: 3},
 	{Verb: "DELETE", Object: "CFSTRUCT", NeedName: NameRequired, Priority: 1, Success: "AMQ8588I", PCF: "MQCMD_DELETE_CF_STRUC", PCFNum: mqi.MQCMD_DELETE_CF_STRUC},
 	{Verb: "DELETE", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Optional: []string{"CHLTABLE", "CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8015I", PCF: "MQCMD_DELETE_CHANNEL", PCFNum: mqi.MQCMD_DELETE_CHANNEL},
 	{Verb: "DELETE", Object: "COMMINFO", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8857I", PCF: "MQCMD_DELETE_COMM_INFO", PCFNum: mqi.MQCMD_DELETE_COMM_INFO},
+	{Verb: "DELETE", Object: "ESQL", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8982I"},
+	{Verb: "DELETE", Object: "FLOW", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8982I"},
+	{Verb: "DELETE", Object: "FNODE", NeedName: NameRequired, Priority: 2, Required: []string{"FLOW"}, Optional: []string{"FLOW", "IGNSTATE"}, Success: "AMQ8982I"},
+	{Verb: "DELETE", Object: "FWIRE", NeedName: NameRequired, Priority: 2, Required: []string{"FROM", "TO"}, Optional: []string{"FROM", "FTERM", "IGNSTATE", "TO", "TTERM"}, Success: "AMQ8982I"},
 	{Verb: "DELETE", Object: "LISTENER", NeedName: NameRequired, Priority: 1, Optional: []string{"IGNSTATE"}, Success: "AMQ8628I", PCF: "MQCMD_DELETE_LISTENER", PCFNum: mqi.MQCMD_DELETE_LISTENER},
 	{Verb: "DELETE", Object: "NAMELIST", NeedName: NameRequired, Priority: 1, Optional: []string{"CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8553I", PCF: "MQCMD_DELETE_NAMELIST", PCFNum: mqi.MQCMD_DELETE_NAMELIST},
 	{Verb: "DELETE", Object: "POLICY", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ9088I", PCF: "MQCMD_DELETE_PROT_POLICY", PCFNum: mqi.MQCMD_DELETE_PROT_POLICY},
@@ -3466,6 +3815,8 @@ var verbs = [...]Verb{
 	{Verb: "DELETE", Object: "STGCLASS", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "QSGDISP"}, PCF: "MQCMD_DELETE_STG_CLASS", PCFNum: mqi.MQCMD_DELETE_STG_CLASS},
 	{Verb: "DELETE", Object: "SUB", NeedName: NameOptional, Priority: 1, Optional: []string{"CMDSCOPE", "IGNSTATE", "SUBID"}, Success: "AMQ8097I", PCF: "MQCMD_DELETE_SUBSCRIPTION", PCFNum: mqi.MQCMD_DELETE_SUBSCRIPTION},
 	{Verb: "DELETE", Object: "TOPIC", NeedName: NameRequired, Priority: 1, Optional: []string{"AUTHREC", "CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8692I", PCF: "MQCMD_DELETE_TOPIC", PCFNum: mqi.MQCMD_DELETE_TOPIC},
+	{Verb: "DISPLAY", Object: "AGGRPOL", NeedName: NameGeneric, Priority: 2, Display: []string{"ALTDATE", "ALTTIME", "DESCR", "QPREFIX", "TIMEOUT", "TMOTHRDS"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "AGGRSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AGGRID", "COMPLETED", "CREATED", "DEADLINE", "EXPECT", "FLOW", "LOST", "OLDEST", "OPEN", "POISON", "QPREFIX", "RECVD", "STALLED", "STATE", "TIMEDOUT", "TMOQDEPTH", "TYPE", "UNKPROP", "UNKSTORED"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "APSTATUS", NeedName: NameGeneric, Priority: 2, Optional: []string{"TYPE"}, Display: []string{"ACTIVE", "BALANCED", "BALOPTS", "BALSTATE", "BALTMOUT", "BALTYPE", "CLUSTER", "CONNS", "CONNTAG", "COUNT", "IMMCOUNT", "IMMDATE", "IMMREASN", "IMMTIME", "LMSGDATE", "LMSGTIME", "MOVABLE", "MOVCOUNT", "QMID", "QMNAME"}, Success: "AMQ8932I", PCF: "MQCMD_INQUIRE_APPL_STATUS", PCFNum: mqi.MQCMD_INQUIRE_APPL_STATUS},
 	{Verb: "DISPLAY", Object: "ARCHIVE", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, PCF: "MQCMD_INQUIRE_ARCHIVE", PCFNum: mqi.MQCMD_INQUIRE_ARCHIVE},
 	{Verb: "DISPLAY", Object: "AUTHINFO", NeedName: NameGeneric, Priority: 1, Optional: []string{"AUTHTYPE", "CMDSCOPE", "QSGDISP"}, Display: []string{"ADOPTCTX", "ALTDATE", "ALTTIME", "AUTHENMD", "AUTHORMD", "AUTHTYPE", "BASEDNG", "BASEDNU", "CHCKCLNT", "CHCKLOCL", "CLASSGRP", "CLASSUSR", "CONNAME", "DESCR", "FAILDLAY", "FINDGRP", "GRPFIELD", "LDAPPWD", "LDAPUSER", "NESTGRP", "OCSPURL", "QSGDISP", "SECCOMM", "SHORTUSR", "USRFIELD"}, Success: "AMQ8566I", PCF: "MQCMD_INQUIRE_AUTH_INFO", PCFNum: mqi.MQCMD_INQUIRE_AUTH_INFO},
@@ -3482,6 +3833,11 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "COMMINFO", NeedName: NameGeneric, Priority: 2, Optional: []string{"TYPE"}, Display: []string{"ALTDATE", "ALTTIME", "BRIDGE", "CCSID", "COMMEV", "DESCR", "ENCODING", "GRPADDR", "MCHBINT", "MCPROP", "MONINT", "MSGHIST", "NSUBHIST", "PORT", "TYPE"}, Success: "AMQ8861I", PCF: "MQCMD_INQUIRE_COMM_INFO", PCFNum: mqi.MQCMD_INQUIRE_COMM_INFO},
 	{Verb: "DISPLAY", Object: "CONN", NeedName: NameGeneric, Priority: 1, Optional: []string{"CMDSCOPE", "EXTCONN", "TYPE"}, Display: []string{"APPLDESC", "APPLTAG", "APPLTYPE", "ASTATE", "CHANNEL", "CLIENTID", "CONN", "CONNAME", "CONNOPTS", "CONNTAG", "DEFREADA", "DEST", "DESTQMGR", "EXTURID", "HSTATE", "OBJNAME", "OBJTYPE", "OPENOPTS", "PID", "QMURID", "QSGDISP", "READA", "SUBID", "SUBNAME", "TID", "TOPICSTR", "TYPE", "UOWLOG", "UOWLOGDA", "UOWLOGTI", "UOWSTATE", "UOWSTDA", "UOWSTTI", "URTYPE", "USERID"}, Success: "AMQ8276I", PCF: "MQCMD_INQUIRE_CONNECTION", PCFNum: mqi.MQCMD_INQUIRE_CONNECTION},
 	{Verb: "DISPLAY", Object: "ENTAUTH", NeedName: NameNone, Priority: 2, Required: []string{"PRINCIPAL|GROUP", "OBJTYPE"}, Optional: []string{"GROUP", "OBJNAME", "OBJTYPE", "PRINCIPAL", "SERVCOMP"}, Display: []string{"AUTHLIST", "ENTITY", "ENTTYPE", "OBJTYPE"}, Success: "AMQ8865I", PCF: "MQCMD_INQUIRE_ENTITY_AUTH", PCFNum: mqi.MQCMD_INQUIRE_ENTITY_AUTH},
+	{Verb: "DISPLAY", Object: "ESQL", NeedName: NameGeneric, Priority: 2, Display: []string{"ALTDATE", "ALTTIME", "DESCR", "LINES", "MODULES", "SHA256", "SOURCE", "SRCFILE"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "FLOW", NeedName: NameGeneric, Priority: 2, Display: []string{"ADDINST", "ALTDATE", "ALTTIME", "APPLNAME", "AUTOSTART", "DESCR", "ESQL"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "FLSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AVGUSEC", "BACKOUTS", "COMPAT", "EXCEPTIONS", "EXCS", "FNODE", "FROM", "FTERM", "INFLIGHT", "INPUTS", "LASTERR", "LASTMSGD", "LASTMSGT", "MSGS", "MSGSIN", "MSGSOUT", "NTYPE", "POOLUSE", "ROLE", "STATE", "STATUS", "THREAD", "THREADMAX", "THREADS", "TO", "TTERM", "TYPE", "WAITTHRD", "WARN"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "FNODE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FLOW"}, Display: []string{"AGGRNAME", "ALLMSGS", "ALTDATE", "ALTTIME", "BROWSE", "BYCORID", "BYMSGID", "CMPMODE", "COMITGRP", "CONTEXT", "CONVERT", "COPYMSG", "DESCR", "DESTMODE", "DOMAIN", "EXCNUM", "EXCTEXT", "EXTERNAL", "FLOW", "FOLDER", "GENMODE", "LABEL", "LOGORDER", "MATCHCID", "MATCHMID", "MODULE", "MQMDLOC", "NEWCORID", "NEWMSGID", "NTYPE", "ORDMODE", "OUTLOC", "PERSIST", "QMNAME", "QNAME", "REPLYQ", "REPLYQM", "REQUEST", "RESLOC", "RTMODE", "TIMEOUT", "TMOLOC", "TOPIC", "TRANMODE", "TRDEST", "TRNUM", "TRTEXT", "UNKTMO", "WAITINT"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "FWIRE", NeedName: NameGeneric, Priority: 2, Optional: []string{"FROM", "TO"}, Display: []string{"ALTDATE", "ALTTIME", "DEFORDER", "FROM", "FTERM", "SEQ", "TO", "TTERM"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "GROUP", NeedName: NameNone, Priority: 1, Optional: []string{"OBSMSGS"}, Display: []string{"QSGNAME", "QMNAME", "STATUS", "CMDLEVEL"}, Success: "AMQ8591I", PCF: "MQCMD_INQUIRE_QSG", PCFNum: mqi.MQCMD_INQUIRE_QSG},
 	{Verb: "DISPLAY", Object: "LISTENER", NeedName: NameGeneric, Priority: 1, Optional: []string{"TRPTYPE"}, Display: []string{"ALTDATE", "ALTTIME", "BACKLOG", "CONTROL", "DESCR", "IPADDR", "PORT"}, Success: "AMQ8630I", PCF: "MQCMD_INQUIRE_LISTENER", PCFNum: mqi.MQCMD_INQUIRE_LISTENER},
 	{Verb: "DISPLAY", Object: "LOG", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, Display: []string{"COMMANDS"}, PCF: "MQCMD_INQUIRE_LOG", PCFNum: mqi.MQCMD_INQUIRE_LOG},
@@ -3532,6 +3888,7 @@ var verbs = [...]Verb{
 	{Verb: "RESET", Object: "QSTATS", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, PCF: "MQCMD_RESET_Q_STATS", PCFNum: mqi.MQCMD_RESET_Q_STATS},
 	{Verb: "RESET", Object: "SMDS", NeedName: NameOptional, Priority: 3, Optional: []string{"ACCESS", "CFSTRUCT", "STATUS"}, PCF: "MQCMD_RESET_SMDS", PCFNum: mqi.MQCMD_RESET_SMDS},
 	{Verb: "RESET", Object: "TPIPE", NeedName: NameOptional, Priority: 3, Optional: []string{"ACTION", "CMDSCOPE", "RCVSEQ", "SENDSEQ", "XCFGNAME", "XCFMNAME"}},
+	{Verb: "RESOLVE", Object: "AGGR", NeedName: NameGeneric, Priority: 2, Required: []string{"ACTION", "AGGRNAME"}, Optional: []string{"ACTION", "AGGRNAME", "OLDER"}, Success: "AMQ8984I"},
 	{Verb: "RESOLVE", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Required: []string{"ACTION"}, Optional: []string{"ACTION", "CHLDISP", "CMDSCOPE"}, Success: "AMQ8025I", PCF: "MQCMD_RESOLVE_CHANNEL", PCFNum: mqi.MQCMD_RESOLVE_CHANNEL},
 	{Verb: "RESOLVE", Object: "INDOUBT", NeedName: NameOptional, Priority: 3, Optional: []string{"ACTION", "CMDSCOPE", "NID", "QMNAME"}, PCF: "MQCMD_RESOLVE_INDOUBT", PCFNum: mqi.MQCMD_RESOLVE_INDOUBT},
 	{Verb: "RESUME", Object: "QMGR", NeedName: NameNone, Priority: 2, Required: []string{"CLUSTER|CLUSNL"}, Optional: []string{"CLUSNL", "CLUSTER", "CMDSCOPE", "FACILITY", "LOG"}, Success: "AMQ8557I", PCF: "MQCMD_RESUME_Q_MGR", PCFNum: mqi.MQCMD_RESUME_Q_MGR},
@@ -3545,6 +3902,7 @@ var verbs = [...]Verb{
 	{Verb: "START", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Optional: []string{"CHLDISP", "CMDSCOPE", "IGNSTATE"}, Success: "AMQ8018I", PCF: "MQCMD_START_CHANNEL", PCFNum: mqi.MQCMD_START_CHANNEL},
 	{Verb: "START", Object: "CHINIT", NeedName: NameNone, Priority: 1, Optional: []string{"CMDSCOPE", "ENVPARM", "INITQ"}, Success: "AMQ8024I", PCF: "MQCMD_START_CHANNEL_INIT", PCFNum: mqi.MQCMD_START_CHANNEL_INIT},
 	{Verb: "START", Object: "CMDSERV", NeedName: NameOptional, Priority: 3},
+	{Verb: "START", Object: "FLOW", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8984I"},
 	{Verb: "START", Object: "LISTENER", NeedName: NameOptional, Priority: 1, Optional: []string{"CMDSCOPE", "IGNSTATE", "INDISP", "IPADDR", "LUNAME", "PORT", "TRPTYPE"}, Success: "AMQ8021I", PCF: "MQCMD_START_CHANNEL_LISTENER", PCFNum: mqi.MQCMD_START_CHANNEL_LISTENER},
 	{Verb: "START", Object: "QMGR", NeedName: NameOptional, Priority: 3, Optional: []string{"AMSPROD", "BACKMIG", "ENVPARM", "PARM", "QMGRPROD"}},
 	{Verb: "START", Object: "SERVICE", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8733I", PCF: "MQCMD_START_SERVICE", PCFNum: mqi.MQCMD_START_SERVICE},
@@ -3554,6 +3912,7 @@ var verbs = [...]Verb{
 	{Verb: "STOP", Object: "CHINIT", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "SHARED"}, PCF: "MQCMD_STOP_CHANNEL_INIT", PCFNum: mqi.MQCMD_STOP_CHANNEL_INIT},
 	{Verb: "STOP", Object: "CMDSERV", NeedName: NameOptional, Priority: 3},
 	{Verb: "STOP", Object: "CONN", NeedName: NameRequired, Priority: 1, Optional: []string{"EXTCONN"}, Success: "AMQ8457I", PCF: "MQCMD_STOP_CONNECTION", PCFNum: mqi.MQCMD_STOP_CONNECTION},
+	{Verb: "STOP", Object: "FLOW", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE", "MODE"}, Success: "AMQ8984I"},
 	{Verb: "STOP", Object: "LISTENER", NeedName: NameOptional, Priority: 1, Optional: []string{"CMDSCOPE", "IGNSTATE", "INDISP", "IPADDR", "PORT", "TRPTYPE"}, Success: "AMQ8706I", PCF: "MQCMD_STOP_CHANNEL_LISTENER", PCFNum: mqi.MQCMD_STOP_CHANNEL_LISTENER},
 	{Verb: "STOP", Object: "QMGR", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "MODE"}},
 	{Verb: "STOP", Object: "SERVICE", NeedName: NameRequired, Priority: 2, Optional: []string{"IGNSTATE"}, Success: "AMQ8732I", PCF: "MQCMD_STOP_SERVICE", PCFNum: mqi.MQCMD_STOP_SERVICE},
@@ -3835,6 +4194,14 @@ var messages = [...]messageRow{
 	{"AMQ8934I", "Cluster queue manager not found."},
 	{"AMQ8935I", "Service status not found."},
 	{"AMQ8936I", "Listener status not found."},
+	{"AMQ8980I", "%1 defined."},
+	{"AMQ8981I", "%1 changed."},
+	{"AMQ8982I", "%1 deleted."},
+	{"AMQ8983I", "Message flow details."},
+	{"AMQ8984I", "Request completed: %1"},
+	{"AMQ8985E", "Command rejected: %1"},
+	{"AMQ8986W", "Flow warning: %1"},
+	{"AMQ8987I", "Flow note: %1"},
 	{"AMQ9086I", "Display IBM MQ Advanced Message Security policy details."},
 	{"AMQ9087I", "Policy set."},
 	{"AMQ9088I", "Policy deleted."},

@@ -1,0 +1,108 @@
+package graph
+
+import (
+	"slices"
+	"strings"
+)
+
+// topology indexes a graph for the checks that follow wires.
+type topology struct {
+	*Graph
+	nodes    map[string]Node
+	incoming map[string][]Wire
+}
+
+func (g *Graph) topology() *topology {
+	t := &topology{Graph: g, nodes: map[string]Node{}, incoming: map[string][]Wire{}}
+	for _, n := range g.Nodes {
+		t.nodes[n.Name] = n
+	}
+	for _, w := range g.Wires {
+		t.incoming[w.To] = append(t.incoming[w.To], w)
+	}
+	return t
+}
+
+// upstream returns the nodes of a type that reach an input terminal without passing a node that blocks.
+func (t *topology) upstream(name, terminal, ntype string, blocks func(Node) bool) []Node {
+	var out []Node
+	seen := map[string]bool{}
+	wires := slices.DeleteFunc(slices.Clone(t.incoming[name]), func(w Wire) bool { return w.ToTerm != terminal })
+	for ; len(wires) > 0; wires = wires[1:] {
+		n := t.nodes[wires[0].From]
+		if seen[n.Name] || blocks != nil && blocks(n) {
+			continue
+		}
+		seen[n.Name] = true
+		if n.Type == ntype {
+			out = append(out, n)
+		}
+		wires = append(wires, t.incoming[n.Name]...)
+	}
+	return out
+}
+
+// ControlInputs returns the names of the MQINPUT nodes that reach a CONTROL terminal.
+func (g *Graph) ControlInputs() map[string]bool {
+	t, names := g.topology(), map[string]bool{}
+	for _, n := range g.Nodes {
+		for _, input := range t.upstream(n.Name, "CONTROL", "MQINPUT", nil) {
+			names[input.Name] = true
+		}
+	}
+	return names
+}
+
+func (t *topology) checkCycles(found *Findings) {
+	done := map[string]bool{}
+	var visit func(name string, path []string)
+	visit = func(name string, path []string) {
+		if done[name] {
+			return
+		}
+		if i := slices.Index(path, name); i >= 0 {
+			cycle := append(slices.Clone(path[i:]), name)
+			slices.Reverse(cycle)
+			found.Errorf(name, "the wires form a cycle: %s", strings.Join(cycle, " -> "))
+			done[name] = true
+			return
+		}
+		for _, w := range t.incoming[name] {
+			visit(w.From, append(path, name))
+		}
+		done[name] = true
+	}
+	for _, n := range t.Nodes {
+		visit(n.Name, nil)
+	}
+}
+
+func (t *topology) checkAggregation(found *Findings) {
+	for _, n := range t.Nodes {
+		switch n.Type {
+		case "AGGRREQ":
+			if len(t.upstream(n.Name, "IN", "AGGRCTL", Node.isOutput)) > 0 {
+				found.Warnf("AGGRREQ", n.Name, "a path reaches this node without passing an MQOUTPUT node")
+			}
+		case "AGGREPLY":
+			t.checkFanIn(found, n)
+		}
+	}
+}
+
+func (t *topology) checkFanIn(found *Findings, n Node) {
+	replies, controls := t.upstream(n.Name, "IN", "MQINPUT", nil), t.upstream(n.Name, "CONTROL", "MQINPUT", nil)
+	controls = slices.DeleteFunc(controls, func(c Node) bool {
+		return slices.ContainsFunc(replies, func(r Node) bool { return r.Name == c.Name })
+	})
+	for _, input := range slices.Concat(replies, controls) {
+		if mode := input.Get("TRANMODE"); mode != n.Get("TRANMODE") {
+			found.Warnf("TRANMODE", n.Name, "TRANMODE(%s) differs from TRANMODE(%s) of input node %s", n.Get("TRANMODE"), mode, input.Name)
+		}
+	}
+	replies, controls = slices.DeleteFunc(replies, Node.Serial), slices.DeleteFunc(controls, Node.Serial)
+	if t.Instances > 0 && len(replies) > 0 && len(controls) > 0 {
+		found.Warnf("STARVE", n.Name, "input node %s can take every pool thread from %s; give it ORDMODE(QORDER) LOGORDER(YES)",
+			controls[0].Name, replies[0].Name)
+	}
+}
