@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
 )
 
 // clients serves the client protocol on every port that is bound.
@@ -25,7 +26,7 @@ type clients struct {
 	log  *zerolog.Logger
 	clk  clock.Clock
 	srv  *fap.Server
-	keys *keys
+	keys *tlsconfig.Keys
 	// plainEverywhere lets passwords come in clear from other machines too.
 	plainEverywhere bool
 	// maxActive and maxChannels are MaxActiveChannels and MaxChannels of qm.ini; 0: no such limit.
@@ -43,7 +44,7 @@ type clients struct {
 type client struct{ user, appl string }
 
 // newClients makes the door of the clients. arrived, if not nil, is called whenever they have sent something.
-func newClients(qm *qmgr.Manager, log *zerolog.Logger, clk clock.Clock, k *keys, arrived func()) *clients {
+func newClients(qm *qmgr.Manager, log *zerolog.Logger, clk clock.Clock, k *tlsconfig.Keys, arrived func()) *clients {
 	c := &clients{qm: qm, log: log, clk: clk, keys: k, inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{},
 		repeats: obs.NewRepeats(func(d time.Duration, f func()) func() bool { return clk.AfterFunc(d, f).Stop })}
 	c.srv = fap.New(c.backend(), fap.Options{Clock: clk, Log: log, Repeats: c.repeats, Arrived: arrived})

@@ -19,22 +19,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
 )
-
-func TestChannelOfSNI(t *testing.T) {
-	for name, want := range map[string]string{
-		"dev2e-app2e-svrconn.chl.mq.ibm.com": "DEV.APP.SVRCONN", // seen from the client of 9.4.1
-		"a1.chl.mq.ibm.com":                  "A1",
-		"61-2f-b.chl.mq.ibm.com":             "a/B",
-		"DEV2E-X.chl.mq.ibm.com":             "DEV.X",
-		"localhost":                          "", ".chl.mq.ibm.com": "", "a_b.chl.mq.ibm.com": "", "-.chl.mq.ibm.com": "",
-	} {
-		got, ok := channelOfSNI(name)
-		if got != want && ok || ok != (want != "") {
-			t.Errorf("%s: %q %v, want %q", name, got, ok, want)
-		}
-	}
-}
 
 func TestCheckTLS(t *testing.T) {
 	st := func(version, suite uint16, cn string) *tls.ConnectionState {
@@ -102,7 +88,7 @@ func doorOf(t *testing.T, commands ...string) (*doorway, string, context.CancelF
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	d := newDoorway(ctx, &clients{qm: qm, log: &log, clk: clock.Real(), keys: &keys{log: &log}}, "L1", l)
+	d := newDoorway(ctx, &clients{qm: qm, log: &log, clk: clock.Real(), keys: &tlsconfig.Keys{Log: &log}}, "L1", l)
 	t.Cleanup(func() {
 		cancel()
 		l.Close()

@@ -203,13 +203,13 @@ func (d *daemon) devText(v *dev) string {
 
 // devKeys uses the keys that a container brings when the queue manager has none of its own.
 func (d *daemon) devKeys(v *dev) error {
-	if d.keys.ring.Load() == nil {
+	if !d.keys.Loaded() {
 		_, label := d.qm.KeyRepository()
-		if err := d.keys.load(containerKeys, label); err != nil {
+		if err := d.keys.Load(containerKeys, label); err != nil {
 			return fmt.Errorf("--dev: %w", err)
 		}
-		d.keys.fallback = containerKeys
+		d.keys.Fallback = containerKeys
 	}
-	v.tls = d.keys.ring.Load() != nil
+	v.tls = d.keys.Loaded()
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
 )
 
 // onePort is a host with a single port, on which one listener is bound at a time.
@@ -54,7 +55,7 @@ func TestDevListener(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				d := &daemon{opt: Options{Name: "QM1", Dev: true}, qm: qm, log: &log, keys: &keys{log: &log, home: o.Dir}}
+				d := &daemon{opt: Options{Name: "QM1", Dev: true}, qm: qm, log: &log, keys: &tlsconfig.Keys{Log: &log, Home: o.Dir}}
 				if start == 0 && script != "" {
 					mustRun(t, qm, script)
 				}

@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -39,7 +40,7 @@ type daemon struct {
 	group     *obs.Group
 	listeners *listeners
 	clients   *clients
-	keys      *keys
+	keys      *tlsconfig.Keys
 	services  *services
 	commands  *commandServer
 	store     store.Store
@@ -131,7 +132,7 @@ func (d *daemon) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.keys = &keys{log: d.log, home: d.dir, pass: cfg.KeyPasswordFile}
+	d.keys = &tlsconfig.Keys{Log: d.log, Home: d.dir, PasswordFile: cfg.KeyPasswordFile}
 	loaded := loading(os.Getenv)
 	d.qm, err = qmgr.Open(d.managerOptions())
 	loaded()

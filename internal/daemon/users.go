@@ -143,4 +143,4 @@ func (h securityHost) Account(name string) auth.Account {
 }
 
 // loadKeys reads keys and certificates from where the queue manager's attributes lead.
-func (d *daemon) loadKeys() error { return d.keys.load(d.qm.KeyRepository()) }
+func (d *daemon) loadKeys() error { return d.keys.Load(d.qm.KeyRepository()) }

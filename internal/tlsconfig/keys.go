@@ -1,4 +1,4 @@
-package daemon
+package tlsconfig
 
 import (
 	"crypto/tls"
@@ -30,24 +30,27 @@ type keyring struct {
 	trust    *x509.CertPool
 }
 
-// keys holds the keyring in force.
-type keys struct {
-	log  *zerolog.Logger
-	home string // keys below it must be readable by their owner alone
-	pass string // file with the password of a PKCS#12 file, "" for none
-	ring atomic.Pointer[keyring]
-	// fallback is read when the place of the queue manager's keys is empty (--dev in a container).
-	fallback string
+// Keys holds the queue manager's key repository. It can be reloaded while in use.
+type Keys struct {
+	Log          *zerolog.Logger
+	Home         string // keys below it must be readable by their owner alone
+	PasswordFile string // file with the password of a PKCS#12 file, "" for none
+	ring         atomic.Pointer[keyring]
+	// Fallback is read when the place of the queue manager's keys is empty (--dev in a container).
+	Fallback string
 }
 
-// load reads what place leads to. Without anything there, there is no keyring, which is no error.
-func (k *keys) load(place, label string) error {
+// Loaded reports whether there is a certificate.
+func (k *Keys) Loaded() bool { return k.ring.Load() != nil }
+
+// Load reads what place leads to. Without anything there, there is no keyring, which is no error.
+func (k *Keys) Load(place, label string) error {
 	r, err := k.read(place)
 	if err != nil {
 		return err
 	}
-	if r == nil && k.fallback != "" {
-		if r, err = k.read(k.fallback); err != nil {
+	if r == nil && k.Fallback != "" {
+		if r, err = k.read(k.Fallback); err != nil {
 			return err
 		}
 	}
@@ -73,7 +76,7 @@ func (r *keyring) choose(label string) {
 	}
 }
 
-func (k *keys) read(place string) (*keyring, error) {
+func (k *Keys) read(place string) (*keyring, error) {
 	if place == "" {
 		return nil, nil
 	}
@@ -104,7 +107,7 @@ func (k *keys) read(place string) (*keyring, error) {
 		return r, nil
 	}
 	if _, serr := os.Stat(stem + ".kdb"); kdb || serr == nil {
-		k.log.Warn().Str(obs.FieldAMQ, "AMQ9657E").Str("file", stem+".kdb").
+		k.Log.Warn().Str(obs.FieldAMQ, "AMQ9657E").Str("file", stem+".kdb").
 			Msgf("key repository %s.kdb is of a form that only the vendor's tools read: export it there to PKCS#12 as %s.p12, or put "+
 				"PEM files into %s, then REFRESH SECURITY TYPE(SSL)", stem, stem, filepath.Dir(stem))
 	}
@@ -122,7 +125,7 @@ func isDir(name string) (bool, error) {
 // readDir reads the PEM files of a directory: LABEL.pem with key and certificates, LABEL.key with LABEL.crt, or
 // LABEL/tls.key with LABEL/tls.crt and LABEL/ca.crt. What is trusted is in trust.pem, trust/ or, where the directory is
 // called keys, in trust/ beside it.
-func (k *keys) readDir(r *keyring, dir string) error {
+func (k *Keys) readDir(r *keyring, dir string) error {
 	list, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -159,7 +162,7 @@ func (k *keys) readDir(r *keyring, dir string) error {
 }
 
 // readPair reads a key with its certificates; files that are not there are no pair.
-func (k *keys) readPair(r *keyring, label, crt, key, ca string) error {
+func (k *Keys) readPair(r *keyring, label, crt, key, ca string) error {
 	keyPEM, err := k.readSecret(key)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -208,12 +211,12 @@ func (r *keyring) add(label string, pair *tls.Certificate) {
 }
 
 // readSecret reads a file with a key. In the queue manager's own directory nobody but its owner may be able to read it.
-func (k *keys) readSecret(name string) ([]byte, error) {
+func (k *Keys) readSecret(name string) ([]byte, error) {
 	st, err := os.Stat(name)
 	if err != nil {
 		return nil, err
 	}
-	if rel, err := filepath.Rel(k.home, name); err == nil && filepath.IsLocal(rel) && st.Mode().Perm()&0o077 != 0 {
+	if rel, err := filepath.Rel(k.Home, name); err == nil && filepath.IsLocal(rel) && st.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("%s can be read by others than its owner: chmod 600 it", name)
 	}
 	return os.ReadFile(name)
@@ -258,7 +261,7 @@ func (r *keyring) trustFile(name string) error {
 }
 
 // readPKCS12 reads a key with its chain; the label is the file's name.
-func (k *keys) readPKCS12(r *keyring, name string) error {
+func (k *Keys) readPKCS12(r *keyring, name string) error {
 	b, err := k.readSecret(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -267,8 +270,8 @@ func (k *keys) readPKCS12(r *keyring, name string) error {
 		return err
 	}
 	password := ""
-	if k.pass != "" {
-		p, err := os.ReadFile(k.pass)
+	if k.PasswordFile != "" {
+		p, err := os.ReadFile(k.PasswordFile)
 		if err != nil {
 			return fmt.Errorf("qm.ini: SSL: KeyPasswordFile: %w", err)
 		}
