@@ -1,0 +1,206 @@
+package testnet
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+// ClientChannel is the server-connection channel through which tests connect as an administrator.
+const ClientChannel = "TESTNET"
+
+// Options configure a Node.
+type Options struct {
+	Process bool     // run in a child process; the package's TestMain must call Main
+	INI     string   // contents of qm.ini
+	Env     []string // added to the child's environment
+	DataDir string   // a data directory that already holds the queue manager; blank creates one
+}
+
+// Node is a queue manager. Its address and data survive restarts. Methods that return no error fail the test and belong
+// on the test's goroutine.
+type Node struct {
+	Name, Addr, DataDir string
+
+	t          testing.TB
+	opt        Options
+	log        logBuffer
+	client     *http.Client
+	configured bool
+
+	process *os.Process // nil in-process
+	stop    func()      // nil while the node is down
+	exited  chan error
+}
+
+// New creates a queue manager without starting it.
+func New(t testing.TB, name string, o Options) *Node {
+	t.Helper()
+	n := &Node{Name: name, Addr: FreeAddr(t), DataDir: o.DataDir, t: t, opt: o}
+	if n.DataDir == "" {
+		n.DataDir = t.TempDir()
+		_, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: n.DataDir, Name: name})
+		n.check(err)
+	}
+	ini := "Log:\n SegmentSize=4M\n" + o.INI
+	n.check(os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte(ini), 0o600))
+	n.client = &http.Client{Timeout: 2 * Timeout, Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return paths.DialUnix(ctx, paths.Socket(n.DataDir, name))
+		}}}
+	t.Cleanup(n.cleanup)
+	return n
+}
+
+// Start creates and starts a queue manager.
+func Start(t testing.TB, name string, o Options) *Node {
+	t.Helper()
+	n := New(t, name, o)
+	n.Start()
+	return n
+}
+
+func (n *Node) cleanup() {
+	if log := n.Log(); n.t.Failed() {
+		n.t.Logf("end of the log of %s:\n%s", n.Name, log[max(0, len(log)-3000):])
+	}
+	if n.opt.Process {
+		n.Kill()
+	}
+	n.Stop()
+}
+
+func (n *Node) check(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatalf("%s: %v", n.Name, err)
+	}
+}
+
+// Dir returns the queue manager's directory.
+func (n *Node) Dir() string { return paths.Dir(n.DataDir, n.Name) }
+
+// ConnName returns the listener's address as a CONNAME.
+func (n *Node) ConnName() string { return ConnName(n.Addr) }
+
+// HTTP returns a client of the admin socket. The host in URLs is ignored.
+func (n *Node) HTTP() *http.Client { return n.client }
+
+// Running reports whether the node was started and not stopped or killed since.
+func (n *Node) Running() bool { return n.stop != nil }
+
+// Start starts the queue manager, if it is down, and waits until it accepts work.
+func (n *Node) Start() {
+	n.t.Helper()
+	if n.Running() {
+		return
+	}
+	ready := make(chan struct{})
+	n.exited = make(chan error, 1)
+	if n.opt.Process {
+		n.spawn(ready)
+	} else {
+		ctx, cancel := context.WithCancel(context.Background())
+		n.stop = cancel
+		go func() { n.exited <- serve(ctx, n.Name, n.DataDir, n.Addr, &n.log, func() { close(ready) }) }()
+	}
+	select {
+	case <-ready:
+	case err := <-n.exited:
+		n.stop = nil
+		n.t.Fatalf("%s did not start: %v", n.Name, err)
+	case <-time.After(Timeout):
+		n.t.Fatalf("%s did not start in time", n.Name)
+	}
+	if !n.configured {
+		n.configure()
+	}
+}
+
+func serve(ctx context.Context, name, dataDir, addr string, log io.Writer, ready func()) error {
+	return daemon.Run(ctx, daemon.Options{Name: name, DataDir: dataDir, Listen: addr, Log: log, LogLevel: zerolog.InfoLevel, Ready: ready})
+}
+
+// configure defines the dead-letter queue and ClientChannel.
+func (n *Node) configure() {
+	n.t.Helper()
+	name := strconv.Itoa(os.Getuid())
+	if u, err := user.LookupId(name); err == nil {
+		name = u.Username
+	}
+	n.MQSC(`DEFINE QLOCAL(DLQ) REPLACE
+DEFINE CHANNEL(%[1]s) CHLTYPE(SVRCONN) MCAUSER('%[2]s') MAXMSGL(104857600) REPLACE
+SET CHLAUTH(%[1]s) TYPE(BLOCKUSER) USERLIST('no-such-user') ACTION(REPLACE)
+ALTER QMGR DEADQ(DLQ) CONNAUTH(' ')
+REFRESH SECURITY TYPE(CONNAUTH)`, ClientChannel, name)
+	n.configured = true
+}
+
+// Stop shuts the queue manager down as endmqm -i does.
+func (n *Node) Stop() {
+	n.t.Helper()
+	if !n.Running() {
+		return
+	}
+	n.stop()
+	n.stop = nil
+	select {
+	case err := <-n.exited:
+		n.check(err)
+	case <-time.After(Timeout):
+		n.t.Fatalf("%s did not stop in time", n.Name)
+	}
+}
+
+// Restart stops and starts the queue manager.
+func (n *Node) Restart() {
+	n.t.Helper()
+	n.Stop()
+	n.Start()
+}
+
+// Log returns the JSON log of all runs so far.
+func (n *Node) Log() string {
+	n.log.mu.Lock()
+	defer n.log.mu.Unlock()
+	return n.log.text.String()
+}
+
+// WaitLog waits for a log entry that contains all the texts.
+func (n *Node) WaitLog(texts ...string) {
+	n.t.Helper()
+	Eventually(n.t, fmt.Sprintf("%q in the log of %s", texts, n.Name), func() bool {
+		return slices.ContainsFunc(strings.Split(n.Log(), "\n"), func(line string) bool { return containsAll(line, texts) })
+	})
+}
+
+func containsAll(s string, texts []string) bool {
+	return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(s, text) })
+}
+
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}

@@ -1,0 +1,86 @@
+package testnet
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+)
+
+// childFlag makes the test binary run a queue manager. Without Main, the binary rejects it as an unknown flag.
+const childFlag = "-testnet.node"
+
+// forking is held while a child process is started.
+var forking sync.Mutex
+
+// Main runs the tests, or a queue manager if this process is the child of a Node.
+func Main(m *testing.M) {
+	RunChild()
+	os.Exit(m.Run())
+}
+
+// RunChild runs a queue manager and exits if this process is the child of a Node. It is for a TestMain that cannot
+// call Main.
+func RunChild() {
+	if len(os.Args) != 5 || os.Args[1] != childFlag {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin) // ends with Node.Stop or with the parent
+		cancel()
+	}()
+	if err := serve(ctx, os.Args[2], os.Args[3], os.Args[4], os.Stderr, func() { fmt.Println("ready") }); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+func (n *Node) spawn(ready chan<- struct{}) {
+	n.t.Helper()
+	self, err := os.Executable()
+	n.check(err)
+	cmd := exec.Command(self, childFlag, n.Name, n.DataDir, n.Addr)
+	cmd.Env, cmd.Stderr = append(os.Environ(), n.opt.Env...), &n.log
+	stdin, err := cmd.StdinPipe()
+	n.check(err)
+	stdout, err := cmd.StdoutPipe()
+	n.check(err)
+	forking.Lock()
+	defer forking.Unlock()
+	n.check(cmd.Start())
+	n.process, n.stop = cmd.Process, func() { stdin.Close() }
+	go func() {
+		if bufio.NewScanner(stdout).Scan() {
+			close(ready)
+		}
+		n.exited <- cmd.Wait()
+	}()
+}
+
+// Signal sends a signal to the node's process.
+func (n *Node) Signal(sig os.Signal) {
+	n.t.Helper()
+	if n.process == nil {
+		n.t.Fatalf("%s has no process: set Options.Process", n.Name)
+	}
+	if err := n.process.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
+		n.check(err)
+	}
+}
+
+// Kill ends the node's process with SIGKILL and waits until it is gone.
+func (n *Node) Kill() {
+	n.t.Helper()
+	if n.Running() {
+		n.Signal(os.Kill)
+		<-n.exited
+		n.stop = nil
+	}
+}

@@ -1,0 +1,104 @@
+// Package testnet runs networks of queue managers on loopback for tests. A Node is a complete daemon, in the test
+// process or in a child process that can be killed. A Link is a TCP proxy that can be cut.
+package testnet
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Timeout bounds every wait. It is generous, so that tests pass on an overloaded machine.
+const Timeout = 60 * time.Second
+
+// poll reports whether cond became true within Timeout.
+func poll(cond func() bool) bool {
+	deadline := time.Now().Add(Timeout)
+	for pause := time.Millisecond; !cond(); pause = min(2*pause, 50*time.Millisecond) {
+		if time.Now().After(deadline) {
+			return false
+		}
+		time.Sleep(pause)
+	}
+	return true
+}
+
+// Eventually fails the test unless cond becomes true within Timeout.
+func Eventually(t testing.TB, what string, cond func() bool) {
+	t.Helper()
+	if !poll(cond) {
+		t.Fatalf("timed out waiting for %s", what)
+	}
+}
+
+// Rounds returns full if QMGRD_BUDGET is crash or release, and quick otherwise.
+func Rounds(t testing.TB, quick, full int) int {
+	t.Helper()
+	switch v := os.Getenv("QMGRD_BUDGET"); v {
+	case "crash", "release":
+		return full
+	case "", "test":
+	default:
+		t.Fatalf("QMGRD_BUDGET=%s: use test, crash or release", v)
+	}
+	return quick
+}
+
+// Rand returns a generator seeded from QMGRD_SEED, or with 1.
+func Rand(t testing.TB) *rand.Rand {
+	t.Helper()
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("QMGRD_SEED"), "1"), 10, 64)
+	if err != nil {
+		t.Fatalf("QMGRD_SEED: %v", err)
+	}
+	t.Logf("QMGRD_SEED=%d", seed)
+	return rand.New(rand.NewPCG(seed, 0))
+}
+
+// FreeAddr reserves a loopback address until the test ends. The port is below the ephemeral range, so no outbound
+// connection takes it while a node is down, and a UDP socket of the same number keeps other tests from choosing it.
+func FreeAddr(t testing.TB) string {
+	t.Helper()
+	for range 1000 {
+		addr := "127.0.0.1:" + strconv.Itoa(20000+rand.IntN(12000))
+		claim, err := net.ListenPacket("udp", addr)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { claim.Close() })
+		if bindable(addr) {
+			return addr
+		}
+	}
+	t.Fatal("no free loopback port")
+	return ""
+}
+
+func bindable(addr string) bool {
+	// A child forked meanwhile would hold the port until it executes.
+	forking.Lock()
+	defer forking.Unlock()
+	l, err := net.Listen("tcp", addr)
+	return err == nil && l.Close() == nil
+}
+
+// ConnName converts host:port to host(port).
+func ConnName(addr string) string { return strings.Replace(addr, ":", "(", 1) + ")" }
+
+// Channel defines a triggered sender FROM.TO with transmission queue TO, and its receiver. senderAttrs are further MQSC
+// attributes of the sender. The channel runs through the returned link.
+func Channel(from, to *Node, senderAttrs string) *Link {
+	from.t.Helper()
+	l := NewLink(from.t, to.Addr)
+	name := from.Name + "." + to.Name
+	to.MQSC("DEFINE CHANNEL(%s) CHLTYPE(RCVR)", name)
+	from.MQSC(`DEFINE QLOCAL(%[2]s) USAGE(XMITQ) MAXDEPTH(999999) TRIGGER TRIGDATA(%[1]s) INITQ(SYSTEM.CHANNEL.INITQ)
+DEFINE CHANNEL(%[1]s) CHLTYPE(SDR) XMITQ(%[2]s) CONNAME('%[3]s') SHORTTMR(1) SHORTRTY(999999)
+ALTER CHANNEL(%[1]s) CHLTYPE(SDR) %[4]s`, name, to.Name, l.ConnName(), senderAttrs)
+	return l
+}
