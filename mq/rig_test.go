@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
@@ -41,7 +42,7 @@ func startServer(set func(*fap.Instance), wrap func(net.Listener) net.Listener, 
 
 func startOn(st store.Store, set func(*fap.Instance), wrap func(net.Listener) net.Listener, commands ...string) (*server, error) {
 	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Dir: "memory", Store: st, Clock: clock.Real(), Log: &log, User: "root"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: "memory", Store: st, Clock: clock.Real(), Log: &log, User: "root"}
 	if err := qmgr.Create(o); err != nil {
 		return nil, err
 	}

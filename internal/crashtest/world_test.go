@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -55,7 +56,7 @@ func openWorldWith(fsys vfs.FS, dir string, segment int64) (*world, error) {
 		return nil, err
 	}
 	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Store: st, Clock: clk, Log: &log, User: "root", Version: "test"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clk, Log: &log, User: "root", Version: "test"}
 	m, err := qmgr.Open(o)
 	if err != nil && strings.Contains(err.Error(), "create it first") {
 		if err = qmgr.Create(o); err == nil {

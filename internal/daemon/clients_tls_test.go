@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
@@ -72,7 +73,7 @@ func TestCheckTLS(t *testing.T) {
 func doorOf(t *testing.T, commands ...string) (*doorway, string, context.CancelFunc) {
 	t.Helper()
 	log := zerolog.New(io.Discard)
-	o := qmgr.Options{Name: "QM1", Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "x"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "x"}
 	if err := qmgr.Create(o); err != nil {
 		t.Fatal(err)
 	}

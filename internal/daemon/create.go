@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sys/unix"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -164,7 +165,7 @@ func withStore(dir string, fn func(qmgr.Options) (int, error), name string) (int
 	}
 	log := zerolog.Nop()
 	who, group := account()
-	n, err := fn(qmgr.Options{Name: name, Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: who, Group: group,
+	n, err := fn(qmgr.Options{Name: name, Commands: admin.Commands(), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: who, Group: group,
 		Version: Version})
 	if cerr := st.Close(store.Immediate, func(store.QID) bool { return false }); !errors.Is(cerr, store.ErrClosed) {
 		err = errors.Join(err, cerr)

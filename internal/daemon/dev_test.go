@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -45,7 +46,7 @@ func TestDevListener(t *testing.T) {
 					t.Fatal(err)
 				}
 				host := &onePort{}
-				o := qmgr.Options{Name: "QM1", Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: "x", Listeners: host}
+				o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: "x", Listeners: host}
 				if start == 0 {
 					if err := qmgr.Create(o); err != nil {
 						t.Fatal(err)

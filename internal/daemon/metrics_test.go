@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -22,7 +23,7 @@ func TestContainerMetrics(t *testing.T) {
 	var text strings.Builder
 	log, quiet := zerolog.New(&text), zerolog.Nop()
 	st := store.OpenMem()
-	o := qmgr.Options{Name: "QM1", Store: st, Clock: clock.Real(), Log: &quiet, User: "x"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clock.Real(), Log: &quiet, User: "x"}
 	if err := qmgr.Create(o); err != nil {
 		t.Fatal(err)
 	}

@@ -134,7 +134,7 @@ func (d *daemon) start(ctx context.Context) error {
 	}
 	d.keys = &tlsconfig.Keys{Log: d.log, Home: d.dir, PasswordFile: cfg.KeyPasswordFile}
 	loaded := loading(os.Getenv)
-	d.qm, err = qmgr.Open(d.managerOptions())
+	d.qm, err = d.openManager()
 	loaded()
 	if err != nil {
 		return err

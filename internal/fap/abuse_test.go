@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -20,7 +20,7 @@ import (
 
 // asked is a backend that notes the users of the MQCONNs.
 type asked struct {
-	*memory.Manager
+	*faptest.Manager
 	mu   sync.Mutex
 	user []string
 }
@@ -58,7 +58,7 @@ func (p *peer) write(b []byte) {
 
 // TestOneUser: the user id that a client tells first is that of its socket, whatever comes while it connects.
 func TestOneUser(t *testing.T) {
-	b := &asked{Manager: memory.New("QM1", "Q1")}
+	b := &asked{Manager: faptest.New("QM1", "Q1")}
 	s := start(t, nil, b, nil)
 	for range 20 {
 		p := s.dial(t)
@@ -100,7 +100,7 @@ func TestUnreadAnswers(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := start(t, memory.New("QM1", "Q1"), nil, nil)
+			s := start(t, faptest.New("QM1", "Q1"), nil, nil)
 			p := s.dial(t)
 			p.negotiate(firstID())
 			limit := 16 << 10
@@ -129,7 +129,7 @@ func notifyNobody(p *peer) []byte {
 
 // TestPartsOfNothing: parts are taken of conversations that there are.
 func TestPartsOfNothing(t *testing.T) {
-	s := start(t, memory.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
 	part := func(p *peer, ty wire.Type, conv uint32) []byte {
 		h := p.header(ty, conv, 0, wire.FlagFirst)
 		h.Magic = wire.TSHM
@@ -183,7 +183,7 @@ func (p *peer) segments(conv uint32, hobj int32, n int) [][]byte {
 // TestLargeAtOnce: each conversation has its own room for a large message, and what one has left unfinished does not count when
 // it has ended.
 func TestLargeAtOnce(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	s := start(t, m, nil, nil)
 	p := s.client(t)
 	p.startConv(3)
@@ -235,7 +235,7 @@ func TestLargeAtOnce(t *testing.T) {
 
 // TestRefusals: no socket is for trying passwords.
 func TestRefusals(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	m.Users = map[string]string{"app": "right"}
 	s := start(t, m, nil, nil)
 	p := s.dial(t)
@@ -253,7 +253,7 @@ func TestRefusals(t *testing.T) {
 
 // slow is a backend whose connections end, commit and wait as the test wants.
 type slow struct {
-	*memory.Manager
+	*faptest.Manager
 	breaks, commits chan struct{} // not nil: hold up Break and Commit until closed
 	waits           *fakeWait     // not nil: of gets
 }
@@ -311,7 +311,7 @@ func (w *fakeWait) Cancel()                                       { w.cancelled.
 
 // TestConversationsThatEnd: who starts and ends conversations faster than they clean up is held up.
 func TestConversationsThatEnd(t *testing.T) {
-	b := &slow{Manager: memory.New("QM1", "Q1"), breaks: make(chan struct{})}
+	b := &slow{Manager: faptest.New("QM1", "Q1"), breaks: make(chan struct{})}
 	b.Instance.ShareCnv = 2
 	p := start(t, nil, b, nil).client(t)
 	for range 2 {
@@ -328,7 +328,7 @@ func TestConversationsThatEnd(t *testing.T) {
 
 // TestEarlyWake: NOTIFY for a get that has arrived and not begun ends it when it begins.
 func TestEarlyWake(t *testing.T) {
-	b := &slow{Manager: memory.New("QM1", "Q1"), commits: make(chan struct{}), waits: &fakeWait{}}
+	b := &slow{Manager: faptest.New("QM1", "Q1"), commits: make(chan struct{}), waits: &fakeWait{}}
 	p := start(t, nil, b, nil).client(t)
 	p.startConv(3)
 	conn := p.connect(3)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -39,7 +39,7 @@ func (w promptWait) Get(hobj int32, md *mqi.MD, gmo *mqi.GMO, max int) ([]byte, 
 
 // TestConnectedAgain: a conversation may connect again after MQDISC, and its gets are those of the new connection.
 func TestConnectedAgain(t *testing.T) {
-	p := start(t, nil, wrapped{memory.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &promptConn{Conn: c} }}, nil).client(t)
+	p := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &promptConn{Conn: c} }}, nil).client(t)
 	for range 2 {
 		q := p.open(1, "Q1")
 		p.call(wire.MQPUT, 1, q, newPut("m", 0))
@@ -70,7 +70,7 @@ func (c *unclosedConn) Close(ctx context.Context, hobj, options int32) error {
 
 // TestNotClosed: an MQCLOSE that fails ends what was asked for, and no more: the next request may refer to its selection.
 func TestNotClosed(t *testing.T) {
-	p := start(t, nil, wrapped{memory.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &unclosedConn{Conn: c} }}, nil).client(t)
+	p := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &unclosedConn{Conn: c} }}, nil).client(t)
 	in, out := p.open(1, "Q1"), p.open(1, "Q1")
 	p.request(1, in, wire.ReqSelection, mqi.MQGMO_NO_SYNCPOINT, 1, 0, false)
 	close := func() int32 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -16,7 +16,7 @@ import (
 type reading struct {
 	*peer
 	clk    *clock.Fake
-	m      *memory.Manager
+	m      *faptest.Manager
 	q      int32
 	seen   int32
 	size   int32 // of what it has not reported
@@ -26,7 +26,7 @@ type reading struct {
 const aheadWindow = 100_000
 
 func startReading(t *testing.T, options int32) *reading {
-	m := memory.New("QM1", "Q1", "Q2")
+	m := faptest.New("QM1", "Q1", "Q2")
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	p := start(t, m, nil, clk).client(t)
 	return &reading{peer: p, clk: clk, m: m, q: p.open(1, "Q1"), option: options}
@@ -242,7 +242,7 @@ func TestReadAheadToldBeside(t *testing.T) {
 // Who has taken no notice, and waits, can still be woken.
 func TestReadAheadToldWake(t *testing.T) {
 	for _, waiter := range []bool{false, true} {
-		b := &slow{Manager: memory.New("QM1", "Q1")}
+		b := &slow{Manager: faptest.New("QM1", "Q1")}
 		if waiter {
 			b.waits = &fakeWait{held: true}
 		}
@@ -276,7 +276,7 @@ func TestReadAheadToldWake(t *testing.T) {
 
 // It is told again also while an MQGET waits.
 func TestReadAheadToldWhileMQGET(t *testing.T) {
-	b := &slow{Manager: memory.New("QM1", "Q1", "Q2"), waits: &fakeWait{held: true}}
+	b := &slow{Manager: faptest.New("QM1", "Q1", "Q2"), waits: &fakeWait{held: true}}
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	p := start(t, nil, b, clk).client(t)
 	r := &reading{peer: p, clk: clk, m: b.Manager, q: p.open(1, "Q1")}
@@ -406,7 +406,7 @@ func (r *reading) inhibit(q *peer, hobj, value int32) {
 // A get that waits ends when its queue gives nothing any more. The window is closed then, since a client that takes it for open asks
 // for nothing, and would wait in silence until its time is up; the next get hears the reason at once, or has its message.
 func TestReadAheadInhibited(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	s := start(t, m, nil, clk)
 	p, other := s.client(t), s.client(t)
@@ -448,7 +448,7 @@ func TestReadAheadInhibited(t *testing.T) {
 
 // So it is without read ahead.
 func TestStreamedInhibited(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	s := start(t, m, nil, clk)
 	p, other := s.client(t), s.client(t)
@@ -489,7 +489,7 @@ func (c *stoppableConn) Get(ctx context.Context, hobj int32, md *mqi.MD, gmo *mq
 func TestStreamedStopped(t *testing.T) {
 	for _, listener := range []bool{false, true} {
 		stop := make(chan struct{})
-		p := start(t, nil, wrapped{memory.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &stoppableConn{c, stop} }}, nil).client(t)
+		p := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &stoppableConn{c, stop} }}, nil).client(t)
 		p.startConv(3)
 		p.connect(3)
 		q := p.open(3, "Q1")

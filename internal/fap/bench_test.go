@@ -5,14 +5,14 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 )
 
 // TestIdleMemory: what a connected client that does nothing costs. 10,000 of them must fit into 300 MiB.
 func TestIdleMemory(t *testing.T) {
 	const clients, most = 400, 30 << 10
-	s := start(t, memory.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
 	used := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
@@ -33,7 +33,7 @@ func TestIdleMemory(t *testing.T) {
 
 // BenchmarkPutGet is one client that puts 1 KiB and gets it, with queues in memory: the price of the protocol.
 func BenchmarkPutGet(b *testing.B) {
-	s := start(b, memory.New("QM1", "Q1"), nil, nil)
+	s := start(b, faptest.New("QM1", "Q1"), nil, nil)
 	put, get := newPut(string(make([]byte, 1024)), 0), newGet(0, 0)
 	p := s.client(b)
 	q := p.open(1, "Q1")

@@ -12,7 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/fap/wire/wiretest"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -76,7 +76,7 @@ func FuzzSession(f *testing.F) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			fap.Serve(ctx, l, memory.New("QM1", "Q1"), fap.Options{Log: &logger})
+			fap.Serve(ctx, l, faptest.New("QM1", "Q1"), fap.Options{Log: &logger})
 		}()
 		p := &peer{t: t, nc: client, order: wire.Big, ccsid: 819, asm: wire.Assembler{Max: 1 << 20}}
 		client.SetDeadline(time.Now().Add(10 * time.Second))

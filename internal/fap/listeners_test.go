@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 )
 
 // Serve of a listener that is closed returns when its own sockets have ended; those of other listeners go on.
 func TestServeEndsAlone(t *testing.T) {
-	s := startWith(t, memory.New("QM1", "Q1"), fap.Options{}, nil)
+	s := startWith(t, faptest.New("QM1", "Q1"), fap.Options{}, nil)
 	first := s.dial(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

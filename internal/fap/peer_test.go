@@ -15,7 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -52,7 +52,7 @@ func (s *syncBuffer) String() string {
 
 // wrapped is a backend whose connections are those of a manager, wrapped.
 type wrapped struct {
-	*memory.Manager
+	*faptest.Manager
 	wrap func(fap.Conn) fap.Conn
 }
 
@@ -62,7 +62,7 @@ func (b wrapped) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, e
 }
 
 // start serves m, or b if that is not nil, until the test ends.
-func start(t testing.TB, m *memory.Manager, b fap.Backend, clk clock.Clock) *server {
+func start(t testing.TB, m *faptest.Manager, b fap.Backend, clk clock.Clock) *server {
 	t.Helper()
 	if b == nil {
 		b = m

@@ -5,14 +5,14 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // TestReconnect: clients that asked for automatic reconnection lose their connection without a word, others keep it.
 func TestReconnect(t *testing.T) {
-	s := start(t, memory.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
 	stays, goes := s.client(t), s.dial(t)
 	goes.negotiate(firstID())
 	a, _ := goes.call(wire.MQCONN, 1, 0, &wire.Conn{QMgr: "QM1", ApplName: "test", ApplType: 28, Version: 4,
@@ -61,7 +61,7 @@ func (c *xaConn) SubRequest(context.Context, int32, int32, *mqi.SRO) error { ret
 
 // xaBackend gives every client the same xaConn.
 type xaBackend struct {
-	*memory.Manager
+	*faptest.Manager
 	conn *xaConn
 }
 
@@ -73,7 +73,7 @@ func (b *xaBackend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn
 
 // TestXA: XA verbs reach the connection with branch and flags, and their return values come back in the header.
 func TestXA(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	b := &xaBackend{Manager: m, conn: &xaConn{}}
 	p := start(t, m, b, nil).client(t)
 	call := func(verb wire.Type, flags int32, body wire.Body) (wire.API, wire.Body) {
@@ -107,7 +107,7 @@ func TestXA(t *testing.T) {
 
 // TestXANotOffered: a connection without two-phase units answers XAER_PROTO.
 func TestXANotOffered(t *testing.T) {
-	p := start(t, memory.New("QM1", "Q1"), nil, nil).client(t)
+	p := start(t, faptest.New("QM1", "Q1"), nil, nil).client(t)
 	p.sendH(p.header(wire.XAOpen, 1, 0, 0), wire.API{}, &wire.XAInfo{Info: "QM1"})
 	if _, a, _ := p.want(wire.XAOpen + wire.ReplyOffset); a.CompCode != -6 {
 		t.Errorf("%+v", a)
@@ -117,7 +117,7 @@ func TestXANotOffered(t *testing.T) {
 // TestSubscribeAgain: the reply to a subscribe verb has the strings with which a client subscribes again, and RESUME beside ALTER
 // means resume.
 func TestSubscribeAgain(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	b := &xaBackend{Manager: m, conn: &xaConn{}}
 	p := start(t, m, b, nil).client(t)
 	sd := mqi.DefaultSD()

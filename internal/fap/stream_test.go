@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -73,7 +73,7 @@ func (p *peer) stopped(conv uint32, value int32) {
 // TestListener is the flow of facts/fap.md 6.4, MessageListener.
 func TestListener(t *testing.T) {
 	const options = mqi.MQGMO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	p := start(t, m, nil, nil).client(t)
 	p.startConv(3)
 	p.connect(3)
@@ -113,7 +113,7 @@ func TestListener(t *testing.T) {
 // TestListenerTold: a listener is told, once, that its queue is GET(DISABLED), and that it is not any more. The client repeats its
 // request then, before or after the message that answers the first one: it is sent one message all the same.
 func TestListenerTold(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	s := start(t, m, nil, nil)
 	p, putter := s.client(t), s.client(t)
 	q, other := p.open(1, "Q1"), putter.open(1, "Q1")
@@ -171,7 +171,7 @@ func TestListenerTold(t *testing.T) {
 
 // TestStreamedGet is a synchronous get at level 12: the client keeps the time, and asks once more at its end.
 func TestStreamedGet(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	m.Instance.Level = 12
 	p := start(t, m, nil, nil).client(t)
 	p.startConv(3)
@@ -209,7 +209,7 @@ func TestStreamedGet(t *testing.T) {
 
 // TestStreamedReasons: how a streamed get learns of anything but a message.
 func TestStreamedReasons(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	s := start(t, m, nil, nil)
 	p := s.client(t)
 	p.startConv(3)
@@ -279,7 +279,7 @@ func TestStreamedReasons(t *testing.T) {
 
 // TestReadAhead: messages are sent up to the size of the window, and go on when the client has read.
 func TestReadAhead(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	p := start(t, m, nil, nil).client(t)
 	q := p.open(1, "Q1")
 	for i := 0; i < 6; i++ {
@@ -305,7 +305,7 @@ func TestReadAhead(t *testing.T) {
 // whatever way the client then asks for what it has, nothing comes twice and nothing is lost.
 func TestReadAheadLarge(t *testing.T) {
 	for name, options := range map[string]int32{"": 0, "accepting a cut": mqi.MQGMO_ACCEPT_TRUNCATED_MSG} {
-		m := memory.New("QM1", "Q1")
+		m := faptest.New("QM1", "Q1")
 		p := start(t, m, nil, nil).client(t)
 		q := p.open(1, "Q1")
 		for i := range 4 {
@@ -339,7 +339,7 @@ func TestReadAheadLarge(t *testing.T) {
 
 // TestLargeStreamed: a message of a stream that is longer than a segment has a fixed part in each.
 func TestLargeStreamed(t *testing.T) {
-	p := start(t, memory.New("QM1", "Q1"), nil, nil).client(t)
+	p := start(t, faptest.New("QM1", "Q1"), nil, nil).client(t)
 	q := p.open(1, "Q1")
 	data := make([]byte, 100_000)
 	for i := range data {
@@ -372,7 +372,7 @@ func TestLargeStreamed(t *testing.T) {
 
 // TestAsyncPut: puts without an answer are counted, and MQSTAT tells the first that failed.
 func TestAsyncPut(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	m.Instance.MaxMsg = 4000
 	p := start(t, m, nil, nil).client(t)
 	q := p.open(1, "Q1")
@@ -411,7 +411,7 @@ func TestAsyncPut(t *testing.T) {
 
 // TestWindowOutlivesNotify: the end of a get that waits ends no window: messages go on without being asked for.
 func TestWindowOutlivesNotify(t *testing.T) {
-	s := start(t, memory.New("QM1", "Q1", "Q2"), nil, nil)
+	s := start(t, faptest.New("QM1", "Q1", "Q2"), nil, nil)
 	p, putter := s.client(t), s.client(t)
 	p.startConv(3)
 	conn := p.connect(3)
@@ -443,7 +443,7 @@ func TestWindowOutlivesNotify(t *testing.T) {
 
 // What is asked for on handles that are not open is not kept: a client could have any number of them.
 func TestRequestsOfNoHandle(t *testing.T) {
-	m := memory.New("QM1", "Q1")
+	m := faptest.New("QM1", "Q1")
 	s := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return watched{c} }}, nil)
 	p := s.client(t)
 	q := p.open(1, "Q1")

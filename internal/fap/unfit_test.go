@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -34,7 +34,7 @@ func (unfitWait) Get(int32, *mqi.MD, *mqi.GMO, int) ([]byte, int, fap.WaitState,
 // TestUnfitRequest: a request whose gets need the conversation's goroutine is served too when that goroutine, and not the reader, is
 // the first to see it, since it is still at the call before.
 func TestUnfitRequest(t *testing.T) {
-	m, closes := memory.New("QM1", "Q1"), make(chan struct{})
+	m, closes := faptest.New("QM1", "Q1"), make(chan struct{})
 	p := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return unfitConn{c, closes} }}, nil).client(t)
 	p.startConv(3)
 	p.connect(3)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -52,7 +53,7 @@ func newServerRig(t *testing.T) *serverRig {
 	t.Helper()
 	r := &serverRig{t: t}
 	log := zerolog.New(&r.log)
-	o := qmgr.Options{Name: "QM1", Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "mqm"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "mqm"}
 	if err := qmgr.Create(o); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/export"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -151,7 +152,7 @@ func TestEveryCommandByBothForms(t *testing.T) {
 func exported(t *testing.T, m *qmgr.Manager) string {
 	t.Helper()
 	var b strings.Builder
-	if err := m.Export(&b, qmgr.ExportOptions{}); err != nil {
+	if err := export.Write(m, &b, export.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	_, text, _ := strings.Cut(b.String(), "\n")

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 const accountingQueue = "SYSTEM.ADMIN.ACCOUNTING.QUEUE"
@@ -76,7 +77,7 @@ func (c *Conn) account(q *Queue, verbs, onQueue bool, d *deed) {
 
 // overdue reports whether the account has lasted for ACCTINT: it is written then, though the connection goes on.
 func (a *account) overdue(cfg *eventCfg, now time.Time) bool {
-	return now.Sub(a.since) >= time.Duration(numAttr(cfg.def, "ACCTINT", 1800))*time.Second
+	return now.Sub(a.since) >= time.Duration(objdef.NumAttr(cfg.def, "ACCTINT", 1800))*time.Second
 }
 
 // writeAccount puts the accounting messages of a connection; how it ended is MQDISCONNECT_*, -1 when it goes on.
@@ -110,14 +111,14 @@ func (c *Conn) accountParams(a *account, how int32, now time.Time) []mqi.CFParam
 		mqi.CFString(mqi.MQCACF_APPL_NAME, c.opt.ApplName),
 		mqi.CFInt(mqi.MQIACF_PROCESS_ID, int32(c.opt.PID)), mqi.CFInt(mqi.MQIACF_THREAD_ID, int32(c.opt.TID)),
 		mqi.CFString(mqi.MQCACF_USER_IDENTIFIER, contextUser(c.who.User)),
-		mqi.CFString(mqi.MQCAMO_CONN_DATE, mqDate(c.born)), mqi.CFString(mqi.MQCAMO_CONN_TIME, mqTime(c.born)),
+		mqi.CFString(mqi.MQCAMO_CONN_DATE, objdef.MQDate(c.born)), mqi.CFString(mqi.MQCAMO_CONN_TIME, objdef.MQTime(c.born)),
 	}
 	if c.opt.Channel != "" {
 		p = append(p, mqi.CFString(mqi.MQCACH_CONNECTION_NAME, c.opt.ConnName),
 			mqi.CFString(mqi.MQCACH_CHANNEL_NAME, c.opt.Channel))
 	}
 	if how >= 0 {
-		p = append(p, mqi.CFString(mqi.MQCAMO_DISC_DATE, mqDate(now)), mqi.CFString(mqi.MQCAMO_DISC_TIME, mqTime(now)),
+		p = append(p, mqi.CFString(mqi.MQCAMO_DISC_DATE, objdef.MQDate(now)), mqi.CFString(mqi.MQCAMO_DISC_TIME, objdef.MQTime(now)),
 			mqi.CFInt(mqi.MQIAMO_DISC_TYPE, how))
 	}
 	return p
@@ -128,7 +129,7 @@ func accountingOf(q *Queue, c *queueCounts) mqi.CFParam {
 	p := queueNamed(q)
 	stamp := func(date, tod int32, t time.Time) {
 		if !t.IsZero() {
-			p = append(p, mqi.CFString(date, mqDate(t)), mqi.CFString(tod, mqTime(t)))
+			p = append(p, mqi.CFString(date, objdef.MQDate(t)), mqi.CFString(tod, objdef.MQTime(t)))
 		}
 	}
 	stamp(mqi.MQCAMO_OPEN_DATE, mqi.MQCAMO_OPEN_TIME, c.opened)

@@ -166,7 +166,7 @@ func TestLookAgainAhead(t *testing.T) {
 	if _, err := r.putBy("Q", "a", notPers); err != nil || len(x.got) != 1 {
 		t.Fatal(x.got, err)
 	}
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	q.under(q.serveExpired)
 	if _, _, s, err := x.w.Resume(); s != GetWaits {
 		t.Fatal(s, err)

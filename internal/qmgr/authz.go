@@ -7,8 +7,10 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -60,20 +62,20 @@ func (m *Manager) recordsChanged(c Class) {
 	}
 }
 
-// authRecords are the authority records in force.
-func (m *Manager) authRecords() *auth.Records {
+// AuthRecords are the authority records in force.
+func (m *Manager) AuthRecords() *auth.Records {
 	gen := m.authz.gen.Load() // before reading them: a change meanwhile makes the snapshot old
 	if s := m.authz.recs.Load(); s != nil && s.gen == gen {
 		return s.recs
 	}
 	var list []auth.Record
-	for _, o := range m.list("*", ClassAuthrec) {
+	for _, o := range m.List("*", ClassAuthrec) {
 		d := o.Def()
 		if d == nil {
 			continue // deleted meanwhile
 		}
 		r := auth.Record{Type: d.Get("OBJTYPE"), Profile: d.Get("PROFILE"), EntityType: d.Get("ENTTYPE"), Entity: d.Get("ENTITY")}
-		for _, w := range items(d.Get("AUTHLIST")) {
+		for _, w := range objdef.Items(d.Get("AUTHLIST")) {
 			r.Auths |= auth.ParseAuth(w)
 		}
 		list = append(list, r)
@@ -90,17 +92,17 @@ func (m *Manager) chlauthRules() *ruleSnap {
 		return s
 	}
 	s := &ruleSnap{gen: gen}
-	for _, o := range m.list("*", ClassChlauth) {
+	for _, o := range m.List("*", ClassChlauth) {
 		d := o.Def()
 		if d == nil {
 			continue
 		}
-		t := chlauthTypes[d.Get("TYPE")]
+		t := objdef.ChlauthTypes[d.Get("TYPE")]
 		r := auth.Rule{Channel: d.Get("CHLAUTH"), Type: d.Get("TYPE"), Address: d.Get("ADDRESS"), User: d.Get("CLNTUSER"),
 			QMgr: d.Get("QMNAME"), Peer: d.Get("SSLPEER"), Issuer: d.Get("SSLCERTI"), Source: d.Get("USERSRC"),
 			MCAUser: d.Get("MCAUSER"), Check: d.Get("CHCKCLNT"), Warn: d.Get("WARN") == "YES"}
-		if t.list != "" {
-			r.List = items(d.Get(t.list))
+		if t.List != "" {
+			r.List = objdef.Items(d.Get(t.List))
 		}
 		s.rules = append(s.rules, r)
 		s.objs = append(s.objs, o)
@@ -131,8 +133,8 @@ func (m *Manager) loadSecurity() error {
 // connAuthNow reads the AUTHINFO object that CONNAUTH names. One that is missing, or asks a directory server, which is not
 // built, lets nobody in who has to give a password.
 func (m *Manager) connAuthNow() auth.ConnAuth {
-	name := m.qmgrDef().Get("CONNAUTH")
-	if blank(name) {
+	name := m.QmgrDef().Get("CONNAUTH")
+	if objdef.Blank(name) {
 		return auth.ConnAuth{}
 	}
 	if why := m.unusable(name); why != "" {
@@ -140,18 +142,18 @@ func (m *Manager) connAuthNow() auth.ConnAuth {
 			Msg(why + ": clients are refused until ALTER QMGR CONNAUTH names one of type IDPWOS and REFRESH SECURITY TYPE(CONNAUTH)")
 		return auth.ConnAuth{Name: name, Client: auth.CheckAll, Local: auth.CheckOptional, Broken: why}
 	}
-	d := m.lookup(ClassAuthinfo, name).Def()
+	d := m.Lookup(ClassAuthinfo, name).Def()
 	return auth.ConnAuth{Name: name, Client: d.Get("CHCKCLNT"), Local: d.Get("CHCKLOCL"), Adopt: d.Get("ADOPTCTX") == "YES",
 		Delay: int(max(d.Int("FAILDLAY"), 0))}
 }
 
 // unusable says why no password can be checked by the object that CONNAUTH names; empty when they can.
 func (m *Manager) unusable(connAuth string) string {
-	o := m.lookup(ClassAuthinfo, connAuth)
+	o := m.Lookup(ClassAuthinfo, connAuth)
 	if o == nil {
 		return "CONNAUTH(" + connAuth + ") names no AUTHINFO object"
 	}
-	switch t := subtype(o.Def().Kind); t {
+	switch t := objdef.Subtype(o.Def().Kind); t {
 	case "IDPWOS":
 		return ""
 	case "IDPWLDAP":
@@ -177,7 +179,7 @@ func (m *Manager) Account(user string) auth.Account {
 	if u, ok := m.authz.users.Load().Find(user); ok {
 		a.Groups = u.Groups // what the file says comes before what the system says
 	}
-	a.Admin = a.Admin || hasWord(a.Groups, auth.AdminGroup)
+	a.Admin = a.Admin || objdef.HasWord(a.Groups, auth.AdminGroup)
 	m.authz.keep(user, a, loads)
 	return a
 }
@@ -230,7 +232,7 @@ func (m *Manager) missing(id *auth.Identity, n *need) (lacks auth.Auth, by []str
 	case id.Unproven: // not even what a record gives to that name
 		return n.auth, nil
 	}
-	have, by := m.authRecords().Has(n.objType, n.name, id.User, id.Groups)
+	have, by := m.AuthRecords().Has(n.objType, n.name, id.User, id.Groups)
 	return n.auth &^ have, by
 }
 
@@ -273,26 +275,26 @@ func (x *exec) refreshSecurity() *attr.Reply {
 	if typ == "SSL" {
 		if h := m.opt.Security; h != nil {
 			if err := h.ReloadTLS(); err != nil {
-				return failed(mqi.MQRCCF_COMMAND_FAILED, msgUnexpected, "keys and certificates stay as they are: "+err.Error())
+				return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, "keys and certificates stay as they are: "+err.Error())
 			}
 		}
 		return x.success(m.opt.Name)
 	}
-	name := m.qmgrDef().Get("CONNAUTH")
-	if !blank(name) {
-		o := m.lookup(ClassAuthinfo, name)
+	name := m.QmgrDef().Get("CONNAUTH")
+	if !objdef.Blank(name) {
+		o := m.Lookup(ClassAuthinfo, name)
 		if o == nil {
-			return notFoundOf(ClassAuthinfo, name)
+			return command.NotFoundOf(ClassAuthinfo, name)
 		}
-		if k := o.Def().Kind; subtype(k) != "IDPWOS" {
-			if subtype(k) == "IDPWLDAP" {
-				return failed(mqi.MQRCCF_COMMAND_FAILED, msgNotBuilt, "CONNAUTH("+name+"): AUTHTYPE(IDPWLDAP)")
+		if k := o.Def().Kind; objdef.Subtype(k) != "IDPWOS" {
+			if objdef.Subtype(k) == "IDPWLDAP" {
+				return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgNotBuilt, "CONNAUTH("+name+"): AUTHTYPE(IDPWLDAP)")
 			}
-			return wrongType(name, k, "AUTHINFO(IDPWOS)")
+			return command.WrongType(name, k, "AUTHINFO(IDPWOS)")
 		}
 	}
 	if err := m.loadSecurity(); err != nil {
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgUnexpected, "users stay as they are: "+err.Error())
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, "users stay as they are: "+err.Error())
 	}
 	return x.success(m.opt.Name)
 }

@@ -42,7 +42,7 @@ type ClientAttempt struct {
 
 // chlauthInForce are the rules that decide: none with CHLAUTH(DISABLED).
 func (m *Manager) chlauthInForce() []auth.Rule {
-	if m.qmgrDef().Get("CHLAUTH") != "ENABLED" {
+	if m.QmgrDef().Get("CHLAUTH") != "ENABLED" {
 		return nil
 	}
 	return m.chlauthRules().rules
@@ -68,7 +68,7 @@ func (m *Manager) AddressBlocked(addr string) bool {
 
 // asksHost reports that the name of a peer's host is to be looked up.
 func (m *Manager) asksHost(rules []auth.Rule, channel string) bool {
-	return m.qmgrDef().Get("REVDNS") != "DISABLED" && auth.NeedsHost(rules, channel)
+	return m.QmgrDef().Get("REVDNS") != "DISABLED" && auth.NeedsHost(rules, channel)
 }
 
 // AdmitClient decides who a client is, and whether it comes in. The error is 2035; its cause names the user and what

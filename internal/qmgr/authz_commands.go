@@ -5,7 +5,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -28,8 +30,11 @@ var commandNeeds = map[string]auth.Auth{
 // needs lists what a command needs; ok is false for commands that administrators alone may give.
 func (x *exec) needs() (list []need, ok bool) {
 	c := x.c
+	if h := x.handler; h != nil && h.Authority != 0 {
+		return []need{{objType: "QMGR", name: objdef.SelfProfile, auth: h.Authority}}, true
+	}
 	if a, ok := commandNeeds[c.Verb+" "+c.Object]; ok {
-		return []need{{objType: "QMGR", name: selfProfile, auth: a}}, true
+		return []need{{objType: "QMGR", name: objdef.SelfProfile, auth: a}}, true
 	}
 	if c.Verb == "DISPLAY" {
 		return nil, displayFiltered[c.Object] // what may not be seen is left out
@@ -37,26 +42,26 @@ func (x *exec) needs() (list []need, ok bool) {
 	if c.Object == "SUB" || c.Object == "TOPICSTR" {
 		return x.topicNeeds()
 	}
-	class := classOf(attr.Kind(c.Object))
-	t := authTypeOf(class)
+	class := objdef.ClassOf(attr.Kind(c.Object))
+	t := objdef.AuthTypeOf(class)
 	if t == "" {
 		return nil, false
 	}
-	if class == ClassChannel && (c.Kind == "CHANNEL(CLNTCONN)" || paramOf(c, "CHLTYPE") == "CLNTCONN") {
+	if class == ClassChannel && (c.Kind == "CHANNEL(CLNTCONN)" || command.ParamOf(c, "CHLTYPE") == "CLNTCONN") {
 		class, t = ClassClntconn, string(ClassClntconn)
 	}
 	if c.Verb == "DEFINE" {
-		list = append(list, need{objType: t, name: classProfile, auth: auth.Create})
-		if like := paramOf(c, "LIKE"); !blank(like) {
+		list = append(list, need{objType: t, name: objdef.ClassProfile, auth: auth.Create})
+		if like := command.ParamOf(c, "LIKE"); !objdef.Blank(like) {
 			list = append(list, need{objType: t, name: like, auth: auth.Display})
 		}
-		if x.m.lookup(class, c.Name) != nil {
+		if x.m.Lookup(class, c.Name) != nil {
 			list = append(list, need{objType: t, name: c.Name, auth: auth.Change})
 		}
 		return list, true
 	}
 	a := verbAuths[c.Verb]
-	if c.Verb == "DELETE" && x.yes("PURGE") {
+	if c.Verb == "DELETE" && command.Yes(x.c, "PURGE") {
 		a |= auth.Clear
 	}
 	return []need{{objType: t, name: c.Name, auth: a}}, a != 0
@@ -67,12 +72,12 @@ func (x *exec) topicNeeds() ([]need, bool) {
 	topic, a := x.c.Name, auth.Clear
 	if x.c.Object == "SUB" {
 		a = auth.Control
-		if x.c.Verb == "DEFINE" && x.m.lookup(ClassSub, x.c.Name) == nil {
+		if x.c.Verb == "DEFINE" && x.m.Lookup(ClassSub, x.c.Name) == nil {
 			return nil, true // checked when LIKE and TOPICOBJ have said what the topic is: maySub
 		}
 		scheme := pubsub.SchemeTopic
-		if o := x.m.lookup(ClassSub, x.c.Name); o != nil {
-			topic, scheme = o.Def().subExtra().topic, subScheme(o.Def())
+		if o := x.m.Lookup(ClassSub, x.c.Name); o != nil {
+			topic, scheme = o.Def().SubExtra().Topic, subScheme(o.Def())
 		} else {
 			topic = ""
 		}
@@ -106,7 +111,7 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 	}
 	who := &x.id
 	if user != x.id.User {
-		if r := x.requireNeed(&need{objType: "QMGR", name: selfProfile, auth: auth.AltUser}); r != nil {
+		if r := x.requireNeed(&need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.AltUser}); r != nil {
 			return r
 		}
 		who = x.m.contextIdentity(user)
@@ -122,7 +127,7 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 	needs := []need{*n}
 	if identity {
 		needs[0].auth |= auth.SetID
-		needs = append(needs, need{objType: "QMGR", name: selfProfile, auth: auth.SetID})
+		needs = append(needs, need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.SetID})
 	}
 	if made.by(who.User) {
 		needs = needs[1:]
@@ -154,7 +159,7 @@ func setsIdentity(d, old *Def, same bool) bool {
 func (x *exec) subUser(old *Def) string {
 	v, given := x.c.Get("SUBUSER")
 	switch {
-	case given && !blank(v):
+	case given && !objdef.Blank(v):
 		return v
 	case old != nil:
 		return old.Get("SUBUSER")
@@ -174,7 +179,7 @@ func (x *exec) authorized() *attr.Reply {
 	}
 	list, ok := x.needs()
 	if !ok {
-		list = []need{{objType: "QMGR", name: selfProfile, auth: auth.SystemAuth}}
+		list = []need{{objType: "QMGR", name: objdef.SelfProfile, auth: auth.SystemAuth}}
 	}
 	for i := range list {
 		if r := x.requireNeed(&list[i]); r != nil {
@@ -216,12 +221,12 @@ func (x *exec) deniedTo(user string, n *need, lacks auth.Auth, by []string) *att
 		e.Command = x.c.Spec.PCFNum
 	}
 	x.m.deny(&denial{op: x.c.Verb + " " + x.c.Object, need: *n, lacks: lacks, by: by, user: user, event: e})
-	return failed(mqi.MQRC_NOT_AUTHORIZED, msgNotAuthorized, user)
+	return command.Failed(mqi.MQRC_NOT_AUTHORIZED, command.MsgNotAuthorized, user)
 }
 
 // list is Manager.list without what the user may not see. x.unseen counts that.
 func (x *exec) list(pattern string, classes ...Class) []*Object {
-	all := x.m.list(pattern, classes...)
+	all := x.m.List(pattern, classes...)
 	if x.id.Admin {
 		return all
 	}
@@ -244,14 +249,14 @@ func (x *exec) maySee(o *Object) bool {
 	case o.Class == ClassQmgr:
 		return true // asked for before
 	case o.Class == ClassSub:
-		for _, name := range x.m.topicPath(aboveWild(d.subExtra().topic, subScheme(d))) {
+		for _, name := range x.m.topicPath(aboveWild(d.SubExtra().Topic, subScheme(d))) {
 			if l, _ := x.m.missing(&x.id, &need{objType: "TOPIC", name: name, auth: auth.Display}); l == 0 {
 				return true
 			}
 		}
 		return false
 	}
-	t := authTypeOf(o.Class)
+	t := objdef.AuthTypeOf(o.Class)
 	if t == "" {
 		return false
 	}
@@ -265,7 +270,7 @@ func (x *exec) hidden(r *attr.Reply) *attr.Reply {
 		return r
 	}
 	o := x.unseen[0]
-	n := need{objType: authTypeOf(o.Class), name: o.Name, auth: auth.Display}
+	n := need{objType: objdef.AuthTypeOf(o.Class), name: o.Name, auth: auth.Display}
 	if strings.HasSuffix(x.c.Name, "*") {
 		n.name = x.c.Name
 	}

@@ -23,7 +23,7 @@ func reporting(t *testing.T) (*authRig, Handle) {
 	return r, h
 }
 
-func (r *authRig) depth(q string) int { return r.m.lookup(ClassQueue, q).Queue.depth() }
+func (r *authRig) depth(q string) int { return r.m.Lookup(ClassQueue, q).Queue.depth() }
 
 func (r *authRig) ask(h Handle, report, expiry int32) {
 	r.t.Helper()
@@ -244,7 +244,7 @@ func TestSubCommandAuthorities(t *testing.T) {
 	fine("ALTER SUB(S) USERDATA('x')")
 	r.grant("QMGR", "self", "ALTUSR")
 	denied("ALTER SUB(S) SUBUSER('root')", `"user":"root"`) // root's name without root's rights
-	if got := r.m.lookup(ClassSub, "S").Def().Get("SUBUSER"); got != "joe" {
+	if got := r.m.Lookup(ClassSub, "S").Def().Get("SUBUSER"); got != "joe" {
 		t.Errorf("SUBUSER %q", got)
 	}
 }

@@ -34,7 +34,7 @@ func TestResumeDestination(t *testing.T) {
 		}
 		return err
 	}
-	user := func() string { return r.m.lookup(ClassSub, "S").Def().Get("SUBUSER") }
+	user := func() string { return r.m.Lookup(ClassSub, "S").Def().Get("SUBUSER") }
 	r.log.take()
 	r.refused(again(mqi.MQSO_RESUME, 0), "MQSUB", `"object":"A.Q"`, "PUT", "GET", "BROWSE")
 	r.refused(again(mqi.MQSO_ALTER, 0), `"object":"A.Q"`, "PUT")

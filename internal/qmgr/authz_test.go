@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // authRig is a queue manager with the user joe, of group staff, who may connect and nothing else.
@@ -128,7 +129,7 @@ func TestConnectAuthority(t *testing.T) {
 	r.log.take()
 	_, err := r.m.Connect(bg, auth.Identity{User: "eve"}, ConnectOptions{ApplName: "prog", Channel: "APP.CH", ConnName: "10.9.9.9"})
 	r.refused(err, `"user":"eve"`, `"missing":"CONNECT"`, `"channel":"APP.CH"`, `"address":"10.9.9.9"`, "no authority record fits")
-	if o := r.m.lookup(ClassQueue, qmgrEventQueue); o.Queue.depth() == 0 {
+	if o := r.m.Lookup(ClassQueue, qmgrEventQueue); o.Queue.depth() == 0 {
 		t.Error("no event")
 	}
 }
@@ -270,23 +271,23 @@ func TestDynamicOwner(t *testing.T) {
 	wantRC(t, err, 0)
 	wantRC(t, r.c.Close(bg, h, 0), 0)
 	r.ok("DISPLAY AUTHREC PROFILE(" + od.ObjectName + ") OBJTYPE(QUEUE)")
-	if r.m.lookup(ClassAuthrec, authrecKey("QUEUE", od.ObjectName, "PRINCIPAL", "joe")) == nil {
+	if r.m.Lookup(ClassAuthrec, objdef.AuthrecKey("QUEUE", od.ObjectName, "PRINCIPAL", "joe")) == nil {
 		t.Error("no record of the maker")
 	}
-	r.m.lookup(ClassQueue, od.ObjectName).made.Store(nil) // as a restart leaves it
+	r.m.Lookup(ClassQueue, od.ObjectName).made.Store(nil) // as a restart leaves it
 	_, err = r.joes().Open(bg, openType(mqi.MQOT_Q, od.ObjectName), mqi.MQOO_OUTPUT|mqi.MQOO_BROWSE|mqi.MQOO_SET)
 	wantRC(t, err, 0)
 	h, err = r.c.Open(bg, openType(mqi.MQOT_Q, od.ObjectName), mqi.MQOO_INPUT_SHARED)
 	wantRC(t, err, 0)
 	wantRC(t, r.c.Close(bg, h, mqi.MQCO_DELETE_PURGE), 0)
-	if keys := r.m.keysOf(ClassAuthrec, "QUEUE"+keySep+od.ObjectName); len(keys) != 0 {
+	if keys := r.m.keysOf(ClassAuthrec, "QUEUE"+objdef.KeySep+od.ObjectName); len(keys) != 0 {
 		t.Errorf("%d authority records of a queue that is no more", len(keys))
 	}
 	od = openType(mqi.MQOT_Q, "SYSTEM.DEFAULT.MODEL.QUEUE") // a temporary one has none
 	r.grant("QUEUE", od.ObjectName, "GET,DSP")
 	_, err = r.c.Open(bg, od, mqi.MQOO_INPUT_EXCLUSIVE)
 	wantRC(t, err, 0)
-	if keys := r.m.keysOf(ClassAuthrec, "QUEUE"+keySep+od.ObjectName); len(keys) != 0 {
+	if keys := r.m.keysOf(ClassAuthrec, "QUEUE"+objdef.KeySep+od.ObjectName); len(keys) != 0 {
 		t.Errorf("%d authority records of a temporary queue", len(keys))
 	}
 }
@@ -566,7 +567,7 @@ func TestConnAuthThatCannotBeUsed(t *testing.T) {
 func TestChlauthRefusals(t *testing.T) {
 	r := newAuthRig(t)
 	r.ok("ALTER QMGR CHLEV(EXCEPTION)")
-	depth := func() int { return r.m.lookup(ClassQueue, "SYSTEM.ADMIN.CHANNEL.EVENT").Queue.depth() }
+	depth := func() int { return r.m.Lookup(ClassQueue, "SYSTEM.ADMIN.CHANNEL.EVENT").Queue.depth() }
 	attempt := func(channel, addr, user string) error {
 		_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: channel, Addr: addr, User: user})
 		return err

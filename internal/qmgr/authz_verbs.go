@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -32,7 +33,7 @@ func (c *Conn) acting(op string, alternate bool, user string, e mqi.Event) (*aut
 	if !alternate {
 		return &c.who, nil
 	}
-	if err := c.require(op, &c.who, need{objType: "QMGR", name: selfProfile, auth: auth.AltUser}, e); err != nil {
+	if err := c.require(op, &c.who, need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.AltUser}, e); err != nil {
 		return nil, err
 	}
 	user = strings.TrimRight(user, " \x00")
@@ -62,7 +63,7 @@ func (c *Conn) require(op string, id *auth.Identity, n need, e mqi.Event) error 
 func (c *Conn) mayConnect() error {
 	e := c.event(0)
 	e.Qualifier = mqi.MQRQ_CONN_NOT_AUTHORIZED
-	return c.require("MQCONN", &c.who, need{objType: "QMGR", name: selfProfile, auth: auth.Connect}, e)
+	return c.require("MQCONN", &c.who, need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.Connect}, e)
 }
 
 // openEvent is the event of a refused MQOPEN or MQPUT1.
@@ -101,7 +102,7 @@ func (c *Conn) mayOpen(op string, h *handle, od *mqi.OD, objType, name string, m
 			return err
 		}
 	}
-	return c.require(op, id, need{objType: "QMGR", name: selfProfile, auth: n.auth & (auth.SetAll | auth.SetID)}, e)
+	return c.require(op, id, need{objType: "QMGR", name: objdef.SelfProfile, auth: n.auth & (auth.SetAll | auth.SetID)}, e)
 }
 
 // mayOpenQueue checks the open of a queue, by the definition that was named: whoever may use an alias need not have
@@ -119,7 +120,7 @@ func (c *Conn) mayOpenQueue(op string, h *handle, od *mqi.OD, r *resolved) error
 			user = strings.TrimRight(od.AlternateUserID, " \x00")
 			groups = c.m.Account(user).Groups
 		}
-		if have, _ := c.m.authRecords().Has("RQMNAME", od.ObjectQMgrName, user, groups); have != 0 {
+		if have, _ := c.m.AuthRecords().Has("RQMNAME", od.ObjectQMgrName, user, groups); have != 0 {
 			return c.mayOpen(op, h, od, "RQMNAME", od.ObjectQMgrName, 0, nil)
 		}
 		return c.mayOpen(op, h, od, "QUEUE", r.base.Name, 0, nil)
@@ -227,7 +228,7 @@ func (c *Conn) mayPublish(op string, h *handle, od *mqi.OD, alias *Object, topic
 	if err := c.requireTopic(op, id, topic, topic, want, e); err != nil {
 		return err
 	}
-	return c.require(op, id, need{objType: "QMGR", name: selfProfile, auth: want & (auth.SetAll | auth.SetID)}, e)
+	return c.require(op, id, need{objType: "QMGR", name: objdef.SelfProfile, auth: want & (auth.SetAll | auth.SetID)}, e)
 }
 
 // mayAll is Conn.mayAll of MQSUB.
@@ -273,7 +274,7 @@ func (s *subscribing) maySubscribe(filter string, scheme pubsub.Scheme, a auth.A
 			return err
 		}
 	}
-	return c.require("MQSUB", id, need{objType: "QMGR", name: selfProfile, auth: n.auth & auth.SetID}, e)
+	return c.require("MQSUB", id, need{objType: "QMGR", name: objdef.SelfProfile, auth: n.auth & auth.SetID}, e)
 }
 
 // mayUseDest checks MQSO_RESUME and MQSO_ALTER of a subscription whose queue somebody chose and whose handle goes back to the
@@ -294,7 +295,7 @@ func (s *subscribing) mayUseDest(d *Def) error {
 	if n == nil || made.by(c.who.User) && id.User == c.who.User {
 		return nil // nobody can put there: resumedQueue says so; or it is his own
 	}
-	if o := c.m.lookup(ClassQueue, n.name); n.objType == "QUEUE" && n.name == d.Get("DEST") && o != nil && o.Queue != nil {
+	if o := c.m.Lookup(ClassQueue, n.name); n.objType == "QUEUE" && n.name == d.Get("DEST") && o != nil && o.Queue != nil {
 		n.auth |= auth.Get | auth.Browse // resumedQueue opens it
 	}
 	e.QName = d.Get("DEST")

@@ -240,7 +240,7 @@ func TestBrowseMarkIntervalWakes(t *testing.T) {
 // awaitWaiters returns when n gets wait on the queue.
 func (r *rig) awaitWaiters(name string, n int) {
 	r.t.Helper()
-	q := r.m.lookup(ClassQueue, name).Queue
+	q := r.m.Lookup(ClassQueue, name).Queue
 	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		q.mu.Lock()
 		have := q.wait.n

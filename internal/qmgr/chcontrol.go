@@ -5,7 +5,9 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -34,7 +36,7 @@ func (m *Manager) clientHost() ClientHost {
 
 // ChannelStopped reports whether a channel takes no clients, because STOP CHANNEL said so.
 func (m *Manager) ChannelStopped(name string) bool {
-	o := m.lookup(ClassChannel, name)
+	o := m.Lookup(ClassChannel, name)
 	return o != nil && o.stopped.Load()
 }
 
@@ -49,14 +51,14 @@ func (x *exec) serverConn() (*Object, *attr.Reply) {
 	o, err := x.m.settled(x.ctx, ClassChannel, x.c.Name)
 	switch {
 	case err != nil:
-		return nil, interrupted(err)
+		return nil, command.Interrupted(err)
 	case o == nil:
-		return nil, notFoundOf(ClassChannel, x.c.Name)
-	case chlType(o.Def().Kind) != "SVRCONN":
+		return nil, command.NotFoundOf(ClassChannel, x.c.Name)
+	case objdef.ChlType(o.Def().Kind) != "SVRCONN":
 		return nil, x.channelCommand()
 	}
 	if t, ok := x.c.Get("CHLTYPE"); ok && t != "" && t != "SVRCONN" {
-		return nil, wrongType(o.Name, o.Def().Kind, attr.Kind("CHANNEL("+t+")"))
+		return nil, command.WrongType(o.Name, o.Def().Kind, attr.Kind("CHANNEL("+t+")"))
 	}
 	return o, nil
 }
@@ -71,7 +73,7 @@ var stoppedRecord = []byte{1}
 func (m *Manager) loadStopped() error {
 	return m.opt.Store.Range(store.TableChannels, []byte(stoppedPrefix), nil, func(k, _ []byte) error {
 		name, ours := strings.CutPrefix(string(k), stoppedPrefix)
-		if o := m.lookup(ClassChannel, name); ours && o != nil {
+		if o := m.Lookup(ClassChannel, name); ours && o != nil {
 			o.stopped.Store(true)
 		}
 		return nil
@@ -87,9 +89,9 @@ func (x *exec) latchedConn() (*Object, *attr.Reply) {
 	objs, err := x.m.latch(x.ctx, x.p, key{ClassChannel, o.Name})
 	switch {
 	case err != nil:
-		return nil, interrupted(err)
+		return nil, command.Interrupted(err)
 	case objs[0].Def() == nil: // deleted meanwhile
-		return nil, notFoundOf(ClassChannel, x.c.Name)
+		return nil, command.NotFoundOf(ClassChannel, x.c.Name)
 	}
 	return objs[0], nil
 }
@@ -129,9 +131,9 @@ func (x *exec) stopChannel() *attr.Reply {
 	status, _ := x.c.Get("STATUS")
 	conn, byConn := x.c.Get("CONNAME")
 	qmgr, byQMgr := x.c.Get("QMNAME")
-	some := byConn && !blank(conn) || byQMgr && !blank(qmgr)
+	some := byConn && !objdef.Blank(conn) || byQMgr && !objdef.Blank(qmgr)
 	if some && status == "STOPPED" {
-		return conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, "CONNAME and QMNAME end some instances, so STATUS can only be INACTIVE")
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, "CONNAME and QMNAME end some instances, so STATUS can only be INACTIVE")
 	}
 	changed, stopped := false, status != "INACTIVE"
 	if !some {
@@ -142,21 +144,21 @@ func (x *exec) stopChannel() *attr.Reply {
 	if h := x.m.clientHost(); h != nil {
 		n = h.EndInstances(mode == "FORCE" || mode == "TERMINATE", func(i *ChannelInstance) bool {
 			// A client is no queue manager, so none fits a QMNAME.
-			return i.Channel == o.Name && (blank(conn) || sameHost(conn, i.ConnName)) && blank(qmgr)
+			return i.Channel == o.Name && (objdef.Blank(conn) || SameHost(conn, i.ConnName)) && objdef.Blank(qmgr)
 		})
 	}
 	switch {
 	case changed:
 		return x.remember(o, stopped)
-	case n == 0 && !x.yes("IGNSTATE"):
-		return failed(mqi.MQRCCF_CHANNEL_NOT_ACTIVE, msgChannelIdle, o.Name)
+	case n == 0 && !command.Yes(x.c, "IGNSTATE"):
+		return command.Failed(mqi.MQRCCF_CHANNEL_NOT_ACTIVE, command.MsgChannelIdle, o.Name)
 	}
 	return x.success(o.Name)
 }
 
-// sameHost compares a CONNAME with the address of an instance. A port, which the vendor's product takes and ignores here,
+// SameHost compares a CONNAME with the address of an instance. A port, which the vendor's product takes and ignores here,
 // may follow in brackets.
-func sameHost(conn, addr string) bool {
+func SameHost(conn, addr string) bool {
 	conn, _, _ = strings.Cut(strings.TrimSpace(conn), "(")
 	return strings.EqualFold(conn, addr)
 }

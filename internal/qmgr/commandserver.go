@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -16,10 +17,10 @@ import (
 // the one command that PCF has and MQSC (except on z/OS) has not.
 
 // CommandQueue is the queue that commands in PCF come on: COMMANDQ.
-func (m *Manager) CommandQueue() string { return strings.TrimSpace(m.qmgrDef().Get("COMMANDQ")) }
+func (m *Manager) CommandQueue() string { return strings.TrimSpace(m.QmgrDef().Get("COMMANDQ")) }
 
 // CommandServerControl is SCMDSERV: QMGR or MANUAL.
-func (m *Manager) CommandServerControl() string { return m.qmgrDef().Get("SCMDSERV") }
+func (m *Manager) CommandServerControl() string { return m.QmgrDef().Get("SCMDSERV") }
 
 // CCSID is the queue manager's coded character set.
 func (m *Manager) CCSID() int32 { return m.ccsid() }
@@ -34,7 +35,7 @@ func (m *Manager) KindOf(class, name string) (attr.Kind, bool) {
 		classes = []Class{ClassChannel, ClassClntconn}
 	}
 	for _, c := range classes {
-		if o := m.lookup(c, name); o != nil {
+		if o := m.Lookup(c, name); o != nil {
 			return o.Def().Kind, true
 		}
 	}
@@ -64,15 +65,15 @@ func (m *Manager) ResetQStats(ctx context.Context, c *attr.Command, id auth.Iden
 
 func (x *exec) resetQStats() *attr.Reply {
 	if x.m.state.Load() >= stateQuiescing {
-		return failed(mqi.MQRC_Q_MGR_QUIESCING, msgQuiescing, x.m.opt.Name)
+		return command.Failed(mqi.MQRC_Q_MGR_QUIESCING, command.MsgQuiescing, x.m.opt.Name)
 	}
 	one := !strings.HasSuffix(x.c.Name, "*")
 	var rows []attr.Row
-	for _, o := range x.m.list(x.c.Name, ClassQueue) {
+	for _, o := range x.m.List(x.c.Name, ClassQueue) {
 		d := o.Def()
 		if d == nil || o.Queue == nil {
 			if one && d != nil {
-				return failed(mqi.MQRCCF_Q_WRONG_TYPE, msgWrongType, o.Name, string(d.Kind), "QLOCAL")
+				return command.Failed(mqi.MQRCCF_Q_WRONG_TYPE, command.MsgWrongType, o.Name, string(d.Kind), "QLOCAL")
 			}
 			continue
 		}
@@ -88,9 +89,9 @@ func (x *exec) resetQStats() *attr.Reply {
 		rows = append(rows, o.Queue.resetStats(x.m.opt.Clock.Now(), x.m.startedAt))
 	}
 	if len(rows) == 0 {
-		return failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, msgNotFound, x.c.Name)
+		return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, x.c.Name)
 	}
-	return rowsReply(rows)
+	return command.RowsReply(rows)
 }
 
 // resetStats gives the counters since the last reset and begins anew.

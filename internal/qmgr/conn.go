@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -74,7 +75,7 @@ type Conn struct {
 	lent    bool          // the body of the put in progress is the caller's
 	host    any           // and who gets it may get it at once
 	settles chan struct{} // not nil: a get settles; closed when it is over. Under verb
-	head    msgHead       // of the put in progress
+	head    msghead.Head  // of the put in progress
 	again   again         // the last put, when it can be repeated with its head; under verb
 	token   mqi.Account   // of who connected, once asked for; under verb
 	parked  []*waiter     // gets that wait without a goroutine; under mu

@@ -15,7 +15,7 @@ func TestCountersBeyondPCF(t *testing.T) {
 	r.ok("DEFINE QLOCAL(Q)")
 	c := r.connect()
 	h := r.openQ(c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	reset := func() (enq, deq int) {
 		for _, i := range q.resetStats(r.clk.Now(), r.m.startedAt).Items {
 			switch n, _ := strconv.Atoi(i.Val); i.Key {

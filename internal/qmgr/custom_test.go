@@ -6,17 +6,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-func TestCustomValue(t *testing.T) {
-	for _, tc := range []struct{ custom, want string }{
-		{"", ""}, {"CAPEXPRY(10)", "10"}, {" capexpry ( 10 ) ", "10"}, {"OTHER(x) CAPEXPRY(5)", "5"}, {"CAPEXPRY", ""}, {"CAPEXPRY(7", ""},
-		{"XCAPEXPRY(1)", ""}, {"A(CAPEXPRY) B()", ""},
-	} {
-		if got := customValue(tc.custom, "CAPEXPRY"); got != tc.want {
-			t.Errorf("%q: %q, want %q", tc.custom, got, tc.want)
-		}
-	}
-}
-
 // CUSTOM('CAPEXPRY(n)') caps expiry when the attribute of its own says nothing, on the queue and on the way to it.
 func TestCustomExpiry(t *testing.T) {
 	r := newRig(t)

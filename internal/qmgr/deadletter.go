@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Undeliverable does with a message what a mover does that cannot put it: it sends the exception report the message asks
@@ -17,15 +19,15 @@ func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue
 	}
 	defer c.verb.Unlock()
 	now := c.m.opt.Clock.Now()
-	head := &msgHead{md: *md, putNanos: now.UnixNano(), expire: expiryAt(now, md.Expiry)}
-	if head.md.PutDate == "" { // a message that never had a context
-		c.identityContext(&head.md)
-		c.originContext(&head.md)
+	head := &msghead.Head{MD: *md, PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
+	if head.MD.PutDate == "" { // a message that never had a context
+		c.identityContext(&head.MD)
+		c.originContext(&head.MD)
 	}
-	if head.md.MsgID.IsZero() {
-		head.md.MsgID = c.m.newID("AMQ ")
+	if head.MD.MsgID.IsZero() {
+		head.MD.MsgID = c.m.newID("AMQ ")
 	}
-	c.characters(&head.md)
+	c.characters(&head.MD)
 	reports := c.m.exceptionReports(head, body, why)
 	if sync {
 		if rc := c.room(1 + len(reports)); rc != 0 {
@@ -40,8 +42,8 @@ func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue
 	}
 	n := len(reports)
 	if md.Report&mqi.MQRO_DISCARD_MSG == 0 {
-		dlq := c.m.qmgrDef().Get("DEADQ")
-		if blank(dlq) {
+		dlq := c.m.QmgrDef().Get("DEADQ")
+		if objdef.Blank(dlq) {
 			return mqi.E(op, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME)
 		}
 		if qmgr == "" {
@@ -64,6 +66,6 @@ func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue
 }
 
 // exceptionReports make the report that a message could not be delivered.
-func (m *Manager) exceptionReports(h *msgHead, body []byte, why mqi.RC) []*report {
+func (m *Manager) exceptionReports(h *msghead.Head, body []byte, why mqi.RC) []*report {
 	return m.reports(h, body, mqi.MQRO_EXCEPTION, mqi.MQRO_EXCEPTION_WITH_FULL_DATA, int32(why))
 }

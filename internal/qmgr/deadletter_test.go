@@ -9,105 +9,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
-
-func TestDeadLetterTable(t *testing.T) {
-	table, err := ParseDeadLetterTable(strings.NewReader(`* a comment
-
- INPUTQ('MY.DLQ') inputqm(' ') RETRYINT(30) WAIT(NO)
-REASON(MQRC_Q_FULL) , ACTION(RETRY) RETRY(5)
-DESTQ(AB*) +
-   DESTQM('it''s') -
- ACTION(FWD) FWDQ(&DESTQ) FWDQM(' ') HEADER(NO) PUTAUT(CTX)
-REASON(MQFB_EXPIRATION) ACTION(discard)
-PERSIST(MQPER_NOT_PERSISTENT) MSGTYPE(8) APPLTYPE(*) ACTION(IGNORE)
-`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if table.InputQ != "MY.DLQ" || table.InputQM != "" || table.RetryInt != 30*time.Second || table.Wait != 0 {
-		t.Errorf("control data %+v", table)
-	}
-	want := []string{
-		"4 map[REASON:2053] 1   false 5",
-		"5 map[DESTQ:AB* DESTQM:it's] 2 &DESTQ  true 1",
-		"8 map[REASON:258] 3   false 1",
-		"9 map[APPLTYPE:* MSGTYPE:8 PERSIST:0] 4   false 1",
-	}
-	for i, r := range table.rules {
-		if s := fmt.Sprint(r.line, " ", r.patterns, " ", r.action, " ", r.fwdQ, " ", r.fwdQM, " ", r.noHeader, " ", r.retry); s != want[i] {
-			t.Errorf("rule %d: %s, want %s", i, s, want[i])
-		}
-	}
-	if table, err = ParseDeadLetterTable(strings.NewReader("ACTION(DISCARD)")); err != nil || table.Wait >= 0 ||
-		table.RetryInt != time.Minute || table.InputQ != "" {
-		t.Errorf("defaults %+v %v", table, err)
-	}
-	if table, err = ParseDeadLetterTable(strings.NewReader("WAIT(7)\nACTION(DISCARD)")); err != nil || table.Wait != 7*time.Second {
-		t.Errorf("WAIT(7): %+v %v", table, err)
-	}
-}
-
-func TestDeadLetterTableErrors(t *testing.T) {
-	for text, want := range map[string]string{
-		"":                                              "no rule",
-		"WAIT(NO)":                                      "no rule",
-		"DESTQ(A)":                                      "line 1: ACTION is missing",
-		"\n\nDESTQ(A) ACTION(JUMP)":                     "line 3: ACTION(JUMP)",
-		"ACTION(FWD)":                                   "needs FWDQ",
-		"ACTION(RETRY) FWDQ(Q)":                         "go with ACTION(FWD) only",
-		"ACTION(DISCARD)\nWAIT(NO)":                     "must stand before the rules",
-		"WAIT(SOON)\nACTION(DISCARD)":                   "use YES, NO or a number",
-		"RETRYINT(0)\nACTION(DISCARD)":                  "RETRYINT(0): use a number from 1",
-		"WAIT(NO) ACTION(DISCARD)":                      "cannot stand in control data",
-		"REASON(MQRC_NONSENSE) ACTION(DISCARD)":         "MQRC_NONSENSE",
-		"PERSIST(MQRC_Q_FULL) ACTION(DISCARD)":          "PERSIST(MQRC_Q_FULL)",
-		"COLOUR(RED) ACTION(DISCARD)":                   "unknown keyword COLOUR",
-		"ACTION(DISCARD) ACTION(RETRY)":                 "given twice",
-		"ACTION":                                        "takes a value",
-		"ACTION(DISCARD":                                "closing bracket",
-		"DESTQ('A) ACTION(DISCARD)":                     "quote is not closed",
-		"DESTQ('A' ACTION(DISCARD)":                     "closing bracket",
-		"ACTION(DISCARD) HEADER(MAYBE)":                 "use YES or NO",
-		"ACTION(DISCARD) PUTAUT(ME)":                    "use DEF or CTX",
-		"ACTION(RETRY) RETRY(-1)":                       "RETRY(-1)",
-		"ACTION(RETRY) +":                               "nothing follows",
-		"ACTION(DISCARD)\n" + strings.Repeat("x", 9000): "token too long",
-	} {
-		if _, err := ParseDeadLetterTable(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.40q: %v, want %q", text, err, want)
-		}
-	}
-}
-
-func FuzzDeadLetterTable(f *testing.F) {
-	f.Add("INPUTQ(A) WAIT(NO)\nDESTQ('a''b') ACTION(FWD) FWDQ(X)\n")
-	f.Fuzz(func(t *testing.T, s string) {
-		table, err := ParseDeadLetterTable(strings.NewReader(s))
-		if (table == nil) == (err == nil) {
-			t.Fatal(table, err)
-		}
-		for i := range 3 {
-			if wild(s, strings.Repeat("b", i)) && !strings.ContainsAny(s, "*?b") && i > 0 {
-				t.Fatalf("%q fits", s)
-			}
-		}
-	})
-}
-
-func TestWild(t *testing.T) {
-	for _, tc := range []struct {
-		p, s string
-		ok   bool
-	}{{"*", "", true}, {"", "", true}, {"", "A", false}, {"A*", "ABC", true}, {"A?C", "ABC", true}, {"A?C", "AC", false},
-		{"*C", "ABC", true}, {"*B*", "ABC", true}, {"*A", "ABC", false}, {"A*B*C", "AXXBYYC", true}, {"A*B*C", "AXXBYY", false},
-		{"a", "A", false}} {
-		if wild(tc.p, tc.s) != tc.ok {
-			t.Errorf("%q on %q", tc.p, tc.s)
-		}
-	}
-}
 
 // deadRig has a dead-letter queue with messages of several kinds on it.
 type deadRig struct {
@@ -122,7 +26,7 @@ func newDeadRig(t testing.TB) *deadRig {
 		r.define("QLOCAL", q)
 	}
 	r.define("QLOCAL", "FULL", "MAXDEPTH", "0")
-	r.alter(ClassQmgr, qmgrName, "DEADQ", "DLQ")
+	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "DLQ")
 	return r
 }
 
@@ -148,11 +52,7 @@ func (r *deadRig) handle(rules string) {
 }
 
 func (r *deadRig) run(ctx context.Context, rules string) error {
-	table, err := ParseDeadLetterTable(strings.NewReader(rules))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return r.m.HandleDeadLetters(ctx, auth.Identity{User: "op", Admin: true}, "", table, func(f string, a ...any) {
+	return HandleDeadLetters(ctx, r.m, auth.Identity{User: "op", Admin: true}, rules, func(f string, a ...any) {
 		r.said = append(r.said, fmt.Sprintf(f, a...))
 	})
 }
@@ -291,7 +191,7 @@ func TestDeadLetterHandlerRefusals(t *testing.T) {
 	r := newDeadRig(t)
 	wantRC(t, r.run(bg, "INPUTQM(OTHER)\nACTION(DISCARD)"), mqi.MQRC_Q_MGR_NAME_ERROR)
 	wantRC(t, r.run(bg, "INPUTQ(NONE)\nACTION(DISCARD)"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
-	r.alter(ClassQmgr, qmgrName, "DEADQ", "")
+	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "")
 	wantRC(t, r.run(bg, "ACTION(DISCARD)"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 }
 
@@ -325,7 +225,7 @@ func TestUndeliverable(t *testing.T) {
 	r.wantDepths(map[string]int{"DLQ": 1})
 	r.alter(ClassQueue, "DLQ", "PUT", "DISABLED")
 	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_PUT_INHIBITED)
-	r.alter(ClassQmgr, qmgrName, "DEADQ", "")
+	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "")
 	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 }
 
@@ -349,11 +249,9 @@ func TestDeadLetterPutAuthority(t *testing.T) {
 	}
 	handle := func(rules string) {
 		t.Helper()
-		table, err := ParseDeadLetterTable(strings.NewReader("WAIT(NO)\n" + rules))
-		wantRC(t, err, 0)
-		wantRC(t, r.m.HandleDeadLetters(bg, admin.who, "", table, func(string, ...any) {}), 0)
+		wantRC(t, HandleDeadLetters(bg, r.m, admin.who, "WAIT(NO)\n"+rules, func(string, ...any) {}), 0)
 	}
-	depth := func(q string) int { return r.m.lookup(ClassQueue, q).Queue.depth() }
+	depth := func(q string) int { return r.m.Lookup(ClassQueue, q).Queue.depth() }
 	bury()
 	handle("ACTION(FWD) FWDQ(CLOSED) PUTAUT(CTX)")
 	if depth("DLQ") != 1 || depth("CLOSED") != 0 {

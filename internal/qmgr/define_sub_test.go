@@ -71,7 +71,7 @@ func TestActivityShowsWhatIsKept(t *testing.T) {
 	r := newPSRig(t)
 	r.pub("kept", "x", mqi.MQPMO_RETAIN)
 	for _, q := range r.m.Activity().Queues {
-		if q.Name == retainedQueue && q.Depth != 1 || q.Name == durableStore && q.Depth != 1 {
+		if q.Name == RetainedQueue && q.Depth != 1 || q.Name == DurableStore && q.Depth != 1 {
 			t.Errorf("%s: depth %d, want 1", q.Name, q.Depth)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 )
 
 // Delivery delay of JMS 2.0: the message goes to a staging queue, behind a header that says where to and when, and a
@@ -158,15 +159,15 @@ func dueTime(md *mqi.MD, body []byte, now int64) (int64, error) {
 }
 
 // stage puts a finished message on the staging queue, in place of its delivery now.
-func (c *Conn) stage(op string, h *handle, head *msgHead, body []byte, md *mqi.MD, pmo *mqi.PMO, warn mqi.RC) error {
-	if head.expire != 0 && head.expire < c.due {
+func (c *Conn) stage(op string, h *handle, head *msghead.Head, body []byte, md *mqi.MD, pmo *mqi.PMO, warn mqi.RC) error {
+	if head.Expire != 0 && head.Expire < c.due {
 		return mqi.E(op, h.name, mqi.MQRC_EXPIRY_ERROR)
 	}
-	q := c.m.lookup(ClassQueue, delayQueue)
+	q := c.m.Lookup(ClassQueue, delayQueue)
 	if q == nil || q.Queue == nil {
 		return mqi.E(op, delayQueue, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
-	d := delayHeader{due: c.due, report: head.md.Report}
+	d := delayHeader{due: c.due, report: head.MD.Report}
 	if h.topic != nil {
 		d.topic = h.topic.topic
 		d.options = pmo.Options & (mqi.MQPMO_RETAIN | mqi.MQPMO_SCOPE_QMGR | mqi.MQPMO_SUPPRESS_REPLYTO)
@@ -178,14 +179,14 @@ func (c *Conn) stage(op string, h *handle, head *msgHead, body []byte, md *mqi.M
 	if len(body) > q.Queue.cfg.Load().maxMsgL { // our header does not count
 		return mqi.E(op, delayQueue, mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 	}
-	d.format = staged.md.Format
-	staged.md.Format, staged.deliver = delayFormat, 0
-	staged.md.Report &= mqi.MQRO_EXPIRATION_WITH_FULL_DATA | mqi.MQRO_PASS_MSG_ID | mqi.MQRO_PASS_CORREL_ID |
+	d.format = staged.MD.Format
+	staged.MD.Format, staged.Deliver = delayFormat, 0
+	staged.MD.Report &= mqi.MQRO_EXPIRATION_WITH_FULL_DATA | mqi.MQRO_PASS_MSG_ID | mqi.MQRO_PASS_CORREL_ID |
 		mqi.MQRO_PASS_DISCARD_AND_EXPIRY
 	if err := c.stageIn(op, q.Queue, &staged, append(d.append(nil), body...), pmo.Options&mqi.MQPMO_SYNCPOINT != 0); err != nil {
 		return err
 	}
-	output(md, &head.md)
+	output(md, &head.MD)
 	if h.topic == nil {
 		pmo.ResolvedQName, pmo.ResolvedQMgrName = h.res.qName, h.res.qmName
 	} else {
@@ -198,7 +199,7 @@ func (c *Conn) stage(op string, h *handle, head *msgHead, body []byte, md *mqi.M
 }
 
 // stageIn puts the message, and has it moved when it is due: by then its unit of work may have ended, or not.
-func (c *Conn) stageIn(op string, q *Queue, head *msgHead, body []byte, sync bool) error {
+func (c *Conn) stageIn(op string, q *Queue, head *msghead.Head, body []byte, sync bool) error {
 	u := &uow{}
 	if sync {
 		if rc := c.room(1); rc != 0 {
@@ -222,12 +223,12 @@ func (c *Conn) stageIn(op string, q *Queue, head *msgHead, body []byte, sync boo
 }
 
 // undelayed is the message behind the header, as it was put.
-func undelayed(h *msgHead, body []byte) (*msgHead, []byte, *delayHeader, error) {
+func undelayed(h *msghead.Head, body []byte) (*msghead.Head, []byte, *delayHeader, error) {
 	d, data, err := parseDelay(body)
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	out := *h
-	out.md.Format, out.md.Report = d.format, d.report
+	out.MD.Format, out.MD.Report = d.format, d.report
 	return &out, data, &d, nil
 }

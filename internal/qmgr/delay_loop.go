@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -114,7 +115,7 @@ func (m *Manager) runDelays() {
 
 // findDelayed reads what the last run left on the staging queue.
 func (m *Manager) findDelayed() {
-	o := m.lookup(ClassQueue, delayQueue)
+	o := m.Lookup(ClassQueue, delayQueue)
 	if o == nil || o.Queue == nil {
 		return
 	}
@@ -173,7 +174,7 @@ func (m *Manager) moveDelayed(list []delayed) {
 
 // ready leaves out what is gone, and puts off what its unit of work still hides or a browser has locked.
 func (m *Manager) ready(list []delayed) []delayed {
-	o := m.lookup(ClassQueue, delayQueue)
+	o := m.Lookup(ClassQueue, delayQueue)
 	if o == nil || o.Queue == nil {
 		return nil
 	}
@@ -224,7 +225,7 @@ func (m *Manager) moveUnit(c *Conn, h Handle, list []delayed) error {
 // moveOne moves a message in the connection's unit of work. A message that its destination does not take is treated as one that
 // came over a channel: an exception report if it asks for one, then the dead-letter queue unless it wants to be discarded.
 func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
-	o := m.lookup(ClassQueue, delayQueue)
+	o := m.Lookup(ClassQueue, delayQueue)
 	if o == nil || o.Queue == nil {
 		return mqi.E("MQGET", delayQueue, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
@@ -242,7 +243,7 @@ func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
 		m.delayTrouble(delayQueue, err, 1)
 		return err
 	}
-	head, data, d, err := undelayed(&msgHead{md: md}, body)
+	head, data, d, err := undelayed(&msghead.Head{MD: md}, body)
 	if err != nil {
 		m.delayTrouble(delayQueue, err, 1)
 		return c.Undeliverable(m.ctx, &md, body, delayQueue, m.opt.Name, mqi.MQRC_FORMAT_ERROR, true)
@@ -261,7 +262,7 @@ func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
 		return err
 	}
 	m.delayTrouble(dest, err, 1)
-	if err := c.Undeliverable(m.ctx, &head.md, data, dest, d.qmgr, rc, true); err != nil {
+	if err := c.Undeliverable(m.ctx, &head.MD, data, dest, d.qmgr, rc, true); err != nil {
 		m.delayTrouble(dest, err, 1)
 		return err
 	}
@@ -272,7 +273,7 @@ func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
 const maxDelayedBody = 1 << 30
 
 // deliverDelayed puts the message where it was put.
-func (m *Manager) deliverDelayed(c *Conn, head *msgHead, data []byte, d *delayHeader) error {
+func (m *Manager) deliverDelayed(c *Conn, head *msghead.Head, data []byte, d *delayHeader) error {
 	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
 	pmo.Version = 2
 	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_SET_ALL_CONTEXT | d.options
@@ -281,7 +282,7 @@ func (m *Manager) deliverDelayed(c *Conn, head *msgHead, data []byte, d *delayHe
 	} else {
 		od.ObjectName, od.ObjectQMgrName = d.queue, d.qmgr
 	}
-	md := head.md
+	md := head.MD
 	return c.Put1(context.WithoutCancel(m.ctx), &od, &md, &pmo, data)
 }
 

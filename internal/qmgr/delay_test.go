@@ -55,7 +55,7 @@ func (r *psRig) arrives(c *Conn, h Handle) (string, mqi.MD) {
 	return "", mqi.MD{}
 }
 
-func (r *psRig) staged() int { return r.m.lookup(ClassQueue, delayQueue).Queue.depth() }
+func (r *psRig) staged() int { return r.m.Lookup(ClassQueue, delayQueue).Queue.depth() }
 
 // advance moves the clock in steps, so that the loop sees each of its timers, and waits until it sleeps.
 func (r *psRig) advance(d time.Duration) {
@@ -70,7 +70,7 @@ func (r *psRig) advance(d time.Duration) {
 // moverSleeps: nothing that is staged is in the loop's hands, and its timer is that of the first.
 func (r *psRig) moverSleeps() bool {
 	staged := 0
-	if o := r.m.lookup(ClassQueue, delayQueue); o != nil {
+	if o := r.m.Lookup(ClassQueue, delayQueue); o != nil {
 		staged = o.Queue.depth()
 	}
 	d := &r.m.delay
@@ -178,7 +178,7 @@ func TestDelaySyncpoint(t *testing.T) {
 	_, err = tryDelayed(r.c, h, 1000, "done", mqi.MQPMO_SYNCPOINT)
 	wantRC(t, err, 0)
 	r.advance(5 * time.Second)
-	if n := r.m.lookup(ClassQueue, "Q").Queue.depth(); n != 0 {
+	if n := r.m.Lookup(ClassQueue, "Q").Queue.depth(); n != 0 {
 		t.Errorf("%d delivered before the commit", n)
 	}
 	wantRC(t, r.c.Commit(bg), 0)

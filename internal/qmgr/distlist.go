@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Distribution lists: one handle for several queues, one put for all of them. Each destination is opened and put to by the
@@ -54,9 +55,9 @@ func checkList(od *mqi.OD, options int32) mqi.RC {
 	switch {
 	case od.RecsPresent < 0, od.ObjectType != mqi.MQOT_Q:
 		return mqi.MQRC_RECS_PRESENT_ERROR
-	case !blank(od.ObjectName):
+	case !objdef.Blank(od.ObjectName):
 		return mqi.MQRC_OBJECT_NAME_ERROR
-	case !blank(od.ObjectQMgrName):
+	case !objdef.Blank(od.ObjectQMgrName):
 		return mqi.MQRC_OBJECT_Q_MGR_NAME_ERROR
 	case len(od.ObjectRecords) < int(od.RecsPresent):
 		return mqi.MQRC_OBJECT_RECORDS_ERROR

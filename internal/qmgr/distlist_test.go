@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -92,7 +93,7 @@ func TestDistributionList(t *testing.T) {
 	}
 	wantRC(t, r.c.Close(bg, h, mqi.MQCO_DELETE), mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
 	wantRC(t, r.c.Close(bg, h, 0), 0)
-	if _, out := r.m.lookup(ClassQueue, "A").Queue.opens(); out != 1 { // the handle of the get above
+	if _, out := r.m.Lookup(ClassQueue, "A").Queue.opens(); out != 1 { // the handle of the get above
 		t.Errorf("%d handles for output are left", out)
 	}
 }
@@ -198,7 +199,7 @@ func TestDistributionListDescriptor(t *testing.T) {
 // changed (2041) alone.
 func TestDistributionListHandles(t *testing.T) {
 	r := newListRig(t)
-	r.alter(ClassQmgr, qmgrName, "MAXHANDS", "3")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXHANDS", "3")
 	od := listOf("A", "B", "A", "B")
 	h, err := r.c.Open(bg, &od, mqi.MQOO_OUTPUT)
 	wantCC(t, err, mqi.CCWarning, mqi.MQRC_MULTIPLE_REASONS)
@@ -210,7 +211,7 @@ func TestDistributionListHandles(t *testing.T) {
 	if n := len(r.m.handleRows("A")); n != 2 {
 		t.Errorf("%d handles of A shown", n)
 	}
-	r.m.forceChanged(r.m.lookup(ClassQueue, "B"))
+	r.m.forceChanged(r.m.Lookup(ClassQueue, "B"))
 	md, pmo := mqi.DefaultMD(), putOptions(0)
 	wantCC(t, r.c.Put(bg, h, &md, &pmo, nil), mqi.CCWarning, mqi.MQRC_MULTIPLE_REASONS)
 	wantResponses(t, pmo.ResponseRecords, 0, mqi.MQRC_OBJECT_CHANGED, 0, mqi.MQRC_OPEN_FAILED)
@@ -265,7 +266,7 @@ func TestDistributionListEnds(t *testing.T) {
 		go func() {
 			n := 0
 			for range 50 {
-				n += len(r.m.handleRows("A")) + len(r.m.connHandleRows())
+				n += len(r.m.handleRows("A")) + len(r.m.ConnHandleRows())
 			}
 			looked <- n
 		}()
@@ -277,7 +278,7 @@ func TestDistributionListEnds(t *testing.T) {
 			t.Errorf("%d rows were shown", n)
 		}
 		end(c)
-		if _, out := r.m.lookup(ClassQueue, "A").Queue.opens(); out != 0 {
+		if _, out := r.m.Lookup(ClassQueue, "A").Queue.opens(); out != 0 {
 			t.Errorf("%d handles are left", out)
 		}
 		if n := r.depth("A"); n != 100 {

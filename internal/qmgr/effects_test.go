@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/attr/effects"
+	"github.com/qmgrd/qmgrd/internal/command"
 )
 
 // The compatibility page calls a command built when there is code for it, and not otherwise.
@@ -33,9 +34,9 @@ func TestCommandsAreAsThePageSays(t *testing.T) {
 			id = rep.Msgs[0].ID
 		}
 		switch {
-		case (id == msgNotBuilt) != (e.State == effects.NotBuilt) && e.State != effects.Partly:
+		case (id == command.MsgNotBuilt) != (e.State == effects.NotBuilt) && e.State != effects.Partly:
 			t.Errorf("%s %s answers %s, and the page says %q", v.Verb, v.Object, id, e.State)
-		case (id == msgOtherPlatform) != (e.State == effects.Platform) && e.State != effects.Partly:
+		case (id == command.MsgOtherPlatform) != (e.State == effects.Platform) && e.State != effects.Partly:
 			t.Errorf("%s %s answers %s, and the page says %q", v.Verb, v.Object, id, e.State)
 		case (e.State == effects.Nothing) && (rep.Rows != nil || !rep.Failed()):
 			t.Errorf("%s %s finds something, and the page says %q", v.Verb, v.Object, e.State)

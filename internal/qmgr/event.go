@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -39,7 +41,7 @@ type eventCfg struct {
 
 // eventCfg gives the attributes in force.
 func (m *Manager) eventCfg() *eventCfg {
-	d := m.qmgrDef()
+	d := m.QmgrDef()
 	if c := m.ev.cfg.Load(); c != nil && c.def == d {
 		return c
 	}
@@ -54,21 +56,21 @@ func (m *Manager) eventCfg() *eventCfg {
 }
 
 // ownHead is the descriptor of a message the queue manager makes itself, with the defaults of the queue it is for.
-func (m *Manager) ownHead(queue, format string) (*msgHead, mqi.RC) {
+func (m *Manager) ownHead(queue, format string) (*msghead.Head, mqi.RC) {
 	now := m.opt.Clock.Now()
-	h := &msgHead{md: mqi.EventMD(m.opt.Name, m.ccsid()), putNanos: now.UnixNano()}
-	md := &h.md
+	h := &msghead.Head{MD: mqi.EventMD(m.opt.Name, m.ccsid()), PutNanos: now.UnixNano()}
+	md := &h.MD
 	md.MsgID = m.newID("AMQ ")
 	md.Format = format
 	md.ReplyToQMgr = m.opt.Name
-	md.PutDate, md.PutTime = putDateTime(now)
+	md.PutDate, md.PutTime = msghead.PutDateTime(now)
 	md.Priority, md.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
-	o := m.lookup(ClassQueue, queue)
+	o := m.Lookup(ClassQueue, queue)
 	if o == nil {
 		return h, mqi.MQRC_UNKNOWN_OBJECT_NAME
 	}
 	d := o.Def()
-	md.Priority = int32(min(numAttr(d, "DEFPRTY", 0), 9))
+	md.Priority = int32(min(objdef.NumAttr(d, "DEFPRTY", 0), 9))
 	if d.Get("DEFPSIST") == "YES" {
 		md.Persistence = mqi.MQPER_PERSISTENT
 	}
@@ -84,7 +86,7 @@ func (m *Manager) putPCF(queue, format string, msgs ...mqi.CFMsg) {
 	defer m.leftover(u)
 	rc := mqi.RC(0)
 	for i := range msgs {
-		var head *msgHead
+		var head *msghead.Head
 		if head, rc = m.ownHead(queue, format); rc != 0 {
 			break
 		}
@@ -205,13 +207,13 @@ var queueTypes = map[string]int32{"QLOCAL": mqi.MQQT_LOCAL, "QMODEL": mqi.MQQT_M
 // culprit is the queue that a name could not be resolved for, with its type: the base of an alias, or the transmission
 // queue.
 func (m *Manager) culprit(od *mqi.OD, rc mqi.RC) (name string, kind int32) {
-	o := m.lookup(ClassQueue, od.ObjectName)
+	o := m.Lookup(ClassQueue, od.ObjectName)
 	if od.ObjectQMgrName != "" && od.ObjectQMgrName != m.opt.Name {
-		name, o = od.ObjectQMgrName, m.lookup(ClassQueue, od.ObjectQMgrName)
+		name, o = od.ObjectQMgrName, m.Lookup(ClassQueue, od.ObjectQMgrName)
 	}
 	for o != nil && o.Def().Kind == "QALIAS" {
 		name = o.Def().Get("TARGET")
-		t := m.lookup(ClassQueue, name)
+		t := m.Lookup(ClassQueue, name)
 		if t == nil || t.Def().Kind == "QALIAS" {
 			break
 		}
@@ -224,9 +226,9 @@ func (m *Manager) culprit(od *mqi.OD, rc mqi.RC) (name string, kind int32) {
 	}
 	switch rc {
 	case mqi.MQRC_UNKNOWN_DEF_XMIT_Q, mqi.MQRC_DEF_XMIT_Q_TYPE_ERROR, mqi.MQRC_DEF_XMIT_Q_USAGE_ERROR:
-		name = m.qmgrDef().Get("DEFXMITQ")
+		name = m.QmgrDef().Get("DEFXMITQ")
 	}
-	if t := m.lookup(ClassQueue, name); t != nil {
+	if t := m.Lookup(ClassQueue, name); t != nil {
 		kind = queueTypes[string(t.Def().Kind)]
 	}
 	return name, kind

@@ -8,18 +8,20 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // refreshConfig runs REFRESH QMGR TYPE(CONFIGEV): a Refresh Object event for each object that OBJECT, NAME and INCLINT
 // choose, so that a monitor which missed events is up to date again.
 func (x *exec) refreshConfig() *attr.Reply {
 	m := x.m
-	if m.qmgrDef().Get("CONFIGEV") != "ENABLED" {
-		return conflict(mqi.MQRCCF_COMMAND_INHIBITED, m.opt.Name, "configuration events are off: ALTER QMGR CONFIGEV(ENABLED) first")
+	if m.QmgrDef().Get("CONFIGEV") != "ENABLED" {
+		return command.Conflict(mqi.MQRCCF_COMMAND_INHIBITED, m.opt.Name, "configuration events are off: ALTER QMGR CONFIGEV(ENABLED) first")
 	}
 	name, ok := x.c.Get("NAME")
-	if !ok || blank(name) {
+	if !ok || objdef.Blank(name) {
 		name = "*"
 	}
 	since := x.changedSince()
@@ -27,12 +29,12 @@ func (x *exec) refreshConfig() *attr.Reply {
 	for _, class := range slices.Sorted(maps.Keys(objectTypes)) {
 		pattern := name
 		if class == ClassQmgr {
-			if !generic(name, m.opt.Name) {
+			if !objdef.Generic(name, m.opt.Name) {
 				continue
 			}
-			pattern = qmgrName
+			pattern = objdef.QmgrName
 		}
-		for _, o := range m.list(pattern, class) {
+		for _, o := range m.List(pattern, class) {
 			d := o.Def()
 			if d == nil || !x.refreshes(class, d.Kind) || d.Get("ALTDATE")+d.Get("ALTTIME") < since {
 				continue
@@ -42,7 +44,7 @@ func (x *exec) refreshConfig() *attr.Reply {
 		}
 	}
 	if found == 0 && name != "*" && since == "" {
-		return failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, msgNotFound, name)
+		return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, name)
 	}
 	return x.success(m.opt.Name)
 }
@@ -55,7 +57,7 @@ func (x *exec) changedSince() string {
 		return ""
 	}
 	t := x.m.opt.Clock.Now().Add(-time.Duration(n) * time.Minute)
-	return mqDate(t) + mqTime(t)
+	return objdef.MQDate(t) + objdef.MQTime(t)
 }
 
 // refreshes reports whether OBJECT means a kind.

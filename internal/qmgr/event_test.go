@@ -163,7 +163,7 @@ func TestDepthEventsSwitchedOff(t *testing.T) {
 	_, err = tryPut(r.c, x, "x", 0, func(md *mqi.MD) { md.Expiry = 10 })
 	wantRC(t, err, 0)
 	r.clk.Advance(2 * time.Minute)
-	if n := r.m.lookup(ClassQueue, "X").Queue.depth(); n != 0 {
+	if n := r.m.Lookup(ClassQueue, "X").Queue.depth(); n != 0 {
 		t.Fatalf("%d messages left", n)
 	}
 	r.wantEvents(perfmEventQueue)
@@ -303,7 +303,7 @@ func TestStartStopEvents(t *testing.T) {
 	} {
 		r := &evRig{objRig: newObjRig(t)}
 		m := r.m
-		if d := m.lookup(ClassQueue, qmgrEventQueue).Queue.depth(); d != 1 {
+		if d := m.Lookup(ClassQueue, qmgrEventQueue).Queue.depth(); d != 1 {
 			t.Errorf("%d events after the start", d)
 		}
 		c, err := m.Connect(bg, auth.Identity{Admin: true}, ConnectOptions{})

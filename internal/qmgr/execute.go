@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -52,7 +53,8 @@ type exec struct {
 	id  auth.Identity
 	p   *Pending
 
-	unseen []*Object // what DISPLAY left out, for lack of authority
+	handler *Command  // supplied by another package, or nil
+	unseen  []*Object // what DISPLAY left out, for lack of authority
 }
 
 // Execute runs a command to its end.
@@ -76,7 +78,7 @@ func (m *Manager) Submit(ctx context.Context, c *attr.Command, id auth.Identity)
 // run returns the reply, or nil when a unit was submitted.
 func (x *exec) run() *attr.Reply {
 	if m := x.m; m.state.Load() >= stateQuiescing {
-		return failed(mqi.MQRC_Q_MGR_QUIESCING, msgQuiescing, m.opt.Name)
+		return command.Failed(mqi.MQRC_Q_MGR_QUIESCING, command.MsgQuiescing, m.opt.Name)
 	}
 	if r := x.refuseForeign(); r != nil {
 		return r
@@ -84,11 +86,20 @@ func (x *exec) run() *attr.Reply {
 	if r := x.expandInserts(); r != nil {
 		return r
 	}
+	x.handler = x.registered()
 	if r := x.authorized(); r != nil {
 		return r
 	}
+	if x.handler != nil {
+		return x.hidden(x.handler.Run(&Request{x}))
+	}
+	return x.builtin()
+}
+
+// builtin runs the core's own handler.
+func (x *exec) builtin() *attr.Reply {
 	if h, ok := handlers[x.c.Verb+" "+x.c.Object]; ok {
-		return x.hidden(h(x))
+		return h(x)
 	}
 	switch x.c.Verb {
 	case "DEFINE":
@@ -120,7 +131,7 @@ func (p *Pending) end() {
 		if p.unit != nil {
 			p.unit.cancel()
 		}
-		p.finish(failed(mqi.MQRC_UNEXPECTED_ERROR, msgUnexpected, "internal error"))
+		p.finish(command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, "internal error"))
 	}
 }
 
@@ -216,7 +227,7 @@ func allOf(list []func()) {
 // ctx ends first, the change goes on and the reply says that its outcome is not known.
 func (p *Pending) Wait(ctx context.Context) *attr.Reply {
 	if err := p.settle(ctx); err != nil {
-		return failed(mqi.MQRC_CONNECTION_BROKEN, msgUnexpected, "waiting was ended: "+err.Error()+"; the command may still be carried out")
+		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, "waiting was ended: "+err.Error()+"; the command may still be carried out")
 	}
 	return p.reply
 }
@@ -225,32 +236,13 @@ func (p *Pending) Wait(ctx context.Context) *attr.Reply {
 func (m *Manager) storeFailed(err error) *attr.Reply {
 	switch {
 	case errors.Is(err, store.ErrFull):
-		return failed(mqi.MQRC_STORAGE_MEDIUM_FULL, msgDiskFull, m.opt.Name)
+		return command.Failed(mqi.MQRC_STORAGE_MEDIUM_FULL, command.MsgDiskFull, m.opt.Name)
 	case errors.Is(err, store.ErrClosed):
-		return failed(mqi.MQRC_Q_MGR_STOPPING, msgQuiescing, m.opt.Name)
+		return command.Failed(mqi.MQRC_Q_MGR_STOPPING, command.MsgQuiescing, m.opt.Name)
 	case errors.Is(err, store.ErrFailed):
-		return failed(mqi.MQRC_CONNECTION_BROKEN, msgUnexpected, err.Error()+"; whether the change was made is known after the next start")
+		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, err.Error()+"; whether the change was made is known after the next start")
 	}
-	return failed(mqi.MQRC_RESOURCE_PROBLEM, msgUnexpected, err.Error())
-}
-
-// interrupted is the reply when the caller's context ended before a command could begin.
-func interrupted(err error) *attr.Reply {
-	return failed(mqi.MQRC_CONNECTION_BROKEN, msgUnexpected, err.Error()+"; nothing was changed")
-}
-
-func failed(rc mqi.RC, id string, inserts ...string) *attr.Reply {
-	return &attr.Reply{CC: int32(mqi.CCFailed), RC: int32(rc), Msgs: []attr.Message{{ID: id, Inserts: inserts}}}
-}
-
-func done(id string, inserts ...string) *attr.Reply {
-	return &attr.Reply{Msgs: []attr.Message{{ID: id, Inserts: inserts}}}
-}
-
-// refused turns an error of a verb into a reply.
-func refused(err error, id string, inserts ...string) *attr.Reply {
-	_, rc := mqi.Reason(err)
-	return failed(rc, id, inserts...)
+	return command.Failed(mqi.MQRC_RESOURCE_PROBLEM, command.MsgUnexpected, err.Error())
 }
 
 // success is the reply with the verb's own message.
@@ -262,11 +254,5 @@ func (x *exec) success(inserts ...string) *attr.Reply {
 	for i := range inserts {
 		inserts[i] = shownSub(inserts[i])
 	}
-	return done(id, inserts...)
-}
-
-// yes reports whether an option of the form KEY(YES) or a bare word was given.
-func (x *exec) yes(key string) bool {
-	v, ok := x.c.Get(key)
-	return ok && (v == "YES" || v == "")
+	return command.Done(id, inserts...)
 }

@@ -2,11 +2,23 @@ package qmgr
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
+
+// stopConnection runs STOP CONN.
+func (x *exec) stopConnection() *attr.Reply {
+	id := strings.ToUpper(x.c.Name)
+	if err := x.m.stopConn(id); err != nil {
+		return command.Refused(err, command.MsgNoConnection, x.c.Name)
+	}
+	return x.success(id)
+}
 
 // handlers are the commands that are more than DEFINE, ALTER and DELETE of an object.
 var handlers map[string]func(*exec) *attr.Reply
@@ -16,9 +28,6 @@ func init() {
 		"ALTER QMGR":       (*exec).alterQmgr,
 		"CLEAR QLOCAL":     (*exec).clearQueue,
 		"CLEAR TOPICSTR":   (*exec).clearTopicStr,
-		"DELETE AUTHREC":   (*exec).deleteAuthrec,
-		"SET AUTHREC":      (*exec).setAuthrec,
-		"SET CHLAUTH":      (*exec).setChlauth,
 		"PING QMGR":        (*exec).accepted,
 		"REFRESH SECURITY": (*exec).refreshSecurity,
 		"REFRESH QMGR":     (*exec).refreshQmgr,
@@ -36,36 +45,19 @@ func init() {
 		"RESOLVE CHANNEL": (*exec).channelCommand,
 		"PURGE CHANNEL":   (*exec).channelCommand,
 
-		"DISPLAY AUTHREC":  (*exec).displayAuthrec,
-		"DISPLAY AUTHSERV": (*exec).displayAuthserv,
-		"DISPLAY CHLAUTH":  (*exec).displayChlauth,
-		"DISPLAY CHSTATUS": (*exec).displayChstatus,
-		"DISPLAY CONN":     (*exec).displayConn,
-		"DISPLAY ENTAUTH":  (*exec).displayEntauth,
-		"DISPLAY LSSTATUS": (*exec).displayLsstatus,
-		"DISPLAY PUBSUB":   (*exec).displayPubsub,
-		"DISPLAY QMSTATUS": (*exec).displayQmstatus,
-		"DISPLAY QSTATUS":  (*exec).displayQstatus,
-		"DISPLAY SBSTATUS": (*exec).displaySbstatus,
-		"DISPLAY SVSTATUS": (*exec).displaySvstatus,
-		"DISPLAY TPSTATUS": (*exec).displayTpstatus,
-
 		// Nothing of these is built, so there is nothing to find.
-		"DISPLAY APSTATUS": nothing(mqi.MQRCCF_APPL_STATUS_NOT_FOUND, msgNoApplStatus),
-		"DISPLAY CLUSQMGR": nothing(mqi.MQRCCF_NONE_FOUND, msgNoClusQmgr),
-		"DISPLAY TCLUSTER": nothing(mqi.MQRC_UNKNOWN_OBJECT_NAME, msgNotFound),
-		"DISPLAY POLICY":   nothing(mqi.MQRCCF_POLICY_NOT_FOUND, msgNotFound),
+		"DISPLAY APSTATUS": nothing(mqi.MQRCCF_APPL_STATUS_NOT_FOUND, command.MsgNoApplStatus),
+		"DISPLAY CLUSQMGR": nothing(mqi.MQRCCF_NONE_FOUND, command.MsgNoClusQmgr),
+		"DISPLAY TCLUSTER": nothing(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound),
+		"DISPLAY POLICY":   nothing(mqi.MQRCCF_POLICY_NOT_FOUND, command.MsgNotFound),
 		"DISPLAY CFSTATUS": (*exec).needsGroup,
 		"DISPLAY GROUP":    (*exec).needsGroup,
-	}
-	for object := range displaySpecs {
-		handlers["DISPLAY "+object] = (*exec).displayDefs
 	}
 }
 
 // nothing answers a DISPLAY of something that no queue manager of this release has.
 func nothing(rc mqi.RC, id string) func(*exec) *attr.Reply {
-	return func(x *exec) *attr.Reply { return failed(rc, id, x.c.Name) }
+	return func(x *exec) *attr.Reply { return command.Failed(rc, id, x.c.Name) }
 }
 
 // accepted answers a command whose success needs no work: that it was executed is what was asked.
@@ -84,10 +76,10 @@ func (x *exec) commandText() string {
 // to other members of a queue-sharing group.
 func (x *exec) refuseForeign() *attr.Reply {
 	if s := x.c.Spec; s != nil && s.Priority == 3 {
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgOtherPlatform, x.commandText())
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgOtherPlatform, x.commandText())
 	}
-	if v, ok := x.c.Get("CMDSCOPE"); ok && !blank(v) && v != x.m.opt.Name {
-		return failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, msgNeedsGroup, "CMDSCOPE("+v+")")
+	if v, ok := x.c.Get("CMDSCOPE"); ok && !objdef.Blank(v) && v != x.m.opt.Name {
+		return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, "CMDSCOPE("+v+")")
 	}
 	return nil
 }
@@ -96,18 +88,18 @@ func (x *exec) refuseForeign() *attr.Reply {
 func (x *exec) refuseDisposition() *attr.Reply {
 	switch v, _ := x.c.Get("QSGDISP"); v {
 	case "SHARED", "GROUP", "COPY":
-		return failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, msgNeedsGroup, "QSGDISP("+v+") of "+x.c.Name)
+		return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, "QSGDISP("+v+") of "+x.c.Name)
 	}
 	return nil
 }
 
 func (x *exec) needsGroup() *attr.Reply {
-	return failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, msgNeedsGroup, x.commandText())
+	return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, x.commandText())
 }
 
 // notBuilt is the honest answer to what the language has and this release does not.
 func (x *exec) notBuilt() *attr.Reply {
-	return failed(mqi.MQRCCF_COMMAND_FAILED, msgNotBuilt, x.commandText())
+	return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgNotBuilt, x.commandText())
 }
 
 // channelCommand runs START, STOP, PING, RESET, RESOLVE and PURGE CHANNEL as far as it goes: the channel must exist
@@ -116,40 +108,40 @@ func (x *exec) channelCommand() *attr.Reply {
 	o, err := x.m.settled(x.ctx, ClassChannel, x.c.Name)
 	switch {
 	case err != nil:
-		return interrupted(err)
+		return command.Interrupted(err)
 	case o == nil:
-		return notFoundOf(ClassChannel, x.c.Name)
+		return command.NotFoundOf(ClassChannel, x.c.Name)
 	}
-	if t, ok := x.c.Get("CHLTYPE"); ok && t != "" && t != chlType(o.Def().Kind) {
-		return wrongType(o.Name, o.Def().Kind, attr.Kind("CHANNEL("+t+")"))
+	if t, ok := x.c.Get("CHLTYPE"); ok && t != "" && t != objdef.ChlType(o.Def().Kind) {
+		return command.WrongType(o.Name, o.Def().Kind, attr.Kind("CHANNEL("+t+")"))
 	}
-	if k := chlType(o.Def().Kind); (k == "SVRCONN" || k == "CLNTCONN") && slices.Contains([]string{"PING", "RESET", "RESOLVE"}, x.c.Verb) {
-		return failed(mqi.MQRCCF_CHANNEL_TYPE_ERROR, msgChannelKind, o.Name)
+	if k := objdef.ChlType(o.Def().Kind); (k == "SVRCONN" || k == "CLNTCONN") && slices.Contains([]string{"PING", "RESET", "RESOLVE"}, x.c.Verb) {
+		return command.Failed(mqi.MQRCCF_CHANNEL_TYPE_ERROR, command.MsgChannelKind, o.Name)
 	}
-	if x.c.Verb == "STOP" && x.yes("IGNSTATE") {
+	if x.c.Verb == "STOP" && command.Yes(x.c, "IGNSTATE") {
 		return x.success(o.Name) // it does not run
 	}
-	return failed(mqi.MQRCCF_COMMAND_FAILED, msgNotBuilt, x.commandText()+": message channels")
+	return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgNotBuilt, x.commandText()+": message channels")
 }
 
 // alterQmgr runs ALTER QMGR.
 func (x *exec) alterQmgr() *attr.Reply {
 	m := x.m
-	objs, err := m.latch(x.ctx, x.p, key{ClassQmgr, qmgrName})
+	objs, err := m.latch(x.ctx, x.p, key{ClassQmgr, objdef.QmgrName})
 	if err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	o := objs[0]
 	old := o.Def()
 	if old == nil {
-		return failed(mqi.MQRC_UNEXPECTED_ERROR, msgUnexpected, "the queue manager has no definition")
+		return command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, "the queue manager has no definition")
 	}
-	d := old.clone()
+	d := old.Clone()
 	x.apply(d, attrAlter)
 	if r := x.check(d, old, o); r != nil {
 		return r
 	}
-	d.stampAltered(m.opt.Clock.Now())
+	d.StampAltered(m.opt.Clock.Now())
 	u := x.p.newUnit(x.success(m.opt.Name))
 	m.putObject(u, o, d)
 	u.onSwap(func() { m.qmgrChanged(old, d) })
@@ -162,7 +154,7 @@ func (m *Manager) qmgrChanged(old, d *Def) {
 		m.setTreeLife(d)
 	}
 	name := d.Get("CONNAUTH")
-	if name == old.Get("CONNAUTH") || blank(name) {
+	if name == old.Get("CONNAUTH") || objdef.Blank(name) {
 		return
 	}
 	if why := m.unusable(name); why != "" {
@@ -179,14 +171,6 @@ func (x *exec) refreshQmgr() *attr.Reply {
 	case "CONFIGEV":
 		return x.refreshConfig()
 	default:
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgOtherPlatform, "REFRESH QMGR TYPE("+typ+")")
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgOtherPlatform, "REFRESH QMGR TYPE("+typ+")")
 	}
-}
-
-// displayAuthserv runs DISPLAY AUTHSERV.
-func (x *exec) displayAuthserv() *attr.Reply {
-	row := map[string]string{"IFVER": "5", "UIDSUPP": "YES"}
-	q := x.request(nil, nil)
-	q.all = q.all || len(q.asked) == 0
-	return orElse(x.showRows("AUTHSERV", q, []map[string]string{row}), failed(mqi.MQRCCF_NONE_FOUND, msgNotFound, x.m.opt.Name))
 }

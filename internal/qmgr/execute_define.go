@@ -4,14 +4,16 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // define runs DEFINE of every kind.
 func (x *exec) define() *attr.Reply {
 	c := x.c
-	class := classOf(c.Kind)
+	class := objdef.ClassOf(c.Kind)
 	base, r := x.baseDef()
 	if r != nil {
 		return r
@@ -21,19 +23,19 @@ func (x *exec) define() *attr.Reply {
 	}
 	objs, err := x.m.latch(x.ctx, x.p, key{class, c.Name})
 	if err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	o := objs[0]
 	old := o.Def()
 	if old != nil {
-		if !x.yes("REPLACE") {
+		if !command.Yes(x.c, "REPLACE") {
 			return x.alreadyExists()
 		}
 		if old.Kind != c.Kind {
-			return wrongType(c.Name, old.Kind, c.Kind)
+			return command.WrongType(c.Name, old.Kind, c.Kind)
 		}
 	}
-	d := base.clone()
+	d := base.Clone()
 	x.apply(d, attrDefine)
 	if old != nil {
 		x.keepFixed(d, old)
@@ -43,12 +45,12 @@ func (x *exec) define() *attr.Reply {
 	}
 	now := x.m.opt.Clock.Now()
 	if old == nil {
-		d.stampCreated(now)
+		d.StampCreated(now)
 	} else {
-		d.set("CRDATE", old.Get("CRDATE"))
-		d.set("CRTIME", old.Get("CRTIME"))
-		d.set("DEFTYPE", defTypeOf(old, d))
-		d.stampAltered(now)
+		d.Set("CRDATE", old.Get("CRDATE"))
+		d.Set("CRTIME", old.Get("CRTIME"))
+		d.Set("DEFTYPE", defTypeOf(old, d))
+		d.StampAltered(now)
 	}
 	u := x.p.newUnit(x.success(c.Name))
 	if r := x.store(u, o, old, d); r != nil {
@@ -101,7 +103,7 @@ func (m *Manager) putObject(u *unit, o *Object, d *Def) {
 		id, fresh = m.newQID(), true
 	}
 	if record {
-		u.tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), m.portable(d).encode(id))
+		u.tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), m.portable(d).Encode(uint32(id)))
 	}
 	u.changes = append(u.changes, change{o, o.Def(), d})
 	u.onSwap(func() { m.swapDef(o, d, id, fresh) })
@@ -119,6 +121,7 @@ func (m *Manager) register(o *Object, d *Def, id store.QID, fresh bool) {
 
 // swapDef puts a definition in force.
 func (m *Manager) swapDef(o *Object, d *Def, id store.QID, fresh bool) {
+	defer m.notifyHooks(o.Class, o.Def(), d)
 	m.register(o, d, id, fresh)
 	m.recordsChanged(o.Class)
 	if o.Queue != nil && !fresh {
@@ -133,68 +136,58 @@ func (m *Manager) newQID() store.QID { return store.QID(m.nextQID.Add(1) - 1) }
 
 // alreadyExists is the refusal of DEFINE without REPLACE.
 func (x *exec) alreadyExists() *attr.Reply {
-	if isChannel(x.c.Kind) {
-		return failed(mqi.MQRCCF_CHANNEL_ALREADY_EXISTS, msgChannelExists, x.c.Name)
+	if objdef.IsChannel(x.c.Kind) {
+		return command.Failed(mqi.MQRCCF_CHANNEL_ALREADY_EXISTS, command.MsgChannelExists, x.c.Name)
 	}
 	if x.c.Kind == "SUB" {
-		return failed(mqi.MQRCCF_SUB_ALREADY_EXISTS, msgExists, x.c.Name)
+		return command.Failed(mqi.MQRCCF_SUB_ALREADY_EXISTS, command.MsgExists, x.c.Name)
 	}
-	return failed(mqi.MQRCCF_OBJECT_ALREADY_EXISTS, msgExists, x.c.Name)
-}
-
-// wrongType is the refusal of a command whose object is of another type of its name space.
-func wrongType(name string, is, wanted attr.Kind) *attr.Reply {
-	return failed(mqi.MQRCCF_OBJECT_WRONG_TYPE, msgWrongType, name, string(is), string(wanted))
+	return command.Failed(mqi.MQRCCF_OBJECT_ALREADY_EXISTS, command.MsgExists, x.c.Name)
 }
 
 // notFound is the refusal of a command that names an object which is not there.
-func (x *exec) notFound(name string) *attr.Reply { return notFoundOf(classOf(x.c.Kind), name) }
-
-func notFoundOf(c Class, name string) *attr.Reply {
-	if c == ClassChannel || c == ClassClntconn {
-		return failed(mqi.MQRCCF_CHANNEL_NOT_FOUND, msgChannelNotFound, name)
-	}
-	return failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, msgNotFound, name)
+func (x *exec) notFound(name string) *attr.Reply {
+	return command.NotFoundOf(objdef.ClassOf(x.c.Kind), name)
 }
 
 // baseDef makes the values that a DEFINE starts from: those of LIKE's object, else of the SYSTEM.DEFAULT object of
 // the kind as it is now, else of the table.
 func (x *exec) baseDef() (*Def, *attr.Reply) {
 	c := x.c
-	d, err := newDef(c.Kind, c.Name)
+	d, err := objdef.New(c.Kind, c.Name)
 	if err != nil {
-		return nil, failed(mqi.MQRC_UNEXPECTED_ERROR, msgUnexpected, err.Error())
+		return nil, command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, err.Error())
 	}
 	from, isLike := c.Get("LIKE")
 	if !isLike || from == "" {
-		from, isLike = templateOf(c.Kind), false
+		from, isLike = objdef.TemplateOf(c.Kind), false
 	}
 	if from == "" || from == c.Name && !isLike {
 		return d, nil
 	}
-	o, err := x.m.settled(x.ctx, classOf(c.Kind), from)
+	o, err := x.m.settled(x.ctx, objdef.ClassOf(c.Kind), from)
 	if err != nil {
-		return nil, interrupted(err)
+		return nil, command.Interrupted(err)
 	}
 	if o == nil || o.Def().Kind != c.Kind {
 		switch {
 		case !isLike:
 			return d, nil
 		case o == nil:
-			return nil, notFoundOf(classOf(c.Kind), from)
+			return nil, command.NotFoundOf(objdef.ClassOf(c.Kind), from)
 		}
-		return nil, failed(mqi.MQRCCF_LIKE_OBJECT_WRONG_TYPE, msgWrongType, from, string(o.Def().Kind), string(c.Kind))
+		return nil, command.Failed(mqi.MQRCCF_LIKE_OBJECT_WRONG_TYPE, command.MsgWrongType, from, string(o.Def().Kind), string(c.Kind))
 	}
 	src := o.Def()
 	for i := range d.Schema.Attrs {
 		if a := &d.Schema.Attrs[i]; a.Define == attr.Yes && !a.Positional {
-			d.setVal(i, src.val(i))
+			d.SetVal(i, src.Val(i))
 		}
 	}
 	if !isLike && c.Kind == "TOPIC" {
-		d.set("TOPICSTR", "")
+		d.Set("TOPICSTR", "")
 	}
-	d.fix()
+	d.Fix()
 	return d, nil
 }
 
@@ -224,7 +217,7 @@ func (x *exec) apply(d *Def, by applyTo) {
 		if p.Attr.Hidden && v != "" {
 			v = hide(v)
 		}
-		d.set(p.Key, v)
+		d.Set(p.Key, v)
 	}
 }
 
@@ -240,7 +233,7 @@ func (x *exec) alter() *attr.Reply {
 	}
 	objs, err := x.m.latch(x.ctx, x.p, key{o.Class, o.Name})
 	if err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	o = objs[0]
 	if r := x.stillThere(o); r != nil {
@@ -248,14 +241,14 @@ func (x *exec) alter() *attr.Reply {
 	}
 	old = o.Def()
 	if v, ok := x.c.Get("TRPTYPE"); ok && old.Kind == "LISTENER" && v != old.Get("TRPTYPE") {
-		return failed(mqi.MQRCCF_OBJECT_WRONG_TYPE, msgWrongType, o.Name, "LISTENER TRPTYPE("+old.Get("TRPTYPE")+")", "LISTENER TRPTYPE("+v+")")
+		return command.Failed(mqi.MQRCCF_OBJECT_WRONG_TYPE, command.MsgWrongType, o.Name, "LISTENER TRPTYPE("+old.Get("TRPTYPE")+")", "LISTENER TRPTYPE("+v+")")
 	}
-	d := old.clone()
+	d := old.Clone()
 	x.apply(d, attrAlter)
 	if r := x.check(d, old, o); r != nil {
 		return r
 	}
-	d.stampAltered(x.m.opt.Clock.Now())
+	d.StampAltered(x.m.opt.Clock.Now())
 	u := x.p.newUnit(x.success(o.Name))
 	if r := x.store(u, o, old, d); r != nil {
 		u.cancel()
@@ -269,7 +262,7 @@ func (x *exec) alter() *attr.Reply {
 
 // existing finds the object of an ALTER or DELETE, once no change of it is under way, and checks its kind.
 func (x *exec) existing(name string) (*Object, *attr.Reply) {
-	class := classOf(x.c.Kind)
+	class := objdef.ClassOf(x.c.Kind)
 	if x.c.Object == "SUB" {
 		var r *attr.Reply
 		if name, r = x.subName(); r != nil {
@@ -278,20 +271,20 @@ func (x *exec) existing(name string) (*Object, *attr.Reply) {
 	}
 	o, err := x.m.settled(x.ctx, class, name)
 	if err != nil {
-		return nil, interrupted(err)
+		return nil, command.Interrupted(err)
 	}
 	if o == nil && x.c.Kind == "CHANNEL" {
 		// DELETE CHANNEL without a type: the client-connection channel of that name, if any, is asked for by
 		// CHLTABLE(CLNTTBL); without it the one that is left over is meant.
 		if o, err = x.m.settled(x.ctx, ClassClntconn, name); err != nil {
-			return nil, interrupted(err)
+			return nil, command.Interrupted(err)
 		}
 	}
 	if o == nil {
 		return nil, x.notFound(name)
 	}
-	if k := o.Def().Kind; !kindFits(x.c.Kind, k) {
-		return nil, wrongType(name, k, x.c.Kind)
+	if k := o.Def().Kind; !objdef.KindFits(x.c.Kind, k) {
+		return nil, command.WrongType(name, k, x.c.Kind)
 	}
 	return o, nil
 }
@@ -303,8 +296,8 @@ func (x *exec) stillThere(o *Object) *attr.Reply {
 	switch {
 	case d == nil:
 		return x.notFound(o.Name)
-	case !kindFits(x.c.Kind, d.Kind):
-		return wrongType(o.Name, d.Kind, x.c.Kind)
+	case !objdef.KindFits(x.c.Kind, d.Kind):
+		return command.WrongType(o.Name, d.Kind, x.c.Kind)
 	}
 	return nil
 }
@@ -313,21 +306,21 @@ func (x *exec) stillThere(o *Object) *attr.Reply {
 func (x *exec) delete() *attr.Reply {
 	o, r := x.existingForDelete()
 	if r != nil {
-		if x.yes("IGNSTATE") && (r.RC == mqi.MQRC_UNKNOWN_OBJECT_NAME || r.RC == mqi.MQRCCF_CHANNEL_NOT_FOUND) {
+		if command.Yes(x.c, "IGNSTATE") && (r.RC == mqi.MQRC_UNKNOWN_OBJECT_NAME || r.RC == mqi.MQRCCF_CHANNEL_NOT_FOUND) {
 			return x.success(x.c.Name)
 		}
 		return r
 	}
 	keys := []key{{o.Class, o.Name}}
 	if o.Class == ClassSub {
-		if q := managedQueue(o.Def()); q != "" {
+		if q := objdef.ManagedQueue(o.Def()); q != "" {
 			keys = append(keys, key{ClassQueue, q})
 		}
 	}
 	keys = append(keys, x.authrecsOf(o)...)
 	objs, err := x.m.latch(x.ctx, x.p, keys...)
 	if err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	o = objs[0]
 	if r := x.stillThere(o); r != nil {
@@ -356,9 +349,9 @@ func (x *exec) existingForDelete() (*Object, *attr.Reply) {
 			o, err := x.m.settled(x.ctx, class, x.c.Name)
 			switch {
 			case err != nil:
-				return nil, interrupted(err)
+				return nil, command.Interrupted(err)
 			case o == nil:
-				return nil, notFoundOf(class, x.c.Name)
+				return nil, command.NotFoundOf(class, x.c.Name)
 			}
 			return o, nil
 		}
@@ -368,6 +361,9 @@ func (x *exec) existingForDelete() (*Object, *attr.Reply) {
 
 // checkDelete refuses the deletion of what is in use, and marks a queue so that nobody opens it meanwhile.
 func (x *exec) checkDelete(u *unit, o *Object) *attr.Reply {
+	if r := x.validate(o.Class, o.Def(), nil); r != nil {
+		return r
+	}
 	switch o.Class {
 	case ClassQueue:
 		return x.checkDeleteQueue(u, o)
@@ -375,18 +371,18 @@ func (x *exec) checkDelete(u *unit, o *Object) *attr.Reply {
 		return x.checkDeleteSub(u, o)
 	case ClassChannel:
 		if x.m.channelRuns(o.Name) {
-			return failed(mqi.MQRCCF_CHANNEL_IN_USE, msgChannelInUse, o.Name)
+			return command.Failed(mqi.MQRCCF_CHANNEL_IN_USE, command.MsgChannelInUse, o.Name)
 		}
 	case ClassListener, ClassService:
 		if r := o.run.Load(); r != nil && r.active() {
-			return failed(mqi.MQRCCF_OBJECT_IN_USE, msgInUse, o.Name)
+			return command.Failed(mqi.MQRCCF_OBJECT_IN_USE, command.MsgInUse, o.Name)
 		}
 	}
 	return nil
 }
 
 func (x *exec) checkDeleteQueue(u *unit, o *Object) *attr.Reply {
-	inUse := failed(mqi.MQRC_OBJECT_IN_USE, msgInUse, o.Name)
+	inUse := command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, o.Name)
 	if x.m.openedVia(o.Name) > 0 {
 		return inUse
 	}
@@ -400,7 +396,7 @@ func (x *exec) checkDeleteQueue(u *unit, o *Object) *attr.Reply {
 		return inUse
 	}
 	if q.depth() > 0 && !x.purge() {
-		return failed(mqi.MQRC_Q_NOT_EMPTY, msgNotEmpty, o.Name)
+		return command.Failed(mqi.MQRC_Q_NOT_EMPTY, command.MsgNotEmpty, o.Name)
 	}
 	return nil
 }
@@ -431,6 +427,7 @@ func (m *Manager) unregister(o *Object) {
 
 // forget takes an object out of the registry and out of whatever follows it.
 func (m *Manager) forget(o *Object, d *Def) {
+	defer m.notifyHooks(o.Class, d, nil)
 	m.unregister(o)
 	m.recordsChanged(o.Class)
 	switch o.Class {

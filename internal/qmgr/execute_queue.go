@@ -8,7 +8,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -48,11 +50,11 @@ func (x *exec) clearQueue() *attr.Reply {
 	o, err := x.m.settled(x.ctx, ClassQueue, x.c.Name)
 	switch {
 	case err != nil:
-		return interrupted(err)
+		return command.Interrupted(err)
 	case o == nil:
 		return x.notFound(x.c.Name)
 	case o.Queue == nil:
-		return failed(mqi.MQRCCF_Q_WRONG_TYPE, msgWrongType, x.c.Name, string(o.Def().Kind), "QLOCAL")
+		return command.Failed(mqi.MQRCCF_Q_WRONG_TYPE, command.MsgWrongType, x.c.Name, string(o.Def().Kind), "QLOCAL")
 	}
 	if err := o.Queue.clear(x.ctx); err != nil {
 		if errors.Is(err, store.ErrFull) || errors.Is(err, store.ErrFailed) {
@@ -61,9 +63,9 @@ func (x *exec) clearQueue() *attr.Reply {
 		_, rc := mqi.Reason(err)
 		switch rc {
 		case mqi.MQRC_OBJECT_IN_USE, mqi.MQRC_Q_NOT_EMPTY:
-			return refused(err, msgInUse, o.Name)
+			return command.Refused(err, command.MsgInUse, o.Name)
 		}
-		return refused(err, msgUnexpected, err.Error())
+		return command.Refused(err, command.MsgUnexpected, err.Error())
 	}
 	return x.success(o.Name)
 }
@@ -75,7 +77,7 @@ func (m *Manager) createDynamic(ctx context.Context, model *Def, name, deftype s
 	keys := []key{{ClassQueue, name}}
 	owned := deftype == "PERMDYN" && !id.Admin && id.User != ""
 	if owned {
-		keys = append(keys, key{ClassAuthrec, authrecKey("QUEUE", name, "PRINCIPAL", id.User)})
+		keys = append(keys, key{ClassAuthrec, objdef.AuthrecKey("QUEUE", name, "PRINCIPAL", id.User)})
 	}
 	objs, err := m.latch(ctx, p, keys...)
 	if err != nil {
@@ -93,14 +95,14 @@ func (m *Manager) createDynamic(ctx context.Context, model *Def, name, deftype s
 	}
 	if deftype == "TEMPDYN" {
 		m.swapDef(o, d, m.newQID(), true)
-		p.finish(done(""))
+		p.finish(command.Done(""))
 		return o, nil
 	}
-	u := p.newUnit(done(""))
+	u := p.newUnit(command.Done(""))
 	m.putObject(u, o, d)
 	x := &exec{m: m, ctx: ctx, p: p, id: id}
 	if owned { // the queue outlives the queue manager's run, and so do its maker's rights
-		all, _ := expandAuths("QUEUE", []string{"ALL"})
+		all, _ := objdef.ExpandAuths("QUEUE", []string{"ALL"})
 		if r := x.changeAuthrec(u, objs[1], all, nil); r != nil {
 			p.finish(nil)
 			return nil, mqi.Wrap("MQOPEN", name, mqi.RC(r.RC), errOfReply(r))
@@ -115,19 +117,19 @@ func (m *Manager) createDynamic(ctx context.Context, model *Def, name, deftype s
 
 // dynamicDef is a QLOCAL definition with the values of a model.
 func (m *Manager) dynamicDef(model *Def, name, deftype string) (*Def, error) {
-	d, err := newDef("QLOCAL", name)
+	d, err := objdef.New("QLOCAL", name)
 	if err != nil {
 		return nil, err
 	}
 	for i := range model.Schema.Attrs {
 		a := &model.Schema.Attrs[i]
 		if a.Define == attr.Yes && !a.Positional {
-			d.set(a.Name, model.val(i))
+			d.Set(a.Name, model.Val(i))
 		}
 	}
-	d.set("DEFTYPE", deftype)
-	d.stampCreated(m.opt.Clock.Now())
-	d.fix()
+	d.Set("DEFTYPE", deftype)
+	d.StampCreated(m.opt.Clock.Now())
+	d.Fix()
 	return d, nil
 }
 
@@ -137,7 +139,7 @@ func (m *Manager) deleteQueueObject(ctx context.Context, o *Object) error {
 	defer p.end()
 	keys := []key{{ClassQueue, o.Name}}
 	if d := o.Def(); d != nil && d.Get("DEFTYPE") != "TEMPDYN" {
-		keys = append(keys, m.keysOf(ClassAuthrec, "QUEUE"+keySep+o.Name+keySep)...)
+		keys = append(keys, m.keysOf(ClassAuthrec, "QUEUE"+objdef.KeySep+o.Name+objdef.KeySep)...)
 	}
 	objs, err := m.latch(ctx, p, keys...)
 	if err != nil {
@@ -148,11 +150,11 @@ func (m *Manager) deleteQueueObject(ctx context.Context, o *Object) error {
 		return mqi.E("MQCLOSE", o.Name, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
 	o.deleting.Store(true)
-	u := p.newUnit(done(""))
+	u := p.newUnit(command.Done(""))
 	if o.Def().Get("DEFTYPE") == "TEMPDYN" {
 		// Nothing of it is on disk; a unit with the removal of a table entry would cost a sync.
 		m.forget(o, o.Def())
-		p.finish(done(""))
+		p.finish(command.Done(""))
 		return nil
 	}
 	m.dropObject(u, o)

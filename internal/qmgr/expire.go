@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -137,7 +138,7 @@ func (m *Manager) discard(q *Queue, dead []deadMsg) error {
 		}
 		rec, err := m.opt.Store.Read(q.qid, d.seq, store.Loc{})
 		if err == nil {
-			if h, err := decodeHead(rec.Head); err == nil {
+			if h, err := msghead.Decode(rec.Head); err == nil {
 				reports = append(reports, expiryReports(m, h, rec.Body)...)
 			}
 		} else if !errors.Is(err, store.ErrNotFound) {

@@ -25,7 +25,7 @@ func TestExpiryScan(t *testing.T) {
 	for range over {
 		put(4, 10)
 	}
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	start := r.clk.Now()
 	now := start.Add(5 * time.Second).UnixMilli()
 	holds, fresh := 0, true
@@ -101,7 +101,7 @@ func TestDiscardingEnds(t *testing.T) {
 			}
 			r.clk.Advance(5 * time.Second)
 			wantRC(t, get(r.c, h), mqi.MQRC_CONNECTION_BROKEN)
-			if d := r.m.lookup(ClassQueue, "Q").Queue.depth(); d != 2*expireBatch {
+			if d := r.m.Lookup(ClassQueue, "Q").Queue.depth(); d != 2*expireBatch {
 				t.Errorf("%d messages are left, want %d", d, 2*expireBatch)
 			}
 		})

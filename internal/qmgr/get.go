@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // maxPasses bounds how often a get without wait, that must look into messages, starts again because others came
@@ -423,11 +424,11 @@ func (h *handle) moveTo(q *Queue, f *found, o int32, markUntil int64) {
 
 // markEnd is when a cooperative mark made now runs out: after MARKINT; 0 never.
 func (m *Manager) markEnd(now time.Time) int64 {
-	d := m.qmgrDef()
+	d := m.QmgrDef()
 	if d.Get("MARKINT") == "NOLIMIT" {
 		return 0
 	}
-	return now.UnixMilli() + int64(numAttr(d, "MARKINT", 5000))
+	return now.UnixMilli() + int64(objdef.NumAttr(d, "MARKINT", 5000))
 }
 
 // tooSmall reports whether a message of n bytes stays because the buffer is too short and truncation is not accepted.

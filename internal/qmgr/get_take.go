@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -13,7 +14,7 @@ import (
 
 // readMsg is a message that was read: of several segments the first one's head, and all of their data.
 type readMsg struct {
-	head *msgHead
+	head *msghead.Head
 	recs []store.Rec // of each part
 	body []byte
 	warn mqi.RC
@@ -39,18 +40,18 @@ func (g *getting) fetched(f *found) (data []byte, n int, again bool, err error) 
 	case errors.Is(err, store.ErrNotFound) && !f.claimed && !g.still(f): // gone in the meantime
 		return nil, 0, true, nil
 	case err != nil:
-		if errors.Is(err, errHead) || errors.Is(err, store.ErrCorrupt) {
+		if errors.Is(err, msghead.ErrHead) || errors.Is(err, store.ErrCorrupt) {
 			g.setAside(f, err)
 		}
 		g.giveUp(f)
 		if errors.Is(err, store.ErrNotFound) && g.q.isDead() { // deleted since the message was chosen
 			return nil, 0, false, mqi.E("MQGET", g.h.name, mqi.MQRC_Q_DELETED)
 		}
-		if errors.Is(err, errHead) {
+		if errors.Is(err, msghead.ErrHead) {
 			return nil, 0, false, mqi.Wrap("MQGET", g.h.name, mqi.MQRC_OBJECT_DAMAGED, err)
 		}
 		return nil, 0, false, storeReason("MQGET", g.h.name, err)
-	case !g.match.accepts(&msg.head.md) || !g.match.selects(msg.head, msg.body):
+	case !g.match.accepts(&msg.head.MD) || !g.match.selects(msg.head, msg.body):
 		g.missed, g.missedSlot = place{prio: f.e.prio, seq: f.e.seq, set: true}, f.slot
 		g.giveUp(f)
 		return nil, 0, true, nil
@@ -102,7 +103,7 @@ func (g *getting) read(f *found) (*readMsg, error) {
 		}
 		if i == 0 {
 			msg.head, msg.body = head, rec.Body
-		} else if msg.warn = unlike(&msg.head.md, &head.md); msg.warn != 0 {
+		} else if msg.warn = unlike(&msg.head.MD, &head.MD); msg.warn != 0 {
 			g.cutOff(f, i)
 			break
 		} else {
@@ -114,26 +115,26 @@ func (g *getting) read(f *found) (*readMsg, error) {
 		msg.recs = append(msg.recs, rec)
 	}
 	if msg.warn == 0 && len(f.more) > 0 {
-		msg.head.joined()
+		joined(msg.head)
 	}
 	return msg, nil
 }
 
 // joined is for the head of the first of several segments that are given as one: that is the only segment.
-func (h *msgHead) joined() { h.md.MsgFlags |= segmentFlags }
+func joined(h *msghead.Head) { h.MD.MsgFlags |= segmentFlags }
 
 // decode is decodeHead of the nth part. A place for gets has two heads, in turn: what a message has in common with the one before
 // is not made again.
-func (g *getting) decode(b []byte, n int) (*msgHead, error) {
+func (g *getting) decode(b []byte, n int) (*msghead.Head, error) {
 	if g.parked == nil || n > 0 {
-		return decodeHead(b)
+		return msghead.Decode(b)
 	}
 	pair := &g.parked.heads
 	pair[0], pair[1] = pair[1], pair[0]
 	if pair[0] == nil {
-		pair[0] = &msgHead{}
+		pair[0] = &msghead.Head{}
 	}
-	return pair[0], pair[0].decode(b, true, pair[1])
+	return pair[0], pair[0].Decode(b, true, pair[1])
 }
 
 // unlike is the reason why a segment cannot be joined to the first one.
@@ -268,12 +269,12 @@ func (g *getting) take(f *found, msg *readMsg) error {
 		h := head
 		if i > 0 {
 			var err error
-			if h, err = decodeHead(msg.recs[i].Head); err != nil {
+			if h, err = msghead.Decode(msg.recs[i].Head); err != nil {
 				h = head // read a moment ago: it can be read
 			}
 		}
 		refs = append(refs, getRef{q: g.q, slot: x.slot, seq: x.e.seq, pers: x.e.flags&fPersistent != 0, head: msg.recs[i].Head,
-			back: h.md.BackoutCount})
+			back: h.MD.BackoutCount})
 	}
 	fx := g.leaves(now, head, parts...)
 	for _, ref := range refs {
@@ -296,19 +297,19 @@ func (g *getting) take(f *found, msg *readMsg) error {
 }
 
 // leaves takes the parts of a message from the queue, and returns what follows from that.
-func (g *getting) leaves(now time.Time, head *msgHead, parts ...*found) outcome {
+func (g *getting) leaves(now time.Time, head *msghead.Head, parts ...*found) outcome {
 	g.q.mu.Lock()
 	defer g.q.mu.Unlock()
 	for _, x := range parts {
 		g.q.take(x.slot, g.c.num)
 	}
 	parts[0].claimed = false
-	g.q.stats.get(now, head.putNanos)
+	g.q.stats.get(now, head.PutNanos)
 	return g.q.departed(now)
 }
 
 // takeNow is take of a nonpersistent message outside syncpoint.
-func (g *getting) takeNow(f *found, head *msgHead) error {
+func (g *getting) takeNow(f *found, head *msghead.Head) error {
 	q, m := g.q, g.c.m
 	now := m.opt.Clock.Now()
 	fx := g.leaves(now, head, f)
@@ -351,14 +352,14 @@ func (g *getting) moveOn(msg *readMsg, fits bool) mqi.RC {
 		case !g.h.getGroup.inside():
 			return 0
 		}
-		md := msg.head.md
+		md := msg.head.MD
 		md.Persistence = g.h.getGroup.pers // a get takes what is there
-		return g.h.getGroup.astray(&md, g.inWork(msg.head.md.Persistence == mqi.MQPER_PERSISTENT))
+		return g.h.getGroup.astray(&md, g.inWork(msg.head.MD.Persistence == mqi.MQPER_PERSISTENT))
 	}
 	if !fits {
 		return msg.warn
 	}
-	md := &msg.head.md
+	md := &msg.head.MD
 	sync := g.inWork(md.Persistence == mqi.MQPER_PERSISTENT)
 	if sync && !g.browse {
 		g.c.begun().remember(l)
@@ -372,7 +373,7 @@ func (g *getting) moveOn(msg *readMsg, fits bool) mqi.RC {
 func (g *getting) deliver(f *found, msg *readMsg, out *shaped) ([]byte, int, error) {
 	*g.md = out.md
 	if g.h.opts&mqi.MQOO_SAVE_ALL_CONTEXT != 0 && !g.tooSmall(len(out.data)) {
-		g.h.saved = &savedContext{md: msg.head.md, valid: !g.browse}
+		g.h.saved = &savedContext{md: msg.head.MD, valid: !g.browse}
 	}
 	body, n := out.data, len(out.data)
 	g.fillGMO(f, msg.head)
@@ -420,8 +421,8 @@ func (g *getting) returned(n int) {
 	}
 }
 
-func (g *getting) fillGMO(f *found, head *msgHead) {
-	gmo, flags := g.gmo, head.md.MsgFlags
+func (g *getting) fillGMO(f *found, head *msghead.Head) {
+	gmo, flags := g.gmo, head.MD.MsgFlags
 	gmo.ResolvedQName = g.q.obj.Name
 	if gmo.Version >= 2 {
 		gmo.GroupStatus, gmo.SegmentStatus, gmo.Segmentation = mqi.MQGS_NOT_IN_GROUP, mqi.MQSS_NOT_A_SEGMENT,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -350,7 +351,7 @@ func TestReports(t *testing.T) {
 		t.Errorf("COD %q %+v", s, md)
 	}
 	// A full reply queue sends the report to the dead-letter queue.
-	r.alter(ClassQmgr, qmgrName, "DEADQ", "DLQ")
+	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "DLQ")
 	r.put(r.c, rep, "1", 0)
 	r.put(r.c, rep, "2", 0)
 	r.put(r.c, h, "x", 0, func(md *mqi.MD) { md.ReplyToQ, md.Report = "REPLY", mqi.MQRO_COA })
@@ -390,7 +391,7 @@ func TestDamagedQueue(t *testing.T) {
 func TestLongUnitOfWork(t *testing.T) {
 	r := newRig(t)
 	q := r.define("QLOCAL", "Q", "MAXDEPTH", "100000").Queue
-	r.alter(ClassQmgr, qmgrName, "MAXUMSGS", "100000")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXUMSGS", "100000")
 	h := r.openQ(r.c, "Q", inOut)
 	const n = 20000
 	for i := 0; i < n; i++ {
@@ -435,7 +436,7 @@ func TestGetThroughAlias(t *testing.T) {
 	_, _, err = tryGet(r.c, far, 0)
 	wantRC(t, err, mqi.MQRC_HOBJ_ERROR)
 	// A queue that is being deleted cannot be opened any more.
-	r.m.lookup(ClassQueue, "Q").deleting.Store(true)
+	r.m.Lookup(ClassQueue, "Q").deleting.Store(true)
 	od := mqi.DefaultOD()
 	od.ObjectName = "A"
 	_, err = r.c.Open(bg, &od, mqi.MQOO_OUTPUT)

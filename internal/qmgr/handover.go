@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -38,11 +39,11 @@ func (c *Conn) PutBy(ctx context.Context, by any, hobj Handle, md *mqi.MD, pmo *
 
 // handOver gives a message to a get that waits for any. It reports false when that cannot be, and nothing has happened; an error
 // is the store's, and the message is neither put nor got then.
-func (c *Conn) handOver(h *handle, head *msgHead, body []byte, pmo *mqi.PMO) (bool, error) {
+func (c *Conn) handOver(h *handle, head *msghead.Head, body []byte, pmo *mqi.PMO) (bool, error) {
 	if c.due != 0 || h.res.remote || h.gather != nil || pmo.Options&mqi.MQPMO_SYNCPOINT != 0 {
 		return false, nil
 	}
-	if head.md.Persistence == mqi.MQPER_NOT_PERSISTENT {
+	if head.MD.Persistence == mqi.MQPER_NOT_PERSISTENT {
 		return c.m.handTo(c.host, h.queue, head, body, false), nil
 	}
 	if c.lent {
@@ -53,8 +54,8 @@ func (c *Conn) handOver(h *handle, head *msgHead, body []byte, pmo *mqi.PMO) (bo
 
 // handTo gives a nonpersistent message, which is in no unit of work, to a get that waits for any on a queue. by is for whom, nil:
 // it cannot be. With stay the next message may go to the same get; otherwise the others have their turn first.
-func (m *Manager) handTo(by any, q *Queue, head *msgHead, body []byte, stay bool) bool {
-	if head.md.Persistence != mqi.MQPER_NOT_PERSISTENT {
+func (m *Manager) handTo(by any, q *Queue, head *msghead.Head, body []byte, stay bool) bool {
+	if head.MD.Persistence != mqi.MQPER_NOT_PERSISTENT {
 		return false
 	}
 	w := q.taker(by, head, body, stay)
@@ -66,7 +67,7 @@ func (m *Manager) handTo(by any, q *Queue, head *msgHead, body []byte, stay bool
 }
 
 // handSafely is handTo for a persistent message.
-func (m *Manager) handSafely(by any, q *Queue, head *msgHead, body []byte) (bool, error) {
+func (m *Manager) handSafely(by any, q *Queue, head *msghead.Head, body []byte) (bool, error) {
 	w := q.taker(by, head, body, false)
 	if w == nil {
 		return false, nil
@@ -79,38 +80,38 @@ func (m *Manager) handSafely(by any, q *Queue, head *msgHead, body []byte) (bool
 	}()
 	seq := q.pass(head, false)
 	u := uow{host: by}
-	u.tx.Put(q.qid, seq, store.Rec{Head: encodeHead(head), Body: body, Persistent: true})
+	u.tx.Put(q.qid, seq, store.Rec{Head: msghead.Encode(head), Body: body, Persistent: true})
 	u.tx.Remove(q.qid, seq, true)
 	if err := m.commit(&u); err != nil {
 		return true, err
 	}
 	now := m.opt.Clock.Now()
-	q.under(func() { q.passed(now, head.putNanos) })
+	q.under(func() { q.passed(now, head.PutNanos) })
 	given = true
 	w.take(by, seq)
 	return true, nil
 }
 
 // pass gives a message that goes past the queue its number, and counts it when it is as good as got.
-func (q *Queue) pass(head *msgHead, got bool) store.Seq {
+func (q *Queue) pass(head *msghead.Head, got bool) store.Seq {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	seq := q.nextSeq
 	q.nextSeq++
 	if got { // in the moment of the put
-		q.passed(time.Unix(0, head.putNanos), head.putNanos)
+		q.passed(time.Unix(0, head.PutNanos), head.PutNanos)
 	}
 	return seq
 }
 
 // taker is the get that waits for a message and has room for it as it will be given. The getter's connection is the caller's, with
 // a verb of it in progress, until take or leave.
-func (q *Queue) taker(by any, head *msgHead, body []byte, stay bool) *Waiting {
-	if by == nil || head.md.Report != 0 || head.md.MsgFlags != 0 {
+func (q *Queue) taker(by any, head *msghead.Head, body []byte, stay bool) *Waiting {
+	if by == nil || head.MD.Report != 0 || head.MD.MsgFlags != 0 {
 		return nil
 	}
 	var w *Waiting
-	q.under(func() { w = q.takerOf(len(body), head.md.Persistence == mqi.MQPER_PERSISTENT, stay) })
+	q.under(func() { w = q.takerOf(len(body), head.MD.Persistence == mqi.MQPER_PERSISTENT, stay) })
 	if w == nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -52,13 +53,13 @@ type objRig struct {
 }
 
 // decodeDef reads one stored definition.
-func decodeDef(b []byte) (*Def, store.QID, error) { return (&decoder{}).def(b) }
+func decodeDef(b []byte) (*Def, uint32, error) { return (&objdef.Decoder{}).Def(b) }
 
 // vals returns all values by place.
-func (d *Def) vals() []string {
+func vals(d *Def) []string {
 	out := make([]string, len(d.Schema.Attrs))
 	for i := range out {
-		out[i] = d.val(i)
+		out[i] = d.Val(i)
 	}
 	return out
 }
@@ -67,7 +68,7 @@ func newObjRig(t *testing.T, change ...func(*Options)) *objRig {
 	t.Helper()
 	log := zerolog.Nop()
 	r := &objRig{t: t, st: store.OpenMem(), clk: clock.NewFake(testTime), ports: &fakePorts{}}
-	r.opt = Options{Name: "QM1", Dir: "/data/QM1", Store: r.st, Clock: r.clk, Log: &log, User: "root", Version: "test", Listeners: r.ports}
+	r.opt = Options{Name: "QM1", Commands: AdminCommands, Dir: "/data/QM1", Store: r.st, Clock: r.clk, Log: &log, User: "root", Version: "test", Listeners: r.ports}
 	for _, f := range change {
 		f(&r.opt)
 	}

@@ -189,7 +189,7 @@ func (h *history) step() {
 		if got := h.depth(fmt.Sprint("Q", i)); got != q.depth() {
 			rt.Fatalf("depth of Q%d is %d, want %d", i, got, q.depth())
 		}
-		checkQueue(rt, h.m.lookup(ClassQueue, fmt.Sprint("Q", i)).Queue)
+		checkQueue(rt, h.m.Lookup(ClassQueue, fmt.Sprint("Q", i)).Queue)
 	}
 }
 

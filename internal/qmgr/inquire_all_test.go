@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // selectorsOf are what MQINQ documents for each kind of object on the distributed platforms.
@@ -74,13 +75,13 @@ func TestInquireEverySelector(t *testing.T) {
 		var o *Object
 		switch kind {
 		case "QMGR":
-			o = r.m.lookup(ClassQmgr, qmgrName)
+			o = r.m.Lookup(ClassQmgr, objdef.QmgrName)
 		case "PROCESS":
-			o = r.m.lookup(ClassProcess, name)
+			o = r.m.Lookup(ClassProcess, name)
 		case "NAMELIST":
-			o = r.m.lookup(ClassNamelist, name)
+			o = r.m.Lookup(ClassNamelist, name)
 		default:
-			o = r.m.lookup(ClassQueue, name)
+			o = r.m.Lookup(ClassQueue, name)
 		}
 		inquireShown(t, c, h, o.Def())
 	}
@@ -101,12 +102,12 @@ func inquireShown(t *testing.T, c *Conn, h Handle, d *Def) {
 		switch {
 		case len(ints) == 1:
 			noLimit := a.Name == "CAPEXPRY" || a.Name == "MAXFSIZE" // their words NOLIMIT and DEFAULT are −1
-			if want := intValue(a, d.val(i)); ints[0] != want || want == mqi.MQIAV_NOT_APPLICABLE && !noLimit {
-				t.Errorf("%s %s(%s): %d", d.Kind, a.Name, d.val(i), ints[0])
+			if want := intValue(a, d.Val(i)); ints[0] != want || want == mqi.MQIAV_NOT_APPLICABLE && !noLimit {
+				t.Errorf("%s %s(%s): %d", d.Kind, a.Name, d.Val(i), ints[0])
 			}
 		default:
-			if got := strings.TrimRight(string(chars), " "); !strings.Contains(d.val(i), attr.ListSep) && got != strings.TrimRight(d.val(i), " ") {
-				t.Errorf("%s %s(%s): %q", d.Kind, a.Name, d.val(i), got)
+			if got := strings.TrimRight(string(chars), " "); !strings.Contains(d.Val(i), attr.ListSep) && got != strings.TrimRight(d.Val(i), " ") {
+				t.Errorf("%s %s(%s): %q", d.Kind, a.Name, d.Val(i), got)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 func TestInquire(t *testing.T) {
@@ -83,9 +84,9 @@ func TestSet(t *testing.T) {
 	data := []byte("trigger data" + strings.Repeat(" ", 52))
 	wantRC(t, r.c.Set(bg, q, []int32{mqi.MQIA_INHIBIT_GET, mqi.MQIA_TRIGGER_CONTROL, mqi.MQCA_TRIGGER_DATA,
 		mqi.MQIA_TRIGGER_TYPE}, []int32{1, 1, mqi.MQTT_DEPTH}, data), 0)
-	d := r.m.lookup(ClassQueue, "Q").Def()
+	d := r.m.Lookup(ClassQueue, "Q").Def()
 	if d.Get("GET") != "DISABLED" || !d.Yes("TRIGGER") || d.Get("TRIGDATA") != "trigger data" || d.Get("TRIGTYPE") != "DEPTH" {
-		t.Errorf("%v", d.vals())
+		t.Errorf("%v", vals(d))
 	}
 	_, _, err := tryGet(r.c, q, 0)
 	wantRC(t, err, mqi.MQRC_GET_INHIBITED)
@@ -110,7 +111,7 @@ func TestSet(t *testing.T) {
 	wantRC(t, err, mqi.MQRC_PUT_INHIBITED)
 	r.put(r.c, q, "x", 0) // the alias' attribute isn't the queue's
 	r.restart(0)
-	if d := r.m.lookup(ClassQueue, "Q").Def(); d.Get("GET") != "DISABLED" {
+	if d := r.m.Lookup(ClassQueue, "Q").Def(); d.Get("GET") != "DISABLED" {
 		t.Error("not durable")
 	}
 }
@@ -120,23 +121,23 @@ func TestQueueStatus(t *testing.T) {
 	q := r.define("QLOCAL", "Q", "MONQ", "QMGR").Queue
 	h := r.openQ(r.c, "Q", inOut)
 	r.put(r.c, h, "x", mqi.MQPMO_SYNCPOINT)
-	if s := q.statusItems(); s["MONQ"] != "OFF" || s["LPUTDATE"] != "" || s["QTIME"] != "" || s["UNCOM"] != "YES" ||
+	if s := q.StatusItems(); s["MONQ"] != "OFF" || s["LPUTDATE"] != "" || s["QTIME"] != "" || s["UNCOM"] != "YES" ||
 		s["CURDEPTH"] != "1" || s["IPPROCS"] != "1" || s["OPPROCS"] != "1" {
 		t.Errorf("%v", s)
 	}
 	wantRC(t, r.c.Commit(bg), 0)
-	r.alter(ClassQmgr, qmgrName, "MONQ", "HIGH")
+	r.alter(ClassQmgr, objdef.QmgrName, "MONQ", "HIGH")
 	r.put(r.c, h, "y", 0)
 	r.clk.Advance(3 * time.Second)
 	r.get(r.c, h, 0)
 	local := r.clk.Now().In(time.Local)
-	if s := q.statusItems(); s["MONQ"] != "HIGH" || s["LGETDATE"] != mqDate(local) || s["LGETTIME"] != mqTime(local) ||
+	if s := q.StatusItems(); s["MONQ"] != "HIGH" || s["LGETDATE"] != objdef.MQDate(local) || s["LGETTIME"] != objdef.MQTime(local) ||
 		!strings.HasPrefix(s["QTIME"], "3000000\x1f") || s["MSGAGE"] != "3" || s["UNCOM"] != "NO" {
 		t.Errorf("%v", s)
 	}
-	r.alter(ClassQmgr, qmgrName, "MONQ", "NONE")
+	r.alter(ClassQmgr, objdef.QmgrName, "MONQ", "NONE")
 	r.alter(ClassQueue, "Q", "MONQ", "HIGH")
-	if s := q.statusItems(); s["MONQ"] != "OFF" || s["MSGAGE"] != "" {
+	if s := q.StatusItems(); s["MONQ"] != "OFF" || s["MSGAGE"] != "" {
 		t.Errorf("%v", s)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -87,7 +88,7 @@ func (x *exec) expand(a *attr.Attr, what, v string) (string, *attr.Reply) {
 	}
 	for _, word := range attr.Inserts(v) {
 		if _, ok := x.m.insertValue(word); !ok {
-			return v, failed(mqi.MQRCCF_OBJECT_NAME_ERROR, msgNoInsert, "+"+word+"+", what, insertHint(word))
+			return v, command.Failed(mqi.MQRCCF_OBJECT_NAME_ERROR, command.MsgNoInsert, "+"+word+"+", what, insertHint(word))
 		}
 	}
 	v = attr.ReplaceInserts(v, x.m.insertValue)
@@ -96,7 +97,7 @@ func (x *exec) expand(a *attr.Attr, what, v string) (string, *attr.Reply) {
 		check = strings.TrimSuffix(v, "*")
 	}
 	if _, err := attr.CheckShown(a, check); err != nil {
-		return v, conflict(mqi.MQRCCF_OBJECT_NAME_ERROR, what, err.Error())
+		return v, command.Conflict(mqi.MQRCCF_OBJECT_NAME_ERROR, what, err.Error())
 	}
 	return v, nil
 }

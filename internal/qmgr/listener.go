@@ -4,12 +4,13 @@ import (
 	"context"
 	"net"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // running is what a listener or service does now. Its lock is never held over a call into a host.
@@ -91,20 +92,20 @@ func (x *exec) startListener() *attr.Reply {
 		return r
 	}
 	if t := o.Def().Get("TRPTYPE"); t != "TCP" {
-		return conflict(mqi.MQRCCF_XMIT_PROTOCOL_TYPE_ERR, o.Name, "TRPTYPE("+t+") cannot be started here; only TCP can")
+		return command.Conflict(mqi.MQRCCF_XMIT_PROTOCOL_TYPE_ERR, o.Name, "TRPTYPE("+t+") cannot be started here; only TCP can")
 	}
 	if x.m.opt.Listeners == nil {
-		return conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "this queue manager runs without a network")
+		return command.Conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "this queue manager runs without a network")
 	}
 	run := o.runOf()
 	if !run.move(runIdle, runStarting) {
-		if x.yes("IGNSTATE") {
+		if command.Yes(x.c, "IGNSTATE") {
 			return x.success(o.Name)
 		}
-		return failed(mqi.MQRCCF_LISTENER_RUNNING, msgListenerActive, o.Name)
+		return command.Failed(mqi.MQRCCF_LISTENER_RUNNING, command.MsgListenerActive, o.Name)
 	}
 	if err := x.m.bind(o, run); err != nil {
-		return conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "cannot listen on "+listenAddr(o.Def())+": "+err.Error())
+		return command.Conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "cannot listen on "+listenAddr(o.Def())+": "+err.Error())
 	}
 	return x.success(o.Name)
 }
@@ -129,13 +130,13 @@ func (x *exec) stopListener() *attr.Reply {
 	}
 	run := o.runOf()
 	if !run.move(runRunning, runStopping) {
-		if x.yes("IGNSTATE") {
+		if command.Yes(x.c, "IGNSTATE") {
 			return x.success(o.Name)
 		}
-		return failed(mqi.MQRCCF_LISTENER_STOPPED, msgListenerIdle, o.Name)
+		return command.Failed(mqi.MQRCCF_LISTENER_STOPPED, command.MsgListenerIdle, o.Name)
 	}
 	if err := x.m.unbind(o, run); err != nil {
-		return conflict(mqi.MQRCCF_LISTENER_STILL_ACTIVE, o.Name, err.Error())
+		return command.Conflict(mqi.MQRCCF_LISTENER_STILL_ACTIVE, o.Name, err.Error())
 	}
 	return x.success(o.Name)
 }
@@ -162,47 +163,16 @@ func (x *exec) runnable(c Class) (*Object, *attr.Reply) {
 	o, err := x.m.settled(x.ctx, c, x.c.Name)
 	switch {
 	case err != nil:
-		return nil, interrupted(err)
+		return nil, command.Interrupted(err)
 	case o == nil:
-		return nil, notFoundOf(c, x.c.Name)
+		return nil, command.NotFoundOf(c, x.c.Name)
 	}
 	return o, nil
 }
 
-// displayLsstatus runs DISPLAY LSSTATUS: the listeners that run.
-func (x *exec) displayLsstatus() *attr.Reply {
-	var rows []map[string]string
-	for _, o := range x.list(x.c.Name, ClassListener) {
-		run := o.run.Load()
-		if run == nil {
-			continue
-		}
-		state, pid, bound, started := run.snapshot()
-		if state == runIdle {
-			continue
-		}
-		d := o.Def()
-		host, port, err := net.SplitHostPort(bound)
-		if err != nil || blank(d.Get("IPADDR")) {
-			host = "*"
-		}
-		backlog := d.Get("BACKLOG")
-		if backlog == "0" {
-			backlog = "100"
-		}
-		rows = append(rows, map[string]string{
-			"LISTENER": o.Name, "STATUS": runNames[state], "PID": strconv.Itoa(pid), "STARTDA": dateOrBlank(started),
-			"STARTTI": timeOrBlank(started), "DESCR": d.Get("DESCR"), "TRPTYPE": d.Get("TRPTYPE"), "CONTROL": d.Get("CONTROL"),
-			"IPADDR": host, "PORT": port, "BACKLOG": backlog,
-		})
-	}
-	q := x.request([]string{"STATUS", "PID"}, nil)
-	return orElse(x.showRows("LSSTATUS", q, rows), failed(mqi.MQRCCF_LSTR_STATUS_NOT_FOUND, msgNoListenerStatus, x.c.Name))
-}
-
 // startControlled starts what CONTROL says starts with the queue manager.
 func (m *Manager) startControlled(ctx context.Context) {
-	for _, o := range m.list("*", ClassListener) {
+	for _, o := range m.List("*", ClassListener) {
 		if ctx.Err() != nil || m.opt.Listeners == nil {
 			break
 		}
@@ -217,11 +187,11 @@ func (m *Manager) startControlled(ctx context.Context) {
 			m.opt.Log.Error().Err(err).Str("listener", o.Name).Str("address", listenAddr(o.Def())).Msg("listener not started")
 		}
 	}
-	for _, o := range m.list("*", ClassService) {
+	for _, o := range m.List("*", ClassService) {
 		if ctx.Err() != nil || m.opt.Services == nil {
 			break
 		}
-		if !starts(o.Def()) || blank(o.Def().Get("STARTCMD")) {
+		if !starts(o.Def()) || objdef.Blank(o.Def().Get("STARTCMD")) {
 			continue
 		}
 		if err := m.runService(o); err != nil {
@@ -235,32 +205,18 @@ func starts(d *Def) bool { return d.Get("CONTROL") == "QMGR" || d.Get("CONTROL")
 
 // stopControlled stops every listener, and the services whose end CONTROL ties to the queue manager's.
 func (m *Manager) stopControlled() {
-	for _, o := range m.list("*", ClassListener) {
+	for _, o := range m.List("*", ClassListener) {
 		if run := o.run.Load(); run != nil && run.move(runRunning, runStopping) {
 			if err := m.unbind(o, run); err != nil {
 				m.opt.Log.Error().Err(err).Str("listener", o.Name).Msg("listener not stopped")
 			}
 		}
 	}
-	for _, o := range m.list("*", ClassService) {
+	for _, o := range m.List("*", ClassService) {
 		if run := o.run.Load(); run != nil && run.active() && o.Def().Get("CONTROL") == "QMGR" {
 			if err := m.endService(o, run); err != nil {
 				m.opt.Log.Error().Err(err).Str("service", o.Name).Msg("service not stopped")
 			}
 		}
 	}
-}
-
-func dateOrBlank(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return mqDate(t)
-}
-
-func timeOrBlank(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return mqTime(t)
 }

@@ -124,8 +124,8 @@ func mixedStep(r *psRig, c *Conn, rnd *rand.Rand, i, n int) {
 func TestInstrumentSeesPlantedLocks(t *testing.T) {
 	r := newPSBoltRig(t)
 	r.ok("DEFINE QLOCAL(Q)")
-	q := r.m.lookup(ClassQueue, "Q").Queue
-	other := r.m.lookup(ClassQueue, "SYSTEM.DEFAULT.LOCAL.QUEUE")
+	q := r.m.Lookup(ClassQueue, "Q").Queue
+	other := r.m.Lookup(ClassQueue, "SYSTEM.DEFAULT.LOCAL.QUEUE")
 	commit := func() {
 		var tx store.Tx
 		tx.Set(store.TableMeta, []byte("planted"), []byte("x"))

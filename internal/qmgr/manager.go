@@ -12,6 +12,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -40,6 +42,11 @@ type Options struct {
 	Security SecurityHost
 	// HostNames finds the names of an IP address that lead back to it, for MATCH(RUNCHECK); nil where there is no network.
 	HostNames func(ctx context.Context, ip string) []string
+
+	// Extension points (ARCHITECTURE.md). Without admin.Commands there is no DISPLAY.
+	Commands   []Command
+	Components []Component
+	Hooks      []ObjectHook
 }
 
 // ListenerHost binds the ports of LISTENER objects; daemon implements it.
@@ -67,7 +74,10 @@ type ServiceSpec struct {
 type Manager struct {
 	opt Options
 
-	stamps stamps
+	commands          map[commandKey]*Command
+	componentsStarted atomic.Int32
+
+	stamps msghead.Stamps
 
 	mu        invariants.RankedRW[invariants.Registry] // registry lock, first in LOCKS.md
 	objects   map[Class]map[string]*Object
@@ -140,7 +150,7 @@ func Open(o Options) (*Manager, error) {
 	if err := m.loadObjects(); err != nil {
 		return nil, fmt.Errorf("loading objects of %s: %w", o.Name, err)
 	}
-	if m.lookup(ClassQmgr, qmgrName) == nil {
+	if m.Lookup(ClassQmgr, objdef.QmgrName) == nil {
 		return nil, fmt.Errorf("queue manager %s: no queue manager definition in the store: create it first", o.Name)
 	}
 	if err := m.loadSecurity(); err != nil {
@@ -180,7 +190,10 @@ func newManager(o Options) (*Manager, error) {
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	var err error
-	if m.noQmgr, err = newDef("QMGR", o.Name); err != nil {
+	if m.noQmgr, err = objdef.New("QMGR", o.Name); err != nil {
+		return nil, err
+	}
+	if m.commands, err = indexCommands(o.Commands); err != nil {
 		return nil, err
 	}
 	m.topics.init(m)
@@ -193,7 +206,7 @@ func (m *Manager) Name() string { return m.opt.Name }
 
 // loadObjects reads every definition.
 func (m *Manager) loadObjects() error {
-	var dec decoder
+	var dec objdef.Decoder
 	var top uint32
 	if v, err := m.opt.Store.Get(store.TableMeta, []byte(metaNextQID)); err == nil && len(v) == 4 {
 		top = be32(v)
@@ -204,21 +217,21 @@ func (m *Manager) loadObjects() error {
 			if !ok {
 				return nil // not ours: another user of the table
 			}
-			d, id, err := dec.def(v)
+			d, id, err := dec.Def(v)
 			if err != nil {
 				return fmt.Errorf("%q: %w", k, err)
 			}
 			m.atHome(d)
 			o := &Object{Class: class, Name: name}
-			if c := classOf(d.Kind); c == class && d.Name == name {
+			if c := objdef.ClassOf(d.Kind); c == class && d.Name == name {
 				o.Class, o.Name = c, d.Name // not the key's text beside
 			}
 			o.def.Store(d)
 			m.insertLocked(o)
 			if id != 0 {
-				o.Queue = newQueue(m, o, id)
-				m.byQID[id] = o
-				top = max(top, uint32(id)+1)
+				o.Queue = newQueue(m, o, store.QID(id))
+				m.byQID[store.QID(id)] = o
+				top = max(top, id+1)
 			}
 			return nil
 		})
@@ -238,6 +251,9 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.wg.Go(m.runSweeps)
 	m.wg.Go(m.runSubEnds)
 	m.wg.Go(m.runDelays)
+	if err := m.startComponents(ctx); err != nil {
+		return err
+	}
 	m.startControlled(ctx)
 	m.startEvents()
 	return nil
@@ -268,6 +284,7 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	if mode != store.Quiesce {
 		m.stopControlled()
 	}
+	m.stopComponents(ctx, mode)
 	m.quiesceConns(ctx, mode)
 	if mode == store.Quiesce {
 		m.stopControlled()

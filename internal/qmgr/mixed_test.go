@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // medley is what the connections of TestOptionsMixed have in common: the texts that were put and got for good.
@@ -293,7 +294,7 @@ func (x *medley) drain(r *rig, name string) {
 		}
 		x.note(x.got, s)
 	}
-	q := r.m.lookup(ClassQueue, name).Queue
+	q := r.m.Lookup(ClassQueue, name).Queue
 	checkQueue(x.t, q)
 	if q.depth() != 0 || q.uncom != 0 || q.got != 0 || q.wait.n != 0 || len(q.cursors) != 0 || len(q.coop) != 0 || q.parts.bySlot != nil {
 		x.t.Errorf("%s: depth %d, uncommitted %d, got %d, %d wait, %d cursors, %d marks, %d places in groups", name, q.depth(), q.uncom, q.got,
@@ -311,7 +312,7 @@ func TestOptionsMixed(t *testing.T) {
 			r.define("QLOCAL", name, "MAXDEPTH", "100000")
 		}
 		r.define("QALIAS", "A0", "TARGET", "Q0")
-		r.alter(ClassQmgr, qmgrName, "MARKINT", "20")
+		r.alter(ClassQmgr, objdef.QmgrName, "MARKINT", "20")
 		x := &medley{t: t, sent: map[string]int{}, got: map[string]int{}, how: map[string]string{}, expires: map[string]bool{}}
 		seed := rand.Uint64()
 		var players []*player

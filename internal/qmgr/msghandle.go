@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Message handles of a connection (MQCRTMH and what works on it). Clients of the wire keep theirs to themselves: their
@@ -51,7 +52,7 @@ func (c *Conn) CreateMsgHandle(options int32) (MsgHandle, error) {
 	if c.msgs == nil {
 		c.msgs = map[MsgHandle]*msgHandle{}
 	}
-	if len(c.msgs) >= numAttr(c.m.qmgrDef(), "MAXHANDS", 256) {
+	if len(c.msgs) >= objdef.NumAttr(c.m.QmgrDef(), "MAXHANDS", 256) {
 		return 0, mqi.E("MQCRTMH", "", mqi.MQRC_HANDLE_NOT_AVAILABLE)
 	}
 	c.lastMsg++

@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Message properties. Those of an MQRFH2 that the application put stay in the data; those of a message handle are kept beside it
@@ -25,18 +27,18 @@ func (s *shaped) keep() {
 }
 
 // shape makes the descriptor and the data that the getter gets. It changes nothing.
-func (g *getting) shape(head *msgHead, body []byte) *shaped {
+func (g *getting) shape(head *msghead.Head, body []byte) *shaped {
 	out := &g.out
-	*out = shaped{md: head.md, data: body, to: g.handle}
+	*out = shaped{md: head.MD, data: body, to: g.handle}
 	md := &out.md
-	if md.Expiry = mqi.MQEI_UNLIMITED; head.expire != 0 { // reading the clock for each message is not for nothing
-		md.Expiry = expiryLeft(g.c.m.opt.Clock.Now(), head.expire)
+	if md.Expiry = mqi.MQEI_UNLIMITED; head.Expire != 0 { // reading the clock for each message is not for nothing
+		md.Expiry = msghead.ExpiryLeft(g.c.m.opt.Clock.Now(), head.Expire)
 	}
-	if c := g.propControl(); len(head.props) > 0 || hasHeader(md.Format) {
-		if !c.Handle && plainGetter(c) && md.Format != mqi.MQFMT_RF_HEADER_2 && onlyPubsub(head.props) {
+	if c := g.propControl(); len(head.Props) > 0 || hasHeader(md.Format) {
+		if !c.Handle && plainGetter(c) && md.Format != mqi.MQFMT_RF_HEADER_2 && onlyPubsub(head.Props) {
 			return out.inVersion(g.md.Version) // the usual publication, without reading its properties
 		}
-		beside, err := mqi.DecodeProps(head.props)
+		beside, err := mqi.DecodeProps(head.Props)
 		if err == nil {
 			out.data, out.props = mqi.DeliverProps(md, body, beside, c)
 		}
@@ -123,21 +125,21 @@ func orDefault(ccsid int32) int32 {
 
 // putProps gives a message the properties of the put's message handles, and checks all of its properties: that they are not
 // longer than MAXPROPL (2478), that none is required that is not known (2490), that the message is no segment (2443).
-func (c *Conn) putProps(head *msgHead, pmo *mqi.PMO, body []byte, local bool) mqi.RC {
+func (c *Conn) putProps(head *msghead.Head, pmo *mqi.PMO, body []byte, local bool) mqi.RC {
 	props, strict, rc := c.propsToPut(pmo)
 	if rc != 0 {
 		return rc
 	}
 	if len(props) > 0 {
-		head.props = mqi.EncodeProps(props)
+		head.Props = mqi.EncodeProps(props)
 	}
-	md := &head.md
+	md := &head.MD
 	if len(props) > 0 && md.MsgFlags&segmentFlags != 0 {
 		return mqi.MQRC_SEGMENTATION_NOT_ALLOWED
 	}
 	limit := -1
-	if d := c.m.qmgrDef(); d.Get("MAXPROPL") != "NOLIMIT" {
-		limit = numAttr(d, "MAXPROPL", -1)
+	if d := c.m.QmgrDef(); d.Get("MAXPROPL") != "NOLIMIT" {
+		limit = objdef.NumAttr(d, "MAXPROPL", -1)
 	}
 	if !strict && limit < 0 && !(hasHeader(md.Format) && (bytes.Contains(body, mqFolder) || bytes.Contains(body, mqFolderAttr))) {
 		return 0 // nothing to check: the data is not looked into

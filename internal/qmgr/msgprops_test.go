@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 func rfh2Message(t testing.TB, text string, folders ...string) (func(*mqi.MD), string) {
@@ -230,7 +231,7 @@ func TestPropertyReasons(t *testing.T) {
 	wantRC(t, put(as, "RFH that ends too soon", with(r.msgHandle("a", "b"))), mqi.MQRC_RFH_ERROR)
 	wantRC(t, put(as, "RFH that ends too soon", noPMO), 0) // who uses no properties may put what he likes
 
-	r.alter(ClassQmgr, qmgrName, "MAXPROPL", "20")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXPROPL", "20")
 	wantRC(t, put(plain, "x", with(r.msgHandle("a", "b"))), mqi.MQRC_PROPERTIES_TOO_BIG)
 	wantRC(t, put(as, text, noPMO), mqi.MQRC_PROPERTIES_TOO_BIG)
 	wantRC(t, put(plain, "x", noPMO), 0)
@@ -294,7 +295,7 @@ func TestMsgHandles(t *testing.T) {
 	wantRC(t, c.DeleteProperty(n, 0, "colour"), 0)
 	wantRC(t, c.DeleteMsgHandle(n), 0)
 	wantRC(t, c.DeleteMsgHandle(n), mqi.MQRC_HMSG_ERROR)
-	r.alter(ClassQmgr, qmgrName, "MAXHANDS", "1")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXHANDS", "1")
 	if _, err = c.CreateMsgHandle(0); err != nil {
 		t.Fatal(err)
 	}

@@ -124,7 +124,7 @@ func TestTemporaryDynamicNeverSurvives(t *testing.T) {
 		r.put(r.c, h, "n", 0)
 	}
 	r.restart(store.Quiesce)
-	if r.m.lookup(ClassQueue, "TEMP.Q") != nil {
+	if r.m.Lookup(ClassQueue, "TEMP.Q") != nil {
 		t.Error("temporary dynamic queue is there after a restart")
 	}
 	if got := r.drainAll("PERM.Q"); got != "n" {

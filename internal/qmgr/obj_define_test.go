@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -142,22 +143,22 @@ func subIDOf(_ *objRig, n uint64) string {
 func TestManagedSubscription(t *testing.T) {
 	r := newObjRig(t)
 	r.ok("DEFINE SUB(M) TOPICSTR('a') DESTCLAS(MANAGED)")
-	q := r.m.lookup(ClassSub, "M").Def().Get("DEST")
+	q := r.m.Lookup(ClassSub, "M").Def().Get("DEST")
 	if !strings.HasPrefix(q, "SYSTEM.MANAGED.DURABLE.") {
 		t.Fatalf("managed queue %q", q)
 	}
 	r.want("DISPLAY QLOCAL('"+q+"') DEFTYPE MAXDEPTH", "QUEUE("+q+") TYPE(QLOCAL) DEFTYPE(PERMDYN) MAXDEPTH(999999999)")
 	r.open() // both are durable
-	if r.m.lookup(ClassQueue, q) == nil || r.m.lookup(ClassSub, "M") == nil || r.m.topics.tree.SubCount() != 1 {
+	if r.m.Lookup(ClassQueue, q) == nil || r.m.Lookup(ClassSub, "M") == nil || r.m.topics.tree.SubCount() != 1 {
 		t.Fatal("managed subscription lost by a restart")
 	}
 	r.ok("DELETE SUB(M)")
-	if r.m.lookup(ClassQueue, q) != nil {
+	if r.m.Lookup(ClassQueue, q) != nil {
 		t.Fatal("managed queue stays behind its subscription")
 	}
 	r.ok("DEFINE TOPIC(NOMODEL) TOPICSTR('n') MDURMDL(SYSTEM.DEFAULT.MODEL.QUEUE)")
 	r.refuse("AMQ8203E", "DEFINE SUB(N) TOPICSTR('n/x') DESTCLAS(MANAGED)")
-	if r.m.lookup(ClassSub, "N") != nil {
+	if r.m.Lookup(ClassSub, "N") != nil {
 		t.Fatal("a refused subscription is there")
 	}
 }
@@ -200,8 +201,8 @@ func TestOtherObjects(t *testing.T) {
 		{cmd: "ALTER QMGR PARENT(QM1)", id: "AMQ8203E"},
 		{cmd: "DEFINE QLOCAL(HQ) USAGE(XMITQ)", show: "DISPLAY PUBSUB TYPE(PARENT)", want: "QMNAME(HQ) TYPE(PARENT) STATUS(INACTIVE)"},
 	})
-	for _, o := range r.m.list("*", ClassAuthinfo) {
-		if strings.Contains(strings.Join(o.Def().vals(), " "), "secret") {
+	for _, o := range r.m.List("*", ClassAuthinfo) {
+		if strings.Contains(strings.Join(vals(o.Def()), " "), "secret") {
 			t.Fatal("a password is kept in clear")
 		}
 	}
@@ -230,19 +231,19 @@ func TestNotAuthorized(t *testing.T) {
 	if !rep.Failed() || rep.RC != 2035 || rep.Msgs[0].ID != "AMQ8135E" {
 		t.Fatalf("reply %+v", rep)
 	}
-	if r.m.lookup(ClassQueue, "A") != nil {
+	if r.m.Lookup(ClassQueue, "A") != nil {
 		t.Fatal("a refused command left something behind")
 	}
 }
 
 // Every message id used here has a text.
 func TestMessageTexts(t *testing.T) {
-	for _, id := range []string{msgUnexpected, msgNotAuthorized, msgInUse, msgNotEmpty, msgNotFound, msgExists, msgQuiescing,
-		msgNotBuilt, msgOtherPlatform, msgNeedsGroup, msgConflict, msgWrongType, msgFixed, msgTopicStrTaken, msgBadSelector, msgConnameNeeded,
-		msgXmitqNeeded, msgChannelExists, msgChannelNotFound, msgNoConnection, msgNoChannelStatus, msgLoggerEvents, msgNoQueueStatus,
-		msgBadFilter, msgListenerActive, msgListenerIdle, msgServiceActive, msgServiceFailed, msgServiceIdle,
-		msgNoTopicStatus, msgNoSubStatus, msgNoAuthrec, msgUnknownEntity, msgChlauthExists, msgNoChlauth, msgNoApplStatus,
-		msgNoClusQmgr, msgNoServiceStatus, msgNoListenerStatus} {
+	for _, id := range []string{command.MsgUnexpected, command.MsgNotAuthorized, command.MsgInUse, command.MsgNotEmpty, command.MsgNotFound, command.MsgExists, command.MsgQuiescing,
+		command.MsgNotBuilt, command.MsgOtherPlatform, command.MsgNeedsGroup, command.MsgConflict, command.MsgWrongType, command.MsgFixed, command.MsgTopicStrTaken, command.MsgBadSelector, command.MsgConnameNeeded,
+		command.MsgXmitqNeeded, command.MsgChannelExists, command.MsgChannelNotFound, command.MsgNoConnection, command.MsgNoChannelStatus, command.MsgLoggerEvents, command.MsgNoQueueStatus,
+		command.MsgBadFilter, command.MsgListenerActive, command.MsgListenerIdle, command.MsgServiceActive, command.MsgServiceFailed, command.MsgServiceIdle,
+		command.MsgNoTopicStatus, command.MsgNoSubStatus, command.MsgNoAuthrec, command.MsgUnknownEntity, command.MsgChlauthExists, command.MsgNoChlauth, command.MsgNoApplStatus,
+		command.MsgNoClusQmgr, command.MsgNoServiceStatus, command.MsgNoListenerStatus} {
 		if attr.MessageText(id) == "" {
 			t.Errorf("%s has no text", id)
 		}
@@ -267,14 +268,14 @@ func TestSubExpiry(t *testing.T) {
 	r.ok("DEFINE SUB(LONG) TOPICSTR('a') DESTCLAS(MANAGED) EXPIRY(600)")
 	r.ok("DEFINE SUB(EVER) TOPICSTR('a') DESTCLAS(MANAGED)")
 	r.clk.Advance(9 * time.Second)
-	if r.m.lookup(ClassSub, "SHORT") == nil {
+	if r.m.Lookup(ClassSub, "SHORT") == nil {
 		t.Fatal("ended too early")
 	}
 	r.clk.Advance(time.Second)
 	ends := func(name string) {
 		eventually(t, name+" ends", func() bool {
 			r.clk.Advance(50 * time.Millisecond) // the loop may have read the clock before, and set its timer after, the step above
-			return r.m.lookup(ClassSub, name) == nil
+			return r.m.Lookup(ClassSub, name) == nil
 		})
 	}
 	ends("SHORT")
@@ -286,7 +287,7 @@ func TestSubExpiry(t *testing.T) {
 	r.open()
 	r.clk.Advance(50 * time.Second)
 	ends("LONG")
-	if r.m.lookup(ClassSub, "EVER") == nil {
+	if r.m.Lookup(ClassSub, "EVER") == nil {
 		t.Error("EXPIRY(UNLIMITED) ended")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -35,7 +36,7 @@ func TestWhere(t *testing.T) {
 	} {
 		rep := r.cmd("DISPLAY NAMELIST(W.*) WHERE(" + c.where + ")")
 		if c.names == "" {
-			if !rep.Failed() || rep.Msgs[0].ID != msgNotFound {
+			if !rep.Failed() || rep.Msgs[0].ID != command.MsgNotFound {
 				t.Errorf("WHERE(%s): %s", c.where, replyText(rep))
 			}
 			continue

@@ -9,12 +9,13 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 func (r *objRig) export(o ExportOptions) string {
 	r.t.Helper()
 	var b strings.Builder
-	if err := r.m.Export(&b, o); err != nil {
+	if err := Export(r.m, &b, o); err != nil {
 		r.t.Fatal(err)
 	}
 	return b.String()
@@ -88,7 +89,7 @@ func (r *objRig) fill(d *Def) {
 			continue
 		}
 		if v := notDefault(a); v != "" {
-			d.setVal(i, v)
+			d.SetVal(i, v)
 		}
 	}
 }
@@ -102,26 +103,26 @@ func TestExportRoundTrip(t *testing.T) {
 		"QDEPTHLO": "0", "SELECTOR": "colour = 'blue' AND n > 3"}
 	kinds := 0
 	for _, k := range attr.Kinds() {
-		switch classOf(k) {
+		switch objdef.ClassOf(k) {
 		case ClassQueue, ClassTopic, ClassSub, ClassChannel, ClassClntconn, ClassProcess, ClassNamelist, ClassAuthinfo, ClassComminfo,
 			ClassListener, ClassService:
 		default:
 			continue
 		}
 		name := "EXP." + strings.NewReplacer("(", ".", ")", "").Replace(string(k))
-		d, err := newDef(k, name[:min(len(name), 20)])
+		d, err := objdef.New(k, name[:min(len(name), 20)])
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.fill(d)
 		for key, v := range must {
 			if i, ok := d.Schema.Index(key); ok && d.Schema.Attrs[i].Define == attr.Yes {
-				d.setVal(i, v)
+				d.SetVal(i, v)
 			}
 		}
 		var items []attr.Item
 		for i := range d.Schema.Attrs {
-			items = append(items, attr.Item{Key: d.Schema.Attrs[i].Name, Val: d.val(i), Attr: &d.Schema.Attrs[i]})
+			items = append(items, attr.Item{Key: d.Schema.Attrs[i].Name, Val: d.Val(i), Attr: &d.Schema.Attrs[i]})
 		}
 		if err := mqsc.FormatDefine(&script, k, d.Name, items, mqsc.FormatOptions{}); err != nil {
 			t.Fatal(err)
@@ -131,7 +132,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if kinds < 22 {
 		t.Fatalf("%d kinds", kinds)
 	}
-	qm, err := newDef("QMGR", "QM1")
+	qm, err := objdef.New("QMGR", "QM1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +140,7 @@ func TestExportRoundTrip(t *testing.T) {
 	var items []attr.Item
 	for i := range qm.Schema.Attrs {
 		if a := &qm.Schema.Attrs[i]; a.Alter == attr.Yes && !a.Hidden {
-			items = append(items, attr.Item{Key: a.Name, Val: qm.val(i), Attr: a})
+			items = append(items, attr.Item{Key: a.Name, Val: qm.Val(i), Attr: a})
 		}
 	}
 	if err := mqsc.FormatDefine(&script, "QMGR", "", items, mqsc.FormatOptions{Verb: "ALTER"}); err != nil {

@@ -78,7 +78,7 @@ func TestExportAllIsShown(t *testing.T) {
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE TOPIC(T) TOPICSTR('t')")
 	var out strings.Builder
-	if err := r.m.Export(&out, ExportOptions{All: true}); err != nil {
+	if err := Export(r.m, &out, ExportOptions{All: true}); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ define, display string }{
@@ -123,7 +123,7 @@ func TestExportNamesSecrets(t *testing.T) {
 	r.ok("DEFINE CHANNEL(C) CHLTYPE(SDR) CONNAME(h) XMITQ(X) USERID('u') PASSWORD('geheim')")
 	r.ok("ALTER QMGR KEYRPWD('geheim')")
 	var out strings.Builder
-	if err := r.m.Export(&out, ExportOptions{}); err != nil {
+	if err := Export(r.m, &out, ExportOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"* LDAPPWD of AUTHINFO(A) is set", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('...')",

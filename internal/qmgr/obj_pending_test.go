@@ -124,7 +124,7 @@ func TestStoreRefuses(t *testing.T) {
 	// What was reserved is free: names, topic strings, the queue that was to be deleted.
 	r.ok("DEFINE QLOCAL(B)")
 	r.ok("DEFINE TOPIC(V) TOPICSTR('u')")
-	if o := r.m.lookup(ClassQueue, "A"); o == nil || o.deleting.Load() {
+	if o := r.m.Lookup(ClassQueue, "A"); o == nil || o.deleting.Load() {
 		t.Fatal("the queue whose deletion failed is not whole")
 	}
 }
@@ -145,8 +145,8 @@ func TestNobodyWaits(t *testing.T) {
 	s.set(nil, nil)
 	close(hold)
 	waitUntil(t, func() bool {
-		stays := r.m.lookup(ClassQueue, "STAYS")
-		return len(r.m.list("Q*", ClassQueue)) == 100 && r.m.lookup(ClassQueue, "OLD") == nil && !stays.deleting.Load() &&
+		stays := r.m.Lookup(ClassQueue, "STAYS")
+		return len(r.m.List("Q*", ClassQueue)) == 100 && r.m.Lookup(ClassQueue, "OLD") == nil && !stays.deleting.Load() &&
 			stays.latched() == nil
 	})
 }
@@ -243,7 +243,7 @@ func TestReopen(t *testing.T) {
 	r := newObjRig(t)
 	r.ok("DEFINE QLOCAL(A) MAXDEPTH(9) DESCR('it''s')")
 	r.ok("DEFINE QLOCAL(B)")
-	last := r.m.lookup(ClassQueue, "B").qid()
+	last := r.m.Lookup(ClassQueue, "B").qid()
 	r.ok("DELETE QLOCAL(B)")
 	r.ok("SET CHLAUTH('X*') TYPE(BLOCKUSER) USERLIST('u')")
 	before := r.show("DISPLAY QLOCAL(A)")
@@ -253,7 +253,7 @@ func TestReopen(t *testing.T) {
 	}
 	r.want("DISPLAY CHLAUTH('X*')", "CHLAUTH(X*) TYPE(BLOCKUSER) USERLIST(u)")
 	r.ok("DEFINE QLOCAL(C)")
-	if id := r.m.lookup(ClassQueue, "C").qid(); id <= last {
+	if id := r.m.Lookup(ClassQueue, "C").qid(); id <= last {
 		t.Errorf("queue id %d given again", id)
 	}
 	if err := Create(r.opt); !errors.Is(err, ErrExists) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -152,7 +153,7 @@ func TestNoShareInUse(t *testing.T) {
 func TestDynamicQueueRecords(t *testing.T) {
 	r := newObjRig(t)
 	r.ok("DEFINE QMODEL(M) MAXDEPTH(17) DEFTYPE(PERMDYN) SHARE")
-	model := r.m.lookup(ClassQueue, "M").Def()
+	model := r.m.Lookup(ClassQueue, "M").Def()
 	for _, typ := range []string{"TEMPDYN", "PERMDYN"} {
 		o, err := r.m.createDynamic(context.Background(), model, "D."+typ, typ, admin)
 		if err != nil {
@@ -167,7 +168,7 @@ func TestDynamicQueueRecords(t *testing.T) {
 	}
 	r.open()
 	r.want("DISPLAY QLOCAL(D.*) MAXDEPTH", "QUEUE(D.PERMDYN) TYPE(QLOCAL) MAXDEPTH(18)")
-	o := r.m.lookup(ClassQueue, "D.PERMDYN")
+	o := r.m.Lookup(ClassQueue, "D.PERMDYN")
 	if err := r.m.deleteQueueObject(context.Background(), o); err != nil {
 		t.Fatal(err)
 	}
@@ -238,26 +239,26 @@ func TestDamagedDefinition(t *testing.T) {
 	if _, err := r.st.Commit(context.Background(), &tx); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(r.opt); !errors.Is(err, errBadDef) {
+	if _, err := Open(r.opt); !errors.Is(err, objdef.ErrBadDef) {
 		t.Errorf("open with a damaged definition: %v", err)
 	}
 }
 
 func FuzzDecodeDef(f *testing.F) {
-	d, err := newDef("QLOCAL", "Q")
+	d, err := objdef.New("QLOCAL", "Q")
 	if err != nil {
 		f.Fatal(err)
 	}
-	d.set("DESCR", "text")
-	f.Add(d.encode(7))
+	d.Set("DESCR", "text")
+	f.Add(d.Encode(7))
 	f.Add([]byte{1})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		d, id, err := decodeDef(b)
 		if err != nil {
 			return
 		}
-		again, id2, err := decodeDef(d.encode(id))
-		if err != nil || id2 != id || again.Name != d.Name || !sameDefinition(d, again) {
+		again, id2, err := decodeDef(d.Encode(id))
+		if err != nil || id2 != id || again.Name != d.Name || !objdef.SameDefinition(d, again) {
 			t.Fatalf("%v %v", again, err)
 		}
 	})

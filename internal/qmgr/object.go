@@ -1,77 +1,37 @@
 package qmgr
 
 import (
-	"strings"
 	"sync/atomic"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
-// Class is a name space: two objects of one class cannot share a name. All queue kinds are one class.
-type Class string
+// Def is an object's definition.
+type Def = objdef.Def
 
+// Class is a name space of objects.
+type Class = objdef.Class
+
+// The classes.
 const (
-	ClassQueue    Class = "QUEUE"
-	ClassTopic    Class = "TOPIC"
-	ClassSub      Class = "SUB"
-	ClassChannel  Class = "CHANNEL"
-	ClassClntconn Class = "CLNTCONN"
-	ClassProcess  Class = "PROCESS"
-	ClassNamelist Class = "NAMELIST"
-	ClassAuthinfo Class = "AUTHINFO"
-	ClassComminfo Class = "COMMINFO"
-	ClassListener Class = "LISTENER"
-	ClassService  Class = "SERVICE"
-	ClassCFStruct Class = "CFSTRUCT"
-	ClassQmgr     Class = "QMGR"
-
-	// Records that are kept, latched and shown like objects; their name is a made-up key.
-	ClassChlauth Class = "CHLAUTH"
-	ClassAuthrec Class = "AUTHREC"
+	ClassQueue    = objdef.ClassQueue
+	ClassTopic    = objdef.ClassTopic
+	ClassSub      = objdef.ClassSub
+	ClassChannel  = objdef.ClassChannel
+	ClassClntconn = objdef.ClassClntconn
+	ClassProcess  = objdef.ClassProcess
+	ClassNamelist = objdef.ClassNamelist
+	ClassAuthinfo = objdef.ClassAuthinfo
+	ClassComminfo = objdef.ClassComminfo
+	ClassListener = objdef.ClassListener
+	ClassService  = objdef.ClassService
+	ClassCFStruct = objdef.ClassCFStruct
+	ClassQmgr     = objdef.ClassQmgr
+	ClassChlauth  = objdef.ClassChlauth
+	ClassAuthrec  = objdef.ClassAuthrec
 )
-
-// classOf gives the name space of a kind.
-func classOf(k attr.Kind) Class {
-	switch k {
-	case "QLOCAL", "QMODEL", "QALIAS", "QREMOTE", "QUEUE", "QCLUSTER":
-		return ClassQueue
-	case "CHANNEL(CLNTCONN)":
-		return ClassClntconn
-	}
-	switch {
-	case isChannel(k):
-		return ClassChannel
-	case strings.HasPrefix(string(k), "AUTHINFO"):
-		return ClassAuthinfo
-	}
-	return Class(k)
-}
-
-func isChannel(k attr.Kind) bool { return strings.HasPrefix(string(k), "CHANNEL") }
-
-func isQueue(k attr.Kind) bool { return classOf(k) == ClassQueue }
-
-// subtype is SDR for CHANNEL(SDR), OCSP for AUTHINFO(OCSP), "" for kinds without one.
-func subtype(k attr.Kind) string {
-	_, t, _ := strings.Cut(string(k), "(")
-	return strings.TrimSuffix(t, ")")
-}
-
-// chlType is the channel type of a channel kind, "" for other kinds.
-func chlType(k attr.Kind) string {
-	if isChannel(k) {
-		return subtype(k)
-	}
-	return ""
-}
-
-// kindFits reports whether an object of kind k is what a command on kind c means; CHANNEL, AUTHINFO and QUEUE stand
-// for each of their types.
-func kindFits(c, k attr.Kind) bool {
-	return c == k || (c == "CHANNEL" || c == "AUTHINFO" || c == "QUEUE") && (classOf(c) == classOf(k) || isChannel(c) && isChannel(k))
-}
 
 // Object is a registered object: its definition, and its running part.
 type Object struct {

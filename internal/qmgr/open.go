@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 const (
@@ -80,7 +81,7 @@ func (c *Conn) open(ctx context.Context, op string, od *mqi.OD, options int32) (
 	if err != nil {
 		return nil, err
 	}
-	room := numAttr(c.m.qmgrDef(), "MAXHANDS", 256) - c.openCount()
+	room := objdef.NumAttr(c.m.QmgrDef(), "MAXHANDS", 256) - c.openCount()
 	if room <= 0 {
 		return fail(mqi.MQRC_HANDLE_NOT_AVAILABLE)
 	}
@@ -129,14 +130,14 @@ func (c *Conn) openOther(op string, h *handle, od *mqi.OD) error {
 	}
 	name := od.ObjectName
 	if class == ClassQmgr {
-		name = qmgrName
+		name = objdef.QmgrName
 	}
-	o := c.m.lookup(class, name)
+	o := c.m.Lookup(class, name)
 	if o == nil {
 		return mqi.E(op, od.ObjectName, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
 	if class == ClassQmgr {
-		name = selfProfile
+		name = objdef.SelfProfile
 	}
 	if err := c.mayOpen(op, h, od, string(class), name, 0, nil); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // openWorld has one object of each kind that name resolution meets.
@@ -118,7 +119,7 @@ func TestOpenDefaultTransmissionQueue(t *testing.T) {
 		{"", mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}, {"NOWHERE", mqi.MQRC_UNKNOWN_DEF_XMIT_Q},
 		{"A", mqi.MQRC_DEF_XMIT_Q_TYPE_ERROR}, {"L", mqi.MQRC_DEF_XMIT_Q_USAGE_ERROR}, {"XQ", 0},
 	} {
-		r.alter(ClassQmgr, qmgrName, "DEFXMITQ", tc.defx)
+		r.alter(ClassQmgr, objdef.QmgrName, "DEFXMITQ", tc.defx)
 		od := mqi.DefaultOD()
 		od.ObjectName, od.ObjectQMgrName = "ANY", "QM9"
 		_, err := r.c.Open(bg, &od, mqi.MQOO_OUTPUT)
@@ -175,7 +176,7 @@ func TestOpenSharing(t *testing.T) {
 			wantRC(t, c2.Close(bg, h2, 0), 0)
 		}
 		wantRC(t, r.c.Close(bg, h, 0), 0)
-		if in, out := r.m.lookup(ClassQueue, tc.q).Queue.opens(); in != 0 || out != 0 {
+		if in, out := r.m.Lookup(ClassQueue, tc.q).Queue.opens(); in != 0 || out != 0 {
 			t.Fatalf("%s: counts %d %d after closing all", tc.q, in, out)
 		}
 	}
@@ -183,7 +184,7 @@ func TestOpenSharing(t *testing.T) {
 
 func TestMaxHands(t *testing.T) {
 	r := openWorld(t)
-	r.alter(ClassQmgr, qmgrName, "MAXHANDS", "3")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXHANDS", "3")
 	for i := 0; i < 3; i++ {
 		r.openQ(r.c, "L", mqi.MQOO_OUTPUT)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 )
 
 // A persistent put is one trip to the queue manager and a wait for the disk, a get with its MQCMIT two trips and a wait. Where as many
@@ -39,8 +40,8 @@ type pacedPut struct {
 }
 
 // commitPut is commit of the unit of a put outside syncpoint.
-func (c *Conn) commitPut(u *uow, q *Queue, head *msgHead, pmo *mqi.PMO) error {
-	if !c.m.paces || head.md.Persistence != mqi.MQPER_PERSISTENT || pmo.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
+func (c *Conn) commitPut(u *uow, q *Queue, head *msghead.Head, pmo *mqi.PMO) error {
+	if !c.m.paces || head.MD.Persistence != mqi.MQPER_PERSISTENT || pmo.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
 		return c.m.commit(u)
 	}
 	q.under(func() { q.paced.putters++ })

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -37,14 +39,14 @@ func pubsubRC(err error) mqi.RC {
 }
 
 // pubsubOff reports PSMODE(DISABLED).
-func (m *Manager) pubsubOff() bool { return m.qmgrDef().Get("PSMODE") == "DISABLED" }
+func (m *Manager) pubsubOff() bool { return m.QmgrDef().Get("PSMODE") == "DISABLED" }
 
 // aliasOfTopic returns the alias that an open for output names, when its target is a topic; else nil.
 func (m *Manager) aliasOfTopic(od *mqi.OD, options int32) *Object {
 	if onlyLooks(options) || od.ObjectQMgrName != "" && od.ObjectQMgrName != m.opt.Name {
 		return nil
 	}
-	o := m.lookup(ClassQueue, od.ObjectName)
+	o := m.Lookup(ClassQueue, od.ObjectName)
 	if o == nil || o.Def().Kind != "QALIAS" || o.Def().Get("TARGTYPE") != "TOPIC" {
 		return nil
 	}
@@ -73,7 +75,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	if alias != nil {
 		h.res.path = append(h.res.path, alias)
 		name = alias.Def().Get("TARGET")
-		if m.lookup(ClassTopic, name) == nil {
+		if m.Lookup(ClassTopic, name) == nil {
 			return fail(mqi.MQRC_UNKNOWN_ALIAS_BASE_Q)
 		}
 	}
@@ -120,8 +122,8 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 // topicOf joins a topic object's string and the application's. obj is nil when no object was named.
 func (m *Manager) topicOf(object, text string) (full string, obj *Object, err error) {
 	prefix := ""
-	if !blank(object) {
-		if obj = m.lookup(ClassTopic, object); obj == nil {
+	if !objdef.Blank(object) {
+		if obj = m.Lookup(ClassTopic, object); obj == nil {
 			return "", nil, &pubsub.Error{RC: mqi.MQRC_UNKNOWN_OBJECT_NAME, Topic: object, Why: "there is no topic object of this name"}
 		}
 		prefix = obj.Def().Get("TOPICSTR")
@@ -150,23 +152,23 @@ func (c *Conn) publish(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []by
 	if rc := c.checkPutOptions(op, h, pmo); rc != 0 {
 		return fail(rc)
 	}
-	head := &msgHead{md: *md}
+	head := &msghead.Head{MD: *md}
 	if pmo.Options&mqi.MQPMO_MD_FOR_OUTPUT_ONLY != 0 {
-		head.md = mqi.DefaultMD()
-		head.md.Version = md.Version
+		head.MD = mqi.DefaultMD()
+		head.MD.Version = md.Version
 	}
-	if rc := c.setContext(h, &head.md, pmo); rc != 0 {
+	if rc := c.setContext(h, &head.MD, pmo); rc != 0 {
 		return fail(rc)
 	}
-	warn, rc := checkPutMD(&head.md, false)
+	warn, rc := checkPutMD(&head.MD, false)
 	if rc == 0 {
-		rc = checkV2(&head.md, len(body), false)
+		rc = checkV2(&head.MD, len(body), false)
 	}
 	if rc == 0 {
 		rc = c.putProps(head, pmo, body, true)
 	}
 	if rc == 0 {
-		rc = c.checkPublish(h, &head.md, pmo, len(body))
+		rc = c.checkPublish(h, &head.MD, pmo, len(body))
 	}
 	if rc != 0 {
 		return fail(rc)
@@ -202,7 +204,7 @@ func (c *Conn) publish(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []by
 	now := c.m.opt.Clock.Now()
 	h.topic.pub.Published(now)
 	c.m.look.published(h.topic.topic, now)
-	output(md, &head.md)
+	output(md, &head.MD)
 	pmo.ResolvedQName, pmo.ResolvedQMgrName = "", c.m.opt.Name
 	pmo.KnownDestCount, pmo.UnknownDestCount, pmo.InvalidDestCount = 1, 0, 0
 	if matched == 0 && pmo.Options&mqi.MQPMO_WARN_IF_NO_SUBS_MATCHED != 0 {
@@ -241,8 +243,8 @@ func (c *Conn) checkPublish(h *handle, md *mqi.MD, pmo *mqi.PMO, n int) mqi.RC {
 }
 
 // completePublication fills what the queue manager and the topic decide.
-func (c *Conn) completePublication(head *msgHead, pmo *mqi.PMO, attrs *pubsub.Attrs) {
-	md := &head.md
+func (c *Conn) completePublication(head *msghead.Head, pmo *mqi.PMO, attrs *pubsub.Attrs) {
+	md := &head.MD
 	now := c.m.opt.Clock.Now()
 	if pmo.Options&mqi.MQPMO_NEW_MSG_ID != 0 || md.MsgID.IsZero() {
 		md.MsgID = c.m.newID("AMQ ")
@@ -274,7 +276,7 @@ func (c *Conn) completePublication(head *msgHead, pmo *mqi.PMO, attrs *pubsub.At
 		md.MsgFlags = 0
 	}
 	md.BackoutCount = 0
-	head.putNanos = now.UnixNano()
-	head.expire = expiryAt(now, md.Expiry)
-	head.deliver = deliverAt(md.Priority)
+	head.PutNanos = now.UnixNano()
+	head.Expire = msghead.ExpiryAt(now, md.Expiry)
+	head.Deliver = deliverAt(md.Priority)
 }

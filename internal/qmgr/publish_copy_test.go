@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 )
 
 // "copied into the message received by a subscriber when a message is being published": MQCOPY_PUBLISH, which is part of the default,
@@ -108,7 +109,7 @@ func TestNotOwnSharedSubscription(t *testing.T) {
 	r := newPSRig(t)
 	a := r.member("a", "T", "S", 0)
 	dest := queueOf(t, a.c, a.hsub)
-	depth := func() int { return r.m.lookup(ClassQueue, dest).Queue.depth() }
+	depth := func() int { return r.m.Lookup(ClassQueue, dest).Queue.depth() }
 	own := func(c *Conn, want int) {
 		t.Helper()
 		before := depth()
@@ -204,7 +205,7 @@ func TestAllWithoutWhoHasGone(t *testing.T) {
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(STAYS) TOPICSTR('T') DEST(Q)")
 	send := func() mqi.RC {
-		p := newPublication(r.m, "T", &msgHead{md: mqi.DefaultMD()}, []byte("x"))
+		p := newPublication(r.m, "T", &msghead.Head{MD: mqi.DefaultMD()}, []byte("x"))
 		p.rule = "ALL"
 		subs := r.m.topics.tree.Match(nil, "T")
 		r.cmd("DELETE SUB(GOES)")

@@ -2,6 +2,8 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
@@ -12,7 +14,7 @@ import (
 type publication struct {
 	m        *Manager
 	topic    string
-	head     *msgHead // complete; copies differ in context, priority, CorrelId
+	head     *msghead.Head // complete; copies differ in context, priority, CorrelId
 	body     []byte
 	opts     int32 // MQPMO_*
 	level    uint8 // PubLevel
@@ -24,17 +26,17 @@ type publication struct {
 	by       any  // not nil: copies go to gets that wait, in this one's name (Waker)
 	lent     bool // body is the caller's, for the verb
 	handed   bool // the last copy went to a get that waited
-	copy     msgHead
+	copy     msghead.Head
 
 	choose *selector.Message // made when the first selector asks for it
 	beside []byte            // properties of copies without user data
 }
 
-func newPublication(m *Manager, topic string, head *msgHead, body []byte) *publication {
+func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *publication {
 	return &publication{m: m, topic: topic, head: head, body: body, level: pubsub.MaxSubLevel}
 }
 
-func (p *publication) persistent() bool { return p.head.md.Persistence == mqi.MQPER_PERSISTENT }
+func (p *publication) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
 
 // sendPublication makes the copies and the retained change, and says how many subscriptions the publication is for.
 func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched int, err error) {
@@ -51,8 +53,8 @@ func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched in
 		if rc := m.mayRetain(h.topic.pub); rc != 0 {
 			return 0, mqi.E(op, h.name, rc)
 		}
-		change := &retainedOp{topic: p.topic, head: encodeHead(p.head), body: p.kept(p.body), pers: p.persistent(),
-			expires: p.head.expire, pub: p, seen: m.retain.born.Load(), serial: m.topics.serial.Load()}
+		change := &retainedOp{topic: p.topic, head: msghead.Encode(p.head), body: p.kept(p.body), pers: p.persistent(),
+			expires: p.head.Expire, pub: p, seen: m.retain.born.Load(), serial: m.topics.serial.Load()}
 		if !sync {
 			change.at = h.topic.pub // open until the change is in force
 		}
@@ -118,7 +120,7 @@ func (p *publication) selected(sel *selector.Selector) bool {
 		return true
 	}
 	if p.choose == nil {
-		p.choose = &selector.Message{MD: &p.head.md, Props: p.properties()}
+		p.choose = &selector.Message{MD: &p.head.MD, Props: p.properties()}
 	}
 	return sel.Matches(*p.choose)
 }
@@ -166,8 +168,8 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	if rc == 0 || !p.useDLQ {
 		return rc
 	}
-	dlq := m.qmgrDef().Get("DEADQ")
-	if blank(dlq) {
+	dlq := m.QmgrDef().Get("DEADQ")
+	if objdef.Blank(dlq) {
 		return rc
 	}
 	qm := cfg.destQMgr
@@ -184,7 +186,7 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 // renewed leads a managed subscription whose queue was deleted to the one that has been defined under its name since; nil
 // when there is none.
 func (m *Manager) renewed(s *pubsub.Sub, cfg *subCfg) *subCfg {
-	o := m.lookup(ClassQueue, cfg.dest)
+	o := m.Lookup(ClassQueue, cfg.dest)
 	if o == nil || o.Queue == cfg.queue {
 		return nil
 	}
@@ -195,10 +197,10 @@ func (m *Manager) renewed(s *pubsub.Sub, cfg *subCfg) *subCfg {
 }
 
 // copyFor is the message as one subscription gets it.
-func (p *publication) copyFor(cfg *subCfg) (*msgHead, []byte) {
+func (p *publication) copyFor(cfg *subCfg) (*msghead.Head, []byte) {
 	h := &p.copy // who keeps a copy's head encodes it
 	*h = *p.head
-	md := &h.md
+	md := &h.MD
 	if !cfg.keepCorrel {
 		md.CorrelID = cfg.correl
 	}
@@ -228,7 +230,7 @@ func (p *publication) kept(body []byte) []byte {
 }
 
 // putCopy puts a copy on the subscription's queue.
-func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msgHead, body []byte) mqi.RC {
+func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msghead.Head, body []byte) mqi.RC {
 	q := cfg.queue
 	var r *resolved
 	if q == nil {
@@ -239,24 +241,24 @@ func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msgHead, body 
 	}
 	qc := q.cfg.Load()
 	if cfg.priority == mqi.MQPRI_PRIORITY_AS_Q_DEF {
-		h.md.Priority = int32(qc.defPrty)
+		h.MD.Priority = int32(qc.defPrty)
 		if r != nil {
-			h.md.Priority = int32(numAttr(r.first(), "DEFPRTY", 0))
+			h.MD.Priority = int32(objdef.NumAttr(r.first(), "DEFPRTY", 0))
 		}
 	}
-	h.deliver = deliverAt(h.md.Priority)
+	h.Deliver = deliverAt(h.MD.Priority)
 	if qc.fifo {
-		h.deliver = qc.defPrty
+		h.Deliver = qc.defPrty
 	}
 	if qc.deftype == "TEMPDYN" {
-		h.md.Persistence = mqi.MQPER_NOT_PERSISTENT // such a queue takes no others, and the subscription ends with it
+		h.MD.Persistence = mqi.MQPER_NOT_PERSISTENT // such a queue takes no others, and the subscription ends with it
 	}
 	if r != nil || qc.capExpiry > 0 {
 		now := m.opt.Clock.Now()
-		h.capExpiry(now, q.obj)
+		capExpiry(h, now, q.obj)
 		if r != nil {
 			for _, o := range r.path {
-				h.capExpiry(now, o)
+				capExpiry(h, now, o)
 			}
 		}
 	}
@@ -291,7 +293,7 @@ func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msgHead, body 
 // destination finds the queue of a subscription that names one. A plain local queue needs no resolution.
 func (m *Manager) destination(cfg *subCfg) (*Queue, *resolved, mqi.RC) {
 	if cfg.destQMgr == "" || cfg.destQMgr == m.opt.Name {
-		o := m.lookup(ClassQueue, cfg.dest)
+		o := m.Lookup(ClassQueue, cfg.dest)
 		switch {
 		case o == nil:
 			return nil, nil, mqi.MQRC_UNKNOWN_OBJECT_NAME

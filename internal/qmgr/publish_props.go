@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
 
@@ -17,16 +18,16 @@ var copyAttr = []byte(" copy=")
 
 // published leaves out what does not pass to subscribers: properties whose copy options lack MQCOPY_PUBLISH, those of a message handle
 // and those in an MQRFH2. Of the latter it returns the data without them.
-func published(head *msgHead, body []byte) []byte {
-	if bytes.Contains(head.props, copyAttr) {
-		if list, err := mqi.DecodeProps(head.props); err == nil {
-			head.props = mqi.EncodeProps(mqi.CopyProps(list, mqi.MQCOPY_PUBLISH))
+func published(head *msghead.Head, body []byte) []byte {
+	if bytes.Contains(head.Props, copyAttr) {
+		if list, err := mqi.DecodeProps(head.Props); err == nil {
+			head.Props = mqi.EncodeProps(mqi.CopyProps(list, mqi.MQCOPY_PUBLISH))
 		}
 	}
-	if !hasHeader(head.md.Format) || !bytes.Contains(body, copyAttr) {
+	if !hasHeader(head.MD.Format) || !bytes.Contains(body, copyAttr) {
 		return body
 	}
-	md := head.md
+	md := head.MD
 	md.CodedCharSetID = orDefault(md.CodedCharSetID)
 	list, out, err := mqi.SplitProps(&md, body, false)
 	pass := mqi.CopyProps(list, mqi.MQCOPY_PUBLISH)
@@ -36,7 +37,7 @@ func published(head *msgHead, body []byte) []byte {
 	if err != nil || len(pass) == len(list) {
 		return body
 	}
-	head.md.Format, head.md.Encoding, head.md.CodedCharSetID = md.Format, md.Encoding, md.CodedCharSetID
+	head.MD.Format, head.MD.Encoding, head.MD.CodedCharSetID = md.Format, md.Encoding, md.CodedCharSetID
 	return out
 }
 
@@ -48,14 +49,14 @@ func (p *publication) properties() selector.Properties {
 }
 
 // messageProps are a message's properties by the names that selectors use: those beside it, then those in its MQRFH2.
-func messageProps(h *msgHead, body []byte) selector.Map {
+func messageProps(h *msghead.Head, body []byte) selector.Map {
 	out := selector.Map{}
-	md := h.md
+	md := h.MD
 	inData, _, err := mqi.SplitProps(&md, body, false)
 	if err == nil {
 		addProps(out, inData)
 	}
-	if beside, err := mqi.DecodeProps(h.props); err == nil {
+	if beside, err := mqi.DecodeProps(h.Props); err == nil {
 		addProps(out, beside)
 	}
 	return out
@@ -88,8 +89,8 @@ func (p *publication) folder(cfg *subCfg) []byte {
 	if cfg.userData == "" && p.beside != nil {
 		return p.beside
 	}
-	out := make([]byte, 0, len(p.head.props)+len(p.topic)+len(cfg.userData)+folderRoom)
-	out = append(out, p.head.props...)
+	out := make([]byte, 0, len(p.head.Props)+len(p.topic)+len(cfg.userData)+folderRoom)
+	out = append(out, p.head.Props...)
 	size := len(out) // where the folder's length stands
 	out = append(out, "\x00\x00\x00\x00<mqps><Top>"...)
 	out = appendXML(out, p.topic)
@@ -125,36 +126,36 @@ func appendXML(to []byte, s string) []byte {
 var folderText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&#34;", "'", "&#39;", "\t", "&#x9;", "\n", "&#xA;", "\r", "&#xD;")
 
 // describe gives a copy its properties, as the subscription's PSPROP says. It returns the body, and changes the head.
-func (p *publication) describe(h *msgHead, cfg *subCfg) []byte {
+func (p *publication) describe(h *msghead.Head, cfg *subCfg) []byte {
 	switch cfg.psprop {
 	case "NONE":
 		return p.body
 	case "COMPAT":
 		return p.withHeader(h, func(c mqi.Coding) ([]byte, error) {
-			r := mqi.RFH{Encoding: h.md.Encoding, CodedCharSetID: h.md.CodedCharSetID, Format: h.md.Format,
+			r := mqi.RFH{Encoding: h.MD.Encoding, CodedCharSetID: h.MD.CodedCharSetID, Format: h.MD.Format,
 				NameValueString: "MQPSCommand Publish MQPSTopic " + quoteRFH(p.topic) + p.rfhOptions(cfg)}
 			return r.Append(nil, c)
 		}, mqi.MQFMT_RF_HEADER_1)
 	case "RFH2":
 		return p.withHeader(h, func(c mqi.Coding) ([]byte, error) {
-			r := mqi.RFH2{Encoding: h.md.Encoding, CodedCharSetID: h.md.CodedCharSetID, Format: h.md.Format,
+			r := mqi.RFH2{Encoding: h.MD.Encoding, CodedCharSetID: h.MD.CodedCharSetID, Format: h.MD.Format,
 				NameValueCCSID: ccsidUTF8, Folders: []string{p.psc(cfg)}}
 			return r.Append(nil, c)
 		}, mqi.MQFMT_RF_HEADER_2)
 	}
-	h.props = p.folder(cfg)
+	h.Props = p.folder(cfg)
 	return p.body
 }
 
 const ccsidUTF8 = 1208
 
 // withHeader puts a header in front of the publication and describes it in the head.
-func (p *publication) withHeader(h *msgHead, build func(mqi.Coding) ([]byte, error), format string) []byte {
+func (p *publication) withHeader(h *msghead.Head, build func(mqi.Coding) ([]byte, error), format string) []byte {
 	b, err := build(mqi.Coding{Encoding: mqi.MQENC_NATIVE, CCSID: ccsidUTF8})
 	if err != nil {
 		return p.body
 	}
-	h.md.Format, h.md.Encoding, h.md.CodedCharSetID = format, mqi.MQENC_NATIVE, ccsidUTF8
+	h.MD.Format, h.MD.Encoding, h.MD.CodedCharSetID = format, mqi.MQENC_NATIVE, ccsidUTF8
 	return append(b, p.body...)
 }
 

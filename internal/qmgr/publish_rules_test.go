@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 )
 
 // A topic is opened at this queue manager, by its name or none; another one's topics are not known here.
@@ -66,7 +67,7 @@ func TestEndedSubscriptionGetsNothing(t *testing.T) {
 		cfg := *cfgOf(s)
 		cfg.expires = c.expires
 		s.Owner.(*subState).cfg.Store(&cfg)
-		head := &msgHead{md: mqi.DefaultMD()}
+		head := &msghead.Head{MD: mqi.DefaultMD()}
 		if got := newPublication(r.m, "T", head, nil).recipients(r.m.topics.tree.Match(nil, "T")); len(got) != c.want {
 			t.Errorf("it ends in %d ms: %d get a publication, want %d", c.expires-now, len(got), c.want)
 		}

@@ -19,7 +19,7 @@ import (
 func benchManager(b *testing.B, st store.Store) *Manager {
 	b.Helper()
 	log := zerolog.Nop()
-	o := Options{Name: "QM1", Store: st, Clock: clock.Real(), Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.Real(), Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		b.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func benchRetained(b *testing.B, durable bool) {
 	}
 	log := zerolog.Nop()
 	start := time.Now()
-	m = benchOpen(b, Options{Name: "QM1", Store: open(), Clock: clock.Real(), Log: &log, User: "root"})
+	m = benchOpen(b, Options{Name: "QM1", Commands: AdminCommands, Store: open(), Clock: clock.Real(), Log: &log, User: "root"})
 	b.ReportMetric(time.Since(start).Seconds(), "s/restart")
 	if n := m.topics.tree.RetainedCount(); n != b.N {
 		b.Fatalf("%d retained publications after restart, want %d", n, b.N)
@@ -163,7 +163,7 @@ func BenchmarkRetainedDurable(b *testing.B)       { benchRetained(b, true) }
 func BenchmarkPublishBesideUnused(b *testing.B) {
 	log := zerolog.Nop()
 	clk := clock.NewFake(testTime)
-	o := Options{Name: "QM1", Store: store.OpenMem(), Clock: clk, Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Commands: AdminCommands, Store: store.OpenMem(), Clock: clk, Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		b.Fatal(err)
 	}
@@ -201,7 +201,7 @@ func BenchmarkPublishBesideUnused(b *testing.B) {
 	rate("ns/beside")
 	for m.topics.tree.Count() != base {
 		clk.Advance(time.Hour)
-		m.setTreeLife(m.qmgrDef())
+		m.setTreeLife(m.QmgrDef())
 		time.Sleep(time.Millisecond)
 	}
 	rate("ns/after")

@@ -374,8 +374,8 @@ func (m *psModel) compare() {
 	}
 	sort.Strings(names)
 	var got []string
-	for _, o := range m.m.list("S*", ClassSub) {
-		if o.Name != templateSub {
+	for _, o := range m.m.List("S*", ClassSub) {
+		if o.Name != TemplateSub {
 			got = append(got, o.Name)
 		}
 	}

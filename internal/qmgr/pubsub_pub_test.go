@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -106,7 +107,7 @@ func TestDeliveryRules(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				r := newPSRig(t)
 				key := map[bool]string{false: "NPMSGDLV", true: "PMSGDLV"}[pers]
-				r.ok(fmt.Sprintf("DEFINE TOPIC(T) TOPICSTR('t') %s(%s) USEDLQ(%s)", key, tc.rule, yesNo(tc.useDLQ)))
+				r.ok(fmt.Sprintf("DEFINE TOPIC(T) TOPICSTR('t') %s(%s) USEDLQ(%s)", key, tc.rule, objdef.YesNo(tc.useDLQ)))
 				r.ok("DEFINE QLOCAL(GOOD)")
 				r.ok("DEFINE QLOCAL(BAD) PUT(DISABLED)")
 				r.ok("DEFINE QLOCAL(DEAD)")
@@ -134,7 +135,7 @@ func TestDeliveryRules(t *testing.T) {
 				if got := depth("GOOD"); got != want {
 					t.Errorf("GOOD has %s messages", got)
 				}
-				r.wantRetained("t", yesNo(tc.ok))
+				r.wantRetained("t", objdef.YesNo(tc.ok))
 				dead := "0"
 				if tc.dlq && tc.useDLQ {
 					dead = "1"
@@ -319,7 +320,7 @@ func TestAdminSubs(t *testing.T) {
 	}
 	r.close(r.c, h, 0)
 	r.ok("DELETE SUB(S)")
-	if r.m.lookup(ClassQueue, q) != nil {
+	if r.m.Lookup(ClassQueue, q) != nil {
 		t.Error("the managed queue is left")
 	}
 	// Its topic object may go; the subscription keeps its topic, also over a restart.

@@ -230,7 +230,7 @@ func (r *psRig) settle() {
 			r.t.Fatal("the topic loops do not do what is due")
 		}
 		// A loop that set its timer while the clock jumped would sleep past it: real clocks do not jump.
-		r.m.setTreeLife(r.m.qmgrDef())
+		r.m.setTreeLife(r.m.QmgrDef())
 		r.m.topics.ends.kick()
 		time.Sleep(100 * time.Microsecond)
 	}

@@ -125,7 +125,7 @@ func TestSubscribeStoresUnusable(t *testing.T) {
 // connection.
 func TestManagedNondurable(t *testing.T) {
 	r := newPSRig(t)
-	queues := func() int { return len(r.m.list(managedNondurable+"*", ClassQueue)) }
+	queues := func() int { return len(r.m.List(managedNondurable+"*", ClassQueue)) }
 	sd := subSD("a/b", create|managed, func(sd *mqi.SD) { sd.SubUserData = "hello" })
 	q, s, err := r.c.Subscribe(bg, sd, 0)
 	wantRC(t, err, 0)
@@ -164,7 +164,7 @@ func TestManagedNondurable(t *testing.T) {
 		r.managed(c, "a/+", 0, named("with a name"))
 		wantRC(t, c.Disconnect(bg), 0)
 	}
-	if queues() != 0 || r.m.topics.tree.SubCount() != 0 || len(r.m.list("*", ClassSub)) != 1 {
+	if queues() != 0 || r.m.topics.tree.SubCount() != 0 || len(r.m.List("*", ClassSub)) != 1 {
 		t.Errorf("left: %d queues, %d subscriptions", queues(), r.m.topics.tree.SubCount())
 	}
 }
@@ -206,11 +206,11 @@ func TestManagedDurable(t *testing.T) {
 	r.refuse("AMQ8148E", "DELETE SUB(D)")
 	r.close(r.c, s, mqi.MQCO_REMOVE_SUB)
 	r.close(r.c, q, 0)
-	if n := len(r.m.list(managedDurable+"*", ClassQueue)); n != 0 || r.m.topics.tree.SubCount() != 0 {
+	if n := len(r.m.List(managedDurable+"*", ClassQueue)); n != 0 || r.m.topics.tree.SubCount() != 0 {
 		t.Errorf("left: %d queues", n)
 	}
 	r.restart(store.Immediate)
-	if r.m.lookup(ClassSub, "D") != nil || len(r.m.list(managedDurable+"*", ClassQueue)) != 0 {
+	if r.m.Lookup(ClassSub, "D") != nil || len(r.m.List(managedDurable+"*", ClassQueue)) != 0 {
 		t.Error("the removed subscription is back")
 	}
 }
@@ -298,7 +298,7 @@ func TestAlterRefusals(t *testing.T) {
 		wantRC(t, err, 0)
 		r.close(r.c, s, 0)
 	}
-	if n := len(r.m.list("CR", ClassSub)); n != 1 {
+	if n := len(r.m.List("CR", ClassSub)); n != 1 {
 		t.Errorf("%d subscriptions CR", n)
 	}
 }
@@ -324,7 +324,7 @@ func TestSubscriptionExpiry(t *testing.T) {
 	r.close(r.c, s, 0)
 	r.close(r.c, q, 0)
 	r.eventually("nothing is left of the subscription", func() bool { // what the loop that ended it has still to do
-		return r.m.lookup(ClassSub, "E") == nil && len(r.m.list(managedDurable+"*", ClassQueue)) == 0
+		return r.m.Lookup(ClassSub, "E") == nil && len(r.m.List(managedDurable+"*", ClassQueue)) == 0
 	})
 }
 
@@ -421,7 +421,7 @@ func TestCommandsOnAPISubs(t *testing.T) {
 	r.close(r.c, s, 0)
 	var out strings.Builder
 	r.managed(r.c, "api", 0, named("EXPORTED?"))
-	if err := r.m.Export(&out, ExportOptions{All: true}); err != nil || strings.Contains(out.String(), "EXPORTED?") {
+	if err := Export(r.m, &out, ExportOptions{All: true}); err != nil || strings.Contains(out.String(), "EXPORTED?") {
 		t.Errorf("export has a nondurable subscription (%v)", err)
 	}
 }

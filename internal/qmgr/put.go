@@ -5,6 +5,8 @@ import (
 	"math"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
@@ -130,12 +132,12 @@ func (c *Conn) put(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) 
 	if rc := c.checkPutOptions(op, h, pmo); rc != 0 {
 		return fail(rc)
 	}
-	rules := again{h: h, cfg: h.queue.cfg.Load(), qm: c.m.qmgrDef()} // as they are before anything is decided by them
+	rules := again{h: h, cfg: h.queue.cfg.Load(), qm: c.m.QmgrDef()} // as they are before anything is decided by them
 	head, body, limit, warn, rc := c.ready(h, md, pmo, body)
 	var group groupPos
 	if rc == 0 {
 		var w mqi.RC
-		group, w, rc = c.m.putInGroup(h.putGroup, &head.md, len(body), pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0,
+		group, w, rc = c.m.putInGroup(h.putGroup, &head.MD, len(body), pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0,
 			pmo.Options&mqi.MQPMO_SYNCPOINT != 0)
 		warn = max(warn, w)
 	}
@@ -171,7 +173,7 @@ func (c *Conn) put(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) 
 	if passed && warn == 0 {
 		c.noteAgain(rules, md, pmo)
 	}
-	output(md, &head.md)
+	output(md, &head.MD)
 	pmo.ResolvedQName, pmo.ResolvedQMgrName = h.res.qName, h.res.qmName
 	if pmo.Options&mqi.MQPMO_RESOLVE_LOCAL_Q != 0 {
 		pmo.ResolvedQName, pmo.ResolvedQMgrName = h.res.base.Name, c.m.opt.Name
@@ -184,13 +186,13 @@ func (c *Conn) put(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) 
 
 // ready checks a message for its queue, in the order of facts/mqi.md §5, and completes it. The body comes without an MQMDE; limit as
 // checkLength says.
-func (c *Conn) ready(h *handle, md *mqi.MD, pmo *mqi.PMO, given []byte) (head *msgHead, body []byte, limit int, warn, rc mqi.RC) {
+func (c *Conn) ready(h *handle, md *mqi.MD, pmo *mqi.PMO, given []byte) (head *msghead.Head, body []byte, limit int, warn, rc mqi.RC) {
 	body = given
 	if head, warn, rc = c.newHead(h, md, pmo); rc == 0 {
-		body, rc = extension(&head.md, body)
+		body, rc = extension(&head.MD, body)
 	}
 	if rc == 0 {
-		rc = checkV2(&head.md, len(body), h.res.remote)
+		rc = checkV2(&head.MD, len(body), h.res.remote)
 	}
 	if rc == 0 {
 		rc = h.check()
@@ -199,7 +201,7 @@ func (c *Conn) ready(h *handle, md *mqi.MD, pmo *mqi.PMO, given []byte) (head *m
 		rc = h.res.putAllowed()
 	}
 	if rc == 0 {
-		limit, rc = c.checkLength(h, &head.md, len(body))
+		limit, rc = c.checkLength(h, &head.MD, len(body))
 	}
 	if rc == 0 {
 		rc = c.putProps(head, pmo, body, !h.res.remote)
@@ -211,17 +213,17 @@ func (c *Conn) ready(h *handle, md *mqi.MD, pmo *mqi.PMO, given []byte) (head *m
 }
 
 // newHead makes the head of a message of a put: the descriptor checked, with its context.
-func (c *Conn) newHead(h *handle, md *mqi.MD, pmo *mqi.PMO) (head *msgHead, warn, fail mqi.RC) {
+func (c *Conn) newHead(h *handle, md *mqi.MD, pmo *mqi.PMO) (head *msghead.Head, warn, fail mqi.RC) {
 	head = &c.head // nothing keeps it beyond the verb
-	*head = msgHead{md: *md}
+	*head = msghead.Head{MD: *md}
 	if pmo.Options&mqi.MQPMO_MD_FOR_OUTPUT_ONLY != 0 {
-		head.md = mqi.DefaultMD()
-		head.md.Version = md.Version
+		head.MD = mqi.DefaultMD()
+		head.MD.Version = md.Version
 	}
-	if rc := c.setContext(h, &head.md, pmo); rc != 0 {
+	if rc := c.setContext(h, &head.MD, pmo); rc != 0 {
 		return nil, 0, rc
 	}
-	warn, fail = checkPutMD(&head.md, h.res.remote)
+	warn, fail = checkPutMD(&head.MD, h.res.remote)
 	return head, warn, fail
 }
 
@@ -248,7 +250,7 @@ func (r *resolved) defaults() (priority int32, persistent bool) {
 		return int32(cfg.defPrty), cfg.defPersist
 	}
 	d := r.first()
-	return int32(numAttr(d, "DEFPRTY", 0)), d.Get("DEFPSIST") == "YES"
+	return int32(objdef.NumAttr(d, "DEFPRTY", 0)), d.Get("DEFPSIST") == "YES"
 }
 
 // checkLength compares with MAXMSGL of the queue and the queue manager. On a transmission queue room is left for the
@@ -272,8 +274,8 @@ func (c *Conn) checkLength(h *handle, md *mqi.MD, n int) (limit int, rc mqi.RC) 
 }
 
 // complete fills what the queue manager decides: identifiers, defaults of the queue, expiry, delivery priority.
-func (c *Conn) complete(h *handle, head *msgHead, pmo *mqi.PMO) mqi.RC {
-	md := &head.md
+func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO) mqi.RC {
+	md := &head.MD
 	now := c.m.opt.Clock.Now()
 	cfg := h.queue.cfg.Load()
 	priority, persistent := h.res.defaults()
@@ -299,14 +301,14 @@ func (c *Conn) complete(h *handle, head *msgHead, pmo *mqi.PMO) mqi.RC {
 	c.replyTo(md)
 	c.place(md)
 	md.BackoutCount = 0
-	head.putNanos = now.UnixNano()
-	head.expire = expiryAt(now, md.Expiry)
+	head.PutNanos = now.UnixNano()
+	head.Expire = msghead.ExpiryAt(now, md.Expiry)
 	for _, o := range h.res.path {
-		head.capExpiry(now, o)
+		capExpiry(head, now, o)
 	}
-	head.deliver = deliverAt(md.Priority)
+	head.Deliver = deliverAt(md.Priority)
 	if cfg.fifo {
-		head.deliver = cfg.defPrty
+		head.Deliver = cfg.defPrty
 	}
 	return 0
 }
@@ -364,7 +366,7 @@ func (c *Conn) replyTo(md *mqi.MD) {
 	if md.ReplyToQ == "" {
 		return
 	}
-	if o := c.m.lookup(ClassQueue, md.ReplyToQ); o != nil && o.Def().Kind == "QREMOTE" {
+	if o := c.m.Lookup(ClassQueue, md.ReplyToQ); o != nil && o.Def().Kind == "QREMOTE" {
 		if d := o.Def(); d.Get("RNAME") != "" {
 			md.ReplyToQ = d.Get("RNAME")
 			if q := d.Get("RQMNAME"); q != "" {
@@ -406,7 +408,7 @@ func (c *Conn) deliver(op string, h *handle, pieces []piece, pmo *mqi.PMO) error
 		if n == 1 && c.work != nil {
 			u = c.work
 		}
-	} else if len(pieces) > 1 && pieces[0].head.md.Persistence == mqi.MQPER_PERSISTENT && c.work != nil {
+	} else if len(pieces) > 1 && pieces[0].head.MD.Persistence == mqi.MQPER_PERSISTENT && c.work != nil {
 		return mqi.E(op, h.name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
 	if u != c.work {
@@ -451,7 +453,7 @@ func (c *Conn) deliverPiece(u *uow, h *handle, p *piece) mqi.RC {
 }
 
 // enqueue puts a finished message on a local queue as part of u, and its copy on the queue's STREAMQ.
-func (m *Manager) enqueue(u *uow, q *Queue, head *msgHead, body []byte, owner uint32) mqi.RC {
+func (m *Manager) enqueue(u *uow, q *Queue, head *msghead.Head, body []byte, owner uint32) mqi.RC {
 	if q.obj.Name == delayQueue { // what is there is believed, and delivered as the queue manager: stage alone puts there
 		return mqi.MQRC_PUT_INHIBITED
 	}
@@ -461,11 +463,11 @@ func (m *Manager) enqueue(u *uow, q *Queue, head *msgHead, body []byte, owner ui
 	return m.enqueueAlone(u, q, head, body, owner)
 }
 
-func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msgHead, body []byte, owner uint32) mqi.RC {
+func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte, owner uint32) mqi.RC {
 	now := m.opt.Clock.Now()
-	n := newMsg{prio: min(head.deliver, 9), mid: hashID(&head.md.MsgID), cid: hashID(&head.md.CorrelID), size: len(body),
-		expire: head.expire, pers: head.md.Persistence == mqi.MQPER_PERSISTENT, report: wantsReport(head.md.Report),
-		part: partOf(&head.md, len(body)), owner: owner, now: now}
+	n := newMsg{prio: min(head.Deliver, 9), mid: msghead.HashID(&head.MD.MsgID), cid: msghead.HashID(&head.MD.CorrelID), size: len(body),
+		expire: head.Expire, pers: head.MD.Persistence == mqi.MQPER_PERSISTENT, report: wantsReport(head.MD.Report),
+		part: partOf(&head.MD, len(body)), owner: owner, now: now}
 	slot, seq, rc := q.reserve(&n)
 	if rc != 0 {
 		m.afterRefusal(u, q, &n)

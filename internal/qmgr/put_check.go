@@ -236,7 +236,7 @@ func (c *Conn) identityContext(md *mqi.MD) {
 func (c *Conn) originContext(md *mqi.MD) {
 	md.PutApplType = c.opt.ApplType
 	md.PutApplName = cut(c.opt.ApplName, mqi.MQ_PUT_APPL_NAME_LENGTH)
-	md.PutDate, md.PutTime = c.m.stamps.of(c.m.opt.Clock.Now())
+	md.PutDate, md.PutTime = c.m.stamps.Of(c.m.opt.Clock.Now())
 	md.ApplOriginData = ""
 }
 

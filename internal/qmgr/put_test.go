@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -90,7 +91,7 @@ func TestPutReasons(t *testing.T) {
 	r.define("QLOCAL", "Q", "MAXDEPTH", "2", "MAXMSGL", "10")
 	r.define("QLOCAL", "BIG", "MAXMSGL", "4194304")
 	r.define("QALIAS", "A", "TARGET", "Q")
-	r.alter(ClassQmgr, qmgrName, "MAXMSGL", "100")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXMSGL", "100")
 	q, big := r.openQ(r.c, "Q", inOut), r.openQ(r.c, "BIG", inOut)
 	a := r.openQ(r.c, "A", mqi.MQOO_OUTPUT)
 	in := r.openQ(r.c, "Q", mqi.MQOO_INPUT_SHARED)
@@ -330,7 +331,7 @@ func TestPutUnknownOptions(t *testing.T) {
 // A character set that is the queue manager's, or the descriptor's, is a number in the message; the caller's descriptor stays.
 func TestPutCharacterSet(t *testing.T) {
 	r := newRig(t)
-	r.alter(ClassQmgr, qmgrName, "CCSID", "819")
+	r.alter(ClassQmgr, objdef.QmgrName, "CCSID", "819")
 	r.define("QLOCAL", "Q")
 	h := r.openQ(r.c, "Q", inOut)
 	for _, given := range []int32{mqi.MQCCSI_Q_MGR, mqi.MQCCSI_INHERIT} {

@@ -28,14 +28,14 @@ const againOptions = mqi.MQPMO_ASYNC_RESPONSE | mqi.MQPMO_NO_SYNCPOINT | mqi.MQP
 // noteAgain notes a put that a waiting get has just been given. rules are the handle, and what ruled the put; given is the descriptor
 // before the queue manager filled it.
 func (c *Conn) noteAgain(rules again, given *mqi.MD, pmo *mqi.PMO) {
-	md, h := &c.head.md, rules.h
+	md, h := &c.head.MD, rules.h
 	switch {
 	case !c.lent, pmo.Options&^againOptions != 0, pmo.Options&mqi.MQPMO_ASYNC_RESPONSE == 0,
 		len(h.res.path) != 1, h.res.path[0].Queue != h.queue, // an alias has attributes of its own
 		pmo.OriginalMsgHandle > 0, pmo.NewMsgHandle > 0, pmo.Version >= 3 && pmo.Action != mqi.MQACTP_NEW,
-		c.head.props != nil, hasHeader(md.Format),
+		c.head.Props != nil, hasHeader(md.Format),
 		given.Format != md.Format, md.Format == mqi.MQFMT_MD_EXTENSION, // an MQMDE is part of the data, and rules its own message
-		given.ReplyToQ != "", c.head.expire != 0, md.MsgFlags != 0, md.Persistence != mqi.MQPER_NOT_PERSISTENT:
+		given.ReplyToQ != "", c.head.Expire != 0, md.MsgFlags != 0, md.Persistence != mqi.MQPER_NOT_PERSISTENT:
 		return
 	}
 	o := pmo.Options
@@ -57,10 +57,10 @@ func (c *Conn) PutAgain(by any, body []byte) bool {
 	}
 	defer c.verb.Unlock()
 	h := a.h
-	if h.check() != 0 || h.queue.cfg.Load() != a.cfg || c.m.qmgrDef() != a.qm || a.quiesces && c.quiescing() != 0 {
+	if h.check() != 0 || h.queue.cfg.Load() != a.cfg || c.m.QmgrDef() != a.qm || a.quiesces && c.quiescing() != 0 {
 		return false
 	}
-	md := &c.head.md
+	md := &c.head.MD
 	if limit, rc := c.checkLength(h, md, len(body)); limit != 0 || rc != 0 {
 		return false
 	}
@@ -71,8 +71,8 @@ func (c *Conn) PutAgain(by any, body []byte) bool {
 		md.CorrelID = c.m.newID("AMQ ")
 	}
 	now := c.m.opt.Clock.Now()
-	md.PutDate, md.PutTime = c.m.stamps.of(now)
-	c.head.putNanos = now.UnixNano()
+	md.PutDate, md.PutTime = c.m.stamps.Of(now)
+	c.head.PutNanos = now.UnixNano()
 	a.n++
 	if !c.m.handTo(by, h.queue, &c.head, body, a.n%stayMost != 0) {
 		return false

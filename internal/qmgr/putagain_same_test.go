@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // twin is one of two queue managers that are given the same calls: of one the puts are repeated where that can be.
@@ -31,7 +32,7 @@ func newTwin(t *testing.T, repeats bool) *twin {
 	w.define("QLOCAL", "R")
 	w.define("QALIAS", "A", "TARGET", "Q", "DEFPRTY", "5")
 	w.define("QREMOTE", "ALIAS.OF.R", "RNAME", "R", "RQMNAME", "QM1")
-	w.alter(ClassQmgr, qmgrName, "STATMQI", "ON", "STATQ", "ON")
+	w.alter(ClassQmgr, objdef.QmgrName, "STATMQI", "ON", "STATQ", "ON")
 	w.got = []*keeper{w.keeps("Q"), w.keeps("Q2")}
 	w.got[0].md.Version, w.got[1].md.Version = 2, 2
 	for _, n := range []string{"Q", "Q2", "A"} {
@@ -144,7 +145,7 @@ func (w *twin) state(t *testing.T) any {
 		return mqi.ID{255, byte(known[x] >> 8), byte(known[x])}
 	}
 	for i, name := range []string{"Q", "Q2"} {
-		q, k := w.m.lookup(ClassQueue, name).Queue, w.got[i]
+		q, k := w.m.Lookup(ClassQueue, name).Queue, w.got[i]
 		o := queue{texts: k.got, depth: q.depth(), puts: int(q.watch.puts), gets: int(q.watch.gets), enq: int(q.watch.enq),
 			deq: int(q.watch.deq), highest: int(q.watch.highest), put: fmt.Sprintf("%+v", q.stats), got: fmt.Sprintf("%+v", w.m.ev.stats.queues[q])}
 		for _, md := range k.mds {
@@ -166,8 +167,8 @@ var betweenPuts = map[string]func(w *twin, n int){
 	"later":    func(w *twin, n int) { w.clk.Advance(time.Duration(n) * time.Hour) },
 	"priority": func(w *twin, n int) { w.alter(ClassQueue, "Q", "DEFPRTY", fmt.Sprint(n)) },
 	"length":   func(w *twin, n int) { w.alter(ClassQueue, "Q", "MAXMSGL", fmt.Sprint(100+10*n)) },
-	"all":      func(w *twin, n int) { w.alter(ClassQmgr, qmgrName, "MAXMSGL", fmt.Sprint(33000-n)) },
-	"ccsid":    func(w *twin, n int) { w.alter(ClassQmgr, qmgrName, "CCSID", []string{"819", "1208"}[n%2]) },
+	"all":      func(w *twin, n int) { w.alter(ClassQmgr, objdef.QmgrName, "MAXMSGL", fmt.Sprint(33000-n)) },
+	"ccsid":    func(w *twin, n int) { w.alter(ClassQmgr, objdef.QmgrName, "CCSID", []string{"819", "1208"}[n%2]) },
 	"persist":  func(w *twin, n int) { w.alter(ClassQueue, "Q", "DEFPSIST", []string{"YES", "NO", "NO"}[n%3]) },
 	"put":      func(w *twin, n int) { w.alter(ClassQueue, "Q", "PUT", []string{"DISABLED", "ENABLED", "ENABLED"}[n%3]) },
 	"get":      func(w *twin, n int) { w.alter(ClassQueue, "Q", "GET", []string{"DISABLED", "ENABLED", "ENABLED"}[n%3]) },

@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // keeper is a get that goes on after each message, as that of a client who reads ahead.
@@ -112,7 +114,7 @@ func TestPutAgainLater(t *testing.T) {
 	if !r.c.PutAgain(r, []byte("later")) {
 		t.Fatal("it was not put again")
 	}
-	now, _ := putDateTime(r.clk.Now())
+	now, _ := msghead.PutDateTime(r.clk.Now())
 	if x.mds[0].PutDate == now || x.mds[1].PutDate != now {
 		t.Errorf("put on %s and %s, it is %s", x.mds[0].PutDate, x.mds[1].PutDate, now)
 	}
@@ -152,7 +154,7 @@ func TestPutAgainRefused(t *testing.T) {
 		"priority":    {then: func(r *rig, _ Handle) { r.alter(ClassQueue, "Q", "DEFPRTY", "3") }},
 		"too long":    {then: func(r *rig, _ Handle) { r.alter(ClassQueue, "Q", "MAXMSGL", "3") }},
 		"expiry":      {then: func(r *rig, _ Handle) { r.alter(ClassQueue, "Q", "CUSTOM", "CAPEXPRY(10)") }},
-		"manager":     {then: func(r *rig, _ Handle) { r.alter(ClassQmgr, qmgrName, "MAXMSGL", "40000") }},
+		"manager":     {then: func(r *rig, _ Handle) { r.alter(ClassQmgr, objdef.QmgrName, "MAXMSGL", "40000") }},
 		"nobody gets": {then: func(r *rig, _ Handle) { r.alter(ClassQueue, "Q", "GET", "DISABLED") }},
 		"quiescing":   {then: func(r *rig, _ Handle) { r.c.QuiesceChannel() }},
 		"broken":      {then: func(r *rig, _ Handle) { r.c.Break() }},

@@ -1,10 +1,8 @@
 package qmgr
 
 import (
-	"math"
-	"strconv"
-
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // queueCfg are the attributes of a local queue that verbs ask for, parsed once per definition.
@@ -30,9 +28,9 @@ type queueCfg struct {
 
 func parseQueueCfg(d *Def) *queueCfg {
 	return &queueCfg{
-		maxDepth:     numAttr(d, "MAXDEPTH", 5000),
-		maxMsgL:      numAttr(d, "MAXMSGL", 4194304),
-		defPrty:      uint8(min(numAttr(d, "DEFPRTY", 0), 9)),
+		maxDepth:     objdef.NumAttr(d, "MAXDEPTH", 5000),
+		maxMsgL:      objdef.NumAttr(d, "MAXMSGL", 4194304),
+		defPrty:      uint8(min(objdef.NumAttr(d, "DEFPRTY", 0), 9)),
 		defPersist:   d.Get("DEFPSIST") == "YES",
 		fifo:         d.Get("MSGDLVSQ") == "FIFO",
 		getInhibited: d.Get("GET") == "DISABLED",
@@ -45,7 +43,7 @@ func parseQueueCfg(d *Def) *queueCfg {
 		propCtl:      d.Get("PROPCTL"),
 		streamQ:      d.Get("STREAMQ"),
 		mustDup:      d.Get("STRMQOS") == "MUSTDUP",
-		capExpiry:    capTenths(d),
+		capExpiry:    objdef.CapTenths(d),
 		watch:        parseWatchCfg(d),
 	}
 }
@@ -72,15 +70,4 @@ func (s *cfgShare) of(d *Def) *queueCfg {
 		s.seen[*cfg] = cfg
 	}
 	return cfg
-}
-
-// numAttr reads a number that is never negative; anything else (a word, no such attribute) is alt.
-func numAttr(d *Def, key string, alt int) int { return numOf(d.Get(key), alt) }
-
-func numOf(text string, alt int) int {
-	v, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || v < 0 || v > math.MaxInt32 {
-		return alt
-	}
-	return int(v)
 }

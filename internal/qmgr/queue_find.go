@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -228,10 +229,10 @@ func (t *match) read(md *mqi.MD, gmo *mqi.GMO) mqi.RC {
 	t.byOffset = opts&mqi.MQMO_MATCH_OFFSET != 0
 	t.byToken = opts&mqi.MQMO_MATCH_MSG_TOKEN != 0
 	if t.byMsg {
-		t.mid = hashID(&t.msgID)
+		t.mid = msghead.HashID(&t.msgID)
 	}
 	if t.byCor {
-		t.cid = hashID(&t.corID)
+		t.cid = msghead.HashID(&t.corID)
 	}
 	return 0
 }

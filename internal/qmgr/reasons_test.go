@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -122,13 +123,13 @@ func TestReasonsByVerb(t *testing.T) {
 			mqi.MQRC_NO_MSG_UNDER_CURSOR},
 		{"MQPUT", func(v verbs) error {
 			h := v.openTopic()
-			v.alter(ClassQmgr, qmgrName, "PSMODE", "DISABLED")
+			v.alter(ClassQmgr, objdef.QmgrName, "PSMODE", "DISABLED")
 			_, err := tryPut(v.c, h, "x", 0)
 			return err
 		}, mqi.MQRC_PUBSUB_INHIBITED},
 		{"MQPUT", func(v verbs) error {
 			h := v.openTopic()
-			v.alter(ClassQmgr, qmgrName, "MAXMSGL", "32768")
+			v.alter(ClassQmgr, objdef.QmgrName, "MAXMSGL", "32768")
 			_, err := tryPut(v.c, h, strings.Repeat("x", 32769), 0)
 			return err
 		}, mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR},
@@ -263,6 +264,10 @@ func reasonNames(t *testing.T, want func(file string) bool) map[string]bool {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, dir := range []string{"command", "admin", "dlq"} {
+		more, _ := filepath.Glob("../" + dir + "/*.go")
+		files = append(files, more...)
 	}
 	out := map[string]bool{}
 	name := regexp.MustCompile(`MQRC_\w+`)

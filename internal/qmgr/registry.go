@@ -5,12 +5,12 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// lookup returns an object whose definition is in force, or nil.
-func (m *Manager) lookup(c Class, name string) *Object {
+// Lookup returns an object whose definition is in force, or nil.
+func (m *Manager) Lookup(c Class, name string) *Object {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	o := m.objects[c][name]
@@ -21,7 +21,7 @@ func (m *Manager) lookup(c Class, name string) *Object {
 }
 
 // Defined reports whether there is an object, its definition in force.
-func (m *Manager) Defined(c Class, name string) bool { return m.lookup(c, name) != nil }
+func (m *Manager) Defined(c Class, name string) bool { return m.Lookup(c, name) != nil }
 
 // objectByQID returns the local queue with that id, or nil.
 func (m *Manager) objectByQID(id store.QID) *Object {
@@ -39,21 +39,21 @@ type limits struct {
 }
 
 func (m *Manager) limits() *limits {
-	d := m.qmgrDef()
+	d := m.QmgrDef()
 	if l := m.limit.Load(); l != nil && l.def == d {
 		return l
 	}
-	l := &limits{def: d, maxMsgL: numAttr(d, "MAXMSGL", 4194304), maxUMsgs: numAttr(d, "MAXUMSGS", 10000),
-		ccsid: int32(numAttr(d, "CCSID", 1208))}
+	l := &limits{def: d, maxMsgL: objdef.NumAttr(d, "MAXMSGL", 4194304), maxUMsgs: objdef.NumAttr(d, "MAXUMSGS", 10000),
+		ccsid: int32(objdef.NumAttr(d, "CCSID", 1208))}
 	m.limit.Store(l)
 	return l
 }
 
-// qmgrDef returns the queue manager's own definition.
-func (m *Manager) qmgrDef() *Def {
+// QmgrDef returns the queue manager's own definition.
+func (m *Manager) QmgrDef() *Def {
 	o := m.self.Load()
 	if o == nil {
-		if o = m.lookup(ClassQmgr, qmgrName); o == nil {
+		if o = m.Lookup(ClassQmgr, objdef.QmgrName); o == nil {
 			return m.noQmgr
 		}
 		m.self.Store(o) // it stays as long as the manager
@@ -61,17 +61,14 @@ func (m *Manager) qmgrDef() *Def {
 	return o.Def()
 }
 
-// qmgrName is the key of the queue manager's own object: its name space holds one.
-const qmgrName = "QMGR"
-
-// list returns the objects of some classes whose name fits the pattern (exact, or with a final *), in name order
+// List returns the objects of some classes whose name fits the pattern (exact, or with a final *), in name order
 // within a class.
-func (m *Manager) list(pattern string, classes ...Class) []*Object {
+func (m *Manager) List(pattern string, classes ...Class) []*Object {
 	var out []*Object
 	prefix, generic := strings.CutSuffix(pattern, "*")
 	for _, c := range classes {
 		if !generic {
-			if o := m.lookup(c, pattern); o != nil {
+			if o := m.Lookup(c, pattern); o != nil {
 				out = append(out, o)
 			}
 			continue
@@ -111,7 +108,7 @@ func (m *Manager) keysOf(c Class, prefix string) []key {
 
 // localQueues returns every local queue in name order.
 func (m *Manager) localQueues() []*Object {
-	all := m.list("*", ClassQueue)
+	all := m.List("*", ClassQueue)
 	out := all[:0]
 	for _, o := range all {
 		if o.Queue != nil {
@@ -153,7 +150,7 @@ func (m *Manager) settled(ctx context.Context, c Class, name string) (*Object, e
 		}
 		p := o.latched()
 		if p == nil {
-			return m.lookup(c, name), nil
+			return m.Lookup(c, name), nil
 		}
 		if err := p.settle(ctx); err != nil {
 			return nil, err
@@ -228,46 +225,9 @@ func tableOf(c Class) store.Table {
 
 func storeKey(c Class, name string) []byte { return []byte(string(c) + "\x00" + name) }
 
-// templateOf names the SYSTEM object whose values a new object of the kind starts with.
-func templateOf(k attr.Kind) string {
-	switch k {
-	case "QLOCAL":
-		return "SYSTEM.DEFAULT.LOCAL.QUEUE"
-	case "QMODEL":
-		return "SYSTEM.DEFAULT.MODEL.QUEUE"
-	case "QALIAS":
-		return "SYSTEM.DEFAULT.ALIAS.QUEUE"
-	case "QREMOTE":
-		return "SYSTEM.DEFAULT.REMOTE.QUEUE"
-	case "LISTENER":
-		return "SYSTEM.DEFAULT.LISTENER.TCP"
-	case "COMMINFO":
-		return "SYSTEM.DEFAULT.COMMINFO.MULTICAST"
-	case "TOPIC", "SUB", "PROCESS", "NAMELIST", "SERVICE":
-		return "SYSTEM.DEFAULT." + string(k)
-	}
-	if classOf(k) == ClassAuthinfo {
-		return "SYSTEM.DEFAULT.AUTHINFO." + subtype(k)
-	}
-	switch t := chlType(k); t {
-	case "SDR":
-		return "SYSTEM.DEF.SENDER"
-	case "SVR":
-		return "SYSTEM.DEF.SERVER"
-	case "RCVR":
-		return "SYSTEM.DEF.RECEIVER"
-	case "RQSTR":
-		return "SYSTEM.DEF.REQUESTER"
-	case "":
-		return ""
-	default:
-		return "SYSTEM.DEF." + t
-	}
-}
-
 // IsModel reports whether a model queue has that name.
 func (m *Manager) IsModel(name string) bool {
-	o := m.lookup(ClassQueue, name)
+	o := m.Lookup(ClassQueue, name)
 	if o == nil {
 		return false
 	}

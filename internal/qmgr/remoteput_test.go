@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -54,7 +56,7 @@ func TestRemotePutWays(t *testing.T) {
 		{"LQ1", "ELSEWHERE", "XQ1", "LQ1", "ELSEWHERE"},
 	} {
 		r := remoteRig(t)
-		r.alter(ClassQmgr, qmgrName, "DEFXMITQ", "XQ1")
+		r.alter(ClassQmgr, objdef.QmgrName, "DEFXMITQ", "XQ1")
 		for _, size := range []int{1000, 100000} {
 			body := strings.Repeat("x", size)
 			sent := r.put(r.c, r.openAt(tc.name, tc.qm), body, 0, func(md *mqi.MD) {
@@ -152,9 +154,9 @@ func TestRemotePutExtension(t *testing.T) {
 // Properties kept beside the data stand in front of it in an MQRFH2 when the message leaves.
 func TestRemotePutProperties(t *testing.T) {
 	r := remoteRig(t)
-	head := &msgHead{md: mqi.DefaultMD(), props: mqi.EncodeProps([]mqi.Property{
+	head := &msghead.Head{MD: mqi.DefaultMD(), Props: mqi.EncodeProps([]mqi.Property{
 		{Name: "colour", Value: mqi.PropString("red"), PD: mqi.DefaultPD()}})}
-	head.md.Format, head.md.Priority, head.md.Persistence = mqi.MQFMT_STRING, 0, 0
+	head.MD.Format, head.MD.Priority, head.MD.Persistence = mqi.MQFMT_STRING, 0, 0
 	u := &uow{}
 	if rc := r.m.putAs(u, "RQ1", "", head, []byte("data")); rc != 0 {
 		t.Fatal(rc)

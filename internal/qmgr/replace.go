@@ -16,15 +16,15 @@ func (x *exec) keepFixed(d, old *Def) {
 			keys = append(keys, "DEST", "DESTQMGR")
 		}
 		switch {
-		case old.subExtra().group:
+		case old.SubExtra().Group:
 			keys = append(keys, subGroup...)
-		case !x.c.Has("DESTCORL") && d.Name != templateSub:
-			d.set("DESTCORL", old.Get("SUBID")) // as when it was new; 48 zeros, when they are given, keep the publisher's
+		case !x.c.Has("DESTCORL") && d.Name != TemplateSub:
+			d.Set("DESTCORL", old.Get("SUBID")) // as when it was new; 48 zeros, when they are given, keep the publisher's
 		}
 	}
 	for _, k := range keys {
 		if !x.c.Has(k) {
-			d.set(k, old.Get(k))
+			d.Set(k, old.Get(k))
 		}
 	}
 }

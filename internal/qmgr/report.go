@@ -3,12 +3,13 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // report is a report message on its way to the reply-to queue of the message it tells about.
 type report struct {
-	head  *msgHead
+	head  *msghead.Head
 	body  []byte
 	queue string
 	qmgr  string
@@ -28,36 +29,36 @@ const expiredReport = 600
 func wantsReport(r int32) bool { return r&(mqi.MQRO_COD|mqi.MQRO_EXPIRATION) != 0 }
 
 // arrivalReports, deliveryReports and expiryReports make the COA, COD and expiration reports a message asks for.
-func (m *Manager) arrivalReports(h *msgHead, body []byte) []*report {
+func (m *Manager) arrivalReports(h *msghead.Head, body []byte) []*report {
 	return m.reports(h, body, mqi.MQRO_COA, mqi.MQRO_COA_WITH_FULL_DATA, mqi.MQFB_COA)
 }
 
-func (m *Manager) deliveryReports(h *msgHead, body []byte) []*report {
+func (m *Manager) deliveryReports(h *msghead.Head, body []byte) []*report {
 	return m.reports(h, body, mqi.MQRO_COD, mqi.MQRO_COD_WITH_FULL_DATA, mqi.MQFB_COD)
 }
 
 // expiryReports on a transmission queue tell about the message itself, not about its envelope.
-func expiryReports(m *Manager, h *msgHead, body []byte) []*report {
-	if h.md.Format == delayFormat {
+func expiryReports(m *Manager, h *msghead.Head, body []byte) []*report {
+	if h.MD.Format == delayFormat {
 		if out, data, _, err := undelayed(h, body); err == nil {
 			h, body = out, data
 		}
 	}
-	if h.md.Format == mqi.MQFMT_XMIT_Q_HEADER {
-		if x, rest, err := xmitq.ParseHeader(body, h.md.Encoding); err == nil {
-			h, body = &msgHead{md: x.MD, expire: h.expire}, rest
+	if h.MD.Format == mqi.MQFMT_XMIT_Q_HEADER {
+		if x, rest, err := xmitq.ParseHeader(body, h.MD.Encoding); err == nil {
+			h, body = &msghead.Head{MD: x.MD, Expire: h.Expire}, rest
 		}
 	}
 	return m.reports(h, body, mqi.MQRO_EXPIRATION, mqi.MQRO_EXPIRATION_WITH_FULL_DATA, mqi.MQFB_EXPIRATION)
 }
 
-func (m *Manager) reports(h *msgHead, body []byte, want, full, feedback int32) []*report {
-	md := &h.md
+func (m *Manager) reports(h *msghead.Head, body []byte, want, full, feedback int32) []*report {
+	md := &h.MD
 	if md.Report&want == 0 || md.ReplyToQ == "" {
 		return nil
 	}
-	r := &report{head: &msgHead{md: mqi.DefaultMD()}, queue: md.ReplyToQ, qmgr: md.ReplyToQMgr}
-	to := &r.head.md
+	r := &report{head: &msghead.Head{MD: mqi.DefaultMD()}, queue: md.ReplyToQ, qmgr: md.ReplyToQMgr}
+	to := &r.head.MD
 	to.MsgType = mqi.MQMT_REPORT
 	to.Feedback = feedback
 	to.Priority, to.Persistence = md.Priority, md.Persistence
@@ -71,10 +72,10 @@ func (m *Manager) reports(h *msgHead, body []byte, want, full, feedback int32) [
 	}
 	if md.Report&mqi.MQRO_PASS_DISCARD_AND_EXPIRY != 0 {
 		to.Report = md.Report & mqi.MQRO_DISCARD_MSG
-		if r.head.expire = h.expire; feedback == mqi.MQFB_EXPIRATION { // no time is left of its message's
-			r.head.expire = expiryAt(m.opt.Clock.Now(), expiredReport)
+		if r.head.Expire = h.Expire; feedback == mqi.MQFB_EXPIRATION { // no time is left of its message's
+			r.head.Expire = msghead.ExpiryAt(m.opt.Clock.Now(), expiredReport)
 		}
-		to.Expiry = expiryLeft(m.opt.Clock.Now(), r.head.expire)
+		to.Expiry = msghead.ExpiryLeft(m.opt.Clock.Now(), r.head.Expire)
 	}
 	to.Version, to.GroupID, to.MsgSeqNumber, to.Offset = md.Version, md.GroupID, md.MsgSeqNumber, md.Offset
 	to.MsgFlags, to.OriginalLength = md.MsgFlags, md.OriginalLength
@@ -95,8 +96,8 @@ func (m *Manager) reports(h *msgHead, body []byte, want, full, feedback int32) [
 	}
 	now := m.opt.Clock.Now()
 	to.PutApplType, to.PutApplName = mqi.MQAT_QMGR, cut(m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH)
-	to.PutDate, to.PutTime = putDateTime(now)
-	r.head.putNanos = now.UnixNano()
+	to.PutDate, to.PutTime = msghead.PutDateTime(now)
+	r.head.PutNanos = now.UnixNano()
 	return []*report{r}
 }
 
@@ -144,7 +145,7 @@ func headersLength(md *mqi.MD, body []byte) int {
 }
 
 // putAs puts a message of the queue manager's own by name, as part of u.
-func (m *Manager) putAs(u *uow, qName, qmName string, head *msgHead, body []byte) mqi.RC {
+func (m *Manager) putAs(u *uow, qName, qmName string, head *msghead.Head, body []byte) mqi.RC {
 	r, rc := m.namespace().resolve(qmName, qName, mqi.MQOO_OUTPUT)
 	switch {
 	case rc != 0:
@@ -157,16 +158,16 @@ func (m *Manager) putAs(u *uow, qName, qmName string, head *msgHead, body []byte
 	}
 	cfg := r.base.Queue.cfg.Load()
 	h := *head
-	h.deliver = deliverAt(h.md.Priority)
+	h.Deliver = deliverAt(h.MD.Priority)
 	if cfg.fifo {
-		h.deliver = cfg.defPrty
+		h.Deliver = cfg.defPrty
 	}
-	if h.md.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
+	if h.MD.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
 		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
 	}
 	n := len(body)
 	if r.remote {
-		n += xmitq.HeaderLen(&h.md)
+		n += xmitq.HeaderLen(&h.MD)
 	}
 	if n > cfg.maxMsgL {
 		return mqi.MQRC_MSG_TOO_BIG_FOR_Q

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // routeMessage is a trace-route message as tools make it: not to be delivered to its target queue.
@@ -31,7 +32,7 @@ func TestNoActivityReports(t *testing.T) {
 		for _, q := range []string{"Q", "REPLY", "SYSTEM.ADMIN.ACTIVITY.QUEUE", "SYSTEM.ADMIN.TRACE.ROUTE.QUEUE"} {
 			r.define("QLOCAL", q)
 		}
-		r.alter(ClassQmgr, qmgrName, "ACTIVREC", rec, "ROUTEREC", rec)
+		r.alter(ClassQmgr, objdef.QmgrName, "ACTIVREC", rec, "ROUTEREC", rec)
 		q, body := r.openQ(r.c, "Q", inOut), routeMessage(t)
 		ask := func(md *mqi.MD) {
 			md.Report = mqi.MQRO_ACTIVITY | mqi.MQRO_PASS_DISCARD_AND_EXPIRY | mqi.MQRO_DISCARD_MSG

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -36,10 +37,10 @@ func (m *Manager) contextIdentity(user string) *auth.Identity {
 }
 
 // arrived are the reports of arrival of a message that the connection puts.
-func (c *Conn) arrived(head *msgHead, body []byte) []*report {
+func (c *Conn) arrived(head *msghead.Head, body []byte) []*report {
 	list := c.m.arrivalReports(head, body)
 	for _, r := range list {
-		r.who, r.more = c.putter(&head.md)
+		r.who, r.more = c.putter(&head.MD)
 	}
 	return list
 }
@@ -52,7 +53,7 @@ func (m *Manager) mayReport(r *report) mqi.RC {
 	}
 	who := r.who
 	if who == nil {
-		who = m.contextIdentity(r.head.md.UserIdentifier)
+		who = m.contextIdentity(r.head.MD.UserIdentifier)
 	}
 	n, made := m.reportNeed(r.queue, r.qmgr, who)
 	if n == nil || r.more == 0 && made.by(who.User) {
@@ -79,7 +80,7 @@ func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*need, *
 		return nil, nil
 	}
 	if r.remote && qmName != "" && qmName != m.opt.Name {
-		if have, _ := m.authRecords().Has("RQMNAME", qmName, who.User, who.Groups); have != 0 {
+		if have, _ := m.AuthRecords().Has("RQMNAME", qmName, who.User, who.Groups); have != 0 {
 			return &need{objType: "RQMNAME", name: qmName, auth: auth.Put}, nil
 		}
 		return &need{objType: "QUEUE", name: r.base.Name, auth: auth.Put}, nil
@@ -89,16 +90,16 @@ func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*need, *
 
 // publishedReports leaves of the reports that a publication asks for those that its publisher may have: the copies carry the
 // subscribers' identities, which must not vouch for a queue that a stranger chose.
-func (c *Conn) publishedReports(head *msgHead) {
+func (c *Conn) publishedReports(head *msghead.Head) {
 	const asked = mqi.MQRO_COA_WITH_FULL_DATA | mqi.MQRO_COD_WITH_FULL_DATA | mqi.MQRO_EXPIRATION_WITH_FULL_DATA |
 		mqi.MQRO_EXCEPTION_WITH_FULL_DATA
-	if head.md.Report&asked == 0 {
+	if head.MD.Report&asked == 0 {
 		return
 	}
-	who, more := c.putter(&head.md)
-	r := &report{head: head, queue: head.md.ReplyToQ, qmgr: head.md.ReplyToQMgr, who: who, more: more}
+	who, more := c.putter(&head.MD)
+	r := &report{head: head, queue: head.MD.ReplyToQ, qmgr: head.MD.ReplyToQMgr, who: who, more: more}
 	if c.m.mayReport(r) != 0 {
-		head.md.Report &^= asked
+		head.MD.Report &^= asked
 	}
 }
 
@@ -109,7 +110,7 @@ func (m *Manager) sendReport(u *uow, r *report) {
 	rc := m.mayReport(r)
 	if rc == 0 {
 		rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body)
-	} else if r.head.md.Report&mqi.MQRO_DISCARD_MSG != 0 {
+	} else if r.head.MD.Report&mqi.MQRO_DISCARD_MSG != 0 {
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("qmgr", m.opt.Name).Str("queue", r.queue).Int32("rc", int32(rc)).
 			Msg("report message dropped, as its options say: its user may not put it")
 		return

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Every report option with every amount of data, and who causes it.
@@ -34,7 +35,7 @@ func TestReportData(t *testing.T) {
 		r.define("QLOCAL", "Q")
 		r.define("QLOCAL", "REPLY")
 		r.define("QLOCAL", "DLQ")
-		r.alter(ClassQmgr, qmgrName, "DEADQ", "DLQ")
+		r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "DLQ")
 		q, reply := r.openQ(r.c, "Q", inOut), r.openQ(r.c, "REPLY", inOut)
 		sent := r.put(r.c, q, long, 0, func(md *mqi.MD) {
 			md.Report, md.ReplyToQ, md.Format, md.Priority = tc.option, "REPLY", mqi.MQFMT_STRING, 6
@@ -157,7 +158,7 @@ func TestReportUnitOfWork(t *testing.T) {
 	wantRC(t, r.c.Commit(bg), 0)
 	r.get(r.c, reply, 0)
 	// They count against MAXUMSGS.
-	r.alter(ClassQmgr, qmgrName, "MAXUMSGS", "3")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXUMSGS", "3")
 	r.put(r.c, q, "x", mqi.MQPMO_SYNCPOINT, ask)
 	_, err = tryPut(r.c, q, "x", mqi.MQPMO_SYNCPOINT, ask)
 	wantRC(t, err, mqi.MQRC_SYNCPOINT_LIMIT_REACHED)

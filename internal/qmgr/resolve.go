@@ -227,7 +227,7 @@ func validName(s string) bool {
 func (m *Manager) namespace() *namespace {
 	return &namespace{
 		qmgr:     m.opt.Name,
-		defXmitQ: m.qmgrDef().Get("DEFXMITQ"),
-		queue:    func(n string) *Object { return m.lookup(ClassQueue, n) },
+		defXmitQ: m.QmgrDef().Get("DEFXMITQ"),
+		queue:    func(n string) *Object { return m.Lookup(ClassQueue, n) },
 	}
 }

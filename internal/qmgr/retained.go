@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -9,10 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"crypto/sha256"
-
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -27,7 +27,7 @@ import (
 
 const (
 	retainedTable = store.TableRetained
-	retainedQueue = "SYSTEM.RETAINED.PUB.QUEUE"
+	RetainedQueue = "SYSTEM.RETAINED.PUB.QUEUE"
 )
 
 // retainedOp is one change: a new publication, or none (head is nil).
@@ -389,7 +389,7 @@ func (op *retainedOp) encode() []byte {
 	b = append(b, retainedVersion)
 	b = binary.LittleEndian.AppendUint64(b, uint64(op.ref))
 	b = binary.LittleEndian.AppendUint64(b, uint64(op.expires))
-	b = appendText(b, topic)
+	b = objdef.AppendText(b, topic)
 	b = binary.AppendUvarint(b, uint64(len(op.head)))
 	b = append(b, op.head...)
 	return append(b, op.body...)
@@ -414,7 +414,7 @@ func cutRetained(v []byte) (ref pubsub.RetainedRef, expires int64, topic string,
 	if len(v) < 17 || v[0] != retainedVersion {
 		return 0, 0, "", nil, errRetained
 	}
-	topic, rest, ok := takeText(v[17:])
+	topic, rest, ok := objdef.TakeText(v[17:])
 	if !ok {
 		return 0, 0, "", nil, errRetained
 	}
@@ -474,7 +474,7 @@ func (m *Manager) loadRetained() error {
 // mayRetain says whether a publication can be retained now: the queue that stands for the store of retained
 // publications must be there, take messages, and have room. An operator stops retaining by it, as in the product.
 func (m *Manager) mayRetain(pub *pubsub.PubHandle) mqi.RC {
-	o := m.lookup(ClassQueue, retainedQueue)
+	o := m.Lookup(ClassQueue, RetainedQueue)
 	if o == nil || o.Queue == nil {
 		return mqi.MQRC_PUT_NOT_RETAINED
 	}
@@ -492,11 +492,11 @@ func (m *Manager) mayRetain(pub *pubsub.PubHandle) mqi.RC {
 // subscriptions: as if each were a message there. SYSTEM.DEFAULT.SUB is one of the latter. Called with no lock held.
 func (q *Queue) kept() int {
 	switch q.obj.Name {
-	case retainedQueue:
+	case RetainedQueue:
 		return q.m.topics.tree.RetainedCount()
-	case durableStore:
+	case DurableStore:
 		n := q.m.topics.tree.DurableCount()
-		if q.m.lookup(ClassSub, templateSub) != nil {
+		if q.m.Lookup(ClassSub, TemplateSub) != nil {
 			n++
 		}
 		return n
@@ -509,7 +509,7 @@ func (q *Queue) shownDepth() int { return q.depth() + q.kept() }
 
 // retainedReadable says whether retained publications may be sent to subscribers now.
 func (m *Manager) retainedReadable() mqi.RC {
-	o := m.lookup(ClassQueue, retainedQueue)
+	o := m.Lookup(ClassQueue, RetainedQueue)
 	if o == nil || o.Queue == nil || o.Queue.cfg.Load().getInhibited {
 		return mqi.MQRC_RETAINED_MSG_Q_ERROR
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -33,7 +34,7 @@ type retainedRead struct {
 // retainedMsg is a publication that was read; there is false when its topic has none any more.
 type retainedMsg struct {
 	there bool
-	head  msgHead
+	head  msghead.Head
 	body  []byte
 }
 
@@ -82,7 +83,7 @@ func (r *retainedRead) read(m *Manager) {
 		return
 	}
 	var bodies slabBytes
-	var like *msgHead
+	var like *msghead.Head
 	r.err = m.opt.Store.GetMany(retainedTable, keys, func(k int, v []byte) error {
 		at, msg := &r.at[places[k]], &r.got[places[k]]
 		ref, _, _, rest, err := cutRetained(v)
@@ -91,7 +92,7 @@ func (r *retainedRead) read(m *Manager) {
 		}
 		head, body, err := cutHead(rest)
 		if err == nil {
-			err = msg.head.decode(head, true, like)
+			err = msg.head.Decode(head, true, like)
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", at.Topic, err)
@@ -118,7 +119,7 @@ func (m *Manager) readMem(ref pubsub.RetainedRef, msg *retainedMsg) error {
 
 func (msg *retainedMsg) set(head, body []byte) error {
 	msg.body, msg.there = body, true
-	return msg.head.decode(head, true, nil)
+	return msg.head.Decode(head, true, nil)
 }
 
 // readAgain is for a publication that was not there: it has been replaced, or cleared, since the tree named it. Under the lock what

@@ -35,7 +35,7 @@ func TestSweepBesideRefusedPublication(t *testing.T) {
 	setClearOneByOne(t, 0)
 	st := &hidingStore{slowStore: &slowStore{Store: store.OpenMem()}, key: string(retainedKey("t"))}
 	log := zerolog.Nop()
-	o := Options{Name: "QM1", Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestSweepSparesWhatCameSince(t *testing.T) {
 	setClearOneByOne(t, 0)
 	st := &afterRange{slowStore: &slowStore{Store: store.OpenMem()}}
 	log := zerolog.Nop()
-	o := Options{Name: "QM1", Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		t.Fatal(err)
 	}

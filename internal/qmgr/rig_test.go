@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -43,7 +44,7 @@ func startRig(t testing.TB, dir string) *rig {
 	if dir != "" {
 		r.st = r.openBolt()
 	}
-	r.write("QMGR", qmgrName)
+	r.write("QMGR", objdef.QmgrName)
 	r.open()
 	t.Cleanup(r.stop)
 	return r
@@ -61,7 +62,7 @@ func (r *rig) open() {
 	r.t.Helper()
 	log := zerolog.New(&r.log)
 	r.fault = &faultStore{Store: r.st}
-	m, err := Open(Options{Name: "QM1", Store: r.fault, Clock: r.clk, Log: &log, User: "app"})
+	m, err := Open(Options{Name: "QM1", Commands: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -106,7 +107,7 @@ func (r *rig) restart(mode store.StopMode) {
 // write stores a definition; kv are keywords and values.
 func (r *rig) write(kind attr.Kind, name string, kv ...string) (*Def, store.QID) {
 	r.t.Helper()
-	d, err := newDef(kind, name)
+	d, err := objdef.New(kind, name)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -114,14 +115,14 @@ func (r *rig) write(kind attr.Kind, name string, kv ...string) (*Def, store.QID)
 		if _, ok := d.Schema.Index(kv[i]); !ok {
 			r.t.Fatalf("%s has no %s", kind, kv[i])
 		}
-		d.set(kv[i], kv[i+1])
+		d.Set(kv[i], kv[i+1])
 	}
 	var id store.QID
 	if kind == "QLOCAL" {
 		id = r.m.newQID()
 	}
 	var tx store.Tx
-	tx.Set(tableOf(classOf(kind)), storeKey(classOf(kind), name), d.encode(id))
+	tx.Set(tableOf(objdef.ClassOf(kind)), storeKey(objdef.ClassOf(kind), name), d.Encode(uint32(id)))
 	if _, err := r.st.Commit(bg, &tx); err != nil {
 		r.t.Fatal(err)
 	}
@@ -132,7 +133,7 @@ func (r *rig) write(kind attr.Kind, name string, kv ...string) (*Def, store.QID)
 func (r *rig) define(kind attr.Kind, name string, kv ...string) *Object {
 	r.t.Helper()
 	d, id := r.write(kind, name, kv...)
-	o := &Object{Class: classOf(kind), Name: name}
+	o := &Object{Class: objdef.ClassOf(kind), Name: name}
 	o.def.Store(d)
 	if id != 0 {
 		o.Queue = newQueue(r.m, o, id)
@@ -149,17 +150,17 @@ func (r *rig) define(kind attr.Kind, name string, kv ...string) *Object {
 // alter changes attributes of a running object.
 func (r *rig) alter(class Class, name string, kv ...string) {
 	r.t.Helper()
-	o := r.m.lookup(class, name)
-	d := o.Def().clone()
+	o := r.m.Lookup(class, name)
+	d := o.Def().Clone()
 	for i := 0; i < len(kv); i += 2 {
-		d.set(kv[i], kv[i+1])
+		d.Set(kv[i], kv[i+1])
 	}
 	var id store.QID
 	if o.Queue != nil {
 		id = o.Queue.qid
 	}
 	var tx store.Tx
-	tx.Set(tableOf(class), storeKey(class, name), d.encode(id))
+	tx.Set(tableOf(class), storeKey(class, name), d.Encode(uint32(id)))
 	if _, err := r.st.Commit(bg, &tx); err != nil {
 		r.t.Fatal(err)
 	}
@@ -273,7 +274,7 @@ func wantRC(t fataler, err error, rc mqi.RC) {
 	}
 }
 
-func (r *rig) depth(name string) int { return r.m.lookup(ClassQueue, name).Queue.depth() }
+func (r *rig) depth(name string) int { return r.m.Lookup(ClassQueue, name).Queue.depth() }
 
 // faultStore refuses units on demand.
 type faultStore struct {
@@ -308,5 +309,5 @@ func (f *faultStore) leaves(t store.Ticket) store.Ticket {
 
 // handleRows are the handles of one queue, or of all when queue is blank.
 func (m *Manager) handleRows(queue string) []map[string]string {
-	return m.handleRowsOf(func(of string) bool { return queue == "" || of == queue })
+	return m.HandleRows(func(of string) bool { return queue == "" || of == queue })
 }

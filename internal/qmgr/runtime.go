@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -63,7 +64,7 @@ func (m *Manager) loadMessages() error {
 	var tx store.Tx
 	orphans := map[store.QID]bool{}
 	var q *Queue
-	var h msgHead
+	var h msghead.Head
 	err = m.opt.Store.Live(func(l store.Live) error {
 		if q == nil || q.qid != l.Q {
 			q = nil
@@ -74,7 +75,7 @@ func (m *Manager) loadMessages() error {
 			}
 			q = o.Queue
 		}
-		if err := h.decode(l.Head, false, nil); err != nil { // the queue is damaged; the others are served
+		if err := h.Decode(l.Head, false, nil); err != nil { // the queue is damaged; the others are served
 			q.damaged = true
 			m.opt.Log.Error().Err(err).Str("qmgr", m.opt.Name).Str("queue", q.obj.Name).Uint64("message", uint64(l.S)).
 				Msg("queue is damaged: a message cannot be read. delete the queue and define it again")
@@ -82,7 +83,7 @@ func (m *Manager) loadMessages() error {
 		}
 		slot := q.load(&l, &h)
 		if a, is := indoubt[msgRef{l.Q, l.S}]; is {
-			a.hide(q, slot, &l, h.md.BackoutCount)
+			a.hide(q, slot, &l, h.MD.BackoutCount)
 		}
 		return nil
 	})
@@ -100,19 +101,19 @@ func (m *Manager) loadMessages() error {
 }
 
 // load puts back one message that the store kept.
-func (q *Queue) load(l *store.Live, h *msgHead) (slot uint32) {
+func (q *Queue) load(l *store.Live, h *msghead.Head) (slot uint32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	e := entry{seq: l.S, expire: h.expire, mid: hashID(&h.md.MsgID), cid: hashID(&h.md.CorrelID),
-		put: uint32(h.putNanos / 1e9), size: l.BodyLen, prio: min(h.deliver, 9)}
+	e := entry{seq: l.S, expire: h.Expire, mid: msghead.HashID(&h.MD.MsgID), cid: msghead.HashID(&h.MD.CorrelID),
+		put: uint32(h.PutNanos / 1e9), size: l.BodyLen, prio: min(h.Deliver, 9)}
 	if l.Persistent {
 		e.flags |= fPersistent
 	}
-	if wantsReport(h.md.Report) {
+	if wantsReport(h.MD.Report) {
 		e.flags |= fReport
 	}
 	slot = q.link(&e)
-	if p := partOf(&h.md, int(l.BodyLen)); p != nil {
+	if p := partOf(&h.MD, int(l.BodyLen)); p != nil {
 		q.parts.add(slot, p)
 	}
 	if l.S >= q.nextSeq {

@@ -1,6 +1,9 @@
 package qmgr
 
-import "github.com/qmgrd/qmgrd/internal/mqi"
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+)
 
 // Segments that the queue manager makes of a message that is too long for its queue (MQMF_SEGMENTATION_ALLOWED).
 
@@ -9,32 +12,32 @@ const segmentUnit = 16
 
 // piece is what one put puts: the message, or a segment of it.
 type piece struct {
-	head    *msgHead
+	head    *msghead.Head
 	body    []byte
 	reports []*report
 }
 
 // cutUp makes segments of at most limit bytes; 0 is for a message that fits. A message with properties is not cut (2443).
-func (c *Conn) cutUp(h *handle, head *msgHead, body []byte, limit int) ([]piece, mqi.RC) {
+func (c *Conn) cutUp(h *handle, head *msghead.Head, body []byte, limit int) ([]piece, mqi.RC) {
 	if limit == 0 {
 		return []piece{{head: head, body: body}}, 0
 	}
-	if len(head.props) > 0 || hasProps(&head.md, body) {
+	if len(head.Props) > 0 || hasProps(&head.MD, body) {
 		return nil, mqi.MQRC_SEGMENTATION_NOT_ALLOWED
 	}
 	limit -= limit % segmentUnit
-	last := head.md.MsgFlags&segmentFlags != mqi.MQMF_SEGMENT // the message is no segment, or the last one
+	last := head.MD.MsgFlags&segmentFlags != mqi.MQMF_SEGMENT // the message is no segment, or the last one
 	out := make([]piece, 0, len(body)/limit+1)
 	for at := 0; at < len(body); at += limit {
 		end := min(at+limit, len(body))
 		p := *head
-		p.md.Offset += int32(at)
-		p.md.MsgFlags = p.md.MsgFlags&^segmentFlags | mqi.MQMF_SEGMENT
+		p.MD.Offset += int32(at)
+		p.MD.MsgFlags = p.MD.MsgFlags&^segmentFlags | mqi.MQMF_SEGMENT
 		if last && end == len(body) {
-			p.md.MsgFlags |= mqi.MQMF_LAST_SEGMENT
+			p.MD.MsgFlags |= mqi.MQMF_LAST_SEGMENT
 		}
-		if p.md.MsgType != mqi.MQMT_REPORT || p.md.OriginalLength < 0 {
-			p.md.OriginalLength = int32(end - at)
+		if p.MD.MsgType != mqi.MQMT_REPORT || p.MD.OriginalLength < 0 {
+			p.MD.OriginalLength = int32(end - at)
 		}
 		out = append(out, piece{head: &p, body: body[at:end:end]})
 	}

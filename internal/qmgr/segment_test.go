@@ -339,7 +339,7 @@ func TestWaitersByGroup(t *testing.T) {
 		}()
 	}
 	r.awaitWaiters("Q", n)
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	for i := n - 1; i >= 0; i-- {
 		r.put(r.c, h, fmt.Sprint(i), 0, flagged(lastGroup), func(md *mqi.MD) { md.GroupID[0] = byte(i + 1) })
 		q.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
 
@@ -30,9 +31,9 @@ func openSelector(od *mqi.OD, options int32) (*selector.Selector, error) {
 }
 
 // selects asks the handle's selector about a message.
-func (t *match) selects(h *msgHead, body []byte) bool {
+func (t *match) selects(h *msghead.Head, body []byte) bool {
 	if t.sel == nil {
 		return true
 	}
-	return t.sel.Matches(selector.Message{MD: &h.md, Props: messageProps(h, body)})
+	return t.sel.Matches(selector.Message{MD: &h.MD, Props: messageProps(h, body)})
 }

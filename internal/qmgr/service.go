@@ -2,13 +2,14 @@ package qmgr
 
 import (
 	"errors"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // inserts replaces what may stand between plus signs in the texts of a SERVICE.
@@ -76,19 +77,19 @@ func (x *exec) startService() *attr.Reply {
 		return r
 	}
 	switch {
-	case blank(o.Def().Get("STARTCMD")):
-		return failed(mqi.MQRCCF_SERVICE_NAME_ERROR, msgServiceFailed, o.Name, "STARTCMD is blank")
+	case objdef.Blank(o.Def().Get("STARTCMD")):
+		return command.Failed(mqi.MQRCCF_SERVICE_NAME_ERROR, command.MsgServiceFailed, o.Name, "STARTCMD is blank")
 	case x.m.opt.Services == nil:
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgServiceFailed, o.Name, "this queue manager starts no programs")
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, "this queue manager starts no programs")
 	}
 	switch err := x.m.runService(o); {
 	case errors.Is(err, errServiceRuns):
-		if x.yes("IGNSTATE") {
+		if command.Yes(x.c, "IGNSTATE") {
 			return x.success(o.Name)
 		}
-		return failed(mqi.MQRCCF_SERVICE_RUNNING, msgServiceActive, o.Name)
+		return command.Failed(mqi.MQRCCF_SERVICE_RUNNING, command.MsgServiceActive, o.Name)
 	case err != nil:
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgServiceFailed, o.Name, err.Error())
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, err.Error())
 	}
 	return x.success(o.Name)
 }
@@ -102,17 +103,17 @@ func (x *exec) stopService() *attr.Reply {
 	run := o.runOf()
 	server := o.Def().Get("SERVTYPE") == "SERVER"
 	if server && !run.move(runRunning, runStopping) {
-		if x.yes("IGNSTATE") {
+		if command.Yes(x.c, "IGNSTATE") {
 			return x.success(o.Name)
 		}
-		return failed(mqi.MQRCCF_SERVICE_STOPPED, msgServiceIdle, o.Name)
+		return command.Failed(mqi.MQRCCF_SERVICE_STOPPED, command.MsgServiceIdle, o.Name)
 	}
 	if x.m.opt.Services == nil {
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgServiceFailed, o.Name, "this queue manager starts no programs")
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, "this queue manager starts no programs")
 	}
 	if err := x.m.endService(o, run); err != nil {
 		run.move(runStopping, runRunning)
-		return failed(mqi.MQRCCF_COMMAND_FAILED, msgServiceFailed, o.Name, err.Error())
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, err.Error())
 	}
 	return x.success(o.Name)
 }
@@ -120,37 +121,4 @@ func (x *exec) stopService() *attr.Reply {
 func (m *Manager) endService(o *Object, run *running) error {
 	_, pid, _, _ := run.snapshot()
 	return m.opt.Services.Stop(m.serviceSpec(o, pid))
-}
-
-// displaySvstatus runs DISPLAY SVSTATUS: the servers that run.
-func (x *exec) displaySvstatus() *attr.Reply {
-	var rows []map[string]string
-	for _, o := range x.list(x.c.Name, ClassService) {
-		run := o.run.Load()
-		if run == nil {
-			continue
-		}
-		state, pid, _, started := run.snapshot()
-		if state == runIdle {
-			continue
-		}
-		d := o.Def()
-		row := map[string]string{"SERVICE": o.Name, "STATUS": runNames[state], "PID": strconv.Itoa(pid),
-			"STARTDA": dateOrBlank(started), "STARTTI": timeOrBlank(started)}
-		for _, k := range []string{"SERVTYPE", "CONTROL", "DESCR", "STARTCMD", "STARTARG", "STOPCMD", "STOPARG", "STDOUT", "STDERR"} {
-			row[k] = d.Get(k)
-		}
-		rows = append(rows, row)
-	}
-	q := x.request([]string{"STATUS", "PID"}, nil)
-	return orElse(x.showRows("SVSTATUS", q, rows), failed(mqi.MQRCCF_SERV_STATUS_NOT_FOUND, msgNoServiceStatus, x.c.Name))
-}
-
-// hostName is for DISPLAY QMSTATUS.
-func hostName() string {
-	h, err := os.Hostname()
-	if err != nil {
-		return ""
-	}
-	return h
 }

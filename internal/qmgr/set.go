@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -126,17 +127,17 @@ func (m *Manager) changeQueue(ctx context.Context, id auth.Identity, name string
 		return mqi.E("MQSET", name, mqi.MQRC_Q_DELETED)
 	}
 	old := o.Def()
-	d := old.clone()
+	d := old.Clone()
 	for _, v := range values {
-		d.set(v.key, v.val)
+		d.Set(v.key, v.val)
 	}
 	if d.Get("DEFTYPE") == "TEMPDYN" { // has no record
 		m.swapDef(o, d, o.Queue.qid, false)
-		p.finish(done(""))
+		p.finish(command.Done(""))
 		m.queueChanged(o.Queue, old, d)
 		return nil
 	}
-	u := p.newUnit(done(""))
+	u := p.newUnit(command.Done(""))
 	m.putObject(u, o, d)
 	x := &exec{m: m, ctx: ctx, p: p, id: id}
 	x.submit(u)

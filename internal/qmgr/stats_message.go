@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 const (
@@ -36,7 +37,7 @@ func (m *Manager) restartStats() {
 }
 
 func (m *Manager) statInterval() time.Duration {
-	return time.Duration(numAttr(m.qmgrDef(), "STATINT", 1800)) * time.Second
+	return time.Duration(objdef.NumAttr(m.QmgrDef(), "STATINT", 1800)) * time.Second
 }
 
 func (m *Manager) statsTick() {
@@ -102,9 +103,9 @@ func counted(typ, command int32, params []mqi.CFParam) mqi.CFMsg {
 func (m *Manager) intervalParams(since, now time.Time) []mqi.CFParam {
 	return []mqi.CFParam{
 		mqi.CFString(mqi.MQCA_Q_MGR_NAME, m.opt.Name),
-		mqi.CFString(mqi.MQCAMO_START_DATE, mqDate(since)), mqi.CFString(mqi.MQCAMO_START_TIME, mqTime(since)),
-		mqi.CFString(mqi.MQCAMO_END_DATE, mqDate(now)), mqi.CFString(mqi.MQCAMO_END_TIME, mqTime(now)),
-		mqi.CFInt(mqi.MQIA_COMMAND_LEVEL, int32(numAttr(m.qmgrDef(), "CMDLEVEL", 941))),
+		mqi.CFString(mqi.MQCAMO_START_DATE, objdef.MQDate(since)), mqi.CFString(mqi.MQCAMO_START_TIME, objdef.MQTime(since)),
+		mqi.CFString(mqi.MQCAMO_END_DATE, objdef.MQDate(now)), mqi.CFString(mqi.MQCAMO_END_TIME, objdef.MQTime(now)),
+		mqi.CFInt(mqi.MQIA_COMMAND_LEVEL, int32(objdef.NumAttr(m.QmgrDef(), "CMDLEVEL", 941))),
 	}
 }
 

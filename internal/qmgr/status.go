@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // queueStats is what real-time monitoring shows of a queue. It is always collected; MONQ decides whether it is shown.
@@ -39,9 +40,9 @@ func (s *queueStats) get(now time.Time, putNanos int64) {
 
 const statMax = 999999999
 
-// statusItems are the values of DISPLAY QSTATUS TYPE(QUEUE), by keyword. The monitoring fields are blank when MONQ is
+// StatusItems are the values of DISPLAY QSTATUS TYPE(QUEUE), by keyword. The monitoring fields are blank when MONQ is
 // off.
-func (q *Queue) statusItems() map[string]string {
+func (q *Queue) StatusItems() map[string]string {
 	monq := q.monq()
 	now := q.m.opt.Clock.Now()
 	kept := q.kept()
@@ -51,7 +52,7 @@ func (q *Queue) statusItems() map[string]string {
 		"CURDEPTH": strconv.Itoa(q.depthLocked() + kept),
 		"IPPROCS":  strconv.Itoa(q.in),
 		"OPPROCS":  strconv.Itoa(q.out),
-		"UNCOM":    yesNo(q.uncom > 0),
+		"UNCOM":    objdef.YesNo(q.uncom > 0),
 		"MONQ":     monq,
 		"LGETDATE": "", "LGETTIME": "", "LPUTDATE": "", "LPUTTIME": "", "MSGAGE": "", "QTIME": "",
 	}
@@ -59,11 +60,11 @@ func (q *Queue) statusItems() map[string]string {
 		return out
 	}
 	if n := q.stats.lastGet; n != 0 {
-		out["LGETDATE"], out["LGETTIME"] = mqDate(time.Unix(0, n)), mqTime(time.Unix(0, n))
+		out["LGETDATE"], out["LGETTIME"] = objdef.MQDate(time.Unix(0, n)), objdef.MQTime(time.Unix(0, n))
 		out["QTIME"] = fmt.Sprintf("%d%s%d", min(q.stats.qtShort, statMax), attr.ListSep, min(q.stats.qtLong, statMax))
 	}
 	if n := q.stats.lastPut; n != 0 {
-		out["LPUTDATE"], out["LPUTTIME"] = mqDate(time.Unix(0, n)), mqTime(time.Unix(0, n))
+		out["LPUTDATE"], out["LPUTTIME"] = objdef.MQDate(time.Unix(0, n)), objdef.MQTime(time.Unix(0, n))
 	}
 	out["MSGAGE"] = strconv.FormatInt(min(q.oldestAge(now), statMax), 10)
 	return out
@@ -88,7 +89,7 @@ func (q *Queue) oldestAge(now time.Time) int64 {
 // monq is the monitoring level in force: the queue's, or the queue manager's when it says QMGR. NONE at the queue
 // manager switches monitoring off for all.
 func (q *Queue) monq() string {
-	own, all := q.obj.Def().Get("MONQ"), q.m.qmgrDef().Get("MONQ")
+	own, all := q.obj.Def().Get("MONQ"), q.m.QmgrDef().Get("MONQ")
 	switch {
 	case all == "NONE", own == "OFF":
 		return "OFF"
@@ -128,8 +129,8 @@ func applType(o ConnectOptions) string {
 	return "USER" // clients of channels too
 }
 
-// handleRowsOf are the rows of DISPLAY QSTATUS TYPE(HANDLE) of some queues, from one walk over the connections for all of them.
-func (m *Manager) handleRowsOf(wanted func(queue string) bool) []map[string]string {
+// HandleRows are the rows of DISPLAY QSTATUS TYPE(HANDLE) of some queues, from one walk over the connections for all of them.
+func (m *Manager) HandleRows(wanted func(queue string) bool) []map[string]string {
 	var out []map[string]string
 	for _, c := range m.sortedConns() {
 		for _, h := range c.sortedHandles() {
@@ -139,11 +140,11 @@ func (m *Manager) handleRowsOf(wanted func(queue string) bool) []map[string]stri
 			row := c.applRow()
 			row["QUEUE"] = h.queue.obj.Name
 			row["TYPE"] = "HANDLE"
-			row["BROWSE"] = yesNo(h.browse)
+			row["BROWSE"] = objdef.YesNo(h.browse)
 			row["INPUT"] = h.inputWord()
-			row["INQUIRE"] = yesNo(h.opts&mqi.MQOO_INQUIRE != 0)
-			row["OUTPUT"] = yesNo(h.output)
-			row["SET"] = yesNo(h.opts&mqi.MQOO_SET != 0)
+			row["INQUIRE"] = objdef.YesNo(h.opts&mqi.MQOO_INQUIRE != 0)
+			row["OUTPUT"] = objdef.YesNo(h.output)
+			row["SET"] = objdef.YesNo(h.opts&mqi.MQOO_SET != 0)
 			row["HSTATE"], row["ASTATE"] = h.state(), h.consumption()
 			out = append(out, row)
 		}
@@ -169,21 +170,21 @@ func (h *handle) state() string {
 	return "INACTIVE"
 }
 
-// connRows are the rows of DISPLAY CONN TYPE(CONN).
-func (m *Manager) connRows() []map[string]string {
+// ConnRows are the rows of DISPLAY CONN TYPE(CONN).
+func (m *Manager) ConnRows() []map[string]string {
 	var out []map[string]string
 	branches := m.branchRows()
 	for _, c := range m.sortedConns() {
 		row := c.applRow()
 		c.connNames(row, "CONN")
 		row["CONNOPTS"] = strings.Join(mqi.FlagNames("MQCNO", c.opt.Options), attr.ListSep)
-		row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.qmgrDef().Get("QMID")
+		row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.QmgrDef().Get("QMID")
 		row["UOWSTATE"], row["UOWSTDA"], row["UOWSTTI"] = "NONE", "", ""
 		row["UOWLOG"], row["UOWLOGDA"], row["UOWLOGTI"] = "", "", ""
 		row["EXTURID"] = row["URID"]
 		if born, ok := c.workSince(); ok {
 			row["UOWSTATE"] = "ACTIVE"
-			row["UOWSTDA"], row["UOWSTTI"] = mqDate(born), mqTime(born)
+			row["UOWSTDA"], row["UOWSTTI"] = objdef.MQDate(born), objdef.MQTime(born)
 		}
 		out = append(out, branches.onConn(c, row)...)
 	}
@@ -217,8 +218,8 @@ func (c *Conn) connNames(row map[string]string, typ string) {
 	row["TYPE"] = typ
 }
 
-// connHandleRows are the rows of DISPLAY CONN TYPE(HANDLE): one for each open object.
-func (m *Manager) connHandleRows() []map[string]string {
+// ConnHandleRows are the rows of DISPLAY CONN TYPE(HANDLE): one for each open object.
+func (m *Manager) ConnHandleRows() []map[string]string {
 	var out []map[string]string
 	for _, c := range m.sortedConns() {
 		for _, h := range c.sortedHandles() {

@@ -4,13 +4,15 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Streaming queues: what is put on a queue with STREAMQ is put on that queue too, in the same unit of work.
 
 // enqueueStreamed puts a message and its copy. With STRMQOS(MUSTDUP) both are put or none; with BESTEF the message is put
 // even when the copy cannot be. The copy of a copy is not made.
-func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msgHead, body []byte, owner uint32) mqi.RC {
+func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msghead.Head, body []byte, owner uint32) mqi.RC {
 	both := u.part()
 	if rc := m.enqueueAlone(both, q, head, body, owner); rc != 0 {
 		u.join(both) // trigger messages of a refusal
@@ -39,7 +41,7 @@ const notStreamed = mqi.MQRO_COA_WITH_FULL_DATA | mqi.MQRO_COD_WITH_FULL_DATA | 
 	mqi.MQRO_EXCEPTION_WITH_FULL_DATA
 
 // streamCopy puts the copy of a message.
-func (m *Manager) streamCopy(u *uow, name string, head *msgHead, body []byte, owner uint32) mqi.RC {
+func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byte, owner uint32) mqi.RC {
 	r, rc := m.namespace().resolve("", name, mqi.MQOO_OUTPUT)
 	switch {
 	case rc != 0:
@@ -50,13 +52,13 @@ func (m *Manager) streamCopy(u *uow, name string, head *msgHead, body []byte, ow
 		return mqi.MQRC_PUT_INHIBITED
 	}
 	h := *head
-	h.md.Report &^= notStreamed
+	h.MD.Report &^= notStreamed
 	cfg := r.base.Queue.cfg.Load()
-	if h.md.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
+	if h.MD.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
 		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
 	}
-	if h.deliver = deliverAt(h.md.Priority); cfg.fifo {
-		h.deliver = cfg.defPrty
+	if h.Deliver = deliverAt(h.MD.Priority); cfg.fifo {
+		h.Deliver = cfg.defPrty
 	}
 	out := &h
 	if r.remote {
@@ -69,14 +71,14 @@ func (m *Manager) streamCopy(u *uow, name string, head *msgHead, body []byte, ow
 }
 
 // capExpiry shortens a message's time to the CAPEXPRY (tenths of a second) of a definition on its way.
-func (h *msgHead) capExpiry(now time.Time, o *Object) {
+func capExpiry(h *msghead.Head, now time.Time, o *Object) {
 	n := 0
 	if o.Queue != nil {
 		n = o.Queue.cfg.Load().capExpiry
 	} else {
-		n = capTenths(o.Def())
+		n = objdef.CapTenths(o.Def())
 	}
-	if end := expiryAt(now, int32(n)); n > 0 && (h.expire == 0 || h.expire > end) {
-		h.expire, h.md.Expiry = end, int32(n)
+	if end := msghead.ExpiryAt(now, int32(n)); n > 0 && (h.Expire == 0 || h.Expire > end) {
+		h.Expire, h.MD.Expiry = end, int32(n)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -83,7 +84,7 @@ func (x *exec) makeSub(u *unit, n *creation) *attr.Reply {
 	rc, err := m.enterSub(copies, n, false)
 	switch {
 	case err != nil:
-		return topicRefused(err, n.d.Name)
+		return TopicRefused(err, n.d.Name)
 	case rc != 0:
 		return retainedRefusal(rc, n.d)
 	}
@@ -105,9 +106,9 @@ func (x *exec) makeSub(u *unit, n *creation) *attr.Reply {
 
 // retainedRefusal says why a new subscription cannot have the retained publications of its topics.
 func retainedRefusal(rc mqi.RC, d *Def) *attr.Reply {
-	why := "queue " + retainedQueue + " is missing or GET(DISABLED)"
+	why := "queue " + RetainedQueue + " is missing or GET(DISABLED)"
 	if rc == mqi.MQRC_RETAINED_NOT_DELIVERED {
 		why = "a retained publication cannot be put on its queue " + d.Get("DEST")
 	}
-	return conflict(rc, d.Name, "no new subscription: "+why+" (reason "+strconv.Itoa(int(rc))+", "+rc.Name()+"); one with REQONLY(YES) is sent none")
+	return command.Conflict(rc, d.Name, "no new subscription: "+why+" (reason "+strconv.Itoa(int(rc))+", "+rc.Name()+"); one with REQONLY(YES) is sent none")
 }

@@ -72,7 +72,7 @@ func TestDefineSubNeedsItsRetained(t *testing.T) {
 			if text := strings.Join(reply.Msgs[0].Inserts, " "); dest == "DEST(Q)" && !strings.Contains(text, c.names) {
 				t.Errorf("%q does not name %s", text, c.names)
 			}
-			subs, queues := r.m.topics.tree.SubCount(), len(r.m.list(managedDurable+"*", ClassQueue))
+			subs, queues := r.m.topics.tree.SubCount(), len(r.m.List(managedDurable+"*", ClassQueue))
 			if !r.cmd("DISPLAY SUB(S)").Failed() || r.curDepth("Q") != 0 || subs != 0 || queues != 0 {
 				t.Errorf("%s: left behind: %d messages, %d subscriptions in the tree, %d managed queues", c.off, r.curDepth("Q"), subs, queues)
 			}
@@ -116,7 +116,7 @@ func TestCrashDefineSub(t *testing.T) {
 		if m, err = r.open(after); err != nil {
 			t.Fatalf("point %d: %v", i, err)
 		}
-		there, n := m.lookup(ClassSub, "S") != nil, m.lookup(ClassQueue, "Q").Queue.depth()
+		there, n := m.Lookup(ClassSub, "S") != nil, m.Lookup(ClassQueue, "Q").Queue.depth()
 		r.end(m)
 		switch {
 		case there && n == 2:
@@ -148,7 +148,7 @@ func TestRefusedSubLeavesNothing(t *testing.T) {
 		r.pub("a", "kept", mqi.MQPMO_RETAIN, persistent)
 		var qid store.QID
 		f.once(store.ErrFull, func() {
-			queues := r.m.list(managedDurable+"*", ClassQueue)
+			queues := r.m.List(managedDurable+"*", ClassQueue)
 			if len(queues) != 1 {
 				t.Fatalf("%s: %d managed queues", how, len(queues))
 			}
@@ -161,7 +161,7 @@ func TestRefusedSubLeavesNothing(t *testing.T) {
 		if rc := try(r); rc == 0 {
 			t.Fatalf("%s is not refused", how)
 		}
-		if n, l := r.m.topics.tree.SubCount(), r.m.list(managedDurable+"*", ClassQueue); n != 0 || len(l) != 0 || !r.cmd("DISPLAY SUB(S)").Failed() {
+		if n, l := r.m.topics.tree.SubCount(), r.m.List(managedDurable+"*", ClassQueue); n != 0 || len(l) != 0 || !r.cmd("DISPLAY SUB(S)").Failed() {
 			t.Errorf("%s: %d subscriptions in the tree, %d queues", how, n, len(l))
 		}
 		ctx, cancel := contextDone()
@@ -188,7 +188,7 @@ func TestManagedQueueIsItsMakers(t *testing.T) {
 	other := r.connect("other")
 	open := func(rc mqi.RC) {
 		od := mqi.DefaultOD()
-		od.ObjectName = r.m.list(managedDurable+"*", ClassQueue)[0].Name
+		od.ObjectName = r.m.List(managedDurable+"*", ClassQueue)[0].Name
 		_, err := other.Open(bg, &od, mqi.MQOO_INPUT_EXCLUSIVE)
 		wantRC(t, err, rc)
 	}

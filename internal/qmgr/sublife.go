@@ -3,14 +3,15 @@ package qmgr
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -59,9 +60,9 @@ func cfgOf(s *pubsub.Sub) *subCfg {
 func (m *Manager) parseSubCfg(d *Def) *subCfg {
 	c := &subCfg{dest: d.Get("DEST"), destQMgr: d.Get("DESTQMGR"), user: contextUser(d.Get("SUBUSER")),
 		applID: d.Get("PUBAPPID"), userData: d.Get("USERDATA"), reqOnly: d.Yes("REQONLY"), psprop: d.Get("PSPROP"),
-		expires: d.subExtra().expires}
+		expires: d.SubExtra().Expires}
 	if d.Get("DESTCLAS") == "MANAGED" {
-		if o := m.lookup(ClassQueue, c.dest); o != nil {
+		if o := m.Lookup(ClassQueue, c.dest); o != nil {
 			c.queue = o.Queue
 		}
 	}
@@ -95,37 +96,6 @@ func decodeHex(to []byte, s string) {
 	}
 }
 
-// subExtra is what is kept of a subscription beside its attributes.
-type subExtra struct {
-	topic   string // full topic string, as it was when the subscription was made
-	group   bool   // MQSO_GROUP_SUB
-	shared  bool   // several may have it open
-	expires int64  // Unix milliseconds, 0 never
-}
-
-func (d *Def) subExtra() (e subExtra) {
-	p := strings.SplitN(d.extra, " ", 4)
-	if len(p) != 4 || p[0] != "1" {
-		return e
-	}
-	e.group, e.shared = p[1] == "g", p[1] == "s"
-	e.expires, _ = strconv.ParseInt(p[2], 10, 64) // written by us
-	e.topic = p[3]
-	return e
-}
-
-// setSubExtra is only for a definition that is not in force yet.
-func (d *Def) setSubExtra(e subExtra) {
-	g := "-"
-	switch {
-	case e.group:
-		g = "g"
-	case e.shared:
-		g = "s"
-	}
-	d.extra = fmt.Sprintf("1 %s %d %s", g, e.expires, e.topic)
-}
-
 // expiresAt is when a subscription with this EXPIRY ends.
 func expiresAt(now time.Time, tenths int64) int64 {
 	if tenths < 0 {
@@ -147,7 +117,7 @@ func (m *Manager) newSub(o *Object, d *Def) (*pubsub.Sub, error) {
 	if d.Get("SUBTYPE") == "API" {
 		s.Type = pubsub.SubAPI
 	}
-	if d.subExtra().group {
+	if d.SubExtra().Group {
 		s.Group = d.Get("DEST") + " " + d.Get("DESTQMGR") + " " + d.Get("DESTCORL") + " " + d.Get("SUBLEVEL")
 	}
 	decodeHex(s.ID[:], d.Get("SUBID"))
@@ -157,7 +127,7 @@ func (m *Manager) newSub(o *Object, d *Def) (*pubsub.Sub, error) {
 // subChanged puts a definition of a subscription in force that was there before: what has its place in the tree cannot be altered, so
 // it stays there and goes on counting. At the start of the queue manager it enters the tree.
 func (m *Manager) subChanged(o *Object, d *Def) {
-	if d.Name == templateSub {
+	if d.Name == TemplateSub {
 		return
 	}
 	m.topics.ends.set(o, subEnd(d))
@@ -226,7 +196,7 @@ func (m *Manager) removeSub(ctx context.Context, o *Object, may func(there bool)
 		return mqi.Wrap("MQCLOSE", o.Name, mqi.MQRC_CONNECTION_BROKEN, err)
 	}
 	d := o.Def()
-	there := objs[0] == o && d != nil && m.lookup(o.Class, o.Name) == o
+	there := objs[0] == o && d != nil && m.Lookup(o.Class, o.Name) == o
 	if ok, err := may(there); !ok || err != nil || !there {
 		p.finish(nil)
 		return err
@@ -235,7 +205,7 @@ func (m *Manager) removeSub(ctx context.Context, o *Object, may func(there bool)
 		m.forget(o, d)
 		p.finish(nil)
 	} else {
-		u := p.newUnit(done(""))
+		u := p.newUnit(command.Done(""))
 		m.dropObject(u, o)
 		x := &exec{m: m, ctx: ctx, p: p}
 		x.submit(u)
@@ -243,8 +213,8 @@ func (m *Manager) removeSub(ctx context.Context, o *Object, may func(there bool)
 			return mqi.Wrap("MQCLOSE", o.Name, mqi.RC(r.RC), errOfReply(r))
 		}
 	}
-	if qn := managedQueue(d); qn != "" {
-		if qo := m.lookup(ClassQueue, qn); qo != nil && qo.Queue != nil && m.topics.over.mark(qo.Queue) {
+	if qn := objdef.ManagedQueue(d); qn != "" {
+		if qo := m.Lookup(ClassQueue, qn); qo != nil && qo.Queue != nil && m.topics.over.mark(qo.Queue) {
 			return m.dropDynamic(ctx, qo.Queue)
 		}
 	}
@@ -260,12 +230,12 @@ const (
 // removal of a subscription and the close of its queue.
 func (m *Manager) dropManagedOrphans() error {
 	used := map[string]bool{}
-	for _, o := range m.list("*", ClassSub) {
-		used[managedQueue(o.Def())] = true
+	for _, o := range m.List("*", ClassSub) {
+		used[objdef.ManagedQueue(o.Def())] = true
 	}
 	var tx store.Tx
 	var gone []*Object
-	for _, o := range m.list(managedDurable+"*", ClassQueue) {
+	for _, o := range m.List(managedDurable+"*", ClassQueue) {
 		if o.Queue != nil && o.Def().Get("DEFTYPE") == "PERMDYN" && !used[o.Name] {
 			gone = append(gone, o)
 			tx.Unset(tableOf(o.Class), storeKey(o.Class, o.Name))
@@ -285,8 +255,8 @@ func (m *Manager) dropManagedOrphans() error {
 	return nil
 }
 
-// subUser is SUBUSER as it is now.
-func subUser(s *pubsub.Sub) string {
+// SubUser is SUBUSER as it is now.
+func SubUser(s *pubsub.Sub) string {
 	if st, ok := s.Owner.(*subState); ok {
 		if d := st.obj.Def(); d != nil {
 			return d.Get("SUBUSER")

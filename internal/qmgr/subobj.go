@@ -10,22 +10,24 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
 
 // Subscriptions that are defined: their rules, their managed queues, their place in the topic tree.
 
-// templateSub is the subscription that others start from; it receives nothing.
-const templateSub = "SYSTEM.DEFAULT.SUB"
+// TemplateSub is the subscription that others start from; it receives nothing.
+const TemplateSub = "SYSTEM.DEFAULT.SUB"
 
 // newSubID makes a subscription identifier: AMQ, the queue manager's name, a number that rises.
 func (m *Manager) newSubID() string {
 	var id [24]byte
 	copy(id[:], fmt.Sprintf("AMQ %-12.12s", m.opt.Name))
 	binary.BigEndian.PutUint64(id[16:], m.topics.serial.Add(1))
-	return hexID(id)
+	return HexID(id)
 }
 
 // subSerial is the number in a subscription's identifier.
@@ -51,7 +53,7 @@ func (x *exec) subName() (string, *attr.Reply) {
 			return o.Name, nil
 		}
 	}
-	return "", failed(mqi.MQRC_NO_SUBSCRIPTION, msgNotFound, id)
+	return "", command.Failed(mqi.MQRC_NO_SUBSCRIPTION, command.MsgNotFound, id)
 }
 
 // settleReferences completes changes under way of what a definition leans on, so that a script sees its own work.
@@ -59,29 +61,29 @@ func (x *exec) settleReferences(base *Def) *attr.Reply {
 	if x.c.Kind != "SUB" {
 		return nil
 	}
-	d := base.clone()
+	d := base.Clone()
 	x.apply(d, attrDefine)
-	if t := d.Get("TOPICOBJ"); !blank(t) {
+	if t := d.Get("TOPICOBJ"); !objdef.Blank(t) {
 		if _, err := x.m.settled(x.ctx, ClassTopic, t); err != nil {
-			return interrupted(err)
+			return command.Interrupted(err)
 		}
 	}
 	if err := x.m.settleDest(x.ctx, d.Get("DEST")); err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	full, err := x.m.fullTopic(d)
 	if err != nil {
 		return nil // ruleSub says so
 	}
 	if err := x.m.settleSwitches(x.ctx, full); err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	return nil
 }
 
 // settleDest completes changes under way of a queue and of those that it stands for: retained publications are put there.
 func (m *Manager) settleDest(ctx context.Context, name string) error {
-	for hops := 0; !blank(name) && hops < 8; hops++ {
+	for hops := 0; !objdef.Blank(name) && hops < 8; hops++ {
 		o, err := m.settled(ctx, ClassQueue, name)
 		if err != nil || o == nil {
 			return err
@@ -90,7 +92,7 @@ func (m *Manager) settleDest(ctx context.Context, name string) error {
 		case "QALIAS":
 			name = d.Get("TARGET")
 		case "QREMOTE":
-			if name = d.Get("XMITQ"); blank(name) {
+			if name = d.Get("XMITQ"); objdef.Blank(name) {
 				name = d.Get("RQMNAME")
 			}
 		default:
@@ -102,7 +104,7 @@ func (m *Manager) settleDest(ctx context.Context, name string) error {
 
 // settleSwitches completes changes under way of what may stop a new subscription to a topic (newSubStopped).
 func (m *Manager) settleSwitches(ctx context.Context, full string) error {
-	refs := []key{{ClassQmgr, qmgrName}, {ClassQueue, durableStore}, {ClassQueue, retainedQueue}, {ClassTopic, pubsub.BaseTopic}}
+	refs := []key{{ClassQmgr, objdef.QmgrName}, {ClassQueue, DurableStore}, {ClassQueue, RetainedQueue}, {ClassTopic, pubsub.BaseTopic}}
 	m.mu.RLock()
 	for i := 0; i <= len(full); i++ {
 		if i == len(full) || full[i] == '/' {
@@ -135,26 +137,26 @@ var subGroup = []string{"DEST", "DESTQMGR", "DESTCORL"}
 
 // ruleSub: the topic, the destination, and what REPLACE may not change.
 func ruleSub(x *exec, d, old *Def, _ *Object) *attr.Reply {
-	if d.Name == templateSub {
+	if d.Name == TemplateSub {
 		return nil
 	}
 	m := x.m
 	topicStr, topicObj := d.Get("TOPICSTR"), d.Get("TOPICOBJ")
-	if topicStr == "" && blank(topicObj) {
-		return conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR, TOPICOBJ or both are needed")
+	if topicStr == "" && objdef.Blank(topicObj) {
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR, TOPICOBJ or both are needed")
 	}
 	made := d
 	if old != nil {
 		made = old // its topic stays, whatever has become of its topic object
-	} else if !blank(topicObj) && m.lookup(ClassTopic, topicObj) == nil {
-		return failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, msgNotFound, topicObj)
+	} else if !objdef.Blank(topicObj) && m.Lookup(ClassTopic, topicObj) == nil {
+		return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, topicObj)
 	}
 	full, err := m.fullTopic(made)
 	if err == nil {
 		_, err = pubsub.ParseFilter(full, subScheme(d))
 	}
 	if err != nil {
-		return topicRefused(err, d.Name)
+		return TopicRefused(err, d.Name)
 	}
 	if _, err := selector.Parse(d.Get("SELECTOR")); err != nil {
 		rc := mqi.RC(mqi.MQRC_SELECTION_STRING_ERROR)
@@ -162,18 +164,18 @@ func ruleSub(x *exec, d, old *Def, _ *Object) *attr.Reply {
 		if errors.As(err, &e) {
 			rc = mqi.RC(e.RC)
 		}
-		return failed(rc, msgBadSelector, err.Error())
+		return command.Failed(rc, command.MsgBadSelector, err.Error())
 	}
 	if old != nil {
 		for _, f := range subFixed {
 			if d.Get(f.key) != old.Get(f.key) {
-				return failed(f.rc, msgFixed, f.key+" of subscription "+d.Name)
+				return command.Failed(f.rc, command.MsgFixed, f.key+" of subscription "+d.Name)
 			}
 		}
-		if old.subExtra().group {
+		if old.SubExtra().Group {
 			for _, k := range subGroup {
 				if d.Get(k) != old.Get(k) {
-					return failed(mqi.MQRC_GROUPING_NOT_ALTERABLE, msgFixed, k+" of subscription "+d.Name+", which is in a group by it")
+					return command.Failed(mqi.MQRC_GROUPING_NOT_ALTERABLE, command.MsgFixed, k+" of subscription "+d.Name+", which is in a group by it")
 				}
 			}
 		}
@@ -204,23 +206,23 @@ func (no *subStop) refusal(sub string) *attr.Reply {
 	case mqi.MQRC_PUBSUB_INHIBITED:
 		rc = mqi.MQRCCF_PUBSUB_INHIBITED
 	}
-	return conflict(rc, sub, "no new subscription while "+no.object+" is "+no.attr+" (reason "+strconv.Itoa(int(no.rc))+", "+no.rc.Name()+")")
+	return command.Conflict(rc, sub, "no new subscription while "+no.object+" is "+no.attr+" (reason "+strconv.Itoa(int(no.rc))+", "+no.rc.Name()+")")
 }
 
 func (x *exec) checkDest(d, old *Def) *attr.Reply {
 	dest, qm := d.Get("DEST"), d.Get("DESTQMGR")
 	if d.Get("DESTCLAS") == "MANAGED" {
-		if given, ok := x.c.Get("DEST"); ok && !blank(given) && (old == nil || given != old.Get("DEST")) {
-			return conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "DEST cannot be given with DESTCLAS(MANAGED)")
+		if given, ok := x.c.Get("DEST"); ok && !objdef.Blank(given) && (old == nil || given != old.Get("DEST")) {
+			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "DEST cannot be given with DESTCLAS(MANAGED)")
 		}
 		return nil
 	}
-	if blank(dest) {
-		return conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is needed unless DESTCLAS(MANAGED) is given")
+	if objdef.Blank(dest) {
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is needed unless DESTCLAS(MANAGED) is given")
 	}
-	if blank(qm) || qm == x.m.opt.Name {
-		if x.m.lookup(ClassQueue, dest) == nil {
-			return failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, msgNotFound, dest)
+	if objdef.Blank(qm) || qm == x.m.opt.Name {
+		if x.m.Lookup(ClassQueue, dest) == nil {
+			return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, dest)
 		}
 	}
 	return nil
@@ -232,45 +234,45 @@ func (x *exec) storeSub(u *unit, o *Object, old, d *Def) *attr.Reply {
 	switch {
 	case old != nil:
 		for _, k := range []string{"SUBID", "SUBTYPE", "DURABLE"} {
-			d.set(k, old.Get(k))
+			d.Set(k, old.Get(k))
 		}
 		if d.Get("DESTCLAS") == "MANAGED" {
-			d.set("DEST", old.Get("DEST"))
-			d.set("DESTQMGR", old.Get("DESTQMGR"))
+			d.Set("DEST", old.Get("DEST"))
+			d.Set("DESTQMGR", old.Get("DESTQMGR"))
 		}
 	default:
-		d.set("SUBID", m.newSubID())
+		d.Set("SUBID", m.newSubID())
 	}
-	if old != nil || d.Name != templateSub {
-		d.set("SUBUSER", x.subUser(old))
+	if old != nil || d.Name != TemplateSub {
+		d.Set("SUBUSER", x.subUser(old))
 	}
-	e := subExtra{expires: expiresAt(m.opt.Clock.Now(), d.Int("EXPIRY"))}
+	e := objdef.SubExtra{Expires: expiresAt(m.opt.Clock.Now(), d.Int("EXPIRY"))}
 	if old != nil {
-		was := old.subExtra()
-		e.topic, e.group, e.shared = was.topic, was.group, was.shared
+		was := old.SubExtra()
+		e.Topic, e.Group, e.Shared = was.Topic, was.Group, was.Shared
 		if _, given := x.c.Get("EXPIRY"); !given && d.Get("EXPIRY") == old.Get("EXPIRY") {
-			e.expires = was.expires
+			e.Expires = was.Expires
 		}
 	}
-	if _, given := x.c.Get("DESTCORL"); !given && old == nil && d.Name != templateSub {
-		d.set("DESTCORL", d.Get("SUBID")) // 48 zeros, when they are given, keep the publisher's
+	if _, given := x.c.Get("DESTCORL"); !given && old == nil && d.Name != TemplateSub {
+		d.Set("DESTCORL", d.Get("SUBID")) // 48 zeros, when they are given, keep the publisher's
 	}
-	if d.extra = ""; e.topic == "" && d.Name != templateSub {
+	if d.Extra = ""; e.Topic == "" && d.Name != TemplateSub {
 		full, err := m.fullTopic(d)
 		if err != nil {
-			return topicRefused(err, d.Name)
+			return TopicRefused(err, d.Name)
 		}
-		e.topic = full
+		e.Topic = full
 	}
-	if d.Name != templateSub {
-		d.setSubExtra(e)
+	if d.Name != TemplateSub {
+		d.SetSubExtra(e)
 	}
 	sel := "NONE"
 	if d.Get("SELECTOR") != "" {
 		sel = "STANDARD"
 	}
-	d.set("SELTYPE", sel)
-	if old != nil || d.Name == templateSub {
+	d.Set("SELTYPE", sel)
+	if old != nil || d.Name == TemplateSub {
 		m.putObject(u, o, d)
 		u.onSwap(func() { m.subChanged(o, d) })
 		return nil
@@ -291,42 +293,34 @@ func (x *exec) managedQueueFor(u *unit, n *creation) *attr.Reply {
 	m, d := x.m, n.d
 	full, err := m.fullTopic(d)
 	if err != nil {
-		return topicRefused(err, d.Name)
+		return TopicRefused(err, d.Name)
 	}
 	name := m.topics.tree.Resolve(full, pubsub.MDURMDL)
 	model, err := m.settled(x.ctx, ClassQueue, name)
 	switch {
 	case err != nil:
-		return interrupted(err)
+		return command.Interrupted(err)
 	case model == nil:
-		return failed(mqi.MQRC_INVALID_DESTINATION, msgNotFound, name)
+		return command.Failed(mqi.MQRC_INVALID_DESTINATION, command.MsgNotFound, name)
 	case model.Def().Kind != "QMODEL" || model.Def().Get("DEFTYPE") == "TEMPDYN":
-		return conflict(mqi.MQRC_INVALID_DESTINATION, d.Name, "model queue "+name+" does not make permanent queues: see MDURMDL of the topic")
+		return command.Conflict(mqi.MQRC_INVALID_DESTINATION, d.Name, "model queue "+name+" does not make permanent queues: see MDURMDL of the topic")
 	}
 	qname := managedDurable + d.Get("SUBID")[32:]
 	objs, err := m.latch(x.ctx, x.p, key{ClassQueue, qname})
 	if err != nil {
-		return interrupted(err)
+		return command.Interrupted(err)
 	}
 	qd, err := m.dynamicDef(model.Def(), qname, "PERMDYN")
 	if err != nil {
-		return failed(mqi.MQRC_UNEXPECTED_ERROR, msgUnexpected, err.Error())
+		return command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, err.Error())
 	}
-	d.set("DEST", qname)
-	d.set("DESTQMGR", m.opt.Name)
+	d.Set("DEST", qname)
+	d.Set("DESTQMGR", m.opt.Name)
 	n.q, n.qd = objs[0], qd
 	u.changes = append(u.changes, change{n.q, nil, qd})
 	m.swapDef(n.q, qd, m.newQID(), true)
-	u.tx.Set(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name), m.portable(qd).encode(n.q.qid()))
+	u.tx.Set(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name), m.portable(qd).Encode(uint32(n.q.qid())))
 	return nil
-}
-
-// managedQueue is the name of the queue that goes with a subscription, "" for none.
-func managedQueue(d *Def) string {
-	if d.Get("DESTCLAS") == "MANAGED" {
-		return d.Get("DEST")
-	}
-	return ""
 }
 
 func subScheme(d *Def) pubsub.Scheme {
@@ -338,12 +332,12 @@ func subScheme(d *Def) pubsub.Scheme {
 
 // fullTopic joins TOPICOBJ's topic string and TOPICSTR.
 func (m *Manager) fullTopic(d *Def) (string, error) {
-	if e := d.subExtra(); e.topic != "" {
-		return e.topic, nil // the topic object may have gone since
+	if e := d.SubExtra(); e.Topic != "" {
+		return e.Topic, nil // the topic object may have gone since
 	}
 	prefix, has := "", false
-	if t := d.Get("TOPICOBJ"); !blank(t) {
-		if o := m.lookup(ClassTopic, t); o != nil {
+	if t := d.Get("TOPICOBJ"); !objdef.Blank(t) {
+		if o := m.Lookup(ClassTopic, t); o != nil {
 			prefix, has = o.Def().Get("TOPICSTR"), true
 		}
 	}
@@ -353,7 +347,7 @@ func (m *Manager) fullTopic(d *Def) (string, error) {
 // checkDeleteSub refuses the deletion of a subscription that an application holds.
 func (x *exec) checkDeleteSub(_ *unit, o *Object) *attr.Reply {
 	if s := o.sub.Load(); s != nil && s.Conn() != "" {
-		return failed(mqi.MQRC_SUBSCRIPTION_IN_USE, msgInUse, shownSub(o.Name))
+		return command.Failed(mqi.MQRC_SUBSCRIPTION_IN_USE, command.MsgInUse, shownSub(o.Name))
 	}
 	return nil
 }
@@ -371,4 +365,4 @@ func (m *Manager) subValue(d *Def, key, v string) string {
 	return v
 }
 
-func hexID(id [24]byte) string { return strings.ToUpper(hex.EncodeToString(id[:])) }
+func HexID(id [24]byte) string { return strings.ToUpper(hex.EncodeToString(id[:])) }

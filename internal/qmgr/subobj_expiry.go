@@ -127,7 +127,7 @@ func (e *subEnds) due(now time.Time) (over []*Object, next time.Time) {
 
 // subEnd is when a subscription ends by its definition; zero for never.
 func subEnd(d *Def) time.Time {
-	if at := d.subExtra().expires; at != 0 {
+	if at := d.SubExtra().Expires; at != 0 {
 		return time.UnixMilli(at)
 	}
 	return time.Time{}

@@ -69,12 +69,12 @@ func TestManySubsExpire(t *testing.T) {
 	}
 	r.ok("DEFINE SUB(STAYS) TOPICSTR('many/stays') DESTCLAS(MANAGED)")
 	r.pass(9 * time.Second)
-	if n := len(r.m.list("D*", ClassSub)); n != maxSubEnds+50 {
+	if n := len(r.m.List("D*", ClassSub)); n != maxSubEnds+50 {
 		t.Fatalf("%d are left before their time", n)
 	}
 	r.pass(2 * time.Second)
 	r.eventually("all have ended", func() bool {
-		return len(r.m.list("D*", ClassSub)) == 0 && len(r.m.list(managedDurable+"*", ClassQueue)) == 1
+		return len(r.m.List("D*", ClassSub)) == 0 && len(r.m.List(managedDurable+"*", ClassQueue)) == 1
 	})
 	if n := r.m.topics.tree.SubCount(); n != 1 {
 		t.Errorf("%d subscriptions in the topic tree", n)
@@ -153,7 +153,7 @@ func TestSubEndIsTriedAgain(t *testing.T) {
 	r.ok("DISPLAY SUB(S)") // not at every look
 	r.pass(retrySubEnd)
 	r.eventually("it has ended", func() bool {
-		return r.cmd("DISPLAY SUB(S)").Failed() && len(r.m.list(managedDurable+"*", ClassQueue)) == 0
+		return r.cmd("DISPLAY SUB(S)").Failed() && len(r.m.List(managedDurable+"*", ClassQueue)) == 0
 	})
 }
 

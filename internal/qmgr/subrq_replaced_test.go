@@ -45,7 +45,7 @@ func TestRetainedBeingReplaced(t *testing.T) {
 				}
 				r.all(r.c, q)
 				nq, ns := r.managed(r.c, "W/+", 0)
-				dest := r.m.lookup(ClassQueue, queueOf(t, r.c, ns)).Queue
+				dest := r.m.Lookup(ClassQueue, queueOf(t, r.c, ns)).Queue
 				r.eventually("a new subscription has one of each topic", func() bool { return dest.depth() >= topics })
 				r.close(r.c, ns, 0)
 				r.close(r.c, nq, mqi.MQCO_NONE)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -59,7 +61,7 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 		return 0, 0, s.fail(rc)
 	}
 	s.user = c.who.User
-	if s.asks(mqi.MQSO_ALTERNATE_USER_AUTHORITY) && !blank(sd.AlternateUserID) {
+	if s.asks(mqi.MQSO_ALTERNATE_USER_AUTHORITY) && !objdef.Blank(sd.AlternateUserID) {
 		s.user = strings.TrimSpace(sd.AlternateUserID)
 	}
 	id, name := c.m.newSubID(), strings.TrimRight(sd.SubName, " \x00")
@@ -109,9 +111,9 @@ func (s *subscribing) create(ctx context.Context, o *Object, id string) (Handle,
 	u := &s.work
 	defer m.leftover(u)
 	if !n.mem {
-		u.tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.encode(0))
+		u.tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.Encode(0))
 		if n.q != nil {
-			u.tx.Set(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name), n.qd.encode(n.q.qid()))
+			u.tx.Set(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name), n.qd.Encode(uint32(n.q.qid())))
 		}
 	}
 	if rc, err := m.enterSub(u, n, s.asks(mqi.MQSO_NEW_PUBLICATIONS_ONLY)); rc != 0 {
@@ -141,17 +143,17 @@ func (s *subscribing) create(ctx context.Context, o *Object, id string) (Handle,
 // definition makes the definition of the new subscription.
 func (s *subscribing) definition(id string) (*Def, mqi.RC) {
 	sd := s.sd
-	d, err := newDef("SUB", strings.TrimRight(sd.SubName, " \x00"))
+	d, err := objdef.New("SUB", strings.TrimRight(sd.SubName, " \x00"))
 	if err != nil {
 		return nil, mqi.MQRC_UNEXPECTED_ERROR
 	}
 	set := func(kv ...string) {
 		for i := 0; i < len(kv); i += 2 {
-			d.set(kv[i], kv[i+1])
+			d.Set(kv[i], kv[i+1])
 		}
 	}
 	set("SUBID", id, "SUBTYPE", "API", "TOPICSTR", sd.ObjectString, "TOPICOBJ", sd.ObjectName, "WSCHEMA", s.scheme.String(),
-		"SUBLEVEL", strconv.Itoa(int(sd.SubLevel)), "SUBUSER", s.user, "DURABLE", yesNo(s.asks(mqi.MQSO_DURABLE)),
+		"SUBLEVEL", strconv.Itoa(int(sd.SubLevel)), "SUBUSER", s.user, "DURABLE", objdef.YesNo(s.asks(mqi.MQSO_DURABLE)),
 		"SELECTOR", sd.SelectionString, "DESTCLAS", "PROVIDED", "SUBSCOPE", "ALL")
 	if strings.TrimSpace(sd.SelectionString) != "" {
 		set("SELTYPE", "STANDARD")
@@ -164,34 +166,34 @@ func (s *subscribing) definition(id string) (*Def, mqi.RC) {
 	}
 	set("DESTCORL", id)
 	s.applyAlterable(d)
-	d.setSubExtra(subExtra{topic: s.full, group: s.asks(mqi.MQSO_GROUP_SUB), shared: sd.Shared, expires: expiresAt(s.m.opt.Clock.Now(), int64(sd.SubExpiry))})
-	d.stampCreated(s.m.opt.Clock.Now())
+	d.SetSubExtra(objdef.SubExtra{Topic: s.full, Group: s.asks(mqi.MQSO_GROUP_SUB), Shared: sd.Shared, Expires: expiresAt(s.m.opt.Clock.Now(), int64(sd.SubExpiry))})
+	d.StampCreated(s.m.opt.Clock.Now())
 	return d, 0
 }
 
 // applyAlterable writes the attributes that MQSO_ALTER may change too.
 func (s *subscribing) applyAlterable(d *Def) {
 	sd := s.sd
-	d.set("USERDATA", sd.SubUserData)
-	d.set("REQONLY", yesNo(s.asks(mqi.MQSO_PUBLICATIONS_ON_REQUEST)))
-	d.set("VARUSER", "FIXED") // also when neither option was given
+	d.Set("USERDATA", sd.SubUserData)
+	d.Set("REQONLY", objdef.YesNo(s.asks(mqi.MQSO_PUBLICATIONS_ON_REQUEST)))
+	d.Set("VARUSER", "FIXED") // also when neither option was given
 	if s.asks(mqi.MQSO_ANY_USERID) {
-		d.set("VARUSER", "ANY")
+		d.Set("VARUSER", "ANY")
 	}
-	d.set("EXPIRY", "UNLIMITED")
+	d.Set("EXPIRY", "UNLIMITED")
 	if sd.SubExpiry > 0 {
-		d.set("EXPIRY", strconv.Itoa(int(sd.SubExpiry)))
+		d.Set("EXPIRY", strconv.Itoa(int(sd.SubExpiry)))
 	}
 	switch sd.PubPriority {
 	case mqi.MQPRI_PRIORITY_AS_PUBLISHED:
-		d.set("PUBPRTY", "ASPUB")
+		d.Set("PUBPRTY", "ASPUB")
 	case mqi.MQPRI_PRIORITY_AS_Q_DEF:
-		d.set("PUBPRTY", "ASQDEF")
+		d.Set("PUBPRTY", "ASQDEF")
 	default:
-		d.set("PUBPRTY", strconv.Itoa(int(sd.PubPriority)))
+		d.Set("PUBPRTY", strconv.Itoa(int(sd.PubPriority)))
 	}
 	if s.asks(mqi.MQSO_SET_CORREL_ID) {
-		d.set("DESTCORL", hexID(sd.SubCorrelID))
+		d.Set("DESTCORL", HexID(sd.SubCorrelID))
 	}
 	account, applID := sd.PubAccountingToken, sd.PubApplIdentityData
 	if !s.asks(mqi.MQSO_SET_IDENTITY_CONTEXT) {
@@ -199,8 +201,8 @@ func (s *subscribing) applyAlterable(d *Def) {
 		s.c.identityContext(&md)
 		account, applID = md.AccountingToken, md.ApplIdentityData
 	}
-	d.set("PUBACCT", strings.ToUpper(hex.EncodeToString(account[:])))
-	d.set("PUBAPPID", cut(applID, mqi.MQ_APPL_IDENTITY_DATA_LENGTH))
+	d.Set("PUBACCT", strings.ToUpper(hex.EncodeToString(account[:])))
+	d.Set("PUBAPPID", cut(applID, mqi.MQ_APPL_IDENTITY_DATA_LENGTH))
 }
 
 // destination finds the queue that the application gave, or makes the managed one.
@@ -214,15 +216,15 @@ func (s *subscribing) destination(ctx context.Context, n *creation) mqi.RC {
 		if !n.mem && h.queue != nil && h.queue.cfg.Load().deftype == "TEMPDYN" {
 			return mqi.MQRC_INVALID_DESTINATION
 		}
-		n.d.set("DEST", h.res.qName)
-		n.d.set("DESTQMGR", h.res.qmName)
+		n.d.Set("DEST", h.res.qName)
+		n.d.Set("DESTQMGR", h.res.qmName)
 		return 0
 	}
 	modelOf, deftype, prefix := pubsub.MNDURMDL, "TEMPDYN", managedNondurable
 	if !n.mem {
 		modelOf, deftype, prefix = pubsub.MDURMDL, "PERMDYN", managedDurable
 	}
-	model := m.lookup(ClassQueue, m.topics.tree.Resolve(s.full, modelOf))
+	model := m.Lookup(ClassQueue, m.topics.tree.Resolve(s.full, modelOf))
 	switch {
 	case model == nil, model.Def().Kind != "QMODEL":
 		return mqi.MQRC_INVALID_DESTINATION
@@ -240,8 +242,8 @@ func (s *subscribing) destination(ctx context.Context, n *creation) mqi.RC {
 	n.q = objs[0]
 	n.q.making.Store(true)
 	m.swapDef(n.q, n.qd, m.newQID(), true)
-	n.d.set("DEST", name)
-	n.d.set("DESTQMGR", m.opt.Name)
+	n.d.Set("DEST", name)
+	n.d.Set("DESTQMGR", m.opt.Name)
 	return 0
 }
 
@@ -362,7 +364,7 @@ func (h *handle) pubsubNames(row map[string]string) {
 	case h.sub != nil:
 		d := h.sub.obj.Def()
 		row["OBJNAME"], row["OBJTYPE"] = d.Get("TOPICOBJ"), "TOPIC"
-		row["TOPICSTR"] = d.subExtra().topic
+		row["TOPICSTR"] = d.SubExtra().Topic
 		row["SUBNAME"], row["SUBID"] = d.Name, d.Get("SUBID")
 		row["DEST"], row["DESTQMGR"] = d.Get("DEST"), d.Get("DESTQMGR")
 		row["OPENOPTS"] = ""
@@ -372,8 +374,8 @@ func (h *handle) pubsubNames(row map[string]string) {
 // returned fills the descriptor with what the subscription is.
 func (s *subscribing) returned(d *Def) {
 	sd, cfg := s.sd, s.m.parseSubCfg(d)
-	e := d.subExtra()
-	sd.ResObjectString = e.topic
+	e := d.SubExtra()
+	sd.ResObjectString = e.Topic
 	sd.ObjectName, sd.ObjectString = d.Get("TOPICOBJ"), d.Get("TOPICSTR")
 	sd.SubName = d.Name
 	sd.SubUserData = cfg.userData
@@ -383,7 +385,7 @@ func (s *subscribing) returned(d *Def) {
 	sd.SelectionString = d.Get("SELECTOR")
 	sd.SubLevel = int32(d.Int("SUBLEVEL"))
 	sd.SubExpiry = mqi.MQEI_UNLIMITED
-	if e.expires != 0 {
-		sd.SubExpiry = expiryLeft(s.m.opt.Clock.Now(), e.expires)
+	if e.Expires != 0 {
+		sd.SubExpiry = msghead.ExpiryLeft(s.m.opt.Clock.Now(), e.Expires)
 	}
 }

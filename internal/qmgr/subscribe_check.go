@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
@@ -19,8 +20,8 @@ const subKnown = mqi.MQSO_ALTER | mqi.MQSO_CREATE | mqi.MQSO_RESUME | mqi.MQSO_D
 	mqi.MQSO_ALTERNATE_USER_AUTHORITY | mqi.MQSO_WILDCARD_CHAR | mqi.MQSO_WILDCARD_TOPIC | mqi.MQSO_SET_CORREL_ID |
 	mqi.MQSO_SCOPE_QMGR | mqi.MQSO_NO_READ_AHEAD | mqi.MQSO_READ_AHEAD
 
-// durableStore is the queue by which an operator stops the making of durable subscriptions.
-const durableStore = "SYSTEM.DURABLE.SUBSCRIBER.QUEUE"
+// DurableStore is the queue by which an operator stops the making of durable subscriptions.
+const DurableStore = "SYSTEM.DURABLE.SUBSCRIBER.QUEUE"
 
 // checkSubOptions checks MQSO_* for themselves.
 func checkSubOptions(o int32) mqi.RC {
@@ -58,7 +59,7 @@ func (s *subscribing) check() mqi.RC {
 		return s.c.quiescing()
 	case tooLong(sd.SubName, mqi.MQ_SUB_NAME_LENGTH), !named && (durable || !s.asks(mqi.MQSO_CREATE)):
 		return mqi.MQRC_SUB_NAME_ERROR
-	case strings.TrimRight(sd.SubName, " ") == templateSub:
+	case strings.TrimRight(sd.SubName, " ") == TemplateSub:
 		return mqi.MQRC_INVALID_SUBSCRIPTION
 	case tooLong(sd.SubUserData, mqi.MQ_USER_DATA_LENGTH):
 		return mqi.MQRC_SUB_USER_DATA_ERROR
@@ -80,7 +81,7 @@ func (s *subscribing) check() mqi.RC {
 	if s.asks(mqi.MQSO_MANAGED) {
 		n++
 	}
-	if n > numAttr(m.qmgrDef(), "MAXHANDS", 256) {
+	if n > objdef.NumAttr(m.QmgrDef(), "MAXHANDS", 256) {
 		return mqi.MQRC_HANDLE_NOT_AVAILABLE
 	}
 	return s.checkTopic()
@@ -89,7 +90,7 @@ func (s *subscribing) check() mqi.RC {
 // checkTopic finds the full topic string. To resume a subscription none need be given.
 func (s *subscribing) checkTopic() mqi.RC {
 	sd := s.sd
-	if !s.asks(mqi.MQSO_CREATE) && (!s.describes() || blank(sd.ObjectName) && sd.ObjectString == "") {
+	if !s.asks(mqi.MQSO_CREATE) && (!s.describes() || objdef.Blank(sd.ObjectName) && sd.ObjectString == "") {
 		return 0
 	}
 	var err error
@@ -150,14 +151,14 @@ func (m *Manager) newSubStopped(full string, durable bool) *subStop {
 		return by(mqi.MQRC_DURABILITY_NOT_ALLOWED, pubsub.DURSUB, "DURSUB(NO)")
 	}
 	if why := m.noDurableRoom(); why != "" {
-		return &subStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + durableStore, why}
+		return &subStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + DurableStore, why}
 	}
 	return nil
 }
 
 // noDurableRoom tells why no durable subscription may be made, "" when one may.
 func (m *Manager) noDurableRoom() string {
-	o := m.lookup(ClassQueue, durableStore)
+	o := m.Lookup(ClassQueue, DurableStore)
 	if o == nil || o.Queue == nil {
 		return "missing: DEFINE it"
 	}

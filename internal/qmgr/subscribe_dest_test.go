@@ -92,7 +92,7 @@ func TestSubscribeRetainedInhibited(t *testing.T) {
 // waiting starts a get that waits without end, and returns when it waits.
 func (r *psRig) waiting(c *Conn, h Handle, queue string) chan error {
 	r.t.Helper()
-	q := r.m.lookup(ClassQueue, queue).Queue
+	q := r.m.Lookup(ClassQueue, queue).Queue
 	q.mu.Lock()
 	n := q.wait.n
 	q.mu.Unlock()

@@ -21,7 +21,7 @@ func inTime(t *testing.T, what string, f func()) {
 }
 
 // curDepth is CURDEPTH of a local queue.
-func (r *psRig) curDepth(name string) int { return r.m.lookup(ClassQueue, name).Queue.depth() }
+func (r *psRig) curDepth(name string) int { return r.m.Lookup(ClassQueue, name).Queue.depth() }
 
 // The retained publications sent to a new managed subscription may raise an event or a trigger of its queue, which change
 // the queue that MQSUB and DEFINE SUB hold.
@@ -45,7 +45,7 @@ func TestSubscribeManagedQueueEvents(t *testing.T) {
 	inTime(t, "DEFINE SUB", func() { r.ok("DEFINE SUB(S) TOPICSTR('D/#') DESTCLAS(MANAGED)") })
 	durable := r.field("DISPLAY SUB(S) DEST", "DEST")
 	for _, n := range []string{name, durable} {
-		o := r.m.lookup(ClassQueue, n)
+		o := r.m.Lookup(ClassQueue, n)
 		r.eventually(n+" changed by event and trigger", func() bool {
 			d := o.Def()
 			return d.Get("QDPHIEV") == "DISABLED" && d.Get("TRIGGER") == "NO"
@@ -77,7 +77,7 @@ func TestSubscribeManagedQueueFull(t *testing.T) {
 		_, _, err := r.c.Subscribe(bg, subSD("r/#", mqi.MQSO_CREATE|mqi.MQSO_MANAGED), 0)
 		wantRC(t, err, mqi.MQRC_RETAINED_NOT_DELIVERED)
 	})
-	if l := r.m.list(managedNondurable+"*", ClassQueue); len(l) != 0 {
+	if l := r.m.List(managedNondurable+"*", ClassQueue); len(l) != 0 {
 		t.Errorf("%s stayed", l[0].Name)
 	}
 	inTime(t, "the end of the connection", r.c.Break)

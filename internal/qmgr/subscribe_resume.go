@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -21,7 +22,7 @@ func (s *subscribing) resume(o *Object) (Handle, Handle, error) {
 	if s.asks(mqi.MQSO_ALTER) {
 		want = auth.Subscribe
 	}
-	if err := s.maySubscribe(d.subExtra().topic, subScheme(d), want); err != nil {
+	if err := s.maySubscribe(d.SubExtra().Topic, subScheme(d), want); err != nil {
 		return 0, 0, err
 	}
 	if rc := s.checkResume(d); rc != 0 {
@@ -45,7 +46,7 @@ func (s *subscribing) resume(o *Object) (Handle, Handle, error) {
 		d, err = s.alter(o, d)
 	case d.Get("SUBUSER") != s.user && d.Get("VARUSER") != "FIXED":
 		// The publications are now the new user's.
-		d, err = s.changed(o, d, func(d *Def) { d.set("SUBUSER", s.user) })
+		d, err = s.changed(o, d, func(d *Def) { d.Set("SUBUSER", s.user) })
 	}
 	if err != nil {
 		s.letQueueGo(h)
@@ -68,7 +69,7 @@ func (s *subscribing) describes() bool { return s.asks(mqi.MQSO_ALTER) || s.sd.S
 
 // checkResume compares what the call says with what cannot be altered.
 func (s *subscribing) checkResume(d *Def) mqi.RC {
-	e := d.subExtra()
+	e := d.SubExtra()
 	managed := d.Get("DESTCLAS") == "MANAGED"
 	switch {
 	case d.Get("VARUSER") == "FIXED" && d.Get("SUBUSER") != s.user:
@@ -77,7 +78,7 @@ func (s *subscribing) checkResume(d *Def) mqi.RC {
 		return s.checkGiven(d, managed)
 	case s.asks(mqi.MQSO_DURABLE) != (d.Get("DURABLE") != "NO"):
 		return mqi.MQRC_DURABILITY_NOT_ALTERABLE
-	case s.full != "" && s.full != e.topic:
+	case s.full != "" && s.full != e.Topic:
 		return mqi.MQRC_TOPIC_NOT_ALTERABLE
 	case s.full != "" && s.filter.Wild() && s.scheme != subScheme(d):
 		return mqi.MQRC_TOPIC_NOT_ALTERABLE
@@ -102,13 +103,13 @@ func (s *subscribing) checkGiven(d *Def, managed bool) mqi.RC {
 	return rc
 }
 
-func (s *subscribing) checkAlter(d *Def, e subExtra, managed bool) mqi.RC {
+func (s *subscribing) checkAlter(d *Def, e objdef.SubExtra, managed bool) mqi.RC {
 	sd := s.sd
 	switch {
 	case int64(sd.SubLevel) != d.Int("SUBLEVEL"):
 		return mqi.MQRC_SUBLEVEL_NOT_ALTERABLE
-	case s.asks(mqi.MQSO_GROUP_SUB) != e.group,
-		e.group && hexID(sd.SubCorrelID) != d.Get("DESTCORL"):
+	case s.asks(mqi.MQSO_GROUP_SUB) != e.Group,
+		e.Group && HexID(sd.SubCorrelID) != d.Get("DESTCORL"):
 		return mqi.MQRC_GROUPING_NOT_ALTERABLE
 	case sd.SelectionString != d.Get("SELECTOR"):
 		return mqi.MQRC_SELECTOR_NOT_ALTERABLE
@@ -121,7 +122,7 @@ func (s *subscribing) checkAlter(d *Def, e subExtra, managed bool) mqi.RC {
 	if rc == 0 && d.Get("DURABLE") != "NO" && h.queue != nil && h.queue.cfg.Load().deftype == "TEMPDYN" {
 		rc = mqi.MQRC_INVALID_DESTINATION
 	}
-	if rc == 0 && e.group && (h.res.qName != d.Get("DEST") || h.res.qmName != d.Get("DESTQMGR")) {
+	if rc == 0 && e.Group && (h.res.qName != d.Get("DEST") || h.res.qmName != d.Get("DESTQMGR")) {
 		rc = mqi.MQRC_GROUPING_NOT_ALTERABLE
 	}
 	return rc
@@ -131,28 +132,28 @@ func (s *subscribing) checkAlter(d *Def, e subExtra, managed bool) mqi.RC {
 func (s *subscribing) alter(o *Object, old *Def) (*Def, error) {
 	return s.changed(o, old, func(d *Def) {
 		s.applyAlterable(d)
-		d.set("SUBUSER", s.user)
+		d.Set("SUBUSER", s.user)
 		if d.Get("DESTCLAS") != "MANAGED" && s.hobj != 0 {
 			if h, rc := s.givenQueue(); rc == 0 {
-				d.set("DEST", h.res.qName)
-				d.set("DESTQMGR", h.res.qmName)
+				d.Set("DEST", h.res.qName)
+				d.Set("DESTQMGR", h.res.qmName)
 			}
 		}
-		e := d.subExtra()
-		e.expires = expiresAt(s.m.opt.Clock.Now(), int64(s.sd.SubExpiry))
-		d.setSubExtra(e)
+		e := d.SubExtra()
+		e.Expires = expiresAt(s.m.opt.Clock.Now(), int64(s.sd.SubExpiry))
+		d.SetSubExtra(e)
 	})
 }
 
 // changed stores a changed definition and puts it in force.
 func (s *subscribing) changed(o *Object, old *Def, change func(*Def)) (*Def, error) {
 	m := s.m
-	d := old.clone()
+	d := old.Clone()
 	change(d)
-	d.stampAltered(m.opt.Clock.Now())
+	d.StampAltered(m.opt.Clock.Now())
 	if d.Get("DURABLE") != "NO" {
 		var tx store.Tx
-		tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.encode(0))
+		tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.Encode(0))
 		if _, err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
 			return nil, storeReason("MQSUB", d.Name, err)
 		}
@@ -168,7 +169,7 @@ func (s *subscribing) resumedQueue(d *Def) (*handle, error) {
 	if d.Get("DESTCLAS") != "MANAGED" && s.hobj != 0 {
 		return nil, nil
 	}
-	o := s.m.lookup(ClassQueue, d.Get("DEST"))
+	o := s.m.Lookup(ClassQueue, d.Get("DEST"))
 	here := d.Get("DESTQMGR") == "" || d.Get("DESTQMGR") == s.m.opt.Name
 	switch {
 	case !here || o != nil && o.Queue == nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -47,11 +48,11 @@ func TestEndIsTheDefinitions(t *testing.T) {
 	wantRC(t, err, 0)
 	o := h.sub.obj
 	r.m.endSub(bg, o)
-	if r.m.lookup(ClassSub, "S") != o || o.sub.Load() == nil {
+	if r.m.Lookup(ClassSub, "S") != o || o.sub.Load() == nil {
 		t.Fatal("a subscription with ten seconds to live was ended")
 	}
 	r.pass(10 * time.Second)
-	r.eventually("it ends at its time", func() bool { return r.m.lookup(ClassSub, "S") == nil && o.sub.Load() == nil })
+	r.eventually("it ends at its time", func() bool { return r.m.Lookup(ClassSub, "S") == nil && o.sub.Load() == nil })
 }
 
 // ALTER SUB of something else leaves the end where it was; with EXPIRY it begins anew.
@@ -64,10 +65,10 @@ func TestAlterKeepsTheEnd(t *testing.T) {
 		r.ok("ALTER SUB(S) " + what)
 		r.pass(5 * time.Second)
 		if !lives {
-			r.eventually("it ends ten seconds after its definition", func() bool { return r.m.lookup(ClassSub, "S") == nil })
+			r.eventually("it ends ten seconds after its definition", func() bool { return r.m.Lookup(ClassSub, "S") == nil })
 			continue
 		}
-		if r.m.lookup(ClassSub, "S") == nil {
+		if r.m.Lookup(ClassSub, "S") == nil {
 			t.Fatalf("ALTER SUB %s: it ended all the same", what)
 		}
 		r.ok("DELETE SUB(S)")
@@ -86,7 +87,7 @@ func TestDestCorrelationOfDefineSub(t *testing.T) {
 		}
 		r.pub("T", "x", 0, func(md *mqi.MD) { md.CorrelID[23] = 9 })
 		_, md, err := tryGet(r.c, openFor(t, r.c, "Q", mqi.MQOO_INPUT_SHARED), 0)
-		if got := hexID(md.CorrelID); err != nil || got != want {
+		if got := HexID(md.CorrelID); err != nil || got != want {
 			t.Errorf("DEFINE SUB%s: CorrelId %s, %v, want %s", given, got, err, want)
 		}
 		r.ok("DELETE SUB(S)")
@@ -222,7 +223,7 @@ func TestManagedQueueOfNobody(t *testing.T) {
 	for range 2 {
 		r.restart(store.Immediate)
 		for name, there := range map[string]bool{"GONE": false, "STAYS": true} {
-			if (r.m.lookup(ClassQueue, dest[name]) != nil) != there {
+			if (r.m.Lookup(ClassQueue, dest[name]) != nil) != there {
 				t.Errorf("%s: the queue is there: %t", name, !there)
 			}
 		}
@@ -232,12 +233,12 @@ func TestManagedQueueOfNobody(t *testing.T) {
 // A subscription whose stored selector cannot be read, which only damage does, gets nothing rather than everything.
 func TestUnreadableSelectorSelectsNothing(t *testing.T) {
 	r := newPSRig(t)
-	d, err := newDef("SUB", "S")
+	d, err := objdef.New("SUB", "S")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for text, nothing := range map[string]bool{"": false, "a = 1": false, "a = ": true} {
-		d.set("SELECTOR", text)
+		d.Set("SELECTOR", text)
 		if c := r.m.parseSubCfg(d); c.reqOnly != nothing {
 			t.Errorf("SELECTOR(%q): gets nothing: %t", text, c.reqOnly)
 		}
@@ -252,11 +253,11 @@ func TestNameAndSubID(t *testing.T) {
 	r.ok("DEFINE SUB(B) TOPICSTR('T') DEST(Q)")
 	id := r.field("DISPLAY SUB(B) SUBID", "SUBID")
 	r.refuse("AMQ8147E", "DELETE SUB(A) SUBID("+id+")")
-	if r.m.lookup(ClassSub, "A") == nil || r.m.lookup(ClassSub, "B") == nil {
+	if r.m.Lookup(ClassSub, "A") == nil || r.m.Lookup(ClassSub, "B") == nil {
 		t.Fatal("one of them was deleted")
 	}
 	r.ok("DELETE SUB(B) SUBID(" + id + ")")
-	if r.m.lookup(ClassSub, "A") == nil || r.m.lookup(ClassSub, "B") != nil {
+	if r.m.Lookup(ClassSub, "A") == nil || r.m.Lookup(ClassSub, "B") != nil {
 		t.Error("not the one that has both was deleted")
 	}
 }

@@ -57,7 +57,7 @@ func (h *subHolders) count() int {
 // checkShared says whether a subscription that is there may be opened by one more. join: nothing of it changes, since
 // others have it.
 func (s *subscribing) checkShared(d *Def, ps *pubsub.Sub) (join bool, rc mqi.RC) {
-	shared, held := d.subExtra().shared, ps.Conn() != ""
+	shared, held := d.SubExtra().Shared, ps.Conn() != ""
 	switch {
 	case held && !(shared && s.sd.Shared):
 		return false, mqi.MQRC_SUBSCRIPTION_IN_USE

@@ -91,7 +91,7 @@ func TestGroupNotAlterable(t *testing.T) {
 		wantRC(t, err, 0)
 		wantRC(t, r.c.Close(bg, s, 0), 0)
 	}
-	for _, cmd := range []string{"ALTER SUB(B) DEST(E)", "ALTER SUB(B) DESTCORL('" + hexID([24]byte{8}) + "')"} {
+	for _, cmd := range []string{"ALTER SUB(B) DEST(E)", "ALTER SUB(B) DESTCORL('" + HexID([24]byte{8}) + "')"} {
 		rep := r.cmd(cmd)
 		if !rep.Failed() || rep.RC != mqi.MQRC_GROUPING_NOT_ALTERABLE {
 			t.Errorf("%s: %s", cmd, replyText(rep))

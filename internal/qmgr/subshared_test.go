@@ -80,7 +80,7 @@ func TestSharedNondurable(t *testing.T) {
 	}
 	c.c.Break()
 	r.eventually("the end with the last member", func() bool {
-		return r.m.topics.tree.SubCount() == 0 && len(r.m.list(managedNondurable+"*", ClassQueue)) == 0
+		return r.m.topics.tree.SubCount() == 0 && len(r.m.List(managedNondurable+"*", ClassQueue)) == 0
 	})
 }
 
@@ -172,8 +172,8 @@ func TestDepthOfTheStores(t *testing.T) {
 		}
 		r.close(r.c, h, 0)
 	}
-	want(retainedQueue, "0")
-	want(durableStore, "1") // SYSTEM.DEFAULT.SUB
+	want(RetainedQueue, "0")
+	want(DurableStore, "1") // SYSTEM.DEFAULT.SUB
 	persistent := func(md *mqi.MD) { md.Persistence = mqi.MQPER_PERSISTENT }
 	r.pub("a", "1", mqi.MQPMO_RETAIN, persistent)
 	r.pub("a", "2", mqi.MQPMO_RETAIN, persistent)
@@ -182,17 +182,17 @@ func TestDepthOfTheStores(t *testing.T) {
 	r.ok("DEFINE SUB(S1) TOPICSTR('a') DEST(Q)")
 	r.ok("DEFINE SUB(S2) TOPICSTR('#') DEST(Q)")
 	r.managed(r.c, "a", 0)
-	want(retainedQueue, "2")
-	want(durableStore, "3")
+	want(RetainedQueue, "2")
+	want(DurableStore, "3")
 	r.restart(store.Immediate)
-	want(retainedQueue, "1")
-	want(durableStore, "3")
+	want(RetainedQueue, "1")
+	want(DurableStore, "3")
 	r.ok("DELETE SUB(S1)")
 	r.ok("CLEAR TOPICSTR('#') CLRTYPE(RETAINED)")
-	want(retainedQueue, "0")
-	want(durableStore, "2")
+	want(RetainedQueue, "0")
+	want(DurableStore, "2")
 
-	r.ok("ALTER QLOCAL(" + durableStore + ") MAXDEPTH(3)")
+	r.ok("ALTER QLOCAL(" + DurableStore + ") MAXDEPTH(3)")
 	sub := func(n string) error {
 		_, _, err := r.c.Subscribe(bg, subSD("x", create|managed|durable, named(n)), 0)
 		return err
@@ -205,7 +205,7 @@ func TestDepthOfTheStores(t *testing.T) {
 func TestJoinWhileTheLastLeaves(t *testing.T) {
 	r := newPSRig(t)
 	a := r.member("a", "T", "S", 0)
-	o := r.m.lookup(ClassSub, "S")
+	o := r.m.Lookup(ClassSub, "S")
 	p := newPending(r.m)
 	if _, err := r.m.latch(bg, p, key{ClassSub, "S"}); err != nil {
 		t.Fatal(err)
@@ -217,7 +217,7 @@ func TestJoinWhileTheLastLeaves(t *testing.T) {
 	ps.Owner.(*subState).held.add(ps, "joined", r.clk.Now()) // as MQSUB does under the latch
 	p.finish(nil)
 	inTime(t, "MQCLOSE", func() { wantRC(t, <-left, 0) })
-	if r.m.lookup(ClassSub, "S") != o || o.sub.Load() != ps {
+	if r.m.Lookup(ClassSub, "S") != o || o.sub.Load() != ps {
 		t.Error("the subscription has ended under the one who joined")
 	}
 }

@@ -25,7 +25,7 @@ type ServerConn struct {
 // ServerConn finds a server-connection channel. chlType is that of the channel named, blank when there is none; only for
 // SVRCONN are the values filled in.
 func (m *Manager) ServerConn(name string) (sc ServerConn, chlType string) {
-	o := m.lookup(ClassChannel, name)
+	o := m.Lookup(ClassChannel, name)
 	if o == nil {
 		return ServerConn{}, ""
 	}
@@ -42,9 +42,9 @@ func (m *Manager) ServerConn(name string) (sc ServerConn, chlType string) {
 
 // KeyRepository is where keys and certificates are: SSLKEYR and CERTLABL.
 func (m *Manager) KeyRepository() (place, label string) {
-	d := m.qmgrDef()
+	d := m.QmgrDef()
 	return strings.TrimSpace(d.Get("SSLKEYR")), strings.TrimSpace(d.Get("CERTLABL"))
 }
 
 // ID is the queue manager's identifier, QMID.
-func (m *Manager) ID() string { return m.qmgrDef().Get("QMID") }
+func (m *Manager) ID() string { return m.QmgrDef().Get("QMID") }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // ErrExists: the store holds a queue manager already.
@@ -23,7 +24,7 @@ func Create(o Options) error {
 	if err := m.loadObjects(); err != nil {
 		return err
 	}
-	if m.lookup(ClassQmgr, qmgrName) != nil {
+	if m.Lookup(ClassQmgr, objdef.QmgrName) != nil {
 		return fmt.Errorf("%s: %w", o.Name, ErrExists)
 	}
 	c := creator{m: m, u: &unit{}}
@@ -68,18 +69,18 @@ func (c *creator) all() error {
 // qmgr makes the queue manager's own definition.
 func (c *creator) qmgr() error {
 	m := c.m
-	d, err := newDef("QMGR", m.opt.Name)
+	d, err := objdef.New("QMGR", m.opt.Name)
 	if err != nil {
 		return err
 	}
 	now := m.opt.Clock.Now()
-	d.stampCreated(now)
-	d.set("QMNAME", m.opt.Name)
-	d.set("QMID", m.opt.Name+"_"+mqDate(now)+"_"+mqTime(now))
+	d.StampCreated(now)
+	d.Set("QMNAME", m.opt.Name)
+	d.Set("QMID", m.opt.Name+"_"+objdef.MQDate(now)+"_"+objdef.MQTime(now))
 	for _, k := range []string{"CERTLABL", "SSLKEYR"} {
-		d.set(k, newQmgrValue(m, k))
+		d.Set(k, newQmgrValue(m, k))
 	}
-	m.putObject(c.u, &Object{Class: ClassQmgr, Name: qmgrName}, d)
+	m.putObject(c.u, &Object{Class: ClassQmgr, Name: objdef.QmgrName}, d)
 	return nil
 }
 
@@ -101,7 +102,7 @@ const keyReposAtHome = "+MQ_Q_MGR_DATA_PATH+/ssl/key"
 // atHome puts the data directory of this run into a definition that was read.
 func (m *Manager) atHome(d *Def) {
 	if d.Kind == "QMGR" && d.Get("SSLKEYR") == keyReposAtHome {
-		d.set("SSLKEYR", newQmgrValue(m, "SSLKEYR"))
+		d.Set("SSLKEYR", newQmgrValue(m, "SSLKEYR"))
 	}
 }
 
@@ -110,94 +111,53 @@ func (m *Manager) portable(d *Def) *Def {
 	if d.Kind != "QMGR" || m.opt.Dir == "" || d.Get("SSLKEYR") != newQmgrValue(m, "SSLKEYR") {
 		return d
 	}
-	c := d.clone()
-	c.set("SSLKEYR", keyReposAtHome)
+	c := d.Clone()
+	c.Set("SSLKEYR", keyReposAtHome)
 	return c
 }
 
-// systemDef is a SYSTEM object as a new queue manager has it.
-func systemDef(s attr.SystemObject) (*Def, error) {
-	d, err := newDef(s.Kind, s.Name)
-	if err != nil {
-		return nil, err
-	}
-	for _, kv := range s.Attrs {
-		if _, ok := d.Schema.Index(kv.Key); !ok {
-			return nil, fmt.Errorf("%s: no attribute %s", s.Name, kv.Key)
-		}
-		d.set(kv.Key, kv.Val)
-	}
-	d.set("DESCR", s.Descr)
-	d.fix()
-	return d, nil
-}
-
 func (c *creator) object(s attr.SystemObject) error {
-	d, err := systemDef(s)
+	d, err := objdef.SystemDef(s)
 	if err != nil {
 		return err
 	}
-	d.stampCreated(c.m.opt.Clock.Now())
+	d.StampCreated(c.m.opt.Clock.Now())
 	if s.Kind == "SUB" {
-		d.set("SUBID", c.m.newSubID())
+		d.Set("SUBID", c.m.newSubID())
 	}
-	c.m.putObject(c.u, &Object{Class: classOf(s.Kind), Name: s.Name}, d)
+	c.m.putObject(c.u, &Object{Class: objdef.ClassOf(s.Kind), Name: s.Name}, d)
 	c.made = append(c.made, s)
 	return nil
 }
 
-// systemChlauth is a default channel authentication record.
-func systemChlauth(s attr.SystemObject) (*Def, error) {
-	vals := map[string]string{}
-	for _, kv := range s.Attrs {
-		vals[kv.Key] = kv.Val
-	}
-	var keys []string
-	for _, k := range chlauthTypes[vals["TYPE"]].keys {
-		keys = append(keys, vals[k])
-	}
-	d, err := newDef("CHLAUTH", chlauthKey(s.Name, vals["TYPE"], keys...))
-	if err != nil {
-		return nil, err
-	}
-	for k, v := range vals {
-		d.set(k, v)
-	}
-	d.set("DESCR", s.Descr)
-	return d, nil
-}
-
 func (c *creator) chlauth(s attr.SystemObject) error {
-	d, err := systemChlauth(s)
+	d, err := objdef.SystemChlauth(s)
 	if err != nil {
 		return err
 	}
-	d.stampAltered(c.m.opt.Clock.Now())
+	d.StampAltered(c.m.opt.Clock.Now())
 	c.m.putObject(c.u, &Object{Class: ClassChlauth, Name: d.Name}, d)
 	return nil
 }
 
-// ownerGroup is the group that owns the product in the vendor's installations; scripts and tools name it.
-const ownerGroup = "mqm"
-
 // authrecs gives the owning groups every authority over the objects, and the right to make more.
 func (c *creator) authrecs() error {
-	groups := []string{ownerGroup}
-	if g := c.m.opt.Group; g != "" && g != ownerGroup {
+	groups := []string{objdef.OwnerGroup}
+	if g := c.m.opt.Group; g != "" && g != objdef.OwnerGroup {
 		groups = append(groups, g)
 	}
 	for _, g := range groups {
-		if err := c.authrec("QMGR", selfProfile, g, authsOf["QMGR"]); err != nil {
+		if err := c.authrec("QMGR", objdef.SelfProfile, g, objdef.AuthsOf["QMGR"]); err != nil {
 			return err
 		}
-		for t := range authsOf {
-			if err := c.authrec(t, classProfile, g, []string{crtAuth}); err != nil {
+		for t := range objdef.AuthsOf {
+			if err := c.authrec(t, objdef.ClassProfile, g, []string{objdef.CrtAuth}); err != nil {
 				return err
 			}
 		}
 		for _, s := range c.made {
-			if t := authTypeOf(classOf(s.Kind)); t != "" {
-				if err := c.authrec(t, s.Name, g, authsOf[t]); err != nil {
+			if t := objdef.AuthTypeOf(objdef.ClassOf(s.Kind)); t != "" {
+				if err := c.authrec(t, s.Name, g, objdef.AuthsOf[t]); err != nil {
 					return err
 				}
 			}
@@ -210,7 +170,7 @@ func (c *creator) authrec(objType, profile, group string, auths []string) error 
 	if objType == "RQMNAME" {
 		return nil // remote queue managers are not made
 	}
-	d, err := authrecDef(objType, profile, "GROUP", group)
+	d, err := objdef.AuthrecDef(objType, profile, "GROUP", group)
 	if err != nil {
 		return err
 	}
@@ -218,7 +178,7 @@ func (c *creator) authrec(objType, profile, group string, auths []string) error 
 	for _, a := range auths {
 		set[a] = true
 	}
-	d.set("AUTHLIST", authList(set))
+	d.Set("AUTHLIST", AuthList(set))
 	c.m.putObject(c.u, &Object{Class: ClassAuthrec, Name: d.Name}, d)
 	return nil
 }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -30,15 +32,15 @@ func (f *topicFeed) init(m *Manager) {
 
 // loadTopics puts the topic objects and subscriptions of the registry into the tree.
 func (m *Manager) loadTopics() {
-	m.setTreeLife(m.qmgrDef())
-	for _, o := range m.list("*", ClassTopic) {
+	m.setTreeLife(m.QmgrDef())
+	for _, o := range m.List("*", ClassTopic) {
 		d := o.Def()
 		if s := d.Get("TOPICSTR"); s != "" {
 			m.topicStrs[s] = o
 		}
 		m.topicChanged(d)
 	}
-	for _, o := range m.list("*", ClassSub) {
+	for _, o := range m.List("*", ClassSub) {
 		m.subChanged(o, o.Def())
 		// An id is never given twice, whatever the machine's clock does between two runs.
 		if n, ok := subSerial(o.Def()); ok && n > m.topics.serial.Load() {
@@ -71,7 +73,7 @@ func topicAttrs(d *Def) pubsub.Attrs {
 	for i := range pubsub.NumAttrs {
 		a[i] = d.Get(i.String())
 	}
-	if v := capExpiryOf(d); numOf(v, 0) > 0 {
+	if v := objdef.CapExpiryOf(d); objdef.NumOf(v, 0) > 0 {
 		a[pubsub.CAPEXPRY] = v
 	}
 	return a
@@ -81,22 +83,22 @@ func topicAttrs(d *Def) pubsub.Attrs {
 func ruleTopic(_ *exec, d, old *Def, _ *Object) *attr.Reply {
 	s := d.Get("TOPICSTR")
 	if s == "" && !rootTopics[d.Name] {
-		return conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR is needed")
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR is needed")
 	}
 	if err := pubsub.CheckLen(s); err != nil {
-		return conflict(mqi.MQRC_TOPIC_STRING_ERROR, d.Name, err.Error())
+		return command.Conflict(mqi.MQRC_TOPIC_STRING_ERROR, d.Name, err.Error())
 	}
 	if old == nil {
 		return nil
 	}
 	if s != old.Get("TOPICSTR") {
-		return failed(mqi.MQRC_TOPIC_NOT_ALTERABLE, msgFixed, "TOPICSTR of topic "+d.Name)
+		return command.Failed(mqi.MQRC_TOPIC_NOT_ALTERABLE, command.MsgFixed, "TOPICSTR of topic "+d.Name)
 	}
 	if s == pubsub.AdminTopic && d.Get("WILDCARD") != old.Get("WILDCARD") {
-		return failed(mqi.MQRCCF_PARM_VALUE_ERROR, msgFixed, "WILDCARD of topic "+d.Name)
+		return command.Failed(mqi.MQRCCF_PARM_VALUE_ERROR, command.MsgFixed, "WILDCARD of topic "+d.Name)
 	}
-	if d.Get("CLROUTE") != old.Get("CLROUTE") && !blank(old.Get("CLUSTER")) && !blank(d.Get("CLUSTER")) {
-		return conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "CLROUTE cannot be changed while CLUSTER is set: set CLUSTER(' ') first")
+	if d.Get("CLROUTE") != old.Get("CLROUTE") && !objdef.Blank(old.Get("CLUSTER")) && !objdef.Blank(d.Get("CLUSTER")) {
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "CLROUTE cannot be changed while CLUSTER is set: set CLUSTER(' ') first")
 	}
 	return nil
 }
@@ -113,9 +115,9 @@ func (x *exec) storeTopic(u *unit, o *Object, old, d *Def) *attr.Reply {
 		other, err := m.takeTopicStr(x.ctx, s, o)
 		switch {
 		case err != nil:
-			return interrupted(err)
+			return command.Interrupted(err)
 		case other != nil:
-			return failed(mqi.MQRCCF_TOPICSTR_ALREADY_EXISTS, msgTopicStrTaken, s, other.Name)
+			return command.Failed(mqi.MQRCCF_TOPICSTR_ALREADY_EXISTS, command.MsgTopicStrTaken, s, other.Name)
 		}
 		u.onUndo(func() { m.freeTopicStr(s, o) })
 	}
@@ -169,7 +171,7 @@ func (m *Manager) topicGone(o *Object, d *Def) {
 func (x *exec) clearTopicStr() *attr.Reply {
 	f, err := pubsub.ParseFilter(x.c.Name, pubsub.SchemeTopic)
 	if err != nil {
-		return topicRefused(err, x.c.Name)
+		return TopicRefused(err, x.c.Name)
 	}
 	if err := x.m.clearRetained(f); err != nil {
 		return x.m.storeFailed(err)
@@ -177,10 +179,10 @@ func (x *exec) clearTopicStr() *attr.Reply {
 	return x.success(x.c.Name)
 }
 
-func topicRefused(err error, name string) *attr.Reply {
+func TopicRefused(err error, name string) *attr.Reply {
 	var e *pubsub.Error
 	if errors.As(err, &e) {
-		return conflict(mqi.RC(e.RC), name, e.Why)
+		return command.Conflict(mqi.RC(e.RC), name, e.Why)
 	}
-	return failed(mqi.MQRC_TOPIC_STRING_ERROR, msgUnexpected, err.Error())
+	return command.Failed(mqi.MQRC_TOPIC_STRING_ERROR, command.MsgUnexpected, err.Error())
 }

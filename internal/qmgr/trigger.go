@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Triggering: when a message on a local queue makes the queue manager put a trigger message on the initiation queue.
@@ -84,7 +85,7 @@ func (m *Manager) changeOwn(q *Queue, wait bool, values ...setting) {
 func (m *Manager) triggerMessage(q *Queue, w *watchCfg) (mqi.TM, bool) {
 	tm := mqi.TM{QName: q.obj.Name, ProcessName: w.process, TriggerData: w.data}
 	cfg := q.cfg.Load()
-	switch p := m.lookup(ClassProcess, w.process); {
+	switch p := m.Lookup(ClassProcess, w.process); {
 	case p != nil:
 		d := p.Def()
 		tm.ApplType, tm.ApplID = applTypeNumber(d), d.Get("APPLICID")
@@ -93,7 +94,7 @@ func (m *Manager) triggerMessage(q *Queue, w *watchCfg) (mqi.TM, bool) {
 	default:
 		return tm, false
 	}
-	o := m.lookup(ClassQueue, w.initq)
+	o := m.Lookup(ClassQueue, w.initq)
 	if o == nil || o.Queue == nil || o.Queue == q {
 		return tm, false
 	}
@@ -262,7 +263,7 @@ func (m *Manager) afterPut(u *uow, q *Queue, n *newMsg) {
 
 // intervalOver reports whether TRIGINT is over since the last trigger message.
 func (m *Manager) intervalOver(now time.Time, last int64) bool {
-	ms := numAttr(m.qmgrDef(), "TRIGINT", 999999999)
+	ms := objdef.NumAttr(m.QmgrDef(), "TRIGINT", 999999999)
 	return clock.Ticks(now)-last >= int64(ms)*int64(time.Millisecond)
 }
 

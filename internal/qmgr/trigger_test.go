@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -106,7 +107,7 @@ func TestTriggerTypes(t *testing.T) {
 			r.put(r.app, r.a, "x", 0)
 		}
 		r.want(tc.want, tc.typ)
-		if on := r.m.lookup(ClassQueue, "A").Def().Yes("TRIGGER"); on == (tc.typ == "DEPTH" && tc.want == 1) {
+		if on := r.m.Lookup(ClassQueue, "A").Def().Yes("TRIGGER"); on == (tc.typ == "DEPTH" && tc.want == 1) {
 			t.Errorf("%s %d puts: TRIGGER %v", tc.typ, tc.puts, on)
 		}
 	}
@@ -193,7 +194,7 @@ func TestTriggerUnitOfWork(t *testing.T) {
 // MAXUMSGS counts trigger messages.
 func TestTriggerCountsInUnit(t *testing.T) {
 	r := newTrigRig(t, "TRIGTYPE", "EVERY")
-	r.alter(ClassQmgr, qmgrName, "MAXUMSGS", "3")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXUMSGS", "3")
 	r.put(r.app, r.a, "1", mqi.MQPMO_SYNCPOINT)
 	r.put(r.app, r.a, "2", mqi.MQPMO_SYNCPOINT)
 	_, err := tryPut(r.app, r.a, "3", mqi.MQPMO_SYNCPOINT)
@@ -285,7 +286,7 @@ func TestTriggerAtAlter(t *testing.T) {
 // TRIGINT: FIRST comes again when messages stay for long.
 func TestTriggerInterval(t *testing.T) {
 	r := newTrigRig(t)
-	r.alter(ClassQmgr, qmgrName, "TRIGINT", "5000")
+	r.alter(ClassQmgr, objdef.QmgrName, "TRIGINT", "5000")
 	r.put(r.app, r.a, "1", 0)
 	r.clk.Advance(4 * time.Second)
 	r.put(r.app, r.a, "2", 0)
@@ -312,7 +313,7 @@ func TestTriggerTransmissionQueue(t *testing.T) {
 // A trigger message that cannot be put any more at the end of the unit of work goes to the dead-letter queue.
 func TestTriggerDeadLetter(t *testing.T) {
 	r := newTrigRig(t)
-	r.alter(ClassQmgr, qmgrName, "DEADQ", "DLQ")
+	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "DLQ")
 	r.put(r.app, r.a, "x", mqi.MQPMO_SYNCPOINT)
 	r.alter(ClassQueue, "INIT", "PUT", "DISABLED")
 	wantRC(t, r.app.Commit(bg), 0)

@@ -40,7 +40,7 @@ func TestTriggerRefusedPublication(t *testing.T) {
 	put()
 	wantRC(t, tryPub(r.c, "T", "x", 0, persistent), mqi.MQRC_PUBLICATION_FAILURE)
 	r.wantTriggers(0, "refused")
-	if d := r.m.lookup(ClassQueue, "A").Def(); !d.Yes("TRIGGER") {
+	if d := r.m.Lookup(ClassQueue, "A").Def(); !d.Yes("TRIGGER") {
 		t.Error("triggering is off")
 	}
 	put()
@@ -102,7 +102,7 @@ func TestTriggerStoreRefuses(t *testing.T) {
 		wantRC(t, err, 0)
 		wantRC(t, r.app.Commit(bg), mqi.MQRC_BACKED_OUT)
 		r.want(0, typ+" refused")
-		if !r.m.lookup(ClassQueue, "A").Def().Yes("TRIGGER") {
+		if !r.m.Lookup(ClassQueue, "A").Def().Yes("TRIGGER") {
 			t.Errorf("%s: triggering is off", typ)
 		}
 		r.put(r.app, r.a, "x", 0)

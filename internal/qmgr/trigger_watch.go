@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // watchCfg are the attributes of a local queue that trigger messages and performance events depend on.
@@ -30,18 +31,18 @@ var serviceEvents = map[string]int32{"HIGH": mqi.MQQSIE_HIGH, "OK": mqi.MQQSIE_O
 
 func parseWatchCfg(d *Def) watchCfg {
 	w := watchCfg{
-		minPrio:   uint8(min(numAttr(d, "TRIGMPRI", 0), 9)),
-		trigDepth: numAttr(d, "TRIGDPTH", 1),
+		minPrio:   uint8(min(objdef.NumAttr(d, "TRIGMPRI", 0), 9)),
+		trigDepth: objdef.NumAttr(d, "TRIGDPTH", 1),
 		initq:     d.Get("INITQ"),
 		process:   d.Get("PROCESS"),
 		data:      d.Get("TRIGDATA"),
-		high:      numAttr(d, "QDEPTHHI", 80),
-		low:       numAttr(d, "QDEPTHLO", 20),
+		high:      objdef.NumAttr(d, "QDEPTHHI", 80),
+		low:       objdef.NumAttr(d, "QDEPTHLO", 20),
 		evHigh:    d.Get("QDPHIEV") == "ENABLED",
 		evLow:     d.Get("QDPLOEV") == "ENABLED",
 		evFull:    d.Get("QDPMAXEV") == "ENABLED",
 		service:   serviceEvents[d.Get("QSVCIEV")],
-		interval:  time.Duration(numAttr(d, "QSVCINT", 999999999)) * time.Millisecond,
+		interval:  time.Duration(objdef.NumAttr(d, "QSVCINT", 999999999)) * time.Millisecond,
 		statQ:     d.Get("STATQ"),
 		acctQ:     d.Get("ACCTQ"),
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -108,11 +109,11 @@ func (u *uow) grow(n int) {
 }
 
 // encode is encodeHead; of many heads some lie together.
-func (u *uow) encode(h *msgHead) []byte {
+func (u *uow) encode(h *msghead.Head) []byte {
 	if !u.many {
-		return encodeHead(h)
+		return msghead.Encode(h)
 	}
-	u.scratch = appendHead(u.scratch[:0], h)
+	u.scratch = msghead.Append(u.scratch[:0], h)
 	return u.heads.keep(u.scratch)
 }
 
@@ -293,12 +294,12 @@ func (u *uow) splitSkipped() *uow {
 
 // confirmSkipped makes the report of delivery once more that a message in such a unit asks for: the first one has been backed out.
 func (m *Manager) confirmSkipped(u *uow) {
-	head, err := decodeHead(u.gets[0].head)
-	if err != nil || head.md.Report&mqi.MQRO_COD == 0 {
+	head, err := msghead.Decode(u.gets[0].head)
+	if err != nil || head.MD.Report&mqi.MQRO_COD == 0 {
 		return // it has been read before
 	}
 	if len(u.gets) > 1 {
-		head.joined()
+		joined(head)
 	}
 	var body []byte
 	for i := range u.gets {
@@ -414,7 +415,7 @@ func (m *Manager) undo(u *uow) {
 		var tx store.Tx
 		for i := range u.gets {
 			if g := &u.gets[i]; !g.q.isDead() { // else giveBack removes it
-				tx.SetHead(g.q.qid, g.seq, withBackout(g.head, g.back+1), g.pers)
+				tx.SetHead(g.q.qid, g.seq, msghead.WithBackout(g.head, g.back+1), g.pers)
 			}
 		}
 		if tx.Len() > 0 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -52,7 +53,7 @@ func TestUnitOfWork(t *testing.T) {
 func TestSyncpointLimit(t *testing.T) {
 	r := newRig(t)
 	r.define("QLOCAL", "Q")
-	r.alter(ClassQmgr, qmgrName, "MAXUMSGS", "3")
+	r.alter(ClassQmgr, objdef.QmgrName, "MAXUMSGS", "3")
 	h := r.openQ(r.c, "Q", inOut)
 	r.put(r.c, h, "0", 0)
 	r.put(r.c, h, "1", mqi.MQPMO_SYNCPOINT)
@@ -133,7 +134,7 @@ func TestDisconnectAndBreak(t *testing.T) {
 	if r.depth("Q") != 1 {
 		t.Errorf("depth %d", r.depth("Q"))
 	}
-	if in, _ := r.m.lookup(ClassQueue, "Q").Queue.opens(); in != 1 {
+	if in, _ := r.m.Lookup(ClassQueue, "Q").Queue.opens(); in != 1 {
 		t.Errorf("IPPROCS %d", in)
 	}
 	c3 := r.connect()
@@ -175,7 +176,7 @@ func TestConnectionRows(t *testing.T) {
 	}
 	h := r.openQ(c, "Q", mqi.MQOO_INPUT_EXCLUSIVE|mqi.MQOO_OUTPUT)
 	r.put(c, h, "x", mqi.MQPMO_SYNCPOINT)
-	rows := r.m.connRows()
+	rows := r.m.ConnRows()
 	row := rows[1]
 	if len(rows) != 2 || row["CONN"] != fmt.Sprintf("%X", id[16:]) || row["EXTCONN"] != fmt.Sprintf("%X", id[:16]) ||
 		row["UOWSTATE"] != "ACTIVE" || row["QMURID"] == rows[0]["QMURID"] || row["CHANNEL"] != "DEV.CHL" || row["USERID"] != "alice" ||
@@ -187,7 +188,7 @@ func TestConnectionRows(t *testing.T) {
 		hs[0]["APPLTAG"] != "prog" || hs[0]["HSTATE"] != "INACTIVE" {
 		t.Errorf("handles %v", hs)
 	}
-	if ch := r.m.connHandleRows(); len(ch) != 1 || ch[0]["OBJNAME"] != "Q" || ch[0]["OBJTYPE"] != "QUEUE" {
+	if ch := r.m.ConnHandleRows(); len(ch) != 1 || ch[0]["OBJNAME"] != "Q" || ch[0]["OBJTYPE"] != "QUEUE" {
 		t.Errorf("connection's handles %v", ch)
 	}
 	wantRC(t, r.m.stopConn("0123456789ABCDEF"), mqi.MQRC_HCONN_ERROR)
@@ -212,7 +213,7 @@ func TestDynamicQueues(t *testing.T) {
 		}
 		return h, od.ObjectName
 	}
-	exists := func(name string) bool { return r.m.lookup(ClassQueue, name) != nil }
+	exists := func(name string) bool { return r.m.Lookup(ClassQueue, name) != nil }
 
 	h, name := make(r.c, "TEMP", "REPLY.*")
 	if len(name) != 21 || name[:6] != "REPLY." {
@@ -285,13 +286,13 @@ func TestHandleInvalid(t *testing.T) {
 	if n := r.m.openedVia("A"); n != 1 {
 		t.Errorf("opened via A: %d", n)
 	}
-	r.m.forceChanged(r.m.lookup(ClassQueue, "A"))
+	r.m.forceChanged(r.m.Lookup(ClassQueue, "A"))
 	_, err := tryPut(r.c, a, "x", 0)
 	wantRC(t, err, mqi.MQRC_OBJECT_CHANGED)
 	_, _, err = tryGet(r.c, a, 0)
 	wantRC(t, err, mqi.MQRC_OBJECT_CHANGED)
 	r.put(r.c, q, "x", 0)
-	obj := r.m.lookup(ClassQueue, "Q")
+	obj := r.m.Lookup(ClassQueue, "Q")
 	wantRC(t, obj.Queue.clear(bg), mqi.MQRC_OBJECT_IN_USE)
 	obj.Queue.deleted()
 	_, err = tryPut(r.c, q, "x", 0)
@@ -334,7 +335,7 @@ func TestCloseDeleteRefused(t *testing.T) {
 		t.Fatalf("the queue has %q", text)
 	}
 	wantRC(t, r.c.Close(bg, r.openQ(r.c, "D", inOut), mqi.MQCO_DELETE_PURGE), 0)
-	if r.m.lookup(ClassQueue, "D") != nil {
+	if r.m.Lookup(ClassQueue, "D") != nil {
 		t.Fatal("it is still there")
 	}
 }
@@ -344,7 +345,7 @@ func TestClaimedOnADeletedQueue(t *testing.T) {
 	r := newRig(t)
 	h := r.temporary("D")
 	r.put(r.c, h, "x", 0)
-	q := r.m.lookup(ClassQueue, "D").Queue
+	q := r.m.Lookup(ClassQueue, "D").Queue
 	q.mu.Lock()
 	var slot uint32
 	q.each(func(s uint32, _ *entry) bool { slot = s; return false })
@@ -369,7 +370,7 @@ func TestGetOnAQueueThatIsDeleted(t *testing.T) {
 	r.define("QLOCAL", "Q")
 	h := r.openQ(r.c, "Q", inOut)
 	r.put(r.c, h, "x", 0)
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	st := r.m.opt.Store
 	r.m.opt.Store = &vanishing{st, func() {
 		var tx store.Tx
@@ -410,7 +411,7 @@ func TestMarkSkipBackoutConnectionLost(t *testing.T) {
 			wantRC(t, c.Backout(bg), 0)
 		}
 		c.Break()
-		if q := r.m.lookup(ClassQueue, "Q").Queue; q.depth() != 2 || q.uncommitted() {
+		if q := r.m.Lookup(ClassQueue, "Q").Queue; q.depth() != 2 || q.uncommitted() {
 			t.Fatalf("depth %d, uncommitted %v", q.depth(), q.uncommitted())
 		}
 	}

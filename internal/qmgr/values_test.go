@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // What docs/format/values.md says byte by byte is what is written.
@@ -15,7 +17,7 @@ func TestValuesAreAsDocumented(t *testing.T) {
 	md := mqi.DefaultMD()
 	md.Version, md.BackoutCount, md.Priority, md.Format, md.ReplyToQ = 2, 3, 4, "MQSTR", "R"
 	md.MsgID, md.CorrelID, md.GroupID = mqi.ID{1}, mqi.ID{2}, mqi.ID{3}
-	b := encodeHead(&msgHead{md: md, deliver: 4, putNanos: 11, expire: 12, props: []byte("p")})
+	b := msghead.Encode(&msghead.Head{MD: md, Deliver: 4, PutNanos: 11, Expire: 12, Props: []byte("p")})
 	u32 := func(at int) uint32 { return le.Uint32(b[at:]) }
 	if b[0] != 1 || b[1] != 4 || u32(2) != 3 || le.Uint64(b[6:]) != 11 || le.Uint64(b[14:]) != 12 || u32(22) != 2 ||
 		u32(22+6*4) != 4 || u32(74) != 0 || b[78] != 1 || b[102] != 2 || b[126] != 3 {
@@ -44,12 +46,12 @@ func TestValuesAreAsDocumented(t *testing.T) {
 		string(h[28:]) != "\x00\x00\x00\x01Q\x00\x00\x00\x01M\x00\x00\x00\x00\x00\x00\x00\x01F" {
 		t.Errorf("QDLY %x", h)
 	}
-	def, err := newDef("QLOCAL", "Q")
+	def, err := objdef.New("QLOCAL", "Q")
 	if err != nil {
 		t.Fatal(err)
 	}
-	def.set("MAXDEPTH", "7")
-	if got := string(def.encode(300)); got != "\x01\x06QLOCAL\x01Q\xac\x02\x08MAXDEPTH\x017" {
+	def.Set("MAXDEPTH", "7")
+	if got := string(def.Encode(300)); got != "\x01\x06QLOCAL\x01Q\xac\x02\x08MAXDEPTH\x017" {
 		t.Errorf("definition %q", got)
 	}
 	if got := string(storeKey(ClassQueue, "Q")); !strings.HasSuffix(got, "\x00Q") {

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"path"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -68,9 +69,9 @@ func TestVerbsOfNoHandle(t *testing.T) {
 		do func(r *rig, h Handle) Handle
 	}{
 		{mqi.MQRC_HOBJ_ERROR, func(_ *rig, h Handle) Handle { return h + 100 }},
-		{mqi.MQRC_OBJECT_CHANGED, func(r *rig, h Handle) Handle { r.m.forceChanged(r.m.lookup(ClassQueue, "Q")); return h }},
-		{mqi.MQRC_OBJECT_DAMAGED, func(r *rig, h Handle) Handle { r.m.lookup(ClassQueue, "Q").Queue.damaged = true; return h }},
-		{mqi.MQRC_Q_DELETED, func(r *rig, h Handle) Handle { r.m.lookup(ClassQueue, "Q").Queue.setDead(true); return h }},
+		{mqi.MQRC_OBJECT_CHANGED, func(r *rig, h Handle) Handle { r.m.forceChanged(r.m.Lookup(ClassQueue, "Q")); return h }},
+		{mqi.MQRC_OBJECT_DAMAGED, func(r *rig, h Handle) Handle { r.m.Lookup(ClassQueue, "Q").Queue.damaged = true; return h }},
+		{mqi.MQRC_Q_DELETED, func(r *rig, h Handle) Handle { r.m.Lookup(ClassQueue, "Q").Queue.setDead(true); return h }},
 	} {
 		r := newRig(t)
 		r.define("QLOCAL", "Q")
@@ -86,7 +87,7 @@ func TestVerbsOfNoHandle(t *testing.T) {
 			}
 		}
 		if tc.rc == mqi.MQRC_Q_DELETED {
-			r.m.lookup(ClassQueue, "Q").Queue.setDead(false)
+			r.m.Lookup(ClassQueue, "Q").Queue.setDead(false)
 		}
 	}
 }
@@ -117,7 +118,7 @@ func TestDynamicNames(t *testing.T) {
 		od := mqi.DefaultOD()
 		od.ObjectName, od.DynamicQName = "MODEL", tc.name
 		_, err := r.c.Open(bg, &od, inOut)
-		if _, rc := reasonOf(err); rc != tc.rc || rc == 0 && !wild(tc.like, od.ObjectName) {
+		if _, rc := reasonOf(err); rc != tc.rc || rc == 0 && !like(tc.like, od.ObjectName) {
 			t.Errorf("%q: %v, name %q", tc.name, err, od.ObjectName)
 		}
 	}
@@ -137,7 +138,7 @@ func TestLookingOnRefusesNoVerb(t *testing.T) {
 				return
 			default:
 				r.m.handleRows("Q")
-				r.m.connHandleRows()
+				r.m.ConnHandleRows()
 			}
 		}
 	}()
@@ -146,4 +147,9 @@ func TestLookingOnRefusesNoVerb(t *testing.T) {
 		_, _, err := tryGet(r.c, h, 0)
 		wantRC(t, err, mqi.MQRC_NO_MSG_AVAILABLE)
 	}
+}
+
+func like(pattern, name string) bool {
+	ok, _ := path.Match(pattern, name)
+	return ok
 }

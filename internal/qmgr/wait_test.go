@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -108,12 +109,12 @@ func TestWaitEnds(t *testing.T) {
 	}
 	_, ch = r.getWait("Q", 0)
 	r.awaitWaiters("Q", 1)
-	r.m.lookup(ClassQueue, "Q").Queue.deleted()
+	r.m.Lookup(ClassQueue, "Q").Queue.deleted()
 	wantRC(t, r.receive(ch).err, mqi.MQRC_Q_DELETED)
 }
 
 func (r *rig) lookWaiters(name string) int {
-	q := r.m.lookup(ClassQueue, name).Queue
+	q := r.m.Lookup(ClassQueue, name).Queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.wait.n
@@ -170,7 +171,7 @@ func TestManyWaiters(t *testing.T) {
 			t.Fatalf("requester %d got %v", i, g)
 		}
 	}
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	if len(q.wait.cor) != 0 || q.wait.n != 0 {
 		t.Errorf("waiters left: %d lists", len(q.wait.cor))
 	}
@@ -293,7 +294,7 @@ func TestConcurrent(t *testing.T) {
 			}
 			note(got, s)
 		}
-		q := r.m.lookup(ClassQueue, fmt.Sprint("Q", i)).Queue
+		q := r.m.Lookup(ClassQueue, fmt.Sprint("Q", i)).Queue
 		checkQueue(t, q)
 		if q.depth() != 0 || q.uncommitted() || q.got != 0 {
 			t.Errorf("Q%d: depth %d, uncommitted %d, got %d", i, q.depth(), q.uncom, q.got)
@@ -342,7 +343,7 @@ func collidingIDs(t *testing.T) (a, b mqi.ID) {
 	make := func(n uint32) mqi.ID { return mqi.ID{byte(n), byte(n >> 8), byte(n >> 16)} }
 	for n := uint32(1); n < 1<<22; n++ {
 		id := make(n)
-		k := hashID(&id)
+		k := msghead.HashID(&id)
 		if m, ok := seen[k]; ok {
 			return make(m), id
 		}

@@ -44,7 +44,7 @@ func TestWaitExpired(t *testing.T) {
 			}
 			got <- s
 		}()
-		q := r.m.lookup(ClassQueue, "Q").Queue
+		q := r.m.Lookup(ClassQueue, "Q").Queue
 		r.eventually("waits", func() bool { q.mu.Lock(); defer q.mu.Unlock(); return q.wait.n == 1 })
 		r.clk.Advance(5 * time.Second)
 		show()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -50,9 +51,9 @@ type Waiting struct {
 	ch     chan waitResult
 	direct found // of handOver
 	timer  clock.Timer
-	heads  [2]*msgHead // of the messages it got last
-	in     bool        // it waits, or has been woken and not resumed
-	f      *found      // what Finish is to take
+	heads  [2]*msghead.Head // of the messages it got last
+	in     bool             // it waits, or has been woken and not resumed
+	f      *found           // what Finish is to take
 	late   settling
 }
 

@@ -37,7 +37,7 @@ func TestLateIntervalLeavesTheNextWaitAlone(t *testing.T) {
 	r := newRig(t)
 	r.define("QLOCAL", "Q")
 	r.define("QLOCAL", "R")
-	q := r.m.lookup(ClassQueue, "Q").Queue
+	q := r.m.Lookup(ClassQueue, "Q").Queue
 	g := r.connect()
 	a, b := r.openQ(g, "Q", mqi.MQOO_INPUT_SHARED), r.openQ(g, "R", mqi.MQOO_INPUT_SHARED)
 	w := g.NewWaiting(make(bell, 1))
@@ -150,7 +150,7 @@ func TestOnePlaceManyEnds(t *testing.T) {
 		t.Errorf("gets ended with %v: want some with messages, without, and inhibited", ended)
 	}
 	for _, n := range names {
-		if q := r.m.lookup(ClassQueue, n).Queue; q.wait.n != 0 {
+		if q := r.m.Lookup(ClassQueue, n).Queue; q.wait.n != 0 {
 			t.Errorf("%s has %d waiters left", n, q.wait.n)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -204,6 +205,6 @@ func (r *branchRows) rest() (rows []map[string]string) {
 
 func (b *branch) fill(row map[string]string) {
 	row["UOWSTATE"] = branchWords[b.state]
-	row["UOWSTDA"], row["UOWSTTI"] = mqDate(b.born), mqTime(b.born)
+	row["UOWSTDA"], row["UOWSTTI"] = objdef.MQDate(b.born), objdef.MQTime(b.born)
 	row["URTYPE"], row["QMURID"], row["EXTURID"] = "XA", fmt.Sprintf("0.%d", b.num), b.xid.String()
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -17,7 +18,7 @@ func (b *branch) of(c *Conn) bool { return b.user == c.who.User }
 // is is the view of an operator who has seen this branch: another one may have come under its identifier.
 func (b *branch) is(now *branch) bool { return now == b }
 
-var recovery = need{objType: "QMGR", name: selfProfile, auth: auth.SystemAuth}
+var recovery = need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.SystemAuth}
 
 // mayRecover reports whether the connection may settle the branches of others.
 func (c *Conn) mayRecover() bool {

@@ -140,7 +140,7 @@ func (r *crashRun) settleXA(m *Manager, point, n int, prepared bool) (doubts int
 		r.t.Fatalf("point %d: after branch %d: %q", point, n, now)
 	}
 	for _, q := range [...]string{"IN", "Q1", "Q2"} {
-		if m.lookup(ClassQueue, q).Queue.uncommitted() {
+		if m.Lookup(ClassQueue, q).Queue.uncommitted() {
 			r.t.Fatalf("point %d: %s has uncommitted work", point, q)
 		}
 	}

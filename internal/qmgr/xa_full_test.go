@@ -62,7 +62,7 @@ func resolveFull(t *testing.T, what, act string) {
 		t.Fatal(err)
 	}
 	want := map[string]int{"put " + ResolveCommit: 2, "put " + ResolveBack: 1, "get " + ResolveBack: 1}[what+" "+act]
-	if n := r.m.lookup(ClassQueue, "A").Queue.depth(); n != want {
+	if n := r.m.Lookup(ClassQueue, "A").Queue.depth(); n != want {
 		t.Errorf("%d messages, want %d", n, want)
 	}
 	if list := r.m.Transactions(); len(list) != 1 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -208,7 +209,7 @@ func (m *Manager) revive(b *branch) error {
 		if p == nil {
 			continue
 		}
-		head, err := decodeHead(op.head)
+		head, err := msghead.Decode(op.head)
 		if err != nil {
 			return fmt.Errorf("%w: retained publication on %q: %w", errXARecord, cut(op.topic, 100), err)
 		}

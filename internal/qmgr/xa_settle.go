@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -312,7 +313,7 @@ func (b *branch) undoTx(leave branchState, count bool) *store.Tx {
 		case g.q.isDead():
 			tx.Remove(g.q.qid, g.seq, g.pers)
 		case count:
-			tx.SetHead(g.q.qid, g.seq, withBackout(g.head, g.back+1), g.pers)
+			tx.SetHead(g.q.qid, g.seq, msghead.WithBackout(g.head, g.back+1), g.pers)
 		}
 	}
 	b.record(tx, leave)

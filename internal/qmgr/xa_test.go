@@ -106,7 +106,7 @@ func TestXAPrepared(t *testing.T) {
 			}
 			r.wantQueues("", "")
 			for _, n := range [...]string{"A", "B"} {
-				if q := r.m.lookup(ClassQueue, n).Queue; q.statusItems()["UNCOM"] != "YES" {
+				if q := r.m.Lookup(ClassQueue, n).Queue; q.StatusItems()["UNCOM"] != "YES" {
 					t.Errorf("%s: UNCOM(NO) with a prepared unit", n)
 				}
 			}
@@ -127,7 +127,7 @@ func TestXAPrepared(t *testing.T) {
 			wantXA(t, o.XACommit(bg, xid("1"), TMNoFlags), XANotA)
 			r.restart(store.Preempt)
 			r.wantQueues(c.a, c.b)
-			if q := r.m.lookup(ClassQueue, "A").Queue; q.uncommitted() {
+			if q := r.m.Lookup(ClassQueue, "A").Queue; q.uncommitted() {
 				t.Error("work is left uncommitted")
 			}
 		})
@@ -345,7 +345,7 @@ func TestXADisplay(t *testing.T) {
 	x := xid("1")
 	row := func() map[string]string {
 		t.Helper()
-		for _, row := range r.m.connRows() {
+		for _, row := range r.m.ConnRows() {
 			if row["URTYPE"] == "XA" {
 				return row
 			}
@@ -473,7 +473,7 @@ func TestXARace(t *testing.T) {
 				case 2:
 					c.XARollback(bg, x)
 				}
-				r.m.connRows()
+				r.m.ConnRows()
 				c.Break()
 			}
 		}()
@@ -486,7 +486,7 @@ func TestXARace(t *testing.T) {
 	for _, x := range list {
 		wantXA(t, o.XACommit(bg, x, TMNoFlags), XAOK)
 	}
-	if q := r.m.lookup(ClassQueue, "B").Queue; q.uncommitted() {
+	if q := r.m.Lookup(ClassQueue, "B").Queue; q.uncommitted() {
 		t.Error("work is left uncommitted")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -20,7 +21,7 @@ func (s *Server) postDeadLetters(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	table, err := qmgr.ParseDeadLetterTable(bytes.NewReader(rules))
+	table, err := dlq.ParseTable(bytes.NewReader(rules))
 	if err != nil {
 		return refuse("MQWB0104E", "%v", err)
 	}
@@ -32,7 +33,7 @@ func (s *Server) postDeadLetters(w http.ResponseWriter, r *http.Request) error {
 		return nil // nobody reads
 	}
 	n := 0
-	err = s.opt.Manager.HandleDeadLetters(r.Context(), identityOf(r), r.URL.Query().Get("queue"), table,
+	err = dlq.Run(r.Context(), s.opt.Manager, identityOf(r), r.URL.Query().Get("queue"), table,
 		func(format string, args ...any) {
 			n++
 			if out.e.Encode(map[string]string{"text": fmt.Sprintf(format, args...)}) == nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/leaks"
@@ -30,7 +31,7 @@ func newServer(t *testing.T) *Server {
 	t.Helper()
 	log := zerolog.Nop()
 	st := store.OpenMem()
-	o := qmgr.Options{Name: "QM1", Store: st, Clock: clock.Real(), Log: &log, User: "mqm"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clock.Real(), Log: &log, User: "mqm"}
 	if err := qmgr.Create(o); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
@@ -24,7 +25,7 @@ var ctx = context.Background()
 func backend(t *testing.T, commands ...string) *engine.Backend {
 	t.Helper()
 	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Dir: t.TempDir(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "root"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: t.TempDir(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "root"}
 	if err := qmgr.Create(o); err != nil {
 		t.Fatal(err)
 	}

@@ -14,11 +14,12 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
-	"github.com/qmgrd/qmgrd/internal/fap/memory"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/pcf"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -46,7 +47,7 @@ func run(args []string) error {
 	if err := f.Parse(args); err != nil {
 		return err
 	}
-	m := memory.New(*name, strings.Split(*queues, ",")...)
+	m := faptest.New(*name, strings.Split(*queues, ",")...)
 	m.Instance.ShareCnv, m.Instance.Heartbeat, m.Instance.PlainPasswords = int32(*share), int32(*beat), *plain
 	m.Instance.Level = byte(*level)
 	if u, p, ok := strings.Cut(*user, ":"); ok {
@@ -83,7 +84,7 @@ func run(args []string) error {
 
 // manager creates a queue manager with its SYSTEM objects and the queues named.
 func manager(ctx context.Context, name string, queues []string, log *zerolog.Logger) (*qmgr.Manager, error) {
-	o := qmgr.Options{Name: name, Dir: "memory", Store: store.OpenMem(), Clock: clock.Real(), Log: log, User: "root",
+	o := qmgr.Options{Name: name, Commands: admin.Commands(), Dir: "memory", Store: store.OpenMem(), Clock: clock.Real(), Log: log, User: "root",
 		Version: "test"}
 	if err := qmgr.Create(o); err != nil {
 		return nil, err

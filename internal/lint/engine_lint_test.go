@@ -1,4 +1,4 @@
-package qmgrd_test
+package lint
 
 import (
 	"go/ast"
@@ -13,7 +13,8 @@ import (
 
 // engines are the packages that get time from clock and files from vfs (ARCHITECTURE.md, invariant 7).
 var engines = []string{"internal/mqi", "internal/attr", "internal/mqsc", "internal/esql", "internal/pubsub", "internal/xmitq",
-	"internal/store", "internal/qmgr", "internal/channel", "internal/pcf"}
+	"internal/store", "internal/qmgr", "internal/channel", "internal/pcf",
+	"internal/objdef", "internal/msghead", "internal/command", "internal/admin", "internal/export", "internal/dlq"}
 
 // outside are calls that reach the machine past clock and vfs, by package.
 var outside = map[string]string{
@@ -101,11 +102,12 @@ func lintEngine(t *testing.T, name string) {
 
 // watched are the packages whose locks the instrument of internal/invariants knows (internal/qmgr/LOCKS.md).
 var watched = []string{"internal/auth", "internal/daemon", "internal/fap", "internal/pcf", "internal/pubsub", "internal/qmgr", "internal/store",
-	"internal/web", "internal/xmitq"}
+	"internal/web", "internal/xmitq",
+	"internal/objdef", "internal/msghead", "internal/command", "internal/admin", "internal/export", "internal/dlq"}
 
 // unwatched are locks that may be plain ones, with the reason.
 var unwatched = map[string]string{
-	"internal/fap/memory/memory.go": "a manager for tests of the protocol; the product has another",
+	"internal/fap/faptest/memory.go": "a manager for tests of the protocol; the product has another",
 }
 
 // TestLocksAreWatched: a plain mutex would hide from the instrument what is held over a sync or a write to a peer.

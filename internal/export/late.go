@@ -1,8 +1,10 @@
-package qmgr
+package export
 
 import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // Switches that keep new subscriptions from being made (newSubStopped) would stop those of the export itself: they are turned behind
@@ -14,10 +16,10 @@ type lateSwitch struct{ key, stops, until string }
 var (
 	topicSwitches = []lateSwitch{{"SUB", "DISABLED", "ENABLED"}, {"DURSUB", "NO", "YES"}, {"MCAST", "ONLY", "DISABLED"}}
 	qmgrSwitches  = []lateSwitch{{"PSMODE", "DISABLED", "ENABLED"}}
-	queueSwitches = map[string][]lateSwitch{durableStore: {{"PUT", "DISABLED", "ENABLED"}}, retainedQueue: {{"GET", "DISABLED", "ENABLED"}}}
+	queueSwitches = map[string][]lateSwitch{qmgr.DurableStore: {{"PUT", "DISABLED", "ENABLED"}}, qmgr.RetainedQueue: {{"GET", "DISABLED", "ENABLED"}}}
 )
 
-func switchesOf(d *Def) []lateSwitch {
+func switchesOf(d *objdef.Def) []lateSwitch {
 	switch d.Kind {
 	case "TOPIC":
 		return topicSwitches
@@ -37,14 +39,14 @@ type lateAlter struct {
 }
 
 // holdBack takes the switches of an object that stop subscriptions out of what is written now.
-func (e *exporter) holdBack(d *Def, name string, items []attr.Item) []attr.Item {
-	if !e.makesSubs() || systemDefault(d) {
+func (e *exporter) holdBack(d *objdef.Def, name string, items []attr.Item) []attr.Item {
+	if !e.makesSubs() || objdef.SystemDefault(d) {
 		return items // a template is part of no topic tree, and what it says is what others start from
 	}
 	var late []attr.Item
 	for _, s := range switchesOf(d) {
 		i, ok := d.Schema.Index(s.key)
-		if !ok || d.val(i) != s.stops {
+		if !ok || d.Val(i) != s.stops {
 			continue
 		}
 		it := attr.Item{Key: s.key, Val: s.stops, Attr: &d.Schema.Attrs[i]}
@@ -71,11 +73,11 @@ func setItem(items []attr.Item, it attr.Item) []attr.Item {
 
 // makesSubs reports whether the export makes subscriptions.
 func (e *exporter) makesSubs() bool {
-	if !e.o.wants(ClassSub) {
+	if !e.o.wants(objdef.ClassSub) {
 		return false
 	}
-	for _, o := range e.m.list("*", ClassSub) {
-		if d := o.Def(); d != nil && d.Name != templateSub && d.Get("DURABLE") != "NO" && e.o.named(o.Name) {
+	for _, o := range e.m.List("*", objdef.ClassSub) {
+		if d := o.Def(); d != nil && d.Name != qmgr.TemplateSub && d.Get("DURABLE") != "NO" && e.o.named(o.Name) {
 			return true
 		}
 	}

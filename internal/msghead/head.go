@@ -1,4 +1,5 @@
-package qmgr
+// Package msghead encodes and decodes the stored message header (docs/format/values.md).
+package msghead
 
 import (
 	"encoding/binary"
@@ -9,14 +10,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// msgHead is the descriptor as the queue manager keeps it, with what it needs beside: the place in the delivery order,
+// Head is the descriptor as the queue manager keeps it, with what it needs beside: the place in the delivery order,
 // the moment of the put, and when the message expires.
-type msgHead struct {
-	md       mqi.MD
-	deliver  uint8 // delivery priority
-	putNanos int64 // Unix
-	expire   int64 // Unix milliseconds, 0 never
-	props    []byte
+type Head struct {
+	MD       mqi.MD
+	Deliver  uint8 // delivery priority
+	PutNanos int64 // Unix
+	Expire   int64 // Unix milliseconds, 0 never
+	Props    []byte
 }
 
 // The encoding: a fixed part (version, delivery priority, backout count, times, numbers, identifiers), then character
@@ -24,33 +25,33 @@ type msgHead struct {
 const (
 	headVersion = 1
 	headBackout = 2 // offset of the backout count
-	headFixed   = 2 + 4 + 8 + 8 + 14*4
-	headIDs     = 3 * 24
+	FixedSize   = 2 + 4 + 8 + 8 + 14*4
+	IDsSize     = 3 * 24
 )
 
-var errHead = errors.New("message head is not readable")
+var ErrHead = errors.New("message head is not readable")
 
 // headTexts is the number of character fields.
 const headTexts = 9
 
 // texts are the character fields in the order of the encoding.
-func (h *msgHead) texts() [headTexts]*string {
-	md := &h.md
+func (h *Head) texts() [headTexts]*string {
+	md := &h.MD
 	return [...]*string{&md.Format, &md.ReplyToQ, &md.ReplyToQMgr, &md.UserIdentifier, &md.ApplIdentityData,
 		&md.PutApplName, &md.PutDate, &md.PutTime, &md.ApplOriginData}
 }
 
-func encodeHead(h *msgHead) []byte {
-	return appendHead(make([]byte, 0, headFixed+headIDs+96+len(h.props)), h)
+func Encode(h *Head) []byte {
+	return Append(make([]byte, 0, FixedSize+IDsSize+96+len(h.Props)), h)
 }
 
-func appendHead(b []byte, h *msgHead) []byte {
-	md := &h.md
-	b = append(b, headVersion, h.deliver)
+func Append(b []byte, h *Head) []byte {
+	md := &h.MD
+	b = append(b, headVersion, h.Deliver)
 	le := binary.LittleEndian
 	b = le.AppendUint32(b, uint32(md.BackoutCount))
-	b = le.AppendUint64(b, uint64(h.putNanos))
-	b = le.AppendUint64(b, uint64(h.expire))
+	b = le.AppendUint64(b, uint64(h.PutNanos))
+	b = le.AppendUint64(b, uint64(h.Expire))
 	for _, v := range [...]int32{md.Version, md.Report, md.MsgType, md.Feedback, md.Encoding, md.CodedCharSetID,
 		md.Priority, md.Persistence, md.PutApplType, md.MsgSeqNumber, md.Offset, md.MsgFlags, md.OriginalLength, 0} {
 		b = le.AppendUint32(b, uint32(v))
@@ -68,30 +69,30 @@ func appendHead(b []byte, h *msgHead) []byte {
 	}
 	b = append(b, byte(len(acct)))
 	b = append(b, acct...)
-	b = le.AppendUint32(b, uint32(len(h.props)))
-	return append(b, h.props...)
+	b = le.AppendUint32(b, uint32(len(h.Props)))
+	return append(b, h.Props...)
 }
 
-func decodeHead(b []byte) (*msgHead, error) {
-	h := new(msgHead)
-	if err := h.decode(b, true, nil); err != nil {
+func Decode(b []byte) (*Head, error) {
+	h := new(Head)
+	if err := h.Decode(b, true, nil); err != nil {
 		return nil, err
 	}
 	return h, nil
 }
 
-// decode reads all of a head. Without texts the names and properties are only checked to be there: loading a queue looks at
+// Decode reads all of a head. Without texts the names and properties are only checked to be there: loading a queue looks at
 // millions of heads, and at no name in them. Texts that are equal in like, if that is given, are not made again.
-func (h *msgHead) decode(b []byte, texts bool, like *msgHead) error {
-	if len(b) < headFixed+headIDs || b[0] != headVersion {
-		return errHead
+func (h *Head) Decode(b []byte, texts bool, like *Head) error {
+	if len(b) < FixedSize+IDsSize || b[0] != headVersion {
+		return ErrHead
 	}
 	le := binary.LittleEndian
-	*h = msgHead{deliver: b[1]}
-	md := &h.md
+	*h = Head{Deliver: b[1]}
+	md := &h.MD
 	md.BackoutCount = int32(le.Uint32(b[headBackout:]))
-	h.putNanos = int64(le.Uint64(b[6:]))
-	h.expire = int64(le.Uint64(b[14:]))
+	h.PutNanos = int64(le.Uint64(b[6:]))
+	h.Expire = int64(le.Uint64(b[14:]))
 	p := b[22:]
 	var reserved int32
 	for _, v := range [...]*int32{&md.Version, &md.Report, &md.MsgType, &md.Feedback, &md.Encoding, &md.CodedCharSetID,
@@ -110,7 +111,7 @@ func (h *msgHead) decode(b []byte, texts bool, like *msgHead) error {
 	for i, s := range h.texts() {
 		f, rest, ok := shortField(p)
 		if !ok {
-			return errHead
+			return ErrHead
 		}
 		switch p = rest; {
 		case !texts:
@@ -122,15 +123,15 @@ func (h *msgHead) decode(b []byte, texts bool, like *msgHead) error {
 	}
 	acct, p, ok := shortField(p)
 	if !ok || len(p) < 4 {
-		return errHead
+		return ErrHead
 	}
 	copy(md.AccountingToken[:], acct)
 	n := int(le.Uint32(p))
 	if n > len(p)-4 {
-		return errHead
+		return ErrHead
 	}
 	if n > 0 && texts {
-		h.props = append([]byte(nil), p[4:4+n]...)
+		h.Props = append([]byte(nil), p[4:4+n]...)
 	}
 	return nil
 }
@@ -143,16 +144,16 @@ func shortField(p []byte) (f, rest []byte, ok bool) {
 	return p[1 : 1+n], p[1+n:], true
 }
 
-// withBackout returns a copy of an encoded head with another backout count.
-func withBackout(head []byte, n int32) []byte {
+// WithBackout returns a copy of an encoded head with another backout count.
+func WithBackout(head []byte, n int32) []byte {
 	c := append([]byte(nil), head...)
 	binary.LittleEndian.PutUint32(c[headBackout:], uint32(n))
 	return c
 }
 
-// hashID makes the 32 bits an index entry keeps of an identifier. Every eight bytes are mixed in with the finaliser of
+// HashID makes the 32 bits an index entry keeps of an identifier. Every eight bytes are mixed in with the finaliser of
 // MurmurHash3, so that identifiers that differ in a counter only are spread well.
-func hashID(id *mqi.ID) uint32 {
+func HashID(id *mqi.ID) uint32 {
 	var h uint64
 	for i := 0; i < len(id); i += 8 {
 		h ^= binary.LittleEndian.Uint64(id[i:])
@@ -165,16 +166,16 @@ func hashID(id *mqi.ID) uint32 {
 	return uint32(h)
 }
 
-// expiryAt returns the moment a message with this Expiry ends, 0 for never.
-func expiryAt(now time.Time, tenths int32) int64 {
+// ExpiryAt returns the moment a message with this Expiry ends, 0 for never.
+func ExpiryAt(now time.Time, tenths int32) int64 {
 	if tenths < 0 {
 		return 0
 	}
 	return now.UnixMilli() + int64(tenths)*100
 }
 
-// expiryLeft is what MQMD.Expiry says now.
-func expiryLeft(now time.Time, expire int64) int32 {
+// ExpiryLeft is what MQMD.Expiry says now.
+func ExpiryLeft(now time.Time, expire int64) int32 {
 	if expire == 0 {
 		return mqi.MQEI_UNLIMITED
 	}
@@ -185,14 +186,14 @@ func expiryLeft(now time.Time, expire int64) int32 {
 	return int32(left)
 }
 
-// putDateTime are MQMD.PutDate and PutTime of a moment, in GMT.
-func putDateTime(t time.Time) (date, tod string) {
+// PutDateTime are MQMD.PutDate and PutTime of a moment, in GMT.
+func PutDateTime(t time.Time) (date, tod string) {
 	s := t.UTC().Format("20060102150405.00")
 	return s[:8], s[8:14] + s[15:17]
 }
 
-// stamps keeps the last text of a moment: within a hundredth of a second all messages have the same.
-type stamps struct {
+// Stamps keeps the last text of a moment: within a hundredth of a second all messages have the same.
+type Stamps struct {
 	last atomic.Pointer[stamp]
 }
 
@@ -201,14 +202,14 @@ type stamp struct {
 	date, tod  string
 }
 
-// of is putDateTime.
-func (s *stamps) of(t time.Time) (date, tod string) {
+// Of is putDateTime.
+func (s *Stamps) Of(t time.Time) (date, tod string) {
 	n := t.UnixMilli() / 10
 	if l := s.last.Load(); l != nil && l.hundredths == n {
 		return l.date, l.tod
 	}
 	l := &stamp{hundredths: n}
-	l.date, l.tod = putDateTime(t)
+	l.date, l.tod = PutDateTime(t)
 	s.last.Store(l)
 	return l.date, l.tod
 }

@@ -1,4 +1,4 @@
-package qmgr
+package dlq
 
 import (
 	"bufio"
@@ -15,8 +15,8 @@ import (
 // whose last character is + or - goes on in the next, at its first character that is no blank (+) or at its first (-).
 // Lines that begin with * are comments.
 
-// DeadLetterTable is a rule table.
-type DeadLetterTable struct {
+// Table is a rule table.
+type Table struct {
 	InputQ   string // blank: DEADQ of the queue manager
 	InputQM  string
 	RetryInt time.Duration // RETRYINT, between two tries
@@ -57,9 +57,9 @@ const (
 	maxRules    = 4096
 )
 
-// ParseDeadLetterTable reads a rule table. The error names the line.
-func ParseDeadLetterTable(r io.Reader) (*DeadLetterTable, error) {
-	t := &DeadLetterTable{RetryInt: 60 * time.Second, Wait: -1}
+// ParseTable reads a rule table. The error names the line.
+func ParseTable(r io.Reader) (*Table, error) {
+	t := &Table{RetryInt: 60 * time.Second, Wait: -1}
 	in := bufio.NewScanner(r)
 	in.Buffer(make([]byte, 0, 4096), maxRuleLine)
 	number, start, text := 0, 0, ""
@@ -152,7 +152,7 @@ func splitRule(s string) ([]ruleWord, error) {
 }
 
 // add takes one whole line: control data as the first, rules after it.
-func (t *DeadLetterTable) add(line string, number int) error {
+func (t *Table) add(line string, number int) error {
 	words, err := splitRule(line)
 	if err != nil {
 		return err
@@ -176,7 +176,7 @@ func (t *DeadLetterTable) add(line string, number int) error {
 	return t.control(words)
 }
 
-func (t *DeadLetterTable) control(words []ruleWord) error {
+func (t *Table) control(words []ruleWord) error {
 	for _, w := range words {
 		switch w.key {
 		case "INPUTQ":
@@ -217,7 +217,7 @@ func ruleNumber(w ruleWord, least int) (int, error) {
 	return int(n), nil
 }
 
-func (t *DeadLetterTable) addRule(words []ruleWord, number int) error {
+func (t *Table) addRule(words []ruleWord, number int) error {
 	r := deadRule{line: number, patterns: map[string]string{}, retry: 1}
 	for _, w := range words {
 		if prefix, ok := deadPatterns[w.key]; ok {

@@ -1,40 +1,40 @@
-package qmgr
+package admin
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // displaySpec says how the definitions of one DISPLAY object are found and shown.
 type displaySpec struct {
-	classes []Class
+	classes []objdef.Class
 	kind    attr.Kind // "" takes every kind of the classes
 	always  []string  // shown whatever is asked for
 	key     string    // keyword of the name, when it is not the row's own
 }
 
 var displaySpecs = map[string]displaySpec{
-	"QUEUE":    {classes: []Class{ClassQueue}, always: []string{"TYPE"}, key: "QUEUE"},
-	"QLOCAL":   {classes: []Class{ClassQueue}, kind: "QLOCAL", always: []string{"TYPE"}, key: "QUEUE"},
-	"QMODEL":   {classes: []Class{ClassQueue}, kind: "QMODEL", always: []string{"TYPE"}, key: "QUEUE"},
-	"QALIAS":   {classes: []Class{ClassQueue}, kind: "QALIAS", always: []string{"TYPE"}, key: "QUEUE"},
-	"QREMOTE":  {classes: []Class{ClassQueue}, kind: "QREMOTE", always: []string{"TYPE"}, key: "QUEUE"},
-	"QCLUSTER": {classes: []Class{ClassQueue}, kind: "QCLUSTER", always: []string{"TYPE"}, key: "QUEUE"},
-	"TOPIC":    {classes: []Class{ClassTopic}, always: []string{"TYPE"}},
-	"SUB":      {classes: []Class{ClassSub}, always: []string{"SUBID"}},
-	"CHANNEL":  {classes: []Class{ClassChannel, ClassClntconn}, always: []string{"CHLTYPE"}, key: "CHANNEL"},
-	"PROCESS":  {classes: []Class{ClassProcess}},
-	"NAMELIST": {classes: []Class{ClassNamelist}},
-	"AUTHINFO": {classes: []Class{ClassAuthinfo}, always: []string{"AUTHTYPE"}},
-	"LISTENER": {classes: []Class{ClassListener}},
-	"SERVICE":  {classes: []Class{ClassService}},
-	"COMMINFO": {classes: []Class{ClassComminfo}, always: []string{"TYPE"}},
-	"CFSTRUCT": {classes: []Class{ClassCFStruct}},
-	"QMGR":     {classes: []Class{ClassQmgr}, always: []string{"QMNAME"}},
+	"QUEUE":    {classes: []objdef.Class{objdef.ClassQueue}, always: []string{"TYPE"}, key: "QUEUE"},
+	"QLOCAL":   {classes: []objdef.Class{objdef.ClassQueue}, kind: "QLOCAL", always: []string{"TYPE"}, key: "QUEUE"},
+	"QMODEL":   {classes: []objdef.Class{objdef.ClassQueue}, kind: "QMODEL", always: []string{"TYPE"}, key: "QUEUE"},
+	"QALIAS":   {classes: []objdef.Class{objdef.ClassQueue}, kind: "QALIAS", always: []string{"TYPE"}, key: "QUEUE"},
+	"QREMOTE":  {classes: []objdef.Class{objdef.ClassQueue}, kind: "QREMOTE", always: []string{"TYPE"}, key: "QUEUE"},
+	"QCLUSTER": {classes: []objdef.Class{objdef.ClassQueue}, kind: "QCLUSTER", always: []string{"TYPE"}, key: "QUEUE"},
+	"TOPIC":    {classes: []objdef.Class{objdef.ClassTopic}, always: []string{"TYPE"}},
+	"SUB":      {classes: []objdef.Class{objdef.ClassSub}, always: []string{"SUBID"}},
+	"CHANNEL":  {classes: []objdef.Class{objdef.ClassChannel, objdef.ClassClntconn}, always: []string{"CHLTYPE"}, key: "CHANNEL"},
+	"PROCESS":  {classes: []objdef.Class{objdef.ClassProcess}},
+	"NAMELIST": {classes: []objdef.Class{objdef.ClassNamelist}},
+	"AUTHINFO": {classes: []objdef.Class{objdef.ClassAuthinfo}, always: []string{"AUTHTYPE"}},
+	"LISTENER": {classes: []objdef.Class{objdef.ClassListener}},
+	"SERVICE":  {classes: []objdef.Class{objdef.ClassService}},
+	"COMMINFO": {classes: []objdef.Class{objdef.ClassComminfo}, always: []string{"TYPE"}},
+	"CFSTRUCT": {classes: []objdef.Class{objdef.ClassCFStruct}},
+	"QMGR":     {classes: []objdef.Class{objdef.ClassQmgr}, always: []string{"QMNAME"}},
 }
 
 // selectors choose objects by an attribute when they stand with a value in a DISPLAY: keyword → attribute.
@@ -60,21 +60,21 @@ type displayed struct {
 // displayDefs runs DISPLAY of every kind of definition.
 func (x *exec) displayDefs() *attr.Reply {
 	d := displayed{x: x, spec: displaySpecs[x.c.Object], plans: map[attr.Kind][]int{}}
-	if r := x.checkFilter(); r != nil {
+	if r := command.CheckFilter(x.c); r != nil {
 		return r
 	}
 	d.readParams()
 	if d.spec.kind == "QCLUSTER" {
-		return x.notFound(x.c.Name) // no repository holds anything: clusters are not built
+		return command.NotFoundOf(objdef.ClassQueue, x.c.Name) // no repository holds anything: clusters are not built
 	}
 	pattern := x.c.Name
 	if x.c.Object == "QMGR" {
-		pattern = qmgrName
+		pattern = objdef.QmgrName
 	}
 	if _, ok := x.c.Get("SUBID"); ok && pattern == "" {
 		pattern = "*" // the selector finds it
 	}
-	objs := x.list(pattern, d.spec.classes...)
+	objs := x.List(pattern, d.spec.classes...)
 	first := -1
 	for i, o := range objs {
 		if d.matches(o) {
@@ -87,8 +87,8 @@ func (x *exec) displayDefs() *attr.Reply {
 		if v, ok := x.c.Get("SUBID"); ok && x.c.Name == "" {
 			name = v
 		}
-		r := notFoundOf(d.spec.classes[0], name)
-		r.Msgs[0].ID = msgNotFound // DISPLAY has one answer for all objects
+		r := command.NotFoundOf(d.spec.classes[0], name)
+		r.Msgs[0].ID = command.MsgNotFound // DISPLAY has one answer for all objects
 		return r
 	}
 	objs = objs[first:]
@@ -169,15 +169,8 @@ var qmgrGroups = map[string][]string{
 	"PUBSUB":  strings.Fields(`PARENT PSCLUS PSMODE PSNPMSG PSNPRES PSRTYCNT PSSYNCPT TREELIFE`),
 }
 
-// notInAll are attributes that DISPLAY ALL leaves out: those that only a clustered object has, and those of a command
-// level above ours. They are shown when named.
-var notInAll = map[string]bool{
-	"CLUSDATE": true, "CLUSQMGR": true, "CLUSQT": true, "CLUSTIME": true, "CLSTATE": true,
-	"AUTHEVSC": true, "OTELPCTL": true, "OTELTRAC": true,
-}
-
 // plan returns the places of the attributes to show for a kind, in table order.
-func (d *displayed) plan(def *Def) []int {
+func (d *displayed) plan(def *objdef.Def) []int {
 	if p, ok := d.plans[def.Kind]; ok {
 		return p
 	}
@@ -200,8 +193,8 @@ func (d *displayed) plan(def *Def) []int {
 	return p
 }
 
-func (d *displayed) inAll(def *Def, a *attr.Attr) bool {
-	if a.ZOS || notInAll[a.Name] {
+func (d *displayed) inAll(def *objdef.Def, a *attr.Attr) bool {
+	if a.ZOS || objdef.NotInAll[a.Name] {
 		return false
 	}
 	return a.Name != "QMID" || def.Kind == "QMGR" // of queues and topics: the host of a clustered one
@@ -217,7 +210,7 @@ func (d *displayed) isAlways(name string) bool {
 }
 
 // row shows one object.
-func (d *displayed) row(o *Object) attr.Row {
+func (d *displayed) row(o *qmgr.Object) attr.Row {
 	def := o.Def()
 	plan := d.plan(def)
 	items := make([]attr.Item, 0, len(plan))
@@ -236,79 +229,18 @@ func (d *displayed) row(o *Object) attr.Row {
 	return attr.Row{ID: id, Items: items}
 }
 
-func (d *displayed) value(o *Object, def *Def, i int) string {
+func (d *displayed) value(o *qmgr.Object, def *objdef.Def, i int) string {
 	if d.defined && def.Kind == "SUB" {
 		if def.Schema.Attrs[i].Name == "DISTYPE" {
 			return "DEFINED"
 		}
-		return def.val(i)
+		return def.Val(i)
 	}
-	return d.x.m.value(o, def, i)
-}
-
-// value is what DISPLAY shows for an attribute: as stored, or as it is at this moment.
-func (m *Manager) value(o *Object, d *Def, i int) string {
-	a := &d.Schema.Attrs[i]
-	v := d.val(i)
-	if a.Hidden {
-		if v != "" {
-			return mqsc.HiddenMask
-		}
-		return ""
-	}
-	switch d.Kind {
-	case "QLOCAL":
-		return queueValue(o, a.Name, v)
-	case "NAMELIST":
-		if a.Name == "NAMCOUNT" {
-			return strconv.Itoa(len(items(d.Get("NAMES"))))
-		}
-	case "SUB":
-		return m.subValue(d, a.Name, v)
-	case "QMGR":
-		return m.qmgrValue(a.Name, v)
-	}
-	return v
-}
-
-func queueValue(o *Object, key, v string) string {
-	switch key {
-	case "CURDEPTH":
-		return strconv.Itoa(o.Queue.shownDepth())
-	case "IPPROCS":
-		in, _ := o.Queue.opens()
-		return strconv.Itoa(in)
-	case "OPPROCS":
-		_, out := o.Queue.opens()
-		return strconv.Itoa(out)
-	}
-	return v
-}
-
-// Level of the vendor's product that we answer as.
-const (
-	cmdLevel  = "941"
-	mqVersion = "09040100"
-)
-
-func (m *Manager) qmgrValue(key, v string) string {
-	switch key {
-	case "CMDLEVEL":
-		return cmdLevel
-	case "VERSION":
-		return mqVersion
-	case "PLATFORM":
-		return "UNIX"
-	case "QMNAME":
-		return m.opt.Name
-	case "SYNCPT":
-		return "YES"
-	}
-	return v
+	return d.x.m.DisplayValue(o, def, i)
 }
 
 // matches applies kind, selectors and WHERE to an object.
-func (d *displayed) matches(o *Object) bool {
+func (d *displayed) matches(o *qmgr.Object) bool {
 	def := o.Def()
 	if def == nil || d.spec.kind != "" && def.Kind != d.spec.kind {
 		return false
@@ -326,18 +258,18 @@ func (d *displayed) matches(o *Object) bool {
 	if !ok {
 		return false
 	}
-	return filterMatches(f, &def.Schema.Attrs[i], d.value(o, def, i))
+	return command.FilterMatches(f, &def.Schema.Attrs[i], d.value(o, def, i))
 }
 
-func (d *displayed) selects(o *Object, def *Def, p *attr.Param) bool {
+func (d *displayed) selects(o *qmgr.Object, def *objdef.Def, p *attr.Param) bool {
 	i, ok := def.Schema.Index(selectors[p.Key])
 	if !ok {
 		return false
 	}
 	v := d.value(o, def, i)
 	switch {
-	case p.Key == "TYPE" && isChannel(def.Kind):
-		v = chlType(def.Kind)
+	case p.Key == "TYPE" && objdef.IsChannel(def.Kind):
+		v = objdef.ChlType(def.Kind)
 	case p.Key == "TYPE" && def.Kind == "TOPIC" && p.Val == "LOCAL":
 		return true
 	case p.Key == "SUBTYPE" && p.Val == "USER":
@@ -345,25 +277,30 @@ func (d *displayed) selects(o *Object, def *Def, p *attr.Param) bool {
 	case p.Key == "QSGDISP" && (p.Val == "LIVE" || p.Val == "PRIVATE"):
 		return v == "QMGR" || v == ""
 	}
-	return generic(p.Val, v)
+	return objdef.Generic(p.Val, v)
 }
 
-// generic matches a value against a pattern that may end in an asterisk.
-func generic(pattern, v string) bool {
-	if prefix, ok := strings.CutSuffix(pattern, "*"); ok {
-		return strings.HasPrefix(v, prefix)
+// rowsOf answers a DISPLAY of records. keep chooses records, show the attributes of each that apply to it beside those
+// that every record has. It returns nil when nothing is left.
+func (x *exec) rowsOf(objs []*qmgr.Object, keep func(*objdef.Def) bool, q command.Selection, applies func(d *objdef.Def, key string) bool) *attr.Reply {
+	id := command.RowID(x.c)
+	var rows []attr.Row
+	for _, o := range objs {
+		d := o.Def()
+		if d == nil || keep != nil && !keep(d) || !command.WhereHolds(x.c, d) {
+			continue
+		}
+		r := attr.Row{ID: id}
+		for i := range d.Schema.Attrs {
+			a := &d.Schema.Attrs[i]
+			if a.Display == attr.Yes && (a.Positional || q.Wants(a.Name)) && applies(d, a.Name) {
+				r.Items = append(r.Items, attr.Item{Key: a.Name, Val: d.Val(i), Attr: a})
+			}
+		}
+		rows = append(rows, r)
 	}
-	return v == pattern
-}
-
-// checkFilter refuses a WHERE that makes no sense for its attribute.
-func (x *exec) checkFilter() *attr.Reply {
-	f := x.c.Where
-	if f == nil {
+	if len(rows) == 0 {
 		return nil
 	}
-	if f.Attr != nil && !filterFits(f) {
-		return failed(mqi.MQRCCF_FILTER_ERROR, msgBadFilter, f.Key+" "+f.Op+" "+f.Val)
-	}
-	return nil
+	return command.RowsReply(rows)
 }

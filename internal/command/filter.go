@@ -1,11 +1,25 @@
-package qmgr
+package command
 
 import (
 	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
+
+// CheckFilter refuses a WHERE that makes no sense for its attribute.
+func CheckFilter(c *attr.Command) *attr.Reply {
+	f := c.Where
+	if f == nil {
+		return nil
+	}
+	if f.Attr != nil && !filterFits(f) {
+		return Failed(mqi.MQRCCF_FILTER_ERROR, MsgBadFilter, f.Key+" "+f.Op+" "+f.Val)
+	}
+	return nil
+}
 
 // filterFits reports whether the operator of a WHERE can be used with its attribute's type.
 func filterFits(f *attr.Filter) bool {
@@ -43,21 +57,21 @@ func orderOp(op string) bool {
 	return false
 }
 
-// filterMatches evaluates a WHERE on one value in its canonical text.
-func filterMatches(f *attr.Filter, a *attr.Attr, v string) bool {
+// FilterMatches evaluates a WHERE on one value in its canonical text.
+func FilterMatches(f *attr.Filter, a *attr.Attr, v string) bool {
 	switch f.Op {
 	case "LK":
-		return generic(f.Val, v)
+		return objdef.Generic(f.Val, v)
 	case "NL":
-		return !generic(f.Val, v)
+		return !objdef.Generic(f.Val, v)
 	case "CT":
 		return anyItem(v, func(s string) bool { return s == f.Val })
 	case "EX":
 		return !anyItem(v, func(s string) bool { return s == f.Val })
 	case "CTG":
-		return anyItem(v, func(s string) bool { return generic(f.Val, s) })
+		return anyItem(v, func(s string) bool { return objdef.Generic(f.Val, s) })
 	case "EXG":
-		return !anyItem(v, func(s string) bool { return generic(f.Val, s) })
+		return !anyItem(v, func(s string) bool { return objdef.Generic(f.Val, s) })
 	}
 	if a.Type == attr.TFlag {
 		return holds(f.Op, compareText(v, flagText(f.Val, a)))
@@ -114,10 +128,19 @@ func holds(op string, c int) bool {
 }
 
 func anyItem(list string, f func(string) bool) bool {
-	for _, s := range items(list) {
+	for _, s := range objdef.Items(list) {
 		if f(s) {
 			return true
 		}
 	}
 	return false
+}
+
+func WhereHolds(c *attr.Command, d *objdef.Def) bool {
+	f := c.Where
+	if f == nil {
+		return true
+	}
+	i, ok := d.Schema.Index(f.Key)
+	return ok && FilterMatches(f, &d.Schema.Attrs[i], d.Val(i))
 }

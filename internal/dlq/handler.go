@@ -1,4 +1,5 @@
-package qmgr
+// Package dlq is the dead-letter queue handler (runmqdlq) and its rules table.
+package dlq
 
 import (
 	"context"
@@ -7,17 +8,20 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // deadHandler works through a dead-letter queue by a rule table. Each message is looked at with a browse; what a rule
 // does with it is one unit of work.
 type deadHandler struct {
-	c     *Conn
-	t     *DeadLetterTable
+	c     *qmgr.Conn
+	clock clock.Clock
+	t     *Table
 	queue string
-	in    Handle
+	in    qmgr.Handle
 	say   func(format string, args ...any)
 	state map[mqi.Token]*deadState
 }
@@ -43,24 +47,24 @@ type deadMessage struct {
 // maxDeadBuffer is the longest message the handler takes.
 const maxDeadBuffer = 104857600
 
-// HandleDeadLetters runs the dead-letter handler (runmqdlq) until its rule table lets it end, or ctx does. queue may be
+// Run runs the dead-letter handler (runmqdlq) until its rule table lets it end, or ctx does. queue may be
 // blank: INPUTQ of the table, else DEADQ. say is told what is done with each message.
-func (m *Manager) HandleDeadLetters(ctx context.Context, id auth.Identity, queue string, t *DeadLetterTable,
+func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table,
 	say func(format string, args ...any)) error {
 	if queue == "" {
 		queue = t.InputQ
 	}
 	if queue == "" {
-		queue = m.qmgrDef().Get("DEADQ")
+		queue = m.QmgrDef().Get("DEADQ")
 	}
 	if queue == "" {
-		return mqi.Wrap("MQOPEN", m.opt.Name, mqi.MQRC_UNKNOWN_OBJECT_NAME,
+		return mqi.Wrap("MQOPEN", m.Name(), mqi.MQRC_UNKNOWN_OBJECT_NAME,
 			fmt.Errorf("no queue was named, the rule table has no INPUTQ, and DEADQ is blank"))
 	}
-	if t.InputQM != "" && t.InputQM != m.opt.Name {
+	if t.InputQM != "" && t.InputQM != m.Name() {
 		return mqi.Wrap("MQCONN", t.InputQM, mqi.MQRC_Q_MGR_NAME_ERROR, fmt.Errorf("INPUTQM is not this queue manager"))
 	}
-	c, err := m.Connect(ctx, id, ConnectOptions{ApplName: "runmqdlq"})
+	c, err := m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: "runmqdlq"})
 	if err != nil {
 		return err
 	}
@@ -71,7 +75,7 @@ func (m *Manager) HandleDeadLetters(ctx context.Context, id auth.Identity, queue
 	if err != nil {
 		return err
 	}
-	h := &deadHandler{c: c, t: t, queue: queue, in: in, say: say, state: map[mqi.Token]*deadState{}}
+	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, in: in, say: say, state: map[mqi.Token]*deadState{}}
 	for {
 		if err := h.pass(ctx); err != nil {
 			return err
@@ -138,7 +142,7 @@ func (h *deadHandler) browse(ctx context.Context, opt int32, wait time.Duration)
 
 // treat does with the message under the cursor what its rules say.
 func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) error {
-	now := h.c.m.opt.Clock.Now()
+	now := h.clock.Now()
 	if st.done || now.Before(st.next) {
 		return nil
 	}
@@ -306,7 +310,7 @@ func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queu
 
 // wait waits for something to do; false: the handler ends.
 func (h *deadHandler) wait(ctx context.Context) (bool, error) {
-	now := h.c.m.opt.Clock.Now()
+	now := h.clock.Now()
 	wait := h.t.Wait
 	for _, st := range h.state {
 		if !st.done {

@@ -1,4 +1,4 @@
-package qmgr
+package objdef
 
 import "strings"
 
@@ -24,8 +24,8 @@ func customValue(custom, name string) string {
 	return ""
 }
 
-// capExpiryOf is a definition's CAPEXPRY, or when that says nothing the one in CUSTOM; as it is written.
-func capExpiryOf(d *Def) string {
+// CapExpiryOf is a definition's CAPEXPRY, or when that says nothing the one in CUSTOM; as it is written.
+func CapExpiryOf(d *Def) string {
 	own := d.Get("CAPEXPRY")
 	if own != "NOLIMIT" && own != "ASPARENT" && own != "" {
 		return own
@@ -38,5 +38,5 @@ func capExpiryOf(d *Def) string {
 	return own
 }
 
-// capTenths is capExpiryOf in tenths of a second, 0 for none.
-func capTenths(d *Def) int { return numOf(capExpiryOf(d), 0) }
+// CapTenths is capExpiryOf in tenths of a second, 0 for none.
+func CapTenths(d *Def) int { return NumOf(CapExpiryOf(d), 0) }

@@ -1,4 +1,4 @@
-package qmgrd_test
+package lint
 
 import (
 	"go/ast"
@@ -11,7 +11,8 @@ import (
 )
 
 // guarded are the packages whose locks a panic of one client's verb must not leave behind: it is recovered, and ends that client only.
-var guarded = []string{"internal/qmgr", "internal/fap", "internal/pcf", "internal/auth"}
+var guarded = []string{"internal/qmgr", "internal/fap", "internal/pcf", "internal/auth",
+	"internal/objdef", "internal/msghead", "internal/command", "internal/admin", "internal/export", "internal/dlq"}
 
 // builtins are functions of the language that a section without defer may call: they cannot panic there.
 var builtins = map[string]bool{"append": true, "len": true, "cap": true, "delete": true, "clear": true, "min": true, "max": true,

@@ -1,6 +1,6 @@
-// Package memory is a queue manager of a few queues in memory, for tests of the client protocol: real units of work,
+// Package faptest is a queue manager of a few queues in memory, for tests of the client protocol: real units of work,
 // waits, cursors and tokens, and nothing that survives. The product's engine is package qmgr.
-package memory
+package faptest
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package qmgr
+package objdef
 
 import (
 	"strings"
@@ -9,6 +9,17 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 )
 
+func TestCustomValue(t *testing.T) {
+	for _, tc := range []struct{ custom, want string }{
+		{"", ""}, {"CAPEXPRY(10)", "10"}, {" capexpry ( 10 ) ", "10"}, {"OTHER(x) CAPEXPRY(5)", "5"}, {"CAPEXPRY", ""}, {"CAPEXPRY(7", ""},
+		{"XCAPEXPRY(1)", ""}, {"A(CAPEXPRY) B()", ""},
+	} {
+		if got := customValue(tc.custom, "CAPEXPRY"); got != tc.want {
+			t.Errorf("%q: %q, want %q", tc.custom, got, tc.want)
+		}
+	}
+}
+
 // Values of a definition are what was set last, the table's defaults otherwise, also after they were stored and read.
 func TestDefValues(t *testing.T) {
 	for _, k := range attr.Kinds() {
@@ -17,17 +28,17 @@ func TestDefValues(t *testing.T) {
 		}
 	}
 	rapid.Check(t, func(rt *rapid.T) {
-		d, err := newDef("QLOCAL", "Q")
+		d, err := New("QLOCAL", "Q")
 		if err != nil {
 			rt.Fatal(err)
 		}
 		want := make([]string, len(d.Schema.Attrs))
 		for i := range want {
-			want[i] = d.val(i)
+			want[i] = d.Val(i)
 		}
 		same := func(d *Def, what string) {
 			for i := range want {
-				if got := d.val(i); got != want[i] {
+				if got := d.Val(i); got != want[i] {
 					rt.Fatalf("%s: %s is %q, want %q", what, d.Schema.Attrs[i].Name, got, want[i])
 				}
 			}
@@ -43,23 +54,23 @@ func TestDefValues(t *testing.T) {
 			if rapid.Bool().Draw(rt, "default") {
 				v = d.Schema.Attrs[i].Default
 			}
-			before := d.clone()
+			before := d.Clone()
 			had := want[i]
-			d.setVal(i, v)
+			d.SetVal(i, v)
 			want[i] = v
-			if before.val(i) != had {
+			if before.Val(i) != had {
 				rt.Fatalf("a clone changed with its origin")
 			}
 			same(d, "set")
 		}
-		r, id, err := decodeDef(d.encode(7))
+		r, id, err := new(Decoder).Def(d.Encode(7))
 		if err != nil || id != 7 || r.Kind != d.Kind || r.Name != d.Name {
 			rt.Fatalf("%v: %s(%s) %d", err, r.Kind, r.Name, id)
 		}
 		// What is made of kind and name is made again.
 		for _, key := range []string{"TYPE", "QUEUE"} {
 			if i, ok := d.Schema.Index(key); ok {
-				want[i] = r.val(i)
+				want[i] = r.Val(i)
 			}
 		}
 		same(r, "stored")

@@ -1,5 +1,4 @@
-// Package qmgrd_test checks what holds for the tree as a whole.
-package qmgrd_test
+package lint
 
 import (
 	"encoding/json"
@@ -17,17 +16,21 @@ var layers = []struct {
 	pkgs  string
 }{
 	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/textfile"},
-	{1, "internal/mqi internal/attr internal/mqsc internal/esql"},
+	{1, "internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
 	{3, "internal/qmgr"},
-	{4, "internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},
-	{5, "internal/daemon"},
-	{6, "cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver"}, // programs
+	{4, "internal/admin internal/export internal/dlq"},
+	{5, "internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},
+	{6, "internal/daemon"},
+	{7, "internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver"}, // programs
 }
 
 // within holds the arrows inside one layer: L1's, fakes to what they stand for, and those ARCHITECTURE.md names.
 var within = map[string]string{
 	"internal/mqsc":        "internal/attr internal/mqi",
+	"internal/objdef":      "internal/attr internal/mqi",
+	"internal/msghead":     "internal/mqi",
+	"internal/command":     "internal/objdef internal/attr internal/mqi",
 	"internal/attr":        "internal/mqi",
 	"internal/channel":     "internal/fap",
 	"internal/flow":        "internal/aggr",

@@ -1,0 +1,88 @@
+// Package admin implements the DISPLAY commands and the commands for authority and channel authentication records.
+// It uses only the exported API of the core.
+package admin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Provider contributes to a status command such as DISPLAY CHSTATUS. Rows map keywords to canonical values. Both
+// functions are optional.
+type Provider struct {
+	// Object is the word after DISPLAY.
+	Object string
+	// Rows returns additional rows that match the command's name and that its user may see (Request.List).
+	// WHERE and the choice of attributes are applied afterwards.
+	Rows func(*qmgr.Request) []map[string]string
+	// Amend changes a built-in row.
+	Amend func(*qmgr.Request, map[string]string)
+}
+
+// exec is one command in execution.
+type exec struct {
+	*qmgr.Request
+	m         *qmgr.Manager
+	c         *attr.Command
+	providers []Provider
+	provided  bool // the providers' rows have been added; a paged reply has them once
+}
+
+var handlers = map[string]func(*exec) *attr.Reply{
+	"DELETE AUTHREC":   (*exec).deleteAuthrec,
+	"SET AUTHREC":      (*exec).setAuthrec,
+	"SET CHLAUTH":      (*exec).setChlauth,
+	"DISPLAY AUTHREC":  (*exec).displayAuthrec,
+	"DISPLAY AUTHSERV": (*exec).displayAuthserv,
+	"DISPLAY CHLAUTH":  (*exec).displayChlauth,
+	"DISPLAY CHSTATUS": (*exec).displayChstatus,
+	"DISPLAY CONN":     (*exec).displayConn,
+	"DISPLAY ENTAUTH":  (*exec).displayEntauth,
+	"DISPLAY LSSTATUS": (*exec).displayLsstatus,
+	"DISPLAY PUBSUB":   (*exec).displayPubsub,
+	"DISPLAY QMSTATUS": (*exec).displayQmstatus,
+	"DISPLAY QSTATUS":  (*exec).displayQstatus,
+	"DISPLAY SBSTATUS": (*exec).displaySbstatus,
+	"DISPLAY SVSTATUS": (*exec).displaySvstatus,
+	"DISPLAY TPSTATUS": (*exec).displayTpstatus,
+}
+
+// Commands returns the handlers for qmgr.Options.Commands.
+func Commands(providers ...Provider) []qmgr.Command {
+	var list []qmgr.Command
+	add := func(verb, object string, run func(*exec) *attr.Reply) {
+		own := slices.DeleteFunc(slices.Clone(providers), func(p Provider) bool { return p.Object != object })
+		list = append(list, qmgr.Command{Verb: verb, Object: object, Run: func(r *qmgr.Request) *attr.Reply {
+			return run(&exec{Request: r, m: r.Manager(), c: r.Command(), providers: own})
+		}})
+	}
+	for name, run := range handlers {
+		verb, object, _ := strings.Cut(name, " ")
+		add(verb, object, run)
+	}
+	for object := range displaySpecs {
+		add("DISPLAY", object, (*exec).displayDefs)
+	}
+	return list
+}
+
+// showRows merges the built-in rows with those of the providers. It returns nil if no row is left.
+func (x *exec) showRows(kind attr.Kind, q command.Selection, rows []map[string]string) *attr.Reply {
+	builtin := rows
+	for _, p := range x.providers {
+		if p.Amend != nil {
+			for _, row := range builtin {
+				p.Amend(x.Request, row)
+			}
+		}
+		if p.Rows != nil && !x.provided {
+			rows = append(rows, p.Rows(x.Request)...)
+		}
+	}
+	x.provided = true
+	return command.ShowRows(x.c, kind, q, rows)
+}

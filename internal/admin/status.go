@@ -1,0 +1,192 @@
+package admin
+
+import (
+	"net"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// DISPLAY of what things do now: queues, the queue manager, connections, topics, subscriptions.
+
+// displayQstatus runs DISPLAY QSTATUS.
+func (x *exec) displayQstatus() *attr.Reply {
+	none := command.Failed(mqi.MQRCCF_Q_STATUS_NOT_FOUND, command.MsgNoQueueStatus, x.c.Name)
+	if t, _ := x.c.Get("TYPE"); t == "HANDLE" {
+		return command.OrElse(x.queueHandles(), none)
+	}
+	groups := map[string][]string{"MONITOR": strings.Fields("LGETDATE LGETTIME LPUTDATE LPUTTIME MONQ MSGAGE QTIME")}
+	q := command.Select(x.c, []string{"TYPE", "CURDEPTH"}, groups)
+	var rows []map[string]string
+	for _, o := range x.List(x.c.Name, objdef.ClassQueue) {
+		if o.Queue == nil {
+			continue
+		}
+		row := o.Queue.StatusItems()
+		row["QUEUE"], row["TYPE"] = o.Name, "QUEUE"
+		// CURFSIZE and CURMAXFS stay blank: a queue has no file of its own here.
+		rows = append(rows, row)
+	}
+	return command.OrElse(x.showRows("QSTATUS TYPE(QUEUE)", q, rows), none)
+}
+
+func (x *exec) queueHandles() *attr.Reply {
+	q := command.Select(x.c, []string{"TYPE"}, nil)
+	open, _ := x.c.Get("OPENTYPE")
+	var names []string
+	by := map[string][]map[string]string{} // of each queue that is asked for
+	for _, o := range x.List(x.c.Name, objdef.ClassQueue) {
+		if o.Queue != nil {
+			names = append(names, o.Name)
+			by[o.Name] = nil
+		}
+	}
+	for _, row := range x.m.HandleRows(func(queue string) bool { _, ok := by[queue]; return ok }) {
+		if open == "INPUT" && row["INPUT"] == "NO" || open == "OUTPUT" && row["OUTPUT"] != "YES" {
+			continue
+		}
+		by[row["QUEUE"]] = append(by[row["QUEUE"]], row)
+	}
+	var rows []map[string]string
+	for _, n := range names {
+		rows = append(rows, by[n]...)
+	}
+	return x.showRows("QSTATUS TYPE(HANDLE)", q, rows)
+}
+
+// displayQmstatus runs DISPLAY QMSTATUS.
+func (x *exec) displayQmstatus() *attr.Reply {
+	m := x.m
+	if t, _ := x.c.Get("TYPE"); t == "NATIVEHA" {
+		return command.Conflict(mqi.MQRCCF_Q_MGR_STATUS_NOT_FOUND, m.Name(), "this queue manager is not part of a Native HA group")
+	}
+	logs := strings.Fields("ARCHLOG ARCHSZ CURRLOG LOGINUSE LOGPATH LOGPRIM LOGSEC LOGSTRDA LOGSTRL LOGSTRTI LOGTYPE LOGUTIL MEDIALOG MEDIASZ RECLOG RECSZ REUSESZ LOGEXTSZ")
+	q := command.Select(x.c, []string{"QMNAME", "TYPE", "STATUS"}, map[string][]string{"LOG": logs})
+	st := m.Status()
+	s := st.Store
+	row := map[string]string{
+		"QMNAME": m.Name(), "TYPE": "QMGR", "STATUS": st.State,
+		"AUTOCLUS": "NONE", "CHINIT": st.ChannelInitiator, "CMDSERV": st.CommandServer, "CHKPTCNT": strconv.FormatUint(s.Checkpoints, 10),
+		"CONNS": strconv.Itoa(st.Connections), "DATPATH": st.Dir, "GRPLSN": "", "GRPNAME": "", "GRPROLE": "NOTCONFIG",
+		"HOSTNAME": hostName(), "INSTANCE": "", "INSTDESC": "", "INSTNAME": "Installation1", "INSTPATH": "", "LDAPCONN": "INACTIVE",
+		"LOGTYPE": "CIRCULAR", "LOGPATH": logPath(st.Dir), "MEDIALOG": "", "QUORUM": "", "RECSZ": strconv.FormatUint((s.LogNeeded+1<<20-1)>>20, 10),
+		"LOGINUSE": percent(s.LogNeeded, s.LogLimit),
+		"STANDBY":  "NOPERMIT", "STARTDA": objdef.MQDate(st.Started), "STARTTI": objdef.MQTime(st.Started), "UNICLUS": "",
+	}
+	return command.OrElse(x.showRows("QMSTATUS", q, []map[string]string{row}), command.Failed(mqi.MQRCCF_Q_MGR_STATUS_NOT_FOUND, command.MsgNotFound, m.Name()))
+}
+
+// percent of what there may be; "" when nothing bounds it.
+func percent(n, of uint64) string {
+	if of == 0 {
+		return ""
+	}
+	return strconv.FormatUint(min(100, (100*n+of-1)/of), 10)
+}
+
+// logPath is where a manager's log lies.
+func logPath(dir string) string {
+	if dir == "" {
+		return ""
+	}
+	return dir + "/log"
+}
+
+// ofHandles are the attributes of DISPLAY CONN that handles have and connections do not: a filter by one of them looks at handles.
+var ofHandles = map[string]bool{"OBJNAME": true, "OBJTYPE": true, "OPENOPTS": true, "HSTATE": true, "READA": true, "DEST": true,
+	"DESTQMGR": true, "SUBID": true, "SUBNAME": true, "TOPICSTR": true}
+
+// displayConn runs DISPLAY CONN.
+func (x *exec) displayConn() *attr.Reply {
+	typ, ok := x.c.Get("TYPE")
+	if !ok || typ == "" {
+		typ = "CONN"
+		if f := x.c.Where; f != nil && ofHandles[f.Key] {
+			typ = "HANDLE"
+		}
+	}
+	ext, hasExt := x.c.Get("EXTCONN")
+	always := []string{"CONN", "EXTCONN", "TYPE"}
+	if typ == "HANDLE" {
+		always = append(always, "OBJNAME", "OBJTYPE")
+	}
+	q := command.Select(x.c, always, nil)
+	var rows []map[string]string
+	add := func(from []map[string]string, word string) {
+		for _, row := range from {
+			if !objdef.Generic(strings.ToUpper(x.c.Name), row["CONN"]) || hasExt && ext != "" && !objdef.Generic(strings.ToUpper(ext), row["EXTCONN"]) {
+				continue
+			}
+			row["TYPE"] = word
+			rows = append(rows, row)
+		}
+	}
+	if typ == "CONN" || typ == "ALL" || typ == "*" {
+		add(x.m.ConnRows(), "CONN")
+	}
+	if typ == "HANDLE" || typ == "ALL" || typ == "*" {
+		add(x.m.ConnHandleRows(), "HANDLE")
+	}
+	return command.OrElse(x.showRows("CONN", q, rows), command.Failed(mqi.MQRCCF_CONNECTION_ID_ERROR, command.MsgNoConnection, x.c.Name))
+}
+
+// displayLsstatus runs DISPLAY LSSTATUS: the listeners that run.
+func (x *exec) displayLsstatus() *attr.Reply {
+	var rows []map[string]string
+	for _, o := range x.List(x.c.Name, objdef.ClassListener) {
+		run, active := o.RunStatus()
+		if !active {
+			continue
+		}
+		d := o.Def()
+		host, port, err := net.SplitHostPort(run.Address)
+		if err != nil || objdef.Blank(d.Get("IPADDR")) {
+			host = "*"
+		}
+		backlog := d.Get("BACKLOG")
+		if backlog == "0" {
+			backlog = "100"
+		}
+		rows = append(rows, map[string]string{
+			"LISTENER": o.Name, "STATUS": run.State, "PID": strconv.Itoa(run.PID), "STARTDA": objdef.DateOrBlank(run.Started),
+			"STARTTI": objdef.TimeOrBlank(run.Started), "DESCR": d.Get("DESCR"), "TRPTYPE": d.Get("TRPTYPE"), "CONTROL": d.Get("CONTROL"),
+			"IPADDR": host, "PORT": port, "BACKLOG": backlog,
+		})
+	}
+	q := command.Select(x.c, []string{"STATUS", "PID"}, nil)
+	return command.OrElse(x.showRows("LSSTATUS", q, rows), command.Failed(mqi.MQRCCF_LSTR_STATUS_NOT_FOUND, command.MsgNoListenerStatus, x.c.Name))
+}
+
+// displaySvstatus runs DISPLAY SVSTATUS: the servers that run.
+func (x *exec) displaySvstatus() *attr.Reply {
+	var rows []map[string]string
+	for _, o := range x.List(x.c.Name, objdef.ClassService) {
+		run, active := o.RunStatus()
+		if !active {
+			continue
+		}
+		d := o.Def()
+		row := map[string]string{"SERVICE": o.Name, "STATUS": run.State, "PID": strconv.Itoa(run.PID),
+			"STARTDA": objdef.DateOrBlank(run.Started), "STARTTI": objdef.TimeOrBlank(run.Started)}
+		for _, k := range []string{"SERVTYPE", "CONTROL", "DESCR", "STARTCMD", "STARTARG", "STOPCMD", "STOPARG", "STDOUT", "STDERR"} {
+			row[k] = d.Get(k)
+		}
+		rows = append(rows, row)
+	}
+	q := command.Select(x.c, []string{"STATUS", "PID"}, nil)
+	return command.OrElse(x.showRows("SVSTATUS", q, rows), command.Failed(mqi.MQRCCF_SERV_STATUS_NOT_FOUND, command.MsgNoServiceStatus, x.c.Name))
+}
+
+// hostName is for DISPLAY QMSTATUS.
+func hostName() string {
+	h, err := os.Hostname()
+	if err != nil {
+		return ""
+	}
+	return h
+}

@@ -1,0 +1,159 @@
+package admin
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// displayPubsub runs DISPLAY PUBSUB: this queue manager, and its parent when it has one.
+func (x *exec) displayPubsub() *attr.Reply {
+	m := x.m
+	typ, ok := x.c.Get("TYPE")
+	if !ok || typ == "" {
+		typ = "ALL"
+	}
+	qm := m.QmgrDef()
+	q := command.Select(x.c, []string{"TYPE", "QMNAME", "STATUS"}, nil)
+	var rows []map[string]string
+	if typ == "ALL" || typ == "LOCAL" {
+		status := map[string]string{"DISABLED": "INACTIVE", "COMPAT": "COMPAT"}[qm.Get("PSMODE")]
+		if status == "" {
+			status = "ACTIVE"
+		}
+		topics, subs := m.TreeCounts()
+		rows = append(rows, map[string]string{"TYPE": "LOCAL", "QMNAME": m.Name(), "STATUS": status,
+			"SUBCOUNT": strconv.Itoa(subs), "TPCOUNT": strconv.Itoa(topics)})
+	}
+	if p := qm.Get("PARENT"); !objdef.Blank(p) && (typ == "ALL" || typ == "PARENT") {
+		rows = append(rows, map[string]string{"TYPE": "PARENT", "QMNAME": p, "STATUS": parentStatus(m, p)})
+	}
+	return command.OrElse(x.showRows("PUBSUB", q, rows), command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, m.Name()))
+}
+
+// parentStatus is the state of the relation to a parent. Hierarchies are not built, so no request is ever sent: at best
+// the relation rests; without a way to the parent it is in error.
+func parentStatus(m *qmgr.Manager, parent string) string {
+	for _, q := range []string{parent, m.QmgrDef().Get("DEFXMITQ")} {
+		if o := m.Lookup(objdef.ClassQueue, q); o != nil && o.Def().Get("USAGE") == "XMITQ" {
+			return "INACTIVE"
+		}
+	}
+	return "ERROR"
+}
+
+// displayTpstatus runs DISPLAY TPSTATUS. Rows are made page by page while they are walked.
+func (x *exec) displayTpstatus() *attr.Reply {
+	f, err := pubsub.ParseFilter(x.c.Name, pubsub.SchemeTopic)
+	if err != nil {
+		return qmgr.TopicRefused(err, x.c.Name)
+	}
+	typ, kind := pubsub.StatusTopic, attr.Kind("TPSTATUS TYPE(TOPIC)")
+	switch t, _ := x.c.Get("TYPE"); t {
+	case "SUB":
+		typ, kind = pubsub.StatusSub, "TPSTATUS TYPE(SUB)"
+	case "PUB":
+		typ, kind = pubsub.StatusPub, "TPSTATUS TYPE(PUB)"
+	}
+	q := command.Select(x.c, []string{"TOPICSTR"}, nil) // TYPE is not shown, other than by QSTATUS
+	page := func(p pubsub.Page) (*attr.Reply, pubsub.Page) {
+		for !p.Done() {
+			var found []pubsub.Row
+			found, p = x.m.TopicStatus(f, typ, p)
+			rows := make([]map[string]string, len(found))
+			for i := range found {
+				rows[i] = tpRow(&found[i], typ)
+			}
+			if r := x.showRows(kind, q, rows); r != nil {
+				return r, p
+			}
+		}
+		return nil, p
+	}
+	first, p := page(pubsub.Page{})
+	if first == nil {
+		return command.Failed(mqi.MQRCCF_TOPIC_STRING_NOT_FOUND, command.MsgNoTopicStatus, x.c.Name)
+	}
+	return &attr.Reply{Rows: func(yield func(attr.Row) bool) {
+		for r := first; r != nil; r, p = page(p) {
+			for row := range r.Rows {
+				if !yield(row) {
+					return
+				}
+			}
+		}
+	}}
+}
+
+// tpRow is one block of DISPLAY TPSTATUS by keyword.
+func tpRow(r *pubsub.Row, typ pubsub.StatusType) map[string]string {
+	switch typ {
+	case pubsub.StatusSub:
+		row := subStatusRow(r.Sub, r.NumMsgs, r.LastMsg, r.Resumed)
+		row["TOPICSTR"] = r.Topic
+		return row
+	case pubsub.StatusPub:
+		return map[string]string{"TOPICSTR": r.Topic, "ACTCONN": connText(r.Conn), "LPUBDATE": objdef.DateOrBlank(r.LastPub),
+			"LPUBTIME": objdef.TimeOrBlank(r.LastPub), "MCASTREL": "0" + attr.ListSep + "0", "NUMPUBS": strconv.FormatInt(r.NumPubs, 10)}
+	}
+	row := map[string]string{"TOPICSTR": r.Topic, "ADMIN": r.Admin, "PUBCOUNT": strconv.Itoa(r.PubCount),
+		"SUBCOUNT": strconv.Itoa(r.SubCount), "RETAINED": objdef.YesNo(r.Retained)}
+	for i := range pubsub.NumAttrs {
+		if i != pubsub.WILDCARD && i != pubsub.PROXYSUB {
+			row[i.String()] = r.Attrs[i]
+		}
+	}
+	return row
+}
+
+// connText is a connection id as ACTCONN shows it: zeros when nobody is connected.
+func connText(id string) string {
+	if id == "" {
+		return strings.Repeat("0", 48)
+	}
+	return id
+}
+
+func subStatusRow(s *pubsub.Sub, msgs int64, last, resumed time.Time) map[string]string {
+	return map[string]string{
+		"SUB": s.Name, "SUBID": qmgr.HexID(s.ID), "ACTCONN": connText(s.Conn()), "DURABLE": objdef.YesNo(s.Durable), "LMSGDATE": objdef.DateOrBlank(last),
+		"LMSGTIME": objdef.TimeOrBlank(last), "MCASTREL": "0" + attr.ListSep + "0", "NUMMSGS": strconv.FormatInt(msgs, 10),
+		"RESMDATE": objdef.DateOrBlank(resumed), "RESMTIME": objdef.TimeOrBlank(resumed), "SUBTYPE": s.Type.String(), "SUBUSER": qmgr.SubUser(s),
+		"TOPICSTR": s.Topic,
+	}
+}
+
+// displaySbstatus runs DISPLAY SBSTATUS.
+func (x *exec) displaySbstatus() *attr.Reply {
+	name, r := x.SubName()
+	if r != nil {
+		return r
+	}
+	durable, _ := x.c.Get("DURABLE")
+	typ, _ := x.c.Get("SUBTYPE")
+	q := command.Select(x.c, []string{"SUB", "SUBID"}, nil)
+	var rows []map[string]string
+	for _, o := range x.List(name, objdef.ClassSub) {
+		s := o.Subscription()
+		if s == nil {
+			continue
+		}
+		msgs, last, resumed := s.Counters()
+		row := subStatusRow(s, msgs, last, resumed)
+		if durable != "" && durable != "ALL" && row["DURABLE"] != durable {
+			continue
+		}
+		if typ != "" && typ != "ALL" && typ != "USER" && row["SUBTYPE"] != typ {
+			continue
+		}
+		rows = append(rows, row)
+	}
+	return command.OrElse(x.showRows("SBSTATUS", q, rows), command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNoSubStatus, name))
+}

@@ -1,0 +1,30 @@
+package daemon
+
+import (
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// features collects what the packages above the core add to a queue manager.
+type features struct {
+	options   qmgr.Options
+	providers []admin.Provider
+}
+
+// openManager opens the queue manager with every feature. Components start in the order of the list.
+func (d *daemon) openManager() (*qmgr.Manager, error) {
+	f := features{options: d.managerOptions()}
+	for _, add := range []func(*features) error{
+		addAdmin, // last: it takes the status providers of the others
+	} {
+		if err := add(&f); err != nil {
+			return nil, err
+		}
+	}
+	return qmgr.Open(f.options)
+}
+
+func addAdmin(f *features) error {
+	f.options.Commands = append(f.options.Commands, admin.Commands(f.providers...)...)
+	return nil
+}

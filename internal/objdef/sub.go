@@ -1,0 +1,46 @@
+package objdef
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// SubExtra is what is kept of a subscription beside its attributes.
+type SubExtra struct {
+	Topic   string // full topic string, as it was when the subscription was made
+	Group   bool   // MQSO_GROUP_SUB
+	Shared  bool   // several may have it open
+	Expires int64  // Unix milliseconds, 0 never
+}
+
+func (d *Def) SubExtra() (e SubExtra) {
+	p := strings.SplitN(d.Extra, " ", 4)
+	if len(p) != 4 || p[0] != "1" {
+		return e
+	}
+	e.Group, e.Shared = p[1] == "g", p[1] == "s"
+	e.Expires, _ = strconv.ParseInt(p[2], 10, 64) // written by us
+	e.Topic = p[3]
+	return e
+}
+
+// SetSubExtra is only for a definition that is not in force yet.
+func (d *Def) SetSubExtra(e SubExtra) {
+	g := "-"
+	switch {
+	case e.Group:
+		g = "g"
+	case e.Shared:
+		g = "s"
+	}
+	d.Extra = fmt.Sprintf("1 %s %d %s", g, e.Expires, e.Topic)
+}
+
+// ManagedQueue is the name of the queue that goes with a subscription, "" for none.
+func ManagedQueue(d *Def) string {
+	if d.Get("DESTCLAS") == "MANAGED" {
+		return d.Get("DEST")
+	}
+	return ""
+}

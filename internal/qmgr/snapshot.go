@@ -1,0 +1,81 @@
+package qmgr
+
+import (
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// Read-only views for the packages above the core.
+
+// Clock returns the queue manager's clock.
+func (m *Manager) Clock() clock.Clock { return m.opt.Clock }
+
+// Log returns the queue manager's logger.
+func (m *Manager) Log() *zerolog.Logger { return m.opt.Log }
+
+// OwnerGroup returns the group that owns the SYSTEM objects in addition to mqm, or "".
+func (m *Manager) OwnerGroup() string { return m.opt.Group }
+
+// QmgrDefault returns the initial value of CERTLABL or SSLKEYR, which depend on the name and the data directory.
+func (m *Manager) QmgrDefault(keyword string) string { return newQmgrValue(m, keyword) }
+
+// Status is the state of a queue manager, in the words of DISPLAY QMSTATUS.
+type Status struct {
+	State, ChannelInitiator, CommandServer string
+
+	Dir         string
+	Started     time.Time
+	Connections int
+	Store       store.Stats
+}
+
+// Status returns the current state.
+func (m *Manager) Status() Status {
+	return Status{State: stateNames[m.state.Load()], ChannelInitiator: m.partStatus(PartChannels),
+		CommandServer: m.partStatus(PartCommandServer), Dir: m.opt.Dir, Started: m.startedAt,
+		Connections: len(m.connections()), Store: m.opt.Store.Stats()}
+}
+
+// RunStatus is the state of a listener or service.
+type RunStatus struct {
+	State   string
+	PID     int
+	Address string // of a listener
+	Started time.Time
+}
+
+// RunStatus returns the state of a listener or service, or false if it is stopped.
+func (o *Object) RunStatus() (RunStatus, bool) {
+	run := o.run.Load()
+	if run == nil {
+		return RunStatus{}, false
+	}
+	state, pid, bound, started := run.snapshot()
+	return RunStatus{runNames[state], pid, bound, started}, state != runIdle
+}
+
+// Subscription returns a SUB object's entry in the topic tree, or nil. The caller must not change it.
+func (o *Object) Subscription() *pubsub.Sub { return o.sub.Load() }
+
+// ClientInstances lists the running instances of server-connection channels, in no order.
+func (m *Manager) ClientInstances() []ChannelInstance {
+	if h := m.clientHost(); h != nil {
+		return h.Instances()
+	}
+	return nil
+}
+
+// TopicStatus returns one page of topic status and the position of the next page.
+func (m *Manager) TopicStatus(f *pubsub.Filter, typ pubsub.StatusType, p pubsub.Page) ([]pubsub.Row, pubsub.Page) {
+	return m.topics.tree.Status(f, typ, p)
+}
+
+// TreeCounts returns the numbers of topics and subscriptions in the topic tree.
+func (m *Manager) TreeCounts() (topics, subscriptions int) {
+	return m.topics.tree.Count(), m.topics.tree.SubCount()
+}
