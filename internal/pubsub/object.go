@@ -94,6 +94,7 @@ func (t *Tree) SetTopic(name, topicStr string, attrs *Attrs) error {
 		return refuse(RCObjectExists, name, "the topic string of a topic object cannot be changed; delete and define it again")
 	}
 	if topicStr != "" || name == BaseTopic {
+		t.detachClustered(t.clusteredAt[topicStr])
 		if n := t.find(topicStr); n != nil {
 			if has := t.mem.object(n); has != nil && has != old {
 				return refuse(RCObjectExists, topicStr, "topic object "+has.Name+" already has this topic string")
@@ -107,6 +108,7 @@ func (t *Tree) SetTopic(name, topicStr string, attrs *Attrs) error {
 		}
 	}
 	t.objects[name] = o
+	t.detachClustered(t.clustered[name])
 	t.gen.Add(1)
 	return nil
 }
@@ -120,11 +122,9 @@ func (t *Tree) DeleteTopic(name string) {
 		return
 	}
 	delete(t.objects, name)
-	if n := o.node; n != nil {
-		t.mem.extOf(n).object = nil
-		t.mem.dropExtIfEmpty(n)
-		t.unuse(n)
-	}
+	t.untie(o)
+	t.attachClustered(t.clustered[name])
+	t.attachClustered(t.clusteredAt[o.TopicStr])
 	t.gen.Add(1)
 }
 

@@ -38,6 +38,9 @@ type Tree struct {
 	brief    int // handles of OpenBriefly
 	expiry   expiryHeap
 
+	clustered   map[string]*Topic // objects of other cluster members, by name
+	clusteredAt map[string]*Topic // the same by topic string
+
 	gen   atomic.Uint64 // changes with whatever may change a match; only under mu
 	cache [cacheSlots]cacheSlot
 }

@@ -1,0 +1,207 @@
+package hierarchy
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// packet is a relationship message, or a publication if id is not 0.
+type packet struct {
+	from, to string
+	message  Message
+	id       int
+	epoch    Epoch
+}
+
+// network floods publications through simulated queue managers. Between two of them, messages keep their order, and so
+// do publications, but either kind can overtake the other.
+type network struct {
+	t       *testing.T
+	rand    *rand.Rand
+	now     Epoch
+	states  map[string]State
+	packets []packet
+	seen    map[int][]string
+}
+
+func newNetwork(t *testing.T, seed uint64) *network {
+	return &network{t: t, rand: rand.New(rand.NewPCG(seed, 0)), states: map[string]State{}, seen: map[int][]string{}}
+}
+
+func (n *network) step(name string, event Event) {
+	n.now += 10
+	state, effects := Node{name, name + "_id"}.Step(n.states[name], n.now, event)
+	n.states[name] = state
+	for _, s := range effects.Sends {
+		if err := s.Message.Validate(); err != nil {
+			n.t.Fatalf("%s sends %+v: %v", name, s, err)
+		}
+		n.packets = append(n.packets, packet{from: name, to: s.To, message: s.Message})
+	}
+}
+
+func (n *network) publish(name string) int {
+	id := len(n.seen) + 1
+	n.flood(packet{to: name, id: id, epoch: n.states[name].Epoch})
+	return id
+}
+
+func (n *network) flood(p packet) {
+	if slices.Contains(n.seen[p.id], p.to) {
+		n.t.Fatalf("%s received publication %d twice", p.to, p.id)
+	}
+	n.seen[p.id] = append(n.seen[p.id], p.to)
+	state := n.states[p.to]
+	neighbors := state.Neighbors()
+	for _, r := range state.Relations() {
+		if r.Status == "ACTIVE" && r.Name != p.from && neighbors[r.Name] <= p.epoch {
+			n.packets = append(n.packets, packet{from: p.to, to: r.Name, id: p.id, epoch: p.epoch})
+		}
+	}
+}
+
+func (n *network) deliverOne() {
+	pick := n.packets[n.rand.IntN(len(n.packets))]
+	i := slices.IndexFunc(n.packets, func(p packet) bool {
+		return p.from == pick.from && p.to == pick.to && (p.id == 0) == (pick.id == 0)
+	})
+	p := n.packets[i]
+	n.packets = slices.Delete(n.packets, i, i+1)
+	if p.id == 0 {
+		n.step(p.to, Receive{p.from, p.message})
+	} else if n.states[p.to].Admit(p.from, p.epoch) == Admitted {
+		n.step(p.to, Observe(p.epoch))
+		n.flood(p)
+	}
+}
+
+func (n *network) drain() {
+	for i := 0; len(n.packets) > 0; i++ {
+		if i > 100_000 {
+			n.t.Fatal("traffic does not stop")
+		}
+		n.deliverOne()
+	}
+}
+
+// reaches reports whether following PARENT from one queue manager leads to another.
+func (n *network) reaches(from, to string) bool {
+	for from != "" && from != to {
+		from = n.states[from].Parent.Name
+	}
+	return from == to
+}
+
+func (n *network) expect(name, want string) {
+	n.t.Helper()
+	if got := fmt.Sprint(n.states[name].Relations()); got != want {
+		n.t.Fatalf("relations of %s: %s, want %s", name, got, want)
+	}
+}
+
+func (n *network) disturb(names []string) {
+	name, other := names[n.rand.IntN(len(names))], names[n.rand.IntN(len(names))]
+	switch k := n.rand.IntN(100); {
+	case k < 4 && !n.reaches(other, name):
+		n.step(name, SetParent(other))
+	case k == 4:
+		n.step(name, SetParent(""))
+	case k == 5:
+		n.step(name, Announce{})
+	case k < 9:
+		n.step(name, Retry{})
+	case k < 20:
+		n.publish(name)
+	case len(n.packets) > 0:
+		n.deliverOne()
+	}
+}
+
+func TestReparentingConvergesWithoutDuplicates(t *testing.T) {
+	names := strings.Fields("A B C D E F G")
+	for seed := range uint64(300) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			n := newNetwork(t, seed)
+			for range 1000 {
+				n.disturb(names)
+			}
+			n.drain()
+			for _, name := range names {
+				n.step(name, Retry{})
+				n.drain()
+			}
+			for _, name := range names {
+				id := n.publish(name)
+				n.drain()
+				for _, other := range names {
+					connected := slices.ContainsFunc(names, func(top string) bool { return n.reaches(name, top) && n.reaches(other, top) })
+					if got := slices.Contains(n.seen[id], other); got != connected {
+						t.Fatalf("%s to %s: delivered %v, connected %v", name, other, got, connected)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestSimultaneousJoinsLeaveNoLoop(t *testing.T) {
+	for seed := range uint64(200) {
+		n := newNetwork(t, seed)
+		names := strings.Fields("A B C D E")[:2+seed%4]
+		for i, name := range names {
+			n.step(name, SetParent(names[(i+1)%len(names)]))
+		}
+		n.drain()
+		refused := 0
+		for _, name := range names {
+			n.step(name, Retry{})
+			n.drain()
+			if strings.Contains(n.states[name].Parent.Refusal, "loop") {
+				refused++
+			}
+		}
+		if refused != 1 {
+			t.Fatalf("seed %d: %d relations refused, want 1", seed, refused)
+		}
+	}
+}
+
+func TestChildOfTheSameNameIsRefusedUntilForgotten(t *testing.T) {
+	n := newNetwork(t, 1)
+	n.states["A"] = State{Epoch: 1, Children: []Child{{Name: "B", QMID: "older", Since: 1}}}
+	_, effects := Node{Name: "A"}.Step(n.states["A"], 5, Receive{"B", Message{Kind: Join, Since: 5, Epoch: 5, QMID: "newer"}})
+	if m := effects.Sends[0].Message; m.Kind != Refuse || !strings.Contains(m.Reason, "CHILD(B)") {
+		t.Fatalf("reply %+v", m)
+	}
+	n.step("A", Forget("B"))
+	n.step("B", SetParent("A"))
+	n.drain()
+	n.expect("B", "[{PARENT A ACTIVE}]")
+}
+
+func TestLostLeaveIsRepeatedAtRestart(t *testing.T) {
+	n := newNetwork(t, 1)
+	n.step("B", SetParent("A"))
+	n.expect("B", "[{PARENT A STARTING}]")
+	n.drain()
+	n.step("B", SetParent(""))
+	n.packets = nil
+	n.expect("B", "[{PARENT A STOPPING}]")
+	n.step("B", Announce{})
+	n.drain()
+	n.expect("A", "[]")
+	n.expect("B", "[]")
+}
+
+func TestDepthIsLimited(t *testing.T) {
+	n := newNetwork(t, 1)
+	for i := range MaxDepth + 1 {
+		n.step(fmt.Sprint(i+1), SetParent(fmt.Sprint(i)))
+		n.drain()
+	}
+	n.expect("64", "[{PARENT 63 ACTIVE}]")
+	n.expect("65", "[{PARENT 64 REFUSED}]")
+}

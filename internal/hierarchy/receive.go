@@ -1,0 +1,106 @@
+package hierarchy
+
+import (
+	"fmt"
+	"slices"
+)
+
+var tooDeep = fmt.Sprintf("a queue manager can have at most %d ancestors", MaxDepth)
+
+func (r Receive) apply(s *step) {
+	from, m := r.From, r.Message
+	child := s.childIndex(from)
+	if child >= 0 || from == s.Parent.Name {
+		s.Epoch = max(s.Epoch, m.Epoch)
+	}
+	switch m.Kind {
+	case Join:
+		s.onJoin(Child{Name: from, QMID: m.QMID, Since: m.Since}, m.Epoch)
+	case Accept, Refuse, Defer:
+		s.onReply(from, m)
+	case Leave:
+		if child >= 0 && s.Children[child].Since == m.Since {
+			s.dropChild(child, m.Epoch)
+		}
+		s.send(from, Message{Kind: Left, Since: m.Since})
+	case Left:
+		s.confirmLeft(from, m.Since)
+	case Unknown:
+		if child >= 0 {
+			s.sendAccept(s.Children[child])
+		} else if from == s.Parent.Name {
+			s.sendJoin()
+		}
+	}
+}
+
+func (s *step) onJoin(c Child, epoch Epoch) {
+	i := s.childIndex(c.Name)
+	if i < 0 || s.Children[i] != c {
+		if reason := s.objection(c); reason != "" {
+			s.send(c.Name, Message{Kind: Refuse, Since: c.Since, Reason: reason})
+			return
+		}
+		if i >= 0 {
+			s.dropChild(i, c.Since)
+		}
+		s.Children = append(s.Children, c)
+	}
+	s.Epoch = max(s.Epoch, epoch, c.Since)
+	s.sendAccept(c)
+}
+
+// objection says why c cannot become a child, or returns "".
+func (s *step) objection(c Child) string {
+	switch i := s.childIndex(c.Name); {
+	case c.Name == s.Parent.Name && s.Parent.Since != 0, slices.Contains(s.Parent.Ancestors, c.Name):
+		return loopReason(c.Name, s.self.Name)
+	case i >= 0 && s.Children[i].QMID != c.QMID:
+		return fmt.Sprintf("%[1]s has another child named %[2]s; if that one no longer exists, run RESET QMGR TYPE(PUBSUB) CHILD(%[2]s) on %[1]s",
+			s.self.Name, c.Name)
+	case i < 0 && len(s.Children) >= MaxChildren:
+		return fmt.Sprintf("%s has the maximum of %d children", s.self.Name, MaxChildren)
+	case len(s.Parent.Ancestors) >= MaxDepth:
+		return tooDeep
+	}
+	return ""
+}
+
+func (s *step) onReply(from string, m Message) {
+	switch {
+	case from != s.Parent.Name || m.Since != s.Parent.Since:
+		if m.Kind == Accept {
+			s.onStaleAccept(from, m.Since)
+		}
+	case m.Kind == Accept:
+		s.onAccept(append([]string{from}, m.Ancestors...))
+	case m.Kind == Refuse:
+		s.refused(m.Reason)
+	default:
+		s.Parent.Retry = true
+	}
+}
+
+// onStaleAccept corrects a parent that holds a relation which has ended here.
+func (s *step) onStaleAccept(from string, since Epoch) {
+	s.send(from, Message{Kind: Leave, Since: since})
+	if from == s.Parent.Name {
+		s.sendJoin()
+	}
+}
+
+func (s *step) onAccept(ancestors []string) {
+	// Simultaneous joins can close a loop that no parent could see. Its member with the lowest name opens it.
+	if i := slices.Index(ancestors, s.self.Name); i >= 0 {
+		if slices.Min(ancestors[:i+1]) == s.self.Name {
+			s.refused(loopReason(s.self.Name, s.Parent.Name))
+			return
+		}
+		ancestors = ancestors[:i]
+	}
+	if len(ancestors) > MaxDepth {
+		s.refused(tooDeep)
+		return
+	}
+	s.Parent = Parent{Name: s.Parent.Name, Since: s.Parent.Since, Active: true, Ancestors: ancestors}
+}

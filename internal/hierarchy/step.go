@@ -1,0 +1,194 @@
+package hierarchy
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Node identifies the local queue manager.
+type Node struct{ Name, QMID string }
+
+// Event is an input of the state machine.
+type Event interface{ apply(*step) }
+
+type (
+	// SetParent reports the PARENT attribute; "" is none.
+	SetParent string
+	// Announce repeats the state to all relations: at start and on REFRESH QMGR.
+	Announce struct{}
+	// Retry repeats a request that was refused or deferred.
+	Retry struct{}
+	// Observe reports the epoch of a received publication.
+	Observe Epoch
+	// Forget drops a child, or a parent that is being left, without its consent.
+	Forget string
+	// Receive delivers a valid message.
+	Receive struct {
+		From    string
+		Message Message
+	}
+)
+
+// Send is a message for another queue manager.
+type Send struct {
+	To      string
+	Message Message
+}
+
+// Effects are carried out after the new state is stored.
+type Effects struct {
+	Sends []Send
+	// Refusal says why the parent relation was refused. Retries with the same result do not repeat it.
+	Refusal string
+}
+
+type step struct {
+	State
+	Effects
+	self Node
+	now  Epoch
+}
+
+// Step applies an event at the wall-clock time now.
+func (n Node) Step(old State, now Epoch, event Event) (State, Effects) {
+	s := step{State: old, self: n, now: now}
+	s.Children, s.Former = slices.Clone(old.Children), slices.Clone(old.Former)
+	event.apply(&s)
+	s.propagate(old)
+	return s.State, s.Effects
+}
+
+// propagate tells the neighbors of a new epoch, and the children of new ancestors.
+func (s *step) propagate(old State) {
+	advanced := s.Epoch > old.Epoch
+	if s.Parent.Active && (advanced || !old.Parent.Active) {
+		s.send(s.Parent.Name, Message{Kind: Advance})
+	}
+	if advanced || !slices.Equal(s.Parent.Ancestors, old.Parent.Ancestors) {
+		for _, c := range s.Children {
+			s.sendAccept(c)
+		}
+	}
+}
+
+func (s *step) send(to string, m Message) {
+	if m.Epoch == 0 {
+		m.Epoch = s.Epoch
+	}
+	s.Sends = append(s.Sends, Send{to, m})
+}
+
+func (s *step) sendJoin() {
+	if s.Parent.Since != 0 {
+		s.send(s.Parent.Name, Message{Kind: Join, Since: s.Parent.Since, QMID: s.self.QMID})
+	}
+}
+
+func (s *step) sendAccept(c Child) {
+	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors})
+}
+
+func (s *step) sendLeave(f Former) {
+	s.send(f.Name, Message{Kind: Leave, Since: f.Since, Epoch: f.Until})
+}
+
+func (s *step) newEpoch() Epoch {
+	s.Epoch = max(s.Epoch+1, s.now)
+	return s.Epoch
+}
+
+func (s *step) remember(f Former) {
+	s.Former = append(s.Former, f)
+	s.Former = s.Former[max(0, len(s.Former)-maxFormer):]
+}
+
+func (name SetParent) apply(s *step) {
+	if string(name) == s.Parent.Name {
+		return
+	}
+	s.leave()
+	if s.Parent = (Parent{Name: string(name)}); name != "" {
+		s.join()
+	}
+}
+
+func (s *step) join() {
+	if s.childIndex(s.Parent.Name) >= 0 {
+		s.refused(loopReason(s.self.Name, s.Parent.Name))
+		return
+	}
+	if s.Parent.Since == 0 {
+		s.Parent.Since = s.newEpoch()
+	}
+	s.Parent.Retry = false
+	s.sendJoin()
+}
+
+// leave ends the parent relation or withdraws the request.
+func (s *step) leave() {
+	p := s.Parent
+	if p.Since == 0 {
+		return
+	}
+	f := Former{Name: p.Name, Since: p.Since, Until: s.newEpoch(), Leaving: p.Active}
+	if p.Active {
+		s.remember(f)
+	}
+	s.sendLeave(f)
+}
+
+func (s *step) refused(reason string) {
+	if reason != s.Parent.Refusal {
+		s.Refusal = reason
+	}
+	s.leave()
+	s.Parent = Parent{Name: s.Parent.Name, Retry: true, Refusal: reason}
+}
+
+func loopReason(child, parent string) string {
+	return fmt.Sprintf("%s is an ancestor of %s, so the hierarchy would have a loop", child, parent)
+}
+
+func (Announce) apply(s *step) {
+	for _, f := range s.Former {
+		if f.Leaving {
+			s.sendLeave(f)
+		}
+	}
+	if s.Parent.Name != "" {
+		s.join()
+	}
+	for _, c := range s.Children {
+		s.sendAccept(c)
+	}
+}
+
+func (Retry) apply(s *step) {
+	if s.Parent.Retry {
+		s.join()
+	}
+}
+
+func (epoch Observe) apply(s *step) { s.Epoch = max(s.Epoch, Epoch(epoch)) }
+
+func (name Forget) apply(s *step) {
+	if i := s.childIndex(string(name)); i >= 0 {
+		s.dropChild(i, s.newEpoch())
+	}
+	s.confirmLeft(string(name), s.Epoch)
+}
+
+func (s *step) dropChild(i int, until Epoch) {
+	c := s.Children[i]
+	s.remember(Former{Name: c.Name, Since: c.Since, Until: until})
+	s.Children = slices.Delete(s.Children, i, i+1)
+}
+
+// confirmLeft completes the departure from every relation to parent that began no later than since.
+func (s *step) confirmLeft(parent string, since Epoch) {
+	for i, f := range s.Former {
+		if f.Name == parent && f.Since <= since {
+			s.Former[i].Leaving = false
+		}
+	}
+}

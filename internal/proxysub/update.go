@@ -1,0 +1,84 @@
+package proxysub
+
+import "github.com/qmgrd/qmgrd/internal/pubsub"
+
+const (
+	maxPatterns = 1000     // in one list of a message
+	chunkBytes  = 16 << 10 // of topic strings in one message, unless a single one is longer
+)
+
+// Update changes the sender's proxy subscriptions at the receiver. Applying it twice has no further effect.
+type Update struct {
+	Add    []pubsub.Pattern `json:"add,omitempty"`
+	Remove []pubsub.Pattern `json:"remove,omitempty"`
+	// Part numbers the messages of a snapshot from 1. With the Last one, proxies that no part named are removed.
+	Part int  `json:"part,omitempty"`
+	Last bool `json:"last,omitempty"`
+	// Ask requests the receiver's snapshot in return.
+	Ask bool `json:"ask,omitempty"`
+}
+
+// Chunks splits patterns into lists that each fit a message.
+func Chunks(patterns []pubsub.Pattern) [][]pubsub.Pattern {
+	var chunks [][]pubsub.Pattern
+	for len(patterns) > 0 {
+		n, size := 1, len(patterns[0].Topic)
+		for n < min(len(patterns), maxPatterns) && size+len(patterns[n].Topic) <= chunkBytes {
+			size += len(patterns[n].Topic)
+			n++
+		}
+		chunks, patterns = append(chunks, patterns[:n]), patterns[n:]
+	}
+	return chunks
+}
+
+// Changes returns the updates that add and remove proxy subscriptions.
+func Changes(add, remove []pubsub.Pattern) []Update {
+	var updates []Update
+	for _, chunk := range Chunks(add) {
+		updates = append(updates, Update{Add: chunk})
+	}
+	for _, chunk := range Chunks(remove) {
+		updates = append(updates, Update{Remove: chunk})
+	}
+	return updates
+}
+
+// Snapshot returns the updates that leave exactly these proxy subscriptions. Existing ones are not interrupted.
+func Snapshot(patterns []pubsub.Pattern, ask bool) []Update {
+	updates := Changes(patterns, nil)
+	if len(updates) == 0 {
+		updates = []Update{{}}
+	}
+	for i := range updates {
+		updates[i].Part = i + 1
+	}
+	last := &updates[len(updates)-1]
+	last.Last, last.Ask = true, ask
+	return updates
+}
+
+// Assembly collects the parts of one peer's snapshot.
+type Assembly struct {
+	part     int
+	patterns map[pubsub.Pattern]bool
+}
+
+// Collect returns all patterns of the snapshot that u completes. It returns nil until then, and if a part is missing.
+func (a *Assembly) Collect(u *Update) map[pubsub.Pattern]bool {
+	if u.Part == 1 {
+		*a = Assembly{patterns: map[pubsub.Pattern]bool{}}
+	}
+	if a.patterns == nil || u.Part != a.part && u.Part != a.part+1 {
+		*a = Assembly{}
+		return nil
+	}
+	a.part = u.Part
+	for _, p := range u.Add {
+		a.patterns[p] = true
+	}
+	if !u.Last {
+		return nil
+	}
+	return a.patterns
+}

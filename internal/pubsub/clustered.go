@@ -1,0 +1,62 @@
+package pubsub
+
+// Topic objects that other cluster members define. Topics inherit from one as from a local object, unless a local
+// object has its name or its topic string.
+
+// SetClustered replaces all clustered topic objects. Of two with the same name or topic string, the first counts.
+func (t *Tree) SetClustered(topics []Topic) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, o := range t.clustered {
+		t.detachClustered(o)
+	}
+	t.clustered, t.clusteredAt = map[string]*Topic{}, map[string]*Topic{}
+	for _, o := range topics {
+		if t.clustered[o.Name] != nil || CheckLen(o.TopicStr) != nil {
+			continue
+		}
+		t.clustered[o.Name] = &o
+		if t.clusteredAt[o.TopicStr] == nil {
+			t.clusteredAt[o.TopicStr] = &o
+		}
+		t.attachClustered(&o)
+	}
+	t.gen.Add(1)
+}
+
+// ClusteredString returns the topic string of a clustered topic object.
+func (t *Tree) ClusteredString(name string) (string, bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if o := t.clustered[name]; o != nil {
+		return o.TopicStr, true
+	}
+	return "", false
+}
+
+// attachClustered ties o, which may be nil, to its node unless another object overrides it.
+func (t *Tree) attachClustered(o *Topic) {
+	if o == nil || t.objects[o.Name] != nil || t.clusteredAt[o.TopicStr] != o {
+		return
+	}
+	if n := t.ensure(o.TopicStr); t.mem.object(n) == nil {
+		o.node, t.mem.needExt(n).object = n, o
+		t.use(n)
+	}
+}
+
+func (t *Tree) detachClustered(o *Topic) {
+	if o != nil {
+		t.untie(o)
+		o.node = nil
+	}
+}
+
+// untie takes an object off its node, if it has one.
+func (t *Tree) untie(o *Topic) {
+	if n := o.node; n != nil {
+		t.mem.extOf(n).object = nil
+		t.mem.dropExtIfEmpty(n)
+		t.unuse(n)
+	}
+}
