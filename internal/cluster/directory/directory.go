@@ -1,0 +1,32 @@
+// Package directory describes what publish/subscribe routing needs to know about clusters: their members and their
+// clustered topics. Package cluster implements it.
+package directory
+
+// Member is another queue manager in a cluster.
+type Member struct {
+	Name  string
+	QMID  string // changes when the queue manager is re-created
+	Joins uint64 // rises with each REFRESH CLUSTER
+}
+
+// Topic is the effective definition of a clustered topic.
+type Topic struct {
+	Name        string
+	TopicString string
+	Cluster     string
+	TopicHost   bool              // CLROUTE(TOPICHOST)
+	Hosts       []string          // the members that define it, sorted; may include the local queue manager
+	Attrs       map[string]string // MQSC attributes by keyword
+}
+
+// Directory is the local copy of the cluster repositories. Callers must not modify the results.
+type Directory interface {
+	// Members returns the other members of a cluster.
+	Members(cluster string) []Member
+	// Topics returns the clustered topics in effect.
+	Topics() []Topic
+	// ChooseHost picks the topic host for one publication.
+	ChooseHost(t Topic) (member string, ok bool)
+	// Watch registers a function that is called after members or topics have changed. It must not block.
+	Watch(func())
+}

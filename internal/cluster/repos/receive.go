@@ -1,0 +1,164 @@
+package repos
+
+import (
+	"maps"
+	"slices"
+)
+
+func (msg *Message) apply(m *Machine) {
+	from := msg.From
+	if m.leaving() || from.QMID == m.own.QMID {
+		return
+	}
+	if m.superseded(from.Member) {
+		m.warn("ignoring QMID %s: a queue manager named %s was created later, with QMID %s", from.QMID, from.Name, m.latest[from.Name])
+		return
+	}
+	m.takeMarks(msg)
+	m.noteContact(from)
+	if m.removed(from.Member) || m.removed(m.own.Member) {
+		m.acknowledge(msg, nil) // the marks in the reply say why
+		return
+	}
+	m.heard(from.QMID)
+	m.updatePeers()
+	m.outbid(msg.Stamps[m.own.QMID])
+	m.outbid(msg.Rival)
+	switch p := m.peers[Address{QMID: from.QMID}]; msg.Type {
+	case Digest:
+		m.takeDigest(p, msg)
+	case Update:
+		m.takeUpdate(p, msg)
+	case Ack:
+		m.takeAck(msg)
+	}
+}
+
+// takeMarks merges the sender's removals. A removed member can only report its own.
+func (m *Machine) takeMarks(msg *Message) {
+	for _, qmid := range slices.Sorted(maps.Keys(msg.Marks)) {
+		if qmid == msg.From.QMID || !m.removed(msg.From.Member) {
+			m.mark(qmid, msg.Marks[qmid])
+		}
+	}
+}
+
+// noteContact remembers how to reach a sender whose stored set, if any, says something else.
+func (m *Machine) noteContact(c Contact) {
+	s := m.sets[c.QMID]
+	if len(c.Receivers) > 0 && (s == nil || s.Full != c.Full || !slices.Equal(s.Receivers(), c.Receivers)) {
+		m.contacts[c.QMID], m.repeer = c, true
+	} else if _, ok := m.contacts[c.QMID]; ok {
+		delete(m.contacts, c.QMID)
+		m.repeer = true
+	}
+}
+
+func (m *Machine) acknowledge(msg *Message, stamps map[string]Stamp) {
+	if msg.Type == Ack || msg.Seq == 0 || len(msg.From.Receivers) == 0 {
+		return
+	}
+	m.send(Address{QMID: msg.From.QMID}, &Message{Type: Ack, Seq: msg.Seq, Stamps: stamps})
+}
+
+func (m *Machine) takeDigest(p *peer, msg *Message) {
+	m.acknowledge(msg, m.stamps())
+	if p != nil {
+		m.noteStamps(p, msg)
+		p.retrySoon(m.now)
+	} else if held, ok := msg.Stamps[m.own.QMID]; ok && held != m.own.Stamp {
+		// The sender still takes this member for a full repository, and there may be none left to tell it.
+		m.send(Address{QMID: msg.From.QMID}, &Message{Type: Update, Changes: []Change{changeOf(nil, m.own)}})
+	}
+}
+
+func (m *Machine) takeUpdate(p *peer, msg *Message) {
+	stamps := map[string]Stamp{}
+	for _, c := range msg.Changes {
+		if c.QMID != msg.From.QMID && !msg.From.Full {
+			m.warn("ignoring definitions of %s sent by %s, which is not a full repository", c.Name, msg.From.Name)
+			continue
+		}
+		m.takeChange(c)
+		stamps[c.QMID] = m.stampOf(c.QMID)
+		if p != nil && p.holds != nil {
+			m.noteHolding(p, c.QMID, c.Stamp, m.sets[c.QMID])
+		}
+	}
+	m.noteContact(msg.From)
+	m.acknowledge(msg, stamps)
+}
+
+// takeChange applies a change if it can. Otherwise the stamp in the reply makes the sender send the whole set.
+func (m *Machine) takeChange(c Change) {
+	held := m.stampOf(c.QMID)
+	if c.QMID == m.own.QMID || m.removed(c.Member) || c.Stamp.Version <= held.Version {
+		return
+	}
+	records := c.Put
+	if c.Base != (Stamp{}) {
+		if c.Base != held {
+			return
+		}
+		if records = m.sets[c.QMID].Records.patch(c.Put, c.Drop); hash(c.Member, records) != c.Stamp.Hash {
+			return
+		}
+	}
+	m.store(&Set{Member: c.Member, Stamp: c.Stamp, Received: m.now.Unix(), Records: records})
+}
+
+func (m *Machine) takeAck(msg *Message) {
+	for _, p := range m.order {
+		switch {
+		case p.pending == nil || p.pending.seq != msg.Seq:
+		case p.Sender != "":
+			m.senderAnswered(p, msg.From)
+		case p.QMID == msg.From.QMID:
+			m.completeRequest(p, msg)
+		}
+	}
+}
+
+// senderAnswered handles the reply to a digest sent over a manual sender. The request stays pending, and so is
+// repeated, until the set of a full repository accounts for the channel.
+func (m *Machine) senderAnswered(p *peer, from Contact) {
+	p.forced, p.replied, m.repeer = false, true, true
+	if !from.Full {
+		m.warn("cluster-sender %s leads to %s, which is not a full repository; point it at one, or run ALTER QMGR REPOS(%s) on %s",
+			p.Sender, from.Name, m.cluster, from.Name)
+	}
+}
+
+func (m *Machine) completeRequest(p *peer, ack *Message) {
+	r := p.pending
+	p.pending, p.failures = nil, 0
+	if r.sets == nil {
+		p.query = r.query
+		m.noteStamps(p, ack)
+	} else if p.holds != nil {
+		for _, s := range r.sets {
+			m.noteHolding(p, s.QMID, ack.Stamps[s.QMID], s)
+		}
+	}
+}
+
+// noteStamps replaces what is known of a peer with the complete list in its message.
+func (m *Machine) noteStamps(p *peer, msg *Message) {
+	old := p.holds
+	p.holds, p.full, p.current = make(map[string]holding, len(msg.Stamps)), msg.From.Full, false
+	for qmid, stamp := range msg.Stamps {
+		base := old[qmid].set
+		if base == nil || base.Stamp != stamp {
+			base = m.sets[qmid]
+		}
+		m.noteHolding(p, qmid, stamp, base)
+	}
+}
+
+func (m *Machine) noteHolding(p *peer, qmid string, stamp Stamp, base *Set) {
+	if base != nil && base.Stamp != stamp {
+		base = nil
+	}
+	p.holds[qmid], p.current = holding{stamp, base}, false
+	m.rivals = m.rivals || stamp.blocks(m.stampOf(qmid))
+}

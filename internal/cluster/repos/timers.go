@@ -1,0 +1,164 @@
+package repos
+
+import "time"
+
+const (
+	firstRetry = 2 * time.Second
+	maxRetry   = 10 * time.Minute
+
+	day          = 24 * time.Hour
+	warnSilence  = 2 * day
+	maxSilence   = 90 * day
+	silenceGrain = time.Hour
+
+	// A member that must outbid its own set more than maxJumps times, each within twinMemory of the last, has a twin.
+	maxJumps   = 3
+	twinMemory = time.Hour
+	twinPause  = time.Minute
+)
+
+// timers is the volatile state of the periodic work.
+type timers struct {
+	nextDigest  time.Time
+	nextSilence time.Time
+	rivals      bool // a peer may hold a stamp that blocks the local copy
+
+	jumps    int
+	lastJump time.Time
+	deferred Stamp // to outbid once twinPause is over
+}
+
+func (m *Machine) startTimers(now time.Time) {
+	spread := time.Duration(hash(m.own.Member, nil) % uint64(day-time.Hour))
+	m.nextDigest, m.nextSilence = now.Add(time.Hour+spread), now.Add(silenceGrain)
+}
+
+func retryDelay(failures int) time.Duration { return min(firstRetry<<min(failures, 10), maxRetry) }
+
+// retrySoon shortens the wait for a reply after a sign of life.
+func (p *peer) retrySoon(now time.Time) {
+	if soon := now.Add(firstRetry); p.pending != nil && p.pending.due.After(soon) {
+		p.pending.due = soon
+	}
+}
+
+// Tick lets time pass. The caller sends one about every second.
+type Tick struct {
+	// Waiting reports whether messages for an address are held up on the transmission queue. They are not repeated.
+	Waiting func(Address) bool
+}
+
+func (e Tick) apply(m *Machine) {
+	for _, p := range m.order {
+		switch {
+		case p.pending == nil || m.now.Before(p.pending.due):
+		case e.Waiting(p.Address):
+			p.pending.due = m.now.Add(firstRetry)
+		default:
+			m.timeOut(p)
+		}
+	}
+	if m.leaving() && len(m.order) == 0 {
+		m.forget()
+	}
+	if !m.now.Before(m.nextDigest) {
+		m.nextDigest = m.now.Add(day)
+		m.digestAll()
+	}
+	if m.own.Full && !m.now.Before(m.nextSilence) {
+		m.nextSilence = m.now.Add(silenceGrain)
+		m.countSilence()
+	}
+	m.outbid(m.deferred)
+	m.reportRivals()
+}
+
+func (m *Machine) timeOut(p *peer) {
+	if m.leaving() {
+		m.discard(m.sets[p.QMID]) // the channel has delivered the empty set
+		return
+	}
+	p.pending, p.digest = nil, true
+	if p.failures++; p.Sender != "" && !p.replied && p.failures > 1 {
+		m.warn("no reply over cluster-sender %s; check that the partner's cluster-receiver has CLUSTER(%s), "+
+			"and that the partner can reach the CONNAME of the local cluster-receiver", p.Sender, m.cluster)
+	}
+}
+
+// forget drops what a member that has left knew of the others.
+func (m *Machine) forget() {
+	for _, s := range m.Sets() {
+		if s != m.own {
+			m.discard(s)
+		}
+	}
+	clear(m.contacts)
+	if m.local.Synced {
+		m.local.Synced, m.localDirty = false, true
+	}
+}
+
+func (m *Machine) heard(qmid string) {
+	if m.local.Silence[qmid] > 0 {
+		delete(m.local.Silence, qmid)
+		m.localDirty = true
+	}
+}
+
+// countSilence adds one grain of running time, so that neither downtime nor a clock change removes a member.
+func (m *Machine) countSilence() {
+	for _, s := range m.Sets() {
+		if s == m.own {
+			continue
+		}
+		m.local.Silence[s.QMID] += silenceGrain
+		m.localDirty = true
+		switch silence := m.local.Silence[s.QMID]; {
+		case silence >= maxSilence:
+			m.warn("removing %s after %d days of silence; it rejoins by itself if it returns", s.QMID, silence/day)
+			m.mark(s.QMID, Mark{Joins: s.Joins, Silent: true})
+		case silence%warnSilence == 0 && m.Active(s):
+			m.warn("%s has been silent for %d days; if it is gone, remove it with RESET CLUSTER", s.Name, silence/day)
+		}
+	}
+}
+
+// outbid raises the own version above a stamp that this member issued before it was restored from a backup.
+func (m *Machine) outbid(seen Stamp) {
+	if !seen.blocks(m.own.Stamp) {
+		return
+	}
+	since := m.now.Sub(m.lastJump)
+	if since > twinMemory {
+		m.jumps = 0
+	}
+	if m.jumps >= maxJumps && since < twinPause {
+		if seen.Version >= m.deferred.Version {
+			m.deferred = seen
+		}
+		m.warn("another queue manager is running with QMID %s, probably from a copy of this data directory; stop one of them", m.own.QMID)
+		return
+	}
+	m.jumps, m.lastJump = m.jumps+1, m.now
+	m.warn("the cluster holds newer definitions of this queue manager, as after a restore from backup; replacing them")
+	m.publish(m.own.Member, m.own.Records, seen.Version)
+}
+
+// reportRivals tells owners about copies of their sets that this full repository's copy cannot replace.
+func (m *Machine) reportRivals() {
+	if !m.rivals || !m.own.Full {
+		return
+	}
+	m.rivals = false
+	for _, p := range m.order {
+		for qmid, h := range p.holds {
+			if !h.stamp.blocks(m.stampOf(qmid)) {
+				continue
+			}
+			m.rivals = true
+			if owner := m.peers[Address{QMID: qmid}]; owner != nil && h.stamp.Version >= owner.rival.Version {
+				owner.rival, owner.digest = h.stamp, true
+			}
+		}
+	}
+}
