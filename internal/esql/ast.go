@@ -133,6 +133,7 @@ type (
 type selectItem struct {
 	x    expr
 	name string
+	set  *setStmt // for AS with a path: assigns x relative to a hidden reference to the row
 }
 
 type fromItem struct {
@@ -148,6 +149,11 @@ type variableRef struct {
 	module bool // in the module's variables, not in the routine's
 	typ    declType
 	frozen bool // CONSTANT, or a loop's own
+	shared bool
+
+	// Set for variables of modules and schemas.
+	declaration *routine
+	text        string
 }
 
 // Where a path starts.
@@ -251,9 +257,10 @@ type (
 	}
 	declareStmt struct {
 		stmtPos
-		vars []*variableRef
-		init expr
-		ref  *path
+		vars     []*variableRef
+		init     expr
+		ref      *path
+		external bool
 	}
 	setStmt struct {
 		stmtPos
@@ -318,7 +325,7 @@ type (
 	}
 	propagateStmt struct {
 		stmtPos
-		terminal            expr
+		terminal, label     expr
 		env, msg, exc       *path
 		noFinalize, noClear bool
 	}
@@ -362,10 +369,11 @@ type param struct {
 	out, in bool
 }
 
-// routine is a function or a procedure.
+// routine is a function, a procedure, or a DECLARE statement outside of them.
 type routine struct {
 	Pos
-	file     string
+	src      *sourceFile
+	module   *Module
 	name     string
 	function bool
 	params   []param
@@ -374,6 +382,13 @@ type routine struct {
 	body     stmt
 	calls    []*userCall
 	uses     []use // correlation names, for the check of who may call it
+
+	declaration  bool
+	hasSignature bool           // params and result were parsed
+	shared       bool           // declares a SHARED variable or has an ATOMIC block
+	outer        []*variableRef // the variables of modules and schemas that it uses
+	externals    []string
+	faults       Faults
 }
 
 // use is where a routine outside of a module names what only one kind of module has.

@@ -14,6 +14,7 @@ type declType struct {
 	kind             Kind
 	unit             unit
 	precision, scale int64 // of a DECIMAL; precision 0 is none
+	fieldName        bool  // DECLARE … NAME: the constant stands for its value in paths
 }
 
 func typeOf(k Kind) declType { return declType{kind: k} }
@@ -41,8 +42,12 @@ func castTo(v Value, t declType, o castOptions) (Value, error) {
 	if v.IsNull() {
 		return v, nil
 	}
-	if o.hasFormat && !(v.kind == Character && t.kind.isTime() || v.kind.isTime() && t.kind == Character) {
-		return Value{}, fail(0, "FORMAT is for CAST between CHARACTER and dates and times, not from %s to %s", v.kind, t.kind)
+	switch {
+	case !o.hasFormat, v.kind == Character && t.kind.isTime(), v.kind.isTime() && t.kind == Character:
+	case v.kind.isNumber() && t.kind == Character, v.kind == Character && t.kind.isNumber():
+		return castWithNumberPattern(v, t, o.format)
+	default:
+		return Value{}, fail(0, "FORMAT is for CAST between CHARACTER and numbers, dates or times, not from %s to %s", v.kind, t.kind)
 	}
 	switch t.kind {
 	case Character:
@@ -109,10 +114,14 @@ func castToNumber(v Value, t declType) (Value, error) {
 	case Boolean:
 		v = Int(v.n)
 	case Interval: // of one field only
-		if v.unit.first != v.unit.last || v.n%unitSize[v.unit.first] != 0 {
+		switch {
+		case v.unit.first != v.unit.last:
 			return Value{}, noCast(v, t)
+		case v.unit.first == uSecond:
+			v = seconds(v.n)
+		default:
+			v = Int(v.n / unitSize[v.unit.first])
 		}
-		v = Int(v.n / unitSize[v.unit.first])
 	case Integer, Float, Decimal:
 	default:
 		return Value{}, noCast(v, t)
@@ -158,7 +167,7 @@ func numberToDecimal(v Value, t declType) (Value, error) {
 		return v, nil
 	}
 	r, err := rescale(v, t.scale, roundHalfEven)
-	if err != nil || digits(r.d) > t.precision {
+	if err != nil || r.scale() != t.scale || r.d.NumDigits() > t.precision {
 		return Value{}, castFault("%s has more than the %d digits of %s", v, t.precision, t)
 	}
 	return r, nil
@@ -366,8 +375,8 @@ func castMany(vs []Value, t declType) (Value, error) {
 			return Value{}, err
 		}
 		whole, ok := decimalToInt(n, roundDown)
-		if ok && start+i == 5 && n.n > 0 {
-			part, _ := decimalToInt(Value{kind: Decimal, d: n.d, n: n.n - 6}, roundDown)
+		if ok && start+i == 5 && n.scale() > 0 {
+			part, _ := decimalToInt(shiftDecimal(n, 6), roundDown)
 			us = floorMod(part, usSecond)
 		}
 		if !ok {

@@ -113,6 +113,6 @@ func TestCast(t *testing.T) {
 	CAST('x' AS DATE FORMAT 'QQ') => ! the letter Q is not offered
 	CAST(DATE '2020-01-31' AS CHAR FORMAT 'yyyy ''x') => ! a quote without its end
 	CAST(TIME '10:00:00' AS CHAR FORMAT 'yyyy') => ! has no date
-	CAST(5 AS CHAR FORMAT '#0.00') => ! FORMAT is for CAST between CHARACTER and dates
+	CAST(5 AS CHAR FORMAT '#0.00') => '5.00'
 	`)
 }

@@ -15,6 +15,9 @@ type Fault struct {
 	File string
 	Pos
 	Text string
+	Kind FaultKind
+
+	order int // of the source in the program
 }
 
 func (f *Fault) Error() string {

@@ -44,7 +44,11 @@ func (s *declareStmt) exec(m *machine) (flow, error) {
 				}
 			}
 		default:
-			if err := m.assign(ref, v); err != nil {
+			initial := v
+			if text, ok := m.inv.External[ref.name]; ok && s.external {
+				initial = Char(text)
+			}
+			if err := m.assign(ref, initial); err != nil {
 				return flow{}, err
 			}
 		}
@@ -196,23 +200,40 @@ func (s *propagateStmt) exec(m *machine) (flow, error) {
 		if err != nil || n == nil {
 			return flow{}, orFail(err, "PROPAGATE: %s does not exist", t.of.name)
 		}
+		if m.locked && !m.isRoot(n.root()) { // it may be part of a shared ROW
+			n = n.Clone()
+		}
 		*t.to = n
+	}
+	if s.label != nil {
+		p.Terminal = ""
+		if p.Label, err = m.text(s.label, "the label"); err != nil || p.Label == "" {
+			return flow{}, orFail(err, "PROPAGATE TO LABEL: the label is empty")
+		}
 	}
 	if to != "" {
 		if m.inv.Host == nil {
 			return flow{}, fail(0, "PROPAGATE: the module runs without a flow")
 		}
-		if err := m.inv.Host.Propagate(p); err != nil {
+		if err := m.yield(func() error { return m.inv.Host.Propagate(p) }); err != nil {
 			return flow{}, err
 		}
 	}
 	m.turns = 0
 	if !s.noClear {
-		for _, n := range [3]*Node{m.inv.OutputRoot, m.inv.OutputLocalEnvironment, m.inv.OutputExceptionList} {
-			m.empty(n)
-		}
+		m.clearOutput()
 	}
 	return flow{}, nil
+}
+
+// clearOutput resets the output trees after PROPAGATE.
+func (m *machine) clearOutput() {
+	for _, n := range [3]*Node{m.inv.OutputRoot, m.inv.OutputLocalEnvironment, m.inv.OutputExceptionList} {
+		m.empty(n)
+	}
+	if m.properties {
+		m.inv.OutputRoot.Append(&Node{Type: TypeName, Name: "Properties", Domain: "Properties"})
+	}
 }
 
 func (s *propagateStmt) terminalName(m *machine) (string, error) {

@@ -509,6 +509,6 @@ func TestPathsAndLists(t *testing.T) {
 	MQNO_SUCH => ! no MQ constant has this name
 	SLEEP(5) => TRUE
 	SLEEP(-1) => ! milliseconds
-	SQLCODE => ! is not offered
+	SQLCODE => 0
 	`)
 }

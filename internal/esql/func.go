@@ -21,9 +21,7 @@ func register(name, usage string, min, max int, f func(m *machine, a []Value) (V
 
 // notFunctions are refused by name, with what to do instead.
 var notFunctions = map[string]string{
-	"EVAL": "write the expression itself", "PASSTHRU": "databases are outside of this profile", "BITSTREAM": "use ASBITSTREAM",
-	"COUNT": "use CARDINALITY", "SUM": "add in a FOR loop", "MAX": "compare in a FOR loop", "MIN": "compare in a FOR loop",
-	"FOR": "use the FOR statement",
+	"EVAL": "write the expression itself", "PASSTHRU": noDatabases, "BITSTREAM": "use ASBITSTREAM",
 }
 
 func (x *builtinCall) eval(m *machine) (Value, error) {

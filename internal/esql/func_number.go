@@ -14,6 +14,7 @@ func init() {
 		}
 		return negate(a[0])
 	})
+	register("ABSVAL", "ABSVAL(n)", 1, 1, builtins["ABS"].f)
 	register("SIGN", "SIGN(n)", 1, 1, func(_ *machine, a []Value) (Value, error) {
 		s, err := sign("SIGN", a[0])
 		return Int(s), err
@@ -116,7 +117,7 @@ func roundTo(name string, v, places Value, mode rounding) (Value, error) {
 		}
 		return Int(n), nil
 	case Decimal:
-		if v.n <= p {
+		if v.scale() <= p {
 			return v, nil
 		}
 		return rescale(v, p, mode)
@@ -125,7 +126,7 @@ func roundTo(name string, v, places Value, mode rounding) (Value, error) {
 		return v, nil
 	}
 	d, err := numberToDecimal(v, typeOf(Decimal))
-	if err != nil || d.n <= p {
+	if err != nil || d.scale() <= p {
 		return v, nil
 	}
 	if d, err = rescale(d, p, mode); err != nil {
@@ -276,7 +277,7 @@ func sleep(m *machine, a []Value) (Value, error) {
 	if m.inv.Host == nil {
 		return Value{}, fail(0, "SLEEP: the module runs without a flow")
 	}
-	return Bool(true), m.inv.Host.Sleep(time.Duration(a[0].n) * time.Millisecond)
+	return Bool(true), m.yield(func() error { return m.inv.Host.Sleep(time.Duration(a[0].n) * time.Millisecond) })
 }
 
 // eval: the moments are those at which the run began.
@@ -301,6 +302,12 @@ func (x *special) eval(m *machine) (Value, error) {
 		return Char(m.inv.MessageFlowLabel), nil
 	case "NODELABEL":
 		return Char(m.inv.NodeLabel), nil
+	case "APPLICATIONLABEL":
+		return Char(m.inv.ApplicationLabel), nil
+	case "BROKERUSERID":
+		return Char(m.inv.BrokerUserID), nil
+	case "PROCESSID":
+		return Int(m.inv.ProcessID), nil
 	case "BROKERNAME":
 		if m.inv.BrokerName != "" {
 			return Char(m.inv.BrokerName), nil

@@ -57,6 +57,17 @@ func init() {
 	}).nulls = true
 	register("UUIDASBLOB", "UUIDASBLOB()", 0, 1, uuidBlob)
 	register("UUIDASCHAR", "UUIDASCHAR()", 0, 1, uuidChar)
+	register("System.getenv", "", 1, 1, getenv)
+}
+
+func getenv(m *machine, a []Value) (Value, error) {
+	if m.inv.LookupEnv == nil {
+		return Value{}, fail(0, "environment variables are not available")
+	}
+	if text, ok := m.inv.LookupEnv(a[0].s); ok {
+		return Char(text), nil
+	}
+	return Value{}, nil
 }
 
 func coalesce(_ *machine, a []Value) (Value, error) {

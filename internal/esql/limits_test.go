@@ -220,8 +220,8 @@ func TestCompileAll(t *testing.T) {
 
 // Options.Constant gives the MQ constants that are not built in; schema and module compile without regard to case.
 func TestOptionsAndModules(t *testing.T) {
-	src := "create filter module A create function MAIN() returns boolean return MQFB_EXPIRATION = 258; end module;" + mainOf("RETURN TRUE;")
-	p, err := Compile("f.esql", []byte(src), Options{Constant: func(name string) (Value, bool) { return Int(258), name == "MQFB_EXPIRATION" }})
+	src := "create filter module A create function MAIN() returns boolean return MQFB_OF_THE_SITE = 258; end module;" + mainOf("RETURN TRUE;")
+	p, err := Compile("f.esql", []byte(src), Options{Constant: func(name string) (Value, bool) { return Int(258), name == "MQFB_OF_THE_SITE" }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +237,7 @@ func TestOptionsAndModules(t *testing.T) {
 	}
 	_, err = Compile("f.esql", []byte(src), Options{})
 	var f Faults
-	if !errors.As(err, &f) || len(f) != 1 || f[0].Error() != "f.esql:1:70: MQFB_EXPIRATION is not declared: no MQ constant has this name" {
+	if !errors.As(err, &f) || len(f) != 1 || f[0].Error() != "f.esql:1:70: MQFB_OF_THE_SITE is not declared: no MQ constant has this name" {
 		t.Fatal(err)
 	}
 }

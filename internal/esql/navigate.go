@@ -132,6 +132,9 @@ func typeMatches(want, have Type) bool {
 	if want == have {
 		return true
 	}
+	if want == XMLElement {
+		return typeMatches(XMLNSCFolder, have) || typeMatches(XMLNSCField, have) || have == XMLNSCCDataField
+	}
 	if want.Class() != have.Class() {
 		return false
 	}
@@ -180,6 +183,10 @@ func (m *machine) find(p *path) (*Node, error) {
 		w, err := m.matcher(&p.elems[i])
 		if err != nil {
 			return nil, err
+		}
+		if w.typ.Class() == TypeValue && w.n <= 1 && !n.value.IsNull() { // the parser keeps a leaf's text in the leaf itself
+			n = &Node{Type: w.typ, value: n.value}
+			continue
 		}
 		if n, _, err = m.among(n, &w); n == nil || err != nil {
 			return nil, err
@@ -266,6 +273,9 @@ func (m *machine) ensure(p *path) (*Node, error) {
 
 // makeChild appends what the matcher did not find; an index may be one more than there are.
 func (m *machine) makeChild(n *Node, w *matcher, count int64) (*Node, error) {
+	if name, ok := impliedNames[w.typ]; ok && w.any {
+		w.any, w.nsAny, w.name = false, false, name
+	}
 	switch {
 	case w.any:
 		return nil, fail(0, "%s has no such child, and * is no name for a new one", n.Path())
@@ -275,7 +285,7 @@ func (m *machine) makeChild(n *Node, w *matcher, count int64) (*Node, error) {
 		return nil, fail(0, "*:%s cannot be made in %s: say its namespace", w.name, n.Path())
 	}
 	c := &Node{Type: TypeName, Namespace: w.ns, Name: w.name}
-	if w.hasType {
+	if w.hasType && w.typ != XMLElement {
 		c.Type = w.typ
 	}
 	if n == m.inv.OutputRoot {
@@ -351,7 +361,7 @@ func (m *machine) copyInto(n, src *Node, owned bool) error {
 		return nil
 	}
 	from, to := src.domainName(), n.domainName()
-	generic := from != "" && to != "" && from != to
+	generic := from != "" && to != "" && from != to && !(isXML(from) && isXML(to))
 	if src.lazy != nil && generic {
 		if err := m.expand(src); err != nil {
 			return err
@@ -399,3 +409,6 @@ func (m *machine) retype(n, src *Node) {
 		n.Type = TypeNameValue
 	}
 }
+
+// isXML reports whether a domain uses the XML parser.
+func isXML(domain string) bool { return domain == "XMLNSC" || domain == "XMLNS" || domain == "XML" }

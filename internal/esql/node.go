@@ -26,6 +26,11 @@ const (
 	XMLNSCNamespaceDecl  = TypeNameValue | 0x17
 	XMLNSCComment        = TypeNameValue | 0x18
 	XMLNSCInstruction    = TypeNameValue | 0x19
+	XMLElement           = TypeName | 0x1a // in a path, matches folders and fields
+	XMLNSCCDataValue     = TypeValue | 0x1b
+	xmlVersion           = TypeNameValue | 0x1c
+	xmlEncoding          = TypeNameValue | 0x1d
+	xmlStandalone        = TypeNameValue | 0x1e
 	JSONObject           = TypeName | 0x20
 	JSONArray            = TypeName | 0x21
 )
@@ -43,7 +48,19 @@ var typeNames = map[string]Type{
 	"XMLNSC.NAMESPACEDECL": XMLNSCNamespaceDecl,
 	"MQRFH2.FIELD":         TypeNameValue, "MQRFH2C.FIELD": TypeNameValue, "MQRFH2.BITSTREAM": TypeNameValue,
 	"JSON.OBJECT": JSONObject, "JSON.ARRAY": JSONArray,
+
+	"JSON.NAMEVALUE": TypeNameValue, "XMLNSC.ELEMENT": XMLElement, "XMLNSC.CDATAVALUE": XMLNSCCDataValue,
+	"XMLNSC.SINGLENAMESPACEDECL": XMLNSCNamespaceDecl, "XMLNSC.DOUBLENAMESPACEDECL": XMLNSCNamespaceDecl,
+	"XML.ELEMENT": XMLElement, "XML.TAG": XMLElement, "XML.ATTRIBUTE": XMLNSCAttribute, "XML.ATTR": XMLNSCAttribute,
+	"XML.NAMESPACEDECL": XMLNSCNamespaceDecl, "XML.CONTENT": XMLNSCValue, "XML.PCDATA": XMLNSCValue,
+	"XML.CDATASECTION": XMLNSCCDataValue, "XML.COMMENT": XMLNSCComment, "XML.XMLDECL": XMLNSCXMLDeclaration,
+	"XML.VERSION": xmlVersion, "XML.ENCODING": xmlEncoding, "XML.STANDALONE": xmlStandalone,
+	"SOAP.NAMESPACEDECL": XMLNSCNamespaceDecl, "SOAP.ATTRIBUTE": XMLNSCAttribute, "SOAP.FIELD": XMLNSCField, "SOAP.FOLDER": XMLNSCFolder,
 }
+
+// impliedNames are the types whose elements a path can create without naming them.
+var impliedNames = map[Type]string{XMLNSCXMLDeclaration: "XmlDeclaration", xmlVersion: "Version", xmlEncoding: "Encoding",
+	xmlStandalone: "StandAlone", XMLNSCComment: "", XMLNSCValue: "", XMLNSCCDataValue: "", TypeValue: ""}
 
 // Domain is a parser: it turns the bytes of a message part into the children of an element, and back.
 type Domain interface {

@@ -139,7 +139,7 @@ func negate(v Value) (Value, error) {
 	case Float:
 		return Double(-v.float()), nil
 	case Decimal:
-		return decimalOp(opSub, Value{kind: Decimal, d: intToDecimal(0).d, n: v.n}, v)
+		return decimalOp(opMul, intToDecimal(-1), v)
 	case Interval:
 		if v.n != math.MinInt64 {
 			v.n = -v.n
@@ -230,7 +230,7 @@ func compare(a, b Value, zone int64) (int, error) {
 		}
 		return 2, nil // NaN: neither less, equal nor more
 	case Decimal:
-		return compareDecimal(a, b), nil
+		return a.d.Cmp(b.d), nil
 	case Interval:
 		if a.unit.months() != b.unit.months() {
 			return 0, fail(0, "%s and %s cannot be compared: months have no fixed number of days", a, b)

@@ -1,6 +1,7 @@
 package esql
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -9,26 +10,31 @@ import (
 // source, so that all loops end; parsing then goes on behind the routine.
 
 type parser struct {
-	file   string
+	file   *sourceFile
 	src    string
 	toks   []token
 	i      int
 	t      token // the current token; tEOF for ever after a fault
 	failed bool
 
-	consts     func(string) (Value, bool)
-	prog       *Program
-	mod        *Module
-	rt         *routine
-	vars       []*variableRef // what is declared, innermost last
-	scope      int            // where the innermost scope starts in vars
-	labels     []labelled
-	nextLabel  int
-	routines   int
-	depth      int
-	faults     Faults
-	failedEver bool
-	broken     map[*Module]bool
+	consts    func(string) (Value, bool)
+	prog      *Program
+	mod       *Module
+	rt        *routine
+	vars      []*variableRef // what is declared, innermost last
+	scope     int            // where the innermost scope starts in vars
+	labels    []labelled
+	nextLabel int
+	depth     int
+
+	outer       *outerScope
+	routines    map[scopedName][]*routine
+	all         []*routine
+	moduleNames map[string]bool
+}
+
+func newParser(o Options, outer *outerScope) *parser {
+	return &parser{consts: o.Constant, prog: &Program{}, outer: outer, routines: map[scopedName][]*routine{}, moduleNames: map[string]bool{}}
 }
 
 type labelled struct {
@@ -133,21 +139,21 @@ func (p *parser) expected(what ...string) {
 
 func (p *parser) syntax(at Pos, text string) {
 	if !p.failed {
-		p.report(at, "%s", text)
-		p.failed, p.failedEver = true, true
-		if p.mod != nil {
-			p.broken[p.mod] = true
-		}
-		p.t = token{kind: tEOF, pos: p.t.pos, off: p.t.off}
+		p.record(SyntaxFault, at, text)
+		p.abandon()
 	}
 }
 
-// refuse is a fault that names a feature which is not offered.
-func (p *parser) refuse(feature, instead string) {
-	if instead != "" {
-		instead = ": " + instead
-	}
-	p.syntax(p.t.pos, feature+" is not offered"+instead)
+// abandon skips the rest of the current definition.
+func (p *parser) abandon() {
+	p.failed = true
+	p.t = token{kind: tEOF, pos: p.t.pos, off: p.t.off}
+}
+
+// refuse reports an unsupported feature whose syntax the parser does not know.
+func (p *parser) refuse(feature, advice string) {
+	p.unsupported(p.t.pos, feature, advice)
+	p.abandon()
 }
 
 func (p *parser) enter() bool {
@@ -178,93 +184,112 @@ func (p *parser) name(what string) (string, Pos) {
 
 // Sources, modules, routines.
 
+func (p *parser) parseAll(sources []Source) {
+	for i, s := range sources {
+		p.file = &sourceFile{name: s.File, order: i}
+		if len(s.Text) > MaxSource {
+			p.record(SyntaxFault, Pos{1, 1}, fmt.Sprintf("the source has %d bytes, at most %d are allowed: split it", len(s.Text), MaxSource))
+			continue
+		}
+		p.open(string(s.Text))
+		p.source()
+	}
+}
+
+func (p *parser) open(text string) {
+	p.src = strings.TrimPrefix(text, "\uFEFF")
+	p.toks = lex(p.src)
+	p.i, p.t, p.failed = 0, p.toks[0], false
+}
+
 func (p *parser) source() {
-	known := len(p.prog.modules) + len(p.prog.routines) + len(p.prog.vars)
-	if p.is("BROKER") {
-		p.advance()
-		p.need("SCHEMA")
-		p.dotted()
-		p.acceptPunct(";")
-	}
-	for p.is("PATH") {
-		p.advance()
-		p.dotted()
-		for p.acceptPunct(",") {
-			p.dotted()
-		}
-		p.needPunct(";")
-	}
-	for !p.failed && p.t.kind != tEOF {
-		p.definition()
-		if p.failed {
-			p.resync()
-		}
-	}
-	if p.mod != nil {
-		if !p.failedEver {
-			p.report(p.t.pos, "found %s, expected END MODULE; of %s", p.t, p.mod.Name)
-		}
-		p.endModule()
-	}
-	if len(p.faults) == 0 && known == len(p.prog.modules)+len(p.prog.routines)+len(p.prog.vars) {
+	if p.t.kind == tEOF {
 		p.report(Pos{1, 1}, "the source defines nothing: expected CREATE COMPUTE MODULE, CREATE FILTER MODULE, CREATE FUNCTION or CREATE PROCEDURE")
 	}
+	p.header()
+	for !p.failed && p.t.kind != tEOF {
+		start := p.i
+		p.definition()
+		p.rt, p.vars, p.scope = nil, nil, 0
+		if p.failed {
+			p.resync(start)
+		}
+	}
+	if p.mod != nil && len(p.file.faults[SyntaxFault]) == 0 {
+		p.expected("END MODULE; of " + p.mod.Name)
+	}
+	p.mod = nil
 }
 
-func (p *parser) dotted() {
-	for {
+// header reads BROKER SCHEMA and PATH.
+func (p *parser) header() {
+	if p.accept("BROKER") {
+		p.need("SCHEMA")
+		p.file.schema = p.dotted()
+		p.acceptPunct(";")
+	}
+	for p.accept("PATH") {
+		for more := true; more; more = p.acceptPunct(",") {
+			if p.file.path = append(p.file.path, p.dotted()); len(p.file.path) > maxDepth {
+				p.syntax(p.t.pos, "too many schemas in PATH")
+			}
+		}
+		p.acceptPunct(";")
+	}
+}
+
+func (p *parser) dotted() string {
+	var parts []string
+	for more := true; more; more = p.acceptPunct(".") {
 		if p.t.kind != tIdent {
 			p.expected("a schema name")
-			return
 		}
+		parts = append(parts, p.t.text)
 		p.advance()
-		if !p.acceptPunct(".") {
-			return
-		}
 	}
+	return strings.Join(parts, ".")
 }
 
-// resync goes to the next definition behind a fault.
-func (p *parser) resync() {
-	p.failed, p.rt, p.depth, p.labels = false, nil, 0, nil
-	for p.i < len(p.toks)-1 {
-		p.i++
-		p.t = p.toks[p.i]
-		next := p.look(1).word
+// resync moves to the next definition after an error in the one that begins at token start.
+func (p *parser) resync(start int) {
+	p.failed, p.depth, p.labels = false, 0, nil
+	failedAt, blocks := p.i, 0
+	for p.back(start); p.t.kind != tEOF; {
+		before := p.t
+		p.advance()
+		next, past := p.look(1).word, p.i >= failedAt
 		switch {
-		case p.is("CREATE") && slices.Contains([]string{"FUNCTION", "PROCEDURE", "COMPUTE", "FILTER", "DATABASE"}, next):
-			if next != "FUNCTION" && next != "PROCEDURE" {
-				p.endModule()
-			}
+		case before.punct(".") || before.word == "END": // a field name, or END CASE
+		case p.is("CREATE") && (next == "FUNCTION" || next == "PROCEDURE"), p.is("END") && next == "MODULE":
 			return
-		case p.is("END") && next == "MODULE":
+		case p.is("CREATE") && p.look(2).word == "MODULE":
+			p.mod = nil
 			return
+		case past && p.is("DECLARE") && blocks == 0 && before.punct(";"):
+			return
+		case p.isAny("BEGIN", "CASE"):
+			blocks++
+		case p.is("END") && !slices.Contains([]string{"IF", "WHILE", "FOR", "LOOP", "REPEAT"}, next):
+			blocks--
 		}
 	}
-	p.t = p.toks[len(p.toks)-1]
-}
-
-func (p *parser) endModule() {
-	p.mod = nil
-	p.vars = slices.DeleteFunc(p.vars, func(v *variableRef) bool { return v.module })
-	p.scope = 0
 }
 
 func (p *parser) definition() {
 	switch next := p.look(1).word; {
 	case p.is("END") && p.mod != nil:
 		p.need("END", "MODULE")
-		p.needPunct(";")
+		p.acceptPunct(";")
 		if !p.failed {
-			p.endModule()
+			p.mod = nil
 		}
 	case p.is("DECLARE"):
-		s := p.declare()
+		r := p.beginRoutine()
+		r.declaration = true
+		r.body = p.declare()
 		p.needPunct(";")
 		if p.mod != nil {
-			p.mod.vars = append(p.mod.vars, s)
-		} else {
-			p.prog.vars = append(p.prog.vars, s)
+			p.mod.vars = append(p.mod.vars, r)
 		}
 	case p.is("CREATE") && (next == "FUNCTION" || next == "PROCEDURE"):
 		p.routine()
@@ -279,75 +304,94 @@ func (p *parser) definition() {
 
 func (p *parser) module() {
 	p.advance()
-	m := &Module{prog: p.prog, file: p.file, Kind: Compute}
-	switch p.t.word {
-	case "DATABASE": // read on as if it were another one, for the faults inside
-		p.report(p.t.pos, "a DATABASE module is not offered: databases are outside of this profile, use COMPUTE")
-	case "FILTER":
+	m, kind := &Module{src: p.file, Schema: p.file.schema, Kind: Compute}, p.t
+	if kind.word != "COMPUTE" { // a DATABASE module names the trees as a FILTER module does
 		m.Kind = Filter
 	}
 	p.advance()
 	p.need("MODULE")
 	m.Name, m.Pos = p.name("module name")
+	if p.file.modules++; p.file.modules > maxNames {
+		p.syntax(m.Pos, "too many modules: split the source")
+	}
 	if p.failed {
 		return
 	}
-	if len(p.prog.modules) >= maxNames {
-		p.syntax(m.Pos, "too many modules: split the source")
-		return
-	}
-	if _, twice := p.prog.Module(m.Name); twice {
-		p.report(m.Pos, "there are two modules %s", m.Name)
-	}
 	p.prog.modules = append(p.prog.modules, m)
 	p.mod = m
-	p.scope = len(p.vars)
+	if p.moduleNames[m.FullName()] {
+		p.report(m.Pos, "there are two modules %s", m.Name)
+	}
+	p.moduleNames[m.FullName()] = true
+	if kind.word == "DATABASE" {
+		p.unsupported(kind.pos, "a DATABASE module", noDatabases)
+	}
+}
+
+func (p *parser) beginRoutine() *routine {
+	p.rt = &routine{src: p.file, module: p.mod}
+	p.all = append(p.all, p.rt)
+	return p.rt
 }
 
 func (p *parser) routine() {
 	p.advance()
-	r := &routine{file: p.file, function: p.is("FUNCTION")}
+	r := p.beginRoutine()
+	r.function = p.is("FUNCTION")
 	p.advance()
 	r.name, r.Pos = p.name("routine name")
-	list := &p.prog.routines
-	if p.mod != nil {
-		list = &p.mod.routines
-	}
-	if find(*list, r.name) != nil && !p.failed {
-		p.report(r.Pos, "there are two routines %s", r.name)
-	}
-	if p.routines++; p.routines > maxNames {
+	if p.file.routines++; p.file.routines > maxNames {
 		p.syntax(r.Pos, "too many routines: split the source")
+	}
+	if p.failed {
 		return
 	}
-	*list = append(*list, r)
-	p.rt = r
-	keep, scope := len(p.vars), p.scope
-	p.scope = keep
+	key := p.ownScope().key(r.name)
+	if slices.ContainsFunc(p.routines[key], func(o *routine) bool { return o.src == p.file }) {
+		p.report(r.Pos, "there are two routines %s", r.name)
+	}
+	p.routines[key] = append(p.routines[key], r)
 	p.params(r)
 	if p.accept("RETURNS") {
+		if p.is("REFERENCE") {
+			p.refuse("RETURNS REFERENCE", "use an INOUT parameter")
+		}
 		r.result = p.declType()
-		if p.accept("NOT") {
-			p.need("NULL")
-		} else {
-			p.accept("NULLABLE")
-		}
+		p.nullability()
 	}
-	if p.accept("LANGUAGE") {
-		if !p.is("ESQL") {
-			p.refuse("LANGUAGE "+p.t.text, "routines are written in ESQL")
-		}
-		p.advance()
+	r.hasSignature = !p.failed
+	if p.accept("LANGUAGE") && !p.accept("ESQL") || p.isAny("EXTERNAL", "DYNAMIC") {
+		r.body = p.externalBody(r)
+	} else {
+		r.body = p.statement()
 	}
-	if p.isAny("EXTERNAL", "DYNAMIC") {
-		p.refuse("an external routine", "write its body in ESQL")
-	}
-	r.body = p.statement()
 	p.acceptPunct(";")
-	p.vars, p.scope = p.vars[:min(keep, len(p.vars))], scope
-	if !p.failed {
-		p.rt = nil
+}
+
+func (p *parser) nullability() {
+	if p.accept("NOT") {
+		p.need("NULL")
+	} else {
+		p.accept("NULLABLE")
 	}
+}
+
+// externalBody reads the rest of a routine that is not written in ESQL. Only Java's System.getenv is provided, because ESQL
+// has no other way to read an environment variable.
+func (p *parser) externalBody(r *routine) stmt {
+	s := &returnStmt{stmtPos: p.start()}
+	switch {
+	case p.is("JAVA") && p.look(3).text == "java.lang.System.getenv" && len(r.params) == 1:
+		p.need("JAVA", "EXTERNAL", "NAME")
+		s.x = callOf(p.t, "System.getenv", &path{Pos: r.Pos, v: r.params[0].v})
+		p.advance()
+		p.finish(&s.stmtPos)
+	case p.isAny("EXTERNAL", "DYNAMIC"):
+		p.refuse("an external routine", "write its body in ESQL")
+	default:
+		p.refuse("LANGUAGE "+p.t.text, "write the routine in ESQL")
+	}
+	return s
 }
 
 func (p *parser) params(r *routine) {
@@ -379,8 +423,9 @@ func (p *parser) params(r *routine) {
 			t = p.declType()
 		}
 		if t.kind == rowKind {
-			p.report(at, "a ROW parameter is not offered: give a REFERENCE to it")
+			p.unsupported(at, "a ROW parameter", "pass a REFERENCE to it")
 		}
+		p.nullability()
 		par.v = p.define(name, at, t)
 		par.v.frozen = frozen
 		r.params = append(r.params, par)
@@ -403,34 +448,10 @@ func (p *parser) define(name string, at Pos, t declType) *variableRef {
 			break
 		}
 	}
-	switch {
-	case p.rt != nil:
-		v.slot = p.rt.slots
-		p.rt.slots++
-	case p.mod != nil:
-		v.slot, v.module = p.mod.slots, true
-		p.mod.slots++
-	default:
-		v.slot = -1 - p.prog.globals
-		p.prog.globals++
-	}
+	v.slot = p.rt.slots
+	p.rt.slots++
 	p.vars = append(p.vars, v)
 	return v
-}
-
-// lookup finds a variable: by the very name, else without regard to case.
-func (p *parser) lookup(name string) *variableRef {
-	for i := len(p.vars) - 1; i >= 0; i-- {
-		if p.vars[i].name == name {
-			return p.vars[i]
-		}
-	}
-	for i := len(p.vars) - 1; i >= 0; i-- {
-		if strings.EqualFold(p.vars[i].name, name) {
-			return p.vars[i]
-		}
-	}
-	return nil
 }
 
 // declType reads a scalar type or ROW.

@@ -173,6 +173,9 @@ func (p *parser) primary() expr {
 		p.advance()
 		x := p.anyExpr()
 		p.needPunct(")")
+		if b, ok := x.(*binary); ok && b.op == opSub && unitOf(p.t.word) != 0 {
+			return &difference{b, p.qualifier()}
+		}
 		return x
 	}
 	p.expected("a value, a name or (")
@@ -226,6 +229,8 @@ func (p *parser) wordExpr() expr {
 		return &literal{t.pos, Bool(t.word == "TRUE")}
 	case "CASE":
 		return p.caseExpr()
+	case "FOR":
+		return p.quantified()
 	case "SELECT":
 		return p.selectExpr(false)
 	case "INTERVAL":
@@ -324,8 +329,9 @@ func (p *parser) castExpr(at Pos) expr {
 func (p *parser) selectExpr(the bool) expr {
 	s := &selectExpr{Pos: p.t.pos, one: the}
 	p.advance()
+	function := ""
 	if p.isAny("COUNT", "SUM", "MAX", "MIN") && p.look(1).punct("(") {
-		p.refuse("SELECT "+p.t.word, "count with CARDINALITY, add in a FOR loop")
+		function = p.t.word
 	}
 	// The items name correlations of FROM, which comes later: read FROM first, then come back.
 	itemsAt := p.i
@@ -333,15 +339,15 @@ func (p *parser) selectExpr(the bool) expr {
 	p.need("FROM")
 	keep, scope := len(p.vars), p.scope
 	p.scope = keep
-	for !p.failed {
-		s.from = append(s.from, p.fromItem())
-		if !p.acceptPunct(",") || len(s.from) == 16 {
-			break
-		}
-	}
+	s.from = p.fromItems()
 	fromEnd := p.i
 	p.back(itemsAt)
-	p.selectItems(s)
+	var result expr = s
+	if function != "" {
+		result = p.columnFunction(function, s)
+	} else {
+		p.selectItems(s)
+	}
 	if !p.is("FROM") {
 		p.expected("FROM")
 	}
@@ -350,7 +356,7 @@ func (p *parser) selectExpr(the bool) expr {
 		s.where = p.expr()
 	}
 	p.vars, p.scope = p.vars[:min(keep, len(p.vars))], scope
-	return s
+	return result
 }
 
 // skipTo goes to a word outside of parentheses.
@@ -364,7 +370,7 @@ func (p *parser) skipTo(word string) {
 			if level < 0 {
 				return
 			}
-		case level == 0 && p.is(word):
+		case level == 0 && p.is(word) && !p.toks[p.i-1].punct(".") && !p.toks[p.i-1].punct(":"):
 			return
 		}
 	}
@@ -375,6 +381,14 @@ func (p *parser) back(i int) {
 		p.i = i
 		p.t = p.toks[i]
 	}
+}
+
+func (p *parser) fromItems() []fromItem {
+	items := []fromItem{p.fromItem()}
+	for len(items) < 16 && p.acceptPunct(",") {
+		items = append(items, p.fromItem())
+	}
+	return items
 }
 
 func (p *parser) fromItem() fromItem {
@@ -389,10 +403,6 @@ func (p *parser) fromItem() fromItem {
 		name = f.of.elems[n-1].name
 	} else {
 		name = f.of.name
-	}
-	if p.rt == nil {
-		p.report(at, "SELECT belongs into a routine")
-		return f
 	}
 	f.slot = p.define(name, at, declType{kind: refKind}).slot
 	return f
@@ -415,14 +425,10 @@ func (p *parser) selectItems(s *selectExpr) {
 func (p *parser) items() []selectItem {
 	var out []selectItem
 	for !p.failed {
-		it := selectItem{x: p.expr()}
+		it := selectItem{x: p.anyExpr()}
 		if p.accept("AS") {
-			if p.t.kind != tIdent {
-				p.expected("a field name")
-			}
-			it.name = p.t.text
-			p.advance()
-		} else if f, ok := it.x.(*path); ok {
+			p.itemTarget(&it)
+		} else if f, ok := p.one(it.x).(*path); ok {
 			if it.name = f.name; len(f.elems) > 0 {
 				it.name = f.elems[len(f.elems)-1].name
 			}
@@ -433,6 +439,22 @@ func (p *parser) items() []selectItem {
 		}
 	}
 	return out
+}
+
+// itemTarget reads the name or path after AS.
+func (p *parser) itemTarget(it *selectItem) {
+	if next := p.look(1); p.t.kind == tIdent && !next.punct(".") && !next.punct(":") && !next.punct("[") {
+		it.name, it.x = p.t.text, p.one(it.x)
+		p.advance()
+		return
+	}
+	target := &path{Pos: p.t.pos, name: "ROW", v: &variableRef{slot: p.rt.slots, typ: typeOf(refKind)}}
+	p.rt.slots++
+	target.elems = []pathElem{p.pathElem()}
+	target.many = target.elems[0].index == indexAll
+	p.pathElems(target)
+	it.set = &setStmt{target: target, x: it.x}
+	p.checkSet(it.set)
 }
 
 func (p *parser) listConstructor() expr {

@@ -1,6 +1,9 @@
 package esql
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Field references, names and function calls.
 
@@ -23,7 +26,8 @@ var specials = map[string]bool{}
 
 func init() {
 	for _, w := range strings.Fields(`CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP CURRENT_GMTDATE CURRENT_GMTTIME CURRENT_GMTTIMESTAMP
-		LOCAL_TIMEZONE MESSAGEFLOWLABEL NODELABEL QUEUEMANAGERNAME BROKERNAME EXECUTIONGROUPLABEL`) {
+		LOCAL_TIMEZONE MESSAGEFLOWLABEL NODELABEL QUEUEMANAGERNAME BROKERNAME EXECUTIONGROUPLABEL EXECUTIONGROUPNAME APPLICATIONLABEL
+		BROKERUSERID PROCESSID`) {
 		specials[w] = true
 	}
 }
@@ -73,9 +77,9 @@ func (p *parser) nameExpr() expr {
 	case specials[t.word]:
 		p.advance()
 		return &special{t.pos, t.word}
-	case strings.HasPrefix(t.word, "SQLCODE"), strings.HasPrefix(t.word, "SQLSTATE"), strings.HasPrefix(t.word, "SQLERRORTEXT"), strings.HasPrefix(t.word, "SQLNATIVEERROR"):
-		p.refuse(t.text, "there are no databases and handlers here")
-		return &literal{t.pos, Value{}}
+	case p.isAny("SQLCODE", "SQLSTATE", "SQLERRORTEXT", "SQLNATIVEERROR"):
+		p.advance()
+		return &sqlState{t.pos, t.word}
 	}
 	if typ, ok := p.typeName(); ok {
 		return &literal{t.pos, Int(int64(typ))}
@@ -97,7 +101,7 @@ func (p *parser) nameExpr() expr {
 	return p.unknown()
 }
 
-// schemaCall skips the schema of a.b.routine( and gives the routine's name: within a source the name alone is enough.
+// schemaCall reads the qualified name in a.b.routine( as one token.
 func (p *parser) schemaCall() token {
 	n := 0
 	for p.look(n).kind == tIdent && p.look(n+1).punct(".") {
@@ -106,11 +110,8 @@ func (p *parser) schemaCall() token {
 	if n == 0 || p.look(n).kind != tIdent || !p.look(n+1).punct("(") {
 		return token{}
 	}
-	for ; n > 0; n-- {
-		p.advance()
-	}
 	t := p.t
-	p.advance()
+	t.text = p.dotted()
 	return t
 }
 
@@ -124,8 +125,10 @@ func (p *parser) unknown() *path {
 	}
 	hint := ""
 	if t.word == "DATABASE" {
-		hint = ": databases are outside of this profile"
-	} else if next := p.look(1); next.punct(".") || next.punct("[") {
+		p.refuse("a Database reference", noDatabases)
+		return f
+	}
+	if next := p.look(1); next.punct(".") || next.punct("[") {
 		hint = ": a path begins with a declared variable or a tree like " + map[bool]string{true: "Root", false: "InputRoot"}[p.mod != nil && p.mod.Kind == Filter]
 	} else if strings.HasPrefix(t.word, "MQ") {
 		hint = ": no MQ constant has this name"
@@ -144,9 +147,9 @@ var typeDomains = map[string]bool{"XMLNSC": true, "JSON": true, "MQRFH2": true, 
 func (p *parser) typeName() (Type, bool) {
 	word, n := p.t.word, 1
 	if p.look(1).punct(".") && typeDomains[word] {
-		word, n = word+"."+p.look(2).word, 3
+		word, n = word+"."+strings.ToUpper(p.look(2).text), 3
 		if _, ok := typeNames[word]; !ok {
-			p.report(p.t.pos, "%s", "the element type "+p.t.text+"."+p.look(2).text+" is not offered: use XMLNSC.Field, .Attribute, .Folder, .CDataField, .NamespaceDecl, .XmlDeclaration, JSON.Array or JSON.Object")
+			p.unsupported(p.t.pos, "the element type "+p.t.text+"."+p.look(2).text, "use XMLNSC.Field, .Attribute, .Folder, .CDataField, .NamespaceDecl, .XmlDeclaration, JSON.Array or JSON.Object")
 			for range 3 {
 				p.advance()
 			}
@@ -193,13 +196,13 @@ func (p *parser) startOfPath() *path {
 	}
 	c, ok := correlation[strings.ToUpper(p.t.text)]
 	if !ok {
+		if f.v = p.qualifiedVariable(); f.v != nil {
+			return f
+		}
 		return nil
 	}
 	f.root = c.root
 	p.use(p.t.text, c.kind)
-	if p.rt == nil && !p.failed {
-		p.report(p.t.pos, "%s cannot be used outside of a routine", p.t.text)
-	}
 	p.advance()
 	return f
 }
@@ -243,7 +246,7 @@ func (p *parser) pathElem() pathElem {
 			}
 		}
 		p.needPunct(")")
-		if p.t.punct(".") || p.t.punct("[") || p.t.punct("=") { // (XMLNSC.Attribute)[1]: any name
+		if p.t.kind == tPunct && !strings.Contains("*{:", p.t.text) { // (XMLNSC.Attribute)[1]: any name
 			e.any, e.nsMode = true, nsAny
 			p.index(&e)
 			return e
@@ -312,6 +315,9 @@ func (p *parser) part(e *pathElem, ns *nsMode) {
 		}
 	case p.t.kind == tIdent:
 		e.name = p.t.text
+		if v := p.lookupBy(e.name, func(v *variableRef) bool { return v.typ.fieldName && v.name == e.name }); v != nil {
+			e.nameOf = &path{Pos: p.t.pos, name: v.name, v: v}
+		}
 		p.advance()
 	case p.t.kind == tString:
 		p.syntax(p.t.pos, "a field name has double quotes: \""+shorten(p.t.text, 40)+"\"")
@@ -331,7 +337,7 @@ func (p *parser) index(e *pathElem) {
 	case p.acceptPunct("]"):
 		e.index = indexAll
 		return
-	case p.acceptPunct("<"):
+	case p.acceptPunct("<"), p.is("LAST") && p.lookup(p.t.text) == nil && p.accept("LAST"):
 		e.index = indexLast
 	case p.acceptPunct(">"):
 		e.index = indexFirst
@@ -406,7 +412,7 @@ func (p *parser) valueOf(c *userCall) expr {
 
 // ownRoutine says that the source defines a routine of this name before: it hides a built-in function.
 func (p *parser) ownRoutine(name string) bool {
-	return p.mod != nil && find(p.mod.routines, name) != nil || find(p.prog.routines, name) != nil
+	return slices.ContainsFunc(p.findRoutines(name), func(r *routine) bool { return r.src == p.file })
 }
 
 func (p *parser) builtinArgs(f *builtin, t token) expr {

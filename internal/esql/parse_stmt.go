@@ -4,11 +4,12 @@ import "strings"
 
 // Statements.
 
+const noDatabases = "flows have no database access"
+
 // notOffered are statements that are refused by name.
 var notOffered = map[string]string{
-	"INSERT": "databases are outside of this profile", "UPDATE": "databases are outside of this profile",
-	"PASSTHRU": "databases are outside of this profile", "COMMIT": "the flow's unit of work decides",
-	"ROLLBACK": "throw an exception to back out", "EVAL": "write the expression itself", "RESIGNAL": "handlers are level 3",
+	"INSERT": noDatabases, "UPDATE": noDatabases, "PASSTHRU": noDatabases, "COMMIT": "the flow's unit of work decides",
+	"ROLLBACK": "throw an exception to back out", "EVAL": "write the expression itself",
 	"SLEEP": "call it as a function: SET x = SLEEP(100)",
 }
 
@@ -64,6 +65,8 @@ func (p *parser) simple() stmt {
 		return p.returnStatement()
 	case "LEAVE", "ITERATE":
 		return p.jump()
+	case "RESIGNAL":
+		return p.resignal()
 	case "ATTACH":
 		return p.attach()
 	case "DETACH":
@@ -84,7 +87,7 @@ func (p *parser) simple() stmt {
 }
 
 func (p *parser) start() stmtPos {
-	return stmtPos{Pos: p.t.pos, file: p.file, text: p.src[min(p.t.off, len(p.src)):]}
+	return stmtPos{Pos: p.t.pos, file: p.file.name, text: p.src[min(p.t.off, len(p.src)):]}
 }
 
 // finish cuts the statement's text at its last token.
@@ -99,12 +102,16 @@ func (p *parser) statements(until ...string) []stmt {
 	keep, scope := len(p.vars), p.scope
 	p.scope = keep
 	var out []stmt
+	var handlers []handler
+	start := p.start()
 	for !p.failed && !p.isAny(until...) {
 		if p.t.kind == tEOF {
 			p.expected(append([]string{"a statement"}, until...)...)
 			break
 		}
-		if s := p.statement(); s != nil {
+		if p.is("DECLARE") && p.look(2).word == "HANDLER" {
+			handlers = append(handlers, p.handler())
+		} else if s := p.statement(); s != nil {
 			out = append(out, s)
 		}
 		if !p.failed && !p.acceptPunct(";") {
@@ -112,6 +119,9 @@ func (p *parser) statements(until ...string) []stmt {
 		}
 	}
 	p.vars, p.scope = p.vars[:min(keep, len(p.vars))], scope
+	if len(handlers) > 0 {
+		return []stmt{&guardedStmt{start, handlers, out}}
+	}
 	return out
 }
 
@@ -119,15 +129,18 @@ func (p *parser) block(label string) stmt {
 	s := &block{stmtPos: p.start()}
 	p.advance()
 	p.finish(&s.stmtPos)
-	if p.accept("NOT") {
+	atomic := p.accept("ATOMIC")
+	if !atomic && p.accept("NOT") {
 		p.need("ATOMIC")
-	} else {
-		p.accept("ATOMIC")
 	}
 	s.label = p.pushLabel(label, false)
 	s.body = p.statements("END")
 	p.need("END")
 	p.endLabel(label)
+	if atomic {
+		p.rt.shared = true
+		return atomicBlock{s}
+	}
 	return s
 }
 
@@ -183,9 +196,6 @@ func (p *parser) loop(label string) stmt {
 func (p *parser) declare() stmt {
 	s := &declareStmt{stmtPos: p.start()}
 	p.advance()
-	if p.isAny("CONTINUE", "EXIT") && p.look(1).word == "HANDLER" || p.is("HANDLER") && p.look(1).word == "FOR" {
-		p.refuse("DECLARE HANDLER", "level 3; exceptions go to the flow's Catch and Failure terminals")
-	}
 	type decl struct {
 		name string
 		at   Pos
@@ -198,21 +208,18 @@ func (p *parser) declare() stmt {
 			break
 		}
 	}
-	external := false
-	switch {
-	case p.is("SHARED"):
-		p.report(p.t.pos, "DECLARE … SHARED is not offered: level 3; keep values in the messages or on a queue")
-		p.advance()
-	case p.accept("EXTERNAL"):
-		external = true
-	}
-	frozen := p.accept("CONSTANT") || external
+	shared := p.accept("SHARED")
+	s.external = !shared && p.accept("EXTERNAL")
+	frozen := p.accept("CONSTANT") || s.external
 	t := declType{}
 	switch {
 	case p.accept("NAMESPACE"):
 		t.kind, frozen = nsKind, true
 		s.init = p.expr()
-	case p.accept("REFERENCE"):
+	case p.accept("NAME"):
+		t, frozen = declType{kind: Character, fieldName: true}, true
+		s.init = p.expr()
+	case !shared && p.accept("REFERENCE"):
 		t.kind = refKind
 		p.need("TO")
 		s.ref = p.fieldRef()
@@ -226,17 +233,35 @@ func (p *parser) declare() stmt {
 		default:
 			s.init = p.expr()
 		}
-		if s.init == nil && frozen && t.kind != rowKind && !external {
+		if s.init == nil && frozen && t.kind != rowKind && !s.external {
 			p.expected("the value of the CONSTANT")
 		}
 	}
 	p.finish(&s.stmtPos)
 	for _, n := range names { // now: a name is not known in its own initial value
-		v := p.define(n.name, n.at, t)
-		v.frozen = frozen
+		v := p.declared(s, n.name, n.at, t)
+		v.frozen, v.shared = frozen, shared
 		s.vars = append(s.vars, v)
 	}
+	if shared {
+		p.rt.shared = true
+		return sharedDeclaration{s}
+	}
 	return s
+}
+
+// declared defines one of the names of a DECLARE statement.
+func (p *parser) declared(s *declareStmt, name string, at Pos, t declType) *variableRef {
+	if s.external {
+		p.rt.externals = append(p.rt.externals, name)
+	}
+	switch {
+	case !p.rt.declaration:
+		return p.define(name, at, t)
+	case p.failed: // the statement's text has no end
+		return p.defineOuter(name, at, t, "")
+	}
+	return p.defineOuter(name, at, t, s.text)
 }
 
 func (p *parser) ifStatement() stmt {
@@ -296,9 +321,7 @@ func (p *parser) forStatement() stmt {
 	p.need("DO")
 	keep, scope := len(p.vars), p.scope
 	p.scope = keep
-	if p.rt != nil {
-		s.v = p.define(name, at, declType{kind: refKind})
-	}
+	s.v = p.define(name, at, declType{kind: refKind})
 	s.body = p.statements("END")
 	p.vars, p.scope = p.vars[:min(keep, len(p.vars))], scope
 	p.need("END", "FOR")
@@ -335,11 +358,7 @@ func (p *parser) userCall(name string, at Pos) *userCall {
 		}
 	}
 	p.needPunct(")")
-	if p.rt != nil {
-		p.rt.calls = append(p.rt.calls, c)
-	} else {
-		p.report(at, "%s: a declaration outside of routines cannot call one", name)
-	}
+	p.rt.calls = append(p.rt.calls, c)
 	return c
 }
 
@@ -348,11 +367,12 @@ func (p *parser) propagate() stmt {
 	p.use("PROPAGATE", Compute)
 	p.advance()
 	if p.accept("TO") {
-		if p.is("LABEL") {
-			p.refuse("PROPAGATE TO LABEL", "level 3; use PROPAGATE TO TERMINAL 'out1'")
+		if p.accept("LABEL") {
+			s.label = p.expr()
+		} else {
+			p.need("TERMINAL")
+			s.terminal = p.expr()
 		}
-		p.need("TERMINAL")
-		s.terminal = p.expr()
 	}
 	for !p.failed {
 		switch {
@@ -428,6 +448,9 @@ func (p *parser) log() stmt {
 		s.user = true
 	} else if !p.accept("EVENT") {
 		p.expected("EVENT", "USER TRACE")
+	}
+	if p.isAny("FULL", "EXCEPTION") {
+		p.refuse("LOG … EXCEPTION", "log SQLERRORTEXT in VALUES")
 	}
 	p.messageClauses(&s.throwStmt)
 	p.finish(&s.stmtPos)

@@ -192,10 +192,9 @@ func (p *parser) nameClauses() nameClause {
 		c.typ = p.typeExpr()
 	}
 	if p.accept("NAMESPACE") {
-		if p.t.punct("*") {
-			p.syntax(p.t.pos, "NAMESPACE * is not offered: leave NAMESPACE away")
+		if !p.acceptPunct("*") { // any namespace, as if the clause were absent
+			c.ns = p.nsValue()
 		}
-		c.ns = p.nsValue()
 	}
 	if p.accept("NAME") {
 		c.name = p.expr()
@@ -266,7 +265,7 @@ func (p *parser) delete() stmt {
 	s := &deleteStmt{stmtPos: p.start()}
 	p.advance()
 	if p.is("FROM") {
-		p.refuse("DELETE FROM", "databases are outside of this profile")
+		p.refuse("DELETE FROM", noDatabases)
 	}
 	s.pos, s.of = p.fieldOrPosition()
 	p.finish(&s.stmtPos)

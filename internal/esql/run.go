@@ -19,6 +19,13 @@ type Invocation struct {
 	NodeLabel        string
 	QueueManagerName string
 	BrokerName       string
+	ApplicationLabel string
+	BrokerUserID     string
+	ProcessID        int64
+
+	Shared    *Shared                          // one for each running flow
+	External  map[string]string                // values of EXTERNAL variables
+	LookupEnv func(name string) (string, bool) // for java.lang.System.getenv
 
 	Domain   func(name string) (Domain, bool) // parsers for PARSE and ASBITSTREAM
 	Charsets Charsets
@@ -40,6 +47,7 @@ type Host interface {
 // Propagation is what PROPAGATE gives away.
 type Propagation struct {
 	Terminal                                 string // OUT, OUT1 to OUT4, FAILURE
+	Label                                    string // set instead of Terminal by PROPAGATE TO LABEL
 	Message, LocalEnvironment, ExceptionList *Node
 	Finalize                                 bool // bring headers and Properties into line first
 }
@@ -143,9 +151,14 @@ type machine struct {
 
 	args []Value // see builtinCall
 
+	caught error // the exception being handled
+	locked bool  // this run holds the lock of inv.Shared
+	atomic int   // ATOMIC blocks being executed
+
 	steps, turns, mem int64
 	check             int64 // the number of steps at which tick looks around
 	warned            bool
+	properties        bool // OutputRoot began with a Properties child
 	depth             int
 	ret               Value
 	returned          bool
@@ -156,6 +169,27 @@ type machine struct {
 
 // Run executes the module's Main. The error is an *Exception, or what Host or Interrupted returned.
 func (m *Module) Run(inv *Invocation) (Outcome, error) {
+	if len(m.faults) > 0 {
+		return False, m.faults
+	}
+	x := m.newMachine(inv)
+	if m.shared && inv.Shared == nil {
+		inv.Shared = &Shared{}
+	}
+	if m.shared && inv.Shared.holder.Load() != inv.Environment {
+		x.lock()
+		defer x.unlock()
+	}
+	if _, err := x.exec(m.inits); err != nil {
+		return False, err
+	}
+	if _, err := x.execOne(m.main.body); err != nil {
+		return False, err
+	}
+	return x.outcome(), nil
+}
+
+func (m *Module) newMachine(inv *Invocation) *machine {
 	for _, t := range []**Node{&inv.InputRoot, &inv.InputLocalEnvironment, &inv.InputExceptionList, &inv.OutputRoot,
 		&inv.OutputLocalEnvironment, &inv.OutputExceptionList, &inv.Environment} {
 		if *t == nil {
@@ -164,17 +198,10 @@ func (m *Module) Run(inv *Invocation) (Outcome, error) {
 	}
 	_, offset := inv.Now.Zone()
 	x := &machine{inv: inv, mod: m, lim: inv.Limits.orDefault(), rt: m.main, rand: inv.Seed, zone: int64(offset) * usSecond,
-		module: make([]variable, m.slots), global: make([]variable, m.prog.globals), vars: make([]variable, m.main.slots)}
+		module: make([]variable, m.slots), global: make([]variable, m.globals), vars: make([]variable, m.frame)}
 	x.local = inv.Now.UnixMicro() + x.zone
-	for _, list := range [2][]stmt{m.prog.vars, m.vars} {
-		if _, err := x.exec(list); err != nil {
-			return False, err
-		}
-	}
-	if _, err := x.execOne(m.main.body); err != nil {
-		return False, err
-	}
-	return x.outcome(), nil
+	x.properties = inv.OutputRoot.Child("Properties") != nil
+	return x
 }
 
 // outcome: END without RETURN propagates.
@@ -292,6 +319,8 @@ func (m *machine) checkSize(n int64) error {
 
 func (m *machine) slot(v *variableRef) *variable {
 	switch {
+	case v.shared:
+		return &m.sharedSlot(v).variable
 	case v.module:
 		return &m.module[v.slot]
 	case v.slot < 0:

@@ -83,7 +83,7 @@ func (d lazyBody) Serialize(n *Node, o ParseOptions) ([]byte, error) {
 func message(domain, body string) *Node {
 	root := NewRoot()
 	props := root.Append(&Node{Type: TypeName, Name: "Properties", Domain: "Properties"})
-	props.AppendValue("ReplyIdentifier", Bytes([]byte(noID)))
+	props.AppendValue("ReplyIdentifier", Bytes([]byte(zeroBytes(24).s)))
 	n := root.Append(&Node{Type: TypeName, Name: domain, Domain: domain})
 	n.SetUnparsed(lazyBody{}, []byte(body), ParseOptions{})
 	return root

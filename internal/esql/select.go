@@ -19,7 +19,13 @@ func (x *selectExpr) eval(m *machine) (Value, error) {
 // list joins the FROM items; what is made belongs to no tree.
 func (x *selectExpr) list(m *machine) ([]*Node, bool, error) {
 	var out []*Node
-	err := x.join(m, 0, &out)
+	_, err := x.join(m, 0, func() (bool, error) {
+		n, err := x.row(m)
+		if n != nil {
+			out = append(out, n)
+		}
+		return x.one, err
+	})
 	if err != nil {
 		m.release(out)
 		return nil, false, err
@@ -27,33 +33,30 @@ func (x *selectExpr) list(m *machine) ([]*Node, bool, error) {
 	return out, true, nil
 }
 
-func (x *selectExpr) join(m *machine, i int, out *[]*Node) error {
+// join calls visit for each combination of the FROM items that satisfies WHERE, until visit is done.
+func (x *selectExpr) join(m *machine, i int, visit func() (done bool, err error)) (bool, error) {
 	if i == len(x.from) {
 		if x.where != nil {
 			if yes, err := m.condition(x.where); !yes || err != nil {
-				return err
+				return false, err
 			}
 		}
-		n, err := x.row(m)
-		if n != nil {
-			*out = append(*out, n)
-		}
-		return err
+		return visit()
 	}
 	nodes, err := m.all(x.from[i].of)
 	if err != nil {
-		return err
+		return false, err
 	}
 	for _, n := range nodes {
 		if err := m.turn(x.Pos); err != nil {
-			return err
+			return false, err
 		}
 		m.vars[m.base+x.from[i].slot] = variable{node: n, moved: true}
-		if err := x.join(m, i+1, out); err != nil || x.one && len(*out) > 0 {
-			return err
+		if done, err := x.join(m, i+1, visit); done || err != nil {
+			return done, err
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // row makes one element of the result.
@@ -123,6 +126,13 @@ func (m *machine) fillItem(n *Node, x expr) error {
 
 func (m *machine) fillRow(row *Node, items []selectItem) error {
 	for _, it := range items {
+		if it.set != nil {
+			m.slot(it.set.target.v).node = row
+			if _, err := it.set.exec(m); err != nil {
+				return err
+			}
+			continue
+		}
 		c := &Node{Type: TypeName, Name: it.name}
 		if err := m.charge(c.size()); err != nil {
 			return err

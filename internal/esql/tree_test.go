@@ -101,7 +101,7 @@ func literalValue(t testing.TB, s string) Value {
 	p := &parser{src: s, toks: lex(s), prog: &Program{}}
 	p.t = p.toks[0]
 	l, ok := p.expr().(*literal)
-	if !ok || len(p.faults) > 0 || p.t.kind != tEOF {
+	if !ok || len(p.prog.faults) > 0 || p.t.kind != tEOF {
 		t.Fatalf("%q is no literal", s)
 	}
 	return l.v

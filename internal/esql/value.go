@@ -3,10 +3,12 @@ package esql
 import (
 	"encoding/hex"
 	"math"
-	"math/big"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
+
+	"github.com/cockroachdb/apd/v3"
 )
 
 // Values: one small struct for all scalar types, so that an expression allocates nothing but strings and decimals.
@@ -52,16 +54,16 @@ func (k Kind) isTime() bool   { return k >= Time && k <= GMTTimestamp }
 
 // Value is a scalar. The zero Value is NULL.
 //
-// n holds a BOOLEAN (0 or 1), an INTEGER, the bits of a FLOAT, the scale of a DECIMAL, days since 1970 of a DATE, microseconds
+// n holds a BOOLEAN (0 or 1), an INTEGER, the bits of a FLOAT, days since 1970 of a DATE, microseconds
 // since midnight of a TIME and since 1970 of a TIMESTAMP (as its clock shows them, without a zone), months or
 // microseconds of an INTERVAL. s holds characters (UTF-8), bytes of a BLOB, digits 0 and 1 of a BIT. d is the
-// coefficient of a DECIMAL; it is never changed.
+// value of a DECIMAL; it is never changed.
 type Value struct {
 	kind Kind
 	unit unit // of an INTERVAL
 	n    int64
 	s    string
-	d    *big.Int
+	d    *apd.Decimal
 }
 
 // Int makes an INTEGER.
@@ -85,6 +87,17 @@ func Bool(b bool) Value {
 
 // Double makes a FLOAT.
 func Double(f float64) Value { return Value{kind: Float, n: int64(math.Float64bits(f))} }
+
+// TimeValue makes a value of a date or time kind. The GMT kinds show t in UTC, the others in t's location. A year outside
+// 1 to 9999 gives NULL.
+func TimeValue(kind Kind, t time.Time) Value {
+	if isGMT(kind) {
+		t = t.UTC()
+	}
+	_, offset := t.Zone()
+	v, _ := moment(kind, t.UnixMicro()+int64(offset)*usSecond)
+	return v
+}
 
 // Kind is the value's type.
 func (v Value) Kind() Kind { return v.kind }

@@ -27,7 +27,7 @@ type Set struct {
 // Domain finds a parser; it is what esql.Invocation.Domain wants.
 func (s Set) Domain(name string) (esql.Domain, bool) {
 	switch name {
-	case "XMLNSC":
+	case "XMLNSC", "XMLNS", "XML":
 		return xmlnsc{s}, true
 	case "JSON":
 		return jsonDomain{s}, true

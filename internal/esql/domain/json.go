@@ -129,6 +129,9 @@ func writeJSON(b *bytes.Buffer, n *esql.Node, depth int) error {
 	if depth > maxDepth {
 		return errDepth
 	}
+	if err := n.Expand(); err != nil {
+		return err
+	}
 	array := n.Type == esql.JSONArray
 	if !array && n.First() == nil && n.Type != esql.JSONObject && (n.Type.Class() != esql.TypeName || !n.Value().IsNull()) {
 		return writeScalar(b, n.Value())

@@ -286,7 +286,11 @@ func (w *xmlWriter) children(n *esql.Node, depth int) error {
 		switch {
 		case c.Type == esql.XMLNSCAttribute || c.Type == esql.XMLNSCNamespaceDecl:
 		case c.Type == esql.XMLNSCXMLDeclaration:
-			w.declaration(c)
+			if depth == 0 { // not that of a document copied into another
+				w.declaration(c)
+			}
+		case c.Type == esql.XMLNSCCDataValue:
+			w.cdata(c.Value().Plain())
 		case c.Type == esql.XMLNSCComment:
 			w.b.WriteString("<!--" + strings.TrimSuffix(strings.ReplaceAll(c.Value().Plain(), "--", "- -"), "-") + "-->")
 		case c.Type == esql.XMLNSCInstruction:
@@ -320,6 +324,9 @@ func (w *xmlWriter) element(n *esql.Node, depth int) error {
 		return errDepth
 	}
 	if err := checkName(n.Name); err != nil {
+		return err
+	}
+	if err := n.Expand(); err != nil {
 		return err
 	}
 	keep := len(w.scope)
@@ -363,7 +370,7 @@ func (w *xmlWriter) element(n *esql.Node, depth int) error {
 	}
 	w.b.WriteString(">")
 	if n.Type == esql.XMLNSCCDataField {
-		w.b.WriteString("<![CDATA[" + strings.ReplaceAll(n.Value().Plain(), "]]>", "]]]]><![CDATA[>") + "]]>")
+		w.cdata(n.Value().Plain())
 	} else {
 		w.escape(n.Value().Plain(), false)
 	}
@@ -372,6 +379,10 @@ func (w *xmlWriter) element(n *esql.Node, depth int) error {
 	}
 	w.b.WriteString("</" + name + ">")
 	return nil
+}
+
+func (w *xmlWriter) cdata(text string) {
+	w.b.WriteString("<![CDATA[" + strings.ReplaceAll(text, "]]>", "]]]]><![CDATA[>") + "]]>")
 }
 
 // attributes writes them apart, as their prefixes may need declarations that stand before them.

@@ -1,0 +1,57 @@
+package esql
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// FaultKind classifies a compile error.
+type FaultKind uint8
+
+// The kinds of compile error.
+const (
+	SemanticFault    FaultKind = iota // an undefined or misused name
+	SyntaxFault                       // text that cannot be parsed
+	UnsupportedFault                  // valid ESQL that is not implemented
+)
+
+// maxFaults limits the errors kept for a routine, and those of each kind listed for a file.
+const maxFaults = 50
+
+func (p *parser) report(at Pos, format string, args ...any) {
+	p.record(SemanticFault, at, fmt.Sprintf(format, args...))
+}
+
+// unsupported reports a feature that is not implemented. Parsing continues.
+func (p *parser) unsupported(at Pos, feature, advice string) {
+	if !p.failed {
+		p.record(UnsupportedFault, at, feature+" is not supported: "+advice)
+	}
+}
+
+// record adds an error to the program and to the routine or module being compiled.
+func (p *parser) record(kind FaultKind, at Pos, text string) {
+	f := &Fault{File: p.file.name, Pos: at, Text: text, Kind: kind, order: p.file.order}
+	switch {
+	case p.rt != nil:
+		p.rt.faults.add(f)
+	case p.mod != nil:
+		p.mod.faults.add(f)
+	}
+	if p.file.faults[kind].add(f) {
+		p.prog.faults = append(p.prog.faults, f)
+	}
+}
+
+func (f *Faults) add(x *Fault) bool {
+	if len(*f) >= maxFaults || slices.ContainsFunc(*f, func(have *Fault) bool { return *have == *x }) {
+		return false
+	}
+	*f = append(*f, x)
+	return true
+}
+
+func (f Faults) sort() {
+	slices.SortStableFunc(f, func(a, b *Fault) int { return cmp.Or(a.order-b.order, a.Line-b.Line, a.Col-b.Col) })
+}
