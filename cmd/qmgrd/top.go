@@ -14,11 +14,11 @@ import (
 	"github.com/chzyer/readline"
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/top"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
-// qmgrd top: what a queue manager does, on a screen that is drawn every second, or as text and JSON for scripts. The
-// model and what is drawn are pure (top_model.go, top_render.go); the terminal is in top_screen.go.
+// qmgrd top: what a queue manager does, on a screen that is drawn every second, or as text and JSON for scripts.
 
 // topFlags are the options of top.
 type topFlags struct {
@@ -32,7 +32,7 @@ func (e *env) topCmd() *cobra.Command {
 	c := &cobra.Command{Use: "top QM", Short: "watch the busiest queues, topics and connections",
 		Long: "top shows, every second: connections, units of work and disk syncs a second, the number of topics and how\n" +
 			"it grows, the busiest queues and the topics that are published to.\n\n" +
-			topKeys + "\n\nWith --once it prints one picture and ends; with --json it prints one line of JSON an interval.",
+			top.Keys + "\n\nWith --once it prints one picture and ends; with --json it prints one line of JSON an interval.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -44,7 +44,7 @@ func (e *env) topCmd() *cobra.Command {
 	c.Flags().BoolVar(&f.once, "once", false, "print one picture, of one interval, and end")
 	c.Flags().BoolVar(&f.json, "json", false, "print JSON instead of drawing")
 	c.Flags().DurationVar(&f.interval, "interval", time.Second, "time between two pictures")
-	c.Flags().StringVar(&f.sort, "sort", topSortWords[0], "order of queues: busy, depth, full or name")
+	c.Flags().StringVar(&f.sort, "sort", top.SortWords[0], "order of queues: busy, depth, full or name")
 	c.Flags().StringVar(&f.filter, "filter", "", "show only queues and topics whose name holds `text`")
 	return c
 }
@@ -55,8 +55,8 @@ const (
 )
 
 func (e *env) top(dir, qm string, f topFlags) error {
-	v := &topView{filter: f.filter}
-	if err := v.setSort(f.sort); err != nil {
+	v := top.NewView(f.filter)
+	if err := v.SetSort(f.sort); err != nil {
 		return err
 	}
 	if f.interval < minTopInterval {
@@ -79,7 +79,7 @@ func (e *env) top(dir, qm string, f topFlags) error {
 	if !inOK || !outOK || !readline.IsTerminal(int(in.Fd())) || !readline.IsTerminal(int(out.Fd())) {
 		return errors.New("top draws on a terminal, and this is none: use --once or --json")
 	}
-	return e.topTerminal(v, f.interval, in, out, fetch)
+	return top.Terminal(e.ctx, v, f.interval, in, out, fetch)
 }
 
 // topTimeout bounds one question; a manager that is busy for so long is shown as not answering.
@@ -102,20 +102,20 @@ func (c *client) top(ctx context.Context) (*web.Top, error) {
 const topLimit = 64 << 20
 
 // topPlain prints pictures one after the other; the first needs two answers, since rates are differences.
-func (e *env) topPlain(v *topView, f topFlags, fetch func(context.Context) (*web.Top, error)) error {
+func (e *env) topPlain(v *top.View, f topFlags, fetch func(context.Context) (*web.Top, error)) error {
 	enc := json.NewEncoder(e.stdout)
 	for first := true; ; first = false {
 		t, err := fetch(e.ctx)
 		if err != nil {
 			return err
 		}
-		v.feed(t)
+		v.Feed(t)
 		switch {
 		case first:
 		case f.json:
-			err = enc.Encode(v.report())
+			err = enc.Encode(v.Report())
 		default:
-			for _, l := range v.text(onceWidth) {
+			for _, l := range v.Text(onceWidth) {
 				if _, err = fmt.Fprintln(e.stdout, l); err != nil {
 					break
 				}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/clock/clocktest"
 )
 
 // TestSlowDiskIsNoSilence: while its reader waits for the disk, and right after, a peer counts as neither silent nor idle,
@@ -41,7 +42,7 @@ func TestSlowDiskIsNoSilence(t *testing.T) {
 // TestClockIsSet: a peer is neither silent nor idle because somebody sets the machine's clock, and heartbeats and DISCINT go on when it
 // is set back.
 func TestClockIsSet(t *testing.T) {
-	clk := &clock.Settable{}
+	clk := &clocktest.Settable{}
 	k := &socket{s: &Server{opt: Options{Clock: clk}}, inst: &Instance{Disconnect: time.Hour}}
 	k.link.Store(&link{shared: true, heartbeat: 5 * time.Minute})
 	k.s.agenda.clk = clk

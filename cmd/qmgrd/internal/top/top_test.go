@@ -1,4 +1,4 @@
-package main
+package top
 
 import (
 	"context"
@@ -25,23 +25,23 @@ func picture(n float64) *web.Top {
 		ByTopic: []web.TopTopic{{Topic: "a/b", Published: uint64(10 * n)}, {Topic: "evil/\x1b[2J", Published: uint64(20 * n)}}}
 }
 
-func fedView(pictures ...*web.Top) *topView {
-	v := &topView{}
+func fedView(pictures ...*web.Top) *View {
+	v := &View{}
 	for _, p := range pictures {
-		v.feed(p)
+		v.Feed(p)
 	}
 	return v
 }
 
 // Rates are differences of two pictures; the first has none, and a restart begins anew.
 func TestTopRates(t *testing.T) {
-	if fedView().report() != nil {
+	if fedView().Report() != nil {
 		t.Error("a report of nothing")
 	}
-	if r := fedView(picture(5)).report(); r.rated || r.Commits != 0 || r.Queues[0].Puts != 0 {
+	if r := fedView(picture(5)).Report(); r.rated || r.Commits != 0 || r.Queues[0].Puts != 0 {
 		t.Errorf("one picture has rates: %+v", r)
 	}
-	r := fedView(picture(1), picture(3), picture(5)).report()
+	r := fedView(picture(1), picture(3), picture(5)).Report()
 	if r.Commits != 500 || r.Syncs != 50 || r.Written != 2048 || r.Published != 30 || r.TopicGrowth != 10 || r.TopicsSince != 40 ||
 		r.Since != 4 {
 		t.Errorf("%+v", r)
@@ -53,17 +53,17 @@ func TestTopRates(t *testing.T) {
 		t.Errorf("topics %+v", x)
 	}
 	v := fedView(picture(100), picture(101), picture(2))
-	if r := v.report(); r.rated || r.TopicsSince != 0 {
+	if r := v.Report(); r.rated || r.TopicsSince != 0 {
 		t.Errorf("after a restart: %+v", r)
 	}
 	made := picture(2)
 	made.Queues = append(made.Queues, web.TopQueue{Name: "NEW", Puts: 1000, Max: 5000})
-	if q := fedView(picture(1), made).report().Queues[0]; q.Name != "NEW" || q.Puts != 1000 {
+	if q := fedView(picture(1), made).Report().Queues[0]; q.Name != "NEW" || q.Puts != 1000 {
 		t.Errorf("a queue made since: %+v", q)
 	}
 	again := picture(2) // deleted and defined again: its counters begin anew
 	again.Queues[2].Puts = 3
-	if q := fedView(picture(1), again).report().Queues[2]; q.Puts < 0 || q.Puts > 3 {
+	if q := fedView(picture(1), again).Report().Queues[2]; q.Puts < 0 || q.Puts > 3 {
 		t.Errorf("counters that fell: %+v", q)
 	}
 }
@@ -77,19 +77,19 @@ func TestTopKeys(t *testing.T) {
 		}
 		return quit
 	}
-	first := func() string { return v.report().Queues[0].Name }
+	first := func() string { return v.Report().Queues[0].Name }
 	for _, want := range []string{"NEARLY.FULL", "NEARLY.FULL", "IDLE", "ORDERS"} { // depth, full, name, busy
 		if press("s"); first() != want {
-			t.Errorf("sort %s: %s is first", topSortWords[v.sort], first())
+			t.Errorf("sort %s: %s is first", SortWords[v.sort], first())
 		}
 	}
 	press("p")
-	v.feed(picture(9))
+	v.Feed(picture(9))
 	if v.cur.Uptime != 2 || !strings.Contains(v.render(80, 24)[0].text, "PAUSED") {
 		t.Error("not paused")
 	}
 	press("p")
-	if press("/ord"); !v.typing || len(v.report().Queues) != 1 || v.render(80, 24)[23].text != "filter: ord_" {
+	if press("/ord"); !v.typing || len(v.Report().Queues) != 1 || v.render(80, 24)[23].text != "filter: ord_" {
 		t.Errorf("filter %q", v.filter)
 	}
 	if press("q\x7f"); v.filter != "ord" {
@@ -123,7 +123,7 @@ func TestTopKeys(t *testing.T) {
 	}
 }
 
-func screenText(v *topView, w, h int) string {
+func screenText(v *View, w, h int) string {
 	var b strings.Builder
 	for _, l := range v.render(w, h) {
 		b.WriteString(l.text + "\n")
@@ -161,7 +161,7 @@ func TestTopRender(t *testing.T) {
 		big.Queues = append(big.Queues, web.TopQueue{Name: fmt.Sprintf("Q.%048d", i), Depth: 1 << 29, Max: 999999999})
 		big.ByTopic = append(big.ByTopic, web.TopTopic{Topic: strings.Repeat("漢字/", 50), Published: uint64(i)})
 	}
-	v.feed(big)
+	v.Feed(big)
 	for _, part := range []topPart{topBoth, topQueuesOnly, topTopicsOnly} {
 		v.part = part
 		for w := 1; w < 140; w += 7 {
@@ -191,7 +191,7 @@ func TestTopRender(t *testing.T) {
 	if v.failed = errors.New("nobody is there"); !strings.HasPrefix(v.render(80, 24)[23].text, "no answer: nobody is there") {
 		t.Error("a failure is not shown")
 	}
-	if got := screenText(&topView{}, 80, 5); !strings.Contains(got, "waiting") {
+	if got := screenText(&View{}, 80, 5); !strings.Contains(got, "waiting") {
 		t.Errorf("before the first picture: %q", got)
 	}
 }
@@ -210,7 +210,7 @@ func TestTopScreen(t *testing.T) {
 			asked := make(chan int, 10)
 			n := 0
 			var out strings.Builder
-			s := &topScreen{view: &topView{}, out: &out, keys: keys, ticks: ticks, resized: winch, codes: styleCodes,
+			s := &topScreen{view: &View{}, out: &out, keys: keys, ticks: ticks, resized: winch, codes: styleCodes,
 				size: func() (int, int) { return 80, 24 },
 				fetch: func(context.Context) (*web.Top, error) {
 					n++

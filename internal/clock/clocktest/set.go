@@ -1,15 +1,17 @@
-package clock
+// Package clocktest has a clock whose time of day tests can set.
+package clocktest
 
 import (
 	"sync/atomic"
 	"time"
 	"unsafe"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
 // Settable is for tests: the machine's clock of which somebody sets the time of day. Intervals between its times, and its timers, are
 // not touched by that, as those of Real are not.
 type Settable struct {
-	realClock
 	ahead atomic.Int64 // seconds
 }
 
@@ -23,3 +25,9 @@ func (c *Settable) Now() time.Time {
 	*(*uint64)(unsafe.Pointer(&t)) += uint64(c.ahead.Load()) << 30
 	return t
 }
+
+// After is time.After.
+func (*Settable) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
+// AfterFunc is time.AfterFunc.
+func (*Settable) AfterFunc(d time.Duration, f func()) clock.Timer { return time.AfterFunc(d, f) }

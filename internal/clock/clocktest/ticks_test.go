@@ -1,8 +1,10 @@
-package clock
+package clocktest
 
 import (
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
 // Ticks go on while the time of day is set, of a fake clock as of the machine's.
@@ -15,17 +17,17 @@ func TestTicks(t *testing.T) {
 		if d := after.Round(0).Sub(before.Round(0)); d < by || d > by+time.Minute {
 			t.Fatalf("the time of day moved by %v, want %v", d, by)
 		}
-		if d := Ticks(after) - Ticks(before); d < 0 || d > int64(time.Minute) {
+		if d := clock.Ticks(after) - clock.Ticks(before); d < 0 || d > int64(time.Minute) {
 			t.Errorf("set by %v: %d ticks", by, d)
 		}
-		if at := FromTicks(Ticks(before), after); at.Round(0).Sub(before.Round(0)) < by-time.Minute {
+		if at := clock.FromTicks(clock.Ticks(before), after); at.Round(0).Sub(before.Round(0)) < by-time.Minute {
 			t.Errorf("set by %v: %v", by, at)
 		}
 	}
-	f := NewFake(time.Unix(0, 0))
-	was := Ticks(f.Now())
+	f := clock.NewFake(time.Unix(0, 0))
+	was := clock.Ticks(f.Now())
 	f.Advance(time.Hour)
-	if d := Ticks(f.Now()) - was; was <= 0 || d != int64(time.Hour) {
+	if d := clock.Ticks(f.Now()) - was; was <= 0 || d != int64(time.Hour) {
 		t.Errorf("from %d, %d", was, d)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package top
 
 import (
 	"fmt"
@@ -31,12 +31,12 @@ type topLine struct {
 const hotPercent = 80
 
 // render draws the screen.
-func (v *topView) render(w, h int) []topLine {
+func (v *View) render(w, h int) []topLine {
 	if w < 1 || h < 1 {
 		return nil
 	}
 	var lines []topLine
-	r := v.report()
+	r := v.Report()
 	if r == nil {
 		lines = []topLine{{"qmgrd top", styleTitle}, {"waiting for the first picture …", stylePlain}}
 	} else {
@@ -56,9 +56,9 @@ func (v *topView) render(w, h int) []topLine {
 	return lines
 }
 
-// text is a picture with every row, for --once.
-func (v *topView) text(w int) []string {
-	r := v.report()
+// Text is a picture with every row, for --once.
+func (v *View) Text(w int) []string {
+	r := v.Report()
 	lines := v.summary(r)
 	lines = append(lines, topLine{})
 	lines = append(lines, queueTable(r.Queues, w)...)
@@ -74,7 +74,7 @@ func (v *topView) text(w int) []string {
 }
 
 // summary are the lines about the queue manager.
-func (v *topView) summary(r *topReport) []topLine {
+func (v *View) summary(r *Report) []topLine {
 	title := fmt.Sprintf("qmgrd top  %s  %s  up %s", r.Name, r.Status, span(r.Uptime))
 	if v.paused {
 		title += "  PAUSED"
@@ -100,7 +100,7 @@ func (v *topView) summary(r *topReport) []topLine {
 }
 
 // tables fill h lines: queues, and topics in the lower third when any are published to.
-func (v *topView) tables(r *topReport, w, h int) []topLine {
+func (v *View) tables(r *Report, w, h int) []topLine {
 	queues, topics := queueTable(r.Queues, w), topicTable(r.ByTopic, w)
 	switch {
 	case v.part == topTopicsOnly:
@@ -117,7 +117,7 @@ func (v *topView) tables(r *topReport, w, h int) []topLine {
 }
 
 // window is the part of a table that scrolling has come to, under its head.
-func (v *topView) window(table []topLine, h int) []topLine {
+func (v *View) window(table []topLine, h int) []topLine {
 	if h < 1 {
 		return nil
 	}
@@ -163,14 +163,14 @@ func topicTable(list []topTopicReport, w int) []topLine {
 }
 
 // bottom is the last line: the filter while it is typed, what is wrong, or the keys.
-func (v *topView) bottom() string {
+func (v *View) bottom() string {
 	switch {
 	case v.typing:
 		return "filter: " + v.filter + "_"
 	case v.failed != nil:
 		return "no answer: " + v.failed.Error()
 	}
-	s := "q quit  s sort:" + topSortWords[v.sort] + "  p pause  / filter"
+	s := "q quit  s sort:" + SortWords[v.sort] + "  p pause  / filter"
 	if v.filter != "" {
 		s += ":" + v.filter
 	}

@@ -1,4 +1,5 @@
-package main
+// Package top is the model, the rendering and the terminal screen of qmgrd top.
+package top
 
 import (
 	"cmp"
@@ -9,14 +10,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
-// topView is what top knows and how it is to be shown. It changes with pictures (feed) and keys (key), and is drawn by
+// View is what top knows and how it is to be shown. It changes with pictures (feed) and keys (key), and is drawn by
 // render.
-type topView struct {
+type View struct {
 	prev, cur *web.Top
 	base      *web.Top // the first picture since the manager started: growth is counted from it
 	failed    error    // why there is no newer picture
 
-	sort   int // place in topSortWords
+	sort   int // place in SortWords
 	filter string
 	typing bool // keys go into the filter
 	before string
@@ -37,19 +38,19 @@ const (
 	topParts
 )
 
-var topSortWords = []string{"busy", "depth", "full", "name"}
+var SortWords = []string{"busy", "depth", "full", "name"}
 
-func (v *topView) setSort(word string) error {
-	i := slices.Index(topSortWords, word)
+func (v *View) SetSort(word string) error {
+	i := slices.Index(SortWords, word)
 	if i < 0 {
-		return fmt.Errorf("--sort %s: use %s", word, strings.Join(topSortWords, ", "))
+		return fmt.Errorf("--sort %s: use %s", word, strings.Join(SortWords, ", "))
 	}
 	v.sort = i
 	return nil
 }
 
-// feed takes a new picture. After a restart of the manager counting begins anew.
-func (v *topView) feed(t *web.Top) {
+// Feed takes a new picture. After a restart of the manager counting begins anew.
+func (v *View) Feed(t *web.Top) {
 	v.failed = nil
 	if v.paused {
 		return
@@ -63,8 +64,8 @@ func (v *topView) feed(t *web.Top) {
 	v.prev, v.cur = v.cur, t
 }
 
-// topReport is a picture with rates; --json prints it.
-type topReport struct {
+// Report is a picture with rates; --json prints it.
+type Report struct {
 	Name        string  `json:"name"`
 	Status      string  `json:"status"`
 	Time        float64 `json:"time"`
@@ -119,13 +120,13 @@ func rate(old, now uint64, dt float64) float64 {
 	return float64(now-old) / dt
 }
 
-// report compares the last two pictures; filter and order are applied.
-func (v *topView) report() *topReport {
+// Report compares the last two pictures; filter and order are applied.
+func (v *View) Report() *Report {
 	if v.cur == nil {
 		return nil
 	}
 	t, p := v.cur, v.prev
-	r := &topReport{Name: t.Name, Status: t.Status, Time: t.Time, Uptime: t.Uptime, Connections: t.Conns, LogBytes: t.LogBytes,
+	r := &Report{Name: t.Name, Status: t.Status, Time: t.Time, Uptime: t.Uptime, Connections: t.Conns, LogBytes: t.LogBytes,
 		Topics: t.Topics, TopicsSince: t.Topics - v.base.Topics, Since: t.Time - v.base.Time, Subscriptions: t.Subs,
 		Queues: []topQueueReport{}, ByTopic: []topTopicReport{}}
 	dt := 0.0
@@ -161,7 +162,7 @@ func (v *topView) report() *topReport {
 	return r
 }
 
-func (v *topView) reportTopics(r *topReport, p *web.Top, dt float64) {
+func (v *View) reportTopics(r *Report, p *web.Top, dt float64) {
 	before := make(map[string]uint64, len(p.ByTopic))
 	for _, x := range p.ByTopic {
 		before[x.Topic] = x.Published
@@ -176,14 +177,14 @@ func (v *topView) reportTopics(r *topReport, p *web.Top, dt float64) {
 	})
 }
 
-func (v *topView) shows(name string) bool {
+func (v *View) shows(name string) bool {
 	return v.filter == "" || strings.Contains(strings.ToLower(name), strings.ToLower(v.filter))
 }
 
 // order sorts queues; what is equal goes by depth, then by name, so that the screen does not jump.
-func (v *topView) order(list []topQueueReport) {
+func (v *View) order(list []topQueueReport) {
 	by := func(a, b *topQueueReport) int {
-		switch topSortWords[v.sort] {
+		switch SortWords[v.sort] {
 		case "busy":
 			return cmp.Compare(b.Puts+b.Gets, a.Puts+a.Gets)
 		case "full":
@@ -198,8 +199,8 @@ func (v *topView) order(list []topQueueReport) {
 	})
 }
 
-// topKeys is the help of the screen's keys.
-const topKeys = "Keys: q quit, s sort, p pause, / filter (Enter keeps it, Esc drops it), t queues or topics,\n" +
+// Keys is the help of the screen's keys.
+const Keys = "Keys: q quit, s sort, p pause, / filter (Enter keeps it, Esc drops it), t queues or topics,\n" +
 	"arrows, PgUp, PgDn, Home and End scroll."
 
 // topKey is a key: a letter, or one of the names below.
@@ -219,7 +220,7 @@ const (
 )
 
 // key acts on a key; true ends top.
-func (v *topView) key(k topKey) (quit bool) {
+func (v *View) key(k topKey) (quit bool) {
 	if k == keyInterrupt {
 		return true
 	}
@@ -231,9 +232,9 @@ func (v *topView) key(k topKey) (quit bool) {
 	case 'q', 'Q':
 		return true
 	case 's':
-		v.sort, v.scroll = (v.sort+1)%len(topSortWords), 0
+		v.sort, v.scroll = (v.sort+1)%len(SortWords), 0
 	case 'S':
-		v.sort, v.scroll = (v.sort+len(topSortWords)-1)%len(topSortWords), 0
+		v.sort, v.scroll = (v.sort+len(SortWords)-1)%len(SortWords), 0
 	case 'p', ' ':
 		v.paused = !v.paused
 	case 't', '\t':
@@ -249,7 +250,7 @@ func (v *topView) key(k topKey) (quit bool) {
 }
 
 // typed takes a key of the filter.
-func (v *topView) typed(k topKey) {
+func (v *View) typed(k topKey) {
 	v.scroll = 0
 	switch {
 	case k == keyEnter:
@@ -265,7 +266,7 @@ func (v *topView) typed(k topKey) {
 	}
 }
 
-func (v *topView) scrollBy(k topKey) {
+func (v *View) scrollBy(k topKey) {
 	page := max(v.page, 1)
 	switch k {
 	case keyUp:
@@ -283,3 +284,6 @@ func (v *topView) scrollBy(k topKey) {
 	}
 	v.scroll = max(0, min(v.scroll, v.rows-page))
 }
+
+// NewView returns a view of the queues and topics whose names contain filter.
+func NewView(filter string) *View { return &View{filter: filter} }

@@ -1,4 +1,4 @@
-package main
+package top
 
 import (
 	"context"
@@ -32,7 +32,7 @@ var plainCodes = map[topStyle]string{styleTitle: "\x1b[1m", styleHead: "\x1b[7m"
 
 // topScreen joins view, terminal and manager. Its fields stand for the outside.
 type topScreen struct {
-	view    *topView
+	view    *View
 	out     io.Writer
 	size    func() (w, h int)
 	keys    <-chan []byte // what was typed; closed at the end of input
@@ -42,8 +42,8 @@ type topScreen struct {
 	codes   map[topStyle]string
 }
 
-// topTerminal runs the screen on a real terminal. Whatever ends it, the terminal is as it was before.
-func (e *env) topTerminal(v *topView, interval time.Duration, in, out *os.File, fetch func(context.Context) (*web.Top, error)) error {
+// Terminal runs the screen on a real terminal. Whatever ends it, the terminal is as it was before.
+func Terminal(ctx context.Context, v *View, interval time.Duration, in, out *os.File, fetch func(context.Context) (*web.Top, error)) error {
 	var raw readline.RawMode
 	if err := raw.Enter(); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (e *env) topTerminal(v *topView, interval time.Duration, in, out *os.File, 
 	winch := make(chan os.Signal, 1)
 	signal.Notify(winch, syscall.SIGWINCH)
 	defer signal.Stop(winch)
-	hang, stop := signal.NotifyContext(e.ctx, syscall.SIGHUP, syscall.SIGTERM, syscall.SIGINT)
+	hang, stop := signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -132,7 +132,7 @@ func (s *topScreen) run(ctx context.Context) (err error) {
 			if a.err != nil {
 				s.view.failed = a.err
 			} else {
-				s.view.feed(a.top)
+				s.view.Feed(a.top)
 			}
 		case b, ok := <-s.keys:
 			if !ok {
