@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/direct"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -37,8 +36,6 @@ var codec = func() wire.Codec {
 // goroutine of the link reads while nobody does (watch.go).
 type link struct {
 	nc     net.Conn
-	direct *direct.Conn // nil: there are only nc's ways
-	w      io.Writer    // to nc, the quickest there is
 	shared bool
 	size   int // of a segment
 	maxMsg int
@@ -67,11 +64,7 @@ type link struct {
 }
 
 func (l *link) init(nc net.Conn) {
-	l.nc, l.w, l.size = nc, nc, wire.DefaultTransmission
-	direct.Unpaced(nc)
-	if l.direct = direct.New(nc); l.direct != nil {
-		l.w = l.direct
-	}
+	l.nc, l.size = nc, wire.DefaultTransmission
 	l.quiescing, l.ended = make(chan struct{}), make(chan struct{})
 	l.in.init()
 	l.out.init()

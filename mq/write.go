@@ -45,7 +45,7 @@ func (l *link) sendH(h wire.Header, a wire.API, b wire.Body) error {
 	l.out.mu.Lock()
 	defer l.out.mu.Unlock()
 	l.out.b = wire.AppendMessage(l.out.b, h, a, b, codec, l.size)
-	return l.out.flush(l.w)
+	return l.out.flush(l.nc)
 }
 
 // sendPut writes an MQPUT. Without now it may be gathered with others.
@@ -57,7 +57,7 @@ func (l *link) sendPut(hobj int32, p *wire.Put, now bool) error {
 		w.b = wire.AppendMessage(w.b, l.header(wire.MQPUT, l.req), wire.API{Hobj: hobj}, p, codec, l.size)
 	}
 	if now {
-		return w.flush(l.w)
+		return w.flush(l.nc)
 	}
 	return l.gather()
 }
@@ -134,7 +134,7 @@ func (l *link) gather() error {
 	lone := now.Sub(w.last) > closely
 	w.last = now
 	if lone || len(w.b) >= writeFull {
-		return w.flush(l.w)
+		return w.flush(l.nc)
 	}
 	if !w.flusher {
 		w.flusher = true
@@ -165,7 +165,7 @@ func (l *link) flushLater() {
 		case len(w.b) == 0:
 			w.idle = true
 		case seen == w.flushed && looks > 0 || time.Since(w.last) > gatherAfter:
-			if err := w.flush(l.w); err != nil {
+			if err := w.flush(l.nc); err != nil {
 				w.mu.Unlock()
 				l.close(err)
 				return

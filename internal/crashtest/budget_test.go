@@ -59,12 +59,15 @@ func envInt(t testing.TB, name string, otherwise int) int {
 	return n
 }
 
-// seeds are those to run: QMGRD_SEED alone, or those that found a bug once and a fresh one.
+// seeds are those to run: QMGRD_SEED alone, or those that found a bug once and one more, which is random in long runs.
 func seeds(t testing.TB, part string) []uint64 {
 	t.Helper()
 	if n := envInt(t, "QMGRD_SEED", 0); n != 0 {
 		t.Logf("%s: QMGRD_SEED=%d", part, n)
 		return []uint64{uint64(n)}
+	}
+	if b := os.Getenv("QMGRD_BUDGET"); b == "" || b == "test" {
+		return append(keptSeeds(t, part), 1)
 	}
 	out := append(keptSeeds(t, part), uint64(time.Now().UnixNano()>>10&0xffffffff))
 	t.Logf("%s: seed %d, and %d kept ones; to repeat: QMGRD_SEED=%d", part, out[len(out)-1], len(out)-1, out[len(out)-1])

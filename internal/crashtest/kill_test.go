@@ -86,7 +86,7 @@ func (r *killRun) create() {
 	r.k, err = startChild(order{Data: r.data})
 	must(r.t, err)
 	r.k.kill()
-	must(r.t, writeSynced(filepath.Join(paths.Dir(r.data, "QM1"), "qm.ini"), "Log:\n   SegmentSize=1M\n"))
+	r.configure()
 	r.k, err = startChild(order{Data: r.data})
 	must(r.t, err)
 	var b strings.Builder
@@ -107,6 +107,15 @@ func (r *killRun) create() {
 	r.next()
 }
 
+// configure writes qm.ini. Every third loop runs without flow control and fast paths.
+func (r *killRun) configure() {
+	ini := "Log:\n   SegmentSize=1M\n"
+	if r.loop%3 == 2 {
+		ini += "Tuning:\n   ProducerFlowControl=NO\n   FastPaths=NO\n"
+	}
+	must(r.t, writeSynced(filepath.Join(paths.Dir(r.data, "QM1"), "qm.ini"), ini))
+}
+
 func writeSynced(name, text string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_TRUNC, 0)
 	if err != nil {
@@ -119,6 +128,7 @@ func writeSynced(name, text string) error {
 // next starts the daemon of the next loop, with the place where it will be killed.
 func (r *killRun) next() {
 	r.t.Helper()
+	r.configure()
 	o := order{Data: r.data}
 	if r.rnd.IntN(3) > 0 {
 		o.Point, o.N = killPoints[r.rnd.IntN(len(killPoints))], 1+r.rnd.IntN(2)

@@ -56,7 +56,8 @@ func openWorldWith(fsys vfs.FS, dir string, segment int64) (*world, error) {
 		return nil, err
 	}
 	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clk, Log: &log, User: "root", Version: "test"}
+	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clk, Log: &log, User: "root", Version: "test",
+		NoFlowControl: true} // the clock may stand still
 	m, err := qmgr.Open(o)
 	if err != nil && strings.Contains(err.Error(), "create it first") {
 		if err = qmgr.Create(o); err == nil {

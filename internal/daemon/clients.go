@@ -43,11 +43,12 @@ type clients struct {
 // client is what the last MQCONN of an instance told.
 type client struct{ user, appl string }
 
-// newClients makes the door of the clients. arrived, if not nil, is called whenever they have sent something.
-func newClients(qm *qmgr.Manager, log *zerolog.Logger, clk clock.Clock, k *tlsconfig.Keys, arrived func()) *clients {
+// newClients creates the server for client channels. It sets the clock and the logging of o.
+func newClients(qm *qmgr.Manager, log *zerolog.Logger, clk clock.Clock, k *tlsconfig.Keys, o fap.Options) *clients {
 	c := &clients{qm: qm, log: log, clk: clk, keys: k, inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{},
 		repeats: obs.NewRepeats(func(d time.Duration, f func()) func() bool { return clk.AfterFunc(d, f).Stop })}
-	c.srv = fap.New(c.backend(), fap.Options{Clock: clk, Log: log, Repeats: c.repeats, Arrived: arrived})
+	o.Clock, o.Log, o.Repeats = clk, log, c.repeats
+	c.srv = fap.New(c.backend(), o)
 	return c
 }
 

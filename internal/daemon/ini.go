@@ -25,6 +25,9 @@ type Config struct {
 	// Channels: MaxChannels and MaxActiveChannels — instances of client channels; 0: no limit but of descriptors
 	MaxChannels, MaxActiveChannels int64
 
+	NoFlowControl bool // Tuning: ProducerFlowControl=NO
+	NoFastPaths   bool // Tuning: FastPaths=NO
+
 	PlainPasswords  bool   // Security: PlainPasswords=YES — clients elsewhere may send passwords without TLS
 	KeyPasswordFile string // SSL: KeyPasswordFile — holds the password of the PKCS#12 key repository
 }
@@ -54,6 +57,9 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"errorlog.maxsize":  sizeKey(func(c *Config) *int64 { return &c.ErrorLogSize }, 64<<10, 4<<30),
 	"process.heaplimit": sizeKey(func(c *Config) *int64 { return &c.HeapLimit }, 32<<20, 1<<44),
 
+	"tuning.producerflowcontrol": offKey(func(c *Config) *bool { return &c.NoFlowControl }),
+	"tuning.fastpaths":           offKey(func(c *Config) *bool { return &c.NoFastPaths }),
+
 	"process.lowlatency": yesNoKey(func(c *Config) *bool { return &c.LowLatency }),
 }
 
@@ -65,6 +71,15 @@ func yesNoKey(field func(*Config) *bool) func(*Config, string) error {
 			return nil
 		}
 		return fmt.Errorf("%q: use YES or NO", v)
+	}
+}
+
+// offKey reads a switch that is on by default into a field that is true for NO.
+func offKey(field func(*Config) *bool) func(*Config, string) error {
+	return func(c *Config, v string) error {
+		err := yesNoKey(field)(c, v)
+		*field(c) = !*field(c)
+		return err
 	}
 }
 
@@ -175,6 +190,10 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes ta
 
 #SSL:
 #   KeyPasswordFile=       file that holds the password of the PKCS#12 key repository
+
+#Tuning:
+#   ProducerFlowControl=YES   NO: never delay a producer for consumers that have fallen behind
+#   FastPaths=YES             NO: no direct handoff, batching, write coalescing or group-commit delay
 
 #Process:
 #   HeapLimit=512M         soft limit of the heap; the garbage collector works harder near it

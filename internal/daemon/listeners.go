@@ -9,7 +9,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/fap/direct"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
@@ -67,7 +66,6 @@ func (h *listeners) Start(name, addr string, backlog int) (string, error) {
 		}
 	}
 	boundSegments(l)
-	direct.Listening(l)
 	h.all[name] = l
 	delete(h.failed, name)
 	bound := l.Addr().String()

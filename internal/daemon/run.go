@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -170,14 +171,18 @@ func (d *daemon) storeError(err error) error {
 }
 
 func storeOptions(dir string, cfg Config) store.Options {
-	return store.Options{Dir: dir, FS: vfs.OS(), MemoryLimit: cfg.MemoryLimit, SegmentSize: cfg.SegmentSize}
+	o := store.Options{Dir: dir, FS: vfs.OS(), MemoryLimit: cfg.MemoryLimit, SegmentSize: cfg.SegmentSize}
+	if cfg.NoFastPaths {
+		o.JoinDelay, o.NoYield = -1, true
+	}
+	return o
 }
 
 func (d *daemon) managerOptions() qmgr.Options {
 	name, group := account()
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
 		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services,
-		Security: securityHost{d}, HostNames: hostNames}
+		Security: securityHost{d}, HostNames: hostNames, NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }
 
 // account is the user and group this process runs as; numbers where the system has no names for them.
@@ -209,7 +214,8 @@ func (d *daemon) openDoors() error {
 		}
 	}
 	d.openMetrics(metricsAddr)
-	d.clients = newClients(d.qm, d.log, d.clk, d.keys, d.lowLatency())
+	d.clients = newClients(d.qm, d.log, d.clk, d.keys,
+		fap.Options{Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths})
 	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
 	d.clients.maxChannels, d.clients.maxActive = int(d.cfg.MaxChannels), int(d.cfg.MaxActiveChannels)
 	d.qm.SetClientHost(d.clients)

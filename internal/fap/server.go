@@ -41,6 +41,10 @@ type Options struct {
 	Arrived func()
 	// Repeats keeps floods out of the log; nil: a new one.
 	Repeats *obs.Repeats
+	// NoFlowControl stops asynchronous puts from waiting for a getter that has fallen behind.
+	NoFlowControl bool
+	// NoFastPaths turns off write coalescing for read-ahead messages.
+	NoFastPaths bool
 }
 
 // Server serves one or more listeners.

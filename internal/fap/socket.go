@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/fap/direct"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -101,7 +100,6 @@ func styleOf(h wire.Header) style {
 func newSocket(ctx context.Context, s *Server, nc net.Conn) *socket {
 	k := &socket{s: s, nc: nc, convs: map[uint32]*conv{}, fewer: make(chan struct{}, 1)}
 	k.ctx, k.cancel = context.WithCancelCause(ctx)
-	direct.Accepted(nc)
 	k.out.init(nc, &k.wg, func(err error) { k.cancel(err) }, k.hasRoom)
 	k.turn.home = k
 	k.asm.Max = maxEarly
@@ -364,7 +362,7 @@ func (k *socket) outLimit() int {
 
 // segment takes the next one out of the read buffer. Before it waits for more, what was written is flushed.
 func (k *socket) segment(max int) (wire.Header, []byte, error) {
-	if k.turn.ahead != nil {
+	if k.turn.ahead != nil && !k.s.opt.NoFlowControl {
 		k.catchUp()
 	}
 	for {

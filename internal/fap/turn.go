@@ -65,7 +65,7 @@ func (t *turn) flushTouched() { t.flushOthers(false) }
 func (t *turn) flushOthers(soon bool) {
 	for _, k := range t.touched {
 		k.touchedBy.CompareAndSwap(t, nil)
-		if soon {
+		if soon && !k.s.opt.NoFastPaths {
 			k.out.flushSoon(k.s.opt.Clock)
 		} else {
 			k.out.flush()

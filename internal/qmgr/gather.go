@@ -28,7 +28,7 @@ type gathered struct {
 // Gather says that PutBy may leave the copies of a publication without answer to Deliver, which has to be called before any other
 // verb of the connection, and before a body that was lent is used again. Everything else has been done and checked then, and the
 // delivery rule of such a publication does not ask what becomes of its copies.
-func (c *Conn) Gather() { c.gather.on = true }
+func (c *Conn) Gather() { c.gather.on = !c.m.opt.NoFastPaths }
 
 // Gathered is how many publications wait for Deliver. It is asked between verbs by whoever calls them.
 func (c *Conn) Gathered() int { return len(c.gather.list) }

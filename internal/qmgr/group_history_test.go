@@ -100,7 +100,9 @@ func getGroups(r *rig, rt *rapid.T, c *Conn, h Handle) (groups []string) {
 	}
 }
 
-func TestGroupHistories(t *testing.T) {
+func TestGroupHistories(t *testing.T) { bothWays(t, testGroupHistories) }
+
+func testGroupHistories(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := startRig(t, "")
 		defer func() { r.end(store.Immediate) }()

@@ -107,7 +107,7 @@ func (q *Queue) pass(head *msghead.Head, got bool) store.Seq {
 // taker is the get that waits for a message and has room for it as it will be given. The getter's connection is the caller's, with
 // a verb of it in progress, until take or leave.
 func (q *Queue) taker(by any, head *msghead.Head, body []byte, stay bool) *Waiting {
-	if by == nil || head.MD.Report != 0 || head.MD.MsgFlags != 0 {
+	if by == nil || q.m.opt.NoFastPaths || head.MD.Report != 0 || head.MD.MsgFlags != 0 {
 		return nil
 	}
 	var w *Waiting

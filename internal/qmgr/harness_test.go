@@ -82,7 +82,7 @@ func newObjRig(t *testing.T, change ...func(*Options)) *objRig {
 
 func (r *objRig) open() {
 	r.t.Helper()
-	m, err := Open(r.opt)
+	m, err := Open(tuned(r.opt))
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -240,11 +240,15 @@ func runHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
 	r.stop()
 }
 
-func TestHistoryMemory(t *testing.T) {
+func TestHistoryMemory(t *testing.T) { bothWays(t, testHistoryMemory) }
+
+func testHistoryMemory(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) { runHistory(t, rt, "", 300) })
 }
 
-func TestHistoryBolt(t *testing.T) {
+func TestHistoryBolt(t *testing.T) { bothWays(t, testHistoryBolt) }
+
+func testHistoryBolt(t *testing.T) {
 	n := 0
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {

@@ -43,6 +43,11 @@ type Options struct {
 	// HostNames finds the names of an IP address that lead back to it, for MATCH(RUNCHECK); nil where there is no network.
 	HostNames func(ctx context.Context, ip string) []string
 
+	// NoFlowControl stops persistent puts from waiting for getters that have fallen behind.
+	NoFlowControl bool
+	// NoFastPaths turns off direct handoff, repeated puts, batched publications and deferred commits of gets.
+	NoFastPaths bool
+
 	// Extension points (ARCHITECTURE.md). Without admin.Commands there is no DISPLAY.
 	Commands   []Command
 	Components []Component
@@ -105,7 +110,6 @@ type Manager struct {
 
 	parts     [2]atomic.Bool // by Part: whether it runs
 	state     atomic.Int32   // stateStarting …
-	paces     bool           // puts wait for getters that fall behind
 	startedAt time.Time
 	ctx       context.Context // ends with Stop
 	cancel    context.CancelFunc
@@ -186,7 +190,6 @@ func newManager(o Options) (*Manager, error) {
 		byQID:     map[store.QID]*Object{},
 		topicStrs: map[string]*Object{},
 		startedAt: o.Clock.Now(),
-		paces:     o.Clock == clock.Real(), // another one may stand still
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	var err error

@@ -304,8 +304,10 @@ func (x *medley) drain(r *rig, name string) {
 
 // Gets, browses and puts with all kinds of options, in units of work and branches, meet on two queues, which are inhibited at times: each
 // verb ends, no message is lost, none comes twice.
-func TestOptionsMixed(t *testing.T) {
-	for range 3 {
+func TestOptionsMixed(t *testing.T) { bothWays(t, testOptionsMixed) }
+
+func testOptionsMixed(t *testing.T) {
+	for round := range uint64(3) {
 		r := newRig(t)
 		r.m.opt.Clock = clock.Real()
 		for _, name := range []string{"Q0", "Q1", "REPLY"} {
@@ -314,7 +316,7 @@ func TestOptionsMixed(t *testing.T) {
 		r.define("QALIAS", "A0", "TARGET", "Q0")
 		r.alter(ClassQmgr, objdef.QmgrName, "MARKINT", "20")
 		x := &medley{t: t, sent: map[string]int{}, got: map[string]int{}, how: map[string]string{}, expires: map[string]bool{}}
-		seed := rand.Uint64()
+		seed := testSeed() + round
 		var players []*player
 		var wg sync.WaitGroup
 		for i := range uint64(8) {

@@ -43,8 +43,10 @@ func play(model map[string]modelObject, verb, kind, name, descr string, replace 
 }
 
 // Random commands, up to 20 in flight, against the model; now and then the manager is opened again.
-func TestRandomHistory(t *testing.T) {
-	seed := rand.Uint64()
+func TestRandomHistory(t *testing.T) { bothWays(t, testRandomHistory) }
+
+func testRandomHistory(t *testing.T) {
+	seed := testSeed()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	pick := func(s ...string) string { return s[rnd.IntN(len(s))] }

@@ -23,7 +23,6 @@ func newPaceRig(t *testing.T) *paceRig {
 	for range paceDepth {
 		r.put(r.c, r.getter, "m", 0, persistent)
 	}
-	r.m.paces = true
 	r.q.under(func() { r.q.use().paced.near = true })
 	r.others(paceFrom - 1)
 	return r
@@ -143,7 +142,7 @@ func TestPutsThatAreNotPaced(t *testing.T) {
 		"few putters":        {0, persistent, func(r *paceRig) { r.others(paceFrom - 2) }},
 		"a short queue":      {0, persistent, func(r *paceRig) { r.get(r.c, r.getter, 0); r.get(r.c, r.getter, 0) }},
 		"getters far behind": {0, persistent, func(r *paceRig) { r.q.under(func() { r.q.paced.near = false }) }},
-		"paces off":          {0, persistent, func(r *paceRig) { r.m.paces = false }},
+		"paces off":          {0, persistent, func(r *paceRig) { r.m.opt.NoFlowControl = true }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newPaceRig(t)
@@ -169,13 +168,6 @@ func TestPacedPutFails(t *testing.T) {
 	wantRC(t, err, mqi.MQRC_Q_SPACE_NOT_AVAILABLE)
 	if n := r.q.paced.putters; n != paceFrom-1 {
 		t.Errorf("%d putters are left", n)
-	}
-}
-
-// Nobody paces by a clock that may stand still.
-func TestPacesByTheRealClock(t *testing.T) {
-	if newRig(t).m.paces {
-		t.Error("puts wait by a clock of tests")
 	}
 }
 

@@ -415,7 +415,9 @@ func runPubsubHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
 	}
 }
 
-func TestPubsubHistory(t *testing.T) {
+func TestPubsubHistory(t *testing.T) { bothWays(t, testPubsubHistory) }
+
+func testPubsubHistory(t *testing.T) {
 	setClearOneByOne(t, clearOneByOne) // changes in between
 	n := 0
 	dir := t.TempDir()

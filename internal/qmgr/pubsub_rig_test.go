@@ -12,7 +12,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // psRig is a created queue manager with connections: what publishes and subscribes.
@@ -41,7 +40,7 @@ func newPSBoltRig(t *testing.T) *psRig {
 
 func openTestStore(t *testing.T, dir string) store.Store {
 	t.Helper()
-	st, err := store.Open(store.Options{Dir: dir, FS: vfs.OS()})
+	st, err := store.Open(testStoreOptions(dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 var bg = context.Background()
@@ -51,7 +50,7 @@ func startRig(t testing.TB, dir string) *rig {
 }
 
 func (r *rig) openBolt() store.Store {
-	st, err := store.Open(store.Options{Dir: r.dir, FS: vfs.OS()})
+	st, err := store.Open(testStoreOptions(r.dir))
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -62,7 +61,7 @@ func (r *rig) open() {
 	r.t.Helper()
 	log := zerolog.New(&r.log)
 	r.fault = &faultStore{Store: r.st}
-	m, err := Open(Options{Name: "QM1", Commands: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"})
+	m, err := Open(tuned(Options{Name: "QM1", Commands: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"}))
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -289,7 +289,7 @@ func (w *Waiting) Finish(leave bool) ([]byte, int, GetState, error) {
 		return w.done(nil, 0, err)
 	}
 	defer w.c.verb.Unlock()
-	w.late.allowed = leave
+	w.late.allowed = leave && !w.c.m.opt.NoFastPaths
 	defer func() { w.late.allowed = false }()
 	for {
 		data, n, again, err := w.g.fetch(f)

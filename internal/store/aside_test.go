@@ -17,7 +17,6 @@ func asideStore(t *testing.T, n int) (*logStore, *clock.Fake, [][]byte) {
 		t.Fatal(err)
 	}
 	s := st.(*logStore)
-	s.aside.off = false
 	t.Cleanup(func() { s.Close(Immediate, nil) })
 	var keys [][]byte
 	var tx Tx

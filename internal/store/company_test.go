@@ -32,7 +32,7 @@ type told struct {
 
 func newCompanions(t *testing.T, fs vfs.FS) *companions {
 	clk := clock.NewFake(time.Unix(1_000_000, 0))
-	s, err := OpenLog(Options{Dir: t.TempDir(), FS: fs, Clock: clk, SegmentSize: 1 << 20, JoinDelay: testJoin})
+	s, err := OpenLog(Options{Dir: t.TempDir(), FS: fs, NoYield: true, Clock: clk, SegmentSize: 1 << 20, JoinDelay: testJoin})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestLeftUnitFails(t *testing.T) {
 
 // With a clock that may stand still nobody waits unless it is asked for.
 func TestNoCompanyByOtherClock(t *testing.T) {
-	s, err := OpenLog(Options{Dir: t.TempDir(), Clock: clock.NewFake(time.Unix(1, 0)), SegmentSize: 1 << 20})
+	s, err := OpenLog(Options{Dir: t.TempDir(), NoYield: true, JoinDelay: -1, Clock: clock.NewFake(time.Unix(1, 0)), SegmentSize: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

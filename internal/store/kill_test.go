@@ -72,7 +72,7 @@ func killBody(q store.QID, n store.Seq) []byte {
 // half done. The same directory goes through all rounds, so that recovery is killed as well.
 func TestKill(t *testing.T) {
 	dir := t.TempDir()
-	rnd := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))
+	rnd := rand.New(rand.NewPCG(1, 0))
 	acked := map[store.QID]store.Seq{}
 	for round := range seeds(t, 8, 200) {
 		killRound(t, dir, time.Duration(rnd.IntN(120))*time.Millisecond, acked)

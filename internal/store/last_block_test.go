@@ -38,7 +38,7 @@ func TestTakeWithoutAFreeBlock(t *testing.T) {
 			efs := errfs.New(vfs.OS())
 			efs.SetRoom(3 << 20)
 			o := store.Options{Dir: dir, FS: efs, SegmentSize: tt.segment, LogSegments: 64, JoinDelay: -1,
-				Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40}
+				NoYield: true, Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40}
 			s, err := store.Open(o)
 			if err != nil {
 				t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 func TestLastPagesAreForWhatGivesBack(t *testing.T) {
 	efs := errfs.New(vfs.OS())
 	st, err := OpenLog(Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40, JoinDelay: -1,
-		Clock: clock.NewFake(time.Unix(0, 0))})
+		NoYield: true, Clock: clock.NewFake(time.Unix(0, 0))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,7 +63,7 @@ func OpenLog(o Options) (_ Store, err error) {
 	if o.LogSegments == 0 {
 		o.LogSegments = 16
 	}
-	if o.JoinDelay == 0 && o.Clock == clock.Real() { // another one may stand still
+	if o.JoinDelay == 0 {
 		o.JoinDelay = 200 * time.Microsecond
 	}
 	b, err := openBase(o, formatLog)
@@ -73,7 +73,7 @@ func OpenLog(o Options) (_ Store, err error) {
 	s := &logStore{base: b, files: newFiles(o.FS, o.Dir), delta: newDelta(), cache: newCache(o.CacheBytes),
 		clk: o.Clock}
 	s.get, s.moreKeys = s.Get, s.delta.keys
-	s.aside = aside{clk: o.Clock, off: o.Clock != clock.Real()} // another one may stand still
+	s.aside = aside{clk: o.Clock, off: o.NoYield}
 	s.ck.init()
 	if err := s.recover(); err != nil {
 		return nil, errors.Join(err, s.files.close(), b.release(false))

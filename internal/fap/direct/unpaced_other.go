@@ -1,9 +1,0 @@
-//go:build !linux
-
-package direct
-
-import "syscall"
-
-func unpace(syscall.RawConn)         {}
-func listening(syscall.RawConn)      {}
-func accepted(syscall.RawConn, bool) {}
