@@ -115,15 +115,14 @@ func (c *Conn) mayOpenQueue(op string, h *handle, od *mqi.OD, r *resolved) error
 	case r.model != nil:
 		return c.mayOpen(op, h, od, "QUEUE", r.model.Name, auth.Display, nil)
 	case r.remote && od.ObjectQMgrName != "" && od.ObjectQMgrName != c.m.opt.Name:
-		user, groups := c.who.User, c.who.Groups
-		if h.opts&mqi.MQOO_ALTERNATE_USER_AUTHORITY != 0 {
-			user = strings.TrimRight(od.AlternateUserID, " \x00")
-			groups = c.m.Account(user).Groups
-		}
+		user, groups := c.opener(h, od)
 		if have, _ := c.m.AuthRecords().Has("RQMNAME", od.ObjectQMgrName, user, groups); have != 0 {
 			return c.mayOpen(op, h, od, "RQMNAME", od.ObjectQMgrName, 0, nil)
 		}
 		return c.mayOpen(op, h, od, "QUEUE", r.base.Name, 0, nil)
+	case r.path[0].standIn:
+		user, groups := c.opener(h, od)
+		return c.mayOpen(op, h, od, "QUEUE", c.m.standInProfile(r, user, groups), 0, nil)
 	}
 	o := r.path[0]
 	if o.Name == policyQueue && o.Queue != nil && h.opts&openKinds == mqi.MQOO_BROWSE && o.Queue.depth() == 0 {
@@ -132,6 +131,24 @@ func (c *Conn) mayOpenQueue(op string, h *handle, od *mqi.OD, r *resolved) error
 		}
 	}
 	return c.mayOpen(op, h, od, "QUEUE", o.Name, 0, o.made.Load())
+}
+
+// opener returns the user whose authority an open needs.
+func (c *Conn) opener(h *handle, od *mqi.OD) (user string, groups []string) {
+	if h.opts&mqi.MQOO_ALTERNATE_USER_AUTHORITY == 0 {
+		return c.who.User, c.who.Groups
+	}
+	user = strings.TrimRight(od.AlternateUserID, " \x00")
+	return user, c.m.Account(user).Groups
+}
+
+// standInProfile returns the name to check for a queue on another queue manager: its own if a profile grants the user
+// put authority on it, otherwise that of the transmission queue.
+func (m *Manager) standInProfile(r *resolved, user string, groups []string) string {
+	if have, _ := m.AuthRecords().Has("QUEUE", r.path[0].Name, user, groups); have&auth.Put != 0 {
+		return r.path[0].Name
+	}
+	return r.base.Name
 }
 
 // policyQueue would hold policies of message protection. Clients look into it at each open, with the rights of their

@@ -25,7 +25,8 @@ type ConnectOptions struct {
 	PID, TID int
 	Channel  string
 	ConnName string
-	Options  int32 // MQCNO_*
+	Partner  string // for a message channel: the queue manager at the other end
+	Options  int32  // MQCNO_*
 	// Internal marks the queue manager's own connections: accepted while quiescing, and not waited for.
 	Internal bool
 	// Commands marks a session of commands (runmqsc): it is shown as an application's, but accepted while quiescing and

@@ -52,6 +52,7 @@ type Options struct {
 	Commands   []Command
 	Components []Component
 	Hooks      []ObjectHook
+	Routers    []Router
 }
 
 // ListenerHost binds the ports of LISTENER objects; daemon implements it.

@@ -46,6 +46,8 @@ type Object struct {
 	deleting atomic.Bool           // a DELETE is under way: no new handle may be made
 	making   atomic.Bool           // MQSUB makes it: no handle but that one's may be made
 
+	standIn bool // represents a queue on another queue manager for one routed handle; not registered
+
 	// Queue is set for local queues (QLOCAL); it lives as long as the object.
 	Queue *Queue
 

@@ -147,7 +147,7 @@ func (c *Conn) openOther(op string, h *handle, od *mqi.OD) error {
 }
 
 func (c *Conn) openQueue(ctx context.Context, op string, h *handle, od *mqi.OD) error {
-	r, rc := c.m.namespace().resolve(od.ObjectQMgrName, od.ObjectName, h.opts)
+	r, rc := c.m.resolveRouted(ctx, c, od.ObjectQMgrName, od.ObjectName, h.opts)
 	if rc != 0 {
 		c.openRefused(od, rc)
 		return mqi.E(op, od.ObjectName, rc)

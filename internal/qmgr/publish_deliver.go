@@ -235,7 +235,7 @@ func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msghead.Head, 
 	var r *resolved
 	if q == nil {
 		var rc mqi.RC
-		if q, r, rc = m.destination(cfg); rc != 0 {
+		if q, r, rc = m.destination(cfg, h, body); rc != 0 {
 			return rc
 		}
 	}
@@ -291,19 +291,18 @@ func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msghead.Head, 
 }
 
 // destination finds the queue of a subscription that names one. A plain local queue needs no resolution.
-func (m *Manager) destination(cfg *subCfg) (*Queue, *resolved, mqi.RC) {
+func (m *Manager) destination(cfg *subCfg, h *msghead.Head, body []byte) (*Queue, *resolved, mqi.RC) {
 	if cfg.destQMgr == "" || cfg.destQMgr == m.opt.Name {
 		o := m.Lookup(ClassQueue, cfg.dest)
 		switch {
-		case o == nil:
-			return nil, nil, mqi.MQRC_UNKNOWN_OBJECT_NAME
+		case o == nil: // a router may know it
 		case o.Queue != nil:
 			return o.Queue, nil, 0
 		case o.Def().Kind == "QALIAS" && o.Def().Get("TARGTYPE") == "TOPIC":
 			return nil, nil, mqi.MQRC_ALIAS_TARGTYPE_CHANGED
 		}
 	}
-	r, rc := m.namespace().resolve(cfg.destQMgr, cfg.dest, mqi.MQOO_OUTPUT)
+	r, rc := m.resolveMessage(cfg.destQMgr, cfg.dest, h, body)
 	switch {
 	case rc != 0:
 		return nil, nil, rc

@@ -132,17 +132,25 @@ func (c *Conn) put(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) 
 	if rc := c.checkPutOptions(op, h, pmo); rc != 0 {
 		return fail(rc)
 	}
+	position := &h.putGroup
+	if h.res.routing != nil {
+		via, rc := c.routePut(h, md, pmo, body)
+		if rc != 0 {
+			return fail(rc)
+		}
+		h = via
+	}
 	rules := again{h: h, cfg: h.queue.cfg.Load(), qm: c.m.QmgrDef()} // as they are before anything is decided by them
 	head, body, limit, warn, rc := c.ready(h, md, pmo, body)
 	var group groupPos
 	if rc == 0 {
 		var w mqi.RC
-		group, w, rc = c.m.putInGroup(h.putGroup, &head.MD, len(body), pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0,
+		group, w, rc = c.m.putInGroup(*position, &head.MD, len(body), pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0,
 			pmo.Options&mqi.MQPMO_SYNCPOINT != 0)
 		warn = max(warn, w)
 	}
 	passed := false
-	if rc == 0 && limit == 0 {
+	if rc == 0 && limit == 0 && h.res.hop == nil {
 		var err error
 		if passed, err = c.handOver(h, head, body, pmo); err != nil {
 			return storeReason(op, h.name, err)
@@ -166,10 +174,10 @@ func (c *Conn) put(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) 
 			return err
 		}
 	}
-	if pmo.Options&mqi.MQPMO_SYNCPOINT != 0 && group != h.putGroup {
-		c.begun().remember(&h.putGroup)
+	if pmo.Options&mqi.MQPMO_SYNCPOINT != 0 && group != *position {
+		c.begun().remember(position)
 	}
-	h.putGroup = group
+	*position = group
 	if passed && warn == 0 {
 		c.noteAgain(rules, md, pmo)
 	}
@@ -233,7 +241,7 @@ func (r *resolved) putAllowed() mqi.RC {
 		inhibited := false
 		if o.Queue != nil {
 			inhibited = o.Queue.cfg.Load().putInhibited
-		} else {
+		} else if !o.standIn {
 			inhibited = o.Def().Get("PUT") == "DISABLED"
 		}
 		if inhibited {
@@ -442,6 +450,8 @@ func (c *Conn) deliverPiece(u *uow, h *handle, p *piece) mqi.RC {
 	head, body := p.head, p.body
 	if h.res.remote {
 		head, body = c.m.envelope(h.res, head, body)
+	} else {
+		h.res.hop.stamp(&head.MD)
 	}
 	if rc := c.m.enqueue(u, h.queue, head, body, c.num); rc != 0 {
 		return rc

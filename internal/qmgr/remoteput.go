@@ -20,7 +20,12 @@ func (m *Manager) envelope(r *resolved, h *msghead.Head, body []byte) (*msghead.
 	body = m.propsToData(&in, body)
 	out := in
 	var hdr []byte
-	out.MD, hdr = xmitq.Wrap(&in.MD, r.qName, r.qmName, m.ccsid())
+	qmName := r.qmName
+	if r.hop != nil {
+		qmName = r.hop.QMgrName
+	}
+	out.MD, hdr = xmitq.Wrap(&in.MD, r.qName, qmName, m.ccsid())
+	r.hop.stamp(&out.MD)
 	out.MD.MsgID = m.newID("AMQ ")
 	return &out, append(hdr, body...)
 }

@@ -146,7 +146,7 @@ func headersLength(md *mqi.MD, body []byte) int {
 
 // putAs puts a message of the queue manager's own by name, as part of u.
 func (m *Manager) putAs(u *uow, qName, qmName string, head *msghead.Head, body []byte) mqi.RC {
-	r, rc := m.namespace().resolve(qmName, qName, mqi.MQOO_OUTPUT)
+	r, rc := m.resolveMessage(qmName, qName, head, body)
 	switch {
 	case rc != 0:
 		return rc
@@ -175,6 +175,8 @@ func (m *Manager) putAs(u *uow, qName, qmName string, head *msghead.Head, body [
 	out := &h
 	if r.remote {
 		out, body = m.envelope(r, &h, body)
+	} else {
+		r.hop.stamp(&h.MD)
 	}
 	return m.enqueue(u, r.base.Queue, out, body, 0)
 }

@@ -75,7 +75,7 @@ func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*need, *
 	if who.Admin {
 		return nil, nil
 	}
-	r, rc := m.namespace().resolve(qmName, qName, mqi.MQOO_OUTPUT)
+	r, rc := m.resolveTarget(qmName, qName)
 	if rc != 0 || r.base == nil {
 		return nil, nil
 	}
@@ -84,6 +84,9 @@ func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*need, *
 			return &need{objType: "RQMNAME", name: qmName, auth: auth.Put}, nil
 		}
 		return &need{objType: "QUEUE", name: r.base.Name, auth: auth.Put}, nil
+	}
+	if r.path[0].standIn {
+		return &need{objType: "QUEUE", name: m.standInProfile(r, who.User, who.Groups), auth: auth.Put}, nil
 	}
 	return &need{objType: "QUEUE", name: r.path[0].Name, auth: auth.Put}, r.path[0].made.Load()
 }

@@ -17,6 +17,9 @@ type resolved struct {
 	remote bool
 	qName  string // ResolvedQName
 	qmName string // ResolvedQMgrName
+
+	routing *routing // set if a Router decides where each message goes
+	hop     *Hop     // set in the resolution of one routed message
 }
 
 // through reports whether o is one of the definitions in the path.
@@ -56,10 +59,10 @@ func (ns *namespace) resolve(qmName, qName string, opts int32) (*resolved, mqi.R
 		}
 		return ns.away([]*Object{o}, o, qName, qmName, opts)
 	case "QREMOTE":
-		if d.Get("RNAME") != "" || d.Get("RQMNAME") == "" {
+		if d.Get("RNAME") != "" {
 			return nil, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR
 		}
-		if d.Get("RQMNAME") == ns.qmgr {
+		if q := d.Get("RQMNAME"); q == "" || q == ns.qmgr {
 			return ns.local(qName, opts, true)
 		}
 		return ns.viaRemote(o, qName, opts)

@@ -42,7 +42,7 @@ const notStreamed = mqi.MQRO_COA_WITH_FULL_DATA | mqi.MQRO_COD_WITH_FULL_DATA | 
 
 // streamCopy puts the copy of a message.
 func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byte, owner uint32) mqi.RC {
-	r, rc := m.namespace().resolve("", name, mqi.MQOO_OUTPUT)
+	r, rc := m.resolveMessage("", name, head, body)
 	switch {
 	case rc != 0:
 		return rc

@@ -1,0 +1,254 @@
+package qmgr
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+)
+
+// Router extends queue name resolution. Routers are asked in order after local resolution, whether or not it succeeded,
+// for each MQOPEN and for the queue manager's own puts. They are called with no lock held.
+type Router interface {
+	// Resolve returns a route or a failure. With neither, the result so far stands.
+	Resolve(ctx context.Context, req RouteRequest) (Route, mqi.RC)
+}
+
+// RouteRequest is a queue name and what the local definitions make of it.
+type RouteRequest struct {
+	// QName and QMgrName are the target after aliases and remote queue definitions. QMgrName is blank if none is named.
+	QName, QMgrName string
+	Options         int32 // MQOO_*
+	// Named and Last are the first and the last definition passed, not counting a transmission queue; nil if none.
+	Named, Last *Def
+	Local       Hop    // the result of local resolution, if Reason is 0
+	Reason      mqi.RC // why local resolution failed
+	Unknown     bool   // no local definition covers the target, though DEFXMITQ may have given Local
+	// Channel and Partner are from the caller's ConnectOptions.
+	Channel, Partner string
+	MayWait          bool  // Resolve may block until its context ends
+	Route            Route // from an earlier router, or nil
+}
+
+// Route decides where the messages of one handle go. One goroutine uses it at a time.
+type Route interface {
+	// Opened returns the names that MQOPEN reports and the queue that counts the handle. The definition, if not nil,
+	// stands for a queue elsewhere: it supplies the put defaults and answers MQINQ.
+	Opened() (Hop, *Def)
+	// Choose is called for each put, before the length check. It must not block.
+	Choose(RouteMessage) (Hop, mqi.RC)
+}
+
+// RouteMessage is what a Route sees of a message.
+type RouteMessage struct {
+	MD         *mqi.MD
+	Length     int // including properties
+	Persistent bool
+	// Logical is MQPMO_LOGICAL_ORDER: MD has no group identifier yet, and Continues says whether a group is open.
+	Logical, Continues bool
+}
+
+// Hop is the next place of a message.
+type Hop struct {
+	Queue           string // the local queue that takes it
+	Remote          bool   // Queue is a transmission queue
+	QName, QMgrName string // for the transmission header
+	NextQMgr        string // if set, the queue manager that receives it, which is reported as ResolvedQMgrName
+	CorrelID        mqi.ID // if not zero, the CorrelId of the stored descriptor
+	Tag             string // if set, the ApplOriginData of the stored descriptor
+}
+
+// stamp writes the hop's fields into a descriptor that is about to be stored. The hop may be nil.
+func (h *Hop) stamp(md *mqi.MD) {
+	if h == nil {
+		return
+	}
+	md.CorrelID, md.ApplOriginData = cmp.Or(h.CorrelID, md.CorrelID), cmp.Or(h.Tag, md.ApplOriginData)
+}
+
+// routing is the state of a routed handle. Only its connection's calls use it.
+type routing struct {
+	route  Route
+	prefix []*Object // the definitions before the hop's queue
+	hop    Hop
+	md     mqi.MD   // of the message being routed
+	res    resolved // where hop leads
+	via    handle   // takes the place of the application's handle during a put
+}
+
+// resolveRouted resolves a queue name with the local definitions and the routers. c is nil for the queue manager's own puts.
+func (m *Manager) resolveRouted(ctx context.Context, c *Conn, qmName, qName string, opts int32) (*resolved, mqi.RC) {
+	ns := m.namespace()
+	local, rc := ns.resolve(qmName, qName, opts)
+	if len(m.opt.Routers) == 0 || rc == 0 && local.base == nil {
+		return local, rc
+	}
+	req := RouteRequest{QName: qName, QMgrName: qmName, Options: opts, Reason: rc}
+	path := ns.trace(&req, make([]*Object, 0, 2))
+	if len(path) > 0 {
+		req.Named, req.Last = path[0].Def(), path[len(path)-1].Def()
+	}
+	if rc == 0 {
+		req.Local = Hop{Queue: local.base.Name, Remote: local.remote, QName: local.qName, QMgrName: local.qmName}
+	}
+	if c != nil {
+		req.Channel, req.Partner, req.MayWait = c.opt.Channel, c.opt.Partner, true
+	}
+	for _, router := range m.opt.Routers {
+		route, refusal := router.Resolve(ctx, req)
+		if refusal != 0 {
+			return nil, refusal
+		}
+		if route != nil {
+			req.Route = route
+		}
+	}
+	if req.Route == nil {
+		return local, rc
+	}
+	return m.openRoute(req.Route, append([]*Object(nil), path...), local)
+}
+
+// trace follows aliases and remote queue definitions, updating the target in req, and appends them to path.
+func (ns *namespace) trace(req *RouteRequest, path []*Object) []*Object {
+	if req.QMgrName != "" && req.QMgrName != ns.qmgr {
+		o := ns.queue(req.QMgrName)
+		if o == nil || o.Def().Kind != "QREMOTE" || o.Def().Get("RNAME") != "" {
+			req.Unknown = o == nil && validName(req.QMgrName)
+			return path
+		}
+		if req.QMgrName = o.Def().Get("RQMNAME"); req.QMgrName != "" && req.QMgrName != ns.qmgr {
+			req.Unknown = ns.lacksXmitQ(o.Def())
+			return append(path, o)
+		}
+	}
+	o := ns.queue(req.QName)
+	if o != nil && o.Def().Get("TARGTYPE") == "QUEUE" {
+		path, req.QName, req.QMgrName = append(path, o), o.Def().Get("TARGET"), ""
+		o = ns.queue(req.QName)
+	}
+	if o == nil {
+		req.Unknown = validName(req.QName)
+		return path
+	}
+	if d := o.Def(); d.Get("RNAME") != "" && d.Get("RQMNAME") != ns.qmgr {
+		req.QName, req.QMgrName, req.Unknown = d.Get("RNAME"), d.Get("RQMNAME"), ns.lacksXmitQ(d)
+	}
+	return append(path, o)
+}
+
+func (ns *namespace) lacksXmitQ(remote *Def) bool {
+	return remote.Get("XMITQ") == "" && ns.queue(remote.Get("RQMNAME")) == nil
+}
+
+// openRoute returns the resolution of a routed handle. If there is a local queue, the handle stays on it.
+func (m *Manager) openRoute(route Route, path []*Object, local *resolved) (*resolved, mqi.RC) {
+	hop, def := route.Opened()
+	path = slices.DeleteFunc(path, func(o *Object) bool { return o.Queue != nil })
+	if len(path) == 0 && def != nil {
+		path = []*Object{{Class: ClassQueue, Name: def.Name, standIn: true}}
+		path[0].def.Store(def)
+	}
+	rt := &routing{route: route, prefix: path}
+	if rc := rt.aim(m, hop); rc != 0 {
+		return nil, rc
+	}
+	r := &resolved{path: slices.Clone(rt.res.path), base: rt.res.base, remote: hop.Remote}
+	if local != nil && !local.remote {
+		r = local
+	}
+	r.routing, r.qName, r.qmName = rt, rt.res.qName, rt.res.qmName
+	return r, 0
+}
+
+// aim points rt.res at a hop.
+func (rt *routing) aim(m *Manager, hop Hop) mqi.RC {
+	o := m.Lookup(ClassQueue, hop.Queue)
+	switch {
+	case hop.Remote && o == nil:
+		return mqi.MQRC_UNKNOWN_XMIT_Q
+	case hop.Remote:
+		if rc := isXmitQ(o, mqi.MQRC_XMIT_Q_TYPE_ERROR, mqi.MQRC_XMIT_Q_USAGE_ERROR); rc != 0 {
+			return rc
+		}
+	case o == nil || o.Queue == nil:
+		return mqi.MQRC_Q_DELETED
+	}
+	rt.hop = hop
+	rt.res = resolved{path: append(append(rt.res.path[:0], rt.prefix...), o), base: o, remote: hop.Remote,
+		qName: hop.QName, qmName: cmp.Or(hop.NextQMgr, hop.QMgrName), hop: &rt.hop}
+	return 0
+}
+
+// choose points rt.res at the hop for a message.
+func (rt *routing) choose(m *Manager, msg RouteMessage) mqi.RC {
+	rt.md = *msg.MD // a copy, so that the descriptors of local puts stay off the heap
+	hop, rc := rt.route.Choose(RouteMessage{&rt.md, msg.Length, msg.Persistent, msg.Logical, msg.Continues})
+	if rc != 0 {
+		return rc
+	}
+	return rt.aim(m, hop)
+}
+
+// routePut returns the handle through which a put on a routed handle continues.
+func (c *Conn) routePut(h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) (*handle, mqi.RC) {
+	rt := h.res.routing
+	props, _, rc := c.propsToPut(pmo)
+	if rc = cmp.Or(h.check(), rc); rc != 0 {
+		return nil, rc
+	}
+	if c.due != 0 { // a delayed message is routed when it is due
+		hop, _ := rt.route.Opened()
+		rc = rt.aim(c.m, hop)
+	} else {
+		_, persistent := h.res.defaults()
+		if md.Persistence != mqi.MQPER_PERSISTENCE_AS_Q_DEF {
+			persistent = md.Persistence == mqi.MQPER_PERSISTENT
+		}
+		rc = rt.choose(c.m, RouteMessage{MD: md, Length: lengthWithProps(md, body, props), Persistent: persistent,
+			Logical: pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0, Continues: h.putGroup.inside()})
+	}
+	if rc != 0 {
+		return nil, rc
+	}
+	via := &rt.via
+	via.conn, via.opts, via.name, via.objType, via.gather = c, h.opts, h.name, h.objType, h.gather
+	via.res, via.queue = &rt.res, rt.res.base.Queue
+	return via, 0
+}
+
+// lengthWithProps is the length of a message once its properties are in an MQRFH2.
+func lengthWithProps(md *mqi.MD, body []byte, props []mqi.Property) int {
+	if len(props) > 0 {
+		scratch := *md
+		scratch.CodedCharSetID = orDefault(scratch.CodedCharSetID)
+		if joined, err := mqi.JoinProps(&scratch, body, props); err == nil {
+			return len(joined)
+		}
+	}
+	return len(body)
+}
+
+// resolveMessage finds where one of the queue manager's own puts goes.
+func (m *Manager) resolveMessage(qmName, qName string, head *msghead.Head, body []byte) (*resolved, mqi.RC) {
+	r, rc := m.resolveRouted(m.ctx, nil, qmName, qName, mqi.MQOO_OUTPUT)
+	if rc != 0 || r.routing == nil {
+		return r, rc
+	}
+	props, _ := mqi.DecodeProps(head.Props) // envelope reports properties that cannot be sent
+	return &r.routing.res, r.routing.choose(m, RouteMessage{MD: &head.MD, Length: lengthWithProps(&head.MD, body, props),
+		Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT})
+}
+
+// resolveTarget resolves a queue name for output without choosing among several destinations.
+func (m *Manager) resolveTarget(qmName, qName string) (*resolved, mqi.RC) {
+	return m.resolveRouted(m.ctx, nil, qmName, qName, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
+}
+
+// isRouted reports whether a router knows a queue that has no local definition.
+func (m *Manager) isRouted(qName string) bool {
+	r, rc := m.resolveTarget("", qName)
+	return rc == 0 && r.routing != nil
+}
