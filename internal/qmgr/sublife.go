@@ -81,7 +81,7 @@ func (m *Manager) parseSubCfg(d *Def) *subCfg {
 		}
 	}
 	var err error
-	if c.sel, err = selector.Parse(d.Get("SELECTOR")); err != nil {
+	if c.sel, err = selector.ParseStored(d.Get("SELECTOR")); err != nil {
 		// Definitions are checked when they are made.
 		m.opt.Log.Error().Err(err).Str("sub", d.Name).Msg("selector of a subscription is not readable: it selects nothing")
 		c.reqOnly = true

@@ -146,10 +146,14 @@ func (n *nullNode) eval(p Properties) Value { return Bool(n.n.eval(p).IsNull() !
 type betweenNode struct {
 	isCond
 	n, low, high node
+	not          bool
 }
 
 func (n *betweenNode) eval(p Properties) Value {
 	v := n.n.eval(p)
+	if n.not {
+		return fromTruth(compare(opLT, v, n.low.eval(p)).or(compare(opGT, v, n.high.eval(p))))
+	}
 	return fromTruth(compare(opGE, v, n.low.eval(p)).and(compare(opLE, v, n.high.eval(p))))
 }
 
@@ -157,6 +161,7 @@ type inNode struct {
 	isCond
 	n    node
 	list []Value
+	not  bool
 }
 
 func (n *inNode) eval(p Properties) Value {
@@ -166,10 +171,10 @@ func (n *inNode) eval(p Properties) Value {
 	}
 	for _, s := range n.list {
 		if compare(opEQ, v, s) == True {
-			return Bool(true)
+			return Bool(!n.not)
 		}
 	}
-	return Bool(false)
+	return Bool(n.not && v.text())
 }
 
 type arithNode struct {
@@ -199,6 +204,7 @@ type likeNode struct {
 	isCond
 	n       node
 	pattern []likeTok
+	not     bool
 }
 
 func (n *likeNode) eval(p Properties) Value {
@@ -209,7 +215,7 @@ func (n *likeNode) eval(p Properties) Value {
 	case !v.text():
 		return Bool(false)
 	}
-	return Bool(likeMatch(n.pattern, []rune(v.str)))
+	return Bool(likeMatch(n.pattern, []rune(v.str)) != n.not)
 }
 
 // likeTok is one character of a pattern; one and run are '_' and '%'.

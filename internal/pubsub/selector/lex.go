@@ -69,6 +69,12 @@ func (l *lexer) next() (token, error) {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
+// identRune follows Java's rules for identifiers, plus the dot of MQ's folder names.
+func identRune(r rune, first bool) bool {
+	return unicode.In(r, unicode.L, unicode.Nl, unicode.Sc, unicode.Pc) ||
+		!first && (r == '.' || unicode.In(r, unicode.Nd, unicode.Mn, unicode.Mc))
+}
+
 // word reads an identifier or a keyword.
 func (l *lexer) word() (token, error) {
 	start := l.pos
@@ -77,8 +83,7 @@ func (l *lexer) word() (token, error) {
 		if r == utf8.RuneError && n <= 1 {
 			return token{}, syntax(l.pos, "not valid UTF-8")
 		}
-		first := l.pos == start
-		if !(unicode.IsLetter(r) || r == '_' || r == '$' || !first && (unicode.IsDigit(r) || r == '.')) {
+		if !identRune(r, l.pos == start) {
 			break
 		}
 		l.pos += n
@@ -88,7 +93,7 @@ func (l *lexer) word() (token, error) {
 		return token{}, syntax(start, "unexpected "+strconv.QuoteRune(r))
 	}
 	s := l.src[start:l.pos]
-	if up := strings.ToUpper(s); keywords[up] {
+	if up := strings.ToUpper(s); keywords[up] && len(up) == len(s) { // keywords are ASCII
 		return token{kind: tokWord, text: up, pos: start}, nil
 	}
 	return token{kind: tokIdent, text: s, pos: start}, nil
@@ -132,7 +137,7 @@ func (l *lexer) bytes() (token, error) {
 }
 
 // number reads an exact literal (decimal, 0x hexadecimal, octal behind a leading zero, an L at the end does nothing)
-// or an approximate one (with a point or an exponent).
+// or an approximate one (with a point, an exponent, or Java's suffix F or D).
 func (l *lexer) number() (token, error) {
 	start := l.pos
 	if s := l.src[start:]; len(s) > 1 && s[0] == '0' && s[1]|0x20 == 'x' {
@@ -155,15 +160,23 @@ func (l *lexer) number() (token, error) {
 		l.skip(isDigit)
 	}
 	s := l.src[start:l.pos]
+	bits := 64
+	if l.at('f') || l.at('F') {
+		bits = 32
+	}
+	if bits == 32 || l.at('d') || l.at('D') {
+		approx = true
+		l.pos++
+	}
 	if !approx {
 		if len(s) > 1 && s[0] == '0' {
 			return l.exact(start, s[1:], 8)
 		}
 		return l.exact(start, s, 10)
 	}
-	f, err := strconv.ParseFloat(s, 64)
+	f, err := strconv.ParseFloat(s, bits)
 	if err != nil && !(errors.Is(err, strconv.ErrRange) && f == 0) {
-		return token{}, syntax(start, strconv.Quote(s)+" is not a number in the range of a double")
+		return token{}, syntax(start, strconv.Quote(s)+" is not a number in the range of its floating-point type")
 	}
 	return l.end(token{kind: tokLit, val: Float(f), pos: start})
 }

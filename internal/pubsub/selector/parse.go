@@ -56,14 +56,20 @@ func (s *Selector) String() string { return s.text }
 
 // Parse reads a selector. An empty one selects everything, and is nil. One that asks for no property and is not true is
 // refused with RCAlwaysFalse, one that asks for the message's body with RCNotAvailable.
-func Parse(text string) (*Selector, error) {
+func Parse(text string) (*Selector, error) { return parse(text, false) }
+
+// ParseStored reads the selector of an existing subscription. Earlier versions accepted <, <=, > and >= on strings and
+// booleans; such a comparison still loads, and is false.
+func ParseStored(text string) (*Selector, error) { return parse(text, true) }
+
+func parse(text string, stored bool) (*Selector, error) {
 	if len(text) > MaxLen && utf8.RuneCountInString(text) > MaxLen {
 		return nil, &Error{RC: RCTooLong, Pos: -1, Why: fmt.Sprintf("longer than %d characters", MaxLen)}
 	}
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
-	p := &parser{lex: lexer{src: text}, seen: map[string]int{}}
+	p := &parser{lex: lexer{src: text}, seen: map[string]int{}, stored: stored}
 	if err := p.advance(); err != nil {
 		return nil, err
 	}
@@ -78,7 +84,7 @@ func Parse(text string) (*Selector, error) {
 		return nil, err
 	}
 	s := &Selector{text: text, root: root}
-	if len(p.idents) == 0 && !s.Matches(None) {
+	if !stored && len(p.idents) == 0 && !s.Matches(None) {
 		return nil, &Error{RC: RCAlwaysFalse, Pos: -1, Why: "it can never be true"}
 	}
 	return s, nil
@@ -90,6 +96,7 @@ type parser struct {
 	seen   map[string]int
 	idents []string
 	depth  int
+	stored bool
 }
 
 // maxDepth bounds the brackets that stand in one another.
@@ -187,6 +194,9 @@ func (p *parser) pred() (node, error) {
 		if err != nil {
 			return nil, err
 		}
+		if o > opNE && !p.stored && !(left.fits(asNumber) && right.fits(asNumber)) {
+			return nil, syntax(pos, "only numbers have an order; compare strings and booleans with = or <>")
+		}
 		return &cmpNode{op: o, a: left, b: right}, nil
 	}
 	if ok, err := p.take(tokWord, "IS"); err != nil {
@@ -205,26 +215,20 @@ func (p *parser) pred() (node, error) {
 	if err != nil {
 		return nil, err
 	}
-	var n node
 	switch {
 	case p.is(tokWord, "BETWEEN"):
-		n, err = p.between(left, pos)
+		return p.between(left, pos, not)
 	case p.is(tokWord, "IN"):
-		n, err = p.in(left, pos)
+		return p.in(left, pos, not)
 	case p.is(tokWord, "LIKE"):
-		n, err = p.like(left, pos)
+		return p.like(left, pos, not)
 	case not:
 		return nil, syntax(p.tok.pos, "BETWEEN, IN or LIKE is missing before "+p.describe())
-	default:
-		return left, nil
 	}
-	if err == nil && not {
-		n = &notNode{n: n, flip: true}
-	}
-	return n, err
+	return left, nil
 }
 
-func (p *parser) between(left node, pos int) (node, error) {
+func (p *parser) between(left node, pos int, not bool) (node, error) {
 	if err := p.advance(); err != nil {
 		return nil, err
 	}
@@ -244,10 +248,10 @@ func (p *parser) between(left node, pos int) (node, error) {
 			return nil, err
 		}
 	}
-	return &betweenNode{n: left, low: low, high: high}, nil
+	return &betweenNode{n: left, low: low, high: high, not: not}, nil
 }
 
-func (p *parser) in(left node, pos int) (node, error) {
+func (p *parser) in(left node, pos int, not bool) (node, error) {
 	if err := p.want(left, asString, pos); err != nil {
 		return nil, err
 	}
@@ -257,7 +261,7 @@ func (p *parser) in(left node, pos int) (node, error) {
 	if err := p.expect(tokOp, "("); err != nil {
 		return nil, err
 	}
-	n := &inNode{n: left}
+	n := &inNode{n: left, not: not}
 	for {
 		s, err := p.str()
 		if err != nil {
@@ -272,7 +276,7 @@ func (p *parser) in(left node, pos int) (node, error) {
 	}
 }
 
-func (p *parser) like(left node, pos int) (node, error) {
+func (p *parser) like(left node, pos int, not bool) (node, error) {
 	if err := p.want(left, asString, pos); err != nil {
 		return nil, err
 	}
@@ -302,7 +306,7 @@ func (p *parser) like(left node, pos int) (node, error) {
 	if !ok {
 		return nil, syntax(at, "the escape character at the end of the pattern escapes nothing")
 	}
-	return &likeNode{n: left, pattern: toks}, nil
+	return &likeNode{n: left, pattern: toks, not: not}, nil
 }
 
 // str reads a string literal.
@@ -358,9 +362,9 @@ func (p *parser) factor() (node, error) {
 		return nil, err
 	}
 	if minus {
-		n = &negNode{n: n}
+		return &negNode{n: n}, nil
 	}
-	return n, nil
+	return &arithNode{op: '*', a: &litNode{v: Int(1)}, b: n}, nil // unary plus applies only to numbers
 }
 
 func (p *parser) primary() (node, error) {

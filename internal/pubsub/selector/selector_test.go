@@ -39,9 +39,11 @@ func TestEvaluation(t *testing.T) {
 		{True, "f / 0 > 1E300; 1E-999 = 0"},
 
 		// Values of different types never compare true, and their comparison is false, not unknown.
-		{False, "s = 5; s <> 5; i = 'UK'; i <> 'UK'; t = 1; t <> 'x'; s > 'AA'; t > FALSE; b = 'x'; i LIKE '5'; i IN ('5')"},
-		{True, "NOT s = 5; NOT i LIKE '5'; i NOT IN ('5'); NOT s > 'AA'"},
-		{False, "s; i; NOT t; i AND t"},
+		{False, "s = 5; s <> 5; i = 'UK'; i <> 'UK'; t = 1; t <> 'x'; s > q; t > n; b = 'x'; i LIKE '5'; i IN ('5')"},
+		{True, "NOT s = 5; NOT i LIKE '5'"},
+		{False, "i NOT IN ('S','M'); i NOT LIKE 'S%'; s NOT BETWEEN 1 AND 2; t NOT IN ('a'); b NOT LIKE 'a'; i NOT BETWEEN s AND q; NOT t"},
+		{Unknown, "s; i; NOT s; NOT i; i AND t; +s = 'UK'"},
+		{True, "f = 2.5f; f = 2.5D; i = 5F; f = 25e-1d; 0.1f <> 0.1; €uro IS NULL; ın IS NULL; नाम IS NULL"},
 
 		{True, "s = 'UK'; 'UK' = s; s <> 'uk'; q = 'it''s'; e = ''; multi = 'line\nline'; fld = 'ABC'; fld = 'ABC  '; 'ABC   ' = fld"},
 		{False, "s = 'uk'; s = 'UK '; S = 'UK' AND FALSE"},
@@ -52,7 +54,6 @@ func TestEvaluation(t *testing.T) {
 		{True, "s IN ('US','UK'); s NOT IN ('US', 'FR'); s in('UK'); fld IN ('ABC')"},
 		{True, "i BETWEEN 5 AND 5; i between 4 and 6; i NOT BETWEEN 6 AND 9; i BETWEEN j AND j * 3; f BETWEEN 2 AND 3; i BETWEEN 1 AND 9 AND t"},
 		{False, "i BETWEEN 6 AND 4; s BETWEEN 1 AND 2"},
-		{True, "s NOT BETWEEN 1 AND 2"},
 		{True, "s LIKE 'U%'; s LIKE 'U_'; s LIKE '%'; s LIKE 'UK%'; e LIKE '%'; e LIKE ''; s NOT LIKE 'u%'; s LIKE '%K'; multi LIKE 'line%'; p LIKE 'a!%b!_c' ESCAPE '!'; p LIKE 'a%%%c'"},
 		{False, "s LIKE 'U'; s LIKE '_'; e LIKE '_'; s LIKE 'U_K'; s NOT LIKE 'U%'; s LIKE 'U!_' ESCAPE '!'; s LIKE 'U%x'; q LIKE 'it''_%x'"},
 		{True, "p LIKE 'a\\%b\\_c' ESCAPE '\\'; p LIKE 'aü%büü_c' ESCAPE 'ü' OR TRUE; s LIKE '!U!K' ESCAPE '!'"},
@@ -86,9 +87,10 @@ func TestRefusals(t *testing.T) {
 			"s LIKE 'a' ESCAPE 'ab'; s LIKE 'a!' ESCAPE '!'; s LIKE 'a' ESCAPE e;" +
 			"5; 'a'; i + 1; -i; +; i = 5 + 'a'; i = TRUE + 1; 'a' * 2 = i; -'a' = i; -TRUE; -(i = 5) = 1; NOT 5; NOT 'a'; i = 5 AND 7; i = 5 OR 'x'; 5 AND t; (i = 5) + 1 = 2;" +
 			"5 IN ('5'); 5 LIKE '5'; TRUE IN ('x'); (i = 5) LIKE 'a'; (i = 5) IS NULL; 'a' BETWEEN 1 AND 2; i BETWEEN 'a' AND 'b';" +
+			"s > 'a'; s >= 'a'; 'a' < s; s <= 'a'; i > TRUE; (i = 5) < 1; b > \"0x01\"; +t; f = 1e39f; f = 1.5L;" +
 			"i = 09; i = 08L; i = 12abc; i = 1.5.2; i = 1e; i = 1e+; i = 9223372036854775808; i = 99999999999999999999; i = - -9223372036854775808; i = 1E400; i = 0x; i = 0xfg; i = 0x1FFFFFFFFFFFFFFFF; i = 5LL;" +
 			"i.; i..j = 1; .i = 1; 1i = 1; i# = 1; i = 5 ~; i-1; [i] = 1; i = :a; a b; and; i = in; Root.MQMD.Nothing = 1; Root.MQMD.priority = 1; \xff = 1",
-		RCAlwaysFalse:  "FALSE; 1 = 2; TRUE <> TRUE; NOT TRUE; 'a' = 'b'; 1 / 0 = 1; 'a' = 1; 'a' LIKE 'b'; 'a' IN ('b'); 3 BETWEEN 4 AND 5; 'a' < 'b'; TRUE AND FALSE; 1 IS NULL",
+		RCAlwaysFalse:  "FALSE; 1 = 2; TRUE <> TRUE; NOT TRUE; 'a' = 'b'; 1 / 0 = 1; 'a' = 1; 'a' LIKE 'b'; 'a' IN ('b'); 3 BETWEEN 4 AND 5; TRUE AND FALSE; 1 IS NULL",
 		RCNotAvailable: "Root.XMLNSC.a = 1; Root = 1; i = 5 AND Root.MQRFH2.usr.x = 'a'",
 		RCTooLong:      "i = '" + strings.Repeat("ü", MaxLen) + "'",
 	} {
@@ -200,5 +202,12 @@ func BenchmarkMatches(b *testing.B) {
 		if !s.Matches(props) {
 			b.Fatal("not selected")
 		}
+	}
+}
+
+func TestStoredStringOrderingStillLoads(t *testing.T) {
+	s, err := ParseStored("s > 'AA' OR i = 5")
+	if err != nil || !s.Matches(props) || s.Matches(Map{"s": String("UK")}) {
+		t.Fatal(s, err)
 	}
 }

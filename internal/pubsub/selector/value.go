@@ -102,15 +102,12 @@ func (t Truth) and(u Truth) Truth {
 
 func (t Truth) or(u Truth) Truth { return t.not().and(u.not()).not() }
 
-// logic reads a value as a condition: booleans are, NULL is unknown, all else is not true.
+// logic reads a value as a condition. Anything but a boolean is unknown, so neither it nor its negation selects.
 func (v Value) logic() Truth {
-	switch v.kind {
-	case KindNull:
-		return Unknown
-	case KindBool:
+	if v.kind == KindBool {
 		return truth(v.num == 1)
 	}
-	return False
+	return Unknown
 }
 
 // op is a comparison.
