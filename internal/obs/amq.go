@@ -27,6 +27,9 @@ var notices = map[string]Notice{
 		"Correct the command at the file and line shown, or start with --mqsc-lenient to log such failures and go on."},
 	"AMQ5777": {"A command of a script that runs at every start failed; the start goes on because it is lenient.",
 		"Correct the command at the file and line shown."},
+	"AMQ5806": {"The queue manager accepts client connections.", "None."},
+	"AMQ8940": {"A command in an automatic configuration script failed. The remaining commands still run.",
+		"Correct the command at the file and line shown."},
 	"AMQ5540": {"A program gave no user id and password although it must, or gave a wrong one.",
 		"The entry names the object that asks for it. Correct the program's credentials, set the password with qmgrd user add and " +
 			"REFRESH SECURITY, or change CHCKCLNT."},

@@ -21,6 +21,8 @@ type Source func(emit func(Sample))
 func NewRegistry(sources ...Source) *prometheus.Registry {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "qmgrd_log_lines_dropped_total",
+		Help: "Log lines dropped because the reader was closed or stalled."}, func() float64 { return float64(DroppedLogLines()) }))
 	for _, s := range sources {
 		r.MustRegister(collector{s})
 	}
