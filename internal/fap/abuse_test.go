@@ -322,7 +322,7 @@ func TestConversationsThatEnd(t *testing.T) {
 	p.send(wire.SocketAction, 0, 0, &wire.Socket{Conv: 3, Action: wire.StartConv, Parm1: 1, Parm2: 2})
 	p.quiet()
 	close(b.breaks)
-	p.want(wire.StatusData)
+	p.started(3)
 	p.connect(3)
 }
 

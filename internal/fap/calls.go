@@ -144,6 +144,9 @@ func (c *conv) verb(m call, a wire.API, b wire.Body) error {
 // standard are the defaults that a failed open, and an object without such attributes, answers.
 var standard = wire.Defaults{PutResponse: mqi.MQPRT_SYNC_RESPONSE}
 
+// noDefaults is the reply for the queue manager object.
+var noDefaults = wire.Defaults{Persistence: -1, PutResponse: -1, ReadAhead: -1, PropertyControl: -1}
+
 func (c *conv) open(m call, a wire.API, b *wire.Open) error {
 	hobj, d, err := c.openObject(&b.OD, b.Options)
 	b.Defaults = d
@@ -158,6 +161,8 @@ func (c *conv) openObject(od *mqi.OD, options int32) (int32, wire.Defaults, erro
 	od.ResponseRecords = roomFor(asked, od.ResponseRecords)
 	if failed(err) {
 		hobj, d = 0, standard
+	} else if od.ObjectType == mqi.MQOT_Q_MGR {
+		od.KnownDestCount, d = 1, noDefaults
 	}
 	replyOD(od, v)
 	return hobj, d, err
@@ -213,7 +218,7 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 	}
 	md.Version, pmo.Version = mdVersion, pmoVersion
 	c.turn.put = true
-	return c.reply(m.h, api(err, a.Hobj), &wire.PutReply{MD: *md, PMO: *pmo})
+	return c.reply(m.h, api(err, a.Hobj), &wire.PutReply{MD: *md, PMO: *pmo, DataLength: int32(len(b.Data))})
 }
 
 // runWoken sends the messages that a verb has made available, when its own answer is on its way.
@@ -239,7 +244,7 @@ func (c *conv) put1(m call, b *wire.Put1) error {
 	}
 	md.Version, pmo.Version = b.MD.Version, b.PMO.Version
 	replyOD(&od, b.OD.Version)
-	r := &wire.Put1Reply{OD: od, PutReply: wire.PutReply{MD: md, PMO: pmo}}
+	r := &wire.Put1Reply{OD: od, PutReply: wire.PutReply{MD: md, PMO: pmo, DataLength: int32(len(b.Data))}}
 	return c.reply(m.h, api(err, -1), r)
 }
 

@@ -435,7 +435,7 @@ func (c *conv) connect(m call, b *wire.Conn) error {
 			ev = c.k.s.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ9999E")
 		}
 		ev.Err(err).Str("channel", c.k.peer.Channel).Stringer("peer", c.k.peer.Addr).
-			Str("user", c.userName()).Str("qmgr", asked).Str("appl", b.ApplName).Msg("client refused")
+			Str("user", c.userName()).Str("requested_qmgr", asked).Str("appl", b.ApplName).Msg("client refused")
 		if err := c.reply(m.h, api(err, m.hobj()), b); err != nil {
 			return err
 		}
@@ -447,6 +447,7 @@ func (c *conv) connect(m call, b *wire.Conn) error {
 	}
 	id := c.conn.ID()
 	copy(b.ConnTag[:], id[:])
+	copy(b.RetConnTag[:], fmt.Sprintf("MQCT%X%s%s", id[16:], c.k.inst.QMID, b.ApplName))
 	b.QMgr = c.k.inst.QMgr
 	c.k.s.register(c, id)
 	c.k.noteReconnect(b.XOptions)

@@ -81,8 +81,9 @@ func (k *socket) place(id uint32, most int) (free, waits bool) {
 // openConv opens a conversation that the client wants, and tells it in the style of a header.
 func (k *socket) openConv(h wire.Header, id uint32) error {
 	k.newConv(id)
-	h.Magic, h.Type, h.Flags, h.Conv, h.Req = wire.TSHM, wire.StatusData, 0, id, 0
-	return k.write(h, wire.API{}, &wire.Status{})
+	h.Magic, h.Type, h.Flags, h.Conv, h.Req = wire.TSHM, wire.SocketAction, 0, id, 0
+	h.Unsegmented = true
+	return k.write(h, wire.API{}, &wire.Socket{Conv: id, Action: wire.AcceptConv, Parm1: 1, Parm2: 1})
 }
 
 // trying is how many conversations have not been refused yet, or still clean up. mu is held.

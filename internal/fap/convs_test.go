@@ -22,14 +22,14 @@ func TestConversationsChurn(t *testing.T) {
 	for i := range turns {
 		p.send(wire.SocketAction, 0, 0, &wire.Socket{Conv: id, Action: wire.StartConv, Parm1: 1, Parm2: 2})
 		h, _, b := p.recv()
-		for h.Type != wire.StatusData { // an answer that was on its way when the conversation ended
+		for h.Type != wire.SocketAction { // an answer that was on its way when the conversation ended
 			if h.Conv == 1 {
 				t.Fatalf("turn %d: %v on conversation 1", i, h.Type)
 			}
 			crossed++
 			h, _, b = p.recv()
 		}
-		if st := b.(*wire.Status); h.Conv != id || st.Code != 0 || h.Flags&wire.FlagClose != 0 {
+		if st := b.(*wire.Socket); h.Conv != id || st.Action != wire.AcceptConv || h.Flags&wire.FlagClose != 0 {
 			t.Fatalf("turn %d: START_CONV answered by %+v %+v", i, h, b)
 		}
 		p.connect(id) // the next that comes is its answer, and no late one of the old conversation
@@ -76,7 +76,7 @@ func (p *peer) refuseConn(conv uint32) {
 // started takes the answer to a START_CONV.
 func (p *peer) started(conv uint32) {
 	p.t.Helper()
-	if h, _, b := p.want(wire.StatusData); h.Magic != wire.TSHM || h.Conv != conv || b.(*wire.Status).Code != 0 {
+	if h, _, b := p.want(wire.SocketAction); h.Magic != wire.TSHM || h.Conv != conv || h.Flags != 0 || b.(*wire.Socket).Action != wire.AcceptConv {
 		p.t.Fatalf("START_CONV of %d answered by %+v %+v", conv, h, b)
 	}
 }

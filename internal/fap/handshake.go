@@ -40,7 +40,7 @@ func (k *socket) negotiate() error {
 		return err
 	}
 	answer := k.propose(id)
-	h.Flags = 0
+	h.Flags, h.Unsegmented = 0, !needsSegmentFlags(id)
 	if answer.Err1 == 0 {
 		if err := k.write(h, wire.API{}, answer); err != nil {
 			return err
@@ -66,12 +66,16 @@ func (k *socket) negotiate() error {
 		k.refuse(wire.CodeNegotiation)
 		return fmt.Errorf("the client keeps to values that were refused (flags %#x)", second.Err1)
 	}
-	h.Flags = 0
+	h.Flags, h.Unsegmented = 0, !needsSegmentFlags(id)
 	if err := k.write(h, wire.API{}, second); err != nil {
 		return err
 	}
 	return k.settle(second)
 }
+
+// needsSegmentFlags recognizes package mq, whose first release rejects a reply without the first and last flags.
+// IBM's C client of the same version sends its process id.
+func needsSegmentFlags(id *wire.ID) bool { return id.Product == "MQCC09040100" && id.ProcessID == 0 }
 
 // readInitial reads the client's INITIAL_DATA, and takes over its byte order and code page.
 func (k *socket) readInitial() (wire.Header, *wire.ID, error) {
@@ -142,12 +146,12 @@ func (k *socket) propose(c *wire.ID) *wire.ID {
 	a.Size = wire.IDSize(min(c.FAP, maxFAP))
 	a.Cap1, a.ECap1, a.Err1 = cap1, 0, 0
 	a.Cap2, a.ECap2, a.Err2 = wire.Cap2SPI|c.Cap2&wire.Cap2DistLists, 0, 0
-	a.Cap3, a.ECap3 = wire.Cap3SyncGet, 0
+	a.Cap3, a.ECap3 = wire.Cap3SyncGet|c.Cap3&wire.Cap3ConnTag, 0
 	a.MaxBatch, a.SeqWrap, a.SSLReset = 0, 0, 0
 	a.HdrComp = [2]byte{0, 0xFF}
 	a.MsgComp = [16]byte{0, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF}
 	a.QMgr, a.QMgrID, a.Product = k.inst.QMgr, k.inst.QMID, productID
-	a.EFLLength = uint16(max(0, a.Size-102))
+	a.EFLLength = 0
 	a.Nonce, a.ProcessID, a.ThreadID, a.TraceID = [12]byte{}, 0, 1, 1
 
 	a.FAP = min(c.FAP, maxFAP)

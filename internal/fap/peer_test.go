@@ -375,10 +375,7 @@ func (p *peer) get(conv uint32, hobj, options, wait int32) (string, int32) {
 func (p *peer) startConv(conv uint32) {
 	p.t.Helper()
 	p.send(wire.SocketAction, 0, 0, &wire.Socket{Conv: conv, Action: wire.StartConv, Parm1: 1, Parm2: 2})
-	h, _, b := p.want(wire.StatusData)
-	if h.Magic != wire.TSHM || h.Conv != conv || b.(*wire.Status).Code != 0 {
-		p.t.Fatalf("START_CONV answered by %+v %+v", h, b)
-	}
+	p.started(conv)
 }
 
 func (p *peer) endConv(conv uint32, flags byte) {

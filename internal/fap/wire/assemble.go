@@ -21,7 +21,7 @@ type partKey struct {
 
 // Add takes a segment's body and returns the whole message when this part was the last.
 func (a *Assembler) Add(h Header, body []byte) ([]byte, bool, error) {
-	if h.Flags&FlagWhole == FlagWhole {
+	if h.Flags&FlagWhole == FlagWhole || h.Flags&FlagWhole == 0 && neverSplit(h.Type) {
 		return body, true, nil
 	}
 	k := partKey{h.Conv, h.Type}
@@ -74,4 +74,9 @@ func (a *Assembler) Drop(conv uint32) {
 			delete(a.part, k)
 		}
 	}
+}
+
+// neverSplit reports the control messages that a peer may send without the first and last flags.
+func neverSplit(t Type) bool {
+	return t == InitialData || t == SocketAction || t == StatusData || t == Heartbeat
 }

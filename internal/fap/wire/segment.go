@@ -40,6 +40,8 @@ type Header struct {
 	LUWID     [8]byte
 	Encoding  int32
 	CCSID     uint16
+	// Unsegmented sends a control message without the first and last flags, as IBM MQ does.
+	Unsegmented bool
 }
 
 // Size is the number of bytes of the header.
@@ -139,12 +141,18 @@ func WriteMessage(w io.Writer, h Header, body []byte, max int) error {
 }
 
 // AppendMessage encodes a message to dst, in as many segments of at most max bytes as it needs. The length in its API header is
-// that of the message with one header, as replies have it.
+// that of the message with one header, as replies have it. In a reply the conversation and request ids do not count.
 func AppendMessage(dst []byte, h Header, a API, b Body, c Codec, max int) []byte {
 	at, size := len(dst), h.Size()
-	h.Flags |= FlagWhole
+	if !h.Unsegmented {
+		h.Flags |= FlagWhole
+	}
+	counted := size
+	if h.Type.IsCallReply() || h.Type.IsXAReply() {
+		counted = sizeTSH
+	}
 	dst = h.Append(dst, 0)
-	dst = h.fill(Encode(dst, h.Type, a, b, c, size), at, max)
+	dst = h.fill(Encode(dst, h.Type, a, b, c, counted), at, max)
 	n := len(dst) - at - size
 	if size+n <= max {
 		binary.BigEndian.PutUint32(dst[at+4:], uint32(size+n))

@@ -23,6 +23,8 @@ type SPIBody struct {
 	OutVersion int32
 	OutLength  int32
 	Part       SPIPart
+	// InOut and Last are the versions of the two structures.
+	InOut, Last Extension
 }
 
 // SPIPart is what one verb carries. inOut is the content of SPxU behind its 12-byte head, nil-op for most.
@@ -75,7 +77,7 @@ func (s *SPIBody) decode(d *Decoder) {
 		return // the caller refuses the verb
 	}
 	at := d.off
-	d.begin("SP"+s.Part.letter()+"U", "SP"+s.Part.letter()+"U", []int{12})
+	s.InOut = d.beginExtensible("SP" + s.Part.letter() + "U")
 	n := int(d.i32())
 	if d.err == nil && (n < 12 || n > len(d.b)-at) {
 		d.fail(BadLength)
@@ -85,12 +87,18 @@ func (s *SPIBody) decode(d *Decoder) {
 	if d.err != nil {
 		return
 	}
+	if s.InOut.Version != 0 {
+		s.InOut.Fields = d.take(at + n - d.off)
+	}
 	d.off = at + n
 	last := "I"
 	if s.Reply {
 		last = "O"
 	}
-	d.begin("SP"+s.Part.letter()+last, "SP"+s.Part.letter()+last, []int{12})
+	s.Last = d.beginExtensible("SP" + s.Part.letter() + last)
+	if s.Last.Version != 0 && s.Verb == SPIPut {
+		d.fail(BadVersion) // added fields would be taken for message data
+	}
 	if n := d.i32(); d.err == nil && n < 12 {
 		d.fail(BadLength)
 	}
@@ -108,17 +116,18 @@ func (s *SPIBody) encode(e *Encoder) {
 	if s.Reply {
 		last = "O"
 	}
-	e.sized("SP"+s.Part.letter()+"U", s.Part.encodeInOut)
-	e.sized("SP"+s.Part.letter()+last, s.Part.encode)
+	e.sized("SP"+s.Part.letter()+"U", s.InOut, s.Part.encodeInOut)
+	e.sized("SP"+s.Part.letter()+last, s.Last, s.Part.encode)
 }
 
-// sized writes a structure of version 1 with its length.
-func (e *Encoder) sized(id string, content func(*Encoder)) {
+// sized writes a structure with its length.
+func (e *Encoder) sized(id string, later Extension, content func(*Encoder)) {
 	at := len(e.b)
 	e.id(id)
-	e.i32(1)
+	e.i32(later.version())
 	e.i32(0)
 	content(e)
+	e.raw(later.Fields)
 	e.setI32(at+8, int32(len(e.b)-at))
 }
 
@@ -173,23 +182,26 @@ type SPIOpenPart struct {
 	Options    int32
 	LpiOptions int32
 	Defaults   Defaults
+	Later      Extension // of the LPOO
 	OD         mqi.OD
 }
 
 func (*SPIOpenPart) letter() string { return "O" }
 
 func (o *SPIOpenPart) decode(d *Decoder) {
-	d.begin("LPOO", "LPOO", []int{32})
+	o.Later = d.beginExtensible("LPOO")
 	o.Options, o.LpiOptions, o.Defaults = d.i32(), d.i32(), d.defaults()
+	o.Later.Fields = d.upTo("OD  ")
 	o.OD = d.od()
 }
 
 func (o *SPIOpenPart) encode(e *Encoder) {
 	e.id("LPOO")
-	e.i32(1)
+	e.i32(o.Later.version())
 	e.i32(o.Options)
 	e.i32(o.LpiOptions)
 	e.defaults(o.Defaults)
+	e.raw(o.Later.Fields)
 	e.od(&o.OD)
 }
 

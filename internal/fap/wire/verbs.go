@@ -16,14 +16,15 @@ type Conn struct {
 	ConnTag    [128]byte // reply: its first 24 bytes are the ConnectionId
 	RetConnTag [128]byte // version 3
 	Extra      [12]byte  // version 4, meaning unknown
+	Later      []byte    // fields of versions after 4
 	ReconnID   mqi.ID    // version 2
 	ReconnQMID string    // version 2, 48
 	// Cut says that a block of version 2 ends where one of version 1 does, as Java clients of 9.0 send it.
 	Cut bool
 }
 
-// sizesFCNO are the least lengths; version 2 is 212 when it is not cut.
-var sizesFCNO = []int{140, 140, 340, 352}
+// sizeReconnect is the length of the reconnection fields, which end every version of the block from 2 on.
+const sizeReconnect = 24 + 48
 
 func (c *Conn) decode(d *Decoder) {
 	d.in = "MQCONN"
@@ -33,7 +34,7 @@ func (c *Conn) decode(d *Decoder) {
 	if d.err != nil || d.rest() == 0 {
 		return
 	}
-	c.Version = d.begin("FCNO", "FCNO", sizesFCNO)
+	c.Version = d.beginExtensible("FCNO").version()
 	c.CapFlags = d.i32()
 	copy(c.ConnTag[:], d.take(128))
 	if c.Version >= 3 {
@@ -42,7 +43,10 @@ func (c *Conn) decode(d *Decoder) {
 	if c.Version >= 4 {
 		copy(c.Extra[:], d.take(12))
 	}
-	c.Cut = c.Version == 2 && d.rest() < 24+48
+	if c.Version > 4 {
+		c.Later = d.take(d.rest() - sizeReconnect)
+	}
+	c.Cut = c.Version == 2 && d.rest() < sizeReconnect
 	if c.Version >= 2 && !c.Cut {
 		copy(c.ReconnID[:], d.take(24))
 		c.ReconnQMID = d.str(48)
@@ -68,6 +72,7 @@ func (c *Conn) encode(e *Encoder) {
 	}
 	if c.Version >= 4 {
 		e.raw(c.Extra[:])
+		e.raw(c.Later)
 	}
 	if c.Version >= 2 && !c.Cut {
 		e.raw(c.ReconnID[:])
@@ -101,6 +106,7 @@ type Open struct {
 	Options  int32
 	HasFOPA  bool
 	Defaults Defaults
+	Later    Extension // of the FOPA
 }
 
 const sizeFOPA = 28
@@ -112,9 +118,12 @@ func (o *Open) decode(d *Decoder) {
 	if o.HasFOPA = d.peek("FOPA"); !o.HasFOPA {
 		return
 	}
-	d.begin("FOPA", "FOPA", []int{sizeFOPA})
-	d.skip(4)
+	o.Later = d.beginExtensible("FOPA")
+	length := int(d.i32())
 	o.Defaults = d.defaults()
+	if o.Later.Version != 0 {
+		o.Later.Fields = d.take(length - sizeFOPA)
+	}
 }
 
 func (o *Open) encode(e *Encoder) {
@@ -122,9 +131,10 @@ func (o *Open) encode(e *Encoder) {
 	e.i32(o.Options)
 	if o.HasFOPA {
 		e.id("FOPA")
-		e.i32(1)
-		e.i32(sizeFOPA)
+		e.i32(o.Later.version())
+		e.i32(int32(sizeFOPA + len(o.Later.Fields)))
 		e.defaults(o.Defaults)
+		e.raw(o.Later.Fields)
 	}
 }
 
@@ -144,6 +154,8 @@ type Put struct {
 type PutReply struct {
 	MD  mqi.MD
 	PMO mqi.PMO
+	// DataLength repeats the length of the message. Some servers omit it.
+	DataLength int32
 }
 
 func (p *Put) decode(d *Decoder) {
@@ -166,8 +178,14 @@ func (e *Encoder) data(p []byte) {
 	e.pad(at)
 }
 
-func (p *PutReply) decode(d *Decoder) { p.MD, p.PMO = d.md(), d.pmo() }
-func (p *PutReply) encode(e *Encoder) { e.md(&p.MD); e.pmo(&p.PMO) }
+func (p *PutReply) decode(d *Decoder) {
+	p.MD, p.PMO = d.md(), d.pmo()
+	if d.rest() >= 4 {
+		p.DataLength = d.i32()
+	}
+}
+
+func (p *PutReply) encode(e *Encoder) { e.md(&p.MD); e.pmo(&p.PMO); e.i32(p.DataLength) }
 
 // Put1 is the body of MQPUT1, Put1Reply that of its reply.
 type Put1 struct {
