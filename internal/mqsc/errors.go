@@ -37,6 +37,9 @@ func (e *SyntaxError) complete(s *Source) *SyntaxError {
 	if e.ID == "" {
 		e.ID = syntaxID
 	}
+	if s.numbered {
+		e.Hint = "the line has a sequence number in columns 73 to 80; remove the numbers (cut -c1-72)"
+	}
 	e.Pos = max(0, min(e.Pos, len(s.Text)))
 	e.End = max(e.Pos, min(e.End, len(s.Text)))
 	e.Segment = s.Text[:e.End]

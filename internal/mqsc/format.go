@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // maxWritten is the longest line written: what every MQSC reader takes.
@@ -65,7 +66,7 @@ func quoteText(v string) string {
 	if v == "" {
 		return "' '"
 	}
-	return "'" + strings.NewReplacer("'", "''", "\n", " ").Replace(v) + "'"
+	return "'" + strings.NewReplacer("'", "''", "\n", " ", "\r", " ").Replace(v) + "'"
 }
 
 // FormatOptions of FormatDefine.
@@ -103,12 +104,12 @@ func FormatDefine(w io.Writer, kind attr.Kind, name string, vals []attr.Item, o 
 			}
 			continue
 		}
-		if strings.Contains(it.Val, "\n") {
+		if strings.ContainsAny(it.Val, "\r\n") {
 			lineEnd(&b, it.Key, obj, name)
 		}
 		lines = append(lines, formatItem(it))
 	}
-	if strings.Contains(name, "\n") {
+	if strings.ContainsAny(name, "\r\n") {
 		lineEnd(&b, "the name", obj, name)
 	}
 	if o.Replace {
@@ -171,7 +172,7 @@ func breakLong(s string) string {
 	var b strings.Builder
 	for len(s) > maxWritten {
 		n := maxWritten
-		for n > 1 && (!utf8.RuneStart(s[n]) || isBlank(s[n]) || s[n] == '*') {
+		for n > 1 && !startsLine(s[n:]) {
 			n--
 		}
 		if n == 1 {
@@ -182,4 +183,10 @@ func breakLong(s string) string {
 	}
 	b.WriteString(s)
 	return b.String()
+}
+
+// startsLine reports whether s reads back unchanged at the start of a continuation line.
+func startsLine(s string) bool {
+	r, _ := utf8.DecodeRuneInString(s)
+	return utf8.RuneStart(s[0]) && r > ' ' && r != '*' && !textfile.IsSpace(r)
 }

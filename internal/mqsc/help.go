@@ -12,11 +12,14 @@ import (
 const listID = "AMQ8426I" // lists of valid words
 const formID = "AMQ8427I" // valid syntax of a command
 
-// helpFor answers a command that begins with a question mark, or with the word HELP, which is no verb.
+// helpFor answers a command that begins or ends with a question mark, or begins with the word HELP, which is no verb.
 func helpFor(s *Source) (string, bool) {
 	rest, ok := strings.CutPrefix(s.Text, "?")
 	if word, after, _ := strings.Cut(s.Text, " "); !ok && upper(word) == "HELP" {
 		rest, ok = after, true
+	}
+	if before, asked := strings.CutSuffix(s.Text, " ?"); !ok && asked && !strings.Contains(before, "(") {
+		rest, ok = before, true
 	}
 	if !ok || s.Over {
 		return "", false

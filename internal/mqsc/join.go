@@ -5,6 +5,8 @@ package mqsc
 import (
 	"strings"
 	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // Limits of the reader.
@@ -23,7 +25,8 @@ type Source struct {
 	Over bool   // longer than MaxCommand; Text is its beginning
 	Long bool   // a physical line of it was longer than the reader holds
 
-	marks []mark
+	marks    []mark
+	numbered bool // its last line has a sequence number
 }
 
 // mark says where the text from byte off on stands in the input.
@@ -63,6 +66,8 @@ type Joiner struct {
 	quote bool // inside a quoted string
 	over  bool
 	long  bool
+
+	numbered bool // the current line has a sequence number
 }
 
 // Pending reports whether a command has begun and waits for its continuation.
@@ -81,6 +86,8 @@ func (j *Joiner) Finish() *Source { return j.end() }
 func (j *Joiner) add(text string, long bool, last byte) Line {
 	j.num++
 	line := Line{Text: text}
+	j.numbered = textfile.HasSequenceNumber(text)
+	text = j.plainSpaces(text)
 	start := firstNonblank(text, 0)
 	if start == len(text) || text[start] == '*' {
 		return line // blank lines and comments belong to no command, also between the parts of one
@@ -156,7 +163,7 @@ func (j *Joiner) end() *Source {
 	n := lastNonblank(string(j.buf))
 	var s *Source
 	if n > 0 {
-		s = &Source{Text: string(j.buf[:n]), Over: j.over, Long: j.long, marks: j.marks}
+		s = &Source{Text: string(j.buf[:n]), Over: j.over, Long: j.long, marks: j.marks, numbered: j.numbered}
 	}
 	j.buf, j.marks = j.buf[:0], nil
 	j.cont, j.quote, j.over, j.long = 0, false, false, false

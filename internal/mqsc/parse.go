@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // ParseCommand parses one command, as an HTTP request or an Escape PCF message holds it. A semicolon may follow it;
@@ -15,7 +16,7 @@ import (
 func ParseCommand(text string) (*attr.Command, *SyntaxError) {
 	var j Joiner
 	var all []*Source
-	for line := range strings.Lines(strings.TrimPrefix(text, bom)) {
+	for line := range strings.Lines(textfile.Normalize([]byte(text))) {
 		all = append(all, j.Add(strings.TrimRight(line, "\r\n")).Commands...)
 	}
 	if s := j.Finish(); s != nil {
@@ -37,6 +38,9 @@ func ParseSource(s *Source) (*attr.Command, *SyntaxError) {
 	if s.Over {
 		e := &SyntaxError{End: len(s.Text), Text: fmt.Sprintf("the command has more than %d bytes", MaxCommand),
 			Hint: "make it shorter; was a continuation sign or a line end lost before it?"}
+		return nil, e.complete(s)
+	}
+	if e := checkCharacters(s.Text); e != nil {
 		return nil, e.complete(s)
 	}
 	raw, serr := scanCommand(s.Text)
@@ -105,8 +109,6 @@ func (c *checker) verb() *SyntaxError {
 		e.Text, e.Hint = "an unrendered template", templateHint
 	case strings.HasPrefix(word, "--"), strings.HasPrefix(word, "#"), strings.HasPrefix(word, "//"):
 		e.Hint = "a comment line begins with *"
-	case strings.HasPrefix(word, "\xff\xfe"), strings.HasPrefix(word, "\xfe\xff"), strings.ContainsRune(word, 0):
-		e.Hint = "the script is not text in UTF-8 (perhaps UTF-16): save it as UTF-8"
 	default:
 		e.Hint = didYouMean(word, attr.VerbWords())
 	}
@@ -358,7 +360,7 @@ func (c *checker) value(p *rawParam, k *keyword) (string, *SyntaxError) {
 	if len(vals) > 1 && !row.IsList() && row.Type != attr.TPair {
 		if !joinsAddresses(k.name, items) {
 			return "", &SyntaxError{Pos: items[1].pos, End: p.end, Text: k.name + " takes one value",
-				Hint: "put a text with blanks or commas in quotes"}
+				Hint: "put a text with blanks or commas in single quotes"}
 		}
 		vals = []string{strings.Join(vals, ",")}
 	}

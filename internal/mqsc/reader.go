@@ -8,17 +8,16 @@ import (
 	"errors"
 	"io"
 	"strings"
-)
 
-const bom = "\xef\xbb\xbf"
+	"github.com/qmgrd/qmgrd/internal/textfile"
+)
 
 // Reader reads a script line by line.
 type Reader struct {
-	br    *bufio.Reader
-	join  Joiner
-	first bool
-	done  bool
-	err   error
+	br   *bufio.Reader
+	join Joiner
+	done bool
+	err  error
 }
 
 // NewReader makes a Reader. beforeRead, when not nil, is called before each read of in, which may block: whoever
@@ -27,7 +26,7 @@ func NewReader(in io.Reader, beforeRead func() error) *Reader {
 	if beforeRead != nil {
 		in = &hookReader{in: in, hook: beforeRead}
 	}
-	return &Reader{br: bufio.NewReaderSize(in, 64<<10), first: true}
+	return &Reader{br: bufio.NewReaderSize(textfile.NewReader(in), 64<<10)}
 }
 
 type hookReader struct {
@@ -57,10 +56,6 @@ func (r *Reader) Next() (Line, error) {
 		if text == "" {
 			return r.finish()
 		}
-	}
-	if r.first {
-		r.first = false
-		text = strings.TrimPrefix(text, bom)
 	}
 	line := r.join.add(text, long, last)
 	if len(line.Text) > maxEcho {
@@ -98,7 +93,7 @@ func (r *Reader) readLine() (text string, long bool, last byte, err error) {
 		}
 		buf = append(buf, chunk...)
 		if ended || (err != nil && !errors.Is(err, bufio.ErrBufferFull)) {
-			return strings.TrimSuffix(string(buf), "\r"), long, last, err
+			return string(buf), long, last, err
 		}
 	}
 }

@@ -161,7 +161,7 @@ func (u *untilEnd) fill() {
 	if !ended {
 		return
 	}
-	text := strings.TrimPrefix(strings.TrimRight(string(u.line), "\r\n"), bom)
+	text := strings.TrimSuffix(string(u.line), "\n")
 	line := u.r.join.add(text, u.long, 0)
 	u.line, u.long = u.line[:0], false
 	for _, s := range line.Commands {

@@ -24,7 +24,7 @@ const (
 // NewReader converts a stream. Each line is available as soon as its end arrives, so it can serve a dialogue over a pipe.
 // A line in an unknown encoding passes through unchanged: the caller can skip it if it is a comment, and otherwise
 // rejects it with CheckEncoding.
-func NewReader(in io.Reader) io.Reader { return &reader{in: bufio.NewReader(in)} }
+func NewReader(in io.Reader) io.Reader { return &reader{in: bufio.NewReaderSize(in, maxChunk)} }
 
 type reader struct {
 	in       *bufio.Reader

@@ -8,6 +8,7 @@
 package textfile
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ var ErrEncoding = errors.New("the text is not UTF-8, UTF-16 or Windows-1252; sav
 
 // Normalize converts a whole file. Like NewReader, it leaves lines in an unknown encoding as they are.
 func Normalize(data []byte) string {
-	text, _ := io.ReadAll(NewReader(bytes.NewReader(data))) // reading from memory cannot fail
+	text, _ := io.ReadAll(&reader{in: bufio.NewReader(bytes.NewReader(data))}) // reading from memory cannot fail
 	return string(text)
 }
 
