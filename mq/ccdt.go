@@ -19,6 +19,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // CCDT is a client channel definition table: where to find queue managers, for Options.CCDT. Tables are read in JSON; the
@@ -102,6 +103,10 @@ func ParseCCDT(data []byte) (*CCDT, error) {
 	}
 	if strings.HasPrefix(string(data), "AMQ") {
 		return nil, errors.New("this is a binary channel definition table; write one in JSON")
+	}
+	data, err := textfile.JSON(data)
+	if err != nil {
+		return nil, fmt.Errorf("channel definition table: %w", err)
 	}
 	var file struct {
 		Channel []ccdtChannel `json:"channel"`
@@ -261,7 +266,7 @@ func (c *ClientChannel) tls(base *tls.Config) (*tls.Config, error) {
 	if c.PeerName != "" {
 		before := t.VerifyConnection
 		t.VerifyConnection = func(s tls.ConnectionState) error {
-			if len(s.PeerCertificates) == 0 || !auth.MatchPeer(c.PeerName, auth.NameOf(s.PeerCertificates[0].Subject)) {
+			if len(s.PeerCertificates) == 0 || !auth.MatchPeer(c.PeerName, auth.SubjectOf(s.PeerCertificates[0])) {
 				return fmt.Errorf("the name in the server's certificate does not match %s", c.PeerName)
 			}
 			if before != nil {

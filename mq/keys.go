@@ -11,9 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	pkcs12 "software.sslmate.com/src/go-pkcs12"
-
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // KeyRepository reads the certificates of MQSSLKEYR for Options.TLS: name is a PKCS#12 or PEM file, or either without its ending
@@ -28,8 +27,8 @@ func KeyRepository(name, password string) (*tls.Config, error) {
 		return nil, err
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
-	if bytes.Contains(b, []byte("-----BEGIN ")) {
-		err = pemRepository(c, b)
+	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") {
+		err = pemRepository(c, []byte(text))
 	} else {
 		err = pkcs12Repository(c, b, password)
 	}
@@ -72,25 +71,20 @@ func pemRepository(c *tls.Config, b []byte) error {
 	return nil
 }
 
-// pkcs12Repository reads a key with its chain, or a store of trusted certificates only.
+// pkcs12Repository reads keys with their chains, and trusted certificates.
 func pkcs12Repository(c *tls.Config, b []byte, password string) error {
-	pair, chain, err := auth.KeyOfPKCS12(b, password)
-	if err == nil {
-		c.Certificates = []tls.Certificate{pair}
-		chain = append(chain, pair.Leaf) // one that signs itself
-	} else if !errors.Is(err, auth.ErrPassword) {
-		var trust error
-		if chain, trust = pkcs12.DecodeTrustStore(b, password); trust == nil {
-			err = nil
-		}
-	}
+	keys, err := auth.ReadPKCS12(b, password)
 	if errors.Is(err, auth.ErrPassword) {
 		return errors.New("the password is wrong")
 	}
 	if err != nil {
 		return err
 	}
-	for _, x := range chain {
+	for _, k := range keys.Keys {
+		c.Certificates = append(c.Certificates, k.Pair)
+		c.RootCAs.AddCert(k.Pair.Leaf) // it may be self-signed
+	}
+	for _, x := range keys.Trusted {
 		c.RootCAs.AddCert(x)
 	}
 	return nil

@@ -1,7 +1,12 @@
 package auth
 
 import (
+	"cmp"
+	"crypto/x509"
 	"crypto/x509/pkix"
+	"fmt"
+	"math/big"
+	"slices"
 	"strings"
 )
 
@@ -35,6 +40,41 @@ func NameOf(n pkix.Name) DN {
 		}
 	}
 	return out
+}
+
+const serialType = "SERIALNUMBER"
+
+// SubjectOf returns the name that SSLPEER is matched against: the certificate's serial number, then its subject.
+// A serialNumber attribute of the subject is left out if it could be mistaken for a certificate serial number.
+func SubjectOf(cert *x509.Certificate) DN {
+	subject := slices.DeleteFunc(NameOf(cert.Subject), func(a DNAttr) bool {
+		return a.Type == serialType && parseSerial(a.Value) != nil
+	})
+	if cert.SerialNumber == nil {
+		return subject
+	}
+	serial := strings.ReplaceAll(fmt.Sprintf("% X", cert.SerialNumber.Bytes()), " ", ":")
+	return append(DN{{serialType, cmp.Or(serial, "00")}}, subject...)
+}
+
+// parseSerial reads hexadecimal digits as openssl, keytool and browsers print them. It returns nil for other text.
+func parseSerial(s string) *big.Int {
+	digits := strings.NewReplacer(":", "", " ", "").Replace(strings.TrimPrefix(s, "0x"))
+	n, _ := new(big.Int).SetString(digits, 16)
+	return n
+}
+
+// matches compares one attribute of a pattern with one of a name.
+func (a DNAttr) matches(have DNAttr) bool {
+	if a.Type != have.Type {
+		return false
+	}
+	if a.Type == serialType {
+		if x, y := parseSerial(a.Value), parseSerial(have.Value); x != nil && y != nil {
+			return x.Cmp(y) == 0
+		}
+	}
+	return MatchStars(strings.ToLower(a.Value), strings.ToLower(have.Value))
 }
 
 // ParseDN reads TYPE=value, separated by commas or semicolons; values may be in quotes, and \ takes the next character as
@@ -120,7 +160,7 @@ func MatchPeer(pattern string, have DN) bool {
 	for _, w := range want {
 		found := false
 		for i := next[w.Type]; i < len(have); i++ {
-			if have[i].Type == w.Type && MatchStars(strings.ToLower(w.Value), strings.ToLower(have[i].Value)) {
+			if w.matches(have[i]) {
 				next[w.Type], found = i+1, true
 				break
 			}

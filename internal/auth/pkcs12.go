@@ -1,8 +1,12 @@
 package auth
 
 import (
+	"bytes"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
+	"slices"
 
 	pkcs12 "software.sslmate.com/src/go-pkcs12"
 )
@@ -10,15 +14,66 @@ import (
 // ErrPassword says that a PKCS#12 file has another password.
 var ErrPassword = pkcs12.ErrIncorrectPassword
 
-// KeyOfPKCS12 reads a private key with its certificate and those behind it. chain is all but the certificate itself.
-func KeyOfPKCS12(b []byte, password string) (pair tls.Certificate, chain []*x509.Certificate, err error) {
-	key, cert, chain, err := pkcs12.DecodeChain(b, password)
+// KeyStore is the content of a PKCS#12 file.
+type KeyStore struct {
+	Keys    []LabelledKey
+	Trusted []*x509.Certificate // the certificates without a private key
+}
+
+// LabelledKey is a private key with its certificate chain.
+type LabelledKey struct {
+	Label string // the friendly name (keytool's alias); may be empty
+	Pair  tls.Certificate
+}
+
+// ReadPKCS12 reads a key store with any number of keys and certificates.
+func ReadPKCS12(data []byte, password string) (*KeyStore, error) {
+	parts, err := splitPKCS12(data, password)
 	if err != nil {
-		return tls.Certificate{}, nil, err
+		return nil, err
 	}
-	pair = tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key, Leaf: cert}
-	for _, c := range chain {
-		pair.Certificate = append(pair.Certificate, c.Raw)
+	s := &KeyStore{}
+	for _, part := range parts {
+		key, first, others, err := pkcs12.DecodeChain(part.data, password)
+		if err != nil {
+			if certs, trustErr := pkcs12.DecodeTrustStore(data, password); trustErr == nil {
+				return &KeyStore{Trusted: certs}, nil
+			}
+			return nil, err
+		}
+		s.Trusted = append([]*x509.Certificate{first}, others...) // every part has all the certificates
+		if pair, ok := pairFor(key, s.Trusted); ok {
+			s.Keys = append(s.Keys, LabelledKey{part.label, pair})
+		}
 	}
-	return pair, chain, nil
+	if len(s.Keys) == 0 {
+		return nil, errors.New("no certificate matches a private key")
+	}
+	for _, k := range s.Keys {
+		s.Trusted = slices.DeleteFunc(s.Trusted, k.Pair.Leaf.Equal)
+	}
+	return s, nil
+}
+
+// pairFor finds a key's certificate and its issuers among certs, which may be in any order.
+func pairFor(key any, certs []*x509.Certificate) (tls.Certificate, bool) {
+	signer, canSign := key.(crypto.Signer)
+	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool {
+		public, ok := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+		return canSign && ok && public.Equal(signer.Public())
+	})
+	if i < 0 {
+		return tls.Certificate{}, false
+	}
+	pair := tls.Certificate{PrivateKey: key, Leaf: certs[i]}
+	for rest := slices.Clone(certs); i >= 0; {
+		cert := rest[i]
+		pair.Certificate = append(pair.Certificate, cert.Raw)
+		rest = slices.DeleteFunc(rest, cert.Equal)
+		i = slices.IndexFunc(rest, func(issuer *x509.Certificate) bool {
+			return bytes.Equal(cert.RawIssuer, issuer.RawSubject) &&
+				issuer.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature) == nil
+		})
+	}
+	return pair, true
 }

@@ -37,7 +37,7 @@ func (c *clients) instance(s *fap.Status) qmgr.ChannelInstance {
 		i.Cipher = auth.CipherSpecOf(t.Version, t.CipherSuite)
 		if len(t.PeerCertificates) > 0 {
 			x := t.PeerCertificates[0]
-			i.Peer, i.Issuer = auth.NameOf(x.Subject).String(), auth.NameOf(x.Issuer).String()
+			i.Peer, i.Issuer = auth.SubjectOf(x).String(), auth.NameOf(x.Issuer).String()
 		}
 	}
 	return i

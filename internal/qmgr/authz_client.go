@@ -83,7 +83,7 @@ func (m *Manager) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ident
 		Verify: func() error { return m.verifyClient(a) },
 	}
 	if a.Peer != nil {
-		at.Peer, at.Issuer = auth.NameOf(a.Peer.Subject), auth.NameOf(a.Peer.Issuer)
+		at.Peer, at.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
 	}
 	if a.Hosts != nil && m.asksHost(p.Rules, a.Channel) {
 		at.Hosts = a.Hosts()

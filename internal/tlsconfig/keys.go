@@ -1,22 +1,27 @@
 package tlsconfig
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // Keys and certificates, where SSLKEYR leads (docs/security.md). SSLKEYR is a directory, a PKCS#12 file, or as with the
@@ -28,6 +33,8 @@ type keyring struct {
 	byLabel  map[string]*tls.Certificate // labels in small letters
 	standard *tls.Certificate
 	trust    *x509.CertPool
+	crls     []*crl
+	unpaired []error // keys without a certificate
 }
 
 // Keys holds the queue manager's key repository. It can be reloaded while in use.
@@ -41,7 +48,9 @@ type Keys struct {
 }
 
 // Loaded reports whether there is a certificate.
-func (k *Keys) Loaded() bool { return k.ring.Load() != nil }
+func (k *Keys) Loaded() bool { return k.ring.Load().hasCertificate() }
+
+func (r *keyring) hasCertificate() bool { return r != nil && len(r.byLabel) > 0 }
 
 // Load reads what place leads to. Without anything there, there is no keyring, which is no error.
 func (k *Keys) Load(place, label string) error {
@@ -49,10 +58,12 @@ func (k *Keys) Load(place, label string) error {
 	if err != nil {
 		return err
 	}
-	if r == nil && k.Fallback != "" {
-		if r, err = k.read(k.Fallback); err != nil {
+	if !r.hasCertificate() && k.Fallback != "" {
+		fallback, err := k.read(k.Fallback)
+		if err != nil {
 			return err
 		}
+		r = cmp.Or(fallback, r)
 	}
 	if r != nil {
 		r.choose(label)
@@ -61,19 +72,29 @@ func (k *Keys) Load(place, label string) error {
 	return nil
 }
 
-// choose sets the certificate of channels without CERTLABL: that of the queue manager's, else the first by name.
+// choose sets the certificate of channels without CERTLABL: the queue manager's, else the first by name that has not
+// expired and is not the CA of another, else the first.
 func (r *keyring) choose(label string) {
 	if r.standard = r.byLabel[strings.ToLower(label)]; r.standard != nil {
 		return
 	}
-	labels := make([]string, 0, len(r.byLabel))
-	for l := range r.byLabel {
-		labels = append(labels, l)
+	for _, l := range slices.Sorted(maps.Keys(r.byLabel)) {
+		pair := r.byLabel[l]
+		if clock.Real().Now().Before(pair.Leaf.NotAfter) && !r.issuedAnother(pair.Leaf) {
+			r.standard = pair
+			return
+		}
+		r.standard = cmp.Or(r.standard, pair)
 	}
-	sort.Strings(labels)
-	if len(labels) > 0 {
-		r.standard = r.byLabel[labels[0]]
+}
+
+func (r *keyring) issuedAnother(ca *x509.Certificate) bool {
+	for _, pair := range r.byLabel {
+		if !pair.Leaf.Equal(ca) && pair.Leaf.CheckSignatureFrom(ca) == nil {
+			return true
+		}
 	}
+	return false
 }
 
 func (k *Keys) read(place string) (*keyring, error) {
@@ -83,35 +104,64 @@ func (k *Keys) read(place string) (*keyring, error) {
 	r := &keyring{byLabel: map[string]*tls.Certificate{}, trust: x509.NewCertPool()}
 	kdb := strings.HasSuffix(place, ".kdb")
 	stem := strings.TrimSuffix(place, ".kdb")
-	dir, err := isDir(stem)
-	if err != nil {
+	if err := k.readPlace(r, stem); err != nil {
 		return nil, err
 	}
-	switch {
-	case dir:
-		err = k.readDir(r, stem)
-	case strings.HasSuffix(place, ".p12") || strings.HasSuffix(place, ".pfx"):
-		err = k.readPKCS12(r, place)
-	default:
-		p12 := stem + ".p12"
-		if _, serr := os.Stat(p12); serr == nil {
-			err = k.readPKCS12(r, p12)
-		} else {
-			err = k.readDir(r, filepath.Dir(stem))
+	if r.hasCertificate() {
+		for _, err := range r.unpaired {
+			k.Log.Warn().Err(err).Msg("a private key is ignored")
 		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	if len(r.byLabel) > 0 {
 		return r, nil
+	}
+	if len(r.unpaired) > 0 {
+		return nil, r.unpaired[0]
 	}
 	if _, serr := os.Stat(stem + ".kdb"); kdb || serr == nil {
 		k.Log.Warn().Str(obs.FieldAMQ, "AMQ9657E").Str("file", stem+".kdb").
 			Msgf("key repository %s.kdb is of a form that only the vendor's tools read: export it there to PKCS#12 as %s.p12, or put "+
 				"PEM files into %s, then REFRESH SECURITY TYPE(SSL)", stem, stem, filepath.Dir(stem))
 	}
-	return nil, nil
+	if r.trust.Equal(x509.NewCertPool()) {
+		return nil, nil
+	}
+	return r, nil // enough for outbound channels
+}
+
+// readPlace reads a directory, a PKCS#12 file, or what a file name without its extension refers to.
+func (k *Keys) readPlace(r *keyring, place string) error {
+	dir := filepath.Dir(place)
+	switch is, err := isDir(place); {
+	case err != nil:
+		return err
+	case is:
+		dir = place
+	case isPKCS12(place):
+		return errors.Join(k.readPKCS12(r, place), k.readCRLs(r, dir))
+	default:
+		for _, name := range []string{place + ".p12", place + ".pfx"} {
+			if _, err := os.Stat(name); err == nil {
+				return k.readPlace(r, name)
+			}
+		}
+	}
+	return errors.Join(k.readDir(r, dir), k.readCRLs(r, dir))
+}
+
+func isPKCS12(name string) bool {
+	ext := strings.ToLower(filepath.Ext(name))
+	return ext == ".p12" || ext == ".pfx"
+}
+
+// readPEM reads a PEM file, however an editor saved it. A DER file is returned as a PEM block of the given type.
+func readPEM(name, derType string) ([]byte, error) {
+	b, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") {
+		return []byte(text), nil
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: derType, Bytes: b}), nil
 }
 
 func isDir(name string) (bool, error) {
@@ -163,19 +213,32 @@ func (k *Keys) readDir(r *keyring, dir string) error {
 
 // readPair reads a key with its certificates; files that are not there are no pair.
 func (k *Keys) readPair(r *keyring, label, crt, key, ca string) error {
-	keyPEM, err := k.readSecret(key)
+	keyPEM, err := readPEM(key, "UNKNOWN")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	crtPEM, err := os.ReadFile(crt)
-	if err != nil {
+	if crt == key && !hasKey(keyPEM) {
+		return nil // certificates or revocation lists only
+	}
+	if err := k.checkPrivate(key); err != nil {
+		return err
+	}
+	crtPEM, err := readPEM(crt, "CERTIFICATE")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("certificate of %s: %w", label, err)
 	}
-	if crt == key && !hasKey(keyPEM) {
-		return nil // certificates alone, for somebody else
+	if bytes.Contains(keyPEM, []byte("ENCRYPTED")) {
+		r.unpaired = append(r.unpaired, fmt.Errorf("%s is encrypted: decrypt it with openssl pkey, or use PKCS#12", key))
+		return nil
+	}
+	if !bytes.Contains(crtPEM, []byte("BEGIN CERTIFICATE")) {
+		if crtPEM = findChain(filepath.Dir(key), keyPEM); crtPEM == nil {
+			r.unpaired = append(r.unpaired, fmt.Errorf("no certificate of %s in %s or beside it", label, crt))
+			return nil
+		}
 	}
 	pair, err := tls.X509KeyPair(crtPEM, keyPEM)
 	if err != nil {
@@ -189,6 +252,26 @@ func (k *Keys) readPair(r *keyring, label, crt, key, ca string) error {
 		return err
 	}
 	return nil
+}
+
+// findChain returns the longest certificate file in dir that matches a key: cert.pem for key.pem, or fullchain.pem for
+// privkey.pem. Files that cannot be read do not match.
+func findChain(dir string, keyPEM []byte) (best []byte) {
+	list, _ := os.ReadDir(dir)
+	for _, e := range list {
+		if !isCertificateFile(e.Name()) {
+			continue
+		}
+		chain, _ := readPEM(filepath.Join(dir, e.Name()), "CERTIFICATE")
+		if _, err := tls.X509KeyPair(chain, keyPEM); err == nil && len(chain) > len(best) {
+			best = chain
+		}
+	}
+	return best
+}
+
+func isCertificateFile(name string) bool {
+	return slices.Contains([]string{".pem", ".crt", ".cer", ".der", ".arm"}, strings.ToLower(filepath.Ext(name)))
 }
 
 func hasKey(b []byte) bool {
@@ -210,16 +293,16 @@ func (r *keyring) add(label string, pair *tls.Certificate) {
 	}
 }
 
-// readSecret reads a file with a key. In the queue manager's own directory nobody but its owner may be able to read it.
-func (k *Keys) readSecret(name string) ([]byte, error) {
+// checkPrivate rejects a key file in the queue manager's own directory that others can read.
+func (k *Keys) checkPrivate(name string) error {
 	st, err := os.Stat(name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if rel, err := filepath.Rel(k.Home, name); err == nil && filepath.IsLocal(rel) && st.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s can be read by others than its owner: chmod 600 it", name)
+		return fmt.Errorf("%s can be read by others than its owner: chmod 600 it", name)
 	}
-	return os.ReadFile(name)
+	return nil
 }
 
 func (r *keyring) readTrust(dir string) error {
@@ -233,14 +316,14 @@ func (r *keyring) readTrust(dir string) error {
 	for _, e := range list {
 		name := filepath.Join(dir, e.Name())
 		sub, err := isDir(name)
-		switch ext := filepath.Ext(name); {
+		switch {
 		case err != nil:
 			return err
 		case sub:
 			if err := r.trustFile(filepath.Join(name, "tls.crt")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
-		case ext == ".pem" || ext == ".crt":
+		case isCertificateFile(name):
 			if err := r.trustFile(name); err != nil {
 				return err
 			}
@@ -250,19 +333,19 @@ func (r *keyring) readTrust(dir string) error {
 }
 
 func (r *keyring) trustFile(name string) error {
-	b, err := os.ReadFile(name)
+	b, err := readPEM(name, "CERTIFICATE")
 	if err != nil {
 		return err
 	}
-	if !r.trust.AppendCertsFromPEM(b) {
+	if !r.trust.AppendCertsFromPEM(b) && !bytes.Contains(b, []byte(crlBlock)) {
 		return fmt.Errorf("%s has no certificate in it", name)
 	}
 	return nil
 }
 
-// readPKCS12 reads a key with its chain; the label is the file's name.
+// readPKCS12 reads a key store, and the trusted certificates beside it.
 func (k *Keys) readPKCS12(r *keyring, name string) error {
-	b, err := k.readSecret(name)
+	b, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -271,13 +354,13 @@ func (k *Keys) readPKCS12(r *keyring, name string) error {
 	}
 	password := ""
 	if k.PasswordFile != "" {
-		p, err := os.ReadFile(k.PasswordFile)
+		p, err := textfile.ReadFile(k.PasswordFile)
 		if err != nil {
 			return fmt.Errorf("qm.ini: SSL: KeyPasswordFile: %w", err)
 		}
-		password = strings.TrimRight(string(p), "\r\n")
+		password = strings.TrimRight(p, "\n")
 	}
-	pair, _, err := auth.KeyOfPKCS12(b, password)
+	content, err := auth.ReadPKCS12(b, password)
 	if errors.Is(err, auth.ErrPassword) {
 		return fmt.Errorf("%s: the password is not that of SSL: KeyPasswordFile in qm.ini", name)
 	}
@@ -285,9 +368,25 @@ func (k *Keys) readPKCS12(r *keyring, name string) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	base, dir := filepath.Base(name), filepath.Dir(name)
-	r.add(strings.TrimSuffix(base, filepath.Ext(base)), &pair)
+	if err := k.checkPrivate(name); err != nil && len(content.Keys) > 0 {
+		return err
+	}
+	r.addStore(strings.TrimSuffix(base, filepath.Ext(base)), content)
 	if err := r.trustFile(filepath.Join(dir, "trust.pem")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return r.readTrust(filepath.Join(dir, "trust"))
+}
+
+// addStore labels each key by its friendly name. The file's name labels an only key too, and a key without a name.
+func (r *keyring) addStore(file string, s *auth.KeyStore) {
+	for _, key := range s.Keys {
+		r.add(cmp.Or(key.Label, file), &key.Pair)
+	}
+	if len(s.Keys) == 1 {
+		r.add(file, &s.Keys[0].Pair)
+	}
+	for _, cert := range s.Trusted {
+		r.trust.AddCert(cert)
+	}
 }

@@ -57,7 +57,8 @@ func (k *Keys) Server(policyOf func(channel string) Policy) *tls.Config {
 			return nil, err
 		}
 		return &tls.Config{MinVersion: spec.Min, MaxVersion: spec.Max, CipherSuites: spec.Suites, Certificates: []tls.Certificate{*cert},
-			ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: ring.trust}, nil
+			ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: ring.trust,
+			VerifyConnection: func(st tls.ConnectionState) error { return ring.checkRevocation(st.VerifiedChains) }}, nil
 	}}
 }
 
@@ -70,6 +71,9 @@ func (k *Keys) Client(channel string, p Policy) (*tls.Config, error) {
 	}
 	ring := k.ring.Load()
 	cert, err := ring.certificate(channel, p.CertLabel)
+	if ring != nil && !ring.hasCertificate() && p.CertLabel == "" {
+		cert, err = &tls.Certificate{}, nil // anonymous: the partner needs SSLCAUTH(OPTIONAL)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -84,8 +88,11 @@ func (r *keyring) verifyServer(st tls.ConnectionState) error {
 	for _, c := range st.PeerCertificates[1:] {
 		opts.Intermediates.AddCert(c)
 	}
-	_, err := st.PeerCertificates[0].Verify(opts)
-	return err
+	chains, err := st.PeerCertificates[0].Verify(opts)
+	if err != nil {
+		return err
+	}
+	return r.checkRevocation(chains)
 }
 
 // everySuite lists the cipher suites offered to a peer that names no channel.
@@ -136,7 +143,7 @@ func (p Policy) Check(st *tls.ConnectionState, peer string) *Mismatch {
 	case len(st.PeerCertificates) == 0:
 		return mismatch("SSLCAUTH", "the %s sent no certificate and the channel has SSLPEER(%s)", peer, p.PeerName)
 	}
-	if name := auth.NameOf(st.PeerCertificates[0].Subject); !auth.MatchPeer(p.PeerName, name) {
+	if name := auth.SubjectOf(st.PeerCertificates[0]); !auth.MatchPeer(p.PeerName, name) {
 		return mismatch("SSLPEER", "the certificate of the %s is %s and the channel has SSLPEER(%s)", peer, name, p.PeerName)
 	}
 	return nil

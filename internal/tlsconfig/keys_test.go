@@ -1,0 +1,112 @@
+package tlsconfig
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+)
+
+// repository installs files of testdata, given as name or name=source, in a key directory and loads it.
+func repository(t *testing.T, files ...string) (*Keys, error) {
+	t.Helper()
+	log, dir := zerolog.Nop(), t.TempDir()
+	for _, file := range append(files, "password") {
+		name, source, _ := strings.Cut(file, "=")
+		b, err := os.ReadFile(filepath.Join("testdata", cmp.Or(source, name)))
+		mode := os.FileMode(0o644)
+		if isPKCS12(name) || hasKey(b) {
+			mode = 0o600
+		}
+		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), b, mode)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	k := &Keys{Log: &log, Home: dir, PasswordFile: filepath.Join(dir, "password")}
+	return k, k.Load(filepath.Join(dir, "key"), "")
+}
+
+// handshake connects two repositories and returns the common name that the server presented.
+func handshake(t *testing.T, server, client *Keys, label string) (string, error) {
+	t.Helper()
+	config, err := client.Client("CH", Policy{CipherSpec: "ANY_TLS12"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := tls.Listen("tcp", "127.0.0.1:0", server.Server(func(string) Policy { return Policy{CertLabel: label} }))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	served := make(chan error, 1)
+	go func() {
+		c, err := l.Accept()
+		if err == nil {
+			defer c.Close()
+			err = c.(*tls.Conn).Handshake()
+		}
+		served <- err
+	}()
+	c, err := tls.Dial("tcp", l.Addr().String(), config)
+	if err = errors.Join(err, <-served); err != nil {
+		return "", err
+	}
+	defer c.Close()
+	return c.ConnectionState().PeerCertificates[0].Subject.CommonName, nil
+}
+
+func TestKeyStoresAndRevocation(t *testing.T) {
+	const trust = "trust.pem=ca.pem"
+	for _, c := range []struct{ name, server, client, label, want string }{
+		{"label selects a key", "key.p12", "", "ONE", "one"},
+		{"label selects the other key", "key.pfx=key.p12", "", "two", "two"},
+		{"imported self-signed client", "key.p12", "self.key self.pem", "", "one"},
+		{"unknown self-signed client", "one.key one.pem " + trust, "self.key self.pem", "", "unknown authority"},
+		{"readable CA file and a stray key", "one.key one.pem ca.pem self.key", "", "", "one"},
+		{"key and certificate named apart", "key.pem=one.key cert.pem=one.pem", "", "", "one"},
+		{"client not on the list", "key.p12 two.crl", "one.key one.pem", "", "one"},
+		{"revoked client, DER version 2", "key.p12 two.crl", "two.key two.pem", "", "SERIALNUMBER=02,CN=two is revoked"},
+		{"revoked client, PEM version 1", "key.p12 crl.pem", "two.key two.pem", "", "is revoked"},
+		{"revoked server", "key.p12", "two.crl", "two", "is revoked"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			server, err := repository(t, strings.Fields(c.server)...)
+			client, err2 := repository(t, append(strings.Fields(c.client), trust)...)
+			if err != nil || err2 != nil {
+				t.Fatal(err, err2)
+			}
+			got, err := handshake(t, server, client, c.label)
+			if refusal := strings.Contains(c.want, " "); got != c.want && !(refusal && strings.Contains(fmt.Sprint(err), c.want)) {
+				t.Errorf("got %q, %v; want %s", got, err, c.want)
+			}
+		})
+	}
+}
+
+func TestDamagedRevocationListIsAnError(t *testing.T) {
+	for _, source := range []string{"password", "ca.pem"} {
+		if _, err := repository(t, "key.p12", "bad.crl="+source); !errors.Is(err, errNoCRL) {
+			t.Errorf("%s: %v", source, err)
+		}
+	}
+}
+
+func TestKeyStoreWithSeveralKeysIsAuthenticated(t *testing.T) {
+	b, err := os.ReadFile("testdata/key.p12")
+	if err != nil {
+		t.Fatal(err)
+	}
+	relabelled := bytes.Replace(b, []byte("\x00o\x00n\x00e"), []byte("\x00o\x00w\x00n"), 1)
+	if _, err := auth.ReadPKCS12(relabelled, "passw0rd"); !errors.Is(err, auth.ErrPassword) {
+		t.Error(err)
+	}
+}
