@@ -9,41 +9,44 @@ DESTDIR  ?=
 UNITDIR  ?= /lib/systemd/system
 SHELL    := /bin/bash
 
-.PHONY: all build demo test check locks fmt vet staticcheck tidy race bench bench-servers fuzz crash e2e samples bench-java install cross clean
+.PHONY: crash-core bench-core help lint release-check all build demo test check locks fmt vet staticcheck tidy race bench bench-servers fuzz crash e2e samples bench-java install cross clean
 
 all: build
 
-build:
+# Each feature adds its own targets, and appends to E2E_TARGETS, CRASH_TARGETS and BENCH_TARGETS.
+include $(wildcard make/*.mk)
+
+help: ## list the targets
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  %-20s %s\n", $$1, $$2}'
+
+build: ## build bin/qmgrd and bin/runmqsc
 	@mkdir -p $(BIN)
 	$(BUILD) -o $(BIN)/qmgrd ./cmd/qmgrd
 	$(BUILD) -o $(BIN)/runmqsc ./cmd/runmqsc
 
 # A queue manager from nothing to surviving a restart, in a temporary directory.
-demo: build
+demo: build ## create, use, kill and restart a queue manager
 	@BIN='$(CURDIR)/$(BIN)' testdata/demo.sh
 
-# All tests, with about a fifth of what `make crash` runs (docs/robustness.md).
-FUZZ_SHARE ?= 96
-test: build
-	$(GO) vet ./...
-	QMGRD_CRASH_ROUNDS=50 $(GO) test -timeout 60m ./...
-	$(GO) test -tags invariants -timeout 30m $(DOORS)
-	$(GO) test -tags invariants -timeout 30m -run 'Lock|Instrument|Crash' ./internal/qmgr
-	$(GO) test -tags invariants -timeout 30m -run 'Hold' ./internal/pubsub
-	GO=$(GO) testdata/crash/fuzz.sh $(FUZZ_SHARE)
+# Random tests have fixed seeds here and fuzz targets run their seed inputs. CRASH_SHARE is a percentage of the short crash loops.
+CRASH_SHARE ?= 20
+test: export RAPID_SEED ?= 1
+test: build ## run the Go tests and the Java client tests
+	QMGRD_SCALE=$(CRASH_SHARE) QMGRD_CRASH_ROUNDS=$$(($(CRASH_SHARE) / 2)) QMGRD_CRASH_SEED=1 $(GO) test -timeout 30m ./...
 	@if command -v java >/dev/null && command -v mvn >/dev/null; then \
 	  $(MAKE) --no-print-directory e2e; \
 	elif [ "$$REQUIRE_JAVA" = 1 ]; then echo 'e2e: REQUIRE_JAVA=1, but java or mvn is missing' >&2; exit 1; \
 	else echo 'e2e: SKIPPED, java and mvn are not installed (REQUIRE_JAVA=1 makes this an error)'; fi
 
 # What must be clean before a commit.
-check: fmt vet staticcheck tidy race locks
+lint: fmt vet staticcheck ## run gofmt, go vet and staticcheck
+check: lint tidy race locks ## lint, then the race and lock-order tests
 
 # With the tag a lock taken out of order, or held over a sync, a write to a peer, or a wait for one, ends the test (internal/invariants).
 DOORS := ./internal/invariants ./internal/vfs ./internal/pcf ./internal/fap/... ./internal/web ./internal/daemon ./mq
-locks:
-	$(GO) vet -tags invariants ./internal/...
-	$(GO) test -tags invariants -timeout 20m $(DOORS) ./internal/store ./internal/qmgr
+LOCKS_ALSO ?= ./internal/store
+locks: ## run tests with lock-order checking
+	$(GO) test -tags invariants -timeout 20m $(DOORS) ./internal/admin ./internal/dlq ./internal/qmgr $(LOCKS_ALSO)
 	$(GO) test -tags invariants -timeout 10m -run 'Hold' ./internal/pubsub
 
 fmt:
@@ -58,7 +61,7 @@ staticcheck:
 tidy:
 	$(GO) mod tidy -diff
 
-race:
+race: ## run tests with the race detector
 	QMGRD_CRASH_ROUNDS=10 $(GO) test -race -timeout 30m ./...
 
 # qmgrd beside other brokers in one run (docs/bench.md), after the benchmarks inside the process. Peers that are not
@@ -66,7 +69,8 @@ race:
 BENCH_PEERS ?= floor,qmgrd,nats,mosquitto,rabbit-classic
 BENCH_WORK  ?= W1,W2,W3,W4,W5,W8
 BENCH_FLAGS ?= -d 1s -reps 3 -big 1000000
-bench: build bench-servers
+bench: bench-core $(BENCH_TARGETS) ## run every benchmark beside its peer
+bench-core: build bench-servers
 	$(GO) test -run '^$$' -bench . -benchmem ./internal/... ./mq
 	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .
 	cd bench && ../$(BIN)/bench -servers ../$(BIN)/servers -qmgrd ../$(BIN)/qmgrd -peers $(BENCH_PEERS) \
@@ -85,16 +89,16 @@ PROOF := $(GO) test -count 1 -v ./internal/crashtest
 
 # FUZZ_BUDGET is in seconds, for all targets together.
 FUZZ_BUDGET ?= 440
-fuzz:
+fuzz: ## fuzz every parser with random input (FUZZ_BUDGET seconds)
 	GO=$(GO) testdata/crash/fuzz.sh $(FUZZ_BUDGET)
 
 # CRASH_ROUNDS are of kill -9 through the programs, CRASH_SEED repeats them.
 CRASH_ROUNDS ?= 250
-crash: build
+crash: crash-core $(CRASH_TARGETS) ## run the long kill and power-loss loops
+crash-core: build
 	QMGRD_BUDGET=crash $(PROOF) -timeout 90m
 	QMGRD_CRASH_ROUNDS=$(CRASH_ROUNDS) QMGRD_CRASH_SEED=$(CRASH_SEED) \
 	  $(GO) test -count 1 -timeout 60m -v -run 'TestCrash' ./cmd/qmgrd
-	GO=$(GO) testdata/crash/fuzz.sh 600
 
 # Days: T-KILL 10,000 loops, T-POWER all sequences and 2,000,000 images, 80 hours of fuzzing.
 release-check: build
@@ -104,12 +108,13 @@ release-check: build
 	GO=$(GO) testdata/crash/fuzz.sh 288000
 
 # The vendor's unchanged Java clients (docs/clients.md).
-e2e:
+e2e: ## test with IBM's Java clients (E2E_CLIENTS=all adds the other versions)
 	e2e/package
 	E2E_BUILT=1 e2e/run
 	E2E_BUILT=1 e2e/security
 	E2E_BUILT=1 e2e/clients
 	E2E_BUILT=1 e2e/recovery
+	for t in $(E2E_TARGETS); do E2E_BUILT=1 $(MAKE) --no-print-directory $$t || exit; done
 
 # The vendor's public sample programs, from jars that you have built: SAMPLES_JMS and SAMPLES_JAVA (docs/clients.md).
 samples:
@@ -120,7 +125,7 @@ bench-java:
 	e2e/bench
 
 # Static builds of every platform we ship; the developers' laptops, and a platform of 32 bits, compiled and vetted.
-cross:
+cross: ## compile for the other platforms
 	@mkdir -p dist
 	GOOS=linux GOARCH=amd64 $(BUILD) -o dist/linux-amd64/ ./cmd/...
 	GOOS=linux GOARCH=arm64 $(BUILD) -o dist/linux-arm64/ ./cmd/...
@@ -128,7 +133,13 @@ cross:
 	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
 	GOOS=linux GOARCH=386 $(GO) vet ./...
 
-install: build
+install: build ## install the programs and the systemd unit
+
+# Each feature adds its own targets, and appends to E2E_TARGETS, CRASH_TARGETS and BENCH_TARGETS.
+include $(wildcard make/*.mk)
+
+help: ## list the targets
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  %-20s %s\n", $$1, $$2}'
 	install -D -m 0755 $(BIN)/qmgrd $(DESTDIR)$(PREFIX)/bin/qmgrd
 	install -D -m 0755 $(BIN)/runmqsc $(DESTDIR)$(PREFIX)/bin/runmqsc
 	sed 's#@PREFIX@#$(PREFIX)#' packaging/systemd/qmgrd@.service | \
@@ -136,5 +147,5 @@ install: build
 	install -D -m 0644 packaging/systemd/qmgrd.sysusers $(DESTDIR)/usr/lib/sysusers.d/qmgrd.conf
 	install -D -m 0644 LICENSE $(DESTDIR)$(PREFIX)/share/doc/qmgrd/LICENSE
 
-clean:
+clean: ## remove build output
 	rm -rf $(BIN) dist

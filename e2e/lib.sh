@@ -54,6 +54,9 @@ program() {
       -cp "$top/e2e/java/$client/target/classes:$top/e2e/java/$client/target/lib/*" "qmgrd.e2e.$class" "$@")
 }
 
+# selected CLIENT: the current client library always runs; the other versions run with E2E_CLIENTS=all.
+selected() { [ "$1" = client ] || [ "${E2E_CLIENTS:-}" = all ]; }
+
 finish() {
   [ $bad = 0 ] && echo "$0: all runs passed" || echo "$0: $bad runs failed" >&2
   exit $bad
