@@ -134,12 +134,6 @@ cross: ## compile for the other platforms
 	GOOS=linux GOARCH=386 $(GO) vet ./...
 
 install: build ## install the programs and the systemd unit
-
-# Each feature adds its own targets, and appends to E2E_TARGETS, CRASH_TARGETS and BENCH_TARGETS.
-include $(wildcard make/*.mk)
-
-help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F':.*## ' '{printf "  %-20s %s\n", $$1, $$2}'
 	install -D -m 0755 $(BIN)/qmgrd $(DESTDIR)$(PREFIX)/bin/qmgrd
 	install -D -m 0755 $(BIN)/runmqsc $(DESTDIR)$(PREFIX)/bin/runmqsc
 	sed 's#@PREFIX@#$(PREFIX)#' packaging/systemd/qmgrd@.service | \

@@ -39,7 +39,7 @@ func TestWriteFixture(t *testing.T) {
 	wantRC(t, err, 0)
 	put("XA.OUT", "reply", syncPut, persistent)
 	wantXA(t, r.c.XAEnd(bg, xid("1"), TMSuccess), XAOK)
-	wantXA(t, r.c.XAPrepare(bg, xid("1"), TMNoFlags), XAOK)
+	wantXA(t, r.c.XAPrepare(bg, xid("1")), XAOK)
 	if os.Getenv("END") == "killed" {
 		wantRC(t, syscall.Kill(os.Getpid(), syscall.SIGKILL), 0)
 	}
