@@ -245,6 +245,9 @@ func (d *displayed) matches(o *qmgr.Object) bool {
 	if def == nil || d.spec.kind != "" && def.Kind != d.spec.kind {
 		return false
 	}
+	if def.Kind == "SUB" && def.Get("SUBTYPE") == "PROXY" && !showsProxies(d.x.c) {
+		return false
+	}
 	for i := range d.sel {
 		if !d.selects(o, def, &d.sel[i]) {
 			return false

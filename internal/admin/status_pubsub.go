@@ -13,7 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// displayPubsub runs DISPLAY PUBSUB: this queue manager, and its parent when it has one.
+// displayPubsub runs DISPLAY PUBSUB. A provider adds the parent and the children.
 func (x *exec) displayPubsub() *attr.Reply {
 	m := x.m
 	typ, ok := x.c.Get("TYPE")
@@ -32,21 +32,7 @@ func (x *exec) displayPubsub() *attr.Reply {
 		rows = append(rows, map[string]string{"TYPE": "LOCAL", "QMNAME": m.Name(), "STATUS": status,
 			"SUBCOUNT": strconv.Itoa(subs), "TPCOUNT": strconv.Itoa(topics)})
 	}
-	if p := qm.Get("PARENT"); !objdef.Blank(p) && (typ == "ALL" || typ == "PARENT") {
-		rows = append(rows, map[string]string{"TYPE": "PARENT", "QMNAME": p, "STATUS": parentStatus(m, p)})
-	}
 	return command.OrElse(x.showRows("PUBSUB", q, rows), command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, m.Name()))
-}
-
-// parentStatus is the state of the relation to a parent. Hierarchies are not built, so no request is ever sent: at best
-// the relation rests; without a way to the parent it is in error.
-func parentStatus(m *qmgr.Manager, parent string) string {
-	for _, q := range []string{parent, m.QmgrDef().Get("DEFXMITQ")} {
-		if o := m.Lookup(objdef.ClassQueue, q); o != nil && o.Def().Get("USAGE") == "XMITQ" {
-			return "INACTIVE"
-		}
-	}
-	return "ERROR"
 }
 
 // displayTpstatus runs DISPLAY TPSTATUS. Rows are made page by page while they are walked.
@@ -130,6 +116,14 @@ func subStatusRow(s *pubsub.Sub, msgs int64, last, resumed time.Time) map[string
 	}
 }
 
+// showsProxies reports whether a DISPLAY includes proxy subscriptions. A generic name alone means SUBTYPE(USER).
+func showsProxies(c *attr.Command) bool {
+	if typ := command.ParamOf(c, "SUBTYPE"); typ != "" {
+		return typ != "USER"
+	}
+	return !strings.HasSuffix(c.Name, "*") || c.Where != nil && c.Where.Key == "SUBTYPE"
+}
+
 // displaySbstatus runs DISPLAY SBSTATUS.
 func (x *exec) displaySbstatus() *attr.Reply {
 	name, r := x.SubName()
@@ -150,7 +144,7 @@ func (x *exec) displaySbstatus() *attr.Reply {
 		if durable != "" && durable != "ALL" && row["DURABLE"] != durable {
 			continue
 		}
-		if typ != "" && typ != "ALL" && typ != "USER" && row["SUBTYPE"] != typ {
+		if typ != "" && typ != "ALL" && typ != "USER" && row["SUBTYPE"] != typ || row["SUBTYPE"] == "PROXY" && !showsProxies(x.c) {
 			continue
 		}
 		rows = append(rows, row)

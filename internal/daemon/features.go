@@ -15,6 +15,7 @@ type features struct {
 func (d *daemon) openManager() (*qmgr.Manager, error) {
 	f := features{options: d.managerOptions()}
 	for _, add := range []func(*features) error{
+		d.addDistributedPubSub,
 		addAdmin, // last: it takes the status providers of the others
 	} {
 		if err := add(&f); err != nil {

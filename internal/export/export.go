@@ -258,7 +258,7 @@ func (e *exporter) object(o *qmgr.Object, d *objdef.Def) {
 	if d.Kind == "QLOCAL" && d.Get("DEFTYPE") != "PREDEFINED" {
 		return // dynamic queues are made by opening, or by their subscription
 	}
-	if d.Kind == "SUB" && d.Get("DURABLE") == "NO" {
+	if d.Kind == "SUB" && (d.Get("DURABLE") == "NO" || d.Get("SUBTYPE") == "PROXY") {
 		return // it ends with its application
 	}
 	base := e.base(d)

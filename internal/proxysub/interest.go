@@ -71,5 +71,5 @@ func (t *Interest) Of(source pubsub.Peer) iter.Seq[pubsub.Pattern] {
 
 // Peers lists the other queue managers that have proxy subscriptions here.
 func (t *Interest) Peers() []pubsub.Peer {
-	return slices.DeleteFunc(slices.Collect(maps.Keys(t.counts)), func(p pubsub.Peer) bool { return p == Local })
+	return slices.DeleteFunc(slices.Collect(maps.Keys(t.counts)), func(p pubsub.Peer) bool { return p.QMgr == "" })
 }

@@ -1,5 +1,7 @@
 package pubsub
 
+import "slices"
+
 // Topic objects that other cluster members define. Topics inherit from one as from a local object, unless a local
 // object has its name or its topic string.
 
@@ -59,4 +61,20 @@ func (t *Tree) untie(o *Topic) {
 		t.mem.dropExtIfEmpty(n)
 		t.unuse(n)
 	}
+}
+
+// TopicsWith returns the sorted topic strings of the objects in effect that set an attribute to a value.
+func (t *Tree) TopicsWith(a Attr, value string) []string {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	var topics []string
+	for _, objects := range []map[string]*Topic{t.objects, t.clustered} {
+		for _, o := range objects {
+			if o.node != nil && o.Attrs[a] == value {
+				topics = append(topics, o.TopicStr)
+			}
+		}
+	}
+	slices.Sort(topics)
+	return topics
 }

@@ -53,6 +53,8 @@ type Options struct {
 	Components []Component
 	Hooks      []ObjectHook
 	Routers    []Router
+
+	Distributor Distributor // nil: publish/subscribe is local
 }
 
 // ListenerHost binds the ports of LISTENER objects; daemon implements it.
@@ -254,10 +256,10 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.wg.Go(m.runTopics)
 	m.wg.Go(m.runSweeps)
 	m.wg.Go(m.runSubEnds)
-	m.wg.Go(m.runDelays)
 	if err := m.startComponents(ctx); err != nil {
 		return err
 	}
+	m.wg.Go(m.runDelays) // after the components, which route what is due
 	m.startControlled(ctx)
 	m.startEvents()
 	return nil

@@ -197,9 +197,8 @@ func TestOtherObjects(t *testing.T) {
 		{cmd: "DEFINE LISTENER(LT) TRPTYPE(TCP)"},
 		{cmd: "ALTER LISTENER(LT) TRPTYPE(LU62)", id: "AMQ8207E"},
 		{cmd: "ALTER QMGR DEADQ(DLQ) IGQ(ENABLED)", show: "DISPLAY QMGR DEADQ IGQ", want: "QMNAME(QM1) DEADQ(DLQ) IGQ(ENABLED)"},
-		{cmd: "ALTER QMGR PARENT(HQ)", show: "DISPLAY PUBSUB TYPE(PARENT)", want: "QMNAME(HQ) TYPE(PARENT) STATUS(ERROR)"},
+		{cmd: "ALTER QMGR PARENT(HQ)", show: "DISPLAY QMGR PARENT", want: "QMNAME(QM1) PARENT(HQ)"},
 		{cmd: "ALTER QMGR PARENT(QM1)", id: "AMQ8203E"},
-		{cmd: "DEFINE QLOCAL(HQ) USAGE(XMITQ)", show: "DISPLAY PUBSUB TYPE(PARENT)", want: "QMNAME(HQ) TYPE(PARENT) STATUS(INACTIVE)"},
 	})
 	for _, o := range r.m.List("*", ClassAuthinfo) {
 		if strings.Contains(strings.Join(vals(o.Def()), " "), "secret") {

@@ -75,7 +75,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	if alias != nil {
 		h.res.path = append(h.res.path, alias)
 		name = alias.Def().Get("TARGET")
-		if m.Lookup(ClassTopic, name) == nil {
+		if _, known := m.topicString(name); !known {
 			return fail(mqi.MQRC_UNKNOWN_ALIAS_BASE_Q)
 		}
 	}
@@ -119,16 +119,16 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	return nil
 }
 
-// topicOf joins a topic object's string and the application's. obj is nil when no object was named.
+// topicOf joins a topic object's string and the application's. obj is nil unless a local object was named.
 func (m *Manager) topicOf(object, text string) (full string, obj *Object, err error) {
-	prefix := ""
+	prefix, known := "", false
 	if !objdef.Blank(object) {
-		if obj = m.Lookup(ClassTopic, object); obj == nil {
+		if prefix, known = m.topicString(object); !known {
 			return "", nil, &pubsub.Error{RC: mqi.MQRC_UNKNOWN_OBJECT_NAME, Topic: object, Why: "there is no topic object of this name"}
 		}
-		prefix = obj.Def().Get("TOPICSTR")
+		obj = m.Lookup(ClassTopic, object)
 	}
-	full, err = pubsub.Combine(prefix, obj != nil, text)
+	full, err = pubsub.Combine(prefix, known, text)
 	return full, obj, err
 }
 
@@ -189,14 +189,10 @@ func (c *Conn) publish(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []by
 	p := newPublication(c.m, h.topic.topic, head, body)
 	p.lent = c.lent
 	p.opts, p.owner, p.conn = pmo.Options, c.num, h.topic.conn
-	p.useDLQ = attrs[pubsub.USEDLQ] == "YES"
 	if pmo.Version >= 3 {
 		p.level = uint8(pmo.PubLevel)
 	}
-	p.rule = attrs[pubsub.NPMSGDLV]
-	if p.persistent() {
-		p.rule = attrs[pubsub.PMSGDLV]
-	}
+	p.setDeliveryRule(&attrs)
 	matched, err := c.sendPublication(op, h, p)
 	if err != nil {
 		return err

@@ -28,6 +28,10 @@ type publication struct {
 	handed   bool // the last copy went to a get that waited
 	copy     msghead.Head
 
+	arrival *arrival      // nil if it was published here
+	proxies []*pubsub.Sub // matching proxy subscriptions, set by recipients
+	refusal mqi.RC        // of the copy that made the publication fail
+
 	choose *selector.Message // made when the first selector asks for it
 	beside []byte            // properties of copies without user data
 }
@@ -37,6 +41,14 @@ func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *
 }
 
 func (p *publication) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
+
+// setDeliveryRule takes from the topic what is to happen when a copy cannot be put.
+func (p *publication) setDeliveryRule(attrs *pubsub.Attrs) {
+	p.useDLQ, p.rule = attrs[pubsub.USEDLQ] == "YES", attrs[pubsub.NPMSGDLV]
+	if p.persistent() {
+		p.rule = attrs[pubsub.PMSGDLV]
+	}
+}
 
 // sendPublication makes the copies and the retained change, and says how many subscriptions the publication is for.
 func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched int, err error) {
@@ -53,7 +65,7 @@ func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched in
 		if rc := m.mayRetain(h.topic.pub); rc != 0 {
 			return 0, mqi.E(op, h.name, rc)
 		}
-		change := &retainedOp{topic: p.topic, head: msghead.Encode(p.head), body: p.kept(p.body), pers: p.persistent(),
+		change := &retainedOp{topic: p.topic, head: p.retainedHead(), body: p.kept(p.body), pers: p.persistent(),
 			expires: p.head.Expire, pub: p, seen: m.retain.born.Load(), serial: m.topics.serial.Load()}
 		if !sync {
 			change.at = h.topic.pub // open until the change is in force
@@ -63,13 +75,17 @@ func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched in
 	if p.opts&(mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN) == 0 && p.rule == "ALLAVAIL" && !p.persistent() {
 		p.by = c.host // no refusal takes back what others have got
 	}
-	if p.by != nil && c.gather.on && p.opts&mqi.MQPMO_ASYNC_RESPONSE != 0 {
+	if p.by != nil && c.gather.on && p.opts&mqi.MQPMO_ASYNC_RESPONSE != 0 && !m.distributing() {
 		return c.gatherIn(p), nil
 	}
 	c.overdueCopies()
 	subs := p.recipients(m.topics.tree.Match(c.matches[:0], p.topic))
 	c.matches = subs
-	if rc := m.fanOut(u, p, subs); rc != 0 {
+	forwarded, rc := m.forward(u, p, subs)
+	if rc == 0 {
+		rc = m.fanOut(u, p, subs)
+	}
+	if rc != 0 {
 		m.withdraw(u)
 		return 0, mqi.E(op, h.name, rc)
 	}
@@ -77,10 +93,10 @@ func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched in
 		w := c.begun()
 		w.join(u)
 		w.n++
-		return len(subs), nil
+		return len(subs) + forwarded, nil
 	}
 	u.by = c.collector()
-	return len(subs), storeReason(op, h.name, m.commit(u))
+	return len(subs) + forwarded, storeReason(op, h.name, m.commit(u))
 }
 
 // join makes another unit's work part of this one.
@@ -95,17 +111,22 @@ func (u *uow) join(o *uow) {
 	u.later = append(u.later, o.later...)
 }
 
-// recipients leaves of the matching subscriptions, in place, those that get this publication.
+// recipients leaves of the matching subscriptions, in place, those that get this publication. It moves proxy
+// subscriptions to p.proxies.
 func (p *publication) recipients(matched []*pubsub.Sub) []*pubsub.Sub {
 	out := matched[:0]
+	p.proxies = nil
 	now := p.m.opt.Clock.Now().UnixMilli()
 	for _, s := range matched {
 		cfg := cfgOf(s)
 		switch {
+		case s.Type == pubsub.SubProxy:
+			p.proxies = append(p.proxies, s)
+			continue
 		case cfg == nil, cfg.reqOnly,
 			cfg.expires != 0 && cfg.expires <= now,
 			p.opts&mqi.MQPMO_NOT_OWN_SUBS != 0 && s.Owner.(*subState).held.has(p.conn),
-			p.opts&mqi.MQPMO_SCOPE_QMGR != 0 && s.Type == pubsub.SubProxy,
+			p.arrival != nil && (s.Scope == "QMGR" || p.retained && s.Owner.(*subState).newOnly),
 			!p.selected(cfg.sel):
 			continue
 		}
@@ -145,6 +166,7 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 		if p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable {
 			m.opt.Log.Warn().Str("topic", p.topic).Str("sub", s.Name).Int32("rc", int32(rc)).
 				Msg("publication refused: a subscription that must have it cannot")
+			p.refusal = rc
 			return mqi.MQRC_PUBLICATION_FAILURE
 		}
 	}
@@ -155,6 +177,13 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 // reason code says why neither took it.
 func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	p.handed = false
+	if s.Type == pubsub.SubProxy {
+		m.replayToProxy(u, p, s)
+		return 0
+	}
+	if p.head.Deliver&retainedFromPeer != 0 && s.Scope == "QMGR" {
+		return 0
+	}
 	cfg := cfgOf(s)
 	head, body := p.copyFor(cfg)
 	rc := m.putCopy(u, p, cfg, head, body)
@@ -165,18 +194,22 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 			rc = m.putCopy(u, p, cfg, head, body)
 		}
 	}
-	if rc == 0 || !p.useDLQ {
-		return rc
+	if rc == 0 {
+		return 0
 	}
+	return m.deadLetterCopy(u, p, rc, cfg.dest, cfg.destQMgr, head, body)
+}
+
+// deadLetterCopy puts a copy that failed with rc on the dead-letter queue if USEDLQ allows it. Otherwise it returns rc.
+func (m *Manager) deadLetterCopy(u *uow, p *publication, rc mqi.RC, queue, qm string, head *msghead.Head, body []byte) mqi.RC {
 	dlq := m.QmgrDef().Get("DEADQ")
-	if objdef.Blank(dlq) {
+	if !p.useDLQ || objdef.Blank(dlq) {
 		return rc
 	}
-	qm := cfg.destQMgr
 	if qm == "" {
 		qm = m.opt.Name
 	}
-	dead, deadBody := m.deadLetter(rc, cfg.dest, qm, head, p.kept(body))
+	dead, deadBody := m.deadLetter(rc, queue, qm, head, p.kept(body))
 	if m.putAs(u, dlq, "", dead, deadBody) != 0 {
 		return rc
 	}
@@ -200,6 +233,9 @@ func (m *Manager) renewed(s *pubsub.Sub, cfg *subCfg) *subCfg {
 func (p *publication) copyFor(cfg *subCfg) (*msghead.Head, []byte) {
 	h := &p.copy // who keeps a copy's head encodes it
 	*h = *p.head
+	if p.arrival != nil {
+		h.PutNanos = p.arrival.nanos
+	}
 	md := &h.MD
 	if !cfg.keepCorrel {
 		md.CorrelID = cfg.correl

@@ -137,7 +137,8 @@ func (m *Manager) lateCopies(u *uow, now uint64) {
 		if op.pub == nil || op.seen == now && !op.again {
 			continue
 		}
-		late := slices.DeleteFunc(op.pub.recipients(m.topics.tree.Match(nil, op.topic)), func(s *pubsub.Sub) bool {
+		local := op.pub.recipients(m.topics.tree.Match(nil, op.topic))
+		late := slices.DeleteFunc(append(local, op.pub.proxies...), func(s *pubsub.Sub) bool {
 			st, ok := s.Owner.(*subState)
 			return !ok || st.newOnly || !op.missed(st)
 		})

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -24,6 +25,8 @@ type creation struct {
 	mem bool // nothing of it is stored
 }
 
+var errNotPropagated = errors.New("SYSTEM.INTER.QMGR.FANREQ does not accept the request for a proxy subscription")
+
 // enterSub puts the new subscription into the topic tree, and copies of the retained publications that fit it into u. When it
 // fails nothing is left in u.
 func (m *Manager) enterSub(u *uow, n *creation, newOnly bool) (mqi.RC, error) {
@@ -37,6 +40,10 @@ func (m *Manager) enterSub(u *uow, n *creation, newOnly bool) (mqi.RC, error) {
 		return pubsubRC(err), err
 	}
 	n.ps = ps
+	if rc := m.announceSub(u, ps); rc != 0 {
+		m.withdraw(u)
+		return rc, errNotPropagated
+	}
 	if newOnly || cfgOf(ps).reqOnly {
 		return 0, nil
 	}
@@ -50,8 +57,7 @@ func (m *Manager) enterSub(u *uow, n *creation, newOnly bool) (mqi.RC, error) {
 // undoSub takes back what was made for a subscription that could not be completed.
 func (m *Manager) undoSub(n *creation) {
 	if n.ps != nil {
-		n.ps.Owner.(*subState).gone.Store(true)
-		m.topics.tree.Unsubscribe(n.ps)
+		m.withdrawSub(n.ps)
 	}
 	if n.q == nil {
 		return
@@ -83,6 +89,8 @@ func (x *exec) makeSub(u *unit, n *creation) *attr.Reply {
 	})
 	rc, err := m.enterSub(copies, n, false)
 	switch {
+	case errors.Is(err, errNotPropagated):
+		return command.Conflict(rc, n.d.Name, err.Error()+": "+rc.Name())
 	case err != nil:
 		return TopicRefused(err, n.d.Name)
 	case rc != 0:

@@ -116,6 +116,8 @@ func (m *Manager) newSub(o *Object, d *Def) (*pubsub.Sub, error) {
 		Durable: d.Get("DURABLE") != "NO", Type: pubsub.SubAdmin, User: d.Get("SUBUSER"), Owner: st}
 	if d.Get("SUBTYPE") == "API" {
 		s.Type = pubsub.SubAPI
+	} else if d.Get("SUBTYPE") == "PROXY" {
+		s.Type = pubsub.SubProxy
 	}
 	if d.SubExtra().Group {
 		s.Group = d.Get("DEST") + " " + d.Get("DESTQMGR") + " " + d.Get("DESTCORL") + " " + d.Get("SUBLEVEL")
@@ -144,13 +146,13 @@ func (m *Manager) subChanged(o *Object, d *Def) {
 		return
 	}
 	o.sub.Store(s)
+	m.announceSub(nil, s)
 }
 
 func (m *Manager) subGone(o *Object, _ *Def) {
 	m.topics.ends.set(o, time.Time{})
 	if s := o.sub.Swap(nil); s != nil {
-		s.Owner.(*subState).gone.Store(true)
-		m.topics.tree.Unsubscribe(s)
+		m.withdrawSub(s)
 	}
 }
 

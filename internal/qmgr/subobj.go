@@ -140,6 +140,9 @@ func ruleSub(x *exec, d, old *Def, _ *Object) *attr.Reply {
 	if d.Name == TemplateSub {
 		return nil
 	}
+	if reservedForProxy(d.Name, old) || d.Get("SUBTYPE") == "PROXY" {
+		return command.Conflict(mqi.MQRC_SUB_NAME_ERROR, d.Name, "only the queue manager defines and alters proxy subscriptions ("+proxyPrefix+"*)")
+	}
 	m := x.m
 	topicStr, topicObj := d.Get("TOPICSTR"), d.Get("TOPICOBJ")
 	if topicStr == "" && objdef.Blank(topicObj) {
@@ -148,7 +151,7 @@ func ruleSub(x *exec, d, old *Def, _ *Object) *attr.Reply {
 	made := d
 	if old != nil {
 		made = old // its topic stays, whatever has become of its topic object
-	} else if !objdef.Blank(topicObj) && m.Lookup(ClassTopic, topicObj) == nil {
+	} else if _, known := m.topicString(topicObj); !known && !objdef.Blank(topicObj) {
 		return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, topicObj)
 	}
 	full, err := m.fullTopic(made)
@@ -337,9 +340,7 @@ func (m *Manager) fullTopic(d *Def) (string, error) {
 	}
 	prefix, has := "", false
 	if t := d.Get("TOPICOBJ"); !objdef.Blank(t) {
-		if o := m.Lookup(ClassTopic, t); o != nil {
-			prefix, has = o.Def().Get("TOPICSTR"), true
-		}
+		prefix, has = m.topicString(t)
 	}
 	return pubsub.Combine(prefix, has, d.Get("TOPICSTR"))
 }

@@ -66,6 +66,7 @@ func (m *Manager) topicChanged(d *Def) {
 		// The registry keeps topic strings apart, so the tree has no reason to refuse.
 		m.opt.Log.Error().Err(err).Str("topic", d.Name).Msg("topic object not tied to the topic tree")
 	}
+	m.announceTopics()
 }
 
 func topicAttrs(d *Def) pubsub.Attrs {
@@ -164,6 +165,7 @@ func (m *Manager) freeTopicStr(s string, o *Object) {
 // only then: the tree refuses another object on it before.
 func (m *Manager) topicGone(o *Object, d *Def) {
 	m.topics.tree.DeleteTopic(d.Name)
+	m.announceTopics()
 	m.freeTopicStr(d.Get("TOPICSTR"), o)
 }
 

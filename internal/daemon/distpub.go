@@ -1,0 +1,13 @@
+package daemon
+
+import (
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/distpub"
+)
+
+// addDistributedPubSub adds hierarchies and clustered topics. It must follow the clusters in the list of features.
+func (d *daemon) addDistributedPubSub(f *features) error {
+	engine := distpub.New(&f.options, nil)
+	f.providers = append(f.providers, admin.Provider{Object: "PUBSUB", Rows: engine.StatusRows})
+	return nil
+}

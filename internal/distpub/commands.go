@@ -1,0 +1,88 @@
+package distpub
+
+import (
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+func (e *Engine) commands() []qmgr.Command {
+	return []qmgr.Command{
+		{Verb: "REFRESH", Object: "QMGR", Types: []string{"PROXYSUB"}, Run: e.refresh},
+		{Verb: "RESET", Object: "QMGR", Types: []string{"PUBSUB"}, Run: e.reset},
+	}
+}
+
+// refresh runs REFRESH QMGR TYPE(PROXYSUB). It resynchronizes both directions with every peer.
+func (e *Engine) refresh(r *qmgr.Request) *attr.Reply {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	e.resyncAll()
+	e.schedule(&e.announceDue)
+	return r.Success(e.m.Name())
+}
+
+// reset runs RESET QMGR TYPE(PUBSUB), which ends a relation whose other side cannot be reached.
+func (e *Engine) reset(r *qmgr.Request) *attr.Reply {
+	child, parent := command.ParamOf(r.Command(), "CHILD"), command.ParamOf(r.Command(), "PARENT")
+	if objdef.Blank(child) == objdef.Blank(parent) {
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, e.m.Name(), "TYPE(PUBSUB) needs either CHILD or PARENT")
+	}
+	typ, name := "CHILD", child
+	if objdef.Blank(child) {
+		typ, name = "PARENT", parent
+	}
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	defer e.schedule()
+	ctx := r.Context()
+	if e.maintainRelations(ctx) != nil || !e.relations.enabled {
+		return command.Conflict(mqi.MQRCCF_PUBSUB_INHIBITED, e.m.Name(), "relations can change only with PSMODE(ENABLED) and a usable "+stateQueue)
+	}
+	if !slices.ContainsFunc(e.status(), func(r hierarchy.Relation) bool { return r.Type == typ && r.Name == name }) {
+		return command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, name)
+	}
+	if typ == "PARENT" && name == e.configuredParent() {
+		if reply := e.alterManager(ctx, "PARENT", ""); reply.Failed() {
+			return reply
+		}
+	}
+	if err := e.step(ctx, hierarchy.SetParent(e.configuredParent()), hierarchy.Forget(name)); err != nil {
+		return command.Refused(err, command.MsgUnexpected, err.Error())
+	}
+	return r.Success(e.m.Name())
+}
+
+// StatusRows returns the PARENT and CHILD blocks of DISPLAY PUBSUB.
+func (e *Engine) StatusRows(r *qmgr.Request) []map[string]string {
+	typ := command.ParamOf(r.Command(), "TYPE")
+	var rows []map[string]string
+	for _, relation := range e.status() {
+		if typ == "" || typ == "ALL" || typ == relation.Type {
+			rows = append(rows, map[string]string{"TYPE": relation.Type, "QMNAME": relation.Name, "STATUS": relation.Status})
+		}
+	}
+	return rows
+}
+
+func (e *Engine) status() []hierarchy.Relation {
+	state, parent := e.view.Load().state, e.configuredParent()
+	if state.Parent.Name != parent { // show a change of PARENT that has not been processed yet
+		state, _ = hierarchy.Node{Name: e.m.Name()}.Step(state, 0, hierarchy.SetParent(parent))
+	}
+	list, enabled := state.Relations(), e.mode() == "ENABLED"
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i, r := range list {
+		if e.unreachable[pubsub.Peer{QMgr: r.Name}] != 0 || !enabled && r.Status != "ACTIVE" {
+			list[i].Status = "ERROR"
+		}
+	}
+	return list
+}

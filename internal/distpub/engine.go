@@ -1,0 +1,146 @@
+// Package distpub runs distributed publish/subscribe: it serves the SYSTEM.INTER.QMGR queues and carries out the decisions
+// of packages hierarchy, topicroute and proxysub.
+//
+// A publication moves in one unit of work from SYSTEM.INTER.QMGR.PUBS to its subscribers and transmission queues. All
+// other messages are idempotent: their effects are committed before they are removed from their queue, and after a
+// restart the queue manager exchanges a snapshot of the proxy subscriptions with each peer.
+package distpub
+
+import (
+	"context"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/topicroute"
+)
+
+const (
+	controlQueue = "SYSTEM.INTER.QMGR.CONTROL"
+	requestQueue = "SYSTEM.INTER.QMGR.FANREQ"
+	stateQueue   = "SYSTEM.HIERARCHY.STATE"
+
+	retryDelay    = time.Second
+	maxRetryDelay = 30 * time.Second
+	// maintenancePause lets a burst of changes share one maintenance run.
+	maintenancePause = 20 * time.Millisecond
+)
+
+// Engine is the distributed publish/subscribe of one queue manager.
+type Engine struct {
+	identity  auth.Identity
+	directory directory.Directory // nil without clusters
+	m         *qmgr.Manager
+	log       logger
+	counters  counters
+	view      atomic.Pointer[view]
+	stop      func()
+
+	wake          chan struct{}
+	retrying      atomic.Bool // the last maintenance run failed
+	announceDue   atomic.Bool
+	topicsDue     atomic.Bool
+	clustersDue   atomic.Bool
+	stateCheckDue atomic.Bool
+
+	mu          invariants.Ranked[invariants.Leaf]
+	interest    proxysub.Interest
+	changed     map[pubsub.Pattern]bool // requests not yet on the request queue
+	unreachable map[pubsub.Peer]mqi.RC
+
+	// turn orders all changes of relations and proxy subscriptions, and guards the fields below.
+	turn      invariants.Turn
+	conn      *qmgr.Conn // for transact
+	relations relations
+	clusters  clusters
+	links     map[pubsub.Peer]*link
+	standing  []qmgr.Subscription // interest that no subscription accounts for
+	scopes    [2][]string         // topics with SUBSCOPE(QMGR) and SUBSCOPE(ALL)
+	putStatus map[string]mqi.RC   // of the system queues, as last logged
+}
+
+// view is an immutable snapshot of the topology, read by publishers without a lock.
+type view struct {
+	state       hierarchy.State
+	provisional bool // the stored state is unreadable: the neighbors are those that have proxy subscriptions here
+	neighbors   map[string]hierarchy.Epoch
+	topics      *topicroute.Table
+	peers       []pubsub.Peer
+}
+
+// New creates an engine and adds it to the options of a queue manager. dir may be nil; otherwise its component must
+// already be in the options, so that it starts first.
+func New(o *qmgr.Options, dir directory.Directory) *Engine {
+	e := &Engine{
+		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
+		log:     logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
+		changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
+		clusters: clusters{table: topicroute.New(o.Name, nil)},
+		links:    map[pubsub.Peer]*link{}, putStatus: map[string]mqi.RC{},
+	}
+	e.view.Store(&view{topics: e.clusters.table})
+	o.Distributor = e
+	o.Components = append(o.Components, e)
+	o.Commands = append(o.Commands, e.commands()...)
+	o.Hooks = append(o.Hooks, e.hooks()...)
+	return e
+}
+
+// Start loads the topology and starts serving the system queues. Unavailable queues are logged and retried.
+func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) error {
+	e.m = m
+	if e.directory != nil {
+		e.directory.Watch(func() { e.schedule(&e.clustersDue) })
+		e.clustersDue.Store(true)
+	}
+	e.maintain(ctx)
+	e.stop = spawn(context.WithoutCancel(ctx), e.run)
+	return nil
+}
+
+// Stop ends the engine's goroutines. Applications that are still connected can go on publishing to transmission queues.
+func (e *Engine) Stop(context.Context, store.StopMode) {
+	e.stop()
+	e.log.repeats.Close()
+}
+
+// spawn runs each task in a goroutine. stop cancels them and waits.
+func spawn(ctx context.Context, tasks ...func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	for _, task := range tasks {
+		wg.Go(func() { task(ctx) })
+	}
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+func (e *Engine) mode() string { return e.m.QmgrDef().Get("PSMODE") }
+
+// sleep returns false if ctx ends first.
+func (e *Engine) sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-e.m.Clock().After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (e *Engine) connect(ctx context.Context) (*qmgr.Conn, error) {
+	return e.m.Connect(ctx, e.identity, qmgr.ConnectOptions{ApplName: "qmgrd pubsub", ApplType: mqi.MQAT_QMGR,
+		ApplDesc: "Distributed publish/subscribe", PID: os.Getpid(), Internal: true})
+}

@@ -1,0 +1,132 @@
+package distpub
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// A request on SYSTEM.INTER.QMGR.FANREQ only names patterns. Whether their proxy subscriptions are added or removed is
+// decided when it is processed, so the order of requests does not matter.
+
+const requestBatch = 1000
+
+func (e *Engine) request(patterns []pubsub.Pattern) []byte {
+	return (&proxysub.Message{From: e.m.Name(), Request: patterns}).Encode()
+}
+
+// requestLater leaves a request to the next maintenance run, for callers that cannot fail.
+func (e *Engine) requestLater(p pubsub.Pattern) {
+	e.mu.Lock()
+	e.changed[p] = true
+	e.mu.Unlock()
+	e.schedule()
+}
+
+func (e *Engine) putRequests(ctx context.Context) error {
+	e.mu.Lock()
+	changed := e.changed
+	e.changed = map[pubsub.Pattern]bool{}
+	e.mu.Unlock()
+	for _, chunk := range proxysub.Chunks(e.outdated(changed)) {
+		err := e.transact(ctx, func(c *qmgr.Conn) error { return put(ctx, c, requestQueue, "", e.request(chunk)) })
+		if err != nil {
+			e.mu.Lock()
+			maps.Copy(e.changed, changed)
+			e.mu.Unlock()
+			e.log.errorf(msgProxyFailed, requestQueue, "the proxy subscription for %.200q is not updated until %s accepts requests: %s. %s",
+				chunk[0].Topic, requestQueue, describe(reasonOf(err)), repair(requestQueue, reasonOf(err)))
+			return err
+		}
+	}
+	return nil
+}
+
+// difference is what a peer must be told.
+type difference struct{ add, remove []pubsub.Pattern }
+
+// differences compares the interest in some patterns with what the peers were sent. Peers that are due a snapshot are
+// left out.
+func (e *Engine) differences(patterns map[pubsub.Pattern]bool) map[pubsub.Peer]difference {
+	all := map[pubsub.Peer]difference{}
+	for peer, l := range e.links {
+		if l.sent == nil {
+			continue
+		}
+		var d difference
+		needed := e.needed(peer, maps.Keys(patterns))
+		for p := range patterns {
+			if needed[p] && !l.sent[p] {
+				d.add = append(d.add, p)
+			} else if !needed[p] && l.sent[p] {
+				d.remove = append(d.remove, p)
+			}
+		}
+		all[peer] = d
+	}
+	return all
+}
+
+// outdated reduces patterns, in place, to those about which some peer must be told, and returns them.
+func (e *Engine) outdated(patterns map[pubsub.Pattern]bool) []pubsub.Pattern {
+	differences := e.differences(patterns)
+	clear(patterns)
+	for _, d := range differences {
+		for _, p := range slices.Concat(d.add, d.remove) {
+			patterns[p] = true
+		}
+	}
+	return slices.Collect(maps.Keys(patterns))
+}
+
+func (e *Engine) requestReader() *reader {
+	patterns := map[pubsub.Pattern]bool{}
+	collect := func(_ context.Context, d delivery) error {
+		if len(d.Request) == 0 {
+			return errWrongQueue
+		}
+		for _, p := range d.Request {
+			patterns[p] = true
+		}
+		return nil
+	}
+	finish := func(ctx context.Context) error {
+		batch := patterns
+		patterns = map[pubsub.Pattern]bool{}
+		return e.fanOut(ctx, batch)
+	}
+	return &reader{Engine: e, queue: requestQueue, batchSize: requestBatch, handle: collect, finish: finish,
+		failureID: msgProxyFailed, remedy: "Repair the transmission queue, then run REFRESH QMGR TYPE(PROXYSUB)"}
+}
+
+// fanOut updates the proxy subscriptions at all peers or at none.
+func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) error {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	differences := e.differences(patterns)
+	var out []outgoing
+	for peer, d := range differences {
+		out = appendUpdates(out, peer, proxysub.Changes(d.add, d.remove))
+	}
+	if len(out) == 0 {
+		return nil
+	}
+	if err := e.send(ctx, out); err != nil {
+		u := out[0].message.Update
+		return fmt.Errorf("the proxy subscription for %.200q was not delivered to any queue manager: %w", slices.Concat(u.Add, u.Remove)[0].Topic, err)
+	}
+	for peer, d := range differences {
+		for _, p := range d.add {
+			e.links[peer].sent[p] = true
+		}
+		for _, p := range d.remove {
+			delete(e.links[peer].sent, p)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package distpub
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Subscribed implements qmgr.Distributor.
+func (e *Engine) Subscribed(s qmgr.Subscription, put func(queue string, body []byte) mqi.RC) mqi.RC {
+	e.mu.Lock()
+	e.interest.Add(s.Peer, s.Pattern)
+	e.mu.Unlock()
+	if s.Peer.QMgr != "" {
+		e.counters.proxies.Add(1)
+	}
+	if !e.propagates(s) {
+		return 0
+	}
+	if put == nil {
+		e.requestLater(s.Pattern)
+		return 0
+	}
+	rc := put(requestQueue, e.request([]pubsub.Pattern{s.Pattern}))
+	if rc != 0 {
+		e.log.errorf(msgProxyFailed, requestQueue, "a subscription to %.200q is refused, because its proxy subscription cannot be "+
+			"requested on %s: %s. %s", s.Pattern.Topic, requestQueue, describe(rc), repair(requestQueue, rc))
+	}
+	return rc
+}
+
+// Unsubscribed implements qmgr.Distributor.
+func (e *Engine) Unsubscribed(s qmgr.Subscription) {
+	e.mu.Lock()
+	last := e.interest.Remove(s.Peer, s.Pattern)
+	e.mu.Unlock()
+	if s.Peer.QMgr != "" {
+		e.counters.proxies.Add(-1)
+	}
+	if last && e.propagates(s) {
+		e.requestLater(s.Pattern)
+	}
+}
+
+// propagates reports whether any peer is affected by a subscription.
+func (e *Engine) propagates(s qmgr.Subscription) bool {
+	v := e.view.Load()
+	return slices.ContainsFunc(v.peers, func(to pubsub.Peer) bool { return proxysub.Passes(s.Peer, to) && e.inScope(v, to, s.Pattern) })
+}
+
+func (e *Engine) inScope(v *view, to pubsub.Peer, p pubsub.Pattern) bool {
+	return (to.Cluster == "" || v.topics.Concerns(to, p)) && e.m.ResolveTopic(p.Topic, pubsub.SUBSCOPE) != "QMGR"
+}
+
+// needed returns those candidates for which a peer should hold a proxy subscription. nil stands for all patterns.
+func (e *Engine) needed(to pubsub.Peer, candidates iter.Seq[pubsub.Pattern]) map[pubsub.Pattern]bool {
+	needed := map[pubsub.Pattern]bool{}
+	e.mu.Lock()
+	if candidates == nil {
+		candidates = e.interest.Patterns()
+	}
+	for p := range candidates {
+		if e.interest.Needs(to, p) {
+			needed[p] = true
+		}
+	}
+	e.mu.Unlock()
+	v := e.view.Load()
+	maps.DeleteFunc(needed, func(p pubsub.Pattern, _ bool) bool { return !e.inScope(v, to, p) })
+	return needed
+}
+
+func (e *Engine) proxyOwners() []pubsub.Peer {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.interest.Peers()
+}
+
+func (e *Engine) proxiesOf(peer pubsub.Peer) []pubsub.Pattern {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Collect(e.interest.Of(peer))
+}

@@ -1,0 +1,127 @@
+package distpub
+
+import (
+	"context"
+	"math"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// transact runs work as one unit of work. The caller holds the turn.
+func (e *Engine) transact(ctx context.Context, work func(*qmgr.Conn) error) (err error) {
+	if e.conn != nil && isBroken(e.conn) {
+		e.conn = nil
+	}
+	if e.conn == nil {
+		if e.conn, err = e.connect(ctx); err != nil {
+			return err
+		}
+	}
+	if err = work(e.conn); err != nil {
+		_ = e.conn.Backout(ctx) // fails only on a broken connection, which is backed out too
+		return err
+	}
+	return e.conn.Commit(ctx)
+}
+
+func isBroken(c *qmgr.Conn) bool {
+	select {
+	case <-c.Done():
+		return true
+	default:
+		return false
+	}
+}
+
+func (e *Engine) disconnect(ctx context.Context) {
+	if e.conn != nil {
+		_ = e.conn.Disconnect(ctx) // nothing is uncommitted
+		e.conn = nil
+	}
+}
+
+// put puts a message under syncpoint. Requests are nonpersistent, because the snapshots after a restart replace them.
+func put(ctx context.Context, c *qmgr.Conn, queue, manager string, body []byte) error {
+	od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+	od.ObjectName, od.ObjectQMgrName = queue, manager
+	md.Priority, md.Persistence = 0, mqi.MQPER_PERSISTENT
+	if queue == requestQueue {
+		md.Persistence = mqi.MQPER_NOT_PERSISTENT
+	}
+	pmo.Options = mqi.MQPMO_SYNCPOINT
+	return c.Put1(ctx, &od, &md, &pmo, body)
+}
+
+// input is a queue that is open for getting and browsing.
+type input struct {
+	conn   *qmgr.Conn
+	handle qmgr.Handle
+}
+
+func openInput(ctx context.Context, c *qmgr.Conn, queue string) (input, error) {
+	od := mqi.DefaultOD()
+	od.ObjectName = queue
+	h, err := c.Open(ctx, &od, mqi.MQOO_INPUT_SHARED|mqi.MQOO_BROWSE)
+	return input{c, h}, err
+}
+
+// message is a message as it was on its queue.
+type message struct {
+	md   mqi.MD
+	data []byte
+}
+
+// get returns nil if the queue is empty.
+func (in input) get(ctx context.Context, options int32) (*message, error) {
+	m, gmo := &message{md: mqi.DefaultMD()}, mqi.DefaultGMO()
+	m.md.Version = 2
+	gmo.Options, gmo.WaitInterval = options, mqi.MQWI_UNLIMITED
+	var err error
+	m.data, _, err = in.conn.Get(ctx, in.handle, &m.md, &gmo, math.MaxInt32)
+	switch cc, rc := mqi.Reason(err); {
+	case rc == mqi.MQRC_NO_MSG_AVAILABLE:
+		return nil, nil
+	case cc == mqi.CCFailed:
+		return nil, err
+	}
+	return m, nil
+}
+
+func reasonOf(err error) mqi.RC {
+	_, rc := mqi.Reason(err)
+	return rc
+}
+
+// availability returns the reason codes that a queue's definition causes for gets and puts. Unlike a failing MQI call,
+// it raises no event.
+func (e *Engine) availability(queue string) (get, put mqi.RC) {
+	o := e.m.Lookup(qmgr.ClassQueue, queue)
+	if o == nil {
+		return mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_UNKNOWN_OBJECT_NAME
+	}
+	d := o.Def()
+	if d.Kind != "QLOCAL" {
+		return mqi.MQRC_Q_TYPE_ERROR, mqi.MQRC_Q_TYPE_ERROR
+	}
+	if d.Get("GET") == "DISABLED" {
+		get = mqi.MQRC_GET_INHIBITED
+	}
+	if d.Get("PUT") == "DISABLED" {
+		put = mqi.MQRC_PUT_INHIBITED
+	} else if d.Int("MAXDEPTH") == 0 {
+		put = mqi.MQRC_Q_FULL
+	}
+	return get, put
+}
+
+// checkQueues logs the system queues that no longer accept messages. Their readers report what prevents gets.
+func (e *Engine) checkQueues() {
+	for _, queue := range []string{controlQueue, requestQueue, qmgr.PublicationQueue} {
+		get, put := e.availability(queue)
+		if put != 0 && put != get && put != e.putStatus[queue] {
+			e.log.queueUnavailable(queue, put)
+		}
+		e.putStatus[queue] = put
+	}
+}

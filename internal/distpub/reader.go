@@ -1,0 +1,189 @@
+package distpub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/proxysub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// maxBatchBytes ends a batch early.
+const maxBatchBytes = 4 << 20
+
+// rejection is an error that no retry can cure.
+type rejection struct {
+	error
+	reason mqi.RC
+}
+
+func malformed(err error) error { return rejection{err, mqi.MQRC_FORMAT_ERROR} }
+
+var errWrongQueue = malformed(errors.New("this type of message does not belong on this queue"))
+
+// delivery is a decoded message in the unit of work of conn.
+type delivery struct {
+	*proxysub.Message
+	payload []byte
+	expiry  int32
+	conn    *qmgr.Conn
+}
+
+// reader serves one system queue. A message that fails is backed out and retried, and at the backout threshold it is
+// put on the dead-letter queue.
+type reader struct {
+	*Engine
+	queue     string
+	batchSize int
+	handle    func(context.Context, delivery) error
+	finish    func(context.Context) error // completes a batch before its commit; may be nil
+	failureID string                      // of the log entry for a failed message
+	remedy    string                      // for a message on the dead-letter queue
+
+	in        input
+	singly    int        // messages of a failed batch that are still to be processed one at a time
+	exhausted *exhausted // the message that has just reached the threshold
+	reported  mqi.RC     // why the queue is unavailable, as last logged
+}
+
+type exhausted struct {
+	id       mqi.ID
+	backouts int32
+	cause    error
+}
+
+func (r *reader) run(ctx context.Context) {
+	for {
+		rc, _ := r.availability(r.queue)
+		if rc == 0 {
+			rc = reasonOf(r.serve(ctx))
+		}
+		if ctx.Err() == nil && rc != r.reported {
+			r.reported = rc
+			r.log.queueUnavailable(r.queue, rc)
+		}
+		if !r.sleep(ctx, retryDelay) {
+			return
+		}
+	}
+}
+
+// serve returns when the queue or the connection fails, or ctx ends.
+func (r *reader) serve(ctx context.Context) error {
+	conn, err := r.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Break()
+	if r.in, err = openInput(ctx, conn, r.queue); err != nil {
+		return err
+	}
+	r.reported = 0
+	for err == nil && ctx.Err() == nil {
+		var batch []*message
+		if batch, err = r.readBatch(ctx); len(batch) > 0 {
+			err = r.settle(ctx, batch, r.process(ctx, batch))
+		}
+	}
+	return err
+}
+
+// readBatch waits for one message and takes those that follow it without waiting.
+func (r *reader) readBatch(ctx context.Context) ([]*message, error) {
+	var batch []*message
+	options, size := int32(mqi.MQGMO_SYNCPOINT|mqi.MQGMO_WAIT), 0
+	for {
+		m, err := r.in.get(ctx, options)
+		if m == nil {
+			return batch, err
+		}
+		batch, size, options = append(batch, m), size+len(m.data), mqi.MQGMO_SYNCPOINT
+		if r.singly > 0 || len(batch) == r.batchSize || size >= maxBatchBytes {
+			return batch, nil
+		}
+	}
+}
+
+func (r *reader) process(ctx context.Context, batch []*message) error {
+	x, first := r.exhausted, batch[0]
+	r.exhausted = nil
+	if x != nil && x.id == first.md.MsgID && x.backouts == first.md.BackoutCount {
+		err := r.deadLetter(ctx, first, reasonOf(x.cause), fmt.Errorf("%w. %s", x.cause, r.remedy))
+		if err == nil {
+			return nil
+		}
+		r.log.notDeadLettered(r.queue, first, x.cause, err, "stays on its queue and is retried")
+	}
+	for _, m := range batch {
+		if err := r.processOne(ctx, m); err != nil {
+			return err
+		}
+	}
+	if r.finish != nil {
+		return r.finish(ctx)
+	}
+	return nil
+}
+
+func (r *reader) processOne(ctx context.Context, m *message) error {
+	header, payload, err := proxysub.Decode(m.data)
+	if err != nil {
+		err = malformed(err)
+	} else {
+		err = r.handle(ctx, delivery{header, payload, m.md.Expiry, r.in.conn})
+	}
+	rejected, ok := errors.AsType[rejection](err)
+	if !ok {
+		return err
+	}
+	if failure := r.deadLetter(ctx, m, rejected.reason, err); failure != nil {
+		r.log.notDeadLettered(r.queue, m, err, failure, "is discarded")
+	}
+	return nil
+}
+
+// settle ends the unit of work of a batch. A backout counts only against a message that failed on its own.
+func (r *reader) settle(ctx context.Context, batch []*message, failure error) error {
+	switch {
+	case failure == nil:
+		r.singly = max(r.singly-1, 0)
+		return r.in.conn.Commit(ctx)
+	case len(batch) > 1 || ctx.Err() != nil:
+		r.singly = len(batch)
+		return r.in.conn.Backout(ctx)
+	}
+	md := &batch[0].md
+	r.singly = max(r.singly, 1)
+	r.counters.backouts.Add(1)
+	if md.BackoutCount == 0 {
+		r.log.errorf(r.failureID, r.queue, "message %X is backed out to %s and will be retried: %v", md.MsgID[:], r.queue, failure)
+	}
+	if int64(md.BackoutCount)+1 >= r.threshold() {
+		r.exhausted = &exhausted{md.MsgID, md.BackoutCount + 1, failure}
+	}
+	err := r.in.conn.BackoutCounted()
+	r.sleep(ctx, retryDelay)
+	return err
+}
+
+// threshold is BOTHRESH of the queue, or PSRTYCNT if that is 0.
+func (r *reader) threshold() int64 {
+	if o := r.m.Lookup(qmgr.ClassQueue, r.queue); o != nil && o.Def().Int("BOTHRESH") > 0 {
+		return o.Def().Int("BOTHRESH")
+	}
+	return r.m.QmgrDef().Int("PSRTYCNT")
+}
+
+func (r *reader) deadLetter(ctx context.Context, m *message, reason mqi.RC, cause error) error {
+	md := m.md
+	md.BackoutCount = 0
+	if err := r.in.conn.Undeliverable(ctx, &md, m.data, r.queue, "", reason, true); err != nil {
+		return err
+	}
+	r.counters.deadLetters.Add(1)
+	r.log.errorf(msgDeadLettered, r.queue, "message %X was moved from %s to dead-letter queue %s with %s: %v",
+		md.MsgID[:], r.queue, r.m.QmgrDef().Get("DEADQ"), describe(reason), cause)
+	return nil
+}

@@ -1,0 +1,166 @@
+package distpub
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// relations is the hierarchy state machine with what is needed to drive it.
+type relations struct {
+	state   hierarchy.State
+	loaded  bool // state has been read from its queue
+	enabled bool // relations may change: PSMODE is ENABLED and the state can be stored
+	outbox  map[string][]hierarchy.Message
+
+	retryAt time.Time // of a refused or deferred request
+	retries backoff
+	blocked string // the PARENT that PSMODE was last reported to block
+}
+
+func (e *Engine) configuredParent() string { return strings.TrimSpace(e.m.QmgrDef().Get("PARENT")) }
+
+func (e *Engine) now() hierarchy.Epoch { return hierarchy.Epoch(e.m.Clock().Now().UnixMilli()) }
+
+// maintainRelations follows PSMODE and PARENT.
+func (e *Engine) maintainRelations(ctx context.Context) error {
+	r := &e.relations
+	err := e.loadState(ctx)
+	if e.mode() != "ENABLED" {
+		r.enabled = false
+		e.reportBlockedParent()
+		return nil
+	}
+	if err == nil && (e.stateCheckDue.Swap(false) || !r.enabled) {
+		err = e.checkStateQueue(ctx)
+	}
+	if err != nil {
+		e.stateCheckDue.Store(true)
+		return e.stateFailed(ctx, err)
+	}
+	events := []hierarchy.Event{hierarchy.SetParent(e.configuredParent())}
+	if e.announceDue.Swap(false) || !r.enabled {
+		events, r.retries = append(events, hierarchy.Announce{}), 0
+	} else if !e.m.Clock().Now().Before(r.retryAt) {
+		events = append(events, hierarchy.Retry{})
+	}
+	if !r.enabled {
+		r.enabled, r.blocked = true, ""
+		e.resyncAll()
+	}
+	if err = e.step(ctx, events...); err != nil {
+		e.announceDue.Store(true)
+	}
+	return err
+}
+
+func (e *Engine) reportBlockedParent() {
+	r, parent := &e.relations, e.configuredParent()
+	if parent != r.state.Parent.Name && parent != r.blocked {
+		r.blocked = parent
+		e.log.errorf(msgRefused, parent, "PARENT(%s) has no effect while PSMODE is %s. Run ALTER QMGR PSMODE(ENABLED)", parent, e.mode())
+	}
+}
+
+// checkStateQueue verifies that the state can be stored, and restores it if the queue was emptied.
+func (e *Engine) checkStateQueue(ctx context.Context) error {
+	if rc := cmp.Or(e.availability(stateQueue)); rc != 0 {
+		return mqi.E("MQOPEN", stateQueue, rc)
+	}
+	if e.relations.state.Epoch == 0 {
+		return nil
+	}
+	return e.saveState(ctx, e.relations.state)
+}
+
+// stateFailed switches to PSMODE(COMPAT), unless the failure is not the state queue's, such as a full disk.
+func (e *Engine) stateFailed(ctx context.Context, err error) error {
+	switch rc := reasonOf(err); rc {
+	case mqi.MQRC_BACKED_OUT, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_CONNECTION_BROKEN, mqi.MQRC_Q_MGR_STOPPING:
+		e.log.queueUnavailable(stateQueue, rc)
+	default:
+		e.relations.enabled = false
+		e.log.errorf(msgCompat, stateQueue, "publish/subscribe is put in COMPAT mode, because queue %s is unavailable: %v. "+
+			"%s, then run ALTER QMGR PSMODE(ENABLED)", stateQueue, err, repair(stateQueue, rc))
+		e.alterManager(ctx, "PSMODE", "COMPAT") // if this fails, the next maintenance run gets here again
+	}
+	return err
+}
+
+func (e *Engine) alterManager(ctx context.Context, keyword, value string) *attr.Reply {
+	schema := e.m.QmgrDef().Schema
+	i, _ := schema.Index(keyword)
+	return e.m.Execute(ctx, &attr.Command{Verb: "ALTER", Object: "QMGR", Kind: "QMGR", Text: "ALTER QMGR " + keyword + "('" + value + "')",
+		Params: []attr.Param{{Key: keyword, Val: value, HasValue: true, Attr: &schema.Attrs[i]}}}, e.identity)
+}
+
+// step applies events, stores each new state and queues the resulting messages for flush.
+func (e *Engine) step(ctx context.Context, events ...hierarchy.Event) error {
+	r, self := &e.relations, hierarchy.Node{Name: e.m.Name(), QMID: e.m.QmgrDef().Get("QMID")}
+	for _, event := range events {
+		next, effects := self.Step(r.state, e.now(), event)
+		if err := e.adopt(ctx, next); err != nil {
+			return err
+		}
+		for _, s := range effects.Sends {
+			r.enqueue(s.To, s.Message)
+		}
+		if effects.Refusal != "" {
+			e.log.errorf(msgRefused, next.Parent.Name, "the relation to parent %s is refused: %s. The request is repeated "+
+				"until it is accepted or PARENT is changed", next.Parent.Name, effects.Refusal)
+		}
+	}
+	return nil
+}
+
+func (e *Engine) adopt(ctx context.Context, next hierarchy.State) error {
+	r := &e.relations
+	if reflect.DeepEqual(next, r.state) {
+		return nil
+	}
+	if r.enabled {
+		if err := e.saveState(ctx, next); err != nil {
+			return e.stateFailed(ctx, err)
+		}
+	}
+	if next.Parent.Retry && !r.state.Parent.Retry {
+		r.retryAt = e.m.Clock().Now().Add(r.retries.next())
+	}
+	r.state = next
+	e.updateView()
+	e.schedule()
+	return nil
+}
+
+// enqueue adds a message to the outbox, in place of an unsent one that it supersedes.
+func (r *relations) enqueue(to string, m hierarchy.Message) {
+	if r.outbox == nil {
+		r.outbox = map[string][]hierarchy.Message{}
+	}
+	others := slices.DeleteFunc(r.outbox[to], func(old hierarchy.Message) bool { return old.Kind == m.Kind && old.Since == m.Since })
+	r.outbox[to] = append(others, m)
+}
+
+// receiveRelation handles a relationship message. While relations are frozen only the epoch is followed; the
+// announcement after PSMODE(ENABLED) makes up for the rest.
+func (e *Engine) receiveRelation(ctx context.Context, from string, m hierarchy.Message) error {
+	if e.relations.enabled && e.mode() == "ENABLED" {
+		return e.step(ctx, hierarchy.Receive{From: from, Message: m})
+	}
+	e.schedule(&e.announceDue)
+	if m.Kind == hierarchy.Join {
+		e.relations.enqueue(from, hierarchy.Message{Kind: hierarchy.Defer, Since: m.Since})
+		e.log.errorf(msgRefused, from, "the request of child %s waits while PSMODE is %s. Run ALTER QMGR PSMODE(ENABLED)", from, e.mode())
+	}
+	if _, related := e.view.Load().neighbors[from]; !related {
+		return nil
+	}
+	return e.step(ctx, hierarchy.Observe(m.Epoch))
+}

@@ -1,0 +1,130 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+)
+
+// Distributor connects publish/subscribe to other queue managers. Its methods are called with no lock held, from Open
+// onwards, and must not block or run commands.
+type Distributor interface {
+	// Subscribed reports a subscription whose scope is not QMGR. For one that an application or command is creating, put
+	// adds a nonpersistent message to the same transaction, and a reason code refuses the subscription. Otherwise put is nil.
+	Subscribed(s Subscription, put func(queue string, body []byte) mqi.RC) mqi.RC
+	// Unsubscribed follows each Subscribed once, also after a refusal.
+	Unsubscribed(s Subscription)
+	// TopicsChanged is called after a local topic object has changed in the topic tree.
+	TopicsChanged()
+	// Distributing reports whether any publication could go to another queue manager.
+	Distributing() bool
+	// Route is the ForwardFunc of local publications.
+	Route(topic string, interested []pubsub.Peer) []Forward
+	// ForwardFailed reports a copy that its transmission queue did not accept.
+	ForwardFailed(topic, qmgr string, rc mqi.RC)
+}
+
+// Subscription is a subscription as a Distributor sees it. Peer is zero unless it is a proxy subscription.
+type Subscription struct {
+	Pattern pubsub.Pattern
+	Peer    pubsub.Peer
+}
+
+// ForwardFunc chooses the queue managers that get a publication. interested lists the peer of each matching proxy
+// subscription.
+type ForwardFunc func(topic string, interested []pubsub.Peer) []Forward
+
+// Forward is one copy of a publication for another queue manager. Header precedes the encoded publication.
+type Forward struct {
+	QMgr   string
+	Header []byte
+}
+
+func (m *Manager) distributing() bool {
+	return m.opt.Distributor != nil && m.opt.Distributor.Distributing()
+}
+
+func subscriptionOf(s *pubsub.Sub) Subscription {
+	sub := Subscription{Pattern: pubsub.Pattern{Topic: s.Topic, Scheme: s.Scheme}}
+	if s.Type == pubsub.SubProxy {
+		cfg := cfgOf(s)
+		sub.Peer = pubsub.Peer{QMgr: cfg.destQMgr, Cluster: cfg.userData}
+	}
+	return sub
+}
+
+// announceSub reports a subscription that has entered the topic tree. u is nil for one loaded from the store.
+func (m *Manager) announceSub(u *uow, s *pubsub.Sub) mqi.RC {
+	d := m.opt.Distributor
+	switch {
+	case d == nil || s.Scope == "QMGR":
+		return 0
+	case u == nil || s.Type == pubsub.SubProxy:
+		return d.Subscribed(subscriptionOf(s), nil)
+	}
+	return d.Subscribed(subscriptionOf(s), func(queue string, body []byte) mqi.RC {
+		return m.putAs(u, queue, "", m.distributorHead(), body)
+	})
+}
+
+// withdrawSub takes a subscription out of the topic tree.
+func (m *Manager) withdrawSub(s *pubsub.Sub) {
+	if s.Owner.(*subState).gone.Swap(true) {
+		return
+	}
+	m.topics.tree.Unsubscribe(s)
+	if d := m.opt.Distributor; d != nil && s.Scope != "QMGR" {
+		d.Unsubscribed(subscriptionOf(s))
+	}
+}
+
+func (m *Manager) announceTopics() {
+	if d := m.opt.Distributor; d != nil {
+		d.TopicsChanged()
+	}
+}
+
+// distributorHead returns the header of a nonpersistent message from the queue manager.
+func (m *Manager) distributorHead() *msghead.Head {
+	now := m.opt.Clock.Now()
+	md := mqi.DefaultMD()
+	md.MsgID, md.Priority, md.Persistence, md.CodedCharSetID = m.newID("AMQ "), 0, mqi.MQPER_NOT_PERSISTENT, m.ccsid()
+	md.UserIdentifier, md.ReplyToQMgr = contextUser(m.opt.User), m.opt.Name
+	md.PutApplType, md.PutApplName = mqi.MQAT_QMGR_PUBLISH, cut(m.opt.Name, mqi.MQ_PUT_APPL_NAME_LENGTH)
+	md.PutDate, md.PutTime = m.stamps.Of(now)
+	return &msghead.Head{MD: md, PutNanos: now.UnixNano()}
+}
+
+// ResolveTopic returns an attribute of a topic string, inherited if necessary.
+func (m *Manager) ResolveTopic(topic string, a pubsub.Attr) string {
+	return m.topics.tree.Resolve(topic, a)
+}
+
+// TopicsWith returns the sorted topic strings of the local and clustered topic objects that set an attribute to a value.
+func (m *Manager) TopicsWith(a pubsub.Attr, value string) []string {
+	return m.topics.tree.TopicsWith(a, value)
+}
+
+// SetClusteredTopics replaces the topic objects that are known from clusters.
+func (m *Manager) SetClusteredTopics(topics []pubsub.Topic) { m.topics.tree.SetClustered(topics) }
+
+// topicString returns the topic string of a local or clustered topic object.
+func (m *Manager) topicString(name string) (string, bool) {
+	if o := m.Lookup(ClassTopic, name); o != nil {
+		return o.Def().Get("TOPICSTR"), true
+	}
+	return m.topics.tree.ClusteredString(name)
+}
+
+// BackoutCounted is Backout for an Internal connection whose gets are to have their backout counts raised.
+func (c *Conn) BackoutCounted() error {
+	if err := c.begin("MQBACK", c.m.opt.Name); err != nil {
+		return err
+	}
+	defer c.verb.Unlock()
+	if u := c.endWork(); u != nil {
+		c.m.undo(u)
+		u.forgetPlaces()
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package qmgr
+
+import (
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+)
+
+// Sending publications to other queue managers. The encoding is described in docs/format/distributed-pubsub.md.
+
+// Flags of a forwarded publication.
+const (
+	forwardRetain = 1 << iota // the receiver retains it
+	forwardReplay             // it was retained before the proxy subscription existed
+)
+
+// Flags in the delivery priority of a stored retained publication. Every copy gets a delivery priority of its own.
+const (
+	retainedLocalScope = 0x80 // published with MQPMO_SCOPE_QMGR
+	retainedFromPeer   = 0x40
+)
+
+// retainedHead encodes the header with which the publication is retained.
+func (p *publication) retainedHead() []byte {
+	head := *p.head
+	if p.opts&mqi.MQPMO_SCOPE_QMGR != 0 {
+		head.Deliver |= retainedLocalScope
+	}
+	if p.arrival != nil {
+		head.Deliver |= retainedFromPeer
+	}
+	return msghead.Encode(&head)
+}
+
+// forwards returns the copies for other queue managers, given the matching proxy subscriptions.
+func (p *publication) forwards(proxies []*pubsub.Sub) []Forward {
+	m := p.m
+	if !m.distributing() || p.opts&mqi.MQPMO_SCOPE_QMGR != 0 || p.head.Deliver&retainedLocalScope != 0 ||
+		m.ResolveTopic(p.topic, pubsub.PUBSCOPE) == "QMGR" {
+		return nil
+	}
+	interested := make([]pubsub.Peer, len(proxies))
+	for i, s := range proxies {
+		interested[i] = subscriptionOf(s).Peer
+	}
+	if p.arrival != nil {
+		return p.arrival.route(p.topic, interested)
+	}
+	return m.opt.Distributor.Route(p.topic, interested)
+}
+
+// forward adds the copies for other queue managers to u and returns their number. Each counts as the copy of a durable
+// subscription. A publication that one of the local recipients intercepts is not forwarded.
+func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi.RC) {
+	if len(local) > 0 && local[0].Level > 1 {
+		return 0, 0
+	}
+	list := p.forwards(p.proxies)
+	for _, f := range list {
+		if rc := m.putForward(u, p, f); rc != 0 && p.rule != "ALLAVAIL" {
+			p.refusal = rc
+			return 0, mqi.MQRC_PUBLICATION_FAILURE
+		}
+	}
+	return len(list), 0
+}
+
+// replayToProxy sends a retained publication for a proxy subscription that is newer than it. A failure does not
+// prevent the proxy subscription.
+func (m *Manager) replayToProxy(u *uow, original *publication, s *pubsub.Sub) {
+	p := *original
+	p.retained, p.proxies = true, nil
+	p.useDLQ = m.ResolveTopic(p.topic, pubsub.USEDLQ) == "YES"
+	for _, f := range p.forwards([]*pubsub.Sub{s}) {
+		if f.QMgr == cfgOf(s).destQMgr {
+			m.putForward(u, &p, f)
+		}
+	}
+}
+
+// putForward puts one copy on its transmission queue, or on the dead-letter queue with USEDLQ(YES).
+func (m *Manager) putForward(u *uow, p *publication, f Forward) mqi.RC {
+	head, md := m.distributorHead(), &p.head.MD
+	head.MD.MsgID, head.MD.Priority, head.MD.Persistence = md.MsgID, int32(deliverAt(md.Priority)), md.Persistence
+	head.Expire, head.MD.Expiry = p.head.Expire, msghead.ExpiryLeft(m.opt.Clock.Now(), p.head.Expire)
+	body := p.appendTo(slices.Clip(f.Header))
+	rc := m.putAs(u, PublicationQueue, f.QMgr, head, body)
+	if rc != 0 {
+		m.opt.Distributor.ForwardFailed(p.topic, f.QMgr, rc)
+		return m.deadLetterCopy(u, p, rc, PublicationQueue, f.QMgr, head, body)
+	}
+	for _, s := range p.proxies {
+		if cfgOf(s).destQMgr == f.QMgr {
+			u.sent = append(u.sent, s)
+		}
+	}
+	return 0
+}
+
+// appendTo encodes the publication for Conn.ReceivePublication.
+func (p *publication) appendTo(b []byte) []byte {
+	var flags byte
+	if p.retained {
+		flags = forwardRetain | forwardReplay
+	} else if p.opts&mqi.MQPMO_RETAIN != 0 {
+		flags = forwardRetain
+	}
+	head := *p.head
+	if p.opts&mqi.MQPMO_SUPPRESS_REPLYTO != 0 {
+		head.MD.ReplyToQ, head.MD.ReplyToQMgr = "", ""
+	}
+	b = objdef.AppendText(append(b, flags, p.level), p.topic)
+	b = objdef.AppendText(b, string(msghead.Encode(&head)))
+	return append(b, p.body...)
+}

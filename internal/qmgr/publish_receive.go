@@ -1,0 +1,133 @@
+package qmgr
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+)
+
+// RemotePublication is a valid publication from another queue manager.
+type RemotePublication struct {
+	Topic        string
+	head         *msghead.Head
+	body         []byte
+	flags, level byte
+}
+
+// arrival is set in a publication that came from another queue manager.
+type arrival struct {
+	route ForwardFunc
+	nanos int64 // local time; the header keeps the publisher's
+}
+
+// DecodePublication reads what follows Forward.Header in a message.
+func DecodePublication(data []byte) (*RemotePublication, error) {
+	if len(data) < 2 || data[0] > forwardRetain|forwardReplay || data[1] > pubsub.MaxSubLevel {
+		return nil, errors.New("invalid publication options")
+	}
+	topic, rest, ok := objdef.TakeText(data[2:])
+	if !ok || topic == "" || pubsub.CheckLen(topic) != nil || pubsub.IsAdminTopic(topic) {
+		return nil, errors.New("invalid topic string")
+	}
+	encoded, body, err := cutHead(rest)
+	if err != nil {
+		return nil, errors.New("truncated publication")
+	}
+	head, err := msghead.Decode(encoded)
+	if err == nil {
+		err = checkRemoteHead(head)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &RemotePublication{Topic: topic, head: head, body: body, flags: data[0], level: data[1]}, nil
+}
+
+// checkRemoteHead refuses a header that no publisher could have produced, and resets the fields that are local.
+func checkRemoteHead(head *msghead.Head) error {
+	md := &head.MD
+	md.Expiry, md.BackoutCount, head.Deliver = mqi.MQEI_UNLIMITED, 0, deliverAt(md.Priority)
+	check := *md
+	check.ReplyToQ = PublicationQueue // MQPMO_SUPPRESS_REPLYTO may have removed that of a request
+	if _, rc := checkPutMD(&check, false); rc != 0 {
+		return fmt.Errorf("invalid message descriptor: %s", rc.Name())
+	}
+	if md.Version < 1 || md.Version > 2 || md.Priority < 0 || md.Persistence > mqi.MQPER_PERSISTENT ||
+		md.MsgFlags&^mqi.MQMF_SEGMENTATION_ALLOWED != 0 || md.MsgSeqNumber != 1 || md.Offset != 0 {
+		return errors.New("invalid message descriptor")
+	}
+	_, err := mqi.DecodeProps(head.Props)
+	return err
+}
+
+// ReceivePublication delivers a publication to the local subscriptions and to the queue managers that route chooses, in
+// the connection's unit of work. expiry is its remaining lifetime. A failure has the reason code of the failed put.
+func (c *Conn) ReceivePublication(r *RemotePublication, expiry int32, route ForwardFunc) error {
+	const op = "publish"
+	if err := c.begin(op, r.Topic); err != nil {
+		return err
+	}
+	defer c.verb.Unlock()
+	tree := c.m.topics.tree
+	attrs := tree.ResolveAll(r.Topic)
+	if attrs[pubsub.SUBSCOPE] == "QMGR" {
+		return nil
+	}
+	if known, err := c.alreadyRetained(r); known || err != nil {
+		return storeReason(op, r.Topic, err)
+	}
+	pub, err := tree.OpenBriefly(r.Topic)
+	if err != nil {
+		return mqi.Wrap(op, r.Topic, pubsubRC(err), err)
+	}
+	defer tree.ClosePublisher(pub)
+	p := c.arrivedPublication(r, expiry, &attrs)
+	p.arrival = &arrival{route: route, nanos: c.m.opt.Clock.Now().UnixNano()}
+	_, err = c.sendPublication(op, &handle{name: r.Topic, topic: &topicHandle{topic: r.Topic, pub: pub}}, p)
+	if p.refusal != 0 {
+		return mqi.E(op, r.Topic, p.refusal)
+	}
+	return err
+}
+
+func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pubsub.Attrs) *publication {
+	if limit := int32(objdef.NumOf(attrs[pubsub.CAPEXPRY], 0)); limit > 0 && (expiry < 0 || expiry > limit) {
+		expiry = limit
+	}
+	r.head.MD.Expiry, r.head.Expire = expiry, msghead.ExpiryAt(c.m.opt.Clock.Now(), expiry)
+	p := newPublication(c.m, r.Topic, r.head, r.body)
+	p.opts, p.owner, p.level, p.retained = mqi.MQPMO_SYNCPOINT, c.num, r.level, r.flags&forwardReplay != 0
+	if r.flags&forwardRetain != 0 {
+		p.opts |= mqi.MQPMO_RETAIN
+	}
+	if p.retained {
+		p.level = retainedLevel
+	}
+	p.setDeliveryRule(attrs)
+	return p
+}
+
+// alreadyRetained reports whether r is the topic's retained publication, or a replay of an older one. Overlapping proxy
+// subscriptions each cause a replay, which existing subscribers must not get again.
+func (c *Conn) alreadyRetained(r *RemotePublication) (bool, error) {
+	if r.flags&forwardRetain == 0 {
+		return false, nil
+	}
+	covers := func(h *msghead.Head) bool {
+		return h.PutNanos == r.head.PutNanos && h.MD.MsgID == r.head.MD.MsgID ||
+			h.PutNanos > r.head.PutNanos && r.flags&forwardReplay != 0
+	}
+	for _, op := range slices.Backward(c.begun().retained) {
+		if op.topic == r.Topic {
+			return covers(op.pub.head), nil
+		}
+	}
+	var current retainedMsg
+	err := c.m.readAgain(&pubsub.RetainedAt{Topic: r.Topic}, &current)
+	return current.there && covers(&current.head), err
+}
