@@ -208,10 +208,8 @@ func (d *daemon) openDoors() error {
 			return fmt.Errorf("--listen %s: %w", d.opt.Listen, err)
 		}
 	}
-	if d.opt.HTTP != "" {
-		if err := d.openHTTP(); err != nil {
-			return err
-		}
+	if err := d.openHTTP(); err != nil {
+		return err
 	}
 	d.openMetrics(metricsAddr)
 	d.clients = newClients(d.qm, d.log, d.clk, d.keys,

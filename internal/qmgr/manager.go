@@ -55,6 +55,9 @@ type Options struct {
 	Routers    []Router
 
 	Distributor Distributor // nil: publish/subscribe is local
+
+	// Retained are sent to new subscribers like retained publications, but are not stored.
+	Retained []SystemPublication
 }
 
 // ListenerHost binds the ports of LISTENER objects; daemon implements it.

@@ -73,6 +73,7 @@ func (m *Manager) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mq
 	if s.Level > retainedLevel {
 		return 0, 0
 	}
+	n = m.sendSystemRetained(u, s)
 	reads := retainedReads{m: m}
 	reads.search(s.Filter())
 	defer reads.wait()

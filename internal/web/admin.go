@@ -2,9 +2,7 @@ package web
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -31,7 +29,7 @@ type oneReply struct {
 
 // runJSON runs one command, given as text or as JSON.
 func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
-	body, err := readBody(r, maxJSON)
+	body, err := readJSON(r, maxJSON)
 	if err != nil {
 		return err
 	}
@@ -61,6 +59,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		if err := dec.Decode(&c); err != nil {
 			return refuse("MQWB0103E", "the command cannot be read: %v", err)
 		}
+		s.completeCommand(&c)
 		cmd, serr = mqsc.FromJSON(c)
 	default:
 		return refuse("MQWB0103E", "type %q is not known: use runCommand or runCommandJSON", clip(typ.Type))
@@ -75,6 +74,9 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer leave(r, c)
 	reply := s.opt.Manager.Execute(r.Context(), cmd, c.Identity())
+	if mechanismOf(r) != "" && reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
+		return mqi.E(cmd.Verb+" "+cmd.Object, cmd.Name, mqi.MQRC_NOT_AUTHORIZED)
+	}
 	writeJSON(w, http.StatusOK, replyOf(cmd, reply, asJSON))
 	return nil
 }
@@ -132,23 +134,4 @@ func textOf(cmd *attr.Command, r *attr.Reply) []string {
 		}
 	}
 	return out
-}
-
-// run executes a command of our own; it is always well formed.
-func (s *Server) run(ctx context.Context, command string, fn func(attr.Row)) error {
-	cmd, serr := mqsc.ParseCommand(command)
-	if serr != nil {
-		return serr
-	}
-	reply := s.opt.Manager.Execute(ctx, cmd, s.self())
-	if reply.Failed() {
-		return fmt.Errorf("%s: %s", command, strings.Join(textOf(cmd, reply), " "))
-	}
-	if reply.Rows == nil {
-		return nil
-	}
-	for row := range reply.Rows {
-		fn(row)
-	}
-	return nil
 }

@@ -51,7 +51,7 @@ var problems = map[string]problemRow{
 	"MQWB0106E": {http.StatusRequestEntityTooLarge, "The body is longer than a message may be.",
 		"Send a shorter one."},
 	"MQWB0107E": {http.StatusNotFound, "No service answers at this path.", "See docs/http.md for the paths there are."},
-	"MQWB0109E": {http.StatusUnprocessableEntity, "The message is not text (format MQSTR), so it was left where it is.",
+	"MQWB0109E": {http.StatusUnprocessableEntity, "The message is not text (MQSTR or a JMS TextMessage), so it was left where it is.",
 		"Get it with qmgrd get --json, which gives binary bodies too."},
 	"MQWB0110E": {http.StatusNotImplemented, "This version does not have this part yet.", "See docs/compatibility.md."},
 	"MQWB0111E": {http.StatusServiceUnavailable, "The queue manager is ending or not ready.",
@@ -61,6 +61,14 @@ var problems = map[string]problemRow{
 	"MQWB0119E": {http.StatusForbidden, "This port is open for programs of this machine alone (--http-insecure), and the request " +
 		"names another host, or comes from a page of another origin.",
 		"Use http://localhost:PORT or http://127.0.0.1:PORT, and no browser page of another origin."},
+	"MQWB0120E": {http.StatusUnauthorized, "The request is not authenticated.",
+		"Send Basic credentials, a client certificate or the cookie from /login. qmgrd user add creates a user."},
+	"MQWB0121E": {http.StatusTooManyRequests, "Too many logins from this address have failed.",
+		"Correct the credentials and wait for the time in Retry-After."},
+	"MQWB0122E": {http.StatusForbidden, "A page from another origin may not change anything.",
+		"Send the request from a program, or from a page of this server."},
+	"MQWB0123E": {http.StatusForbidden, "The user is authenticated but lacks authority.",
+		"Grant it with SET AUTHREC OBJTYPE(QMGR)."},
 	"MQWB0112E": {http.StatusInternalServerError, "The request met an internal error; the queue manager goes on.",
 		"The error log has the details."},
 }
@@ -121,6 +129,9 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := ofError(err)
 	if p.status >= http.StatusInternalServerError && p.status != http.StatusNotImplemented {
 		s.log.Warn().Err(err).Str("path", r.URL.Path).Str("user", identityOf(r).User).Msg("request failed")
+	}
+	if p.status == http.StatusUnauthorized {
+		challenge(w, r)
 	}
 	writeJSON(w, p.status, map[string][]*Problem{"error": {p}})
 }

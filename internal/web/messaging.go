@@ -2,6 +2,7 @@ package web
 
 import (
 	"encoding/hex"
+	"io"
 	"mime"
 	"net/http"
 	"strconv"
@@ -31,6 +32,9 @@ const (
 	maxListed     = 10000
 )
 
+// listedHeaderBytes is how much of a message messagelist reads to find its format and JMS correlation identifier.
+const listedHeaderBytes = 16 << 10
+
 // postMessage puts the body on a queue.
 func (s *Server) postMessage(w http.ResponseWriter, r *http.Request) error {
 	md, err := descriptorOf(r)
@@ -45,7 +49,7 @@ func (s *Server) postMessage(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer x.close()
-	body, err := readText(r)
+	body, err := s.readMessage(r, md)
 	if err != nil {
 		return err
 	}
@@ -55,7 +59,7 @@ func (s *Server) postMessage(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	x.end(r.Context())
-	w.Header()[hdrMsgID] = []string{hex.EncodeToString(md.MsgID[:])}
+	w.Header()[hdrMsgID] = []string{formatID(r, md.MsgID)}
 	w.WriteHeader(http.StatusCreated)
 	return nil
 }
@@ -106,7 +110,7 @@ func descriptorOf(r *http.Request) (*mqi.MD, error) {
 		md.Priority = int32(n)
 	}
 	if v := h.Get(hdrCorrelID); v != "" {
-		if md.CorrelID, err = parseID(hdrCorrelID, v); err != nil {
+		if md.CorrelID, err = parseCorrelationID(r, hdrCorrelID, v); err != nil {
 			return nil, err
 		}
 	}
@@ -130,7 +134,7 @@ func selection(r *http.Request, options int32) (*mqi.MD, *mqi.GMO, error) {
 		gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_ID
 	}
 	if v := q.Get("correlationId"); v != "" {
-		if md.CorrelID, err = parseID("correlationId", v); err != nil {
+		if md.CorrelID, err = parseCorrelationID(r, "correlationId", v); err != nil {
 			return nil, nil, err
 		}
 		gmo.MatchOptions |= mqi.MQMO_MATCH_CORREL_ID
@@ -148,7 +152,7 @@ func selection(r *http.Request, options int32) (*mqi.MD, *mqi.GMO, error) {
 
 // getMessage browses one message.
 func (s *Server) getMessage(w http.ResponseWriter, r *http.Request) error {
-	md, gmo, err := selection(r, mqi.MQGMO_BROWSE_FIRST)
+	md, gmo, err := selection(r, mqi.MQGMO_BROWSE_FIRST|mqi.MQGMO_PROPERTIES_FORCE_MQRFH2)
 	if err != nil {
 		return err
 	}
@@ -159,13 +163,13 @@ func (s *Server) getMessage(w http.ResponseWriter, r *http.Request) error {
 	defer x.close()
 	body, err := x.get(r.Context(), md, gmo)
 	x.end(r.Context())
-	return s.sendMessage(w, md, body, err)
+	return s.sendMessage(w, r, md, body, err)
 }
 
 // deleteMessage gets one message. It is browsed first, so that one that is not text stays as it was, backout count
 // included; when another getter takes it in between, the search begins again.
 func (s *Server) deleteMessage(w http.ResponseWriter, r *http.Request) error {
-	md, gmo, err := selection(r, mqi.MQGMO_BROWSE_FIRST)
+	md, gmo, err := selection(r, mqi.MQGMO_BROWSE_FIRST|mqi.MQGMO_PROPERTIES_FORCE_MQRFH2)
 	if err != nil {
 		return err
 	}
@@ -177,21 +181,20 @@ func (s *Server) deleteMessage(w http.ResponseWriter, r *http.Request) error {
 	for {
 		m, g := *md, *gmo
 		body, err := x.get(r.Context(), &m, &g)
-		if err != nil || !plainText(&m, body) {
-			return s.sendMessage(w, &m, body, err)
+		if err == nil {
+			_, _, err = decodeText(m, body)
+		}
+		if err != nil {
+			return s.sendMessage(w, r, &m, body, err)
 		}
 		m, g = *md, *gmo
-		g.Options = mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_NO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING
+		g.Options = mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_NO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
 		body, err = x.get(r.Context(), &m, &g)
 		if !isReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR) {
 			x.end(r.Context())
-			return s.sendMessage(w, &m, body, err)
+			return s.sendMessage(w, r, &m, body, err)
 		}
 	}
-}
-
-func plainText(md *mqi.MD, body []byte) bool {
-	return (md.Format == formatString || md.Format == "") && isText(body)
 }
 
 func errNotText(md *mqi.MD) error {
@@ -199,7 +202,7 @@ func errNotText(md *mqi.MD) error {
 }
 
 // sendMessage writes a message, or 204 when there was none.
-func (s *Server) sendMessage(w http.ResponseWriter, md *mqi.MD, body []byte, err error) error {
+func (s *Server) sendMessage(w http.ResponseWriter, r *http.Request, md *mqi.MD, body []byte, err error) error {
 	if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
 		w.WriteHeader(http.StatusNoContent)
 		return nil
@@ -207,14 +210,18 @@ func (s *Server) sendMessage(w http.ResponseWriter, md *mqi.MD, body []byte, err
 	if err != nil {
 		return err
 	}
-	if !plainText(md, body) {
-		return errNotText(md)
+	text, props, err := decodeText(*md, body)
+	if err != nil {
+		return err
 	}
 	h := w.Header()
+	if isV3(r) {
+		h[hdrProperties] = formatProperties(props)
+	}
 	h.Set("Content-Type", "text/plain; charset=utf-8")
-	h[hdrMsgID] = []string{hex.EncodeToString(md.MsgID[:])}
+	h[hdrMsgID] = []string{formatID(r, md.MsgID)}
 	if !md.CorrelID.IsZero() {
-		h[hdrCorrelID] = []string{hex.EncodeToString(md.CorrelID[:])}
+		h[hdrCorrelID] = []string{formatCorrelationID(r, md, props)}
 	}
 	h[hdrExpiry] = []string{"unlimited"}
 	if md.Expiry >= 0 {
@@ -232,9 +239,9 @@ func (s *Server) sendMessage(w http.ResponseWriter, md *mqi.MD, body []byte, err
 		}
 		h[hdrReplyTo] = []string{to}
 	}
-	h.Set("Content-Length", strconv.Itoa(len(body)))
+	h.Set("Content-Length", strconv.Itoa(len(text)))
 	w.WriteHeader(http.StatusOK)
-	_, _ = w.Write(body) // the reader has gone; a browse changes nothing, a get is committed
+	_, _ = io.WriteString(w, text) // the reader has gone; a browse changes nothing, a get is committed
 	return nil
 }
 
@@ -265,14 +272,15 @@ func (s *Server) getMessageList(w http.ResponseWriter, r *http.Request) error {
 	list := []listedMessage{}
 	for int64(len(list)) < limit {
 		m, g := *md, *gmo
-		if _, _, err := x.c.Get(r.Context(), x.h, &m, &g, 0); err != nil && !isWarning(err) {
+		head, _, err := x.c.Get(r.Context(), x.h, &m, &g, listedHeaderBytes)
+		if err != nil && !isWarning(err) {
 			if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
 				break
 			}
 			return err
 		}
-		list = append(list, listedMessage{hex.EncodeToString(m.MsgID[:]), hex.EncodeToString(m.CorrelID[:]),
-			strings.TrimSpace(m.Format)})
+		props, _, _ := mqi.SplitProps(&m, head, false) // a longer or damaged header is listed as MQHRF2
+		list = append(list, listedMessage{formatID(r, m.MsgID), formatCorrelationID(r, &m, props), strings.TrimSpace(m.Format)})
 	}
 	x.end(r.Context())
 	writeJSON(w, http.StatusOK, map[string][]listedMessage{"messages": list})

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"encoding/hex"
 	"math"
 	"net/http"
 	"net/url"
@@ -56,7 +55,7 @@ func (s *Server) postPublication(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer x.close()
-	body, err := readText(r)
+	body, err := s.readMessage(r, md)
 	if err != nil {
 		return err
 	}
@@ -64,7 +63,7 @@ func (s *Server) postPublication(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	x.end(r.Context())
-	w.Header()[hdrMsgID] = []string{hex.EncodeToString(md.MsgID[:])}
+	w.Header()[hdrMsgID] = []string{formatID(r, md.MsgID)}
 	w.WriteHeader(http.StatusCreated)
 	return nil
 }

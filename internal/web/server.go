@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -69,6 +70,10 @@ type Options struct {
 	Commands CommandServer
 	// LoopbackAdmin gives requests over TCP the rights of the manager's own user (--http-insecure).
 	LoopbackAdmin bool
+	// RequireLogin demands credentials for all but the public routes (the HTTPS port).
+	RequireLogin bool
+	// Metrics are the sources that features add to /metrics.
+	Metrics []obs.Source
 }
 
 // Server is the HTTP door of one manager.
@@ -85,13 +90,19 @@ type Server struct {
 	idle    atomic.Int64  // streams whose sender is idle
 	ending  chan struct{} // closed by Shutdown and Close
 	once    sync.Once
+
+	patterns   []string // of all routes
+	logins     loginTable
+	limiter    *loginLimiter
+	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
 }
 
 // New makes the door; Serve opens it.
 func New(o Options) *Server {
 	s := &Server{opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
 		slots: make(chan struct{}, maxRequests), urgent: make(chan struct{}, maxUrgent), timeout: paceTimeout}
-	s.metrics = obs.NewRegistry(s.samples)
+	s.limiter, s.loginSlots = newLoginLimiter(o.Clock), make(chan struct{}, maxRequests)
+	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples}, o.Metrics...)...)
 	s.http = &http.Server{
 		Handler:           s.guard(s.routes()),
 		ReadHeaderTimeout: headerTimeout,
@@ -136,6 +147,8 @@ type handler func(w http.ResponseWriter, r *http.Request) error
 func (s *Server) newMux() (mux *http.ServeMux, handle func(pattern string, h handler)) {
 	mux = http.NewServeMux()
 	handle = func(pattern string, h handler) {
+		s.patterns = append(s.patterns, pattern)
+		h = s.protect(pattern, h)
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := h(w, r); err != nil {
 				s.fail(w, r, err)
@@ -150,9 +163,12 @@ func (s *Server) routes() http.Handler {
 	mux, handle := s.newMux()
 	for _, v := range []string{"v1", "v2", "v3"} {
 		base := "/ibmmq/rest/" + v
-		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.admin(s.forQM(s.postMQSC)))
-		handle("GET "+base+"/admin/qmgr", s.admin(s.getQmgrs))
-		handle("GET "+base+"/admin/qmgr/{qm}", s.admin(s.forQM(s.getQmgr)))
+		handle("POST "+base+"/login", s.postLogin)
+		handle("GET "+base+"/login", s.getLogin)
+		handle("DELETE "+base+"/login", meant(s.deleteLogin))
+		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.authorized(auth.Connect, s.forQM(s.postMQSC)))
+		handle("GET "+base+"/admin/qmgr", s.authorized(auth.Connect, s.getQmgrs))
+		handle("GET "+base+"/admin/qmgr/{qm}", s.authorized(auth.Connect, s.forQM(s.getQmgr)))
 		msg := base + "/messaging/qmgr/{qm}/queue/{q}/message"
 		handle("POST "+msg, s.forQM(meant(s.postMessage)))
 		handle("DELETE "+msg, s.forQM(meant(s.deleteMessage)))
@@ -162,15 +178,16 @@ func (s *Server) routes() http.Handler {
 	}
 	handle("GET /healthz", s.getHealth)
 	handle("GET /readyz", s.getReady)
-	handle("GET /metrics", s.admin(s.getMetrics))
-	handle("GET /qmgrd/status", s.admin(s.getStatus))
+	handle("GET /metrics", s.monitor(s.getMetrics))
+	handle("GET /qmgrd/status", s.monitor(s.getStatus))
 	handle("POST /qmgrd/stop", s.admin(meant(s.postStop)))
-	handle("GET /qmgrd/top", s.admin(s.getTop))
+	handle("GET /qmgrd/top", s.monitor(s.getTop))
 	handle("GET /qmgrd/cmdserv", s.admin(s.getCommandServer))
 	handle("POST /qmgrd/cmdserv", s.admin(meant(s.postCommandServer)))
 	handle("GET /qmgrd/transactions", s.admin(s.getTransactions))
 	handle("POST /qmgrd/transactions", s.admin(meant(s.postTransaction)))
 	handle("GET /qmgrd/export", s.admin(s.getExport))
+	handle("POST /qmgrd/backup", s.admin(meant(s.postBackup)))
 	handle("POST /qmgrd/put", meant(s.postPut))
 	handle("POST /qmgrd/get", meant(s.postGet))
 	handle("POST /qmgrd/deadletters", s.admin(meant(s.postDeadLetters)))
@@ -217,6 +234,8 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		slots := s.slots
 		if urgent[r.URL.Path] {
 			slots = s.urgent
+		} else if strings.HasSuffix(r.URL.Path, "/login") {
+			slots = s.loginSlots
 		}
 		select {
 		case slots <- struct{}{}:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -33,6 +34,9 @@ func (s *Server) openQueue(r *http.Request, queue, appl string, options int32) (
 	}
 	od := mqi.DefaultOD()
 	od.ObjectName = queue
+	if selector := correlationSelector(r); selector != "" && options&mqi.MQOO_BROWSE != 0 {
+		od.Version, od.SelectionString = 4, selector
+	}
 	if options&mqi.MQOO_OUTPUT != 0 && s.opt.Manager.IsModel(queue) {
 		// Opening it would make a dynamic queue that ends with this request, and the messages with it.
 		c.Break()
@@ -54,9 +58,16 @@ func (s *Server) connect(r *http.Request, appl string) (*qmgr.Conn, error) {
 
 func (s *Server) connectAs(r *http.Request, o qmgr.ConnectOptions) (*qmgr.Conn, error) {
 	o.PID = pidOf(r)
+	if mechanismOf(r) != "" {
+		o.ConnName, _, _ = net.SplitHostPort(r.RemoteAddr)
+		return s.opt.Manager.Connect(r.Context(), identityOf(r), o)
+	}
 	cred := qmgr.Credentials{}
 	cred.User, cred.Password, cred.Given = r.BasicAuth()
 	id, err := s.opt.Manager.AdmitLocal(r.Context(), identityOf(r), cred)
+	if err != nil && cred.Given {
+		return nil, errBadCredentials()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -96,10 +107,10 @@ func isReason(err error, rc mqi.RC) bool {
 	return errors.As(err, &e) && e.RC == rc
 }
 
-// parseID reads an identifier of at most 48 hexadecimal digits.
+// parseID reads an identifier of at most 48 hexadecimal digits, with or without "ID:".
 func parseID(what, v string) (mqi.ID, error) {
 	var id mqi.ID
-	b, err := hex.DecodeString(v)
+	b, err := hex.DecodeString(strings.TrimPrefix(v, idPrefix))
 	if err != nil || len(b) > len(id) {
 		return id, refuse("MQWB0104E", "%s=%s: use up to 48 hexadecimal digits, two for a byte", what, clip(v))
 	}

@@ -27,11 +27,14 @@ import (
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
 
 // newServer makes a door to a manager in memory.
-func newServer(t *testing.T) *Server {
+func newServer(t *testing.T, adjust ...func(*qmgr.Options)) *Server {
 	t.Helper()
 	log := zerolog.Nop()
 	st := store.OpenMem()
 	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clock.Real(), Log: &log, User: "mqm"}
+	for _, f := range adjust {
+		f(&o)
+	}
 	if err := qmgr.Create(o); err != nil {
 		t.Fatal(err)
 	}

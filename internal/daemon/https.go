@@ -1,0 +1,104 @@
+package daemon
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+const (
+	httpsDir           = "https" // holds the generated certificate
+	containerHTTPSAddr = ":9443"
+)
+
+// openHTTP opens the port of --http, or the one that a container's environment asks for.
+func (d *daemon) openHTTP() error {
+	if d.opt.HTTP != "" {
+		if err := d.listenHTTP(d.opt.HTTP); err != nil {
+			return fmt.Errorf("--http %s: %w", d.opt.HTTP, err)
+		}
+	} else if d.containerEnables("MQ_ENABLE_EMBEDDED_WEB_SERVER") {
+		if err := d.listenHTTP(containerHTTPSAddr); err != nil {
+			d.log.Error().Err(err).Msg("MQ_ENABLE_EMBEDDED_WEB_SERVER: cannot serve HTTPS; choose another port with --http")
+		}
+	}
+	return nil
+}
+
+// containerEnables reports whether a switch of IBM's container image applies to this start and is on.
+func (d *daemon) containerEnables(variable string) bool {
+	value := os.Getenv(variable)
+	return (d.opt.Dev || d.opt.Container) && (strings.EqualFold(value, "true") || value == "1")
+}
+
+func (d *daemon) listenHTTP(addr string) error {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return err
+	}
+	var config *tls.Config
+	if !d.opt.HTTPInsecure {
+		if config, err = d.httpsConfig(host); err != nil {
+			return err
+		}
+	} else if !isLoopback(host) {
+		return errors.New("--http-insecure needs a loopback address; omit it to serve TLS on any address")
+	}
+	l := d.act.take(addr)
+	if l == nil {
+		if l, err = net.Listen("tcp", addr); err != nil {
+			return err
+		}
+	}
+	d.httpAddr = l.Addr().String()
+	options := d.webOptions(d.opt.HTTPInsecure)
+	if config == nil {
+		d.log.Warn().Str("address", d.httpAddr).Msg("everybody on this machine may administer this queue manager (--http-insecure)")
+	} else {
+		l, options.RequireLogin = tls.NewListener(l, config), true
+		d.log.Info().Str("address", d.httpAddr).Msgf("serving HTTPS on %s", d.httpAddr)
+		if len(d.qm.Users().List()) == 0 {
+			d.log.Warn().Msg("no user can log in over HTTPS yet; create one with qmgrd user add")
+		}
+	}
+	d.serveHTTP("http", web.New(options), l)
+	return nil
+}
+
+// serveHTTP runs a server until the daemon stops.
+func (d *daemon) serveHTTP(name string, server *web.Server, l net.Listener) {
+	d.group.Go(name, func(ctx context.Context) error {
+		defer context.AfterFunc(ctx, func() { server.Close() })()
+		return server.Serve(l)
+	})
+}
+
+// httpsConfig uses the queue manager's certificate, or a generated one while it has none.
+func (d *daemon) httpsConfig(host string) (*tls.Config, error) {
+	generated := sync.OnceValues(func() (*tls.Certificate, error) {
+		hostname, _ := os.Hostname() // an empty name is skipped
+		dir := filepath.Join(d.dir, httpsDir)
+		cert, err := tlsconfig.SelfSigned(dir, d.opt.Name, []string{"localhost", "127.0.0.1", "::1", hostname, host}, d.clk.Now())
+		if err != nil {
+			return nil, fmt.Errorf("cannot generate a certificate: %w", err)
+		}
+		d.log.Warn().Msgf("HTTPS uses the self-signed certificate %s with SHA-256 fingerprint %s",
+			filepath.Join(dir, "tls.crt"), tlsconfig.Fingerprint(cert))
+		return cert, nil
+	})
+	if !d.keys.Loaded() {
+		if _, err := generated(); err != nil {
+			return nil, err
+		}
+	}
+	return d.keys.HTTPS(generated), nil
+}

@@ -1,0 +1,44 @@
+package monitor
+
+import (
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+type queue = qmgr.QueueMetrics
+
+func (s *scrape) writeQueues() {
+	labels := func(q *queue) []string {
+		return []string{"cluster", q.Def.Get("CLUSTER"), "description", q.Def.Get("DESCR"), "platform", platform,
+			"qmgr", s.manager.Name(), "queue", q.Name, "usage", q.Def.Get("USAGE")}
+	}
+	deadLetterQueue := s.manager.QmgrDef().Get("DEADQ")
+	writeFamilies(s, s.manager.QueueMetrics(), labels, []metric[queue]{
+		{"ibmmq_queue_depth", gauge, "Messages on the queue.", func(q *queue) int64 { return int64(q.Depth) }},
+		{"ibmmq_queue_attribute_max_depth", gauge, "MAXDEPTH of the queue.", func(q *queue) int64 { return int64(q.Max) }},
+		{"ibmmq_queue_input_handles", gauge, "Handles open for input.", func(q *queue) int64 { return int64(q.In) }},
+		{"ibmmq_queue_output_handles", gauge, "Handles open for output.", func(q *queue) int64 { return int64(q.Out) }},
+		{"ibmmq_queue_oldest_message_age", gauge, "Age of the oldest message in seconds.", func(q *queue) int64 { return q.OldestAge }},
+		{"ibmmq_queue_uncommitted_messages", gauge, "Uncommitted puts and gets.", func(q *queue) int64 { return int64(q.Uncommitted) }},
+		{"ibmmq_queue_mqput_mqput1_count", counter, "Messages put.", func(q *queue) int64 { return int64(q.Puts) }},
+		{"ibmmq_queue_mqget_count", counter, "Messages got destructively.", func(q *queue) int64 { return int64(q.Gets) }},
+		{"ibmmq_queue_time_since_put", gauge, "Seconds since the last put.",
+			func(q *queue) int64 { return s.secondsSince(time.Unix(0, q.LastPut)) }},
+		{"ibmmq_queue_time_since_get", gauge, "Seconds since the last get.",
+			func(q *queue) int64 { return s.secondsSince(time.Unix(0, q.LastGet)) }},
+		{"ibmmq_queue_qtime_short", gauge, "Short-term average time on the queue in microseconds.",
+			func(q *queue) int64 { return onlyIf(q.LastGet != 0, q.TimeShort) }},
+		{"ibmmq_queue_qtime_long", gauge, "Long-term average time on the queue in microseconds.",
+			func(q *queue) int64 { return onlyIf(q.LastGet != 0, q.TimeLong) }},
+		{"qmgrd_dead_letter_messages", gauge, "Messages on the queue that DEADQ names.",
+			func(q *queue) int64 { return onlyIf(q.Name == deadLetterQueue, int64(q.Depth)) }},
+	})
+}
+
+func onlyIf(present bool, value int64) int64 {
+	if present {
+		return value
+	}
+	return absent
+}

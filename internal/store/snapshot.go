@@ -1,0 +1,161 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// Snapshotter is a store that can be copied while it is in use.
+type Snapshotter interface {
+	// Snapshot captures every unit of work that was durable before the call. The caller must close it.
+	Snapshot(ctx context.Context) (*Snapshot, error)
+}
+
+// Snapshot is the state file and the log up to a point between two units of work. A copy of its files opens as a store
+// does after a crash at that point.
+//
+// Only checkpoints change those bytes, so they are suspended until Close. Commits continue until the log is full.
+type Snapshot struct {
+	Files []SnapshotFile
+
+	fs      vfs.FS
+	dir     string
+	valid   context.Context // ends before checkpoints resume
+	release context.CancelCauseFunc
+}
+
+// SnapshotFile is the first Size bytes of a file, named relative to the store's directory.
+type SnapshotFile struct {
+	Name string
+	Size int64
+}
+
+// SnapshotDirs are the directories that a restored store needs even if they are empty.
+var SnapshotDirs = []string{"log", "big"}
+
+// snapshotRetry is how long a snapshot waits for the committer, which may itself be waiting for a checkpoint.
+const snapshotRetry = time.Second
+
+func newSnapshot(ctx context.Context, fsys vfs.FS, dir string) *Snapshot {
+	s := &Snapshot{fs: fsys, dir: dir}
+	s.valid, s.release = context.WithCancelCause(ctx)
+	return s
+}
+
+// SnapshotClosed captures a store that is not open, including its saved NPMCLASS(HIGH) messages.
+// The caller must prevent it from being opened.
+func SnapshotClosed(dir string) (*Snapshot, error) {
+	s, log := newSnapshot(context.Background(), vfs.OS(), dir), newFiles(vfs.OS(), dir)
+	segments, err := log.numbers(log.dir, segSuffix)
+	for _, n := range segments {
+		err = errors.Join(err, s.add(log.segName(uint32(n)), math.MaxInt64))
+	}
+	for _, optional := range []string{filepath.Join(dir, "kept"), log.durableName()} {
+		if failure := s.add(optional, math.MaxInt64); !errors.Is(failure, fs.ErrNotExist) {
+			err = errors.Join(err, failure)
+		}
+	}
+	return s, errors.Join(err, s.addWholeFiles(log))
+}
+
+// Snapshot implements Snapshotter.
+func (s *logStore) Snapshot(ctx context.Context) (*Snapshot, error) {
+	for wait := snapshotRetry; ; wait *= 2 {
+		if err := errors.Join(s.refuse(), ctx.Err()); err != nil {
+			return nil, err
+		}
+		snapshot := newSnapshot(ctx, s.opt.FS, s.opt.Dir)
+		suspended := make(chan struct{})
+		go s.suspendCheckpoints(snapshot, suspended)
+		<-suspended
+		timer := s.clk.AfterFunc(wait, snapshot.Close)
+		var err error
+		listing := s.com.between(func() { err = s.listFiles(snapshot) })
+		<-listing.done
+		if !timer.Stop() {
+			continue
+		}
+		if err = errors.Join(err, listing.err); err != nil {
+			snapshot.Close()
+			return nil, err
+		}
+		return snapshot, nil
+	}
+}
+
+// suspendCheckpoints lasts until the snapshot or the store is closed, so that a slow reader cannot delay a shutdown.
+func (s *logStore) suspendCheckpoints(snapshot *Snapshot, suspended chan<- struct{}) {
+	s.ck.run.Lock()
+	defer s.ck.run.Unlock()
+	close(suspended)
+	select {
+	case <-snapshot.valid.Done():
+	case <-s.ck.quit:
+		snapshot.Close()
+	}
+}
+
+// listFiles runs between two batches of commits.
+func (s *logStore) listFiles(snapshot *Snapshot) error {
+	err := s.refuse()
+	for _, seg := range s.files.below(math.MaxUint32) {
+		limit := seg.size
+		if seg == s.w.cur {
+			limit = s.w.off
+		}
+		err = errors.Join(err, snapshot.add(seg.name, limit))
+	}
+	return errors.Join(err, snapshot.addWholeFiles(s.files))
+}
+
+func (s *Snapshot) addWholeFiles(log *files) error {
+	big, err := log.numbers(log.big, "")
+	for _, id := range big {
+		err = errors.Join(err, s.add(log.bigName(id), math.MaxInt64))
+	}
+	return errors.Join(err, s.add(formatPath(s.dir), math.MaxInt64), s.add(statePath(s.dir), math.MaxInt64))
+}
+
+func (s *Snapshot) add(path string, limit int64) error {
+	info, err := s.fs.Stat(path)
+	if err != nil {
+		return err
+	}
+	name, err := filepath.Rel(s.dir, path)
+	s.Files = append(s.Files, SnapshotFile{name, min(info.Size(), limit)})
+	return err
+}
+
+// Open reads one of Files. Reads fail once the snapshot or the store is closed.
+func (s *Snapshot) Open(f SnapshotFile) (io.ReadCloser, error) {
+	file, err := s.fs.OpenFile(filepath.Join(s.dir, f.Name), os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	return snapshotReader{Closer: file, in: io.NewSectionReader(file, 0, f.Size), valid: s.valid}, nil
+}
+
+// Close lets checkpoints resume.
+func (s *Snapshot) Close() { s.release(ErrClosed) }
+
+type snapshotReader struct {
+	io.Closer
+	in    io.Reader
+	valid context.Context
+}
+
+func (r snapshotReader) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	if cause := context.Cause(r.valid); cause != nil { // checked afterwards: a checkpoint may have overlapped the read
+		return 0, cause
+	}
+	return n, err
+}

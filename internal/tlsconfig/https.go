@@ -1,0 +1,93 @@
+package tlsconfig
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+const (
+	selfSignedLifetime = 825 * 24 * time.Hour // the longest that all browsers accept
+	selfSignedRenewal  = 90 * 24 * time.Hour
+)
+
+// HTTPS returns the configuration of the HTTPS port. Each handshake uses the current default certificate and trust
+// store. Without a certificate it calls fallback and accepts no client certificates.
+func (k *Keys) HTTPS(fallback func() (*tls.Certificate, error)) *tls.Config {
+	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, SessionTicketsDisabled: true}
+		if ring := k.ring.Load(); ring != nil && ring.standard != nil {
+			config.Certificates = []tls.Certificate{*ring.standard}
+			config.ClientAuth, config.ClientCAs = tls.VerifyClientCertIfGiven, ring.trust
+		} else {
+			config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return fallback() }
+		}
+		return config, nil
+	}}
+}
+
+// Fingerprint is the SHA-256 of a certificate, as openssl and browsers show it.
+func Fingerprint(cert *tls.Certificate) string {
+	return strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(cert.Certificate[0])), " ", ":")
+}
+
+// SelfSigned returns the certificate in tls.crt and tls.key of dir. If that is missing, damaged or close to expiry,
+// it creates one for the given host names and addresses.
+func SelfSigned(dir, commonName string, hosts []string, now time.Time) (*tls.Certificate, error) {
+	certFile, keyFile := filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")
+	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	if err == nil && pair.Leaf.NotAfter.Sub(now) > selfSignedRenewal {
+		return &pair, nil
+	}
+	certPEM, keyPEM, err := newSelfSigned(commonName, hosts, now)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.WriteFile(keyFile, keyPEM, 0o600), os.WriteFile(certFile, certPEM, 0o644)); err != nil {
+		return nil, err
+	}
+	pair, err = tls.X509KeyPair(certPEM, keyPEM)
+	return &pair, err
+}
+
+func newSelfSigned(commonName string, hosts []string, now time.Time) (certPEM, keyPEM []byte, err error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: commonName},
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(selfSignedLifetime - 2*time.Hour),
+		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip == nil && host != "" {
+			template.DNSNames = append(template.DNSNames, host)
+		} else if ip != nil && !ip.IsUnspecified() {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		}
+	}
+	certDER, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, nil, err
+	}
+	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), err
+}

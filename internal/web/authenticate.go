@@ -1,0 +1,144 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// publicRoutes are the patterns that need no credentials on the HTTPS port. Every other route needs them.
+var publicRoutes = map[string]bool{
+	"GET /healthz":              true,
+	"GET /readyz":               true,
+	"POST /ibmmq/rest/v1/login": true,
+	"POST /ibmmq/rest/v2/login": true,
+	"POST /ibmmq/rest/v3/login": true,
+}
+
+// apiPolicy keeps a browser from running, embedding or framing an API response.
+const apiPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+
+// mechanismKey is the context key of how the caller authenticated: "basic", "form" or "clientCertificate".
+type mechanismKey struct{}
+
+// mechanismOf is empty when the caller is known only by its connection.
+func mechanismOf(r *http.Request) string {
+	mechanism, _ := r.Context().Value(mechanismKey{}).(string)
+	return mechanism
+}
+
+// protect applies the browser protections and authentication to one route.
+func (s *Server) protect(pattern string, next handler) handler {
+	origins := http.NewCrossOriginProtection()
+	return func(w http.ResponseWriter, r *http.Request) error {
+		h := w.Header()
+		h.Set("Content-Security-Policy", apiPolicy)
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("Cache-Control", "no-store")
+		if origins.Check(r) != nil {
+			return refuse("MQWB0122E", "cross-origin request from %s", clip(r.Header.Get("Origin")))
+		}
+		if publicRoutes[pattern] {
+			return next(w, r)
+		}
+		user, mechanism, err := s.authenticate(w, r)
+		if err != nil {
+			if r.ContentLength != 0 {
+				h.Set("Connection", "close") // reply without waiting for the body
+			}
+			return err
+		}
+		if mechanism != "" {
+			r = s.asUser(r, user, mechanism)
+		}
+		return next(w, r)
+	}
+}
+
+func (s *Server) asUser(r *http.Request, user, mechanism string) *http.Request {
+	account := s.opt.Manager.Account(user)
+	id := auth.Identity{User: user, UID: -1, Groups: account.Groups, Admin: account.Admin, Origin: "http"}
+	ctx := context.WithValue(r.Context(), identityKey{}, id)
+	return r.WithContext(context.WithValue(ctx, mechanismKey{}, mechanism))
+}
+
+// authenticate tries Basic credentials, the login cookie and the client certificate, in that order.
+// An empty mechanism means that the identity of the connection applies.
+func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user, mechanism string, err error) {
+	if name, password, ok := r.BasicAuth(); ok {
+		if !s.opt.RequireLogin {
+			return "", "", nil // CHCKLOCL decides at MQCONN
+		}
+		_, err := s.checkPassword(w, r, name, password)
+		return name, "basic", err
+	}
+	if name, ok := s.cookieUser(r); ok {
+		return name, "form", nil
+	}
+	if !s.opt.RequireLogin {
+		return "", "", nil
+	}
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+		return "", "", refuse("MQWB0120E", "the request has no credentials, or its login has expired")
+	}
+	name := r.TLS.VerifiedChains[0][0].Subject.CommonName
+	if _, ok := s.opt.Manager.Users().Find(name); !ok {
+		return "", "", refuse("MQWB0120E", "the certificate's common name %q is not a user of this queue manager", clip(name))
+	}
+	return name, "clientCertificate", nil
+}
+
+// checkPassword verifies a password within the limits on failed logins. CONNAUTH cannot switch the check off.
+func (s *Server) checkPassword(w http.ResponseWriter, r *http.Request, name, password string) (auth.User, error) {
+	users, shown := s.opt.Manager.Users(), clip(name)
+	ok, wait := s.limiter.attempt(r.RemoteAddr, shown, func() bool { return users.Check(name, password) })
+	if wait > 0 {
+		seconds := int(wait.Seconds()) + 1
+		w.Header().Set("Retry-After", strconv.Itoa(seconds))
+		return auth.User{}, refuse("MQWB0121E", "too many failed logins; try again in %d seconds", seconds)
+	}
+	if !ok {
+		s.log.Warn().Str(obs.FieldAMQ, "AMQ5540E").Str("address", r.RemoteAddr).
+			Msgf("HTTP login of user %q from %s failed: unknown user or wrong password", shown, r.RemoteAddr)
+		s.opt.Manager.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED,
+			User: shown, ClientUser: shown, ApplName: applREST, ConnName: r.RemoteAddr})
+		return auth.User{}, errBadCredentials()
+	}
+	user, _ := users.Find(name)
+	return user, nil
+}
+
+func errBadCredentials() *Problem {
+	p := refuse("MQWB0120E", "the user name or password is wrong")
+	p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
+	return p
+}
+
+// challenge asks for Basic credentials, except from a script in a page, where the browser would open a dialog.
+func challenge(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Sec-Fetch-Dest") != "empty" {
+		w.Header().Set("WWW-Authenticate", `Basic realm="qmgrd", charset="UTF-8"`)
+	}
+}
+
+// authorized admits administrators, and authenticated users who have the given authority over the queue manager.
+func (s *Server) authorized(needed auth.Auth, next handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if mechanismOf(r) == "" {
+			return s.admin(next)(w, r)
+		}
+		if id := identityOf(r); !s.opt.Manager.HasQmgrAuthority(id, needed) {
+			p := refuse("MQWB0123E", "user %s needs %s authority over queue manager %s", id.User, needed, s.opt.Name)
+			p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
+			return p
+		}
+		return next(w, r)
+	}
+}
+
+// monitor admits users who may see the state of the whole queue manager.
+func (s *Server) monitor(next handler) handler { return s.authorized(auth.Connect|auth.Display, next) }

@@ -1,0 +1,262 @@
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
+)
+
+const (
+	testPassword = "passw0rd"
+	loginPath    = "/ibmmq/rest/v2/login"
+)
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// httpsRig is an HTTPS port with the users admin, app (CONNECT) and monitor (CONNECT and DSP).
+type httpsRig struct {
+	*Server
+	t      *testing.T
+	url    string
+	keyDir string
+	keys   *tlsconfig.Keys
+	client *tls.Config
+	users  *auth.Users
+}
+
+func (h *httpsRig) Users() (*auth.Users, error) { return auth.ParseUsers(h.users.Format()) }
+func (h *httpsRig) Account(string) auth.Account { return auth.Account{} }
+func (h *httpsRig) ReloadTLS() error            { return h.keys.Load(h.keyDir, "") }
+
+func newHTTPS(t *testing.T) *httpsRig {
+	h := &httpsRig{t: t, users: auth.NewUsers(), keyDir: t.TempDir(), client: &tls.Config{InsecureSkipVerify: true}}
+	for user, group := range map[string]string{"admin": "mqm", "app": "apps", "monitor": "apps"} {
+		check(t, h.users.Set(user, testPassword, []string{group}))
+	}
+	options := newServer(t, func(o *qmgr.Options) { o.Security = h }).opt
+	options.RequireLogin = true
+	h.Server, h.keys = New(options), &tlsconfig.Keys{Log: options.Log}
+	command(t, h.Server, "DEFINE QLOCAL(Q)")
+	command(t, h.Server, "SET AUTHREC OBJTYPE(QMGR) GROUP('apps') AUTHADD(CONNECT)")
+	command(t, h.Server, "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('monitor') AUTHADD(CONNECT,DSP)")
+	command(t, h.Server, "SET AUTHREC OBJTYPE(QUEUE) PROFILE('**') PRINCIPAL('monitor') AUTHADD(DSP)")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	h.url = "https://" + l.Addr().String()
+	generated := selfSigned(t, t.TempDir(), "generated")
+	served := make(chan error)
+	go func() {
+		served <- h.Serve(tls.NewListener(l, h.keys.HTTPS(func() (*tls.Certificate, error) { return generated, nil })))
+	}()
+	t.Cleanup(func() {
+		check(t, h.Shutdown(context.Background()))
+		check(t, <-served)
+	})
+	return h
+}
+
+func selfSigned(t *testing.T, dir, name string) *tls.Certificate {
+	cert, err := tlsconfig.SelfSigned(dir, name, []string{"127.0.0.1"}, time.Now())
+	check(t, err)
+	return cert
+}
+
+// send makes a request. The user is "", NAME or NAME:PASSWORD. Headers are name and value pairs; "" removes one.
+func (h *httpsRig) send(user, method, path, body string, headers ...string) (*http.Response, string) {
+	h.t.Helper()
+	r, err := http.NewRequest(method, h.url+path, strings.NewReader(body))
+	check(h.t, err)
+	if user != "" {
+		parts := strings.Split(user+":"+testPassword, ":")
+		r.SetBasicAuth(parts[0], parts[1])
+	}
+	r.Header.Set("ibm-mq-rest-csrf-token", "x")
+	for i := 0; i < len(headers); i += 2 {
+		if r.Header.Set(headers[i], headers[i+1]); headers[i+1] == "" {
+			r.Header.Del(headers[i])
+		}
+	}
+	resp, err := (&http.Transport{TLSClientConfig: h.client, DisableKeepAlives: true}).RoundTrip(r)
+	check(h.t, err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	check(h.t, err)
+	return resp, string(text)
+}
+
+func (h *httpsRig) want(status int, user, method, path, body string, headers ...string) (*http.Response, string) {
+	h.t.Helper()
+	resp, text := h.send(user, method, path, body, headers...)
+	if resp.StatusCode != status {
+		h.t.Fatalf("%s %s as %q with %q: %d, want %d: %.300s", method, path, user, headers, resp.StatusCode, status, text)
+	}
+	return resp, text
+}
+
+func (h *httpsRig) logIn(user string) (cookie string) {
+	h.t.Helper()
+	resp, _ := h.want(204, "", "POST", loginPath, fmt.Sprintf(`{"username":%q,"password":%q}`, user, testPassword))
+	c := resp.Cookies()[0]
+	if c.Name != "LtpaToken2" || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteStrictMode {
+		h.t.Errorf("cookie %s", c)
+	}
+	return c.Name + "=" + c.Value
+}
+
+func runCommand(text string) string {
+	return fmt.Sprintf(`{"type":"runCommand","parameters":{"command":%q}}`, text)
+}
+
+// Routes that match none of these are expected to be closed to all but administrators.
+var (
+	openToAnyone  = regexp.MustCompile(`^(GET /healthz|GET /readyz|POST .*/login)$`)
+	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr`)
+	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top)$`)
+)
+
+func TestEveryRouteChecksItsCaller(t *testing.T) {
+	h := newHTTPS(t)
+	if len(h.patterns) < 40 {
+		t.Fatalf("only %d routes", len(h.patterns))
+	}
+	wildcard, body := regexp.MustCompile(`\{\w+\.*\}`), runCommand("ALTER QLOCAL(Q) DESCR(X)")
+	for _, pattern := range h.patterns {
+		method, path, ok := strings.Cut(pattern, " ")
+		if !ok {
+			method, path = "GET", pattern+"unknown"
+		}
+		path = strings.NewReplacer("{qm}", "QM1", "{$}", "").Replace(path)
+		path = wildcard.ReplaceAllString(path, "Q") + "?queue=Q&topic=t&ack=no&wait=1"
+		public := openToAnyone.MatchString(pattern)
+		app := public || openToApp.MatchString(pattern)
+		for user, allowed := range map[string]bool{"": public, "app": app, "monitor": app || openToMonitor.MatchString(pattern), "admin": true} {
+			resp, text := h.send(user, method, path, body)
+			refusal := http.StatusForbidden
+			if user == "" {
+				refusal = http.StatusUnauthorized
+			}
+			if code := resp.StatusCode; allowed && (code == 401 || code == 403 || code == 500) || !allowed && code != refusal {
+				t.Errorf("%s as %q: %d %.200s", pattern, user, code, text)
+			}
+			if !strings.Contains(resp.Header.Get("Content-Security-Policy"), "default-src 'none'") ||
+				resp.Header.Get("X-Content-Type-Options") != "nosniff" {
+				t.Errorf("%s as %q: headers %v", pattern, user, resp.Header)
+			}
+		}
+		if method != "GET" {
+			h.want(403, "admin", method, path, body, "Origin", "https://other.example")
+			if !public {
+				h.want(403, "admin", method, path, body, "ibm-mq-rest-csrf-token", "")
+			}
+		}
+	}
+}
+
+func TestMonitoringUserIsReadOnly(t *testing.T) {
+	h := newHTTPS(t)
+	if _, text := h.want(200, "monitor", "POST", mqscPath, runCommand("DISPLAY QLOCAL(Q) CURDEPTH")); !strings.Contains(text, "CURDEPTH(0)") {
+		t.Error(text)
+	}
+	h.want(403, "app", "POST", mqscPath, runCommand("DISPLAY QLOCAL(Q)"))
+	_, text := h.want(200, "monitor", "POST", mqscPath, "DELETE QLOCAL(Q)\n", "Content-Type", "text/plain")
+	if !strings.Contains(text, "AMQ8135E") || !h.opt.Manager.Defined(qmgr.ClassQueue, "Q") {
+		t.Error(text)
+	}
+}
+
+func TestLoginEnds(t *testing.T) {
+	h := newHTTPS(t)
+	loggedOut, changed, deleted, kept := h.logIn("admin"), h.logIn("app"), h.logIn("monitor"), h.logIn("admin")
+	if _, text := h.want(200, "", "GET", loginPath, "", "Cookie", changed); !strings.Contains(text, `"name":"app"`) {
+		t.Error(text)
+	}
+	h.want(204, "", "DELETE", loginPath, "", "Cookie", loggedOut)
+	check(t, h.users.Set("app", "another password", []string{"apps"}))
+	h.users.Delete("monitor")
+	command(t, h.Server, "REFRESH SECURITY")
+	admin, _ := h.opt.Manager.Users().Find("admin")
+	expired := loginCookie + "=" + h.logins.add(login{admin, time.Now()})
+	for _, cookie := range []string{loggedOut, changed, deleted, expired, loginCookie + "=unknown"} {
+		h.want(401, "", "GET", loginPath, "", "Cookie", cookie)
+	}
+	h.want(200, "", "GET", "/qmgrd/export", "", "Cookie", kept)
+	for range maxLoginsPerUser {
+		h.logins.add(login{admin, time.Now()})
+	}
+	h.want(401, "", "GET", loginPath, "", "Cookie", kept)
+}
+
+func TestWrongPasswordsAreRefusedThenLimited(t *testing.T) {
+	h := newHTTPS(t)
+	now := clock.NewFake(time.Now())
+	h.limiter.clock = now
+	command(t, h.Server, "ALTER QMGR CONNAUTH(' ')")
+	command(t, h.Server, "REFRESH SECURITY")
+	for range maxUserFailures / 2 {
+		if resp, _ := h.want(401, "app:wrong", "GET", loginPath, ""); resp.Header.Get("WWW-Authenticate") == "" {
+			t.Error("no challenge")
+		}
+		h.want(401, "", "POST", loginPath, `{"username":"app","password":"wrong"}`)
+	}
+	if resp, _ := h.want(429, "app", "GET", loginPath, ""); resp.Header.Get("Retry-After") == "" {
+		t.Error("no Retry-After")
+	}
+	h.want(200, "admin", "GET", loginPath, "")
+	now.Advance(failureWindow)
+	h.want(200, "app", "GET", loginPath, "")
+}
+
+func TestParallelFailuresFromOneNetworkShareALimit(t *testing.T) {
+	limiter := newLoginLimiter(clock.NewFake(time.Now()))
+	var checks atomic.Int32
+	var wg sync.WaitGroup
+	for i := range 500 {
+		wg.Go(func() {
+			limiter.attempt(fmt.Sprintf("[2001:db8::%x]:1", i), fmt.Sprint(i), func() bool { checks.Add(1); return false })
+		})
+	}
+	wg.Wait()
+	if n := checks.Load(); n != maxAddressFailures {
+		t.Errorf("%d passwords were checked", n)
+	}
+}
+
+func TestClientCertificateNamesTheUser(t *testing.T) {
+	h := newHTTPS(t)
+	selfSigned(t, filepath.Join(h.keyDir, "own"), "QM1")
+	use := func(cert *tls.Certificate) { h.client.Certificates = []tls.Certificate{*cert} }
+	root := selfSigned(t, filepath.Join(h.keyDir, "trust", "0"), "root")
+	app := selfSigned(t, filepath.Join(h.keyDir, "trust", "1"), "app")
+	command(t, h.Server, "REFRESH SECURITY TYPE(SSL)")
+	use(root) // trusted, but not in the password file
+	h.want(401, "", "GET", loginPath, "")
+	use(app)
+	resp, text := h.want(200, "", "GET", loginPath, "")
+	if name := resp.TLS.PeerCertificates[0].Subject.CommonName; name != "QM1" || !strings.Contains(text, `"name":"app"`) {
+		t.Errorf("server %s: %s", name, text)
+	}
+	check(t, os.RemoveAll(filepath.Join(h.keyDir, "trust", "1")))
+	command(t, h.Server, "REFRESH SECURITY TYPE(SSL)")
+	h.want(401, "", "GET", loginPath, "")
+}

@@ -1,0 +1,28 @@
+package web
+
+import (
+	"net/http"
+
+	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// postBackup streams a backup archive.
+func (s *Server) postBackup(w http.ResponseWriter, r *http.Request) error {
+	snapshotter, ok := s.opt.Store.(store.Snapshotter)
+	if !ok {
+		return refuse("MQWB0110E", "this queue manager's store cannot be backed up while it runs")
+	}
+	w.Header().Set("Content-Type", "application/x-tar")
+	source := backup.Source{Name: s.opt.Name, Dir: s.opt.Manager.Status().Dir, Store: snapshotter}
+	err := backup.Write(r.Context(), w, source, s.opt.Clock.Now())
+	if err == nil {
+		s.log.Info().Str("user", identityOf(r).User).Msg("backup completed")
+		return nil
+	}
+	if t, ok := w.(*tracked); ok && t.begun {
+		s.log.Warn().Err(err).Msg("backup failed")
+		panic(http.ErrAbortHandler)
+	}
+	return refuse("MQWB0112E", "backup failed: %v", err)
+}

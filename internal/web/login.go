@@ -1,0 +1,136 @@
+package web
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+)
+
+const (
+	loginCookie      = "LtpaToken2"
+	loginLifetime    = 2 * time.Hour
+	maxLoginsPerUser = 256 // one more ends the user's oldest login
+	maxLoginBody     = 4 << 10
+)
+
+type tokenHash = [sha256.Size]byte
+
+type login struct {
+	user    auth.User // the password file entry at the time of the login
+	expires time.Time
+}
+
+// loginTable holds the valid login tokens. The zero value is ready to use.
+type loginTable struct {
+	mu      invariants.Mutex
+	byToken map[tokenHash]login
+	byUser  map[string][]tokenHash // oldest first
+}
+
+func (t *loginTable) add(l login) (token string) {
+	token = rand.Text()
+	hash := sha256.Sum256([]byte(token))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byToken == nil {
+		t.byToken, t.byUser = map[tokenHash]login{}, map[string][]tokenHash{}
+	}
+	own := append(t.byUser[l.user.Name], hash)
+	if len(own) > maxLoginsPerUser {
+		delete(t.byToken, own[0])
+		own = own[1:]
+	}
+	t.byToken[hash], t.byUser[l.user.Name] = l, own
+	return token
+}
+
+func (t *loginTable) find(token string) (login, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	l, ok := t.byToken[sha256.Sum256([]byte(token))]
+	return l, ok
+}
+
+func (t *loginTable) remove(token string) {
+	hash := sha256.Sum256([]byte(token))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if l, ok := t.byToken[hash]; ok {
+		delete(t.byToken, hash)
+		t.byUser[l.user.Name] = slices.DeleteFunc(t.byUser[l.user.Name], func(h tokenHash) bool { return h == hash })
+	}
+}
+
+// cookieUser returns the user of a valid login cookie. Changing or deleting a user ends that user's logins.
+func (s *Server) cookieUser(r *http.Request) (string, bool) {
+	for _, cookie := range r.CookiesNamed(loginCookie) {
+		l, ok := s.logins.find(cookie.Value)
+		if !ok || !s.opt.Clock.Now().Before(l.expires) {
+			continue
+		}
+		if current, ok := s.opt.Manager.Users().Find(l.user.Name); ok && reflect.DeepEqual(current, l.user) {
+			return current.Name, true
+		}
+	}
+	return "", false
+}
+
+func setLoginCookie(w http.ResponseWriter, r *http.Request, token string, maxAge int) {
+	http.SetCookie(w, &http.Cookie{Name: loginCookie, Value: token, Path: "/", MaxAge: maxAge,
+		Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+}
+
+// postLogin exchanges a user name and password for a cookie.
+func (s *Server) postLogin(w http.ResponseWriter, r *http.Request) error {
+	body, err := readJSON(r, maxLoginBody)
+	if err != nil {
+		return err
+	}
+	var given struct{ Username, Password string }
+	if json.Unmarshal(body, &given) != nil || given.Username == "" {
+		return refuse("MQWB0103E", "the body must be a JSON object with the strings username and password")
+	}
+	user, err := s.checkPassword(w, r, given.Username, given.Password)
+	if err != nil {
+		return err
+	}
+	token := s.logins.add(login{user: user, expires: s.opt.Clock.Now().Add(loginLifetime)})
+	setLoginCookie(w, r, token, int(loginLifetime.Seconds()))
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// getLogin describes the caller, with the IBM role that is closest to the caller's authority.
+func (s *Server) getLogin(w http.ResponseWriter, r *http.Request) error {
+	type description struct {
+		Name      string   `json:"name"`
+		Mechanism string   `json:"authenticationMechanism"`
+		Role      []string `json:"role"`
+	}
+	id := identityOf(r)
+	user := description{id.User, mechanismOf(r), []string{"MQWebUser"}}
+	if id.Admin {
+		user.Role = []string{"MQWebAdmin", "MQWebUser"}
+	}
+	if user.Mechanism == "" {
+		user.Mechanism = "noSecurity"
+	}
+	writeJSON(w, http.StatusOK, map[string][]description{"user": {user}})
+	return nil
+}
+
+func (s *Server) deleteLogin(w http.ResponseWriter, r *http.Request) error {
+	for _, cookie := range r.CookiesNamed(loginCookie) {
+		s.logins.remove(cookie.Value)
+	}
+	setLoginCookie(w, r, "", -1)
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,112 @@
+package web
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// hdrProperties carries user properties in version 3: name;value;type, separated by commas.
+const hdrProperties = "ibm-mq-usr"
+
+var (
+	propertySyntax = regexp.MustCompile(`^\s*([^;,\s]+)\s*;\s*(?:"((?:[^"\\]|\\.)*)"|([^;,"]*?))\s*;\s*(\w+)\s*(?:,|$)`)
+	unescapeQuoted = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+
+	propertyTypes = map[int32]string{
+		mqi.MQTYPE_BOOLEAN: "boolean", mqi.MQTYPE_INT8: "byte", mqi.MQTYPE_INT16: "short", mqi.MQTYPE_INT32: "integer",
+		mqi.MQTYPE_INT64: "long", mqi.MQTYPE_FLOAT32: "float", mqi.MQTYPE_FLOAT64: "double", mqi.MQTYPE_STRING: "string",
+	}
+)
+
+// parseProperties reads the ibm-mq-usr headers of a request.
+func parseProperties(headers []string) ([]mqi.Property, error) {
+	var props []mqi.Property
+	seen := map[string]bool{}
+	for _, rest := range headers {
+		if !utf8.ValidString(rest) {
+			return nil, refuse("MQWB0104E", "%s is not UTF-8", hdrProperties)
+		}
+		for rest != "" {
+			match := propertySyntax.FindStringSubmatch(rest)
+			if match == nil {
+				return nil, refuse("MQWB0104E", `%s: %s: use name;value;type, as in colour;"red";string`, hdrProperties, clip(rest))
+			}
+			rest = rest[len(match[0]):]
+			name := match[1]
+			if seen[name] || !isUserProperty(name) || !isUserProperty(mqi.CanonicalPropName(name)) || mqi.CheckPropName(name) != 0 {
+				return nil, refuse("MQWB0104E", "%s: the name %s is repeated or not valid", hdrProperties, clip(name))
+			}
+			seen[name] = true
+			value, err := parsePropertyValue(unescapeQuoted.Replace(match[2])+match[3], match[4])
+			if err != nil {
+				return nil, refuse("MQWB0104E", "%s: %s: %v", hdrProperties, clip(match[0]), err)
+			}
+			props = append(props, mqi.Property{Name: name, Value: value, PD: mqi.DefaultPD()})
+		}
+	}
+	return props, nil
+}
+
+func parsePropertyValue(text, typeName string) (mqi.PropValue, error) {
+	for typ, name := range propertyTypes {
+		if !strings.EqualFold(name, typeName) {
+			continue
+		}
+		value, rc := mqi.PropString(text).Convert(typ)
+		if rc != 0 {
+			return value, fmt.Errorf("the value is not of type %s", name)
+		}
+		return value, nil
+	}
+	return mqi.PropValue{}, errors.New("the type must be boolean, byte, short, integer, long, float, double or string")
+}
+
+func isUserProperty(name string) bool { return !strings.Contains(name, ".") }
+
+// formatProperties returns one ibm-mq-usr value per user property. The header has no form for nulls and byte strings.
+func formatProperties(props []mqi.Property) []string {
+	var headers []string
+	for _, p := range props {
+		if typeName, ok := propertyTypes[p.Value.Type]; ok && isUserProperty(p.Name) && mqi.CheckPropName(p.Name) == 0 {
+			headers = append(headers, p.Name+";"+formatPropertyValue(p.Value)+";"+typeName)
+		}
+	}
+	return headers
+}
+
+func formatPropertyValue(v mqi.PropValue) string {
+	switch v.Type {
+	case mqi.MQTYPE_STRING:
+		return quoteHeader(v.Text)
+	case mqi.MQTYPE_BOOLEAN:
+		return strconv.FormatBool(v.Int != 0)
+	case mqi.MQTYPE_FLOAT32:
+		return strconv.FormatFloat(v.Float, 'g', -1, 32)
+	case mqi.MQTYPE_FLOAT64:
+		return strconv.FormatFloat(v.Float, 'g', -1, 64)
+	}
+	return strconv.FormatInt(v.Int, 10)
+}
+
+// quoteHeader writes an HTTP quoted string. Control characters, which a header cannot hold, become \uXXXX.
+func quoteHeader(text string) string {
+	out := []byte{'"'}
+	for _, r := range text {
+		switch {
+		case r == '"' || r == '\\':
+			out = append(out, '\\', byte(r))
+		case unicode.IsControl(r):
+			out = fmt.Appendf(out, `\u%04x`, r)
+		default:
+			out = utf8.AppendRune(out, r)
+		}
+	}
+	return string(append(out, '"'))
+}
