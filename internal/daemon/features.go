@@ -16,6 +16,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	f := features{options: d.managerOptions()}
 	for _, add := range []func(*features) error{
 		d.addDistributedPubSub,
+		addMonitor,
 		addAdmin, // last: it takes the status providers of the others
 	} {
 		if err := add(&f); err != nil {

@@ -1,0 +1,166 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/chzyer/readline"
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+func (e *env) backupCmd() *cobra.Command {
+	var output string
+	c := &cobra.Command{Use: "backup QM", Short: "write a consistent copy of a queue manager", Args: cobra.ExactArgs(1),
+		Long: "backup copies the definitions, persistent messages, users and keys of a running or stopped queue manager.\n" +
+			"An existing file is replaced only when the new backup is complete.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := dataDir(c)
+			if err != nil {
+				return err
+			}
+			if output == "" || output == "-" && isTerminal(e.stdout) {
+				return errors.New("name the backup with -o FILE, or pipe it with -o -")
+			}
+			ctx, stop := signal.NotifyContext(e.ctx, os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			write := func(w io.Writer) error { return e.backup(ctx, w, dir, args[0]) }
+			if output == "-" {
+				return write(e.stdout)
+			}
+			if err := replaceFile(output, write); err != nil {
+				return err
+			}
+			fmt.Fprintf(e.stdout, "queue manager %s backed up to %s\n", args[0], output)
+			return nil
+		}}
+	c.Flags().StringVarP(&output, "output", "o", "", "write to `file`, or - for standard output")
+	return c
+}
+
+// backup verifies the archive as it writes it.
+func (e *env) backup(ctx context.Context, w io.Writer, dir, qm string) error {
+	in, err := openBackup(ctx, dir, qm)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	_, err = e.readArchive(io.TeeReader(in, w), (*backup.Reader).Verify)
+	return err
+}
+
+func openBackup(ctx context.Context, dir, qm string) (io.ReadCloser, error) {
+	cl, err := connect(dir, qm)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := cl.do(ctx, http.MethodPost, "/qmgrd/backup", nil, nil)
+	if errors.Is(err, daemon.ErrNotRunning) {
+		return pipeFrom(ctx, func(w io.Writer) error { return daemon.BackupStopped(ctx, w, dir, qm) }), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
+// pipeFrom returns what write produces. Reads fail as soon as ctx ends, even if write is blocked.
+func pipeFrom(ctx context.Context, write func(io.Writer) error) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		defer context.AfterFunc(ctx, func() { w.CloseWithError(context.Cause(ctx)) })()
+		w.CloseWithError(write(w))
+	}()
+	return r
+}
+
+// replaceFile writes a private file that takes its name only when it is complete and on disk.
+func replaceFile(name string, write func(io.Writer) error) error {
+	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", name)
+	}
+	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-")
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(write(f), f.Sync(), f.Close()); err == nil {
+		err = os.Rename(f.Name(), name)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return vfs.OS().SyncDir(filepath.Dir(name))
+}
+
+func (e *env) restoreCmd() *cobra.Command {
+	var verifyOnly bool
+	c := &cobra.Command{Use: "restore FILE", Short: "re-create a queue manager from a backup", Args: cobra.ExactArgs(1),
+		Long: "restore re-creates the queue manager in FILE (- for standard input) in the data directory.\n" +
+			"It never overwrites a queue manager, and does not start the new one.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := dataDir(c)
+			if err != nil {
+				return err
+			}
+			use, outcome := func(r *backup.Reader) error { return daemon.Restore(dir, r) }, "restored in "+dir
+			if verifyOnly {
+				use, outcome = (*backup.Reader).Verify, "is intact"
+			}
+			ctx, stop := signal.NotifyContext(e.ctx, os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			in := pipeFrom(ctx, func(w io.Writer) error { return e.copyInput(w, args[0]) })
+			defer in.Close()
+			manifest, err := e.readArchive(in, use)
+			if err == nil {
+				fmt.Fprintf(e.stdout, "backup of queue manager %s from %s %s\n", manifest.QueueManager, manifest.Created.Format(time.RFC3339), outcome)
+			}
+			return err
+		}}
+	c.Flags().BoolVar(&verifyOnly, "verify", false, "check the backup's checksum and restore nothing")
+	return c
+}
+
+func (e *env) copyInput(w io.Writer, name string) error {
+	in := e.stdin
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		in = f
+	}
+	_, err := io.Copy(w, in)
+	return err
+}
+
+// readArchive passes an archive to use, and shows the progress on a terminal.
+func (e *env) readArchive(in io.Reader, use func(*backup.Reader) error) (backup.Manifest, error) {
+	archive, err := backup.NewReader(in)
+	if err != nil {
+		return backup.Manifest{}, err
+	}
+	if isTerminal(e.stderr) {
+		archive.Progress = func(done, total int64) {
+			fmt.Fprintf(e.stderr, "\r%s: %3d%% of %.1f MiB", archive.QueueManager, 100*done/max(total, 1), float64(total)/(1<<20))
+		}
+		defer fmt.Fprintln(e.stderr)
+	}
+	return archive.Manifest, use(archive)
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && readline.IsTerminal(int(f.Fd()))
+}
