@@ -121,6 +121,10 @@ type mqscReply struct {
 		CC   int32    `json:"completionCode"`
 		RC   int32    `json:"reasonCode"`
 		Text []string `json:"text"`
+
+		// Set instead of Text by runCommandJSON.
+		Parameters json.RawMessage `json:"parameters"`
+		Message    []string        `json:"message"`
 	} `json:"commandResponse"`
 	CC int32 `json:"overallCompletionCode"`
 	RC int32 `json:"overallReasonCode"`
@@ -128,7 +132,12 @@ type mqscReply struct {
 
 // mqsc runs one command.
 func (c *client) mqsc(ctx context.Context, command string) (*mqscReply, error) {
-	body, err := json.Marshal(map[string]any{"type": "runCommand", "parameters": map[string]string{"command": command}})
+	return c.runCommand(ctx, map[string]any{"type": "runCommand", "parameters": map[string]string{"command": command}})
+}
+
+// runCommand posts a runCommand or runCommandJSON request.
+func (c *client) runCommand(ctx context.Context, request any) (*mqscReply, error) {
+	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}

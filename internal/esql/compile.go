@@ -41,9 +41,10 @@ type Program struct {
 
 // Module is what a Compute or Filter node runs.
 type Module struct {
-	Name   string
-	Schema string // the broker schema, "" for the default one
-	Kind   ModuleKind
+	Name     string
+	Schema   string // the broker schema, "" for the default one
+	Kind     ModuleKind
+	Database bool // a DATABASE module, which no node can run
 	Pos
 
 	src   *sourceFile
@@ -151,3 +152,6 @@ func (m *Module) Files() []string { return m.files }
 
 // Externals names the EXTERNAL variables that the module uses.
 func (m *Module) Externals() []string { return m.externals }
+
+// File names the source that defines the module.
+func (m *Module) File() string { return m.src.name }

@@ -204,7 +204,7 @@ func (p *parser) open(text string) {
 
 func (p *parser) source() {
 	if p.t.kind == tEOF {
-		p.report(Pos{1, 1}, "the source defines nothing: expected CREATE COMPUTE MODULE, CREATE FILTER MODULE, CREATE FUNCTION or CREATE PROCEDURE")
+		p.record(EmptyFault, Pos{1, 1}, "the source defines nothing: expected CREATE COMPUTE MODULE, CREATE FILTER MODULE, CREATE FUNCTION or CREATE PROCEDURE")
 	}
 	p.header()
 	for !p.failed && p.t.kind != tEOF {
@@ -323,7 +323,7 @@ func (p *parser) module() {
 		p.report(m.Pos, "there are two modules %s", m.Name)
 	}
 	p.moduleNames[m.FullName()] = true
-	if kind.word == "DATABASE" {
+	if m.Database = kind.word == "DATABASE"; m.Database {
 		p.unsupported(kind.pos, "a DATABASE module", noDatabases)
 	}
 }

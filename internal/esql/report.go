@@ -14,6 +14,7 @@ const (
 	SemanticFault    FaultKind = iota // an undefined or misused name
 	SyntaxFault                       // text that cannot be parsed
 	UnsupportedFault                  // valid ESQL that is not implemented
+	EmptyFault                        // a source with nothing but comments
 )
 
 // maxFaults limits the errors kept for a routine, and those of each kind listed for a file.

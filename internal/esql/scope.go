@@ -15,7 +15,7 @@ type sourceFile struct {
 	schema                       string
 	path                         []string
 	routines, modules, variables int
-	faults                       [UnsupportedFault + 1]Faults
+	faults                       [EmptyFault + 1]Faults
 }
 
 // site identifies a definition in both passes of the compiler.

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/flowimport"
+)
+
+func (e *env) flowCmd() *cobra.Command {
+	c := &cobra.Command{Use: "flow", Short: "check, import and draw message flows", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
+	c.AddCommand(e.flowCheckCmd(), e.flowImportCmd(), e.flowDrawCmd())
+	return c
+}
+
+func (e *env) flowCheckCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:   "check PATH...",
+		Short: "check ESQL and flow files without a queue manager",
+		Long: "Checks .esql, .msgflow, .subflow and .mqsc files, project folders, and .zip and .bar archives.\n" +
+			"Prints each problem as file:line:column. Exit codes: 0 no errors, 10 errors, 20 the input could not be read.",
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, paths []string) error {
+			problems, files, err := flowimport.Check(paths...)
+			if err != nil {
+				return err
+			}
+			err = reportProblems(e.stdout, problems)
+			fmt.Fprintf(e.stdout, "Files checked: %d. Errors: %d. Warnings: %d.\n", files, problems.Errors(), len(problems)-problems.Errors())
+			return err
+		},
+	}
+}
+
+func (e *env) flowImportCmd() *cobra.Command {
+	var dir string
+	c := &cobra.Command{
+		Use:   "import PATH",
+		Short: "convert an IBM toolkit project to an MQSC script",
+		Long: "Converts a .msgflow file, a project folder, an interchange .zip or a source .bar to flows.mqsc and ESQL files.\n" +
+			"Exit codes: 0 all flows imported, 10 some were left out, 20 the input could not be read.",
+		Example: "  qmgrd flow import Booking.zip -o booking\n  runmqsc -f booking/flows.mqsc QM1",
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(_ *cobra.Command, args []string) error { return e.importFlows(args[0], dir) },
+	}
+	c.Flags().StringVarP(&dir, "output", "o", "", "`directory` to write to (required)")
+	_ = c.MarkFlagRequired("output") // fails only for an undefined flag
+	return c
+}
+
+func (e *env) importFlows(path, dir string) error {
+	result, err := flowimport.Import(path)
+	if err != nil {
+		return err
+	}
+	if err := result.Write(dir); err != nil {
+		return err
+	}
+	err = reportProblems(e.stderr, result.Problems)
+	for _, f := range result.LeftOut {
+		fmt.Fprintf(e.stdout, "Left out flow %s.\n", f.Name)
+	}
+	for _, f := range result.Imported {
+		fmt.Fprintf(e.stdout, "Imported flow %s.\n", f.Name)
+	}
+	if len(result.Imported) > 0 {
+		fmt.Fprintf(e.stdout, "To define and start the flows: runmqsc -f %s QMGR\n", filepath.Join(dir, flowimport.ScriptName))
+	}
+	return err
+}
+
+// reportProblems prints problems and returns exit code 10 if any is an error.
+func reportProblems(w io.Writer, problems flowimport.Problems) error {
+	for _, p := range problems {
+		fmt.Fprintln(w, p)
+	}
+	if problems.Errors() > 0 {
+		return &exitError{code: exitRefused}
+	}
+	return nil
+}

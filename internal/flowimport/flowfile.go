@@ -1,0 +1,123 @@
+package flowimport
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"strings"
+)
+
+// properties are the values of a node or flow, by their names in the toolkit.
+type properties = map[string]string
+
+func setProperty(table map[string]properties, owner, name, value string) {
+	if table[owner] == nil {
+		table[owner] = properties{}
+	}
+	table[owner][name] = value
+}
+
+// merged combines sets of properties. Later ones win.
+func merged(sets ...properties) properties {
+	all := properties{}
+	for _, set := range sets {
+		maps.Copy(all, set)
+	}
+	return all
+}
+
+// flowFile is a parsed .msgflow or .subflow file.
+type flowFile struct {
+	*file
+	schemaPrefix  string // "schema." or empty
+	qualifiedName string // schema.name
+	nodes         []fileNode
+	wires         []*element
+	defaults      properties // of promoted and user-defined properties
+	declared      map[string]bool
+	promoted      map[string]properties // by node ID: the flow property that supplies each node property
+	hasEnds       bool                  // has the Input or Output nodes of a subflow
+	inlined       bool                  // has been converted, alone or inside another flow
+	problems      Problems
+}
+
+func (flow *flowFile) isSubflow() bool { return flow.hasEnds || hasType(flow.name, ".subflow") }
+
+// fileNode is a node as the toolkit saved it.
+type fileNode struct {
+	Position
+	id, label string
+	kind      string // MQInput, the path of a subflow, or subflowEnd
+	props     properties
+}
+
+const subflowEnd = "eflow"
+
+func (n fileNode) isSubflow() bool { return hasType(n.kind, ".subflow", ".msgflow") }
+
+func (w *workspace) parseFlow(f *file) *flowFile {
+	if w.flowFiles[f] == nil {
+		w.flowFiles[f] = parseFlow(f)
+	}
+	return w.flowFiles[f]
+}
+
+func parseFlow(f *file) *flowFile {
+	flow := &flowFile{file: f, defaults: properties{}, declared: map[string]bool{}, promoted: map[string]properties{}}
+	if hasType(f.name, ".cmf") {
+		flow.problems.errorf(f.start(), `compiled flows are not supported: build the BAR file without "Compile and in-line resources"`)
+		return flow
+	}
+	root := parseXML(f, &flow.problems).child("EPackage")
+	if len(flow.problems) == 0 && len(root.find("composition")) == 0 {
+		flow.problems.errorf(f.start(), "not a message flow: it has no composition element")
+	}
+	uri := root.attrs["nsURI"]
+	flow.schemaPrefix = strings.ReplaceAll(uri[:strings.LastIndex(uri, "/")+1], "/", ".")
+	flow.qualifiedName = flow.schemaPrefix + stem(f.name)
+	for _, e := range root.find("nodes") {
+		n := parseNode(e, root)
+		flow.nodes, flow.hasEnds = append(flow.nodes, n), flow.hasEnds || n.kind == subflowEnd
+	}
+	flow.wires = root.find("connections")
+	flow.parseProperties(root)
+	return flow
+}
+
+func parseNode(e, root *element) fileNode {
+	translation := e.child("translation").attrs
+	n := fileNode{Position: e.Position, id: e.attrs["xmi:id"], props: properties{}}
+	n.label = cmp.Or(translation["string"], translation["key"], n.id)
+	n.kind, _, _ = strings.Cut(e.attrs["xmi:type"], ":")
+	if !n.isSubflow() {
+		n.kind = strings.TrimSuffix(strings.TrimPrefix(n.kind, "ComIbm"), ".msgnode")
+	} else if path, err := url.PathUnescape(root.attrs["xmlns:"+n.kind]); err == nil && path != "" {
+		n.kind = path
+	}
+	for name, value := range e.attrs {
+		if !strings.Contains(name, ":") && name != "location" && name != "rotation" {
+			n.props[name] = value
+		}
+	}
+	if len(e.find("monitorEvents")) > 0 {
+		n.props["monitorEvents"] = "true"
+	}
+	return n
+}
+
+func (flow *flowFile) parseProperties(root *element) {
+	names := map[string]string{}
+	for _, e := range root.find("eStructuralFeatures") {
+		names[e.attrs["xmi:id"]] = e.attrs["name"]
+		flow.declared[e.attrs["name"]] = true
+		if value, ok := e.attrs["defaultValueLiteral"]; ok {
+			flow.defaults[e.attrs["name"]] = value
+		}
+	}
+	for _, link := range root.find("attributeLinks") {
+		_, target, _ := strings.Cut(link.child("overriddenAttribute").attrs["href"], "#Property.")
+		for id := range strings.FieldsSeq(link.attrs["overriddenNodes"]) {
+			setProperty(flow.promoted, id, target, names[link.attrs["promotedAttribute"]])
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package flowimport
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// ScriptName is the name of the script that Write creates.
+const ScriptName = "flows.mqsc"
+
+// Result is a converted project.
+type Result struct {
+	Imported, LeftOut []*Flow
+	Problems          Problems // all of them, including those of the flows
+
+	sources []esqlObject
+}
+
+type esqlObject struct {
+	name string
+	file *file
+}
+
+func (o esqlObject) fileName() string { return o.name + ".esql" }
+
+// Import converts a flow file, a folder or an archive. The error means that the input could not be read or has no flow.
+func Import(path string) (*Result, error) {
+	w, err := load(path)
+	if err != nil {
+		return nil, err
+	}
+	r := w.importAll()
+	if len(r.Imported)+len(r.LeftOut) == 0 {
+		return nil, fmt.Errorf("%s contains no message flow", path)
+	}
+	return r, nil
+}
+
+func (w *workspace) importAll() *Result {
+	r, needed := &Result{Problems: w.problems}, map[string]bool{}
+	for _, f := range w.convertAll() {
+		r.Problems = append(r.Problems, f.Problems...)
+		if f.Problems.Errors() > 0 {
+			r.LeftOut = append(r.LeftOut, f)
+			continue
+		}
+		r.Imported = append(r.Imported, f)
+		maps.Copy(needed, f.esqlFiles)
+	}
+	r.Problems = r.Problems.sorted()
+	names := namer{}
+	for _, f := range w.files {
+		if needed[f.name] {
+			r.sources = append(r.sources, esqlObject{names.name(f.project.name + "." + f.pathInProject()), f})
+		}
+	}
+	return r
+}
+
+// pathInProject is the file's path without its extension, with periods between the folders.
+func (f *file) pathInProject() string {
+	path, err := filepath.Rel(f.project.dir, absolute(f.name))
+	if err != nil {
+		return stem(f.name)
+	}
+	return strings.ReplaceAll(strings.TrimSuffix(filepath.ToSlash(path), filepath.Ext(path)), "/", ".")
+}
+
+// convertAll converts the selected flows. Flows that share a name are qualified with their project and schema.
+func (w *workspace) convertAll() []*Flow {
+	var sources []*flowFile
+	uses := map[string]int{}
+	for _, f := range w.files {
+		if f.selected && hasType(f.name, ".msgflow", ".cmf") && !w.parseFlow(f).isSubflow() {
+			sources = append(sources, w.parseFlow(f))
+			uses[stem(f.name)]++
+		}
+	}
+	var flows []*Flow
+	names := namer{}
+	for _, source := range sources {
+		name := stem(source.name)
+		if uses[name] > 1 {
+			name = source.project.name + "." + source.pathInProject()
+		}
+		flows = append(flows, w.convert(source, names.name(name)))
+	}
+	return flows
+}
+
+// Write creates dir if needed and writes the script and the ESQL files into it. It follows no link that leaves dir.
+func (r *Result) Write(dir string) error {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	for _, o := range r.sources {
+		if err := root.WriteFile(o.fileName(), []byte(o.file.text), 0o666); err != nil {
+			return err
+		}
+	}
+	return root.WriteFile(ScriptName, []byte(r.Script()), 0o666)
+}
