@@ -1,14 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/dlq"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 func (e *env) dlqhandlerCmd() *cobra.Command {
@@ -45,13 +51,42 @@ func (e *env) runmqdlq(args []string) error {
 	if err != nil {
 		return withCode(exitNothing, err)
 	}
-	qm := ""
-	if len(p.args) > 0 {
-		qm = p.args[0]
-	} else if qm, err = defaultQM(dir); err != nil {
-		return withCode(exitNothing, err)
+	if len(p.args) > 1 {
+		return usageError(fmt.Errorf("%q is one argument too many", p.args[1]))
 	}
+	rules, table, err := readRules(e.stdin, p.has("-u"))
+	if err != nil {
+		return withCode(exitRefused, err)
+	}
+	qm := cmp.Or(strings.TrimSpace(strings.Join(p.args, "")), table.InputQM)
+	if qm == "" {
+		if qm, err = defaultQM(dir); err != nil {
+			return withCode(exitNothing, err)
+		}
+	}
+	// The command line overrides INPUTQM, which the queue manager would compare with its own name.
+	e.stdin = strings.NewReader(inputQM.ReplaceAllString(rules, "INPUTQM(' ')"))
 	return e.dlqhandler(dir, qm, queue)
+}
+
+var inputQM = regexp.MustCompile(`(?i)\bINPUTQM *\([^)\n]*\)`)
+
+// readRules reads and checks a rule table. With -u, IBM's runmqdlq takes a password from the first line; it is skipped.
+func readRules(in io.Reader, password bool) (string, *dlq.Table, error) {
+	const limit = 1 << 20
+	data, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), limit+1))
+	if err != nil {
+		return "", nil, err
+	}
+	if len(data) > limit {
+		return "", nil, fmt.Errorf("the rule table is larger than %d bytes", limit)
+	}
+	rules := string(data)
+	if first, rest, _ := strings.Cut(rules, "\n"); password && !strings.Contains(first, "(") {
+		rules = "\n" + rest
+	}
+	table, err := dlq.ParseTable(strings.NewReader(rules))
+	return rules, table, err
 }
 
 // dlqhandler sends the rule table and prints what is done with each message.

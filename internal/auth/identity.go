@@ -9,6 +9,7 @@ package auth
 type Identity struct {
 	User   string
 	UID    int // of a local user; -1 when there is none
+	PID    int // of a local process; 0 when it is not known
 	Groups []string
 	Admin  bool   // may do everything: root, the manager's own user, members of the administrators' groups
 	Origin string // "local", "mqsc", "channel NAME", for logs

@@ -4,7 +4,9 @@ package dlq
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -51,7 +53,7 @@ const maxDeadBuffer = 104857600
 // blank: INPUTQ of the table, else DEADQ. say is told what is done with each message.
 func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table,
 	say func(format string, args ...any)) error {
-	if queue == "" {
+	if queue = strings.TrimSpace(queue); queue == "" {
 		queue = t.InputQ
 	}
 	if queue == "" {
@@ -64,7 +66,7 @@ func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t
 	if t.InputQM != "" && t.InputQM != m.Name() {
 		return mqi.Wrap("MQCONN", t.InputQM, mqi.MQRC_Q_MGR_NAME_ERROR, fmt.Errorf("INPUTQM is not this queue manager"))
 	}
-	c, err := m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: "runmqdlq"})
+	c, err := m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: "runmqdlq", PID: id.PID})
 	if err != nil {
 		return err
 	}
@@ -130,7 +132,7 @@ func (h *deadHandler) browse(ctx context.Context, opt int32, wait time.Duration)
 	gmo.Options = opt | mqi.MQGMO_FAIL_IF_QUIESCING | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
 	if wait != 0 {
 		gmo.Options |= mqi.MQGMO_WAIT
-		gmo.WaitInterval = int32(wait / time.Millisecond)
+		gmo.WaitInterval = int32(min(wait/time.Millisecond, math.MaxInt32))
 	}
 	var err error
 	d.body, _, err = h.c.Get(ctx, h.in, &d.md, &gmo, maxDeadBuffer)
@@ -190,27 +192,29 @@ func takeApart(d *deadMessage) (mqi.MD, xmitq.DeadLetter, []byte, error) {
 // fits reports whether every pattern of the rule fits the message.
 func (r *deadRule) fits(d *deadMessage) bool {
 	for key, pattern := range r.patterns {
-		if !wild(pattern, d.value(key)) {
+		if !wild(pattern, strings.TrimRight(d.value(key), " ")) {
 			return false
 		}
 	}
 	return true
 }
 
-// value is what a pattern is compared with. What the message was put with is in MQDLH.
+// value is what a pattern is compared with.
 func (d *deadMessage) value(key string) string {
 	num := func(n int32) string { return strconv.Itoa(int(n)) }
 	switch key {
 	case "APPLIDAT":
 		return d.md.ApplIdentityData
 	case "APPLNAME":
-		return d.dlh.PutApplName
+		return d.md.PutApplName
 	case "APPLTYPE":
-		return num(d.dlh.PutApplType)
+		return num(d.md.PutApplType)
 	case "DESTQ":
 		return d.dlh.DestQName
 	case "DESTQM":
 		return d.dlh.DestQMgrName
+	case "FEEDBACK":
+		return num(d.md.Feedback)
 	case "FORMAT":
 		return d.dlh.Format
 	case "MSGTYPE":
@@ -325,7 +329,7 @@ func (h *deadHandler) wait(ctx context.Context) (bool, error) {
 	case ctx.Err() != nil || wait == 0:
 		return false, nil
 	case wait < 0: // nothing to do: look again from the start at times, for a message may come before the cursor
-		wait = h.t.RetryInt
+		wait = max(h.t.RetryInt, time.Second)
 	}
 	_, _, err := h.browse(ctx, mqi.MQGMO_BROWSE_NEXT, wait)
 	switch _, rc := mqi.Reason(err); {

@@ -2,13 +2,18 @@ package dlq
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // The rule table of the dead-letter handler: one optional line of control data, then a rule a line, tried in order. A line
@@ -48,56 +53,87 @@ type deadRule struct {
 	retry    int  // RETRY: how often the action is tried
 }
 
-// deadPatterns are the keywords of patterns. Those with a prefix take numbers or the names of MQ constants.
-var deadPatterns = map[string]string{"APPLIDAT": "", "APPLNAME": "", "APPLTYPE": "MQAT_", "DESTQ": "", "DESTQM": "",
-	"FORMAT": "", "MSGTYPE": "MQMT_", "PERSIST": "MQPER_", "REASON": "MQRC_", "REPLYQ": "", "REPLYQM": "", "USERID": ""}
+// numberPatterns are the pattern keywords that take a number, or an MQ constant with one of these prefixes.
+var numberPatterns = map[string][]string{"APPLTYPE": {"MQAT_"}, "FEEDBACK": {"MQFB_", "MQRC_"}, "MSGTYPE": {"MQMT_"},
+	"PERSIST": {"MQPER_"}, "REASON": {"MQRC_", "MQFB_"}}
+
+// textPatterns are the other pattern keywords, with the lengths of their fields.
+var textPatterns = map[string]int{"APPLIDAT": 32, "APPLNAME": 28, "DESTQ": maxName, "DESTQM": maxName, "FORMAT": 8,
+	"REPLYQ": maxName, "REPLYQM": maxName, "USERID": 12}
+
+var validName = regexp.MustCompile(`^[A-Za-z0-9._/%]{0,48}$`)
 
 const (
 	maxRuleLine = 8 << 10
 	maxRules    = 4096
+	maxName     = 48
 )
 
 // ParseTable reads a rule table. The error names the line.
 func ParseTable(r io.Reader) (*Table, error) {
 	t := &Table{RetryInt: 60 * time.Second, Wait: -1}
-	in := bufio.NewScanner(r)
-	in.Buffer(make([]byte, 0, 4096), maxRuleLine)
-	number, start, text := 0, 0, ""
-	fail := func(err error) error { return fmt.Errorf("rule table, line %d: %w", start, err) }
-	for in.Scan() {
-		number++
-		line := strings.TrimRight(in.Text(), " \t\r")
-		if text == "" {
-			start = number
-			if strings.HasPrefix(line, "*") || strings.TrimSpace(line) == "" {
-				continue
-			}
+	in := entryReader{lines: bufio.NewScanner(textfile.NewReader(r))}
+	in.lines.Buffer(nil, maxRuleLine)
+	for {
+		text, err := in.next()
+		if err == nil && text == "" {
+			break
 		}
-		switch {
-		case strings.HasSuffix(line, "+"):
-			text += strings.TrimLeft(strings.TrimSuffix(line, "+"), " \t")
-			continue
-		case strings.HasSuffix(line, "-"):
-			text += strings.TrimSuffix(line, "-")
-			continue
-		case text != "" && len(text) < maxRuleLine:
-			line = text + strings.TrimLeft(line, " \t")
+		if err == nil {
+			err = t.add(text, in.start)
 		}
-		text = ""
-		if err := t.add(line, start); err != nil {
-			return nil, fail(err)
+		if err != nil && textfile.HasSequenceNumber(in.lines.Text()) {
+			err = errors.New("remove the sequence numbers in columns 73 to 80")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("rule table, line %d: %w", in.start, err)
 		}
 	}
-	start = number + 1
-	switch err := in.Err(); {
-	case err != nil:
-		return nil, fail(err)
-	case text != "":
-		return nil, fail(fmt.Errorf("the last line is continued, but nothing follows"))
-	case len(t.rules) == 0:
-		return nil, fmt.Errorf("the rule table holds no rule")
+	if len(t.rules) == 0 {
+		return nil, errors.New("the rule table holds no rule")
 	}
 	return t, nil
+}
+
+// entryReader joins continued lines, and skips comments and blank lines.
+type entryReader struct {
+	lines  *bufio.Scanner
+	number int // of the last line read
+	start  int // line on which the entry begins
+}
+
+// next returns the next entry, or "" at the end of the table.
+func (r *entryReader) next() (string, error) {
+	text, sign := "", byte(0)
+	for r.start = r.number + 1; r.lines.Scan(); {
+		r.number++
+		line := strings.TrimRightFunc(r.lines.Text(), textfile.IsSpace)
+		trimmed := strings.TrimLeftFunc(line, textfile.IsSpace)
+		// In a continuation, an indented asterisk is a wildcard.
+		if trimmed == "" || line[0] == '*' || sign == 0 && trimmed[0] == '*' {
+			if sign == 0 {
+				r.start++
+			}
+			continue
+		}
+		if sign != '-' {
+			line = trimmed
+		}
+		if text += line; len(text) > maxRuleLine {
+			return "", fmt.Errorf("the rule is longer than %d bytes", maxRuleLine)
+		}
+		if sign = line[len(line)-1]; sign != '+' && sign != '-' {
+			if err := textfile.CheckEncoding(text); err != nil {
+				return "", err
+			}
+			return textfile.Spaces(text, '\'')
+		}
+		text = text[:len(text)-1]
+	}
+	if r.lines.Err() == nil && sign != 0 {
+		return "", errors.New("the last line is continued, but nothing follows")
+	}
+	return "", r.lines.Err()
 }
 
 // keyword is KEY(value) of a rule.
@@ -141,7 +177,14 @@ func splitRule(s string) ([]ruleWord, error) {
 				return nil, fmt.Errorf("%s: a closing bracket is missing", key)
 			}
 			val, s = strings.TrimSpace(v), after
+			if strings.ContainsAny(val, "\"'`(, \t") {
+				return nil, fmt.Errorf("%s(%s): give one value, bare or in single quotes", key, val)
+			}
 		}
+		if val == "" {
+			return nil, fmt.Errorf("%s has no value; write ' ' for a blank one", key)
+		}
+		val = strings.TrimRight(val, " ") // fields are padded with blanks
 		for _, w := range out {
 			if w.key == key {
 				return nil, fmt.Errorf("%s is given twice", key)
@@ -184,7 +227,7 @@ func (t *Table) control(words []ruleWord) error {
 		case "INPUTQM":
 			t.InputQM = strings.TrimSpace(w.val)
 		case "RETRYINT":
-			n, err := ruleNumber(w, 1)
+			n, err := ruleNumber(w, 0)
 			if err != nil {
 				return err
 			}
@@ -220,8 +263,8 @@ func ruleNumber(w ruleWord, least int) (int, error) {
 func (t *Table) addRule(words []ruleWord, number int) error {
 	r := deadRule{line: number, patterns: map[string]string{}, retry: 1}
 	for _, w := range words {
-		if prefix, ok := deadPatterns[w.key]; ok {
-			v, err := patternValue(w, prefix)
+		if numberPatterns[w.key] != nil || textPatterns[w.key] > 0 {
+			v, err := patternValue(w)
 			if err != nil {
 				return err
 			}
@@ -253,9 +296,9 @@ func (r *deadRule) does(w ruleWord) error {
 			return fmt.Errorf("ACTION(%s): use RETRY, FWD, DISCARD or IGNORE", w.val)
 		}
 	case "FWDQ":
-		r.fwdQ = strings.TrimSpace(w.val)
+		return setTarget(&r.fwdQ, w, "&DESTQ", "&REPLYQ")
 	case "FWDQM":
-		r.fwdQM = strings.TrimSpace(w.val)
+		return setTarget(&r.fwdQM, w, "&DESTQM", "&REPLYQM")
 	case "HEADER":
 		if v != "YES" && v != "NO" {
 			return fmt.Errorf("HEADER(%s): use YES or NO", w.val)
@@ -278,27 +321,43 @@ func (r *deadRule) does(w ruleWord) error {
 	return nil
 }
 
-// patternValue makes a pattern comparable: names of constants become digits.
-func patternValue(w ruleWord, prefix string) (string, error) {
-	if prefix == "" || w.val == "*" {
+// setTarget reads FWDQ or FWDQM: a name, or a symbol for a field of the message.
+func setTarget(to *string, w ruleWord, symbols ...string) error {
+	*to = strings.TrimSpace(w.val)
+	if symbol := strings.ToUpper(*to); slices.Contains(symbols, symbol) {
+		*to = symbol
+	} else if !validName.MatchString(*to) {
+		return fmt.Errorf("%s(%s): use a valid name, %s", w.key, w.val, strings.Join(symbols, " or "))
+	}
+	return nil
+}
+
+// patternValue returns a pattern in the form in which it is compared. It rejects one that can never match, because its
+// messages would fall through to a later rule, which may discard them.
+func patternValue(w ruleWord) (string, error) {
+	if length := textPatterns[w.key]; length > 0 {
+		fixed := strings.NewReplacer("*", "", "?", "A").Replace(w.val)
+		switch {
+		case utf8.RuneCountInString(fixed) > length:
+			return "", fmt.Errorf("%s(%s) can never match: the field has %d characters", w.key, w.val, length)
+		case length == maxName && !validName.MatchString(fixed):
+			return "", fmt.Errorf("%s(%s) can never match: names consist of A-Z a-z 0-9 . _ / %%", w.key, w.val)
+		}
 		return w.val, nil
 	}
-	if _, err := strconv.ParseInt(w.val, 10, 32); err == nil {
+	if w.val == "*" {
 		return w.val, nil
+	}
+	if n, err := strconv.ParseInt(w.val, 10, 32); err == nil {
+		return strconv.FormatInt(n, 10), nil
 	}
 	name := strings.ToUpper(w.val)
-	prefixes := []string{prefix}
-	if prefix == "MQRC_" {
-		prefixes = append(prefixes, "MQFB_")
-	}
-	for _, p := range prefixes {
-		if strings.HasPrefix(name, p) {
-			if n, ok := mqi.Number(name); ok {
-				return strconv.Itoa(int(n)), nil
-			}
+	for _, prefix := range numberPatterns[w.key] {
+		if n, ok := mqi.Number(name); ok && strings.HasPrefix(name, prefix) {
+			return strconv.Itoa(int(n)), nil
 		}
 	}
-	return "", fmt.Errorf("%s(%s): use a number or a constant %s…", w.key, w.val, prefix)
+	return "", fmt.Errorf("%s(%s): use a number or a constant %s…", w.key, w.val, numberPatterns[w.key][0])
 }
 
 // wild compares a text with a pattern in which ? is any character and * any number of them.

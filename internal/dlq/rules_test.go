@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 func TestDeadLetterTable(t *testing.T) {
@@ -13,7 +15,7 @@ func TestDeadLetterTable(t *testing.T) {
  INPUTQ('MY.DLQ') inputqm(' ') RETRYINT(30) WAIT(NO)
 REASON(MQRC_Q_FULL) , ACTION(RETRY) RETRY(5)
 DESTQ(AB*) +
-   DESTQM('it''s') -
+   USERID('it''s') -
  ACTION(FWD) FWDQ(&DESTQ) FWDQM(' ') HEADER(NO) PUTAUT(CTX)
 REASON(MQFB_EXPIRATION) ACTION(discard)
 PERSIST(MQPER_NOT_PERSISTENT) MSGTYPE(8) APPLTYPE(*) ACTION(IGNORE)
@@ -26,7 +28,7 @@ PERSIST(MQPER_NOT_PERSISTENT) MSGTYPE(8) APPLTYPE(*) ACTION(IGNORE)
 	}
 	want := []string{
 		"4 map[REASON:2053] 1   false 5",
-		"5 map[DESTQ:AB* DESTQM:it's] 2 &DESTQ  true 1",
+		"5 map[DESTQ:AB* USERID:it's] 2 &DESTQ  true 1",
 		"8 map[REASON:258] 3   false 1",
 		"9 map[APPLTYPE:* MSGTYPE:8 PERSIST:0] 4   false 1",
 	}
@@ -54,7 +56,7 @@ func TestDeadLetterTableErrors(t *testing.T) {
 		"ACTION(RETRY) FWDQ(Q)":                         "go with ACTION(FWD) only",
 		"ACTION(DISCARD)\nWAIT(NO)":                     "must stand before the rules",
 		"WAIT(SOON)\nACTION(DISCARD)":                   "use YES, NO or a number",
-		"RETRYINT(0)\nACTION(DISCARD)":                  "RETRYINT(0): use a number from 1",
+		"RETRYINT(-1)\nACTION(DISCARD)":                 "RETRYINT(-1): use a number from 0",
 		"WAIT(NO) ACTION(DISCARD)":                      "cannot stand in control data",
 		"REASON(MQRC_NONSENSE) ACTION(DISCARD)":         "MQRC_NONSENSE",
 		"PERSIST(MQRC_Q_FULL) ACTION(DISCARD)":          "PERSIST(MQRC_Q_FULL)",
@@ -100,6 +102,45 @@ func TestWild(t *testing.T) {
 		{"a", "A", false}} {
 		if wild(tc.p, tc.s) != tc.ok {
 			t.Errorf("%q on %q", tc.p, tc.s)
+		}
+	}
+}
+
+func TestRuleThatCannotWorkIsRejected(t *testing.T) {
+	for rule, want := range map[string]string{
+		"DESTQ(‘SHOP.IN’)":              "typographic quote",
+		"APPLNAME(\x93a\x94)":           "typographic quote",
+		`DESTQ("SHOP.IN")`:              "single quotes",
+		"USERID(`app`)":                 "single quotes",
+		"USERID(a, b)":                  "one value",
+		"DESTQ('SHOP-IN')":              "can never match",
+		"FORMAT(MQFMT_STRING)":          "can never match",
+		"FORMAT()":                      "no value",
+		"FWDQ(SHOP.*)":                  "valid name",
+		"FWDQ(&DESTQM)":                 "valid name",
+		fmt.Sprintf("%57s00000200", ""): "sequence numbers",
+	} {
+		_, err := ParseTable(strings.NewReader("* shop\nACTION(IGNORE) " + rule + "\nACTION(DISCARD)"))
+		if got := fmt.Sprint(err); !strings.Contains(got, "line 2: ") || !strings.Contains(got, want) {
+			t.Errorf("%s: %v, want %q", rule, err, want)
+		}
+	}
+}
+
+func TestPatternsMatchTheirFields(t *testing.T) {
+	d := &deadMessage{md: mqi.MD{MsgType: mqi.MQMT_REPORT, Feedback: mqi.MQFB_COD, PutApplName: "my  till", PutApplType: mqi.MQAT_JAVA}}
+	d.dlh.Format, d.dlh.Reason, d.dlh.PutApplName = "MQSTR", mqi.MQRC_Q_FULL, "QM1"
+	for pattern, want := range map[string]bool{
+		"MSGTYPE(MQMT_REPORT)\u00a0FEEDBACK(MQFB_COD)": true,
+		"FEEDBACK(259)": false,
+		"APPLNAME('my-\n  till') APPLTYPE(MQAT_JAVA)": true,
+		"APPLNAME(QM1)": false,
+		"FORMAT('MQSTR   ') REPLYQ(' ') REASON(02053)": true,
+		"DESTQ(OTHER) +\n* a comment\n\n":              false,
+	} {
+		table, err := ParseTable(strings.NewReader("\ufeffWAIT(NO)\r" + pattern + " ACTION(DISCARD)\r\n\x1a"))
+		if err != nil || len(table.rules) != 1 || table.rules[0].fits(d) != want {
+			t.Errorf("%q: %+v, %v", pattern, table, err)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestDeadLetterActions(t *testing.T) {
 		{"REASON(MQRC_PUT_INHIBITED) ACTION(DISCARD)", map[string]int{"DLQ": 1}},
 		{"ACTION(IGNORE)\nACTION(DISCARD)", map[string]int{"DLQ": 1}},
 		{"DESTQ(A) ACTION(RETRY)", map[string]int{"DLQ": 0, "A": 1}},
-		{"DESTQ(?) DESTQM(QM1) FORMAT(MQSTR) USERID(sen*) APPLNAME(*) APPLTYPE(7) MSGTYPE(MQMT_DATAGRAM) ACTION(RETRY)",
+		{"DESTQ(?) DESTQM(QM1) FORMAT(MQSTR) USERID(sen*) APPLNAME(*) APPLTYPE(MQAT_UNIX) MSGTYPE(MQMT_DATAGRAM) ACTION(RETRY)",
 			map[string]int{"A": 1}},
 		{"USERID(other) ACTION(RETRY)", map[string]int{"DLQ": 1}},
 		{"ACTION(FWD) FWDQ(B)", map[string]int{"DLQ": 0, "B": 1}},

@@ -27,7 +27,7 @@ type Admins struct {
 
 // Identify makes an identity of a peer. A uid without an account is its number.
 func (a Admins) Identify(p Peer) auth.Identity {
-	id := auth.Identity{User: strconv.Itoa(p.UID), UID: p.UID, Origin: "local"}
+	id := auth.Identity{User: strconv.Itoa(p.UID), UID: p.UID, PID: p.PID, Origin: "local"}
 	id.Admin = p.UID == 0 || p.UID == a.UID
 	u, err := user.LookupId(id.User)
 	if err != nil {
