@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"maps"
+	"slices"
 	"sort"
 	"strings"
 
@@ -79,6 +81,9 @@ func (x *exec) setAuthrec() *attr.Reply {
 	if bad += bad2; bad != "" {
 		return command.Conflict(mqi.MQRCCF_AUTH_VALUE_ERROR, profile, "OBJTYPE("+objType+") has no authority "+bad)
 	}
+	maps.DeleteFunc(rmv, func(a string, _ bool) bool {
+		return !slices.Contains(objdef.Items(rmvText), a) && precision(objType, addText, a) >= precision(objType, rmvText, a)
+	})
 	crt := add[objdef.CrtAuth] || rmv[objdef.CrtAuth] // kept with the type, whatever profile was named
 	var keys []qmgr.Key
 	for _, e := range ents {
@@ -97,6 +102,23 @@ func (x *exec) setAuthrec() *attr.Reply {
 		}
 	}
 	return u.Submit()
+}
+
+// precision ranks how closely a list names an authority: by itself, by ALLMQI or ALLADM, by ALL, or not at all (0).
+// The more precise of AUTHADD and AUTHRMV wins, so both "-all +put" and "+allmqi -put" do what they say.
+func precision(objType, list, authority string) (rank int) {
+	for _, word := range objdef.Items(list) {
+		switch set, _ := objdef.ExpandAuths(objType, []string{word}); {
+		case !set[authority]:
+		case word == authority:
+			return 3
+		case word == "ALL":
+			rank = max(rank, 1)
+		default:
+			rank = 2
+		}
+	}
+	return rank
 }
 
 // deleteAuthrec runs DELETE AUTHREC.

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"maps"
 	"net"
 	"os"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // DISPLAY of what things do now: queues, the queue manager, connections, topics, subscriptions.
@@ -29,7 +31,7 @@ func (x *exec) displayQstatus() *attr.Reply {
 		}
 		row := o.Queue.StatusItems()
 		row["QUEUE"], row["TYPE"] = o.Name, "QUEUE"
-		// CURFSIZE and CURMAXFS stay blank: a queue has no file of its own here.
+		row["CURFSIZE"], row["CURMAXFS"], row["MEDIALOG"] = "0", "0", "" // a queue has no file of its own
 		rows = append(rows, row)
 	}
 	return command.OrElse(x.showRows("QSTATUS TYPE(QUEUE)", q, rows), none)
@@ -65,7 +67,8 @@ func (x *exec) displayQmstatus() *attr.Reply {
 	if t, _ := x.c.Get("TYPE"); t == "NATIVEHA" {
 		return command.Conflict(mqi.MQRCCF_Q_MGR_STATUS_NOT_FOUND, m.Name(), "this queue manager is not part of a Native HA group")
 	}
-	logs := strings.Fields("ARCHLOG ARCHSZ CURRLOG LOGINUSE LOGPATH LOGPRIM LOGSEC LOGSTRDA LOGSTRL LOGSTRTI LOGTYPE LOGUTIL MEDIALOG MEDIASZ RECLOG RECSZ REUSESZ LOGEXTSZ")
+	logs := strings.Fields("ARCHLOG ARCHSZ CURRLOG LOGINUSE LOGPATH LOGPRIM LOGSEC LOGSTRDA LOGSTRL LOGSTRTI LOGTYPE LOGUTIL MEDIALOG MEDIASZ RECLOG RECSZ REUSESZ LOGEXTSZ " +
+		"CHKPTCNT CHKPTOPS CHKPTSZ DISKLSN LOGFSSZ LOGFSUSE")
 	q := command.Select(x.c, []string{"QMNAME", "TYPE", "STATUS"}, map[string][]string{"LOG": logs})
 	st := m.Status()
 	s := st.Store
@@ -73,18 +76,19 @@ func (x *exec) displayQmstatus() *attr.Reply {
 		"QMNAME": m.Name(), "TYPE": "QMGR", "STATUS": st.State,
 		"AUTOCLUS": "NONE", "CHINIT": st.ChannelInitiator, "CMDSERV": st.CommandServer, "CHKPTCNT": strconv.FormatUint(s.Checkpoints, 10),
 		"CONNS": strconv.Itoa(st.Connections), "DATPATH": st.Dir, "GRPLSN": "", "GRPNAME": "", "GRPROLE": "NOTCONFIG",
-		"HOSTNAME": hostName(), "INSTANCE": "", "INSTDESC": "", "INSTNAME": "Installation1", "INSTPATH": "", "LDAPCONN": "INACTIVE",
-		"LOGTYPE": "CIRCULAR", "LOGPATH": logPath(st.Dir), "MEDIALOG": "", "QUORUM": "", "RECSZ": strconv.FormatUint((s.LogNeeded+1<<20-1)>>20, 10),
+		"HOSTNAME": hostName(), "INSTANCE": "", "INSTDESC": "", "INSTNAME": paths.InstallationName, "INSTPATH": "", "LDAPCONN": "INACTIVE",
+		"LOGTYPE": "CIRCULAR", "LOGPATH": logPath(st.Dir), "MEDIALOG": "", "QUORUM": "", "RECSZ": megabytes(s.LogNeeded),
 		"LOGINUSE": percent(s.LogNeeded, s.LogLimit),
 		"STANDBY":  "NOPERMIT", "STARTDA": objdef.MQDate(st.Started), "STARTTI": objdef.MQTime(st.Started), "UNICLUS": "",
 	}
+	maps.Copy(row, storageStatus(st))
 	return command.OrElse(x.showRows("QMSTATUS", q, []map[string]string{row}), command.Failed(mqi.MQRCCF_Q_MGR_STATUS_NOT_FOUND, command.MsgNotFound, m.Name()))
 }
 
-// percent of what there may be; "" when nothing bounds it.
+// percent of what there may be; 0 when nothing bounds it.
 func percent(n, of uint64) string {
 	if of == 0 {
-		return ""
+		return "0"
 	}
 	return strconv.FormatUint(min(100, (100*n+of-1)/of), 10)
 }
@@ -145,7 +149,7 @@ func (x *exec) displayLsstatus() *attr.Reply {
 		}
 		d := o.Def()
 		host, port, err := net.SplitHostPort(run.Address)
-		if err != nil || objdef.Blank(d.Get("IPADDR")) {
+		if err != nil || objdef.Blank(d.Get("IPADDR")) || d.Get("IPADDR") == "*" {
 			host = "*"
 		}
 		backlog := d.Get("BACKLOG")

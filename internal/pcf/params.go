@@ -201,6 +201,9 @@ func (b *builder) attributes(p *mqi.CFParam) error {
 			}
 			continue
 		}
+		if id == mqi.MQIACF_EXPIRY_Q_COUNT && b.cmd.Object == "QSTATUS" {
+			continue // not a status attribute, but some monitors ask for it along with the others
+		}
 		row := b.shown(int32(id))
 		if row == nil {
 			return b.q.refuse(mqi.MQRCCF_PARM_VALUE_ERROR, p.ID, "%s has no attribute %d", b.cmd.Object, id)

@@ -71,6 +71,9 @@ func (q *Request) Responses(r *attr.Reply, yield func(mqi.CFMsg) bool) {
 	if !said || r.CC != 0 && !q.escape {
 		m := q.response(seq)
 		m.CompCode, m.Reason = mqi.CC(r.CC), mqi.RC(r.RC)
+		if q.pcf == mqi.MQCMD_CREATE_SUBSCRIPTION && m.Reason == mqi.MQRC_UNKNOWN_OBJECT_NAME {
+			m.Reason = mqi.MQRCCF_UNKNOWN_OBJECT_NAME
+		}
 		if r.Failed() && r.RC == 0 {
 			m.Reason = mqi.MQRCCF_COMMAND_FAILED
 		}

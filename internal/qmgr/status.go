@@ -178,7 +178,8 @@ func (m *Manager) ConnRows() []map[string]string {
 		row := c.applRow()
 		c.connNames(row, "CONN")
 		row["CONNOPTS"] = strings.Join(mqi.FlagNames("MQCNO", c.opt.Options), attr.ListSep)
-		row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.QmgrDef().Get("QMID")
+		row["CONNTAG"] = "MQCT" + strings.ToUpper(hex.EncodeToString(c.id[16:])) + c.m.QmgrDef().Get("QMID") + c.opt.ApplName
+		row["CLIENTID"] = ""
 		row["UOWSTATE"], row["UOWSTDA"], row["UOWSTTI"] = "NONE", "", ""
 		row["UOWLOG"], row["UOWLOGDA"], row["UOWLOGTI"] = "", "", ""
 		row["EXTURID"] = row["URID"]

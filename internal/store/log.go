@@ -517,7 +517,7 @@ func (s *logStore) cleanEnd(keep func(QID) bool) error {
 // Stats implements Store.
 func (s *logStore) Stats() Stats {
 	st := Stats{Syncs: s.syncs.Load(), Commits: s.commits.Load(), BytesWritten: s.written.Load(),
-		Checkpoints: s.ck.count.Load()}
+		Checkpoints: s.ck.count.Load(), SegmentSize: uint64(s.opt.SegmentSize)}
 	n, bytes := s.files.count()
 	st.LogSegments, st.LogBytes = uint64(n), uint64(bytes)
 	// base first: it never runs ahead of written.

@@ -132,6 +132,7 @@ type Stats struct {
 	LogBytes, LogSegments, Checkpoints uint64
 	// LogNeeded is how much of the log a start would replay, LogLimit how large the log may grow.
 	LogNeeded, LogLimit uint64
+	SegmentSize         uint64
 }
 
 // Options of Open.

@@ -1,0 +1,4 @@
+package paths
+
+// InstallationName is the INSTNAME that status commands report.
+const InstallationName = "Installation1"
