@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os/user"
+	"slices"
 	"sort"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 )
 
@@ -18,7 +22,7 @@ var authTypes = map[string]string{
 	"qmgr": "QMGR", "queue": "QUEUE", "q": "QUEUE", "topic": "TOPIC", "top": "TOPIC", "channel": "CHANNEL",
 	"chl": "CHANNEL", "clntconn": "CLNTCONN", "clcn": "CLNTCONN", "comminfo": "COMMINFO", "listener": "LISTENER",
 	"lstr": "LISTENER", "namelist": "NAMELIST", "nl": "NAMELIST", "process": "PROCESS", "prcs": "PROCESS",
-	"service": "SERVICE", "srvc": "SERVICE", "authinfo": "AUTHINFO", "rqmname": "RQMNAME",
+	"service": "SERVICE", "srvc": "SERVICE", "authinfo": "AUTHINFO", "rqmname": "RQMNAME", "rqmn": "RQMNAME", "comm": "COMMINFO",
 }
 
 // autError is a wrong command line of setmqaut and dspmqaut, which have a code for each thing that may be missing.
@@ -36,6 +40,9 @@ type authTarget struct {
 	who     []string
 	words   []string // +get -put
 	remove  bool
+
+	dataDir       string
+	users, groups []string
 }
 
 // authArgs reads the command line. The +auth and -auth words are told from flags by what they follow: a word with a
@@ -75,10 +82,11 @@ func (e *env) authArgs(prog string, args []string, dir func(*parsed) (string, st
 		return nil, autError(146, errors.New("-n, the object or profile, is missing"))
 	}
 	for flag, key := range map[string]string{"-p": "PRINCIPAL", "-g": "GROUP"} {
-		if v := p.flags[flag]; v != "" {
+		for _, v := range slices.DeleteFunc(slices.Clone(p.all[flag]), func(v string) bool { return v == "" }) {
 			t.who = append(t.who, key+"("+quote(v)+")")
 		}
 	}
+	sort.Strings(t.who)
 	if len(t.who) == 0 {
 		return nil, autError(149, errors.New("name a user with -p or a group with -g"))
 	}
@@ -91,6 +99,7 @@ func (e *env) authArgs(prog string, args []string, dir func(*parsed) (string, st
 	if err != nil {
 		return nil, coded(err, autCodes)
 	}
+	t.dataDir, t.users, t.groups = d, p.all["-p"], p.all["-g"]
 	t.cl, err = connect(d, qm)
 	return t, coded(err, autCodes)
 }
@@ -134,6 +143,9 @@ func (e *env) setAuthority(args []string, dir func(*parsed) (string, string, err
 	if !t.remove && len(add)+len(rmv) == 0 {
 		return autError(150, errors.New("name authorities, such as +get -put, or -remove"))
 	}
+	if t.remove && len(add) > 0 {
+		return autError(151, errors.New("-remove deletes the record; to replace its authorities use -all"))
+	}
 	for _, who := range t.who {
 		cmd := "SET AUTHREC " + t.where + " " + who
 		if t.remove {
@@ -154,8 +166,46 @@ func (e *env) setAuthority(args []string, dir func(*parsed) (string, string, err
 			return withCode(exitRefused, errors.New(strings.TrimSpace(r.text())))
 		}
 	}
+	if !t.remove {
+		for _, what := range slices.Concat(t.unknownEntities(), t.unknownObject(e.ctx)) {
+			fmt.Fprintf(e.stderr, "setmqaut: warning: %s does not exist; the record was stored anyway\n", what)
+		}
+	}
 	fmt.Fprintln(e.stdout, "the command completed successfully")
 	return nil
+}
+
+// unknownEntities lists the users and groups that neither the system nor the queue manager knows. They are not rejected,
+// because an MCAUSER needs no account.
+func (t *authTarget) unknownEntities() (unknown []string) {
+	own, err := daemon.ListUsers(t.dataDir, t.cl.qm)
+	if err != nil {
+		return nil // this administrator may not read the password file
+	}
+	for _, name := range t.users {
+		if _, err := user.Lookup(name); err != nil && !slices.ContainsFunc(own, func(u auth.User) bool { return u.Name == name }) {
+			unknown = append(unknown, "user "+name)
+		}
+	}
+	for _, name := range t.groups {
+		member := func(u auth.User) bool { return slices.Contains(u.Groups, name) }
+		if _, err := user.LookupGroup(name); err != nil && !slices.ContainsFunc(own, member) {
+			unknown = append(unknown, "group "+name)
+		}
+	}
+	return unknown
+}
+
+// unknownObject names the profile if it is the full name of an object that is not defined.
+func (t *authTarget) unknownObject(ctx context.Context) []string {
+	if t.objType == "QMGR" || t.objType == "RQMNAME" || strings.ContainsAny(t.profile, "*?@") {
+		return nil
+	}
+	object := strings.Replace(t.objType, "CLNTCONN", "CHANNEL", 1)
+	if r, err := t.cl.mqsc(ctx, "DISPLAY "+object+"("+quote(t.profile)+")"); err != nil || r.CC == 0 {
+		return nil
+	}
+	return []string{strings.ToLower(object) + " " + t.profile}
 }
 
 func (e *env) dspmqaut(args []string) error { return e.showAuthority(args, mqmName) }

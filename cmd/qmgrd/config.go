@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"runtime"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // dmpmqcfg and dspmqver: what a queue manager has and what this program is.
@@ -29,6 +29,9 @@ func (e *env) dmpmqcfg(args []string) error {
 		if v, ok := p.flags[flag]; ok {
 			q.Set(word, v)
 		}
+	}
+	if long, ok := authTypes[strings.ToLower(q.Get("type"))]; ok {
+		q.Set("type", strings.ToLower(long))
 	}
 	switch f := p.flags["-o"]; f {
 	case "", "mqsc", "1line", "setmqaut":
@@ -54,8 +57,7 @@ func (e *env) dmpmqcfg(args []string) error {
 		return coded(err, dmpCodes)
 	}
 	defer resp.Body.Close()
-	_, err = io.Copy(e.stdout, resp.Body)
-	return err
+	return e.printScript(resp.Body)
 }
 
 // dmpCodes: 10 is a command that failed, 20 nothing done [?].
@@ -70,11 +72,16 @@ type versionRow struct {
 // versionRows are what qmgrd has of the vendor's list. Version is the command level's, because scripts compare it; Level is
 // the version of qmgrd.
 func versionRows() []versionRow {
+	dir, _ := paths.DataDir("") // blank if there is none
 	return []versionRow{{1, "Name", "qmgrd"}, {2, "Version", daemon.VRMF}, {4, "Level", daemon.Version},
 		{8, "BuildType", "Production"}, {16, "Platform", "qmgrd for " + runtime.GOOS + " (" + runtime.GOARCH + ")"},
 		{32, "Mode", strconv.Itoa(strconv.IntSize) + "-bit"}, {64, "O/S", runtime.GOOS},
-		{2048, "MaxCmdLevel", strings.ReplaceAll(strings.TrimSuffix(daemon.VRMF, ".0"), ".", "")}}
+		{512, "InstName", paths.InstallationName}, {256, "InstDesc", ""}, {2048, "Primary", "Yes"},
+		{128, "InstPath", installPath(dir)}, {4096, "DataPath", dir}, {1024, "MaxCmdLevel", commandLevel()},
+		{8192, "LicenseType", "Apache-2.0"}}
 }
+
+func commandLevel() string { return strings.ReplaceAll(strings.TrimSuffix(daemon.VRMF, ".0"), ".", "") }
 
 func (e *env) dspmqver(args []string) error {
 	p, err := e.parseMQ("dspmqver", verFlags, args)

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/rs/zerolog"
@@ -88,6 +89,7 @@ func (e *env) startCmd() *cobra.Command {
 	c.Flags().BoolVar(&f.opt.Lenient, "mqsc-lenient", false, "log a failing command of --mqsc and go on")
 	c.Flags().BoolVar(&f.opt.LowLatency, "low-latency", false, "let no processor of the machine sleep while clients send much (/dev/cpu_dma_latency)")
 	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start on damaged data: give up what is damaged and everything that was written after it")
+	c.Flags().BoolVar(&f.opt.NoAutoStart, "no-autostart", false, "do not start listeners, services or the command server (strmqm -ns)")
 	c.Flags().BoolVar(&f.detach, "detach", false, "return when the queue manager is ready")
 	c.Flags().StringVar(&f.level, "log-level", "info", "debug, info, warn or error")
 	return c
@@ -118,7 +120,10 @@ func (e *env) start(f startFlags) error {
 	defer signal.Stop(sigs)
 	ctx, cancel := context.WithCancel(e.ctx)
 	defer cancel()
+	e.outliveReaders()
 	f.opt.Log = e.stderr
+	f.opt.Exit = func(code int) { e.flush(); os.Exit(code) }
+	f.opt.InstallPath = sync.OnceValue(func() string { return installPath(f.opt.DataDir) })
 	if parent != nil {
 		log, err := parent.Log(f.opt.DataDir, f.opt.Name)
 		if err != nil {
@@ -136,6 +141,7 @@ func (e *env) start(f startFlags) error {
 			parent.Ready()
 			return
 		}
+		e.flush()
 		fmt.Fprintln(e.stdout, "ready")
 	}
 	err = daemon.Run(ctx, f.opt)
@@ -170,7 +176,13 @@ func (e *env) startDetached(f startFlags) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"start", f.opt.Name, "--data", f.opt.DataDir, "--log-level", f.level}
+	args := []string{"start", "--data", f.opt.DataDir, "--log-level", f.level}
+	if !f.opt.Container { // else the child reads the name from the environment too
+		args = append(args, f.opt.Name)
+	}
+	if f.opt.NoAutoStart {
+		args = append(args, "--no-autostart")
+	}
 	if f.opt.Listen != "" {
 		args = append(args, "--listen", f.opt.Listen)
 	}
@@ -361,8 +373,7 @@ func (e *env) export(dir, qm string, all, mqOnly bool, file string) error {
 	}
 	defer resp.Body.Close()
 	if file == "" {
-		_, err = io.Copy(e.stdout, resp.Body)
-		return err
+		return e.printScript(resp.Body)
 	}
 	f, err := os.CreateTemp(filepath.Dir(file), ".export-")
 	if err != nil {

@@ -3,9 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"sort"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -33,6 +35,7 @@ var programs = map[string]program{
 	"amqsget":      {(*env).amqsget},
 	"amqsbcg":      {(*env).amqsbcg},
 	"amqspub":      {(*env).amqspub},
+	"amqsstop":     {(*env).amqsstop},
 	"amqssub":      {(*env).amqssub},
 	"chkmqready":   {(*env).chkmqready},
 	"chkmqhealthy": {(*env).chkmqhealthy},
@@ -62,8 +65,8 @@ func (e *env) links(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	names := make([]string, 0, len(programs))
-	for n := range programs {
+	names := make([]string, 0, len(usages))
+	for n := range usages { // not programs, whose initialization depends on this function
 		names = append(names, n)
 	}
 	sort.Strings(names)
@@ -72,7 +75,7 @@ func (e *env) links(dir string) error {
 		to[n] = self
 	}
 	if tool := filepath.Join(filepath.Dir(self), "runmqsc"); filepath.Dir(self) != filepath.Clean(dir) {
-		if _, err := os.Stat(tool); err == nil { // it is a program of its own, built beside this one
+		if _, err := os.Stat(tool); err == nil && !isRegular(filepath.Join(dir, "runmqsc")) { // it is a program of its own, built beside this one
 			names = append(names, "runmqsc")
 			to["runmqsc"] = tool
 		}
@@ -101,11 +104,40 @@ func (e *env) links(dir string) error {
 	return nil
 }
 
+func isRegular(name string) bool {
+	st, err := os.Lstat(name)
+	return err == nil && st.Mode().IsRegular()
+}
+
+// installPath returns a directory whose bin holds the MQ names: the prefix of this program if qmgrd links was run there,
+// else .install in the data directory, where the links are created on demand.
+func installPath(dataDir string) string {
+	self, _ := os.Executable() // without it, neither place is verified below
+	prefix, private := filepath.Dir(filepath.Dir(self)), filepath.Join(dataDir, ".install")
+	linked := func(dir string) bool {
+		target, err := filepath.EvalSymlinks(filepath.Join(dir, "bin", "amqsstop"))
+		return err == nil && target == self
+	}
+	if linked(prefix) {
+		return prefix
+	}
+	// Only the owner creates it: a directory made by root could not be updated by the queue manager.
+	var st syscall.Stat_t
+	if syscall.Stat(dataDir, &st) == nil && (os.Getuid() != 0 || st.Uid == 0) {
+		_ = (&env{stdout: io.Discard}).links(filepath.Join(private, "bin")) // checked next
+	}
+	if linked(private) {
+		return private
+	}
+	return prefix
+}
+
 // mqFlag is a flag of an MQ program.
 type mqFlag struct {
 	name  string // with its dash; a final "=" means that a value follows
 	inert bool   // taken for the sake of scripts, without effect here
 
+	quiet   bool   // suppresses informational messages
 	refused string // why the flag is refused, "" when it is not
 }
 
@@ -122,6 +154,8 @@ func (p *parsed) has(name string) bool { _, ok := p.flags[name]; return ok }
 // argument or joined to a flag of one letter.
 func (e *env) parseMQ(prog string, flags []mqFlag, args []string) (*parsed, error) {
 	p := &parsed{flags: map[string]string{}, all: map[string][]string{}}
+	var ignored []string
+	notices := e.stderr
 	for i := 0; i < len(args); i++ {
 		a := args[i]
 		if len(a) < 2 || a[0] != '-' {
@@ -143,11 +177,16 @@ func (e *env) parseMQ(prog string, flags []mqFlag, args []string) (*parsed, erro
 			return nil, fmt.Errorf("flag %s is refused: %s", a, f.refused)
 		}
 		if f.inert {
-			fmt.Fprintf(e.stderr, "%s: flag %s is taken and has no effect here\n", prog, a)
-			continue
+			ignored = append(ignored, a)
+		}
+		if f.quiet {
+			e.stdout, notices = io.Discard, io.Discard
 		}
 		p.flags[trimEq(f.name)] = val
 		p.all[trimEq(f.name)] = append(p.all[trimEq(f.name)], val)
+	}
+	for _, a := range ignored {
+		fmt.Fprintf(notices, "%s: option %s is ignored\n", prog, a)
 	}
 	return p, nil
 }

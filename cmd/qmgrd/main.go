@@ -34,6 +34,7 @@ type env struct {
 // run is main with everything injected.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	e := &env{ctx, stdin, stdout, stderr}
+	defer e.flush()
 	name := filepath.Base(args[0])
 	if prog, ok := programs[name]; ok {
 		if wantsHelp(name, args[1:]) {

@@ -3,16 +3,20 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // mqrc says what a reason code or a message is: a number (decimal, or hexadecimal with 0x), a name (MQRC_… or MQRCCF_…), or the
 // identifier of an AMQ message with or without its last letter. A number that is the code of several families has a line for each.
 func (e *env) mqrc(args []string) error {
+	// The kind of code shows in its form, so the flags that name it change nothing.
+	args = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return slices.Contains([]string{"-a", "-b", "-m", "-r"}, a) })
 	if len(args) != 1 {
 		return usageError(errors.New("name one reason code or message"))
 	}
@@ -52,5 +56,9 @@ func (e *env) amq(id string) error {
 			return nil
 		}
 	}
-	return withCode(1, fmt.Errorf("%s is no message of qmgrd's", id))
+	if n, ok := obs.Explain(id); ok {
+		fmt.Fprintf(e.stdout, "\n%s: %s\nACTION: %s\n", id, n.Explanation, n.Action)
+		return nil
+	}
+	return withCode(1, fmt.Errorf("unknown message %s", id))
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -67,8 +68,11 @@ func (e *env) crtmqm(args []string) error {
 		return coded(err, nil)
 	}
 	o := daemon.CreateOptions{DataDir: dir, Name: p.args[0], DeadQ: p.flags["-u"], DefXmitQ: p.flags["-d"],
-		Descr: p.flags["-c"]}
-	for flag, to := range map[string]*int{"-p": &o.Port, "-x": &o.MaxUMsgs, "-h": &o.MaxHandles} {
+		Descr: p.flags["-c"], MQSCConfig: p.flags["-ic"], IniConfig: p.flags["-ii"], Variables: p.all["-iv"]}
+	if p.has("-t") {
+		o.TriggerInterval = new(int)
+	}
+	for flag, to := range map[string]*int{"-p": &o.Port, "-x": &o.MaxUMsgs, "-h": &o.MaxHandles, "-t": o.TriggerInterval} {
 		if v, ok := p.flags[flag]; ok {
 			if *to, err = strconv.Atoi(v); err != nil {
 				return usageError(fmt.Errorf("flag %s needs a number, not %q", flag, v))
@@ -93,12 +97,43 @@ func (e *env) strmqm(args []string) error {
 	if err != nil {
 		return coded(err, strCodes)
 	}
-	err = e.start(startFlags{opt: daemon.Options{Name: qm, DataDir: dir}, detach: true, level: "info"})
+	switch {
+	case p.has("-e"):
+		return e.enableLevel(dir, qm, p.flags["-e"])
+	case p.has("-c"):
+		return coded(e.resetDefaults(dir, qm), strCodes)
+	}
+	err = e.start(startFlags{opt: daemon.Options{Name: qm, DataDir: dir, NoAutoStart: p.has("-ns")}, detach: true, level: "info"})
 	if err != nil {
 		return coded(err, strCodes)
 	}
 	fmt.Fprintf(e.stdout, "queue manager %s started\n", qm)
 	return nil
+}
+
+// enableLevel is strmqm -e. Every supported level is always enabled. As in IBM MQ, the queue manager is not left running.
+func (e *env) enableLevel(dir, qm, setting string) error {
+	level, ok := strings.CutPrefix(strings.ToUpper(setting), "CMDLEVEL=")
+	most, _ := strconv.Atoi(commandLevel())
+	if n, err := strconv.Atoi(level); !ok || err != nil || n < 1 || n > most {
+		return usageError(fmt.Errorf("-e %s: use CMDLEVEL= with a level up to %d", setting, most))
+	}
+	if _, err := daemon.StatusOf(e.ctx, dir, qm); err != nil {
+		return coded(err, strCodes)
+	}
+	fmt.Fprintf(e.stdout, "queue manager %s already has command level %d; it was not started\n", qm, most)
+	return nil
+}
+
+// resetDefaults is strmqm -c: it starts the queue manager, replaces the SYSTEM objects and stops it again.
+func (e *env) resetDefaults(dir, qm string) error {
+	ctx, stop := context.WithCancel(e.ctx)
+	defer stop()
+	err := daemon.Run(ctx, daemon.Options{Name: qm, DataDir: dir, NoAutoStart: true, ResetDefaults: true, Log: io.Discard, Ready: stop})
+	if err == nil {
+		fmt.Fprintf(e.stdout, "default objects of %s replaced; the queue manager has ended\n", qm)
+	}
+	return err
 }
 
 func (e *env) endmqm(args []string) error {
@@ -172,8 +207,9 @@ func (e *env) stopWithin(dir, qm string, how url.Values, limit time.Duration, ha
 }
 
 // dspmqShows are the attributes that dspmq -o adds, in the order in which they are printed.
-var dspmqShows = map[string][]string{"all": {"STATUS", "DEFAULT", "STANDBY"}, "status": {"STATUS"}, "default": {"DEFAULT"},
-	"standby": {"STANDBY"}}
+var dspmqShows = map[string][]string{"all": {"STATUS", "DEFAULT", "STANDBY", "INSTNAME", "INSTPATH", "INSTVER"},
+	"status": {"STATUS"}, "default": {"DEFAULT"}, "standby": {"STANDBY"}, "installation": {"INSTNAME", "INSTPATH", "INSTVER"},
+	"nativeha": {"ROLE"}}
 
 func (e *env) dspmq(args []string) error {
 	p, err := e.parseMQ("dspmq", dspmqFlags, args)
@@ -182,15 +218,15 @@ func (e *env) dspmq(args []string) error {
 	}
 	show := map[string]bool{}
 	for _, o := range p.all["-o"] {
-		keys, ok := dspmqShows[o]
+		keys, ok := dspmqShows[strings.ToLower(o)]
 		if !ok {
-			return usageError(fmt.Errorf("-o %s is not built here: use all, status, default or standby", o))
+			return usageError(fmt.Errorf("-o %s is not supported: use all, status, default, standby, installation or nativeha", o))
 		}
 		for _, k := range keys {
 			show[k] = true
 		}
 	}
-	if len(show) == 0 {
+	if len(show) == 0 || p.has("-s") {
 		show["STATUS"] = true
 	}
 	dir, err := paths.DataDir("")
@@ -205,12 +241,21 @@ func (e *env) dspmq(args []string) error {
 	if err != nil {
 		return coded(err, nil)
 	}
+	word, install := func(s string) string { return s }, ""
+	if p.has("-n") { // the untranslated words are in capitals
+		word = strings.ToUpper
+	}
+	if show["INSTPATH"] {
+		install = installPath(dir)
+	}
 	for _, st := range list {
 		if p.has("-a") && st.PID == 0 {
 			continue
 		}
-		line := "QMNAME(" + st.Name + ")"
-		for _, c := range [][2]string{{"STATUS", st.Status}, {"DEFAULT", yesNo(st.Name == def)}, {"STANDBY", "Not permitted"}} {
+		line := fmt.Sprintf("%-57s", "QMNAME("+st.Name+")")
+		for _, c := range [][2]string{{"STATUS", word(st.Status)}, {"DEFAULT", word(yesNo(st.Name == def))},
+			{"STANDBY", word("Not permitted")}, {"INSTNAME", paths.InstallationName}, {"INSTPATH", install},
+			{"INSTVER", daemon.VRMF}, {"ROLE", word("Not configured")}} {
 			if show[c[0]] {
 				line += " " + c[0] + "(" + c[1] + ")"
 			}
@@ -221,7 +266,7 @@ func (e *env) dspmq(args []string) error {
 			if err != nil {
 				return coded(err, nil)
 			}
-			fmt.Fprintf(e.stdout, "    INSTANCE(%s) MODE(Active)\n", host)
+			fmt.Fprintf(e.stdout, "    INSTANCE(%s) MODE(%s)\n", host, word("Active"))
 		}
 	}
 	return nil

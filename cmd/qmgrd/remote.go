@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/textfile"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -121,7 +123,7 @@ func (e *env) password(name string) (string, error) {
 		if st, err := file.Stat(); err == nil && st.Mode().IsRegular() && st.Mode().Perm()&0o077 != 0 {
 			return "", fmt.Errorf("--password-file %s: others can read it; chmod 600 %s", name, name)
 		}
-		in = file
+		in = textfile.NewReader(file)
 	}
 	const most = 1024
 	var line []byte
@@ -134,7 +136,10 @@ func (e *env) password(name string) (string, error) {
 			return "", err
 		}
 		if n == 0 || one[0] == '\n' {
-			return strings.TrimSuffix(string(line), "\r"), nil
+			if bytes.IndexByte(line, 0) >= 0 {
+				return "", fmt.Errorf("--password-file %s: UTF-16 is read from files only; use UTF-8", name)
+			}
+			return textfile.FirstLine(line)
 		}
 		line = append(line, one[0])
 	}
@@ -156,7 +161,7 @@ func loopback(addrs string) bool {
 var adviceFor = map[mq.Reason]string{
 	mq.HostNotAvailable:    "is a listener running there (START LISTENER, qmgrd start --listen)?",
 	mq.UnknownChannel:      "--channel names a SVRCONN channel, in its own upper and lower case",
-	mq.ChannelNotAvailable: "START CHANNEL starts one that was stopped; MAXINST and MAXINSTC limit its instances",
+	mq.ChannelNotAvailable: "START CHANNEL starts one that was stopped; MAXINST, MAXINSTC and MaxChannels in qm.ini limit its instances",
 	mq.SSLInitialization:   "compare --tls, --tls-ca, --tls-name and --tls-cert with SSLCIPH and SSLCAUTH of the channel",
 	mq.QMgrNameError:       "the channel reaches another queue manager; * takes any",
 	mq.NotAuthorized: "compare --user and --password-file with CONNAUTH, CHLAUTH of the channel and SET AUTHREC; " +

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -13,6 +14,7 @@ func (e *env) root() *cobra.Command {
 		Short: "a queue manager for unchanged MQ programs and MQSC scripts",
 		Long: "qmgrd runs queue managers that unchanged MQ client programs and MQSC scripts work against.\n" +
 			"Exit codes: 0 done, 10 the queue manager refused something, 20 nothing could be done.",
+		Version:      daemon.Version,
 		SilenceUsage: true, SilenceErrors: true,
 	}
 	c.SetOut(e.stdout)

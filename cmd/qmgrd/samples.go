@@ -25,6 +25,9 @@ func (e *env) sample(name string, args []string) (*client, string, error) {
 	if len(args) < 1 {
 		return nil, "", &exitError{code: 99, err: errors.New("what to work on is missing"), usage: true}
 	}
+	if len(args) > 2 {
+		fmt.Fprintf(e.stderr, "%s: the arguments after the queue manager are ignored\n", name)
+	}
 	dir, err := paths.DataDir("")
 	if err != nil {
 		return nil, "", withCode(99, err)

@@ -50,7 +50,7 @@ func (e *env) trigmonCmd() *cobra.Command {
 
 // runmqtrm takes -m QM and -q QUEUE.
 func (e *env) runmqtrm(args []string) error {
-	p, err := e.parseMQ("runmqtrm", []mqFlag{{name: "-m="}, {name: "-q="}}, args)
+	p, err := e.parseMQ("runmqtrm", []mqFlag{{name: "-m="}, {name: "-q="}, {name: "-u=", inert: true}}, args)
 	if err != nil {
 		return usageError(err)
 	}

@@ -11,21 +11,24 @@ import (
 
 // usages are the command lines of the MQ names, shown for -?, -h and --help, and behind what is wrong with one.
 var usages = map[string]string{
-	"crtmqm": "crtmqm [-q] [-u DEADQ] [-d XMITQ] [-p PORT] [-c TEXT] [-h HANDLES] [-x MESSAGES] QM",
-	"strmqm": "strmqm [QM]",
-	"endmqm": "endmqm [-c | -w | -i | -p] [-r] [-t SECONDS | -tp SECONDS] [QM]",
-	"dspmq":  "dspmq [-m QM] [-a] [-o all|status|default|standby] [-x]",
-	"dltmqm": "dltmqm QM",
+	"crtmqm": "crtmqm [-q] [-u DEADQ] [-d XMITQ] [-p PORT] [-c TEXT] [-h HANDLES] [-x MESSAGES] [-t MILLISECONDS]\n" +
+		"       [-ic MQSC] [-ii INI] [-iv NAME=VALUE]... [-z] QM",
+	"strmqm": "strmqm [-c | -e CMDLEVEL=LEVEL] [-ns] [-z] [QM]",
+	"endmqm": "endmqm [-c | -w | -i | -p] [-r] [-t SECONDS | -tp SECONDS] [-z] [QM]",
+	"dspmq":  "dspmq [-m QM] [-a] [-o all|status|default|standby|installation|nativeha] [-s] [-x] [-n]",
+	"dltmqm": "dltmqm [-z] QM",
 	"dmpmqcfg": "dmpmqcfg [-m QM] [-a] [-x object|sub|chlauth|authrec|all] [-t TYPE] [-n NAME] [-o mqsc|1line|setmqaut] [QM]\n" +
 		"TYPE: all authinfo channel clntconn comminfo lstr namelist process queue qmgr srvc topic",
 	"dspmqver": "dspmqver [-a] [-b] [-f BITS]\n" +
-		"BITS, added up: 1 name, 2 version, 4 level, 8 build type, 16 platform, 32 mode, 64 operating system, 2048 command level",
+		"BITS, added up: 1 name, 2 version, 4 level, 8 build type, 16 platform, 32 mode, 64 operating system,\n" +
+		"128 installation path, 256 description, 512 installation name, 1024 command level, 2048 primary, 4096 data path, 8192 license",
 	"setmqaut":     "setmqaut -m QM [-n PROFILE] -t TYPE (-p USER | -g GROUP)... (+AUTH | -AUTH | -remove)...",
 	"dspmqaut":     "dspmqaut -m QM [-n PROFILE] -t TYPE (-p USER | -g GROUP)",
 	"amqsput":      "amqsput QUEUE [QM]",
 	"amqsget":      "amqsget QUEUE [QM]",
 	"amqsbcg":      "amqsbcg QUEUE [QM]",
 	"amqspub":      "amqspub TOPIC [QM]",
+	"amqsstop":     "amqsstop [-m QM] -p PID",
 	"amqssub":      "amqssub TOPIC [QM]",
 	"chkmqready":   "chkmqready [QM]",
 	"chkmqhealthy": "chkmqhealthy [QM]",
@@ -37,7 +40,7 @@ var usages = map[string]string{
 	"dspmqtrn":     "dspmqtrn [-m QM] [-e] [-h] [-i] [-a]",
 	"rsvmqtrn":     "rsvmqtrn [-m QM] -c NUMBER | -b NUMBER | -f NUMBER",
 	"runmqdlq":     "runmqdlq [QUEUE [QM]] < RULES",
-	"mqrc":         "mqrc NUMBER | 0xNUMBER | MQRC_NAME | AMQnnnn",
+	"mqrc":         "mqrc [-r | -m] NUMBER | 0xNUMBER | MQRC_NAME | AMQnnnn",
 }
 
 // wantsHelp reports whether the command line of an MQ name asks for its usage. -h does, where it is no flag of the program (crtmqm,
@@ -90,6 +93,9 @@ func (e *env) warnings(f startFlags, err error) error {
 		return err
 	}
 	st, err := daemon.StatusOf(e.ctx, f.opt.DataDir, f.opt.Name)
+	if users, err := daemon.ListUsers(f.opt.DataDir, f.opt.Name); f.opt.Dev && err == nil {
+		st.Warnings = append(st.Warnings, daemon.DevHints(users)...)
+	}
 	for _, w := range st.Warnings {
 		fmt.Fprintf(e.stderr, "warning: %s\n", w)
 	}

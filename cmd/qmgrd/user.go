@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // userCmd keeps the users that CONNAUTH checks passwords of.
@@ -69,11 +70,11 @@ func (e *env) userAdd(dir, qm, name string, groups []string, given bool) error {
 func (e *env) newPassword(name string) (string, error) {
 	f, ok := e.stdin.(*os.File)
 	if !ok || !readline.IsTerminal(int(f.Fd())) {
-		line, err := bufio.NewReader(io.LimitReader(e.stdin, auth.MaxPassword+2)).ReadString('\n')
+		line, err := bufio.NewReader(io.LimitReader(textfile.NewReader(e.stdin), auth.MaxPassword+2)).ReadString('\n')
 		if err != nil && !errors.Is(err, io.EOF) {
 			return "", err
 		}
-		return strings.TrimRight(line, "\r\n"), nil
+		return textfile.FirstLine([]byte(line))
 	}
 	var typed [2][]byte
 	for i, prompt := range [...]string{"Password of " + name + ": ", "Once more: "} {

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // Exit codes: 0 all done and 10 some refused come from mqsc.Result.
@@ -271,13 +272,13 @@ func (s *session) password(tt lineReader) error {
 			pw = string(b)
 			break
 		}
-		pw, err = bufio.NewReader(in.from).ReadString('\n')
+		pw, err = bufio.NewReader(textfile.NewReader(in.from)).ReadString('\n')
 	default:
 		if tt != nil {
 			pw, err = tt.ReadPassword(passwordPrompt)
 			break
 		}
-		br := bufio.NewReader(s.in)
+		br := bufio.NewReader(textfile.NewReader(s.in))
 		pw, err = br.ReadString('\n')
 		s.in = br
 	}

@@ -234,6 +234,12 @@ func (c *completer) Do(line []rune, pos int) ([][]rune, int) {
 			if got.Names == "" && !strings.HasSuffix(w, "(") && !strings.HasSuffix(w, " ") {
 				tail = append(tail, ' ')
 			}
+			if got.Names != "" && len(words) == 1 && pos == len(line) {
+				if strings.HasSuffix(typed, "'"+got.Prefix) {
+					tail = append(tail, '\'')
+				}
+				tail = append(tail, ')')
+			}
 			out = append(out, tail)
 		}
 	}
@@ -256,14 +262,23 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 	t := &terminal{}
 	cfg := &readline.Config{Prompt: s.prompt(), HistoryFile: historyFile(), DisableAutoSaveHistory: true,
 		InterruptPrompt: "^C", EOFPrompt: "", HistoryLimit: 1000,
-		FuncGetWidth: screenWidth,
+		FuncGetWidth: screenWidth, FuncFilterInputRune: t.filter,
 		AutoComplete: &completer{s: s, pending: func() string { return t.pending }}}
 	rl, err := readline.NewEx(cfg)
 	if err != nil {
 		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
 	}
 	t.rl = rl
+	_ = os.Chmod(cfg.HistoryFile, 0o600) // readline rewrites a long history with mode 0644; there may be none
 	return t, true
+}
+
+// filter makes Ctrl-C drop the line while completions are listed, where readline would only close the list.
+func (t *terminal) filter(r rune) (rune, bool) {
+	if r == readline.CharInterrupt && t.rl.Operation.IsInCompleteMode() {
+		t.rl.Operation.ExitCompleteMode(true)
+	}
+	return r, true
 }
 
 // screenWidth is the terminal's width; one that says 0, as a pseudo-terminal does that nobody gave a size, has 80.

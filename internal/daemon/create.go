@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -32,6 +33,10 @@ type CreateOptions struct {
 	Descr         string // crtmqm -c
 	MaxUMsgs      int    // crtmqm -x, 0 for the default
 	MaxHandles    int    // crtmqm -h, 0 for the default
+
+	TriggerInterval       *int     // crtmqm -t
+	MQSCConfig, IniConfig string   // crtmqm -ic and -ii
+	Variables             []string // crtmqm -iv, as NAME=value
 }
 
 // portListener is the listener that -p makes, as crtmqm names it.
@@ -105,7 +110,18 @@ func usable(dir string) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the data directory %s cannot be written: %w; choose another with --data or QMGRD_DATA", dir, err)
+	return fmt.Errorf("the data directory %s cannot be written: %w (%s); choose another with --data or QMGRD_DATA", dir, err, ownership(dir))
+}
+
+// ownership names the user of this process and, if dir exists, its owner and mode.
+func ownership(dir string) string {
+	name, _ := account()
+	text := fmt.Sprintf("running as user %s, uid %d", name, os.Getuid())
+	var st unix.Stat_t
+	if unix.Stat(dir, &st) == nil {
+		text += fmt.Sprintf("; its owner is uid %d, its mode %04o", st.Uid, st.Mode&0o7777)
+	}
+	return text
 }
 
 // check looks at the options before anything is made.
@@ -129,8 +145,7 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 	if err := os.Mkdir(filepath.Join(dir, errorsDir), 0o750); err != nil {
 		return 0, err
 	}
-	ini := fmt.Sprintf(initialIni, o.Name)
-	if err := os.WriteFile(filepath.Join(dir, iniName), []byte(ini), 0o640); err != nil {
+	if err := o.writeIni(dir); err != nil {
 		return 0, err
 	}
 	if err := writeState(dir, state{StatusEndedNow, 0}); err != nil {
@@ -157,6 +172,42 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 	return n + extra, err
 }
 
+// writeIni writes and syncs the first qm.ini.
+func (o CreateOptions) writeIni(dir string) error {
+	var auto []string
+	for _, key := range [][2]string{{"MQSCConfig", o.MQSCConfig}, {"IniConfig", o.IniConfig}} {
+		if key[1] == "" {
+			continue
+		}
+		path, err := filepath.Abs(key[1])
+		if err == nil {
+			_, err = os.Stat(path)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %v", ErrBadOption, err)
+		}
+		auto = append(auto, key[0]+"="+path)
+	}
+	for _, setting := range slices.Concat(auto, o.Variables) {
+		if strings.Index(setting, "=") < 1 || strings.ContainsAny(setting, "\r\n") || iniComment.MatchString(setting) {
+			return fmt.Errorf("%w: %q cannot be written to qm.ini as NAME=value", ErrBadOption, setting)
+		}
+	}
+	f, err := os.OpenFile(filepath.Join(dir, iniName), os.O_CREATE|os.O_WRONLY, 0o640)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(fmt.Sprintf(initialIni, o.Name) + iniStanza("AutoConfig", auto) + iniStanza("Variables", o.Variables))
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func iniStanza(name string, settings []string) string {
+	if len(settings) == 0 {
+		return ""
+	}
+	return "\n" + name + ":\n   " + strings.Join(settings, "\n   ") + "\n"
+}
+
 // withStore opens a new manager's store for fn and closes it.
 func withStore(dir string, fn func(qmgr.Options) (int, error), name string) (int, error) {
 	st, err := store.Open(storeOptions(dir, Config{}))
@@ -180,7 +231,8 @@ func countObjects(st store.Store) (int, error) {
 }
 
 func (o CreateOptions) hasCommands() bool {
-	return o.DeadQ != "" || o.DefXmitQ != "" || o.Port != 0 || o.Descr != "" || o.MaxUMsgs != 0 || o.MaxHandles != 0
+	return o.DeadQ != "" || o.DefXmitQ != "" || o.Port != 0 || o.Descr != "" || o.MaxUMsgs != 0 || o.MaxHandles != 0 ||
+		o.TriggerInterval != nil
 }
 
 // initialCommands applies the flags of create. It returns how many objects that made.
@@ -201,6 +253,9 @@ func initialCommands(ctx context.Context, qm *qmgr.Manager, o CreateOptions) (in
 	text("DESCR", o.Descr)
 	number("MAXUMSGS", o.MaxUMsgs)
 	number("MAXHANDS", o.MaxHandles)
+	if o.TriggerInterval != nil {
+		alter = append(alter, fmt.Sprintf("TRIGINT(%d)", *o.TriggerInterval))
+	}
 	var cmds []string
 	if len(alter) > 0 {
 		cmds = append(cmds, "ALTER QMGR "+strings.Join(alter, " "))

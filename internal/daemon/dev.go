@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // The developer set-up that tutorials assume: objects, users and authorities, made at every start with --dev.
@@ -89,13 +91,21 @@ func (d *daemon) devSetup() (*dev, error) {
 			return nil, err
 		}
 	}
-	for _, u := range devUsers {
-		if _, ok := users.Find(u.name); !ok {
-			d.log.Info().Str("user", u.name).Msgf("user %s is not there: %s gives it a password", u.name, u.env)
-		}
+	for _, hint := range DevHints(users.List()) {
+		d.log.Warn().Msg(hint)
 	}
 	_, v.appPass = users.Find("app")
 	return v, nil
+}
+
+// DevHints says what to set for each developer user that is not among users.
+func DevHints(users []auth.User) (hints []string) {
+	for _, u := range devUsers {
+		if devObjects() && !slices.ContainsFunc(users, func(have auth.User) bool { return have.Name == u.name }) {
+			hints = append(hints, fmt.Sprintf("clients cannot connect as %s: set %s and restart with --dev", u.name, u.env))
+		}
+	}
+	return hints
 }
 
 // devPassword finds a password: in the environment, which programs started from here then do not have, in the file that the environment names, or
@@ -111,11 +121,11 @@ func devPassword(u devUser) (string, error) {
 			return "", nil
 		}
 	}
-	b, err := os.ReadFile(name)
+	text, err := textfile.ReadFile(name)
 	if err != nil {
 		return "", fmt.Errorf("--dev: password of user %s: %w", u.name, err)
 	}
-	return strings.TrimRight(string(b), "\r\n"), nil
+	return strings.TrimRight(text, "\n"), nil
 }
 
 // devScript is the set-up as a script; %LISTEN%, %APPCHECK% and %TLS% are replaced.
@@ -156,7 +166,7 @@ DEFINE LISTENER('DEV.LISTENER.TCP') TRPTYPE(TCP) PORT(1414) CONTROL(QMGR) REPLAC
 START LISTENER('DEV.LISTENER.TCP') IGNSTATE(YES)
 `
 
-// runDev makes the objects, and then runs the scripts that a container brings.
+// runDev creates the developer objects.
 func (d *daemon) runDev(ctx context.Context, v *dev) error {
 	if v == nil {
 		return nil
@@ -175,12 +185,12 @@ func (d *daemon) runDev(ctx context.Context, v *dev) error {
 				"this is for development")
 		}
 	}
-	files, err := filepath.Glob(filepath.Join(containerScripts, "*.mqsc"))
-	if err != nil {
-		return err
+	if d.qm.Defined(qmgr.ClassListener, portListener) {
+		return nil
 	}
-	d.opt.Scripts = append(files, d.opt.Scripts...) // Glob sorts
-	return nil
+	// Scripts written for IBM's image alter or stop this listener.
+	s := &script{d: d, name: "--dev", id: auth.System(d.opt.Name)}
+	return s.run(ctx, strings.NewReader("DEFINE LISTENER("+portListener+") TRPTYPE(TCP) PORT(1414) CONTROL(MANUAL)"))
 }
 
 // devText fills the script in. With --listen that port is the clients', and no listener is made.

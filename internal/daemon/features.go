@@ -17,6 +17,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	for _, add := range []func(*features) error{
 		d.addDistributedPubSub,
 		addMonitor,
+		d.addInstallPath,
 		addAdmin, // last: it takes the status providers of the others
 	} {
 		if err := add(&f); err != nil {

@@ -1,12 +1,7 @@
 package daemon
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -21,6 +16,8 @@ type Config struct {
 	LowLatency   bool              // Process: LowLatency=YES — no processor sleeps while clients send much
 	Inserts      map[string]string // Variables: any key, AutoCluster: ClusterName — values of +WORD+ in commands
 	Warnings     []string
+
+	MQSCConfig, IniConfig string // AutoConfig: a file or directory that is applied at each start
 
 	// Channels: MaxChannels and MaxActiveChannels — instances of client channels; 0: no limit but of descriptors
 	MaxChannels, MaxActiveChannels int64
@@ -49,6 +46,9 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"security.plainpasswords":    yesNoKey(func(c *Config) *bool { return &c.PlainPasswords }),
 	"channels.maxchannels":       sizeKey(func(c *Config) *int64 { return &c.MaxChannels }, 1, 65535),
 	"channels.maxactivechannels": sizeKey(func(c *Config) *int64 { return &c.MaxActiveChannels }, 1, 65535),
+
+	"autoconfig.mqscconfig": func(c *Config, v string) error { c.MQSCConfig = v; return nil },
+	"autoconfig.iniconfig":  func(c *Config, v string) error { c.IniConfig = v; return nil },
 
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
 
@@ -90,7 +90,7 @@ func sizeKey(field func(*Config) *int64, min, max int64) func(*Config, string) e
 			return err
 		}
 		if n < min || n > max {
-			return fmt.Errorf("%d is out of range, allowed are %d to %d bytes", n, min, max)
+			return fmt.Errorf("%d is out of range, allowed are %d to %d", n, min, max)
 		}
 		*field(c) = n
 		return nil
@@ -112,90 +112,52 @@ func parseSize(v string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
 	if err != nil || n < 0 || n > 1<<62>>shift {
-		return 0, fmt.Errorf("%q is not a size such as 64M", v)
+		return 0, fmt.Errorf("%q is not a number, or a size such as 64M", v)
 	}
 	return n << shift, nil
-}
-
-// ReadConfig reads dir/qm.ini. A key or stanza that is not known is a warning, because a file made for the vendor's
-// product must not keep a manager from starting; a known key with a bad value is an error.
-func ReadConfig(dir string) (Config, error) {
-	name := filepath.Join(dir, "qm.ini")
-	f, err := os.Open(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return Config{}, nil
-	}
-	if err != nil {
-		return Config{}, err
-	}
-	defer f.Close()
-	var c Config
-	stanza := ""
-	sc := bufio.NewScanner(f)
-	for n := 1; sc.Scan(); n++ {
-		line := strings.TrimSpace(strings.TrimPrefix(sc.Text(), "\ufeff"))
-		if line == "" || line[0] == '#' || line[0] == ';' {
-			continue
-		}
-		key, val, isKey := strings.Cut(line, "=")
-		if !isKey {
-			if s, ok := strings.CutSuffix(line, ":"); ok && s != "" {
-				stanza = strings.TrimSpace(s)
-				continue
-			}
-			return c, fmt.Errorf("%s:%d: %q is neither a stanza (Name:) nor Key=Value", name, n, line)
-		}
-		key, val = strings.TrimSpace(key), strings.TrimSpace(val)
-		if strings.EqualFold(stanza, "Variables") {
-			c.addInsert(key, val)
-			continue
-		}
-		set, ok := iniKeys[strings.ToLower(stanza+"."+key)]
-		if !ok {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is not known and has no effect",
-				name, n, key, stanza))
-			continue
-		}
-		if err := set(&c, val); err != nil {
-			return c, fmt.Errorf("%s:%d: %s: %w", name, n, key, err)
-		}
-	}
-	if err := sc.Err(); err != nil {
-		return c, fmt.Errorf("%s: %w", name, err)
-	}
-	return c, nil
 }
 
 // initialIni is what qm.ini says after qmgrd create.
 const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes take K, M or G. Every line may be left out.
 
 #AdminSocket:
-#   Group=mqm              members administer this manager and may open admin.sock
+#   ; members administer this manager and may open admin.sock
+#   Group=mqm
 
 #Log:
-#   SegmentSize=64M        size of one log segment
+#   ; size of one log segment
+#   SegmentSize=64M
 
 #Store:
-#   MemoryLimit=64M        of nonpersistent messages held in memory before further ones spill to disk
+#   ; of nonpersistent messages held in memory before further ones spill to disk
+#   MemoryLimit=64M
 
 #ErrorLog:
-#   MaxSize=32M            size of errors/AMQERR01.LOG before it becomes 02
+#   ; size of errors/AMQERR01.LOG before it becomes 02
+#   MaxSize=32M
 
 #Channels:
-#   MaxChannels=2000       instances of client channels at most
+#   ; instances of client channels at most
+#   MaxChannels=2000
 #   MaxActiveChannels=2000
 
 #Security:
-#   PlainPasswords=NO      YES: clients of other machines may send passwords without TLS, readable for others
+#   ; YES: clients of other machines may send passwords without TLS, readable for others
+#   PlainPasswords=NO
 
 #SSL:
-#   KeyPasswordFile=       file that holds the password of the PKCS#12 key repository
+#   ; file that holds the password of the PKCS#12 key repository
+#   KeyPasswordFile=
 
 #Tuning:
-#   ProducerFlowControl=YES   NO: never delay a producer for consumers that have fallen behind
-#   FastPaths=YES             NO: no direct handoff, batching, write coalescing or group-commit delay
+#   ; NO: never delay a producer for consumers that have fallen behind
+#   ProducerFlowControl=YES
+#   ; NO: no direct handoff, batching, write coalescing or group-commit delay
+#   FastPaths=YES
 
 #Process:
-#   HeapLimit=512M         soft limit of the heap; the garbage collector works harder near it
-#   LowLatency=NO          YES: while clients send much no processor of the machine sleeps (start --low-latency)
+#   ; soft limit of the heap; the garbage collector works harder near it
+#   HeapLimit=512M
+#   ; YES: while clients send much no processor of the machine sleeps (start --low-latency)
+#   LowLatency=NO
 `

@@ -12,7 +12,8 @@ import (
 
 // maxSegment bounds the segments of TCP. It matters on this machine only, where they would be of 64 KiB: the vendor's clients ask for
 // receive buffers of 32 KiB, and Linux waits for its timer of 200 ms when less than one segment has room, so that a client which had
-// fallen behind once got 140 KB a second. Other networks have far smaller segments anyway.
+// fallen behind once got 140 KB a second. It must be set before the peer is known, so it also trims jumbo frames
+// (MTU 9000) by a tenth.
 const maxSegment = 8 << 10
 
 // boundSegments has the connections that a listener accepts keep to maxSegment. Where that cannot be had it is done without.

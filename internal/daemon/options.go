@@ -3,6 +3,7 @@ package daemon
 import (
 	"io"
 	"runtime/debug"
+	"strings"
 
 	"github.com/rs/zerolog"
 
@@ -12,6 +13,13 @@ import (
 
 // Version is set by the linker.
 var Version = "dev"
+
+// Without the linker flag, as after go install, the module version names the release or the commit.
+func init() {
+	if info, ok := debug.ReadBuildInfo(); ok && Version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
+		Version = info.Main.Version
+	}
+}
 
 // VRMF is the command level that clients and the error log see.
 const VRMF = "9.4.1.0"
@@ -32,6 +40,13 @@ type Options struct {
 	// LowLatency keeps the processors awake while clients send much.
 	LowLatency bool
 	Lenient    bool // a failing start-up command is logged, not fatal
+
+	// NoAutoStart starts no listener, service or command server (strmqm -ns).
+	NoAutoStart bool
+	// ResetDefaults replaces the SYSTEM objects instead of running start-up scripts (strmqm -c).
+	ResetDefaults bool
+	// InstallPath returns a directory whose bin holds the commands under their MQ names. It may be nil.
+	InstallPath func() string
 
 	// AcceptLoss starts on a damaged store and gives up what is damaged.
 	AcceptLoss bool

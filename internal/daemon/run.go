@@ -97,7 +97,7 @@ func prepare(ctx context.Context, o Options) (string, error) {
 // start brings everything up to the point where the doors can open.
 func (d *daemon) start(ctx context.Context) error {
 	d.status.Store(StatusStarting)
-	cfg, err := ReadConfig(d.dir)
+	cfg, err := ReadConfig(d.dir, d.containerConfig()...)
 	if err != nil {
 		return err
 	}
@@ -118,6 +118,7 @@ func (d *daemon) start(ctx context.Context) error {
 	d.group = obs.NewGroup(context.WithoutCancel(ctx), d.log)
 	d.listeners = newListeners(d.group, d.log, d.act)
 	d.services = newServices(d.log, d.dir, d.clk)
+	d.services.installPath = d.opt.InstallPath
 	d.services.endLeftovers()
 	so := storeOptions(d.dir, cfg)
 	if d.opt.FS != nil {
@@ -181,7 +182,7 @@ func storeOptions(dir string, cfg Config) store.Options {
 func (d *daemon) managerOptions() qmgr.Options {
 	name, group := account()
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
-		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services,
+		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services, NoAutoStart: d.opt.NoAutoStart,
 		Security: securityHost{d}, HostNames: hostNames, NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }
 
@@ -261,6 +262,7 @@ func (d *daemon) ready() {
 	d.status.Store(StatusRunning)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
 		Msgf("queue manager %s accepts work", d.opt.Name)
+	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
 	d.notify.send("READY=1\nSTATUS=Running\nMAINPID=" + strconv.Itoa(os.Getpid()))
 	if d.opt.Ready != nil {
 		d.opt.Ready()

@@ -7,8 +7,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
+
+	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -21,47 +23,67 @@ import (
 // ErrScript: a command of a start-up script failed, and the start was strict.
 var ErrScript = errors.New("start-up script")
 
-// scriptFiles lists what --mqsc names: a file, or the *.mqsc of a directory in name order.
-func scriptFiles(names []string) ([]string, error) {
-	var out []string
-	for _, n := range names {
-		st, err := os.Stat(n)
-		if err != nil {
-			return nil, err
-		}
-		if !st.IsDir() {
-			out = append(out, n)
-			continue
-		}
-		found, err := filepath.Glob(filepath.Join(n, "*.mqsc"))
-		if err != nil {
-			return nil, err
-		}
-		sort.Strings(found)
-		out = append(out, found...)
+// filesIn returns place if it is a file, else its files with the extension, in any case, in name order. Hidden files,
+// such as the ._NAME that macOS adds, are skipped.
+func filesIn(place, ext string) ([]string, error) {
+	if st, err := os.Stat(place); err != nil || !st.IsDir() {
+		return []string{place}, err
 	}
-	return out, nil
+	list, err := os.ReadDir(place)
+	var files []string
+	for _, e := range list {
+		if name := e.Name(); !e.IsDir() && name[0] != '.' && strings.EqualFold(filepath.Ext(name), ext) {
+			files = append(files, filepath.Join(place, name))
+		}
+	}
+	return files, err
 }
 
-// runScripts runs the start-up scripts before the doors open.
-func (d *daemon) runScripts(ctx context.Context) error {
-	files, err := scriptFiles(d.opt.Scripts)
-	if err != nil {
-		return fmt.Errorf("%w: %v", ErrScript, err)
+// containerConfig returns /etc/mqm if this start stands in for IBM's container image and the directory exists.
+func (d *daemon) containerConfig() []string {
+	if _, err := os.Stat(containerScripts); err != nil || !d.opt.Dev && !d.opt.Container {
+		return nil
 	}
-	for _, name := range files {
-		f, err := os.Open(name)
+	return []string{containerScripts}
+}
+
+// runScripts runs the automatic configuration and then --mqsc, before connections are accepted.
+func (d *daemon) runScripts(ctx context.Context) error {
+	if d.opt.ResetDefaults {
+		return d.resetDefaults(ctx)
+	}
+	auto := d.containerConfig()
+	if d.cfg.MQSCConfig != "" {
+		auto = slices.Compact(append(auto, filepath.Clean(relativeTo(d.dir, d.cfg.MQSCConfig))))
+	}
+	for i, place := range slices.Concat(auto, d.opt.Scripts) {
+		files, err := filesIn(place, ".mqsc")
 		if err != nil {
 			return fmt.Errorf("%w: %v", ErrScript, err)
 		}
-		s := &script{d: d, name: name, id: auth.System(d.opt.Name)}
-		err = s.run(ctx, f)
-		f.Close()
-		if err != nil {
-			return err
+		if len(files) == 0 && place != containerScripts {
+			d.log.Warn().Str("directory", place).Msg("the start-up script directory has no *.mqsc file")
 		}
-		d.log.Info().Str("file", name).Int("commands", s.n).Int("failed", s.failed).Msg("start-up script has run")
+		for _, name := range files {
+			s := &script{d: d, name: name, id: auth.System(d.opt.Name), auto: i < len(auto)}
+			if err := s.runFile(ctx); err != nil {
+				return err
+			}
+		}
 	}
+	return nil
+}
+
+func (s *script) runFile(ctx context.Context) error {
+	f, err := os.Open(s.name)
+	if err != nil {
+		return fmt.Errorf("%w: %v", ErrScript, err)
+	}
+	defer f.Close()
+	if err := s.run(ctx, f); err != nil {
+		return err
+	}
+	s.d.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("start-up script has run")
 	return nil
 }
 
@@ -71,6 +93,7 @@ type script struct {
 	name      string
 	id        auth.Identity
 	n, failed int
+	auto      bool // automatic configuration: only a syntax error stops the start
 }
 
 func (s *script) run(ctx context.Context, in io.Reader) error {
@@ -85,10 +108,20 @@ func (s *script) run(ctx context.Context, in io.Reader) error {
 
 // Command implements mqsc.Watcher: it looks at what a command came to.
 func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError) error {
+	line, _ := src.Place(0)
+	note := func(e *zerolog.Event) {
+		e.Str("file", s.name).Int("line", line).Msgf("%s:%d: %s", s.name, line, messagesOf(r))
+	}
 	switch {
 	case serr != nil:
 		return s.fault(src, serr.Error())
-	case r.Failed() && !isThere(r):
+	case !r.Failed():
+	case s.auto:
+		s.failed++
+		note(s.d.log.Warn().Str(obs.FieldAMQ, "AMQ8940E"))
+	case isThere(r) || alreadyInState(src, r):
+		note(s.d.log.Info())
+	default:
 		return s.fault(src, messagesOf(r))
 	}
 	return nil
@@ -103,11 +136,25 @@ func isThere(r *attr.Reply) bool {
 	}
 	for _, m := range r.Msgs {
 		switch strings.TrimRight(m.ID, "IWEST") {
-		case "AMQ8150", "AMQ8226":
+		case "AMQ8150", "AMQ8226", "AMQ8879":
 			return true
 		}
 	}
 	return false
+}
+
+// inStateMessages are, by verb, the replies that say the command had nothing to do.
+var inStateMessages = map[string][]string{
+	"START":  {"AMQ9514E"},
+	"STOP":   {"AMQ8731W", "AMQ8736E", "AMQ9533W"},
+	"DELETE": {"AMQ8147E", "AMQ8227E", "AMQ8867E"},
+	"SET":    {"AMQ8884E"}, // CHLAUTH ACTION(REMOVE)
+}
+
+// alreadyInState reports a command whose object is already started, stopped or removed, as it is at a second start.
+func alreadyInState(src *mqsc.Source, r *attr.Reply) bool {
+	c, serr := mqsc.ParseSource(src)
+	return serr == nil && len(r.Msgs) > 0 && slices.Contains(inStateMessages[c.Verb], r.Msgs[0].ID)
 }
 
 func messagesOf(r *attr.Reply) string {

@@ -18,8 +18,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// services implements qmgr.ServiceHost: it runs the programs of SERVICE objects as children of this process. The texts
-// it is handed have their inserts replaced. No lock is held while a file is opened or a program started.
+// services implements qmgr.ServiceHost: it runs the programs of SERVICE objects as children of this process.
+// No lock is held while a file is opened or a program started.
 type services struct {
 	log      *zerolog.Logger
 	dir      string
@@ -27,15 +27,20 @@ type services struct {
 	mu       invariants.Mutex
 	servers  map[string]*exec.Cmd // nil while it is being started
 	helpers  map[*exec.Cmd]bool   // STOPCMDs under way
+	staying  map[string]bool      // servers that outlive the queue manager
+	stopping map[string]bool      // servers whose STOPCMD was started
 	ending   bool
-	children sync.WaitGroup // servers and STOPCMDs
+	children sync.WaitGroup // STOPCMDs, and servers that do not stay
+
+	installPath func() string // may be nil
 }
 
 // serviceGrace is how long the programs of services may take to end before they are killed.
 const serviceGrace = 5 * time.Second
 
 func newServices(log *zerolog.Logger, dir string, clk clock.Clock) *services {
-	return &services{log: log, dir: dir, clk: clk, servers: map[string]*exec.Cmd{}, helpers: map[*exec.Cmd]bool{}}
+	return &services{log: log, dir: dir, clk: clk, servers: map[string]*exec.Cmd{}, helpers: map[*exec.Cmd]bool{},
+		staying: map[string]bool{}, stopping: map[string]bool{}}
 }
 
 var errEnding = errors.New("the queue manager is ending")
@@ -55,9 +60,16 @@ func (h *services) reserve(s qmgr.ServiceSpec) error {
 	} else if ok {
 		return fmt.Errorf("service %s is being started", s.Name)
 	}
-	h.servers[s.Name] = nil
-	h.children.Add(1)
+	h.servers[s.Name], h.staying[s.Name], h.stopping[s.Name] = nil, s.Stays, false
+	h.countServer(s, 1)
 	return nil
+}
+
+// countServer adjusts what stopAll waits for.
+func (h *services) countServer(s qmgr.ServiceSpec, delta int) {
+	if !s.Stays {
+		h.children.Add(delta)
+	}
 }
 
 // Start runs STARTCMD with STARTARG.
@@ -76,7 +88,7 @@ func (h *services) Start(s qmgr.ServiceSpec) (int, error) {
 	switch {
 	case !s.Server:
 	case err != nil:
-		h.children.Done()
+		h.countServer(s, -1)
 	default:
 		h.servers[s.Name] = cmd
 		h.noteChildren()
@@ -117,7 +129,7 @@ func (h *services) wait(s qmgr.ServiceSpec, cmd *exec.Cmd) {
 	if s.Ended != nil {
 		s.Ended(exit)
 	}
-	h.children.Done()
+	h.countServer(s, -1)
 }
 
 // Stop runs STOPCMD; a server without one is sent SIGTERM.
@@ -148,7 +160,7 @@ func (h *services) Stop(s qmgr.ServiceSpec) error {
 		return err
 	}
 	h.mu.Lock()
-	h.helpers[cmd] = true
+	h.helpers[cmd], h.stopping[s.Name] = true, true
 	h.mu.Unlock()
 	go func() {
 		defer h.children.Done()
@@ -162,6 +174,13 @@ func (h *services) Stop(s qmgr.ServiceSpec) error {
 }
 
 func (h *services) command(s qmgr.ServiceSpec, prog, arg string) (*exec.Cmd, error) {
+	env, err := h.environment()
+	if err != nil {
+		return nil, err
+	}
+	for _, text := range []*string{&prog, &arg, &s.Stdout, &s.Stderr} {
+		*text = h.replaceInserts(*text, s.Name, env)
+	}
 	if prog = strings.TrimSpace(prog); prog == "" {
 		return nil, fmt.Errorf("service %s names no program", s.Name)
 	}
@@ -171,6 +190,13 @@ func (h *services) command(s qmgr.ServiceSpec, prog, arg string) (*exec.Cmd, err
 	}
 	cmd := exec.Command(prog, args...)
 	cmd.Dir = h.dir
+	cmd.Env = cmd.Environ()
+	for name, value := range env {
+		cmd.Env = append(cmd.Env, name+"="+value)
+	}
+	if s.Stays {
+		detachFrom(cmd)
+	}
 	out, err := output("STDOUT", s.Stdout)
 	if err != nil {
 		return cmd, err
@@ -253,40 +279,52 @@ func splitArgs(s string) ([]string, error) {
 	return out, nil
 }
 
-// signalAll asks the servers that are still there to end.
+// signalAll asks the servers to end, except those that stay.
 func (h *services) signalAll() {
+	h.signal(false)
+	h.signal(true)
+}
+
+// signal sends SIGTERM to the servers that have had a STOPCMD, or to the others.
+func (h *services) signal(stopping bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ending = true
-	for _, c := range h.servers {
-		if c != nil {
+	for name, c := range h.servers {
+		if c != nil && !h.staying[name] && h.stopping[name] == stopping {
 			_ = terminate(c.Process)
 		}
 	}
 }
 
-// stopAll ends the servers that are still there and waits for them and for STOPCMDs; those that take longer than
-// serviceGrace are killed.
+// stopAll ends the servers that do not stay. STOPCMDs get serviceGrace to do their work, then their servers get SIGTERM.
+// Whatever still runs after another serviceGrace is killed.
 func (h *services) stopAll() {
-	h.signalAll()
+	h.signal(false)
 	gone := make(chan struct{})
 	go func() { h.children.Wait(); close(gone) }()
-	select {
-	case <-gone:
-		return
-	case <-h.clk.After(serviceGrace):
+	for _, escalate := range []func(){func() { h.signal(true) }, h.killAll} {
+		select {
+		case <-gone:
+			return
+		case <-h.clk.After(serviceGrace):
+			escalate()
+		}
 	}
+	<-gone
+}
+
+func (h *services) killAll() {
 	h.mu.Lock()
+	defer h.mu.Unlock()
 	for name, c := range h.servers {
-		if c != nil {
+		if c != nil && !h.staying[name] {
 			h.log.Warn().Str(obs.FieldAMQ, "AMQ5029I").Str("service", name).Int("pid", c.Process.Pid).
-				Msgf("the program of service %s did not end in %v and is killed", name, serviceGrace)
+				Msgf("the program of service %s did not end in %v and is killed", name, 2*serviceGrace)
 			_ = c.Process.Kill()
 		}
 	}
 	for c := range h.helpers {
 		_ = c.Process.Kill()
 	}
-	h.mu.Unlock()
-	<-gone
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -61,7 +62,10 @@ func (d *daemon) serve(ctx context.Context) error {
 	return errors.Join(fault, d.stop(first, fault))
 }
 
+// alive answers the watchdog. If the core is deadlocked it blocks, and systemd restarts the process.
 func (d *daemon) alive() bool {
+	d.qm.Status()
+	d.qm.Defined(qmgr.ClassListener, portListener)
 	select {
 	case <-d.store.Failed():
 		return false

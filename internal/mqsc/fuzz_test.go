@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // seeds are the corpus's scripts.
@@ -133,7 +134,7 @@ func FuzzFormat(f *testing.F) {
 		// what can be stored: canonical values, which a script cannot hold line breaks in
 		d, err1 := attr.CheckValue(descr, d)
 		s, err2 := attr.CheckValue(topic, s)
-		if err1 != nil || err2 != nil || s == "" || strings.ContainsAny(d+s, "\n") {
+		if textfile.CheckEncoding(d+" "+s) != nil || strings.Contains(d+s, "\r") || err1 != nil || err2 != nil || s == "" || strings.ContainsAny(d+s, "\n") {
 			return
 		}
 		vals := []attr.Item{{Key: "TOPICSTR", Val: s, Attr: topic}, {Key: "DESCR", Val: d, Attr: descr}}

@@ -64,7 +64,7 @@ func TestJoin(t *testing.T) {
 		{"-- swallows the next line", "--\nA", []string{"-A"}},
 		{"tabs", "\tA\t\n", []string{"A"}},
 		{"input ends behind +", "A +\n", []string{"A"}},
-		{"form feed and lone CR are blanks", "A\fB\r C", []string{"A\fB\r C"}},
+		{"form feed is a blank, CR ends a line", "A\fB\r C", []string{"A\fB", "C"}},
 		{"nothing", "\n\n* x\n", []string{}},
 	} {
 		if d := cmp.Diff(tc.want, read(t, tc.in)); d != "" {

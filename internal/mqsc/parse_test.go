@@ -107,7 +107,7 @@ func TestSyntaxErrors(t *testing.T) {
 		{"DEFINE CHANNEL(A23456789.123456789.1) CHLTYPE(SVRCONN)", "A23456789.123456789.1)", "at most 20"},
 		{"DEFINE QLOCAL(A) DESCR()", "DESCR()", "DESCR(' ')"},
 		{"DEFINE QLOCAL(A) DESCR", "DESCR", "needs a value"},
-		{"DEFINE QLOCAL(A) DESCR(two words)", "words)", "in quotes"},
+		{"DEFINE QLOCAL(A) DESCR(two words)", "words)", "in single quotes"},
 		{"DEFINE QLOCAL(A) REPLACE(YES)", "REPLACE(YES)", "takes no value"},
 		{"DEFINE QLOCAL(A) MAXDEPTH(x)", "x)", "not a number"},
 		{"DEFINE QLOCAL(A) DEFPSIST('yes')", "'yes')", "leave the quotes out"},

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/rs/zerolog"
 )
@@ -51,6 +52,6 @@ func (t *tee) WriteLevel(level zerolog.Level, p []byte) (int, error) {
 	if cause, ok := fields["error"]; ok {
 		text += fmt.Sprintf(": %v", cause)
 	}
-	t.errlog.Write(id, text, fields)
+	t.errlog.Write(id, strings.TrimPrefix(text, id+": "), fields)
 	return n, err
 }

@@ -82,6 +82,9 @@ func listenAddr(d *Def) string {
 	if port == "0" || port == "" {
 		port = defaultPort
 	}
+	if d.Get("IPADDR") == "*" {
+		return ":" + port
+	}
 	return net.JoinHostPort(d.Get("IPADDR"), port)
 }
 
@@ -203,7 +206,7 @@ func (m *Manager) startControlled(ctx context.Context) {
 // starts reports whether CONTROL ties an object's start to the queue manager's.
 func starts(d *Def) bool { return d.Get("CONTROL") == "QMGR" || d.Get("CONTROL") == "STARTONLY" }
 
-// stopControlled stops every listener, and the services whose end CONTROL ties to the queue manager's.
+// stopControlled stops every listener.
 func (m *Manager) stopControlled() {
 	for _, o := range m.List("*", ClassListener) {
 		if run := o.run.Load(); run != nil && run.move(runRunning, runStopping) {
@@ -212,8 +215,16 @@ func (m *Manager) stopControlled() {
 			}
 		}
 	}
+}
+
+// stopServices stops the services with CONTROL(QMGR): servers that run, and commands that were started and have a STOPCMD.
+func (m *Manager) stopServices() {
 	for _, o := range m.List("*", ClassService) {
-		if run := o.run.Load(); run != nil && run.active() && o.Def().Get("CONTROL") == "QMGR" {
+		run, d := o.run.Load(), o.Def()
+		if run == nil || d == nil || d.Get("CONTROL") != "QMGR" || m.opt.Services == nil {
+			continue
+		}
+		if run.active() || d.Get("SERVTYPE") == "COMMAND" && !objdef.Blank(d.Get("STOPCMD")) {
 			if err := m.endService(o, run); err != nil {
 				m.opt.Log.Error().Err(err).Str("service", o.Name).Msg("service not stopped")
 			}

@@ -38,6 +38,8 @@ type Options struct {
 	Listeners ListenerHost
 	// Services runs the programs of SERVICE objects; nil where there are none.
 	Services ServiceHost
+	// NoAutoStart ignores CONTROL of listeners and services (strmqm -ns).
+	NoAutoStart bool
 	// Security brings passwords, accounts and keys; nil where there are none.
 	Security SecurityHost
 	// HostNames finds the names of an IP address that lead back to it, for MATCH(RUNCHECK); nil where there is no network.
@@ -73,10 +75,11 @@ type ServiceHost interface {
 	Stop(s ServiceSpec) error
 }
 
-// ServiceSpec is a SERVICE definition with its inserts replaced.
+// ServiceSpec is a SERVICE definition with the queue manager's inserts replaced. The host replaces the others.
 type ServiceSpec struct {
 	Name, StartCmd, StartArg, StopCmd, StopArg, Stdout, Stderr string
 	Server                                                     bool // SERVTYPE(SERVER): one running instance, watched
+	Stays                                                      bool // CONTROL(STARTONLY): it outlives the queue manager
 	// Ended is called once from another goroutine when a server's program ends.
 	Ended func(exit int)
 }
@@ -263,7 +266,9 @@ func (m *Manager) Start(ctx context.Context) error {
 		return err
 	}
 	m.wg.Go(m.runDelays) // after the components, which route what is due
-	m.startControlled(ctx)
+	if !m.opt.NoAutoStart {
+		m.startControlled(ctx)
+	}
 	m.startEvents()
 	return nil
 }
@@ -285,11 +290,12 @@ func (m *Manager) logLost(err error) {
 	}
 }
 
-// Stop ends the manager: connections by mode, then listeners and services, then the store.
+// Stop ends the manager: services, connections by mode, then listeners, then the store.
 func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	if m.state.Swap(stateQuiescing) == stateQuiescing {
 		return fmt.Errorf("queue manager %s is stopping already", m.opt.Name)
 	}
+	m.stopServices() // first: a quiesced stop waits for their connections
 	if mode != store.Quiesce {
 		m.stopControlled()
 	}

@@ -19,8 +19,6 @@ func (m *Manager) inserts(pid int) *strings.Replacer {
 		"+MQ_Q_MGR_NAME+", m.opt.Name,
 		"+MQ_Q_MGR_DATA_PATH+", m.opt.Dir,
 		"+MQ_Q_MGR_DATA_NAME+", m.opt.Name,
-		"+MQ_DATA_PATH+", m.opt.Dir,
-		"+MQ_INSTALL_PATH+", "",
 		"+MQ_USER_ID+", m.opt.User,
 		"+MQ_SERVER_PID+", strconv.Itoa(pid),
 	)
@@ -36,7 +34,7 @@ func (m *Manager) serviceSpec(o *Object, pid int) ServiceSpec {
 		Name: o.Name, StartCmd: in.Replace(d.Get("STARTCMD")), StartArg: in.Replace(d.Get("STARTARG")),
 		StopCmd: in.Replace(stop), StopArg: in.Replace(d.Get("STOPARG")),
 		Stdout: in.Replace(d.Get("STDOUT")), Stderr: in.Replace(d.Get("STDERR")),
-		Server: d.Get("SERVTYPE") == "SERVER",
+		Server: d.Get("SERVTYPE") == "SERVER", Stays: d.Get("CONTROL") == "STARTONLY",
 	}
 }
 

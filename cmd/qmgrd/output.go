@@ -1,0 +1,49 @@
+package main
+
+import (
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"unicode"
+
+	"github.com/chzyer/readline"
+	"golang.org/x/text/runes"
+	"golang.org/x/text/transform"
+
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// outliveReaders keeps a queue manager running when its terminal or the reader of its log closes or stalls. The signals
+// are caught, not ignored, because service programs would inherit an ignored signal.
+func (e *env) outliveReaders() {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP)
+	e.stdout, e.stderr = obs.NewLossyWriter(e.stdout), obs.NewLossyWriter(e.stderr)
+}
+
+// flush gives queued output a moment to be written.
+func (e *env) flush() {
+	for _, w := range []io.Writer{e.stderr, e.stdout} {
+		if lossy, ok := w.(*obs.LossyWriter); ok {
+			lossy.Flush()
+		}
+	}
+}
+
+// printScript copies exported MQSC to standard output, masking control characters if that is a terminal.
+func (e *env) printScript(script io.Reader) error {
+	if f, ok := e.stdout.(*os.File); ok && readline.IsTerminal(int(f.Fd())) {
+		script = maskControls(script)
+	}
+	_, err := io.Copy(e.stdout, script)
+	return err
+}
+
+func maskControls(r io.Reader) io.Reader {
+	return transform.NewReader(r, runes.Map(func(c rune) rune {
+		if unicode.IsControl(c) && c != '\n' {
+			return '.'
+		}
+		return c
+	}))
+}

@@ -1,0 +1,109 @@
+package daemon
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/textfile"
+)
+
+// ReadConfig reads dir/qm.ini, then the files that its AutoConfig stanza names, then the *.ini of overrides. An unknown
+// key is a warning, so that a file written for IBM MQ does not prevent a start; a known key with a bad value is an error.
+func ReadConfig(dir string, overrides ...string) (Config, error) {
+	var c Config
+	if err := c.read(filepath.Join(dir, iniName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return c, err
+	}
+	if c.IniConfig != "" {
+		overrides = append([]string{relativeTo(dir, c.IniConfig)}, overrides...)
+	}
+	for _, place := range overrides {
+		files, err := filesIn(place, ".ini")
+		if err != nil {
+			return c, fmt.Errorf("automatic configuration: %w", err)
+		}
+		for _, name := range files {
+			if err := c.read(name); err != nil {
+				return c, err
+			}
+		}
+	}
+	return c, nil
+}
+
+func relativeTo(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(dir, name)
+}
+
+var (
+	iniComment = regexp.MustCompile(`[\s\p{Zs}]+[#;].*`)
+	// iniStrayText is a remark without a comment sign, set off from the value by a wide gap.
+	iniStrayText = regexp.MustCompile(`\S(\s{3}|\t)\s*\S`)
+)
+
+func (c *Config) read(file string) error {
+	stanza := ""
+	return readSettings(file, func(n int, line string) error {
+		key, val, isKey := strings.Cut(iniComment.ReplaceAllString(line, ""), "=")
+		key, val = trimSpace(key), trimSpace(val)
+		set, known := iniKeys[strings.ToLower(stanza+"."+key)]
+		switch {
+		case !isKey && len(key) > 1 && strings.HasSuffix(key, ":"):
+			stanza = trimSpace(key[:len(key)-1])
+		case !isKey:
+			return fmt.Errorf("%q is neither a stanza (Name:) nor Key=Value", line)
+		case strings.EqualFold(stanza, "Variables"):
+			c.addInsert(key, val)
+		case !known:
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is not known and has no effect", file, n, key, stanza))
+		default:
+			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
+				return fmt.Errorf("%s: %w", key, err)
+			}
+		}
+		return nil
+	})
+}
+
+func checkIniValue(val string) error {
+	if iniStrayText.MatchString(val) {
+		return errors.New("text follows the value; start a comment with #")
+	}
+	if first, _ := utf8.DecodeRuneInString(val); first == '"' || first == '\'' || textfile.CheckQuotes(string(first)) != nil {
+		return fmt.Errorf("write the value without the quote %c", first)
+	}
+	return nil
+}
+
+// readSettings calls each for the lines of a file that are not blank or comments, and adds the file and line to its error.
+func readSettings(file string, each func(n int, line string) error) error {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	for i, raw := range strings.Split(textfile.Normalize(data), "\n") {
+		switch line := trimSpace(raw); {
+		case line == "" || line[0] == '#' || line[0] == ';':
+		case textfile.HasSequenceNumber(raw) && raw[len(raw)-9] == ' ':
+			err = errors.New("remove the sequence numbers in columns 73 to 80")
+		default:
+			err = cmp.Or(textfile.CheckEncoding(line), each(i+1, line))
+		}
+		if err != nil {
+			return fmt.Errorf("%s:%d: %w", file, i+1, err)
+		}
+	}
+	return nil
+}
+
+func trimSpace(s string) string { return strings.TrimFunc(s, textfile.IsSpace) }

@@ -1,0 +1,58 @@
+package daemon
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// environment returns the variables that service programs get: QMGRD_DATA, so that they find this queue manager, then
+// service.env of the data directory, then that of the queue manager.
+func (h *services) environment() (map[string]string, error) {
+	env := map[string]string{"QMGRD_DATA": filepath.Dir(h.dir)}
+	for _, dir := range []string{filepath.Dir(h.dir), h.dir} {
+		err := readSettings(filepath.Join(dir, "service.env"), func(_ int, line string) error {
+			name, value, ok := strings.Cut(line, "=")
+			if !ok {
+				return errors.New("NAME=value is expected")
+			}
+			env[trimSpace(name)] = trimSpace(value)
+			return nil
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return env, nil
+}
+
+// replaceInserts replaces the inserts that the core does not know. Unknown ones stay as they are.
+func (h *services) replaceInserts(text, service string, env map[string]string) string {
+	return attr.ReplaceInserts(text, func(word string) (string, bool) {
+		switch {
+		case word == "MQ_SERVICE_NAME":
+			return service, true
+		case word == "MQ_DATA_PATH":
+			return filepath.Dir(h.dir), true
+		case word == "MQ_INSTALL_PATH" && h.installPath != nil:
+			return h.installPath() + "/", true
+		}
+		value, ok := env[word]
+		return value, ok
+	})
+}
+
+// addInstallPath supplies INSTPATH of DISPLAY QMSTATUS.
+func (d *daemon) addInstallPath(f *features) error {
+	if d.opt.InstallPath != nil {
+		f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: func(_ *qmgr.Request, row map[string]string) {
+			row["INSTPATH"] = d.opt.InstallPath()
+		}})
+	}
+	return nil
+}
