@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-var connID = regexp.MustCompile(`\bCONN\([0-9A-F]{16}\)`)
+var connPattern = regexp.MustCompile(`\bCONN\([0-9A-F]{16}\)`)
 
 // amqsstop ends the connections of a local process. It is the usual STOPCMD of a trigger monitor service.
 func (e *env) amqsstop(args []string) error {
@@ -32,7 +32,7 @@ func (e *env) amqsstop(args []string) error {
 	if err != nil {
 		return err
 	}
-	conns := connID.FindAllString(found.text(), -1)
+	conns := connPattern.FindAllString(found.text(), -1)
 	if len(conns) == 0 {
 		return withCode(exitRefused, fmt.Errorf("no connection of process %d: %s", pid, strings.TrimSpace(found.text())))
 	}
