@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -34,6 +35,9 @@ type ConnectOptions struct {
 	Commands bool
 	// Collects says that RunWoken is called after each verb, so that the caller can serve those whom it has woken.
 	Collects bool
+	// SoleReader says that no other member competes for the shared messages that the connection gets. Its gets do not
+	// ask the group; if a message was taken after all, the commit fails.
+	SoleReader bool
 	// Whole says that a get gives all of a message that stays because it is longer than the buffer (2080).
 	Whole bool
 	// Broken is called when the connection is broken by STOP CONN or by Break, and must not wait; nil: nobody.
@@ -270,6 +274,8 @@ func storeReason(op, object string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case backend.Reason(err) != 0:
+		return mqi.Wrap(op, object, backend.Reason(err), err)
 	case errors.Is(err, store.ErrFull) && (op == "MQPUT" || op == "MQPUT1"):
 		return mqi.Wrap(op, object, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, err)
 	case errors.Is(err, store.ErrFull):

@@ -32,7 +32,7 @@ func dynamicName(pattern string, unique uint64) (string, mqi.RC) {
 func (c *Conn) openDynamic(ctx context.Context, op string, h *handle, model *Object, od *mqi.OD) error {
 	d := model.Def()
 	deftype := d.Get("DEFTYPE")
-	if deftype != "PERMDYN" {
+	if deftype != "PERMDYN" && (deftype != "SHAREDYN" || c.m.opt.Sharing == nil) {
 		deftype = "TEMPDYN"
 	}
 	name, rc := dynamicName(od.DynamicQName, c.m.rt.idSeq.Add(1))
@@ -84,7 +84,10 @@ func (h *handle) deftypeNow() string {
 	if h.queue == nil || h.res.remote || len(h.res.path) > 1 {
 		return ""
 	}
-	return h.queue.cfg.Load().deftype
+	if deftype := h.queue.cfg.Load().deftype; deftype != "SHAREDYN" {
+		return deftype
+	}
+	return "PERMDYN" // a shared dynamic queue is deleted like a permanent one
 }
 
 func (c *Conn) closeHandle(ctx context.Context, h *handle, options int32) error {
@@ -121,6 +124,7 @@ func (c *Conn) closeHandle(ctx context.Context, h *handle, options int32) error 
 	if q == nil {
 		return nil
 	}
+	c.closeShared(h)
 	q.detach(h)
 	if h.input {
 		c.m.inputClosed(q)

@@ -55,6 +55,7 @@ type exec struct {
 
 	handler *Command  // supplied by another package, or nil
 	unseen  []*Object // what DISPLAY left out, for lack of authority
+	replica bool      // the change comes from the queue-sharing group
 }
 
 // Execute runs a command to its end.
@@ -89,6 +90,11 @@ func (x *exec) run() *attr.Reply {
 	x.handler = x.registered()
 	if r := x.authorized(); r != nil {
 		return r
+	}
+	if x.m.opt.Sharing != nil {
+		if r := x.m.sharing().Intercept(&Request{x}); r != nil {
+			return r
+		}
 	}
 	if x.handler != nil {
 		return x.hidden(x.handler.Run(&Request{x}))
@@ -151,11 +157,20 @@ func (x *exec) submit(u *unit) *attr.Reply {
 	p := x.p
 	p.unit = u
 	u.id, u.origin = x.id, x.origin()
+	shared, refusal := x.publish(u)
+	if refusal != nil {
+		u.cancel()
+		p.finish(refusal)
+		return nil
+	}
 	t := x.m.opt.Store.Submit(&u.tx)
 	p.ticket = t
 	close(p.ready)
 	x.m.settleLater(p)
 	p.over = true
+	if shared {
+		x.awaitMembers()
+	}
 	return nil
 }
 

@@ -51,6 +51,8 @@ func init() {
 		"DISPLAY TCLUSTER": nothing(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound),
 		"DISPLAY POLICY":   nothing(mqi.MQRCCF_POLICY_NOT_FOUND, command.MsgNotFound),
 		"DISPLAY CFSTATUS": (*exec).needsGroup,
+		"RESET CFSTRUCT":   (*exec).needsGroup,
+		"RECOVER CFSTRUCT": (*exec).needsGroup,
 		"DISPLAY GROUP":    (*exec).needsGroup,
 	}
 }
@@ -78,7 +80,7 @@ func (x *exec) refuseForeign() *attr.Reply {
 	if s := x.c.Spec; s != nil && s.Priority == 3 {
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgOtherPlatform, x.commandText())
 	}
-	if v, ok := x.c.Get("CMDSCOPE"); ok && !objdef.Blank(v) && v != x.m.opt.Name {
+	if v, ok := x.c.Get("CMDSCOPE"); ok && !objdef.Blank(v) && v != x.m.opt.Name && x.m.opt.Sharing == nil {
 		return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, "CMDSCOPE("+v+")")
 	}
 	return nil
@@ -86,6 +88,9 @@ func (x *exec) refuseForeign() *attr.Reply {
 
 // refuseDisposition answers commands on shared objects.
 func (x *exec) refuseDisposition() *attr.Reply {
+	if x.m.opt.Sharing != nil {
+		return nil
+	}
 	switch v, _ := x.c.Get("QSGDISP"); v {
 	case "SHARED", "GROUP", "COPY":
 		return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, "QSGDISP("+v+") of "+x.c.Name)

@@ -184,6 +184,7 @@ func (x *exec) baseDef() (*Def, *attr.Reply) {
 			d.SetVal(i, src.Val(i))
 		}
 	}
+	d.Set("QSGDISP", "QMGR") // a disposition is not inherited
 	if !isLike && c.Kind == "TOPIC" {
 		d.Set("TOPICSTR", "")
 	}

@@ -75,7 +75,7 @@ func (m *Manager) createDynamic(ctx context.Context, model *Def, name, deftype s
 	p := newPending(m)
 	defer p.end()
 	keys := []key{{ClassQueue, name}}
-	owned := deftype == "PERMDYN" && !id.Admin && id.User != ""
+	owned := deftype != "TEMPDYN" && !id.Admin && id.User != ""
 	if owned {
 		keys = append(keys, key{ClassAuthrec, objdef.AuthrecKey("QUEUE", name, "PRINCIPAL", id.User)})
 	}
@@ -128,6 +128,10 @@ func (m *Manager) dynamicDef(model *Def, name, deftype string) (*Def, error) {
 		}
 	}
 	d.Set("DEFTYPE", deftype)
+	d.Set("QSGDISP", "QMGR")
+	if deftype == "SHAREDYN" {
+		d.Set("QSGDISP", "SHARED")
+	}
 	d.StampCreated(m.opt.Clock.Now())
 	d.Fix()
 	return d, nil

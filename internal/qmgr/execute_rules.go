@@ -52,7 +52,13 @@ func rulesOf(k attr.Kind) []rule {
 }
 
 // ruleGroup refuses dispositions that only a member of a queue-sharing group can have.
-func ruleGroup(x *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
+	switch {
+	case x.replica:
+		return nil
+	case x.m.opt.Sharing != nil:
+		return x.m.opt.Sharing.Validate(old, d)
+	}
 	switch disp := d.Get("QSGDISP"); disp {
 	case "", "QMGR":
 		return nil
@@ -61,7 +67,10 @@ func ruleGroup(x *exec, d, _ *Def, _ *Object) *attr.Reply {
 	}
 }
 
-func ruleNeedsGroup(x *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleNeedsGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
+	if x.m.opt.Sharing != nil {
+		return x.m.opt.Sharing.Validate(old, d)
+	}
 	return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, string(d.Kind)+" "+d.Name)
 }
 

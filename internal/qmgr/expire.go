@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -56,6 +57,9 @@ func (m *Manager) expireAll() {
 	now := m.opt.Clock.Now().UnixMilli()
 	for _, o := range m.localQueues() {
 		q, fresh := o.Queue, true
+		if q.shared != nil && q.checkShared() != nil {
+			continue
+		}
 		for more := true; more; {
 			var dead []deadMsg
 			dead, more = q.expired(now, fresh)
@@ -136,12 +140,12 @@ func (m *Manager) discard(q *Queue, dead []deadMsg) error {
 		if !d.rep {
 			continue
 		}
-		rec, err := m.opt.Store.Read(q.qid, d.seq, store.Loc{})
+		rec, err := q.read(d.slot, d.seq)
 		if err == nil {
 			if h, err := msghead.Decode(rec.Head); err == nil {
 				reports = append(reports, expiryReports(m, h, rec.Body)...)
 			}
-		} else if !errors.Is(err, store.ErrNotFound) {
+		} else if !errors.Is(err, store.ErrNotFound) && !errors.Is(err, backend.ErrTaken) {
 			m.opt.Log.Warn().Err(err).Str("queue", q.obj.Name).Msg("no expiration report: message cannot be read")
 		}
 	}
@@ -149,5 +153,8 @@ func (m *Manager) discard(q *Queue, dead []deadMsg) error {
 		m.sendReport(u, r)
 	}
 	m.count(nil, q, &deed{kind: didExpire, n: len(dead)})
-	return m.commit(u)
+	if err := m.commit(u); !errors.Is(err, backend.ErrTaken) { // else another member was faster
+		return err
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 )
 
 // maxPasses bounds how often a get without wait, that must look into messages, starts again because others came
@@ -46,6 +47,8 @@ type found struct {
 	claimed bool     // hidden from others, together with more
 	more    []*found // COMPLETE_MSG: the segments that follow
 	self    [1]*found
+
+	groupClaims *[]backend.Get // on a shared queue, once the group has granted them
 }
 
 // all are the parts of a logical message, the first one first.
@@ -89,6 +92,9 @@ func (c *Conn) get(ctx context.Context, hobj Handle, md *mqi.MD, gmo *mqi.GMO, m
 	}
 	if ahead != nil {
 		ahead(g)
+	}
+	if g.q.shared != nil {
+		return g.runShared(ctx)
 	}
 	return g.run(ctx)
 }

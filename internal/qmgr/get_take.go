@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -37,6 +38,10 @@ func (g *getting) fetch(f *found) (data []byte, n int, again bool, err error) {
 func (g *getting) fetched(f *found) (data []byte, n int, again bool, err error) {
 	msg, err := g.read(f)
 	switch {
+	case errors.Is(err, backend.ErrTaken):
+		g.giveUp(f)
+		g.missed = place{}
+		return nil, 0, true, nil
 	case errors.Is(err, store.ErrNotFound) && !f.claimed && !g.still(f): // gone in the meantime
 		return nil, 0, true, nil
 	case err != nil:
@@ -69,6 +74,9 @@ func (g *getting) fetched(f *found) (data []byte, n int, again bool, err error) 
 		return nil, 0, true, nil // somebody else was faster
 	}
 	if fits && !g.browse {
+		if again, err := g.claimShared(f, msg); again || err != nil {
+			return nil, 0, again, err
+		}
 		if err := g.take(f, msg); err != nil {
 			return nil, 0, false, err
 		}
@@ -93,7 +101,7 @@ func (g *getting) read(f *found) (*readMsg, error) {
 	*msg = readMsg{}
 	msg.recs = msg.one[:0]
 	for i, x := range f.all() {
-		rec, err := g.c.m.opt.Store.Read(g.q.qid, x.e.seq, store.Loc{})
+		rec, err := g.q.read(x.slot, x.e.seq)
 		if err != nil {
 			return nil, err
 		}
@@ -227,6 +235,9 @@ func (g *getting) giveUp(f *found) {
 	if !f.claimed {
 		return
 	}
+	if f.groupClaims != nil {
+		g.c.m.sharing().Release(*f.groupClaims, false)
+	}
 	defer g.q.dropLate()
 	g.q.mu.Lock()
 	defer g.q.mu.Unlock()
@@ -244,7 +255,7 @@ func (g *getting) take(f *found, msg *readMsg) error {
 	inWork := g.inWork(f.e.flags&fPersistent != 0)
 	reports := g.c.m.deliveryReports(head, msg.body)
 	n := len(parts) + len(reports)
-	if n == 1 && !inWork && f.e.flags&fPersistent == 0 {
+	if n == 1 && !inWork && f.e.flags&fPersistent == 0 && g.q.shared == nil {
 		return g.takeNow(f, head)
 	}
 	u := &uow{}

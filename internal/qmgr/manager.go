@@ -33,6 +33,9 @@ type Options struct {
 	// after Open.
 	Inserts map[string]string
 
+	// Sharing is the queue-sharing group; nil if the queue manager belongs to none.
+	Sharing Sharing
+
 	// Listeners starts and stops what a LISTENER object names; nil where there is no network (tests). It must not
 	// call back into the Manager.
 	Listeners ListenerHost
@@ -306,6 +309,9 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	}
 	m.stopEvents(mode)
 	m.stopMessaging()
+	if m.opt.Sharing != nil {
+		m.sharing().Close()
+	}
 	m.cancel()
 	err := m.opt.Store.Close(mode, m.keepNonpersistent)
 	m.settling.end()

@@ -187,6 +187,10 @@ func (c *Conn) bind(op string, h *handle) error {
 	if rc != 0 {
 		return mqi.E(op, h.name, rc)
 	}
+	if err := c.openShared(h, base.Queue); err != nil {
+		base.Queue.detach(h)
+		return storeReason(op, h.name, err)
+	}
 	h.queue = base.Queue
 	if first {
 		c.m.initiatesAgain(h.queue)

@@ -41,7 +41,7 @@ type pacedPut struct {
 
 // commitPut is commit of the unit of a put outside syncpoint.
 func (c *Conn) commitPut(u *uow, q *Queue, head *msghead.Head, pmo *mqi.PMO) error {
-	if c.m.opt.NoFlowControl || head.MD.Persistence != mqi.MQPER_PERSISTENT || pmo.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
+	if c.m.opt.NoFlowControl || q.shared != nil || head.MD.Persistence != mqi.MQPER_PERSISTENT || pmo.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
 		return c.m.commit(u)
 	}
 	q.under(func() { q.paced.putters++ })

@@ -401,6 +401,9 @@ func output(to, from *mqi.MD) {
 // deliver gives the pieces of a message their places, in the connection's unit of work or in one of their own.
 func (c *Conn) deliver(op string, h *handle, pieces []piece, pmo *mqi.PMO) error {
 	sync := pmo.Options&mqi.MQPMO_SYNCPOINT != 0
+	if rc := c.refuseXA(h.queue, sync); rc != 0 {
+		return mqi.E(op, h.name, rc)
+	}
 	n := len(pieces)
 	for i := range pieces {
 		if p := &pieces[i]; !h.res.remote { // confirmation of arrival is the destination's
@@ -478,6 +481,9 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 	n := newMsg{prio: min(head.Deliver, 9), mid: msghead.HashID(&head.MD.MsgID), cid: msghead.HashID(&head.MD.CorrelID), size: len(body),
 		expire: head.Expire, pers: head.MD.Persistence == mqi.MQPER_PERSISTENT, report: wantsReport(head.MD.Report),
 		part: partOf(&head.MD, len(body)), owner: owner, now: now}
+	if q.shared != nil {
+		return m.enqueueShared(u, q, &n, store.Rec{Head: u.encode(head), Body: body, Persistent: n.pers})
+	}
 	slot, seq, rc := q.reserve(&n)
 	if rc != 0 {
 		m.afterRefusal(u, q, &n)

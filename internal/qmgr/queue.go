@@ -19,6 +19,8 @@ type Queue struct {
 	qid store.QID
 	cfg atomic.Pointer[queueCfg]
 
+	shared *sharedIndex // nil unless QSGDISP(SHARED)
+
 	mu      invariants.Ranked[invariants.Queue]
 	nextSeq store.Seq
 	damaged bool // a message could not be read at start: every verb answers 2101
@@ -94,6 +96,7 @@ const expireBatch = 256
 
 func newQueue(m *Manager, o *Object, qid store.QID) *Queue {
 	q := &Queue{m: m, obj: o, qid: qid, nextSeq: 1, queueRun: resting}
+	q.shared = newSharedIndex(q)
 	q.cfg.Store(m.cfgs.of(o.Def()))
 	m.ev.noteInitQ(q.cfg.Load())
 	return q
@@ -137,7 +140,7 @@ func (q *Queue) reserve(n *newMsg) (slot uint32, seq store.Seq, rc mqi.RC) {
 		return 0, 0, mqi.MQRC_OBJECT_DAMAGED
 	case cfg.putInhibited:
 		return 0, 0, mqi.MQRC_PUT_INHIBITED
-	case q.depthLocked() >= cfg.maxDepth:
+	case q.depthLocked() >= cfg.maxDepth, q.shared != nil && q.slab.used >= cfg.maxDepth:
 		n.fx = q.refusedFull(cfg)
 		return 0, 0, mqi.MQRC_Q_FULL
 	}
@@ -156,7 +159,9 @@ func (q *Queue) reserve(n *newMsg) (slot uint32, seq store.Seq, rc mqi.RC) {
 		q.parts.add(slot, n.part)
 	}
 	q.uncom++
-	n.fx = q.arrived(&e, cfg, n.now)
+	if q.shared == nil { // a shared message arrives when it is committed
+		n.fx = q.arrived(&e, cfg, n.now)
+	}
 	return slot, seq, 0
 }
 
@@ -205,6 +210,9 @@ func (q *Queue) unlink(slot uint32) {
 	}
 	if q.parts.bySlot != nil {
 		q.parts.remove(slot)
+	}
+	if q.shared != nil {
+		q.shared.forget(slot)
 	}
 	if q.scanSlot == slot {
 		q.scanSlot = e.prev // the scan goes on behind the one before

@@ -47,7 +47,9 @@ func (c *Conn) arrived(head *msghead.Head, body []byte) []*report {
 
 // mayReport checks the authority for a report, as MQOPEN of its queue for output would. A queue that cannot be put to anyway
 // is none of its business.
-func (m *Manager) mayReport(r *report) mqi.RC {
+func (m *Manager) mayReport(r *report) mqi.RC { return m.mayPutFor("report", r) }
+
+func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
 	if r.checked {
 		return 0
 	}
@@ -66,7 +68,7 @@ func (m *Manager) mayReport(r *report) mqi.RC {
 	}
 	e := mqi.Event{Qualifier: mqi.MQRQ_OPEN_NOT_AUTHORIZED, Options: mqi.MQOO_OUTPUT, ObjectType: mqi.MQOT_Q, QName: r.queue,
 		ObjectQMgr: r.qmgr, ApplName: m.opt.Name, ApplType: mqi.MQAT_QMGR}
-	m.deny(&denial{op: "report", need: *n, lacks: lacks, by: by, user: who.User, event: e})
+	m.deny(&denial{op: op, need: *n, lacks: lacks, by: by, user: who.User, event: e})
 	return mqi.MQRC_NOT_AUTHORIZED
 }
 

@@ -80,6 +80,9 @@ type routing struct {
 
 // resolveRouted resolves a queue name with the local definitions and the routers. c is nil for the queue manager's own puts.
 func (m *Manager) resolveRouted(ctx context.Context, c *Conn, qmName, qName string, opts int32) (*resolved, mqi.RC) {
+	if m.opt.Sharing != nil && m.opt.Sharing.IsLocal(qmName, qName) {
+		qmName = ""
+	}
 	ns := m.namespace()
 	local, rc := ns.resolve(qmName, qName, opts)
 	if len(m.opt.Routers) == 0 || rc == 0 && local.base == nil {

@@ -104,6 +104,10 @@ func (m *Manager) loadMessages() error {
 func (q *Queue) load(l *store.Live, h *msghead.Head) (slot uint32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	return q.loadLocked(l, h)
+}
+
+func (q *Queue) loadLocked(l *store.Live, h *msghead.Head) (slot uint32) {
 	e := entry{seq: l.S, expire: h.Expire, mid: msghead.HashID(&h.MD.MsgID), cid: msghead.HashID(&h.MD.CorrelID),
 		put: uint32(h.PutNanos / 1e9), size: l.BodyLen, prio: min(h.Deliver, 9)}
 	if l.Persistent {

@@ -27,10 +27,12 @@ const (
 	fCoop               // marked for the cooperating browsers (Queue.coop)
 	fReport             // asks for an expiration or delivery report
 	fDamaged            // could not be read back: it is passed over, and stays until it is cleared
+	fGroupClaim         // of a shared queue: a member has claimed it
+	fGone               // of a shared queue: deleted in the group while a get here holds it
 )
 
 // hidden are the states in which nobody else sees a message.
-const hidden = fUncommitted | fClaimed | fGot
+const hidden = fUncommitted | fClaimed | fGot | fGroupClaim
 
 // unserved are the states in which nobody gets or browses a message.
 const unserved = hidden | fDamaged

@@ -138,7 +138,10 @@ func (q *Queue) arrived(e *entry, cfg *queueCfg, now time.Time) (fx outcome) {
 
 // putTriggers decides whether the put of a message that counts is a trigger event, as far as this queue is concerned.
 func (q *Queue) putTriggers(w *watchCfg, fx *outcome) {
-	n, _ := q.triggering(w.minPrio)
+	n, committed := q.triggering(w.minPrio)
+	if q.shared != nil {
+		n = committed
+	}
 	switch w.trigger {
 	case mqi.MQTT_EVERY:
 		fx.trigger = true

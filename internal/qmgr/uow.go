@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -118,7 +119,9 @@ func (u *uow) encode(h *msghead.Head) []byte {
 }
 
 func (u *uow) get(g getRef) {
-	u.tx.Remove(g.q.qid, g.seq, g.pers)
+	if !g.shared() {
+		u.tx.Remove(g.q.qid, g.seq, g.pers)
+	}
 	u.gets = append(u.gets, g)
 }
 
@@ -152,6 +155,9 @@ func (c *Conn) room(n int) mqi.RC {
 func commitReason(err error) mqi.RC {
 	if errors.Is(err, store.ErrFailed) {
 		return mqi.MQRC_CONNECTION_BROKEN
+	}
+	if errors.Is(err, backend.ErrUnknown) {
+		return backend.ErrUnknown.Reason
 	}
 	return mqi.MQRC_BACKED_OUT
 }
@@ -303,7 +309,7 @@ func (m *Manager) confirmSkipped(u *uow) {
 	}
 	var body []byte
 	for i := range u.gets {
-		rec, err := m.opt.Store.Read(u.gets[i].q.qid, u.gets[i].seq, store.Loc{})
+		rec, err := u.gets[i].q.read(u.gets[i].slot, u.gets[i].seq)
 		if err != nil {
 			m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).Str("queue", u.gets[i].q.obj.Name).Msg("no report of delivery: the message cannot be read")
 			return
@@ -318,6 +324,9 @@ func (m *Manager) confirmSkipped(u *uow) {
 
 // commit makes a unit durable and then lets everybody see it. On failure it is undone without counting a backout.
 func (m *Manager) commit(u *uow) error {
+	if m.needsGroup(u) {
+		return m.commitShared(u)
+	}
 	t := m.submit(u)
 	if t == nil {
 		return nil
@@ -338,8 +347,8 @@ func (m *Manager) submit(u *uow) store.Ticket {
 			m.refuse(u)
 		}
 	}()
-	u.firing = u.fired
-	m.fire(u, u.firing)
+	u.firing = append(u.fired, u.firing...)
+	m.fire(u, u.fired)
 	u.tx.Await(u.host)
 	t := m.submitUnit(u)
 	handed = true
@@ -368,6 +377,9 @@ func (m *Manager) settle(u *uow, err error) error {
 // reveal lets everybody see a unit that is durable: its puts, and that what it got is gone. Where the puts lie nobody keeps: 16
 // bytes a message are too much for what they save.
 func (m *Manager) reveal(u *uow) {
+	if m.hasShared(u) {
+		m.commitLateCopies(u)
+	}
 	now := m.opt.Clock.Now()
 	for _, s := range u.sent {
 		s.Delivered(1, now)
@@ -411,10 +423,11 @@ func (m *Manager) removeLate(tx *store.Tx) {
 func (m *Manager) undo(u *uow) {
 	defer m.fireBackedOut(u)
 	defer m.giveBack(u)
+	m.releaseShared(u, true)
 	if len(u.gets) > 0 {
 		var tx store.Tx
 		for i := range u.gets {
-			if g := &u.gets[i]; !g.q.isDead() { // else giveBack removes it
+			if g := &u.gets[i]; !g.shared() && !g.q.isDead() { // else giveBack removes it
 				tx.SetHead(g.q.qid, g.seq, msghead.WithBackout(g.head, g.back+1), g.pers)
 			}
 		}
@@ -474,6 +487,7 @@ func (m *Manager) giveBack(u *uow) {
 		return
 	}
 	u.back = true
+	m.releaseShared(u, false)
 	var late store.Tx
 	u.giveBackAll(u.batches(), &late)
 	m.removeLate(&late)

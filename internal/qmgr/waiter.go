@@ -158,6 +158,10 @@ func (s *waiters) endIf(cond func(*waiter) bool, r waitResult) {
 // its MsgId or CorrelId come first.
 func (q *Queue) serve(slot uint32) {
 	e := q.slab.at(slot)
+	if e.flags&fGone != 0 {
+		q.unlink(slot)
+		return
+	}
 	if e.flags&hidden == 0 {
 		q.served++
 		q.lists[e.prio].unhidden(q, slot, e)

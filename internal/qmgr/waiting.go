@@ -17,6 +17,8 @@ func (c *Conn) Prompt(hobj Handle, md *mqi.MD, pmo *mqi.PMO) bool {
 	switch {
 	case h == nil:
 		return true
+	case c.m.opt.Sharing != nil && (h.queue == nil || h.queue.shared != nil || h.res.routing != nil):
+		return false // it may wait for the group
 	case h.topic != nil:
 		return c.publishesNow(h.topic, md, pmo)
 	case h.queue == nil: // lists have many receivers, and stores
@@ -139,6 +141,9 @@ func (w *Waiting) get(hobj Handle, md *mqi.MD, gmo *mqi.GMO, max int, ahead func
 	h, err := c.handle("MQGET", hobj)
 	if err != nil {
 		return nil, 0, GetOver, err
+	}
+	if h.queue != nil && h.queue.shared != nil {
+		return nil, 0, GetUnfit, nil // it waits for the group
 	}
 	if h.sel != nil || gmo.Options&mqi.MQGMO_UNMARKED_BROWSE_MSG != 0 {
 		return nil, 0, GetUnfit, nil // looks into messages, or has to look again when marks run out

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // Two-phase units of work: the verbs of the X/Open XA specification, for transaction managers that coordinate this queue
@@ -89,6 +90,7 @@ type branch struct {
 	work     *uow
 	born     time.Time
 	prepared *preparedWork
+	entries  []store.Entry // table changes of a unit that the queue-sharing group decides
 
 	connID mqi.ID // who worked on it, also after a restart
 	user   string // whose it is: who began it

@@ -82,7 +82,7 @@ func (b *branch) encode(state branchState) []byte {
 		v = binary.AppendVarint(v, op.expires)
 		v = appendBytes(appendBytes(v, string(op.head)), string(op.body))
 	}
-	return v
+	return appendEntries(v, b.entries)
 }
 
 func appendBytes(b []byte, s string) []byte {
@@ -186,6 +186,9 @@ func decodeBranch(k, v []byte) (b *branch, puts, gets []msgRef, err error) {
 	b.user, b.appl = r.text(), r.text()
 	puts, gets = r.refs(), r.refs()
 	retained := r.retained()
+	if b.xid.Format == sharedXIDFormat {
+		b.entries = r.entries()
+	}
 	if b.state == branchPrepared {
 		b.prepared = &preparedWork{retained: retained, recovered: true}
 	} else if len(puts)+len(gets) > 0 {
@@ -285,7 +288,7 @@ func (a awaited) hide(q *Queue, slot uint32, l *store.Live, backout int32) {
 func (m *Manager) tellIndoubt() {
 	n := 0
 	for _, b := range m.xa.waiting() {
-		if b.state == branchPrepared {
+		if b.state == branchPrepared && b.xid.Format != sharedXIDFormat {
 			n++
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -114,6 +115,10 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		m.undoBranch(c, b)
 		c.unitDone(didBackout, nil)
 		return XARBRollback
+	case u != nil && m.hasShared(u):
+		m.opt.Log.Warn().Err(errSharedPrepare).Msg("an XA transaction was rolled back")
+		m.undoBranch(c, b)
+		return XARBRollback
 	case u == nil || u.tx.Len() == 0 && len(u.retained) == 0:
 		m.xa.release(b, 0)
 		return XAReadOnly
@@ -133,6 +138,9 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 // prepare makes a unit durable without letting anybody see it.
 func (m *Manager) prepare(b *branch) error {
 	u := b.work
+	if m.hasShared(u) {
+		return errSharedPrepare
+	}
 	w := &preparedWork{puts: u.puts, gets: u.gets, fired: u.fired, sent: u.sent}
 	for _, op := range u.retained {
 		w.retained = append(w.retained, *op)
@@ -154,7 +162,7 @@ func (m *Manager) prepare(b *branch) error {
 
 // lostOr is what a verb answers when the store failed: with the manager itself gone nobody knows, else it is rc.
 func lostOr(err error, rc XARet) XARet {
-	if errors.Is(err, store.ErrFailed) || errors.Is(err, store.ErrClosed) {
+	if errors.Is(err, store.ErrFailed) || errors.Is(err, store.ErrClosed) || errors.Is(err, backend.ErrUnknown) {
 		return XARMFail
 	}
 	return rc
@@ -251,6 +259,7 @@ func (m *Manager) commitPrepared(b *branch, leave branchState) error {
 		g := &w.gets[i]
 		u.tx.Remove(g.q.qid, g.seq, g.pers)
 	}
+	u.tx.Apply(b.entries)
 	b.record(&u.tx, leave)
 	t := m.submitUnit(u)
 	err := t.Wait(context.Background())
@@ -445,7 +454,7 @@ func (c *Conn) XARecover(_ context.Context, max int, flags int32) ([]XID, XARet)
 	var out []XID
 	all := c.mayRecover()
 	for _, b := range c.m.xa.waiting() {
-		if b.num > c.xa.scanned && len(out) < max && (all || b.of(c)) {
+		if b.num > c.xa.scanned && b.xid.Format != sharedXIDFormat && len(out) < max && (all || b.of(c)) {
 			out = append(out, b.xid)
 			c.xa.scanned = b.num
 		}

@@ -1,0 +1,190 @@
+package qmgr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// Sharing connects a queue manager to its queue-sharing group. A shared queue is an ordinary Queue whose index the group
+// fills, so matching, browsing and waiting work as on any queue. The methods are called with no lock held.
+type Sharing interface {
+	backend.Queues
+	// IsLocal reports whether a queue that is qualified with another name than this queue manager's is opened here.
+	IsLocal(qmgrName, queue string) bool
+	// CheckQueue returns why a local queue, shared or not, cannot be used now.
+	CheckQueue(d *Def) error
+	// CheckPut returns why a shared queue cannot take a message.
+	CheckPut(d *Def, message store.Rec) error
+	// Intercept answers the authorized commands that the group handles, and returns nil for others.
+	Intercept(r *Request) *attr.Reply
+	// Validate applies the group's rules to a new or changed definition.
+	Validate(old, next *Def) *attr.Reply
+	// Publish stores a change of a shared definition in the group, before it is stored locally.
+	Publish(old, next *Def, purge bool) *attr.Reply
+	// AwaitMembers waits, for a bounded time, until active members have applied what was published.
+	AwaitMembers(ctx context.Context)
+	// Close is called when the queue manager's last connection has ended.
+	Close()
+}
+
+// sharing returns the group for a call that may wait for the network.
+func (m *Manager) sharing() Sharing {
+	invariants.Blocking("waiting for the queue-sharing group")
+	return m.opt.Sharing
+}
+
+// IsShared reports whether a definition exists once for the whole group. d may be nil.
+func IsShared(d *Def) bool { return d != nil && (d.Kind == "CFSTRUCT" || d.Get("QSGDISP") == "SHARED") }
+
+// Damaged reports whether the queue refuses all calls because its messages could not be loaded.
+func (q *Queue) Damaged() bool { return q.lost() == mqi.MQRC_OBJECT_DAMAGED }
+
+// MayPutAs reports whether a user may put to a queue, and logs a refusal as MQOPEN does.
+func (m *Manager) MayPutAs(op, user, qName, qmName string) bool {
+	return m.mayPutFor(op, &report{queue: qName, qmgr: qmName, who: m.contextIdentity(user)}) == 0
+}
+
+// checkShared returns why the group does not let the queue be used now.
+func (q *Queue) checkShared() error {
+	switch {
+	case q.m.opt.Sharing != nil:
+		return q.m.opt.Sharing.CheckQueue(q.obj.Def())
+	case q.shared != nil:
+		return backend.ErrUnavailable
+	}
+	return nil
+}
+
+// openShared completes the open of a handle that is attached to q.
+func (c *Conn) openShared(h *handle, q *Queue) error {
+	if h.res.remote { // each put reports the state of its transmission queue
+		return nil
+	}
+	if err := q.checkShared(); err != nil || q.shared == nil {
+		return err
+	}
+	c.m.opt.Sharing.Attach(q.obj.Name, q.shared)
+	h.res.qmName = c.m.QmgrDef().Get("QSGNAME")
+	if h.input && !c.opt.SoleReader {
+		return c.m.sharing().OpenInput(q.obj.Name, h.excl)
+	}
+	return nil
+}
+
+func (c *Conn) closeShared(h *handle) {
+	if h.queue.shared != nil && h.input && !c.opt.SoleReader {
+		c.m.sharing().CloseInput(h.queue.obj.Name)
+	}
+}
+
+// syncShared brings a shared queue up to date. q may be nil.
+func (q *Queue) syncShared() error {
+	if q == nil || q.shared == nil || q.m.opt.Sharing == nil {
+		return nil
+	}
+	return q.m.sharing().Sync()
+}
+
+// refuseXA refuses work on a shared queue within an XA branch, which the group cannot prepare.
+func (c *Conn) refuseXA(q *Queue, syncpoint bool) mqi.RC {
+	if q.shared != nil && syncpoint && c.xa.active != nil {
+		return mqi.MQRC_UOW_MIX_NOT_SUPPORTED
+	}
+	return 0
+}
+
+// enqueueShared holds a message in memory until its unit commits. It counts in this member's depth meanwhile.
+func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, rec store.Rec) mqi.RC {
+	err := q.checkShared()
+	if err == nil {
+		err = m.opt.Sharing.CheckPut(q.obj.Def(), rec)
+	}
+	if err != nil {
+		return backend.Reason(err)
+	}
+	slot, _, rc := q.reserve(n)
+	if rc == mqi.MQRC_Q_FULL && q.syncShared() == nil {
+		slot, _, rc = q.reserve(n)
+	}
+	if rc != 0 {
+		m.afterRefusal(u, q, n)
+		return rc
+	}
+	id := m.opt.Sharing.NewID()
+	q.under(func() {
+		q.shared.name(slot, id)
+		q.shared.uncommitted[slot] = rec
+	})
+	u.puts = append(u.puts, putRef{q, slot})
+	return 0
+}
+
+// read returns a message from the store or from the group.
+func (q *Queue) read(slot uint32, seq store.Seq) (store.Rec, error) {
+	if q.shared == nil {
+		return q.m.opt.Store.Read(q.qid, seq, store.Loc{})
+	}
+	msg, err := q.m.sharing().Read(q.shared.ref(slot, seq))
+	switch {
+	case err == nil:
+		return store.Rec{Head: msghead.WithBackout(msg.Head, msg.Backouts), Body: msg.Body}, nil
+	case backend.Reason(err) == 0:
+		err = fmt.Errorf("%w: %v", store.ErrCorrupt, err)
+	}
+	return store.Rec{}, err
+}
+
+// runShared is run for a shared queue. It reports no message only from an index that is up to date.
+func (g *getting) runShared(ctx context.Context) ([]byte, int, error) {
+	if g.gmo.Options&mqi.MQGMO_LOCK != 0 {
+		return nil, 0, g.ended(mqi.MQRC_OPTIONS_ERROR)
+	}
+	if rc := g.c.refuseXA(g.q, g.inWork(true)); rc != 0 {
+		return nil, 0, g.ended(rc)
+	}
+	if err := g.q.checkShared(); err != nil {
+		return nil, 0, storeReason("MQGET", g.h.name, err)
+	}
+	data, n, err := g.run(ctx)
+	if _, rc := mqi.Reason(err); rc != mqi.MQRC_NO_MSG_AVAILABLE || g.c.opt.SoleReader {
+		return data, n, err
+	}
+	if err := g.q.syncShared(); err != nil {
+		return nil, 0, storeReason("MQGET", g.h.name, err)
+	}
+	return g.run(ctx)
+}
+
+// claimShared reserves the chosen message in the group. again means that another member was faster.
+func (g *getting) claimShared(f *found, msg *readMsg) (again bool, err error) {
+	if g.q.shared == nil || g.c.opt.SoleReader {
+		return false, nil
+	}
+	var gets []backend.Get
+	for i, part := range f.all() {
+		var head msghead.Head
+		_ = head.Decode(msg.recs[i].Head, false, nil) // read has decoded it
+		gets = append(gets, backend.Get{Ref: g.q.shared.ref(part.slot, part.e.seq), Backouts: head.MD.BackoutCount})
+	}
+	if err = g.q.checkShared(); err == nil {
+		err = g.c.m.sharing().Claim(gets)
+	}
+	if err == nil {
+		f.groupClaims = &gets
+		return false, nil
+	}
+	g.giveUp(f)
+	if errors.Is(err, backend.ErrTaken) {
+		g.missed = place{}
+		return true, nil
+	}
+	return false, storeReason("MQGET", g.h.name, err)
+}

@@ -1,0 +1,215 @@
+package qmgr
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// A unit of work with shared and persistent local work prepares the local part as a transaction branch. The group's commit
+// then decides both, and leaves a decision record from which a restart resolves the branch.
+
+// sharedXIDFormat is "QSG" followed by a version.
+const sharedXIDFormat = 0x51534701
+
+var errSharedPrepare = errors.New("work on shared queues cannot be prepared")
+
+func (p putRef) shared() bool { return p.q.shared != nil }
+func (g getRef) shared() bool { return g.q.shared != nil }
+
+func (m *Manager) hasShared(u *uow) bool {
+	return m.opt.Sharing != nil && (slices.ContainsFunc(u.puts, putRef.shared) || slices.ContainsFunc(u.gets, getRef.shared))
+}
+
+// needsGroup reports whether the group must commit the unit. Its trigger messages count, so it puts them.
+func (m *Manager) needsGroup(u *uow) bool {
+	if m.opt.Sharing == nil {
+		return false
+	}
+	u.firing = u.fired
+	m.fire(u, u.fired)
+	return m.hasShared(u)
+}
+
+// sharedWork is the part of a unit of work that the group commits.
+type sharedWork struct {
+	unit    backend.Unit
+	targets []*Queue // of unit.Puts
+	gets    []getRef
+}
+
+// splitShared takes the shared work out of a unit.
+func splitShared(u *uow) *sharedWork {
+	w := &sharedWork{unit: backend.Unit{Gets: sharedGets(u.gets)}}
+	for _, p := range u.puts {
+		if q := p.q; p.shared() {
+			w.targets = append(w.targets, q)
+			q.under(func() {
+				rec := q.shared.uncommitted[p.slot]
+				w.unit.Puts = append(w.unit.Puts, backend.Put{Ref: backend.Ref{Queue: q.obj.Name, ID: q.shared.ids[p.slot]},
+					Head: rec.Head, Body: rec.Body, MaxDepth: q.cfg.Load().maxDepth})
+			})
+		}
+	}
+	w.gets = slices.DeleteFunc(slices.Clone(u.gets), func(g getRef) bool { return !g.shared() })
+	u.puts, u.gets = slices.DeleteFunc(u.puts, putRef.shared), slices.DeleteFunc(u.gets, getRef.shared)
+	return w
+}
+
+func sharedGets(refs []getRef) (gets []backend.Get) {
+	for _, g := range refs {
+		if g.shared() {
+			gets = append(gets, backend.Get{Ref: g.q.shared.ref(g.slot, g.seq)})
+		}
+	}
+	return gets
+}
+
+// releaseShared returns a unit's gets to the group. It must precede their return to the local index.
+func (m *Manager) releaseShared(u *uow, backout bool) {
+	if gets := sharedGets(u.gets); len(gets) > 0 {
+		m.sharing().Release(gets, backout)
+	}
+}
+
+// finishShared applies the group's decision to the local indexes.
+func (m *Manager) finishShared(w *sharedWork, outcome error) {
+	for i, q := range w.targets {
+		q.under(func() { q.shared.dropUncommitted(w.unit.Puts[i].ID) })
+	}
+	if outcome != nil {
+		m.giveBack(&uow{gets: w.gets})
+		return
+	}
+	for _, g := range w.gets {
+		g.q.under(func() { g.q.remove(g.slot) })
+	}
+}
+
+// commitShared commits a unit that has shared work. If the group's answer is late, the unit is completed in the background.
+func (m *Manager) commitShared(u *uow) error {
+	u.ended, u.by, u.host = true, nil, nil // the caller may have moved on by then
+	w := splitShared(u)
+	b, err := m.prepareLocal(u, w)
+	if err == nil {
+		err = m.sharing().Commit(w.unit)
+	}
+	finish := func(outcome error) {
+		m.finishShared(w, outcome)
+		if err := m.finishLocal(u, b, outcome == nil); err != nil {
+			m.opt.Log.Error().Err(err).Msg("the local part of a shared unit of work could not be completed; the next start resolves its persistent work")
+		}
+	}
+	if pending, late := errors.AsType[*backend.Pending](err); late {
+		m.wg.Go(func() {
+			if outcome := pending.Wait(); !errors.Is(outcome, backend.ErrUnknown) {
+				finish(outcome)
+			}
+		})
+		return err
+	}
+	finish(err)
+	return err
+}
+
+// prepareLocal prepares the unit's local work, if any of it is persistent.
+func (m *Manager) prepareLocal(u *uow, w *sharedWork) (*branch, error) {
+	if !u.tx.Persistent() && len(u.retained) == 0 {
+		return nil, nil
+	}
+	w.unit.Decision = m.opt.Sharing.NewID()
+	b := &branch{xid: XID{Format: sharedXIDFormat, Global: w.unit.Decision}, state: branchIdle, busy: true, work: u,
+		entries: u.tx.Entries(), born: m.opt.Clock.Now(), user: m.opt.User, appl: "queue-sharing group"}
+	m.xa.locked(func() {
+		m.xa.last++
+		b.num = m.xa.last
+		m.xa.keep(b)
+	})
+	if err := m.prepare(b); err != nil {
+		m.xa.release(b, 0)
+		return nil, err
+	}
+	m.xa.locked(func() { b.state = branchPrepared })
+	return b, nil
+}
+
+func (s *xaState) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// finishLocal completes the local part of a unit. b is its branch, or nil if it was not prepared.
+func (m *Manager) finishLocal(u *uow, b *branch, commit bool) error {
+	switch {
+	case b == nil && commit:
+		return m.commit(u)
+	case b == nil:
+		m.giveBack(u)
+		m.unfire(u, u.firing)
+		return nil
+	case !commit:
+		defer m.unfire(u, u.firing)
+		return m.rollbackPrepared(b, 0)
+	}
+	err := m.commitPrepared(b, 0)
+	if err == nil {
+		m.opt.Sharing.Forget(b.xid.Global)
+	}
+	return err
+}
+
+// commitLateCopies commits retained publications that a new subscription added to a unit that is already durable.
+func (m *Manager) commitLateCopies(u *uow) {
+	w := splitShared(u)
+	err := m.sharing().Commit(w.unit)
+	if m.finishShared(w, err); err != nil {
+		m.opt.Log.Error().Err(err).Msg("retained publications could not be put to a subscription's shared queue")
+	}
+}
+
+// ResolveShared completes the units that an earlier run prepared for the group. committed lists the group's decision records.
+func (m *Manager) ResolveShared(committed []string) error {
+	for _, found := range m.xa.waiting() {
+		b, rc := m.xa.hold(found.xid, func(b *branch) bool {
+			return b.xid.Format == sharedXIDFormat && b.state == branchPrepared && b.prepared.recovered
+		}, func(*branch) XARet { return XAOK })
+		if rc != XAOK {
+			continue
+		}
+		if err := m.finishLocal(&uow{}, b, slices.Contains(committed, b.xid.Global)); err != nil {
+			return err
+		}
+	}
+	for _, id := range committed {
+		m.opt.Sharing.Forget(id)
+	}
+	return nil
+}
+
+// StateInDoubt reports whether a unit that awaits the group's decision changes a key with this prefix.
+func (m *Manager) StateInDoubt(table store.Table, prefix []byte) bool {
+	return slices.ContainsFunc(m.xa.waiting(), func(b branch) bool {
+		return b.state == branchPrepared &&
+			slices.ContainsFunc(b.entries, func(e store.Entry) bool { return e.Table == table && bytes.HasPrefix(e.Key, prefix) })
+	})
+}
+
+// appendEntries adds a branch's table changes to the end of its record.
+func appendEntries(v []byte, entries []store.Entry) []byte {
+	for _, e := range entries {
+		v = appendBytes(appendBytes(binary.AppendUvarint(v, uint64(e.Table)), string(e.Key)), string(e.Value))
+	}
+	return v
+}
+
+func (r *xaReader) entries() (entries []store.Entry) {
+	for len(r.b) > 0 {
+		entries = append(entries, store.Entry{Table: store.Table(r.uvarint()), Key: []byte(r.text()), Value: []byte(r.text())})
+	}
+	return entries
+}

@@ -1,0 +1,153 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// sharedIndex ties a Queue's entries to the group's messages. It implements backend.Index. Queue.mu guards its fields.
+type sharedIndex struct {
+	q           *Queue
+	slots       map[string]uint32
+	ids         map[uint32]string
+	uncommitted map[uint32]store.Rec
+	effects     []func() // triggers and events, which may block; the first one is running
+}
+
+func newSharedIndex(q *Queue) *sharedIndex {
+	if !IsShared(q.obj.Def()) {
+		return nil
+	}
+	return &sharedIndex{q: q, slots: map[string]uint32{}, ids: map[uint32]string{}, uncommitted: map[uint32]store.Rec{}}
+}
+
+// AttachShared lets the group fill the index of a shared queue.
+func (q *Queue) AttachShared() { q.m.opt.Sharing.Attach(q.obj.Name, q.shared) }
+
+func (s *sharedIndex) name(slot uint32, id string) { s.slots[id], s.ids[slot] = slot, id }
+
+func (s *sharedIndex) forget(slot uint32) {
+	delete(s.slots, s.ids[slot])
+	delete(s.ids, slot)
+	delete(s.uncommitted, slot)
+}
+
+// ref returns the group's name of an entry. Its ID is empty if the entry is gone.
+func (s *sharedIndex) ref(slot uint32, seq store.Seq) backend.Ref {
+	s.q.mu.Lock()
+	defer s.q.mu.Unlock()
+	if !s.q.slab.valid(slot, seq) {
+		slot = 0
+	}
+	return backend.Ref{Queue: s.q.obj.Name, ID: s.ids[slot]}
+}
+
+// dropUncommitted removes the entry that stood for one of this member's puts, and reports whether there was one.
+func (s *sharedIndex) dropUncommitted(id string) bool {
+	_, found := s.uncommitted[s.slots[id]]
+	if found {
+		s.q.drop(s.slots[id])
+	}
+	return found
+}
+
+func (s *sharedIndex) Add(id string, encoded []byte, size int, claimed bool) {
+	q, now := s.q, s.q.m.opt.Clock.Now()
+	var head msghead.Head
+	damage := head.Decode(encoded, false, nil)
+	if damage != nil {
+		q.m.opt.Log.Error().Str(obs.FieldAMQ, msgDamaged).Err(damage).Msgf("a message on shared queue %s is damaged and is skipped", q.obj.Name)
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	own := s.dropUncommitted(id)
+	if q.dead || s.slots[id] != 0 {
+		return
+	}
+	slot := q.loadLocked(&store.Live{S: q.nextSeq, BodyLen: uint32(size), Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT}, &head)
+	s.name(slot, id)
+	e := q.slab.at(slot)
+	if claimed {
+		e.flags |= fGroupClaim
+	}
+	if damage != nil {
+		e.flags |= fDamaged
+	}
+	q.stats.put(now)
+	fx := q.arrived(e, q.cfg.Load(), now)
+	if fx.trigger || fx.sinceTrig != 0 && q.m.intervalOver(now, fx.sinceTrig) {
+		s.later(func() { s.trigger(id) })
+	}
+	if own && fx.events != 0 {
+		s.later(func() { q.m.perform(q, fx.events) })
+	}
+	q.serve(slot)
+}
+
+func (s *sharedIndex) SetClaimed(id string, claimed bool) {
+	q := s.q
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	slot := s.slots[id]
+	if slot == 0 || claimed == (q.slab.at(slot).flags&fGroupClaim != 0) {
+		return
+	}
+	e := q.slab.at(slot)
+	if e.flags ^= fGroupClaim; e.flags&hidden != 0 {
+		return
+	}
+	q.serve(slot)
+	if q.cfg.Load().watch.trigger != mqi.MQTT_NONE && len(s.effects) == 0 {
+		s.later(func() { q.m.recheck(q) })
+	}
+}
+
+func (s *sharedIndex) Remove(id string) {
+	q := s.q
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch slot := s.slots[id]; {
+	case slot == 0:
+	case q.slab.at(slot).flags&(fClaimed|fGot) != 0:
+		q.slab.at(slot).flags |= fGone
+	default:
+		q.unlink(slot)
+	}
+}
+
+// later runs an effect in order, without the queue's lock.
+func (s *sharedIndex) later(effect func()) {
+	if s.effects = append(s.effects, effect); len(s.effects) > 1 {
+		return
+	}
+	s.q.m.wg.Go(func() {
+		for effect != nil && !s.q.m.rt.stopping.Load() {
+			effect()
+			s.q.under(func() {
+				if effect, s.effects = nil, s.effects[1:]; len(s.effects) > 0 {
+					effect = s.effects[0]
+				}
+			})
+		}
+	})
+}
+
+// trigger puts the trigger message for a committed message. TRIGTYPE(FIRST) triggers every member that monitors a
+// private initiation queue; otherwise the members that could trigger elect one.
+func (s *sharedIndex) trigger(id string) {
+	m, watch := s.q.m, &s.q.cfg.Load().watch
+	initq := m.Lookup(ClassQueue, watch.initq)
+	if _, possible := m.triggerMessage(s.q, watch); !possible || initq == nil || watch.trigger == mqi.MQTT_NONE {
+		return
+	}
+	everyMember := watch.trigger == mqi.MQTT_FIRST && !IsShared(initq.Def())
+	if !everyMember && !m.sharing().Elect(backend.Ref{Queue: s.q.obj.Name, ID: id}) {
+		return
+	}
+	if u := new(uow); m.trigger(u, s.q, true) {
+		m.fireAlone(u.fired)
+	}
+}
