@@ -23,7 +23,7 @@ func TestTop(t *testing.T) {
 		return top
 	}
 	get()
-	c, err := s.opt.Manager.Connect(context.Background(), s.self(), qmgr.ConnectOptions{ApplName: "test"})
+	c, err := s.opt.Manager.Connect(context.Background(), s.opt.Admins.Identify(Peer{}), qmgr.ConnectOptions{ApplName: "test"})
 	if err != nil {
 		t.Fatal(err)
 	}
