@@ -1308,18 +1308,60 @@ var enum201 = []EnumVal{
 }
 
 var enum202 = []EnumVal{
+	{Word: "NO", Const: "MQCDC_NO_SENDER_CONVERSION", Num: mqi.MQCDC_NO_SENDER_CONVERSION, HasNum: true},
+	{Word: "YES", Const: "MQCDC_SENDER_CONVERSION", Num: mqi.MQCDC_SENDER_CONVERSION, HasNum: true},
+}
+
+var enum203 = []EnumVal{
+	{Word: "AUTO", Const: "MQKAI_AUTO", Num: mqi.MQKAI_AUTO, HasNum: true},
+}
+
+var enum204 = []EnumVal{
+	{Word: "PROCESS", Const: "MQMCAT_PROCESS", Num: mqi.MQMCAT_PROCESS, HasNum: true},
+	{Word: "THREAD", Const: "MQMCAT_THREAD", Num: mqi.MQMCAT_THREAD, HasNum: true},
+}
+
+var enum205 = []EnumVal{
+	{Word: "FAST", Const: "MQNPMS_FAST", Num: mqi.MQNPMS_FAST, HasNum: true},
+	{Word: "NORMAL", Const: "MQNPMS_NORMAL", Num: mqi.MQNPMS_NORMAL, HasNum: true},
+}
+
+var enum206 = []EnumVal{
+	{Word: "COMPAT", Const: "MQPROP_COMPATIBILITY", Num: mqi.MQPROP_COMPATIBILITY, HasNum: true},
+	{Word: "NONE", Const: "MQPROP_NONE", Num: mqi.MQPROP_NONE, HasNum: true},
+	{Word: "ALL", Const: "MQPROP_ALL", Num: mqi.MQPROP_ALL, HasNum: true},
+}
+
+var enum207 = []EnumVal{
+	{Word: "DEF", Const: "MQPA_DEFAULT", Num: mqi.MQPA_DEFAULT, HasNum: true},
+	{Word: "CTX", Const: "MQPA_CONTEXT", Num: mqi.MQPA_CONTEXT, HasNum: true},
+	{Word: "ONLYMCA", Const: "MQPA_ONLY_MCA", Num: mqi.MQPA_ONLY_MCA, HasNum: true},
+	{Word: "ALTMCA", Const: "MQPA_ALTERNATE_OR_MCA", Num: mqi.MQPA_ALTERNATE_OR_MCA, HasNum: true},
+}
+
+var enum208 = []EnumVal{
+	{Word: "REQUIRED", Const: "MQSCA_REQUIRED", Num: mqi.MQSCA_REQUIRED, HasNum: true},
+	{Word: "OPTIONAL", Const: "MQSCA_OPTIONAL", Num: mqi.MQSCA_OPTIONAL, HasNum: true},
+}
+
+var enum209 = []EnumVal{
+	{Word: "YES", Const: "MQUSEDLQ_YES", Num: mqi.MQUSEDLQ_YES, HasNum: true},
+	{Word: "NO", Const: "MQUSEDLQ_NO", Num: mqi.MQUSEDLQ_NO, HasNum: true},
+}
+
+var enum210 = []EnumVal{
 	{Word: "SUMMARY", Const: "MQIACF_CF_STATUS_SUMMARY", Num: mqi.MQIACF_CF_STATUS_SUMMARY, HasNum: true},
 	{Word: "CONNECT", Const: "MQIACF_CF_STATUS_CONNECT", Num: mqi.MQIACF_CF_STATUS_CONNECT, HasNum: true},
 	{Word: "BACKUP", Const: "MQIACF_CF_STATUS_BACKUP", Num: mqi.MQIACF_CF_STATUS_BACKUP, HasNum: true},
 	{Word: "SMDS", Const: "MQIACF_CF_STATUS_SMDS", Num: mqi.MQIACF_CF_STATUS_SMDS, HasNum: true},
 }
 
-var enum203 = []EnumVal{
+var enum211 = []EnumVal{
 	{Word: "ADMIN", Const: "MQCFTYPE_ADMIN", Num: mqi.MQCFTYPE_ADMIN, HasNum: true},
 	{Word: "APPL", Const: "MQCFTYPE_APPL", Num: mqi.MQCFTYPE_APPL, HasNum: true},
 }
 
-var enum204 = []EnumVal{
+var enum212 = []EnumVal{
 	{Word: "ACTIVE", Const: "MQCFSTATUS_ACTIVE", Num: mqi.MQCFSTATUS_ACTIVE, HasNum: true},
 	{Word: "FAILED", Const: "MQCFSTATUS_FAILED", Num: mqi.MQCFSTATUS_FAILED, HasNum: true},
 	{Word: "NOTFOUND", Const: "MQCFSTATUS_NOT_FOUND", Num: mqi.MQCFSTATUS_NOT_FOUND, HasNum: true},
@@ -1328,38 +1370,38 @@ var enum204 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQCFSTATUS_UNKNOWN", Num: mqi.MQCFSTATUS_UNKNOWN, HasNum: true},
 }
 
-var enum205 = []EnumVal{
+var enum213 = []EnumVal{
 	{Word: "NONE", Const: "MQCFOFFLD_NONE", Num: mqi.MQCFOFFLD_NONE, HasNum: true},
 	{Word: "SMDS", Const: "MQCFOFFLD_SMDS", Num: mqi.MQCFOFFLD_SMDS, HasNum: true},
 	{Word: "DB2", Const: "MQCFOFFLD_DB2", Num: mqi.MQCFOFFLD_DB2, HasNum: true},
 	{Word: "BOTH", Const: "MQCFOFFLD_BOTH", Num: mqi.MQCFOFFLD_BOTH, HasNum: true},
 }
 
-var enum206 = []EnumVal{
+var enum214 = []EnumVal{
 	{Word: "ENABLED", Const: "MQCFACCESS_ENABLED", Num: mqi.MQCFACCESS_ENABLED, HasNum: true},
 	{Word: "SUSPENDED", Const: "MQCFACCESS_SUSPENDED", Num: mqi.MQCFACCESS_SUSPENDED, HasNum: true},
 	{Word: "DISABLED", Const: "MQCFACCESS_DISABLED", Num: mqi.MQCFACCESS_DISABLED, HasNum: true},
 }
 
-var enum207 = []EnumVal{
+var enum215 = []EnumVal{
 	{Word: "APPL", Const: "MQIACF_APPL_INFO_APPL", Num: mqi.MQIACF_APPL_INFO_APPL, HasNum: true},
 	{Word: "QMGR", Const: "MQIACF_APPL_INFO_QMGR", Num: mqi.MQIACF_APPL_INFO_QMGR, HasNum: true},
 	{Word: "LOCAL", Const: "MQIACF_APPL_INFO_LOCAL", Num: mqi.MQIACF_APPL_INFO_LOCAL, HasNum: true},
 }
 
-var enum208 = []EnumVal{
+var enum216 = []EnumVal{
 	{Word: "YES", Const: "MQACTIVE_YES", Num: mqi.MQACTIVE_YES, HasNum: true},
 	{Word: "NO", Const: "MQACTIVE_NO", Num: mqi.MQACTIVE_NO, HasNum: true},
 }
 
-var enum209 = []EnumVal{
+var enum217 = []EnumVal{
 	{Word: "YES", Const: "MQBALANCED_YES", Num: mqi.MQBALANCED_YES, HasNum: true},
 	{Word: "NO", Const: "MQBALANCED_NO", Num: mqi.MQBALANCED_NO, HasNum: true},
 	{Word: "NOTAPPL", Const: "MQBALANCED_NOT_APPLICABLE", Num: mqi.MQBALANCED_NOT_APPLICABLE, HasNum: true},
 	{Word: "UNKNOWN", Const: "MQBALANCED_UNKNOWN", Num: mqi.MQBALANCED_UNKNOWN, HasNum: true},
 }
 
-var enum210 = []EnumVal{
+var enum218 = []EnumVal{
 	{Word: "NOTAPPL", Const: "MQBALSTATE_NOT_APPLICABLE", Num: mqi.MQBALSTATE_NOT_APPLICABLE, HasNum: true},
 	{Word: "LOW", Const: "MQBALSTATE_LOW", Num: mqi.MQBALSTATE_LOW, HasNum: true},
 	{Word: "OK", Const: "MQBALSTATE_OK", Num: mqi.MQBALSTATE_OK, HasNum: true},
@@ -1367,13 +1409,13 @@ var enum210 = []EnumVal{
 	{Word: "UNKNOWN", Const: "MQBALSTATE_UNKNOWN", Num: mqi.MQBALSTATE_UNKNOWN, HasNum: true},
 }
 
-var enum211 = []EnumVal{
+var enum219 = []EnumVal{
 	{Word: "SIMPLE", Const: "MQBNO_BALTYPE_SIMPLE", Num: mqi.MQBNO_BALTYPE_SIMPLE, HasNum: true},
 	{Word: "REQREP", Const: "MQBNO_BALTYPE_REQREP", Num: mqi.MQBNO_BALTYPE_REQREP, HasNum: true},
 	{Word: "RAMANAGED", Const: "MQBNO_BALTYPE_RA_MANAGED", Num: mqi.MQBNO_BALTYPE_RA_MANAGED, HasNum: true},
 }
 
-var enum212 = []EnumVal{
+var enum220 = []EnumVal{
 	{Word: "NONE", Const: "MQIMMREASON_NONE", Num: mqi.MQIMMREASON_NONE, HasNum: true},
 	{Word: "NOTCLIENT", Const: "MQIMMREASON_NOT_CLIENT", Num: mqi.MQIMMREASON_NOT_CLIENT, HasNum: true},
 	{Word: "NOTRECONN", Const: "MQIMMREASON_NOT_RECONNECTABLE", Num: mqi.MQIMMREASON_NOT_RECONNECTABLE, HasNum: true},
@@ -1384,12 +1426,12 @@ var enum212 = []EnumVal{
 	{Word: "NOREDIR", Const: "MQIMMREASON_NO_REDIRECT", Num: mqi.MQIMMREASON_NO_REDIRECT, HasNum: true},
 }
 
-var enum213 = []EnumVal{
+var enum221 = []EnumVal{
 	{Word: "NO", Const: "MQAPPL_IMMOVABLE", Num: mqi.MQAPPL_IMMOVABLE, HasNum: true},
 	{Word: "YES", Const: "MQAPPL_MOVABLE", Num: mqi.MQAPPL_MOVABLE, HasNum: true},
 }
 
-var enum214 = []EnumVal{
+var enum222 = []EnumVal{
 	{Word: "SDR", Const: "MQCHT_SENDER", Num: mqi.MQCHT_SENDER, HasNum: true},
 	{Word: "SVR", Const: "MQCHT_SERVER", Num: mqi.MQCHT_SERVER, HasNum: true},
 	{Word: "RCVR", Const: "MQCHT_RECEIVER", Num: mqi.MQCHT_RECEIVER, HasNum: true},
@@ -1403,50 +1445,8 @@ var enum214 = []EnumVal{
 	{Word: "ALL", Const: "MQCHT_ALL", Num: mqi.MQCHT_ALL, HasNum: true, ShowOnly: true},
 }
 
-var enum215 = []EnumVal{
-	{Word: "NO", Const: "MQCDC_NO_SENDER_CONVERSION", Num: mqi.MQCDC_NO_SENDER_CONVERSION, HasNum: true},
-	{Word: "YES", Const: "MQCDC_SENDER_CONVERSION", Num: mqi.MQCDC_SENDER_CONVERSION, HasNum: true},
-}
-
-var enum216 = []EnumVal{
-	{Word: "AUTO", Const: "MQKAI_AUTO", Num: mqi.MQKAI_AUTO, HasNum: true},
-}
-
-var enum217 = []EnumVal{
-	{Word: "PROCESS", Const: "MQMCAT_PROCESS", Num: mqi.MQMCAT_PROCESS, HasNum: true},
-	{Word: "THREAD", Const: "MQMCAT_THREAD", Num: mqi.MQMCAT_THREAD, HasNum: true},
-}
-
-var enum218 = []EnumVal{
-	{Word: "FAST", Const: "MQNPMS_FAST", Num: mqi.MQNPMS_FAST, HasNum: true},
-	{Word: "NORMAL", Const: "MQNPMS_NORMAL", Num: mqi.MQNPMS_NORMAL, HasNum: true},
-}
-
-var enum219 = []EnumVal{
-	{Word: "COMPAT", Const: "MQPROP_COMPATIBILITY", Num: mqi.MQPROP_COMPATIBILITY, HasNum: true},
-	{Word: "NONE", Const: "MQPROP_NONE", Num: mqi.MQPROP_NONE, HasNum: true},
-	{Word: "ALL", Const: "MQPROP_ALL", Num: mqi.MQPROP_ALL, HasNum: true},
-}
-
-var enum220 = []EnumVal{
-	{Word: "NO", Const: "MQCHRR_RESET_NOT_REQUESTED", Num: mqi.MQCHRR_RESET_NOT_REQUESTED, HasNum: true},
-}
-
-var enum221 = []EnumVal{
-	{Word: "YES", Const: "MQUSEDLQ_YES", Num: mqi.MQUSEDLQ_YES, HasNum: true},
-	{Word: "NO", Const: "MQUSEDLQ_NO", Num: mqi.MQUSEDLQ_NO, HasNum: true},
-}
-
-var enum222 = []EnumVal{
-	{Word: "REQUIRED", Const: "MQSCA_REQUIRED", Num: mqi.MQSCA_REQUIRED, HasNum: true},
-	{Word: "OPTIONAL", Const: "MQSCA_OPTIONAL", Num: mqi.MQSCA_OPTIONAL, HasNum: true},
-}
-
 var enum223 = []EnumVal{
-	{Word: "DEF", Const: "MQPA_DEFAULT", Num: mqi.MQPA_DEFAULT, HasNum: true},
-	{Word: "CTX", Const: "MQPA_CONTEXT", Num: mqi.MQPA_CONTEXT, HasNum: true},
-	{Word: "ONLYMCA", Const: "MQPA_ONLY_MCA", Num: mqi.MQPA_ONLY_MCA, HasNum: true},
-	{Word: "ALTMCA", Const: "MQPA_ALTERNATE_OR_MCA", Num: mqi.MQPA_ALTERNATE_OR_MCA, HasNum: true},
+	{Word: "NO", Const: "MQCHRR_RESET_NOT_REQUESTED", Num: mqi.MQCHRR_RESET_NOT_REQUESTED, HasNum: true},
 }
 
 var enum224 = []EnumVal{
@@ -2863,20 +2863,70 @@ var attrs31 = []Attr{
 	{Name: "SUSPEND", Type: TEnum, Enum: enum201, Display: Yes, PCF: "MQIACF_SUSPEND", ID: mqi.MQIACF_SUSPEND},
 	{Name: "VERSION", Type: TString, MaxLen: 8, Display: Yes, PCF: "MQCA_VERSION", ID: mqi.MQCA_VERSION},
 	{Name: "XMITQ", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
+	{Name: "ALTDATE", Type: TDate, Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
+	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
+	{Name: "BATCHHB", Type: TInt, Max: 999999, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
+	{Name: "BATCHINT", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_BATCH_INTERVAL", ID: mqi.MQIACH_BATCH_INTERVAL},
+	{Name: "BATCHLIM", Type: TInt, Max: 999999, Display: Yes, PCF: "MQIACH_BATCH_DATA_LIMIT", ID: mqi.MQIACH_BATCH_DATA_LIMIT},
+	{Name: "BATCHSZ", Type: TInt, Min: 1, Max: 9999, Display: Yes, PCF: "MQIACH_BATCH_SIZE", ID: mqi.MQIACH_BATCH_SIZE},
+	{Name: "CLWLPRTY", Type: TInt, Max: 9, Display: Yes, PCF: "MQIACH_CLWL_CHANNEL_PRIORITY", ID: mqi.MQIACH_CLWL_CHANNEL_PRIORITY},
+	{Name: "CLWLRANK", Type: TInt, Max: 9, Display: Yes, PCF: "MQIACH_CLWL_CHANNEL_RANK", ID: mqi.MQIACH_CLWL_CHANNEL_RANK},
+	{Name: "CLWLWGHT", Type: TInt, Min: 1, Max: 99, Display: Yes, PCF: "MQIACH_CLWL_CHANNEL_WEIGHT", ID: mqi.MQIACH_CLWL_CHANNEL_WEIGHT},
+	{Name: "COMPHDR", Type: TListEnum, MaxItems: 2, Enum: enum157, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
+	{Name: "COMPMSG", Type: TListEnum, MaxItems: 7, Enum: enum158, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
+	{Name: "CONNAME", Type: TString, MaxLen: 264, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
+	{Name: "CONVERT", Type: TEnum, Enum: enum202, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "DESCR", Type: TString, MaxLen: 64, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
+	{Name: "DISCINT", Type: TInt, Max: 999999, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
+	{Name: "HBINT", Type: TInt, Max: 999999, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Max: 99999, Enum: enum203, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "LOCLADDR", Type: TString, MaxLen: 48, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
+	{Name: "LONGRTY", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
+	{Name: "LONGTMR", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
+	{Name: "MAXMSGL", Type: TInt, Max: 104857600, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
+	{Name: "MCANAME", Type: TString, MaxLen: 20, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
+	{Name: "MCATYPE", Type: TEnum, Enum: enum204, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCAUSER", Type: TString, MaxLen: 12, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
+	{Name: "MODENAME", Type: TString, MaxLen: 8, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
+	{Name: "MRDATA", Type: TString, MaxLen: 32, Display: Yes, PCF: "MQCACH_MR_EXIT_USER_DATA", ID: mqi.MQCACH_MR_EXIT_USER_DATA},
+	{Name: "MREXIT", Type: TString, MaxLen: 128, Display: Yes, PCF: "MQCACH_MR_EXIT_NAME", ID: mqi.MQCACH_MR_EXIT_NAME},
+	{Name: "MRRTY", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_MR_COUNT", ID: mqi.MQIACH_MR_COUNT},
+	{Name: "MRTMR", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_MR_INTERVAL", ID: mqi.MQIACH_MR_INTERVAL},
+	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
+	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
+	{Name: "NETPRTY", Type: TInt, Max: 9, Display: Yes, PCF: "MQIACH_NETWORK_PRIORITY", ID: mqi.MQIACH_NETWORK_PRIORITY},
+	{Name: "NPMSPEED", Type: TEnum, Enum: enum205, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "PROPCTL", Type: TEnum, Enum: enum206, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PUTAUT", Type: TEnum, Enum: enum207, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
+	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
+	{Name: "SCYDATA", Type: TString, MaxLen: 32, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
+	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
+	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
+	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
+	{Name: "SEQWRAP", Type: TInt, Min: 100, Max: 999999999, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
+	{Name: "SHORTRTY", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_SHORT_RETRY", ID: mqi.MQIACH_SHORT_RETRY},
+	{Name: "SHORTTMR", Type: TInt, Max: 999999999, Display: Yes, PCF: "MQIACH_SHORT_TIMER", ID: mqi.MQIACH_SHORT_TIMER},
+	{Name: "SSLCAUTH", Type: TEnum, Enum: enum208, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCIPH", Type: TString, MaxLen: 32, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
+	{Name: "SSLPEER", Type: TString, MaxLen: 1024, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
+	{Name: "TPNAME", Type: TString, MaxLen: 64, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
+	{Name: "TRPTYPE", Type: TEnum, Enum: enum191, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
+	{Name: "USEDLQ", Type: TEnum, Enum: enum209, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 }
 
 // CFSTATUS
 var attrs32 = []Attr{
 	{Name: "CFSTRUCT", Type: TName, Syn: []string{"CFSTATUS"}, Scope: "s4", Doc: "CSQ_ADMIN only with TYPE(SUMMARY)", MaxLen: 12, Display: Yes, PCF: "MQCA_CF_STRUC_NAME", ID: mqi.MQCA_CF_STRUC_NAME, Positional: true, Required: true, Generic: true, ZOS: true},
-	{Name: "TYPE", Type: TEnum, Scope: "s4", Default: "SUMMARY", Enum: enum202, Display: Yes, PCF: "MQIACF_CF_STATUS_TYPE", ID: mqi.MQIACF_CF_STATUS_TYPE, ZOS: true},
-	{Name: "CFTYPE", Type: TEnum, Scope: "s4", Enum: enum203, Display: Yes, PCF: "MQIACF_CF_STRUC_TYPE", ID: mqi.MQIACF_CF_STRUC_TYPE, ZOS: true},
-	{Name: "STATUS", Type: TEnum, Scope: "s4", Enum: enum204, Display: Yes, PCF: "MQIACF_CF_STRUC_STATUS", ID: mqi.MQIACF_CF_STRUC_STATUS, ZOS: true},
+	{Name: "TYPE", Type: TEnum, Scope: "s4", Default: "SUMMARY", Enum: enum210, Display: Yes, PCF: "MQIACF_CF_STATUS_TYPE", ID: mqi.MQIACF_CF_STATUS_TYPE, ZOS: true},
+	{Name: "CFTYPE", Type: TEnum, Scope: "s4", Enum: enum211, Display: Yes, PCF: "MQIACF_CF_STRUC_TYPE", ID: mqi.MQIACF_CF_STRUC_TYPE, ZOS: true},
+	{Name: "STATUS", Type: TEnum, Scope: "s4", Enum: enum212, Display: Yes, PCF: "MQIACF_CF_STRUC_STATUS", ID: mqi.MQIACF_CF_STRUC_STATUS, ZOS: true},
 	{Name: "SIZEMAX", Type: TInt, Scope: "s4", Doc: "kilobytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_SIZE_MAX", ID: mqi.MQIACF_CF_STRUC_SIZE_MAX, ZOS: true},
 	{Name: "SIZEUSED", Type: TInt, Scope: "s4", Doc: "percent", Max: 100, Display: Yes, PCF: "MQIACF_CF_STRUC_SIZE_USED", ID: mqi.MQIACF_CF_STRUC_SIZE_USED, ZOS: true},
 	{Name: "ENTSMAX", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_ENTRIES_MAX", ID: mqi.MQIACF_CF_STRUC_ENTRIES_MAX, ZOS: true},
 	{Name: "ENTSUSED", Type: TInt, Scope: "s4", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_ENTRIES_USED", ID: mqi.MQIACF_CF_STRUC_ENTRIES_USED, ZOS: true},
-	{Name: "OFFLDUSE", Type: TEnum, Scope: "s4", Enum: enum205, Display: Yes, PCF: "MQIA_CF_OFFLDUSE", ID: mqi.MQIA_CF_OFFLDUSE, ZOS: true},
-	{Name: "ACCESS", Type: TEnum, Enum: enum206, Display: Yes, PCF: "MQIACF_CF_STRUC_ACCESS", ID: mqi.MQIACF_CF_STRUC_ACCESS, ZOS: true},
+	{Name: "OFFLDUSE", Type: TEnum, Scope: "s4", Enum: enum213, Display: Yes, PCF: "MQIA_CF_OFFLDUSE", ID: mqi.MQIA_CF_OFFLDUSE, ZOS: true},
+	{Name: "ACCESS", Type: TEnum, Enum: enum214, Display: Yes, PCF: "MQIACF_CF_STRUC_ACCESS", ID: mqi.MQIACF_CF_STRUC_ACCESS, ZOS: true},
 	{Name: "BKUPDATE", Type: TDate, Display: Yes, PCF: "MQCACF_BACKUP_DATE", ID: mqi.MQCACF_BACKUP_DATE, ZOS: true},
 	{Name: "BKUPERBA", Type: THex, Display: Yes, PCF: "MQCACF_CF_STRUC_BACKUP_END", ID: mqi.MQCACF_CF_STRUC_BACKUP_END, ZOS: true},
 	{Name: "BKUPSIZE", Type: TInt, Doc: "megabytes", Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CF_STRUC_BACKUP_SIZE", ID: mqi.MQIACF_CF_STRUC_BACKUP_SIZE, ZOS: true},
@@ -2895,24 +2945,24 @@ var attrs32 = []Attr{
 // APSTATUS
 var attrs33 = []Attr{
 	{Name: "APPLNAME", Type: TString, Syn: []string{"APSTATUS"}, MaxLen: 256, Display: Yes, PCF: "MQCACF_APPL_NAME", ID: mqi.MQCACF_APPL_NAME, Positional: true, Required: true, Generic: true},
-	{Name: "TYPE", Type: TEnum, Default: "APPL", Enum: enum207, Display: Yes, PCF: "MQIACF_APPL_INFO_TYPE", ID: mqi.MQIACF_APPL_INFO_TYPE},
-	{Name: "ACTIVE", Type: TEnum, Enum: enum208, Display: Yes, PCF: "MQIACF_REMOTE_QMGR_ACTIVE", ID: mqi.MQIACF_REMOTE_QMGR_ACTIVE},
-	{Name: "BALANCED", Type: TEnum, Enum: enum209, Display: Yes, PCF: "MQIACF_BALANCED", ID: mqi.MQIACF_BALANCED},
+	{Name: "TYPE", Type: TEnum, Default: "APPL", Enum: enum215, Display: Yes, PCF: "MQIACF_APPL_INFO_TYPE", ID: mqi.MQIACF_APPL_INFO_TYPE},
+	{Name: "ACTIVE", Type: TEnum, Enum: enum216, Display: Yes, PCF: "MQIACF_REMOTE_QMGR_ACTIVE", ID: mqi.MQIACF_REMOTE_QMGR_ACTIVE},
+	{Name: "BALANCED", Type: TEnum, Enum: enum217, Display: Yes, PCF: "MQIACF_BALANCED", ID: mqi.MQIACF_BALANCED},
 	{Name: "BALOPTS", Type: TListString, Display: Yes, PCF: "MQIACF_BALANCING_OPTIONS", ID: mqi.MQIACF_BALANCING_OPTIONS},
-	{Name: "BALSTATE", Type: TEnum, Enum: enum210, Display: Yes, PCF: "MQIACF_BALSTATE", ID: mqi.MQIACF_BALSTATE},
+	{Name: "BALSTATE", Type: TEnum, Enum: enum218, Display: Yes, PCF: "MQIACF_BALSTATE", ID: mqi.MQIACF_BALSTATE},
 	{Name: "BALTMOUT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_BALANCING_TIMEOUT", ID: mqi.MQIACF_BALANCING_TIMEOUT},
-	{Name: "BALTYPE", Type: TEnum, Enum: enum211, Display: Yes, PCF: "MQIACF_BALANCING_TYPE", ID: mqi.MQIACF_BALANCING_TYPE},
+	{Name: "BALTYPE", Type: TEnum, Enum: enum219, Display: Yes, PCF: "MQIACF_BALANCING_TYPE", ID: mqi.MQIACF_BALANCING_TYPE},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
 	{Name: "CONNS", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_CONNECTION_COUNT", ID: mqi.MQIACF_CONNECTION_COUNT},
 	{Name: "CONNTAG", Type: TString, Display: Yes, PCF: "MQBACF_CONN_TAG", ID: mqi.MQBACF_CONN_TAG},
 	{Name: "COUNT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_APPL_COUNT", ID: mqi.MQIACF_APPL_COUNT},
 	{Name: "IMMCOUNT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_APPL_IMMOVABLE_COUNT", ID: mqi.MQIACF_APPL_IMMOVABLE_COUNT},
 	{Name: "IMMDATE", Type: TDate, Display: Yes, PCF: "MQCACF_APPL_IMMOVABLE_DATE", ID: mqi.MQCACF_APPL_IMMOVABLE_DATE},
-	{Name: "IMMREASN", Type: TEnum, Enum: enum212, Display: Yes, PCF: "MQIACF_APPL_IMMOVABLE_REASON", ID: mqi.MQIACF_APPL_IMMOVABLE_REASON},
+	{Name: "IMMREASN", Type: TEnum, Enum: enum220, Display: Yes, PCF: "MQIACF_APPL_IMMOVABLE_REASON", ID: mqi.MQIACF_APPL_IMMOVABLE_REASON},
 	{Name: "IMMTIME", Type: TTime, Display: Yes, PCF: "MQCACF_APPL_IMMOVABLE_TIME", ID: mqi.MQCACF_APPL_IMMOVABLE_TIME},
 	{Name: "LMSGDATE", Type: TDate, Display: Yes, PCF: "MQCACF_LAST_MSG_DATE", ID: mqi.MQCACF_LAST_MSG_DATE},
 	{Name: "LMSGTIME", Type: TTime, Display: Yes, PCF: "MQCACF_LAST_MSG_TIME", ID: mqi.MQCACF_LAST_MSG_TIME},
-	{Name: "MOVABLE", Type: TEnum, Enum: enum213, Display: Yes, PCF: "MQIACF_APPL_MOVABLE", ID: mqi.MQIACF_APPL_MOVABLE},
+	{Name: "MOVABLE", Type: TEnum, Enum: enum221, Display: Yes, PCF: "MQIACF_APPL_MOVABLE", ID: mqi.MQIACF_APPL_MOVABLE},
 	{Name: "MOVCOUNT", Type: TInt, Max: 9223372036854775807, Display: Yes, PCF: "MQIACF_MOVABLE_APPL_COUNT", ID: mqi.MQIACF_MOVABLE_APPL_COUNT},
 	{Name: "QMID", Type: TString, MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Display: Yes, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
@@ -2921,7 +2971,7 @@ var attrs33 = []Attr{
 // CHANNEL(SDR)
 var attrs34 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SDR", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SDR", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -2932,29 +2982,29 @@ var attrs34 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum202, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum204, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum218, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum205, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum219, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum206, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum220, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum223, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -2967,7 +3017,7 @@ var attrs34 = []Attr{
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum221, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "required on SDR and SVR", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
@@ -2978,7 +3028,7 @@ var attrs34 = []Attr{
 // CHANNEL(SVR)
 var attrs35 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVR", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVR", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -2989,29 +3039,29 @@ var attrs35 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum202, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum204, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum218, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum205, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum219, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum206, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum220, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum223, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3019,13 +3069,13 @@ var attrs35 = []Attr{
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
 	{Name: "SHORTRTY", Type: TInt, Scope: "c", Default: "10", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_RETRY", ID: mqi.MQIACH_SHORT_RETRY},
 	{Name: "SHORTTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "60", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_TIMER", ID: mqi.MQIACH_SHORT_TIMER},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum222, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum208, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum221, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "required on SDR and SVR", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
@@ -3036,7 +3086,7 @@ var attrs35 = []Attr{
 // CHANNEL(RCVR)
 var attrs36 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RCVR", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RCVR", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHSZ", Type: TInt, Scope: "c", Default: "50", Min: 1, Max: 9999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_SIZE", ID: mqi.MQIACH_BATCH_SIZE},
@@ -3045,7 +3095,7 @@ var attrs36 = []Attr{
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
@@ -3055,23 +3105,23 @@ var attrs36 = []Attr{
 	{Name: "MRTMR", Type: TInt, Scope: "c,s2", Doc: "milliseconds", Default: "1000", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MR_INTERVAL", ID: mqi.MQIACH_MR_INTERVAL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum218, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
-	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum223, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum205, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum207, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum220, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum223, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
 	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum222, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum208, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum221, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
@@ -3080,7 +3130,7 @@ var attrs36 = []Attr{
 // CHANNEL(RQSTR)
 var attrs37 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RQSTR", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "RQSTR", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHSZ", Type: TInt, Scope: "c", Default: "50", Min: 1, Max: 9999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_SIZE", ID: mqi.MQIACH_BATCH_SIZE},
@@ -3090,11 +3140,11 @@ var attrs37 = []Attr{
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "PROCESS", Enum: enum204, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
@@ -3104,25 +3154,25 @@ var attrs37 = []Attr{
 	{Name: "MRTMR", Type: TInt, Scope: "c,s2", Doc: "milliseconds", Default: "1000", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MR_INTERVAL", ID: mqi.MQIACH_MR_INTERVAL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum218, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum205, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum223, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum207, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum220, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum223, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
 	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum222, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum208, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum221, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
@@ -3132,7 +3182,7 @@ var attrs37 = []Attr{
 // CHANNEL(SVRCONN)
 var attrs38 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVRCONN", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "SVRCONN", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "CERTLABL", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_CERT_LABEL", ID: mqi.MQCA_CERT_LABEL},
@@ -3141,7 +3191,7 @@ var attrs38 = []Attr{
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "MAXINST", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_INSTANCES", ID: mqi.MQIACH_MAX_INSTANCES},
 	{Name: "MAXINSTC", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_INSTS_PER_CLIENT", ID: mqi.MQIACH_MAX_INSTS_PER_CLIENT},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
@@ -3155,7 +3205,7 @@ var attrs38 = []Attr{
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
 	{Name: "SENDEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_NAME", ID: mqi.MQCACH_SEND_EXIT_NAME},
 	{Name: "SHARECNV", Type: TInt, Scope: "c", Default: "10", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHARING_CONVERSATIONS", ID: mqi.MQIACH_SHARING_CONVERSATIONS},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum222, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum208, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
@@ -3167,7 +3217,7 @@ var attrs38 = []Attr{
 // CHANNEL(CLNTCONN)
 var attrs39 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLNTCONN", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLNTCONN", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "AFFINITY", Type: TEnum, Default: "PREFERRED", Enum: enum224, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_CONNECTION_AFFINITY", ID: mqi.MQIACH_CONNECTION_AFFINITY},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
@@ -3179,7 +3229,7 @@ var attrs39 = []Attr{
 	{Name: "DEFRECON", Type: TEnum, Default: "NO", Enum: enum225, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DEF_RECONNECT", ID: mqi.MQIACH_DEF_RECONNECT},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
@@ -3206,7 +3256,7 @@ var attrs39 = []Attr{
 // CHANNEL(CLUSSDR)
 var attrs40 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSSDR", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSSDR", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -3221,29 +3271,29 @@ var attrs40 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum202, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum204, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum218, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum205, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
 	{Name: "PASSWORD", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_PASSWORD", ID: mqi.MQCACH_PASSWORD, Hidden: true},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum219, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum206, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum220, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum223, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3256,7 +3306,7 @@ var attrs40 = []Attr{
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum221, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
@@ -3266,7 +3316,7 @@ var attrs40 = []Attr{
 // CHANNEL(CLUSRCVR)
 var attrs41 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSRCVR", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "CLUSRCVR", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "BATCHHB", Type: TInt, Doc: "milliseconds", Default: "0", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BATCH_HB", ID: mqi.MQIACH_BATCH_HB},
@@ -3282,17 +3332,17 @@ var attrs41 = []Attr{
 	{Name: "COMPHDR", Type: TListEnum, Default: "NONE", MaxItems: 2, Enum: enum157, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HDR_COMPRESSION", ID: mqi.MQIACH_HDR_COMPRESSION},
 	{Name: "COMPMSG", Type: TListEnum, Default: "NONE", MaxItems: 7, Enum: enum158, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_COMPRESSION", ID: mqi.MQIACH_MSG_COMPRESSION},
 	{Name: "CONNAME", Type: TString, Scope: "c", Doc: "host(port) list, comma separated inside quotes", MaxLen: 264, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_CONNECTION_NAME", ID: mqi.MQCACH_CONNECTION_NAME},
-	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum215, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
+	{Name: "CONVERT", Type: TEnum, Default: "NO", Enum: enum202, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DATA_CONVERSION", ID: mqi.MQIACH_DATA_CONVERSION},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
 	{Name: "DISCINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "6000", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_DISC_INTERVAL", ID: mqi.MQIACH_DISC_INTERVAL},
 	{Name: "HBINT", Type: TInt, Scope: "c", Doc: "seconds", Default: "300", Max: 999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_HB_INTERVAL", ID: mqi.MQIACH_HB_INTERVAL},
-	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
+	{Name: "KAINT", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_KEEP_ALIVE_INTERVAL", ID: mqi.MQIACH_KEEP_ALIVE_INTERVAL},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "LONGRTY", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_RETRY", ID: mqi.MQIACH_LONG_RETRY},
 	{Name: "LONGTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "1200", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_LONG_TIMER", ID: mqi.MQIACH_LONG_TIMER},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCANAME", Type: TString, Doc: "reserved, blanks only", MaxLen: 20, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_NAME", ID: mqi.MQCACH_MCA_NAME},
-	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum217, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
+	{Name: "MCATYPE", Type: TEnum, Default: "THREAD", Enum: enum204, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MCA_TYPE", ID: mqi.MQIACH_MCA_TYPE},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "MODENAME", Type: TString, Doc: "LU 6.2 mode", MaxLen: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MODE_NAME", ID: mqi.MQCACH_MODE_NAME},
 	{Name: "MONCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_MONITORING_CHANNEL", ID: mqi.MQIA_MONITORING_CHANNEL},
@@ -3303,13 +3353,13 @@ var attrs41 = []Attr{
 	{Name: "MSGDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_USER_DATA", ID: mqi.MQCACH_MSG_EXIT_USER_DATA},
 	{Name: "MSGEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MSG_EXIT_NAME", ID: mqi.MQCACH_MSG_EXIT_NAME},
 	{Name: "NETPRTY", Type: TInt, Default: "0", Max: 9, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NETWORK_PRIORITY", ID: mqi.MQIACH_NETWORK_PRIORITY},
-	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum218, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
-	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum219, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
-	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum223, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
+	{Name: "NPMSPEED", Type: TEnum, Scope: "c", Default: "FAST", Enum: enum205, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NPM_SPEED", ID: mqi.MQIACH_NPM_SPEED},
+	{Name: "PROPCTL", Type: TEnum, Scope: "c", Default: "COMPAT", Enum: enum206, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_PROPERTY_CONTROL", ID: mqi.MQIA_PROPERTY_CONTROL},
+	{Name: "PUTAUT", Type: TEnum, Scope: "c", Default: "DEF", Enum: enum207, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PUT_AUTHORITY", ID: mqi.MQIACH_PUT_AUTHORITY},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "RCVDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_USER_DATA", ID: mqi.MQCACH_RCV_EXIT_USER_DATA},
 	{Name: "RCVEXIT", Type: TListString, MaxLen: 128, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_RCV_EXIT_NAME", ID: mqi.MQCACH_RCV_EXIT_NAME},
-	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum220, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
+	{Name: "RESETSEQ", Type: TIntOrEnum, Doc: "pending reset", Default: "NO", Min: 1, Max: 999999999, Enum: enum223, Display: Yes, PCF: "MQIACH_RESET_REQUESTED", ID: mqi.MQIACH_RESET_REQUESTED},
 	{Name: "SCYDATA", Type: TString, MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_USER_DATA", ID: mqi.MQCACH_SEC_EXIT_USER_DATA},
 	{Name: "SCYEXIT", Type: TString, MaxLen: 128, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEC_EXIT_NAME", ID: mqi.MQCACH_SEC_EXIT_NAME},
 	{Name: "SENDDATA", Type: TListString, MaxLen: 32, MaxItems: 8, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SEND_EXIT_USER_DATA", ID: mqi.MQCACH_SEND_EXIT_USER_DATA},
@@ -3317,13 +3367,13 @@ var attrs41 = []Attr{
 	{Name: "SEQWRAP", Type: TInt, Scope: "c", Default: "999999999", Min: 100, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SEQUENCE_NUMBER_WRAP", ID: mqi.MQIACH_SEQUENCE_NUMBER_WRAP},
 	{Name: "SHORTRTY", Type: TInt, Scope: "c", Default: "10", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_RETRY", ID: mqi.MQIACH_SHORT_RETRY},
 	{Name: "SHORTTMR", Type: TInt, Scope: "c", Doc: "seconds, max 999999 used", Default: "60", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SHORT_TIMER", ID: mqi.MQIACH_SHORT_TIMER},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum222, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum208, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "STATCHL", Type: TEnum, Default: "QMGR", Enum: enum17, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_STATISTICS_CHANNEL", ID: mqi.MQIA_STATISTICS_CHANNEL},
 	{Name: "TPNAME", Type: TString, Doc: "LU 6.2", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TP_NAME", ID: mqi.MQCACH_TP_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
-	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum221, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
+	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
@@ -3332,18 +3382,18 @@ var attrs41 = []Attr{
 // CHANNEL(AMQP)
 var attrs42 = []Attr{
 	{Name: "CHANNEL", Type: TName, Scope: "c", MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "AMQP", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Scope: "c", Default: "AMQP", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "CERTLABL", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_CERT_LABEL", ID: mqi.MQCA_CERT_LABEL},
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_DESC", ID: mqi.MQCACH_DESC},
-	{Name: "AMQPKA", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum216, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_AMQP_KEEP_ALIVE", ID: mqi.MQIACH_AMQP_KEEP_ALIVE},
+	{Name: "AMQPKA", Type: TIntOrEnum, Default: "AUTO", Max: 99999, Enum: enum203, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_AMQP_KEEP_ALIVE", ID: mqi.MQIACH_AMQP_KEEP_ALIVE},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip(port,port)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
 	{Name: "MAXINST", Type: TInt, Scope: "c", Default: "999999999", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_INSTANCES", ID: mqi.MQIACH_MAX_INSTANCES},
 	{Name: "MAXMSGL", Type: TInt, Scope: "c", Doc: "0 = queue manager maximum", Default: "4194304", Max: 104857600, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MAX_MSG_LENGTH", ID: mqi.MQIACH_MAX_MSG_LENGTH},
 	{Name: "MCAUSER", Type: TString, Scope: "c", MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_MCA_USER_ID", ID: mqi.MQCACH_MCA_USER_ID},
 	{Name: "PORT", Type: TInt, Default: "5672", Min: 1, Max: 65535, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PORT", ID: mqi.MQIACH_PORT},
-	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum222, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
+	{Name: "SSLCAUTH", Type: TEnum, Scope: "c", Default: "REQUIRED", Enum: enum208, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_SSL_CLIENT_AUTH", ID: mqi.MQIACH_SSL_CLIENT_AUTH},
 	{Name: "SSLCIPH", Type: TString, Scope: "c", Doc: "CipherSpec name, ANY_TLS12, ANY_TLS12_OR_HIGHER, ...", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_CIPHER_SPEC", ID: mqi.MQCACH_SSL_CIPHER_SPEC},
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "TPROOT", Type: TString, Doc: "topic root", Default: "SYSTEM.BASE.TOPIC", MaxLen: 10240, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TOPIC_ROOT", ID: mqi.MQCACH_TOPIC_ROOT},
@@ -3357,7 +3407,7 @@ var attrs42 = []Attr{
 // CHANNEL(MQTT)
 var attrs43 = []Attr{
 	{Name: "CHANNEL", Type: TName, MaxLen: 20, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACH_CHANNEL_NAME", ID: mqi.MQCACH_CHANNEL_NAME, Positional: true, Required: true},
-	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Default: "MQTT", Enum: enum214, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
+	{Name: "CHLTYPE", Type: TEnum, Syn: []string{"TYPE"}, Default: "MQTT", Enum: enum222, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQIACH_CHANNEL_TYPE", ID: mqi.MQIACH_CHANNEL_TYPE, Required: true},
 	{Name: "BACKLOG", Type: TInt, Default: "4096", Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_BACKLOG", ID: mqi.MQIACH_BACKLOG},
 	{Name: "JAASCFG", Type: TString, Doc: "name of a stanza in the JAAS configuration", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_JAAS_CONFIG", ID: mqi.MQCACH_JAAS_CONFIG},
 	{Name: "LOCLADDR", Type: TString, Doc: "ip address", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LOCAL_ADDRESS", ID: mqi.MQCACH_LOCAL_ADDRESS},
@@ -3828,7 +3878,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "CHINIT", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, PCF: "MQCMD_INQUIRE_CHANNEL_INIT", PCFNum: mqi.MQCMD_INQUIRE_CHANNEL_INIT},
 	{Verb: "DISPLAY", Object: "CHLAUTH", NeedName: NameGeneric, Priority: 1, Optional: []string{"ADDRESS", "CLNTUSER", "CMDSCOPE", "MATCH", "QMNAME", "SSLCERTI", "SSLPEER", "TYPE"}, Display: []string{"ADDRESS", "ADDRLIST", "ALTDATE", "ALTTIME", "CHCKCLNT", "CLNTUSER", "CUSTOM", "DESCR", "MCAUSER", "QMNAME", "SSLCERTI", "SSLPEER", "TYPE", "USERLIST", "USERSRC", "WARN"}, Success: "AMQ8878I", PCF: "MQCMD_INQUIRE_CHLAUTH_RECS", PCFNum: mqi.MQCMD_INQUIRE_CHLAUTH_RECS},
 	{Verb: "DISPLAY", Object: "CHSTATUS", NeedName: NameGeneric, Priority: 1, Optional: []string{"CHLDISP", "CMDSCOPE", "CONNAME", "CURRENT", "MONITOR", "NPMSPEED", "SAVED", "SHORT", "XMITQ"}, Display: []string{"AMQPKA", "BATCHES", "BATCHSZ", "BUFSRCVD", "BUFSSENT", "BYTSRCVD", "BYTSSENT", "CHLTYPE", "CHSTADA", "CHSTATI", "COMPHDR", "COMPMSG", "COMPRATE", "COMPTIME", "CURLUWID", "CURMSGS", "CURSEQNO", "CURSHCNV", "EXITTIME", "HBINT", "INDOUBT", "JOBNAME", "LOCLADDR", "LONGRTS", "LSTLUWID", "LSTMSGDA", "LSTMSGTI", "LSTSEQNO", "MAXSHCNV", "MCASTAT", "MCAUSER", "MONCHL", "MSGS", "NETTIME", "NPMSPEED", "PORT", "RAPPLTAG", "RPRODUCT", "RQMNAME", "RVERSION", "SECPROT", "SHORTRTS", "SSLCERTI", "SSLCIPH", "SSLKEYDA", "SSLKEYTI", "SSLPEER", "SSLRKEYS", "STATCHL", "STATUS", "STOPREQ", "SUBSTATE", "TPROOT", "USECLTID", "XBATCHSZ", "XQMSGSA", "XQTIME"}, Success: "AMQ8417I", PCF: "MQCMD_INQUIRE_CHANNEL_STATUS", PCFNum: mqi.MQCMD_INQUIRE_CHANNEL_STATUS},
-	{Verb: "DISPLAY", Object: "CLUSQMGR", NeedName: NameGeneric, Priority: 2, Optional: []string{"CHANNEL", "CLUSTER", "CMDSCOPE"}, Display: []string{"CLUSDATE", "CLUSTIME", "DEFTYPE", "QMID", "QMTYPE", "STATUS", "SUSPEND", "VERSION", "XMITQ"}, Success: "AMQ8441I", PCF: "MQCMD_INQUIRE_CLUSTER_Q_MGR", PCFNum: mqi.MQCMD_INQUIRE_CLUSTER_Q_MGR},
+	{Verb: "DISPLAY", Object: "CLUSQMGR", NeedName: NameGeneric, Priority: 2, Optional: []string{"CHANNEL", "CLUSTER", "CMDSCOPE"}, Display: []string{"ALTDATE", "ALTTIME", "BATCHHB", "BATCHINT", "BATCHLIM", "BATCHSZ", "CLUSDATE", "CLUSTIME", "CLWLPRTY", "CLWLRANK", "CLWLWGHT", "COMPHDR", "COMPMSG", "CONNAME", "CONVERT", "DEFTYPE", "DESCR", "DISCINT", "HBINT", "KAINT", "LOCLADDR", "LONGRTY", "LONGTMR", "MAXMSGL", "MCANAME", "MCATYPE", "MCAUSER", "MODENAME", "MRDATA", "MREXIT", "MRRTY", "MRTMR", "MSGDATA", "MSGEXIT", "NETPRTY", "NPMSPEED", "PROPCTL", "PUTAUT", "QMID", "QMTYPE", "RCVDATA", "RCVEXIT", "SCYDATA", "SCYEXIT", "SENDDATA", "SENDEXIT", "SEQWRAP", "SHORTRTY", "SHORTTMR", "SSLCAUTH", "SSLCIPH", "SSLPEER", "STATUS", "SUSPEND", "TPNAME", "TRPTYPE", "USEDLQ", "VERSION", "XMITQ"}, Success: "AMQ8441I", PCF: "MQCMD_INQUIRE_CLUSTER_Q_MGR", PCFNum: mqi.MQCMD_INQUIRE_CLUSTER_Q_MGR},
 	{Verb: "DISPLAY", Object: "CMDSERV", NeedName: NameOptional, Priority: 3},
 	{Verb: "DISPLAY", Object: "COMMINFO", NeedName: NameGeneric, Priority: 2, Optional: []string{"TYPE"}, Display: []string{"ALTDATE", "ALTTIME", "BRIDGE", "CCSID", "COMMEV", "DESCR", "ENCODING", "GRPADDR", "MCHBINT", "MCPROP", "MONINT", "MSGHIST", "NSUBHIST", "PORT", "TYPE"}, Success: "AMQ8861I", PCF: "MQCMD_INQUIRE_COMM_INFO", PCFNum: mqi.MQCMD_INQUIRE_COMM_INFO},
 	{Verb: "DISPLAY", Object: "CONN", NeedName: NameGeneric, Priority: 1, Optional: []string{"CMDSCOPE", "EXTCONN", "TYPE"}, Display: []string{"APPLDESC", "APPLTAG", "APPLTYPE", "ASTATE", "CHANNEL", "CLIENTID", "CONN", "CONNAME", "CONNOPTS", "CONNTAG", "DEFREADA", "DEST", "DESTQMGR", "EXTURID", "HSTATE", "OBJNAME", "OBJTYPE", "OPENOPTS", "PID", "QMURID", "QSGDISP", "READA", "SUBID", "SUBNAME", "TID", "TOPICSTR", "TYPE", "UOWLOG", "UOWLOGDA", "UOWLOGTI", "UOWSTATE", "UOWSTDA", "UOWSTTI", "URTYPE", "USERID"}, Success: "AMQ8276I", PCF: "MQCMD_INQUIRE_CONNECTION", PCFNum: mqi.MQCMD_INQUIRE_CONNECTION},
@@ -3865,7 +3915,7 @@ var verbs = [...]Verb{
 	{Verb: "DISPLAY", Object: "SUB", NeedName: NameOptional, Priority: 1, Optional: []string{"ALTDATE", "ALTTIME", "CMDSCOPE", "CRDATE", "CRTIME", "DEST", "DESTCLAS", "DESTCORL", "DESTQMGR", "DISTYPE", "DURABLE", "EXPIRY", "PSPROP", "PUBACCT", "PUBAPPID", "PUBPRTY", "REQONLY", "SELECTOR", "SELTYPE", "SUBID", "SUBLEVEL", "SUBSCOPE", "SUBTYPE", "SUBUSER", "SUMMARY", "TOPICOBJ", "TOPICSTR", "USERDATA", "VARUSER", "WSCHEMA"}, Display: []string{"ALTDATE", "ALTTIME", "CMDSCOPE", "CRDATE", "CRTIME", "DEST", "DESTCLAS", "DESTCORL", "DESTQMGR", "DISTYPE", "DURABLE", "EXPIRY", "PSPROP", "PUBACCT", "PUBAPPID", "PUBPRTY", "REQONLY", "SELECTOR", "SELTYPE", "SUB", "SUBID", "SUBLEVEL", "SUBSCOPE", "SUBTYPE", "SUBUSER", "SUMMARY", "TOPICOBJ", "TOPICSTR", "USERDATA", "VARUSER", "WSCHEMA"}, Success: "AMQ8096I", PCF: "MQCMD_INQUIRE_SUBSCRIPTION", PCFNum: mqi.MQCMD_INQUIRE_SUBSCRIPTION},
 	{Verb: "DISPLAY", Object: "SVSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"CONTROL", "DESCR", "PID", "SERVTYPE", "STARTARG", "STARTCMD", "STARTDA", "STARTTI", "STATUS", "STDERR", "STDOUT", "STOPARG", "STOPCMD"}, Success: "AMQ8632I", PCF: "MQCMD_INQUIRE_SERVICE_STATUS", PCFNum: mqi.MQCMD_INQUIRE_SERVICE_STATUS},
 	{Verb: "DISPLAY", Object: "SYSTEM", NeedName: NameOptional, Priority: 3, Optional: []string{"ACELIM", "CLCACHE", "CMDSCOPE", "SPLCAP"}, PCF: "MQCMD_INQUIRE_SYSTEM", PCFNum: mqi.MQCMD_INQUIRE_SYSTEM},
-	{Verb: "DISPLAY", Object: "TCLUSTER", NeedName: NameGeneric, Priority: 2, Optional: []string{"CLUSTER", "CMDSCOPE", "QSGDISP"}, Display: []string{"CLROUTE", "CLSTATE", "CLUSDATE", "CLUSQMGR", "CLUSTIME", "QMID"}, Success: "AMQ8633I"},
+	{Verb: "DISPLAY", Object: "TCLUSTER", NeedName: NameGeneric, Priority: 2, Optional: []string{"CLUSTER", "CMDSCOPE", "QSGDISP"}, Display: []string{"ALTDATE", "ALTTIME", "CAPEXPRY", "CLROUTE", "CLSTATE", "CLUSDATE", "CLUSQMGR", "CLUSTER", "CLUSTIME", "COMMINFO", "CUSTOM", "DEFPRESP", "DEFPRTY", "DEFPSIST", "DESCR", "DURSUB", "MCAST", "MDURMDL", "MNDURMDL", "NPMSGDLV", "PMSGDLV", "PROXYSUB", "PUB", "PUBSCOPE", "QMID", "SUB", "SUBSCOPE", "TOPICSTR", "TYPE", "USEDLQ", "WILDCARD"}, Success: "AMQ8633I"},
 	{Verb: "DISPLAY", Object: "THREAD", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "QMNAME", "TYPE"}},
 	{Verb: "DISPLAY", Object: "TOPIC", NeedName: NameGeneric, Priority: 1, Optional: []string{"CLUSINFO", "CLUSTER", "CMDSCOPE", "QSGDISP", "TYPE"}, Display: []string{"ALTDATE", "ALTTIME", "CAPEXPRY", "CLROUTE", "CLSTATE", "CLUSDATE", "CLUSQMGR", "CLUSTER", "CLUSTIME", "COMMINFO", "CUSTOM", "DEFPRESP", "DEFPRTY", "DEFPSIST", "DESCR", "DURSUB", "MCAST", "MDURMDL", "MNDURMDL", "NPMSGDLV", "PMSGDLV", "PROXYSUB", "PUB", "PUBSCOPE", "QMID", "SUB", "SUBSCOPE", "TOPICSTR", "TYPE", "USEDLQ", "WILDCARD"}, Success: "AMQ8633I", PCF: "MQCMD_INQUIRE_TOPIC", PCFNum: mqi.MQCMD_INQUIRE_TOPIC},
 	{Verb: "DISPLAY", Object: "TPSTATUS", NeedName: NameGeneric, Priority: 1, Optional: []string{"CMDSCOPE", "TYPE"}, Display: []string{"ACTCONN", "ADMIN", "CAPEXPRY", "CLROUTE", "CLUSTER", "COMMINFO", "DEFPRESP", "DEFPRTY", "DEFPSIST", "DURABLE", "DURSUB", "LMSGDATE", "LMSGTIME", "LPUBDATE", "LPUBTIME", "MCAST", "MCASTREL", "MDURMDL", "MNDURMDL", "NPMSGDLV", "NUMMSGS", "NUMPUBS", "PMSGDLV", "PUB", "PUBCOUNT", "PUBSCOPE", "RESMDATE", "RESMTIME", "RETAINED", "SUB", "SUBCOUNT", "SUBID", "SUBSCOPE", "SUBTYPE", "SUBUSER", "USEDLQ"}, Success: "AMQ8754I", PCF: "MQCMD_INQUIRE_TOPIC_STATUS", PCFNum: mqi.MQCMD_INQUIRE_TOPIC_STATUS},
