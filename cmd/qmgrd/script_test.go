@@ -47,6 +47,7 @@ func runTests(m *testing.M) int {
 		return 1
 	}
 	binDir = dir
+	os.Setenv("QMGRD_LOOPBACK_ONLY", "1") // scripts name foreign hosts in CONNAME
 	for _, v := range []string{"QMGRD_DATA", "QMGRD_QM", "MQ_QMGR_NAME", "STATE_DIRECTORY", "NOTIFY_SOCKET"} {
 		os.Unsetenv(v)
 	}
@@ -63,6 +64,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("PATH", binDir+string(os.PathListSeparator)+e.Getenv("PATH"))
 			data := filepath.Join(e.WorkDir, "d")
 			e.Setenv("QMGRD_DATA", data)
+			e.Setenv("QMGRD_LOOPBACK_ONLY", "1")
 			e.Defer(func() { killAll(data) })
 			return nil
 		},

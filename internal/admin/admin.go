@@ -21,6 +21,8 @@ type Provider struct {
 	Rows func(*qmgr.Request) []map[string]string
 	// Amend changes a built-in row.
 	Amend func(*qmgr.Request, map[string]string)
+	// Values supplies live attributes of a definition, by keyword, given the object's name.
+	Values map[string]func(name string) string
 }
 
 // exec is one command in execution.

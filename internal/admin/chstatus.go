@@ -21,7 +21,8 @@ var chstatusMonitor = strings.Fields("COMPRATE COMPTIME EXITTIME MONCHL NETTIME 
 // displayChstatus runs DISPLAY CHSTATUS. The built-in rows are those of client channels, which have no saved status.
 func (x *exec) displayChstatus() *attr.Reply {
 	none := command.Failed(mqi.MQRCCF_CHL_STATUS_NOT_FOUND, command.MsgNoChannelStatus, x.c.Name)
-	q := command.Select(x.c, []string{"CHLTYPE", "CONNAME", "CURRENT", "STATUS", "SUBSTATE"}, map[string][]string{"MONITOR": chstatusMonitor})
+	q := command.Select(x.c, []string{"CHLTYPE", "CONNAME", "CURRENT", "RQMNAME", "SAVED", "STATUS", "SUBSTATE", "XMITQ"},
+		map[string][]string{"MONITOR": chstatusMonitor})
 	_, q.All = x.c.Get("ALL") // without it a channel's own name shows as little as a generic one
 	if _, saved := x.c.Get("SAVED"); saved {
 		return command.OrElse(x.showRows("CHSTATUS", q, nil), none)

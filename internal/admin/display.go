@@ -236,6 +236,11 @@ func (d *displayed) value(o *qmgr.Object, def *objdef.Def, i int) string {
 		}
 		return def.Val(i)
 	}
+	for _, p := range d.x.providers {
+		if value := p.Values[def.Schema.Attrs[i].Name]; value != nil {
+			return value(o.Name)
+		}
+	}
 	return d.x.m.DisplayValue(o, def, i)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
@@ -27,6 +28,8 @@ type clients struct {
 	clk  clock.Clock
 	srv  *fap.Server
 	keys *tlsconfig.Keys
+	// channels serves the callers that are queue managers.
+	channels *channel.Engine
 	// plainEverywhere lets passwords come in clear from other machines too.
 	plainEverywhere bool
 	// maxActive and maxChannels are MaxActiveChannels and MaxChannels of qm.ini; 0: no such limit.
@@ -48,6 +51,7 @@ func newClients(qm *qmgr.Manager, log *zerolog.Logger, clk clock.Clock, k *tlsco
 	c := &clients{qm: qm, log: log, clk: clk, keys: k, inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{},
 		repeats: obs.NewRepeats(func(d time.Duration, f func()) func() bool { return clk.AfterFunc(d, f).Stop })}
 	o.Clock, o.Log, o.Repeats = clk, log, c.repeats
+	o.MessageChannel = c.serveMessageChannel
 	c.srv = fap.New(c.backend(), o)
 	return c
 }

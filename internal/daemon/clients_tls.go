@@ -17,6 +17,9 @@ import (
 func (c *clients) tlsConfig(peer *begun) *tls.Config {
 	return c.keys.Server(func(channel string) tlsconfig.Policy {
 		peer.channel = channel
+		if p, ok := c.channels.TLSPolicy(channel); ok {
+			return p
+		}
 		sc, _ := c.qm.ServerConn(channel)
 		return tlsPolicy(&sc)
 	})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/channel"
 )
 
 // Config is qm.ini. Flags of qmgrd start win over it.
@@ -21,6 +23,7 @@ type Config struct {
 
 	// Channels: MaxChannels and MaxActiveChannels — instances of client channels; 0: no limit but of descriptors
 	MaxChannels, MaxActiveChannels int64
+	Channels                       channel.Config // the keys for message channels
 
 	NoFlowControl bool // Tuning: ProducerFlowControl=NO
 	NoFastPaths   bool // Tuning: FastPaths=NO
@@ -47,8 +50,11 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"channels.maxchannels":       sizeKey(func(c *Config) *int64 { return &c.MaxChannels }, 1, 65535),
 	"channels.maxactivechannels": sizeKey(func(c *Config) *int64 { return &c.MaxActiveChannels }, 1, 65535),
 
-	"autoconfig.mqscconfig": func(c *Config, v string) error { c.MQSCConfig = v; return nil },
-	"autoconfig.iniconfig":  func(c *Config, v string) error { c.IniConfig = v; return nil },
+	"autoconfig.mqscconfig":     func(c *Config, v string) error { c.MQSCConfig = v; return nil },
+	"autoconfig.iniconfig":      func(c *Config, v string) error { c.IniConfig = v; return nil },
+	"channels.adoptnewmca":      wordListKey(func(c *Config) *[]string { return &c.Channels.Adopt }, "ALL NO SDR SVR RCVR RQSTR CLUSRCVR FASTPATH"),
+	"channels.adoptnewmcacheck": wordListKey(func(c *Config) *[]string { return &c.Channels.AdoptCheck }, "ALL QM NAME ADDRESS"),
+	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
 
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
 
@@ -140,6 +146,8 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes ta
 #   ; instances of client channels at most
 #   MaxChannels=2000
 #   MaxActiveChannels=2000
+#   AdoptNewMCA=ALL        channel types whose leftover instance a new call replaces, or NO
+#   ForeignPartners=NO     YES: try message channels to products other than qmgrd (untested)
 
 #Security:
 #   ; YES: clients of other machines may send passwords without TLS, readable for others

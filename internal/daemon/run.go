@@ -15,6 +15,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -41,6 +42,7 @@ type daemon struct {
 	group     *obs.Group
 	listeners *listeners
 	clients   *clients
+	channels  *channel.Engine
 	keys      *tlsconfig.Keys
 	services  *services
 	commands  *commandServer
@@ -218,7 +220,9 @@ func (d *daemon) openDoors() error {
 	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
 	d.clients.maxChannels, d.clients.maxActive = int(d.cfg.MaxChannels), int(d.cfg.MaxActiveChannels)
 	d.qm.SetClientHost(d.clients)
+	d.clients.channels = d.channels
 	d.listeners.open(d.clients.serve)
+	d.channels.Ready()
 	return nil
 }
 

@@ -36,6 +36,9 @@ func (k *socket) negotiate() error {
 	if err != nil {
 		return k.complain(err)
 	}
+	if id.Cap1&wire.Cap1MQRequest == 0 && k.s.opt.MessageChannel != nil {
+		return k.passToMessageChannel(id)
+	}
 	if err := k.startInstance(h, id); err != nil {
 		return err
 	}

@@ -41,6 +41,8 @@ type Options struct {
 	Arrived func()
 	// Repeats keeps floods out of the log; nil: a new one.
 	Repeats *obs.Repeats
+	// MessageChannel serves a caller that is a queue manager, given its INITIAL_DATA. If nil, such callers are refused.
+	MessageChannel func(net.Conn, *wire.ID)
 	// NoFlowControl stops asynchronous puts from waiting for a getter that has fallen behind.
 	NoFlowControl bool
 	// NoFastPaths turns off write coalescing for read-ahead messages.

@@ -56,6 +56,9 @@ func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue
 		n++
 	}
 	for _, r := range reports {
+		if c.opt.Partner != "" {
+			r.who, r.more = c.putter(md)
+		}
 		c.m.sendReport(u, r)
 	}
 	if sync {

@@ -265,6 +265,9 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.wg.Go(m.runTopics)
 	m.wg.Go(m.runSweeps)
 	m.wg.Go(m.runSubEnds)
+	if err := m.addSystemObjects(ctx); err != nil {
+		m.opt.Log.Error().Err(err).Msg("missing SYSTEM objects could not be created; the next start tries again")
+	}
 	if err := m.startComponents(ctx); err != nil {
 		return err
 	}

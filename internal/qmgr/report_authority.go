@@ -18,6 +18,8 @@ import (
 func (c *Conn) putter(md *mqi.MD) (who *auth.Identity, more auth.Auth) {
 	own := c.who.User != "" && md.UserIdentifier == contextUser(c.who.User)
 	switch {
+	case c.opt.Partner != "": // a channel reports with its own authority
+		return &c.who, 0
 	case c.opt.Internal, c.who.Admin && !own:
 		return nil, 0
 	case own, md.UserIdentifier == "":

@@ -142,6 +142,13 @@ func (ns *namespace) remoteDef(path []*Object, o *Object, opts int32) (*resolved
 	if q := d.Get("RQMNAME"); q == "" || q == ns.qmgr {
 		return nil, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR
 	}
+	// RQMNAME may name a queue manager alias.
+	if a := ns.queue(d.Get("RQMNAME")); a != nil && d.Get("XMITQ") == "" && a.Def().Kind == "QREMOTE" && a.Def().Get("RNAME") == "" {
+		if q := a.Def().Get("RQMNAME"); q == "" || q == ns.qmgr {
+			return nil, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR
+		}
+		path, o = append(path, a), a
+	}
 	return ns.viaRemotePath(path, o, d.Get("RNAME"), opts)
 }
 

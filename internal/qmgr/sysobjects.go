@@ -63,6 +63,7 @@ func (c *creator) all() error {
 			}
 		}
 	}
+	recordSystemObjects(&c.u.tx)
 	return c.authrecs()
 }
 

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -110,6 +111,8 @@ type preparedWork struct {
 
 // xaState is the transaction branches of a queue manager.
 type xaState struct {
+	held sync.Map // channel name to *branch; not under mu
+
 	mu       invariants.Ranked[invariants.Branches]
 	branches map[XID]*branch
 	byUser   map[string]int // how many

@@ -234,7 +234,10 @@ type awaited struct {
 // loadIndoubt reads the branches that were prepared when the queue manager ended.
 func (m *Manager) loadIndoubt() (map[msgRef]awaited, error) {
 	m.xa.branches, m.xa.byUser = map[XID]*branch{}, map[string]int{}
-	var wanted map[msgRef]awaited
+	wanted := map[msgRef]awaited{}
+	if err := m.loadHeld(wanted); err != nil {
+		return nil, err
+	}
 	err := m.opt.Store.Range(store.TableIndoubt, nil, nil, func(k, v []byte) error {
 		b, puts, gets, err := decodeBranch(k, v)
 		if err != nil {
@@ -245,22 +248,7 @@ func (m *Manager) loadIndoubt() (map[msgRef]awaited, error) {
 		}
 		m.xa.keep(b)
 		m.xa.last = max(m.xa.last, b.num)
-		if wanted == nil {
-			wanted = map[msgRef]awaited{}
-		}
-		for _, list := range [...]struct {
-			refs []msgRef
-			got  bool
-		}{{puts, false}, {gets, true}} {
-			for _, r := range list.refs {
-				wanted[r] = awaited{b, list.got}
-				// A message that was not persistent may be gone. Its number must not be given to another one while the
-				// record names it.
-				if o := m.objectByQID(r.q); o != nil && o.Queue != nil {
-					o.Queue.nextSeq = max(o.Queue.nextSeq, r.s+1)
-				}
-			}
-		}
+		m.awaitMessages(wanted, b, puts, gets)
 		return nil
 	})
 	return wanted, err

@@ -52,6 +52,7 @@ type Node struct {
 // New creates a queue manager without starting it.
 func New(t testing.TB, name string, o Options) *Node {
 	t.Helper()
+	os.Setenv("QMGRD_LOOPBACK_ONLY", "1") // whatever a test defines, channels stay on this machine
 	n := &Node{Name: name, Addr: FreeAddr(t), DataDir: o.DataDir, t: t, opt: o}
 	if n.DataDir == "" {
 		n.DataDir = t.TempDir()

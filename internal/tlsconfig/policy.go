@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -50,6 +51,7 @@ func (k *Keys) Server(policyOf func(channel string) Policy) *tls.Config {
 		}
 		if s, ok := auth.FindCipherSpec(p.CipherSpec); ok {
 			spec = s
+			preferSuite(hi, spec)
 		}
 		ring := k.ring.Load()
 		cert, err := ring.certificate(name, p.CertLabel)
@@ -60,6 +62,16 @@ func (k *Keys) Server(policyOf func(channel string) Policy) *tls.Config {
 			ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: ring.trust,
 			VerifyConnection: func(st tls.ConnectionState) error { return ring.checkRevocation(st.VerifiedChains) }}, nil
 	}}
+}
+
+// preferSuite makes the handshake select the one TLS 1.3 suite that a channel names, if the peer offers it. crypto/tls has
+// no setting for this, but it selects from the slice in hi. Policy.Check verifies the result.
+func preferSuite(hi *tls.ClientHelloInfo, spec auth.CipherSpec) {
+	if spec.Min == tls.VersionTLS13 && len(spec.Suites) == 1 && slices.Contains(hi.CipherSuites, spec.Suites[0]) {
+		for i := range hi.CipherSuites {
+			hi.CipherSuites[i] = spec.Suites[0]
+		}
+	}
 }
 
 // Client returns the configuration for an outbound channel. As in IBM MQ, the partner is identified by its certificate

@@ -1,0 +1,224 @@
+package channel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// minRetryWait keeps SHORTTMR(0) from spinning.
+const minRetryWait = 50 * time.Millisecond
+
+// agent is one instance of a channel: the message channel agent.
+type agent struct {
+	e   *Engine
+	ch  *channel
+	typ chlType
+	key string
+	job uint32
+	// singleBatches is the number of batches still to be limited to one message because the disk was full.
+	singleBatches int
+
+	forced         context.Context // ends when the agent must stop at once
+	stopping       context.Context // ends when it must stop after the current batch, or at once
+	abort, quiesce context.CancelCauseFunc
+	wake           chan struct{} // ends a wait before the next call
+	done           chan struct{}
+
+	mu     invariants.Mutex // a leaf
+	status status
+}
+
+// newAgentLocked registers an agent. Its owner must call finish.
+func (e *Engine) newAgentLocked(ch *channel, typ chlType, key string, state State) *agent {
+	e.lastJob++
+	a := &agent{e: e, ch: ch, typ: typ, key: key, job: e.lastJob, wake: make(chan struct{}, 1), done: make(chan struct{}),
+		status: status{endpoint: endpoint{name: ch.name}, state: state, started: e.clk.Now()}}
+	a.forced, a.abort = context.WithCancelCause(context.Background())
+	a.stopping, a.quiesce = context.WithCancelCause(a.forced)
+	ch.agents[key] = a
+	e.wg.Add(1)
+	return a
+}
+
+// launch starts a calling agent unless the channel is stopped or has one. A dormant agent first waits for a message.
+func (e *Engine) launch(ch *channel, typ chlType, dormant bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.running || ch.control.Stopped || ch.agents[""] != nil {
+		return
+	}
+	a := e.newAgentLocked(ch, typ, "", Binding)
+	if dormant {
+		a.status.state = Inactive
+	}
+	go func() {
+		defer a.finish()
+		select {
+		case <-e.ready:
+		case <-a.stopping.Done():
+			return
+		}
+		if !dormant || a.awaitMessage() {
+			a.keepCalling()
+		}
+	}()
+}
+
+// launchNow starts a calling agent, or ends the wait of the one there is.
+func (e *Engine) launchNow(ch *channel, typ chlType) {
+	for _, a := range e.agentsOf(ch) {
+		select {
+		case a.wake <- struct{}{}:
+		default:
+		}
+	}
+	e.launch(ch, typ, false)
+}
+
+// keepCalling runs sessions until one ends normally or the retries are used up.
+func (a *agent) keepCalling() {
+	for {
+		d := a.e.definition(a.ch.name)
+		if d == nil || d.typ != a.typ {
+			a.e.locked(func() { a.ch.onDemand = false })
+			a.reportEnd(undefined.because("there is no %s channel of that name", a.typ), mqi.MQRQ_CHANNEL_STOPPED_ERROR)
+			return
+		}
+		err := a.e.guard(func() error { return a.attempt(d) })
+		f := classify(cmp.Or(context.Cause(a.stopping), err))
+		if f.normal() || !a.typ.sends() {
+			a.reportEnd(f, mqi.MQRQ_CHANNEL_STOPPED_ERROR)
+			return
+		}
+		if !a.retry(d, f) {
+			return
+		}
+	}
+}
+
+// attempt calls the partner and runs one session. It never returns nil.
+func (a *agent) attempt(d *definition) error {
+	select {
+	case <-a.wake: // this attempt serves the request
+	default:
+	}
+	a.update(func(st *status) { st.connName, st.xmitQ, st.started = d.text("CONNAME"), d.xmitQ, a.e.clk.Now() })
+	if err := cmp.Or(d.supported(), a.switchQueue(d), a.e.checkXmitQ(d)); err != nil {
+		return err
+	}
+	state, user := Binding, ""
+	if a.typ == typeRequester {
+		state, user = Requesting, d.text("MCAUSER")
+	}
+	a.enter(state)
+	s, err := a.e.call(a.stopping, d, false)
+	if err != nil {
+		return err
+	}
+	if s.peer.typ == typeSender && a.typ == typeRequester {
+		err = endedNormally.because("the sender will call back")
+	} else {
+		s.user = a.e.qm.ChannelIdentity(d.name, user)
+		err = s.run(a)
+	}
+	s.close(err)
+	return err
+}
+
+// retryWait returns the wait after the nth consecutive failure, or false if no retry is left.
+func (d *definition) retryWait(n int) (time.Duration, bool) {
+	timer := "LONGTMR"
+	switch short := d.number("SHORTRTY"); {
+	case n > short+d.number("LONGRTY"):
+		return 0, false
+	case n == 1:
+		return 0, true
+	case n <= short:
+		timer = "SHORTTMR"
+	}
+	return max(d.duration(timer, time.Second), minRetryWait), true
+}
+
+// retry reports a failure and waits for the next attempt. It returns false if there is none.
+func (a *agent) retry(d *definition, f *failure) bool {
+	a.update(func(st *status) { st.failures, st.lastErr = st.failures+1, f })
+	wait, ok := d.retryWait(a.snapshot().failures)
+	if !ok || f.kind == exitNamed {
+		a.reportEnd(f, mqi.MQRQ_CHANNEL_STOPPED_DISABLED)
+		a.ch.command.Lock()
+		defer a.ch.command.Unlock()
+		a.quiesce(f)
+		a.logError(a.e.markStopped(a.ch, d))
+		a.e.logf(a.snapshot().endpoint, disabled.id, "is stopped and will not retry. Fix the cause, then use START CHANNEL")
+		return false
+	}
+	a.reportEnd(f, mqi.MQRQ_CHANNEL_STOPPED_RETRY)
+	a.enter(Retrying)
+	select {
+	case <-a.e.clk.After(wait):
+	case <-a.wake:
+	case <-a.stopping.Done():
+		a.reportEnd(classify(context.Cause(a.stopping)), mqi.MQRQ_CHANNEL_STOPPED_ERROR)
+		return false
+	}
+	return true
+}
+
+// finish unregisters the agent, and lets waiting messages start the channel again.
+func (a *agent) finish() {
+	defer a.e.wg.Done()
+	defer close(a.done)
+	adopted := errors.Is(context.Cause(a.stopping), errAdopted)
+	a.abort(nil)
+	a.enter(a.unregister())
+	switch {
+	case a.typ == typeClusterSender:
+		a.e.launchOnDemand(a.ch)
+	case a.typ.sends() && !adopted:
+		a.e.qm.Retrigger(a.snapshot().xmitQ)
+	}
+}
+
+func (a *agent) unregister() State {
+	e, ch := a.e, a.ch
+	ch.command.Lock()
+	defer ch.command.Unlock()
+	defer e.locked(func() { delete(ch.agents, a.key) })
+	if e.controlOf(ch).Stopped {
+		return Stopped
+	}
+	if !errors.Is(context.Cause(a.stopping), errShutdown) {
+		a.logError(e.markEnabled(ch, false))
+	}
+	return Inactive
+}
+
+func (a *agent) logError(err error) {
+	if err != nil {
+		a.e.logf(a.snapshot().endpoint, endedAbnormally.id, "cannot save its state: %v", err)
+	}
+}
+
+func (a *agent) update(change func(*status)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change(&a.status)
+}
+
+func (a *agent) snapshot() (st status) {
+	a.update(func(current *status) { st = *current })
+	return st
+}
+
+// enter changes the state, and tells the cluster.
+func (a *agent) enter(state State) {
+	a.update(func(st *status) { st.state = state })
+	if a.typ == typeClusterSender && a.e.cluster != nil {
+		a.e.cluster.Changed(a.e.changeOf(a.ch, a.snapshot()))
+	}
+}

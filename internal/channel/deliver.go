@@ -1,0 +1,128 @@
+package channel
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// destination identifies an open queue. user is set with PUTAUT(CTX).
+type destination struct{ queue, manager, user string }
+
+// target is a queue that stays open until the batch ends.
+type target struct {
+	handle      qmgr.Handle
+	uncommitted bool
+}
+
+// errBatchFillsQueue means that the batch's own uncommitted messages take up room on a full queue. Consumers cannot remove
+// them, so a shorter batch helps where waiting may not.
+var errBatchFillsQueue = errors.New("the batch fills a queue")
+
+// deliver puts a message on its queue, with message retry, or dead-letters it.
+func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
+	clustered := r.def.typ.clustered() && r.e.cluster != nil
+	if clustered {
+		r.e.cluster.Arrived(m)
+	}
+	if m.MD.Format == route.Format {
+		return r.continueTrace(ctx, m, fast)
+	}
+	for retries := 0; ; retries++ {
+		t, why := r.put(ctx, m, fast)
+		switch {
+		case why == 0:
+			return nil
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case why == mqi.MQRC_Q_FULL && t != nil && t.uncommitted && !fast && !r.peer.foreign:
+			return errBatchFillsQueue
+		case why != mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why):
+			return nil
+		case transient(why) && retries < r.def.number("MRRTY"):
+			if err := r.pause(ctx); err != nil {
+				return err
+			}
+		case why == mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why):
+			return nil
+		default:
+			return r.deadLetter(ctx, m, why, fast)
+		}
+	}
+}
+
+func transient(rc mqi.RC) bool {
+	return rc == mqi.MQRC_Q_FULL || rc == mqi.MQRC_PUT_INHIBITED || rc == mqi.MQRC_Q_SPACE_NOT_AVAILABLE
+}
+
+// pause waits for MRTMR. A request to stop ends the wait, and the batch is backed out.
+func (r *receiver) pause(ctx context.Context) error {
+	r.agent.enter(Paused)
+	defer r.agent.enter(Running)
+	select {
+	case <-r.e.clk.After(max(r.def.duration("MRTMR", time.Millisecond), time.Millisecond)):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-r.agent.stopping.Done():
+		return context.Cause(r.agent.stopping)
+	}
+}
+
+func (r *receiver) put(ctx context.Context, m *Message, fast bool) (*target, mqi.RC) {
+	t, err := r.target(ctx, m)
+	if err != nil {
+		return nil, failedReason(err)
+	}
+	md, pmo := m.MD, mqi.DefaultPMO()
+	if pmo.Options = mqi.MQPMO_SET_ALL_CONTEXT; !fast {
+		pmo.Options |= mqi.MQPMO_SYNCPOINT
+	}
+	why := failedReason(r.conn.Put(ctx, t.handle, &md, &pmo, m.Body))
+	if why == mqi.MQRC_OBJECT_CHANGED { // resolve the name again
+		r.closeTargets(ctx)
+		return r.put(ctx, m, fast)
+	}
+	t.uncommitted = t.uncommitted || why == 0 && !fast
+	return t, why
+}
+
+// openArguments returns the descriptor and options with which a message's queue is opened.
+func (r *receiver) openArguments(m *Message) (*mqi.OD, int32) {
+	od, options := descriptor(m.RemoteQName, m.RemoteQMgrName), int32(mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT)
+	if r.useContext {
+		od.AlternateUserID, options = m.MD.UserIdentifier, options|mqi.MQOO_ALTERNATE_USER_AUTHORITY
+	}
+	return od, options
+}
+
+func (r *receiver) target(ctx context.Context, m *Message) (*target, error) {
+	key := destination{queue: m.RemoteQName, manager: m.RemoteQMgrName}
+	if r.useContext {
+		key.user = m.MD.UserIdentifier
+	}
+	if t := r.targets[key]; t != nil {
+		return t, nil
+	}
+	if len(r.targets)+1 >= int(r.e.qm.QmgrDef().Int("MAXHANDS")) { // one is kept free for the dead-letter queue
+		r.closeTargets(ctx)
+	}
+	od, options := r.openArguments(m)
+	h, err := r.conn.Open(ctx, od, options)
+	if failedReason(err) != 0 {
+		return nil, err
+	}
+	r.targets[key] = &target{handle: h}
+	return r.targets[key], nil
+}
+
+func (r *receiver) closeTargets(ctx context.Context) {
+	for _, t := range r.targets {
+		_ = r.conn.Close(ctx, t.handle, mqi.MQCO_NONE) // if the connection is broken, the commit reports it
+	}
+	clear(r.targets)
+}

@@ -1,0 +1,229 @@
+// Package channel moves messages between queue managers.
+//
+// The Engine keeps a channel for each name that has state. An agent is one instance of a channel, with its goroutine and
+// retry loop. A session is one connection of an agent, on which a sender or a receiver runs the batch protocol.
+//
+// Lock order: channel.command or channel.batch, then Engine.mu, which is never held over I/O or a callback.
+package channel
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tlsconfig"
+)
+
+// Config is the Channels stanza of qm.ini.
+type Config struct {
+	// Adopt is AdoptNewMCA: the channel types whose leftover instance a new call may end, or ALL. Empty means ALL.
+	Adopt []string
+	// AdoptCheck is AdoptNewMCACheck. Empty means ALL. Channel and partner names are always compared.
+	AdoptCheck []string
+	// ForeignPartners allows partners that are not qmgrd.
+	ForeignPartners bool
+}
+
+// Options configure an Engine.
+type Options struct {
+	Config
+	User string // the queue manager's own user
+	Keys *tlsconfig.Keys
+	// LoopbackOnly refuses to call, or look up, any other host.
+	LoopbackOnly bool
+}
+
+// Engine runs the message channels of a queue manager. It is a qmgr.Component.
+type Engine struct {
+	opt     Options
+	cluster Cluster
+	qm      *qmgr.Manager
+	clk     clock.Clock
+	log     *zerolog.Logger
+	repeats *obs.Repeats
+
+	ready  chan struct{}
+	ctx    context.Context // ends when Stop is called
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+
+	mu         invariants.Mutex
+	running    bool
+	channels   map[string]*channel
+	initiators map[string]bool
+	lastJob    uint32
+}
+
+// channel is the state of one channel name.
+type channel struct {
+	name    string
+	command invariants.Turn // serializes changes to control
+	batch   invariants.Turn // held by a connected sender, or by RESOLVE CHANNEL
+	totals  totals
+	warned  atomic.Bool // about full authority
+
+	// Guarded by Engine.mu.
+	control  controlRecord
+	saved    map[string]syncRecord // by partner
+	agents   map[string]*agent     // by partner for RCVR and CLUSRCVR, otherwise at most one under ""
+	onDemand bool                  // a cluster sender that starts when it has a message
+}
+
+// totals count since the queue manager started.
+type totals struct{ messages, batches, deadLetters, failures atomic.Int64 }
+
+// New returns an engine that is not started.
+func New(o Options) *Engine {
+	e := &Engine{opt: o, ready: make(chan struct{}), channels: map[string]*channel{}, initiators: map[string]bool{}}
+	e.ctx, e.cancel = context.WithCancel(context.Background())
+	return e
+}
+
+// Start loads the saved state, resumes channels that were active, and starts the channel initiator.
+func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
+	e.qm, e.clk, e.log = m, m.Clock(), m.Log()
+	e.repeats = obs.NewRepeats(func(d time.Duration, f func()) func() bool { return e.clk.AfterFunc(d, f).Stop })
+	if err := e.load(); err != nil {
+		return err
+	}
+	e.locked(func() { e.running = true })
+	for _, ch := range e.all() {
+		e.resume(ch)
+	}
+	if m.QmgrDef().Get("SCHINIT") != "MANUAL" {
+		if err := e.startInitiator(defaultInitQ); err != nil {
+			e.logInitiator(defaultInitQ, err)
+		}
+	}
+	return nil
+}
+
+// Ready lets channels call their partners. The daemon calls it once keys are loaded and startup scripts have run.
+func (e *Engine) Ready() { close(e.ready) }
+
+func (e *Engine) resume(ch *channel) {
+	_, inDoubt := e.inDoubt(ch)
+	if d := e.storedDefinition(ch.name); d != nil && d.calls() && (inDoubt || e.controlOf(ch).Resume) {
+		e.launch(ch, d.typ, false)
+	}
+	e.launchOnDemand(ch)
+}
+
+// stopGrace is how long channels may take to finish their batches when the queue manager ends.
+var stopGrace = map[store.StopMode]time.Duration{store.Quiesce: 10 * time.Second, store.Immediate: time.Second}
+
+// Stop ends all channels. Those that were calling resume at the next start.
+func (e *Engine) Stop(ctx context.Context, mode store.StopMode) {
+	e.locked(func() { e.running = false })
+	var agents []*agent
+	for _, ch := range e.all() {
+		agents = append(agents, e.agentsOf(ch)...)
+	}
+	for _, a := range agents {
+		a.quiesce(errShutdown)
+	}
+	e.cancel()
+	e.await(ctx, agents, stopGrace[mode])
+	for _, a := range agents {
+		a.abort(errShutdown)
+	}
+	e.wg.Wait()
+	e.repeats.Close()
+}
+
+// await waits a limited time for agents to end.
+func (e *Engine) await(ctx context.Context, agents []*agent, limit time.Duration) {
+	expired := e.clk.After(limit)
+	for _, a := range agents {
+		select {
+		case <-a.done:
+		case <-expired:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (e *Engine) locked(fn func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	fn()
+}
+
+// spawn runs fn in a goroutine that Stop waits for, unless the engine is stopping.
+func (e *Engine) spawn(fn func()) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.running {
+		e.wg.Go(fn)
+	}
+	return e.running
+}
+
+// channel returns the state of a name, creating it if necessary.
+func (e *Engine) channel(name string) *channel {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.channels[name] == nil {
+		e.channels[name] = &channel{name: name, saved: map[string]syncRecord{}, agents: map[string]*agent{}}
+	}
+	return e.channels[name]
+}
+
+// all returns the channels in name order.
+func (e *Engine) all() (list []*channel) {
+	e.locked(func() { list = slices.Collect(maps.Values(e.channels)) })
+	slices.SortFunc(list, func(a, b *channel) int { return cmp.Compare(a.name, b.name) })
+	return list
+}
+
+func (e *Engine) agentsOf(ch *channel) (list []*agent) {
+	e.locked(func() { list = slices.Collect(maps.Values(ch.agents)) })
+	slices.SortFunc(list, func(a, b *agent) int { return cmp.Compare(a.key, b.key) })
+	return list
+}
+
+// openQueue opens a queue on a new connection of the queue manager's own. The caller ends it with Break.
+func (e *Engine) openQueue(appl, queue string, options int32) (*qmgr.Conn, qmgr.Handle, error) {
+	c, err := e.qm.Connect(context.Background(), auth.System(e.opt.User), qmgr.ConnectOptions{ApplName: appl,
+		ApplType: mqi.MQAT_CHANNEL_INITIATOR, Internal: true})
+	if err != nil {
+		return nil, 0, err
+	}
+	h, err := c.Open(context.Background(), descriptor(queue, ""), options)
+	if err != nil {
+		c.Break()
+		return nil, 0, err
+	}
+	return c, h, nil
+}
+
+// descriptor has no DynamicQName, so a model queue cannot be opened with it.
+func descriptor(queue, manager string) *mqi.OD {
+	return &mqi.OD{Version: 3, ObjectType: mqi.MQOT_Q, ObjectName: queue, ObjectQMgrName: manager}
+}
+
+// failedReason returns the reason of a failed MQI call, or 0 for success and warnings.
+func failedReason(err error) mqi.RC {
+	if cc, rc := mqi.Reason(err); cc == mqi.CCFailed {
+		return rc
+	}
+	return 0
+}
+
+func reasonText(rc mqi.RC) string { return fmt.Sprintf("reason %d (%s)", rc, rc.Name()) }

@@ -1,0 +1,185 @@
+package channel
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"github.com/qmgrd/qmgrd/internal/channel/frame"
+	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// receiver is the receiving end of a session.
+type receiver struct {
+	*session
+	useContext bool // PUTAUT(CTX)
+	inBatch    atomic.Bool
+	open       batchMark // counts only the messages under syncpoint
+	received   int
+	// fitted, if not 0, is the number of messages that were put before the batch was backed out for filling a queue.
+	fitted  int
+	targets map[destination]*target
+}
+
+func newReceiver(s *session) *receiver {
+	return &receiver{session: s, useContext: s.def.text("PUTAUT") == "CTX", targets: map[destination]*target{}}
+}
+
+func (r *receiver) run(ctx context.Context, cancel context.CancelCauseFunc) error {
+	stopping := r.agent.stopping
+	defer context.AfterFunc(stopping, func() {
+		if !r.inBatch.Load() {
+			cancel(context.Cause(stopping))
+		}
+	})()
+	if err := r.resynchronize(); err != nil {
+		return err
+	}
+	if r.user.Admin && !r.agent.ch.warned.Swap(true) {
+		r.e.logf(r.endpoint, "AMQ9799W", "puts messages with full authority. Restrict it with MCAUSER or a CHLAUTH rule")
+	}
+	r.started()
+	for r.inBatch.Load() || stopping.Err() == nil {
+		f, err := r.read()
+		if err == nil {
+			err = r.handle(ctx, &f)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return context.Cause(stopping)
+}
+
+func (r *receiver) handle(ctx context.Context, f *frame.Frame) error {
+	confirm := f.Flags&wire.FlagConfirm != 0
+	switch {
+	case f.Type == wire.Message:
+		if err := r.receive(ctx, f); err != nil || !confirm {
+			return err
+		}
+		return r.endBatch(ctx, f.LUWID)
+	case f.Type == wire.StatusData && confirm:
+		return r.endBatch(ctx, f.LUWID)
+	case f.Type == wire.Heartbeat:
+		return r.accept(0)
+	case f.Type == wire.Reset && r.received == 0:
+		return r.agreeSequence(f)
+	}
+	return unexpected(f)
+}
+
+func (r *receiver) accept(luwid frame.LUWID) error {
+	return r.link.send(&frame.Frame{Type: wire.StatusData, Flags: wire.FlagAccepted, LUWID: luwid})
+}
+
+// resynchronize tells the sender which batch was committed last, and checks its next sequence number.
+func (r *receiver) resynchronize() error {
+	r.loadRecord()
+	if r.peer.foreign {
+		if pending := r.e.controlOf(r.agent.ch).Reset; pending != 0 {
+			return r.applyReset(pending)
+		}
+		return nil
+	}
+	if err := r.link.send(&frame.Frame{Type: wire.Resync, LUWID: r.record.Last.LUWID, Number: r.record.Last.Seq}); err != nil {
+		return err
+	}
+	f, err := r.expect(wire.Resync, wire.Reset)
+	if err != nil {
+		return err
+	}
+	return r.agreeSequence(&f)
+}
+
+func (r *receiver) agreeSequence(f *frame.Frame) (err error) {
+	expected, pending := r.next(r.record.Last.Seq), r.e.controlOf(r.agent.ch).Reset
+	if pending != 0 && len(r.e.savedOf(r.agent.ch)) <= 1 { // with several partners, it is meant for the one that matches
+		expected = pending
+	}
+	switch {
+	case f.Number < 1 || f.Number > r.wrap:
+		return protocolError.because("sequence number %d is outside SEQWRAP(%d)", f.Number, r.wrap)
+	case f.Type == wire.Reset, f.Number == pending:
+		err = r.applyReset(f.Number)
+	case f.Number != expected && r.def.typ.clustered():
+		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v", outOfSequence(f.Number, expected))
+		r.record.Last.Seq = f.Number - 1
+	case f.Number != expected:
+		err = outOfSequence(f.Number, expected)
+	}
+	if err != nil {
+		return err
+	}
+	return r.accept(0)
+}
+
+func outOfSequence(sent, expected int32) error {
+	return sequenceError.because("sequence number %d was sent where %d was expected", sent, expected)
+}
+
+// receive checks a message against the open batch and delivers it.
+func (r *receiver) receive(ctx context.Context, f *frame.Frame) (err error) {
+	if r.received++; r.received == 1 {
+		r.inBatch.Store(true)
+		r.open, r.uncommitted = batchMark{LUWID: f.LUWID, Seq: r.record.Last.Seq}, f.LUWID
+	}
+	var m Message
+	m.Header, m.Body, err = xmitq.ParseHeader(f.Data, f.Encoding)
+	fast := r.fast && f.Number == 0
+	switch {
+	case err != nil:
+		return protocolError.because("%v", err)
+	case r.received > r.batchSize:
+		return protocolError.because("a batch exceeds BATCHSZ(%d)", r.batchSize)
+	case fast:
+	case r.fitted > 0:
+		return nil
+	case f.Number != r.next(r.open.Seq):
+		return outOfSequence(f.Number, r.next(r.open.Seq))
+	}
+	err = r.deliver(ctx, &m, fast)
+	if errors.Is(err, errBatchFillsQueue) {
+		r.fitted = r.open.Messages
+		r.uncountMessages(r.fitted)
+		return r.conn.Backout(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if !fast {
+		r.open.Seq, r.open.Messages = f.Number, r.open.Messages+1
+	}
+	r.countMessage(r.open, len(f.Data))
+	return nil
+}
+
+// endBatch commits the messages and the batch's identifier in one unit of work, then confirms.
+func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
+	defer r.inBatch.Store(false)
+	batch, received, fitted := r.open, r.received, r.fitted
+	// From here on a failure may leave the batch committed, so the sender must not be told to back it out.
+	r.open, r.received, r.fitted, r.uncommitted = batchMark{}, 0, 0, 0
+	r.closeTargets(ctx)
+	switch {
+	case fitted > 0:
+		return r.link.send(&frame.Frame{Type: wire.StatusData, Code: frame.CodeShortenBatch, Number: int32(fitted), LUWID: luwid})
+	case batch.Messages > 0 && luwid != batch.LUWID:
+		return protocolError.because("asked to confirm batch %v while %v is open", luwid, batch.LUWID)
+	case batch.Messages > 0:
+		r.record.Last = batch
+		saved := r.agent.ch.syncEntry(r.record)
+		if err := r.conn.SetState(saved.Table, saved.Key, saved.Value); err != nil {
+			return err
+		}
+	}
+	if err := r.conn.Commit(ctx); err != nil {
+		return err
+	}
+	if batch.Messages > 0 {
+		r.e.remember(r.agent.ch, r.record)
+	}
+	r.countBatch(received)
+	return r.accept(luwid)
+}

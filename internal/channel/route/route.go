@@ -1,0 +1,61 @@
+// Package route defines the trace message with which dspmqrte follows a route through several queue managers.
+package route
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// Format is the MQMD format of a trace message. Its data is a Trace as JSON.
+const Format = "QDTRACE"
+
+const (
+	version = 1
+	// MaxHops ends the trace of a routing loop.
+	MaxHops = 32
+	// MaxSize limits an encoded trace.
+	MaxSize = 1 << 20
+)
+
+// Hop is what one queue manager did with a trace message.
+type Hop struct {
+	QMgr      string   `json:"qmgr"`
+	Channel   string   `json:"channel,omitempty"` // on which the message arrived
+	Queue     string   `json:"queue"`             // the target or a transmission queue
+	Forwarded bool     `json:"forwarded,omitempty"`
+	Error     string   `json:"error,omitempty"`
+	Notes     []string `json:"notes,omitempty"` // how a cluster chose the destination
+}
+
+// Trace is the route so far.
+type Trace struct {
+	Version int   `json:"version"`
+	Hops    []Hop `json:"hops"`
+}
+
+// With returns the trace extended by a hop.
+func (t Trace) With(h Hop) Trace { return Trace{version, append(slices.Clip(t.Hops), h)} }
+
+// Last returns the latest hop of a trace that came from With or Decode.
+func (t Trace) Last() Hop { return t.Hops[len(t.Hops)-1] }
+
+// Encode returns the data of a trace message.
+func (t Trace) Encode() []byte {
+	b, _ := json.Marshal(t) // plain data always encodes
+	return b
+}
+
+// Decode reads the data of a trace message.
+func Decode(b []byte) (t Trace, err error) {
+	if len(b) > MaxSize {
+		return t, fmt.Errorf("trace is longer than %d bytes", MaxSize)
+	}
+	if err := json.Unmarshal(b, &t); err != nil {
+		return t, err
+	}
+	if t.Version != version || len(t.Hops) == 0 || len(t.Hops) > MaxHops {
+		return t, fmt.Errorf("unsupported trace: version %d with %d hops", t.Version, len(t.Hops))
+	}
+	return t, nil
+}

@@ -1,0 +1,92 @@
+package channel
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// Trace sends a trace message towards a queue and returns the longest route reported within wait. The route is complete
+// unless its last hop is Forwarded. The message is never put on the target queue.
+func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, queue, manager string, wait time.Duration) (route.Trace, error) {
+	model := descriptor("SYSTEM.DEFAULT.MODEL.QUEUE", "")
+	model.DynamicQName = "AMQ.DSPMQRTE.*"
+	replies, err := c.Open(ctx, model, mqi.MQOO_INPUT_EXCLUSIVE)
+	if err != nil {
+		return route.Trace{}, err
+	}
+	defer c.Close(ctx, replies, mqi.MQCO_DELETE_PURGE)
+	md := mqi.DefaultMD()
+	md.Format, md.Persistence, md.Report = route.Format, mqi.MQPER_NOT_PERSISTENT, mqi.MQRO_DISCARD_MSG
+	md.ReplyToQ, md.Expiry = model.ObjectName, int32(wait/(100*time.Millisecond))+1
+	t := e.traceHop(ctx, c, descriptor(queue, manager), mqi.MQOO_OUTPUT, md, route.Trace{}, "")
+	for deadline := e.clk.Now().Add(wait); t.Last().Forwarded; {
+		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+		gmo.Options, gmo.WaitInterval = mqi.MQGMO_WAIT, int32(max(0, deadline.Sub(e.clk.Now()).Milliseconds()))
+		data, _, err := c.Get(ctx, replies, &md, &gmo, route.MaxSize)
+		if failedReason(err) == mqi.MQRC_NO_MSG_AVAILABLE {
+			break
+		} else if err != nil {
+			return t, err
+		}
+		if report, err := route.Decode(data); err == nil && len(report.Hops) > len(t.Hops) {
+			t = report
+		}
+	}
+	return t, nil
+}
+
+// traceHop adds this queue manager to a trace, and forwards the trace if the queue is remote.
+func (e *Engine) traceHop(ctx context.Context, c *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace, via string) route.Trace {
+	hop := route.Hop{QMgr: e.qm.Name(), Channel: via, Queue: od.ObjectName}
+	if e.cluster != nil {
+		hop.Notes = e.cluster.Explain(od.ObjectName, od.ObjectQMgrName)
+	}
+	h, err := c.Open(ctx, od, options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
+	if why := failedReason(err); why != 0 {
+		hop.Error = reasonText(why)
+		return t.With(hop)
+	}
+	defer c.Close(ctx, h, mqi.MQCO_NONE)
+	hop.Queue = cmp.Or(od.ResolvedQName, hop.Queue)
+	switch q := e.lookup(objdef.ClassQueue, hop.Queue); {
+	case q != nil && q.Get("PUT") == "DISABLED":
+		hop.Error = reasonText(mqi.MQRC_PUT_INHIBITED)
+	case od.UnknownDestCount == 0: // the queue is local
+	case len(t.Hops)+1 >= route.MaxHops:
+		hop.Error = fmt.Sprintf("no end after %d hops; the route is probably a loop", route.MaxHops)
+	default:
+		pmo := mqi.DefaultPMO()
+		if options&mqi.MQOO_SET_ALL_CONTEXT != 0 {
+			pmo.Options = mqi.MQPMO_SET_ALL_CONTEXT
+		}
+		hop.Forwarded = true
+		if why := failedReason(c.Put(ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
+			hop.Forwarded, hop.Error = false, reasonText(why)
+		}
+	}
+	return t.With(hop)
+}
+
+// continueTrace handles a trace message that has arrived, and reports the route so far to its origin.
+func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) error {
+	t, err := route.Decode(m.Body)
+	if err != nil {
+		return r.deadLetter(ctx, m, mqi.MQRC_FORMAT_ERROR, fast)
+	}
+	od, options := r.openArguments(m)
+	t = r.e.traceHop(ctx, r.conn, od, options, m.MD, t, r.name)
+	report := Message{xmitq.Header{RemoteQName: m.MD.ReplyToQ, RemoteQMgrName: m.MD.ReplyToQMgr, MD: m.MD}, t.Encode()}
+	report.MD.Format, report.MD.MsgType = "", mqi.MQMT_REPLY
+	if _, why := r.put(ctx, &report, true); why != 0 {
+		r.e.logf(r.endpoint, "AMQ9599W", "cannot report a trace to %s: %s. Define a route back to it", m.MD.ReplyToQMgr, reasonText(why))
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package daemon
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/fap/wire"
+)
+
+// addChannels adds the message channel engine.
+func (d *daemon) addChannels(f *features) error {
+	e := channel.New(channel.Options{Config: d.cfg.Channels, User: f.options.User, Keys: d.keys,
+		LoopbackOnly: os.Getenv("QMGRD_LOOPBACK_ONLY") != ""})
+	d.channels = e
+	f.options.Components = append(f.options.Components, e)
+	f.options.Commands = append(f.options.Commands, e.Commands()...)
+	f.options.Hooks = append(f.options.Hooks, e.Hook())
+	f.providers = append(f.providers, admin.Provider{Object: "CHSTATUS", Rows: e.StatusRows},
+		admin.Provider{Object: "CHANNEL", Values: map[string]func(string) string{"RESETSEQ": e.PendingReset}})
+	return nil
+}
+
+// serveMessageChannel runs a message channel that arrived at a listener.
+func (c *clients) serveMessageChannel(nc net.Conn, id *wire.ID) {
+	c.early.connected(pairOf(nc.LocalAddr(), nc.RemoteAddr()))
+	c.channels.Serve(nc, id)
+}
+
+// wordListKey reads a qm.ini value that lists some of the allowed words.
+func wordListKey(field func(*Config) *[]string, allowed string) func(*Config, string) error {
+	return func(c *Config, v string) error {
+		words := strings.Fields(strings.ReplaceAll(strings.ToUpper(v), ",", " "))
+		for _, w := range words {
+			if !slices.Contains(strings.Fields(allowed), w) {
+				return fmt.Errorf("%q: use one or more of %s", w, allowed)
+			}
+		}
+		*field(c) = words
+		return nil
+	}
+}

@@ -1,0 +1,56 @@
+package qmgr
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// PartnerAttempt is a queue manager that calls a message channel.
+type PartnerAttempt struct {
+	Channel, QMgr string
+	Addr          string // host:port
+	MCAUser       string
+	Peer          *x509.Certificate // nil without one
+}
+
+// AdmitPartner applies the CHLAUTH mapping rules and returns the identity that the channel runs as. BLOCKUSER and CONNAUTH
+// apply only to clients. The error names the rule that refused the partner; the caller logs it.
+func (m *Manager) AdmitPartner(ctx context.Context, a PartnerAttempt) (auth.Identity, error) {
+	rules, q := m.chlauthInForce(), auth.Query{Channel: a.Channel, Addr: auth.ParseIP(a.Addr), QMgr: a.QMgr}
+	if a.Peer != nil {
+		q.Peer, q.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
+	}
+	if m.opt.HostNames != nil && m.asksHost(rules, a.Channel) {
+		q.Hosts = m.opt.HostNames(ctx, q.Addr.WithZone("").String())
+	}
+	caller := &ClientAttempt{Channel: a.Channel, Addr: a.Addr}
+	rule, warning := auth.Mapping(rules, &q)
+	if warning != nil {
+		m.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", true)
+		m.refusalLog(caller, stageMessage[auth.StageNoAccess], "", true).
+			Msgf("queue manager %s at %s on channel %s would be refused by %s", a.QMgr, a.Addr, a.Channel, warning)
+	}
+	switch {
+	case rule == nil:
+	case rule.Source == "NOACCESS":
+		m.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", false)
+		return auth.Identity{}, fmt.Errorf("it is blocked by %s USERSRC(NOACCESS)", rule)
+	case rule.Source == "MAP":
+		a.MCAUser = rule.MCAUser
+	}
+	return m.ChannelIdentity(a.Channel, a.MCAUser), nil
+}
+
+// ChannelIdentity returns the identity of a message channel with that MCAUSER. Blank is the queue manager's own user.
+func (m *Manager) ChannelIdentity(channel, mcaUser string) auth.Identity {
+	id := auth.System(m.opt.User)
+	if mcaUser != "" {
+		id = *m.contextIdentity(mcaUser)
+	}
+	id.Origin = "channel " + channel
+	return id
+}

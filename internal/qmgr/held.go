@@ -1,0 +1,115 @@
+package qmgr
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// A held unit is the in-doubt batch of a message channel. It is stored and recovered like a prepared XA branch, but is
+// named by its channel and hidden from transaction managers. The caller serializes the calls for one name.
+
+// heldPrefix and the name form the key in store.TableChannels.
+const heldPrefix = "held\x00"
+
+// Hold prepares the connection's unit of work: its messages stay locked, across restarts, until ResolveHeld. In the same
+// write it stores state and commits the unit held under that name so far. On error the connection's unit is backed out.
+func (c *Conn) Hold(name string, state StateEntry) error {
+	if err := c.begin("hold", name); err != nil {
+		return err
+	}
+	defer c.verb.Unlock()
+	u := cmp.Or(c.endWork(), &uow{})
+	next := &branch{born: u.born, since: c.m.opt.Clock.Now(), prepared: &preparedWork{puts: u.puts, gets: u.gets, fired: u.fired, sent: u.sent}}
+	tx := u.tx.TakePuts()
+	// Shrink lets a small record use the reserve of a full disk, so that a channel can drain the queue that filled it.
+	tx.Shrink(store.TableChannels, []byte(heldPrefix+name), next.encode(branchPrepared))
+	state.addTo(&tx)
+	err := c.m.replaceHeld(name, &tx, true, next)
+	if err != nil {
+		c.m.withdraw(u)
+	}
+	return err
+}
+
+// ResolveHeld commits or backs out the unit held under a name, and stores state in the same write. Backout counts do not
+// change. On error the unit stays held.
+func (m *Manager) ResolveHeld(name string, commit bool, state StateEntry) error {
+	var tx store.Tx
+	tx.Unset(store.TableChannels, []byte(heldPrefix+name))
+	state.addTo(&tx)
+	return m.replaceHeld(name, &tx, commit, nil)
+}
+
+// replaceHeld adds the outcome of the held unit to tx, writes it, and holds next, which may be nil, instead.
+func (m *Manager) replaceHeld(name string, tx *store.Tx, commit bool, next *branch) error {
+	w := &preparedWork{}
+	if b, ok := m.xa.held.Load(name); ok {
+		w = b.(*branch).prepared
+	}
+	w.removeMessages(tx, commit)
+	tx.Await(nil)
+	err := m.opt.Store.Submit(tx).Wait(context.Background())
+	if m.noteStore(tx, err); err != nil {
+		return storeReason("hold", name, err)
+	}
+	if m.xa.held.Delete(name); next != nil {
+		m.xa.held.Store(name, next)
+	}
+	u := &uow{puts: w.puts, gets: w.gets, sent: w.sent, fired: w.fired}
+	if !commit {
+		m.giveBack(u)
+		m.fireBackedOut(u)
+		return nil
+	}
+	m.revealPrepared(w, u)
+	m.fireAlone(w.fired)
+	if w.recovered {
+		m.triggerRecovered(w.puts)
+	}
+	return nil
+}
+
+// removeMessages removes from the store what the unit got if it commits, and otherwise what it put.
+func (w *preparedWork) removeMessages(tx *store.Tx, commit bool) {
+	if commit {
+		for _, g := range w.gets {
+			tx.Remove(g.q.qid, g.seq, g.pers)
+		}
+		return
+	}
+	for _, p := range w.puts {
+		p.q.under(func() {
+			e := p.q.slab.at(p.slot)
+			tx.Remove(p.q.qid, e.seq, e.flags&fPersistent != 0)
+		})
+	}
+}
+
+// loadHeld reads the held units and adds their messages to wanted.
+func (m *Manager) loadHeld(wanted map[msgRef]awaited) error {
+	return m.RangeState(store.TableChannels, []byte(heldPrefix), func(k, v []byte) error {
+		name := string(k[len(heldPrefix):])
+		b, puts, gets, err := decodeBranch(XID{Global: name}.key(), v)
+		if err != nil || b.prepared == nil {
+			return fmt.Errorf("channel %s: %w", name, errXARecord)
+		}
+		m.xa.held.Store(name, b)
+		m.awaitMessages(wanted, b, puts, gets)
+		return nil
+	})
+}
+
+// awaitMessages notes the messages of a prepared unit, so that loading the queues hides them.
+func (m *Manager) awaitMessages(wanted map[msgRef]awaited, b *branch, puts, gets []msgRef) {
+	for i, r := range slices.Concat(puts, gets) {
+		wanted[r] = awaited{b, i >= len(puts)}
+		// A nonpersistent message may be gone. Its number must not be reused while the record names it.
+		if o := m.objectByQID(r.q); o != nil && o.Queue != nil {
+			o.Queue.nextSeq = max(o.Queue.nextSeq, r.s+1)
+		}
+	}
+}
