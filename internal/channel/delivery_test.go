@@ -21,6 +21,9 @@ func TestDescriptorAndPropertiesArriveUnchanged(t *testing.T) {
 		sent.GroupID, sent.Seq, sent.Flags = mq.ID{3}, 4, mq.InGroup
 		must(t, sent.Properties.Set("colour", "red"))
 		p.a.PutMessage("R", sent)
+		p.a.Put("DLQ", "shows the context of a local put")
+		local := p.a.Get("DLQ")
+		sent.User, sent.Appl = local.User, local.Appl
 		fields := func(m *mq.Message) string {
 			return fmt.Sprintln(m.MsgID, m.CorrelID, m.GroupID, m.Seq, m.Priority, m.Persistence, m.Format, m.User, m.Appl, m.PutTime,
 				m.ReplyTo, m.Properties.String("colour"))

@@ -131,6 +131,9 @@ func silenceLimit(heartbeat time.Duration) time.Duration {
 func (l *link) close(last *frame.Frame) {
 	defer l.nc.Close()
 	if last != nil && l.nc.SetDeadline(l.clk.Now().Add(closeTimeout)) == nil && l.send(last) == nil {
+		if half, ok := l.nc.(interface{ CloseWrite() error }); ok {
+			_ = half.CloseWrite() // a partner that is also closing need not wait
+		}
 		// Closing with unread input would reset the connection, and the partner could miss the frame.
 		_, _ = io.Copy(io.Discard, l.nc)
 	}
