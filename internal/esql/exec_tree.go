@@ -346,7 +346,9 @@ func (m *machine) applyNames(c *nameClause, n *Node) error {
 		if err != nil {
 			return err
 		}
-		n.Name, n.Namespace = w.name, w.ns
+		if !w.any {
+			n.Name, n.Namespace = w.name, w.ns
+		}
 		if w.hasType {
 			n.Type = w.typ
 		}

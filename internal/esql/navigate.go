@@ -336,8 +336,11 @@ func (m *machine) store(target *path, v Value) error {
 	if err != nil {
 		return err
 	}
-	if n.first != nil || n.lazy != nil {
-		m.empty(n)
+	n.lazy = nil
+	for c, next := n.first, n; c != nil; c = next { // the value replaces the content; XML attributes are not content
+		if next = c.next; c.Type != XMLNSCAttribute && c.Type != XMLNSCNamespaceDecl {
+			m.remove(c)
+		}
 	}
 	return m.setValue(n, v)
 }

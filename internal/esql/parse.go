@@ -293,7 +293,7 @@ func (p *parser) definition() {
 		}
 	case p.is("CREATE") && (next == "FUNCTION" || next == "PROCEDURE"):
 		p.routine()
-	case p.is("CREATE") && p.mod == nil && slices.Contains([]string{"COMPUTE", "FILTER", "DATABASE"}, next):
+	case p.is("CREATE") && p.mod == nil && slices.Contains([]string{"COMPUTE", "FILTER", "DATABASE", "DATABASEEVENT"}, next):
 		p.module()
 	case p.mod != nil:
 		p.expected("CREATE FUNCTION", "CREATE PROCEDURE", "DECLARE", "END MODULE")
@@ -323,7 +323,7 @@ func (p *parser) module() {
 		p.report(m.Pos, "there are two modules %s", m.Name)
 	}
 	p.moduleNames[m.FullName()] = true
-	if m.Database = kind.word == "DATABASE"; m.Database {
+	if m.Database = strings.HasPrefix(kind.word, "DATABASE"); m.Database {
 		p.unsupported(kind.pos, "a DATABASE module", noDatabases)
 	}
 }

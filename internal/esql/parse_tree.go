@@ -1,6 +1,9 @@
 package esql
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Statements that change trees: SET, CREATE, DELETE, MOVE, ATTACH.
 
@@ -38,13 +41,19 @@ func (p *parser) checkSet(s *setStmt) {
 	switch {
 	case isList && s.target.scalar():
 		p.report(s.x.at(), "a list cannot become the variable %s of type %s: take one of it with THE(…)", s.target.name, s.target.v.typ)
-	case isList && !s.target.many:
+	case isList && !s.target.many && !selectsOneRow(s.x):
 		p.report(s.x.at(), "a list cannot become one field: write %s[] on the left, or THE(…) on the right", s.target)
 	case s.target.many && !isList && !isNull(s.x):
 		p.report(s.x.at(), "%s takes a list: give a SELECT, a LIST{…} or a field with []", s.target)
 	case isRow && s.target.scalar():
 		p.report(s.x.at(), "a ROW cannot become the variable %s of type %s", s.target.name, s.target.v.typ)
 	}
+}
+
+// selectsOneRow reports whether x is a SELECT that has no list in FROM.
+func selectsOneRow(x expr) bool {
+	s, ok := x.(*selectExpr)
+	return ok && !slices.ContainsFunc(s.from, func(f fromItem) bool { return f.of.many })
 }
 
 func isNull(x expr) bool {
@@ -76,6 +85,9 @@ func (t *path) scalar() bool { return t.v != nil && t.v.typ.kind < rowKind }
 
 // checkTarget refuses to change what cannot be changed.
 func (p *parser) checkTarget(t *path) {
+	if p.mod != nil && p.mod.Database {
+		return // its rules differ, and it never runs
+	}
 	if c := correlation[strings.ToUpper(t.name)]; t.v == nil && p.mod != nil && c.kind != 0 && c.kind != p.mod.Kind {
 		return // that is reported already
 	}
@@ -182,7 +194,7 @@ func (p *parser) nameClauses() nameClause {
 	var c nameClause
 	if p.accept("IDENTITY") {
 		e := p.pathElem()
-		if e.index != indexNone || e.any || e.nsMode == nsAny {
+		if typeOnly := e.hasType && e.any; e.index != indexNone || !typeOnly && (e.any || e.nsMode == nsAny) {
 			p.report(e.Pos, "IDENTITY names one element: no index and no *")
 		}
 		c.identity = &e
