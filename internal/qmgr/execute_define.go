@@ -29,6 +29,9 @@ func (x *exec) define() *attr.Reply {
 	old := o.Def()
 	if old != nil {
 		if !command.Yes(x.c, "REPLACE") {
+			if command.Yes(x.c, "IGNSTATE") {
+				return command.Done("AMQ8984I", "queue "+c.Name+" already exists and was not changed.")
+			}
 			return x.alreadyExists()
 		}
 		if old.Kind != c.Kind {
