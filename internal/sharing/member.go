@@ -98,7 +98,10 @@ func (m *Member) Stop() {
 		(&batch{requests: m.waiting}).finish(0, backend.ErrUnavailable)
 		m.waiting = nil
 	})
-	if c, err := m.store.Client(); err == nil && reachable {
+	if !reachable {
+		return
+	}
+	if c, err := m.store.Client(); err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_, _ = c.Revoke(ctx, m.lease) // otherwise it expires

@@ -1,6 +1,7 @@
 package sharing
 
 import (
+	"context"
 	"maps"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -35,6 +36,28 @@ func (m *Member) Entries(t Table) map[string]Entry {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.tables[t])
+}
+
+// LastChange returns the revision of the newest Swap or DeleteQueue in some tables.
+func (m *Member) LastChange(tables ...Table) (revision int64) {
+	for _, t := range tables {
+		revision = max(revision, m.Entry(meta, string(t)).Revision)
+	}
+	return revision
+}
+
+// WaitFor waits until the view satisfies a condition. It reports false if ctx ends or the group becomes unavailable first.
+func (m *Member) WaitFor(ctx context.Context, condition func() bool) bool {
+	for {
+		var advanced Signal
+		m.locked(func() { advanced = m.advanced })
+		if condition() {
+			return true
+		}
+		if m.Available() != nil || !advanced.Wait(ctx, retryPause) {
+			return false
+		}
+	}
 }
 
 // Swap replaces an entry that still has the given revision. An empty value deletes it.
@@ -88,6 +111,7 @@ func (m *Member) DeleteQueue(name string, revision int64, purge bool) error {
 	for _, t := range tables {
 		r.add(name, clientv3.OpDelete(m.keys.key(t, name)))
 	}
+	r.add(name, clientv3.OpPut(m.keys.key(meta, string(Queues)), ""))
 	all := backend.Ref{Queue: name}
 	r.add(name, clientv3.OpDelete(m.keys.message(all), clientv3.WithPrefix()), clientv3.OpDelete(m.keys.body(all), clientv3.WithPrefix()))
 	return m.decide(r)
