@@ -57,6 +57,10 @@ type deadRule struct {
 var numberPatterns = map[string][]string{"APPLTYPE": {"MQAT_"}, "FEEDBACK": {"MQFB_", "MQRC_"}, "MSGTYPE": {"MQMT_"},
 	"PERSIST": {"MQPER_"}, "REASON": {"MQRC_", "MQFB_"}}
 
+// applTypeSynonyms share their values with other constants; mqi.Number knows one name for each value.
+var applTypeSynonyms = map[string]int{"MQAT_UNIX": mqi.MQAT_UNIX, "MQAT_DEFAULT": mqi.MQAT_DEFAULT, "MQAT_ZOS": mqi.MQAT_ZOS,
+	"MQAT_OS390": mqi.MQAT_OS390, "MQAT_NSK": mqi.MQAT_NSK, "MQAT_QMGR_PUBLISH": mqi.MQAT_QMGR_PUBLISH}
+
 // textPatterns are the other pattern keywords, with the lengths of their fields.
 var textPatterns = map[string]int{"APPLIDAT": 32, "APPLNAME": 28, "DESTQ": maxName, "DESTQM": maxName, "FORMAT": 8,
 	"REPLYQ": maxName, "REPLYQM": maxName, "USERID": 12}
@@ -352,6 +356,9 @@ func patternValue(w ruleWord) (string, error) {
 		return strconv.FormatInt(n, 10), nil
 	}
 	name := strings.ToUpper(w.val)
+	if n, ok := applTypeSynonyms[name]; ok && w.key == "APPLTYPE" {
+		return strconv.Itoa(n), nil
+	}
 	for _, prefix := range numberPatterns[w.key] {
 		if n, ok := mqi.Number(name); ok && strings.HasPrefix(name, prefix) {
 			return strconv.Itoa(int(n)), nil
