@@ -105,3 +105,14 @@ func (x *exec) replicate(o *Object, next *Def) (refusal *attr.Reply) {
 	}
 	return x.submit(u)
 }
+
+// Unregistered wraps a definition for DISPLAY. It returns nil if the user may not display it.
+func (r *Request) Unregistered(d *Def) *Object {
+	o := &Object{Class: objdef.ClassOf(d.Kind), Name: d.Name, Queue: &Queue{m: r.x.m, queueRun: resting}}
+	o.Queue.obj = o
+	o.def.Store(d)
+	if !r.x.id.Admin && !r.x.maySee(o) {
+		return nil
+	}
+	return o
+}
