@@ -106,13 +106,17 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 // admit reports whether a received publication is to be delivered. Without an error, false means to discard it.
 func (e *Engine) admit(ctx context.Context, from pubsub.Peer, in proxysub.Publication) (bool, error) {
 	switch {
-	case slices.Contains(in.Path, e.m.Name()):
-		return false, rejection{fmt.Errorf("it has returned through %s; remove one of the hierarchy or cluster connections of this loop",
-			strings.Join(in.Path, ", ")), mqi.MQRC_LOOPING_PUBLICATION}
 	case from.Cluster == "":
-		return e.admitFromHierarchy(ctx, from.QMgr, in.Epoch)
+		// This comes first: a publication that returns over an ended relation is no sign of a loop.
+		if admitted, err := e.admitFromHierarchy(ctx, from.QMgr, in.Epoch); !admitted {
+			return false, err
+		}
 	case e.directory == nil || len(e.directory.Members(from.Cluster)) == 0 || e.m.QmgrDef().Get("PSCLUS") == "DISABLED":
 		return false, rejection{fmt.Errorf("this queue manager takes no part in the topics of cluster %s", from.Cluster), mqi.MQRC_CLUSTER_RESOLUTION_ERROR}
+	}
+	if slices.Contains(in.Path, e.m.Name()) {
+		return false, rejection{fmt.Errorf("it has returned through %s; remove one of the hierarchy or cluster connections of this loop",
+			strings.Join(in.Path, ", ")), mqi.MQRC_LOOPING_PUBLICATION}
 	}
 	return true, nil
 }

@@ -110,7 +110,7 @@ func (r *reader) process(ctx context.Context, batch []*message) error {
 	x, first := r.exhausted, batch[0]
 	r.exhausted = nil
 	if x != nil && x.id == first.md.MsgID && x.backouts == first.md.BackoutCount {
-		err := r.deadLetter(ctx, first, reasonOf(x.cause), fmt.Errorf("%w. %s", x.cause, r.remedy))
+		err := r.deadLetter(ctx, first, reasonOf(x.cause), fmt.Errorf("after %d backouts, %w. %s", x.backouts, x.cause, r.remedy))
 		if err == nil {
 			return nil
 		}

@@ -1,0 +1,16 @@
+.PHONY: demo-network crash-hierarchy bench-hierarchy e2e-hierarchy
+CRASH_TARGETS += crash-hierarchy
+BENCH_TARGETS += bench-hierarchy
+E2E_TARGETS += e2e-hierarchy
+
+demo-network: build ## connect three queue managers, kill one and count the messages
+	@BIN='$(CURDIR)/$(BIN)' testdata/demo-network.sh
+
+crash-hierarchy:
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run TestSevenManagers ./internal/distpub
+
+bench-hierarchy:
+	$(GO) test -run '^$$' -bench ProxySubscriptions -benchtime 1x ./internal/distpub
+
+e2e-hierarchy:
+	e2e/hierarchy
