@@ -228,7 +228,7 @@ func plainIDs() bool { return os.Getenv("AMQ_DIAGNOSTIC_MSG_SEVERITY") == "0" }
 
 // piped sends the whole input as one script.
 func (s *session) piped(ctx context.Context) int {
-	res, err := s.door.script(ctx, mqsc.UntilEnd(s.in), s.out, mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true, JSON: s.f.json,
+	res, err := s.door.script(ctx, s.withSources(mqsc.UntilEnd(s.in)), s.out, mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true, JSON: s.f.json,
 		PlainIDs: plainIDs()}, s.f.wait)
 	if err != nil {
 		return s.broken(err)

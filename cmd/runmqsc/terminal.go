@@ -96,7 +96,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 // typed sends the lines of a complete command.
 func (s *session) typed(ctx context.Context, lines []string, total mqsc.Result) mqsc.Result {
 	o := mqsc.RunOptions{Echo: !s.f.noEcho, FirstNumber: total.Commands + 1, PlainIDs: plainIDs()}
-	res, err := s.door.script(ctx, strings.NewReader(strings.Join(lines, "\n")+"\n"), s.out, o, s.f.wait)
+	res, err := s.door.script(ctx, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), s.out, o, s.f.wait)
 	if err != nil {
 		s.broken(err)
 		res = mqsc.Result{Commands: 1, Failed: 1}

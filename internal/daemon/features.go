@@ -19,6 +19,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		d.addDistributedPubSub,
 		addMonitor,
 		d.addInstallPath,
+		d.addFlows,
 		addAdmin, // last: it takes the status providers of the others
 	} {
 		if err := add(&f); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -48,6 +49,8 @@ type daemon struct {
 	commands  *commandServer
 	store     store.Store
 	qm        *qmgr.Manager
+	flows     *flow.Engine
+	metrics   []obs.Source // added by features
 	web       *web.Server
 	sock      *paths.Listener
 	httpAddr  string
@@ -157,6 +160,7 @@ func (d *daemon) start(ctx context.Context) error {
 	if err := d.runScripts(ctx); err != nil {
 		return err
 	}
+	d.flows.Autostart(ctx)
 	d.startCommandServer(ctx)
 	return d.openDoors()
 }
@@ -246,6 +250,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	return web.Options{Manager: d.qm, Store: d.store, Name: d.opt.Name, Clock: d.clk, Log: d.log,
 		Admins:    web.Admins{UID: os.Getuid(), Group: d.cfg.AdminGroup},
 		Status:    d.statusNow,
+		Metrics:   d.metrics,
 		Stop:      func(m store.StopMode) { d.request(StopRequest{Mode: m, Why: "a command"}) },
 		Reconnect: func() { d.reconnect.Store(true) }, Commands: d.commands, LoopbackAdmin: loopbackAdmin}
 }

@@ -80,7 +80,7 @@ func (s *script) runFile(ctx context.Context) error {
 		return fmt.Errorf("%w: %v", ErrScript, err)
 	}
 	defer f.Close()
-	if err := s.run(ctx, f); err != nil {
+	if err := s.run(ctx, s.d.withSources(s.name, f)); err != nil {
 		return err
 	}
 	s.d.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("start-up script has run")

@@ -18,7 +18,7 @@ import (
 // Options of Write.
 type Options struct {
 	All    bool // every attribute, and the SYSTEM objects
-	MQOnly bool // leave out what only qmgrd has (flows); there is nothing of it yet
+	MQOnly bool // leave out what only qmgrd has (flows)
 	// Export chooses records: object, sub, chlauth, authrec, policy; "" and all are everything.
 	Export string
 	// Type chooses objects as dmpmqcfg -t names their types; "" and all are every type.
@@ -123,6 +123,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 	if o.exports("authrec") {
 		e.authrecs()
 	}
+	e.flows()
 	return e.flush()
 }
 

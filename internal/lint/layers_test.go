@@ -17,7 +17,7 @@ var layers = []struct {
 }{
 	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/textfile"},
 	{1, "internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
-	{2, "internal/hierarchy internal/cluster/directory internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
+	{2, "internal/flow/graph internal/hierarchy internal/cluster/directory internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
 	{3, "internal/qmgr"},
 	{4, "internal/flowdraw internal/admin internal/export internal/dlq internal/proxysub internal/topicroute"},
 	{5, "internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},

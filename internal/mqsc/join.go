@@ -68,6 +68,7 @@ type Joiner struct {
 	long  bool
 
 	numbered bool // the current line has a sequence number
+	attached attachments
 }
 
 // Pending reports whether a command has begun and waits for its continuation.
@@ -84,6 +85,9 @@ func (j *Joiner) Finish() *Source { return j.end() }
 
 // add takes a line; long means that only its beginning is in text, and last is then its true last nonblank character.
 func (j *Joiner) add(text string, long bool, last byte) Line {
+	if j.attached.add(text) {
+		return Line{Silent: true}
+	}
 	j.num++
 	line := Line{Text: text}
 	j.numbered = textfile.HasSequenceNumber(text)
@@ -148,7 +152,7 @@ func (j *Joiner) take(text string, from, to int) {
 	if from >= to {
 		return
 	}
-	if room := MaxCommand - len(j.buf); to-from > room {
+	if room := j.room(text[from:to]); to-from > room {
 		j.over = true
 		to = from + room
 	}
@@ -164,6 +168,7 @@ func (j *Joiner) end() *Source {
 	var s *Source
 	if n > 0 {
 		s = &Source{Text: string(j.buf[:n]), Over: j.over, Long: j.long, marks: j.marks, numbered: j.numbered}
+		s.Text += j.attached.takeFor(s.Text)
 	}
 	j.buf, j.marks = j.buf[:0], nil
 	j.cont, j.quote, j.over, j.long = 0, false, false, false

@@ -139,7 +139,8 @@ func TestEveryCommandByBothForms(t *testing.T) {
 		}
 	}
 	for _, v := range attr.Verbs() {
-		if v.Priority != 3 && v.Object != "" && !seen[v.Verb+" "+v.Object] {
+		flowCommand := strings.HasPrefix(v.Success, "AMQ898") // MQSC only; package flow supplies and tests these
+		if v.Priority != 3 && v.Object != "" && !flowCommand && !seen[v.Verb+" "+v.Object] {
 			t.Errorf("%s %s is not tried", v.Verb, v.Object)
 		}
 	}

@@ -27,6 +27,9 @@ func TestCommandsAreAsThePageSays(t *testing.T) {
 			continue // END and its like are runmqsc's
 		}
 		e, _ := tab.Command(v)
+		if e.Remark == "qmgrd extension" {
+			continue // package flow supplies and tests these
+		}
 		// No parameter is given, so most are refused; what counts is for which reason.
 		rep := r.m.Execute(t.Context(), &attr.Command{Verb: v.Verb, Object: v.Object, Kind: attr.Kind(v.Object), Name: "X", HasName: true, Spec: v, Text: v.Verb + " " + v.Object}, admin)
 		id := ""

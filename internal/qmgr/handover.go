@@ -139,7 +139,7 @@ func (q *Queue) takerOf(n int, pers, stay bool) *Waiting {
 	}
 	cfg := q.cfg.Load()
 	switch {
-	case q.dead, q.damaged, cfg.putInhibited, cfg.getInhibited, cfg.streamQ != "", q.depthLocked() >= cfg.maxDepth,
+	case q.dead, q.damaged, q.observed(), cfg.putInhibited, cfg.getInhibited, cfg.streamQ != "", q.depthLocked() >= cfg.maxDepth,
 		cfg.watch.trigger != mqi.MQTT_NONE, cfg.watch.evHigh, cfg.watch.evLow, cfg.watch.service != 0:
 		return nil // what follows from a put or a get needs its place
 	}

@@ -19,6 +19,8 @@ type Queue struct {
 	qid store.QID
 	cfg atomic.Pointer[queueCfg]
 
+	observer atomic.Pointer[CommitObserver]
+
 	shared *sharedIndex // nil unless QSGDISP(SHARED)
 
 	mu      invariants.Ranked[invariants.Queue]

@@ -384,6 +384,7 @@ func (m *Manager) reveal(u *uow) {
 	for _, s := range u.sent {
 		s.Delivered(1, now)
 	}
+	m.notifyObservers(u)
 	var late store.Tx // what was put on a queue that has been deleted meanwhile
 	m.revealAll(u, u.batches(), now, &late)
 	m.removeLate(&late)

@@ -53,11 +53,12 @@ func (g *Graph) ControlInputs() map[string]bool {
 	return names
 }
 
+// checkCycles allows a loop through an MQGET node, which ends when the queue is empty.
 func (t *topology) checkCycles(found *Findings) {
 	done := map[string]bool{}
 	var visit func(name string, path []string)
 	visit = func(name string, path []string) {
-		if done[name] {
+		if done[name] || t.nodes[name].Type == "MQGET" {
 			return
 		}
 		if i := slices.Index(path, name); i >= 0 {

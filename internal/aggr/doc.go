@@ -1,0 +1,12 @@
+// Package aggr is the state machine of message aggregation. It knows nothing about flows or message trees.
+//
+// All state is messages on five queues, changed in the caller's unit of work through a Tx. A Store indexes the committed
+// content of those queues. Only Store.Added and Store.Removed change the index, so recovery is a replay of the queues.
+//
+//	            Request            Control            last Reply, Expire
+//	(nothing) ----------> CTLWAIT ---------> OPEN -----------------------> (nothing)
+//
+// A Tx locks each aggregation that it touches until its unit of work has ended. That is why an aggregation ends exactly
+// once, and why a reply cannot overtake the commit of its fan-out. The lock order is aggregation, reply identifier,
+// Store.mu.
+package aggr

@@ -1,0 +1,190 @@
+package aggr
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// Store indexes one set of storage queues. It is safe for concurrent use.
+type Store struct {
+	prefix string
+	clock  clock.Clock
+
+	mu           sync.Mutex
+	groups       map[string]*group
+	aggregations map[mqi.ID]*aggregation
+	requests     map[mqi.ID]*aggregation   // by reply identifier: the oldest outstanding request
+	duplicates   map[mqi.ID][]*aggregation // later requests with the same reply identifier
+	timers       map[mqi.ID]*Timer
+	locks        map[lockKey]chan struct{} // closed on release
+}
+
+// group is what the aggregations of one aggregate name share.
+type group struct {
+	Counters
+	timers timerHeap
+	wake   chan struct{} // closed and replaced when an earlier timer is added
+}
+
+// aggregation counts the committed records of one aggregation.
+type aggregation struct {
+	id                        mqi.ID
+	group                     *group
+	created, deadline         int64 // Unix milliseconds
+	expect, pending, received int32
+	control                   bool
+}
+
+// NewStore returns an empty index for the queues of a QPREFIX.
+func NewStore(prefix string, c clock.Clock) *Store {
+	return &Store{
+		prefix: prefix, clock: c, groups: map[string]*group{}, aggregations: map[mqi.ID]*aggregation{},
+		requests: map[mqi.ID]*aggregation{}, duplicates: map[mqi.ID][]*aggregation{},
+		timers: map[mqi.ID]*Timer{}, locks: map[lockKey]chan struct{}{},
+	}
+}
+
+// Prefix returns the QPREFIX.
+func (s *Store) Prefix() string { return s.prefix }
+
+// Register makes an aggregate name appear in Counters before its first use.
+func (s *Store) Register(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.group(name)
+}
+
+func (s *Store) group(name string) *group {
+	g := s.groups[name]
+	if g == nil {
+		g = &group{Counters: Counters{Name: name}, wake: make(chan struct{})}
+		s.groups[name] = g
+	}
+	return g
+}
+
+// Added indexes a committed message on a storage queue. Messages in another format are ignored.
+func (s *Store) Added(kind Kind, md *mqi.MD, body []byte) error {
+	if md.Format != recordFormat {
+		return nil
+	}
+	r, err := decodeRecord(body)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch kind {
+	case ControlQueue:
+		a := s.aggregation(md.CorrelID, &r)
+		a.control, a.created, a.deadline, a.expect = true, r.created, r.deadline, int32(r.expect)
+	case RequestQueue:
+		s.addRequest(md.CorrelID, s.aggregation(md.MsgID, &r))
+	case ReplyQueue:
+		s.aggregation(md.CorrelID, &r).received++
+	case TimeoutQueue:
+		s.addTimer(md.CorrelID, &r)
+	}
+	return nil
+}
+
+// Removed follows the committed removal of a message from a storage queue.
+func (s *Store) Removed(kind Kind, md *mqi.MD) {
+	if md.Format != recordFormat || kind == UnknownQueue {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := md.CorrelID
+	switch kind {
+	case TimeoutQueue:
+		s.removeTimer(id)
+		return
+	case RequestQueue:
+		id = md.MsgID
+	}
+	a := s.aggregations[id]
+	if a == nil {
+		return
+	}
+	switch kind {
+	case ControlQueue:
+		a.control, a.deadline, a.expect = false, 0, 0
+	case RequestQueue:
+		s.removeRequest(md.CorrelID, a)
+	case ReplyQueue:
+		a.received--
+	}
+	if !a.control && a.pending <= 0 && a.received <= 0 {
+		delete(s.aggregations, id)
+		a.group.Open--
+	}
+}
+
+// aggregation finds or creates the entry that a record belongs to.
+func (s *Store) aggregation(id mqi.ID, r *record) *aggregation {
+	a := s.aggregations[id]
+	if a == nil {
+		a = &aggregation{id: id, group: s.group(r.name), created: r.created}
+		s.aggregations[id] = a
+		a.group.Open++
+	}
+	return a
+}
+
+func (s *Store) addRequest(replyID mqi.ID, a *aggregation) {
+	a.pending++
+	if s.requests[replyID] == nil {
+		s.requests[replyID] = a
+	} else {
+		s.duplicates[replyID] = append(s.duplicates[replyID], a)
+	}
+}
+
+func (s *Store) removeRequest(replyID mqi.ID, a *aggregation) {
+	a.pending--
+	later := s.duplicates[replyID]
+	switch {
+	case s.requests[replyID] != a:
+		if i := slices.Index(later, a); i >= 0 {
+			later = slices.Delete(later, i, i+1)
+		}
+	case len(later) == 0:
+		delete(s.requests, replyID)
+	default:
+		s.requests[replyID], later = later[0], later[1:]
+	}
+	if len(later) == 0 {
+		delete(s.duplicates, replyID)
+	} else {
+		s.duplicates[replyID] = later
+	}
+}
+
+// requester returns the oldest aggregation of a name that waits for a reply identifier.
+func (s *Store) requester(name string, replyID mqi.ID) (mqi.ID, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a := s.requests[replyID]; a != nil && a.group.Name == name {
+		return a.id, true
+	}
+	for _, a := range s.duplicates[replyID] {
+		if a.group.Name == name {
+			return a.id, true
+		}
+	}
+	return mqi.ID{}, false
+}
+
+// snapshot returns the committed state of an aggregation, or the zero value.
+func (s *Store) snapshot(id mqi.ID) aggregation {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a := s.aggregations[id]; a != nil {
+		return *a
+	}
+	return aggregation{}
+}

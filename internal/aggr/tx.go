@@ -1,0 +1,201 @@
+package aggr
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// Queues reaches the storage queues inside one unit of work.
+type Queues interface {
+	Put(queue string, md *mqi.MD, body []byte) error
+	// Take removes the first message with these identifiers; a zero identifier matches any. md is nil if there is none.
+	Take(queue string, msgID, correlID mqi.ID) (md *mqi.MD, body []byte, err error)
+}
+
+// deadlockTimeout ends a wait for a lock by a unit of work that holds another.
+const deadlockTimeout = 10 * time.Second
+
+// ErrDeadlock asks the caller to back out and try again.
+var ErrDeadlock = errors.New("timed out waiting for an aggregation that another unit of work holds")
+
+// anyID matches every identifier in Take and generates one in Put.
+var anyID mqi.ID
+
+type lockKey struct {
+	id      mqi.ID
+	isReply bool
+}
+
+// Tx is the aggregation work of one unit of work. The caller runs Flush, commits or backs out, and then calls End.
+//
+// Errors are sticky: after the first one every method does nothing, and the unit of work must be backed out.
+type Tx struct {
+	ctx      context.Context
+	queues   Queues
+	held     map[heldKey]*working
+	outcomes []*Outcome
+	err      error
+}
+
+type heldKey struct {
+	store *Store
+	lockKey
+}
+
+// working is a locked aggregation, including the changes of this unit of work.
+type working struct {
+	aggregation
+	// replies are written by Flush, because a unit of work cannot get back what it has put.
+	replies []Reply
+	// controlIsNew means that this unit of work put the control record, and so cannot consume it.
+	controlIsNew bool
+}
+
+// Begin starts a Tx. ctx ends its waits for locks.
+func Begin(ctx context.Context, queues Queues) *Tx { return &Tx{ctx: ctx, queues: queues} }
+
+// Err returns the first error.
+func (tx *Tx) Err() error { return tx.err }
+
+// Flush writes the replies that did not complete their aggregations.
+func (tx *Tx) Flush() error {
+	for key, w := range tx.held {
+		for i := range w.replies {
+			Aggregator{tx, key.store, w.group.Name}.putReply(ReplyQueue, anyID, key.id, &w.replies[i])
+		}
+		w.replies = nil
+	}
+	return tx.err
+}
+
+// End releases the locks once the unit of work has ended. The Tx can then be used for the next one.
+func (tx *Tx) End(committed bool) {
+	if committed {
+		for _, o := range tx.outcomes {
+			o.store.mu.Lock()
+			o.store.group(o.name).Ended[o.Result]++
+			o.store.mu.Unlock()
+		}
+	}
+	for key := range tx.held {
+		key.store.unlock(key.lockKey)
+	}
+	tx.held, tx.outcomes, tx.err = nil, nil, nil
+}
+
+func (tx *Tx) fail(err error) {
+	if tx.err == nil {
+		tx.err = err
+	}
+}
+
+// lock returns the state behind a key once this Tx holds it. After an error the state is empty.
+func (tx *Tx) lock(s *Store, key lockKey) *working {
+	if w := tx.held[heldKey{s, key}]; w != nil {
+		return w
+	}
+	var timeout <-chan time.Time
+	for tx.err == nil {
+		released := s.tryLock(key)
+		if released == nil {
+			if tx.held == nil {
+				tx.held = map[heldKey]*working{}
+			}
+			w := &working{aggregation: s.snapshot(key.id)}
+			tx.held[heldKey{s, key}] = w
+			return w
+		}
+		if timeout == nil && len(tx.held) > 0 {
+			timeout = s.clock.After(deadlockTimeout)
+		}
+		select {
+		case <-released:
+		case <-timeout:
+			tx.fail(ErrDeadlock)
+		case <-tx.ctx.Done():
+			tx.fail(tx.ctx.Err())
+		}
+	}
+	return &working{}
+}
+
+// tryLock returns nil on success, or a channel that is closed when the holder releases the lock.
+func (s *Store) tryLock(key lockKey) <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	released := s.locks[key]
+	if released == nil {
+		s.locks[key] = make(chan struct{})
+	}
+	return released
+}
+
+func (s *Store) unlock(key lockKey) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(s.locks[key])
+	delete(s.locks, key)
+}
+
+// Aggregator applies events to the aggregations of one name. Check Tx.Err before using a result.
+type Aggregator struct {
+	tx    *Tx
+	store *Store
+	name  string
+}
+
+// Aggregator selects an aggregate name in a store.
+func (tx *Tx) Aggregator(s *Store, name string) Aggregator { return Aggregator{tx, s, name} }
+
+func (a Aggregator) lock(id mqi.ID) *working { return a.tx.lock(a.store, lockKey{id: id}) }
+
+// lockUnknown guards the stored unknown replies with one reply identifier, and their timers.
+func (a Aggregator) lockUnknown(replyID mqi.ID) { a.tx.lock(a.store, lockKey{replyID, true}) }
+
+func (a Aggregator) put(kind Kind, msgID, correlID mqi.ID, persistent bool, r record) {
+	if a.tx.err != nil {
+		return
+	}
+	r.name = a.name
+	md := mqi.DefaultMD()
+	md.Format, md.MsgID, md.CorrelID, md.Priority, md.Persistence = recordFormat, msgID, correlID, 0, mqi.MQPER_NOT_PERSISTENT
+	if persistent {
+		md.Persistence = mqi.MQPER_PERSISTENT
+	}
+	a.tx.fail(a.tx.queues.Put(QueueName(a.store.prefix, kind), &md, r.encode()))
+}
+
+func (a Aggregator) putReply(kind Kind, msgID, correlID mqi.ID, reply *Reply) {
+	r, err := reply.record(a.name)
+	a.tx.fail(err)
+	a.put(kind, msgID, correlID, reply.Persistent(), r)
+}
+
+// taken is a record that has been removed from its queue.
+type taken struct {
+	record
+	md *mqi.MD
+}
+
+// take returns nil if there is no such record.
+func (a Aggregator) take(kind Kind, msgID, correlID mqi.ID) *taken {
+	if a.tx.err != nil {
+		return nil
+	}
+	md, body, err := a.tx.queues.Take(QueueName(a.store.prefix, kind), msgID, correlID)
+	if a.tx.fail(err); md == nil {
+		return nil
+	}
+	r, err := decodeRecord(body)
+	a.tx.fail(err)
+	return &taken{r, md}
+}
+
+func (a Aggregator) replyOf(t *taken) Reply {
+	reply, err := t.reply()
+	a.tx.fail(err)
+	return reply
+}

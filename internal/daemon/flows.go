@@ -1,0 +1,31 @@
+package daemon
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+func (d *daemon) addFlows(f *features) error {
+	trace := filepath.Join(d.dir, errorsDir, "flowtrace.log")
+	d.flows = flow.New(flow.Options{
+		Identity:  auth.System(f.options.User),
+		LookupEnv: os.LookupEnv,
+		OpenTrace: func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },
+	})
+	f.options.Commands = append(f.options.Commands, d.flows.Commands()...)
+	f.options.Components = append(f.options.Components, d.flows)
+	d.metrics = append(d.metrics, d.flows.Samples)
+	return nil
+}
+
+// withSources adds the files that a start-up script names in DEFINE ESQL SRCFILE.
+func (d *daemon) withSources(name string, script io.Reader) io.Reader {
+	return mqsc.AttachSources(script, paths.OpenBeside(name), func(err error) { d.log.Error().Str("file", name).Msg(err.Error()) })
+}

@@ -1,0 +1,181 @@
+package flow
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+var findingLevels = map[graph.Severity]zerolog.Level{
+	graph.Error: zerolog.ErrorLevel, graph.Warning: zerolog.WarnLevel, graph.Info: zerolog.InfoLevel,
+}
+
+// startFlow validates a flow and, if there is no error, starts it. The caller holds e.admin.
+func (e *Engine) startFlow(ctx context.Context, d *objdef.Def) graph.Findings {
+	f := e.newFlow(d)
+	modules, found := e.link(d)
+	found = append(found, f.graph.Validate(graph.Options{FindModule: modules.Find, Compat: e.compat})...)
+	for _, n := range f.graph.Nodes {
+		if err := f.implement(f.nodes[n.Name], modules); err != nil {
+			found.Errorf(n.Name, "%v", err)
+		}
+	}
+	f.checkInputs(&found)
+	f.checkAggregateNames(&found)
+	if e.stopped {
+		found.Errorf("", "the queue manager is stopping")
+	}
+	lease := e.newLease(ctx, d.Name)
+	for _, b := range f.bindings {
+		if !found.Failed() {
+			b.attach(lease, &found)
+		}
+	}
+	f.record(found)
+	if found.Failed() {
+		lease.release()
+	} else {
+		f.log.Info().Msgf("flow %s started", d.Name)
+		f.start(lease.release)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.flows[d.Name] = f
+	return found
+}
+
+// newFlow reads the definitions of a flow. Its nodes have no handlers yet.
+func (e *Engine) newFlow(d *objdef.Def) *flow {
+	f := &flow{
+		engine: e, clock: e.qm.Clock(), log: e.qm.Log().With().Str("flow", d.Name).Logger(), application: d.Get("APPLNAME"),
+		graph: &graph.Graph{Name: d.Name, Instances: int(d.Int("ADDINST"))}, nodes: map[string]*node{}, labels: map[string]*node{},
+	}
+	f.pool = &pool{flow: f, free: f.graph.Instances, wake: make(chan struct{}, 1)}
+	for _, def := range e.parts(d.Name, graph.ClassNode) {
+		n := graph.NodeOf(def)
+		f.graph.Nodes = append(f.graph.Nodes, n)
+		f.nodes[n.Name] = &node{Node: n, label: cmp.Or(n.Get("DESCR"), n.Name), wires: map[string][]*wire{}}
+	}
+	for _, def := range graph.SortWires(e.parts(d.Name, graph.ClassWire)) {
+		w := &wire{Wire: graph.WireOf(def), target: f.nodes[def.Get("TO")]}
+		f.graph.Wires, f.wires = append(f.graph.Wires, w.Wire), append(f.wires, w)
+		if from := f.nodes[w.From]; from != nil {
+			from.wires[w.FromTerm] = append(from.wires[w.FromTerm], w)
+		}
+	}
+	return f
+}
+
+// parts returns the nodes or the wires of a flow.
+func (e *Engine) parts(flow string, class objdef.Class) []*objdef.Def {
+	return e.qm.Definitions(graph.Key(flow, "*"), class)
+}
+
+// link compiles the ESQL objects that a flow uses.
+func (e *Engine) link(flow *objdef.Def) (*esql.Program, graph.Findings) {
+	var sources []esql.Source
+	var found graph.Findings
+	patterns := objdef.Items(cmp.Or(flow.Get("ESQL"), "*"))
+	for _, d := range e.qm.Definitions("*", graph.ClassESQL) {
+		if !slices.ContainsFunc(patterns, func(p string) bool { return objdef.Generic(p, d.Name) }) {
+			continue
+		}
+		source, _, err := sourceOf(d)
+		if err != nil {
+			found.Errorf("", "ESQL(%s): %v", d.Name, err)
+		}
+		sources = append(sources, source)
+	}
+	return esql.Link(sources, esql.Options{}), found
+}
+
+// implement gives a node the behaviour of its type.
+func (f *flow) implement(n *node, modules *esql.Program) (err error) {
+	switch n.Type {
+	case "MQINPUT":
+		f.inputs = append(f.inputs, newInput(f, n))
+	case "MQOUTPUT", "MQREPLY":
+		n.in = newOutput(n).handle
+	case "MQGET":
+		n.in = newGetter(n).handle
+	case "COMPUTE", "FILTER":
+		module, _ := modules.Find(n.Get("MODULE")) // validation has reported an error
+		n.in = newProgram(n, module).handle
+	case "AGGRCTL":
+		n.in = (&fanOut{binding: f.bind(n), override: n.location("TMOLOC")}).handle
+	case "AGGRREQ":
+		n.in = n.recordRequest
+	case "AGGREPLY":
+		fan := &fanIn{binding: f.bind(n), flow: f}
+		n.in, n.control, f.fanIns = fan.handleReply, fan.handleControl, append(f.fanIns, fan)
+	case "TRACE":
+		n.in, err = newTrace(n)
+	case "TRYCATCH":
+		n.in = n.tryCatch
+	case "THROW":
+		n.in = n.throw
+	case "FLOWORD":
+		n.in = n.flowOrder
+	case "PASSTHRU":
+		n.in = n.passThrough
+	case "LABEL":
+		f.labels[n.Get("LABEL")] = n
+	case "ROUTELBL":
+		n.in = n.followRouterList
+	}
+	return err
+}
+
+func (f *flow) checkInputs(found *graph.Findings) {
+	e, readers := f.engine, map[string]int{}
+	for _, in := range f.inputs {
+		queue := in.queue.name
+		if e.queueAttr(queue, "TYPE") != "QLOCAL" {
+			if queue != "" {
+				found.Errorf(in.node.Name, "input queue %s is not defined as a local queue", queue)
+			}
+			continue
+		}
+		readers[e.baseQueue(queue)]++
+		in.exclusive = e.queueAttr(queue, "SHARE") == "NO" || e.queueAttr(queue, "DEFSOPT") == "EXCL"
+		if in.exclusive && (f.graph.Instances > 0 && !in.node.Serial() || readers[e.baseQueue(queue)] > 1) {
+			found.Warnf("NOSHARE", in.node.Name, "queue %s is NOSHARE or DEFSOPT(EXCL), so only one thread can read it (reason 2042)", queue)
+		}
+		if e.queueAttr(queue, "BOQNAME") == "" && objdef.Blank(e.qm.QmgrDef().Get("DEADQ")) {
+			found.Infof(in.node.Name, "queue %s has no BOQNAME and there is no DEADQ, so a poison message would block it", queue)
+		}
+	}
+}
+
+func (f *flow) checkAggregateNames(found *graph.Findings) {
+	for _, b := range f.bindings {
+		other := f.engine.fanInOf(b.name)
+		switch {
+		case other != nil && b.node.Type == "AGGREPLY":
+			found.Errorf(b.node.Name, "flow %s already runs an AGGREPLY node with AGGRNAME(%s)", other.flow.graph.Name, b.name)
+		case other != nil && other.prefix != b.prefix:
+			found.Warnf("QPREFIX", b.node.Name, "flow %s still uses an earlier QPREFIX; restart it", other.flow.graph.Name)
+		case other == nil && !slices.ContainsFunc(f.fanIns, func(own *fanIn) bool { return own.name == b.name }):
+			found.Infof(b.node.Name, "no AGGREPLY node with AGGRNAME(%s) is running yet", b.name)
+		}
+	}
+}
+
+// record logs the findings of START FLOW and keeps them for WARN and LASTERR.
+func (f *flow) record(found graph.Findings) {
+	for _, x := range found {
+		f.log.WithLevel(findingLevels[x.Severity]).Msgf("starting flow %s: %s", f.graph.Name, x)
+		if x.Severity == graph.Error {
+			f.lastError = cmp.Or(f.lastError, x.String())
+		}
+		if x.Code != "" && !slices.Contains(f.warnings, x.Code) {
+			f.warnings = append(f.warnings, x.Code)
+		}
+	}
+}

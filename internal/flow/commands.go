@@ -1,0 +1,114 @@
+package flow
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+const msgRejected = "AMQ8985E"
+
+var findingMessages = map[graph.Severity]string{graph.Error: msgRejected, graph.Warning: "AMQ8986W", graph.Info: "AMQ8987I"}
+
+// Commands returns the MQSC handlers. DISPLAY needs +dsp on the queue manager. The rest is for administrators only,
+// because flows run with full authority.
+func (e *Engine) Commands() []qmgr.Command {
+	var list []qmgr.Command
+	add := func(verb string, run func(*qmgr.Request) *attr.Reply, objects ...string) {
+		for _, object := range objects {
+			c := qmgr.Command{Verb: verb, Object: object, Run: adminOnly(run)}
+			if verb == "DISPLAY" {
+				c.Authority, c.Run = auth.Display, run
+			}
+			list = append(list, c)
+		}
+	}
+	add("DEFINE", e.edit, "FLOW", "FNODE", "FWIRE", "ESQL", "AGGRPOL")
+	add("ALTER", e.edit, "FLOW", "FNODE", "AGGRPOL")
+	add("DELETE", e.edit, "FLOW", "FNODE", "FWIRE", "ESQL", "AGGRPOL")
+	add("DISPLAY", e.displayObjects, "FLOW", "ESQL", "AGGRPOL")
+	add("DISPLAY", e.displayNodes, "FNODE")
+	add("DISPLAY", e.displayWires, "FWIRE")
+	add("DISPLAY", e.displayFlowStatus, "FLSTATUS")
+	add("DISPLAY", e.displayAggregations, "AGGRSTATUS")
+	add("START", e.startCommand, "FLOW")
+	add("STOP", e.stopCommand, "FLOW")
+	add("RESOLVE", e.resolveCommand, "AGGR")
+	return list
+}
+
+func adminOnly(run func(*qmgr.Request) *attr.Reply) func(*qmgr.Request) *attr.Reply {
+	return func(r *qmgr.Request) *attr.Reply {
+		if !r.Identity().Admin {
+			return command.Failed(mqi.MQRC_NOT_AUTHORIZED, msgRejected, "only an administrator can change or control message flows")
+		}
+		return run(r)
+	}
+}
+
+// rejectf fails a command, with one message for each line of the text.
+func rejectf(format string, args ...any) *attr.Reply {
+	var found graph.Findings
+	found.Errorf("", format, args...)
+	return findingsReply(found)
+}
+
+func findingsReply(found graph.Findings) *attr.Reply {
+	reply := &attr.Reply{}
+	if found.Failed() {
+		reply.CC, reply.RC = int32(mqi.CCFailed), mqi.MQRCCF_COMMAND_FAILED
+	}
+	for _, f := range found {
+		reply.Msgs = append(reply.Msgs, attr.Message{ID: findingMessages[f.Severity], Inserts: []string{f.String()}})
+	}
+	return reply
+}
+
+// ignoreMissing applies IGNSTATE(YES) to a refusal.
+func ignoreMissing(r *qmgr.Request, refusal *attr.Reply, text string) *attr.Reply {
+	if refusal != nil && refusal.RC == mqi.MQRC_UNKNOWN_OBJECT_NAME && command.Yes(r.Command(), "IGNSTATE") {
+		return r.Success(text)
+	}
+	return refusal
+}
+
+func (e *Engine) startCommand(r *qmgr.Request) *attr.Reply {
+	e.admin.Lock()
+	defer e.admin.Unlock()
+	o, refusal := r.Find(graph.ClassFlow, r.Command().Name)
+	if refusal != nil {
+		return refusal
+	}
+	switch e.flow(o.Name).status() {
+	case "RUNNING":
+		return r.Success(fmt.Sprintf("flow %s is already running.", o.Name))
+	case "STOPPING":
+		return rejectf("flow %s is still stopping; wait, or use STOP FLOW MODE(FORCE)", o.Name)
+	}
+	reply := findingsReply(e.startFlow(r.Context(), o.Def()))
+	if !reply.Failed() {
+		reply.Msgs = append(reply.Msgs, r.Success(fmt.Sprintf("flow %s started.", o.Name)).Msgs...)
+	}
+	return reply
+}
+
+func (e *Engine) stopCommand(r *qmgr.Request) *attr.Reply {
+	name := r.Command().Name
+	if _, refusal := r.Find(graph.ClassFlow, name); refusal != nil {
+		return ignoreMissing(r, refusal, fmt.Sprintf("flow %s is not defined.", name))
+	}
+	var deadline <-chan time.Time
+	if command.ParamOf(r.Command(), "MODE") == "FORCE" {
+		deadline = e.qm.Clock().After(forceDelay)
+	}
+	if f := e.flow(name); f.active() && !f.stop(r.Context(), deadline) {
+		return r.Success(fmt.Sprintf("flow %s is stopping.", name))
+	}
+	return r.Success(fmt.Sprintf("flow %s stopped.", name))
+}

@@ -1,0 +1,196 @@
+// Package flow runs message flows inside a queue manager: the FLOW, FNODE, FWIRE, ESQL and AGGRPOL objects.
+//
+// A flow is an ordinary MQI application. Each thread (worker.go) has a connection, and walks the wires depth first
+// (node.go) inside one unit of work. MQINPUT nodes own the units of work for arriving messages (input.go), AGGREPLY nodes
+// those for timeouts (timeout.go). Package aggr keeps aggregation state in the same units of work.
+package flow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+const (
+	compatVariable  = "MQSI_AGGR_COMPAT_MODE"
+	defaultMaxSteps = 50_000_000
+)
+
+// Options configure an Engine.
+type Options struct {
+	Identity  auth.Identity // under which flows run
+	LookupEnv func(name string) (string, bool)
+	OpenTrace func() (io.WriteCloser, error) // the file for TRDEST(FILE)
+	MaxSteps  int64                          // of one ESQL module call; 0 is the default
+}
+
+// Engine runs the flows of one queue manager. It is a qmgr.Component.
+type Engine struct {
+	opt    Options
+	qm     *qmgr.Manager
+	compat bool
+
+	// admin serialises definition changes with starts. It comes before storageMu, which comes before mu.
+	admin   sync.Mutex
+	stopped bool
+
+	storageMu sync.Mutex // held while storage queues are loaded
+
+	mu       sync.Mutex
+	flows    map[string]*flow    // the latest run of each flow
+	storages map[string]*storage // by QPREFIX
+
+	traceMu sync.Mutex
+	trace   io.WriteCloser
+}
+
+// New returns an engine, to be passed to qmgr.Open together with its Commands.
+func New(o Options) *Engine {
+	o.MaxSteps = cmp.Or(o.MaxSteps, defaultMaxSteps)
+	return &Engine{opt: o, flows: map[string]*flow{}, storages: map[string]*storage{}}
+}
+
+// Start implements qmgr.Component. It starts no flows, so that start-up scripts can still replace them; see Autostart.
+func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
+	e.qm = m
+	var value string
+	if value, e.compat = e.opt.LookupEnv(compatVariable); e.compat {
+		m.Log().Info().Msgf("%s is %q: CONTROL wires of AGGRCTL nodes are used", compatVariable, value)
+	}
+	if slices.Contains([]string{"off", "no", "false", "0"}, strings.ToLower(value)) {
+		m.Log().Warn().Msgf("%s=%s turns compatibility mode on; unset the variable to turn it off", compatVariable, value)
+	}
+	return nil
+}
+
+// Autostart starts the flows with AUTOSTART(YES) that have not been started yet. Failures are logged.
+func (e *Engine) Autostart(ctx context.Context) {
+	e.admin.Lock()
+	defer e.admin.Unlock()
+	for _, d := range e.qm.Definitions("*", graph.ClassFlow) {
+		if d.Yes("AUTOSTART") && e.flow(d.Name) == nil {
+			e.startFlow(ctx, d)
+		}
+	}
+}
+
+// Stop implements qmgr.Component. Running messages get a few seconds to finish.
+func (e *Engine) Stop(ctx context.Context, _ store.StopMode) {
+	e.admin.Lock()
+	e.stopped = true
+	e.admin.Unlock()
+	var stopping sync.WaitGroup
+	for _, f := range e.allFlows() {
+		if f.active() {
+			stopping.Go(func() { f.stop(ctx, f.clock.After(forceDelay)) })
+		}
+	}
+	stopping.Wait()
+	if e.trace != nil {
+		if err := e.trace.Close(); err != nil {
+			e.qm.Log().Warn().Err(err).Msg("cannot close the flow trace file")
+		}
+	}
+}
+
+func (e *Engine) flow(name string) *flow {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.flows[name]
+}
+
+// forget drops the counters of a stopped flow whose definition changes.
+func (e *Engine) forget(name string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.flows, name)
+}
+
+func (e *Engine) allFlows() []*flow {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Collect(maps.Values(e.flows))
+}
+
+// fanInOf returns the running AGGREPLY node for an aggregate name, or nil.
+func (e *Engine) fanInOf(name string) *fanIn {
+	for _, f := range e.allFlows() {
+		for _, fan := range f.fanIns {
+			if fan.name == name && f.active() {
+				return fan
+			}
+		}
+	}
+	return nil
+}
+
+func (e *Engine) definition(class objdef.Class, name string) *objdef.Def {
+	if o := e.qm.Lookup(class, name); o != nil {
+		return o.Def()
+	}
+	return nil
+}
+
+// baseQueue follows an alias.
+func (e *Engine) baseQueue(name string) string {
+	if d := e.definition(objdef.ClassQueue, name); d != nil && d.Kind == "QALIAS" {
+		return d.Get("TARGET")
+	}
+	return name
+}
+
+func (e *Engine) localQueue(name string) *qmgr.Queue {
+	if o := e.qm.Lookup(objdef.ClassQueue, name); o != nil {
+		return o.Queue
+	}
+	return nil
+}
+
+func (e *Engine) queueAttr(name, key string) string {
+	if d := e.definition(objdef.ClassQueue, e.baseQueue(name)); d != nil {
+		return d.Get(key)
+	}
+	return ""
+}
+
+func (e *Engine) backoutThreshold(queue string) int {
+	return objdef.NumOf(e.queueAttr(queue, "BOTHRESH"), 0)
+}
+
+func (e *Engine) queueDepth(name string) int {
+	if e.queueAttr(name, "QSGDISP") == "SHARED" {
+		return 1 // the depth is not known locally; a thread that finds no message returns to the pool
+	}
+	if q := e.localQueue(e.baseQueue(name)); q != nil {
+		return q.CurrentDepth()
+	}
+	return 0
+}
+
+func (e *Engine) writeTrace(text string) error {
+	e.traceMu.Lock()
+	defer e.traceMu.Unlock()
+	if e.trace == nil {
+		file, err := e.opt.OpenTrace()
+		if err != nil {
+			return err
+		}
+		e.trace = file
+	}
+	_, err := fmt.Fprintln(e.trace, text)
+	return err
+}
+
+func itoa[T int | int32 | int64](n T) string { return strconv.FormatInt(int64(n), 10) }

@@ -1,0 +1,98 @@
+package flow
+
+import (
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/aggr"
+	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// fanIn is an AGGREPLY node. This file has the work that runs in the unit of work of an input node.
+type fanIn struct {
+	*binding
+	flow *flow
+}
+
+var resultTerminals = map[aggr.Result]string{aggr.Completed: "OUT", aggr.TimedOut: "TIMEOUT", aggr.Unknown: "UNKNOWN"}
+
+func (f *fanIn) handleReply(w *worker, a assembly) error {
+	m, err := message.Serialize(a.root)
+	switch {
+	case err != nil:
+		return err
+	case isControlMessage(m.Data):
+		return bip(4435, "a control message reached the IN terminal; a filter needs DOMAIN(XMLNSC) on its input node to recognise it")
+	case m.MD.CorrelID.IsZero():
+		return bip(4435, "reply %X from queue %s has no CorrelId; the back end must copy it from the request's MsgId", m.MD.MsgID[:], w.source)
+	}
+	var outcome *aggr.Outcome
+	err = w.aggregate(f.binding, func(state aggr.Aggregator) {
+		outcome = state.Reply(aggr.Reply{MD: m.MD, Data: m.Data, Domain: m.Domain}, time.Duration(f.node.Int("UNKTMO"))*time.Second)
+	})
+	if err != nil {
+		return err
+	}
+	f.logUnknown(outcome)
+	if outcome.Result == aggr.Completed {
+		w.persistent = w.persistent || outcome.Persistent()
+		a.root = outcomeMessage(outcome)
+	}
+	return w.propagate(f.node, resultTerminals[outcome.Result], a)
+}
+
+func (f *fanIn) handleControl(w *worker, a assembly) error {
+	control, err := parseControl(a.root, f.name)
+	if err != nil {
+		return err
+	}
+	stored := false
+	err = w.aggregate(f.binding, func(state aggr.Aggregator) { stored = state.Control(control) })
+	if err == nil && !stored {
+		f.flow.logf(zerolog.WarnLevel, f.node, "control message ignored: aggregation %X is already open or has ended", control.ID[:])
+	}
+	return err
+}
+
+func (f *fanIn) logUnknown(o *aggr.Outcome) {
+	if o.Result != aggr.Held && o.Result != aggr.Unknown {
+		return
+	}
+	id := o.Replies[0].MD.CorrelID[:]
+	if o.NoControl {
+		f.flow.logf(zerolog.WarnLevel, f.node, "BIP4429: reply %X matches a request whose control record is missing", id)
+	}
+	switch {
+	case o.Result == aggr.Held:
+		f.flow.logf(zerolog.InfoLevel, f.node, "BIP4413: unknown reply %X is stored until its timeout", id)
+	case f.node.wired("UNKNOWN"):
+		f.flow.logf(zerolog.InfoLevel, f.node, "unknown reply %X goes to the UNKNOWN terminal", id)
+	default:
+		f.flow.logf(zerolog.WarnLevel, f.node, "unknown reply %X is discarded, because the UNKNOWN terminal is not wired", id)
+	}
+}
+
+// outcomeMessage builds the message for the terminal of an outcome: the unknown reply, or a folder for each reply.
+func outcomeMessage(o *aggr.Outcome) *esql.Node {
+	if o.Result == aggr.Unknown {
+		return replyTree(o.Replies[0])
+	}
+	root := message.NewRoot()
+	root.First().AppendValue("ReplyIdentifier", idValue(o.ReplyID))
+	root.First().AppendValue("Persistence", esql.Bool(o.Persistent() || len(o.Replies) == 0))
+	body := message.AddPart(root, "ComIbmAggregateReplyBody")
+	for _, reply := range o.Replies {
+		reply.MD.Expiry = mqi.MQEI_UNLIMITED
+		body.Append(replyTree(reply)).Name = reply.Folder
+	}
+	return root
+}
+
+func replyTree(r aggr.Reply) *esql.Node {
+	// A reply with a malformed header still has a tree, with the header in a BLOB body.
+	root, _ := message.Parse(message.Message{MD: r.MD, Data: r.Data, Domain: r.Domain})
+	return root
+}

@@ -1,0 +1,99 @@
+package flow
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/aggr"
+	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/flow/message"
+)
+
+const maxTimeout = 999_999_999 // seconds
+
+// fanOut is an AGGRCTL node.
+type fanOut struct {
+	*binding
+	override graph.Location // TMOLOC
+}
+
+// handle runs the legs and then stores the aggregation. If a leg fails nothing is stored, even if the error is caught.
+func (f *fanOut) handle(w *worker, a assembly) error {
+	if a.local.Child(controlElement) != nil {
+		return bip(4404, "the message has already passed an AGGRCTL node")
+	}
+	control, err := f.newControl(w, a)
+	if err != nil {
+		return err
+	}
+	a.local = a.local.Clone()
+	marker := message.AddFolder(a.local, controlElement)
+	marker.AppendValue("AggregateName", esql.Char(f.name))
+	marker.AppendValue("AggregateId", idValue(control.ID))
+	w.fanOuts = append(w.fanOuts, control)
+	err = w.propagate(f.node, "OUT", a)
+	w.fanOuts = w.fanOuts[:len(w.fanOuts)-1]
+	if err != nil {
+		return err
+	}
+	if len(control.Requests) == 0 {
+		w.flow.logf(zerolog.WarnLevel, f.node, "aggregation %s sent no requests, so nothing is stored", f.name)
+		return nil
+	}
+	viaTerminal := w.flow.engine.compat && f.node.wired("CONTROL")
+	err = w.aggregate(f.binding, func(state aggr.Aggregator) {
+		if state.Request(control); !viaTerminal {
+			state.Control(control)
+		}
+	})
+	if err != nil || !viaTerminal {
+		return err
+	}
+	return w.propagate(f.node, "CONTROL", newAssembly(controlMessage(w.flow.engine.qm.Name(), f.name, control)))
+}
+
+func (f *fanOut) newControl(w *worker, a assembly) (*aggr.Control, error) {
+	seconds := float64(f.timeout)
+	field, err := w.locate(a, f.override)
+	if err != nil {
+		return nil, err
+	}
+	if text := message.Text(field); text != "" {
+		if seconds, err = strconv.ParseFloat(text, 64); err != nil || !(seconds >= 0 && seconds <= maxTimeout) {
+			return nil, fmt.Errorf("%s is %.40q; it must be 0 to %d seconds", f.node.Get("TMOLOC"), text, maxTimeout)
+		}
+	}
+	control := &aggr.Control{ID: aggr.NewID(), Created: w.flow.clock.Now().UnixMilli()}
+	if seconds > 0 {
+		control.Deadline = control.Created + int64(math.Ceil(seconds*1000))
+	}
+	control.ReplyID, err = message.ID(a.root, "Properties", "ReplyIdentifier")
+	return control, err
+}
+
+// recordRequest is the AGGRREQ node.
+func (n *node) recordRequest(w *worker, a assembly) error {
+	id, err := message.ID(a.local, controlElement, "AggregateId")
+	i := slices.IndexFunc(w.fanOuts, func(c *aggr.Control) bool { return c.ID == id })
+	if err != nil || i < 0 {
+		return bip(4405, "LocalEnvironment.%s is missing or damaged; a COMPUTE node whose CMPMODE includes the LocalEnvironment must copy it",
+			controlElement)
+	}
+	written := message.Find(a.local, "WrittenDestination", "MQ")
+	if message.Find(written, "DestinationData") == nil {
+		return bip(4428, "no request was sent for folder %s; wire this node after an MQOUTPUT node", n.Get("FOLDER"))
+	}
+	for data := range message.Children(written, "DestinationData") {
+		replyID, err := message.ID(data, "replyIdentifier")
+		if err != nil || replyID.IsZero() {
+			return bip(4428, "the request for folder %s has no reply identifier; with MQRO_PASS_CORREL_ID use NEWCORID(YES)", n.Get("FOLDER"))
+		}
+		w.fanOuts[i].Requests = append(w.fanOuts[i].Requests, aggr.Request{ReplyID: replyID, Folder: n.Get("FOLDER")})
+	}
+	return n.passThrough(w, a)
+}

@@ -1,0 +1,165 @@
+package flow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// forceDelay is how long a forced stop lets running messages finish.
+const forceDelay = 5 * time.Second
+
+var errStopped = errors.New("the flow was stopped")
+
+// flow is one run of a FLOW object, from START FLOW until it has stopped.
+type flow struct {
+	engine      *Engine
+	graph       *graph.Graph
+	application string
+	clock       clock.Clock
+	log         zerolog.Logger
+	repeats     *obs.Repeats
+	warnings    []string
+
+	nodes    map[string]*node
+	wires    []*wire
+	labels   map[string]*node
+	inputs   []*input
+	fanIns   []*fanIn
+	bindings []*binding
+	pool     *pool
+	shared   esql.Shared
+
+	running  context.Context // ends when the flow takes no more messages
+	quiesce  context.CancelFunc
+	abort    context.Context // ends when running messages must be backed out
+	force    context.CancelCauseFunc
+	threads  sync.WaitGroup
+	finished chan struct{}
+
+	messagesIn, messagesOut, backouts, lastMessage atomic.Int64
+
+	mu         sync.Mutex
+	workers    []*worker
+	lastThread int64
+	lastError  string
+}
+
+// start runs the threads. release is called once they have all ended.
+func (f *flow) start(release func()) {
+	f.abort, f.force = context.WithCancelCause(context.Background())
+	f.running, f.quiesce = context.WithCancel(f.abort)
+	f.finished = make(chan struct{})
+	f.repeats = obs.NewRepeats(func(d time.Duration, fn func()) func() bool { return f.clock.AfterFunc(d, fn).Stop })
+	for _, fan := range f.fanIns {
+		for range fan.threads {
+			f.spawn(fan.node, roleTimeout, fan.serveTimers)
+		}
+	}
+	f.pool.start()
+	go func() {
+		f.pool.dispatch()
+		f.threads.Wait()
+		release()
+		f.repeats.Close()
+		f.force(errStopped)
+		f.log.Info().Msgf("flow %s stopped", f.graph.Name)
+		close(f.finished)
+	}()
+}
+
+// stop takes no more messages. With a deadline it backs out whatever still runs then. It reports whether the flow
+// stopped before ctx ended.
+func (f *flow) stop(ctx context.Context, deadline <-chan time.Time) bool {
+	f.mu.Lock()
+	f.quiesce()
+	f.mu.Unlock()
+	select {
+	case <-f.finished:
+		return true
+	case <-deadline:
+	case <-ctx.Done():
+		if deadline == nil {
+			return false
+		}
+	}
+	f.force(errStopped)
+	<-f.finished
+	return true
+}
+
+func (f *flow) status() string {
+	if f == nil || f.finished == nil {
+		return "STOPPED"
+	}
+	select {
+	case <-f.finished:
+		return "STOPPED"
+	default:
+	}
+	if f.running.Err() != nil {
+		return "STOPPING"
+	}
+	return "RUNNING"
+}
+
+func (f *flow) active() bool { return f.status() != "STOPPED" }
+
+// spawn starts a thread. It reports false if the flow is stopping.
+func (f *flow) spawn(owner *node, role string, serve func(*worker)) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.running.Err() != nil {
+		return false
+	}
+	f.lastThread++
+	w := &worker{flow: f, owner: owner, role: role, number: f.lastThread,
+		session: f.engine.newSession(f.abort, f.graph.Name), side: f.engine.newSession(f.abort, f.graph.Name)}
+	f.workers = append(f.workers, w)
+	f.threads.Go(func() {
+		serve(w)
+		w.session.close()
+		w.side.close()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.workers = slices.DeleteFunc(f.workers, func(other *worker) bool { return other == w })
+	})
+	return true
+}
+
+// sleep waits for a duration, or until ctx ends.
+func (f *flow) sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-f.clock.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// logf logs an event of a node. A flood of events with one format is summarised.
+func (f *flow) logf(level zerolog.Level, n *node, format string, args ...any) {
+	summarise := func(left int) {
+		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %d similar entries were suppressed", f.graph.Name, n.Name, left)
+	}
+	if f.repeats.Allow(n.Name+format, summarise) {
+		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %.2000s", f.graph.Name, n.Name, fmt.Sprintf(format, args...))
+	}
+}
+
+// reportError logs an error and keeps it for LASTERR.
+func (f *flow) reportError(n *node, err error) {
+	f.logf(zerolog.ErrorLevel, n, "%v", err)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.lastError = fmt.Sprintf("node %s: %.900s", n.Name, err.Error())
+}

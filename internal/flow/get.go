@@ -1,0 +1,131 @@
+package flow
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// getter is an MQGET node.
+type getter struct {
+	node               *node
+	md, result, output graph.Location
+}
+
+var getSyncpoint = map[string]int32{
+	"YES": mqi.MQGMO_SYNCPOINT, "NO": mqi.MQGMO_NO_SYNCPOINT, "AUTO": mqi.MQGMO_SYNCPOINT_IF_PERSISTENT,
+}
+
+func newGetter(n *node) *getter {
+	return &getter{node: n, md: n.location("MQMDLOC"), result: n.location("RESLOC"), output: n.location("OUTLOC")}
+}
+
+func (g *getter) handle(w *worker, a assembly) error {
+	queue, request, err := g.request(w, a)
+	if err != nil {
+		return err
+	}
+	found, err := w.session.get(w.flow.abort, queue, request)
+	if err != nil {
+		return err
+	}
+	if !found {
+		return w.propagate(g.node, "NOMSG", a)
+	}
+	root, err := message.Parse(message.Message{MD: request.md, Data: request.data, Domain: g.node.Get("DOMAIN")})
+	if err != nil {
+		return err
+	}
+	if a, err = g.merge(w, a, root); err != nil {
+		return err
+	}
+	if request.warning != nil {
+		return w.catch(g.node, "WARNING", a, request.warning)
+	}
+	return w.propagate(g.node, "OUT", a)
+}
+
+func (g *getter) request(w *worker, a assembly) (openQueue, *getRequest, error) {
+	n, overrides := g.node, message.Find(a.local, "MQ", "GET")
+	queue := openQueue{cmp.Or(message.Text(overrides, "QueueName"), n.Get("QNAME")), mqi.MQOO_INPUT_SHARED}
+	options := getSyncpoint[n.Get("TRANMODE")]
+	if n.Yes("BROWSE") {
+		queue.options, options = mqi.MQOO_BROWSE, mqi.MQGMO_BROWSE_FIRST
+	}
+	options |= mqi.MQGMO_WAIT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | n.option("CONVERT", mqi.MQGMO_CONVERT)
+	msgID, msgErr := g.match(w, a, "BYMSGID", "MsgId")
+	correlID, correlErr := g.match(w, a, "BYCORID", "CorrelId")
+	request := newGet(options, msgID, correlID)
+	request.gmo.WaitInterval = int32(n.Int("WAITINT"))
+	if wait, ok := message.Value(overrides, "MQGMO", "WaitInterval").Int64(); ok {
+		request.gmo.WaitInterval = int32(wait)
+	}
+	return queue, request, cmp.Or(msgErr, correlErr)
+}
+
+// match returns the identifier that an attribute asks to match, or zero.
+func (g *getter) match(w *worker, a assembly, key, field string) (mqi.ID, error) {
+	if !g.node.Yes(key) {
+		return mqi.ID{}, nil
+	}
+	md, err := w.locate(a, g.md)
+	if err == nil && message.Find(md, field) == nil {
+		err = fmt.Errorf("%s(YES) needs %s.%s, which does not exist", key, g.node.Get("MQMDLOC"), field)
+	}
+	if err != nil {
+		return mqi.ID{}, err
+	}
+	return message.ID(md, field)
+}
+
+// merge builds the output assembly from the input and the retrieved message.
+func (g *getter) merge(w *worker, in assembly, retrieved *esql.Node) (assembly, error) {
+	result, err := w.locate(newAssembly(retrieved), g.result)
+	if err == nil && result == nil {
+		err = fmt.Errorf("the retrieved message has no %s", g.node.Get("RESLOC"))
+	}
+	if err != nil {
+		return in, err
+	}
+	out := assembly{g.copyMessage(in.root), in.local.Clone(), in.exceptions}
+	if _, err := w.locate(out, g.output); err != nil { // parses a body that the path enters
+		return in, err
+	}
+	target := message.Ensure(cmp.Or(w.tree(out, g.output), out.root), g.output.Path...)
+	if err := moveContent(target, result); err != nil {
+		return in, err
+	}
+	for part := out.root.First(); part != nil; part = part.Next() {
+		part.Domain = cmp.Or(part.Domain, part.Name)
+	}
+	return treeModes[g.node.Get("GENMODE")].choose(in, out), nil
+}
+
+func (g *getter) copyMessage(root *esql.Node) *esql.Node {
+	mode := g.node.Get("COPYMSG")
+	if mode == "NONE" {
+		return message.NewRoot()
+	}
+	root = root.Clone()
+	if mode == "HEADERS" && root.Last() != root.First() {
+		root.Last().Detach()
+	}
+	return root
+}
+
+func moveContent(to, from *esql.Node) error {
+	if err := from.Expand(); err != nil {
+		return err
+	}
+	to.Clear()
+	to.SetValue(from.Value())
+	for child := from.First(); child != nil; child = from.First() {
+		child.Detach()
+		to.Append(child)
+	}
+	return nil
+}

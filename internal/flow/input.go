@@ -1,0 +1,178 @@
+package flow
+
+import (
+	"encoding/hex"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// input is an MQINPUT node.
+type input struct {
+	flow            *flow
+	node            *node
+	queue           openQueue
+	options         int32 // MQGMO_*
+	msgID, correlID mqi.ID
+	order           *userOrder // nil unless ORDMODE(USERID)
+
+	threads, inFlight atomic.Int64
+	exclusive         bool         // the queue admits only one thread
+	stuckLogged       atomic.Int64 // Unix seconds
+}
+
+func newInput(f *flow, n *node) *input {
+	in := &input{flow: f, node: n, queue: openQueue{n.Get("QNAME"), mqi.MQOO_INPUT_AS_Q_DEF},
+		msgID: hexID(n.Get("MATCHMID")), correlID: hexID(n.Get("MATCHCID"))}
+	in.options = mqi.MQGMO_WAIT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 |
+		n.option("LOGORDER", mqi.MQGMO_LOGICAL_ORDER|mqi.MQGMO_COMPLETE_MSG) |
+		n.option("ALLMSGS", mqi.MQGMO_ALL_MSGS_AVAILABLE) | n.option("CONVERT", mqi.MQGMO_CONVERT)
+	if n.Yes("BROWSE") {
+		in.queue.options, in.options = mqi.MQOO_BROWSE, in.options|mqi.MQGMO_BROWSE_NEXT
+	} else {
+		in.options |= mqi.MQGMO_SYNCPOINT // worker.begin commits a nontransactional get
+	}
+	if n.Get("ORDMODE") == "USERID" {
+		in.order = newUserOrder()
+	}
+	return in
+}
+
+// option returns MQI option bits if an attribute is YES.
+func (n *node) option(key string, bits int32) int32 {
+	if n.Yes(key) {
+		return bits
+	}
+	return 0
+}
+
+func hexID(text string) (id mqi.ID) {
+	b, _ := hex.DecodeString(text) // the MQSC parser has checked it
+	copy(id[:], b)
+	return id
+}
+
+// depth is the number of messages that more threads could take.
+func (in *input) depth() int {
+	if in.exclusive {
+		return 0
+	}
+	return in.flow.engine.queueDepth(in.queue.name)
+}
+
+func (in *input) saturated() bool { return in.inFlight.Load() >= in.threads.Load() }
+
+func (in *input) addThread(role string) {
+	in.threads.Add(1)
+	serve := func(w *worker) {
+		(&reader{input: in, worker: w}).serve()
+		in.threads.Add(-1)
+		if role == rolePool {
+			in.flow.pool.giveBack()
+		}
+	}
+	if !in.flow.spawn(in.node, role, serve) {
+		in.threads.Add(-1)
+	}
+}
+
+// reader is one thread of an input node.
+type reader struct {
+	*input
+	worker   *worker
+	inGroup  bool // the handle is inside a message group, so the thread must stay for the rest
+	failures int  // consecutive failures that retrying at once cannot cure
+}
+
+func (r *reader) mayLeave() bool { return r.worker.role == rolePool && !r.inGroup }
+
+func (r *reader) serve() {
+	f := r.flow
+	for f.running.Err() == nil {
+		found, err := r.next()
+		if err != nil && f.running.Err() == nil {
+			r.worker.session.backout(false)
+			f.reportError(r.node, err)
+			f.sleep(f.running, time.Second)
+		}
+		if !found && r.mayLeave() {
+			return
+		}
+		if found && r.failures > 0 {
+			f.sleep(f.running, retryDelay(r.failures))
+		}
+	}
+}
+
+// next waits for one message and processes it.
+func (r *reader) next() (found bool, err error) {
+	g := newGet(r.options, r.msgID, r.correlID)
+	g.gmo.WaitInterval = mqi.MQWI_UNLIMITED
+	var timeout <-chan time.Time
+	// The rest of a group is already in order, and must not wait for a thread that waits for a new message.
+	ordered := r.order != nil && !r.inGroup
+	if r.mayLeave() {
+		g.gmo.WaitInterval = int32(poolIdle.Milliseconds())
+		if ordered {
+			timeout = r.flow.clock.After(poolIdle)
+		}
+	}
+	if ordered && !r.order.enter(r.flow.running, timeout) {
+		return false, nil
+	}
+	if found, err = r.worker.session.get(r.flow.running, r.queue, g); !found {
+		if ordered {
+			r.order.leave()
+		}
+		return false, err
+	}
+	r.setBusy(true)
+	defer r.setBusy(false)
+	if ordered {
+		defer r.order.await(g.md.UserIdentifier)()
+	}
+	r.process(g)
+	return true, nil
+}
+
+func (r *reader) setBusy(busy bool) {
+	if r.worker.busy.Store(busy); !busy {
+		r.inFlight.Add(-1)
+		return
+	}
+	if r.inFlight.Add(1); r.flow.graph.Instances > 0 && r.saturated() {
+		r.flow.pool.nudge()
+	}
+}
+
+// process runs one message and ends its unit of work.
+func (r *reader) process(g *getRequest) {
+	w := r.worker
+	r.flow.messagesIn.Add(1)
+	err := w.begin(g.gmo.ResolvedQName, g.md.Persistence == mqi.MQPER_PERSISTENT)
+	consumed := err == nil && (!w.transactional || r.node.Yes("BROWSE"))
+	moreInGroup := r.node.Yes("LOGORDER") && g.gmo.GroupStatus == mqi.MQGS_MSG_IN_GROUP
+	groupUnit := r.node.Yes("COMITGRP")
+	if err == nil {
+		err = r.route(g, consumed)
+	}
+	if err == nil && !(moreInGroup && groupUnit) {
+		err = w.commit()
+	}
+	if err == nil || consumed {
+		r.inGroup = moreInGroup
+	} else if groupUnit {
+		r.inGroup = false
+	}
+	if err != nil && consumed {
+		r.flow.logf(zerolog.ErrorLevel, r.node, "message %X is discarded, because it was not got under syncpoint: %v", g.md.MsgID[:], err)
+	}
+	if _, rc := mqi.Reason(err); err != nil && (!w.backout() || err == errStuck || rc == mqi.MQRC_BACKED_OUT) {
+		r.failures++
+	} else {
+		r.failures = 0
+	}
+}

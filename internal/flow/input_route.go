@@ -1,0 +1,70 @@
+package flow
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flow/message"
+)
+
+var errStuck = errors.New("a poison message has nowhere to go")
+
+// route chooses the terminal of an input node. consumed says that a backout would not deliver the message again.
+func (r *reader) route(g *getRequest, consumed bool) error {
+	w, n := r.worker, r.node
+	backouts, threshold := int(g.md.BackoutCount), 1
+	if consumed {
+		backouts = 0
+	} else if backouts > 0 {
+		threshold = max(1, r.flow.engine.backoutThreshold(w.source))
+	}
+	if backouts >= 2*threshold || backouts >= threshold && !n.wired("FAILURE") {
+		return r.giveUp(g)
+	}
+	a, err := r.parse(g)
+	switch {
+	case err != nil:
+		return w.catch(n, "FAILURE", a, w.raise(n, err))
+	case backouts >= threshold:
+		err := bip(2631, "message %X has been backed out %d times and goes to the FAILURE terminal", g.md.MsgID[:], backouts)
+		r.flow.logf(zerolog.WarnLevel, n, "%s", err)
+		return w.catch(n, "FAILURE", a, &exception{n, err})
+	}
+	err = w.catch(n, "CATCH", a, w.propagate(n, "OUT", a))
+	if consumed && n.wired("CATCH") {
+		err = w.catch(n, "FAILURE", a, err)
+	}
+	return err
+}
+
+// parse builds the message tree. The assembly is usable on the failure path even if there is an error.
+func (r *reader) parse(g *getRequest) (assembly, error) {
+	root, err := message.Parse(message.Message{MD: g.md, Data: g.data, Domain: r.node.Get("DOMAIN")})
+	properties := root.Child("Properties")
+	properties.AppendValue("Transactional", esql.Bool(r.worker.transactional))
+	properties.AppendValue("ReplyProtocol", esql.Char("MQ"))
+	if topic := r.node.Get("TOPIC"); topic != "" {
+		properties.AppendValue("Topic", esql.Char(topic))
+	}
+	root.Child("MQMD").AppendValue("SourceQueue", esql.Char(r.queue.name))
+	return newAssembly(root), cmp.Or(err, g.warning)
+}
+
+// giveUp moves a message that has used up its retries.
+func (r *reader) giveUp(g *getRequest) error {
+	source := r.worker.source
+	destination, err := r.worker.session.sideline(source, g.md, g.data)
+	if err == nil {
+		r.flow.logf(zerolog.ErrorLevel, r.node, "BIP2649: message %X was backed out %d times and is moved from %s to %s",
+			g.md.MsgID[:], g.md.BackoutCount, source, destination)
+		return nil
+	}
+	if now, last := r.flow.clock.Now().Unix(), r.stuckLogged.Load(); now-last >= 60 && r.stuckLogged.CompareAndSwap(last, now) {
+		r.flow.reportError(r.node, fmt.Errorf("poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %w", g.md.MsgID[:], source, err))
+	}
+	return errStuck
+}

@@ -1,0 +1,113 @@
+package flow
+
+import (
+	"cmp"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+var statusRows = map[string]func(*flow) []row{
+	"FLOW": (*flow).summaryRows, "NODE": (*flow).nodeRows, "WIRE": (*flow).wireRows, "THREAD": (*flow).threadRows,
+}
+
+func (e *Engine) displayFlowStatus(r *qmgr.Request) *attr.Reply {
+	c := r.Command()
+	view := cmp.Or(command.ParamOf(c, "TYPE"), "FLOW")
+	var rows []row
+	for _, d := range e.qm.Definitions(c.Name, graph.ClassFlow) {
+		f := e.flow(d.Name)
+		if f == nil {
+			f = e.newFlow(d)
+		}
+		for _, values := range statusRows[view](f) {
+			values["FLOW"], values["TYPE"] = d.Name, view
+			rows = append(rows, values)
+		}
+	}
+	return show(c, rows, "TYPE", "STATUS", "FNODE", "FROM", "FTERM", "TO", "TTERM", "THREAD")
+}
+
+func (f *flow) summaryRows() []row {
+	var inputs, waiting int
+	var exceptions int64
+	for _, n := range f.nodes {
+		if exceptions += n.exceptions.Load(); n.Type == "MQINPUT" {
+			inputs++
+		}
+	}
+	for _, in := range f.inputs {
+		if f.active() && !in.node.Serial() && in.saturated() && in.depth() > 0 {
+			waiting++
+		}
+	}
+	var last time.Time
+	if nanos := f.lastMessage.Load(); nanos != 0 {
+		last = time.Unix(0, nanos)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return []row{{
+		"STATUS": f.status(), "INPUTS": itoa(inputs), "MSGSIN": itoa(f.messagesIn.Load()), "MSGSOUT": itoa(f.messagesOut.Load()),
+		"BACKOUTS": itoa(f.backouts.Load()), "EXCEPTIONS": itoa(exceptions),
+		"THREADS": itoa(f.inputThreads()), "THREADMAX": itoa(inputs + f.graph.Instances), "WAITTHRD": itoa(waiting),
+		"COMPAT": either(f.engine.compat, "ON", "OFF"), "WARN": strings.Join(f.warnings, attr.ListSep),
+		"LASTERR":  strings.Join(strings.FieldsFunc(f.lastError, unicode.IsControl), " "),
+		"LASTMSGD": objdef.DateOrBlank(last), "LASTMSGT": objdef.TimeOrBlank(last),
+	}}
+}
+
+func (f *flow) inputThreads() (n int64) {
+	for _, in := range f.inputs {
+		n += in.threads.Load()
+	}
+	return n
+}
+
+func (f *flow) nodeRows() []row {
+	var rows []row
+	for _, def := range f.graph.Nodes {
+		n := f.nodes[def.Name]
+		values := row{"FNODE": n.Name, "NTYPE": n.Type, "MSGS": itoa(n.messages.Load()), "EXCS": itoa(n.exceptions.Load()),
+			"AVGUSEC": itoa(n.nanos.Load() / max(1, n.messages.Load()) / 1000)}
+		for _, in := range f.inputs {
+			if threads := in.threads.Load(); in.node == n {
+				values["THREADS"], values["INFLIGHT"], values["POOLUSE"] = itoa(threads), itoa(in.inFlight.Load()), itoa(max(0, threads-1))
+			}
+		}
+		rows = append(rows, values)
+	}
+	return rows
+}
+
+func (f *flow) wireRows() []row {
+	var rows []row
+	for _, w := range f.wires {
+		rows = append(rows, row{"FROM": w.From, "FTERM": w.FromTerm, "TO": w.To, "TTERM": w.ToTerm, "MSGS": itoa(w.messages.Load())})
+	}
+	return rows
+}
+
+func (f *flow) threadRows() []row {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var rows []row
+	for _, w := range f.workers {
+		rows = append(rows, row{"THREAD": itoa(w.number), "FNODE": w.owner.Name, "ROLE": w.role,
+			"STATE": either(w.busy.Load(), "BUSY", "IDLE"), "MSGS": itoa(w.messages.Load())})
+	}
+	return rows
+}
+
+func either[T any](condition bool, yes, no T) T {
+	if condition {
+		return yes
+	}
+	return no
+}

@@ -1,0 +1,90 @@
+package flow
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/aggr"
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+const maxOpenRows = 1000
+
+func (e *Engine) displayAggregations(r *qmgr.Request) *attr.Reply {
+	c := r.Command()
+	lease := e.newLease(r.Context(), "DISPLAY AGGRSTATUS")
+	defer lease.release()
+	stores, err := lease.acquireAll()
+	if err != nil {
+		return rejectf("%v", err)
+	}
+	var rows []row
+	for _, store := range stores {
+		for _, counters := range store.Counters() {
+			switch {
+			case !objdef.Generic(c.Name, counters.Name):
+			case command.ParamOf(c, "TYPE") == "OPEN":
+				rows = appendOpenRows(rows, c.Where, store, counters.Name)
+			default:
+				rows = append(rows, e.aggregateRow(store, counters))
+			}
+		}
+	}
+	reply := show(c, rows[:min(len(rows), maxOpenRows)], "TYPE", "FLOW", "OPEN", "AGGRID", "STATE")
+	if len(rows) > maxOpenRows {
+		note := fmt.Sprintf("only the first %d aggregations are shown; use WHERE to see others", maxOpenRows)
+		reply.Msgs = append(reply.Msgs, attr.Message{ID: findingMessages[graph.Info], Inserts: []string{note}})
+	}
+	return reply
+}
+
+func (e *Engine) aggregateRow(store *aggr.Store, c aggr.Counters) row {
+	now := e.qm.Clock().Now().UnixMilli()
+	oldest, stalled := now, 0
+	store.Each(c.Name, func(s aggr.Status) {
+		if s.Created != 0 {
+			oldest = min(oldest, s.Created)
+		}
+		if s.State == "STALLED" {
+			stalled++
+		}
+	})
+	flow := "NONE"
+	if fan := e.fanInOf(c.Name); fan != nil && fan.store == store {
+		flow = fan.flow.graph.Name
+	}
+	return row{
+		"AGGRNAME": c.Name, "TYPE": "SUMMARY", "FLOW": flow, "QPREFIX": store.Prefix(), "OPEN": itoa(c.Open),
+		"COMPLETED": itoa(c.Ended[aggr.Completed]), "TIMEDOUT": itoa(c.Ended[aggr.TimedOut]), "UNKSTORED": itoa(c.UnknownStored),
+		"UNKPROP": itoa(c.Ended[aggr.Unknown]), "POISON": itoa(c.Ended[aggr.Poisoned]), "STALLED": itoa(stalled),
+		"OLDEST": itoa((now - oldest) / 1000), "TMOQDEPTH": itoa(c.Timers),
+	}
+}
+
+// appendOpenRows stops at one row more than is shown. It filters first, so that WHERE can reach every aggregation.
+func appendOpenRows(rows []row, filter *attr.Filter, store *aggr.Store, name string) []row {
+	for _, s := range store.List(name) {
+		if len(rows) > maxOpenRows {
+			break
+		}
+		values := row{
+			"AGGRNAME": name, "TYPE": "OPEN", "AGGRID": fmt.Sprintf("%X", s.ID[:]), "STATE": s.State, "EXPECT": itoa(s.Expect),
+			"RECVD": itoa(s.Received), "LOST": itoa(s.Lost), "CREATED": timestamp(s.Created), "DEADLINE": timestamp(s.Deadline),
+		}
+		if filter == nil || command.FilterMatches(filter, filter.Attr, values[filter.Key]) {
+			rows = append(rows, values)
+		}
+	}
+	return rows
+}
+
+func timestamp(millis int64) string {
+	if millis == 0 {
+		return ""
+	}
+	return time.UnixMilli(millis).UTC().Format(time.RFC3339)
+}

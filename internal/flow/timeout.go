@@ -1,0 +1,110 @@
+package flow
+
+import (
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/aggr"
+)
+
+// The work for which an AGGREPLY node owns the unit of work: timeouts of aggregations and of unknown replies.
+
+// event consumes aggregation state. It runs again in each new unit of work.
+type event func(aggr.Aggregator) *aggr.Outcome
+
+func (f *fanIn) serveTimers(w *worker) {
+	for {
+		timer := f.store.NextTimer(f.flow.running, f.name)
+		if timer == nil {
+			return
+		}
+		// An error has been logged, and leaves the timer's record queued for another try.
+		outcome, _ := f.own(w, func(state aggr.Aggregator) *aggr.Outcome { return state.Fire(timer) })
+		f.store.ReleaseTimer(timer, retryDelay(outcome.Backouts+1))
+	}
+}
+
+// own processes an event. If its path fails, the work is backed out and the CATCH path gets a new unit of work.
+func (f *fanIn) own(w *worker, consume event) (*aggr.Outcome, error) {
+	w.busy.Store(true)
+	defer w.busy.Store(false)
+	outcome := consume(f.in(w.session))
+	if f.isPoison(outcome) {
+		if f.sideline(w, outcome) {
+			return outcome, nil
+		}
+		outcome = consume(f.in(w.session))
+	}
+	err := f.deliver(w, outcome, nil)
+	if err == nil || !w.backout() || !w.transactional || !f.node.wired("CATCH") {
+		return outcome, err
+	}
+	if err = f.deliver(w, consume(f.in(w.session)), err); err != nil {
+		w.backout()
+	}
+	return outcome, err
+}
+
+// deliver propagates an outcome and commits. With the error of an earlier try it uses the CATCH terminal.
+func (f *fanIn) deliver(w *worker, outcome *aggr.Outcome, earlier error) error {
+	terminal := resultTerminals[outcome.Result]
+	if terminal == "" || w.session.tx.Err() != nil {
+		return w.commit()
+	}
+	environment := w.environment
+	// An aggregation without replies counts as persistent, because its control record is.
+	err := w.begin(f.timeoutQueue(), outcome.Persistent() || len(outcome.Replies) == 0)
+	if err != nil {
+		return err
+	}
+	a := newAssembly(outcomeMessage(outcome))
+	if earlier != nil {
+		w.environment = environment
+		err = w.catch(f.node, "CATCH", a, earlier)
+	} else {
+		f.logOutcome(outcome)
+		if err = w.propagate(f.node, terminal, a); !w.transactional {
+			err = w.catch(f.node, "CATCH", a, err)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return w.commit()
+}
+
+func (f *fanIn) logOutcome(o *aggr.Outcome) {
+	if f.logUnknown(o); o.Result == aggr.TimedOut && !f.node.wired("TIMEOUT") {
+		f.flow.logf(zerolog.WarnLevel, f.node, "aggregation %X timed out and is discarded, because the TIMEOUT terminal is not wired", o.ID[:])
+	}
+}
+
+func (f *fanIn) timeoutQueue() string { return aggr.QueueName(f.prefix, aggr.TimeoutQueue) }
+
+func (f *fanIn) isPoison(o *aggr.Outcome) bool {
+	if o.Backouts == 0 || o.Result == aggr.Nothing {
+		return false
+	}
+	threshold := f.flow.engine.backoutThreshold(f.timeoutQueue())
+	return threshold > 0 && o.Backouts >= threshold
+}
+
+// sideline moves the replies of a timeout that keeps failing. If it cannot, it backs out and reports false.
+func (f *fanIn) sideline(w *worker, o *aggr.Outcome) bool {
+	err := w.session.tx.Err()
+	for i := 0; err == nil && i < len(o.Replies); i++ {
+		_, err = w.session.sideline(f.timeoutQueue(), o.Replies[i].MD, o.Replies[i].Data)
+	}
+	if o.Result = aggr.Poisoned; err == nil {
+		err = w.session.commit()
+	}
+	if err != nil {
+		w.session.backout(false)
+		f.flow.reportError(f.node, fmt.Errorf("a failing timeout stays on %s; set BOQNAME or DEADQ to a usable queue: %w", f.timeoutQueue(), err))
+		return false
+	}
+	f.flow.logf(zerolog.ErrorLevel, f.node, "BIP2649: a timeout of %s was backed out %d times; its %d replies are on the backout or dead-letter queue",
+		f.name, o.Backouts, len(o.Replies))
+	return true
+}

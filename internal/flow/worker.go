@@ -1,0 +1,108 @@
+package flow
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/aggr"
+	"github.com/qmgrd/qmgrd/internal/esql"
+)
+
+// Thread roles, as DISPLAY FLSTATUS TYPE(THREAD) shows them.
+const (
+	roleBase    = "BASE"
+	rolePool    = "POOL"
+	roleTimeout = "TIMEOUT"
+)
+
+// worker is one thread of a flow. It processes one message at a time.
+type worker struct {
+	flow     *flow
+	owner    *node // the MQINPUT or AGGREPLY node that owns its units of work
+	role     string
+	number   int64
+	session  *session
+	side     *session // commits aggregation state for nontransactional messages
+	busy     atomic.Bool
+	messages atomic.Int64
+
+	invocation
+}
+
+// invocation is the state of a worker for one input message.
+type invocation struct {
+	transactional, persistent bool
+	source                    string // input queue
+	environment               *esql.Node
+	fanOuts                   []*aggr.Control // of the AGGRCTL nodes on the call stack
+	depth, visits             int
+	slept                     time.Duration
+	current                   *node // the node being charged for the time since mark
+	mark                      time.Time
+}
+
+// begin starts an invocation under the owner's TRANMODE. For a nontransactional one it commits the work so far.
+func (w *worker) begin(source string, persistent bool) error {
+	mode := w.owner.Get("TRANMODE")
+	w.invocation = invocation{
+		transactional: mode == "YES" || mode == "AUTO" && persistent, persistent: persistent,
+		source: source, environment: esql.NewRoot(),
+	}
+	w.chargeTo(w.owner)
+	w.messages.Add(1)
+	w.owner.messages.Add(1)
+	w.flow.lastMessage.Store(w.mark.UnixNano())
+	if w.transactional {
+		return nil
+	}
+	return w.commit()
+}
+
+// chargeTo adds the elapsed time to the current node, which it returns, and makes n current.
+func (w *worker) chargeTo(n *node) *node {
+	previous, now := w.current, w.flow.clock.Now()
+	if previous != nil {
+		previous.nanos.Add(int64(now.Sub(w.mark)))
+	}
+	w.current, w.mark = n, now
+	return previous
+}
+
+// inSyncpoint applies the TRANMODE of an output node.
+func (w *worker) inSyncpoint(mode string) bool {
+	return mode == "YES" || mode == "AUTO" && w.transactional
+}
+
+func (w *worker) commit() error {
+	if err := w.session.commit(); err != nil {
+		return w.raise(w.owner, err)
+	}
+	return nil
+}
+
+// backout undoes a failed invocation. It reports whether the failure counts against the message.
+func (w *worker) backout() (counted bool) {
+	counted = w.flow.abort.Err() == nil && !transient(w.session.tx.Err())
+	w.session.backout(counted)
+	w.flow.backouts.Add(1)
+	return counted
+}
+
+// aggregate changes aggregation state: in the invocation's unit of work, or else in one of its own.
+func (w *worker) aggregate(b *binding, change func(aggr.Aggregator)) error {
+	if w.transactional {
+		change(b.in(w.session))
+		return w.session.tx.Err()
+	}
+	change(b.in(w.side))
+	err := w.side.commit()
+	if err != nil {
+		w.side.backout(false)
+	}
+	return err
+}
+
+// retryDelay is the pause after a number of failures: 1 s, 2 s, 4 s and so on up to a minute.
+func retryDelay(failures int) time.Duration {
+	return min(time.Second<<min(max(failures-1, 0), 6), time.Minute)
+}
