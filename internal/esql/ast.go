@@ -355,7 +355,7 @@ type (
 	}
 	detachStmt struct {
 		stmtPos
-		ref *variableRef
+		of *path
 	}
 )
 

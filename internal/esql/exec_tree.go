@@ -525,9 +525,12 @@ func (m *machine) isRoot(n *Node) bool {
 }
 
 func (s *detachStmt) exec(m *machine) (flow, error) {
-	n := m.slot(s.ref).node
-	if n == nil || n.parent == nil {
-		return flow{}, fail(0, "%s is attached to nothing", s.ref.name)
+	n, err := m.find(s.of)
+	if n == nil || err != nil {
+		return flow{}, err
+	}
+	if n.parent == nil {
+		return flow{}, fail(0, "%s is attached to nothing", s.of)
 	}
 	if err := m.mutable(n); err != nil {
 		return flow{}, err

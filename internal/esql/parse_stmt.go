@@ -72,7 +72,7 @@ func (p *parser) simple() stmt {
 	case "DETACH":
 		s := &detachStmt{stmtPos: p.start()}
 		p.advance()
-		s.ref = p.reference("DETACH")
+		s.of = p.fieldRef()
 		p.finish(&s.stmtPos)
 		return s
 	}

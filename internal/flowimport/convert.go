@@ -239,12 +239,24 @@ func (f *Flow) resolvePolicy(n *flatNode, attrs map[string]string) {
 		}
 		return
 	}
-	d := definition{kind: "AGGRPOL", name: objectName(name), attrs: map[string]string{}}
-	for key, r := range policyRules {
-		f.translate(policy.Position, r, policy.child(r.property).value(), d.attrs, key)
+	attrs["AGGRNAME"] = objectName(name)
+	f.addPolicy(attrs["AGGRNAME"], policy)
+}
+
+func (f *Flow) addPolicy(name string, policy *element) {
+	d := definition{kind: "AGGRPOL", name: name, attrs: map[string]string{}}
+	for _, e := range policy.children {
+		switch key := policyAttributes[e.name]; key {
+		case "":
+			f.Problems.warnf(e.Position, "policy property %s is ignored", e.name)
+		case "QPREFIX":
+			f.translate(e.Position, rule{e.name, trimmed}, e.value(), d.attrs, key)
+		default:
+			f.translate(e.Position, rule{e.name, number}, e.value(), d.attrs, key)
+		}
 	}
 	if err := d.check(); err != nil {
 		f.Problems.errorf(policy.Position, "%v", err)
 	}
-	attrs["AGGRNAME"], f.policies = d.name, append(f.policies, d)
+	f.policies = append(f.policies, d)
 }

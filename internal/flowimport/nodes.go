@@ -81,10 +81,8 @@ var rules = map[string]rule{
 	"RTMODE":   {"mode", choice("routeToLast=LAST routeToFirst=FIRST")},
 }
 
-// policyRules are keyed by AGGRPOL attribute.
-var policyRules = map[string]rule{
-	"QPREFIX": {"queuePrefix", trimmed}, "TIMEOUT": {"timeoutInterval", number}, "TMOTHRDS": {"timeoutThreads", number},
-}
+// policyAttributes maps the properties of an aggregation policy to AGGRPOL attributes.
+var policyAttributes = map[string]string{"queuePrefix": "QPREFIX", "timeoutInterval": "TIMEOUT", "timeoutSeconds": "TIMEOUT", "timeoutThreads": "TMOTHRDS"}
 
 // harmless are settings that have no attribute but ask for what happens anyway.
 var harmless = properties{"validateMaster": "none", "connection": "SERVER", "componentLevel": "flow", "messageCatalog": "BIPmsgs"}

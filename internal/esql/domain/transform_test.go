@@ -15,6 +15,7 @@ func TestModulesBuildXML(t *testing.T) {
 		"SET o.r.(SOAP.NamespaceDecl)xmlns:p = 'urn:p';":                                   `<r xmlns:p="urn:p"/>`,
 		"SET o.(XML.XmlDecl).(XML.Version) = '1.0'; SET o.r = 1;":                          `<?xml version="1.0" encoding="UTF-8"?><r>1</r>`,
 		"SET o.r.(XMLNSC.Attribute)k = 1; SET o.r = 2;":                                    `<r k="1">2</r>`,
+		"SET o.r.s = 1; DETACH o.r.s;":                                                     "<r/>",
 		"SET o.r = InputBody;":                                                             "<r>" + input + "</r>",
 		"DECLARE n NAME 'r'; SET o.n = 1;":                                                 "<r>1</r>",
 		"SET o.r.k = 1; CREATE FIELD o.r.k IDENTITY (XMLNSC.Attribute);":                   `<r k="1"/>`,
