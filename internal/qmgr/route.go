@@ -20,7 +20,8 @@ type Router interface {
 type RouteRequest struct {
 	// QName and QMgrName are the target after aliases and remote queue definitions. QMgrName is blank if none is named.
 	QName, QMgrName string
-	Options         int32 // MQOO_*
+	ObjectQMgrName  string // as the caller gave it
+	Options         int32  // MQOO_*
 	// Named and Last are the first and the last definition passed, not counting a transmission queue; nil if none.
 	Named, Last *Def
 	Local       Hop    // the result of local resolution, if Reason is 0
@@ -88,16 +89,12 @@ func (m *Manager) resolveRouted(ctx context.Context, c *Conn, qmName, qName stri
 	if len(m.opt.Routers) == 0 || rc == 0 && local.base == nil {
 		return local, rc
 	}
-	req := RouteRequest{QName: qName, QMgrName: qmName, Options: opts, Reason: rc}
-	path := ns.trace(&req, make([]*Object, 0, 2))
-	if len(path) > 0 {
-		req.Named, req.Last = path[0].Def(), path[len(path)-1].Def()
-	}
-	if rc == 0 {
+	req, path := ns.request(qmName, qName, opts, make([]*Object, 0, 2))
+	if req.Reason = rc; rc == 0 {
 		req.Local = Hop{Queue: local.base.Name, Remote: local.remote, QName: local.qName, QMgrName: local.qmName}
 	}
 	if c != nil {
-		req.Channel, req.Partner, req.MayWait = c.opt.Channel, c.opt.Partner, true
+		req.Channel, req.Partner, req.MayWait = c.opt.Channel, c.opt.Partner, !c.opt.Internal || c.opt.Channel != ""
 	}
 	for _, router := range m.opt.Routers {
 		route, refusal := router.Resolve(ctx, req)
@@ -112,6 +109,20 @@ func (m *Manager) resolveRouted(ctx context.Context, c *Conn, qmName, qName stri
 		return local, rc
 	}
 	return m.openRoute(req.Route, append([]*Object(nil), path...), local)
+}
+
+// TraceName returns the target that aliases and remote queue definitions give to an output queue. Local and Reason are not set.
+func (m *Manager) TraceName(qmName, qName string) RouteRequest {
+	req, _ := m.namespace().request(qmName, qName, mqi.MQOO_OUTPUT, nil)
+	return req
+}
+
+func (ns *namespace) request(qmName, qName string, opts int32, path []*Object) (RouteRequest, []*Object) {
+	req := RouteRequest{QName: qName, QMgrName: qmName, ObjectQMgrName: qmName, Options: opts}
+	if path = ns.trace(&req, path); len(path) > 0 {
+		req.Named, req.Last = path[0].Def(), path[len(path)-1].Def()
+	}
+	return req, path
 }
 
 // trace follows aliases and remote queue definitions, updating the target in req, and appends them to path.

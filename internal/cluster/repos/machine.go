@@ -137,6 +137,15 @@ func (m *Machine) Answered() uint64 { return m.answered }
 // Contacts returns, by QMID, the reply addresses that no stored set contains. The caller must not modify the result.
 func (m *Machine) Contacts() map[string]Contact { return m.contacts }
 
+// Contact returns the best known addresses of a member.
+func (m *Machine) Contact(qmid string) Contact {
+	c, ok := m.contacts[qmid]
+	if s := m.sets[qmid]; !ok && s != nil {
+		return s.Contact()
+	}
+	return c
+}
+
 func (m *Machine) removed(member Member) bool {
 	mark, ok := m.local.Marks[member.QMID]
 	return ok && member.Joins <= mark.Joins

@@ -1,0 +1,52 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+const (
+	msgClusterWarning = "AMQ9490W"
+	repeatWarning     = 10 * time.Minute
+	maxRecent         = 4096
+)
+
+// warn logs a problem, unless the same text was logged recently.
+func (s *Service) warn(format string, args ...any) {
+	text, now := fmt.Sprintf(format, args...), s.now()
+	if s.ctx.Err() == nil && !s.logged.has(text, now) {
+		s.logged.add(text, now.Add(repeatWarning))
+		s.qm.Log().Warn().Str(obs.FieldAMQ, msgClusterWarning).Msg(text)
+	}
+}
+
+// report logs the failure of background work that will be retried.
+func (s *Service) report(err error) {
+	if err != nil {
+		s.warn("cluster maintenance failed and will be retried: %v", err)
+	}
+}
+
+// recent is a bounded set of keys that expire.
+type recent struct {
+	mu    invariants.Mutex
+	until map[string]time.Time
+}
+
+func (r *recent) has(key string, now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return now.Before(r.until[key])
+}
+
+func (r *recent) add(key string, until time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.until == nil || len(r.until) >= maxRecent {
+		r.until = map[string]time.Time{}
+	}
+	r.until[key] = until
+}

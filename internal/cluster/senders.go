@@ -1,0 +1,180 @@
+package cluster
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/cluster/repos"
+	"github.com/qmgrd/qmgrd/internal/cluster/workload"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// sender is the running state of a cluster-sender channel. It passes from one view to the next.
+type sender struct {
+	name     string
+	correlID mqi.ID
+	xmitQ    atomic.Pointer[string] // where new messages go
+
+	health    atomic.Int32  // a workload.Health
+	lastUsed  atomic.Uint64 // chooser.uses when it was last chosen
+	connected atomic.Bool   // it has started, and the machines do not know yet
+	failed    atomic.Bool   // its messages are due for reallocation
+
+	moving invariants.Turn // held while its messages are moved
+}
+
+func (s *sender) queue() string          { return *s.xmitQ.Load() }
+func (s *sender) state() workload.Health { return workload.Health(s.health.Load()) }
+func (s *sender) available() bool        { return s.state() == workload.Available }
+func (s *sender) retrying() bool         { return s.state() == workload.Retrying }
+
+// senderRecord is what is stored about a sender. It outlives the definition, so that no message is stranded.
+type senderRecord struct {
+	partner
+	XmitQ  string   `json:"xmitq"`
+	Next   string   `json:"next,omitempty"`   // the target of a switch in progress
+	Former []string `json:"former,omitempty"` // earlier queues, on which a put may still commit
+}
+
+// partner says where a sender leads.
+type partner struct {
+	QMgr    string `json:"qmgr,omitempty"` // blank for a manual sender that is unanswered
+	Cluster string `json:"cluster,omitempty"`
+	Attrs   string `json:"attrs"`
+}
+
+// senderDef is a sender in one view.
+type senderDef struct {
+	*sender
+	senderRecord
+	defined bool // false once its cluster-receiver or manual definition is gone
+}
+
+// defineSenders brings the stored senders up to date and returns them.
+func (r *repository) defineSenders(old *view) map[string]*senderDef {
+	partners := r.partners()
+	for name, p := range partners {
+		record, known := r.senders[name]
+		if record.partner = p; !known {
+			record.XmitQ = r.s.firstQueue(name)
+		}
+		r.setSender(name, record)
+	}
+	defs := make(map[string]*senderDef, len(r.senders))
+	for name, record := range r.senders {
+		def := &senderDef{senderRecord: record}
+		_, def.defined = partners[name]
+		if was := old.senders[name]; was != nil {
+			def.sender = was.sender
+		} else {
+			def.sender = &sender{name: name, correlID: channel.CorrelID(name)}
+			def.xmitQ.Store(&record.XmitQ)
+			def.failed.Store(true) // in case it is stopped
+		}
+		defs[name] = def
+	}
+	return defs
+}
+
+func (r *repository) setSender(name string, record senderRecord) {
+	if !reflect.DeepEqual(r.senders[name], record) {
+		r.senders[name] = record
+		r.write(record, keySender, name)
+	}
+}
+
+// partners returns the senders that should exist. A member's cluster-receiver overrides a manual definition.
+func (r *repository) partners() map[string]partner {
+	out := map[string]partner{}
+	for _, m := range r.manual {
+		if m.name != "" {
+			out[m.name] = partner{Attrs: channelRecord.encode(m.def).Encode()}
+		}
+	}
+	for _, cluster := range r.clusters() {
+		m := r.machines[cluster]
+		for _, set := range m.Sets() {
+			if set != m.Own() && m.Active(set) {
+				r.addPartner(out, cluster, set.Contact())
+			}
+		}
+		for _, qmid := range slices.Sorted(maps.Keys(m.Contacts())) {
+			r.addPartner(out, cluster, m.Contacts()[qmid])
+		}
+	}
+	return out
+}
+
+func (r *repository) addPartner(partners map[string]partner, cluster string, c repos.Contact) {
+	for _, record := range c.Receivers {
+		name := record.Name()
+		if d := r.s.definition(objdef.ClassChannel, name); d != nil && objdef.ChlType(d.Kind) != "CLUSSDR" {
+			r.s.warn("cluster %s: cannot send to %s over channel %s, because a local %s channel has that name; rename one of them",
+				cluster, c.Name, name, objdef.ChlType(d.Kind))
+			continue
+		}
+		if other := partners[name].QMgr; other != "" && other != c.Name {
+			r.s.warn("cluster %s: %s and %s both have a cluster-receiver named %s, so only one is reachable; rename the other",
+				cluster, other, c.Name, name)
+			if r.senders[name].QMgr != c.Name {
+				continue // the first owner keeps the name
+			}
+		}
+		partners[name] = partner{c.Name, cluster, record.Value}
+	}
+}
+
+// Sender implements channel.Cluster.
+func (s *Service) Sender(name string) (channel.ClusterSender, bool) {
+	def := s.current().senders[name]
+	if def == nil || !def.defined && s.definition(objdef.ClassChannel, name) != nil {
+		return channel.ClusterSender{}, false
+	}
+	attrs := channelRecord.decode(def.Attrs)
+	delete(attrs, "MCAUSER") // these two apply to the receiving end
+	delete(attrs, "MREXIT")
+	return channel.ClusterSender{Attrs: channel.AttributeMap(attrs), XmitQ: def.queue(), QMgr: def.QMgr}, true
+}
+
+// Changed implements channel.Cluster.
+func (s *Service) Changed(c channel.Change) {
+	v := s.view.Load()
+	def := v.senders[c.Channel]
+	if def == nil {
+		return
+	}
+	def.health.Store(int32(healthOf(c)))
+	switch c.State {
+	case channel.Running:
+		def.connected.Store(true)
+		s.wake.raise()
+		for _, other := range v.senders {
+			if !other.available() { // its messages may have somewhere to go now
+				other.failed.Store(true)
+			}
+		}
+	case channel.Retrying, channel.Stopped:
+		def.failed.Store(true)
+		s.sweep.raise()
+	}
+}
+
+func healthOf(c channel.Change) workload.Health {
+	switch c.State {
+	case channel.Running, channel.Inactive:
+		return workload.Available
+	case channel.Stopped, channel.Paused:
+		return workload.Stopped
+	case channel.Stopping:
+		return workload.Stopping
+	}
+	if c.State == channel.Retrying || c.Attempt > 0 {
+		return workload.Retrying
+	}
+	return workload.Available
+}

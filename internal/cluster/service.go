@@ -1,0 +1,187 @@
+// Package cluster makes a queue manager a member of clusters. It advertises the local definitions through the protocol
+// of package repos, resolves names against what the others advertise, and defines the cluster-sender channels.
+//
+// All changes go through Service.update, which commits them and then publishes an immutable view. Opens, puts and
+// displays read the view. A queue manager without cluster definitions opens no connection and runs no timer.
+package cluster
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+const (
+	commandQueue   = "SYSTEM.CLUSTER.COMMAND.QUEUE"
+	transmitPrefix = "SYSTEM.CLUSTER.TRANSMIT."
+	transmitQueue  = transmitPrefix + "QUEUE"
+	transmitModel  = transmitPrefix + "MODEL.QUEUE"
+
+	tickInterval = time.Second
+	// coalesceDelay lets a script's definitions share one update.
+	coalesceDelay = 20 * time.Millisecond
+)
+
+// Channels runs the cluster-sender channels. *channel.Engine implements it.
+type Channels interface {
+	AddSender(name string)
+	StartSender(name string)
+	RemoveSender(name string)
+	SenderState(name string) channel.Change
+	Probe(ctx context.Context, name string, attrs channel.Attributes) (channel.Partner, error)
+}
+
+// Options configure a Service.
+type Options struct {
+	Channels Channels
+	Clients  Clients
+	User     string // the queue manager's own user
+	Host     string // advertised for a cluster-receiver whose CONNAME has no host
+	Auto     AutoCluster
+}
+
+// Service is the cluster support of one queue manager.
+type Service struct {
+	opt    Options
+	qm     *qmgr.Manager
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+
+	view    atomic.Pointer[view]
+	changes atomic.Uint64 // counts changes to local definitions
+	wake    signal        // for maintain
+	sweep   signal        // for sweepSenders
+	workers sync.Once
+
+	turn invariants.Turn // guards repo; held over commits
+	repo *repository     // nil until loaded, and after a failed commit
+
+	chooser  chooser
+	misses   recent // names that the full repositories did not know
+	logged   recent
+	queries  atomic.Uint64
+	counters counters
+
+	mu       invariants.Mutex
+	watchers []func()
+}
+
+// signal wakes one goroutine without blocking the sender.
+type signal chan struct{}
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// New returns a service, which Register adds to a queue manager.
+func New(o Options) *Service {
+	s := &Service{opt: o, wake: make(signal, 1), sweep: make(signal, 1)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.view.Store(&view{replaced: make(chan struct{})})
+	return s
+}
+
+// Register adds the service to the options of a queue manager.
+func (s *Service) Register(o *qmgr.Options) {
+	o.Routers = append([]qmgr.Router{s}, o.Routers...)
+	o.Components = append(o.Components, s)
+	o.Hooks = append(o.Hooks, s.hooks()...)
+	o.Commands = append(o.Commands, s.commands()...)
+}
+
+// Start loads the repositories. It implements qmgr.Component.
+func (s *Service) Start(_ context.Context, m *qmgr.Manager) error {
+	s.qm = m
+	if err := s.turnLoad(); err != nil {
+		return err
+	}
+	s.changes.Add(1)
+	s.becomeAutoRepository()
+	s.current()
+	s.wg.Go(s.maintain)
+	return nil
+}
+
+// Stop implements qmgr.Component.
+func (s *Service) Stop(context.Context, store.StopMode) {
+	s.cancel()
+	s.wg.Wait()
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	s.unload()
+}
+
+// current returns a view that includes all local definitions made so far. It may wait for a commit.
+func (s *Service) current() *view {
+	if s.view.Load().changes != s.changes.Load() {
+		s.report(s.update(func(*repository) error { return nil }))
+	}
+	return s.view.Load()
+}
+
+// maintain advertises local changes and drives the protocol's timers.
+func (s *Service) maintain() {
+	for s.ctx.Err() == nil {
+		began := s.now()
+		s.report(s.update((*repository).tick))
+		s.defineAutoSenders()
+		var tick <-chan time.Time
+		if v := s.view.Load(); len(v.clusters) > 0 || len(v.senders) > 0 || v.changes != s.changes.Load() {
+			s.workers.Do(s.startWorkers)
+			tick = s.qm.Clock().After(tickInterval)
+		}
+		took := s.now().Sub(began)
+		select {
+		case <-s.wake:
+			s.pause(min(coalesceDelay+2*took, tickInterval), nil)
+		case <-tick:
+		case <-s.ctx.Done():
+		}
+	}
+}
+
+func (s *Service) startWorkers() {
+	s.wg.Go(s.readCommands)
+	s.wg.Go(s.sweepSenders)
+	s.wg.Go(s.nameSenders)
+	if s.opt.Auto.Uniform {
+		s.wg.Go(s.balance)
+	}
+}
+
+func (s *Service) now() time.Time { return s.qm.Clock().Now() }
+
+// pause waits for the duration or the signal, which may be nil. It returns false if the service stops.
+func (s *Service) pause(d time.Duration, early signal) bool {
+	select {
+	case <-s.qm.Clock().After(d):
+	case <-early:
+	case <-s.ctx.Done():
+	}
+	return s.ctx.Err() == nil
+}
+
+// await waits until a view satisfies done, but no longer than limit.
+func (s *Service) await(ctx context.Context, limit time.Duration, done func(*view) bool) {
+	timeout := s.qm.Clock().After(limit)
+	for v := s.view.Load(); !done(v); v = s.view.Load() {
+		select {
+		case <-v.replaced:
+			continue
+		case <-timeout:
+		case <-ctx.Done():
+		case <-s.ctx.Done():
+		}
+		return
+	}
+}

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// retiredMemory is how long a sender without a definition is kept after its last message, for puts that commit late.
+const retiredMemory = 24 * time.Hour
+
+// sweeper looks after messages that their channel will not send.
+type sweeper struct {
+	s     *Service
+	conn  *session
+	empty map[*sender]time.Time // since when a retired sender has had no messages
+}
+
+func (s *Service) sweepSenders() {
+	w := sweeper{s: s, empty: map[*sender]time.Time{}}
+	defer w.disconnect()
+	for s.pause(tickInterval, s.sweep) {
+		for name := range s.view.Load().senders {
+			if err := w.sweep(name); err != nil {
+				s.warn("messages waiting for cluster-sender %s cannot be moved: %v", name, err)
+				w.disconnect()
+			}
+		}
+	}
+}
+
+// disconnect also backs out an unfinished move.
+func (w *sweeper) disconnect() {
+	if w.conn != nil {
+		w.conn.Break()
+		w.conn = nil
+	}
+}
+
+func (w *sweeper) sweep(name string) (err error) {
+	def := w.s.view.Load().senders[name]
+	failed := def.failed.Swap(false) && !def.available()
+	if def.defined {
+		if delete(w.empty, def.sender); !failed && len(def.Former) == 0 {
+			return nil
+		}
+	}
+	if w.conn == nil {
+		if w.conn, err = w.s.connect(); err != nil {
+			return err
+		}
+	}
+	if !def.defined {
+		return w.retire(def)
+	}
+	return w.move(def, failed)
+}
+
+// move collects late messages from former transmission queues, and reallocates if asked to.
+func (w *sweeper) move(def *senderDef, reallocate bool) error {
+	def.moving.Lock()
+	defer def.moving.Unlock()
+	def = w.s.view.Load().senders[def.name] // a switch may have ended meanwhile
+	for _, queue := range def.Former {
+		if queue != def.Next {
+			if err := w.s.moveAll(w.conn, def.sender, queue, def.queue()); err != nil {
+				return err
+			}
+		}
+	}
+	for _, queue := range []string{def.Next, def.queue()} {
+		if reallocate && w.s.definition(objdef.ClassQueue, queue) != nil {
+			if err := w.s.reallocate(w.conn, def, queue); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// retire ends a sender that has lost its definition. If that is because the local queue manager left the cluster, the
+// channel first delivers what it has.
+func (w *sweeper) retire(def *senderDef) error {
+	s, channels := w.s, w.s.opt.Channels
+	waiting, err := w.hasMessages(def)
+	if err != nil {
+		return err
+	}
+	inDoubt := channels.SenderState(def.name).InDoubt
+	draining := def.QMgr != "" && !s.view.Load().clusters[def.Cluster].joined
+	since, ended := w.empty[def.sender]
+	switch {
+	case draining && (waiting || inDoubt):
+		delete(w.empty, def.sender)
+		channels.AddSender(def.name)
+	case !ended:
+		channels.RemoveSender(def.name)
+		if w.empty[def.sender] = s.now(); s.view.Load().senders[def.name].defined {
+			channels.AddSender(def.name) // it was defined again meanwhile
+		}
+	case waiting || inDoubt:
+		if w.empty[def.sender] = s.now(); inDoubt {
+			s.warn("cluster-sender %s is no longer defined but has a batch in doubt; run RESOLVE CHANNEL", def.name)
+		}
+	case s.now().Sub(since) > retiredMemory:
+		delete(w.empty, def.sender)
+		return s.update(func(r *repository) error {
+			delete(r.senders, def.name)
+			r.erase(keySender, def.name)
+			return nil
+		})
+	}
+	return w.move(def, !draining)
+}
+
+func (w *sweeper) hasMessages(def *senderDef) (found bool, err error) {
+	if w.s.definition(objdef.ClassQueue, def.queue()) == nil {
+		return false, nil
+	}
+	err = w.conn.reading(def.queue(), func(h qmgr.Handle) error {
+		m, err := w.conn.get(h, selection{correlID: def.correlID}, mqi.MQGMO_BROWSE_FIRST, 0)
+		found = m != nil
+		return err
+	})
+	return found, err
+}
