@@ -298,7 +298,7 @@ func (m *Manager) delayTrouble(where string, err error, n int) {
 	if again || m.ctx.Err() != nil {
 		return
 	}
-	m.opt.Log.Warn().Err(err).Str(obs.FieldAMQ, "AMQ7489W").Str("qmgr", m.opt.Name).Str("destination", where).Int("messages", n).
+	m.opt.Log.Warn().Err(err).Str(obs.FieldAMQ, "AMQ7489W").Str("destination", where).Int("messages", n).
 		Msgf("delayed messages for %s could not be delivered: they are reported, put on the dead-letter queue or tried again", where)
 }
 

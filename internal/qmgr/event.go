@@ -101,11 +101,11 @@ func (m *Manager) putPCF(queue, format string, msgs ...mqi.CFMsg) {
 	}
 	if rc != 0 {
 		m.withdraw(u)
-		m.opt.Log.Debug().Str("qmgr", m.opt.Name).Str("queue", queue).Int32("rc", int32(rc)).Msg("event message dropped")
+		m.opt.Log.Debug().Str("queue", queue).Int32("rc", int32(rc)).Msg("event message dropped")
 		return
 	}
 	if err := m.commit(u); err != nil {
-		m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).Str("queue", queue).Msg("event message dropped")
+		m.opt.Log.Warn().Err(err).Str("queue", queue).Msg("event message dropped")
 	}
 }
 

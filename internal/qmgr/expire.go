@@ -65,7 +65,7 @@ func (m *Manager) expireAll() {
 			dead, more = q.expired(now, fresh)
 			fresh = false
 			if err := m.discard(q, dead); err != nil {
-				m.opt.Log.Error().Err(err).Str("qmgr", m.opt.Name).Str("queue", o.Name).
+				m.opt.Log.Error().Err(err).Str("queue", o.Name).
 					Msg("expired messages could not be discarded")
 				return
 			}

@@ -23,7 +23,7 @@ func (m *Manager) warnLongUnits() {
 	now := m.opt.Clock.Now()
 	for _, c := range m.connections() {
 		if u := c.longWork(now); u != nil {
-			m.opt.Log.Warn().Str(obs.FieldAMQ, msgLongUnit).Str("qmgr", m.opt.Name).Str("appl", c.opt.ApplName).
+			m.opt.Log.Warn().Str(obs.FieldAMQ, msgLongUnit).Str("appl", c.opt.ApplName).
 				Str("conn", strings.ToUpper(hex.EncodeToString(c.id[16:]))).Str("user", c.who.User).Time("since", u.born).
 				Msg("unit of work has not ended for long: the application should commit, or STOP CONN backs it out")
 		}

@@ -290,7 +290,7 @@ func (m *Manager) logLost(err error) {
 		if o := m.objectByQID(id); o != nil {
 			name = o.Name
 		}
-		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("qmgr", m.opt.Name).Str("queue", name).
+		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
 			Msgf("the nonpersistent messages of queue %s, which has NPMCLASS(HIGH), could not be kept over the end of the "+
 				"queue manager and are lost", name)
 	}

@@ -41,7 +41,7 @@ func (m *Manager) propsToData(h *msghead.Head, body []byte) []byte {
 		body, err = mqi.JoinProps(&h.MD, body, props)
 	}
 	if err != nil { // a CCSID no header can be written in: the data stays as it is
-		m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).Msg("properties are not sent with a message")
+		m.opt.Log.Warn().Err(err).Msg("properties are not sent with a message")
 		return body
 	}
 	h.Props = nil
@@ -62,7 +62,7 @@ func (m *Manager) deadLetter(rc mqi.RC, qName, qmName string, h *msghead.Head, b
 // bury puts a message on the dead-letter queue, as part of u. False: there is none, or it does not take the message; the
 // log then has the reason.
 func (m *Manager) bury(u *uow, what string, rc mqi.RC, qName, qmName string, h *msghead.Head, body []byte) bool {
-	warn := m.opt.Log.Warn().Str("qmgr", m.opt.Name).Str("queue", qName).Int32("rc", int32(rc))
+	warn := m.opt.Log.Warn().Str("queue", qName).Int32("rc", int32(rc))
 	dlq := m.QmgrDef().Get("DEADQ")
 	if objdef.Blank(dlq) {
 		warn.Msg(what + " dropped: its queue does not take it and DEADQ is blank")

@@ -118,7 +118,7 @@ func (m *Manager) sendReport(u *uow, r *report) {
 	if rc == 0 {
 		rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body)
 	} else if r.head.MD.Report&mqi.MQRO_DISCARD_MSG != 0 {
-		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("qmgr", m.opt.Name).Str("queue", r.queue).Int32("rc", int32(rc)).
+		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("queue", r.queue).Int32("rc", int32(rc)).
 			Msg("report message dropped, as its options say: its user may not put it")
 		return
 	}

@@ -33,7 +33,7 @@ func (m *Manager) runSweeps() {
 		for !over && m.ctx.Err() == nil {
 			var err error
 			if over, err = m.retain.sweepOnce(m.ctx, m.opt.Store); err != nil && m.ctx.Err() == nil {
-				m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).
+				m.opt.Log.Warn().Err(err).
 					Msg("retained publications that were cleared are still in the store; the next clear or start removes them")
 				break
 			}

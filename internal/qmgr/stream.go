@@ -27,7 +27,7 @@ func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msghead
 		if cfg.mustDup {
 			m.withdraw(both)
 			u.later = append(u.later, both.later...)
-			m.opt.Log.Warn().Str("qmgr", m.opt.Name).Str("queue", q.obj.Name).Str("streamq", cfg.streamQ).Int32("rc", int32(rc)).
+			m.opt.Log.Warn().Str("queue", q.obj.Name).Str("streamq", cfg.streamQ).Int32("rc", int32(rc)).
 				Msg("message refused: STRMQOS(MUSTDUP) and its copy cannot be put on the STREAMQ")
 			return rc
 		}

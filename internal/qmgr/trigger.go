@@ -68,7 +68,7 @@ func (m *Manager) changeOwn(q *Queue, wait bool, values ...setting) {
 			return
 		}
 		if err := m.changeQueue(context.Background(), auth.Identity{}, q.obj.Name, values); err != nil {
-			m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).Str("queue", q.obj.Name).
+			m.opt.Log.Warn().Err(err).Str("queue", q.obj.Name).
 				Msg("an attribute could not be changed after an event")
 			q.under(func() { q.use().watch.disarmed = false })
 		}
@@ -135,7 +135,7 @@ func (m *Manager) fire(u *uow, list []*firing) {
 		head, rc := m.ownHead(f.initq, mqi.MQFMT_TRIGGER)
 		body, err := f.tm.Append(nil, mqi.NativeCoding(m.ccsid()))
 		if err != nil {
-			m.opt.Log.Error().Err(err).Str("qmgr", m.opt.Name).Str("queue", f.tm.QName).
+			m.opt.Log.Error().Err(err).Str("queue", f.tm.QName).
 				Msg("no trigger message: the texts of queue and process cannot be written in the queue manager's CCSID")
 			continue
 		}
@@ -194,7 +194,7 @@ func (m *Manager) fireAlone(list []*firing) {
 	defer m.leftover(u)
 	m.fire(u, list)
 	if err := m.commit(u); err != nil {
-		m.opt.Log.Error().Err(err).Str("qmgr", m.opt.Name).Str("queue", list[0].tm.QName).
+		m.opt.Log.Error().Err(err).Str("queue", list[0].tm.QName).
 			Msg("a trigger message could not be stored")
 	}
 }

@@ -311,7 +311,7 @@ func (m *Manager) confirmSkipped(u *uow) {
 	for i := range u.gets {
 		rec, err := u.gets[i].q.read(u.gets[i].slot, u.gets[i].seq)
 		if err != nil {
-			m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).Str("queue", u.gets[i].q.obj.Name).Msg("no report of delivery: the message cannot be read")
+			m.opt.Log.Warn().Err(err).Str("queue", u.gets[i].q.obj.Name).Msg("no report of delivery: the message cannot be read")
 			return
 		}
 		body = append(body, rec.Body...)
@@ -414,7 +414,7 @@ func (m *Manager) removeLate(tx *store.Tx) {
 		return
 	}
 	if err := m.opt.Store.Submit(tx).Wait(context.Background()); err != nil && !errors.Is(err, store.ErrClosed) {
-		m.opt.Log.Warn().Err(err).Str("qmgr", m.opt.Name).
+		m.opt.Log.Warn().Err(err).
 			Msg("messages of a queue that was deleted meanwhile could not be removed; the next start removes them")
 	}
 }
@@ -434,7 +434,7 @@ func (m *Manager) undo(u *uow) {
 		}
 		if tx.Len() > 0 {
 			if err := m.opt.Store.Submit(&tx).Wait(context.Background()); err != nil {
-				m.opt.Log.Error().Err(err).Str("qmgr", m.opt.Name).Msg("backout counts could not be written")
+				m.opt.Log.Error().Err(err).Msg("backout counts could not be written")
 			}
 		}
 	}

@@ -118,7 +118,7 @@ func (m *Manager) resolve(b *branch, action, user string) error {
 	if err != nil {
 		return storeReason(opResolve, number, err)
 	}
-	m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7488W").Str("qmgr", m.opt.Name).Uint64("transaction", b.num).Str("user", user).
+	m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7488W").Uint64("transaction", b.num).Str("user", user).
 		Str("action", action).Str("xid", b.xid.String()).
 		Msgf("transaction %d was settled by hand (%s): other resource managers of its global unit of work may end otherwise",
 			b.num, action)
