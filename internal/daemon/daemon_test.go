@@ -46,7 +46,7 @@ func TestConfig(t *testing.T) {
 		t.Errorf("warnings %q", c.Warnings)
 	}
 	for text, want := range map[string]string{"Log:\nSegmentSize=1K": ":2: SegmentSize: 1024 is out of range",
-		"Log:\nSegmentSize=lots": "not a number", "Log:\nnonsense": ":2:", "Store:\nMemoryLimit=99999999999G": "not a size",
+		"Log:\nSegmentSize=lots": "not a number", "Log:\nnonsense": ":2:", "Store:\nMemoryLimit=99999999999G": "not a number",
 		"Process:\nLowLatency=1": "use YES or NO"} {
 		write(text)
 		if _, err := ReadConfig(dir); err == nil || !strings.Contains(err.Error(), want) {

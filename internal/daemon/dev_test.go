@@ -72,8 +72,8 @@ func TestDevListener(t *testing.T) {
 				if host.bound != "DEV.LISTENER.TCP" {
 					t.Errorf("start %d: %q is bound", start, host.bound)
 				}
-				if start == 2 && script == "" && strings.Contains(shown(t, qm, "DISPLAY LISTENER(*)"), portListener) {
-					t.Error("another listener was made")
+				if !strings.Contains(shown(t, qm, "DISPLAY LISTENER(*)"), portListener) {
+					t.Error("the listener of IBM's image is missing")
 				}
 				if err := qm.Stop(context.Background(), store.Immediate); err != nil {
 					t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +56,8 @@ type daemon struct {
 	sock      *paths.Listener
 	httpAddr  string
 	metricsAt string // address of the metrics, when a container asks for them
+
+	bindSocket func() error // openSocket, once
 
 	before string       // how the last process ended; a start that fails says no more than that
 	status atomic.Value // string
@@ -123,7 +126,8 @@ func (d *daemon) start(ctx context.Context) error {
 	d.group = obs.NewGroup(context.WithoutCancel(ctx), d.log)
 	d.listeners = newListeners(d.group, d.log, d.act)
 	d.services = newServices(d.log, d.dir, d.clk)
-	d.services.installPath = d.opt.InstallPath
+	d.bindSocket = sync.OnceValue(d.openSocket)
+	d.services.installPath, d.services.bindSocket = d.opt.InstallPath, d.bindSocket
 	d.services.endLeftovers()
 	so := storeOptions(d.dir, cfg)
 	if d.opt.FS != nil {
@@ -207,7 +211,7 @@ func account() (name, group string) {
 // openDoors opens the socket, --listen and --http, in this order, and then lets connections in.
 func (d *daemon) openDoors() error {
 	d.web = web.New(d.webOptions(false))
-	if err := d.openSocket(); err != nil {
+	if err := d.bindSocket(); err != nil {
 		return err
 	}
 	if d.opt.Listen != "" {

@@ -33,6 +33,9 @@ type services struct {
 	children sync.WaitGroup // STOPCMDs, and servers that do not stay
 
 	installPath func() string // may be nil
+	// bindSocket is called before a program starts, so that one started with the queue manager waits for it instead of
+	// finding no socket.
+	bindSocket func() error
 }
 
 // serviceGrace is how long the programs of services may take to end before they are killed.
@@ -40,7 +43,7 @@ const serviceGrace = 5 * time.Second
 
 func newServices(log *zerolog.Logger, dir string, clk clock.Clock) *services {
 	return &services{log: log, dir: dir, clk: clk, servers: map[string]*exec.Cmd{}, helpers: map[*exec.Cmd]bool{},
-		staying: map[string]bool{}, stopping: map[string]bool{}}
+		staying: map[string]bool{}, stopping: map[string]bool{}, bindSocket: func() error { return nil }}
 }
 
 var errEnding = errors.New("the queue manager is ending")
@@ -74,6 +77,9 @@ func (h *services) countServer(s qmgr.ServiceSpec, delta int) {
 
 // Start runs STARTCMD with STARTARG.
 func (h *services) Start(s qmgr.ServiceSpec) (int, error) {
+	if err := h.bindSocket(); err != nil {
+		return 0, err
+	}
 	if err := h.reserve(s); err != nil {
 		return 0, err
 	}

@@ -145,7 +145,7 @@ func TestSyntaxErrors(t *testing.T) {
 		{"{{ if .x }}", "{{", "template"},
 		{"${CMD}", "${CMD}", "template"},
 		{"# x", "# x", "begins with *"},
-		{"\x00D\x00E", "\x00D", "UTF-8"},
+		{"DEF\x00", "DEF", "UTF-8"},
 		{"END", "", "needs an object"},
 		{"", "", "no command"},
 		{"PING QMGR; PING QMGR", "PING QMGR", "more than one command"},

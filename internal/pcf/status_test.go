@@ -1,0 +1,32 @@
+package pcf
+
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+func TestStatusHasEveryParameter(t *testing.T) {
+	r := newServerRig(t)
+	for kind, inquiry := range map[attr.Kind]*mqi.CFMsg{
+		"QMSTATUS": command(mqi.MQCMD_INQUIRE_Q_MGR_STATUS),
+		"QSTATUS TYPE(QUEUE)": command(mqi.MQCMD_INQUIRE_Q_STATUS, qname("REPLY"),
+			list(mqi.MQIACF_Q_STATUS_ATTRS, mqi.MQIACF_ALL, mqi.MQIACF_EXPIRY_Q_COUNT)),
+		"QSTATUS TYPE(HANDLE)": command(mqi.MQCMD_INQUIRE_Q_STATUS, qname("REPLY"), num(mqi.MQIACF_Q_STATUS_TYPE, mqi.MQIACF_Q_HANDLE)),
+	} {
+		replies, _ := r.ask(inquiry)
+		schema, _ := attr.SchemaOf(kind)
+		for _, a := range schema.Attrs {
+			inGroupsOnly := a.Name == "QUORUM" || a.Name == "QSGDISP"
+			if a.Display == attr.Yes && !inGroupsOnly && replies[0].Find(a.ID) == nil {
+				t.Errorf("%s lacks %s", kind, a.Name)
+			}
+		}
+	}
+}
+
+func TestSubscriptionToAnUnknownTopicObject(t *testing.T) {
+	newServerRig(t).one(mqi.MQRCCF_UNKNOWN_OBJECT_NAME, command(mqi.MQCMD_CREATE_SUBSCRIPTION, str(mqi.MQCACF_SUB_NAME, "S"),
+		str(mqi.MQCA_TOPIC_NAME, "NONE"), str(mqi.MQCACF_DESTINATION, "REPLY")))
+}
