@@ -269,6 +269,7 @@ func (c *Conn) put(ctx context.Context, object string, hobj int32, m *Message, o
 	b := &c.putBuf
 	b.PMO, b.Data = o.pmo(), m.Body
 	m.md(&b.MD)
+	m.setContext(&b.MD, o.Flags)
 	defer func() { b.Data = nil }()
 	if err := m.withProperties(b); err != nil {
 		return fail(op, object, reasonOf(err), err)
@@ -326,6 +327,7 @@ func (c *Conn) putOne(ctx context.Context, od *mqi.OD, name string, m *Message, 
 func (c *Conn) put1(ctx context.Context, od *mqi.OD, queue string, m *Message, o *PutOptions) error {
 	b := &wire.Put1{OD: *od, Put: wire.Put{PMO: o.pmo(), Data: m.Body}}
 	m.md(&b.MD)
+	m.setContext(&b.MD, o.Flags)
 	if err := m.withProperties(&b.Put); err != nil {
 		return fail("MQPUT1", queue, reasonOf(err), err)
 	}

@@ -28,6 +28,7 @@ var programs = map[string]program{
 	"dspmq":        {(*env).dspmq},
 	"dltmqm":       {(*env).dltmqm},
 	"dmpmqcfg":     {(*env).dmpmqcfg},
+	"dmpmqmsg":     {(*env).dmpmqmsg},
 	"dspmqver":     {(*env).dspmqver},
 	"setmqaut":     {(*env).setmqaut},
 	"dspmqaut":     {(*env).dspmqaut},

@@ -19,6 +19,7 @@ var usages = map[string]string{
 	"dltmqm": "dltmqm [-z] QM",
 	"dmpmqcfg": "dmpmqcfg [-m QM] [-a] [-x object|sub|chlauth|authrec|all] [-t TYPE] [-n NAME] [-o mqsc|1line|setmqaut] [QM]\n" +
 		"TYPE: all authinfo channel clntconn comminfo lstr namelist process queue qmgr srvc topic",
+	"dmpmqmsg": dmpmqmsgUsage,
 	"dspmqver": "dspmqver [-a] [-b] [-f BITS]\n" +
 		"BITS, added up: 1 name, 2 version, 4 level, 8 build type, 16 platform, 32 mode, 64 operating system,\n" +
 		"128 installation path, 256 description, 512 installation name, 1024 command level, 2048 primary, 4096 data path, 8192 license",

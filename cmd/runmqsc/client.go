@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/clientenv"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/mq"
@@ -92,7 +93,7 @@ func clientRefusal(err error) error {
 	case errors.Is(err, mq.ConnectionBroken):
 		r.id = "AMQ8145E"
 	case errors.Is(err, mq.KeyRepositoryError):
-		r.text += "; " + keysVariable + " names a PKCS#12 or PEM file with them"
+		r.text += "; " + clientenv.KeysVariable + " names a PKCS#12 or PEM file with them"
 	}
 	return r
 }
@@ -175,7 +176,7 @@ func (p *sent) Wait(ctx context.Context) *attr.Reply {
 
 // openClient makes the door of -c.
 func (s *session) openClient() error {
-	places, err := clientPlaces(os.Getenv)
+	places, err := clientenv.Places(os.Getenv)
 	if err != nil {
 		return err
 	}

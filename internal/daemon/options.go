@@ -50,6 +50,8 @@ type Options struct {
 
 	// AcceptLoss starts on a damaged store and gives up what is damaged.
 	AcceptLoss bool
+	// Embedded leaves the garbage collector to the program that hosts the queue manager.
+	Embedded bool
 
 	FS       vfs.FS    // of the store; nil is the machine's
 	Log      io.Writer // JSON lines

@@ -110,7 +110,9 @@ func (d *daemon) start(ctx context.Context) error {
 		return err
 	}
 	d.cfg = cfg
-	tuneMemory(cfg, os.Getenv)
+	if !d.opt.Embedded {
+		tuneMemory(cfg, os.Getenv)
+	}
 	d.before = leftBehind(d.dir)
 	if err := writeState(d.dir, state{StatusRunning, os.Getpid()}); err != nil {
 		return err
@@ -144,7 +146,10 @@ func (d *daemon) start(ctx context.Context) error {
 		return err
 	}
 	d.keys = &tlsconfig.Keys{Log: d.log, Home: d.dir, PasswordFile: cfg.KeyPasswordFile}
-	loaded := loading(os.Getenv)
+	loaded := func() {}
+	if !d.opt.Embedded {
+		loaded = loading(os.Getenv)
+	}
 	d.qm, err = d.openManager()
 	loaded()
 	if err != nil {
@@ -254,6 +259,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	return web.Options{Manager: d.qm, Store: d.store, Name: d.opt.Name, Clock: d.clk, Log: d.log,
 		Admins:    web.Admins{UID: os.Getuid(), Group: d.cfg.AdminGroup},
 		Status:    d.statusNow,
+		ServeMQI:  d.serveLocalMQI,
 		Metrics:   d.metrics,
 		Stop:      func(m store.StopMode) { d.request(StopRequest{Mode: m, Why: "a command"}) },
 		Reconnect: func() { d.reconnect.Store(true) }, Commands: d.commands, LoopbackAdmin: loopbackAdmin}

@@ -72,6 +72,8 @@ type Options struct {
 	LoopbackAdmin bool
 	// RequireLogin demands credentials for all but the public routes (the HTTPS port).
 	RequireLogin bool
+	// ServeMQI serves the client protocol on a connection of the local socket, and returns when that ends.
+	ServeMQI func(net.Conn, auth.Identity)
 	// Metrics are the sources that features add to /metrics.
 	Metrics []obs.Source
 }
@@ -188,6 +190,7 @@ func (s *Server) routes() http.Handler {
 	handle("POST /qmgrd/transactions", s.admin(meant(s.postTransaction)))
 	handle("GET /qmgrd/export", s.admin(s.getExport))
 	handle("POST /qmgrd/backup", s.admin(meant(s.postBackup)))
+	handle("POST /qmgrd/mqi", s.admin(meant(s.postMQI)))
 	handle("POST /qmgrd/put", meant(s.postPut))
 	handle("POST /qmgrd/get", meant(s.postGet))
 	handle("POST /qmgrd/deadletters", s.admin(meant(s.postDeadLetters)))

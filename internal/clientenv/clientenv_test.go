@@ -1,4 +1,4 @@
-package main
+package clientenv
 
 import (
 	"os"
@@ -61,7 +61,7 @@ func TestClientPlaces(t *testing.T) {
 		{map[string]string{"MQCHLTAB": file + "x"}, "MQCHLTAB: "},
 		{map[string]string{"MQCCDTURL": "file://" + file, "MQSSLKEYR": file + "x"}, "MQSSLKEYR: "},
 	} {
-		got, err := clientPlaces(func(k string) string { return c.env[k] })
+		got, err := Places(func(k string) string { return c.env[k] })
 		switch {
 		case err != nil && !strings.Contains(err.Error(), c.want), err == nil && len(got) == 0:
 			t.Errorf("%v: %v", c.env, err)

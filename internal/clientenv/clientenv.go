@@ -1,4 +1,5 @@
-package main
+// Package clientenv finds the queue manager of a client program from MQSERVER or a channel definition table.
+package clientenv
 
 import (
 	"errors"
@@ -20,13 +21,13 @@ const (
 	tableVariable = "MQCCDTURL"
 	tableDir      = "MQCHLLIB"
 	tableFile     = "MQCHLTAB"
-	// keysVariable is the key repository for definitions with TLS, keysPassword its password.
-	keysVariable = "MQSSLKEYR"
+	// KeysVariable is the key repository for definitions with TLS, keysPassword its password.
+	KeysVariable = "MQSSLKEYR"
 	keysPassword = "MQKEYRPWD"
 )
 
-// clientPlaces reads the variables; the connections are tried in turn.
-func clientPlaces(env func(string) string) ([]mq.Options, error) {
+// Places reads the variables; the connections are tried in turn.
+func Places(env func(string) string) ([]mq.Options, error) {
 	if v := env(serverVariable); strings.TrimSpace(v) != "" {
 		s, err := parseServer(v)
 		var out []mq.Options
@@ -54,9 +55,9 @@ func clientPlaces(env func(string) string) ([]mq.Options, error) {
 		return nil, fmt.Errorf("%s: %w", variable, err)
 	}
 	o := mq.Options{CCDT: t}
-	if keys := env(keysVariable); keys != "" {
+	if keys := env(KeysVariable); keys != "" {
 		if o.TLS, err = mq.KeyRepository(keys, env(keysPassword)); err != nil {
-			return nil, fmt.Errorf("%s: %w", keysVariable, err)
+			return nil, fmt.Errorf("%s: %w", KeysVariable, err)
 		}
 	}
 	return []mq.Options{o}, nil

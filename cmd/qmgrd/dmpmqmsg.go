@@ -1,0 +1,230 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chzyer/readline"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qload"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// messageDump is one run of dmpmqmsg.
+type messageDump struct {
+	*env
+	*parsed
+	managers                          []string // of the input and, if different, of the output
+	inputQueue, inputFile, outputFile string
+	outputMode                        mq.OpenMode
+	style                             qload.Style
+	transfer                          qload.Transfer
+
+	conns         []*mq.Conn // one per manager
+	input, output *os.File
+	syncOutput    func() error // nil unless the file gets the only copy
+}
+
+func (e *env) dmpmqmsg(args []string) error {
+	p, err := e.parseMQ("dmpmqmsg", dmpmqmsgFlags, args)
+	if err != nil {
+		return usageError(err)
+	}
+	d := &messageDump{env: e, parsed: p}
+	if err := cmp.Or(d.parseEndpoints(), d.parseOptions()); err != nil {
+		return usageError(err)
+	}
+	for _, step := range []func() error{d.openInputFile, d.connect, d.openQueues, d.openOutputFile, d.copyMessages} {
+		if err = step(); err != nil {
+			break
+		}
+	}
+	for _, conn := range d.conns {
+		err = closeRemote(e.ctx, conn, err)
+	}
+	for _, f := range []*os.File{d.input, d.output} {
+		if f != nil {
+			err = errors.Join(err, f.Close())
+		}
+	}
+	return coded(err, nil)
+}
+
+// openInputFile checks a regular file completely, so that a syntax error loads nothing.
+func (d *messageDump) openInputFile() (err error) {
+	if d.inputFile == "" {
+		return nil
+	}
+	if d.input, err = os.Open(d.inputFile); err != nil {
+		return err
+	}
+	if info := regularFile(d.input); info != nil {
+		if out, err := os.Stat(d.outputFile); err == nil && os.SameFile(info, out) {
+			return errors.New("the input file cannot also be the output file")
+		}
+		for r := qload.NewReader(io.NewSectionReader(d.input, 0, info.Size())); err == nil; {
+			_, err = r.Next()
+		}
+		if err != io.EOF {
+			return fmt.Errorf("%s: %w", d.inputFile, err)
+		}
+	}
+	d.transfer.FromFile = qload.NewReader(d.input)
+	return nil
+}
+
+// regularFile describes a stream that is a regular file, and is nil for any other.
+func regularFile(stream io.Writer) fs.FileInfo {
+	if f, ok := stream.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			return info
+		}
+	}
+	return nil
+}
+
+func (d *messageDump) connect() (err error) {
+	if d.inputQueue == "" && !d.has("-o") {
+		return nil
+	}
+	options, dial := mq.Options{ApplName: "dmpmqmsg", User: d.flags["-u"]}, connectLocal
+	if d.has("-c") {
+		dial = connectClient
+	}
+	if options.User != "" {
+		if options.Password, err = d.askPassword(); err != nil {
+			return err
+		}
+	}
+	for _, options.QueueManager = range d.managers {
+		conn, err := dial(d.ctx, options)
+		if err != nil {
+			return err
+		}
+		d.conns = append(d.conns, conn)
+	}
+	return nil
+}
+
+func (d *messageDump) askPassword() (string, error) {
+	f, ok := d.stdin.(*os.File)
+	if !ok || !isTerminal(f) {
+		return d.password("-")
+	}
+	fmt.Fprint(d.stderr, "Password: ")
+	defer fmt.Fprintln(d.stderr)
+	password, err := readline.ReadPassword(int(f.Fd()))
+	return string(password), err
+}
+
+func (d *messageDump) openQueues() (err error) {
+	t := &d.transfer
+	if d.inputQueue != "" {
+		mode := mq.BrowseMode
+		if t.Remove {
+			mode |= mq.InputShared
+		}
+		if t.FromQueue, err = d.conns[0].Open(d.ctx, d.inputQueue, mode); err != nil {
+			return err
+		}
+	}
+	for _, name := range d.all["-o"] {
+		queue, err := d.conns[len(d.conns)-1].Open(d.ctx, name, d.outputMode)
+		if errors.Is(err, mq.NotAuthorized) && d.outputMode != mq.Output {
+			return fmt.Errorf("%w; keeping the context needs SETALL or SETID authority, and -C d does not", err)
+		}
+		if err != nil {
+			return err
+		}
+		if queue.Name() != name { // the messages could vanish with the dynamic queue
+			return errors.Join(fmt.Errorf("%s is a model queue", name), queue.Delete(d.ctx, false))
+		}
+		t.ToQueues = append(t.ToQueues, queue)
+	}
+	return nil
+}
+
+func (d *messageDump) openOutputFile() error {
+	out := d.stdout
+	switch d.outputFile {
+	case "":
+		return nil
+	case "stdout":
+	default:
+		if err := d.createOutputFile(); err != nil {
+			return err
+		}
+		out = d.output
+	}
+	d.transfer.ToFile = qload.NewWriter(out, d.style, d.managers[0], d.inputQueue, time.Now())
+	if regularFile(out) != nil && d.transfer.Remove {
+		d.syncOutput = out.(*os.File).Sync
+	}
+	return nil
+}
+
+func (d *messageDump) createOutputFile() (err error) {
+	mode := os.O_EXCL
+	info, err := os.Stat(d.outputFile)
+	exists := err == nil
+	if strings.Contains(d.flags["-a"], "a") || exists && !info.Mode().IsRegular() {
+		mode = os.O_APPEND
+	} else if d.has("-F") {
+		mode = os.O_TRUNC
+	}
+	d.output, err = os.OpenFile(d.outputFile, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s already exists; -F overwrites it and -a a appends to it", d.outputFile)
+	}
+	if err != nil || exists {
+		return err
+	}
+	return vfs.OS().SyncDir(filepath.Dir(d.outputFile))
+}
+
+// commit secures the copies before it removes the originals: a failure can duplicate messages but not lose them.
+func (d *messageDump) commit() (err error) {
+	if d.transfer.ToFile != nil {
+		err = d.transfer.ToFile.Flush()
+	}
+	if err == nil && d.syncOutput != nil {
+		err = d.syncOutput()
+	}
+	for _, conn := range slices.Backward(d.conns) {
+		if err == nil {
+			err = conn.Commit(d.ctx)
+		}
+	}
+	return err
+}
+
+func (d *messageDump) copyMessages() error {
+	t := &d.transfer
+	t.Commit = d.commit
+	err := t.Run(d.ctx)
+	if !d.has("-q") || err != nil {
+		d.summarize("Read   ", d.inputFile, t.Read)
+		d.summarize("Written", d.outputFile, t.Written)
+	}
+	switch {
+	case errors.Is(err, mq.Reason(mqi.MQRC_SYNCPOINT_LIMIT_REACHED)):
+		return fmt.Errorf("%w; commit more often with -t", err)
+	case err != nil && t.Done > 0 && !t.Remove:
+		return fmt.Errorf("%w; continue with -r %d.. once that is fixed", err, t.Done+1)
+	}
+	return err
+}
+
+func (d *messageDump) summarize(label, file string, c qload.Count) {
+	fmt.Fprintf(d.stderr, "%s - Files:%4d  Messages:%6d  Bytes:%10d\n", label, min(len(file), 1), c.Messages, c.Bytes)
+}

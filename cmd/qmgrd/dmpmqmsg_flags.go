@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qload"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+const dmpmqmsgUsage = `dmpmqmsg [-m QM] [-c] [-u USER] [-i QUEUE | -I QUEUE] [-f FILE | -F FILE] [[-m QM] -o QUEUE]... [-h] [OPTIONS]
+-i copies from a queue and -I removes from it; without them FILE is the input. -F overwrites, -a a appends.
+select: -r RANGE, -g [x]{m|c|g}ID, -T OLDER[,YOUNGER], -s/-S TEXT, -x/-X HEX, -e/-E EBCDIC (capitals exclude)
+other:  -h strip headers, -C A|I|d|n context, -d aAHiN|wWIDTH file style, -t messages per commit, -w seconds, -q quiet`
+
+var dmpmqmsgFlags = []mqFlag{{name: "-m="}, {name: "-c"}, {name: "-u="}, {name: "-i="}, {name: "-I="}, {name: "-o="}, {name: "-f="},
+	{name: "-F="}, {name: "-a="}, {name: "-C="}, {name: "-d="}, {name: "-h"}, {name: "-q"}, {name: "-t="}, {name: "-w="}, {name: "-r="},
+	{name: "-g="}, {name: "-T="}, {name: "-s="}, {name: "-S="}, {name: "-x="}, {name: "-X="}, {name: "-e="}, {name: "-E="},
+	{name: "-b=", inert: true}, {name: "-p", refused: "unselected messages are never purged; use CLEAR QLOCAL"},
+	{name: "-P=", refused: "messages keep their code page"}, {name: "-D=", refused: "delays are not supported"}}
+
+// contextOptions are the open and put options for the values of -C. Passing context has the result of setting it.
+var contextOptions = map[string][2]int32{
+	"A": {mqi.MQOO_SET_ALL_CONTEXT, mqi.MQPMO_SET_ALL_CONTEXT},
+	"a": {mqi.MQOO_SET_ALL_CONTEXT, mqi.MQPMO_SET_ALL_CONTEXT},
+	"I": {mqi.MQOO_SET_IDENTITY_CONTEXT, mqi.MQPMO_SET_IDENTITY_CONTEXT},
+	"i": {mqi.MQOO_SET_IDENTITY_CONTEXT, mqi.MQPMO_SET_IDENTITY_CONTEXT},
+	"d": {0, mqi.MQPMO_DEFAULT_CONTEXT},
+	"n": {0, mqi.MQPMO_NO_CONTEXT},
+}
+
+var styleSyntax = regexp.MustCompile(`^(?:[aAHiN]|w([1-9]\d{0,3}))*$`)
+
+// parseEndpoints works out where messages come from and where they go.
+func (d *messageDump) parseEndpoints() error {
+	inputs, outputs := slices.Concat(d.all["-i"], d.all["-I"]), d.all["-o"]
+	d.inputQueue, d.transfer.Remove = cmp.Or(inputs...), d.has("-I")
+	d.managers = slices.Compact(d.all["-m"])
+	if len(d.managers) == 0 {
+		d.managers = []string{""}
+	}
+	files := slices.Concat(d.all["-f"], d.all["-F"])
+	if d.inputQueue == "" && len(files) > 0 {
+		d.inputFile, files = files[0], files[1:]
+	}
+	d.outputFile = cmp.Or(files...)
+	switch {
+	case len(d.args) > 0:
+		return fmt.Errorf("unexpected argument %q", d.args[0])
+	case len(inputs) > 1 || d.inputQueue+d.inputFile == "" || slices.Contains(inputs, ""):
+		return errors.New("name one input: -i QUEUE, -I QUEUE or -f FILE")
+	case len(files) > 1 || len(outputs) == 0 && d.outputFile == "":
+		return errors.New("name the output: -o QUEUE, or one file")
+	case len(d.managers) > 2 || len(d.managers) == 2 && (d.inputQueue == "" || len(outputs) == 0):
+		return errors.New("give -m once, or once for the input queue and once for the output queues")
+	case len(d.managers) == 1 && slices.Contains(outputs, d.inputQueue):
+		return errors.New("the input queue cannot also be an output queue")
+	case strings.Contains(d.outputFile, "%"):
+		return errors.New("% inserts in file names are not supported")
+	}
+	return nil
+}
+
+func (d *messageDump) parseOptions() error {
+	context, ok := contextOptions[cmp.Or(d.flags["-C"], "A")]
+	batch, batchErr := strconv.ParseUint(cmp.Or(d.flags["-t"], "200"), 10, 31)
+	wait, waitErr := strconv.ParseUint(cmp.Or(d.flags["-w"], "0"), 10, 31)
+	style := styleSyntax.FindStringSubmatch(strings.Join(d.all["-d"], ""))
+	switch {
+	case !ok:
+		return errors.New("-C takes A, I, a, i, d or n")
+	case batchErr != nil || waitErr != nil:
+		return errors.New("-t and -w take a number from 0")
+	case style == nil:
+		return errors.New("-d supports a, A, H, i, N and wWIDTH")
+	case strings.Trim(d.flags["-a"], "ab") != "":
+		return errors.New("-a takes a (append) or b (binary)")
+	}
+	t := &d.transfer
+	d.outputMode, t.PutFlags = mq.Output|mq.OpenMode(context[0]), context[1]
+	t.Batch, t.Wait, t.StripHeaders = int(batch), time.Duration(wait)*time.Second, d.has("-h")
+	has := func(letter rune) bool { return strings.ContainsRune(style[0], letter) }
+	d.style = qload.Style{Column: has('a'), Strings: has('A'), NoHeader: has('H'), Index: has('i'), NoDescriptor: has('N')}
+	d.style.Width, _ = strconv.Atoi(style[1]) // 0 without w
+	for _, flag := range qload.FilterFlags {
+		for _, value := range d.all[flag] {
+			if err := t.Filter.Add(flag, value, time.Now()); err != nil {
+				return fmt.Errorf("%s %s: %w", flag, value, err)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,28 @@
+package daemon
+
+import (
+	"context"
+	"net"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/fap/engine"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// serveLocalMQI serves the client protocol to a program on the local socket. No channel is involved: CHCKLOCL applies.
+func (d *daemon) serveLocalMQI(conn net.Conn, peer auth.Identity) {
+	backend := &engine.Backend{
+		Manager: d.qm,
+		Start: func(_ context.Context, p fap.Peer) (*fap.Instance, error) {
+			return &fap.Instance{Channel: p.Channel, QMgr: d.qm.Name(), QMID: d.qm.ID(), Heartbeat: 300,
+				MaxMsg: 100 << 20, ShareCnv: 1, PlainPasswords: true, Close: func() {}}, nil
+		},
+		Identify: func(ctx context.Context, r fap.ConnectRequest) (auth.Identity, error) {
+			var attempt qmgr.ClientAttempt
+			credentials(&attempt, &r)
+			return d.qm.AdmitLocal(ctx, peer, attempt.Credentials)
+		},
+	}
+	fap.New(backend, fap.Options{Clock: d.clk, Log: d.log, Repeats: d.clients.repeats}).ServeConn(d.group.Context(), conn)
+}

@@ -1,0 +1,168 @@
+package qload
+
+import (
+	"bufio"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+const (
+	maxMessage = 100 << 20
+	maxLine    = 16 << 20
+)
+
+var (
+	quotedString   = regexp.MustCompile(`^"((?:[^"~]|~["~])*)"$`)
+	unescapeString = strings.NewReplacer(`~"`, `"`, "~~", "~")
+)
+
+// Reader reads the messages of a file.
+type Reader struct {
+	lines  *bufio.Scanner
+	number int
+	kind   string // first word of the current line; "" at the end
+	value  string // the rest of it
+
+	current descriptor
+	fields  []field
+}
+
+// NewReader accepts any encoding and line ends that package textfile does.
+func NewReader(in io.Reader) *Reader {
+	r := &Reader{lines: bufio.NewScanner(textfile.NewReader(in))}
+	r.lines.Buffer(nil, maxLine)
+	r.fields = r.current.fields()
+	r.advance()
+	return r
+}
+
+func (r *Reader) advance() {
+	for r.lines.Scan() {
+		r.number++
+		if r.kind, r.value = cutWord(r.lines.Text()); r.kind != "" && r.kind[0] != '*' {
+			return
+		}
+	}
+	r.kind = ""
+}
+
+// cutWord returns the first word, and what follows the one space after it.
+func cutWord(s string) (word, rest string) {
+	s = strings.TrimLeftFunc(s, textfile.IsSpace)
+	end := strings.IndexFunc(s, textfile.IsSpace)
+	if end < 0 {
+		return s, ""
+	}
+	_, size := utf8.DecodeRuneInString(s[end:])
+	return s[:end], s[end+size:]
+}
+
+// Next returns the next message, or io.EOF after the last.
+func (r *Reader) Next() (*mq.Message, error) {
+	m, err := r.readMessage()
+	switch failure := r.lines.Err(); {
+	case errors.Is(failure, bufio.ErrTooLong):
+		return nil, fmt.Errorf("line %d is longer than %d bytes", r.number+1, maxLine)
+	case failure != nil:
+		return nil, failure
+	case err != nil && err != io.EOF:
+		return nil, fmt.Errorf("line %d: %w", r.number, err)
+	}
+	return m, err
+}
+
+func (r *Reader) readMessage() (*mq.Message, error) {
+	if r.kind == "" {
+		return nil, io.EOF
+	}
+	m, err := r.readDescriptor()
+	if err != nil {
+		return nil, err
+	}
+	if r.atBoundary() {
+		return nil, errors.New("the message has no data line (X, S or T); the file may be truncated")
+	}
+	for ; !r.atBoundary(); r.advance() {
+		if err := r.readData(m); err != nil {
+			return nil, err
+		}
+		if len(m.Body) > maxMessage {
+			return nil, fmt.Errorf("the message is longer than %d bytes", maxMessage)
+		}
+	}
+	return m, nil
+}
+
+func (r *Reader) atBoundary() bool { return r.kind == "" || r.kind == "A" || r.kind == "N" }
+
+func (r *Reader) readDescriptor() (*mq.Message, error) {
+	if !r.atBoundary() {
+		return nil, fmt.Errorf("a message starts with an A or N line, not %.20q", r.kind)
+	}
+	if r.kind == "N" {
+		r.advance()
+	}
+	r.current = describe(&mq.Message{Type: mq.Datagram, Priority: mq.PriorityAsQueue, Encoding: mqi.MQENC_NATIVE, Seq: 1, OriginalLength: -1})
+	for seen := make([]bool, len(r.fields)); r.kind == "A"; r.advance() {
+		code, value := cutWord(r.value)
+		i := slices.IndexFunc(r.fields, func(f field) bool { return f.code == code })
+		if i < 0 || seen[i] {
+			return nil, fmt.Errorf("unknown or repeated attribute %.20q", code)
+		}
+		seen[i] = true
+		if err := r.fields[i].parse(value); err != nil {
+			return nil, fmt.Errorf("attribute %s: %w", code, err)
+		}
+	}
+	return r.current.message()
+}
+
+func (r *Reader) readData(m *mq.Message) (err error) {
+	switch r.kind {
+	case "X":
+		digits, _, _ := strings.Cut(r.value, "<") // the character column of -da
+		if m.Body, err = hex.AppendDecode(m.Body, []byte(strings.Join(strings.Fields(digits), ""))); err != nil {
+			return errors.New("expected pairs of hexadecimal digits")
+		}
+	case "S":
+		s, err := unquote(strings.TrimFunc(r.value, textfile.IsSpace))
+		appendText(m, s)
+		return err
+	case "T":
+		appendText(m, r.value+"\n")
+	default:
+		return fmt.Errorf("unknown line type %.20q", r.kind)
+	}
+	return nil
+}
+
+func unquote(s string) (string, error) {
+	if first, _ := utf8.DecodeRuneInString(s); first != '"' {
+		return s, textfile.CheckQuotes(string(first))
+	}
+	match := quotedString.FindStringSubmatch(s)
+	if match == nil {
+		return "", errors.New(`the string must end with ", and write " as ~" and ~ as ~~`)
+	}
+	return unescapeString.Replace(match[1]), nil
+}
+
+// appendText adds ASCII as it is, and other characters in the message's code page.
+func appendText(m *mq.Message, s string) {
+	charset, known := mqi.LookupCharset(m.CCSID, m.Encoding)
+	if known && utf8.ValidString(s) && utf8.RuneCountInString(s) < len(s) {
+		m.Body = charset.Append(m.Body, s)
+	} else {
+		m.Body = append(m.Body, s...)
+	}
+}

@@ -1,0 +1,136 @@
+package qload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// maxBatchBytes ends a unit of work early, because the queue manager holds it in memory.
+const maxBatchBytes = 16 << 20
+
+// Count is a number of messages and their size.
+type Count struct{ Messages, Bytes int64 }
+
+func (c *Count) add(m *mq.Message) {
+	c.Messages++
+	c.Bytes += int64(len(m.Body))
+}
+
+// Transfer copies messages from FromFile or FromQueue to ToFile and ToQueues.
+type Transfer struct {
+	FromFile  *Reader
+	FromQueue *mq.Queue // open for browsing, and for input if Remove is set
+	Remove    bool
+	Wait      time.Duration
+	Filter    Filter
+
+	ToFile       *Writer
+	ToQueues     []*mq.Queue
+	PutFlags     int32 // MQPMO context option
+	StripHeaders bool
+
+	// Commit makes the output durable and then commits the input. It is called at least every Batch messages.
+	Commit func() error
+	Batch  int
+
+	// Read counts the messages examined and Written those committed. Done is the input position of the last commit.
+	Read, Written Count
+	Done          int64
+
+	pending Count
+}
+
+// Run transfers until the input ends. After an error the caller backs out the open unit of work.
+func (t *Transfer) Run(ctx context.Context) error {
+	for position := 1; t.Filter.last == 0 || position <= t.Filter.last; position++ {
+		m, err := t.next(ctx)
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if t.Read.add(m); !t.Filter.selects(position, m) {
+			continue
+		}
+		if err := t.transfer(ctx, m); err != nil {
+			return fmt.Errorf("message %d: %w", position, err)
+		}
+	}
+	return t.commit()
+}
+
+func (t *Transfer) next(ctx context.Context) (*mq.Message, error) {
+	if t.FromFile != nil {
+		return t.FromFile.Next()
+	}
+	options := mq.GetOptions{Flags: mqi.MQGMO_PROPERTIES_FORCE_MQRFH2, Syncpoint: t.Remove && !t.Filter.skipsAny()}
+	if !options.Syncpoint {
+		options.Flags |= mqi.MQGMO_BROWSE_NEXT
+	}
+	m, err := t.FromQueue.Get(ctx, options)
+	if errors.Is(err, mq.NoMsgAvailable) && t.Wait > 0 {
+		if err := t.commit(); err != nil {
+			return nil, err
+		}
+		options.Wait = t.Wait
+		m, err = t.FromQueue.Get(ctx, options)
+	}
+	if errors.Is(err, mq.NoMsgAvailable) && ctx.Err() == nil {
+		return nil, io.EOF
+	}
+	return m, err
+}
+
+func (t *Transfer) transfer(ctx context.Context, m *mq.Message) error {
+	if t.Remove && t.Filter.skipsAny() {
+		_, err := t.FromQueue.Get(ctx, mq.GetOptions{Syncpoint: true, UnderCursor: true})
+		if errors.Is(err, mq.Reason(mqi.MQRC_NO_MSG_UNDER_CURSOR)) {
+			return nil // another application got it
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if t.StripHeaders {
+		if err := stripHeaders(m); err != nil {
+			return err
+		}
+	}
+	if err := t.write(ctx, m); err != nil {
+		return err
+	}
+	if t.pending.add(m); t.pending.Messages >= int64(t.Batch) || t.pending.Bytes >= maxBatchBytes {
+		return t.commit()
+	}
+	return nil
+}
+
+func (t *Transfer) write(ctx context.Context, m *mq.Message) error {
+	for _, queue := range t.ToQueues {
+		duplicate := *m // Put changes the descriptor
+		err := queue.Put(ctx, &duplicate, mq.PutOptions{Syncpoint: true, Flags: t.PutFlags})
+		if e, ok := errors.AsType[*mq.Error](err); err != nil && (!ok || e.Code != mq.Warning) {
+			return err
+		}
+	}
+	if t.ToFile == nil {
+		return nil
+	}
+	return t.ToFile.Write(m)
+}
+
+func (t *Transfer) commit() error {
+	if err := t.Commit(); err != nil {
+		return err
+	}
+	t.Written = Count{t.Written.Messages + t.pending.Messages, t.Written.Bytes + t.pending.Bytes}
+	t.Done, t.pending = t.Read.Messages, Count{}
+	return nil
+}
