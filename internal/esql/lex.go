@@ -1,6 +1,7 @@
 package esql
 
 import (
+	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -277,6 +278,9 @@ func (l *lexer) wordOrPunct(t *token) {
 			t.text = "!: not equal is written <>"
 		default:
 			t.text = "the character " + string(r)
+			if !unicode.IsPrint(r) {
+				t.text = fmt.Sprintf("the invisible character %U is not allowed here", r)
+			}
 		}
 	}
 }

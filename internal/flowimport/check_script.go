@@ -82,6 +82,14 @@ func (s *scriptChecker) command(path string, source *mqsc.Source) {
 }
 
 func (s *scriptChecker) defineESQL(at Position, name string, attrs properties) {
+	if inline, ok := attrs["SOURCE"]; ok {
+		text, err := mqsc.UnescapeSource(inline)
+		if err != nil {
+			s.problems.errorf(at, "%v", err)
+		}
+		s.sources[name] = &file{name: cmp.Or(attrs["SRCFILE"], name), text: string(text)}
+		return
+	}
 	path := attrs["SRCFILE"]
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(filepath.Dir(at.File), path)
