@@ -9,5 +9,6 @@ import (
 func (d *daemon) addDistributedPubSub(f *features) error {
 	engine := distpub.New(&f.options, nil)
 	f.providers = append(f.providers, admin.Provider{Object: "PUBSUB", Rows: engine.StatusRows})
+	d.metrics = append(d.metrics, engine.Metrics)
 	return nil
 }

@@ -24,8 +24,8 @@ public final class Hierarchy {
         Target parent = new Target(args);
         Target child = new Target(remote);
         Checks c = new Checks(args);
-        c.check("down", () -> exchange(parent, child, "dev/down", DeliveryMode.PERSISTENT));
-        c.check("up", () -> exchange(child, parent, "dev/up", DeliveryMode.NON_PERSISTENT));
+        c.check("down", () -> exchange(parent, child, "e2e/down", DeliveryMode.PERSISTENT));
+        c.check("up", () -> exchange(child, parent, "e2e/up", DeliveryMode.NON_PERSISTENT));
         c.exit();
     }
 
