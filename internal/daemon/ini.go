@@ -123,7 +123,7 @@ func parseSize(v string) (int64, error) {
 	return n << shift, nil
 }
 
-// initialIni is what qm.ini says after qmgrd create.
+// initialIni is what qm.ini says after qmgrd create. Remarks have lines of their own, so that a key can be uncommented.
 const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes take K, M or G. Every line may be left out.
 
 #AdminSocket:
@@ -146,8 +146,10 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes ta
 #   ; instances of client channels at most
 #   MaxChannels=2000
 #   MaxActiveChannels=2000
-#   AdoptNewMCA=ALL        channel types whose leftover instance a new call replaces, or NO
-#   ForeignPartners=NO     YES: try message channels to products other than qmgrd (untested)
+#   ; channel types whose leftover instance a new call replaces, or NO
+#   AdoptNewMCA=ALL
+#   ; YES: try message channels to products other than qmgrd (untested)
+#   ForeignPartners=NO
 
 #Security:
 #   ; YES: clients of other machines may send passwords without TLS, readable for others

@@ -38,6 +38,7 @@ func (r *deadRig) bury(text, queue string, why mqi.RC, change ...func(*mqi.MD)) 
 	r.n++
 	md.MsgID, md.CorrelID = mqi.ID{1, r.n, 7}, mqi.ID{9}
 	md.UserIdentifier, md.PutApplName, md.PutDate, md.PutTime = "sender", "prog", "20260101", "12000000"
+	md.PutApplType = mqi.MQAT_UNIX
 	for _, f := range change {
 		f(&md)
 	}

@@ -110,3 +110,17 @@ func TestKeyStoreWithSeveralKeysIsAuthenticated(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func FuzzRevocationList(f *testing.F) {
+	seed, err := os.ReadFile("testdata/two.crl")
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(seed)
+	log := zerolog.Nop()
+	f.Fuzz(func(t *testing.T, der []byte) {
+		if list, err := (&Keys{Log: &log}).parseCRL("fuzz", der); err == nil && len(list.issuer) == 0 {
+			t.Fatal("a list without an issuer was accepted")
+		}
+	})
+}
