@@ -22,7 +22,8 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 	}
 	for name, flags := range map[string][]mqFlag{"crtmqm": crtFlags, "strmqm": strFlags, "endmqm": endFlags, "dltmqm": dltFlags,
 		"dspmq": dspmqFlags, "dmpmqcfg": cfgFlags, "dspmqver": verFlags, "setmqaut": autFlags, "dspmqaut": autFlags,
-		"dspmqtrn": dspmqtrnFlags, "rsvmqtrn": rsvmqtrnFlags} {
+		"dspmqtrn": dspmqtrnFlags, "rsvmqtrn": rsvmqtrnFlags, "runmqchl": runmqchlFlags, "runmqlsr": runmqlsrFlags,
+		"endmqlsr": endmqlsrFlags, "dspmqrte": dspmqrteFlags} {
 		c := rows[name]
 		if c == nil {
 			t.Errorf("no row for %s", name)

@@ -3,6 +3,7 @@ package main
 // The manager's local socket, as a client sees it.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,7 @@ func (e *refusedError) Error() string { return e.text }
 // door sends scripts to one manager.
 type door struct {
 	socket, qmgr   string
+	target         string // in indirect mode, the queue manager that runs the commands
 	user, password string
 	http           *http.Client
 }
@@ -50,7 +52,7 @@ func newDoor(socket, qmgr string) *door {
 }
 
 func (d *door) login(user, password string) { d.user, d.password = user, password }
-func (d *door) name() string                { return d.qmgr }
+func (d *door) name() string                { return cmp.Or(d.target, d.qmgr) }
 func (d *door) close()                      { d.http.CloseIdleConnections() }
 
 // probe implements scriptDoor.
@@ -66,11 +68,12 @@ func (d *door) probe(ctx context.Context) error {
 func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.RunOptions, wait time.Duration) (mqsc.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	guard := newGuard(wait, func() { cancel(errNoReply) })
+	query := o.Query()
+	guard := newGuard(d.indirect(query, wait), func() { cancel(errNoReply) })
 	defer guard.stop()
 
 	u := url.URL{Scheme: "http", Host: "qmgrd", Path: "/ibmmq/rest/v3/admin/action/qmgr/" + d.qmgr + "/mqsc",
-		RawPath: "/ibmmq/rest/v3/admin/action/qmgr/" + url.PathEscape(d.qmgr) + "/mqsc", RawQuery: o.Query().Encode()}
+		RawPath: "/ibmmq/rest/v3/admin/action/qmgr/" + url.PathEscape(d.qmgr) + "/mqsc", RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), io.NopCloser(guard.input(in)))
 	if err != nil {
 		return mqsc.Result{}, err

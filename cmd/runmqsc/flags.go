@@ -30,14 +30,16 @@ type flags struct {
 	qmgr    string
 }
 
-const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds] [-u user] [-f file] [-p prompt] [--json]
+const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file] [-p prompt] [--json]
                [--data dir] [queue manager]
   -e          do not copy the commands into the report
   -v          check the commands, run nothing; needs no queue manager
   -c          connect as a client, where MQSERVER says: CHANNEL/TCP/host(port), or else the
               channel definition table in JSON that MQCCDTURL names (file:///...), with TLS by
               MQSSLKEYR. The command server of the queue manager executes the commands
-  -w seconds  give up when no reply comes for so long
+  -w seconds  give up when no reply comes for so long. A queue manager that is not local
+              is reached over channels, through the default queue manager
+  -m local    with -w, send the commands through this local queue manager
   -u user     user id; the password is asked for, or is the first line of the input.
               Both are checked as CHCKLOCL of the CONNAUTH object says
   -f file     read commands from a file
@@ -45,7 +47,7 @@ const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds] [-u user] [-f file] [-
   --json      one JSON object a line for each command
   --data dir  data directory, also QMGRD_DATA
 Without a name: QMGRD_QM, the default queue manager (crtmqm -q), or the only one there is.
-Not built, and refused: -n, -x, and -m with the name of another queue manager.
+Not built, and refused: -n and -x.
 `
 
 // parseFlags reads the arguments.

@@ -99,6 +99,9 @@ func (s *session) run(ctx context.Context) int {
 	s.qmgr = s.door.name()
 	s.start("Starting MQSC for queue manager " + s.qmgr + ".")
 	if err != nil {
+		if d, ok := s.door.(*door); ok {
+			s.qmgr = d.qmgr // in indirect mode, it is the gateway that failed
+		}
 		return s.unavailable(err)
 	}
 	if tt != nil {
@@ -116,7 +119,7 @@ func (s *session) open() error {
 		return err
 	}
 	s.door = newDoor(paths.Socket(s.dir, s.qmgr), s.qmgr)
-	return nil
+	return s.useGateway()
 }
 
 // notBuilt names what this version does not do, so that nobody waits for it.
@@ -127,9 +130,7 @@ func (s *session) notBuilt() string {
 	case s.f.ccdt:
 		return "-n: editing a client channel definition table is not built yet (issue: client channel tables)"
 	case s.f.zos:
-		return "-x: a target on z/OS is not built yet (issue: remote administration through the command queue)"
-	case s.f.gateway != "" && s.f.qmgr != "" && s.f.gateway != s.f.qmgr:
-		return "-m: going through another queue manager is not built yet (issue: remote administration through the command queue)"
+		return "-x: a target on z/OS is not built"
 	}
 	return ""
 }

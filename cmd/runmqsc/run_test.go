@@ -315,7 +315,7 @@ func TestFlags(t *testing.T) {
 			t.Errorf("%v: exit %d %s", bad, code, e)
 		}
 	}
-	for _, later := range [][]string{{"-n"}, {"-x", "QM1"}, {"-x", "-w", "5", "QM1"}, {"-w", "5", "-m", "QM1", "QM2"}} {
+	for _, later := range [][]string{{"-n"}, {"-x", "QM1"}, {"-x", "-w", "5", "QM1"}} {
 		if code, out, e := call("", later...); code != 20 || out != "" || !strings.Contains(e, "not built yet") {
 			t.Errorf("%v: exit %d %s%s", later, code, out, e)
 		}

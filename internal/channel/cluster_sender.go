@@ -20,7 +20,9 @@ func (e *Engine) AddSender(name string) {
 // StartSender is AddSender, and calls the partner now unless an operator has stopped the channel.
 func (e *Engine) StartSender(name string) {
 	e.AddSender(name)
-	e.launchNow(e.channel(name), typeClusterSender)
+	if e.automatic.Load() {
+		e.launchNow(e.channel(name), typeClusterSender)
+	}
 }
 
 // RemoveSender ends a cluster sender after its current batch. An in-doubt batch stays for RESOLVE CHANNEL.
@@ -65,7 +67,7 @@ func (e *Engine) changeOf(ch *channel, st status) Change {
 
 func (e *Engine) launchOnDemand(ch *channel) {
 	var wanted bool
-	if e.locked(func() { wanted = ch.onDemand }); wanted {
+	if e.locked(func() { wanted = ch.onDemand }); wanted && e.automatic.Load() {
 		_, inDoubt := e.inDoubt(ch)
 		e.launch(ch, typeClusterSender, !inDoubt)
 	}

@@ -234,6 +234,7 @@ func (e *Engine) startInitiatorCommand(r *qmgr.Request) *attr.Reply {
 	if err := e.startInitiator(queue); err != nil {
 		return command.Refused(err, openFailed.id, fmt.Sprintf("The channel initiator cannot start: %v.", err))
 	}
+	e.resumeAll()
 	return r.Success()
 }
 

@@ -3,6 +3,7 @@ package channel
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
@@ -56,7 +57,8 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 }
 
 func transient(rc mqi.RC) bool {
-	return rc == mqi.MQRC_Q_FULL || rc == mqi.MQRC_PUT_INHIBITED || rc == mqi.MQRC_Q_SPACE_NOT_AVAILABLE
+	return slices.Contains([]mqi.RC{mqi.MQRC_Q_FULL, mqi.MQRC_PUT_INHIBITED, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_STORAGE_MEDIUM_FULL,
+		mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE}, rc)
 }
 
 // pause waits for MRTMR. A request to stop ends the wait, and the batch is backed out.

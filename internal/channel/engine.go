@@ -43,6 +43,8 @@ type Options struct {
 	Config
 	User string // the queue manager's own user
 	Keys *tlsconfig.Keys
+	// NoAutoStart (strmqm -ns) leaves channels and the initiator to START commands.
+	NoAutoStart bool
 	// LoopbackOnly refuses to call, or look up, any other host.
 	LoopbackOnly bool
 }
@@ -56,10 +58,11 @@ type Engine struct {
 	log     *zerolog.Logger
 	repeats *obs.Repeats
 
-	ready  chan struct{}
-	ctx    context.Context // ends when Stop is called
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	automatic atomic.Bool // channels may start without a command
+	ready     chan struct{}
+	ctx       context.Context // ends when Stop is called
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup
 
 	mu         invariants.Mutex
 	running    bool
@@ -101,9 +104,10 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 		return err
 	}
 	e.locked(func() { e.running = true })
-	for _, ch := range e.all() {
-		e.resume(ch)
+	if e.opt.NoAutoStart {
+		return nil
 	}
+	e.resumeAll()
 	if m.QmgrDef().Get("SCHINIT") != "MANUAL" {
 		if err := e.startInitiator(defaultInitQ); err != nil {
 			e.logInitiator(defaultInitQ, err)
@@ -114,6 +118,15 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 
 // Ready lets channels call their partners. The daemon calls it once keys are loaded and startup scripts have run.
 func (e *Engine) Ready() { close(e.ready) }
+
+// resumeAll lets channels start by themselves, beginning with those that were active.
+func (e *Engine) resumeAll() {
+	if !e.automatic.Swap(true) {
+		for _, ch := range e.all() {
+			e.resume(ch)
+		}
+	}
+}
 
 func (e *Engine) resume(ch *channel) {
 	_, inDoubt := e.inDoubt(ch)

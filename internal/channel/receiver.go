@@ -76,6 +76,9 @@ func (r *receiver) accept(luwid frame.LUWID) error {
 
 // resynchronize tells the sender which batch was committed last, and checks its next sequence number.
 func (r *receiver) resynchronize() error {
+	if err := r.e.reload(r.agent.ch, r.partner.QMgr); err != nil {
+		return err
+	}
 	r.loadRecord()
 	if r.peer.foreign {
 		if pending := r.e.controlOf(r.agent.ch).Reset; pending != 0 {

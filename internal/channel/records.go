@@ -2,7 +2,6 @@ package channel
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -82,8 +81,7 @@ func loadRecords[T any](e *Engine, prefix string, keep func(*channel, T)) error 
 		if len(v) == 0 || v[0] != recordVersion || json.Unmarshal(v[1:], &record) != nil {
 			return fmt.Errorf("channel record %q is damaged or from a later version", k)
 		}
-		name, _, _ := strings.Cut(string(k[len(prefix):]), "\x00")
-		ch := e.channel(name)
+		ch := e.channel(strings.Split(string(k), "\x00")[1])
 		e.locked(func() { keep(ch, record) })
 		return nil
 	})
@@ -93,6 +91,20 @@ func (e *Engine) load() error {
 	return errors.Join(
 		loadRecords(e, controlPrefix, func(ch *channel, r controlRecord) { ch.control = r }),
 		loadRecords(e, syncPrefix, func(ch *channel, r syncRecord) { ch.saved[r.Partner] = r }))
+}
+
+// reload reads a receiver's sync record from the store. A batch for shared queues can be committed by the queue-sharing
+// group after its session has ended.
+func (e *Engine) reload(ch *channel, partner string) error {
+	key := ch.syncKey(partner)
+	if e.qm.StateInDoubt(store.TableChannels, []byte(key)) {
+		return endedAbnormally.because("its last batch awaits the decision of the queue-sharing group")
+	}
+	return loadRecords(e, key, func(ch *channel, r syncRecord) {
+		if r.Partner == partner {
+			ch.saved[partner] = r
+		}
+	})
 }
 
 func (e *Engine) controlOf(ch *channel) (c controlRecord) {
@@ -107,7 +119,7 @@ func (e *Engine) updateControl(ch *channel, change func(*controlRecord)) error {
 	if change(&next); next == old {
 		return nil
 	}
-	if err := e.qm.SubmitState(entry(controlPrefix+ch.name, next)).Wait(context.Background()); err != nil {
+	if err := e.qm.SetSmallState(entry(controlPrefix+ch.name, next)); err != nil {
 		return err
 	}
 	e.locked(func() { ch.control = next })

@@ -193,6 +193,8 @@ func (s *session) mayUseDeadLetterQueue(ctx context.Context) error {
 	switch {
 	case s.def.text("USEDLQ") == "NO":
 		return errors.New("the channel has USEDLQ(NO)")
+	case s.def.typ.sends() && qmgr.IsShared(s.e.lookup(objdef.ClassQueue, name)):
+		return errors.New("a sender cannot use a shared dead-letter queue")
 	case objdef.Blank(name):
 		return errors.New("the queue manager has no DEADQ")
 	}

@@ -92,8 +92,7 @@ func (e *Engine) instances(ch *channel) (list []instance) {
 // Metrics describe one channel. The counters run from the start of the queue manager.
 type Metrics struct {
 	Name, Type                               string
-	Instances                                map[State]int
-	InDoubt                                  bool // and not connected
+	State                                    State // of an instance that is not running, if there is one
 	Messages, Batches, DeadLetters, Failures int64
 }
 
@@ -104,14 +103,14 @@ func (e *Engine) Metrics() (list []Metrics) {
 		if d == nil {
 			continue
 		}
-		t := &ch.totals
-		m := Metrics{Name: ch.name, Type: string(d.typ), Instances: map[State]int{Running: 0}, Messages: t.messages.Load(),
-			Batches: t.batches.Load(), DeadLetters: t.deadLetters.Load(), Failures: t.failures.Load()}
+		state := Inactive
 		for _, i := range e.instances(ch) {
-			m.Instances[i.state]++
+			if state == Inactive || i.state != Running {
+				state = i.state
+			}
 		}
-		_, inDoubt := e.inDoubt(ch)
-		m.InDoubt = inDoubt && m.Instances[Running] == 0
+		t := &ch.totals
+		m := Metrics{ch.name, string(d.typ), state, t.messages.Load(), t.batches.Load(), t.deadLetters.Load(), t.failures.Load()}
 		list = append(list, m)
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // checkXmitQ reports why a sending channel cannot use its transmission queue.
@@ -16,6 +17,8 @@ func (e *Engine) checkXmitQ(d *definition) error {
 		return openFailed.because("transmission queue %s does not exist: %s", d.xmitQ, reasonText(mqi.MQRC_UNKNOWN_OBJECT_NAME))
 	case q.Kind != "QLOCAL" || q.Get("USAGE") != "XMITQ":
 		return notXmitQ.because("%s is not a transmission queue", d.xmitQ)
+	case qmgr.IsShared(q):
+		return notXmitQ.because("%s is a shared queue, which a channel cannot read", d.xmitQ)
 	case q.Get("GET") == "DISABLED":
 		return getInhibited.because("transmission queue %s has GET(DISABLED)", d.xmitQ)
 	}

@@ -15,7 +15,7 @@ import (
 // addChannels adds the message channel engine.
 func (d *daemon) addChannels(f *features) error {
 	e := channel.New(channel.Options{Config: d.cfg.Channels, User: f.options.User, Keys: d.keys,
-		LoopbackOnly: os.Getenv("QMGRD_LOOPBACK_ONLY") != ""})
+		NoAutoStart: d.opt.NoAutoStart, LoopbackOnly: os.Getenv("QMGRD_LOOPBACK_ONLY") != ""})
 	d.channels = e
 	f.options.Components = append(f.options.Components, e)
 	f.options.Commands = append(f.options.Commands, e.Commands()...)

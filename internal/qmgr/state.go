@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"bytes"
+	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -41,6 +42,13 @@ func (m *Manager) SubmitState(entries ...StateEntry) store.Ticket {
 		e.addTo(&tx)
 	}
 	return m.opt.Store.Submit(&tx)
+}
+
+// SetSmallState durably writes one small entry, even on a full disk. It is for state that is needed to free space.
+func (m *Manager) SetSmallState(e StateEntry) error {
+	var tx store.Tx
+	tx.Shrink(e.Table, e.Key, e.Value)
+	return m.opt.Store.Submit(&tx).Wait(context.Background())
 }
 
 // RangeState calls fn, in key order, for each entry whose key has the prefix. The slices are valid only during the call.

@@ -60,6 +60,10 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 		return err
 	}
 	defer leave(r, c)
+	ex, err := s.scriptExecutor(r, c.Identity())
+	if err != nil {
+		return err
+	}
 	out, err := newStream(w)
 	if err != nil {
 		return err
@@ -73,7 +77,6 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 	}
 	defer s.endReads(w, s.ending)()
 	defer s.endReads(w, c.Done())() // STOP CONN
-	ex := Executor{s.opt.Manager, c.Identity()}
 	res, err := mqsc.Run(r.Context(), script, out, ex, o)
 	if err != nil {
 		// The report has begun, so a status can no longer say it: a response without trailers is a broken one.

@@ -32,6 +32,8 @@ type Top struct {
 	// topics that are not listed.
 	ByTopic     []TopTopic `json:"byTopic"`
 	OtherTopics uint64     `json:"otherTopics"`
+
+	Channels []TopChannel `json:"channels,omitempty"`
 }
 
 // TopQueue is a local queue.
@@ -72,6 +74,9 @@ func (s *Server) getTop(w http.ResponseWriter, _ *http.Request) error {
 		} else {
 			t.OtherTopics += x.Published
 		}
+	}
+	if s.opt.Network != nil {
+		t.Channels = s.opt.Network.Channels()
 	}
 	writeJSON(w, http.StatusOK, &t)
 	return nil

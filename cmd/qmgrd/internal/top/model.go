@@ -84,6 +84,7 @@ type Report struct {
 	Published     float64          `json:"publishedPerSecond"`
 	Queues        []topQueueReport `json:"queues"`
 	ByTopic       []topTopicReport `json:"byTopic"`
+	Channels      []channelReport  `json:"channels,omitempty"`
 
 	rated bool // there were two pictures
 }
@@ -159,6 +160,7 @@ func (v *View) Report() *Report {
 	}
 	v.order(r.Queues)
 	v.reportTopics(r, p, dt)
+	r.Channels = v.reportChannels(p, dt)
 	return r
 }
 

@@ -41,6 +41,9 @@ func (v *View) render(w, h int) []topLine {
 		lines = []topLine{{"qmgrd top", styleTitle}, {"waiting for the first picture …", stylePlain}}
 	} else {
 		lines = append(v.summary(r), topLine{})
+		if v.part == topBoth {
+			lines = append(lines, channelTable(r.Channels, w, h/5)...)
+		}
 		lines = append(lines, v.tables(r, w, max(h-len(lines)-1, 0))...)
 	}
 	if len(lines) > h-1 {
@@ -61,6 +64,7 @@ func (v *View) Text(w int) []string {
 	r := v.Report()
 	lines := v.summary(r)
 	lines = append(lines, topLine{})
+	lines = append(lines, channelTable(r.Channels, w, len(r.Channels))...)
 	lines = append(lines, queueTable(r.Queues, w)...)
 	if len(r.ByTopic) > 0 {
 		lines = append(lines, topLine{})

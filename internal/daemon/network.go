@@ -1,0 +1,98 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/pcf"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+// network implements web.Network.
+type network struct{ d *daemon }
+
+func (n network) Channels() (list []web.TopChannel) {
+	for _, m := range n.d.channels.Metrics() {
+		list = append(list, web.TopChannel{Name: m.Name, Type: m.Type, Status: string(m.State),
+			Messages: uint64(m.Messages), Batches: uint64(m.Batches), Failures: uint64(m.Failures)})
+	}
+	return list
+}
+
+func (n network) Trace(ctx context.Context, c *qmgr.Conn, queue, manager string, wait time.Duration) (route.Trace, error) {
+	return n.d.channels.Trace(ctx, c, queue, manager, wait)
+}
+
+func (n network) Listen(ctx context.Context, addr string, backlog int, bound func()) error {
+	name := "runmqlsr " + addr // no LISTENER object can have this name
+	if _, err := n.d.listeners.Start(name, addr, backlog); err != nil {
+		n.d.listeners.mu.Lock()
+		defer n.d.listeners.mu.Unlock()
+		delete(n.d.listeners.failed, name) // the caller is told, so qmgrd status need not warn
+		return err
+	}
+	ended := make(chan struct{})
+	n.d.foreground.Store(name, ended)
+	bound()
+	select {
+	case <-ended:
+	case <-ctx.Done():
+	case <-n.d.group.Context().Done():
+	}
+	if n.d.foreground.CompareAndDelete(name, ended) {
+		_ = n.d.listeners.Stop(name) // fails only if it is closed already
+	}
+	return nil
+}
+
+func (n network) EndListeners(ctx context.Context, id auth.Identity) (int, error) {
+	var errs []error
+	for _, l := range n.d.listeners.bound() {
+		errs = append(errs, n.endListener(ctx, id, l.Name))
+	}
+	return len(errs), errors.Join(errs...)
+}
+
+func (n network) endListener(ctx context.Context, id auth.Identity, name string) error {
+	if ended, ok := n.d.foreground.LoadAndDelete(name); ok {
+		defer close(ended.(chan struct{}))
+	}
+	if n.d.qm.Lookup(qmgr.ClassListener, name) == nil {
+		return n.d.listeners.Stop(name)
+	}
+	cmd, err := mqsc.ParseCommand("STOP LISTENER('" + name + "')")
+	if err != nil {
+		return err
+	}
+	if r := n.d.qm.Execute(ctx, cmd, id); r.Failed() {
+		return mqi.E("STOP LISTENER", name, mqi.RC(r.RC))
+	}
+	return nil
+}
+
+func (d *daemon) runRemote(ctx context.Context, id auth.Identity, target string, cmd *attr.Command, wait time.Duration) *attr.Reply {
+	return pcf.Remote(ctx, d.qm, id, target, cmd, wait)
+}
+
+// channelSamples emits the counters that outlast a channel's connections.
+func (d *daemon) channelSamples(emit func(obs.Sample)) {
+	if d.channels == nil {
+		return
+	}
+	for _, m := range d.channels.Metrics() {
+		counter := func(name, help string, v int64) {
+			emit(obs.Sample{Name: name, Help: help, Counter: true, Labels: []string{"qmgr", "channel"}, Values: []string{d.opt.Name, m.Name}, Value: float64(v)})
+		}
+		counter("qmgrd_channel_messages_total", "Messages in confirmed batches.", m.Messages)
+		counter("qmgrd_channel_undeliverable_total", "Messages dead-lettered or discarded.", m.DeadLetters)
+		counter("qmgrd_channel_failures_total", "Failed attempts and abnormal ends.", m.Failures)
+	}
+}

@@ -1,0 +1,136 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Network is what the daemon offers of its message channels and listeners.
+type Network interface {
+	Channels() []TopChannel
+	Trace(ctx context.Context, c *qmgr.Conn, queue, manager string, wait time.Duration) (route.Trace, error)
+	// Listen binds an address until ctx ends or EndListeners is called. It calls bound once the address is bound.
+	Listen(ctx context.Context, addr string, backlog int, bound func()) error
+	// EndListeners ends every listener and returns how many there were.
+	EndListeners(ctx context.Context, id auth.Identity) (int, error)
+}
+
+// RemoteFunc runs a command on another queue manager. The output is in the reply's Text.
+type RemoteFunc func(ctx context.Context, id auth.Identity, target string, cmd *attr.Command, wait time.Duration) *attr.Reply
+
+// TopChannel is a message channel.
+type TopChannel struct {
+	Name     string `json:"name"`
+	Type     string `json:"type"`
+	Status   string `json:"status"`
+	Messages uint64 `json:"messages"`
+	Batches  uint64 `json:"batches"`
+	Failures uint64 `json:"failures"`
+}
+
+func (s *Server) needsNetwork(next handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if s.opt.Network == nil {
+			return refuse("MQWB0110E", "this queue manager has no channels or listeners")
+		}
+		return next(w, r)
+	}
+}
+
+// remoteWait reads the parameter wait, in seconds.
+func remoteWait(r *http.Request) (time.Duration, error) {
+	text := cmp.Or(r.URL.Query().Get("wait"), "60")
+	seconds, err := strconv.Atoi(text)
+	if err != nil || seconds < 1 || seconds > 999999 {
+		return 0, refuse("MQWB0104E", "wait=%s: give seconds from 1 to 999999", clip(text))
+	}
+	return time.Duration(seconds) * time.Second, nil
+}
+
+// getChannels serves runmqchl.
+func (s *Server) getChannels(w http.ResponseWriter, _ *http.Request) error {
+	writeJSON(w, http.StatusOK, append([]TopChannel{}, s.opt.Network.Channels()...))
+	return nil
+}
+
+// postRoute serves dspmqrte.
+func (s *Server) postRoute(w http.ResponseWriter, r *http.Request) error {
+	wait, err := remoteWait(r)
+	if err != nil {
+		return err
+	}
+	c, err := s.commandSession(r, "dspmqrte")
+	if err != nil {
+		return err
+	}
+	defer leave(r, c)
+	trace, err := s.opt.Network.Trace(r.Context(), c, r.URL.Query().Get("queue"), r.URL.Query().Get("qmgr"), wait)
+	if err == nil {
+		writeJSON(w, http.StatusOK, trace)
+	}
+	return err
+}
+
+// postListener serves runmqlsr. The listener lasts as long as the request.
+func (s *Server) postListener(w http.ResponseWriter, r *http.Request) error {
+	addr := r.URL.Query().Get("address")
+	backlog, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("backlog"), "0"))
+	if err != nil || backlog < 0 || addr == "" {
+		return refuse("MQWB0104E", "give address as host:port, and backlog as a number")
+	}
+	err = s.opt.Network.Listen(r.Context(), addr, backlog, func() {
+		w.WriteHeader(http.StatusOK)
+		_ = http.NewResponseController(w).Flush() // if the caller is gone, the context ends
+	})
+	if err != nil {
+		return refuse("MQWB0104E", "AMQ9218E: %v", err)
+	}
+	return nil
+}
+
+// deleteListeners serves endmqlsr.
+func (s *Server) deleteListeners(w http.ResponseWriter, r *http.Request) error {
+	n, err := s.opt.Network.EndListeners(r.Context(), identityOf(r))
+	if err == nil {
+		writeJSON(w, http.StatusOK, map[string]int{"ended": n})
+	}
+	return err
+}
+
+// scriptExecutor returns what runs a script: this queue manager, or the one in the parameter target (runmqsc -w).
+func (s *Server) scriptExecutor(r *http.Request, id auth.Identity) (mqsc.Executor, error) {
+	target := r.URL.Query().Get("target")
+	switch {
+	case target == "" || target == s.opt.Name:
+		return Executor{s.opt.Manager, id}, nil
+	case s.opt.Remote == nil:
+		return nil, refuse("MQWB0110E", "this queue manager cannot reach others")
+	}
+	wait, err := remoteWait(r)
+	return remoteExecutor{s.opt.Remote, id, target, wait}, err
+}
+
+// remoteExecutor runs commands on another queue manager, one at a time.
+type remoteExecutor struct {
+	run    RemoteFunc
+	id     auth.Identity
+	target string
+	wait   time.Duration
+}
+
+func (e remoteExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	return remoteReply{e.run(ctx, e.id, e.target, c, e.wait)}
+}
+
+type remoteReply struct{ reply *attr.Reply }
+
+func (r remoteReply) Wait(context.Context) *attr.Reply { return r.reply }
