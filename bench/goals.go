@@ -53,6 +53,9 @@ func goals(n int) []goal {
 		{work: "W8", name: "RSS with the deep queue, MiB", metric: fmt.Sprintf("%d messages: RSS", n), limit: 120},
 		{work: "W8", name: "RSS after recovery, MiB", metric: "RSS after recovery", limit: 120},
 		{work: "W9", name: "deep over empty in turn, each to the probe", metric: atDepth(n), over: besideDepth(n), least: true, limit: 0.95},
+		{work: "channel", name: "over a RabbitMQ shovel", metric: metricMoved, peers: []string{"rabbit-classic"}, least: true, limit: 2},
+		{work: "channel", name: "over local puts in batches of 50", metric: metricMoved, over: metricLocalPuts, least: true, limit: 0.4},
+		{work: "idle-channels", name: "500 idle channels, MiB at the larger end", metric: metricIdleMemory, limit: 50},
 	}
 }
 

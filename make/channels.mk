@@ -1,0 +1,10 @@
+.PHONY: crash-channels bench-channels
+CRASH_TARGETS += crash-channels
+BENCH_TARGETS += bench-channels
+
+crash-channels: ## kill a channel's ends or link 1,000 times
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run Kill ./internal/channel
+
+bench-channels: build ## measure a message channel beside a RabbitMQ shovel
+	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .
+	$(BIN)/bench -qmgrd $(BIN)/qmgrd -peers qmgrd,rabbit-classic -work channel,idle-channels -reps 1
