@@ -48,6 +48,10 @@ var programs = map[string]program{
 	"strmqcsv":     {(*env).strmqcsv},
 	"endmqcsv":     {(*env).endmqcsv},
 	"dspmqcsv":     {(*env).dspmqcsv},
+	"runmqchl":     {(*env).runmqchl},
+	"runmqlsr":     {(*env).runmqlsr},
+	"endmqlsr":     {(*env).endmqlsr},
+	"dspmqrte":     {(*env).dspmqrte},
 	"mqrc":         {(*env).mqrc},
 }
 

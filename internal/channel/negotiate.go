@@ -168,6 +168,7 @@ func (s *session) checkTLS() error {
 // propose is the caller's side of the initial exchange.
 func (s *session) propose(ping bool) error {
 	if err := s.checkTLS(); err != nil {
+		s.link.close(nil) // the partner expects no status before INITIAL_DATA
 		return err
 	}
 	s.trusted = true

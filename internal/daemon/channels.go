@@ -17,6 +17,7 @@ func (d *daemon) addChannels(f *features) error {
 	e := channel.New(channel.Options{Config: d.cfg.Channels, User: f.options.User, Keys: d.keys,
 		NoAutoStart: d.opt.NoAutoStart, LoopbackOnly: os.Getenv("QMGRD_LOOPBACK_ONLY") != ""})
 	d.channels = e
+	d.metrics = append(d.metrics, d.channelSamples)
 	f.options.Components = append(f.options.Components, e)
 	f.options.Commands = append(f.options.Commands, e.Commands()...)
 	f.options.Hooks = append(f.options.Hooks, e.Hook())

@@ -84,9 +84,6 @@ func (d *daemon) runRemote(ctx context.Context, id auth.Identity, target string,
 
 // channelSamples emits the counters that outlast a channel's connections.
 func (d *daemon) channelSamples(emit func(obs.Sample)) {
-	if d.channels == nil {
-		return
-	}
 	for _, m := range d.channels.Metrics() {
 		counter := func(name, help string, v int64) {
 			emit(obs.Sample{Name: name, Help: help, Counter: true, Labels: []string{"qmgr", "channel"}, Values: []string{d.opt.Name, m.Name}, Value: float64(v)})

@@ -64,6 +64,8 @@ type daemon struct {
 	stops  chan StopRequest
 	// reconnect says that the end sends away the clients that connect again by themselves (endmqm -r).
 	reconnect atomic.Bool
+	// foreground maps the listeners of runmqlsr to channels that endmqlsr closes.
+	foreground sync.Map
 }
 
 // Run starts a manager, says when it is ready, and returns when it has ended. An error before ready means that
@@ -257,7 +259,8 @@ const commandLineListener = "--listen"
 
 func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	return web.Options{Manager: d.qm, Store: d.store, Name: d.opt.Name, Clock: d.clk, Log: d.log,
-		Admins:    web.Admins{UID: os.Getuid(), Group: d.cfg.AdminGroup},
+		Admins:  web.Admins{UID: os.Getuid(), Group: d.cfg.AdminGroup},
+		Network: network{d}, Remote: d.runRemote,
 		Status:    d.statusNow,
 		ServeMQI:  d.serveLocalMQI,
 		Metrics:   d.metrics,

@@ -23,6 +23,10 @@ func (c *Conn) Hold(name string, state StateEntry) error {
 	}
 	defer c.verb.Unlock()
 	u := cmp.Or(c.endWork(), &uow{})
+	if c.m.hasShared(u) {
+		c.m.withdraw(u)
+		return errSharedPrepare
+	}
 	next := &branch{born: u.born, since: c.m.opt.Clock.Now(), prepared: &preparedWork{puts: u.puts, gets: u.gets, fired: u.fired, sent: u.sent}}
 	tx := u.tx.TakePuts()
 	// Shrink lets a small record use the reserve of a full disk, so that a channel can drain the queue that filled it.

@@ -68,6 +68,9 @@ type Options struct {
 	Reconnect func()
 	// Commands is the command server; nil where there is none.
 	Commands CommandServer
+	// Network and Remote are nil where there are no message channels.
+	Network Network
+	Remote  RemoteFunc
 	// LoopbackAdmin gives requests over TCP the rights of the manager's own user (--http-insecure).
 	LoopbackAdmin bool
 	// RequireLogin demands credentials for all but the public routes (the HTTPS port).
@@ -184,6 +187,10 @@ func (s *Server) routes() http.Handler {
 	handle("GET /qmgrd/status", s.monitor(s.getStatus))
 	handle("POST /qmgrd/stop", s.admin(meant(s.postStop)))
 	handle("GET /qmgrd/top", s.monitor(s.getTop))
+	handle("GET /qmgrd/channels", s.admin(s.needsNetwork(s.getChannels)))
+	handle("POST /qmgrd/route", s.admin(meant(s.needsNetwork(s.postRoute))))
+	handle("POST /qmgrd/listeners", s.admin(meant(s.needsNetwork(s.postListener))))
+	handle("DELETE /qmgrd/listeners", s.admin(meant(s.needsNetwork(s.deleteListeners))))
 	handle("GET /qmgrd/cmdserv", s.admin(s.getCommandServer))
 	handle("POST /qmgrd/cmdserv", s.admin(meant(s.postCommandServer)))
 	handle("GET /qmgrd/transactions", s.admin(s.getTransactions))
