@@ -255,7 +255,7 @@ func (g *getting) take(f *found, msg *readMsg) error {
 	inWork := g.inWork(f.e.flags&fPersistent != 0)
 	reports := g.c.m.deliveryReports(head, msg.body)
 	n := len(parts) + len(reports)
-	if n == 1 && !inWork && f.e.flags&fPersistent == 0 && g.q.shared == nil {
+	if n == 1 && !inWork && f.e.flags&fPersistent == 0 && g.q.shared == nil && !g.q.observed() {
 		return g.takeNow(f, head)
 	}
 	u := &uow{}
