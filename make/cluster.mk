@@ -1,0 +1,17 @@
+.PHONY: demo-cluster crash-cluster bench-cluster e2e-cluster
+CRASH_TARGETS += crash-cluster
+BENCH_TARGETS += bench-cluster
+E2E_TARGETS += e2e-cluster
+
+demo-cluster: build ## balance messages over a cluster, kill a member and count the messages
+	@BIN='$(CURDIR)/$(BIN)' testdata/demo-cluster.sh
+
+crash-cluster:
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFiftyMembers ./internal/cluster/repos
+	QMGRD_BUDGET=crash e2e/cluster
+
+bench-cluster:
+	$(GO) test -run '^$$' -bench . -benchtime 1x ./internal/cluster
+
+e2e-cluster:
+	e2e/cluster
