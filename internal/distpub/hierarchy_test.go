@@ -2,6 +2,7 @@ package distpub_test
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -217,4 +218,25 @@ func TestChildWaitsForAParentInCompatMode(t *testing.T) {
 	child.waitStatus("PARENT", "QM1", "STARTING")
 	parent.MQSC("ALTER QMGR PSMODE(ENABLED)")
 	verifyFlow(parent, child)
+}
+
+func TestProxiesAreInTheMetricsButNotInAnExport(t *testing.T) {
+	parent, child := pair(t)
+	verifyFlow(parent, child)
+	get := func(path string) string {
+		resp, err := parent.HTTP().Get("http://qmgrd" + path)
+		must(t, err)
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		must(t, err)
+		return string(body)
+	}
+	for _, want := range []string{"qmgrd_pubsub_proxy_subscriptions 1\n", `qmgrd_pubsub_relation{partner="QM2",status="ACTIVE",type="CHILD"} 1`} {
+		if !strings.Contains(get("/metrics"), want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+	if export := get("/qmgrd/export"); !strings.Contains(export, "QM1.QM2") || strings.Contains(export, "N/verify") {
+		t.Errorf("export:\n%s", export)
+	}
 }
