@@ -104,7 +104,7 @@ var notices = map[string]Notice{
 	"AMQ8003": {"The queue manager has begun.", "None."},
 	"AMQ8004": {"The queue manager has ended.", "None."},
 	"AMQ8156": {"The queue manager is ending and takes no new work.", "None."},
-	"AMQ9209": {"A connection was closed by this side before it could be used.", "The text says why."},
+	"AMQ9209": {"A connection was closed unexpectedly.", "The text says why."},
 	"AMQ9218": {"A listener could not bind its address.",
 		"Another program may use the port (ss -ltnp shows it), or the address is not one of this machine."},
 }
