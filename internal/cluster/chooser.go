@@ -143,9 +143,7 @@ func (v *view) instance(m *member, key targetKey) (string, bool) {
 	case memberTarget:
 		return "", m.Name == key.name
 	case topicTarget:
-		return "", m.cluster == key.cluster && slices.ContainsFunc(v.topicDefs, func(t topicDef) bool {
-			return t.owner == m && t.valid() && t.attrs["TOPICSTR"] == key.name
-		})
+		return "", m.cluster == key.cluster && v.hosts[topicHost{m, key.name}]
 	}
 	record, ok := m.Records.Find(repos.QueueKey + key.name)
 	return record.Value, ok && (fields(record.Value).Get("CLUSQT") == "QMGR") == (key.kind == aliasTarget)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -25,7 +26,7 @@ func (s *Service) warn(format string, args ...any) {
 
 // report logs the failure of background work that will be retried.
 func (s *Service) report(err error) {
-	if err != nil {
+	if err != nil && !errors.Is(err, errNotRunning) {
 		s.warn("cluster maintenance failed and will be retried: %v", err)
 	}
 }

@@ -20,6 +20,7 @@ type reallocation struct {
 	conn   *session
 	from   *senderDef
 	handle qmgr.Handle
+	final  bool                 // dead-letter what has no destination
 	groups map[groupKey]*parcel // groups whose last message has not been seen
 
 	taken, moved int // in the current unit of work
@@ -36,19 +37,24 @@ type parcel struct {
 
 // reallocate routes waiting messages afresh. Each move is atomic, and messages in doubt are invisible to it.
 func (s *Service) reallocate(c *session, from *senderDef, queue string) error {
-	err := c.reading(queue, func(h qmgr.Handle) error {
-		r := reallocation{s: s, conn: c, from: from, handle: h, groups: map[groupKey]*parcel{}}
-		return r.run()
-	})
+	pass := func(final bool) error {
+		return c.reading(queue, func(h qmgr.Handle) error {
+			r := reallocation{s: s, conn: c, from: from, handle: h, final: final, groups: map[groupKey]*parcel{}}
+			return r.run()
+		})
+	}
+	err := pass(false)
+	if err == nil && !from.defined {
+		err = pass(true) // separately, so that a missing dead-letter queue holds up nothing else
+	}
 	if errors.Is(err, errTaken) {
-		from.failed.Store(true)
 		return c.Backout(c.ctx)
 	}
 	return err
 }
 
 func (r *reallocation) run() error {
-	for r.conn.ctx.Err() == nil && (!r.from.defined || !r.from.available()) {
+	for r.wanted() {
 		m, err := r.conn.get(r.handle, selection{correlID: r.from.correlID}, mqi.MQGMO_BROWSE_NEXT, headerLength)
 		if err == nil && m == nil {
 			return r.finish()
@@ -61,6 +67,12 @@ func (r *reallocation) run() error {
 		}
 	}
 	return r.commit()
+}
+
+// wanted reports whether the sender is still failed or retired.
+func (r *reallocation) wanted() bool {
+	defined := r.s.view.Load().senders[r.from.name].defined
+	return r.conn.ctx.Err() == nil && defined == r.from.defined && (!defined || !r.from.available())
 }
 
 // finish treats incomplete groups as bound, because their other messages may have reached the member.
@@ -120,13 +132,13 @@ func (p *parcel) extend(md *mqi.MD, token mqi.Token) bool {
 	return false
 }
 
-// place moves a parcel if there is a better destination. Otherwise it stays, unless its sender is retired.
+// place moves a parcel if there is a better destination. Otherwise it stays, except in the final pass.
 func (r *reallocation) place(p *parcel) error {
 	c := r.choiceFor(p)
 	c.peek = true
 	d, ok := r.s.choose(c)
 	ok = ok && !d.putDisabled && d.sender != r.from.sender && p.binding != repositoryTraffic
-	if r.from.defined && (!ok || d.sender != nil && d.sender.state() >= r.from.state()) {
+	if !ok && !r.final || ok && r.from.defined && d.sender != nil && d.sender.state() >= r.from.state() {
 		return nil
 	}
 	if c.peek = false; ok {

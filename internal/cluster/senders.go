@@ -23,7 +23,6 @@ type sender struct {
 	health    atomic.Int32  // a workload.Health
 	lastUsed  atomic.Uint64 // chooser.uses when it was last chosen
 	connected atomic.Bool   // it has started, and the machines do not know yet
-	failed    atomic.Bool   // its messages are due for reallocation
 
 	moving invariants.Turn // held while its messages are moved
 }
@@ -74,7 +73,6 @@ func (r *repository) defineSenders(old *view) map[string]*senderDef {
 		} else {
 			def.sender = &sender{name: name, correlID: channel.CorrelID(name)}
 			def.xmitQ.Store(&record.XmitQ)
-			def.failed.Store(true) // in case it is stopped
 		}
 		defs[name] = def
 	}
@@ -129,10 +127,16 @@ func (r *repository) addPartner(partners map[string]partner, cluster string, c r
 	}
 }
 
+// draining reports whether a sender leads into a cluster that the local queue manager has left.
+func (v *view) draining(def *senderDef) bool {
+	return def.QMgr != "" && !v.clusters[def.Cluster].joined
+}
+
 // Sender implements channel.Cluster.
 func (s *Service) Sender(name string) (channel.ClusterSender, bool) {
-	def := s.current().senders[name]
-	if def == nil || !def.defined && s.definition(objdef.ClassChannel, name) != nil {
+	v := s.current()
+	def := v.senders[name]
+	if def == nil || !def.defined && !v.draining(def) && !s.opt.Channels.SenderState(name).InDoubt {
 		return channel.ClusterSender{}, false
 	}
 	attrs := channelRecord.decode(def.Attrs)
@@ -143,8 +147,7 @@ func (s *Service) Sender(name string) (channel.ClusterSender, bool) {
 
 // Changed implements channel.Cluster.
 func (s *Service) Changed(c channel.Change) {
-	v := s.view.Load()
-	def := v.senders[c.Channel]
+	def := s.view.Load().senders[c.Channel]
 	if def == nil {
 		return
 	}
@@ -153,13 +156,7 @@ func (s *Service) Changed(c channel.Change) {
 	case channel.Running:
 		def.connected.Store(true)
 		s.wake.raise()
-		for _, other := range v.senders {
-			if !other.available() { // its messages may have somewhere to go now
-				other.failed.Store(true)
-			}
-		}
 	case channel.Retrying, channel.Stopped:
-		def.failed.Store(true)
 		s.sweep.raise()
 	}
 }

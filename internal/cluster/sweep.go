@@ -11,15 +11,19 @@ import (
 // retiredMemory is how long a sender without a definition is kept after its last message, for puts that commit late.
 const retiredMemory = 24 * time.Hour
 
+// restFactor limits the time spent searching a backlog that cannot move to one part in so many.
+const restFactor = 50
+
 // sweeper looks after messages that their channel will not send.
 type sweeper struct {
 	s     *Service
 	conn  *session
 	empty map[*sender]time.Time // since when a retired sender has had no messages
+	rest  map[*sender]time.Time // until when a failed sender is left alone
 }
 
 func (s *Service) sweepSenders() {
-	w := sweeper{s: s, empty: map[*sender]time.Time{}}
+	w := sweeper{s: s, empty: map[*sender]time.Time{}, rest: map[*sender]time.Time{}}
 	defer w.disconnect()
 	for s.pause(tickInterval, s.sweep) {
 		for name := range s.view.Load().senders {
@@ -41,7 +45,10 @@ func (w *sweeper) disconnect() {
 
 func (w *sweeper) sweep(name string) (err error) {
 	def := w.s.view.Load().senders[name]
-	failed := def.failed.Swap(false) && !def.available()
+	failed := !def.available()
+	if def.defined && !failed {
+		delete(w.rest, def.sender)
+	}
 	if def.defined {
 		if delete(w.empty, def.sender); !failed && len(def.Former) == 0 {
 			return nil
@@ -70,8 +77,21 @@ func (w *sweeper) move(def *senderDef, reallocate bool) error {
 			}
 		}
 	}
+	if reallocate && !w.s.now().Before(w.rest[def.sender]) {
+		return w.reallocate(def)
+	}
+	return nil
+}
+
+func (w *sweeper) reallocate(def *senderDef) error {
+	began, moved := w.s.now(), w.s.counters.reallocated.Load()
+	defer func() {
+		if w.s.counters.reallocated.Load() == moved {
+			w.rest[def.sender] = began.Add(min(restFactor*w.s.now().Sub(began), time.Minute))
+		}
+	}()
 	for _, queue := range []string{def.Next, def.queue()} {
-		if reallocate && w.s.definition(objdef.ClassQueue, queue) != nil {
+		if w.s.definition(objdef.ClassQueue, queue) != nil {
 			if err := w.s.reallocate(w.conn, def, queue); err != nil {
 				return err
 			}
@@ -89,7 +109,7 @@ func (w *sweeper) retire(def *senderDef) error {
 		return err
 	}
 	inDoubt := channels.SenderState(def.name).InDoubt
-	draining := def.QMgr != "" && !s.view.Load().clusters[def.Cluster].joined
+	draining := s.view.Load().draining(def)
 	since, ended := w.empty[def.sender]
 	switch {
 	case draining && (waiting || inDoubt):
@@ -105,6 +125,7 @@ func (w *sweeper) retire(def *senderDef) error {
 			s.warn("cluster-sender %s is no longer defined but has a batch in doubt; run RESOLVE CHANNEL", def.name)
 		}
 	case s.now().Sub(since) > retiredMemory:
+		delete(w.rest, def.sender)
 		delete(w.empty, def.sender)
 		return s.update(func(r *repository) error {
 			delete(r.senders, def.name)

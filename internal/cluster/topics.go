@@ -25,6 +25,12 @@ type topicDef struct {
 	state   string // CLSTATE
 }
 
+// topicHost pairs a topic string with a member that defines it.
+type topicHost struct {
+	owner *member
+	topic string
+}
+
 func (t *topicDef) valid() bool { return t.state != "INVALID" }
 
 func decodeTopic(owner *member, record repos.Record) topicDef {
@@ -90,16 +96,17 @@ func (s *Service) resolveTopics(v *view) {
 		v.topicDefs = nil
 	}
 	slices.SortStableFunc(v.topicDefs, func(a, b topicDef) int { return cmp.Compare(a.since, b.since) })
-	accepted := newRoutings()
+	v.routings, v.hosts = newRoutings(), map[topicHost]bool{}
 	for i := range v.topicDefs {
 		t := &v.topicDefs[i]
-		if accepted.conflicts(t.routing()) {
+		if v.routings.conflicts(t.routing()) {
 			t.state = "INVALID"
 			s.warn("cluster %s: topic %s of %s is not used, because CLROUTE(%s) conflicts with an earlier definition; remove it from the cluster",
 				t.owner.cluster, t.name, t.owner.Name, t.attrs["CLROUTE"])
 			continue
 		}
-		accepted.add(t.routing())
+		v.routings.add(t.routing())
+		v.hosts[topicHost{t.owner, t.attrs["TOPICSTR"]}] = true
 		if t.state = "ACTIVE"; t.owner.local && v.clusters[t.owner.cluster].confirmed < t.version {
 			t.state = "PENDING"
 		}
@@ -166,12 +173,18 @@ func (s *Service) knownRoutings(except string) routings {
 	return known
 }
 
+// routingConflicts asks the view first, which is quick but may still hold a local topic that has just been changed.
+func (s *Service) routingConflicts(topic *objdef.Def) bool {
+	r := routingOf(topic.Get("CLUSTER"), topic.Get("TOPICSTR"), topic.Get("CLROUTE"))
+	return s.view.Load().routings.conflicts(r) && s.knownRoutings(topic.Name).conflicts(r)
+}
+
 func (s *Service) validateTopic(r *qmgr.Request, old, next *objdef.Def) *attr.Reply {
 	switch {
 	case next == nil || !clustered(next) || old != nil && old.Get("CLUSTER") == next.Get("CLUSTER"):
 	case r.Manager().QmgrDef().Get("PSCLUS") == "DISABLED":
 		return command.Conflict(mqi.MQRCCF_PSCLUS_DISABLED_TOPDEF, next.Name, "a topic cannot be clustered while the queue manager has PSCLUS(DISABLED)")
-	case s.knownRoutings(next.Name).conflicts(routingOf(next.Get("CLUSTER"), next.Get("TOPICSTR"), next.Get("CLROUTE"))):
+	case s.routingConflicts(next):
 		return command.Conflict(mqi.MQRCCF_CLUSTER_TOPIC_CONFLICT, next.Name,
 			"CLROUTE conflicts with a clustered topic at, above or below this one; see DISPLAY TCLUSTER(*) TOPICSTR CLROUTE")
 	}

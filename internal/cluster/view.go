@@ -24,6 +24,8 @@ type view struct {
 
 	topicDefs []topicDef
 	topics    []directory.Topic
+	routings  routings // of the valid definitions
+	hosts     map[topicHost]bool
 }
 
 // clusterState is the local queue manager's standing in one cluster.
