@@ -20,12 +20,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 func (e *env) createCmd() *cobra.Command {
 	var o daemon.CreateOptions
+	var member groupFlags
 	c := &cobra.Command{Use: "create QM", Short: "make a queue manager", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
@@ -33,8 +35,9 @@ func (e *env) createCmd() *cobra.Command {
 				return err
 			}
 			o.Name = args[0]
-			return e.create(o)
+			return e.createMember(o, member)
 		}}
+	member.register(c)
 	c.Flags().StringVarP(&o.DeadQ, "dead-letter-queue", "u", "", "`queue` for messages that cannot be delivered")
 	c.Flags().StringVarP(&o.DefXmitQ, "default-transmission-queue", "d", "", "default transmission `queue`")
 	c.Flags().IntVarP(&o.Port, "port", "p", 0, "make a listener on `port` that starts with the queue manager")
@@ -144,6 +147,7 @@ func (e *env) start(f startFlags) error {
 		e.flush()
 		fmt.Fprintln(e.stdout, "ready")
 	}
+	f.opt.OpenGroup = group.Open
 	err = daemon.Run(ctx, f.opt)
 	switch {
 	case err == nil:
@@ -330,6 +334,7 @@ func (e *env) deleteCmd() *cobra.Command {
 }
 
 func (e *env) remove(dir, qm string) error {
+	member, notMember := loadMember(dir, qm)
 	if err := daemon.Delete(dir, qm); err != nil {
 		return err
 	}
@@ -339,6 +344,9 @@ func (e *env) remove(dir, qm string) error {
 		}
 	}
 	fmt.Fprintf(e.stdout, "queue manager %s deleted\n", qm)
+	if notMember == nil {
+		fmt.Fprintf(e.stdout, "group %s still lists it; if the group has other members, run qmgrd group evict %s\n", member.Group, qm)
+	}
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -129,7 +130,7 @@ func (e *env) enableLevel(dir, qm, setting string) error {
 func (e *env) resetDefaults(dir, qm string) error {
 	ctx, stop := context.WithCancel(e.ctx)
 	defer stop()
-	err := daemon.Run(ctx, daemon.Options{Name: qm, DataDir: dir, NoAutoStart: true, ResetDefaults: true, Log: io.Discard, Ready: stop})
+	err := daemon.Run(ctx, daemon.Options{Name: qm, DataDir: dir, NoAutoStart: true, ResetDefaults: true, OpenGroup: group.Open, Log: io.Discard, Ready: stop})
 	if err == nil {
 		fmt.Fprintf(e.stdout, "default objects of %s replaced; the queue manager has ended\n", qm)
 	}

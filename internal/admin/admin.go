@@ -32,6 +32,8 @@ type exec struct {
 	c         *attr.Command
 	providers []Provider
 	provided  bool // the providers' rows have been added; a paged reply has them once
+
+	groupObjects []*qmgr.Object // QSGDISP(GROUP) definitions to display
 }
 
 var handlers = map[string]func(*exec) *attr.Reply{

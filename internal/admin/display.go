@@ -74,7 +74,7 @@ func (x *exec) displayDefs() *attr.Reply {
 	if _, ok := x.c.Get("SUBID"); ok && pattern == "" {
 		pattern = "*" // the selector finds it
 	}
-	objs := x.List(pattern, d.spec.classes...)
+	objs := append(x.List(pattern, d.spec.classes...), x.groupObjects...)
 	first := -1
 	for i, o := range objs {
 		if d.matches(o) {
@@ -194,7 +194,7 @@ func (d *displayed) plan(def *objdef.Def) []int {
 }
 
 func (d *displayed) inAll(def *objdef.Def, a *attr.Attr) bool {
-	if a.ZOS || objdef.NotInAll[a.Name] {
+	if a.ZOS && !d.x.showsGroupAttribute(def, a) || objdef.NotInAll[a.Name] {
 		return false
 	}
 	return a.Name != "QMID" || def.Kind == "QMGR" // of queues and topics: the host of a clustered one
@@ -283,7 +283,7 @@ func (d *displayed) selects(o *qmgr.Object, def *objdef.Def, p *attr.Param) bool
 	case p.Key == "SUBTYPE" && p.Val == "USER":
 		return v == "ADMIN" || v == "API"
 	case p.Key == "QSGDISP" && (p.Val == "LIVE" || p.Val == "PRIVATE"):
-		return v == "QMGR" || v == ""
+		return v != "GROUP" && (p.Val == "LIVE" || v != "SHARED")
 	}
 	return objdef.Generic(p.Val, v)
 }

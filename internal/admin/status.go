@@ -31,6 +31,9 @@ func (x *exec) displayQstatus() *attr.Reply {
 		}
 		row := o.Queue.StatusItems()
 		row["QUEUE"], row["TYPE"] = o.Name, "QUEUE"
+		if x.inGroup() {
+			row["QSGDISP"] = o.Def().Get("QSGDISP")
+		}
 		row["CURFSIZE"], row["CURMAXFS"], row["MEDIALOG"] = "0", "0", "" // a queue has no file of its own
 		rows = append(rows, row)
 	}

@@ -1740,6 +1740,15 @@ var enum270 = []EnumVal{
 }
 
 var enum271 = []EnumVal{
+	{Word: "NORMAL", Const: "MQPO_NO", Num: mqi.MQPO_NO, HasNum: true},
+	{Word: "PURGE", Const: "MQPO_YES", Num: mqi.MQPO_YES, HasNum: true},
+}
+
+var enum272 = []EnumVal{
+	{Word: "FAIL", Const: "MQACT_FAIL", Num: mqi.MQACT_FAIL, HasNum: true},
+}
+
+var enum273 = []EnumVal{
 	{Word: "ALL", Const: "MQOT_ALL", Num: mqi.MQOT_ALL, HasNum: true},
 	{Word: "AUTHINFO", Const: "MQOT_AUTH_INFO", Num: mqi.MQOT_AUTH_INFO, HasNum: true},
 	{Word: "AUTHREC", Const: "MQOT_AUTH_REC", Num: mqi.MQOT_AUTH_REC, HasNum: true},
@@ -1761,30 +1770,30 @@ var enum271 = []EnumVal{
 	{Word: "TOPIC", Const: "MQOT_TOPIC", Num: mqi.MQOT_TOPIC, HasNum: true},
 }
 
-var enum272 = []EnumVal{
+var enum274 = []EnumVal{
 	{Word: "CONFIGEV", Const: "MQRT_CONFIGURATION", Num: mqi.MQRT_CONFIGURATION, HasNum: true},
 	{Word: "EXPIRY", Const: "MQRT_EXPIRY", Num: mqi.MQRT_EXPIRY, HasNum: true},
 	{Word: "NSPROC", Const: "MQRT_NSPROC", Num: mqi.MQRT_NSPROC, HasNum: true},
 	{Word: "PROXYSUB", Const: "MQRT_PROXYSUB", Num: mqi.MQRT_PROXYSUB, HasNum: true},
 }
 
-var enum273 = []EnumVal{
+var enum275 = []EnumVal{
 	{Word: "AUTHSERV", Const: "MQSECTYPE_AUTHSERV", Num: mqi.MQSECTYPE_AUTHSERV, HasNum: true},
 	{Word: "CLASSES", Const: "MQSECTYPE_CLASSES", Num: mqi.MQSECTYPE_CLASSES, HasNum: true},
 	{Word: "CONNAUTH", Const: "MQSECTYPE_CONNAUTH", Num: mqi.MQSECTYPE_CONNAUTH, HasNum: true},
 	{Word: "SSL", Const: "MQSECTYPE_SSL", Num: mqi.MQSECTYPE_SSL, HasNum: true},
 }
 
-var enum274 = []EnumVal{
+var enum276 = []EnumVal{
 	{Word: "FORCEREMOVE", Const: "MQACT_FORCE_REMOVE", Num: mqi.MQACT_FORCE_REMOVE, HasNum: true},
 }
 
-var enum275 = []EnumVal{
+var enum277 = []EnumVal{
 	{Word: "NO", Const: "MQCFO_REMOVE_QUEUES_NO", Num: mqi.MQCFO_REMOVE_QUEUES_NO, HasNum: true},
 	{Word: "YES", Const: "MQCFO_REMOVE_QUEUES_YES", Num: mqi.MQCFO_REMOVE_QUEUES_YES, HasNum: true},
 }
 
-var enum276 = []EnumVal{
+var enum278 = []EnumVal{
 	{Word: "ADVANCELOG", Const: "MQACT_ADVANCE_LOG", Num: mqi.MQACT_ADVANCE_LOG, HasNum: true},
 	{Word: "STATISTICS", Const: "MQACT_COLLECT_STATISTICS", Num: mqi.MQACT_COLLECT_STATISTICS, HasNum: true},
 	{Word: "PUBSUB", Const: "MQACT_PUBSUB", Num: mqi.MQACT_PUBSUB, HasNum: true},
@@ -1792,12 +1801,12 @@ var enum276 = []EnumVal{
 	{Word: "REDUCELOG", Const: "MQACT_REDUCE_LOG", Num: mqi.MQACT_REDUCE_LOG, HasNum: true},
 }
 
-var enum277 = []EnumVal{
+var enum279 = []EnumVal{
 	{Word: "DB2", Const: "MQQMFAC_DB2", Num: mqi.MQQMFAC_DB2, HasNum: true},
 	{Word: "IMSBRIDGE", Const: "MQQMFAC_IMS_BRIDGE", Num: mqi.MQQMFAC_IMS_BRIDGE, HasNum: true},
 }
 
-var enum278 = []EnumVal{
+var enum280 = []EnumVal{
 	{Word: "QUIESCE", Const: "MQMODE_QUIESCE", Num: mqi.MQMODE_QUIESCE, HasNum: true},
 	{Word: "FORCE", Const: "MQMODE_FORCE", Num: mqi.MQMODE_FORCE, HasNum: true},
 }
@@ -1873,15 +1882,17 @@ var schemas = [...]Schema{
 	{Kind: "START LISTENER", Attrs: attrs66},
 	{Kind: "STOP LISTENER", Attrs: attrs67},
 	{Kind: "REFRESH CLUSTER", Attrs: attrs68},
-	{Kind: "REFRESH QMGR", Attrs: attrs69},
-	{Kind: "REFRESH SECURITY", Attrs: attrs70},
-	{Kind: "RESET CLUSTER", Attrs: attrs71},
-	{Kind: "RESET QMGR", Attrs: attrs72},
-	{Kind: "RESUME QMGR", Attrs: attrs73},
-	{Kind: "SUSPEND QMGR", Attrs: attrs74},
-	{Kind: "DELETE SUB", Attrs: attrs75},
-	{Kind: "ALTER SUB", Attrs: attrs76},
-	{Kind: "DISPLAY CFSTATUS", Attrs: attrs77},
+	{Kind: "RECOVER CFSTRUCT", Attrs: attrs69},
+	{Kind: "RESET CFSTRUCT", Attrs: attrs70},
+	{Kind: "REFRESH QMGR", Attrs: attrs71},
+	{Kind: "REFRESH SECURITY", Attrs: attrs72},
+	{Kind: "RESET CLUSTER", Attrs: attrs73},
+	{Kind: "RESET QMGR", Attrs: attrs74},
+	{Kind: "RESUME QMGR", Attrs: attrs75},
+	{Kind: "SUSPEND QMGR", Attrs: attrs76},
+	{Kind: "DELETE SUB", Attrs: attrs77},
+	{Kind: "ALTER SUB", Attrs: attrs78},
+	{Kind: "DISPLAY CFSTATUS", Attrs: attrs79},
 }
 
 // QLOCAL
@@ -3726,64 +3737,74 @@ var attrs68 = []Attr{
 	{Name: "REPOS", Type: TEnum, Default: "NO", Enum: enum270, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_REPOSITORY", ID: mqi.MQIACF_REFRESH_REPOSITORY},
 }
 
-// REFRESH QMGR
+// RECOVER CFSTRUCT
 var attrs69 = []Attr{
+	{Name: "TYPE", Type: TEnum, Doc: "PURGE also discards persistent messages", Default: "NORMAL", Enum: enum271, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
+}
+
+// RESET CFSTRUCT
+var attrs70 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum272, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION},
+}
+
+// REFRESH QMGR
+var attrs71 = []Attr{
 	{Name: "INCLINT", Type: TInt, Doc: "minutes", Default: "0", Max: 999999, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_INTERVAL", ID: mqi.MQIACF_REFRESH_INTERVAL},
 	{Name: "NAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_OBJECT_NAME", ID: mqi.MQCACF_OBJECT_NAME, Generic: true},
-	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum271, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
-	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum272, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
+	{Name: "OBJECT", Type: TEnum, Default: "ALL", Enum: enum273, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_OBJECT_TYPE", ID: mqi.MQIACF_OBJECT_TYPE},
+	{Name: "TYPE", Type: TEnum, Scope: "s2", Enum: enum274, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REFRESH_TYPE", ID: mqi.MQIACF_REFRESH_TYPE, Required: true},
 }
 
 // REFRESH SECURITY
-var attrs70 = []Attr{
-	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum273, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
+var attrs72 = []Attr{
+	{Name: "TYPE", Type: TEnum, Default: "AUTHSERV", Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_SECURITY_TYPE", ID: mqi.MQIACF_SECURITY_TYPE},
 }
 
 // RESET CLUSTER
-var attrs71 = []Attr{
-	{Name: "ACTION", Type: TEnum, Enum: enum274, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+var attrs73 = []Attr{
+	{Name: "ACTION", Type: TEnum, Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME, Positional: true, Required: true},
 	{Name: "QMID", Type: TString, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_IDENTIFIER", ID: mqi.MQCA_Q_MGR_IDENTIFIER},
 	{Name: "QMNAME", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_Q_MGR_NAME", ID: mqi.MQCA_Q_MGR_NAME},
-	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum275, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
+	{Name: "QUEUES", Type: TEnum, Default: "NO", Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REMOVE_QUEUES", ID: mqi.MQIACF_REMOVE_QUEUES},
 }
 
 // RESET QMGR
-var attrs72 = []Attr{
+var attrs74 = []Attr{
 	{Name: "CHILD", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CHILD", ID: mqi.MQCA_CHILD},
 	{Name: "PARENT", Type: TName, Scope: "s2", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_PARENT", ID: mqi.MQCA_PARENT},
-	{Name: "TYPE", Type: TEnum, Enum: enum276, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
+	{Name: "TYPE", Type: TEnum, Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_ACTION", ID: mqi.MQIACF_ACTION, Required: true},
 }
 
 // RESUME QMGR
-var attrs73 = []Attr{
+var attrs75 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum279, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
 }
 
 // SUSPEND QMGR
-var attrs74 = []Attr{
+var attrs76 = []Attr{
 	{Name: "CLUSNL", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAMELIST", ID: mqi.MQCA_CLUSTER_NAMELIST},
 	{Name: "CLUSTER", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "FACILITY", Type: TEnum, Enum: enum277, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
+	{Name: "FACILITY", Type: TEnum, Enum: enum279, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_Q_MGR_FACILITY", ID: mqi.MQIACF_Q_MGR_FACILITY, ZOS: true},
 	{Name: "LOG", Type: TGroup, Define: Option, Alter: Option, Display: Selector, ZOS: true},
-	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum278, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
+	{Name: "MODE", Type: TEnum, Default: "QUIESCE", Enum: enum280, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_MODE", ID: mqi.MQIACF_MODE},
 }
 
 // DELETE SUB
-var attrs75 = []Attr{
+var attrs77 = []Attr{
 	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 }
 
 // ALTER SUB
-var attrs76 = []Attr{
+var attrs78 = []Attr{
 	{Name: "SUBID", Type: THex, MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
 }
 
 // DISPLAY CFSTATUS
-var attrs77 = []Attr{
+var attrs79 = []Attr{
 	{Name: "SMDS", Type: TName, MaxLen: 4, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_CF_SMDS", ID: mqi.MQCACF_CF_SMDS, Generic: true, ZOS: true},
 }
 
@@ -3927,11 +3948,11 @@ var verbs = [...]Verb{
 	{Verb: "PING", Object: "QMGR", NeedName: NameNone, Priority: 1, Success: "AMQ8415I", PCF: "MQCMD_PING_Q_MGR", PCFNum: mqi.MQCMD_PING_Q_MGR},
 	{Verb: "PURGE", Object: "CHANNEL", NeedName: NameRequired, Priority: 2, Required: []string{"CHLTYPE"}, Optional: []string{"CHLTYPE", "CLIENTID"}, Success: "AMQ8017I", PCF: "MQCMD_PURGE_CHANNEL", PCFNum: mqi.MQCMD_PURGE_CHANNEL},
 	{Verb: "RECOVER", Object: "BSDS", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}},
-	{Verb: "RECOVER", Object: "CFSTRUCT", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE", "TYPE"}, PCF: "MQCMD_RECOVER_CF_STRUC", PCFNum: mqi.MQCMD_RECOVER_CF_STRUC},
+	{Verb: "RECOVER", Object: "CFSTRUCT", NeedName: NameRequired, Priority: 2, Optional: []string{"CMDSCOPE", "TYPE"}, Success: "AMQ8594I", PCF: "MQCMD_RECOVER_CF_STRUC", PCFNum: mqi.MQCMD_RECOVER_CF_STRUC},
 	{Verb: "REFRESH", Object: "CLUSTER", NeedName: NameGeneric, Priority: 2, Optional: []string{"CMDSCOPE", "REPOS"}, Success: "AMQ8556I", PCF: "MQCMD_REFRESH_CLUSTER", PCFNum: mqi.MQCMD_REFRESH_CLUSTER},
 	{Verb: "REFRESH", Object: "QMGR", NeedName: NameNone, Priority: 1, Required: []string{"TYPE"}, Optional: []string{"CMDSCOPE", "INCLINT", "NAME", "OBJECT", "TYPE"}, Success: "AMQ8561I", PCF: "MQCMD_REFRESH_Q_MGR", PCFNum: mqi.MQCMD_REFRESH_Q_MGR},
 	{Verb: "REFRESH", Object: "SECURITY", NeedName: NameOptional, Priority: 1, Optional: []string{"CMDSCOPE", "TYPE"}, Success: "AMQ8560I", PCF: "MQCMD_REFRESH_SECURITY", PCFNum: mqi.MQCMD_REFRESH_SECURITY},
-	{Verb: "RESET", Object: "CFSTRUCT", NeedName: NameOptional, Priority: 3, Optional: []string{"ACTION"}, PCF: "MQCMD_RESET_CF_STRUC", PCFNum: mqi.MQCMD_RESET_CF_STRUC},
+	{Verb: "RESET", Object: "CFSTRUCT", NeedName: NameRequired, Priority: 2, Required: []string{"ACTION"}, Optional: []string{"ACTION"}, Success: "AMQ8593I", PCF: "MQCMD_RESET_CF_STRUC", PCFNum: mqi.MQCMD_RESET_CF_STRUC},
 	{Verb: "RESET", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Optional: []string{"CHLDISP", "CMDSCOPE", "SEQNUM"}, Success: "AMQ8023I", PCF: "MQCMD_RESET_CHANNEL", PCFNum: mqi.MQCMD_RESET_CHANNEL},
 	{Verb: "RESET", Object: "CLUSTER", NeedName: NameRequired, Priority: 2, Required: []string{"ACTION", "QMNAME|QMID"}, Optional: []string{"ACTION", "CMDSCOPE", "QMID", "QMNAME", "QUEUES"}, Success: "AMQ8559I", PCF: "MQCMD_RESET_CLUSTER", PCFNum: mqi.MQCMD_RESET_CLUSTER},
 	{Verb: "RESET", Object: "QMGR", NeedName: NameNone, Priority: 2, Required: []string{"TYPE"}, Optional: []string{"CMDSCOPE", "TYPE", "CHILD", "PARENT"}, Success: "AMQ8220I", PCF: "MQCMD_RESET_Q_MGR", PCFNum: mqi.MQCMD_RESET_Q_MGR},
@@ -4196,6 +4217,10 @@ var messages = [...]messageRow{
 	{"AMQ8589I", "Structure details."},
 	{"AMQ8590I", "Structure status details."},
 	{"AMQ8591I", "Queue-sharing group details."},
+	{"AMQ8592I", "Response from queue manager %1."},
+	{"AMQ8593I", "Structure marked as failed."},
+	{"AMQ8594I", "Structure recovered."},
+	{"AMQ8595W", "No contact with group %1: %2"},
 	{"AMQ8623I", "Listener changed."},
 	{"AMQ8624I", "Service changed."},
 	{"AMQ8625I", "Service created."},

@@ -93,7 +93,7 @@ func (c *clients) start(_ context.Context, p fap.Peer) (*fap.Instance, error) {
 	if err := c.count(&sc, host); err != nil {
 		return nil, err
 	}
-	i := &fap.Instance{Channel: sc.Name, QMgr: c.qm.Name(), QMID: c.qm.ID(), Heartbeat: sc.Heartbeat, MaxMsg: sc.MaxMsg,
+	i := &fap.Instance{Channel: sc.Name, QMgr: c.qm.Name(), Group: c.qm.QmgrDef().Get("QSGNAME"), QMID: c.qm.ID(), Heartbeat: sc.Heartbeat, MaxMsg: sc.MaxMsg,
 		ShareCnv: sc.ShareCnv, Disconnect: time.Duration(sc.Disconnect) * time.Second, PlainPasswords: c.plainPasswords(p.Addr)}
 	i.Close = func() { c.uncount(i, host) }
 	c.mu.Lock()

@@ -34,6 +34,9 @@ type CreateOptions struct {
 	MaxUMsgs      int    // crtmqm -x, 0 for the default
 	MaxHandles    int    // crtmqm -h, 0 for the default
 
+	// Prepare, if set, adds files to the new directory before it gets its name.
+	Prepare func(dir string) error
+
 	TriggerInterval       *int     // crtmqm -t
 	MQSCConfig, IniConfig string   // crtmqm -ic and -ii
 	Variables             []string // crtmqm -iv, as NAME=value
@@ -86,6 +89,11 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 			err = errors.Join(err, os.RemoveAll(tmp))
 		}
 	}()
+	if o.Prepare != nil {
+		if err = o.Prepare(tmp); err != nil {
+			return 0, err
+		}
+	}
 	if objects, err = fill(ctx, tmp, o); err != nil {
 		return 0, err
 	}

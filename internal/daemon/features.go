@@ -20,6 +20,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		addMonitor,
 		d.addInstallPath,
 		d.addFlows,
+		d.addGroup,
 		addAdmin, // last: it takes the status providers of the others
 	} {
 		if err := add(&f); err != nil {

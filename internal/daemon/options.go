@@ -56,6 +56,8 @@ type Options struct {
 	FS       vfs.FS    // of the store; nil is the machine's
 	Log      io.Writer // JSON lines
 	LogLevel zerolog.Level
+	// OpenGroup is required for a member of a queue-sharing group.
+	OpenGroup GroupOpener
 	// Ready is called once, when work is accepted.
 	Ready func()
 	// Stops brings stop requests from outside (signals); may be nil.

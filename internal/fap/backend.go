@@ -37,6 +37,7 @@ type Peer struct {
 type Instance struct {
 	Channel string
 	QMgr    string // the queue manager's name
+	Group   string // its queue-sharing group, by whose name clients may also connect
 	QMID    string // and identifier
 
 	Heartbeat int32 // HBINT, seconds

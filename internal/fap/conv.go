@@ -469,7 +469,7 @@ func (c *conv) tryConnect(b *wire.Conn) error {
 		return mqi.Warn("MQCONN", b.QMgr, mqi.MQRC_ALREADY_CONNECTED)
 	}
 	// A blank name, or one that begins with an asterisk, is whatever the channel reaches.
-	if name := b.QMgr; name != "" && !strings.HasPrefix(name, "*") && name != c.k.inst.QMgr {
+	if name := b.QMgr; name != "" && !strings.HasPrefix(name, "*") && name != c.k.inst.QMgr && name != c.k.inst.Group {
 		return mqi.E("MQCONN", name, mqi.MQRC_Q_MGR_NAME_ERROR)
 	}
 	if c.k.stopping.Load() {

@@ -20,7 +20,7 @@ var layers = []struct {
 	{2, "internal/flow/graph internal/hierarchy internal/cluster/directory internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
 	{3, "internal/qmgr"},
 	{4, "internal/flowdraw internal/admin internal/export internal/monitor internal/backup internal/qload internal/clientenv internal/dlq internal/proxysub internal/topicroute"},
-	{5, "internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},
+	{5, "internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},
 	{6, "internal/flowimport internal/daemon"},
 	{7, "internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver"}, // programs
 }

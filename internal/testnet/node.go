@@ -25,6 +25,9 @@ import (
 // ClientChannel is the server-connection channel through which tests connect as an administrator.
 const ClientChannel = "TESTNET"
 
+// OpenGroup is set by the TestMain of a package whose nodes are in queue-sharing groups.
+var OpenGroup daemon.GroupOpener
+
 // Options configure a Node.
 type Options struct {
 	Process bool     // run in a child process; the package's TestMain must call Main
@@ -135,7 +138,7 @@ func (n *Node) Start() {
 }
 
 func serve(ctx context.Context, name, dataDir, addr string, log io.Writer, ready func()) error {
-	return daemon.Run(ctx, daemon.Options{Name: name, DataDir: dataDir, Listen: addr, Log: log, LogLevel: zerolog.InfoLevel, Ready: ready})
+	return daemon.Run(ctx, daemon.Options{Name: name, DataDir: dataDir, Listen: addr, Log: log, LogLevel: zerolog.InfoLevel, Ready: ready, OpenGroup: OpenGroup})
 }
 
 // configure defines the dead-letter queue and ClientChannel.

@@ -1,0 +1,36 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// GroupDir is the subdirectory that makes a queue manager a member of a queue-sharing group.
+const GroupDir = "group"
+
+// GroupOpener adds the membership in a group directory to a queue manager's options and returns its metrics.
+// The program supplies it, so that only programs that need etcd link it.
+type GroupOpener func(dir string, o *qmgr.Options) (obs.Source, error)
+
+// addGroup must follow every feature that adds a router.
+func (d *daemon) addGroup(f *features) error {
+	dir := filepath.Join(d.dir, GroupDir)
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if d.opt.OpenGroup == nil {
+		return fmt.Errorf("queue manager %s is in a queue-sharing group; start it with qmgrd start", d.opt.Name)
+	}
+	metrics, err := d.opt.OpenGroup(dir, &f.options)
+	d.metrics = append(d.metrics, metrics)
+	return err
+}
+
+// ParseSize reads a number of bytes with an optional K, M or G.
+func ParseSize(text string) (int64, error) { return parseSize(text) }

@@ -1,0 +1,115 @@
+package group
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/sharing"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
+)
+
+const (
+	msgResponse    = "AMQ8592I" // member
+	msgUnavailable = "AMQ8595W" // group, cause
+)
+
+func (s *Service) commands() []qmgr.Command {
+	return []qmgr.Command{
+		{Verb: "DISPLAY", Object: "GROUP", Authority: auth.Display, Run: s.displayGroup},
+		{Verb: "DISPLAY", Object: "CFSTATUS", Authority: auth.Display, Run: s.displayStructureStatus},
+		{Verb: "RESET", Object: "CFSTRUCT", Run: s.failStructure},
+		{Verb: "RECOVER", Object: "CFSTRUCT", Run: s.recoverStructure},
+	}
+}
+
+// Intercept implements qmgr.Sharing.
+func (s *Service) Intercept(r *qmgr.Request) *attr.Reply {
+	c := r.Command()
+	if scope := strings.TrimSpace(command.ParamOf(c, "CMDSCOPE")); scope != "" && scope != s.config.Member {
+		return s.forward(r, scope)
+	}
+	if s.concernsSharedQueues(c) {
+		_ = s.Sync() // without the group, the command sees the last known state
+	}
+	switch disposition := command.ParamOf(c, "QSGDISP"); {
+	case c.Verb == "DISPLAY" && (disposition == "GROUP" || disposition == "ALL"):
+		return s.displayGroupObjects(r)
+	case !slices.Contains([]string{"DEFINE", "ALTER", "DELETE", "CLEAR"}, c.Verb):
+		return nil
+	case disposition != "" && disposition != "QMGR" && !hasDisposition(c.Kind):
+		return conflict(c.Name, "this type of object is always private to a queue manager")
+	case disposition == "GROUP" && c.Verb != "CLEAR":
+		return s.changeGroupObject(r)
+	case disposition == "COPY" && c.Verb == "DEFINE":
+		return s.defineCopy(r)
+	case c.Verb != "DEFINE":
+		return s.checkTarget(c, disposition)
+	}
+	return nil
+}
+
+func hasDisposition(kind attr.Kind) bool {
+	schema, known := attr.SchemaOf(kind)
+	if known {
+		_, known = schema.Index("QSGDISP")
+	}
+	return known
+}
+
+func (s *Service) concernsSharedQueues(c *attr.Command) bool {
+	switch c.Object {
+	case "QLOCAL", "QUEUE", "QSTATUS":
+		return strings.HasSuffix(c.Name, "*") || s.has(sharing.Queues, c.Name)
+	}
+	return c.Object == "CFSTRUCT"
+}
+
+// checkTarget checks the existing object of an ALTER, DELETE or CLEAR.
+func (s *Service) checkTarget(c *attr.Command, disposition string) *attr.Reply {
+	k := s.objectOf(c)
+	switch d := s.definition(k.Class, k.Name); {
+	case d == nil:
+	case disposition != "" && disposition != cmp.Or(d.Get("QSGDISP"), "QMGR"):
+		return otherDisposition(d)
+	case c.Verb != "CLEAR" || !qmgr.IsShared(d):
+	case s.InUse(d.Name):
+		return refusal(d.Name, backend.ErrInUse)
+	default:
+		return refusal(d.Name, s.CheckQueue(d))
+	}
+	return nil
+}
+
+func (s *Service) displayGroup(r *qmgr.Request) *attr.Reply {
+	c, err := r.Command(), cmp.Or(s.Sync(), s.usable())
+	if refused := command.CheckFilter(c); refused != nil {
+		return refused
+	}
+	members := s.members()
+	if len(members) == 0 {
+		members = []string{s.config.Member}
+	}
+	var rows []map[string]string
+	for _, name := range members {
+		status := "INACTIVE"
+		if err != nil {
+			status = "UNKNOWN"
+		} else if s.has(sharing.Active, name) {
+			status = "ACTIVE"
+		}
+		rows = append(rows, map[string]string{"QSGNAME": s.config.Group, "QMNAME": name, "STATUS": status,
+			"CMDLEVEL": s.manager.QmgrDef().Get("CMDLEVEL")})
+	}
+	reply := command.OrElse(command.ShowRows(c, "GROUP", command.Select(c, []string{"QSGNAME", "QMNAME"}, nil), rows),
+		command.NotFoundOf(objdef.ClassQmgr, s.config.Group))
+	if err != nil {
+		reply.Msgs = append(reply.Msgs, attr.Message{ID: msgUnavailable, Inserts: []string{s.config.Group, err.Error()}})
+	}
+	return reply
+}

@@ -1,0 +1,158 @@
+package group
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/sharing"
+)
+
+// A QSGDISP(GROUP) definition is stored only in the group. Each member makes a QSGDISP(COPY) object from every new revision of it.
+
+func groupKey(k qmgr.Key) string { return string(k.Class) + "/" + k.Name }
+
+// objectOf returns the object that a command names.
+func (s *Service) objectOf(c *attr.Command) qmgr.Key {
+	k, client := qmgr.Key{Class: objdef.ClassOf(c.Kind), Name: c.Name}, qmgr.Key{Class: objdef.ClassClntconn, Name: c.Name}
+	if c.Kind == "CHANNEL" && (command.ParamOf(c, "CHLTABLE") == "CLNTTBL" || !s.has(sharing.Definitions, groupKey(k)) && s.has(sharing.Definitions, groupKey(client))) {
+		return client
+	}
+	return k
+}
+
+// changeGroupObject runs DEFINE, ALTER and DELETE with QSGDISP(GROUP).
+func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
+	c := r.Command()
+	if err := s.Sync(); err != nil {
+		return refusal(c.Name, err)
+	}
+	k := s.objectOf(c)
+	e := s.Entry(sharing.Definitions, groupKey(k))
+	old, err := decode(e)
+	var next *objdef.Def
+	var refused *attr.Reply
+	switch local := s.definition(k.Class, k.Name); {
+	case err != nil:
+		refused = refusal(c.Name, err)
+	case old == nil && c.Verb != "DEFINE" && !command.Yes(c, "IGNSTATE"):
+		refused = command.NotFoundOf(k.Class, c.Name)
+	case old != nil && !objdef.KindFits(c.Kind, old.Kind):
+		refused = command.WrongType(c.Name, old.Kind, c.Kind)
+	case c.Verb == "DELETE":
+	case local != nil && local.Get("QSGDISP") != "COPY":
+		refused = otherDisposition(local)
+	case c.Verb == "ALTER":
+		next, refused = r.Compose(old)
+	case old != nil && !command.Yes(c, "REPLACE"):
+		refused = alreadyExists(c.Name)
+	default:
+		next, refused = r.Compose(nil)
+	}
+	if refused != nil {
+		return refused
+	}
+	if err := s.Swap(sharing.Definitions, groupKey(k), e.Revision, encode(next)); err != nil {
+		return refusal(c.Name, err)
+	}
+	s.AwaitMembers(r.Context())
+	return r.Success(c.Name)
+}
+
+func alreadyExists(name string) *attr.Reply {
+	return command.Failed(mqi.MQRCCF_OBJECT_ALREADY_EXISTS, command.MsgExists, name)
+}
+
+// defineCopy runs DEFINE with QSGDISP(COPY), which starts from the group's definition.
+func (s *Service) defineCopy(r *qmgr.Request) *attr.Reply {
+	c := r.Command()
+	k := s.objectOf(c)
+	source, err := decode(s.Entry(sharing.Definitions, groupKey(k)))
+	switch err = cmp.Or(s.usable(), err); {
+	case err != nil:
+		return refusal(c.Name, err)
+	case source == nil || source.Kind != c.Kind:
+		return conflict(c.Name, "QSGDISP(COPY) needs a QSGDISP(GROUP) definition of the same name and type")
+	case s.definition(k.Class, k.Name) != nil && !command.Yes(c, "REPLACE"):
+		return alreadyExists(c.Name)
+	}
+	next, refused := r.Compose(source)
+	if refused != nil {
+		return refused
+	}
+	return cmp.Or(refusal(c.Name, s.installCopy(k, next)), r.Success(c.Name))
+}
+
+// installCopy replaces the local copy of an object, or deletes it if source is nil.
+func (s *Service) installCopy(k qmgr.Key, source *objdef.Def) error {
+	var problem error
+	err := s.manager.Replicate(s.ctx, k, func(current *objdef.Def) *objdef.Def {
+		switch foreign := current != nil && current.Get("QSGDISP") != "COPY"; {
+		case !foreign && source == nil:
+			return nil
+		case !foreign:
+			return with(source, "QSGDISP", "COPY")
+		case source != nil:
+			problem = fmt.Errorf("it exists here with QSGDISP(%s)", current.Get("QSGDISP"))
+		}
+		return current
+	})
+	return cmp.Or(err, problem)
+}
+
+func (s *Service) applyCopies() (err error) {
+	keys := s.names(sharing.Definitions)
+	for name := range s.Entries(sharing.Copies) {
+		if key, own := strings.CutPrefix(name, sharing.Scoped(s.config.Member, "")); own && !s.has(sharing.Definitions, key) {
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		if problem := s.applyCopy(key); problem != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", key, problem))
+		}
+	}
+	return err
+}
+
+func (s *Service) applyCopy(key string) error {
+	mark := sharing.Scoped(s.config.Member, key)
+	source, copied, revision := s.Entry(sharing.Definitions, key), s.Entry(sharing.Copies, mark), ""
+	if source.Revision != 0 {
+		revision = strconv.FormatInt(source.Revision, 10)
+	}
+	if copied.Value == revision {
+		return nil
+	}
+	d, err := decode(source)
+	if err != nil {
+		return err
+	}
+	class, name, _ := strings.Cut(key, "/")
+	if err := s.installCopy(qmgr.Key{Class: objdef.Class(class), Name: name}, d); err != nil {
+		return err
+	}
+	return s.Swap(sharing.Copies, mark, copied.Revision, revision)
+}
+
+// displayGroupObjects runs DISPLAY with QSGDISP(GROUP) or QSGDISP(ALL).
+func (s *Service) displayGroupObjects(r *qmgr.Request) *attr.Reply {
+	if err := s.Sync(); err != nil {
+		return refusal(r.Command().Name, err)
+	}
+	var definitions []*objdef.Def
+	for _, key := range s.names(sharing.Definitions) {
+		if d, _ := decode(s.Entry(sharing.Definitions, key)); d != nil {
+			definitions = append(definitions, d)
+		}
+	}
+	return admin.DisplayWith(r, definitions)
+}

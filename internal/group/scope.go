@@ -1,0 +1,120 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/sharing"
+)
+
+// replyLimit bounds the wait for another member's reply to a command.
+const replyLimit = 30 * time.Second
+
+// forward runs a command with CMDSCOPE on one member, or on all active members.
+func (s *Service) forward(r *qmgr.Request, scope string) *attr.Reply {
+	c, label := *r.Command(), "CMDSCOPE("+scope+")"
+	disposition := command.ParamOf(&c, "QSGDISP")
+	switch err := s.Sync(); {
+	case err != nil:
+		return refusal(label, err)
+	case c.Verb != "DISPLAY" && (disposition == "SHARED" || disposition == "GROUP"):
+		return conflict(label, "a command with QSGDISP("+disposition+") already applies to the whole group")
+	case scope != "*" && !s.has(sharing.Active, scope):
+		return command.Conflict(mqi.MQRCCF_COMMAND_SCOPE_ERROR, label, "no such member is active in group "+s.config.Group)
+	}
+	c.Params = slices.DeleteFunc(slices.Clone(c.Params), func(p attr.Param) bool { return p.Key == "CMDSCOPE" })
+	request := remoteCommand{Command: c, User: r.Identity()}
+	if scope != "*" {
+		return s.ask(r.Context(), scope, request)
+	}
+	members := s.names(sharing.Active)
+	replies := make([]*attr.Reply, len(members))
+	var wg sync.WaitGroup
+	for i, member := range members {
+		wg.Go(func() { replies[i] = s.ask(r.Context(), member, request) })
+	}
+	wg.Wait()
+	return merge(members, replies)
+}
+
+func (s *Service) ask(ctx context.Context, member string, request remoteCommand) *attr.Reply {
+	key := sharing.Scoped(member, s.NewID())
+	value, err := pack(request)
+	if err == nil {
+		err = s.Post(sharing.Requests, key, value)
+	}
+	if err != nil {
+		return refusal(member, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, replyLimit)
+	defer cancel()
+	s.WaitFor(ctx, func() bool { return s.has(sharing.Replies, key) || !s.has(sharing.Active, member) })
+	// If a deletion below fails, the key ends with its writer's lease.
+	if value = s.Entry(sharing.Replies, key).Value; value == "" {
+		_ = s.Post(sharing.Requests, key, "")
+		return refusal(member, errors.New("the member did not reply; it may have run the command"))
+	}
+	_ = s.Post(sharing.Replies, key, "")
+	var reply remoteReply
+	if err := unpack(value, &reply); err != nil {
+		return refusal(member, err)
+	}
+	return reply.local()
+}
+
+// merge labels each member's rows and messages. The result fails if any member's did.
+func merge(members []string, replies []*attr.Reply) *attr.Reply {
+	schema, _ := attr.SchemaOf("GROUP")
+	label, _ := schema.Lookup("QMNAME")
+	merged := &attr.Reply{}
+	var rows []attr.Row
+	for i, reply := range replies {
+		if reply.CC > merged.CC {
+			merged.CC, merged.RC = reply.CC, reply.RC
+		}
+		if len(reply.Msgs) > 0 {
+			merged.Msgs = slices.Concat(merged.Msgs, []attr.Message{{ID: msgResponse, Inserts: members[i : i+1]}}, reply.Msgs)
+		}
+		for _, row := range rowsOf(reply) {
+			if !slices.ContainsFunc(row.Items, func(item attr.Item) bool { return item.Key == label.Name }) {
+				row.Items = append(row.Items, attr.Item{Key: label.Name, Val: members[i], Attr: label})
+			}
+			rows = append(rows, row)
+		}
+	}
+	if len(rows) > 0 {
+		merged.Rows = slices.Values(rows)
+	}
+	return merged
+}
+
+// serveRequests runs the commands that other members send. Deleting a request first makes it run at most once.
+func (s *Service) serveRequests() {
+	for s.requested.Wait(s.ctx, time.Second) {
+		for key, e := range s.Entries(sharing.Requests) {
+			if strings.HasPrefix(key, sharing.Scoped(s.config.Member, "")) && s.usable() == nil && s.Post(sharing.Requests, key, "") == nil {
+				_ = s.Post(sharing.Replies, key, s.answer(e.Value)) // the sender times out
+			}
+		}
+	}
+}
+
+func (s *Service) answer(value string) (packed string) {
+	var request remoteCommand
+	err := unpack(value, &request)
+	if err == nil {
+		packed, err = pack(remote(s.manager.Execute(s.ctx, &request.Command, request.User)))
+	}
+	if err != nil {
+		packed, _ = pack(remote(refusal(s.config.Member, err)))
+	}
+	return packed
+}

@@ -1,0 +1,222 @@
+// Package group makes a queue manager a member of a queue-sharing group. It keeps the
+// member's objects in step with the group's, answers the group's commands and runs
+// intra-group queuing. Package sharing stores the messages.
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/group/igq"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/sharing"
+	"github.com/qmgrd/qmgrd/internal/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+const (
+	// membersFile lets a member that starts without its group still tell which targets use intra-group queuing.
+	membersFile = "members"
+
+	// How long a start waits for the group before it continues with private queues only.
+	startWait      = 5 * time.Second
+	firstStartWait = 15 * time.Second
+
+	pollInterval = 20 * time.Millisecond
+)
+
+// Service is one queue manager's membership. It implements qmgr.Sharing and qmgr.Component.
+type Service struct {
+	*sharing.Member
+	config    node.Config
+	log       *zerolog.Logger
+	manager   *qmgr.Manager
+	openStore func(node.Config, *zerolog.Logger) node.Store
+	store     node.Store
+	agent     *igq.Agent
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+
+	changed, requested sharing.Signal
+	savedMembers       []string
+	applied            map[qmgr.Key]inStep // used only by follow
+	resolved           atomic.Bool         // the units that the last run left prepared are complete
+	loaded             atomic.Bool         // the local objects have followed the group's at least once
+	left               atomic.Bool
+}
+
+// New reads a member's group directory and adds the membership to a queue manager's options.
+func New(dir string, o *qmgr.Options) (*Service, error) {
+	config, err := node.Load(dir)
+	if err != nil {
+		return nil, err
+	}
+	if config.Member != o.Name {
+		return nil, fmt.Errorf("%s belongs to queue manager %s, not to %s", dir, config.Member, o.Name)
+	}
+	saved, _ := os.ReadFile(config.Path(membersFile)) // absent before the first join
+	s := &Service{config: config, log: o.Log, openStore: node.Open, savedMembers: strings.Fields(string(saved)),
+		applied: map[qmgr.Key]inStep{}, changed: sharing.NewSignal(), requested: sharing.NewSignal()}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Log: o.Log, Changed: s.tableChanged})
+	s.agent = igq.NewAgent(s, o.User)
+	o.Sharing, o.Routers = s, append(o.Routers, igq.Router{Group: s})
+	o.Components = slices.Concat([]qmgr.Component{s}, o.Components, []qmgr.Component{s.agent})
+	o.Commands, o.Hooks = append(o.Commands, s.commands()...), append(o.Hooks, s.hooks()...)
+	return s, nil
+}
+
+// Open is New for the daemon, which needs only the metrics.
+func Open(dir string, o *qmgr.Options) (obs.Source, error) {
+	s, err := New(dir, o)
+	return s.Samples, err
+}
+
+func (s *Service) hooks() []qmgr.ObjectHook {
+	retry := func(_, _ *objdef.Def) { s.agent.Retry() }
+	return []qmgr.ObjectHook{{Class: objdef.ClassQueue, Changed: retry}, {Class: objdef.ClassQmgr, Changed: retry},
+		{Class: objdef.ClassCFStruct, Changed: retry, Validate: s.validateStructureUse}}
+}
+
+func (s *Service) tableChanged(t sharing.Table) {
+	switch {
+	case t == sharing.Requests:
+		s.requested.Raise()
+	case t == sharing.Roster, t == sharing.Active, slices.Contains(definitionTables, t):
+		s.changed.Raise()
+		s.agent.Wake()
+	}
+}
+
+// Start joins the group. If that takes too long, the queue manager starts without it and joins later.
+func (s *Service) Start(ctx context.Context, m *qmgr.Manager) error {
+	s.manager = m
+	if err := s.setGroupName(ctx, s.config.Group); err != nil {
+		return err
+	}
+	s.store = s.openStore(s.config, s.log)
+	s.Member.Start(s.store)
+	s.wg.Go(s.follow)
+	s.wg.Go(s.serveRequests)
+	wait := min(startWait, s.config.Lease())
+	if len(s.savedMembers) == 0 {
+		wait = firstStartWait
+	}
+	poll(ctx, wait, func() bool {
+		err := s.usable()
+		return err == nil && s.store.Settled() || errors.Is(err, backend.ErrEvicted) || errors.Is(err, backend.ErrDenied)
+	})
+	s.wg.Go(s.logAvailability)
+	return nil
+}
+
+// poll reports whether a condition became true within the limit.
+func poll(ctx context.Context, limit time.Duration, condition func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for !condition() {
+		if !sharing.Sleep(ctx, pollInterval) {
+			return false
+		}
+	}
+	return true
+}
+
+// Stop does nothing: applications need the group until they have disconnected.
+func (s *Service) Stop(context.Context, store.StopMode) {}
+
+// Close implements qmgr.Sharing.
+func (s *Service) Close() {
+	s.disconnect()
+	if s.store != nil {
+		s.store.Close()
+	}
+	if s.left.Load() {
+		s.removeDirectory()
+	}
+}
+
+func (s *Service) disconnect() {
+	s.cancel()
+	s.Member.Stop()
+	s.wg.Wait()
+}
+
+// usable returns why shared objects cannot be used now.
+func (s *Service) usable() error {
+	if err := s.Available(); err != nil || s.loaded.Load() {
+		return err
+	}
+	return backend.ErrUnavailable
+}
+
+func (s *Service) logAvailability() {
+	for first, was := true, false; s.ctx.Err() == nil; sharing.Sleep(s.ctx, time.Second) {
+		err := s.usable()
+		switch {
+		case s.ctx.Err() != nil, !first && was == (err == nil):
+		case err == nil:
+			s.log.Info().Str(obs.FieldAMQ, "AMQ8596I").Msgf("connected to queue-sharing group %s", s.config.Group)
+		default:
+			s.log.Error().Str(obs.FieldAMQ, "AMQ8597E").Err(err).
+				Msgf("the shared queues of group %s are not available; private queues are not affected", s.config.Group)
+		}
+		first, was = false, err == nil
+	}
+}
+
+func (s *Service) setGroupName(ctx context.Context, name string) error {
+	return s.manager.Replicate(ctx, qmgr.Key{Class: objdef.ClassQmgr, Name: objdef.QmgrName},
+		func(d *objdef.Def) *objdef.Def { return with(d, "QSGNAME", name) })
+}
+
+// with returns a definition with one attribute set, which is d itself if that changes nothing.
+func with(d *objdef.Def, keyword, value string) *objdef.Def {
+	if d.Get(keyword) != value {
+		d = d.Clone()
+		d.Set(keyword, value)
+	}
+	return d
+}
+
+func (s *Service) names(t sharing.Table) []string { return slices.Sorted(maps.Keys(s.Entries(t))) }
+
+func (s *Service) has(t sharing.Table, name string) bool { return s.Entry(t, name).Revision != 0 }
+
+func (s *Service) members() []string {
+	if !s.loaded.Load() {
+		return s.savedMembers
+	}
+	return s.names(sharing.Roster)
+}
+
+// isPeer reports whether a queue manager is another member of the group.
+func (s *Service) isPeer(name string) bool {
+	if !s.loaded.Load() {
+		return name != s.config.Member && slices.Contains(s.savedMembers, name)
+	}
+	return name != s.config.Member && s.has(sharing.Roster, name)
+}
+
+// definition returns a local definition, or nil.
+func (s *Service) definition(class objdef.Class, name string) *objdef.Def {
+	if o := s.manager.Lookup(class, name); o != nil {
+		return o.Def()
+	}
+	return nil
+}
