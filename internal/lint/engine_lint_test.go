@@ -101,7 +101,7 @@ func lintEngine(t *testing.T, name string) {
 }
 
 // watched are the packages whose locks the instrument of internal/invariants knows (internal/qmgr/LOCKS.md).
-var watched = []string{"internal/auth", "internal/daemon", "internal/fap", "internal/pcf", "internal/pubsub", "internal/qmgr", "internal/store",
+var watched = []string{"internal/channel", "internal/auth", "internal/daemon", "internal/fap", "internal/pcf", "internal/pubsub", "internal/qmgr", "internal/store",
 	"internal/web", "internal/xmitq",
 	"internal/objdef", "internal/msghead", "internal/command", "internal/admin", "internal/export", "internal/dlq"}
 

@@ -126,7 +126,7 @@ func (x *exec) channelCommand() *attr.Reply {
 	if x.c.Verb == "STOP" && command.Yes(x.c, "IGNSTATE") {
 		return x.success(o.Name) // it does not run
 	}
-	return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgNotBuilt, x.commandText()+": message channels")
+	return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgNotBuilt, x.commandText()+" for this type of channel")
 }
 
 // alterQmgr runs ALTER QMGR.
