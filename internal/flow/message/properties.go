@@ -1,6 +1,7 @@
 package message
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/esql"
@@ -61,6 +62,11 @@ func Reconcile(root, input *esql.Node) {
 		property, field := Value(now.properties, m.property), Value(m.header(now), m.field)
 		switch {
 		case field.IsNull():
+		case m.ofBody && len(now.headers) == 0 && len(before.headers) > 0 && field == Value(before.md, m.field):
+			// The MQMD described the MQRFH2, which is gone. It must now describe the body.
+			field = cmp.Or(property, Value(before.properties, m.property), field)
+			Set(now.md, m.field, field)
+			Set(now.properties, m.property, field)
 		case !property.IsNull() && property != Value(before.properties, m.property) && field == Value(m.header(before), m.field):
 			Set(m.header(now), m.field, toField(property))
 		default:

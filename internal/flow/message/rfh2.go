@@ -1,6 +1,7 @@
 package message
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/esql"
@@ -58,12 +59,16 @@ func serializeHeaders(headers []*esql.Node, bodyFormat string, coding mqi.Coding
 	return data, coding, nil
 }
 
+// Folders mark a null property with xsi:nil, under exactly that prefix and without declaring it.
+const xsiNamespace = "http://www.w3.org/2001/XMLSchema-instance"
+
+var declaredNil = regexp.MustCompile(` xmlns:\w+="` + regexp.QuoteMeta(xsiNamespace) + `"([^<>]*?) \w+:nil=`)
+
 // folderParser reads and writes one MQRFH2 folder.
 type folderParser struct{}
 
 func (folderParser) Parse(n *esql.Node, data []byte, o esql.ParseOptions) error {
-	// Folders use xsi:nil without declaring the prefix.
-	wrapped := `<w xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance">` + string(data) + `</w>`
+	wrapped := `<w xmlns:xsi="` + xsiNamespace + `">` + string(data) + `</w>`
 	document := AddPart(esql.NewRoot(), "XMLNSC")
 	xml, _ := bodies.Domain("XMLNSC")
 	if err := xml.Parse(document, []byte(wrapped), o); err != nil {
@@ -82,5 +87,6 @@ func (folderParser) Serialize(n *esql.Node, o esql.ParseOptions) ([]byte, error)
 		return data, nil
 	}
 	xml, _ := bodies.Domain("XMLNSC")
-	return xml.Serialize(n, o)
+	data, err := xml.Serialize(n, o)
+	return declaredNil.ReplaceAll(data, []byte("$1 xsi:nil=")), err
 }

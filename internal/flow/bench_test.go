@@ -1,0 +1,114 @@
+package flow_test
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/testnet"
+)
+
+// Run these with -benchtime 1x. All messages are persistent, and every aggregation has four legs.
+
+func oneDay() float64 { return 86400 }
+
+// queueReplies opens n more aggregations and leaves all their replies queued.
+func (s server) queueReplies(n int) {
+	s.MQSC("STOP FLOW(FANIN)")
+	s.runExample("suppliers.mqsc")
+	s.book(1, n, oneDay)
+	s.awaitDepth("BOOKING.REPLY", n*len(suppliers))
+}
+
+// fanInRate times the results after the first quarter, which is the warm-up.
+func (s server) fanInRate(n int) float64 {
+	s.awaitDepth("BOOKING.DONE", n/4)
+	done, start := s.Depth("BOOKING.DONE"), time.Now()
+	s.awaitDepth("BOOKING.DONE", n)
+	return float64(n-done) / time.Since(start).Seconds()
+}
+
+// BenchmarkFanIn gives a flow and Apache Camel the same queued replies, and eight threads each.
+func BenchmarkFanIn(b *testing.B) {
+	const n = 5000
+	for name, start := range map[string]func(server){"qmgrd": func(s server) { s.MQSC("START FLOW(FANIN)") }, "camel": startCamel} {
+		b.Run(name, func(b *testing.B) {
+			s := startServer(b)
+			s.runExample("booking.mqsc")
+			s.queueReplies(n)
+			start(s)
+			b.ReportMetric(s.fanInRate(n), "aggregations/s")
+		})
+	}
+}
+
+func startCamel(s server) {
+	target, err := filepath.Abs("../../bench/camel/target")
+	s.check(err)
+	if _, err := os.Stat(target); err != nil {
+		s.t.Skip("Camel is not built; use make bench-aggregation")
+	}
+	java := exec.CommandContext(s.t.Context(), "java", "-Dslf4j.internal.verbosity=ERROR", "-cp", target+"/classes:"+target+"/lib/*",
+		"qmgrd.bench.FanIn", s.ConnName(), testnet.ClientChannel)
+	java.Dir, java.Stderr = s.t.TempDir(), os.Stderr
+	s.check(java.Start())
+	s.t.Cleanup(func() { _ = java.Wait() }) // the end of the context has killed it
+}
+
+// BenchmarkOpenAggregations measures recovery, memory and the fan-in rate with many aggregations open.
+func BenchmarkOpenAggregations(b *testing.B) {
+	const answered = 10_000
+	for _, size := range []string{"1000", cmp.Or(os.Getenv("QMGRD_AGGREGATIONS"), "100000")} {
+		b.Run(size, func(b *testing.B) {
+			s := startServer(b)
+			n, err := strconv.Atoi(size)
+			s.check(err)
+			s.runExample("booking.mqsc")
+			s.openUnanswered(n)
+			s.Kill()
+			start := time.Now()
+			s.Start()
+			b.ReportMetric(time.Since(start).Seconds(), "recovery-s")
+			s.queueReplies(answered)
+			s.MQSC("START FLOW(FANIN)")
+			b.ReportMetric(s.fanInRate(answered), "aggregations/s")
+			b.ReportMetric(s.metric("process_resident_memory_bytes")/(1<<20), "resident-MiB")
+			b.ReportMetric(s.metric("go_memstats_heap_inuse_bytes")/(1<<20), "heap-MiB")
+			s.WaitFor("DISPLAY AGGRSTATUS(BOOKING)", "OPEN("+size+")")
+		})
+	}
+}
+
+// openUnanswered opens aggregations and removes their requests, like suppliers that never answer.
+func (s server) openUnanswered(n int) {
+	const batch = 10_000
+	for done := 0; done < n; done += batch {
+		s.book(1+done, min(batch, n-done), oneDay)
+		s.awaitDepth("BOOKING.TAXI", min(batch, n-done))
+		s.MQSC("STOP FLOW(FANOUT); START FLOW(FANOUT)")
+		for _, supplier := range suppliers {
+			s.MQSC("CLEAR QLOCAL(BOOKING.%s)", supplier)
+		}
+	}
+}
+
+func (s server) metric(name string) float64 {
+	response, err := s.HTTP().Get("http://localhost/metrics")
+	s.check(err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	s.check(err)
+	match := regexp.MustCompile(`(?m)^` + name + ` (.*)`).FindSubmatch(text)
+	if match == nil {
+		s.t.Fatalf("there is no metric %s", name)
+	}
+	value, err := strconv.ParseFloat(string(match[1]), 64)
+	s.check(err)
+	return value
+}

@@ -1,0 +1,21 @@
+.PHONY: demo-aggregation crash-aggregation bench-aggregation e2e-aggregation
+CRASH_TARGETS += crash-aggregation
+BENCH_TARGETS += bench-aggregation
+E2E_TARGETS += e2e-aggregation
+
+# Open aggregations in the scale benchmark. The target is stated for 1000000, which takes several minutes.
+AGGREGATIONS ?= 100000
+
+demo-aggregation: build ## aggregate a four-leg booking, with a timeout, a late reply and a kill -9
+	@PATH='$(abspath $(BIN))':"$$PATH" examples/aggregation/demo.sh
+
+crash-aggregation:
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/flow
+
+bench-aggregation:
+	cd bench/camel && mvn -q -B -ntp package
+	QMGRD_AGGREGATIONS=$(AGGREGATIONS) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 60m ./internal/flow
+	$(GO) test -run '^$$' -bench . ./internal/aggr
+
+e2e-aggregation:
+	e2e/aggregation
