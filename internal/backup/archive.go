@@ -16,7 +16,7 @@ import (
 const (
 	formatVersion = 1
 	manifestName  = "qmgrd-backup.json"
-	bufferSize    = 256 << 10
+	bufferSize    = 16 << 10
 )
 
 // Manifest describes an archive.

@@ -1,0 +1,22 @@
+# The image of docs/containers.md. "make dist" builds an equivalent one without a container engine.
+FROM golang:1.26 AS build
+WORKDIR /src
+COPY . .
+ARG VERSION=dev
+RUN make build BIN=/usr/bin VERSION="$VERSION" \
+ && qmgrd links /image/usr/bin \
+ && cp --remove-destination /usr/bin/qmgrd /usr/bin/runmqsc /image/usr/bin/ \
+ && cp LICENSE /image/ \
+ && mkdir -p /image/etc/mqm /image/mnt/mqm /image/opt/mqm \
+ && chmod 1777 /image/mnt/mqm \
+ && ln -s /usr/bin /image/opt/mqm/bin
+
+FROM scratch
+COPY --from=build /image/ /
+ENV PATH=/usr/bin QMGRD_DATA=/mnt/mqm MQ_QMGR_NAME=QM1 MQ_ENABLE_EMBEDDED_WEB_SERVER=true
+USER 1001:0
+VOLUME /mnt/mqm
+EXPOSE 1414/tcp 9157/tcp 9443/tcp
+HEALTHCHECK --interval=5s --start-period=5m CMD ["chkmqhealthy"]
+ENTRYPOINT ["qmgrd"]
+CMD ["start", "--dev"]

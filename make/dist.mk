@@ -1,0 +1,14 @@
+.PHONY: dist verify-dist
+DIST_ARCHS        ?= amd64 arm64
+SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date +%s)
+
+dist: build ## build .deb, .rpm and OCI images in dist/ (DIST_ARCHS)
+	rm -f dist/*.deb dist/*.rpm dist/*.oci.tar
+	for arch in $(DIST_ARCHS); do GOOS=linux GOARCH=$$arch $(BUILD) -o dist/linux-$$arch/ ./cmd/qmgrd ./cmd/runmqsc || exit; done
+	$(GO) -C packaging/dist run . -bin '$(abspath $(BIN))' -version '$(VERSION)' -time $(SOURCE_DATE_EPOCH) $(DIST_ARCHS)
+	cd dist && sha256sum *.deb *.rpm *.oci.tar >SHA256SUMS
+
+verify-dist: DIST_ARCHS = $(shell $(GO) env GOARCH)
+verify-dist: dist ## run the quick start from the .deb, the image and go install (needs root)
+	$(GO) -C packaging/dist test .
+	GO=$(GO) packaging/verify

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestPackageVersion(t *testing.T) {
+	for described, want := range map[string]string{
+		"v1.2.3": "1.2.3", "v1.2.3-rc.1": "1.2.3~rc.1", "v1.2.3-4-gabc-dirty": "1.2.3+4.gabc.dirty", "94ded9e": "0.0.0+19700101000000.94ded9e",
+	} {
+		if got := (&release{version: described, time: time.Unix(0, 0).UTC()}).packageVersion(); got != want {
+			t.Errorf("%s became %s, want %s", described, got, want)
+		}
+	}
+}
+
+func TestDockerfileAgreesWithTheImage(t *testing.T) {
+	dockerfile, err := os.ReadFile("../../Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := (&release{}).imageConfig()
+	for _, want := range slices.Concat(c.Env, c.Cmd, c.Healthcheck.Test, slices.Collect(maps.Keys(c.ExposedPorts)), []string{c.User}) {
+		if !strings.Contains(string(dockerfile), want) {
+			t.Errorf("the Dockerfile lacks %s", want)
+		}
+	}
+}

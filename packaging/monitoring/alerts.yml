@@ -1,0 +1,52 @@
+# Prometheus alert rules for qmgrd. They assume that the scrape job is named qmgrd.
+groups:
+  - name: qmgrd
+    rules:
+      - alert: QueueManagerDown
+        expr: up{job="qmgrd"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+      - alert: DiskNearlyFull
+        expr: ibmmq_qmgr_queue_manager_file_system_free_space_percentage < 10
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.qmgr }} has {{ $value }}% free disk space"
+      - alert: QueueNearlyFull
+        expr: ibmmq_queue_depth{queue!~"SYSTEM[.]ADMIN[.].*[.]EVENT"} / (ibmmq_queue_attribute_max_depth > 0) > 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.queue }} on {{ $labels.qmgr }} is {{ $value | humanizePercentage }} full"
+      - alert: MessagesWaiting
+        expr: ibmmq_queue_oldest_message_age{queue!~"SYSTEM[.].*",usage="NORMAL"} > 900 unless qmgrd_dead_letter_messages
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The oldest message on {{ $labels.queue }} is {{ $value | humanizeDuration }} old"
+      - alert: TransmissionQueueStalled
+        expr: ibmmq_queue_oldest_message_age{usage="XMITQ"} > 120
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Messages are not leaving {{ $labels.queue }} on {{ $labels.qmgr }}"
+      - alert: DeadLetters
+        expr: qmgrd_dead_letter_messages > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.qmgr }} has {{ $value }} dead letters"
+      - alert: ChannelNotConnecting
+        expr: max by (qmgr, channel) (ibmmq_channel_status_squash) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.channel }} on {{ $labels.qmgr }} is retrying or binding"
+      - alert: ChannelInDoubt
+        expr: max by (qmgr, channel) (qmgrd_channel_in_doubt == 1 and ibmmq_channel_status_squash != 2)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.channel }} on {{ $labels.qmgr }} is down with a batch in doubt"

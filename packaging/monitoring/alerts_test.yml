@@ -1,0 +1,42 @@
+rule_files: [alerts.yml]
+tests:
+  - name: a busy but healthy queue manager raises nothing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="qmgrd"}', values: 1+0x10}
+      - {series: 'ibmmq_qmgr_queue_manager_file_system_free_space_percentage', values: 50+0x10}
+      - {series: 'ibmmq_queue_depth{queue="Q"}', values: 80+0x10}
+      - {series: 'ibmmq_queue_attribute_max_depth{queue="Q"}', values: 100+0x10}
+      - {series: 'ibmmq_queue_oldest_message_age{queue="Q",usage="NORMAL"}', values: 200+0x10}
+      - {series: 'ibmmq_queue_oldest_message_age{queue="X",usage="XMITQ"}', values: 1+0x10}
+      - {series: 'qmgrd_dead_letter_messages{queue="DLQ"}', values: 0+0x10}
+      - {series: 'ibmmq_channel_status_squash{channel="C"}', values: 2+0x10}
+      - {series: 'qmgrd_channel_in_doubt{channel="C"}', values: 1+0x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+  - name: each fault raises its alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="qmgrd"}', values: 0+0x10}
+      - {series: 'ibmmq_qmgr_queue_manager_file_system_free_space_percentage', values: 5+0x10}
+      - {series: 'ibmmq_queue_depth{queue="Q"}', values: 81+0x10}
+      - {series: 'ibmmq_queue_attribute_max_depth{queue="Q"}', values: 100+0x10}
+      - {series: 'ibmmq_queue_oldest_message_age{queue="Q",usage="NORMAL"}', values: 1000+0x10}
+      - {series: 'ibmmq_queue_oldest_message_age{queue="X",usage="XMITQ"}', values: 200+0x10}
+      - {series: 'qmgrd_dead_letter_messages{queue="DLQ"}', values: 1+0x10}
+      - {series: 'ibmmq_channel_status_squash{channel="C"}', values: 1+0x10}
+      - {series: 'qmgrd_channel_in_doubt{channel="C"}', values: 1+0x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QueueManagerDown"}', value: 1}
+          - {labels: '{alertname="DiskNearlyFull"}', value: 1}
+          - {labels: '{alertname="QueueNearlyFull"}', value: 1}
+          - {labels: '{alertname="MessagesWaiting"}', value: 1}
+          - {labels: '{alertname="TransmissionQueueStalled"}', value: 1}
+          - {labels: '{alertname="DeadLetters"}', value: 1}
+          - {labels: '{alertname="ChannelNotConnecting"}', value: 1}
+          - {labels: '{alertname="ChannelInDoubt"}', value: 1}
