@@ -41,6 +41,9 @@ func proposal(o *Options) *wire.ID {
 		MaxTransmission: wire.DefaultTransmission, MaxMsgLength: maxMessage, Channel: o.Channel, CCSID: ccsidUTF8,
 		QMgr: o.QueueManager, HeartbeatIv: defaultHeartbeat, EFLLength: uint16(wire.IDSize(level) - 102), Convs: 1,
 		Product: product}
+	if o.Reconnect != nil {
+		id.QMgrID = wire.FollowsMoves
+	}
 	if o.Heartbeat > 0 {
 		id.HeartbeatIv = int32(max(1, (o.Heartbeat+time.Second-1)/time.Second))
 	}

@@ -230,8 +230,10 @@ func (c *Conn) reconnect(ctx context.Context, op, object string) error {
 func (c *Conn) attempt(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
-	if err := c.establish(ctx); err != nil {
-		return err
+	if !c.followMove(ctx) {
+		if err := c.establish(ctx); err != nil {
+			return err
+		}
 	}
 	for _, h := range c.handles {
 		if err := h.reopen(ctx); err != nil {

@@ -230,6 +230,9 @@ func (l *link) dispatch(s *segment) error {
 			l.quiesce.Do(func() { close(l.quiescing) })
 		}
 	case *wire.Status:
+		if b.Code == wire.CodeMove {
+			return moveRequest(b.Value)
+		}
 		if s.h.Flags&wire.FlagClose != 0 {
 			return refusal(b.Code)
 		}

@@ -55,7 +55,7 @@ func TestConfig(t *testing.T) {
 	}
 	write("Variables:\n  Conname=host.example(1414)\nAutoCluster:\n  Type=Uniform\n  ClusterName=UC\n")
 	if c, err := ReadConfig(dir); err != nil || c.Inserts["CONNAME"] != "host.example(1414)" || c.Inserts["AUTOCL"] != "UC" ||
-		len(c.Warnings) != 1 {
+		!c.AutoCluster.Uniform || len(c.Warnings) != 0 {
 		t.Errorf("inserts: %+v %v", c, err)
 	}
 	for text, want := range map[string]bool{"Process:\nLowLatency=YES": true, "Process:\nLowLatency=no": false} {

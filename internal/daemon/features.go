@@ -16,12 +16,14 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 	f := features{options: d.managerOptions()}
 	for _, add := range []func(*features) error{
 		d.addChannels,
+		d.addClusters,
 		d.addDistributedPubSub,
 		addMonitor,
 		d.addInstallPath,
 		d.addFlows,
 		d.addGroup,
-		addAdmin, // last: it takes the status providers of the others
+		addAdmin, // takes the status providers of those above
+		d.addClusterDisplays,
 	} {
 		if err := add(&f); err != nil {
 			return nil, err

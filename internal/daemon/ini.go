@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/cluster"
 )
 
 // Config is qm.ini. Flags of qmgrd start win over it.
@@ -18,6 +19,8 @@ type Config struct {
 	LowLatency   bool              // Process: LowLatency=YES — no processor sleeps while clients send much
 	Inserts      map[string]string // Variables: any key, AutoCluster: ClusterName — values of +WORD+ in commands
 	Warnings     []string
+
+	AutoCluster cluster.AutoCluster
 
 	MQSCConfig, IniConfig string // AutoConfig: a file or directory that is applied at each start
 
@@ -43,8 +46,14 @@ func (c *Config) addInsert(word, v string) {
 // iniKeys is every key there is: where it goes and how it is read.
 var iniKeys = map[string]func(c *Config, v string) error{
 	"adminsocket.group": func(c *Config, v string) error { c.AdminGroup = v; return nil },
-	// There is no automatic cluster, but scripts made for one name their cluster so.
-	"autocluster.clustername": func(c *Config, v string) error { c.addInsert("AUTOCL", v); return nil },
+
+	"autocluster.clustername":        func(c *Config, v string) error { c.AutoCluster.Name = v; c.addInsert("AUTOCL", v); return nil },
+	"autocluster.type":               setAutoClusterType,
+	"autocluster.balanceinterval":    setBalanceInterval,
+	"autocluster.repository1name":    func(c *Config, v string) error { c.AutoCluster.Repositories[0].Name = v; return nil },
+	"autocluster.repository1conname": func(c *Config, v string) error { c.AutoCluster.Repositories[0].ConnName = v; return nil },
+	"autocluster.repository2name":    func(c *Config, v string) error { c.AutoCluster.Repositories[1].Name = v; return nil },
+	"autocluster.repository2conname": func(c *Config, v string) error { c.AutoCluster.Repositories[1].ConnName = v; return nil },
 
 	"security.plainpasswords":    yesNoKey(func(c *Config) *bool { return &c.PlainPasswords }),
 	"channels.maxchannels":       sizeKey(func(c *Config) *int64 { return &c.MaxChannels }, 1, 65535),

@@ -18,6 +18,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/cluster"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -45,6 +46,8 @@ type daemon struct {
 	listeners *listeners
 	clients   *clients
 	channels  *channel.Engine
+	clusters  *cluster.Service
+	balanced  balancedClients
 	keys      *tlsconfig.Keys
 	services  *services
 	commands  *commandServer
@@ -235,6 +238,7 @@ func (d *daemon) openDoors() error {
 	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
 	d.clients.maxChannels, d.clients.maxActive = int(d.cfg.MaxChannels), int(d.cfg.MaxActiveChannels)
 	d.qm.SetClientHost(d.clients)
+	d.balanced.server.Store(d.clients.srv)
 	d.clients.channels = d.channels
 	d.listeners.open(d.clients.serve)
 	d.channels.Ready()

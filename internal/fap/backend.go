@@ -29,8 +29,11 @@ type Peer struct {
 	Channel string
 	QMgr    string // as asked for; blank or *name: whatever the channel reaches
 	Product string // product identifier, "MQJB09040100"
-	FAP     byte
-	TLS     *tls.ConnectionState // nil without
+
+	FollowsMoves bool // understands wire.CodeMove
+
+	FAP byte
+	TLS *tls.ConnectionState // nil without
 }
 
 // Instance is a running channel instance. Close is called once, when its socket has ended; it may be nil.

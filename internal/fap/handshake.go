@@ -103,6 +103,7 @@ func (k *socket) readInitial() (wire.Header, *wire.ID, error) {
 func (k *socket) startInstance(h wire.Header, id *wire.ID) error {
 	k.peer.Addr, k.peer.Local, k.peer.Channel, k.peer.QMgr = k.nc.RemoteAddr(), k.nc.LocalAddr(), id.Channel, id.QMgr
 	k.peer.Product, k.peer.FAP = id.Product, id.FAP
+	k.peer.FollowsMoves = id.QMgrID == wire.FollowsMoves
 	if id.Cap1&wire.Cap1MQRequest == 0 {
 		k.refuse(wire.CodeWrongType)
 		return fmt.Errorf("channel %s: the peer is a message channel, not a client", id.Channel)

@@ -26,6 +26,9 @@ var errReconnect = errors.New("the client is to connect again: the queue manager
 
 // noteReconnect remembers that a conversation asked for automatic reconnection.
 func (k *socket) noteReconnect(options int32) {
+	if options&mqi.MQCNO_RECONNECT == 0 {
+		k.pinned.Store(true)
+	}
 	if options&(mqi.MQCNO_RECONNECT|mqi.MQCNO_RECONNECT_Q_MGR) != 0 {
 		k.again.Store(true)
 	}

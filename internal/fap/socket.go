@@ -52,6 +52,7 @@ type socket struct {
 	touchedBy atomic.Pointer[turn] // has it in touched
 	counts    counts
 	again     atomic.Bool  // the client connects again by itself
+	pinned    atomic.Bool  // a conversation would not reconnect to another queue manager
 	working   atomic.Int32 // conversations whose goroutine is busy
 
 	mu         invariants.Ranked[invariants.Socket]
@@ -144,6 +145,7 @@ func (k *socket) hardEnd() {
 	case tell && k.link.Load().fap > 0:
 		k.lastWord(wire.FlagClose, code)
 	case errors.Is(cause, errReconnect), errors.Is(cause, errRefused):
+		k.announceMove(cause)
 		k.sendRest()
 	}
 	k.hangUp()

@@ -48,6 +48,8 @@ var notices = map[string]Notice{
 		"Look at the entries of the store, then strmqcsv."},
 	"AMQ9245": {"A client connected without any user id.", "Let the client give one, or set MCAUSER of the channel, or a CHLAUTH " +
 		"record with USERSRC(MAP)."},
+	"AMQ9490": {"A cluster definition is incomplete or in conflict, or cluster maintenance failed. The text names the cause.",
+		"Check DISPLAY CLUSQMGR(*) ALL, and see Troubleshooting in docs/clusters.md."},
 	"AMQ9631": {"What a client uses for TLS is not what SSLCIPH of its channel prescribes.",
 		"Give both ends the same, or let the channel take more: SSLCIPH(ANY_TLS12_OR_HIGHER)."},
 	"AMQ9633": {"The TLS handshake failed. The text says what this end saw; the program's side may know more.",

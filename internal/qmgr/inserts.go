@@ -34,6 +34,9 @@ func (x *exec) expandInserts() *attr.Reply {
 	if c.Name, r = x.expand(nameAttr(&c), what, c.Name); r != nil {
 		return r
 	}
+	if name, ok := x.clusterSenderName(); ok {
+		c.Name = name
+	}
 	for i := range c.Params {
 		p := &c.Params[i]
 		if p.Attr == nil || !p.HasValue || !p.Attr.TakesInserts() {
@@ -52,6 +55,25 @@ func (x *exec) expandInserts() *attr.Reply {
 	}
 	x.c = &c
 	return nil
+}
+
+// clusterSenderName returns the name of the cluster-sender that the command is about, if any. It keeps +QMNAME+, which
+// there stands for the full repository.
+func (x *exec) clusterSenderName() (string, bool) {
+	if x.c.Object != "CHANNEL" {
+		return "", false
+	}
+	name := attr.ReplaceInserts(x.c.Name, func(word string) (string, bool) {
+		if strings.EqualFold(word, "QMNAME") {
+			return "+QMNAME+", true
+		}
+		return x.m.insertValue(word)
+	})
+	if x.c.Kind != "CHANNEL" {
+		return name, x.c.Kind == "CHANNEL(CLUSSDR)"
+	}
+	o, _ := x.m.settled(x.ctx, ClassChannel, name) // if the context has ended, the command reports that
+	return name, o != nil
 }
 
 // hasInserts reports whether a command may hold any; most do not.

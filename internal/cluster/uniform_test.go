@@ -1,0 +1,91 @@
+package cluster_test
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// startUniform starts three queue managers from one stanza and one script.
+func startUniform(t *testing.T) (nodes []*node) {
+	script := filepath.Join(t.TempDir(), "uniform.mqsc")
+	must(t, os.WriteFile(script, []byte(`DEFINE QLOCAL(Q) CLUSTER('+AUTOCL+') REPLACE
+DEFINE CHANNEL('+AUTOCL+_+QMNAME+') CHLTYPE(CLUSRCVR) CLUSTER('+AUTOCL+') CONNAME('+CONNAME+') REPLACE `+quickRetry), 0o600))
+	for _, name := range []string{"U1", "U2", "U3"} {
+		nodes = append(nodes, testnet.New(t, name, testnet.Options{}))
+	}
+	for _, n := range nodes {
+		must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), fmt.Appendf(nil, `AutoCluster:
+ Type=Uniform
+ ClusterName=UC
+ Repository1Name=U1
+ Repository1Conname=%s
+ Repository2Name=U2
+ Repository2Conname=%s
+ BalanceInterval=1
+AutoConfig:
+ MQSCConfig=%s
+Variables:
+ CONNAME=%s
+`, nodes[0].ConnName(), nodes[1].ConnName(), script, n.ConnName()), 0o600))
+		n.Start()
+	}
+	for _, n := range nodes {
+		waitRows(t, n, "DISPLAY QCLUSTER(Q)", len(nodes))
+	}
+	return nodes
+}
+
+// CL-35
+func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
+	t.Parallel()
+	nodes := startUniform(t)
+	first := nodes[0]
+	first.WaitFor("DISPLAY QMSTATUS ALL", "AUTOCLUS(UNIFORM)", "UNICLUS(UC)")
+	var getters sync.WaitGroup
+	t.Cleanup(getters.Wait)
+	connect := func(name string, reconnect *mq.Reconnect) (*mq.Conn, *mq.Queue) {
+		c, err := mq.Connect(t.Context(), mq.Options{Channel: testnet.ClientChannel, ApplName: name, Reconnect: reconnect,
+			Addr: strings.Join([]string{first.Addr, nodes[1].Addr, nodes[2].Addr}, ",")})
+		must(t, err)
+		t.Cleanup(func() { c.Close() })
+		q, err := c.Open(t.Context(), "Q", mq.InputShared|mq.Output)
+		must(t, err)
+		return c, q
+	}
+	var workers []*mq.Conn
+	for range 6 {
+		c, q := connect("worker", &mq.Reconnect{})
+		workers = append(workers, c)
+		getters.Go(func() {
+			if _, err := q.Get(t.Context(), mq.GetOptions{Wait: time.Hour}); t.Context().Err() == nil {
+				t.Errorf("a waiting get ended: %v", err)
+			}
+		})
+	}
+	for range 2 {
+		connect("fixed", nil)
+		_, q := connect("busy", &mq.Reconnect{})
+		must(t, q.Put(t.Context(), mq.NewText("uncommitted"), mq.PutOptions{Syncpoint: true}))
+	}
+	testnet.Eventually(t, "two workers on each member", func() bool {
+		got := map[string]int{}
+		for _, c := range workers {
+			got[c.QueueManager()]++
+		}
+		return maps.Equal(got, map[string]int{"U1": 2, "U2": 2, "U3": 2})
+	})
+	nodes[2].WaitFor("DISPLAY APSTATUS('worker')", "BALANCED(YES)", " COUNT(6)", "MOVCOUNT(6)", "CLUSTER(UC)")
+	waitRows(t, first, "DISPLAY APSTATUS('worker') TYPE(QMGR) WHERE(COUNT EQ 2)", 3)
+	first.WaitFor("DISPLAY APSTATUS('fixed') TYPE(LOCAL)", "MOVABLE(NO)", "IMMREASN(NOTRECONN)")
+	first.WaitFor("DISPLAY APSTATUS('fixed')", "BALANCED(NO)", " COUNT(2)")
+	waitRows(t, first, "DISPLAY APSTATUS('busy') TYPE(LOCAL) WHERE(IMMREASN EQ INTRANS)", 2)
+}

@@ -1,0 +1,71 @@
+package daemon
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/cluster"
+	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// addClusters adds cluster support. It must follow the channels in the list of features.
+func (d *daemon) addClusters(f *features) error {
+	if err := d.cfg.AutoCluster.Validate(); err != nil {
+		return fmt.Errorf("qm.ini: %w", err)
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		host = "localhost"
+	}
+	d.clusters = cluster.New(cluster.Options{Channels: d.channels, Clients: &d.balanced, User: f.options.User, Host: host,
+		Auto: d.cfg.AutoCluster})
+	d.clusters.Register(&f.options)
+	d.channels.SetCluster(d.clusters)
+	d.metrics = append(d.metrics, d.clusters.Metrics)
+	f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: d.clusters.AmendStatus})
+	return nil
+}
+
+// addClusterDisplays must follow addAdmin, whose handlers it extends.
+func (d *daemon) addClusterDisplays(f *features) error {
+	d.clusters.ExtendDisplays(f.options.Commands)
+	return nil
+}
+
+// balancedClients implements cluster.Clients. The server is set once clients are accepted.
+type balancedClients struct{ server atomic.Pointer[fap.Server] }
+
+func (b *balancedClients) List() (out []cluster.Client) {
+	if s := b.server.Load(); s != nil {
+		for _, c := range s.Clients() {
+			out = append(out, cluster.Client(c))
+		}
+	}
+	return out
+}
+
+func (b *balancedClients) Move(connection mqi.ID, qmgr string) bool {
+	return b.server.Load().Move(connection, qmgr)
+}
+
+func setAutoClusterType(c *Config, v string) error {
+	if c.AutoCluster.Uniform = strings.EqualFold(v, "Uniform"); !c.AutoCluster.Uniform {
+		return fmt.Errorf("%q: use Uniform", v)
+	}
+	return nil
+}
+
+func setBalanceInterval(c *Config, v string) error {
+	seconds, err := strconv.Atoi(v)
+	if err != nil || seconds < 1 || seconds > 3600 {
+		return fmt.Errorf("%q: use a number of seconds from 1 to 3600", v)
+	}
+	c.AutoCluster.BalanceInterval = time.Duration(seconds) * time.Second
+	return nil
+}
