@@ -59,8 +59,12 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		if err := dec.Decode(&c); err != nil {
 			return refuse("MQWB0103E", "the command cannot be read: %v", err)
 		}
-		s.completeCommand(&c)
-		cmd, serr = mqsc.FromJSON(c)
+		if commandTarget(r) == s.opt.Name {
+			s.completeCommand(&c)
+		}
+		if cmd, serr = mqsc.FromJSON(c); serr == nil && commandTarget(r) != s.opt.Name {
+			cmd.Text = mqsc.CommandText(cmd)
+		}
 	default:
 		return refuse("MQWB0103E", "type %q is not known: use runCommand or runCommandJSON", clip(typ.Type))
 	}
@@ -73,7 +77,11 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer leave(r, c)
-	reply := s.opt.Manager.Execute(r.Context(), cmd, c.Identity())
+	executor, err := s.scriptExecutor(r, c.Identity())
+	if err != nil {
+		return err
+	}
+	reply := executor.Submit(r.Context(), cmd).Wait(r.Context())
 	if mechanismOf(r) != "" && reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
 		return mqi.E(cmd.Verb+" "+cmd.Object, cmd.Name, mqi.MQRC_NOT_AUTHORIZED)
 	}
@@ -99,6 +107,7 @@ func replyOf(cmd *attr.Command, r *attr.Reply, asJSON bool) *commandReply {
 	if r.CC != int32(mqi.CCOK) {
 		out.OverallReasonCode = mqi.MQRCCF_COMMAND_FAILED
 	}
+	out.CommandResponse = append(out.CommandResponse, remoteEntries(cmd, r, asJSON)...)
 	if r.Rows != nil {
 		for row := range r.Rows {
 			one := oneReply{}

@@ -2,7 +2,8 @@
 // stream of runmqsc, health and metrics, and the paths under /qmgrd/ that our own commands use.
 //
 // Invariants
-//   - The caller of the local socket is who its peer credentials say; nothing in a request changes that.
+//   - The caller of the local socket is who its peer credentials say, unless the request proves another user.
+//   - On the HTTPS port every route needs credentials unless it is in publicRoutes.
 //   - A slow reader or writer holds no lock and no message that others wait for.
 //   - Every body has a bound, but for a script, which is read as it runs.
 //

@@ -108,9 +108,9 @@ func (s *Server) deleteListeners(w http.ResponseWriter, r *http.Request) error {
 
 // scriptExecutor returns what runs a script: this queue manager, or the one in the parameter target (runmqsc -w).
 func (s *Server) scriptExecutor(r *http.Request, id auth.Identity) (mqsc.Executor, error) {
-	target := r.URL.Query().Get("target")
+	target := commandTarget(r)
 	switch {
-	case target == "" || target == s.opt.Name:
+	case target == s.opt.Name:
 		return Executor{s.opt.Manager, id}, nil
 	case s.opt.Remote == nil:
 		return nil, refuse("MQWB0110E", "this queue manager cannot reach others")

@@ -171,7 +171,7 @@ func (s *Server) routes() http.Handler {
 		handle("POST "+base+"/login", s.postLogin)
 		handle("GET "+base+"/login", s.getLogin)
 		handle("DELETE "+base+"/login", meant(s.deleteLogin))
-		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.authorized(auth.Connect, s.forQM(s.postMQSC)))
+		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.authorized(auth.Connect, s.viaGateway(s.postMQSC)))
 		handle("GET "+base+"/admin/qmgr", s.authorized(auth.Connect, s.getQmgrs))
 		handle("GET "+base+"/admin/qmgr/{qm}", s.authorized(auth.Connect, s.forQM(s.getQmgr)))
 		msg := base + "/messaging/qmgr/{qm}/queue/{q}/message"
