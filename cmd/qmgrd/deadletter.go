@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -54,11 +53,18 @@ func (e *env) runmqdlq(args []string) error {
 	if len(p.args) > 1 {
 		return usageError(fmt.Errorf("%q is one argument too many", p.args[1]))
 	}
-	rules, table, err := readRules(e.stdin, p.has("-u"))
+	rules, err := readRules(e.stdin, p.has("-u"))
 	if err != nil {
 		return withCode(exitRefused, err)
 	}
-	qm := cmp.Or(strings.TrimSpace(strings.Join(p.args, "")), table.InputQM)
+	qm := strings.TrimSpace(strings.Join(p.args, ""))
+	if qm == "" {
+		table, err := dlq.ParseTable(strings.NewReader(rules))
+		if err != nil {
+			return withCode(exitRefused, err)
+		}
+		qm = table.InputQM
+	}
 	if qm == "" {
 		if qm, err = defaultQM(dir); err != nil {
 			return withCode(exitNothing, err)
@@ -71,22 +77,21 @@ func (e *env) runmqdlq(args []string) error {
 
 var inputQM = regexp.MustCompile(`(?i)\bINPUTQM *\([^)\n]*\)`)
 
-// readRules reads and checks a rule table. With -u, IBM's runmqdlq takes a password from the first line; it is skipped.
-func readRules(in io.Reader, password bool) (string, *dlq.Table, error) {
+// readRules reads a rule table. With -u, IBM's runmqdlq takes a password from the first line; it is skipped.
+func readRules(in io.Reader, password bool) (string, error) {
 	const limit = 1 << 20
 	data, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), limit+1))
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 	if len(data) > limit {
-		return "", nil, fmt.Errorf("the rule table is larger than %d bytes", limit)
+		return "", fmt.Errorf("the rule table is larger than %d bytes", limit)
 	}
 	rules := string(data)
 	if first, rest, _ := strings.Cut(rules, "\n"); password && !strings.Contains(first, "(") {
 		rules = "\n" + rest
 	}
-	table, err := dlq.ParseTable(strings.NewReader(rules))
-	return rules, table, err
+	return rules, nil
 }
 
 // dlqhandler sends the rule table and prints what is done with each message.
