@@ -85,8 +85,7 @@ func openBase(o Options, format int) (_ *base, err error) {
 		for _, p := range faults {
 			b.notice(p.String())
 		}
-		st, err := compactState(b.state, o.Dir)
-		if b.state = st; err != nil {
+		if err := b.state.compact(nil); err != nil {
 			return nil, err
 		}
 	}
@@ -110,7 +109,11 @@ func openBase(o Options, format int) (_ *base, err error) {
 // prepareDir checks the format, or makes a new store. The format file comes last: without it nothing was made.
 func (b *base) prepareDir(format int) error {
 	fsys, dir := b.opt.FS, b.opt.Dir
-	have, err := checkFormat(fsys, dir, format)
+	newest := format
+	if format == formatLog {
+		newest = formatNewest
+	}
+	have, err := checkFormat(fsys, dir, newest)
 	if err != nil {
 		return err
 	}
@@ -168,6 +171,9 @@ func (b *base) refuseUsed() error {
 func (b *base) release(orderly bool) error {
 	var errs []error
 	if b.spill != nil {
+		b.vol.mu.Lock()
+		b.spill.closed = true
+		b.vol.mu.Unlock()
 		errs = append(errs, b.spill.close())
 	}
 	switch {
@@ -237,6 +243,7 @@ func (b *base) Submit(t *Tx) Ticket {
 	if !t.persistent {
 		b.vol.apply(t, staged)
 		b.commits.Add(1)
+		t.FreeSpilled()
 		u.done = alreadyDone
 		return u
 	}
@@ -266,6 +273,7 @@ func (b *base) finish(u *unit, err error) {
 		b.commits.Add(1)
 	}
 	b.ov.remove(u.num, u.tx)
+	u.tx.FreeSpilled()
 	u.staged = nil
 	u.complete(err)
 }

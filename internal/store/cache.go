@@ -47,7 +47,7 @@ func (c *cache) apply(t *Tx) {
 					c.drop(k)
 				}
 			}
-		case !o.persistent:
+		case !o.persistent, o.spilled != nil:
 		case o.kind == opPut:
 			c.put(k, cached{o.a, o.b})
 		case o.kind == opRemove:

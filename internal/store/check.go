@@ -229,6 +229,9 @@ func (c *checker) checkBucket(s *state, tx *bolt.Tx, name []byte, b *bolt.Bucket
 }
 
 func checkMessage(s *state, tx *bolt.Tx, name, key, val []byte) error {
+	if name[0] == bucketBody && len(key) == chunkKeyLen {
+		return nil // checked with its message; an interrupted checkpoint may have left it without one
+	}
 	if len(key) != 8 {
 		return corrupt(s.path, placeOf(name, key), "key is not a message number")
 	}

@@ -66,6 +66,7 @@ func (c *checkpointer) stop() {
 
 func (s *logStore) background() {
 	defer close(s.ck.ended)
+	reclaimed := s.clk.Now()
 	due := s.clk.Now().Add(s.opt.CheckpointEvery)
 	for {
 		select {
@@ -80,7 +81,10 @@ func (s *logStore) background() {
 		}
 		due = s.clk.Now().Add(s.opt.CheckpointEvery)
 		// A lack of room is tried again; any other error has ended the store already.
-		_, _ = s.checkpoint()
+		if _, err := s.checkpoint(); err == nil && s.clk.Now().Sub(reclaimed) >= compactEvery {
+			_ = s.reclaim() // it reports its own errors
+			reclaimed = s.clk.Now()
+		}
 	}
 }
 

@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-
-	bolt "go.etcd.io/bbolt"
 
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -208,73 +205,4 @@ func (s *state) endClean() error {
 	}
 	s.sayClean(true)
 	return nil
-}
-
-// A state file that is mostly free is copied at start: its room goes back to the file system.
-const (
-	compactFrom  = 16 << 20 // bytes that are free
-	compactShare = 4        // one part of so many is in use, or less
-	compactTx    = 8 << 20
-)
-
-// compactMin is compactFrom; tests make it small.
-var compactMin = int64(compactFrom)
-
-// wasteful reports whether a copy of the file would be much smaller, and how large.
-func (s *state) wasteful() (used int64, yes bool) {
-	tx, err := s.db.Begin(true) // its end counts the free pages
-	if err != nil {
-		return 0, false
-	}
-	size := tx.Size()
-	_ = tx.Rollback()
-	free := int64(s.spare())
-	used = max(size-free, 0)
-	return used, free >= compactMin && used <= size/compactShare
-}
-
-// compactState copies the state file when that is worth it. The copy takes the file's name when it is whole and on
-// disk; until then, and when anything fails, the file stays as it is.
-func compactState(s *state, dir string) (*state, error) {
-	used, yes := s.wasteful()
-	if free, err := s.fs.Free(dir); !yes || err != nil || int64(free) < 2*used {
-		return s, nil
-	}
-	// What is copied must be all there is: a page that was not walked could hide records.
-	if err := verifyPages(s.nat, s.path, everyPage); err != nil {
-		return s, err
-	}
-	tmp := s.path + ".new"
-	if err := s.fs.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return s, nil
-	}
-	err := s.nat.Durable(tmp, func() error {
-		to, err := bolt.Open(tmp, 0o600, boltOptions(s.nat, false))
-		if err != nil {
-			return err
-		}
-		to.NoSync = true
-		err = guard(s.fs, s.path, func() error { return bolt.Compact(to, s.db, compactTx) })
-		if err == nil {
-			err = to.Sync()
-		}
-		return errors.Join(err, to.Close())
-	})
-	if err != nil {
-		_ = s.fs.Remove(tmp)
-		if errors.Is(err, ErrCorrupt) {
-			return s, err
-		}
-		return s, nil
-	}
-	if err := s.close(); err != nil {
-		return s, fmt.Errorf("store: close %s: %w", s.path, err)
-	}
-	if err := s.fs.Rename(tmp, s.path); err != nil {
-		return nil, fmt.Errorf("store: compact %s: %w", s.path, err)
-	}
-	if err := s.fs.SyncDir(dir); err != nil {
-		return nil, fmt.Errorf("store: compact %s: %w", s.path, err)
-	}
-	return openState(s.fs, dir, false)
 }

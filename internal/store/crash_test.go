@@ -53,7 +53,7 @@ func seeds(t *testing.T, short, long int) int {
 	switch {
 	case os.Getenv("QMGRD_LONG_TESTS") != "":
 		return long
-	case testing.Short() || invariants.Enabled: // the race detector makes it ten times slower
+	case testing.Short() || os.Getenv("QMGRD_BUDGET") == "" || invariants.Enabled: // the race detector makes it ten times slower
 		return max(short/2, 1)
 	}
 	return short

@@ -103,6 +103,7 @@ func (f *freezer) apply(steps []step) error {
 		return err
 	}
 	err := f.s.state.update(func(tx *stateTx) error {
+		f.s.state.touched(tx.tx, f.bytes/2) // the leaves that it rewrites
 		for i := range steps {
 			if i%asideSteps == 0 {
 				f.stepAside()
@@ -182,7 +183,10 @@ func (f *freezer) removals(q QID, gq *genQueue) error {
 		}
 	}
 	for _, s := range sortedKeys(gq.removed) {
-		if err := f.add(0, func(tx *stateTx) error { return tx.remove(q, s) }); err != nil {
+		if err := f.add(0, func(tx *stateTx) error {
+			f.s.state.touched(tx.tx, faultAround)
+			return tx.remove(q, s)
+		}); err != nil {
 			return err
 		}
 	}
@@ -222,8 +226,17 @@ func (f *freezer) messages(q QID, gq *genQueue) error {
 		}
 	}
 	for seqs := sortedKeys(gq.msgs); len(seqs) > 0; {
+		if e := gq.msgs[seqs[0]]; e.chunked() {
+			for _, s := range f.s.delta.notRemoved(q, seqs[:1]) {
+				if err := f.chunkedMessage(q, s, e); err != nil {
+					return err
+				}
+			}
+			seqs = seqs[1:]
+			continue
+		}
 		n, size := 0, 0
-		for n < len(seqs) && n < tableAtOnce && (n == 0 || size < tableBytes) {
+		for n < len(seqs) && !gq.msgs[seqs[n]].chunked() && n < tableAtOnce && (n == 0 || size < tableBytes) {
 			size += messageRoom(gq.msgs[seqs[n]])
 			n++
 		}

@@ -148,6 +148,7 @@ func (s *state) many(table Table, keys [][]byte, places []int, fn func(i int, v 
 			if err != nil {
 				return err
 			}
+			s.touched(tx, len(val))
 			if given = fn(i, val); given != nil {
 				return nil
 			}

@@ -60,6 +60,7 @@ type spill struct {
 	end     int64
 	granted int64 // so far the file may grow without asking
 	live    int
+	closed  bool            // a Spilled may outlive the store
 	gaps    [2 * 32][]int64 // free extents by class
 }
 
@@ -98,6 +99,9 @@ func (s *spill) open() error {
 
 // reserve takes room for a message, which is then written there by fill. Until it is freed the file stays what it is.
 func (s *spill) reserve(head, body int) (extent, error) {
+	if s.closed {
+		return extent{}, ErrClosed
+	}
 	if s.f == nil {
 		if err := s.open(); err != nil {
 			return extent{}, err
@@ -124,8 +128,14 @@ func (s *spill) reserve(head, body int) (extent, error) {
 func (e *extent) fill(f vfs.File, head, body []byte) error {
 	e.hcrc, e.bcrc = crc32.Checksum(head, castagnoli), crc32.Checksum(body, castagnoli)
 	buf := spillBuffers.Get().(*[]byte)
-	b := append(append((*buf)[:0], head...), body...)
+	b := append((*buf)[:0], head...)
+	if len(body) <= spillKeep {
+		b, body = append(b, body...), nil
+	}
 	_, err := f.WriteAt(b, e.off)
+	if err == nil && body != nil {
+		_, err = f.WriteAt(body, e.off+int64(len(b)))
+	}
 	if *buf = b; cap(b) <= spillKeep {
 		spillBuffers.Put(buf)
 	}
@@ -206,7 +216,7 @@ func (s *spill) setHead(e extent, head []byte) (extent, error) {
 // free gives the room of a message back, and with the last one that of the whole file.
 func (s *spill) free(e extent) {
 	s.live--
-	if s.live > 0 {
+	if s.live > 0 || s.closed {
 		class, _ := spillClass(int(e.head) + int(e.body))
 		s.gaps[class] = append(s.gaps[class], e.off)
 		return

@@ -21,7 +21,10 @@ type state struct {
 	fs   vfs.FS
 	nat  vfs.Native
 	path string
-	db   *bolt.DB
+	db   atomic.Pointer[bolt.DB] // replaced by compact
+
+	identity atomic.Pointer[fs.FileInfo] // of the open file; nil while it is being replaced
+	txid     atomic.Int64                // of the last commit
 
 	page   int          // bytes of a page
 	mapped atomic.Int64 // bytes of bodies read since the last forget
@@ -93,33 +96,56 @@ func openState(fsys vfs.FS, dir string, readOnly bool) (*state, error) {
 	if err := verifyPages(nat, s.path, depth); err != nil {
 		return nil, err
 	}
-	err := guard(fsys, s.path, func() (err error) {
-		s.db, err = bolt.Open(s.path, 0o600, boltOptions(nat, readOnly))
-		return err
-	})
-	if err != nil {
+	if err := s.open(readOnly); err != nil {
 		return nil, fmt.Errorf("store: open %s: %w", s.path, err)
 	}
-	s.page = s.db.Info().PageSize // asked once: it looks at the map, which moves later
+	s.page = s.db.Load().Info().PageSize // asked once: it looks at the map, which moves later
 	s.forget()
 	return s, nil
 }
 
-// spare tells how many bytes of the file are in no use: the next records go there first. The file shrinks at a
-// start only (compactState).
+// open maps the file.
+func (s *state) open(readOnly bool) error {
+	return guard(s.fs, s.path, func() error {
+		info, err := s.fs.Stat(s.path)
+		if err != nil {
+			return err
+		}
+		db, err := bolt.Open(s.path, 0o600, boltOptions(s.nat, readOnly))
+		if err == nil {
+			s.txid.Store(0)
+			s.db.Store(db)
+			s.identity.Store(&info)
+		}
+		return err
+	})
+}
+
+// faultAround is how much Linux maps when one page is touched.
+const faultAround = 64 << 10
+
+// touched counts n bytes read through the map, and unmaps the pages when they add up.
+func (s *state) touched(tx *bolt.Tx, n int) {
+	if s.mapped.Add(int64(n)) > forgetAfter {
+		s.mapped.Store(0)
+		_ = dontNeed(tx.DB().Info().Data, tx.Size()) // advice only
+	}
+}
+
+// spare tells how many bytes of the file are in no use: the next records go there first.
 func (s *state) spare() uint64 {
 	return uint64(s.freePages()) * uint64(s.page)
 }
 
 func (s *state) freePages() int {
-	st := s.db.Stats()
+	st := s.db.Load().Stats()
 	return st.FreePageN + st.PendingPageN
 }
 
 // forget lets the system take back what was mapped: a walk over the whole file must not count as memory in use.
 func (s *state) forget() {
-	_ = s.db.View(func(tx *bolt.Tx) error { // the map does not move while a reader is there
-		return dontNeed(s.db.Info().Data, tx.Size())
+	_ = s.view(func(tx *bolt.Tx) error { // the map does not move while a reader is there
+		return dontNeed(tx.DB().Info().Data, tx.Size())
 	})
 }
 
@@ -147,7 +173,13 @@ func faultOf(fsys vfs.FS, path string, p any) error {
 }
 
 func (s *state) view(fn func(*bolt.Tx) error) error {
-	return boltClosed(guard(s.fs, s.path, func() error { return s.db.View(fn) }))
+	for {
+		db := s.db.Load()
+		err := boltClosed(guard(s.fs, s.path, func() error { return db.View(fn) }))
+		if !errors.Is(err, ErrClosed) || s.db.Load() == db { // otherwise compact replaced the file
+			return err
+		}
+	}
 }
 
 // update runs fn in one bbolt transaction that is durable when update returns nil. fn may run twice.
@@ -165,11 +197,13 @@ func (s *state) update(fn func(*stateTx) error) error {
 func (s *state) commit(fn func(*stateTx) error, list uint8) (listed bool, err error) {
 	err = boltClosed(s.nat.Durable(s.path, func() error {
 		return guard(s.fs, s.path, func() error {
-			return s.db.Update(func(tx *bolt.Tx) error {
+			return s.db.Load().Update(func(tx *bolt.Tx) error {
 				t := &stateTx{tx: tx, buckets: map[string]*bolt.Bucket{}}
+				id := int64(tx.ID())
+				tx.OnCommit(func() { s.txid.Store(id) })
 				err := fn(t)
 				listed = listFree(list, t.last, s.freePages())
-				s.db.NoFreelistSync = !listed // asked for at the end of Update, in this goroutine
+				s.db.Load().NoFreelistSync = !listed // asked for at the end of Update, in this goroutine
 				return err
 			})
 		})
@@ -216,7 +250,7 @@ func (s *state) keepSpare() error {
 	})
 }
 
-func (s *state) close() error { return s.db.Close() }
+func (s *state) close() error { return s.db.Load().Close() }
 
 // stateTx writes records in one bbolt transaction.
 type stateTx struct {
@@ -280,7 +314,7 @@ func (t *stateTx) remove(q QID, s Seq) error {
 			return err
 		}
 		if b != nil {
-			if err := b.Delete(key); err != nil {
+			if err := deleteWithChunks(b, key); err != nil {
 				return err
 			}
 		}
@@ -368,7 +402,11 @@ func (t *stateTx) apply(file string, o *op) error {
 	case !o.persistent:
 		return nil
 	case o.kind == opPut:
-		return t.put(o.q, o.s, o.a, o.b)
+		body, err := o.body()
+		if err != nil {
+			return err
+		}
+		return t.put(o.q, o.s, o.a, body)
 	case o.kind == opRemove:
 		return t.remove(o.q, o.s)
 	case o.kind == opHead:
@@ -390,6 +428,7 @@ func (s *state) get(table Table, key []byte) (out []byte, err error) {
 		}
 		val, err := openRecord(s.path, name, storedKey(key), rec)
 		out = append([]byte{}, val...)
+		s.touched(tx, len(val))
 		return err
 	})
 	return out, err
@@ -418,17 +457,14 @@ func (s *state) read(q QID, sq Seq) (rec Rec, err error) {
 		if err != nil {
 			return err
 		}
-		rec = Rec{Head: append([]byte{}, head...), Body: append([]byte(nil), body...), Persistent: true}
+		rec = Rec{Head: append([]byte{}, head...), Body: body, Persistent: true}
+		s.touched(tx, len(body)+4096)
 		return nil
 	})
-	if s.mapped.Add(int64(len(rec.Body))+4096) > forgetAfter {
-		s.mapped.Store(0)
-		s.forget()
-	}
 	return rec, err
 }
 
-// body returns the stored body of n bytes; it aliases the map.
+// body returns a copy of the stored body of n bytes.
 func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32) ([]byte, error) {
 	if n == 0 {
 		return nil, nil
@@ -443,6 +479,9 @@ func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32) ([]byte, error) {
 		return nil, corrupt(s.path, placeOf(name, key), "body is missing")
 	}
 	body, err := openRecord(s.path, name, key, stored)
+	if err == nil {
+		body, err = s.joinChunks(b, name, key, body, n)
+	}
 	if err == nil && len(body) != int(n) {
 		err = corrupt(s.path, placeOf(name, key), fmt.Sprintf("body has %d bytes, the head says %d", len(body), n))
 	}
@@ -518,6 +557,7 @@ func (s *state) chunk(name, from, to []byte, fn func(key, val []byte) error) err
 			if err := fn(k, val); err != nil {
 				return err
 			}
+			s.touched(tx, len(val))
 			n, size = n+1, size+len(val)
 		}
 		return nil

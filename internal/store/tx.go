@@ -10,6 +10,8 @@ type Tx struct {
 	awaited    bool
 	by         any // who waits
 	room       int // 1 + bytes that Admit kept for it; 0: none
+
+	spilledOps, spilledBytes int // how far SpillBodies has come
 }
 
 type opKind uint8
@@ -30,7 +32,8 @@ type op struct {
 	table      Table
 	q          QID
 	s          Seq
-	a, b       []byte // head and body, or key and value
+	a, b       []byte   // head and body, or key and value
+	spilled    *Spilled // the body, if b was moved to the spill file
 }
 
 // Put adds a message. Head and Body must not be changed afterwards. The same Body slice put on several queues in
@@ -95,5 +98,8 @@ func (t *Tx) Grow(n int) {
 func (t *Tx) add(o op) {
 	t.ops = append(t.ops, o)
 	t.bytes += len(o.a) + len(o.b)
+	if o.spilled != nil {
+		t.bytes += o.spilled.Len()
+	}
 	t.persistent = t.persistent || o.persistent
 }

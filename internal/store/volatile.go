@@ -73,7 +73,7 @@ func (v *volatile) stage(t *Tx) ([]stagedPut, error) {
 		if op.kind != opPut || op.persistent {
 			continue
 		}
-		r, err := v.take(op.a, op.b)
+		r, err := v.takePut(op)
 		if err != nil {
 			v.discard(recs)
 			return nil, err
@@ -81,6 +81,14 @@ func (v *volatile) stage(t *Tx) ([]stagedPut, error) {
 		recs = append(recs, r)
 	}
 	return recs, nil
+}
+
+func (v *volatile) takePut(o *op) (stagedPut, error) {
+	body, err := o.body()
+	if err != nil {
+		return stagedPut{}, err
+	}
+	return v.take(o.a, body)
 }
 
 func (v *volatile) take(head, body []byte) (stagedPut, error) {

@@ -254,6 +254,9 @@ type unitEncoder struct {
 	large   map[span]ref // values in parts and big files, once for each slice
 	same    map[span]uint32
 	bigs    bool
+
+	lastSpilled   *Spilled
+	lastSpilledAt ref
 }
 
 // span is the identity of a slice: the same body put on several queues is stored once.
@@ -282,10 +285,16 @@ func (w *logWriter) unit(t *Tx) ([]logOp, error) {
 		}
 	}
 	for i := range t.ops {
-		if o := &t.ops[i]; o.persistent {
-			if err := e.op(o); err != nil {
-				return nil, err
-			}
+		var err error
+		switch o := &t.ops[i]; {
+		case !o.persistent:
+		case o.spilled != nil:
+			err = e.spilledOp(*o)
+		default:
+			err = e.op(o)
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
 	if e.bigs {

@@ -1,0 +1,122 @@
+package store
+
+import (
+	"hash/crc32"
+	"os"
+	"slices"
+
+	bolt "go.etcd.io/bbolt"
+)
+
+// bbolt rewrites a whole leaf of up to five values in memory, so a long body is stored in chunks. The first chunk has
+// the message's key and is written last, with the header. The others have that key followed by their offset.
+
+// Tests lower these.
+var (
+	chunkFrom uint32 = 4<<20 + 1
+	chunkSize uint32 = 256 << 10
+)
+
+const chunkKeyLen = 8 + 4
+
+func chunkKey(message []byte, offset uint32) []byte {
+	return be.AppendUint32(slices.Clip(message), offset)
+}
+
+func (e entry) chunked() bool { return e.body.n >= chunkFrom && e.body.seg == segBig }
+
+// chunkedMessage copies a message from its big file to the state file, one chunk at a time.
+func (f *freezer) chunkedMessage(q QID, s Seq, e entry) error {
+	if err := f.s.requireFormat(formatChunks); err != nil {
+		return err
+	}
+	head, err := f.s.files.read(e.head)
+	if err != nil {
+		return err
+	}
+	heads, bodies, key := queueBucket(bucketHead, q), queueBucket(bucketBody, q), seqKey(s)
+	var first []byte
+	err = f.s.files.readChunks(e.body, func(offset uint32, chunk []byte) error {
+		if offset == 0 {
+			first = sealRecord(bodies, key, chunk)
+			return nil
+		}
+		at := chunkKey(key, offset)
+		rec := sealRecord(bodies, at, chunk)
+		return f.addStep(len(rec), step{takes: true, do: func(tx *stateTx) error { return tx.putRecord(bodies, at, rec) }})
+	})
+	if err != nil {
+		return err
+	}
+	head = sealRecord(heads, key, le.AppendUint32(nil, e.body.n), head)
+	return f.addStep(len(first), step{takes: true, do: func(tx *stateTx) error { return tx.putSealed(heads, bodies, s, head, first) }})
+}
+
+func (b *base) requireFormat(n int) error {
+	if have, err := readFormat(b.opt.FS, b.opt.Dir); err != nil || have >= n {
+		return err
+	}
+	return writeFormat(b.opt.FS, b.opt.Dir, n)
+}
+
+// readChunks passes a big file to fn in pieces and verifies its checksum at the end.
+func (l *files) readChunks(r ref, fn func(offset uint32, chunk []byte) error) error {
+	name := l.bigName(r.off)
+	file, err := l.fs.OpenFile(name, os.O_RDONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	buf, sum := make([]byte, chunkSize), uint32(0)
+	for offset := uint32(0); offset < r.n; offset += chunkSize {
+		chunk := buf[:min(chunkSize, r.n-offset)]
+		if err := readFull(file, chunk, int64(offset)); err != nil {
+			return readErr(name, err)
+		}
+		sum = crc32.Update(sum, castagnoli, chunk)
+		if err := fn(offset, chunk); err != nil {
+			return err
+		}
+	}
+	if sum != r.crc {
+		return corrupt(name, "offset 0", "checksum of a stored value does not match")
+	}
+	return nil
+}
+
+func (t *stateTx) putRecord(bucket, key, rec []byte) error {
+	b, err := t.bucket(bucket, true)
+	if err != nil {
+		return err
+	}
+	return b.Put(key, rec)
+}
+
+// joinChunks returns a copy of a body of n bytes, given its first chunk. The result is short if a chunk is missing.
+func (s *state) joinChunks(b *bolt.Bucket, name, key, first []byte, n uint32) ([]byte, error) {
+	body := append(make([]byte, 0, n), first...)
+	for len(body) < int(n) {
+		at := chunkKey(key, uint32(len(body)))
+		rec := b.Get(at)
+		if len(rec) <= recordHeader {
+			break
+		}
+		chunk, err := openRecord(s.path, name, at, rec)
+		if err != nil {
+			return nil, err
+		}
+		body = append(body, chunk...)
+		s.touched(b.Tx(), len(chunk))
+	}
+	return body, nil
+}
+
+// deleteWithChunks deletes a message's record and any chunks, including those that an interrupted checkpoint left.
+func deleteWithChunks(b *bolt.Bucket, key []byte) error {
+	for offset := chunkSize; b.Get(chunkKey(key, offset)) != nil; offset += chunkSize {
+		if err := b.Delete(chunkKey(key, offset)); err != nil {
+			return err
+		}
+	}
+	return b.Delete(key)
+}

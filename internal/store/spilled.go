@@ -1,0 +1,131 @@
+package store
+
+import "runtime"
+
+// Spilled is a value that was moved from memory to the spill file. It does not survive a restart. Its space is released
+// by Free, or else when it is garbage collected.
+type Spilled struct {
+	vol     *volatile
+	at      extent
+	cleanup runtime.Cleanup
+	freed   bool // guarded by vol.mu
+}
+
+// Spiller is a store that has a spill file.
+type Spiller interface {
+	// Spill writes a value to the spill file.
+	Spill(value []byte) (*Spilled, error)
+}
+
+// Spill implements Spiller.
+func (b *base) Spill(value []byte) (*Spilled, error) {
+	if err := b.refuse(); err != nil {
+		return nil, err
+	}
+	v := b.vol
+	v.mu.Lock()
+	at, err := v.spill.reserve(0, len(value))
+	file := v.spill.f
+	v.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	release := func(at extent) { v.discard([]stagedPut{{at: at, spilled: true}}) }
+	if err := at.fill(file, nil, value); err != nil {
+		release(at)
+		return nil, err
+	}
+	s := &Spilled{vol: v, at: at}
+	s.cleanup = runtime.AddCleanup(s, release, at)
+	return s, nil
+}
+
+// Len returns the length of the value.
+func (s *Spilled) Len() int { return int(s.at.body) }
+
+// Read returns a copy of the value.
+func (s *Spilled) Read() ([]byte, error) {
+	s.vol.mu.RLock()
+	defer s.vol.mu.RUnlock()
+	if s.freed || s.vol.spill.closed {
+		return nil, ErrClosed
+	}
+	return s.vol.spill.readBody(s.at)
+}
+
+// Free releases the value's space. It may be called again, and on nil.
+func (s *Spilled) Free() {
+	if s == nil {
+		return
+	}
+	s.vol.mu.Lock()
+	defer s.vol.mu.Unlock()
+	if !s.freed {
+		s.freed = true
+		s.cleanup.Stop()
+		s.vol.spill.free(s.at)
+	}
+}
+
+// minSpilled is the length of the shortest body that is worth spilling.
+const minSpilled = 512
+
+// Unspilled returns the number of bytes added since the last SpillBodies.
+func (t *Tx) Unspilled() int { return t.bytes - t.spilledBytes }
+
+// SpillBodies moves the bodies of the unit's puts to the spill file. After an error the unit is still complete.
+func (t *Tx) SpillBodies(to Spiller) error {
+	shared := map[span]*Spilled{}
+	for ; t.spilledOps < len(t.ops); t.spilledOps++ {
+		o := &t.ops[t.spilledOps]
+		if o.kind != opPut || len(o.b) < minSpilled {
+			continue
+		}
+		id := spanOf(o.b)
+		if shared[id] == nil {
+			s, err := to.Spill(o.b)
+			if err != nil {
+				return err
+			}
+			shared[id] = s
+		}
+		o.b, o.spilled = nil, shared[id]
+	}
+	t.spilledBytes = t.bytes
+	return nil
+}
+
+// FreeSpilled releases the spilled bodies of a unit that is complete or abandoned.
+func (t *Tx) FreeSpilled() {
+	for i := range t.ops {
+		t.ops[i].spilled.Free()
+	}
+}
+
+// body returns the body of a put. Failing to read it back refuses this unit only, as failing to spill does.
+func (o *op) body() ([]byte, error) {
+	if o.spilled == nil {
+		return o.b, nil
+	}
+	b, err := o.spilled.Read()
+	if err != nil {
+		return nil, full(err)
+	}
+	return b, nil
+}
+
+// spilledOp encodes a put whose body was spilled, without keeping the body in memory.
+func (e *unitEncoder) spilledOp(o op) (err error) {
+	if o.b, err = o.body(); err != nil {
+		return err
+	}
+	id := spanOf(o.b)
+	if o.spilled == e.lastSpilled && e.isLarge(o.b) { // a publication's next copy
+		e.large[id] = e.lastSpilledAt
+	} else if err := e.storeLarge(o.b); err != nil {
+		return err
+	}
+	e.lastSpilled, e.lastSpilledAt = o.spilled, e.large[id]
+	defer delete(e.large, id)
+	return e.op(&o)
+}
