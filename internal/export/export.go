@@ -97,6 +97,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 		e.authrecs()
 		return e.flush()
 	}
+	e.hasSubs = e.makesSubs()
 	e.comment("qmgrd export of queue manager " + m.Name())
 	if o.wants(objdef.ClassQmgr) {
 		e.qmgr()
@@ -136,12 +137,13 @@ func (e *exporter) flush() error {
 
 // exporter keeps the first error, so that callers need not look after each line.
 type exporter struct {
-	m      *qmgr.Manager
-	w      *bufio.Writer
-	o      Options
-	system map[qmgr.Key]*objdef.Def // SYSTEM objects as a new queue manager has them
-	late   []lateAlter
-	err    error
+	m       *qmgr.Manager
+	w       *bufio.Writer
+	o       Options
+	system  map[qmgr.Key]*objdef.Def // SYSTEM objects as a new queue manager has them
+	hasSubs bool                     // the export defines subscriptions
+	late    []lateAlter
+	err     error
 }
 
 func (e *exporter) comment(s string) {

@@ -40,7 +40,7 @@ type lateAlter struct {
 
 // holdBack takes the switches of an object that stop subscriptions out of what is written now.
 func (e *exporter) holdBack(d *objdef.Def, name string, items []attr.Item) []attr.Item {
-	if !e.makesSubs() || objdef.SystemDefault(d) {
+	if !e.hasSubs || objdef.SystemDefault(d) {
 		return items // a template is part of no topic tree, and what it says is what others start from
 	}
 	var late []attr.Item
