@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/membudget"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -73,6 +74,9 @@ func tuneMemory(c Config, env func(string) string) {
 	}
 	if c.HeapLimit > 0 && env("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(c.HeapLimit)
+	}
+	if env("GOMEMLIMIT") == "" {
+		membudget.FollowCgroup()
 	}
 }
 

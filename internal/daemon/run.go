@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/cluster"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/membudget"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -192,7 +194,8 @@ func (d *daemon) storeError(err error) error {
 }
 
 func storeOptions(dir string, cfg Config) store.Options {
-	o := store.Options{Dir: dir, FS: vfs.OS(), MemoryLimit: cfg.MemoryLimit, SegmentSize: cfg.SegmentSize}
+	o := store.Options{Dir: dir, FS: vfs.OS(), SegmentSize: cfg.SegmentSize,
+		MemoryLimit: cmp.Or(cfg.MemoryLimit, min(64<<20, membudget.Limit()/4))}
 	if cfg.NoFastPaths {
 		o.JoinDelay, o.NoYield = -1, true
 	}

@@ -39,6 +39,7 @@ func (d *daemon) request(r StopRequest) {
 // serve says ready, and runs until a stop request, a failed store or a failed loop.
 func (d *daemon) serve(ctx context.Context) error {
 	d.group.Go("socket", func(context.Context) error { return d.web.Serve(d.sock) })
+	d.group.Go("store files", d.watchStore)
 	d.group.Go("watchdog", func(c context.Context) error { return d.notify.watchdog(c, d.alive) })
 	if d.opt.Stops != nil {
 		d.group.Go("signals", d.forward)
@@ -52,8 +53,8 @@ func (d *daemon) serve(ctx context.Context) error {
 		first.Why = "the caller"
 	case <-d.store.Failed():
 		first = StopRequest{Mode: store.Preempt, Why: "the store"}
-		fault = fmt.Errorf("%w: a write or sync failed; qmgrd check %s says what is on disk", ErrStore, d.opt.Name)
-		d.log.Error().Str(obs.FieldAMQ, "AMQ6119S").Msg("a write or sync of the store failed: the queue manager ends")
+		fault = fmt.Errorf("%w: a write failed or a file was lost; run qmgrd check %s", ErrStore, d.opt.Name)
+		d.log.Error().Str(obs.FieldAMQ, "AMQ6119S").Msg("the store has failed; the queue manager is stopping")
 	case <-d.group.Context().Done():
 		first.Why = "a loop"
 		fault = context.Cause(d.group.Context())

@@ -15,7 +15,7 @@ var layers = []struct {
 	level int
 	pkgs  string
 }{
-	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/textfile"},
+	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/membudget internal/textfile"},
 	{1, "internal/channel/route internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/flow/graph internal/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
 	{3, "internal/tlsconfig internal/qmgr"},

@@ -26,7 +26,7 @@ const (
 )
 
 func (s sparing) holds(flags uint16) bool {
-	return s == spareAll || s == sparePersistent && flags&fPersistent != 0
+	return s == spareAll || s == sparePersistent && flags&(fPersistent|fUnlogged) != 0
 }
 
 // GetAhead is Get for a caller for whom nobody waits: a message that must not be lost ends it with ErrHeld.

@@ -47,6 +47,8 @@ type ConnectOptions struct {
 // Conn is a connection: handles and at most one unit of work. Its verbs are meant for one goroutine at a time; a call
 // while another is in progress is refused with 2219. Break may come from anywhere.
 type Conn struct {
+	spillFailed bool // the unit of work holds more than it should; guarded by verb
+
 	m    *Manager
 	id   mqi.ID
 	num  uint32

@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -312,7 +313,10 @@ func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC)
 	g.passedLock()
 	g.missed = place{}
 	w := &waiter{h: g.h, match: g.match, quiet: o&mqi.MQGMO_FAIL_IF_QUIESCING != 0, kind: g.waitKind(),
-		spare: g.spare, later: g.later}
+		spare: g.spare, later: g.later, buffer: g.max}
+	if o&mqi.MQGMO_ACCEPT_TRUNCATED_MSG != 0 {
+		w.buffer = math.MaxInt
+	}
 	if g.parked != nil {
 		g.parked.register(w)
 	} else {
@@ -348,6 +352,13 @@ func (g *getting) find(s *search) (slot uint32, rc mqi.RC) {
 	}
 	if g.match.byToken && g.missed.set { // behind the message that a token names there is no other
 		return 0, 0
+	}
+	if g.remembersRejected() {
+		if g.missed.set && o&mqi.MQGMO_WAIT != 0 && g.gmo.WaitInterval > 0 && g.late(g.c.m.opt.Clock.Now()) {
+			g.h.scanned.reject(g.missed, g.missedSlot)
+			return 0, 0 // the next get continues from here
+		}
+		return g.h.scanned.next(q, s), 0
 	}
 	return q.find(s), 0
 }
@@ -456,11 +467,6 @@ func (g *getting) claimed(r waitResult) *found {
 	if e := f.e.expire; e != 0 && e <= g.c.m.opt.Clock.Now().UnixMilli() { // since it was claimed
 		q.unclaim(r.slot)
 		return nil // the search that follows discards it
-	}
-	if g.tooSmall(f.size()) {
-		q.unclaim(r.slot)
-		f.e.flags &^= fClaimed
-		f.claimed = false
 	}
 	return f
 }

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -252,7 +253,7 @@ func (g *getting) giveUp(f *found) {
 func (g *getting) take(f *found, msg *readMsg) error {
 	parts := f.all()
 	head := msg.head
-	inWork := g.inWork(f.e.flags&fPersistent != 0)
+	inWork := g.inWork(f.e.flags&(fPersistent|fUnlogged) != 0)
 	reports := g.c.m.deliveryReports(head, msg.body)
 	n := len(parts) + len(reports)
 	if n == 1 && !inWork && f.e.flags&fPersistent == 0 && g.q.shared == nil && !g.q.observed() {
@@ -283,6 +284,9 @@ func (g *getting) take(f *found, msg *readMsg) error {
 			if h, err = msghead.Decode(msg.recs[i].Head); err != nil {
 				h = head // read a moment ago: it can be read
 			}
+		}
+		if inWork && len(msg.recs[i].Body) > pinnedBody {
+			msg.recs[i].Head = slices.Clone(msg.recs[i].Head)
 		}
 		refs = append(refs, getRef{q: g.q, slot: x.slot, seq: x.e.seq, pers: x.e.flags&fPersistent != 0, head: msg.recs[i].Head,
 			back: h.MD.BackoutCount})

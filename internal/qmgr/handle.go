@@ -31,7 +31,8 @@ type handle struct {
 	topic *topicHandle // MQOPEN of a topic; then queue is nil
 	sub   *subHandle   // Hsub; then queue is nil
 
-	sel *selector.Selector // selection string of the open
+	sel     *selector.Selector // selection string of the open
+	scanned *selectorScan      // what sel has rejected; may be nil
 
 	list    *distList // distribution list; then queue is nil
 	gather  *uow      // during a put to a list: takes what is put outside syncpoint, to be committed by the list

@@ -69,7 +69,13 @@ func (c *Conn) sendPublication(op string, h *handle, p *publication) (matched in
 			expires: p.head.Expire, pub: p, seen: m.retain.born.Load(), serial: m.topics.serial.Load()}
 		if !sync {
 			change.at = h.topic.pub // open until the change is in force
+		} else if rc := c.mayHoldRetained(len(p.body)); rc != 0 {
+			return 0, mqi.E(op, h.name, rc)
 		}
+		if rc := m.spillRetained(change); rc != 0 {
+			return 0, mqi.E(op, h.name, rc)
+		}
+		u.retainedBytes = int64(len(p.body))
 		u.retained = append(u.retained, change)
 	}
 	if p.opts&(mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN) == 0 && p.rule == "ALLAVAIL" && !p.persistent() {
@@ -106,6 +112,7 @@ func (u *uow) join(o *uow) {
 	u.n += o.n // trigger messages, and reports of arrival
 	u.puts = append(u.puts, o.puts...)
 	u.retained = append(u.retained, o.retained...)
+	u.retainedBytes += o.retainedBytes
 	u.sent = append(u.sent, o.sent...)
 	u.fired = append(u.fired, o.fired...)
 	u.later = append(u.later, o.later...)
@@ -285,9 +292,6 @@ func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msghead.Head, 
 	h.Deliver = deliverAt(h.MD.Priority)
 	if qc.fifo {
 		h.Deliver = qc.defPrty
-	}
-	if qc.deftype == "TEMPDYN" {
-		h.MD.Persistence = mqi.MQPER_NOT_PERSISTENT // such a queue takes no others, and the subscription ends with it
 	}
 	if r != nil || qc.capExpiry > 0 {
 		now := m.opt.Clock.Now()

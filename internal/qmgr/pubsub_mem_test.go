@@ -23,16 +23,16 @@ func TestRetainedMemory(t *testing.T) {
 			if rapid.Bool().Draw(rt, "put") {
 				w := [2][]byte{data.Draw(rt, "head"), data.Draw(rt, "body")}
 				want[ref] = w
-				r.put(ref, w[0], w[1])
+				r.put(ref, w[0], w[1], nil)
 			}
 		}
 		if len(r.small) != len(want) || len(r.large) > len(want) {
 			rt.Fatalf("%d and %d kept, want %d", len(r.small), len(r.large), len(want))
 		}
 		for ref, w := range want {
-			head, body, ok := r.get(ref)
-			if !ok || !bytes.Equal(head, w[0]) || !bytes.Equal(body, w[1]) {
-				rt.Fatalf("%d: %v %v %t, want %v", ref, head, body, ok, w)
+			head, body, err := r.get(ref)
+			if err != nil || !bytes.Equal(head, w[0]) || !bytes.Equal(body, w[1]) {
+				rt.Fatalf("%d: %v %v %v, want %v", ref, head, body, err, w)
 			}
 		}
 	})

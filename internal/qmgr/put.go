@@ -119,6 +119,12 @@ func (c *Conn) checkPutOptions(op string, h *handle, pmo *mqi.PMO) mqi.RC {
 
 // put is the body of MQPUT and MQPUT1.
 func (c *Conn) put(op string, h *handle, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
+	if c.spillFailed {
+		if rc := c.m.spillUnit(c.work); rc != 0 {
+			return mqi.E(op, h.name, rc)
+		}
+	}
+	defer c.spillAfterPut()
 	switch {
 	case h.topic != nil:
 		return c.publish(op, h, md, pmo, body)
@@ -483,6 +489,9 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 		part: partOf(&head.MD, len(body)), owner: owner, now: now}
 	if q.shared != nil {
 		return m.enqueueShared(u, q, &n, store.Rec{Head: u.encode(head), Body: body, Persistent: n.pers})
+	}
+	if n.pers && q.cfg.Load().deftype == "TEMPDYN" { // a subscriber's copy, on a queue that does not survive a restart
+		n.pers, n.unlogged = false, true
 	}
 	slot, seq, rc := q.reserve(&n)
 	if rc != 0 {

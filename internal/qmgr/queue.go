@@ -123,6 +123,7 @@ type newMsg struct {
 	size     int
 	expire   int64
 	pers     bool
+	unlogged bool
 	report   bool
 	part     *part
 	owner    uint32
@@ -152,6 +153,9 @@ func (q *Queue) reserve(n *newMsg) (slot uint32, seq store.Seq, rc mqi.RC) {
 		owner: n.owner, flags: fUncommitted, prio: n.prio}
 	if n.pers {
 		e.flags |= fPersistent
+	}
+	if n.unlogged {
+		e.flags |= fUnlogged
 	}
 	if n.report {
 		e.flags |= fReport

@@ -35,6 +35,7 @@ type retainedOp struct {
 	topic   string
 	head    []byte
 	body    []byte
+	spilled *store.Spilled // body, if it is to stay on disk
 	pers    bool
 	expires int64 // Unix milliseconds, 0 never
 	ref     pubsub.RetainedRef
@@ -54,6 +55,7 @@ type retainStore struct {
 	mu      invariants.Ranked[invariants.Retained]
 	inForce *sync.Cond               // over mu: changes have come into force
 	born    atomic.Uint64            // number of the newest subscription; changes under mu
+	largest atomic.Int64             // the longest body seen
 	last    uint64                   // number of the last change
 	mem     retainedMem              // nonpersistent ones in force
 	flight  map[string][]*retainedOp // submitted and not in force yet, by topic, in order
@@ -208,6 +210,7 @@ func (r *retainStore) order(tx *store.Tx, op *retainedOp) {
 	op.ref = pubsub.RetainedRef(r.last << 1)
 	switch {
 	case op.head != nil && op.pers:
+		r.noteSize(len(op.body))
 		op.ref |= 1
 		binary.LittleEndian.PutUint64(op.entry[1:], uint64(op.ref))
 		tx.Set(retainedTable, retainedKey(op.topic), op.entry)
@@ -304,7 +307,8 @@ func (r *retainStore) apply(op *retainedOp) {
 		r.mem.remove(old)
 	}
 	if !op.pers {
-		r.mem.put(op.ref, op.head, op.body)
+		r.noteSize(len(op.body))
+		r.mem.put(op.ref, op.head, op.body, op.spilled)
 	}
 }
 
@@ -458,6 +462,7 @@ func (m *Manager) loadRetained() error {
 			tx.Unset(retainedTable, slices.Clone(k))
 			return nil
 		}
+		r.noteSize(len(op.body))
 		op.head, op.body = []byte{}, nil
 		r.apply(op)
 		return nil

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // Nonpersistent retained publications in memory. There may be a million, most of them small, so each is one allocation:
@@ -14,23 +15,27 @@ import (
 const inlineBody = 512
 
 type retainedMem struct {
-	small map[pubsub.RetainedRef]string
-	large map[pubsub.RetainedRef][]byte // bodies only
-	buf   []byte                        // in which an entry is built
+	small   map[pubsub.RetainedRef]string
+	large   map[pubsub.RetainedRef][]byte         // bodies only
+	spilled map[pubsub.RetainedRef]*store.Spilled // bodies on disk
+	buf     []byte                                // in which an entry is built
 }
 
 func (r *retainedMem) init() {
 	r.small = map[pubsub.RetainedRef]string{}
+	r.spilled = map[pubsub.RetainedRef]*store.Spilled{}
 	r.large = map[pubsub.RetainedRef][]byte{}
 }
 
 // maxMemBuf is the largest buffer that is kept for the next entry.
 const maxMemBuf = 64 << 10
 
-func (r *retainedMem) put(ref pubsub.RetainedRef, head, body []byte) {
+func (r *retainedMem) put(ref pubsub.RetainedRef, head, body []byte, spilled *store.Spilled) {
 	b := packZeros(binary.AppendUvarint(r.buf[:0], uint64(len(head))), head)
 	if len(body) <= inlineBody {
 		b = append(b, body...)
+	} else if spilled != nil {
+		r.spilled[ref] = spilled
 	} else {
 		r.large[ref] = body
 	}
@@ -43,12 +48,15 @@ func (r *retainedMem) put(ref pubsub.RetainedRef, head, body []byte) {
 func (r *retainedMem) remove(ref pubsub.RetainedRef) {
 	delete(r.small, ref)
 	delete(r.large, ref)
+	r.spilled[ref].Free()
+	delete(r.spilled, ref)
 }
 
-func (r *retainedMem) get(ref pubsub.RetainedRef) (head, body []byte, ok bool) {
+// get returns a nil head if there is no such publication.
+func (r *retainedMem) get(ref pubsub.RetainedRef) (head, body []byte, err error) {
 	text, ok := r.small[ref]
 	if !ok {
-		return nil, nil, false
+		return nil, nil, nil
 	}
 	b := []byte(text)
 	n, w := binary.Uvarint(b)
@@ -56,7 +64,10 @@ func (r *retainedMem) get(ref pubsub.RetainedRef) (head, body []byte, ok bool) {
 	if big, is := r.large[ref]; is {
 		body = big
 	}
-	return head, body, true
+	if s := r.spilled[ref]; s != nil {
+		body, err = s.Read()
+	}
+	return head, body, err
 }
 
 // packZeros appends src with each run of zeros as a zero and its length.

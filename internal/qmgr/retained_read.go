@@ -102,7 +102,7 @@ func (r *retainedRead) read(m *Manager) {
 	})
 }
 
-func (r *retainStore) inMem(ref pubsub.RetainedRef) (head, body []byte, ok bool) {
+func (r *retainStore) inMem(ref pubsub.RetainedRef) (head, body []byte, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mem.get(ref)
@@ -110,9 +110,9 @@ func (r *retainStore) inMem(ref pubsub.RetainedRef) (head, body []byte, ok bool)
 
 // readMem reads a nonpersistent one.
 func (m *Manager) readMem(ref pubsub.RetainedRef, msg *retainedMsg) error {
-	head, body, ok := m.retain.inMem(ref)
-	if !ok {
-		return nil
+	head, body, err := m.retain.inMem(ref)
+	if head == nil || err != nil {
+		return err
 	}
 	return msg.set(head, body)
 }
@@ -135,9 +135,9 @@ func (m *Manager) readAgain(at *pubsub.RetainedAt, msg *retainedMsg) error {
 		case !there:
 			return nil
 		case !inStore(now.Ref):
-			head, body, ok := r.mem.get(now.Ref)
-			if !ok {
-				return nil
+			head, body, err := r.mem.get(now.Ref)
+			if head == nil || err != nil {
+				return err
 			}
 			*at = now
 			return msg.set(head, body)
@@ -202,7 +202,7 @@ func (q *retainedReads) search(f *pubsub.Filter) {
 	tree := q.m.topics.tree
 	found, p := tree.RetainedForSub(f, pubsub.Page{})
 	q.parts, q.quit = make(chan *retainedRead, readsAhead), make(chan struct{})
-	if p.Done() && len(found) <= readHere {
+	if p.Done() && len(found) <= min(readHere, q.m.retain.partSize()) {
 		defer close(q.parts)
 		if len(found) > 0 {
 			r := &retainedRead{at: found}
@@ -226,7 +226,7 @@ func (q *retainedReads) search(f *pubsub.Filter) {
 
 // start begins to read a page, in parts. It returns false when nobody wants them any more.
 func (q *retainedReads) start(at []pubsub.RetainedAt) bool {
-	for part := range slices.Chunk(at, readAtOnce) {
+	for part := range slices.Chunk(at, q.m.retain.partSize()) {
 		r := &retainedRead{at: part, done: make(chan struct{})}
 		go func() {
 			defer close(r.done)

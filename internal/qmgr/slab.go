@@ -27,6 +27,7 @@ const (
 	fCoop               // marked for the cooperating browsers (Queue.coop)
 	fReport             // asks for an expiration or delivery report
 	fDamaged            // could not be read back: it is passed over, and stays until it is cleared
+	fUnlogged           // persistent by its descriptor, but kept like a nonpersistent message
 	fGroupClaim         // of a shared queue: a member has claimed it
 	fGone               // of a shared queue: deleted in the group while a get here holds it
 )

@@ -79,6 +79,9 @@ func (m *Manager) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mq
 	defer reads.wait()
 	for r := reads.next(); r != nil; r = reads.next() {
 		got, rc := m.putRetained(u, s, r, upTo)
+		if rc == 0 {
+			rc = m.spillUnit(u)
+		}
 		if n += got; rc != 0 {
 			return n, rc
 		}

@@ -51,6 +51,8 @@ type uow struct {
 	retained []*retainedOp // retained publications that change with the unit
 	sent     []*pubsub.Sub // subscriptions that get a message by it, for NUMMSGS
 
+	retainedBytes int64 // of the bodies in retained
+
 	lost lostPuts
 
 	ended bool // committed, joined to another one or taken back
@@ -488,6 +490,7 @@ func (m *Manager) giveBack(u *uow) {
 		return
 	}
 	u.back = true
+	u.tx.FreeSpilled()
 	m.releaseShared(u, false)
 	var late store.Tx
 	u.giveBackAll(u.batches(), &late)

@@ -8,16 +8,17 @@ import (
 // waiter is a get that waits: a record in its queue. It is woken once, either with a message already claimed for it,
 // or to look again (browsers, and gets whose conditions only the message's head can answer), or with a reason code.
 type waiter struct {
-	h     *handle
-	match *match
-	quiet bool // ends when the queue manager quiesces
-	ch    chan waitResult
-	kind  waitKind
-	place *Waiting // it has no goroutine: this is told
-	list  *waitList
-	key   uint32
-	spare sparing // what it is not given, and
-	later sparing // what not when it has been handed a message
+	h      *handle
+	match  *match
+	quiet  bool // ends when the queue manager quiesces
+	ch     chan waitResult
+	kind   waitKind
+	place  *Waiting // it has no goroutine: this is told
+	list   *waitList
+	buffer int // a longer message is not claimed for it
+	key    uint32
+	spare  sparing // what it is not given, and
+	later  sparing // what not when it has been handed a message
 
 	prev, next *waiter
 }
@@ -185,6 +186,10 @@ func (q *Queue) serve(slot uint32) {
 			q.wait.end(w, w.held())
 			continue
 		}
+		if int(e.size) > w.buffer {
+			q.wait.end(w, look)
+			continue
+		}
 		e.flags |= fClaimed
 		q.wait.end(w, waitResult{slot: slot, seq: e.seq})
 		return
@@ -219,6 +224,8 @@ func (q *Queue) serveLookers(slot uint32) {
 		case !w.match.direct() || !q.meets(w.match, slot):
 		case w.spare.holds(e.flags):
 			q.wait.end(w, w.held())
+		case int(e.size) > w.buffer:
+			q.wait.end(w, waitResult{look: true})
 		default:
 			e.flags |= fClaimed
 			q.wait.end(w, waitResult{slot: slot, seq: e.seq})

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -83,4 +84,16 @@ func (n *Node) Kill() {
 		<-n.exited
 		n.stop = nil
 	}
+}
+
+// PeakMemory returns the child's highest resident set size in MiB. It needs Linux.
+func (n *Node) PeakMemory() int {
+	n.t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.process.Pid))
+	n.check(err)
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	_, err = fmt.Sscan(rest, &kib)
+	n.check(err)
+	return kib >> 10
 }

@@ -1,0 +1,70 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/membudget"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// Units of work and retained publications keep within the memory budget (docs/limits.md).
+
+const (
+	spillFrom   = 256 << 10 // a unit of work that holds this much spills if memory is tight
+	spillAlways = 32 << 20  // and one that holds this much, always
+
+	// A header read from the store may share its memory with the body. A unit of work copies the header of a
+	// message longer than this, so that it does not keep the body alive.
+	pinnedBody = 2 << 10
+
+	retainedReadBytes = 2 << 20 // of retained publications read in one part
+)
+
+// spillUnit moves the bodies that a unit of work holds to disk if necessary. u may be nil.
+func (m *Manager) spillUnit(u *uow) mqi.RC {
+	if u == nil || u.tx.Unspilled() < spillFrom {
+		return 0
+	}
+	to, ok := m.opt.Store.(store.Spiller)
+	if !ok || u.tx.Unspilled() < spillAlways && !membudget.Tight() {
+		return 0
+	}
+	if err := u.tx.SpillBodies(to); err != nil {
+		m.noteStore(nil, err)
+		return mqi.MQRC_STORAGE_MEDIUM_FULL
+	}
+	return 0
+}
+
+// spillAfterPut runs after every put. The put stands even if spilling fails; the next one is refused.
+func (c *Conn) spillAfterPut() { c.spillFailed = c.m.spillUnit(c.work) != 0 }
+
+// mayHoldRetained refuses a retained publication under syncpoint once the unit's add up to an eighth of the budget.
+// They cannot spill, because they are copied to late subscribers at commit.
+func (c *Conn) mayHoldRetained(size int) mqi.RC {
+	if u := c.work; u != nil && u.retainedBytes > 0 && u.retainedBytes+int64(size) > membudget.Limit()/8 {
+		return mqi.MQRC_STORAGE_NOT_AVAILABLE
+	}
+	return 0
+}
+
+// spillRetained moves the body of a nonpersistent retained publication to disk if memory is tight.
+func (m *Manager) spillRetained(op *retainedOp) mqi.RC {
+	to, ok := m.opt.Store.(store.Spiller)
+	if !ok || op.pers || len(op.body) <= inlineBody || !membudget.Tight() {
+		return 0
+	}
+	var err error
+	if op.spilled, err = to.Spill(op.body); err != nil {
+		m.noteStore(nil, err)
+		return mqi.MQRC_STORAGE_MEDIUM_FULL
+	}
+	return 0
+}
+
+// noteSize records the length of a retained publication. The caller holds mu, or is loading.
+func (r *retainStore) noteSize(n int) { r.largest.Store(max(r.largest.Load(), int64(n))) }
+
+// partSize returns how many retained publications may be read at once.
+func (r *retainStore) partSize() int {
+	return int(min(max(retainedReadBytes/(r.largest.Load()+1), 1), readAtOnce))
+}
