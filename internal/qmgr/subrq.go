@@ -70,7 +70,7 @@ func (m *Manager) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mq
 	if upTo != math.MaxUint64 {
 		m.retain.settled(upTo)
 	}
-	if s.Level > retainedLevel {
+	if s.Level > retainedLevel || m.topics.tree.RetainedCount() == 0 {
 		return 0, 0
 	}
 	n = m.sendSystemRetained(u, s)
