@@ -40,6 +40,8 @@ func (s *Service) Intercept(r *qmgr.Request) *attr.Reply {
 	switch disposition := command.ParamOf(c, "QSGDISP"); {
 	case c.Verb == "DISPLAY" && (disposition == "GROUP" || disposition == "ALL"):
 		return s.displayGroupObjects(r)
+	case strings.HasSuffix(command.ParamOf(c, "CHLDISP"), "SHARED"), command.ParamOf(c, "INDISP") == "GROUP":
+		return conflict(c.Verb+" "+c.Object, "shared channels and group listeners are not implemented")
 	case !slices.Contains([]string{"DEFINE", "ALTER", "DELETE", "CLEAR"}, c.Verb):
 		return nil
 	case disposition != "" && disposition != "QMGR" && !hasDisposition(c.Kind):

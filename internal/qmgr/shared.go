@@ -174,6 +174,8 @@ func (g *getting) claimShared(f *found, msg *readMsg) (again bool, err error) {
 		_ = head.Decode(msg.recs[i].Head, false, nil) // read has decoded it
 		gets = append(gets, backend.Get{Ref: g.q.shared.ref(part.slot, part.e.seq), Backouts: head.MD.BackoutCount})
 	}
+	g.q.under(func() { g.q.shared.claiming++ })
+	defer g.q.under(func() { g.q.shared.claiming-- })
 	if err = g.q.checkShared(); err == nil {
 		err = g.c.m.sharing().Claim(gets)
 	}
@@ -183,6 +185,7 @@ func (g *getting) claimShared(f *found, msg *readMsg) (again bool, err error) {
 	}
 	g.giveUp(f)
 	if errors.Is(err, backend.ErrTaken) {
+		g.q.shared.claimLost()
 		g.missed = place{}
 		return true, nil
 	}

@@ -15,6 +15,7 @@ type sharedIndex struct {
 	ids         map[uint32]string
 	uncommitted map[uint32]store.Rec
 	effects     []func() // triggers and events, which may block; the first one is running
+	designation
 }
 
 func newSharedIndex(q *Queue) *sharedIndex {

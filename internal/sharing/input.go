@@ -109,6 +109,16 @@ func (m *Member) readersOf(queue string) (own string, others []string) {
 	return own, others
 }
 
+// ReaderRank implements backend.Queues.
+func (m *Member) ReaderRank(queue string) (rank, count int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	own, others := m.readersOf(queue)
+	slices.Sort(others)
+	rank, _ = slices.BinarySearch(others, own)
+	return rank, len(others) + 1
+}
+
 // InUse reports whether another member has the queue open for input, or any member has uncommitted gets.
 func (m *Member) InUse(queue string) bool {
 	m.mu.Lock()

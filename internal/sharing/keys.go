@@ -26,7 +26,7 @@ const (
 	States      Table = "state"   // CFSTRUCT → status, unless ACTIVE
 	Definitions Table = "object"  // class/name → QSGDISP(GROUP) definition
 	Copies      Table = "copy"    // member/class/name → revision of the definition last copied
-	Applied Table = "applied" // member → revision up to which it has applied definitions
+	Applied     Table = "applied" // member → revision up to which it has applied definitions
 	Requests    Table = "request" // member/identifier → command
 	Replies     Table = "reply"   // as in Requests → reply
 )

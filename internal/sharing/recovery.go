@@ -18,6 +18,7 @@ func (m *Member) runRecovery() {
 		_ = m.write(m.orphans()...) // the next pass retries
 		m.deleteDecisions()
 		m.renewInputs()
+		m.locked(m.forgetDeletedQueues)
 	}
 }
 

@@ -27,7 +27,7 @@ type session struct {
 
 func (m *Member) attemptLimit() time.Duration { return max(m.opt.Lease/5, time.Second) }
 
-// Available implements backend.Queues. The group is unavailable after half a lease without contact.
+// Available returns why the group cannot be used: for example, a probe has failed and the last contact is half a lease old.
 func (m *Member) Available() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -36,7 +36,7 @@ func (m *Member) Available() error {
 		return backend.ErrUnavailable
 	case m.space.Alarm:
 		return backend.ErrStoreFull
-	case m.fence != 0 && m.revision >= m.fence && time.Since(m.contact) < m.opt.Lease/2:
+	case m.fence != 0 && m.revision >= m.fence && (m.problem == nil || time.Since(m.contact) < m.opt.Lease/2):
 		return nil
 	case m.problem == nil:
 		return backend.ErrUnavailable

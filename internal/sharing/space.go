@@ -17,7 +17,8 @@ const (
 	fileLimitPercent = 90 // of the quota taken by the file, free pages included: likewise
 
 	maintenanceInterval = 500 * time.Millisecond
-	compactInterval     = 30 * time.Second // also the history that lagging views can rely on
+	compactInterval     = 30 * time.Second       // also the history that lagging views can rely on
+	loadAllowance       = 100 * time.Microsecond // further history per message
 	defragmentInterval  = 10 * time.Second
 	maintenanceLimit    = 2 * time.Minute
 )
@@ -112,11 +113,7 @@ func (j *maintenance) run(ctx context.Context, c *clientv3.Client) error {
 		s, j.space.refused = j.space, false
 	})
 	full := s.refused || s.Alarm || s.bloated() || s.InUse > s.ceiling()
-	interval := compactInterval
-	if s.InUse > s.ceiling()/2 {
-		interval /= 6
-	}
-	if full || j.Leads() && time.Since(j.compacted) > interval {
+	if j.compactionDue(&s, full) {
 		if err := j.compact(ctx, c, s.Revision); err != nil {
 			return err
 		}
@@ -125,6 +122,26 @@ func (j *maintenance) run(ctx context.Context, c *clientv3.Client) error {
 		_ = j.write(&request{}) // etcd counts freed pages only after further writes
 	}
 	return j.shrink(ctx, c, &s)
+}
+
+// compactionDue shortens the history as the store fills, but keeps enough of it for a member to load its view.
+func (j *maintenance) compactionDue(s *space, full bool) bool {
+	var history time.Duration
+	switch {
+	case !s.Alarm && j.Available() != nil, !full && !j.Leads():
+		return false
+	case full:
+	case s.InUse > s.ceiling()/2:
+		history = compactInterval / 6
+	default:
+		history = compactInterval
+	}
+	j.locked(func() {
+		for _, q := range j.queues {
+			history += time.Duration(len(q.messages)) * loadAllowance
+		}
+	})
+	return time.Since(j.compacted) > history
 }
 
 // compact discards the history before the previous call.

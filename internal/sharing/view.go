@@ -75,6 +75,12 @@ func (v *view) queue(name string) *queue {
 	return q
 }
 
+func (v *view) forgetDeletedQueues() {
+	maps.DeleteFunc(v.queues, func(name string, q *queue) bool {
+		return v.tables[Queues][name].Revision == 0 && len(q.messages) == 0 && q.inputs == 0
+	})
+}
+
 func (v *view) find(r backend.Ref) *message { return v.queue(r.Queue).messages[r.ID] }
 
 // isStaging reports whether a staged unit has begun and is not committed.

@@ -8,8 +8,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// Queues stores the messages of shared queues. Except for NewID, Attach and
-// Forget, its methods may wait for the network.
+// Queues stores the messages of shared queues. Except for NewID, Attach,
+// ReaderRank and Forget, its methods may wait for the network.
 type Queues interface {
 	// NewID returns a message or unit identifier that is unique in the group.
 	NewID() string
@@ -21,6 +21,8 @@ type Queues interface {
 	OpenInput(queue string, exclusive bool) error
 	// CloseInput reverses one successful OpenInput.
 	CloseInput(queue string)
+	// ReaderRank returns this member's position among those that have a queue open for input, and their number.
+	ReaderRank(queue string) (rank, readers int)
 	// Read returns a message, or ErrTaken if it no longer exists.
 	Read(ref Ref) (Message, error)
 	// Claim reserves all of the messages for this member, or none of them.

@@ -1,0 +1,21 @@
+package group
+
+import (
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/sharing/node"
+)
+
+// WrapStore puts a test's wrapper between the member and etcd.
+func (s *Service) WrapStore(wrap func(node.Store) node.Store) {
+	s.openStore = func(c node.Config, log *zerolog.Logger) node.Store { return wrap(node.Open(c, log)) }
+}
+
+// Manager returns the member's queue manager.
+func (s *Service) Manager() *qmgr.Manager { return s.manager }
+
+// BeginRecovery leaves a structure as RECOVER CFSTRUCT has it while it runs.
+func (s *Service) BeginRecovery(name string) error {
+	return s.setStructureStatus(name, statusRecovering)
+}

@@ -1,0 +1,218 @@
+package group_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+func waitNoKeys(t testing.TB, m *member, prefixes ...string) {
+	t.Helper()
+	for _, prefix := range prefixes {
+		testnet.Eventually(t, "the deletion of "+prefix, func() bool {
+			resp, err := m.faults.etcd(t).Get(t.Context(), "qsg/QSG1/"+prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+			return err == nil && resp.Count == 0
+		})
+	}
+}
+
+func TestLostRequestsAndRepliesCommitOnce(t *testing.T) {
+	t.Parallel()
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
+	a.share("Q", "")
+	var late *txn
+	for _, applied := range []bool{true, false} {
+		a.faults.once("/m/Q/", func(tx *txn) (*clientv3.TxnResponse, error) {
+			if late = tx; applied {
+				_, _ = tx.apply()
+			}
+			return nil, rpctypes.ErrNoSpace
+		})
+		a.Put("Q", "once")
+		wantTexts(t, a.Drain("Q"), "once")
+		late.ctx = t.Context()
+		_, err := late.apply()
+		check(t, err)
+		wantTexts(t, a.Drain("Q"))
+	}
+}
+
+func TestExpiredLeaseBacksOutUnit(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t, node.Config{})
+	a.share("IN", "")
+	a.share("OUT", "")
+	a.Put("IN", "one")
+	mover := b.open(t, "IN", mq.InputShared)
+	mover.move("DLQ")
+	b.expireLease(t)
+	taken := a.Get("IN")
+	equal(t, taken.BackoutCount, 1)
+	wantReason(t, mover.Commit(t.Context()), mqi.MQRC_BACKED_OUT)
+	equal(t, b.Depth("DLQ"), 0)
+
+	// The handle survives. This unit is too large for one transaction, and loses its lease after staging.
+	a.Put("IN", "two")
+	testnet.Eventually(t, "the rejoin", func() bool { return mover.tryGet(mq.GetOptions{Syncpoint: true}) == nil })
+	check(t, mover.Put1(t.Context(), "DLQ", persistent("local"), inUnit))
+	check(t, mover.Put1(t.Context(), "OUT", mq.NewMessage(make([]byte, 2<<20)), inUnit))
+	b.faults.once("/decision/", func(tx *txn) (*clientv3.TxnResponse, error) {
+		b.expireLease(t)
+		return tx.apply()
+	})
+	wantReason(t, mover.Commit(t.Context()), mqi.MQRC_BACKED_OUT)
+	mover.end()
+	waitNoKeys(t, a, "v/m/OUT/", "b/OUT/", "v/staging/")
+	equal(t, string(a.Get("IN").Body), "two")
+	equal(t, b.Depth("DLQ"), 0)
+}
+
+// A member stops while its commit is unanswered, and starts again without its group.
+func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
+	t.Parallel()
+	for _, applied := range []bool{true, false} {
+		t.Run(fmt.Sprint("applied=", applied), func(t *testing.T) {
+			t.Parallel()
+			a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+			a.share("SHARED", "")
+			a.MQSC("DEFINE QLOCAL(PRIVATE)")
+			a.Put("PRIVATE", "moved")
+			a.faults.once("/decision/", func(tx *txn) (*clientv3.TxnResponse, error) {
+				if a.faults.cut.Store(true); applied {
+					_, _ = tx.apply()
+				}
+				return nil, errInjected
+			})
+			_, rc := mqi.Reason(moveWithState(t, a))
+			equal(t, rc, mqi.MQRC_CALL_INTERRUPTED)
+			a.Restart()
+			wantReason(t, a.tryOpen(t, "SHARED", mq.Output), mqi.MQRC_CF_NOT_AVAILABLE)
+			a.Put("PRIVATE", "unaffected")
+			wantTexts(t, a.Drain("PRIVATE"), "unaffected")
+			equal(t, a.service.Manager().StateInDoubt(store.TableMeta, stateKey), true)
+
+			a.faults.cut.Store(false)
+			waitJoined(t, a)
+			wantTexts(t, a.Drain(map[bool]string{true: "SHARED", false: "PRIVATE"}[applied]), "moved")
+			equal(t, a.Depth("SHARED")+a.Depth("PRIVATE"), 0)
+			stored := false
+			check(t, a.service.Manager().RangeState(store.TableMeta, stateKey, func(_, _ []byte) error { stored = true; return nil }))
+			equal(t, stored, applied)
+			waitNoKeys(t, a, "v/decision/")
+		})
+	}
+}
+
+var stateKey = []byte("test.sequence")
+
+// moveWithState moves a message from PRIVATE to SHARED and records that in the same unit, as a channel does.
+func moveWithState(t *testing.T, m *member) error {
+	c, h, _ := m.openDirect(t, "PRIVATE", mqi.MQOO_INPUT_SHARED)
+	md := mqi.DefaultMD()
+	body, _, err := c.Get(t.Context(), h, &md, &mqi.GMO{Version: 1, Options: mqi.MQGMO_SYNCPOINT}, 100)
+	check(t, err)
+	check(t, c.Put1(t.Context(), &mqi.OD{Version: 1, ObjectType: mqi.MQOT_Q, ObjectName: "SHARED"}, &md, &mqi.PMO{Version: 1, Options: mqi.MQPMO_SYNCPOINT}, body))
+	check(t, c.SetState(store.TableMeta, stateKey, []byte("1")))
+	return c.Commit(t.Context())
+}
+
+func TestFullStoreRefusesPutsAndRecoversByDraining(t *testing.T) {
+	t.Parallel()
+	const quota, size = 16 << 20, 400 << 10
+	a, b := startPair(t, node.Config{QuotaBytes: quota})
+	a.share("Q", "")
+	writers := []*app{a.open(t, "Q", mq.Output), b.open(t, "Q", mq.Output)}
+	accepted, err := -1, error(nil)
+	for ; err == nil; err = writers[accepted%2].put(size) {
+		accepted++
+	}
+	wantReason(t, err, mqi.MQRC_STORAGE_MEDIUM_FULL)
+	usage, err := a.faults.Usage(t.Context())
+	if err != nil || usage.Alarm || usage.File >= quota || accepted*size < quota/2 {
+		t.Fatalf("refused after %d messages at %+v: %v", accepted, usage, err)
+	}
+	equal(t, len(b.Drain("Q")), accepted)
+	testnet.Eventually(t, "space", func() bool { return writers[0].put(5*size) == nil })
+}
+
+func TestNoSpaceAlarmClearsItself(t *testing.T) {
+	t.Parallel()
+	a := startGroup(t, 1, node.Config{QuotaBytes: 16 << 20}, testnet.Options{})[0]
+	a.share("Q", "")
+	a.Put("Q", "kept")
+	etcd, filler := a.faults.etcd(t), strings.Repeat("x", 1<<20)
+	var err error
+	for i := 0; err == nil; i++ {
+		_, err = etcd.Put(t.Context(), fmt.Sprint("foreign/", i), filler)
+	}
+	equal(t, err, rpctypes.ErrNoSpace)
+	testnet.Eventually(t, "the alarm", func() bool { return is(a.tryOpen(t, "Q", mq.Output), mqi.MQRC_STORAGE_MEDIUM_FULL) })
+	_, err = etcd.Delete(t.Context(), "foreign/", clientv3.WithPrefix())
+	check(t, err)
+	c := a.Connect()
+	testnet.Eventually(t, "space", func() bool { return c.Put1(t.Context(), "Q", persistent("new"), mq.PutOptions{}) == nil })
+	wantTexts(t, a.Drain("Q"), "kept", "new")
+}
+
+func TestViewReloadsAfterCompaction(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t, node.Config{})
+	a.share("Q", "")
+	a.Put("Q", "gone", "kept")
+	equal(t, b.Depth("Q"), 2)
+	b.faults.cut.Store(true)
+	(*b.faults.endWatch.Load())()
+	a.Get("Q")
+	a.Put("Q", "new")
+	_, err := a.faults.etcd(t).Compact(t.Context(), a.service.Stats().Revision, clientv3.WithCompactPhysical())
+	check(t, err)
+	b.faults.cut.Store(false)
+	waitJoined(t, b)
+	wantTexts(t, b.Drain("Q"), "kept", "new")
+}
+
+func TestQuorumFollowsTheMembership(t *testing.T) {
+	t.Parallel()
+	members := startGroup(t, 3, node.Config{LeaseSeconds: 4}, testnet.Options{})
+	a, b, c := members[0], members[1], members[2]
+	a.share("Q", "")
+	a.share(sharedXmitQ, "USAGE(XMITQ)")
+	a.Put("Q", "kept")
+	a.Stop()
+	b.MQSC("ALTER QMGR IGQ(ENABLED)\nDEFINE QREMOTE(TO.A) RNAME(ANY) RQMNAME(QMG1)")
+	b.Put("TO.A", "stranded")
+
+	writer := b.open(t, "Q", mq.Output)
+	c.Stop()
+	b.WaitFor("DISPLAY GROUP", "STATUS(UNKNOWN)", "AMQ8595W")
+	wantReason(t, writer.put(1), mqi.MQRC_CF_NOT_AVAILABLE)
+	c.Start()
+	waitJoined(t, b, c)
+
+	// With two members left, the younger gives up its vote.
+	check(t, node.Evict(t.Context(), c.config, a.Name))
+	testnet.Eventually(t, "the evicted member's message", func() bool { return b.Depth("DLQ")+c.Depth("DLQ") == 1 })
+	testnet.Eventually(t, "one voter and a learner", func() bool {
+		list, err := b.faults.etcd(t).MemberList(t.Context())
+		return err == nil && len(list.Members) == 2 && list.Members[0].IsLearner != list.Members[1].IsLearner
+	})
+	c.Stop()
+	waitJoined(t, b)
+	b.Put("Q", "alone")
+	check(t, os.RemoveAll(c.config.Path("etcd")))
+	c.Start()
+	waitJoined(t, c)
+	wantTexts(t, c.Drain("Q"), "kept", "alone")
+	a.Start()
+	a.WaitFor("DISPLAY GROUP", "evicted")
+}

@@ -1,0 +1,165 @@
+package group_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/qmgrd/qmgrd/internal/sharing"
+	"github.com/qmgrd/qmgrd/internal/sharing/node"
+)
+
+var errInjected = errors.New("injected fault")
+
+// faults sits between an in-process member and its real etcd.
+type faults struct {
+	node.Store
+	cut      atomic.Bool // new requests fail
+	full     atomic.Bool // the database is reported as full
+	unfenced atomic.Bool // transactions lose their comparison of the fence
+	endWatch atomic.Pointer[context.CancelFunc]
+	onWrite  atomic.Pointer[func(*txn) (*clientv3.TxnResponse, error)]
+}
+
+func (f *faults) wrap(s node.Store) node.Store {
+	f.Store = s
+	return f
+}
+
+func (f *faults) Client() (*clientv3.Client, error) {
+	c, err := f.Store.Client()
+	if err != nil || f.cut.Load() {
+		return nil, errors.Join(err, errInjected)
+	}
+	return &clientv3.Client{KV: faultyKV{c.KV, f}, Lease: c.Lease, Watcher: faultyWatcher{c.Watcher, f}, Maintenance: c.Maintenance}, nil
+}
+
+func (f *faults) Usage(ctx context.Context) (sharing.Usage, error) {
+	u, err := f.Store.Usage(ctx)
+	if f.full.Load() {
+		u.InUse = u.Quota
+	}
+	return u, err
+}
+
+// etcd returns a client without faults.
+func (f *faults) etcd(t testing.TB) *clientv3.Client {
+	c, err := f.Store.Client()
+	check(t, err)
+	return c
+}
+
+// once replaces the member's next transaction that puts a key containing part.
+func (f *faults) once(part string, instead func(*txn) (*clientv3.TxnResponse, error)) {
+	hook := func(t *txn) (*clientv3.TxnResponse, error) {
+		if !slices.ContainsFunc(t.then, func(op clientv3.Op) bool { return op.IsPut() && bytes.Contains(op.KeyBytes(), []byte(part)) }) {
+			return t.apply()
+		}
+		f.onWrite.Store(nil)
+		return instead(t)
+	}
+	f.onWrite.Store(&hook)
+}
+
+type faultyKV struct {
+	clientv3.KV
+	faults *faults
+}
+
+func (kv faultyKV) Txn(ctx context.Context) clientv3.Txn { return &txn{kv: kv, ctx: ctx} }
+
+type faultyWatcher struct {
+	clientv3.Watcher
+	faults *faults
+}
+
+func (w faultyWatcher) Watch(ctx context.Context, key string, opts ...clientv3.OpOption) clientv3.WatchChan {
+	ctx, cancel := context.WithCancel(ctx)
+	w.faults.endWatch.Store(&cancel)
+	return w.Watcher.Watch(ctx, key, opts...)
+}
+
+type txn struct {
+	kv              faultyKV
+	ctx             context.Context
+	conditions      []clientv3.Cmp
+	then, otherwise []clientv3.Op
+}
+
+func (t *txn) If(c ...clientv3.Cmp) clientv3.Txn    { t.conditions = slices.Clone(c); return t }
+func (t *txn) Then(ops ...clientv3.Op) clientv3.Txn { t.then = ops; return t }
+func (t *txn) Else(ops ...clientv3.Op) clientv3.Txn { t.otherwise = ops; return t }
+
+func (t *txn) Commit() (*clientv3.TxnResponse, error) {
+	if hook := t.kv.faults.onWrite.Load(); hook != nil && len(t.otherwise) > 0 {
+		return (*hook)(t)
+	}
+	return t.apply()
+}
+
+func (t *txn) apply() (*clientv3.TxnResponse, error) {
+	if t.kv.faults.unfenced.Load() {
+		t.conditions = slices.DeleteFunc(t.conditions, func(c clientv3.Cmp) bool { return bytes.Contains(c.KeyBytes(), []byte("/active/")) })
+	}
+	return t.kv.KV.Txn(t.ctx).If(t.conditions...).Then(t.then...).Else(t.otherwise...).Commit()
+}
+
+// expireLease ends a member's session as the expiry of its lease does.
+func (m *member) expireLease(t testing.TB) {
+	_, err := m.faults.etcd(t).Delete(t.Context(), "qsg/QSG1/v/active/"+m.Name)
+	check(t, err)
+}
+
+// network carries the traffic between members, and can hold back all of one member's in both directions.
+type network struct{ isolated atomic.Pointer[member] }
+
+// serve forwards a member's advertised address to its listener.
+func (n *network) serve(t testing.TB, target *member) {
+	l, err := net.Listen("tcp", target.config.Advertise)
+	check(t, err)
+	t.Cleanup(func() { n.isolated.Store(nil); l.Close() })
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			go n.forward(in, target)
+		}
+	}()
+}
+
+func (n *network) forward(in net.Conn, target *member) {
+	defer in.Close()
+	out, err := net.Dial("tcp", target.config.Listen)
+	if err != nil {
+		return
+	}
+	hello := make([]byte, 8192) // its TLS server name identifies the caller
+	size, _ := in.Read(hello)
+	held := func() bool {
+		m := n.isolated.Load()
+		return m != nil && (m == target || bytes.Contains(hello, []byte(m.config.Instance)))
+	}
+	go func() {
+		defer out.Close()
+		_, _ = io.Copy(heldWriter{out, held}, io.MultiReader(bytes.NewReader(hello[:size]), in))
+	}()
+	_, _ = io.Copy(heldWriter{in, held}, out)
+}
+
+type heldWriter struct {
+	w    io.Writer
+	held func() bool
+}
+
+func (h heldWriter) Write(p []byte) (int, error) {
+	for h.held() {
+		time.Sleep(20 * time.Millisecond)
+	}
+	return h.w.Write(p)
+}

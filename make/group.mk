@@ -1,0 +1,19 @@
+.PHONY: demo-qsg crash-qsg bench-qsg e2e-qsg
+CRASH_TARGETS += crash-qsg
+BENCH_TARGETS += bench-qsg
+E2E_TARGETS += e2e-qsg
+
+demo-qsg: build ## run a queue-sharing group of three, kill a member and count the messages
+	@BIN='$(CURDIR)/$(BIN)' testdata/demo-qsg.sh
+
+crash-qsg: ## check 100 histories of a group under kill, pause and partition
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -parallel 4 -v -run TestHistories ./internal/group
+	QMGRD_BUDGET=crash $(GO) test -count 1 -run TestSharedQueues/large ./internal/group
+
+bench-qsg: build ## measure shared queues beside bare etcd and a RabbitMQ quorum queue
+	$(GO) test -run '^$$' -bench . -benchtime 1x ./internal/group
+	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .
+	$(BIN)/bench -qmgrd $(BIN)/qmgrd -peers qmgrd-group,rabbit-cluster -work W3 -reps 1
+
+e2e-qsg:
+	e2e/group
