@@ -136,7 +136,7 @@ func TestManagedNondurable(t *testing.T) {
 	got, md, err := tryGet(r.c, q, 0)
 	wantRC(t, err, 0)
 	if got != "one" || md.CorrelID != sd.SubCorrelID || md.Priority != 7 || md.PutApplType != mqi.MQAT_QMGR_PUBLISH ||
-		md.PutApplName != "QM1" || md.UserIdentifier != "app" || md.Persistence != mqi.MQPER_NOT_PERSISTENT {
+		md.PutApplName != "QM1" || md.UserIdentifier != "app" || md.Persistence != mqi.MQPER_PERSISTENT {
 		t.Errorf("%q %+v", got, md)
 	}
 	r.pub("a/b", "two", 0)

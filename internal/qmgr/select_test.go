@@ -150,9 +150,7 @@ func TestWaitEndsWhileOthersCome(t *testing.T) {
 		if n++; n%200 == 0 {
 			r.clk.Advance(100 * time.Millisecond)
 		}
-		if n%3 == 0 {
-			r.put(other, to, "plain", 0, func(md *mqi.MD) { md.Priority = 9 })
-		}
+		r.put(other, to, "plain", 0, func(md *mqi.MD) { md.Priority = 9 })
 	}}
 	_, _, err = tryGet(r.c, red, mqi.MQGMO_WAIT, func(_ *mqi.MD, g *mqi.GMO) { g.WaitInterval = 1000 })
 	wantRC(t, err, mqi.MQRC_NO_MSG_AVAILABLE)

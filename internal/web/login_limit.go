@@ -3,10 +3,10 @@ package web
 import (
 	"hash/maphash"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // Limits on failed logins from one address within failureWindow.
@@ -24,7 +24,7 @@ type loginLimiter struct {
 }
 
 type loginFailures struct {
-	mu     sync.Mutex // held during the check, so that parallel guesses cannot exceed the limit
+	mu     invariants.Turn // held during the check, so that parallel guesses cannot exceed the limit
 	until  time.Time
 	total  int
 	byUser map[string]int

@@ -1,12 +1,16 @@
-package qmgr
+package daemon
 
 import (
+	"io"
 	"os"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/attr/effects"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // The compatibility page calls a command built when there is code for it, and not otherwise.
@@ -20,18 +24,15 @@ func TestCommandsAreAsThePageSays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newObjRig(t)
+	m := managerWithFeatures(t)
 	for i := range attr.Verbs() {
 		v := &attr.Verbs()[i]
 		if v.Object == "" {
 			continue // END and its like are runmqsc's
 		}
 		e, _ := tab.Command(v)
-		if e.Remark == "qmgrd extension" {
-			continue // package flow supplies and tests these
-		}
 		// No parameter is given, so most are refused; what counts is for which reason.
-		rep := r.m.Execute(t.Context(), &attr.Command{Verb: v.Verb, Object: v.Object, Kind: attr.Kind(v.Object), Name: "X", HasName: true, Spec: v, Text: v.Verb + " " + v.Object}, admin)
+		rep := m.Execute(t.Context(), &attr.Command{Verb: v.Verb, Object: v.Object, Kind: attr.Kind(v.Object), Name: "X", HasName: true, Spec: v, Text: v.Verb + " " + v.Object}, auth.System("root"))
 		id := ""
 		if len(rep.Msgs) > 0 {
 			id = rep.Msgs[0].ID
@@ -45,4 +46,20 @@ func TestCommandsAreAsThePageSays(t *testing.T) {
 			t.Errorf("%s %s finds something, and the page says %q", v.Verb, v.Object, e.State)
 		}
 	}
+}
+
+// managerWithFeatures runs a queue manager as the daemon wires it.
+func managerWithFeatures(t *testing.T) *qmgr.Manager {
+	t.Helper()
+	o := Options{DataDir: t.TempDir(), Name: "QM1", Create: true, Log: io.Discard}
+	dir, err := prepare(t.Context(), o)
+	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: newActivation()}
+	if err == nil {
+		err = d.start(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = d.serve(t.Context()) }) // the context has ended, so it stops at once
+	return d.qm
 }
