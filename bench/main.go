@@ -35,6 +35,8 @@ var peers = map[string]func() Peer{
 	"mochi":          func() Peer { return newMochi(false) },
 	"mochi-bolt":     func() Peer { return newMochi(true) },
 	"rabbit-classic": func() Peer { return newRabbit("classic") },
+	"qmgrd-group":    newQmgrdGroup,
+	"rabbit-cluster": newRabbitCluster,
 	"rabbit-quorum":  func() Peer { return newRabbit("quorum") },
 	"artemis-nio":    func() Peer { return newArtemis("nio") },
 	"artemis-aio":    func() Peer { return newArtemis("aio") },
@@ -90,7 +92,7 @@ func main() {
 
 // programs are those that a peer needs, in -servers or on PATH.
 var programs = map[string]string{"nats": "nats-server", "nats-2m": "nats-server", "mosquitto": "mosquitto", "mochi": "mochi",
-	"mochi-bolt": "mochi", "rabbit-classic": "rabbitmq-server", "rabbit-quorum": "rabbitmq-server",
+	"mochi-bolt": "mochi", "rabbit-classic": "rabbitmq-server", "rabbit-quorum": "rabbitmq-server", "rabbit-cluster": "rabbitmq-server",
 	"artemis-nio": "apache-artemis-2.40.0", "artemis-aio": "apache-artemis-2.40.0", "etcd": "etcd"}
 
 // available says why a peer cannot run here.

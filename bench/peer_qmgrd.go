@@ -65,12 +65,8 @@ func runIn(dir, stdin string, argv ...string) error {
 	return nil
 }
 
-// Prepare creates the queue manager with its channel and queues.
-func (p *qmgrdPeer) Prepare(dir string) error {
-	run := func(stdin string, argv ...string) error { return runIn(dir, stdin, argv...) }
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
+// clientAccess returns the MQSC that admits the clients.
+func clientAccess() string {
 	// Clients are let in without a password, as one user with the authorities that the workloads need, whoever runs the bench: a name by
 	// the client's word gives nothing when it is an administrator's, such as root.
 	script := "ALTER QMGR CHLAUTH(DISABLED) CONNAUTH(' ')\nREFRESH SECURITY\nDEFINE CHANNEL(BENCH.SVRCONN) CHLTYPE(SVRCONN) MCAUSER('bench')\n"
@@ -78,6 +74,16 @@ func (p *qmgrdPeer) Prepare(dir string) error {
 		"PROFILE('**') OBJTYPE(TOPIC)": "PUB,SUB"} {
 		script += "SET AUTHREC " + profile + " PRINCIPAL('bench') AUTHADD(" + may + ")\n"
 	}
+	return script
+}
+
+// Prepare creates the queue manager with its channel and queues.
+func (p *qmgrdPeer) Prepare(dir string) error {
+	run := func(stdin string, argv ...string) error { return runIn(dir, stdin, argv...) }
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	script := clientAccess()
 	for _, q := range qmgrdQueues {
 		script += "DEFINE QLOCAL('" + q + "') MAXDEPTH(999999999)\n"
 	}

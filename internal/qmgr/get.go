@@ -291,7 +291,7 @@ func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC)
 	case slot != 0 && g.match.certain() && g.spare.holds(q.slab.at(slot).flags):
 		return nil, nil, rcHeld
 	case slot != 0:
-		return g.choose(s, slot), nil, 0
+		return g.choose(s, g.designated(s, slot)), nil, 0
 	case len(s.dead) > 0:
 		return nil, nil, 0
 	case g.match.byToken && g.match.unmarked && q.tokenMarked(s):

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,4 +191,12 @@ func (g *getting) claimShared(f *found, msg *readMsg) (again bool, err error) {
 		return true, nil
 	}
 	return false, storeReason("MQGET", g.h.name, err)
+}
+
+// disposition is the QSGDISP of an open object.
+func (h *handle) disposition() string {
+	if h.res == nil || len(h.res.path) == 0 || h.res.path[0].Def() == nil {
+		return "QMGR"
+	}
+	return cmp.Or(h.res.path[0].Def().Get("QSGDISP"), "QMGR")
 }

@@ -231,7 +231,7 @@ func (m *Manager) ConnHandleRows() []map[string]string {
 				"HSTATE":   h.state(),
 				"READA":    "NO",
 				"ASTATE":   h.consumption(),
-				"QSGDISP":  "QMGR",
+				"QSGDISP":  h.disposition(),
 				"DEST":     "", "DESTQMGR": "", "SUBID": "", "SUBNAME": "", "TOPICSTR": "",
 			}
 			h.pubsubNames(row)
