@@ -130,7 +130,7 @@ func (s *session) notBuilt() string {
 	case s.f.ccdt:
 		return "-n: editing a client channel definition table is not built yet (issue: client channel tables)"
 	case s.f.zos:
-		return "-x: a target on z/OS is not built"
+		return "-x: a target on z/OS is not built yet"
 	}
 	return ""
 }

@@ -83,6 +83,10 @@ func (e *Engine) launchNow(ch *channel, typ chlType) {
 // keepCalling runs sessions until one ends normally or the retries are used up.
 func (a *agent) keepCalling() {
 	for {
+		select {
+		case <-a.wake: // this attempt serves the request
+		default:
+		}
 		d := a.e.definition(a.ch.name)
 		if d == nil || d.typ != a.typ {
 			a.e.locked(func() { a.ch.onDemand = false })
@@ -103,10 +107,6 @@ func (a *agent) keepCalling() {
 
 // attempt calls the partner and runs one session. It never returns nil.
 func (a *agent) attempt(d *definition) error {
-	select {
-	case <-a.wake: // this attempt serves the request
-	default:
-	}
 	a.update(func(st *status) { st.connName, st.xmitQ, st.started = d.text("CONNAME"), d.xmitQ, a.e.clk.Now() })
 	if err := cmp.Or(d.supported(), a.switchQueue(d), a.e.checkXmitQ(d)); err != nil {
 		return err

@@ -103,6 +103,7 @@ func (e *Engine) startCommand(r *qmgr.Request, ch *channel, d *definition) *attr
 	if d.calls() && e.busy(ch) && !ignoreState {
 		return replyInUse(ch)
 	}
+	ch.starts.Add(1)
 	err := e.markEnabled(ch, d.calls() && d.typ.sends() && !d.typ.clustered())
 	if err == nil && d.calls() {
 		for _, a := range e.agentsOf(ch) {

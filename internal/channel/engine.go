@@ -77,7 +77,8 @@ type channel struct {
 	command invariants.Turn // serializes changes to control
 	batch   invariants.Turn // held by a connected sender, or by RESOLVE CHANNEL
 	totals  totals
-	warned  atomic.Bool // about full authority
+	warned  atomic.Bool  // about full authority
+	starts  atomic.Int64 // START commands; after each, repeated errors are logged in full again
 
 	// Guarded by Engine.mu.
 	control  controlRecord

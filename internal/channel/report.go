@@ -39,8 +39,8 @@ func (e *Engine) logf(p endpoint, id, format string, a ...any) {
 	}
 	key := id
 	e.locked(func() {
-		if e.channels[p.name] != nil { // callers choose the other names
-			key += p.name
+		if ch := e.channels[p.name]; ch != nil { // callers choose the other names
+			key += p.name + " " + decimal(ch.starts.Load())
 		}
 	})
 	if level == zerolog.InfoLevel || e.repeats.Allow(key, func(left int) {
