@@ -42,7 +42,7 @@ holds WEST 100
 say "Kill WEST; EAST takes all orders"
 kill -9 "$(qmgrd status WEST --json | sed 's/.*"pid":\([0-9]*\).*/\1/')"
 await SHOP 'DISPLAY CLUSQMGR(WEST)' 'STATUS(RETRYING)'
-qmgrd dspmqrte -m SHOP -q ORDERS
+(exec -a dspmqrte qmgrd -m SHOP -q ORDERS)
 send 201 400
 holds EAST 300
 

@@ -195,3 +195,31 @@ func TestUpdateIsRepeatedAfterTheTransmissionQueueIsRepaired(t *testing.T) {
 	c.a.MQSC("ALTER QLOCAL(%s) PUT(ENABLED)", sctq)
 	c.everywhere("DISPLAY QCLUSTER(LATE)", 1)
 }
+
+func TestReceiverWorksWithARestrictedUser(t *testing.T) {
+	t.Parallel()
+	f1 := found(start(t, "F1"), "C")
+	f1.MQSC(`DEFINE QLOCAL(Q) CLUSTER(C)
+ALTER CHANNEL(C.F1) CHLTYPE(CLUSRCVR) MCAUSER('nobody')
+SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('nobody') AUTHADD(CONNECT,SETALL)
+SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('nobody') AUTHADD(PUT,SETALL)
+SET AUTHREC PROFILE(SYSTEM.CLUSTER.COMMAND.QUEUE) OBJTYPE(QUEUE) PRINCIPAL('nobody') AUTHADD(PUT,SETALL)`)
+	a := join(start(t, "A"), f1, "C")
+	waitRows(t, a, "DISPLAY QCLUSTER(Q)", 1)
+	a.Put("Q", "allowed")
+	receive(t, f1, 1)
+}
+
+func TestInquireShowsWhatARemoteInstanceAdvertises(t *testing.T) {
+	t.Parallel()
+	f1 := found(start(t, "F1"), "C")
+	f1.MQSC("DEFINE QLOCAL(Q) CLUSTER(C) DEFPRTY(7)")
+	a := join(start(t, "A"), f1, "C")
+	waitRows(t, a, "DISPLAY QCLUSTER(Q)", 1)
+	for _, qmgr := range []string{"", "F1"} {
+		got, err := open(t, a, "Q", qmgr, mq.InquireMode).Inquire(t.Context(), mqi.MQIA_Q_TYPE, mqi.MQIA_DEF_PRIORITY)
+		if err != nil || got.Int(mqi.MQIA_Q_TYPE) != mqi.MQQT_CLUSTER || got.Int(mqi.MQIA_DEF_PRIORITY) != 7 {
+			t.Errorf("queue manager %q: got %v, %v", qmgr, got, err)
+		}
+	}
+}
