@@ -108,7 +108,7 @@ func (m *Manager) resolveRouted(ctx context.Context, c *Conn, qmName, qName stri
 	if req.Route == nil {
 		return local, rc
 	}
-	return m.openRoute(req.Route, append([]*Object(nil), path...), local)
+	return m.openRoute(req.Route, append([]*Object(nil), path...), local, opts)
 }
 
 // TraceName returns the target that aliases and remote queue definitions give to an output queue. Local and Reason are not set.
@@ -157,8 +157,9 @@ func (ns *namespace) lacksXmitQ(remote *Def) bool {
 	return remote.Get("XMITQ") == "" && ns.queue(remote.Get("RQMNAME")) == nil
 }
 
-// openRoute returns the resolution of a routed handle. If there is a local queue, the handle stays on it.
-func (m *Manager) openRoute(route Route, path []*Object, local *resolved) (*resolved, mqi.RC) {
+// openRoute returns the resolution of a routed handle. If there is a local queue, the handle stays on it, unless
+// it is only for output and the route has already chosen another queue manager.
+func (m *Manager) openRoute(route Route, path []*Object, local *resolved, opts int32) (*resolved, mqi.RC) {
 	hop, def := route.Opened()
 	path = slices.DeleteFunc(path, func(o *Object) bool { return o.Queue != nil })
 	if len(path) == 0 && def != nil {
@@ -170,7 +171,8 @@ func (m *Manager) openRoute(route Route, path []*Object, local *resolved) (*reso
 		return nil, rc
 	}
 	r := &resolved{path: slices.Clone(rt.res.path), base: rt.res.base, remote: hop.Remote}
-	if local != nil && !local.remote {
+	boundElsewhere := hop.Remote && hop.NextQMgr != "" && opts&openKinds == mqi.MQOO_OUTPUT
+	if local != nil && !local.remote && !boundElsewhere {
 		r = local
 	}
 	r.routing, r.qName, r.qmName = rt, rt.res.qName, rt.res.qmName
