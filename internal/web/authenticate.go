@@ -14,6 +14,8 @@ import (
 var publicRoutes = map[string]bool{
 	"GET /healthz":              true,
 	"GET /readyz":               true,
+	"GET /console/{$}":          true,
+	"GET /console/login/{file}": true,
 	"POST /ibmmq/rest/v1/login": true,
 	"POST /ibmmq/rest/v2/login": true,
 	"POST /ibmmq/rest/v3/login": true,

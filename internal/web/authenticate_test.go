@@ -130,9 +130,9 @@ func runCommand(text string) string {
 
 // Routes that match none of these are expected to be closed to all but administrators.
 var (
-	openToAnyone  = regexp.MustCompile(`^(GET /healthz|GET /readyz|POST .*/login)$`)
-	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr`)
-	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top)$`)
+	openToAnyone  = regexp.MustCompile(`^(GET /healthz|GET /readyz|GET /console/(\{\$\}|login/.*)|POST .*/login)$`)
+	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/console/app/`)
+	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top|qmgrd/queues|qmgrd/topics.*)$`)
 )
 
 func TestEveryRouteChecksItsCaller(t *testing.T) {

@@ -69,6 +69,8 @@ var problems = map[string]problemRow{
 		"Send the request from a program, or from a page of this server."},
 	"MQWB0123E": {http.StatusForbidden, "The user is authenticated but lacks authority.",
 		"Grant it with SET AUTHREC OBJTYPE(QMGR)."},
+	"MQWB0130E": {http.StatusNotFound, "What the request names does not exist, or has been removed.",
+		"Check the name."},
 	"MQWB0112E": {http.StatusInternalServerError, "The request met an internal error; the queue manager goes on.",
 		"The error log has the details."},
 }

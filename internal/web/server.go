@@ -20,6 +20,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/console"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -79,6 +80,8 @@ type Options struct {
 	ServeMQI func(net.Conn, auth.Identity)
 	// Metrics are the sources that features add to /metrics.
 	Metrics []obs.Source
+	// ErrorLog is the path of AMQERR01.LOG.
+	ErrorLog string
 }
 
 // Server is the HTTP door of one manager.
@@ -100,6 +103,8 @@ type Server struct {
 	logins     loginTable
 	limiter    *loginLimiter
 	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
+
+	topicCounts console.History
 }
 
 // New makes the door; Serve opens it.
@@ -121,6 +126,7 @@ func New(o Options) *Server {
 
 // Serve answers on l until Shutdown.
 func (s *Server) Serve(l net.Listener) error {
+	defer s.recordTopicCounts()()
 	err := s.http.Serve(l)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
@@ -204,6 +210,7 @@ func (s *Server) routes() http.Handler {
 	handle("POST /qmgrd/undeliverable", s.admin(meant(s.postUndeliverable)))
 	handle("POST /qmgrd/publish", meant(s.postPublish))
 	handle("POST /qmgrd/subscribe", meant(s.postSubscribe))
+	s.consoleRoutes(handle)
 	return mux
 }
 

@@ -1,0 +1,67 @@
+// Calls to the HTTP API.
+
+/** @typedef {Record<string, string | number | null | undefined>} Query */
+/** @typedef {Record<string, string>} Row One object of a DISPLAY command, by lower-case keyword. */
+
+export const REST = 'ibmmq/rest/v2';
+export const session = { manager: '', user: '', admin: false, canLogOut: false };
+
+export class ApiError extends Error {
+  /** @param {string} message @param {number} status */
+  constructor(message, status) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** @param {Query} query */
+export function queryString(query) {
+  const pairs = Object.entries(query).flatMap(([key, value]) => (value == null ? [] : [[key, String(value)]]));
+  return pairs.length ? `?${new URLSearchParams(pairs)}` : '';
+}
+
+/** @param {string} method @param {string} path @param {string} [body] */
+export async function send(method, path, body, type = 'application/json') {
+  const headers = { 'ibm-mq-rest-csrf-token': 'console', 'Content-Type': type };
+  const signal = method === 'GET' ? AbortSignal.timeout(60000) : undefined;
+  const response = await fetch(`../${path}`, { method, headers, body, signal }).catch(() => {
+    throw new ApiError('The queue manager does not respond. This page may be out of date.', 0);
+  });
+  if (response.ok) return response;
+  const problem = (await response.json().catch(() => undefined))?.error?.[0];
+  if (response.status === 401 && session.canLogOut) location.reload(); // shows the login page
+  throw new ApiError(problem?.message ?? `HTTP status ${response.status}`, response.status);
+}
+
+/** @template T @param {string} path @param {Query} query @returns {Promise<T>} */
+export async function get(path, query = {}) {
+  return (await send('GET', path + queryString(query))).json();
+}
+
+export async function openSession() {
+  /** @type {{user: {name: string, role: string[], authenticationMechanism: string}[]}} */
+  const { user: [user] } = await get(`${REST}/login`);
+  session.user = user.name;
+  session.admin = user.role.includes('MQWebAdmin');
+  session.canLogOut = user.authenticationMechanism === 'form';
+  /** @type {{qmgr: {name: string}[]}} */
+  const { qmgr } = await get(`${REST}/admin/qmgr`);
+  session.manager = qmgr[0].name;
+}
+
+export const mqscPath = () => `${REST}/admin/action/qmgr/${encodeURIComponent(session.manager)}/mqsc`;
+
+/**
+ * Runs a DISPLAY command. There are no rows if nothing matches or the feature is not in use.
+ * @param {string} qualifier @param {string} [name] @param {Row} [parameters] @param {string[]} [responseParameters]
+ * @returns {Promise<Row[]>}
+ */
+export async function display(qualifier, name, parameters, responseParameters) {
+  const command = { type: 'runCommandJSON', command: 'display', qualifier, name, parameters, responseParameters };
+  /** @type {{commandResponse: {parameters?: Record<string, unknown>, message?: string[]}[]}} */
+  const reply = await (await send('POST', mqscPath(), JSON.stringify(command))).json();
+  return reply.commandResponse.flatMap(({ parameters: row, message }) => {
+    if (message?.[0].startsWith('AMQ8405')) throw new ApiError(message.join(' '), 400);
+    return row ? [Object.fromEntries(Object.entries(row).map(([key, value]) => [key, String(value).trim()]))] : [];
+  });
+}

@@ -1,0 +1,69 @@
+// The frame of the console: navigation and keyboard shortcuts.
+import { openSession, REST, send, session } from './api.js';
+import { h } from './dom.js';
+import { flowsView, flowView } from './flows.js';
+import { logView } from './log.js';
+import { messageView } from './message.js';
+import { mqscView } from './mqsc.js';
+import { networkView } from './network.js';
+import { queueView } from './queue.js';
+import { queuesView } from './queues.js';
+import { topicsView } from './topics.js';
+import { live, View } from './view.js';
+import { button } from './widgets.js';
+
+/** @type {{label: string, views: Record<string, (view: View) => void>}[]} A tab opens its first view. */
+const sections = [
+  { label: 'Queues', views: { queues: queuesView, queue: queueView, message: messageView } },
+  { label: 'Topics', views: { topics: topicsView } },
+  { label: 'Network', views: { network: networkView } },
+  { label: 'Flows', views: { flows: flowsView, flow: flowView } },
+  { label: 'Error log', views: { log: logView } },
+  { label: 'MQSC', views: { mqsc: mqscView } },
+];
+const tabs = sections.map(({ label, views }, i) =>
+  h('a', { href: `#${Object.keys(views)[0]}`, 'data-key': i + 1, title: `Shortcut: ${i + 1}` }, label));
+let view = new View('', new URLSearchParams());
+
+function navigate() {
+  const [name] = location.hash.slice(1).split('?');
+  const index = sections.findIndex(section => Object.hasOwn(section.views, name));
+  if (index < 0) return location.replace('#queues');
+  tabs.forEach((tab, i) => (tab.ariaCurrent = i === index ? 'page' : null));
+  view.element.remove();
+  view = new View(name, new URLSearchParams(location.hash.slice(1 + name.length)));
+  document.body.append(view.element);
+  sections[index].views[name](view);
+}
+
+/** @param {KeyboardEvent} event */
+function shortcut(event) {
+  if (event.ctrlKey || event.metaKey || event.altKey || !(event.target instanceof HTMLElement)) return;
+  if (event.target.matches('input[type=search], textarea, select')) {
+    if (event.key !== 'Escape') return;
+    event.target.blur();
+  } else {
+    const target = document.querySelector(event.key === '/' ? 'input[type=search], textarea' : `[data-key="${CSS.escape(event.key)}"]`);
+    if (!(target instanceof HTMLElement)) return;
+    if (event.key === '/') target.focus();
+    else target.click();
+  }
+  event.preventDefault();
+}
+
+async function logOut() {
+  await send('DELETE', `${REST}/login`);
+  location.reload();
+}
+
+document.body.append(view.element);
+await view.attempt(openSession);
+document.body.prepend(h('header', {},
+  h('img', { src: 'login/icon.svg', alt: 'qmgrd', width: 26, height: 26 }), h('strong', {}, session.manager),
+  h('nav', { 'aria-label': 'Sections' }, ...tabs), h('label', {}, live, ' Live'), h('span', { class: 'muted' }, session.user),
+  session.canLogOut && button('Log out', () => view.attempt(logOut))));
+if (session.manager) {
+  addEventListener('hashchange', navigate);
+  addEventListener('keydown', shortcut);
+  navigate();
+}

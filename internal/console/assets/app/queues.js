@@ -1,0 +1,61 @@
+// The list of queues.
+import { get } from './api.js';
+import { diagnose } from './diagnosis.js';
+import { h, update } from './dom.js';
+import { duration, number } from './format.js';
+import { Pager } from './pager.js';
+import { Traffic } from './traffic.js';
+import { badge, filters, queueLink, searchBox, select, stack, table } from './widgets.js';
+
+/** @import { Queue, QueuePage } from './traffic.js' */
+
+/** @param {import('./view.js').View} view */
+export function queuesView(view) {
+  const match = searchBox('Filter by name', view.params.get('match'));
+  const sort = select({ depth: 'Depth', age: 'Oldest message', name: 'Name' }, view.params.get('sort'));
+  const system = h('input', { type: 'checkbox', checked: view.params.get('system') === 'yes' });
+  const read = () => ({ match: match.value.trim(), sort: sort.value, system: system.checked ? 'yes' : 'no' });
+  const charts = stack(), list = stack(), pager = new Pager();
+  let query = read(), traffic = new Traffic();
+  const apply = () => {
+    const before = query;
+    query = read();
+    if (query.match !== before.match || query.system !== before.system) traffic = new Traffic();
+    view.remember(query);
+    pager.restart();
+  };
+  view.show('Queues', charts,
+    filters(apply, match, h('label', {}, 'Sort by ', sort), h('label', {}, system, ' All SYSTEM queues')), list, pager.element);
+  pager.reload = view.poll(async () => {
+    /** @type {QueuePage} */
+    const page = await get('qmgrd/queues', { ...query, ...pager.query });
+    return () => {
+      traffic.add(page);
+      update(charts, traffic.charts());
+      update(list, queueTable(page.queues, traffic));
+      pager.showCounted(page.queues.length, page.total);
+    };
+  });
+}
+
+/** @param {Queue} q */
+const depthMeter = q => h('meter', {
+  value: q.depth, max: q.maxDepth, low: 0.8 * q.maxDepth, high: q.maxDepth - 0.1, optimum: 0, title: `MAXDEPTH ${number(q.maxDepth)}`,
+});
+
+/** @param {number | undefined} rate */
+const rateText = rate => (rate === undefined ? '–' : number(rate));
+
+/** @param {Queue[]} queues @param {Traffic} traffic */
+function queueTable(queues, traffic) {
+  return table('Queues', queues, [
+    ['Queue', q => [queueLink(q.name), h('small', {}, q.description)]],
+    ['Attention', q => diagnose(q, traffic.rate(q, 'gets')).map(([tone, label]) => badge(tone, label))],
+    ['Depth', q => (q.depth ? [depthMeter(q), h('span', { class: 'depth' }, number(q.depth))] : '0'), 'number'],
+    ['Oldest', q => (q.depth ? duration(q.oldestAge) : '–'), 'number'],
+    ['In/s', q => rateText(traffic.rate(q, 'puts')), 'number'],
+    ['Out/s', q => rateText(traffic.rate(q, 'gets')), 'number'],
+    ['Producers', q => number(q.producers), 'number'],
+    ['Consumers', q => number(q.consumers), 'number'],
+  ], 'No local queue matches.');
+}

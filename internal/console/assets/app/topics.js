@@ -1,0 +1,107 @@
+// The topic tree, one level at a time.
+import { get, queryString } from './api.js';
+import { chart } from './chart.js';
+import { h, update } from './dom.js';
+import { count, dateTime, duration, number } from './format.js';
+import { Pager } from './pager.js';
+import { badge, card, columns, fields, form, link, searchBox, stack, table } from './widgets.js';
+
+/**
+ * @typedef {{name: string, filter: string, durable: boolean, open: boolean}} Subscription
+ * @typedef {{topic: string, children?: number, object?: string, retained?: boolean, retainedUntil?: string, publishers?: number,
+ *   connections?: string[], subscribers?: number, subscriptions?: Subscription[], unused?: boolean, removeAt?: string}} Usage
+ * @typedef {{self: Usage, children: Usage[], sorted: boolean, next: string, time: number, topics: number,
+ *   subscriptions: number, treeLife: number}} TopicPage
+ */
+
+const MAX_POINTS = 3000;
+
+/** @param {import('./view.js').View} view */
+export function topicsView(view) {
+  const topic = view.params.get('topic'), target = searchBox('Go to a topic string', null);
+  const summary = stack(), list = stack(), pager = new Pager();
+  const go = () => location.assign(`#topics${queryString({ topic: target.value || null })}`);
+  view.show('Topics', summary, form(go, breadcrumbs(topic), target, h('button', {}, 'Go')), list, pager.element);
+  /** @type {import('./chart.js').Point[]} */
+  let points = [];
+  pager.reload = view.poll(async () => {
+    if (!points.length || points.length > MAX_POINTS) points = await get('qmgrd/topics/history');
+    /** @type {TopicPage} */
+    const page = await get('qmgrd/topics', { topic, ...pager.query });
+    return () => {
+      points.push([page.time, page.topics]);
+      update(summary, columns(chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), topic === null ? treeCard(page) : topicCard(page)));
+      update(list, table('Topics', page.children, [
+        [page.sorted ? 'Topic' : 'Topic (too many to sort)', u => link('topics', { topic: u.topic }, levelName(u.topic))],
+        ['Kept by', reasons],
+        ['Removal', u => removal(u, page.time)],
+      ], 'There are no topics below this one.'));
+      pager.show(page.children.length, page.next, page.self.children);
+    };
+  });
+}
+
+/** @param {string} topic */
+const levelName = topic => topic.slice(topic.lastIndexOf('/') + 1) || '(empty level)';
+
+/** @param {string | null} topic */
+function breadcrumbs(topic) {
+  const levels = topic?.split('/') ?? [];
+  return h('nav', { class: 'grow', 'aria-label': 'Topic levels' }, link('topics', {}, 'All topics'),
+    ...levels.flatMap((level, i) => [' / ', link('topics', { topic: levels.slice(0, i + 1).join('/') }, levelName(level))]));
+}
+
+/** @param {Usage} u */
+function reasons(u) {
+  if (u.unused) return ['Nothing'];
+  const found = [
+    u.object && badge('accent', `Topic object ${u.object}`),
+    u.retained && badge('warn', 'Retained publication'),
+    !!u.subscribers && badge('good', count(u.subscribers, 'subscription')),
+    !!u.publishers && badge('good', count(u.publishers, 'publisher')),
+    !!u.children && badge('muted', count(u.children, 'child topic')),
+  ];
+  return found.some(Boolean) ? found : ['A publication in progress'];
+}
+
+/** @param {Usage} u @param {number} now */
+function removal(u, now) {
+  if (u.removeAt) return `In ${duration((Date.parse(u.removeAt) - now) / 1000)}, at ${dateTime(u.removeAt)}`;
+  return u.unused ? 'At the next restart, because TREELIFE is 0' : 'Not while in use';
+}
+
+/** @param {TopicPage} page */
+function treeCard(page) {
+  return card('Topic tree',
+    fields([['Topics', number(page.topics)], ['Subscriptions', number(page.subscriptions)], ['TREELIFE', `${number(page.treeLife)} s`]]),
+    h('p', { class: 'muted' }, 'A topic stays while it has a topic object, a retained publication, a subscription, a publisher or a child. ',
+      page.treeLife ? `It is removed after ${duration(page.treeLife)} without any.` : 'Unused topics stay until a restart.'));
+}
+
+/** @param {string} text */
+const quote = text => `'${text.replaceAll("'", "''")}'`;
+
+/** @param {string} text @param {string | false} command */
+const withCommand = (text, command) => h('div', {}, text, command && h('pre', { class: 'muted' }, command));
+
+/** @param {Node[]} named @param {number} total */
+const holders = (named = [], total = 0) => total > 0 && h('div', {}, ...named, total > named.length && `and ${number(total - named.length)} more`);
+
+/** @param {Subscription} s */
+const subscription = s => withCommand(`${s.filter} (${s.durable ? 'durable' : 'nondurable'}, ${s.open ? 'open' : 'not open'})`,
+  s.durable && `DELETE SUB(${quote(s.name)})`);
+
+/** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
+function topicCard({ self: u, time }) {
+  const publishers = u.connections?.map(id => withCommand('Open for output', id && `STOP CONN(${id.slice(-16)})`));
+  const wildcard = u.topic.split('/').some(level => level === '#' || level === '+'); // CLEAR would match other topics
+  return card(u.unused ? 'This topic is unused' : 'Why this topic is in use', fields([
+    ['Topic object', u.object && withCommand(u.object, `DELETE TOPIC(${quote(u.object)})`)],
+    ['Retained publication', u.retained && withCommand(u.retainedUntil ? `Expires ${dateTime(u.retainedUntil)}` : 'Never expires',
+      !wildcard && `CLEAR TOPICSTR(${quote(u.topic)}) CLRTYPE(RETAINED)`)],
+    ['Subscriptions', holders(u.subscriptions?.map(subscription), u.subscribers)],
+    ['Publishers', holders(publishers, u.publishers)],
+    ['Child topics', !!u.children && number(u.children)],
+    ['Removal', removal(u, time)],
+  ]));
+}

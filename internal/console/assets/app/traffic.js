@@ -1,0 +1,50 @@
+// Turns successive pages of queues into rates and charts.
+import { chart } from './chart.js';
+import { columns } from './widgets.js';
+
+/**
+ * @typedef {{name: string, description: string, depth: number, maxDepth: number, uncommitted: number, oldestAge: number,
+ *   consumers: number, producers: number, puts: number, gets: number, putDisabled: boolean, getDisabled: boolean,
+ *   transmission: boolean, deadLetter: boolean}} Queue
+ * @typedef {{time: number, total: number, depth: number, puts: number, gets: number, queues: Queue[]}} QueuePage
+ */
+
+const MAX_POINTS = 600;
+
+export class Traffic {
+  /** @type {Record<'depth' | 'puts' | 'gets', import('./chart.js').Point[]>} */
+  #points = { depth: [], puts: [], gets: [] };
+  /** @type {QueuePage | undefined} */
+  #last;
+  /** @type {Map<string, Queue>} */
+  #earlier = new Map();
+  #seconds = 1;
+
+  /** @param {QueuePage} page */
+  add(page) {
+    const last = this.#last;
+    this.#last = page;
+    this.#points.depth.push([page.time, page.depth]);
+    if (!last) return;
+    this.#seconds = Math.max(1, page.time - last.time) / 1000;
+    this.#earlier = new Map(last.queues.map(q => [q.name, q]));
+    for (const key of /** @type {const} */ (['puts', 'gets'])) {
+      // A total falls when a queue is deleted, and the rate is then unknown.
+      if (page[key] >= last[key]) this.#points[key].push([page.time, (page[key] - last[key]) / this.#seconds]);
+    }
+    for (const points of Object.values(this.#points)) points.splice(0, points.length - MAX_POINTS);
+  }
+
+  /** Messages per second, once the queue has been seen twice. @param {Queue} queue @param {'puts' | 'gets'} key */
+  rate(queue, key) {
+    const earlier = this.#earlier.get(queue.name);
+    return earlier && Math.max(0, queue[key] - earlier[key]) / this.#seconds;
+  }
+
+  charts() {
+    const { depth, puts, gets } = this.#points;
+    return columns(
+      chart('Depth', { label: 'queued', tone: 'accent', points: depth }),
+      chart('Messages per second', { label: 'in', tone: 'accent', points: puts }, { label: 'out', tone: 'good', points: gets }));
+  }
+}

@@ -1,0 +1,209 @@
+package console
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+const (
+	maxHeaders   = 16
+	previewChars = 120
+	dumpedBytes  = 4096
+)
+
+// Message is a decoded message.
+type Message struct {
+	ID      string    `json:"id"`
+	Token   string    `json:"token"`
+	PutTime time.Time `json:"putTime,omitzero"`
+	Length  int       `json:"length"`
+	// Reason is from a leading MQDLH, and Destination from the first MQDLH or MQXQH.
+	Reason      string   `json:"reason,omitempty"`
+	Destination string   `json:"destination,omitempty"`
+	Headers     []Header `json:"headers,omitempty"`
+	Binary      bool     `json:"binary"` // Body is a hexadecimal dump
+	Body        string   `json:"body"`
+	Truncated   bool     `json:"truncated"`
+}
+
+// Header is the MQMD or a header in the message data.
+type Header struct {
+	Name   string  `json:"name"`
+	Fields []Field `json:"fields"`
+}
+
+// Field is a name and a value.
+type Field [2]string
+
+func field(name string, value any) Field { return Field{name, fmt.Sprint(value)} }
+
+// Decode describes a message of the given length, of which data is the beginning. A damaged header stays in the body.
+func Decode(md mqi.MD, token mqi.Token, data []byte, length int) Message {
+	m := Message{ID: hex.EncodeToString(md.MsgID[:]), Token: hex.EncodeToString(token[:]), Length: length, Truncated: len(data) < length}
+	m.PutTime, _ = time.Parse("20060102150405", fmt.Sprintf("%s%.6s", md.PutDate, md.PutTime)) // zero without context
+	d := decoder{&m, md.Format, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}, data}
+	d.add("Message descriptor (MQMD)", descriptorFields(&md)...)
+	for range maxHeaders {
+		read := headerReaders[d.format]
+		if read == nil {
+			break
+		}
+		if err := read(&d); err != nil {
+			d.add("Unreadable header", field("Format", d.format), field("Error", err))
+			break
+		}
+	}
+	d.readBody()
+	return m
+}
+
+// Preview shortens a message for a list.
+func (m Message) Preview() Message {
+	body := fmt.Sprintf("%.*s", previewChars, m.Body)
+	m.Headers, m.Body, m.Truncated = nil, body, m.Truncated || len(body) < len(m.Body)
+	return m
+}
+
+func descriptorFields(md *mqi.MD) []Field {
+	expiry := "unlimited"
+	if md.Expiry >= 0 {
+		expiry = (time.Duration(md.Expiry) * time.Second / 10).String()
+	}
+	fields := []Field{{"MsgId", hex.EncodeToString(md.MsgID[:])}, {"CorrelId", hex.EncodeToString(md.CorrelID[:])},
+		{"MsgType", constant(md.MsgType, "MQMT")}, {"Persistence", constant(md.Persistence, "MQPER")},
+		field("Priority", md.Priority), {"Expiry", expiry}, field("BackoutCount", md.BackoutCount),
+		{"Format", md.Format}, field("CodedCharSetId", md.CodedCharSetID), field("Encoding", md.Encoding),
+		{"ReplyToQ", destination(md.ReplyToQ, md.ReplyToQMgr)}, {"UserIdentifier", md.UserIdentifier}, {"PutApplName", md.PutApplName}}
+	if md.Feedback != 0 {
+		fields = append(fields, Field{"Feedback", constant(md.Feedback, "MQRC", "MQFB")})
+	}
+	if md.MsgFlags != 0 {
+		fields = append(fields, Field{"GroupId", hex.EncodeToString(md.GroupID[:])},
+			field("MsgSeqNumber", md.MsgSeqNumber), field("Offset", md.Offset), field("MsgFlags", md.MsgFlags))
+	}
+	return fields
+}
+
+// constant returns a number with its name in the first family that has one.
+func constant(value int32, families ...string) string {
+	for _, family := range families {
+		if name := mqi.Name(family, value); name != fmt.Sprintf("%s_%d", family, value) {
+			return fmt.Sprintf("%d %s", value, name)
+		}
+	}
+	return fmt.Sprint(value)
+}
+
+func destination(queue, manager string) string {
+	if queue == "" || manager == "" {
+		return queue
+	}
+	return queue + " at " + manager
+}
+
+// decoder holds the data that is not decoded yet, with its format and coding.
+type decoder struct {
+	*Message
+	format string
+	coding mqi.Coding
+	data   []byte
+}
+
+var headerReaders = map[string]func(*decoder) error{
+	mqi.MQFMT_DEAD_LETTER_HEADER: (*decoder).readDLH,
+	mqi.MQFMT_XMIT_Q_HEADER:      (*decoder).readXQH,
+	mqi.MQFMT_RF_HEADER_2:        (*decoder).readRFH2,
+}
+
+func (d *decoder) add(name string, fields ...Field) {
+	d.Headers = append(d.Headers, Header{name, fields})
+}
+
+func (d *decoder) advance(format string, encoding, ccsid int32, rest []byte) {
+	d.format, d.coding.Encoding, d.data = format, encoding, rest
+	if ccsid != mqi.MQCCSI_INHERIT {
+		d.coding.CCSID = ccsid
+	}
+}
+
+func (d *decoder) readDLH() error {
+	h, rest, err := mqi.ParseDLH(d.data, d.coding)
+	if err != nil {
+		return err
+	}
+	reason := constant(h.Reason, "MQRC", "MQFB", "MQRCCF")
+	if len(d.Headers) == 1 {
+		d.Reason = reason
+	}
+	d.Destination = cmp.Or(d.Destination, destination(h.DestQName, h.DestQMgrName))
+	d.add("Dead-letter header (MQDLH)", Field{"Reason", reason}, Field{"DestQName", h.DestQName}, Field{"DestQMgrName", h.DestQMgrName},
+		Field{"Format", h.Format}, Field{"PutApplName", h.PutApplName}, Field{"PutDate", h.PutDate}, Field{"PutTime", h.PutTime})
+	d.advance(h.Format, h.Encoding, h.CodedCharSetID, rest)
+	return nil
+}
+
+func (d *decoder) readXQH() error {
+	h, rest, err := mqi.ParseXQH(d.data, d.coding)
+	if err != nil {
+		return err
+	}
+	d.Destination = cmp.Or(d.Destination, destination(h.RemoteQName, h.RemoteQMgrName))
+	fields := []Field{{"RemoteQName", h.RemoteQName}, {"RemoteQMgrName", h.RemoteQMgrName}}
+	d.add("Transmission header (MQXQH)", append(fields, descriptorFields(&h.MD)...)...)
+	d.advance(h.MD.Format, h.MD.Encoding, h.MD.CodedCharSetID, rest)
+	return nil
+}
+
+func (d *decoder) readRFH2() error {
+	h, rest, err := mqi.ParseRFH2(d.data, d.coding)
+	if err != nil {
+		return err
+	}
+	fields := []Field{{"Format", h.Format}}
+	for _, folder := range h.Folders {
+		fields = append(fields, folderFields(folder)...)
+	}
+	d.add("Properties (MQRFH2)", fields...)
+	d.advance(h.Format, h.Encoding, h.CodedCharSetID, rest)
+	return nil
+}
+
+// folderFields returns the properties in a folder, or its text if it has none.
+func folderFields(folder string) (fields []Field) {
+	md := mqi.DefaultMD()
+	md.Format, md.CodedCharSetID = mqi.MQFMT_RF_HEADER_2, 1208
+	alone := mqi.RFH2{Encoding: md.Encoding, CodedCharSetID: 1208, NameValueCCSID: 1208, Folders: []string{folder}}
+	data, _ := alone.Append(nil, mqi.Coding{Encoding: md.Encoding, CCSID: 1208}) // SplitProps then fails too
+	props, _, err := mqi.SplitProps(&md, data, false)
+	if err != nil || len(props) == 0 {
+		return []Field{{"Folder", folder}}
+	}
+	for _, p := range props {
+		text, _ := p.Value.Convert(mqi.MQTYPE_STRING) // empty for a null value
+		fields = append(fields, Field{p.Name, cmp.Or(text.Text, hex.EncodeToString(p.Value.Bytes))})
+	}
+	return fields
+}
+
+func (d *decoder) readBody() {
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }
+	if charset, known := mqi.LookupCharset(d.coding.CCSID, d.coding.Encoding); known {
+		text, ok := charset.Decode(d.data)
+		for cut := 1; !ok && d.Truncated && cut < min(utf8.UTFMax, len(d.data)); cut++ { // the last character may be incomplete
+			text, ok = charset.Decode(d.data[:len(d.data)-cut])
+		}
+		if ok && (d.format == mqi.MQFMT_STRING || !strings.ContainsFunc(text, isControl)) {
+			d.Body = text
+			return
+		}
+	}
+	d.Binary, d.Truncated = true, d.Truncated || len(d.data) > dumpedBytes
+	d.Body = hex.Dump(d.data[:min(len(d.data), dumpedBytes)])
+}

@@ -1,0 +1,88 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Queue is the state of a local queue. Puts and Gets count from the start of the queue manager.
+type Queue struct {
+	Name         string `json:"name"`
+	Description  string `json:"description"`
+	Depth        int    `json:"depth"`
+	MaxDepth     int    `json:"maxDepth"`
+	Uncommitted  int    `json:"uncommitted"`
+	OldestAge    int64  `json:"oldestAge"` // seconds
+	Consumers    int    `json:"consumers"`
+	Producers    int    `json:"producers"`
+	Puts         uint64 `json:"puts"`
+	Gets         uint64 `json:"gets"`
+	PutDisabled  bool   `json:"putDisabled"`
+	GetDisabled  bool   `json:"getDisabled"`
+	Transmission bool   `json:"transmission"`
+	DeadLetter   bool   `json:"deadLetter"`
+}
+
+// QueueQuery selects a page of queues.
+type QueueQuery struct {
+	Name          string // one queue; overrides Match and System
+	Match         string // part of the name, in any case
+	System        bool   // include all SYSTEM queues
+	Sort          string // "depth", "age" or "name"
+	Offset, Limit int
+}
+
+// QueuePage is a page of queues, with totals over all that match.
+type QueuePage struct {
+	Time   int64   `json:"time"` // Unix milliseconds
+	Total  int     `json:"total"`
+	Depth  int     `json:"depth"`
+	Puts   uint64  `json:"puts"`
+	Gets   uint64  `json:"gets"`
+	Queues []Queue `json:"queues"`
+}
+
+// Queues returns a page of the local queues.
+func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
+	deadQueue := strings.TrimSpace(m.QmgrDef().Get("DEADQ"))
+	query.Match = strings.ToUpper(query.Match)
+	all := slices.DeleteFunc(m.QueueMetrics(), func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueue) })
+	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
+	for _, q := range all {
+		page.Depth += q.Depth
+		page.Puts += q.Puts
+		page.Gets += q.Gets
+	}
+	switch query.Sort {
+	case "depth":
+		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
+	case "age":
+		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
+	}
+	all = all[min(query.Offset, len(all)):]
+	for _, q := range all[:min(query.Limit, len(all))] {
+		page.Queues = append(page.Queues, Queue{Name: q.Name, Description: strings.TrimSpace(q.Def.Get("DESCR")),
+			Depth: q.Depth, MaxDepth: q.Max, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
+			Consumers: q.In, Producers: q.Out, Puts: q.Puts, Gets: q.Gets,
+			PutDisabled: q.Def.Get("PUT") == "DISABLED", GetDisabled: q.Def.Get("GET") == "DISABLED",
+			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: q.Name == deadQueue})
+	}
+	return page
+}
+
+func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
+	switch {
+	case query.Name != "":
+		return q.Name == query.Name
+	case query.Match != "":
+		return strings.Contains(strings.ToUpper(q.Name), query.Match)
+	case query.System || !strings.HasPrefix(q.Name, "SYSTEM."):
+		return true
+	}
+	// Application messages can be stuck on these SYSTEM queues, so they are listed once they have been used.
+	return (q.Depth > 0 || q.Puts > 0) &&
+		(q.Name == deadQueue || q.Def.Get("USAGE") == "XMITQ" || strings.HasPrefix(q.Name, "SYSTEM.MANAGED."))
+}

@@ -1,0 +1,44 @@
+package web
+
+import (
+	"net/http"
+
+	"github.com/qmgrd/qmgrd/internal/console"
+)
+
+// consoleRoutes adds the pages of the web console and the API that only they need.
+func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
+	handle("GET /console/{$}", s.getConsole)
+	for _, dir := range []string{console.Login, console.App} {
+		handle("GET /console/"+dir+"/{file}", func(w http.ResponseWriter, r *http.Request) error {
+			return writeAsset(w, dir, r.PathValue("file"))
+		})
+	}
+	handle("GET /qmgrd/queues", s.monitor(s.getQueues))
+	handle("GET /qmgrd/topics", s.monitor(s.getTopics))
+	handle("GET /qmgrd/topics/history", s.monitor(s.getTopicHistory))
+	handle("GET /qmgrd/messages", s.getBrowsedMessages)
+	handle("GET /qmgrd/message", s.getDecodedMessage)
+	handle("POST /qmgrd/message/retry", s.admin(meant(s.postRetry)))
+	handle("GET /qmgrd/flow.svg", s.admin(s.getFlowDrawing))
+	handle("GET /qmgrd/log", s.admin(s.getErrorLog))
+}
+
+// getConsole serves the login page at the console's own address, so that a link survives the login.
+func (s *Server) getConsole(w http.ResponseWriter, r *http.Request) error {
+	if _, _, err := s.authenticate(w, r); err != nil {
+		return writeAsset(w, console.Login, "index.html")
+	}
+	return writeAsset(w, console.App, "index.html")
+}
+
+func writeAsset(w http.ResponseWriter, dir, name string) error {
+	data, contentType, found := console.Asset(dir, name)
+	if !found {
+		return refuse("MQWB0107E", "the console has no file %s", clip(name))
+	}
+	w.Header().Set("Content-Security-Policy", console.Policy)
+	w.Header().Set("Content-Type", contentType)
+	_, _ = w.Write(data) // fails only if the browser has gone
+	return nil
+}

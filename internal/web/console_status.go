@@ -1,0 +1,140 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"math"
+	"net/http"
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/console"
+	"github.com/qmgrd/qmgrd/internal/flowdraw"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+)
+
+func pageLimit(r *http.Request) (int, error) {
+	limit, err := parseInt("limit", cmp.Or(r.URL.Query().Get("limit"), "50"), 1, pubsub.PageRows)
+	return int(limit), err
+}
+
+func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	limit, limitErr := pageLimit(r)
+	offset, offsetErr := parseInt("from", cmp.Or(q.Get("from"), "0"), 0, math.MaxInt32)
+	system, systemErr := yesNoOf("system", q)
+	if err := cmp.Or(limitErr, offsetErr, systemErr); err != nil {
+		return err
+	}
+	order := cmp.Or(q.Get("sort"), "name")
+	if order != "name" && order != "depth" && order != "age" {
+		return refuse("MQWB0104E", "sort=%s: use name, depth or age", clip(order))
+	}
+	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: q.Get("match"),
+		System: system, Sort: order, Offset: int(offset), Limit: limit}))
+	return nil
+}
+
+// topicPage is the reply of /qmgrd/topics.
+type topicPage struct {
+	pubsub.Level
+	Time          int64 `json:"time"` // Unix milliseconds
+	Topics        int   `json:"topics"`
+	Subscriptions int   `json:"subscriptions"`
+	TreeLife      int   `json:"treeLife"`
+}
+
+func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
+	limit, err := pageLimit(r)
+	if err != nil {
+		return err
+	}
+	q, m := r.URL.Query(), s.opt.Manager
+	level, found := m.TopicLevel(pubsub.LevelQuery{Topic: q.Get("topic"), Root: !q.Has("topic"), From: q.Get("from"), Limit: limit})
+	if !found {
+		return refuse("MQWB0130E", "topic %s is not in the topic tree", clip(q.Get("topic")))
+	}
+	page := topicPage{Level: level, Time: s.opt.Clock.Now().UnixMilli(), TreeLife: int(m.QmgrDef().Int("TREELIFE"))}
+	page.Topics, page.Subscriptions = m.TreeCounts()
+	writeJSON(w, http.StatusOK, page)
+	return nil
+}
+
+// recordTopicCounts samples TPCOUNT until stop is called. Only a TCP port does so, since browsers cannot use the socket.
+func (s *Server) recordTopicCounts() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	if s.opt.RequireLogin || s.opt.LoopbackAdmin {
+		running.Go(func() {
+			s.topicCounts.Record(ctx, s.opt.Clock, func() int {
+				topics, _ := s.opt.Manager.TreeCounts()
+				return topics
+			})
+		})
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+func (s *Server) getTopicHistory(w http.ResponseWriter, _ *http.Request) error {
+	writeJSON(w, http.StatusOK, s.topicCounts.Samples())
+	return nil
+}
+
+func (s *Server) getErrorLog(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	limit, limitErr := pageLimit(r)
+	before, beforeErr := parseInt("from", cmp.Or(q.Get("from"), "0"), 0, math.MaxInt64)
+	problemsOnly, problemsErr := yesNoOf("problems", q)
+	if err := cmp.Or(limitErr, beforeErr, problemsErr); err != nil {
+		return err
+	}
+	page, err := console.ReadLog(s.opt.ErrorLog, console.LogQuery{Before: before, Match: q.Get("match"), Problems: problemsOnly, Limit: limit})
+	if errors.Is(err, fs.ErrNotExist) {
+		return refuse("MQWB0130E", "the error log does not exist")
+	}
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, page)
+	return nil
+}
+
+func (s *Server) getFlowDrawing(w http.ResponseWriter, r *http.Request) error {
+	name := r.URL.Query().Get("name")
+	flow, err := flowdraw.Load(func(c mqsc.JSONCommand) ([]json.RawMessage, error) { return s.displayRows(r, c) }, name)
+	if errors.Is(err, flowdraw.ErrNoFlow) {
+		return refuse("MQWB0130E", "flow %s is not defined", clip(name))
+	}
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "image/svg+xml")
+	_, _ = w.Write(flow.SVG()) // fails only if the browser has gone
+	return nil
+}
+
+// displayRows runs a DISPLAY command as the caller.
+func (s *Server) displayRows(r *http.Request, c mqsc.JSONCommand) (rows []json.RawMessage, err error) {
+	cmd, syntaxErr := mqsc.FromJSON(c)
+	if syntaxErr != nil {
+		return nil, refuse("MQWB0104E", "%v", syntaxErr)
+	}
+	reply := s.opt.Manager.Submit(r.Context(), cmd, identityOf(r)).Wait(r.Context())
+	if reply.Rows == nil {
+		return nil, nil
+	}
+	for row := range reply.Rows {
+		text, err := json.Marshal(mqsc.JSONParameters(&row))
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, text)
+	}
+	return rows, nil
+}
