@@ -15,9 +15,10 @@ import (
 func (d *daemon) addFlows(f *features) error {
 	trace := filepath.Join(d.dir, errorsDir, "flowtrace.log")
 	d.flows = flow.New(flow.Options{
-		Identity:  auth.System(f.options.User),
-		LookupEnv: os.LookupEnv,
-		OpenTrace: func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },
+		Identity:    auth.System(f.options.User),
+		LookupEnv:   os.LookupEnv,
+		NoAutoStart: d.opt.NoAutoStart,
+		OpenTrace:   func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },
 	})
 	f.options.Commands = append(f.options.Commands, d.flows.Commands()...)
 	f.options.Components = append(f.options.Components, d.flows)

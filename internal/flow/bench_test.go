@@ -54,11 +54,15 @@ func startCamel(s server) {
 	if _, err := os.Stat(target); err != nil {
 		s.t.Skip("Camel is not built; use make bench-aggregation")
 	}
-	java := exec.CommandContext(s.t.Context(), "java", "-Dslf4j.internal.verbosity=ERROR", "-cp", target+"/classes:"+target+"/lib/*",
+	java := exec.CommandContext(s.t.Context(), "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", target+"/classes:"+target+"/lib/*",
 		"qmgrd.bench.FanIn", s.ConnName(), testnet.ClientChannel)
 	java.Dir, java.Stderr = s.t.TempDir(), os.Stderr
 	s.check(java.Start())
 	s.t.Cleanup(func() { _ = java.Wait() }) // the end of the context has killed it
+	// On a busy machine the JVM takes longer to start than awaitDepth waits.
+	for deadline := time.Now().Add(3 * time.Minute); s.Depth("BOOKING.DONE") == 0 && time.Now().Before(deadline); {
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 // BenchmarkOpenAggregations measures recovery, memory and the fan-in rate with many aggregations open.

@@ -30,10 +30,11 @@ const (
 
 // Options configure an Engine.
 type Options struct {
-	Identity  auth.Identity // under which flows run
-	LookupEnv func(name string) (string, bool)
-	OpenTrace func() (io.WriteCloser, error) // the file for TRDEST(FILE)
-	MaxSteps  int64                          // of one ESQL module call; 0 is the default
+	Identity    auth.Identity // under which flows run
+	LookupEnv   func(name string) (string, bool)
+	OpenTrace   func() (io.WriteCloser, error) // the file for TRDEST(FILE)
+	MaxSteps    int64                          // of one ESQL module call; 0 is the default
+	NoAutoStart bool                           // Autostart does nothing (strmqm -ns)
 }
 
 // Engine runs the flows of one queue manager. It is a qmgr.Component.
@@ -80,7 +81,7 @@ func (e *Engine) Autostart(ctx context.Context) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
 	for _, d := range e.qm.Definitions("*", graph.ClassFlow) {
-		if d.Yes("AUTOSTART") && e.flow(d.Name) == nil {
+		if d.Yes("AUTOSTART") && !e.opt.NoAutoStart && e.flow(d.Name) == nil {
 			e.startFlow(ctx, d)
 		}
 	}

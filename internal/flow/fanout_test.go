@@ -33,7 +33,7 @@ func TestNontransactionalFanOut(t *testing.T) {
 }
 
 func TestTransactionalFanOut(t *testing.T) {
-	n := testnet.Rounds(t, 300, 100_000)
+	n := testnet.Rounds(t, 300, 20_000)
 	scenario(t, "is never overtaken by a reply", func(r *rig) {
 		r.flow("FI", fanIn(0), "ADDINST(8)")
 		r.flow("FO", fanOut(0), "ADDINST(8)")

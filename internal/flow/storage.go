@@ -91,6 +91,9 @@ func (l *lease) createQueues(prefix string) error {
 	e := l.engine
 	for _, kind := range aggr.Kinds {
 		name := aggr.QueueName(prefix, kind)
+		if e.queueAttr(name, "QSGDISP") == "SHARED" {
+			return fmt.Errorf("queue %s is shared; aggregation state must be private to one queue manager", name)
+		}
 		if e.localQueue(name) != nil {
 			continue
 		}

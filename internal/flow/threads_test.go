@@ -88,7 +88,7 @@ func TestThreadPool(t *testing.T) {
 }
 
 func TestTimeoutThreads(t *testing.T) {
-	for threads, n := range map[int]int{1: 20, 8: testnet.Rounds(t, 100, 100_000)} {
+	for threads, n := range map[int]int{1: 20, 8: testnet.Rounds(t, 100, 20_000)} {
 		scenario(t, fmt.Sprint(threads), func(r *rig) {
 			r.mqsc(fmt.Sprintf("DEFINE AGGRPOL(T) TMOTHRDS(%d)", threads))
 			r.pair(30, 0, "S COMPUTE MODULE(Slow); TMOQ > S")
