@@ -3482,9 +3482,9 @@ var attrs48 = []Attr{
 	{Name: "AUTOSTART", Type: TEnum, Doc: "start with the queue manager", Default: "YES", Enum: enum231, Define: Yes, Alter: Yes, Display: Yes},
 	{Name: "DESCR", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes},
 	{Name: "ESQL", Type: TListName, Doc: "ESQL objects that hold the modules; names may end in *; blank means all", MaxLen: 48, MaxItems: 256, Define: Yes, Alter: Yes, Display: Yes, Generic: true},
-	{Name: "LIKE", Type: TName, Doc: "flow whose attributes, nodes and wires are copied", MaxLen: 48, Define: Option},
 	{Name: "ALTDATE", Type: TDate, Display: Yes},
 	{Name: "ALTTIME", Type: TTime, Display: Yes},
+	{Name: "LIKE", Type: TName, Doc: "flow whose attributes, nodes and wires are copied", MaxLen: 48, Define: Option},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Define: Option},
 }
 
