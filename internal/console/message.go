@@ -46,7 +46,10 @@ func field(name string, value any) Field { return Field{name, fmt.Sprint(value)}
 
 // Decode describes a message of the given length, of which data is the beginning. A damaged header stays in the body.
 func Decode(md mqi.MD, token mqi.Token, data []byte, length int) Message {
-	m := Message{ID: hex.EncodeToString(md.MsgID[:]), Token: hex.EncodeToString(token[:]), Length: length, Truncated: len(data) < length}
+	m := Message{ID: hex.EncodeToString(md.MsgID[:]), Length: length, Truncated: len(data) < length}
+	if token != (mqi.Token{}) {
+		m.Token = hex.EncodeToString(token[:])
+	}
 	m.PutTime, _ = time.Parse("20060102150405", fmt.Sprintf("%s%.6s", md.PutDate, md.PutTime)) // zero without context
 	d := decoder{&m, md.Format, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID}, data}
 	d.add("Message descriptor (MQMD)", descriptorFields(&md)...)

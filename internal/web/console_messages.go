@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/hex"
 	"net/http"
+	"strconv"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/console"
 	"github.com/qmgrd/qmgrd/internal/dlq"
@@ -15,6 +17,8 @@ const (
 	applConsole = "qmgrd console"
 	// decodedBytes is how much of one message the console shows.
 	decodedBytes = 256 << 10
+	// skipCursor precedes a number of messages to skip. It pages shared queues, whose messages have no token.
+	skipCursor = "skip"
 )
 
 // messageCursor is an open queue and the selection of a request.
@@ -24,20 +28,19 @@ type messageCursor struct {
 	gmo mqi.GMO
 }
 
-// openCursor opens the queue of a request. The parameter tokenKey may hold a message token, which tells apart
-// messages with equal identifiers.
-func (s *Server) openCursor(r *http.Request, tokenKey string, options int32) (*messageCursor, error) {
+// openCursor opens the queue of a request. The optional token tells apart messages with equal identifiers.
+func (s *Server) openCursor(r *http.Request, hexToken string, options int32) (*messageCursor, error) {
 	md, gmo, err := selection(r, 0)
 	if err != nil {
 		return nil, err
 	}
 	md.Version, gmo.Version = 2, 3
 	gmo.Options = mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | mqi.MQGMO_FAIL_IF_QUIESCING
-	token, err := hex.DecodeString(r.URL.Query().Get(tokenKey))
+	token, err := hex.DecodeString(hexToken)
 	if err != nil || len(token) != 0 && len(token) != len(gmo.MsgToken) {
-		return nil, refuse("MQWB0104E", "%s: use %d hexadecimal digits", tokenKey, 2*len(gmo.MsgToken))
+		return nil, refuse("MQWB0104E", "%s is not a message token", clip(hexToken))
 	}
-	if copy(gmo.MsgToken[:], token); gmo.MsgToken != (mqi.Token{}) {
+	if copy(gmo.MsgToken[:], token) > 0 {
 		gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_TOKEN
 	}
 	queue := r.URL.Query().Get("queue")
@@ -81,33 +84,47 @@ func (s *Server) getBrowsedMessages(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	x, err := s.openCursor(r, "from", mqi.MQOO_BROWSE)
+	token, skip := r.URL.Query().Get("from"), int64(0)
+	if count, ok := strings.CutPrefix(token, skipCursor); ok {
+		token = ""
+		if skip, err = parseInt("from", count, 0, maxListed); err != nil {
+			return err
+		}
+	}
+	x, err := s.openCursor(r, token, mqi.MQOO_BROWSE)
 	if err != nil {
 		return err
 	}
 	defer leave(r, x.c)
-	page := messagePage{Messages: []console.Message{}}
-	for page.Next == "" {
-		named := x.gmo.MatchOptions&mqi.MQMO_MATCH_MSG_TOKEN != 0
-		m, err := x.next(r.Context(), listedHeaderBytes)
-		if !named && isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
-			break
-		}
-		switch {
-		case err != nil:
-			return explainMissing(err)
-		case len(page.Messages) == limit:
-			page.Next = m.Token
-		default:
-			page.Messages = append(page.Messages, m.Preview())
-		}
+	page, err := x.page(r.Context(), int(skip), limit)
+	if err != nil {
+		return explainMissing(err)
 	}
 	writeJSON(w, http.StatusOK, page)
 	return nil
 }
 
+func (x *messageCursor) page(ctx context.Context, skip, limit int) (messagePage, error) {
+	page := messagePage{Messages: []console.Message{}}
+	for n := 0; ; n++ {
+		named := x.gmo.MatchOptions&mqi.MQMO_MATCH_MSG_TOKEN != 0
+		m, err := x.next(ctx, listedHeaderBytes)
+		switch {
+		case !named && isReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
+			return page, nil
+		case err != nil:
+			return page, err
+		case n == skip+limit:
+			page.Next = cmp.Or(m.Token, skipCursor+strconv.Itoa(n))
+			return page, nil
+		case n >= skip:
+			page.Messages = append(page.Messages, m.Preview())
+		}
+	}
+}
+
 func (s *Server) getDecodedMessage(w http.ResponseWriter, r *http.Request) error {
-	x, err := s.openCursor(r, "token", mqi.MQOO_BROWSE)
+	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE)
 	if err != nil {
 		return err
 	}
@@ -121,10 +138,10 @@ func (s *Server) getDecodedMessage(w http.ResponseWriter, r *http.Request) error
 }
 
 func (s *Server) postRetry(w http.ResponseWriter, r *http.Request) error {
-	if q := r.URL.Query(); cmp.Or(q.Get("messageId"), q.Get("token")) == "" {
-		return refuse("MQWB0104E", "name the message with messageId or token")
+	if r.URL.Query().Get("messageId") == "" { // a token alone can name another message after a restart
+		return refuse("MQWB0104E", "name the message with messageId")
 	}
-	x, err := s.openCursor(r, "token", mqi.MQOO_INPUT_SHARED|mqi.MQOO_SAVE_ALL_CONTEXT)
+	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_INPUT_SHARED|mqi.MQOO_SAVE_ALL_CONTEXT)
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ function enqueue(script) {
 
 /** Reads all of the output, since closing the connection would end the script early. @param {string} script */
 async function run(script) {
-  const response = await send('POST', mqscPath(), `${script}\n`, 'text/plain;charset=utf-8');
+  const response = await send('POST', `${mqscPath()}?echo=no&summary=no`, `${script}\n`, 'text/plain;charset=utf-8');
   let text = '';
   await response.body?.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({
     write(chunk) {

@@ -1,0 +1,245 @@
+// What an operator does in the console, against real queue managers.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { after, afterEach, test } from 'node:test';
+import { launch, newPage, open, PASSWORD, see, submitLogin } from './browser.js';
+import { Manager } from './manager.js';
+
+const MARKUP = '<img id=injected src=x>&amp;';
+const qm = new Manager('SHOP', '--qsg', 'QSG1'), home = `${qm.url}/console/`;
+const browser = await launch(), page = await newPage(browser);
+await submitLogin(page, `${qm.url}/console#flows`);
+
+/** @type {string[]} */
+const faults = [];
+page.on('pageerror', error => faults.push(error.message));
+page.on('console', message => /Content Security Policy|Trusted/.test(message.text()) && faults.push(message.text()));
+page.on('request', request => request.url().startsWith(qm.url) || faults.push(`outside request: ${request.url()}`));
+afterEach(() => assert.deepEqual(faults.splice(0), []));
+after(() => browser.close());
+
+/** @param {string} path @param {string} data @param {Record<string, string>} [extra] */
+async function post(path, data, extra) {
+  const headers = { 'ibm-mq-rest-csrf-token': 'x', 'Content-Type': 'text/plain', ...extra };
+  const response = await page.request.post(qm.url + path, { data, headers });
+  assert.ok(response.ok(), await response.text());
+}
+
+/** Presses Tab until an element has the focus. @param {string} selector */
+async function tabTo(selector) {
+  await page.locator(selector).first().waitFor();
+  for (let presses = 0; !(await page.locator(`${selector}:focus`).count()); presses++) {
+    assert.ok(presses < 30, `Tab does not reach ${selector}`);
+    await page.keyboard.press('Tab');
+  }
+}
+
+/** @param {string} text */
+async function enter(text = '') {
+  if (text) await page.keyboard.insertText(text);
+  await page.keyboard.press('Enter');
+}
+
+test('a link survives the login', () => see(page, 'main', 'No message flows'));
+
+test('a dead letter is found and retried by keyboard', async () => {
+  qm.mqsc('DEFINE QLOCAL(UNDELIVERED)\nALTER QMGR DEADQ(UNDELIVERED)\nDEFINE QLOCAL(PAYMENTS) PUT(DISABLED)');
+  await post('/qmgrd/undeliverable?queue=PAYMENTS&reason=2051&format=MQSTR', 'pay 42');
+  await page.keyboard.press('1');
+  await see(page, 'tr', 'UNDELIVERED', 'Dead letters');
+  await page.keyboard.press('/');
+  await page.keyboard.insertText('undeliv');
+  await see(page, '[role=status]', '1–1 of 1');
+  await tabTo('td a');
+  await enter();
+  await tabTo('[aria-label=Messages] a');
+  await enter();
+  await see(page, 'section', 'MQDLH', '2051 MQRC_PUT_INHIBITED', 'PAYMENTS');
+  await tabTo('button.primary');
+  await enter();
+  await see(page, '[role=alert]', 'MQRC_PUT_INHIBITED');
+  qm.mqsc('ALTER QLOCAL(PAYMENTS) PUT(ENABLED)');
+  await enter();
+  await see(page, '[role=status]', 'was put to PAYMENTS');
+  assert.equal(qm.qmgrd('browse', ['PAYMENTS']), 'pay 42\n');
+  assert.match(qm.mqsc('DISPLAY QLOCAL(UNDELIVERED) CURDEPTH'), /CURDEPTH\(0\)/);
+});
+
+test('a refresh shows depth and rate and keeps the focus', async () => {
+  qm.mqsc('DEFINE QLOCAL(ORDERS) MAXDEPTH(60)');
+  await open(page, 'queues?match=ORDERS');
+  await tabTo('td a:text("ORDERS")');
+  qm.putOrders('ORDERS', 60);
+  await page.selectOption('main select >> nth=0', 'name'); // refreshes sooner than the timer
+  await see(page, 'section', 'Messages per second', /[1-9][\d.]* in/);
+  await see(page, 'section', 'Depth', '60 queued');
+  await see(page, 'tr:has(a:focus)', 'ORDERS', 'Full', 'No consumer');
+});
+
+test('the MQSC prompt runs and recalls commands', async () => {
+  await page.keyboard.press('6');
+  await see(page, 'textarea:focus');
+  await enter('DEFINE QLOCAL(TYPED)');
+  await see(page, '[role=log]', 'AMQ8006I');
+  await page.keyboard.press('ArrowUp');
+  await enter();
+  await see(page, '[role=log] .bad', 'AMQ8150E');
+  await page.keyboard.press('Escape');
+  await page.keyboard.press('5');
+  await see(page, 'h1:focus', 'Error log');
+});
+
+test('topics say what keeps them, and the suggested commands release them', async () => {
+  qm.mqsc(`DEFINE QLOCAL(PRICES)
+    DEFINE TOPIC(FRUIT) TOPICSTR('price/farmer''s')
+    DEFINE SUB('watch') TOPICSTR('price/farmer''s/+') DEST(PRICES)`);
+  qm.qmgrd('publish', ["price/farmer's", '--retain'], '1');
+  qm.qmgrd('publish', ['price/old'], '1');
+  await page.keyboard.press('2');
+  await see(page, 'tr', 'price', '2 child topics');
+  await see(page, 'section', 'TPCOUNT', `${qm.mqsc('DISPLAY PUBSUB ALL').match(/TPCOUNT\((\d+)/)?.[1]} topics`);
+  await page.keyboard.press('/');
+  await enter('price');
+  await see(page, 'tr', 'old', /In (2\d|30) min/);
+  await see(page, 'tr', "farmer's", 'Topic object FRUIT', 'Retained publication', '1 subscription');
+  await tabTo('td a');
+  await enter();
+  await see(page, 'h2', 'Why this topic is in use');
+  await see(page, 'dd', 'DELETE SUB');
+  qm.mqsc(['ALTER QMGR TREELIFE(0)', ...await page.locator('dd pre').allTextContents()].join('\n'));
+  await page.goBack();
+  await see(page, 'tr', "farmer's", 'Nothing', 'TREELIFE is 0');
+});
+
+test('the network picture shows channels, hierarchy, cluster and group', async () => {
+  const hub = new Manager('HUB');
+  qm.connect(hub, 'SALES');
+  hub.connect(qm, 'SALES');
+  qm.mqsc(`ALTER QMGR PARENT(HUB)
+    DEFINE QLOCAL(BANK) USAGE(XMITQ)
+    DEFINE QREMOTE(TRANSFERS) RNAME(IN) RQMNAME(BANK)
+    DEFINE CHANNEL(SHOP.BANK) CHLTYPE(SDR) XMITQ(BANK) CONNAME('${hub.conname}')
+    START CHANNEL(SHOP.BANK)`);
+  qm.putOrders('TRANSFERS', 3);
+  await open(page, 'network');
+  await see(page, '.network > g', 'Hierarchy parent: ACTIVE', 'Cluster SALES: full repository',
+    'SHOP.HUB · RUNNING', 'HUB.SHOP · RUNNING', 'SALES.HUB · RUNNING');
+  await see(page, '.network .local', 'Group QSG1: ACTIVE');
+  await see(page, '.network .bad', 'SHOP.BANK · RETRYING · 3 waiting');
+  await page.click('tr:has-text("SHOP.BANK") a:text("Why?")');
+  await see(page, '[aria-label="Error log"] tr', 'SHOP.BANK', /AMQ9\d+E/);
+  await open(page, 'queue?name=BANK');
+  await see(page, 'tr', '{"order":3}', 'IN at BANK');
+  await open(page, 'queue?name=HUB');
+  await see(page, '[aria-label=Applications] tr', 'input');
+});
+
+test('messages of private and shared queues are paged', async () => {
+  qm.mqsc(`DEFINE CFSTRUCT(APP) CFLEVEL(5) RECOVER(YES)
+    DEFINE QLOCAL(SHARED) QSGDISP(SHARED) CFSTRUCT(APP)
+    DEFINE QLOCAL(PRIVATE)`);
+  for (const queue of ['PRIVATE', 'SHARED']) {
+    qm.putOrders(queue, 52);
+    await open(page, `queue?name=${queue}`);
+    await see(page, 'tr:last-child', '{"order":50}');
+    await page.keyboard.press('n');
+    await see(page, '[role=status]', '51–52');
+    await page.click('tr:first-child td a');
+    await see(page, 'pre', '{"order":51}');
+  }
+  await open(page, 'network');
+  await see(page, 'tr', 'SHARED', 'APP', '52');
+});
+
+test('a flow is drawn with its counts', async () => {
+  qm.mqscFile('../../examples/aggregation/booking.mqsc');
+  qm.qmgrd('put', ['BOOKING.IN'], '<Booking><Id>1</Id></Booking>');
+  await open(page, 'flows');
+  await page.click('tr:has-text("RUNNING") a:text("FANOUT")');
+  await see(page, 'tr:has(td:nth-child(3):text-is("1"))', 'MQINPUT');
+  assert.ok(await page.locator('main img').evaluate(async img => img instanceof HTMLImageElement && (await img.decode(), img.naturalWidth > 300)));
+});
+
+test('markup stays text', async () => {
+  /** @param {string} selector */
+  const literal = async selector => {
+    await see(page, selector, MARKUP);
+    assert.equal(await page.locator('#injected').count(), 0);
+  };
+  qm.mqsc(`DEFINE QLOCAL(MARKUP) DESCR('${MARKUP}')\nDEFINE SUB('${MARKUP}') TOPICSTR('${MARKUP}') DEST(MARKUP)`);
+  await post('/ibmmq/rest/v3/messaging/qmgr/SHOP/queue/MARKUP/message', MARKUP, { 'ibm-mq-usr': `note;"${MARKUP}";string` });
+  await open(page, 'queues?match=MARKUP');
+  await literal('td');
+  await page.click('td a');
+  await literal('td code');
+  await page.click('td a');
+  await literal('pre');
+  await literal('section:has-text("MQRFH2") dd');
+  await open(page, 'topics');
+  await literal('td a');
+  await page.click('td a:has-text("injected")');
+  await literal('dd pre');
+  await open(page, `topics?topic=${encodeURIComponent(`x${MARKUP}`)}`);
+  await literal('[role=alert]');
+  await page.request.post(`${qm.url}/ibmmq/rest/v2/login`, { data: { username: MARKUP, password: 'x' } });
+  await open(page, 'log');
+  await literal('td');
+  await open(page, 'mqsc');
+  await see(page, 'textarea:focus');
+  await enter('DISPLAY QLOCAL(MARKUP) DESCR');
+  await literal('[role=log]');
+});
+
+test('the page reports a lost connection and recovers', async () => {
+  await page.route('**/qmgrd/queues*', route => route.abort());
+  await open(page, 'queues');
+  await see(page, '[role=alert]', 'does not respond');
+  await page.unroute('**/qmgrd/queues*');
+  await see(page, 'main:has([role=alert]:empty) table');
+});
+
+test('the browser enforces CSP, and another origin cannot use the login', async t => {
+  const server = createServer((_, response) => response.setHeader('Content-Type', 'text/html').end(`<iframe src="${home}"></iframe>
+    <form method=post enctype=text/plain action="${qm.url}/ibmmq/rest/v2/admin/action/qmgr/SHOP/mqsc">
+    <button name="DEFINE QLOCAL(FORGED) DESCR('" value="')">Send</button></form>`)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const other = `http://127.0.0.1:${/** @type {import('node:net').AddressInfo} */ (server.address()).port}/`;
+  const tab = await page.context().newPage();
+  t.after(() => tab.close().finally(() => server.close().closeAllConnections()));
+
+  await tab.goto(home);
+  await see(tab, 'h1', 'Queues');
+  await assert.rejects(tab.evaluate(() => (document.body.innerHTML = '<b>')), /TrustedHTML/);
+  const violation = tab.waitForEvent('console', message => message.text().includes('connect-src'));
+  await assert.rejects(tab.evaluate(url => fetch(url, { mode: 'no-cors' }), other));
+  await violation;
+  const withoutHeader = () => fetch('../qmgrd/message/retry', { method: 'POST' }).then(response => response.text());
+  assert.match(await tab.evaluate(withoutHeader), /MQWB0100E/);
+
+  await tab.goto(other);
+  assert.match(tab.frames()[1].url(), /^chrome-error:/);
+  await tab.click('button');
+  await see(tab, 'body', 'MQWB0122E');
+  assert.doesNotMatch(qm.mqsc('DISPLAY QLOCAL(*)'), /FORGED/);
+});
+
+test('a monitoring user sees depths but no messages', async () => {
+  qm.qmgrd('user add', ['watcher'], PASSWORD);
+  qm.mqsc(`REFRESH SECURITY\nDEFINE QLOCAL(SECRET)\nSET AUTHREC OBJTYPE(QMGR) PRINCIPAL('watcher') AUTHADD(CONNECT,DSP)`);
+  qm.putOrders('SECRET', 1);
+  await page.click('text=Log out');
+  await see(page, 'button', 'Log in');
+  await submitLogin(page, home, 'watcher', 'wrong');
+  await see(page, '[role=alert]', 'password is wrong');
+  await submitLogin(page, home, 'watcher');
+  await page.click('a:text("SECRET")');
+  await see(page, 'main', 'Depth 1 of', 'MQOPEN of SECRET', 'MQRC_NOT_AUTHORIZED');
+  assert.doesNotMatch(await page.innerText('main'), /order/);
+});
+
+test('an expired login returns to the login page', async () => {
+  await page.context().clearCookies();
+  await page.keyboard.press('2');
+  await see(page, 'button', 'Log in');
+});

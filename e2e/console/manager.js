@@ -1,0 +1,61 @@
+// Throwaway queue managers on loopback.
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { PASSWORD } from './browser.js';
+
+const data = mkdtempSync(`${tmpdir()}/console-`);
+export const env = { PATH: `${process.env.BIN}:${process.env.PATH}`, QMGRD_DATA: data, QMGRD_LOOPBACK_ONLY: '1' };
+process.on('exit', () => rmSync(data, { recursive: true, force: true }));
+
+/** @param {string} program @param {string[]} args @param {string} [input] */
+const run = (program, args, input) => execFileSync(program, args, { env, input, encoding: 'utf8', stdio: 'pipe' });
+
+/** A queue manager with the user admin. It runs until this process exits. */
+export class Manager {
+  /** @param {string} name @param {string[]} createFlags */
+  constructor(name, ...createFlags) {
+    /** @type {string} */
+    this.name = name;
+    this.qmgrd('create', createFlags);
+    this.qmgrd('user add', ['admin', '--group', 'mqm'], PASSWORD);
+    this.qmgrd('start', ['--detach', '--listen', '127.0.0.1:0', '--http', '127.0.0.1:0']);
+    process.prependListener('exit', () => this.qmgrd('stop', ['-i', '-w']));
+    /** @type {{http: string, listeners: {address: string}[]}[]} */
+    const [status] = JSON.parse(this.qmgrd('status', ['--json']));
+    this.url = `https://${status.http}`;
+    this.conname = `${status.listeners[0].address.replace(':', '(')})`;
+  }
+
+  /** @param {string} command @param {string[]} args @param {string} [input] */
+  qmgrd(command, args, input) {
+    return run('qmgrd', [...command.split(' '), this.name, ...args], input);
+  }
+
+  /** @param {string} script */
+  mqsc(script) {
+    return run('runmqsc', [this.name], script);
+  }
+
+  /** @param {string} file */
+  mqscFile(file) {
+    return run('runmqsc', ['-f', file, this.name]);
+  }
+
+  /** @param {string} queue @param {number} count */
+  putOrders(queue, count) {
+    this.qmgrd('put', [queue], Array.from({ length: count }, (_, i) => `{"order":${i + 1}}\n`).join(''));
+  }
+
+  /** Starts a sender channel and a cluster channel. @param {Manager} to @param {string} cluster */
+  connect(to, cluster) {
+    const channel = `CHANNEL(${this.name}.${to.name})`, address = `CONNAME('${to.conname}') SHORTTMR(1) SHORTRTY(600)`;
+    to.mqsc(`ALTER QMGR REPOS(${cluster})
+      DEFINE ${channel} CHLTYPE(RCVR)
+      DEFINE CHANNEL(${cluster}.${to.name}) CHLTYPE(CLUSRCVR) CLUSTER(${cluster}) ${address}`);
+    this.mqsc(`DEFINE QLOCAL(${to.name}) USAGE(XMITQ)
+      DEFINE ${channel} CHLTYPE(SDR) XMITQ(${to.name}) ${address}
+      START ${channel}
+      DEFINE CHANNEL(${cluster}.${to.name}) CHLTYPE(CLUSSDR) CLUSTER(${cluster}) ${address}`);
+  }
+}
