@@ -21,7 +21,7 @@ type cached struct{ head, body []byte }
 
 const (
 	defaultCache   = 8 << 20
-	maxCachedValue = 64 << 10
+	maxCachedValue = 288 << 10
 )
 
 func newCache(limit int64) *cache {

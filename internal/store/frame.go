@@ -35,6 +35,7 @@ type frame struct {
 	lsn, synced uint64
 	kind        frameKind
 	payload     []byte
+	rest        []byte // when writing: the payload continues with this
 }
 
 func align8(n int64) int64 { return (n + 7) &^ 7 }
@@ -44,13 +45,13 @@ func frameSize(payload int) int64 { return align8(frameHeaderLen + int64(payload
 // appendFrame appends the frame with its padding.
 func appendFrame(dst []byte, f frame) []byte {
 	at := len(dst)
-	dst = le.AppendUint32(dst, uint32(len(f.payload)))
+	dst = le.AppendUint32(dst, uint32(len(f.payload)+len(f.rest)))
 	dst = append(dst, 0, 0, 0, 0)
 	dst = le.AppendUint64(dst, f.lsn)
 	dst = le.AppendUint64(dst, f.synced)
 	dst = append(dst, byte(f.kind), 0, 0, 0, 0, 0, 0, 0)
-	dst = append(dst, f.payload...)
-	le.PutUint32(dst[at+4:], frameCRC(dst[at:at+frameHeaderLen], f.payload))
+	dst = append(append(dst, f.payload...), f.rest...)
+	le.PutUint32(dst[at+4:], frameCRC(dst[at:at+frameHeaderLen], dst[at+frameHeaderLen:]))
 	for len(dst)%8 != at%8 {
 		dst = append(dst, 0)
 	}

@@ -164,7 +164,7 @@ func (s *logStore) recover() error {
 	}
 	_ = s.delta.cur.refs(func(r ref) error {
 		s.ck.oldLog += uint64(r.n)
-		if r.seg == segBig {
+		if r.seg == segBig || r.n > bigValue {
 			s.ck.oldBigs += uint64(r.n)
 		}
 		return nil

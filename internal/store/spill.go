@@ -176,10 +176,14 @@ func (s *spill) read(e extent) (head, body []byte, err error) {
 // readBody passes over the head, which counts no more.
 func (s *spill) readBody(e extent) ([]byte, error) {
 	b := make([]byte, e.body)
+	return b, s.readBodyInto(b, e)
+}
+
+func (s *spill) readBodyInto(b []byte, e extent) error {
 	if _, err := s.f.ReadAt(b, e.off+int64(e.head)); err != nil {
-		return nil, fmt.Errorf("store: read spill file at %d: %w", e.off, err)
+		return fmt.Errorf("store: read spill file at %d: %w", e.off, err)
 	}
-	return b, s.checkBody(b, e)
+	return s.checkBody(b, e)
 }
 
 func (s *spill) checkBody(b []byte, e extent) error {

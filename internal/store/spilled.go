@@ -17,6 +17,12 @@ type Spiller interface {
 	Spill(value []byte) (*Spilled, error)
 }
 
+// SpillerOf returns s as a Spiller, or nil if it has no spill file.
+func SpillerOf(s Store) Spiller {
+	to, _ := s.(Spiller)
+	return to
+}
+
 // Spill implements Spiller.
 func (b *base) Spill(value []byte) (*Spilled, error) {
 	if err := b.refuse(); err != nil {
@@ -45,12 +51,18 @@ func (s *Spilled) Len() int { return int(s.at.body) }
 
 // Read returns a copy of the value.
 func (s *Spilled) Read() ([]byte, error) {
+	b := make([]byte, s.Len())
+	return b, s.ReadInto(b)
+}
+
+// ReadInto copies the value to b, which has its length.
+func (s *Spilled) ReadInto(b []byte) error {
 	s.vol.mu.RLock()
 	defer s.vol.mu.RUnlock()
 	if s.freed || s.vol.spill.closed {
-		return nil, ErrClosed
+		return ErrClosed
 	}
-	return s.vol.spill.readBody(s.at)
+	return s.vol.spill.readBodyInto(b, s.at)
 }
 
 // Free releases the value's space. It may be called again, and on nil.

@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/membudget"
 )
 
 // Nonpersistent messages: in memory up to a bound, and beyond it in the spill file, head and body. Of one in the file 24
@@ -47,13 +48,15 @@ type volatile struct {
 	mem    int64 // bytes of messages in memory, staged ones included
 	limit  int64
 	spill  *spill
+
+	copying chan struct{} // holds a token while a commit has a large spilled body in memory
 }
 
 func newVolatile(limit int64, sp *spill) *volatile {
 	if limit <= 0 {
 		limit = defaultMemoryLimit
 	}
-	return &volatile{queues: map[QID]*vqueue{}, limit: limit, spill: sp}
+	return &volatile{queues: map[QID]*vqueue{}, limit: limit, spill: sp, copying: make(chan struct{}, 1)}
 }
 
 // stage takes room for every nonpersistent put of t, in order. On error nothing is taken.
@@ -84,6 +87,10 @@ func (v *volatile) stage(t *Tx) ([]stagedPut, error) {
 }
 
 func (v *volatile) takePut(o *op) (stagedPut, error) {
+	if o.spilled != nil && o.spilled.Len() > membudget.Large {
+		v.copying <- struct{}{}
+		defer func() { <-v.copying }()
+	}
 	body, err := o.body()
 	if err != nil {
 		return stagedPut{}, err

@@ -27,7 +27,7 @@ type logWriter struct {
 	dirty   []*segment
 	nextBig uint64
 	written uint64
-	bigs    uint64 // of written, in big files
+	bigs    uint64 // of written, in big values
 	// reserve is asked for a segment when there is no room for a new one; nil: not for this unit.
 	reserve func(no uint32, least int64, first, synced uint64) (*segment, error)
 	spare   func(*segment) error // takes a segment that is not needed
@@ -37,12 +37,19 @@ type logWriter struct {
 	roomBig func(size int64) error // asked before a big file is made
 }
 
-const flushAt = 4 << 20
+const (
+	flushAt  = 4 << 20
+	bigValue = 1 << 20
+)
 
 // limits by segment size, so that small disks and tests work the same way.
 func (w *logWriter) inlineMax() int { return int(min(64<<10, w.segSize/16)) }
 func (w *logWriter) opsMax() int    { return int(min(4<<20, w.segSize/4)) }
-func (w *logWriter) bigMin() int    { return int(min(1<<20, w.segSize/4)) }
+func (w *logWriter) bigMin() int    { return int(min(bigValue, w.segSize/4)) }
+
+// bodyMax is the longest value in a body frame. A file of its own would cost two more syncs. Above bigMin a value counts
+// as big for disk space, wherever it is stored.
+func (w *logWriter) bodyMax() int { return max(w.bigMin(), int(min(4<<20, w.segSize/16))) }
 
 // mark is a state to roll back to.
 type mark struct {
@@ -190,14 +197,14 @@ func (w *logWriter) extend(size int64) (ok bool, err error) {
 	return true, nil
 }
 
-// frame appends a frame and returns where its payload lies.
-func (w *logWriter) frame(kind frameKind, payload []byte) (seg uint32, base uint64, err error) {
-	if err := w.place(len(payload)); err != nil {
+// frame appends a frame and returns where its payload lies. rest continues the payload.
+func (w *logWriter) frame(kind frameKind, payload []byte, rest ...byte) (seg uint32, base uint64, err error) {
+	if err := w.place(len(payload) + len(rest)); err != nil {
 		return 0, 0, err
 	}
-	w.buf = appendFrame(w.buf, frame{lsn: w.lsn, synced: w.synced, kind: kind, payload: payload})
+	w.buf = appendFrame(w.buf, frame{lsn: w.lsn, synced: w.synced, kind: kind, payload: payload, rest: rest})
 	base = uint64(w.off + frameHeaderLen)
-	w.off += frameSize(len(payload))
+	w.off += frameSize(len(payload) + len(rest))
 	w.lsn++
 	w.soil(w.cur)
 	if len(w.buf) >= flushAt {
@@ -216,7 +223,7 @@ func (w *logWriter) flush() error {
 	}
 	w.written += uint64(len(w.buf))
 	w.buf = w.buf[:0]
-	if cap(w.buf) > 2*flushAt {
+	if cap(w.buf) > 3*flushAt {
 		w.buf = nil
 	}
 	return nil
@@ -313,7 +320,7 @@ func (e *unitEncoder) reset() {
 }
 
 // payloadKept is the largest payload whose memory is used again.
-const payloadKept = 64 << 10
+const payloadKept = 128 << 10
 
 // release lets go of what the unit does not need any more; small memory is kept for the next.
 func (e *unitEncoder) release() {
@@ -352,22 +359,24 @@ func (e *unitEncoder) storeLarge(b []byte) error {
 				return err
 			}
 		}
+	}
+	if len(b) > e.w.bodyMax() {
 		r.seg, r.off = segBig, e.w.nextBig
 		e.w.nextBig++
 		if err := e.w.files.writeBig(r.off, b); err != nil {
 			return err
 		}
 		e.w.written += uint64(len(b))
-		e.w.bigs += uint64(len(b))
 		e.bigs = true
 	} else {
-		lsn := e.partLSN()
-		p := append(le.AppendUint64(make([]byte, 0, 8+len(b)), lsn), b...)
-		seg, base, err := e.w.frame(kindBody, p)
+		seg, base, err := e.w.frame(kindBody, le.AppendUint64(nil, e.partLSN()), b...)
 		if err != nil {
 			return err
 		}
 		r.seg, r.off = seg, base+8
+	}
+	if len(b) > e.w.bigMin() {
+		e.w.bigs += uint64(len(b))
 	}
 	e.large[spanOf(b)] = r
 	return nil
@@ -407,7 +416,7 @@ func (e *unitEncoder) op(o *op) error {
 
 // value appends b. The ref of an inline value is relative to the payload until emit.
 func (e *unitEncoder) value(b []byte, large bool) ref {
-	r := ref{n: uint32(len(b)), crc: crc32.Checksum(b, castagnoli)}
+	var r ref
 	head := func(tag byte) {
 		e.payload = append(e.payload, tag)
 		e.payload = le.AppendUint32(e.payload, r.n)
@@ -424,6 +433,7 @@ func (e *unitEncoder) value(b []byte, large bool) ref {
 		e.payload = le.AppendUint64(e.payload, r.off)
 		return r
 	}
+	r = ref{n: uint32(len(b)), crc: crc32.Checksum(b, castagnoli)}
 	if len(b) >= 64 {
 		if off, ok := e.same[spanOf(b)]; ok {
 			head(tagSame)
