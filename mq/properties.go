@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -13,7 +14,15 @@ import (
 // without a folder are of the application's, as in JMS; others begin with that of their folder and a dot.
 //
 // Values are string, bool, int8, int16, int32, int64, float32, float64, []byte or nil; Set takes an int as well.
-type Properties struct{ p *mqi.Props }
+type Properties struct {
+	tree  *propTree
+	count int
+	next  int // position of the next new property
+}
+
+func (p *Properties) add(prop *mqi.Property) {
+	*p = Properties{p.tree.with(propKey{prop.Name, p.next}, prop), p.count + 1, p.next + 1}
+}
 
 // Set sets a property. The error is that of a name or value that a property cannot have.
 func (p *Properties) Set(name string, value any) error {
@@ -21,23 +30,28 @@ func (p *Properties) Set(name string, value any) error {
 	if err != nil {
 		return fail("MQSETMP", name, Reason(mqi.MQRC_PROPERTY_TYPE_ERROR), err)
 	}
-	props := mqi.NewProps(nil)
-	if p.p != nil {
-		props = mqi.NewProps(p.p.All()) // messages that share properties keep theirs
-	}
+	prop := &mqi.Property{Name: mqi.CanonicalPropName(name), Value: v, PD: mqi.DefaultPD()}
+	props := mqi.NewProps(p.tree.relatives(prop.Name)) // enough for the checks of MQSETMP
 	if err := props.Set(mqi.MQSMPO_SET_FIRST, name, mqi.DefaultPD(), v, true); err != nil {
 		return fail("MQSETMP", name, reasonOf(err), nil)
 	}
-	p.p = props
+	if old := p.tree.find(prop.Name); old != nil {
+		p.tree = p.tree.with(old.key, prop)
+	} else {
+		p.add(prop)
+	}
 	return nil
 }
 
 // Get returns the value of a property, and whether there is one.
 func (p *Properties) Get(name string) (value any, ok bool) {
-	if p.p == nil {
-		return nil, false
+	var candidates []mqi.Property
+	if strings.HasSuffix(name, "%") {
+		candidates = p.tree.list()
+	} else if n := p.tree.find(mqi.CanonicalPropName(name)); n != nil {
+		candidates = []mqi.Property{*n.prop}
 	}
-	prop, err := p.p.Inquire(mqi.MQIMPO_INQ_FIRST, name, mqi.MQTYPE_AS_SET)
+	prop, err := mqi.NewProps(candidates).Inquire(mqi.MQIMPO_INQ_FIRST, name, mqi.MQTYPE_AS_SET)
 	if err != nil {
 		return nil, false
 	}
@@ -55,30 +69,19 @@ func (p *Properties) String(name string) string {
 
 // Delete removes a property.
 func (p *Properties) Delete(name string) {
-	if p.p == nil {
-		return
-	}
-	props := mqi.NewProps(p.p.All())
-	if props.Delete(0, name) == nil {
-		p.p = props
+	if n := p.tree.find(mqi.CanonicalPropName(name)); n != nil && mqi.CheckPropName(name) == 0 {
+		p.tree = p.tree.without(n.key)
+		p.count--
 	}
 }
 
 // Len is how many there are.
-func (p *Properties) Len() int {
-	if p.p == nil {
-		return 0
-	}
-	return len(p.p.All())
-}
+func (p *Properties) Len() int { return p.count }
 
 // All goes through the properties in their order.
 func (p *Properties) All() iter.Seq2[string, any] {
 	return func(yield func(string, any) bool) {
-		if p.p == nil {
-			return
-		}
-		for _, x := range p.p.All() {
+		for _, x := range p.tree.list() {
 			if !yield(x.Name, goValue(x.Value)) {
 				return
 			}
@@ -143,7 +146,7 @@ func (m *Message) withProperties(b *wire.Put) error {
 	if m.Properties.Len() == 0 {
 		return nil
 	}
-	data, err := mqi.JoinProps(&b.MD, b.Data, m.Properties.p.All())
+	data, err := mqi.JoinProps(&b.MD, b.Data, m.Properties.tree.list())
 	if err == nil {
 		b.Data = data
 	}
@@ -157,7 +160,10 @@ func (m *Message) splitProperties() {
 	if err != nil || len(props) == 0 {
 		return
 	}
-	m.Properties = Properties{mqi.NewProps(props)}
+	m.Properties = Properties{}
+	for i := range props {
+		m.Properties.add(&props[i])
+	}
 	m.Body, m.Format, m.Encoding, m.CCSID = body, md.Format, md.Encoding, md.CodedCharSetID
 }
 
