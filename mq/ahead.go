@@ -31,9 +31,11 @@ func (q *Queue) getAhead(ctx context.Context, m *Message, o *GetOptions) error {
 		until = time.Now().Add(o.Wait)
 	}
 	found, err := q.pull(ctx, m, o, until)
-	switch {
-	case found:
+	if found {
 		return err
+	}
+	q.c.pushed.reclaim(q.h.hobj)
+	switch {
 	case err == errLate:
 		return q.check(ctx, m, o)
 	case ctx.Err() != nil && q.c.alive():
@@ -48,8 +50,7 @@ func (q *Queue) pull(ctx context.Context, m *Message, o *GetOptions, until time.
 	for {
 		w, ok, shut := c.pushed.pop(q.ahead.ahead)
 		if ok {
-			w.m.Body = append(m.Body[:0], w.m.Body...)
-			*m = *w.m
+			w.moveTo(m)
 			if found, err = q.found(m, o, w.arrival); found || err != nil {
 				return found, err
 			}
@@ -88,6 +89,7 @@ func (q *Queue) pull(ctx context.Context, m *Message, o *GetOptions, until time.
 		if err := c.dispatch(&s); err != nil {
 			return false, err
 		}
+		c.pushed.lend(q.ahead.ahead, q.h.hobj, m.Body)
 	}
 }
 
@@ -132,8 +134,7 @@ func (q *Queue) check(ctx context.Context, m *Message, o *GetOptions) error {
 		if w.ended(w.m) {
 			continue
 		}
-		w.m.Body = append(m.Body[:0], w.m.Body...)
-		*m = *w.m
+		w.moveTo(m)
 		return q.arrived(m, o, w.arrival)
 	}
 	if rc == 0 {

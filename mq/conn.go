@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -185,7 +186,7 @@ func dial(ctx context.Context, o *Options, addr string) (net.Conn, error) {
 		cfg = cfg.Clone()
 		cfg.ServerName, _, _ = net.SplitHostPort(addr)
 	}
-	t := tls.Client(nc, cfg)
+	t := tls.Client(&coalesce.Conn{Conn: nc}, cfg)
 	if err := t.HandshakeContext(ctx); err != nil {
 		nc.Close()
 		return nil, fail("MQCONN", addr, SSLInitialization, err)

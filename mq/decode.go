@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/buffers"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -66,13 +67,16 @@ func (m *Message) fillTook(f *fields, md wire.MDView) {
 	m.PutTime = f.putTime(md.PutStamp())
 }
 
-// setBody takes over data, which lies in s.
+// setBody takes over data, which lies in s. The segment must not be used afterwards.
 func (m *Message) setBody(s *segment, data []byte) {
-	if s.own && cap(m.Body) == 0 {
+	if s.own && !s.joined && cap(m.Body) == 0 {
 		m.Body = data
 		return
 	}
 	m.Body = append(m.Body[:0], data...)
+	if s.joined {
+		buffers.Free(s.body)
+	}
 }
 
 // tookFrom reads the answer to an MQPUT.
@@ -129,6 +133,7 @@ func returned(a wire.API, data []byte, length int32) []byte {
 // arrival is what came with a message that was sent ahead.
 type arrival struct {
 	hobj, global, reason int32
+	length               int32 // of the data of all parts
 	segment, status      uint16
 	data                 []byte // in the segment
 }
@@ -143,7 +148,7 @@ func (m *Message) aheadFrom(l *link, s *segment) (arrival, error) {
 		if err == nil && v.Segment == 0 {
 			m.fill(&l.fields, v.MD, v.Resolved, v.Token)
 		}
-		return arrival{v.Hobj, v.GlobalIndex, v.Reason, v.Segment, v.Status, v.Data}, err
+		return arrival{v.Hobj, v.GlobalIndex, v.Reason, v.Actual, v.Segment, v.Status, v.Data}, err
 	}
 	_, b, err := s.decode(l)
 	v, ok := b.(*wire.Async)
@@ -153,5 +158,5 @@ func (m *Message) aheadFrom(l *link, s *segment) (arrival, error) {
 	if v.Segment == 0 {
 		m.got(&v.MD, v.Resolved, v.Token)
 	}
-	return arrival{v.Hobj, v.GlobalIndex, v.Reason, v.Segment, v.Status, v.Data}, nil
+	return arrival{v.Hobj, v.GlobalIndex, v.Reason, v.Actual, v.Segment, v.Status, v.Data}, nil
 }

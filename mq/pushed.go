@@ -1,9 +1,11 @@
 package mq
 
 import (
+	"bytes"
 	"errors"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/buffers"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 )
 
@@ -25,6 +27,8 @@ type ahead struct {
 type waiting struct {
 	arrival
 	m *Message
+
+	borrowed bool // m.Body is the memory of the get that is waiting for it
 }
 
 // windowBytes bounds the messages of a handle that may be under way; the server keeps to it, and counts a descriptor for each.
@@ -59,23 +63,19 @@ var (
 func (p *pushed) add(l *link, s *segment) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	w := &waiting{m: new(Message)}
-	var err error
-	if w.arrival, err = w.m.aheadFrom(l, s); err != nil {
+	var head Message
+	part, err := head.aheadFrom(l, s)
+	if err != nil {
 		return err
 	}
-	if w.segment == 0 {
-		w.m.Body = append([]byte(nil), w.data...)
-	} else {
-		first := p.partial[w.hobj]
-		if first == nil {
-			return errPart
-		}
-		first.m.Body = append(first.m.Body, w.data...)
-		if len(first.m.Body) > maxMessage+room {
-			return errWindow
-		}
-		w = first
+	w := p.partial[part.hobj]
+	if part.segment == 0 {
+		w = &waiting{arrival: part, m: new(head)}
+	} else if w == nil {
+		return errPart
+	}
+	if w.m.Body = append(w.m.Body, part.data...); len(w.m.Body) > maxMessage+room {
+		return errWindow
 	}
 	w.data = nil
 	if s.h.Flags&wire.FlagLast == 0 {
@@ -92,6 +92,35 @@ func (p *pushed) add(l *link, s *segment) error {
 	}
 	a.q = append(a.q, *w)
 	return nil
+}
+
+// lend has the rest of the message that has begun on a handle arrive in the waiting get's own buffer.
+func (p *pushed) lend(a *ahead, hobj int32, buffer []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w := p.partial[hobj]; w != nil && !w.borrowed && a.head == len(a.q) {
+		if n := min(int(w.length), buffers.Max); cap(buffer) < n {
+			buffer = make([]byte, n)
+		}
+		w.m.Body, w.borrowed = append(buffer[:0], w.m.Body...), true
+	}
+}
+
+// reclaim undoes lend for a get that ends before the message is complete.
+func (p *pushed) reclaim(hobj int32) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w := p.partial[hobj]; w != nil && w.borrowed {
+		w.m.Body, w.borrowed = bytes.Clone(w.m.Body), false
+	}
+}
+
+// moveTo gives the message to the caller of a get, in m's own buffer if that is large enough.
+func (w *waiting) moveTo(m *Message) {
+	if !w.borrowed && cap(m.Body) >= len(w.m.Body) {
+		w.m.Body = append(m.Body[:0], w.m.Body...)
+	}
+	*m = *w.m
 }
 
 // pop takes the oldest message of a handle that waits, if there is one. shut says that none comes until it is asked for.

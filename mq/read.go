@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/buffers"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 )
 
@@ -47,6 +48,8 @@ type segment struct {
 	h    wire.Header
 	body []byte
 	own  bool // body is memory of its own; else it lies in the read buffer, and is good until the next read
+
+	joined bool // body is the assembler's, and may be recycled
 }
 
 // decode reads any segment. What it returns is kept.
@@ -103,7 +106,7 @@ func (l *link) next(ctx context.Context, until time.Time) (segment, error) {
 			return segment{}, err
 		}
 		if done {
-			return segment{h: h, body: msg, own: !one}, nil
+			return segment{h: h, body: msg, own: !one, joined: h.Flags&wire.FlagWhole == wire.FlagLast && cap(msg) <= buffers.Max}, nil
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -20,7 +21,9 @@ const (
 	gatherAfter = 50 * time.Microsecond
 	gatherMost  = 500 * time.Microsecond
 	// writeKept is the largest buffer that is kept for the next message.
-	writeKept = 256 << 10
+	writeKept = 512 << 10
+	// writePart is how much of a long message is encoded before it is written.
+	writePart = 220 << 10
 )
 
 // writer is the sending half of a link.
@@ -44,8 +47,25 @@ func (l *link) send(t wire.Type, req uint32, hobj int32, b wire.Body) error {
 func (l *link) sendH(h wire.Header, a wire.API, b wire.Body) error {
 	l.out.mu.Lock()
 	defer l.out.mu.Unlock()
-	l.out.b = wire.AppendMessage(l.out.b, h, a, b, codec, l.size)
+	if err := l.add(h, a, b); err != nil {
+		return err
+	}
 	return l.out.flush(l.nc)
+}
+
+// add appends a message, and writes a long one in parts as it is encoded. The caller holds the lock.
+func (l *link) add(h wire.Header, a wire.API, b wire.Body) (err error) {
+	w := &l.out
+	w.b = wire.StreamMessage(w.b, h, a, b, codec, l.size, func(encoded []byte) []byte {
+		if err != nil {
+			return encoded[:0]
+		}
+		if w.b = encoded; len(w.b) >= writePart {
+			err = w.flush(l.nc)
+		}
+		return w.b
+	})
+	return err
 }
 
 // sendPut writes an MQPUT. Without now it may be gathered with others.
@@ -54,7 +74,9 @@ func (l *link) sendPut(hobj int32, p *wire.Put, now bool) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !l.addPut(hobj, p) {
-		w.b = wire.AppendMessage(w.b, l.header(wire.MQPUT, l.req), wire.API{Hobj: hobj}, p, codec, l.size)
+		if err := l.add(l.header(wire.MQPUT, l.req), wire.API{Hobj: hobj}, p); err != nil {
+			return err
+		}
 	}
 	if now {
 		return w.flush(l.nc)
@@ -110,7 +132,9 @@ func (l *link) headerSize() int {
 func (l *link) sendGathered(t wire.Type, b wire.Body) error {
 	l.out.mu.Lock()
 	defer l.out.mu.Unlock()
-	l.out.b = wire.AppendMessage(l.out.b, l.header(t, l.req), wire.API{}, b, codec, l.size)
+	if err := l.add(l.header(t, l.req), wire.API{}, b); err != nil {
+		return err
+	}
 	return l.gather()
 }
 
@@ -119,7 +143,7 @@ func (w *writer) flush(nc io.Writer) error {
 	if len(w.b) == 0 {
 		return nil
 	}
-	_, err := nc.Write(w.b)
+	err := coalesce.Write(nc, w.b)
 	w.flushed++
 	if w.b = w.b[:0]; cap(w.b) > writeKept {
 		w.b = nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -148,7 +149,7 @@ func (d *doorway) firstByte(nc net.Conn) (net.Conn, error) {
 	}
 	p := &begun{Conn: nc, first: b[:], early: &d.c.early, left: sync.OnceFunc(d.leave)}
 	if b[0] == tlsRecord {
-		return tls.Server(p, d.c.tlsConfig(p)), nil
+		return tls.Server(&coalesce.Conn{Conn: p}, d.c.tlsConfig(p)), nil
 	}
 	return p, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // serveLocalMQI serves the client protocol to a program on the local socket. No channel is involved: CHCKLOCL applies.
@@ -24,5 +25,6 @@ func (d *daemon) serveLocalMQI(conn net.Conn, peer auth.Identity) {
 			return d.qm.AdmitLocal(ctx, peer, attempt.Credentials)
 		},
 	}
-	fap.New(backend, fap.Options{Clock: d.clk, Log: d.log, Repeats: d.clients.repeats}).ServeConn(d.group.Context(), conn)
+	options := fap.Options{Clock: d.clk, Log: d.log, Repeats: d.clients.repeats, Spiller: store.SpillerOf(d.store)}
+	fap.New(backend, options).ServeConn(d.group.Context(), conn)
 }

@@ -237,7 +237,7 @@ func (d *daemon) openDoors() error {
 	}
 	d.openMetrics(metricsAddr)
 	d.clients = newClients(d.qm, d.log, d.clk, d.keys,
-		fap.Options{Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths})
+		fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths})
 	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
 	d.clients.maxChannels, d.clients.maxActive = int(d.cfg.MaxChannels), int(d.cfg.MaxActiveChannels)
 	d.qm.SetClientHost(d.clients)

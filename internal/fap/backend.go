@@ -86,6 +86,8 @@ type ConnectRequest struct {
 	// Broken may be called when the connection is ended from elsewhere (STOP CONN), so that the client learns of it at once. It
 	// waits for nothing.
 	Broken func()
+	// Reserve waits for memory before a get reads a large message of n bytes. Reserve(0) releases it if the get returns no data.
+	Reserve func(n int) error
 }
 
 // Conn is one connection to the queue manager. Verbs are called by one goroutine at a time; Break may come from any.

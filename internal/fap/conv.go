@@ -8,8 +8,10 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/spool"
 )
 
 // inboxLen bounds the messages of a conversation that wait for their turn. Only asynchronous puts come ahead of replies; when
@@ -38,7 +40,10 @@ type conv struct {
 	in   chan call
 	hand chan struct{} // one token: the goroutine is the owner now
 
+	incoming incoming // the reader's
+
 	// What follows is the owner's.
+	reserved membudget.Reservation
 	auth     *wire.ConAuth
 	refused  int // MQCONNs
 	conn     Conn
@@ -88,10 +93,17 @@ type call struct {
 	body []byte
 	seq  int64 // of REQUEST_MSGS: how many have arrived
 	lent bool  // body is the read buffer's
+
+	spool *spool.Spool // instead of body, for a large message
 }
 
 // size is what the message holds of the socket's room.
-func (m call) size() int64 { return int64(len(m.body)) }
+func (m call) size() int64 {
+	if m.spool != nil {
+		return int64(m.spool.Len())
+	}
+	return int64(len(m.body))
+}
 
 var (
 	errEndConv = errors.New("the conversation ended")
@@ -230,9 +242,7 @@ func (c *conv) work() error {
 		}
 		select {
 		case m := <-c.in:
-			err := c.serve(m)
-			c.k.room.Release(m.size())
-			if err != nil {
+			if err := c.serveQueued(m); err != nil {
 				return err
 			}
 			c.k.letOthersReply()
@@ -249,6 +259,7 @@ func (c *conv) work() error {
 
 func (c *conv) cleanup() {
 	c.cancel(errEndConv)
+	c.reserved.Release()
 	defer c.k.forget(c)
 	defer c.drop()
 	if c.conn != nil {
@@ -280,7 +291,7 @@ func (c *conv) drop() {
 	for {
 		select {
 		case m := <-c.in:
-			c.k.room.Release(m.size())
+			c.k.discard(m)
 		default:
 			return
 		}
@@ -363,6 +374,7 @@ func (c *conv) queue(m call) error {
 		var err error
 		k.notListening(func() { err = k.room.Acquire(c.ctx, m.size()) })
 		if err != nil {
+			m.spool.Free()
 			return nil // a late message of a conversation that has ended
 		}
 	}
@@ -374,7 +386,7 @@ func (c *conv) queue(m call) error {
 			select {
 			case c.in <- m:
 			case <-c.ctx.Done():
-				k.room.Release(m.size())
+				k.discard(m)
 			}
 		})
 	}
@@ -483,7 +495,7 @@ func (c *conv) tryConnect(b *wire.Conn) error {
 	conn, err := c.k.s.backend.Connect(c.ctx, ConnectRequest{
 		Peer: c.k.peer, Instance: c.k.inst, User: user, Password: who.Password, Auth: c.auth,
 		Protected: c.k.link.Load().protected, ApplName: b.ApplName, ApplType: b.ApplType,
-		AccountingToken: b.AccountingToken, Options: b.XOptions, Broken: c.lost,
+		AccountingToken: b.AccountingToken, Options: b.XOptions, Broken: c.lost, Reserve: c.reserveMemory,
 	})
 	if err != nil {
 		return err

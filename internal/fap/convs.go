@@ -134,6 +134,7 @@ func (k *socket) endConv(id uint32) {
 		return
 	}
 	k.asm.Drop(id)
+	k.endSpool(c).Free()
 	_ = k.out.add(func(b []byte) []byte { c.gone = true; return b }) // nothing is added
 	c.cancel(errEndConv)
 }

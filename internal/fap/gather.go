@@ -99,6 +99,7 @@ func (c *conv) putOne(m call, block bool) (hobj int32, served bool, err error) {
 	case c.prompt.Prompt(a.Hobj, &b.MD, &b.PMO):
 		err = c.put(m, a, b, true)
 	case !block:
+		b.Data = nil
 		return a.Hobj, false, nil
 	default:
 		b.Data = bytes.Clone(b.Data) // the store keeps it

@@ -4,6 +4,8 @@ import (
 	"net"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/buffers"
+	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/internal/fap/direct"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
@@ -35,11 +37,12 @@ type outbox struct {
 
 	mu      invariants.Ranked[invariants.Leaf]
 	empty   sync.Cond
-	buf     []byte  // of box
-	box     *outBuf // nil: there is no buffer
-	rest    int     // bytes that the goroutine has to write
-	writing bool    // somebody writes, and goes on with what is added meanwhile
-	asked   bool    // room is to be called
+	buf     []byte    // of box
+	box     *outBuf   // nil: there is no buffer
+	rest    int       // bytes that the goroutine has to write
+	writing bool      // somebody writes, and goes on with what is added meanwhile
+	asked   bool      // room is to be called
+	spools  []spooled // to be written before buf
 	hold    hold
 	err     error
 }
@@ -54,6 +57,8 @@ func (x *outBuf) reuse(b []byte) {
 	if x != nil && cap(b) <= maxOutKept {
 		x.b = b[:0]
 		outBufs.Put(x)
+	} else {
+		buffers.Free(b)
 	}
 }
 
@@ -64,12 +69,18 @@ func (o *outbox) init(nc net.Conn, wg *sync.WaitGroup, failed func(error), room 
 }
 
 // add lets fn append to the buffer, with the outbox locked. What a panic of fn has appended counts for nothing.
-func (o *outbox) add(fn func(b []byte) []byte) error {
+func (o *outbox) add(fn func(b []byte) []byte) error { return o.addData(0, fn) }
+
+// addData is add for a message with n bytes of data.
+func (o *outbox) addData(n int, fn func(b []byte) []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.box == nil {
 		o.box = outBufs.Get().(*outBuf)
 		o.buf = o.box.b
+	}
+	if n > streamBuffer {
+		o.buf = buffers.Grow(o.buf, n+n/32) // with the segment headers
 	}
 	o.buf = fn(o.buf)
 	if o.err != nil {
@@ -82,12 +93,16 @@ func (o *outbox) add(fn func(b []byte) []byte) error {
 func (o *outbox) flush() {
 	invariants.Blocking("a write to a socket") // it does not wait, but it is one
 	o.mu.Lock()
-	if o.writing || len(o.buf) == 0 || o.err != nil {
+	if o.writing || len(o.buf)+len(o.spools) == 0 || o.err != nil {
 		o.mu.Unlock()
 		return
 	}
 	o.writing = true
-	for n := 0; len(o.buf) > 0 && o.err == nil; n++ {
+	for n := 0; len(o.buf)+len(o.spools) > 0 && o.err == nil; n++ {
+		if len(o.spools) > 0 {
+			o.later(nil, nil, nil)
+			return
+		}
 		b, box := o.swap()
 		if o.direct == nil || n == flushRounds {
 			o.later(b, b, box)
@@ -134,17 +149,24 @@ func (o *outbox) later(b, rest []byte, box *outBuf) {
 	o.mu.Unlock()
 	go func() {
 		defer o.wg.Done()
+		var spools []spooled
 		for {
-			err := o.send(rest)
+			err := o.sendSpools(spools)
+			if err == nil {
+				err = o.send(rest)
+			}
 			o.mu.Lock()
+			if err == nil {
+				o.spools = o.spools[len(spools):]
+			}
 			o.rest = 0
 			o.keep(b, box, err)
-			if len(o.buf) == 0 || o.err != nil {
+			if len(o.buf)+len(o.spools) == 0 || o.err != nil {
 				o.over()
 				return
 			}
 			b, box = o.swap()
-			rest = b
+			rest, spools = b, o.spools
 			o.rest = len(rest)
 			o.mu.Unlock()
 		}
@@ -154,8 +176,10 @@ func (o *outbox) later(b, rest []byte, box *outBuf) {
 // send writes and waits as long as it takes.
 func (o *outbox) send(b []byte) error {
 	invariants.Blocking("a write to a socket")
-	_, err := o.nc.Write(b)
-	return err
+	if len(b) == 0 {
+		return nil
+	}
+	return coalesce.Write(o.nc, b)
 }
 
 // over ends the writing. Called under mu, which it releases.
@@ -175,14 +199,14 @@ func (o *outbox) over() {
 func (o *outbox) much(n int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.buf)+o.rest >= n && o.err == nil
+	return (len(o.buf)+o.rest >= n || len(o.spools) > 0) && o.err == nil
 }
 
 // full reports whether n bytes or more wait although somebody writes. If so room is called when all is written.
 func (o *outbox) full(n int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	full := o.writing && len(o.buf)+o.rest >= n && o.err == nil
+	full := o.writing && (len(o.buf)+o.rest >= n || len(o.spools) > 0) && o.err == nil
 	o.asked = o.asked || full
 	return full
 }

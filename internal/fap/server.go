@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 const (
@@ -43,6 +44,8 @@ type Options struct {
 	Repeats *obs.Repeats
 	// MessageChannel serves a caller that is a queue manager, given its INITIAL_DATA. If nil, such callers are refused.
 	MessageChannel func(net.Conn, *wire.ID)
+	// Spiller takes large messages in transit that do not fit in the memory budget. If nil, they stay in memory.
+	Spiller store.Spiller
 	// NoFlowControl stops asynchronous puts from waiting for a getter that has fallen behind.
 	NoFlowControl bool
 	// NoFastPaths turns off write coalescing for read-ahead messages.

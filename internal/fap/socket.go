@@ -15,9 +15,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/qmgrd/qmgrd/internal/buffers"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/membudget"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -40,6 +43,8 @@ type socket struct {
 	asm    wire.Assembler
 	wg     sync.WaitGroup
 	room   *semaphore.Weighted // bytes of messages that wait for their turn; the reader waits when it is used up
+
+	spooling map[*conv]struct{} // conversations with an incoming spool; the reader's
 
 	peer Peer
 	inst *Instance
@@ -179,6 +184,7 @@ func (k *socket) finish() {
 	k.out.close(net.ErrClosed)
 	invariants.Blocking("waiting for a socket's goroutines")
 	k.wg.Wait()
+	k.freeSpools()
 	if k.inst != nil && k.inst.Close != nil {
 		k.inst.Close()
 	}
@@ -265,7 +271,7 @@ func (k *socket) hangUp() {
 func (k *socket) serve() error {
 	if t, ok := k.nc.(*tls.Conn); ok {
 		if err := k.shakeHands(t); err != nil {
-			if n, ok := t.NetConn().(Named); ok {
+			if n, ok := coalesce.Below(t).(Named); ok {
 				k.peer.Channel = n.ChannelName() // for the log
 			}
 			return fmt.Errorf("%w: %w", errTLS, err)
@@ -286,6 +292,9 @@ func (k *socket) serve() error {
 		}
 		if err := k.dispatch(h, body); err != nil {
 			return k.complain(err)
+		}
+		if carriesMessage(h.Type) && h.Flags&wire.FlagWhole != wire.FlagWhole {
+			buffers.Free(body) // the assembler's, and only lent to the conversation
 		}
 	}
 }
@@ -314,15 +323,21 @@ func (k *socket) read() (h wire.Header, body []byte, err error) {
 
 // gather takes a part of a message, which must be of a conversation that there is, or else of the negotiation.
 func (k *socket) gather(l *link, h wire.Header, body []byte) (whole []byte, done bool, err error) {
+	var c *conv
 	if h.Type != wire.InitialData || l.fap > 0 {
-		if c, err := k.find(h); c == nil {
+		if c, err = k.find(h); c == nil {
 			return nil, false, err
+		}
+		if c.incoming.spool != nil && c.incoming.typ == h.Type {
+			return nil, false, k.spoolPart(c, h, body)
 		}
 	}
 	if k.connected.Load() {
 		k.asm.Max, k.asm.Convs = l.maxMsg+overhead, max(1, int(l.convs))
 	}
-	return k.asm.Add(h, body)
+	whole, done, err = k.asm.Add(h, body)
+	k.beginSpool(c, h)
+	return whole, done, err
 }
 
 // find is the conversation of a message. Without one there is an error, or the message has crossed the end of its
@@ -507,7 +522,11 @@ func (k *socket) addFor(c *conv, h wire.Header, a wire.API, b wire.Body) error {
 		return ccsidError(h.CCSID)
 	}
 	l := k.link.Load()
-	return k.out.add(func(buf []byte) []byte {
+	data, _ := wire.MessageData(b)
+	if len(data) > membudget.Large {
+		return c.addSpooled(func(to wire.Sink) { wire.StreamMessage(nil, h, a, b, codec, l.transmission, to) })
+	}
+	return k.out.addData(len(data), func(buf []byte) []byte {
 		if c != nil && c.gone {
 			return buf
 		}

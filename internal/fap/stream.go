@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -429,6 +430,7 @@ func (c *conv) served(st *stream, gerr error) error {
 
 // send sends what a get for a request has got. rc is the reason when that is no message.
 func (c *conv) send(st *stream, md *mqi.MD, gmo *mqi.GMO, body []byte, total int, gerr error) (rc mqi.RC, err error) {
+	defer c.reserved.Release()
 	limit, accept := c.k.link.Load().maxMsg, gmo.Options&mqi.MQGMO_ACCEPT_TRUNCATED_MSG != 0
 	_, rc = mqi.Reason(gerr)
 	switch {
@@ -492,8 +494,11 @@ func (c *conv) sendAsync(st *stream, a *wire.Async) error {
 	codec, _ := h.Codec()
 	k := c.k
 	max := k.link.Load().transmission
+	if len(a.Data) > membudget.Large {
+		return c.addSpooled(func(to wire.Sink) { wire.StreamAsync(nil, h, a, codec, max, to) })
+	}
 	gone, much := false, false
-	err := k.out.add(func(b []byte) []byte {
+	err := k.out.addData(len(a.Data), func(b []byte) []byte {
 		if gone = c.gone; gone {
 			return b
 		}

@@ -15,10 +15,10 @@ var layers = []struct {
 	level int
 	pkgs  string
 }{
-	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/membudget internal/textfile"},
+	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/buffers internal/membudget internal/textfile"},
 	{1, "internal/channel/route internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/flow/graph internal/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/auth internal/store internal/sharing"},
-	{3, "internal/tlsconfig internal/qmgr"},
+	{3, "internal/spool internal/tlsconfig internal/qmgr"},
 	{4, "internal/console internal/flowdraw internal/admin internal/export internal/monitor internal/backup internal/qload internal/clientenv internal/dlq internal/proxysub internal/topicroute"},
 	{5, "internal/cluster internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},
 	{6, "internal/flowimport internal/daemon"},

@@ -42,6 +42,9 @@ type ConnectOptions struct {
 	Whole bool
 	// Broken is called when the connection is broken by STOP CONN or by Break, and must not wait; nil: nobody.
 	Broken func()
+	// Reserve, if set, waits for memory before a get reads a large message of n bytes. If the get returns data, the caller
+	// releases the memory; otherwise Reserve(0) is called.
+	Reserve func(n int) error
 }
 
 // Conn is a connection: handles and at most one unit of work. Its verbs are meant for one goroutine at a time; a call

@@ -31,7 +31,11 @@ func (g *getting) fetch(f *found) (data []byte, n int, again bool, err error) {
 			g.giveUp(f)
 		}
 	}()
-	data, n, again, err = g.fetched(f)
+	if g.mustReserve(f) {
+		data, n, again, err = g.fetchReserved(f)
+	} else {
+		data, n, again, err = g.fetched(f)
+	}
 	over = true
 	return data, n, again, err
 }

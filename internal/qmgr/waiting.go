@@ -161,7 +161,7 @@ func (w *Waiting) get(hobj Handle, md *mqi.MD, gmo *mqi.GMO, max int, ahead func
 // over ends the verb.
 func (w *Waiting) over(h *handle, md *mqi.MD, gmo *mqi.GMO, data []byte, n int, err error) ([]byte, int, GetState, error) {
 	w.c.getDone(h, md, gmo, n, err)
-	w.g.msg = readMsg{}
+	w.g.msg, w.g.out.data = readMsg{}, nil
 	return data, n, GetOver, err
 }
 
@@ -196,6 +196,9 @@ func (w *Waiting) run() ([]byte, int, GetState, error) {
 
 // mayWait reports whether taking the message may wait for the disk. What is taken in a unit of work, and lies in memory, does not.
 func (w *Waiting) mayWait(f *found) bool {
+	if w.g.mustReserve(f) {
+		return true
+	}
 	if f.e.flags&fPersistent == 0 {
 		return false
 	}

@@ -1,5 +1,7 @@
 package wire
 
+import "github.com/qmgrd/qmgrd/internal/buffers"
+
 // partCost is what an unfinished message counts beside its bytes: there may be many without any.
 const partCost = 256
 
@@ -12,6 +14,7 @@ type Assembler struct {
 
 	part map[partKey][]byte
 	held map[uint32]int // by conversation
+	last int            // length of the last message that was joined: the next is probably alike
 }
 
 type partKey struct {
@@ -19,7 +22,8 @@ type partKey struct {
 	typ  Type
 }
 
-// Add takes a segment's body and returns the whole message when this part was the last.
+// Add takes a segment's body and returns the whole message when this part was the last. A message that was joined
+// is the caller's, who may pass it to buffers.Free.
 func (a *Assembler) Add(h Header, body []byte) ([]byte, bool, error) {
 	if h.Flags&FlagWhole == FlagWhole || h.Flags&FlagWhole == 0 && neverSplit(h.Type) {
 		return body, true, nil
@@ -39,8 +43,12 @@ func (a *Assembler) Add(h Header, body []byte) ([]byte, bool, error) {
 	if a.part == nil {
 		a.part, a.held = map[partKey][]byte{}, map[uint32]int{}
 	}
-	whole := append(sofar, body...)
+	if !open && len(a.part) == 0 {
+		sofar = buffers.Get(min(a.last, buffers.Max))
+	}
+	whole := append(buffers.Grow(sofar, len(body)), body...)
 	if h.Flags&FlagLast != 0 {
+		a.last = len(whole)
 		delete(a.part, k)
 		if held -= partCost + len(sofar); held == 0 {
 			delete(a.held, h.Conv)
@@ -52,6 +60,20 @@ func (a *Assembler) Add(h Header, body []byte) ([]byte, bool, error) {
 	a.part[k] = whole
 	a.held[h.Conv] = held + len(body)
 	return nil, false, nil
+}
+
+// TakeOver removes and returns the unfinished message that h belongs to, if it is longer than n bytes.
+func (a *Assembler) TakeOver(h Header, n int) []byte {
+	k := partKey{h.Conv, h.Type}
+	sofar := a.part[k]
+	if len(sofar) <= n {
+		return nil
+	}
+	delete(a.part, k)
+	if a.held[h.Conv] -= partCost + len(sofar); a.held[h.Conv] == 0 {
+		delete(a.held, h.Conv)
+	}
+	return sofar
 }
 
 // Held is the number of bytes of unfinished messages.

@@ -177,6 +177,11 @@ const lengthAt = 16
 // AppendAsync appends a message in as many ASYNC_MESSAGE segments of at most max bytes as it needs: each has its own fixed part,
 // which is unlike the split of any other message.
 func AppendAsync(dst []byte, h Header, a *Async, c Codec, max int) []byte {
+	return StreamAsync(dst, h, a, c, max, nil)
+}
+
+// StreamAsync is AppendAsync with a Sink, which may be nil.
+func StreamAsync(dst []byte, h Header, a *Async, c Codec, max int, sink Sink) []byte {
 	whole := a.Data
 	defer func() { a.Data, a.Segment = whole, 0 }()
 	data := whole
@@ -201,6 +206,9 @@ func AppendAsync(dst []byte, h Header, a *Async, c Codec, max int) []byte {
 		binary.BigEndian.PutUint32(dst[at+4:], uint32(len(dst)-at))
 		data = data[n:]
 		a.Segment++
+		if sink != nil {
+			dst = sink(dst)
+		}
 	}
 	return dst
 }

@@ -176,6 +176,8 @@ type Encoder struct {
 	b  []byte
 	o  byteOrder
 	tx Text
+
+	omitData bool // leave out the message data and its padding
 }
 
 // NewEncoder appends to dst by the codec.

@@ -136,13 +136,22 @@ func (h *Header) fields(p []byte) error {
 
 // WriteMessage writes a body as one or more segments of at most max bytes, for tests.
 func WriteMessage(w io.Writer, h Header, body []byte, max int) error {
-	_, err := w.Write(appendParts(nil, h, body, max))
+	_, err := w.Write(appendParts(nil, h, max, nil, body))
 	return err
 }
 
 // AppendMessage encodes a message to dst, in as many segments of at most max bytes as it needs. The length in its API header is
 // that of the message with one header, as replies have it. In a reply the conversation and request ids do not count.
 func AppendMessage(dst []byte, h Header, a API, b Body, c Codec, max int) []byte {
+	return StreamMessage(dst, h, a, b, c, max, nil)
+}
+
+// Sink is given the buffer after each segment of a split message. It may consume the contents, and returns the buffer
+// to continue with.
+type Sink func([]byte) []byte
+
+// StreamMessage is AppendMessage with a Sink, which may be nil.
+func StreamMessage(dst []byte, h Header, a API, b Body, c Codec, max int, sink Sink) []byte {
 	at, size := len(dst), h.Size()
 	if !h.Unsegmented {
 		h.Flags |= FlagWhole
@@ -150,6 +159,11 @@ func AppendMessage(dst []byte, h Header, a API, b Body, c Codec, max int) []byte
 	counted := size
 	if h.Type.IsCallReply() || h.Type.IsXAReply() {
 		counted = sizeTSH
+	}
+	if data, padding := MessageData(b); len(data) > max { // copied once, straight into the segments
+		var zeros [3]byte
+		head := encode(make([]byte, 0, 1024), h.Type, a, b, c, counted+len(data)+padding, true)
+		return appendParts(dst, h, max, sink, head, data, zeros[:padding])
 	}
 	dst = h.Append(dst, 0)
 	dst = h.fill(Encode(dst, h.Type, a, b, c, counted), at, max)
@@ -159,7 +173,7 @@ func AppendMessage(dst []byte, h Header, a API, b Body, c Codec, max int) []byte
 		return dst
 	}
 	body := append([]byte(nil), dst[at+size:]...)
-	return appendParts(dst[:at], h, body, max)
+	return appendParts(dst[:at], h, max, sink, body)
 }
 
 // fill makes a segment of a shared socket, which begins at at, a whole number of words, where there is room: the Java client
@@ -175,22 +189,28 @@ func (h *Header) fill(dst []byte, at, max int) []byte {
 	return dst
 }
 
-// appendParts splits a body.
-func appendParts(dst []byte, h Header, body []byte, max int) []byte {
-	room, flags := max-h.Size(), h.Flags&^FlagWhole
-	for first := true; first || len(body) > 0; first = false {
-		part := body[:min(room, len(body))]
-		body = body[len(part):]
-		h.Flags = flags
-		if first {
-			h.Flags |= FlagFirst
-		}
-		if len(body) == 0 {
+// appendParts splits the body that the pieces make up.
+func appendParts(dst []byte, h Header, max int, sink Sink, pieces ...[]byte) []byte {
+	left := 0
+	for _, p := range pieces {
+		left += len(p)
+	}
+	for h.Flags = h.Flags&^FlagWhole | FlagFirst; h.Flags&FlagLast == 0; h.Flags &^= FlagFirst {
+		n := min(max-h.Size(), left)
+		if left -= n; left == 0 {
 			h.Flags |= FlagLast
 		}
 		at := len(dst)
-		dst = h.fill(append(h.Append(dst, len(part)), part...), at, max)
+		dst = h.Append(dst, n)
+		for i, p := range pieces {
+			k := min(n, len(p))
+			dst, pieces[i], n = append(dst, p[:k]...), p[k:], n-k
+		}
+		dst = h.fill(dst, at, max)
 		binary.BigEndian.PutUint32(dst[at+4:], uint32(len(dst)-at))
+		if sink != nil {
+			dst = sink(dst)
+		}
 	}
 	return dst
 }

@@ -172,7 +172,9 @@ func (p *Put) encode(e *Encoder) {
 
 // data writes a length, the bytes and padding.
 func (e *Encoder) data(p []byte) {
-	e.i32(int32(len(p)))
+	if e.i32(int32(len(p))); e.omitData {
+		return
+	}
 	at := len(e.b)
 	e.raw(p)
 	e.pad(at)
@@ -244,8 +246,9 @@ func (g *GetReply) decode(d *Decoder) {
 func (g *GetReply) encode(e *Encoder) {
 	e.md(&g.MD)
 	e.gmo(&g.GMO)
-	e.i32(g.DataLength)
-	e.raw(g.Data)
+	if e.i32(g.DataLength); !e.omitData {
+		e.raw(g.Data)
+	}
 }
 
 // Attrs is the body of MQINQ, MQSET and the reply to MQINQ. A request of MQINQ has counts but no values.
@@ -357,3 +360,16 @@ type SubRq struct {
 
 func (s *SubRq) decode(d *Decoder) { d.in = "MQSUBRQ"; s.Action = d.i32(); s.SRO = d.sro() }
 func (s *SubRq) encode(e *Encoder) { e.i32(s.Action); e.sro(&s.SRO) }
+
+// MessageData returns the message data that ends b, if any, and the length of its padding.
+func MessageData(b Body) (data []byte, padding int) {
+	switch b := b.(type) {
+	case *Put:
+		return b.Data, -len(b.Data) & 3
+	case *Put1:
+		return b.Data, -len(b.Data) & 3
+	case *GetReply:
+		return b.Data, 0
+	}
+	return nil, 0
+}

@@ -131,6 +131,7 @@ func viewer(b []byte) Decoder {
 // AsyncView is an ASYNC_MESSAGE, of which a later part has no MD.
 type AsyncView struct {
 	Hobj, GlobalIndex, Reason int32
+	Actual                    int32 // length of the data of all parts
 	Segment, Status           uint16
 	Token                     mqi.Token
 	Resolved                  []byte
@@ -151,7 +152,8 @@ func ViewAsync(b []byte) (a AsyncView, err error) {
 	d.skip(2)
 	if a.Segment == 0 {
 		a.Reason = d.i32()
-		d.skip(8)
+		d.skip(4)
+		a.Actual = d.i32()
 		copy(a.Token[:], d.take(16))
 		a.Status = d.u16()
 		name := int(d.u8())

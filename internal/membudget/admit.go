@@ -1,0 +1,42 @@
+package membudget
+
+import (
+	"context"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Large is the length above which a message must be admitted before it is held in memory in one piece.
+const Large = 4<<20 + 64<<10
+
+// share is the part of the budget for admitted messages. It is fixed at first use.
+var (
+	share    = sync.OnceValue(func() int64 { return Limit() / 4 })
+	admitted = sync.OnceValue(func() *semaphore.Weighted { return semaphore.NewWeighted(share()) })
+)
+
+// Reservation is room for one large message. Its holder must not wait for a peer, or a stalled peer would block
+// everyone else. The zero value holds nothing. It is not safe for concurrent use.
+type Reservation struct{ n int64 }
+
+// Reserve releases what r holds, then waits in turn for n bytes. A message that exceeds the share is admitted alone.
+func (r *Reservation) Reserve(ctx context.Context, n int) error {
+	if r.Release(); n <= Large {
+		return nil
+	}
+	want := min(int64(n), share())
+	if err := admitted().Acquire(ctx, want); err != nil {
+		return err
+	}
+	r.n = want
+	return nil
+}
+
+// Release frees the room, if r holds any.
+func (r *Reservation) Release() {
+	if r.n > 0 {
+		admitted().Release(r.n)
+		r.n = 0
+	}
+}
