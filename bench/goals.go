@@ -6,7 +6,7 @@ import (
 	"text/tabwriter"
 )
 
-// A goal is one sentence of the goal table in docs/bench.md: a number of qmgrd, alone or divided by one of the peers.
+// A goal is a target for 1 KiB messages without TLS: a number of qmgrd, alone or divided by one of the peers.
 type goal struct {
 	work, name string
 	metric     string

@@ -60,6 +60,7 @@ func main() {
 	out := flag.String("json", "", "file for the results as JSON")
 	profile := flag.String("cpuprofile", "", "file for a CPU profile of the bench, that is of the clients")
 	floor := flag.String("floor", "", "address: serve as the floor peer with data in -dir (used by the bench itself)")
+	useTLS := flag.Bool("tls", false, "connect with TLS (qmgrd, NATS and RabbitMQ)")
 	flag.Parse()
 
 	var rs []Result
@@ -72,14 +73,26 @@ func main() {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
-	if *names == "limits" {
+	switch {
+	case *pageFile != "":
+		rs, err = runMatrix(*dir, *d, *reps)
+	case *names == "limits":
 		rs, err = runLimits(*dir, *d, *reps)
-	} else {
-		rs, err = runPeers(strings.Split(*names, ","), strings.Split(*work, ","), *dir, *d, *reps, *big, *size)
+	default:
+		err = withTLS(*useTLS, func() error {
+			list, err := resolveWork(*work)
+			if err == nil {
+				rs, err = runPeers(strings.Split(*names, ","), list, *dir, *d, *reps, *big, *size)
+			}
+			return err
+		})
 	}
-	stop()
-	table(rs)
-	report(os.Stdout, rs, *big)
+	if stop(); *pageFile == "" {
+		table(rs)
+	}
+	if *size == msgSize && !*useTLS {
+		report(os.Stdout, rs, *big)
+	}
 	if *out != "" {
 		b, _ := json.MarshalIndent(rs, "", " ")
 		err = errors.Join(err, os.WriteFile(*out, append(b, '\n'), 0o644))
@@ -97,6 +110,9 @@ var programs = map[string]string{"nats": "nats-server", "nats-2m": "nats-server"
 
 // available says why a peer cannot run here.
 func available(name string) error {
+	if secure != nil && !slices.Contains(tlsPeers, name) {
+		return errors.New("not set up for TLS")
+	}
 	prog := programs[name]
 	if prog == "" {
 		return nil

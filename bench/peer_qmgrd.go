@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -20,6 +21,8 @@ type qmgrdPeer struct {
 	proc
 	addr string // where it listens: a port that was free
 	data string // directory of the last Start
+
+	earlier string // the program of an earlier release, instead of -qmgrd
 }
 
 const (
@@ -52,7 +55,14 @@ func newQmgrd() Peer { return &qmgrdPeer{addr: freeAddr()} }
 // Twin is another queue manager, which may run beside this one.
 func (p *qmgrdPeer) Twin() Peer { return newQmgrd() }
 
-func (p *qmgrdPeer) Name() string { return "qmgrd" }
+func (p *qmgrdPeer) Name() string {
+	if p.earlier != "" {
+		return seriesBaseline
+	}
+	return "qmgrd"
+}
+
+func (p *qmgrdPeer) program() string { return cmp.Or(p.earlier, *qmgrdBin) }
 
 // runIn runs one of the programs on the queue managers of a directory.
 func runIn(dir, stdin string, argv ...string) error {
@@ -87,9 +97,13 @@ func (p *qmgrdPeer) Prepare(dir string) error {
 	for _, q := range qmgrdQueues {
 		script += "DEFINE QLOCAL('" + q + "') MAXDEPTH(999999999)\n"
 	}
-	return errors.Join(run("", *qmgrdBin, "start", qmgrdName, "--create", "--detach"),
-		run(script, filepath.Join(filepath.Dir(*qmgrdBin), "runmqsc"), qmgrdName),
-		run("", *qmgrdBin, "stop", qmgrdName, "-w"))
+	if secure != nil {
+		script += "ALTER QMGR SSLKEYR('" + filepath.Dir(secure.pem) + "')\n" +
+			"ALTER CHANNEL(BENCH.SVRCONN) CHLTYPE(SVRCONN) SSLCIPH(ANY_TLS13) SSLCAUTH(OPTIONAL)\n"
+	}
+	return errors.Join(run("", p.program(), "start", qmgrdName, "--create", "--detach"),
+		run(script, filepath.Join(filepath.Dir(p.program()), "runmqsc"), qmgrdName),
+		run("", p.program(), "stop", qmgrdName, "-w"))
 }
 
 func (p *qmgrdPeer) Start(dir string) error {
@@ -99,12 +113,12 @@ func (p *qmgrdPeer) Start(dir string) error {
 		}
 	}
 	p.data = dir
-	argv := append([]string{*qmgrdBin, "start", qmgrdName, "--listen", p.addr}, strings.Fields(*qmgrdFlags)...)
+	argv := append([]string{p.program(), "start", qmgrdName, "--listen", p.addr}, strings.Fields(*qmgrdFlags)...)
 	return p.run(dir, p.addr, []string{"QMGRD_DATA=" + dir}, argv...)
 }
 
 func dialQmgrd(addr string) (*mq.Conn, error) {
-	return mq.Connect(bg, mq.Options{Addr: addr, Channel: "BENCH.SVRCONN", ApplName: "bench"})
+	return mq.Connect(bg, mq.Options{Addr: addr, Channel: "BENCH.SVRCONN", ApplName: "bench", TLS: clientTLS()})
 }
 
 func (p *qmgrdPeer) Connect() (Conn, error) {

@@ -12,7 +12,8 @@ import org.apache.activemq.artemis.core.settings.impl.AddressSettings;
 
 /**
  * Apache Artemis in a process of its own, as `artemis create` would set it up: journal on disk, synced before a persistent send
- * is answered, its buffer's timeout measured on this disk. Arguments: port, directory. It runs until it is ended.
+ * is answered, its buffer's timeout measured on this disk. Arguments: port (acceptor options may follow it), directory.
+ * It runs until it is ended.
  */
 public final class Broker {
     private static final int WRITES = 100;
