@@ -46,7 +46,9 @@ func TestCheckpointReadsMessagesTogether(t *testing.T) {
 		case i == 1002:
 			r.Body = bytes.Repeat([]byte{2}, 200<<10) // frames of its own
 		case i == 1003:
-			r.Body = bytes.Repeat([]byte{3}, 3<<20) // a file of its own
+			r.Body = bytes.Repeat([]byte{3}, 5<<20) // a file of its own
+		case i == 1004:
+			r.Body = bytes.Repeat([]byte{4}, 4<<20) // the longest frame
 		}
 		return r
 	}
