@@ -31,8 +31,9 @@ demo: build ## create, use, kill and restart a queue manager
 # Random tests have fixed seeds here and fuzz targets run their seed inputs. CRASH_SHARE is a percentage of the short crash loops.
 CRASH_SHARE ?= 20
 test: export RAPID_SEED ?= 1
-test: build ## run the Go tests and the Java client tests
+test: build ## run the Go, browser and Java client tests
 	QMGRD_SCALE=$(CRASH_SHARE) QMGRD_CRASH_ROUNDS=$$(($(CRASH_SHARE) / 2)) QMGRD_CRASH_SEED=1 $(GO) test -timeout 30m ./...
+	$(MAKE) --no-print-directory e2e-console
 	@if command -v java >/dev/null && command -v mvn >/dev/null; then \
 	  $(MAKE) --no-print-directory e2e; \
 	elif [ "$$REQUIRE_JAVA" = 1 ]; then echo 'e2e: REQUIRE_JAVA=1, but java or mvn is missing' >&2; exit 1; \

@@ -9,7 +9,7 @@ import { Manager } from './manager.js';
 const MARKUP = '<img id=injected src=x>&amp;';
 const qm = new Manager('SHOP', '--qsg', 'QSG1'), home = `${qm.url}/console/`;
 const browser = await launch(), page = await newPage(browser);
-await submitLogin(page, `${qm.url}/console#flows`);
+await submitLogin(page, `${qm.url}/ibmmq/console#flows`);
 
 /** @type {string[]} */
 const faults = [];
@@ -68,13 +68,15 @@ test('a dead letter is found and retried by keyboard', async () => {
 
 test('a refresh shows depth and rate and keeps the focus', async () => {
   qm.mqsc('DEFINE QLOCAL(ORDERS) MAXDEPTH(60)');
+  await page.uncheck('text=Live'); // so that there are exactly two samples
   await open(page, 'queues?match=ORDERS');
   await tabTo('td a:text("ORDERS")');
   qm.putOrders('ORDERS', 60);
-  await page.selectOption('main select >> nth=0', 'name'); // refreshes sooner than the timer
+  await page.selectOption('main select >> nth=0', 'name');
   await see(page, 'section', 'Messages per second', /[1-9][\d.]* in/);
   await see(page, 'section', 'Depth', '60 queued');
   await see(page, 'tr:has(a:focus)', 'ORDERS', 'Full', 'No consumer');
+  await page.check('text=Live');
 });
 
 test('the MQSC prompt runs and recalls commands', async () => {
@@ -191,6 +193,14 @@ test('markup stays text', async () => {
   await literal('[role=log]');
 });
 
+test('no command is suggested for a topic string with a line break', async () => {
+  const topic = 'x\nDELETE QLOCAL(ORDERS)\n';
+  qm.qmgrd('publish', [topic, '--retain'], '1');
+  await open(page, `topics?topic=${encodeURIComponent(topic)}`);
+  await see(page, 'dd', 'Never expires');
+  assert.equal(await page.locator('dd pre').count(), 0);
+});
+
 test('the page reports a lost connection and recovers', async () => {
   await page.route('**/qmgrd/queues*', route => route.abort());
   await open(page, 'queues');
@@ -236,6 +246,8 @@ test('a monitoring user sees depths but no messages', async () => {
   await page.click('a:text("SECRET")');
   await see(page, 'main', 'Depth 1 of', 'MQOPEN of SECRET', 'MQRC_NOT_AUTHORIZED');
   assert.doesNotMatch(await page.innerText('main'), /order/);
+  await page.keyboard.press('3');
+  await see(page, '.notice', 'The picture is incomplete');
 });
 
 test('an expired login returns to the login page', async () => {

@@ -15,6 +15,7 @@ var publicRoutes = map[string]bool{
 	"GET /healthz":              true,
 	"GET /readyz":               true,
 	"GET /console/{$}":          true,
+	"GET /ibmmq/console/{$}":    true,
 	"GET /console/login/{file}": true,
 	"POST /ibmmq/rest/v1/login": true,
 	"POST /ibmmq/rest/v2/login": true,

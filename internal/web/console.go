@@ -9,6 +9,10 @@ import (
 // consoleRoutes adds the pages of the web console and the API that only they need.
 func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
 	handle("GET /console/{$}", s.getConsole)
+	handle("GET /ibmmq/console/{$}", func(w http.ResponseWriter, r *http.Request) error { // the address in IBM MQ tutorials
+		http.Redirect(w, r, "/console/", http.StatusFound)
+		return nil
+	})
 	for _, dir := range []string{console.Login, console.App} {
 		handle("GET /console/"+dir+"/{file}", func(w http.ResponseWriter, r *http.Request) error {
 			return writeAsset(w, dir, r.PathValue("file"))

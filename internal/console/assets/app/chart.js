@@ -34,7 +34,8 @@ export function chart(title, ...series) {
   const lines = drawn.map(({ tone, points }) => {
     const path = points.map(([time, value]) => `${x(time)},${y(value)}`).join(' ');
     return svg('g', { class: tone },
-      svg('polygon', { points: `${x(points[0][0])},${BOTTOM} ${path} ${RIGHT},${BOTTOM}` }), svg('polyline', { points: path }));
+      svg('polygon', { points: `${x(points[0][0])},${BOTTOM} ${path} ${RIGHT},${BOTTOM}` }), svg('polyline', { points: path }),
+      points.length === 1 && svg('circle', { cx: RIGHT, cy: y(points[0][1]), r: 2, fill: 'currentColor' }));
   });
   const legend = drawn.map(s => h('span', { class: s.tone }, h('strong', {}, number(s.points[s.points.length - 1][1])), ` ${s.label}`));
   return h('section', { class: 'card' }, bar(h('h2', { class: 'grow' }, title), ...legend),

@@ -36,7 +36,8 @@ export function flowsView(view) {
 export function flowView(view) {
   const name = view.params.get('name') ?? '', status = stack(), list = stack();
   const drawing = h('img', { alt: `Nodes and wires of ${name}` });
-  const frame = h('div', { class: 'card scroll', tabindex: 0, hidden: true }, drawing);
+  const frame = h('div', { class: 'card stack drawing', hidden: true },
+    h('label', {}, h('input', { type: 'checkbox', checked: true }), ' Fit to width'), h('div', { class: 'scroll', tabindex: 0 }, drawing));
   view.show(`Flow ${name}`, status, frame, list);
   view.poll(async () => {
     const [flows, nodes] = await Promise.all(['flow', 'node'].map(type => display('flstatus', name, { type }, ['all'])));

@@ -11,14 +11,16 @@ const WIDTH = 1060, BOX = 270, LANE = 36, LINE = 18, GAP = 14;
 
 /** @param {import('./view.js').View} view */
 export function networkView(view) {
-  const content = stack(), shared = stack(), pager = new Pager(), sharedPager = new Pager();
+  const content = stack(), shared = stack(), pager = new Pager('Partners'), sharedPager = new Pager();
+  /** @type {Set<string>} */
+  const denied = new Set();
   view.show('Network', content, pager.element, shared, sharedPager.element);
   pager.reload = sharedPager.reload = view.poll(async () => {
-    const { local, partners, sharedQueues, denied } = await loadTopology();
+    const { local, partners, sharedQueues } = await loadTopology(denied);
     return () => {
       const shown = pager.slice(partners);
       update(content,
-        denied.length > 0 && h('p', { class: 'notice warn' }, `The picture is incomplete. You lack authority for ${denied.sort().join(', ')}.`),
+        denied.size > 0 && h('p', { class: 'notice warn' }, `The picture is incomplete. You lack authority to display ${[...denied].sort().join(', ').toUpperCase()}.`),
         h('div', { class: 'card scroll' }, picture(local, shown)), channelTable(shown.flatMap(m => m.channels)));
       update(shared, sharedQueues.length > 0 && table('Shared queues', sharedPager.slice(sharedQueues), [
         ['Shared queue', q => queueLink(q.queue)],

@@ -18,7 +18,9 @@ export class Pager {
   element = h('nav', { class: 'bar', 'aria-label': 'Pages', hidden: true }, this.#range, this.#controls);
   reload = () => {};
 
-  constructor() {
+  /** @param {string} unit What is counted, if not the rows of a table. */
+  constructor(unit = '') {
+    this.unit = unit;
     this.#size.onchange = () => this.restart();
     this.#previous.dataset.key = 'p';
     this.#next.dataset.key = 'n';
@@ -38,6 +40,8 @@ export class Pager {
     this.#trail = trail;
     this.#first.ariaDisabled = this.#previous.ariaDisabled = String(trail.length === 1);
     this.#next.ariaDisabled = 'true';
+    const list = this.element.previousElementSibling;
+    if (list && list.getBoundingClientRect().top < 0) list.scrollIntoView();
     this.reload();
   }
 
@@ -48,7 +52,7 @@ export class Pager {
     this.#next.ariaDisabled = String(!next);
     this.#controls.hidden = !next && this.#trail.length === 1 && this.#size.selectedIndex === 0;
     this.element.hidden = this.#controls.hidden && !rows;
-    update(this.#range, rows > 0 && `${number(skipped + 1)}–${number(skipped + rows)}${total ? ` of ${number(total)}` : ''}`);
+    update(this.#range, rows > 0 && `${this.unit} ${number(skipped + 1)}–${number(skipped + rows)}${total ? ` of ${number(total)}` : ''}`.trim());
   }
 
   /** Like show, where the cursor is a row number. @param {number} rows @param {number} total */

@@ -57,5 +57,5 @@ function queueTable(queues, traffic) {
     ['Out/s', q => rateText(traffic.rate(q, 'gets')), 'number'],
     ['Producers', q => number(q.producers), 'number'],
     ['Consumers', q => number(q.consumers), 'number'],
-  ], 'No local queue matches.');
+  ], 'No local queue matches. Shared queues are listed under Network.');
 }

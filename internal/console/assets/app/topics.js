@@ -81,8 +81,11 @@ function treeCard(page) {
 /** @param {string} text */
 const quote = text => `'${text.replaceAll("'", "''")}'`;
 
-/** @param {string} text @param {string | false} command */
-const withCommand = (text, command) => h('div', {}, text, command && h('pre', { class: 'muted' }, command));
+/**
+ * A command with a control character is left out: a line break in a name would start another command when pasted.
+ * @param {string} text @param {string | false} command
+ */
+const withCommand = (text, command) => h('div', {}, text, command && !/\p{Cc}/u.test(command) && h('pre', { class: 'muted' }, command));
 
 /** @param {Node[]} named @param {number} total */
 const holders = (named = [], total = 0) => total > 0 && h('div', {}, ...named, total > named.length && `and ${number(total - named.length)} more`);
@@ -96,7 +99,7 @@ function topicCard({ self: u, time }) {
   const publishers = u.connections?.map(id => withCommand('Open for output', id && `STOP CONN(${id.slice(-16)})`));
   const wildcard = u.topic.split('/').some(level => level === '#' || level === '+'); // CLEAR would match other topics
   return card(u.unused ? 'This topic is unused' : 'Why this topic is in use', fields([
-    ['Topic object', u.object && withCommand(u.object, `DELETE TOPIC(${quote(u.object)})`)],
+    ['Topic object', u.object && withCommand(u.object, !u.object.startsWith('SYSTEM.') && `DELETE TOPIC(${quote(u.object)})`)],
     ['Retained publication', u.retained && withCommand(u.retainedUntil ? `Expires ${dateTime(u.retainedUntil)}` : 'Never expires',
       !wildcard && `CLEAR TOPICSTR(${quote(u.topic)}) CLRTYPE(RETAINED)`)],
     ['Subscriptions', holders(u.subscriptions?.map(subscription), u.subscribers)],

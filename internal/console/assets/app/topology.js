@@ -13,13 +13,12 @@ import { statusTone } from './widgets.js';
 const OUTBOUND = ['SDR', 'SVR', 'CLUSSDR'], INBOUND = ['RCVR', 'RQSTR', 'CLUSRCVR'];
 const NO_PARTNER = '(not connected)';
 
-export async function loadTopology() {
-  /** @type {string[]} The commands that the user may not run. */
-  const denied = [];
+/** @param {Set<string>} denied Collects the object types that the user may not display. They are not tried again. */
+export async function loadTopology(denied) {
   /** @type {typeof display} */
-  const permitted = (...command) => display(...command).catch(error => {
+  const permitted = async (...command) => denied.has(command[0]) ? [] : display(...command).catch(error => {
     if (!(error instanceof ApiError) || error.status !== 403) throw error;
-    denied.push(`DISPLAY ${command[0].toUpperCase()}`);
+    denied.add(command[0]);
     return [];
   });
   const [defined, current, xmitqs, relations, cluster, group] = await Promise.all([
@@ -31,7 +30,7 @@ export async function loadTopology() {
     permitted('group'),
   ]);
   const sharedQueues = group.length ? await permitted('qlocal', '*', { qsgdisp: 'shared' }, ['curdepth', 'cfstruct']) : [];
-  return { ...managers(channels(defined, current, cluster, xmitqs), relations, cluster, group), sharedQueues, denied };
+  return { ...managers(channels(defined, current, cluster, xmitqs), relations, cluster, group), sharedQueues };
 }
 
 /** @param {Row[]} defined @param {Row[]} current @param {Row[]} cluster @param {Row[]} xmitqs @returns {Channel[]} */

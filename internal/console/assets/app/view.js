@@ -1,4 +1,4 @@
-import { queryString, session } from './api.js';
+import { ApiError, queryString, session } from './api.js';
 import { h, update } from './dom.js';
 
 const REFRESH_MS = 3000;
@@ -62,6 +62,9 @@ export class View {
       try {
         const render = await loader();
         if (request === latest) render();
+      } catch (error) {
+        if (error instanceof ApiError && [401, 403].includes(error.status)) repeat = false; // each refusal is logged
+        throw error;
       } finally {
         const pause = Math.min(MAX_REFRESH_MS, Math.max(REFRESH_MS, BACKOFF * (performance.now() - start)));
         // The second sample comes early, because rates need two.
