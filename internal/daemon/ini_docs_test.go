@@ -1,0 +1,20 @@
+package daemon
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestEveryIniKeyIsDocumented(t *testing.T) {
+	page, err := os.ReadFile("../../docs/qm-ini.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := strings.ToLower(string(page))
+	for key := range iniKeys {
+		if !strings.Contains(rows, "| "+strings.Replace(key, ".", " | ", 1)+" |") {
+			t.Errorf("docs/qm-ini.md has no row for %s", key)
+		}
+	}
+}
