@@ -1,7 +1,7 @@
 package main
 
 // The flags of the MQ names: what works, what is taken without effect and what is refused, with the reason. The page
-// docs/compatibility.d/commands.md says the same in words; TestCommandFlagsAreDocumented compares them.
+// internal/attr/effects/prose/commands.md says the same in words; TestCommandFlagsAreDocumented compares them.
 
 const (
 	noInstall = "there are no installations here"

@@ -36,15 +36,15 @@ var words = []struct {
 }{
 	{Works, "works"},
 	{Partly, "works partly"},
-	{Client, "given to applications, which act on it"},
-	{Status, "status, shown live"},
+	{Client, "used by applications"},
+	{Status, "live status"},
 	{Stored, "stored only"},
-	{Absent, "blank for now"},
-	{Nothing, "finds nothing for now"},
-	{NotBuilt, "not built: AMQ8199E"},
+	{Absent, "blank"},
+	{Nothing, "finds nothing"},
+	{NotBuilt, "not implemented: AMQ8199E"},
 	{Group, "needs a queue-sharing group"},
 	{Platform, "not for this platform: AMQ8200E"},
-	{Option, "option of commands"},
+	{Option, "command option"},
 }
 
 func (s State) known() bool {

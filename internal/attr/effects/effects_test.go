@@ -14,7 +14,7 @@ import (
 const (
 	root   = "../../.."
 	file   = "../tables/effects.tsv"
-	pieces = root + "/docs/compatibility.d"
+	pieces = root + "/internal/attr/effects/prose"
 )
 
 func load(t *testing.T) *Table {
