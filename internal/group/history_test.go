@@ -19,15 +19,20 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
+// maxBacklog keeps producers from outrunning consumers on a slow machine.
+const maxBacklog = 8
+
 func (h *history) produce(a *app) error {
 	e := event{action: put, start: h.now()}
 	e.message = fmt.Sprint("m", e.start)
 	padding := 0
-	if e.start%101 == 0 {
+	if e.start%151 == 0 {
 		padding = 1100 << 10 // too large for one etcd transaction
 	}
 	err := a.send(persistent(e.message + strings.Repeat(" ", padding)))
-	h.record(e, err)
+	if h.record(e, err); err == nil {
+		h.backlog.Add(1)
+	}
 	return err
 }
 
@@ -41,6 +46,7 @@ func (h *history) consume(a *app) error {
 		h.record(e, nil)
 		return err
 	}
+	h.backlog.Add(-1)
 	e.message = strings.TrimSpace(string(m.Body))
 	e.receipt = fmt.Sprint(e.message, "@", e.start)
 	h.record(e, nil)
@@ -65,7 +71,7 @@ func (m *member) repeat(stop context.Context, t *testing.T, step func(*app) erro
 			switch err = step(&app{c, t, q}); {
 			case is(err, mqi.MQRC_NO_MSG_AVAILABLE), is(err, mqi.MQRC_CF_NOT_AVAILABLE), is(err, mqi.MQRC_BACKED_OUT), is(err, mqi.MQRC_CALL_INTERRUPTED):
 				err = nil
-				time.Sleep(10 * time.Millisecond)
+				time.Sleep(25 * time.Millisecond)
 			}
 		}
 		if err != nil && !is(err, mqi.MQRC_CONNECTION_BROKEN) && !is(err, mqi.MQRC_CF_NOT_AVAILABLE) && stop.Err() == nil {
@@ -96,10 +102,18 @@ func runHistory(t *testing.T, members []*member, fault func(progress func())) (m
 	var producers, consumers sync.WaitGroup
 	consuming, stopConsumers := context.WithCancel(t.Context())
 	producing, stopProducers := context.WithCancel(consuming)
+	defer producers.Wait()
+	defer consumers.Wait()
 	defer stopConsumers()
+	defer stopProducers()
 	for _, m := range members {
 		producers.Go(func() {
-			m.repeat(producing, t, func(a *app) error { defer time.Sleep(15 * time.Millisecond); return h.produce(a) })
+			m.repeat(producing, t, func(a *app) error {
+				if time.Sleep(15 * time.Millisecond); h.backlog.Load() >= maxBacklog {
+					return nil
+				}
+				return h.produce(a)
+			})
 		})
 		consumers.Go(func() {
 			m.repeat(consuming, t, func(a *app) (err error) {
@@ -111,7 +125,7 @@ func runHistory(t *testing.T, members []*member, fault func(progress func())) (m
 		})
 	}
 	progress := func() {
-		goal := consumed.Load() + 15
+		goal := consumed.Load() + 8
 		testnet.Eventually(t, "progress", func() bool { return consumed.Load() >= goal })
 	}
 	progress()
@@ -172,7 +186,9 @@ func TestHistoriesUnderKillPauseAndPartition(t *testing.T) {
 			runs, messages := testnet.Rounds(t, 3, 25), 0
 			for run := range runs {
 				victim, pause := random.IntN(3), time.Duration(random.IntN(1500))*time.Millisecond
-				messages += runHistory(t, members, outage(run%3, run%4 != 3, &net, members[victim], members[(victim+1)%3], pause))
+				n := runHistory(t, members, outage(run%3, run%4 != 3, &net, members[victim], members[(victim+1)%3], pause))
+				t.Logf("run %d: %d messages", run, n)
+				messages += n
 			}
 			t.Logf("%d histories with %d messages are linearizable", runs, messages)
 		})

@@ -62,9 +62,10 @@ var messageModel = porcupine.Model{
 }
 
 type history struct {
-	clock  atomic.Int64
-	mu     sync.Mutex
-	events []event
+	clock   atomic.Int64
+	backlog atomic.Int64 // puts minus gets
+	mu      sync.Mutex
+	events  []event
 }
 
 func (h *history) now() int64 { return h.clock.Add(1) }

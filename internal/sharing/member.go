@@ -143,7 +143,7 @@ func (m *Member) get(key string, opts ...clientv3.OpOption) (*clientv3.GetRespon
 		if err := m.Available(); err != nil {
 			return nil, err
 		}
-		resp, err := call(m, m.attemptLimit(), func(ctx context.Context, c *clientv3.Client) (*clientv3.GetResponse, error) {
+		resp, err := call(m, m.attemptLimit()+time.Since(start)/2, func(ctx context.Context, c *clientv3.Client) (*clientv3.GetResponse, error) {
 			return c.Get(ctx, key, opts...)
 		})
 		if err == nil {
