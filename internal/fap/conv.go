@@ -98,7 +98,7 @@ type call struct {
 }
 
 // size is what the message holds of the socket's room.
-func (m call) size() int64 {
+func (m *call) size() int64 {
 	if m.spool != nil {
 		return int64(m.spool.Len())
 	}
@@ -242,7 +242,7 @@ func (c *conv) work() error {
 		}
 		select {
 		case m := <-c.in:
-			if err := c.serveQueued(m); err != nil {
+			if err := c.serveQueued(&m); err != nil {
 				return err
 			}
 			c.k.letOthersReply()

@@ -61,7 +61,7 @@ func (k *socket) endSpool(c *conv) *spool.Spool {
 }
 
 // serveQueued serves a call from the inbox.
-func (c *conv) serveQueued(m call) (err error) {
+func (c *conv) serveQueued(m *call) (err error) {
 	defer c.k.room.Release(m.size())
 	if m.spool != nil {
 		c.turn.flush()
@@ -70,7 +70,7 @@ func (c *conv) serveQueued(m call) (err error) {
 			return err
 		}
 	}
-	return c.serve(m)
+	return c.serve(*m)
 }
 
 // discard drops a queued call.
@@ -81,6 +81,11 @@ func (k *socket) discard(m call) {
 
 // reserveMemory implements ConnectRequest.Reserve.
 func (c *conv) reserveMemory(n int) error { return c.reserved.Reserve(c.ctx, n) }
+
+func (c *conv) addLargeReply(h *wire.Header, a wire.API, b wire.Body) error {
+	codec, _ := h.Codec()
+	return c.addSpooled(func(to wire.Sink) { wire.StreamMessage(nil, *h, a, b, codec, c.k.link.Load().transmission, to) })
+}
 
 // addSpooled puts the segments that encode produces in the outbox, unless the client has ended the conversation.
 func (c *conv) addSpooled(encode func(wire.Sink)) error {

@@ -290,13 +290,19 @@ func (k *socket) serve() error {
 		if err != nil {
 			return k.complain(err)
 		}
-		if err := k.dispatch(h, body); err != nil {
+		if err := k.consume(&h, body); err != nil {
 			return k.complain(err)
 		}
-		if carriesMessage(h.Type) && h.Flags&wire.FlagWhole != wire.FlagWhole {
-			buffers.Free(body) // the assembler's, and only lent to the conversation
-		}
 	}
+}
+
+// consume dispatches a message. If the assembler joined it, its buffer was only lent and is recycled.
+func (k *socket) consume(h *wire.Header, body []byte) error {
+	err := k.dispatch(*h, body)
+	if carriesMessage(h.Type) && h.Flags&wire.FlagWhole != wire.FlagWhole {
+		buffers.Free(body)
+	}
+	return err
 }
 
 // read returns the next whole message. Its body lies in the read buffer, until the next call, unless it came in parts.
@@ -524,7 +530,7 @@ func (k *socket) addFor(c *conv, h wire.Header, a wire.API, b wire.Body) error {
 	l := k.link.Load()
 	data, _ := wire.MessageData(b)
 	if len(data) > membudget.Large {
-		return c.addSpooled(func(to wire.Sink) { wire.StreamMessage(nil, h, a, b, codec, l.transmission, to) })
+		return c.addLargeReply(&h, a, b)
 	}
 	return k.out.addData(len(data), func(buf []byte) []byte {
 		if c != nil && c.gone {

@@ -110,14 +110,13 @@ var encoders = sync.Pool{New: func() any { return new(Encoder) }}
 // Encode writes a whole message to dst. With head, the size of its segment header, the API length is set to the size of the
 // message as replies have it; head 0 keeps the length given.
 func Encode(dst []byte, t Type, a API, body Body, c Codec, head int) []byte {
-	return encode(dst, t, a, body, c, head, false)
+	return encode(dst, t, a, body, &c, head, false)
 }
 
-func encode(dst []byte, t Type, a API, body Body, c Codec, head int, omitData bool) []byte {
+func encode(dst []byte, t Type, a API, body Body, c *Codec, head int, omitData bool) []byte {
 	at := len(dst)
 	e := encoders.Get().(*Encoder)
-	*e = *NewEncoder(dst, c)
-	e.omitData = omitData
+	e.b, e.o, e.tx, e.omitData = dst, c.Order.order(), c.Text, omitData
 	defer func() {
 		*e = Encoder{}
 		encoders.Put(e)

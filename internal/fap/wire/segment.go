@@ -160,13 +160,11 @@ func StreamMessage(dst []byte, h Header, a API, b Body, c Codec, max int, sink S
 	if h.Type.IsCallReply() || h.Type.IsXAReply() {
 		counted = sizeTSH
 	}
-	if data, padding := MessageData(b); len(data) > max { // copied once, straight into the segments
-		var zeros [3]byte
-		head := encode(make([]byte, 0, 1024), h.Type, a, b, c, counted+len(data)+padding, true)
-		return appendParts(dst, h, max, sink, head, data, zeros[:padding])
+	if data, _ := MessageData(b); len(data) > max {
+		return h.appendLong(dst, a, b, &c, counted, max, sink)
 	}
 	dst = h.Append(dst, 0)
-	dst = h.fill(Encode(dst, h.Type, a, b, c, counted), at, max)
+	dst = h.fill(encode(dst, h.Type, a, b, &c, counted, false), at, max)
 	n := len(dst) - at - size
 	if size+n <= max {
 		binary.BigEndian.PutUint32(dst[at+4:], uint32(size+n))
@@ -174,6 +172,14 @@ func StreamMessage(dst []byte, h Header, a API, b Body, c Codec, max int, sink S
 	}
 	body := append([]byte(nil), dst[at+size:]...)
 	return appendParts(dst[:at], h, max, sink, body)
+}
+
+// appendLong copies a message's data once, straight into its segments.
+func (h *Header) appendLong(dst []byte, a API, b Body, c *Codec, counted, max int, sink Sink) []byte {
+	var zeros [3]byte
+	data, padding := MessageData(b)
+	head := encode(make([]byte, 0, 1024), h.Type, a, b, c, counted+len(data)+padding, true)
+	return appendParts(dst, *h, max, sink, head, data, zeros[:padding])
 }
 
 // fill makes a segment of a shared socket, which begins at at, a whole number of words, where there is room: the Java client
