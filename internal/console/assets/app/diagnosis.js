@@ -1,13 +1,16 @@
 /** @typedef {[tone: import('./widgets.js').Tone, label: string, advice: string]} Finding */
 
 const STALE_SECONDS = 60;
+/** The depth of these queues counts stored state, not waiting messages. */
+const STATE_QUEUES = ['SYSTEM.DURABLE.SUBSCRIBER.QUEUE', 'SYSTEM.RETAINED.PUB.QUEUE'];
 
 /**
  * Says why messages stay on a queue, or cannot reach it.
  * @param {import('./traffic.js').Queue} q @param {number | undefined} getRate @returns {Finding[]}
  */
 export function diagnose(q, getRate) {
-  const waiting = q.depth > 0 && !q.deadLetter, unread = waiting && !q.consumers && !getRate;
+  const waiting = q.depth > 0 && !q.deadLetter && !STATE_QUEUES.includes(q.name);
+  const unread = waiting && !q.consumers && !getRate;
   const stale = waiting && q.oldestAge >= STALE_SECONDS, full = q.depth >= q.maxDepth;
   /** @type {[boolean, ...Finding][]} */
   const checks = [
