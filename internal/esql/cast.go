@@ -65,7 +65,7 @@ func castTo(v Value, t declType, o castOptions) (Value, error) {
 }
 
 func noCast(v Value, t declType) error {
-	return castFault("%s %s cannot become %s", v.kind, v, t)
+	return castFault("%s %s cannot be cast to %s", v.kind, v, t)
 }
 
 func castToCharacter(v Value, o castOptions) (Value, error) {
@@ -75,7 +75,7 @@ func castToCharacter(v Value, o castOptions) (Value, error) {
 	case v.kind == Blob && o.hasCCSID:
 		t, err := DecodeText([]byte(v.s), o.page, o.charsets)
 		if err != nil {
-			return Value{}, castFault("the BLOB cannot become CHARACTER: %v", err)
+			return Value{}, castFault("the BLOB cannot be cast to CHARACTER: %v", err)
 		}
 		return char(t), nil
 	case o.hasFormat:
@@ -218,13 +218,13 @@ func castToBytes(v Value, t declType, o castOptions) (Value, error) {
 	case v.kind == Character && t.kind == Blob && o.hasCCSID:
 		b, err := EncodeText(v.s, o.page, o.charsets)
 		if err != nil {
-			return Value{}, castFault("the CHARACTER cannot become a BLOB: %v", err)
+			return Value{}, castFault("the CHARACTER cannot be cast to a BLOB: %v", err)
 		}
 		return Bytes(b), nil
 	case v.kind == Character && t.kind == Blob:
 		b, err := hex.DecodeString(literalContent(v.s, 'X'))
 		if err != nil {
-			return Value{}, castFault("%s is not hexadecimal and cannot become a BLOB; CCSID 1208 takes the characters themselves", v)
+			return Value{}, castFault("%s is not hexadecimal and cannot be cast to a BLOB; add CCSID 1208 to encode the characters themselves", v)
 		}
 		return Bytes(b), nil
 	case v.kind == Character:
@@ -267,7 +267,7 @@ func castToMoment(v Value, t declType, o castOptions) (Value, error) {
 	case v.kind == Character:
 		r, ok := parseMoment(t.kind, momentContent(v.s, t.kind))
 		if !ok {
-			return Value{}, castFault("%s is no %s: write it like %s, or say its FORMAT", v, t.kind, momentExample(t.kind))
+			return Value{}, castFault("%s is not a valid %s: write it like %s, or specify its FORMAT", v, t.kind, momentExample(t.kind))
 		}
 		return r, nil
 	case !v.kind.isTime():
@@ -385,7 +385,7 @@ func castMany(vs []Value, t declType) (Value, error) {
 		f[start+i] = whole
 	}
 	if !validDate(f[0], f[1], f[2]) || f[3] < 0 || f[3] > 23 || f[4] < 0 || f[4] > 59 || f[5] < 0 || f[5] > 59 {
-		return Value{}, castFault("%v are no %s", vs, t.kind)
+		return Value{}, castFault("%v do not form a valid %s", vs, t.kind)
 	}
 	clock := f[3]*usHour + f[4]*usMinute + f[5]*usSecond + us
 	return moment(t.kind, days(f[0], f[1], f[2])*usDay+clock)

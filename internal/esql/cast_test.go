@@ -108,9 +108,9 @@ func TestCast(t *testing.T) {
 	CAST('2020-01-31T10:00:00+01:00' AS TIMESTAMP FORMAT 'I') => TIMESTAMP '2020-01-31 10:00:00'
 	CAST('2020-01-31' AS TIMESTAMP FORMAT 'I') => TIMESTAMP '2020-01-31 00:00:00'
 	CAST('20201331' AS DATE FORMAT 'yyyyMMdd') => ! no moment of the calendar
-	CAST('2020013' AS DATE FORMAT 'yyyyMMdd') => ! is not of the FORMAT
+	CAST('2020013' AS DATE FORMAT 'yyyyMMdd') => ! does not match the FORMAT
 	CAST('20200131x' AS DATE FORMAT 'yyyyMMdd') => ! is longer than the FORMAT
-	CAST('x' AS DATE FORMAT 'QQ') => ! the letter Q is not offered
+	CAST('x' AS DATE FORMAT 'QQ') => ! the letter Q is not supported
 	CAST(DATE '2020-01-31' AS CHAR FORMAT 'yyyy ''x') => ! a quote without its end
 	CAST(TIME '10:00:00' AS CHAR FORMAT 'yyyy') => ! has no date
 	CAST(5 AS CHAR FORMAT '#0.00') => '5.00'

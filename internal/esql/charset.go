@@ -25,7 +25,7 @@ func EncodeText(s string, ccsid int64, c Charsets) ([]byte, error) {
 		b := make([]byte, 0, len(s))
 		for _, r := range s {
 			if r > 255 {
-				return nil, fmt.Errorf("%q has no place in CCSID 819", r)
+				return nil, fmt.Errorf("%q cannot be represented in CCSID 819", r)
 			}
 			b = append(b, byte(r))
 		}
@@ -42,7 +42,7 @@ func EncodeText(s string, ccsid int64, c Charsets) ([]byte, error) {
 		return b, nil
 	}
 	if c == nil {
-		return nil, fmt.Errorf("CCSID %d is not known here", ccsid)
+		return nil, fmt.Errorf("CCSID %d is not supported", ccsid)
 	}
 	return c.Encode(ccsid, s)
 }
@@ -63,7 +63,7 @@ func DecodeText(b []byte, ccsid int64, c Charsets) (string, error) {
 		return string(r), nil
 	case 1200, 1202:
 		if len(b)%2 != 0 {
-			return "", fmt.Errorf("its length is odd, CCSID %d has pairs of bytes", ccsid)
+			return "", fmt.Errorf("its length is odd, but CCSID %d uses pairs of bytes", ccsid)
 		}
 		u := make([]uint16, len(b)/2)
 		for i := range u {
@@ -75,7 +75,7 @@ func DecodeText(b []byte, ccsid int64, c Charsets) (string, error) {
 		return string(utf16.Decode(u)), nil
 	}
 	if c == nil {
-		return "", fmt.Errorf("CCSID %d is not known here", ccsid)
+		return "", fmt.Errorf("CCSID %d is not supported", ccsid)
 	}
 	s, err := c.Decode(ccsid, b)
 	return strings.ToValidUTF8(s, "\uFFFD"), err

@@ -58,7 +58,7 @@ func (m *machine) concat(l, r Value) (Value, error) {
 		return Value{}, nil
 	}
 	if l.kind != r.kind || !l.kind.isString() {
-		return Value{}, fail(0, "%s || %s: %s and %s cannot be joined: CAST to CHARACTER", l, r, l.kind, r.kind)
+		return Value{}, fail(0, "%s || %s: %s and %s cannot be concatenated: CAST to CHARACTER", l, r, l.kind, r.kind)
 	}
 	if err := m.checkSize(int64(len(l.s)) + int64(len(r.s))); err != nil {
 		return Value{}, err
@@ -229,11 +229,11 @@ func (x *like) eval(m *machine) (Value, error) {
 			return Value{}, nil
 		}
 		if v[i].kind != Character {
-			return Value{}, fail(0, "LIKE is for CHARACTER, not for %s %s", v[i].kind, v[i])
+			return Value{}, fail(0, "LIKE requires CHARACTER, not %s %s", v[i].kind, v[i])
 		}
 	}
 	if utf8.RuneCountInString(v[2].s) != 1 {
-		return Value{}, fail(0, "ESCAPE is one character, not %s", v[2])
+		return Value{}, fail(0, "ESCAPE must be one character, not %s", v[2])
 	}
 	esc, _ := utf8.DecodeRuneInString(v[2].s)
 	is, err := m.likeMatch(v[0].s, v[1].s, esc)
@@ -336,7 +336,7 @@ func (x *castExpr) eval(m *machine) (Value, error) {
 	if x.ccsid != nil {
 		v, err := x.ccsid.eval(m)
 		if err != nil || v.kind != Integer {
-			return Value{}, orFail(err, "CCSID is %s, an INTEGER is wanted", v)
+			return Value{}, orFail(err, "CCSID is %s, an INTEGER is expected", v)
 		}
 		o.page, o.hasCCSID = v.n, true
 	}
@@ -394,7 +394,7 @@ func (x *fieldCall) eval(m *machine) (Value, error) {
 		if x.name == "FIELDVALUE" {
 			return x.of.eval(m)
 		}
-		return Value{}, fail(0, "%s: %s is a variable of type %s and no field", x.name, x.of.name, x.of.v.typ)
+		return Value{}, fail(0, "%s: %s is a variable of type %s and not a field", x.name, x.of.name, x.of.v.typ)
 	}
 	n, err := m.find(x.of)
 	if err != nil {
@@ -482,7 +482,7 @@ func (m *machine) domain(name string) (Domain, error) {
 		}
 	}
 	if name == "" {
-		return nil, fail(0, "the field belongs to no domain, so there is no form for its bytes")
+		return nil, fail(0, "the field has no domain, so it cannot be serialized")
 	}
 	return nil, fail(0, "there is no parser for the domain %s: use XMLNSC, JSON, BLOB, MQMD, MQRFH2 or Properties", char(name))
 }
@@ -499,7 +499,7 @@ func (m *machine) parseOptions(c *parseClause) (ParseOptions, error) {
 		}
 		v, err := e.x.eval(m)
 		if err != nil || v.kind != Integer && !v.IsNull() {
-			return o, orFail(err, "ENCODING and CCSID are INTEGER, not %s", v)
+			return o, orFail(err, "ENCODING and CCSID must be INTEGER, not %s", v)
 		}
 		*e.to = v.n
 	}
@@ -512,7 +512,7 @@ func (m *machine) parseOptions(c *parseClause) (ParseOptions, error) {
 		}
 		v, err := e.x.eval(m)
 		if err != nil || v.kind != Character && !v.IsNull() {
-			return o, orFail(err, "SET, TYPE and FORMAT are CHARACTER, not %s", v)
+			return o, orFail(err, "SET, TYPE and FORMAT must be CHARACTER, not %s", v)
 		}
 		*e.to = v.s
 	}

@@ -166,7 +166,7 @@ func (s *returnStmt) exec(m *machine) (flow, error) {
 		if m.mod.Kind == Filter {
 			number = NumFilterReturn
 		}
-		err = fail(number, "Main of module %s returns %s %s, a BOOLEAN is wanted", m.mod.Name, v.kind, v)
+		err = fail(number, "Main of module %s returns %s %s, a BOOLEAN is expected", m.mod.Name, v.kind, v)
 	}
 	return flow{kind: flowReturn}, err
 }
@@ -251,7 +251,7 @@ func (s *propagateStmt) terminalName(m *machine) (string, error) {
 	case Integer:
 		name, ok = terminalNumbers[v.n]
 	default:
-		return "", fail(0, "TO TERMINAL is %s %s, a CHARACTER like 'out1' or an INTEGER is wanted", v.kind, v)
+		return "", fail(0, "TO TERMINAL is %s %s, a CHARACTER like 'out1' or an INTEGER is expected", v.kind, v)
 	}
 	if !ok {
 		return "", fail(NumTerminal, "there is no terminal %s: use 'out', 'out1' to 'out4', 'failure' or 'nowhere'", v)
@@ -282,7 +282,7 @@ func (s *throwStmt) record(m *machine, number int64) (LogRecord, []Insert, error
 			return r, nil, err
 		}
 		if v, err = castTo(v, typeOf(Integer), castOptions{}); err != nil || v.IsNull() {
-			return r, nil, orFail(err, "SEVERITY and MESSAGE are INTEGER, not NULL")
+			return r, nil, orFail(err, "SEVERITY and MESSAGE must be INTEGER, not NULL")
 		}
 		*c.to = v.n
 	}

@@ -54,13 +54,13 @@ func (s *setStmt) setPart(m *machine) error {
 func setName(n *Node, part string, v Value) error {
 	if part == "TYPE" {
 		if v.kind != Integer {
-			return fail(0, "TYPE is %s, an INTEGER like XMLNSC.Attribute is wanted", v)
+			return fail(0, "TYPE is %s, an INTEGER like XMLNSC.Attribute is expected", v)
 		}
 		n.Type = Type(v.n)
 		return nil
 	}
 	if v.kind != Character && !v.IsNull() {
-		return fail(0, "%s is %s %s, a CHARACTER is wanted", part, v.kind, v)
+		return fail(0, "%s is %s %s, a CHARACTER is expected", part, v.kind, v)
 	}
 	if part == "NAME" {
 		n.Name = v.s
@@ -164,7 +164,7 @@ func (m *machine) storeList(target *path, x expr) error {
 		return err
 	}
 	if w.any && len(nodes) > 0 {
-		return fail(0, "*[] has no name for the new fields: write one")
+		return fail(0, "*[] has no name for the new fields: specify one")
 	}
 	made := make([]*Node, 0, len(nodes))
 	for _, n := range nodes { // copied before anything is deleted: the source may be the target
@@ -469,7 +469,7 @@ func (s *moveStmt) wanted(m *machine, cur *Node) (matcher, error) {
 	if s.names.typ != nil {
 		v, err := s.names.typ.eval(m)
 		if err != nil || v.kind != Integer {
-			return w, orFail(err, "TYPE is %s, an INTEGER like XMLNSC.Attribute is wanted", v)
+			return w, orFail(err, "TYPE is %s, an INTEGER like XMLNSC.Attribute is expected", v)
 		}
 		w.hasType, w.typ = true, Type(v.n)
 	}
@@ -502,7 +502,7 @@ func (s *attachStmt) exec(m *machine) (flow, error) {
 	case n.parent != nil:
 		return flow{}, fail(0, "%s is still attached to %s: DETACH it first", s.ref.name, n.parent.Path())
 	case at.root() == n:
-		return flow{}, fail(0, "%s cannot be attached inside of itself", s.ref.name)
+		return flow{}, fail(0, "%s cannot be attached inside itself", s.ref.name)
 	case at.parent == nil && (s.pos == posPrevious || s.pos == posNext):
 		return flow{}, fail(0, "%s is the root of a tree and has no siblings", s.to.name)
 	case m.isRoot(n):
@@ -530,7 +530,7 @@ func (s *detachStmt) exec(m *machine) (flow, error) {
 		return flow{}, err
 	}
 	if n.parent == nil {
-		return flow{}, fail(0, "%s is attached to nothing", s.of)
+		return flow{}, fail(0, "%s is not attached", s.of)
 	}
 	if err := m.mutable(n); err != nil {
 		return flow{}, err

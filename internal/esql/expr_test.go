@@ -122,7 +122,7 @@ func TestNull(t *testing.T) {
 	CASE WHEN none = 1 THEN 'then' ELSE 'else' END => 'else'
 	CASE none WHEN none THEN 'then' END => NULL
 	CASE i WHEN 6 THEN 'six' WHEN 7 THEN 'seven' ELSE 'else' END => 'seven'
-	5 AND TRUE => ! a BOOLEAN is wanted
+	5 AND TRUE => ! a BOOLEAN is expected
 	COALESCE(none, NULL, 'x', 1/0) => ! division by zero
 	COALESCE(none, NULL, 'x') => 'x'
 	COALESCE(none) => NULL
@@ -146,7 +146,7 @@ func TestOperators(t *testing.T) {
 	NOT FALSE AND FALSE => FALSE
 	FALSE AND FALSE OR TRUE => TRUE
 	'a' || 'b' = 'ab' => TRUE
-	'1' + '2' => ! characters are joined by ||
+	'1' + '2' => ! use || to concatenate strings
 	1 + '2' => ! CAST the CHARACTER AS INTEGER
 	'a' || 1 => ! CAST to CHARACTER
 	X'01' || X'02' => X'0102'
@@ -159,7 +159,7 @@ func TestOperators(t *testing.T) {
 	-9223372036854775808 - 1 => ! more than an INTEGER holds
 	9223372036854775807 * 2 => ! more than an INTEGER holds
 	-9223372036854775808 / -1 => ! more than an INTEGER holds
-	- -9223372036854775808 => ! is more than an INTEGER holds
+	- -9223372036854775808 => ! overflows INTEGER
 	3037000500 * 3037000500 => ! more than an INTEGER holds
 	-4611686018427387904 * 2 => -9223372036854775808
 	0x1F => 31
@@ -247,7 +247,7 @@ func TestStringFunctions(t *testing.T) {
 	SUBSTRING('hello' FROM 9) => ''
 	SUBSTRING('hello' FROM 2 FOR 0) => ''
 	SUBSTRING('hello' FROM 2 FOR -1) => ! a length of 0 or more
-	SUBSTRING('hello' FROM 'x') => ! an INTEGER is wanted
+	SUBSTRING('hello' FROM 'x') => ! an INTEGER is expected
 	SUBSTRING(X'010203' FROM 2 FOR 1) => X'02'
 	SUBSTRING('a=b=c' BEFORE '=') => 'a'
 	SUBSTRING('a=b=c' AFTER '=') => 'b=c'
@@ -275,7 +275,7 @@ func TestStringFunctions(t *testing.T) {
 	UCASE('a') => 'A'
 	LOWER('ÄB') => 'äb'
 	LCASE('Q') => 'q'
-	UPPER(1) => ! a CHARACTER is wanted
+	UPPER(1) => ! a CHARACTER is expected
 	TRIM('  a ') => 'a'
 	TRIM(LEADING FROM '  a ') => 'a '
 	TRIM(TRAILING FROM '  a ') => '  a'
@@ -332,7 +332,7 @@ func TestNumericFunctions(t *testing.T) {
 	MOD(-7, 3) => -1
 	MOD(7, 0) => ! division by zero
 	MOD(-9223372036854775808, -1) => 0
-	MOD(7.5, 2) => ! an INTEGER is wanted
+	MOD(7.5, 2) => ! an INTEGER is expected
 	ROUND(27.75, 2) => 27.75
 	ROUND(27.75, 1) => 27.8
 	ROUND(27.75, 0) => 28
@@ -412,8 +412,8 @@ func TestMoments(t *testing.T) {
 	INTERVAL '5' => ! expected YEAR
 	INTERVAL '1-2' DAY TO HOUR = INTERVAL '1 2' DAY TO HOUR => TRUE
 	DATE '9999-12-31' + INTERVAL '1' DAY => ! outside of the years
-	DATE '2024-01-01' + 1 => ! do not go together
-	DATE '2024-01-01' + DATE '2024-01-01' => ! do not go together
+	DATE '2024-01-01' + 1 => ! are incompatible
+	DATE '2024-01-01' + DATE '2024-01-01' => ! are incompatible
 	EXTRACT(YEAR FROM DATE '2024-02-29') => 2024
 	EXTRACT(MONTH FROM TIMESTAMP '2024-02-29 10:11:12.5') => 2
 	EXTRACT(DAY FROM DATE '2024-02-29') => 29

@@ -46,7 +46,7 @@ func (x *builtinCall) eval(m *machine) (Value, error) {
 
 // wrongArg is the exception for an argument of the wrong type.
 func wrongArg(function string, v Value, want string) error {
-	return fail(0, "%s: %s %s, %s is wanted", function, v.kind, v, want)
+	return fail(0, "%s: %s %s, %s is expected", function, v.kind, v, want)
 }
 
 // syntaxFunctions parse what stands between the parentheses.
@@ -184,7 +184,7 @@ func (p *parser) listArgument(t token) listExpr {
 	}
 	x := p.anyExpr()
 	if f, ok := x.(*path); ok && f.scalar() {
-		p.report(x.at(), "%s: %s is a variable of type %s and no list of fields", t.word, f.name, f.v.typ)
+		p.report(x.at(), "%s: %s is a variable of type %s and not a list of fields", t.word, f.name, f.v.typ)
 	}
 	l, ok := x.(listExpr)
 	if !ok {

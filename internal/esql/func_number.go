@@ -113,7 +113,7 @@ func roundTo(name string, v, places Value, mode rounding) (Value, error) {
 		}
 		n, ok := decimalToInt(d, roundDown)
 		if !ok {
-			return Value{}, fail(0, "%s(%s, %d) is more than an INTEGER holds", name, v, p)
+			return Value{}, fail(0, "%s(%s, %d) overflows INTEGER", name, v, p)
 		}
 		return Int(n), nil
 	case Decimal:
@@ -148,7 +148,7 @@ func power(_ *machine, a []Value) (Value, error) {
 	}
 	f := math.Pow(toFloat(a[0]), toFloat(a[1]))
 	if math.IsInf(f, 0) || math.IsNaN(f) {
-		return Value{}, fail(0, "POWER(%s, %s) is no FLOAT", a[0], a[1])
+		return Value{}, fail(0, "POWER(%s, %s) is not a valid FLOAT", a[0], a[1])
 	}
 	return Double(f), nil
 }
@@ -272,7 +272,7 @@ func extractInterval(field string, v Value) (Value, error) {
 
 func sleep(m *machine, a []Value) (Value, error) {
 	if a[0].kind != Integer || a[0].n < 0 || a[0].n > int64(time.Hour/time.Millisecond)*24 {
-		return Value{}, wrongArg("SLEEP", a[0], "an INTEGER of milliseconds, at most a day")
+		return Value{}, wrongArg("SLEEP", a[0], "an INTEGER number of milliseconds, at most a day")
 	}
 	if m.inv.Host == nil {
 		return Value{}, fail(0, "SLEEP: the module runs without a flow")

@@ -34,7 +34,7 @@ func init() {
 	register("TRIM TRAILING", "", 1, 2, trimmer(false, true))
 	register("LTRIM", "LTRIM(s)", 1, 1, trimmer(true, false))
 	register("RTRIM", "RTRIM(s)", 1, 1, trimmer(false, true))
-	register("REPLACE", "REPLACE(s, what, by)", 2, 3, replace)
+	register("REPLACE", "REPLACE(s, search, replacement)", 2, 3, replace)
 	register("REPLICATE", "REPLICATE(s, n)", 2, 2, replicate)
 	register("SPACE", "SPACE(n)", 1, 1, func(m *machine, a []Value) (Value, error) { return replicate(m, []Value{char(" "), a[0]}) })
 	register("OVERLAY", "", 3, 4, overlay)
@@ -337,7 +337,7 @@ func replicate(m *machine, a []Value) (Value, error) {
 		n = 0
 	}
 	if total, ok := mulInt(n, a[0].size()); !ok || total > m.lim.String {
-		return Value{}, fail(0, "REPLICATE: the result would be longer than the %d bytes that are offered", m.lim.String)
+		return Value{}, fail(0, "REPLICATE: the result would exceed the limit of %d bytes", m.lim.String)
 	}
 	return Value{kind: a[0].kind, s: strings.Repeat(a[0].s, int(n))}, nil
 }
@@ -443,7 +443,7 @@ func uuidBlob(m *machine, a []Value) (Value, error) {
 		}
 		b, err := hex.DecodeString(strings.ReplaceAll(a[0].s, "-", ""))
 		if err != nil || len(b) != 16 {
-			return Value{}, castFault("UUIDASBLOB: %s is no UUID", a[0])
+			return Value{}, castFault("UUIDASBLOB: %s is not a UUID", a[0])
 		}
 		return Bytes(b), nil
 	}

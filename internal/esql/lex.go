@@ -74,7 +74,7 @@ func (l *lexer) next() token {
 		t.kind = tIdent
 		l.quoted(&t, '"')
 		if t.kind == tIdent && t.text == "" {
-			t.kind, t.text = tBad, `"" is no name`
+			t.kind, t.text = tBad, `"" is not a valid name`
 		}
 	case c >= '0' && c <= '9' || c == '.' && isDigit(l.peek(1)):
 		l.number(&t)
@@ -130,7 +130,7 @@ func (l *lexer) space() (token, bool) {
 			}
 			l.off += n
 		case c == '/' && l.peek(1) == '*':
-			start := token{kind: tBad, text: "a comment /* without its end */", off: l.off, pos: l.pos(l.off)}
+			start := token{kind: tBad, text: "a comment /* without a closing */", off: l.off, pos: l.pos(l.off)}
 			from := l.off
 			if !l.comment() {
 				start.end = l.off
@@ -178,7 +178,7 @@ func (l *lexer) quoted(t *token, q byte) {
 		if n < 0 {
 			l.off = len(l.src)
 			l.newlines(from)
-			t.kind, t.text = tBad, "a quote "+string(q)+" without its end"
+			t.kind, t.text = tBad, "a quote "+string(q)+" that is not closed"
 			return
 		}
 		l.off += n + 1
@@ -209,7 +209,7 @@ func (l *lexer) bytes(t *token, prefix byte) {
 		t.kind, digits, name = tBit, "01", "digits 0 and 1"
 	}
 	if strings.Trim(t.text, digits) != "" || t.kind == tBlob && len(t.text)%2 != 0 {
-		t.kind, t.text = tBad, "'"+shorten(t.text, 40)+"' has not only "+name
+		t.kind, t.text = tBad, "'"+shorten(t.text, 40)+"' must contain only "+name
 	}
 }
 
@@ -238,7 +238,7 @@ func (l *lexer) number(t *token) {
 	}
 	t.text = l.src[start:l.off]
 	if r, _ := utf8.DecodeRuneInString(l.src[l.off:]); isLetter(r) {
-		t.kind, t.text = tBad, "a letter behind the number "+t.text
+		t.kind, t.text = tBad, "a letter after the number "+t.text
 	}
 }
 

@@ -23,10 +23,10 @@ func TestLimits(t *testing.T) {
 		{"REPEAT UNTIL FALSE END REPEAT;", "more than 100000 steps"},
 		{"CALL again(1);", "nested more than 256 deep"},
 		{"RETURN f(1) = 1;", "nested more than 256 deep"},
-		{"DECLARE s CHARACTER 'a'; WHILE TRUE DO SET s = s || s; END WHILE;", "longer than the 65536"},
-		{"DECLARE b BLOB X'01'; WHILE TRUE DO SET b = b || b; END WHILE;", "longer than the 65536"},
-		{"DECLARE s CHARACTER 'aa'; WHILE TRUE DO SET s = REPLACE(s, 'a', s); END WHILE;", "longer than the 65536"},
-		{"SET Environment.x = REPLICATE('abc', 1000000000);", "longer than the 65536"},
+		{"DECLARE s CHARACTER 'a'; WHILE TRUE DO SET s = s || s; END WHILE;", "the limit of 65536"},
+		{"DECLARE b BLOB X'01'; WHILE TRUE DO SET b = b || b; END WHILE;", "the limit of 65536"},
+		{"DECLARE s CHARACTER 'aa'; WHILE TRUE DO SET s = REPLACE(s, 'a', s); END WHILE;", "the limit of 65536"},
+		{"SET Environment.x = REPLICATE('abc', 1000000000);", "the limit of 65536"},
 		{"DECLARE i INTEGER 1; WHILE TRUE DO SET Environment.x[i] = i; SET i = i + 1; END WHILE;", "holds more than 262144"},
 		{"DECLARE i INTEGER 1; WHILE TRUE DO CREATE LASTCHILD OF Environment NAME SPACE(5000); END WHILE;", "holds more than 262144"},
 		{"SET Environment.a.b = 1; WHILE TRUE DO SET Environment.a.c = Environment; END WHILE;", "holds more than 262144"},
@@ -75,7 +75,7 @@ func TestTurnsAreWarnedOf(t *testing.T) {
 	if out, err := compileOne(t, src).Run(&Invocation{Host: host, Limits: Limits{Turns: 100}}); err != nil || out != True {
 		t.Fatal(out, err)
 	}
-	if got := host.b.String(); strings.Count(got, "LOG 2") != 1 || !strings.Contains(got, "100 turns without PROPAGATE") {
+	if got := host.b.String(); strings.Count(got, "LOG 2") != 1 || !strings.Contains(got, "100 iterations without PROPAGATE") {
 		t.Fatal(got)
 	}
 }

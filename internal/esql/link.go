@@ -48,10 +48,10 @@ func (p *parser) linkMain(m *Module) {
 	switch {
 	case m.main == nil && len(m.faults) > 0: // a syntax error may have hidden it
 	case m.main == nil:
-		p.report(m.Pos, "module %s has no function Main(): that is what a node runs", m.Name)
+		p.report(m.Pos, "module %s has no function Main() for the node to run", m.Name)
 	case !m.main.hasSignature:
 	case len(m.main.params) > 0:
-		p.report(m.main.Pos, "Main of module %s has parameters; a node gives none", m.Name)
+		p.report(m.main.Pos, "Main of module %s has parameters; a node passes none", m.Name)
 	case m.main.result.kind == Null:
 		p.report(m.main.Pos, "Main of module %s has no RETURNS BOOLEAN", m.Name)
 	}
@@ -91,10 +91,10 @@ func (p *parser) reach(m *Module, r *routine, seen map[*routine]bool) {
 func (p *parser) checkArgs(c *userCall) {
 	r := c.routine
 	if c.value && r.result.kind == Null {
-		p.report(c.Pos, "%s has no RETURNS and gives no value: CALL it", r.name)
+		p.report(c.Pos, "%s has no RETURNS and returns no value: CALL it", r.name)
 	}
 	if len(c.args) != len(r.params) {
-		p.report(c.Pos, "%s has %d parameters, the call gives %d", r.name, len(r.params), len(c.args))
+		p.report(c.Pos, "%s has %d parameters, the call passes %d", r.name, len(r.params), len(c.args))
 		return
 	}
 	for i, a := range c.args {
@@ -102,9 +102,9 @@ func (p *parser) checkArgs(c *userCall) {
 		target, isPath := a.(*path)
 		switch {
 		case par.v.typ.kind == refKind && (!isPath || target.v != nil && target.v.typ.kind < rowKind):
-			p.report(a.at(), "parameter %s of %s is a REFERENCE: give a field, not a value", par.v.name, r.name)
+			p.report(a.at(), "parameter %s of %s is a REFERENCE: pass a field, not a value", par.v.name, r.name)
 		case par.out && !isPath:
-			p.report(a.at(), "parameter %s of %s gives a value back: the argument must be a variable or a field", par.v.name, r.name)
+			p.report(a.at(), "parameter %s of %s returns a value: the argument must be a variable or a field", par.v.name, r.name)
 		case par.out:
 			p.checkTarget(target)
 		}

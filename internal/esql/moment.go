@@ -116,7 +116,7 @@ func moment(k Kind, us int64) (Value, error) {
 			return Value{kind: k, n: us}, nil
 		}
 	}
-	return Value{}, fail(0, "a %s outside of the years 1 to 9999", k)
+	return Value{}, fail(0, "a %s outside the years 1 to 9999", k)
 }
 
 // micros is the value as moment takes it.
@@ -140,7 +140,7 @@ func momentOp(op operator, a, b Value) (v Value, ok bool, err error) {
 		}
 		sum, e := intOp(op, Int(a.n), Int(b.n))
 		if e != nil {
-			return v, true, fail(0, "%s %s %s is more than an INTERVAL holds", a, op, b)
+			return v, true, fail(0, "%s %s %s overflows INTERVAL", a, op, b)
 		}
 		v = Value{kind: Interval, n: sum.n, unit: unit{min(a.unit.first, b.unit.first), max(a.unit.last, b.unit.last)}}
 	case a.kind.isTime() && b.kind == Interval && (op == opAdd || op == opSub):
@@ -169,7 +169,7 @@ func scaleInterval(op operator, iv, by Value) (Value, error) {
 		if r, err = floatOp(op, float64(iv.n), by.float()); err == nil {
 			f := math.Trunc(r.float())
 			if math.Abs(f) >= 1<<62 || math.IsNaN(f) {
-				return Value{}, fail(0, "%s %s %s is more than an INTERVAL holds", iv, op, by)
+				return Value{}, fail(0, "%s %s %s overflows INTERVAL", iv, op, by)
 			}
 			iv.n = int64(f)
 		}
@@ -180,7 +180,7 @@ func scaleInterval(op operator, iv, by Value) (Value, error) {
 	}
 	n, ok := decimalToInt(r, roundDown)
 	if !ok {
-		return Value{}, fail(0, "%s %s %s is more than an INTERVAL holds", iv, op, by)
+		return Value{}, fail(0, "%s %s %s overflows INTERVAL", iv, op, by)
 	}
 	iv.n = n
 	return iv, nil
@@ -193,7 +193,7 @@ func addInterval(op operator, at, iv Value) (Value, error) {
 		n = -n
 	}
 	if n > 400*366*30*usDay || n < -400*366*30*usDay { // no moment is so far away, and nothing overflows
-		return Value{}, fail(0, "%s %s %s is outside of the years 1 to 9999", at, op, iv)
+		return Value{}, fail(0, "%s %s %s is outside the years 1 to 9999", at, op, iv)
 	}
 	if !iv.unit.months() {
 		if at.kind == Date && n%usDay != 0 {
@@ -205,7 +205,7 @@ func addInterval(op operator, at, iv Value) (Value, error) {
 		return Value{}, fail(0, "%s %s %s: a %s has no months", at, op, iv, at.kind)
 	}
 	if n > 1e6 || n < -1e6 {
-		return Value{}, fail(0, "%s %s %s is outside of the years 1 to 9999", at, op, iv)
+		return Value{}, fail(0, "%s %s %s is outside the years 1 to 9999", at, op, iv)
 	}
 	us := micros(at)
 	day := floorDiv(us, usDay)

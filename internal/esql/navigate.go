@@ -74,7 +74,7 @@ func (m *machine) matcher(e *pathElem) (matcher, error) {
 			return w, err
 		}
 		if v.kind != Integer {
-			return w, fail(0, "an element type is %s, an INTEGER like XMLNSC.Attribute is wanted", v)
+			return w, fail(0, "an element type is %s, an INTEGER like XMLNSC.Attribute is expected", v)
 		}
 		w.typ = Type(v.n)
 	}
@@ -101,7 +101,7 @@ func (m *machine) matcher(e *pathElem) (matcher, error) {
 			return w, fail(NumIndex, "an index is %s %s: it must be an INTEGER, CAST it", v.kind, v)
 		}
 		if v.n < 1 {
-			return w, fail(NumIndex, "an index begins with 1, %d is none", v.n)
+			return w, fail(NumIndex, "indexes start at 1; %d is not valid", v.n)
 		}
 		w.n = v.n
 	}
@@ -115,7 +115,7 @@ func (m *machine) text(x expr, what string) (string, error) {
 		return "", err
 	}
 	if v.kind != Character {
-		return "", fail(0, "%s is %s %s, a CHARACTER is wanted", what, v.kind, v)
+		return "", fail(0, "%s is %s %s, a CHARACTER is expected", what, v.kind, v)
 	}
 	return v.s, nil
 }
@@ -278,11 +278,11 @@ func (m *machine) makeChild(n *Node, w *matcher, count int64) (*Node, error) {
 	}
 	switch {
 	case w.any:
-		return nil, fail(0, "%s has no such child, and * is no name for a new one", n.Path())
+		return nil, fail(0, "%s has no such child, and * cannot name a new one", n.Path())
 	case w.n > count+1:
-		return nil, fail(0, "%s[%d] cannot be made in %s, which has %d of them: the next is [%d]", w.name, w.n, n.Path(), count, count+1)
+		return nil, fail(0, "%s[%d] cannot be created in %s, which has %d of them: the next is [%d]", w.name, w.n, n.Path(), count, count+1)
 	case w.nsAny:
-		return nil, fail(0, "*:%s cannot be made in %s: say its namespace", w.name, n.Path())
+		return nil, fail(0, "*:%s cannot be created in %s: specify its namespace", w.name, n.Path())
 	}
 	c := &Node{Type: TypeName, Namespace: w.ns, Name: w.name}
 	if w.hasType && w.typ != XMLElement {

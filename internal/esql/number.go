@@ -35,10 +35,10 @@ func operatorOf(name string) operator {
 	return operator(slices.Index(operatorNames[:], name))
 }
 
-var errDivide = fail(0, "a division by zero: test the divisor before")
+var errDivide = fail(0, "division by zero: test the divisor first")
 
 func overflow(op operator, a, b Value) error {
-	return fail(0, "%s %s %s is more than an INTEGER holds: CAST one side AS DECIMAL", a, op, b)
+	return fail(0, "%s %s %s overflows INTEGER: CAST one side AS DECIMAL", a, op, b)
 }
 
 // arith is the operator op on two values; NULL in, NULL out.
@@ -60,11 +60,11 @@ func arith(op operator, a, b Value) (Value, error) {
 	}
 	what := "CAST the CHARACTER AS INTEGER or DECIMAL"
 	if op == opAdd && a.kind == Character && b.kind == Character {
-		what = "characters are joined by ||"
+		what = "use || to concatenate strings"
 	} else if a.kind != Character && b.kind != Character {
 		what = "CAST one of them"
 	}
-	return Value{}, fail(0, "%s %s %s: %s and %s do not go together: %s", a, op, b, a.kind, b.kind, what)
+	return Value{}, fail(0, "%s %s %s: %s and %s are incompatible: %s", a, op, b, a.kind, b.kind, what)
 }
 
 func intOp(op operator, a, b Value) (Value, error) {
@@ -124,7 +124,7 @@ func floatOp(op operator, x, y float64) (Value, error) {
 		r = x / y
 	}
 	if math.IsInf(r, 0) && !math.IsInf(x, 0) && !math.IsInf(y, 0) {
-		return Value{}, fail(0, "%s %s %s is more than a FLOAT holds", Double(x), op, Double(y))
+		return Value{}, fail(0, "%s %s %s overflows FLOAT", Double(x), op, Double(y))
 	}
 	return Double(r), nil
 }
@@ -146,7 +146,7 @@ func negate(v Value) (Value, error) {
 			return v, nil
 		}
 	}
-	return Value{}, fail(0, "-%s: %s has no sign, a number or an INTERVAL is wanted", v, v.kind)
+	return Value{}, fail(0, "-%s: %s has no sign, a number or an INTERVAL is expected", v, v.kind)
 }
 
 func toFloat(v Value) float64 {

@@ -172,7 +172,7 @@ func (p *parser) name(what string) (string, Pos) {
 	t := p.t
 	if t.kind != tIdent || reserved[t.word] {
 		if t.word != "" && !p.failed {
-			p.syntax(t.pos, t.text+` is a reserved word and no `+what+`: write "`+t.text+`" or another name`)
+			p.syntax(t.pos, t.text+` is a reserved word and not a valid `+what+`: write "`+t.text+`" or another name`)
 			return "", t.pos
 		}
 		p.expected(what)
@@ -320,7 +320,7 @@ func (p *parser) module() {
 	p.prog.modules = append(p.prog.modules, m)
 	p.mod = m
 	if p.moduleNames[m.FullName()] {
-		p.report(m.Pos, "there are two modules %s", m.Name)
+		p.report(m.Pos, "duplicate module %s", m.Name)
 	}
 	p.moduleNames[m.FullName()] = true
 	if m.Database = strings.HasPrefix(kind.word, "DATABASE"); m.Database {
@@ -348,7 +348,7 @@ func (p *parser) routine() {
 	}
 	key := p.ownScope().key(r.name)
 	if slices.ContainsFunc(p.routines[key], func(o *routine) bool { return o.src == p.file }) {
-		p.report(r.Pos, "there are two routines %s", r.name)
+		p.report(r.Pos, "duplicate routine %s", r.name)
 	}
 	p.routines[key] = append(p.routines[key], r)
 	p.params(r)

@@ -23,11 +23,11 @@ func (p *parser) anyExpr() expr {
 // one refuses a list.
 func (p *parser) one(x expr) expr {
 	if l, ok := x.(listExpr); ok && l.isList() && !p.failed {
-		what := "a SELECT gives a list, take one of it with THE(…)"
+		what := "a SELECT returns a list; use THE(…) to take one item"
 		if _, ok := x.(*path); ok {
-			what = "[] is a list, it belongs into CARDINALITY, EXISTS, FOR, FROM, SELECT or a list assignment"
+			what = "[] is a list, valid only in CARDINALITY, EXISTS, FOR, FROM, SELECT or a list assignment"
 		}
-		p.report(x.at(), "one value is wanted here: %s", what)
+		p.report(x.at(), "one value is expected here: %s", what)
 	}
 	return x
 }
@@ -195,13 +195,13 @@ func (p *parser) constant(t token) Value {
 	if strings.HasPrefix(t.text, "0x") || strings.HasPrefix(t.text, "0X") {
 		n, err := strconv.ParseInt(t.text[2:], 16, 64)
 		if err != nil {
-			p.report(t.pos, "%s is more than an INTEGER holds", t.text)
+			p.report(t.pos, "%s overflows INTEGER", t.text)
 		}
 		return Int(n)
 	}
 	v, ok := parseNumber(t.text)
 	if !ok {
-		p.report(t.pos, "%s is no number that a DECIMAL or FLOAT holds", t.text)
+		p.report(t.pos, "%s is not a valid DECIMAL or FLOAT", t.text)
 	}
 	return v
 }
@@ -266,7 +266,7 @@ func (p *parser) intervalLiteral() expr {
 	}
 	v, ok := parseInterval(s.text, q)
 	if !ok && !p.failed {
-		p.report(s.pos, "'%s' is no INTERVAL %s", shorten(s.text, 40), q)
+		p.report(s.pos, "'%s' is not a valid INTERVAL %s", shorten(s.text, 40), q)
 	}
 	if neg {
 		v.n = -v.n
@@ -306,7 +306,7 @@ func (p *parser) castExpr(at Pos) expr {
 	p.need("AS")
 	c.to = p.declType()
 	if c.to.kind == rowKind {
-		p.report(at, "CAST AS ROW is not offered")
+		p.report(at, "CAST AS ROW is not supported")
 	}
 	for !p.failed && !p.t.punct(")") {
 		switch {

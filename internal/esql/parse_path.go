@@ -213,7 +213,7 @@ func (p *parser) pathElems(f *path) {
 		p.advance()
 		e := p.pathElem()
 		if f.many {
-			p.syntax(at, "[] is a list, a path ends with it")
+			p.syntax(at, "[] is a list and must end the path")
 		}
 		f.many = e.index == indexAll
 		f.elems = append(f.elems, e)
@@ -225,7 +225,7 @@ func (p *parser) pathElems(f *path) {
 		}
 	}
 	if p.t.punct("[") && len(f.elems) == 0 {
-		p.syntax(p.t.pos, "an index belongs to a field: write "+f.name+".*[…]")
+		p.syntax(p.t.pos, "an index must follow a field: write "+f.name+".*[…]")
 	}
 }
 
@@ -242,7 +242,7 @@ func (p *parser) pathElem() pathElem {
 			e.fixed = Type(l.v.n)
 			e.typ = nil
 			if l.v.kind != Integer {
-				p.report(l.Pos, "an element type is wanted, like XMLNSC.Attribute")
+				p.report(l.Pos, "an element type is expected, like XMLNSC.Attribute")
 			}
 		}
 		p.needPunct(")")
@@ -289,7 +289,7 @@ func (p *parser) elemName(e *pathElem) {
 			p.report(first.pos, "the namespace prefix %s is not declared: DECLARE %s NAMESPACE 'urn:…'", first.text, first.text)
 			e.ns = &literal{first.pos, char("")}
 		case v.typ.kind != nsKind && v.typ.kind != Character:
-			p.report(first.pos, "%s is of type %s, a NAMESPACE is wanted before the colon", v.name, v.typ)
+			p.report(first.pos, "%s is of type %s, a NAMESPACE is expected before the colon", v.name, v.typ)
 			fallthrough
 		default:
 			e.ns = &path{Pos: first.pos, name: v.name, v: v}
@@ -320,7 +320,7 @@ func (p *parser) part(e *pathElem, ns *nsMode) {
 		}
 		p.advance()
 	case p.t.kind == tString:
-		p.syntax(p.t.pos, "a field name has double quotes: \""+shorten(p.t.text, 40)+"\"")
+		p.syntax(p.t.pos, "a field name takes double quotes: \""+shorten(p.t.text, 40)+"\"")
 	default:
 		p.expected("a field name", "*", "{", "(")
 	}
@@ -363,7 +363,7 @@ func (p *parser) index(e *pathElem) {
 		case l.v.kind != Integer:
 			p.report(at, "an index is an INTEGER, not %s %s", l.v.kind, l.v)
 		case l.v.n < 1:
-			p.report(at, "an index begins with 1, %d is none", l.v.n)
+			p.report(at, "indexes start at 1; %d is not valid", l.v.n)
 		}
 	}
 	p.needPunct("]")

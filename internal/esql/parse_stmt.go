@@ -316,7 +316,7 @@ func (p *parser) forStatement() stmt {
 	s.of = p.fieldRef()
 	p.finish(&s.stmtPos)
 	if s.of.scalar() {
-		p.report(s.of.Pos, "%s is a variable of type %s and no list of fields", s.of.name, s.of.v.typ)
+		p.report(s.of.Pos, "%s is a variable of type %s and not a list of fields", s.of.name, s.of.v.typ)
 	}
 	p.need("DO")
 	keep, scope := len(p.vars), p.scope
@@ -463,7 +463,7 @@ func (p *parser) returnStatement() stmt {
 	if !p.t.punct(";") {
 		s.x = p.expr()
 		if p.rt != nil && p.rt.result.kind == Null {
-			p.report(s.x.at(), "%s has no RETURNS and cannot give a value", p.rt.name)
+			p.report(s.x.at(), "%s has no RETURNS and cannot return a value", p.rt.name)
 		}
 	}
 	p.finish(&s.stmtPos)
@@ -481,7 +481,7 @@ func (p *parser) jump() stmt {
 		}
 	}
 	if s.label == 0 && !p.failed {
-		p.report(at, "%s %s: no loop around this has the label %s", word, name, name)
+		p.report(at, "%s %s: no enclosing loop has the label %s", word, name, name)
 	}
 	p.finish(&s.stmtPos)
 	return s

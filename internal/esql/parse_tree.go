@@ -40,13 +40,13 @@ func (p *parser) checkSet(s *setStmt) {
 	_, isRow := s.x.(*rowExpr)
 	switch {
 	case isList && s.target.scalar():
-		p.report(s.x.at(), "a list cannot become the variable %s of type %s: take one of it with THE(…)", s.target.name, s.target.v.typ)
+		p.report(s.x.at(), "a list cannot be assigned to the variable %s of type %s: take one item with THE(…)", s.target.name, s.target.v.typ)
 	case isList && !s.target.many && !selectsOneRow(s.x):
-		p.report(s.x.at(), "a list cannot become one field: write %s[] on the left, or THE(…) on the right", s.target)
+		p.report(s.x.at(), "a list cannot be assigned to one field: write %s[] on the left, or THE(…) on the right", s.target)
 	case s.target.many && !isList && !isNull(s.x):
 		p.report(s.x.at(), "%s takes a list: give a SELECT, a LIST{…} or a field with []", s.target)
 	case isRow && s.target.scalar():
-		p.report(s.x.at(), "a ROW cannot become the variable %s of type %s", s.target.name, s.target.v.typ)
+		p.report(s.x.at(), "a ROW cannot be assigned to the variable %s of type %s", s.target.name, s.target.v.typ)
 	}
 }
 
@@ -93,7 +93,7 @@ func (p *parser) checkTarget(t *path) {
 	}
 	switch {
 	case t.v != nil && t.v.frozen && (t.scalar() || t.v.typ.kind == nsKind):
-		p.report(t.Pos, "%s is CONSTANT and keeps its value", t.v.name)
+		p.report(t.Pos, "%s is CONSTANT and cannot be changed", t.v.name)
 	case t.v == nil && !t.root.writable():
 		what := "is an input and cannot be changed: change the output tree"
 		if p.mod != nil && p.mod.Kind == Filter {
@@ -136,10 +136,10 @@ func (p *parser) fieldOrPosition() (position, *path) {
 	f := p.fieldRef()
 	p.checkTarget(f)
 	if f.many {
-		p.report(f.Pos, "[] is a list: one element is wanted here")
+		p.report(f.Pos, "[] is a list: one element is expected here")
 	}
 	if f.scalar() {
-		p.report(f.Pos, "%s is a variable of type %s and no field", f.name, f.v.typ)
+		p.report(f.Pos, "%s is a variable of type %s and not a field", f.name, f.v.typ)
 	}
 	return pos, f
 }
@@ -148,7 +148,7 @@ func (p *parser) create() stmt {
 	s := &createStmt{stmtPos: p.start()}
 	p.advance()
 	if p.isAny("FUNCTION", "PROCEDURE", "COMPUTE", "FILTER", "MODULE") {
-		p.syntax(p.t.pos, "a routine or module cannot begin inside of another: is END; missing before?")
+		p.syntax(p.t.pos, "a routine or module cannot begin inside another: is END; missing?")
 	}
 	s.pos, s.of = p.fieldOrPosition()
 	if p.accept("AS") {
@@ -156,7 +156,7 @@ func (p *parser) create() stmt {
 	}
 	if p.is("DOMAIN") {
 		if s.pos == posField {
-			p.syntax(p.t.pos, "DOMAIN is not for CREATE FIELD: use CREATE LASTCHILD OF and the like")
+			p.syntax(p.t.pos, "DOMAIN is not valid with CREATE FIELD: use CREATE LASTCHILD OF or similar")
 		}
 		p.advance()
 		s.domain = p.expr()
@@ -177,14 +177,14 @@ func (p *parser) create() stmt {
 	}
 	if p.is("PARSE") {
 		if s.pos == posField {
-			p.syntax(p.t.pos, "PARSE is not for CREATE FIELD: use CREATE LASTCHILD OF and the like")
+			p.syntax(p.t.pos, "PARSE is not valid with CREATE FIELD: use CREATE LASTCHILD OF or similar")
 		}
 		p.advance()
 		c := p.parseClause()
 		s.parse = &c
 	}
 	if p.isAny("TYPE", "NAMESPACE", "NAME") {
-		p.syntax(p.t.pos, p.t.word+" stands too late: the order is AS, DOMAIN, REPEAT, TYPE, NAMESPACE, NAME, VALUE, FROM, PARSE")
+		p.syntax(p.t.pos, p.t.word+" is out of order: the order is AS, DOMAIN, REPEAT, TYPE, NAMESPACE, NAME, VALUE, FROM, PARSE")
 	}
 	p.finish(&s.stmtPos)
 	return s

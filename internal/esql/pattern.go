@@ -27,7 +27,7 @@ func splitPattern(p string) ([]patternToken, error) {
 		case c == '\'':
 			text, n, ok := quotedText(p[i:])
 			if !ok {
-				return nil, fail(0, "FORMAT %s has a quote without its end", char(p))
+				return nil, fail(0, "FORMAT %s has an unclosed quote", char(p))
 			}
 			out = append(out, patternToken{text: text})
 			i += n
@@ -37,7 +37,7 @@ func splitPattern(p string) ([]patternToken, error) {
 				n++
 			}
 			if strings.IndexByte("yMdDEHhKkamsSzZ", c) < 0 {
-				return nil, fail(0, "FORMAT %s: the letter %c is not offered; use y M d D E H h K k a m s S z Z, or I alone, or quote it", char(p), c)
+				return nil, fail(0, "FORMAT %s: the letter %c is not supported; use y M d D E H h K k a m s S z Z, or I alone, or quote it", char(p), c)
 			}
 			out = append(out, patternToken{letter: c, count: n - i})
 			i = n
@@ -206,7 +206,7 @@ func parsePattern(k Kind, s, p string, zone int64) (Value, error) {
 		if t.letter == 0 {
 			after, ok := strings.CutPrefix(rest, t.text)
 			if !ok {
-				return Value{}, castFault("%s is not of the FORMAT %s: %s expected at %s", char(s), char(p), char(t.text), char(rest))
+				return Value{}, castFault("%s does not match the FORMAT %s: %s expected at %s", char(s), char(p), char(t.text), char(rest))
 			}
 			rest = after
 			continue
@@ -215,7 +215,7 @@ func parsePattern(k Kind, s, p string, zone int64) (Value, error) {
 		packed := i+1 < len(tokens) && tokens[i+1].letter != 0 || i > 0 && tokens[i-1].letter != 0
 		after, ok := got.read(t, rest, packed)
 		if !ok {
-			return Value{}, castFault("%s is not of the FORMAT %s: %s is no %s", char(s), char(p), char(rest), strings.Repeat(string(t.letter), t.count))
+			return Value{}, castFault("%s does not match the FORMAT %s: %s is not a valid %s", char(s), char(p), char(rest), strings.Repeat(string(t.letter), t.count))
 		}
 		rest = after
 	}
@@ -233,7 +233,7 @@ func (g *parsed) value(k Kind, s string, zone int64) (Value, error) {
 		}
 	}
 	if !validDate(g.y, g.m, g.d) || g.hour > 23 || g.min > 59 || g.sec > 59 || g.yday > 366 {
-		return Value{}, castFault("%s is no moment of the calendar", char(s))
+		return Value{}, castFault("%s is not a valid date or time", char(s))
 	}
 	day := days(g.y, g.m, g.d)
 	if g.yday > 0 {

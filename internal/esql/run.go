@@ -277,7 +277,7 @@ func (m *machine) tick() error {
 	}
 	m.check = min(m.steps+1000, m.lim.Steps+1)
 	if m.steps > m.lim.Steps {
-		return fail(0, "the program took more than %d steps: does a loop never end?", m.lim.Steps)
+		return fail(0, "the program took more than %d steps: check for an infinite loop", m.lim.Steps)
 	}
 	if m.inv.Interrupted != nil {
 		return m.inv.Interrupted()
@@ -293,7 +293,7 @@ func (m *machine) turn(at Pos) error {
 	m.turns++
 	if m.turns == m.lim.Turns && !m.warned && m.inv.Host != nil {
 		m.warned = true
-		m.inv.Host.Log(LogRecord{Kind: LogWarning, Severity: 2, Text: "a loop made " + Int(m.turns).String() + " turns without PROPAGATE", Module: m.mod.Name, Pos: at})
+		m.inv.Host.Log(LogRecord{Kind: LogWarning, Severity: 2, Text: "a loop ran " + Int(m.turns).String() + " iterations without PROPAGATE", Module: m.mod.Name, Pos: at})
 	}
 	return m.tick()
 }
@@ -310,7 +310,7 @@ func (m *machine) charge(n int64) error {
 // checkSize bounds one value.
 func (m *machine) checkSize(n int64) error {
 	if n > m.lim.String {
-		return fail(0, "a value of %d bytes is longer than the %d that are offered", n, m.lim.String)
+		return fail(0, "a value of %d bytes exceeds the limit of %d", n, m.lim.String)
 	}
 	return nil
 }
@@ -359,7 +359,7 @@ func (m *machine) castOptions() castOptions {
 func (m *machine) call(c *userCall) (Value, error) {
 	r := c.routine
 	if m.depth >= m.lim.Depth {
-		return Value{}, fail(0, "calls are nested more than %d deep: does %s call itself for ever?", m.lim.Depth, r.name)
+		return Value{}, fail(0, "calls are nested more than %d deep: check %s for infinite recursion", m.lim.Depth, r.name)
 	}
 	args := make([]variable, len(r.params))
 	for i, par := range r.params {

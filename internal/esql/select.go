@@ -148,7 +148,7 @@ func (m *machine) fillRow(row *Node, items []selectItem) error {
 func (x *rowExpr) isList() bool { return false }
 
 func (x *rowExpr) eval(*machine) (Value, error) {
-	return Value{}, fail(0, "a ROW is no value: assign it to a field")
+	return Value{}, fail(0, "a ROW is not a scalar value: assign it to a field")
 }
 
 func (x *rowExpr) list(m *machine) ([]*Node, bool, error) {
@@ -162,7 +162,7 @@ func (x *rowExpr) list(m *machine) ([]*Node, bool, error) {
 func (x *listCons) isList() bool { return true }
 
 func (x *listCons) eval(*machine) (Value, error) {
-	return Value{}, fail(0, "a LIST is no value: assign it to a field with []")
+	return Value{}, fail(0, "a LIST is not a scalar value: assign it to a field with []")
 }
 
 func (x *listCons) list(m *machine) ([]*Node, bool, error) {

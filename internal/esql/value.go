@@ -212,5 +212,5 @@ func truth(v Value) (val, known bool, err error) {
 			return b.n != 0, true, nil
 		}
 	}
-	return false, false, fail(0, "a condition is %s %s: a BOOLEAN is wanted, write a comparison", v.kind, v)
+	return false, false, fail(0, "a condition is %s %s: a BOOLEAN is expected, write a comparison", v.kind, v)
 }

@@ -83,7 +83,7 @@ func newBudget(o esql.ParseOptions) *budget {
 
 func (b *budget) take() error {
 	if b.left--; b.left < 0 {
-		return errors.New("it has more elements than there is memory for")
+		return errors.New("it has too many elements for the memory limit")
 	}
 	return nil
 }

@@ -65,8 +65,8 @@ func TestDomains(t *testing.T) {
 		{"XMLNSC", `<a xml:lang="en"/>`, "a=''({http://www.w3.org/XML/1998/namespace}lang@='en')", ""},
 		{"XMLNSC", `<a xmlns="urn:a"><b xmlns=""/></a>`, "{urn:a}afolder(xmlnsns='urn:a' b=''(xmlnsns=''))", ""},
 		{"XMLNSC", "", "", "there is no element"},
-		{"XMLNSC", "text", "", "text outside of the element"},
-		{"XMLNSC", "<a/><b/>", "", "a second element <b>"},
+		{"XMLNSC", "text", "", "text outside the element"},
+		{"XMLNSC", "<a/><b/>", "", "a second root element <b>"},
 		{"XMLNSC", "<a/>tail", "", "text outside"},
 		{"XMLNSC", "<a><b></a>", "", "offset 10"},
 		{"XMLNSC", "<a", "", "unexpected EOF"},
@@ -82,7 +82,7 @@ func TestDomains(t *testing.T) {
 		{"XMLNSC", `<a xmlns:p="u" xmlns:q="u" p:x="1" q:x="2"/>`, "", "the attribute x stands twice"},
 		{"XMLNSC", "<a><p:b xmlns:p='u'></b></a>", "", "<p:b> is closed by </b>"},
 		{"XMLNSC", "<a><b>", "", "<b> is not closed"},
-		{"XMLNSC", "<a/></a>", "", "</a> closes nothing"},
+		{"XMLNSC", "<a/></a>", "", "</a> has no start tag"},
 		{"XMLNSC", `<a x="1" x="2"/>`, "", "the attribute x stands twice"},
 		{"XMLNSC", "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&e;</a>", "", "invalid character entity"},
 		{"XMLNSC", strings.Repeat("<a>", 2000), "", "nested deeper than 1000"},
@@ -96,7 +96,7 @@ func TestDomains(t *testing.T) {
 		{"JSON", `{"a":1,"a":2}`, "Data{}(a=1 a=2)", ""},
 		{"JSON", "", "", "it ends too early"},
 		{"JSON", "{", "", "it ends too early"},
-		{"JSON", "1 2", "", "2 stands behind the value"},
+		{"JSON", "1 2", "", "2 after the value"},
 		{"JSON", `{1:2}`, "", "offset"},
 		{"JSON", "[1e999999]", "", "is out of range"},
 		{"JSON", strings.Repeat("[", 2000), "", "nested deeper than 1000"},
@@ -145,12 +145,12 @@ func TestSerializeMadeTrees(t *testing.T) {
 		{"SET OutputRoot.XMLNSC.a.b = 1; SET OutputRoot.XMLNSC.a.(XMLNSC.Comment)c = 'x--y-'; SET OutputRoot.XMLNSC.a.(XMLNSC.ProcessingInstruction)p = 'q?>';", "<a><b>1</b><!--x- -y--><?p q? >?></a>"},
 		{"CREATE FIRSTCHILD OF OutputRoot.XMLNSC PARSE(CAST('<?xml version=\"1.0\"?><a x=\"1\"><b/></a>' AS BLOB CCSID 1208) CCSID 1208 OPTIONS FolderBitStream + ValidateNone); SET OutputRoot.XMLNSC.a.c = 2;", `<a x="1"><b/><c>2</c></a>`},
 		{"CREATE LASTCHILD OF OutputRoot.XMLNSC.r NAME 'n' PARSE(CAST('<a/>' AS BLOB CCSID 1208) CCSID 1208);", "<r><n/></r>"},
-		{"SET OutputRoot.XMLNSC.\"a b\" = 1;", `! "a b" is no name for XML`},
+		{"SET OutputRoot.XMLNSC.\"a b\" = 1;", `! "a b" is not a valid XML name`},
 		{"CREATE LASTCHILD OF OutputRoot.XMLNSC.a VALUE 1;", "! without a name"},
 		{"CREATE FIELD OutputRoot.JSON.Data IDENTITY (JSON.Array)Data; SET OutputRoot.JSON.Data.Item[1] = 1; SET OutputRoot.JSON.Data.Item[2] = 'x';", `[1,"x"]`},
 		{"SET OutputRoot.JSON.Data.a.b = 1.5; SET OutputRoot.JSON.Data.n VALUE = NULL; CREATE FIELD OutputRoot.JSON.Data.e;", `{"a":{"b":1.5},"n":null,"e":{}}`},
 		{"SET OutputRoot.JSON.Data.d = DATE '2020-01-31'; SET OutputRoot.JSON.Data.b = X'0a';", `{"d":"2020-01-31","b":"0a"}`},
-		{"SET OutputRoot.JSON.Data.f = CAST('NaN' AS FLOAT);", "! NAN has no form in JSON"},
+		{"SET OutputRoot.JSON.Data.f = CAST('NaN' AS FLOAT);", "! NAN cannot be represented in JSON"},
 		{"SET OutputRoot.JSON.Other = 1;", "! no child Data"},
 		{"SET OutputRoot.BLOB.BLOB = X'0102';", "\x01\x02"},
 		{"SET OutputRoot.BLOB.BLOB = 'x';", "! is a CHARACTER"},
@@ -234,12 +234,12 @@ func TestCodePages(t *testing.T) {
 		body  string
 		ccsid int64
 		want  string
-	}{{"<a/>", 500, "CCSID 500 is not known"}, {"abc", 1200, "its length is odd"}, {"<a>\u20ac</a>", 819, ""}} {
+	}{{"<a/>", 500, "CCSID 500 is not supported"}, {"abc", 1200, "its length is odd"}, {"<a>\u20ac</a>", 819, ""}} {
 		_, err := parse("XMLNSC", c.body, esql.ParseOptions{CCSID: c.ccsid})
 		if c.want == "" {
 			n, _ := parse("XMLNSC", c.body, esql.ParseOptions{})
 			_, err = serialize(n, esql.ParseOptions{CCSID: c.ccsid})
-			c.want = "no place in CCSID 819"
+			c.want = "cannot be represented in CCSID 819"
 		}
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q %d: %v", c.body, c.ccsid, err)
@@ -255,7 +255,7 @@ func TestBudget(t *testing.T) {
 			t.Fatal(err)
 		}
 		d, _ := Set{}.Domain(name)
-		if err := d.Parse(&esql.Node{}, []byte(body), esql.ParseOptions{MaxNodes: 4}); err == nil || !strings.Contains(err.Error(), "more elements") {
+		if err := d.Parse(&esql.Node{}, []byte(body), esql.ParseOptions{MaxNodes: 4}); err == nil || !strings.Contains(err.Error(), "too many elements") {
 			t.Error(name, err)
 		}
 		if err := d.Parse(&esql.Node{}, []byte(body), esql.ParseOptions{MaxNodes: 5}); err != nil {
@@ -349,7 +349,7 @@ func fuzzDomain(f *testing.F, name string, seeds []string) {
 		}
 		out, err := serialize(n, esql.ParseOptions{})
 		if err != nil {
-			if strings.Contains(err.Error(), "is no name for XML") { // the library takes more names than XML has
+			if strings.Contains(err.Error(), "is not a valid XML name") { // the library takes more names than XML has
 				return
 			}
 			t.Fatalf("%q: %v", body, err)

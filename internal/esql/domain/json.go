@@ -30,7 +30,7 @@ func (j jsonDomain) Parse(n *esql.Node, b []byte, o esql.ParseOptions) error {
 		return fmt.Errorf("offset %d: %w", p.d.InputOffset(), err)
 	}
 	if t, err := p.d.Token(); err != io.EOF {
-		return fmt.Errorf("offset %d: %v stands behind the value", p.d.InputOffset(), t)
+		return fmt.Errorf("offset %d: unexpected %v after the value", p.d.InputOffset(), t)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (p *jsonParser) object(n *esql.Node, depth int) error {
 		}
 		key, ok := t.(string)
 		if !ok {
-			return fmt.Errorf("%v is no key", t)
+			return fmt.Errorf("%v is not a valid key", t)
 		}
 		if err := p.value(n, key, depth+1); err != nil {
 			return err
@@ -174,7 +174,7 @@ func writeScalar(b *bytes.Buffer, v esql.Value) error {
 			text = withoutExponent(text)
 		}
 		if !json.Valid([]byte(text)) { // NaN and infinity
-			return fmt.Errorf("%s has no form in JSON", text)
+			return fmt.Errorf("%s cannot be represented in JSON", text)
 		}
 		b.WriteString(text)
 	default:

@@ -117,7 +117,7 @@ func (p *xmlParser) token(t xml.Token) error {
 				p.text.Write(t)
 			}
 		} else if strings.TrimSpace(string(t)) != "" {
-			return errors.New("text outside of the element")
+			return errors.New("text outside the element")
 		}
 	case xml.ProcInst:
 		if t.Target == "xml" {
@@ -130,7 +130,7 @@ func (p *xmlParser) token(t xml.Token) error {
 func (p *xmlParser) end(name xml.Name) error {
 	last := len(p.open) - 1
 	if last < 0 {
-		return fmt.Errorf("</%s> closes nothing", rawName(name))
+		return fmt.Errorf("</%s> has no start tag", rawName(name))
 	}
 	e := p.open[last]
 	if e.name != name {
@@ -149,7 +149,7 @@ func (p *xmlParser) end(name xml.Name) error {
 
 func (p *xmlParser) start(t xml.StartElement) error {
 	if p.at == p.top && p.seenRoot {
-		return fmt.Errorf("a second element <%s> at the top", t.Name.Local)
+		return fmt.Errorf("a second root element <%s>", t.Name.Local)
 	}
 	if len(p.open) >= maxDepth {
 		return errDepth
@@ -221,7 +221,7 @@ func (p *xmlParser) attributes(t xml.StartElement) error {
 		}
 		for _, b := range t.Attr[:i] {
 			if t.Attr[i].Name == b.Name {
-				return fmt.Errorf("the attribute %s stands twice in <%s>", a.Name.Local, t.Name.Local)
+				return fmt.Errorf("the attribute %s appears twice in <%s>", a.Name.Local, t.Name.Local)
 			}
 		}
 		n.SetValue(esql.Char(a.Value))
@@ -473,7 +473,7 @@ func checkName(s string) error {
 	for i, r := range s {
 		letter := r == '_' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= 0xC0 && r != 0xD7 && r != 0xF7 && r != utf8.RuneError
 		if !letter && (i == 0 || r != '-' && r != '.' && r != 0xB7 && (r < '0' || r > '9')) {
-			return fmt.Errorf("%q is no name for XML", s)
+			return fmt.Errorf("%q is not a valid XML name", s)
 		}
 	}
 	if s == "" {
