@@ -51,7 +51,7 @@ func ReadCCDT(name string) (*CCDT, error) {
 	path := name
 	if u, err := url.Parse(name); err == nil && len(u.Scheme) > 1 { // one letter is a drive
 		if u.Scheme != "file" || u.Host != "" && u.Host != "localhost" {
-			return nil, fmt.Errorf("%s: tables are read from files of this machine only", u.Redacted())
+			return nil, fmt.Errorf("%s: channel definition tables must be local files", u.Redacted())
 		}
 		path = u.Path + u.Opaque
 	}
@@ -99,10 +99,10 @@ type ccdtChannel struct {
 // ParseCCDT reads a table in JSON. Definitions of other types than clientConnection are left out.
 func ParseCCDT(data []byte) (*CCDT, error) {
 	if len(data) > maxCCDT {
-		return nil, fmt.Errorf("a channel definition table has at most %d bytes", maxCCDT)
+		return nil, fmt.Errorf("a channel definition table can have at most %d bytes", maxCCDT)
 	}
 	if strings.HasPrefix(string(data), "AMQ") {
-		return nil, errors.New("this is a binary channel definition table; write one in JSON")
+		return nil, errors.New("binary channel definition tables are not supported; use JSON")
 	}
 	data, err := textfile.JSON(data)
 	if err != nil {
@@ -112,10 +112,10 @@ func ParseCCDT(data []byte) (*CCDT, error) {
 		Channel []ccdtChannel `json:"channel"`
 	}
 	if err := json.Unmarshal(data, &file); err != nil {
-		return nil, fmt.Errorf("a channel definition table in JSON is wanted: %w", err)
+		return nil, fmt.Errorf("expected a channel definition table in JSON: %w", err)
 	}
 	if file.Channel == nil {
-		return nil, errors.New(`a channel definition table has an array "channel"`)
+		return nil, errors.New(`a channel definition table requires an array "channel"`)
 	}
 	t := &CCDT{}
 	for i := range file.Channel {
@@ -144,7 +144,7 @@ func (d *ccdtChannel) channel() (*ClientChannel, error) {
 	case len(d.ClientConnection.Connection) == 0:
 		return nil, errors.New(`"clientConnection" has no "connection"`)
 	case m.Weight < 0 || m.Weight > 99:
-		return nil, fmt.Errorf(`"clientWeight" is %d, not one of 0 to 99`, m.Weight)
+		return nil, fmt.Errorf(`"clientWeight" is %d, not in the range 0 to 99`, m.Weight)
 	case m.Heartbeat < 0, d.General.MaxMsgLength < 0:
 		return nil, errors.New("a number is negative")
 	case m.Affinity != "" && !strings.EqualFold(m.Affinity, "none") && !strings.EqualFold(m.Affinity, "preferred"):
@@ -158,7 +158,7 @@ func (d *ccdtChannel) channel() (*ClientChannel, error) {
 		port := cmp.Or(a.Port, defaultPort)
 		host := strings.TrimSuffix(strings.TrimPrefix(a.Host, "["), "]") // of an IPv6 address
 		if host == "" || strings.ContainsAny(host, ", []()") || port < 1 || port > 65535 {
-			return nil, fmt.Errorf("host %q with port %d is no address", a.Host, a.Port)
+			return nil, fmt.Errorf("host %q with port %d is not a valid address", a.Host, a.Port)
 		}
 		addrs = append(addrs, net.JoinHostPort(host, strconv.Itoa(port)))
 	}
@@ -227,11 +227,11 @@ func (o *Options) candidates() ([]candidate, error) {
 		return []candidate{{Options: *o}}, nil
 	}
 	if o.Addr != "" || o.Channel != "" {
-		return nil, bad(optionsError, "CCDT says what Addr and Channel are")
+		return nil, bad(optionsError, "CCDT cannot be combined with Addr or Channel")
 	}
 	list := o.CCDT.Matching(o.QueueManager)
 	if len(list) == 0 {
-		return nil, bad(QMgrNameError, "no definition of the channel definition table is for that name")
+		return nil, bad(QMgrNameError, "the channel definition table has no entry for that name")
 	}
 	var out []candidate
 	for _, c := range list {
@@ -259,7 +259,7 @@ func (c *ClientChannel) tls(base *tls.Config) (*tls.Config, error) {
 			strings.Join(auth.CipherSpecs(), " ")))
 	case base == nil:
 		return nil, fail("MQCONN", c.Name, KeyRepositoryError, fmt.Errorf("the definition has cipher specification %s: "+
-			"Options.TLS must say which certificates are trusted", c.CipherSpec))
+			"Options.TLS must specify which certificates are trusted", c.CipherSpec))
 	}
 	t := base.Clone()
 	t.MinVersion, t.MaxVersion, t.CipherSuites = spec.Min, spec.Max, spec.Suites

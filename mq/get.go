@@ -187,7 +187,7 @@ func (c *Conn) gotten(ctx context.Context, m *Message, object string, s *segment
 // cancelTime is how long the server may take to end a get that waits.
 const cancelTime = 5 * time.Second
 
-var errNoCancel = errors.New("the server did not end the get that waits")
+var errNoCancel = errors.New("the server did not cancel the waiting get")
 
 // cancelGet has the server end the get that waits. Its answer may still be a message: that is no error then, since the
 // message has left its queue.

@@ -29,7 +29,7 @@ func (l *link) handshake(o *Options) error {
 			return nil
 		}
 		if try > 0 {
-			return &refused{CodeText: "the values of the channel could not be agreed", reason: ChannelConfigError}
+			return &refused{CodeText: "channel negotiation failed", reason: ChannelConfigError}
 		}
 		adopt(id, got)
 	}
@@ -90,7 +90,7 @@ func (l *link) initial() (*wire.ID, wire.Header, error) {
 	case *wire.Status:
 		return nil, h, refusal(b.Code)
 	}
-	return nil, h, fmt.Errorf("the peer is no queue manager: it answered with a segment of %v", h.Type)
+	return nil, h, fmt.Errorf("the peer is not a queue manager: it replied with a segment of %v", h.Type)
 }
 
 // refused is a STATUS with which the server ends the channel.
@@ -111,9 +111,9 @@ var refusals = map[wire.Code]refused{
 	wire.CodeSecurity:           {"the channel refused this client for security reasons", NotAuthorized},
 	wire.CodeChannelUnavailable: {"the channel is stopped or all its instances are in use", ChannelNotAvailable},
 	wire.CodeClosedByExit:       {"an exit closed the channel", NotAuthorized},
-	wire.CodeCipherSpec:         {"the channel wants another cipher specification", SSLInitialization},
+	wire.CodeCipherSpec:         {"the channel requires a different cipher specification", SSLInitialization},
 	wire.CodePeerName:           {"the channel does not accept the name in the certificate", SSLInitialization},
-	wire.CodeClientCertificate:  {"the channel wants a client certificate", SSLInitialization},
+	wire.CodeClientCertificate:  {"the channel requires a client certificate", SSLInitialization},
 }
 
 func refusal(code wire.Code) error {

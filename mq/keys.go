@@ -46,7 +46,7 @@ func readRepository(name string) (string, []byte, error) {
 		b, err := os.ReadFile(path)
 		switch st, _ := os.Stat(path); {
 		case err == nil && filepath.Ext(path) == ".kdb":
-			return "", nil, fmt.Errorf("key repository %s is of a form that only the vendor's tools read: export it to PKCS#12", path)
+			return "", nil, fmt.Errorf("key repository %s is in a format that only IBM's tools can read: export it to PKCS#12", path)
 		case err == nil:
 			return path, b, nil
 		case st != nil && st.IsDir(), errors.Is(err, fs.ErrNotExist):
@@ -54,7 +54,7 @@ func readRepository(name string) (string, []byte, error) {
 			return "", nil, err
 		}
 	}
-	return "", nil, fmt.Errorf("key repository %s: there is neither such a file nor one with .p12 or .pem behind the name", name)
+	return "", nil, fmt.Errorf("key repository %s: file not found, with or without a .p12 or .pem extension", name)
 }
 
 func pemRepository(c *tls.Config, b []byte) error {
@@ -66,7 +66,7 @@ func pemRepository(c *tls.Config, b []byte) error {
 		c.Certificates = []tls.Certificate{pair}
 	}
 	if !c.RootCAs.AppendCertsFromPEM(b) {
-		return errors.New("no certificate in it")
+		return errors.New("no certificate found")
 	}
 	return nil
 }

@@ -143,7 +143,7 @@ func (l *link) explain(op, object string, ctx context.Context, err error) error 
 	}
 	var bad *wire.Error
 	if errors.As(err, &bad) {
-		err = fmt.Errorf("what arrived is no client protocol: %w", err)
+		err = fmt.Errorf("the data received is not the MQ client protocol: %w", err)
 	}
 	return fail(op, object, ConnectionBroken, err)
 }

@@ -208,7 +208,7 @@ func TestConnectToNoQueueManager(t *testing.T) {
 	}
 	say <- "HTTP/1.1 400 Bad Request\r\n\r\n"
 	if _, err := mq.Connect(ctx, mq.Options{Addr: l.Addr().String(), Channel: "C"}); !errors.Is(err, mq.ConnectionBroken) ||
-		!strings.Contains(err.Error(), "no client protocol") {
+		!strings.Contains(err.Error(), "not the MQ client protocol") {
 		t.Errorf("web server: %v", err)
 	}
 }

@@ -58,7 +58,7 @@ func (s *segment) decode(l *link) (wire.API, wire.Body, error) {
 	if !s.h.Plain() {
 		var ok bool
 		if c, ok = s.h.Codec(); !ok {
-			return wire.API{}, nil, fmt.Errorf("the server wrote in code page %d, which is not known", s.h.CCSID)
+			return wire.API{}, nil, fmt.Errorf("the server used unsupported CCSID %d", s.h.CCSID)
 		}
 	}
 	if s.h.Type.IsCallReply() && len(s.body) == sizeAPI { // of a call that failed there may be no more
@@ -77,8 +77,8 @@ func (s *segment) kept() []byte {
 }
 
 var (
-	errSilent = errors.New("the server has gone silent")
-	errLate   = errors.New("nothing has come in time")
+	errSilent = errors.New("the server stopped responding")
+	errLate   = errors.New("timed out waiting for data")
 )
 
 // next returns the next message. It waits until the time given, if there is one, and as long as ctx lasts; the errors of these

@@ -216,7 +216,7 @@ func (l *link) dispatch(s *segment) error {
 		}
 		return l.sendH(l.header(wire.Heartbeat, s.h.Req), wire.API{}, &wire.Empty{})
 	case s.h.Type.IsCallReply():
-		return errors.New("the server answered what was not asked")
+		return errors.New("the server sent an unexpected reply")
 	}
 	_, b, err := s.decode(l)
 	if err != nil {
@@ -236,7 +236,7 @@ func (l *link) dispatch(s *segment) error {
 		if s.h.Flags&wire.FlagClose != 0 {
 			return refusal(b.Code)
 		}
-		return errors.New("the server answered what was not asked")
+		return errors.New("the server sent an unexpected reply")
 	}
 	return nil // what is new to us asks for nothing
 }

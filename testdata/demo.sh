@@ -43,9 +43,9 @@ done
 printf '%s\n' 1.20 1.25 | run qmgrd publish QM1 Price/Fruit/Apples
 wait $sub
 cat "$work/prices"
-[ "$(cat "$work/prices")" = $'1.20\n1.25' ] || { echo 'demo: the subscriber has not what was published' >&2; exit 1; }
+[ "$(cat "$work/prices")" = $'1.20\n1.25' ] || { echo 'demo: the subscriber did not receive the publications' >&2; exit 1; }
 
-say "DISPLAY while it runs"
+say "Display objects and status"
 printf "DISPLAY QLOCAL(ORDERS.IN) CURDEPTH DEFPSIST\nDISPLAY QSTATUS(ORDERS.FAST) CURDEPTH\nDISPLAY CHLAUTH(APP.SVRCONN)\n" |
   run runmqsc QM1 | tee "$work/show"
 want 'CURDEPTH(2)' "$work/show"
@@ -57,7 +57,7 @@ run qmgrd status
 run qmgrd check QM1
 run qmgrd start QM1 --detach
 
-say "All that must be there is there"
+say "Objects and messages survive the restart"
 printf "DISPLAY QLOCAL(ORDERS.IN) CURDEPTH DESCR\nDISPLAY QLOCAL(AUDIT.LOG) DESCR\nDISPLAY TOPIC(PRICES) TOPICSTR\nDISPLAY QMGR DEADQ\n" |
   run runmqsc QM1 | tee "$work/after"
 want 'CURDEPTH(2)' "$work/after"
@@ -65,13 +65,13 @@ want 'DESCR(orders, persistent by default)' "$work/after"
 want 'TOPICSTR(Price/Fruit)' "$work/after"
 want 'DEADQ(ORDERS.DEAD)' "$work/after"
 run qmgrd get QM1 ORDERS | tee "$work/got"
-[ "$(cat "$work/got")" = $'order 2\norder 3' ] || { echo 'demo: the persistent messages are not as they were' >&2; exit 1; }
+[ "$(cat "$work/got")" = $'order 2\norder 3' ] || { echo 'demo: the persistent messages changed across the restart' >&2; exit 1; }
 run qmgrd get QM1 ORDERS.FAST | tee "$work/got"
 [ "$(cat "$work/got")" = $'quick 1\nquick 2' ] || { echo 'demo: NPMCLASS(HIGH) did not keep its messages' >&2; exit 1; }
 
-say "The same objects as MQSC: qmgrd export"
+say "Export the object definitions as MQSC"
 run qmgrd export QM1 > "$work/export"
 grep -A4 "ORDERS.IN" "$work/export" | sed 8q
 want 'ORDERS.IN' "$work/export"
 run qmgrd stop QM1 -i -w
-printf '\n\033[1mdemo: all as it should be.\033[0m\n'
+printf '\n\033[1mdemo: all checks passed.\033[0m\n'

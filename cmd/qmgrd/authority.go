@@ -73,13 +73,13 @@ func (e *env) authArgs(prog string, args []string, dir func(*parsed) (string, st
 	objType, ok := authTypes[strings.ToLower(p.flags["-t"])]
 	if !ok {
 		if p.flags["-t"] == "" {
-			return nil, autError(147, errors.New("-t, the object type, is missing"))
+			return nil, autError(147, errors.New("the object type (-t) is missing"))
 		}
 		return nil, autError(148, fmt.Errorf("-t %q is not an object type: use queue, qmgr, topic, channel …", p.flags["-t"]))
 	}
 	t := &authTarget{profile: p.flags["-n"], objType: objType, words: words, remove: p.has("-remove")}
 	if t.profile == "" && objType != "QMGR" {
-		return nil, autError(146, errors.New("-n, the object or profile, is missing"))
+		return nil, autError(146, errors.New("the object or profile name (-n) is missing"))
 	}
 	for flag, key := range map[string]string{"-p": "PRINCIPAL", "-g": "GROUP"} {
 		for _, v := range slices.DeleteFunc(slices.Clone(p.all[flag]), func(v string) bool { return v == "" }) {
@@ -88,7 +88,7 @@ func (e *env) authArgs(prog string, args []string, dir func(*parsed) (string, st
 	}
 	sort.Strings(t.who)
 	if len(t.who) == 0 {
-		return nil, autError(149, errors.New("name a user with -p or a group with -g"))
+		return nil, autError(149, errors.New("specify a user with -p or a group with -g"))
 	}
 	if objType == "QMGR" {
 		t.where = "OBJTYPE(QMGR)"
@@ -141,7 +141,7 @@ func (e *env) setAuthority(args []string, dir func(*parsed) (string, string, err
 		}
 	}
 	if !t.remove && len(add)+len(rmv) == 0 {
-		return autError(150, errors.New("name authorities, such as +get -put, or -remove"))
+		return autError(150, errors.New("specify authorities, such as +get -put, or -remove"))
 	}
 	if t.remove && len(add) > 0 {
 		return autError(151, errors.New("-remove deletes the record; to replace its authorities use -all"))

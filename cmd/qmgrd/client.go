@@ -50,7 +50,7 @@ func connect(data, qm string) (*client, error) {
 }
 
 func notAllowed(qm string) error {
-	return fmt.Errorf("%w: the socket of %s is not for this user: run it as root, as the queue manager's user or as a "+
+	return fmt.Errorf("%w: this user cannot open the socket of %s: run the command as root, as the queue manager's user or as a "+
 		"member of its administrators' group (qm.ini)", fs.ErrPermission, qm)
 }
 
@@ -88,7 +88,7 @@ func (c *client) do(ctx context.Context, method, path string, q url.Values, body
 // unreachable says why nobody answered.
 func (c *client) unreachable(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("%w: %s; qmgrd start %s starts it", daemon.ErrNotRunning, c.qm, c.qm)
+		return fmt.Errorf("%w: %s; start it with qmgrd start %s", daemon.ErrNotRunning, c.qm, c.qm)
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return notAllowed(c.qm)
@@ -112,7 +112,7 @@ func readRefusal(resp *http.Response) error {
 		r.Message = restID.ReplaceAllString(r.Message, "")
 		return &r
 	}
-	return fmt.Errorf("the queue manager answered %s: %s", resp.Status, strings.TrimSpace(string(b)))
+	return fmt.Errorf("the queue manager returned %s: %s", resp.Status, strings.TrimSpace(string(b)))
 }
 
 // mqscReply is one command's answer to runCommand.

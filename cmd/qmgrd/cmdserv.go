@@ -21,7 +21,7 @@ func (e *env) strmqcsv(args []string) error {
 	if err != nil {
 		return withCode(exitNothing, err)
 	}
-	return e.controlCommandServer(p, "start", "started", "runs already")
+	return e.controlCommandServer(p, "start", "started", "is already running")
 }
 
 func (e *env) endmqcsv(args []string) error {
@@ -29,7 +29,7 @@ func (e *env) endmqcsv(args []string) error {
 	if err != nil {
 		return withCode(exitNothing, err)
 	}
-	return e.controlCommandServer(p, "stop", "ended", "does not run")
+	return e.controlCommandServer(p, "stop", "ended", "is not running")
 }
 
 // controlCommandServer says what was done; that nothing was to be done ends with 10, as the vendor's programs do.

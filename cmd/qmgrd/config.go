@@ -36,7 +36,7 @@ func (e *env) dmpmqcfg(args []string) error {
 	switch f := p.flags["-o"]; f {
 	case "", "mqsc", "1line", "setmqaut":
 	default:
-		return usageError(fmt.Errorf("-o %s is not built here: use mqsc, 1line or setmqaut", f))
+		return usageError(fmt.Errorf("-o %s is not supported: use mqsc, 1line or setmqaut", f))
 	}
 	dir, qm, err := mqmName(p)
 	if err != nil {
@@ -89,7 +89,7 @@ func (e *env) dspmqver(args []string) error {
 		return usageError(err)
 	}
 	if len(p.args) > 0 {
-		return usageError(fmt.Errorf("%q is one argument too many", p.args[0]))
+		return usageError(fmt.Errorf("unexpected argument %q", p.args[0]))
 	}
 	bits := 0
 	if v, ok := p.flags["-f"]; ok {
@@ -98,7 +98,7 @@ func (e *env) dspmqver(args []string) error {
 			known |= r.bit
 		}
 		if bits, err = strconv.Atoi(v); err != nil || bits <= 0 || bits&known == 0 {
-			return usageError(fmt.Errorf("-f %s: add up bits of what is wanted", v))
+			return usageError(fmt.Errorf("-f %s: specify the sum of the field numbers to display", v))
 		}
 	}
 	for _, r := range versionRows() {

@@ -17,11 +17,11 @@ import (
 )
 
 func (e *env) dlqhandlerCmd() *cobra.Command {
-	return &cobra.Command{Use: "dlqhandler QM [QUEUE]", Short: "work through a dead-letter queue by the rules on standard input (runmqdlq)",
-		Long: "dlqhandler reads a rule table from standard input and treats the messages of a dead-letter queue by it:\n" +
-			"ACTION(RETRY), ACTION(FWD), ACTION(DISCARD) or ACTION(IGNORE) for messages that fit the patterns of a rule.\n" +
-			"Without QUEUE it takes INPUTQ of the rule table, else DEADQ of the queue manager. WAIT(NO) ends it when\n" +
-			"nothing is left to do; WAIT(YES), the default, keeps it waiting.",
+	return &cobra.Command{Use: "dlqhandler QM [QUEUE]", Short: "process a dead-letter queue with the rules on standard input (runmqdlq)",
+		Long: "dlqhandler reads a rules table from standard input and applies it to the messages on a dead-letter queue:\n" +
+			"ACTION(RETRY), ACTION(FWD), ACTION(DISCARD) or ACTION(IGNORE) for messages that match the patterns of a rule.\n" +
+			"QUEUE defaults to INPUTQ in the rules table, then to the queue manager's DEADQ. With WAIT(NO) it exits when\n" +
+			"no messages are left to process; with WAIT(YES), the default, it waits for more.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -51,7 +51,7 @@ func (e *env) runmqdlq(args []string) error {
 		return withCode(exitNothing, err)
 	}
 	if len(p.args) > 1 {
-		return usageError(fmt.Errorf("%q is one argument too many", p.args[1]))
+		return usageError(fmt.Errorf("unexpected argument %q", p.args[1]))
 	}
 	rules, err := readRules(e.stdin, p.has("-u"))
 	if err != nil {

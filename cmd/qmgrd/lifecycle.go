@@ -28,7 +28,7 @@ import (
 func (e *env) createCmd() *cobra.Command {
 	var o daemon.CreateOptions
 	var member groupFlags
-	c := &cobra.Command{Use: "create QM", Short: "make a queue manager", Args: cobra.ExactArgs(1),
+	c := &cobra.Command{Use: "create QM", Short: "create a queue manager", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
 			if o.DataDir, err = dataDir(c); err != nil {
@@ -40,7 +40,7 @@ func (e *env) createCmd() *cobra.Command {
 	member.register(c)
 	c.Flags().StringVarP(&o.DeadQ, "dead-letter-queue", "u", "", "`queue` for messages that cannot be delivered")
 	c.Flags().StringVarP(&o.DefXmitQ, "default-transmission-queue", "d", "", "default transmission `queue`")
-	c.Flags().IntVarP(&o.Port, "port", "p", 0, "make a listener on `port` that starts with the queue manager")
+	c.Flags().IntVarP(&o.Port, "port", "p", 0, "define a listener on `port` that starts with the queue manager")
 	return c
 }
 
@@ -65,10 +65,10 @@ func (e *env) startCmd() *cobra.Command {
 	var f startFlags
 	c := &cobra.Command{Use: "start [QM]", Short: "run a queue manager", Args: cobra.MaximumNArgs(1),
 		Long: "start runs a queue manager in the foreground. It prints one line, ready, on standard output when it\n" +
-			"accepts work; its log goes to standard error. SIGINT ends it quiesced, SIGTERM immediately, a second\n" +
-			"signal preemptively.\n\n" +
-			"Without QM it is $MQ_QMGR_NAME, made when it is missing, as a container wants it. --dev makes the objects and\n" +
-			"users that tutorials assume, and runs the scripts of /etc/mqm: docs/dev-setup.md.",
+			"accepts connections, and logs to standard error. SIGINT requests a quiesced shutdown, SIGTERM an immediate\n" +
+			"shutdown, and a second signal a preemptive shutdown.\n\n" +
+			"QM defaults to $MQ_QMGR_NAME, which is created if necessary (for containers). --dev creates the objects and\n" +
+			"users that tutorials assume, and runs the scripts in /etc/mqm; see docs/dev-setup.md.",
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
 			if f.opt.DataDir, err = dataDir(c); err != nil {
@@ -83,17 +83,17 @@ func (e *env) startCmd() *cobra.Command {
 			f.opt.Name = args[0]
 			return e.start(f)
 		}}
-	c.Flags().BoolVar(&f.opt.Create, "create", false, "make the queue manager when it is missing")
-	c.Flags().BoolVar(&f.opt.Dev, "dev", false, "make the developer objects, and users by MQ_APP_PASSWORD and MQ_ADMIN_PASSWORD")
+	c.Flags().BoolVar(&f.opt.Create, "create", false, "create the queue manager if it does not exist")
+	c.Flags().BoolVar(&f.opt.Dev, "dev", false, "create the developer objects and users (passwords: MQ_APP_PASSWORD, MQ_ADMIN_PASSWORD)")
 	c.Flags().StringVar(&f.opt.Listen, "listen", "", "listen for clients and channels at `host:port`")
 	c.Flags().StringVar(&f.opt.HTTP, "http", "", "serve the REST API over HTTPS at `host:port`")
 	c.Flags().BoolVar(&f.opt.HTTPInsecure, "http-insecure", false, "serve --http without TLS or login (loopback only)")
-	c.Flags().StringArrayVar(&f.opt.Scripts, "mqsc", nil, "run this MQSC `file`, or the *.mqsc of a directory, before the doors open")
-	c.Flags().BoolVar(&f.opt.Lenient, "mqsc-lenient", false, "log a failing command of --mqsc and go on")
-	c.Flags().BoolVar(&f.opt.LowLatency, "low-latency", false, "let no processor of the machine sleep while clients send much (/dev/cpu_dma_latency)")
-	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start on damaged data: give up what is damaged and everything that was written after it")
+	c.Flags().StringArrayVar(&f.opt.Scripts, "mqsc", nil, "run this MQSC `file`, or a directory's *.mqsc files, before accepting connections")
+	c.Flags().BoolVar(&f.opt.Lenient, "mqsc-lenient", false, "log failed --mqsc commands and continue")
+	c.Flags().BoolVar(&f.opt.LowLatency, "low-latency", false, "keep CPUs out of idle states under heavy client traffic (/dev/cpu_dma_latency)")
+	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start despite damaged data, discarding it and everything written after it")
 	c.Flags().BoolVar(&f.opt.NoAutoStart, "no-autostart", false, "do not start listeners, services or the command server (strmqm -ns)")
-	c.Flags().BoolVar(&f.detach, "detach", false, "return when the queue manager is ready")
+	c.Flags().BoolVar(&f.detach, "detach", false, "run in the background; return when the queue manager is ready")
 	c.Flags().StringVar(&f.level, "log-level", "info", "debug, info, warn or error")
 	return c
 }
@@ -102,7 +102,7 @@ func (e *env) startCmd() *cobra.Command {
 // here.
 func nameFromEnv(o *daemon.Options) error {
 	if o.Name = os.Getenv("MQ_QMGR_NAME"); o.Name == "" {
-		return errors.New("which queue manager? Name it, or set MQ_QMGR_NAME")
+		return errors.New("specify a queue manager name, or set MQ_QMGR_NAME")
 	}
 	o.Create, o.Container = true, true
 	return nil
@@ -216,7 +216,7 @@ func (e *env) startDetached(f startFlags) error {
 
 func (e *env) stopCmd() *cobra.Command {
 	var quiesce, immediate, preempt, wait, reconnect bool
-	c := &cobra.Command{Use: "stop QM", Short: "end a queue manager", Args: cobra.ExactArgs(1),
+	c := &cobra.Command{Use: "stop QM", Short: "stop a queue manager", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
 			if err != nil {
@@ -229,10 +229,10 @@ func (e *env) stopCmd() *cobra.Command {
 			return e.stopWith(dir, args[0], stopQuery(mode, reconnect), wait)
 		}}
 	c.Flags().BoolVarP(&quiesce, "quiesce", "c", false, "wait until applications have disconnected (default)")
-	c.Flags().BoolVarP(&immediate, "immediate", "i", false, "end running calls and back out units of work")
-	c.Flags().BoolVarP(&preempt, "preemptive", "p", false, "end without waiting for anything")
+	c.Flags().BoolVarP(&immediate, "immediate", "i", false, "stop immediately: interrupt calls and back out units of work")
+	c.Flags().BoolVarP(&preempt, "preemptive", "p", false, "stop without waiting for applications or calls")
 	c.Flags().BoolVarP(&wait, "wait", "w", false, "return when the queue manager has ended")
-	c.Flags().BoolVarP(&reconnect, "reconnect", "r", false, "send clients away that connect again by themselves")
+	c.Flags().BoolVarP(&reconnect, "reconnect", "r", false, "tell reconnectable clients to reconnect")
 	return c
 }
 
@@ -248,7 +248,7 @@ func stopMode(quiesce, immediate, preempt bool) (string, error) {
 		}
 	}
 	if n > 1 {
-		return "", errors.New("give one of -c, -i and -p")
+		return "", errors.New("specify only one of -c, -i and -p")
 	}
 	return mode, nil
 }
@@ -284,7 +284,7 @@ func (e *env) stopWith(dir, qm string, how url.Values, wait bool) error {
 
 func (e *env) statusCmd() *cobra.Command {
 	var asJSON bool
-	c := &cobra.Command{Use: "status [QM]", Short: "show queue managers and how they are", Args: cobra.MaximumNArgs(1),
+	c := &cobra.Command{Use: "status [QM]", Short: "show queue manager status", Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
 			if err != nil {
@@ -300,7 +300,7 @@ func (e *env) statusCmd() *cobra.Command {
 			e.printStatuses(list)
 			return nil
 		}}
-	c.Flags().BoolVar(&asJSON, "json", false, "JSON with process, socket and addresses")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON, including the process ID, socket and addresses")
 	return c
 }
 
@@ -322,7 +322,7 @@ func (e *env) printStatuses(list []web.Status) {
 }
 
 func (e *env) deleteCmd() *cobra.Command {
-	return &cobra.Command{Use: "delete QM", Short: "remove a stopped queue manager and all its messages",
+	return &cobra.Command{Use: "delete QM", Short: "delete a stopped queue manager and all its messages",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -353,7 +353,7 @@ func (e *env) remove(dir, qm string) error {
 func (e *env) exportCmd() *cobra.Command {
 	var all, mqOnly bool
 	var file string
-	c := &cobra.Command{Use: "export QM", Short: "print the MQSC that makes the same objects again",
+	c := &cobra.Command{Use: "export QM", Short: "print the object definitions as MQSC",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -362,8 +362,8 @@ func (e *env) exportCmd() *cobra.Command {
 			}
 			return e.export(dir, args[0], all, mqOnly, file)
 		}}
-	c.Flags().BoolVar(&all, "all", false, "every attribute, and the SYSTEM objects")
-	c.Flags().BoolVar(&mqOnly, "mq-only", false, "without the verbs that only qmgrd knows")
+	c.Flags().BoolVar(&all, "all", false, "include all attributes and the SYSTEM objects")
+	c.Flags().BoolVar(&mqOnly, "mq-only", false, "omit commands that only qmgrd supports")
 	c.Flags().StringVarP(&file, "output", "o", "", "write to `file`")
 	return c
 }
@@ -398,7 +398,7 @@ func (e *env) export(dir, qm string, all, mqOnly bool, file string) error {
 }
 
 func (e *env) checkCmd() *cobra.Command {
-	return &cobra.Command{Use: "check QM", Short: "verify what a stopped queue manager has on disk",
+	return &cobra.Command{Use: "check QM", Short: "verify the data files of a stopped queue manager",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -413,7 +413,7 @@ func (e *env) checkCmd() *cobra.Command {
 				fmt.Fprintln(e.stdout, p)
 			}
 			if n := len(problems); n > 0 {
-				return withCode(exitRefused, fmt.Errorf("%d faults in %s", n, args[0]))
+				return withCode(exitRefused, fmt.Errorf("%d errors in %s", n, args[0]))
 			}
 			fmt.Fprintf(e.stdout, "%s: clean\n", args[0])
 			return nil

@@ -56,7 +56,7 @@ var programs = map[string]program{
 }
 
 func (e *env) linksCmd() *cobra.Command {
-	return &cobra.Command{Use: "links DIR", Short: "make links with the names of MQ programs in a directory",
+	return &cobra.Command{Use: "links DIR", Short: "create links named after the MQ commands in a directory",
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return e.links(args[0]) }}
 }
@@ -96,7 +96,7 @@ func (e *env) links(dir string) error {
 		case errors.Is(err, os.ErrNotExist):
 			err = nil
 		default:
-			err = fmt.Errorf("%s is there and is not a link to qmgrd; it stays as it is", link)
+			err = fmt.Errorf("%s exists and is not a link to qmgrd; it was not changed", link)
 		}
 		if err == nil {
 			err = os.Symlink(self, link)
@@ -105,7 +105,7 @@ func (e *env) links(dir string) error {
 			return err
 		}
 	}
-	fmt.Fprintf(e.stdout, "%d links to %s made in %s\n", len(names), self, dir)
+	fmt.Fprintf(e.stdout, "%d links to %s created in %s\n", len(names), self, dir)
 	return nil
 }
 
@@ -169,7 +169,7 @@ func (e *env) parseMQ(prog string, flags []mqFlag, args []string) (*parsed, erro
 		}
 		f, val, joined := findFlag(flags, a)
 		if f == nil {
-			return nil, fmt.Errorf("flag %s is not known to %s", a, prog)
+			return nil, fmt.Errorf("flag %s is not valid for %s", a, prog)
 		}
 		takes := f.name[len(f.name)-1] == '='
 		if takes && !joined {
@@ -179,7 +179,7 @@ func (e *env) parseMQ(prog string, flags []mqFlag, args []string) (*parsed, erro
 			val = args[i]
 		}
 		if f.refused != "" {
-			return nil, fmt.Errorf("flag %s is refused: %s", a, f.refused)
+			return nil, fmt.Errorf("flag %s is not supported: %s", a, f.refused)
 		}
 		if f.inert {
 			ignored = append(ignored, a)
@@ -230,7 +230,7 @@ func mqmName(p *parsed) (dir, qm string, err error) {
 		qm, err = defaultQM(dir)
 		return dir, qm, err
 	}
-	return "", "", fmt.Errorf("one queue manager is named at a time, not %d", len(p.args))
+	return "", "", fmt.Errorf("specify one queue manager, not %d", len(p.args))
 }
 
 // defaultQM is the manager a command means that names none.
@@ -248,7 +248,7 @@ func defaultQM(dir string) (string, error) {
 		return "", err
 	}
 	if len(names) != 1 {
-		return "", fmt.Errorf("%w: name one, or set QMGRD_QM (%d queue managers in %s)", daemon.ErrNoSuch, len(names), dir)
+		return "", fmt.Errorf("%w: specify one, or set QMGRD_QM (%d queue managers in %s)", daemon.ErrNoSuch, len(names), dir)
 	}
 	return names[0], nil
 }

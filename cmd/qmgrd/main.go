@@ -99,7 +99,7 @@ func (e *env) exit(name string, err error) int {
 }
 
 // inMQWords makes hints of who came by an MQ name name MQ programs.
-var inMQWords = strings.NewReplacer("qmgrd start --", "qmgrd start --", "qmgrd create ", "crtmqm ", "qmgrd start ", "strmqm ", "set QMGRD_QM", "set QMGRD_QM or make a default with crtmqm -q")
+var inMQWords = strings.NewReplacer("qmgrd start --", "qmgrd start --", "qmgrd create ", "crtmqm ", "qmgrd start ", "strmqm ", "set QMGRD_QM", "set QMGRD_QM or create a default with crtmqm -q")
 
 // codeOf finds the MQ program's exit code of a daemon error: existing, missing, running, stopped, badly named.
 func codeOf(err error, codes map[error]int, other int) int {

@@ -37,13 +37,13 @@ func (f *messageFlags) check(c *cobra.Command) error {
 	id, err := hex.DecodeString(f.correlID)
 	switch {
 	case f.count < 0 || f.wait < 0:
-		return errors.New("--count and --wait take no negative number")
+		return errors.New("--count and --wait must not be negative")
 	case changed("priority") && (f.priority < 0 || f.priority > 9):
 		return fmt.Errorf("--priority %d: use 0 to 9", f.priority)
 	case changed("expiry") && (f.expiry < 1 || f.expiry > math.MaxInt32):
-		return fmt.Errorf("--expiry %d: use a number of tenths of a second from 1", f.expiry)
+		return fmt.Errorf("--expiry %d: use a positive number of tenths of a second", f.expiry)
 	case err != nil || len(id) > 24:
-		return fmt.Errorf("--correlid %s: use up to 48 hexadecimal digits, two for a byte", f.correlID)
+		return fmt.Errorf("--correlid %s: use up to 48 hexadecimal digits, two per byte", f.correlID)
 	}
 	return nil
 }
@@ -92,14 +92,14 @@ func (e *env) putCmd() *cobra.Command {
 			}
 			return e.put(cl, q, f, nil)
 		}}
-	c.Flags().BoolVar(&f.persistent, "persistent", false, "persistent messages; =false nonpersistent (default: DEFPSIST of the queue)")
+	c.Flags().BoolVar(&f.persistent, "persistent", false, "put persistent messages, or nonpersistent with =false (default: the queue's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the queue)")
-	c.Flags().IntVar(&f.expiry, "expiry", 0, "life in tenths of a second (default: unlimited)")
+	c.Flags().IntVar(&f.expiry, "expiry", 0, "expiry time in tenths of a second (default: unlimited)")
 	c.Flags().StringVar(&f.correlID, "correlid", "", "correlation identifier, `hex`")
-	c.Flags().StringVar(&f.replyTo, "reply-to", "", "reply `queue`, or queue@queuemanager")
-	c.Flags().IntVar(&f.count, "count", 0, "put at most so many messages")
+	c.Flags().StringVar(&f.replyTo, "reply-to", "", "reply-to `queue`, or queue@queuemanager")
+	c.Flags().IntVar(&f.count, "count", 0, "put at most `N` messages")
 	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each message")
-	c.Flags().BoolVar(&f.file, "file", false, "the whole input is one message, bytes as they are, without a format (else MQSTR)")
+	c.Flags().BoolVar(&f.file, "file", false, "put the whole input as one binary message with no format, instead of MQSTR lines")
 	r.remote(c)
 	return c
 }
@@ -139,9 +139,9 @@ func (e *env) send(cl *client, path string, q url.Values, f messageFlags, ack fu
 		}
 		return nil
 	})
-	pr.CloseWithError(errors.New("the queue manager takes no more"))
+	pr.CloseWithError(errors.New("the queue manager stopped accepting messages"))
 	if err != nil {
-		return withCode(exitRefused, fmt.Errorf("%w (accepted before it: %s)", err, counted(accepted, "message")))
+		return withCode(exitRefused, fmt.Errorf("%w (accepted before the error: %s)", err, counted(accepted, "message")))
 	}
 	// Only a stream that was read to its end can have ended well.
 	return <-sent
@@ -153,7 +153,7 @@ func (e *env) sendFrames(w io.Writer, f messageFlags) error {
 	if f.file {
 		b, err := io.ReadAll(io.LimitReader(e.stdin, maxLine+1))
 		if err == nil && len(b) > maxLine {
-			err = fmt.Errorf("the input has more than %d bytes", maxLine)
+			err = fmt.Errorf("the input is longer than %d bytes", maxLine)
 		}
 		if err != nil {
 			return err
@@ -188,7 +188,7 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 		part, err := in.ReadSlice('\n')
 		line = append(line, part...)
 		if len(line) > maxLine {
-			return nil, fmt.Errorf("a line has more than %d bytes", maxLine)
+			return nil, fmt.Errorf("a line is longer than %d bytes", maxLine)
 		}
 		if errors.Is(err, bufio.ErrBufferFull) {
 			continue
@@ -234,7 +234,7 @@ func (e *env) readSome(r io.Reader, fn func(line []byte) error, idle func() erro
 		line, err := in.ReadBytes('\n')
 		if err != nil {
 			if errors.Is(err, io.EOF) {
-				err = errors.New("the queue manager ended the connection")
+				err = errors.New("the queue manager closed the connection")
 			}
 			return withCode(exitRefused, err)
 		}
@@ -301,7 +301,7 @@ func (e *env) getCmd() *cobra.Command {
 	return e.takeCmd("get", "get messages and print their bodies", "no")
 }
 func (e *env) browseCmd() *cobra.Command {
-	return e.takeCmd("browse", "print messages and leave them", "yes")
+	return e.takeCmd("browse", "print messages without removing them", "yes")
 }
 
 func (e *env) takeCmd(name, short, browse string) *cobra.Command {
@@ -329,15 +329,15 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 				return err
 			}
 			if n < f.count {
-				return withCode(exitRefused, fmt.Errorf("%d of %d messages came from %s", n, f.count, args[1]))
+				return withCode(exitRefused, fmt.Errorf("%d of %d messages received from %s", n, f.count, args[1]))
 			}
 			return nil
 		}}
 	c.Flags().StringVar(&f.correlID, "correlid", "", "only messages with this correlation identifier, `hex`")
-	c.Flags().IntVar(&f.count, "count", 0, "end after so many messages (default: all that are there)")
-	c.Flags().Float64Var(&f.wait, "wait", 0, "wait so many `seconds` for a message")
-	c.Flags().BoolVar(&f.json, "json", false, "print descriptor and body as JSON, one message a line")
-	c.Flags().BoolVar(&f.file, "file", false, "print bodies as they are, without line ends")
+	c.Flags().IntVar(&f.count, "count", 0, "stop after `N` messages (default: all available)")
+	c.Flags().Float64Var(&f.wait, "wait", 0, "wait this many `seconds` for a message")
+	c.Flags().BoolVar(&f.json, "json", false, "print descriptor and body as JSON, one message per line")
+	c.Flags().BoolVar(&f.file, "file", false, "print bodies unchanged, without adding newlines")
 	r.remote(c)
 	return c
 }

@@ -18,7 +18,7 @@ func (e *env) mqrc(args []string) error {
 	// The kind of code shows in its form, so the flags that name it change nothing.
 	args = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return slices.Contains([]string{"-a", "-b", "-m", "-r"}, a) })
 	if len(args) != 1 {
-		return usageError(errors.New("name one reason code or message"))
+		return usageError(errors.New("specify one reason code or message ID"))
 	}
 	what := strings.ToUpper(args[0])
 	if strings.HasPrefix(what, "AMQ") {
@@ -32,13 +32,13 @@ func (e *env) mqrc(args []string) error {
 		}
 		n, err := strconv.ParseInt(digits, base, 32)
 		if err != nil {
-			return withCode(1, fmt.Errorf("%s is no number, no reason code's name and no AMQ message", args[0]))
+			return withCode(1, fmt.Errorf("%s is not a number, a reason code name or an AMQ message ID", args[0]))
 		}
 		number = int32(n)
 	}
 	names := mqi.ReasonNames(number)
 	if len(names) == 0 {
-		return withCode(1, fmt.Errorf("%d is no reason code that is known", number))
+		return withCode(1, fmt.Errorf("unknown reason code %d", number))
 	}
 	fmt.Fprintln(e.stdout)
 	for _, name := range names {

@@ -4,9 +4,9 @@ package main
 // internal/attr/effects/prose/commands.md says the same in words; TestCommandFlagsAreDocumented compares them.
 
 const (
-	noInstall = "there are no installations here"
-	noStandby = "there are no standby instances and no switch-over here"
-	noClient  = "only queue managers on this machine, through their socket"
+	noInstall = "qmgrd has no installations"
+	noStandby = "qmgrd has no standby instances or switchover"
+	noClient  = "only local queue managers are supported"
 )
 
 var crtFlags = []mqFlag{{name: "-u="}, {name: "-d="}, {name: "-p="}, {name: "-c="}, {name: "-x="}, {name: "-h="}, {name: "-q"},

@@ -62,7 +62,7 @@ func (e *env) crtmqm(args []string) error {
 		return usageError(err)
 	}
 	if len(p.args) != 1 {
-		return usageError(errors.New("name one queue manager"))
+		return usageError(errors.New("specify one queue manager"))
 	}
 	dir, err := paths.DataDir("")
 	if err != nil {
@@ -154,7 +154,7 @@ func (e *env) endmqm(args []string) error {
 		if v, ok := p.flags[flag]; ok {
 			n, err := strconv.Atoi(v)
 			if err != nil || n < 0 || p.has("-t") && p.has("-tp") {
-				return usageError(errors.New("give one of -t and -tp, with a number of seconds"))
+				return usageError(errors.New("specify one of -t and -tp, with a number of seconds"))
 			}
 			if err := e.stopWithin(dir, qm, stopQuery(mode, p.has("-r")), time.Duration(n)*time.Second, flag == "-tp"); err != nil {
 				return coded(err, endCodes)
@@ -171,7 +171,7 @@ func (e *env) endmqm(args []string) error {
 	if wait {
 		fmt.Fprintf(e.stdout, "queue manager %s ended\n", qm)
 	} else {
-		fmt.Fprintf(e.stdout, "quiesce request accepted; queue manager %s ends when all work is complete\n", qm)
+		fmt.Fprintf(e.stdout, "quiesce request accepted; queue manager %s will end when all work is complete\n", qm)
 	}
 	return nil
 }
@@ -308,7 +308,7 @@ func (e *env) dltmqm(args []string) error {
 		return usageError(err)
 	}
 	if len(p.args) != 1 {
-		return usageError(errors.New("name one queue manager"))
+		return usageError(errors.New("specify one queue manager"))
 	}
 	dir, err := paths.DataDir("")
 	if err != nil {
@@ -337,7 +337,7 @@ func hasPort(ctx context.Context, cl *client) error {
 		return err
 	}
 	if len(st.Listeners) == 0 {
-		return errors.New("no port is open for clients; START LISTENER, or start with --listen")
+		return errors.New("no port is open for clients; use START LISTENER, or start with --listen")
 	}
 	return nil
 }

@@ -53,12 +53,12 @@ func (e *env) publishCmd() *cobra.Command {
 			}
 			return e.send(cl, "/qmgrd/publish", q, f, nil)
 		}}
-	c.Flags().BoolVar(&retain, "retain", false, "keep the last line for later subscribers")
-	c.Flags().BoolVar(&f.persistent, "persistent", false, "persistent publications; =false nonpersistent (default: DEFPSIST of the topic)")
+	c.Flags().BoolVar(&retain, "retain", false, "retain the last line for later subscribers")
+	c.Flags().BoolVar(&f.persistent, "persistent", false, "publish persistent messages, or nonpersistent with =false (default: the topic's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the topic)")
-	c.Flags().IntVar(&f.expiry, "expiry", 0, "life in tenths of a second (default: unlimited)")
+	c.Flags().IntVar(&f.expiry, "expiry", 0, "expiry time in tenths of a second (default: unlimited)")
 	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each publication")
-	c.Flags().BoolVar(&f.file, "file", false, "the whole input is one publication, bytes as they are")
+	c.Flags().BoolVar(&f.file, "file", false, "publish the whole input as one binary message")
 	r.remote(c)
 	return c
 }
@@ -69,8 +69,8 @@ func (e *env) subscribeCmd() *cobra.Command {
 	var durable bool
 	var name, selector string
 	c := &cobra.Command{Use: "subscribe QM TOPIC", Short: "print a line for each publication to a topic string",
-		Long: "Prints a line for each publication. TOPIC may have wildcards: + is one level, # any number.\n" +
-			"With --durable the subscription is made or resumed, and stays when the command ends.",
+		Long: "Prints a line for each publication. TOPIC may contain wildcards: + matches one level, # any number.\n" +
+			"With --durable the subscription is created or resumed, and remains after the command exits.",
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := errors.Join(f.check(c), r.check()); err != nil {
@@ -107,17 +107,17 @@ func (e *env) subscribeCmd() *cobra.Command {
 				return err
 			}
 			if n < f.count {
-				return withCode(exitRefused, fmt.Errorf("%d of %d publications came on %s", n, f.count, args[1]))
+				return withCode(exitRefused, fmt.Errorf("%d of %d publications received on %s", n, f.count, args[1]))
 			}
 			return nil
 		}}
-	c.Flags().BoolVar(&durable, "durable", false, "make or resume a durable subscription")
+	c.Flags().BoolVar(&durable, "durable", false, "create or resume a durable subscription")
 	c.Flags().StringVar(&name, "name", "", "subscription name")
-	c.Flags().StringVar(&selector, "selector", "", "only publications that this SQL `condition` selects")
-	c.Flags().IntVar(&f.count, "count", 0, "end after so many publications")
-	c.Flags().Float64Var(&f.wait, "wait", 0, "end when none came for so many `seconds` (default: never)")
-	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one publication a line")
-	c.Flags().BoolVar(&f.file, "file", false, "print bodies as they are, without line ends")
+	c.Flags().StringVar(&selector, "selector", "", "only publications that match this SQL `condition`")
+	c.Flags().IntVar(&f.count, "count", 0, "stop after `N` publications")
+	c.Flags().Float64Var(&f.wait, "wait", 0, "stop after this many `seconds` without a publication (default: never)")
+	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one publication per line")
+	c.Flags().BoolVar(&f.file, "file", false, "print bodies unchanged, without adding newlines")
 	r.remote(c)
 	return c
 }

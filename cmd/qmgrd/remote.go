@@ -33,12 +33,12 @@ type remoteFlags struct {
 
 // remote adds the flags to a command.
 func (f *remoteFlags) remote(c *cobra.Command) {
-	c.Flags().StringVar(&f.addr, "connect", "", "act as a client of the listener at `host:port`; several with commas are tried in turn")
+	c.Flags().StringVar(&f.addr, "connect", "", "connect as a client to `host:port`; a comma-separated list is tried in order")
 	c.Flags().StringVar(&f.channel, "channel", "", "with --connect: server-connection channel `name`")
-	c.Flags().StringVar(&f.user, "user", "", "with --connect: user `id` to be checked (CONNAUTH)")
-	c.Flags().StringVar(&f.passwordFile, "password-file", "", "with --user: `file` with the password in its first line, - for the terminal's or a pipe's")
+	c.Flags().StringVar(&f.user, "user", "", "with --connect: user `id` to authenticate as (CONNAUTH)")
+	c.Flags().StringVar(&f.passwordFile, "password-file", "", "with --user: `file` whose first line is the password, or - for standard input")
 	c.Flags().BoolVar(&f.tls, "tls", false, "with --connect: use TLS; the other --tls flags imply it")
-	c.Flags().StringVar(&f.ca, "tls-ca", "", "PEM `file` with the authorities to trust (default: those of the system)")
+	c.Flags().StringVar(&f.ca, "tls-ca", "", "PEM `file` with trusted CA certificates (default: the system trust store)")
 	c.Flags().StringVar(&f.cert, "tls-cert", "", "PEM `file` with the client's certificate")
 	c.Flags().StringVar(&f.key, "tls-key", "", "PEM `file` with its private key (default: in --tls-cert)")
 	c.Flags().StringVar(&f.name, "tls-name", "", "`name` in the server's certificate (default: the host of --connect)")
@@ -75,7 +75,7 @@ func (e *env) session(f *remoteFlags, qm string) (*mq.Conn, error) {
 		return nil, err
 	}
 	if o.Password != "" && o.TLS == nil && !loopback(f.addr) {
-		fmt.Fprintln(e.stderr, "warning: without --tls the password crosses the network readable")
+		fmt.Fprintln(e.stderr, "warning: without --tls the password is sent in plaintext")
 	}
 	c, err := mq.Connect(e.ctx, o)
 	return c, remoteError(err)
@@ -94,7 +94,7 @@ func (f *remoteFlags) config() (*tls.Config, error) {
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("--tls-ca %s: no PEM certificate in it", f.ca)
+			return nil, fmt.Errorf("--tls-ca %s: no PEM certificate found", f.ca)
 		}
 	}
 	if f.cert != "" {
@@ -121,7 +121,7 @@ func (e *env) password(name string) (string, error) {
 		}
 		defer file.Close()
 		if st, err := file.Stat(); err == nil && st.Mode().IsRegular() && st.Mode().Perm()&0o077 != 0 {
-			return "", fmt.Errorf("--password-file %s: others can read it; chmod 600 %s", name, name)
+			return "", fmt.Errorf("--password-file %s: other users can read it; run chmod 600 %s", name, name)
 		}
 		in = textfile.NewReader(file)
 	}
@@ -143,7 +143,7 @@ func (e *env) password(name string) (string, error) {
 		}
 		line = append(line, one[0])
 	}
-	return "", fmt.Errorf("--password-file %s: the first line has more than %d bytes", name, most)
+	return "", fmt.Errorf("--password-file %s: the first line is longer than %d bytes", name, most)
 }
 
 // loopback reports whether all addresses are this machine's own.
@@ -160,12 +160,12 @@ func loopback(addrs string) bool {
 // adviceFor says what to look at after a reason code of a client.
 var adviceFor = map[mq.Reason]string{
 	mq.HostNotAvailable:    "is a listener running there (START LISTENER, qmgrd start --listen)?",
-	mq.UnknownChannel:      "--channel names a SVRCONN channel, in its own upper and lower case",
+	mq.UnknownChannel:      "--channel must name a SVRCONN channel, and is case-sensitive",
 	mq.ChannelNotAvailable: "START CHANNEL starts one that was stopped; MAXINST, MAXINSTC and MaxChannels in qm.ini limit its instances",
 	mq.SSLInitialization:   "compare --tls, --tls-ca, --tls-name and --tls-cert with SSLCIPH and SSLCAUTH of the channel",
-	mq.QMgrNameError:       "the channel reaches another queue manager; * takes any",
+	mq.QMgrNameError:       "the channel belongs to a different queue manager; use * to accept any",
 	mq.NotAuthorized: "compare --user and --password-file with CONNAUTH, CHLAUTH of the channel and SET AUTHREC; " +
-		"the queue manager's error log says what refused",
+		"the queue manager's error log gives the cause",
 }
 
 // remoteError gives an error of the client its exit code, and advice.

@@ -68,7 +68,7 @@ func (e *env) remotePut(c *cobra.Command, r *remoteFlags, qm string, f messageFl
 	}
 	err = closeRemote(e.ctx, conn, err)
 	if err != nil && p.accepted > 0 {
-		err = withCode(exitRefused, fmt.Errorf("%w (accepted before it: %s)", err, counted(p.accepted, "message")))
+		err = withCode(exitRefused, fmt.Errorf("%w (accepted before the error: %s)", err, counted(p.accepted, "message")))
 	}
 	return err
 }
@@ -107,7 +107,7 @@ func (p *remotePutter) all(f messageFlags) error {
 	if f.file {
 		b, err := io.ReadAll(io.LimitReader(p.e.stdin, maxLine+1))
 		if err == nil && len(b) > maxLine {
-			err = fmt.Errorf("the input has more than %d bytes", maxLine)
+			err = fmt.Errorf("the input is longer than %d bytes", maxLine)
 		}
 		if err != nil {
 			return err
@@ -212,7 +212,7 @@ func (e *env) remoteTake(r *remoteFlags, qm, what, from string, f messageFlags, 
 		err = t.get(e.ctx)
 	}
 	if err = closeRemote(e.ctx, c, remoteError(err)); err == nil && t.n < f.count {
-		err = withCode(exitRefused, fmt.Errorf("%d of %d %s came from %s", t.n, f.count, what, from))
+		err = withCode(exitRefused, fmt.Errorf("%d of %d %s received from %s", t.n, f.count, what, from))
 	}
 	return err
 }

@@ -12,8 +12,8 @@ func (e *env) root() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "qmgrd",
 		Short: "a queue manager for unchanged MQ programs and MQSC scripts",
-		Long: "qmgrd runs queue managers that unchanged MQ client programs and MQSC scripts work against.\n" +
-			"Exit codes: 0 done, 10 the queue manager refused something, 20 nothing could be done.",
+		Long: "qmgrd runs queue managers for unchanged MQ client applications and MQSC scripts.\n" +
+			"Exit codes: 0 success, 10 the queue manager rejected a request, 20 the command could not run.",
 		Version:      daemon.Version,
 		SilenceUsage: true, SilenceErrors: true,
 	}

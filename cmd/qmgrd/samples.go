@@ -23,7 +23,7 @@ const getterWait = 15
 // sample finds queue and manager of a command line.
 func (e *env) sample(name string, args []string) (*client, string, error) {
 	if len(args) < 1 {
-		return nil, "", &exitError{code: 99, err: errors.New("what to work on is missing"), usage: true}
+		return nil, "", &exitError{code: 99, err: errors.New("the queue or topic name is missing"), usage: true}
 	}
 	if len(args) > 2 {
 		fmt.Fprintf(e.stderr, "%s: the arguments after the queue manager are ignored\n", name)

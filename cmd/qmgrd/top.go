@@ -30,9 +30,9 @@ type topFlags struct {
 func (e *env) topCmd() *cobra.Command {
 	var f topFlags
 	c := &cobra.Command{Use: "top QM", Short: "watch the busiest queues, topics and connections",
-		Long: "top shows, every second: connections, units of work and disk syncs a second, the number of topics and how\n" +
-			"it grows, the busiest queues and the topics that are published to.\n\n" +
-			top.Keys + "\n\nWith --once it prints one picture and ends; with --json it prints one line of JSON an interval.",
+		Long: "top shows connections, commits and disk syncs per second, the number of topics and its growth rate,\n" +
+			"and the busiest queues and topics. It refreshes every second.\n\n" +
+			top.Keys + "\n\nWith --once it prints one snapshot and exits; with --json it prints one line of JSON per interval.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -41,11 +41,11 @@ func (e *env) topCmd() *cobra.Command {
 			}
 			return e.top(dir, args[0], f)
 		}}
-	c.Flags().BoolVar(&f.once, "once", false, "print one picture, of one interval, and end")
-	c.Flags().BoolVar(&f.json, "json", false, "print JSON instead of drawing")
-	c.Flags().DurationVar(&f.interval, "interval", time.Second, "time between two pictures")
-	c.Flags().StringVar(&f.sort, "sort", top.SortWords[0], "order of queues: busy, depth, full or name")
-	c.Flags().StringVar(&f.filter, "filter", "", "show only queues and topics whose name holds `text`")
+	c.Flags().BoolVar(&f.once, "once", false, "print one snapshot after one interval, then exit")
+	c.Flags().BoolVar(&f.json, "json", false, "print JSON instead of the interactive display")
+	c.Flags().DurationVar(&f.interval, "interval", time.Second, "refresh interval")
+	c.Flags().StringVar(&f.sort, "sort", top.SortWords[0], "sort queues by busy, depth, full or name")
+	c.Flags().StringVar(&f.filter, "filter", "", "show only queues and topics whose name contains `text`")
 	return c
 }
 
@@ -60,7 +60,7 @@ func (e *env) top(dir, qm string, f topFlags) error {
 		return err
 	}
 	if f.interval < minTopInterval {
-		return fmt.Errorf("--interval %v: the shortest is %v", f.interval, minTopInterval)
+		return fmt.Errorf("--interval %v: the minimum is %v", f.interval, minTopInterval)
 	}
 	cl, err := connect(dir, qm)
 	if err != nil {
@@ -77,7 +77,7 @@ func (e *env) top(dir, qm string, f topFlags) error {
 	in, inOK := e.stdin.(*os.File)
 	out, outOK := e.stdout.(*os.File)
 	if !inOK || !outOK || !readline.IsTerminal(int(in.Fd())) || !readline.IsTerminal(int(out.Fd())) {
-		return errors.New("top draws on a terminal, and this is none: use --once or --json")
+		return errors.New("top requires a terminal: use --once or --json")
 	}
 	return top.Terminal(e.ctx, v, f.interval, in, out, fetch)
 }
@@ -93,7 +93,7 @@ func (c *client) top(ctx context.Context) (*web.Top, error) {
 	defer resp.Body.Close()
 	var t web.Top
 	if err := json.NewDecoder(io.LimitReader(resp.Body, topLimit)).Decode(&t); err != nil {
-		return nil, fmt.Errorf("queue manager %s: its answer cannot be read: %w", c.qm, err)
+		return nil, fmt.Errorf("queue manager %s: cannot read the reply: %w", c.qm, err)
 	}
 	return &t, nil
 }

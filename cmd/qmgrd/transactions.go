@@ -19,9 +19,9 @@ import (
 
 // trnCmd shows and settles units of work that a transaction manager has prepared and left.
 func (e *env) trnCmd() *cobra.Command {
-	c := &cobra.Command{Use: "trn", Short: "show and settle prepared units of work (dspmqtrn, rsvmqtrn)",
-		Long: "trn is for two-phase units of work (XA): a prepared one waits for its transaction manager, over restarts too.\n" +
-			"When that does not come back, an operator settles it; the transaction manager is told when it does."}
+	c := &cobra.Command{Use: "trn", Short: "show and resolve prepared units of work (dspmqtrn, rsvmqtrn)",
+		Long: "trn manages two-phase (XA) units of work. A prepared unit of work waits for its transaction manager, even across\n" +
+			"restarts. If the transaction manager is unavailable, an operator can resolve it manually."}
 	c.AddCommand(e.trnListCmd(), e.trnResolveCmd())
 	return c
 }
@@ -48,9 +48,9 @@ func (e *env) trnListCmd() *cobra.Command {
 }
 
 func (e *env) trnResolveCmd() *cobra.Command {
-	return &cobra.Command{Use: "resolve QM NUMBER commit|backout|forget", Short: "settle a prepared unit of work",
-		Long: "resolve commits a prepared unit of work or backs it out in place of its transaction manager, which is told of it\n" +
-			"when it asks (XA_HEURCOM, XA_HEURRB) and then forgets it; forget does that when no transaction manager comes.",
+	return &cobra.Command{Use: "resolve QM NUMBER commit|backout|forget", Short: "resolve a prepared unit of work",
+		Long: "resolve commits or backs out a prepared unit of work. The outcome is kept for the transaction manager\n" +
+			"(XA_HEURCOM, XA_HEURRB). Use forget to discard the outcome if the transaction manager will not reconnect.",
 		Args: cobra.ExactArgs(3),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -69,7 +69,7 @@ func (e *env) trnResolveCmd() *cobra.Command {
 func trnNumber(s string) (uint64, error) {
 	n, err := strconv.ParseUint(strings.TrimPrefix(strings.Replace(s, ",", ".", 1), "0."), 10, 53)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("%q is no number of a transaction", s)
+		return 0, fmt.Errorf("%q is not a transaction number", s)
 	}
 	return n, nil
 }
@@ -92,7 +92,7 @@ func (e *env) resolve(dir, qm string, n uint64, action string) error {
 	switch action {
 	case qmgr.ResolveCommit, qmgr.ResolveBack, qmgr.ResolveForget:
 	default:
-		return fmt.Errorf("%q: commit, backout or forget", action)
+		return fmt.Errorf("%q: use commit, backout or forget", action)
 	}
 	cl, err := connect(dir, qm)
 	if err != nil {
@@ -153,14 +153,14 @@ func (e *env) dspmqtrn(args []string) error {
 		}
 	}
 	if len(list) == 0 {
-		return withCode(exitNoTransactions, fmt.Errorf("queue manager %s has no such transactions", qm))
+		return withCode(exitNoTransactions, fmt.Errorf("queue manager %s has no matching transactions", qm))
 	}
 	return e.printTransactions(list)
 }
 
 var rsvmqtrnFlags = []mqFlag{{name: "-m="}, {name: "-c="}, {name: "-b="}, {name: "-f="},
-	{name: "-a", refused: "there are no transactions that this queue manager coordinates"},
-	{name: "-r=", refused: "there are no resource managers that this queue manager coordinates"}}
+	{name: "-a", refused: "qmgrd does not coordinate transactions"},
+	{name: "-r=", refused: "qmgrd does not coordinate resource managers"}}
 
 // rsvmqtrn settles a transaction: -c commits, -b backs out, -f forgets.
 func (e *env) rsvmqtrn(args []string) error {
@@ -175,12 +175,12 @@ func (e *env) rsvmqtrn(args []string) error {
 			continue
 		}
 		if action != "" {
-			return usageError(errors.New("give one of -c, -b and -f"))
+			return usageError(errors.New("specify only one of -c, -b and -f"))
 		}
 		action, number = a, v
 	}
 	if action == "" {
-		return usageError(errors.New("-c, -b or -f with the number of a transaction is missing; dspmqtrn shows them"))
+		return usageError(errors.New("specify -c, -b or -f and a transaction number; dspmqtrn lists the transactions"))
 	}
 	n, err := trnNumber(number)
 	if err != nil {

@@ -31,7 +31,7 @@ const (
 
 func (e *env) trigmonCmd() *cobra.Command {
 	var queue string
-	c := &cobra.Command{Use: "trigmon QM", Short: "start programs that trigger messages name (runmqtrm)",
+	c := &cobra.Command{Use: "trigmon QM", Short: "run a trigger monitor (runmqtrm)",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
@@ -74,7 +74,7 @@ func (e *env) runmqtrm(args []string) error {
 
 // trigmon runs until the queue manager ends or the queue gives nothing any more.
 func (e *env) trigmon(cl *client, queue string) error {
-	fmt.Fprintf(e.stdout, "trigger monitor waits for trigger messages on %s of %s\n", queue, cl.qm)
+	fmt.Fprintf(e.stdout, "trigger monitor is waiting for trigger messages on %s of %s\n", queue, cl.qm)
 	for {
 		q := url.Values{"queue": {queue}, "browse": {"no"}, "appl": {"runmqtrm"}}
 		_, err := e.take(cl, q, messageFlags{wait: initWait}, func(_ []byte, m *received) error {
@@ -99,7 +99,7 @@ func (e *env) startTriggered(cl *client, queue string, m *received, body []byte)
 		resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/undeliverable", q, strings.NewReader(string(body)))
 		var refused *refusal
 		if errors.As(err, &refused) {
-			fmt.Fprintf(e.stderr, "qmgrd: the trigger message is lost, the dead-letter queue does not take it: %v\n", refused)
+			fmt.Fprintf(e.stderr, "qmgrd: trigger message discarded: cannot put it on the dead-letter queue: %v\n", refused)
 			return nil
 		}
 		if err != nil {
@@ -115,7 +115,7 @@ func (e *env) startTriggered(cl *client, queue string, m *received, body []byte)
 	case err != nil:
 		return bury(mqi.MQFB_TM_ERROR, "%v", err)
 	case tm.ApplType != mqi.MQAT_UNIX:
-		return bury(mqi.MQFB_APPL_TYPE_ERROR, "process %s has application type %d; programs here are of APPLTYPE(UNIX)",
+		return bury(mqi.MQFB_APPL_TYPE_ERROR, "process %s has application type %d; only APPLTYPE(UNIX) is supported",
 			tm.ProcessName, tm.ApplType)
 	case strings.TrimSpace(tm.ApplID) == "":
 		return bury(mqi.MQFB_APPL_CANNOT_BE_STARTED, "process %s of queue %s has no APPLICID", tm.ProcessName, tm.QName)

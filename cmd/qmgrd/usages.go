@@ -86,7 +86,7 @@ func argsOf(use string) cobra.PositionalArgs {
 		case len(args) < len(need):
 			return fmt.Errorf("%s is missing; %s", strings.Join(need[len(args):], " and "), usage)
 		case len(args) > most:
-			return fmt.Errorf("%q is one argument too many; %s", args[most], usage)
+			return fmt.Errorf("unexpected argument %q; %s", args[most], usage)
 		}
 		return nil
 	}

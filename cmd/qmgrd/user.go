@@ -19,18 +19,18 @@ import (
 
 // userCmd keeps the users that CONNAUTH checks passwords of.
 func (e *env) userCmd() *cobra.Command {
-	c := &cobra.Command{Use: "user", Short: "keep the users whose passwords a queue manager checks",
-		Long: "user keeps the password file of a queue manager, which AUTHINFO objects of type IDPWOS check passwords by.\n" +
-			"A running queue manager takes a change over at REFRESH SECURITY."}
+	c := &cobra.Command{Use: "user", Short: "manage users and passwords",
+		Long: "user manages a queue manager's password file, which is used by AUTHINFO objects of type IDPWOS.\n" +
+			"Run REFRESH SECURITY to apply changes to a running queue manager."}
 	c.AddCommand(e.userAddCmd(), e.userDeleteCmd(), e.userListCmd())
 	return c
 }
 
 func (e *env) userAddCmd() *cobra.Command {
 	var groups []string
-	c := &cobra.Command{Use: "add QM NAME", Short: "add a user, or give one a new password and groups", Args: cobra.ExactArgs(2),
-		Long: "add reads the password from standard input, one line, or asks for it twice on a terminal. A member of group\n" +
-			auth.AdminGroup + " is an administrator. Without --group a user that exists keeps its groups.",
+	c := &cobra.Command{Use: "add QM NAME", Short: "add a user, or change a user's password and groups", Args: cobra.ExactArgs(2),
+		Long: "add reads the password as one line of standard input, or prompts twice on a terminal. A member of group\n" +
+			auth.AdminGroup + " is an administrator. Without --group an existing user keeps its groups.",
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
 			if err != nil {
@@ -38,7 +38,7 @@ func (e *env) userAddCmd() *cobra.Command {
 			}
 			return e.userAdd(dir, args[0], args[1], groups, c.Flags().Changed("group"))
 		}}
-	c.Flags().StringArrayVarP(&groups, "group", "g", nil, "make the user a member of this `group`; may be given more than once")
+	c.Flags().StringArrayVarP(&groups, "group", "g", nil, "add the user to this `group`; may be repeated")
 	return c
 }
 
@@ -62,7 +62,7 @@ func (e *env) userAdd(dir, qm, name string, groups []string, given bool) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(e.stdout, "user %s of queue manager %s is set; REFRESH SECURITY makes it known where the queue manager runs\n", name, qm)
+	fmt.Fprintf(e.stdout, "user %s of queue manager %s saved; run REFRESH SECURITY if the queue manager is running\n", name, qm)
 	return nil
 }
 
@@ -77,7 +77,7 @@ func (e *env) newPassword(name string) (string, error) {
 		return textfile.FirstLine([]byte(line))
 	}
 	var typed [2][]byte
-	for i, prompt := range [...]string{"Password of " + name + ": ", "Once more: "} {
+	for i, prompt := range [...]string{"Password for " + name + ": ", "Retype password: "} {
 		fmt.Fprint(e.stderr, prompt)
 		b, err := readline.ReadPassword(int(f.Fd()))
 		fmt.Fprintln(e.stderr)
@@ -87,7 +87,7 @@ func (e *env) newPassword(name string) (string, error) {
 		typed[i] = b
 	}
 	if !bytes.Equal(typed[0], typed[1]) {
-		return "", errors.New("the two passwords are not the same; nothing was changed")
+		return "", errors.New("the passwords do not match; nothing was changed")
 	}
 	return string(typed[0]), nil
 }

@@ -93,7 +93,7 @@ func clientRefusal(err error) error {
 	case errors.Is(err, mq.ConnectionBroken):
 		r.id = "AMQ8145E"
 	case errors.Is(err, mq.KeyRepositoryError):
-		r.text += "; " + clientenv.KeysVariable + " names a PKCS#12 or PEM file with them"
+		r.text += "; " + clientenv.KeysVariable + " names a PKCS#12 or PEM file that contains them"
 	}
 	return r
 }
@@ -159,7 +159,7 @@ func (p *sent) Wait(ctx context.Context) *attr.Reply {
 		}
 		f, _, err := mqi.ParseCF(m.Body, mqi.Coding{Encoding: m.Encoding, CCSID: m.CCSID})
 		if err != nil {
-			p.r.fail(fmt.Errorf("the command server's answer cannot be read: %w", err))
+			p.r.fail(fmt.Errorf("cannot read the command server's reply: %w", err))
 			return nil
 		}
 		if reply.CC < int32(f.CompCode) {

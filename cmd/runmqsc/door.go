@@ -24,7 +24,7 @@ import (
 const maxErrorBody = 64 << 10
 
 // errNoReply is the end of a -w.
-var errNoReply = errors.New("no reply came in the time that -w gives")
+var errNoReply = errors.New("no reply received within the -w timeout")
 
 // refusedError is an answer other than 200.
 type refusedError struct {
@@ -97,7 +97,7 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	}
 	res, ok := mqsc.ResultOf(resp.Trailer.Get)
 	if !ok {
-		return res, fmt.Errorf("queue manager %s ended the connection before the script was done", d.qmgr)
+		return res, fmt.Errorf("queue manager %s closed the connection before the script finished", d.qmgr)
 	}
 	return res, nil
 }

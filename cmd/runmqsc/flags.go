@@ -32,22 +32,22 @@ type flags struct {
 
 const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file] [-p prompt] [--json]
                [--data dir] [queue manager]
-  -e          do not copy the commands into the report
-  -v          check the commands, run nothing; needs no queue manager
-  -c          connect as a client, where MQSERVER says: CHANNEL/TCP/host(port), or else the
-              channel definition table in JSON that MQCCDTURL names (file:///...), with TLS by
-              MQSSLKEYR. The command server of the queue manager executes the commands
-  -w seconds  give up when no reply comes for so long. A queue manager that is not local
+  -e          do not echo the commands in the report
+  -v          verify the commands without running them; needs no queue manager
+  -c          connect as a client using MQSERVER (CHANNEL/TCP/host(port)) or the JSON client
+              channel definition table at MQCCDTURL (file:///...), with TLS keys from
+              MQSSLKEYR. The queue manager's command server runs the commands
+  -w seconds  time to wait for each reply. A queue manager that is not local
               is reached over channels, through the default queue manager
   -m local    with -w, send the commands through this local queue manager
-  -u user     user id; the password is asked for, or is the first line of the input.
-              Both are checked as CHCKLOCL of the CONNAUTH object says
+  -u user     user ID; the password is prompted for, or read from the first line of input.
+              Both are checked according to CHCKLOCL of the CONNAUTH object
   -f file     read commands from a file
-  -p prompt   prompt of the terminal, also MQPROMPT; +QMNAME+ stands for the name
-  --json      one JSON object a line for each command
-  --data dir  data directory, also QMGRD_DATA
-Without a name: QMGRD_QM, the default queue manager (crtmqm -q), or the only one there is.
-Not built, and refused: -n and -x.
+  -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
+  --json      print one line of JSON for each command
+  --data dir  data directory (or QMGRD_DATA)
+The name defaults to QMGRD_QM, the default queue manager (crtmqm -q), or the only queue manager.
+Not supported: -n and -x.
 `
 
 // parseFlags reads the arguments.
@@ -81,7 +81,7 @@ func parseFlags(args []string) (*flags, error) {
 
 func (f *flags) name(a string) error {
 	if f.qmgr != "" {
-		return fmt.Errorf("two queue managers are named: %s and %s", f.qmgr, a)
+		return fmt.Errorf("two queue managers were specified: %s and %s", f.qmgr, a)
 	}
 	if a == "" {
 		return errors.New("the queue manager's name is empty")
@@ -153,7 +153,7 @@ func (f *flags) set(c byte, val string) error {
 	case 'w':
 		n, err := strconv.Atoi(val)
 		if err != nil || n < 1 || n > maxWait {
-			return fmt.Errorf("-w %s: give seconds between 1 and %d", val, maxWait)
+			return fmt.Errorf("-w %s: specify between 1 and %d seconds", val, maxWait)
 		}
 		f.wait = time.Duration(n) * time.Second
 	case 'm':
@@ -177,7 +177,7 @@ func (f *flags) check() error {
 	case f.gateway != "" && f.wait == 0:
 		return errors.New("-m needs -w")
 	case f.client && f.wait != 0:
-		return errors.New("-c and -w exclude each other")
+		return errors.New("-c and -w are mutually exclusive")
 	}
 	return nil
 }

@@ -128,9 +128,9 @@ func (s *session) notBuilt() string {
 	case s.f.verify:
 		return ""
 	case s.f.ccdt:
-		return "-n: editing a client channel definition table is not built yet (issue: client channel tables)"
+		return "-n: editing a client channel definition table is not supported"
 	case s.f.zos:
-		return "-x: a target on z/OS is not built yet"
+		return "-x: a target on z/OS is not supported"
 	}
 	return ""
 }
@@ -176,9 +176,9 @@ func (s *session) resolve() error {
 		s.qmgr = names[0]
 		return nil
 	case 0:
-		return fmt.Errorf("there is no queue manager in %s: name the data directory with --data, or make a queue manager with qmgrd create", dir)
+		return fmt.Errorf("there is no queue manager in %s: specify the data directory with --data, or run qmgrd create", dir)
 	}
-	return fmt.Errorf("name one of the queue managers %s, or set QMGRD_QM", strings.Join(names, ", "))
+	return fmt.Errorf("specify one of the queue managers %s, or set QMGRD_QM", strings.Join(names, ", "))
 }
 
 // unavailable reports a manager that cannot be reached, in the form that monitors know.

@@ -316,7 +316,7 @@ func TestFlags(t *testing.T) {
 		}
 	}
 	for _, later := range [][]string{{"-n"}, {"-x", "QM1"}, {"-x", "-w", "5", "QM1"}} {
-		if code, out, e := call("", later...); code != 20 || out != "" || !strings.Contains(e, "not built yet") {
+		if code, out, e := call("", later...); code != 20 || out != "" || !strings.Contains(e, "not supported") {
 			t.Errorf("%v: exit %d %s%s", later, code, out, e)
 		}
 	}

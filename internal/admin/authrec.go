@@ -39,7 +39,7 @@ func (x *exec) authTarget() (objType, profile string, r *attr.Reply) {
 	profile = foldProfile(objType, profile)
 	switch {
 	case strings.Contains(profile, objdef.KeySep): // its record would be another's
-		return "", "", command.Conflict(mqi.MQRCCF_PROFILE_NAME_ERROR, profile, "PROFILE holds the control character X'1F'")
+		return "", "", command.Conflict(mqi.MQRCCF_PROFILE_NAME_ERROR, profile, "PROFILE contains the control character X'1F'")
 	case objdef.AuthsOf[objType] == nil:
 		return "", "", command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, profile, "OBJTYPE("+objType+") has no authorities")
 	case objType == "QMGR":
@@ -47,7 +47,7 @@ func (x *exec) authTarget() (objType, profile string, r *attr.Reply) {
 			profile = objdef.SelfProfile
 		}
 	case objdef.Blank(profile):
-		return "", "", command.Conflict(mqi.MQRCCF_PROFILE_NAME_MISSING, objType, "PROFILE is needed unless OBJTYPE(QMGR) is given")
+		return "", "", command.Conflict(mqi.MQRCCF_PROFILE_NAME_MISSING, objType, "PROFILE is required unless OBJTYPE(QMGR) is specified")
 	}
 	return objType, profile, nil
 }
@@ -69,12 +69,12 @@ func (x *exec) setAuthrec() *attr.Reply {
 	}
 	ents := x.entities()
 	if len(ents) == 0 {
-		return command.Conflict(mqi.MQRCCF_ENTITY_NAME_MISSING, profile, "PRINCIPAL or GROUP is needed")
+		return command.Conflict(mqi.MQRCCF_ENTITY_NAME_MISSING, profile, "PRINCIPAL or GROUP is required")
 	}
 	addText, hasAdd := x.c.Get("AUTHADD")
 	rmvText, hasRmv := x.c.Get("AUTHRMV")
 	if !hasAdd && !hasRmv {
-		return command.Conflict(mqi.MQRCCF_AUTH_VALUE_MISSING, profile, "AUTHADD or AUTHRMV is needed")
+		return command.Conflict(mqi.MQRCCF_AUTH_VALUE_MISSING, profile, "AUTHADD or AUTHRMV is required")
 	}
 	add, bad := objdef.ExpandAuths(objType, objdef.Items(addText))
 	rmv, bad2 := objdef.ExpandAuths(objType, objdef.Items(rmvText))
@@ -226,7 +226,7 @@ func (x *exec) displayEntauth() *attr.Reply {
 		}
 		rows = append(rows, map[string]string{"ENTITY": e.name, "ENTTYPE": e.kind, "OBJTYPE": objType, "AUTHLIST": qmgr.AuthList(set)})
 	}
-	none := command.Conflict(mqi.MQRCCF_ENTITY_NAME_MISSING, name, "PRINCIPAL or GROUP is needed")
+	none := command.Conflict(mqi.MQRCCF_ENTITY_NAME_MISSING, name, "PRINCIPAL or GROUP is required")
 	return command.OrElse(x.showRows("ENTAUTH", command.Select(x.c, authrecShown, nil), rows), none)
 }
 

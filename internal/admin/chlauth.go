@@ -37,7 +37,7 @@ func (x *exec) setChlauth() *attr.Reply {
 	for _, k := range t.Keys {
 		v, _ := x.c.Get(k)
 		if strings.Contains(v, objdef.KeySep) { // the record would be another's
-			return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, profile, k+" holds the control character X'1F'")
+			return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, profile, k+" contains the control character X'1F'")
 		}
 		vals = append(vals, v)
 	}
@@ -61,10 +61,10 @@ func (x *exec) chlauthParams(profile, typ, action string, t objdef.ChlauthType) 
 		default:
 			own := objdef.HasWord(t.Keys, k) || k == t.List
 			if !own && !objdef.HasWord(t.Takes, k) {
-				return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_TYPE, profile, k+" cannot be given with TYPE("+typ+")")
+				return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_TYPE, profile, k+" cannot be specified with TYPE("+typ+")")
 			}
 			if !own && !writing {
-				return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_ACTION, profile, k+" cannot be given with ACTION("+action+")")
+				return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_ACTION, profile, k+" cannot be specified with ACTION("+action+")")
 			}
 		}
 	}
@@ -88,11 +88,11 @@ func (x *exec) chlauthParams(profile, typ, action string, t objdef.ChlauthType) 
 	case (src == "MAP" || src == "") && objdef.Blank(mca):
 		return command.Conflict(mqi.MQRCCF_CHLAUTH_USERSRC_ERROR, profile, "USERSRC(MAP) needs MCAUSER")
 	case src != "MAP" && src != "" && hasMCA && !objdef.Blank(mca):
-		return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_USERSRC, profile, "MCAUSER goes with USERSRC(MAP) only")
+		return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_USERSRC, profile, "MCAUSER is valid only with USERSRC(MAP)")
 	case src != "NOACCESS" && x.c.Has("WARN"):
-		return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_USERSRC, profile, "WARN goes with USERSRC(NOACCESS) only")
+		return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_USERSRC, profile, "WARN is valid only with USERSRC(NOACCESS)")
 	case src == "NOACCESS" && x.c.Has("CHCKCLNT"):
-		return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_USERSRC, profile, "CHCKCLNT cannot be given with USERSRC(NOACCESS)")
+		return command.Conflict(mqi.MQRCCF_WRONG_CHLAUTH_USERSRC, profile, "CHCKCLNT cannot be specified with USERSRC(NOACCESS)")
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (x *exec) chlauthValues(profile string) *attr.Reply {
 		case errors.Is(err, auth.ErrAddressRange):
 			return command.Conflict(mqi.MQRCCF_IPADDR_RANGE_ERROR, profile, k+"("+v+"): "+err.Error())
 		}
-		return command.Conflict(mqi.MQRCCF_IPADDR_ERROR, profile, k+"("+v+"): "+err.Error()+"; 10.1.2.3, 10.1.*, 10.1-9.*, fe80::* are some")
+		return command.Conflict(mqi.MQRCCF_IPADDR_ERROR, profile, k+"("+v+"): "+err.Error()+"; examples: 10.1.2.3, 10.1.*, 10.1-9.*, fe80::*")
 	}
 	if v := command.ParamOf(x.c, "ADDRESS"); v != "" {
 		if r := address("ADDRESS", v, true); r != nil {
@@ -120,7 +120,7 @@ func (x *exec) chlauthValues(profile string) *attr.Reply {
 		}
 	}
 	if v := command.ParamOf(x.c, "CLNTUSER"); strings.Contains(v, "*") {
-		return command.Conflict(mqi.MQRCCF_CHLAUTH_CLNTUSER_ERROR, profile, "CLNTUSER("+v+"): the name of a user has no asterisk; ADDRESSMAP is for everybody")
+		return command.Conflict(mqi.MQRCCF_CHLAUTH_CLNTUSER_ERROR, profile, "CLNTUSER("+v+"): a user name cannot contain an asterisk; use ADDRESSMAP to match all users")
 	}
 	for _, k := range []string{"SSLPEER", "SSLCERTI"} {
 		if _, ok := peerParam(x.c, k); !ok {
@@ -279,14 +279,14 @@ func chlauthProfileFits(have, asked, match string) bool {
 // would only have warned.
 func (x *exec) runcheck() *attr.Reply {
 	if strings.Contains(x.c.Name, "*") {
-		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, "MATCH(RUNCHECK) takes the full name of a channel")
+		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, "MATCH(RUNCHECK) requires the full name of a channel")
 	}
 	addr, _ := x.c.Get("ADDRESS")
 	switch {
 	case addr == "":
 		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, "MATCH(RUNCHECK) needs ADDRESS")
 	case strings.Contains(addr, "*"):
-		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, "MATCH(RUNCHECK) takes the full address of a client")
+		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, "MATCH(RUNCHECK) requires the full address of a client")
 	}
 	peer, okPeer := peerParam(x.c, "SSLPEER")
 	issuer, okIssuer := peerParam(x.c, "SSLCERTI")

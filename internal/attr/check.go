@@ -85,7 +85,7 @@ func (a *Attr) checkList(raw []string, quoted, shown bool) (string, error) {
 		}
 	}
 	if a.MaxItems > 0 && len(items) > a.MaxItems {
-		return "", a.refuse("%d items are too many, at most %d", len(items), a.MaxItems)
+		return "", a.refuse("too many items: %d, at most %d", len(items), a.MaxItems)
 	}
 	if a.Type == TListEnum && len(items) == 0 {
 		return "", a.refuse("a value is missing; use %s", a.enumWords(shown))
@@ -96,7 +96,7 @@ func (a *Attr) checkList(raw []string, quoted, shown bool) (string, error) {
 // checkOne refuses an item that would become several where the list is read.
 func (a *Attr) checkOne(item string) error {
 	if strings.Contains(item, ListSep) {
-		return a.refuse("%q holds the control character X'1F'; leave it out", item)
+		return a.refuse("%q contains the control character X'1F'; remove it", item)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (a *Attr) keepsBlanks() bool { return a.Type == TString && a.MaxLen >= 1024
 
 func (a *Attr) checkLength(v string) error {
 	if a.MaxLen > 0 && len(v) > a.MaxLen {
-		return a.refuse("%d characters are too many, at most %d", len(v), a.MaxLen)
+		return a.refuse("too long: %d characters, at most %d", len(v), a.MaxLen)
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (a *Attr) checkName(v string) error {
 			continue
 		}
 		if !nameChar(v[i]) {
-			return a.refuse("%q holds %q; a name is made of A-Z a-z 0-9 . / _ %%", v, v[i:i+1])
+			return a.refuse("%q contains %q; a name may contain only A-Z a-z 0-9 . / _ %%", v, v[i:i+1])
 		}
 	}
 	return nil
@@ -249,12 +249,12 @@ func (a *Attr) checkHex(v string, quoted bool) (string, error) {
 	}
 	if strings.Trim(u, "0123456789ABCDEF") != "" || a.AsText && quoted && len(u) != a.MaxLen {
 		if !a.AsText || !quoted {
-			return "", a.refuse("%q holds other characters than hexadecimal digits", v)
+			return "", a.refuse("%q contains characters other than hexadecimal digits", v)
 		}
 		u = strings.ToUpper(hex.EncodeToString([]byte(v)))
 	}
 	if a.MaxLen > 0 && len(u) > a.MaxLen {
-		return "", a.refuse("%d hexadecimal digits are too many, at most %d", len(u), a.MaxLen)
+		return "", a.refuse("too long: %d hexadecimal digits, at most %d", len(u), a.MaxLen)
 	}
 	if a.MaxLen > 0 && len(a.Default) == a.MaxLen {
 		u += strings.Repeat("0", a.MaxLen-len(u))

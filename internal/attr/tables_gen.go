@@ -1970,8 +1970,8 @@ var attrs0 = []Attr{
 	{Name: "USAGE", Type: TEnum, Scope: "c,s4", Default: "NORMAL", Enum: enum33, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USAGE", ID: mqi.MQIA_USAGE},
 	{Name: "CLUSINFO", Type: TGroup, Doc: "also show what the repository knows about matching cluster objects", Display: Selector, PCF: "MQIACF_CLUSTER_INFO", ID: mqi.MQIACF_CLUSTER_INFO},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "FORCE", Type: TFlag, Doc: "change the queue although it is open or its transmission queue holds messages; ALTER only", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
+	{Name: "FORCE", Type: TFlag, Doc: "change the queue even if it is open or its transmission queue holds messages; ALTER only", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2034,7 +2034,7 @@ var attrs1 = []Attr{
 	{Name: "TRIGTYPE", Type: TEnum, Default: "FIRST", Enum: enum32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_TRIGGER_TYPE", ID: mqi.MQIA_TRIGGER_TYPE},
 	{Name: "USAGE", Type: TEnum, Scope: "c,s4", Default: "NORMAL", Enum: enum33, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USAGE", ID: mqi.MQIA_USAGE},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2072,8 +2072,8 @@ var attrs2 = []Attr{
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum27, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CLUSINFO", Type: TGroup, Doc: "also show what the repository knows about matching cluster objects", Display: Selector, PCF: "MQIACF_CLUSTER_INFO", ID: mqi.MQIACF_CLUSTER_INFO},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "FORCE", Type: TFlag, Doc: "change the queue although it is open or its transmission queue holds messages; ALTER only", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
+	{Name: "FORCE", Type: TFlag, Doc: "change the queue even if it is open or its transmission queue holds messages; ALTER only", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2109,8 +2109,8 @@ var attrs3 = []Attr{
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "local transmission queue name; blank = use queue named as RQMNAME", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_XMIT_Q_NAME", ID: mqi.MQCA_XMIT_Q_NAME},
 	{Name: "CLUSINFO", Type: TGroup, Doc: "also show what the repository knows about matching cluster objects", Display: Selector, PCF: "MQIACF_CLUSTER_INFO", ID: mqi.MQIACF_CLUSTER_INFO},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "FORCE", Type: TFlag, Doc: "change the queue although it is open or its transmission queue holds messages; ALTER only", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
+	{Name: "FORCE", Type: TFlag, Doc: "change the queue even if it is open or its transmission queue holds messages; ALTER only", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_Q_NAME", ID: mqi.MQCACF_FROM_Q_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2224,7 +2224,7 @@ var attrs4 = []Attr{
 	{Name: "CLUSTER", Type: TGroup, Doc: "cluster attributes", Display: Selector, PCF: "MQIACF_Q_MGR_CLUSTER", ID: mqi.MQIACF_Q_MGR_CLUSTER},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, qmgr name, *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
 	{Name: "EVENT", Type: TGroup, Doc: "event control: AUTHOREV BRIDGEEV CHLEV CMDEV CONFIGEV INHIBTEV LOCALEV LOGGEREV PERFMEV REMOTEEV SSLEV STRSTPEV", Display: Selector, PCF: "MQIACF_Q_MGR_EVENT", ID: mqi.MQIACF_Q_MGR_EVENT},
-	{Name: "FORCE", Type: TFlag, Doc: "force the change although objects are open / messages in doubt", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
+	{Name: "FORCE", Type: TFlag, Doc: "force the change even if objects are open / messages in doubt", Enum: enum34, Alter: Option, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
 	{Name: "PUBSUB", Type: TGroup, Doc: "publish/subscribe attributes", Display: Selector, PCF: "MQIACF_Q_MGR_PUBSUB", ID: mqi.MQIACF_Q_MGR_PUBSUB},
 	{Name: "SYSTEM", Type: TGroup, Doc: "queue manager system attributes", Display: Selector, PCF: "MQIACF_Q_MGR_SYSTEM", ID: mqi.MQIACF_Q_MGR_SYSTEM},
 }
@@ -2266,15 +2266,15 @@ var attrs5 = []Attr{
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CLUSINFO", Type: TGroup, Doc: "also show what the repository knows about matching cluster objects", Display: Selector, PCF: "MQIACF_CLUSTER_INFO", ID: mqi.MQIACF_CLUSTER_INFO},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_TOPIC_NAME", ID: mqi.MQCACF_FROM_TOPIC_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_TOPIC_NAME", ID: mqi.MQCACF_FROM_TOPIC_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
 // SUB
 var attrs6 = []Attr{
 	{Name: "SUBID", Type: THex, Scope: "s0,s2", Doc: "subscription identifier; SUBNAME can be given after it on ALTER/DISPLAY", MaxLen: 48, Display: Yes, PCF: "MQBACF_SUB_ID", ID: mqi.MQBACF_SUB_ID},
-	{Name: "SUB", Type: TString, Syn: []string{"SUBNAME"}, Scope: "s0,s2", Doc: "subscription name (generic allowed on DISPLAY); name or SUBID needed", MaxLen: 10240, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACF_SUB_NAME", ID: mqi.MQCACF_SUB_NAME, Positional: true, Required: true},
-	{Name: "TOPICSTR", Type: TString, Scope: "s0,s2", Doc: "topic string; at least one of TOPICOBJ and TOPICSTR needed", MaxLen: 10240, Define: Yes, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING},
+	{Name: "SUB", Type: TString, Syn: []string{"SUBNAME"}, Scope: "s0,s2", Doc: "subscription name (generic allowed on DISPLAY); name or SUBID required", MaxLen: 10240, Define: Yes, Alter: Selector, Display: Yes, PCF: "MQCACF_SUB_NAME", ID: mqi.MQCACF_SUB_NAME, Positional: true, Required: true},
+	{Name: "TOPICSTR", Type: TString, Scope: "s0,s2", Doc: "topic string; at least one of TOPICOBJ and TOPICSTR required", MaxLen: 10240, Define: Yes, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING},
 	{Name: "TOPICOBJ", Type: TName, Scope: "s0,s2", Doc: "topic object whose TOPICSTR is the prefix", MaxLen: 48, Define: Yes, Display: Yes, PCF: "MQCA_TOPIC_NAME", ID: mqi.MQCA_TOPIC_NAME},
 	{Name: "DISTYPE", Type: TEnum, Default: "RESOLVED", Enum: enum98, Display: Yes, PCF: "MQIA_DISPLAY_TYPE", ID: mqi.MQIA_DISPLAY_TYPE},
 	{Name: "DEST", Type: TName, Scope: "s0,s2", Doc: "destination queue (alias/local/remote/cluster)", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACF_DESTINATION", ID: mqi.MQCACF_DESTINATION},
@@ -2302,7 +2302,7 @@ var attrs6 = []Attr{
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "CMDSCOPE", Type: TName, MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TString, Doc: "object whose values stand for those left out", MaxLen: 10240, Define: Option, PCF: "MQCACF_FROM_SUB_NAME", ID: mqi.MQCACF_FROM_SUB_NAME},
+	{Name: "LIKE", Type: TString, Doc: "object that supplies the values of omitted attributes", MaxLen: 10240, Define: Option, PCF: "MQCACF_FROM_SUB_NAME", ID: mqi.MQCACF_FROM_SUB_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 	{Name: "SUMMARY", Type: TGroup, Doc: "the short set of attributes", Display: Selector, PCF: "MQIACF_SUB_SUMMARY", ID: mqi.MQIACF_SUB_SUMMARY},
 }
@@ -2318,7 +2318,7 @@ var attrs7 = []Attr{
 	{Name: "DESCR", Type: TString, Scope: "c", MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_LISTENER_DESC", ID: mqi.MQCACH_LISTENER_DESC},
 	{Name: "ALTDATE", Type: TDate, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Scope: "c", Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_LISTENER_NAME", ID: mqi.MQCACF_FROM_LISTENER_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_LISTENER_NAME", ID: mqi.MQCACF_FROM_LISTENER_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2334,7 +2334,7 @@ var attrs8 = []Attr{
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "QSGDISP", Type: TEnum, Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_PROCESS_NAME", ID: mqi.MQCACF_FROM_PROCESS_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_PROCESS_NAME", ID: mqi.MQCACF_FROM_PROCESS_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2348,7 +2348,7 @@ var attrs9 = []Attr{
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "QSGDISP", Type: TEnum, Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_NAMELIST_NAME", ID: mqi.MQCACF_FROM_NAMELIST_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_NAMELIST_NAME", ID: mqi.MQCACF_FROM_NAMELIST_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2405,7 +2405,7 @@ var attrs12 = []Attr{
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "QSGDISP", Type: TEnum, Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2436,7 +2436,7 @@ var attrs13 = []Attr{
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "QSGDISP", Type: TEnum, Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2452,7 +2452,7 @@ var attrs14 = []Attr{
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "QSGDISP", Type: TEnum, Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2466,7 +2466,7 @@ var attrs15 = []Attr{
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
 	{Name: "QSGDISP", Type: TEnum, Default: "QMGR", Enum: enum97, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_AUTH_INFO_NAME", ID: mqi.MQCACF_FROM_AUTH_INFO_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2491,7 +2491,7 @@ var attrs16 = []Attr{
 	{Name: "OFFLOAD", Type: TEnum, Scope: "s4", Default: "SMDS", Enum: enum134, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_CF_OFFLOAD", ID: mqi.MQIA_CF_OFFLOAD, ZOS: true},
 	{Name: "RECAUTO", Type: TEnum, Default: "YES", Enum: enum135, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_CF_RECAUTO", ID: mqi.MQIA_CF_RECAUTO, ZOS: true},
 	{Name: "RECOVER", Type: TEnum, Scope: "s4", Default: "NO", Enum: enum136, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_CF_RECOVER", ID: mqi.MQIA_CF_RECOVER, ZOS: true},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 12, Define: Option, PCF: "MQCACF_FROM_CF_STRUC_NAME", ID: mqi.MQCACF_FROM_CF_STRUC_NAME, ZOS: true},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 12, Define: Option, PCF: "MQCACF_FROM_CF_STRUC_NAME", ID: mqi.MQCACF_FROM_CF_STRUC_NAME, ZOS: true},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2513,7 +2513,7 @@ var attrs17 = []Attr{
 	{Name: "MSGHIST", Type: TInt, Doc: "kilobytes, -1 or 0..999999999", Default: "100", Min: -1, Max: 999999999, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_MSG_HISTORY", ID: mqi.MQIACH_MSG_HISTORY},
 	{Name: "NSUBHIST", Type: TEnum, Default: "NONE", Enum: enum142, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_NEW_SUBSCRIBER_HISTORY", ID: mqi.MQIACH_NEW_SUBSCRIBER_HISTORY},
 	{Name: "PORT", Type: TInt, Default: "1414", Max: 65535, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_PORT", ID: mqi.MQIACH_PORT},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_COMM_INFO_NAME", ID: mqi.MQCACF_FROM_COMM_INFO_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 48, Define: Option, PCF: "MQCACF_FROM_COMM_INFO_NAME", ID: mqi.MQCACF_FROM_COMM_INFO_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2531,7 +2531,7 @@ var attrs18 = []Attr{
 	{Name: "DESCR", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCA_SERVICE_DESC", ID: mqi.MQCA_SERVICE_DESC},
 	{Name: "ALTDATE", Type: TDate, Display: Yes, PCF: "MQCA_ALTERATION_DATE", ID: mqi.MQCA_ALTERATION_DATE},
 	{Name: "ALTTIME", Type: TTime, Display: Yes, PCF: "MQCA_ALTERATION_TIME", ID: mqi.MQCA_ALTERATION_TIME},
-	{Name: "LIKE", Type: TName, Doc: "object whose values stand for those left out", MaxLen: 32, Define: Option, PCF: "MQCACF_FROM_SERVICE_NAME", ID: mqi.MQCACF_FROM_SERVICE_NAME},
+	{Name: "LIKE", Type: TName, Doc: "object that supplies the values of omitted attributes", MaxLen: 32, Define: Option, PCF: "MQCACF_FROM_SERVICE_NAME", ID: mqi.MQCACF_FROM_SERVICE_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -2655,13 +2655,13 @@ var attrs22 = []Attr{
 	{Name: "TOPICSTR", Type: TString, Syn: []string{"TPSTATUS"}, Scope: "s0", Doc: "exact string, or MQ topic wildcards + and #", MaxLen: 10240, Display: Yes, PCF: "MQCA_TOPIC_STRING", ID: mqi.MQCA_TOPIC_STRING, Positional: true, Required: true},
 	{Name: "TYPE", Type: TEnum, Scope: "s0", Default: "TOPIC", Enum: enum167, Display: Yes, PCF: "MQIACF_TOPIC_STATUS_TYPE", ID: mqi.MQIACF_TOPIC_STATUS_TYPE},
 	{Name: "ADMIN", Type: TName, Scope: "s0", Doc: "administrative topic object name at this node, blank if none", MaxLen: 48, Display: Yes, PCF: "MQCA_ADMIN_TOPIC_NAME", ID: mqi.MQCA_ADMIN_TOPIC_NAME},
-	{Name: "CLUSTER", Type: TName, Scope: "s2", Doc: "the value in force, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
-	{Name: "COMMINFO", Type: TName, Doc: "the value in force, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_COMM_INFO_NAME", ID: mqi.MQCA_COMM_INFO_NAME},
-	{Name: "MDURMDL", Type: TName, Scope: "s0", Doc: "the value in force, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_MODEL_DURABLE_Q", ID: mqi.MQCA_MODEL_DURABLE_Q},
-	{Name: "MNDURMDL", Type: TName, Scope: "s0", Doc: "the value in force, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_MODEL_NON_DURABLE_Q", ID: mqi.MQCA_MODEL_NON_DURABLE_Q},
+	{Name: "CLUSTER", Type: TName, Scope: "s2", Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_CLUSTER_NAME", ID: mqi.MQCA_CLUSTER_NAME},
+	{Name: "COMMINFO", Type: TName, Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_COMM_INFO_NAME", ID: mqi.MQCA_COMM_INFO_NAME},
+	{Name: "MDURMDL", Type: TName, Scope: "s0", Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_MODEL_DURABLE_Q", ID: mqi.MQCA_MODEL_DURABLE_Q},
+	{Name: "MNDURMDL", Type: TName, Scope: "s0", Doc: "the effective value, ASPARENT resolved", MaxLen: 48, Display: Yes, PCF: "MQCA_MODEL_NON_DURABLE_Q", ID: mqi.MQCA_MODEL_NON_DURABLE_Q},
 	{Name: "CLROUTE", Type: TEnum, Scope: "s2", Enum: enum168, Display: Yes, PCF: "MQIA_CLUSTER_PUB_ROUTE", ID: mqi.MQIA_CLUSTER_PUB_ROUTE},
 	{Name: "DEFPSIST", Type: TEnum, Scope: "s0", Enum: enum6, Display: Yes, PCF: "MQIA_TOPIC_DEF_PERSISTENCE", ID: mqi.MQIA_TOPIC_DEF_PERSISTENCE},
-	{Name: "DEFPRTY", Type: TInt, Scope: "s0", Doc: "the value in force, ASPARENT resolved", Max: 9, Display: Yes, PCF: "MQIA_DEF_PRIORITY", ID: mqi.MQIA_DEF_PRIORITY},
+	{Name: "DEFPRTY", Type: TInt, Scope: "s0", Doc: "the effective value, ASPARENT resolved", Max: 9, Display: Yes, PCF: "MQIA_DEF_PRIORITY", ID: mqi.MQIA_DEF_PRIORITY},
 	{Name: "DEFPRESP", Type: TEnum, Scope: "s0", Enum: enum7, Display: Yes, PCF: "MQIA_DEF_PUT_RESPONSE_TYPE", ID: mqi.MQIA_DEF_PUT_RESPONSE_TYPE},
 	{Name: "DURSUB", Type: TEnum, Scope: "s0", Enum: enum169, Display: Yes, PCF: "MQIA_DURABLE_SUB", ID: mqi.MQIA_DURABLE_SUB},
 	{Name: "PUB", Type: TEnum, Scope: "s0", Enum: enum170, Display: Yes, PCF: "MQIA_INHIBIT_PUB", ID: mqi.MQIA_INHIBIT_PUB},
@@ -2675,7 +2675,7 @@ var attrs22 = []Attr{
 	{Name: "PUBSCOPE", Type: TEnum, Scope: "s2", Enum: enum174, Display: Yes, PCF: "MQIA_PUB_SCOPE", ID: mqi.MQIA_PUB_SCOPE},
 	{Name: "SUBSCOPE", Type: TEnum, Scope: "s2", Enum: enum174, Display: Yes, PCF: "MQIA_SUB_SCOPE", ID: mqi.MQIA_SUB_SCOPE},
 	{Name: "USEDLQ", Type: TEnum, Scope: "s2", Enum: enum175, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
-	{Name: "CAPEXPRY", Type: TIntOrEnum, Doc: "the value in force, ASPARENT resolved", Max: 999999999, Enum: enum2, Display: Yes, PCF: "MQIA_CAP_EXPIRY", ID: mqi.MQIA_CAP_EXPIRY},
+	{Name: "CAPEXPRY", Type: TIntOrEnum, Doc: "the effective value, ASPARENT resolved", Max: 999999999, Enum: enum2, Display: Yes, PCF: "MQIA_CAP_EXPIRY", ID: mqi.MQIA_CAP_EXPIRY},
 }
 
 // TPSTATUS TYPE(SUB)
@@ -3032,7 +3032,7 @@ var attrs34 = []Attr{
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "required on SDR and SVR", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3090,7 +3090,7 @@ var attrs35 = []Attr{
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "XMITQ", Type: TName, Scope: "c,s4", Doc: "required on SDR and SVR", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_XMIT_Q_NAME", ID: mqi.MQCACH_XMIT_Q_NAME},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3134,7 +3134,7 @@ var attrs36 = []Attr{
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3186,7 +3186,7 @@ var attrs37 = []Attr{
 	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3221,7 +3221,7 @@ var attrs38 = []Attr{
 	{Name: "SSLPEER", Type: TString, Doc: "DN filter", MaxLen: 1024, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_SSL_PEER_NAME", ID: mqi.MQCACH_SSL_PEER_NAME},
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3260,7 +3260,7 @@ var attrs39 = []Attr{
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3320,7 +3320,7 @@ var attrs40 = []Attr{
 	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "USERID", Type: TString, MaxLen: 12, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_USER_ID", ID: mqi.MQCACH_USER_ID},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3386,7 +3386,7 @@ var attrs41 = []Attr{
 	{Name: "TRPTYPE", Type: TEnum, Scope: "c", Default: "TCP", Enum: enum191, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_XMIT_PROTOCOL_TYPE", ID: mqi.MQIACH_XMIT_PROTOCOL_TYPE},
 	{Name: "USEDLQ", Type: TEnum, Scope: "c,s2", Default: "YES", Enum: enum209, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIA_USE_DEAD_LETTER_Q", ID: mqi.MQIA_USE_DEAD_LETTER_Q},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Option, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3411,7 +3411,7 @@ var attrs42 = []Attr{
 	{Name: "TMPMODEL", Type: TName, Default: "SYSTEM.DEFAULT.MODEL.QUEUE", MaxLen: 48, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TEMPORARY_MODEL_Q", ID: mqi.MQCACH_TEMPORARY_MODEL_Q},
 	{Name: "TMPQPRFX", Type: TString, Default: "AMQP.*", MaxLen: 32, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQCACH_TEMPORARY_Q_PREFIX", ID: mqi.MQCACH_TEMPORARY_Q_PREFIX},
 	{Name: "USECLTID", Type: TEnum, Default: "NO", Enum: enum166, Define: Yes, Alter: Yes, Display: Yes, PCF: "MQIACH_USE_CLIENT_ID", ID: mqi.MQIACH_USE_CLIENT_ID},
-	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object whose values stand for those left out", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
+	{Name: "LIKE", Type: TName, Scope: "c", Doc: "object that supplies the values of omitted attributes", MaxLen: 20, Define: Option, PCF: "MQCACF_FROM_CHANNEL_NAME", ID: mqi.MQCACF_FROM_CHANNEL_NAME},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Scope: "c", Default: "NO", Enum: enum35, Define: Option, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 }
 
@@ -3660,11 +3660,11 @@ var attrs57 = []Attr{
 	{Name: "CHLDISP", Type: TEnum, Scope: "s4", Default: "PRIVATE", Enum: enum260, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_DISP", ID: mqi.MQIACH_CHANNEL_DISP, ZOS: true},
 	{Name: "CHLTABLE", Type: TEnum, Doc: "table of server or of client channels", Default: "QMGRTBL", Enum: enum261, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_CHANNEL_TABLE", ID: mqi.MQIACH_CHANNEL_TABLE},
 	{Name: "CMDSCOPE", Type: TName, Scope: "s4", Doc: "blank, queue manager name, or *", MaxLen: 48, Define: Option, Alter: Option, Display: Selector, PCF: "MQCACF_COMMAND_SCOPE", ID: mqi.MQCACF_COMMAND_SCOPE, Generic: true, ZOS: true},
-	{Name: "FORCE", Type: TFlag, Doc: "change although the object is in use", Enum: enum34, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
-	{Name: "IGNSTATE", Type: TEnum, Doc: "succeed when the object is already in the wanted state", Default: "NO", Enum: enum262, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_IGNORE_STATE", ID: mqi.MQIACF_IGNORE_STATE},
+	{Name: "FORCE", Type: TFlag, Doc: "change even if the object is in use", Enum: enum34, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_FORCE", ID: mqi.MQIACF_FORCE},
+	{Name: "IGNSTATE", Type: TEnum, Doc: "succeed when the object is already in the requested state", Default: "NO", Enum: enum262, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_IGNORE_STATE", ID: mqi.MQIACF_IGNORE_STATE},
 	{Name: "INDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum263, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACH_INBOUND_DISP", ID: mqi.MQIACH_INBOUND_DISP, ZOS: true},
-	{Name: "LIKE", Type: TString, Doc: "object whose values stand for those left out", MaxLen: 10240, Define: Option, Alter: Option, Display: Selector},
-	{Name: "PURGE", Type: TFlag, Neg: "NOPURGE", Doc: "delete although messages are there", Default: "NO", Enum: enum264, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
+	{Name: "LIKE", Type: TString, Doc: "object that supplies the values of omitted attributes", MaxLen: 10240, Define: Option, Alter: Option, Display: Selector},
+	{Name: "PURGE", Type: TFlag, Neg: "NOPURGE", Doc: "delete even if the queue contains messages", Default: "NO", Enum: enum264, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_PURGE", ID: mqi.MQIACF_PURGE},
 	{Name: "QSGDISP", Type: TEnum, Scope: "s4", Default: "QMGR", Enum: enum27, Define: Option, Alter: Option, Display: Selector, PCF: "MQIA_QSG_DISP", ID: mqi.MQIA_QSG_DISP, ZOS: true},
 	{Name: "REPLACE", Type: TFlag, Neg: "NOREPLACE", Default: "NO", Enum: enum35, Define: Option, Alter: Option, Display: Selector, PCF: "MQIACF_REPLACE", ID: mqi.MQIACF_REPLACE},
 	{Name: "WHERE", Type: TString, Doc: "filter: keyword, operator, value", Display: Selector},
@@ -4119,9 +4119,9 @@ var systemObjects = [...]SystemObject{
 
 // messages is in the order of the ids.
 var messages = [...]messageRow{
-	{"AMQ5776E", "A command of the automatic configuration file %1 failed at line %2; the queue manager was not started."},
+	{"AMQ5776E", "A command in the automatic configuration file %1 failed at line %2; the queue manager was not started."},
 	{"AMQ7017E", "Log %1 is not available."},
-	{"AMQ7463E", "The file system of queue manager %1 has no room for this. Nothing was changed; make room, or get or clear messages, and try again."},
+	{"AMQ7463E", "The file system of queue manager %1 is full. Nothing was changed; free disk space, or get or clear messages, and try again."},
 	{"AMQ8003I", "Queue manager %1 started."},
 	{"AMQ8004I", "Queue manager %1 ended."},
 	{"AMQ8005I", "Queue manager changed."},
@@ -4158,20 +4158,20 @@ var messages = [...]messageRow{
 	{"AMQ8145E", "The connection to the queue manager is broken."},
 	{"AMQ8146E", "Queue manager %1 is not available: start it and try again."},
 	{"AMQ8147E", "Object %1 not found."},
-	{"AMQ8148E", "Object %1 is in use: close it first, or use FORCE where the command has it."},
+	{"AMQ8148E", "Object %1 is in use: close it first, or use FORCE if the command supports it."},
 	{"AMQ8150E", "Object %1 already exists: use REPLACE or another name."},
 	{"AMQ8156E", "Queue manager %1 is quiescing."},
-	{"AMQ8158E", "Name %1 of the object is not valid."},
-	{"AMQ8199E", "%1: not built in this release of qmgrd."},
-	{"AMQ8200E", "%1: only the vendor's product on z/OS has this command."},
+	{"AMQ8158E", "Object name %1 is not valid."},
+	{"AMQ8199E", "%1: not supported in this release of qmgrd."},
+	{"AMQ8200E", "%1: this command is available only in IBM MQ for z/OS."},
 	{"AMQ8202E", "%1 needs a queue-sharing group; this queue manager belongs to none."},
 	{"AMQ8203E", "%1: %2"},
 	{"AMQ8207E", "Object %1 is a %2, not a %3."},
-	{"AMQ8208E", "Attribute %1 cannot be changed after the object was made."},
-	{"AMQ8211E", "Topic string %1 belongs to topic object %2 already."},
-	{"AMQ8213E", "Selector of the subscription is not valid: %1"},
-	{"AMQ8214E", "CONNAME is needed for a channel of type %1."},
-	{"AMQ8215E", "XMITQ is needed for a channel of type %1."},
+	{"AMQ8208E", "Attribute %1 cannot be changed after the object is created."},
+	{"AMQ8211E", "Topic string %1 already belongs to topic object %2."},
+	{"AMQ8213E", "Subscription selector is not valid: %1"},
+	{"AMQ8214E", "CONNAME is required for a channel of type %1."},
+	{"AMQ8215E", "XMITQ is required for a channel of type %1."},
 	{"AMQ8218E", "Insert %1 in %2 has no value here: %3."},
 	{"AMQ8219I", "Command server status: %1"},
 	{"AMQ8220I", "Queue manager reset."},
@@ -4185,16 +4185,16 @@ var messages = [...]messageRow{
 	{"AMQ8409I", "Display Queue details."},
 	{"AMQ8414I", "Display Channel details."},
 	{"AMQ8415I", "Ping of queue manager complete."},
-	{"AMQ8416E", "No reply of the command server in time."},
+	{"AMQ8416E", "Timed out waiting for a reply from the command server."},
 	{"AMQ8417I", "Display Channel Status details."},
 	{"AMQ8420I", "Channel status not found."},
-	{"AMQ8426I", "Valid words here:"},
-	{"AMQ8427I", "Syntax of the command:"},
+	{"AMQ8426I", "Valid MQSC commands:"},
+	{"AMQ8427I", "Command syntax:"},
 	{"AMQ8441I", "Display Cluster Queue Manager details."},
 	{"AMQ8450I", "Display queue status details."},
 	{"AMQ8457I", "Connection stopped."},
 	{"AMQ8518E", "LOGGEREV(ENABLED) needs linear logging."},
-	{"AMQ8521I", "Completion and history of commands are not available."},
+	{"AMQ8521I", "Command completion and history are not available."},
 	{"AMQ8550I", "Display namelist details."},
 	{"AMQ8551I", "Namelist changed."},
 	{"AMQ8552I", "Namelist created."},
@@ -4238,13 +4238,13 @@ var messages = [...]messageRow{
 	{"AMQ8705I", "Display Queue Manager Status Details."},
 	{"AMQ8706I", "Stop of listener accepted."},
 	{"AMQ8723I", "Display pub/sub status details."},
-	{"AMQ8730W", "Listener %1 is active already."},
+	{"AMQ8730W", "Listener %1 is already active."},
 	{"AMQ8731W", "Listener %1 is not active."},
 	{"AMQ8732I", "Stop of service accepted."},
 	{"AMQ8733I", "Start of service accepted."},
 	{"AMQ8735E", "Command of service %1 failed: %2"},
 	{"AMQ8736E", "Service %1 is not active."},
-	{"AMQ8737W", "Service %1 is active already."},
+	{"AMQ8737W", "Service %1 is already active."},
 	{"AMQ8754I", "Display topic status details."},
 	{"AMQ8755I", "Topic status not found."},
 	{"AMQ8758I", "Topic string cleared."},
@@ -4258,11 +4258,11 @@ var messages = [...]messageRow{
 	{"AMQ8864I", "Display authority record details."},
 	{"AMQ8865I", "Display entity authority details."},
 	{"AMQ8866I", "Display authority service details."},
-	{"AMQ8867E", "Authority record of %1 not found."},
+	{"AMQ8867E", "Authority record for %1 not found."},
 	{"AMQ8871E", "Principal or group %1 is not known."},
 	{"AMQ8877I", "Channel authentication record set."},
 	{"AMQ8878I", "Display channel authentication record details."},
-	{"AMQ8879E", "Channel authentication record exists already: use ACTION(REPLACE)."},
+	{"AMQ8879E", "Channel authentication record already exists: use ACTION(REPLACE)."},
 	{"AMQ8884E", "Channel authentication record not found."},
 	{"AMQ8932I", "Display application status details."},
 	{"AMQ8933I", "Application status not found."},
@@ -4280,7 +4280,7 @@ var messages = [...]messageRow{
 	{"AMQ9086I", "Display IBM MQ Advanced Message Security policy details."},
 	{"AMQ9087I", "Policy set."},
 	{"AMQ9088I", "Policy deleted."},
-	{"AMQ9502E", "A channel of the type of %1 cannot do this."},
+	{"AMQ9502E", "The type of channel %1 does not support this operation."},
 	{"AMQ9514E", "Channel %1 is in use."},
 	{"AMQ9533W", "Channel %1 is not active."},
 }

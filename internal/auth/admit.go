@@ -101,7 +101,7 @@ func Admit(p *Policy, a *Attempt, dir Directory) Outcome {
 	}
 	o.choose(a, rule, adopted, verified)
 	if o.User == "" {
-		o.refuse(StageNobody, "neither the client nor CHANNEL(%s) MCAUSER, a CHLAUTH record or a password gives a user", a.Channel)
+		o.refuse(StageNobody, "neither the client nor CHANNEL(%s) MCAUSER, a CHLAUTH record or a password supplies a user ID", a.Channel)
 		return o
 	}
 	acc := dir.Account(o.User)
@@ -149,9 +149,9 @@ func (p *Policy) missingPassword(rule *Rule, verified, admin bool) string {
 	if rule != nil {
 		switch {
 		case rule.Check == CheckAll, rule.Check == CheckAdmins && admin:
-			why := fmt.Sprintf("%s CHCKCLNT(%s): a user id and password are needed", rule, rule.Check)
+			why := fmt.Sprintf("%s CHCKCLNT(%s): a user ID and password are required", rule, rule.Check)
 			if !p.checks(p.Client) {
-				why += ", and the queue manager's CONNAUTH checks none"
+				why += ", and the queue manager's CONNAUTH does not check passwords"
 			}
 			return why
 		}
@@ -159,7 +159,7 @@ func (p *Policy) missingPassword(rule *Rule, verified, admin bool) string {
 	switch {
 	case !p.checks(p.Client):
 	case p.Client == CheckAll, p.Client == CheckAdmins && admin:
-		return fmt.Sprintf("AUTHINFO(%s) CHCKCLNT(%s): a user id and password are needed", p.Name, p.Client)
+		return fmt.Sprintf("AUTHINFO(%s) CHCKCLNT(%s): a user ID and password are required", p.Name, p.Client)
 	}
 	return ""
 }
@@ -194,7 +194,7 @@ func AdmitLocal(c *ConnAuth, id Identity, given bool, who string, verify func() 
 		verified = true
 	}
 	if !verified && c.checks(c.Local) && (c.Local == CheckAll || c.Local == CheckAdmins && id.Admin) {
-		o.refuse(StagePassword, "AUTHINFO(%s) CHCKLOCL(%s): a user id and password are needed", c.Name, c.Local)
+		o.refuse(StagePassword, "AUTHINFO(%s) CHCKLOCL(%s): a user ID and password are required", c.Name, c.Local)
 		return id, o
 	}
 	if verified && c.Adopt && who != id.User {

@@ -68,9 +68,9 @@ func (a addressPattern) isHost() bool { return a.sep == 0 && a.text != "" && a.t
 
 // What is wrong with an address pattern.
 var (
-	ErrAddress      = errors.New("no IP address or pattern of one")
-	ErrAddressRange = errors.New("a range of addresses that ends before it begins")
-	ErrAddressName  = errors.New("a host name, and only IP addresses can be blocked")
+	ErrAddress      = errors.New("not an IP address or address pattern")
+	ErrAddressRange = errors.New("an address range that ends before it begins")
+	ErrAddressName  = errors.New("a host name, but only IP addresses can be blocked")
 )
 
 // CheckAddress looks at the ADDRESS of a record, or an entry of ADDRLIST, which is no host name. A pattern that nothing can fit would

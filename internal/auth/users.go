@@ -42,7 +42,7 @@ const (
 )
 
 // usersHead is the first line of a users file.
-const usersHead = "# qmgrd users: name:hash:groups - kept by qmgrd user; no line holds a password"
+const usersHead = "# qmgrd users: name:hash:groups - managed by qmgrd user; passwords are hashed"
 
 // User is one line of the users file.
 type User struct {
@@ -122,9 +122,9 @@ func (u *Users) Set(name, password string, groups []string) error {
 	}
 	switch {
 	case len(name) > MaxUser:
-		return fmt.Errorf("user %s: a user's name has at most %d characters, as messages carry it", name, MaxUser)
+		return fmt.Errorf("user %s: a user name can have at most %d characters, the limit of the message descriptor", name, MaxUser)
 	case name == "UNKNOWN":
-		return fmt.Errorf("UNKNOWN stands in messages for users whose name is too long for them, and is nobody's name")
+		return fmt.Errorf("UNKNOWN is reserved: messages use it in place of user names that are too long")
 	}
 	for _, g := range groups {
 		if err := ValidUser(g); err != nil {
@@ -133,9 +133,9 @@ func (u *Users) Set(name, password string, groups []string) error {
 	}
 	switch {
 	case len(password) < MinPassword:
-		return fmt.Errorf("a password has at least %d characters", MinPassword)
+		return fmt.Errorf("a password must have at least %d characters", MinPassword)
 	case len(password) > MaxPassword:
-		return fmt.Errorf("a password has at most %d bytes", MaxPassword)
+		return fmt.Errorf("a password can have at most %d bytes", MaxPassword)
 	}
 	hash, err := newHash(password)
 	if err != nil {
@@ -166,13 +166,13 @@ func (u *Users) Find(name string) (User, bool) {
 // ValidUser checks the characters of a user or group name.
 func ValidUser(name string) error {
 	if name == "" || len(name) > 64 {
-		return fmt.Errorf("a name of 1 to 64 characters is needed")
+		return fmt.Errorf("a name of 1 to 64 characters is required")
 	}
 	for _, c := range name {
 		switch {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', strings.ContainsRune("._-@$", c):
 		default:
-			return fmt.Errorf("name %.64q: letters, digits and . _ - @ $ are taken", name)
+			return fmt.Errorf("name %.64q: only letters, digits and . _ - @ $ are allowed", name)
 		}
 	}
 	return nil
@@ -260,7 +260,7 @@ type hashCost struct {
 func parseHash(s string) (c hashCost, sum []byte, err error) {
 	f := strings.Split(s, "$")
 	if len(f) != 6 || f[0] != "" || f[1] != "argon2id" || f[2] != fmt.Sprintf("v=%d", argon2.Version) {
-		return c, nil, fmt.Errorf("the hash is not of the form $argon2id$v=%d$...; qmgrd user add makes it anew", argon2.Version)
+		return c, nil, fmt.Errorf("the hash is not of the form $argon2id$v=%d$...; reset the password with qmgrd user add", argon2.Version)
 	}
 	if _, err := fmt.Sscanf(f[3], "m=%d,t=%d,p=%d", &c.memory, &c.time, &c.threads); err != nil {
 		return c, nil, fmt.Errorf("the cost %.40q of the hash cannot be read", f[3])

@@ -119,7 +119,7 @@ func (e *Engine) stopCommand(r *qmgr.Request, ch *channel, d *definition) *attr.
 	conn, partner := strings.TrimSpace(command.ParamOf(c, "CONNAME")), strings.TrimSpace(command.ParamOf(c, "QMNAME"))
 	some, wanted := conn != "" || partner != "", State(command.ParamOf(c, "STATUS"))
 	if some && wanted == Stopped {
-		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.name, "CONNAME and QMNAME end some instances, so STATUS can only be INACTIVE")
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.name, "CONNAME and QMNAME select individual instances, so STATUS can only be INACTIVE")
 	}
 	var ended []*agent
 	end := func() {

@@ -47,8 +47,8 @@ func Places(env func(string) string) ([]mq.Options, error) {
 		}
 	}
 	if name == "" {
-		return nil, errors.New("-c connects where " + serverVariable + "='CHANNEL/TCP/host(port)' says, or the channel definition table " +
-			"in JSON that " + tableVariable + "='file:///…' names: neither is set")
+		return nil, errors.New("-c requires " + serverVariable + "='CHANNEL/TCP/host(port)' or a client channel definition table " +
+			"in JSON at " + tableVariable + "='file:///…': neither is set")
 	}
 	t, err := mq.ReadCCDT(name)
 	if err != nil {
@@ -72,16 +72,16 @@ type server struct {
 // parseServer reads MQSERVER.
 func parseServer(v string) (server, error) {
 	bad := func(why string) (server, error) {
-		return server{}, fmt.Errorf("%s=%s: %s; it has the form CHANNEL/TCP/host(port)", serverVariable, v, why)
+		return server{}, fmt.Errorf("%s=%s: %s; use the form CHANNEL/TCP/host(port)", serverVariable, v, why)
 	}
 	p := strings.SplitN(strings.TrimSpace(v), "/", 3)
 	switch {
 	case len(p) != 3 || p[0] == "" || p[2] == "":
 		return bad("a part is missing")
 	case !strings.EqualFold(p[1], "TCP"):
-		return bad(p[1] + " is no transport that is served")
+		return bad(p[1] + " is not a supported transport")
 	case len(p[0]) > mqi.MQ_CHANNEL_NAME_LENGTH:
-		return bad("the channel's name is too long")
+		return bad("the channel name is too long")
 	}
 	s := server{channel: p[0]}
 	for _, c := range strings.Split(p[2], ",") {
@@ -92,7 +92,7 @@ func parseServer(v string) (server, error) {
 		port, closed := strings.CutSuffix(port, ")")
 		host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]") // of an IPv6 address
 		if host == "" || strings.ContainsAny(host, "[]") || !closed || port == "" {
-			return bad(c + " is no host(port)")
+			return bad(c + " is not a valid host(port)")
 		}
 		s.addrs = append(s.addrs, net.JoinHostPort(host, strings.TrimSpace(port)))
 	}

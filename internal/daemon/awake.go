@@ -46,8 +46,8 @@ func newAwake(clk clock.Clock, log *zerolog.Logger, hold func() (io.Closer, erro
 func (a *awake) possible() bool {
 	h, err := a.hold()
 	if err != nil {
-		a.log.Warn().Err(err).Msg("low latency: the processors may sleep, as the system does not let this user keep them awake; run as root, " +
-			"or give the user the right to write to the device named here")
+		a.log.Warn().Err(err).Msg("low latency: this user is not permitted to keep CPUs out of idle states; run as root, " +
+			"or give the user write access to the device shown")
 		return false
 	}
 	h.Close()
@@ -101,7 +101,7 @@ func (a *awake) traffic(ctx context.Context) bool {
 		case held == nil && n >= awakeFrom:
 			h, err := a.hold()
 			if err != nil {
-				a.log.Warn().Err(err).Msg("low latency: the processors may sleep from now on")
+				a.log.Warn().Err(err).Msg("low latency: CPUs are no longer kept out of idle states")
 				return false
 			}
 			held = h

@@ -8,5 +8,5 @@ import (
 )
 
 func keepAwake() (io.Closer, error) {
-	return nil, errors.New("this system cannot be asked to keep processors awake")
+	return nil, errors.New("CPU idle states cannot be controlled on this system")
 }

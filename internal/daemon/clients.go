@@ -76,8 +76,8 @@ func (c *clients) start(_ context.Context, p fap.Peer) (*fap.Instance, error) {
 	sc, chlType := c.qm.ServerConn(p.Channel)
 	switch chlType {
 	case "":
-		return nil, &fap.Refusal{Code: wire.CodeNoChannel, Err: errors.New("no such channel; DEFINE CHANNEL(" + p.Channel +
-			") CHLTYPE(SVRCONN) makes it")}
+		return nil, &fap.Refusal{Code: wire.CodeNoChannel, Err: errors.New("no such channel; create it with DEFINE CHANNEL(" + p.Channel +
+			") CHLTYPE(SVRCONN)")}
 	case "SVRCONN":
 	default:
 		return nil, &fap.Refusal{Code: wire.CodeWrongType, Err: fmt.Errorf("it is of type %s, clients need a SVRCONN", chlType)}
@@ -118,7 +118,7 @@ func (c *clients) count(sc *qmgr.ServerConn, host string) error {
 
 func (c *clients) tryCount(sc *qmgr.ServerConn, host string) (qualifier int32, err error) {
 	if sc.Stopped {
-		return 0, limit("AMQ9558E", "it is stopped; START CHANNEL(%s) lets clients in", sc.Name)
+		return 0, limit("AMQ9558E", "it is stopped; use START CHANNEL(%s) to accept clients", sc.Name)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,13 +129,13 @@ func (c *clients) tryCount(sc *qmgr.ServerConn, host string) (qualifier int32, e
 	}
 	switch {
 	case c.maxChannels > 0 && c.active >= c.maxChannels:
-		return mqi.MQRQ_MAX_CHANNELS, limit("AMQ9513E", "%d channels are in use, which is MaxChannels of qm.ini", c.active)
+		return mqi.MQRQ_MAX_CHANNELS, limit("AMQ9513E", "%d channels are in use, the limit set by MaxChannels in qm.ini", c.active)
 	case c.maxActive > 0 && c.active >= c.maxActive:
-		return mqi.MQRQ_MAX_ACTIVE_CHANNELS, limit("AMQ9513E", "%d channels are active, which is MaxActiveChannels of qm.ini", c.active)
+		return mqi.MQRQ_MAX_ACTIVE_CHANNELS, limit("AMQ9513E", "%d channels are active, the limit set by MaxActiveChannels in qm.ini", c.active)
 	case all >= int(sc.MaxInst):
-		return mqi.MQRQ_SVRCONN_INST_LIMIT, limit("AMQ9489E", "%d instances run, which is its MAXINST", all)
+		return mqi.MQRQ_SVRCONN_INST_LIMIT, limit("AMQ9489E", "%d instances are running, the limit set by MAXINST", all)
 	case by[host] >= int(sc.MaxInstC):
-		return mqi.MQRQ_CLIENT_INST_LIMIT, limit("AMQ9490E", "%d instances of %s run, which is its MAXINSTC", by[host], host)
+		return mqi.MQRQ_CLIENT_INST_LIMIT, limit("AMQ9490E", "%d instances from %s are running, the limit set by MAXINSTC", by[host], host)
 	}
 	if by == nil {
 		by = map[string]int{}

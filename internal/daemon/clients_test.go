@@ -101,11 +101,11 @@ func TestEarly(t *testing.T) {
 		}
 		enter(peer(h, n), nil, "")
 	}
-	enter(peer(9, 1), first[3], "peers have not")
+	enter(peer(9, 1), first[3], "connections have not")
 	enter(peer(9, 1), nil, "") // the same address again
 	elsewhere := peer(9, 1)
 	elsewhere.local = &net.TCPAddr{IP: net.IPv4(10, 0, 1, 1), Port: 1414}
-	enter(elsewhere, first[4], "peers have not") // at another of our addresses: a peer more
+	enter(elsewhere, first[4], "connections have not") // at another of our addresses: a peer more
 	if len(e.open) != maxEarly || e.all.Len() != maxEarly {
 		t.Errorf("%d of %d", len(e.open), e.all.Len())
 	}

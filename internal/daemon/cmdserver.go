@@ -18,7 +18,7 @@ func (d *daemon) startCommandServer(ctx context.Context) {
 	}
 	if err := d.commands.Start(ctx); err != nil {
 		d.log.Error().Str(obs.FieldAMQ, "AMQ8508E").Err(err).Str("queue", d.qm.CommandQueue()).
-			Msg("the command server cannot start; strmqcsv starts it when that is mended")
+			Msg("the command server failed to start; fix the error, then run strmqcsv")
 	}
 }
 

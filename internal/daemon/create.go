@@ -142,7 +142,7 @@ func (o *CreateOptions) check() error {
 			continue
 		}
 		if err := paths.ValidName(name); err != nil { // queues have the same rules
-			return fmt.Errorf("%w: %s %s: a queue's name has up to 48 of the characters A-Z a-z 0-9 . _ / %%", ErrBadOption, flag, name)
+			return fmt.Errorf("%w: %s %s: a queue name can have up to 48 of the characters A-Z a-z 0-9 . _ / %%", ErrBadOption, flag, name)
 		}
 	}
 	return nil

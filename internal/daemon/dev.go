@@ -141,13 +141,13 @@ ALTER QMGR DEADQ('DEV.DEAD.LETTER.QUEUE') CONNAUTH('DEV.AUTHINFO')
 REFRESH SECURITY(*) TYPE(CONNAUTH)
 DEFINE CHANNEL('DEV.ADMIN.SVRCONN') CHLTYPE(SVRCONN) %TLS% REPLACE
 DEFINE CHANNEL('DEV.APP.SVRCONN') CHLTYPE(SVRCONN) MCAUSER('app') %TLS% REPLACE
-SET CHLAUTH('*') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS) DESCR('Nobody comes in but by a rule below') ACTION(REPLACE)
+SET CHLAUTH('*') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS) DESCR('Block clients that no other rule allows') ACTION(REPLACE)
 SET CHLAUTH('DEV.APP.SVRCONN') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(CHANNEL) CHCKCLNT(%APPCHECK%) +
-    DESCR('The channel of applications') ACTION(REPLACE)
+    DESCR('Allow applications') ACTION(REPLACE)
 SET CHLAUTH('DEV.ADMIN.SVRCONN') TYPE(BLOCKUSER) USERLIST('nobody') +
-    DESCR('Administrators are not blocked here') ACTION(REPLACE)
+    DESCR('Allow administrators on this channel') ACTION(REPLACE)
 SET CHLAUTH('DEV.ADMIN.SVRCONN') TYPE(USERMAP) CLNTUSER('admin') USERSRC(CHANNEL) +
-    DESCR('Of all users this one') ACTION(REPLACE)
+    DESCR('Allow the admin user') ACTION(REPLACE)
 SET AUTHREC PROFILE('self') GROUP('mqclient') OBJTYPE(QMGR) AUTHADD(CONNECT,INQ)
 SET AUTHREC PROFILE('DEV.**') GROUP('mqclient') OBJTYPE(QUEUE) AUTHADD(BROWSE,GET,INQ,PUT)
 SET AUTHREC PROFILE('DEV.APP.MODEL.QUEUE') GROUP('mqclient') OBJTYPE(QUEUE) AUTHADD(BROWSE,DSP,GET,INQ,PUT)
@@ -179,10 +179,10 @@ func (d *daemon) runDev(ctx context.Context, v *dev) error {
 		if err := s.run(ctx, strings.NewReader(d.devText(v))); err != nil {
 			return err
 		}
-		d.log.Info().Int("commands", s.n).Int("failed", s.failed).Bool("tls", v.tls).Msg("developer objects are there")
+		d.log.Info().Int("commands", s.n).Int("failed", s.failed).Bool("tls", v.tls).Msg("developer objects created")
 		if !v.tls {
-			d.log.Warn().Str(obs.FieldAMQ, "AMQ9798W").Msg("--dev: clients send passwords without TLS, readable for whoever is in between; " +
-				"this is for development")
+			d.log.Warn().Str(obs.FieldAMQ, "AMQ9798W").Msg("--dev: clients without TLS send passwords in plaintext; " +
+				"use this for development only")
 		}
 	}
 	if d.qm.Defined(qmgr.ClassListener, portListener) {

@@ -49,11 +49,11 @@ func (d *daemon) openMetrics(addr string) {
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		d.log.Error().Err(err).Msgf("MQ_ENABLE_METRICS: there are no metrics on %s; free the port, or scrape /metrics of --http or admin.sock", addr)
+		d.log.Error().Err(err).Msgf("MQ_ENABLE_METRICS: cannot serve metrics on %s; free the port, or scrape /metrics on --http or admin.sock", addr)
 		return
 	}
 	d.metricsAt = l.Addr().String()
-	d.log.Info().Str("address", d.metricsAt).Msg("metrics for Prometheus, without password, at /metrics (MQ_ENABLE_METRICS)")
+	d.log.Info().Str("address", d.metricsAt).Msg("serving Prometheus metrics at /metrics without authentication (MQ_ENABLE_METRICS)")
 	d.serveHTTP("metrics", web.NewMetrics(d.webOptions(false)), l)
 }
 

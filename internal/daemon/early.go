@@ -93,10 +93,10 @@ func (e *early) enter(nc net.Conn, now time.Time) (drop net.Conn, why error) {
 	switch of := e.by[p.host]; {
 	case of != nil && of.Len() >= maxEarlyAddr:
 		oldest, crowd = of.Front().Value.(*earlyPeer), of.ends.crowd()
-		why = fmt.Errorf("%d peers of %s have not connected yet, which is the maximum", maxEarlyAddr, p.host)
+		why = fmt.Errorf("%d connections from %s have not completed the handshake, which is the maximum", maxEarlyAddr, p.host)
 	case len(e.open) >= maxEarly:
 		oldest, crowd = e.all.Front().Value.(*earlyPeer), e.ends.crowd()
-		why = fmt.Errorf("%d peers have not connected yet, which is the maximum", maxEarly)
+		why = fmt.Errorf("%d connections have not completed the handshake, which is the maximum", maxEarly)
 	}
 	if oldest != nil {
 		if !crowd && now.Sub(oldest.since) < earlyGrace {

@@ -62,7 +62,7 @@ func (d *daemon) listenHTTP(addr string) error {
 	d.httpAddr = l.Addr().String()
 	options := d.webOptions(d.opt.HTTPInsecure)
 	if config == nil {
-		d.log.Warn().Str("address", d.httpAddr).Msg("everybody on this machine may administer this queue manager (--http-insecure)")
+		d.log.Warn().Str("address", d.httpAddr).Msg("any local user can administer this queue manager (--http-insecure)")
 	} else {
 		l, options.RequireLogin = tls.NewListener(l, config), true
 		d.log.Info().Str("address", d.httpAddr).Msgf("serving HTTPS on %s", d.httpAddr)

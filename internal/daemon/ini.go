@@ -133,10 +133,10 @@ func parseSize(v string) (int64, error) {
 }
 
 // initialIni is what qm.ini says after qmgrd create. Remarks have lines of their own, so that a key can be uncommented.
-const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes take K, M or G. Every line may be left out.
+const initialIni = `# Queue manager %s: qmgrd reads this file at startup. Sizes accept K, M or G. All keys are optional.
 
 #AdminSocket:
-#   ; members administer this manager and may open admin.sock
+#   ; members of this group administer the queue manager through admin.sock
 #   Group=mqm
 
 #Log:
@@ -144,24 +144,24 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes ta
 #   SegmentSize=64M
 
 #Store:
-#   ; of nonpersistent messages held in memory before further ones spill to disk
+#   ; memory for nonpersistent messages; above it they spill to disk
 #   MemoryLimit=64M
 
 #ErrorLog:
-#   ; size of errors/AMQERR01.LOG before it becomes 02
+#   ; size at which errors/AMQERR01.LOG is rotated
 #   MaxSize=32M
 
 #Channels:
-#   ; instances of client channels at most
+#   ; maximum number of channel instances
 #   MaxChannels=2000
 #   MaxActiveChannels=2000
-#   ; channel types whose leftover instance a new call replaces, or NO
+#   ; channel types whose stale instance is replaced by a new connection, or NO
 #   AdoptNewMCA=ALL
 #   ; YES: try message channels to products other than qmgrd (untested)
 #   ForeignPartners=NO
 
 #Security:
-#   ; YES: clients of other machines may send passwords without TLS, readable for others
+#   ; YES: remote clients may send plaintext passwords without TLS
 #   PlainPasswords=NO
 
 #SSL:
@@ -175,8 +175,8 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at start. Sizes ta
 #   FastPaths=YES
 
 #Process:
-#   ; soft limit of the heap; the garbage collector works harder near it
+#   ; soft heap limit; garbage collection runs more often near it
 #   HeapLimit=512M
-#   ; YES: while clients send much no processor of the machine sleeps (start --low-latency)
+#   ; YES: keep CPUs out of idle states under heavy client traffic (start --low-latency)
 #   LowLatency=NO
 `

@@ -65,7 +65,7 @@ func (c *Config) read(file string) error {
 		case strings.EqualFold(stanza, "Variables"):
 			c.addInsert(key, val)
 		case !known:
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is not known and has no effect", file, n, key, stanza))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is unknown and is ignored", file, n, key, stanza))
 		default:
 			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
 				return fmt.Errorf("%s: %w", key, err)

@@ -20,8 +20,8 @@ import (
 
 // Errors that the commands turn into exit codes.
 var (
-	ErrExists     = errors.New("the queue manager exists already")
-	ErrNoSuch     = errors.New("there is no such queue manager")
+	ErrExists     = errors.New("the queue manager already exists")
+	ErrNoSuch     = errors.New("the queue manager does not exist")
 	ErrBadName    = errors.New("the name is not allowed")
 	ErrRunning    = errors.New("the queue manager is running")
 	ErrNotRunning = errors.New("the queue manager is not running")
@@ -95,9 +95,9 @@ func find(dataDir, qm string) (string, error) {
 	case err == nil:
 		return dir, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return "", fmt.Errorf("%w: %s in %s; qmgrd create %s makes it", ErrNoSuch, qm, dataDir, qm)
+		return "", fmt.Errorf("%w: %s in %s; create it with qmgrd create %s", ErrNoSuch, qm, dataDir, qm)
 	case errors.Is(err, fs.ErrPermission):
-		return "", fmt.Errorf("%w: run it as root, as the user of queue manager %s, or as a member of its administrators' "+
+		return "", fmt.Errorf("%w: run the command as root, as the user of queue manager %s, or as a member of its administrators' "+
 			"group (qm.ini)", err, qm)
 	default:
 		return "", err

@@ -51,7 +51,7 @@ func (h *services) noteChildren() {
 	}
 	if err := os.WriteFile(path, []byte(b.String()), 0o640); err != nil {
 		h.log.Warn().Str(obs.FieldAMQ, "AMQ5029W").Err(err).
-			Msg("which service programs run could not be written down: if the queue manager is killed the next start does not end them")
+			Msg("could not record the running service programs: if the queue manager is killed, the next start will not stop them")
 	}
 }
 
@@ -78,7 +78,7 @@ func (h *services) endLeftovers() {
 		}
 		left = append(left, child{pid, f[1], f[2]})
 		h.log.Warn().Str(obs.FieldAMQ, "AMQ5029W").Str("service", f[2]).Int("pid", pid).
-			Msgf("the program of service %s (process %d) is left over from an earlier run of the queue manager and is ended", f[2], pid)
+			Msgf("stopping the program of service %s (process %d), left over from an earlier run of the queue manager", f[2], pid)
 		signalTo(pid, syscall.SIGTERM)
 	}
 	for waited := time.Duration(0); len(left) > 0; waited += leftoverPoll {
@@ -98,7 +98,7 @@ func (h *services) endLeftovers() {
 	}
 	for _, c := range left {
 		h.log.Error().Str(obs.FieldAMQ, "AMQ5029E").Str("service", c.name).Int("pid", c.pid).
-			Msgf("the program of service %s (process %d), left over from an earlier run, cannot be ended", c.name, c.pid)
+			Msgf("the program of service %s (process %d), left over from an earlier run, cannot be stopped", c.name, c.pid)
 	}
 	_ = os.Remove(path)
 }

@@ -53,7 +53,7 @@ func (h *listeners) Start(name, addr string, backlog int) (string, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if l, ok := h.all[name]; ok {
-		return l.Addr().String(), fmt.Errorf("listener %s is bound to %s already", name, l.Addr())
+		return l.Addr().String(), fmt.Errorf("listener %s is already listening on %s", name, l.Addr())
 	}
 	l := h.act.take(addr)
 	if l == nil {
@@ -70,7 +70,7 @@ func (h *listeners) Start(name, addr string, backlog int) (string, error) {
 	delete(h.failed, name)
 	bound := l.Addr().String()
 	h.log.Info().Str(obs.FieldAMQ, "AMQ5026I").Str("listener", name).Str("address", bound).
-		Msgf("listener %s is bound to %s", name, bound)
+		Msgf("listener %s is listening on %s", name, bound)
 	h.group.Go("listener "+name, func(ctx context.Context) error { return h.accept(ctx, name, l) })
 	return bound, nil
 }
@@ -99,7 +99,7 @@ func (h *listeners) Stop(name string) error {
 	case closed:
 		return nil // a start that failed closes the ports first
 	default:
-		return fmt.Errorf("listener %s is not bound", name)
+		return fmt.Errorf("listener %s is not listening", name)
 	}
 	h.log.Info().Str(obs.FieldAMQ, "AMQ5027I").Str("listener", name).Msgf("listener %s ended", name)
 	return l.Close()

@@ -69,7 +69,7 @@ func TestContainerMetrics(t *testing.T) {
 	}
 	taken := d.metricsAt
 	d.openMetrics(taken)
-	if !strings.Contains(text.String(), "there are no metrics on "+taken) {
+	if !strings.Contains(text.String(), "cannot serve metrics on "+taken) {
 		t.Errorf("a port that is taken is not told of: %s", &text)
 	}
 }

@@ -41,7 +41,7 @@ func TestServiceOutputIsAPipe(t *testing.T) {
 	}()
 	select {
 	case err := <-done:
-		if err == nil || !strings.Contains(err.Error(), "pipe that nobody reads") {
+		if err == nil || !strings.Contains(err.Error(), "pipe with no reader") {
 			t.Fatalf("%v", err)
 		}
 	case <-time.After(10 * time.Second):
@@ -96,7 +96,7 @@ func TestServicesEndAtStop(t *testing.T) {
 			fake.Advance(serviceGrace)
 		}
 	}
-	if len(ended) != 1 || !strings.Contains(log.String(), "is killed") {
+	if len(ended) != 1 || !strings.Contains(log.String(), "was killed") {
 		t.Fatalf("ended %d, log %s", len(ended), log.String())
 	}
 	if _, err := h.Start(qmgr.ServiceSpec{Name: "LATE", StartCmd: "/bin/true"}); !errors.Is(err, errEnding) {
@@ -199,7 +199,7 @@ func TestDetachErrorKind(t *testing.T) {
 	if !errors.Is(e, ErrRunning) || errors.Is(e, ErrNoSuch) || e.Error() != "the queue manager is running: QM1" {
 		t.Errorf("%+v", e)
 	}
-	e = newDetachError(20, "other: there is no such queue manager in this text")
+	e = newDetachError(20, "other: the queue manager does not exist in this text")
 	if errors.Is(e, ErrNoSuch) {
 		t.Errorf("%+v is told by its words", e)
 	}

@@ -187,8 +187,8 @@ func (d *daemon) storeError(err error) error {
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("%w: another process, perhaps qmgrd check, has the data of %s open: %v", ErrRunning, d.opt.Name, err)
 	case errors.Is(err, store.ErrCorrupt):
-		return fmt.Errorf("the data of queue manager %s is damaged: %w. qmgrd check %s lists every fault; restore the directory "+
-			"from a backup, or start with --accept-loss: it gives up what is damaged, and everything that was written after it", d.opt.Name, err, d.opt.Name)
+		return fmt.Errorf("the data of queue manager %s is damaged: %w. qmgrd check %s lists every error; restore the directory "+
+			"from a backup, or start with --accept-loss to discard the damaged data and everything written after it", d.opt.Name, err, d.opt.Name)
 	}
 	return err
 }
@@ -291,7 +291,7 @@ func (d *daemon) statusNow() web.Status {
 func (d *daemon) ready() {
 	d.status.Store(StatusRunning)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
-		Msgf("queue manager %s accepts work", d.opt.Name)
+		Msgf("queue manager %s is ready", d.opt.Name)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
 	d.notify.send("READY=1\nSTATUS=Running\nMAINPID=" + strconv.Itoa(os.Getpid()))
 	if d.opt.Ready != nil {

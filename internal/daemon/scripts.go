@@ -21,7 +21,7 @@ import (
 )
 
 // ErrScript: a command of a start-up script failed, and the start was strict.
-var ErrScript = errors.New("start-up script")
+var ErrScript = errors.New("startup script")
 
 // filesIn returns place if it is a file, else its files with the extension, in any case, in name order. Hidden files,
 // such as the ._NAME that macOS adds, are skipped.
@@ -83,7 +83,7 @@ func (s *script) runFile(ctx context.Context) error {
 	if err := s.run(ctx, s.d.withSources(s.name, f)); err != nil {
 		return err
 	}
-	s.d.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("start-up script has run")
+	s.d.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("startup script completed")
 	return nil
 }
 

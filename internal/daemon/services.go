@@ -59,7 +59,7 @@ func (h *services) reserve(s qmgr.ServiceSpec) error {
 		return nil
 	}
 	if c, ok := h.servers[s.Name]; ok && c != nil {
-		return fmt.Errorf("service %s runs already as process %d", s.Name, c.Process.Pid)
+		return fmt.Errorf("service %s is already running as process %d", s.Name, c.Process.Pid)
 	} else if ok {
 		return fmt.Errorf("service %s is being started", s.Name)
 	}
@@ -188,7 +188,7 @@ func (h *services) command(s qmgr.ServiceSpec, prog, arg string) (*exec.Cmd, err
 		*text = h.replaceInserts(*text, s.Name, env)
 	}
 	if prog = strings.TrimSpace(prog); prog == "" {
-		return nil, fmt.Errorf("service %s names no program", s.Name)
+		return nil, fmt.Errorf("service %s does not specify a program", s.Name)
 	}
 	args, err := splitArgs(arg)
 	if err != nil {
@@ -226,7 +226,7 @@ func output(what, name string) (*os.File, error) {
 	}
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_APPEND|os.O_WRONLY|syscall.O_NONBLOCK, 0o640)
 	if errors.Is(err, syscall.ENXIO) {
-		return nil, fmt.Errorf("%s: %s is a pipe that nobody reads", what, name)
+		return nil, fmt.Errorf("%s: %s is a pipe with no reader", what, name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
@@ -277,7 +277,7 @@ func splitArgs(s string) ([]string, error) {
 		}
 	}
 	if inQuote {
-		return nil, fmt.Errorf("a double quote is open at the end of %q", s)
+		return nil, fmt.Errorf("unclosed double quote in %q", s)
 	}
 	if inWord {
 		out = append(out, cur.String())
@@ -326,7 +326,7 @@ func (h *services) killAll() {
 	for name, c := range h.servers {
 		if c != nil && !h.staying[name] {
 			h.log.Warn().Str(obs.FieldAMQ, "AMQ5029I").Str("service", name).Int("pid", c.Process.Pid).
-				Msgf("the program of service %s did not end in %v and is killed", name, 2*serviceGrace)
+				Msgf("the program of service %s did not end within %v and was killed", name, 2*serviceGrace)
 			_ = c.Process.Kill()
 		}
 	}

@@ -176,9 +176,9 @@ func checkPlaces(dir string) []store.Problem {
 		switch {
 		case err != nil: // a start makes it
 		case wantDir && !st.IsDir():
-			out = append(out, store.Problem{File: path, Where: "file", What: "a directory is wanted here"})
+			out = append(out, store.Problem{File: path, Where: "file", What: "expected a directory"})
 		case !wantDir && !st.Mode().IsRegular():
-			out = append(out, store.Problem{File: path, Where: "file", What: "an ordinary file is wanted here"})
+			out = append(out, store.Problem{File: path, Where: "file", What: "expected a regular file"})
 		}
 	}
 	return out

@@ -58,7 +58,7 @@ func (d *daemon) serve(ctx context.Context) error {
 	case <-d.group.Context().Done():
 		first.Why = "a loop"
 		fault = context.Cause(d.group.Context())
-		d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(fault).Msg("a part of the queue manager ended")
+		d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(fault).Msg("a queue manager component ended")
 	}
 	return errors.Join(fault, d.stop(first, fault))
 }
@@ -176,11 +176,11 @@ func (d *daemon) ended(mode store.StopMode, failed bool, err error) error {
 		word = StatusEndedCrashed
 	}
 	if err != nil {
-		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).Msg("the end of the queue manager did not go as it should")
+		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).Msg("the queue manager did not shut down cleanly")
 	}
 	d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Msgf("queue manager %s ended: %s", d.opt.Name, word)
 	if err := writeState(d.dir, state{word, 0}); err != nil {
-		d.log.Warn().Err(err).Msg("how the queue manager ended could not be written down")
+		d.log.Warn().Err(err).Msg("could not save the shutdown status")
 	}
 	errs = append(errs, d.errlog.Close())
 	return errors.Join(errs...)

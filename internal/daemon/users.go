@@ -34,7 +34,7 @@ func ReadUsers(dir string) (*auth.Users, error) {
 		return nil, err
 	}
 	if st.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s can be read by others than its owner: chmod 600 it", name)
+		return nil, fmt.Errorf("%s is readable by other users: run chmod 600 on it", name)
 	}
 	b := make([]byte, st.Size())
 	if n, err := f.ReadAt(b, 0); n < len(b) {
@@ -81,7 +81,7 @@ func EditUsers(dataDir, qm string, edit func(*auth.Users) error) error {
 func editUsers(dir string, edit func(*auth.Users) error) error {
 	l, err := vfs.OS().Lock(filepath.Join(dir, usersName+".lock"))
 	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("somebody else changes the users in %s at this moment; try again", dir)
+		return fmt.Errorf("another process is changing the users in %s; try again", dir)
 	}
 	if err != nil {
 		return err

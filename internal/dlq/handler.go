@@ -61,7 +61,7 @@ func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t
 	}
 	if queue == "" {
 		return mqi.Wrap("MQOPEN", m.Name(), mqi.MQRC_UNKNOWN_OBJECT_NAME,
-			fmt.Errorf("no queue was named, the rule table has no INPUTQ, and DEADQ is blank"))
+			fmt.Errorf("no queue was specified, the rules table has no INPUTQ, and DEADQ is blank"))
 	}
 	if t.InputQM != "" && t.InputQM != m.Name() {
 		return mqi.Wrap("MQCONN", t.InputQM, mqi.MQRC_Q_MGR_NAME_ERROR, fmt.Errorf("INPUTQM is not this queue manager"))
@@ -150,7 +150,7 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 	}
 	var err error
 	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
-		h.say("message %X stays: it has no dead-letter header", d.md.MsgID[:])
+		h.say("message %X left on the queue: it has no dead-letter header", d.md.MsgID[:])
 		st.done = true
 		return nil
 	}
@@ -160,7 +160,7 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			continue
 		}
 		if r.action == deadIgnore {
-			h.say("message %X stays: rule of line %d ignores it", d.md.MsgID[:], r.line)
+			h.say("message %X left on the queue: the rule at line %d ignores it", d.md.MsgID[:], r.line)
 			st.done = true
 			return nil
 		}
@@ -170,14 +170,14 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 			return err
 		}
 		st.tries++
-		h.say("message %X: the action of line %d failed with reason %d (%s), try %d of %d", d.md.MsgID[:], r.line, int32(rc),
+		h.say("message %X: the action at line %d failed with reason %d (%s), attempt %d of %d", d.md.MsgID[:], r.line, int32(rc),
 			rc.Name(), st.tries, r.retry)
 		if st.tries < r.retry {
 			st.next = now.Add(h.t.RetryInt)
 			return nil
 		}
 	}
-	h.say("message %X stays: no rule is left for it", d.md.MsgID[:])
+	h.say("message %X left on the queue: no more rules match", d.md.MsgID[:])
 	st.done = true
 	return nil
 }
@@ -275,9 +275,9 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi
 		return 0, err
 	}
 	if ok {
-		h.say("message %X put on %s by the rule of line %d", d.md.MsgID[:], queueAt(queue, qmgr), r.line)
+		h.say("message %X put on %s by the rule at line %d", d.md.MsgID[:], queueAt(queue, qmgr), r.line)
 	} else {
-		h.say("message %X discarded by the rule of line %d", d.md.MsgID[:], r.line)
+		h.say("message %X discarded by the rule at line %d", d.md.MsgID[:], r.line)
 	}
 	return 0, nil
 }

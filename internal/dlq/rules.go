@@ -90,11 +90,11 @@ func ParseTable(r io.Reader) (*Table, error) {
 			err = errors.New("remove the sequence numbers in columns 73 to 80")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("rule table, line %d: %w", in.start, err)
+			return nil, fmt.Errorf("rules table, line %d: %w", in.start, err)
 		}
 	}
 	if len(t.rules) == 0 {
-		return nil, errors.New("the rule table holds no rule")
+		return nil, errors.New("the rules table contains no rules")
 	}
 	return t, nil
 }
@@ -153,7 +153,7 @@ func splitRule(s string) ([]ruleWord, error) {
 		}
 		key, rest, ok := strings.Cut(s, "(")
 		if !ok {
-			return nil, fmt.Errorf("%q: a keyword takes a value in brackets", key)
+			return nil, fmt.Errorf("%q: a keyword takes a value in parentheses", key)
 		}
 		key = strings.ToUpper(strings.TrimSpace(key))
 		val := ""
@@ -172,13 +172,13 @@ func splitRule(s string) ([]ruleWord, error) {
 			}
 			rest = strings.TrimLeft(rest, " \t")
 			if !strings.HasPrefix(rest, ")") {
-				return nil, fmt.Errorf("%s: a closing bracket is missing", key)
+				return nil, fmt.Errorf("%s: a closing parenthesis is missing", key)
 			}
 			s = rest[1:]
 		} else {
 			v, after, ok := strings.Cut(rest, ")")
 			if !ok {
-				return nil, fmt.Errorf("%s: a closing bracket is missing", key)
+				return nil, fmt.Errorf("%s: a closing parenthesis is missing", key)
 			}
 			val, s = strings.TrimSpace(v), after
 			if strings.ContainsAny(val, "\"'`(, \t") {
@@ -191,7 +191,7 @@ func splitRule(s string) ([]ruleWord, error) {
 		val = strings.TrimRight(val, " ") // fields are padded with blanks
 		for _, w := range out {
 			if w.key == key {
-				return nil, fmt.Errorf("%s is given twice", key)
+				return nil, fmt.Errorf("%s is specified twice", key)
 			}
 		}
 		out = append(out, ruleWord{key, val})
@@ -218,7 +218,7 @@ func (t *Table) add(line string, number int) error {
 		return t.addRule(words, number)
 	}
 	if len(t.rules) > 0 {
-		return fmt.Errorf("control data (INPUTQ, INPUTQM, RETRYINT, WAIT) must stand before the rules")
+		return fmt.Errorf("control data (INPUTQ, INPUTQM, RETRYINT, WAIT) must come before the rules")
 	}
 	return t.control(words)
 }
@@ -250,7 +250,7 @@ func (t *Table) control(words []ruleWord) error {
 				t.Wait = time.Duration(n) * time.Second
 			}
 		default:
-			return fmt.Errorf("%s cannot stand in control data", w.key)
+			return fmt.Errorf("%s is not valid in control data", w.key)
 		}
 	}
 	return nil
@@ -285,7 +285,7 @@ func (t *Table) addRule(words []ruleWord, number int) error {
 	case r.action == deadForward && r.fwdQ == "":
 		return fmt.Errorf("ACTION(FWD) needs FWDQ")
 	case r.action != deadForward && (r.fwdQ != "" || r.fwdQM != ""):
-		return fmt.Errorf("FWDQ and FWDQM go with ACTION(FWD) only")
+		return fmt.Errorf("FWDQ and FWDQM are valid only with ACTION(FWD)")
 	}
 	t.rules = append(t.rules, r)
 	return nil

@@ -248,7 +248,7 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 	p.closed()
-	eventually(t, "the log says why", func() bool { return strings.Contains(s.log.String(), "5 refused attempts") })
+	eventually(t, "the log says why", func() bool { return strings.Contains(s.log.String(), "5 refused connection attempts") })
 }
 
 // slow is a backend whose connections end, commit and wait as the test wants.

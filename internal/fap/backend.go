@@ -116,7 +116,7 @@ type Conn interface {
 }
 
 // ErrHeld ends a get that nobody waits for when the next message must not be lost with the client.
-var ErrHeld = errors.New("the next message is left for a get that somebody waits for")
+var ErrHeld = errors.New("the next message is not eligible for read-ahead")
 
 // Quiescer is a Conn that can be told that its channel is being stopped: calls that ask for it then fail with 2202.
 type Quiescer interface{ QuiesceChannel() }

@@ -27,7 +27,7 @@ const (
 )
 
 // errRefused ends a socket that tries too often. The last answer goes before.
-var errRefused = errors.New("refused attempts to connect")
+var errRefused = errors.New("refused connection attempts")
 
 // conv is one conversation: one MQCONN with its handles and unit of work.
 //

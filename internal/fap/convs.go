@@ -51,7 +51,7 @@ func (k *socket) startConv(h wire.Header, a *wire.Socket) error {
 	free, waits := k.place(a.Conv, most)
 	if !free {
 		k.refuse(wire.CodeConvID)
-		return fmt.Errorf("conversation %d cannot start: it is open, or as many are as were agreed: %d", a.Conv, most)
+		return fmt.Errorf("conversation %d cannot start: it is already open, or the negotiated limit of %d is reached", a.Conv, most)
 	}
 	if waits {
 		return nil

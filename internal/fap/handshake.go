@@ -67,7 +67,7 @@ func (k *socket) negotiate() error {
 	second := k.propose(id)
 	if second.Err1 != 0 || second.Convs != answer.Convs {
 		k.refuse(wire.CodeNegotiation)
-		return fmt.Errorf("the client keeps to values that were refused (flags %#x)", second.Err1)
+		return fmt.Errorf("the client repeated values that were refused (flags %#x)", second.Err1)
 	}
 	h.Flags, h.Unsegmented = 0, !needsSegmentFlags(id)
 	if err := k.write(h, wire.API{}, second); err != nil {

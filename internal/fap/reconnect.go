@@ -22,7 +22,7 @@ func subOptions(o int32) int32 {
 
 // errReconnect ends the sockets of clients that are to connect again. They are told nothing: a connection that breaks is what
 // makes them.
-var errReconnect = errors.New("the client is to connect again: the queue manager ends")
+var errReconnect = errors.New("the queue manager is ending: the client was asked to reconnect")
 
 // noteReconnect remembers that a conversation asked for automatic reconnection.
 func (k *socket) noteReconnect(options int32) {

@@ -223,7 +223,7 @@ func (k *socket) logEnd(err error) {
 	if amq != "" {
 		if !k.s.opt.Repeats.Allow(amq+" "+k.peer.Channel, func(left int) {
 			log.Warn().Str(obs.FieldAMQ, amq).Str("channel", k.peer.Channel).Int("left_out", left).
-				Msgf("channel %q: %d more ended for such a reason in the last minute", k.peer.Channel, left)
+				Msgf("channel %q: %d more instances ended for similar reasons in the last minute", k.peer.Channel, left)
 		}) {
 			return
 		}

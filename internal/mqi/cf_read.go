@@ -204,7 +204,7 @@ func (r *hdrReader) cfGroup(depth int) int {
 	switch {
 	case r.err != nil:
 	case depth >= maxGroupDepth:
-		r.fail(errors.New("groups stand too deep in each other"))
+		r.fail(errors.New("groups are nested too deeply"))
 	case n < 0 || n > maxCFParams:
 		r.failRC(MQRCCF_CFGR_PARM_COUNT_ERROR, fmt.Errorf("%d parameters", n))
 	}

@@ -68,7 +68,7 @@ func (w *hdrWriter) cfParam(p *CFParam, enc int32, depth int) {
 		return
 	}
 	if depth >= maxGroupDepth {
-		w.fail(MQRCCF_CFGR_LENGTH_ERROR, fmt.Errorf("groups stand too deep in each other"))
+		w.fail(MQRCCF_CFGR_LENGTH_ERROR, fmt.Errorf("groups are nested too deeply"))
 		return
 	}
 	w.cfParams(p.Params, enc, depth+1)

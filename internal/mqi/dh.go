@@ -36,7 +36,7 @@ func ParseDH(b []byte, c Coding) (DH, []byte, error) {
 	n := int(r.i32())
 	if r.err == nil && (n < MQDH_CURRENT_LENGTH || n > len(b)) {
 		r.off -= 4
-		r.fail(fmt.Errorf("%w: StrucLength %d, %d bytes are there", errLength, n, len(b)))
+		r.fail(fmt.Errorf("%w: StrucLength %d, %d bytes available", errLength, n, len(b)))
 	}
 	h.Encoding, h.CodedCharSetID, h.Format, h.Flags = r.i32(), r.i32(), r.str(MQ_FORMAT_LENGTH), r.i32()
 	h.PutMsgRecFields = r.i32()

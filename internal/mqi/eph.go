@@ -30,7 +30,7 @@ func ParseEPH(b []byte, c Coding) (EPH, []byte, error) {
 	}
 	m, rest, err := ParseCF(b[ephHead:n], c)
 	if err == nil && len(rest) > 0 {
-		r.fail(fmt.Errorf("%w: %d bytes behind the last parameter", errLength, len(rest)))
+		r.fail(fmt.Errorf("%w: %d bytes after the last parameter", errLength, len(rest)))
 		err = r.err
 	}
 	h.Msg = m

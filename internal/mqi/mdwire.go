@@ -33,10 +33,10 @@ func (c Coding) order() byteOrder {
 
 var (
 	errShort   = errors.New("the data ends inside the structure")
-	errStrucID = errors.New("no such structure identifier here")
+	errStrucID = errors.New("invalid structure identifier")
 	errVersion = errors.New("unknown version")
-	errLength  = errors.New("a length that cannot be")
-	errText    = errors.New("bytes that are no characters of the coded character set")
+	errLength  = errors.New("invalid length")
+	errText    = errors.New("bytes that are not valid in the coded character set")
 )
 
 // hdrReader reads one structure. Its first error stays, and what is read after it is zero.

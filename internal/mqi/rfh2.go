@@ -49,7 +49,7 @@ func parseRFHHead(b []byte, c Coding, version int32, fixed int) (*hdrReader, int
 	n := int(r.i32())
 	if r.err == nil && (n < fixed || n > len(b)) {
 		r.off -= 4
-		r.fail(fmt.Errorf("%w: StrucLength %d, %d bytes are there", errLength, n, len(b)))
+		r.fail(fmt.Errorf("%w: StrucLength %d, %d bytes available", errLength, n, len(b)))
 	}
 	return r, n - fixed
 }
@@ -107,7 +107,7 @@ func ParseRFH2(b []byte, c Coding) (RFH2, []byte, error) {
 func folderCharset(ccsid, enc int32) (Charset, error) {
 	cs, ok := LookupCharset(ccsid, enc)
 	if !ok || !cs.utf8 && !cs.Wide() {
-		return cs, fmt.Errorf("NameValueCCSID %d is none of 1208, 1200, 13488, 17584", ccsid)
+		return cs, fmt.Errorf("NameValueCCSID %d is not one of 1208, 1200, 13488, 17584", ccsid)
 	}
 	return cs, nil
 }

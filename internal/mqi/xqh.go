@@ -38,7 +38,7 @@ func parseXQH(b []byte, c Coding) (XQH, []byte, error) {
 	h.RemoteQName, h.RemoteQMgrName = r.str(MQ_Q_NAME_LENGTH), r.str(MQ_Q_MGR_NAME_LENGTH)
 	h.MD = r.md()
 	if r.err == nil && h.MD.Version != 1 {
-		r.fail(fmt.Errorf("the descriptor inside has version %d", h.MD.Version))
+		r.fail(fmt.Errorf("the embedded descriptor has version %d", h.MD.Version))
 	}
 	return h, r.tail(), r.err
 }

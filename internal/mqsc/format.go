@@ -135,7 +135,7 @@ func FormatDefine(w io.Writer, kind attr.Kind, name string, vals []attr.Item, o 
 
 // lineEnd says in a comment what the script cannot: PCF and programs may give a text with line ends.
 func lineEnd(b *strings.Builder, what, obj, name string) {
-	b.WriteString("* " + what + " of " + obj + "(" + printable(name) + ") holds a line end, which is a blank here\n")
+	b.WriteString("* " + what + " of " + obj + "(" + printable(name) + ") contains a line break, exported as a blank\n")
 }
 
 // written reports whether the verb may give the attribute.

@@ -132,7 +132,7 @@ DEFINE CHANNEL('TO.X') +
 	if err := FormatDefine(&b, "SUB", "a\nb", items("SUB", "USERDATA=x\n", "TOPICSTR=t"), FormatOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	want = `* USERDATA of SUB(a.b) holds a line end, which is a blank here
+	want = `* USERDATA of SUB(a.b) contains a line break, exported as a blank
 * the name of SUB(a.b) holds a line end, which is a blank here
 DEFINE SUB('a b') +
        USERDATA('x ') +

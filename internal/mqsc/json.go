@@ -31,11 +31,11 @@ func FromJSON(j JSONCommand) (*attr.Command, *SyntaxError) {
 	raw, err := b.build(j)
 	src := &Source{Text: b.text.String()}
 	if err == nil && len(src.Text) > MaxCommand {
-		err = &SyntaxError{Text: fmt.Sprintf("the command has more than %d bytes", MaxCommand), Hint: "make it shorter"}
+		err = &SyntaxError{Text: fmt.Sprintf("the command is longer than %d bytes", MaxCommand), Hint: "shorten it"}
 	}
 	if err == nil && b.control != "" {
 		// No script could hold it, so no export would bring it back.
-		err = &SyntaxError{Text: "a control character is in " + strconv.Quote(clip(b.control)), Hint: "leave it out"}
+		err = &SyntaxError{Text: "control character in " + strconv.Quote(clip(b.control)), Hint: "remove it"}
 	}
 	if err != nil {
 		return nil, err.complete(src)

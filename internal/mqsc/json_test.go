@@ -42,7 +42,7 @@ func TestFromJSON(t *testing.T) {
 		`{"command":"define","qualifier":"qlocal","name":"A","parameters":{"descr":{"a":1}}}`:   "not a string",
 		`{"command":"define","qualifier":"qlocal","name":"A","parameters":{"maxdepth":1.5}}`:    "not a string, a number",
 		`{"command":"define","qualifier":"qlocal","name":"A","parameters":{"replace":"maybe"}}`: "takes no value",
-		`{"command":"define","qualifier":"qlocal","name":"A) PURGE"}`:                           "must not hold",
+		`{"command":"define","qualifier":"qlocal","name":"A) PURGE"}`:                           "must not contain",
 		`{"command":"delete qlocal(A) ","qualifier":"qlocal","name":"A"}`:                       "not a command",
 	} {
 		var j JSONCommand

@@ -37,7 +37,7 @@ func checkName(cmd *attr.Command, it *item) (name, text, hint string) {
 	case "TPSTATUS", "TOPICSTR", "SUB", "SBSTATUS":
 		// trailing blanks count in these
 		if runes(it.text) > maxText {
-			return "", fmt.Sprintf("the name has %d characters, at most %d are allowed", runes(it.text), maxText), "make it shorter"
+			return "", fmt.Sprintf("the name has %d characters, at most %d are allowed", runes(it.text), maxText), "shorten it"
 		}
 		if strings.TrimSpace(it.text) == "" && obj != "TPSTATUS" {
 			return "", "the name is blank", "write " + obj + "('name')"
@@ -54,11 +54,11 @@ func checkName(cmd *attr.Command, it *item) (name, text, hint string) {
 		body = strings.TrimSuffix(name, "*")
 	}
 	if obj == "SECURITY" && name != "*" {
-		return "", "only * may stand here", "write " + cmd.Verb + " SECURITY(*)"
+		return "", "only * is allowed here", "write " + cmd.Verb + " SECURITY(*)"
 	}
 	body = attr.WithoutInserts(body) // what is put for them is checked when the command runs
 	if most := nameLength(cmd); runes(attr.WithoutInserts(name)) > most {
-		return "", fmt.Sprintf("the name has %d characters, at most %d are allowed", runes(name), most), "make it shorter"
+		return "", fmt.Sprintf("the name has %d characters, at most %d are allowed", runes(name), most), "shorten it"
 	}
 	if obj == "APSTATUS" {
 		return name, "", ""
@@ -70,15 +70,15 @@ func checkName(cmd *attr.Command, it *item) (name, text, hint string) {
 	case templateAt(body) >= 0:
 		return "", "an unrendered template", templateHint
 	case strings.Contains(body, "*") && generic:
-		return "", "the * of a generic name must be its last character", "shorten the name to what stands before the first *"
+		return "", "the * of a generic name must be its last character", "remove the text after the first *"
 	case strings.Contains(body, "*"):
-		return "", cmd.Verb + " " + obj + " takes no generic name", "name one object"
+		return "", cmd.Verb + " " + obj + " does not accept a generic name", "specify one object"
 	case strings.Contains(body, `"`):
 		return "", "double quotes are not quotes in MQSC", "use single quotes"
 	case strings.Contains(body, "+"):
 		return "", "a plus sign in a name is part of an insert", "write +QMNAME+ for the queue manager's name"
 	}
-	return "", "a name must not hold " + bad, "use A-Z a-z 0-9 . _ / %"
+	return "", "a name must not contain " + bad, "use A-Z a-z 0-9 . _ / %"
 }
 
 // nameLength is the greatest length of the command's object name.

@@ -24,7 +24,7 @@ func ParseCommand(text string) (*attr.Command, *SyntaxError) {
 	}
 	switch len(all) {
 	case 0:
-		e := &SyntaxError{Text: "no command", Hint: "give one MQSC command"}
+		e := &SyntaxError{Text: "no command", Hint: "specify one MQSC command"}
 		return nil, e.complete(&Source{Text: ""})
 	case 1:
 		return ParseSource(all[0])
@@ -36,8 +36,8 @@ func ParseCommand(text string) (*attr.Command, *SyntaxError) {
 // ParseSource parses a command of a script.
 func ParseSource(s *Source) (*attr.Command, *SyntaxError) {
 	if s.Over {
-		e := &SyntaxError{End: len(s.Text), Text: fmt.Sprintf("the command has more than %d bytes", MaxCommand),
-			Hint: "make it shorter; was a continuation sign or a line end lost before it?"}
+		e := &SyntaxError{End: len(s.Text), Text: fmt.Sprintf("the command is longer than %d bytes", MaxCommand),
+			Hint: "shorten it, or check for a stray continuation character or a missing line break"}
 		return nil, e.complete(s)
 	}
 	if e := checkCharacters(s.Text); e != nil {
@@ -139,7 +139,7 @@ func (c *checker) object() *SyntaxError {
 			return nil
 		}
 	}
-	e := at(w, fmt.Sprintf("%s is not an object of %s", quoteWord(w.key), verb), "")
+	e := at(w, fmt.Sprintf("%s is not a valid object type for %s", quoteWord(w.key), verb), "")
 	e.Syntax = []string{}
 	if templateAt(w.key) >= 0 {
 		e.Text, e.Hint = "an unrendered template", templateHint
@@ -183,7 +183,7 @@ func (c *checker) kind() *SyntaxError {
 	words := kindWords(obj)
 	if p == nil || len(p.items) != 1 {
 		if by.def == "" && (verb == "DEFINE" || verb == "ALTER") {
-			return at(&c.raw.object, by.key+" is missing", "give the type: "+by.key+"("+strings.Join(words, " | ")+")")
+			return at(&c.raw.object, by.key+" is missing", "specify the type: "+by.key+"("+strings.Join(words, " | ")+")")
 		}
 		return nil
 	}
@@ -195,7 +195,7 @@ func (c *checker) kind() *SyntaxError {
 	if val == "ALL" && verb == "DISPLAY" {
 		return nil
 	}
-	e := at(p, fmt.Sprintf("%s is not a value of %s", quoteWord(p.items[0].text), by.key), didYouMean(val, words))
+	e := at(p, fmt.Sprintf("%s is not a valid value for %s", quoteWord(p.items[0].text), by.key), didYouMean(val, words))
 	if e.Hint == "" {
 		e.Hint = "one of " + strings.Join(words, " ")
 	}
@@ -218,12 +218,12 @@ func (c *checker) name() *SyntaxError {
 	obj := c.cmd.Object
 	if !w.brackets {
 		if (rule == attr.NameRequired || rule == attr.NameGeneric) && !c.bySubid() {
-			return at(w, obj+" needs a name in brackets", "write "+obj+"(NAME)")
+			return at(w, obj+" needs a name in parentheses", "write "+obj+"(NAME)")
 		}
 		return nil
 	}
 	if rule == attr.NameNone {
-		return at(w, obj+" takes no name", "leave the brackets out")
+		return at(w, obj+" takes no name", "remove the parentheses")
 	}
 	if len(w.items) != 1 {
 		text := "the name is missing"
@@ -261,18 +261,18 @@ func (c *checker) param(p *rawParam) *SyntaxError {
 		return c.unknown(p, word)
 	}
 	if c.seen[k.name] {
-		text := k.name + " is given twice"
+		text := k.name + " is specified twice"
 		if k.no != c.saidNo(k.name) && k.flag {
-			text = k.name + " and NO" + k.name + " exclude each other"
+			text = k.name + " and NO" + k.name + " are mutually exclusive"
 		}
-		return at(p, text, "leave one out")
+		return at(p, text, "remove one")
 	}
 	c.seen[k.name] = true
 	par := attr.Param{Key: k.name, Attr: k.row}
 	switch {
 	case k.flag:
 		if p.brackets {
-			return at(p, k.name+" takes no value", "leave the brackets out")
+			return at(p, k.name+" takes no value", "remove the parentheses")
 		}
 		par.HasValue, par.Val = !k.asked, "YES"
 		if k.no {
@@ -287,7 +287,7 @@ func (c *checker) param(p *rawParam) *SyntaxError {
 		}
 	default:
 		if !k.valued {
-			return at(p, k.name+" takes no value here", fmt.Sprintf("to choose by value write WHERE(%s EQ value)", k.name))
+			return at(p, k.name+" takes no value here", fmt.Sprintf("to filter by value, use WHERE(%s EQ value)", k.name))
 		}
 		val, err := c.value(p, &k)
 		if err != nil {
@@ -312,13 +312,13 @@ func (c *checker) unknown(p *rawParam, word string) *SyntaxError {
 	platform, foreign := attr.ForeignPlatform(c.cmd.Object, word)
 	switch {
 	case foreign && platform == "release":
-		e.Hint = "this level of the product does not have it"
+		e.Hint = "it is not available at this command level"
 	case foreign:
 		e.Hint = "it exists on " + platform + " only"
 	case templateAt(p.key) >= 0:
 		e.Text, e.Hint = "an unrendered template", templateHint
 	case strings.HasPrefix(word, "*"):
-		e.Hint = "a remark behind a command stands on a line of its own that begins with *"
+		e.Hint = "put comments on a separate line that begins with *"
 	default:
 		e.Hint = didYouMean(word, words)
 	}
@@ -383,7 +383,7 @@ func (c *checker) badValue(p *rawParam, k *keyword, err error) *SyntaxError {
 	case templateAt(first) >= 0:
 		e.Hint = templateHint
 	case p.items[0].quoted && isWord(k.row.Type) && upper(first) != first:
-		e.Hint = "in quotes lower case stays lower case: leave the quotes out"
+		e.Hint = "quoted values are not folded to upper case: remove the quotes"
 	case !strings.Contains(e.Text, "; "): // the text has a hint of its own
 		e.Hint = "write " + syntaxOf(k)
 	}

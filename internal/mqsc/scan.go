@@ -86,17 +86,17 @@ func (c *scanner) word() (rawParam, *SyntaxError) {
 		return p, nil
 	}
 	if c.i == len(c.s) {
-		return p, c.fail(p.pos, "the command is empty", "give one MQSC command")
+		return p, c.fail(p.pos, "the command is empty", "specify one MQSC command")
 	}
 	switch c.s[c.i] {
 	case ')':
-		return p, c.fail(p.pos, "a closing bracket without an opening one", "remove it")
+		return p, c.fail(p.pos, "a closing parenthesis without an opening one", "remove it")
 	case '(':
-		return p, c.fail(p.pos, "a bracket without a keyword before it", "write KEYWORD(value)")
+		return p, c.fail(p.pos, "a parenthesis without a keyword before it", "write KEYWORD(value)")
 	case '\'':
-		return p, c.fail(p.pos, "a quoted string where a keyword must be", "write KEYWORD('value')")
+		return p, c.fail(p.pos, "a quoted string where a keyword is expected", "write KEYWORD('value')")
 	default:
-		return p, c.fail(p.pos, "a semicolon inside a command", "a command in this form holds one command only")
+		return p, c.fail(p.pos, "a semicolon inside a command", "only one command is allowed here")
 	}
 }
 
@@ -131,7 +131,7 @@ func (c *scanner) items(open int) ([]item, *SyntaxError) {
 	for {
 		c.skip()
 		if c.i == len(c.s) {
-			return nil, c.fail(open, "the bracket is not closed", "add )")
+			return nil, c.fail(open, "the parenthesis is not closed", "add )")
 		}
 		var it item
 		var err *SyntaxError
@@ -161,7 +161,7 @@ func (c *scanner) quoted() (item, *SyntaxError) {
 		if n < 0 {
 			c.i = len(c.s)
 			return it, c.fail(it.pos, "the quoted string is not closed",
-				"add a quote; to go on with the string on the next line, end the line with + or -")
+				"add a quote; to continue the string on the next line, end the line with + or -")
 		}
 		b.WriteString(c.s[c.i : c.i+n])
 		c.i += n + 1
@@ -173,7 +173,7 @@ func (c *scanner) quoted() (item, *SyntaxError) {
 	}
 	it.text, it.end = b.String(), c.i
 	if c.i < len(c.s) && !isBlank(c.s[c.i]) && c.s[c.i] != ',' && c.s[c.i] != ')' {
-		return it, c.fail(c.i, "text directly behind a quoted string", "inside a string a quote is written twice: ''")
+		return it, c.fail(c.i, "text directly after a quoted string", "inside a string a quote is written twice: ''")
 	}
 	return it, nil
 }
@@ -190,7 +190,7 @@ func (c *scanner) bare() (item, *SyntaxError) {
 		switch ch {
 		case '(':
 			if len(open) == maxDepth {
-				return it, c.fail(c.i, "too many nested brackets", "put the value in quotes")
+				return it, c.fail(c.i, "too many nested parentheses", "put the value in quotes")
 			}
 			open = append(open, c.i)
 		case ')':
@@ -200,7 +200,7 @@ func (c *scanner) bare() (item, *SyntaxError) {
 		}
 	}
 	if len(open) > 0 {
-		return it, c.fail(open[len(open)-1], "the bracket is not closed", "add )")
+		return it, c.fail(open[len(open)-1], "the parenthesis is not closed", "add )")
 	}
 	it.end = c.i
 	text := c.s[it.pos:it.end]
@@ -216,7 +216,7 @@ func (c *scanner) fail(pos int, text, hint string) *SyntaxError {
 }
 
 // templateHint says what a literal ${ or {{ means.
-const templateHint = "this script is a template: give its variables their values (envsubst, helm template) before running it"
+const templateHint = "this script is a template: substitute its variables (envsubst, helm template) before running it"
 
 // templateAt gives the place of a template's variable in s, -1 when there is none.
 func templateAt(s string) int {

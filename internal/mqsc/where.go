@@ -26,15 +26,15 @@ var unfiltered = map[string]bool{"CMDSCOPE": true, "MONITOR": true, "OPENTYPE": 
 // where parses a filter.
 func (c *checker) where(p *rawParam) *SyntaxError {
 	if c.cmd.Where != nil {
-		return at(p, "WHERE is given twice", "a command has one filter")
+		return at(p, "WHERE is specified twice", "a command can have only one filter")
 	}
 	const form = "write WHERE(KEYWORD EQ value)"
 	if len(p.items) != 3 {
-		return at(p, "a filter has a keyword, an operator and a value", form)
+		return at(p, "a filter requires a keyword, an operator and a value", form)
 	}
 	for _, it := range p.items[:2] {
 		if it.quoted {
-			return &SyntaxError{Pos: it.pos, End: p.end, Text: "the keyword and the operator of a filter stand without quotes", Hint: form}
+			return &SyntaxError{Pos: it.pos, End: p.end, Text: "the keyword and the operator of a filter must not be quoted", Hint: form}
 		}
 	}
 	key := &rawParam{key: p.items[0].text, pos: p.items[0].pos, end: p.items[0].end}
@@ -48,7 +48,7 @@ func (c *checker) where(p *rawParam) *SyntaxError {
 		return &SyntaxError{ID: filterID, Pos: it.pos, End: p.end, Text: text, Hint: hint}
 	}
 	if unfiltered[k.name] || k.row != nil && k.row.Type == attr.TGroup {
-		return fail(&p.items[0], k.name+" cannot be filtered by", "name another attribute")
+		return fail(&p.items[0], k.name+" cannot be used in a filter", "use another attribute")
 	}
 	op := upper(p.items[1].text)
 	ops := opsOf(k.row)
@@ -105,7 +105,7 @@ func filterValue(row *attr.Attr, op, v string) (string, string) {
 		case row.Neg:
 			return "NO", ""
 		}
-		return "", fmt.Sprintf("%s is not a value of %s", quoteWord(v), row.Name)
+		return "", fmt.Sprintf("%s is not a valid value for %s", quoteWord(v), row.Name)
 	}
 	if row.Type == attr.THex {
 		v = upper(v)
@@ -146,7 +146,7 @@ func (c *checker) required() *SyntaxError {
 	if cmd.Verb == "ALTER" && cmd.Object == "QMGR" && !slices.ContainsFunc(cmd.Params, func(p attr.Param) bool {
 		return p.Attr == nil || p.Attr.Alter == attr.Yes
 	}) {
-		return &SyntaxError{Pos: end, End: end, Text: "nothing to alter", Hint: "name at least one attribute with its value"}
+		return &SyntaxError{Pos: end, End: end, Text: "nothing to alter", Hint: "specify at least one attribute with its value"}
 	}
 	if c.nameOrSubid() && !cmd.HasName && !cmd.Has("SUBID") {
 		return at(&c.raw.object, cmd.Object+" needs a name or SUBID", "write "+cmd.Object+"('name')")

@@ -29,7 +29,7 @@ const (
 	IDsSize     = 3 * 24
 )
 
-var ErrHead = errors.New("message head is not readable")
+var ErrHead = errors.New("message header is not readable")
 
 // headTexts is the number of character fields.
 const headTexts = 9

@@ -10,105 +10,105 @@ type Notice struct {
 
 // notices are keyed by identifier without its severity letter. The words are ours.
 var notices = map[string]Notice{
-	"AMQ5008": {"A part of the queue manager ended although nobody asked for it.",
-		"Look at the entries before this one; start the queue manager again when the cause is removed."},
-	"AMQ5026": {"The program of a listener is ready: clients and channels can connect at the address shown.",
+	"AMQ5008": {"A queue manager component ended unexpectedly.",
+		"Check the preceding entries, fix the cause and restart the queue manager."},
+	"AMQ5026": {"A listener has started. Clients and channels can connect at the address shown.",
 		"None."},
-	"AMQ5027": {"A listener has ended; nobody can connect at its address any more.",
-		"None when it was asked for. Otherwise START LISTENER."},
-	"AMQ5028": {"The program of a service was started.", "None."},
-	"AMQ5029": {"The program of a service has ended.",
-		"None when it was asked for. Otherwise look at the service's STDERR file, then START SERVICE."},
-	"AMQ5032": {"The program of a service could not be started.",
-		"Check STARTCMD, the permissions of the file it names and the user id the queue manager runs as."},
-	"AMQ5041": {"The queue manager is starting: its store is open and its objects are known.", "None."},
-	"AMQ5051": {"Everything is in place, the doors are open and work is accepted.", "None."},
-	"AMQ5776": {"A command of a script that runs at every start failed, and the start is strict.",
-		"Correct the command at the file and line shown, or start with --mqsc-lenient to log such failures and go on."},
-	"AMQ5777": {"A command of a script that runs at every start failed; the start goes on because it is lenient.",
+	"AMQ5027": {"A listener has ended and no longer accepts connections.",
+		"None if this was requested. Otherwise run START LISTENER."},
+	"AMQ5028": {"A service program was started.", "None."},
+	"AMQ5029": {"A service program has ended.",
+		"None if this was requested. Otherwise check the service's STDERR file, then run START SERVICE."},
+	"AMQ5032": {"A service program could not be started.",
+		"Check STARTCMD, the permissions of the file it names and the user ID the queue manager runs as."},
+	"AMQ5041": {"The queue manager is starting: its store is open and its objects are loaded.", "None."},
+	"AMQ5051": {"The queue manager has started and is accepting connections.", "None."},
+	"AMQ5776": {"A command in a startup script failed, so the queue manager was not started.",
+		"Correct the command at the file and line shown, or start with --mqsc-lenient to log such failures and continue."},
+	"AMQ5777": {"A command in a startup script failed. Startup continues in lenient mode.",
 		"Correct the command at the file and line shown."},
 	"AMQ5806": {"The queue manager accepts client connections.", "None."},
 	"AMQ8940": {"A command in an automatic configuration script failed. The remaining commands still run.",
 		"Correct the command at the file and line shown."},
-	"AMQ5540": {"A program gave no user id and password although it must, or gave a wrong one.",
-		"The entry names the object that asks for it. Correct the program's credentials, set the password with qmgrd user add and " +
+	"AMQ5540": {"An application supplied an incorrect user ID or password, or omitted them when they are required.",
+		"The entry names the object that requires them. Correct the application's credentials, set the password with qmgrd user add and " +
 			"REFRESH SECURITY, or change CHCKCLNT."},
-	"AMQ8077": {"A user asked for something that no authority record lets the user, or a group of the user, do.",
-		"If it is to be allowed, SET AUTHREC with the object type, a profile and the authority that the entry names."},
-	"AMQ8505": {"A command that came as a message was executed, or was none, and what it left (its reply, or itself) could not be " +
-		"put where it should go. It lies on the dead-letter queue; the reason code in its header says why.",
-		"Look at the reply-to queue the sender named: it must exist, have room, and let the sender put."},
-	"AMQ8219": {"The command server, which executes the messages of the command queue, began or ended its work.",
-		"None when it was asked for. Otherwise look at the entry before; strmqcsv starts it."},
-	"AMQ8507": {"A message of the command server could be put neither where it should go nor on the dead-letter queue, and is gone. " +
-		"The command itself was executed.", "Set DEADQ of the queue manager to a queue that exists and has room."},
-	"AMQ8508": {"The command server cannot read the command queue, so nobody executes commands that come as messages. They stay " +
-		"on the queue.", "Remove the cause (GET(DISABLED), another program that has the queue open), then strmqcsv."},
-	"AMQ8509": {"The store refused the units of work of the command server again and again.",
-		"Look at the entries of the store, then strmqcsv."},
-	"AMQ9245": {"A client connected without any user id.", "Let the client give one, or set MCAUSER of the channel, or a CHLAUTH " +
+	"AMQ8077": {"No authority record grants the requested access to the user or the user's groups.",
+		"To allow access, run SET AUTHREC with the object type, profile and authority shown in this entry."},
+	"AMQ8505": {"The command server could not deliver a reply, or received a message that is not a valid command. " +
+		"The message is on the dead-letter queue; its dead-letter header contains the reason code.",
+		"Check that the reply-to queue exists and is not full, and that the sender has put authority."},
+	"AMQ8219": {"The command server, which processes messages on the command queue, started or stopped.",
+		"None if this was requested. Otherwise check the preceding entry, then run strmqcsv."},
+	"AMQ8507": {"A command server message could not be put on its destination or on the dead-letter queue, and was discarded. " +
+		"The command itself was executed.", "Set DEADQ of the queue manager to a queue that exists and is not full."},
+	"AMQ8508": {"The command server cannot read the command queue. Command messages are not processed and remain " +
+		"on the queue.", "Remove the cause (GET(DISABLED), another program that has the queue open), then run strmqcsv."},
+	"AMQ8509": {"The command server repeatedly failed to commit its units of work.",
+		"Check the log for storage errors, then run strmqcsv."},
+	"AMQ9245": {"A client connected without a user ID.", "Configure a user ID in the client, set the channel's MCAUSER, or add a CHLAUTH " +
 		"record with USERSRC(MAP)."},
 	"AMQ9490": {"A cluster definition is incomplete or in conflict, or cluster maintenance failed. The text names the cause.",
 		"Check DISPLAY CLUSQMGR(*) ALL, and see Troubleshooting in docs/clusters.md."},
-	"AMQ9631": {"What a client uses for TLS is not what SSLCIPH of its channel prescribes.",
-		"Give both ends the same, or let the channel take more: SSLCIPH(ANY_TLS12_OR_HIGHER)."},
-	"AMQ9633": {"The TLS handshake failed. The text says what this end saw; the program's side may know more.",
-		"Check that each end trusts the other's certificate (trust.pem where SSLKEYR leads), that it is in date, and the TLS versions."},
-	"AMQ9636": {"The name in the certificate of a client does not fit SSLPEER of its channel.",
+	"AMQ9631": {"The client's TLS settings do not match the channel's SSLCIPH.",
+		"Use the same CipherSpec at both ends, or set SSLCIPH(ANY_TLS12_OR_HIGHER) on the channel."},
+	"AMQ9633": {"The TLS handshake failed. This entry shows the local error; the peer's log may have more detail.",
+		"Check that each end trusts the other's certificate (trust.pem in SSLKEYR), that neither has expired, and that the TLS versions match."},
+	"AMQ9636": {"The distinguished name in the client's certificate does not match the channel's SSLPEER.",
 		"Use another certificate, or change SSLPEER."},
-	"AMQ9637": {"A client sent no certificate, and its channel wants one.", "Give the client a key store, or set SSLCAUTH(OPTIONAL)."},
-	"AMQ9657": {"Keys and certificates for TLS cannot be used.", "docs/security.md says where SSLKEYR looks for them and in which form; " +
+	"AMQ9637": {"A client sent no certificate, and its channel requires one.", "Give the client a key store, or set SSLCAUTH(OPTIONAL)."},
+	"AMQ9657": {"Keys and certificates for TLS cannot be used.", "See docs/security.md for the location and format of the key repository (SSLKEYR); " +
 		"then REFRESH SECURITY TYPE(SSL)."},
 	"AMQ9776": {"A channel authentication record of type BLOCKUSER lists the user.",
-		"If it is to be allowed, SET CHLAUTH TYPE(BLOCKUSER) for this channel with another list. To let administrators in by a channel " +
-			"is a decision to be taken with care."},
-	"AMQ9777": {"A channel authentication record with USERSRC(NOACCESS) is the one that fits best.",
-		"If it is to be allowed, SET CHLAUTH with a record that fits better; DISPLAY CHLAUTH MATCH(RUNCHECK) shows which one decides."},
+		"To allow the user, run SET CHLAUTH TYPE(BLOCKUSER) for this channel with a different list. Consider the risk " +
+			"before allowing administrators to connect over a channel."},
+	"AMQ9777": {"The most specific matching channel authentication record has USERSRC(NOACCESS).",
+		"To allow the connection, add a more specific record with SET CHLAUTH. DISPLAY CHLAUTH MATCH(RUNCHECK) shows which record applies."},
 	"AMQ9786": {"A channel authentication record of type BLOCKADDR lists the address. Nothing was read from the peer.",
-		"If it is to be allowed, take the address off the list: SET CHLAUTH('*') TYPE(BLOCKADDR) ACTION(REMOVE)."},
-	"AMQ9798": {"Passwords cross the network readable.", "Use --dev for development only, or bring certificates (docs/dev-setup.md)."},
-	"AMQ6109": {"Something happened that the queue manager has no number for.",
-		"The text says what. If it comes back, report it with the entries around it."},
-	"AMQ6119": {"The store can no longer tell what is on disk, because a write or a sync failed. To go on would risk " +
+		"To allow the connection, remove the address from the list: SET CHLAUTH('*') TYPE(BLOCKADDR) ACTION(REMOVE)."},
+	"AMQ9798": {"Passwords are sent over the network in plaintext.", "Use --dev for development only, or configure certificates (docs/dev-setup.md)."},
+	"AMQ6109": {"This event has no specific message ID.",
+		"See the message text. If the problem recurs, report it with the surrounding entries."},
+	"AMQ6119": {"A write or sync failed, so the state of the data on disk is unknown. Continuing would risk " +
 		"acknowledged messages, so the queue manager ends.",
 		"Check the disk and the free space of the data directory, run qmgrd check, then start again."},
-	"AMQ6125": {"An internal error ended one request. The queue manager goes on.",
-		"Report it together with this entry: it holds the place in the program."},
-	"AMQ7017": {"The data directory cannot be used as it is.",
+	"AMQ6125": {"An internal error ended one request. The queue manager continues.",
+		"Report the problem and include this entry, which shows where the error occurred."},
+	"AMQ7017": {"The data directory cannot be used in its current state.",
 		"The text names the file. Restore it from a backup, or run qmgrd check for the details."},
-	"AMQ7472": {"A message of a queue cannot be read back as it was put: its place on disk is damaged. It was given to nobody. The " +
-		"program that met it was answered reason 2101; the queue's other messages are served, past it, and it counts in CURDEPTH.",
-		"Find out what damaged the disk. With the queue manager stopped, qmgrd check lists every damaged place. When the message can " +
-			"be done without, get the others, then CLEAR QLOCAL; otherwise restore the data directory from a backup."},
-	"AMQ7463": {"A unit of work or a definition was refused because the file system of the data directory has no room. " +
-		"Nothing of it was kept; gets and what else needs no room go on. This entry comes once a minute at most.",
-		"Make room on the file system of the data directory, or get messages that are no longer wanted."},
-	"AMQ7474": {"A unit of work was written although the disk had been full before it.", "None."},
-	"AMQ7487": {"Units of work were prepared by a transaction manager (XA), which has not told their outcome before the queue manager " +
-		"ended. Their messages stay hidden, and what they got stays locked.",
-		"Start the transaction manager: it asks for them and settles them. If it does not come back, settle them with qmgrd trn resolve."},
-	"AMQ7488": {"An operator has settled a unit of work that a transaction manager had prepared. The transaction manager is told when " +
-		"it asks for the unit (XA_HEURCOM or XA_HEURRB).",
-		"Settle the other resource managers of the same global unit of work in the same way."},
-	"AMQ7489": {"Messages that were sent with a delivery delay are due, and their destination does not take them.",
-		"The entry names destination and reason. Correct it; messages on SYSTEM.DDELAY.LOCAL.QUEUE are tried again twice a minute."},
-	"AMQ7492": {"An orderly end keeps the nonpersistent messages of queues with NPMCLASS(HIGH) in a file. It could not be " +
-		"written, most likely because the file system of the data directory has no room.",
-		"Make room on the file system of the data directory before the next end. What must not be lost is put persistent."},
-	"AMQ7048": {"The store has found something at its start or end that an operator should know. Nothing that was acknowledged " +
-		"is lost by it unless the text says so.",
-		"None after a power cut or a kill. If it comes back without one, check the disk."},
-	"AMQ7077": {"The user asked for something that needs an administrator: root, the user whose process the queue " +
-		"manager is, or a member of the administrators' group.",
-		"Run it as such a user, or name a group in qm.ini (stanza AdminSocket, key Group)."},
-	"AMQ7090": {"A line of qm.ini is not known to this version, so it has no effect.",
+	"AMQ7472": {"A message is damaged on disk and was not delivered. The application that tried to get it received " +
+		"reason 2101. Other messages on the queue are still delivered. The damaged message counts in CURDEPTH.",
+		"Find the cause of the damage. Stop the queue manager and run qmgrd check to list all damage. If the message is " +
+			"not needed, get the others, then run CLEAR QLOCAL; otherwise restore the data directory from a backup."},
+	"AMQ7463": {"A unit of work or a definition was refused because the file system of the data directory is full. " +
+		"It was not stored. Gets and other operations that need no space continue. This entry is logged at most once a minute.",
+		"Free space on the file system of the data directory, or get messages that are no longer needed."},
+	"AMQ7474": {"The disk was full, and a unit of work has now been written successfully.", "None."},
+	"AMQ7487": {"Units of work were prepared by a transaction manager (XA), which did not resolve them before the queue manager " +
+		"ended. Messages they put remain invisible, and messages they got remain locked.",
+		"Start the transaction manager so that it resolves them. If it is unavailable, use qmgrd trn resolve."},
+	"AMQ7488": {"An operator resolved a prepared unit of work manually. The transaction manager receives the outcome when " +
+		"it tries to complete the unit of work (XA_HEURCOM or XA_HEURRB).",
+		"Resolve the global unit of work in the same way in the other resource managers."},
+	"AMQ7489": {"Messages that were sent with a delivery delay are due, but cannot be put on their destination.",
+		"The entry shows the destination and reason. Fix the cause; messages on SYSTEM.DDELAY.LOCAL.QUEUE are retried every 30 seconds."},
+	"AMQ7492": {"A clean shutdown saves the nonpersistent messages on NPMCLASS(HIGH) queues to a file. The file could not be " +
+		"written, most likely because the file system of the data directory is full.",
+		"Free space on the file system of the data directory before the next shutdown. Use persistent messages for data that must not be lost."},
+	"AMQ7048": {"The store detected an unusual condition at startup or shutdown. No acknowledged data " +
+		"was lost unless the message text says so.",
+		"None after a power failure or a killed process. If it recurs otherwise, check the disk."},
+	"AMQ7077": {"The request requires an administrator: root, the user that runs the queue " +
+		"manager, or a member of the administrators' group.",
+		"Run the command as an administrator, or set Group in the AdminSocket stanza of qm.ini."},
+	"AMQ7090": {"This version does not recognize a line in qm.ini and ignores it.",
 		"Correct its spelling or remove it."},
-	"AMQ8003": {"The queue manager has begun.", "None."},
+	"AMQ8003": {"The queue manager has started.", "None."},
 	"AMQ8004": {"The queue manager has ended.", "None."},
-	"AMQ8156": {"The queue manager is ending and takes no new work.", "None."},
-	"AMQ9209": {"A connection was closed unexpectedly.", "The text says why."},
+	"AMQ8156": {"The queue manager is ending and accepts no new work.", "None."},
+	"AMQ9209": {"A connection was closed unexpectedly.", "See the message text for the cause."},
 	"AMQ9218": {"A listener could not bind its address.",
-		"Another program may use the port (ss -ltnp shows it), or the address is not one of this machine."},
+		"Check whether another program is using the port (ss -ltnp) and that the address belongs to this machine."},
 }
 
 // Explain finds the row of an identifier, with or without its severity letter.

@@ -45,7 +45,7 @@ func DataDir(flag string) (string, error) {
 	if dir == "" {
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return "", fmt.Errorf("no data directory: %w; give --data or set QMGRD_DATA", err)
+			return "", fmt.Errorf("no data directory: %w; specify --data or set QMGRD_DATA", err)
 		}
 		dir = filepath.Join(home, ".local", "state", "qmgrd")
 	}

@@ -91,7 +91,7 @@ func removeStale(path string) error {
 		return err
 	}
 	if fi.Mode().Type() != os.ModeSocket {
-		return fmt.Errorf("listen on %s: a file that is not a socket is there", path)
+		return fmt.Errorf("listen on %s: the file exists and is not a socket", path)
 	}
 	conn, err := DialUnix(context.Background(), path)
 	if err == nil {

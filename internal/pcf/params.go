@@ -73,7 +73,7 @@ func (b *builder) unique() error {
 			continue
 		}
 		if ids[p.ID] {
-			return b.q.refuse(cfCodes[p.Type].twice, p.ID, "the parameter is given twice")
+			return b.q.refuse(cfCodes[p.Type].twice, p.ID, "the parameter is specified twice")
 		}
 		ids[p.ID] = true
 	}
@@ -125,7 +125,7 @@ func (b *builder) inquiry(p *mqi.CFParam) (bool, error) {
 	case p.ID == mqi.MQIACH_CHANNEL_INSTANCE_TYPE && b.cmd.Object == "CHSTATUS":
 		word, ok := instanceTypes[p.Int()]
 		if !ok {
-			return true, b.q.refuse(mqi.MQRCCF_CHL_INST_TYPE_ERROR, p.ID, "%d is no instance type", p.Int())
+			return true, b.q.refuse(mqi.MQRCCF_CHL_INST_TYPE_ERROR, p.ID, "%d is not a valid instance type", p.Int())
 		}
 		b.ask(word)
 		return true, nil
@@ -157,7 +157,7 @@ func (b *builder) authority(p *mqi.CFParam) (bool, error) {
 		case typ.Int() == mqi.MQZAET_GROUP:
 			set("GROUP", trimName(p.Text()))
 		default:
-			return true, b.q.refuse(mqi.MQRCCF_PARM_VALUE_ERROR, typ.ID, "%d is no type of an entity", typ.Int())
+			return true, b.q.refuse(mqi.MQRCCF_PARM_VALUE_ERROR, typ.ID, "%d is not a valid entity type", typ.Int())
 		}
 		return true, nil
 	case mqi.MQIACF_AUTH_OPTIONS:
@@ -173,7 +173,7 @@ func (b *builder) authority(p *mqi.CFParam) (bool, error) {
 		case o&(mqi.MQAUTHOPT_NAME_ALL_MATCHING|mqi.MQAUTHOPT_NAME_AS_WILDCARD) != 0:
 			set("MATCH", "PROFILE")
 		default:
-			return true, b.q.refuse(mqi.MQRCCF_PARM_VALUE_ERROR, p.ID, "options %d choose no records", o)
+			return true, b.q.refuse(mqi.MQRCCF_PARM_VALUE_ERROR, p.ID, "options %d select no records", o)
 		}
 		return true, nil
 	}
@@ -183,12 +183,12 @@ func (b *builder) authority(p *mqi.CFParam) (bool, error) {
 // attributes takes the list of attributes to show.
 func (b *builder) attributes(p *mqi.CFParam) error {
 	if p.Type != mqi.MQCFT_INTEGER_LIST && p.Type != mqi.MQCFT_INTEGER {
-		return b.q.refuse(cfCodes[p.Type].unknown, p.ID, "the list of attributes is no MQCFIL")
+		return b.q.refuse(cfCodes[p.Type].unknown, p.ID, "the list of attributes is not an MQCFIL")
 	}
 	seen := map[int64]bool{}
 	for _, id := range p.Ints {
 		if seen[id] {
-			return b.q.refuse(mqi.MQRCCF_CFIL_DUPLICATE_VALUE, p.ID, "attribute %d is asked for twice", id)
+			return b.q.refuse(mqi.MQRCCF_CFIL_DUPLICATE_VALUE, p.ID, "attribute %d is requested twice", id)
 		}
 		seen[id] = true
 		if id == mqi.MQIACF_ALL {
@@ -254,7 +254,7 @@ func (b *builder) asked() bool {
 func (b *builder) value(row *attr.Attr, p *mqi.CFParam) (string, error) {
 	text, ok := b.raw(row, p)
 	if !ok {
-		return "", b.q.refuse(cfCodes[p.Type].unknown, p.ID, "%s cannot be given as %s", row.Name, mqi.CFName(p.Type))
+		return "", b.q.refuse(cfCodes[p.Type].unknown, p.ID, "%s cannot be specified as %s", row.Name, mqi.CFName(p.Type))
 	}
 	if text == "" && row.Type != attr.TString && row.Type != attr.TName && row.Type != attr.THex && !row.IsList() {
 		return "", b.q.refuse(b.valueError(row, p), p.ID, "%s: %w", row.Name, errValue)
@@ -263,7 +263,7 @@ func (b *builder) value(row *attr.Attr, p *mqi.CFParam) (string, error) {
 		return text, nil
 	}
 	if row.IsList() && slices.ContainsFunc(p.Strings, func(s string) bool { return strings.Contains(s, attr.ListSep) }) {
-		return "", b.q.refuse(b.valueError(row, p), p.ID, "%s: an item holds the control character X'1F'", row.Name)
+		return "", b.q.refuse(b.valueError(row, p), p.ID, "%s: an item contains the control character X'1F'", row.Name)
 	}
 	check := attr.CheckValue
 	if b.cmd.Verb == "DISPLAY" {
@@ -378,7 +378,7 @@ func (b *builder) filter(p *mqi.CFParam) error {
 	case b.cmd.Verb != "DISPLAY" || row == nil:
 		return b.q.refuse(codes.unknown, p.ID, "%s has no attribute %d to filter by", mqi.Name("MQCMD", b.q.pcf), p.ID)
 	case b.cmd.Where != nil:
-		return b.q.refuse(mqi.MQRCCF_TOO_MANY_FILTERS, p.ID, "a command has one filter")
+		return b.q.refuse(mqi.MQRCCF_TOO_MANY_FILTERS, p.ID, "a command can have only one filter")
 	}
 	f := &attr.Filter{Key: row.Name, Attr: row}
 	for _, o := range filterOps {
@@ -387,13 +387,13 @@ func (b *builder) filter(p *mqi.CFParam) error {
 		}
 	}
 	if !slices.Contains(operators(row), f.Op) {
-		return b.q.refuse(operatorRC, p.ID, "operator %d is none for %s", p.Op, row.Name)
+		return b.q.refuse(operatorRC, p.ID, "operator %d is not valid for %s", p.Op, row.Name)
 	}
 	switch p.Type {
 	case mqi.MQCFT_INTEGER_FILTER:
 		f.Val = number(row, p.Int())
 		if f.Val == "" || !isInt(row.ID) {
-			return b.q.refuse(b.valueError(row, p), p.ID, "%d is no value of %s", p.Int(), row.Name)
+			return b.q.refuse(b.valueError(row, p), p.ID, "%d is not a valid value for %s", p.Int(), row.Name)
 		}
 	case mqi.MQCFT_BYTE_STRING_FILTER:
 		f.Val = strings.ToUpper(hex.EncodeToString(p.Bytes))
@@ -446,7 +446,7 @@ func (b *builder) connection() error {
 		return nil
 	}
 	if p.Type != mqi.MQCFT_BYTE_STRING || len(p.Bytes) != mqi.MQ_CONNECTION_ID_LENGTH {
-		return b.q.refuse(mqi.MQRCCF_CONNECTION_ID_ERROR, p.ID, "a connection identifier has %d bytes", mqi.MQ_CONNECTION_ID_LENGTH)
+		return b.q.refuse(mqi.MQRCCF_CONNECTION_ID_ERROR, p.ID, "a connection identifier must have %d bytes", mqi.MQ_CONNECTION_ID_LENGTH)
 	}
 	b.cmd.Name, b.cmd.HasName = strings.ToUpper(hex.EncodeToString(p.Bytes[extConnBytes:])), true
 	if strings.Trim(b.cmd.Name, "0") == "" && b.cmd.Verb == "DISPLAY" {

@@ -59,7 +59,7 @@ func Parse(format string, body []byte, c mqi.Coding, dir Directory) (*Request, m
 	case err != nil:
 		return nil, m, err
 	case len(rest) > 0:
-		return nil, m, q.refuse(mqi.MQRCCF_MSG_LENGTH_ERROR, 0, "%d bytes stand behind the last parameter", len(rest))
+		return nil, m, q.refuse(mqi.MQRCCF_MSG_LENGTH_ERROR, 0, "%d bytes follow the last parameter", len(rest))
 	}
 	q, err = FromPCF(&m, dir)
 	return q, m, err
@@ -72,9 +72,9 @@ func FromPCF(m *mqi.CFMsg, dir Directory) (*Request, error) {
 	case m.Type != mqi.MQCFT_COMMAND && m.Type != mqi.MQCFT_COMMAND_XR:
 		return nil, q.refuse(mqi.MQRCCF_CFH_TYPE_ERROR, 0, "type %d is not a command", m.Type)
 	case m.MsgSeqNumber != 1:
-		return nil, q.refuse(mqi.MQRCCF_CFH_MSG_SEQ_NUMBER_ERR, 0, "MsgSeqNumber %d, a command is one message", m.MsgSeqNumber)
+		return nil, q.refuse(mqi.MQRCCF_CFH_MSG_SEQ_NUMBER_ERR, 0, "MsgSeqNumber %d: a command must be a single message", m.MsgSeqNumber)
 	case m.Control != mqi.MQCFC_LAST:
-		return nil, q.refuse(mqi.MQRCCF_CFH_CONTROL_ERROR, 0, "Control %d, a command is one message", m.Control)
+		return nil, q.refuse(mqi.MQRCCF_CFH_CONTROL_ERROR, 0, "Control %d: a command must be a single message", m.Control)
 	}
 	if m.Command == mqi.MQCMD_ESCAPE {
 		return q, q.fromEscape(m)
@@ -95,11 +95,11 @@ func (q *Request) fromEscape(m *mqi.CFMsg) error {
 	typ, text := m.Find(mqi.MQIACF_ESCAPE_TYPE), m.Find(mqi.MQCACF_ESCAPE_TEXT)
 	switch {
 	case typ == nil || text == nil:
-		return q.refuse(mqi.MQRCCF_PARM_COUNT_TOO_SMALL, 0, "an Escape command has MQIACF_ESCAPE_TYPE and MQCACF_ESCAPE_TEXT")
+		return q.refuse(mqi.MQRCCF_PARM_COUNT_TOO_SMALL, 0, "an Escape command requires MQIACF_ESCAPE_TYPE and MQCACF_ESCAPE_TEXT")
 	case typ.Int() != mqi.MQET_MQSC:
 		return q.refuse(mqi.MQRCCF_ESCAPE_TYPE_ERROR, mqi.MQIACF_ESCAPE_TYPE, "escape type %d", typ.Int())
 	case text.Type != mqi.MQCFT_STRING:
-		return q.refuse(cfCodes[text.Type].unknown, mqi.MQCACF_ESCAPE_TEXT, "the text is no MQCFST")
+		return q.refuse(cfCodes[text.Type].unknown, mqi.MQCACF_ESCAPE_TEXT, "the text is not an MQCFST")
 	}
 	q.Text = text.Text()
 	cmd, serr := mqsc.ParseCommand(q.Text)
@@ -136,7 +136,7 @@ func (q *Request) builder(m *mqi.CFMsg, dir Directory) (*builder, error) {
 		}
 	}
 	if !ok {
-		return nil, q.refuse(mqi.MQRCCF_CFH_COMMAND_ERROR, 0, "command %d is not known here", m.Command)
+		return nil, q.refuse(mqi.MQRCCF_CFH_COMMAND_ERROR, 0, "command %d is not supported", m.Command)
 	}
 	q.spec = s
 	q.options = mqi.MQAUTHOPT_ENTITY_EXPLICIT | mqi.MQAUTHOPT_NAME_ALL_MATCHING // where the command has none
@@ -221,12 +221,12 @@ func (b *builder) kind() error {
 	e, ok := row.EnumByNum(int32(p.Int()))
 	switch {
 	case p.Type != mqi.MQCFT_INTEGER:
-		return b.q.refuse(cfCodes[p.Type].unknown, k.id, "%s is no number", k.key)
+		return b.q.refuse(cfCodes[p.Type].unknown, k.id, "%s is not a number", k.key)
 	case !ok:
-		return b.q.refuse(k.rc, k.id, "%d is no value of %s", p.Int(), k.key)
+		return b.q.refuse(k.rc, k.id, "%d is not a valid value for %s", p.Int(), k.key)
 	case e.Word == "ALL" || class == "Q" && e.Word == "QCLUSTER":
 		if b.cmd.Verb != "DISPLAY" {
-			return b.q.refuse(k.rc, k.id, "%s is no type of an object", e.Word)
+			return b.q.refuse(k.rc, k.id, "%s is not a valid object type", e.Word)
 		}
 		return nil
 	case class == "Q":
@@ -328,7 +328,7 @@ func (b *builder) name() error {
 		return nil
 	}
 	if p.Type != mqi.MQCFT_STRING {
-		return b.q.refuse(cfCodes[p.Type].unknown, id, "the name is no MQCFST")
+		return b.q.refuse(cfCodes[p.Type].unknown, id, "the name is not an MQCFST")
 	}
 	name := p.Text()
 	if row.Type == attr.TName || row.MaxLen < longText {

@@ -81,7 +81,7 @@ func (s *Server) Start(ctx context.Context, spawn func(loop func(context.Context
 }
 
 // ErrServerRuns is the answer to a second Start.
-var ErrServerRuns = fmt.Errorf("the command server runs already")
+var ErrServerRuns = fmt.Errorf("the command server is already running")
 
 func (s *Server) open(ctx context.Context) (*qmgr.Conn, qmgr.Handle, error) {
 	c, err := s.m.Connect(ctx, auth.System(s.user), qmgr.ConnectOptions{ApplName: serverName, ApplType: mqi.MQAT_QMGR,
@@ -144,7 +144,7 @@ func (s *Server) loop(ctx context.Context, c *qmgr.Conn, in qmgr.Handle) {
 		} else if ended(c) { // the queue manager stops, or STOP CONN: the command comes again
 			return
 		} else if failures++; failures > maxBackouts {
-			s.log.Error().Str(obs.FieldAMQ, "AMQ8509E").Err(err).Msg("the command server ends: units of work cannot be committed")
+			s.log.Error().Str(obs.FieldAMQ, "AMQ8509E").Err(err).Msg("the command server is stopping: units of work cannot be committed")
 			return
 		}
 	}
@@ -171,7 +171,7 @@ func (s *Server) cannotGet(ctx context.Context, err error) {
 	}
 	if ctx.Err() == nil {
 		s.log.Error().Str(obs.FieldAMQ, "AMQ8508E").Err(err).Str("queue", s.m.CommandQueue()).
-			Msg("the command server ends: it cannot get from its queue; strmqcsv starts it again when that is mended")
+			Msg("the command server is stopping: it cannot get from its queue; fix the error, then run strmqcsv")
 	}
 }
 
@@ -191,7 +191,7 @@ func (s *Server) identity(md *mqi.MD) auth.Identity {
 	id := auth.Identity{User: md.UserIdentifier, UID: -1, Origin: qmgr.OriginCommandQueue}
 	if md.UserIdentifier == qmgr.UnknownUser {
 		s.log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("appl", md.PutApplName).
-			Msgf("a command of user %s: the sender's name has more than %d characters, or is not known", qmgr.UnknownUser, mqi.MQ_USER_ID_LENGTH)
+			Msgf("command from user %s: the sender's name has more than %d characters, or is not known", qmgr.UnknownUser, mqi.MQ_USER_ID_LENGTH)
 		return id
 	}
 	a := s.m.Account(md.UserIdentifier)

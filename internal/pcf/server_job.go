@@ -47,13 +47,13 @@ func (j *job) run() {
 	defer func() {
 		if p := recover(); p != nil {
 			j.s.log.Error().Str(obs.FieldAMQ, "AMQ6125E").Str("stack", string(debug.Stack())).
-				Msgf("internal error in a command of the command queue: %v", p)
+				Msgf("internal error in a command from the command queue: %v", p)
 			m := ErrorResponse(&j.head, mqi.Wrap("PCF", "", mqi.MQRC_UNEXPECTED_ERROR, errors.New("internal error")))
 			j.reply(&m)
 		}
 	}()
 	if j.md.BackoutCount >= maxBackouts {
-		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRC_BACKED_OUT, "it was backed out again and again")
+		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRC_BACKED_OUT, "it was backed out repeatedly")
 		return
 	}
 	if len(j.body) > maxCommand {
@@ -61,7 +61,7 @@ func (j *job) run() {
 		return
 	}
 	if j.md.MsgType == mqi.MQMT_REPORT { // its text is a stranger's, its user whoever it is about
-		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRCCF_CFH_TYPE_ERROR, "a report message is no command")
+		j.bury(j.md, j.body, j.s.m.CommandQueue(), "", mqi.MQRCCF_CFH_TYPE_ERROR, "a report message is not a command")
 		return
 	}
 	var q *Request
@@ -116,7 +116,7 @@ func (j *job) reply(m *mqi.CFMsg) {
 	coding := mqi.NativeCoding(j.s.m.CCSID())
 	body, err := m.Append(nil, coding)
 	if err != nil {
-		j.s.log.Error().Str(obs.FieldAMQ, "AMQ8507E").Err(err).Msg("a reply of the command server cannot be built")
+		j.s.log.Error().Str(obs.FieldAMQ, "AMQ8507E").Err(err).Msg("cannot build a command server reply")
 		return
 	}
 	md.Encoding, md.CodedCharSetID = coding.Encoding, coding.CCSID
@@ -227,18 +227,18 @@ func (j *job) bury(md *mqi.MD, body []byte, queue, qmgr string, rc mqi.RC, why s
 	j.mute = true // of many replies that meet the same obstacle the first is told about
 	ev := j.s.log.Warn().Str("user", j.md.UserIdentifier).Str("queue", strings.TrimSpace(queue)).Int32("rc", int32(rc)).Str("why", why)
 	if err != nil {
-		ev.Str(obs.FieldAMQ, "AMQ8507E").Err(err).Msg("a message of the command server can be put nowhere and is discarded: " +
-			"neither on its queue nor on the dead-letter queue")
+		ev.Str(obs.FieldAMQ, "AMQ8507E").Err(err).Msg("a command server message was discarded: " +
+			"it could not be put on its destination or on the dead-letter queue")
 		return
 	}
-	ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a message of the command server is on the dead-letter queue")
+	ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a command server message was put on the dead-letter queue")
 }
 
 // commit makes what was done so far last.
 func (j *job) commit() {
 	j.pending = 0
 	if err := j.c.Commit(j.ctx); err != nil && j.err == nil {
-		j.err = fmt.Errorf("committing a command of user %s: %w", j.md.UserIdentifier, err)
+		j.err = fmt.Errorf("committing a command from user %s: %w", j.md.UserIdentifier, err)
 	}
 }
 

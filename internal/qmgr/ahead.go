@@ -11,7 +11,7 @@ import (
 // only such messages go ahead that may be: nonpersistent ones, outside syncpoint. What is browsed stays on its queue anyhow.
 
 // ErrHeld ends a get of GetAhead: the next message is for who asks for it, and has stayed on its queue.
-var ErrHeld = errors.New("the next message is left for a get that somebody waits for")
+var ErrHeld = errors.New("the next message is not eligible for read-ahead")
 
 // rcHeld is ErrHeld where a reason code is wanted. It never leaves the package.
 const rcHeld mqi.RC = -1

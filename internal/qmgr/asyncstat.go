@@ -35,7 +35,7 @@ func (l lostPuts) err() error {
 	if l.n == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d asynchronous puts of persistent messages in this unit of work failed, the first of them: %w; MQSTAT tells more",
+	return fmt.Errorf("%d asynchronous puts of persistent messages in this unit of work failed, the first of them: %w; call MQSTAT for details",
 		l.n, l.first)
 }
 

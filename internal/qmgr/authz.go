@@ -139,7 +139,7 @@ func (m *Manager) connAuthNow() auth.ConnAuth {
 	}
 	if why := m.unusable(name); why != "" {
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ5540E").Str("authinfo", name).
-			Msg(why + ": clients are refused until ALTER QMGR CONNAUTH names one of type IDPWOS and REFRESH SECURITY TYPE(CONNAUTH)")
+			Msg(why + ": clients are refused until ALTER QMGR CONNAUTH names one of type IDPWOS and you run REFRESH SECURITY TYPE(CONNAUTH)")
 		return auth.ConnAuth{Name: name, Client: auth.CheckAll, Local: auth.CheckOptional, Broken: why}
 	}
 	d := m.Lookup(ClassAuthinfo, name).Def()
@@ -151,15 +151,15 @@ func (m *Manager) connAuthNow() auth.ConnAuth {
 func (m *Manager) unusable(connAuth string) string {
 	o := m.Lookup(ClassAuthinfo, connAuth)
 	if o == nil {
-		return "CONNAUTH(" + connAuth + ") names no AUTHINFO object"
+		return "CONNAUTH(" + connAuth + ") does not name an AUTHINFO object"
 	}
 	switch t := objdef.Subtype(o.Def().Kind); t {
 	case "IDPWOS":
 		return ""
 	case "IDPWLDAP":
-		return "CONNAUTH(" + connAuth + ") is of AUTHTYPE(IDPWLDAP), and directory servers (LDAP) are not asked by this release"
+		return "CONNAUTH(" + connAuth + ") has AUTHTYPE(IDPWLDAP), and LDAP is not supported"
 	default:
-		return "CONNAUTH(" + connAuth + ") is of AUTHTYPE(" + t + "), not IDPWOS"
+		return "CONNAUTH(" + connAuth + ") has AUTHTYPE(" + t + "), not IDPWOS"
 	}
 }
 
@@ -250,12 +250,12 @@ type denial struct {
 
 // deny writes the one line that says who was refused what, and by which record.
 func (m *Manager) deny(d *denial) *mqi.Error {
-	by := "no authority record fits the user or a group of the user"
+	by := "no authority record matches the user or the user's groups"
 	if len(d.by) > 0 {
 		by = strings.Join(d.by, ", ")
 	}
 	if d.unproven {
-		by = "an administrator by the client's word alone, which gives no authority: a password or a CHLAUTH record would"
+		by = "an administrator ID asserted by the client grants no authority without a password or a CHLAUTH record"
 	}
 	m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("verb", d.op).Str("user", d.user).Str("object", d.need.name).
 		Str("objtype", d.need.objType).Str("missing", d.lacks.String()).Str("by", by).Str("channel", d.event.Channel).
@@ -275,7 +275,7 @@ func (x *exec) refreshSecurity() *attr.Reply {
 	if typ == "SSL" {
 		if h := m.opt.Security; h != nil {
 			if err := h.ReloadTLS(); err != nil {
-				return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, "keys and certificates stay as they are: "+err.Error())
+				return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, "keys and certificates were not reloaded: "+err.Error())
 			}
 		}
 		return x.success(m.opt.Name)
@@ -294,7 +294,7 @@ func (x *exec) refreshSecurity() *attr.Reply {
 		}
 	}
 	if err := m.loadSecurity(); err != nil {
-		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, "users stay as they are: "+err.Error())
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, "users were not reloaded: "+err.Error())
 	}
 	return x.success(m.opt.Name)
 }

@@ -122,7 +122,7 @@ func (m *Manager) refusedClient(a *ClientAttempt, o *auth.Outcome) {
 		}
 	}
 	m.refusalLog(a, stageMessage[o.Refused], user, false).Str("by", o.Why).Str("qualifier", "client refused").
-		Msgf("client refused: user %q at %s on channel %s (says it runs as %q): %s", user, a.Addr, a.Channel, a.User, o.Why)
+		Msgf("client refused: user %q at %s on channel %s (asserted user %q): %s", user, a.Addr, a.Channel, a.User, o.Why)
 	if o.Refused != auth.StagePassword {
 		m.blockedEvent(a, stageQualifier[o.Refused], user, false)
 		return
@@ -163,7 +163,7 @@ func (m *Manager) verify(c Credentials) error {
 	_, known := users.Find(c.User)
 	switch {
 	case m.authz.conn.Load().Broken != "":
-		return errors.New("no password is taken: " + m.authz.conn.Load().Broken)
+		return errors.New("passwords cannot be checked: " + m.authz.conn.Load().Broken)
 	case right:
 		return nil
 	case !known:
@@ -175,11 +175,11 @@ func (m *Manager) verify(c Credentials) error {
 // verifyClient is verify for a client, whose password may have come unreadable.
 func (m *Manager) verifyClient(a *ClientAttempt) error {
 	if a.Token {
-		return errors.New("a token came instead of user id and password; tokens are not checked here, so give those")
+		return errors.New("authentication tokens are not supported; supply a user ID and password")
 	}
 	if a.Unreadable {
-		return fmt.Errorf("the password of user %s is wrong (it came protected by an algorithm that cannot be read: use TLS, or allow "+
-			"passwords in clear, docs/security.md)", a.Credentials.User)
+		return fmt.Errorf("the password of user %s is wrong (it was protected by an unsupported algorithm: use TLS, or allow "+
+			"plaintext passwords; see docs/security.md)", a.Credentials.User)
 	}
 	return m.verify(a.Credentials)
 }
@@ -208,7 +208,7 @@ func (m *Manager) AdmitLocal(ctx context.Context, id auth.Identity, c Credential
 		user = c.User
 	}
 	m.opt.Log.Warn().Str(obs.FieldAMQ, stageMessage[o.Refused]).Str("user", user).Str("by", o.Why).
-		Msgf("local program of user %s refused: %s", id.User, o.Why)
+		Msgf("local application of user %s refused: %s", id.User, o.Why)
 	m.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user})
 	if o.Wrong {
 		m.failDelay(ctx, conn.Delay)

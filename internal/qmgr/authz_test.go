@@ -128,7 +128,7 @@ func TestConnectAuthority(t *testing.T) {
 	r.ok("ALTER QMGR AUTHOREV(ENABLED)")
 	r.log.take()
 	_, err := r.m.Connect(bg, auth.Identity{User: "eve"}, ConnectOptions{ApplName: "prog", Channel: "APP.CH", ConnName: "10.9.9.9"})
-	r.refused(err, `"user":"eve"`, `"missing":"CONNECT"`, `"channel":"APP.CH"`, `"address":"10.9.9.9"`, "no authority record fits")
+	r.refused(err, `"user":"eve"`, `"missing":"CONNECT"`, `"channel":"APP.CH"`, `"address":"10.9.9.9"`, "no authority record matches")
 	if o := r.m.Lookup(ClassQueue, qmgrEventQueue); o.Queue.depth() == 0 {
 		t.Error("no event")
 	}
@@ -499,7 +499,7 @@ func TestNameOfAnAdministratorAlone(t *testing.T) {
 	r.ok("SET AUTHREC OBJTYPE(QUEUE) PROFILE('**') PRINCIPAL('root') AUTHADD(ALL)")
 	r.log.take()
 	_, err := r.m.Connect(bg, auth.Identity{User: "root", UID: -1, Unproven: true}, ConnectOptions{})
-	r.refused(err, `"user":"root"`, "word alone", "CONNECT")
+	r.refused(err, `"user":"root"`, "asserted by the client", "CONNECT")
 }
 
 // What was asked before REFRESH SECURITY and is answered after it is not remembered: somebody who is no administrator any more would
@@ -538,12 +538,12 @@ func TestConnAuthThatCannotBeUsed(t *testing.T) {
 	}
 	for name, why := range map[string]string{
 		"SYSTEM.DEFAULT.AUTHINFO.IDPWLDAP": "AUTHTYPE(IDPWLDAP)", "SYSTEM.DEFAULT.AUTHINFO.OCSP": "AUTHTYPE(OCSP), not IDPWOS",
-		"NO.SUCH": "names no AUTHINFO object"} {
+		"NO.SUCH": "does not name an AUTHINFO object"} {
 		r.ok("ALTER QMGR CONNAUTH(SYSTEM.DEFAULT.AUTHINFO.IDPWOS)")
 		r.ok("REFRESH SECURITY")
 		r.log.take()
 		r.ok("ALTER QMGR CONNAUTH(" + name + ")")
-		if log := r.log.take(); !strings.Contains(log, why) || !strings.Contains(log, "next start") {
+		if log := r.log.take(); !strings.Contains(log, why) || !strings.Contains(log, "next restart") {
 			t.Errorf("%s: ALTER QMGR logs %s", name, log)
 		}
 		if rep := r.cmd("REFRESH SECURITY"); !rep.Failed() {
@@ -557,7 +557,7 @@ func TestConnAuthThatCannotBeUsed(t *testing.T) {
 			t.Errorf("%s: a start logs %s", name, log)
 		}
 		wantRC(t, attempt(), mqi.MQRC_NOT_AUTHORIZED)
-		if log := r.log.take(); !strings.Contains(log, why) || !strings.Contains(log, "no password is taken") {
+		if log := r.log.take(); !strings.Contains(log, why) || !strings.Contains(log, "passwords cannot be checked") {
 			t.Errorf("%s: a refusal logs %s", name, log)
 		}
 	}

@@ -133,7 +133,7 @@ func (x *exec) stopChannel() *attr.Reply {
 	qmgr, byQMgr := x.c.Get("QMNAME")
 	some := byConn && !objdef.Blank(conn) || byQMgr && !objdef.Blank(qmgr)
 	if some && status == "STOPPED" {
-		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, "CONNAME and QMNAME end some instances, so STATUS can only be INACTIVE")
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, "CONNAME and QMNAME select individual instances, so STATUS can only be INACTIVE")
 	}
 	changed, stopped := false, status != "INACTIVE"
 	if !some {

@@ -27,7 +27,7 @@ func (g *getting) setAside(f *found, cause error) {
 	})
 	if first {
 		g.c.m.opt.Log.Error().Str(obs.FieldAMQ, msgDamaged).Str("queue", g.q.obj.Name).Uint64("number", uint64(f.e.seq)).Err(cause).
-			Msgf("a message of queue %s is damaged and is served to nobody; the messages behind it are", g.q.obj.Name)
+			Msgf("a message on queue %s is damaged and is skipped; later messages are still delivered", g.q.obj.Name)
 	}
 }
 

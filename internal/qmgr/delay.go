@@ -123,7 +123,7 @@ func (c *Conn) PutDelayed(_ context.Context, n Handle, md *mqi.MD, pmo *mqi.PMO,
 // dueTime finds out when a message is to be delivered.
 func dueTime(md *mqi.MD, body []byte, now int64) (int64, error) {
 	if md.Format != mqi.MQFMT_RF_HEADER_2 {
-		return 0, fmt.Errorf("a delayed message has no MQRFH2 that says how long")
+		return 0, fmt.Errorf("a delayed message has no MQRFH2 that specifies the delay")
 	}
 	h, _, err := mqi.ParseRFH2(body, mqi.Coding{Encoding: md.Encoding, CCSID: orDefault(md.CodedCharSetID)})
 	if err != nil {
@@ -155,7 +155,7 @@ func dueTime(md *mqi.MD, body []byte, now int64) (int64, error) {
 	if t, ok := values["mqext.Dtm"]; ok {
 		return min(t, now+maxDelay), nil
 	}
-	return 0, fmt.Errorf("folder mqext has neither Dly nor Dtm with a number")
+	return 0, fmt.Errorf("folder mqext has no numeric Dly or Dtm")
 }
 
 // stage puts a finished message on the staging queue, in place of its delivery now.

@@ -26,7 +26,7 @@ const (
 )
 
 // errDelayedHeld: the message is there, but locked by who browses it, or another get is at work on it.
-var errDelayedHeld = errors.New("the delayed message is held by somebody else")
+var errDelayedHeld = errors.New("the delayed message is locked by another operation")
 
 // delayed is a message on the staging queue.
 type delayed struct {

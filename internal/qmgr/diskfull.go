@@ -28,7 +28,7 @@ func (m *Manager) noteStore(tx *store.Tx, err error) {
 	d := &m.disk
 	if !errors.Is(err, store.ErrFull) {
 		if err == nil && d.full.Load() && tx != nil && tx.Adds() && d.full.Swap(false) && d.tell.Swap(false) {
-			m.opt.Log.Info().Str("amq", "AMQ7474I").Msgf("queue manager %s finds room on its disk again", m.opt.Name)
+			m.opt.Log.Info().Str("amq", "AMQ7474I").Msgf("queue manager %s has free disk space again", m.opt.Name)
 		}
 		return
 	}
@@ -41,7 +41,7 @@ func (m *Manager) noteStore(tx *store.Tx, err error) {
 	}
 	d.tell.Store(true)
 	m.opt.Log.Error().Str("amq", "AMQ7463E").Err(err).
-		Msgf("the disk of queue manager %s is full: what needs room is refused until there is some", m.opt.Name)
+		Msgf("the disk of queue manager %s is full: operations that need space are refused until space is freed", m.opt.Name)
 }
 
 // DiskFull reports whether a unit of work was refused lately because there is no room on disk, and none that takes room has been

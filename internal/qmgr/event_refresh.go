@@ -18,7 +18,7 @@ import (
 func (x *exec) refreshConfig() *attr.Reply {
 	m := x.m
 	if m.QmgrDef().Get("CONFIGEV") != "ENABLED" {
-		return command.Conflict(mqi.MQRCCF_COMMAND_INHIBITED, m.opt.Name, "configuration events are off: ALTER QMGR CONFIGEV(ENABLED) first")
+		return command.Conflict(mqi.MQRCCF_COMMAND_INHIBITED, m.opt.Name, "configuration events are disabled: run ALTER QMGR CONFIGEV(ENABLED) first")
 	}
 	name, ok := x.c.Get("NAME")
 	if !ok || objdef.Blank(name) {

@@ -221,7 +221,7 @@ func (p *Pending) complete(err error) {
 	} else {
 		p.reply = p.m.storeFailed(err)
 		u.cancel()
-		p.m.opt.Log.Error().Err(err).Msg("a change of objects was refused by the store")
+		p.m.opt.Log.Error().Err(err).Msg("an object change could not be stored")
 	}
 }
 
@@ -242,7 +242,7 @@ func allOf(list []func()) {
 // ctx ends first, the change goes on and the reply says that its outcome is not known.
 func (p *Pending) Wait(ctx context.Context) *attr.Reply {
 	if err := p.settle(ctx); err != nil {
-		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, "waiting was ended: "+err.Error()+"; the command may still be carried out")
+		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, "the wait was interrupted: "+err.Error()+"; the command may still be carried out")
 	}
 	return p.reply
 }
@@ -255,7 +255,7 @@ func (m *Manager) storeFailed(err error) *attr.Reply {
 	case errors.Is(err, store.ErrClosed):
 		return command.Failed(mqi.MQRC_Q_MGR_STOPPING, command.MsgQuiescing, m.opt.Name)
 	case errors.Is(err, store.ErrFailed):
-		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, err.Error()+"; whether the change was made is known after the next start")
+		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, err.Error()+"; check after the next restart whether the change was applied")
 	}
 	return command.Failed(mqi.MQRC_RESOURCE_PROBLEM, command.MsgUnexpected, err.Error())
 }

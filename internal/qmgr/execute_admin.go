@@ -164,7 +164,7 @@ func (m *Manager) qmgrChanged(old, d *Def) {
 	}
 	if why := m.unusable(name); why != "" {
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ5540W").Str("authinfo", name).
-			Msg(why + ": what was in force goes on, but from the next start of the queue manager clients are refused")
+			Msg(why + ": the previous settings remain in effect, but after the next restart clients are refused")
 	}
 }
 

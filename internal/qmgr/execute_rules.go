@@ -211,14 +211,14 @@ func ruleQmgr(x *exec, d, old *Def, _ *Object) *attr.Reply {
 		return command.Failed(mqi.MQRCCF_PARM_VALUE_ERROR, command.MsgLoggerEvents, x.m.opt.Name)
 	}
 	if n := d.Int("CCSID"); n != old.Int("CCSID") && !mqi.FitsQueueManager(int32(n)) {
-		return command.Conflict(mqi.MQRCCF_CCSID_ERROR, x.m.opt.Name, "CCSID("+d.Get("CCSID")+") is none that the queue manager's own texts can be in; "+
-			"1208, 819, 850, 923 and 1252, for one, can be")
+		return command.Conflict(mqi.MQRCCF_CCSID_ERROR, x.m.opt.Name, "CCSID("+d.Get("CCSID")+") is not supported as a queue manager CCSID; "+
+			"supported values include 1208, 819, 850, 923 and 1252")
 	}
 	if s := d.Get("SUITEB"); strings.Contains(s, attr.ListSep) && objdef.HasItem(s, "NONE") {
-		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.m.opt.Name, "SUITEB(NONE) excludes the other values")
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.m.opt.Name, "SUITEB(NONE) cannot be combined with other values")
 	}
 	if n := d.Int("MAXPROPL"); n > 104857600 {
-		return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, x.m.opt.Name, "MAXPROPL is above the longest message")
+		return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, x.m.opt.Name, "MAXPROPL exceeds the maximum message length")
 	}
 	return nil
 }

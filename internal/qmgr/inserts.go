@@ -128,9 +128,9 @@ func (x *exec) expand(a *attr.Attr, what, v string) (string, *attr.Reply) {
 func insertHint(word string) string {
 	switch strings.ToUpper(word) {
 	case "AUTOCL":
-		return "write the cluster's name, or give it in qm.ini (AutoCluster: ClusterName)"
+		return "specify the cluster name, or set it in qm.ini (AutoCluster: ClusterName)"
 	case "CONNAME":
-		return "write the connection name, as 'host(port)', or give it in qm.ini (Variables: CONNAME=host(port))"
+		return "specify the connection name, as 'host(port)', or set it in qm.ini (Variables: CONNAME=host(port))"
 	}
-	return "write the value itself, or give it in qm.ini (Variables: " + word + "=value)"
+	return "specify the value itself, or set it in qm.ini (Variables: " + word + "=value)"
 }

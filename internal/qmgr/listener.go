@@ -95,7 +95,7 @@ func (x *exec) startListener() *attr.Reply {
 		return r
 	}
 	if t := o.Def().Get("TRPTYPE"); t != "TCP" {
-		return command.Conflict(mqi.MQRCCF_XMIT_PROTOCOL_TYPE_ERR, o.Name, "TRPTYPE("+t+") cannot be started here; only TCP can")
+		return command.Conflict(mqi.MQRCCF_XMIT_PROTOCOL_TYPE_ERR, o.Name, "TRPTYPE("+t+") is not supported; only TCP listeners can be started")
 	}
 	if x.m.opt.Listeners == nil {
 		return command.Conflict(mqi.MQRCCF_LISTENER_NOT_STARTED, o.Name, "this queue manager runs without a network")

@@ -25,7 +25,7 @@ func (m *Manager) warnLongUnits() {
 		if u := c.longWork(now); u != nil {
 			m.opt.Log.Warn().Str(obs.FieldAMQ, msgLongUnit).Str("appl", c.opt.ApplName).
 				Str("conn", strings.ToUpper(hex.EncodeToString(c.id[16:]))).Str("user", c.who.User).Time("since", u.born).
-				Msg("unit of work has not ended for long: the application should commit, or STOP CONN backs it out")
+				Msg("long-running unit of work: commit it in the application, or back it out with STOP CONN")
 		}
 	}
 }

@@ -166,7 +166,7 @@ func waitUntil(t *testing.T, ok func() bool) {
 func TestOutcomeOfACommandUnknown(t *testing.T) {
 	r, s := slowRig(t)
 	s.set(nil, store.ErrFailed)
-	if rep := r.refuse("AMQ8101S", "DEFINE QLOCAL(B)"); rep.RC != 2009 || !strings.Contains(replyText(rep), "next start") {
+	if rep := r.refuse("AMQ8101S", "DEFINE QLOCAL(B)"); rep.RC != 2009 || !strings.Contains(replyText(rep), "next restart") {
 		t.Errorf("%s reason %d", replyText(rep), rep.RC)
 	}
 }

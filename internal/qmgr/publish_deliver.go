@@ -172,7 +172,7 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 		}
 		if p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable {
 			m.opt.Log.Warn().Str("topic", p.topic).Str("sub", s.Name).Int32("rc", int32(rc)).
-				Msg("publication refused: a subscription that must have it cannot")
+				Msg("publication refused: it cannot be delivered to a required subscriber")
 			p.refusal = rc
 			return mqi.MQRC_PUBLICATION_FAILURE
 		}

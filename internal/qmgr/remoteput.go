@@ -65,7 +65,7 @@ func (m *Manager) bury(u *uow, what string, rc mqi.RC, qName, qmName string, h *
 	warn := m.opt.Log.Warn().Str("queue", qName).Int32("rc", int32(rc))
 	dlq := m.QmgrDef().Get("DEADQ")
 	if objdef.Blank(dlq) {
-		warn.Msg(what + " dropped: its queue does not take it and DEADQ is blank")
+		warn.Msg(what + " dropped: it cannot be put on its queue and DEADQ is blank")
 		return false
 	}
 	if qmName == "" {
@@ -74,7 +74,7 @@ func (m *Manager) bury(u *uow, what string, rc mqi.RC, qName, qmName string, h *
 	dead, deadBody := m.deadLetter(rc, qName, qmName, h, body)
 	if rc2 := m.putAs(u, dlq, "", dead, deadBody); rc2 != 0 {
 		warn.Str("deadq", dlq).Int32("deadrc", int32(rc2)).
-			Msg(what + " dropped: neither its queue nor the dead-letter queue takes it")
+			Msg(what + " dropped: it cannot be put on its queue or on the dead-letter queue")
 		return false
 	}
 	return true

@@ -119,7 +119,7 @@ func (m *Manager) sendReport(u *uow, r *report) {
 		rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body)
 	} else if r.head.MD.Report&mqi.MQRO_DISCARD_MSG != 0 {
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("queue", r.queue).Int32("rc", int32(rc)).
-			Msg("report message dropped, as its options say: its user may not put it")
+			Msg("report message dropped according to its options: its user is not authorized to put it")
 		return
 	}
 	if rc != 0 {

@@ -78,7 +78,7 @@ func (m *Manager) loadMessages() error {
 		if err := h.Decode(l.Head, false, nil); err != nil { // the queue is damaged; the others are served
 			q.damaged = true
 			m.opt.Log.Error().Err(err).Str("queue", q.obj.Name).Uint64("message", uint64(l.S)).
-				Msg("queue is damaged: a message cannot be read. delete the queue and define it again")
+				Msg("queue is damaged: a message cannot be read; delete the queue and define it again")
 			return nil
 		}
 		slot := q.load(&l, &h)

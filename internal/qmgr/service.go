@@ -38,7 +38,7 @@ func (m *Manager) serviceSpec(o *Object, pid int) ServiceSpec {
 	}
 }
 
-var errServiceRuns = errors.New("it is active already")
+var errServiceRuns = errors.New("it is already active")
 
 // runService starts the program of a service. A server is watched; a command is forgotten once it runs.
 func (m *Manager) runService(o *Object) error {
@@ -52,7 +52,7 @@ func (m *Manager) runService(o *Object) error {
 	}
 	spec.Ended = func(exit int) {
 		run.set(runIdle, 0, "", time.Time{})
-		m.opt.Log.Info().Str("service", o.Name).Int("exit", exit).Msg("program of service ended")
+		m.opt.Log.Info().Str("service", o.Name).Int("exit", exit).Msg("service program ended")
 	}
 	pid, err := m.opt.Services.Start(spec)
 	if err != nil {
@@ -78,7 +78,7 @@ func (x *exec) startService() *attr.Reply {
 	case objdef.Blank(o.Def().Get("STARTCMD")):
 		return command.Failed(mqi.MQRCCF_SERVICE_NAME_ERROR, command.MsgServiceFailed, o.Name, "STARTCMD is blank")
 	case x.m.opt.Services == nil:
-		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, "this queue manager starts no programs")
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, "this queue manager cannot start programs")
 	}
 	switch err := x.m.runService(o); {
 	case errors.Is(err, errServiceRuns):
@@ -107,7 +107,7 @@ func (x *exec) stopService() *attr.Reply {
 		return command.Failed(mqi.MQRCCF_SERVICE_STOPPED, command.MsgServiceIdle, o.Name)
 	}
 	if x.m.opt.Services == nil {
-		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, "this queue manager starts no programs")
+		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgServiceFailed, o.Name, "this queue manager cannot start programs")
 	}
 	if err := x.m.endService(o, run); err != nil {
 		run.move(runStopping, runRunning)

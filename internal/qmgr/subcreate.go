@@ -118,5 +118,5 @@ func retainedRefusal(rc mqi.RC, d *Def) *attr.Reply {
 	if rc == mqi.MQRC_RETAINED_NOT_DELIVERED {
 		why = "a retained publication cannot be put on its queue " + d.Get("DEST")
 	}
-	return command.Conflict(rc, d.Name, "no new subscription: "+why+" (reason "+strconv.Itoa(int(rc))+", "+rc.Name()+"); one with REQONLY(YES) is sent none")
+	return command.Conflict(rc, d.Name, "cannot create the subscription: "+why+" (reason "+strconv.Itoa(int(rc))+", "+rc.Name()+"); use REQONLY(YES) to skip retained publications")
 }

@@ -174,10 +174,10 @@ func (m *Manager) endSub(ctx context.Context, o *Object) {
 	})
 	switch {
 	case err != nil:
-		m.opt.Log.Error().Err(err).Str("sub", o.Name).Msg("subscription not ended by its EXPIRY")
+		m.opt.Log.Error().Err(err).Str("sub", o.Name).Msg("could not remove an expired subscription")
 		m.topics.ends.set(o, m.opt.Clock.Now().Add(retrySubEnd))
 	case ended:
-		m.opt.Log.Info().Str("sub", o.Name).Msg("subscription ended by its EXPIRY")
+		m.opt.Log.Info().Str("sub", o.Name).Msg("subscription expired (EXPIRY)")
 	}
 }
 

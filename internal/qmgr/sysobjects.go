@@ -11,7 +11,7 @@ import (
 )
 
 // ErrExists: the store holds a queue manager already.
-var ErrExists = errors.New("queue manager exists already")
+var ErrExists = errors.New("queue manager already exists")
 
 // Create fills an empty store with what a new queue manager has: its own definition, the SYSTEM objects, the default
 // channel authentication and authority records. All of it in one unit: it is there whole or not at all.

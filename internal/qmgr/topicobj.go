@@ -64,7 +64,7 @@ func (m *Manager) topicChanged(d *Def) {
 	attrs := topicAttrs(d)
 	if err := m.topics.tree.SetTopic(d.Name, d.Get("TOPICSTR"), &attrs); err != nil {
 		// The registry keeps topic strings apart, so the tree has no reason to refuse.
-		m.opt.Log.Error().Err(err).Str("topic", d.Name).Msg("topic object not tied to the topic tree")
+		m.opt.Log.Error().Err(err).Str("topic", d.Name).Msg("topic object not attached to the topic tree")
 	}
 	m.announceTopics()
 }
@@ -84,7 +84,7 @@ func topicAttrs(d *Def) pubsub.Attrs {
 func ruleTopic(_ *exec, d, old *Def, _ *Object) *attr.Reply {
 	s := d.Get("TOPICSTR")
 	if s == "" && !rootTopics[d.Name] {
-		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR is needed")
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR is required")
 	}
 	if err := pubsub.CheckLen(s); err != nil {
 		return command.Conflict(mqi.MQRC_TOPIC_STRING_ERROR, d.Name, err.Error())

@@ -136,7 +136,7 @@ func (m *Manager) fire(u *uow, list []*firing) {
 		body, err := f.tm.Append(nil, mqi.NativeCoding(m.ccsid()))
 		if err != nil {
 			m.opt.Log.Error().Err(err).Str("queue", f.tm.QName).
-				Msg("no trigger message: the texts of queue and process cannot be written in the queue manager's CCSID")
+				Msg("no trigger message: the queue and process attributes cannot be converted to the queue manager's CCSID")
 			continue
 		}
 		if rc == 0 {

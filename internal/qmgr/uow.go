@@ -313,7 +313,7 @@ func (m *Manager) confirmSkipped(u *uow) {
 	for i := range u.gets {
 		rec, err := u.gets[i].q.read(u.gets[i].slot, u.gets[i].seq)
 		if err != nil {
-			m.opt.Log.Warn().Err(err).Str("queue", u.gets[i].q.obj.Name).Msg("no report of delivery: the message cannot be read")
+			m.opt.Log.Warn().Err(err).Str("queue", u.gets[i].q.obj.Name).Msg("no COD report: the message cannot be read")
 			return
 		}
 		body = append(body, rec.Body...)
@@ -417,7 +417,7 @@ func (m *Manager) removeLate(tx *store.Tx) {
 	}
 	if err := m.opt.Store.Submit(tx).Wait(context.Background()); err != nil && !errors.Is(err, store.ErrClosed) {
 		m.opt.Log.Warn().Err(err).
-			Msg("messages of a queue that was deleted meanwhile could not be removed; the next start removes them")
+			Msg("messages on a deleted queue could not be removed; the next start removes them")
 	}
 }
 

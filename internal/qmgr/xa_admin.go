@@ -75,7 +75,7 @@ func (m *Manager) ResolveTransaction(number uint64, action, user string) error {
 		return m.resolve(b, action, user)
 	}
 	return mqi.Wrap(opResolve, strconv.FormatUint(number, 10), mqi.MQRC_UOW_NOT_AVAILABLE, fmt.Errorf("there is no prepared unit of work with the "+
-		"number %d; qmgrd trn list %s (dspmqtrn) shows those there are", number, m.opt.Name))
+		"number %d; qmgrd trn list %s (dspmqtrn) lists them", number, m.opt.Name))
 }
 
 const opResolve = "RESOLVE"
@@ -102,7 +102,7 @@ func (m *Manager) resolve(b *branch, action, user string) error {
 			}
 			return XAOK
 		}); rc != XAOK {
-			return refuse("it is not prepared, or its transaction manager is settling it right now")
+			return refuse("it is not prepared, or its transaction manager is resolving it")
 		}
 		m.xa.settle(b, func() XARet {
 			if action == ResolveCommit {
@@ -120,7 +120,7 @@ func (m *Manager) resolve(b *branch, action, user string) error {
 	}
 	m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7488W").Uint64("transaction", b.num).Str("user", user).
 		Str("action", action).Str("xid", b.xid.String()).
-		Msgf("transaction %d was settled by hand (%s): other resource managers of its global unit of work may end otherwise",
+		Msgf("transaction %d was resolved manually (%s): other resource managers of its global unit of work may have a different outcome",
 			b.num, action)
 	return nil
 }

@@ -50,7 +50,7 @@ func (c *Conn) xaOthers(verb string, x XID) bool {
 	}
 	c.m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("verb", verb).Str("user", c.who.User).Str("missing", lacks.String()).
 		Str("by", strings.Join(by, ", ")).Uint64("transaction", num).Str("channel", c.opt.Channel).Str("appl", c.opt.ApplName).
-		Msgf("%s: transaction %d is of user %s, and user %s lacks %s for the queue manager: the answer is XAER_NOTA", verb, num,
+		Msgf("%s: transaction %d belongs to user %s, and user %s lacks %s for the queue manager: returning XAER_NOTA", verb, num,
 			user, c.who.User, lacks)
 	return false
 }

@@ -282,7 +282,7 @@ func (m *Manager) tellIndoubt() {
 	}
 	if n > 0 {
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7487W").Int("units", n).
-			Msgf("%d units of work are prepared and wait for their transaction manager, which commits or rolls them back when it "+
-				"connects. 'qmgrd trn list %s' shows them, 'qmgrd trn resolve' settles one without it", n, m.opt.Name)
+			Msgf("%d units of work are prepared and waiting for their transaction manager, which commits or rolls them back when it "+
+				"connects. 'qmgrd trn list %s' shows them, 'qmgrd trn resolve' resolves one manually", n, m.opt.Name)
 	}
 }

@@ -58,7 +58,7 @@ type base struct {
 func openBase(o Options, format int) (_ *base, err error) {
 	if !o.ReadOnly {
 		if err := mkdirDurable(o.FS, o.Dir); err != nil {
-			return nil, fmt.Errorf("store: make %s: %w", o.Dir, err)
+			return nil, fmt.Errorf("store: create %s: %w", o.Dir, err)
 		}
 	}
 	b := &base{opt: o, failed: make(chan struct{})}
@@ -127,7 +127,7 @@ func (b *base) prepareDir(format int) error {
 	case b.opt.ReadOnly:
 		return nil
 	case have != 0 && !there:
-		return corrupt(statePath(dir), "file", "missing, though "+formatPath(dir)+" is there")
+		return corrupt(statePath(dir), "file", "missing, though "+formatPath(dir)+" exists")
 	case have == 0 && there:
 		if err := b.refuseUsed(); err != nil {
 			return err
@@ -136,7 +136,7 @@ func (b *base) prepareDir(format int) error {
 	if format == formatLog && have < format {
 		for _, sub := range []string{"log", "big"} {
 			if err := mkdirDurable(fsys, filepath.Join(dir, sub)); err != nil {
-				return fmt.Errorf("store: make %s: %w", filepath.Join(dir, sub), err)
+				return fmt.Errorf("store: create %s: %w", filepath.Join(dir, sub), err)
 			}
 		}
 	}
@@ -437,7 +437,7 @@ func (b *base) enough(disk, records uint64) error {
 		return nil // the write itself will tell
 	}
 	if spare := b.state.spare(); free < disk || free+spare < records {
-		return fmt.Errorf("%w: %s has %d bytes left and %d in its state file, %d are needed to go on", ErrFull, b.opt.Dir,
+		return fmt.Errorf("%w: %s has %d bytes left and %d in its state file, %d are required to continue", ErrFull, b.opt.Dir,
 			free, spare, max(disk, records))
 	}
 	return nil

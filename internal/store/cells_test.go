@@ -46,7 +46,7 @@ func TestCellsOfAPage(t *testing.T) {
 		{"no cells", "leaf page without cells", leafPage(flagLeaf)},
 		{"no children", "branch page without children", leafPage(flagBranch)},
 		{"more cells than fit", "40 cells do not fit", many},
-		{"a gap", "cell 1 lies at", shifted},
+		{"a gap", "cell 1 is at", shifted},
 		{"beyond the page", "cell 0 runs out of the page", longer},
 		{"before the first key", "cell 0: key 61 is out of order", leafPage(flagLeaf, testCell{0, "a", "v"})},
 		{"behind the last key", "cell 1: key 64 is out of order", leafPage(flagLeaf, testCell{0, "b", "v"}, testCell{0, "d", "v"})},

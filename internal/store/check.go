@@ -124,7 +124,7 @@ func (c *checker) checkKept() error {
 	case err != nil:
 		return err
 	case said > 0:
-		c.add(Problem{keptPath(c.dir), "file", fmt.Sprintf("missing: the last end kept %d nonpersistent messages in it", said)})
+		c.add(Problem{keptPath(c.dir), "file", fmt.Sprintf("missing: the last shutdown saved %d nonpersistent messages in it", said)})
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (c *checker) checkLog() error {
 	for _, sub := range []string{"log", "big"} {
 		name := filepath.Join(c.dir, sub)
 		if st, err := c.fs.Stat(name); err == nil && !st.IsDir() {
-			c.add(Problem{name, "file", "a directory is wanted here"})
+			c.add(Problem{name, "file", "expected a directory"})
 		}
 	}
 	if len(c.out) > before {
@@ -244,7 +244,7 @@ func checkMessage(s *state, tx *bolt.Tx, name, key, val []byte) error {
 		return err
 	}
 	if h := tx.Bucket(queueBucket(bucketHead, q)); h == nil || h.Get(key) == nil {
-		return corrupt(s.path, placeOf(name, key), "body without head")
+		return corrupt(s.path, placeOf(name, key), "body without header")
 	}
 	return nil
 }

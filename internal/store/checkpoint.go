@@ -209,7 +209,7 @@ func (s *logStore) writeFrozen() error {
 		}
 	}
 	if err != nil {
-		s.notice(fmt.Sprintf("a file that is not needed cannot be deleted: %v", err))
+		s.notice(fmt.Sprintf("cannot delete an obsolete file: %v", err))
 	}
 	s.makeReserve(0)
 	if st, err := s.opt.FS.Stat(s.state.path); err == nil && s.state.spare() >= uint64(st.Size())/4*3 {

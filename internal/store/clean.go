@@ -71,7 +71,7 @@ func (w *pageWalk) lost(free []uint64) {
 		case w.unread != nil && w.unread[(id-1)/64]&(1<<((id-1)%64)) != 0:
 			w.unread[id/64] |= 1 << (id % 64)
 		default:
-			w.fault(int64(id)*w.page, "page %d is neither in use nor free: nothing leads to what is in it", id)
+			w.fault(int64(id)*w.page, "page %d is neither in use nor free: its contents are unreachable", id)
 			return
 		}
 	}
@@ -105,7 +105,7 @@ func freelistPage(f io.ReaderAt, off, page int64) ([]byte, error) {
 	}
 	pages := 1 + int64(le.Uint32(head[12:]))
 	if le.Uint64(head) != uint64(off/page) || le.Uint16(head[8:]) != flagFreelist || pages > maxFreelist/page {
-		return nil, errors.New("it is not one")
+		return nil, errors.New("not a free list page")
 	}
 	b := make([]byte, pages*page)
 	_, err := f.ReadAt(b, off)

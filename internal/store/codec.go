@@ -76,7 +76,7 @@ func openRecord(file string, bucket, key, rec []byte) ([]byte, error) {
 // head record value: body length u32 | head.
 func splitHead(file string, bucket, key, val []byte) (bodyLen uint32, head []byte, err error) {
 	if len(val) < 4 {
-		return 0, nil, corrupt(file, placeOf(bucket, key), "head record is too short")
+		return 0, nil, corrupt(file, placeOf(bucket, key), "header record is too short")
 	}
 	return le.Uint32(val), val[4:], nil
 }
@@ -111,9 +111,9 @@ func (t *Tx) validate() error {
 		o := &t.ops[i]
 		switch {
 		case (o.kind == opSet || o.kind == opUnset) && len(o.a) > keyRoom:
-			return fmt.Errorf("store: key of table %s has %d bytes, at most %d are possible", o.table, len(o.a), keyRoom)
+			return fmt.Errorf("store: key of table %s has %d bytes, at most %d are allowed", o.table, len(o.a), keyRoom)
 		case len(o.a) > maxValue || len(o.b) > maxValue:
-			return fmt.Errorf("store: a value of %d bytes, at most %d are possible", max(len(o.a), len(o.b)), maxValue)
+			return fmt.Errorf("store: a value of %d bytes, at most %d are allowed", max(len(o.a), len(o.b)), maxValue)
 		}
 	}
 	return nil

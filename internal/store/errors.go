@@ -10,7 +10,7 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-var errReadOnly = errors.New("store: opened for reading only")
+var errReadOnly = errors.New("store: opened read-only")
 
 // isFull tells "no room" from every other error of a write. A sync that answers "no room" is not this: what it left
 // on disk is unknown.

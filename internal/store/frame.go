@@ -154,7 +154,7 @@ func decodeOps(ops []logOp, payload []byte, at, count int, seg uint32, base uint
 	ops = slices.Grow(ops, count)
 	for range count {
 		if len(payload)-at < opHeaderLen {
-			return nil, fmt.Errorf("intent at %d is cut off", at)
+			return nil, fmt.Errorf("intent at %d is truncated", at)
 		}
 		h := payload[at:]
 		o := logOp{kind: opKind(h[0]), table: Table(h[1]), q: QID(le.Uint32(h[4:])), s: Seq(le.Uint64(h[8:]))}
@@ -178,14 +178,14 @@ func decodeOps(ops []logOp, payload []byte, at, count int, seg uint32, base uint
 		ops = append(ops, o)
 	}
 	if at != len(payload) {
-		return nil, fmt.Errorf("%d bytes behind the last intent", len(payload)-at)
+		return nil, fmt.Errorf("%d bytes after the last intent", len(payload)-at)
 	}
 	return ops, nil
 }
 
 func decodeValue(p []byte, at int, seg uint32, base uint64) (r ref, inline []byte, next int, err error) {
 	start := at
-	cut := func() error { return fmt.Errorf("value at %d is cut off", start) }
+	cut := func() error { return fmt.Errorf("value at %d is truncated", start) }
 	if len(p)-at < valueMinLen {
 		return r, nil, 0, cut()
 	}

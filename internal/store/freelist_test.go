@@ -46,7 +46,7 @@ func TestFreeIDs(t *testing.T) {
 			t.Errorf("%s: %d pages, %v", tt.what, len(got), err)
 		}
 	}
-	if _, err := freelistPage(bytes.NewReader(longer), 5*4096, 4096); err == nil || !strings.Contains(err.Error(), "not one") {
+	if _, err := freelistPage(bytes.NewReader(longer), 5*4096, 4096); err == nil || !strings.Contains(err.Error(), "not a free list page") {
 		t.Errorf("a list longer than any: %v", err) // before memory for it is asked for
 	}
 }

@@ -123,7 +123,7 @@ type KeepError struct {
 	Err    error
 }
 
-func (e *KeepError) Error() string { return "store: keep nonpersistent messages: " + e.Err.Error() }
+func (e *KeepError) Error() string { return "store: save nonpersistent messages: " + e.Err.Error() }
 
 // Unwrap is for errors.Is.
 func (e *KeepError) Unwrap() error { return e.Err }
@@ -205,7 +205,7 @@ func readKept(fsys vfs.FS, dir string, fn func(q QID, s Seq, head, body []byte) 
 	}
 	magic := make([]byte, len(keptMagic))
 	if err := readFull(f, magic, 0); err != nil || string(magic) != keptMagic {
-		return corrupt(name, "offset 0", "not a file of kept messages")
+		return corrupt(name, "offset 0", "not a file of saved messages")
 	}
 	off, count := int64(len(keptMagic)), uint64(0)
 	var bad []error
@@ -260,9 +260,9 @@ func loadKept(fsys vfs.FS, dir string, v *volatile, said uint64, notice func(str
 	}
 	switch n, _ := v.stats(); {
 	case err != nil:
-		notice(fmt.Sprintf("%v: of the nonpersistent messages that the last end kept, %d are there; what is damaged is dropped", err, n))
+		notice(fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
 	case !there && said > 0:
-		notice(fmt.Sprintf("%s is missing: the %d nonpersistent messages that the last end kept in it are lost", keptPath(dir), said))
+		notice(fmt.Sprintf("%s is missing: the %d nonpersistent messages saved in it at the last shutdown are lost", keptPath(dir), said))
 	}
 	removed := false
 	for _, name := range []string{keptPath(dir), keptPath(dir) + ".new"} {
@@ -275,7 +275,7 @@ func loadKept(fsys vfs.FS, dir string, v *volatile, said uint64, notice func(str
 	}
 	if removed {
 		if err := fsys.SyncDir(dir); err != nil {
-			return fmt.Errorf("store: consume the kept messages: %w", err)
+			return fmt.Errorf("store: consume the saved messages: %w", err)
 		}
 	}
 	return nil

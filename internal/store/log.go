@@ -102,14 +102,14 @@ func (s *state) replayFrom() (p position, err error) {
 		}
 		rec := b.Get([]byte(replayKey))
 		if rec == nil {
-			return corrupt(s.path, "bucket log", "the place in the log is missing")
+			return corrupt(s.path, "bucket log", "the log position is missing")
 		}
 		v, err := openRecord(s.path, []byte(bucketLog), []byte(replayKey), rec)
 		if err != nil {
 			return err
 		}
 		if len(v) != 20 {
-			return corrupt(s.path, "bucket log", "the place in the log has a wrong length")
+			return corrupt(s.path, "bucket log", "the log position has the wrong length")
 		}
 		p = position{lsn: le.Uint64(v), seg: le.Uint32(v[8:]), off: int64(le.Uint64(v[12:]))}
 		return nil
@@ -150,16 +150,16 @@ func (s *logStore) recover() error {
 		if !errors.Is(err, ErrCorrupt) || !s.opt.AcceptLoss {
 			return err
 		}
-		s.notice(fmt.Sprintf("%v: it is given up, with everything that was written after it: %s", err, sc.givenUp()))
+		s.notice(fmt.Sprintf("%v: it is discarded, with everything that was written after it: %s", err, sc.givenUp()))
 		sc.torn = err.Error()
 	} else if sc.torn != "" {
-		s.notice(sc.torn + ": no unit was acknowledged behind it, it is cut off")
+		s.notice(sc.torn + ": no later unit of work was acknowledged, so the log is truncated there")
 	}
 	if err := s.checkBig(); err != nil {
 		if !errors.Is(err, ErrCorrupt) || !s.opt.AcceptLoss {
 			return err
 		}
-		s.notice(fmt.Sprintf("%v: what is in it is given up", err))
+		s.notice(fmt.Sprintf("%v: its contents are discarded", err))
 		s.dropBigs()
 	}
 	_ = s.delta.cur.refs(func(r ref) error {
@@ -288,7 +288,7 @@ func (s *logStore) tidy(sc *scanner, start position) error {
 			err = s.spareSegment(seg)
 		}
 		if err != nil {
-			return fmt.Errorf("store: remove a segment that is not needed: %w", err)
+			return fmt.Errorf("store: remove an obsolete segment: %w", err)
 		}
 		removed = true
 	}

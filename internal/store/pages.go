@@ -186,7 +186,7 @@ func (w *pageWalk) meta(buf []byte, at int64) (m metaPage, ok bool) {
 	head := buf[at:]
 	if w.depth == strictly && (le.Uint64(head) != uint64(at/w.page) || le.Uint16(head[8:]) != flagMeta) {
 		// Nothing reads this but a check: the meta page behind it has a checksum of its own.
-		w.fault(at, "the header of meta page %d is damaged: a commit writes it anew", at/w.page)
+		w.fault(at, "the header of meta page %d is damaged: a commit will rewrite it", at/w.page)
 	}
 	return parseMeta(buf[at+pageHeaderLen:][:64])
 }
@@ -379,7 +379,7 @@ func (w *pageWalk) cellData(p *pageData, flags uint16, table []byte, top bool, l
 	for i := range int64(len(table)) / cellLen {
 		c := cellAt(table[i*cellLen:], flags)
 		if pageHeaderLen+i*cellLen+c.pos != at {
-			return w.fault(p.off, "cell %d lies at %d, not at %d", i, pageHeaderLen+i*cellLen+c.pos, at)
+			return w.fault(p.off, "cell %d is at %d, not at %d", i, pageHeaderLen+i*cellLen+c.pos, at)
 		}
 		key, ok := p.bytes(at, c.keyLen)
 		if !ok || at+c.keyLen+c.valLen > p.size {
@@ -410,7 +410,7 @@ func (w *pageWalk) cellData(p *pageData, flags uint16, table []byte, top bool, l
 		at += c.keyLen + c.valLen
 	}
 	if p.inline && at != p.size {
-		return w.fault(p.off+at, "%d bytes behind the last cell", p.size-at)
+		return w.fault(p.off+at, "%d bytes after the last cell", p.size-at)
 	}
 	w.level(depth).children = children
 	return true

@@ -97,10 +97,10 @@ func (s *logStore) needReserve(more int64) error {
 	}
 	s.ck.ask()
 	if s.noSpare.Load() {
-		return fmt.Errorf("%w: there is no room for %d bytes more of %s, without which messages could not be taken away any more", ErrFull,
+		return fmt.Errorf("%w: no space for %d more bytes of %s, which is required to keep getting messages", ErrFull,
 			sparePages*s.state.page, s.state.path)
 	}
-	return fmt.Errorf("%w: there is no room for %s, without which messages could not be taken away any more", ErrFull,
+	return fmt.Errorf("%w: no space for %s, which is required to keep getting messages", ErrFull,
 		s.reserveName())
 }
 

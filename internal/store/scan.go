@@ -54,7 +54,7 @@ func (sc *scanner) run(start position) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			if no == start.seg {
 				sc.startLost = true
-				return corrupt(sc.files.segName(no), "file", "missing, the state file says that the log goes on here")
+				return corrupt(sc.files.segName(no), "file", "missing, the state file says that the log continues here")
 			}
 			break
 		}
@@ -88,7 +88,7 @@ func (sc *scanner) segment(s *segment, start position) (more bool, err error) {
 		if !ok {
 			sc.pos.seg, sc.startLost = s.no, true
 			return false, corrupt(s.name, "offset 0", "the segment header is damaged, and the state file says that "+
-				"the log goes on in this segment")
+				"the log continues in this segment")
 		}
 	} else if !ok || first != sc.pos.lsn {
 		return false, nil
@@ -145,7 +145,7 @@ func (sc *scanner) judge() error {
 	}
 	if sc.vouched >= sc.pos.lsn {
 		return corrupt(sc.files.segName(max(sc.pos.seg, 1)), fmt.Sprintf("offset %d", sc.pos.off), fmt.Sprintf("frame %d is damaged "+
-			"or missing; %s says that all up to %d was on disk", sc.pos.lsn, sc.files.durableName(), sc.vouched))
+			"or missing; %s says that everything up to %d was on disk", sc.pos.lsn, sc.files.durableName(), sc.vouched))
 	}
 	return nil
 }
@@ -258,7 +258,7 @@ func (sc *scanner) judgeSegment(s *segment) error {
 func (sc *scanner) lost(s *segment, off int64, synced uint64) error {
 	name, at := sc.files.segName(max(sc.pos.seg, 1)), sc.pos.off
 	return corrupt(name, fmt.Sprintf("offset %d", at), fmt.Sprintf("frame %d is damaged or missing; %s at offset %d "+
-		"shows that all up to %d was on disk", sc.pos.lsn, s.name, off, synced))
+		"shows that everything up to %d was on disk", sc.pos.lsn, s.name, off, synced))
 }
 
 var zeros [4096]byte
@@ -347,7 +347,7 @@ func (r *replayer) visit(f frame, s *segment, base uint64) error {
 	if parts == 0 {
 		r.clear()
 	} else if !r.open || r.unit != unit || r.parts != parts {
-		return fmt.Errorf("unit %d has %d parts, %d of them are there", unit, parts, r.parts)
+		return fmt.Errorf("unit %d has %d parts, %d of them were found", unit, parts, r.parts)
 	}
 	if len(r.ops) > 0 {
 		ops = append(r.ops, ops...)

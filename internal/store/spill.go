@@ -205,7 +205,7 @@ func (s *spill) readInto(b []byte, e extent) error {
 		return fmt.Errorf("store: read spill file at %d: %w", e.off, err)
 	}
 	if crc32.Checksum(b[:e.head], castagnoli) != e.hcrc {
-		return corrupt(s.f.Name(), fmt.Sprintf("offset %d", e.off), "checksum of a nonpersistent head")
+		return corrupt(s.f.Name(), fmt.Sprintf("offset %d", e.off), "checksum of a nonpersistent header")
 	}
 	return nil
 }

@@ -483,7 +483,7 @@ func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32) ([]byte, error) {
 		body, err = s.joinChunks(b, name, key, body, n)
 	}
 	if err == nil && len(body) != int(n) {
-		err = corrupt(s.path, placeOf(name, key), fmt.Sprintf("body has %d bytes, the head says %d", len(body), n))
+		err = corrupt(s.path, placeOf(name, key), fmt.Sprintf("body has %d bytes, the header says %d", len(body), n))
 	}
 	return body, err
 }

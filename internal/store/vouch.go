@@ -48,7 +48,7 @@ func (v *voucher) open(l *files, lsn uint64) error {
 	}
 	if err != nil && said > lsn {
 		v.close()
-		return fmt.Errorf("store: %s says more than the log has, and it cannot be written: %w", l.durableName(), err)
+		return fmt.Errorf("store: %s is ahead of the log and cannot be written: %w", l.durableName(), err)
 	}
 	return nil
 }

@@ -118,8 +118,8 @@ func (k *Keys) read(place string) (*keyring, error) {
 	}
 	if _, serr := os.Stat(stem + ".kdb"); kdb || serr == nil {
 		k.Log.Warn().Str(obs.FieldAMQ, "AMQ9657E").Str("file", stem+".kdb").
-			Msgf("key repository %s.kdb is of a form that only the vendor's tools read: export it there to PKCS#12 as %s.p12, or put "+
-				"PEM files into %s, then REFRESH SECURITY TYPE(SSL)", stem, stem, filepath.Dir(stem))
+			Msgf("key repository %s.kdb is in a format that only IBM's tools can read: export it to PKCS#12 as %s.p12, or put "+
+				"PEM files into %s, then run REFRESH SECURITY TYPE(SSL)", stem, stem, filepath.Dir(stem))
 	}
 	if r.trust.Equal(x509.NewCertPool()) {
 		return nil, nil
@@ -300,7 +300,7 @@ func (k *Keys) checkPrivate(name string) error {
 		return err
 	}
 	if rel, err := filepath.Rel(k.Home, name); err == nil && filepath.IsLocal(rel) && st.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%s can be read by others than its owner: chmod 600 it", name)
+		return fmt.Errorf("%s is readable by other users: run chmod 600 on it", name)
 	}
 	return nil
 }
@@ -338,7 +338,7 @@ func (r *keyring) trustFile(name string) error {
 		return err
 	}
 	if !r.trust.AppendCertsFromPEM(b) && !bytes.Contains(b, []byte(crlBlock)) {
-		return fmt.Errorf("%s has no certificate in it", name)
+		return fmt.Errorf("%s contains no certificate", name)
 	}
 	return nil
 }
@@ -362,7 +362,7 @@ func (k *Keys) readPKCS12(r *keyring, name string) error {
 	}
 	content, err := auth.ReadPKCS12(b, password)
 	if errors.Is(err, auth.ErrPassword) {
-		return fmt.Errorf("%s: the password is not that of SSL: KeyPasswordFile in qm.ini", name)
+		return fmt.Errorf("%s: the password from SSL: KeyPasswordFile in qm.ini is wrong", name)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)

@@ -130,7 +130,7 @@ func mismatch(attribute, format string, a ...any) *Mismatch {
 }
 
 func (p Policy) unsupported() *Mismatch {
-	return mismatch("SSLCIPH", "SSLCIPH(%s) is not served; use one of %s", p.CipherSpec, strings.Join(auth.CipherSpecs(), " "))
+	return mismatch("SSLCIPH", "SSLCIPH(%s) is not supported; use one of %s", p.CipherSpec, strings.Join(auth.CipherSpecs(), " "))
 }
 
 // Check compares a connection with the policy. st is nil without TLS; peer names the other end in messages.

@@ -18,7 +18,7 @@ import (
 // it may lie in a buffer for ever.
 
 // errReaderGone ends a stream whose reader has closed its side before it acknowledged what it was sent.
-var errReaderGone = errors.New("the reader has gone")
+var errReaderGone = errors.New("the reader disconnected")
 
 // acks follows what the reader acknowledges.
 type acks struct {
@@ -33,8 +33,8 @@ type acks struct {
 func wantsAcks(q url.Values, browse, must bool) (bool, error) {
 	yes, err := yesNoOf("ack", q)
 	if err == nil && must && !browse && q.Get("ack") == "" {
-		err = refuse("MQWB0104E", "ack is missing: with ack=yes messages are taken when the reader acknowledges them in the "+
-			"body of its request, with ack=no when they are on their way to it")
+		err = refuse("MQWB0104E", "ack is missing: with ack=yes messages are removed when the reader acknowledges them in the "+
+			"body of its request, with ack=no when they are sent")
 	}
 	return yes && !browse, err
 }

@@ -49,7 +49,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 			Command *string `json:"command"`
 		}
 		if err := json.Unmarshal(typ.Parameters, &p); err != nil || p.Command == nil {
-			return refuse("MQWB0103E", "runCommand needs parameters.command, a text with one MQSC command")
+			return refuse("MQWB0103E", "runCommand needs parameters.command, a string with one MQSC command")
 		}
 		cmd, serr = mqsc.ParseCommand(*p.Command)
 	case "runCommandJSON":

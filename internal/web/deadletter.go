@@ -55,7 +55,7 @@ func (s *Server) postUndeliverable(w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 	if len(body) > maxMessage {
-		return refuse("MQWB0106E", "the body has more than %d bytes", maxMessage)
+		return refuse("MQWB0106E", "the body is longer than %d bytes", maxMessage)
 	}
 	c, err := s.opt.Manager.Connect(r.Context(), identityOf(r), qmgr.ConnectOptions{ApplName: applName(q)})
 	if err != nil {

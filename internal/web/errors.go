@@ -33,34 +33,34 @@ type problemRow struct {
 
 // problems: identifiers that the vendor's interface is known to use keep their meaning; the words are ours.
 var problems = map[string]problemRow{
-	"MQWB0009E": {http.StatusNotFound, "The path names a queue manager that this process is not.",
+	"MQWB0009E": {http.StatusNotFound, "The path names a different queue manager.",
 		"Use the name that GET /ibmmq/rest/v2/admin/qmgr shows."},
-	"MQWB0100E": {http.StatusForbidden, "The request changes something and lacks the header that shows that it was meant.",
+	"MQWB0100E": {http.StatusForbidden, "Requests that make changes require a CSRF token header.",
 		"Send ibm-mq-rest-csrf-token with any value."},
-	"MQWB0102E": {http.StatusForbidden, "The user of this connection is no administrator: root, the user whose process " +
-		"the queue manager is, or a member of the administrators' group of qm.ini.", "Send the request as such a user."},
-	"MQWB0103E": {http.StatusBadRequest, "The body is not the JSON that this path takes.", "Correct the body."},
-	"MQWB0104E": {http.StatusBadRequest, "A value in the query or in a header is not one that this path takes.",
+	"MQWB0102E": {http.StatusForbidden, "The connected user is not an administrator: root, the user that runs " +
+		"the queue manager, or a member of the administrators' group in qm.ini.", "Send the request as an administrator."},
+	"MQWB0103E": {http.StatusBadRequest, "The body is not the JSON that this path expects.", "Correct the body."},
+	"MQWB0104E": {http.StatusBadRequest, "A query parameter or header has an invalid value.",
 		"Correct the value."},
-	"MQWB0105E": {http.StatusUnsupportedMediaType, "This path takes text only.",
-		"Send Content-Type: text/plain;charset=utf-8, or use qmgrd put --file for other bytes."},
-	"MQWB0114E": {http.StatusUnsupportedMediaType, "The body of this path is a command as JSON, or a script as text or in a form.",
+	"MQWB0105E": {http.StatusUnsupportedMediaType, "This path accepts text only.",
+		"Send Content-Type: text/plain;charset=utf-8, or use qmgrd put --file for binary data."},
+	"MQWB0114E": {http.StatusUnsupportedMediaType, "The body must be a JSON command, or a script sent as text or form data.",
 		"Send Content-Type: application/json for one command, text/plain for a script."},
-	"MQWB0115E": {http.StatusMethodNotAllowed, "The path is one that answers, but not to this method.",
-		"Use a method that the header Allow names; docs/http.md has them."},
-	"MQWB0106E": {http.StatusRequestEntityTooLarge, "The body is longer than a message may be.",
-		"Send a shorter one."},
-	"MQWB0107E": {http.StatusNotFound, "No service answers at this path.", "See docs/http.md for the paths there are."},
+	"MQWB0115E": {http.StatusMethodNotAllowed, "This path does not support the request method.",
+		"Use a method listed in the Allow header; see docs/http.md."},
+	"MQWB0106E": {http.StatusRequestEntityTooLarge, "The body exceeds the maximum message length.",
+		"Send a shorter body."},
+	"MQWB0107E": {http.StatusNotFound, "No resource exists at this path.", "See docs/http.md for the available paths."},
 	"MQWB0109E": {http.StatusUnprocessableEntity, "The message is not text (MQSTR or a JMS TextMessage), so it was left where it is.",
-		"Get it with qmgrd get --json, which gives binary bodies too."},
-	"MQWB0110E": {http.StatusNotImplemented, "This version does not have this part yet.", "See docs/compatibility.md."},
+		"Get it with qmgrd get --json, which supports binary bodies."},
+	"MQWB0110E": {http.StatusNotImplemented, "This version does not support this feature.", "See docs/compatibility.md."},
 	"MQWB0111E": {http.StatusServiceUnavailable, "The queue manager is ending or not ready.",
-		"Try again when it runs."},
-	"MQWB0113E": {http.StatusServiceUnavailable, "The file system of the data directory has no room for messages or " +
-		"definitions.", "Make room there; errors/AMQERR01.LOG says when it was first met (AMQ7463E)."},
-	"MQWB0119E": {http.StatusForbidden, "This port is open for programs of this machine alone (--http-insecure), and the request " +
+		"Try again when it is running."},
+	"MQWB0113E": {http.StatusServiceUnavailable, "The file system of the data directory has no space for messages or " +
+		"definitions.", "Free disk space; errors/AMQERR01.LOG shows when the disk became full (AMQ7463E)."},
+	"MQWB0119E": {http.StatusForbidden, "This port accepts only local requests (--http-insecure), and the request " +
 		"names another host, or comes from a page of another origin.",
-		"Use http://localhost:PORT or http://127.0.0.1:PORT, and no browser page of another origin."},
+		"Use http://localhost:PORT or http://127.0.0.1:PORT, and do not send cross-origin requests."},
 	"MQWB0120E": {http.StatusUnauthorized, "The request is not authenticated.",
 		"Send Basic credentials, a client certificate or the cookie from /login. qmgrd user add creates a user."},
 	"MQWB0121E": {http.StatusTooManyRequests, "Too many logins from this address have failed.",
@@ -71,7 +71,7 @@ var problems = map[string]problemRow{
 		"Grant it with SET AUTHREC OBJTYPE(QMGR)."},
 	"MQWB0130E": {http.StatusNotFound, "What the request names does not exist, or has been removed.",
 		"Check the name."},
-	"MQWB0112E": {http.StatusInternalServerError, "The request met an internal error; the queue manager goes on.",
+	"MQWB0112E": {http.StatusInternalServerError, "The request failed with an internal error; the queue manager is still running.",
 		"The error log has the details."},
 }
 
@@ -114,7 +114,7 @@ func ofError(err error) *Problem {
 	p = &Problem{Type: "qmgr", MsgID: "MQWB0300E", status: status, CC: int32(e.CC), RC: int32(e.RC),
 		Message:     fmt.Sprintf("MQWB0300E: %s ended with reason %d (%s)", what, e.RC, e.RC.Name()),
 		Explanation: "The queue manager refused the request with an MQ reason code.",
-		Action:      "Look up the reason code; its name says what to change."}
+		Action:      "Look up the reason code with mqrc, or in docs/troubleshooting.md."}
 	if errors.Is(err, errModel) {
 		p.Message += ": " + errModel.Error()
 	}

@@ -57,9 +57,9 @@ func (s *Server) qmgrSamples(emit func(obs.Sample)) {
 	status := map[string]float64{"Starting": 1, "Running": 2, "Quiescing": 3}[st.Status]
 	emit(obs.Sample{Name: "ibmmq_qmgr_status", Help: "1 starting, 2 running, 3 quiescing.", Labels: names, Values: vals,
 		Value: status})
-	emit(obs.Sample{Name: "ibmmq_qmgr_uptime", Help: "Seconds since the start.", Labels: names, Values: vals,
+	emit(obs.Sample{Name: "ibmmq_qmgr_uptime", Help: "Seconds since the queue manager started.", Labels: names, Values: vals,
 		Value: s.opt.Clock.Now().Sub(s.started).Seconds()})
-	emit(obs.Sample{Name: "ibmmq_qmgr_active_listeners", Help: "Bound listeners.", Labels: names, Values: vals,
+	emit(obs.Sample{Name: "ibmmq_qmgr_active_listeners", Help: "Running listeners.", Labels: names, Values: vals,
 		Value: float64(len(st.Listeners))})
 }
 

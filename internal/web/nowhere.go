@@ -16,8 +16,8 @@ func nowhere(mux *http.ServeMux, w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if len(allow) == 0 {
-		return refuse("MQWB0107E", "nothing answers %s %s", r.Method, clip(r.URL.Path))
+		return refuse("MQWB0107E", "no resource for %s %s", r.Method, clip(r.URL.Path))
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
-	return refuse("MQWB0115E", "%s is not a method of %s, use %s", r.Method, clip(r.URL.Path), strings.Join(allow, ", "))
+	return refuse("MQWB0115E", "%s is not allowed for %s, use %s", r.Method, clip(r.URL.Path), strings.Join(allow, ", "))
 }

@@ -45,7 +45,7 @@ func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	case "application/json":
 		return s.runJSON(w, r)
 	}
-	return refuse("MQWB0114E", "content type %s is not taken here", clip(typ))
+	return refuse("MQWB0114E", "content type %s is not supported for this path", clip(typ))
 }
 
 // runScript runs a script as it arrives and sends its report as it comes to be.
@@ -80,7 +80,7 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 	res, err := mqsc.Run(r.Context(), script, out, ex, o)
 	if err != nil {
 		// The report has begun, so a status can no longer say it: a response without trailers is a broken one.
-		s.log.Warn().Err(err).Int("commands", res.Commands).Msg("a script was cut off")
+		s.log.Warn().Err(err).Int("commands", res.Commands).Msg("a script was truncated")
 		panic(http.ErrAbortHandler)
 	}
 	res.SetTrailers(h.Set)
@@ -109,8 +109,8 @@ func (s *Server) runForm(w http.ResponseWriter, r *http.Request, boundary string
 	case err != nil:
 		return refuse("MQWB0103E", "the form cannot be read: %v", err)
 	case p.FormName() != scriptPart:
-		return refuse("MQWB0110E", "part %q: files that a script names (SRCFILE) come with message flows; this version "+
-			"takes the part %s alone", p.FormName(), scriptPart)
+		return refuse("MQWB0110E", "part %q: SRCFILE attachments are not supported here; this request "+
+			"accepts only the part %s", p.FormName(), scriptPart)
 	}
 	return s.runScript(w, r, p)
 }

@@ -258,7 +258,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 		default:
-			s.fail(w, r, refuse("MQWB0111E", "queue manager %s has %d requests under way and takes no more",
+			s.fail(w, r, refuse("MQWB0111E", "queue manager %s has %d requests in progress, which is the maximum",
 				s.opt.Name, cap(slots)))
 			return
 		}
@@ -315,7 +315,7 @@ func (s *Server) admin(h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if id := identityOf(r); !id.Admin {
 			s.log.Warn().Str(obs.FieldAMQ, "AMQ7077W").Str("user", id.User).Str("path", r.URL.Path).
-				Msgf("user %s is no administrator of this queue manager", id.User)
+				Msgf("user %s is not an administrator of this queue manager", id.User)
 			return refuse("MQWB0102E", "user %s is not an administrator of queue manager %s", id.User, s.opt.Name)
 		}
 		return h(w, r)
@@ -326,7 +326,7 @@ func (s *Server) admin(h handler) handler {
 func (s *Server) forQM(h handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if qm := r.PathValue("qm"); qm != s.opt.Name {
-			return refuse("MQWB0009E", "queue manager %q is not here, this is %s", qm, s.opt.Name)
+			return refuse("MQWB0009E", "queue manager %q not found; this is %s", qm, s.opt.Name)
 		}
 		return h(w, r)
 	}
@@ -379,7 +379,7 @@ func (s *Server) getReady(w http.ResponseWriter, _ *http.Request) error {
 		return refuse("MQWB0111E", "queue manager %s is %s", s.opt.Name, st)
 	}
 	if s.opt.Manager.DiskFull() {
-		return refuse("MQWB0113E", "queue manager %s runs, but its disk is full: nothing that needs room is accepted", s.opt.Name)
+		return refuse("MQWB0113E", "queue manager %s is running, but its disk is full: operations that need space are refused", s.opt.Name)
 	}
 	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "ready"})
 	return nil
@@ -409,14 +409,14 @@ func (s *Server) getQmgr(w http.ResponseWriter, _ *http.Request) error {
 // readBody reads a body of at most limit bytes.
 func readBody(r *http.Request, limit int64) ([]byte, error) {
 	if r.ContentLength > limit {
-		return nil, refuse("MQWB0106E", "the body has %d bytes, at most %d are taken", r.ContentLength, limit)
+		return nil, refuse("MQWB0106E", "the body has %d bytes, at most %d are allowed", r.ContentLength, limit)
 	}
 	b, err := io.ReadAll(io.LimitReader(r.Body, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("reading the body: %w", err)
 	}
 	if int64(len(b)) > limit {
-		return nil, refuse("MQWB0106E", "the body has more than %d bytes", limit)
+		return nil, refuse("MQWB0106E", "the body is longer than %d bytes", limit)
 	}
 	return b, nil
 }

@@ -18,7 +18,7 @@ import (
 const formatString = "MQSTR"
 
 // errModel is why nothing is put to a model queue here.
-var errModel = errors.New("a model queue: put to a queue that was made of it, or to a local queue")
+var errModel = errors.New("a model queue: put to a dynamic queue created from it, or to a local queue")
 
 // session is one connection with one open queue, for one request.
 type session struct {
@@ -112,7 +112,7 @@ func parseID(what, v string) (mqi.ID, error) {
 	var id mqi.ID
 	b, err := hex.DecodeString(strings.TrimPrefix(v, idPrefix))
 	if err != nil || len(b) > len(id) {
-		return id, refuse("MQWB0104E", "%s=%s: use up to 48 hexadecimal digits, two for a byte", what, clip(v))
+		return id, refuse("MQWB0104E", "%s=%s: use up to 48 hexadecimal digits, two per byte", what, clip(v))
 	}
 	copy(id[:], b)
 	return id, nil

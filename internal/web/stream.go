@@ -294,7 +294,7 @@ func readFrame(in *bufio.Reader) ([]byte, error) {
 	}
 	n := int64(binary.BigEndian.Uint32(head[:]))
 	if n > maxMessage {
-		return nil, refuse("MQWB0106E", "a message of %d bytes, at most %d are taken", n, maxMessage)
+		return nil, refuse("MQWB0106E", "a message of %d bytes, at most %d are allowed", n, maxMessage)
 	}
 	if n <= int64(in.Size()) {
 		b := make([]byte, n)

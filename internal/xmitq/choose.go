@@ -90,7 +90,7 @@ func Resolve(t Target, g Group) (Candidates, error) {
 	case mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, mqi.MQRC_UNKNOWN_XMIT_Q, mqi.MQRC_UNKNOWN_DEF_XMIT_Q:
 		// The shared queue is the only way, so it has to be usable.
 		if rc := g.Queue.broken(); rc != 0 {
-			return Candidates{}, mqi.Wrap("MQOPEN", t.QName, rc, fmt.Errorf("%s is the only way to %s and cannot be used", IGQQueue, t.QMgr))
+			return Candidates{}, mqi.Wrap("MQOPEN", t.QName, rc, fmt.Errorf("%s is the only route to %s and cannot be used", IGQQueue, t.QMgr))
 		}
 	default:
 		return Candidates{}, mqi.E("MQOPEN", t.QName, t.RC)
@@ -154,7 +154,7 @@ func (c Candidates) Choose(m Shape, g Group) (Route, error) {
 		return Route{Kind: Xmit, XmitQ: c.target.XmitQ}, nil
 	}
 	if rc := g.Queue.refuses(m); rc != 0 {
-		return Route{}, c.fail(rc, fmt.Errorf("%s cannot take the message", IGQQueue))
+		return Route{}, c.fail(rc, fmt.Errorf("%s cannot accept the message", IGQQueue))
 	}
 	return Route{Kind: IGQ, XmitQ: IGQQueue}, nil
 }

@@ -127,7 +127,7 @@ func (l *lexer) bytes() (token, error) {
 	s := l.src[start+1 : start+1+end]
 	l.pos = start + end + 2
 	if len(s) < 4 || s[0] != '0' || s[1]|0x20 != 'x' {
-		return token{}, syntax(start, "double quotes hold a byte string only, as in \"0x0A1B\"; strings stand in single quotes")
+		return token{}, syntax(start, "double quotes are only for byte strings, as in \"0x0A1B\"; strings use single quotes")
 	}
 	b, err := hex.DecodeString(s[2:])
 	if err != nil {
@@ -196,7 +196,7 @@ func (l *lexer) exact(start int, digits string, base int) (token, error) {
 	u, err := strconv.ParseUint(digits, base, 64)
 	switch {
 	case err != nil && base == 8 && strings.ContainsAny(digits, "89"):
-		return token{}, syntax(start, "a number with a leading zero is octal; 8 and 9 are no octal digits")
+		return token{}, syntax(start, "a number with a leading zero is octal; 8 and 9 are not octal digits")
 	case err != nil || base == 10 && u > math.MaxInt64+1:
 		return token{}, syntax(start, strconv.Quote(l.src[start:l.pos])+" is not a number in the range of a long")
 	}

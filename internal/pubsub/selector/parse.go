@@ -382,7 +382,7 @@ func (p *parser) primary() (node, error) {
 		return n, p.advance()
 	case p.is(tokOp, "("):
 		if p.depth++; p.depth > maxDepth {
-			return nil, syntax(t.pos, fmt.Sprintf("more than %d brackets in one another", maxDepth))
+			return nil, syntax(t.pos, fmt.Sprintf("more than %d nested parentheses", maxDepth))
 		}
 		defer func() { p.depth-- }()
 		if err := p.advance(); err != nil {
@@ -394,7 +394,7 @@ func (p *parser) primary() (node, error) {
 		}
 		return n, p.expect(tokOp, ")")
 	}
-	return nil, syntax(t.pos, "a property, a literal or a bracket is expected, not "+p.describe())
+	return nil, syntax(t.pos, "a property, a literal or a parenthesis is expected, not "+p.describe())
 }
 
 // ident notes a property. What lies below Root, but not in Root.MQMD, is the body.
@@ -403,7 +403,7 @@ func (p *parser) ident(t token) (node, error) {
 	case strings.HasSuffix(t.text, ".") || strings.Contains(t.text, ".."):
 		return nil, syntax(t.pos, fmt.Sprintf("%q is not a property name", t.text))
 	case t.text == "Root" || strings.HasPrefix(t.text, "Root.") && !strings.HasPrefix(t.text, "Root.MQMD."):
-		return nil, &Error{RC: RCNotAvailable, Pos: t.pos, Why: fmt.Sprintf("%q asks for the message's body, which needs an extended selection provider", t.text)}
+		return nil, &Error{RC: RCNotAvailable, Pos: t.pos, Why: fmt.Sprintf("%q refers to the message body, which needs an extended selection provider", t.text)}
 	}
 	if field, ok := strings.CutPrefix(t.text, mqmdPrefix); ok && mqmdFields[field] == nil {
 		return nil, syntax(t.pos, fmt.Sprintf("MQMD has no field %q; names of fields are case-sensitive", field))

@@ -38,7 +38,7 @@ func (v *View) render(w, h int) []topLine {
 	var lines []topLine
 	r := v.Report()
 	if r == nil {
-		lines = []topLine{{"qmgrd top", styleTitle}, {"waiting for the first picture …", stylePlain}}
+		lines = []topLine{{"qmgrd top", styleTitle}, {"waiting for the first snapshot …", stylePlain}}
 	} else {
 		lines = append(v.summary(r), topLine{})
 		if v.part == topBoth {
@@ -172,7 +172,7 @@ func (v *View) bottom() string {
 	case v.typing:
 		return "filter: " + v.filter + "_"
 	case v.failed != nil:
-		return "no answer: " + v.failed.Error()
+		return "no reply: " + v.failed.Error()
 	}
 	s := "q quit  s sort:" + SortWords[v.sort] + "  p pause  / filter"
 	if v.filter != "" {
