@@ -46,7 +46,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root := e.root()
 	nameArgs(root)
 	root.SetArgs(args[1:])
-	return e.exit("qmgrd", root.ExecuteContext(ctx))
+	cmd, err := root.ExecuteContextC(ctx)
+	return e.exit("qmgrd", withoutAdvice(cmd.CommandPath(), err))
 }
 
 // exitError carries an exit code. A nil err was reported already.
@@ -86,7 +87,7 @@ func (e *env) exit(name string, err error) int {
 			return code
 		}
 	}
-	text := err.Error()
+	text := withoutAdvice(name, err).Error()
 	usage, mq := usages[name]
 	if mq {
 		text = inMQWords.Replace(text)
@@ -97,6 +98,29 @@ func (e *env) exit(name string, err error) int {
 	}
 	return code
 }
+
+// withoutAdvice removes the advice to create or start a queue manager from the error of a command that stops or
+// deletes one.
+func withoutAdvice(command string, err error) error {
+	if !errors.Is(err, daemon.ErrNoSuch) && !errors.Is(err, daemon.ErrNotRunning) {
+		return err
+	}
+	switch command {
+	case "endmqm", "dltmqm", "qmgrd stop", "qmgrd delete":
+		text, _, _ := strings.Cut(err.Error(), "; ")
+		return &rewordedError{text, err}
+	}
+	return err
+}
+
+// rewordedError replaces the text of an error and keeps its exit code.
+type rewordedError struct {
+	text string
+	err  error
+}
+
+func (e *rewordedError) Error() string { return e.text }
+func (e *rewordedError) Unwrap() error { return e.err }
 
 // inMQWords makes hints of who came by an MQ name name MQ programs.
 var inMQWords = strings.NewReplacer("qmgrd start --", "qmgrd start --", "qmgrd create ", "crtmqm ", "qmgrd start ", "strmqm ", "set QMGRD_QM", "set QMGRD_QM or create a default with crtmqm -q")

@@ -66,7 +66,10 @@ func sampleError(err error) error {
 		if !ok {
 			call = "the call"
 		}
-		return reasonCode(call, mqi.RC(r.RC), err)
+		rc := mqi.RC(r.RC)
+		repeated := fmt.Sprintf(" ended with reason %d (%s)", rc, rc.Name())
+		detail := strings.NewReplacer("MQWB0300E: "+call+" of ", "", repeated, "").Replace(err.Error())
+		return reasonCode(call, rc, &rewordedError{detail, err})
 	case errors.Is(err, daemon.ErrNotRunning):
 		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NOT_AVAILABLE, err)
 	}
