@@ -154,9 +154,10 @@ func (l *link) watch() {
 			return
 		}
 		r.mu.Lock()
-		idle := !r.verb && r.turns == seen
+		busy := r.verb || r.wanted // a verb may not have taken up the role that it was handed
+		idle := !busy && r.turns == seen
 		seen = r.turns
-		r.watcher, r.parked = idle, r.verb
+		r.watcher, r.parked = idle, busy
 		parked := r.parked
 		r.mu.Unlock()
 		switch {
