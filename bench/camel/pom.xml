@@ -35,9 +35,9 @@
       <version>${camel.version}</version>
     </dependency>
     <dependency>
-      <groupId>org.xerial</groupId>
-      <artifactId>sqlite-jdbc</artifactId>
-      <version>3.54.1.0</version>
+      <groupId>org.hsqldb</groupId>
+      <artifactId>hsqldb</artifactId>
+      <version>2.7.4</version>
     </dependency>
     <dependency>
       <groupId>com.zaxxer</groupId>

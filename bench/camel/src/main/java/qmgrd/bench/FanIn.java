@@ -14,7 +14,7 @@ import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jms.connection.CachingConnectionFactory;
 
 /**
- * The fan-in of examples/aggregation as a Camel route with a synced SQLite repository. It concatenates the replies
+ * The fan-in of examples/aggregation as a Camel route with a synced HSQLDB repository. It concatenates the replies
  * without parsing them. Arguments: connection name, channel. It runs until it is killed.
  */
 public final class FanIn extends RouteBuilder {
@@ -43,10 +43,10 @@ public final class FanIn extends RouteBuilder {
 
     private static JdbcAggregationRepository repository() {
         HikariDataSource database = new HikariDataSource();
-        database.setJdbcUrl("jdbc:sqlite:bookings.db?journal_mode=WAL&synchronous=FULL");
-        database.setMaximumPoolSize(1);
+        database.setJdbcUrl("jdbc:hsqldb:file:bookings;hsqldb.write_delay=false;hsqldb.tx=mvcc"); // syncs each commit
         for (String table : new String[] {"bookings", "bookings_completed"}) {
-            new JdbcTemplate(database).execute("CREATE TABLE " + table + " (id TEXT PRIMARY KEY, exchange BLOB, version BIGINT)");
+            new JdbcTemplate(database).execute("CREATE TABLE " + table
+                    + " (id VARCHAR(255) PRIMARY KEY, exchange LONGVARBINARY, version BIGINT)");
         }
         JdbcAggregationRepository repository =
                 new JdbcAggregationRepository(new DataSourceTransactionManager(database), "bookings", database);
