@@ -12,6 +12,9 @@ import (
 
 func TestCopiesOfPropertiesBehaveLikeSeparateMessageHandles(t *testing.T) {
 	names := []string{"a", "b", "usr.b", "c", "f", "f.g", "f.g.h", "f.g.i", "f.gg", "JMSType", "not valid", "f.%"}
+	for i := range 24 { // enough for a handle to use its index
+		names = append(names, fmt.Sprint("n", i))
+	}
 	type pair struct {
 		got  Properties
 		want []mqi.Property

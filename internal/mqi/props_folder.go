@@ -158,24 +158,24 @@ func pdAttrs(folder string, pd PD) []elementAttr {
 // PropFolders gives the texts of the folders that hold the properties: mcd, jms and usr first, then the others as they
 // come. Of two properties with one name in a folder both are written, as MQSETMP with APPEND allows.
 func PropFolders(props []Property) []string {
-	var roots []*element
+	top, groups := &element{}, groupIndex{}
 	for _, name := range [...]string{"mcd", "jms", "usr"} {
-		roots = append(roots, &element{name: name})
+		groups.child(top, name)
 	}
 	for i := range props {
 		folder, path := splitPropName(props[i].Name)
-		root := childNamed(&roots, folder, true)
+		root := groups.child(top, folder)
 		if !isPropFolder(folder) && len(root.attrs) == 0 {
 			root.attrs = []elementAttr{{"content", contentProperties}}
 		}
 		at := root
 		for _, group := range path[:len(path)-1] {
-			at = childNamed(&at.kids, group, false)
+			at = groups.child(at, group)
 		}
 		at.kids = append(at.kids, propElement(folder, path[len(path)-1], &props[i]))
 	}
 	var out []string
-	for _, r := range roots {
+	for _, r := range top.kids {
 		if len(r.kids) == 0 {
 			continue
 		}
@@ -186,16 +186,22 @@ func PropFolders(props []Property) []string {
 	return out
 }
 
-// childNamed finds the folder or group with a name or makes it. An element without others in it is a value, not a group.
-func childNamed(among *[]*element, name string, folders bool) *element {
-	for _, e := range *among {
-		if e.name == name && (folders || len(e.kids) > 0) {
-			return e
-		}
+// groupIndex holds the folders and groups of a tree that is being built.
+type groupIndex map[groupKey]*element
+
+type groupKey struct {
+	parent *element
+	name   string
+}
+
+// child finds or creates a folder or group.
+func (x groupIndex) child(parent *element, name string) *element {
+	key := groupKey{parent, name}
+	if x[key] == nil {
+		x[key] = &element{name: name}
+		parent.kids = append(parent.kids, x[key])
 	}
-	e := &element{name: name}
-	*among = append(*among, e)
-	return e
+	return x[key]
 }
 
 func propElement(folder, name string, p *Property) *element {

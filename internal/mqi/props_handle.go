@@ -1,11 +1,15 @@
 package mqi
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Props are the properties of a message handle, in order, with the cursor that inquiring moves. The zero value has none.
 type Props struct {
 	list   []Property
 	cursor int // place + 1 of the property that was inquired or set last; 0 before the first
+	index  *propIndex
 }
 
 // NewProps makes a handle's properties of those of a message.
@@ -60,7 +64,7 @@ func (p *Props) Set(options int32, name string, pd PD, v PropValue, validate boo
 		if at == 0 {
 			return fail(MQRC_PROPERTY_NOT_AVAILABLE)
 		}
-		p.list[at-1] = prop
+		p.list[at-1], p.index = prop, nil
 		return nil
 	default: // before or after the cursor
 		if at == 0 {
@@ -69,6 +73,9 @@ func (p *Props) Set(options int32, name string, pd PD, v PropValue, validate boo
 		if options == MQSMPO_SET_PROP_BEFORE_CURSOR {
 			at--
 		}
+	}
+	if at < len(p.list) {
+		p.index = nil
 	}
 	p.list = append(p.list, Property{})
 	copy(p.list[at+1:], p.list[at:])
@@ -93,6 +100,9 @@ func (pd PD) check() RC {
 
 // mixes reports a name that would make a property of a group, or a group of a property.
 func (p *Props) mixes(name string) bool {
+	if len(p.list) >= indexFrom {
+		return p.indexed().mixes(name)
+	}
 	for i := range p.list {
 		have := p.list[i].Name
 		if strings.HasPrefix(have, name+".") || strings.HasPrefix(name, have+".") && strings.Contains(have, ".") {
@@ -103,6 +113,9 @@ func (p *Props) mixes(name string) bool {
 }
 
 func (p *Props) find(name string, from int) int {
+	if from == 0 && len(p.list) >= indexFrom {
+		return p.indexed().find(name)
+	}
 	for i := from; i < len(p.list); i++ {
 		if p.list[i].Name == name {
 			return i
@@ -191,12 +204,13 @@ func (p *Props) Delete(options int32, name string) error {
 		if rc := CheckPropName(name); rc != 0 {
 			return fail(rc)
 		}
-		at = p.find(CanonicalPropName(name), 0)
+		canonical := CanonicalPropName(name) // the index would not outlast this call
+		at = slices.IndexFunc(p.list, func(x Property) bool { return x.Name == canonical })
 	}
 	if at < 0 {
 		return fail(MQRC_PROPERTY_NOT_AVAILABLE)
 	}
-	p.list = append(p.list[:at], p.list[at+1:]...)
+	p.list, p.index = append(p.list[:at], p.list[at+1:]...), nil
 	switch {
 	case p.cursor == at+1:
 		p.cursor = 0 // what it stood on is gone

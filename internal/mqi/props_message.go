@@ -1,6 +1,9 @@
 package mqi
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // The properties of a message as it is put and got: in MQRFH2 folders in front of its data, or beside it.
 
@@ -154,10 +157,11 @@ func mergeRFH2(h *RFH2, b, rest []byte, c Coding, props []Property) ([]byte, err
 	merged.Folders = append([]string(nil), h.Folders...)
 	touched := false
 	var fresh []string
+	positions := folderPositions(h.Folders)
 	for _, f := range add {
 		name, _ := folderHead(f)
-		i := folderIndex(h.Folders, name)
-		if i < 0 {
+		i, ok := positions[name]
+		if !ok {
 			fresh = append(fresh, f)
 			continue
 		}
@@ -198,13 +202,14 @@ func mergeRFH2(h *RFH2, b, rest []byte, c Coding, props []Property) ([]byte, err
 	return out, nil
 }
 
-func folderIndex(folders []string, name string) int {
-	for i, f := range folders {
-		if n, _ := folderHead(f); n == name {
-			return i
-		}
+// folderPositions maps each name to the first folder that has it.
+func folderPositions(folders []string) map[string]int {
+	positions := map[string]int{}
+	for i, f := range slices.Backward(folders) {
+		name, _ := folderHead(f)
+		positions[name] = i
 	}
-	return -1
+	return positions
 }
 
 // EncodeProps and DecodeProps keep properties beside a stored message: each folder's length and text.

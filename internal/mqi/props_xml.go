@@ -145,7 +145,9 @@ func (p *folderParser) element(depth int) (*element, error) {
 			return nil, err
 		}
 		p.i += n
-		e.text += text
+		if len(e.kids) == 0 || strings.Trim(text, " \t\r\n") != "" { // beside elements, any text is an error below
+			e.text = text
+		}
 		if p.eat("</") {
 			name := p.name()
 			p.blanks()
