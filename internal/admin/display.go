@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -71,8 +72,8 @@ func (x *exec) displayDefs() *attr.Reply {
 	if x.c.Object == "QMGR" {
 		pattern = objdef.QmgrName
 	}
-	if _, ok := x.c.Get("SUBID"); ok && pattern == "" {
-		pattern = "*" // the selector finds it
+	if id, ok := x.c.Get("SUBID"); ok && pattern == "" {
+		pattern = cmp.Or(x.m.SubNameByID(id), "*") // the selector checks it
 	}
 	objs := append(x.List(pattern, d.spec.classes...), x.groupObjects...)
 	first := -1

@@ -116,6 +116,9 @@ func (m *Manager) register(o *Object, d *Def, id store.QID, fresh bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	o.def.Store(d)
+	if m.objects[o.Class][o.Name] == o {
+		m.index.update(o)
+	}
 	if fresh {
 		o.Queue = newQueue(m, o, id)
 		m.byQID[id] = o

@@ -98,6 +98,7 @@ type Manager struct {
 
 	mu        invariants.RankedRW[invariants.Registry] // registry lock, first in LOCKS.md
 	objects   map[Class]map[string]*Object
+	index     registryIndex
 	byQID     map[store.QID]*Object
 	topicStrs map[string]*Object // TOPICSTR → the one topic object that has it; '' is not in it
 

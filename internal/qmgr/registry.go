@@ -98,6 +98,12 @@ func (m *Manager) keysOf(c Class, prefix string) []key {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	var out []key
+	if c == ClassAuthrec && prefix != "" && prefix == profilePrefix(prefix) {
+		for o := range m.index.objects[key{c, prefix}] {
+			out = append(out, key{c, o.Name})
+		}
+		return out
+	}
 	for n := range m.objects[c] {
 		if strings.HasPrefix(n, prefix) {
 			out = append(out, key{c, n})
@@ -165,10 +171,12 @@ func (m *Manager) insertLocked(o *Object) {
 		m.objects[o.Class] = byName
 	}
 	byName[o.Name] = o
+	m.index.update(o)
 }
 
 // removeLocked takes an object out of the registry if it is still the one registered.
 func (m *Manager) removeLocked(o *Object) {
+	m.index.remove(o)
 	if m.objects[o.Class][o.Name] == o {
 		delete(m.objects[o.Class], o.Name)
 	}
