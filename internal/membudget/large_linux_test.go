@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"sync"
 	"testing"
 
@@ -75,6 +76,22 @@ func TestConcurrentLargeMessages(t *testing.T) {
 				return err
 			})
 		})
+	}
+}
+
+func TestConcurrentLargeRESTPuts(t *testing.T) {
+	node, body := largeLoad(t)
+	tenAtOnce(t, node, mq.Output, func(*mq.Queue) error {
+		r, _ := http.NewRequest("POST", "http://localhost/ibmmq/rest/v2/messaging/qmgr/QM1/queue/Q/message", bytes.NewReader(body))
+		r.Header.Set("ibm-mq-rest-csrf-token", "x")
+		reply, err := node.HTTP().Do(r)
+		if err != nil {
+			return err
+		}
+		return reply.Body.Close()
+	})
+	if depth := node.Depth("Q"); depth != 10 || !bytes.Equal(node.Get("Q").Body, body) {
+		t.Errorf("a body is missing or has changed; the depth is %d", depth)
 	}
 }
 

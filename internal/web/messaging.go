@@ -288,8 +288,8 @@ func (s *Server) getMessageList(w http.ResponseWriter, r *http.Request) error {
 }
 
 // readText reads the body of a request that puts or publishes one text message.
-func readText(r *http.Request) ([]byte, error) {
-	body, err := readBody(r, maxMessage)
+func (s *Server) readText(r *http.Request) ([]byte, error) {
+	body, err := s.readMessageBody(r)
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func (s *Server) readMessage(r *http.Request, md *mqi.MD) ([]byte, error) {
 	if err := s.checkLength(r); err != nil {
 		return nil, err
 	}
-	body, err := readText(r)
+	body, err := s.readText(r)
 	if err != nil {
 		return nil, err
 	}
