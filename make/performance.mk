@@ -4,7 +4,7 @@
 BENCH_BASELINE   ?=
 BENCH_SERVERS    ?= $(BIN)/servers
 BENCH_PAGE       ?= docs/bench.md
-BENCH_PAGE_FLAGS ?= -d 400ms -reps 3
+BENCH_PAGE_FLAGS ?= -d 300ms -reps 3
 
 bench-page: bench-page-build ## measure sizes, TLS, clients and JMS beside the peers; update docs/bench.md
 	$(BIN)/bench -servers '$(BENCH_SERVERS)' -qmgrd $(BIN)/qmgrd -baseline '$(BENCH_BASELINE)' -jms e2e/java/load/target \
