@@ -12,7 +12,8 @@ import (
 // Memory behaviour. At rest a small heap is collected at a growth of half, which keeps it small and costs nothing. Under load
 // that would mean a collection every hundred messages, and a third of the processor: then the heap may grow by busyHeap
 // between two collections. A large heap is that of deep queues: it grows by less, since there is much of it, and since the
-// collector has nothing to look at in the index of a queue.
+// collector has nothing to look at in the index of a queue. A heap of pointers, such as that of many subscriptions, is costly
+// to scan, so it may always grow by half of what is scanned.
 const (
 	restingGC = 50
 	deepGC    = 20
@@ -47,9 +48,9 @@ func startPacer(clk clock.Clock) {
 
 func (p *pacer) arm() {
 	runtime.SetFinalizer(&tick{p}, func(t *tick) {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 		metrics.Read(live)
-		if want := t.p.next(int64(live[0].Value.Uint64())); want != t.p.percent {
+		if want := t.p.next(int64(live[0].Value.Uint64()), int64(live[1].Value.Uint64())); want != t.p.percent {
 			t.p.percent = want
 			debug.SetGCPercent(want)
 		}
@@ -57,8 +58,8 @@ func (p *pacer) arm() {
 	})
 }
 
-// next is the growth in percent until the next collection, with live bytes left by this one.
-func (p *pacer) next(live int64) int {
+// next is the growth in percent until the next collection, with live bytes left by this one, scanned of which hold pointers.
+func (p *pacer) next(live, scanned int64) int {
 	now := p.clk.Now()
 	busy := now.Sub(p.last) < busyInterval && now.Sub(p.started) > startUp
 	p.last = now
@@ -66,6 +67,7 @@ func (p *pacer) next(live int64) int {
 	if live > deepFrom {
 		grow = deepHeap
 	}
+	grow = max(grow, min(scanned, live)/2)
 	percent := max(deepGC, int(grow*100/max(live, leastHeap)))
 	if !busy {
 		return min(restingGC, percent)

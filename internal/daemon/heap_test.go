@@ -27,8 +27,11 @@ func TestPacer(t *testing.T) {
 		{2 * time.Minute, 64 << 20, 25},
 	} {
 		clk.Advance(s.after)
-		if got := p.next(s.live); got != s.want {
+		if got := p.next(s.live, 0); got != s.want {
 			t.Errorf("%v later with %d bytes: %d, want %d", s.after, s.live, got, s.want)
 		}
+	}
+	if got := p.next(1000<<20, 800<<20); got != 40 {
+		t.Errorf("a heap of pointers: %d, want 40", got)
 	}
 }

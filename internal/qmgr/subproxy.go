@@ -48,6 +48,10 @@ func (m *Manager) latchProxies(ctx context.Context, p *Pending, peer pubsub.Peer
 
 // AddProxies creates the missing proxy subscriptions of a peer and sends it their retained publications, atomically.
 func (m *Manager) AddProxies(ctx context.Context, peer pubsub.Peer, patterns []pubsub.Pattern) error {
+	template, err := m.proxyTemplate(peer)
+	if err != nil {
+		return err
+	}
 	p, u := newPending(m), &uow{latched: true}
 	objects, patterns, err := m.latchProxies(ctx, p, peer, patterns)
 	if err != nil {
@@ -59,7 +63,7 @@ func (m *Manager) AddProxies(ctx context.Context, peer pubsub.Peer, patterns []p
 	var created []*creation
 	for i, o := range objects {
 		if o.Def() == nil && err == nil {
-			n := &creation{o: o}
+			n := &creation{o: o, d: template.Clone()}
 			created = append(created, n)
 			err = m.enterProxy(u, n, Subscription{patterns[i], peer})
 		}
@@ -78,19 +82,29 @@ func (m *Manager) AddProxies(ctx context.Context, peer pubsub.Peer, patterns []p
 	return err
 }
 
-func (m *Manager) enterProxy(u *uow, n *creation, s Subscription) error {
-	d, err := objdef.New("SUB", n.o.Name)
+// proxyTemplate holds what a peer's new proxy subscriptions have in common. Each Set copies a definition's values.
+func (m *Manager) proxyTemplate(peer pubsub.Peer) (*Def, error) {
+	d, err := objdef.New("SUB", "")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, a := range [][2]string{{"SUBID", m.newSubID()}, {"SUBTYPE", "PROXY"}, {"SUBUSER", m.opt.User},
-		{"TOPICSTR", s.Pattern.Topic}, {"WSCHEMA", s.Pattern.Scheme.String()}, {"DURABLE", "YES"},
-		{"DEST", PublicationQueue}, {"DESTQMGR", s.Peer.QMgr}, {"USERDATA", s.Peer.Cluster}} {
+	for _, a := range [][2]string{{"SUBTYPE", "PROXY"}, {"SUBUSER", m.opt.User}, {"DURABLE", "YES"},
+		{"DEST", PublicationQueue}, {"DESTQMGR", peer.QMgr}, {"USERDATA", peer.Cluster}} {
 		d.Set(a[0], a[1])
 	}
-	d.SetSubExtra(objdef.SubExtra{Topic: s.Pattern.Topic})
 	d.StampCreated(m.opt.Clock.Now())
-	n.d = d
+	return d, nil
+}
+
+// enterProxy completes the copy of the template in n, and adds the subscription to u.
+func (m *Manager) enterProxy(u *uow, n *creation, s Subscription) error {
+	d := n.d
+	d.Set("WSCHEMA", s.Pattern.Scheme.String())
+	d.Set("TOPICSTR", s.Pattern.Topic)
+	d.Set("SUBID", m.newSubID())
+	d.Name = n.o.Name
+	d.Fix()
+	d.SetSubExtra(objdef.SubExtra{Topic: s.Pattern.Topic})
 	u.tx.Set(tableOf(ClassSub), storeKey(ClassSub, d.Name), d.Encode(0))
 	if rc, err := m.enterSub(u, n, m.retainedReadable() != 0); rc != 0 {
 		return mqi.Wrap(proxyOp, s.Peer.QMgr, rc, err)
