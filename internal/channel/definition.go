@@ -119,12 +119,20 @@ func (e *Engine) TLSPolicy(name string) (tlsconfig.Policy, bool) {
 	return tlsconfig.Policy{}, false
 }
 
+// NamedExit returns the first exit attribute that is set, as in SCYEXIT(name), or "".
+func NamedExit(attrs Attributes) string {
+	for _, keyword := range []string{"SCYEXIT", "MSGEXIT", "SENDEXIT", "RCVEXIT", "MREXIT"} {
+		if v := strings.TrimSpace(strings.ReplaceAll(attrs.Get(keyword), attr.ListSep, " ")); v != "" {
+			return keyword + "(" + v + ")"
+		}
+	}
+	return ""
+}
+
 // supported refuses a channel that depends on something qmgrd does not have.
 func (d *definition) supported() error {
-	for _, keyword := range []string{"SCYEXIT", "MSGEXIT", "SENDEXIT", "RCVEXIT", "MREXIT"} {
-		if v := strings.TrimSpace(strings.ReplaceAll(d.text(keyword), attr.ListSep, " ")); v != "" {
-			return exitNamed.because("it has %s(%s), and qmgrd cannot call exits", keyword, v)
-		}
+	if exit := NamedExit(d.attrs); exit != "" {
+		return exitNamed.because("it has %s, and qmgrd cannot call exits", exit)
 	}
 	if t := d.text("TRPTYPE"); t != "TCP" {
 		return badAddress.because("TRPTYPE(%s) is not supported", t)

@@ -96,6 +96,16 @@ func TestResetAfterPartnerIsRecreated(t *testing.T) {
 	p.transfer("ninth")
 }
 
+func TestResetOfTheSenderOverrulesTheReceivers(t *testing.T) {
+	p := newPair(t, "")
+	p.b.MQSC("RESET CHANNEL(A.B) SEQNUM(40)")
+	p.a.MQSC("RESET CHANNEL(A.B)")
+	p.transfer("one")
+	p.stop()
+	p.start()
+	p.transfer("two")
+}
+
 func TestSequenceNumbersWrap(t *testing.T) {
 	p := newPair(t, "SEQWRAP(100)")
 	p.alterReceiver("SEQWRAP(100)")

@@ -51,6 +51,9 @@ type Options struct {
 
 // Engine runs the message channels of a queue manager. It is a qmgr.Component.
 type Engine struct {
+	// PartnerRecreated, if set before Start, is called when a channel starts and its partner has a new QMID. It must not block.
+	PartnerRecreated func(name string)
+
 	opt     Options
 	cluster Cluster
 	qm      *qmgr.Manager
@@ -240,4 +243,10 @@ func failedReason(err error) mqi.RC {
 	return 0
 }
 
-func reasonText(rc mqi.RC) string { return fmt.Sprintf("reason %d (%s)", rc, rc.Name()) }
+func reasonText(rc mqi.RC) string {
+	name := rc.Name()
+	if rc == mqi.MQFB_XMIT_Q_MSG_ERROR {
+		name = "MQFB_XMIT_Q_MSG_ERROR"
+	}
+	return fmt.Sprintf("reason %d (%s)", rc, name)
+}

@@ -50,16 +50,17 @@ var (
 	notXmitQ        = &kind{"AMQ9531E", wire.CodeChannelUnavailable, mqi.MQRCCF_NOT_XMIT_Q, "Set XMITQ to a local queue with USAGE(XMITQ)"}
 	disabled        = &kind{"AMQ9534E", wire.CodeChannelUnavailable, mqi.MQRCCF_CHANNEL_DISABLED, "Use START CHANNEL"}
 	exitNamed       = &kind{"AMQ9535E", wire.CodeChannelUnavailable, mqi.MQRCCF_USER_EXIT_NOT_AVAILABLE, "Clear the attribute; TLS and CHLAUTH can replace a security exit"}
-	getInhibited    = &kind{"AMQ9549E", wire.CodeChannelUnavailable, mqi.MQRCCF_MQGET_FAILED, "Set GET(ENABLED) on the transmission queue"}
+	getInhibited    = &kind{"AMQ9549E", wire.CodeChannelUnavailable, mqi.MQRCCF_MQGET_FAILED, "Set GET(ENABLED) on the transmission queue, and TRIGGER if it is to start the channel"}
 	notAuthorized   = &kind{"AMQ9557E", wire.CodeSecurity, mqi.MQRC_NOT_AUTHORIZED, "Grant the channel's user CONNECT and SETALL on the queue manager"}
 	tlsCipher       = &kind{"AMQ9631E", wire.CodeCipherSpec, mqi.MQRCCF_BIND_FAILED, "Set the same SSLCIPH at both ends"}
 	tlsFailed       = &kind{"AMQ9633E", 0, mqi.MQRCCF_BIND_FAILED, "Check SSLCIPH, and that each end trusts the other's certificate"}
 	tlsPeerName     = &kind{"AMQ9636E", wire.CodePeerName, mqi.MQRCCF_BIND_FAILED, "Correct SSLPEER or the certificate"}
 	tlsNoCert       = &kind{"AMQ9637E", wire.CodeClientCertificate, mqi.MQRCCF_BIND_FAILED, "Give the caller a certificate, or set SSLCAUTH(OPTIONAL)"}
 	blocked         = &kind{"AMQ9777E", wire.CodeSecurity, mqi.MQRC_NOT_AUTHORIZED, "Review the rules with DISPLAY CHLAUTH MATCH(RUNCHECK)"}
+	template        = &kind{"AMQ9777E", wire.CodeSecurity, mqi.MQRC_NOT_AUTHORIZED, "Define a channel with another name"}
 	endedAbnormally = &kind{"AMQ9999E", wire.CodeGeneral, mqi.MQRCCF_COMMAND_FAILED, "See the preceding entries in the error logs of both ends"}
 
-	partnerUnavailable = &kind{"AMQ9558E", 0, mqi.MQRC_CHANNEL_NOT_AVAILABLE, "See the partner's error log; if its channel is stopped, start it there"}
+	partnerUnavailable = &kind{"AMQ9558E", 0, mqi.MQRC_CHANNEL_NOT_AVAILABLE, "Follow the entry for this channel in the partner's error log"}
 )
 
 // reported maps the status codes that a partner sends to kinds.
@@ -108,13 +109,24 @@ func unexpected(f *frame.Frame) error { return protocolError.because("unexpected
 // maxPartnerText limits the characters of a partner's explanation that reach the log.
 const maxPartnerText = 500
 
+// refusals explains the statuses that a partner sends without a text, because it has not yet admitted the caller.
+var refusals = map[wire.Code]string{
+	wire.CodeNoChannel:         "the partner has no channel of that name",
+	wire.CodeWrongType:         "the partner's channel is of another type",
+	wire.CodeSecurity:          "the partner denies access",
+	wire.CodeCipherSpec:        "the connection does not match the partner's SSLCIPH",
+	wire.CodePeerName:          "the certificate does not match the partner's SSLPEER",
+	wire.CodeClientCertificate: "the partner requires a certificate",
+	wire.CodeQMTerminating:     "the partner is ending",
+}
+
 // partnerFailure interprets the status with which a partner ended the channel.
 func partnerFailure(f *frame.Frame, sending bool) *failure {
 	k := cmp.Or(reported[f.Code], endedAbnormally)
 	if !sending && f.Flags&wire.FlagError == 0 {
 		k = endedNormally
 	}
-	cause := fmt.Sprintf("the partner ended it with status %d", f.Code)
+	cause := cmp.Or(refusals[f.Code], fmt.Sprintf("the partner ended it with status %d", f.Code))
 	if len(f.Data) > 0 {
 		cause = fmt.Sprintf("the partner reports %.*q", maxPartnerText, f.Data)
 	}

@@ -87,6 +87,8 @@ func (s *session) admit(theirs *wire.ID) (err error) {
 	switch {
 	case stored == nil:
 		return undefined.because("it is not defined here")
+	case objdef.SystemDefault(stored): // these exist everywhere with full authority, and CHLAUTH is often disabled
+		return template.because("it only supplies the defaults of other channels")
 	case d == nil || !slices.Contains(callers[d.typ], s.peer.typ):
 		return wrongType.because("a %s channel cannot call a %s channel", s.peer.typ, stored.Get("CHLTYPE"))
 	}

@@ -2,6 +2,7 @@ package channel
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"strings"
 
@@ -61,7 +62,7 @@ func (e *Engine) initiate(c *qmgr.Conn, h qmgr.Handle, queue string) error {
 	}
 	for {
 		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
-		gmo.Options = mqi.MQGMO_WAIT
+		gmo.Options = mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT
 		data, _, err := c.Get(e.ctx, h, &md, &gmo, math.MaxInt32)
 		if failedReason(err) != 0 {
 			return err
@@ -69,11 +70,25 @@ func (e *Engine) initiate(c *qmgr.Conn, h qmgr.Handle, queue string) error {
 		tm, _, err := mqi.ParseTM(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID})
 		if err == nil {
 			e.trigger(&tm)
-			continue
+		} else if err := e.rejectTrigger(c, &md, data, queue); err != nil {
+			return err
 		}
-		err = c.Undeliverable(e.ctx, &md, data, queue, "", mqi.MQFB_TM_ERROR, false)
-		e.logf(endpoint{name: "initiator"}, "AMQ9544W", "removed a message from %s that is not a trigger message; dead-lettered: %t", queue, err == nil)
+		if err := c.Commit(e.ctx); err != nil {
+			return err
+		}
 	}
+}
+
+// rejectTrigger disposes of a message that is not a trigger message. An error means that it must stay on its queue.
+func (e *Engine) rejectTrigger(c *qmgr.Conn, md *mqi.MD, data []byte, queue string) error {
+	outcome := "discarded"
+	if dlq, err := c.SetAside(md, data, queue, mqi.MQFB_TM_ERROR); err == nil {
+		outcome = "moved to " + dlq
+	} else if md.Persistence == mqi.MQPER_PERSISTENT {
+		return fmt.Errorf("a persistent message is not a trigger message and cannot be dead-lettered: %w", err)
+	}
+	e.logf(endpoint{name: "initiator"}, "AMQ9544W", "found a message on %s that is not a trigger message. It is %s", queue, outcome)
+	return nil
 }
 
 // callingSenders returns the sender channels, and the server channels that have a CONNAME.

@@ -56,6 +56,16 @@ func TestManualInitiator(t *testing.T) {
 	deadLetter(t, p.a, mqi.MQFB_TM_ERROR)
 }
 
+func TestInitiatorDiscardsNoPersistentMessage(t *testing.T) {
+	t.Parallel()
+	n := testnet.Start(t, "A", testnet.Options{})
+	n.MQSC("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(SYSTEM.DEAD.LETTER.QUEUE) MAXDEPTH(1)")
+	n.Put("SYSTEM.CHANNEL.INITQ", "set aside", "kept")
+	n.WaitFor("DISPLAY QMSTATUS CHINIT", "CHINIT(STOPPED)")
+	n.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", 1)
+	holds(t, n, "SYSTEM.CHANNEL.INITQ", "kept")
+}
+
 func TestIdleChannelDisconnectsAndRestarts(t *testing.T) {
 	p := newPair(t, "DISCINT(1)")
 	p.transfer("one")
@@ -137,6 +147,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		{"ALTER CHANNEL(A.B) CHLTYPE(RCVR) SEQWRAP(100)", "AMQ9505"},
 		{"ALTER CHANNEL(A.B) CHLTYPE(RCVR) SEQWRAP(999999999)\nSTOP CHANNEL(A.B)", "AMQ9558"},
 		{"DELETE CHANNEL(A.B)", "AMQ9520"},
+		{"", "no channel of that name"},
 		{"DEFINE CHANNEL(A.B) CHLTYPE(SVRCONN)", "AMQ9547"},
 	} {
 		p.b.MQSC("%s", c.change)

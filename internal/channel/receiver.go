@@ -82,7 +82,7 @@ func (r *receiver) resynchronize() error {
 	r.loadRecord()
 	if r.peer.foreign {
 		if pending := r.e.controlOf(r.agent.ch).Reset; pending != 0 {
-			return r.applyReset(pending)
+			return r.applyReset(pending, 0)
 		}
 		return nil
 	}
@@ -105,7 +105,7 @@ func (r *receiver) agreeSequence(f *frame.Frame) (err error) {
 	case f.Number < 1 || f.Number > r.wrap:
 		return protocolError.because("sequence number %d is outside SEQWRAP(%d)", f.Number, r.wrap)
 	case f.Type == wire.Reset, f.Number == pending:
-		err = r.applyReset(f.Number)
+		err = r.applyReset(f.Number, expected)
 	case f.Number != expected && r.def.typ.clustered():
 		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v", outOfSequence(f.Number, expected))
 		r.record.Last.Seq = f.Number - 1

@@ -36,6 +36,30 @@ func TestChannelAuthenticationMapsAndBlocksPartners(t *testing.T) {
 	p.b.WaitFor(chstatus, "MCAUSER(mover)")
 }
 
+func TestDefaultChannelsAdmitNoPartner(t *testing.T) {
+	p := newPair(t, "")
+	p.b.MQSC("ALTER QMGR CHLAUTH(DISABLED)")
+	for _, name := range []string{"SYSTEM.DEF.RECEIVER", "SYSTEM.AUTO.RECEIVER", "SYSTEM.DEF.REQUESTER"} {
+		p.a.MQSC("DELETE CHANNEL(%[1]s)\nDEFINE CHANNEL(%[1]s) CHLTYPE(SDR) LIKE(A.B) XMITQ(B) CONNAME('%[2]s')", name, p.b.ConnName())
+		refused(t, p.a, "PING CHANNEL("+name+")", "denies access")
+		p.b.WaitLog("AMQ9777E", name, "defaults")
+	}
+}
+
+func TestClientAdmittedWithoutItsExitIsLogged(t *testing.T) {
+	t.Parallel()
+	n := testnet.Start(t, "A", testnet.Options{})
+	n.MQSC("ALTER CHANNEL(%s) CHLTYPE(SVRCONN) SCYEXIT('check(Entry)')", testnet.ClientChannel)
+	const clients = 30
+	for range clients {
+		n.Connect().Close()
+	}
+	n.WaitLog("AMQ9535W", "SCYEXIT(check(Entry))")
+	if got := strings.Count(n.Log(), "AMQ9535W"); got >= clients {
+		t.Errorf("%d warnings for %d clients", got, clients)
+	}
+}
+
 func TestContextAuthorityChecksTheMessagesUser(t *testing.T) {
 	p := newPair(t, "")
 	p.alterReceiver("PUTAUT(CTX)")

@@ -139,7 +139,7 @@ func (s *sender) resynchronize() (err error) {
 	if _, err = s.expect(wire.StatusData); err != nil || start.Type != wire.Reset {
 		return err
 	}
-	return s.applyReset(start.Number)
+	return s.applyReset(start.Number, 0)
 }
 
 // resolveDoubt decides an in-doubt batch by the last batch that the partner committed.

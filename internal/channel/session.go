@@ -33,9 +33,10 @@ type session struct {
 	uncommitted frame.LUWID
 
 	// Set by run.
-	agent  *agent
-	conn   *qmgr.Conn
-	record syncRecord
+	agent     *agent
+	conn      *qmgr.Conn
+	record    syncRecord
+	recreated bool // the saved status has another QMID for the partner
 }
 
 func (e *Engine) newSession(nc net.Conn, d *definition) *session {
@@ -137,11 +138,13 @@ func (s *session) run(a *agent) (err error) {
 func (s *session) loadRecord() {
 	r := &s.record
 	s.e.locked(func() { *r = s.agent.ch.saved[s.partner.QMgr] })
-	r.Type, r.Partner, r.QMID, r.ConnName, r.XmitQ = s.def.typ, s.partner.QMgr, s.partner.QMID, s.connName, s.xmitQ
+	s.recreated = r.QMID != "" && r.QMID != s.partner.QMID
+	r.Type, r.Partner, r.QMID, r.ConnName, r.XmitQ = s.def.typ, s.partner.QMgr, s.partner.QMID, s.connName, s.def.xmitQ
 }
 
-// applyReset durably makes next the next sequence number, and clears a pending RESET CHANNEL to that number.
-func (s *session) applyReset(next int32) error {
+// applyReset durably makes next the next sequence number, and clears a pending RESET CHANNEL to that number or to
+// the one that it overrules.
+func (s *session) applyReset(next, overruled int32) error {
 	ch := s.agent.ch
 	s.record.Last.Seq = next - 1
 	if err := s.e.qm.SubmitState(ch.syncEntry(s.record)).Wait(context.Background()); err != nil {
@@ -151,7 +154,7 @@ func (s *session) applyReset(next int32) error {
 	ch.command.Lock()
 	defer ch.command.Unlock()
 	return s.e.updateControl(ch, func(c *controlRecord) {
-		if c.Reset == next {
+		if c.Reset == next || c.Reset == overruled {
 			c.Reset = 0
 		}
 	})
@@ -163,6 +166,9 @@ func (s *session) started() {
 	s.e.logf(s.endpoint, "AMQ9002I", "is running")
 	s.e.qm.RaiseEvent(s.event(mqi.MQRC_CHANNEL_STARTED, 0))
 	s.agent.enter(Running)
+	if s.recreated && s.e.PartnerRecreated != nil {
+		s.e.PartnerRecreated(s.partner.QMgr)
+	}
 }
 
 // deadLetter disposes of a message as its report options and USEDLQ direct. An error means that the batch must be backed

@@ -10,6 +10,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // addChannels adds the message channel engine.
@@ -30,6 +32,26 @@ func (d *daemon) addChannels(f *features) error {
 func (c *clients) serveMessageChannel(nc net.Conn, id *wire.ID) {
 	c.early.connected(pairOf(nc.LocalAddr(), nc.RemoteAddr()))
 	c.channels.Serve(nc, id)
+}
+
+// warnOfExit logs that a client was admitted without the exit that its channel names, if it names one.
+func (c *clients) warnOfExit(name string, from net.Addr) {
+	const id = "AMQ9535W"
+	o := c.qm.Lookup(objdef.ClassChannel, name)
+	if o == nil {
+		return
+	}
+	var exit string
+	if d := o.Def(); d != nil {
+		exit = channel.NamedExit(d)
+	}
+	warn := func(who string) {
+		c.qm.Log().Warn().Str(obs.FieldAMQ, id).Str("channel", name).Msgf("channel %s admitted %s without calling %s, because "+
+			"qmgrd cannot call exits. Protect the channel with TLS, CHLAUTH or CONNAUTH, then clear the attribute", name, who, exit)
+	}
+	if exit != "" && c.repeats.Allow(id+name, func(left int) { warn(fmt.Sprintf("%d more clients", left)) }) {
+		warn("a client at " + from.String())
+	}
 }
 
 // wordListKey reads a qm.ini value that lists some of the allowed words.

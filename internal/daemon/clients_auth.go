@@ -46,6 +46,7 @@ func credentials(a *qmgr.ClientAttempt, r *fap.ConnectRequest) {
 // connected notes a client whose MQCONN has succeeded. Until then it counts as one that has not connected.
 func (c *clients) connected(r fap.ConnectRequest, id auth.Identity) {
 	c.early.connected(pairOf(r.Peer.Local, r.Peer.Addr))
+	c.warnOfExit(r.Instance.Channel, r.Peer.Addr)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w := c.who[r.Instance]; w != nil {

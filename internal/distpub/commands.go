@@ -54,7 +54,7 @@ func (e *Engine) reset(r *qmgr.Request) *attr.Reply {
 		}
 	}
 	if err := e.step(ctx, hierarchy.SetParent(e.configuredParent()), hierarchy.Forget(name)); err != nil {
-		return command.Refused(err, command.MsgUnexpected, err.Error())
+		return command.Conflict(reasonOf(err), e.m.Name(), "the change cannot be stored: "+err.Error())
 	}
 	return r.Success(e.m.Name())
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -134,6 +135,20 @@ func (n node) waitProxies(topics ...string) {
 func (n node) subscribe(name, topic string) {
 	n.t.Helper()
 	n.MQSC("DEFINE QLOCAL(%[1]s)\nDEFINE SUB(%[1]s) TOPICSTR('%[2]s') DEST(%[1]s)", name, topic)
+}
+
+// subscribeMany defines numbered subscriptions, each to its own topic, for queue LQ.
+func (n node) subscribeMany(first, count int) {
+	var script strings.Builder
+	for i := range count {
+		fmt.Fprintf(&script, "DEFINE SUB(S%[1]d) TOPICSTR('price/%[1]d') DEST(LQ)\n", first+i)
+	}
+	n.MQSC("%s", script.String())
+}
+
+func (n node) waitSubscriptions(count int) {
+	n.t.Helper()
+	n.WaitFor("DISPLAY PUBSUB TYPE(LOCAL) SUBCOUNT", fmt.Sprintf("SUBCOUNT(%d)", count))
 }
 
 func (n node) mqsub(topic string, want mq.Reason) *mq.Subscription {

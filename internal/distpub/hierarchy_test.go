@@ -208,6 +208,39 @@ func TestResetForgetsUnreachableRelations(t *testing.T) {
 	}
 }
 
+func TestChildRejoinsARecreatedParent(t *testing.T) {
+	parent, child := pair(t)
+	child.subscribe("LQ", "N/1")
+	parent.waitProxies("N/1")
+	settle(parent, child)
+	child.MQSC("STOP CHANNEL(QM2.QM1)")
+	qmid := func() string { return parent.Attr("DISPLAY QMGR QMID", "QMID") }
+	for old := qmid(); qmid() == old; { // a QMID has the time in seconds
+		parent.Stop()
+		parent = start(t, "QM1")
+	}
+	parent.MQSC(`DEFINE CHANNEL(QM2.QM1) CHLTYPE(RCVR)
+DEFINE QLOCAL(QM2) USAGE(XMITQ) TRIGGER INITQ(SYSTEM.CHANNEL.INITQ)
+DEFINE CHANNEL(QM1.QM2) CHLTYPE(SDR) XMITQ(QM2) CONNAME('%s')
+RESET CHANNEL(QM1.QM2)`, child.ConnName())
+	child.MQSC("ALTER CHANNEL(QM2.QM1) CHLTYPE(SDR) CONNAME('%s')\nRESET CHANNEL(QM2.QM1)\nSTART CHANNEL(QM2.QM1)", parent.ConnName())
+	parent.waitProxies("N/1")
+	parent.publish("N/1", "again")
+	child.expect("LQ", "again")
+}
+
+func TestSnapshotOfSeveralMessagesKeepsEveryProxy(t *testing.T) {
+	t.Parallel()
+	qm := chain(t, 3)
+	qm[2].MQSC("DEFINE QLOCAL(LQ)")
+	qm[2].subscribeMany(0, 2500)
+	qm[0].waitSubscriptions(2500)
+	qm[1].MQSC(refresh)
+	verifyFlow(qm[0], qm[2])
+	settle(qm...)
+	qm[0].waitSubscriptions(2501)
+}
+
 func TestChildWaitsForAParentInCompatMode(t *testing.T) {
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")

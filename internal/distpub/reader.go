@@ -110,8 +110,9 @@ func (r *reader) process(ctx context.Context, batch []*message) error {
 	x, first := r.exhausted, batch[0]
 	r.exhausted = nil
 	if x != nil && x.id == first.md.MsgID && x.backouts == first.md.BackoutCount {
-		err := r.deadLetter(ctx, first, reasonOf(x.cause), fmt.Errorf("after %d backouts, %w. %s", x.backouts, x.cause, r.remedy))
+		err := r.in.conn.Undeliverable(ctx, first.withoutBackouts(), first.data, r.queue, "", reasonOf(x.cause), true)
 		if err == nil {
+			r.deadLettered(first, r.m.QmgrDef().Get("DEADQ"), reasonOf(x.cause), fmt.Errorf("after %d backouts, %w. %s", x.backouts, x.cause, r.remedy))
 			return nil
 		}
 		r.log.notDeadLettered(r.queue, first, x.cause, err, "stays on its queue and is retried")
@@ -138,8 +139,13 @@ func (r *reader) processOne(ctx context.Context, m *message) error {
 	if !ok {
 		return err
 	}
-	if failure := r.deadLetter(ctx, m, rejected.reason, err); failure != nil {
-		r.log.notDeadLettered(r.queue, m, err, failure, "is discarded")
+	switch dlq, failure := r.in.conn.SetAside(m.withoutBackouts(), m.data, r.queue, rejected.reason); {
+	case failure == nil:
+		r.deadLettered(m, dlq, rejected.reason, err)
+	case m.md.Persistence == mqi.MQPER_PERSISTENT:
+		return mqi.Wrap("process", r.queue, rejected.reason, err)
+	default:
+		r.log.notDeadLettered(r.queue, m, err, failure, "is discarded, being nonpersistent")
 	}
 	return nil
 }
@@ -176,14 +182,14 @@ func (r *reader) threshold() int64 {
 	return r.m.QmgrDef().Int("PSRTYCNT")
 }
 
-func (r *reader) deadLetter(ctx context.Context, m *message, reason mqi.RC, cause error) error {
+func (m *message) withoutBackouts() *mqi.MD {
 	md := m.md
 	md.BackoutCount = 0
-	if err := r.in.conn.Undeliverable(ctx, &md, m.data, r.queue, "", reason, true); err != nil {
-		return err
-	}
+	return &md
+}
+
+func (r *reader) deadLettered(m *message, dlq string, reason mqi.RC, cause error) {
 	r.counters.deadLetters.Add(1)
 	r.log.errorf(msgDeadLettered, r.queue, "message %X was moved from %s to dead-letter queue %s with %s: %v",
-		md.MsgID[:], r.queue, r.m.QmgrDef().Get("DEADQ"), describe(reason), cause)
-	return nil
+		m.md.MsgID[:], r.queue, dlq, describe(reason), cause)
 }

@@ -29,6 +29,13 @@ func (e *Engine) configuredParent() string { return strings.TrimSpace(e.m.QmgrDe
 
 func (e *Engine) now() hierarchy.Epoch { return hierarchy.Epoch(e.m.Clock().Now().UnixMilli()) }
 
+// PartnerRecreated announces the relations again if a parent or child was re-created, and so has forgotten them.
+func (e *Engine) PartnerRecreated(name string) {
+	if _, related := e.view.Load().neighbors[name]; related {
+		e.schedule(&e.announceDue)
+	}
+}
+
 // maintainRelations follows PSMODE and PARENT.
 func (e *Engine) maintainRelations(ctx context.Context) error {
 	r := &e.relations

@@ -179,8 +179,20 @@ func TestMalformedMessagesStopNothing(t *testing.T) {
 	}
 	child.MQSC("ALTER QMGR DEADQ(' ')")
 	child.Put(pubs, bad...)
+	child.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", len(bad))
+	child.PutMessage(pubs, &mq.Message{Persistence: mq.NonPersistent})
 	child.WaitLog("AMQ5883E", "discarded")
 	verifyFlow(parent, child)
+}
+
+func TestRejectedPersistentMessageIsKeptWhenNoQueueTakesIt(t *testing.T) {
+	t.Parallel()
+	n := start(t, "QM1")
+	n.MQSC("ALTER QMGR DEADQ(' ') PSRTYCNT(1)\nDELETE QLOCAL(SYSTEM.DEAD.LETTER.QUEUE)")
+	n.Put(pubs, "foreign")
+	n.WaitLog("AMQ5883E", "is retried")
+	n.MQSC("ALTER QMGR DEADQ(DLQ)")
+	n.expectDeadLetter(pubs, mqi.MQRC_FORMAT_ERROR)
 }
 
 func TestLoopingAndUnrelatedPublicationsAreDeadLettered(t *testing.T) {

@@ -49,7 +49,8 @@ func remoteFailure(target string, err error) *attr.Reply {
 	if _, rc := mqi.Reason(err); rc == mqi.MQRC_NO_MSG_AVAILABLE {
 		return command.Refused(err, "AMQ8416E")
 	}
-	return command.Refused(err, command.MsgUnexpected, fmt.Sprintf("cannot run the command on %s: %v", target, err))
+	// This identifier has no row in the message table, so the insert is the whole text.
+	return command.Refused(err, "AMQ9599E", fmt.Sprintf("Cannot run the command on %s: %v. Check the name and the transmission queue to it.", target, err))
 }
 
 // sendEscape puts the command. It expires after wait, so that it does not run long after the caller has given up.

@@ -13,6 +13,23 @@ import (
 // it is part of the connection's unit of work with sync. The error says that the message is nowhere: DEADQ is blank
 // (2085), or its queue does not take it; the mover must keep the message then.
 func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue, qmgr string, why mqi.RC, sync bool) error {
+	return c.undeliverable(c.m.QmgrDef().Get("DEADQ"), md, body, queue, qmgr, why, sync)
+}
+
+// lastResortQueue takes the persistent messages that SetAside cannot put on DEADQ.
+const lastResortQueue = "SYSTEM.DEAD.LETTER.QUEUE"
+
+// SetAside is Undeliverable, under syncpoint, for a message that would block a system queue for good. Without a usable
+// DEADQ a persistent one goes to SYSTEM.DEAD.LETTER.QUEUE. It returns the queue that it used.
+func (c *Conn) SetAside(md *mqi.MD, body []byte, queue string, why mqi.RC) (dlq string, err error) {
+	dlq = c.m.QmgrDef().Get("DEADQ")
+	if err = c.undeliverable(dlq, md, body, queue, "", why, true); err == nil || md.Persistence != mqi.MQPER_PERSISTENT {
+		return dlq, err
+	}
+	return lastResortQueue, c.undeliverable(lastResortQueue, md, body, queue, "", why, true)
+}
+
+func (c *Conn) undeliverable(dlq string, md *mqi.MD, body []byte, queue, qmgr string, why mqi.RC, sync bool) error {
 	const op = "dead letter"
 	if err := c.begin(op, queue); err != nil {
 		return err
@@ -42,7 +59,6 @@ func (c *Conn) Undeliverable(ctx context.Context, md *mqi.MD, body []byte, queue
 	}
 	n := len(reports)
 	if md.Report&mqi.MQRO_DISCARD_MSG == 0 {
-		dlq := c.m.QmgrDef().Get("DEADQ")
 		if objdef.Blank(dlq) {
 			return mqi.E(op, "DEADQ", mqi.MQRC_UNKNOWN_OBJECT_NAME)
 		}
