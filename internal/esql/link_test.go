@@ -128,3 +128,18 @@ func TestAtomicBlockSpansPropagate(t *testing.T) {
 	wantResult(t, p, "Total", &Invocation{Shared: shared}, "50")
 	wantResult(t, p, "Total", &Invocation{Shared: &Shared{}}, "0")
 }
+
+func TestDomainsWithoutAParserAreReported(t *testing.T) {
+	for statement, want := range map[string]string{
+		"SET OutputRoot.DFDL.a = 1;":                              "!the DFDL domain is not supported",
+		"SET OutputRoot.MRM = InputRoot.XMLNSC.a;":                "!the MRM domain",
+		"SET Environment.r = InputRoot.MRM.a;":                    "!the MRM domain",
+		"CREATE FIELD OutputRoot.MIME;":                           "!the MIME domain",
+		"CREATE LASTCHILD OF Environment DOMAIN('DFDL');":         "!the DFDL domain",
+		"SET OutputRoot.DFDL = NULL;":                             "1",
+		"SET OutputRoot.XMLNSC.MRM.a = EXISTS(InputRoot.SOAP[]);": "1",
+	} {
+		p := linkTexts(computeModule("M", "IF FALSE THEN "+statement+" END IF; SET Environment.r = 1;"))
+		wantResult(t, p, "M", &Invocation{}, want)
+	}
+}

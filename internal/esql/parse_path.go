@@ -224,6 +224,9 @@ func (p *parser) pathElems(f *path) {
 			p.report(at, "%s is a variable of type %s and has no fields", f.name, f.v.typ)
 		}
 	}
+	if len(f.elems) > 1 { // testing for a body, or deleting it, needs no parser
+		p.checkBody(f)
+	}
 	if p.t.punct("[") && len(f.elems) == 0 {
 		p.syntax(p.t.pos, "an index must follow a field: write "+f.name+".*[…]")
 	}

@@ -26,6 +26,9 @@ func (p *parser) set() stmt {
 	case "":
 		s.x = p.anyExpr()
 		p.checkSet(s)
+		if !isNull(s.x) {
+			p.checkBody(s.target)
+		}
 	default:
 		s.x = p.expr()
 	}
@@ -151,6 +154,7 @@ func (p *parser) create() stmt {
 		p.syntax(p.t.pos, "a routine or module cannot begin inside another: is END; missing?")
 	}
 	s.pos, s.of = p.fieldOrPosition()
+	p.checkBody(s.of)
 	if p.accept("AS") {
 		s.as = p.reference("CREATE … AS")
 	}
@@ -160,6 +164,9 @@ func (p *parser) create() stmt {
 		}
 		p.advance()
 		s.domain = p.expr()
+		if name, ok := s.domain.(*literal); ok {
+			p.checkDomain(name.Pos, name.v.s)
+		}
 	}
 	if p.is("REPEAT") {
 		if s.pos != posPrevious && s.pos != posNext {
