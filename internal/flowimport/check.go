@@ -17,15 +17,12 @@ func Check(paths ...string) (problems Problems, files int, err error) {
 		return nil, 0, err
 	}
 	problems, files = w.check()
-	for _, path := range paths {
-		if isScript(path) {
-			found, err := checkScript(path)
-			if err != nil {
-				return nil, 0, err
-			}
-			problems, files = append(problems, found...), files+1
-		}
+	scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !isScript(path) })
+	found, err := checkScripts(scripts)
+	if err != nil {
+		return nil, 0, err
 	}
+	problems, files = append(problems, found...), files+len(scripts)
 	if files == 0 {
 		return nil, 0, fmt.Errorf("no ESQL or flow file in %s", strings.Join(paths, ", "))
 	}

@@ -28,11 +28,22 @@ type scriptFlow struct {
 	positions map[string]Position
 }
 
-func checkScript(path string) (Problems, error) {
+// checkScripts checks scripts as if they ran one after another.
+func checkScripts(paths []string) (Problems, error) {
 	s := &scriptChecker{newWorkspace(), map[string]*scriptFlow{}, map[string]*file{}}
+	for _, path := range paths {
+		if err := s.readScript(path); err != nil {
+			return nil, err
+		}
+		s.checkDefinitions()
+	}
+	return s.problems, nil
+}
+
+func (s *scriptChecker) readScript(path string) error {
 	data, err := s.readFile(path, maxFileSize)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	reader := mqsc.NewReader(strings.NewReader(string(data)), nil)
 	for line, err := reader.Next(); err == nil; line, err = reader.Next() {
@@ -40,6 +51,11 @@ func checkScript(path string) (Problems, error) {
 			s.command(path, source)
 		}
 	}
+	return nil
+}
+
+// checkDefinitions ends a script. Its ESQL stays defined for the next one.
+func (s *scriptChecker) checkDefinitions() {
 	for _, f := range s.flows {
 		s.validate(f)
 	}
@@ -48,7 +64,7 @@ func checkScript(path string) (Problems, error) {
 			s.problems.addFaults(faults, false)
 		}
 	}
-	return s.problems, nil
+	clear(s.flows)
 }
 
 func (s *scriptChecker) command(path string, source *mqsc.Source) {

@@ -192,6 +192,24 @@ func TestFaultyFlowIsLeftOut(t *testing.T) {
 	}
 }
 
+func TestScriptsShareTheirESQL(t *testing.T) {
+	const booking, suppliers = "../../examples/aggregation/booking.mqsc", "../../examples/aggregation/suppliers.mqsc"
+	if problems, _, err := Check(booking, suppliers); err != nil || problems.Errors() > 0 {
+		t.Error(problems, err)
+	}
+	problems, _, err := Check(suppliers)
+	must(t, err)
+	wantAll(t, problems, "Booking_Supplier")
+}
+
+func TestFlowThatBuildsADFDLBodyIsLeftOut(t *testing.T) {
+	inFolder(t, tree{"F.msgflow": flowXML(input, compute), "m.esql": module("SET OutputRoot.DFDL.a = 1;")})
+	r, err := Import(".")
+	must(t, err)
+	wantAll(t, r.Problems, "m.esql:2:16: the DFDL domain is not supported")
+	wantAll(t, r.Script(), "Flow F was left out")
+}
+
 func TestArchiveLimits(t *testing.T) {
 	nested := zipped(t, application)
 	for range maxArchiveDepth {
