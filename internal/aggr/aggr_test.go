@@ -174,13 +174,7 @@ func FuzzRecord(f *testing.F) {
 func BenchmarkMatch(b *testing.B) {
 	for _, n := range []int{1000, 1_000_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			s := NewStore("", clock.Real())
-			for i := range n {
-				new(memory).run(b, s, true, threeLegs(i, time.Now().Add(time.Hour)).open)
-			}
-			var heap runtime.MemStats
-			runtime.GC()
-			runtime.ReadMemStats(&heap)
+			s, size := filledStore(b, n)
 			tx := Begin(b.Context(), nil)
 			for b.Loop() {
 				if tx.Aggregator(s, "T").lockRequester(legID(rand.IntN(n), 1)) == nil {
@@ -188,7 +182,30 @@ func BenchmarkMatch(b *testing.B) {
 				}
 				tx.End(false)
 			}
-			b.ReportMetric(float64(heap.HeapAlloc>>20), "index-MiB")
+			b.ReportMetric(float64(size>>20), "index-MiB")
 		})
+	}
+}
+
+// filledStore returns an index of n open aggregations, and the bytes of heap that it takes.
+func filledStore(t testing.TB, n int) (*Store, uint64) {
+	liveHeap := func() uint64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return stats.HeapAlloc
+	}
+	before, s := liveHeap(), NewStore("", clock.Real())
+	for i := range n {
+		new(memory).run(t, s, true, threeLegs(i, time.Now().Add(time.Hour)).open)
+	}
+	return s, liveHeap() - before
+}
+
+func TestIndexSize(t *testing.T) {
+	const share = 64 // of a million aggregations in 600 MiB; a power of two leaves the maps equally full
+	s, size := filledStore(t, 1_000_000/share)
+	if open := s.Counters()[0].Open; open != 1_000_000/share || size > 600<<20/share {
+		t.Errorf("%d open aggregations take %d bytes", open, size)
 	}
 }

@@ -19,7 +19,7 @@ var findingLevels = map[graph.Severity]zerolog.Level{
 // startFlow validates a flow and, if there is no error, starts it. The caller holds e.admin.
 func (e *Engine) startFlow(ctx context.Context, d *objdef.Def) graph.Findings {
 	f := e.newFlow(d)
-	modules, found := e.link(d)
+	modules, found := e.link(d, "")
 	found = append(found, f.graph.Validate(graph.Options{FindModule: modules.Find, Compat: e.compat})...)
 	for _, n := range f.graph.Nodes {
 		if err := f.implement(f.nodes[n.Name], modules); err != nil {
@@ -77,13 +77,13 @@ func (e *Engine) parts(flow string, class objdef.Class) []*objdef.Def {
 	return e.qm.Definitions(graph.Key(flow, "*"), class)
 }
 
-// link compiles the ESQL objects that a flow uses.
-func (e *Engine) link(flow *objdef.Def) (*esql.Program, graph.Findings) {
+// link compiles the ESQL objects that a flow uses, except the one named by without.
+func (e *Engine) link(flow *objdef.Def, without string) (*esql.Program, graph.Findings) {
 	var sources []esql.Source
 	var found graph.Findings
 	patterns := objdef.Items(cmp.Or(flow.Get("ESQL"), "*"))
 	for _, d := range e.qm.Definitions("*", graph.ClassESQL) {
-		if !slices.ContainsFunc(patterns, func(p string) bool { return objdef.Generic(p, d.Name) }) {
+		if d.Name == without || !slices.ContainsFunc(patterns, func(p string) bool { return objdef.Generic(p, d.Name) }) {
 			continue
 		}
 		source, _, err := sourceOf(d)

@@ -12,7 +12,7 @@ import (
 func TestDefinitions(t *testing.T) {
 	scenario(t, "are checked", func(r *rig) {
 		r.pair(0, 0)
-		r.mqsc("STOP FLOW(FO)")
+		r.mqsc("STOP FLOW(FO); DELETE ESQL(FILTER)")
 		for command, reason := range map[string]string{
 			"DEFINE FWIRE(FO) FROM(CTL) FTERM(CONTROL) TO(AGG)": "from CTL to AGG: node AGG is not in flow FO",
 			"DEFINE FWIRE(FO) FROM(IN) TO(PRE)":                 "AMQ8150E",
@@ -20,6 +20,7 @@ func TestDefinitions(t *testing.T) {
 			"DEFINE FNODE(X) FLOW(FO) NTYPE(THROW) QNAME(Q)":    "QNAME is not an attribute of NTYPE(THROW)",
 			"ALTER FNODE(CTL) FLOW(FO) TMOLOC('a[1]')":          "not a plain path",
 			"ALTER FNODE(AGG) FLOW(FI) UNKTMO(1)":               "flow FI is running",
+			"DELETE ESQL(FIXTURE)":                              "running flow FI needs",
 			"DELETE FLOW(FI)":                                   "flow FI is running",
 			`DEFINE ESQL(BAD) SOURCE('\n  CREATE NONSENSE')`:    "BAD:2:",
 		} {
@@ -90,6 +91,7 @@ func TestStatus(t *testing.T) {
 			"FLSTATUS(FI) TYPE(THREAD)":                  "ROLE(BASE) ROLE(TIMEOUT) STATE(IDLE)",
 			"AGGRSTATUS(T)":                              "FLOW(FI) OPEN(1) COMPLETED(1) TIMEDOUT(0) UNKSTORED(1) UNKPROP(0) POISON(0) STALLED(0) OLDEST(7) TMOQDEPTH(2)",
 			"AGGRSTATUS(T) TYPE(OPEN) WHERE(RECVD GT 0)": "AGGRID( EXPECT(3) RECVD(1) CREATED(2000-01-01T00:00:00Z) DEADLINE(2000-01-01T00:00:30Z)",
+			"AGGRSTATUS(*) TYPE(OPEN)":                   "EXPECT(3) RECVD(1) DEADLINE(",
 			"QLOCAL(SYSTEM.BROKER.AGGR.CONTROL)":         "CURDEPTH(1)",
 		} {
 			r.mqsc("DISPLAY "+command, strings.Fields(wanted)...)

@@ -87,7 +87,7 @@ func newHost(w *worker, n *node, a assembly) *host {
 		Now: f.clock.Now(), Seed: rand.Uint64(), Shared: &f.shared,
 		MessageFlowLabel: f.graph.Name, NodeLabel: n.label, ApplicationLabel: f.application,
 		QueueManagerName: f.engine.qm.Name(), BrokerName: f.engine.qm.Name(),
-		BrokerUserID: f.engine.opt.Identity.User, ProcessID: processID, LookupEnv: f.engine.opt.LookupEnv,
+		BrokerUserID: f.engine.opt.Identity.User, ProcessID: processID, LookupEnv: h.lookupEnv,
 		Domain: message.Domain, Charsets: message.Charsets{}, Host: h, Interrupted: w.aborted,
 		Limits: esql.Limits{Steps: f.engine.opt.MaxSteps},
 	}

@@ -93,6 +93,28 @@ func (ed *editor) plan() *attr.Reply {
 	}
 	ed.changes[ed.key] = nil
 	ed.dropParts()
+	if ed.key.Class == graph.ClassESQL {
+		return ed.checkUnused()
+	}
+	return nil
+}
+
+// checkUnused refuses to delete ESQL without which a running flow could not start again.
+func (ed *editor) checkUnused() *attr.Reply {
+	for _, d := range ed.qm.Definitions("*", graph.ClassFlow) {
+		f := ed.flow(d.Name)
+		if !f.active() {
+			continue
+		}
+		before, _ := ed.link(d, "")
+		after, _ := ed.link(d, ed.key.Name)
+		for _, n := range f.graph.Nodes {
+			_, errBefore := before.Find(n.Get("MODULE"))
+			if _, errAfter := after.Find(n.Get("MODULE")); errBefore == nil && errAfter != nil {
+				return command.Failed(mqi.MQRCCF_OBJECT_IN_USE, msgRejected, fmt.Sprintf("node %s of running flow %s needs %s", n.Name, d.Name, ed.title))
+			}
+		}
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/rs/zerolog"
 
@@ -63,7 +64,7 @@ func (f *fanOut) newControl(w *worker, a assembly) (*aggr.Control, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text := message.Text(field); text != "" {
+	if text := strings.TrimSpace(message.Text(field)); text != "" {
 		if seconds, err = strconv.ParseFloat(text, 64); err != nil || !(seconds >= 0 && seconds <= maxTimeout) {
 			return nil, fmt.Errorf("%s is %.40q; it must be 0 to %d seconds", f.node.Get("TMOLOC"), text, maxTimeout)
 		}

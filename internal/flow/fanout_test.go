@@ -100,6 +100,11 @@ func (r *rig) timesOutAfter(seconds float64) {
 }
 
 func TestTimeoutValue(t *testing.T) {
+	scenario(t, "may have white space around it", func(r *rig) {
+		r.flow("FO", fanOut(0), "CTL AGGRCTL AGGRNAME(T) TMOLOC('InputRoot.XMLNSC.t')")
+		r.put("F.IN", "<t>\n 5\n</t>")
+		r.mqsc("DISPLAY AGGRSTATUS(T) TYPE(OPEN)", "DEADLINE(2000-01-01T00:00:05Z)")
+	})
 	scenario(t, "local environment over policy over node", func(r *rig) {
 		r.pair(10, 0)
 		r.mqsc("DEFINE AGGRPOL(T) TIMEOUT(20)")
@@ -128,5 +133,24 @@ func TestTimeoutValue(t *testing.T) {
 		r.pass(4)
 		r.put("GATE", "")
 		r.timesOutAfter(6)
+	})
+}
+
+// Toolkit projects often rebuild the headers one at a time, through references, and send every leg to one queue.
+func TestHeadersCopiedByPosition(t *testing.T) {
+	scenario(t, "reach the aggregated message", func(r *rig) {
+		r.module("COMPUTE", "TAG", "SET OutputRoot.MQMD = InputRoot.MQMD; SET OutputRoot.MQRFH2.usr.color = 'red'; SET OutputRoot.XMLNSC = InputBody;")
+		r.module("COMPUTE", "LEG", `DECLARE target REFERENCE TO OutputRoot;
+			FOR part AS InputRoot.*[] DO IF FIELDNAME(part) <> 'Properties' THEN
+				CREATE LASTCHILD OF target DOMAIN FIELDNAME(part); SET target.*[<] = part;
+			END IF; END FOR;
+			SET target.XMLNSC.Reply = target.*[3].usr.color;`)
+		r.flow("TAG", simple, "IN MQINPUT QNAME(HELD) DOMAIN(XMLNSC); N COMPUTE MODULE(TAG); OUT MQOUTPUT QNAME(F.IN)")
+		r.flow("FO", strings.NewReplacer("(Copy)", "(LEG)", "(R.B)", "(R.A)", "(R.C)", "(R.A)").Replace(fanOut(0)))
+		r.flow("FI", fanIn(0))
+		r.flow("BACK", backEnds, "ADDINST(0)")
+		r.put("HELD", replyBody("x"))
+		r.want("O.OUT", "A=red B=red C=red")
+		r.finished()
 	})
 }

@@ -30,8 +30,11 @@ func (g *getter) handle(w *worker, a assembly) error {
 		return err
 	}
 	found, err := w.session.get(w.flow.abort, queue, request)
+	if queue.name != g.node.Get("QNAME") { // messages can name more queues than MAXHANDS allows
+		err = cmp.Or(err, w.session.closeQueue(queue))
+	}
 	if err != nil {
-		return err
+		return w.catchable(0, err)
 	}
 	if !found {
 		return w.propagate(g.node, "NOMSG", a)
@@ -54,7 +57,8 @@ func (g *getter) request(w *worker, a assembly) (openQueue, *getRequest, error) 
 	queue := openQueue{cmp.Or(message.Text(overrides, "QueueName"), n.Get("QNAME")), mqi.MQOO_INPUT_SHARED}
 	options := getSyncpoint[n.Get("TRANMODE")]
 	if n.Yes("BROWSE") {
-		queue.options, options = mqi.MQOO_BROWSE, mqi.MQGMO_BROWSE_FIRST
+		// Options that differ from an input node's give a separate handle, and so a separate browse cursor.
+		queue.options, options = mqi.MQOO_BROWSE|mqi.MQOO_INQUIRE, mqi.MQGMO_BROWSE_FIRST
 	}
 	options |= mqi.MQGMO_WAIT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | n.option("CONVERT", mqi.MQGMO_CONVERT)
 	msgID, msgErr := g.match(w, a, "BYMSGID", "MsgId")

@@ -21,6 +21,7 @@ type input struct {
 
 	threads, inFlight atomic.Int64
 	exclusive         bool         // the queue admits only one thread
+	stuck             atomic.Bool  // a thread is waiting to retry a poison message that has nowhere to go
 	stuckLogged       atomic.Int64 // Unix seconds
 }
 
@@ -103,6 +104,7 @@ func (r *reader) serve() {
 		}
 		if found && r.failures > 0 {
 			f.sleep(f.running, retryDelay(r.failures))
+			r.stuck.Store(false)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package flow
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/rs/zerolog"
 
@@ -64,7 +63,8 @@ func (r *reader) giveUp(g *getRequest) error {
 		return nil
 	}
 	if now, last := r.flow.clock.Now().Unix(), r.stuckLogged.Load(); now-last >= 60 && r.stuckLogged.CompareAndSwap(last, now) {
-		r.flow.reportError(r.node, fmt.Errorf("poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %w", g.md.MsgID[:], source, err))
+		r.flow.logf(zerolog.ErrorLevel, r.node, "poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %v", g.md.MsgID[:], source, err)
 	}
+	r.stuck.Store(true)
 	return errStuck
 }

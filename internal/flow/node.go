@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // Limits on the processing of one input message.
@@ -59,6 +60,14 @@ func (e *exception) Unwrap() error { return e.cause }
 // bip returns an exception with the number that IBM's integration products use for the condition.
 func bip(number int, format string, args ...any) *esql.Exception {
 	return &esql.Exception{Type: "RecoverableException", Number: number, Severity: 3, Catalog: "BIPmsgs", Text: fmt.Sprintf(format, args...)}
+}
+
+// catchable turns a failed MQI call into an exception that an ESQL handler around PROPAGATE can catch.
+func (w *worker) catchable(number int, err error) error {
+	if _, rc := mqi.Reason(err); rc == mqi.MQRC_BACKED_OUT || w.aborted() != nil {
+		return err
+	}
+	return bip(number, "%v", err)
 }
 
 // withException adds an error to the ExceptionList.

@@ -46,7 +46,8 @@ func TestBackout(t *testing.T) {
 		r.start()
 		r.pass(170)
 		r.equal("log lines", strings.Count(r.log.String(), "blocks F.IN"), 3)
-		r.mqsc("STOP FLOW(F)")
+		r.mqsc("DISPLAY FLSTATUS(F)", "WARN(POISON)", "LASTERR(node BOOM")
+		r.mqsc("STOP FLOW(F); DISPLAY FLSTATUS(F)", "WARN( )")
 		r.equal("backout count", r.want("F.IN", "<Go/>")[0].BackoutCount, 9)
 	})
 	scenario(t, "the failure path gets as many tries again", func(r *rig) {
@@ -126,6 +127,30 @@ func TestQueueNodes(t *testing.T) {
 		r.start()
 		r.want("O.OUT", "1", "2")
 	})
+	scenario(t, "get keeps no handle for a queue that a message names", func(r *rig) {
+		r.module("COMPUTE", "M", "SET OutputLocalEnvironment.MQ.GET.QueueName = 'R.A';")
+		r.flow("F", simple, "N COMPUTE MODULE(M) CMPMODE(LOCENV); OUT MQGET QNAME(HELD); Q MQOUTPUT QNAME(O.OUT); OUT > Q")
+		r.put("R.A", "1")
+		r.start()
+		r.want("O.OUT", "1")
+		r.mqsc("DISPLAY QLOCAL(R.A) IPPROCS", "IPPROCS(0)")
+	})
+	scenario(t, "get does not move the input node's browse cursor", func(r *rig) {
+		r.mqsc("ALTER QLOCAL(O.OUT) MAXDEPTH(3)")
+		r.flow("F", simple, "IN MQINPUT QNAME(F.IN) BROWSE(YES); N MQGET QNAME(F.IN) BROWSE(YES) GENMODE(NONE); G "+gate+"; OUT.FAILURE > G")
+		r.put("F.IN", "1")
+		r.put("F.IN", "2")
+		r.want("O.OUT", "1", "2")
+	})
+	for _, node := range []string{"MQOUTPUT", "MQGET"} {
+		scenario(t, "a handler catches the failure of "+node, func(r *rig) {
+			r.module("COMPUTE", "M", `DECLARE CONTINUE HANDLER FOR SQLSTATE LIKE '%' SET OutputRoot.XMLNSC.Go = CONTAINS(SQLERRORTEXT, '2085');
+				SET OutputRoot = InputRoot; PROPAGATE TO TERMINAL 'out1' DELETE NONE;`)
+			r.flow("F", simple, "Q "+node+" QNAME(ABSENT); N.OUT1 > Q")
+			r.start()
+			r.want("O.OUT", "<Go>true</Go>")
+		})
+	}
 	scenario(t, "browse one CorrelId", func(r *rig) {
 		r.flow("F", simple, "N PASSTHRU; IN MQINPUT QNAME(F.IN) BROWSE(YES) MATCHCID(02)")
 		r.put("F.IN", "1", correlated(mqi.ID{1}))

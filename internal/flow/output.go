@@ -43,7 +43,7 @@ func (o *output) handle(w *worker, a assembly) error {
 	if m.MD.Persistence == mqi.MQPER_PERSISTENCE_AS_Q_DEF && w.persistent && message.Find(a.root, "MQMD", "Persistence") == nil {
 		m.MD.Persistence = mqi.MQPER_PERSISTENT
 	}
-	destinations, err := o.destinations(a, &m.MD)
+	destinations, err := o.destinations(w.flow.engine, a, &m.MD)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (o *output) handle(w *worker, a assembly) error {
 		md := m.MD
 		o.adjust(&md, d)
 		if err := w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data); err != nil {
-			return err
+			return w.catchable(2667, err)
 		}
 		w.flow.messagesOut.Add(1)
 		recordDestination(written, d, &md)
@@ -62,7 +62,7 @@ func (o *output) handle(w *worker, a assembly) error {
 	return w.propagate(o.node, "OUT", a)
 }
 
-func (o *output) destinations(a assembly, md *mqi.MD) ([]destination, error) {
+func (o *output) destinations(e *Engine, a assembly, md *mqi.MD) ([]destination, error) {
 	list := []destination{o.defaults}
 	switch o.mode {
 	case "QUEUE":
@@ -79,22 +79,11 @@ func (o *output) destinations(a assembly, md *mqi.MD) ([]destination, error) {
 		if d.queue == "" {
 			return nil, fmt.Errorf("the message names no queue for DESTMODE(%s)", o.mode)
 		}
-		if controlsQueueManager(d.queue) {
-			return nil, fmt.Errorf("a message cannot direct a flow to the system queue %s", d.queue)
+		if e.isTrusted(d) {
+			return nil, fmt.Errorf("a message cannot direct a flow to %s, which is or leads to a system or transmission queue", d.queue)
 		}
 	}
 	return list, nil
-}
-
-// controlsQueueManager reports queues whose messages are trusted. Flows have full authority, so a sender must not be able
-// to choose one of these as its reply-to queue.
-func controlsQueueManager(queue string) bool {
-	for _, prefix := range []string{"SYSTEM.ADMIN.", "SYSTEM.BROKER.", "SYSTEM.CLUSTER.", "SYSTEM.INTER.", "SYSTEM.QSG.", "SYSTEM.HIERARCHY."} {
-		if strings.HasPrefix(queue, prefix) {
-			return true
-		}
-	}
-	return false
 }
 
 func (o *output) destinationList(mq *esql.Node) ([]destination, error) {

@@ -41,6 +41,7 @@ type rig struct {
 	conn       *qmgr.Conn
 	store      store.Store
 	dir        string // of the store, if it is on disk
+	killAt     int    // the commit at which the process kills itself
 	user       auth.Identity
 	env        map[string]string
 	log, trace buffer
@@ -102,6 +103,9 @@ func (r *rig) options() qmgr.Options {
 		var err error
 		r.store, err = store.Open(store.Options{Dir: r.dir, FS: vfs.OS(), SegmentSize: 1 << 20, JoinDelay: -1})
 		r.check(err)
+	}
+	if r.killAt > 0 {
+		r.store = &killingStore{Store: r.store, remaining: r.killAt}
 	}
 	r.engine = flow.New(flow.Options{
 		Identity: r.user, MaxSteps: 100_000,

@@ -57,6 +57,15 @@ func (s *session) open(q openQueue) (qmgr.Handle, error) {
 	return h, err
 }
 
+func (s *session) closeQueue(q openQueue) error {
+	h, ok := s.handles[q]
+	if !ok {
+		return nil
+	}
+	delete(s.handles, q)
+	return s.conn.Close(s.ctx, h, mqi.MQCO_NONE)
+}
+
 // getRequest holds the parameters and results of one MQGET.
 type getRequest struct {
 	md      mqi.MD
@@ -87,8 +96,7 @@ func (s *session) get(ctx context.Context, q openQueue, g *getRequest) (bool, er
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE:
 		return false, nil
 	case rc == mqi.MQRC_OBJECT_CHANGED, rc == mqi.MQRC_Q_DELETED:
-		delete(s.handles, q)
-		err = errors.Join(err, s.conn.Close(s.ctx, h, mqi.MQCO_NONE))
+		err = errors.Join(err, s.closeQueue(q))
 	}
 	return false, err
 }

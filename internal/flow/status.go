@@ -2,6 +2,7 @@ package flow
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -57,10 +58,17 @@ func (f *flow) summaryRows() []row {
 		"STATUS": f.status(), "INPUTS": itoa(inputs), "MSGSIN": itoa(f.messagesIn.Load()), "MSGSOUT": itoa(f.messagesOut.Load()),
 		"BACKOUTS": itoa(f.backouts.Load()), "EXCEPTIONS": itoa(exceptions),
 		"THREADS": itoa(f.inputThreads()), "THREADMAX": itoa(inputs + f.graph.Instances), "WAITTHRD": itoa(waiting),
-		"COMPAT": either(f.engine.compat, "ON", "OFF"), "WARN": strings.Join(f.warnings, attr.ListSep),
+		"COMPAT": either(f.engine.compat, "ON", "OFF"), "WARN": strings.Join(f.currentWarnings(), attr.ListSep),
 		"LASTERR":  strings.Join(strings.FieldsFunc(f.lastError, unicode.IsControl), " "),
 		"LASTMSGD": objdef.DateOrBlank(last), "LASTMSGT": objdef.TimeOrBlank(last),
 	}}
+}
+
+func (f *flow) currentWarnings() []string {
+	if slices.ContainsFunc(f.inputs, func(in *input) bool { return in.stuck.Load() }) {
+		return append(slices.Clone(f.warnings), "POISON")
+	}
+	return f.warnings
 }
 
 func (f *flow) inputThreads() (n int64) {

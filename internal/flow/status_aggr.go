@@ -34,7 +34,7 @@ func (e *Engine) displayAggregations(r *qmgr.Request) *attr.Reply {
 			}
 		}
 	}
-	reply := show(c, rows[:min(len(rows), maxOpenRows)], "TYPE", "FLOW", "OPEN", "AGGRID", "STATE")
+	reply := show(c, rows[:min(len(rows), maxOpenRows)], "TYPE", "FLOW", "OPEN", "AGGRID", "STATE", "EXPECT", "RECVD", "DEADLINE")
 	if len(rows) > maxOpenRows {
 		note := fmt.Sprintf("only the first %d aggregations are shown; use WHERE to see others", maxOpenRows)
 		reply.Msgs = append(reply.Msgs, attr.Message{ID: findingMessages[graph.Info], Inserts: []string{note}})

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
 func TestStorageQueues(t *testing.T) {
@@ -75,6 +76,23 @@ func TestRestart(t *testing.T) {
 	scenario(t, "NPMCLASS(HIGH) keeps it", func(r *rig) {
 		restartMidway(r, "HIGH")
 		r.want("O.OUT", "A=a B=b C=c")
+	})
+	scenario(t, "any of many open aggregations completes", func(r *rig) {
+		const open, answered = 500, 50
+		r.useDisk()
+		r.pair(3600, 0)
+		r.startMany(open)
+		r.restart()
+		r.equal("open", r.sum("DISPLAY AGGRSTATUS(T)", "OPEN"), open)
+		chosen := testnet.Rand(r.T).Perm(open)[:answered]
+		for _, leg := range []string{"A", "B", "C"} {
+			requests := r.drain("R." + leg)
+			for _, i := range chosen {
+				r.put("F.REPLY", replyBody(leg), correlated(requests[i].MsgID))
+			}
+		}
+		r.equal("replies", r.endedOnce(answered), 3*answered)
+		r.equal("open", r.sum("DISPLAY AGGRSTATUS(T)", "OPEN"), open-answered)
 	})
 	scenario(t, "overdue timers fire once", func(r *rig) {
 		r.pair(60, 30)

@@ -159,3 +159,24 @@ func TestRaces(t *testing.T) {
 		r.finished()
 	})
 }
+
+func TestResolveAccountsForEveryAggregation(t *testing.T) {
+	n := testnet.Rounds(t, 100, 1000)
+	scenario(t, "while half of them complete", func(r *rig) {
+		// The delays let RESOLVE list all aggregations before the first completes, and then race with the replies.
+		r.pair(0, 0, "STEP COMPUTE MODULE(Slow); S COMPUTE MODULE(Slow); TMOQ > S")
+		r.startMany(n)
+		r.reply("AB")
+		r.pass(60)
+		for _, request := range r.drain("R.C")[:n/2] {
+			r.send("F.REPLY", replyBody("C"), correlated(request.MsgID))
+		}
+		answer := r.mqsc("RESOLVE AGGR(*) AGGRNAME(T) ACTION(TIMEOUT)")
+		r.pass(60)
+		completed := r.depth("O.OUT")
+		r.equal("some completed", completed > 0, true)
+		r.contains(answer, fmt.Sprintf("FORCED(%d) SKIPPED(%d)", n-completed, completed))
+		r.equal("replies", r.endedOnce(n)+len(r.drain("O.UNK")), 2*n+n/2)
+		r.finished()
+	})
+}

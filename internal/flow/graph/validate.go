@@ -88,6 +88,7 @@ func (g *Graph) Validate(o Options) Findings {
 	for _, w := range g.Wires {
 		t.checkWire(&found, w, o)
 	}
+	g.checkInputsAreWired(&found)
 	t.checkCycles(&found)
 	t.checkAggregation(&found)
 	return found
@@ -167,6 +168,14 @@ func (g *Graph) checkUnique(found *Findings, ntype, key string) {
 			found.Errorf(n.Name, "%s(%s) is also used by node %s", key, n.Get(key), other)
 		}
 		owners[n.Get(key)] = n.Name
+	}
+}
+
+func (g *Graph) checkInputsAreWired(found *Findings) {
+	for _, n := range g.Nodes {
+		if n.Type == "MQINPUT" && !slices.ContainsFunc(g.Wires, func(w Wire) bool { return w.From == n.Name && w.FromTerm == "OUT" }) {
+			found.Infof(n.Name, "the OUT terminal is not wired, so every message got from %s is discarded", n.Get("QNAME"))
+		}
 	}
 }
 
