@@ -22,6 +22,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 const evictLimit = 20 * time.Second
@@ -128,18 +129,17 @@ func (e *env) leaveGroup(dataDir, qm string, force bool) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := context.WithCancel(e.ctx)
-	defer stop()
+	stops := make(chan daemon.StopRequest, 1)
 	var service *group.Service
 	var refused error
-	err = daemon.Run(ctx, daemon.Options{Name: qm, DataDir: dataDir, NoAutoStart: true, Log: io.Discard, LogLevel: zerolog.InfoLevel,
+	err = daemon.Run(e.ctx, daemon.Options{Name: qm, Stops: stops, DataDir: dataDir, NoAutoStart: true, Log: io.Discard, LogLevel: zerolog.InfoLevel,
 		OpenGroup: func(dir string, o *qmgr.Options) (_ obs.Source, err error) {
 			service, err = group.New(dir, o)
 			return service.Samples, err
 		},
 		Ready: func() {
-			defer stop()
-			refused = service.Leave(ctx, force)
+			refused = service.Leave(e.ctx, force)
+			stops <- daemon.StopRequest{Mode: store.Quiesce, Why: "a command"}
 		}})
 	if err = cmp.Or(err, withCode(exitRefused, refused)); err == nil {
 		fmt.Fprintf(e.stdout, "%s has left queue-sharing group %s\n", qm, c.Group)

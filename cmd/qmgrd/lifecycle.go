@@ -322,19 +322,27 @@ func (e *env) printStatuses(list []web.Status) {
 }
 
 func (e *env) deleteCmd() *cobra.Command {
-	return &cobra.Command{Use: "delete QM", Short: "delete a stopped queue manager and all its messages",
+	var force bool
+	c := &cobra.Command{Use: "delete QM", Short: "delete a stopped queue manager and all its messages",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			dir, err := dataDir(c)
 			if err != nil {
 				return err
 			}
-			return e.remove(dir, args[0])
+			return e.remove(dir, args[0], force)
 		}}
+	c.Flags().BoolVar(&force, "force", false, "delete it even if its queue-sharing group may depend on it")
+	return c
 }
 
-func (e *env) remove(dir, qm string) error {
+func (e *env) remove(dir, qm string, force bool) error {
 	member, notMember := loadMember(dir, qm)
+	if notMember == nil && !force {
+		if err := group.CheckDelete(member); err != nil {
+			return withCode(exitRefused, err)
+		}
+	}
 	if err := daemon.Delete(dir, qm); err != nil {
 		return err
 	}

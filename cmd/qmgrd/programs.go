@@ -314,7 +314,7 @@ func (e *env) dltmqm(args []string) error {
 	if err != nil {
 		return coded(err, nil)
 	}
-	if err := e.remove(dir, p.args[0]); err != nil {
+	if err := e.remove(dir, p.args[0], false); err != nil {
 		return coded(err, dltCodes)
 	}
 	return nil

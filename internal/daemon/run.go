@@ -284,6 +284,9 @@ func (d *daemon) statusNow() web.Status {
 		st.Listeners = append(st.Listeners, web.Listener(b))
 	}
 	st.Warnings = d.listeners.warnings()
+	if group := d.qm.Group(); group != nil {
+		st.Warnings = append(st.Warnings, group.Warnings()...)
+	}
 	return st
 }
 

@@ -99,6 +99,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 	}
 	e.hasSubs = e.makesSubs()
 	e.comment("qmgrd export of queue manager " + m.Name())
+	e.readGroup()
 	if o.wants(objdef.ClassQmgr) {
 		e.qmgr()
 	}
@@ -107,6 +108,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 			if !o.wants(c) {
 				continue
 			}
+			e.groupObjects(c, templates)
 			for _, ob := range m.List("*", c) {
 				if !o.named(ob.Name) {
 					continue
@@ -140,8 +142,9 @@ type exporter struct {
 	m       *qmgr.Manager
 	w       *bufio.Writer
 	o       Options
-	system  map[qmgr.Key]*objdef.Def // SYSTEM objects as a new queue manager has them
-	hasSubs bool                     // the export defines subscriptions
+	system  map[qmgr.Key]*objdef.Def                // SYSTEM objects as a new queue manager has them
+	hasSubs bool                                    // the export defines subscriptions
+	group   map[objdef.Class]map[string]*objdef.Def // QSGDISP(GROUP) definitions
 	late    []lateAlter
 	err     error
 }
@@ -265,6 +268,9 @@ func (e *exporter) object(o *qmgr.Object, d *objdef.Def) {
 		return // it ends with its application
 	}
 	base := e.base(d)
+	if source := e.group[o.Class][o.Name]; source != nil && source.Kind == d.Kind && d.Get("QSGDISP") == "COPY" {
+		base = source
+	}
 	if sys, ok := e.system[qmgr.Key{Class: o.Class, Name: o.Name}]; ok {
 		if !e.o.All && objdef.SameDefinition(d, sys) {
 			return

@@ -34,12 +34,15 @@ func (s *Service) Intercept(r *qmgr.Request) *attr.Reply {
 	if scope := strings.TrimSpace(command.ParamOf(c, "CMDSCOPE")); scope != "" && scope != s.config.Member {
 		return s.forward(r, scope)
 	}
+	var stale error
 	if s.concernsSharedQueues(c) {
-		_ = s.Sync() // without the group, the command sees the last known state
+		stale = s.Sync() // without the group, the command sees the last known state
 	}
 	switch disposition := command.ParamOf(c, "QSGDISP"); {
 	case c.Verb == "DISPLAY" && (disposition == "GROUP" || disposition == "ALL"):
 		return s.displayGroupObjects(r)
+	case c.Verb == "DISPLAY" && stale != nil:
+		return s.markStale(r.Proceed(), stale)
 	case strings.HasSuffix(command.ParamOf(c, "CHLDISP"), "SHARED"), command.ParamOf(c, "INDISP") == "GROUP":
 		return conflict(c.Verb+" "+c.Object, "shared channels and group listeners are not implemented")
 	case !slices.Contains([]string{"DEFINE", "ALTER", "DELETE", "CLEAR"}, c.Verb):
@@ -67,7 +70,7 @@ func hasDisposition(kind attr.Kind) bool {
 func (s *Service) concernsSharedQueues(c *attr.Command) bool {
 	switch c.Object {
 	case "QLOCAL", "QUEUE", "QSTATUS":
-		return strings.HasSuffix(c.Name, "*") || s.has(sharing.Queues, c.Name)
+		return strings.HasSuffix(c.Name, "*") || s.has(sharing.Queues, c.Name) || qmgr.IsShared(s.definition(objdef.ClassQueue, c.Name))
 	}
 	return c.Object == "CFSTRUCT"
 }
@@ -110,8 +113,5 @@ func (s *Service) displayGroup(r *qmgr.Request) *attr.Reply {
 	}
 	reply := command.OrElse(command.ShowRows(c, "GROUP", command.Select(c, []string{"QSGNAME", "QMNAME"}, nil), rows),
 		command.NotFoundOf(objdef.ClassQmgr, s.config.Group))
-	if err != nil {
-		reply.Msgs = append(reply.Msgs, attr.Message{ID: msgUnavailable, Inserts: []string{s.config.Group, err.Error()}})
-	}
-	return reply
+	return s.markStale(reply, err)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -54,6 +55,10 @@ func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
 		next, refused = r.Compose(old)
 	case old != nil && !command.Yes(c, "REPLACE"):
 		refused = alreadyExists(c.Name)
+	case old != nil: // the core checks this authority only if the member has a copy
+		if refused = r.Require(objdef.AuthTypeOf(k.Class), k.Name, auth.Change); refused == nil {
+			next, refused = r.Compose(nil)
+		}
 	default:
 		next, refused = r.Compose(nil)
 	}
@@ -143,16 +148,26 @@ func (s *Service) applyCopy(key string) error {
 	return s.Swap(sharing.Copies, mark, copied.Revision, revision)
 }
 
-// displayGroupObjects runs DISPLAY with QSGDISP(GROUP) or QSGDISP(ALL).
-func (s *Service) displayGroupObjects(r *qmgr.Request) *attr.Reply {
-	if err := s.Sync(); err != nil {
-		return refusal(r.Command().Name, err)
-	}
-	var definitions []*objdef.Def
+// Definitions implements qmgr.Sharing.
+func (s *Service) Definitions() (definitions []*objdef.Def, err error) {
+	err = s.Sync()
 	for _, key := range s.names(sharing.Definitions) {
 		if d, _ := decode(s.Entry(sharing.Definitions, key)); d != nil {
 			definitions = append(definitions, d)
 		}
 	}
-	return admin.DisplayWith(r, definitions)
+	return definitions, err
+}
+
+// displayGroupObjects runs DISPLAY with QSGDISP(GROUP) or QSGDISP(ALL).
+func (s *Service) displayGroupObjects(r *qmgr.Request) *attr.Reply {
+	definitions, err := s.Definitions()
+	if err != nil && command.ParamOf(r.Command(), "QSGDISP") == "GROUP" {
+		return refusal(r.Command().Name, err)
+	}
+	reply := admin.DisplayWith(r, definitions)
+	if reply == nil {
+		reply = r.Proceed()
+	}
+	return s.markStale(reply, err)
 }

@@ -97,6 +97,9 @@ func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
 			equal(t, rc, mqi.MQRC_CALL_INTERRUPTED)
 			a.Restart()
 			wantReason(t, a.tryOpen(t, "SHARED", mq.Output), mqi.MQRC_CF_NOT_AVAILABLE)
+			a.warns(t, "running without group QSG1")
+			a.WaitFor("DISPLAY QLOCAL(SHARED) CURDEPTH", "CURDEPTH(0)", "AMQ8595W")
+			a.WaitFor("DISPLAY QLOCAL(P*) QSGDISP(ALL)", "QUEUE(PRIVATE)", "AMQ8595W")
 			a.Put("PRIVATE", "unaffected")
 			wantTexts(t, a.Drain("PRIVATE"), "unaffected")
 			equal(t, a.service.Manager().StateInDoubt(store.TableMeta, stateKey), true)
@@ -111,6 +114,43 @@ func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
 			waitNoKeys(t, a, "v/decision/")
 		})
 	}
+}
+
+func TestDecidedUnitCompletesOnceTheDiskHasSpace(t *testing.T) {
+	t.Parallel()
+	a := newMember(t, "QMG1", node.Config{}, testnet.Options{})
+	a.disk = new(disk)
+	a.Start()
+	waitJoined(t, a)
+	a.MQSC("DEFINE CFSTRUCT(APP) RECOVER(YES)\nDEFINE QLOCAL(PRIVATE)")
+	a.share("SHARED", "")
+	a.Put("PRIVATE", "moved")
+	a.faults.once("/decision/", func(tx *txn) (*clientv3.TxnResponse, error) {
+		a.disk.full.Store(true)
+		return tx.apply()
+	})
+	check(t, moveWithState(t, a))
+	equal(t, len(a.service.Manager().Transactions()), 1)
+	a.disk.full.Store(false)
+	waitNoKeys(t, a, "v/decision/")
+	equal(t, len(a.service.Manager().Transactions()), 0)
+	wantTexts(t, append(a.Drain("SHARED"), a.Drain("PRIVATE")...), "moved")
+}
+
+func TestMemberRefusesAStoreInAnEarlierState(t *testing.T) {
+	t.Parallel()
+	a, other := startGroup(t, 1, node.Config{}, testnet.Options{})[0], newMember(t, "OTHER", node.Config{}, testnet.Options{})
+	other.Start()
+	waitJoined(t, other)
+	a.share("Q", "")
+	writer := a.open(t, "Q", mq.Output)
+	for range 20 {
+		check(t, writer.put(1))
+	}
+	a.faults.replaced.Store(other.faults.etcd(t))
+	a.warns(t, "earlier state")
+	wantReason(t, writer.put(1), mqi.MQRC_CF_NOT_AVAILABLE)
+	a.Stop()
 }
 
 var stateKey = []byte("test.sequence")

@@ -31,6 +31,9 @@ func TestMain(m *testing.M) {
 		if found, ok := membersByDir.Load(dir); ok && err == nil {
 			found.(*member).service = s
 			s.WrapStore(found.(*member).faults.wrap)
+			if d := found.(*member).disk; d != nil {
+				d.Store, o.Store = o.Store, d
+			}
 		}
 		return s.Samples, err
 	}
@@ -43,6 +46,7 @@ type member struct {
 	config  node.Config
 	service *group.Service
 	faults  faults
+	disk    *disk // if set before the start
 }
 
 func newMember(t testing.TB, name string, c node.Config, o testnet.Options, earlier ...*member) *member {

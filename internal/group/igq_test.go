@@ -330,6 +330,18 @@ DEFINE CHANNEL(C.%s) CHLTYPE(CLUSSDR) CLUSTER(C) CONNAME('%s') SHORTTMR(1)`, fro
 			p.runAgent()
 			equal(p, string(p.b.Get("CLUSTERED").Body), "small")
 		},
+		"to a shared queue in a nearly full store": func(p *paths) {
+			p.a.share("TIGHT", "")
+			p.a.MQSC("ALTER QREMOTE(RQ1) RNAME(TIGHT)")
+			p.reopen()
+			sent := p.sendNumbered(50000, 50000)
+			p.b.faults.headroom.Store(150000)
+			p.b.WaitFor("DISPLAY CFSTATUS(APP)", "SIZEUSED(99)")
+			p.runAgent()
+			equal(p, string(p.a.Get("TIGHT").Body), sent[0])
+			p.b.faults.headroom.Store(0)
+			equal(p, string(p.a.Get("TIGHT").Body), sent[1])
+		},
 		"after the target restarts": func(p *paths) {
 			p.runAgent()
 			p.b.Stop()

@@ -2,6 +2,7 @@ package group_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/sharing"
 	"github.com/qmgrd/qmgrd/internal/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 var errInjected = errors.New("injected fault")
@@ -22,11 +24,14 @@ var errInjected = errors.New("injected fault")
 // faults sits between an in-process member and its real etcd.
 type faults struct {
 	node.Store
-	cut      atomic.Bool // new requests fail
-	full     atomic.Bool // the database is reported as full
-	unfenced atomic.Bool // transactions lose their comparison of the fence
-	endWatch atomic.Pointer[context.CancelFunc]
-	onWrite  atomic.Pointer[func(*txn) (*clientv3.TxnResponse, error)]
+	cut        atomic.Bool                     // new requests fail
+	full       atomic.Bool                     // the database is reported as full
+	unfenced   atomic.Bool                     // transactions lose their comparison of the fence
+	headroom   atomic.Int64                    // if set, the bytes reported as free below the ceiling
+	replaced   atomic.Pointer[clientv3.Client] // another etcd, which answers instead
+	onReplicas func()
+	endWatch   atomic.Pointer[context.CancelFunc]
+	onWrite    atomic.Pointer[func(*txn) (*clientv3.TxnResponse, error)]
 }
 
 func (f *faults) wrap(s node.Store) node.Store {
@@ -39,6 +44,7 @@ func (f *faults) Client() (*clientv3.Client, error) {
 	if err != nil || f.cut.Load() {
 		return nil, errors.Join(err, errInjected)
 	}
+	c = cmp.Or(f.replaced.Load(), c)
 	return &clientv3.Client{KV: faultyKV{c.KV, f}, Lease: c.Lease, Watcher: faultyWatcher{c.Watcher, f}, Maintenance: c.Maintenance}, nil
 }
 
@@ -47,7 +53,17 @@ func (f *faults) Usage(ctx context.Context) (sharing.Usage, error) {
 	if f.full.Load() {
 		u.InUse = u.Quota
 	}
+	if free := f.headroom.Load(); free > 0 {
+		u.InUse = u.Quota/100*70 - free
+	}
 	return u, err
+}
+
+func (f *faults) Replicas() int {
+	if f.onReplicas != nil {
+		f.onReplicas()
+	}
+	return f.Store.Replicas()
 }
 
 // etcd returns a client without faults.
@@ -163,3 +179,20 @@ func (h heldWriter) Write(p []byte) (int, error) {
 	}
 	return h.w.Write(p)
 }
+
+// disk is a member's local store, which refuses all work while it is full.
+type disk struct {
+	store.Store
+	full atomic.Bool
+}
+
+func (d *disk) Submit(tx *store.Tx) store.Ticket {
+	if d.full.Load() {
+		return refusedTicket{}
+	}
+	return d.Store.Submit(tx)
+}
+
+type refusedTicket struct{ store.Ticket }
+
+func (refusedTicket) Wait(context.Context) error { return store.ErrFull }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/sharing"
 	"github.com/qmgrd/qmgrd/internal/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -35,6 +37,15 @@ func (s *Service) Leave(ctx context.Context, force bool) error {
 	err := s.setGroupName(ctx, "")
 	s.left.Store(err == nil)
 	return err
+}
+
+// CheckDelete refuses the deletion of a stopped member whose etcd node other members may depend on.
+func CheckDelete(c node.Config) error {
+	if c.External() || len(readMembers(c)) < 2 {
+		return nil
+	}
+	return fmt.Errorf("group %s may lose its quorum and its messages without %s: run qmgrd group leave %[2]s first, or qmgrd delete %[2]s --force",
+		c.Group, c.Member)
 }
 
 // outsideGroup returns what remains of an object when its queue manager leaves.
@@ -64,7 +75,9 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 			return err
 		}
 	}
-	if !poll(ctx, leaveLimit, func() bool { return s.store.Replicas() <= 1 }) {
+	// Another member can be active before it has a node, so only the last member may discard the only copy.
+	alone := !slices.ContainsFunc(s.members(), s.isPeer)
+	if !poll(ctx, leaveLimit, func() bool { n := s.store.Replicas(); return n == 0 || n == 1 && alone }) {
 		return errors.New("the other members have not taken over this member's etcd node; start them and try again")
 	}
 	return nil

@@ -29,6 +29,8 @@ func TestSharedQueues(t *testing.T) {
 		"exclusive input": exclusiveInput, "group name": groupName, "XA": xaIsRefused, "dynamic queues": dynamicQueues,
 		"competing getters": competingGetters, "channels": channelToSharedQueue,
 		"subscriptions": subscriptions, "segments": segments, "clear and delete": clearAndDelete, "metrics": metrics,
+		"put during a deletion": putDuringDeletion, "private queue of the same name": nameClash,
+		"export": exportGroupObjects, "authority to replace": authorityToReplace,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, a, b) })
 	}
@@ -190,6 +192,7 @@ func largeWork(t *testing.T, a, b *member) {
 func structureLimits(t *testing.T, a, b *member) {
 	a.MQSC("DEFINE QLOCAL(LOW) QSGDISP(SHARED) CFSTRUCT(LOW)")
 	wantReason(t, b.tryOpen(t, "LOW", mq.Output), mqi.MQRC_CF_STRUC_ERROR)
+	b.warns(t, "queue LOW cannot be opened")
 	a.MQSC("DEFINE CFSTRUCT(LOW)")
 	writer := b.open(t, "LOW", mq.Output)
 	check(t, writer.put(64512))

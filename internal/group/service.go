@@ -69,8 +69,7 @@ func New(dir string, o *qmgr.Options) (*Service, error) {
 	if config.Member != o.Name {
 		return nil, fmt.Errorf("%s belongs to queue manager %s, not to %s", dir, config.Member, o.Name)
 	}
-	saved, _ := os.ReadFile(config.Path(membersFile)) // absent before the first join
-	s := &Service{config: config, log: o.Log, openStore: node.Open, savedMembers: strings.Fields(string(saved)),
+	s := &Service{config: config, log: o.Log, openStore: node.Open, savedMembers: readMembers(config),
 		applied: map[qmgr.Key]inStep{}, changed: sharing.NewSignal(), requested: sharing.NewSignal()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Log: o.Log, Changed: s.tableChanged})
@@ -79,6 +78,11 @@ func New(dir string, o *qmgr.Options) (*Service, error) {
 	o.Components = slices.Concat([]qmgr.Component{s}, o.Components, []qmgr.Component{s.agent})
 	o.Commands, o.Hooks = append(o.Commands, s.commands()...), append(o.Hooks, s.hooks()...)
 	return s, nil
+}
+
+func readMembers(c node.Config) []string {
+	saved, _ := os.ReadFile(c.Path(membersFile)) // absent before the first join
+	return strings.Fields(string(saved))
 }
 
 // Open is New for the daemon, which needs only the metrics.
@@ -174,7 +178,7 @@ func (s *Service) logAvailability() {
 			s.log.Info().Str(obs.FieldAMQ, "AMQ8596I").Msgf("connected to queue-sharing group %s", s.config.Group)
 		default:
 			s.log.Error().Str(obs.FieldAMQ, "AMQ8597E").Err(err).
-				Msgf("the shared queues of group %s are not available; private queues are not affected", s.config.Group)
+				Msgf("running without group %s and trying to reconnect; private queues are not affected", s.config.Group)
 		}
 		first, was = false, err == nil
 	}

@@ -162,6 +162,9 @@ func (q *Queue) readyToDelete(purge bool) mqi.RC {
 		return mqi.MQRC_Q_NOT_EMPTY
 	}
 	q.dead = true
+	if q.shared != nil {
+		q.shared.keep = !purge
+	}
 	return 0
 }
 

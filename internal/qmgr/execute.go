@@ -96,6 +96,10 @@ func (x *exec) run() *attr.Reply {
 			return r
 		}
 	}
+	return x.runHandler()
+}
+
+func (x *exec) runHandler() *attr.Reply {
 	if x.handler != nil {
 		return x.hidden(x.handler.Run(&Request{x}))
 	}

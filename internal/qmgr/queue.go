@@ -411,6 +411,9 @@ func (q *Queue) deleted() {
 
 func (q *Queue) deletedLocked() {
 	q.dead = true
+	if q.shared != nil {
+		q.shared.deleted = true
+	}
 	q.wait.endAll(waitResult{rc: mqi.MQRC_Q_DELETED})
 	q.each(func(slot uint32, e *entry) bool {
 		if e.flags&hidden == 0 {

@@ -32,6 +32,10 @@ type Sharing interface {
 	Publish(old, next *Def, purge bool) *attr.Reply
 	// AwaitMembers waits, for a bounded time, until active members have applied what was published.
 	AwaitMembers(ctx context.Context)
+	// Definitions returns the QSGDISP(GROUP) definitions as last seen, and an error if they may be out of date.
+	Definitions() ([]*Def, error)
+	// Warnings describes what an operator needs to repair. It does not wait for the network.
+	Warnings() []string
 	// Close is called when the queue manager's last connection has ended.
 	Close()
 }
@@ -41,6 +45,9 @@ func (m *Manager) sharing() Sharing {
 	invariants.Blocking("waiting for the queue-sharing group")
 	return m.opt.Sharing
 }
+
+// Group returns the queue manager's queue-sharing group, or nil.
+func (m *Manager) Group() Sharing { return m.opt.Sharing }
 
 // IsShared reports whether a definition exists once for the whole group. d may be nil.
 func IsShared(d *Def) bool { return d != nil && (d.Kind == "CFSTRUCT" || d.Get("QSGDISP") == "SHARED") }

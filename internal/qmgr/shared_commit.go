@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -15,6 +16,8 @@ import (
 
 // sharedXIDFormat is "QSG" followed by a version.
 const sharedXIDFormat = 0x51534701
+
+const sharedRetryInterval = time.Second
 
 var errSharedPrepare = errors.New("work on shared queues cannot be prepared")
 
@@ -101,7 +104,10 @@ func (m *Manager) commitShared(u *uow) error {
 	finish := func(outcome error) {
 		m.finishShared(w, outcome)
 		if err := m.finishLocal(u, b, outcome == nil); err != nil {
-			m.opt.Log.Error().Err(err).Msg("the local part of a shared unit of work could not be completed; the next start resolves its persistent work")
+			m.opt.Log.Error().Err(err).Msg("the local part of a shared unit of work could not be completed; its persistent work will be retried")
+			if b != nil {
+				m.wg.Go(func() { m.retryLocal(b, outcome == nil) })
+			}
 		}
 	}
 	if pending, late := errors.AsType[*backend.Pending](err); late {
@@ -161,6 +167,21 @@ func (m *Manager) finishLocal(u *uow, b *branch, commit bool) error {
 		m.opt.Sharing.Forget(b.xid.Global)
 	}
 	return err
+}
+
+// retryLocal applies the group's decision to a branch that the store refused, for example because its disk was full.
+func (m *Manager) retryLocal(b *branch, commit bool) {
+	for {
+		select {
+		case <-m.ctx.Done():
+			return // the next start resolves it
+		case <-time.After(sharedRetryInterval):
+		}
+		_, rc := m.xa.hold(b.xid, func(b *branch) bool { return b.state == branchPrepared }, func(*branch) XARet { return XAOK })
+		if rc == XANotA || rc == XAOK && m.finishLocal(&uow{}, b, commit) == nil {
+			return
+		}
+	}
 }
 
 // commitLateCopies commits retained publications that a new subscription added to a unit that is already durable.

@@ -18,8 +18,10 @@ func (x *exec) publish(u *unit) (shared bool, refusal *attr.Reply) {
 	}
 	for _, c := range u.changes {
 		if IsShared(c.old) || IsShared(c.now) {
-			// The caller has refused to delete a queue with messages, unless it was asked to purge them.
-			purge := x.c != nil && x.purge() || x.c == nil && c.o.Queue != nil && c.o.Queue.depth() > 0
+			purge := x.c != nil && x.purge()
+			if q := c.o.Queue; x.c == nil && c.now == nil && q != nil {
+				q.under(func() { purge = !q.shared.keep })
+			}
 			return true, x.m.sharing().Publish(c.old, c.now, purge)
 		}
 	}
@@ -32,6 +34,9 @@ func (x *exec) awaitMembers() {
 		x.m.sharing().AwaitMembers(x.ctx)
 	}
 }
+
+// Proceed runs a command as if the group had not intercepted it.
+func (r *Request) Proceed() *attr.Reply { return r.x.runHandler() }
 
 // Compose returns the definition that a DEFINE or ALTER describes, checked but not stored. A nil base stands for the defaults.
 func (r *Request) Compose(base *Def) (d *Def, refusal *attr.Reply) {

@@ -15,6 +15,8 @@ type sharedIndex struct {
 	ids         map[uint32]string
 	uncommitted map[uint32]store.Rec
 	effects     []func() // triggers and events, which may block; the first one is running
+	keep        bool     // MQCLOSE is to delete the queue only if it is empty
+	deleted     bool     // unlike Queue.dead, not set by a deletion that the group may refuse
 	designation
 }
 
@@ -65,7 +67,7 @@ func (s *sharedIndex) Add(id string, encoded []byte, size int, claimed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	own := s.dropUncommitted(id)
-	if q.dead || s.slots[id] != 0 {
+	if s.deleted || s.slots[id] != 0 {
 		return
 	}
 	slot := q.loadLocked(&store.Live{S: q.nextSeq, BodyLen: uint32(size), Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT}, &head)

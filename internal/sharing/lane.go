@@ -129,8 +129,14 @@ type lane struct {
 func (m *Member) runLane() {
 	for pause := retryPause; m.ctx.Err() == nil; Sleep(m.ctx, pause) {
 		version, err := call(m, 2*m.attemptLimit(), m.join)
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = noQuorum(err)
+		}
 		if err != nil {
 			m.locked(func() { m.problem = err })
+			if errors.Is(err, errRewound) {
+				return
+			}
 			pause = min(pause+retryPause/10, time.Second)
 			continue
 		}

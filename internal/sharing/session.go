@@ -17,6 +17,8 @@ const (
 	maxWait    = 30 * time.Second // of a caller, while etcd answers but does not finish its request
 )
 
+var errRewound = errors.New("etcd was emptied or restored to an earlier state; restart this queue manager")
+
 // session is the member's current registration with the group.
 type session struct {
 	fence   int64 // revision of the member's Active key; 0 while it is not joined
@@ -48,6 +50,10 @@ func (m *Member) Available() error {
 	return fmt.Errorf("%w: %v", backend.ErrUnavailable, m.problem)
 }
 
+func noQuorum(err error) error {
+	return fmt.Errorf("no answer from a quorum of etcd nodes (%w); check that most of them are running and reachable", err)
+}
+
 func denied(err error) bool {
 	return errors.Is(err, rpctypes.ErrPermissionDenied) || errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrUserEmpty)
 }
@@ -61,6 +67,7 @@ func (m *Member) currentFence() int64 {
 // join registers the member under a new fence and returns the version of its lane key.
 // A starting process replaces its predecessor; a rejoining one yields to a successor.
 func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
+	seen := m.Stats().Revision
 	if err := Enroll(ctx, c, m.opt.Identity); err != nil {
 		return 0, err
 	}
@@ -86,6 +93,9 @@ func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
 	}
 	if !resp.Succeeded {
 		return 0, errors.New("the membership changed during the join")
+	}
+	if resp.Header.Revision <= seen { // the view would ignore all changes up to its own revision
+		return 0, errRewound
 	}
 	m.locked(func() { m.session = session{fence: resp.Header.Revision, lease: lease.ID, contact: time.Now()} })
 	return entryAt(resp, 1).version, nil
@@ -126,14 +136,15 @@ func (m *Member) runHeartbeat() {
 
 // probe checks that a quorum answers and that the fence stands. It returns the revision of the group's last write.
 func (m *Member) probe(fence int64) (int64, error) {
+	seen := m.Stats().Revision
 	resp, err := call(m, m.attemptLimit(), func(ctx context.Context, c *clientv3.Client) (*clientv3.TxnResponse, error) {
 		return c.Txn(ctx).Then(clientv3.OpGet(m.keys.key(Active, m.opt.Name)), clientv3.OpGet(m.keys.key(lanes, ""), clientv3.WithPrefix())).Commit()
 	})
 	if err != nil {
-		m.locked(func() { m.problem = fmt.Errorf("no answer from a quorum of etcd nodes: %w", err) })
+		m.locked(func() { m.problem = noQuorum(err) })
 		return 0, err
 	}
-	if entryAt(resp, 0).Revision != fence {
+	if entryAt(resp, 0).Revision != fence || resp.Header.Revision < seen {
 		m.loseFence(fence)
 		return 0, backend.ErrFenced
 	}

@@ -35,6 +35,7 @@ type Agent struct {
 	user           string
 	manager        *qmgr.Manager
 	conn           *qmgr.Conn
+	batchLimit     uint64
 	arrived, retry sharing.Signal
 	cancel         context.CancelFunc
 	wg             sync.WaitGroup
@@ -42,7 +43,7 @@ type Agent struct {
 
 // NewAgent returns an agent that runs as the queue manager's user.
 func NewAgent(g Group, user string) *Agent {
-	return &Agent{group: g, user: user, arrived: sharing.NewSignal(), retry: sharing.NewSignal()}
+	return &Agent{group: g, user: user, batchLimit: batchMessages, arrived: sharing.NewSignal(), retry: sharing.NewSignal()}
 }
 
 // Wake tells the agent that a message may have arrived.

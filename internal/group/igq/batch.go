@@ -32,15 +32,16 @@ type batch struct {
 // run commits the messages up to the first that can go nowhere, which stays on the queue.
 func (b *batch) run(ctx context.Context) (err error) {
 	var done qmgr.Mark
-	for err == nil && !b.empty && b.delivered+b.undelivered < batchMessages && b.bytes < batchBytes {
+	for err == nil && !b.empty && b.delivered+b.undelivered < b.batchLimit && b.bytes < batchBytes {
 		if err = b.move(ctx); err == nil {
 			done = b.conn.Mark()
 		}
 	}
 	if b.delivered+b.undelivered > 0 {
 		if failure := b.conn.CommitTo(ctx, done); failure != nil {
-			err = failure
+			err, b.batchLimit = failure, 1 // a store may have space for each message but not for all of them
 		} else {
+			b.batchLimit = min(2*b.batchLimit, batchMessages)
 			b.Delivered.Add(b.delivered)
 			b.Undelivered.Add(b.undelivered)
 		}
@@ -72,7 +73,7 @@ func (b *batch) move(ctx context.Context) error {
 	case rc == 0:
 		b.delivered++
 		return nil
-	case transient(rc) && rc != mqi.MQRC_STORAGE_MEDIUM_FULL && rc != mqi.MQRC_CF_STRUC_FAILED:
+	case ctx.Err() != nil, transient(rc) && rc != mqi.MQRC_STORAGE_MEDIUM_FULL && rc != mqi.MQRC_CF_STRUC_FAILED:
 		return mqi.E("MQPUT1", header.RemoteQName, rc)
 	default:
 		return b.reject(ctx, header, body, rc)

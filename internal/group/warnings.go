@@ -1,0 +1,35 @@
+package group
+
+import (
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/sharing"
+)
+
+// Warnings implements qmgr.Sharing.
+func (s *Service) Warnings() (warnings []string) {
+	if s.ctx.Err() != nil {
+		return nil
+	}
+	if err := s.usable(); err != nil {
+		return []string{fmt.Sprintf("running without group %s: %v", s.config.Group, err)}
+	}
+	for _, name := range s.names(sharing.Queues) {
+		if d := s.definition(objdef.ClassQueue, name); d != nil {
+			if err := s.CheckQueue(d); err != nil {
+				warnings = append(warnings, fmt.Sprintf("queue %s cannot be opened: %v", name, err))
+			}
+		}
+	}
+	return warnings
+}
+
+// markStale warns that a reply shows the last known state, if err is not nil.
+func (s *Service) markStale(reply *attr.Reply, err error) *attr.Reply {
+	if err != nil {
+		reply.Msgs = append(reply.Msgs, attr.Message{ID: msgUnavailable, Inserts: []string{s.config.Group, err.Error()}})
+	}
+	return reply
+}
