@@ -108,6 +108,9 @@ func (e *Engine) currentRow(ch *channel, d *definition, i *instance) row {
 		short := d.number("SHORTRTY") - i.failures
 		r["SHORTRTS"], r["LONGRTS"] = decimal(max(0, short)), decimal(max(0, d.number("LONGRTY")+min(0, short)))
 	}
+	if d.typ == typeClusterSender {
+		r["XQMSGSA"] = decimal(e.qm.Backlog(saved.XmitQ, CorrelID(ch.name)).Messages)
+	}
 	if i.session != nil {
 		i.describeSession(r)
 		describeTLS(r, i.session.secure)

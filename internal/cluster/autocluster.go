@@ -18,16 +18,20 @@ type AutoCluster struct {
 	Name            string
 	Repositories    [2]struct{ Name, ConnName string }
 	BalanceInterval time.Duration // 0 means the default
+	Err             error         // a value that could not be read
 }
 
-// Validate checks that the stanza is complete.
+// Validate checks that the stanza is valid and complete.
 func (a *AutoCluster) Validate() error {
+	if a.Err != nil {
+		return a.Err
+	}
 	if a.Uniform && a.Name == "" {
-		return errors.New("stanza AutoCluster: Type=Uniform needs ClusterName")
+		return errors.New("a uniform cluster needs ClusterName")
 	}
 	for i, r := range a.Repositories {
 		if a.Uniform && (r.Name == "") != (r.ConnName == "") {
-			return fmt.Errorf("stanza AutoCluster: give both Repository%dName and Repository%[1]dConname, or neither", i+1)
+			return fmt.Errorf("give both Repository%dName and Repository%[1]dConname, or neither", i+1)
 		}
 	}
 	return nil

@@ -121,6 +121,9 @@ func (r *repository) receive(m *message) error {
 		return err
 	}
 	machine := r.machines[msg.Cluster]
+	if machine != nil && len(machine.Own().Receivers()) == 0 && machine.Contact(msg.From.QMID).QMID != "" {
+		return nil // sent before the other member learned that this one has left
+	}
 	carried := func(receiver repos.Record) bool { return origin(receiver.Name(), msg.From.Name) == from }
 	if machine == nil || !slices.ContainsFunc(machine.Own().Receivers(), carried) {
 		r.s.counters.rejected.Add(1)

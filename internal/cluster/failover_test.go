@@ -1,7 +1,11 @@
 package cluster_test
 
 import (
+	"fmt"
+	"io"
+	"regexp"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -30,6 +34,48 @@ func TestUnboundMessagesAndWholeGroupsAreReallocated(t *testing.T) {
 	wantEqual(t, receive(t, c.f2, 2), "whole", "whole")
 	c.b.Start()
 	wantEqual(t, receive(t, c.b, 3), "bound", "addressed", "incomplete")
+}
+
+func TestFullLocalInstanceDoesNotHoldUpReallocation(t *testing.T) {
+	c := newCluster(t)
+	c.alterQueue(c.b, "CLWLRANK(1)")
+	stopChannel(c.a, "C.B")
+	c.a.MQSC("DEFINE QLOCAL(Q) CLUSTER(C) DEFBIND(NOTFIXED) MAXDEPTH(0)")
+	c.a.Put("Q", "1", "2")
+	c.alterQueue(c.b, "CLWLRANK(0)")
+	wantEqual(t, receive(t, c.f2, 2), "1", "2")
+}
+
+func TestBacklogThatCannotMoveIsCountedAndNotReadAgain(t *testing.T) {
+	c := newCluster(t)
+	c.alterQueue(c.b, "CLWLRANK(1)")
+	stopChannel(c.a, "C.B")
+	for _, total := range []int{40, 80} { // without and with an index
+		c.a.Put("Q", numbers(0, 40)...)
+		c.a.WaitFor("DISPLAY CHSTATUS(C.B) XQMSGSA", fmt.Sprintf("XQMSGSA(%d)", total))
+		c.a.WaitFor("DISPLAY CHSTATUS(C.F1) XQMSGSA", "XQMSGSA(0)")
+	}
+	conn := c.a.Connect()
+	late, err := conn.Open(t.Context(), "Q", mq.Output)
+	must(t, err)
+	must(t, late.Put(t.Context(), mq.NewText("late"), mq.PutOptions{Syncpoint: true}))
+	reads := func() string {
+		response, err := c.a.HTTP().Get("http://qmgrd/metrics")
+		must(t, err)
+		defer response.Body.Close()
+		page, err := io.ReadAll(response.Body)
+		must(t, err)
+		return string(regexp.MustCompile(`reallocation_reads_total\{.*\} [1-9].*`).Find(page))
+	}
+	testnet.Eventually(t, "the reads to end", func() bool {
+		before := reads()
+		time.Sleep(2 * time.Second)
+		return before != "" && before == reads()
+	})
+	c.alterQueue(c.b, "CLWLRANK(0)")
+	receive(t, c.f2, 80)
+	must(t, conn.Commit(t.Context()))
+	wantEqual(t, receive(t, c.f2, 1), "late")
 }
 
 // CL-17

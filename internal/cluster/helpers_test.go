@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -21,12 +22,20 @@ const (
 
 type node = testnet.Node
 
+// inProcess are the options of most members. Outside benchmarks, they have the log that is cheapest to create.
+var inProcess testnet.Options
+
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "8") // the tests mostly wait; the command line still overrides this
-	testnet.Main(m)
+	testnet.RunChild()
+	if flag.Parse(); flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(400) // dozens of queue managers share this heap
+		inProcess.INI = " SegmentSize=1M\n"
+	}
+	m.Run()
 }
 
-func start(t testing.TB, name string) *node { return testnet.Start(t, name, testnet.Options{}) }
+func start(t testing.TB, name string) *node { return testnet.Start(t, name, inProcess) }
 
 func defineReceiver(n *node, cluster string) {
 	n.MQSC("DEFINE CHANNEL(%s.%s) CHLTYPE(CLUSRCVR) CLUSTER(%[1]s) CONNAME('%[3]s') MRRTY(0) %s", cluster, n.Name, n.ConnName(), quickRetry)
@@ -56,7 +65,7 @@ type fourMembers struct {
 
 func newCluster(t *testing.T) *fourMembers {
 	t.Parallel()
-	return startCluster(t, testnet.Options{})
+	return startCluster(t, inProcess)
 }
 
 func startCluster(t testing.TB, o testnet.Options) *fourMembers {

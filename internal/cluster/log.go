@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	msgClusterWarning = "AMQ9490W"
+	msgClusterWarning = "AMQ9464W"
 	repeatWarning     = 10 * time.Minute
 	maxRecent         = 4096
 )

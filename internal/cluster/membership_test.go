@@ -111,6 +111,9 @@ func TestResetRemovesAMemberUntilItRefreshes(t *testing.T) {
 	c.b.MQSC("REFRESH CLUSTER(C)")
 	c.everywhere("DISPLAY QCLUSTER(Q)", 2)
 	c.wantShares(0, 2)
+
+	c.f1.MQSC("RESET CLUSTER(C) ACTION(FORCEREMOVE) QMNAME(A)")
+	c.a.WaitLog("removed from the cluster")
 }
 
 // CL-23

@@ -7,7 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
-type counters struct{ sent, received, rejected, reallocated, moved atomic.Uint64 }
+type counters struct{ sent, received, rejected, examined, reallocated, moved atomic.Uint64 }
 
 // Metrics is an obs.Source. It reports nothing for a queue manager outside any cluster.
 func (s *Service) Metrics(emit func(obs.Sample)) {
@@ -41,6 +41,7 @@ func (s *Service) Metrics(emit func(obs.Sample)) {
 	counter("repository_sent", "Repository messages sent.", &s.counters.sent)
 	counter("repository_received", "Repository messages accepted.", &s.counters.received)
 	counter("repository_rejected", "Repository messages that were malformed or came over the wrong channel.", &s.counters.rejected)
+	counter("reallocation_reads", "Waiting messages that were read to see whether they can move.", &s.counters.examined)
 	counter("reallocated", "Messages moved to another instance or channel.", &s.counters.reallocated)
 	counter("applications_moved", "Application instances disconnected for balancing.", &s.counters.moved)
 }

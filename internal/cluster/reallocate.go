@@ -12,7 +12,8 @@ import (
 // headerLength covers a transmission header and a descriptor extension.
 const headerLength = 512
 
-var errTaken = errors.New("the channel took the message")
+// errInterrupted ends a pass early, because the channel has recovered or taken a message.
+var errInterrupted = errors.New("reallocation was interrupted")
 
 // reallocation is one pass over the messages that wait for a failed or retired sender.
 type reallocation struct {
@@ -22,6 +23,8 @@ type reallocation struct {
 	handle qmgr.Handle
 	final  bool                 // dead-letter what has no destination
 	groups map[groupKey]*parcel // groups whose last message has not been seen
+
+	refused map[string]bool // local instances that did not take a message, for example because they are full
 
 	taken, moved int // in the current unit of work
 }
@@ -37,18 +40,23 @@ type parcel struct {
 
 // reallocate routes waiting messages afresh. Each move is atomic, and messages in doubt are invisible to it.
 func (s *Service) reallocate(c *session, from *senderDef, queue string) error {
+	refused := map[string]bool{}
 	pass := func(final bool) error {
 		return c.reading(queue, func(h qmgr.Handle) error {
-			r := reallocation{s: s, conn: c, from: from, handle: h, final: final, groups: map[groupKey]*parcel{}}
+			r := reallocation{s: s, conn: c, from: from, handle: h, final: final, groups: map[groupKey]*parcel{}, refused: refused}
 			return r.run()
 		})
 	}
 	err := pass(false)
+	for known := 0; len(refused) > known; { // a local queue must not hold up what can go elsewhere
+		known = len(refused)
+		err = cmp.Or(c.Backout(c.ctx), pass(false), err)
+	}
 	if err == nil && !from.defined {
 		err = pass(true) // separately, so that a missing dead-letter queue holds up nothing else
 	}
-	if errors.Is(err, errTaken) {
-		return c.Backout(c.ctx)
+	if errors.Is(err, errInterrupted) {
+		return cmp.Or(c.Backout(c.ctx), err)
 	}
 	return err
 }
@@ -66,7 +74,7 @@ func (r *reallocation) run() error {
 			return err
 		}
 	}
-	return r.commit()
+	return cmp.Or(r.commit(), errInterrupted)
 }
 
 // wanted reports whether the sender is still failed or retired.
@@ -96,6 +104,7 @@ func (r *reallocation) commit() error {
 }
 
 func (r *reallocation) consider(m *message) error {
+	r.s.counters.examined.Add(1)
 	header, _, err := xmitq.ParseHeader(m.body, m.md.Encoding)
 	if err != nil {
 		return nil // the channel dead-letters it
@@ -135,7 +144,7 @@ func (p *parcel) extend(md *mqi.MD, token mqi.Token) bool {
 // place moves a parcel if there is a better destination. Otherwise it stays, except in the final pass.
 func (r *reallocation) place(p *parcel) error {
 	c := r.choiceFor(p)
-	c.peek = true
+	c.peek, c.remoteOnly = true, c.remoteOnly || r.refused[p.header.RemoteQName]
 	d, ok := r.s.choose(c)
 	ok = ok && !d.putDisabled && d.sender != r.from.sender && p.binding != repositoryTraffic
 	if !ok && !r.final || ok && r.from.defined && d.sender != nil && d.sender.state() >= r.from.state() {
@@ -177,7 +186,7 @@ func (r *reallocation) choiceFor(p *parcel) choice {
 func (r *reallocation) take(token mqi.Token) (xmitq.Header, []byte, error) {
 	m, err := r.conn.take(r.handle, selection{token: token})
 	if m == nil {
-		return xmitq.Header{}, nil, cmp.Or(err, errTaken)
+		return xmitq.Header{}, nil, cmp.Or(err, errInterrupted)
 	}
 	header, body, err := xmitq.ParseHeader(m.body, m.md.Encoding)
 	header.MD.Expiry = m.md.Expiry
@@ -187,7 +196,11 @@ func (r *reallocation) take(token mqi.Token) (xmitq.Header, []byte, error) {
 func (r *reallocation) deliver(c choice, d destination, b binding, header *xmitq.Header, body []byte) error {
 	r.moved++
 	if d.sender == nil {
-		return r.conn.put(header.RemoteQName, d.qmgr, header.MD, body)
+		err := r.conn.put(header.RemoteQName, d.qmgr, header.MD, body)
+		if err != nil {
+			r.refused[header.RemoteQName] = true
+		}
+		return err
 	}
 	if c.kind != memberTarget {
 		header.RemoteQMgrName = c.address(d, b)

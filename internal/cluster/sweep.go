@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -11,24 +12,21 @@ import (
 // retiredMemory is how long a sender without a definition is kept after its last message, for puts that commit late.
 const retiredMemory = 24 * time.Hour
 
-// restFactor limits the time spent searching a backlog that cannot move to one part in so many.
-const restFactor = 50
-
 // sweeper looks after messages that their channel will not send.
 type sweeper struct {
-	s     *Service
-	conn  *session
-	empty map[*sender]time.Time // since when a retired sender has had no messages
-	rest  map[*sender]time.Time // until when a failed sender is left alone
+	s      *Service
+	conn   *session
+	empty  map[*sender]time.Time // since when a retired sender has had no messages
+	stalls map[*sender]stall
 }
 
 func (s *Service) sweepSenders() {
-	w := sweeper{s: s, empty: map[*sender]time.Time{}, rest: map[*sender]time.Time{}}
+	w := sweeper{s: s, empty: map[*sender]time.Time{}, stalls: map[*sender]stall{}}
 	defer w.disconnect()
 	for s.pause(tickInterval, s.sweep) {
 		for name := range s.view.Load().senders {
 			if err := w.sweep(name); err != nil {
-				s.warn("messages waiting for cluster-sender %s cannot be moved: %v", name, err)
+				s.warn("moving messages that wait for cluster-sender %s failed and will be retried: %v", name, err)
 				w.disconnect()
 			}
 		}
@@ -47,7 +45,7 @@ func (w *sweeper) sweep(name string) (err error) {
 	def := w.s.view.Load().senders[name]
 	failed := !def.available()
 	if def.defined && !failed {
-		delete(w.rest, def.sender)
+		delete(w.stalls, def.sender)
 	}
 	if def.defined {
 		if delete(w.empty, def.sender); !failed && len(def.Former) == 0 {
@@ -77,27 +75,44 @@ func (w *sweeper) move(def *senderDef, reallocate bool) error {
 			}
 		}
 	}
-	if reallocate && !w.s.now().Before(w.rest[def.sender]) {
+	if reallocate && !w.s.now().Before(w.stalls[def.sender].rest) {
 		return w.reallocate(def)
 	}
 	return nil
 }
 
+// reallocate reads a sender's backlog, unless nothing has changed since a pass that could move none of it.
 func (w *sweeper) reallocate(def *senderDef) error {
-	began, moved := w.s.now(), w.s.counters.reallocated.Load()
+	s, st := w.s, w.stalls[def.sender]
+	began, moved := s.now(), s.counters.reallocated.Load()
 	defer func() {
-		if w.s.counters.reallocated.Load() == moved {
-			w.rest[def.sender] = began.Add(min(restFactor*w.s.now().Sub(began), time.Minute))
+		if s.counters.reallocated.Load() == moved {
+			st.rest = s.now().Add(min(restFactor*s.now().Sub(began), maxRest))
 		}
+		w.stalls[def.sender] = st
 	}()
-	for _, queue := range []string{def.Next, def.queue()} {
-		if w.s.definition(objdef.ClassQueue, queue) != nil {
-			if err := w.s.reallocate(w.conn, def, queue); err != nil {
-				return err
+	before := s.situationOf(def)
+	if began.Before(st.until) && before.equal(st.situation) {
+		return nil
+	}
+	for i, queue := range def.queues() {
+		if before.backlog[i].Messages > 0 {
+			if err := s.reallocate(w.conn, def, queue); err != nil {
+				return ignoreInterrupted(err)
 			}
 		}
 	}
+	if before.equal(s.situationOf(def)) {
+		st.situation, st.until = before, s.now().Add(rereadInterval)
+	}
 	return nil
+}
+
+func ignoreInterrupted(err error) error {
+	if errors.Is(err, errInterrupted) {
+		return nil
+	}
+	return err
 }
 
 // retire ends a sender that has lost its definition. If that is because the local queue manager left the cluster, the
@@ -125,7 +140,7 @@ func (w *sweeper) retire(def *senderDef) error {
 			s.warn("cluster-sender %s is no longer defined but has a batch in doubt; run RESOLVE CHANNEL", def.name)
 		}
 	case s.now().Sub(since) > retiredMemory:
-		delete(w.rest, def.sender)
+		delete(w.stalls, def.sender)
 		delete(w.empty, def.sender)
 		return s.update(func(r *repository) error {
 			delete(r.senders, def.name)

@@ -14,16 +14,19 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// startUniform starts three queue managers from one stanza and one script.
-func startUniform(t *testing.T) (nodes []*node) {
+// newUniform creates three queue managers from one stanza and one script.
+func newUniform(t *testing.T) (nodes []*node) {
 	script := filepath.Join(t.TempDir(), "uniform.mqsc")
 	must(t, os.WriteFile(script, []byte(`DEFINE QLOCAL(Q) CLUSTER('+AUTOCL+') REPLACE
 DEFINE CHANNEL('+AUTOCL+_+QMNAME+') CHLTYPE(CLUSRCVR) CLUSTER('+AUTOCL+') CONNAME('+CONNAME+') REPLACE `+quickRetry), 0o600))
 	for _, name := range []string{"U1", "U2", "U3"} {
-		nodes = append(nodes, testnet.New(t, name, testnet.Options{}))
+		nodes = append(nodes, start(t, name))
 	}
 	for _, n := range nodes {
-		must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), fmt.Appendf(nil, `AutoCluster:
+		n.Stop()
+		must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), fmt.Appendf(nil, `Log:
+ SegmentSize=1M
+AutoCluster:
  Type=Uniform
  ClusterName=UC
  Repository1Name=U1
@@ -36,10 +39,6 @@ AutoConfig:
 Variables:
  CONNAME=%s
 `, nodes[0].ConnName(), nodes[1].ConnName(), script, n.ConnName()), 0o600))
-		n.Start()
-	}
-	for _, n := range nodes {
-		waitRows(t, n, "DISPLAY QCLUSTER(Q)", len(nodes))
 	}
 	return nodes
 }
@@ -47,8 +46,9 @@ Variables:
 // CL-35
 func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
 	t.Parallel()
-	nodes := startUniform(t)
+	nodes := newUniform(t)
 	first := nodes[0]
+	first.Start() // alone at first, so that no client is moved before it is ready
 	first.WaitFor("DISPLAY QMSTATUS ALL", "AUTOCLUS(UNIFORM)", "UNICLUS(UC)")
 	var getters sync.WaitGroup
 	t.Cleanup(getters.Wait)
@@ -76,6 +76,12 @@ func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
 		_, q := connect("busy", &mq.Reconnect{})
 		must(t, q.Put(t.Context(), mq.NewText("uncommitted"), mq.PutOptions{Syncpoint: true}))
 	}
+	for _, n := range nodes {
+		n.Start()
+	}
+	for _, n := range nodes {
+		waitRows(t, n, "DISPLAY QCLUSTER(Q)", len(nodes))
+	}
 	testnet.Eventually(t, "two workers on each member", func() bool {
 		got := map[string]int{}
 		for _, c := range workers {
@@ -88,4 +94,18 @@ func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
 	first.WaitFor("DISPLAY APSTATUS('fixed') TYPE(LOCAL)", "MOVABLE(NO)", "IMMREASN(NOTRECONN)")
 	first.WaitFor("DISPLAY APSTATUS('fixed')", "BALANCED(NO)", " COUNT(2)")
 	waitRows(t, first, "DISPLAY APSTATUS('busy') TYPE(LOCAL) WHERE(IMMREASN EQ INTRANS)", 2)
+}
+
+func TestFaultyAutoClusterStanzaIsLoggedAndIgnored(t *testing.T) {
+	t.Parallel()
+	for keys, cause := range map[string]string{
+		"Type=Uniform": "needs ClusterName",
+		"Type=Other":   "use Uniform",
+		"Type=Uniform\nClusterName=UC\nRepository1Name=A":    "Repository1Conname",
+		"BalanceInterval=soon\nType=Uniform\nClusterName=UC": "number of seconds",
+	} {
+		n := testnet.Start(t, "A", testnet.Options{INI: "AutoCluster:\n" + keys + "\n"})
+		n.WaitLog("AMQ7090E", "AutoCluster", cause)
+		n.WaitFor("DISPLAY QMSTATUS AUTOCLUS", "AUTOCLUS(NONE)")
+	}
 }

@@ -12,19 +12,21 @@ import (
 	"github.com/qmgrd/qmgrd/internal/cluster"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // addClusters adds cluster support. It must follow the channels in the list of features.
 func (d *daemon) addClusters(f *features) error {
-	if err := d.cfg.AutoCluster.Validate(); err != nil {
-		return fmt.Errorf("qm.ini: %w", err)
+	auto := d.cfg.AutoCluster
+	if err := auto.Validate(); err != nil {
+		d.log.Error().Str(obs.FieldAMQ, "AMQ7090E").Msgf("the AutoCluster stanza of qm.ini sets up no uniform cluster: %v", err)
+		auto = cluster.AutoCluster{}
 	}
 	host, err := os.Hostname()
 	if err != nil {
 		host = "localhost"
 	}
-	d.clusters = cluster.New(cluster.Options{Channels: d.channels, Clients: &d.balanced, User: f.options.User, Host: host,
-		Auto: d.cfg.AutoCluster})
+	d.clusters = cluster.New(cluster.Options{Channels: d.channels, Clients: &d.balanced, User: f.options.User, Host: host, Auto: auto})
 	d.clusters.Register(&f.options)
 	d.channels.SetCluster(d.clusters)
 	d.metrics = append(d.metrics, d.clusters.Metrics)

@@ -33,6 +33,7 @@ type CreateOptions struct {
 	Descr         string // crtmqm -c
 	MaxUMsgs      int    // crtmqm -x, 0 for the default
 	MaxHandles    int    // crtmqm -h, 0 for the default
+	SegmentSize   int64  // of the log until the first start, 0 for the default
 
 	// Prepare, if set, adds files to the new directory before it gets its name.
 	Prepare func(dir string) error
@@ -164,7 +165,7 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 			return 0, err
 		}
 		return countObjects(o.Store)
-	}, o.Name)
+	}, o)
 	if err != nil || !o.hasCommands() {
 		return n, err
 	}
@@ -176,7 +177,7 @@ func fill(ctx context.Context, dir string, o CreateOptions) (int, error) {
 		}
 		made, err := initialCommands(ctx, qm, o)
 		return made, errors.Join(err, qm.Stop(ctx, store.Immediate))
-	}, o.Name)
+	}, o)
 	return n + extra, err
 }
 
@@ -217,14 +218,14 @@ func iniStanza(name string, settings []string) string {
 }
 
 // withStore opens a new manager's store for fn and closes it.
-func withStore(dir string, fn func(qmgr.Options) (int, error), name string) (int, error) {
-	st, err := store.Open(storeOptions(dir, Config{}))
+func withStore(dir string, fn func(qmgr.Options) (int, error), o CreateOptions) (int, error) {
+	st, err := store.Open(storeOptions(dir, Config{SegmentSize: o.SegmentSize}))
 	if err != nil {
 		return 0, err
 	}
 	log := zerolog.Nop()
 	who, group := account()
-	n, err := fn(qmgr.Options{Name: name, Commands: admin.Commands(), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: who, Group: group,
+	n, err := fn(qmgr.Options{Name: o.Name, Commands: admin.Commands(), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: who, Group: group,
 		Version: Version})
 	if cerr := st.Close(store.Immediate, func(store.QID) bool { return false }); !errors.Is(cerr, store.ErrClosed) {
 		err = errors.Join(err, cerr)

@@ -66,6 +66,10 @@ func (c *Config) read(file string) error {
 			c.addInsert(key, val)
 		case !known:
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is unknown and is ignored", file, n, key, stanza))
+		case strings.EqualFold(stanza, "AutoCluster"): // a fault in it does not stop the start
+			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
+				c.AutoCluster.Err = fmt.Errorf("%s:%d: %s: %w", file, n, key, err)
+			}
 		default:
 			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
 				return fmt.Errorf("%s: %w", key, err)

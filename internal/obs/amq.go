@@ -48,7 +48,7 @@ var notices = map[string]Notice{
 		"Check the log for storage errors, then run strmqcsv."},
 	"AMQ9245": {"A client connected without a user ID.", "Configure a user ID in the client, set the channel's MCAUSER, or add a CHLAUTH " +
 		"record with USERSRC(MAP)."},
-	"AMQ9490": {"A cluster definition is incomplete or in conflict, or cluster maintenance failed. The text names the cause.",
+	"AMQ9464": {"A cluster definition is incomplete or in conflict, or cluster maintenance failed. The text names the cause.",
 		"Check DISPLAY CLUSQMGR(*) ALL, and see Troubleshooting in docs/clusters.md."},
 	"AMQ9631": {"The client's TLS settings do not match the channel's SSLCIPH.",
 		"Use the same CipherSpec at both ends, or set SSLCIPH(ANY_TLS12_OR_HIGHER) on the channel."},
@@ -101,8 +101,8 @@ var notices = map[string]Notice{
 	"AMQ7077": {"The request requires an administrator: root, the user that runs the queue " +
 		"manager, or a member of the administrators' group.",
 		"Run the command as an administrator, or set Group in the AdminSocket stanza of qm.ini."},
-	"AMQ7090": {"This version does not recognize a line in qm.ini and ignores it.",
-		"Correct its spelling or remove it."},
+	"AMQ7090": {"Part of qm.ini is unknown or invalid, and is ignored.",
+		"Correct or remove it."},
 	"AMQ8003": {"The queue manager has started.", "None."},
 	"AMQ8004": {"The queue manager has ended.", "None."},
 	"AMQ8156": {"The queue manager is ending and accepts no new work.", "None."},

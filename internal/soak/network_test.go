@@ -104,7 +104,7 @@ func leftovers(n *testnet.Node) (queues []string) {
 			return []string{err.Error()}
 		}
 		for word := range strings.FieldsSeq(out) {
-			if strings.HasPrefix(word, "QUEUE(") && !strings.HasSuffix(word, ".EVENT)") {
+			if strings.HasPrefix(word, "QUEUE(") && !strings.HasSuffix(word, ".EVENT)") && word != "QUEUE(SYSTEM.DURABLE.SUBSCRIBER.QUEUE)" {
 				queues = append(queues, word)
 			}
 		}

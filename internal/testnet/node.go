@@ -59,7 +59,7 @@ func New(t testing.TB, name string, o Options) *Node {
 	n := &Node{Name: name, Addr: FreeAddr(t), DataDir: o.DataDir, t: t, opt: o}
 	if n.DataDir == "" {
 		n.DataDir = t.TempDir()
-		_, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: n.DataDir, Name: name})
+		_, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: n.DataDir, Name: name, SegmentSize: 1 << 20})
 		n.check(err)
 	}
 	ini := "Log:\n SegmentSize=4M\n" + o.INI

@@ -65,6 +65,10 @@ type Remove struct{ QMID string }
 func (e Remove) apply(m *Machine) {
 	if s := m.sets[e.QMID]; s != nil && s != m.own && m.own.Full {
 		m.mark(e.QMID, Mark{Joins: s.Joins})
+		if len(s.Receivers()) > 0 && !m.superseded(s.Member) { // tell the member, in case it is running
+			m.noteContact(s.Contact())
+			m.send(Address{QMID: e.QMID}, &Message{Type: Update})
+		}
 	}
 }
 

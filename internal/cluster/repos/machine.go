@@ -52,6 +52,8 @@ type Machine struct {
 	local   Local
 	senders []string // manual cluster-senders
 
+	allStamps map[string]Stamp // nil after a change to sets
+
 	peers    map[Address]*peer
 	order    []*peer // peers in a repeatable order
 	repeer   bool    // the list of peers is out of date
@@ -175,10 +177,10 @@ func (m *Machine) publish(member Member, records Records, above uint64) {
 func (m *Machine) store(s *Set) {
 	old := m.sets[s.QMID]
 	if other := m.latest[s.Name]; old == nil && other != "" {
-		m.warn("two queue managers are named %s: using QMID %s and ignoring %s; remove the obsolete one with RESET CLUSTER and its QMID",
+		m.warn("two queue managers are named %s: using QMID %s and ignoring %s; no action is needed if it was re-created",
 			s.Name, max(other, s.QMID), min(other, s.QMID))
 	}
-	m.sets[s.QMID], m.latest[s.Name] = s, max(m.latest[s.Name], s.QMID)
+	m.sets[s.QMID], m.latest[s.Name], m.allStamps = s, max(m.latest[s.Name], s.QMID), nil
 	m.out.Store = append(m.out.Store, Replacement{old, s})
 	if _, ok := m.contacts[s.QMID]; ok || old == nil || old.Member != s.Member || !slices.Equal(old.Receivers(), s.Receivers()) {
 		m.repeer = true
@@ -196,7 +198,7 @@ func (m *Machine) discard(s *Set) {
 	delete(m.local.Silence, s.QMID)
 	m.indexNames()
 	m.out.Store = append(m.out.Store, Replacement{Old: s})
-	m.repeer = true
+	m.repeer, m.allStamps = true, nil
 }
 
 // mark records a removal and passes it on.
@@ -204,6 +206,7 @@ func (m *Machine) mark(qmid string, mark Mark) {
 	if old, ok := m.local.Marks[qmid]; ok && !mark.replaces(old) {
 		return
 	}
+	m.local.Marks = maps.Clone(m.local.Marks) // messages share the old map
 	m.local.Marks[qmid], m.localDirty, m.repeer = mark, true, true
 	m.digestAll()
 	switch s := m.sets[qmid]; {

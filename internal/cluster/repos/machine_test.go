@@ -4,9 +4,15 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"runtime/debug"
 	"testing"
 	"time"
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(1000) // the simulations allocate much and keep little
+	m.Run()
+}
 
 // CL-36
 func TestFiftyMembersConvergeAfterRandomFaults(t *testing.T) {
@@ -27,6 +33,7 @@ func TestFiveMembersConvergeAfterRandomFaults(t *testing.T) {
 }
 
 func simulate(t *testing.T, members int, seed uint64) {
+	t.Parallel()
 	w := newNetwork(t, members, seed)
 	w.faulty = true
 	for range 150 {
@@ -120,6 +127,17 @@ func TestRecreatedMemberReplacesItsPredecessor(t *testing.T) {
 	w.settle()
 	w.wantConverged(w.nodes...)
 	w.wantLog(w.nodes[2], "using QMID M3_2 and ignoring M3_1")
+}
+
+func TestRemovedMemberIsToldAndItsAddressDropped(t *testing.T) {
+	w, n := settled(t)
+	w.step(w.nodes[0], Remove{n.qmid})
+	w.settle()
+	w.wantLog(n, "removed from the cluster")
+	w.wantConverged(w.nodes[:3]...)
+	if contacts := w.nodes[0].machine.Contacts(); len(contacts) > 0 {
+		t.Errorf("the full repository still has a channel to %v", contacts)
+	}
 }
 
 func TestSilentMemberIsRemovedAndRejoinsByItself(t *testing.T) {

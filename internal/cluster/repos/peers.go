@@ -2,7 +2,6 @@ package repos
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 )
@@ -19,6 +18,7 @@ type peer struct {
 	current  bool               // it lacked nothing when last checked
 	forced   bool               // a manual sender to use although its partner is known
 	replied  bool               // a manual sender whose partner has replied
+	obsolete bool               // used by updatePeers
 	rival    Stamp              // for the next digest
 	query    uint64             // the last Query that it has replied to
 	pending  *request
@@ -42,7 +42,10 @@ func (m *Machine) peer(a Address) *peer {
 	p := m.peers[a]
 	if p == nil {
 		p = &peer{Address: a, digest: true}
-		m.peers[a] = p
+		at, _ := slices.BinarySearchFunc(m.order, a, func(p *peer, a Address) int {
+			return cmp.Or(cmp.Compare(p.QMID, a.QMID), cmp.Compare(p.Sender, a.Sender))
+		})
+		m.peers[a], m.order = p, slices.Insert(m.order, at, p)
 	}
 	return p
 }
@@ -59,13 +62,18 @@ func (m *Machine) updatePeers() {
 	if !m.repeer {
 		return
 	}
-	peers := map[Address]*peer{}
-	for _, a := range m.peerAddresses() {
-		peers[a] = m.peer(a)
+	m.repeer = false
+	for _, p := range m.order {
+		p.obsolete = true
 	}
-	m.peers, m.repeer = peers, false
-	m.order = slices.SortedFunc(maps.Values(peers), func(a, b *peer) int {
-		return cmp.Or(cmp.Compare(a.QMID, b.QMID), cmp.Compare(a.Sender, b.Sender))
+	for _, a := range m.peerAddresses() {
+		m.peer(a).obsolete = false
+	}
+	m.order = slices.DeleteFunc(m.order, func(p *peer) bool {
+		if p.obsolete {
+			delete(m.peers, p.Address)
+		}
+		return p.obsolete
 	})
 }
 
@@ -165,17 +173,20 @@ func (m *Machine) request(p *peer, msg *Message, sets []*Set) {
 func (m *Machine) send(to Address, msg *Message) {
 	msg.Cluster, msg.From = m.cluster, m.own.Contact()
 	if len(m.local.Marks) > 0 {
-		msg.Marks = maps.Clone(m.local.Marks)
+		msg.Marks = m.local.Marks
 	}
 	m.out.Send = append(m.out.Send, Envelope{to, msg})
 }
 
+// stamps returns the stamps of all sets. Messages share the result.
 func (m *Machine) stamps() map[string]Stamp {
-	out := make(map[string]Stamp, len(m.sets))
-	for qmid, s := range m.sets {
-		out[qmid] = s.Stamp
+	if m.allStamps == nil {
+		m.allStamps = make(map[string]Stamp, len(m.sets))
+		for qmid, s := range m.sets {
+			m.allStamps[qmid] = s.Stamp
+		}
 	}
-	return out
+	return m.allStamps
 }
 
 func (m *Machine) stampOf(qmid string) Stamp {
@@ -187,6 +198,9 @@ func (m *Machine) stampOf(qmid string) Stamp {
 
 // noteProgress records completed exchanges with full repositories.
 func (m *Machine) noteProgress() {
+	if m.local.Synced && m.answered >= m.asked && m.local.Confirmed == m.own.Stamp.Version {
+		return
+	}
 	confirmed := m.own.Full
 	for _, p := range m.order {
 		if !p.full || p.holds == nil {

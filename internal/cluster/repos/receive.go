@@ -36,6 +36,9 @@ func (msg *Message) apply(m *Machine) {
 
 // takeMarks merges the sender's removals. A removed member can only report its own.
 func (m *Machine) takeMarks(msg *Message) {
+	if maps.Equal(msg.Marks, m.local.Marks) {
+		return
+	}
 	for _, qmid := range slices.Sorted(maps.Keys(msg.Marks)) {
 		if qmid == msg.From.QMID || !m.removed(msg.From.Member) {
 			m.mark(qmid, msg.Marks[qmid])
@@ -47,7 +50,9 @@ func (m *Machine) takeMarks(msg *Message) {
 func (m *Machine) noteContact(c Contact) {
 	s := m.sets[c.QMID]
 	if len(c.Receivers) > 0 && (s == nil || s.Full != c.Full || !slices.Equal(s.Receivers(), c.Receivers)) {
-		m.contacts[c.QMID], m.repeer = c, true
+		m.repeer = m.repeer || m.contacts[c.QMID].Member != c.Member
+		m.contacts[c.QMID] = c
+		delete(m.noticeEnds, c.QMID)
 	} else if _, ok := m.contacts[c.QMID]; ok {
 		delete(m.contacts, c.QMID)
 		m.repeer = true

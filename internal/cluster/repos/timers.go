@@ -6,6 +6,9 @@ const (
 	firstRetry = 2 * time.Second
 	maxRetry   = 10 * time.Minute
 
+	// noticeTime is how long a channel to a removed member is kept, to tell it of the removal.
+	noticeTime = 10 * time.Second
+
 	day          = 24 * time.Hour
 	warnSilence  = 2 * day
 	maxSilence   = 90 * day
@@ -23,12 +26,15 @@ type timers struct {
 	nextSilence time.Time
 	rivals      bool // a peer may hold a stamp that blocks the local copy
 
+	noticeEnds map[string]time.Time // by QMID
+
 	jumps    int
 	lastJump time.Time
 	deferred Stamp // to outbid once twinPause is over
 }
 
 func (m *Machine) startTimers(now time.Time) {
+	m.noticeEnds = map[string]time.Time{}
 	spread := time.Duration(hash(m.own.Member, nil) % uint64(day-time.Hour))
 	m.nextDigest, m.nextSilence = now.Add(time.Hour+spread), now.Add(silenceGrain)
 }
@@ -71,6 +77,25 @@ func (e Tick) apply(m *Machine) {
 	}
 	m.outbid(m.deferred)
 	m.reportRivals()
+	m.endNotices()
+}
+
+// endNotices drops the addresses of removed members, so that their channels end and waiting messages are dealt with.
+func (m *Machine) endNotices() {
+	if len(m.local.Marks) == 0 {
+		return
+	}
+	for qmid, c := range m.contacts {
+		switch end, begun := m.noticeEnds[qmid]; {
+		case !m.removed(c.Member):
+		case !begun:
+			m.noticeEnds[qmid] = m.now.Add(noticeTime)
+		case !m.now.Before(end):
+			delete(m.contacts, qmid)
+			delete(m.noticeEnds, qmid)
+			m.localDirty = true // so that the caller sees a change
+		}
+	}
 }
 
 func (m *Machine) timeOut(p *peer) {
