@@ -155,12 +155,12 @@ func TestOperators(t *testing.T) {
 	7 / 2 => 3
 	-7 / 2 => -3
 	1 / 0 => ! division by zero
-	9223372036854775807 + 1 => ! more than an INTEGER holds
-	-9223372036854775808 - 1 => ! more than an INTEGER holds
-	9223372036854775807 * 2 => ! more than an INTEGER holds
-	-9223372036854775808 / -1 => ! more than an INTEGER holds
+	9223372036854775807 + 1 => ! overflows INTEGER
+	-9223372036854775808 - 1 => ! overflows INTEGER
+	9223372036854775807 * 2 => ! overflows INTEGER
+	-9223372036854775808 / -1 => ! overflows INTEGER
 	- -9223372036854775808 => ! overflows INTEGER
-	3037000500 * 3037000500 => ! more than an INTEGER holds
+	3037000500 * 3037000500 => ! overflows INTEGER
 	-4611686018427387904 * 2 => -9223372036854775808
 	0x1F => 31
 	# decimals and floats
@@ -176,7 +176,7 @@ func TestOperators(t *testing.T) {
 	1.2e3 + 1 => 1.201E+3
 	1e0 / 4 => 2.5E-1
 	1e0 / 0 => ! division by zero
-	1e308 * 10 => ! more than a FLOAT holds
+	1e308 * 10 => ! overflows FLOAT
 	0.5e0 + 0.25 => 7.5E-1
 	DECIMAL '42' + 1 => 43
 	-1.50 => -1.50
@@ -193,7 +193,7 @@ func TestOperators(t *testing.T) {
 	10 = '10.0' => TRUE
 	'9' < 10 => TRUE
 	1.5 = '1.50' => TRUE
-	'x' = 1 => ! cannot become
+	'x' = 1 => ! cannot be cast to
 	TRUE = 'true' => TRUE
 	X'01' < X'02' => TRUE
 	X'01' = '01' => TRUE
@@ -224,7 +224,7 @@ func TestOperators(t *testing.T) {
 	'aXbXc' LIKE '%X%c' => TRUE
 	'' LIKE '%' => TRUE
 	none LIKE 'a' => NULL
-	5 LIKE '5' => ! LIKE is for CHARACTER
+	5 LIKE '5' => ! LIKE requires CHARACTER
 	`)
 }
 
@@ -292,7 +292,7 @@ func TestStringFunctions(t *testing.T) {
 	REPLICATE('ab', 3) => 'ababab'
 	REPLICATE('ab', 0) => ''
 	REPLICATE('ab', -3) => ''
-	REPLICATE('ab', 9223372036854775807) => ! longer than the
+	REPLICATE('ab', 9223372036854775807) => ! exceed the limit
 	SPACE(3) => '   '
 	OVERLAY('ABCDEFGHIJ' PLACING '1234' FROM 4 FOR 3) => 'ABC1234GHIJ'
 	OVERLAY('ABCDEF' PLACING 'xy' FROM 2) => 'AxyDEF'
@@ -316,7 +316,7 @@ func TestStringFunctions(t *testing.T) {
 	LENGTH(UUIDASCHAR()) => 36
 	UUIDASBLOB(UUIDASCHAR(X'000102030405060708090a0b0c0d0e0f')) => X'000102030405060708090a0b0c0d0e0f'
 	UUIDASCHAR() = UUIDASCHAR() => FALSE
-	UUIDASBLOB('x') => ! no UUID
+	UUIDASBLOB('x') => ! not a UUID
 	`)
 }
 
@@ -326,8 +326,8 @@ func TestNumericFunctions(t *testing.T) {
 	ABS(-5) => 5
 	ABS(-5.5) => 5.5
 	ABS(-5e0) => 5E+0
-	ABS('x') => ! a number is wanted
-	ABS(-9223372036854775808) => ! more than an INTEGER holds
+	ABS('x') => ! a number is expected
+	ABS(-9223372036854775808) => ! overflows INTEGER
 	MOD(7, 3) => 1
 	MOD(-7, 3) => -1
 	MOD(7, 0) => ! division by zero
@@ -367,7 +367,7 @@ func TestNumericFunctions(t *testing.T) {
 	POWER(1.1, 2) => 1.21
 	POWER(2, -1) => 5E-1
 	POWER(2, 70) => 1.1805916207174113E+21
-	POWER(0, -1) => ! no FLOAT
+	POWER(0, -1) => ! not a valid FLOAT
 	SQRT(16) => 4E+0
 	SQRT(-1) => ! is negative
 	RAND(1) BETWEEN 0 AND 1 => TRUE
@@ -387,8 +387,8 @@ func TestMoments(t *testing.T) {
 	CURRENT_GMTTIMESTAMP => GMTTIMESTAMP '2026-03-05 13:30:15.123456'
 	LOCAL_TIMEZONE => INTERVAL '1:00'
 	DATE '2024-02-29' => DATE '2024-02-29'
-	DATE '2023-02-29' => ! is no DATE
-	TIME '24:00:00' => ! is no TIME
+	DATE '2023-02-29' => ! is not a valid DATE
+	TIME '24:00:00' => ! is not a valid TIME
 	TIMESTAMP '2020-01-31 10:00:00.5' => TIMESTAMP '2020-01-31 10:00:00.500000'
 	DATE '2024-01-31' + INTERVAL '1' MONTH => DATE '2024-02-29'
 	DATE '2024-02-29' + INTERVAL '1' YEAR => DATE '2025-02-28'
@@ -411,7 +411,7 @@ func TestMoments(t *testing.T) {
 	INTERVAL '1 02:03:04.5' DAY TO SECOND => INTERVAL '1 02:03:04.5'
 	INTERVAL '5' => ! expected YEAR
 	INTERVAL '1-2' DAY TO HOUR = INTERVAL '1 2' DAY TO HOUR => TRUE
-	DATE '9999-12-31' + INTERVAL '1' DAY => ! outside of the years
+	DATE '9999-12-31' + INTERVAL '1' DAY => ! outside the years
 	DATE '2024-01-01' + 1 => ! are incompatible
 	DATE '2024-01-01' + DATE '2024-01-01' => ! are incompatible
 	EXTRACT(YEAR FROM DATE '2024-02-29') => 2024
@@ -448,8 +448,8 @@ func TestPathsAndLists(t *testing.T) {
 	InputRoot.XMLNSC.a.item[>] => 1
 	InputRoot.XMLNSC.a.item[4] => NULL
 	InputRoot.XMLNSC.a.item[i - 5] => 2
-	InputRoot.XMLNSC.a.item[0] => ! an index begins with 1
-	InputRoot.XMLNSC.a.item[i - 7] => ! BIP2434: an index begins with 1
+	InputRoot.XMLNSC.a.item[0] => ! indexes start at 1
+	InputRoot.XMLNSC.a.item[i - 7] => ! BIP2434: indexes start at 1
 	InputRoot.XMLNSC.a.item['<'] => ! write [<]
 	InputRoot.XMLNSC.a.item['2'] => ! an index is an INTEGER
 	InputRoot.XMLNSC.a.item[none] => ! BIP2434
@@ -489,17 +489,17 @@ func TestPathsAndLists(t *testing.T) {
 	FIELDTYPE(InputRoot.XMLNSC.a) = Name => TRUE
 	FIELDVALUE(InputRoot.XMLNSC.a.leaf) => 'text'
 	FIELDVALUE(i) => 7
-	FIELDNAME(i) => ! no field
+	FIELDNAME(i) => ! not a field
 	SAMEFIELD(InputBody, InputRoot.XMLNSC) => TRUE
 	SAMEFIELD(InputRoot.XMLNSC.x, InputRoot.XMLNSC.x) => FALSE
 	CAST(ASBITSTREAM(InputRoot.XMLNSC.a CCSID 1208) AS CHAR CCSID 1208) => '<leaf>text</><empty></><null></><bare></><n></><item></><item></><item></>'
 	ASBITSTREAM(Environment.x) => NULL
-	ASBITSTREAM(Environment, 546, 1208) => ! belongs to no domain
+	ASBITSTREAM(Environment, 546, 1208) => ! has no domain
 	InputRoot.XMLNSC.a.item[] => ! [] is a list
 	InputRoot.XMLNSC.a.item[] + 1 => ! [] is a list
-	(SELECT T FROM InputRoot.XMLNSC.a.item[] AS T) => ! take one of it with THE
+	(SELECT T FROM InputRoot.XMLNSC.a.item[] AS T) => ! to take one item
 	i.x => ! has no fields
-	i[1] => ! an index belongs to a field
+	i[1] => ! an index must follow a field
 	InputRoot.XMLNSC.a.'leaf' => ! double quotes
 	QueueManagerName || ExecutionGroupLabel || BrokerName || NodeLabel || MessageFlowLabel => 'QM1QM1QM1NF'
 	MQMD_CURRENT_VERSION => 2
