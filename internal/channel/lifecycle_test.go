@@ -147,7 +147,6 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		{"ALTER CHANNEL(A.B) CHLTYPE(RCVR) SEQWRAP(100)", "AMQ9505"},
 		{"ALTER CHANNEL(A.B) CHLTYPE(RCVR) SEQWRAP(999999999)\nSTOP CHANNEL(A.B)", "AMQ9558"},
 		{"DELETE CHANNEL(A.B)", "AMQ9520"},
-		{"", "no channel of that name"},
 		{"DEFINE CHANNEL(A.B) CHLTYPE(SVRCONN)", "AMQ9547"},
 	} {
 		p.b.MQSC("%s", c.change)
@@ -156,6 +155,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		p.a.WaitLog(c.id)
 		p.stop()
 	}
+	p.a.WaitLog("AMQ9520", "no channel of that name")
 }
 
 func TestUnusableTransmissionQueueIsLogged(t *testing.T) {
@@ -215,6 +215,11 @@ func TestNewCallAdoptsDeadInstance(t *testing.T) {
 			p.transfer("adopted")
 		}
 	}
+}
+
+func TestUnknownAdoptionValueDoesNotPreventAStart(t *testing.T) {
+	t.Parallel()
+	testnet.Start(t, "A", testnet.Options{INI: "Channels:\n AdoptNewMCA=YES\n"}).WaitLog("AdoptNewMCA", "YES", "is ignored")
 }
 
 func TestBothEndsNoticeSilence(t *testing.T) {

@@ -54,13 +54,15 @@ func (c *clients) warnOfExit(name string, from net.Addr) {
 	}
 }
 
-// wordListKey reads a qm.ini value that lists some of the allowed words.
+// wordListKey reads a qm.ini value that lists some of the allowed words. Another word is only a warning, because
+// files that the first release accepted can have one, such as AdoptNewMCA=YES.
 func wordListKey(field func(*Config) *[]string, allowed string) func(*Config, string) error {
 	return func(c *Config, v string) error {
 		words := strings.Fields(strings.ReplaceAll(strings.ToUpper(v), ",", " "))
 		for _, w := range words {
 			if !slices.Contains(strings.Fields(allowed), w) {
-				return fmt.Errorf("%q: use one or more of %s", w, allowed)
+				c.Warnings = append(c.Warnings, fmt.Sprintf("the AdoptNewMCA or AdoptNewMCACheck value %q is ignored: use one or more of %s", v, allowed))
+				return nil
 			}
 		}
 		*field(c) = words

@@ -93,14 +93,21 @@ func reasonOf(err error) mqi.RC {
 	return rc
 }
 
+// queueDef returns nil for a queue that does not exist, or that is deleted during the call.
+func (e *Engine) queueDef(queue string) *qmgr.Def {
+	if o := e.m.Lookup(qmgr.ClassQueue, queue); o != nil {
+		return o.Def()
+	}
+	return nil
+}
+
 // availability returns the reason codes that a queue's definition causes for gets and puts. Unlike a failing MQI call,
 // it raises no event.
 func (e *Engine) availability(queue string) (get, put mqi.RC) {
-	o := e.m.Lookup(qmgr.ClassQueue, queue)
-	if o == nil {
+	d := e.queueDef(queue)
+	if d == nil {
 		return mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_UNKNOWN_OBJECT_NAME
 	}
-	d := o.Def()
 	if d.Kind != "QLOCAL" {
 		return mqi.MQRC_Q_TYPE_ERROR, mqi.MQRC_Q_TYPE_ERROR
 	}

@@ -176,8 +176,8 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 
 // threshold is BOTHRESH of the queue, or PSRTYCNT if that is 0.
 func (r *reader) threshold() int64 {
-	if o := r.m.Lookup(qmgr.ClassQueue, r.queue); o != nil && o.Def().Int("BOTHRESH") > 0 {
-		return o.Def().Int("BOTHRESH")
+	if d := r.queueDef(r.queue); d != nil && d.Int("BOTHRESH") > 0 {
+		return d.Int("BOTHRESH")
 	}
 	return r.m.QmgrDef().Int("PSRTYCNT")
 }

@@ -111,7 +111,9 @@ func (m *Manager) SetClusteredTopics(topics []pubsub.Topic) { m.topics.tree.SetC
 // topicString returns the topic string of a local or clustered topic object.
 func (m *Manager) topicString(name string) (string, bool) {
 	if o := m.Lookup(ClassTopic, name); o != nil {
-		return o.Def().Get("TOPICSTR"), true
+		if d := o.Def(); d != nil { // not deleted since the lookup
+			return d.Get("TOPICSTR"), true
+		}
 	}
 	return m.topics.tree.ClusteredString(name)
 }
