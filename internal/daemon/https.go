@@ -20,14 +20,18 @@ const (
 	containerHTTPSAddr = ":9443"
 )
 
-// openHTTP opens the port of --http, or the one that a container's environment asks for.
+// openHTTP opens the port of --http, of qm.ini, or the one that a container's environment asks for.
 func (d *daemon) openHTTP() error {
 	if d.opt.HTTP != "" {
-		if err := d.listenHTTP(d.opt.HTTP); err != nil {
+		if err := d.listenHTTP(d.opt.HTTP, d.opt.HTTPInsecure); err != nil {
 			return fmt.Errorf("--http %s: %w", d.opt.HTTP, err)
 		}
+	} else if addr := d.cfg.HTTPSAddress; addr != "" {
+		if err := d.listenHTTP(addr, false); err != nil {
+			return fmt.Errorf("qm.ini: HTTPS: Address=%s: %w", addr, err)
+		}
 	} else if d.containerEnables("MQ_ENABLE_EMBEDDED_WEB_SERVER") {
-		if err := d.listenHTTP(containerHTTPSAddr); err != nil {
+		if err := d.listenHTTP(containerHTTPSAddr, false); err != nil {
 			d.log.Error().Err(err).Msg("MQ_ENABLE_EMBEDDED_WEB_SERVER: cannot serve HTTPS; choose another port with --http")
 		}
 	}
@@ -40,13 +44,13 @@ func (d *daemon) containerEnables(variable string) bool {
 	return (d.opt.Dev || d.opt.Container) && (strings.EqualFold(value, "true") || value == "1")
 }
 
-func (d *daemon) listenHTTP(addr string) error {
+func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return err
 	}
 	var config *tls.Config
-	if !d.opt.HTTPInsecure {
+	if !insecure {
 		if config, err = d.httpsConfig(host); err != nil {
 			return err
 		}
@@ -60,7 +64,7 @@ func (d *daemon) listenHTTP(addr string) error {
 		}
 	}
 	d.httpAddr = l.Addr().String()
-	options := d.webOptions(d.opt.HTTPInsecure)
+	options := d.webOptions(insecure)
 	if config == nil {
 		d.log.Warn().Str("address", d.httpAddr).Msg("any local user can administer this queue manager (--http-insecure)")
 	} else {

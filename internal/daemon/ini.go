@@ -33,6 +33,7 @@ type Config struct {
 
 	PlainPasswords  bool   // Security: PlainPasswords=YES — clients elsewhere may send passwords without TLS
 	KeyPasswordFile string // SSL: KeyPasswordFile — holds the password of the PKCS#12 key repository
+	HTTPSAddress    string // HTTPS: Address — the default of --http
 }
 
 // addInsert notes the value of an insert.
@@ -65,6 +66,7 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"channels.adoptnewmcacheck": wordListKey(func(c *Config) *[]string { return &c.Channels.AdoptCheck }, "ALL QM NAME ADDRESS"),
 	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
 
+	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = v; return nil },
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
 
 	"log.segmentsize":   sizeKey(func(c *Config) *int64 { return &c.SegmentSize }, 1<<20, 4<<30),
@@ -163,6 +165,10 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at startup. Sizes 
 #Security:
 #   ; YES: remote clients may send plaintext passwords without TLS
 #   PlainPasswords=NO
+
+#HTTPS:
+#   ; host:port of the REST API, metrics and web console (start --http)
+#   Address=
 
 #SSL:
 #   ; file that holds the password of the PKCS#12 key repository
