@@ -44,7 +44,7 @@ func (e *env) dmpmqmsg(args []string) error {
 	if err := cmp.Or(d.parseEndpoints(), d.parseOptions()); err != nil {
 		return usageError(err)
 	}
-	for _, step := range []func() error{d.openInputFile, d.connect, d.openQueues, d.openOutputFile, d.copyMessages} {
+	for _, step := range []func() error{d.openInputFile, d.connect, d.openQueues, d.refuseLoop, d.openOutputFile, d.copyMessages} {
 		if err = step(); err != nil {
 			break
 		}
@@ -152,6 +152,35 @@ func (d *messageDump) openQueues() (err error) {
 		t.ToQueues = append(t.ToQueues, queue)
 	}
 	return nil
+}
+
+// refuseLoop prevents a transfer that would read its own output, through an alias, without end.
+func (d *messageDump) refuseLoop() error {
+	t := &d.transfer
+	if t.FromQueue == nil || len(t.ToQueues) == 0 || len(d.conns) > 1 {
+		return nil
+	}
+	input := d.baseQueue(t.FromQueue.Name())
+	for _, output := range t.ToQueues {
+		if d.baseQueue(output.Name()) == input {
+			return fmt.Errorf("%s and %s are the same queue", d.inputQueue, output.Name())
+		}
+	}
+	return nil
+}
+
+// baseQueue returns the target of an alias. For any other queue, or without INQ authority, it returns name.
+func (d *messageDump) baseQueue(name string) string {
+	queue, err := d.conns[0].Open(d.ctx, name, mq.InquireMode)
+	if err != nil {
+		return name
+	}
+	defer queue.Close(d.ctx)
+	attrs, err := queue.Inquire(d.ctx, mq.BaseObject, mqi.MQIA_BASE_TYPE)
+	if err != nil || attrs.Int(mqi.MQIA_BASE_TYPE) != mqi.MQOT_Q {
+		return name
+	}
+	return attrs.Text(mq.BaseObject)
 }
 
 func (d *messageDump) openOutputFile() error {

@@ -28,6 +28,10 @@ func stripHeaders(m *mq.Message) error {
 			// These fields of the outer descriptor belong to the queue manager, not to the original message.
 			m.MsgID, m.CorrelID, m.Report = mq.ID(md.MsgID), mq.ID(md.CorrelID), md.Report
 			m.Appl, m.ApplType, m.ApplOrigin = md.PutApplName, md.PutApplType, md.ApplOriginData
+			if md.Version >= 2 { // the header had an MQMDE
+				m.GroupID, m.Seq, m.Flags = mq.ID(md.GroupID), md.MsgSeqNumber, md.MsgFlags
+				m.Offset, m.OriginalLength = md.Offset, md.OriginalLength
+			}
 		default:
 			return nil
 		}
