@@ -50,3 +50,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.channel }} on {{ $labels.qmgr }} is down with a batch in doubt"
+      - alert: FlowStopped
+        expr: qmgrd_flow_running == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Flow {{ $labels.flow }} on {{ $labels.qmgr }} has stopped"
+      - alert: FlowBackingOut
+        expr: rate(qmgrd_flow_backouts_total[3m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Flow {{ $labels.flow }} on {{ $labels.qmgr }} keeps backing out messages"

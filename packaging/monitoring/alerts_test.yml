@@ -12,6 +12,8 @@ tests:
       - {series: 'qmgrd_dead_letter_messages{queue="DLQ"}', values: 0+0x10}
       - {series: 'ibmmq_channel_status_squash{channel="C"}', values: 2+0x10}
       - {series: 'qmgrd_channel_in_doubt{channel="C"}', values: 1+0x10}
+      - {series: 'qmgrd_flow_running{flow="F"}', values: 1+0x10}
+      - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 3+0x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -28,6 +30,8 @@ tests:
       - {series: 'qmgrd_dead_letter_messages{queue="DLQ"}', values: 1+0x10}
       - {series: 'ibmmq_channel_status_squash{channel="C"}', values: 1+0x10}
       - {series: 'qmgrd_channel_in_doubt{channel="C"}', values: 1+0x10}
+      - {series: 'qmgrd_flow_running{flow="F"}', values: 0+0x10}
+      - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 0+5x10}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -40,3 +44,5 @@ tests:
           - {labels: '{alertname="DeadLetters"}', value: 1}
           - {labels: '{alertname="ChannelNotConnecting"}', value: 1}
           - {labels: '{alertname="ChannelInDoubt"}', value: 1}
+          - {labels: '{alertname="FlowStopped"}', value: 1}
+          - {labels: '{alertname="FlowBackingOut"}', value: 1}
