@@ -29,7 +29,7 @@ type Queue struct {
 // QueueQuery selects a page of queues.
 type QueueQuery struct {
 	Name          string // one queue; overrides Match and System
-	Match         string // part of the name, in any case
+	Match         string // part of the name, or a pattern with *, in any case
 	System        bool   // include all SYSTEM queues
 	Sort          string // "depth", "age" or "name"
 	Offset, Limit int
@@ -73,12 +73,29 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 	return page
 }
 
+func matchesName(pattern, name string) bool {
+	prefix, pattern, generic := strings.Cut(pattern, "*")
+	if !generic {
+		return strings.Contains(name, prefix)
+	}
+	name, found := strings.CutPrefix(name, prefix)
+	for found {
+		part, rest, more := strings.Cut(pattern, "*")
+		if !more {
+			return strings.HasSuffix(name, part)
+		}
+		_, name, found = strings.Cut(name, part)
+		pattern = rest
+	}
+	return false
+}
+
 func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
 	switch {
 	case query.Name != "":
 		return q.Name == query.Name
 	case query.Match != "":
-		return strings.Contains(strings.ToUpper(q.Name), query.Match)
+		return matchesName(query.Match, strings.ToUpper(q.Name))
 	case query.System || !strings.HasPrefix(q.Name, "SYSTEM."):
 		return true
 	}

@@ -12,6 +12,7 @@ import (
 
 // publicRoutes are the patterns that need no credentials on the HTTPS port. Every other route needs them.
 var publicRoutes = map[string]bool{
+	"GET /{$}":                  true,
 	"GET /healthz":              true,
 	"GET /readyz":               true,
 	"GET /console/{$}":          true,

@@ -9,10 +9,10 @@ import (
 // consoleRoutes adds the pages of the web console and the API that only they need.
 func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
 	handle("GET /console/{$}", s.getConsole)
-	handle("GET /ibmmq/console/{$}", func(w http.ResponseWriter, r *http.Request) error { // the address in IBM MQ tutorials
-		http.Redirect(w, r, "/console/", http.StatusFound)
-		return nil
-	})
+	handle("GET /ibmmq/console/{$}", redirectToConsole) // the address in IBM MQ tutorials
+	if s.opt.RequireLogin {
+		handle("GET /{$}", redirectToConsole)
+	}
 	for _, dir := range []string{console.Login, console.App} {
 		handle("GET /console/"+dir+"/{file}", func(w http.ResponseWriter, r *http.Request) error {
 			return writeAsset(w, dir, r.PathValue("file"))
@@ -26,6 +26,11 @@ func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
 	handle("POST /qmgrd/message/retry", s.admin(meant(s.postRetry)))
 	handle("GET /qmgrd/flow.svg", s.admin(s.getFlowDrawing))
 	handle("GET /qmgrd/log", s.admin(s.getErrorLog))
+}
+
+func redirectToConsole(w http.ResponseWriter, r *http.Request) error {
+	http.Redirect(w, r, "/console/", http.StatusFound)
+	return nil
 }
 
 // getConsole serves the login page at the console's own address, so that a link survives the login.

@@ -33,7 +33,7 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 	if order != "name" && order != "depth" && order != "age" {
 		return refuse("MQWB0104E", "sort=%s: use name, depth or age", clip(order))
 	}
-	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: q.Get("match"),
+	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
 		System: system, Sort: order, Offset: int(offset), Limit: limit}))
 	return nil
 }

@@ -106,3 +106,24 @@ func TestConsolePagesInABrowser(t *testing.T) {
 	browser.Stdout, browser.Stderr = os.Stdout, os.Stderr
 	check(t, browser.Run())
 }
+
+func TestUsualAddressesLeadToTheConsole(t *testing.T) {
+	h := newHTTPS(t)
+	for path, want := range map[string]string{"/": "/console/", "/console": "/console/",
+		"/ibmmq/console": "/ibmmq/console/", "/ibmmq/console/": "/console/"} {
+		if resp, _ := h.send("", "GET", path, ""); resp.Header.Get("Location") != want {
+			t.Errorf("%s: %d %v", path, resp.StatusCode, resp.Header)
+		}
+	}
+}
+
+func TestConsoleFindsQueuesByGenericName(t *testing.T) {
+	s := newServer(t)
+	command(t, s, "DEFINE QLOCAL(ORDERS)")
+	command(t, s, "DEFINE QLOCAL(OLD.ORDERS)")
+	for match, want := range map[string]int{"order": 2, "ord*": 1, "*.orders": 1, "*order*": 2, "o*s": 2, "(*": 0, "%ff*": 0} {
+		if w := request(s, true, "GET", "/qmgrd/queues?match="+match, "", ""); !strings.Contains(w.Body.String(), fmt.Sprintf(`"total":%d,`, want)) {
+			t.Errorf("%s: %s", match, w.Body)
+		}
+	}
+}
