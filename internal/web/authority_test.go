@@ -69,7 +69,7 @@ func TestMessagingWithPassword(t *testing.T) {
 	if code := post(""); code != http.StatusCreated {
 		t.Errorf("without a password: %d", code)
 	}
-	if code := post("wrong"); code != http.StatusUnauthorized {
+	if code := post("wrong"); code != http.StatusForbidden {
 		t.Errorf("with a wrong one: %d", code)
 	}
 	command(t, s, "ALTER AUTHINFO(SYSTEM.DEFAULT.AUTHINFO.IDPWOS) AUTHTYPE(IDPWOS) CHCKLOCL(REQUIRED)")

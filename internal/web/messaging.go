@@ -84,7 +84,10 @@ func descriptorOf(r *http.Request) (*mqi.MD, error) {
 	md := mqi.DefaultMD()
 	md.Format, md.CodedCharSetID = formatString, 1208
 	md.Persistence = mqi.MQPER_NOT_PERSISTENT // the vendor's default for these paths
-	var err error
+	err := checkDescriptorHeaders(r)
+	if err != nil {
+		return nil, err
+	}
 	h := r.Header
 	switch v := h.Get(hdrPersistence); v {
 	case "", "nonPersistent":
@@ -125,8 +128,10 @@ func selection(r *http.Request, options int32) (*mqi.MD, *mqi.GMO, error) {
 	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
 	gmo.Version, gmo.MatchOptions = 2, mqi.MQMO_NONE
 	gmo.Options = options | mqi.MQGMO_FAIL_IF_QUIESCING | mqi.MQGMO_NO_WAIT
-	q := r.URL.Query()
-	var err error
+	q, err := selectionQuery(r)
+	if err != nil {
+		return nil, nil, err
+	}
 	if v := q.Get("messageId"); v != "" {
 		if md.MsgID, err = parseID("messageId", v); err != nil {
 			return nil, nil, err

@@ -65,9 +65,6 @@ func (s *Server) connectAs(r *http.Request, o qmgr.ConnectOptions) (*qmgr.Conn, 
 	cred := qmgr.Credentials{}
 	cred.User, cred.Password, cred.Given = r.BasicAuth()
 	id, err := s.opt.Manager.AdmitLocal(r.Context(), identityOf(r), cred)
-	if err != nil && cred.Given {
-		return nil, errBadCredentials()
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -21,9 +21,12 @@ const (
 
 func isV3(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/ibmmq/rest/v3/") }
 
+// repliesWithJMSIDs is false on the socket and with --http-insecure, where programs rely on bare hexadecimal digits.
+func repliesWithJMSIDs(r *http.Request) bool { return isV3(r) && r.TLS != nil }
+
 // formatID writes an identifier as the API version of the request does.
 func formatID(r *http.Request, id mqi.ID) string {
-	if isV3(r) {
+	if repliesWithJMSIDs(r) {
 		return idPrefix + hex.EncodeToString(id[:])
 	}
 	return hex.EncodeToString(id[:])
@@ -61,7 +64,7 @@ func correlationSelector(r *http.Request) string {
 }
 
 func formatCorrelationID(r *http.Request, md *mqi.MD, props []mqi.Property) string {
-	if v := stringProperty(props, propCorrelationID); isV3(r) && v != "" && !strings.HasPrefix(v, idPrefix) && isHeaderText(v) {
+	if v := stringProperty(props, propCorrelationID); repliesWithJMSIDs(r) && isApplicationID(r, v) && isHeaderText(v) {
 		return v
 	}
 	return formatID(r, md.CorrelID)
