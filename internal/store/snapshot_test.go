@@ -16,7 +16,7 @@ func copySnapshot(t *testing.T, snapshot *store.Snapshot) (dir string) {
 	t.Helper()
 	defer snapshot.Close()
 	dir = t.TempDir()
-	for _, sub := range store.SnapshotDirs {
+	for _, sub := range append([]string{"meta"}, store.SnapshotDirs...) {
 		if err := os.Mkdir(filepath.Join(dir, sub), 0o700); err != nil {
 			t.Fatal(err)
 		}

@@ -147,7 +147,9 @@ func TestEveryRouteChecksItsCaller(t *testing.T) {
 			method, path = "GET", pattern+"unknown"
 		}
 		path = strings.NewReplacer("{qm}", "QM1", "{$}", "").Replace(path)
-		path = wildcard.ReplaceAllString(path, "Q") + "?queue=Q&topic=t&ack=no&wait=1"
+		if path = wildcard.ReplaceAllString(path, "Q"); method != "DELETE" {
+			path += "?queue=Q&topic=t&ack=no&wait=1"
+		}
 		public := openToAnyone.MatchString(pattern)
 		app := public || openToApp.MatchString(pattern)
 		for user, allowed := range map[string]bool{"": public, "app": app, "monitor": app || openToMonitor.MatchString(pattern), "admin": true} {
