@@ -236,7 +236,7 @@ func TestKeyRepository(t *testing.T) {
 		t.Errorf("a stranger's certificate: %v", err)
 	}
 	write("old.kdb", []byte("x"))
-	for name, why := range map[string]string{"none": "neither", "old.kdb": "vendor", "": "neither"} {
+	for name, why := range map[string]string{"none": "not found", "old.kdb": "IBM", "": "not found"} {
 		if _, err := mq.KeyRepository(filepath.Join(dir, name), "pw"); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -133,7 +133,7 @@ DEFINE CHANNEL('TO.X') +
 		t.Fatal(err)
 	}
 	want = `* USERDATA of SUB(a.b) contains a line break, exported as a blank
-* the name of SUB(a.b) holds a line end, which is a blank here
+* the name of SUB(a.b) contains a line break, exported as a blank
 DEFINE SUB('a b') +
        USERDATA('x ') +
        TOPICSTR('t')

@@ -188,7 +188,7 @@ func TestTopRender(t *testing.T) {
 	if v.key(keyUp); v.scroll != 0 {
 		t.Errorf("above the first line: %d", v.scroll)
 	}
-	if v.failed = errors.New("nobody is there"); !strings.HasPrefix(v.render(80, 24)[23].text, "no answer: nobody is there") {
+	if v.failed = errors.New("nobody is there"); !strings.HasPrefix(v.render(80, 24)[23].text, "no reply: nobody is there") {
 		t.Error("a failure is not shown")
 	}
 	if got := screenText(&View{}, 80, 5); !strings.Contains(got, "waiting") {
