@@ -54,7 +54,7 @@ func parseFolder(text string) (*element, error) {
 		return nil, err
 	}
 	if p.blanks(); p.i < len(p.s) {
-		return nil, p.bad("text behind the folder")
+		return nil, p.bad("text after the folder")
 	}
 	return e, nil
 }
@@ -89,7 +89,7 @@ func (p *folderParser) name() string {
 // tag reads the beginning of an element up to its > and tells whether it ends there too.
 func (p *folderParser) tag() (e *element, empty bool, err error) {
 	if !p.eat("<") {
-		return nil, false, p.bad("no element begins")
+		return nil, false, p.bad("expected an element")
 	}
 	e = &element{name: p.name()}
 	if e.name == "" || !utf8.ValidString(e.name) {
@@ -106,7 +106,7 @@ func (p *folderParser) tag() (e *element, empty bool, err error) {
 		a := elementAttr{name: p.name()}
 		p.blanks()
 		if a.name == "" || !p.eat("=") {
-			return nil, false, p.bad("no attribute")
+			return nil, false, p.bad("expected an attribute")
 		}
 		p.blanks()
 		if a.value, err = p.quoted(); err != nil {
@@ -129,7 +129,7 @@ func (p *folderParser) quoted() (string, error) {
 
 func (p *folderParser) element(depth int) (*element, error) {
 	if p.n++; p.n > maxElements || depth > maxElementDepth {
-		return nil, p.bad("more elements than a folder may have")
+		return nil, p.bad("too many elements in the folder")
 	}
 	e, empty, err := p.tag()
 	if err != nil || empty {
@@ -138,7 +138,7 @@ func (p *folderParser) element(depth int) (*element, error) {
 	for {
 		n := strings.IndexByte(p.s[p.i:], '<')
 		if n < 0 {
-			return nil, p.bad("element " + e.name + " has no end")
+			return nil, p.bad("element " + e.name + " has no end tag")
 		}
 		text, err := p.unescape(p.s[p.i : p.i+n])
 		if err != nil {
@@ -152,7 +152,7 @@ func (p *folderParser) element(depth int) (*element, error) {
 			name := p.name()
 			p.blanks()
 			if name != e.name || !p.eat(">") {
-				return nil, p.bad("element " + e.name + " ends as " + name)
+				return nil, p.bad("element " + e.name + " is closed by " + name)
 			}
 			break
 		}
@@ -185,7 +185,7 @@ func (p *folderParser) unescape(s string) (string, error) {
 		name, rest, ok := strings.Cut(s[n+1:], ";")
 		r, known := entity(name)
 		if !ok || !known {
-			return "", p.bad("an & that begins no reference")
+			return "", p.bad("an & that does not begin a reference")
 		}
 		b.WriteRune(r)
 		s = rest

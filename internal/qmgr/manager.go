@@ -193,9 +193,9 @@ func Open(o Options) (*Manager, error) {
 func newManager(o Options) (*Manager, error) {
 	switch {
 	case o.Name == "":
-		return nil, fmt.Errorf("qmgr: a name is needed")
+		return nil, fmt.Errorf("qmgr: a name is required")
 	case o.Store == nil || o.Clock == nil || o.Log == nil:
-		return nil, fmt.Errorf("qmgr: Store, Clock and Log are needed")
+		return nil, fmt.Errorf("qmgr: Store, Clock and Log are required")
 	}
 	m := &Manager{
 		opt:       o,
@@ -292,7 +292,7 @@ func (m *Manager) logLost(err error) {
 			name = o.Name
 		}
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
-			Msgf("the nonpersistent messages of queue %s, which has NPMCLASS(HIGH), could not be kept over the end of the "+
+			Msgf("the nonpersistent messages on queue %s, which has NPMCLASS(HIGH), could not be saved at shutdown of the "+
 				"queue manager and are lost", name)
 	}
 }
@@ -300,7 +300,7 @@ func (m *Manager) logLost(err error) {
 // Stop ends the manager: services, connections by mode, then listeners, then the store.
 func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	if m.state.Swap(stateQuiescing) == stateQuiescing {
-		return fmt.Errorf("queue manager %s is stopping already", m.opt.Name)
+		return fmt.Errorf("queue manager %s is already stopping", m.opt.Name)
 	}
 	m.stopServices() // first: a quiesced stop waits for their connections
 	if mode != store.Quiesce {

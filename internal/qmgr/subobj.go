@@ -146,7 +146,7 @@ func ruleSub(x *exec, d, old *Def, _ *Object) *attr.Reply {
 	m := x.m
 	topicStr, topicObj := d.Get("TOPICSTR"), d.Get("TOPICOBJ")
 	if topicStr == "" && objdef.Blank(topicObj) {
-		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR, TOPICOBJ or both are needed")
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR, TOPICOBJ or both are required")
 	}
 	made := d
 	if old != nil {
@@ -178,7 +178,7 @@ func ruleSub(x *exec, d, old *Def, _ *Object) *attr.Reply {
 		if old.SubExtra().Group {
 			for _, k := range subGroup {
 				if d.Get(k) != old.Get(k) {
-					return command.Failed(mqi.MQRC_GROUPING_NOT_ALTERABLE, command.MsgFixed, k+" of subscription "+d.Name+", which is in a group by it")
+					return command.Failed(mqi.MQRC_GROUPING_NOT_ALTERABLE, command.MsgFixed, k+" of subscription "+d.Name+", which determines its subscription group")
 				}
 			}
 		}
@@ -209,19 +209,19 @@ func (no *subStop) refusal(sub string) *attr.Reply {
 	case mqi.MQRC_PUBSUB_INHIBITED:
 		rc = mqi.MQRCCF_PUBSUB_INHIBITED
 	}
-	return command.Conflict(rc, sub, "no new subscription while "+no.object+" is "+no.attr+" (reason "+strconv.Itoa(int(no.rc))+", "+no.rc.Name()+")")
+	return command.Conflict(rc, sub, "cannot create a subscription while "+no.object+" is "+no.attr+" (reason "+strconv.Itoa(int(no.rc))+", "+no.rc.Name()+")")
 }
 
 func (x *exec) checkDest(d, old *Def) *attr.Reply {
 	dest, qm := d.Get("DEST"), d.Get("DESTQMGR")
 	if d.Get("DESTCLAS") == "MANAGED" {
 		if given, ok := x.c.Get("DEST"); ok && !objdef.Blank(given) && (old == nil || given != old.Get("DEST")) {
-			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "DEST cannot be given with DESTCLAS(MANAGED)")
+			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "DEST cannot be specified with DESTCLAS(MANAGED)")
 		}
 		return nil
 	}
 	if objdef.Blank(dest) {
-		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is needed unless DESTCLAS(MANAGED) is given")
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is required unless DESTCLAS(MANAGED) is specified")
 	}
 	if objdef.Blank(qm) || qm == x.m.opt.Name {
 		if x.m.Lookup(ClassQueue, dest) == nil && !x.m.isRouted(dest) {
@@ -306,7 +306,7 @@ func (x *exec) managedQueueFor(u *unit, n *creation) *attr.Reply {
 	case model == nil:
 		return command.Failed(mqi.MQRC_INVALID_DESTINATION, command.MsgNotFound, name)
 	case model.Def().Kind != "QMODEL" || model.Def().Get("DEFTYPE") == "TEMPDYN":
-		return command.Conflict(mqi.MQRC_INVALID_DESTINATION, d.Name, "model queue "+name+" does not make permanent queues: see MDURMDL of the topic")
+		return command.Conflict(mqi.MQRC_INVALID_DESTINATION, d.Name, "model queue "+name+" does not create permanent queues: see MDURMDL of the topic")
 	}
 	qname := managedDurable + d.Get("SUBID")[32:]
 	objs, err := m.latch(x.ctx, x.p, key{ClassQueue, qname})

@@ -74,7 +74,7 @@ func textType(r *http.Request) error {
 	cs := strings.ToLower(params["charset"])
 	ok := strings.HasPrefix(typ, "text/") || typ == "application/json" || typ == "application/xml"
 	if err != nil || !ok || cs != "" && cs != "utf-8" {
-		return refuse("MQWB0105E", "content type %s is not taken", clip(v))
+		return refuse("MQWB0105E", "content type %s is not supported", clip(v))
 	}
 	return nil
 }
