@@ -9,6 +9,10 @@ DESTDIR  ?=
 UNITDIR  ?= /lib/systemd/system
 SHELL    := /bin/bash
 
+# Tests and linters compile as the programs do, so that the dependencies are compiled once.
+export CGO_ENABLED ?= 0
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+
 .PHONY: crash-core bench-core help lint release-check all build demo test check locks fmt vet staticcheck tidy race bench bench-servers fuzz crash e2e samples bench-java install cross clean
 
 all: build
@@ -63,7 +67,7 @@ tidy:
 	$(GO) mod tidy -diff
 
 race: ## run tests with the race detector
-	QMGRD_CRASH_ROUNDS=10 $(GO) test -race -timeout 30m ./...
+	CGO_ENABLED=1 QMGRD_CRASH_ROUNDS=10 $(GO) test -race -timeout 30m ./...
 
 # qmgrd beside other brokers in one run (docs/bench.md), after the benchmarks inside the process. Peers that are not
 # installed are left out and named.
