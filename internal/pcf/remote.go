@@ -8,7 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
+	admincmd "github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -47,10 +47,10 @@ func Remote(ctx context.Context, m *qmgr.Manager, id auth.Identity, target strin
 
 func remoteFailure(target string, err error) *attr.Reply {
 	if _, rc := mqi.Reason(err); rc == mqi.MQRC_NO_MSG_AVAILABLE {
-		return command.Refused(err, "AMQ8416E")
+		return admincmd.Refused(err, "AMQ8416E")
 	}
 	// This identifier has no row in the message table, so the insert is the whole text.
-	return command.Refused(err, "AMQ9599E", fmt.Sprintf("Cannot run the command on %s: %v. Check the name and the transmission queue to it.", target, err))
+	return admincmd.Refused(err, "AMQ9599E", fmt.Sprintf("Cannot run the command on %s: %v. Check the name and the transmission queue to it.", target, err))
 }
 
 // sendEscape puts the command. It expires after wait, so that it does not run long after the caller has given up.
