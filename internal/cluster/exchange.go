@@ -139,8 +139,9 @@ func (r *repository) receive(m *message) error {
 
 func (r *repository) reject(c *session, m *message, why error) {
 	r.s.counters.rejected.Add(1)
-	outcome := "dead-lettered"
-	if err := c.Undeliverable(c.ctx, &m.md, m.body, commandQueue, "", mqi.MQFB_NOT_A_REPOSITORY_MSG, true); err != nil {
+	dlq, err := c.SetAside(&m.md, m.body, commandQueue, mqi.MQFB_NOT_A_REPOSITORY_MSG)
+	outcome := "dead-lettered to " + dlq
+	if err != nil {
 		outcome = fmt.Sprintf("discarded (%v)", err)
 	}
 	r.s.warn("a malformed message on %s was %s: %v", commandQueue, outcome, why)

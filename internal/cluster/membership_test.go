@@ -186,6 +186,9 @@ func TestMalformedRepositoryMessageIsDeadLettered(t *testing.T) {
 		wantDeadLetter(t, c.f1, mqi.MQFB_NOT_A_REPOSITORY_MSG, text)
 	}
 	c.f1.WaitLog("malformed", "dead-lettered")
+	c.f1.MQSC("ALTER QMGR DEADQ(' ')")
+	c.f1.Put("SYSTEM.CLUSTER.COMMAND.QUEUE", "garbage")
+	c.f1.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", 1)
 	c.a.MQSC("DEFINE QLOCAL(AFTER) CLUSTER(C)")
 	c.everywhere("DISPLAY QCLUSTER(AFTER)", 1)
 }
