@@ -22,7 +22,7 @@ var layers = []struct {
 	{4, "internal/console internal/flowdraw internal/admin internal/export internal/monitor internal/backup internal/qload internal/clientenv internal/dlq internal/proxysub internal/topicroute"},
 	{5, "internal/cluster internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/aggr"},
 	{6, "internal/flowimport internal/daemon"},
-	{7, "internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver"}, // programs
+	{7, "internal/soak internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver"}, // programs
 }
 
 // within holds the arrows inside one layer: L1's, fakes to what they stand for, and those ARCHITECTURE.md names.
