@@ -204,6 +204,51 @@ func TestNoSpaceAlarmClearsItself(t *testing.T) {
 	wantTexts(t, a.Drain("Q"), "kept", "new")
 }
 
+func TestMaintenanceContinuesWhileWritesAreRefused(t *testing.T) {
+	t.Parallel()
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
+	refuse := func(*txn) (*clientv3.TxnResponse, error) { return nil, rpctypes.ErrNoSpace }
+	a.faults.onWrite.Store(&refuse)
+	a.faults.full.Store(true)
+	goal := a.faults.measured.Load() + 6
+	testnet.Eventually(t, "further measurements", func() bool { return a.faults.measured.Load() >= goal })
+}
+
+// A member loses contact just after one write of a unit that needs several transactions, and restarts.
+func TestInterruptedStagedUnitIsAtomic(t *testing.T) {
+	t.Parallel()
+	for step, key := range map[string]string{"claim": "/m/IN/", "body": "/b/OUT/", "decision": "/decision/"} {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+			a.share("IN", "")
+			a.share("OUT", "")
+			a.Put("IN", "moved")
+			mover := a.open(t, "IN", mq.InputShared)
+			mover.move("DLQ")
+			check(t, mover.Put1(t.Context(), "OUT", persistent(strings.Repeat("x", 1100<<10)), inUnit))
+			a.faults.once(key, func(tx *txn) (*clientv3.TxnResponse, error) {
+				tx.ctx = t.Context()
+				_, _ = tx.apply()
+				a.faults.cut.Store(true)
+				return nil, errInjected
+			})
+			reason, want := mqi.RC(mqi.MQRC_BACKED_OUT), [3]int{1, 0, 0}
+			if step == "decision" {
+				reason, want = mqi.MQRC_CALL_INTERRUPTED, [3]int{0, 1, 1}
+			}
+			wantReason(t, mover.Commit(t.Context()), reason)
+			a.Stop()
+			a.faults.cut.Store(false)
+			a.Start()
+			waitJoined(t, a)
+			waitNoKeys(t, a, "v/staging/")
+			equal(t, [3]int{len(a.Drain("IN")), len(a.Drain("OUT")), len(a.Drain("DLQ"))}, want)
+			waitNoKeys(t, a, "v/m/", "b/", "v/decision/")
+		})
+	}
+}
+
 func TestViewReloadsAfterCompaction(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t, node.Config{})

@@ -2,6 +2,7 @@ package group_test
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -26,6 +27,8 @@ var membersByDir sync.Map
 
 func TestMain(m *testing.M) {
 	runEtcdChild()
+	// The tests mostly wait for leases and elections. The command line overrides this.
+	_ = flag.Set("test.parallel", "4")
 	testnet.OpenGroup = func(dir string, o *qmgr.Options) (obs.Source, error) {
 		s, err := group.New(dir, o)
 		if found, ok := membersByDir.Load(dir); ok && err == nil {

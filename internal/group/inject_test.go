@@ -30,6 +30,7 @@ type faults struct {
 	headroom   atomic.Int64                    // if set, the bytes reported as free below the ceiling
 	replaced   atomic.Pointer[clientv3.Client] // another etcd, which answers instead
 	onReplicas func()
+	measured   atomic.Int64 // calls of Usage
 	endWatch   atomic.Pointer[context.CancelFunc]
 	onWrite    atomic.Pointer[func(*txn) (*clientv3.TxnResponse, error)]
 }
@@ -49,6 +50,7 @@ func (f *faults) Client() (*clientv3.Client, error) {
 }
 
 func (f *faults) Usage(ctx context.Context) (sharing.Usage, error) {
+	f.measured.Add(1)
 	u, err := f.Store.Usage(ctx)
 	if f.full.Load() {
 		u.InUse = u.Quota
@@ -76,13 +78,20 @@ func (f *faults) etcd(t testing.TB) *clientv3.Client {
 // once replaces the member's next transaction that puts a key containing part.
 func (f *faults) once(part string, instead func(*txn) (*clientv3.TxnResponse, error)) {
 	hook := func(t *txn) (*clientv3.TxnResponse, error) {
-		if !slices.ContainsFunc(t.then, func(op clientv3.Op) bool { return op.IsPut() && bytes.Contains(op.KeyBytes(), []byte(part)) }) {
+		if !putsKey(t.then, part) {
 			return t.apply()
 		}
 		f.onWrite.Store(nil)
 		return instead(t)
 	}
 	f.onWrite.Store(&hook)
+}
+
+func putsKey(ops []clientv3.Op, part string) bool {
+	return slices.ContainsFunc(ops, func(op clientv3.Op) bool {
+		_, nested, _ := op.Txn()
+		return op.IsPut() && bytes.Contains(op.KeyBytes(), []byte(part)) || putsKey(nested, part)
+	})
 }
 
 type faultyKV struct {

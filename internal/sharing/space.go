@@ -119,9 +119,20 @@ func (j *maintenance) run(ctx context.Context, c *clientv3.Client) error {
 		}
 	}
 	if full {
-		_ = j.write(&request{}) // etcd counts freed pages only after further writes
+		j.touch()
 	}
 	return j.shrink(ctx, c, &s)
+}
+
+// touch causes a write, because etcd counts freed pages only after further writes.
+// It must not wait: a full store refuses the write until maintenance has freed space.
+func (j *maintenance) touch() {
+	j.locked(func() {
+		if len(j.waiting) == 0 && !j.space.Alarm {
+			j.waiting = append(j.waiting, &request{done: make(Signal)})
+		}
+	})
+	j.wakeLane.Raise()
 }
 
 // compactionDue shortens the history as the store fills, but keeps enough of it for a member to load its view.
