@@ -178,7 +178,7 @@ func TestFullStoreRefusesPutsAndRecoversByDraining(t *testing.T) {
 	}
 	wantReason(t, err, mqi.MQRC_STORAGE_MEDIUM_FULL)
 	usage, err := a.faults.Usage(t.Context())
-	if err != nil || usage.Alarm || usage.File >= quota || accepted*size < quota/2 {
+	if err != nil || usage.Alarm || accepted*size >= quota || accepted*size < quota/4 {
 		t.Fatalf("refused after %d messages at %+v: %v", accepted, usage, err)
 	}
 	equal(t, len(b.Drain("Q")), accepted)

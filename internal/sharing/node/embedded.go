@@ -170,7 +170,7 @@ func (e *embedded) Usage(context.Context) (sharing.Usage, error) {
 		return sharing.Usage{}, errNotRunning
 	}
 	full := slices.ContainsFunc(s.Alarms(), func(a *etcdserverpb.AlarmMember) bool { return a.Alarm == etcdserverpb.AlarmType_NOSPACE })
-	return sharing.Usage{File: s.Backend().Size(), InUse: s.Backend().SizeInUse(), Quota: s.Cfg.QuotaBackendBytes,
+	return sharing.Usage{File: s.Backend().Size(), InUse: s.Backend().SizeInUse(), Quota: e.config.quota(),
 		Revision: s.KV().Rev(), Alarm: full}, nil
 }
 

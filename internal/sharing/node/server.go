@@ -26,6 +26,12 @@ import (
 // raftEntries bounds the log entries kept in memory, each of which can be 1 MiB.
 const raftEntries = 500
 
+// compactionReserve bounds how far etcd's own limit lies above the group's quota. Compaction copies the pages
+// that it changes, large messages included, and at etcd's limit even gets fail.
+const compactionReserve = 1 << 30
+
+func (c Config) quota() int64 { return cmp.Or(c.QuotaBytes, embeddedQuota) }
+
 // server is one run of an etcd node. etcd opens no port itself: one TLS listener carries both raft and client traffic.
 type server struct {
 	*etcdserver.EtcdServer
@@ -48,7 +54,7 @@ func startServer(c Config, cluster string, log *zerolog.Logger) (*server, error)
 		settings.InitialCluster, settings.ClusterState = cluster, embed.ClusterStateFlagExisting
 	}
 	settings.PeerTLSInfo = transport.TLSInfo{CertFile: c.Path(certFile), KeyFile: c.Path(KeyFile), TrustedCAFile: c.Path(certFile), ServerName: c.serverName()}
-	settings.QuotaBackendBytes = cmp.Or(c.QuotaBytes, embeddedQuota)
+	settings.QuotaBackendBytes = c.quota() + min(c.quota(), compactionReserve)
 	settings.ElectionMs = uint(min(max(c.LeaseSeconds*100, 500), 1000))
 	settings.TickMs = settings.ElectionMs / 10
 	settings.SnapshotCount, settings.SnapshotCatchUpEntries = raftEntries, raftEntries
