@@ -31,6 +31,7 @@ func (k *Keys) HTTPS(fallback func() (*tls.Certificate, error)) *tls.Config {
 		if ring := k.ring.Load(); ring != nil && ring.standard != nil {
 			config.Certificates = []tls.Certificate{*ring.standard}
 			config.ClientAuth, config.ClientCAs = tls.VerifyClientCertIfGiven, ring.trust
+			config.VerifyConnection = func(st tls.ConnectionState) error { return ring.checkRevocation(st.VerifiedChains) }
 		} else {
 			config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return fallback() }
 		}

@@ -35,14 +35,14 @@ func repository(t *testing.T, files ...string) (*Keys, error) {
 	return k, k.Load(filepath.Join(dir, "key"), "")
 }
 
-// handshake connects two repositories and returns the common name that the server presented.
-func handshake(t *testing.T, server, client *Keys, label string) (string, error) {
+// handshake connects a client to a server and returns the common name that the server presented.
+func handshake(t *testing.T, server *tls.Config, client *Keys) (string, error) {
 	t.Helper()
 	config, err := client.Client("CH", Policy{CipherSpec: "ANY_TLS12"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := tls.Listen("tcp", "127.0.0.1:0", server.Server(func(string) Policy { return Policy{CertLabel: label} }))
+	l, err := tls.Listen("tcp", "127.0.0.1:0", server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,11 +84,25 @@ func TestKeyStoresAndRevocation(t *testing.T) {
 			if err != nil || err2 != nil {
 				t.Fatal(err, err2)
 			}
-			got, err := handshake(t, server, client, c.label)
+			got, err := handshake(t, server.Server(func(string) Policy { return Policy{CertLabel: c.label} }), client)
 			if refusal := strings.Contains(c.want, " "); got != c.want && !(refusal && strings.Contains(fmt.Sprint(err), c.want)) {
 				t.Errorf("got %q, %v; want %s", got, err, c.want)
 			}
 		})
+	}
+}
+
+func TestHTTPSRefusesARevokedCertificate(t *testing.T) {
+	for name, revoked := range map[string]bool{"one": false, "two": true} {
+		server, err := repository(t, "key.p12", "two.crl")
+		client, err2 := repository(t, name+".key", name+".pem", "trust.pem=ca.pem")
+		if err != nil || err2 != nil {
+			t.Fatal(err, err2)
+		}
+		_, err = handshake(t, server.HTTPS(nil), client)
+		if (err != nil) != revoked || revoked && !strings.Contains(err.Error(), "is revoked") {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 
