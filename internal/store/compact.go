@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -55,6 +54,10 @@ func (s *state) wasteful() (used int64, yes bool) {
 // compact replaces the file by a copy if that is worthwhile. If the copy fails, or quit is closed, the file stays as it
 // is. The caller excludes other writers.
 func (s *state) compact(quit <-chan struct{}) error {
+	tmp := s.path + ".new"
+	if left, err := exists(s.fs, tmp); err != nil || left && s.fs.Remove(tmp) != nil { // left by a crash
+		return nil
+	}
 	used, yes := s.wasteful()
 	if !yes {
 		return nil
@@ -67,10 +70,6 @@ func (s *state) compact(quit <-chan struct{}) error {
 		return nil
 	} else if err != nil {
 		return err
-	}
-	tmp := s.path + ".new"
-	if err := s.fs.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil
 	}
 	err := s.nat.Durable(tmp, func() error { return s.copyTo(tmp, quit) })
 	if err == nil {

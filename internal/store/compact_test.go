@@ -138,3 +138,43 @@ func TestCrashDuringReclamation(t *testing.T) {
 		}
 	}
 }
+
+func TestUnfinishedCopyIsRemovedAtStart(t *testing.T) {
+	o := opts(vfs.OS(), scratch(t))
+	left := filepath.Join(o.Dir, "state.db.new")
+	if err := errors.Join(openWithoutAutoCheckpoint(t, o).Close(store.Immediate, nil), os.WriteFile(left, longBody(1), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	defer openWithoutAutoCheckpoint(t, o).Close(store.Preempt, nil)
+	if _, err := os.Stat(left); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the copy remains: %v", err)
+	}
+}
+
+func TestSpilledCopiesOfAPublicationAreLoggedOnce(t *testing.T) {
+	o := opts(vfs.OS(), scratch(t))
+	s := openWithoutAutoCheckpoint(t, o)
+	bodies := [][]byte{longBody(1)[:3000], longBody(2)[:9000], longBody(3), longBody(4)[:3000]}
+	var tx store.Tx
+	for i, body := range bodies {
+		for q := range store.QID(30) {
+			tx.Put(q+1, store.Seq(i+1), store.Rec{Head: []byte("h"), Body: body, Persistent: true})
+		}
+	}
+	if err := errors.Join(tx.SpillBodies(store.SpillerOf(s)), s.Submit(&tx).Wait(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if n := s.Stats().LogNeeded; n == 0 || n > 60_000 {
+		t.Errorf("%d bytes of log for 36,000 bytes of bodies", n)
+	}
+	_ = s.Close(store.Preempt, nil)
+	s = openWithoutAutoCheckpoint(t, o)
+	defer s.Close(store.Preempt, nil)
+	for i, body := range bodies {
+		for q := range store.QID(30) {
+			if r, err := s.Read(q+1, store.Seq(i+1), store.Loc{}); err != nil || !bytes.Equal(r.Body, body) {
+				t.Fatalf("body %d on queue %d: %d bytes, %v", i, q+1, len(r.Body), err)
+			}
+		}
+	}
+}

@@ -126,18 +126,21 @@ func (o *op) body() ([]byte, error) {
 	return b, nil
 }
 
-// spilledOp encodes a put whose body was spilled, without keeping the body in memory.
+// spilledOp encodes a put whose body was spilled. Only the latest body is kept in memory, so that the copies of a
+// publication share it.
 func (e *unitEncoder) spilledOp(o op) (err error) {
-	if o.b, err = o.body(); err != nil {
-		return err
+	if o.spilled != e.lastSpilled {
+		if e.lastBody != nil {
+			delete(e.large, spanOf(e.lastBody))
+		}
+		e.lastSpilled, e.lastBody = o.spilled, nil
+		if e.lastBody, err = o.body(); err != nil {
+			return err
+		}
+		if err := e.storeLarge(e.lastBody); err != nil {
+			return err
+		}
 	}
-	id := spanOf(o.b)
-	if o.spilled == e.lastSpilled && e.isLarge(o.b) { // a publication's next copy
-		e.large[id] = e.lastSpilledAt
-	} else if err := e.storeLarge(o.b); err != nil {
-		return err
-	}
-	e.lastSpilled, e.lastSpilledAt = o.spilled, e.large[id]
-	defer delete(e.large, id)
+	o.b = e.lastBody
 	return e.op(&o)
 }

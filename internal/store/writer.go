@@ -262,8 +262,8 @@ type unitEncoder struct {
 	same    map[span]uint32
 	bigs    bool
 
-	lastSpilled   *Spilled
-	lastSpilledAt ref
+	lastSpilled *Spilled
+	lastBody    []byte // read from lastSpilled
 }
 
 // span is the identity of a slice: the same body put on several queues is stored once.
@@ -325,7 +325,7 @@ const payloadKept = 128 << 10
 // release lets go of what the unit does not need any more; small memory is kept for the next.
 func (e *unitEncoder) release() {
 	clear(e.same)
-	e.out, e.large = nil, nil
+	e.out, e.large, e.lastBody = nil, nil, nil
 	if cap(e.payload) > payloadKept {
 		e.payload, e.same = nil, nil
 	}
