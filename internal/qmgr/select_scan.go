@@ -71,18 +71,36 @@ func (sc *selectorScan) next(q *Queue, s *search) uint32 {
 				return r.slot
 			}
 		}
-		if slot := l.advance(q, s, q.lists[p].head); slot != 0 {
+		if slot := l.advance(q, s, l.resume(q, &q.lists[p])); slot != 0 {
 			return slot
 		}
 	}
 	return 0
 }
 
+// resume returns the slot from which the walk continues. If another getter has taken the anchor, the last examined
+// message is sought from both ends of the list, so that a backlog on one side of it is not walked.
+func (l *scannedList) resume(q *Queue, in *list) uint32 {
+	if q.slab.valid(l.anchor.slot, l.anchor.seq) {
+		return l.anchor.slot
+	}
+	examined := func(slot uint32) bool { return slot != 0 && q.slab.at(slot).seq <= l.seq }
+	front, back := in.head, in.tail
+	if !examined(front) {
+		return front
+	}
+	for !examined(back) && examined(q.slab.at(front).next) {
+		front, back = q.slab.at(front).next, q.slab.at(back).prev
+	}
+	if examined(back) {
+		front = back
+	}
+	l.anchor = entryRef{front, q.slab.at(front).seq}
+	return front
+}
+
 // advance walks the messages that have not been examined, up to the first candidate.
 func (l *scannedList) advance(q *Queue, s *search, slot uint32) uint32 {
-	if q.slab.valid(l.anchor.slot, l.anchor.seq) {
-		slot = l.anchor.slot
-	}
 	for ; slot != 0 && len(s.dead) < expireBatch; slot = q.slab.at(slot).next {
 		e := q.slab.at(slot)
 		ref := entryRef{slot, e.seq}
