@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -148,6 +149,28 @@ func TestStalledClientsDoNotBlockOthers(t *testing.T) {
 	for i, m := range []*mq.Message{prompt, late, node.Get("Q")} {
 		if !bytes.Equal(m.Body, body) {
 			t.Errorf("body %d has changed", i)
+		}
+	}
+}
+
+// The putter holds the whole share of the budget when it wakes the getter, which needs it too.
+func TestLargeMessageReachesAWaitingGetter(t *testing.T) {
+	node, body := largeLoad(t)
+	for _, mode := range []mq.OpenMode{0, mq.ReadAhead} {
+		for _, persistence := range []mq.Persistence{mq.Persistent, mq.NonPersistent} {
+			c := node.Connect()
+			q, err := c.Open(t.Context(), "Q", mq.InputShared|mode)
+			check(t, err)
+			var getter errgroup.Group
+			got, m := new(mq.Message), mq.NewMessage(body)
+			getter.Go(func() error { return q.GetInto(t.Context(), got, mq.GetOptions{Wait: mq.Forever}) })
+			m.Persistence, m.Report = persistence, mqi.MQRO_PASS_MSG_ID // a report option rules out direct handoff
+			node.PutMessage("Q", m)
+			check(t, getter.Wait())
+			check(t, c.Close())
+			if !bytes.Equal(got.Body, body) {
+				t.Error("a body has changed")
+			}
 		}
 	}
 }
