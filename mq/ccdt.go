@@ -1,6 +1,7 @@
 package mq
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"encoding/json"
@@ -76,13 +77,13 @@ type ccdtChannel struct {
 	Name    string `json:"name"`
 	Type    string `json:"type"`
 	General struct {
-		MaxMsgLength int `json:"maximumMessageLength"`
+		MaxMsgLength ccdtNumber `json:"maximumMessageLength"`
 	} `json:"general"`
 	ClientConnection struct {
 		QueueManager string `json:"queueManager"`
 		Connection   []struct {
-			Host string `json:"host"`
-			Port int    `json:"port"`
+			Host string     `json:"host"`
+			Port ccdtNumber `json:"port"`
 		} `json:"connection"`
 	} `json:"clientConnection"`
 	TransmissionSecurity struct {
@@ -90,10 +91,21 @@ type ccdtChannel struct {
 		PeerName   string `json:"certificatePeerName"`
 	} `json:"transmissionSecurity"`
 	ConnectionManagement struct {
-		Weight    int    `json:"clientWeight"`
-		Affinity  string `json:"affinity"`
-		Heartbeat int    `json:"heartbeatInterval"`
+		Weight    ccdtNumber `json:"clientWeight"`
+		Affinity  string     `json:"affinity"`
+		Heartbeat ccdtNumber `json:"heartbeatInterval"`
 	} `json:"connectionManagement"`
+}
+
+// ccdtNumber is an integer, which templates often write in quotes.
+type ccdtNumber int
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *ccdtNumber) UnmarshalJSON(text []byte) error {
+	if json.Unmarshal(bytes.Trim(text, `"`), (*int)(n)) != nil {
+		return fmt.Errorf("%.40s is not an integer", text)
+	}
+	return nil
 }
 
 // ParseCCDT reads a table in JSON. Definitions of other types than clientConnection are left out.
@@ -151,11 +163,11 @@ func (d *ccdtChannel) channel() (*ClientChannel, error) {
 		return nil, fmt.Errorf(`"affinity" is %q, neither "preferred" nor "none"`, m.Affinity)
 	}
 	c := &ClientChannel{Name: d.Name, QueueManager: d.ClientConnection.QueueManager, CipherSpec: d.TransmissionSecurity.CipherSpec,
-		PeerName: d.TransmissionSecurity.PeerName, Weight: m.Weight, NoAffinity: strings.EqualFold(m.Affinity, "none"),
-		Heartbeat: time.Duration(m.Heartbeat) * time.Second, MaxMsgLength: d.General.MaxMsgLength}
+		PeerName: d.TransmissionSecurity.PeerName, Weight: int(m.Weight), NoAffinity: strings.EqualFold(m.Affinity, "none"),
+		Heartbeat: time.Duration(m.Heartbeat) * time.Second, MaxMsgLength: int(d.General.MaxMsgLength)}
 	var addrs []string
 	for _, a := range d.ClientConnection.Connection {
-		port := cmp.Or(a.Port, defaultPort)
+		port := cmp.Or(int(a.Port), defaultPort)
 		host := strings.TrimSuffix(strings.TrimPrefix(a.Host, "["), "]") // of an IPv6 address
 		if host == "" || strings.ContainsAny(host, ", []()") || port < 1 || port > 65535 {
 			return nil, fmt.Errorf("host %q with port %d is not a valid address", a.Host, a.Port)

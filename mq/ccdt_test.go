@@ -272,3 +272,14 @@ func FuzzCCDT(f *testing.F) {
 		}
 	})
 }
+
+func TestCCDTNumbersMayBeQuoted(t *testing.T) {
+	c := table(t, definition("A", "Q", "h", `"1500"`, `, "connectionManagement": {"clientWeight": "7"}`)).Channels[0]
+	if c.Addr != "h:1500" || c.Weight != 7 {
+		t.Errorf("%+v", c)
+	}
+	_, err := mq.ParseCCDT([]byte(`{"channel": [` + definition("A", "Q", "h", `"$PORT"`, "") + `]}`))
+	if !strings.Contains(fmt.Sprint(err), `"$PORT" is not an integer`) {
+		t.Error(err)
+	}
+}

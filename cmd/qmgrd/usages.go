@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // usages are the command lines of the MQ names, shown for -?, -h and --help, and behind what is wrong with one.
@@ -100,6 +101,9 @@ func (e *env) warnings(f startFlags, err error) error {
 	st, err := daemon.StatusOf(e.ctx, f.opt.DataDir, f.opt.Name)
 	if users, err := daemon.ListUsers(f.opt.DataDir, f.opt.Name); f.opt.Dev && err == nil {
 		st.Warnings = append(st.Warnings, daemon.DevHints(users)...)
+	}
+	if cfg, err := daemon.ReadConfig(paths.Dir(f.opt.DataDir, f.opt.Name)); err == nil {
+		st.Warnings = append(st.Warnings, cfg.Warnings...)
 	}
 	for _, w := range st.Warnings {
 		fmt.Fprintf(e.stderr, "warning: %s\n", w)

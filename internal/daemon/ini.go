@@ -114,17 +114,12 @@ func sizeKey(field func(*Config) *int64, min, max int64) func(*Config, string) e
 	}
 }
 
-// parseSize reads a number of bytes with an optional K, M or G.
+// parseSize reads a number of bytes with an optional K, M or G, which B or iB may follow.
 func parseSize(v string) (int64, error) {
 	digits, shift := v, 0
-	if v != "" {
-		switch v[len(v)-1] {
-		case 'k', 'K':
-			digits, shift = v[:len(v)-1], 10
-		case 'm', 'M':
-			digits, shift = v[:len(v)-1], 20
-		case 'g', 'G':
-			digits, shift = v[:len(v)-1], 30
+	for i, unit := range []string{"K", "M", "G"} {
+		if number, rest, ok := strings.Cut(strings.ToUpper(v), unit); ok && (rest == "" || rest == "B" || rest == "IB") {
+			digits, shift = number, 10*(i+1)
 		}
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)

@@ -164,6 +164,9 @@ func Check(dataDir, qm string) ([]store.Problem, error) {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, iniName), err)
 	}
 	ps, err := store.Check(dir, vfs.OS())
+	if _, err := ReadUsers(dir); err != nil {
+		ps = append(ps, store.Problem{File: usersName, Where: "file", What: err.Error()})
+	}
 	return append(checkPlaces(dir), ps...), err
 }
 
