@@ -39,7 +39,7 @@ func (b budget) of(t testing.TB) int {
 	default:
 		t.Fatalf("QMGRD_BUDGET=%s: it is test, crash or release", v)
 	}
-	n = n * envInt(t, "QMGRD_SCALE", 100) / 100
+	n = max(n*envInt(t, "QMGRD_SCALE", 100)/100, min(n, 8)) // fewer rounds may exercise nothing
 	if invariants.Enabled {
 		n /= raceShare
 	}

@@ -175,7 +175,7 @@ func (m *Manager) retryLocal(b *branch, commit bool) {
 		select {
 		case <-m.ctx.Done():
 			return // the next start resolves it
-		case <-time.After(sharedRetryInterval):
+		case <-m.opt.Clock.After(sharedRetryInterval):
 		}
 		_, rc := m.xa.hold(b.xid, func(b *branch) bool { return b.state == branchPrepared }, func(*branch) XARet { return XAOK })
 		if rc == XANotA || rc == XAOK && m.finishLocal(&uow{}, b, commit) == nil {

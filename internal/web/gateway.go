@@ -28,7 +28,9 @@ func (s *Server) viaGateway(next handler) handler {
 }
 
 // commandTarget is the queue manager that is to run the commands of a request.
-func commandTarget(r *http.Request) string { return cmp.Or(r.URL.Query().Get("target"), r.PathValue("qm")) }
+func commandTarget(r *http.Request) string {
+	return cmp.Or(r.URL.Query().Get("target"), r.PathValue("qm"))
+}
 
 var (
 	messageLine = regexp.MustCompile(`^AMQ\d{4}`)

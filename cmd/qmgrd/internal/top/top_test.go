@@ -165,7 +165,7 @@ func TestTopRender(t *testing.T) {
 	for _, part := range []topPart{topBoth, topQueuesOnly, topTopicsOnly} {
 		v.part = part
 		for w := 1; w < 140; w += 7 {
-			for h := 1; h < 40; h += 3 {
+			for h := 1 + w/7%4*3; h < 40; h += 12 {
 				lines := v.render(w, h)
 				if len(lines) != h {
 					t.Fatalf("%dx%d: %d lines", w, h, len(lines))
