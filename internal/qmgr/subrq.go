@@ -70,10 +70,13 @@ func (m *Manager) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mq
 	if upTo != math.MaxUint64 {
 		m.retain.settled(upTo)
 	}
-	if s.Level > retainedLevel || m.topics.tree.RetainedCount() == 0 {
+	if s.Level > retainedLevel {
 		return 0, 0
 	}
 	n = m.sendSystemRetained(u, s)
+	if m.topics.tree.RetainedCount() == 0 {
+		return n, 0
+	}
 	reads := retainedReads{m: m}
 	reads.search(s.Filter())
 	defer reads.wait()
