@@ -73,7 +73,7 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// A creation that fails leaves nothing behind (issue 3: refuses existing, no half manager).
+// A creation that fails leaves nothing behind.
 func TestCreateLeavesNothingBehind(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "deep", "data")
 	_, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "QM1", Descr: strings.Repeat("X", 65)})
