@@ -13,7 +13,7 @@ SHELL    := /bin/bash
 export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: crash-core bench-core help lint release-check all build demo test check locks fmt vet staticcheck tidy race bench bench-servers fuzz crash e2e samples bench-java install cross clean
+.PHONY: locks-short crash-core bench-core help lint release-check all build demo test check locks fmt vet staticcheck tidy race bench bench-servers fuzz crash e2e samples bench-java install cross clean
 
 all: build
 
@@ -49,9 +49,11 @@ check: lint tidy race locks ## lint, then the race and lock-order tests
 
 # With the tag a lock taken out of order, or held over a sync, a write to a peer, or a wait for one, ends the test (internal/invariants).
 DOORS := ./internal/invariants ./internal/vfs ./internal/pcf ./internal/fap/... ./internal/web ./internal/daemon ./mq
-LOCKS_ALSO ?= ./internal/store
-locks: ## run tests with lock-order checking
-	$(GO) test -tags invariants -timeout 20m $(DOORS) ./internal/admin ./internal/dlq ./internal/qmgr $(LOCKS_ALSO)
+locks: locks-short ## run tests with lock-order checking
+	$(GO) test -tags invariants -timeout 30m ./internal/qmgr ./internal/store ./internal/channel
+locks-short:
+	$(GO) test -tags invariants -timeout 20m $(DOORS) ./internal/admin ./internal/dlq
+	$(GO) test -tags invariants -timeout 20m -run 'Lock|Instrument|Crash|DeadLetter|Export' ./internal/qmgr
 	$(GO) test -tags invariants -timeout 10m -run 'Hold' ./internal/pubsub
 
 fmt:
