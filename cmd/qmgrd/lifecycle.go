@@ -92,7 +92,7 @@ func (e *env) startCmd() *cobra.Command {
 	c.Flags().BoolVar(&f.opt.Lenient, "mqsc-lenient", false, "log failed --mqsc commands and continue")
 	c.Flags().BoolVar(&f.opt.LowLatency, "low-latency", false, "keep CPUs out of idle states under heavy client traffic (/dev/cpu_dma_latency)")
 	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start despite damaged data, discarding it and everything written after it")
-	c.Flags().BoolVar(&f.opt.NoAutoStart, "no-autostart", false, "do not start listeners, services or the command server (strmqm -ns)")
+	c.Flags().BoolVar(&f.opt.NoAutoStart, "no-autostart", false, "do not start listeners, services, channels, flows or the command server (strmqm -ns)")
 	c.Flags().BoolVar(&f.detach, "detach", false, "run in the background; return when the queue manager is ready")
 	c.Flags().StringVar(&f.level, "log-level", "info", "debug, info, warn or error")
 	return c
