@@ -379,11 +379,11 @@ DEFINE CHANNEL(C.%s) CHLTYPE(CLUSSDR) CLUSTER(C) CONNAME('%s') SHORTTMR(1)`, fro
 		"with the authority of IGQUSER": func(p *paths) {
 			p.runAgent()
 			for _, mode := range []string{"DEF", "ONLYIGQ", "ALTIGQ"} {
-				p.b.MQSC("ALTER QMGR IGQAUT(%s) IGQUSER('nobody')", mode)
+				p.b.MQSC("ALTER QMGR IGQAUT(%s) IGQUSER('igqagent')", mode)
 				p.put(small)
 				p.deadLettered(mqi.MQRC_NOT_AUTHORIZED, "LQ1")
 			}
-			p.b.MQSC("ALTER QMGR IGQAUT(ONLYIGQ)\nSET AUTHREC PROFILE(LQ1) OBJTYPE(QUEUE) PRINCIPAL('nobody') AUTHADD(PUT)")
+			p.b.MQSC("ALTER QMGR IGQAUT(ONLYIGQ)\nSET AUTHREC PROFILE(LQ1) OBJTYPE(QUEUE) PRINCIPAL('igqagent') AUTHADD(PUT)")
 			p.put(small)
 			p.received(1)
 		},
