@@ -13,6 +13,7 @@ import (
 
 const (
 	maxQueuedWrites = 8192     // the loop stops taking entries at half of this
+	spareWrites     = 8        // of those, for saveIdentity
 	maxWriteBytes   = 16 << 20 // no more requests join a sync after this
 )
 

@@ -60,6 +60,8 @@ type Config struct {
 	// Listener and Dial replace the host's network.
 	Listener net.Listener
 	Dial     func(ctx context.Context, address string) (net.Conn, error)
+
+	reads uint16 // lets a test play a program with another store.EntryFormat
 }
 
 // heartbeat returns the interval and the timeout with their defaults.

@@ -37,12 +37,12 @@ func MarkNew(fsys vfs.FS, dir string) error {
 	} else if replicated {
 		return fmt.Errorf("%s already belongs to a replicated queue manager", dir)
 	}
-	return identityFile{orOS(fsys), dir}.write(identity{phase: phaseNew, id: randomID()})
+	return identityFile{orOS(fsys), dir, store.EntryFormat}.write(identity{phase: phaseNew, id: randomID()})
 }
 
 // IsReplicated reports whether dir belongs to a replicated queue manager. fsys may be nil.
 func IsReplicated(fsys vfs.FS, dir string) (bool, error) {
-	switch id, err := (identityFile{orOS(fsys), dir}).read(); {
+	switch id, err := (identityFile{orOS(fsys), dir, store.EntryFormat}).read(); {
 	case err == nil && id.phase != phaseConverting, errors.Is(err, errIdentityDamaged):
 		return true, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -67,7 +67,7 @@ func Standalone(o store.Options) error {
 		return err
 	}
 	defer lock.Close()
-	file := identityFile{o.FS, o.Dir}
+	file := identityFile{o.FS, o.Dir, store.EntryFormat}
 	id, _ := file.read() // IsReplicated has accepted a missing or damaged one
 	kind, err := store.KindOf(o.FS, o.Dir)
 	if err != nil {

@@ -159,19 +159,3 @@ func TestInstancesWithUnrelatedDataChangeNothing(t *testing.T) {
 		t.Fatalf("%d writes", writes)
 	}
 }
-
-func TestNewerFormatStopsTheStart(t *testing.T) {
-	t.Parallel()
-	in := newGroup(t).alpha
-	must(t, in.disk.MkdirAll("/qm", 0o700))
-	f, err := in.disk.OpenFile("/qm/"+identityName, os.O_RDWR|os.O_CREATE, 0o600)
-	must(t, err)
-	b := identity{phase: phaseMember, id: 1}.encode()
-	le.PutUint16(b[8:], store.EntryFormat+1)
-	_, err = f.WriteAt(withChecksum(b), 0)
-	must(t, err)
-	before := in.disk.Ops()
-	if err := in.runOnce(context.Background()); err == nil || !strings.Contains(err.Error(), "use a newer program") || in.disk.Ops() != before {
-		t.Fatalf("Start: %v, after %d writes", err, in.disk.Ops()-before)
-	}
-}

@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -148,6 +149,9 @@ func runFaults(t *testing.T, count int, dataSurvives bool, kinds ...fault) {
 				inject(l, rnd)
 			}
 			l.awaitCommits(10)
+			if dataSurvives && strings.Contains(g.log.String(), "AMQ3207W") {
+				t.Error("a power cut was taken for a copy")
+			}
 			if l.check(); dataSurvives {
 				g.requireIntact(g.all...)
 			}

@@ -18,17 +18,17 @@ func withChecksum(b []byte) []byte {
 }
 
 func FuzzIdentity(f *testing.F) {
-	f.Add(identity{phaseMember, 1, 2, 3, 4}.encode())
+	f.Add(identity{phaseMember, 1, 2, 3, 4, 1, false}.encode(5))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		id, err := parseIdentity(b)
+		id, err := parseIdentity(b, 5)
 		if err != nil && len(b) >= identityLen {
-			id, err = parseIdentity(withChecksum(b))
+			id, err = parseIdentity(withChecksum(b), 5)
 		}
 		if err != nil {
 			return
 		}
 		// Either copy is enough.
-		if second, err := parseIdentity(append(make([]byte, identityStride), id.encode()...)); err != nil || second != id {
+		if second, err := parseIdentity(append(make([]byte, identityStride), id.encode(5)...), 5); err != nil || second != id {
 			t.Fatalf("%+v became %+v, %v", id, second, err)
 		}
 	})

@@ -16,7 +16,8 @@ import (
 )
 
 // The identity file holds the member id, the term and the vote. It has two copies, which are overwritten in turn: a vote must be
-// possible on a full disk, and must survive both a power cut and damage to one copy.
+// possible on a full disk, and must survive both a power cut and damage to one copy. It records its own vfs.Birth, which
+// reveals a copy. Each start and stop replaces the file, so that an earlier copy is revealed even if it is written over the file.
 
 // phase is the relation of a directory to the group.
 type phase uint8
@@ -34,12 +35,14 @@ type identity struct {
 	phase      phase
 	id, group  uint64
 	term, vote uint64
+	format     uint16 // the newest replication format that the group may use
+	copied     bool   // the directory may be an old copy; see copied.go
 }
 
 const (
 	identityName   = "replica.id"
 	identityMagic  = "QMREPID1"
-	identityLen    = 48 // magic | format u16 | phase u8 | zero u8 | id u64 | group u64 | term u64 | vote u64 | checksum u32
+	identityLen    = 56 // magic | format u16 | phase u8 | copied u8 | id u64 | group u64 | term u64 | vote u64 | birth u64 | checksum u32
 	identityStride = 4096
 )
 
@@ -57,16 +60,24 @@ func randomID() uint64 {
 	return le.Uint64(b[:])>>1 | 1
 }
 
-func (id identity) encode() []byte {
-	b := append(le.AppendUint16([]byte(identityMagic), store.EntryFormat), byte(id.phase), 0)
-	for _, v := range []uint64{id.id, id.group, id.term, id.vote} {
+// withNewID returns the identity of a member that has never voted or acknowledged anything.
+func (id identity) withNewID() identity {
+	return identity{phase: id.phase, id: randomID(), group: id.group, format: id.format}
+}
+
+func (id identity) encode(birth uint64) []byte {
+	b := append(le.AppendUint16([]byte(identityMagic), id.format), byte(id.phase), 0)
+	if id.copied {
+		b[11] = 1
+	}
+	for _, v := range []uint64{id.id, id.group, id.term, id.vote, birth} {
 		b = le.AppendUint64(b, v)
 	}
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 // parseIdentity decodes the file. The first copy is written first, so it is never the older one.
-func parseIdentity(file []byte) (identity, error) {
+func parseIdentity(file []byte, birth uint64) (identity, error) {
 	for _, at := range []int{0, identityStride} {
 		if len(file) < at+identityLen {
 			break
@@ -75,11 +86,9 @@ func parseIdentity(file []byte) (identity, error) {
 		if string(b[:8]) != identityMagic || crc32.Checksum(b[:identityLen-4], castagnoli) != le.Uint32(b[identityLen-4:]) {
 			continue
 		}
-		if format := le.Uint16(b[8:]); format > store.EntryFormat {
-			return identity{}, fmt.Errorf("it has replication format %d, and this program reads up to %d: use a newer program", format, store.EntryFormat)
-		}
-		id := identity{phase: phase(b[10]), id: le.Uint64(b[12:]), group: le.Uint64(b[20:]), term: le.Uint64(b[28:]), vote: le.Uint64(b[36:])}
-		if id.phase >= phaseNew && id.phase <= phaseLeaving && id.id != 0 {
+		id := identity{phase: phase(b[10]), id: le.Uint64(b[12:]), group: le.Uint64(b[20:]), term: le.Uint64(b[28:]), vote: le.Uint64(b[36:]),
+			format: le.Uint16(b[8:]), copied: b[11] != 0 || le.Uint64(b[44:]) != birth}
+		if id.format > store.EntryFormat || id.phase >= phaseNew && id.phase <= phaseLeaving && id.id != 0 {
 			return id, nil
 		}
 	}
@@ -88,8 +97,9 @@ func parseIdentity(file []byte) (identity, error) {
 
 // identityFile is the identity of one directory.
 type identityFile struct {
-	fs  vfs.FS
-	dir string
+	fs    vfs.FS
+	dir   string
+	reads uint16 // the newest format that the program reads
 }
 
 func (f identityFile) path() string { return filepath.Join(f.dir, identityName) }
@@ -105,7 +115,14 @@ func (f identityFile) read() (identity, error) {
 	if err != nil && err != io.EOF {
 		return identity{}, err
 	}
-	id, err := parseIdentity(b[:n])
+	birth, err := vfs.Birth(f.fs, f.path())
+	if err != nil {
+		return identity{}, err
+	}
+	id, err := parseIdentity(b[:n], birth)
+	if err == nil {
+		err = checkFormat(id.format, f.reads)
+	}
 	if err != nil {
 		return id, fmt.Errorf("%s: %w", f.path(), err)
 	}
@@ -124,6 +141,15 @@ func (f identityFile) write(id identity) error {
 	return nil
 }
 
+// renew is write with a new file, unless the disk has no space for one.
+func (f identityFile) renew(id identity) error {
+	if f.create(id) == nil {
+		return nil
+	}
+	_ = f.fs.Remove(f.path() + ".new") // the next attempt truncates it
+	return errors.Join(f.write(id), f.fs.SyncDir(f.dir))
+}
+
 func (f identityFile) create(id identity) error {
 	err := f.writeTo(f.path()+".new", os.O_CREATE|os.O_TRUNC, id)
 	if err == nil {
@@ -140,9 +166,10 @@ func (f identityFile) writeTo(name string, flag int, id identity) error {
 	if err != nil {
 		return err
 	}
+	birth, err := vfs.Birth(f.fs, name)
 	for _, at := range []int64{0, identityStride} {
 		if err == nil {
-			_, err = file.WriteAt(id.encode(), at)
+			_, err = file.WriteAt(id.encode(birth), at)
 		}
 		if err == nil {
 			err = file.Sync()

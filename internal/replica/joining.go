@@ -22,7 +22,13 @@ func (n *Node) checkGroup() error {
 		case n.isForeign(r):
 			n.net.refuse(name, "it has the data of another queue manager or group")
 		case slices.Contains(r.Retired, n.self.id):
-			return fmt.Errorf("%w: its member was removed from the group", errOutdated)
+			return fmt.Errorf("%w: it is an old copy, and its member was removed from the group", errUnusable)
+		case r.ID == n.self.id && n.members.named(name).ID == r.ID:
+			return fmt.Errorf("%w: it is a copy of the directory of %s", errUnusable, name)
+		case n.hasDiverged(r) && r.Active:
+			return divergedFrom(name)
+		case n.hasDiverged(r):
+			n.net.refuse(name, "its commits contradict those of this instance")
 		}
 		lowest = lowest && n.cfg.Name < name
 	}

@@ -87,7 +87,7 @@ func (n *Node) observeReplicas(progress map[uint64]tracker.Progress, applied uin
 		m := n.members.named(name)
 		p, isMember := progress[m.ID], heard && m.ID == r.ID
 		n.leading.replicas[name] = replicaState{Connected: heard && !n.isForeign(r), Backlog: log.BytesAfter(p.Match),
-			InSync: isMember && m.Voter && n.caughtUp(p, r) && r.Settled == n.members.Index && !r.Full}
+			InSync: isMember && m.Voter && n.caughtUp(p, r) && r.Settled == n.members.Index && !r.Full && !r.Copied}
 		if isMember {
 			needed = min(needed, max(p.Match, p.PendingSnapshot, p.Next-1-min(p.Next-1, maxInflight), 1))
 		}

@@ -28,7 +28,7 @@ const stallLimit = 10 * time.Second
 // Reasons to start Raft again.
 var (
 	errFound    = errors.New("the group is to be founded")
-	errOutdated = errors.New("the directory is an old copy")
+	errUnusable = errors.New("the directory does not match the group")
 )
 
 func (n *Node) startRaft() (err error) {
@@ -106,6 +106,10 @@ func (n *Node) tick() error {
 	if err := n.checkGroup(); err != nil {
 		return err
 	}
+	if err := n.agreeOnFormat(); err != nil {
+		return err
+	}
+	n.checkCopy()
 	if err := n.lead(); err != nil {
 		return err
 	}
@@ -116,7 +120,14 @@ func (n *Node) tick() error {
 // accepts reports whether a message is meant for this instance as it is now, and not for an earlier member at its address.
 func (n *Node) accepts(in envelope) bool {
 	related := n.self.group == in.group || n.self.group == 0 || in.group == 0 // an instance learns the group from its first snapshot
-	return related && in.message.GetTo() == n.self.id && n.self.phase != phaseConverting
+	return related && in.message.GetTo() == n.self.id && n.self.phase != phaseConverting &&
+		n.mayExchange(n.net.nameOf(in.message.GetFrom()), in.message)
+}
+
+// mayExchange reports whether Raft's assumptions hold for a message to or from a peer.
+func (n *Node) mayExchange(peer string, m *pb.Message) bool {
+	r, _ := n.net.reportOf(peer)
+	return !n.hasDiverged(r) && n.copyPermits(m)
 }
 
 // receive passes a peer's message to Raft.
@@ -129,7 +140,7 @@ func (n *Node) receive(in envelope) error {
 	case pb.MsgHeartbeat:
 		// A leader announces only a commit index that this member has acknowledged.
 		if _, last := n.storage.bounds(); m.GetCommit() > last {
-			return fmt.Errorf("%w: it ends at entry %d, but this instance has acknowledged entry %d", errOutdated, last, m.GetCommit())
+			return fmt.Errorf("%w: it is an old copy that ends at entry %d, but this instance has acknowledged entry %d", errUnusable, last, m.GetCommit())
 		}
 		if m.GetTerm() >= n.raft.BasicStatus().GetTerm() {
 			n.heardAt = n.now()
@@ -141,6 +152,9 @@ func (n *Node) receive(in envelope) error {
 	case pb.MsgApp:
 		if n.writes > maxQueuedWrites/2 {
 			return nil
+		}
+		if err := n.checkAppend(m); err != nil {
+			return err
 		}
 	case pb.MsgAppResp, pb.MsgHeartbeatResp, pb.MsgVoteResp, pb.MsgPreVoteResp, pb.MsgTimeoutNow:
 	default:
@@ -197,6 +211,7 @@ func (n *Node) send(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(name, m)
+	case !n.mayExchange(name, m):
 	case !n.net.send(name, envelope{n.self.group, m}) && m.GetType() == pb.MsgApp:
 		n.raft.ReportUnreachable(m.GetTo())
 	}
@@ -220,12 +235,18 @@ func (n *Node) persist(m *pb.Message) error {
 		return nil // the commit index is saved with the next entry
 	}
 	n.storage.remember(m.Entries)
-	if err := n.awaitWrites(maxQueuedWrites - 1); err != nil {
+	if err := n.awaitWrites(maxQueuedWrites - spareWrites); err != nil {
 		return err
 	}
 	n.writes++
 	n.writer.queue <- w
 	return nil
+}
+
+// saveIdentity queues a change that Raft has not asked for.
+func (n *Node) saveIdentity() {
+	n.writes++
+	n.writer.queue <- write{request: &pb.Message{}, log: n.storage.log, self: new(n.self), commit: n.commit}
 }
 
 // awaitWrites waits until the appender has at most limit requests.
@@ -265,6 +286,10 @@ func (n *Node) apply(m *pb.Message) error {
 	log := n.storage.log
 	for _, e := range m.Entries {
 		var changed []byte
+		if lineage, grown := n.members.Lineage.after(e); grown {
+			n.members.Lineage = lineage
+			changed = n.members.encode()
+		}
 		if e.GetType() != pb.EntryNormal {
 			change := &pb.ConfChange{}
 			if e.GetType() != pb.EntryConfChange || proto.Unmarshal(e.Data, change) != nil {

@@ -19,6 +19,7 @@ type members struct {
 	Formed  bool     `json:"formed"` // all instances have voted at some time
 	List    []member `json:"members"`
 	Retired []uint64 `json:"retired,omitempty"`
+	Lineage lineage  `json:"lineage,omitempty"`
 }
 
 type member struct {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,6 +83,8 @@ type loopState struct {
 	writes  int    // requests that the appender has not completed
 	commit  uint64 // of the last request
 
+	forgotten forgotten // while self.copied
+
 	logCtx    context.Context // ends when the store is closed
 	cancelLog context.CancelFunc
 	logUsers  sync.WaitGroup
@@ -108,7 +111,7 @@ func Start(c Config) (*Node, error) {
 	if c.Log == nil {
 		c.Log = new(zerolog.Nop())
 	}
-	n := &Node{cfg: c, log: c.Log, clk: c.Store.Clock, file: identityFile{c.Store.FS, c.Store.Dir},
+	n := &Node{cfg: c, log: c.Log, clk: c.Store.Clock, file: identityFile{c.Store.FS, c.Store.Dir, cmp.Or(c.reads, store.EntryFormat)},
 		inbox: make(chan envelope, maxInbox), proposals: make(chan []byte, maxProposals), calls: make(chan func() error),
 		receiving: make(chan struct{}, 1), promoted: make(chan struct{}), done: make(chan struct{}), closed: make(chan struct{})}
 	n.sending = map[uint64]bool{}
@@ -173,6 +176,9 @@ func (n *Node) run() {
 			break
 		}
 	}
+	if id, err := n.file.read(); err == nil && id.phase == phaseMember && errors.Is(n.err, ErrClosed) {
+		_ = n.file.renew(id) // it only reveals copies of the running instance
+	}
 	n.closeErr = errors.Join(n.closeErr, n.lock.Close())
 }
 
@@ -183,7 +189,7 @@ func (n *Node) repairFor(err error) func() error {
 		return nil
 	case errors.Is(err, errFound):
 		return n.found
-	case errors.Is(err, errOutdated):
+	case errors.Is(err, errUnusable):
 		return func() error { return n.discard(err) }
 	case store.IsDamage(err):
 		n.log.Error().Err(err).Msg("the store is damaged and will be checked")
@@ -194,7 +200,7 @@ func (n *Node) repairFor(err error) func() error {
 
 // finish announces the end of the instance.
 func (n *Node) finish(err error) {
-	if n.active.term != 0 && (store.IsDamage(err) || errors.Is(err, errOutdated)) {
+	if n.active.term != 0 && (store.IsDamage(err) || errors.Is(err, errUnusable)) {
 		err = fmt.Errorf("%w: %w", ErrSteppedDown, err) // the next start repairs it
 	}
 	if !errors.Is(err, ErrClosed) {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -21,6 +22,9 @@ func (n *Node) openDirectory() error {
 		return err
 	}
 	n.self = id
+	if id.copied && id.phase == phaseDiscarding {
+		n.self = id.withNewID()
+	}
 	switch id.phase {
 	case phaseLeaving:
 		return fmt.Errorf("%s was being made a standalone queue manager: run that command again", o.Dir)
@@ -36,7 +40,10 @@ func (n *Node) openDirectory() error {
 	case known && kind == store.Replicated: // a crash came between the store and the identity
 		return n.openOrDiscard()
 	case known && (id.phase != phaseConverting || kind == store.Ordinary):
-		return n.file.write(n.self) // repairs a damaged copy
+		if id.copied { // its id may have become that of a voter since
+			n.self = id.withNewID()
+		}
+		return n.file.renew(n.self) // also repairs a damaged copy
 	case kind == store.Ordinary: // nothing is written unless this instance founds the group
 		n.self = identity{phase: phaseConverting, id: randomID()}
 		return nil
@@ -51,6 +58,9 @@ func (n *Node) openOrDiscard() error {
 	err := n.openLog()
 	if store.IsDamage(err) {
 		return n.discard(err)
+	}
+	if err == nil && n.self.copied {
+		n.warnCopied()
 	}
 	return err
 }
@@ -71,7 +81,7 @@ func (n *Node) openLog() error {
 		if n.self.term < applied.Term {
 			n.self.term, n.self.vote = applied.Term, 0
 		}
-		err = n.file.write(n.self)
+		err = n.file.renew(n.self)
 	}
 	if err != nil {
 		return errors.Join(err, log.Close())
@@ -112,7 +122,7 @@ func (n *Node) closeLog() error {
 
 // discard gives up the store and the member id. The leader then replaces the old member and sends a snapshot.
 func (n *Node) discard(cause error) error {
-	n.log.Error().Err(cause).Str("moved_to", filepath.Join(n.file.dir, store.DamagedDir)).
+	n.log.Error().Str(obs.FieldAMQ, "AMQ3206E").Err(cause).Str("moved_to", filepath.Join(n.file.dir, store.DamagedDir)).
 		Msg("this instance's data cannot be used; it will be rebuilt from the active instance")
 	n.counts.rebuilds++
 	// The previous copy goes first, while a crash cannot confuse it with a part of this one.
@@ -121,7 +131,8 @@ func (n *Node) discard(cause error) error {
 			return err
 		}
 	}
-	n.self = identity{phase: phaseDiscarding, id: randomID(), group: n.self.group}
+	n.self, n.forgotten = n.self.withNewID(), forgotten{}
+	n.self.phase = phaseDiscarding
 	if err := n.file.write(n.self); err != nil {
 		return err
 	}

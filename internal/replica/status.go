@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3"
-
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // Role is what an instance does in the group.
@@ -33,7 +31,7 @@ type Status struct {
 	Group  uint64 // 0 before the group is founded
 	Term   uint64
 	Commit uint64
-	Format int // the newest replication format that all instances have reported; 0 if one has not
+	Format uint16 // the newest replication format that may be written; 0 until all instances have reported one
 
 	ActiveAt    time.Time // when this instance became active
 	ActiveIndex uint64    // the applied index at that time
@@ -63,12 +61,22 @@ type report struct {
 	Phase   phase    `json:"phase"`
 	Retired []uint64 `json:"retired,omitempty"`
 	Version string   `json:"version"`
-	Format  int      `json:"format"`
+	Reads   uint16   `json:"reads"`  // the newest format that its program reads
+	Format  uint16   `json:"format"` // the newest that it has recorded
 	Room    uint64   `json:"room"`
 	Full    bool     `json:"full,omitempty"` // it has stopped acknowledging
 	Last    uint64   `json:"last"`           // index of its log
 	Settled uint64   `json:"settled"`        // see Node.settled
 	Timeout int64    `json:"timeout"`        // its heartbeat timeout in nanoseconds
+
+	// See copied.go and lineage.go.
+	Copied    bool              `json:"copied,omitempty"`
+	Term      uint64            `json:"term"`
+	LastTerm  uint64            `json:"lastTerm"`
+	Committed uint64            `json:"committed"` // as a restart would find it
+	Remembers map[string]memory `json:"remembers,omitempty"`
+	Applied   uint64            `json:"applied"`
+	Lineage   lineage           `json:"lineage,omitempty"`
 
 	// From the leader only.
 	Active   bool                    `json:"active,omitempty"`
@@ -93,10 +101,14 @@ func (n *Node) publish() {
 	if n.raft != nil {
 		state = n.raft.BasicStatus()
 	}
-	_, last := n.storage.bounds()
+	end := n.logEnd()
 	own := report{ID: n.self.id, Group: n.self.group, Phase: n.self.phase, Retired: n.members.Retired, Version: n.cfg.Version,
-		Format: store.EntryFormat, Room: n.room.Load(), Full: n.writer != nil && n.writer.full.Load(), Last: last, Settled: n.settled(),
-		Timeout: n.tenthsOfTimeout(10), at: n.clk.Now()}
+		Reads: n.file.reads, Format: n.self.format, Room: n.room.Load(), Full: n.writer != nil && n.writer.full.Load(), Settled: n.settled(),
+		Timeout: n.tenthsOfTimeout(10), Copied: n.self.copied, Term: n.self.term, LastTerm: end.term, Last: end.index,
+		Remembers: n.net.memories(), Applied: n.storage.applied(), Lineage: n.members.Lineage, at: n.clk.Now()}
+	if log := n.storage.log; log != nil {
+		own.Committed = log.Committed()
+	}
 	var leader report
 	leaderName := ""
 	if state.RaftState == raft.StateLeader {
@@ -160,6 +172,8 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 		return ""
 	case own.Full:
 		return "waiting for disk space"
+	case own.Copied && !n.forgotten.known:
+		goal = "waiting for both other instances, because this directory was copied or restored and may lack commits"
 	case s.Active != "":
 		return "catching up with the active instance " + s.Active
 	case leader != "" && !n.members.Formed:
@@ -180,6 +194,10 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 			reasons = append(reasons, name+" has the data of another queue manager or group")
 		case r.Phase != phaseMember && own.Phase != phaseNew && own.Phase != phaseConverting:
 			reasons = append(reasons, name+" has no data yet")
+		case n.hasDiverged(r):
+			reasons = append(reasons, name+" has commits that contradict those of this instance")
+		case r.Copied && !own.Copied:
+			reasons = append(reasons, name+" has a copied or restored directory, and votes only after it has heard both other instances")
 		}
 	}
 	if reasons == nil {

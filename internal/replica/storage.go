@@ -33,6 +33,13 @@ func (s *storage) bounds() (prev, last uint64) {
 	return s.log.Bounds()
 }
 
+func (s *storage) applied() uint64 {
+	if s.log == nil {
+		return 0
+	}
+	return s.log.Applied().Index
+}
+
 // remember adds entries that are being appended.
 func (s *storage) remember(entries []*pb.Entry) {
 	if len(entries) == 0 {

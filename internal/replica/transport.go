@@ -60,6 +60,7 @@ type peer struct {
 
 	mu     sync.Mutex
 	report report
+	memory memory
 	source *connection // of the report; nil once that is closed
 }
 
@@ -120,6 +121,16 @@ func (t *transport) reportOf(name string) (r report, heard bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.report, p.source != nil && now.Sub(p.report.at) < timeout
+}
+
+func (t *transport) memories() map[string]memory {
+	all := map[string]memory{}
+	for name, p := range t.peers {
+		p.mu.Lock()
+		all[name] = p.memory
+		p.mu.Unlock()
+	}
+	return all
 }
 
 // nameOf returns the peer that last reported a member id, or "".
@@ -392,6 +403,9 @@ func (p *peer) noteReport(c *connection, payload []byte, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.report, p.source = r, c
+	if r.ID != p.memory.ID || r.Committed > p.memory.Committed {
+		p.memory = memory{r.ID, r.Committed}
+	}
 	return nil
 }
 

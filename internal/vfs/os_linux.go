@@ -74,3 +74,12 @@ func fileLocked(f *os.File) (bool, error) {
 	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, l)
 	return err == nil && l.Type != unix.F_UNLCK, err
 }
+
+// creationTime returns nanoseconds, or 0 if the time is unknown.
+func creationTime(name string) uint64 {
+	var st unix.Statx_t
+	if err := unix.Statx(unix.AT_FDCWD, name, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME, &st); err != nil || st.Mask&unix.STATX_BTIME == 0 {
+		return 0
+	}
+	return uint64(st.Btime.Sec)*1e9 + uint64(st.Btime.Nsec)
+}

@@ -41,3 +41,6 @@ func flock(f *os.File, how int) error {
 		}
 	}
 }
+
+// creationTime is not used here, because a copy on macOS keeps it.
+func creationTime(string) uint64 { return 0 }

@@ -54,7 +54,7 @@ func (c *crash) node(n *inode, out *FS) (*inode, error) {
 	}
 	if n.native == "" {
 		b := c.content(n)
-		return &inode{cur: b, dur: append([]byte{}, b...)}, nil
+		return &inode{birth: n.birth, cur: b, dur: append([]byte{}, b...)}, nil
 	}
 	b := n.dur
 	if n.torn {
@@ -197,16 +197,17 @@ func (f *file) Size() (int64, error) {
 }
 
 type info struct {
-	name string
-	size int64
-	dir  bool
+	name  string
+	size  int64
+	dir   bool
+	birth uint64
 }
 
 func (i info) Name() string       { return i.name }
 func (i info) Size() int64        { return i.size }
 func (i info) ModTime() time.Time { return time.Time{} }
 func (i info) IsDir() bool        { return i.dir }
-func (i info) Sys() any           { return nil }
+func (i info) Sys() any           { return i.birth }
 func (i info) Mode() fs.FileMode {
 	if i.dir {
 		return fs.ModeDir | 0o700

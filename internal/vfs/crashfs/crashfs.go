@@ -18,6 +18,7 @@ import (
 	"sort"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -50,6 +51,7 @@ type FS struct {
 }
 
 type inode struct {
+	birth  uint64 // see vfs.Birth
 	dir    bool
 	cur    []byte
 	dur    []byte
@@ -58,6 +60,8 @@ type inode struct {
 	before []byte // of a native file: content when the commit began that the crash interrupted
 	torn   bool
 }
+
+var births atomic.Uint64
 
 // write is a change of a file's content that was not synced yet.
 type write struct {
@@ -146,7 +150,7 @@ func (d *FS) open(name string, flag int) (*inode, error) {
 		if err := d.step(); err != nil {
 			return nil, err
 		}
-		n = &inode{}
+		n = &inode{birth: births.Add(1)}
 		d.now[name] = n
 		d.note(name, change{name: name, node: n})
 	}
@@ -307,7 +311,7 @@ func (d *FS) Stat(name string) (fs.FileInfo, error) {
 	if n == nil {
 		return nil, pathErr("stat", name, fs.ErrNotExist)
 	}
-	return info{filepath.Base(name), int64(len(n.cur)), n.dir}, nil
+	return info{filepath.Base(name), int64(len(n.cur)), n.dir, n.birth}, nil
 }
 
 // SyncDir implements vfs.FS.

@@ -1,0 +1,62 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+func (g *group) awaitFormat(format uint16) {
+	g.t.Helper()
+	g.await("the format", func() bool {
+		return !slices.ContainsFunc(g.all, func(in *instance) bool { return in.status().Format != format })
+	})
+}
+
+func (in *instance) restartWith(reads uint16) {
+	in.stop()
+	in.config.reads = reads
+	in.start()
+	in.g.awaitQuorum()
+}
+
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	const old, next = store.EntryFormat, store.EntryFormat + 1
+	g := startGroup(t)
+	g.alpha.restartWith(next)
+	g.beta.restartWith(next)
+	want := g.put(10)
+	g.gamma.stop() // the absence of the old program is no consent
+	g.awaitTimeouts(g.alpha, 2)
+	g.gamma.start()
+	g.awaitFormat(old)
+	g.alpha.restartWith(old) // the upgrade can still be undone
+	g.alpha.restartWith(next)
+	g.gamma.restartWith(next)
+	g.awaitFormat(next)
+	want = append(want, g.put(20)...)
+	g.awaitQuorum()
+
+	g.gamma.stop()
+	g.gamma.config.reads = old
+	requireRefusal := func() {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+		defer cancel()
+		if err := g.gamma.runOnce(ctx); err == nil || !strings.Contains(err.Error(), "use a newer program") {
+			t.Fatalf("the old program: %v", err)
+		}
+	}
+	before := g.gamma.disk.Ops()
+	if requireRefusal(); g.gamma.disk.Ops() != before {
+		t.Fatal("the old program has changed the directory")
+	}
+	g.gamma.loseDisk()
+	requireRefusal()
+	g.gamma.restartWith(next)
+	g.requireQueued(want)
+}
