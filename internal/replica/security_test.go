@@ -168,3 +168,42 @@ func TestValidate(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleConnectionsDoNotKeepPeersOut(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.alpha.start()
+	g.awaitTimeouts(g.alpha, 1)
+	call := func() net.Conn {
+		c, err := g.net.dialer("probe")(t.Context(), g.alpha.config.address("alpha"))
+		must(t, err)
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
+	for range 2 * maxConnections {
+		call()
+	}
+	peer := call()
+	must(t, writeFrame(peer, frameHello, []byte(`{"protocol":1,"queueManager":"QM1","from":"beta","to":"alpha"}`)))
+	must(t, readResult(peer))
+	for range 2 { // the second report is sent after the further connections
+		must(t, writeFrame(peer, frameReport, []byte(`{"id":1}`)))
+		must(t, readResult(peer))
+		for range maxConnections + 1 {
+			call()
+		}
+	}
+	g.awaitLog("too many connections")
+}
+
+func TestBusiestCallerLosesItsConnection(t *testing.T) {
+	var set inbound
+	set.add("peer", &connection{close: func() { t.Error("the peer's handshake was ended") }})
+	closed := 0
+	for range 2 * maxConnections {
+		set.add("scanner", &connection{close: func() { closed++ }})
+	}
+	if closed != maxConnections+1 {
+		t.Errorf("%d connections were closed", closed)
+	}
+}

@@ -23,7 +23,6 @@ import (
 
 const (
 	maxQueuedMessages = 4096 // for one peer; Raft sends again what is dropped
-	maxConnections    = 64   // inbound, including those that have not authenticated yet
 	maxWarnings       = 64   // different texts in one warningPeriod
 	warningPeriod     = time.Minute
 	snapshotWait      = 30 * time.Minute // for the checkpoint before a snapshot, and for the check after it
@@ -41,6 +40,8 @@ type transport struct {
 	names    []string // of the peers
 	peers    map[string]*peer
 	own      atomic.Pointer[[]byte] // the encoded report
+
+	strangers, admitted inbound // before and after the greeting
 
 	inbox      chan<- envelope
 	onSnapshot snapshotHandler
@@ -306,7 +307,6 @@ func (t *transport) stream(c *connection, p *peer) error {
 }
 
 func (t *transport) accept() {
-	slots := make(chan struct{}, maxConnections)
 	for {
 		raw, err := t.listener.Accept()
 		if err != nil {
@@ -316,21 +316,21 @@ func (t *transport) accept() {
 			continue
 		}
 		host, _, _ := net.SplitHostPort(raw.RemoteAddr().String())
-		select {
-		case slots <- struct{}{}:
-		default:
-			raw.Close()
-			t.refuse(host, "too many connections are open")
-			continue
-		}
+		c := t.wrap(t.ctx, raw, tls.Server)
+		t.enter(&t.strangers, host, c)
 		t.running.Go(func() {
-			defer func() { <-slots }()
-			c := t.wrap(t.ctx, raw, tls.Server)
+			defer t.strangers.remove(c)
 			defer c.close()
 			if err := t.serve(c); err != nil && !isDisconnect(err) {
 				t.warnOnce(host, refusedMessage, err)
 			}
 		})
+	}
+}
+
+func (t *transport) enter(set *inbound, caller string, c *connection) {
+	if evicted, full := set.add(caller, c); full {
+		t.refuse(evicted, "too many connections are open")
 	}
 }
 
@@ -359,6 +359,9 @@ func (t *transport) serve(c *connection) error {
 	if sendErr := c.sendFrame(frameResult, encodeResult(err)); err != nil || sendErr != nil {
 		return errors.Join(err, sendErr)
 	}
+	t.strangers.remove(c)
+	t.enter(&t.admitted, name, c)
+	defer t.admitted.remove(c)
 	p := t.peers[name]
 	defer p.closed(c)
 	for c.readLimit = snapshotWait; err == nil; {
