@@ -65,6 +65,9 @@ func (f *freezer) chunkedMessage(q QID, s Seq, e entry) error {
 }
 
 func (b *base) requireFormat(n int) error {
+	if b.opt.replicated { // its format includes all the others
+		return nil
+	}
 	if have, err := readFormat(b.opt.FS, b.opt.Dir); err != nil || have >= n {
 		return err
 	}

@@ -82,7 +82,7 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 
 // admit refuses the units of work for which a majority that includes this instance has no space, and returns the others.
 func (a *activeStore) admit(batch []*unit) []*unit {
-	refusal := a.awaitShortLog()
+	refusal := a.rep.awaitShortLog(a.opt.LogSegments)
 	if p := a.failure(); p != nil {
 		a.finishAll(batch, *p)
 		return nil
@@ -102,21 +102,6 @@ func (a *activeStore) admit(batch []*unit) []*unit {
 		a.finish(u, err)
 		return true
 	})
-}
-
-// awaitShortLog is awaitRoom without the retained segments. An export suspends checkpoints, so it lifts the limit.
-func (a *activeStore) awaitShortLog() error {
-	for {
-		a.ck.mu.Lock()
-		segments := int(a.rep.end.seg) - int(a.ck.last.seg) + 1
-		a.ck.mu.Unlock()
-		if segments < a.opt.LogSegments || a.rep.exports.Load() > 0 || a.refuse() != nil {
-			return nil
-		}
-		if ran, err := a.awaitCheckpoint(false); !ran || err != nil && !errors.Is(err, errInterrupted) {
-			return err
-		}
-	}
 }
 
 func (a *activeStore) propose(data []byte) error {

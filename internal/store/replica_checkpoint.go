@@ -41,6 +41,21 @@ func (r *ReplicaLog) freeze(leave bool) {
 	c.bytes, c.writtenAt = written-c.writtenAt, written
 }
 
+// awaitShortLog is awaitRoom without the retained segments. An export suspends checkpoints, so it lifts the limit.
+func (r *ReplicaLog) awaitShortLog(limit int) error {
+	for s := r.s; ; {
+		s.ck.mu.Lock()
+		segments := int(r.end.seg) - int(s.ck.last.seg) + 1
+		s.ck.mu.Unlock()
+		if segments < limit || r.exports.Load() > 0 || s.refuse() != nil {
+			return nil
+		}
+		if ran, err := s.awaitCheckpoint(false); !ran || err != nil && !errors.Is(err, errInterrupted) {
+			return err
+		}
+	}
+}
+
 // beginCheckpoint returns what the frozen generation stands for.
 func (r *ReplicaLog) beginCheckpoint() *Applied {
 	r.s.ck.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -95,6 +96,12 @@ func (r *ReplicaLog) Entry(index uint64) (LogEntry, error) {
 // Append writes consecutive entries with one sync, and with them the highest index that is known to be committed. After ErrFull nothing was
 // written and the call can be repeated. Any other error fails the store.
 func (r *ReplicaLog) Append(entries []LogEntry, commit uint64) error {
+	// The active instance limits its log before it proposes. A replica has twice the limit, so that it seldom delays the group.
+	if r.active.Load() == nil && slices.ContainsFunc(entries, func(e LogEntry) bool { return !e.mayUseReserve() }) {
+		if err := r.awaitShortLog(2 * r.s.opt.LogSegments); err != nil {
+			return cmp.Or(r.Err(), full(err))
+		}
+	}
 	err := r.append(entries, commit)
 	if errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) {
 		r.s.refusing.Store(true)

@@ -498,3 +498,19 @@ func FuzzReplicaEntry(f *testing.F) {
 		}
 	})
 }
+
+func TestReplicaLogWaitsForItsCheckpoints(t *testing.T) {
+	h := newHandLog(t, crashfs.New(t.TempDir()))
+	h.opt.LogSegments = 2
+	h.reopen()
+	var want []Seq
+	for s := Seq(1); s <= 20; s++ {
+		h.commit(putOf(30<<10, s))
+		want = append(want, s)
+		if n, _ := h.s.files.count(); n > 2*h.opt.LogSegments+retainedSegments+1 {
+			t.Fatalf("the log has %d segments after %d messages", n, s)
+		}
+	}
+	h.commit(putOf(1<<20, 21)) // no checkpoint is possible within one unit of work
+	h.requireSeqs(append(want, 21)...)
+}
