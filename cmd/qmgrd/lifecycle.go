@@ -9,12 +9,10 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/rs/zerolog"
 	"github.com/spf13/cobra"
@@ -144,9 +142,8 @@ func (e *env) start(f startFlags) error {
 		return e.warnings(f, err)
 	}
 	parent := daemon.NewDetached()
-	sigs := make(chan os.Signal, 4)
-	signal.Notify(sigs, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(sigs)
+	signals := daemon.CatchStopSignals()
+	defer signals.Release()
 	ctx, cancel := context.WithCancel(e.ctx)
 	defer cancel()
 	e.outliveReaders()
@@ -177,7 +174,7 @@ func (e *env) start(f startFlags) error {
 			parent.Replica() // it may still be waiting
 			variables = append(variables, daemon.RestartedDetached)
 		}
-		return daemon.RestartProcess(variables...)
+		return signals.RestartProcess(variables...)
 	}
 	if parent != nil && f.opt.Standby {
 		f.opt.Log = newLateLog(func() (io.WriteCloser, error) { return parent.Log(f.opt.DataDir, f.opt.Name) })
@@ -190,7 +187,7 @@ func (e *env) start(f startFlags) error {
 		defer log.Close()
 		f.opt.Log = log
 	}
-	f.opt.Stops = daemon.ForwardSignals(ctx, sigs)
+	f.opt.Stops = daemon.ForwardSignals(ctx, signals.C)
 	started := false
 	f.opt.Ready = func() {
 		started = true

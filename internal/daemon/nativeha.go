@@ -162,6 +162,10 @@ func (d *daemon) restartIfSteppedDown() (stopWaiting bool) {
 	d.services.signalAll()
 	d.act.keepAcrossExec()
 	err := d.opt.Restart()
+	if errors.Is(err, errStopSignalled) {
+		d.request(StopRequest{Mode: store.Immediate, Why: "a signal"})
+		return true
+	}
 	d.log.Error().Str(obs.FieldAMQ, "AMQ3203E").Err(err).Msg("the instance cannot restart itself")
 	return false
 }

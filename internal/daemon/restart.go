@@ -1,7 +1,10 @@
 package daemon
 
 import (
+	"errors"
 	"os"
+	"os/signal"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -10,9 +13,34 @@ import (
 // startEnvironment is the environment before the daemon removed systemd's variables and the passwords from it.
 var startEnvironment = os.Environ()
 
+// StopSignals catches SIGINT and SIGTERM.
+type StopSignals struct {
+	C    chan os.Signal
+	seen chan os.Signal // is never read, so it shows a signal that is still on its way from C to the daemon
+}
+
+// CatchStopSignals catches them until Release.
+func CatchStopSignals() StopSignals {
+	s := StopSignals{C: make(chan os.Signal, 4), seen: make(chan os.Signal, 1)}
+	signal.Notify(s.seen, os.Interrupt, syscall.SIGTERM)
+	signal.Notify(s.C, os.Interrupt, syscall.SIGTERM)
+	return s
+}
+
+// Release lets the signals end the process again.
+func (s StopSignals) Release() {
+	signal.Stop(s.C)
+	signal.Stop(s.seen)
+}
+
+var errStopSignalled = errors.New("a signal has asked the process to stop")
+
 // RestartProcess replaces the process with a new run of its program, under the same process id. variables, as NAME=value,
-// replace those that the process started with. It returns only if it fails.
-func RestartProcess(variables ...string) error {
+// replace those that the process started with. It returns only if it fails, or if a stop signal has come.
+func (s StopSignals) RestartProcess(variables ...string) error {
+	if s.Release(); len(s.seen) > 0 {
+		return errStopSignalled
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -22,6 +50,8 @@ func RestartProcess(variables ...string) error {
 		name, _, _ := strings.Cut(variable, "=")
 		environment = slices.DeleteFunc(environment, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 	}
+	runtime.LockOSThread()
+	holdStopSignals()
 	return syscall.Exec(self, os.Args, append(environment, variables...))
 }
 

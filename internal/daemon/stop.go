@@ -61,7 +61,10 @@ func (d *daemon) serve(ctx context.Context) error {
 		fault = fmt.Errorf("%w: a write failed or a file was lost; run qmgrd check %s", ErrStore, d.opt.Name)
 		d.log.Error().Str(obs.FieldAMQ, "AMQ6119S").Msg("the store has failed; the queue manager is stopping")
 	case <-d.group.Context().Done():
-		d.restartIfSteppedDown()
+		if d.restartIfSteppedDown() {
+			first = <-d.stops
+			break
+		}
 		first.Why = "a loop"
 		fault = context.Cause(d.group.Context())
 		d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(fault).Msg("a queue manager component ended")

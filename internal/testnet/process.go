@@ -45,7 +45,7 @@ func RunChild() {
 		_, _ = io.Copy(io.Discard, os.Stdin) // ends with Node.Stop or with the parent
 		cancel()
 	}()
-	restart := func() error { return daemon.RestartProcess() }
+	restart := func() error { return daemon.CatchStopSignals().RestartProcess() }
 	if err := serve(ctx, os.Args[2], os.Args[3], os.Args[4], false, os.Stderr, func() { fmt.Println("ready") }, restart); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
