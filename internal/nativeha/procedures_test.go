@@ -17,7 +17,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -145,6 +148,15 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		must(t, err)
 		must(t, daemon.Restore(dataDir, reader))
 		wantNewGroup(t, dataDir)
+	})
+	t.Run("damaged directory", func(t *testing.T) {
+		aside, rescue := t.TempDir(), filepath.Join(t.TempDir(), "QM1")
+		must(t, os.RemoveAll(filepath.Join(survivor.Dir(), paths.SocketName)), os.CopyFS(aside, os.DirFS(survivor.Dir())))
+		must(t, store.SetAside(vfs.OS(), aside), os.Rename(filepath.Join(aside, store.DamagedDir), rescue))
+		must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), daemon.Standalone(filepath.Dir(rescue), "QM1"))
+		if n := testnet.Start(t, "QM1", testnet.Options{Process: true, DataDir: filepath.Dir(rescue)}); n.Get("Q") == nil {
+			t.Fatal("the message is missing")
+		}
 	})
 	t.Run("survivor", func(t *testing.T) {
 		if problems, err := daemon.Check(survivor.DataDir, "QM1"); err != nil || len(problems) > 0 {
