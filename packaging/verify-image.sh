@@ -160,8 +160,6 @@ verify_kubernetes() {
   [ "$(echo orders-secret | inside qmgrd get "${client[@]}" --user orders --password-file -)" = hello ]
   stop_container
 
-  for probe in MQ_NATIVE_HA MQ_MULTI_INSTANCE; do
-    [[ $(environment+=("$probe=true") && inside "${entrypoint[@]}" "${arguments[@]}" 2>&1 || true) =~ $probe\ (needs|is\ not\ supported) ]]
-  done
+  [[ $(environment+=(MQ_NATIVE_HA=true) && inside "${entrypoint[@]}" "${arguments[@]}" 2>&1 || true) =~ MQ_NATIVE_HA\ needs ]]
   echo "ok: image with the example manifest, then as uid ${user%:*} after chmod -R g+rw"
 }

@@ -126,6 +126,7 @@ func (e *env) start(f startFlags) error {
 		return fmt.Errorf("--log-level %s: use debug, info, warn or error", f.level)
 	}
 	f.opt.LogLevel = level
+	f.opt.Standby = f.opt.Standby || (f.opt.Container || f.opt.Dev) && paths.MultiInstance()
 	if err := e.actAsOwner(f.opt.DataDir, f.opt.Name); err != nil {
 		return err
 	}

@@ -1,13 +1,11 @@
 package daemon
 
 import (
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 )
 
@@ -33,13 +31,6 @@ func (d *daemon) readEnvironment(c *Config) error {
 		if c.gracePeriod = time.Duration(seconds) * time.Second; err != nil {
 			c.gracePeriod, c.Warnings = 0, append(c.Warnings, "MQ_GRACE_PERIOD="+value+" is ignored: use a number of seconds")
 		}
-	}
-	if !isOff(os.Getenv("MQ_MULTI_INSTANCE")) {
-		problem := "MQ_MULTI_INSTANCE is not supported: each replica would be a separate queue manager"
-		if !c.FailOpen {
-			return fmt.Errorf("%s. Set it to false and run one replica; %s", problem, auth.FailClosedHint)
-		}
-		c.Warnings = append(c.Warnings, problem)
 	}
 	c.protections.tls.FIPS = d.containerEnables("MQ_ENABLE_FIPS")
 	if os.Getenv("MQ_TLS_KEYSTORE") != "" {

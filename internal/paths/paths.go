@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -23,13 +24,26 @@ const SocketName = "admin.sock"
 // systemDir is the data directory of root and of system services.
 const systemDir = "/var/lib/qmgrd"
 
+// The data directory of the container image, and the volume that IBM's Helm chart shares between two pods.
+const (
+	imageDir       = "/mnt/mqm"
+	sharedImageDir = "/mnt/mqm-data"
+)
+
+// MultiInstance reports whether the environment asks a container to be one instance of a multi-instance queue manager.
+func MultiInstance() bool {
+	return !slices.Contains([]string{"", "NO", "N", "FALSE", "F", "0"}, strings.ToUpper(os.Getenv("MQ_MULTI_INSTANCE")))
+}
+
 // DataDir resolves the data directory: the flag, QMGRD_DATA, systemd's state directory, /var/lib/qmgrd for root, else
 // the user's state directory. The owner of /var/lib/qmgrd gets that too, unless it has queue managers of its own.
 // The result is absolute; the directory need not exist.
 func DataDir(flag string) (string, error) {
 	dir := flag
 	if dir == "" {
-		dir = os.Getenv("QMGRD_DATA")
+		if dir = os.Getenv("QMGRD_DATA"); dir == imageDir && MultiInstance() {
+			dir = sharedImageDir
+		}
 	}
 	if dir == "" {
 		// systemd joins several directories with colons; ours is the first.
