@@ -300,18 +300,12 @@ func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queu
 		md, body = d.md, d.body
 	}
 	md.Version = 2
-	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
+	od, options := mqi.DefaultOD(), int32(0)
 	od.ObjectName, od.ObjectQMgrName = queue, qmgr
-	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_PASS_ALL_CONTEXT
-	pmo.Context = int32(h.in)
 	if r.context {
-		pmo.Options |= mqi.MQPMO_ALTERNATE_USER_AUTHORITY
-		od.AlternateUserID = d.md.UserIdentifier
+		options, od.AlternateUserID = mqi.MQPMO_ALTERNATE_USER_AUTHORITY, d.md.UserIdentifier
 	}
-	cc, rc := mqi.Reason(h.c.Put1(ctx, &od, &md, &pmo, body))
-	if cc != mqi.CCFailed {
-		return 0
-	}
+	_, rc := mqi.Reason(Forward(ctx, h.c, h.in, od, md, options, body))
 	return rc
 }
 

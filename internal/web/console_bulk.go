@@ -48,18 +48,19 @@ type bulk struct {
 	reported time.Time
 }
 
-// bulkAction is what to do with the message that md and gmo select.
+// bulkAction is what to do with the message under the browse cursor.
 type bulkAction struct {
 	options   int32 // of the open
+	size      int   // bytes of the message that apply needs
 	limit     int   // ends the action after this many messages; 0 is no limit
 	continues bool  // with the next message after a failure
-	apply     func(b *bulk, ctx context.Context, md mqi.MD, gmo mqi.GMO) error
+	apply     func(b *bulk, ctx context.Context, m console.Message) error
 }
 
 const removing = mqi.MQOO_BROWSE | mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CONTEXT | mqi.MQOO_INQUIRE
 
 var bulkActions = map[string]bulkAction{
-	"search":   {options: mqi.MQOO_BROWSE, limit: maxChosen, apply: (*bulk).list},
+	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, apply: (*bulk).list},
 	"download": {options: mqi.MQOO_BROWSE, apply: (*bulk).download},
 	"delete":   {options: removing, apply: (*bulk).delete},
 	"move":     {options: removing, apply: (*bulk).move}, // stops at a failure, which keeps the order
@@ -141,18 +142,16 @@ func (b *bulk) scan(ctx context.Context, action bulkAction) error {
 		}
 		depth = int(values[0])
 	}
-	size, underCursor := 0, b.gmo
 	if b.Text != "" {
-		size = decodedBytes
+		action.size = decodedBytes
 	}
-	underCursor.Options, underCursor.MatchOptions = mqi.MQGMO_MSG_UNDER_CURSOR, mqi.MQMO_NONE
 	for b.Examined != depth && (action.limit == 0 || b.Done < action.limit) {
-		m, err := b.next(ctx, size)
+		m, err := b.next(ctx, action.size)
 		if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
 			break
 		}
 		if err == nil && (b.Text == "" || m.Contains(b.Text)) {
-			err = b.attempt(ctx, action, b.md, underCursor)
+			err = b.attempt(ctx, action, m)
 		}
 		if err = cmp.Or(err, b.advance(ctx)); err != nil {
 			return err
@@ -162,37 +161,44 @@ func (b *bulk) scan(ctx context.Context, action bulkAction) error {
 }
 
 func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
-	for _, m := range b.Messages {
-		md, gmo := b.md, b.gmo
-		id, err := hex.DecodeString(m.ID)
-		token, tokenErr := hex.DecodeString(m.Token)
-		if cmp.Or(err, tokenErr) != nil || len(id) != len(md.MsgID) || len(token) != 0 && len(token) != len(gmo.MsgToken) {
-			return refuse("MQWB0104E", "%s and %s are not a message's id and token", clip(m.ID), clip(m.Token))
+	b.gmo.Options = b.gmo.Options&^mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_BROWSE_FIRST
+	for _, chosen := range b.Messages {
+		if err := b.choose(chosen.ID, chosen.Token); err != nil {
+			return err
 		}
-		copy(md.MsgID[:], id)
-		gmo.Options, gmo.MatchOptions = 0, mqi.MQMO_MATCH_MSG_ID
-		if copy(gmo.MsgToken[:], token) > 0 {
-			gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_TOKEN
-		} else if md.MsgID.IsZero() {
-			return refuse("MQWB0104E", "a message without a MsgId needs a token") // it would match any message
+		m, err := b.next(ctx, action.size)
+		if err == nil {
+			err = b.attempt(ctx, action, m)
+		} else if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+			b.Failed, b.Problem, err = b.Failed+1, "the message is no longer on the queue", nil
 		}
-		if err := cmp.Or(b.attempt(ctx, action, md, gmo), b.advance(ctx)); err != nil {
+		if err = cmp.Or(err, b.advance(ctx)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// choose selects one message for the next browse.
+func (b *bulk) choose(hexID, hexToken string) error {
+	id, err := hex.DecodeString(hexID)
+	if err != nil || len(id) != len(b.md.MsgID) {
+		return refuse("MQWB0104E", "%s is not a message's id", clip(hexID))
+	}
+	if b.md.MsgID = mqi.ID(id); b.md.MsgID.IsZero() && hexToken == "" {
+		return refuse("MQWB0104E", "a message without a MsgId needs a token") // it would match any message
+	}
+	b.gmo.MatchOptions = mqi.MQMO_MATCH_MSG_ID
+	return matchToken(&b.gmo, hexToken)
+}
+
 // attempt applies the action to one message. It returns an error if the action must stop.
-func (b *bulk) attempt(ctx context.Context, action bulkAction, md mqi.MD, gmo mqi.GMO) error {
+func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message) error {
 	defer b.room.Release()
-	gmo.Options |= mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | mqi.MQGMO_FAIL_IF_QUIESCING
-	switch err := action.apply(b, ctx, md, gmo); {
+	switch err := action.apply(b, ctx, m); {
 	case err == nil:
 		b.Done++
 	case isReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR): // an application got it meanwhile
-	case isReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
-		b.Failed, b.Problem = b.Failed+1, "the message is no longer on the queue"
 	case action.continues && b.c.Backout(ctx) == nil:
 		b.Failed, b.Problem = b.Failed+1, err.Error()
 	default:
@@ -212,66 +218,46 @@ func (b *bulk) advance(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// browseSelected turns the options of a get into those of a browse of the same message.
-func browseSelected(gmo *mqi.GMO) {
-	if gmo.Options&mqi.MQGMO_MSG_UNDER_CURSOR != 0 {
-		gmo.Options ^= mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR
-	} else {
-		gmo.Options |= mqi.MQGMO_BROWSE_FIRST
-	}
+// underCursor returns the arguments of a get that reads the message under the cursor.
+func (b *bulk) underCursor(options int32) (*mqi.MD, *mqi.GMO) {
+	md, gmo := b.md, b.gmo
+	gmo.Options, gmo.MatchOptions = options|mqi.MQGMO_PROPERTIES_FORCE_MQRFH2|mqi.MQGMO_FAIL_IF_QUIESCING, mqi.MQMO_NONE
+	return &md, &gmo
 }
 
-func (b *bulk) list(ctx context.Context, md mqi.MD, gmo mqi.GMO) error {
-	browseSelected(&gmo)
-	gmo.Options |= mqi.MQGMO_ACCEPT_TRUNCATED_MSG
-	data, length, err := b.c.Get(ctx, b.h, &md, &gmo, listedHeaderBytes)
-	if err != nil && !isWarning(err) {
-		return err
-	}
-	return b.out.e.Encode(map[string]console.Message{"message": console.Decode(md, gmo.MsgToken, data, length).Preview()})
+func (b *bulk) list(_ context.Context, m console.Message) error {
+	return b.out.e.Encode(map[string]console.Message{"message": m.Preview()})
 }
 
-func (b *bulk) download(ctx context.Context, md mqi.MD, gmo mqi.GMO) error {
-	browseSelected(&gmo)
-	body, err := b.get(ctx, &md, &gmo)
+func (b *bulk) download(ctx context.Context, _ console.Message) error {
+	md, gmo := b.underCursor(mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR)
+	body, err := b.get(ctx, md, gmo)
 	if err != nil {
 		return err
 	}
-	return (&getter{s: b.s, x: b.session, out: b.out, props: true}).write(&md, body)
+	return b.s.writeLine(b.out, b.session, md, body, true)
 }
 
-func (b *bulk) delete(ctx context.Context, md mqi.MD, gmo mqi.GMO) error {
-	gmo.Options |= mqi.MQGMO_NO_SYNCPOINT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG
-	if _, _, err := b.c.Get(ctx, b.h, &md, &gmo, 0); !isWarning(err) {
+func (b *bulk) delete(ctx context.Context, _ console.Message) error {
+	md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_NO_SYNCPOINT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG)
+	if _, _, err := b.c.Get(ctx, b.h, md, gmo, 0); getFailed(err) {
 		return err
 	}
 	return nil
 }
 
-func (b *bulk) move(ctx context.Context, md mqi.MD, gmo mqi.GMO) error {
-	gmo.Options |= mqi.MQGMO_SYNCPOINT
-	body, err := b.get(ctx, &md, &gmo)
+func (b *bulk) move(ctx context.Context, _ console.Message) error {
+	md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT)
+	body, err := b.get(ctx, md, gmo)
 	if err != nil {
 		return err
 	}
-	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
-	od.ObjectName, pmo.Options, pmo.Context = b.To, mqi.MQPMO_SYNCPOINT|mqi.MQPMO_PASS_ALL_CONTEXT, int32(b.h)
-	if err := b.c.Put1(ctx, &od, &md, &pmo, body); err != nil && !isWarning(err) {
+	to := mqi.DefaultOD()
+	to.ObjectName = b.To
+	if err := dlq.Forward(ctx, b.c, b.h, to, *md, 0, body); err != nil {
 		return err
 	}
 	return b.c.Commit(ctx)
 }
 
-// retry browses first, because backing out the get of an ordinary message would raise its backout count.
-func (b *bulk) retry(ctx context.Context, md mqi.MD, gmo mqi.GMO) error {
-	found, browse := md, gmo
-	browseSelected(&browse)
-	browse.Options |= mqi.MQGMO_ACCEPT_TRUNCATED_MSG
-	if _, _, err := b.c.Get(ctx, b.h, &found, &browse, 0); err != nil && !isWarning(err) {
-		return err
-	}
-	if found.Format != mqi.MQFMT_DEAD_LETTER_HEADER {
-		return mqi.E("read", "MQDLH", mqi.MQRC_DLH_ERROR)
-	}
-	return dlq.Retry(ctx, b.c, b.h, md, gmo)
-}
+func (b *bulk) retry(ctx context.Context, _ console.Message) error { return dlq.Retry(ctx, b.c, b.h) }

@@ -67,6 +67,7 @@ func TestConsoleRetryLeavesOrdinaryMessagesAlone(t *testing.T) {
 	h.wantBulk("retry", fmt.Sprintf(`{"messages":[{"id":%q,"token":%q},{"id":%q,"token":%q}]}`,
 		listed[0].ID, listed[0].Token, listed[1].ID, listed[1].Token), `"done":1,"failed":1,`)
 	h.wantBulk("retry", `{"all":true}`, `"done":0,"failed":1,`, "MQRC_DLH_ERROR")
+	h.want(400, "admin", "POST", "/qmgrd/message/retry?queue=Q&messageId="+listed[0].ID, "")
 	h.wantBrowsed("queue=A", "A")
 	_, reply := h.want(200, "admin", "GET", "/qmgrd/message?queue=Q&messageId="+listed[0].ID, "")
 	if !regexp.MustCompile(`"BackoutCount"\D*"0"`).MatchString(reply) {
@@ -96,7 +97,7 @@ func TestPartOfAMessageIsNotTakenForAllOfIt(t *testing.T) {
 	h.putter()(od, md, []byte("ab"))
 	x := appConn(t, h.Server, mqi.MQOO_INPUT_SHARED)
 	defer x.close()
-	if body, err := x.getUpTo(t.Context(), &md, &gmo, 1); !isReason(err, mqi.MQRC_TRUNCATED_MSG_FAILED) {
+	if body, _, err := x.c.Get(t.Context(), x.h, &md, &gmo, 1); !getFailed(err) {
 		t.Fatalf("got %q, %v", body, err)
 	}
 }

@@ -37,12 +37,8 @@ func (s *Server) openCursor(r *http.Request, hexToken string, options int32) (*m
 	}
 	md.Version, gmo.Version = 2, 3
 	gmo.Options = mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | mqi.MQGMO_FAIL_IF_QUIESCING
-	token, err := hex.DecodeString(hexToken)
-	if err != nil || len(token) != 0 && len(token) != len(gmo.MsgToken) {
-		return nil, refuse("MQWB0104E", "%s is not a message token", clip(hexToken))
-	}
-	if copy(gmo.MsgToken[:], token) > 0 {
-		gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_TOKEN
+	if err := matchToken(gmo, hexToken); err != nil {
+		return nil, err
 	}
 	queue := r.URL.Query().Get("queue")
 	if s.opt.Manager.IsModel(queue) { // opening it would create a queue
@@ -55,21 +51,33 @@ func (s *Server) openCursor(r *http.Request, hexToken string, options int32) (*m
 	return &messageCursor{x, *md, *gmo}, nil
 }
 
+// matchToken narrows a selection to the message with a token, unless that is blank.
+func matchToken(gmo *mqi.GMO, hexToken string) error {
+	token, err := hex.DecodeString(hexToken)
+	if err != nil || len(token) != 0 && len(token) != len(gmo.MsgToken) {
+		return refuse("MQWB0104E", "%s is not a message token", clip(hexToken))
+	}
+	if copy(gmo.MsgToken[:], token) > 0 {
+		gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_TOKEN
+	}
+	return nil
+}
+
 // next browses up to size bytes of a message. The token applies to the first call only.
 func (x *messageCursor) next(ctx context.Context, size int) (console.Message, error) {
 	defer x.room.Release()
 	md, gmo := x.md, x.gmo
 	x.gmo.MatchOptions &^= mqi.MQMO_MATCH_MSG_TOKEN
 	data, length, err := x.c.Get(ctx, x.h, &md, &gmo, size)
-	if err != nil && !isWarning(err) {
+	if getFailed(err) {
 		return console.Message{}, err
 	}
 	return console.Decode(md, gmo.MsgToken, bytes.Clone(data), length), nil
 }
 
-// explainMissing replaces reason 2033 for a message that the caller named.
+// explainMissing replaces reasons 2033 and 2034 for a message that the caller named.
 func explainMissing(err error) error {
-	if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+	if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) || isReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR) {
 		return refuse("MQWB0130E", "the message is no longer on the queue, or the queue manager has restarted; list the messages again")
 	}
 	return err
@@ -167,12 +175,15 @@ func (s *Server) postRetry(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Get("messageId") == "" { // a token alone can name another message after a restart
 		return refuse("MQWB0104E", "name the message with messageId")
 	}
-	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_INPUT_SHARED|mqi.MQOO_SAVE_ALL_CONTEXT)
+	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE|mqi.MQOO_INPUT_SHARED|mqi.MQOO_SAVE_ALL_CONTEXT)
 	if err != nil {
 		return err
 	}
 	defer x.close() // backs out a failed retry
-	if err := dlq.Retry(r.Context(), x.c, x.h, x.md, x.gmo); err != nil {
+	if _, err = x.next(r.Context(), 0); err == nil {
+		err = dlq.Retry(r.Context(), x.c, x.h)
+	}
+	if err != nil {
 		return explainMissing(err)
 	}
 	x.end(r.Context())

@@ -100,17 +100,17 @@ func (x *session) close() {
 
 // get gets or browses one message.
 func (x *session) get(ctx context.Context, md *mqi.MD, gmo *mqi.GMO) ([]byte, error) {
-	return x.getUpTo(ctx, md, gmo, maxMessage)
-}
-
-// getUpTo fails for a message of more than size bytes. The MQI only warns, but leaves that message on the queue.
-func (x *session) getUpTo(ctx context.Context, md *mqi.MD, gmo *mqi.GMO, size int) ([]byte, error) {
 	x.room.Release()
-	body, _, err := x.c.Get(ctx, x.h, md, gmo, size)
-	if err != nil && (!isWarning(err) || isReason(err, mqi.MQRC_TRUNCATED_MSG_FAILED)) {
+	body, _, err := x.c.Get(ctx, x.h, md, gmo, maxMessage)
+	if getFailed(err) {
 		return nil, err
 	}
 	return body, nil
+}
+
+// getFailed includes a message that is too long for the buffer. The MQI only warns, but leaves that message on the queue.
+func getFailed(err error) bool {
+	return err != nil && (!isWarning(err) || isReason(err, mqi.MQRC_TRUNCATED_MSG_FAILED))
 }
 
 func isWarning(err error) bool {

@@ -120,7 +120,7 @@ func (g *getter) one() (bool, error) {
 	if err != nil {
 		return false, g.stopped(err)
 	}
-	if err := g.write(md, body); err != nil {
+	if err := g.s.writeLine(g.out, g.x, md, body, g.props); err != nil {
 		return false, err
 	}
 	g.n++
@@ -134,27 +134,27 @@ func (g *getter) one() (bool, error) {
 	return true, nil
 }
 
-// write sends the line of a message. A long one is spooled, so that a slow reader holds no room in the memory budget.
-func (g *getter) write(md *mqi.MD, body []byte) error {
+// writeLine sends a message that x has got. A long one is spooled, so that a slow reader holds no room in the memory budget.
+func (s *Server) writeLine(out *lines, x *session, md *mqi.MD, body []byte, withProps bool) error {
 	var props map[string]any
-	if g.props {
+	if withProps {
 		props, body = takeProps(md, body)
 	}
 	if len(body) <= spoolFrom {
 		m := messageOf(md, body)
 		maps.Copy(m.Properties, props)
-		g.x.room.Release()
-		return g.out.e.Encode(m)
+		x.room.Release()
+		return out.e.Encode(m)
 	}
-	m, line := messageOf(md, nil), g.s.newSpool()
+	m, line := messageOf(md, nil), s.newSpool()
 	defer line.Free()
 	maps.Copy(m.Properties, props)
-	defer g.x.room.Release()
+	defer x.room.Release()
 	if err := encodeInParts(line, m, body); err != nil {
 		return err
 	}
-	line.TakeOver(&g.x.room)
-	return line.Drain(g.out.w)
+	line.TakeOver(&x.room)
+	return line.Drain(out.w)
 }
 
 // close ends the stream in order.

@@ -24,12 +24,17 @@ type History struct {
 
 // Record samples a value every minute until ctx ends.
 func (h *History) Record(ctx context.Context, clk clock.Clock, value func() int) {
+	every(ctx, clk, sampleInterval, func() { h.add(Sample{clk.Now().UnixMilli(), int64(value())}) })
+}
+
+// every calls sample now and after each interval, until ctx ends.
+func every(ctx context.Context, clk clock.Clock, interval time.Duration, sample func()) {
 	for {
-		h.add(Sample{clk.Now().UnixMilli(), int64(value())})
+		sample()
 		select {
 		case <-ctx.Done():
 			return
-		case <-clk.After(sampleInterval):
+		case <-clk.After(interval):
 		}
 	}
 }

@@ -47,7 +47,8 @@ type QueuePage struct {
 
 // Queues returns a page of the local queues.
 func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
-	all, deadQueue := query.matching(m), deadQueueOf(m)
+	deadQueue := deadQueueOf(m)
+	all := query.matching(m, deadQueue)
 	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
 	for _, q := range all {
 		page.Depth += q.Depth
@@ -73,8 +74,7 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 
 func deadQueueOf(m *qmgr.Manager) string { return strings.TrimSpace(m.QmgrDef().Get("DEADQ")) }
 
-func (query QueueQuery) matching(m *qmgr.Manager) []qmgr.QueueMetrics {
-	deadQueue := deadQueueOf(m)
+func (query QueueQuery) matching(m *qmgr.Manager, deadQueue string) []qmgr.QueueMetrics {
 	query.Match = strings.ToUpper(query.Match)
 	return slices.DeleteFunc(m.QueueMetrics(), func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueue) })
 }
