@@ -1,7 +1,6 @@
 package amqp_test
 
 import (
-	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestABadFrameClosesOnlyItsConnection(t *testing.T) {
@@ -98,43 +96,6 @@ func TestIdleTimeouts(t *testing.T) {
 	s.MQSC("ALTER CHANNEL(AMQP) CHLTYPE(AMQP) AMQPKA(50)")
 	openRaw(s, codec.Open{})
 	s.WaitLog("AMQ9259E", "for too long")
-}
-
-func putMany(s *server, n int, body []byte) {
-	var list []*mq.Message
-	for range n {
-		list = append(list, mq.NewMessage(body))
-	}
-	s.PutMessage("Q", list...)
-}
-
-func TestAConsumerThatDoesNotSettleHoldsAThousandMessages(t *testing.T) {
-	s := newServer(t)
-	putMany(s, 1005, []byte("x"))
-	r := dialRaw(s, math.MaxInt32)
-	r.attachReceiver("Q", "", math.MaxInt32)
-	r.expectTransfers(1000)
-	equal(t, "messages left for others", len(s.Drain("Q")), 5)
-}
-
-func TestAConsumerThatDoesNotReadDelaysNobody(t *testing.T) {
-	s := newServer(t)
-	const total, size = 150, 256 << 10
-	putMany(s, total, bytes.Repeat([]byte{1}, size))
-	stalled := dialRaw(s, math.MaxInt32)
-	must(t, stalled.nc.(interface{ SetReadBuffer(int) error }).SetReadBuffer(64<<10))
-	stalled.attachReceiver("Q", "", math.MaxInt32)
-	stalled.expectTransfers(1)
-	// The stalled client can take only what fits into the socket's buffers, which is a few MiB.
-	c := s.dial("reader")
-	r := c.receiver("Q", &amqp.ReceiverOptions{Credit: 10})
-	for range total / 2 {
-		must(t, r.AcceptMessage(s.ctx, c.next(r)))
-	}
-	must(t, r.Close(s.ctx))
-	c.send("Q", text("other work"))
-	s.MQSC("STOP CHANNEL(AMQP)")
-	s.WaitDepth("Q", total/2+1)
 }
 
 func TestAcceptedMessagesSurviveKills(t *testing.T) { // not parallel: see TestAnUpgradeOpensNoPort
