@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"maps"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/Azure/go-amqp"
 
+	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -47,14 +49,41 @@ func TestMessageFromAnMQApplication(t *testing.T) {
 	equal(t, "bytes", c.next(r).Data, [][]byte{{0xff}})
 }
 
+// A publication has the same PutApplType whoever published it, so any MQ application can supply mq_amqp.Sections.
+func TestAPublishersSectionsReplaceNeitherBodyNorProperties(t *testing.T) {
+	s := newServer(t)
+	s.MQSC("DEFINE TOPIC(T) TOPICSTR('t')\nDEFINE QALIAS(T) TARGET(T) TARGTYPE(TOPIC)")
+	c := s.dial("c")
+	r := c.receiver("t", &amqp.ReceiverOptions{Credit: 10, Filters: []amqp.LinkFilter{amqp.NewSelectorFilter("color = 'red'")}})
+	colored := func(color string, more ...codec.Value) []byte {
+		return append(codec.Describe(codec.DescApplicationProperties, codec.Map(codec.String("color"), codec.String(color))), slices.Concat(more...)...)
+	}
+	for _, sections := range [][]byte{
+		colored("red", codec.Describe(codec.DescValue, codec.String("other"))),
+		colored("red", codec.Describe(codec.DescData, codec.Binary([]byte("other"))), codec.Describe(codec.DescFooter, codec.Map())),
+		colored("red", codec.AppendBodyStart(nil, codec.DescValue, codec.TypeString, 100)), // it would swallow what follows
+		colored("blue"), // as after an MQ application has changed the property
+		codec.Composite(codec.DescProperties),
+	} {
+		m := mq.NewText("real")
+		must(t, m.Properties.Set("color", "red"))
+		must(t, m.Properties.Set("mq_amqp.Sections", sections))
+		s.PutMessage("T", m)
+		got := c.next(r)
+		equal(t, "publication", []any{got.Value, len(got.Data), len(got.Footer), got.ApplicationProperties},
+			[]any{"real", 0, 0, map[string]any{"color": "red"}})
+	}
+}
+
 func TestMessagesPassUnchangedBetweenAMQPClients(t *testing.T) {
 	s := newServer(t)
 	s.MQSC("ALTER QMGR MAXMSGL(8000000)\nALTER QLOCAL(Q) MAXMSGL(8000000)\nALTER CHANNEL(AMQP) CHLTYPE(AMQP) MAXMSGL(0)")
 	messages := []*amqp.Message{
 		{Data: [][]byte{bytes.Repeat([]byte("0123456789abcdef"), 1<<16)}},
 		{Value: []any{"a", int64(1), []any{true}}, Annotations: amqp.Annotations{"x-opt-a": "b"},
-			Properties:            &amqp.MessageProperties{MessageID: amqp.UUID{1, 2}, CorrelationID: uint64(7), Subject: new("s")},
-			ApplicationProperties: map[string]any{"not a name": amqp.UUID{3}}},
+			Properties: &amqp.MessageProperties{MessageID: amqp.UUID{1, 2}, CorrelationID: uint64(7), Subject: new("s")},
+			ApplicationProperties: map[string]any{"not a name": amqp.UUID{3}, "s": "<é>\n", "u": uint8(1), "f": float32(0.1), "d": 0.1,
+				"b": []byte{1}, "t": true, "null": nil, "none": nil, "l": int64(-1), "empty": ""}},
 		{Value: []byte("binary value")},
 		{Data: [][]byte{{1}, {2}}, Footer: amqp.Annotations{"x-opt-sum": int64(3)}},
 		{Sequence: [][]any{{"a"}, {"b"}}},

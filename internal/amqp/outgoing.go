@@ -60,7 +60,13 @@ func originalSections(md *mqi.MD, properties []mqi.Property) (codec.Message, boo
 		return codec.Message{}, false
 	}
 	m, err := codec.ParseMessage(sections)
-	return m, err == nil
+	if err != nil || md.PutApplType == mqi.MQAT_AMQP {
+		return m, err == nil
+	}
+	// A publication does not show who published it, so its properties must still be those that selectors have seen.
+	var sent incoming
+	sent.addApplicationProperties(m.ApplicationProperties)
+	return m, slices.EqualFunc(userProperties(sent.properties), userProperties(properties), slices.Equal)
 }
 
 // isOnlyABody reports whether an AMQP client sent the message without properties, and nothing has added any since.
@@ -104,7 +110,14 @@ func appendProperties(dst []byte, md *mqi.MD, properties []mqi.Property, localMa
 	}
 	dst = append(dst, codec.Composite(codec.DescProperties, codec.Binary(md.MsgID[:]), nil, codec.Optional(topic, validString), nil,
 		codec.Optional(replyTo, validString), correlation, nil, nil, nil, created)...)
-	var pairs []codec.Value
+	if pairs := userProperties(properties); len(pairs) > 0 {
+		dst = append(dst, codec.Describe(codec.DescApplicationProperties, codec.Map(pairs...))...)
+	}
+	return dst
+}
+
+// userProperties returns alternating names and values.
+func userProperties(properties []mqi.Property) (pairs []codec.Value) {
 	seen := map[string]bool{} // MQ allows a name twice, but a map does not
 	for _, p := range properties {
 		if isUserProperty(p.Name) && !seen[p.Name] {
@@ -112,10 +125,7 @@ func appendProperties(dst []byte, md *mqi.MD, properties []mqi.Property, localMa
 			pairs = append(pairs, validString(p.Name), encodeProperty(p.Value))
 		}
 	}
-	if len(pairs) > 0 {
-		dst = append(dst, codec.Describe(codec.DescApplicationProperties, codec.Map(pairs...))...)
-	}
-	return dst
+	return pairs
 }
 
 func encodeProperty(v mqi.PropValue) codec.Value {
