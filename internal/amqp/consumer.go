@@ -103,7 +103,9 @@ func (l *consumer) open(a *codec.Attach) (source *codec.Terminus, err error) {
 		options = mqi.MQOO_BROWSE
 	}
 	err = c.openNode(l.mq, source, kind, options, &l.node, func() error {
-		l.browse = false
+		if l.browse = false; kind == queueOrTopic && l.isClusterQueue(source.Address) {
+			return codec.Errorf(codec.NotAllowed, "a cluster queue can be read only on a queue manager that hosts it")
+		}
 		return l.subscribe(a.Name, source)
 	})
 	if source.DistributionMode = "move"; l.browse || l.subscription.handle != 0 {
@@ -113,6 +115,20 @@ func (l *consumer) open(a *codec.Attach) (source *codec.Terminus, err error) {
 		source.Durable, source.ExpiryPolicy, source.Timeout = 0, "link-detach", 0
 	}
 	return source, err
+}
+
+// isClusterQueue reports whether a name that is unknown for input is a queue for senders.
+func (l *consumer) isClusterQueue(name string) bool {
+	if !isName(name) {
+		return false
+	}
+	od := mqi.DefaultOD()
+	od.ObjectName = name
+	handle, err := l.mq.Open(l.s.c.ctx, &od, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
+	if err == nil {
+		node{handle: handle}.close(l.mq)
+	}
+	return err == nil || reason(err) == mqi.MQRC_NOT_AUTHORIZED
 }
 
 func (l *consumer) flow(f *codec.Flow) {

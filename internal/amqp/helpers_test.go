@@ -35,18 +35,25 @@ func newServer(t *testing.T) *server {
 }
 
 func startServer(t testing.TB, o testnet.Options) *server {
+	s := serverOf(t, testnet.Start(t, "QM", o))
+	s.MQSC(setup, portOf(s.addr))
+	return s
+}
+
+func serverOf(t testing.TB, n *testnet.Node) *server {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*testnet.Timeout)
 	t.Cleanup(cancel)
-	s := &server{Node: testnet.Start(t, "QM", o), t: t, ctx: ctx, addr: testnet.FreeAddr(t)}
-	s.MQSC(`DEFINE QLOCAL(Q) MAXDEPTH(999999)
+	return &server{Node: n, t: t, ctx: ctx, addr: testnet.FreeAddr(t)}
+}
+
+// setup takes the port. It can be repeated.
+const setup = `DEFINE QLOCAL(Q) MAXDEPTH(999999) REPLACE
 SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)
 SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT,GET,BROWSE)
 SET AUTHREC PROFILE(SYSTEM.DEFAULT.MODEL.QUEUE) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT,GET,DSP)
 SET AUTHREC PROFILE(SYSTEM.BASE.TOPIC) OBJTYPE(TOPIC) PRINCIPAL('app') AUTHADD(PUB,SUB,RESUME)
-DEFINE CHANNEL(AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('app') AMQPKA(0)
-START CHANNEL(AMQP)`, portOf(s.addr))
-	return s
-}
+DEFINE CHANNEL(AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('app') AMQPKA(0) REPLACE
+START CHANNEL(AMQP)`
 
 func portOf(addr string) string {
 	_, port, _ := net.SplitHostPort(addr)
