@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -75,25 +76,10 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 func deadQueueOf(m *qmgr.Manager) string { return strings.TrimSpace(m.QmgrDef().Get("DEADQ")) }
 
 func (query QueueQuery) matching(m *qmgr.Manager, deadQueue string) []qmgr.QueueMetrics {
-	query.Match = strings.ToUpper(query.Match)
+	if query.Match = strings.ToUpper(query.Match); query.Match != "" && !strings.Contains(query.Match, "*") {
+		query.Match = "*" + query.Match + "*"
+	}
 	return slices.DeleteFunc(m.QueueMetrics(), func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueue) })
-}
-
-func matchesName(pattern, name string) bool {
-	prefix, pattern, generic := strings.Cut(pattern, "*")
-	if !generic {
-		return strings.Contains(name, prefix)
-	}
-	name, found := strings.CutPrefix(name, prefix)
-	for found {
-		part, rest, more := strings.Cut(pattern, "*")
-		if !more {
-			return strings.HasSuffix(name, part)
-		}
-		_, name, found = strings.Cut(name, part)
-		pattern = rest
-	}
-	return false
 }
 
 func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
@@ -101,7 +87,7 @@ func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {
 	case query.Name != "":
 		return q.Name == query.Name
 	case query.Match != "":
-		return matchesName(query.Match, strings.ToUpper(q.Name))
+		return auth.MatchStars(query.Match, strings.ToUpper(q.Name))
 	case query.System || !strings.HasPrefix(q.Name, "SYSTEM."):
 		return true
 	}
