@@ -1,0 +1,78 @@
+package group_test
+
+import (
+	"net"
+	"testing"
+
+	"github.com/Azure/go-amqp"
+
+	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+)
+
+func (m *member) amqpSession(t *testing.T) (*amqp.Conn, *amqp.Session) {
+	addr := testnet.FreeAddr(t)
+	_, port, _ := net.SplitHostPort(addr)
+	m.MQSC(`SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)
+SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT,GET)
+DEFINE CHANNEL(AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('app') AMQPKA(0)
+START CHANNEL(AMQP)`, port)
+	conn, err := amqp.Dial(t.Context(), "amqp://"+addr, nil)
+	check(t, err)
+	t.Cleanup(func() { conn.Close() })
+	session, err := conn.NewSession(t.Context(), nil)
+	check(t, err)
+	return conn, session
+}
+
+func TestAMQPClientsSettleSharedMessagesInAnyOrder(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	a, b := startPair(t, node.Config{})
+	a.MQSC("DEFINE QLOCAL(BACKOUT) QSGDISP(SHARED) CFSTRUCT(APP)")
+	a.share("Q", "BOTHRESH(2) BOQNAME(BACKOUT)")
+	b.WaitFor("DISPLAY QLOCAL(Q) QSGDISP(SHARED)", "QUEUE(Q)")
+	connA, atA := a.amqpSession(t)
+	_, atB := b.amqpSession(t)
+	options := &amqp.ReceiverOptions{Credit: 5, SettlementMode: amqp.ReceiverSettleModeSecond.Ptr()}
+	r, err := atA.NewReceiver(ctx, "Q", options)
+	check(t, err)
+	next := func(body string, deliveries uint32) *amqp.Message {
+		t.Helper()
+		m, err := r.Receive(ctx, nil)
+		check(t, err)
+		if m.Value != body || m.Header.DeliveryCount != deliveries {
+			t.Fatalf("got %v with delivery-count %d, want %s with %d", m.Value, m.Header.DeliveryCount, body, deliveries)
+		}
+		return m
+	}
+	sender, err := atB.NewSender(ctx, "Q", nil)
+	check(t, err)
+	sent := map[string]*amqp.Message{}
+	for _, body := range []string{"lost", "accepted", "rejected", "released", "poison"} {
+		check(t, sender.Send(ctx, &amqp.Message{Header: &amqp.MessageHeader{Durable: true, Priority: 4}, Value: body}, nil))
+		sent[body] = next(body, 0)
+	}
+	check(t, r.AcceptMessage(ctx, sent["accepted"]))
+	check(t, r.RejectMessage(ctx, sent["rejected"], nil))
+	check(t, r.ReleaseMessage(ctx, sent["released"]))
+	next("released", 0)
+	failed := &amqp.ModifyMessageOptions{DeliveryFailed: true}
+	check(t, r.ModifyMessage(ctx, sent["poison"], failed))
+	check(t, r.ModifyMessage(ctx, next("poison", 1), failed))
+	for _, want := range []string{"rejected", "poison"} {
+		if got := string(b.Get("BACKOUT").Body); got != want {
+			t.Fatalf("the backout queue has %s, want %s", got, want)
+		}
+	}
+	check(t, connA.Close())
+
+	r, err = atB.NewReceiver(ctx, "Q", options)
+	check(t, err)
+	for _, body := range []string{"lost", "released"} {
+		check(t, r.AcceptMessage(ctx, next(body, 1)))
+	}
+	if left := b.Drain("Q"); len(left) > 0 {
+		t.Errorf("%q remain", left)
+	}
+}
