@@ -22,6 +22,8 @@ const (
 // queueScheme begins the address queue://QMGR/QUEUE, which names a queue on another queue manager.
 const queueScheme = "queue://"
 
+var errTemporaryTopic = codec.Errorf(codec.NotImplemented, "temporary topics are not supported")
+
 // kindOf reads the capabilities of a terminus, and leaves those in it that are honored.
 func kindOf(t *codec.Terminus) (kind nodeKind, err error) {
 	t.Capabilities = slices.DeleteFunc(t.Capabilities, func(capability string) bool {
@@ -31,7 +33,7 @@ func kindOf(t *codec.Terminus) (kind nodeKind, err error) {
 		case "topic":
 			kind = topicNode
 		case "temporary-topic":
-			err = codec.Errorf(codec.NotImplemented, "temporary topics are not supported")
+			err = errTemporaryTopic
 		case "shared":
 			err = codec.Errorf(codec.NotImplemented, "shared subscriptions are not supported")
 		default:
@@ -40,7 +42,7 @@ func kindOf(t *codec.Terminus) (kind nodeKind, err error) {
 		return false
 	})
 	if t.Dynamic && kind == topicNode {
-		err = codec.Errorf(codec.NotImplemented, "temporary topics are not supported")
+		err = errTemporaryTopic
 	}
 	return kind, err
 }

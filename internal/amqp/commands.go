@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -136,9 +137,9 @@ func (e *Engine) purgeCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
 	id := command.ParamOf(r.Command(), "CLIENTID")
 	e.disconnect(e.channel(d.Name), id, "", "an administrator has purged the client")
 	var err error
-	for name, owner := range e.durableSubscriptions() {
-		if owner.channel == d.Name && matches(id, owner.clientID) {
-			err = errors.Join(err, e.changeSubscription("DELETE", name, ""))
+	for _, sub := range e.qm.Definitions("*", objdef.ClassSub) {
+		if owner, ok := ownerOf(sub); ok && owner.channel == d.Name && matches(id, owner.clientID) {
+			err = errors.Join(err, e.changeSubscription("DELETE", sub.Name, ""))
 		}
 	}
 	return replyTo(r, err)
@@ -146,12 +147,9 @@ func (e *Engine) purgeCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
 
 // disconnect ends the matching connections, waits until they have gone, and returns their number.
 func (e *Engine) disconnect(ch *channel, clientID, host, why string) int {
-	var ending []*conn
-	for _, c := range e.connsOf(ch) {
-		if c.matches(clientID, host) {
-			c.force(why)
-			ending = append(ending, c)
-		}
+	ending := slices.DeleteFunc(e.connsOf(ch), func(c *conn) bool { return !c.matches(clientID, host) })
+	for _, c := range ending {
+		c.force(why)
 	}
 	for _, c := range ending {
 		<-c.done
@@ -160,7 +158,4 @@ func (e *Engine) disconnect(ch *channel, clientID, host, why string) int {
 }
 
 // matches compares a name with a pattern, which may be blank or end in an asterisk.
-func matches(pattern, name string) bool {
-	prefix, generic := strings.CutSuffix(pattern, "*")
-	return pattern == "" || pattern == name || generic && strings.HasPrefix(name, prefix)
-}
+func matches(pattern, name string) bool { return pattern == "" || objdef.Generic(pattern, name) }

@@ -82,6 +82,7 @@ func idleTimeout(d *objdef.Def) time.Duration {
 
 func newConn(e *Engine, ch *channel, d *objdef.Def, nc net.Conn) *conn {
 	c := &conn{e: e, ch: ch, def: d, nc: nc, started: e.clock.Now(), idle: idleTimeout(d), done: make(chan struct{}),
+		sessions: map[uint16]*session{}, out: output{waiters: map[signal]struct{}{}},
 		frameSize: codec.MinFrameSize, maxMessage: int(d.Int("MAXMSGL"))}
 	if c.maxMessage == 0 {
 		c.maxMessage = int(e.qm.QmgrDef().Int("MAXMSGL"))

@@ -143,13 +143,8 @@ func (l *consumer) reachedThreshold(md *mqi.MD, queue string) bool {
 	if md.BackoutCount == 0 {
 		return false
 	}
-	var threshold int64
-	if o := l.s.c.e.qm.Lookup(objdef.ClassQueue, queue); o != nil {
-		if d := o.Def(); d != nil {
-			threshold = d.Int("BOTHRESH")
-		}
-	}
-	return threshold > 0 && int64(md.BackoutCount) >= threshold
+	d := l.s.c.e.lookup(objdef.ClassQueue, queue)
+	return d != nil && d.Int("BOTHRESH") > 0 && int64(md.BackoutCount) >= d.Int("BOTHRESH")
 }
 
 func (l *consumer) readProperties() (list []mqi.Property) {

@@ -6,6 +6,7 @@
 package amqp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,7 +76,7 @@ type Engine struct {
 
 	mu          invariants.Mutex
 	channels    map[string]*channel
-	clientIDs   map[string]clientIDOwner
+	clientIDs   map[string]*clientIDOwner
 	subscribers map[string]*consumer // by the name of their durable subscription
 }
 
@@ -104,7 +105,7 @@ type port struct {
 
 // New returns an engine without running channels.
 func New(o Options) *Engine {
-	return &Engine{opt: o, ready: make(chan struct{}), channels: map[string]*channel{}, clientIDs: map[string]clientIDOwner{},
+	return &Engine{opt: o, ready: make(chan struct{}), channels: map[string]*channel{}, clientIDs: map[string]*clientIDOwner{},
 		subscribers: map[string]*consumer{}}
 }
 
@@ -161,12 +162,18 @@ func startedRecord(name string, started bool) qmgr.StateEntry {
 	return entry
 }
 
+// lookup returns nil if there is no such object.
+func (e *Engine) lookup(class objdef.Class, name string) *objdef.Def {
+	if o := e.qm.Lookup(class, name); o != nil {
+		return o.Def()
+	}
+	return nil
+}
+
 // definition returns nil unless name is an AMQP channel.
 func (e *Engine) definition(name string) *objdef.Def {
-	if o := e.qm.Lookup(objdef.ClassChannel, name); o != nil {
-		if d := o.Def(); d != nil && d.Get("CHLTYPE") == channelType {
-			return d
-		}
+	if d := e.lookup(objdef.ClassChannel, name); d != nil && d.Get("CHLTYPE") == channelType {
+		return d
 	}
 	return nil
 }
@@ -235,19 +242,18 @@ func (e *Engine) accepted(ch *channel, nc net.Conn) {
 func (e *Engine) claimClientID(id, user string) (release func(), err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	owner := e.clientIDs[id]
-	if id != "" && owner.connections > 0 && owner.user != user {
+	owner := cmp.Or(e.clientIDs[id], &clientIDOwner{user: user})
+	if id != "" && owner.user != user {
 		return nil, errors.New("another user is connected with this container id")
 	}
-	e.clientIDs[id] = clientIDOwner{user, owner.connections + 1}
+	e.clientIDs[id] = owner
+	owner.connections++
 	return func() {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if owner := e.clientIDs[id]; owner.connections > 1 {
-			e.clientIDs[id] = clientIDOwner{owner.user, owner.connections - 1}
-		} else {
-			delete(e.clientIDs, id)
-		}
+		e.locked(func() {
+			if owner.connections--; owner.connections == 0 {
+				delete(e.clientIDs, id)
+			}
+		})
 	}, nil
 }
 

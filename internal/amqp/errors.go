@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
@@ -35,11 +36,7 @@ var conditions = map[mqi.RC]string{
 }
 
 func reasonError(rc mqi.RC) *codec.Error {
-	condition, ok := conditions[rc]
-	if !ok {
-		condition = codec.PreconditionFailed
-	}
-	return codec.Errorf(condition, "reason %d (%s)", int32(rc), rc.Name())
+	return codec.Errorf(cmp.Or(conditions[rc], codec.PreconditionFailed), "reason %d (%s)", int32(rc), rc.Name())
 }
 
 // protocolError converts an error for the client. Of an MQI error it reveals only the reason code.

@@ -61,7 +61,7 @@ func (c *conn) authenticate() (credentials qmgr.Credentials, identified bool, er
 	c.sendHeader(codec.HeaderSASL)
 	c.sendSASL(codec.DescSASLMechanisms, codec.Symbols("PLAIN", "ANONYMOUS"))
 	credentials, err = c.readCredentials()
-	if identified = err == nil && credentials.Given && c.def.Get("USECLTID") != "YES"; identified {
+	if identified = err == nil && credentials.Given && !c.def.Yes("USECLTID"); identified {
 		err = c.identify(credentials)
 	}
 	outcome := codec.Ubyte(saslOK)
@@ -154,7 +154,7 @@ func (c *conn) identify(credentials qmgr.Credentials) (err error) {
 	a := &qmgr.ClientAttempt{Channel: c.ch.name, Addr: c.nc.RemoteAddr().String(), ApplName: c.clientID, ApplType: mqi.MQAT_AMQP,
 		Credentials: credentials}
 	rules := c.e.qm.ConnAuth()
-	if c.def.Get("USECLTID") == "YES" {
+	if c.def.Yes("USECLTID") {
 		a.User = c.clientID
 	} else if rules.Name != "" && rules.Client != "" && rules.Client != auth.CheckNone {
 		a.User = credentials.User

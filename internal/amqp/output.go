@@ -114,12 +114,7 @@ func (c *conn) takePending(empty []byte) (data []byte) {
 }
 
 // wakeOnSpace raises s when output has been taken or a session window has grown. The caller holds c.mu.
-func (c *conn) wakeOnSpace(s signal) {
-	if c.out.waiters == nil {
-		c.out.waiters = map[signal]struct{}{}
-	}
-	c.out.waiters[s] = struct{}{}
-}
+func (c *conn) wakeOnSpace(s signal) { c.out.waiters[s] = struct{}{} }
 
 func (c *conn) wakeWaiters() {
 	for s := range c.out.waiters {

@@ -83,14 +83,21 @@ func (r *raw) expectTransfers(n int) {
 	}
 }
 
-func (r *raw) expectDetach() error { return orNil(expect[*codec.Detach](r).Error) }
-func (r *raw) expectClose() error  { return orNil(expect[*codec.Close](r).Error) }
+func (r *raw) expectDetach() error { return r.expectError(codec.DescDetach, 2) }
+func (r *raw) expectClose() error  { return r.expectError(codec.DescClose, 0) }
 
-func orNil(e *codec.Error) error {
-	if e == nil {
+// expectError reads a performative, and returns the error in one of its fields.
+func (r *raw) expectError(performative codec.Descriptor, field int) error {
+	r.t.Helper()
+	f, err := r.in.Next()
+	must(r.t, err)
+	fields := f.Body.Fields()
+	equal(r.t, "performative", fields.Descriptor, performative)
+	if !fields.Has(field) {
 		return nil
 	}
-	return e
+	e := fields.At(field).Fields()
+	return &codec.Error{Condition: e.Text(0), Description: e.Text(1)}
 }
 
 func (r *raw) attachSender(address string) {

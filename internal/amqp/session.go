@@ -49,8 +49,6 @@ func (c *conn) begin(channel uint16, b *codec.Begin) error {
 		return codec.Errorf(codec.IllegalState, "channel %d cannot begin a session now", channel)
 	case channel > c.maxChannel:
 		return codec.Errorf(codec.FramingError, "channel %d exceeds the client's own channel-max", channel)
-	case c.sessions == nil:
-		c.sessions = map[uint16]*session{}
 	}
 	c.sessions[channel] = &session{c: c, channel: channel, maxHandle: b.HandleMax, links: map[uint32]link{},
 		nextIncomingID: b.NextOutgoingID, peerWindow: b.IncomingWindow, unsettled: map[uint32]delivery{}}

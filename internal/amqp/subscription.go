@@ -3,7 +3,6 @@ package amqp
 import (
 	"context"
 	"fmt"
-	"iter"
 	"strconv"
 	"strings"
 
@@ -48,26 +47,9 @@ func ownerOf(d *objdef.Def) (o subscriptionOwner, ok bool) {
 
 func subscriptionName(clientID, link string) string { return clientID + ":" + link }
 
-func (e *Engine) durableSubscriptions() iter.Seq2[string, subscriptionOwner] {
-	return func(yield func(string, subscriptionOwner) bool) {
-		for _, d := range e.qm.Definitions("*", objdef.ClassSub) {
-			if owner, ok := ownerOf(d); ok && !yield(d.Name, owner) {
-				return
-			}
-		}
-	}
-}
-
-func (e *Engine) subscriptionDef(name string) *objdef.Def {
-	if o := e.qm.Lookup(objdef.ClassSub, name); o != nil {
-		return o.Def()
-	}
-	return nil
-}
-
 // storedSource describes a durable subscription for a client that attaches without a source.
 func (e *Engine) storedSource(name, user string) (*codec.Terminus, error) {
-	d := e.subscriptionDef(name)
+	d := e.lookup(objdef.ClassSub, name)
 	if d == nil {
 		return nil, reasonError(mqi.MQRC_NO_SUBSCRIPTION)
 	}
@@ -167,16 +149,16 @@ func (e *Engine) startTimeout(name string, seconds uint32) {
 
 // resumeTimeouts starts the timeouts of the subscriptions that had a link when the queue manager was killed.
 func (e *Engine) resumeTimeouts() {
-	for name, owner := range e.durableSubscriptions() {
-		if d := e.subscriptionDef(name); owner.timeout > 0 && d != nil && d.SubExtra().Expires == 0 {
-			e.startTimeout(name, owner.timeout)
+	for _, d := range e.qm.Definitions("*", objdef.ClassSub) {
+		if owner, ok := ownerOf(d); ok && owner.timeout > 0 && d.SubExtra().Expires == 0 {
+			e.startTimeout(d.Name, owner.timeout)
 		}
 	}
 }
 
 // changeSubscription runs a command on a subscription as the queue manager. It uses SUBID, because the client chose the name.
 func (e *Engine) changeSubscription(verb, name, attributes string) error {
-	d := e.subscriptionDef(name)
+	d := e.lookup(objdef.ClassSub, name)
 	if d == nil {
 		return nil
 	}

@@ -30,22 +30,20 @@ func (m *Manager) ServerConn(name string) (sc ServerConn, chlType string) {
 		return ServerConn{}, ""
 	}
 	d := o.Def()
-	num := func(key string) int32 { return int32(d.Int(key)) }
-	if chlType = d.Get("CHLTYPE"); chlType == "AMQP" {
-		sc = ServerConn{Name: name, MaxMsg: num("MAXMSGL"), MaxInst: num("MAXINST"), MaxInstC: num("MAXINST"), SSLCiph: d.Get("SSLCIPH"),
-			SSLPeer: d.Get("SSLPEER"), CertLabel: d.Get("CERTLABL"), NeedCert: d.Get("SSLCAUTH") == "REQUIRED"}
-		if d.Get("USECLTID") != "YES" { // otherwise the client id takes precedence
-			sc.MCAUser = strings.TrimSpace(d.Get("MCAUSER"))
-		}
-		return sc, chlType
-	}
-	if chlType != "SVRCONN" {
+	if chlType = d.Get("CHLTYPE"); chlType != "SVRCONN" && chlType != "AMQP" {
 		return ServerConn{}, chlType
 	}
-	return ServerConn{Name: name, Heartbeat: num("HBINT"), MaxMsg: num("MAXMSGL"), ShareCnv: num("SHARECNV"),
-		Disconnect: num("DISCINT"), Stopped: o.stopped.Load(), MaxInst: num("MAXINST"), MaxInstC: num("MAXINSTC"), MCAUser: strings.TrimSpace(d.Get("MCAUSER")),
-		SSLCiph: d.Get("SSLCIPH"), SSLPeer: d.Get("SSLPEER"), CertLabel: d.Get("CERTLABL"),
-		NeedCert: d.Get("SSLCAUTH") == "REQUIRED"}, chlType
+	num := func(key string) int32 { return int32(d.Int(key)) }
+	sc = ServerConn{Name: name, MaxMsg: num("MAXMSGL"), MaxInst: num("MAXINST"), MaxInstC: num("MAXINST"), SSLCiph: d.Get("SSLCIPH"),
+		SSLPeer: d.Get("SSLPEER"), CertLabel: d.Get("CERTLABL"), NeedCert: d.Get("SSLCAUTH") == "REQUIRED"}
+	if chlType == "SVRCONN" {
+		sc.Heartbeat, sc.ShareCnv, sc.Disconnect, sc.MaxInstC = num("HBINT"), num("SHARECNV"), num("DISCINT"), num("MAXINSTC")
+		sc.Stopped = o.stopped.Load()
+	}
+	if chlType == "SVRCONN" || !d.Yes("USECLTID") { // otherwise the client id takes precedence
+		sc.MCAUser = strings.TrimSpace(d.Get("MCAUSER"))
+	}
+	return sc, chlType
 }
 
 // KeyRepository is where keys and certificates are: SSLKEYR and CERTLABL.

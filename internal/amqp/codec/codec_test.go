@@ -79,7 +79,7 @@ var performatives = []interface{ Encode() Value }{
 		DeliveryCount: 6, Credit: 7, Drain: true, Echo: true},
 	&Transfer{Handle: 1, DeliveryID: 2, HasID: true, Settled: true, More: true, Aborted: true},
 	&Disposition{IsReceiver: true, First: 1, Last: 2, Settled: true, State: Composite(DescAccepted)},
-	&Detach{Handle: 1, Closed: true, Error: Errorf(NotFound, "gone")},
+	&Detach{Handle: 1, Closed: true},
 }
 
 func TestFramesSurviveAnySegmentation(t *testing.T) {

@@ -13,46 +13,44 @@ func Bool(b bool) Value {
 	return Value{codeFalse}
 }
 
+// fixed encodes the low bytes of n, as many as the format code has.
+func fixed(code byte, n uint64) Value {
+	width := fixedWidths[code>>4]
+	return binary.BigEndian.AppendUint64(append(make(Value, 0, 9), code), n<<(64-8*width))[:1+width]
+}
+
 // Ubyte encodes an unsigned 8-bit integer.
-func Ubyte(n uint8) Value { return Value{codeUbyte, n} }
+func Ubyte(n uint8) Value { return fixed(codeUbyte, uint64(n)) }
 
 // Ushort encodes an unsigned 16-bit integer.
-func Ushort(n uint16) Value { return Value{codeUshort, byte(n >> 8), byte(n)} }
+func Ushort(n uint16) Value { return fixed(codeUshort, uint64(n)) }
 
 // Uint encodes an unsigned 32-bit integer.
-func Uint(n uint32) Value {
-	return Value{codeUint, byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}
-}
-
-func eightBytes(code byte, n uint64) Value {
-	return binary.BigEndian.AppendUint64(append(make(Value, 0, 9), code), n)
-}
+func Uint(n uint32) Value { return fixed(codeUint, uint64(n)) }
 
 // Ulong encodes an unsigned 64-bit integer.
-func Ulong(n uint64) Value { return eightBytes(codeUlong, n) }
+func Ulong(n uint64) Value { return fixed(codeUlong, n) }
 
 // Byte encodes a signed 8-bit integer.
-func Byte(n int8) Value { return Value{codeByte, byte(n)} }
+func Byte(n int8) Value { return fixed(codeByte, uint64(n)) }
 
 // Short encodes a signed 16-bit integer.
-func Short(n int16) Value { return Value{codeShort, byte(n >> 8), byte(n)} }
+func Short(n int16) Value { return fixed(codeShort, uint64(n)) }
 
 // Int encodes a signed 32-bit integer.
-func Int(n int32) Value { return Value{codeInt, byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)} }
+func Int(n int32) Value { return fixed(codeInt, uint64(n)) }
 
 // Long encodes a signed 64-bit integer.
-func Long(n int64) Value { return eightBytes(codeLong, uint64(n)) }
+func Long(n int64) Value { return fixed(codeLong, uint64(n)) }
 
 // Timestamp encodes milliseconds since the Unix epoch.
-func Timestamp(millis int64) Value { return eightBytes(codeTimestamp, uint64(millis)) }
+func Timestamp(millis int64) Value { return fixed(codeTimestamp, uint64(millis)) }
 
 // Float encodes a 32-bit floating-point number.
-func Float(f float32) Value {
-	return binary.BigEndian.AppendUint32(Value{codeFloat}, math.Float32bits(f))
-}
+func Float(f float32) Value { return fixed(codeFloat, uint64(math.Float32bits(f))) }
 
 // Double encodes a 64-bit floating-point number.
-func Double(f float64) Value { return eightBytes(codeDouble, math.Float64bits(f)) }
+func Double(f float64) Value { return fixed(codeDouble, math.Float64bits(f)) }
 
 // appendSize appends the narrow format code or its wide form, and a size.
 func appendSize(dst []byte, code byte, size int) []byte {

@@ -122,10 +122,10 @@ func (d *Detach) Encode() Value {
 }
 
 // End is the end performative.
-type End struct{ Error *Error }
+type End struct{}
 
 // Close is the close performative.
-type Close struct{ Error *Error }
+type Close struct{}
 
 func when(present bool, v Value) Value {
 	if !present {
@@ -135,7 +135,7 @@ func when(present bool, v Value) Value {
 }
 
 // Decode returns the performative in a frame's body, as a pointer to one of this file's types. It shares no memory with
-// the frame.
+// the frame. Fields that the queue manager has no use for, such as a peer's error, are left out.
 func Decode(body Value) (performative any, err error) {
 	f := body.Fields()
 	switch f.Descriptor {
@@ -168,11 +168,11 @@ func Decode(body Value) (performative any, err error) {
 		performative = &Disposition{IsReceiver: f.Bool(0), First: first, Last: f.Uint(2, first), Settled: f.Bool(3), State: f.cloneDescribed(4)}
 	case DescDetach:
 		f.Require(0)
-		performative = &Detach{Handle: f.Uint(0, 0), Closed: f.Bool(1), Error: f.errorAt(2)}
+		performative = &Detach{Handle: f.Uint(0, 0), Closed: f.Bool(1)}
 	case DescEnd:
-		performative = &End{f.errorAt(0)}
+		performative = &End{}
 	case DescClose:
-		performative = &Close{f.errorAt(0)}
+		performative = &Close{}
 	default:
 		return nil, Errorf(DecodeError, "a frame does not begin with a performative")
 	}
@@ -181,12 +181,4 @@ func Decode(body Value) (performative any, err error) {
 
 func (f *Fields) cloneDescribed(i int) Value {
 	return bytes.Clone(f.Typed(i, TypeDescribed, TypeDescribed))
-}
-
-func (f *Fields) errorAt(i int) *Error {
-	if !f.Has(i) {
-		return nil
-	}
-	e := f.At(i).Fields()
-	return &Error{e.Text(0), e.Text(1)}
 }

@@ -37,7 +37,6 @@ const (
 	codeLong      = 0x81
 	codeDouble    = 0x82
 	codeTimestamp = 0x83
-	codeUUID      = 0x98
 	codeBinary8   = 0xa0
 	codeString8   = 0xa1
 	codeSymbol8   = 0xa3
@@ -55,7 +54,7 @@ const (
 // Type is the type of a value, whatever its encoding.
 type Type uint8
 
-// TypeOther stands for char and the decimal types.
+// TypeOther stands for char, uuid and the decimal types.
 const (
 	typeInvalid Type = iota
 	TypeNull
@@ -71,7 +70,6 @@ const (
 	TypeFloat
 	TypeDouble
 	TypeTimestamp
-	TypeUUID
 	TypeBinary
 	TypeString
 	TypeSymbol
@@ -87,11 +85,11 @@ var types = [256]Type{
 	codeUbyte: TypeUbyte, codeUshort: TypeUshort, codeUint0: TypeUint, codeUint8: TypeUint, codeUint: TypeUint,
 	codeUlong0: TypeUlong, codeUlong8: TypeUlong, codeUlong: TypeUlong,
 	codeByte: TypeByte, codeShort: TypeShort, codeInt8: TypeInt, codeInt: TypeInt, codeLong8: TypeLong, codeLong: TypeLong,
-	codeFloat: TypeFloat, codeDouble: TypeDouble, codeTimestamp: TypeTimestamp, codeUUID: TypeUUID,
+	codeFloat: TypeFloat, codeDouble: TypeDouble, codeTimestamp: TypeTimestamp,
 	codeBinary8: TypeBinary, codeBinary32: TypeBinary, codeString8: TypeString, codeString32: TypeString,
 	codeSymbol8: TypeSymbol, codeSymbol32: TypeSymbol, codeList0: TypeList, codeList8: TypeList, codeList32: TypeList,
 	codeMap8: TypeMap, codeMap32: TypeMap, codeArray8: TypeArray, codeArray32: TypeArray,
-	0x73: TypeOther, 0x74: TypeOther, 0x84: TypeOther, 0x94: TypeOther,
+	0x73: TypeOther, 0x74: TypeOther, 0x84: TypeOther, 0x94: TypeOther, 0x98: TypeOther,
 }
 
 var (
