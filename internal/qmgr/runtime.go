@@ -139,7 +139,8 @@ func (m *Manager) keepNonpersistent(id store.QID) bool {
 
 // newID makes a message, group or connection identifier: product, queue manager, unique part.
 func (m *Manager) newID(product string) (id mqi.ID) {
-	copy(id[:16], product+"            ")
+	copy(id[:16], "                ")
+	copy(id[:4], product)
 	copy(id[4:16], m.opt.Name)
 	binary.BigEndian.PutUint64(id[16:], m.rt.idSeq.Add(1))
 	return id
