@@ -16,11 +16,8 @@ import (
 
 var jmsBuild = flag.String("jms", "../e2e/java/load/target", "with -page: where Maven has built e2e/java/load; empty leaves JMS out")
 
-// The JVM needs longer than Go programs. These are multiples of -d.
-const (
-	jmsWarmUp = 30
-	jmsSample = 4
-)
+// jmsWarmUp lets the JVMs compile what they run most.
+const jmsWarmUp = 15 * time.Second
 
 // jmsClient is a JVM that runs qmgrd.load.RequestReply against one broker.
 type jmsClient struct {
@@ -32,11 +29,8 @@ type jmsClient struct {
 
 func java(class string, args ...string) []string {
 	build, _ := filepath.Abs(*jmsBuild)
-	argv := []string{"java", "-Xmx1g", "-cp", build + "/classes:" + build + "/lib/*"}
-	if secure != nil {
-		argv = append(argv, "-Djavax.net.ssl.trustStore="+secure.trustStore, "-Djavax.net.ssl.trustStorePassword="+storePassword)
-	}
-	return append(append(argv, "qmgrd.load."+class), args...)
+	return append([]string{"java", "-Xmx1g", "-cp", build + "/classes:" + build + "/lib/*", "-Djavax.net.ssl.trustStore=" + secure.trustStore,
+		"-Djavax.net.ssl.trustStorePassword=" + storePassword, "qmgrd.load." + class}, args...)
 }
 
 func portOf(addr string) string {
@@ -45,7 +39,7 @@ func portOf(addr string) string {
 }
 
 func startJMSClient(dir, broker, addr string, c cell) (*jmsClient, error) {
-	argv := java("RequestReply", broker, portOf(addr), strconv.FormatBool(c.tls), strconv.Itoa(c.pairs), strconv.Itoa(c.size))
+	argv := java("RequestReply", broker, portOf(addr), "true", strconv.Itoa(c.producers), strconv.Itoa(c.size))
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir, cmd.Stderr, cmd.SysProcAttr = dir, os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	in, err := cmd.StdinPipe()
@@ -71,7 +65,7 @@ func (j *jmsClient) stop() {
 	j.cmd.Wait()
 }
 
-// compareJMS measures transacted request/reply with qmgrd and with Artemis.
+// compareJMS measures transacted request/reply over TLS, with qmgrd and with Artemis.
 func (m *matrix) compareJMS() error {
 	if *jmsBuild == "" {
 		return nil
@@ -88,10 +82,7 @@ func (m *matrix) compareJMS() error {
 	var artemis proc
 	defer artemis.Stop(true)
 	addr := freeAddr()
-	acceptor := portOf(addr)
-	if secure != nil {
-		acceptor += "?sslEnabled=true;keyStorePath=" + secure.keyStore + ";keyStorePassword=" + storePassword
-	}
+	acceptor := portOf(addr) + "?sslEnabled=true;keyStorePath=" + secure.keyStore + ";keyStorePassword=" + storePassword
 	if err := artemis.run(dir, addr, nil, java("Broker", acceptor, filepath.Join(dir, "artemis"))...); err != nil {
 		return err
 	}
@@ -99,7 +90,7 @@ func (m *matrix) compareJMS() error {
 }
 
 func (m *matrix) runJMSClients(dir string, brokers map[string]string) error {
-	c := cell{workJMS, 8, matrixSizes[0], secure != nil}
+	c := cell{workJMS, 8, 8, smallSize, "TLS"}
 	var clients []*jmsClient
 	for broker, addr := range brokers {
 		j, err := startJMSClient(dir, broker, addr, c)
@@ -107,14 +98,14 @@ func (m *matrix) runJMSClients(dir string, brokers map[string]string) error {
 			return err
 		}
 		defer j.stop()
-		if _, err := j.measure(jmsWarmUp * m.d); err != nil {
+		if _, err := j.measure(jmsWarmUp); err != nil {
 			return fmt.Errorf("%s, %s: %w", broker, c, err)
 		}
 		clients = append(clients, j)
 	}
 	for range m.reps {
 		for _, j := range clients {
-			s, err := j.measure(jmsSample * m.d)
+			s, err := j.measure(m.d)
 			if err := m.record(c, j.broker, s, err); err != nil {
 				return err
 			}

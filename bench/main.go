@@ -30,6 +30,8 @@ type Result struct {
 
 var peers = map[string]func() Peer{
 	"nats":           func() Peer { return newNATS("always") },
+	"nats-cluster":   newNATSCluster,
+	"earlier":        func() Peer { return &qmgrdPeer{addr: freeAddr(), earlier: *baseline} },
 	"nats-2m":        func() Peer { return newNATS("2m") },
 	"mosquitto":      newMosquitto,
 	"rabbit-classic": func() Peer { return newRabbit("classic") },
@@ -101,7 +103,7 @@ func main() {
 }
 
 // programs are those that a peer needs, in -servers or on PATH.
-var programs = map[string]string{"nats": "nats-server", "nats-2m": "nats-server", "mosquitto": "mosquitto",
+var programs = map[string]string{"nats": "nats-server", "nats-2m": "nats-server", "nats-cluster": "nats-server", "mosquitto": "mosquitto",
 	"rabbit-classic": "rabbitmq-server", "rabbit-quorum": "rabbitmq-server", "rabbit-cluster": "rabbitmq-server",
 	"artemis-nio": "apache-artemis-2.40.0", "artemis-aio": "apache-artemis-2.40.0"}
 
@@ -109,6 +111,9 @@ var programs = map[string]string{"nats": "nats-server", "nats-2m": "nats-server"
 func available(name string) error {
 	if secure != nil && !slices.Contains(tlsPeers, name) {
 		return errors.New("not set up for TLS")
+	}
+	if name == "earlier" && *baseline == "" {
+		return errors.New("-baseline names no program")
 	}
 	prog := programs[name]
 	if prog == "" {

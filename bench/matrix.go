@@ -5,48 +5,41 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 )
 
 var (
-	pageFile = flag.String("page", "", "run the size, TLS and clients matrix, and update this performance page and its plots")
-	baseline = flag.String("baseline", "", "with -page: an earlier qmgrd program to compare with at 1 KiB")
+	pageFile = flag.String("page", "", "measure the rows of this performance page, and update it")
+	baseline = flag.String("baseline", "", "an earlier qmgrd program, which is the peer 'earlier'")
 )
 
 const (
 	workPersistent = "persistent"
-	workConfirmed  = "nonpersistent"
 	workStreamed   = "nonpersistent, streamed"
 	workRoundTrip  = "request/reply"
+	workFanOut     = "durable subscriptions"
 	workJMS        = "JMS transacted request/reply"
-
-	// Series other than the peers.
-	seriesProbe    = "probe"
-	seriesBaseline = "earlier qmgrd"
 
 	metricRate     = "rate"
 	metricSent     = "sent"
 	metricReceived = "received"
-)
 
-var (
-	matrixSizes = []int{2 << 10, 20 << 10, 200 << 10, 2 << 20}
-	matrixPairs = []int{1, 4, 16, 64}
+	smallSize = 2 << 10
 )
 
 // cell is one row of the performance page.
 type cell struct {
-	work        string
-	pairs, size int
-	tls         bool
+	work                 string
+	producers, consumers int
+	size                 int
+	variant              string // such as TLS
 }
 
 func (c cell) String() string {
-	s := fmt.Sprintf("%s, %d+%d, %s", c.work, c.pairs, c.pairs, sizeName(c.size))
-	if c.tls {
-		s += ", TLS"
+	s := fmt.Sprintf("%s, %d+%d, %s", c.work, c.producers, c.consumers, sizeName(c.size))
+	if c.variant != "" {
+		s += ", " + c.variant
 	}
 	return s
 }
@@ -58,25 +51,30 @@ func sizeName(n int) string {
 	return fmt.Sprintf("%d KiB", n>>10)
 }
 
-// bySize are the workloads that run at every size.
-var bySize = []cell{{work: workPersistent, pairs: 1}, {work: workPersistent, pairs: 16}, {work: workRoundTrip, pairs: 1}}
-
-func peerCells(tls bool) (cells []cell) {
-	for _, size := range matrixSizes {
-		for _, c := range bySize {
-			cells = append(cells, cell{c.work, c.pairs, size, tls})
-		}
-	}
-	for _, pairs := range matrixPairs {
-		if c := (cell{workPersistent, pairs, matrixSizes[0], false}); !tls && !slices.Contains(cells, c) {
-			cells = append(cells, c)
-		}
-	}
-	return cells
+func persistent(pairs, size int, variant string) cell {
+	return cell{workPersistent, pairs, pairs, size, variant}
 }
 
-var baselineCells = []cell{{workPersistent, 1, msgSize, false}, {workPersistent, 16, msgSize, false},
-	{workConfirmed, 16, msgSize, false}, {workStreamed, 1, msgSize, false}, {workRoundTrip, 1, msgSize, false}}
+// comparison is a set of servers that run side by side, and the rows that they are measured for.
+type comparison struct {
+	peers []string
+	tls   bool
+	cells []cell
+}
+
+var comparisons = []comparison{
+	{peers: []string{"qmgrd", "nats", "rabbit-classic"}, cells: []cell{
+		persistent(1, smallSize, ""), persistent(1, 200<<10, ""), persistent(1, 2<<20, ""),
+		persistent(16, smallSize, ""), persistent(16, 200<<10, ""), persistent(16, 2<<20, "")}},
+	{peers: []string{"qmgrd", "nats", "rabbit-classic"}, tls: true, cells: []cell{persistent(16, smallSize, "TLS")}},
+	{peers: []string{"qmgrd-ha", "nats-cluster", "rabbit-cluster"}, cells: []cell{
+		persistent(1, smallSize, "replicated"), persistent(16, smallSize, "replicated")}},
+	{peers: []string{"qmgrd-group", "rabbit-cluster"}, cells: []cell{persistent(16, smallSize, "shared queue")}},
+	{peers: []string{"qmgrd-amqp", "artemis-nio"}, cells: []cell{persistent(16, smallSize, "AMQP 1.0")}},
+	{peers: []string{"qmgrd", "nats"}, cells: []cell{
+		{workStreamed, 1, 1, msgSize, ""}, {workStreamed, 16, 16, msgSize, ""}, {workRoundTrip, 1, 1, smallSize, ""},
+		{workFanOut, 1, 100, msgSize, ""}}},
+}
 
 // sample is one measurement. rate is messages or round trips per second.
 type sample struct {
@@ -95,53 +93,50 @@ type matrix struct {
 
 // runMatrix leaves the page unchanged unless every measurement succeeds.
 func runMatrix(base string, d time.Duration, reps int) ([]Result, error) {
-	if err := errors.Join(available("nats"), available("rabbit-classic")); err != nil {
-		return nil, err
+	for _, c := range comparisons {
+		for _, name := range c.peers {
+			if err := available(name); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+		}
 	}
 	dir, err := os.MkdirTemp(base, "bench-")
 	if err != nil {
 		return nil, err
 	}
 	m := &matrix{dir: dir, d: d, reps: reps, out: results{at: map[string]int{}}}
-	if *baseline != "" {
-		err = m.compare(baselineCells, newQmgrd(), &qmgrdPeer{addr: freeAddr(), earlier: *baseline})
+	for _, c := range comparisons {
+		err = errors.Join(err, withTLS(c.tls, func() error { return m.compare(c) }))
 	}
-	for _, tls := range []bool{false, true} {
-		err = errors.Join(err, withTLS(tls, func() error {
-			return errors.Join(m.compare(peerCells(tls), newQmgrd(), newNATS("always"), newRabbit("classic")), m.compareJMS())
-		}))
-	}
-	if err != nil {
+	if err = errors.Join(err, withTLS(true, m.compareJMS)); err != nil {
 		return m.out.order, fmt.Errorf("%w\nthe servers' logs are in %s", err, dir)
 	}
 	return m.out.order, errors.Join(m.writePage(*pageFile), os.RemoveAll(dir))
 }
 
-// compare starts the peers and measures each cell with each of them in turn.
-func (m *matrix) compare(cells []cell, peers ...Peer) error {
-	dir, err := os.MkdirTemp(m.dir, "")
-	if err != nil {
-		return err
-	}
-	for _, p := range peers {
+// compare starts the servers and measures each row with each of them in turn.
+func (m *matrix) compare(set comparison) error {
+	var servers []Peer
+	for _, name := range set.peers {
+		p := peers[name]()
 		defer p.Stop(true)
-		if err := p.Start(filepath.Join(dir, p.Name())); err != nil {
-			return err
+		b := m.benchOf(set.cells[0], p)
+		err := b.startEmpty()
+		if err == nil {
+			err = b.warmUp()
 		}
-	}
-	for _, p := range peers { // warm-up
-		if _, err := m.benchOf(cells[0], p, 2*m.d).measure(cells[0]); err != nil {
-			return fmt.Errorf("%s: %w", p.Name(), err)
+		if err == nil {
+			_, err = b.measure(set.cells[0])
 		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		servers = append(servers, p)
 	}
-	for _, c := range cells {
-		m.probe(c)
-		for turn := range m.reps * len(peers) {
-			p := peers[(turn+turn/len(peers))%len(peers)] // each round begins with another peer
-			s, err := m.benchOf(c, p, m.d).measure(c)
-			if errors.Is(err, errUnsupported) {
-				continue
-			}
+	for _, c := range set.cells {
+		for turn := range m.reps * len(servers) {
+			p := servers[(turn+turn/len(servers))%len(servers)] // each round begins with another server
+			s, err := m.benchOf(c, p).measure(c)
 			if err := m.record(c, p.Name(), s, err); err != nil {
 				return err
 			}
@@ -150,30 +145,38 @@ func (m *matrix) compare(cells []cell, peers ...Peer) error {
 	return nil
 }
 
-func (m *matrix) benchOf(c cell, p Peer, d time.Duration) *bench {
-	return &bench{p: p, dir: m.dir, d: d, body: make([]byte, c.size), now: c.String(), warm: true}
+func (m *matrix) benchOf(c cell, p Peer) *bench {
+	return &bench{p: p, dir: m.dir, d: m.d, body: make([]byte, c.size), now: c.String(), warm: true}
+}
+
+// startEmpty starts the server, or restarts it, on a new directory.
+func (b *bench) startEmpty() error {
+	dir, err := os.MkdirTemp(b.dir, b.p.Name())
+	if err == nil {
+		err = b.p.Stop(true)
+	}
+	if err != nil {
+		return err
+	}
+	return b.p.Start(dir)
 }
 
 func (b *bench) measure(c cell) (sample, error) {
-	if c.work != workRoundTrip {
-		rate, err := b.flow("W1", c.pairs, c.work == workPersistent, c.work == workStreamed)
-		return sample{rate, b.sent, b.received}, err
-	}
-	if _, rabbit := b.p.(*rabbitPeer); rabbit { // the target is set against NATS
-		return sample{}, errUnsupported
-	}
-	times, err := b.roundTrips()
-	return sample{perSec(1, percentile(times, 50)), b.sent, b.received}, err
-}
-
-// probe measures the bare disk or network with the cell's message size.
-func (m *matrix) probe(c cell) {
-	switch b := m.benchOf(c, nil, m.d); c.work {
-	case workPersistent:
-		m.out.add(seriesProbe, c.String(), metricRate, "1/s", b.probe(c.pairs), "")
+	var rate float64
+	var err error
+	switch c.work {
 	case workRoundTrip:
-		m.out.add(seriesProbe, c.String(), metricRate, "1/s", perSec(1, time.Duration(2e3*b.bareTrip())), "")
+		var times []time.Duration
+		times, err = b.roundTrips()
+		rate = perSec(1, percentile(times, 50))
+	case workFanOut:
+		if err = b.startEmpty(); err == nil {
+			rate, err = b.fanDurably(c.consumers, true, false)
+		}
+	default:
+		rate, err = b.flow("W1", c.producers, c.work == workPersistent, c.work == workStreamed)
 	}
+	return sample{rate, b.sent, b.received}, err
 }
 
 // record keeps a sample, unless it failed or its counts disagree.

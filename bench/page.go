@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -18,22 +16,18 @@ const (
 	pageEnd   = "<!-- End of generated text. -->\n"
 )
 
-var (
-	rivals      = []string{"nats", "rabbit-classic", "artemis", seriesBaseline}
-	seriesNames = map[string]string{"nats": "NATS", "rabbit-classic": "RabbitMQ", "artemis": "Artemis"}
-)
+// products names the servers on the page, by the first word of the peer's name.
+var products = map[string]string{"qmgrd": "qmgrd", "nats": "NATS", "rabbit": "RabbitMQ", "artemis": "Artemis"}
 
-func seriesName(peer string) string { return cmp.Or(seriesNames[peer], peer) }
-
-// rate is the median, or 0 if it was not measured.
-func (m *matrix) rate(peer string, c cell) float64 {
-	v, _ := value(m.out.order, peer, c.String(), metricRate)
-	return v
+func product(peer string) string {
+	word, _, _ := strings.Cut(peer, "-")
+	return products[word]
 }
 
+// total adds up a count over all of qmgrd's samples.
 func (m *matrix) total(metric string) (sum float64) {
 	for _, r := range m.out.order {
-		if r.Peer == "qmgrd" && r.Metric == metric {
+		if product(r.Peer) == "qmgrd" && r.Metric == metric {
 			for _, v := range r.Samples {
 				sum += v
 			}
@@ -42,59 +36,48 @@ func (m *matrix) total(metric string) (sum float64) {
 	return sum
 }
 
-// verdict names the cell's target and says whether the ratios to the best peer and to the probe meet it.
-func (c cell) verdict(ofPeer, ofProbe float64) string {
-	var target float64
-	switch {
-	case slices.Contains(baselineCells, c):
-		target = 0.85
-	case c.work == workJMS:
-		target = 1.5
-	case c.work == workRoundTrip:
-		target = 1
-	case c.pairs == 1:
-		target = 1.3
-	case c.pairs == 16 && ofPeer < 2 && ofProbe >= 0.8:
-		return "0.8 of the probe: met"
-	case c.pairs == 16:
-		target = 2
-	default:
-		return ""
+// rounded writes v with three significant digits and separators.
+func rounded(v float64) string {
+	v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'g', 3, 64), 64)
+	s := strconv.FormatFloat(v, 'f', 0, 64)
+	for i := len(s) - 3; i > 0; i -= 3 {
+		s = s[:i] + "," + s[i:]
 	}
-	if ofPeer < target {
-		return fmt.Sprintf("%g: **missed**", target)
-	}
-	return fmt.Sprintf("%g: met", target)
+	return s
 }
 
+func withRange(r Result) string {
+	return fmt.Sprintf("%s (%s–%s)", rounded(r.Value), rounded(slices.Min(r.Samples)), rounded(slices.Max(r.Samples)))
+}
+
+// row compares qmgrd with the fastest of the other servers.
 func (m *matrix) row(c cell) string {
-	best := slices.MaxFunc(rivals, func(a, b string) int { return cmp.Compare(m.rate(a, c), m.rate(b, c)) })
-	ours, theirs := m.rate("qmgrd", c), m.rate(best, c)
-	ofProbe, probeText := 0.0, ""
-	if probe := m.rate(seriesProbe, c); probe > 0 {
-		ofProbe = ours / probe
-		probeText = fmt.Sprintf("%.2f", ofProbe)
+	var ours, best Result
+	for _, r := range m.out.order {
+		switch {
+		case r.Work != c.String() || r.Metric != metricRate:
+		case product(r.Peer) == "qmgrd":
+			ours = r
+		case r.Value > best.Value:
+			best = r
+		}
 	}
-	return fmt.Sprintf("| %s | %.0f | %s | %.0f | %.2f | %s | %s |\n", c, ours, seriesName(best), theirs, ours/theirs, probeText,
-		c.verdict(ours/theirs, ofProbe))
+	return fmt.Sprintf("| %s | %s | %s | %s | %.2f |\n", c, withRange(ours), product(best.Peer), withRange(best), ours.Value/best.Value)
 }
 
 func (m *matrix) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "\nMeasured on %s with %d CPUs (%s/%s). Medians of %d samples of %v (JMS: %v).\n"+
-		"qmgrd's clients sent %.0f messages and received %.0f.\n\n", time.Now().Format(time.DateOnly), runtime.NumCPU(),
-		runtime.GOOS, runtime.GOARCH, m.reps, m.d, jmsSample*m.d, m.total(metricSent), m.total(metricReceived))
-	b.WriteString("![Rates by message size](bench-size.svg)\n\n![Rates by number of clients](bench-clients.svg)\n\n" +
-		"| Workload | qmgrd, per second | Best peer | Peer, per second | Ratio | Ratio to probe | Target |\n|---|--:|---|--:|--:|--:|---|\n")
-	for _, c := range slices.SortedStableFunc(slices.Values(m.cells), func(a, b cell) int {
-		return cmp.Or(cmp.Compare(a.work, b.work), a.pairs-b.pairs, a.size-b.size)
-	}) {
+	fmt.Fprintf(&b, "\nMeasured on %s with %d CPUs (%s/%s). Each figure is the median of %d samples of %v, with their range.\n"+
+		"With qmgrd, %.0f messages were due and %.0f arrived.\n\n", time.Now().Format(time.DateOnly), runtime.NumCPU(),
+		runtime.GOOS, runtime.GOARCH, m.reps, m.d, m.total(metricSent), m.total(metricReceived))
+	b.WriteString("| Workload | qmgrd, per second | Fastest peer | Peer, per second | Ratio |\n|---|--:|---|--:|--:|\n")
+	for _, c := range m.cells {
 		b.WriteString(m.row(c))
 	}
 	return b.String() + "\n"
 }
 
-// writePage replaces the generated part of the page, and writes the plots beside it.
+// writePage replaces the generated part of the page.
 func (m *matrix) writePage(file string) error {
 	old, err := os.ReadFile(file)
 	if err != nil {
@@ -105,18 +88,5 @@ func (m *matrix) writePage(file string) error {
 	if !ok {
 		return fmt.Errorf("%s lacks the lines %q and %q", file, pageBegin, pageEnd)
 	}
-	dir := filepath.Dir(file)
-	return errors.Join(os.WriteFile(file, []byte(before+pageBegin+m.text()+pageEnd+after), 0o644),
-		os.WriteFile(filepath.Join(dir, "bench-size.svg"), m.plot(sizePanels()), 0o644),
-		os.WriteFile(filepath.Join(dir, "bench-clients.svg"), m.plot([]panel{clientsPanel()}), 0o644))
-}
-
-// value finds one result.
-func value(rs []Result, peer, work, metric string) (float64, bool) {
-	for _, r := range rs {
-		if r.Peer == peer && r.Work == work && r.Metric == metric {
-			return r.Value, true
-		}
-	}
-	return 0, false
+	return os.WriteFile(file, []byte(before+pageBegin+m.text()+pageEnd+after), 0o644)
 }

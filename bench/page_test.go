@@ -8,10 +8,12 @@ import (
 )
 
 func TestPageShowsLossesAgainstTheBestPeer(t *testing.T) {
-	m, c := &matrix{out: results{at: map[string]int{}}}, cell{workPersistent, 1, 2 << 20, true}
-	for peer, rate := range map[string]float64{"qmgrd": 90, "nats": 50, "rabbit-classic": 100} {
-		if err := m.record(c, peer, sample{rate, 7, 7}, nil); err != nil {
-			t.Fatal(err)
+	m, c := &matrix{out: results{at: map[string]int{}}}, persistent(1, 2<<20, "TLS")
+	for peer, rates := range map[string][]float64{"qmgrd-ha": {900, 80, 123456}, "nats": {500}, "rabbit-classic": {1000}} {
+		for _, rate := range rates {
+			if err := m.record(c, peer, sample{rate, 7, 7}, nil); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 	if m.record(c, "qmgrd", sample{1000, 7, 8}, nil) == nil {
@@ -26,7 +28,7 @@ func TestPageShowsLossesAgainstTheBestPeer(t *testing.T) {
 	}
 	page, _ := os.ReadFile(file)
 	for text, want := range map[string]bool{"before": true, "after": true, "stale": false,
-		"| persistent, 1+1, 2 MiB, TLS | 90 | RabbitMQ | 100 | 0.90 |  | 1.3: **missed** |": true} {
+		"| persistent, 1+1, 2 MiB, TLS | 900 (80–123,000) | RabbitMQ | 1,000 (1,000–1,000) | 0.90 |": true} {
 		if strings.Contains(string(page), text) != want {
 			t.Errorf("%q present: %t\n%s", text, !want, page)
 		}

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 )
 
 // qmgrdHA is a replicated queue manager. Clients connect to its active instance, whose CPU time and memory are reported.
@@ -55,25 +55,62 @@ func (p *qmgrdHA) create(n int) error {
 func (p *qmgrdHA) Start(dir string) error {
 	for n, instance := range p.instances {
 		instance.data = filepath.Join(dir, strconv.Itoa(n))
-		err := p.create(n)
-		if err == nil {
-			argv := append([]string{*qmgrdBin, "start", qmgrdName, "--listen", instance.addr}, strings.Fields(*qmgrdFlags)...)
-			err = instance.run(instance.data, p.replicationPorts[n], []string{"QMGRD_DATA=" + instance.data}, argv...)
-		}
-		if err != nil {
-			return errors.Join(err, p.Stop(true))
+		if err := p.create(n); err != nil {
+			return err
 		}
 	}
-	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	if err := p.complete(); err != nil {
+		return errors.Join(err, p.Stop(true))
+	}
+	return nil
+}
+
+// complete starts the instances that do not run, and waits until all three are in sync.
+func (p *qmgrdHA) complete() error {
+	for n, instance := range p.instances {
+		if instance.Pid() != 0 {
+			continue
+		}
+		argv := append([]string{*qmgrdBin, "start", qmgrdName, "--listen", instance.addr}, strings.Fields(*qmgrdFlags)...)
+		if err := instance.run(instance.data, p.replicationPorts[n], []string{"QMGRD_DATA=" + instance.data}, argv...); err != nil {
+			return err
+		}
+	}
+	if p.active == nil {
+		if err := p.awaitCommit(); err != nil {
+			return err
+		}
+	}
+	return retry(func() error {
+		dspmq := exec.Cmd{Path: *qmgrdBin, Args: []string{"dspmq", "-o", "nativeha", "-m", qmgrdName}, Env: []string{"QMGRD_DATA=" + p.active.data}}
+		out, err := dspmq.CombinedOutput()
+		if !strings.Contains(string(out), "QUORUM(3/3)") {
+			return errors.Join(err, fmt.Errorf("not all instances are in sync: %s", out))
+		}
+		return nil
+	})
+}
+
+// awaitCommit returns when an instance other than the active one has acknowledged a persistent put. It is now the active one.
+func (p *qmgrdHA) awaitCommit() error {
+	return retry(func() error {
 		for _, instance := range p.instances {
-			if c, err := instance.Connect(); err == nil {
-				c.Close()
+			if instance != p.active && putOne(instance) == nil {
 				p.active = instance
 				return nil
 			}
 		}
+		return errors.New("no instance became active")
+	})
+}
+
+func putOne(p Peer) error {
+	c, err := p.Connect()
+	if err != nil {
+		return err
 	}
-	return errors.Join(errors.New("no instance became active"), p.Stop(true))
+	defer c.Close()
+	return c.Put("first", nil, true)
 }
 
 func (p *qmgrdHA) Connect() (Conn, error) { return p.active.Connect() }

@@ -54,11 +54,11 @@ var qmgrdQueues = []string{"W1", "W16", "N1", "N16", "REQ", "REP", "first", "dee
 func newQmgrd() Peer { return &qmgrdPeer{addr: freeAddr()} }
 
 // Twin is another queue manager, which may run beside this one.
-func (p *qmgrdPeer) Twin() Peer { return newQmgrd() }
+func (p *qmgrdPeer) Twin() Peer { return &qmgrdPeer{addr: freeAddr(), earlier: p.earlier} }
 
 func (p *qmgrdPeer) Name() string {
 	if p.earlier != "" {
-		return seriesBaseline
+		return "earlier"
 	}
 	return "qmgrd"
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 const replicas = 3
@@ -53,6 +54,31 @@ func (p *replicated) Pid() int {
 
 func newQmgrdGroup() Peer    { return &replicated{name: "qmgrd-group", start: startGroupMember} }
 func newRabbitCluster() Peer { return &replicated{name: "rabbit-cluster", start: startRabbitNode} }
+func newNATSCluster() Peer   { return &replicated{name: "nats-cluster", start: startNATSNode} }
+
+// startNATSNode returns for the last node when the three can replicate a stream.
+func startNATSNode(dir string, n int) (Peer, error) {
+	p := &natsPeer{sync: "always", node: n, clustered: true}
+	if err := p.Start(filepath.Join(dir, strconv.Itoa(n))); err != nil || n < replicas-1 {
+		return p, err
+	}
+	c, err := p.Connect()
+	if err != nil {
+		return p, err
+	}
+	defer c.Close()
+	return p, retry(func() error { return c.Put("first", nil, true) })
+}
+
+// retry calls fn until it succeeds, for three minutes at most.
+func retry(fn func() error) (err error) {
+	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if err = fn(); err == nil {
+			break
+		}
+	}
+	return err
+}
 
 func startGroupMember(dir string, n int) (Peer, error) {
 	p, name := &qmgrdPeer{addr: freeAddr(), data: dir}, qmgrdName+strconv.Itoa(n)

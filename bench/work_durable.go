@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 )
@@ -25,11 +24,10 @@ type durableConn interface {
 // its own connection.
 func (b *bench) durableFanOut(batched, selective bool) error {
 	for _, subscribers := range []int{100, 1000} {
-		dir := filepath.Join(b.dir, fmt.Sprint(b.now, subscribers)) // so that no earlier subscription remains
-		if err := b.p.Start(dir); err != nil {
+		if err := b.startEmpty(); err != nil { // so that no earlier subscription remains
 			return err
 		}
-		err := b.fanDurably(subscribers, batched, selective)
+		_, err := b.fanDurably(subscribers, batched, selective)
 		if b.p.Stop(true); err != nil {
 			return err
 		}
@@ -37,7 +35,8 @@ func (b *bench) durableFanOut(batched, selective bool) error {
 	return nil
 }
 
-func (b *bench) fanDurably(subscribers int, batched, selective bool) error {
+// fanDurably returns the deliveries per second.
+func (b *bench) fanDurably(subscribers int, batched, selective bool) (float64, error) {
 	var conns closer
 	defer conns.close()
 	dial := func() (durableConn, error) {
@@ -54,12 +53,12 @@ func (b *bench) fanDurably(subscribers int, batched, selective bool) error {
 			err = c.SubscribeDurably(fmt.Sprint("sub", i), selective, func() { got.Add(1) })
 		}
 		if err != nil {
-			return err
+			return 0, err
 		}
 	}
 	publisher, err := dial()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	var sent int64
 	round := int64(publicationsPerRound * subscribers)
@@ -79,9 +78,11 @@ func (b *bench) fanDurably(subscribers int, batched, selective bool) error {
 		err = waitFor(&got, sent)
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
-	b.put(fmt.Sprintf("fan-out to %d", subscribers), "deliveries/s", perSec(int(sent), time.Since(start)))
+	rate := perSec(int(sent), time.Since(start))
+	b.sent, b.received = sent, got.Load()
+	b.put(fmt.Sprintf("fan-out to %d", subscribers), "deliveries/s", rate)
 	b.put(fmt.Sprintf("server CPU a delivery, %d subscribers", subscribers), "µs", float64((cpu(b.p.Pid())-startCPU).Microseconds())/float64(sent))
-	return nil
+	return rate, nil
 }

@@ -8,9 +8,10 @@ demo-ha: build ## replicate a queue manager, destroy its active instance under l
 crash-ha: ## destroy the active instance of a replicated queue manager 30 times under load
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestNothingIsLostWithTheActiveDisk ./internal/nativeha
 
-bench-ha: build ## measure a replicated queue manager beside a RabbitMQ quorum queue
+bench-ha: build bench-servers ## measure a replicated queue manager beside NATS and RabbitMQ, and time its failover
 	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .
-	$(BIN)/bench -qmgrd $(BIN)/qmgrd -peers qmgrd-ha,rabbit-cluster -work W3 -reps 1
+	$(BIN)/bench -servers $(BIN)/servers -qmgrd $(BIN)/qmgrd -peers qmgrd-ha,nats-cluster,rabbit-cluster -work W2,W3 -size 2048 -d 3s
+	$(BIN)/bench -qmgrd $(BIN)/qmgrd -peers qmgrd-ha -work failover -reps 1
 
 e2e-ha:
 	e2e/nativeha

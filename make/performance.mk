@@ -1,13 +1,11 @@
 .PHONY: bench-page bench-page-build
 
-# BENCH_BASELINE is an earlier qmgrd program, with its runmqsc beside it.
-BENCH_BASELINE   ?=
 BENCH_SERVERS    ?= $(BIN)/servers
 BENCH_PAGE       ?= docs/bench.md
-BENCH_PAGE_FLAGS ?= -d 300ms -reps 3
+BENCH_PAGE_FLAGS ?= -d 3s -reps 5
 
-bench-page: bench-page-build ## measure sizes, TLS, clients and JMS beside the peers; update docs/bench.md
-	$(BIN)/bench -servers '$(BENCH_SERVERS)' -qmgrd $(BIN)/qmgrd -baseline '$(BENCH_BASELINE)' -jms e2e/java/load/target \
+bench-page: bench-page-build ## measure the rows of the performance page beside the peers, and update docs/bench.md
+	$(BIN)/bench -servers '$(BENCH_SERVERS)' -qmgrd $(BIN)/qmgrd -jms e2e/java/load/target \
 	  -page '$(BENCH_PAGE)' -json $(BIN)/bench-page.json $(BENCH_PAGE_FLAGS)
 
 bench-page-build: build

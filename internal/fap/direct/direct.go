@@ -3,7 +3,7 @@
 // The runtime watches each system call, since it may last: it notes where it begins and ends, its monitor looks every 20 µs
 // whether it still goes on, and takes the processor away meanwhile. Calls on a socket that does not block last a few
 // microseconds, and the watch is a good part of them: 14 % of the server's processor time of a confirmed message with 16
-// producers and 16 consumers (docs/bench.md). So they go past it, as long as what they copy is short.
+// producers and 16 consumers. So they go past it, as long as what they copy is short.
 //
 // Everything else is net.Conn's: waiting, deadlines, closing.
 package direct
