@@ -25,6 +25,8 @@ need node nodejs
 need npm npm
 need chromium chromium
 need jq jq
+need mypy mypy
+need openssl openssl
 need ip iproute2
 need gcc build-essential
 if ! /usr/bin/python3 -c 'import proton' 2>/dev/null || ! compgen -G '/usr/lib/*/sasl2/libplain.so*' >/dev/null; then

@@ -2,15 +2,15 @@
 CRASH_TARGETS += crash-console
 BENCH_TARGETS += bench-console
 
-typecheck: ## check the types of the web console, its tests and the examples (needs Node.js)
+typecheck: ## check the types of the web console, its tests and the examples (needs Node.js, mypy and Qpid Proton)
 	e2e/console/run typecheck
-	[ -d examples/node/node_modules ] || npm ci --prefix examples/node --no-audit --no-fund
-	e2e/console/node_modules/.bin/tsc -p e2e/amqp
+	e2e/amqp/typecheck
 
 e2e-console: build ## test the web console in headless Chromium
 	GO=$(GO) BIN='$(CURDIR)/$(BIN)' e2e/console/run features actions paging
 
-crash-console: ## page through a million topics in the web console
+crash-console: ## page through a million topics and search a million messages in the web console
+	QMGRD_BUDGET=crash $(GO) test -count 1 -v -run TestConsoleSearchBlocksNoGetter ./internal/web
 	GO=$(GO) QMGRD_BUDGET=crash e2e/console/run paging
 
 bench-console: build ## compare throughput with and without an open console

@@ -74,9 +74,10 @@ def accept_the_second_and_die() -> None:
     connection = connect()
     receiver = connection.create_receiver(QUEUE, credit=3)
     equal([receiver.receive().body for _ in range(3)], ["1", "2", "3"])
+    assert receiver.fetcher
     second = receiver.fetcher.unsettled[1]
     second.update(Delivery.ACCEPTED)
-    connection.wait(lambda: second.settled)
+    connection.wait(lambda: bool(second.settled))
     os.kill(os.getpid(), signal.SIGKILL)
 
 
@@ -98,6 +99,7 @@ def report_errors() -> None:
     fails(LinkDetached, "amqp:not-found", lambda: connection.create_sender("MISSING", options=AsQueue()))
     fails(LinkDetached, "amqp:unauthorized-access", lambda: connection.create_sender("SECRET"))
     delivery = connection.create_sender("DEV.FULL").send(Message(body="x"), error_states=[])
+    assert delivery.remote.condition
     equal((delivery.remote_state, delivery.remote.condition.description), (Delivery.REJECTED, "reason 2053 (MQRC_Q_FULL)"))
     connection.close()
 
@@ -108,13 +110,15 @@ def interoperate_with_ibm_jms() -> None:
     replies = connection.create_receiver(None, dynamic=True)
     sender = connection.create_sender("DEV.TO.JMS")
     properties = {"s": "<é>", "n": -7, "b": True, "d": 1.5}
-    for body, correlation in (("grüße", str(uuid.uuid4())), (b"\x00\x01\xff", os.urandom(24))):
+    bodies: list[str | bytes] = ["grüße", b"\x00\x01\xff"]
+    correlations: list[str | bytes] = [str(uuid.uuid4()), os.urandom(24)]
+    for body, correlation in zip(bodies, correlations):
         sender.send(Message(body=body, correlation_id=correlation, properties=properties, reply_to=replies.remote_source.address))
         reply = replies.receive()
         equal((reply.body, reply.correlation_id, reply.properties), (body, correlation, properties))
         replies.accept()
     requests = connection.create_receiver("DEV.TO.PYTHON")
-    for body in ("grüße", b"\x00\x01\xff"):
+    for body in bodies:
         request = requests.receive()
         equal((request.body, request.properties), (body, properties))
         sender = connection.create_sender(request.reply_to)
