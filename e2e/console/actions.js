@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, afterEach, test } from 'node:test';
 import { launch, newPage, open, PASSWORD, see, submitLogin } from './browser.js';
-import { Manager } from './manager.js';
+import { freePorts, Manager } from './manager.js';
 
 /** @import { Page } from 'playwright-core' */
 
@@ -13,7 +13,7 @@ qm.qmgrd('user add', ['watcher'], PASSWORD);
 qm.mqsc(`REFRESH SECURITY
   SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('watcher') AUTHADD(CONNECT,DSP,INQ)
   SET AUTHREC OBJTYPE(QUEUE) PROFILE('**') PRINCIPAL('watcher') AUTHADD(DSP,BROWSE)
-  ${['CHANNEL', 'TOPIC', 'LISTENER'].map(type => `SET AUTHREC OBJTYPE(${type}) PROFILE('**') PRINCIPAL('watcher') AUTHADD(DSP)`).join('\n')}`);
+  ${['CHANNEL', 'TOPIC', 'LISTENER', 'SERVICE', 'PROCESS', 'NAMELIST', 'AUTHINFO'].map(type => `SET AUTHREC OBJTYPE(${type}) PROFILE('**') PRINCIPAL('watcher') AUTHADD(DSP)`).join('\n')}`);
 const admin = await newPage(browser), watcher = await newPage(browser);
 /** @type {string[]} */
 const faults = [];
@@ -62,6 +62,9 @@ async function act(view, prepare, shown, result) {
 /** @param {string} label @returns {(page: Page) => Promise<void>} */
 const press = (label, within = 'main') => page => page.click(`${within} button:text-is("${label}")`);
 
+/** @param {Page} page @param {string} path @param {string} [data] */
+const post = (page, path, data) => page.request.post(qm.url + path, { data, headers: { 'ibm-mq-rest-csrf-token': 'x' } });
+
 /** @param {string} queue */
 const bodies = queue => qm.qmgrd('browse', [queue]).split('\n').filter(Boolean);
 
@@ -90,30 +93,75 @@ test('a queue is created, altered, filled, cleared and deleted', async () => {
   await see(admin, 'h1', 'Local queues');
 });
 
-test('the form of every kind of object creates one', async () => {
+test('every kind of object is created, altered and deleted', async () => {
   /** @type {[string, Record<string, string>][]} */
   const kinds = [['qalias', { TARGET: 'X' }], ['qremote', { RNAME: 'X', RQMNAME: 'Y' }], ['qmodel', {}], ['topic', { TOPICSTR: AWKWARD }],
-    ['channel&type=SDR', { XMITQ: 'X', CONNAME: '127.0.0.1(1)' }], ['listener', { PORT: '1' }], ['service', {}], ['process', {}],
-    ['namelist', { NAMES: 'A, b' }], ['authinfo&type=IDPWLDAP', { CONNAME: '127.0.0.1(1)', SHORTUSR: 'uid', LDAPPWD: 'secret' }]];
+    ['sub', { TOPICSTR: AWKWARD, DEST: 'SYSTEM.DEFAULT.LOCAL.QUEUE' }], ['channel&type=SDR', { XMITQ: 'X', CONNAME: '127.0.0.1(1)' }],
+    ['listener', { PORT: '1' }], ['service', {}], ['process', {}], ['namelist', { NAMES: 'A, b' }],
+    ['authinfo&type=IDPWLDAP', { CONNAME: '127.0.0.1(1)', SHORTUSR: 'uid', LDAPPWD: 'secret' }]];
   for (const [kind, values] of kinds) {
-    const [keyword] = kind.split('&');
-    await visit(admin, `object?kind=${kind}`);
-    await admin.fill('[aria-label=Name]', keyword);
-    for (const [name, value] of Object.entries(values)) await admin.fill(`[name=${name}]`, value);
-    await admin.click('button.primary');
-    assert.doesNotMatch(await admin.innerText('dialog'), /secret/);
-    await confirm(admin, '[role=status].good', /AMQ\d+I/);
-    await admin.click(`td a:text-is("${keyword}")`);
-    await admin.fill('[name=DESCR]', AWKWARD);
-    await admin.click('button.primary');
-    await confirm(admin, '[role=status].good', /AMQ\d+I/);
-    assert.ok(qm.mqsc(`DISPLAY ${keyword}('${keyword}') DESCR`).includes(AWKWARD));
+    const [keyword] = kind.split('&'), text = keyword === 'sub' ? 'USERDATA' : 'DESCR', form = `object?kind=${keyword}&name=${keyword}`;
+    await act(`object?kind=${kind}`, async page => {
+      await page.fill('[aria-label=Name]', keyword);
+      for (const [name, value] of Object.entries(values)) await page.fill(`[name=${name}]`, value);
+      await page.click('button.primary');
+      assert.doesNotMatch(await page.innerText('dialog'), /secret/);
+    }, 'DEFINE', /AMQ\d+I/);
+    await see(admin, 'td a', keyword);
+    await act(form, async page => {
+      await page.fill(`[name=${text}]`, AWKWARD);
+      await page.click('button.primary');
+    }, 'ALTER', /AMQ\d+I/);
+    const stored = qm.mqsc(`DISPLAY ${keyword}('${keyword}') ALL`);
+    assert.ok(stored.includes(`${text}(${AWKWARD})`), stored);
+    if (keyword === 'namelist') assert.match(stored, /NAMCOUNT\(2\)/);
+    await act(form, press('Delete'), 'DELETE', /AMQ\d+I/);
   }
-  assert.match(qm.mqsc("DISPLAY NAMELIST('namelist')"), /NAMCOUNT\(2\)/);
   await act('object?kind=qmgr&name=SHOP', async page => {
     await page.fill('[name=TREELIFE]', '60');
     await page.click('button.primary');
   }, 'ALTER QMGR TREELIFE(60)', 'AMQ8005I');
+});
+
+test('a line break in a description or a name starts no second command', async () => {
+  const text = "x')\nDELETE QLOCAL(BROKEN)\n";
+  qm.mqsc('DEFINE QLOCAL(BROKEN)');
+  await visit(admin, 'object?kind=qlocal&name=BROKEN');
+  await admin.focus('[name=DESCR]');
+  await admin.keyboard.insertText(text); // as if pasted
+  await admin.click('button.primary');
+  await confirm(admin, '[role=status].good', 'AMQ8008I');
+  await visit(admin, 'queues?match=BROKEN');
+  await see(admin, 'tr small', "x') DELETE QLOCAL(BROKEN)");
+
+  qm.qmgrd('publish', ['broken', '--retain'], '1'); // only an application can choose such a name
+  qm.qmgrd('subscribe', ['broken', '--durable', '--name', text, '--count', '1']);
+  await visit(admin, 'topics?topic=broken');
+  await see(admin, 'dd', 'durable, not open');
+  assert.equal(await admin.locator('button:text-is("Delete subscription")').count(), 0);
+  await act('objects?kind=sub', async page => {
+    await page.click('td a:has-text("DELETE QLOCAL")');
+    await press('Delete')(page);
+  }, 'DELETE SUB SUBID(', 'AMQ8097I');
+  assert.match(qm.mqsc('DISPLAY QLOCAL(BROKEN)'), /QUEUE\(BROKEN\)/);
+});
+
+test('the prompt runs a command', async () => {
+  for (const [page, reply] of /** @type {const} */ ([[watcher, 'AMQ8135E'], [admin, 'AMQ8006I']])) {
+    await visit(page, 'mqsc');
+    await page.fill('textarea', 'DEFINE QLOCAL(TYPED)');
+    await page.keyboard.press('Enter');
+    await see(page, '[role=log]', reply);
+  }
+});
+
+test('a search is cancelled', async () => {
+  await admin.route('**/qmgrd/messages/search*', () => {}, { times: 1 }); // it never ends
+  await visit(admin, 'queue?name=TYPED');
+  await admin.fill('main input[type=search]', 'text');
+  await Promise.all([admin.waitForRequest('**/qmgrd/messages/search*'), admin.keyboard.press('Enter')]);
+  await Promise.all([admin.waitForEvent('requestfailed', request => request.url().includes('/search')), press('Cancel search')(admin)]);
+  await see(admin, '[role=status]', 'The search was cancelled');
 });
 
 test('messages are searched, downloaded, moved and deleted', async () => {
@@ -149,13 +197,25 @@ test('messages are searched, downloaded, moved and deleted', async () => {
 });
 
 test('a diagnosis offers its remedy', async () => {
-  qm.mqsc('DEFINE QLOCAL(DEAD)\nALTER QMGR DEADQ(DEAD)\nDEFINE QLOCAL(PAYMENTS) PUT(DISABLED)');
-  for (const data of ['one', 'two']) {
-    await admin.request.post(`${qm.url}/qmgrd/undeliverable?queue=PAYMENTS&reason=2051&format=MQSTR`, { data, headers: { 'ibm-mq-rest-csrf-token': 'x' } });
-  }
+  qm.mqsc('DEFINE QLOCAL(DEAD)\nALTER QMGR DEADQ(DEAD)\nDEFINE QLOCAL(PAYMENTS) PUT(DISABLED) GET(DISABLED) MAXDEPTH(4)');
+  for (const data of ['one', 'two', 'three', 'four']) await post(admin, '/qmgrd/undeliverable?queue=PAYMENTS&reason=2051&format=MQSTR', data);
   await act('queue?name=PAYMENTS', press('Enable puts'), "ALTER QLOCAL('PAYMENTS') PUT(ENABLED)", 'AMQ8008I');
+  await act('queue?name=PAYMENTS', press('Enable gets'), "ALTER QLOCAL('PAYMENTS') GET(ENABLED)", 'AMQ8008I');
+
+  await visit(admin, 'queue?name=DEAD');
+  await admin.click('[aria-label=Messages] a');
+  await see(admin, 'h1', 'Message');
+  const retry = `/qmgrd/message/retry?${admin.url().split('?')[1]}`; // a read-only user has no button for it
+  assert.equal((await post(watcher, retry)).status(), 403);
+  await press('Retry delivery')(admin);
+  await see(admin, '[role=status]', 'was put to PAYMENTS');
+  await act('queue?name=DEAD', async page => {
+    await page.check('tr:has-text("three") input');
+    await press('Retry…')(page);
+  }, 'Retry the 1 selected message', '1 message delivered');
   await act('queue?name=DEAD', press('Retry all'), 'Retry all messages on DEAD', '2 messages delivered');
-  assert.deepEqual(bodies('PAYMENTS'), ['one', 'two']);
+  assert.deepEqual(bodies('PAYMENTS'), ['one', 'three', 'two', 'four']);
+  await act('queue?name=PAYMENTS', press('Double MAXDEPTH'), 'MAXDEPTH(8)', 'AMQ8008I');
 });
 
 test('a remote, alias or cluster queue leads to the channel that holds its messages', async () => {
@@ -181,7 +241,7 @@ test('a remote, alias or cluster queue leads to the channel that holds its messa
   hub.kill();
   await see(admin, 'tr', 'SALES.HUB', 'RETRYING');
   qm.putOrders('PRICES', 1);
-  await visit(admin, 'queues?match=PRICES');
+  await visit(admin, 'queues?match=p*i*s');
   await admin.click('[aria-label="Other queues"] a:text-is("SYSTEM.CLUSTER.TRANSMIT.QUEUE")');
   await see(admin, '.notice', 'Channel retrying', 'SALES.HUB');
 });
@@ -199,6 +259,31 @@ test('a publication is retained and cleared, and a subscription is listed and de
     await page.click('td a:has-text("injected")');
     await press('Delete')(page);
   }, 'DELETE SUB SUBID(', 'AMQ8097I');
+});
+
+test('a topic is released from its subscription and its object', async () => {
+  qm.mqsc("DEFINE TOPIC(KEPT) TOPICSTR('kept')\nDEFINE SUB(KEEPER) TOPICSTR('kept') DEST(NEWS)");
+  await act('topics?topic=kept', press('Delete subscription'), "DELETE SUB('KEEPER')", 'AMQ8097I');
+  await act('topics?topic=kept', press('Delete topic object'), "DELETE TOPIC('KEPT')", /AMQ\d+I/);
+});
+
+test('listeners, services and client channels are started and stopped', async () => {
+  const [listener, amqp] = await freePorts(2);
+  qm.mqsc(`DEFINE LISTENER(EXTRA) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(${listener})
+    DEFINE SERVICE(SLEEPER) SERVTYPE(SERVER) STARTCMD('/bin/sleep') STARTARG('600')
+    DEFINE CHANNEL(APP.AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(${amqp})
+    DEFINE CHANNEL(APP.SVRCONN) CHLTYPE(SVRCONN)`);
+  for (const [name, object, verbs] of /** @type {const} */ ([['EXTRA', 'listener', ['Start', 'Stop']],
+    ['APP.AMQP', 'channel', ['Start', 'Stop']], ['APP.SVRCONN', 'channel', ['Stop', 'Start']]])) {
+    const row = `tr:has-text("${name}")`;
+    for (const verb of verbs) {
+      await act('network', press(`${verb} ${object}`, row), `${verb} ${object}('${name}')`, /AMQ\d+I/);
+      await see(admin, row, verb === 'Stop' ? 'STOPPED' : /RUNNING|INACTIVE/);
+    }
+  }
+  for (const [kind, name] of [['listener', 'EXTRA'], ['service', 'SLEEPER']]) {
+    for (const verb of ['Start', 'Stop']) await act(`object?kind=${kind}&name=${name}`, press(verb), `${verb} ${kind}('${name}')`, /AMQ\d+I/);
+  }
 });
 
 test('a connection is listed and closed', async () => {
@@ -227,37 +312,44 @@ test('authorities are granted, edited and deleted', async () => {
 
 test('a flow is stopped and started', async () => {
   qm.mqscFile('../../examples/aggregation/booking.mqsc');
-  await visit(admin, 'flows');
-  for (const label of ['Stop flow', 'Start flow']) {
-    await press(label, 'tr:has-text("FANOUT")')(admin);
-    await confirm(admin, '[role=status].good', /AMQ\d+I/);
-  }
+  for (const verb of ['Stop', 'Start']) await act('flows', press(`${verb} flow`, 'tr:has-text("FANOUT")'), `${verb} FLOW('FANOUT')`, /AMQ\d+I/);
 });
 
-test('a move that is cut off by the browser or by a kill loses and doubles nothing', async () => {
-  const sent = Array.from({ length: 3000 }, (_, i) => `{"order":${i + 1}}`);
-  for (const [name, cut] of Object.entries({ CLOSED: () => admin.keyboard.press('Escape'), KILLED: async () => { qm.kill(); qm.start(); } })) {
-    // The move may finish before it is cut off. Then it is repeated with more messages.
-    for (let round = 1, left = 0; !left; round *= 4) {
-      assert.ok(round <= 16, 'the move was never cut off');
-      const from = `${name}.${round}`, all = Array.from({ length: round }, () => sent).flat();
-      qm.mqsc(['', '.TO'].map(suffix => `DEFINE QLOCAL(${from}${suffix}) DEFPSIST(YES) MAXDEPTH(50000)`).join('\n'));
-      qm.qmgrd('put', [from], `${all.join('\n')}\n`);
-      await submitLoginIfNeeded(`queue?name=${from}`);
-      await press('Move…')(admin);
-      await admin.fill('dialog input', `${from}.TO`);
-      await admin.click('dialog button.primary');
-      await see(admin, 'dialog [role=status]', 'moved');
-      await cut();
-      while (!/IPPROCS\(0\)/.test(qm.mqsc(`DISPLAY QSTATUS(${from}) IPPROCS`)));
-      left = bodies(from).length;
-      assert.deepEqual([...bodies(`${from}.TO`), ...bodies(from)], all);
+/** Puts dead letters for another queue, by publishing to a subscription whose queue takes none. @param {string} queue @param {string} to @param {string} lines */
+function putDeadLetters(queue, to, lines) {
+  qm.mqsc(`ALTER QMGR DEADQ(${queue})\nALTER QLOCAL(${to}) PUT(DISABLED)\nDEFINE SUB(${to}) TOPICSTR('${to}') DEST(${to}) PSPROP(NONE)`);
+  qm.qmgrd('publish', [to, '--persistent'], lines);
+  qm.mqsc(`ALTER QLOCAL(${to}) PUT(ENABLED)`);
+}
+
+for (const action of ['Move', 'Retry']) {
+  test(`${action} loses and doubles nothing when it is cut off by the browser or by a kill`, async () => {
+    for (const [name, cut] of Object.entries({ CLOSED: () => admin.goto('about:blank'), KILLED: async () => { qm.kill(); qm.start(); } })) {
+      // The action may finish before it is cut off. Then it is repeated with more messages.
+      for (let count = 3000, left = 0; !left; count *= 4) {
+        assert.ok(count <= 48000, 'the action was never cut off');
+        const from = `${action}.${name}.${count}`.toUpperCase(), to = `${from}.TO`, all = Array.from({ length: count }, (_, i) => `{"order":${i}}`);
+        qm.mqsc([from, to].map(queue => `DEFINE QLOCAL(${queue}) DEFPSIST(YES) MAXDEPTH(50000)`).join('\n'));
+        if (action === 'Move') qm.qmgrd('put', [from], `${all.join('\n')}\n`);
+        else putDeadLetters(from, to, `${all.join('\n')}\n`);
+        await logIn(`queue?name=${from}`);
+        await press(`${action}…`)(admin);
+        if (action === 'Move') await admin.fill('dialog input', to);
+        await admin.click('dialog button.primary');
+        await see(admin, 'dialog [role=status]', 'examined');
+        await cut();
+        while (!/IPPROCS\(0\)/.test(qm.mqsc(`DISPLAY QSTATUS(${from}) IPPROCS`)));
+        const [done, remaining] = [to, from].map(queue => qm.qmgrd('browse', [queue]).match(/\{"order":\d+\}/g) ?? []);
+        left = remaining.length;
+        assert.deepEqual([...done, ...remaining], all);
+      }
     }
-  }
-});
+  });
+}
 
-/** A restart ends the login and changes the port. @param {string} view */
-async function submitLoginIfNeeded(view) {
-  if (admin.url().startsWith(qm.url)) await visit(admin, view);
-  else await submitLogin(admin, `${qm.url}/console/#${view}`);
+/** Logs in afresh, because a restart ends the login and changes the port. @param {string} view */
+async function logIn(view) {
+  await admin.goto('about:blank');
+  await admin.context().clearCookies();
+  await submitLogin(admin, `${qm.url}/console/#${view}`);
 }

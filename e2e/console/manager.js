@@ -2,6 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { PASSWORD } from './browser.js';
 
@@ -11,6 +12,20 @@ process.on('exit', () => rmSync(data, { recursive: true, force: true }));
 
 /** @param {string} program @param {string[]} args @param {string} [input] */
 const run = (program, args, input) => execFileSync(program, args, { env, input, encoding: 'utf8', stdio: 'pipe', maxBuffer: 64 << 20 });
+
+/** Finds ports below the ephemeral range, so that no outbound connection takes one before it is used. @param {number} count */
+export async function freePorts(count) {
+  /** @type {Set<number>} */
+  const ports = new Set();
+  while (ports.size < count) {
+    const port = 10000 + Math.floor(Math.random() * 2000), server = createServer().listen(port, '127.0.0.1');
+    if (await once(server, 'listening').catch(() => false)) {
+      await once(server.close(), 'close');
+      ports.add(port);
+    }
+  }
+  return [...ports];
+}
 
 /** A queue manager with the user admin. It runs until this process exits. */
 export class Manager {
