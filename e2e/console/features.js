@@ -132,7 +132,7 @@ test('the network picture shows channels, hierarchy, cluster and group', async (
   await open(page, 'network');
   await see(page, '.network > g', 'Hierarchy parent: ACTIVE', 'Cluster SALES: full repository',
     'SHOP.HUB · RUNNING', 'HUB.SHOP · RUNNING', 'SALES.HUB · RUNNING');
-  await see(page, '.network .local', 'Group QSG1: ACTIVE');
+  await see(page, '.network .local', 'Group QSG1: ACTIVE, leader');
   await see(page, '.network .bad', 'SHOP.BANK · RETRYING · 3 waiting');
   await page.click('tr:has-text("SHOP.BANK") a:text("Why?")');
   await see(page, '[aria-label="Error log"] tr', 'SHOP.BANK', /AMQ9\d+E/);
@@ -157,6 +157,26 @@ test('messages of private and shared queues are paged', async () => {
   }
   await open(page, 'network');
   await see(page, 'tr', 'SHARED', 'APP', '52');
+});
+
+test('a dead letter on a shared queue is retried, and a selected message is moved', async () => {
+  qm.mqsc('DEFINE QLOCAL(SHARED.DEAD) QSGDISP(SHARED) CFSTRUCT(APP)\nALTER QMGR DEADQ(SHARED.DEAD)\nDEFINE QLOCAL(RESCUED)');
+  for (const data of ['one', 'two', 'three']) await post('/qmgrd/undeliverable?queue=RESCUED&reason=2051&format=MQSTR', data);
+  await open(page, 'queue?name=SHARED.DEAD');
+  await page.check('tr:has-text("three") input');
+  await page.click('button:text-is("Move…")');
+  await page.fill('dialog input', 'SHARED');
+  await enter();
+  await see(page, 'dialog [role=status].good', '1 message moved');
+  await open(page, 'mqsc');
+  await see(page, 'h1', 'MQSC');
+  await open(page, 'queue?name=SHARED.DEAD');
+  await page.click('tr:has-text("two") a');
+  await page.click('button:text-is("Retry delivery")');
+  await see(page, '[role=status]', 'was put to RESCUED');
+  assert.equal(qm.qmgrd('browse', ['RESCUED']), 'two\n');
+  assert.match(qm.qmgrd('browse', ['SHARED.DEAD']), /^DLH [^]*one\n$/);
+  qm.mqsc('ALTER QMGR DEADQ(UNDELIVERED)');
 });
 
 test('a flow is drawn with its counts', async () => {
