@@ -111,7 +111,7 @@ func (l *consumer) open(a *codec.Attach) (source *codec.Terminus, err error) {
 	if source.DistributionMode = "move"; l.browse || l.subscription.handle != 0 {
 		source.DistributionMode = "copy"
 	}
-	if !l.subscription.durable {
+	if l.subscription.name == "" {
 		source.Durable, source.ExpiryPolicy, source.Timeout = 0, "link-detach", 0
 	}
 	return source, err

@@ -145,21 +145,17 @@ func (c *conn) awaitOutputSpace() {
 
 // startHeartbeats sends an empty frame at each interval, unless that is 0.
 func (c *conn) startHeartbeats(interval time.Duration) {
-	if interval == 0 {
-		return
+	beat := func() {
+		if len(c.out.pending) == 0 {
+			c.queue(codec.Frame{})
+		}
+		if !c.out.closed {
+			c.out.heartbeat.Reset(interval)
+		}
 	}
-	c.locked(func() {
-		c.out.heartbeat = c.e.clock.AfterFunc(interval, func() {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if len(c.out.pending) == 0 {
-				c.queue(codec.Frame{})
-			}
-			if !c.out.closed {
-				c.out.heartbeat.Reset(interval)
-			}
-		})
-	})
+	if interval > 0 {
+		c.locked(func() { c.out.heartbeat = c.e.clock.AfterFunc(interval, func() { c.locked(beat) }) })
+	}
 }
 
 // finishOutput refuses further frames and waits until the others are written, or the socket is closed.

@@ -20,8 +20,7 @@ const maxTimeout = 99_999_999
 // subscription is a consumer's subscription. Its handle is 0 if the consumer reads a queue.
 type subscription struct {
 	handle  qmgr.Handle
-	name    string
-	durable bool
+	name    string // blank unless it is durable
 	timeout uint32 // seconds for which it outlives its link; 0 for ever
 }
 
@@ -74,7 +73,7 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 	var sub subscription
 	if source.ExpiryPolicy == "never" || source.Timeout > 0 {
 		source.Timeout, source.Durable = min(source.Timeout, maxTimeout), min(source.Durable, 1)
-		sub = subscription{name: subscriptionName(c.clientID, link), durable: true, timeout: source.Timeout}
+		sub = subscription{name: subscriptionName(c.clientID, link), timeout: source.Timeout}
 		sd.Options |= mqi.MQSO_DURABLE | mqi.MQSO_ALTER | mqi.MQSO_FIXED_USERID
 		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.ch.name, sub.timeout, c.clientID}.String()
 		c.e.stealSubscription(sub.name, c.user.User)
@@ -86,7 +85,7 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 			l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &sd, 0)
 		}
 	}
-	if l.subscription = sub; err == nil && sub.durable {
+	if l.subscription = sub; err == nil && sub.name != "" {
 		c.e.locked(func() { c.e.subscribers[sub.name] = l })
 	}
 	return err
@@ -135,7 +134,7 @@ func (l *consumer) unsubscribe(closed bool) error {
 		return nil
 	case sub.timeout > 0:
 		l.s.c.e.startTimeout(sub.name, sub.timeout)
-	case sub.durable && closed:
+	case sub.name != "" && closed:
 		options = mqi.MQCO_REMOVE_SUB
 	}
 	return l.mq.Close(context.Background(), sub.handle, options)

@@ -38,10 +38,9 @@ func (b *Begin) Encode() Value {
 
 // Settlement modes of a link's sender and receiver.
 const (
-	SendUnsettled = 0
-	SendSettled   = 1
-	SendMixed     = 2
-	ReceiveFirst  = 0
+	SendSettled  = 1
+	SendMixed    = 2
+	ReceiveFirst = 0
 )
 
 // Attach is the attach performative.
