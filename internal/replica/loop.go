@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	stdlog "log"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -101,7 +102,7 @@ func (n *Node) logFailed() <-chan struct{} {
 }
 
 func (n *Node) tick() error {
-	n.ticks++
+	n.ticks, n.probed = n.ticks+1, n.probed[:0]
 	n.raft.Tick()
 	if err := n.checkGroup(); err != nil {
 		return err
@@ -211,10 +212,23 @@ func (n *Node) send(m *pb.Message) {
 	switch {
 	case m.GetType() == pb.MsgSnap:
 		n.sendSnapshot(name, m)
-	case !n.mayExchange(name, m):
+	case !n.mayExchange(name, m), n.canOmit(m):
 	case !n.net.send(name, envelope{n.self.group, m}) && m.GetType() == pb.MsgApp:
 		n.raft.ReportUnreachable(m.GetTo())
 	}
+}
+
+// canOmit reports whether m is an append without entries, other than the first for its recipient in this tick. Raft sends one after
+// each commit, which doubles the messages, although the next entry or heartbeat has the commit index too.
+func (n *Node) canOmit(m *pb.Message) bool {
+	if m.GetType() != pb.MsgApp || len(m.Entries) > 0 || n.active.term == 0 || n.leaving {
+		return false
+	}
+	if slices.Contains(n.probed, m.GetTo()) {
+		return true
+	}
+	n.probed = append(n.probed, m.GetTo())
+	return false
 }
 
 // persist queues a storage request for the appender.

@@ -90,7 +90,8 @@ type loopState struct {
 	logUsers  sync.WaitGroup
 
 	ticks   uint64
-	heardAt int64 // clock.Ticks of the last heartbeat from a leader, or of the start
+	probed  []uint64 // members that were sent an empty append in this tick
+	heardAt int64    // clock.Ticks of the last heartbeat from a leader, or of the start
 	leading leadership
 	leaving bool            // HandOver was called
 	sending map[uint64]bool // members that are being sent a snapshot
