@@ -1,10 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // The commit path of the active instance. Group commit, the overlay and nonpersistent messages work as in an ordinary store.
@@ -24,9 +26,12 @@ type Leader struct {
 // activeStore is the Store of the active instance.
 type activeStore struct {
 	*logStore
-	leader   Leader
-	applied  chan struct{} // one signal for each entry of leader.Term
-	inFlight int           // used by the committer only
+	leader  Leader
+	applied chan struct{} // one signal for each entry of leader.Term
+
+	// Used by the committer only.
+	inFlight   int
+	commitTime time.Duration // a moving average
 }
 
 // Activate returns the Store of the leader, which must have applied an entry of its term. It may be called once.
@@ -63,6 +68,7 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 			e.flags = 0
 		}
 	}
+	began := s.clk.Now()
 	for _, u := range batch {
 		e.unit(u.tx)
 	}
@@ -74,9 +80,24 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 		s.finishAll(batch, s.fail(err))
 		return
 	}
+	a.adaptJoinDelay(s.clk.Now().Sub(began))
 	for _, u := range batch {
 		s.cache.apply(u.tx)
 		s.finish(u, nil)
+	}
+}
+
+// maxJoinDelay limits adaptJoinDelay.
+const maxJoinDelay = 2 * time.Millisecond
+
+// adaptJoinDelay lets a lone put or get wait up to half the time of a commit for the other to share it. JoinDelay suits a local
+// sync; after the longer replicated commit, the previous batch would never count as recent.
+func (a *activeStore) adaptJoinDelay(took time.Duration) {
+	a.commitTime = (7*cmp.Or(a.commitTime, took) + took) / 8
+	a.com.mu.Lock()
+	defer a.com.mu.Unlock()
+	if a.com.company != nil {
+		a.com.company.wait = max(a.opt.JoinDelay, min(a.commitTime/2, maxJoinDelay))
 	}
 }
 
