@@ -155,8 +155,8 @@ func TestNothingIsAcknowledgedWithoutAQuorum(t *testing.T) {
 	for _, n := range r.others(survivor) {
 		n.Kill()
 	}
-	if err := c.Put1(t.Context(), "DLQ", persistent("alone"), mq.PutOptions{}); err == nil {
-		t.Fatal("one instance acknowledged a put")
+	if err := c.Put1(t.Context(), "DLQ", persistent("alone"), mq.PutOptions{}); !errors.Is(err, mq.ConnectionBroken) {
+		t.Fatalf("a put without a quorum gave %v", err)
 	}
 	var st web.Status
 	testnet.Eventually(t, "the survivor to wait", func() bool {
