@@ -15,11 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-const dmpmqmsgUsage = `dmpmqmsg [-m QM] [-c] [-u USER] [-i QUEUE | -I QUEUE] [-f FILE | -F FILE] [[-m QM] -o QUEUE]... [-h] [OPTIONS]
--i copies from a queue and -I removes from it; without them FILE is the input. -F overwrites, -a a appends, %n numbers files.
-select: -r RANGE, -g [x]{m|c|g}ID, -T OLDER[,YOUNGER], -s/-S TEXT, -x/-X HEX, -e/-E EBCDIC (capitals exclude)
-other:  -h strip headers, -C A|I|d|n context, -d aAHiN|wWIDTH file style, -ds summary,
-        -t messages per commit, -w seconds, -q quiet`
+const dmpmqmsgUsage = `dmpmqmsg [-m QM] [-c] [-u USER] [-i QUEUE | -I QUEUE] [-f FILE | -F FILE] [[-m QM] -o QUEUE]... [-h] [OPTIONS]`
 
 var dmpmqmsgFlags = []mqFlag{{name: "-m="}, {name: "-c"}, {name: "-u="}, {name: "-i="}, {name: "-I="}, {name: "-o="}, {name: "-f="},
 	{name: "-F="}, {name: "-a="}, {name: "-C="}, {name: "-d="}, {name: "-h"}, {name: "-q"}, {name: "-t="}, {name: "-w="}, {name: "-r="},

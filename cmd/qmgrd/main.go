@@ -40,7 +40,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	name := filepath.Base(args[0])
 	if prog, ok := programs[name]; ok {
 		if wantsHelp(name, args[1:]) {
-			fmt.Fprintf(e.stdout, "usage: %s\n", usages[name])
+			fmt.Fprintf(e.stdout, "usage: %s\n\n%s\n%s", usages[name], helpOf(name), helpEnvironment)
 			return exitDone
 		}
 		return e.exit(name, prog.run(e, args[1:]))

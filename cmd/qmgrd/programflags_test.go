@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -23,7 +24,7 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 	for name, flags := range map[string][]mqFlag{"crtmqm": crtFlags, "strmqm": strFlags, "endmqm": endFlags, "dltmqm": dltFlags,
 		"dspmq": dspmqFlags, "dmpmqcfg": cfgFlags, "dspmqver": verFlags, "setmqaut": autFlags, "dspmqaut": autFlags,
 		"dspmqtrn": dspmqtrnFlags, "rsvmqtrn": rsvmqtrnFlags, "runmqchl": runmqchlFlags, "runmqlsr": runmqlsrFlags,
-		"endmqlsr": endmqlsrFlags, "dspmqrte": dspmqrteFlags} {
+		"endmqlsr": endmqlsrFlags, "dspmqrte": dspmqrteFlags, "dmpmqmsg": dmpmqmsgFlags} {
 		c := rows[name]
 		if c == nil {
 			t.Errorf("no row for %s", name)
@@ -36,6 +37,9 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 				col = 4
 			case f.inert:
 				col = 3
+			case name == "dspmqaut" && f.name == "-remove": // only setmqaut uses it
+			case !regexp.MustCompile(`(?m)^  (\S.*, )?` + trimEq(f.name) + `[ ,]`).MatchString(helpOf(name)):
+				t.Errorf("help.txt does not explain %s %s", name, trimEq(f.name))
 			}
 			flag := "`" + trimEq(f.name)
 			if !strings.Contains(c[col], flag+"`") && !strings.Contains(c[col], flag+" ") {
@@ -46,6 +50,9 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 	for name := range programs {
 		if usages[name] == "" {
 			t.Errorf("%s has no usage", name)
+		}
+		if !regexp.MustCompile(`^[A-Z].*\.\n\n`).MatchString(helpOf(name)) {
+			t.Errorf("help.txt does not begin with the purpose of %s", name)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"fmt"
 	"strings"
 
@@ -48,6 +49,21 @@ var usages = map[string]string{
 	"rsvmqtrn":     "rsvmqtrn [-m QM] -c NUMBER | -b NUMBER | -f NUMBER",
 	"runmqdlq":     "runmqdlq [QUEUE [QM]] < RULES",
 	"mqrc":         "mqrc [-r | -m] NUMBER | 0xNUMBER | MQRC_NAME | AMQnnnn",
+}
+
+//go:embed help.txt
+var helpTexts string
+
+const helpEnvironment = `Environment:
+  QMGRD_DATA  the data directory (default /var/lib/qmgrd or ~/.local/state/qmgrd)
+  QMGRD_QM    the queue manager, where it is optional and none is named
+`
+
+// helpOf returns the section of help.txt for an MQ name.
+func helpOf(name string) string {
+	_, text, _ := strings.Cut(helpTexts, "\n-- "+name+" --\n")
+	text, _, _ = strings.Cut(text, "\n-- ")
+	return strings.TrimSpace(text) + "\n"
 }
 
 // wantsHelp reports whether the command line of an MQ name asks for its usage. -h does, where it is no flag of the program (crtmqm,

@@ -32,6 +32,11 @@ type flags struct {
 
 const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file] [-p prompt] [--json]
                [--data dir] [queue manager]
+
+runmqsc runs the MQSC commands on standard input. On a terminal it has history and tab
+completion, and "? DEFINE QLOCAL" explains a command.
+
+Options:
   -e          do not echo the commands in the report
   -v          verify the commands without running them; needs no queue manager
   -c          connect as a client using MQSERVER (CHANNEL/TCP/host(port)) or the JSON client
@@ -46,8 +51,13 @@ const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [
   -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
   --json      print one line of JSON for each command
   --data dir  data directory (or QMGRD_DATA)
+
 The name defaults to QMGRD_QM, the default queue manager (crtmqm -q), or the only queue manager.
 Not supported: -n and -x.
+
+Exit codes:
+  10  a command failed or had a syntax error
+  20  the commands could not be run
 `
 
 // parseFlags reads the arguments.

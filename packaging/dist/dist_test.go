@@ -31,3 +31,23 @@ func TestDockerfileAgreesWithTheImage(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpBecomesManSections(t *testing.T) {
+	purpose, help := takePurpose("usage: crtmqm QM\n\nCreate one.\n\n.ini files.\n\nOptions:\n  -p PORT  listen\n           there\n\nMore.\n")
+	const want = `.SH SYNOPSIS
+.br
+\&crtmqm QM
+.SH DESCRIPTION
+\&.ini files.
+.SH OPTIONS
+.TP
+.B \&\-p PORT
+\&listen
+\&there
+.PP
+\&More.
+`
+	if got := manSections(help); purpose != "create one" || got != want {
+		t.Errorf("purpose %q, sections:\n%s", purpose, got)
+	}
+}

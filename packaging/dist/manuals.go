@@ -46,7 +46,7 @@ func (r *release) manuals() (map[string][]byte, error) {
 	out := map[string][]byte{}
 	err := errors.Join(r.addManual(out, summary, "qmgrd"), r.addManual(out, "run MQSC commands", "runmqsc"))
 	for _, name := range r.aliases {
-		err = errors.Join(err, r.addManual(out, "MQ command provided by qmgrd", name))
+		err = errors.Join(err, r.addManual(out, "", name))
 	}
 	for shell, path := range map[string]string{
 		"bash": "/usr/share/bash-completion/completions/qmgrd",
@@ -60,14 +60,18 @@ func (r *release) manuals() (map[string][]byte, error) {
 	return out, err
 }
 
-// addManual adds the pages of a command and its subcommands.
+// addManual adds the pages of a command and its subcommands. A blank purpose is taken from the help.
 func (r *release) addManual(out map[string][]byte, purpose string, command ...string) error {
-	help, err := r.run(command[0], slices.Concat(command[1:], []string{"--help"})...)
+	output, err := r.run(command[0], slices.Concat(command[1:], []string{"--help"})...)
 	if err != nil {
 		return err
 	}
+	help := string(output)
+	if purpose == "" {
+		purpose, help = takePurpose(help)
+	}
 	name, related := strings.Join(command, "-"), []string{"qmgrd(1)", "runmqsc(1)"}
-	_, list, _ := strings.Cut(string(help), "Available Commands:\n")
+	_, list, _ := strings.Cut(help, "Available Commands:\n")
 	list, _, _ = strings.Cut(list, "\n\n")
 	for line := range strings.Lines(list) {
 		sub, subPurpose, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -82,24 +86,18 @@ func (r *release) addManual(out map[string][]byte, purpose string, command ...st
 	var page bytes.Buffer
 	w := gzip.NewWriter(&page)
 	fmt.Fprintf(w, manPage, strings.ToUpper(name), r.time.Format("2006-01-02"), r.version, name, roff.Replace(purpose),
-		roff.Replace(strings.TrimSpace(string(help))), strings.Join(related, ", "))
+		manSections(help), strings.Join(related, ", "))
 	err = w.Close()
 	out["/usr/share/man/man1/"+name+".1.gz"] = page.Bytes()
 	return err
 }
-
-var roff = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "\n.", "\n\\&.")
 
 const manPage = `.TH %s 1 %s "qmgrd %s"
 .nh
 .ad l
 .SH NAME
 %s \- %s
-.SH DESCRIPTION
-.nf
-%s
-.fi
-.SH SEE ALSO
+%s.SH SEE ALSO
 %s
 .PP
 The guides are in /usr/share/doc/qmgrd.
