@@ -13,7 +13,7 @@ SHELL    := /bin/bash
 export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: test-qsg test-go test-root e2e-package e2e-run e2e-security e2e-clients e2e-recovery no-java $(BIN)/crashtest
+.PHONY: test-manual test-qsg test-go test-root e2e-package e2e-run e2e-security e2e-clients e2e-recovery no-java $(BIN)/crashtest
 .PHONY: crash-core bench-core help lint release-check all build demo test check locks fmt vet staticcheck tidy race bench bench-servers fuzz crash e2e samples bench-java install cross clean
 
 all: build
@@ -48,7 +48,12 @@ test: build ## run the Go, browser and Java client tests
 	$(MAKE) --no-print-directory -k -j$(TEST_JOBS) $(if $(filter output-sync,$(.FEATURES)),-Otarget) -o build test-go $(JAVA_TESTS) e2e-console
 	$(MAKE) --no-print-directory test-qsg
 
-test-go: ## run the Go tests, except those of queue-sharing groups
+# Two guides run Java programs, with the libraries that e2e-package fetches.
+JARS = $(if $(filter e2e,$(JAVA_TESTS)),e2e-package)
+test-manual: $(JARS) ## run the commands of every guide as printed
+	$(GO) test -count 1 -v -run AsPrinted ./cmd/qmgrd
+
+test-go: $(JARS) ## run the Go tests, except those of queue-sharing groups
 	@PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
 	$(SEEDED) $(GO) test -timeout 30m $(NOT_GROUP)

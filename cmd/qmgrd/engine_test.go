@@ -121,7 +121,7 @@ func entryPoint(args []string) {
 	os.Exit(run(context.Background(), append([]string{"qmgrd"}, args...), os.Stdin, os.Stdout, os.Stderr))
 }
 
-// volume returns the directory of the only named volume, where runGuide finds the queue manager to end it.
+// volume returns the directory of the only named volume, where guideShell finds the queue manager to end it.
 func volume() string {
 	orExit(os.MkdirAll(statePath("data"), 0o755))
 	return statePath("data")

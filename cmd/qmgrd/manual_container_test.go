@@ -3,15 +3,17 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testnet/guide"
 )
 
 // containerTools sets up the stand-ins of engine_test.go. The container runs as the test's user, so nothing changes owner.
 const containerTools = `export MQ_PORT=1414 HTTPS_PORT=9443 GORACE=atexit_sleep_ms=0
-cp -r "$repository/Dockerfile" "$repository/examples" .
+cp "$REPOSITORY/Dockerfile" .
+copy_examples compose kubernetes
 mkdir engine
 for name in docker kubectl entrypoint; do ln -s "$engine" engine/$name; done
 PATH=$PWD/engine:$PATH
@@ -37,30 +39,23 @@ func runContainerGuide(t *testing.T, script string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	repository, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	// Variables keep the two paths from the replacement of port numbers.
-	t.Setenv("engine", engine)
-	t.Setenv("repository", repository)
-	return runHTTPSGuide(t, containerTools+script)
+	return runScript(t, containerTools+script, "engine="+engine)
 }
 
 func TestDockerRecipeRunsAsPrinted(t *testing.T) {
-	out := runContainerGuide(t, printedBlock(t, "containers.md", "docker run")+anonymousPut+`test -s qm1.bak
+	out := runContainerGuide(t, guide.Find(t, "containers.md", "docker run")+`test -s qm1.bak
 (umask 077 && echo passw0rd >password)
 qmgrd put QM1 DEV.QUEUE.1 --connect localhost:1414 --channel DEV.APP.SVRCONN --user app --password-file password <<<hi
 refused --channel DEV.APP.SVRCONN
 refused --channel DEV.ADMIN.SVRCONN
-`+admitsOnlyAdmin)
+admits_only_admin`)
 	if !strings.Contains(out, "QUEUE(DEV.QUEUE.1)") {
 		t.Errorf("the queues were not displayed:\n%s", out)
 	}
 }
 
 func TestComposeRecipeRunsAsPrinted(t *testing.T) {
-	runContainerGuide(t, productionSecrets+printedBlock(t, "containers.md", "compose up")+admitsOnlyOrders)
+	runContainerGuide(t, productionSecrets+guide.Find(t, "containers.md", "compose up")+admitsOnlyOrders)
 }
 
 func TestKubernetesRecipeRunsAsPrinted(t *testing.T) {
@@ -69,7 +64,7 @@ func TestKubernetesRecipeRunsAsPrinted(t *testing.T) {
 	if refresh == nil {
 		t.Fatalf("the refresh command is missing: %v", err)
 	}
-	runContainerGuide(t, productionSecrets+printedBlock(t, "kubernetes.md", "kubectl apply")+admitsOnlyOrders+fmt.Sprintf(`
+	runContainerGuide(t, productionSecrets+guide.Find(t, "kubernetes.md", "kubectl apply")+admitsOnlyOrders+fmt.Sprintf(`
 (umask 077 && echo changed-secret >changed.txt)
 kubectl create secret generic qm1-users --from-file=orders=changed.txt
 %s

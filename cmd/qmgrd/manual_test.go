@@ -1,86 +1,134 @@
+//go:build !race && !invariants
+
+// The guides drive only the built programs, which those tags do not change.
+
 package main
 
 import (
-	"context"
+	"cmp"
+	"errors"
+	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth/authtest"
+	"github.com/qmgrd/qmgrd/internal/testnet/guide"
 )
 
-// codeBlocks joins the fenced blocks of one language in a Markdown page.
-func codeBlocks(page, language string) string {
-	var b strings.Builder
-	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```").FindAllStringSubmatch(page, -1) {
-		b.WriteString(m[1])
+// guidePages returns the README and the pages in docs. bench.md is a report of measurements, which make bench-page writes.
+func guidePages(t *testing.T) []string {
+	pages, err := fs.Glob(os.DirFS("../../docs"), "*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("no guides: %v", err)
 	}
-	return b.String()
+	return append(slices.DeleteFunc(pages, func(page string) bool { return page == "bench.md" }), "../README.md")
 }
 
-// trimmedLines returns the lines that are not blank, without surrounding space.
-func trimmedLines(text string) (lines []string) {
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" {
-			lines = append(lines, line)
-		}
-	}
-	return lines
-}
+func mustRun(b guide.Block) bool { return b.IsCommand() && b.Options["needs"] == "" }
 
-// runGuide runs a script in an empty directory, with two changes: the programs that TestMain built stand in for
-// "make build", and a free port for 1414.
-func runGuide(t *testing.T, script string) string {
-	dir := t.TempDir()
-	t.Cleanup(func() {
-		own, _ := filepath.Glob(filepath.Join(dir, "*", "data")) // a guide may choose its own data directory
-		for _, data := range append(own, filepath.Join(dir, "data")) {
-			killAll(data)
-		}
-	})
-	path := os.Getenv("PATH")
-	if !strings.Contains(script, "make build\n") {
-		path = binDir + string(os.PathListSeparator) + path
-	}
-	script = strings.ReplaceAll(script, "make build\n", "ln -s \"$BUILT\" bin\n")
-	script = regexp.MustCompile(`\b1414\b`).ReplaceAllString(script, freePort(t.Fatal))
-
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-eu", "-o", "pipefail", "-c", script)
-	cmd.Dir, cmd.WaitDelay = dir, 10*time.Second
-	cmd.Env = append(os.Environ(), "PATH="+path, "BUILT="+binDir, "TMPDIR="+dir, "QMGRD_DATA="+filepath.Join(dir, "data"))
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return string(out)
-}
-
-// The sh blocks of a page must succeed and print the lines of its text blocks, in order.
+// Every command block that is not exempt runs in the order of its page, and prints what the page shows.
 func TestGuidesRunAsPrinted(t *testing.T) {
-	for _, name := range []string{"README.md", "docs/getting-started.md", "docs/persistence.md", "docs/topics.md"} {
-		t.Run(filepath.Base(name), func(t *testing.T) {
-			page, err := os.ReadFile(filepath.Join("../..", name))
-			if err != nil {
-				t.Fatal(err)
+	inventory := map[string]int{}
+	drivers, _ := filepath.Glob("../../testdata/manual/*.sh")
+	for _, page := range guidePages(t) {
+		blocks := guide.Read(t, page)
+		for _, b := range blocks {
+			switch {
+			case mustRun(b):
+				inventory["run"]++
+			case b.IsCommand():
+				inventory["needs "+b.Options["needs"]]++
+			case b.Language == "syntax":
+				inventory["syntax"]++
+			default:
+				inventory["listing"]++
 			}
-			want := trimmedLines(codeBlocks(string(page), "text"))
-			if len(want) == 0 {
-				t.Fatal("the page shows no output")
-			}
-			out := runGuide(t, codeBlocks(string(page), "sh"))
-			rest := trimmedLines(out)
-			for _, line := range want {
-				i := slices.Index(rest, line)
-				if i < 0 {
-					t.Fatalf("%q is missing or out of order in:\n%s", line, out)
-				}
-				rest = rest[i+1:]
-			}
-		})
+		}
+		name := strings.TrimSuffix(strings.Replace(page, "../README", "quick-start", 1), ".md")
+		path := "../../testdata/manual/" + name + ".sh"
+		drivers = slices.DeleteFunc(drivers, func(driver string) bool { return driver == path })
+		driver, err := os.ReadFile(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
+		}
+		if err == nil || slices.ContainsFunc(blocks, mustRun) {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				followGuide(t, page, string(driver))
+			})
+		}
 	}
+	if len(drivers) != 1 { // lib.sh
+		t.Errorf("a driver has no guide: %q", drivers)
+	}
+	t.Log("blocks:", inventory)
+}
+
+// through is a line of a driver that runs blocks up to and including the next one with a text: "#> [OTHER.md] TEXT".
+var through = regexp.MustCompile(`^#> (?:(\S+\.md) )?(.+)`)
+
+// followGuide runs a page's driver, and then the blocks that the driver has not reached.
+func followGuide(t *testing.T, page, driver string) {
+	s, next := newGuideShell(t), map[string]int{}
+	afterwards := func() {}
+	if prepare := guideFixtures[page]; prepare != nil {
+		afterwards = prepare(s)
+	}
+	var ran []guide.Block
+	runThrough := func(page, text string) (found bool) {
+		for _, b := range guide.Read(t, page)[next[page]:] {
+			if next[page]++; mustRun(b) {
+				s.addBlock(b)
+				if ran = append(ran, b); text != "" && strings.Contains(b.Text, text) {
+					return true
+				}
+			}
+		}
+		return false
+	}
+	for line := range strings.Lines(driver) {
+		if m := through.FindStringSubmatch(line); m == nil {
+			s.add("", line)
+		} else if !runThrough(cmp.Or(m[1], page), m[2]) {
+			t.Fatalf("no further block matches %q", line)
+		}
+	}
+	runThrough(page, "")
+	for i, b := range guide.Read(t, page) {
+		if !b.IsCommand() {
+			authtest.WriteFile(t, filepath.Join(s.dir, "listings", strconv.Itoa(i)), s.localize("", b.Text))
+		}
+	}
+	out := s.run()
+	for _, b := range ran {
+		_, printed, _ := strings.Cut(out, blockMark+b.Place+"\n")
+		printed, _, ended := strings.Cut(printed, blockMark+"end\n")
+		if !ended {
+			t.Fatalf("%s did not run:\n%s", b.Place, out)
+		}
+		if line := missingLine(s.localize("", b.Output), printed); line != "" {
+			t.Errorf("%s: %q is missing or out of order in:\n%s", b.Place, line, printed)
+		}
+	}
+	afterwards()
+}
+
+// missingLine returns the first line that is shown but was not printed in that order. Spacing is ignored, and "..." matches anything.
+func missingLine(shown, printed string) string {
+	squeeze := func(line string) string { return strings.Join(strings.Fields(line), " ") }
+	rest := strings.Split(printed, "\n")
+	for line := range strings.Lines(shown) {
+		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(squeeze(line)), `\.\.\.`, ".*") + "$")
+		i := slices.IndexFunc(rest, func(line string) bool { return pattern.MatchString(squeeze(line)) })
+		if i < 0 {
+			return line
+		}
+		rest = rest[i+1:]
+	}
+	return ""
 }

@@ -172,7 +172,7 @@ func TestAuthoritiesInTheGuideSuffice(t *testing.T) {
 	t.Parallel()
 	guide, err := os.ReadFile("../../docs/clusters.md")
 	must(t, err)
-	script := strings.Join(regexp.MustCompile(`(?m)^    (SET AUTHREC|ALTER CHANNEL.*MCAUSER).*$`).FindAllString(string(guide), -1), "\n")
+	script := strings.Join(regexp.MustCompile(`(?m)^(SET AUTHREC|ALTER CHANNEL.*MCAUSER).*$`).FindAllString(string(guide), -1), "\n")
 	f, p := found(start(t, "F"), "C"), start(t, "P")
 	defineReceiver(p, "C")
 	for _, n := range []*node{f, p} {

@@ -22,7 +22,7 @@ var layers = []struct {
 	{4, "internal/auth/audit internal/web/console internal/flow/flowdraw internal/admin internal/export internal/monitor internal/backup cmd/internal/qload cmd/internal/clientenv internal/dlq internal/distpub/proxysub internal/distpub/topicroute"},
 	{5, "internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
 	{6, "internal/flow/flowimport internal/daemon"},
-	{7, "internal/auth/authtest internal/testnet/soak internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
+	{7, "internal/auth/authtest internal/testnet/guide internal/testnet/soak internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
 }
 
 // within holds the arrows inside one layer: L1's, fakes to what they stand for, and those ARCHITECTURE.md names.
@@ -36,7 +36,7 @@ var within = map[string]string{
 	"internal/attr":          "internal/mqi",
 	"internal/nativeha":      "internal/web",
 	"internal/cluster":       "internal/channel",
-	"internal/auth/authtest": "internal/testnet",
+	"internal/auth/authtest": "internal/testnet internal/testnet/guide",
 	"internal/channel":       "internal/fap",
 	"internal/flow/graph":    "internal/flow/message",
 	"internal/flow":          "internal/flow/aggr",

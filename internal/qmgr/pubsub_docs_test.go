@@ -15,7 +15,7 @@ func TestAcceptance000Guide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	guide := string(b)
+	guide := strings.ReplaceAll(string(b), "<digits>", "0A1B2C3D4E5F6071")
 	for _, want := range []string{"a topic object", "a retained publication", "a topic below it", "a publisher", "a subscriber",
 		"RETAINED", "'USA/Alabama/+'", "TYPE(PUB) ACTCONN", "TYPE(SUB)", "DISPLAY PUBSUB ALL", "TPCOUNT", "TREELIFE(900)",
 		"CLEAR TOPICSTR"} {
@@ -24,7 +24,7 @@ func TestAcceptance000Guide(t *testing.T) {
 		}
 	}
 	n := 0
-	for _, m := range regexp.MustCompile("(?m)(?:^    |`)((?:DISPLAY|ALTER|CLEAR|DELETE|STOP) [^`\n]+)").FindAllStringSubmatch(guide, -1) {
+	for _, m := range regexp.MustCompile("(?m)(?:^|`)((?:DISPLAY|ALTER|CLEAR|DELETE|STOP) [^`\n]+)").FindAllStringSubmatch(guide, -1) {
 		n++
 		if _, serr := mqsc.ParseCommand(m[1]); serr != nil {
 			t.Errorf("%s: %v", m[1], serr)

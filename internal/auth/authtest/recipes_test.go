@@ -12,25 +12,13 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testnet/guide"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// recipe returns the MQSC of a printedBlock.
+// recipe returns the MQSC in the block of a guide that contains a text.
 func recipe(t *testing.T, page, text string) string {
-	return strings.Join(regexp.MustCompile(`(?m)^    [A-Z]+ .*\n`).FindAllString(printedBlock(t, page, text), -1), "")
-}
-
-// printedBlock returns the indented block in a page of the manual that contains a text.
-func printedBlock(t *testing.T, page, text string) string {
-	data, err := os.ReadFile("../../../docs/" + page)
-	check(t, err)
-	for _, block := range regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(string(data), -1) {
-		if strings.Contains(block, text) {
-			return block
-		}
-	}
-	t.Fatalf("%s has no block with %q", page, text)
-	return ""
+	return strings.Join(regexp.MustCompile(`(?m)^[A-Z]+ .*\n`).FindAllString(guide.Find(t, page, text), -1), "")
 }
 
 func TestReceiverRecipeAdmitsOnlyItsPartner(t *testing.T) {
@@ -97,7 +85,7 @@ func TestKeytoolRecipeGivesAWorkingKeyRepository(t *testing.T) {
 	r.write("ssl/source", string(keyStore))
 	const makeJKS = "keytool -importkeystore -srckeystore source -srcstorepass old-password " +
 		"-destkeystore key.jks -deststoretype JKS -deststorepass old-password\n"
-	shell := exec.CommandContext(t.Context(), "sh", "-ec", makeJKS+printedBlock(t, "migrating.md", "keytool"))
+	shell := exec.CommandContext(t.Context(), "sh", "-ec", makeJKS+guide.Find(t, "migrating.md", "keytool"))
 	shell.Dir, shell.Stdin = r.Dir()+"/ssl", strings.NewReader("old-password\n")
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -1,0 +1,3 @@
+requires_proton
+copy_examples python
+start QM1

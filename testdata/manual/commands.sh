@@ -1,0 +1,2 @@
+start QM1
+echo 'DEFINE QLOCAL(ORDERS)' >objects.mqsc

@@ -1,0 +1,2 @@
+listing OrderTotal >order.esql
+qmgrd flow check order.esql

@@ -1,0 +1,3 @@
+PATH=$BUILT:$system_path
+#> --connect
+refused

@@ -1,0 +1,5 @@
+start QM1
+#> DEFINE SERVICE
+restart
+eventually displays QM1 'DISPLAY QSTATUS(SYSTEM.DEFAULT.INITIATION.QUEUE) IPPROCS' 'IPPROCS\(1\)'
+qmgrd stop QM1 -i -w
