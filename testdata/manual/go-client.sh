@@ -1,4 +1,5 @@
-export GOPROXY=off GOSUMDB=off GOFLAGS="${GOFLAGS:-} -buildvcs=false"
+GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY) # the cache first
+export GOPROXY GOSUMDB=off GOFLAGS="${GOFLAGS:-} -buildvcs=false"
 mkdir shop
 cd shop
 cp "$REPOSITORY"/examples/go/send/*.go .
