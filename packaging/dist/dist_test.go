@@ -33,11 +33,13 @@ func TestDockerfileAgreesWithTheImage(t *testing.T) {
 }
 
 func TestHelpBecomesManSections(t *testing.T) {
-	purpose, help := takePurpose("usage: crtmqm QM\n\nCreate one.\n\n.ini files.\n\nOptions:\n  -p PORT  listen\n           there\n\nMore.\n")
+	const help = "usage: crtmqm QM\n\nCreate one.\n\n.ini files.\n\nOptions:\n  -p PORT  listen\n           there\n\nMore.\n"
 	const want = `.SH SYNOPSIS
 .br
 \&crtmqm QM
 .SH DESCRIPTION
+\&Create one.
+.PP
 \&.ini files.
 .SH OPTIONS
 .TP
@@ -47,7 +49,7 @@ func TestHelpBecomesManSections(t *testing.T) {
 .PP
 \&More.
 `
-	if got := manSections(help); purpose != "create one" || got != want {
+	if purpose, got := purposeOf(help), manSections(help); purpose != "create one" || got != want {
 		t.Errorf("purpose %q, sections:\n%s", purpose, got)
 	}
 }

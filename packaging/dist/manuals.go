@@ -68,7 +68,7 @@ func (r *release) addManual(out map[string][]byte, purpose string, command ...st
 	}
 	help := string(output)
 	if purpose == "" {
-		purpose, help = takePurpose(help)
+		purpose = purposeOf(help)
 	}
 	name, related := strings.Join(command, "-"), []string{"qmgrd(1)", "runmqsc(1)"}
 	_, list, _ := strings.Cut(help, "Available Commands:\n")

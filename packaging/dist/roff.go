@@ -45,9 +45,9 @@ func manSections(help string) string {
 	return b.String()
 }
 
-// takePurpose removes the line after the usage, which says what an MQ command does, and returns it in the style of a NAME section.
-func takePurpose(help string) (purpose, rest string) {
-	usage, rest, _ := strings.Cut(help, "\n\n")
-	purpose, rest, _ = strings.Cut(rest, ".\n\n")
-	return strings.ToLower(purpose[:1]) + purpose[1:], usage + "\n\n" + rest
+// purposeOf returns the line after an MQ command's usage, in the style of a NAME section.
+func purposeOf(help string) string {
+	_, rest, _ := strings.Cut(help, "\n\n")
+	purpose, _, _ := strings.Cut(rest, ".\n\n")
+	return strings.ToLower(purpose[:1]) + purpose[1:]
 }
