@@ -9,15 +9,25 @@ const (
 	aheadMost = 256 << 10 // filled at a time
 	filePage  = 4 << 10
 	aheadBusy = 64 << 10 // a batch of more pays for the notes easily
+	aheadCalm = 32       // so many small batches must follow a large one: the next large one would only overwrite the zeros
 )
 
 var aheadZeros [aheadMost]byte
 
-// fillAhead fills the pages behind the last frame of a batch of n bytes, unless they are. What fails here does no harm: it is not tried
+type aheadState struct {
+	written uint64 // logWriter.written at the last sync
+	wait    int    // batches until pages are filled again
+}
+
+// fillAhead fills the pages behind the last frame of a batch, unless they are. What fails here does no harm: it is not tried
 // again in this segment.
-func (w *logWriter) fillAhead(n int) {
-	s := w.cur
-	if s == nil || w.ended || n == 0 || n > aheadBusy || w.off <= s.filled {
+func (w *logWriter) fillAhead() {
+	s, n := w.cur, w.written-w.ahead.written
+	w.ahead = aheadState{written: w.written, wait: max(w.ahead.wait-1, 0)}
+	if n > aheadBusy {
+		w.ahead.wait = aheadCalm
+	}
+	if s == nil || w.ended || n == 0 || w.ahead.wait > 0 || w.off <= s.filled {
 		return
 	}
 	from := (w.off + filePage - 1) / filePage * filePage

@@ -72,7 +72,7 @@ func TestFillAhead(t *testing.T) {
 	}
 }
 
-// A large batch is written alone.
+// Nothing is filled while large batches alternate with small ones, as puts of long messages do with their gets.
 func TestFillAheadNotAfterMuch(t *testing.T) {
 	const size = 4 << 20
 	file, err := vfs.OS().OpenFile(filepath.Join(t.TempDir(), "seg"), os.O_RDWR|os.O_CREATE, 0o600)
@@ -82,10 +82,24 @@ func TestFillAheadNotAfterMuch(t *testing.T) {
 	defer file.Close()
 	f := &noted{File: file}
 	w := &logWriter{segSize: size, cur: &segment{f: f, size: size}, off: segHeaderLen, lsn: 1}
-	if _, _, err := w.frame(kindBody, make([]byte, aheadBusy)); err != nil {
-		t.Fatal(err)
+	filled := func(n int) bool {
+		t.Helper()
+		if _, _, err := w.frame(kindBody, nil, make([]byte, n)...); err != nil {
+			t.Fatal(err)
+		}
+		if err := w.sync(); err != nil {
+			t.Fatal(err)
+		}
+		return f.at[len(f.at)-1][1] > w.off
 	}
-	if err := w.sync(); err != nil || len(f.at) != 1 {
-		t.Errorf("%v, writes %v", err, f.at)
+	for range 4 {
+		if filled(200<<10) || filled(100) {
+			t.Fatalf("writes %v", f.at)
+		}
+	}
+	for n := 0; !filled(100); n++ {
+		if n == aheadCalm {
+			t.Fatal("filling does not resume")
+		}
 	}
 }

@@ -111,7 +111,11 @@ func errorInBatch(t *testing.T, k kind, rule errfs.Rule, units, size int) (hit b
 // The file system finds no room for a write in a segment whose room it had promised, in the middle of a batch of
 // hundreds of units.
 func TestNoRoomInTheMiddleOfABatch(t *testing.T) {
-	const units, size = 398, 8000
+	t.Run("inline", func(t *testing.T) { noRoomInABatch(t, 398, 8000) })
+	t.Run("body frames", func(t *testing.T) { noRoomInABatch(t, 16, 20001) })
+}
+
+func noRoomInABatch(t *testing.T, units, size int) {
 	k := kind{"log", func(f vfs.FS, dir string) (store.Store, error) {
 		o := opts(f, dir)
 		o.SegmentSize, o.LogSegments = 256<<10, 64

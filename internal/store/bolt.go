@@ -50,6 +50,7 @@ type base struct {
 	once   sync.Once
 
 	compactSkipped bool // the last compaction was skipped, and that has been reported
+	format         int  // the highest that requireFormat has ensured; only checkpoints use it
 
 	// get reads a table entry; moreKeys names entries that are neither submitted nor in the state file (may be nil).
 	get      func(Table, []byte) ([]byte, error)

@@ -65,13 +65,17 @@ func (f *freezer) chunkedMessage(q QID, s Seq, e entry) error {
 }
 
 func (b *base) requireFormat(n int) error {
-	if b.opt.replicated { // its format includes all the others
+	if b.opt.replicated || b.format >= n { // the replicated format includes all the others
 		return nil
 	}
-	if have, err := readFormat(b.opt.FS, b.opt.Dir); err != nil || have >= n {
-		return err
+	have, err := readFormat(b.opt.FS, b.opt.Dir)
+	if err == nil && have < n {
+		err = writeFormat(b.opt.FS, b.opt.Dir, n)
 	}
-	return writeFormat(b.opt.FS, b.opt.Dir, n)
+	if err == nil {
+		b.format = n
+	}
+	return err
 }
 
 // readChunks passes a long value to fn in pieces and verifies its checksum at the end.

@@ -47,17 +47,23 @@ func frameSize(payload int) int64 { return align8(frameHeaderLen + int64(payload
 // appendFrame appends the frame with its padding.
 func appendFrame(dst []byte, f frame) []byte {
 	at := len(dst)
+	dst = append(f.appendStart(dst), f.rest...)
+	le.PutUint32(dst[at+4:], frameCRC(dst[at:at+frameHeaderLen], dst[at+frameHeaderLen:]))
+	return f.appendPadding(dst)
+}
+
+// appendStart appends what precedes f.rest, with a checksum of zero.
+func (f *frame) appendStart(dst []byte) []byte {
 	dst = le.AppendUint32(dst, uint32(len(f.payload)+len(f.rest)))
 	dst = append(dst, 0, 0, 0, 0)
 	dst = le.AppendUint64(dst, f.lsn)
 	dst = le.AppendUint64(dst, f.synced)
 	dst = append(dst, byte(f.kind), 0, 0, 0, 0, 0, 0, 0)
-	dst = append(append(dst, f.payload...), f.rest...)
-	le.PutUint32(dst[at+4:], frameCRC(dst[at:at+frameHeaderLen], dst[at+frameHeaderLen:]))
-	for len(dst)%8 != at%8 {
-		dst = append(dst, 0)
-	}
-	return dst
+	return append(dst, f.payload...)
+}
+
+func (f *frame) appendPadding(dst []byte) []byte {
+	return append(dst, zeros[:-(len(f.payload)+len(f.rest))&7]...)
 }
 
 func frameCRC(header, payload []byte) uint32 {

@@ -28,6 +28,7 @@ type logWriter struct {
 	nextBig uint64
 	written uint64
 	bigs    uint64 // of written, in big values
+	ahead   aheadState
 	// reserve is asked for a segment when there is no room for a new one; nil: not for this unit.
 	reserve func(no uint32, least int64, first, synced uint64) (*segment, error)
 	spare   func(*segment) error // takes a segment that is not needed
@@ -199,6 +200,9 @@ func (w *logWriter) extend(size int64) (ok bool, err error) {
 
 // frame appends a frame and returns where its payload lies. rest continues the payload.
 func (w *logWriter) frame(kind frameKind, payload []byte, rest ...byte) (seg uint32, base uint64, err error) {
+	if len(rest) > w.inlineMax() {
+		return w.longFrame(kind, payload, rest, crc32.Checksum(rest, castagnoli))
+	}
 	if err := w.place(len(payload) + len(rest)); err != nil {
 		return 0, 0, err
 	}
@@ -213,15 +217,45 @@ func (w *logWriter) frame(kind frameKind, payload []byte, rest ...byte) (seg uin
 	return w.cur.no, base, err
 }
 
+// longFrame is frame for a long rest with the checksum sum. It is written from where it is, and not read here.
+func (w *logWriter) longFrame(kind frameKind, payload, rest []byte, sum uint32) (seg uint32, base uint64, err error) {
+	if err := w.place(len(payload) + len(rest)); err != nil {
+		return 0, 0, err
+	}
+	f, at := frame{lsn: w.lsn, synced: w.synced, kind: kind, payload: payload, rest: rest}, len(w.buf)
+	w.buf = f.appendStart(w.buf)
+	le.PutUint32(w.buf[at+4:], joinCRC(frameCRC(w.buf[at:at+frameHeaderLen], payload), sum, len(rest)))
+	base = uint64(w.off + frameHeaderLen)
+	w.off += int64(len(w.buf) - at)
+	w.lsn++
+	w.soil(w.cur)
+	if err := w.flush(); err != nil {
+		return 0, 0, err
+	}
+	if err := w.write(rest, w.off); err != nil {
+		return 0, 0, err
+	}
+	w.buf = f.appendPadding(w.buf)
+	w.off += int64(len(rest) + len(w.buf))
+	return w.cur.no, base, nil
+}
+
+func (w *logWriter) write(b []byte, off int64) error {
+	if _, err := w.cur.f.WriteAt(b, off); err != nil {
+		w.torn = true
+		return err
+	}
+	w.written += uint64(len(b))
+	return nil
+}
+
 func (w *logWriter) flush() error {
 	if len(w.buf) == 0 {
 		return nil
 	}
-	if _, err := w.cur.f.WriteAt(w.buf, w.off-int64(len(w.buf))); err != nil {
-		w.torn = true
+	if err := w.write(w.buf, w.off-int64(len(w.buf))); err != nil {
 		return err
 	}
-	w.written += uint64(len(w.buf))
 	w.buf = w.buf[:0]
 	if cap(w.buf) > 3*flushAt {
 		w.buf = nil
@@ -231,11 +265,10 @@ func (w *logWriter) flush() error {
 
 // sync makes every frame durable.
 func (w *logWriter) sync() error {
-	n := len(w.buf)
 	if err := w.flush(); err != nil {
 		return err
 	}
-	w.fillAhead(n)
+	w.fillAhead()
 	for _, s := range w.dirty {
 		if err := s.f.Sync(); err != nil {
 			return err
@@ -369,7 +402,7 @@ func (e *unitEncoder) storeLarge(b []byte) error {
 		e.w.written += uint64(len(b))
 		e.bigs = true
 	} else {
-		seg, base, err := e.w.frame(kindBody, le.AppendUint64(nil, e.partLSN()), b...)
+		seg, base, err := e.w.longFrame(kindBody, le.AppendUint64(nil, e.partLSN()), b, r.crc)
 		if err != nil {
 			return err
 		}
