@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/mq"
@@ -58,4 +60,38 @@ func TestLongMessagesArriveIntactOverTLS(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The server reads persistent bodies into recycled buffers, and lends them to the store.
+func TestLongPersistentMessagesArriveIntact(t *testing.T) {
+	s, err := startServer(nil, nil, "DEFINE QLOCAL(Q) DEFPSIST(YES)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.stop)
+	const pairs, each = 3, 8
+	data := make([]byte, 1<<20)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	var wg sync.WaitGroup
+	for i := range 2 * pairs {
+		c, err := mq.Connect(ctx, mq.Options{Addr: s.addr, Channel: "C"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		q := open(t, c, "Q", mq.Output|mq.Input)
+		wg.Go(func() {
+			for k := range each {
+				var m mq.Message
+				if i < pairs { // the length identifies the contents
+					if err := q.Put(ctx, mq.NewMessage(data[k*110_000+i:]), mq.PutOptions{}); err != nil {
+						t.Error(err)
+					}
+				} else if err := q.GetInto(ctx, &m, mq.GetOptions{Wait: time.Minute}); err != nil || !bytes.HasSuffix(data, m.Body) {
+					t.Errorf("a message of %d bytes has changed: %v", len(m.Body), err)
+				}
+			}
+		})
+	}
+	wg.Wait()
 }

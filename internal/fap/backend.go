@@ -88,6 +88,8 @@ type ConnectRequest struct {
 	Broken func()
 	// Reserve waits for memory before a get reads a large message of n bytes. Reserve(0) releases it if the get returns no data.
 	Reserve func(n int) error
+	// Recycle is given the buffer that holds the data a get is about to return. It is freed when the reply has been encoded.
+	Recycle func(buf []byte)
 }
 
 // Conn is one connection to the queue manager. Verbs are called by one goroutine at a time; Break may come from any.
@@ -153,6 +155,8 @@ type Statuser interface {
 type Prompter interface {
 	// Prompt reports whether a put is over at once: it waits for no disk.
 	Prompt(hobj int32, md *mqi.MD, pmo *mqi.PMO) bool
+	// Borrows reports whether a put that is not prompt accepts a lent body.
+	Borrows(hobj int32) bool
 	// PutBy is Put; by goes to the Wakers of those who get the message at once. A lent body stays the caller's.
 	PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error
 }

@@ -46,6 +46,7 @@ type conv struct {
 
 	// What follows is the owner's.
 	reserved membudget.Reservation
+	gotBuf   []byte // see ConnectRequest.Recycle
 	auth     *wire.ConAuth
 	refused  int // MQCONNs
 	conn     Conn
@@ -499,6 +500,7 @@ func (c *conv) tryConnect(b *wire.Conn) error {
 		Peer: c.k.peer, Instance: c.k.inst, User: user, Password: who.Password, Auth: c.auth,
 		Protected: c.k.link.Load().protected, ApplName: b.ApplName, ApplType: b.ApplType,
 		AccountingToken: b.AccountingToken, Options: b.XOptions, Broken: c.lost, Reserve: c.reserveMemory,
+		Recycle: func(buf []byte) { c.gotBuf = buf },
 	})
 	if err != nil {
 		return err

@@ -102,7 +102,9 @@ func (c *conv) putOne(m call, block bool) (hobj int32, served bool, err error) {
 		b.Data = nil
 		return a.Hobj, false, nil
 	default:
-		b.Data = bytes.Clone(b.Data) // the store keeps it
+		if m.lent = c.prompt.Borrows(a.Hobj); !m.lent {
+			b.Data = bytes.Clone(b.Data) // the store keeps it
+		}
 		c.turn.flush()
 		c.waitDisk(func() { err = c.put(m, a, b, false) })
 	}

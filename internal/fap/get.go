@@ -46,7 +46,7 @@ func (c *conv) getHere(m call, a wire.API, b *wire.Get) error {
 
 // answerGet sends what a get has come to. woken is the reason with which the client ended it, or 0.
 func (c *conv) answerGet(g *heldGet, body []byte, total int, woken mqi.RC, err error) error {
-	defer c.reserved.Release()
+	defer c.releaseGot()
 	if c.ctx.Err() != nil && failed(err) {
 		return c.ctx.Err() // the socket or the conversation ended: nobody waits for an answer
 	}

@@ -96,6 +96,15 @@ func (k *socket) discard(m call) {
 // reserveMemory implements ConnectRequest.Reserve.
 func (c *conv) reserveMemory(n int) error { return c.reserved.Reserve(c.ctx, n) }
 
+// releaseGot gives up the memory of a message whose reply has been encoded.
+func (c *conv) releaseGot() {
+	c.reserved.Release()
+	if c.gotBuf != nil {
+		buffers.Free(c.gotBuf)
+		c.gotBuf = nil
+	}
+}
+
 func (c *conv) addLargeReply(h *wire.Header, a wire.API, b wire.Body) error {
 	codec, _ := h.Codec()
 	return c.addSpooled(func(to wire.Sink) { wire.StreamMessage(nil, *h, a, b, codec, c.k.link.Load().transmission, to) })

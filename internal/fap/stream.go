@@ -430,7 +430,7 @@ func (c *conv) served(st *stream, gerr error) error {
 
 // send sends what a get for a request has got. rc is the reason when that is no message.
 func (c *conv) send(st *stream, md *mqi.MD, gmo *mqi.GMO, body []byte, total int, gerr error) (rc mqi.RC, err error) {
-	defer c.reserved.Release()
+	defer c.releaseGot()
 	limit, accept := c.k.link.Load().maxMsg, gmo.Options&mqi.MQGMO_ACCEPT_TRUNCATED_MSG != 0
 	_, rc = mqi.Reason(gerr)
 	switch {

@@ -53,6 +53,9 @@ type ConnectOptions struct {
 	Reserve func(n int) error
 	// ReserveAbove is the length above which Reserve is called; 0 means membudget.Large.
 	ReserveAbove int
+	// Recycle, if set, lets a Waiting return data in a buffer of package buffers. It is given that buffer first, and may free it
+	// when the data is no longer needed.
+	Recycle func(buf []byte)
 	// NoLookupWait makes a call fail with 2063 instead of waiting for the directory, for a goroutine that serves many users.
 	NoLookupWait bool
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -40,10 +41,11 @@ type getting struct {
 	missed                  place      // a message whose hash fitted but whose identifiers did not: go on behind it
 
 	// The state of one fetch.
-	fits     bool // the caller's buffer is large enough, or truncation is accepted
-	claiming bool // it counts in sharedIndex.claiming
-	alone    *uow // removes the message outside syncpoint
-	volatile bool // a nonpersistent message is taken without a unit of work, and not yet removed
+	fits     bool   // the caller's buffer is large enough, or truncation is accepted
+	claiming bool   // it counts in sharedIndex.claiming
+	alone    *uow   // removes the message outside syncpoint
+	buffer   []byte // for the body; see ConnectOptions.Recycle
+	volatile bool   // a nonpersistent message is taken without a unit of work, and not yet removed
 }
 
 // Get gets or browses a message (MQGET) into at most max bytes. It returns the data, cut to max when the message was
@@ -150,6 +152,10 @@ func (g *getting) fetch(f *found) (data []byte, n int, err error) {
 			return nil, 0, err
 		}
 		defer func() { g.endReservation(data) }()
+	}
+	if g.recycles(f) {
+		g.buffer = buffers.Get(f.size())
+		defer func() { g.endBuffer(data) }()
 	}
 	if err = g.read(f); err == nil {
 		err = g.admit(f)

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"cmp"
 
+	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -24,4 +25,23 @@ func (g *getting) endReservation(data []byte) {
 	if g.msg, g.out.data = (readMsg{}), nil; len(data) == 0 {
 		_ = g.c.opt.Reserve(0) // releasing cannot fail
 	}
+}
+
+// recycledFrom is the length from which the store keeps a body apart from its header.
+const recycledFrom = 64<<10 + 1
+
+// recycles reports whether the message is read from disk and goes only to the caller. A report could keep its data.
+func (g *getting) recycles(f *found) bool {
+	return f.e.flags&(fPersistent|fReport) == fPersistent && g.parked != nil && g.c.opt.Recycle != nil && len(f.more) == 0 &&
+		f.size() >= recycledFrom && f.size() <= buffers.Max && !g.c.m.opt.Store.InMemory(g.q.qid, f.e.seq)
+}
+
+// endBuffer leaves the buffer to the caller if the get returns data, and otherwise frees it.
+func (g *getting) endBuffer(data []byte) {
+	if len(data) > 0 {
+		g.c.opt.Recycle(g.buffer)
+	} else {
+		buffers.Free(g.buffer)
+	}
+	g.msg, g.out.data, g.buffer = readMsg{}, nil, nil
 }

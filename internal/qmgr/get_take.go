@@ -66,7 +66,7 @@ func (g *getting) readPart(x *found) (store.Rec, error) {
 	case x.uncommitted():
 		return g.c.work.readOwn(g.q, x.slot, x.e.seq)
 	case g.parked != nil: // its caller does not change the data
-		return g.c.m.opt.Store.Peek(g.q.qid, x.e.seq)
+		return g.c.m.opt.Store.Peek(g.q.qid, x.e.seq, g.buffer)
 	}
 	return g.q.read(x.slot, x.e.seq)
 }

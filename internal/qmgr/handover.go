@@ -37,8 +37,6 @@ func (p *putting) handoffBy() any {
 		}
 	case p.to.res.remote, p.to.res.hop != nil, p.segmentLen != 0:
 		return nil // the message is rewritten on its way to the queue
-	case p.lent && p.persistent():
-		return nil // the store keeps the body
 	}
 	return p.by
 }

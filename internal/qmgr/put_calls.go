@@ -13,7 +13,7 @@ func (c *Conn) Put(ctx context.Context, n Handle, md *mqi.MD, pmo *mqi.PMO, body
 }
 
 // PutBy is Put with direct handoff. by is passed to the Waker of each getter that takes the message at once. A lent body
-// stays the caller's.
+// stays the caller's; it is allowed if Prompt or Borrows says so.
 func (c *Conn) PutBy(_ context.Context, by any, n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error {
 	if err := c.begin("MQPUT", ""); err != nil {
 		return err

@@ -59,7 +59,8 @@ func (p *putting) stageOnQueue() mqi.RC {
 	if rc := p.orderAfterGroup(); rc != 0 {
 		return rc
 	}
-	if p.lent {
+	borrow := p.lent && p.storeCopies()
+	if p.lent && !borrow {
 		p.body = append([]byte(nil), p.body...)
 	}
 	pieces := cutUp(p.head, p.body, p.segmentLen)
@@ -77,7 +78,7 @@ func (p *putting) stageOnQueue() mqi.RC {
 	case c.work != nil && !p.syncpoint() && len(pieces) > 1 && p.persistent():
 		return mqi.MQRC_UOW_NOT_AVAILABLE
 	default:
-		p.unit = &uow{}
+		p.unit = &uow{lent: borrow}
 	}
 	for i := range pieces {
 		if rc := c.enqueuePiece(p.unit, to, &pieces[i]); rc != 0 {
@@ -85,6 +86,13 @@ func (p *putting) stageOnQueue() mqi.RC {
 		}
 	}
 	return 0
+}
+
+// storeCopies reports whether only the store sees the body, and has written and forgotten it before the put returns.
+func (p *putting) storeCopies() bool {
+	q := p.to.queue
+	return len(p.body) > store.MaxKept && p.persistent() && !p.syncpoint() && p.list == nil && p.segmentLen == 0 &&
+		p.head.MD.Report == 0 && !p.to.res.remote && q.shared == nil && q.cfg.Load().deftype != "TEMPDYN"
 }
 
 // queueResult also advances the handle in logical order.
@@ -125,6 +133,9 @@ func (m *Manager) enqueue(u *uow, q *Queue, head *msghead.Head, body []byte, own
 		return mqi.MQRC_PUT_INHIBITED
 	}
 	if cfg := q.cfg.Load(); cfg.streamQ != "" {
+		if u.lent { // a shared STREAMQ may keep its copy in memory
+			body = append([]byte(nil), body...)
+		}
 		return m.enqueueStreamed(u, q, cfg, head, body, owner)
 	}
 	return m.enqueueAlone(u, q, head, body, owner)

@@ -31,6 +31,14 @@ func (c *Conn) Prompt(hobj Handle, md *mqi.MD, pmo *mqi.PMO) bool {
 	return false
 }
 
+// Borrows reports whether PutBy accepts a lent body on the handle even when the put is not prompt.
+func (c *Conn) Borrows(hobj Handle) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h := c.handles[hobj]
+	return h != nil && h.queue != nil && h.queue.shared == nil && h.res.routing == nil
+}
+
 // publishesNow is Prompt for a topic.
 func (c *Conn) publishesNow(t *topicHandle, md *mqi.MD, pmo *mqi.PMO) bool {
 	switch {

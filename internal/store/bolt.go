@@ -490,7 +490,7 @@ func (s *boltStore) Read(q QID, sq Seq, _ Loc) (Rec, error) {
 	if rec, ok, err := s.vol.read(q, sq); ok {
 		return rec, err
 	}
-	return s.state.read(q, sq)
+	return s.state.read(q, sq, nil)
 }
 
 // Live implements Store.
@@ -532,4 +532,4 @@ func (s *boltStore) Stats() Stats {
 }
 
 // Peek implements Store.
-func (s *boltStore) Peek(q QID, sq Seq) (Rec, error) { return s.Read(q, sq, Loc{}) }
+func (s *boltStore) Peek(q QID, sq Seq, _ []byte) (Rec, error) { return s.Read(q, sq, Loc{}) }

@@ -28,10 +28,10 @@ type cachedBody struct {
 	refs int
 }
 
-const (
-	defaultCache   = 8 << 20
-	maxCachedValue = 288 << 10
-)
+const defaultCache = 8 << 20
+
+// MaxKept is the length above which a store does not keep a persistent message in memory.
+const MaxKept = 288 << 10
 
 func newCache(limit int64) *cache {
 	if limit == 0 {
@@ -77,7 +77,7 @@ func (c *cache) apply(t *Tx) {
 }
 
 func (c *cache) put(k cacheKey, e cached) {
-	if len(e.head)+len(e.body.data) > maxCachedValue || e.size()+int64(len(e.body.data)) > c.limit {
+	if len(e.head)+len(e.body.data) > MaxKept || e.size()+int64(len(e.body.data)) > c.limit {
 		return
 	}
 	c.drop(k)

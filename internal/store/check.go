@@ -267,7 +267,7 @@ func checkMessage(s *state, tx *bolt.Tx, name, key, val []byte) error {
 	if name[0] == bucketHead {
 		n, _, err := splitHead(s.path, name, key, val)
 		if err == nil {
-			_, err = s.body(tx, q, key, n)
+			_, err = s.body(tx, q, key, n, nil)
 			s.touched(tx, int(n))
 		}
 		return err

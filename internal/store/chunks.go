@@ -142,9 +142,8 @@ func (t *stateTx) putRecord(bucket, key, rec []byte) error {
 	return b.Put(key, rec)
 }
 
-// joinChunks returns a copy of a body of n bytes, given its first chunk. The result is short if a chunk is missing.
-func (s *state) joinChunks(b *bolt.Bucket, name, key, first []byte, n uint32) ([]byte, error) {
-	body := append(make([]byte, 0, n), first...)
+// joinChunks completes a body of n bytes, given a copy of its first chunk. The result is short if a chunk is missing.
+func (s *state) joinChunks(b *bolt.Bucket, name, key, body []byte, n uint32) ([]byte, error) {
 	for len(body) < int(n) {
 		at := chunkKey(key, uint32(len(body)))
 		rec := b.Get(at)

@@ -70,7 +70,7 @@ func TestLastPagesAreForWhatGivesBack(t *testing.T) {
 		t.Fatalf("a checkpoint with a message for which there is no room: %v", err)
 	}
 	for n := Seq(1); n <= 2; n++ {
-		if _, err := s.state.read(1, n); !errors.Is(err, ErrNotFound) {
+		if _, err := s.state.read(1, n, nil); !errors.Is(err, ErrNotFound) {
 			t.Errorf("message %d is in the state file still: %v", n, err)
 		}
 	}

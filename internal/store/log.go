@@ -443,15 +443,15 @@ func (s *logStore) Get(table Table, key []byte) ([]byte, error) {
 }
 
 // Read implements Store.
-func (s *logStore) Read(q QID, sq Seq, _ Loc) (Rec, error) { return s.read(q, sq, Rec.clone) }
+func (s *logStore) Read(q QID, sq Seq, _ Loc) (Rec, error) { return s.read(q, sq, nil, Rec.clone) }
 
 // Peek implements Store.
-func (s *logStore) Peek(q QID, sq Seq) (Rec, error) {
-	return s.read(q, sq, func(r Rec) Rec { return r })
+func (s *logStore) Peek(q QID, sq Seq, buf []byte) (Rec, error) {
+	return s.read(q, sq, buf, func(r Rec) Rec { return r })
 }
 
 // read passes a record that is in memory through inMemory.
-func (s *logStore) read(q QID, sq Seq, inMemory func(Rec) Rec) (Rec, error) {
+func (s *logStore) read(q QID, sq Seq, buf []byte, inMemory func(Rec) Rec) (Rec, error) {
 	if err := s.refuse(); err != nil {
 		return Rec{}, err
 	}
@@ -463,7 +463,7 @@ func (s *logStore) read(q QID, sq Seq, inMemory func(Rec) Rec) (Rec, error) {
 	}
 	// A checkpoint may move the record between the question and the read; it does not move twice.
 	for range 3 {
-		rec, err := s.readOnce(q, sq)
+		rec, err := s.readOnce(q, sq, buf)
 		if !errors.Is(err, errMoved) {
 			return rec, err
 		}
@@ -477,24 +477,20 @@ func (s *logStore) read(q QID, sq Seq, inMemory func(Rec) Rec) (Rec, error) {
 // InMemory implements Store.
 func (s *logStore) InMemory(q QID, sq Seq) bool { return s.cache.has(q, sq) }
 
-func (s *logStore) readOnce(q QID, sq Seq) (Rec, error) {
+func (s *logStore) readOnce(q QID, sq Seq, buf []byte) (Rec, error) {
 	where, e, newHead := s.delta.find(q, sq)
 	switch where {
 	case gone:
 		return Rec{}, ErrNotFound
 	case inLog:
-		return s.readEntry(e)
+		head, body, err := s.files.readPair(e.head, e.body, buf)
+		return Rec{Head: head, Body: body, Persistent: true}, err
 	}
-	rec, err := s.state.read(q, sq)
+	rec, err := s.state.read(q, sq, buf)
 	if err == nil && newHead != nil {
 		rec.Head, err = s.files.read(*newHead)
 	}
 	return rec, err
-}
-
-func (s *logStore) readEntry(e entry) (Rec, error) {
-	head, body, err := s.files.readPair(e.head, e.body)
-	return Rec{Head: head, Body: body, Persistent: true}, err
 }
 
 // Live implements Store.

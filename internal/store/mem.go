@@ -71,6 +71,9 @@ func (m *memStore) applyPersistent(op *op) {
 		p.dropQueue(op.q)
 	case !op.persistent:
 	case op.kind == opPut:
+		if len(op.b) > MaxKept {
+			op.b = bytes.Clone(op.b)
+		}
 		p.insert(op.q, op.s, &stagedPut{vrec: vrec{op.a, op.b}})
 	case op.kind == opRemove:
 		p.remove(op.q, op.s)
@@ -215,4 +218,4 @@ func (m *memStore) Stats() Stats {
 }
 
 // Peek implements Store.
-func (m *memStore) Peek(q QID, s Seq) (Rec, error) { return m.Read(q, s, Loc{}) }
+func (m *memStore) Peek(q QID, s Seq, _ []byte) (Rec, error) { return m.Read(q, s, Loc{}) }

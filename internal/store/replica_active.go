@@ -210,8 +210,8 @@ func (a *activeStore) Read(q QID, s Seq, l Loc) (Rec, error) {
 }
 
 // Peek implements Store.
-func (a *activeStore) Peek(q QID, s Seq) (Rec, error) {
-	rec, err := a.logStore.Peek(q, s)
+func (a *activeStore) Peek(q QID, s Seq, buf []byte) (Rec, error) {
+	rec, err := a.logStore.Peek(q, s, buf)
 	return rec, a.checked(err)
 }
 

@@ -179,6 +179,14 @@ func (l *files) read(r ref) ([]byte, error) {
 	return l.readTo(make([]byte, r.n), r)
 }
 
+// sized returns n bytes of buf, or new ones if it is too small.
+func sized(buf []byte, n uint32) []byte {
+	if cap(buf) < int(n) {
+		return make([]byte, n)
+	}
+	return buf[:n:n]
+}
+
 // readTo reads a value into a buffer of its size.
 func (l *files) readTo(b []byte, r ref) ([]byte, error) {
 	if r.n == 0 {
@@ -253,12 +261,13 @@ func (l *files) readRun(buf *[]byte, at []placed, end uint64) error {
 // pairGap is how far a body may lie behind its head to be read along with it.
 const pairGap = 64
 
-// readPair reads head and body, in one go when they lie side by side, as they do in the frame of a short message.
-func (l *files) readPair(head, body ref) (h, b []byte, err error) {
+// readPair reads head and body, in one go when they lie side by side, as they do in the frame of a short message. Otherwise
+// the body goes to buf, if it fits.
+func (l *files) readPair(head, body ref, buf []byte) (h, b []byte, err error) {
 	gap := int64(body.off) - int64(head.off) - int64(head.n)
 	if head.n == 0 || body.n == 0 || head.seg != body.seg || head.seg == segBig || gap < 0 || gap > pairGap {
 		if h, err = l.read(head); err == nil {
-			b, err = l.read(body)
+			b, err = l.readTo(sized(buf, body.n), body)
 		}
 		return h, b, err
 	}

@@ -443,7 +443,7 @@ func (s *state) get(table Table, key []byte) (out []byte, err error) {
 	return out, err
 }
 
-func (s *state) read(q QID, sq Seq) (rec Rec, err error) {
+func (s *state) read(q QID, sq Seq, buf []byte) (rec Rec, err error) {
 	name, key := queueBucket(bucketHead, q), seqKey(sq)
 	err = s.view(func(tx *bolt.Tx) error {
 		b := tx.Bucket(name)
@@ -462,7 +462,7 @@ func (s *state) read(q QID, sq Seq) (rec Rec, err error) {
 		if err != nil {
 			return err
 		}
-		body, err := s.body(tx, q, key, n)
+		body, err := s.body(tx, q, key, n, buf)
 		if err != nil {
 			return err
 		}
@@ -473,8 +473,8 @@ func (s *state) read(q QID, sq Seq) (rec Rec, err error) {
 	return rec, err
 }
 
-// body returns a copy of the stored body of n bytes.
-func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32) ([]byte, error) {
+// body returns a copy of the stored body of n bytes, in buf if it fits.
+func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32, buf []byte) ([]byte, error) {
 	if n == 0 {
 		return nil, nil
 	}
@@ -489,7 +489,7 @@ func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32) ([]byte, error) {
 	}
 	body, err := openRecord(s.path, name, key, stored)
 	if err == nil {
-		body, err = s.joinChunks(b, name, key, body, n)
+		body, err = s.joinChunks(b, name, key, append(sized(buf, n)[:0], body...), n)
 	}
 	if err == nil && len(body) != int(n) {
 		err = corrupt(s.path, placeOf(name, key), fmt.Sprintf("body has %d bytes, the header says %d", len(body), n))

@@ -102,8 +102,9 @@ type Store interface {
 	Commit(ctx context.Context, t *Tx) ([]Loc, error)
 	// Read returns head and body of one live record. The slices are the caller's.
 	Read(q QID, s Seq, l Loc) (Rec, error)
-	// Peek is Read without a copy of what is in memory. The slices stay valid, and must not be changed.
-	Peek(q QID, s Seq) (Rec, error)
+	// Peek is Read without a copy of what is in memory. The slices stay valid, and must not be changed. A body that is
+	// read from a file may be placed in buf, which may be nil.
+	Peek(q QID, s Seq, buf []byte) (Rec, error)
 	// InMemory reports whether Read of a persistent message needs no file at the moment.
 	InMemory(q QID, s Seq) bool
 	// Live calls fn for every live message, queue by queue, in Seq order. Once, before the first Submit.
@@ -164,7 +165,7 @@ type Options struct {
 	// JoinDelay is how long a get or a put that is alone waits for another one to share its sync, when such waits were of use
 	// lately; 0 = 200 µs; negative = never.
 	JoinDelay time.Duration
-	// NoYield stops checkpoints from pausing for large reads.
+	// NoYield stops checkpoints from pausing for large reads and for consumers.
 	NoYield bool
 	// Notice is told in a sentence what an operator should know (an unfinished write at the end of the log); nil =
 	// nobody.

@@ -37,8 +37,9 @@ type op struct {
 	spilled    *Spilled // the body, if b was moved to the spill file
 }
 
-// Put adds a message. Head and Body must not be changed afterwards. The same Body slice put on several queues in
-// one unit may be stored once.
+// Put adds a message. The same Body slice put on several queues in one unit may be stored once. Head and Body must not be
+// changed afterwards, but a persistent Body is the caller's again when the unit has ended, if it is longer than MaxKept or
+// the unit also removes the message.
 func (t *Tx) Put(q QID, s Seq, r Rec) {
 	t.add(op{kind: opPut, q: q, s: s, a: r.Head, b: r.Body, persistent: r.Persistent})
 }

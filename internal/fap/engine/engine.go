@@ -39,7 +39,7 @@ func (b *Backend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, 
 	}
 	c, err := b.Manager.Connect(ctx, id, qmgr.ConnectOptions{ApplName: r.ApplName, ApplType: r.ApplType,
 		ApplDesc: applDesc, PID: os.Getpid(), Channel: r.Instance.Channel, ConnName: host(r.Peer.Addr), Options: r.Options,
-		Broken: r.Broken, Reserve: r.Reserve, Collects: true, GetsOwnPuts: true, Whole: true})
+		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true})
 	if err != nil {
 		return nil, err
 	}

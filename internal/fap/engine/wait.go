@@ -13,6 +13,9 @@ func (c conn) Prompt(hobj int32, md *mqi.MD, pmo *mqi.PMO) bool {
 	return c.Conn.Prompt(qmgr.Handle(hobj), md, pmo)
 }
 
+// Borrows implements fap.Prompter.
+func (c conn) Borrows(hobj int32) bool { return c.Conn.Borrows(qmgr.Handle(hobj)) }
+
 // PutBy implements fap.Prompter.
 func (c conn) PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error {
 	original, fresh := pmo.OriginalMsgHandle, pmo.NewMsgHandle

@@ -79,7 +79,7 @@ func wantRec(t testing.TB, s store.Store, q store.QID, n store.Seq, l store.Loc,
 		t.Fatalf("read %d/%d: head %.40q body %.40q (%d bytes), want %.40q %.40q", q, n, r.Head, r.Body, len(r.Body),
 			head, body)
 	}
-	if p, err := s.Peek(q, n); err != nil || string(p.Head) != head || string(p.Body) != body || p.Persistent != r.Persistent {
+	if p, err := s.Peek(q, n, make([]byte, 0, 256<<10)); err != nil || string(p.Head) != head || string(p.Body) != body || p.Persistent != r.Persistent {
 		t.Fatalf("peek %d/%d: head %.40q body %.40q, %v", q, n, p.Head, p.Body, err)
 	}
 }
