@@ -84,6 +84,7 @@ func (s *logStore) background() {
 			}
 		}
 		due, written = s.clk.Now().Add(s.opt.CheckpointEvery), s.written.Load()
+		s.linger()
 		// A lack of room is tried again; any other error has ended the store already.
 		if _, err := s.checkpoint(); err == nil && s.reclaimDue(reclaimed) {
 			_ = s.reclaim() // it reports its own errors
