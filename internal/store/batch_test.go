@@ -69,7 +69,7 @@ func TestErrorInABatch(t *testing.T) {
 		for _, errno := range []syscall.Errno{syscall.EIO, syscall.ENOSPC} {
 			for _, call := range errfs.Kinds {
 				t.Run(fmt.Sprintf("%s/%v/%s", k.name, errno, call), func(t *testing.T) {
-					for n := 1; n < 60; n++ {
+					for n := 1; n < 60; n = nextPoint(n) {
 						for _, sticky := range []bool{false, true} {
 							if !errorInBatch(t, k, errfs.Rule{Kind: call, N: n, Err: errno, Short: n%2 == 0, Sticky: sticky}, units, size) {
 								return
@@ -121,7 +121,7 @@ func noRoomInABatch(t *testing.T, units, size int) {
 		o.SegmentSize, o.LogSegments = 256<<10, 64
 		return store.OpenLog(o)
 	}}
-	for n := 1; n < 40; n++ {
+	for n := 1; n < 40; n = nextPoint(n) {
 		for _, short := range []bool{false, true} {
 			disk := crashfs.New(scratchSub(t))
 			efs := errfs.New(disk)

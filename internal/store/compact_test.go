@@ -114,7 +114,7 @@ func TestReadsContinueDuringReclamation(t *testing.T) {
 func TestCrashDuringReclamation(t *testing.T) {
 	defer store.SetSmallFiles()()
 	defer store.SetCheckpointBatch(16 << 10)()
-	for n, crashed := 1, true; crashed; n++ {
+	for n, crashed := 1, true; crashed; n = nextPoint(n) {
 		for _, keep := range []crashfs.Keep{crashfs.None, crashfs.All, crashfs.Random} {
 			disk := crashfs.New(scratchSub(t))
 			s := openWithoutAutoCheckpoint(t, opts(disk, "/d/QM"))

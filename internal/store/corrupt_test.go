@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/storetest"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -76,7 +77,10 @@ func TestChangedByteIsReported(t *testing.T) {
 			}
 			rnd := rand.New(rand.NewPCG(1, 2))
 			reported := 0
-			const tries = 400
+			tries := 400
+			if invariants.Enabled { // a sample under the race detector
+				tries = 60
+			}
 			for i := range tries {
 				if changeAndLook(t, k, h, base, files[i%len(files)], rnd) {
 					reported++

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -57,6 +58,15 @@ func seeds(t *testing.T, short, long int) int {
 		return max(short/2, 1)
 	}
 	return short
+}
+
+// nextPoint returns the point of a sweep that follows n. Under the race detector, which is ten times slower, a sweep takes a fixed
+// sample of one point in seven or so; the plain run takes them all.
+func nextPoint(n int) int {
+	if !invariants.Enabled {
+		return n + 1
+	}
+	return n + 1 + rand.New(rand.NewPCG(uint64(n), 1)).IntN(min(2*n, 13))
 }
 
 // play runs a history on disk until it ends or the power fails. It returns the model of what was acknowledged, and
@@ -199,7 +209,7 @@ func TestCrashAtEveryChange(t *testing.T) {
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			for seed := range uint64(seeds(t, 2, 300)) {
-				for n := 1; ; n++ {
+				for n := 1; ; n = nextPoint(n) {
 					done := false
 					for _, keep := range []crashfs.Keep{crashfs.None, crashfs.All, crashfs.Random, crashfs.Random} {
 						disk := crashfs.New(scratchSub(t))
@@ -300,7 +310,7 @@ func TestErrorAtEveryCall(t *testing.T) {
 		for _, errno := range []syscall.Errno{syscall.EIO, syscall.ENOSPC} {
 			for _, call := range errfs.Kinds {
 				t.Run(fmt.Sprintf("%s/%v/%s", k.name, errno, call), func(t *testing.T) {
-					for n := 1; n < 400; n++ {
+					for n := 1; n < 400; n = nextPoint(n) {
 						if hits := playWithError(t, k, errfs.Rule{Kind: call, N: n, Err: errno, Short: n%2 == 0}); hits == 0 {
 							break
 						}

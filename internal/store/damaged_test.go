@@ -87,9 +87,9 @@ func TestDamagedLargeTableEntryIsFoundAtStart(t *testing.T) {
 func TestCompactionSurvivesALackOfDescriptors(t *testing.T) {
 	defer store.SetSmallFiles()()
 	for _, kind := range []errfs.Kind{errfs.Open, errfs.SyncDir} {
-		for n, hits := 1, 1; hits > 0; n++ {
+		for n, hits := 1, 1; hits > 0; n = nextPoint(n) {
 			disk := errfs.New(vfs.OS())
-			s := openWithoutAutoCheckpoint(t, opts(disk, t.TempDir()))
+			s := openWithoutAutoCheckpoint(t, opts(disk, scratch(t)))
 			backlog(t, s)
 			noError(t, s.Checkpoint(t.Context()))
 			disk.Set(&errfs.Rule{Kind: kind, N: n, Sticky: true, Err: syscall.EMFILE})

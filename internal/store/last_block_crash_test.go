@@ -140,8 +140,8 @@ func TestCrashWithoutAFreeBlock(t *testing.T) {
 	for seed := range uint64(seeds(t, 2, 60)) {
 		changes := crashFull(t, seed, 0, crashfs.All)
 		rnd := rand.New(rand.NewPCG(seed, 4))
-		for i := range 6 {
-			crashFull(t, seed, 1+rnd.IntN(changes), []crashfs.Keep{crashfs.All, crashfs.Random, crashfs.None}[i%3])
+		for i := 1; i <= 6; i = nextPoint(i) {
+			crashFull(t, seed, 1+rnd.IntN(changes), []crashfs.Keep{crashfs.All, crashfs.Random, crashfs.None}[(i-1)%3])
 		}
 		t.Logf("seed %d: %d changes", seed, changes)
 	}

@@ -264,12 +264,7 @@ func (sc *scanner) lost(s *segment, off int64, synced uint64) error {
 var zeros [4096]byte
 
 func isZero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
+	return bytes.Count(b, zeros[:1]) == len(b)
 }
 
 // window reads a file in large pieces.

@@ -48,10 +48,21 @@ func NewHistory(seed uint64) *History {
 func (h *History) text(maxLen int) string {
 	n := h.Rand.IntN(maxLen)
 	b := make([]byte, n)
-	for i := range b {
+	for i := range min(n, period) {
 		b[i] = byte(h.Rand.IntN(256))
 	}
+	repeat(b)
 	return string(b)
+}
+
+// period is a prime, so that a page or chunk in the wrong place differs from the right one.
+const period = 1021
+
+// repeat fills b with copies of its first period.
+func repeat(b []byte) {
+	for at := period; at < len(b); at *= 2 {
+		copy(b[at:], b[:at])
+	}
 }
 
 func (h *History) ids() []msgID {

@@ -78,10 +78,15 @@ func testMixed(t *testing.T, o Opener) {
 func testBigUnit(t *testing.T, o Opener) {
 	dir := t.TempDir()
 	s := o.Open(t, dir)
-	body := make([]byte, 100<<20)
-	for i := range body {
+	size := 100 << 20
+	if invariants.Enabled { // the race detector is slow; this still exceeds a frame and a batch
+		size = 17 << 20
+	}
+	body := make([]byte, size)
+	for i := range period {
 		body[i] = byte(i * 7 >> 3)
 	}
+	repeat(body)
 	mid := body[:300<<10]
 	locs := commit(t, s, func(tx *store.Tx) {
 		tx.Put(1, 1, store.Rec{Head: []byte("a"), Body: body, Persistent: true})
