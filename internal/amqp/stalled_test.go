@@ -96,6 +96,10 @@ ALTER CHANNEL(%s) CHLTYPE(SVRCONN) MAXMSGL(8000000)`, testnet.ClientChannel)
 	if held, allowed := liveHeap()-before, size+4<<20; held > allowed { // one message, and the connection's buffers
 		t.Errorf("the heap has grown by %d KiB, of %d allowed", held>>10, allowed>>10)
 	}
-	stalled.nc.Close()
+	if persistence == mq.Persistent && size < 1<<20 { // the stall can end from either side
+		s.MQSC("STOP CHANNEL(AMQP)")
+	} else {
+		stalled.nc.Close()
+	}
 	s.WaitDepth("Q", total-total/4)
 }
