@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/nativeha"
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // ignoredVariables are the variables of IBM's container image that have no effect, or the beginnings of their names.
@@ -31,6 +32,10 @@ func (d *daemon) readEnvironment(c *Config) error {
 		if c.gracePeriod = time.Duration(seconds) * time.Second; err != nil {
 			c.gracePeriod, c.Warnings = 0, append(c.Warnings, "MQ_GRACE_PERIOD="+value+" is ignored: use a number of seconds")
 		}
+	}
+	if paths.MultiInstance() && d.opt.DataDir == paths.ImageDir {
+		c.Warnings = append(c.Warnings, "MQ_MULTI_INSTANCE is set, but the queue manager is in "+paths.ImageDir+
+			": unless that volume is shared, stop the queue manager and move its directory to "+paths.SharedImageDir)
 	}
 	c.protections.tls.FIPS = d.containerEnables("MQ_ENABLE_FIPS")
 	if os.Getenv("MQ_TLS_KEYSTORE") != "" {

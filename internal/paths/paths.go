@@ -26,13 +26,31 @@ const systemDir = "/var/lib/qmgrd"
 
 // The data directory of the container image, and the volume that IBM's Helm chart shares between two pods.
 const (
-	imageDir       = "/mnt/mqm"
-	sharedImageDir = "/mnt/mqm-data"
+	ImageDir       = "/mnt/mqm"
+	SharedImageDir = "/mnt/mqm-data"
 )
 
 // MultiInstance reports whether the environment asks a container to be one instance of a multi-instance queue manager.
 func MultiInstance() bool {
 	return !slices.Contains([]string{"", "NO", "N", "FALSE", "F", "0"}, strings.ToUpper(os.Getenv("MQ_MULTI_INSTANCE")))
+}
+
+// multiInstanceDir returns the shared volume, unless the container's own has a queue manager: earlier releases ignored the variable.
+func multiInstanceDir(own, shared string) (string, error) {
+	inOwn, ownErr := List(own)
+	inShared, sharedErr := List(shared)
+	switch err := errors.Join(ownErr, sharedErr); {
+	case err != nil:
+		return "", err
+	case len(inOwn) > 0 && len(inShared) > 0:
+		return "", fmt.Errorf("MQ_MULTI_INSTANCE is set, and both %s and %s have a queue manager: set QMGRD_DATA to %[2]s, or unset the variable to use %[1]s", own, shared)
+	case len(inOwn) > 0:
+		return own, nil
+	}
+	if _, err := os.Stat(shared); err != nil { // a directory that root creates would vanish with the container
+		return "", fmt.Errorf("MQ_MULTI_INSTANCE needs a shared volume: %w", err)
+	}
+	return shared, nil
 }
 
 // DataDir resolves the data directory: the flag, QMGRD_DATA, systemd's state directory, /var/lib/qmgrd for root, else
@@ -41,8 +59,8 @@ func MultiInstance() bool {
 func DataDir(flag string) (string, error) {
 	dir := flag
 	if dir == "" {
-		if dir = os.Getenv("QMGRD_DATA"); dir == imageDir && MultiInstance() {
-			dir = sharedImageDir
+		if dir = os.Getenv("QMGRD_DATA"); dir == ImageDir && MultiInstance() {
+			return multiInstanceDir(ImageDir, SharedImageDir)
 		}
 	}
 	if dir == "" {
