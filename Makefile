@@ -56,6 +56,7 @@ test-manual: $(JARS) ## run the commands of every guide as printed
 test-go: $(JARS) ## run the Go tests, except those of queue-sharing groups
 	@PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
+	@for tool in curl openssl; do command -v $$tool >/dev/null || echo "guides that use $$tool: SKIPPED, it is not installed (REQUIRE_TOOLS=1 makes this an error)"; done
 	$(SEEDED) $(GO) test -timeout 30m $(NOT_GROUP)
 
 test-qsg: ## run the Go tests of queue-sharing groups

@@ -24,6 +24,7 @@ type guideShell struct {
 	env    []string
 	ports  map[string]string // by HOST:PORT as printed; HOST is empty for the reader's machine
 	script strings.Builder
+	libLen int // of lib.sh at the start of script
 }
 
 func newGuideShell(t *testing.T) *guideShell {
@@ -33,6 +34,7 @@ func newGuideShell(t *testing.T) *guideShell {
 		t.Fatal(err)
 	}
 	s.add("", string(lib))
+	s.libLen = s.script.Len()
 	return s
 }
 
@@ -102,9 +104,20 @@ func (s *guideShell) addBlock(b guide.Block) {
 // exitSkipped is the exit code of "requires" in lib.sh.
 const exitSkipped = 177
 
+// toolUses finds the commands that need a tool, including the functions of lib.sh that call it.
+var toolUses = map[string]*regexp.Regexp{
+	"curl":    regexp.MustCompile(`\b(curl|answers|admits_only_admin)\b`),
+	"openssl": regexp.MustCompile(`\bopenssl\b`),
+}
+
 // run returns the output of the script, which must succeed. What it started runs until the test ends.
 func (s *guideShell) run() string {
 	t := s.t
+	for tool, use := range toolUses {
+		if _, err := exec.LookPath(tool); err != nil && os.Getenv("REQUIRE_TOOLS") != "1" && use.MatchString(s.script.String()[s.libLen:]) {
+			t.Skipf("%s is not installed", tool)
+		}
+	}
 	log, err := os.Create(filepath.Join(s.dir, "output"))
 	if err != nil {
 		t.Fatal(err)

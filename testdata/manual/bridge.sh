@@ -14,4 +14,4 @@ qmgrd put OLD ORDERS --persistent <<<hello
 #> Bridge.java
 prints '^hello$' qmgrd get NEW ORDERS
 #> QREMOTE
-prints REPLIES dspmqrte -m NEW -qm OLD -q REPLIES
+prints "Queue 'REPLIES' on queue manager 'NEW'" dspmqrte -m NEW -qm OLD -q REPLIES

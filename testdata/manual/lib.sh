@@ -3,6 +3,7 @@
 system_path=$PATH
 "$BUILT/qmgrd" links "$TMPDIR/commands" >/dev/null
 PATH=$BUILT:$TMPDIR/commands:$PATH
+export no_proxy=localhost,127.0.0.1,${no_proxy:-${NO_PROXY:-}} # curl would send even these to a proxy
 
 # on [HOST]: an example host is a data directory.
 on() { export QMGRD_DATA=$TMPDIR/${1:+$1/}data; }
