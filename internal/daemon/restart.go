@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"os/signal"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -50,8 +49,6 @@ func (s StopSignals) RestartProcess(variables ...string) error {
 		name, _, _ := strings.Cut(variable, "=")
 		environment = slices.DeleteFunc(environment, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 	}
-	runtime.LockOSThread()
-	holdStopSignals()
 	return syscall.Exec(self, os.Args, append(environment, variables...))
 }
 
