@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -233,7 +234,7 @@ func (e *env) readSome(r io.Reader, fn func(line []byte) error, idle func() erro
 		}
 		line, err := in.ReadBytes('\n')
 		if err != nil {
-			if errors.Is(err, io.EOF) {
+			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
 				err = errors.New("the queue manager closed the connection")
 			}
 			return withCode(exitRefused, err)

@@ -63,6 +63,23 @@ func TestEmptyInstanceDoesNotVote(t *testing.T) {
 	g.requireEqualStores()
 }
 
+func TestTwoLostDisksNameTheRemedy(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t)
+	g.put(1)
+	for _, in := range g.all[:2] {
+		in.kill()
+		in.loseDisk()
+	}
+	g.all[2].kill()
+	for _, in := range g.all {
+		in.start()
+	}
+	for _, in := range g.all {
+		g.await("the advice", func() bool { return strings.Contains(in.status().Waiting, "run qmgrd standalone") })
+	}
+}
+
 // awaitTimeouts lets a running instance count n heartbeat timeouts, in which it could have started elections.
 func (g *group) awaitTimeouts(in *instance, n uint64) {
 	g.t.Helper()

@@ -176,6 +176,8 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 		goal = "waiting for both other instances, because this directory was copied or restored and may lack commits"
 	case s.Active != "":
 		return "catching up with the active instance " + s.Active
+	case leader == "" && n.onlyOneHasData():
+		goal = "only one instance has the data, which is no quorum; if the data of both others is lost, run qmgrd standalone on that one"
 	case leader != "" && !n.members.Formed:
 		goal = "waiting for all three instances to join the group"
 	case own.Phase == phaseNew || own.Phase == phaseConverting:
@@ -204,4 +206,22 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 		return goal
 	}
 	return goal + ": " + strings.Join(reasons, "; ")
+}
+
+// onlyOneHasData reports whether all three instances are connected, and two of them are empty.
+func (n *Node) onlyOneHasData() bool {
+	members := 0
+	if n.self.phase == phaseMember {
+		members++
+	}
+	for _, name := range n.net.names {
+		r, heard := n.net.reportOf(name)
+		if !heard || n.isForeign(r) {
+			return false
+		}
+		if r.Phase == phaseMember {
+			members++
+		}
+	}
+	return members == 1
 }
