@@ -80,7 +80,9 @@ func TestOrder(t *testing.T) {
 		conn, in := client(t, addr, "Q", mq.Output, nil)
 		_, out := client(t, addr, "Q", o.mode, nil)
 		const n = 5000
+		putterDone := make(chan struct{})
 		go func() {
+			defer close(putterDone)
 			for i := range n {
 				if err := in.Put(ctx, numbered(i, 1000), mq.PutOptions{Async: i%o.answer != 0}); err != nil {
 					t.Error(err)
@@ -103,6 +105,7 @@ func TestOrder(t *testing.T) {
 				time.Sleep(5 * time.Millisecond) // the putter gets ahead
 			}
 		}
+		<-putterDone // the last message can arrive before its put returns
 		if _, err := out.Get(ctx, mq.GetOptions{}); !errors.Is(err, mq.NoMsgAvailable) {
 			t.Errorf("one more: %v", err)
 		}
