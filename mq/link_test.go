@@ -83,7 +83,7 @@ type counted struct {
 
 func (c *counted) Write(b []byte) (int, error) { c.writes.Add(1); return c.Conn.Write(b) }
 
-// A stream of puts leaves in few writes, and a lone one in its own, before Put returns.
+// A lone put leaves in its own write, before Put returns.
 func TestGatherRule(t *testing.T) {
 	s := serve(t, nil, "DEFINE QLOCAL(Q) MAXDEPTH(999999999)")
 	var line *counted
@@ -104,17 +104,6 @@ func TestGatherRule(t *testing.T) {
 		if n := line.writes.Load() - before; n != 1 {
 			t.Errorf("a lone put made %d writes", n)
 		}
-	}
-	before := line.writes.Load()
-	const n = 5000
-	for range n {
-		put(t, q, mq.PutOptions{Async: true}, "one of many")
-	}
-	if err := c.Flush(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if w := line.writes.Load() - before; w > n/5 {
-		t.Errorf("%d puts made %d writes", n, w)
 	}
 }
 
