@@ -13,6 +13,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -33,7 +34,7 @@ func cmdMQHold(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 3 {
 		ts.Fatalf("usage: mqhold NAME ADDR CHANNEL [wait=QUEUE]")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
 	c, err := mq.Connect(ctx, mq.Options{Addr: args[1], Channel: args[2], ApplName: args[0]})
 	ts.Check(err)
@@ -65,7 +66,7 @@ func cmdMQEnd(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: mqend NAME get|gone|told|put=QUEUE|close")
 	}
 	h := heldOf(ts, args[0])
-	limit := time.After(20 * time.Second)
+	limit := time.After(testnet.Timeout)
 	var err error
 	switch what := args[1]; what {
 	case "get":
@@ -90,7 +91,7 @@ func cmdMQEnd(ts *testscript.TestScript, neg bool, args []string) {
 	case "close":
 		err = h.conn.Close()
 	default:
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 		defer cancel()
 		err = h.conn.Put1(ctx, what[len("put="):], mq.NewMessage([]byte("held")), mq.PutOptions{})
 	}
@@ -115,7 +116,7 @@ func cmdFlood(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s: %v", args[1], err)
 	}
 	for range n {
-		c, err := net.DialTimeout("tcp", args[0], 10*time.Second)
+		c, err := net.DialTimeout("tcp", args[0], testnet.Timeout)
 		ts.Check(err)
 		ts.Defer(func() { c.Close() })
 	}
@@ -131,7 +132,7 @@ func cmdWaitChs(ts *testscript.TestScript, neg bool, args []string) {
 	if strings.Contains(args[2], "(") {
 		want = args[2]
 	}
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		out, _ = tool("runmqsc", ts.Getenv("QMGRD_DATA"), strings.NewReader("DISPLAY CHSTATUS("+args[1]+") ALL\n"), args[0])
 		if args[2] == "NONE" && bytes.Contains(out, []byte("AMQ8420I")) || bytes.Contains(out, []byte(want)) {
 			return

@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
 // Many connections at once: what they cost a queue manager that does nothing else.
@@ -91,7 +92,7 @@ func TestConnections(t *testing.T) {
 	began = time.Now()
 	inParallel(all, func(i int) { all[i].nc.Close() })
 	slow.nc.Close()
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		if out, _ = tool("runmqsc", qm.data, strings.NewReader("DISPLAY CHSTATUS(*)\n"), "QM1"); bytes.Contains(out, []byte("AMQ8420I")) {
 			t.Logf("all gone after %v", time.Since(began).Round(time.Millisecond))
 			return
@@ -167,7 +168,7 @@ func (c *rawClient) send(t wire.Type, hobj int32, flags byte, b wire.Body) {
 }
 
 func (c *rawClient) recv() (wire.Header, wire.API, wire.Body) {
-	c.nc.SetReadDeadline(time.Now().Add(30 * time.Second))
+	c.nc.SetReadDeadline(time.Now().Add(testnet.Timeout))
 	h, body, err := wire.ReadSegment(c.nc, 1<<20)
 	if err != nil {
 		c.t.Errorf("receiving: %v", err)
@@ -192,7 +193,7 @@ func (c *rawClient) want(t wire.Type) (wire.API, wire.Body) {
 
 // dialRaw connects and opens a queue.
 func dialRaw(t *testing.T, addr, queue string) *rawClient {
-	nc, err := net.DialTimeout("tcp", addr, 20*time.Second)
+	nc, err := net.DialTimeout("tcp", addr, testnet.Timeout)
 	if err != nil {
 		t.Error(err)
 		nc, _ = net.Pipe()

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
 // T-KILL (reliability.md §3.1): a real manager is killed at a random moment, again and again on the same data, while
@@ -45,10 +46,20 @@ func envInt(t *testing.T, name string, otherwise int64) int64 {
 	return n
 }
 
+// crashRounds is the number of kills for QMGRD_BUDGET, of which QMGRD_SCALE is a percentage.
+func crashRounds(t *testing.T) int {
+	const least = 15 // fewer may never kill a start
+	rounds := testnet.Rounds(t, 20, 250)
+	if os.Getenv("QMGRD_BUDGET") == "release" {
+		rounds = 2000
+	}
+	return max(rounds*int(envInt(t, "QMGRD_SCALE", 100))/100, least)
+}
+
 func TestCrash(t *testing.T) {
-	rounds := int(envInt(t, "QMGRD_CRASH_ROUNDS", 20))
+	rounds := crashRounds(t)
 	seed := envInt(t, "QMGRD_CRASH_SEED", time.Now().UnixNano())
-	t.Logf("%d rounds; to repeat: QMGRD_CRASH_ROUNDS=%d QMGRD_CRASH_SEED=%d", rounds, rounds, seed)
+	t.Logf("%d rounds; to repeat: QMGRD_CRASH_SEED=%d", rounds, seed)
 	c := &crashRun{t: t, data: t.TempDir(), rnd: rand.New(rand.NewPCG(uint64(seed), 1)), sent: map[string]bool{},
 		acked: map[string]bool{}, triedDefs: map[string]bool{}, ackedDefs: map[string]bool{}}
 	defer killAll(c.data)
@@ -76,7 +87,7 @@ func TestCrash(t *testing.T) {
 }
 
 // startLimit is how long a start may take.
-const startLimit = 20 * time.Second
+const startLimit = testnet.Timeout
 
 type crashRun struct {
 	t     *testing.T
@@ -367,7 +378,7 @@ func TestCrashedManagerSaysSo(t *testing.T) {
 	if err := syscall.Kill(st.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
 	if err := daemon.WaitEnded(ctx, data, "QM1"); err != nil {
 		t.Fatal(err)

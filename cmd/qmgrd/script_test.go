@@ -28,6 +28,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
 // binDir holds both binaries as they are shipped: what these tests run are real processes.
@@ -41,17 +42,37 @@ func TestMain(m *testing.M) {
 	os.Exit(runTests(m))
 }
 
+// providePrograms puts qmgrd and runmqsc in dir: those in the directory $BIN if it is set, and otherwise newly built ones.
+func providePrograms(dir string) error {
+	built := os.Getenv("BIN")
+	if built == "" {
+		cmd := exec.Command("go", "build", "-buildvcs=false", "-o", dir+string(filepath.Separator), "../qmgrd", "../runmqsc")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("building the programs: %w\n%s", err, out)
+		}
+		return nil
+	}
+	for _, name := range []string{"qmgrd", "runmqsc"} { // copied, so that nothing else in $BIN is on the tests' PATH
+		program, err := os.ReadFile(filepath.Join(built, name))
+		if err != nil {
+			return fmt.Errorf("BIN must be the absolute path of the built programs: %w", err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), program, 0o755); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func runTests(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "qmgrd-bin-")
+	if err == nil {
+		defer os.RemoveAll(dir)
+		err = providePrograms(dir)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", dir+string(filepath.Separator), "../qmgrd", "../runmqsc")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "building the binaries: %v\n%s", err, out)
 		return 1
 	}
 	binDir = dir
@@ -67,7 +88,7 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "../../testdata/script",
 		RequireExplicitExec: true,
-		Deadline:            time.Now().Add(10 * time.Minute), // they take a quarter of a minute on two processors
+		Deadline:            time.Now().Add(25 * time.Minute), // for all scripts together; it only catches a hang
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("PATH", binDir+string(os.PathListSeparator)+e.Getenv("PATH"))
 			data := filepath.Join(e.WorkDir, "d")
@@ -197,7 +218,7 @@ func cmdKill(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("%s is not running: %s", args[0], st.Status)
 	}
 	ts.Check(syscall.Kill(st.PID, syscall.SIGKILL))
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
 	ts.Check(daemon.WaitEnded(ctx, data, args[0]))
 }
@@ -222,7 +243,7 @@ func cmdWaitFor(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: waitfor QM STATUS")
 	}
 	last := ""
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
 		st, err := daemon.StatusOf(context.Background(), ts.Getenv("QMGRD_DATA"), args[0])
 		if err == nil && st.Status == args[1] {
 			return
@@ -237,7 +258,7 @@ func cmdWaitFile(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: waitfile FILE")
 	}
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
 		if st, err := os.Stat(ts.MkAbs(args[0])); err == nil && st.Size() > 0 {
 			return
 		}
@@ -253,7 +274,7 @@ func cmdWaitGrep(ts *testscript.TestScript, neg bool, args []string) {
 	re, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
 	var b []byte
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
 		if b, err = os.ReadFile(ts.MkAbs(args[1])); err == nil && re.Match(b) {
 			return
 		}
@@ -356,7 +377,7 @@ func cmdWaitConn(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: waitconn QM OBJECT")
 	}
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		out, err := tool("runmqsc", ts.Getenv("QMGRD_DATA"),
 			strings.NewReader("DISPLAY CONN(*) TYPE(HANDLE) WHERE(OBJNAME EQ '"+args[1]+"')\n"), args[0])
 		if err == nil && bytes.Contains(out, []byte("OBJNAME("+args[1]+")")) {

@@ -21,6 +21,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	pkcs12 "software.sslmate.com/src/go-pkcs12"
 
+	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -37,7 +38,7 @@ func cmdMQClient(ts *testscript.TestScript, neg bool, args []string) {
 	if dir := a["tls"]; dir != "" {
 		o.TLS = clientTLS(ts, dir, a)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
 	err := useClient(ctx, ts, o, a)
 	var e *mq.Error

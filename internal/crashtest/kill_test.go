@@ -172,7 +172,7 @@ func (r *killRun) once() {
 // work lets the clients work until the daemon is dead.
 func (r *killRun) work() {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(bg, 30*time.Second)
+	ctx, cancel := context.WithTimeout(bg, 5*time.Minute)
 	defer cancel()
 	var wg sync.WaitGroup
 	spawn := func(i int, f func(w *worker) error) {
@@ -239,7 +239,7 @@ func (r *killRun) killStart() {
 // verify reads everything back, and on every second loop takes it away.
 func (r *killRun) verify() {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(bg, 60*time.Second)
+	ctx, cancel := context.WithTimeout(bg, 5*time.Minute)
 	defer cancel()
 	c, err := r.k.connect(ctx)
 	must(r.t, err)

@@ -56,7 +56,7 @@ func newAwakeRig(t *testing.T) *awakeRig {
 			if err != nil {
 				t.Error(err)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(testTimeout):
 			t.Error("the watcher does not end")
 		}
 	}
@@ -66,7 +66,7 @@ func newAwakeRig(t *testing.T) *awakeRig {
 
 func (r *awakeRig) until(what func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(10 * time.Second); !what(); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !what(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			r.t.Fatal("in vain")
 		}

@@ -94,7 +94,7 @@ func doorOf(t *testing.T, commands ...string) (*doorway, string, context.CancelF
 		cancel()
 		l.Close()
 		d.wg.Wait()
-		stop, done := context.WithTimeout(context.Background(), 20*time.Second)
+		stop, done := context.WithTimeout(context.Background(), testTimeout)
 		defer done()
 		if err := qm.Stop(stop, store.Immediate); err != nil {
 			t.Error(err)
@@ -138,7 +138,7 @@ func TestDoorway(t *testing.T) {
 	if _, err := d.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Error(err)
 	}
-	if err := silent.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := silent.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := silent.Read(b); !errors.Is(err, io.EOF) && (err == nil || strings.Contains(err.Error(), "timeout")) {
@@ -184,7 +184,7 @@ func TestDoorwayEmpties(t *testing.T) {
 		if !errors.Is(err, net.ErrClosed) {
 			t.Error(err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(testTimeout):
 		t.Error("nobody is left, and Accept does not end")
 	}
 }
@@ -197,7 +197,7 @@ func TestDoorwayBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	if err := nc.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := nc.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := nc.Read(make([]byte, 1)); err == nil || strings.Contains(err.Error(), "timeout") {

@@ -151,7 +151,7 @@ func TestNotify(t *testing.T) {
 	if err := stop(store.Quiesce); err != nil {
 		t.Fatal(err)
 	}
-	limit := time.After(20 * time.Second)
+	limit := time.After(testTimeout)
 	for stopping := false; !stopping; { // what the socket still holds would be gone with it
 		select {
 		case got, open := <-said:
@@ -262,7 +262,7 @@ func TestFailedStartGivesEverythingBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := c.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
@@ -396,7 +396,7 @@ func TestListenersWaitForTheGate(t *testing.T) {
 		log.Info().Msgf("served by %s", name)
 		return in.Close()
 	})
-	if err := c.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {

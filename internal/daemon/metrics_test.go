@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rs/zerolog"
 
@@ -58,7 +57,7 @@ func TestContainerMetrics(t *testing.T) {
 	}
 	t.Setenv("MQ_ENABLE_METRICS", "true")
 	d.openMetrics(free)
-	c := &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	c := &http.Client{Timeout: testTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	r, err := c.Get("http://" + d.metricsAt + "/metrics")
 	if err != nil {
 		t.Fatal(err)

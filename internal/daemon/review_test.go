@@ -44,7 +44,7 @@ func TestServiceOutputIsAPipe(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "pipe with no reader") {
 			t.Fatalf("%v", err)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testTimeout):
 		t.Fatal("START SERVICE waits for a reader of its pipe")
 	}
 	h.stopAll()
@@ -80,12 +80,7 @@ func TestServicesEndAtStop(t *testing.T) {
 		Ended: func(exit int) { ended <- exit }}); err != nil {
 		t.Fatal(err)
 	}
-	for range 1000 {
-		if _, err := os.Stat(mark); err == nil {
-			break
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	eventually(t, "the service to ignore SIGTERM", func() bool { _, err := os.Stat(mark); return err == nil })
 	stopped := make(chan struct{})
 	go func() { h.stopAll(); close(stopped) }()
 	for done := false; !done; {

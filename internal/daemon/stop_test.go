@@ -75,7 +75,7 @@ func TestSecondStopSendsClientsAway(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(testTimeout):
 		t.Error("the queue manager waits for a client that connects again by itself")
 		askToStop(t, data, "mode=immediate")
 		<-ended

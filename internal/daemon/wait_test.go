@@ -1,0 +1,19 @@
+package daemon
+
+import (
+	"testing"
+	"time"
+)
+
+// testTimeout bounds every wait. It only catches a hang, so it is long enough for an overloaded machine.
+const testTimeout = 2 * time.Minute
+
+// eventually is testnet.Eventually, which this package cannot import.
+func eventually(t *testing.T, what string, cond func() bool) {
+	t.Helper()
+	for end := time.Now().Add(testTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
