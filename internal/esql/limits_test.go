@@ -2,11 +2,11 @@ package esql
 
 import (
 	"errors"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 func mainOf(body string) string {
@@ -115,13 +115,15 @@ func TestSourceLimits(t *testing.T) {
 		{"CREATE COMPUTE MODULE A CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN", "found the end of the source, expected a statement or END"},
 		{"CREATE COMPUTE MODULE A SET", "expected CREATE FUNCTION, CREATE PROCEDURE, DECLARE or END MODULE"},
 	} {
-		start := time.Now()
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
 		_, err := Compile("f", []byte(c.src), Options{})
+		runtime.ReadMemStats(&after)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.60s…\n  %v\n  want %s", c.src, err, c.want)
 		}
-		if d := time.Since(start); d > 10*time.Second {
-			t.Errorf("%.60s… took %v", c.src, d)
+		if n := after.TotalAlloc - before.TotalAlloc; n > uint64(1000*len(c.src)+1<<20) {
+			t.Errorf("%.60s… allocated %d bytes for %d of source", c.src, n, len(c.src))
 		}
 	}
 }

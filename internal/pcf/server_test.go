@@ -70,7 +70,7 @@ func newServerRig(t *testing.T, change ...func(*qmgr.Options)) *serverRig {
 	r.mqsc("DEFINE QLOCAL(REPLY) MAXDEPTH(100000)")
 	r.mqsc("DEFINE QLOCAL(DEAD)")
 	r.mqsc("ALTER QMGR DEADQ(DEAD)")
-	r.s = NewServer(r.m, clock.Real(), &log, "mqm")
+	r.s = NewServer(r.m, o.Clock, &log, "mqm")
 	if err := r.start(); err != nil {
 		t.Fatal(err)
 	}
@@ -470,7 +470,7 @@ func TestServerStartStop(t *testing.T) {
 // A command server that is stopped while a reply queue is full does not go on waiting, and speaks of no loss: what it did
 // last is backed out.
 func TestServerIsStoppedInACommand(t *testing.T) {
-	r := newServerRig(t)
+	r := newServerRig(t, func(o *qmgr.Options) { o.Clock = clock.NewFake(time.Now()) }) // only the stop can end a pause
 	r.mqsc("DEFINE QLOCAL(TINY) MAXDEPTH(1)")
 	body, err := command(mqi.MQCMD_INQUIRE_Q, qname("SYSTEM.*")).Append(nil, big)
 	if err != nil {
@@ -500,11 +500,10 @@ func TestServerIsStoppedInACommand(t *testing.T) {
 	for row := range r.m.Execute(bg, cmd, auth.System("mqm")).Rows {
 		id = row.Items[0].Val
 	}
-	began := time.Now()
 	r.mqsc("STOP CONN(" + id + ")")
 	r.wg.Wait()
-	if d := time.Since(began); d > fullTries*fullPause/2 || r.s.Running() {
-		t.Errorf("it ended after %v, running %v", d, r.s.Running())
+	if r.s.Running() {
+		t.Error("the command server is still running")
 	}
 	if log := r.log.String(); strings.Contains(log, "AMQ8507E") || strings.Contains(log, "AMQ8509E") {
 		t.Errorf("the log speaks of losses: %s", log)

@@ -15,6 +15,7 @@ type automaton[S comparable] struct {
 	n          int
 	plus, hash []uint64
 	at         map[S]places
+	stepped    func(words int) // lets a test count the work
 }
 
 // places are where a symbol stands in a pattern: as bits when there are many.
@@ -70,6 +71,9 @@ func (a *automaton[S]) step(buf []uint64, s states, sym S) states {
 	n := len(s.w)
 	if n == 0 {
 		return states{}
+	}
+	if a.stepped != nil {
+		a.stepped(n)
 	}
 	buf = slices.Grow(buf[:0], n+1)[:n+1]
 	clear(buf)

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // Long filters with many wildcards get what the definition says, by the tree and by themselves.
@@ -92,10 +90,6 @@ func quickMatch(filter, topic []string) bool {
 // A few valid filters cannot make a match long.
 func TestMatchIsBounded(t *testing.T) {
 	as := strings.Repeat("/a", 5119)
-	limit := 500 * time.Millisecond
-	if invariants.Enabled { // the race detector comes with it
-		limit *= 20
-	}
 	for name, c := range map[string]struct {
 		topic  string
 		filter func(i int) string
@@ -112,36 +106,38 @@ func TestMatchIsBounded(t *testing.T) {
 		"one ?":   {strings.Repeat("a", 10240), func(i int) string { return "*?" + strings.Repeat("?a", 2500+i) + "b" }, SchemeChar},
 	} {
 		tr, _ := newTree(t, time.Minute)
+		words := 0
+		count := func(f *Filter) {
+			if c.scheme == SchemeChar {
+				f.runes().stepped = func(n int) { words += n }
+			} else {
+				f.levels().stepped = func(n int) { words += n }
+			}
+		}
+		// An automaton takes one step for each symbol, over at most one word for 64 places. No steps means that something
+		// else did the matching.
+		check := func(what string, filters int) {
+			if most := filters * (len(c.topic) + 1) * (len(c.filter(7))/64 + 2); words == 0 || words > most {
+				t.Errorf("%s: a %s took %d steps, want 1 to %d", name, what, words, most)
+			}
+			words = 0
+		}
 		for i := range 8 {
-			must(t, tr.Subscribe(&Sub{Topic: c.filter(i), Scheme: c.scheme, Level: 1}))
+			sub := &Sub{Topic: c.filter(i), Scheme: c.scheme, Level: 1}
+			must(t, tr.Subscribe(sub))
+			count(sub.filter)
 		}
-		tr.Match(nil, c.topic) // automata are made when they are needed first
-		best := time.Hour
-		for range 3 {
-			t0 := time.Now()
-			if got := tr.Match(nil, c.topic+"x"); len(got) != 0 {
-				t.Errorf("%s: %d match", name, len(got))
-			}
-			best = min(best, time.Since(t0))
+		if got := tr.Match(nil, c.topic+"x"); len(got) != 0 {
+			t.Errorf("%s: %d match", name, len(got))
 		}
-		if t.Logf("%s: %v", name, best); best > limit { // 4 to 60 s without the automaton
-			t.Errorf("%s: a match takes %v", name, best)
+		check("match", 8)
+		must(t, use(tr, c.topic))
+		f := filter(t, c.filter(0), c.scheme)
+		count(f)
+		for p := (Page{}); !p.Done(); {
+			_, p = tr.Status(f, StatusTopic, p)
 		}
-		for _, scan := range []string{c.filter(0)} {
-			must(t, use(tr, c.topic))
-			best := time.Hour
-			for try := 0; try == 0 || try < 3 && best > 10*limit; try++ {
-				t0 := time.Now()
-				f := filter(t, scan, c.scheme)
-				for p := (Page{}); !p.Done(); {
-					_, p = tr.Status(f, StatusTopic, p)
-				}
-				best = min(best, time.Since(t0))
-			}
-			if t.Logf("%s: walk %v", name, best); best > 10*limit {
-				t.Errorf("%s: a walk takes %v", name, best)
-			}
-		}
+		check("walk", 2)
 	}
 }
 

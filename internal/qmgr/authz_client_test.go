@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -13,44 +14,47 @@ import (
 
 // FAILDLAY holds up the answer to a wrong password; the log has one line with who, where, which rule.
 func TestFailDelay(t *testing.T) {
-	r := newAuthRig(t)
-	r.log.take()
-	done := make(chan error, 1)
-	go func() {
-		_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os", ApplName: "prog",
-			Credentials: Credentials{Given: true, User: "app", Password: "canary-canary"}})
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		t.Fatalf("answered at once: %v", err)
-	case <-time.After(200 * time.Millisecond): // longer than a hash takes
-	}
-	var err error
-	for waiting := true; waiting; {
-		r.clk.Advance(time.Second)
+	synctest.Test(t, func(t *testing.T) {
+		r := newAuthRig(t)
+		r.log.take()
+		done := make(chan error, 1)
+		go func() {
+			_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os", ApplName: "prog",
+				Credentials: Credentials{Given: true, User: "app", Password: "canary-canary"}})
+			done <- err
+		}()
+		synctest.Wait()
 		select {
-		case err = <-done:
-			waiting = false
-		case <-time.After(time.Millisecond):
+		case err := <-done:
+			t.Fatalf("answered at once: %v", err)
+		default:
 		}
-	}
-	wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
-	s := r.log.take()
-	for _, w := range []string{"AMQ5540E", `"user":"app"`, `"address":"10.1.2.3:4000"`, `"channel":"APP.CH"`,
-		"AUTHINFO(SYSTEM.DEFAULT.AUTHINFO.IDPWOS) CHCKCLNT(REQDADM)"} {
-		if !strings.Contains(s, w) {
-			t.Errorf("no %s in %s", w, s)
+		var err error
+		for waiting := true; waiting; {
+			r.clk.Advance(time.Second)
+			select {
+			case err = <-done:
+				waiting = false
+			case <-time.After(time.Millisecond):
+			}
 		}
-	}
-	if strings.Count(s, "\n") != 1 || strings.Contains(s, "canary") {
-		t.Error(s)
-	}
-	ctx, cancel := context.WithCancel(bg)
-	cancel()
-	_, err = r.m.AdmitClient(ctx, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
-		Credentials: Credentials{Given: true, User: "app", Password: "wrong again"}})
-	wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
+		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
+		s := r.log.take()
+		for _, w := range []string{"AMQ5540E", `"user":"app"`, `"address":"10.1.2.3:4000"`, `"channel":"APP.CH"`,
+			"AUTHINFO(SYSTEM.DEFAULT.AUTHINFO.IDPWOS) CHCKCLNT(REQDADM)"} {
+			if !strings.Contains(s, w) {
+				t.Errorf("no %s in %s", w, s)
+			}
+		}
+		if strings.Count(s, "\n") != 1 || strings.Contains(s, "canary") {
+			t.Error(s)
+		}
+		ctx, cancel := context.WithCancel(bg)
+		cancel()
+		_, err = r.m.AdmitClient(ctx, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
+			Credentials: Credentials{Given: true, User: "app", Password: "wrong again"}})
+		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
+	})
 }
 
 // The log is exact where the client learns no more than 2035: an id that nobody has, a name that would be an administrator's.

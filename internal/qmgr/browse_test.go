@@ -257,7 +257,7 @@ func TestBrowseByIdentifierGoesOn(t *testing.T) {
 	r := newRig(t)
 	r.define("QLOCAL", "Q", "MAXDEPTH", "999999")
 	h := r.openQ(r.c, "Q", inOut)
-	const many, some = 40_000, 500
+	const many = 1000
 	for i := range many {
 		r.put(r.c, h, "m", 0, func(md *mqi.MD) { md.Priority, md.CorrelID = int32(i%2), mqi.ID{1} })
 	}
@@ -268,18 +268,15 @@ func TestBrowseByIdentifierGoesOn(t *testing.T) {
 		return err
 	}
 	wantRC(t, browse(mqi.MQGMO_BROWSE_FIRST), 0)
-	var first, last time.Duration
-	for n := 1; n < many; n += some {
-		began := time.Now()
-		for range min(some, many-n) {
-			wantRC(t, browse(mqi.MQGMO_BROWSE_NEXT), 0)
-		}
-		if last = time.Since(began); n == 1 {
-			first = last
-		}
+	q := r.m.Lookup(ClassQueue, "Q").Queue
+	for range many - 1 {
+		// Hide the start of the cursor's chain, so that a browse that started there again would miss the rest.
+		head := &q.byCor.head[q.byCor.bucketOf(r.c.handles[h].cur.slot)]
+		first := *head
+		*head = 0
+		err := browse(mqi.MQGMO_BROWSE_NEXT)
+		*head = first
+		wantRC(t, err, 0)
 	}
 	wantRC(t, browse(mqi.MQGMO_BROWSE_NEXT), mqi.MQRC_NO_MSG_AVAILABLE)
-	if last > 20*first+50*time.Millisecond {
-		t.Errorf("the first %d took %v, the last %v", some, first, last)
-	}
 }

@@ -36,7 +36,7 @@ func tryDelayed(c *Conn, h Handle, ms int, text string, opts int32, change ...fu
 // arrives waits until a message is on a queue, and returns the text behind its MQRFH2.
 func (r *psRig) arrives(c *Conn, h Handle) (string, mqi.MD) {
 	r.t.Helper()
-	for range 500 {
+	for range 6000 {
 		s, md, err := tryGet(c, h, 0)
 		if err == nil {
 			if md.Format == mqi.MQFMT_RF_HEADER_2 {

@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"testing"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -12,7 +11,7 @@ func TestIndexWithPriorities(t *testing.T) {
 	r := newRig(t)
 	q := r.define("QLOCAL", "Q", "MAXDEPTH", "999999").Queue
 	h := r.openQ(r.c, "Q", inOut)
-	const many = 200_000
+	const many = 2000
 	for range many {
 		r.put(r.c, h, "m", 0)
 	}
@@ -23,15 +22,20 @@ func TestIndexWithPriorities(t *testing.T) {
 	if q.byCor == nil {
 		t.Fatal("no index")
 	}
-	took := func(prio int32) time.Duration {
-		began := time.Now()
-		for range 500 {
-			r.put(r.c, h, "m", 0, func(md *mqi.MD) { md.Priority = prio })
-		}
-		return time.Since(began)
+	index, hash, hashed := q.byCor, q.byCor.hash, 0
+	index.hash = func(e *entry) uint32 { hashed++; return hash(e) }
+	for range 500 {
+		r.put(r.c, h, "m", 0, func(md *mqi.MD) { md.Priority = 9 })
 	}
-	if low, high := took(0), took(9); high > 20*low+100*time.Millisecond {
-		t.Errorf("500 puts take %v, of a higher priority %v", low, high)
+	if hashed != 500 {
+		t.Errorf("500 puts hashed %d entries", hashed)
+	}
+	chained := 0
+	for slot := index.head[index.bucketOf(q.lists[9].head)]; slot != 0; slot = index.next[slot] {
+		chained++
+	}
+	if chained != 500 {
+		t.Errorf("the 500 messages of the higher priority are in a chain of %d", chained)
 	}
 	// By identifier too, the highest priority comes first, and then the oldest.
 	for i, prio := range []int32{3, 9, 0, 9, 3} {

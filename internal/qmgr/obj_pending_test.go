@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -80,26 +81,29 @@ func (r *objRig) submit(text string) *Pending {
 
 // Nothing is in force, and no reply is given, before the store says that it is durable.
 func TestReplyFollowsSync(t *testing.T) {
-	r, s := slowRig(t)
-	hold := make(chan struct{})
-	s.set(hold, nil)
-	p := r.submit("DEFINE QLOCAL(A) MAXDEPTH(9)")
-	got := make(chan *attr.Reply, 1)
-	go func() { got <- p.Wait(context.Background()) }()
-	select {
-	case rep := <-got:
-		t.Fatalf("reply %s before the sync", replyText(rep))
-	case <-time.After(20 * time.Millisecond):
-	}
-	r.refuse("AMQ8147E", "DISPLAY QLOCAL(A)")
-	close(hold)
-	if rep := <-got; rep.Failed() {
-		t.Fatal(replyText(rep))
-	}
-	r.want("DISPLAY QLOCAL(A) MAXDEPTH", "QUEUE(A) TYPE(QLOCAL) MAXDEPTH(9)")
-	if a, b := p.Wait(context.Background()), p.Wait(context.Background()); a != b {
-		t.Fatal("Wait gives two replies")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r, s := slowRig(t)
+		hold := make(chan struct{})
+		s.set(hold, nil)
+		p := r.submit("DEFINE QLOCAL(A) MAXDEPTH(9)")
+		got := make(chan *attr.Reply, 1)
+		go func() { got <- p.Wait(context.Background()) }()
+		synctest.Wait()
+		select {
+		case rep := <-got:
+			t.Fatalf("reply %s before the sync", replyText(rep))
+		default:
+		}
+		r.refuse("AMQ8147E", "DISPLAY QLOCAL(A)")
+		close(hold)
+		if rep := <-got; rep.Failed() {
+			t.Fatal(replyText(rep))
+		}
+		r.want("DISPLAY QLOCAL(A) MAXDEPTH", "QUEUE(A) TYPE(QLOCAL) MAXDEPTH(9)")
+		if a, b := p.Wait(context.Background()), p.Wait(context.Background()); a != b {
+			t.Fatal("Wait gives two replies")
+		}
+	})
 }
 
 // A unit that the store refuses changes nothing, and the reply says why.
@@ -268,24 +272,22 @@ func TestTenThousandQueues(t *testing.T) {
 	for i := range 10000 {
 		fmt.Fprintf(&b, "DEFINE QLOCAL(LOAD.%05d) DESCR('queue number %d') MAXDEPTH(%d)\n", i, i, i)
 	}
-	var before, after goruntime.MemStats
+	var before, defined, shown goruntime.MemStats
 	goruntime.GC()
 	goruntime.ReadMemStats(&before)
-	start := time.Now()
 	if _, res := r.script(b.String()); res.Failed+res.SyntaxErrors > 0 {
 		t.Fatalf("%+v", res)
 	}
-	took := time.Since(start)
 	goruntime.GC()
-	goruntime.ReadMemStats(&after)
-	heap := int64(after.HeapAlloc) - int64(before.HeapAlloc)
-	start = time.Now()
+	goruntime.ReadMemStats(&defined)
 	if n := len(r.show("DISPLAY QLOCAL(LOAD.*) MAXDEPTH DESCR CURDEPTH")); n != 10000 {
 		t.Fatalf("%d shown", n)
 	}
-	shown := time.Since(start)
-	t.Logf("10,000 DEFINE in %v, %d MiB; DISPLAY in %v", took, heap>>20, shown)
-	if took > 15*time.Second || shown > 5*time.Second || heap > 100<<20 { // generous: the machine is shared
-		t.Errorf("too slow or too big: %v, %v, %d MiB", took, shown, heap>>20)
+	goruntime.ReadMemStats(&shown)
+	heap := int64(defined.HeapAlloc) - int64(before.HeapAlloc)
+	perDefine, perRow := (defined.TotalAlloc-before.TotalAlloc)/10000, (shown.TotalAlloc-defined.TotalAlloc)/10000
+	t.Logf("%d bytes allocated for each DEFINE and %d for each row; the heap grew by %d MiB", perDefine, perRow, heap>>20)
+	if perDefine > 32<<10 || perRow > 16<<10 || heap > 100<<20 { // listing the queues for each would average 40 kB
+		t.Error("that is too much")
 	}
 }

@@ -2,7 +2,7 @@ package qmgr
 
 import (
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -42,38 +42,41 @@ func TestRetainedOvertakes(t *testing.T) {
 // A subscription that is made while a retained publication is on its way to the disk waits for it: it is too late for a copy of its
 // own, and too early to be found.
 func TestNewSubscriptionWaitsForRetained(t *testing.T) {
-	o, st := slowRig(t)
-	r := &psRig{objRig: o}
-	r.c = r.connect("app")
-	first := r.connect("first")
-	hold := make(chan struct{})
-	st.set(hold, nil)
-	done := make(chan error, 1)
-	go func() { done <- tryPub(first, "T", "news", mqi.MQPMO_RETAIN, persistent) }()
-	r.eventually("the publication is under way", func() bool {
-		return r.m.retain.Pending() == 1
-	})
-	st.set(nil, nil)
-	got := make(chan string, 1)
-	go func() {
-		q, _, err := r.c.Subscribe(bg, subSD("T", create|managed), 0)
-		if err != nil {
-			got <- err.Error()
-			return
+	synctest.Test(t, func(t *testing.T) {
+		o, st := slowRig(t)
+		r := &psRig{objRig: o}
+		r.c = r.connect("app")
+		first := r.connect("first")
+		hold := make(chan struct{})
+		st.set(hold, nil)
+		done := make(chan error, 1)
+		go func() { done <- tryPub(first, "T", "news", mqi.MQPMO_RETAIN, persistent) }()
+		r.eventually("the publication is under way", func() bool {
+			return r.m.retain.Pending() == 1
+		})
+		st.set(nil, nil)
+		got := make(chan string, 1)
+		go func() {
+			q, _, err := r.c.Subscribe(bg, subSD("T", create|managed), 0)
+			if err != nil {
+				got <- err.Error()
+				return
+			}
+			got <- r.all(r.c, q)
+		}()
+		r.eventually("the subscription is in the tree", func() bool { return r.m.topics.tree.SubCount() == 1 })
+		synctest.Wait()
+		select {
+		case s := <-got:
+			t.Fatalf("it has %q before the publication is durable", s)
+		default:
 		}
-		got <- r.all(r.c, q)
-	}()
-	r.eventually("the subscription is in the tree", func() bool { return r.m.topics.tree.SubCount() == 1 })
-	select {
-	case s := <-got:
-		t.Fatalf("it has %q before the publication is durable", s)
-	case <-time.After(20 * time.Millisecond):
-	}
-	close(hold)
-	wantRC(t, <-done, 0)
-	if s := <-got; s != "news" {
-		t.Errorf("it has %q", s)
-	}
+		close(hold)
+		wantRC(t, <-done, 0)
+		if s := <-got; s != "news" {
+			t.Errorf("it has %q", s)
+		}
+	})
 }
 
 // A retained publication that the store refuses was none: what was retained before is, new subscriptions do not wait for it, and it is

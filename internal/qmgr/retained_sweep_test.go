@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/rs/zerolog"
 
@@ -33,63 +33,66 @@ func (h *hidingStore) Range(table store.Table, from, to []byte, fn func(k, v []b
 // A sweep meets a publication under way in the place of one that was cleared, and the store refuses it in the end: the cleared entry is
 // there again, so the record of the clear stays until a sweep has removed it. Else the next start would bring it back.
 func TestSweepBesideRefusedPublication(t *testing.T) {
-	setClearOneByOne(t, 0)
-	st := &hidingStore{slowStore: &slowStore{Store: store.OpenMem()}, key: string(retain.Key("t"))}
-	log := zerolog.Nop()
-	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
-	if err := Create(o); err != nil {
-		t.Fatal(err)
-	}
-	m, err := Open(o) // and not started: nobody else sweeps
-	if err != nil {
-		t.Fatal(err)
-	}
-	run := &crashRun{t: t}
-	defer run.end(m)
-	c, err := m.Connect(bg, admin, ConnectOptions{})
-	wantRC(t, err, 0)
-	for _, topic := range []string{"a", "t"} {
-		wantRC(t, tryPub(c, topic, "old", mqi.MQPMO_RETAIN, persistent), 0)
-	}
-	run.command(m, "CLEAR TOPICSTR('#') CLRTYPE(RETAINED)")
-	recorded := func() bool {
-		return slices.ContainsFunc(inTable(t, m), func(k string) bool { return retain.IsClearKey([]byte(k)) })
-	}
-	if !recorded() || !slices.Contains(inTable(t, m), st.key) {
-		t.Fatalf("the store has %q", inTable(t, m))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		setClearOneByOne(t, 0)
+		st := &hidingStore{slowStore: &slowStore{Store: store.OpenMem()}, key: string(retain.Key("t"))}
+		log := zerolog.Nop()
+		o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
+		if err := Create(o); err != nil {
+			t.Fatal(err)
+		}
+		m, err := Open(o) // and not started: nobody else sweeps
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := &crashRun{t: t}
+		defer run.end(m)
+		c, err := m.Connect(bg, admin, ConnectOptions{})
+		wantRC(t, err, 0)
+		for _, topic := range []string{"a", "t"} {
+			wantRC(t, tryPub(c, topic, "old", mqi.MQPMO_RETAIN, persistent), 0)
+		}
+		run.command(m, "CLEAR TOPICSTR('#') CLRTYPE(RETAINED)")
+		recorded := func() bool {
+			return slices.ContainsFunc(inTable(t, m), func(k string) bool { return retain.IsClearKey([]byte(k)) })
+		}
+		if !recorded() || !slices.Contains(inTable(t, m), st.key) {
+			t.Fatalf("the store has %q", inTable(t, m))
+		}
 
-	hold := make(chan struct{})
-	st.set(hold, store.ErrFull)
-	refused := make(chan error, 1)
-	go func() { refused <- tryPub(c, "t", "new", mqi.MQPMO_RETAIN, persistent) }()
-	for under := false; !under; {
-		under = m.retain.Pending() == 1
-	}
-	st.hide.Store(true)
-	st.set(nil, nil)
-	swept := make(chan bool, 1)
-	go func() {
-		over, err := m.retain.Sweep(bg)
-		swept <- over || err != nil
-	}()
-	select {
-	case <-swept:
-		t.Fatal("the sweep does not wait for the publication under way")
-	case <-time.After(50 * time.Millisecond):
-	}
-	st.hide.Store(false)
-	close(hold)
-	if err := <-refused; err == nil {
-		t.Fatal("the publication is not refused")
-	}
-	if <-swept || !recorded() {
-		t.Errorf("the clear is forgotten while the store has %q", inTable(t, m))
-	}
-	sweepAll(t, m)
-	if left := inTable(t, m); len(left) != 0 {
-		t.Errorf("left: %q", left)
-	}
+		hold := make(chan struct{})
+		st.set(hold, store.ErrFull)
+		refused := make(chan error, 1)
+		go func() { refused <- tryPub(c, "t", "new", mqi.MQPMO_RETAIN, persistent) }()
+		for under := false; !under; {
+			under = m.retain.Pending() == 1
+		}
+		st.hide.Store(true)
+		st.set(nil, nil)
+		swept := make(chan bool, 1)
+		go func() {
+			over, err := m.retain.Sweep(bg)
+			swept <- over || err != nil
+		}()
+		synctest.Wait()
+		select {
+		case <-swept:
+			t.Fatal("the sweep does not wait for the publication under way")
+		default:
+		}
+		st.hide.Store(false)
+		close(hold)
+		if err := <-refused; err == nil {
+			t.Fatal("the publication is not refused")
+		}
+		if <-swept || !recorded() {
+			t.Errorf("the clear is forgotten while the store has %q", inTable(t, m))
+		}
+		sweepAll(t, m)
+		if left := inTable(t, m); len(left) != 0 {
+			t.Errorf("left: %q", left)
+		}
+	})
 }
 
 // afterRange is called once, when a walk of the store is over.

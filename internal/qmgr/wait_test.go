@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -178,43 +179,46 @@ func TestManyWaiters(t *testing.T) {
 }
 
 func TestQuiesce(t *testing.T) {
-	r := newRig(t)
-	r.define("QLOCAL", "Q")
-	h := r.openQ(r.c, "Q", inOut)
-	polite, pch := r.getWait("Q", mqi.MQGMO_FAIL_IF_QUIESCING)
-	stubborn, sch := r.getWait("Q", 0)
-	r.awaitWaiters("Q", 2)
-	r.put(r.c, h, "uncommitted", mqi.MQPMO_SYNCPOINT)
-	ctx, cancel := context.WithCancel(bg)
-	ended := make(chan struct{})
-	go func() { r.m.quiesceConns(ctx, store.Quiesce); close(ended) }()
-	wantRC(t, r.receive(pch).err, mqi.MQRC_Q_MGR_QUIESCING)
-	_, err := r.m.Connect(bg, r.c.who, ConnectOptions{})
-	wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
-	_, err = tryPut(r.c, h, "x", mqi.MQPMO_FAIL_IF_QUIESCING)
-	wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
-	_, _, err = tryGet(r.c, h, mqi.MQGMO_FAIL_IF_QUIESCING)
-	wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
-	od := mqi.DefaultOD()
-	od.ObjectName = "Q"
-	_, err = r.c.Open(bg, &od, mqi.MQOO_OUTPUT|mqi.MQOO_FAIL_IF_QUIESCING)
-	wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
-	wantRC(t, r.c.Commit(bg), 0) // work in progress can be finished
-	if g := r.receive(sch); g.text != "uncommitted" {
-		t.Errorf("%v", g)
-	}
-	wantRC(t, polite.Disconnect(bg), 0)
-	wantRC(t, r.c.Disconnect(bg), 0)
-	select {
-	case <-ended:
-		t.Fatal("quiesce did not wait for the last connection")
-	case <-time.After(20 * time.Millisecond):
-	}
-	cancel()
-	<-ended
-	<-stubborn.Done()
-	_, err = r.m.Connect(bg, r.c.who, ConnectOptions{Internal: true})
-	wantRC(t, err, mqi.MQRC_Q_MGR_STOPPING)
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.define("QLOCAL", "Q")
+		h := r.openQ(r.c, "Q", inOut)
+		polite, pch := r.getWait("Q", mqi.MQGMO_FAIL_IF_QUIESCING)
+		stubborn, sch := r.getWait("Q", 0)
+		r.awaitWaiters("Q", 2)
+		r.put(r.c, h, "uncommitted", mqi.MQPMO_SYNCPOINT)
+		ctx, cancel := context.WithCancel(bg)
+		ended := make(chan struct{})
+		go func() { r.m.quiesceConns(ctx, store.Quiesce); close(ended) }()
+		wantRC(t, r.receive(pch).err, mqi.MQRC_Q_MGR_QUIESCING)
+		_, err := r.m.Connect(bg, r.c.who, ConnectOptions{})
+		wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
+		_, err = tryPut(r.c, h, "x", mqi.MQPMO_FAIL_IF_QUIESCING)
+		wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
+		_, _, err = tryGet(r.c, h, mqi.MQGMO_FAIL_IF_QUIESCING)
+		wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
+		od := mqi.DefaultOD()
+		od.ObjectName = "Q"
+		_, err = r.c.Open(bg, &od, mqi.MQOO_OUTPUT|mqi.MQOO_FAIL_IF_QUIESCING)
+		wantRC(t, err, mqi.MQRC_Q_MGR_QUIESCING)
+		wantRC(t, r.c.Commit(bg), 0) // work in progress can be finished
+		if g := r.receive(sch); g.text != "uncommitted" {
+			t.Errorf("%v", g)
+		}
+		wantRC(t, polite.Disconnect(bg), 0)
+		wantRC(t, r.c.Disconnect(bg), 0)
+		synctest.Wait()
+		select {
+		case <-ended:
+			t.Fatal("quiesce did not wait for the last connection")
+		default:
+		}
+		cancel()
+		<-ended
+		<-stubborn.Done()
+		_, err = r.m.Connect(bg, r.c.who, ConnectOptions{Internal: true})
+		wantRC(t, err, mqi.MQRC_Q_MGR_STOPPING)
+	})
 }
 
 // Fifty connections at once, over every verb: nothing is lost, nothing is doubled.

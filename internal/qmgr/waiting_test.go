@@ -118,7 +118,7 @@ func TestOnePlaceManyEnds(t *testing.T) {
 	ring := make(bell, 1)
 	w := g.NewWaiting(ring)
 	ended := map[mqi.RC]int{}
-	for i, end := 0, time.Now().Add(400*time.Millisecond); time.Now().Before(end); i++ {
+	for i, end := 0, time.Now().Add(time.Minute); (i < 200 || len(ended) < 3) && time.Now().Before(end); i++ {
 		s, err := waitGet(w, hs[i%2], int32(1+i%3))
 		for s == GetWaits {
 			if i%11 == 10 {
