@@ -164,7 +164,7 @@ func (x *exec) displayAuthrec() *attr.Reply {
 		return !hasProfile || objdef.Blank(profile) || authProfileFits(d.Get("PROFILE"), foldProfile(d.Get("OBJTYPE"), profile), match)
 	}
 	q := command.Select(x.c, strings.Fields("PROFILE ENTITY ENTTYPE OBJTYPE"), nil)
-	r := x.rowsOf(x.m.List("*", objdef.ClassAuthrec), keep, q, func(_ *objdef.Def, k string) bool { return objdef.HasWord(authrecShown, k) })
+	r := x.rowsOf(x.records(objdef.ClassAuthrec), keep, q, func(_ *objdef.Def, k string) bool { return objdef.HasWord(authrecShown, k) })
 	return command.OrElse(r, command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNoAuthrec, profile))
 }
 
@@ -195,7 +195,7 @@ func effective(ctx context.Context, m *qmgr.Manager, objType, name string, e ent
 	set = map[string]bool{}
 	user, groups, isAdmin := "", []string{e.name}, e.name == auth.AdminGroup
 	if e.kind == "PRINCIPAL" {
-		a := m.AccountFor(ctx, e.name)
+		a := m.Access().AccountFor(ctx, e.name)
 		user, groups, isAdmin = e.name, a.Groups, a.Admin
 	}
 	if isAdmin {
@@ -204,7 +204,7 @@ func effective(ctx context.Context, m *qmgr.Manager, objType, name string, e ent
 		}
 		return set, true
 	}
-	have, by := m.AuthRecords().Has(objType, name, user, groups)
+	have, by := m.Access().AuthRecords().Has(objType, name, user, groups)
 	for _, w := range strings.Fields(have.String()) {
 		set[w] = true
 	}

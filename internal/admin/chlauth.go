@@ -259,7 +259,7 @@ func (x *exec) displayChlauth() *attr.Reply {
 		}
 		return chlauthProfileFits(d.Get("CHLAUTH"), pattern, match)
 	}
-	r := x.rowsOf(x.m.List("*", objdef.ClassChlauth), keep, x.chlauthRequest(), objdef.ChlauthApplies)
+	r := x.rowsOf(x.records(objdef.ClassChlauth), keep, x.chlauthRequest(), objdef.ChlauthApplies)
 	return command.OrElse(r, command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, pattern))
 }
 
@@ -298,7 +298,7 @@ func (x *exec) runcheck() *attr.Reply {
 	if !q.Addr.IsValid() {
 		q.Hosts = []string{addr}
 	}
-	list := x.m.RunCheck(x.Context(), q)
+	list := x.m.Access().RunCheck(x.Context(), q)
 	if len(list) == 0 {
 		return command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, x.c.Name)
 	}

@@ -291,12 +291,11 @@ func (d *displayed) selects(o *qmgr.Object, def *objdef.Def, p *attr.Param) bool
 
 // rowsOf answers a DISPLAY of records. keep chooses records, show the attributes of each that apply to it beside those
 // that every record has. It returns nil when nothing is left.
-func (x *exec) rowsOf(objs []*qmgr.Object, keep func(*objdef.Def) bool, q command.Selection, applies func(d *objdef.Def, key string) bool) *attr.Reply {
+func (x *exec) rowsOf(defs []*objdef.Def, keep func(*objdef.Def) bool, q command.Selection, applies func(d *objdef.Def, key string) bool) *attr.Reply {
 	id := command.RowID(x.c)
 	var rows []attr.Row
-	for _, o := range objs {
-		d := o.Def()
-		if d == nil || keep != nil && !keep(d) || !command.WhereHolds(x.c, d) {
+	for _, d := range defs {
+		if keep != nil && !keep(d) || !command.WhereHolds(x.c, d) {
 			continue
 		}
 		r := attr.Row{ID: id}
@@ -312,4 +311,14 @@ func (x *exec) rowsOf(objs []*qmgr.Object, keep func(*objdef.Def) bool, q comman
 		return nil
 	}
 	return command.RowsReply(rows)
+}
+
+// records returns the definitions of a class of records.
+func (x *exec) records(class objdef.Class) (defs []*objdef.Def) {
+	for _, o := range x.m.List("*", class) {
+		if d := o.Def(); d != nil {
+			defs = append(defs, d)
+		}
+	}
+	return defs
 }

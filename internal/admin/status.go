@@ -79,7 +79,7 @@ func (x *exec) displayQmstatus() *attr.Reply {
 		"QMNAME": m.Name(), "TYPE": "QMGR", "STATUS": st.State,
 		"AUTOCLUS": "NONE", "CHINIT": st.ChannelInitiator, "CMDSERV": st.CommandServer, "CHKPTCNT": strconv.FormatUint(s.Checkpoints, 10),
 		"CONNS": strconv.Itoa(st.Connections), "DATPATH": st.Dir, "GRPLSN": "", "GRPNAME": "", "GRPROLE": "NOTCONFIG",
-		"HOSTNAME": hostName(), "INSTANCE": "", "INSTDESC": "", "INSTNAME": paths.InstallationName, "INSTPATH": m.InstallPath(), "LDAPCONN": m.DirectoryStatus(),
+		"HOSTNAME": hostName(), "INSTANCE": "", "INSTDESC": "", "INSTNAME": paths.InstallationName, "INSTPATH": m.InstallPath(), "LDAPCONN": m.Access().DirectoryStatus(),
 		"LOGTYPE": "CIRCULAR", "LOGPATH": logPath(st.Dir), "MEDIALOG": "", "QUORUM": "", "RECSZ": megabytes(s.LogNeeded),
 		"LOGINUSE": percent(s.LogNeeded, s.LogLimit),
 		"STANDBY":  "NOPERMIT", "STARTDA": objdef.MQDate(st.Started), "STARTTI": objdef.MQTime(st.Started), "UNICLUS": "",

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -48,7 +49,7 @@ type Gate interface {
 	// ended and l is closed.
 	Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn))
 	// Identify applies the TLS attributes, CHLAUTH and CONNAUTH. It has logged any error that is not a *Refusal.
-	Identify(ctx context.Context, nc net.Conn, a *qmgr.ClientAttempt) (auth.Identity, error)
+	Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error)
 	// Enter counts an identified client against the instance limits.
 	Enter(channel string, nc net.Conn) (leave func(), err error)
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 const (
@@ -28,7 +28,7 @@ var errRefused = errors.New("the client was refused")
 // login exchanges the protocol headers, the SASL frames if the client wants them, and the open frames.
 func (c *conn) login() error {
 	header, err := c.in.Header()
-	var credentials qmgr.Credentials
+	var credentials access.Credentials
 	identified := false
 	if err == nil && header == codec.HeaderSASL {
 		if credentials, identified, err = c.authenticate(); err == nil {
@@ -57,7 +57,7 @@ func (c *conn) login() error {
 }
 
 // authenticate runs SASL. A password is checked now, unless the decision needs the client id from the open frame.
-func (c *conn) authenticate() (credentials qmgr.Credentials, identified bool, err error) {
+func (c *conn) authenticate() (credentials access.Credentials, identified bool, err error) {
 	c.sendHeader(codec.HeaderSASL)
 	c.sendSASL(codec.DescSASLMechanisms, codec.Symbols("PLAIN", "ANONYMOUS"))
 	credentials, err = c.readCredentials()
@@ -72,7 +72,7 @@ func (c *conn) authenticate() (credentials qmgr.Credentials, identified bool, er
 	return credentials, identified, err
 }
 
-func (c *conn) readCredentials() (none qmgr.Credentials, err error) {
+func (c *conn) readCredentials() (none access.Credentials, err error) {
 	init, err := c.readSASL(codec.DescSASLInit)
 	if err != nil {
 		return none, err
@@ -97,7 +97,7 @@ func (c *conn) readCredentials() (none qmgr.Credentials, err error) {
 	if len(parts) != 3 || parts[1] == "" || parts[0] != "" && parts[0] != parts[1] {
 		return none, codec.Errorf(codec.InvalidField, "SASL PLAIN needs one user name and a password")
 	}
-	return qmgr.Credentials{Given: true, User: parts[1], Password: parts[2]}, nil
+	return access.Credentials{Given: true, User: parts[1], Password: parts[2]}, nil
 }
 
 func (c *conn) readSASL(want codec.Descriptor) (fields codec.Fields, err error) {
@@ -150,16 +150,16 @@ func (c *conn) sendOpen(refused bool) {
 }
 
 // identify decides as which user the client runs. A login name counts only if its password is checked.
-func (c *conn) identify(credentials qmgr.Credentials) (err error) {
-	a := &qmgr.ClientAttempt{Channel: c.ch.name, Addr: c.nc.RemoteAddr().String(), ApplName: c.clientID, ApplType: mqi.MQAT_AMQP,
+func (c *conn) identify(credentials access.Credentials) (err error) {
+	a := &access.ClientAttempt{Channel: c.ch.name, Addr: c.nc.RemoteAddr().String(), ApplName: c.clientID, ApplType: mqi.MQAT_AMQP,
 		Credentials: credentials}
-	rules := c.e.qm.ConnAuth()
+	rules := c.e.qm.Access().ConnAuth()
 	if c.def.Yes("USECLTID") {
 		a.User = c.clientID
 	} else if rules.Name != "" && rules.Client != "" && rules.Client != auth.CheckNone {
 		a.User = credentials.User
 	}
-	if c.user, err = c.e.gate.Identify(c.ctx, c.nc, a); err == nil && c.e.qm.ConnAuth() != rules {
+	if c.user, err = c.e.gate.Identify(c.ctx, c.nc, a); err == nil && c.e.qm.Access().ConnAuth() != rules {
 		err = &Refusal{"AMQ5540E", errors.New("CONNAUTH changed during the login")}
 	}
 	if err != nil {

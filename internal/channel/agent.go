@@ -126,7 +126,7 @@ func (a *agent) attempt(d *definition) error {
 	}
 	if s.peer.typ == typeSender && a.typ == typeRequester {
 		err = endedNormally.because("the sender will call back")
-	} else if s.user, err = a.e.qm.ChannelIdentity(a.stopping, d.name, user); err == nil {
+	} else if s.user, err = a.e.qm.Access().ChannelIdentity(a.stopping, d.name, user); err == nil {
 		err = s.run(a)
 	}
 	s.close(err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/channel/frame"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -96,11 +97,11 @@ func (s *session) admit(theirs *wire.ID) (err error) {
 	if err := s.checkTLS(); err != nil {
 		return err
 	}
-	attempt := qmgr.PartnerAttempt{Channel: s.name, QMgr: s.partner.QMgr, Addr: s.link.nc.RemoteAddr().String(), MCAUser: d.text("MCAUSER")}
+	attempt := access.PartnerAttempt{Channel: s.name, QMgr: s.partner.QMgr, Addr: s.link.nc.RemoteAddr().String(), MCAUser: d.text("MCAUSER")}
 	if s.secure != nil && len(s.secure.PeerCertificates) > 0 {
 		attempt.Peer = s.secure.PeerCertificates[0]
 	}
-	if s.user, err = s.e.qm.AdmitPartner(s.e.ctx, attempt); err != nil {
+	if s.user, err = s.e.qm.Access().AdmitPartner(s.e.ctx, attempt); err != nil {
 		return blocked.because("%v", err)
 	}
 	s.trusted = true

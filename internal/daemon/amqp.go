@@ -10,8 +10,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -58,7 +58,7 @@ func (g amqpGate) Accept(ctx context.Context, channel string, l net.Listener, ac
 	}
 }
 
-func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *qmgr.ClientAttempt) (auth.Identity, error) {
+func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error) {
 	c := g.c
 	var secure *tls.ConnectionState
 	if t, ok := nc.(*tls.Conn); ok {
@@ -81,7 +81,7 @@ func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *qmgr.ClientAttem
 	}
 	a.Hosts = func() []string { return hostNames(ctx, auth.ParseIP(a.Addr).WithZone("").String()) }
 	c.early.asks(pairOf(nc.LocalAddr(), nc.RemoteAddr()), c.clk.Now())
-	return c.qm.AdmitClient(ctx, a)
+	return c.qm.Access().AdmitClient(ctx, a)
 }
 
 func (g amqpGate) Enter(channel string, nc net.Conn) (leave func(), err error) {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // lookupTime bounds the search for the name of a client's host.
@@ -19,7 +19,7 @@ const lookupTime = 3 * time.Second
 
 // identify asks the queue manager who a client is.
 func (c *clients) identify(ctx context.Context, r fap.ConnectRequest) (auth.Identity, error) {
-	a := &qmgr.ClientAttempt{Channel: r.Instance.Channel, Addr: r.Peer.Addr.String(), User: r.User, ApplName: r.ApplName,
+	a := &access.ClientAttempt{Channel: r.Instance.Channel, Addr: r.Peer.Addr.String(), User: r.User, ApplName: r.ApplName,
 		ApplType: r.ApplType, Hosts: func() []string { return hostNames(ctx, auth.ParseIP(r.Peer.Addr.String()).WithZone("").String()) }}
 	credentials(a, &r)
 	if t := r.Peer.TLS; t != nil && len(t.PeerCertificates) > 0 {
@@ -33,11 +33,11 @@ func (c *clients) identify(ctx context.Context, r fap.ConnectRequest) (auth.Iden
 		return auth.Identity{}, mqi.Wrap("MQCONN", a.Channel, mqi.MQRC_NOT_AUTHORIZED, err)
 	}
 	c.early.asks(pairOf(r.Peer.Local, r.Peer.Addr), c.clk.Now())
-	return c.qm.AdmitClient(ctx, a)
+	return c.qm.Access().AdmitClient(ctx, a)
 }
 
 // checkProtections runs for each conversation, because a channel instance can be older than its settings.
-func (c *clients) checkProtections(a *qmgr.ClientAttempt, r *fap.ConnectRequest) error {
+func (c *clients) checkProtections(a *access.ClientAttempt, r *fap.ConnectRequest) error {
 	switch {
 	case !a.Given || r.Peer.TLS != nil:
 	case c.protections.noPlainPasswords && !r.Instance.PlainPasswords && !c.protections.protectPasswords:
@@ -49,16 +49,16 @@ func (c *clients) checkProtections(a *qmgr.ClientAttempt, r *fap.ConnectRequest)
 }
 
 // credentials are those of MQCSP, or of compatibility mode.
-func credentials(a *qmgr.ClientAttempt, r *fap.ConnectRequest) {
+func credentials(a *access.ClientAttempt, r *fap.ConnectRequest) {
 	switch c := r.Auth; {
 	case c != nil && (c.Token != "" || c.AuthType == mqi.MQCSP_AUTH_ID_TOKEN):
-		a.Credentials = qmgr.Credentials{Given: true, User: c.User, IsToken: true, Token: c.Token}
+		a.Credentials = access.Credentials{Given: true, User: c.User, IsToken: true, Token: c.Token}
 		a.Unreadable = r.Protected
 	case c != nil && c.User != "":
-		a.Credentials = qmgr.Credentials{Given: true, User: c.User, Password: c.Password}
+		a.Credentials = access.Credentials{Given: true, User: c.User, Password: c.Password}
 		a.Unreadable = r.Protected
 	case r.Password != "": // with the short user id
-		a.Credentials = qmgr.Credentials{Given: true, User: r.User, Password: r.Password}
+		a.Credentials = access.Credentials{Given: true, User: r.User, Password: r.Password}
 	}
 }
 

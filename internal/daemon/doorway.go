@@ -95,7 +95,7 @@ func (d *doorway) run() {
 
 // meet looks at a new peer's address, then waits for its first byte aside.
 func (d *doorway) meet(nc net.Conn) {
-	if d.c.qm.AddressBlocked(nc.RemoteAddr().String()) {
+	if d.c.qm.Access().AddressBlocked(nc.RemoteAddr().String()) {
 		nc.Close()
 		return
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
-// identities implements qmgr.IdentityHost.
+// identities implements access.IdentityHost.
 type identities struct {
 	d         *daemon
 	tokens    atomic.Pointer[token.Verifier]

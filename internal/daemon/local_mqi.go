@@ -5,9 +5,9 @@ import (
 	"net"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -20,9 +20,9 @@ func (d *daemon) serveLocalMQI(conn net.Conn, peer auth.Identity) {
 				MaxMsg: 100 << 20, ShareCnv: 1, PlainPasswords: true, Close: func() {}}, nil
 		},
 		Identify: func(ctx context.Context, r fap.ConnectRequest) (auth.Identity, error) {
-			var attempt qmgr.ClientAttempt
+			var attempt access.ClientAttempt
 			credentials(&attempt, &r)
-			return d.qm.AdmitLocal(ctx, peer, attempt.Credentials)
+			return d.qm.Access().AdmitLocal(ctx, peer, attempt.Credentials)
 		},
 	}
 	options := fap.Options{Clock: d.clk, Log: d.log, Repeats: d.clients.repeats, Spiller: store.SpillerOf(d.store)}

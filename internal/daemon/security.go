@@ -96,7 +96,7 @@ func (d *daemon) configure(ctx context.Context, v *dev) error {
 		d.keys.Forget()
 		d.loadKeysAtStart()
 	}
-	return d.qm.LoadSecurity()
+	return d.qm.Access().Load(context.Background())
 }
 
 // loadKeysAtStart lets the start continue without keys. TLS channels then refuse their peers.

@@ -72,8 +72,8 @@ func (d *daemon) storedDefinitions() ([]*objdef.Def, error) {
 
 // checkSecurity judges the configuration of the running queue manager.
 func (d *daemon) checkSecurity() []audit.Finding {
-	in := audit.Input{Definitions: d.definitions(audit.Classes...), InEffect: new(d.qm.ConnAuth()), Loaded: d.qm.LoadedAuthInfo()}
-	return d.securityFindings(in, d.qm.Users())
+	in := audit.Input{Definitions: d.definitions(audit.Classes...), InEffect: new(d.qm.Access().ConnAuth()), Loaded: d.qm.Access().LoadedAuthInfo()}
+	return d.securityFindings(in, d.qm.Access().Users())
 }
 
 func (d *daemon) securityFindings(in audit.Input, users *auth.Users) []audit.Finding {

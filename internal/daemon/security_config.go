@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // protections are the settings of qm.ini and the environment that FailClosed=NO turns off.
@@ -22,7 +22,7 @@ type protections struct {
 	ocspOptional     bool
 	protectPasswords bool // PasswordProtection=ALWAYS
 	noPlainPasswords bool // PlainPasswords=NO is written out
-	access           qmgr.AccessOptions
+	access           access.Settings
 }
 
 // builtinModules are IBM's own authorization components, whose work qmgrd does itself.

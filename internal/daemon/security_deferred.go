@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -127,7 +128,7 @@ func (d *daemon) applyDeferredSecurity() []missingRule {
 		}
 	}
 	d.loadKeysAtStart()
-	if err := d.qm.LoadSecurity(); err != nil {
+	if err := d.qm.Access().Load(context.Background()); err != nil {
 		rule := missingRule{cause: fmt.Sprintf("the security settings of the start-up scripts are not in effect: %v", err),
 			fix: "correct this, and restart"}
 		d.warn(rule.cause + "; " + rule.fix)

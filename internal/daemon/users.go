@@ -119,10 +119,10 @@ func ListUsers(dataDir, qm string) ([]auth.User, error) {
 	return u.List(), nil
 }
 
-// securityHost implements qmgr.SecurityHost.
+// securityHost implements access.SecurityHost.
 type securityHost struct{ d *daemon }
 
-// Users implements qmgr.SecurityHost.
+// Users implements access.SecurityHost.
 func (h securityHost) Users() (*auth.Users, error) {
 	users, err := h.d.readUsers()
 	if err != nil || !h.d.inContainer() {
@@ -131,13 +131,13 @@ func (h securityHost) Users() (*auth.Users, error) {
 	return users, h.d.secretUsers.addTo(users)
 }
 
-// ReloadTLS implements qmgr.SecurityHost.
+// ReloadTLS implements access.SecurityHost.
 func (h securityHost) ReloadTLS() ([]string, error) {
 	defer h.d.compareCertificates()
 	return h.d.loadKeys()
 }
 
-// Account implements qmgr.SecurityHost: the groups of a user of this machine, and whether it administers the manager as it
+// Account implements access.SecurityHost: the groups of a user of this machine, and whether it administers the manager as it
 // does by the local socket.
 func (h securityHost) Account(name string) auth.Account {
 	u, err := user.Lookup(name)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
@@ -59,7 +60,7 @@ type member struct {
 	faults  faults
 	disk    *disk // if set before the start
 
-	identities qmgr.IdentityHost // if set before the start
+	identities access.IdentityHost // if set before the start
 }
 
 func newMember(t testing.TB, name string, c node.Config, o testnet.Options, earlier ...*member) *member {

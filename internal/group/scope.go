@@ -35,7 +35,7 @@ func (s *Service) forward(r *qmgr.Request, scope string) *attr.Reply {
 	request := remoteCommand{Command: c, User: r.Identity()}
 	var reply *attr.Reply
 	send := func() { reply = s.askAll(r.Context(), scope, request) }
-	if !s.manager.UsesDirectoryGroups() {
+	if !s.manager.Access().UsesDirectoryGroups() {
 		send()
 	} else if !auth.Await(r.Context(), send) { // the other member may wait for its directory
 		return refusal(label, auth.ErrUnavailable)
@@ -115,7 +115,7 @@ func (s *Service) serveRequests() {
 		for key, e := range s.Entries(sharing.Requests) {
 			if strings.HasPrefix(key, sharing.Scoped(s.config.Member, "")) && s.Usable() == nil && s.Post(sharing.Requests, key, "") == nil {
 				reply := func() { _ = s.Post(sharing.Replies, key, s.answer(e.Value)) } // after a failure, the sender times out
-				if s.manager.UsesDirectoryGroups() {
+				if s.manager.Access().UsesDirectoryGroups() {
 					s.wg.Go(reply) // a lookup must delay only the sender, who has one request at a time
 				} else {
 					reply()
@@ -145,7 +145,7 @@ func (s *Service) localIdentity(sent auth.Identity) auth.Identity {
 	}
 	id := auth.Identity{User: sent.User, UID: -1, Origin: sent.Origin, Unproven: sent.Unproven}
 	// The sender has demanded proof of the name only if it is an administrator's there too.
-	if account := s.manager.Account(sent.User); !sent.Unproven && (sent.Admin || !account.Admin) {
+	if account := s.manager.Access().Account(sent.User); !sent.Unproven && (sent.Admin || !account.Admin) {
 		id.Groups, id.Admin = account.Groups, account.Admin
 	}
 	return id

@@ -205,7 +205,7 @@ func (j *job) openReply() error {
 	if j.out != 0 || j.outErr != nil {
 		return j.outErr
 	}
-	j.s.m.AccountFor(j.ctx, j.md.UserIdentifier) // the open does not wait, and a refresh may have emptied the cache
+	j.s.m.Access().AccountFor(j.ctx, j.md.UserIdentifier) // the open does not wait, and a refresh may have emptied the cache
 	od := mqi.DefaultOD()
 	od.Version = 3
 	od.ObjectName, od.ObjectQMgrName = j.md.ReplyToQ, j.md.ReplyToQMgr

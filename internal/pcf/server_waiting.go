@@ -123,7 +123,7 @@ func (s *scheduler) run(ctx context.Context, j *job, in qmgr.Handle) (aside bool
 
 // awaitUser waits until the lookup of the job's user, if one is needed, or ctx has ended. It returns false if it may not wait.
 func (j *job) awaitUser(ctx context.Context) bool {
-	lookup := j.s.m.GroupLookup(j.md.UserIdentifier)
+	lookup := j.s.m.Access().GroupLookup(j.md.UserIdentifier)
 	return lookup == nil || auth.Await(j.ctx, func() {
 		select {
 		case <-lookup:

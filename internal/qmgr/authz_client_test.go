@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -19,8 +20,8 @@ func TestFailDelay(t *testing.T) {
 		r.log.take()
 		done := make(chan error, 1)
 		go func() {
-			_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os", ApplName: "prog",
-				Credentials: Credentials{Given: true, User: "app", Password: "canary-canary"}})
+			_, err := r.m.access.AdmitClient(bg, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os", ApplName: "prog",
+				Credentials: access.Credentials{Given: true, User: "app", Password: "canary-canary"}})
 			done <- err
 		}()
 		synctest.Wait()
@@ -51,8 +52,8 @@ func TestFailDelay(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(bg)
 		cancel()
-		_, err = r.m.AdmitClient(ctx, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
-			Credentials: Credentials{Given: true, User: "app", Password: "wrong again"}})
+		_, err = r.m.access.AdmitClient(ctx, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
+			Credentials: access.Credentials{Given: true, User: "app", Password: "wrong again"}})
 		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
 	})
 }
@@ -69,20 +70,20 @@ func TestRefusalsAreExact(t *testing.T) {
 	r.log.take()
 	ended, cancel := context.WithCancel(bg) // no FAILDLAY
 	cancel()
-	_, err := r.m.AdmitClient(ended, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "app", Credentials: Credentials{Given: true, IsToken: true}})
+	_, err := r.m.access.AdmitClient(ended, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "app", Credentials: access.Credentials{Given: true, IsToken: true}})
 	wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
 	if s := r.log.take(); !strings.Contains(s, "tokens need a JWKS stanza") {
 		t.Error(s)
 	}
-	_, err = r.m.AdmitClient(ended, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", Unreadable: true,
-		Credentials: Credentials{Given: true, IsToken: true, Token: "canary"}})
+	_, err = r.m.access.AdmitClient(ended, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", Unreadable: true,
+		Credentials: access.Credentials{Given: true, IsToken: true, Token: "canary"}})
 	wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
 	if s := r.log.take(); !strings.Contains(s, "tokens need TLS") || strings.Contains(s, "canary") {
 		t.Error(s)
 	}
 	for user, want := range map[string]string{"nosuch": "there is no user nosuch in the password file", "app": "the password of user app is wrong"} {
-		_, err := r.m.AdmitClient(ended, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
-			Credentials: Credentials{Given: true, User: user, Password: "wrong again"}})
+		_, err := r.m.access.AdmitClient(ended, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000",
+			Credentials: access.Credentials{Given: true, User: user, Password: "wrong again"}})
 		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
 		if s := r.log.take(); !strings.Contains(s, want) || strings.Count(s, "\n") != 1 {
 			t.Errorf("%s: %s", user, s)
@@ -104,15 +105,17 @@ func TestAwaitedRuleRefusesLoginsAndMessageChannels(t *testing.T) {
 		}
 		return waits
 	}
-	_, byPassword := r.m.Verify(bg, Credentials{Given: true, User: "app", Password: "the password"})
-	_, byCertificate := r.m.LoginOf("app")
-	_, byChannel := r.m.ChannelIdentity(bg, "TO.QM1", "")
+	r.m.access = newAccess(r.m)
+	wantRC(t, r.m.access.Load(bg), 0)
+	_, byPassword := r.m.access.Verify(bg, access.Credentials{Given: true, User: "app", Password: "the password"})
+	_, byCertificate := r.m.access.LoginOf("app")
+	_, byChannel := r.m.access.ChannelIdentity(bg, "TO.QM1", "")
 	for i, err := range []error{byPassword, byCertificate, byChannel} {
 		if !errors.Is(err, waits) {
 			t.Errorf("case %d: %v", i, err)
 		}
 	}
-	if _, err := r.m.ChannelIdentity(bg, "OTHER", ""); err != nil {
+	if _, err := r.m.access.ChannelIdentity(bg, "OTHER", ""); err != nil {
 		t.Error(err)
 	}
 }

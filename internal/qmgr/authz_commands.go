@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -28,13 +29,13 @@ var commandNeeds = map[string]auth.Auth{
 }
 
 // needs lists what a command needs; ok is false for commands that administrators alone may give.
-func (x *exec) needs() (list []need, ok bool) {
+func (x *exec) needs() (list []access.Need, ok bool) {
 	c := x.c
 	if h := x.handler; h != nil && h.Authority != 0 {
-		return []need{{objType: "QMGR", name: objdef.SelfProfile, auth: h.Authority}}, true
+		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: h.Authority}}, true
 	}
 	if a, ok := commandNeeds[c.Verb+" "+c.Object]; ok {
-		return []need{{objType: "QMGR", name: objdef.SelfProfile, auth: a}}, true
+		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: a}}, true
 	}
 	if c.Verb == "DISPLAY" {
 		return nil, displayFiltered[c.Object] // what may not be seen is left out
@@ -51,12 +52,12 @@ func (x *exec) needs() (list []need, ok bool) {
 		class, t = ClassClntconn, string(ClassClntconn)
 	}
 	if c.Verb == "DEFINE" {
-		list = append(list, need{objType: t, name: objdef.ClassProfile, auth: auth.Create})
+		list = append(list, access.Need{Type: t, Name: objdef.ClassProfile, Auth: auth.Create})
 		if like := command.ParamOf(c, "LIKE"); !objdef.Blank(like) {
-			list = append(list, need{objType: t, name: like, auth: auth.Display})
+			list = append(list, access.Need{Type: t, Name: like, Auth: auth.Display})
 		}
 		if x.m.Lookup(class, c.Name) != nil {
-			list = append(list, need{objType: t, name: c.Name, auth: auth.Change})
+			list = append(list, access.Need{Type: t, Name: c.Name, Auth: auth.Change})
 		}
 		return list, true
 	}
@@ -64,11 +65,11 @@ func (x *exec) needs() (list []need, ok bool) {
 	if c.Verb == "DELETE" && command.Yes(x.c, "PURGE") {
 		a |= auth.Clear
 	}
-	return []need{{objType: t, name: c.Name, auth: a}}, a != 0
+	return []access.Need{{Type: t, Name: c.Name, Auth: a}}, a != 0
 }
 
 // topicNeeds are the needs of commands on subscriptions and topic strings: over the topic.
-func (x *exec) topicNeeds() ([]need, bool) {
+func (x *exec) topicNeeds() ([]access.Need, bool) {
 	topic, a := x.c.Name, auth.Clear
 	if x.c.Object == "SUB" {
 		a = auth.Control
@@ -85,7 +86,7 @@ func (x *exec) topicNeeds() ([]need, bool) {
 	} else {
 		topic = aboveWild(topic, pubsub.SchemeTopic)
 	}
-	return []need{{objType: "TOPIC", auth: a, topic: topic}}, true
+	return []access.Need{{Type: "TOPIC", Auth: a, Topic: topic}}, true
 }
 
 // maySub checks the definition of a subscription by somebody who is no administrator: CTRL over its topic; to have its
@@ -96,7 +97,7 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 		return nil
 	}
 	if old == nil {
-		if r := x.requireNeed(&need{objType: "TOPIC", auth: auth.Control, topic: aboveWild(topic, subScheme(d))}); r != nil {
+		if r := x.requireNeed(&access.Need{Type: "TOPIC", Auth: auth.Control, Topic: aboveWild(topic, subScheme(d))}); r != nil {
 			return r
 		}
 	}
@@ -111,30 +112,30 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 	}
 	who := &x.id
 	if user != x.id.User {
-		if r := x.requireNeed(&need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.AltUser}); r != nil {
+		if r := x.requireNeed(&access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.AltUser}); r != nil {
 			return r
 		}
-		who = x.m.contextIdentity(user)
+		who = x.m.access.ContextIdentity(user)
 		who.Admin = false // an administrator's name gives nobody his rights
 	}
 	if d.Get("DESTCLAS") == "MANAGED" {
 		return nil
 	}
-	x.m.completeGroups(x.ctx, who)
+	x.m.access.CompleteGroups(x.ctx, who)
 	n, made := x.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), who)
 	if n == nil { // nobody knows yet where that leads
-		n = &need{objType: "RQMNAME", name: d.Get("DESTQMGR"), auth: auth.Put}
+		n = &access.Need{Type: "RQMNAME", Name: d.Get("DESTQMGR"), Auth: auth.Put}
 	}
-	needs := []need{*n}
+	needs := []access.Need{*n}
 	if identity {
-		needs[0].auth |= auth.SetID
-		needs = append(needs, need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.SetID})
+		needs[0].Auth |= auth.SetID
+		needs = append(needs, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.SetID})
 	}
 	if made.by(who.User) {
 		needs = needs[1:]
 	}
 	for i := range needs {
-		if lacks, by := x.m.missing(who, &needs[i]); lacks != 0 {
+		if lacks, by := x.m.access.Missing(who, &needs[i]); lacks != 0 {
 			return x.deniedTo(who.User, &needs[i], lacks, by)
 		}
 	}
@@ -180,7 +181,7 @@ func (x *exec) authorized() *attr.Reply {
 	}
 	list, ok := x.needs()
 	if !ok {
-		list = []need{{objType: "QMGR", name: objdef.SelfProfile, auth: auth.SystemAuth}}
+		list = []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.SystemAuth}}
 	}
 	for i := range list {
 		if r := x.requireNeed(&list[i]); r != nil {
@@ -190,20 +191,20 @@ func (x *exec) authorized() *attr.Reply {
 	return nil
 }
 
-func (x *exec) requireNeed(n *need) *attr.Reply {
+func (x *exec) requireNeed(n *access.Need) *attr.Reply {
 	var lacks auth.Auth
 	var by []string
-	if n.topic != "" || n.objType == "TOPIC" && n.name == "" {
-		for _, name := range x.m.topicPath(n.topic) {
-			n.name = name
-			l, b := x.m.missing(&x.id, n)
+	if n.Topic != "" || n.Type == "TOPIC" && n.Name == "" {
+		for _, name := range x.m.topicPath(n.Topic) {
+			n.Name = name
+			l, b := x.m.access.Missing(&x.id, n)
 			if l == 0 {
 				return nil
 			}
 			lacks, by = l, append(by, b...)
 		}
 	} else {
-		lacks, by = x.m.missing(&x.id, n)
+		lacks, by = x.m.access.Missing(&x.id, n)
 	}
 	if lacks == 0 {
 		return nil
@@ -211,17 +212,17 @@ func (x *exec) requireNeed(n *need) *attr.Reply {
 	return x.denied(n, lacks, by)
 }
 
-func (x *exec) denied(n *need, lacks auth.Auth, by []string) *attr.Reply {
+func (x *exec) denied(n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
 	return x.deniedTo(x.id.User, n, lacks, by)
 }
 
 // deniedTo refuses a command for what a user lacks in whose name it would work.
-func (x *exec) deniedTo(user string, n *need, lacks auth.Auth, by []string) *attr.Reply {
+func (x *exec) deniedTo(user string, n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
 	e := mqi.Event{Qualifier: mqi.MQRQ_CMD_NOT_AUTHORIZED}
 	if x.c.Spec != nil {
 		e.Command = x.c.Spec.PCFNum
 	}
-	x.m.deny(&denial{op: x.c.Verb + " " + x.c.Object, need: *n, lacks: lacks, by: by, user: user, event: e})
+	x.m.access.Deny(&access.Denial{Op: x.c.Verb + " " + x.c.Object, Need: *n, Lacks: lacks, By: by, User: user, Event: e})
 	return command.Failed(mqi.MQRC_NOT_AUTHORIZED, command.MsgNotAuthorized, user)
 }
 
@@ -251,7 +252,7 @@ func (x *exec) maySee(o *Object) bool {
 		return true // asked for before
 	case o.Class == ClassSub:
 		for _, name := range x.m.topicPath(aboveWild(d.SubExtra().Topic, subScheme(d))) {
-			if l, _ := x.m.missing(&x.id, &need{objType: "TOPIC", name: name, auth: auth.Display}); l == 0 {
+			if l, _ := x.m.access.Missing(&x.id, &access.Need{Type: "TOPIC", Name: name, Auth: auth.Display}); l == 0 {
 				return true
 			}
 		}
@@ -261,7 +262,7 @@ func (x *exec) maySee(o *Object) bool {
 	if t == "" {
 		return false
 	}
-	l, _ := x.m.missing(&x.id, &need{objType: t, name: o.Name, auth: auth.Display})
+	l, _ := x.m.access.Missing(&x.id, &access.Need{Type: t, Name: o.Name, Auth: auth.Display})
 	return l == 0
 }
 
@@ -271,10 +272,10 @@ func (x *exec) hidden(r *attr.Reply) *attr.Reply {
 		return r
 	}
 	o := x.unseen[0]
-	n := need{objType: objdef.AuthTypeOf(o.Class), name: o.Name, auth: auth.Display}
+	n := access.Need{Type: objdef.AuthTypeOf(o.Class), Name: o.Name, Auth: auth.Display}
 	if strings.HasSuffix(x.c.Name, "*") {
-		n.name = x.c.Name
+		n.Name = x.c.Name
 	}
-	_, by := x.m.missing(&x.id, &n)
+	_, by := x.m.access.Missing(&x.id, &n)
 	return x.denied(&n, auth.Display, by)
 }

@@ -14,13 +14,13 @@ func TestAccountsSurviveAPanic(t *testing.T) {
 	panicked := false
 	func() {
 		defer func() { panicked = recover() != nil }()
-		r.m.Account(torn)
+		r.m.access.Account(torn)
 	}()
 	if !panicked {
 		t.Fatal("no panic: the test tests nothing")
 	}
 	done := make(chan bool, 1)
-	go func() { done <- r.m.Account("joe").Admin }()
+	go func() { done <- r.m.access.Account("joe").Admin }()
 	select {
 	case admin := <-done:
 		if admin {

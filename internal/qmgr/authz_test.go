@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -456,8 +457,8 @@ func TestCommandAuthorities(t *testing.T) {
 func TestRefreshSecurity(t *testing.T) {
 	r := newAuthRig(t)
 	attempt := func(user, password string) error {
-		_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os",
-			Credentials: Credentials{Given: true, User: user, Password: password}})
+		_, err := r.m.access.AdmitClient(bg, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os",
+			Credentials: access.Credentials{Given: true, User: user, Password: password}})
 		return err
 	}
 	r.ok("ALTER AUTHINFO(SYSTEM.DEFAULT.AUTHINFO.IDPWOS) AUTHTYPE(IDPWOS) FAILDLAY(0)")
@@ -471,7 +472,7 @@ func TestRefreshSecurity(t *testing.T) {
 	wantRC(t, attempt("app", "the password"), mqi.MQRC_NOT_AUTHORIZED)
 	r.ok("REFRESH SECURITY TYPE(CONNAUTH)")
 	wantRC(t, attempt("app", "the password"), 0)
-	if a := r.m.Account("app"); a.Admin || len(a.Groups) != 1 {
+	if a := r.m.access.Account("app"); a.Admin || len(a.Groups) != 1 {
 		t.Errorf("%+v", a)
 	}
 	r.ok("ALTER QMGR CONNAUTH(' ')")
@@ -511,12 +512,12 @@ func TestRefreshWhileAsking(t *testing.T) {
 		r.host.asked, r.host.admin = nil, ""
 		r.ok("REFRESH SECURITY TYPE(CONNAUTH)")
 	}
-	r.m.Account("al") // may be the one or the other
-	if a := r.m.Account("al"); a.Admin {
+	r.m.access.Account("al") // may be the one or the other
+	if a := r.m.access.Account("al"); a.Admin {
 		t.Error("al is an administrator as before REFRESH SECURITY")
 	}
 	r.host.admin = "al"
-	if a := r.m.Account("al"); a.Admin {
+	if a := r.m.access.Account("al"); a.Admin {
 		t.Error("the account is not remembered")
 	}
 }
@@ -532,8 +533,8 @@ func TestConnAuthThatCannotBeUsed(t *testing.T) {
 	r.host.users = users
 	r.ok("REFRESH SECURITY TYPE(CONNAUTH)")
 	attempt := func() error {
-		_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os",
-			Credentials: Credentials{Given: true, User: "app", Password: "the password"}})
+		_, err := r.m.access.AdmitClient(bg, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:4000", User: "os",
+			Credentials: access.Credentials{Given: true, User: "app", Password: "the password"}})
 		return err
 	}
 	for name, why := range map[string]string{
@@ -550,7 +551,7 @@ func TestConnAuthThatCannotBeUsed(t *testing.T) {
 			t.Errorf("%s was taken", name)
 		}
 		wantRC(t, attempt(), 0)
-		if err := r.m.LoadSecurity(); err != nil { // as at a start
+		if err := r.m.access.Load(bg); err != nil { // as at a start
 			t.Fatal(err)
 		}
 		if log := r.log.take(); !strings.Contains(log, why) || !strings.Contains(log, "AMQ5540E") {
@@ -569,7 +570,7 @@ func TestChlauthRefusals(t *testing.T) {
 	r.ok("ALTER QMGR CHLEV(EXCEPTION)")
 	depth := func() int { return r.m.Lookup(ClassQueue, "SYSTEM.ADMIN.CHANNEL.EVENT").Queue.depth() }
 	attempt := func(channel, addr, user string) error {
-		_, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: channel, Addr: addr, User: user})
+		_, err := r.m.access.AdmitClient(bg, &access.ClientAttempt{Channel: channel, Addr: addr, User: user})
 		return err
 	}
 	r.log.take()
@@ -584,24 +585,24 @@ func TestChlauthRefusals(t *testing.T) {
 		t.Errorf("%d events", n)
 	}
 	r.ok("SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.66.*') WARN(YES)")
-	if r.m.AddressBlocked("10.66.1.1:99") || depth() != 3 {
+	if r.m.access.AddressBlocked("10.66.1.1:99") || depth() != 3 {
 		t.Error("a warning blocks, or is no event")
 	}
 	r.log.take0(t, []string{"AMQ9786W", "ADDRLIST(10.66.*)"})
 	r.ok("SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.66.*') WARN(NO) ACTION(REPLACE)")
-	if !r.m.AddressBlocked("10.66.1.1:99") || r.m.AddressBlocked("10.67.1.1:99") {
+	if !r.m.access.AddressBlocked("10.66.1.1:99") || r.m.access.AddressBlocked("10.67.1.1:99") {
 		t.Error("BLOCKADDR")
 	}
 	r.ok("ALTER QMGR CHLAUTH(DISABLED)")
-	if r.m.AddressBlocked("10.66.1.1:99") {
+	if r.m.access.AddressBlocked("10.66.1.1:99") {
 		t.Error("BLOCKADDR with CHLAUTH(DISABLED)")
 	}
-	id, err := r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:1", User: "mqm"})
+	id, err := r.m.access.AdmitClient(bg, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:1", User: "mqm"})
 	if err != nil || id.Admin || len(id.Groups) != 0 {
 		t.Errorf("%+v %v", id, err)
 	}
 	r.ok("DEFINE CHANNEL(APP.CH) CHLTYPE(SVRCONN) MCAUSER('mqm')")
-	if id, err = r.m.AdmitClient(bg, &ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:1"}); err != nil || !id.Admin {
+	if id, err = r.m.access.AdmitClient(bg, &access.ClientAttempt{Channel: "APP.CH", Addr: "10.1.2.3:1"}); err != nil || !id.Admin {
 		t.Errorf("%+v %v", id, err) // the channel says so
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -33,10 +34,10 @@ func (c *Conn) acting(op string, alternate bool, user string, e mqi.Event) (*aut
 	if !alternate {
 		return &c.who, nil
 	}
-	if err := c.require(op, &c.who, need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.AltUser}, e); err != nil {
+	if err := c.require(op, &c.who, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.AltUser}, e); err != nil {
 		return nil, err
 	}
-	id := c.m.contextIdentity(user)
+	id := c.m.access.ContextIdentity(user)
 	id.Admin, id.Origin = id.Admin && c.who.Admin, c.who.Origin
 	return id, nil
 }
@@ -47,24 +48,24 @@ func (c *Conn) mayAll(options int32, alternate string) bool {
 	if !c.who.Admin || options&mqi.MQOO_ALTERNATE_USER_AUTHORITY == 0 {
 		return c.who.Admin
 	}
-	return c.m.sources().LocalAccount(strings.TrimRight(alternate, " \x00")).Admin
+	return c.m.access.LocalAccount(strings.TrimRight(alternate, " \x00")).Admin
 }
 
 // require refuses an identity that lacks an authority. It waits for unknown groups only if the user's own records are not enough.
-func (c *Conn) require(op string, id *auth.Identity, n need, e mqi.Event) error {
-	lacks, by := c.m.awaitMissing(c.lookupContext(), id, &n)
+func (c *Conn) require(op string, id *auth.Identity, n access.Need, e mqi.Event) error {
+	lacks, by := c.m.access.AwaitMissing(c.lookupContext(), id, &n)
 	if lacks == 0 {
 		return nil
 	}
-	return c.m.deny(&denial{op: op, need: n, lacks: lacks, by: by, user: id.User, event: e, unproven: id.Unproven,
-		groupsUnknown: id.GroupsUnknown})
+	return c.m.access.Deny(&access.Denial{Op: op, Need: n, Lacks: lacks, By: by, User: id.User, Event: e, Unproven: id.Unproven,
+		GroupsUnknown: id.GroupsUnknown})
 }
 
 // mayConnect checks MQCONN.
 func (c *Conn) mayConnect() error {
 	e := c.event(0)
 	e.Qualifier = mqi.MQRQ_CONN_NOT_AUTHORIZED
-	return c.require("MQCONN", &c.who, need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.Connect}, e)
+	return c.require("MQCONN", &c.who, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.Connect}, e)
 }
 
 // openEvent is the event of a refused MQOPEN or MQPUT1.
@@ -92,10 +93,10 @@ func (c *Conn) mayOpen(op string, h *handle, od *mqi.OD, objType, name string, m
 	if err != nil {
 		return err
 	}
-	n := need{objType: objType, name: name, auth: more}
+	n := access.Need{Type: objType, Name: name, Auth: more}
 	for _, o := range openAuths {
 		if h.opts&o.options != 0 {
-			n.auth |= o.auth
+			n.Auth |= o.auth
 		}
 	}
 	if !made.by(c.who.User) || id.User != c.who.User {
@@ -103,7 +104,7 @@ func (c *Conn) mayOpen(op string, h *handle, od *mqi.OD, objType, name string, m
 			return err
 		}
 	}
-	return c.require(op, id, need{objType: "QMGR", name: objdef.SelfProfile, auth: n.auth & (auth.SetAll | auth.SetID)}, e)
+	return c.require(op, id, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: n.Auth & (auth.SetAll | auth.SetID)}, e)
 }
 
 // mayOpenQueue checks the open of a queue, by the definition that was named: whoever may use an alias need not have
@@ -125,7 +126,7 @@ func (c *Conn) mayOpenQueue(op string, h *handle, od *mqi.OD, r *resolved) error
 	}
 	o := r.path[0]
 	if o.Name == policyQueue && o.Queue != nil && h.opts&openKinds == mqi.MQOO_BROWSE && o.Queue.depth() == 0 {
-		if lacks, _ := c.m.missing(&c.who, &need{objType: "QUEUE", name: o.Name, auth: auth.Browse}); lacks != 0 {
+		if lacks, _ := c.m.access.Missing(&c.who, &access.Need{Type: "QUEUE", Name: o.Name, Auth: auth.Browse}); lacks != 0 {
 			return mqi.E(op, od.ObjectName, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 		}
 	}
@@ -138,16 +139,16 @@ func (c *Conn) opener(h *handle, od *mqi.OD, objType, name string) *auth.Identit
 	if h.opts&mqi.MQOO_ALTERNATE_USER_AUTHORITY == 0 {
 		return &c.who
 	}
-	id := c.m.contextIdentity(od.AlternateUserID)
-	c.m.awaitMissing(c.lookupContext(), id, &need{objType: objType, name: name, auth: auth.Put})
+	id := c.m.access.ContextIdentity(od.AlternateUserID)
+	c.m.access.AwaitMissing(c.lookupContext(), id, &access.Need{Type: objType, Name: name, Auth: auth.Put})
 	return id
 }
 
 // standInProfile returns the name to check for a queue on another queue manager: its own if a profile grants the user
 // put authority on it, otherwise that of the transmission queue. ClusterQueueAccessControl overrides this.
 func (m *Manager) standInProfile(r *resolved, who *auth.Identity) string {
-	have, _ := m.AuthRecords().Has("QUEUE", r.path[0].Name, who.User, who.Groups)
-	if m.opt.Access.checksTarget(r, have&auth.Put != 0 || who.GroupsUnknown) {
+	have, _ := m.access.AuthRecords().Has("QUEUE", r.path[0].Name, who.User, who.Groups)
+	if checksTarget(&m.opt.Access, r, have&auth.Put != 0 || who.GroupsUnknown) {
 		return r.path[0].Name
 	}
 	return r.base.Name
@@ -211,20 +212,20 @@ func (c *Conn) requireTopic(op string, id *auth.Identity, topic, from string, a 
 	}
 	e.TopicString = topic
 	path := c.m.topicPath(from)
-	d := denial{op: op, need: need{objType: "TOPIC", name: path[0], auth: a, topic: topic}, user: id.User, event: e, lacks: a,
-		unproven: id.Unproven}
+	d := access.Denial{Op: op, Need: access.Need{Type: "TOPIC", Name: path[0], Auth: a, Topic: topic}, User: id.User, Event: e, Lacks: a,
+		Unproven: id.Unproven}
 	for _, name := range path {
-		lacks, by := c.m.missing(id, &need{objType: "TOPIC", name: name, auth: a})
+		lacks, by := c.m.access.Missing(id, &access.Need{Type: "TOPIC", Name: name, Auth: a})
 		if lacks == 0 {
 			return nil
 		}
-		d.by = append(d.by, by...)
+		d.By = append(d.By, by...)
 	}
-	if c.m.completeGroups(c.lookupContext(), id) {
+	if c.m.access.CompleteGroups(c.lookupContext(), id) {
 		return c.requireTopic(op, id, topic, from, a, e)
 	}
-	d.groupsUnknown = id.GroupsUnknown
-	return c.m.deny(&d)
+	d.GroupsUnknown = id.GroupsUnknown
+	return c.m.access.Deny(&d)
 }
 
 // mayPublish checks the open of a topic, and of the alias that it was opened by.
@@ -251,7 +252,7 @@ func (c *Conn) mayPublish(op string, h *handle, od *mqi.OD, alias *Object, topic
 	if err := c.requireTopic(op, id, topic, topic, want, e); err != nil {
 		return err
 	}
-	return c.require(op, id, need{objType: "QMGR", name: objdef.SelfProfile, auth: want & (auth.SetAll | auth.SetID)}, e)
+	return c.require(op, id, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: want & (auth.SetAll | auth.SetID)}, e)
 }
 
 // mayAll is Conn.mayAll of MQSUB.
@@ -287,17 +288,17 @@ func (s *subscribing) maySubscribe(filter string, scheme pubsub.Scheme, a auth.A
 	if h == nil || h.res == nil || len(h.res.path) == 0 || h.res.path[0].Class != ClassQueue {
 		return nil // refused by what looks at the handle
 	}
-	n := need{objType: "QUEUE", name: h.res.path[0].Name, auth: auth.Put}
+	n := access.Need{Type: "QUEUE", Name: h.res.path[0].Name, Auth: auth.Put}
 	if s.asks(mqi.MQSO_SET_IDENTITY_CONTEXT) {
-		n.auth |= auth.SetID
+		n.Auth |= auth.SetID
 	}
-	e.Qualifier, e.QName = mqi.MQRQ_SUB_DEST_NOT_AUTHORIZED, n.name
+	e.Qualifier, e.QName = mqi.MQRQ_SUB_DEST_NOT_AUTHORIZED, n.Name
 	if !h.res.path[0].made.Load().by(c.who.User) || id.User != c.who.User {
 		if err := c.require("MQSUB", id, n, e); err != nil {
 			return err
 		}
 	}
-	return c.require("MQSUB", id, need{objType: "QMGR", name: objdef.SelfProfile, auth: n.auth & auth.SetID}, e)
+	return c.require("MQSUB", id, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: n.Auth & auth.SetID}, e)
 }
 
 // mayUseDest checks MQSO_RESUME and MQSO_ALTER of a subscription whose queue somebody chose and whose handle goes back to the
@@ -314,13 +315,13 @@ func (s *subscribing) mayUseDest(d *Def) error {
 	if err != nil {
 		return err
 	}
-	c.m.completeGroups(c.lookupContext(), id)
+	c.m.access.CompleteGroups(c.lookupContext(), id)
 	n, made := c.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), id)
 	if n == nil || made.by(c.who.User) && id.User == c.who.User {
 		return nil // nobody can put there: resumedQueue says so; or it is his own
 	}
-	if o := c.m.Lookup(ClassQueue, n.name); n.objType == "QUEUE" && n.name == d.Get("DEST") && o != nil && o.Queue != nil {
-		n.auth |= auth.Get | auth.Browse // resumedQueue opens it
+	if o := c.m.Lookup(ClassQueue, n.Name); n.Type == "QUEUE" && n.Name == d.Get("DEST") && o != nil && o.Queue != nil {
+		n.Auth |= auth.Get | auth.Browse // resumedQueue opens it
 	}
 	e.QName = d.Get("DEST")
 	return c.require("MQSUB", id, *n, e)
@@ -333,5 +334,5 @@ func (c *Conn) mayDelete(h *handle) error {
 	}
 	e := c.event(0)
 	e.Qualifier, e.QName, e.ObjectType = mqi.MQRQ_CLOSE_NOT_AUTHORIZED, h.name, mqi.MQOT_Q
-	return c.require("MQCLOSE", &c.who, need{objType: "QUEUE", name: h.queue.obj.Name, auth: auth.Delete}, e)
+	return c.require("MQCLOSE", &c.who, access.Need{Type: "QUEUE", Name: h.queue.obj.Name, Auth: auth.Delete}, e)
 }

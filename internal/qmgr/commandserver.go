@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -78,8 +79,8 @@ func (x *exec) resetQStats() *attr.Reply {
 			continue
 		}
 		if !x.id.Admin {
-			n := need{objType: "QUEUE", name: o.Name, auth: auth.Display | auth.Change}
-			if lacks, by := x.m.missing(&x.id, &n); lacks != 0 {
+			n := access.Need{Type: "QUEUE", Name: o.Name, Auth: auth.Display | auth.Change}
+			if lacks, by := x.m.access.Missing(&x.id, &n); lacks != 0 {
 				if one {
 					return x.denied(&n, lacks, by)
 				}

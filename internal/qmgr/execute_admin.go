@@ -160,7 +160,7 @@ func (m *Manager) qmgrChanged(old, d *Def) {
 	if name == old.Get("CONNAUTH") || objdef.Blank(name) {
 		return
 	}
-	if _, err := m.connAuthObject(name); err != nil {
+	if _, err := m.access.ConnAuthObject(name); err != nil {
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ5540W").Str("authinfo", name).
 			Msg(err.Error() + ": the previous settings remain in effect, but after the next restart clients are refused")
 	}

@@ -130,7 +130,7 @@ func (m *Manager) register(o *Object, d *Def, id store.QID, fresh bool) {
 func (m *Manager) swapDef(o *Object, d *Def, id store.QID, fresh bool) {
 	defer m.notifyHooks(o.Class, o.Def(), d)
 	m.register(o, d, id, fresh)
-	m.recordsChanged(o.Class)
+	m.access.RecordsChanged(o.Class)
 	if o.Queue != nil && !fresh {
 		o.Queue.defChanged(d)
 	}
@@ -439,7 +439,7 @@ func (m *Manager) unregister(o *Object) {
 func (m *Manager) forget(o *Object, d *Def) {
 	defer m.notifyHooks(o.Class, d, nil)
 	m.unregister(o)
-	m.recordsChanged(o.Class)
+	m.access.RecordsChanged(o.Class)
 	switch o.Class {
 	case ClassQueue:
 		if o.Queue != nil {

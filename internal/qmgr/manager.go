@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/instrument/events"
@@ -55,10 +56,10 @@ type Options struct {
 	// Configured reports whether the start-up scripts have run; nil if there can be none.
 	Configured func() bool
 	// Security brings passwords, accounts and keys; nil where there are none.
-	Security SecurityHost
+	Security access.SecurityHost
 	// Identities supplies LDAP and tokens. It may be nil.
-	Identities IdentityHost
-	Access     AccessOptions
+	Identities access.IdentityHost
+	Access     access.Settings
 	// HostNames finds the names of an IP address that lead back to it, for MATCH(RUNCHECK); nil where there is no network.
 	HostNames func(ctx context.Context, ip string) []string
 
@@ -103,10 +104,11 @@ type Manager struct {
 	noQmgr  *Def                   // stands in for the QMGR definition while there is none
 
 	totals totals
-	topics topicFeed     // the topic tree and who is pinned in it
-	retain *retain.Store // retained publications
-	rt     runtime       // message half: queues' loops, connections
-	authz  authzState    // who may do what
+	topics topicFeed       // the topic tree and who is pinned in it
+	retain *retain.Store   // retained publications
+	rt     runtime         // message half: queues' loops, connections
+	access *access.Control // who may do what
+	held   heldReports
 	disk   diskState
 	initQs sync.Map // names that are, or were, the INITQ of a triggering queue
 	look   topicLook
@@ -169,7 +171,7 @@ func Open(o Options) (*Manager, error) {
 	if m.Lookup(ClassQmgr, objdef.QmgrName) == nil {
 		return nil, fmt.Errorf("queue manager %s: no queue manager definition in the store: create it first", o.Name)
 	}
-	if err := m.LoadSecurity(); err != nil {
+	if err := m.access.Load(m.ctx); err != nil {
 		m.cancel()
 		return nil, fmt.Errorf("queue manager %s: %w", o.Name, err)
 	}
@@ -204,6 +206,7 @@ func newManager(o Options) (*Manager, error) {
 		startedAt: o.Clock.Now(),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.access = newAccess(m)
 	var err error
 	if m.noQmgr, err = objdef.New("QMGR", o.Name); err != nil {
 		return nil, err

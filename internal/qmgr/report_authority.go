@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -32,7 +33,7 @@ func (c *Conn) putter(md *mqi.MD) (who *auth.Identity, more auth.Auth) {
 // arrived are the reports of arrival of a message that the connection puts.
 func (c *Conn) arrived(head *msghead.Head, body []byte) []*report {
 	if head.MD.Report&(mqi.MQRO_COD|mqi.MQRO_EXPIRATION) != 0 {
-		c.m.GroupLookup(head.MD.UserIdentifier) // so that the getter finds the groups cached
+		c.m.access.GroupLookup(head.MD.UserIdentifier) // so that the getter finds the groups cached
 	}
 	list := c.m.arrivalReports(head, body)
 	for _, r := range list {
@@ -51,14 +52,14 @@ func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
 	}
 	who := r.who
 	if who == nil {
-		who = m.contextIdentity(r.head.MD.UserIdentifier)
+		who = m.access.ContextIdentity(r.head.MD.UserIdentifier)
 	}
 	n, made := m.reportNeed(r.queue, r.qmgr, who)
 	if n == nil || r.more == 0 && made.by(who.User) {
 		return 0
 	}
-	n.auth |= r.more
-	lacks, by := m.missing(who, n)
+	n.Auth |= r.more
+	lacks, by := m.access.Missing(who, n)
 	if lacks == 0 {
 		return 0
 	}
@@ -67,21 +68,21 @@ func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
 	}
 	e := mqi.Event{Qualifier: mqi.MQRQ_OPEN_NOT_AUTHORIZED, Options: mqi.MQOO_OUTPUT, ObjectType: mqi.MQOT_Q, QName: r.queue,
 		ObjectQMgr: r.qmgr, ApplName: m.opt.Name, ApplType: mqi.MQAT_QMGR}
-	m.deny(&denial{op: op, need: *n, lacks: lacks, by: by, user: who.User, event: e})
+	m.access.Deny(&access.Denial{Op: op, Need: *n, Lacks: lacks, By: by, User: who.User, Event: e})
 	return mqi.MQRC_NOT_AUTHORIZED
 }
 
 // awaitPutFor is mayPutFor, but waits for the groups of r.who if the answer depends on them.
 func (m *Manager) awaitPutFor(ctx context.Context, op string, r *report) mqi.RC {
 	rc := m.mayPutFor(op, r)
-	if rc == mqi.MQRC_SECURITY_ERROR && m.completeGroups(ctx, r.who) {
+	if rc == mqi.MQRC_SECURITY_ERROR && m.access.CompleteGroups(ctx, r.who) {
 		return m.mayPutFor(op, r)
 	}
 	return rc
 }
 
 // reportNeed is the authority that a put by these names needs, and who made the queue; nil when nothing can be put there.
-func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*need, *maker) {
+func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*access.Need, *maker) {
 	if who.Admin {
 		return nil, nil
 	}
@@ -91,14 +92,14 @@ func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*need, *
 	}
 	if r.remote && qmName != "" && qmName != m.opt.Name {
 		if m.checksQmgrName(r, qmName, who) {
-			return &need{objType: "RQMNAME", name: qmName, auth: auth.Put}, nil
+			return &access.Need{Type: "RQMNAME", Name: qmName, Auth: auth.Put}, nil
 		}
-		return &need{objType: "QUEUE", name: r.base.Name, auth: auth.Put}, nil
+		return &access.Need{Type: "QUEUE", Name: r.base.Name, Auth: auth.Put}, nil
 	}
 	if r.path[0].standIn {
-		return &need{objType: "QUEUE", name: m.standInProfile(r, who), auth: auth.Put}, nil
+		return &access.Need{Type: "QUEUE", Name: m.standInProfile(r, who), Auth: auth.Put}, nil
 	}
-	return &need{objType: "QUEUE", name: r.path[0].Name, auth: auth.Put}, r.path[0].made.Load()
+	return &access.Need{Type: "QUEUE", Name: r.path[0].Name, Auth: auth.Put}, r.path[0].made.Load()
 }
 
 // publishedReports leaves of the reports that a publication asks for those that its publisher may have: the copies carry the
@@ -111,7 +112,7 @@ func (c *Conn) publishedReports(head *msghead.Head) {
 	}
 	who, more := c.putter(&head.MD)
 	if who == nil {
-		who = c.m.contextIdentity(head.MD.UserIdentifier)
+		who = c.m.access.ContextIdentity(head.MD.UserIdentifier)
 	}
 	r := &report{head: head, queue: head.MD.ReplyToQ, qmgr: head.MD.ReplyToQMgr, who: who, more: more}
 	if c.m.awaitPutFor(c.lookupContext(), "report", r) != 0 {

@@ -25,10 +25,15 @@ func (d stalledDirectory) FindQuickly(string) (auth.Entry, error) {
 	return auth.Entry{}, auth.ErrUnavailable
 }
 
-func stallDirectory(t *testing.T, m *Manager) {
-	s := m.loadSources(m.Users())
-	s.Directory, s.DirectoryGroups = stalledDirectory{ended: t.Context().Done()}, true
-	m.authz.sources.Store(s)
+func (d stalledDirectory) Directory(*Def) (auth.UserDirectory, error) { return d, nil }
+func (stalledDirectory) Tokens() auth.TokenVerifier                   { return nil }
+
+func stallDirectory(t *testing.T, r *psRig) {
+	r.ok("DEFINE AUTHINFO(LDAP) AUTHTYPE(IDPWLDAP) CONNAME('localhost') SHORTUSR('uid') BASEDNU('dc=x') AUTHORMD(SEARCHUSR) FINDGRP('memberOf')")
+	r.ok("ALTER QMGR CONNAUTH(LDAP)")
+	r.m.opt.Identities = stalledDirectory{ended: t.Context().Done()}
+	r.m.access = newAccess(r.m)
+	wantRC(t, r.m.access.Load(bg), 0)
 }
 
 func TestDelayedPublicationDoesNotWaitForTheDirectory(t *testing.T) {
@@ -44,7 +49,7 @@ func TestDelayedPublicationDoesNotWaitForTheDirectory(t *testing.T) {
 		md.UserIdentifier, md.Report, md.ReplyToQ = "clerk", mqi.MQRO_EXCEPTION, "REPORTS"
 	})
 	wantRC(t, err, 0)
-	stallDirectory(t, r.m)
+	stallDirectory(t, r)
 	r.advance(2 * time.Second)
 	if text, md := r.arrives(r.c, q); text != "news" || md.Report != mqi.MQRO_EXCEPTION {
 		t.Errorf("%q with report options %#x", text, md.Report)
@@ -57,7 +62,7 @@ func TestOwnRecordsNeedNoLookup(t *testing.T) {
 	r.ok("DEFINE QLOCAL(FAR) USAGE(XMITQ)")
 	r.ok("SET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) PRINCIPAL('clerk') AUTHADD(PUT)")
 	r.ok("SET AUTHREC OBJTYPE(RQMNAME) PROFILE(FAR) PRINCIPAL('clerk') AUTHADD(PUT)")
-	stallDirectory(t, r.m)
+	stallDirectory(t, r)
 	if rc := r.m.MayPutAs("test", "clerk", "ORDERS", ""); rc != 0 {
 		t.Errorf("reason %d", rc)
 	}
@@ -84,7 +89,7 @@ func TestDelayedMessageThatBecomesAPublicationIsChecked(t *testing.T) {
 	wantRC(t, r.c.Close(bg, h, mqi.MQCO_NONE), 0)
 	r.ok("DELETE QLOCAL(NEWS)")
 	r.ok("DEFINE QALIAS(NEWS) TARGTYPE(TOPIC) TARGET(NEWS)")
-	stallDirectory(t, r.m)
+	stallDirectory(t, r)
 	r.advance(2 * time.Second)
 	if text, md := r.arrives(r.c, q); text != "news" || md.Report != 0 {
 		t.Errorf("%q with report options %#x", text, md.Report)

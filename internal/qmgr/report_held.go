@@ -3,6 +3,7 @@ package qmgr
 import (
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 )
@@ -43,7 +44,7 @@ type unknownGroupsError string
 func (e unknownGroupsError) Error() string { return "the groups of user " + string(e) + " are unknown" }
 
 func (m *Manager) awaitUser(user string, x delayed) {
-	if m.authz.hold(user, x) {
+	if m.held.hold(user, x) {
 		m.awaitGroups(user, minGroupsRetry)
 	}
 }
@@ -53,16 +54,22 @@ func (m *Manager) awaitGroups(user string, interval time.Duration) {
 	m.opt.Clock.AfterFunc(interval, func() {
 		switch {
 		case m.ctx.Err() != nil:
-		case m.contextIdentity(user).GroupsUnknown:
+		case m.access.ContextIdentity(user).GroupsUnknown:
 			m.awaitGroups(user, min(2*interval, maxGroupsRetry))
 		default:
-			m.againIn(0, m.authz.takeHeld(user)...)
+			m.againIn(0, m.held.takeHeld(user)...)
 		}
 	})
 }
 
+// heldReports are the reports that wait for the groups of their user.
+type heldReports struct {
+	mu   invariants.Ranked[invariants.Leaf]
+	held map[string][]delayed
+}
+
 // hold returns true for a user's first report.
-func (s *authzState) hold(user string, x delayed) bool {
+func (s *heldReports) hold(user string, x delayed) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.held == nil {
@@ -72,7 +79,7 @@ func (s *authzState) hold(user string, x delayed) bool {
 	return len(s.held[user]) == 1
 }
 
-func (s *authzState) takeHeld(user string) []delayed {
+func (s *heldReports) takeHeld(user string) []delayed {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer delete(s.held, user)
@@ -82,7 +89,7 @@ func (s *authzState) takeHeld(user string) []delayed {
 // sendHeldReport sends a report from the staging queue in the connection's unit of work. If the groups are still unknown,
 // as after a restart, the report keeps its place, because the queue may refuse a copy.
 func (c *Conn) sendHeldReport(md *mqi.MD, body []byte, d *delayHeader) error {
-	if c.m.contextIdentity(md.UserIdentifier).GroupsUnknown {
+	if c.m.access.ContextIdentity(md.UserIdentifier).GroupsUnknown {
 		return unknownGroupsError(md.UserIdentifier)
 	}
 	if err := c.begin("report", d.queue); err != nil {

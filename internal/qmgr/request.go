@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/instrument/events"
 )
@@ -38,7 +39,7 @@ func (r *Request) Require(objType, name string, a auth.Auth) *attr.Reply {
 	if r.x.id.Admin {
 		return nil
 	}
-	return r.x.requireNeed(&need{objType: objType, name: name, auth: a})
+	return r.x.requireNeed(&access.Need{Type: objType, Name: name, Auth: a})
 }
 
 // SubName returns the subscription that the command identifies by name or by SUBID.

@@ -73,7 +73,7 @@ func (q *Queue) Damaged() bool { return q.lost() == mqi.MQRC_OBJECT_DAMAGED }
 
 // MayPutAs returns why a user may not put to a queue, or 0, and logs a refusal as MQOPEN does.
 func (m *Manager) MayPutAs(op, user, qName, qmName string) mqi.RC {
-	return m.awaitPutFor(m.ctx, op, &report{queue: qName, qmgr: qmName, who: m.contextIdentity(user)})
+	return m.awaitPutFor(m.ctx, op, &report{queue: qName, qmgr: qmName, who: m.access.ContextIdentity(user)})
 }
 
 // checkShared returns why the group does not let the queue be used now.

@@ -44,7 +44,7 @@ func (c *Conn) publishesNow(t *topicHandle, md *mqi.MD, pmo *mqi.PMO) bool {
 	switch {
 	case pmo.Options&(mqi.MQPMO_SYNCPOINT|mqi.MQPMO_RETAIN) != 0:
 		return false
-	case md.Report != 0 && c.who.Admin && c.m.UsesDirectoryGroups():
+	case md.Report != 0 && c.who.Admin && c.m.access.UsesDirectoryGroups():
 		return false // publishedReports may wait for the directory
 	case md.Persistence == mqi.MQPER_PERSISTENCE_AS_TOPIC_DEF:
 		attrs := t.pub.ResolveAll(c.m.topics.tree)

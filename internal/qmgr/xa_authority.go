@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
@@ -18,11 +19,11 @@ func (b *branch) of(c *Conn) bool { return b.user == c.who.User }
 // is is the view of an operator who has seen this branch: another one may have come under its identifier.
 func (b *branch) is(now *branch) bool { return now == b }
 
-var recovery = need{objType: "QMGR", name: objdef.SelfProfile, auth: auth.SystemAuth}
+var recovery = access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.SystemAuth}
 
 // mayRecover reports whether the connection may settle the branches of others.
 func (c *Conn) mayRecover() bool {
-	lacks, _ := c.m.missing(&c.who, &recovery)
+	lacks, _ := c.m.access.Missing(&c.who, &recovery)
 	return lacks == 0
 }
 
@@ -44,7 +45,7 @@ func (c *Conn) xaOthers(verb string, x XID) bool {
 	if !others {
 		return false
 	}
-	lacks, by := c.m.missing(&c.who, &recovery)
+	lacks, by := c.m.access.Missing(&c.who, &recovery)
 	if lacks == 0 {
 		return true
 	}

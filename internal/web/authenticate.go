@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // publicRoutes are the patterns that need no credentials on the HTTPS port. Every other route needs them.
@@ -56,7 +56,7 @@ func (s *Server) protect(pattern string, next handler) handler {
 		if publicRoutes[pattern] {
 			return next(w, r)
 		}
-		refreshed := s.opt.Manager.SecurityRefreshed()
+		refreshed := s.opt.Manager.Access().SecurityRefreshed()
 		user, mechanism, err := s.authenticate(w, r)
 		if err != nil {
 			if r.ContentLength != 0 {
@@ -74,8 +74,8 @@ func (s *Server) protect(pattern string, next handler) handler {
 	}
 }
 
-func (s *Server) asUser(r *http.Request, login qmgr.Login, mechanism string) *http.Request {
-	account := s.opt.Manager.Account(login.User)
+func (s *Server) asUser(r *http.Request, login access.Login, mechanism string) *http.Request {
+	account := s.opt.Manager.Access().Account(login.User)
 	id := auth.Identity{User: login.User, UID: -1, Groups: account.Groups, Admin: account.Admin, Origin: "http"}
 	ctx := context.WithValue(r.Context(), identityKey{}, id)
 	ctx = context.WithValue(ctx, loginKey{}, login)
@@ -84,7 +84,7 @@ func (s *Server) asUser(r *http.Request, login qmgr.Login, mechanism string) *ht
 
 // authenticate tries Basic credentials, the login cookie and the client certificate, in that order.
 // An empty mechanism means that the identity of the connection applies.
-func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user qmgr.Login, mechanism string, err error) {
+func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user access.Login, mechanism string, err error) {
 	if err := s.checkCertificate(r); err != nil {
 		s.loginFailed(r, r.TLS.PeerCertificates[0].Subject.CommonName, err)
 		w.Header().Set("Connection", "close")
@@ -107,7 +107,7 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user qmgr
 		return user, "", refuse("MQWB0120E", "the request has no credentials, or its login has expired")
 	}
 	name := r.TLS.VerifiedChains[0][0].Subject.CommonName
-	if user, err = s.opt.Manager.LoginOf(name); err != nil {
+	if user, err = s.opt.Manager.Access().LoginOf(name); err != nil {
 		s.loginFailed(r, name, err)
 		return user, "", refuse("MQWB0120E", "the certificate's common name %q is not a user of this queue manager", clip(name))
 	}
@@ -115,9 +115,9 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user qmgr
 }
 
 // checkPassword verifies a password within the limits on failed logins. CONNAUTH cannot switch the check off.
-func (s *Server) checkPassword(w http.ResponseWriter, r *http.Request, name, password string) (user qmgr.Login, err error) {
+func (s *Server) checkPassword(w http.ResponseWriter, r *http.Request, name, password string) (user access.Login, err error) {
 	defer s.checking.Add(-1)
-	if s.checking.Add(1) > maxOutageLogins && s.opt.Manager.DirectorySlow() {
+	if s.checking.Add(1) > maxOutageLogins && s.opt.Manager.Access().DirectorySlow() {
 		err = fmt.Errorf("%w: %d other HTTP logins are waiting for it", auth.ErrUnavailable, maxOutageLogins)
 		s.loginFailed(r, name, err)
 		return user, passwordProblem(err)
@@ -125,7 +125,7 @@ func (s *Server) checkPassword(w http.ResponseWriter, r *http.Request, name, pas
 	ctx, cancel := context.WithTimeout(r.Context(), auth.LoginTimeout)
 	defer cancel()
 	wait, err := s.limiter.attempt(ctx, r.RemoteAddr, strings.ToLower(clip(name)), func() (err error) {
-		user, err = s.opt.Manager.Verify(ctx, qmgr.Credentials{Given: true, User: name, Password: password})
+		user, err = s.opt.Manager.Access().Verify(ctx, access.Credentials{Given: true, User: name, Password: password})
 		return err
 	})
 	if wait > 0 {
@@ -172,7 +172,7 @@ func (s *Server) authorized(needed auth.Auth, next handler) handler {
 		if mechanismOf(r) == "" {
 			return s.admin(next)(w, r)
 		}
-		if id := identityOf(r); !s.opt.Manager.HasQmgrAuthority(id, needed) {
+		if id := identityOf(r); !s.opt.Manager.Access().HasQmgrAuthority(id, needed) {
 			p := refuse("MQWB0123E", "user %s needs %s authority over queue manager %s", id.User, needed, s.opt.Name)
 			p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
 			return p

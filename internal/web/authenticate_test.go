@@ -197,7 +197,7 @@ func TestLoginEnds(t *testing.T) {
 	check(t, h.users.Set("app", "another password", []string{"apps"}))
 	h.users.Delete("monitor")
 	command(t, h.Server, "REFRESH SECURITY")
-	admin, _ := h.opt.Manager.LoginOf("admin")
+	admin, _ := h.opt.Manager.Access().LoginOf("admin")
 	expired := loginCookie + "=" + h.logins.add(login{admin, time.Now()})
 	for _, cookie := range []string{loggedOut, changed, deleted, expired, loginCookie + "=unknown"} {
 		h.want(401, "", "GET", loginPath, "", "Cookie", cookie)

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 type tokenHash = [sha256.Size]byte
 
 type login struct {
-	user    qmgr.Login
+	user    access.Login
 	expires time.Time
 }
 
@@ -68,17 +68,17 @@ func (t *loginTable) remove(token string) {
 }
 
 // cookieUser returns the user of a valid login cookie. Changing or deleting a user ends that user's logins.
-func (s *Server) cookieUser(r *http.Request) (qmgr.Login, bool) {
+func (s *Server) cookieUser(r *http.Request) (access.Login, bool) {
 	for _, cookie := range r.CookiesNamed(loginCookie) {
 		l, ok := s.logins.find(cookie.Value)
 		if !ok || !s.opt.Clock.Now().Before(l.expires) {
 			continue
 		}
-		if current, err := s.opt.Manager.LoginOf(l.user.User); err == nil && current == l.user {
+		if current, err := s.opt.Manager.Access().LoginOf(l.user.User); err == nil && current == l.user {
 			return current, true
 		}
 	}
-	return qmgr.Login{}, false
+	return access.Login{}, false
 }
 
 func setLoginCookie(w http.ResponseWriter, r *http.Request, token string, maxAge int) {

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // recheckInterval is how often a long request is checked for changes that need no refresh, such as those in a directory.
 const recheckInterval = time.Minute
 
-// loginKey is the context key of the caller's qmgr.Login.
+// loginKey is the context key of the caller's access.Login.
 type loginKey struct{}
 
 // checkCertificate verifies the client certificate again, because its connection can outlive a revocation.
@@ -29,20 +29,20 @@ func (s *Server) checkCertificate(r *http.Request) error {
 
 // revoked says why a request in progress has lost the identity that it started with. An outage of the directory does not end it.
 func (s *Server) revoked(r *http.Request) error {
-	login, ok := r.Context().Value(loginKey{}).(qmgr.Login)
+	login, ok := r.Context().Value(loginKey{}).(access.Login)
 	if !ok {
 		return nil
 	}
 	if err := s.checkCertificate(r); err != nil {
 		return err
 	}
-	current, err := s.opt.Manager.LoginOf(login.User)
+	current, err := s.opt.Manager.Access().LoginOf(login.User)
 	if errors.Is(err, auth.ErrUnavailable) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	id, account := identityOf(r), s.opt.Manager.Account(login.User)
+	id, account := identityOf(r), s.opt.Manager.Access().Account(login.User)
 	if current != login || id.Admin != account.Admin || !slices.Equal(id.Groups, account.Groups) {
 		return errors.New("the user's password or groups have changed")
 	}
@@ -76,8 +76,8 @@ func (s *Server) awaitRevocation(ctx context.Context, r *http.Request, refreshed
 		case <-refreshed:
 		case <-s.opt.Clock.After(recheckInterval):
 		}
-		refreshed = s.opt.Manager.SecurityRefreshed()
-		if lookup := s.opt.Manager.LoginLookup(identityOf(r).User); lookup != nil {
+		refreshed = s.opt.Manager.Access().SecurityRefreshed()
+		if lookup := s.opt.Manager.Access().LoginLookup(identityOf(r).User); lookup != nil {
 			select { // wait here, where the end of the request can interrupt it
 			case <-ctx.Done():
 				return nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -72,9 +73,9 @@ func (s *Server) connectAs(r *http.Request, o qmgr.ConnectOptions) (*qmgr.Conn, 
 		o.ConnName, _, _ = net.SplitHostPort(r.RemoteAddr)
 		return s.opt.Manager.Connect(r.Context(), identityOf(r), o)
 	}
-	cred := qmgr.Credentials{}
+	cred := access.Credentials{}
 	cred.User, cred.Password, cred.Given = r.BasicAuth()
-	id, err := s.opt.Manager.AdmitLocal(r.Context(), identityOf(r), cred)
+	id, err := s.opt.Manager.Access().AdmitLocal(r.Context(), identityOf(r), cred)
 	if err != nil {
 		return nil, err
 	}

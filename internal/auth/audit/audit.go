@@ -6,9 +6,9 @@ import (
 	"reflect"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 const (
@@ -50,11 +50,11 @@ func Check(in Input) []Finding {
 	for _, d := range in.Definitions {
 		switch class := objdef.ClassOf(d.Kind); {
 		case class == objdef.ClassChlauth && c.qmgr.Get("CHLAUTH") == "ENABLED":
-			c.rules = append(c.rules, qmgr.RuleOf(d))
+			c.rules = append(c.rules, access.RuleOf(d))
 		case class == objdef.ClassAuthrec:
-			c.records = append(c.records, qmgr.RecordOf(d))
+			c.records = append(c.records, access.RecordOf(d))
 		case class == objdef.ClassAuthinfo && d.Name == c.qmgr.Get("CONNAUTH") && isSet(d, "CHCKCLNT"):
-			c.authInfo, c.connAuth = d, qmgr.ConnAuthOf(d)
+			c.authInfo, c.connAuth = d, access.ConnAuthOf(d)
 		}
 	}
 	if c.qmgr.Get("CHLAUTH") != "ENABLED" {

@@ -1,4 +1,4 @@
-package qmgr
+package access
 
 import (
 	"context"
@@ -33,23 +33,23 @@ type ClientAttempt struct {
 }
 
 // chlauthInForce are the rules that decide: none with CHLAUTH(DISABLED).
-func (m *Manager) chlauthInForce() []auth.Rule {
-	if m.QmgrDef().Get("CHLAUTH") != "ENABLED" {
+func (ctl *Control) chlauthInForce() []auth.Rule {
+	if ctl.host.QmgrDef().Get("CHLAUTH") != "ENABLED" {
 		return nil
 	}
-	return m.chlauthRules().rules
+	return ctl.chlauthRules().rules
 }
 
 // AddressBlocked asks the BLOCKADDR records about a peer from which nothing has been read yet. A refusal is logged.
-func (m *Manager) AddressBlocked(addr string) bool {
-	r, entry := auth.BlockedAddr(m.chlauthInForce(), auth.ParseIP(addr))
+func (ctl *Control) AddressBlocked(addr string) bool {
+	r, entry := auth.BlockedAddr(ctl.chlauthInForce(), auth.ParseIP(addr))
 	if r == nil {
 		return false
 	}
 	why := r.String() + " ADDRLIST(" + entry + ")"
 	a := &ClientAttempt{Addr: addr}
-	m.blockedEvent(a, mqi.MQRQ_CHANNEL_BLOCKED_ADDRESS, "", r.Warn)
-	ev := m.refusalLog(a, "AMQ9786E", "", r.Warn).Str("by", why)
+	ctl.blockedEvent(a, mqi.MQRQ_CHANNEL_BLOCKED_ADDRESS, "", r.Warn)
+	ev := ctl.refusalLog(a, "AMQ9786E", "", r.Warn).Str("by", why)
 	if r.Warn {
 		ev.Msgf("connection from %s would be refused by %s, which only warns", addr, why)
 		return false
@@ -59,34 +59,33 @@ func (m *Manager) AddressBlocked(addr string) bool {
 }
 
 // asksHost reports that the name of a peer's host is to be looked up.
-func (m *Manager) asksHost(rules []auth.Rule, channel string) bool {
-	return m.QmgrDef().Get("REVDNS") != "DISABLED" && auth.NeedsHost(rules, channel)
+func (ctl *Control) asksHost(rules []auth.Rule, channel string) bool {
+	return ctl.host.QmgrDef().Get("REVDNS") != "DISABLED" && auth.NeedsHost(rules, channel)
 }
 
 // AdmitClient decides who a client is, and whether it comes in. The error is 2035; its cause names the user and what
 // decided, for the log and not for the peer.
-func (m *Manager) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Identity, error) {
-	conn := m.authz.sources.Load()
-	p := &auth.Policy{Rules: m.chlauthInForce(), ConnAuth: conn.ConnAuth, LateAdopt: m.opt.Access.LateAdopt}
-	sc, _ := m.ServerConn(a.Channel)
+func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Identity, error) {
+	conn := ctl.loaded.Load()
+	p := &auth.Policy{Rules: ctl.chlauthInForce(), ConnAuth: conn.ConnAuth, LateAdopt: ctl.opt.Settings.LateAdopt}
 	at := &auth.Attempt{
 		Query:   auth.Query{Channel: a.Channel, Addr: auth.ParseIP(a.Addr), User: a.User},
-		MCAUser: sc.MCAUser, Given: a.Given, Who: a.Credentials.User,
+		MCAUser: ctl.host.MCAUser(a.Channel), Given: a.Given, Who: a.Credentials.User,
 	}
 	at.Verify = func() (err error) {
-		at.Who, err = m.verifyClient(ctx, conn, a)
+		at.Who, err = ctl.verifyClient(ctx, conn, a)
 		return err
 	}
 	if a.Peer != nil {
 		at.Peer, at.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
 	}
-	if a.Hosts != nil && m.asksHost(p.Rules, a.Channel) {
+	if a.Hosts != nil && ctl.asksHost(p.Rules, a.Channel) {
 		at.Hosts = a.Hosts()
 	}
 	o := auth.Admit(p, at, auth.DirectoryFunc(conn.LocalAccount))
 	for _, w := range o.Warn {
-		m.blockedEvent(a, stageQualifier[w.Stage], o.User, true)
-		m.refusalLog(a, stageMessage[w.Stage], o.User, true).Str("by", w.Why).
+		ctl.blockedEvent(a, stageQualifier[w.Stage], o.User, true)
+		ctl.refusalLog(a, stageMessage[w.Stage], o.User, true).Str("by", w.Why).
 			Msgf("client at %s on channel %s would be refused by %s", a.Addr, a.Channel, w.Why)
 	}
 	if o.Refused == auth.StageNone {
@@ -96,11 +95,11 @@ func (m *Manager) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ident
 		}
 		o.Refused, o.Why = auth.StagePassword, err.Error()
 	}
-	m.refusedClient(a, &o)
+	ctl.refusedClient(a, &o)
 	if o.Wrong {
-		m.failDelay(ctx, conn.Delay)
+		ctl.failDelay(ctx, conn.Delay)
 	}
-	return auth.Identity{}, mqi.Wrap("MQCONN", m.opt.Name, mqi.MQRC_NOT_AUTHORIZED, errors.New(o.Why))
+	return auth.Identity{}, mqi.Wrap("MQCONN", ctl.opt.Name, mqi.MQRC_NOT_AUTHORIZED, errors.New(o.Why))
 }
 
 // stageMessage and stageQualifier say how a refusal is logged, and what its event tells.
@@ -112,38 +111,38 @@ var (
 )
 
 // refusedClient writes the one line of a refusal, and raises its event.
-func (m *Manager) refusedClient(a *ClientAttempt, o *auth.Outcome) {
+func (ctl *Control) refusedClient(a *ClientAttempt, o *auth.Outcome) {
 	user := o.User
 	if user == "" {
 		if user = a.User; a.Given {
 			user = a.Credentials.User
 		}
 	}
-	m.refusalLog(a, stageMessage[o.Refused], user, false).Str("by", o.Why).Str("qualifier", "client refused").
+	ctl.refusalLog(a, stageMessage[o.Refused], user, false).Str("by", o.Why).Str("qualifier", "client refused").
 		Msgf("client refused: user %q at %s on channel %s (asserted user %q): %s", user, a.Addr, a.Channel, a.User, o.Why)
 	if o.Refused != auth.StagePassword {
-		m.blockedEvent(a, stageQualifier[o.Refused], user, false)
+		ctl.blockedEvent(a, stageQualifier[o.Refused], user, false)
 		return
 	}
-	m.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user,
+	ctl.host.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user,
 		ApplType: a.ApplType, ApplName: a.ApplName, Channel: a.Channel, ConnName: host(a.Addr)})
 }
 
-func (m *Manager) refusalLog(a *ClientAttempt, id, user string, warn bool) *zerolog.Event {
+func (ctl *Control) refusalLog(a *ClientAttempt, id, user string, warn bool) *zerolog.Event {
 	if warn {
 		id = id[:len(id)-1] + "W"
 	}
-	return m.opt.Log.Warn().Str(obs.FieldAMQ, id).Str("user", user).Str("address", a.Addr).Str("channel", a.Channel).
+	return ctl.opt.Log.Warn().Str(obs.FieldAMQ, id).Str("user", user).Str("address", a.Addr).Str("channel", a.Channel).
 		Str("appl", a.ApplName)
 }
 
-func (m *Manager) blockedEvent(a *ClientAttempt, qualifier int32, user string, warn bool) {
+func (ctl *Control) blockedEvent(a *ClientAttempt, qualifier int32, user string, warn bool) {
 	e := mqi.Event{Reason: mqi.MQRC_CHANNEL_BLOCKED, Qualifier: qualifier, Channel: a.Channel, ConnName: host(a.Addr), User: user,
 		ClientUser: a.User, ApplType: a.ApplType, ApplName: a.ApplName}
 	if warn {
 		e.Reason = mqi.MQRC_CHANNEL_BLOCKED_WARNING
 	}
-	m.RaiseEvent(e)
+	ctl.host.RaiseEvent(e)
 }
 
 func host(addr string) string {
@@ -154,7 +153,7 @@ func host(addr string) string {
 }
 
 // verifyConnection is verify for MQCONN, which an unusable CONNAUTH refuses.
-func (m *Manager) verifyConnection(ctx context.Context, s *loginSources, c Credentials) (user string, err error) {
+func (ctl *Control) verifyConnection(ctx context.Context, s *loginSources, c Credentials) (user string, err error) {
 	if s.Broken != "" {
 		return "", errors.New("passwords cannot be checked: " + s.Broken)
 	}
@@ -163,7 +162,7 @@ func (m *Manager) verifyConnection(ctx context.Context, s *loginSources, c Crede
 }
 
 // verifyClient is verifyConnection for a client, whose credentials may have come unreadable.
-func (m *Manager) verifyClient(ctx context.Context, s *loginSources, a *ClientAttempt) (user string, err error) {
+func (ctl *Control) verifyClient(ctx context.Context, s *loginSources, a *ClientAttempt) (user string, err error) {
 	switch {
 	case a.Unreadable && a.IsToken:
 		return "", errors.New("the token was protected by an unsupported algorithm: tokens need TLS")
@@ -171,25 +170,25 @@ func (m *Manager) verifyClient(ctx context.Context, s *loginSources, a *ClientAt
 		return "", fmt.Errorf("the password of user %s is wrong (it was protected by an unsupported algorithm: use TLS, or allow "+
 			"plaintext passwords; see docs/security.md)", a.Credentials.User)
 	}
-	return m.verifyConnection(ctx, s, a.Credentials)
+	return ctl.verifyConnection(ctx, s, a.Credentials)
 }
 
 // failDelay holds up the answer to a wrong password, for whoever asks and for nobody else.
-func (m *Manager) failDelay(ctx context.Context, seconds int) {
+func (ctl *Control) failDelay(ctx context.Context, seconds int) {
 	if seconds <= 0 {
 		return
 	}
 	select {
-	case <-m.opt.Clock.After(time.Duration(seconds) * time.Second):
+	case <-ctl.opt.Clock.After(time.Duration(seconds) * time.Second):
 	case <-ctx.Done():
-	case <-m.ctx.Done():
+	case <-ctl.ctx.Done():
 	}
 }
 
 // AdmitLocal decides about a program on this machine: CHCKLOCL.
-func (m *Manager) AdmitLocal(ctx context.Context, id auth.Identity, c Credentials) (auth.Identity, error) {
-	conn := m.authz.sources.Load()
-	verify := func() (string, error) { return m.verifyConnection(ctx, conn, c) }
+func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credentials) (auth.Identity, error) {
+	conn := ctl.loaded.Load()
+	verify := func() (string, error) { return ctl.verifyConnection(ctx, conn, c) }
 	account := func(user string) auth.Account {
 		a, _ := conn.QuickAccount(ctx, user) // the directory logs its failures
 		return a
@@ -202,11 +201,11 @@ func (m *Manager) AdmitLocal(ctx context.Context, id auth.Identity, c Credential
 	if c.Given {
 		user = c.User
 	}
-	m.opt.Log.Warn().Str(obs.FieldAMQ, stageMessage[o.Refused]).Str("user", user).Str("by", o.Why).
+	ctl.opt.Log.Warn().Str(obs.FieldAMQ, stageMessage[o.Refused]).Str("user", user).Str("by", o.Why).
 		Msgf("local application of user %s refused: %s", id.User, o.Why)
-	m.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user})
+	ctl.host.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user})
 	if o.Wrong {
-		m.failDelay(ctx, conn.Delay)
+		ctl.failDelay(ctx, conn.Delay)
 	}
-	return auth.Identity{}, mqi.Wrap("MQCONN", m.opt.Name, mqi.MQRC_NOT_AUTHORIZED, errors.New(o.Why))
+	return auth.Identity{}, mqi.Wrap("MQCONN", ctl.opt.Name, mqi.MQRC_NOT_AUTHORIZED, errors.New(o.Why))
 }

@@ -1,17 +1,18 @@
-package qmgr
+package access
 
 import (
 	"cmp"
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // runcheck finds the record that decides, in the order of auth.Admit: one that blocks the address, else the mapping, unless the
 // user that results is blocked. Where no record gives a user it is MCAUSER of the channel, and without one the client's.
-func (s *ruleSnap) runcheck(q *auth.Query, mcaUser string, dir auth.Directory) (list []*Object) {
+func (s *ruleSnap) runcheck(q *auth.Query, mcaUser string, dir auth.Directory) (list []*objdef.Def) {
 	decides := func(r *auth.Rule) bool {
-		list = append(list, s.object(r))
+		list = append(list, s.def(r))
 		return !r.Warn
 	}
 	if r, _ := auth.BlockedAddr(s.rules, q.Addr); r != nil && decides(r) {
@@ -19,10 +20,10 @@ func (s *ruleSnap) runcheck(q *auth.Query, mcaUser string, dir auth.Directory) (
 	}
 	rule, warns := auth.Mapping(s.rules, q)
 	if warns != nil {
-		list = append(list, s.object(warns))
+		list = append(list, s.def(warns))
 	}
 	if rule != nil && rule.Source == "NOACCESS" {
-		return append(list, s.object(rule))
+		return append(list, s.def(rule))
 	}
 	user := cmp.Or(mcaUser, q.User)
 	if rule != nil && rule.Source == "MAP" {
@@ -39,10 +40,10 @@ func (s *ruleSnap) runcheck(q *auth.Query, mcaUser string, dir auth.Directory) (
 	return list
 }
 
-func (s *ruleSnap) object(r *auth.Rule) *Object {
+func (s *ruleSnap) def(r *auth.Rule) *objdef.Def {
 	for i := range s.rules {
 		if &s.rules[i] == r {
-			return s.objs[i]
+			return s.defs[i]
 		}
 	}
 	return nil // never: r is one of them
@@ -50,11 +51,10 @@ func (s *ruleSnap) object(r *auth.Rule) *Object {
 
 // RunCheck returns the channel authentication records that would warn about an inbound channel, then the one that
 // would decide.
-func (m *Manager) RunCheck(ctx context.Context, q auth.Query) []*Object {
-	rules := m.chlauthRules()
-	if q.Addr.IsValid() && m.opt.HostNames != nil && m.asksHost(rules.rules, q.Channel) {
-		q.Hosts = m.opt.HostNames(ctx, q.Addr.String())
+func (ctl *Control) RunCheck(ctx context.Context, q auth.Query) []*objdef.Def {
+	rules := ctl.chlauthRules()
+	if q.Addr.IsValid() && ctl.opt.HostNames != nil && ctl.asksHost(rules.rules, q.Channel) {
+		q.Hosts = ctl.opt.HostNames(ctx, q.Addr.String())
 	}
-	sc, _ := m.ServerConn(q.Channel)
-	return rules.runcheck(&q, sc.MCAUser, auth.DirectoryFunc(m.sources().LocalAccount))
+	return rules.runcheck(&q, ctl.host.MCAUser(q.Channel), auth.DirectoryFunc(ctl.sources().LocalAccount))
 }

@@ -1,4 +1,4 @@
-package qmgr
+package access
 
 import (
 	"context"
@@ -19,41 +19,41 @@ type PartnerAttempt struct {
 
 // AdmitPartner applies the CHLAUTH mapping rules and returns the identity that the channel runs as. BLOCKUSER and CONNAUTH
 // apply only to clients. The error names the rule that refused the partner; the caller logs it.
-func (m *Manager) AdmitPartner(ctx context.Context, a PartnerAttempt) (auth.Identity, error) {
-	rules, q := m.chlauthInForce(), auth.Query{Channel: a.Channel, Addr: auth.ParseIP(a.Addr), QMgr: a.QMgr}
+func (ctl *Control) AdmitPartner(ctx context.Context, a PartnerAttempt) (auth.Identity, error) {
+	rules, q := ctl.chlauthInForce(), auth.Query{Channel: a.Channel, Addr: auth.ParseIP(a.Addr), QMgr: a.QMgr}
 	if a.Peer != nil {
 		q.Peer, q.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
 	}
-	if m.opt.HostNames != nil && m.asksHost(rules, a.Channel) {
-		q.Hosts = m.opt.HostNames(ctx, q.Addr.WithZone("").String())
+	if ctl.opt.HostNames != nil && ctl.asksHost(rules, a.Channel) {
+		q.Hosts = ctl.opt.HostNames(ctx, q.Addr.WithZone("").String())
 	}
 	caller := &ClientAttempt{Channel: a.Channel, Addr: a.Addr}
 	rule, warning := auth.Mapping(rules, &q)
 	if warning != nil {
-		m.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", true)
-		m.refusalLog(caller, stageMessage[auth.StageNoAccess], "", true).
+		ctl.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", true)
+		ctl.refusalLog(caller, stageMessage[auth.StageNoAccess], "", true).
 			Msgf("queue manager %s at %s on channel %s would be refused by %s", a.QMgr, a.Addr, a.Channel, warning)
 	}
 	switch {
 	case rule == nil:
 	case rule.Source == "NOACCESS":
-		m.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", false)
+		ctl.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", false)
 		return auth.Identity{}, fmt.Errorf("it is blocked by %s USERSRC(NOACCESS)", rule)
 	case rule.Source == "MAP":
 		a.MCAUser = rule.MCAUser
 	}
-	return m.ChannelIdentity(ctx, a.Channel, a.MCAUser)
+	return ctl.ChannelIdentity(ctx, a.Channel, a.MCAUser)
 }
 
 // ChannelIdentity returns the identity of a message channel with that MCAUSER. Blank is the queue manager's own user.
 // It fails if the directory cannot supply the user's groups.
-func (m *Manager) ChannelIdentity(ctx context.Context, channel, mcaUser string) (auth.Identity, error) {
-	if err := m.opt.Access.refusal(channel); err != nil {
+func (ctl *Control) ChannelIdentity(ctx context.Context, channel, mcaUser string) (auth.Identity, error) {
+	if err := ctl.opt.Settings.refusal(channel); err != nil {
 		return auth.Identity{}, err
 	}
-	id := auth.System(m.opt.User)
+	id := auth.System(ctl.opt.User)
 	if mcaUser != "" {
-		account, err := m.sources().AwaitAccount(ctx, mcaUser)
+		account, err := ctl.sources().AwaitAccount(ctx, mcaUser)
 		if err != nil {
 			return auth.Identity{}, err
 		}

@@ -1,4 +1,4 @@
-package qmgr
+package access
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 // loginSources is CONNAUTH with the sources of identities, as of the last REFRESH SECURITY.
 type loginSources struct {
 	login.Sources
-	authInfo *Def
+	authInfo *objdef.Def
 }
 
 type (
@@ -23,28 +23,28 @@ type (
 	Login = login.Login
 )
 
-func (m *Manager) sources() *loginSources { return m.authz.sources.Load() }
+func (ctl *Control) sources() *loginSources { return ctl.loaded.Load() }
 
 // loadSources reads the AUTHINFO object that CONNAUTH names. If that is unusable, every client is refused.
-func (m *Manager) loadSources(users *auth.Users) *loginSources {
-	s, name := &loginSources{}, m.QmgrDef().Get("CONNAUTH")
-	s.Users, s.Owner, s.Connected = users, m.opt.User, m.connectedUsers
-	if m.opt.Security != nil {
-		s.System = m.opt.Security.Account
+func (ctl *Control) loadSources(users *auth.Users) *loginSources {
+	s, name := &loginSources{}, ctl.host.QmgrDef().Get("CONNAUTH")
+	s.Users, s.Owner, s.Connected = users, ctl.opt.User, ctl.host.ConnectedUsers
+	if ctl.opt.Security != nil {
+		s.System = ctl.opt.Security.Account
 	}
-	if m.opt.Identities != nil {
-		s.Tokens = m.opt.Identities.Tokens()
+	if ctl.opt.Identities != nil {
+		s.Tokens = ctl.opt.Identities.Tokens()
 	}
 	if objdef.Blank(name) {
 		return s
 	}
-	d, err := m.connAuthObject(name)
+	d, err := ctl.ConnAuthObject(name)
 	if s.LDAP = err == nil && objdef.Subtype(d.Kind) == "IDPWLDAP"; s.LDAP {
-		s.Directory, err = m.openDirectory(d)
+		s.Directory, err = ctl.openDirectory(d)
 		s.DirectoryGroups = err == nil && d.Get("AUTHORMD") != "OS"
 	}
 	if err != nil {
-		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ5540E").Str("authinfo", name).
+		ctl.opt.Log.Error().Str(obs.FieldAMQ, "AMQ5540E").Str("authinfo", name).
 			Msgf("%v: clients are refused until you correct this and run REFRESH SECURITY TYPE(CONNAUTH)", err)
 		s.ConnAuth = auth.ConnAuth{Name: name, Client: auth.CheckAll, Local: auth.CheckOptional, Broken: err.Error()}
 		return s
@@ -54,20 +54,17 @@ func (m *Manager) loadSources(users *auth.Users) *loginSources {
 }
 
 // LoadedAuthInfo returns the CONNAUTH object as of the last refresh, or nil.
-func (m *Manager) LoadedAuthInfo() *Def { return m.sources().authInfo }
+func (ctl *Control) LoadedAuthInfo() *objdef.Def { return ctl.sources().authInfo }
 
 // ConnAuthOf converts an AUTHINFO object of type IDPWOS or IDPWLDAP.
-func ConnAuthOf(d *Def) auth.ConnAuth {
+func ConnAuthOf(d *objdef.Def) auth.ConnAuth {
 	return auth.ConnAuth{Name: d.Name, Client: d.Get("CHCKCLNT"), Local: d.Get("CHCKLOCL"), Adopt: d.Get("ADOPTCTX") == "YES",
 		Delay: int(max(d.Int("FAILDLAY"), 0))}
 }
 
-// connAuthObject also returns an object of the wrong type, beside the error.
-func (m *Manager) connAuthObject(name string) (d *Def, err error) {
-	if o := m.Lookup(ClassAuthinfo, name); o != nil {
-		d = o.Def()
-	}
-	if d == nil {
+// ConnAuthObject also returns an object of the wrong type, beside the error.
+func (ctl *Control) ConnAuthObject(name string) (d *objdef.Def, err error) {
+	if d = ctl.host.Def(objdef.ClassAuthinfo, name); d == nil {
 		return nil, fmt.Errorf("CONNAUTH(%s) does not name an AUTHINFO object", name)
 	}
 	if t := objdef.Subtype(d.Kind); t != "IDPWOS" && t != "IDPWLDAP" {
@@ -76,19 +73,19 @@ func (m *Manager) connAuthObject(name string) (d *Def, err error) {
 	return d, nil
 }
 
-func (m *Manager) openDirectory(d *Def) (auth.UserDirectory, error) {
-	if m.opt.Identities == nil {
+func (ctl *Control) openDirectory(d *objdef.Def) (auth.UserDirectory, error) {
+	if ctl.opt.Identities == nil {
 		return nil, auth.ErrUnavailable
 	}
-	return m.opt.Identities.Directory(d)
+	return ctl.opt.Identities.Directory(d)
 }
 
 // ConnAuth returns the connection authentication settings in effect.
-func (m *Manager) ConnAuth() auth.ConnAuth { return m.sources().ConnAuth }
+func (ctl *Control) ConnAuth() auth.ConnAuth { return ctl.sources().ConnAuth }
 
 // DirectoryStatus is LDAPCONN.
-func (m *Manager) DirectoryStatus() string {
-	switch s := m.sources(); {
+func (ctl *Control) DirectoryStatus() string {
+	switch s := ctl.sources(); {
 	case s.Directory != nil:
 		return s.Directory.Status()
 	case s.LDAP:
@@ -98,26 +95,38 @@ func (m *Manager) DirectoryStatus() string {
 }
 
 // UsesDirectoryGroups reports whether an authority check can need a directory lookup.
-func (m *Manager) UsesDirectoryGroups() bool { return m.sources().DirectoryGroups }
+func (ctl *Control) UsesDirectoryGroups() bool { return ctl.sources().DirectoryGroups }
 
 // DirectorySlow reports whether logins can be expected to wait for the directory.
-func (m *Manager) DirectorySlow() bool {
-	d := m.sources().Directory
+func (ctl *Control) DirectorySlow() bool {
+	d := ctl.sources().Directory
 	return d != nil && !d.Responsive()
 }
 
 // Verify checks credentials for every interface. The error is for the log, not for the peer.
-func (m *Manager) Verify(ctx context.Context, c Credentials) (Login, error) {
-	if err := m.opt.Access.refusal(""); err != nil {
+func (ctl *Control) Verify(ctx context.Context, c Credentials) (Login, error) {
+	if err := ctl.opt.Settings.refusal(""); err != nil {
 		return Login{}, err
 	}
-	return m.sources().Verify(ctx, c)
+	return ctl.sources().Verify(ctx, c)
 }
 
 // LoginOf returns what Verify would for the user's right password. It differs once the user has been changed or replaced.
-func (m *Manager) LoginOf(user string) (Login, error) {
-	if err := m.opt.Access.refusal(""); err != nil {
+func (ctl *Control) LoginOf(user string) (Login, error) {
+	if err := ctl.opt.Settings.refusal(""); err != nil {
 		return Login{}, err
 	}
-	return m.sources().LoginOf(user)
+	return ctl.sources().LoginOf(user)
 }
+
+// Users returns the password file as of the last REFRESH SECURITY. The caller must not change it.
+func (ctl *Control) Users() *auth.Users { return ctl.sources().Users }
+
+// HasQmgrAuthority reports whether an identity has all the given authorities over the queue manager object.
+func (ctl *Control) HasQmgrAuthority(id auth.Identity, wanted auth.Auth) bool {
+	lacks, _ := ctl.Missing(&id, &Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: wanted})
+	return lacks == 0
+}
+
+// LocalAccount is what the password file and the system know of a user.
+func (ctl *Control) LocalAccount(user string) auth.Account { return ctl.sources().LocalAccount(user) }

@@ -1,0 +1,107 @@
+// Package access decides who may connect to a queue manager and what they may do there. It applies the rules of package
+// auth to the queue manager's definitions, and logs each refusal.
+package access
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// Host is what a Control needs from its queue manager.
+type Host interface {
+	QmgrDef() *objdef.Def
+	// Def returns nil if there is no such object.
+	Def(objdef.Class, string) *objdef.Def
+	Defs(objdef.Class) []*objdef.Def
+	// MCAUser is that of a SVRCONN or AMQP channel.
+	MCAUser(channel string) string
+	// ConnectedUsers returns the groups of the newest connection of each user whose groups were found by name.
+	ConnectedUsers() map[string][]string
+	RaiseEvent(mqi.Event)
+}
+
+// SecurityHost brings what security needs of the machine; daemon implements it. It must not call back into the Manager.
+type SecurityHost interface {
+	// Users reads the password file.
+	Users() (*auth.Users, error)
+	// Account is what the system knows of a user id.
+	Account(user string) auth.Account
+	// ReloadTLS reads certificates and keys again.
+	ReloadTLS() (warnings []string, err error)
+}
+
+// IdentityHost supplies the identities that come from other systems. Neither method waits for the network.
+type IdentityHost interface {
+	// Directory prepares the directory of an IDPWLDAP object.
+	Directory(authInfo *objdef.Def) (auth.UserDirectory, error)
+	// Tokens reads the token issuers. It may return nil.
+	Tokens() auth.TokenVerifier
+}
+
+// Options configure a Control. Security, Identities and HostNames may be nil.
+type Options struct {
+	Name       string // of the queue manager
+	User       string // runs the queue manager
+	Clock      clock.Clock
+	Log        *zerolog.Logger
+	Security   SecurityHost
+	Identities IdentityHost
+	HostNames  func(ctx context.Context, addr string) []string
+	Settings   Settings
+}
+
+// Control holds the access rules in effect. CHLAUTH and AUTHREC records apply with the command that changes them. The AUTHINFO
+// object, passwords and accounts apply at the start and at REFRESH SECURITY.
+type Control struct {
+	ctx  context.Context
+	host Host
+	opt  Options
+
+	gen   atomic.Uint64 // changes of records
+	recs  atomic.Pointer[recordSnap]
+	rules atomic.Pointer[ruleSnap]
+
+	loaded    atomic.Pointer[loginSources]
+	refreshed atomic.Pointer[chan struct{}]
+}
+
+// New returns a Control, which the caller must Load before use. ctx ends when the queue manager stops.
+func New(ctx context.Context, host Host, o Options) *Control {
+	return &Control{ctx: ctx, host: host, opt: o}
+}
+
+// Load reads the users, CONNAUTH and the token issuers.
+func (ctl *Control) Load(ctx context.Context) error {
+	users := auth.NewUsers()
+	if h := ctl.opt.Security; h != nil {
+		var err error
+		if users, err = h.Users(); err != nil {
+			return err
+		}
+	}
+	sources := ctl.loadSources(users)
+	if old := ctl.loaded.Swap(sources); old != nil && old.Directory != nil {
+		old.Directory.Close()
+	}
+	ctl.RecordsChanged(objdef.ClassAuthrec) // a directory compares their names differently
+	sources.LookUpConnected(ctx)
+	ctl.AnnounceRefresh()
+	return nil
+}
+
+// SecurityRefreshed returns a channel that the next REFRESH SECURITY closes.
+func (ctl *Control) SecurityRefreshed() <-chan struct{} { return *ctl.refreshed.Load() }
+
+// AnnounceRefresh tells long requests to check their credentials again.
+func (ctl *Control) AnnounceRefresh() {
+	if old := ctl.refreshed.Swap(new(make(chan struct{}))); old != nil {
+		close(*old)
+	}
+}

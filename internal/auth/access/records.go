@@ -1,0 +1,153 @@
+package access
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// recordSnap holds the authority records of a generation.
+type recordSnap struct {
+	gen  uint64
+	recs *auth.Records
+}
+
+// ruleSnap holds the channel authentication records of a generation; rules[i] is defs[i].
+type ruleSnap struct {
+	gen   uint64
+	rules []auth.Rule
+	defs  []*objdef.Def
+}
+
+// RecordsChanged is called when a record has been changed or deleted.
+func (ctl *Control) RecordsChanged(class objdef.Class) {
+	if class == objdef.ClassAuthrec || class == objdef.ClassChlauth {
+		ctl.gen.Add(1)
+	}
+}
+
+// AuthRecords are the authority records in force.
+func (ctl *Control) AuthRecords() *auth.Records {
+	gen := ctl.gen.Load() // before reading them: a change meanwhile makes the snapshot old
+	if s := ctl.recs.Load(); s != nil && s.gen == gen {
+		return s.recs
+	}
+	var list []auth.Record
+	for _, d := range ctl.host.Defs(objdef.ClassAuthrec) {
+		list = append(list, RecordOf(d))
+	}
+	s := &recordSnap{gen: gen, recs: auth.NewRecords(list)}
+	if sources := ctl.loaded.Load(); sources != nil && sources.DirectoryGroups {
+		s.recs.MatchDirectory(sources.Directory.Canonical)
+	}
+	ctl.recs.Store(s)
+	return s.recs
+}
+
+// chlauthRules are the channel authentication records in force, whether or not CHLAUTH(ENABLED) is set.
+func (ctl *Control) chlauthRules() *ruleSnap {
+	gen := ctl.gen.Load()
+	if s := ctl.rules.Load(); s != nil && s.gen == gen {
+		return s
+	}
+	s := &ruleSnap{gen: gen}
+	for _, d := range ctl.host.Defs(objdef.ClassChlauth) {
+		s.rules = append(s.rules, RuleOf(d))
+		s.defs = append(s.defs, d)
+	}
+	ctl.rules.Store(s)
+	return s
+}
+
+// RecordOf converts an AUTHREC definition.
+func RecordOf(d *objdef.Def) auth.Record {
+	r := auth.Record{Type: d.Get("OBJTYPE"), Profile: d.Get("PROFILE"), EntityType: d.Get("ENTTYPE"), Entity: d.Get("ENTITY")}
+	for _, w := range objdef.Items(d.Get("AUTHLIST")) {
+		r.Auths |= auth.ParseAuth(w)
+	}
+	return r
+}
+
+// RuleOf converts a CHLAUTH definition.
+func RuleOf(d *objdef.Def) auth.Rule {
+	t := objdef.ChlauthTypes[d.Get("TYPE")]
+	r := auth.Rule{Channel: d.Get("CHLAUTH"), Type: d.Get("TYPE"), Address: d.Get("ADDRESS"), User: d.Get("CLNTUSER"),
+		QMgr: d.Get("QMNAME"), Peer: d.Get("SSLPEER"), Issuer: d.Get("SSLCERTI"), Source: d.Get("USERSRC"),
+		MCAUser: d.Get("MCAUSER"), Check: d.Get("CHCKCLNT"), Warn: d.Get("WARN") == "YES"}
+	if t.List != "" {
+		r.List = objdef.Items(d.Get(t.List))
+	}
+	return r
+}
+
+// Need is an authority over an object.
+type Need struct {
+	Type  string // OBJTYPE of records
+	Name  string
+	Auth  auth.Auth
+	Topic string // topic string, when the object was found by one
+}
+
+func (n *Need) String() string {
+	s := n.Type + " " + n.Name
+	if n.Type == "QMGR" {
+		s = "the queue manager"
+	}
+	if n.Topic != "" {
+		s = "topic " + n.Topic
+	}
+	return s
+}
+
+// Missing returns what an identity lacks, and the records that were found.
+func (ctl *Control) Missing(id *auth.Identity, n *Need) (lacks auth.Auth, by []string) {
+	switch {
+	case id.Admin || n.Auth == 0:
+		return 0, nil
+	case id.Unproven: // not even what a record gives to that name
+		return n.Auth, nil
+	}
+	have, by := ctl.AuthRecords().Has(n.Type, n.Name, id.User, id.Groups)
+	return n.Auth &^ have, by
+}
+
+// Denial is a refusal on its way to the log and to the event queue.
+type Denial struct {
+	Op    string
+	Need  Need
+	Lacks auth.Auth
+	By    []string
+	User  string
+	Event mqi.Event
+
+	Unproven      bool // the user is an administrator by the client's word alone
+	GroupsUnknown bool
+}
+
+// Deny writes the one line that says who was refused what, and by which record.
+func (ctl *Control) Deny(d *Denial) *mqi.Error {
+	if d.GroupsUnknown { // no verdict, so no event, and the caller may try again
+		err := fmt.Errorf("user %s cannot be checked for %s: %w", d.User, &d.Need, auth.ErrUnavailable)
+		ctl.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("verb", d.Op).Str("user", d.User).Msgf("%s: %v", d.Op, err)
+		return mqi.Wrap(d.Op, d.Need.Name, mqi.MQRC_SECURITY_ERROR, err)
+	}
+	by := "no authority record matches the user or the user's groups"
+	if len(d.By) > 0 {
+		by = strings.Join(d.By, ", ")
+	}
+	if d.Unproven {
+		by = "an administrator ID asserted by the client grants no authority without a password or a CHLAUTH record"
+	}
+	ctl.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("verb", d.Op).Str("user", d.User).Str("object", d.Need.Name).
+		Str("objtype", d.Need.Type).Str("missing", d.Lacks.String()).Str("by", by).Str("channel", d.Event.Channel).
+		Str("address", d.Event.ConnName).Str("appl", d.Event.ApplName).
+		Msgf("%s: user %s lacks %s for %s (%s)", d.Op, d.User, d.Lacks, &d.Need, by)
+	e := d.Event
+	e.Reason, e.User = mqi.MQRC_NOT_AUTHORIZED, d.User
+	ctl.host.RaiseEvent(e)
+	return mqi.Wrap(d.Op, d.Need.Name, mqi.MQRC_NOT_AUTHORIZED, fmt.Errorf("user %s lacks %s for %s", d.User, d.Lacks, &d.Need))
+}
