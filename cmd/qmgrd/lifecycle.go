@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -127,11 +128,8 @@ func (e *env) start(f startFlags) error {
 	}
 	f.opt.LogLevel = level
 	f.opt.Standby = f.opt.Standby || (f.opt.Container || f.opt.Dev) && paths.MultiInstance()
-	if err := e.actAsOwner(f.opt.DataDir, f.opt.Name); err != nil {
-		return err
-	}
 	if f.detach {
-		err := e.startDetached(f)
+		err := e.startInBackground(f)
 		if errors.Is(err, daemon.ErrIsStandby) && !f.asMQ {
 			fmt.Fprintf(e.stdout, "a standby instance of queue manager %s was started\n", f.opt.Name)
 			return nil
@@ -142,6 +140,11 @@ func (e *env) start(f startFlags) error {
 		}
 		return e.warnings(f, err)
 	}
+	if err := e.actAsOwner(f.opt.DataDir, f.opt.Name); err != nil {
+		return err
+	}
+	f.opt.Unit = os.Getenv(systemd.UnitVariable)
+	os.Unsetenv(systemd.UnitVariable) // the programs of services are not the unit
 	parent := daemon.NewDetached()
 	signals := daemon.CatchStopSignals()
 	defer signals.Release()
@@ -208,6 +211,8 @@ func (e *env) start(f startFlags) error {
 		parent.Failed(err)
 	case errors.Is(err, daemon.ErrStore):
 		return withCode(exitRefused, err)
+	case f.opt.Unit != "" && errors.Is(err, daemon.ErrRunning):
+		return withCode(exitRunsOutsideUnit, fmt.Errorf("%w; stop that process, then start %s again", err, f.opt.Unit))
 	}
 	return err
 }
@@ -340,16 +345,17 @@ func (e *env) stopWith(dir, qm string, how url.Values, wait bool) error {
 	}
 	cl, err := connect(dir, qm)
 	if err != nil {
-		return err
+		return e.noteRestart(dir, qm, err)
 	}
 	ended := daemon.EndWaiter(dir, qm)
 	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/stop", how, nil)
 	if err != nil {
-		return err
+		return e.noteRestart(dir, qm, err)
 	}
 	_, _ = io.Copy(io.Discard, resp.Body) // the answer is its status
 	resp.Body.Close()
 	if wait {
+		defer e.reportQuiesce(dir, qm)()
 		return ended(e.ctx)
 	}
 	return nil
@@ -420,8 +426,14 @@ func (e *env) remove(dir, qm string, force bool) error {
 			return withCode(exitRefused, err)
 		}
 	}
+	unit, _ := systemd.Find(e.ctx, dir, qm) // only for advice
 	if err := daemon.Delete(dir, qm); err != nil {
 		return err
+	}
+	if unit != nil && unit.HasFlag("--create") {
+		fmt.Fprintf(e.stderr, "warning: the next start of its systemd unit creates %s again; run %s\n", qm, unit.Command("sudo systemctl disable --now"))
+	} else if unit != nil {
+		fmt.Fprintf(e.stderr, "warning: %s still has a systemd unit; run %s\n", qm, unit.Command("sudo systemctl disable --now"))
 	}
 	if def, err := paths.Default(dir); err == nil && def == qm {
 		if err := paths.SetDefault(dir, ""); err != nil {

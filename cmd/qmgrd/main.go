@@ -13,6 +13,7 @@ import (
 	_ "time/tzdata" // the container image has no zone files
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/systemd"
 )
 
 // Exit codes of qmgrd's own commands (interface.md §1).
@@ -44,6 +45,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 			return exitDone
 		}
 		return e.exit(name, prog.run(e, args[1:]))
+	}
+	if len(args) > 1 && args[1] == "start" && systemd.IsJournal(stderr) {
+		e.stderr = systemd.Journal{W: stderr}
 	}
 	root := e.root()
 	nameArgs(root)

@@ -211,6 +211,7 @@ func (e *env) stopWithin(dir, qm string, how url.Values, limit time.Duration, ha
 	if err := e.stopWith(dir, qm, how, false); err != nil {
 		return err
 	}
+	defer e.reportQuiesce(dir, qm)()
 	steps := []string{"immediate"}
 	if hard {
 		steps = append(steps, "preemptive")

@@ -30,6 +30,7 @@ func (e *env) switchOver(dir, qm, mode string, wait bool) error {
 	if err := e.stopWith(dir, qm, url.Values{"mode": {mode}, "switchover": {"true"}}, false); err != nil || !wait {
 		return err
 	}
+	defer e.reportQuiesce(dir, qm)()
 	return ended(e.ctx)
 }
 

@@ -1,15 +1,17 @@
 package daemon
 
 import (
+	"errors"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -19,12 +21,21 @@ const firstActivated = 3
 // maxActivated bounds how many we look at.
 const maxActivated = 64
 
-// activation holds the sockets that systemd opened for us, until somebody asks for their address.
+// activation holds the sockets that systemd opened for us. systemd keeps their ports bound, so they are lent to listeners, which
+// give them back when they stop.
 type activation struct {
-	mu  invariants.Mutex
-	tcp []net.Listener
+	mu       invariants.Mutex
+	sockets  []*activatedSocket
+	refusing bool
 	// originals are the descriptors as systemd passed them. A replicated queue manager needs them again after RestartProcess.
 	originals []*os.File
+}
+
+// activatedSocket is a TCP socket from systemd. Nothing accepts on its own descriptor; users get duplicates, which they can close.
+type activatedSocket struct {
+	*net.TCPListener
+	lent         bool
+	stopRefusing func() // nil unless connections are being refused
 }
 
 // newActivation takes LISTEN_FDS out of the environment. Sockets that are not TCP are closed: admin.sock is ours.
@@ -46,42 +57,110 @@ func newActivation() *activation {
 		if err != nil {
 			continue
 		}
-		if _, ok := l.(*net.TCPListener); !ok {
+		tcp, ok := l.(*net.TCPListener)
+		if !ok {
 			l.Close()
 			continue
 		}
-		a.tcp = append(a.tcp, l)
+		boundSegments(tcp)
+		a.sockets = append(a.sockets, &activatedSocket{TCPListener: tcp})
 	}
 	return a
 }
 
-// take returns the inherited socket for addr, or nil. The port must agree; a host, when addr has one, too.
-func (a *activation) take(addr string) net.Listener {
+// serves reports whether the socket is for addr. The port must agree; a host, when addr has one, too.
+func (s *activatedSocket) serves(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
-	if err != nil || port == "0" {
-		return nil
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for i, l := range a.tcp {
-		lhost, lport, err := net.SplitHostPort(l.Addr().String())
-		if err != nil || lport != port {
-			continue
-		}
-		if host != "" && !strings.EqualFold(host, lhost) && !net.ParseIP(host).Equal(net.ParseIP(lhost)) {
-			continue
-		}
-		a.tcp = append(a.tcp[:i], a.tcp[i+1:]...)
-		return l
-	}
-	return nil
+	ownHost, ownPort, _ := net.SplitHostPort(s.Addr().String())
+	return err == nil && port == ownPort && (host == "" || strings.EqualFold(host, ownHost) || net.ParseIP(host).Equal(net.ParseIP(ownHost)))
 }
 
-// untaken returns the sockets that are still to be asked for.
-func (a *activation) untaken() []net.Listener {
+func (s *activatedSocket) duplicate() (net.Listener, error) {
+	f, err := s.File()
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return net.FileListener(f)
+}
+
+// listen lends out systemd's socket for addr if there is one, and otherwise binds addr.
+func (a *activation) listen(addr string, backlog int) (net.Listener, error) {
+	a.mu.Lock()
+	for _, s := range a.sockets {
+		if !s.lent && s.serves(addr) {
+			defer a.mu.Unlock()
+			return a.lend(s)
+		}
+	}
+	a.mu.Unlock()
+	return listenTCP(addr, backlog)
+}
+
+// lend requires a.mu.
+func (a *activation) lend(s *activatedSocket) (net.Listener, error) {
+	s.refuse(false)
+	l, err := s.duplicate()
+	if err != nil {
+		s.refuse(a.refusing)
+		return nil, err
+	}
+	s.lent = true
+	return lentListener{l, sync.OnceFunc(func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		s.lent = false
+		s.refuse(a.refusing)
+	})}, nil
+}
+
+type lentListener struct {
+	net.Listener
+	giveBack func()
+}
+
+func (l lentListener) Close() error {
+	defer l.giveBack()
+	return l.Listener.Close()
+}
+
+// refuseIdle says whether connections to a socket without a listener are closed at once. Otherwise they wait, which is right only
+// while the queue manager starts or ends.
+func (a *activation) refuseIdle(on bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.Clone(a.tcp)
+	a.refusing = on
+	for _, s := range a.sockets {
+		s.refuse(on && !s.lent)
+	}
+}
+
+func (s *activatedSocket) refuse(on bool) {
+	if !on && s.stopRefusing != nil {
+		s.stopRefusing()
+		s.stopRefusing = nil
+	}
+	if !on || s.stopRefusing != nil {
+		return
+	}
+	l, err := s.duplicate()
+	if err != nil {
+		return // out of descriptors, so nothing could be accepted either
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			switch c, err := l.Accept(); {
+			case err == nil:
+				c.Close()
+			case errors.Is(err, net.ErrClosed):
+				return
+			default:
+				<-clock.Real().After(acceptPause)
+			}
+		}
+	})
+	s.stopRefusing = func() { l.Close(); wg.Wait() }
 }
 
 // keepAcrossExec lets the next program of this process inherit the sockets.
@@ -102,13 +181,14 @@ func (a *activation) closeOriginals() {
 	a.originals = nil
 }
 
-// closeRest closes what nobody asked for.
-func (a *activation) closeRest() {
+// close closes every socket.
+func (a *activation) close() {
+	a.refuseIdle(false)
 	a.closeOriginals()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, l := range a.tcp {
-		l.Close()
+	for _, s := range a.sockets {
+		s.Close()
 	}
-	a.tcp = nil
+	a.sockets = nil
 }

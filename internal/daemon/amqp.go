@@ -18,7 +18,7 @@ import (
 // addAMQP adds AMQP channels.
 func (d *daemon) addAMQP(f *features) error {
 	d.amqp = amqp.New(amqp.Options{User: f.options.User, Version: Version, Spiller: store.SpillerOf(d.store), NoAutoStart: d.opt.NoAutoStart,
-		Listen: func(addr string) (net.Listener, error) { return listenTCP(addr, 0) }})
+		Listen: func(addr string) (net.Listener, error) { return d.act.listen(addr, 0) }})
 	d.metrics = append(d.metrics, d.amqp.Samples)
 	f.options.Components = append(f.options.Components, d.amqp)
 	f.options.Commands = append(f.options.Commands, d.amqp.Commands()...)

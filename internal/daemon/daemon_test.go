@@ -277,22 +277,28 @@ func TestFailedStartGivesEverythingBack(t *testing.T) {
 }
 
 func TestActivationTakesThePortAsked(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &activation{tcp: []net.Listener{l}}
+	a := &activation{sockets: []*activatedSocket{{TCPListener: l}}}
+	defer a.close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	for _, other := range []string{"127.0.0.1:1", "10.1.1.1:" + port, ":0", "nonsense"} {
-		if a.take(other) != nil {
-			t.Errorf("%s was given the socket", other)
+		if a.sockets[0].serves(other) {
+			t.Errorf("%s would be given the socket", other)
 		}
 	}
-	if a.take(":"+port) != l || a.take(":"+port) != nil {
-		t.Error("the socket is given once, for its port")
+	for _, addr := range []string{":" + port, "127.0.0.1:" + port} {
+		lent, err := a.listen(addr, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := a.listen(l.Addr().String(), 0); err == nil {
+			t.Error("the socket was lent twice at once")
+		}
+		lent.Close()
 	}
-	a.closeRest()
-	l.Close()
 }
 
 func TestServices(t *testing.T) {

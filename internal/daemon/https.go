@@ -54,11 +54,9 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	} else if !isLoopback(host) {
 		return errors.New("--http-insecure needs a loopback address; omit it to serve TLS on any address")
 	}
-	l := d.act.take(addr)
-	if l == nil {
-		if l, err = net.Listen("tcp", addr); err != nil {
-			return err
-		}
+	l, err := d.act.listen(addr, 0)
+	if err != nil {
+		return err
 	}
 	d.httpAddr = l.Addr().String()
 	options := d.webOptions(insecure)

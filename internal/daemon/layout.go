@@ -40,6 +40,7 @@ const (
 	StatusEndedNow     = "Ended immediately"
 	StatusEndedHard    = "Ended preemptively"
 	StatusEndedCrashed = "Ended unexpectedly"
+	StatusNotAvailable = "Status not available"
 )
 
 const (

@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // Bound is a listener as qmgrd status --json shows it.
@@ -33,7 +34,7 @@ type listeners struct {
 
 	mu     invariants.Mutex
 	all    map[string]net.Listener
-	failed map[string]string // why a listener's last start failed
+	failed map[string]string // why a listener's last start failed, so that retries do not fill the log
 	closed bool              // closeAll was here: the queue manager ends
 
 	announced bool // the queue manager is ready
@@ -59,15 +60,14 @@ func (h *listeners) Start(name, addr string, backlog int) (string, error) {
 	if l, ok := h.all[name]; ok {
 		return l.Addr().String(), fmt.Errorf("listener %s is already listening on %s", name, l.Addr())
 	}
-	l := h.act.take(addr)
-	if l == nil {
-		var err error
-		if l, err = listenTCP(addr, backlog); err != nil {
+	l, err := h.act.listen(addr, backlog)
+	if err != nil {
+		if h.failed[name] != err.Error() {
 			h.log.Error().Str(obs.FieldAMQ, "AMQ9218E").Str("listener", name).Str("address", addr).Err(err).
 				Msgf("listener %s cannot bind %s", name, addr)
-			h.failed[name] = fmt.Sprintf("listener %s cannot bind %s: %v", name, addr, err)
-			return "", err
 		}
+		h.failed[name] = err.Error()
+		return "", err
 	}
 	boundSegments(l)
 	h.all[name] = l
@@ -137,18 +137,6 @@ func (h *listeners) bound() []Bound {
 	return out
 }
 
-// warnings says which listeners could not be started, by name.
-func (h *listeners) warnings() []string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var out []string
-	for _, w := range h.failed {
-		out = append(out, w)
-	}
-	sort.Strings(out)
-	return out
-}
-
 // closeAll closes every port; the loops end with it.
 func (h *listeners) closeAll() {
 	h.mu.Lock()
@@ -157,5 +145,29 @@ func (h *listeners) closeAll() {
 	for n, l := range h.all {
 		l.Close()
 		delete(h.all, n)
+	}
+}
+
+// listenerWarnings says which LISTENER objects could not bind their address.
+func (d *daemon) listenerWarnings() (warnings []string) {
+	for _, o := range d.qm.List("*", qmgr.ClassListener) {
+		if st, _ := o.RunStatus(); st.Failure != "" {
+			warnings = append(warnings, "listener "+o.Name+" "+st.Failure)
+		}
+	}
+	return warnings
+}
+
+func (d *daemon) listenerSamples(emit func(obs.Sample)) {
+	for _, o := range d.qm.List("*", qmgr.ClassListener) {
+		st, running := o.RunStatus()
+		sample := obs.Sample{Name: "qmgrd_listener_bind_failed", Help: "1 if the listener could not bind its address, 0 if it is running.",
+			Labels: []string{"qmgr", "listener"}, Values: []string{d.opt.Name, o.Name}}
+		if st.Failure != "" {
+			sample.Value = 1
+		} else if !running {
+			continue
+		}
+		emit(sample)
 	}
 }

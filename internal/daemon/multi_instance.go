@@ -73,6 +73,7 @@ func refuseIfStandby(dir, qm string) error {
 // startOrTakeOver is start. A standby has told systemd that it is ready, so it must answer the watchdog throughout a long recovery.
 func (d *daemon) startOrTakeOver(ctx context.Context) error {
 	if d.wasStandby {
+		d.notify.send(statusField(StatusStarting + " as the active instance"))
 		group := obs.NewGroup(ctx, d.standbyLog())
 		group.Go("watchdog", d.answerWatchdog)
 		defer group.Wait()

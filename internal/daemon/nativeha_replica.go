@@ -32,8 +32,8 @@ func (d *daemon) serveAsReplica() error {
 			return server.Shutdown(grace)
 		})
 	}
-	lent := []*borrowedListener{{deadlineListener: d.sock}}
-	serve("socket", web.NewReplica(options, false), lent[0])
+	socket := &borrowedListener{deadlineListener: d.sock}
+	serve("socket", web.NewReplica(options, false), socket)
 	if d.containerEnables("MQ_ENABLE_METRICS") {
 		if l, err := net.Listen("tcp", metricsAddr); err != nil {
 			d.log.Error().Err(err).Msgf("MQ_ENABLE_METRICS: cannot serve metrics on %s", metricsAddr)
@@ -41,20 +41,16 @@ func (d *daemon) serveAsReplica() error {
 			serve("metrics", web.NewReplica(options, true), l)
 		}
 	}
-	for _, l := range d.act.untaken() { // systemd accepts connections on these, and clients would wait
-		l := &borrowedListener{deadlineListener: l.(*net.TCPListener)}
-		lent = append(lent, l)
-		servers.Go("refuse clients", l.refuseAll)
-	}
+	d.act.refuseIdle(true)
+	servers.Go("unit status", func(ctx context.Context) error { return d.notify.followStatus(ctx, StatusReplica, d.replicaStatus) })
 	d.group.Go("replica watchdog", func(ctx context.Context) error {
 		return d.notify.watchdog(ctx, func() bool { return !d.serving.Load() })
 	})
 	d.ha.stopServers = sync.OnceFunc(func() {
 		servers.Stop()
 		_ = servers.Wait() // a request that was cut short is repeated by its sender
-		for _, l := range lent {
-			_ = l.SetDeadline(time.Time{})
-		}
+		_ = socket.SetDeadline(time.Time{})
+		d.act.refuseIdle(false)
 	})
 	return nil
 }
@@ -106,22 +102,4 @@ func (l *borrowedListener) Accept() (net.Conn, error) {
 func (l *borrowedListener) Close() error {
 	l.closed.Store(true)
 	return l.SetDeadline(time.Unix(1, 0))
-}
-
-// refuseAll closes every connection at once, until ctx ends.
-func (l *borrowedListener) refuseAll(ctx context.Context) error {
-	closed := make(chan struct{})
-	context.AfterFunc(ctx, func() { l.Close(); close(closed) })
-	for ctx.Err() == nil {
-		if c, err := l.Accept(); err == nil {
-			c.Close()
-			continue
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(acceptPause):
-		}
-	}
-	<-closed
-	return nil
 }

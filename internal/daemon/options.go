@@ -60,6 +60,9 @@ type Options struct {
 	// Restart calls RestartProcess when an active instance loses its role. If it is nil, Run returns an error instead.
 	Restart func() error
 
+	// Unit names the systemd unit that runs this process, if any.
+	Unit string
+
 	// AcceptLoss starts on a damaged store and gives up what is damaged.
 	AcceptLoss bool
 	// Embedded leaves the garbage collector to the program that hosts the queue manager.

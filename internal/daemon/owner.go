@@ -58,6 +58,23 @@ func BecomeOwner(dataDir, qm string) (string, error) {
 	return name, nil
 }
 
+// ReturnToOwner gives root's files in a queue manager's directory to its owner, as BecomeOwner does, but the process stays root.
+func ReturnToOwner(dataDir, qm string) error {
+	dir, err := find(dataDir, qm)
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	info, err := os.Lstat(dir)
+	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		info, err = followOwnLink(dir, info)
+	}
+	if err == nil {
+		owner, _ := paths.Owner(info)
+		returnTo(owner, dir, ".")
+	}
+	return err
+}
+
 // followOwnLink describes the target of a link. A user's link to somebody else's directory is refused, because that user
 // would choose whom root acts as.
 func followOwnLink(name string, link fs.FileInfo) (fs.FileInfo, error) {

@@ -10,7 +10,9 @@ import (
 	"os/user"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +32,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -45,6 +48,8 @@ type daemon struct {
 	notify notifier
 	act    *activation
 	lock   io.Closer
+
+	created bool // by this start
 
 	instance   *standby.Active // nil unless a standby is permitted
 	wasStandby bool
@@ -84,33 +89,48 @@ type daemon struct {
 	// foreground maps the listeners of runmqlsr to channels that endmqlsr closes.
 	foreground sync.Map
 
+	keyWarnings atomic.Pointer[[]string] // from the last reading of the key repository
+
 	serving    atomic.Bool // the start is complete
 	configured atomic.Bool // the start-up scripts have run, including their deferred commands
 }
 
 // Run starts a manager, says when it is ready, and returns when it has ended. An error before ready means that
 // nothing was started.
-func Run(ctx context.Context, o Options) error {
-	dir, err := prepare(ctx, o)
-	if err != nil {
-		return err
-	}
-	d := &daemon{opt: o, dir: dir, clk: clock.Real(), act: &activation{}, stops: make(chan StopRequest, 4)}
+func Run(ctx context.Context, o Options) (err error) {
+	d := &daemon{opt: o, clk: clock.Real(), act: &activation{}, stops: make(chan StopRequest, 4)}
 	if !o.Embedded { // otherwise systemd's variables and sockets belong to the embedding program
 		d.notify, d.act = newNotifier(d.clk), newActivation()
 	}
-	defer d.act.closeRest()
+	defer d.act.close()
+	defer func() {
+		if err != nil {
+			d.notify.send(statusField(systemd.FailedStatus + err.Error()))
+		}
+	}()
+	_, err = find(o.DataDir, o.Name)
+	d.created = errors.Is(err, ErrNoSuch)
+	if d.dir, err = prepare(ctx, o); err != nil {
+		return err
+	}
 	if d.opt.Exit == nil {
 		d.opt.Exit = os.Exit
 	}
 	if err := d.acquire(ctx); errors.Is(err, standby.ErrEnded) {
+		d.notify.stopping(StatusEndedNormal)
 		return nil
 	} else if err != nil {
 		return err
 	}
 	defer d.lock.Close()
+	return paths.ExplainDenied(d.run(ctx))
+}
+
+// run starts the queue manager and serves until it ends. The lock is held.
+func (d *daemon) run(ctx context.Context) error {
 	if err := d.startOrTakeOver(ctx); err != nil {
 		if d.ha != nil && (errors.Is(err, errReplicaEnded) || ctx.Err() != nil || d.restartIfSteppedDown()) {
+			defer d.notify.stopping(StatusEndedNormal)
 			return d.endReplica()
 		}
 		return errors.Join(err, d.abandon())
@@ -129,6 +149,16 @@ func prepare(ctx context.Context, o Options) (string, error) {
 		return find(o.DataDir, o.Name)
 	}
 	return dir, err
+}
+
+// logCreation reports a queue manager that this start has created. Beside others, its name may be a slip.
+func (d *daemon) logCreation() {
+	entry, others := d.log.Info(), ""
+	names, _ := paths.List(d.opt.DataDir)
+	if names = slices.DeleteFunc(names, func(name string) bool { return name == d.opt.Name }); len(names) > 0 {
+		entry, others = d.log.Warn(), ", which also has "+strings.Join(names[:min(len(names), 10)], ", ")
+	}
+	entry.Str(obs.FieldAMQ, "AMQ8001I").Msgf("queue manager %s did not exist and was created in %s%s", d.opt.Name, d.opt.DataDir, others)
 }
 
 // start brings everything up to the point where the doors can open.
@@ -157,8 +187,17 @@ func (d *daemon) start(ctx context.Context) error {
 	for _, w := range cfg.Warnings {
 		d.log.Warn().Str(obs.FieldAMQ, "AMQ7090W").Msg(w)
 	}
+	if d.created {
+		d.logCreation()
+	}
+	if d.opt.Unit != "" {
+		if err := systemd.Record(d.dir, d.opt.Unit); err != nil {
+			d.log.Warn().Err(err).Msg("cannot record the systemd unit; unless it is enabled, strmqm will not use it")
+		}
+	}
 	d.group = obs.NewGroup(context.WithoutCancel(ctx), d.log)
 	d.listeners = newListeners(d.group, d.log, d.act)
+	d.metrics = append(d.metrics, d.listenerSamples)
 	d.services = newServices(d.log, d.dir, d.clk)
 	d.bindSocket = sync.OnceValue(d.claimSocket)
 	d.services.installPath, d.services.bindSocket = d.opt.InstallPath, d.bindSocket
@@ -325,7 +364,10 @@ func (d *daemon) statusNow() web.Status {
 	if d.instance != nil {
 		st.Instances, _ = instanceStatus(d.dir)
 	}
-	st.Warnings = d.listeners.warnings()
+	st.Warnings = append(d.quiesceWarnings(), d.listenerWarnings()...)
+	if keys := d.keyWarnings.Load(); keys != nil {
+		st.Warnings = append(st.Warnings, *keys...)
+	}
 	st.Warnings = append(st.Warnings, d.groupWarnings()...)
 	d.addReplicationStatus(&st)
 	for _, f := range d.missingRuleFindings() {
@@ -348,7 +390,10 @@ func (d *daemon) ready() {
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
 		Msgf("queue manager %s is ready", d.opt.Name)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
-	d.notify.send("READY=1\nSTATUS=Running\nMAINPID=" + strconv.Itoa(os.Getpid()))
+	d.act.refuseIdle(true)
+	text := statusText(d.statusNow())
+	d.notify.send("READY=1\n" + statusField(text) + "\nMAINPID=" + strconv.Itoa(os.Getpid()))
+	d.group.Go("unit status", func(ctx context.Context) error { return d.notify.followStatus(ctx, text, d.statusNow) })
 	if d.opt.Ready != nil {
 		d.opt.Ready()
 	}

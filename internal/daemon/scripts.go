@@ -65,7 +65,7 @@ func (d *daemon) runScripts(ctx context.Context) error {
 	for i, place := range slices.Concat(auto, d.opt.Scripts) {
 		files, err := filesIn(place, ".mqsc")
 		if err != nil {
-			return fmt.Errorf("%w: %v", ErrScript, err)
+			return fmt.Errorf("%w: %w", ErrScript, err)
 		}
 		if len(files) == 0 && place != containerScripts {
 			d.log.Warn().Str("directory", place).Msg("the start-up script directory has no *.mqsc file")
@@ -95,7 +95,7 @@ func sameFile(a, b string) bool {
 func (s *script) runFile(ctx context.Context) error {
 	f, err := os.Open(s.name)
 	if err != nil {
-		return fmt.Errorf("%w: %v", ErrScript, err)
+		return fmt.Errorf("%w: %w", ErrScript, err)
 	}
 	defer f.Close()
 	if err := s.run(ctx, s.d.withSources(s.name, f)); err != nil {

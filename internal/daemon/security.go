@@ -110,6 +110,7 @@ func (d *daemon) loadKeysAtStart() {
 
 // loadKeys reads the key repository that the queue manager's attributes name.
 func (d *daemon) loadKeys() (warnings []string, err error) {
+	defer func() { err = d.noteKeys(err) }()
 	var labels []string
 	for _, channel := range d.definitions(objdef.ClassChannel) {
 		labels = append(labels, strings.TrimSpace(channel.Get("CERTLABL")))

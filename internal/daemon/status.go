@@ -42,7 +42,7 @@ func StatusOf(ctx context.Context, dataDir, qm string) (web.Status, error) {
 	up, err := running(dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		st.Status = "Status not available"
+		st.Status = StatusNotAvailable
 		return st, nil
 	case err != nil:
 		return st, err
@@ -123,7 +123,7 @@ func Statuses(ctx context.Context, dataDir string) ([]web.Status, error) {
 			continue // deleted since
 		}
 		if errors.Is(err, fs.ErrPermission) {
-			out = append(out, web.Status{Name: n, Status: "Status not available", Listeners: []web.Listener{},
+			out = append(out, web.Status{Name: n, Status: StatusNotAvailable, Listeners: []web.Listener{},
 				Warnings: []string{err.Error()}})
 			continue
 		}

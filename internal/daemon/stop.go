@@ -73,7 +73,12 @@ func (d *daemon) serve(ctx context.Context) error {
 }
 
 // alive answers the watchdog. If the core is deadlocked it blocks, and systemd restarts the process.
+//
+// A stop is never cut short by the watchdog: saving NPMCLASS(HIGH) messages may hold the store for long.
 func (d *daemon) alive() bool {
+	if d.status.Load() != StatusRunning {
+		return true
+	}
 	d.qm.Status()
 	d.qm.Defined(qmgr.ClassListener, portListener)
 	select {
@@ -119,7 +124,8 @@ func (d *daemon) stop(r StopRequest, fault error) error {
 		d.sendAway()
 		return nil
 	})
-	d.notify.send("STOPPING=1\nSTATUS=" + stoppingWords[r.Mode])
+	d.group.Go("quiesce log", d.logQuiesce)
+	d.act.refuseIdle(r.Mode == store.Quiesce) // otherwise new clients can wait for the next start
 	ctx, quicker := context.WithCancel(context.Background())
 	defer quicker()
 	type outcome struct {
@@ -131,8 +137,8 @@ func (d *daemon) stop(r StopRequest, fault error) error {
 	var hard <-chan time.Time
 	if r.Mode == store.Preempt {
 		hard = d.clk.After(preemptGrace)
-	} else if d.cfg.gracePeriod > 0 && r.Why == syscall.SIGTERM.String() {
-		hard = d.clk.After(d.cfg.gracePeriod)
+	} else {
+		hard = d.graceEnd(r)
 	}
 	mode := r.Mode
 	for {
@@ -143,6 +149,9 @@ func (d *daemon) stop(r StopRequest, fault error) error {
 			d.exit(store.Preempt, fault)
 		case n := <-d.stops:
 			d.sendAway()
+			if hard == nil {
+				hard = d.graceEnd(n)
+			}
 			if n.Mode <= mode {
 				continue
 			}
@@ -157,6 +166,14 @@ func (d *daemon) stop(r StopRequest, fault error) error {
 	}
 }
 
+// graceEnd returns when a container's grace period is over, or nil if the request does not begin one.
+func (d *daemon) graceEnd(r StopRequest) <-chan time.Time {
+	if d.cfg.gracePeriod > 0 && r.Why == syscall.SIGTERM.String() {
+		return d.clk.After(d.cfg.gracePeriod)
+	}
+	return nil
+}
+
 // faultCode is the exit code of a process that ends as it stands because of a fault; run's error gives the same.
 const faultCode = 10
 
@@ -168,11 +185,13 @@ func (d *daemon) exit(mode store.StopMode, fault error) {
 	}
 	d.services.signalAll()
 	_ = writeState(d.dir, state{word, 0}) // the process ends whatever comes of it
+	d.notify.stopping(word)
 	d.opt.Exit(code)
 }
 
 // ended closes the doors that had to stay open while the manager was ending, so that status could be asked.
 func (d *daemon) ended(mode store.StopMode, failed bool, err error) error {
+	d.notify.stopping(stoppingWords[mode]) // the store is closed, and the watchdog ends here
 	d.group.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -197,6 +216,7 @@ func (d *daemon) ended(mode store.StopMode, failed bool, err error) error {
 	if err := writeState(d.dir, state{word, 0}); err != nil {
 		d.log.Warn().Err(err).Msg("could not save the shutdown status")
 	}
+	d.notify.send(statusField(word))
 	errs = append(errs, d.errlog.Close())
 	return errors.Join(errs...)
 }

@@ -125,10 +125,10 @@ type securityHost struct{ d *daemon }
 // Users implements access.SecurityHost.
 func (h securityHost) Users() (*auth.Users, error) {
 	users, err := h.d.readUsers()
-	if err != nil || !h.d.inContainer() {
-		return users, err
+	if err == nil && h.d.inContainer() {
+		err = h.d.secretUsers.addTo(users)
 	}
-	return users, h.d.secretUsers.addTo(users)
+	return users, paths.ExplainDenied(err)
 }
 
 // ReloadTLS implements access.SecurityHost.

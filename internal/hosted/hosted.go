@@ -2,6 +2,7 @@
 package hosted
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -45,6 +46,9 @@ type Supervisor struct {
 	Log       *zerolog.Logger
 
 	QMgr, Dir, User string // for the inserts of services
+
+	retryOnce sync.Once
+	retries   chan struct{} // see retryWanted
 }
 
 // Object is a listener or service: its current definition and its state.
@@ -67,6 +71,7 @@ type Status struct {
 	PID     int
 	Address string // of a listener
 	Started time.Time
+	Failure string // why a listener could not bind, until it does or is stopped
 }
 
 const (
@@ -108,10 +113,26 @@ func (s *State) rename(from, to string) bool {
 	return true
 }
 
-func (s *State) reset() {
+func (s *State) reset() { s.fail("") }
+
+// fail makes the state stopped, for a reason.
+func (s *State) fail(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status = Status{}
+	s.status = Status{Failure: why}
+}
+
+// leaveFailure replaces the status of a listener that could not bind, and reports whether it was one.
+func (s *State) leaveFailure(state string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.status.State != stopped || s.status.Failure == "" {
+		return false
+	}
+	if s.status.State = state; state == stopped {
+		s.status.Failure = ""
+	}
+	return true
 }
 
 // startsWithQMgr reports whether CONTROL ties the object's start to the queue manager's.

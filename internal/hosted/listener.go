@@ -1,8 +1,10 @@
 package hosted
 
 import (
+	"context"
 	"net"
 	"os"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
@@ -46,6 +48,9 @@ func (s *Supervisor) StartListener(c *attr.Command, o Object) *attr.Reply {
 
 // StopListener runs STOP LISTENER.
 func (s *Supervisor) StopListener(c *attr.Command, o Object) *attr.Reply {
+	if o.leaveFailure(stopped) && o.startsWithQMgr() {
+		return nil // it is no longer tried again
+	}
 	if !o.rename(running, stopping) {
 		return alreadyThere(c, o, mqi.MQRCCF_LISTENER_STOPPED, command.MsgListenerIdle)
 	}
@@ -67,7 +72,7 @@ func (s *Supervisor) AutostartListener(o Object) {
 
 // ShutDownListener stops a listener if it is running. A failure is logged.
 func (s *Supervisor) ShutDownListener(o Object) {
-	if !o.rename(running, stopping) {
+	if o.leaveFailure(stopped) || !o.rename(running, stopping) {
 		return
 	}
 	if err := s.unbind(o); err != nil {
@@ -78,11 +83,47 @@ func (s *Supervisor) ShutDownListener(o Object) {
 func (s *Supervisor) bind(o Object) error {
 	bound, err := s.Listeners.Start(o.Name, listenAddr(o.Def), int(o.Int("BACKLOG")))
 	if err != nil {
-		o.reset()
+		o.fail("cannot bind " + listenAddr(o.Def) + ": " + err.Error())
+		if o.startsWithQMgr() {
+			select {
+			case s.retryWanted() <- struct{}{}:
+			default:
+			}
+		}
 		return err
 	}
-	o.move(starting, Status{running, os.Getpid(), bound, s.Clock.Now()})
+	o.move(starting, Status{State: running, PID: os.Getpid(), Address: bound, Started: s.Clock.Now()})
 	return nil
+}
+
+// RetryInterval is the time between attempts to bind a listener that starts with the queue manager.
+const RetryInterval = 5 * time.Second
+
+// retryWanted holds a value if such a listener has failed since the last attempts.
+func (s *Supervisor) retryWanted() chan struct{} {
+	s.retryOnce.Do(func() { s.retries = make(chan struct{}, 1) })
+	return s.retries
+}
+
+// RetryListeners keeps trying those that could not bind, until ctx ends. each calls its argument for every listener.
+func (s *Supervisor) RetryListeners(ctx context.Context, each func(func(Object))) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.retryWanted():
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.Clock.After(RetryInterval):
+		}
+		each(func(o Object) {
+			if o.startsWithQMgr() && o.leaveFailure(starting) {
+				_ = s.bind(o) // the state keeps the failure
+			}
+		})
+	}
 }
 
 func (s *Supervisor) unbind(o Object) error {

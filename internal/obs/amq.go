@@ -133,11 +133,14 @@ var notices = map[string]Notice{
 	"AMQ7090": {"Part of qm.ini is unknown or invalid, and is ignored.",
 		"Correct or remove it."},
 	"AMQ8003": {"The queue manager has started.", "None."},
+	"AMQ8001": {"The queue manager did not exist, so the start created it.",
+		"None if this was intended. If its name was mistyped, stop it, delete it with dltmqm and disable its systemd unit."},
 	"AMQ8004": {"The queue manager has ended.", "None."},
 	"AMQ8156": {"The queue manager is ending and accepts no new work.", "None."},
 	"AMQ9209": {"A connection was closed unexpectedly.", "See the message text for the cause."},
 	"AMQ9218": {"A listener could not bind its address.",
-		"Check whether another program is using the port (ss -ltnp) and that the address belongs to this machine."},
+		"Check whether another program is using the port (ss -ltnp) and that the address belongs to this machine. " +
+			"A listener that starts with the queue manager is tried again every five seconds."},
 }
 
 // Explain finds the row of an identifier, with or without its severity letter.

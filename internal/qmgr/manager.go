@@ -278,6 +278,9 @@ func (m *Manager) Start(ctx context.Context) error {
 		return err
 	}
 	m.wg.Go(m.runDelays) // after the components, which route what is due
+	m.wg.Go(func() {
+		m.hosted.RetryListeners(m.ctx, func(do func(hosted.Object)) { m.eachHosted(m.ctx, ClassListener, do) })
+	})
 	if !m.opt.NoAutoStart {
 		m.eachHosted(ctx, ClassListener, m.hosted.AutostartListener)
 		m.eachHosted(ctx, ClassService, m.hosted.AutostartService)

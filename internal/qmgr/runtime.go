@@ -162,13 +162,16 @@ func (m *Manager) quiesceConns(ctx context.Context, mode store.StopMode) {
 	}
 }
 
+// delaysQuiesce reports whether a quiesced stop waits for the connection.
+func (c *Conn) delaysQuiesce() bool { return !c.opt.Internal && !c.opt.Commands }
+
 // waitConns returns when only the queue manager's own connections are left.
 func (m *Manager) waitConns(ctx context.Context) {
 	for {
 		m.rt.mu.Lock()
 		left, gone := 0, m.rt.gone
 		for _, c := range m.rt.conns {
-			if !c.opt.Internal && !c.opt.Commands {
+			if c.delaysQuiesce() {
 				left++
 			}
 		}

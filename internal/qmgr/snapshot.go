@@ -32,11 +32,27 @@ type Status struct {
 	Started     time.Time
 	Connections int
 	Store       store.Stats
+
+	Awaited []Application // the connections that a quiesce waits for; empty until a stop begins
+}
+
+// Application identifies the program of a connection.
+type Application struct {
+	ApplName, User, Channel, ConnName string
+	PID                               int
 }
 
 // Status returns the current state.
 func (m *Manager) Status() Status {
-	return Status{State: stateNames[m.state.Load()], ChannelInitiator: m.partStatus(PartChannels),
+	var awaited []Application
+	if m.state.Load() == stateQuiescing {
+		for _, c := range m.sortedConns() {
+			if c.delaysQuiesce() {
+				awaited = append(awaited, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
+			}
+		}
+	}
+	return Status{State: stateNames[m.state.Load()], Awaited: awaited, ChannelInitiator: m.partStatus(PartChannels),
 		CommandServer: m.partStatus(PartCommandServer), Dir: m.opt.Dir, Started: m.startedAt,
 		Connections: len(m.connections()), Store: m.opt.Store.Stats()}
 }

@@ -20,6 +20,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Certificate {{ $labels.label }} of {{ $labels.qmgr }} has expired or expires within 30 days"
+      - alert: ListenerCannotBind
+        expr: qmgrd_listener_bind_failed == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Listener {{ $labels.listener }} of {{ $labels.qmgr }} cannot bind its address"
       - alert: QueueNearlyFull
         expr: ibmmq_queue_depth{queue!~"SYSTEM[.]ADMIN[.].*[.]EVENT"} / (ibmmq_queue_attribute_max_depth > 0) > 0.8
         for: 2m

@@ -15,6 +15,7 @@ tests:
       - {series: 'qmgrd_nativeha_has_quorum{ha_instance="a"}', values: 1+0x10}
       - {series: 'qmgrd_nativeha_active{ha_instance="a"}', values: 1+0x10}
       - {series: 'qmgrd_nativeha_in_sync_instances{ha_instance="a"}', values: 3+0x10}
+      - {series: 'qmgrd_listener_bind_failed{listener="L"}', values: 0+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 1+0x10}
       - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 3+0x10}
     promql_expr_test:
@@ -60,6 +61,7 @@ tests:
       - {series: 'qmgrd_nativeha_active{ha_instance="a"}', values: 1+0x10}
       - {series: 'qmgrd_nativeha_in_sync_instances{ha_instance="a"}', values: 2+0x10}
       - {series: 'qmgrd_nativeha_certificate_expiry_timestamp_seconds{ha_instance="a"}', values: 86400+0x10}
+      - {series: 'qmgrd_listener_bind_failed{listener="L"}', values: 1+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 0+0x10}
       - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 0+5x10}
     promql_expr_test:
@@ -69,6 +71,7 @@ tests:
           - {labels: '{alertname="QueueManagerDown"}', value: 1}
           - {labels: '{alertname="DiskNearlyFull"}', value: 1}
           - {labels: '{alertname="CertificateExpiring"}', value: 1}
+          - {labels: '{alertname="ListenerCannotBind"}', value: 1}
           - {labels: '{alertname="QueueNearlyFull"}', value: 1}
           - {labels: '{alertname="MessagesWaiting"}', value: 1}
           - {labels: '{alertname="TransmissionQueueStalled"}', value: 1}

@@ -1,0 +1,126 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+const (
+	// statusInterval is how often the status is checked for changes that systemd must be told.
+	statusInterval = time.Second
+	// maxStatusText keeps a notification below the 4096 bytes that systemd reads.
+	maxStatusText = 2000
+)
+
+// statusText is the line that systemctl status shows: the state, the role and the warnings.
+func statusText(st web.Status) string {
+	text := st.Status
+	if ha := st.NativeHA; ha != nil {
+		text += fmt.Sprintf(" ROLE(%s) INSTANCE(%s) QUORUM(%s)", ha.Local().Role, ha.Instance, ha.Quorum())
+	}
+	switch len(st.Instances) {
+	case 1:
+		text += " as the active instance, without a standby"
+	case 2:
+		text += " as the active instance, with a standby on " + st.Instances[1].Host
+	}
+	return strings.Join(append([]string{text}, st.Warnings...), "; ")
+}
+
+// statusField makes one field of a notification. A line break in the text would begin another.
+func statusField(text string) string {
+	if len(text) > maxStatusText {
+		text = text[:maxStatusText] + "..."
+	}
+	return "STATUS=" + strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) {
+			return ' '
+		}
+		return c
+	}, strings.ToValidUTF8(text, "?"))
+}
+
+// followStatus tells systemd whenever the status differs from the text that it was last told, until ctx ends.
+func (n notifier) followStatus(ctx context.Context, told string, status func() web.Status) error {
+	for n.addr != "" {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-n.clk.After(statusInterval):
+		}
+		if text := statusText(status()); text != told {
+			told = text
+			n.send(statusField(text))
+		}
+	}
+	return nil
+}
+
+// stopping tells systemd that the process is about to exit. It must not be sent earlier: systemd would start TimeoutStopSec, and
+// would no longer send SIGTERM for systemctl stop.
+func (n notifier) stopping(status string) { n.send("STOPPING=1\n" + statusField(status)) }
+
+// QuiesceWarning begins the warning that lists the connections that a quiesce waits for.
+const QuiesceWarning = "waiting for applications to disconnect: "
+
+// maxAwaitedShown bounds the connections that the warning names.
+const maxAwaitedShown = 10
+
+func (d *daemon) quiesceWarnings() []string {
+	if d.status.Load() != StatusQuiescing {
+		return nil
+	}
+	var names []string
+	awaited := d.qm.Status().Awaited
+	for _, c := range awaited[:min(len(awaited), maxAwaitedShown)] {
+		name := fmt.Sprintf("%q (user %q", c.ApplName, c.User)
+		if c.Channel != "" {
+			name += fmt.Sprintf(", channel %s from %s", c.Channel, c.ConnName)
+		} else if c.PID != 0 {
+			name += fmt.Sprintf(", process %d", c.PID)
+		}
+		names = append(names, name+")")
+	}
+	if more := len(awaited) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{QuiesceWarning + strings.Join(names, ", ")}
+}
+
+// logQuiesce logs what a quiesce waits for: once it has lasted a moment, and then at most once a minute if that changes.
+func (d *daemon) logQuiesce(ctx context.Context) error {
+	logged := ""
+	for wait := statusInterval; ; wait = time.Minute {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-d.clk.After(wait):
+		}
+		for _, text := range d.quiesceWarnings() {
+			if text != logged {
+				logged = text
+				d.log.Warn().Str(obs.FieldAMQ, "AMQ8156W").Msgf("queue manager %s is %s; endmqm -i ends it without them", d.opt.Name, text)
+			}
+		}
+	}
+}
+
+// noteKeys explains the outcome of reading the key repository, and keeps it for the status.
+func (d *daemon) noteKeys(err error) error {
+	var warnings []string
+	if err = paths.ExplainDenied(err); err != nil {
+		warnings = []string{"keys and certificates cannot be read: " + err.Error()}
+	}
+	d.keyWarnings.Store(&warnings)
+	return err
+}
