@@ -7,6 +7,8 @@ import (
 	"sort"
 	"strings"
 	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // commonKind holds the options that many commands share: ALL, WHERE, IGNSTATE, PURGE …
@@ -32,7 +34,7 @@ var (
 	schemaOnce  sync.Once
 	schemaIndex map[Kind]*Schema
 
-	unionMu sync.Mutex
+	unionMu invariants.Mutex
 	unionBy = map[Kind]*Schema{}
 )
 

@@ -2,7 +2,8 @@ package esql
 
 import (
 	"cmp"
-	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // Shared holds the SHARED variables of one flow. The zero value is ready to use.
@@ -12,7 +13,7 @@ import (
 type Shared struct {
 	Memory Memory
 
-	mu   sync.Mutex // for invocations without a Lock
+	mu   invariants.Turn // for invocations without a Lock
 	vars map[sharedKey]*sharedVariable
 }
 

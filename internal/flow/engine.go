@@ -18,6 +18,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -49,16 +50,16 @@ type Engine struct {
 	calls  callTable
 
 	// admin serialises definition changes with starts. It comes before storageMu, which comes before mu.
-	admin   sync.Mutex
+	admin   invariants.Turn
 	stopped bool
 
-	storageMu sync.Mutex // held while storage queues are loaded
+	storageMu invariants.Turn // held while storage queues are loaded
 
-	mu       sync.Mutex
+	mu       invariants.Mutex
 	flows    map[string]*flow    // the latest run of each flow
 	storages map[string]*storage // by QPREFIX
 
-	traceMu sync.Mutex
+	traceMu invariants.Mutex
 	trace   io.WriteCloser
 }
 

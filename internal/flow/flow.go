@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -58,7 +59,7 @@ type flow struct {
 
 	messagesIn, messagesOut, backouts, lastMessage atomic.Int64
 
-	mu         sync.Mutex
+	mu         invariants.Mutex
 	workers    []*worker
 	lastThread int64
 	lastError  string

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -15,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/httpmsg"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -33,7 +33,7 @@ type call struct {
 // callTable holds the waiting requests by identifier, so that any flow can answer them.
 type callTable struct {
 	memory *membudget.Quota // for the bodies of requests and replies
-	mu     sync.Mutex
+	mu     invariants.Mutex
 	calls  map[mqi.ID]*call
 }
 

@@ -2,15 +2,16 @@ package flow
 
 import (
 	"context"
-	"sync"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // userOrder implements ORDMODE(USERID): the messages of one user run one after another, in the order they were got.
 type userOrder struct {
 	gate chan struct{} // held from before the get until the message has its place in line
 
-	mu   sync.Mutex
+	mu   invariants.Mutex
 	last map[string]chan struct{} // by user: closed when the latest message is done
 }
 

@@ -2,8 +2,9 @@ package flow
 
 import (
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 const (
@@ -19,7 +20,7 @@ type pool struct {
 	flow *flow
 	wake chan struct{}
 
-	mu    sync.Mutex
+	mu    invariants.Mutex
 	free  int
 	queue []*input // nodes that may borrow, least recently served first
 }

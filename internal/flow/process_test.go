@@ -33,7 +33,7 @@ func TestMessageHasATimeLimit(t *testing.T) {
 }
 
 func TestOpenAggregationsSurviveAnUpgrade(t *testing.T) {
-	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Release: testnet.PreviousRelease}), t}
+	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Release: testnet.SecondRelease}), t}
 	s.runExample("booking.mqsc", "suppliers.mqsc")
 	s.MQSC("STOP FLOW(TAXI)")
 	s.book(1, 20, oneDay)

@@ -61,7 +61,7 @@ func (s *Service) applyDefinitions() error {
 
 // AwaitMembers implements qmgr.Sharing.
 func (s *Service) AwaitMembers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, awaitLimit)
+	ctx, cancel := context.WithTimeout(ctx, s.awaitLimit)
 	defer cancel()
 	revision := s.LastChange(definitionTables...)
 	s.WaitFor(ctx, func() bool {

@@ -49,6 +49,8 @@ type Service struct {
 	store     node.Store
 	agent     *igq.Agent
 
+	awaitLimit time.Duration
+
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -71,10 +73,10 @@ func New(dir string, o *qmgr.Options) (*Service, error) {
 	if config.Member != o.Name {
 		return nil, fmt.Errorf("%s belongs to queue manager %s, not to %s", dir, config.Member, o.Name)
 	}
-	s := &Service{config: config, log: o.Log, openStore: node.Open, savedMembers: readMembers(config),
+	s := &Service{config: config, log: o.Log, openStore: node.Open, awaitLimit: awaitLimit, savedMembers: readMembers(config),
 		applied: map[qmgr.Key]inStep{}, changed: sharing.NewSignal(), requested: sharing.NewSignal()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Log: o.Log, Changed: s.tableChanged,
+	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Clock: o.Clock, Log: o.Log, Changed: s.tableChanged,
 		DeliveryQueue: xmitq.IGQQueue, IsFor: isFor, Deleted: func(refs []backend.Ref) { s.manager.DropReceipts(refs) }})
 	s.agent = igq.NewAgent(s, o)
 	o.Sharing, o.Routers = s, append(o.Routers, igq.Router{Group: s})

@@ -2,16 +2,17 @@ package monitor
 
 import (
 	"runtime"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // cpuMeter turns the CPU time of the process into percentages. Several scrapers can share it, because it measures from a
 // sample that is at least publishInterval old.
 type cpuMeter struct {
-	mu           sync.Mutex
+	mu           invariants.Mutex
 	older, newer cpuSample
 }
 
@@ -25,11 +26,12 @@ var processCPU = func() *cpuMeter {
 	return &cpuMeter{older: start, newer: start}
 }()
 
-func (c *cpuMeter) percentages(now time.Time) (user, system float64) {
+func (c *cpuMeter) percentages() (user, system float64) {
 	var usage unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &usage) != nil {
 		return 0, 0
 	}
+	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	current := cpuSample{now, time.Duration(usage.Utime.Nano()), time.Duration(usage.Stime.Nano())}

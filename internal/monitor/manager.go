@@ -1,8 +1,6 @@
 package monitor
 
 import (
-	"time"
-
 	"golang.org/x/sys/unix"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -38,7 +36,7 @@ func (s *scrape) writeManager() {
 		{"qmgrd_metrics_truncated", gauge, "1 if topics or subscriptions were left out of this scrape.",
 			func(*status) int64 { return oneIf(s.truncated) }},
 	})
-	user, system := processCPU.percentages(time.Now())
+	user, system := processCPU.percentages()
 	s.writeFraction("ibmmq_qmgr_user_cpu_time_percentage", "Recent user CPU time of the process, as a share of all CPUs.", labels(nil), user)
 	s.writeFraction("ibmmq_qmgr_system_cpu_time_percentage", "Recent system CPU time of the process, as a share of all CPUs.", labels(nil), system)
 	s.writeFraction("ibmmq_qmgr_log_write_latency_seconds", "Moving average of the time to write and sync the log.", labels(nil),

@@ -2,9 +2,9 @@ package aggr
 
 import (
 	"slices"
-	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -13,7 +13,7 @@ type Store struct {
 	prefix string
 	clock  clock.Clock
 
-	mu           sync.Mutex
+	mu           invariants.Mutex
 	groups       map[string]*group
 	aggregations map[mqi.ID]*aggregation
 	requests     map[mqi.ID]*aggregation   // by reply identifier: the oldest outstanding request

@@ -5,16 +5,17 @@ package waits
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // ErrDeadlock asks a thread to release its locks and try again.
 var ErrDeadlock = errors.New("two threads were waiting for each other, and this one gave way")
 
 // mu guards Thread.waiting and Lock.waiters. Acquire takes it only under contention.
-var mu sync.Mutex
+var mu invariants.Mutex
 
 // Thread holds locks. The zero value is ready to use, by one goroutine at a time.
 type Thread struct {

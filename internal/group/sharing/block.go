@@ -63,8 +63,8 @@ func (m *Member) settled(ref backend.Ref) (message, error) {
 	if msg == nil {
 		return message{}, backend.ErrTaken
 	}
-	for start := time.Now(); m.state(msg) == backend.Reserved; {
-		if advanced := m.advanced; time.Since(start) < blockPatience && m.ctx.Err() == nil {
+	for start := m.now(); m.state(msg) == backend.Reserved; {
+		if advanced := m.advanced; m.since(start) < blockPatience && m.ctx.Err() == nil {
 			m.mu.Unlock()
 			advanced.Wait(m.ctx, retryPause)
 			m.mu.Lock()
@@ -85,7 +85,7 @@ func (m *Member) lockForGets(gets []backend.Get) {
 		m.mu.Lock()
 		i := slices.IndexFunc(gets, func(g backend.Get) bool {
 			b := m.queue(g.Queue).block
-			return b != nil && b.spare[m.find(g.Ref)] && (b.busy != nil || time.Now().After(b.expires))
+			return b != nil && b.spare[m.find(g.Ref)] && (b.busy != nil || m.now().After(b.expires))
 		})
 		if i < 0 {
 			return
@@ -130,7 +130,7 @@ func (m *Member) claimBlock(first backend.Ref, ahead func(n int) []string) error
 		}
 	}
 	close(b.busy)
-	b.busy, b.expires = nil, time.Now().Add(blockLife)
+	b.busy, b.expires = nil, m.now().Add(blockLife)
 	m.wakeBlocks.Raise()
 	return err
 }
@@ -201,7 +201,7 @@ func (m *Member) runBlocks() {
 				if q.block == nil || q.block.busy != nil {
 					continue
 				}
-				if left := time.Until(q.block.expires); left > 0 {
+				if left := -m.since(q.block.expires); left > 0 {
 					wait = min(wait, left)
 				} else {
 					ending.Go(func() { m.endBlock(q) })

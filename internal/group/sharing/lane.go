@@ -83,21 +83,21 @@ func (m *Member) send(requests ...*request) (first error) {
 }
 
 func (m *Member) outcome(r *request) error {
-	for start := time.Now(); ; {
+	for start := m.now(); ; {
 		select {
 		case <-r.done:
 			return r.err
-		case <-time.After(retryPause):
+		case <-m.opt.Clock.After(retryPause):
 		}
 		err := m.Available()
-		if err == nil && time.Since(start) > maxWait {
+		if err == nil && m.since(start) > maxWait {
 			err = backend.ErrUnavailable
 		}
 		switch {
 		case err == nil:
 		case m.withdraw(r):
 			return err
-		case time.Since(start) > m.opt.Lease:
+		case m.since(start) > m.opt.Lease:
 			return &backend.Pending{Wait: func() error { <-r.done; return r.err }}
 		}
 	}
@@ -170,7 +170,7 @@ func (l *lane) step() {
 		return
 	}
 	var err error
-	if time.Since(l.answered) > probeAfter {
+	if l.since(l.answered) > probeAfter {
 		_, err = l.probe(l.ownFence)
 	}
 	if err != nil || l.await(max(l.written, l.ownFence)) != nil {
@@ -186,13 +186,13 @@ func (l *lane) step() {
 // gather waits briefly for the callers of the last transaction to come back. They are released when the next one could
 // start, so otherwise each would miss it, and the lane would carry half of them at a time.
 func (l *lane) gather() {
-	if l.callers < gatherFrom || time.Since(l.answered) > probeAfter {
+	if l.callers < gatherFrom || l.since(l.answered) > probeAfter {
 		return
 	}
-	for end := time.Now().Add(min(l.took, maxGather)); time.Now().Before(end); {
+	for end := l.now().Add(min(l.took, maxGather)); l.now().Before(end); {
 		var complete bool
 		l.locked(func() { complete = len(l.waiting) >= l.callers })
-		if complete || !l.wakeLane.Wait(l.ctx, time.Until(end)) {
+		if complete || !l.wakeLane.Wait(l.ctx, -l.since(end)) {
 			return
 		}
 	}
@@ -200,13 +200,13 @@ func (l *lane) gather() {
 
 // run decides a batch. Only the lane key proves what happened to an earlier attempt.
 func (l *lane) run(b *batch) {
-	sent := time.Now()
+	sent := l.now()
 	resp, err := l.transact(b)
 	if err != nil {
 		b.finish(0, err)
 		return
 	}
-	l.answered = time.Now()
+	l.answered = l.now()
 	l.took = l.answered.Sub(sent)
 	l.locked(func() {
 		l.stats.Proposals++

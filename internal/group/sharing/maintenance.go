@@ -32,8 +32,8 @@ func (m *Member) runMaintenance() {
 	var warned time.Time
 	for ; m.ctx.Err() == nil; Sleep(m.ctx, maintenanceInterval) {
 		_, err := call(m, maintenanceLimit, func(ctx context.Context, c *clientv3.Client) (any, error) { return nil, job.run(ctx, c) })
-		if Denied(err) && time.Since(warned) > time.Hour {
-			warned = time.Now()
+		if Denied(err) && m.since(warned) > time.Hour {
+			warned = m.now()
 			m.opt.Log.Warn().Err(err).Msg("cannot measure or compact the group's store; grant this etcd user the root role")
 		}
 	}
@@ -91,13 +91,13 @@ func (j *maintenance) compactionDue(s *space, full, garbage bool) bool {
 			history += time.Duration(len(q.messages)) * loadAllowance
 		}
 	})
-	return time.Since(j.compacted) > history
+	return j.since(j.compacted) > history
 }
 
 // compact discards the history before the previous call.
 func (j *maintenance) compact(ctx context.Context, c *clientv3.Client, current int64) error {
 	revision := j.compactTo
-	j.compactTo, j.compacted = current, time.Now()
+	j.compactTo, j.compacted = current, j.now()
 	if revision == 0 {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (j *maintenance) compact(ctx context.Context, c *clientv3.Client, current i
 
 // shrink defragments a file that is near the quota or mostly empty, and clears NOSPACE once there is space.
 func (j *maintenance) shrink(ctx context.Context, c *clientv3.Client, s *space) error {
-	if (s.sparse() || s.bloated() && (s.Alarm || s.InUse < s.ceiling())) && time.Since(j.defragmented) > defragmentInterval {
+	if (s.sparse() || s.bloated() && (s.Alarm || s.InUse < s.ceiling())) && j.since(j.defragmented) > defragmentInterval {
 		return j.defragment(s.Alarm)
 	}
 	if !s.Alarm || s.bloated() {
@@ -142,7 +142,7 @@ func (j *maintenance) defragment(alarm bool) error {
 			return err
 		}
 	}
-	defer func() { j.defragmented = time.Now() }()
+	defer func() { j.defragmented = j.now() }()
 	// The node carries on if this member fails over meanwhile, so the turn must outlast the client.
 	ctx, cancel := context.WithTimeout(j.ctx, maintenanceLimit)
 	defer cancel()

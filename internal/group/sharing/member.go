@@ -18,7 +18,9 @@ import (
 	"github.com/rs/zerolog"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // Store is a connection to an embedded or external etcd cluster.
@@ -40,6 +42,7 @@ type Identity struct{ Group, Name, Instance string }
 type Options struct {
 	Identity
 	Lease time.Duration
+	Clock clock.Clock // the real one if nil
 	Log   *zerolog.Logger
 	// Changed is called when a table changed. It must not block or call the Member.
 	Changed func(Table)
@@ -65,7 +68,7 @@ type Member struct {
 
 	wakeLane, wakeRecovery, wakeBlocks, wakeDeletions, restartWatch Signal
 
-	mu sync.Mutex // guards everything below; taken before the locks of an Index
+	mu invariants.Mutex // guards everything below; taken before the locks of an Index
 	view
 	session
 	space      space
@@ -84,6 +87,9 @@ type Stats struct {
 
 // New returns a member, which is unavailable until Start.
 func New(o Options) *Member {
+	if o.Clock == nil {
+		o.Clock = clock.Real()
+	}
 	m := &Member{opt: o, keys: keysOf(o.Group), process: rand.Text()[:13], view: newView(), ownUnits: map[string]bool{},
 		wakeLane: NewSignal(), wakeRecovery: NewSignal(), wakeBlocks: NewSignal(), wakeDeletions: NewSignal(), restartWatch: NewSignal()}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -111,7 +117,7 @@ func (m *Member) Stop() {
 		return
 	}
 	if c, err := m.store.Client(); err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), min(m.attemptLimit(), maxRevokeWait))
 		defer cancel()
 		m.disclaimReceipts(ctx, c)
 		_, _ = c.Revoke(ctx, m.lease) // otherwise it expires
@@ -130,6 +136,10 @@ func (m *Member) Stats() Stats {
 	return s
 }
 
+func (m *Member) now() time.Time { return m.opt.Clock.Now() }
+
+func (m *Member) since(t time.Time) time.Duration { return m.now().Sub(t) }
+
 func (m *Member) locked(f func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -138,6 +148,7 @@ func (m *Member) locked(f func()) {
 
 // call runs one etcd request with a time limit.
 func call[T any](m *Member, limit time.Duration, f func(context.Context, *clientv3.Client) (T, error)) (result T, err error) {
+	invariants.Blocking("a request to etcd")
 	c, err := m.store.Client()
 	if err != nil {
 		return result, err
@@ -150,11 +161,11 @@ func call[T any](m *Member, limit time.Duration, f func(context.Context, *client
 
 // get reads linearizably, retrying for as long as the group counts as available.
 func (m *Member) get(key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
-	for start := time.Now(); time.Since(start) < maxWait; Sleep(m.ctx, retryPause) {
+	for start := m.now(); m.since(start) < maxWait; Sleep(m.ctx, retryPause) {
 		if err := m.Available(); err != nil {
 			return nil, err
 		}
-		resp, err := call(m, m.attemptLimit()+time.Since(start)/2, func(ctx context.Context, c *clientv3.Client) (*clientv3.GetResponse, error) {
+		resp, err := call(m, m.attemptLimit()+m.since(start)/2, func(ctx context.Context, c *clientv3.Client) (*clientv3.GetResponse, error) {
 			return c.Get(ctx, key, opts...)
 		})
 		if err == nil {
@@ -163,30 +174,3 @@ func (m *Member) get(key string, opts ...clientv3.OpOption) (*clientv3.GetRespon
 	}
 	return nil, backend.ErrUnavailable
 }
-
-// Signal wakes one goroutine. Wake-ups that it has not yet seen are merged.
-type Signal chan struct{}
-
-// NewSignal returns a Signal that is not raised.
-func NewSignal() Signal { return make(Signal, 1) }
-
-// Raise never blocks.
-func (s Signal) Raise() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
-
-// Wait returns when the signal is raised or d has passed. It reports false if ctx ended.
-func (s Signal) Wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-s:
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
-
-// Sleep waits for d. It reports false if ctx ended.
-func Sleep(ctx context.Context, d time.Duration) bool { return Signal(nil).Wait(ctx, d) }

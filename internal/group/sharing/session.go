@@ -15,6 +15,8 @@ import (
 const (
 	retryPause = 100 * time.Millisecond
 	maxWait    = 30 * time.Second // of a caller, while etcd answers but does not finish its request
+
+	maxRevokeWait = 5 * time.Second // of a member that stops
 )
 
 var errRewound = errors.New("etcd was emptied or restored to an earlier state; restart this queue manager")
@@ -39,7 +41,7 @@ func (m *Member) Available() error {
 		return backend.ErrUnavailable
 	case m.space.Alarm:
 		return backend.ErrStoreFull
-	case m.fence != 0 && m.revision >= m.fence && (m.problem == nil || time.Since(m.contact) < m.opt.Lease/2):
+	case m.fence != 0 && m.revision >= m.fence && (m.problem == nil || m.since(m.contact) < m.opt.Lease/2):
 		return nil
 	case m.problem == nil:
 		return backend.ErrUnavailable
@@ -121,7 +123,7 @@ func (m *Member) join(ctx context.Context, c *clientv3.Client) (int64, error) {
 	if resp.Header.Revision <= seen { // the view would ignore all changes up to its own revision
 		return 0, errRewound
 	}
-	m.locked(func() { m.session = session{fence: resp.Header.Revision, lease: lease.ID, contact: time.Now()} })
+	m.locked(func() { m.session = session{fence: resp.Header.Revision, lease: lease.ID, contact: m.now()} })
 	return entryAt(resp, 1).version, nil
 }
 
@@ -160,7 +162,7 @@ func (m *Member) runHeartbeat() {
 
 // probe checks that a quorum answers and that the fence stands. It returns the revision of the group's last write.
 func (m *Member) probe(fence int64) (int64, error) {
-	seen, asked := m.Stats().Revision, time.Now()
+	seen, asked := m.Stats().Revision, m.now()
 	resp, err := call(m, m.attemptLimit(), func(ctx context.Context, c *clientv3.Client) (*clientv3.TxnResponse, error) {
 		return c.Txn(ctx).Then(clientv3.OpGet(m.keys.key(Active, m.opt.Name)), clientv3.OpGet(m.keys.key(lanes, ""), clientv3.WithPrefix())).Commit()
 	})
@@ -172,7 +174,7 @@ func (m *Member) probe(fence int64) (int64, error) {
 		m.loseFence(fence)
 		return 0, backend.ErrFenced
 	}
-	m.locked(func() { m.contact, m.confirmed, m.problem = time.Now(), asked, nil })
+	m.locked(func() { m.contact, m.confirmed, m.problem = m.now(), asked, nil })
 	return max(fence, newest(resp.Responses[1].GetResponseRange().Kvs)), nil
 }
 

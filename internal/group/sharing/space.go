@@ -2,7 +2,6 @@ package sharing
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 )
@@ -71,7 +70,7 @@ func (m *Member) Admit(size int) error {
 
 // reserve holds space for a commit. Near the ceiling it waits for the next measurements.
 func (m *Member) reserve(n int64) (release func(), err error) {
-	for start := time.Now(); time.Since(start) < m.opt.Lease; Sleep(m.ctx, retryPause) {
+	for start := m.now(); m.since(start) < m.opt.Lease; Sleep(m.ctx, retryPause) {
 		if err := m.Available(); err != nil {
 			return nil, err
 		}

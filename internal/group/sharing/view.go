@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 )
 
@@ -48,7 +48,7 @@ type queue struct {
 	block     *block
 	blockSize int // of the next block
 
-	opening   sync.Mutex // orders changes of the member's input registration; taken before Member.mu
+	opening   invariants.Turn // orders changes of the member's input registration; taken before Member.mu
 	inputs    int
 	exclusive bool
 	settled   bool // no message has had a receipt since the member registered

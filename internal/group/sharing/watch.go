@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -137,7 +136,7 @@ func (m *Member) applyEvents(events []*clientv3.Event) {
 
 // await waits until the view has reached a revision.
 func (m *Member) await(revision int64) error {
-	for start := time.Now(); time.Since(start) < maxWait; {
+	for start := m.now(); m.since(start) < maxWait; {
 		m.mu.Lock()
 		reached, advanced := m.revision >= revision, m.advanced
 		m.mu.Unlock()
@@ -158,7 +157,7 @@ func (m *Member) Sync() error {
 	if err != nil {
 		return err
 	}
-	m.locked(func() { m.contact = time.Now() })
+	m.locked(func() { m.contact = m.now() })
 	return m.await(newest(resp.Kvs))
 }
 

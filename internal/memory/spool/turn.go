@@ -3,8 +3,9 @@ package spool
 import (
 	"context"
 	"io"
-	"sync"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // retrySpill is how often a waiting spool checks whether the disk has space again.
@@ -16,7 +17,7 @@ var overflow = make(chan struct{}, 1)
 // Turn is a connection's right to receive large messages into memory while the disk is full. One connection has it at a
 // time. All its spools share it, because their segments may alternate. Only one goroutine may call Await, Keep and Release.
 type Turn struct {
-	mu    sync.Mutex
+	mu    invariants.Mutex
 	holds int
 	kept  bool
 }

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -45,7 +46,7 @@ type embedded struct {
 	pulse     <-chan time.Time
 	silence   atomic.Int32 // pulses since the child's last sign of life
 
-	mu              sync.Mutex
+	mu              invariants.Mutex
 	status          status
 	heard, verified time.Time
 	restart         context.CancelFunc

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 const checkInterval = 500 * time.Millisecond
@@ -22,7 +22,7 @@ type failover struct {
 	endpoints func() []string // localEndpoint is preferred if it is among them
 	changed   sharing.Signal
 
-	mu      sync.Mutex
+	mu      invariants.Mutex
 	client  *clientv3.Client // changed only by run
 	problem error
 }

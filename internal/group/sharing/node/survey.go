@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // survey collects the statuses of peers. A peer that hangs does not delay the answers of the others.
@@ -13,7 +15,7 @@ type survey struct {
 	client *http.Client
 	wg     sync.WaitGroup
 
-	mu      sync.Mutex
+	mu      invariants.Mutex
 	asking  map[string]bool
 	answers answers
 }
