@@ -60,7 +60,7 @@ func TestStartAndStop(t *testing.T) {
 
 // Tests that start processes do not run in parallel. Until a child has called exec, it holds the other tests' ports.
 func TestAnUpgradeOpensNoPort(t *testing.T) {
-	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Release: testnet.PreviousRelease}), t: t, addr: testnet.FreeAddr(t)}
+	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Release: testnet.SecondRelease}), t: t, addr: testnet.FreeAddr(t)}
 	s.MQSC("DEFINE CHANNEL(AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(%s)", portOf(s.addr))
 	s.refuses("START CHANNEL(AMQP)")
 	s.Upgrade()

@@ -21,7 +21,7 @@ func TestOnlyVoterKeepsRunningOnDeletedFiles(t *testing.T) {
 
 func TestOnlyVoterReportsLostFiles(t *testing.T) {
 	t.Parallel()
-	a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
 	a.Put("Q", "one", "two")
 	a.Stop()

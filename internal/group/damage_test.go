@@ -181,7 +181,7 @@ func TestBackupCanLeaveOutDamagedRecords(t *testing.T) {
 
 func TestDamageToTheOnlyCopyIsContained(t *testing.T) {
 	t.Parallel()
-	a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
 	header := persistent("header")
 	header.ReplyTo = "REPLY.0100"

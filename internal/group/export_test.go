@@ -1,6 +1,8 @@
 package group
 
 import (
+	"time"
+
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
@@ -11,6 +13,9 @@ import (
 func (s *Service) WrapStore(wrap func(node.Store) node.Store) {
 	s.openStore = func(c node.Config, log *zerolog.Logger) node.Store { return wrap(node.Open(c, log)) }
 }
+
+// SetAwaitLimit sets how long a command waits for the other members to apply its change.
+func (s *Service) SetAwaitLimit(limit time.Duration) { s.awaitLimit = limit }
 
 // Manager returns the member's queue manager.
 func (s *Service) Manager() *qmgr.Manager { return s.manager }

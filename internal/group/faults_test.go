@@ -83,12 +83,12 @@ func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
 	for _, applied := range []bool{true, false} {
 		t.Run(fmt.Sprint("applied=", applied), func(t *testing.T) {
 			t.Parallel()
-			a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+			a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 			a.share("SHARED", "")
 			a.MQSC("DEFINE QLOCAL(PRIVATE)")
 			a.Put("PRIVATE", "moved")
 			a.faults.once("/decision/", func(tx *txn) (*clientv3.TxnResponse, error) {
-				if a.faults.cut.Store(true); applied {
+				if a.cutOff(); applied {
 					_, _ = tx.apply()
 				}
 				return nil, errInjected
@@ -104,7 +104,7 @@ func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
 			wantTexts(t, a.Drain("PRIVATE"), "unaffected")
 			equal(t, a.service.Manager().StateInDoubt(store.TableMeta, stateKey), true)
 
-			a.faults.cut.Store(false)
+			a.reconnect()
 			waitJoined(t, a)
 			wantTexts(t, a.Drain(map[bool]string{true: "SHARED", false: "PRIVATE"}[applied]), "moved")
 			equal(t, a.Depth("SHARED")+a.Depth("PRIVATE"), 0)
@@ -228,7 +228,7 @@ func TestInterruptedStagedUnitIsAtomic(t *testing.T) {
 	for step, key := range map[string]string{"claim": "/m/IN/", "body": "/b/OUT/", "decision": "/decision/"} {
 		t.Run(step, func(t *testing.T) {
 			t.Parallel()
-			a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+			a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 			a.share("IN", "")
 			a.share("OUT", "")
 			a.Put("IN", "moved")
@@ -238,7 +238,7 @@ func TestInterruptedStagedUnitIsAtomic(t *testing.T) {
 			a.faults.once(key, func(tx *txn) (*clientv3.TxnResponse, error) {
 				tx.ctx = t.Context()
 				_, _ = tx.apply()
-				a.faults.cut.Store(true)
+				a.cutOff()
 				return nil, errInjected
 			})
 			reason, want := mqi.RC(mqi.MQRC_BACKED_OUT), [3]int{1, 0, 0}
@@ -247,7 +247,7 @@ func TestInterruptedStagedUnitIsAtomic(t *testing.T) {
 			}
 			wantReason(t, mover.Commit(t.Context()), reason)
 			a.Stop()
-			a.faults.cut.Store(false)
+			a.reconnect()
 			a.Start()
 			waitJoined(t, a)
 			waitNoKeys(t, a, "v/staging/")
@@ -276,7 +276,7 @@ func TestViewReloadsAfterCompaction(t *testing.T) {
 
 func TestQuorumFollowsTheMembership(t *testing.T) {
 	t.Parallel()
-	members := startGroup(t, 3, node.Config{LeaseSeconds: 2 * shortLease}, testnet.Options{})
+	members := startGroup(t, 3, node.Config{}, testnet.Options{})
 	a, b, c := members[0], members[1], members[2]
 	a.share("Q", "")
 	a.share(sharedXmitQ, "USAGE(XMITQ)")
@@ -287,8 +287,10 @@ func TestQuorumFollowsTheMembership(t *testing.T) {
 
 	writer := b.open(t, "Q", mq.Output)
 	c.Stop()
+	b.clock.fast.Store(true)
 	b.WaitFor("DISPLAY GROUP", "STATUS(UNKNOWN)", "AMQ8595W")
 	wantReason(t, writer.put(1), mqi.MQRC_CF_NOT_AVAILABLE)
+	b.clock.fast.Store(false)
 	c.Start()
 	waitJoined(t, b, c)
 

@@ -1,15 +1,16 @@
 package group_test
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon"
@@ -22,22 +23,27 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// shortLease is for tests that wait for a lease to expire.
-var shortLease = 2
+// longLease, in seconds, outlasts the pauses of a busy machine. Tests end it with expireLease or cutOff.
+const longLease = 60
 
 var membersByDir sync.Map
 
 func TestMain(m *testing.M) {
 	runEtcdChild()
-	// The tests mostly wait for leases and elections. The command line overrides this.
+	// The tests mostly wait for elections. The command line overrides this.
 	_ = flag.Set("test.parallel", "4")
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		shortLease = 5 // etcd is several times slower, and must still renew its leases
-		_ = flag.Set("test.parallel", "2")
-	}
 	testnet.OpenGroup = func(dir string, o *qmgr.Options) (obs.Source, error) {
+		found, inProcess := membersByDir.Load(dir)
+		managerClock := o.Clock
+		if inProcess {
+			o.Clock = &found.(*member).clock
+		}
 		s, err := group.New(dir, o)
-		if found, ok := membersByDir.Load(dir); ok && err == nil {
+		if o.Clock = managerClock; err != nil {
+			return nil, err
+		}
+		s.SetAwaitLimit(longLease * time.Second / 3)
+		if inProcess {
 			found.(*member).service = s
 			s.WrapStore(found.(*member).faults.wrap)
 			if host := found.(*member).identities; host != nil {
@@ -47,7 +53,7 @@ func TestMain(m *testing.M) {
 				d.Store, o.Store = o.Store, d
 			}
 		}
-		return s.Samples, err
+		return s.Samples, nil
 	}
 	testnet.Main(m)
 }
@@ -58,6 +64,7 @@ type member struct {
 	config  node.Config
 	service *group.Service
 	faults  faults
+	clock   leaseClock
 	disk    *disk // if set before the start
 
 	identities access.IdentityHost // if set before the start
@@ -67,6 +74,7 @@ func newMember(t testing.TB, name string, c node.Config, o testnet.Options, earl
 	t.Helper()
 	m := &member{Node: testnet.New(t, name, o), config: c}
 	m.config.Group, m.config.Member, m.config.Dir = "QSG1", name, filepath.Join(m.Dir(), daemon.GroupDir)
+	m.config.LeaseSeconds = cmp.Or(c.LeaseSeconds, longLease)
 	if !c.External() {
 		m.config.Listen = testnet.FreeAddr(t)
 	}

@@ -198,7 +198,7 @@ func TestIGQChoosesThePath(t *testing.T) {
 }
 
 func TestIGQFailsOnlyOneSizeClass(t *testing.T) {
-	runPaths(t, node.Config{LeaseSeconds: 2 * shortLease}, map[string]func(*paths){
+	runPaths(t, node.Config{}, map[string]func(*paths){
 		"channel queue full, inhibited or too small": func(p *paths) {
 			p.runAgent()
 			p.put(large, large, large, large, large)
@@ -241,11 +241,11 @@ func TestIGQFailsOnlyOneSizeClass(t *testing.T) {
 			p.a.WaitFor("DISPLAY CFSTATUS(APPL1)", "SIZEUSED(0)")
 		},
 		"store unreachable": func(p *paths) {
-			p.a.faults.cut.Store(true)
+			p.a.cutOff()
 			p.a.WaitFor("DISPLAY GROUP", "STATUS(UNKNOWN)")
 			p.reopen()
 			p.onlyLarge(mqi.MQRC_CF_NOT_AVAILABLE)
-			p.a.faults.cut.Store(false)
+			p.a.reconnect()
 			waitJoined(p, p.a)
 		},
 		"structure failed, then in recovery": func(p *paths) {

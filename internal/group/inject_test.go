@@ -15,6 +15,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -173,6 +174,35 @@ func (t *txn) apply() (*clientv3.TxnResponse, error) {
 func (m *member) expireLease(t testing.TB) {
 	_, err := m.faults.etcd(t).Delete(t.Context(), "qsg/QSG1/v/active/"+m.Name)
 	check(t, err)
+}
+
+// leaseClock is the clock of a member's session. While it is fast, a lease passes within a few readings.
+type leaseClock struct {
+	fast  atomic.Bool
+	ahead atomic.Int64
+}
+
+func (c *leaseClock) Now() time.Time {
+	if c.fast.Load() {
+		c.ahead.Add(int64(longLease * time.Second / 10))
+	}
+	return time.Now().Add(time.Duration(c.ahead.Load()))
+}
+
+func (*leaseClock) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
+func (*leaseClock) AfterFunc(d time.Duration, f func()) clock.Timer { return time.AfterFunc(d, f) }
+
+// cutOff makes the member's requests fail, and lets its lease run out without the wait.
+func (m *member) cutOff() {
+	m.faults.cut.Store(true)
+	m.clock.fast.Store(true)
+}
+
+// reconnect undoes cutOff.
+func (m *member) reconnect() {
+	m.clock.fast.Store(false)
+	m.faults.cut.Store(false)
 }
 
 // network carries the traffic between members, and can hold back all of one member's in both directions.

@@ -80,8 +80,9 @@ func (o outage) damagedCopy() {
 	o.victim.waitForFile(o, "etcd.damaged")
 }
 
+// Leases really expire here, so the test runs alone.
 func TestHistoriesUnderOutages(t *testing.T) {
-	if t.Parallel(); ranWithMounts(t) {
+	if ranWithMounts(t) {
 		return
 	}
 	t.Log("members have their own file systems:", canMount())
@@ -99,7 +100,7 @@ func runOutages(t *testing.T, random *rand.Rand) {
 	var net network
 	var members []*member
 	for n, name := range []string{"QMG1", "QMG2", "QMG3"} {
-		c := node.Config{LeaseSeconds: shortLease, Advertise: testnet.FreeAddr(t)}
+		c := node.Config{LeaseSeconds: testnet.Rounds(t, 5, 2), Advertise: testnet.FreeAddr(t)}
 		members = append(members, newMember(t, name, c, onOwnDisk(t, name), members...))
 		net.serve(t, members[n])
 		members[n].Start()

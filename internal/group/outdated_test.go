@@ -18,7 +18,7 @@ func TestOnlyVoterDoesNotServeAnEarlierState(t *testing.T) {
 
 func rewindOnlyVoter(t *testing.T, replicaFirst bool) {
 	t.Parallel()
-	a, b := startPair(t, node.Config{LeaseSeconds: shortLease})
+	a, b := startPair(t, node.Config{})
 	a.share("Q", "")
 	a.Put("Q", "consumed")
 	a.waitForFile(t, "peers")

@@ -158,7 +158,13 @@ func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
 
 func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
 	t.Parallel()
-	members := startGroup(t, 3, node.Config{}, testnet.Options{Release: testnet.PreviousRelease})
+	for _, release := range []string{testnet.SecondRelease, testnet.PreviousRelease} {
+		t.Run(release, func(t *testing.T) { upgradeGroup(t, release) })
+	}
+}
+
+func upgradeGroup(t *testing.T, release string) {
+	members := startGroup(t, 3, node.Config{}, testnet.Options{Release: release})
 	members[0].share("KEPT", "")
 	members[0].share("PASSED", "")
 	defineTraffic(members...)
@@ -183,7 +189,7 @@ func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
 
 func TestWaitingGetEndsWhenTheMemberIsCutOff(t *testing.T) {
 	t.Parallel()
-	a := startGroup(t, 1, node.Config{LeaseSeconds: shortLease}, testnet.Options{})[0]
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
 	status := func(path string) int {
 		resp, err := a.HTTP().Get("http://qmgrd" + path)
@@ -193,7 +199,7 @@ func TestWaitingGetEndsWhenTheMemberIsCutOff(t *testing.T) {
 	}
 	equal(t, status("/readyz?group"), http.StatusOK)
 	reader := a.open(t, "Q", mq.InputShared)
-	a.faults.cut.Store(true)
+	a.cutOff()
 	wantReason(t, reader.tryGet(mq.GetOptions{Wait: mq.Forever}), mqi.MQRC_CF_NOT_AVAILABLE)
 	equal(t, [2]int{status("/readyz"), status("/readyz?group")}, [2]int{http.StatusOK, http.StatusServiceUnavailable})
 }

@@ -10,8 +10,11 @@ import (
 	"testing"
 )
 
-// PreviousRelease is the commit of the latest release.
-const PreviousRelease = "2221eba"
+// The commits of the releases that tests run beside the current code.
+const (
+	SecondRelease   = "2221eba"
+	PreviousRelease = "8deaa5d5" // the latest
+)
 
 // building is held while a release is built.
 var building sync.Mutex
@@ -33,8 +36,12 @@ func Released(t testing.TB, commit string) string {
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
-	if exec.Command("git", "cat-file", "-e", commit).Run() != nil && Rounds(t, 0, 1) == 0 {
-		t.Skipf("commit %s is not in this checkout", commit)
+	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
+		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow, or set QMGRD_RELEASE_%[1]s", commit)
+		if os.Getenv("CI") != "" || Rounds(t, 0, 1) == 1 {
+			t.Fatal(missing)
+		}
+		t.Skip(missing)
 	}
 	source, partial := t.TempDir(), fmt.Sprint(program, ".", os.Getpid()) // another package's tests may be building it too
 	archive := filepath.Join(source, "source.tar")

@@ -14,18 +14,24 @@ type node = testnet.Node
 
 func TestMain(m *testing.M) { testnet.Main(m) }
 
-// eachMix runs a test with A, B or both at the previous release.
+// eachMix runs a test with A, B or both at each earlier release.
 func eachMix(t *testing.T, test func(t *testing.T, a, b *node)) {
 	if testnet.Rounds(t, 0, 1) == 0 {
 		t.Skip("builds the previous release; run make crash-mixed")
 	}
+	for _, release := range []string{testnet.SecondRelease, testnet.PreviousRelease} {
+		eachMixWith(t, release, test)
+	}
+}
+
+func eachMixWith(t *testing.T, release string, test func(t *testing.T, a, b *node)) {
 	for _, old := range []string{"A", "B", "AB"} {
-		t.Run("old "+old, func(t *testing.T) {
+		t.Run(old+" at "+release, func(t *testing.T) {
 			t.Parallel()
 			start := func(name string) *node {
 				o := testnet.Options{Process: true}
 				if strings.Contains(old, name) {
-					o.Release = testnet.PreviousRelease
+					o.Release = release
 				}
 				n := testnet.Start(t, name, o)
 				n.MQSC("DEFINE QLOCAL(IN) MAXMSGL(9000000)\nALTER QMGR MAXMSGL(9000000)")
