@@ -15,9 +15,17 @@ cleanup() {
   rm -rf "$tmp"
 }
 
-# build PACKAGE … puts the project's programs in $tmp and builds the Java ones, unless `make e2e` has done that a moment ago.
+# build PACKAGE … puts the project's programs in $tmp and builds the Java ones. Under make, E2E_BIN is the directory of the programs
+# that are already built, and E2E_BUILT says that the Java ones are.
 build() {
-  ${GO:-go} build -buildvcs=false -o "$tmp/" "$@" || exit 1 # the stamp fails where the tree is another user's
+  local package
+  for package; do
+    if [ -n "${E2E_BIN:-}" ] && [[ $package = ./cmd/* ]]; then
+      cp "$E2E_BIN/${package##*/}" "$tmp/"
+    else
+      ${GO:-go} build -buildvcs=false -o "$tmp/" "$package" # the stamp fails where the tree is another user's
+    fi || exit 1
+  done
   [ "${E2E_BUILT:-}" = 1 ] || e2e/package || exit 1
 }
 

@@ -1,0 +1,74 @@
+# The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
+.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race locks no-java $(BIN)/crashtest
+
+# Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
+QMGRD_SCALE ?= 20
+SEEDED = RAPID_SEED=$${RAPID_SEED:-1} QMGRD_SCALE=$(QMGRD_SCALE) QMGRD_CRASH_SEED=1 BIN='$(abspath $(BIN))'
+
+# Many tests mostly wait, so TEST_JOBS packages or suites run at once. Each prints its output when it ends.
+TEST_JOBS ?= 3
+TOGETHER = $(MAKE) --no-print-directory -k -j$(TEST_JOBS) $(if $(filter output-sync,$(.FEATURES)),-Otarget) -o build
+
+# make lint runs go vet. Within go test it would analyse every dependency again.
+GOTEST = $(GO) test -vet=off -timeout 40m -p $(TEST_JOBS)
+
+# The slowest packages start first.
+SLOWEST = ./internal/group ./cmd/qmgrd
+
+# A long test begins with testtier.Long(t), which skips it under -short.
+LONG_FILES    = $(shell grep -rlF --include='*_test.go' 'testtier.Long(t)' cmd internal mq | grep -v '^internal/lint/')
+LONG_PACKAGES = $(addprefix ./,$(sort $(dir $(LONG_FILES))))
+LONG_TESTS    = $(shell grep -hFB1 'testtier.Long(t)' $(LONG_FILES) | grep -oE '^func Test[A-Za-z0-9_]*' | cut -c6- | paste -sd'|' -)
+
+HAVE_JAVA = $(shell command -v java >/dev/null && command -v mvn >/dev/null && echo yes)
+
+test: build ## test every feature once, in a few minutes
+	$(TOGETHER) test-go $(if $(HAVE_JAVA),test-jms,no-java)
+
+test-all: test ## make test, then the long Go tests, the guides, all clients and the browser
+	$(MAKE) --no-print-directory -o build test-long
+
+test-long: build ## run the part of test-all that make test leaves out
+	E2E_TIER=long $(TOGETHER) test-go-long $(if $(HAVE_JAVA),e2e,no-java) e2e-console
+
+test-go: build ## run the Go tests of make test
+	$(SEEDED) $(GOTEST) -short $(SLOWEST) ./...
+
+test-jms: build
+	e2e/package -pl client -am
+	E2E_TIER=quick E2E_BUILT=1 E2E_BIN='$(abspath $(BIN))' e2e/clients
+
+# Two guides run Java programs, with the libraries that e2e-package fetches.
+JARS = $(if $(HAVE_JAVA),e2e-package)
+
+test-go-long: build $(JARS)
+	@PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
+	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
+	@for tool in curl openssl; do command -v $$tool >/dev/null || echo "guides that use $$tool: SKIPPED, it is not installed (REQUIRE_TOOLS=1 makes this an error)"; done
+	@echo 'go test: the long tests'
+	@$(SEEDED) $(GOTEST) -run '^($(LONG_TESTS))$$' $(SLOWEST) $(LONG_PACKAGES)
+
+test-manual: build $(JARS) ## run the commands of every guide as printed
+	$(SEEDED) $(GO) test -count 1 -v -run AsPrinted ./cmd/qmgrd
+
+test-qsg: ## run all Go tests of queue-sharing groups
+	$(SEEDED) $(GOTEST) ./internal/group/...
+
+no-java:
+	@if [ "$$REQUIRE_JAVA" = 1 ]; then echo 'e2e: REQUIRE_JAVA=1, but java or mvn is missing' >&2; exit 1; fi
+	@echo 'e2e: SKIPPED, java and mvn are not installed (REQUIRE_JAVA=1 makes this an error)'
+
+test-root: build $(BIN)/crashtest ## run the tests that mount disks and change users (needs root)
+	BIN='$(abspath $(BIN))' e2e/ownership
+	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse'
+
+$(BIN)/crashtest:
+	$(GO) test -c -o $@ ./internal/crashtest
+
+# With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
+# The race detector would delay each process's exit by a second, and the tests start hundreds of processes.
+race: export GORACE := atexit_sleep_ms=0 $(GORACE)
+race: build ## run the Go tests of both tiers with the race detector and the lock checks
+	CGO_ENABLED=1 $(SEEDED) $(GOTEST) -race -tags invariants $(SLOWEST) ./...
+
+locks: race
