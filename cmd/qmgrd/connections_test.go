@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Many connections at once: what they cost a queue manager that does nothing else.
@@ -31,6 +32,7 @@ const (
 // TestConnections: memory with all clients idle and with all busy, processor time of idle ones, and that a client which does
 // not read delays nobody.
 func TestConnections(t *testing.T) {
+	testtier.Long(t)
 	n := connectionsShare
 	if v := os.Getenv(connectionsBudget); v != "" {
 		var err error

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 var corpusHeader = regexp.MustCompile(`commands: (\d+), syntax errors: (\d+), failed: (\d+)`)
@@ -40,6 +42,7 @@ func closing(out []byte) (string, error) {
 
 // TestCorpusPiped pipes every script of the corpus into runmqsc on a manager of its own; the headers hold the counts.
 func TestCorpusPiped(t *testing.T) {
+	testtier.Long(t)
 	files, err := filepath.Glob("../../testdata/mqsc/corpus/*.mqsc")
 	if err != nil || len(files) < 31 {
 		t.Fatalf("corpus: %d files, %v", len(files), err)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // T-KILL (reliability.md §3.1): a real manager is killed at a random moment, again and again on the same data, while
@@ -57,6 +58,7 @@ func crashRounds(t *testing.T) int {
 }
 
 func TestCrash(t *testing.T) {
+	testtier.Long(t)
 	rounds := crashRounds(t)
 	seed := envInt(t, "QMGRD_CRASH_SEED", time.Now().UnixNano())
 	t.Logf("%d rounds; to repeat: QMGRD_CRASH_SEED=%d", rounds, seed)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet/guide"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // containerTools sets up the stand-ins of engine_test.go. The container runs as the test's user, so nothing changes owner.
@@ -43,6 +44,7 @@ func runContainerGuide(t *testing.T, script string) string {
 }
 
 func TestDockerRecipeRunsAsPrinted(t *testing.T) {
+	testtier.Long(t)
 	out := runContainerGuide(t, guide.Find(t, "containers.md", "docker run")+`test -s qm1.bak
 (umask 077 && echo passw0rd >password)
 qmgrd put QM1 DEV.QUEUE.1 --connect localhost:1414 --channel DEV.APP.SVRCONN --user app --password-file password <<<hi
@@ -55,10 +57,12 @@ admits_only_admin`)
 }
 
 func TestComposeRecipeRunsAsPrinted(t *testing.T) {
+	testtier.Long(t)
 	runContainerGuide(t, productionSecrets+guide.Find(t, "containers.md", "compose up")+admitsOnlyOrders)
 }
 
 func TestKubernetesRecipeRunsAsPrinted(t *testing.T) {
+	testtier.Long(t)
 	page, err := os.ReadFile("../../docs/kubernetes.md")
 	refresh := regexp.MustCompile("Apply changed users \\| `(.*)`").FindSubmatch(page)
 	if refresh == nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet/guide"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // adminGroupScript runs $SETUP and $USE. It changes no account: the group of an existing user stands in for mqm. Only root
@@ -38,10 +39,12 @@ fi
 `
 
 func TestAdminGroupRecipeRunsAsPrinted(t *testing.T) {
+	testtier.Long(t)
 	runScript(t, adminGroupScript, "SETUP="+guide.Find(t, "systemd.md", "groupadd"), "USE="+guide.Find(t, "systemd.md", "export QMGRD_DATA"))
 }
 
 func TestSystemdHTTPSRecipeRunsAsPrinted(t *testing.T) {
+	testtier.Long(t)
 	_, command, _ := strings.Cut(guide.Find(t, "systemd.md", "--http"), "ExecStart=/usr/local/bin/")
 	command, _, _ = strings.Cut(strings.NewReplacer("%I", "QM1", "/var/lib/qmgrd", "data").Replace(command), "\n")
 	runScript(t, command+" --detach\nqmgrd user add QM1 admin --group mqm <<<passw0rd\nrunmqsc QM1 <<<'REFRESH SECURITY'\nadmits_only_admin")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/authtest"
 	"github.com/qmgrd/qmgrd/internal/testnet/guide"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // guidePages returns the README and the pages in docs. bench.md is a report of measurements, which make bench-page writes.
@@ -33,6 +34,7 @@ func mustRun(b guide.Block) bool { return b.IsCommand() && b.Options["needs"] ==
 
 // Every command block that is not exempt runs in the order of its page, and prints what the page shows.
 func TestGuidesRunAsPrinted(t *testing.T) {
+	testtier.Long(t)
 	inventory := map[string]int{}
 	drivers, _ := filepath.Glob("../../testdata/manual/*.sh")
 	for _, page := range guidePages(t) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // haHost is the host of one instance of QM1, on which an operator types commands.
@@ -111,6 +112,7 @@ func (h *haHost) check(code int, pattern string, argv ...string) func() error {
 }
 
 func TestNativeHACommands(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	hosts := newHAHosts(t)
 	stanzas := "AutoConfig:\n MQSCConfig=listener.mqsc\nNativeHALocalInstance:\n HeartbeatTimeout=1500\n"
@@ -256,6 +258,7 @@ func (h *haHost) startActivated() string {
 }
 
 func TestChartVariablesAloneFormAGroup(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	hosts, ports := newHAHosts(t), map[*haHost]string{}
 	for _, h := range hosts {

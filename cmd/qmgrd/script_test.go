@@ -29,6 +29,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // binDir holds both binaries as they are shipped: what these tests run are real processes.
@@ -83,10 +84,25 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
+// longScripts restart the members of a queue-sharing group many times.
+var longScripts = []string{"group_recovery.txt", "group_return.txt", "security_group.txt", "security_group_rules.txt"}
+
 // TestScripts runs what an operator would type: testdata/script.
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, false) }
+
+func TestLongScripts(t *testing.T) {
+	testtier.Long(t)
+	runScripts(t, true)
+}
+
+func runScripts(t *testing.T, long bool) {
+	files, _ := filepath.Glob("../../testdata/script/*.txt")
+	files = slices.DeleteFunc(files, func(file string) bool { return slices.Contains(longScripts, filepath.Base(file)) != long })
+	if len(files) == 0 {
+		t.Fatal("no scripts were found")
+	}
 	testscript.Run(t, testscript.Params{
-		Dir:                 "../../testdata/script",
+		Files:               files,
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(25 * time.Minute), // for all scripts together; it only catches a hang
 		Setup: func(e *testscript.Env) error {

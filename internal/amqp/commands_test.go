@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -60,6 +61,7 @@ func TestStartAndStop(t *testing.T) {
 
 // Tests that start processes do not run in parallel. Until a child has called exec, it holds the other tests' ports.
 func TestAnUpgradeOpensNoPort(t *testing.T) {
+	testtier.Long(t)
 	s := &server{Node: testnet.Start(t, "QM", testnet.Options{Release: testnet.SecondRelease}), t: t, addr: testnet.FreeAddr(t)}
 	s.MQSC("DEFINE CHANNEL(AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(%s)", portOf(s.addr))
 	s.refuses("START CHANNEL(AMQP)")

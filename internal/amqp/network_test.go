@@ -6,6 +6,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestClusterQueue(t *testing.T) {
@@ -31,7 +32,9 @@ SET AUTHREC PROFILE('**') OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT,GET)`, s.C
 	c.expect(news, "published")
 }
 
-func TestReplicatedQueueManager(t *testing.T) { // not parallel: see TestAnUpgradeOpensNoPort
+func TestReplicatedQueueManager(t *testing.T) {
+	testtier.Long(t)
+	// not parallel: see TestAnUpgradeOpensNoPort
 	group := testnet.StartReplicated(t, "QM")
 	s := serverOf(t, nil)
 	group.MQSC(setup, portOf(s.addr))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestABadFrameClosesOnlyItsConnection(t *testing.T) {
@@ -132,7 +133,9 @@ func TestIdleTimeouts(t *testing.T) {
 	s.WaitLog("AMQ9259E", "for too long")
 }
 
-func TestAcceptedMessagesSurviveKills(t *testing.T) { // not parallel: see TestAnUpgradeOpensNoPort
+func TestAcceptedMessagesSurviveKills(t *testing.T) {
+	testtier.Long(t)
+	// not parallel: see TestAnUpgradeOpensNoPort
 	s := startServer(t, testnet.Options{Process: true})
 	var accepted []string
 	for round := range 10 {

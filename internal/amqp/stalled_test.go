@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -62,6 +63,7 @@ var stalledClients = map[string]func(r *raw, n int){
 
 // This test is not parallel, because it measures the heap that it shares with the queue manager.
 func TestAStalledConsumerHoldsLittleMemoryAndDelaysNobody(t *testing.T) {
+	testtier.Long(t)
 	for name, stall := range stalledClients {
 		for _, size := range []int{192 << 10, 6 << 20} { // below and above the limits for a spool and a reservation
 			for _, persistence := range []mq.Persistence{mq.Persistent, mq.NonPersistent} {

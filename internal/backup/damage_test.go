@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -90,6 +91,7 @@ func judge(t *testing.T, source backup.Source) *bytes.Buffer {
 }
 
 func TestAGoodArchiveAlwaysRestores(t *testing.T) {
+	testtier.Long(t)
 	for _, c := range []struct {
 		state, file, text string
 		salvaged          int // messages left if text is damaged

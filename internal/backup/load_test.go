@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -79,6 +80,7 @@ func startBackup(t *testing.T, node *testnet.Node) *backup.Reader {
 }
 
 func TestBackupUnderLoadHoldsWholeUnitsOfWork(t *testing.T) {
+	testtier.Long(t)
 	node := testnet.Start(t, "QM1", testnet.Options{INI: "Log:\n SegmentSize=1M\n"})
 	var workers [3]worker
 	var stop atomic.Bool

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -37,6 +38,7 @@ func TestRefusedBatchLosesNoFastMessage(t *testing.T) {
 }
 
 func TestQuiescedReceiverLosesNoFastMessage(t *testing.T) {
+	testtier.Long(t)
 	p := newPair(t, "SHORTTMR(0)")
 	stops, each := testnet.Rounds(t, 4, 8), 5000
 	for range stops {

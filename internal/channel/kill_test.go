@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestKillAtEachStepOfABatch(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	p := newPairWith(t, testnet.Options{Process: true}, "SHORTTMR(0) BATCHSZ(2) BATCHINT(999999)")
 	steps := []func() (rest []string){
@@ -44,6 +46,7 @@ func TestKillAtEachStepOfABatch(t *testing.T) {
 
 // Each round puts a backlog, waits until a random part of it has crossed the link, and kills A, B, both or the link.
 func TestRandomKillsDeliverOnceAndInOrder(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const perRound, wireSize = 60, 480
 	rounds, random := testnet.Rounds(t, 24, 1000), testnet.Rand(t)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -41,6 +42,7 @@ DEFINE QREMOTE(R) RNAME(Q) RQMNAME(B) XMITQ(%[1]s) REPLACE`, name, large, b.Conn
 }
 
 func TestLargeMessagesOnThreeChannelsStayWithinTheBudget(t *testing.T) {
+	testtier.Long(t)
 	for name, c := range map[string]struct {
 		attrs   string
 		message mq.Message

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestStartDeliversBacklogInBatches(t *testing.T) {
@@ -213,6 +214,7 @@ func TestRequesterStartsItsPartner(t *testing.T) {
 }
 
 func TestNewCallAdoptsDeadInstance(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, adopt := range []string{"ALL", "NO"} {
 		p := newPairWith(t, testnet.Options{INI: "Channels:\n AdoptNewMCA=" + adopt + "\n"}, "")
@@ -236,6 +238,7 @@ func TestUnknownAdoptionValueDoesNotPreventAStart(t *testing.T) {
 }
 
 func TestBothEndsNoticeSilence(t *testing.T) {
+	testtier.Long(t)
 	p := newPair(t, "HBINT(1)")
 	p.alterReceiver("HBINT(1)")
 	p.start()

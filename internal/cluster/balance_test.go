@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -48,6 +49,7 @@ func waitConnected(t *testing.T, conns []*mq.Conn, to *node, want int) {
 }
 
 func TestMovesFailNoCallAndLoseNoMessage(t *testing.T) {
+	testtier.Long(t)
 	first, second := uniformPair(t)
 	var (
 		conns   []*mq.Conn
@@ -103,6 +105,7 @@ func TestMovesFailNoCallAndLoseNoMessage(t *testing.T) {
 }
 
 func TestSuspendedMemberKeepsOnlyClientsThatAwaitMessages(t *testing.T) {
+	testtier.Long(t)
 	first, second := uniformPair(t)
 	addresses := first.Addr + "," + second.Addr
 	first.MQSC("DEFINE QLOCAL(REQUESTS)")
@@ -134,6 +137,7 @@ func TestSuspendedMemberKeepsOnlyClientsThatAwaitMessages(t *testing.T) {
 }
 
 func TestClientIsNotMovedWithinAGroupOrSegmentedMessage(t *testing.T) {
+	testtier.Long(t)
 	first, _ := uniformPair(t)
 	_, q := openMovable(t, "groups", first.Addr)
 	const status = "DISPLAY APSTATUS('groups') TYPE(LOCAL) ALL"

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -27,6 +28,7 @@ func TestMessagesAreSharedAndRepliesNeedNoDefinitions(t *testing.T) {
 
 // CL-5
 func TestGetsAndUnknownNamesFail(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	wantOpenFails(t, c.a, "Q", "", mq.Input, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	wantOpenFails(t, c.a, "NOWHERE", "", mq.Output, mqi.MQRC_UNKNOWN_OBJECT_NAME)
@@ -34,6 +36,7 @@ func TestGetsAndUnknownNamesFail(t *testing.T) {
 }
 
 func TestLocalDefinitionsLeadIntoTheCluster(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC(`DEFINE QALIAS(ALIAS) TARGET(Q) DEFBIND(NOTFIXED)
 DEFINE QREMOTE(REMOTE) RNAME(Q) RQMNAME(B)
@@ -64,6 +67,7 @@ func TestBindOnOpenKeepsAHandleOnOneInstance(t *testing.T) {
 
 // CL-7
 func TestBindOnGroupKeepsGroupsWhole(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterQueue(c.f2, "DEFBIND(GROUP)")
 	c.alterQueue(c.b, "DEFBIND(GROUP)")
@@ -84,6 +88,7 @@ func TestBindOnGroupKeepsGroupsWhole(t *testing.T) {
 
 // CL-8
 func TestLocalInstanceIsPreferredUnlessAnyIsAllowed(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC("DEFINE QLOCAL(Q) CLUSTER(C) DEFBIND(NOTFIXED)")
 	c.a.Put("Q", numbers(0, 90)...)
@@ -108,6 +113,7 @@ func TestWeightsSetTheShares(t *testing.T) {
 
 // CL-10, CL-11
 func TestPriorityFailsOverAndRankDoesNot(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterQueue(c.b, "CLWLPRTY(5)")
 	c.wantShares(0, 10)
@@ -126,6 +132,7 @@ func TestPriorityFailsOverAndRankDoesNot(t *testing.T) {
 
 // CL-12
 func TestHigherNetworkPriorityIsUsedUntilItStops(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterReceiver(c.b, "NETPRTY(1)")
 	c.b.MQSC("DEFINE CHANNEL(FAST.B) CHLTYPE(CLUSRCVR) LIKE(C.B) NETPRTY(2)")
@@ -139,6 +146,7 @@ func TestHigherNetworkPriorityIsUsedUntilItStops(t *testing.T) {
 
 // CL-13
 func TestMostRecentlyUsedLimitKeepsToOneMember(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC("ALTER QMGR CLWLMRUC(1)")
 	c.a.Put("Q", numbers(0, 20)...)
@@ -149,6 +157,7 @@ func TestMostRecentlyUsedLimitKeepsToOneMember(t *testing.T) {
 
 // CL-14
 func TestPutDisabledInstancesAreAvoided(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterQueue(c.b, "PUT(DISABLED)")
 	c.wantShares(10, 0)
@@ -168,6 +177,7 @@ func TestPutDisabledInstancesAreAvoided(t *testing.T) {
 
 // CL-15
 func TestSuspendedMemberGetsOnlyWhatIsAddressedToIt(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.b.MQSC("SUSPEND QMGR CLUSTER(C)")
 	c.b.Restart()
@@ -185,6 +195,7 @@ func TestSuspendedMemberGetsOnlyWhatIsAddressedToIt(t *testing.T) {
 
 // CL-25
 func TestGatewayBalancesForAnOutsideQueueManager(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	x := start(t, "X")
 	testnet.Channel(x, c.a, "")
@@ -201,6 +212,7 @@ func TestGatewayBalancesForAnOutsideQueueManager(t *testing.T) {
 
 // CL-26
 func TestNamesCrossOverlappingClustersOnlyByAlias(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	d := found(start(t, "D1"), "D")
 	join(c.a, d, "D")
@@ -218,6 +230,7 @@ DEFINE QREMOTE(ANY.C) CLUSTER(D)`)
 }
 
 func TestPutNeedsAuthorityOnTheQueueNameOrTheTransmissionQueue(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC(`DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER('nobody')
 SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('nobody') AUTHADD(CONNECT)`)

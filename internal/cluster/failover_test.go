@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -37,6 +38,7 @@ func TestUnboundMessagesAndWholeGroupsAreReallocated(t *testing.T) {
 }
 
 func TestFullLocalInstanceDoesNotHoldUpReallocation(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterQueue(c.b, "CLWLRANK(1)")
 	stopChannel(c.a, "C.B")
@@ -47,6 +49,7 @@ func TestFullLocalInstanceDoesNotHoldUpReallocation(t *testing.T) {
 }
 
 func TestBacklogThatCannotMoveIsCountedAndNotReadAgain(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterQueue(c.b, "CLWLRANK(1)")
 	stopChannel(c.a, "C.B")
@@ -80,6 +83,7 @@ func TestBacklogThatCannotMoveIsCountedAndNotReadAgain(t *testing.T) {
 
 // CL-17
 func TestBatchInDoubtIsNotReallocated(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	link := testnet.NewLink(t, c.b.Addr)
 	c.b.MQSC("ALTER CHANNEL(C.B) CHLTYPE(CLUSRCVR) CONNAME('%s') CLWLPRTY(1)", link.ConnName())
@@ -102,6 +106,7 @@ func TestBatchInDoubtIsNotReallocated(t *testing.T) {
 }
 
 func TestUnboundMessageMovesOnIfItsQueueIsUnusableOnArrival(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.alterQueue(c.b, "CLWLRANK(1)")
 	stopChannel(c.a, "C.B")
@@ -116,6 +121,7 @@ func TestUnboundMessageMovesOnIfItsQueueIsUnusableOnArrival(t *testing.T) {
 }
 
 func TestMessageIsDeadLetteredAfterTooManyHops(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC("DEFINE QLOCAL(LOOP) CLUSTER(C) DEFBIND(NOTFIXED)")
 	c.b.MQSC("DEFINE QLOCAL(LOOP) CLUSTER(C) DEFBIND(NOTFIXED)")
@@ -133,6 +139,7 @@ func TestMessageIsDeadLetteredAfterTooManyHops(t *testing.T) {
 
 // CL-24
 func TestSwitchingTransmissionQueuesKeepsEveryMessageInOrder(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const backlog = 2000
 	b := found(start(t, "B"), "C")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -77,6 +78,7 @@ func jmsProducer(t *testing.T, classpath string) producer {
 
 // The producer is IBM's JMS client when e2e/cluster runs the test, otherwise the Go client.
 func TestEachMessageArrivesOnceDespiteKills(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := startCluster(t, testnet.Options{Process: true})
 	for _, n := range c.all() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -22,6 +23,7 @@ func TestMembersFindEachOtherWithoutStart(t *testing.T) {
 
 // CL-2
 func TestNewMemberJoinsOnceItsRepositoryStarts(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f1 := found(start(t, "F1"), "C")
 	f1.MQSC("DEFINE QLOCAL(Q) CLUSTER(C)")
@@ -38,6 +40,7 @@ func TestNewMemberJoinsOnceItsRepositoryStarts(t *testing.T) {
 
 // CL-3
 func TestSenderNameTakesTheRepositoryName(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f1, a := found(start(t, "F1"), "C"), start(t, "A")
 	a.MQSC("DEFINE CHANNEL('C.+QMNAME+') CHLTYPE(CLUSSDR) CLUSTER(C) CONNAME('%s')", f1.ConnName())
@@ -50,6 +53,7 @@ func TestSenderNameTakesTheRepositoryName(t *testing.T) {
 
 // CL-18
 func TestRestartedMemberWorksWithoutFullRepositories(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.f1.Stop()
 	c.f2.Stop()
@@ -61,6 +65,7 @@ func TestRestartedMemberWorksWithoutFullRepositories(t *testing.T) {
 
 // CL-19
 func TestDeletedQueueDoesNotReturnWithAStaleRepository(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.f1.Stop()
 	c.b.MQSC("DELETE QLOCAL(Q)")
@@ -74,6 +79,7 @@ func TestDeletedQueueDoesNotReturnWithAStaleRepository(t *testing.T) {
 
 // CL-20
 func TestRefreshDisturbsNoApplication(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	q := open(t, c.a, "Q", "", 0)
 	for _, n := range c.all() {
@@ -92,6 +98,7 @@ func TestRefreshDisturbsNoApplication(t *testing.T) {
 
 // CL-21, CL-22
 func TestResetRemovesAMemberUntilItRefreshes(t *testing.T) {
+	testtier.Long(t)
 	const reset = "RESET CLUSTER(C) ACTION(FORCEREMOVE) QMNAME(B) QUEUES(YES)"
 	c := newCluster(t)
 	c.alterQueue(c.b, "CLWLRANK(1)")
@@ -118,6 +125,7 @@ func TestResetRemovesAMemberUntilItRefreshes(t *testing.T) {
 
 // CL-23
 func TestRestoredOrRecreatedMemberReplacesItsObjects(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	backup := t.TempDir()
 	c.b.Stop()
@@ -147,6 +155,7 @@ func TestRestoredOrRecreatedMemberReplacesItsObjects(t *testing.T) {
 }
 
 func TestLeavingMemberStillDeliversItsMessages(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.b.Stop()
 	put(t, open(t, c.a, "Q", "B", 0), "last")
@@ -160,6 +169,7 @@ func TestLeavingMemberStillDeliversItsMessages(t *testing.T) {
 }
 
 func TestWrongDefinitionsAreExplainedInTheLog(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	wrong := func(name, receiverCluster, sender, senderCluster string, to *node) *node {
 		n := start(t, name)
@@ -180,6 +190,7 @@ func TestWrongDefinitionsAreExplainedInTheLog(t *testing.T) {
 }
 
 func TestMalformedRepositoryMessageIsDeadLettered(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	for _, text := range []string{"garbage", "QCLR\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x01{}"} {
 		put(t, open(t, c.a, "SYSTEM.CLUSTER.COMMAND.QUEUE", "F1", 0), text)
@@ -194,6 +205,7 @@ func TestMalformedRepositoryMessageIsDeadLettered(t *testing.T) {
 }
 
 func TestUpdateIsRepeatedAfterTheTransmissionQueueIsRepaired(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC("ALTER QLOCAL(%s) PUT(DISABLED)\nDEFINE QLOCAL(LATE) CLUSTER(C)", sctq)
 	c.a.WaitLog("could not be put", "2051")
@@ -203,6 +215,7 @@ func TestUpdateIsRepeatedAfterTheTransmissionQueueIsRepaired(t *testing.T) {
 }
 
 func TestReceiverWorksWithARestrictedUser(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f1 := found(start(t, "F1"), "C")
 	f1.MQSC(`DEFINE QLOCAL(Q) CLUSTER(C)
@@ -217,6 +230,7 @@ SET AUTHREC PROFILE(SYSTEM.CLUSTER.COMMAND.QUEUE) OBJTYPE(QUEUE) PRINCIPAL('nobo
 }
 
 func TestInquireShowsWhatARemoteInstanceAdvertises(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f1 := found(start(t, "F1"), "C")
 	f1.MQSC("DEFINE QLOCAL(Q) CLUSTER(C) DEFPRTY(7)")

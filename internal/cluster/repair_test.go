@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -39,6 +40,7 @@ func alterChannel(n, to *node, attrs string) {
 }
 
 func TestClusterRecoversWhenAllAddressesChange(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	for _, n := range c.all() {
 		c.alterReceiver(n, "SHORTTMR(3600)")
@@ -60,6 +62,7 @@ func TestClusterRecoversWhenAllAddressesChange(t *testing.T) {
 }
 
 func TestClusterRecoversWhenTLSChangesWhileItsChannelsAreDown(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	f.UseCertificate("one")
 	p.UseCertificate("two")
@@ -77,6 +80,7 @@ func TestClusterRecoversWhenTLSChangesWhileItsChannelsAreDown(t *testing.T) {
 }
 
 func TestOldManualSenderDropsTLSOnlyAfterARefresh(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	f.UseCertificate("one")
 	p.UseCertificate("two")
@@ -93,6 +97,7 @@ func TestOldManualSenderDropsTLSOnlyAfterARefresh(t *testing.T) {
 }
 
 func TestRebuiltMemberJoinsDespiteRepositoryMessagesInDoubt(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	f.MQSC("DEFINE TOPIC(T) TOPICSTR('t') CLUSTER(C)")
 	link := testnet.NewLink(t, p.Addr)
@@ -112,6 +117,7 @@ func TestRebuiltMemberJoinsDespiteRepositoryMessagesInDoubt(t *testing.T) {
 }
 
 func TestRestoredMemberIsToldHowToDisplaceItsStandIn(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	f.WaitDepth(sctq, 0)
 	p.Stop()
@@ -129,6 +135,7 @@ func TestRestoredMemberIsToldHowToDisplaceItsStandIn(t *testing.T) {
 }
 
 func TestRepositoryMessagesPassARefusedMessage(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	p.MQSC("ALTER QMGR DEADQ(' ')")
 	alterChannel(p, p, "SHORTTMR(3600)")
@@ -141,6 +148,7 @@ func TestRepositoryMessagesPassARefusedMessage(t *testing.T) {
 
 // The channel has failed before, so that no immediate retry follows the refusal of the batch that holds both.
 func TestRepositoryMessageLeavesTheBatchOfARefusedMessage(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	f.MQSC("ALTER QMGR DEADQ(' ')")
 	alterChannel(f, f, "SHORTTMR(3600)")
@@ -159,6 +167,7 @@ func TestRepositoryMessageLeavesTheBatchOfARefusedMessage(t *testing.T) {
 }
 
 func TestMalformedCommandIsKeptUntilItCanBeDeadLettered(t *testing.T) {
+	testtier.Long(t)
 	f, p := twoMembers(t)
 	f.MQSC("ALTER QMGR DEADQ(' ')\nDELETE QLOCAL(SYSTEM.DEAD.LETTER.QUEUE)")
 	f.PutMessage("SYSTEM.CLUSTER.COMMAND.QUEUE", &mq.Message{Persistence: mq.Persistent, Priority: 9, Body: []byte("stray")})
@@ -169,6 +178,7 @@ func TestMalformedCommandIsKeptUntilItCanBeDeadLettered(t *testing.T) {
 }
 
 func TestAuthoritiesInTheGuideSuffice(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	guide, err := os.ReadFile("../../docs/clusters.md")
 	must(t, err)
@@ -190,6 +200,7 @@ func TestAuthoritiesInTheGuideSuffice(t *testing.T) {
 }
 
 func TestChangesOfRoleAndRemovalsAreLoggedWithTheirOrigin(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.a.MQSC("ALTER QMGR REPOS(C)\nRESET CLUSTER(C) ACTION(FORCEREMOVE) QMNAME(B)")
 	for _, n := range []*node{c.f1, c.f2, c.a} {

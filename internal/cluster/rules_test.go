@@ -3,9 +3,12 @@ package cluster
 import (
 	"slices"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestBalancingBacksOffWhenInstancesReturn(t *testing.T) {
+	testtier.Long(t)
 	var m mover
 	var moves []int
 	for round := range 20 {
@@ -19,6 +22,7 @@ func TestBalancingBacksOffWhenInstancesReturn(t *testing.T) {
 }
 
 func TestAutomaticSenderNames(t *testing.T) {
+	testtier.Long(t)
 	for receiver, want := range map[string]string{"UC_A": "UC_F", "A.CHAN": "F.CHAN", "TOA": "TOF", "UC.IN": ""} {
 		if got, _ := replaceName(receiver, "A", "F"); got != want {
 			t.Errorf("%s became %q, want %q", receiver, got, want)
@@ -27,6 +31,7 @@ func TestAutomaticSenderNames(t *testing.T) {
 }
 
 func TestInvalidAdvertisedValuesTakeTheirDefaults(t *testing.T) {
+	testtier.Long(t)
 	got := channelRecord.decode("BATCHSZ=-1&CLWLWGHT=x&HBINT=7&FUTURE=1&%")
 	if got["BATCHSZ"] != "50" || got["CLWLWGHT"] != "50" || got["HBINT"] != "7" || got["FUTURE"] != "" {
 		t.Errorf("got %v", got)

@@ -1,9 +1,14 @@
 package cluster_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
 
 // CL-30
 func TestConflictingTopicRoutingIsRefusedOrInvalid(t *testing.T) {
+	testtier.Long(t)
 	c := newCluster(t)
 	c.f1.MQSC("DEFINE TOPIC(NEWS) TOPICSTR('news/world') CLUSTER(C)")
 	c.b.WaitFor("DISPLAY TCLUSTER(NEWS)", "TYPE(CLUSTER)", "CLUSQMGR(F1)", "CLSTATE(ACTIVE)", "TOPICSTR(news/world)")
@@ -29,6 +34,7 @@ func TestConflictingTopicRoutingIsRefusedOrInvalid(t *testing.T) {
 
 // CL-31
 func TestDisabledClusterPubSubRefusesTopics(t *testing.T) {
+	testtier.Long(t)
 	const define = "DEFINE TOPIC(NEWS) TOPICSTR('news') CLUSTER(C)"
 	c := newCluster(t)
 	c.a.MQSC("ALTER QMGR PSCLUS(DISABLED)")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -45,6 +46,7 @@ Variables:
 
 // CL-35
 func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	nodes := newUniform(t)
 	first := nodes[0]
@@ -97,6 +99,7 @@ func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
 }
 
 func TestFaultyAutoClusterStanzaIsLoggedAndIgnored(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for keys, cause := range map[string]string{
 		"Type=Uniform": "needs ClusterName",

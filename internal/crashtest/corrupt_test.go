@@ -15,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -176,6 +177,7 @@ func (v *victim) lessVolatile(got string) bool {
 }
 
 func TestCorrupt(t *testing.T) {
+	testtier.Long(t)
 	tries := budget{test: 400, crash: 2_000, release: 100_000}.of(t)
 	base := scratch(t)
 	for i, clean := range []bool{true, false} {
@@ -223,6 +225,7 @@ func (p place) damage(name string) (string, error) {
 // TestCorruptEverywhere: of a small store each bit, one after the other, and each end that a file can have. The smaller budgets take
 // every n-th of them.
 func TestCorruptEverywhere(t *testing.T) {
+	testtier.Long(t)
 	most := budget{test: 150, crash: 1_500, release: 1 << 30}.of(t)
 	base := scratch(t)
 	for i, clean := range []bool{true, false} {

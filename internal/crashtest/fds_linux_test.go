@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -92,6 +93,7 @@ func putAndGet(ctx context.Context, q *mq.Queue, count, size int) error {
 // open 256 files. Those that are in work on, also when the log needs a file; nothing spins; when the crowd is gone,
 // newcomers are let in.
 func TestOutOfDescriptors(t *testing.T) {
+	testtier.Long(t)
 	k := startServing(t, order{OpenMax: 256})
 	ctx, cancel := context.WithTimeout(bg, 10*time.Minute)
 	defer cancel()
@@ -172,6 +174,7 @@ func (c *crowd) leave() {
 // Leaks (reliability.md §3.6): after 1,000 connections that came and went, half of them without a word in the middle of
 // a unit of work, descriptors and memory are as before.
 func TestNoLeaks(t *testing.T) {
+	testtier.Long(t)
 	cycles := budget{test: 200, crash: 1_000, release: 20_000}.of(t)
 	t.Setenv("GOGC", "50") // as at rest: under load the daemon lets 32 MiB of garbage lie
 	k := startServing(t, order{})

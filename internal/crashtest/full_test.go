@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -141,6 +142,7 @@ func (f *fullDisk) round(i int) (int, error) {
 }
 
 func TestDiskFull(t *testing.T) {
+	testtier.Long(t)
 	rounds := budget{test: 4, crash: 20, release: 200}.of(t)
 	for _, seed := range seeds(t, "disk-full") {
 		f := &fullDisk{rnd: random(seed, 0)}
@@ -173,6 +175,7 @@ func TestDiskFull(t *testing.T) {
 // TestFullToTheLastBlock: what messages leave of a disk others take, to the last block, also what comes back of it. However the manager
 // ends, each start lets all messages be taken, outside syncpoint and in units of work, until the disk has room again.
 func TestFullToTheLastBlock(t *testing.T) {
+	testtier.Long(t)
 	rounds := budget{test: 3, crash: 12, release: 120}.of(t)
 	for _, seed := range seeds(t, "disk-full") {
 		f := &fullDisk{rnd: random(seed, 1)}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -165,6 +166,7 @@ func (r *onError) live() error {
 }
 
 func TestIOError(t *testing.T) {
+	testtier.Long(t)
 	type job struct {
 		kind   errfs.Kind
 		errno  syscall.Errno

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // T-POWER, the second opinion (reliability.md §3.2b): T-KILL's clients and oracle on a disk that loses what was not synced when the
@@ -112,6 +114,7 @@ func (d *disk) cut(seed uint64) error {
 }
 
 func TestPowerFuse(t *testing.T) {
+	testtier.Long(t)
 	loops := budget{test: 8, crash: 50, release: 2_000}.of(t)
 	for _, seed := range seeds(t, "fuse") {
 		dir := filepath.Join(t.TempDir(), "disk")

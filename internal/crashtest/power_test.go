@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
@@ -97,6 +98,7 @@ func everyPoint(vs []verb, seed uint64, dir string) (images int, err error) {
 // Every sequence of at most three verbs × every change × (nothing kept, all kept, a random part kept). All kept at the
 // change before is a prefix kept, so the prefixes of the order of writes are among them.
 func TestPowerSequences(t *testing.T) {
+	testtier.Long(t)
 	count := budget{test: sequences / 50, crash: sequences / 10, release: sequences}.of(t)
 	for _, seed := range seeds(t, "power-sequences") {
 		order := random(seed, 1).Perm(sequences)[:min(count, sequences)]
@@ -118,6 +120,7 @@ const imagesARun = 5
 // Longer random histories, with messages of all sizes, crashed at a random change; several random pictures of each, and
 // of some a second crash in the recovery.
 func TestPowerRandom(t *testing.T) {
+	testtier.Long(t)
 	count := budget{test: 4_000, crash: 20_000, release: 2_000_000}.of(t)
 	for _, seed := range seeds(t, "power-random") {
 		var images, second atomic.Int64

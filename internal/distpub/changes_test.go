@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 const topicHost = "CLROUTE(TOPICHOST)"
@@ -33,6 +34,7 @@ func (n node) stopChannel(name string) {
 }
 
 func TestNewTopicHostServesAMemberThatIsDown(t *testing.T) {
+	testtier.Long(t)
 	_, f2, a, b := hostedCluster(t)
 	b.Stop()
 	f2.MQSC(clusterTopic, topicHost)
@@ -46,6 +48,7 @@ func TestNewTopicHostServesAMemberThatIsDown(t *testing.T) {
 }
 
 func TestTopicHostRemembersWhoHasNoSubscription(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := hostedCluster(t)
 	f2.MQSC("ALTER QMGR PSMODE(DISABLED)")
 	a.Stop()
@@ -56,6 +59,7 @@ func TestTopicHostRemembersWhoHasNoSubscription(t *testing.T) {
 }
 
 func TestNothingIsRoutedThroughADisabledTopicHost(t *testing.T) {
+	testtier.Long(t)
 	_, f2, a, b := hostedCluster(t)
 	b.Stop()
 	getDisabled.inject(f2, pubs)
@@ -67,6 +71,7 @@ func TestNothingIsRoutedThroughADisabledTopicHost(t *testing.T) {
 }
 
 func TestFormerTopicHostPassesOnWhatWasOnItsWay(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, change := range []string{"moved", "deleted"} {
 		t.Run(change, func(t *testing.T) {
@@ -84,6 +89,7 @@ func TestFormerTopicHostPassesOnWhatWasOnItsWay(t *testing.T) {
 }
 
 func TestMovedTopicSurvivesAtAMemberThatHearsOnlyOfTheDeletion(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := hostedCluster(t)
 	b.MQSC(clusterTopic, topicHost)
 	f1.WaitFor("DISPLAY TCLUSTER(N)", "CLUSQMGR(B)")
@@ -102,6 +108,7 @@ func TestMovedTopicSurvivesAtAMemberThatHearsOnlyOfTheDeletion(t *testing.T) {
 }
 
 func TestRelationsSurviveTheRepairOfTheStateQueue(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	for _, pair := range [][2]node{{parent, child}, {child, parent}} {
 		repaired, absent := pair[0], pair[1]
@@ -120,6 +127,7 @@ func TestRelationsSurviveTheRepairOfTheStateQueue(t *testing.T) {
 }
 
 func TestPublicationsOnTheirWayFollowAChildThatMoves(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	connect(qm[0], qm[2])
@@ -134,6 +142,7 @@ func TestPublicationsOnTheirWayFollowAChildThatMoves(t *testing.T) {
 }
 
 func TestPublicationForAMovedChildWaitsForItsOldRoute(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	connect(qm[0], qm[2])
@@ -152,6 +161,7 @@ func TestPublicationForAMovedChildWaitsForItsOldRoute(t *testing.T) {
 }
 
 func TestPublicationOverAnEndedRelationIsDeadLettered(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := hostedCluster(t)
 	child := start(t, "CHILD")
 	connect(f1, child)
@@ -168,6 +178,7 @@ func TestPublicationOverAnEndedRelationIsDeadLettered(t *testing.T) {
 }
 
 func TestOtherTopicsPassABlockedSubscriber(t *testing.T) {
+	testtier.Long(t)
 	parent, child := blockedSubscriber(t, "ALTER QMGR DEADQ(' ')")
 	child.subscribe("OTHER", "other")
 	parent.waitProxies("N/verify", "other")
@@ -183,6 +194,7 @@ func TestOtherTopicsPassABlockedSubscriber(t *testing.T) {
 }
 
 func TestOtherTopicsPassPublicationsThatAwaitTheBackoutThreshold(t *testing.T) {
+	testtier.Long(t)
 	parent, child := blockedSubscriber(t, "ALTER QLOCAL("+pubs+") BOTHRESH(9999)")
 	child.subscribe("OTHER", "other")
 	parent.waitProxies("N/verify", "other")
@@ -194,6 +206,7 @@ func TestOtherTopicsPassPublicationsThatAwaitTheBackoutThreshold(t *testing.T) {
 }
 
 func TestForcedProxyReplacesThoseBelowIt(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	child.MQSC("DEFINE TOPIC(B) TOPICSTR('f/b') WILDCARD(BLOCK)")
 	for name, topic := range map[string]string{"ONE": "f/1", "ANY": "f/+/2", "BLOCKED": "f/b/1", "BESIDE": "fx"} {
@@ -209,6 +222,7 @@ func TestForcedProxyReplacesThoseBelowIt(t *testing.T) {
 }
 
 func TestFormerTopicHostThatOptsOutDeadLetters(t *testing.T) {
+	testtier.Long(t)
 	f1, _, a, _ := hostedCluster(t)
 	a.stopChannel("C.F1")
 	a.publish("N/1", "x")
@@ -219,6 +233,7 @@ func TestFormerTopicHostThatOptsOutDeadLetters(t *testing.T) {
 }
 
 func TestChildThatMovesBetweenMembersGetsEachPublicationOnce(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := hostedCluster(t)
 	child := start(t, "CHILD")
 	connect(a, child)
@@ -241,6 +256,7 @@ func TestChildThatMovesBetweenMembersGetsEachPublicationOnce(t *testing.T) {
 }
 
 func TestDeadLetteredRequestToJoinIsRepeated(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")
 	connect(parent, child)
@@ -252,12 +268,14 @@ func TestDeadLetteredRequestToJoinIsRepeated(t *testing.T) {
 }
 
 func TestDeadLetteredCopyOfAReceivedPublicationIsLogged(t *testing.T) {
+	testtier.Long(t)
 	_, child := blockedSubscriber(t, "ALTER TOPIC(N) USEDLQ(YES)")
 	child.expectDeadLetter("VERIFY", mqi.MQRC_PUT_INHIBITED)
 	child.WaitLog("AMQ5882E", "N/verify", "VERIFY", "2051")
 }
 
 func TestLongBacklogOfOneTopicIsPassedAndKeepsItsOrder(t *testing.T) {
+	testtier.Long(t)
 	parent, child := blockedSubscriber(t, "ALTER QMGR DEADQ(' ')\nALTER QLOCAL(VERIFY) MAXDEPTH(99999)")
 	child.subscribe("OTHER", "other")
 	parent.waitProxies("N/verify", "other")
@@ -277,6 +295,7 @@ func TestLongBacklogOfOneTopicIsPassedAndKeepsItsOrder(t *testing.T) {
 
 // The advice for a damaged queue is to delete it, which would lose the intact publications.
 func TestDamagedPublicationIsNotTakenForADamagedQueue(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	getDisabled.inject(child, pubs)

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -43,6 +44,7 @@ type publication struct {
 }
 
 func TestSevenManagersUnderKillsPartitionsAndReparenting(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := &chaos{t: t, rand: testnet.Rand(t), links: map[[2]int][]*testnet.Link{}, counts: map[string]int{}, moved: map[int]bool{}}
 	for i := range 7 {

@@ -3,6 +3,7 @@ package distpub_test
 import (
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -71,6 +72,7 @@ func TestTopicHostRelaysPublications(t *testing.T) {
 }
 
 func TestSecondTopicHostTakesOver(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := cluster(t, "CLROUTE(TOPICHOST)")
 	b.subscribe("LQ", "N/1")
 	f2.MQSC(clusterTopic, "CLROUTE(TOPICHOST)")
@@ -84,6 +86,7 @@ func TestSecondTopicHostTakesOver(t *testing.T) {
 }
 
 func TestDeliveryRulesApplyToTheClusterTransmissionQueue(t *testing.T) {
+	testtier.Long(t)
 	f1, _, a, b := cluster(t, "PMSGDLV(ALL) USEDLQ(NO)")
 	verifyFlow(a, b)
 	putDisabled.inject(a, clusterXmitQ)
@@ -97,6 +100,7 @@ func TestDeliveryRulesApplyToTheClusterTransmissionQueue(t *testing.T) {
 }
 
 func TestDeadLetteredProxyRequestReachesNoMember(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := cluster(t, "")
 	a.MQSC("ALTER QMGR PSRTYCNT(2)")
 	putDisabled.inject(a, clusterXmitQ)
@@ -114,6 +118,7 @@ func TestDeadLetteredProxyRequestReachesNoMember(t *testing.T) {
 }
 
 func TestTopicHostDeadLettersWhatItCannotRelay(t *testing.T) {
+	testtier.Long(t)
 	f1, _, a, b := cluster(t, "CLROUTE(TOPICHOST) PMSGDLV(ALL) USEDLQ(NO)")
 	b.subscribe("LQ", "N/1")
 	f1.waitProxies("N/1")
@@ -125,6 +130,7 @@ func TestTopicHostDeadLettersWhatItCannotRelay(t *testing.T) {
 }
 
 func TestLocalTopicOverridesTheClusteredOne(t *testing.T) {
+	testtier.Long(t)
 	f1, _, a, b := cluster(t, "PUB(DISABLED)")
 	wantReason(t, a.tryPublish("N/1", mq.NewText("x"), 0), 2051)
 	a.MQSC("DEFINE TOPIC(N) TOPICSTR('N')")
@@ -137,6 +143,7 @@ func TestLocalTopicOverridesTheClusteredOne(t *testing.T) {
 }
 
 func TestRemovedMemberLosesItsProxies(t *testing.T) {
+	testtier.Long(t)
 	f1, _, a, b := cluster(t, "")
 	verifyFlow(a, b)
 	b.Stop()
@@ -145,6 +152,7 @@ func TestRemovedMemberLosesItsProxies(t *testing.T) {
 }
 
 func TestHierarchyBelowAClusterMember(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, route := range []string{"CLROUTE(DIRECT)", "CLROUTE(TOPICHOST)"} {
 		t.Run(route, func(t *testing.T) {
@@ -168,6 +176,7 @@ func TestHierarchyBelowAClusterMember(t *testing.T) {
 }
 
 func TestHierarchyOverClusterChannels(t *testing.T) {
+	testtier.Long(t)
 	f1, f2, a, b := cluster(t, "")
 	b.join(a)
 	b.subscribe("LQ", "other")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -46,6 +47,7 @@ func TestPublicationKeepsItsDescriptorAndProperties(t *testing.T) {
 }
 
 func TestOnlyOneCopyOfAWantedPublicationCrosses(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	qm[2].subscribe("EXACT", "N/1")
@@ -73,6 +75,7 @@ func TestOnlyOneCopyOfAWantedPublicationCrosses(t *testing.T) {
 }
 
 func TestPublicationsPassConvertingChannels(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")
 	child.MQSC("ALTER QMGR CCSID(819)")
@@ -136,6 +139,7 @@ func TestRestartKeepsDurableProxiesAndDropsNondurable(t *testing.T) {
 }
 
 func TestProxyCanBeDeletedAndRefreshedButNotAltered(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	child.subscribe("LQ", "N/1")
 	parent.waitProxies("N/1")
@@ -157,6 +161,7 @@ func TestProxyCanBeDeletedAndRefreshedButNotAltered(t *testing.T) {
 }
 
 func TestLoopIsRefusedUntilItIsOpened(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	connect(qm[0], qm[2])
@@ -169,6 +174,7 @@ func TestLoopIsRefusedUntilItIsOpened(t *testing.T) {
 }
 
 func TestDelayedPublicationDoesNotFollowAMovedChild(t *testing.T) {
+	testtier.Long(t)
 	root, slow := pair(t)
 	mover := start(t, "QM3")
 	connect(root, mover)
@@ -191,6 +197,7 @@ func TestDelayedPublicationDoesNotFollowAMovedChild(t *testing.T) {
 }
 
 func TestResetForgetsUnreachableRelations(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	qm[0].subscribe("LQ", "up")
@@ -209,6 +216,7 @@ func TestResetForgetsUnreachableRelations(t *testing.T) {
 }
 
 func TestChildRejoinsARecreatedParent(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	child.subscribe("LQ", "N/1")
 	parent.waitProxies("N/1")
@@ -230,6 +238,7 @@ RESET CHANNEL(QM1.QM2)`, child.ConnName())
 }
 
 func TestSnapshotOfSeveralMessagesKeepsEveryProxy(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	qm[2].MQSC("DEFINE QLOCAL(LQ)")
@@ -242,6 +251,7 @@ func TestSnapshotOfSeveralMessagesKeepsEveryProxy(t *testing.T) {
 }
 
 func TestChildWaitsForAParentInCompatMode(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")
 	connect(parent, child)
@@ -254,6 +264,7 @@ func TestChildWaitsForAParentInCompatMode(t *testing.T) {
 }
 
 func TestProxiesAreInTheMetricsButNotInAnExport(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	get := func(path string) string {

@@ -7,10 +7,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestSubscribingFailsWhenTheRequestCannotBePut(t *testing.T) {
+	testtier.Long(t)
 	eachFault(t, []fault{putDisabled, full, deleted, damaged}, func(t *testing.T, f fault, parent, child node) {
 		f.inject(child, fanreq)
 		settle(parent)
@@ -25,6 +27,7 @@ func TestSubscribingFailsWhenTheRequestCannotBePut(t *testing.T) {
 }
 
 func TestRemovalOfAProxyWaitsForTheRequestQueue(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	putDisabled.inject(child, fanreq)
@@ -35,6 +38,7 @@ func TestRemovalOfAProxyWaitsForTheRequestQueue(t *testing.T) {
 }
 
 func TestRequestWaitsWhileGetIsDisabled(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	getDisabled.inject(child, fanreq)
 	child.mqsub("N/3", 0)
@@ -54,6 +58,7 @@ func verifyLocalFlow(n node) {
 }
 
 func TestRequestQueueIsNotNeededWithoutRelations(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	n := start(t, "QM1")
 	for _, f := range allFaults {
@@ -64,6 +69,7 @@ func TestRequestQueueIsNotNeededWithoutRelations(t *testing.T) {
 }
 
 func TestUnavailableStateQueueCausesCompatMode(t *testing.T) {
+	testtier.Long(t)
 	eachFault(t, allFaults, func(t *testing.T, f fault, parent, child node) {
 		parent.subscribe("UP", "up")
 		child.waitProxies("up")
@@ -90,6 +96,7 @@ func TestUnavailableStateQueueCausesCompatMode(t *testing.T) {
 }
 
 func TestParentRecoversItsChildrenAfterLosingItsState(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	parent.Drain(state)
@@ -103,6 +110,7 @@ func TestParentRecoversItsChildrenAfterLosingItsState(t *testing.T) {
 }
 
 func TestUnavailableInputQueuesAreLoggedAndDisableNothing(t *testing.T) {
+	testtier.Long(t)
 	eachFault(t, allFaults, func(t *testing.T, f fault, parent, child node) {
 		child.MQSC("ALTER CHANNEL(QM1.QM2) CHLTYPE(RCVR) MRTMR(50) MRRTY(9999)")
 		for _, queue := range []string{pubs, control} {
@@ -140,6 +148,7 @@ func TestPublicationsBuildUpAndThenArriveInOrder(t *testing.T) {
 }
 
 func TestChannelDeadLettersPublicationsThatCannotBePut(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")
 	connect(parent, child)
@@ -155,6 +164,7 @@ func TestChannelDeadLettersPublicationsThatCannotBePut(t *testing.T) {
 }
 
 func TestControlMessagesWaitWhileExistingFlowsContinue(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	getDisabled.inject(parent, control)
@@ -168,6 +178,7 @@ func TestControlMessagesWaitWhileExistingFlowsContinue(t *testing.T) {
 }
 
 func TestMalformedMessagesStopNothing(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	bad := []string{"", "text", "QPS1{", "QPS1{}\n", `QPS1{"from":"QM1","relation":{"kind":"join"}}` + "\n",
 		`QPS1{"from":"QM1","update":{"add":["CHAR:%x"]}}` + "\n", `QPS1{"from":"QM1","publication":{}}` + "\n\x00\x09\x01N\x02xx"}
@@ -186,6 +197,7 @@ func TestMalformedMessagesStopNothing(t *testing.T) {
 }
 
 func TestRejectedPersistentMessageIsKeptWhenNoQueueTakesIt(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	n := start(t, "QM1")
 	n.MQSC("ALTER QMGR DEADQ(' ') PSRTYCNT(1)\nDELETE QLOCAL(SYSTEM.DEAD.LETTER.QUEUE)")
@@ -196,6 +208,7 @@ func TestRejectedPersistentMessageIsKeptWhenNoQueueTakesIt(t *testing.T) {
 }
 
 func TestLoopingAndUnrelatedPublicationsAreDeadLettered(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	putDisabled.inject(parent, "QM2")

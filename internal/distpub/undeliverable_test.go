@@ -3,6 +3,7 @@ package distpub_test
 import (
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -26,6 +27,7 @@ var deliveryRules = []struct {
 }
 
 func TestDeliveryRulesApplyToTheTransmissionQueue(t *testing.T) {
+	testtier.Long(t)
 	eachFault(t, []fault{putDisabled, full, deleted, damaged}, func(t *testing.T, f fault, parent, child node) {
 		parent.MQSC("DEFINE QLOCAL(FULL) MAXDEPTH(0)")
 		parent.subscribe("LOCAL", "N/verify")
@@ -61,6 +63,7 @@ func TestDeliveryRulesApplyToTheTransmissionQueue(t *testing.T) {
 }
 
 func TestFailedPublicationLeavesTheUnitOfWorkIntact(t *testing.T) {
+	testtier.Long(t)
 	parent, child := pair(t)
 	verifyFlow(parent, child)
 	parent.subscribe("LOCAL", "N/#")
@@ -86,6 +89,7 @@ func blockedSubscriber(t *testing.T, setup string) (parent, child node) {
 }
 
 func TestReceivedPublicationIsRetriedUntilItCanBeDelivered(t *testing.T) {
+	testtier.Long(t)
 	_, child := blockedSubscriber(t, "ALTER QMGR PSRTYCNT(1000)")
 	child.waitBackouts(pubs, 2)
 	putDisabled.repair(child, "VERIFY")
@@ -95,6 +99,7 @@ func TestReceivedPublicationIsRetriedUntilItCanBeDelivered(t *testing.T) {
 }
 
 func TestReceivedPublicationIsDeadLetteredAtTheThreshold(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for threshold, backouts := range map[string]string{"BOTHRESH(3)": "3", "BOTHRESH(0)": "5"} {
 		t.Run(threshold, func(t *testing.T) {
@@ -107,6 +112,7 @@ func TestReceivedPublicationIsDeadLetteredAtTheThreshold(t *testing.T) {
 }
 
 func TestReceivedPublicationIsKeptWithoutADeadLetterQueue(t *testing.T) {
+	testtier.Long(t)
 	_, child := blockedSubscriber(t, "ALTER QMGR DEADQ(' ') PSRTYCNT(1)")
 	child.waitBackouts(pubs, 2)
 	child.WaitLog("AMQ5883E", "is retried")
@@ -115,6 +121,7 @@ func TestReceivedPublicationIsKeptWithoutADeadLetterQueue(t *testing.T) {
 }
 
 func TestOnlyTheFailingPublicationOfABatchIsDeadLettered(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	qm[1].subscribe("MIDDLE", "N/#")
@@ -134,6 +141,7 @@ func TestOnlyTheFailingPublicationOfABatchIsDeadLettered(t *testing.T) {
 }
 
 func TestProxyRequestIsRetried(t *testing.T) {
+	testtier.Long(t)
 	eachFault(t, []fault{putDisabled, full}, func(t *testing.T, f fault, parent, child node) {
 		child.MQSC("ALTER QMGR PSRTYCNT(1000)")
 		f.inject(child, "QM1")
@@ -146,6 +154,7 @@ func TestProxyRequestIsRetried(t *testing.T) {
 }
 
 func TestDeadLetteredProxyRequestReachesNoNeighbor(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
 	qm[1].MQSC("ALTER QLOCAL(%s) BOTHRESH(3)", fanreq)
@@ -165,6 +174,7 @@ func TestDeadLetteredProxyRequestReachesNoNeighbor(t *testing.T) {
 }
 
 func TestUnreachableParentIsInError(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")
 	child.MQSC("ALTER QMGR PARENT(NOQM)")
@@ -182,6 +192,7 @@ func TestUnreachableParentIsInError(t *testing.T) {
 }
 
 func TestUnreachableChildIsInErrorUntilRepaired(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	parent, child := start(t, "QM1"), start(t, "QM2")
 	connect(parent, child)

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // What peers do that no client does.
@@ -80,6 +81,7 @@ func TestOneUser(t *testing.T) {
 
 // TestUnreadAnswers: who asks, and does not read the answers, is not read any more when many wait.
 func TestUnreadAnswers(t *testing.T) {
+	testtier.Long(t)
 	for name, f := range map[string]struct {
 		connected bool
 		ask       func(p *peer) []byte

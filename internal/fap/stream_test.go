@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // request sends REQUEST_MSGS.
@@ -113,6 +114,7 @@ func TestListener(t *testing.T) {
 // TestListenerTold: a listener is told, once, that its queue is GET(DISABLED), and that it is not any more. The client repeats its
 // request then, before or after the message that answers the first one: it is sent one message all the same.
 func TestListenerTold(t *testing.T) {
+	testtier.Long(t)
 	m := faptest.New("QM1", "Q1")
 	s := start(t, m, nil, nil)
 	p, putter := s.client(t), s.client(t)

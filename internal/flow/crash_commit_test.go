@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // killingStore kills the process when a commit is durable, before the queues and the aggregation index learn of it.
@@ -76,6 +77,7 @@ func checkMixedWork(r *rig) {
 }
 
 func TestKillAtEveryCommit(t *testing.T) {
+	testtier.Long(t)
 	if killAt, err := strconv.Atoi(os.Getenv("FLOW_TEST_KILL_AT")); err == nil {
 		resume(t, os.Getenv("FLOW_TEST_DIR"), killAt, func(*rig) {})
 		return

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -94,6 +95,7 @@ func (s server) awaitEmpty(queues string) {
 }
 
 func TestEachAggregationEndsOnceDespiteKills(t *testing.T) {
+	testtier.Long(t)
 	const perKill = 20
 	kills, random := testnet.Rounds(t, 10, 500), testnet.Rand(t)
 	s := startServer(t)
@@ -145,6 +147,7 @@ func checkBookings(t *testing.T, s server, total int) {
 }
 
 func TestKillInsideAUnitOfWork(t *testing.T) {
+	testtier.Long(t)
 	s := startServer(t)
 	s.run(fixtureObjects() + flowScript("BACK", backEnds))
 	const timesOut = "CTL AGGRCTL AGGRNAME(T) TIMEOUT(1); AQ MQOUTPUT QNAME(HELD); BR PASSTHRU; CR PASSTHRU; BQ PASSTHRU; CQ PASSTHRU;"

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestFlowsStayWithinTheMemoryLimit(t *testing.T) {
+	testtier.Long(t)
 	const cache = "DECLARE c SHARED ROW; CREATE LASTCHILD OF c NAME 'x' VALUE REPLICATE('y', %d); SET OutputRoot = InputRoot;"
 	cases := []struct {
 		name, statements   string

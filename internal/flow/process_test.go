@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -33,6 +34,7 @@ func TestMessageHasATimeLimit(t *testing.T) {
 }
 
 func TestOpenAggregationsSurviveAnUpgrade(t *testing.T) {
+	testtier.Long(t)
 	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Release: testnet.SecondRelease}), t}
 	s.runExample("booking.mqsc", "suppliers.mqsc")
 	s.MQSC("STOP FLOW(TAXI)")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestStorageQueues(t *testing.T) {
@@ -56,6 +57,7 @@ func TestStorageQueues(t *testing.T) {
 }
 
 func TestRestart(t *testing.T) {
+	testtier.Long(t)
 	restartMidway := func(r *rig, class string) {
 		r.useDisk()
 		r.pair(0, 0)

@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -85,6 +86,7 @@ func authorityToReplace(t *testing.T, a, _ *member) {
 
 // The second member is active but has no etcd node, as while it gives up its vote.
 func TestLeaveKeepsTheOnlyCopyOfTheStore(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	etcd := a.faults.etcd(t)

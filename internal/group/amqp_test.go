@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func (m *member) amqpSession(t *testing.T) (*amqp.Conn, *amqp.Session) {
@@ -26,6 +27,7 @@ START CHANNEL(AMQP)`, port)
 }
 
 func TestAMQPClientsSettleSharedMessagesInAnyOrder(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	ctx := t.Context()
 	a, b := startPair(t, node.Config{})

@@ -6,9 +6,11 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestOnlyVoterKeepsRunningOnDeletedFiles(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
@@ -20,6 +22,7 @@ func TestOnlyVoterKeepsRunningOnDeletedFiles(t *testing.T) {
 }
 
 func TestOnlyVoterReportsLostFiles(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")

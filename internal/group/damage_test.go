@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -68,6 +69,7 @@ func waitVoting(t testing.TB, members ...*member) {
 }
 
 func TestBadCopyIsReplaced(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	members := startGroup(t, 3, node.Config{}, testnet.Options{})
 	a, c := members[0], members[2]
@@ -131,6 +133,7 @@ func TestBadCopyIsReplaced(t *testing.T) {
 }
 
 func TestCheckFindsADamagedDeletion(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
@@ -144,6 +147,7 @@ func TestCheckFindsADamagedDeletion(t *testing.T) {
 }
 
 func TestBackupCanLeaveOutDamagedRecords(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
@@ -180,6 +184,7 @@ func TestBackupCanLeaveOutDamagedRecords(t *testing.T) {
 }
 
 func TestDamageToTheOnlyCopyIsContained(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")

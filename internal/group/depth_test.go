@@ -9,11 +9,13 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 // The bodies exceed the eighth of the memory budget that a view may hold, so the restart loads only the headers of the last ones.
 func TestDeepQueueSurvivesARestartWithinTheMemoryBudget(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	messages, size, budget := testnet.Rounds(t, 2500, 100000), testnet.Rounds(t, 4000, 1024), testnet.Rounds(t, 64, 256)
 	a := startGroup(t, 1, node.Config{}, testnet.Options{Process: true, Env: []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", budget), "GODEBUG=gctrace=1"}})[0]

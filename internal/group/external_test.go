@@ -27,6 +27,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -122,6 +123,7 @@ func requirePassword(t *testing.T, c node.Config) {
 }
 
 func TestExternalCluster(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	var links network
 	config, nodes, processes := startEtcd(t, &links)
@@ -165,6 +167,7 @@ func TestExternalCluster(t *testing.T) {
 }
 
 func TestEmbeddedEtcdRequiresTheGroupKey(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	answers := func(scheme string, certificates ...tls.Certificate) bool {

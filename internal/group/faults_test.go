@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -27,6 +28,7 @@ func waitNoKeys(t testing.TB, m *member, prefixes ...string) {
 }
 
 func TestLostRequestsAndRepliesCommitOnce(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
@@ -79,6 +81,7 @@ func TestExpiredLeaseBacksOutUnit(t *testing.T) {
 
 // A member stops while its commit is unanswered, and starts again without its group.
 func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, applied := range []bool{true, false} {
 		t.Run(fmt.Sprint("applied=", applied), func(t *testing.T) {
@@ -117,6 +120,7 @@ func TestUnitInDoubtFollowsTheGroup(t *testing.T) {
 }
 
 func TestDecidedUnitCompletesOnceTheDiskHasSpace(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := newMember(t, "QMG1", node.Config{}, testnet.Options{})
 	a.disk = new(disk)
@@ -138,6 +142,7 @@ func TestDecidedUnitCompletesOnceTheDiskHasSpace(t *testing.T) {
 }
 
 func TestMemberRefusesAStoreInAnEarlierState(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, other := startGroup(t, 1, node.Config{}, testnet.Options{})[0], newMember(t, "OTHER", node.Config{}, testnet.Options{})
 	other.Start()
@@ -167,6 +172,7 @@ func moveWithState(t *testing.T, m *member) error {
 }
 
 func TestFullStoreRefusesPutsAndRecoversByDraining(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const quota, size = 16 << 20, 400 << 10
 	a, b := startPair(t, node.Config{QuotaBytes: quota})
@@ -186,6 +192,7 @@ func TestFullStoreRefusesPutsAndRecoversByDraining(t *testing.T) {
 }
 
 func TestNoSpaceAlarmClearsItself(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{QuotaBytes: 16 << 20}, testnet.Options{})[0]
 	a.share("Q", "")
@@ -213,6 +220,7 @@ func TestNoSpaceAlarmClearsItself(t *testing.T) {
 }
 
 func TestMaintenanceContinuesWhileWritesAreRefused(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	refuse := func(*txn) (*clientv3.TxnResponse, error) { return nil, rpctypes.ErrNoSpace }
@@ -224,6 +232,7 @@ func TestMaintenanceContinuesWhileWritesAreRefused(t *testing.T) {
 
 // A member loses contact just after one write of a unit that needs several transactions, and restarts.
 func TestInterruptedStagedUnitIsAtomic(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for step, key := range map[string]string{"claim": "/m/IN/", "body": "/b/OUT/", "decision": "/decision/"} {
 		t.Run(step, func(t *testing.T) {
@@ -258,6 +267,7 @@ func TestInterruptedStagedUnitIsAtomic(t *testing.T) {
 }
 
 func TestViewReloadsAfterCompaction(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	a.share("Q", "")
@@ -275,6 +285,7 @@ func TestViewReloadsAfterCompaction(t *testing.T) {
 }
 
 func TestQuorumFollowsTheMembership(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	members := startGroup(t, 3, node.Config{}, testnet.Options{})
 	a, b, c := members[0], members[1], members[2]

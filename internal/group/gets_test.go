@@ -14,10 +14,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestSharedGets(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	for name, test := range map[string]func(*testing.T, *member, *member){

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -153,6 +154,7 @@ func runHistory(t *testing.T, members []*member, fault func(progress func())) (m
 
 // A commit is delayed until its member has lost its lease and another member has consumed the message.
 func TestHistoryCheckFailsWithoutTheFence(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	defineWork(a)

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 	"github.com/qmgrd/qmgrd/mq"
@@ -198,6 +199,7 @@ func TestIGQChoosesThePath(t *testing.T) {
 }
 
 func TestIGQFailsOnlyOneSizeClass(t *testing.T) {
+	testtier.Long(t)
 	runPaths(t, node.Config{}, map[string]func(*paths){
 		"channel queue full, inhibited or too small": func(p *paths) {
 			p.runAgent()
@@ -276,6 +278,7 @@ func damageQueue(t testing.TB, m *member, queue string) {
 }
 
 func TestIGQDelivers(t *testing.T) {
+	testtier.Long(t)
 	runPaths(t, node.Config{}, map[string]func(*paths){
 		"each size class in order, whatever the receiver's IGQ": func(p *paths) {
 			p.a.MQSC("ALTER QLOCAL(XQ1) MAXDEPTH(100)")

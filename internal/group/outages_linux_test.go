@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // outage is a fault of one of three members.
@@ -82,6 +83,7 @@ func (o outage) damagedCopy() {
 
 // Leases really expire here, so the test runs alone.
 func TestHistoriesUnderOutages(t *testing.T) {
+	testtier.Long(t)
 	if ranWithMounts(t) {
 		return
 	}

@@ -7,10 +7,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestOnlyVoterDoesNotServeAnEarlierState(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	t.Run("replica starts first", func(t *testing.T) { rewindOnlyVoter(t, true) })
 	t.Run("voter starts first", func(t *testing.T) { rewindOnlyVoter(t, false) })

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func listeningPorts(t *testing.T, pid int) (count int) {
@@ -33,6 +34,7 @@ func listeningPorts(t *testing.T, pid int) (count int) {
 }
 
 func TestOnlyMembersRunEtcd(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	alone := testnet.Start(t, "ALONE", testnet.Options{Process: true})
 	equal(t, listeningPorts(t, pidOf(t, alone)), 1)

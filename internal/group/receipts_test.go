@@ -9,10 +9,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestDeliveredMessageCannotBeGotFromTheTransmissionQueue(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	defineTraffic(a, b)
@@ -48,6 +50,7 @@ func TestDeliveredMessageCannotBeGotFromTheTransmissionQueue(t *testing.T) {
 
 // A reader's registration lapses with its member's lease, and the agents then deliver first again.
 func TestReaderThatLostItsLeaseGetsNoDeliveredMessage(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	members := startGroup(t, 3, node.Config{}, testnet.Options{})
 	a, b, c := members[0], members[1], members[2]

@@ -16,11 +16,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 // The survivor has no vote, and the old majority comes back afterwards.
 func TestRecoveryFromALostMajority(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	members := startGroup(t, 4, node.Config{}, testnet.Options{Process: true})
 	a, b, c, d := members[0], members[1], members[2], members[3]
@@ -52,6 +54,7 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 
 // The recovery happens behind a partition, while the old voter keeps running.
 func TestRunningMemberFollowsARecovery(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	t.Run("open unit", func(t *testing.T) { followRecovery(t, false) })
 	t.Run("commit in flight", func(t *testing.T) { followRecovery(t, true) })
@@ -107,6 +110,7 @@ func followRecovery(t *testing.T, inFlight bool) {
 }
 
 func TestEditedAddressReachesTheOtherMembers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	a.share("Q", "")
@@ -128,6 +132,7 @@ func TestEditedAddressReachesTheOtherMembers(t *testing.T) {
 }
 
 func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	a.share("Q", "")
@@ -157,6 +162,7 @@ func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
 }
 
 func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, release := range []string{testnet.SecondRelease, testnet.PreviousRelease} {
 		t.Run(release, func(t *testing.T) { upgradeGroup(t, release) })
@@ -188,6 +194,7 @@ func upgradeGroup(t *testing.T, release string) {
 }
 
 func TestWaitingGetEndsWhenTheMemberIsCutOff(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 	a.share("Q", "")
@@ -205,6 +212,7 @@ func TestWaitingGetEndsWhenTheMemberIsCutOff(t *testing.T) {
 }
 
 func TestMemberThatMissedManySmallPutsNeedsNoNewCopy(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	a.share("Q", "DESCR('defined')")

@@ -13,10 +13,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestEtcdIsRestartedAndEndsWithItsParent(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a := startGroup(t, 1, node.Config{}, testnet.Options{Process: true})[0]
 	a.share("Q", "")
@@ -32,6 +34,7 @@ func TestEtcdIsRestartedAndEndsWithItsParent(t *testing.T) {
 }
 
 func TestFillingDiskRefusesPutsAndKeepsRunning(t *testing.T) {
+	testtier.Long(t)
 	if t.Parallel(); ranWithMounts(t) {
 		return
 	} else if !canMount() {
@@ -73,6 +76,7 @@ func TestFillingDiskRefusesPutsAndKeepsRunning(t *testing.T) {
 }
 
 func TestLargeUnitOfWorkStaysWithinTheMemoryBudget(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	messages, budget := testnet.Rounds(t, 70, 400), testnet.Rounds(t, 64, 256)
 	a := startGroup(t, testnet.Rounds(t, 1, 3), node.Config{}, testnet.Options{Process: true,

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // stalledDirectory knows no user, and takes until ended is closed to say so of trainee.
@@ -39,6 +40,7 @@ func (d *stalledDirectory) FindQuickly(string) (auth.Entry, error) {
 }
 
 func TestLookupDelaysOnlyItsOwnScopedCommand(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	d := &stalledDirectory{ended: make(chan struct{})}
 	m := newMember(t, "QMG1", node.Config{}, testnet.Options{})

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -33,6 +34,7 @@ func (m *member) startsDespiteASharedDefinition(t *testing.T) {
 }
 
 func TestMemberWithoutAVoteLeavesAVoterThatHangs(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	var net network
 	var members []*member
@@ -57,6 +59,7 @@ func TestMemberWithoutAVoteLeavesAVoterThatHangs(t *testing.T) {
 }
 
 func TestMembersDefragmentInTurn(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	var began [2]atomic.Bool

@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -150,6 +151,7 @@ func withTraffic(t *testing.T, members []*member, during func()) (messages int) 
 
 // The target stops after it has delivered a message, and before the group has deleted it.
 func TestHistoryCheckFailsWithoutReceipts(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	a, b := startPair(t, node.Config{})
 	defineTraffic(a, b)

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // read gives the commands of a script.
@@ -126,6 +128,7 @@ func (e *endless) Read(p []byte) (int, error) {
 
 // However long a line, a command or a comment is, memory stays bounded and what follows runs.
 func TestLongInput(t *testing.T) {
+	testtier.Long(t)
 	var size int64 = 64 << 20
 	if testing.Short() {
 		size = 8 << 20

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // spoil changes a byte of text wherever the log of dir holds it.
@@ -83,6 +84,7 @@ func TestDamagedMessageIsPassedOver(t *testing.T) {
 }
 
 func TestServersPassADamagedMessageWithinTheCall(t *testing.T) {
+	testtier.Long(t)
 	for _, o := range []ConnectOptions{{Internal: true}, {SkipDamaged: true}} {
 		r := newBoltRig(t)
 		r.define("QLOCAL", "A", "DEFPSIST", "YES")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // A random history of put, get, browse, commit, backout, detach and restart on three queues, against queues made of slices.
@@ -302,7 +303,10 @@ func testHistoryMemory(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) { runHistory(t, rt, "", 300) })
 }
 
-func TestHistoryBolt(t *testing.T) { bothWays(t, testHistoryBolt) }
+func TestHistoryBolt(t *testing.T) {
+	testtier.Long(t)
+	bothWays(t, testHistoryBolt)
+}
 
 func testHistoryBolt(t *testing.T) {
 	n := 0

@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Messages that share an identifier, most often that of none, do not make a put of a higher priority look at all of them.
 func TestIndexWithPriorities(t *testing.T) {
+	testtier.Long(t)
 	r := newRig(t)
 	q := r.define("QLOCAL", "Q", "MAXDEPTH", "999999").Queue
 	h := r.openQ(r.c, "Q", inOut)

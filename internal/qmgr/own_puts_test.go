@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Until it is committed, a message is visible only to gets in the unit of work that put it. It counts in the depth meanwhile.
@@ -122,6 +123,7 @@ func (r *rig) wantGet(h Handle, options int32, want string) {
 }
 
 func TestGetOfOwnPuts(t *testing.T) {
+	testtier.Long(t)
 	const put, get = mqi.MQPMO_SYNCPOINT, mqi.MQGMO_SYNCPOINT
 	for name, test := range map[string]func(r *rig, h Handle){
 		"if persistent": func(r *rig, h Handle) {

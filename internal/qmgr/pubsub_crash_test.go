@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
@@ -160,6 +161,7 @@ func (r *crashRun) crash(disk *crashfs.FS, i int) *crashfs.FS {
 // A unit's copies on every subscriber's queue and its retained publications are there together or not at all, whenever
 // the power fails and whatever the disk kept.
 func TestCrashPublications(t *testing.T) {
+	testtier.Long(t)
 	dir := shm(t)
 	points, step := 60, 3
 	if testing.Short() {

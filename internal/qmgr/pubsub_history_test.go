@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Random histories of publish, retain, subscribe, close, clear, time and restart, against a model of the rules.
@@ -415,7 +416,10 @@ func runPubsubHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
 	}
 }
 
-func TestPubsubHistory(t *testing.T) { bothWays(t, testPubsubHistory) }
+func TestPubsubHistory(t *testing.T) {
+	testtier.Long(t)
+	bothWays(t, testPubsubHistory)
+}
 
 func testPubsubHistory(t *testing.T) {
 	setClearOneByOne(t, clearOneByOne) // changes in between

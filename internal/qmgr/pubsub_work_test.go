@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Acceptance 000/41, 42, counted: a publication beside 100,000 unused topics allocates what it does alone, and so it does
 // when they have gone. (TestManyTopicsCostNothing of the topic tree counts the steps of the search,
 // BenchmarkPublishBesideUnused takes the time.)
 func TestAcceptance000ManyTopics(t *testing.T) {
+	testtier.Long(t)
 	r := newPSRig(t)
 	q, _ := r.managed(r.c, "one/topic", 0)
 	h := r.openTopic(r.c, "one/topic")

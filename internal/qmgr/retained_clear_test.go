@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
@@ -125,6 +126,7 @@ func (r *crashRun) clearUntilDead(m *Manager, disk *crashfs.FS, topics int) (may
 // Whenever the power fails: what was reported as cleared does not come back, neither by the next start nor by the one after it, and
 // what was published after the clear is there. What was not reported is cleared as a whole or not at all.
 func TestCrashClearRetained(t *testing.T) {
+	testtier.Long(t)
 	setClearOneByOne(t, 3)
 	dir := shm(t)
 	points, step, topics := 90, 1, 8

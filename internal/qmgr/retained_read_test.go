@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // nthRead panics in GetMany, or fails, when it is told to, at the nth call.
@@ -49,6 +50,7 @@ func nthReadRig(t *testing.T, n int) (*psRig, *nthRead) {
 // A search reads in goroutines of its own. What goes wrong there, in any part, goes wrong for who subscribes, whose connection alone
 // is in danger; and nothing is left running or locked.
 func TestRetainedReadPanics(t *testing.T) {
+	testtier.Long(t)
 	const n = 2*pubsub.PageRows + 500
 	r, b := nthReadRig(t, n)
 	for _, at := range []int64{1, 3, 9} {
@@ -72,6 +74,7 @@ func TestRetainedReadPanics(t *testing.T) {
 
 // A part that cannot be read ends the MQSUB with 2525, and what was put before is taken back.
 func TestRetainedReadFails(t *testing.T) {
+	testtier.Long(t)
 	r, b := nthReadRig(t, pubsub.PageRows+500)
 	b.failed = errors.New("not readable")
 	before := r.m.topics.tree.SubCount()

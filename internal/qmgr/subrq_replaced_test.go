@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // MQSUBRQ, and new subscriptions, beside a publisher that replaces the retained publications of a few topics: every topic has one all the
 // time, so every answer has one of each. In memory, in the store, and from each to the other.
 func TestRetainedBeingReplaced(t *testing.T) {
+	testtier.Long(t)
 	const topics = 8
 	for name, pers := range map[string][]int32{"memory": {0}, "store": {1}, "in turn": {0, 1}} {
 		t.Run(name, func(t *testing.T) {

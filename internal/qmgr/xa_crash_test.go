@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
@@ -73,6 +74,7 @@ func (r *crashRun) contents(m *Manager, name string) string {
 // A branch is prepared as a whole or not at all, wherever the power fails; what was acknowledged as prepared is in doubt or
 // done; and when it is settled after the restart its messages are where they belong, once.
 func TestCrashXA(t *testing.T) {
+	testtier.Long(t)
 	dir := shm(t)
 	points := 48
 	if testing.Short() {

@@ -8,12 +8,14 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 // An operator settles prepared units when the disk is full: which is when somebody has to.
 func TestResolveOnFullDisk(t *testing.T) {
+	testtier.Long(t)
 	for _, what := range []string{"put", "get"} {
 		for _, act := range []string{ResolveCommit, ResolveBack} {
 			t.Run(what+" "+act, func(t *testing.T) { resolveFull(t, what, act) })

@@ -19,9 +19,11 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestRESTGetNeedsProgressOnlyAndKeepsWhatWasNotSent(t *testing.T) {
+	testtier.Long(t)
 	const path, timeout = "/ibmmq/rest/v2/messaging/qmgr/QM1/queue/A/message", 2 * time.Second
 	s, text := newServer(t), strings.Repeat("x", 3<<20)
 	addr := serveTCP(t, s, timeout)

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // runMQSC runs one command.
@@ -59,6 +60,7 @@ func drain(t *testing.T, c io.Writer, r *bufio.Reader, acked bool, n int, at fun
 
 // What a stream has written before a call was refused is the reader's: none of it is on the queue as well, and none is lost.
 func TestGetRefusedOnTheWay(t *testing.T) {
+	testtier.Long(t)
 	const all = 5000
 	for _, ack := range []string{"yes", "no"} {
 		t.Run(ack, func(t *testing.T) {

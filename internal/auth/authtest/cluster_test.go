@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -25,6 +26,7 @@ func (r *rig) defineClusterChannel(kind string, to *rig) {
 }
 
 func TestClusterRecipeAdmitsOnlyMembers(t *testing.T) {
+	testtier.Long(t)
 	r, paris := newCluster(t)
 	r.ca.Install(paris.Dir(), "sales-paris")
 	script := refreshKeys + "\n" + recipe(t, "clusters.md", "SSLPEERMAP") + recipe(t, "clusters.md", "MCAUSER('cluster')")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -33,6 +34,7 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(SYSTEM.ADMIN.COMMAND.QUEUE) GROUP('sales') AU
 }
 
 func TestConnectedUserKeepsGroupsUntilTheDirectoryAnswers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	s := StartSlapd(t, "", "")
 	link := testnet.NewLink(t, s.Addr)

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestRevocationReachesOpenHTTPSConnections(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for name, revoke := range map[string]func(*rig, Certificate){
 		"revoked":    func(r *rig, c Certificate) { r.write("ssl/ca.crl", r.ca.CRL(c)); r.MQSC(refreshKeys) },

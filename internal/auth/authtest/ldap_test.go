@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -159,6 +160,7 @@ func TestDirectoryGroupMqmGrantsNothing(t *testing.T) {
 }
 
 func TestGroupLimitsRefuseTheLogin(t *testing.T) {
+	testtier.Long(t)
 	var ldif strings.Builder
 	group := func(name, member string) string {
 		fmt.Fprintf(&ldif, "dn: cn=%s\nobjectClass: groupOfUniqueNames\nuniqueMember: %s\n\n", name+inGroups, member)
@@ -204,6 +206,7 @@ func TestLoginsFollowTheAvailableServers(t *testing.T) {
 }
 
 func TestSilentDirectoryDelaysOnlyLogins(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	link := testnet.NewLink(t, StartSlapd(t, "", "").Addr)
 	r := useDirectory(t, strings.Repeat(link.ConnName()+",", 9)+link.ConnName())
@@ -237,6 +240,7 @@ func TestSilentDirectoryDelaysOnlyLogins(t *testing.T) {
 }
 
 func TestDirectoryOverTLS(t *testing.T) {
+	testtier.Long(t)
 	r, s := directoryRig(t, "", "")
 	r.alterDirectory("SECCOMM(YES) CONNAME('" + testnet.ConnName(s.TLSAddr) + "')")
 	r.denies(as("buyer"), "failed to verify certificate") // before anything is sent

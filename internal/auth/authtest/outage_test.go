@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -42,6 +43,7 @@ func persistentFrom(user string, report int32) *mq.Message {
 var withIdentity = mq.PutOptions{Flags: mqi.MQPMO_SET_IDENTITY_CONTEXT}
 
 func TestReportsAreHeldUntilTheDirectoryAnswers(t *testing.T) {
+	testtier.Long(t)
 	r, link, c := outageRig(t)
 	work, err := c.Open(t.Context(), "WORK", mq.Input)
 	check(t, err)
@@ -83,6 +85,7 @@ func TestReportsAreHeldUntilTheDirectoryAnswers(t *testing.T) {
 }
 
 func TestAlternateUserTellsAnOutageFromARefusal(t *testing.T) {
+	testtier.Long(t)
 	_, link, c := outageRig(t)
 	open := func(user string) error {
 		_, err := c.OpenWith(t.Context(), "ORDERS", mq.Output, mq.OpenOptions{AlternateUser: user})
@@ -100,6 +103,7 @@ func TestAlternateUserTellsAnOutageFromARefusal(t *testing.T) {
 }
 
 func TestChannelKeepsMessagesOfUsersThatCannotBeChecked(t *testing.T) {
+	testtier.Long(t)
 	r, link, _ := outageRig(t)
 	a := testnet.Start(t, "A", testnet.Options{})
 	testnet.Channel(a, r.Node, "")
@@ -117,6 +121,7 @@ func TestChannelKeepsMessagesOfUsersThatCannotBeChecked(t *testing.T) {
 }
 
 func TestLoginCookieOutlastsAnOutage(t *testing.T) {
+	testtier.Long(t)
 	r, link, _ := outageRig(t)
 	browser := r.logIn("trainee")
 	r.post(201, browser, "", ordersPath, "hi")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testnet/guide"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -59,6 +60,7 @@ func TestSerialNumberRecipeBlocksOneCertificate(t *testing.T) {
 }
 
 func TestAuthorityRecipesAdmitOnlyTheirUser(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for _, c := range [][3]string{{"monitoring.md", "monitor", "/metrics"}, {"http.md", "monitor", "/qmgrd/queues"},
 		{"transactions.md", "tm", "/ibmmq/rest/v3/admin/qmgr"}} {
@@ -73,6 +75,7 @@ func TestAuthorityRecipesAdmitOnlyTheirUser(t *testing.T) {
 }
 
 func TestKeytoolRecipeGivesAWorkingKeyRepository(t *testing.T) {
+	testtier.Long(t)
 	if _, err := exec.LookPath("keytool"); err != nil && os.Getenv("REQUIRE_JAVA") != "1" {
 		t.Skip("keytool is not installed")
 	}

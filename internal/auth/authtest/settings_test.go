@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -103,6 +104,7 @@ func securitySettings(deadServer string) map[string]setting {
 }
 
 func TestEverySecuritySettingAppliesOrRefuses(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	for name, s := range securitySettings(testnet.ConnName(testnet.FreeAddr(t))) {
 		t.Run(name, func(t *testing.T) {

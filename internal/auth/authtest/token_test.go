@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -71,6 +72,7 @@ func TestBadTokensAreRefusedAndNotLogged(t *testing.T) {
 }
 
 func TestKnownKeysNeedNoIssuer(t *testing.T) {
+	testtier.Long(t)
 	r, issuer := tokenRig(t)
 	client := bearer(issuer.Sign(issuer.Key, nil))
 	for range 101 {

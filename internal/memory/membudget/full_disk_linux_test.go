@@ -18,6 +18,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -102,6 +103,7 @@ func slowClients(t *testing.T, node *testnet.Node, body []byte, mode mq.OpenMode
 }
 
 func TestSlowGetsOnAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	node, body := largeLoad(t)
 	for range slowPeers {
 		node.PutMessage("Q", mq.NewMessage(body))
@@ -117,6 +119,7 @@ func TestSlowGetsOnAFullDisk(t *testing.T) {
 }
 
 func TestSlowPutsOnAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	node, body := largeLoad(t)
 	node.MQSC("ALTER QLOCAL(Q) MAXDEPTH(0)")
 	stopSpilling(t, node)
@@ -129,6 +132,7 @@ func TestSlowPutsOnAFullDisk(t *testing.T) {
 }
 
 func TestSlowRESTPutsOnAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	node, body := largeLoad(t)
 	node.MQSC("ALTER QLOCAL(Q) MAXDEPTH(0)")
 	stopSpilling(t, node)
@@ -154,6 +158,7 @@ func TestSlowRESTPutsOnAFullDisk(t *testing.T) {
 }
 
 func TestPausedReceiversOnAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	node, body := largeLoad(t)
 	const large = "MAXMSGL(104857600)"
 	sender, start := testnet.Start(t, "A", testnet.Options{Process: true}), ""

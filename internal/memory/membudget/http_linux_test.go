@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // twelveRequests posts at once, and expects replies of at least the given length.
@@ -38,6 +39,7 @@ func twelveRequests(t *testing.T, node *testnet.Node, method, path string, body 
 }
 
 func TestConcurrentLargeHTTPGets(t *testing.T) {
+	testtier.Long(t)
 	const message = "/ibmmq/rest/v2/messaging/qmgr/QM1/queue/Q/message"
 	node, body := largeLoad(t)
 	size := testnet.Rounds(t, 1, 4) * 50 << 20 / 4

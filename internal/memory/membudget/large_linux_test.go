@@ -15,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -51,6 +52,7 @@ func tenAtOnce(t *testing.T, node *testnet.Node, mode mq.OpenMode, call func(*mq
 }
 
 func TestConcurrentLargeMessages(t *testing.T) {
+	testtier.Long(t)
 	for name, c := range map[string]struct {
 		persistence mq.Persistence
 		syncpoint   bool
@@ -81,6 +83,7 @@ func TestConcurrentLargeMessages(t *testing.T) {
 }
 
 func TestConcurrentLargeRESTPuts(t *testing.T) {
+	testtier.Long(t)
 	node, body := largeLoad(t)
 	tenAtOnce(t, node, mq.Output, func(*mq.Queue) error {
 		r, _ := http.NewRequest("POST", "http://localhost/ibmmq/rest/v2/messaging/qmgr/QM1/queue/Q/message", bytes.NewReader(body))
@@ -155,6 +158,7 @@ func TestStalledClientsDoNotBlockOthers(t *testing.T) {
 
 // The putter holds the whole share of the budget when it wakes the getter, which needs it too.
 func TestLargeMessageReachesAWaitingGetter(t *testing.T) {
+	testtier.Long(t)
 	node, body := largeLoad(t)
 	for _, mode := range []mq.OpenMode{0, mq.ReadAhead} {
 		for _, persistence := range []mq.Persistence{mq.Persistent, mq.NonPersistent} {

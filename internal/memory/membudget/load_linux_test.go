@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -68,6 +69,7 @@ func withinBudget(t *testing.T, size int, run func(*testing.T, *load)) {
 }
 
 func TestLargeUnitOfWork(t *testing.T) {
+	testtier.Long(t)
 	withinBudget(t, 1<<20, func(t *testing.T, l *load) {
 		l.node.MQSC("DEFINE QLOCAL(Q)")
 		c := l.node.Connect()
@@ -82,6 +84,7 @@ func TestLargeUnitOfWork(t *testing.T) {
 }
 
 func TestManyRetainedPublications(t *testing.T) {
+	testtier.Long(t)
 	withinBudget(t, 200<<10, func(t *testing.T, l *load) {
 		c := l.node.Connect()
 		for i := range l.count {

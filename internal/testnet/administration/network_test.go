@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -46,6 +47,7 @@ func (s *totals) count(what string) {
 }
 
 func TestRandomAdministrationLosesNoMessage(t *testing.T) {
+	testtier.Long(t)
 	all, base := &totals{counts: map[string]int{}}, testnet.Rand(t).Uint64()
 	t.Cleanup(func() { t.Log(all.counts) })
 	for seed := range testnet.Rounds(t, 3, 200) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // childOf returns the process of a member's node, or 0.
@@ -28,6 +30,7 @@ func childOf(member string) int {
 }
 
 func TestOnlyAHungChildIsRestarted(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	until := func(what string, condition func() bool) {
 		t.Helper()
