@@ -21,6 +21,7 @@ LONG_PACKAGES = $(addprefix ./,$(sort $(dir $(LONG_FILES))))
 LONG_TESTS    = $(shell grep -hFB1 'testtier.Long(t)' $(LONG_FILES) | grep -oE '^func Test[A-Za-z0-9_]*' | cut -c6- | paste -sd'|' -)
 
 HAVE_JAVA = $(shell command -v java >/dev/null && command -v mvn >/dev/null && echo yes)
+SLAPD_NOTICE = PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
 
 test: build ## test every feature once, in a few minutes
 	$(TOGETHER) test-go $(if $(HAVE_JAVA),test-jms,no-java)
@@ -32,6 +33,7 @@ test-long: build ## run the part of test-all that make test leaves out
 	E2E_TIER=long $(TOGETHER) test-go-long $(if $(HAVE_JAVA),e2e,no-java) e2e-console
 
 test-go: build ## run the Go tests of make test
+	@$(SLAPD_NOTICE)
 	$(SEEDED) $(GOTEST) -short $(SLOWEST) ./...
 
 test-jms: build
@@ -42,7 +44,7 @@ test-jms: build
 JARS = $(if $(HAVE_JAVA),e2e-package)
 
 test-go-long: build $(JARS)
-	@PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
+	@$(SLAPD_NOTICE)
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
 	@for tool in curl openssl; do command -v $$tool >/dev/null || echo "guides that use $$tool: SKIPPED, it is not installed (REQUIRE_TOOLS=1 makes this an error)"; done
 	@echo 'go test: the long tests'
