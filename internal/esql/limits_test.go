@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func mainOf(body string) string {
@@ -91,6 +93,7 @@ func numbered(n int, text string) string {
 
 // The compiler's own bounds: a fault, not a crash.
 func TestSourceLimits(t *testing.T) {
+	testtier.Long(t)
 	many := strings.Repeat
 	for _, c := range []struct{ src, want string }{
 		{mainOf("SET Environment.x = " + many("(", 100000) + "1;"), "nested too deeply"},

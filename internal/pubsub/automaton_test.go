@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Long filters with many wildcards get what the definition says, by the tree and by themselves.
 func TestLongFilters(t *testing.T) {
+	testtier.Long(t)
 	rnd := rand.New(rand.NewSource(1))
 	pick := func(from []string, n int) string {
 		lv := make([]string, n)
