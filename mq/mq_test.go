@@ -15,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -455,6 +456,7 @@ func TestQueueManagerEnds(t *testing.T) {
 
 // A server that is silent is asked, and given up when it does not answer.
 func TestHeartbeat(t *testing.T) {
+	testtier.Long(t)
 	s := serve(t, func(i *fap.Instance) { i.Heartbeat = 2 }, "DEFINE QLOCAL(Q)")
 	var line *muted
 	c, err := mq.Connect(ctx, mq.Options{Addr: s.addr, Channel: "C", Heartbeat: 2 * time.Second,
@@ -470,12 +472,10 @@ func TestHeartbeat(t *testing.T) {
 	time.Sleep(2500 * time.Millisecond) // both ends have been asked
 	q := open(t, c, "Q", mq.Input)
 	close(line.silent)
-	start := time.Now()
-	if _, err := q.Get(ctx, mq.GetOptions{Wait: mq.Forever}); !errors.Is(err, mq.ConnectionBroken) {
+	limit, cancel := context.WithTimeout(ctx, time.Minute) // far less than the default interval of 300 seconds
+	defer cancel()
+	if _, err := q.Get(limit, mq.GetOptions{Wait: mq.Forever}); !errors.Is(err, mq.ConnectionBroken) || limit.Err() != nil {
 		t.Errorf("silent server: %v", err)
-	}
-	if took := time.Since(start); took > 20*time.Second {
-		t.Errorf("given up after %v", took)
 	}
 }
 

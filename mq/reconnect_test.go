@@ -220,16 +220,16 @@ func TestReconnectFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	connect := func() (*mq.Conn, *mq.Queue) {
-		c, err := mq.Connect(ctx, mq.Options{Addr: s.addr, Channel: "APP.SVRCONN", Reconnect: &mq.Reconnect{Timeout: 300 * time.Millisecond}})
+	connect := func(timeout time.Duration) (*mq.Conn, *mq.Queue) {
+		c, err := mq.Connect(ctx, mq.Options{Addr: s.addr, Channel: "APP.SVRCONN", Reconnect: &mq.Reconnect{Timeout: timeout}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return c, open(t, c, "Q", mq.Input)
 	}
-	c, q := connect()
+	c, q := connect(time.Hour)
 	open(t, c, "GONE", mq.Input)
-	idle, _ := connect()
+	idle, _ := connect(time.Hour)
 	defer idle.Close()
 	s.cut()
 	for until := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) { // it is open for a moment
@@ -247,7 +247,7 @@ func TestReconnectFails(t *testing.T) {
 	if _, err := q.Get(ctx, mq.GetOptions{}); !errors.Is(err, mq.ConnectionBroken) {
 		t.Errorf("afterwards: %v", err)
 	}
-	c, q = connect()
+	c, q = connect(300 * time.Millisecond)
 	s.stop()
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()

@@ -16,9 +16,18 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/web"
 	"github.com/qmgrd/qmgrd/mq"
 )
+
+func TestFailover(t *testing.T) {
+	r := start(t, "QM1")
+	r.put("Q", "before")
+	r.AwaitInSync().Kill()
+	r.put("Q", "after")
+	r.want("Q", "before", "after")
+}
 
 type outcome int
 
@@ -88,6 +97,7 @@ func (p *producer) check(t *testing.T, queued []string) {
 }
 
 func TestNothingIsLostWithTheActiveDisk(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	r := start(t, "QM1")
 	ctx, stop := context.WithCancel(t.Context())
@@ -141,7 +151,7 @@ func (r *rig) connectActive(prepare func(*mq.Conn, *testnet.Node) error) (c *mq.
 }
 
 func TestNothingIsAcknowledgedWithoutAQuorum(t *testing.T) {
-	t.Parallel()
+	testtier.Long(t)
 	r := start(t, "QM1")
 	r.put("Q", "before")
 	r.MQSC("DEFINE SERVICE(S) SERVTYPE(SERVER) STARTCMD('/bin/sleep') STARTARG('600') REPLACE")
@@ -182,7 +192,7 @@ func TestNothingIsAcknowledgedWithoutAQuorum(t *testing.T) {
 }
 
 func TestPausedInstanceServesNothingStale(t *testing.T) {
-	t.Parallel()
+	testtier.Long(t)
 	r := start(t, "QM1")
 	r.put("Q", "consumed elsewhere")
 	var q *mq.Queue
@@ -260,7 +270,7 @@ func (r *rig) wantHighKept(procedure func()) {
 }
 
 func TestSwitchoverKeepsNPMClassHigh(t *testing.T) {
-	t.Parallel()
+	testtier.Long(t)
 	r := start(t, "QM1")
 	r.MQSC("DEFINE QLOCAL(HIGH) NPMCLASS(HIGH) REPLACE\nDEFINE QLOCAL(NORMAL) REPLACE")
 	r.wantHighKept(r.stopAndStartAll)

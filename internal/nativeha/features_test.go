@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -77,6 +78,7 @@ func wantDrained(t *testing.T, n *testnet.Node, queue string, texts ...string) {
 
 // One failover serves all features, because it takes seconds.
 func TestFeaturesContinueAfterAFailover(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	r, partner := start(t, "HA"), testnet.Start(t, "ONE", testnet.Options{Embedded: true})
 	partner.MQSC("DEFINE QLOCAL(Q)\n%s\n%s", sender("ONE", "HA", r.ConnName()), member("ONE", partner.ConnName(), "HA", r.ConnName()))

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // listeningPorts counts the TCP sockets on which a process listens.
@@ -35,6 +36,7 @@ func listeningPorts(t *testing.T, pid int) (n int) {
 }
 
 func TestOrdinaryQueueManagerDoesNotReplicate(t *testing.T) {
+	testtier.Long(t)
 	n := testnet.Start(t, "QM1", testnet.Options{Process: true})
 	var ports int
 	testnet.Eventually(t, "the listener", func() bool { ports = listeningPorts(t, n.Pid()); return ports > 0 }) // the table may change while it is read

@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -46,6 +47,7 @@ func (r *rig) wantUsers(want ...string) {
 }
 
 func TestConversionKeepsIdentityMessagesAndUsers(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	original := testnet.Start(t, "QM1", testnet.Options{Process: true})
 	original.MQSC("DEFINE QLOCAL(Q)")
@@ -54,7 +56,7 @@ func TestConversionKeepsIdentityMessagesAndUsers(t *testing.T) {
 	must(t, addUser(original, "kept"), addUser(original, "revoked"))
 	original.Stop()
 
-	r := startRig(t, testnet.NewReplicated(t, "QM1", "", original))
+	r := startRig(t, testnet.NewReplicated(t, "QM1", longLease, original))
 	r.wantUsers("kept", "revoked")
 	r.Retry("revoke a user", func(n *testnet.Node) error {
 		return daemon.EditUsers(n.DataDir, n.Name, func(u *auth.Users) error { u.Delete("revoked"); return nil })
@@ -67,6 +69,7 @@ func TestConversionKeepsIdentityMessagesAndUsers(t *testing.T) {
 		n.Launch()
 	}
 	r.AwaitInSync()
+	original.Stop()
 	original.Recreate()
 	original.Launch()
 	r.AwaitInSync()
@@ -118,14 +121,15 @@ func wantNewGroup(t *testing.T, dataDir string) {
 		t.Fatalf("users %q, %v, depth %d", users, err, n.Depth("Q"))
 	}
 	n.Stop()
-	r := startRig(t, testnet.NewReplicated(t, "QM1", "", n))
+	r := startRig(t, testnet.NewReplicated(t, "QM1", longLease, n))
 	r.want("Q", "saved")
 	r.wantUsers("kept")
 }
 
 func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
-	r := start(t, "QM1")
+	r := startRig(t, testnet.NewReplicated(t, "QM1", longLease, nil))
 	r.Retry("add a user", func(n *testnet.Node) error { return addUser(n, "kept") })
 	var archive []byte
 	r.put("Q", "saved")
@@ -209,8 +213,9 @@ func (r *rig) inquire(parameters ...mqi.CFParam) (replies []mqi.CFMsg) {
 }
 
 func TestDifferentCertificatesAreReported(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
-	qm := testnet.NewReplicated(t, "QM1", "", nil)
+	qm := testnet.NewReplicated(t, "QM1", longLease, nil)
 	for i, name := range []string{"one", "two", "self"} {
 		must(t, os.Rename(keyRepository(t, name), filepath.Join(qm.Instances[i].Dir(), "own-keys")))
 	}
@@ -224,6 +229,7 @@ func TestDifferentCertificatesAreReported(t *testing.T) {
 }
 
 func TestStatusOverMQSCPCFAndMetrics(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	r := startRig(t, testnet.NewReplicated(t, "QM1", " KeyRepository="+keyRepository(t, "self")+"\n CertificateLabel=ha\n CipherSpec=ANY_TLS13", nil))
 	r.WaitFor("DISPLAY QMSTATUS ALL", "QUORUM(3/3)", "LOGTYPE(REPLICATED)")

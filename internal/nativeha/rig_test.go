@@ -28,6 +28,9 @@ type rig struct {
 	units int
 }
 
+// longLease is for tests in which the role moves only by a handover. Only the others depend on the expiry of a lease.
+const longLease = " HeartbeatInterval=100\n HeartbeatTimeout=60000"
+
 func start(t *testing.T, name string) *rig {
 	return startRig(t, testnet.NewReplicated(t, name, "", nil))
 }

@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // damage returns the new contents of a file; nil deletes it.
@@ -78,42 +80,45 @@ func (in *instance) damage(name string, d damage, rnd *rand.Rand) {
 }
 
 func TestCrashDamagedFiles(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
-	g, rnd := newGroup(t), newRand(t)
-	g.start()
-	want := g.put(100, 40_000, 40_000, 3000)
-	g.checkpointAll()
-	in := g.others(g.awaitQuorum().in)[0]
-	for range rounds(1, 8) {
-		for _, pattern := range []string{identityName, "format", "state.db", "clean", "durable", "reserve", "first.seg", "last.seg"} {
-			for _, d := range damages {
-				want = append(want, g.put(500)...)
-				if pattern == "clean" { // a checkpoint writes it
-					g.checkpointAll()
-				}
-				g.awaitQuorum()
-				in.stop()
-				requireMessages(t, in, want)
-				var name string
-				for _, file := range in.files() {
-					if filepath.Base(file) == pattern || filepath.Ext(file) == ".seg" && (pattern == "last.seg" || pattern == "first.seg" && name == "") {
-						name = file
+	synctest.Test(t, func(t *testing.T) {
+		g, rnd := newGroup(t), newRand(t)
+		g.start()
+		want := g.put(100, 40_000, 40_000, 3000)
+		g.checkpointAll()
+		in := g.others(g.awaitQuorum().in)[0]
+		for range rounds(1, 8) {
+			for _, pattern := range []string{identityName, "format", "state.db", "clean", "durable", "reserve", "first.seg", "last.seg"} {
+				for _, d := range damages {
+					want = append(want, g.put(500)...)
+					if pattern == "clean" { // a checkpoint writes it
+						g.checkpointAll()
 					}
+					g.awaitQuorum()
+					in.stop()
+					requireMessages(t, in, want)
+					var name string
+					for _, file := range in.files() {
+						if filepath.Base(file) == pattern || filepath.Ext(file) == ".seg" && (pattern == "last.seg" || pattern == "first.seg" && name == "") {
+							name = file
+						}
+					}
+					if name == "" {
+						t.Fatalf("there is no %s in %v", pattern, in.files())
+					}
+					in.damage(name, d, rnd)
+					in.start()
 				}
-				if name == "" {
-					t.Fatalf("there is no %s in %v", pattern, in.files())
-				}
-				in.damage(name, d, rnd)
-				in.start()
 			}
 		}
-	}
-	g.requireQueued(want)
-	g.requireEqualStores()
-	g.requireIntact(g.others(in)...)
-	if _, err := in.disk.Stat(filepath.Join("/qm", store.DamagedDir)); err != nil || in.rebuilds.Load() == 0 {
-		t.Fatalf("%d rebuilds; damaged files: %v", in.rebuilds.Load(), err)
-	}
+		g.requireQueued(want)
+		g.requireEqualStores()
+		g.requireIntact(g.others(in)...)
+		if _, err := in.disk.Stat(filepath.Join("/qm", store.DamagedDir)); err != nil || in.rebuilds.Load() == 0 {
+			t.Fatalf("%d rebuilds; damaged files: %v", in.rebuilds.Load(), err)
+		}
+	})
 }
 
 // requireMessages reads the messages of a stopped instance.
@@ -130,93 +135,99 @@ func requireMessages(t *testing.T, in *instance, want []uint64) {
 // A message is damaged on the disk of the running active instance.
 func TestActiveInstanceStepsDownOnDamage(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t)
-	g.start()
-	want := g.put(3000)
-	g.checkpointAll()
-	g.failOver() // the successor does not have the message in memory
-	m := g.awaitQuorum()
-	f, err := m.in.disk.OpenNative("/qm/state.db", os.O_RDWR, 0)
-	must(t, err)
-	contents, err := io.ReadAll(f)
-	must(t, err)
-	body := message{id: want[0], size: 3000}.body()
-	for at := 0; bytes.Contains(contents[at:], body); at++ { // free pages may have it too
-		at += bytes.Index(contents[at:], body)
-		_, err := f.WriteAt([]byte("?"), int64(at))
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.start()
+		want := g.put(3000)
+		g.checkpointAll()
+		g.failOver() // the successor does not have the message in memory
+		m := g.awaitQuorum()
+		f, err := m.in.disk.OpenNative("/qm/state.db", os.O_RDWR, 0)
 		must(t, err)
-	}
-	must(t, f.Close())
-	if _, err := m.store.Read(1, m.queues[0].contents.Load().messages[0].seq, store.Loc{}); !errors.Is(err, store.ErrFailed) && m.node.Err() == nil {
-		t.Fatalf("reading the damaged message: %v", err)
-	}
-	g.requireQueued(want)
-	g.await("the rebuild", func() bool {
-		if m.in.rebuilds.Load()+m.in.status().Rebuilds > 0 {
-			return true
+		contents, err := io.ReadAll(f)
+		must(t, err)
+		body := message{id: want[0], size: 3000}.body()
+		for at := 0; bytes.Contains(contents[at:], body); at++ { // free pages may have it too
+			at += bytes.Index(contents[at:], body)
+			_, err := f.WriteAt([]byte("?"), int64(at))
+			must(t, err)
 		}
-		if n := m.in.node.Load(); n != nil && n != m.node { // an election may have restarted it before the damage
-			m.in.stop()
-			m.in.start()
-			g.awaitQuorum()
+		must(t, f.Close())
+		if _, err := m.store.Read(1, m.queues[0].contents.Load().messages[0].seq, store.Loc{}); !errors.Is(err, store.ErrFailed) && m.node.Err() == nil {
+			t.Fatalf("reading the damaged message: %v", err)
 		}
-		return false
+		g.requireQueued(want)
+		g.await("the rebuild", func() bool {
+			if m.in.rebuilds.Load()+m.in.status().Rebuilds > 0 {
+				return true
+			}
+			if n := m.in.node.Load(); n != nil && n != m.node { // an election may have restarted it before the damage
+				m.in.stop()
+				m.in.start()
+				g.awaitQuorum()
+			}
+			return false
+		})
+		g.requireEqualStores()
+		g.requireIntact(g.others(m.in)...)
 	})
-	g.requireEqualStores()
-	g.requireIntact(g.others(m.in)...)
 }
 
 func TestOldCopyOfADirectoryIsRebuilt(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t)
-	var want []uint64
-	// A leader that was elected after the copy was put back cannot know what the instance had acknowledged, and just sends it the rest.
-	g.await("an old copy to meet the leader that it has acknowledged", func() bool {
-		in := g.others(g.awaitQuorum().in)[0]
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		var want []uint64
+		// A leader that was elected after the copy was put back cannot know what the instance had acknowledged, and just sends it the rest.
+		g.await("an old copy to meet the leader that it has acknowledged", func() bool {
+			in := g.others(g.awaitQuorum().in)[0]
+			old := in.copyDisk()
+			in.start()
+			want = append(want, g.put(100)...)
+			g.awaitQuorum()
+			in.stop()
+			in.useDisk(old)
+			in.start()
+			g.awaitQuorum()
+			g.requireQueued(want)
+			return strings.Contains(g.log.String(), "but this instance has acknowledged entry")
+		})
+
+		in := g.beta
 		old := in.copyDisk()
+		in.loseDisk()
 		in.start()
-		want = append(want, g.put(100)...)
 		g.awaitQuorum()
 		in.stop()
 		in.useDisk(old)
 		in.start()
-		g.awaitQuorum()
+		g.awaitLog("its member was removed from the group")
 		g.requireQueued(want)
-		return strings.Contains(g.log.String(), "but this instance has acknowledged entry")
+		g.requireEqualStores()
 	})
-
-	in := g.beta
-	old := in.copyDisk()
-	in.loseDisk()
-	in.start()
-	g.awaitQuorum()
-	in.stop()
-	in.useDisk(old)
-	in.start()
-	g.awaitLog("its member was removed from the group")
-	g.requireQueued(want)
-	g.requireEqualStores()
 }
 
 // An instance that has lost its store knows that there was data, so it must not help to found an empty group.
 func TestDamagedInstanceDoesNotCountAsEmpty(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t)
-	g.stop()
-	g.alpha.loseDisk()
-	g.beta.loseDisk()
-	must(t, g.gamma.disk.Remove("/qm/state.db"))
-	g.start()
-	g.await("alpha to hear both", func() bool {
-		s := g.alpha.status()
-		return s.Instances != nil && s.Instances[1].Connected && s.Instances[2].Connected
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		g.stop()
+		g.alpha.loseDisk()
+		g.beta.loseDisk()
+		must(t, g.gamma.disk.Remove("/qm/state.db"))
+		g.start()
+		g.await("alpha to hear both", func() bool {
+			s := g.alpha.status()
+			return s.Instances != nil && s.Instances[1].Connected && s.Instances[2].Connected
+		})
+		g.awaitTimeouts(g.alpha, 1)
+		if s := g.alpha.status(); s.Group != 0 {
+			t.Fatalf("alpha has founded a group: %+v", s)
+		}
+		g.stop()
+		if err := Standalone(g.gamma.config.Store); err == nil || !strings.Contains(err.Error(), "has no data") {
+			t.Fatalf("Standalone: %v", err)
+		}
 	})
-	g.awaitTimeouts(g.alpha, 1)
-	if s := g.alpha.status(); s.Group != 0 {
-		t.Fatalf("alpha has founded a group: %+v", s)
-	}
-	g.stop()
-	if err := Standalone(g.gamma.config.Store); err == nil || !strings.Contains(err.Error(), "has no data") {
-		t.Fatalf("Standalone: %v", err)
-	}
 }

@@ -5,8 +5,10 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
@@ -140,26 +142,29 @@ func runFaults(t *testing.T, count int, dataSurvives bool, kinds ...fault) {
 	}
 	for at := 0; at < count && !t.Failed(); at += perGroup {
 		t.Run(fmt.Sprint(at), func(t *testing.T) {
-			g := newGroup(t)
-			g.skewClocks()
-			g.start()
-			l := g.startLoad(rnd.Uint64())
-			for _, inject := range plan[at:min(at+perGroup, count)] {
+			synctest.Test(t, func(t *testing.T) {
+				g := newGroup(t)
+				g.skewClocks()
+				g.start()
+				l := g.startLoad(rnd.Uint64())
+				for _, inject := range plan[at:min(at+perGroup, count)] {
+					l.awaitCommits(10)
+					inject(l, rnd)
+				}
 				l.awaitCommits(10)
-				inject(l, rnd)
-			}
-			l.awaitCommits(10)
-			if dataSurvives && strings.Contains(g.log.String(), "AMQ3207W") {
-				t.Error("a power cut was taken for a copy")
-			}
-			if l.check(); dataSurvives {
-				g.requireIntact(g.all...)
-			}
+				if dataSurvives && strings.Contains(g.log.String(), "AMQ3207W") {
+					t.Error("a power cut was taken for a copy")
+				}
+				if l.check(); dataSurvives {
+					g.requireIntact(g.all...)
+				}
+			})
 		})
 	}
 }
 
 func TestCrashRandomFaults(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	runFaults(t, rounds(9, 500), false, killOne, cutPowerAtAWrite, cutPowerOnAll, cutPowerInASnapshot, loseADisk, damageAFile,
 		partitionOne, cutOneLink, pauseActive)
@@ -167,51 +172,58 @@ func TestCrashRandomFaults(t *testing.T) {
 
 // A power cut must never look like damage: all three instances would discard their data.
 func TestCrashPowerCuts(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	runFaults(t, rounds(6, 120), true, cutPowerAtAWrite, cutPowerOnAll, cutPowerInASnapshot)
 }
 
 // While alpha's store is converted and the others join.
 func TestCrashWhileForming(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const writes = 130 // more than forming takes on any instance
 	rnd, step := newRand(t), rounds(writes/3, 1)
 	for _, victim := range []int{0, 1} {
 		for at := 1 + rnd.IntN(step); at <= writes && !t.Failed(); at += step {
 			t.Run(fmt.Sprintf("instance %d write %d", victim, at), func(t *testing.T) {
-				g := newGroup(t)
-				want, in := g.alpha.fillOrdinaryStore(100, 30_000), g.all[victim]
-				in.disk.CrashAt(at)
-				g.start()
-				g.await("the power cut or the group", func() bool { return in.disk.Dead() || in.status().Quorum == groupSize })
-				if rnd.IntN(2) == 0 {
-					in.cutPowerRandomly(rnd)
-				} else {
-					g.cutAllPower(rnd)
-				}
-				g.start()
-				g.requireQueued(want)
-				g.requireEqualStores()
-				g.requireIntact(g.all...)
+				synctest.Test(t, func(t *testing.T) {
+					g := newGroup(t)
+					want, in := g.alpha.fillOrdinaryStore(100, 30_000), g.all[victim]
+					in.disk.CrashAt(at)
+					g.start()
+					g.await("the power cut or the group", func() bool { return in.disk.Dead() || in.status().Quorum == groupSize })
+					if rnd.IntN(2) == 0 {
+						in.cutPowerRandomly(rnd)
+					} else {
+						g.cutAllPower(rnd)
+					}
+					g.start()
+					g.requireQueued(want)
+					g.requireEqualStores()
+					g.requireIntact(g.all...)
+				})
 			})
 		}
 	}
 }
 
 func TestCrashPartitions(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
-	g := newGroup(t)
-	g.skewClocks()
-	g.start()
-	l := g.startLoad(newRand(t).Uint64())
-	for range rounds(1, 3) {
-		for _, direction := range [][2]bool{{true, true}, {true, false}, {false, true}} {
-			active := g.awaitQuorum().in
-			for _, in := range append(g.others(active), active) {
-				l.partition(in, direction[0], direction[1])
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.skewClocks()
+		g.start()
+		l := g.startLoad(newRand(t).Uint64())
+		for range rounds(1, 3) {
+			for _, direction := range [][2]bool{{true, true}, {true, false}, {false, true}} {
+				active := g.awaitQuorum().in
+				for _, in := range append(g.others(active), active) {
+					l.partition(in, direction[0], direction[1])
+				}
 			}
 		}
-	}
-	l.check()
-	g.requireIntact(g.all...)
+		l.check()
+		g.requireIntact(g.all...)
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -25,38 +26,40 @@ func (in *instance) restartWith(reads uint16) {
 
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	const old, next = store.EntryFormat, store.EntryFormat + 1
-	g := startGroup(t)
-	g.alpha.restartWith(next)
-	g.beta.restartWith(next)
-	want := g.put(10)
-	g.gamma.stop() // the absence of the old program is no consent
-	g.awaitTimeouts(g.alpha, 2)
-	g.gamma.start()
-	g.awaitFormat(old)
-	g.alpha.restartWith(old) // the upgrade can still be undone
-	g.alpha.restartWith(next)
-	g.gamma.restartWith(next)
-	g.awaitFormat(next)
-	want = append(want, g.put(20)...)
-	g.awaitQuorum()
+	synctest.Test(t, func(t *testing.T) {
+		const old, next = store.EntryFormat, store.EntryFormat + 1
+		g := startGroup(t)
+		g.alpha.restartWith(next)
+		g.beta.restartWith(next)
+		want := g.put(10)
+		g.gamma.stop() // the absence of the old program is no consent
+		g.awaitTimeouts(g.alpha, 2)
+		g.gamma.start()
+		g.awaitFormat(old)
+		g.alpha.restartWith(old) // the upgrade can still be undone
+		g.alpha.restartWith(next)
+		g.gamma.restartWith(next)
+		g.awaitFormat(next)
+		want = append(want, g.put(20)...)
+		g.awaitQuorum()
 
-	g.gamma.stop()
-	g.gamma.config.reads = old
-	requireRefusal := func() {
-		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-		defer cancel()
-		if err := g.gamma.runOnce(ctx); err == nil || !strings.Contains(err.Error(), "use a newer program") {
-			t.Fatalf("the old program: %v", err)
+		g.gamma.stop()
+		g.gamma.config.reads = old
+		requireRefusal := func() {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+			defer cancel()
+			if err := g.gamma.runOnce(ctx); err == nil || !strings.Contains(err.Error(), "use a newer program") {
+				t.Fatalf("the old program: %v", err)
+			}
 		}
-	}
-	before := g.gamma.disk.Ops()
-	if requireRefusal(); g.gamma.disk.Ops() != before {
-		t.Fatal("the old program has changed the directory")
-	}
-	g.gamma.loseDisk()
-	requireRefusal()
-	g.gamma.restartWith(next)
-	g.requireQueued(want)
+		before := g.gamma.disk.Ops()
+		if requireRefusal(); g.gamma.disk.Ops() != before {
+			t.Fatal("the old program has changed the directory")
+		}
+		g.gamma.loseDisk()
+		requireRefusal()
+		g.gamma.restartWith(next)
+		g.requireQueued(want)
+	})
 }

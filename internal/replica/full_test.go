@@ -3,7 +3,9 @@ package replica
 import (
 	"io/fs"
 	"testing"
+	"testing/synctest"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -25,60 +27,65 @@ func (g *group) tryPut(accepted *[]uint64, sizes ...int) (ok bool) {
 }
 
 func TestWithAllDisksFullPutsFailAndGetsWork(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
-	g := newGroup(t)
-	for _, in := range g.all {
-		in.useRealDirectory()
-		in.faults.SetInside(true)
-		in.faults.SetRoom(3 << 20)
-	}
-	g.start()
-	var want []uint64
-	tryPut := func() bool { return g.tryPut(&want, 10_000, 10_000) }
-	g.await("the first put", tryPut)
-	g.await("the disks to fill", func() bool { return !tryPut() && len(want) >= 20 })
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		for _, in := range g.all {
+			in.useRealDirectory()
+			in.faults.SetInside(true)
+			in.faults.SetRoom(3 << 20)
+		}
+		g.start()
+		var want []uint64
+		tryPut := func() bool { return g.tryPut(&want, 10_000, 10_000) }
+		g.await("the first put", tryPut)
+		g.await("the disks to fill", func() bool { return !tryPut() && len(want) >= 20 })
 
-	g.checkpointAll()
-	for _, in := range g.all { // another program takes the rest
-		in.faults.SetRoom(0)
-	}
-	g.failOver()
-	if tryPut() {
-		t.Fatal("a put was accepted")
-	}
-	g.requireQueued(want)
-	for range want {
-		g.commit(newUnit(0, 1))
-	}
-	g.requireQueued(nil)
+		g.checkpointAll()
+		for _, in := range g.all { // another program takes the rest
+			in.faults.SetRoom(0)
+		}
+		g.failOver()
+		if tryPut() {
+			t.Fatal("a put was accepted")
+		}
+		g.requireQueued(want)
+		for range want {
+			g.commit(newUnit(0, 1))
+		}
+		g.requireQueued(nil)
 
-	want = nil
-	for _, in := range g.all {
-		in.faults.SetRoom(3 << 20)
-	}
-	g.await("a put", tryPut)
-	g.requireQueued(want)
-	g.requireEqualStores()
-	g.requireIntact(g.all...)
+		want = nil
+		for _, in := range g.all {
+			in.faults.SetRoom(3 << 20)
+		}
+		g.await("a put", tryPut)
+		g.requireQueued(want)
+		g.requireEqualStores()
+		g.requireIntact(g.all...)
+	})
 }
 
 func TestOneFullDiskDoesNotStopPuts(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t)
-	full := g.awaitActive().in
-	full.faults.SetInside(true)
-	full.faults.SetRoom(0)
-	var want []uint64
-	g.await("the instance to give up its role and to stop acknowledging", func() bool {
-		g.tryPut(&want, 30_000)
-		return full.status().Waiting == "waiting for disk space"
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		full := g.awaitActive().in
+		full.faults.SetInside(true)
+		full.faults.SetRoom(0)
+		var want []uint64
+		g.await("the instance to give up its role and to stop acknowledging", func() bool {
+			g.tryPut(&want, 30_000)
+			return full.status().Waiting == "waiting for disk space"
+		})
+		// While either of the others restarts after an election, no majority has space and a put is rightly refused.
+		g.await("a put", func() bool { return g.tryPut(&want, 30_000) })
+		full.faults.SetRoom(-1)
+		g.requireQueued(want)
+		g.requireEqualStores()
+		g.requireIntact(g.all...)
 	})
-	// While either of the others restarts after an election, no majority has space and a put is rightly refused.
-	g.await("a put", func() bool { return g.tryPut(&want, 30_000) })
-	full.faults.SetRoom(-1)
-	g.requireQueued(want)
-	g.requireEqualStores()
-	g.requireIntact(g.all...)
 }
 
 // unsyncedFS is the real file system without the time that syncs take, which would decide elections on a slow disk.

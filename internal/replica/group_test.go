@@ -18,7 +18,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -26,8 +25,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
-// Three instances in one process. An instance that steps down is started again, as the daemon does, so an election may happen
-// at any moment of any test.
+// Three instances in one process, in the simulated time of testing/synctest, so that the machine's speed decides nothing. An
+// instance that steps down is started again, as the daemon does.
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
 
@@ -56,11 +55,10 @@ func must(t testing.TB, err error) {
 }
 
 type group struct {
-	t    *testing.T
-	all  []*instance
-	net  *network
-	log  syncBuffer
-	time *groupTime
+	t   *testing.T
+	all []*instance
+	net *network
+	log syncBuffer
 
 	alpha, beta, gamma *instance
 }
@@ -85,10 +83,10 @@ type instance struct {
 
 // newGroup prepares three empty instances.
 func newGroup(t *testing.T) *group {
-	g := &group{t: t, net: newNetwork(), time: newGroupTime()}
+	g := &group{t: t, net: newNetwork()}
 	instances := []Instance{{"alpha", "127.0.0.1:1"}, {"beta", "127.0.0.1:2"}, {"gamma", "127.0.0.1:3"}}
 	for _, configured := range instances {
-		in := &instance{g: g, name: configured.Name, clock: &testClock{Clock: clock.Real(), time: g.time, rate: 1}}
+		in := &instance{g: g, name: configured.Name, clock: newTestClock()}
 		log := zerolog.New(zerolog.ConsoleWriter{Out: &g.log, NoColor: true, FormatTimestamp: func(any) string {
 			return time.Now().Format("05.000 ") + in.name
 		}})
@@ -101,6 +99,7 @@ func newGroup(t *testing.T) *group {
 	g.alpha, g.beta, g.gamma = g.all[0], g.all[1], g.all[2]
 	t.Cleanup(func() {
 		g.stop()
+		g.net.carrying.Wait()
 		if t.Failed() {
 			lines := strings.Split(g.log.String(), "\n")
 			t.Log("\n" + strings.Join(lines[max(len(lines)-150, 0):], "\n"))
@@ -245,11 +244,7 @@ func (g *group) note(format string, args ...any) {
 
 func (g *group) await(what string, done func() bool) {
 	g.t.Helper()
-	for start, limit := time.Now(), slowDownAfter; !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Since(start) > limit {
-			g.time.slowDown()
-			limit *= 2
-		}
+	for start := time.Now(); !done(); time.Sleep(2 * time.Millisecond) {
 		if time.Since(start) > waitLimit || g.t.Failed() {
 			for _, in := range g.all {
 				g.t.Logf("%+v", in.status())

@@ -2,7 +2,8 @@ package replica
 
 import (
 	"slices"
-	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // maxConnections limits the inbound connections that have authenticated and, separately, those that have not.
@@ -11,7 +12,7 @@ const maxConnections = 64
 // inbound is a limited set of connections. When it is full, the caller that has the most loses its oldest, so that idle or
 // repeated connections cannot keep a peer out.
 type inbound struct {
-	mu   sync.Mutex
+	mu   invariants.Mutex
 	open []inboundCall // oldest first
 }
 

@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -31,7 +30,7 @@ const (
 )
 
 type testQueue struct {
-	turn     sync.Mutex // held over a unit of work
+	turn     chan struct{} // holds a token during a unit of work; a wait for a mutex would stop the simulated time
 	next     store.Seq
 	contents atomic.Pointer[contents] // as committed
 }
@@ -68,6 +67,7 @@ func openManager(in *instance, n *Node, st store.Store) (*manager, error) {
 		} else if !errors.Is(err, store.ErrNotFound) {
 			return nil, err
 		}
+		m.queues[q].turn = make(chan struct{}, 1)
 		m.queues[q].contents.Store(c)
 	}
 	return m, st.Live(func(l store.Live) error {
@@ -100,8 +100,8 @@ func (u *unitOfWork) receipt() []byte { return le.AppendUint64(nil, u.id) }
 
 func (m *manager) commit(u *unitOfWork) error {
 	queue, q := &m.queues[u.queue], store.QID(u.queue+1)
-	queue.turn.Lock()
-	defer queue.turn.Unlock()
+	queue.turn <- struct{}{}
+	defer func() { <-queue.turn }()
 	before, tx := queue.contents.Load(), &store.Tx{}
 	taken := before.messages[:min(u.get, len(before.messages))]
 	after := &contents{version: before.version + 1, messages: slices.Clone(before.messages[len(taken):])}

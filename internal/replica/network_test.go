@@ -3,17 +3,23 @@ package replica
 import (
 	"context"
 	"errors"
+	"io"
+	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 )
 
-// network connects instances by socket pairs, so that no port is opened. Each direction between two addresses can be cut.
+// network connects instances in memory, because a socket would stop the simulated time. Each direction between two addresses can be cut.
 type network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener
 	cut       map[[2]string]bool
+	carrying  sync.WaitGroup
 }
 
 func newNetwork() *network {
@@ -87,10 +93,7 @@ func (n *network) dialer(from string) func(context.Context, string) (net.Conn, e
 		if l == nil || n.isCut(from, to) {
 			return nil, errUnreachable
 		}
-		near, far, err := socketPair()
-		if err != nil {
-			return nil, err
-		}
+		near, far := n.pipe()
 		select {
 		case l.accepted <- far:
 			return &lossyConn{Conn: near, isCut: func() bool { return n.isCut(from, to) }}, nil
@@ -101,18 +104,97 @@ func (n *network) dialer(from string) func(context.Context, string) (net.Conn, e
 	}
 }
 
-func socketPair() (a, b net.Conn, err error) {
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
-	if err != nil {
-		return nil, nil, err
+// A write takes up to maxDelay to arrive, so that faults meet messages in flight.
+const (
+	maxDelay          = 400 * time.Microsecond
+	maxWritesInFlight = 16
+)
+
+// pipeEnd is one end of a connection. Unlike net.Pipe it has a buffer, and delivers what was written before Close.
+type pipeEnd struct {
+	net.Conn       // for reading
+	out            chan packet
+	closed, broken chan struct{}
+	once           sync.Once
+	writeDeadline  atomic.Pointer[time.Time]
+}
+
+type packet struct {
+	data []byte
+	due  time.Time
+}
+
+func (n *network) pipe() (a, b net.Conn) {
+	readA, toA := net.Pipe()
+	readB, toB := net.Pipe()
+	end := func(read, to net.Conn) net.Conn {
+		e := &pipeEnd{Conn: read, out: make(chan packet, maxWritesInFlight), closed: make(chan struct{}), broken: make(chan struct{})}
+		e.writeDeadline.Store(new(time.Now().Add(waitLimit)))
+		n.carrying.Go(func() { e.carry(to) })
+		return e
 	}
-	fileA, fileB := os.NewFile(uintptr(fds[0]), ""), os.NewFile(uintptr(fds[1]), "")
-	defer fileA.Close()
-	defer fileB.Close()
-	if a, err = net.FileConn(fileA); err == nil {
-		b, err = net.FileConn(fileB)
+	return end(readA, toB), end(readB, toA)
+}
+
+func (e *pipeEnd) carry(to net.Conn) {
+	defer to.Close()
+	defer close(e.broken)
+	for {
+		var p packet
+		select {
+		case p = <-e.out:
+		case <-e.closed:
+			if len(e.out) == 0 {
+				return
+			}
+			continue
+		}
+		time.Sleep(time.Until(p.due))
+		if _, err := to.Write(p.data); err != nil {
+			return
+		}
 	}
-	return a, b, err
+}
+
+func (e *pipeEnd) Write(p []byte) (int, error) {
+	select {
+	case <-e.closed:
+		return 0, net.ErrClosed
+	case <-e.broken:
+		return 0, syscall.EPIPE
+	default:
+	}
+	limit := time.NewTimer(time.Until(*e.writeDeadline.Load()))
+	defer limit.Stop()
+	select {
+	case e.out <- packet{slices.Clone(p), time.Now().Add(rand.N(maxDelay))}:
+		return len(p), nil
+	case <-e.closed:
+		return 0, net.ErrClosed
+	case <-e.broken:
+		return 0, syscall.EPIPE
+	case <-limit.C:
+		return 0, os.ErrDeadlineExceeded
+	}
+}
+
+func (e *pipeEnd) Read(p []byte) (int, error) {
+	n, err := e.Conn.Read(p)
+	if errors.Is(err, io.ErrClosedPipe) {
+		err = net.ErrClosed
+	}
+	return n, err
+}
+
+func (e *pipeEnd) SetWriteDeadline(t time.Time) error { e.writeDeadline.Store(&t); return nil }
+
+func (e *pipeEnd) SetDeadline(t time.Time) error {
+	return errors.Join(e.SetWriteDeadline(t), e.SetReadDeadline(t))
+}
+
+func (e *pipeEnd) Close() error {
+	e.once.Do(func() { close(e.closed) })
+	return e.Conn.Close()
 }
 
 // lossyConn discards writes while it is cut, and is broken afterwards.

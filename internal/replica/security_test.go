@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -62,67 +63,71 @@ func TestVerifyPeer(t *testing.T) {
 
 func TestPeerWithAWrongKeyIsRefused(t *testing.T) {
 	t.Parallel()
-	g, ca := newGroup(t), newCertificate(t, "CA", nil)
-	for _, in := range g.all {
-		in.config.TLS = &TLS{Certificate: newCertificate(t, "QM1", &ca), Roots: poolOf(ca)}
-	}
-	g.start()
-	want := g.put(100_000)
-	g.awaitQuorum()
-	right := g.gamma.config.TLS
-	for logged, wrong := range map[string]*TLS{
-		"signed by unknown authority":        {Certificate: newCertificate(t, "QM1", nil), Roots: poolOf(ca)},
-		"does not look like a TLS handshake": nil,
-	} {
-		g.gamma.loseDisk()
-		g.gamma.config.TLS = wrong
-		g.gamma.start()
-		g.await("the refusal in the log", func() bool {
+	synctest.Test(t, func(t *testing.T) {
+		g, ca := newGroup(t), newCertificate(t, "CA", nil)
+		for _, in := range g.all {
+			in.config.TLS = &TLS{Certificate: newCertificate(t, "QM1", &ca), Roots: poolOf(ca)}
+		}
+		g.start()
+		want := g.put(100_000)
+		g.awaitQuorum()
+		right := g.gamma.config.TLS
+		for logged, wrong := range map[string]*TLS{
+			"signed by unknown authority":        {Certificate: newCertificate(t, "QM1", nil), Roots: poolOf(ca)},
+			"does not look like a TLS handshake": nil,
+		} {
+			g.gamma.loseDisk()
+			g.gamma.config.TLS = wrong
+			g.gamma.start()
+			g.await("the refusal in the log", func() bool {
+				for line := range strings.Lines(g.log.String()) {
+					if strings.Contains(line, refusedMessage) && strings.Contains(line, logged) && !strings.Contains(line, "gamma WRN") {
+						return true
+					}
+				}
+				return false
+			})
 			for line := range strings.Lines(g.log.String()) {
-				if strings.Contains(line, refusedMessage) && strings.Contains(line, logged) && !strings.Contains(line, "gamma WRN") {
-					return true
+				if strings.Contains(line, refusedMessage) && !strings.Contains(line, "AMQ3205W") {
+					t.Fatalf("a refusal has no message identifier, so the error log omits it: %s", line)
 				}
 			}
-			return false
-		})
-		for line := range strings.Lines(g.log.String()) {
-			if strings.Contains(line, refusedMessage) && !strings.Contains(line, "AMQ3205W") {
-				t.Fatalf("a refusal has no message identifier, so the error log omits it: %s", line)
+			want = append(want, g.put(10)...)
+			g.awaitTimeouts(g.gamma, 1)
+			if s := g.gamma.status(); s.Group != 0 || s.Term != 0 || !s.Instances[0].Heard.IsZero() || !s.Instances[1].Heard.IsZero() {
+				t.Fatalf("gamma was accepted: %+v", s)
 			}
 		}
-		want = append(want, g.put(10)...)
-		g.awaitTimeouts(g.gamma, 1)
-		if s := g.gamma.status(); s.Group != 0 || s.Term != 0 || !s.Instances[0].Heard.IsZero() || !s.Instances[1].Heard.IsZero() {
-			t.Fatalf("gamma was accepted: %+v", s)
-		}
-	}
-	g.gamma.stop()
-	g.gamma.config.TLS = right
-	g.gamma.start()
-	g.requireQueued(want)
-	g.requireEqualStores()
+		g.gamma.stop()
+		g.gamma.config.TLS = right
+		g.gamma.start()
+		g.requireQueued(want)
+		g.requireEqualStores()
+	})
 }
 
 func TestPeerOfAnotherGroupIsRefused(t *testing.T) {
 	t.Parallel()
-	g, other := newGroup(t), newGroup(t)
-	g.start()
-	other.start()
-	want, foreign := g.put(10), other.put(20)
-	g.awaitQuorum()
-	other.awaitQuorum()
-	other.stop()
-	g.gamma.stop()
-	g.gamma.useDisk(other.gamma.copyDisk())
-	g.gamma.start()
-	g.awaitLog("it has the data of another queue manager or group")
-	want = append(want, g.put(30)...)
-	g.awaitTimeouts(g.gamma, 2)
-	g.await("a quorum of two", func() bool { return g.alpha.status().Quorum == 2 })
-	g.requireQueued(want)
-	g.stop()
-	requireMessages(t, g.gamma, foreign)
-	g.requireIntact(g.all...)
+	synctest.Test(t, func(t *testing.T) {
+		g, other := newGroup(t), newGroup(t)
+		g.start()
+		other.start()
+		want, foreign := g.put(10), other.put(20)
+		g.awaitQuorum()
+		other.awaitQuorum()
+		other.stop()
+		g.gamma.stop()
+		g.gamma.useDisk(other.gamma.copyDisk())
+		g.gamma.start()
+		g.awaitLog("it has the data of another queue manager or group")
+		want = append(want, g.put(30)...)
+		g.awaitTimeouts(g.gamma, 2)
+		g.await("a quorum of two", func() bool { return g.alpha.status().Quorum == 2 })
+		g.requireQueued(want)
+		g.stop()
+		requireMessages(t, g.gamma, foreign)
+		g.requireIntact(g.all...)
+	})
 }
 
 func TestCheckHello(t *testing.T) {
@@ -171,29 +176,31 @@ func TestValidate(t *testing.T) {
 
 func TestIdleConnectionsDoNotKeepPeersOut(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t)
-	g.alpha.start()
-	g.awaitTimeouts(g.alpha, 1)
-	call := func() net.Conn {
-		c, err := g.net.dialer("probe")(t.Context(), g.alpha.config.address("alpha"))
-		must(t, err)
-		t.Cleanup(func() { c.Close() })
-		return c
-	}
-	for range 2 * maxConnections {
-		call()
-	}
-	peer := call()
-	must(t, writeFrame(peer, frameHello, []byte(`{"protocol":1,"queueManager":"QM1","from":"beta","to":"alpha"}`)))
-	must(t, readResult(peer))
-	for range 2 { // the second report is sent after the further connections
-		must(t, writeFrame(peer, frameReport, []byte(`{"id":1}`)))
-		must(t, readResult(peer))
-		for range maxConnections + 1 {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g.alpha.start()
+		g.awaitTimeouts(g.alpha, 1)
+		call := func() net.Conn {
+			c, err := g.net.dialer("probe")(t.Context(), g.alpha.config.address("alpha"))
+			must(t, err)
+			t.Cleanup(func() { c.Close() })
+			return c
+		}
+		for range 2 * maxConnections {
 			call()
 		}
-	}
-	g.awaitLog("too many connections")
+		peer := call()
+		must(t, writeFrame(peer, frameHello, []byte(`{"protocol":1,"queueManager":"QM1","from":"beta","to":"alpha"}`)))
+		must(t, readResult(peer))
+		for range 2 { // the second report is sent after the further connections
+			must(t, writeFrame(peer, frameReport, []byte(`{"id":1}`)))
+			must(t, readResult(peer))
+			for range maxConnections + 1 {
+				call()
+			}
+		}
+		g.awaitLog("too many connections")
+	})
 }
 
 func TestBusiestCallerLosesItsConnection(t *testing.T) {

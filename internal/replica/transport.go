@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -50,7 +51,7 @@ type transport struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu       sync.Mutex
+	mu       invariants.Mutex
 	warned   map[string]bool
 	warnedAt time.Time
 }
@@ -59,7 +60,7 @@ type peer struct {
 	queue     chan envelope
 	reachable atomic.Bool // the outbound connection is open
 
-	mu     sync.Mutex
+	mu     invariants.Mutex
 	report report
 	memory memory
 	source *connection // of the report; nil once that is closed
@@ -216,6 +217,7 @@ func (c *connection) Read(p []byte) (int, error) {
 }
 
 func (c *connection) Write(p []byte) (int, error) {
+	invariants.Blocking("a write to a replication peer")
 	_ = c.SetWriteDeadline(deadline(stallLimit))
 	return c.Conn.Write(p)
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -23,6 +24,7 @@ func (f *noted) WriteAt(b []byte, off int64) (int, error) {
 // The pages behind the end of the log are filled once in a while, never over what is there, never beyond the segment, and a log that was
 // filled ahead ends where it ended.
 func TestFillAhead(t *testing.T) {
+	testtier.Long(t)
 	const size = 4 << 20
 	dir := t.TempDir()
 	file, err := vfs.OS().OpenFile(filepath.Join(dir, "seg"), os.O_RDWR|os.O_CREATE, 0o600)

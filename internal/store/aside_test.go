@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -39,69 +40,64 @@ func checkpointing(t *testing.T, s *logStore) chan error {
 
 // A checkpoint waits while somebody reads many entries and for asideFor after, and is complete then.
 func TestCheckpointStepsAside(t *testing.T) {
-	s, clk, keys := asideStore(t, 500)
-	got := 0
-	read := func(n int) {
-		t.Helper()
-		got = 0
-		if err := s.GetMany(TableRetained, keys[:n], func(int, []byte) error { got++; return nil }); err != nil || got != n {
-			t.Fatalf("%d of %d entries read, %v", got, n, err)
+	synctest.Test(t, func(t *testing.T) {
+		s, clk, keys := asideStore(t, 500)
+		got := 0
+		read := func(n int) {
+			t.Helper()
+			got = 0
+			if err := s.GetMany(TableRetained, keys[:n], func(int, []byte) error { got++; return nil }); err != nil || got != n {
+				t.Fatalf("%d of %d entries read, %v", got, n, err)
+			}
 		}
-	}
-	read(asideKeys - 1) // few: nobody waits for that
-	if err := s.Checkpoint(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	var tx Tx
-	tx.Set(TableRetained, keys[0], []byte("newer"))
-	if _, err := s.Commit(t.Context(), &tx); err != nil {
-		t.Fatal(err)
-	}
-	read(len(keys))
-	until := clk.Now().Add(asideFor)
-	done := checkpointing(t, s)
-	for end := time.Now().Add(20 * time.Second); !clk.Waits(until); time.Sleep(time.Millisecond) { // a timer set later would be late
-		if len(done) > 0 || time.Now().After(end) {
+		read(asideKeys - 1) // few: nobody waits for that
+		if err := s.Checkpoint(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		var tx Tx
+		tx.Set(TableRetained, keys[0], []byte("newer"))
+		if _, err := s.Commit(t.Context(), &tx); err != nil {
+			t.Fatal(err)
+		}
+		read(len(keys))
+		until := clk.Now().Add(asideFor)
+		done := checkpointing(t, s)
+		if synctest.Wait(); len(done) > 0 || !clk.Waits(until) {
 			t.Fatal("the checkpoint did not step aside")
 		}
-	}
-	clk.Advance(asideFor - time.Millisecond)
-	select {
-	case err := <-done:
-		t.Fatalf("the checkpoint went on too early: %v", err)
-	case <-time.After(20 * time.Millisecond):
-	}
-	clk.Advance(time.Millisecond)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	read(len(keys))
+		clk.Advance(asideFor - time.Millisecond)
+		if synctest.Wait(); len(done) > 0 {
+			t.Fatalf("the checkpoint went on too early: %v", <-done)
+		}
+		clk.Advance(time.Millisecond)
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		read(len(keys))
+	})
 }
 
 // Reads without end hold a checkpoint back for asideMost a transaction, and no longer.
 func TestCheckpointIsNotStarved(t *testing.T) {
-	s, clk, _ := asideStore(t, 500)
-	s.aside.ask(asideKeys)
-	done := checkpointing(t, s)
-	for waited := time.Duration(0); ; {
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Fatal(err)
-			}
-			return
-		case <-time.After(100 * time.Microsecond):
-		}
-		if clk.Timers() < 2 { // it works, as long as the disk takes: one of them is that of the goroutine in the background
-			continue
-		}
-		if waited > 4*asideMost { // two transactions
-			t.Fatalf("a checkpoint that waited for %v is still waiting for readers", waited)
-		}
+	synctest.Test(t, func(t *testing.T) {
+		s, clk, _ := asideStore(t, 500)
 		s.aside.ask(asideKeys)
-		clk.Advance(time.Millisecond)
-		waited += time.Millisecond
-	}
+		done := checkpointing(t, s)
+		for waited := time.Duration(0); ; {
+			if synctest.Wait(); len(done) > 0 {
+				if err := <-done; err != nil {
+					t.Fatal(err)
+				}
+				return
+			}
+			if waited > 4*asideMost { // two transactions
+				t.Fatalf("a checkpoint that waited for %v is still waiting for readers", waited)
+			}
+			s.aside.ask(asideKeys)
+			clk.Advance(time.Millisecond)
+			waited += time.Millisecond
+		}
+	})
 }
 
 // A checkpoint that others wait for waits for nobody: the store is being closed, the log is half full, or the reserve is gone.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -64,6 +65,7 @@ func mustHold(t *testing.T, k kind, fs vfs.FS, size int, acked, refused []store.
 
 // Every n-th call of every kind fails while a batch of many units is written: TestErrorAtEveryCall with batches.
 func TestErrorInABatch(t *testing.T) {
+	testtier.Long(t)
 	const units, size = 60, 3000
 	for _, k := range kinds {
 		for _, errno := range []syscall.Errno{syscall.EIO, syscall.ENOSPC} {
@@ -111,6 +113,7 @@ func errorInBatch(t *testing.T, k kind, rule errfs.Rule, units, size int) (hit b
 // The file system finds no room for a write in a segment whose room it had promised, in the middle of a batch of
 // hundreds of units.
 func TestNoRoomInTheMiddleOfABatch(t *testing.T) {
+	testtier.Long(t)
 	t.Run("inline", func(t *testing.T) { noRoomInABatch(t, 398, 8000) })
 	t.Run("body frames", func(t *testing.T) { noRoomInABatch(t, 16, 20001) })
 }

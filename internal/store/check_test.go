@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
@@ -28,6 +29,7 @@ func changeState(t *testing.T, dir string, fn func(*bolt.Tx) error) {
 
 // A ruined file does not fill the screen: a check ends its list at maxProblems, whoever finds them.
 func TestCheckEndsItsList(t *testing.T) {
+	testtier.Long(t)
 	dir := t.TempDir()
 	filled(t, dir, maxProblems+200, Immediate)
 	changeState(t, dir, func(tx *bolt.Tx) error {
@@ -176,6 +178,7 @@ func TestDamagedStateFileIsNotCopied(t *testing.T) {
 
 // A copy that a start did not finish is thrown away, whatever is in it: the next start makes another of what is there now.
 func TestUnfinishedCopyIsThrownAway(t *testing.T) {
+	testtier.Long(t)
 	for _, left := range []string{"half of one", "messages that were taken since"} {
 		dir := mostlyFree(t)
 		before := stateSize(t, dir)

@@ -17,7 +17,7 @@ import (
 const markEvery = time.Second // at most so long an acknowledged frame has no later one that vouches for it
 
 type checkpointer struct {
-	run   invariants.Turn // one at a time; held over the whole checkpoint
+	run   turn // one at a time; held over the whole checkpoint
 	kick  chan struct{}
 	quit  chan struct{}
 	ended chan struct{}
@@ -46,7 +46,19 @@ type checkpointer struct {
 	marked    uint64        // LSN of the last mark; committer's goroutine only
 }
 
+// turn is an invariants.Turn made of a channel. It is held while an export waits for the network, and under testing/synctest a wait
+// for a mutex would keep that wait's timeout from coming.
+type turn chan struct{}
+
+func (t turn) Lock() {
+	invariants.Blocking("a turn")
+	t <- struct{}{}
+}
+
+func (t turn) Unlock() { <-t }
+
 func (c *checkpointer) init() {
+	c.run = make(turn, 1)
 	c.kick, c.quit, c.ended = make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
 	c.frozen, c.attempt = make(chan struct{}, 1), make(chan struct{})
 }

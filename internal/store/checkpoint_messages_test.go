@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -19,6 +20,7 @@ import (
 // A checkpoint reads messages that lie close together in the log in one go, and each of them is in the state file what it was: short
 // ones, ones without head or body, one body of two messages, large ones that have a place of their own, and several transactions of them.
 func TestCheckpointReadsMessagesTogether(t *testing.T) {
+	testtier.Long(t)
 	const messages, unit = 8000, 20
 	var reads atomic.Int64
 	fsys := errfs.New(vfs.OS())

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -44,6 +45,7 @@ func stateWritten(s *logStore) int64 {
 }
 
 func TestQueuedBodyIsWrittenAtMost2Point3Times(t *testing.T) {
+	testtier.Long(t)
 	const total = 32 << 20
 	for _, size := range []int{200 << 10, 2 << 20} {
 		disk := countingFS{vfs.OS(), vfs.OS().(vfs.Native), new(atomic.Int64)}
@@ -106,6 +108,7 @@ func TestCheckpointWritesALongBodyAboutOnce(t *testing.T) {
 
 // Earlier versions stored a body of up to 4 MiB in one record.
 func TestUnchunkedLongBodiesStayReadable(t *testing.T) {
+	testtier.Long(t)
 	const size = 1<<20 + 1
 	dir, current := t.TempDir(), chunkFrom
 	defer func() { chunkFrom = current }()

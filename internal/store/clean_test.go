@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -68,6 +69,7 @@ func pagesRead(t *testing.T, dir string, depth pageDepth) (n int) {
 // After a clean end, or a kill behind a checkpoint, a start reads neither heads nor bodies, nor every page for the free list;
 // when "clean" is of an older state it reads everything.
 func TestStartAfterACleanEndReadsNoBodies(t *testing.T) {
+	testtier.Long(t)
 	dir := t.TempDir()
 	filled(t, dir, 4000, Immediate)
 	nat := vfs.OS().(vfs.Native)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -39,6 +40,7 @@ func TestConsumingMessagesRelievesAFullDisk(t *testing.T) {
 }
 
 func TestPutsResumeSoonAfterAFullDiskIsDrained(t *testing.T) {
+	testtier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		disk := errfs.New(vfs.OS())
 		o := store.Options{Dir: t.TempDir(), FS: disk, NoYield: true, JoinDelay: -1}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
@@ -112,6 +113,7 @@ func TestReadsContinueDuringReclamation(t *testing.T) {
 
 // The power fails at every change made while chunks are written and the state file is replaced.
 func TestCrashDuringReclamation(t *testing.T) {
+	testtier.Long(t)
 	defer store.SetSmallFiles()()
 	defer store.SetCheckpointBatch(16 << 10)()
 	for n, crashed := 1, true; crashed; n = nextPoint(n) {

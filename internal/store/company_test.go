@@ -5,6 +5,7 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -54,21 +55,20 @@ func (c *companions) get() Ticket {
 
 // leave waits for a unit in another goroutine, and reports whether it waits for company. If so, left gives its result.
 func (c *companions) leave(submit func() Ticket) bool {
-	for !c.s.com.idle.Load() || len(c.s.com.wake) > 0 { // the committer's goroutine would take it
-		time.Sleep(time.Millisecond)
-	}
+	synctest.Wait() // otherwise the committer's goroutine would take it
 	u := submit()
 	go func() { c.was <- u.Wait(context.Background()) }()
-	for ; len(c.was) == 0; time.Sleep(time.Millisecond) {
-		c.s.com.mu.Lock()
-		waits := u.(*unit).waits != nil
-		c.s.com.mu.Unlock()
-		if waits {
-			return true
-		}
+	if !c.finished() {
+		return true
 	}
 	<-c.was
 	return false
+}
+
+// finished reports whether the unit that was passed to leave has a result, once the store has nothing more to do.
+func (c *companions) finished() bool {
+	synctest.Wait()
+	return len(c.was) > 0
 }
 
 func (c *companions) wait(u Ticket) {
@@ -81,163 +81,163 @@ func (c *companions) wait(u Ticket) {
 // left returns the result of the unit that waited for company.
 func (c *companions) left() error {
 	c.t.Helper()
-	select {
-	case x := <-c.was:
-		return x
-	case <-time.After(10 * time.Second):
+	if !c.finished() {
 		c.t.Fatal("the unit was forgotten")
-		return nil
 	}
+	return <-c.was
 }
 
 // A get alone after a put waits for the next put, and both share a sync.
 func TestGetWaitsForPut(t *testing.T) {
-	c := newCompanions(t, nil)
-	c.wait(c.put())
-	if !c.leave(c.get) {
-		t.Fatal("a get right after a put is not left")
-	}
-	before := c.s.syncs.Load()
-	c.wait(c.put())
-	if x := c.left(); x != nil {
-		t.Errorf("%v", x)
-	}
-	if n := c.s.syncs.Load() - before; n != 1 {
-		t.Errorf("%d syncs for a put and a get", n)
-	}
-	if !c.leave(c.put) {
-		t.Error("a put after a batch of both is not left")
-	}
-	before = c.s.syncs.Load()
-	c.wait(c.get())
-	if x := c.left(); x != nil {
-		t.Errorf("%v", x)
-	}
-	if n := c.s.syncs.Load() - before; n != 1 {
-		t.Errorf("%d syncs for a get and a put", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCompanions(t, nil)
+		c.wait(c.put())
+		if !c.leave(c.get) {
+			t.Fatal("a get right after a put is not left")
+		}
+		before := c.s.syncs.Load()
+		c.wait(c.put())
+		if x := c.left(); x != nil {
+			t.Errorf("%v", x)
+		}
+		if n := c.s.syncs.Load() - before; n != 1 {
+			t.Errorf("%d syncs for a put and a get", n)
+		}
+		if !c.leave(c.put) {
+			t.Error("a put after a batch of both is not left")
+		}
+		before = c.s.syncs.Load()
+		c.wait(c.get())
+		if x := c.left(); x != nil {
+			t.Errorf("%v", x)
+		}
+		if n := c.s.syncs.Load() - before; n != 1 {
+			t.Errorf("%d syncs for a get and a put", n)
+		}
+	})
 }
 
 // Nobody comes: the wait ends with its time, and the next one is not tried.
 func TestWaitInVain(t *testing.T) {
-	c := newCompanions(t, nil)
-	c.wait(c.put())
-	if !c.leave(c.get) {
-		t.Fatal("not left")
-	}
-	select {
-	case x := <-c.was:
-		t.Fatalf("committed at once: %v", x)
-	case <-time.After(10 * time.Millisecond):
-	}
-	c.clk.Advance(testJoin)
-	if x := c.left(); x != nil {
-		t.Errorf("%v", x)
-	}
-	c.wait(c.put())
-	var u Ticket
-	if c.leave(func() Ticket { u = c.get(); return u }) {
-		t.Error("left again right after a wait in vain")
-	}
-	c.wait(u)
-	c.wait(c.put())
-	if !c.leave(c.get) {
-		t.Error("not left although one was left out")
-	}
-	c.clk.Advance(testJoin)
-	c.left()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCompanions(t, nil)
+		c.wait(c.put())
+		if !c.leave(c.get) {
+			t.Fatal("not left")
+		}
+		if c.finished() {
+			t.Fatalf("committed at once: %v", <-c.was)
+		}
+		c.clk.Advance(testJoin)
+		if x := c.left(); x != nil {
+			t.Errorf("%v", x)
+		}
+		c.wait(c.put())
+		var u Ticket
+		if c.leave(func() Ticket { u = c.get(); return u }) {
+			t.Error("left again right after a wait in vain")
+		}
+		c.wait(u)
+		c.wait(c.put())
+		if !c.leave(c.get) {
+			t.Error("not left although one was left out")
+		}
+		c.clk.Advance(testJoin)
+		c.left()
+	})
 }
 
 // A timer that was set for an earlier wait does not cut a later one short.
 func TestAlarmOfEarlierWait(t *testing.T) {
-	c := newCompanions(t, nil)
-	c.wait(c.put())
-	c.leave(c.get)
-	c.wait(c.put())
-	c.left()
-	c.clk.Advance(testJoin / 2)
-	if !c.leave(c.get) {
-		t.Fatal("not left")
-	}
-	c.clk.Advance(testJoin / 2) // the first one's
-	select {
-	case x := <-c.was:
-		t.Fatalf("committed too early: %v", x)
-	case <-time.After(10 * time.Millisecond):
-	}
-	c.clk.Advance(testJoin / 2)
-	c.left()
-}
-
-// One who waits in his goroutine is joined by who comes next, or goes on when the time is over.
-func TestPutWaitsForGet(t *testing.T) {
-	c := newCompanions(t, nil)
-	both := func() {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCompanions(t, nil)
 		c.wait(c.put())
 		c.leave(c.get)
 		c.wait(c.put())
 		c.left()
-	}
-	both()
-	waits := func(u Ticket) chan error {
-		done := make(chan error, 1)
-		go func() { done <- u.Wait(context.Background()) }()
-		for { // until it waits for company
-			c.s.com.mu.Lock()
-			p := u.(*unit).waits
-			c.s.com.mu.Unlock()
-			if p != nil {
-				return done
-			}
-			time.Sleep(time.Millisecond)
+		c.clk.Advance(testJoin / 2)
+		if !c.leave(c.get) {
+			t.Fatal("not left")
 		}
-	}
-	done := waits(c.put())
-	before := c.s.syncs.Load()
-	c.wait(c.get())
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-	if n := c.s.syncs.Load() - before; n != 1 {
-		t.Errorf("%d syncs", n)
-	}
-	done = waits(c.put())
-	c.clk.Advance(testJoin)
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+		c.clk.Advance(testJoin / 2) // the first one's
+		if c.finished() {
+			t.Fatalf("committed too early: %v", <-c.was)
+		}
+		c.clk.Advance(testJoin / 2)
+		c.left()
+	})
+}
+
+// One who waits in his goroutine is joined by who comes next, or goes on when the time is over.
+func TestPutWaitsForGet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCompanions(t, nil)
+		both := func() {
+			c.wait(c.put())
+			c.leave(c.get)
+			c.wait(c.put())
+			c.left()
+		}
+		both()
+		waits := func(u Ticket) chan error {
+			done := make(chan error, 1)
+			go func() { done <- u.Wait(context.Background()) }()
+			if synctest.Wait(); len(done) > 0 {
+				t.Fatal("the put did not wait")
+			}
+			return done
+		}
+		done := waits(c.put())
+		before := c.s.syncs.Load()
+		c.wait(c.get())
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		if n := c.s.syncs.Load() - before; n != 1 {
+			t.Errorf("%d syncs", n)
+		}
+		done = waits(c.put())
+		c.clk.Advance(testJoin)
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A clean shutdown commits a unit that waits for company.
 func TestCloseEndsWaits(t *testing.T) {
-	c := newCompanions(t, nil)
-	c.wait(c.put())
-	if !c.leave(c.get) {
-		t.Fatal("not left")
-	}
-	if err := c.s.Close(Quiesce, func(QID) bool { return false }); err != nil {
-		t.Fatal(err)
-	}
-	if x := c.left(); x != nil {
-		t.Errorf("%v", x)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCompanions(t, nil)
+		c.wait(c.put())
+		if !c.leave(c.get) {
+			t.Fatal("not left")
+		}
+		if err := c.s.Close(Quiesce, func(QID) bool { return false }); err != nil {
+			t.Fatal(err)
+		}
+		if x := c.left(); x != nil {
+			t.Errorf("%v", x)
+		}
+	})
 }
 
 // A failed sync is told to the one who was left as to who waits.
 func TestLeftUnitFails(t *testing.T) {
-	fs := errfs.New(vfs.OS())
-	c := newCompanions(t, fs)
-	c.wait(c.put())
-	if !c.leave(c.get) {
-		t.Fatal("not left")
-	}
-	fs.Set(&errfs.Rule{Kind: errfs.Sync, N: 1, Err: syscall.EIO})
-	if err := c.put().Wait(context.Background()); !errors.Is(err, ErrFailed) {
-		t.Errorf("the put: %v", err)
-	}
-	if x := c.left(); !errors.Is(x, ErrFailed) {
-		t.Errorf("%v", x)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		fs := errfs.New(vfs.OS())
+		c := newCompanions(t, fs)
+		c.wait(c.put())
+		if !c.leave(c.get) {
+			t.Fatal("not left")
+		}
+		fs.Set(&errfs.Rule{Kind: errfs.Sync, N: 1, Err: syscall.EIO})
+		if err := c.put().Wait(context.Background()); !errors.Is(err, ErrFailed) {
+			t.Errorf("the put: %v", err)
+		}
+		if x := c.left(); !errors.Is(x, ErrFailed) {
+			t.Errorf("%v", x)
+		}
+	})
 }
 
 // With a clock that may stand still nobody waits unless it is asked for.

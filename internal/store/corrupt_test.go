@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/storetest"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -61,6 +62,7 @@ func copyDir(t testing.TB, from, to string) {
 
 // A changed byte is reported, or it lay where nothing is stored. It is never served, and nothing panics.
 func TestChangedByteIsReported(t *testing.T) {
+	testtier.Long(t)
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			base := filepath.Join(scratch(t), "base")

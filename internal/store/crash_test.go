@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/storetest"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -52,7 +53,7 @@ func scratch(t testing.TB) string {
 func seeds(t *testing.T, short, long int) int {
 	t.Helper()
 	switch {
-	case os.Getenv("QMGRD_LONG_TESTS") != "":
+	case os.Getenv("QMGRD_BUDGET") == "release":
 		return long
 	case testing.Short() || os.Getenv("QMGRD_BUDGET") == "" || invariants.Enabled: // the race detector makes it ten times slower
 		return max(short/2, 1)
@@ -205,6 +206,7 @@ const storeMetaNote = "one of the two meta pages is damaged: the state before or
 
 // The power fails at every change the store makes to the disk, in every way crashfs knows.
 func TestCrashAtEveryChange(t *testing.T) {
+	testtier.Long(t)
 	defer store.SetCheckpointBatch(256)() // several transactions, so that a crash falls between them
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
@@ -243,6 +245,7 @@ func TestCrashAtEveryChange(t *testing.T) {
 
 // The power fails while the store starts after a crash, at every change that makes.
 func TestCrashInRecovery(t *testing.T) {
+	testtier.Long(t)
 	k := kinds[1]
 	for seed := range uint64(seeds(t, 4, 200)) {
 		for n := 1; n < 60; n++ {
@@ -306,6 +309,7 @@ func wipe(t testing.TB) {
 
 // Every n-th call of every kind fails. A store may refuse work, but must not forget, double or invent any.
 func TestErrorAtEveryCall(t *testing.T) {
+	testtier.Long(t)
 	for _, k := range kinds {
 		for _, errno := range []syscall.Errno{syscall.EIO, syscall.ENOSPC} {
 			for _, call := range errfs.Kinds {

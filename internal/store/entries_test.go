@@ -6,10 +6,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // The table of a generation agrees with a map: keys of every length, also none and ones that begin alike, set more than once.
 func TestEntries(t *testing.T) {
+	testtier.Long(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for round := range 40 {
 		var tab entries

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -133,34 +134,33 @@ func TestLogIsBounded(t *testing.T) {
 
 // A checkpoint comes by itself, 30 s after the last one, when something was written.
 func TestCheckpointByTime(t *testing.T) {
-	clk := clock.NewFake(time.Unix(0, 0))
-	s, err := store.Open(store.Options{Dir: t.TempDir(), SegmentSize: 64 << 10, NoYield: true, Clock: clk, JoinDelay: -1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close(store.Preempt, nil)
-	commit(t, s, "k")
-	for range 2000 { // the clock's timers and the goroutine behind them take turns
-		clk.Advance(time.Second)
-		if s.Stats().Checkpoints > 0 {
-			break
+	synctest.Test(t, func(t *testing.T) {
+		clk := clock.NewFake(time.Unix(0, 0))
+		s, err := store.Open(store.Options{Dir: t.TempDir(), SegmentSize: 64 << 10, NoYield: true, Clock: clk, JoinDelay: -1})
+		if err != nil {
+			t.Fatal(err)
 		}
-		time.Sleep(time.Millisecond)
-	}
-	st := s.Stats()
-	if st.Checkpoints != 1 {
-		t.Fatalf("%d checkpoints", st.Checkpoints)
-	}
-	for range 200 {
-		clk.Advance(time.Second)
-		time.Sleep(time.Millisecond)
-	}
-	if n := s.Stats().Checkpoints; n > 2 {
-		t.Fatalf("%d checkpoints of nothing", n)
-	}
-	if _, err := s.Get(store.TableMeta, []byte("k")); err != nil {
-		t.Fatal(err)
-	}
+		defer s.Close(store.Preempt, nil)
+		commit(t, s, "k")
+		for i := 0; i < 2000 && s.Stats().Checkpoints == 0; i++ {
+			clk.Advance(time.Second)
+			synctest.Wait()
+		}
+		st := s.Stats()
+		if st.Checkpoints != 1 {
+			t.Fatalf("%d checkpoints", st.Checkpoints)
+		}
+		for range 200 {
+			clk.Advance(time.Second)
+			synctest.Wait()
+		}
+		if n := s.Stats().Checkpoints; n > 2 {
+			t.Fatalf("%d checkpoints of nothing", n)
+		}
+		if _, err := s.Get(store.TableMeta, []byte("k")); err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
 // A full disk keeps an orderly end from nothing: what is to be kept of nonpersistent messages finds the room of the

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // deepStore makes a store with n messages in its state file, of which every third is taken away in the log and every fifth has
@@ -75,6 +77,7 @@ func liveHeads(s Store) (map[Seq]string, error) {
 // Live of a queue that fills many leaves gives every message once, in order, with the head that counts, from the state file and
 // from the log; and it may be left in the middle.
 func TestLiveOfADeepQueue(t *testing.T) {
+	testtier.Long(t)
 	dir := t.TempDir()
 	want := deepStore(t, dir, 20_000)
 	s, err := Open(Options{Dir: dir})
@@ -111,6 +114,7 @@ func TestLiveOfADeepQueue(t *testing.T) {
 // A leaf with heads that was damaged while the manager was down, after an end that "clean" vouches for, is reported by Live,
 // and by check.
 func TestDamagedHeads(t *testing.T) {
+	testtier.Long(t)
 	for what, spoil := range map[string]func(page []byte){
 		"byte of a head":  func(p []byte) { p[bytes.Index(p, []byte("head"))+8] ^= 1 },
 		"number of cells": func(p []byte) { p[10]-- },

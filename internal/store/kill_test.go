@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 const killEnv = "QMGRD_STORE_KILL_DIR"
@@ -71,6 +72,7 @@ func killBody(q store.QID, n store.Seq) []byte {
 // T-KILL: kill -9 at a random moment, start again, and everything acknowledged is there, once, and nothing older or
 // half done. The same directory goes through all rounds, so that recovery is killed as well.
 func TestKill(t *testing.T) {
+	testtier.Long(t)
 	dir := t.TempDir()
 	rnd := rand.New(rand.NewPCG(1, 0))
 	acked := map[store.QID]store.Seq{}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -136,6 +137,7 @@ func (f *fullLog) compare(s store.Store) error {
 // on in the reserve, while a segment becomes the reserve, and when the log leaves the only segment that it has. What was taken away stays
 // away, what was not is there, and all of it can be taken away after the start, still without a free block.
 func TestCrashWithoutAFreeBlock(t *testing.T) {
+	testtier.Long(t)
 	defer store.SetMinReserve(16 << 10)()
 	for seed := range uint64(seeds(t, 2, 60)) {
 		changes := crashFull(t, seed, 0, crashfs.All)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -434,6 +435,7 @@ func TestReplicaDoesNotExportAnEarlierCommit(t *testing.T) {
 
 // After a power cut at any step, the store is the old one or the snapshot.
 func TestReplicaCrashWhileInstalling(t *testing.T) {
+	testtier.Long(t)
 	sender := newHandLog(t, crashfs.New(t.TempDir()))
 	sender.commit(putOf(5000, 7, 8))
 	file := sender.export()

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -36,29 +36,29 @@ func copySnapshot(t *testing.T, snapshot *store.Snapshot) (dir string) {
 
 // Snapshots are taken with chunks and a big file, just before the state file is compacted, and after that.
 func TestSnapshotOfChunksHoldsOffCompaction(t *testing.T) {
-	defer store.SetSmallFiles()()
-	s := openWithoutAutoCheckpoint(t, opts(vfs.OS(), scratch(t)))
-	defer s.Close(store.Preempt, nil)
-	backlog(t, s)
-	for round := range 3 {
-		snapshot, err := s.(store.Snapshotter).Snapshot(t.Context())
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		defer store.SetSmallFiles()()
+		s := openWithoutAutoCheckpoint(t, opts(vfs.OS(), scratch(t)))
+		defer s.Close(store.Preempt, nil)
+		backlog(t, s)
+		for round := range 3 {
+			snapshot, err := s.(store.Snapshotter).Snapshot(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			reclaimed := make(chan error, 1)
+			go func() { reclaimed <- store.Reclaim(s) }()
+			if synctest.Wait(); len(reclaimed) > 0 {
+				t.Fatalf("compaction ran during a snapshot: %v", <-reclaimed)
+			}
+			dir := copySnapshot(t, snapshot)
+			if problems, err := store.Check(dir, nil); err != nil || len(problems) > 0 {
+				t.Fatalf("round %d: %v, %v", round, problems, err)
+			}
+			restored := openWithoutAutoCheckpoint(t, opts(vfs.OS(), dir))
+			if err := errors.Join(remainder(restored), restored.Close(store.Preempt, nil), <-reclaimed, s.Checkpoint(t.Context())); err != nil {
+				t.Fatalf("round %d: %v", round, err)
+			}
 		}
-		reclaimed := make(chan error, 1)
-		go func() { reclaimed <- store.Reclaim(s) }()
-		select {
-		case err := <-reclaimed:
-			t.Fatalf("compaction ran during a snapshot: %v", err)
-		case <-time.After(50 * time.Millisecond):
-		}
-		dir := copySnapshot(t, snapshot)
-		if problems, err := store.Check(dir, nil); err != nil || len(problems) > 0 {
-			t.Fatalf("round %d: %v, %v", round, problems, err)
-		}
-		restored := openWithoutAutoCheckpoint(t, opts(vfs.OS(), dir))
-		if err := errors.Join(remainder(restored), restored.Close(store.Preempt, nil), <-reclaimed, s.Checkpoint(t.Context())); err != nil {
-			t.Fatalf("round %d: %v", round, err)
-		}
-	}
+	})
 }
