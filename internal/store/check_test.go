@@ -143,6 +143,7 @@ func mostlyFree(t *testing.T) (dir string) {
 // What a start copies to give room back is all there is: a leaf whose count of cells has changed while the manager was down, of which
 // neither "clean" nor bbolt knows, would lose its messages for good.
 func TestDamagedStateFileIsNotCopied(t *testing.T) {
+	testtier.Long(t)
 	dir := mostlyFree(t)
 	b, err := os.ReadFile(statePath(dir))
 	if err != nil {

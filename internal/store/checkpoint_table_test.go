@@ -9,12 +9,14 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // A table of more than a checkpoint reads at a time, and of several transactions of the state file: each entry is what was set last,
 // from memory as from the file, though the memory that the checkpoint reads into is used again and again.
 func TestCheckpointOfALargeTable(t *testing.T) {
+	testtier.Long(t)
 	const entries, group = 12_000, 500
 	dir := t.TempDir()
 	o := store.Options{Dir: dir, FS: vfs.OS(), NoYield: true, JoinDelay: -1, Clock: clock.NewFake(time.Unix(0, 0)), CheckpointBytes: 1 << 40}

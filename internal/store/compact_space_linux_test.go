@@ -13,6 +13,7 @@ import (
 )
 
 func TestConsumingMessagesRelievesAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	for _, consumed := range []store.Seq{12, 10} {
 		disk := errfs.New(vfs.OS())
 		o := store.Options{Dir: t.TempDir(), FS: disk}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -15,6 +16,7 @@ import (
 // Somebody else's file takes all that is left of the disk: everything that was accepted can be taken away, none of it is refused
 // even once, and when the other file is gone the first put is accepted.
 func TestDrainOfADiskThatOthersFill(t *testing.T) {
+	testtier.Long(t)
 	efs := errfs.New(vfs.OS())
 	efs.SetRoom(64 << 20)
 	s, err := store.Open(store.Options{Dir: t.TempDir(), FS: efs, NoYield: true, JoinDelay: -1, Clock: clock.NewFake(time.Unix(0, 0))})

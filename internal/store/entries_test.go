@@ -70,6 +70,7 @@ func toBytes(in []string) (out [][]byte) {
 
 // Values that lie close together are read in one go, others alone; each gets its own bytes, and damage is found in both.
 func TestReadAll(t *testing.T) {
+	testtier.Long(t)
 	o := Options{Dir: t.TempDir()}
 	st, err := OpenLog(o)
 	if err != nil {

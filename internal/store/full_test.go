@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -212,6 +213,7 @@ func TestKeptMessagesOnAFullDisk(t *testing.T) {
 
 // Whatever only takes away works on a full disk, with the counter that goes along with it.
 func TestDropOnAFullDisk(t *testing.T) {
+	testtier.Long(t)
 	efs := errfs.New(vfs.OS())
 	efs.SetRoom(2 << 20)
 	s, err := store.Open(store.Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, LogSegments: 64,

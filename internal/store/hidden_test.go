@@ -12,12 +12,14 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // A changed byte of the state file must not hide records: of a small bucket that lies inside another page, by a name of a bucket or a
 // key that nobody asks for. The start refuses it, whether the state file is known to be as it was left or not.
 func TestHiddenRecords(t *testing.T) {
+	testtier.Long(t)
 	for _, mode := range []store.StopMode{store.Immediate, store.Preempt} {
 		base := filepath.Join(scratch(t), "base")
 		s := openLog(t, base)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -16,6 +17,7 @@ import (
 // On a disk that stays full to the last block everything can be taken away, whatever a kill leaves: no step of it waits for room that
 // others may have taken.
 func TestTakeWithoutAFreeBlock(t *testing.T) {
+	testtier.Long(t)
 	for _, tt := range []struct {
 		size    int // of a message
 		segment int64

@@ -234,6 +234,7 @@ func TestReplicaDoesNotCheckpointBeforeTheRecoveredLogIsApplied(t *testing.T) {
 
 // The start verifies every message in the state file, so an interrupted checkpoint must not mix the chunks of two.
 func TestReplicaInterruptedCheckpointOfAReusedNumberIsNoDamage(t *testing.T) {
+	testtier.Long(t)
 	defer SetSmallFiles()()
 	defer SetCheckpointBatch(1)()
 	for commit, finished := 1, false; !finished; commit++ {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
@@ -132,6 +133,7 @@ func TestSpillDamaged(t *testing.T) {
 // What a nonpersistent message beyond the bound costs in memory, however long it is; and a queue that was deep gives it back
 // though it is never empty.
 func TestSpillMemory(t *testing.T) {
+	testtier.Long(t)
 	const n, limit = 100_000, 1 << 20
 	s, err := store.Open(store.Options{Dir: t.TempDir(), MemoryLimit: limit})
 	if err != nil {

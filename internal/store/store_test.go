@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/storetest"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestMain(m *testing.M) {
@@ -33,7 +34,10 @@ func openBolt(t testing.TB, dir string) store.Store {
 	return s
 }
 
-func TestBolt(t *testing.T) { storetest.Run(t, storetest.Opener{Open: openBolt}) }
+func TestBolt(t *testing.T) {
+	testtier.Long(t)
+	storetest.Run(t, storetest.Opener{Open: openBolt})
+}
 
 func openLog(t testing.TB, dir string) store.Store {
 	t.Helper()
@@ -48,6 +52,7 @@ func TestLog(t *testing.T) { storetest.Run(t, storetest.Opener{Open: openLog}) }
 
 // Small segments: every unit meets the borders between them, parts and big files are common.
 func TestLogSmall(t *testing.T) {
+	testtier.Long(t)
 	storetest.Run(t, storetest.Opener{Open: func(t testing.TB, dir string) store.Store {
 		t.Helper()
 		s, err := store.OpenLog(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 4, CacheBytes: 32 << 10})
