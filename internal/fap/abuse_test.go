@@ -59,7 +59,7 @@ func (p *peer) write(b []byte) {
 
 // TestOneUser: the user id that a client tells first is that of its socket, whatever comes while it connects.
 func TestOneUser(t *testing.T) {
-	b := &asked{Manager: faptest.New("QM1", "Q1")}
+	b := &asked{Manager: faptest.New(t, "Q1")}
 	s := start(t, nil, b, nil)
 	for range 20 {
 		p := s.dial(t)
@@ -102,7 +102,7 @@ func TestUnreadAnswers(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+			s := start(t, faptest.New(t, "Q1"), nil, nil)
 			p := s.dial(t)
 			p.negotiate(firstID())
 			limit := 16 << 10
@@ -131,7 +131,7 @@ func notifyNobody(p *peer) []byte {
 
 // TestPartsOfNothing: parts are taken of conversations that there are.
 func TestPartsOfNothing(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	part := func(p *peer, ty wire.Type, conv uint32) []byte {
 		h := p.header(ty, conv, 0, wire.FlagFirst)
 		h.Magic = wire.TSHM
@@ -185,7 +185,7 @@ func (p *peer) segments(conv uint32, hobj int32, n int) [][]byte {
 // TestLargeAtOnce: each conversation has its own room for a large message, and what one has left unfinished does not count when
 // it has ended.
 func TestLargeAtOnce(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, nil, nil)
 	p := s.client(t)
 	p.startConv(3)
@@ -237,7 +237,7 @@ func TestLargeAtOnce(t *testing.T) {
 
 // TestRefusals: no socket is for trying passwords.
 func TestRefusals(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Users = map[string]string{"app": "right"}
 	s := start(t, m, nil, nil)
 	p := s.dial(t)
@@ -290,7 +290,6 @@ func (c *slowConn) Commit(ctx context.Context) error {
 type waitingConn struct{ slowConn }
 
 func (c *waitingConn) NewWait(fap.Waker) fap.Wait { return c.s.waits }
-func (c *waitingConn) RunWoken(any)               {}
 
 // fakeWait is a get for which no message comes.
 type fakeWait struct {
@@ -313,7 +312,7 @@ func (w *fakeWait) Cancel()                                   { w.cancelled.Add(
 
 // TestConversationsThatEnd: who starts and ends conversations faster than they clean up is held up.
 func TestConversationsThatEnd(t *testing.T) {
-	b := &slow{Manager: faptest.New("QM1", "Q1"), breaks: make(chan struct{})}
+	b := &slow{Manager: faptest.New(t, "Q1"), breaks: make(chan struct{})}
 	b.Instance.ShareCnv = 2
 	p := start(t, nil, b, nil).client(t)
 	for range 2 {
@@ -330,7 +329,7 @@ func TestConversationsThatEnd(t *testing.T) {
 
 // TestEarlyWake: NOTIFY for a get that has arrived and not begun ends it when it begins.
 func TestEarlyWake(t *testing.T) {
-	b := &slow{Manager: faptest.New("QM1", "Q1"), commits: make(chan struct{}), waits: &fakeWait{}}
+	b := &slow{Manager: faptest.New(t, "Q1"), commits: make(chan struct{}), waits: &fakeWait{}}
 	p := start(t, nil, b, nil).client(t)
 	p.startConv(3)
 	conn := p.connect(3)

@@ -10,36 +10,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// promptConn is a connection whose gets are over at once, and need no goroutine.
-type promptConn struct {
-	fap.Conn
-	ended bool
-}
-
-func (c *promptConn) Disconnect(ctx context.Context) error {
-	c.ended = true
-	return c.Conn.Disconnect(ctx)
-}
-
-func (c *promptConn) NewWait(fap.Waker) fap.Wait { return promptWait{c: c} }
-func (*promptConn) RunWoken(any)                 {}
-
-type promptWait struct {
-	fap.Wait
-	c *promptConn
-}
-
-func (w promptWait) Get(hobj int32, md *mqi.MD, gmo *mqi.GMO, max int) ([]byte, int, fap.WaitState, error) {
-	if w.c.ended {
-		return nil, 0, fap.Over, mqi.E("MQGET", "", mqi.MQRC_HCONN_ERROR)
-	}
-	body, total, err := w.c.Get(context.Background(), hobj, md, gmo, max)
-	return body, total, fap.Over, err
-}
-
 // TestConnectedAgain: a conversation may connect again after MQDISC, and its gets are those of the new connection.
 func TestConnectedAgain(t *testing.T) {
-	p := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &promptConn{Conn: c} }}, nil).client(t)
+	p := start(t, faptest.New(t, "Q1"), nil, nil).client(t)
 	for range 2 {
 		q := p.open(1, "Q1")
 		p.call(wire.MQPUT, 1, q, newPut("m", 0))
@@ -70,7 +43,7 @@ func (c *unclosedConn) Close(ctx context.Context, hobj, options int32) error {
 
 // TestNotClosed: an MQCLOSE that fails ends what was asked for, and no more: the next request may refer to its selection.
 func TestNotClosed(t *testing.T) {
-	p := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &unclosedConn{Conn: c} }}, nil).client(t)
+	p := start(t, nil, wrapped{faptest.New(t, "Q1"), func(c fap.Conn) fap.Conn { return &unclosedConn{Conn: c} }}, nil).client(t)
 	in, out := p.open(1, "Q1"), p.open(1, "Q1")
 	p.request(1, in, wire.ReqSelection, mqi.MQGMO_NO_SYNCPOINT, 1, 0, false)
 	close := func() int32 {

@@ -1,7 +1,6 @@
 package fap_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -26,7 +25,7 @@ type reading struct {
 const aheadWindow = 100_000
 
 func startReading(t *testing.T, options int32) *reading {
-	m := faptest.New("QM1", "Q1", "Q2")
+	m := faptest.New(t, "Q1", "Q2")
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	p := start(t, m, nil, clk).client(t)
 	return &reading{peer: p, clk: clk, m: m, q: p.open(1, "Q1"), option: options}
@@ -242,7 +241,7 @@ func TestReadAheadToldBeside(t *testing.T) {
 // Who has taken no notice, and waits, can still be woken.
 func TestReadAheadToldWake(t *testing.T) {
 	for _, waiter := range []bool{false, true} {
-		b := &slow{Manager: faptest.New("QM1", "Q1")}
+		b := &slow{Manager: faptest.New(t, "Q1")}
 		if waiter {
 			b.waits = &fakeWait{held: true}
 		}
@@ -276,7 +275,7 @@ func TestReadAheadToldWake(t *testing.T) {
 
 // It is told again also while an MQGET waits.
 func TestReadAheadToldWhileMQGET(t *testing.T) {
-	b := &slow{Manager: faptest.New("QM1", "Q1", "Q2"), waits: &fakeWait{held: true}}
+	b := &slow{Manager: faptest.New(t, "Q1", "Q2"), waits: &fakeWait{held: true}}
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	p := start(t, nil, b, clk).client(t)
 	r := &reading{peer: p, clk: clk, m: b.Manager, q: p.open(1, "Q1")}
@@ -319,10 +318,14 @@ func TestReadAheadListenerAgain(t *testing.T) {
 	r.puts("a")
 	r.got(".a")
 	r.ask(0) // of the window alone
+	timers := r.clk.Timers()
 	set := func(inhibit int32, code wire.Note) {
 		t.Helper()
 		r.send(wire.MQSET, 1, r.q, &wire.Attrs{Selectors: []int32{mqi.MQIA_INHIBIT_GET}, IntCount: 1, Ints: []int32{inhibit}, Values: true})
 		r.want(wire.MQSET.Reply())
+		if inhibit == mqi.MQQA_GET_ALLOWED {
+			retry(t, r.clk, timers)
+		}
 		if _, _, b := r.want(wire.Notification); b.(*wire.Notify).Code != code {
 			t.Fatalf("told %+v", b)
 		}
@@ -406,7 +409,7 @@ func (r *reading) inhibit(q *peer, hobj, value int32) {
 // A get that waits ends when its queue gives nothing any more. The window is closed then, since a client that takes it for open asks
 // for nothing, and would wait in silence until its time is up; the next get hears the reason at once, or has its message.
 func TestReadAheadInhibited(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	s := start(t, m, nil, clk)
 	p, other := s.client(t), s.client(t)
@@ -448,7 +451,7 @@ func TestReadAheadInhibited(t *testing.T) {
 
 // So it is without read ahead.
 func TestStreamedInhibited(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	clk := clock.NewFake(time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC))
 	s := start(t, m, nil, clk)
 	p, other := s.client(t), s.client(t)
@@ -467,29 +470,12 @@ func TestStreamedInhibited(t *testing.T) {
 	}
 }
 
-// stoppableConn is a connection whose gets that wait end when it is stopped.
-type stoppableConn struct {
-	fap.Conn
-	stop chan struct{}
-}
-
-func (c *stoppableConn) Get(ctx context.Context, hobj int32, md *mqi.MD, gmo *mqi.GMO, limit int) ([]byte, int, error) {
-	if gmo.Options&mqi.MQGMO_WAIT != 0 {
-		select {
-		case <-c.stop:
-			return nil, 0, mqi.E("MQGET", "", mqi.MQRC_CONNECTION_BROKEN)
-		case <-ctx.Done():
-		}
-	}
-	return c.Conn.Get(ctx, hobj, md, gmo, limit)
-}
-
 // A connection that is stopped while its get waits takes the other conversations of its socket along only if it has a listener, which
 // could not be told.
 func TestStreamedStopped(t *testing.T) {
 	for _, listener := range []bool{false, true} {
-		stop := make(chan struct{})
-		p := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return &stoppableConn{c, stop} }}, nil).client(t)
+		conns := make(chan fap.Conn, 2)
+		p := start(t, nil, wrapped{faptest.New(t, "Q1"), func(c fap.Conn) fap.Conn { conns <- c; return c }}, nil).client(t)
 		p.startConv(3)
 		p.connect(3)
 		q := p.open(3, "Q1")
@@ -500,7 +486,8 @@ func TestStreamedStopped(t *testing.T) {
 		}
 		p.request(3, q, flags, mqi.MQGMO_WAIT, 1, 0, false)
 		p.quiet()
-		close(stop)
+		<-conns
+		(<-conns).Break()
 		if listener {
 			p.closed()
 			continue

@@ -24,7 +24,7 @@ const longAnswer = 1 << 20
 // TestLongAnswers: calls that came together are answered no further than their client reads, also before the first of their answers
 // is written.
 func TestLongAnswers(t *testing.T) {
-	s := start(t, nil, wrapped{faptest.New("QM1", "Q1"), func(c fap.Conn) fap.Conn { return wordyConn{c} }}, nil)
+	s := start(t, nil, wrapped{faptest.New(t, "Q1"), func(c fap.Conn) fap.Conn { return wordyConn{c} }}, nil)
 	p := s.dial(t)
 	p.ccsid = 1208 // in which the answers need no conversion
 	p.negotiate(firstID())

@@ -98,7 +98,10 @@ type Conn interface {
 	ID() mqi.ID
 	Open(ctx context.Context, od *mqi.OD, options int32) (hobj int32, d wire.Defaults, err error)
 	Close(ctx context.Context, hobj, options int32) error
-	Put(ctx context.Context, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte) error
+	// PutBy is MQPUT; by goes to the Wakers of the gets that receive the message at once. A lent body stays the caller's.
+	PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error
+	// PutDelayed puts a message that is delivered at the time that its MQRFH2 names.
+	PutDelayed(ctx context.Context, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte) error
 	Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error
 	// Get waits as the options say, or until ctx ends: then it fails, and no message has left its queue. It returns at most
 	// max bytes of the body, and the length of the whole; of a message that stays because it is longer (2080) all of it.
@@ -115,86 +118,77 @@ type Conn interface {
 	// Disconnect ends the connection in order, Break as when it is lost: the unit of work is backed out.
 	Disconnect(ctx context.Context) error
 	Break()
+
+	// Subscribe is MQSUB: hobj is the queue for the publications or 0 for a managed one, and comes back as the handle of the
+	// queue.
+	Subscribe(ctx context.Context, sd *mqi.SD, hobj int32) (queue, hsub int32, err error)
+	SubRequest(ctx context.Context, hsub, action int32, sro *mqi.SRO) error
+
+	// CountAsync counts an asynchronous put that the channel refused, by its handle or else by the name in its MQOD. It counts for
+	// the unit of work that the message would have been part of.
+	CountAsync(hobj int32, object string, md *mqi.MD, pmo *mqi.PMO, err error)
+	// Stat is MQSTAT.
+	Stat(kind int32) (mqi.STS, error)
+
+	// XA runs xa_open and xa_close with info, and the other calls except xa_recover with a branch. Return values and flags are
+	// those of the XA specification.
+	XA(ctx context.Context, verb wire.Type, info string, x wire.XID, flags int32) int32
+	XARecover(ctx context.Context, max, flags int32) ([]wire.XID, int32)
+
+	// Consuming records what the client has done with its consumers (MQCTL), by the value of CONN_STATE.
+	Consuming(state int32)
+	// Consumer records that a handle has a consumer (MQCB), or no longer has one. It reports whether the handle is open.
+	Consumer(hobj int32, there bool) bool
+	// QuiesceChannel says that the channel is stopping: calls with FAIL_IF_QUIESCING then fail with 2202. Any goroutine may call it.
+	QuiesceChannel()
+	// Ties reports whether a unit of work is open, and whether the connection has a temporary queue or a subscription. Any
+	// goroutine may call it.
+	Ties() (inUnit, ownsDestination bool)
+
+	// NewWait creates the state for one get that waits without a goroutine.
+	NewWait(w Waker) Wait
+	// RunWoken calls Wake for the gets, of any connection, that this connection's calls have made something available for. It
+	// is called when no call runs.
+	RunWoken(by any)
+
+	fastPuts
+}
+
+// fastPuts is the part of Conn that lets the socket's reader run puts itself, and several in a row.
+type fastPuts interface {
+	// Prompt reports whether a put is over at once: it waits for no disk.
+	Prompt(hobj int32, md *mqi.MD, pmo *mqi.PMO) bool
+	// Borrows reports whether a put that is not prompt accepts a lent body.
+	Borrows(hobj int32) bool
+
+	// Repeats reports whether the connection's last call was a PutBy that can be repeated.
+	Repeats() bool
+	// PutAgain repeats it with other data, which are lent. With false nothing has happened, and the message has to go through
+	// PutBy.
+	PutAgain(by any, body []byte) bool
+
+	// Gather says that PutBy may leave the copies of an asynchronous publication to Deliver. That follows before any other
+	// call, and before bodies that were lent are used again.
+	Gather()
+	// Gathered is how many publications wait for Deliver.
+	Gathered() int
+	// Deliver sends them; by is PutBy's. The connection counts the failures itself.
+	Deliver(by any) error
+
+	Passer
+}
+
+// Passer counts the messages that pass a connection's queues.
+type Passer interface {
+	// Passed is how many messages have been put on a handle's queue and got from it, by any connection, and its depth.
+	Passed(hobj int32) (put, got uint64, depth int)
 }
 
 // ErrHeld ends a get that nobody waits for when the next message must not be lost with the client.
 var ErrHeld = errors.New("the next message is not eligible for read-ahead")
 
-// Quiescer is a Conn that can be told that its channel is being stopped: calls that ask for it then fail with 2202.
-type Quiescer interface{ QuiesceChannel() }
-
-// Subscriber is a Conn that has subscriptions. Without it MQSUB answers 2298.
-type Subscriber interface {
-	// Subscribe is MQSUB: hobj is the queue for the publications or 0 for a managed one, and comes back as the handle of the
-	// queue.
-	Subscribe(ctx context.Context, sd *mqi.SD, hobj int32) (queue, hsub int32, err error)
-	SubRequest(ctx context.Context, hsub, action int32, sro *mqi.SRO) error
-}
-
 // Named is a network connection under TLS whose peer may have named its channel before the client protocol begins.
 type Named interface{ ChannelName() string }
-
-// Watched is a Conn that shows operators what its client consumes asynchronously. Its methods are no verbs.
-type Watched interface {
-	// Consuming tells what the client has done with its consumers (MQCTL), by the value of CONN_STATE.
-	Consuming(state int32)
-	// Consumer tells that a handle has a consumer (MQCB), or has none any more. It reports whether there is such a handle.
-	Consumer(hobj int32, there bool) bool
-}
-
-// Statuser is a Conn that tells what became of the puts that asked for no answer. Without it MQSTAT answers 2298.
-type Statuser interface {
-	// CountAsync counts such a put that did not come to Put or Put1, by its handle or else by the name in its MQOD. It counts for the
-	// unit of work that the message would have been part of.
-	CountAsync(hobj int32, object string, md *mqi.MD, pmo *mqi.PMO, err error)
-	// Stat is MQSTAT.
-	Stat(kind int32) (mqi.STS, error)
-}
-
-// Prompter is a Conn that knows which puts need not wait. The socket's reader then runs them itself.
-type Prompter interface {
-	// Prompt reports whether a put is over at once: it waits for no disk.
-	Prompt(hobj int32, md *mqi.MD, pmo *mqi.PMO) bool
-	// Borrows reports whether a put that is not prompt accepts a lent body.
-	Borrows(hobj int32) bool
-	// PutBy is Put; by goes to the Wakers of those who get the message at once. A lent body stays the caller's.
-	PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error
-}
-
-// Repeater is a Prompter to which messages can be put that differ from the last one in nothing but their data.
-type Repeater interface {
-	// Repeats reports whether the connection's last verb was a PutBy that can be repeated.
-	Repeats() bool
-	// PutAgain repeats it with other data, which are lent. With false nothing has happened, and the message has to go through
-	// PutBy.
-	PutAgain(by any, body []byte) bool
-}
-
-// Passer is a Conn that counts what passes its queues.
-type Passer interface {
-	// Passed is how many messages have been put on a handle's queue and got from it, by whomever, and how many lie there.
-	Passed(hobj int32) (put, got uint64, depth int)
-}
-
-// Gatherer is a Prompter that sends publications which follow one another together.
-type Gatherer interface {
-	// Gather says that PutBy may leave the copies of a publication without answer to Deliver. That follows before any other
-	// verb, and before bodies that were lent are used again.
-	Gather()
-	// Gathered is how many publications wait for Deliver.
-	Gathered() int
-	// Deliver sends them; by is PutBy's. What fails the connection counts itself.
-	Deliver(by any) error
-}
-
-// Waiter is a Conn whose gets can wait without a goroutine.
-type Waiter interface {
-	// NewWait makes a place for one get.
-	NewWait(w Waker) Wait
-	// RunWoken calls Wake for the gets, of any connection, that this connection's verbs have made something available for. It
-	// is called when no verb runs.
-	RunWoken(by any)
-}
 
 // Waker is told of a get that waits.
 type Waker interface {

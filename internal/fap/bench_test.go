@@ -9,7 +9,7 @@ import (
 
 // BenchmarkPutGet is one client that puts 1 KiB and gets it, with queues in memory: the price of the protocol.
 func BenchmarkPutGet(b *testing.B) {
-	s := start(b, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(b, faptest.New(b, "Q1"), nil, nil)
 	put, get := newPut(string(make([]byte, 1024)), 0), newGet(0, 0)
 	p := s.client(b)
 	q := p.open(1, "Q1")

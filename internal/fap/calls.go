@@ -17,10 +17,7 @@ var structReasons = map[string]mqi.RC{
 
 // serveNow runs a message of a quick type in the reader, if it need not wait.
 func (c *conv) serveNow(m call) (served bool, err error) {
-	if m.h.Type == wire.RequestMsgs && (m.h.Flags&wire.FlagConfirm != 0 || c.waiter == nil) {
-		return false, nil
-	}
-	if m.h.Type == wire.MQPUT && c.prompt == nil {
+	if m.h.Type == wire.RequestMsgs && m.h.Flags&wire.FlagConfirm != 0 {
 		return false, nil
 	}
 	if m.h.Type == wire.MQPUT {
@@ -198,18 +195,15 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 	md, pmo := &b.MD, &b.PMO
 	options, mdVersion, pmoVersion, room := pmo.Options, md.Version, pmo.Version, len(pmo.ResponseRecords)
 	err := c.tooLong("MQPUT", len(b.Data))
-	switch {
-	case err != nil:
+	if err != nil {
 		c.countAsync(a.Hobj, "", md, pmo, err)
-	case c.prompt != nil:
+	} else {
 		c.taker = nil
-		err = c.prompt.PutBy(c.ctx, c, a.Hobj, md, pmo, b.Data, now || m.lent)
-		c.again = now && c.repeater != nil && c.repeater.Repeats()
-		if now && options&mqi.MQPMO_ASYNC_RESPONSE != 0 && (c.gatherer == nil || c.gatherer.Gathered() == 0) {
+		err = c.conn.PutBy(c.ctx, c, a.Hobj, md, pmo, b.Data, now || m.lent)
+		c.again = now && c.conn.Repeats()
+		if now && options&mqi.MQPMO_ASYNC_RESPONSE != 0 && c.conn.Gathered() == 0 {
 			c.overtaken(a.Hobj)
 		}
-	default:
-		err = c.conn.Put(c.ctx, a.Hobj, md, pmo, b.Data)
 	}
 	c.notePut(md, options, err)
 	pmo.ResponseRecords = roomFor(room, pmo.ResponseRecords)
@@ -223,11 +217,7 @@ func (c *conv) put(m call, a wire.API, b *wire.Put, now bool) error {
 }
 
 // runWoken sends the messages that a verb has made available, when its own answer is on its way.
-func (c *conv) runWoken() {
-	if c.waiter != nil {
-		c.waiter.RunWoken(c)
-	}
-}
+func (c *conv) runWoken() { c.conn.RunWoken(c) }
 
 func (c *conv) put1(m call, b *wire.Put1) error {
 	od, md, pmo := b.OD, b.MD, b.PMO
@@ -305,39 +295,24 @@ func (c *conv) sub(m call, a wire.API, b *wire.Sub) error {
 
 // subscribe keeps the strings of the descriptor for the reply (reconnect.go).
 func (c *conv) subscribe(sd *mqi.SD, hobj int32) (queue, hsub int32, err error) {
-	s, ok := c.conn.(Subscriber)
-	if !ok {
-		err = mqi.E("MQSUB", sd.SubName, mqi.MQRC_FUNCTION_NOT_SUPPORTED)
-	} else {
-		queue, hsub, err = s.Subscribe(c.ctx, sd, max(hobj, 0))
-	}
-	return queue, hsub, err
+	return c.conn.Subscribe(c.ctx, sd, max(hobj, 0))
 }
 
 func (c *conv) subRequest(m call, a wire.API, b *wire.SubRq) error {
-	var err error
-	if s, ok := c.conn.(Subscriber); ok {
-		err = s.SubRequest(c.ctx, a.Hobj, b.Action, &b.SRO)
-	} else {
-		err = mqi.E("MQSUBRQ", "", mqi.MQRC_FUNCTION_NOT_SUPPORTED)
-	}
+	err := c.conn.SubRequest(c.ctx, a.Hobj, b.Action, &b.SRO)
 	return c.reply(m.h, api(err, a.Hobj), b)
 }
 
 // countAsync notes a put without answer that the channel has refused; the others the connection counts itself.
 func (c *conv) countAsync(hobj int32, object string, md *mqi.MD, pmo *mqi.PMO, err error) {
-	if s, ok := c.conn.(Statuser); ok && pmo.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
-		s.CountAsync(hobj, object, md, pmo, err)
+	if pmo.Options&mqi.MQPMO_ASYNC_RESPONSE != 0 {
+		c.conn.CountAsync(hobj, object, md, pmo, err)
 	}
 }
 
 // status serves MQSTAT; asking sets the counts back.
 func (c *conv) status(m call, a wire.API, b *wire.Stat) error {
-	s, ok := c.conn.(Statuser)
-	if !ok {
-		return c.reply(m.h, api(mqi.E("MQSTAT", "", mqi.MQRC_FUNCTION_NOT_SUPPORTED), a.Hobj), b)
-	}
-	sts, err := s.Stat(b.Type)
+	sts, err := c.conn.Stat(b.Type)
 	if err == nil {
 		sts.Version = b.STS.Version
 		b.STS = sts

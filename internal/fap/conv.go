@@ -50,11 +50,6 @@ type conv struct {
 	auth     *wire.ConAuth
 	refused  int // MQCONNs
 	conn     Conn
-	prompt   Prompter // conn, if it is one
-	waiter   Waiter   // the same
-	gatherer Gatherer // the same
-	repeater Repeater // the same
-	passer   Passer   // the same
 	streams  streams
 	held1    heldGet
 	waitsNow int  // gets that wait
@@ -269,24 +264,15 @@ func (c *conv) cleanup() {
 		c.k.s.unregister(c.conn.ID())
 		c.cancelWaits()
 		c.conn.Break()
-		if c.waiter != nil {
-			c.waiter.RunWoken(nil) // of a verb that did not come to its end
-		}
+		c.conn.RunWoken(nil) // of a verb that did not come to its end
 		c.setConn(nil)
 		c.streams.reset(c)
 	}
 }
 
-// setConn sets the connection, with what it is beside.
+// setConn sets the connection, and forgets the put and the get of the previous one.
 func (c *conv) setConn(conn Conn) {
-	c.conn = conn
-	c.prompt, _ = conn.(Prompter)
-	c.waiter, _ = conn.(Waiter)
-	c.gatherer, _ = conn.(Gatherer)
-	c.repeater, _ = conn.(Repeater)
-	c.again = false
-	c.passer, _ = conn.(Passer)
-	c.held1 = heldGet{}
+	c.conn, c.again, c.held1 = conn, false, heldGet{}
 }
 
 // drop forgets the messages that nobody will serve.

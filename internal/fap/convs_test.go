@@ -12,7 +12,7 @@ import (
 // one, thousands of times. The socket's other conversation goes on, and nothing of an old conversation goes out under its id
 // when that is another's.
 func TestConversationsChurn(t *testing.T) {
-	m := faptest.New("QM1", "Q1", "EMPTY")
+	m := faptest.New(t, "Q1", "EMPTY")
 	m.Instance.ShareCnv = 2
 	s := start(t, m, nil, nil)
 	p := s.client(t)
@@ -84,7 +84,7 @@ func (p *peer) started(conv uint32) {
 // TestConversationsBeforeTheFirstConnects: the threads of a program that connect at once share a socket on which nobody has connected
 // yet. Their conversations start when the first has connected, or in its place when it is gone.
 func TestConversationsBeforeTheFirstConnects(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	p := s.dial(t)
 	p.negotiate(firstID())
 	for _, id := range []uint32{3, 5, 7} {
@@ -143,7 +143,7 @@ func TestConversationsBeforeTheFirstConnects(t *testing.T) {
 
 // TestRefusalsOfASocket: who tries passwords gets no more tries by ending one conversation and starting the next.
 func TestRefusalsOfASocket(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	p := s.dial(t)
 	p.negotiate(firstID())
 	for i := range 10 {

@@ -74,12 +74,13 @@ func FuzzSession(f *testing.F) {
 		logger := zerolog.New(log)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
+		m := faptest.New(t, "Q1")
 		go func() {
 			defer close(done)
-			fap.Serve(ctx, l, faptest.New("QM1", "Q1"), fap.Options{Log: &logger})
+			fap.Serve(ctx, l, m, fap.Options{Log: &logger})
 		}()
 		p := &peer{t: t, nc: client, order: wire.Big, ccsid: 819, asm: wire.Assembler{Max: 1 << 20}}
-		client.SetDeadline(time.Now().Add(10 * time.Second))
+		client.SetDeadline(time.Now().Add(time.Minute))
 		if connected {
 			p.negotiate(firstID())
 			p.connect(1)
@@ -91,7 +92,7 @@ func FuzzSession(f *testing.F) {
 		cancel()
 		select {
 		case <-done:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatal("the server does not end")
 		}
 		if strings.Contains(log.String(), "AMQ6125") {

@@ -10,21 +10,17 @@ import (
 
 // putNow serves MQPUT in the reader, and the puts without answer that follow one and can be gathered or repeated.
 func (c *conv) putNow(m call) (served bool, err error) {
-	var next call
-	size, follows := 0, false
-	if c.gatherer != nil {
-		next, size, follows = c.following()
-	}
+	next, size, follows := c.following()
 	if !follows {
 		_, served, err = c.putOne(m, c.blocks)
 		return served, err
 	}
-	c.gatherer.Gather()
+	c.conn.Gather()
 	hobj, served, err := c.putOne(m, false)
-	for follows && served && err == nil && (c.again || c.gatherer.Gathered() > 0) {
+	for follows && served && err == nil && (c.again || c.conn.Gathered() > 0) {
 		m = next
 		c.k.takePut(m, size)
-		c.turn.follow = c.gatherer.Gathered() >= followFrom // the next one may find no room and send them
+		c.turn.follow = c.conn.Gathered() >= followFrom // the next one may find no room and send them
 		if hobj, served, err = c.putOne(m, false); !served && err == nil {
 			c.sendGathered(hobj)
 			return true, c.queue(m)
@@ -48,7 +44,7 @@ func (c *conv) putAgain(m call) (hobj int32, served bool) {
 		return 0, false
 	}
 	c.taker = nil
-	if !c.repeater.PutAgain(c, data) {
+	if !c.conn.PutAgain(c, data) {
 		return 0, false
 	}
 	c.overtaken(hobj)
@@ -57,9 +53,9 @@ func (c *conv) putAgain(m call) (hobj int32, served bool) {
 
 // sendGathered ends what putNow began.
 func (c *conv) sendGathered(hobj int32) {
-	n := c.gatherer.Gathered()
+	n := c.conn.Gathered()
 	c.turn.follow = n >= followFrom
-	_ = c.gatherer.Deliver(c)
+	_ = c.conn.Deliver(c)
 	c.turn.follow = false
 	if n == 0 {
 		return
@@ -71,7 +67,7 @@ func (c *conv) sendGathered(hobj int32) {
 
 // overtaken has the reader wait for a getter that its puts have overtaken.
 func (c *conv) overtaken(hobj int32) {
-	c.flow.of = c.passer
+	c.flow.of = c.conn
 	if c.flow.put(hobj, c.taker) {
 		c.turn.ahead = &c.flow
 	}
@@ -96,13 +92,13 @@ func (c *conv) putOne(m call, block bool) (hobj int32, served bool, err error) {
 		return 0, true, c.badStructure(m, err)
 	}
 	switch {
-	case c.prompt.Prompt(a.Hobj, &b.MD, &b.PMO):
+	case c.conn.Prompt(a.Hobj, &b.MD, &b.PMO):
 		err = c.put(m, a, b, true)
 	case !block:
 		b.Data = nil
 		return a.Hobj, false, nil
 	default:
-		if m.lent = c.prompt.Borrows(a.Hobj); !m.lent {
+		if m.lent = c.conn.Borrows(a.Hobj); !m.lent {
 			b.Data = bytes.Clone(b.Data) // the store keeps it
 		}
 		c.turn.flush()

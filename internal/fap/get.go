@@ -19,10 +19,8 @@ func (c *conv) get(m call, a wire.API, b *wire.Get) (served bool, err error) {
 			return true, nil
 		}
 	}
-	if c.waiter != nil {
-		if served, err := c.getHeld(m, a, b); served || err != nil {
-			return served, err
-		}
+	if served, err := c.getHeld(m, a, b); served || err != nil {
+		return served, err
 	}
 	if !c.mayWait() {
 		return false, nil
@@ -99,7 +97,7 @@ func (c *conv) mayWait() bool { return c.turn == &c.mine }
 func (c *conv) getHeld(m call, a wire.API, b *wire.Get) (served bool, err error) {
 	g := &c.held1
 	if g.wait == nil {
-		g.wait = c.waiter.NewWait(&waker{c: c})
+		g.wait = c.conn.NewWait(&waker{c: c})
 	}
 	g.h, g.hobj, g.max = m.h, a.Hobj, c.getRoom(b)
 	g.md, g.gmo, g.mdVersion, g.gmoVersion = b.MD, b.GMO, b.MD.Version, b.GMO.Version

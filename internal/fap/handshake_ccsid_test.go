@@ -11,7 +11,7 @@ import (
 
 func TestOnlyAClientIsOfferedAnotherCodePage(t *testing.T) {
 	serve := func(_ net.Conn, id *wire.ID) { t.Errorf("a message channel started with CCSID %d", id.CCSID) }
-	s := startWith(t, faptest.New("QM1", "Q1"), fap.Options{MessageChannel: serve}, nil)
+	s := startWith(t, faptest.New(t, "Q1"), fap.Options{MessageChannel: serve}, nil)
 	proposeThai := func(id *wire.ID) *peer {
 		p := s.dial(t)
 		h := p.header(wire.InitialData, 0, 0, wire.FlagConfirm)

@@ -15,7 +15,7 @@ import (
 // TestIdleMemory: what a connected client that does nothing costs. 10,000 of them must fit into 300 MiB.
 func TestIdleMemory(t *testing.T) {
 	const clients, most = 400, 30 << 10
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	used := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()

@@ -16,7 +16,7 @@ import (
 
 // TestConversations: conversations of one socket have their own handles and do not wait for each other.
 func TestConversations(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.ShareCnv = 2
 	s := start(t, m, nil, nil)
 	p := s.client(t)
@@ -48,7 +48,7 @@ func TestConversations(t *testing.T) {
 }
 
 func TestBlockedCallDelaysOtherConversationsOnlyBeyondItsInbox(t *testing.T) {
-	b := &slow{Manager: faptest.New("QM1", "Q1"), commits: make(chan struct{})}
+	b := &slow{Manager: faptest.New(t, "Q1"), commits: make(chan struct{})}
 	s := start(t, nil, b, nil)
 	p := s.client(t)
 	p.startConv(3)
@@ -73,7 +73,7 @@ func TestBlockedCallDelaysOtherConversationsOnlyBeyondItsInbox(t *testing.T) {
 
 // TestNotify: SPI NOTIFY ends the waiting get of another conversation, and only of the same client.
 func TestNotify(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	p, stranger, another, early := s.client(t), s.dial(t), s.dial(t), s.dial(t)
 	id := firstID()
 	id.Channel = "OTHER"
@@ -125,7 +125,7 @@ func TestNotify(t *testing.T) {
 // TestHeartbeats: the server answers at once, asks a silent client after the interval, and gives it up later.
 func TestHeartbeats(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, nil, clk)
 	p := s.client(t)
 	q := p.open(1, "Q1")
@@ -156,7 +156,7 @@ func TestHeartbeats(t *testing.T) {
 // peer is asked for a sign of life, and not given up for want of one that nobody listens to.
 func TestBusyIsNoSilence(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	b := &slow{Manager: faptest.New("QM1", "Q1"), commits: make(chan struct{})}
+	b := &slow{Manager: faptest.New(t, "Q1"), commits: make(chan struct{})}
 	s := start(t, nil, b, clk)
 	p := s.client(t)
 	p.startConv(3)
@@ -188,7 +188,7 @@ func TestBusyIsNoSilence(t *testing.T) {
 // TestUnsharedHeartbeats: without sharing the client hears of the server while its get waits, and only then.
 func TestUnsharedHeartbeats(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.ShareCnv, m.Instance.Heartbeat = 0, 5
 	s := start(t, m, nil, clk)
 	p := s.client(t)
@@ -211,7 +211,7 @@ func TestUnsharedHeartbeats(t *testing.T) {
 
 // TestLost: what a lost client has not committed is backed out, also while it waits.
 func TestLost(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, nil, nil)
 	p := s.client(t)
 	q := p.open(1, "Q1")
@@ -229,7 +229,7 @@ func TestLost(t *testing.T) {
 
 // TestStop: a client that waits is told that the queue manager ends, and Serve returns.
 func TestStop(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, nil, nil)
 	p, idle := s.client(t), s.dial(t)
 	q := p.open(1, "Q1")
@@ -255,11 +255,13 @@ func TestStop(t *testing.T) {
 // brokenConn is a connection whose puts panic.
 type brokenConn struct{ fap.Conn }
 
-func (brokenConn) Put(context.Context, int32, *mqi.MD, *mqi.PMO, []byte) error { panic("a fault") }
+func (brokenConn) PutBy(context.Context, any, int32, *mqi.MD, *mqi.PMO, []byte, bool) error {
+	panic("a fault")
+}
 
 // TestPanic: a fault in a verb ends its socket, and no other.
 func TestPanic(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return brokenConn{c} }}, nil)
 	p, other := s.client(t), s.client(t)
 	p.send(wire.MQPUT, 1, p.open(1, "Q1"), newPut("x", 0))
@@ -273,7 +275,7 @@ func TestPanic(t *testing.T) {
 
 // TestLengths: large messages go in segments; one that the channel does not carry is refused, far more ends the channel.
 func TestLengths(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.MaxMsg = 200_000
 	s := start(t, m, nil, nil)
 	p := s.client(t)
@@ -302,7 +304,7 @@ func TestLengths(t *testing.T) {
 // TestStatus: what DISPLAY CHSTATUS needs, and both ways to stop a channel.
 func TestStatus(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, nil, clk)
 	p, early := s.client(t), s.dial(t)
 	id := firstID()
@@ -347,7 +349,7 @@ func onChannel(name string) func(*fap.Instance) bool {
 // Whoever wants to know how much arrives is told of each read.
 func TestArrived(t *testing.T) {
 	var n atomic.Int64
-	s := startWith(t, faptest.New("QM1", "Q1"), fap.Options{Arrived: func() { n.Add(1) }}, nil)
+	s := startWith(t, faptest.New(t, "Q1"), fap.Options{Arrived: func() { n.Add(1) }}, nil)
 	p := s.client(t)
 	before := n.Load()
 	if before == 0 {

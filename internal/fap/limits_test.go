@@ -16,7 +16,7 @@ import (
 
 // TestBeforeConnect: a peer that has not connected gets one conversation, and no room for more than small messages.
 func TestBeforeConnect(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	p := s.dial(t)
 	p.negotiate(firstID())
 	p.send(wire.MQPUT, 1, 1, newPut(strings.Repeat("x", 60_000), 0))
@@ -39,7 +39,7 @@ func TestBeforeConnect(t *testing.T) {
 // TestDisconnectInterval: DISCINT ends an instance without calls, and none whose get waits; a heartbeat is no call.
 func TestDisconnectInterval(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.Heartbeat, m.Instance.Disconnect = 100_000, time.Minute
 	s := start(t, m, nil, clk)
 	idle, busy := s.client(t), s.client(t)
@@ -73,7 +73,7 @@ func TestDisconnectInterval(t *testing.T) {
 // TestRefusalFlood: of many refusals of one kind ten are written in a minute, and then how many there were.
 func TestRefusalFlood(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Refuse = map[string]error{"FULL": &fap.Refusal{Code: wire.CodeChannelUnavailable, ID: "AMQ9489E", Err: fmt.Errorf("no room")}}
 	s := start(t, m, nil, clk)
 	id := firstID()
@@ -97,7 +97,7 @@ func TestRefusalFlood(t *testing.T) {
 // TestAgenda: sockets come and go while others are due; each is looked at in its time.
 func TestAgenda(t *testing.T) {
 	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.Heartbeat = 5
 	s := start(t, m, nil, clk)
 	const n = 20

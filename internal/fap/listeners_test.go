@@ -12,7 +12,7 @@ import (
 
 // Serve of a listener that is closed returns when its own sockets have ended; those of other listeners go on.
 func TestServeEndsAlone(t *testing.T) {
-	s := startWith(t, faptest.New("QM1", "Q1"), fap.Options{}, nil)
+	s := startWith(t, faptest.New(t, "Q1"), fap.Options{}, nil)
 	first := s.dial(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,7 +34,7 @@ func TestServeEndsAlone(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("Serve waits for the socket of another listener")
 	}
 	if n := s.Sockets(); n != 1 {

@@ -34,12 +34,6 @@ const (
 	returnWindow = 30 * time.Second
 )
 
-// Tied is a Conn that can say, from any goroutine, what it would lose by a move.
-type Tied interface {
-	// Ties reports whether a unit of work is open, and whether it has a temporary queue or a subscription.
-	Ties() (inUnit, ownsDestination bool)
-}
-
 // Client is the connections on one socket.
 type Client struct {
 	Connections []mqi.ID
@@ -81,10 +75,10 @@ func (k *socket) obstacle() Obstacle {
 	return NoObstacle
 }
 
-// ties combines Tied.Ties of all connections.
+// ties combines Conn.Ties of all connections.
 func (k *socket) ties() (inUnit, ownsDestination bool) {
 	for _, c := range k.conversations() {
-		if o := c.origin.Load(); o != nil && o.conn != nil {
+		if o := c.origin.Load(); o != nil {
 			unit, owns := o.conn.Ties()
 			inUnit, ownsDestination = inUnit || unit, ownsDestination || owns
 		}
@@ -110,7 +104,7 @@ type connTag = [128]byte
 
 // origin is what other goroutines may know of a conversation's connection.
 type origin struct {
-	conn Tied // may be nil
+	conn Conn
 	tag  connTag
 }
 
@@ -123,8 +117,7 @@ func (c *conv) noteConnected(sent, generated connTag) {
 		returns = k.s.departures.returns(tag, k.s.opt.Clock.Now())
 	}
 	k.returns.Store(max(k.returns.Load(), returns))
-	tied, _ := c.conn.(Tied)
-	c.origin.Store(&origin{tied, tag})
+	c.origin.Store(&origin{c.conn, tag})
 }
 
 // notePut records a put of a movable client.

@@ -7,11 +7,14 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 // What a failed write sets off belongs to the socket, whose end waits for it.
-func TestOutboxFailureHasAnOwner(t *testing.T) {
+func TestOutboxFailureHasAnOwner(t *testing.T) { synctest.Test(t, outboxFailureHasAnOwner) }
+
+func outboxFailureHasAnOwner(t *testing.T) {
 	nc, peer := net.Pipe()
 	peer.Close()
 	defer nc.Close()
@@ -29,10 +32,11 @@ func TestOutboxFailureHasAnOwner(t *testing.T) {
 	o.close(errors.New("the end"))
 	over := make(chan struct{})
 	go func() { wg.Wait(); close(over) }()
+	synctest.Wait()
 	select {
 	case <-over:
 		t.Error("the socket has ended before what its failure set off")
-	case <-time.After(20 * time.Millisecond):
+	default:
 	}
 	close(goOn)
 	<-over
@@ -94,7 +98,7 @@ func TestOutboxSurvivesAPanic(t *testing.T) {
 		if err != nil || string(o.buf) != "good" {
 			t.Errorf("%v, %q", err, o.buf)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("the outbox is locked for ever")
 	}
 }

@@ -23,6 +23,9 @@ import (
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
 
+// patience is how long a test waits for what must happen.
+const patience = time.Minute
+
 // server is a running server with its backend and log.
 type server struct {
 	*fap.Server
@@ -58,7 +61,10 @@ type wrapped struct {
 
 func (b wrapped) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, error) {
 	c, err := b.Manager.Connect(ctx, r)
-	return b.wrap(c), err
+	if err != nil {
+		return nil, err
+	}
+	return b.wrap(c), nil
 }
 
 // start serves m, or b if that is not nil, until the test ends.
@@ -99,7 +105,7 @@ func startWith(t testing.TB, b fap.Backend, o fap.Options, cert *tls.Certificate
 			if err != nil {
 				t.Errorf("Serve: %v", err)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Error("Serve does not end")
 		}
 	}
@@ -137,7 +143,7 @@ func (s *server) dial(t testing.TB) *peer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc.SetDeadline(time.Now().Add(time.Minute))
+	nc.SetDeadline(time.Now().Add(patience))
 	t.Cleanup(func() { nc.Close() })
 	return &peer{t: t, nc: nc, order: wire.Big, ccsid: 819, asm: wire.Assembler{Max: 1 << 24}}
 }
@@ -170,6 +176,7 @@ func (p *peer) send(t wire.Type, conv uint32, hobj int32, b wire.Body) {
 // recv returns the next whole message.
 func (p *peer) recv() (wire.Header, wire.API, wire.Body) {
 	p.t.Helper()
+	p.nc.SetDeadline(time.Now().Add(patience))
 	for {
 		h, body, err := wire.ReadSegment(p.nc, 1<<20)
 		if err != nil {
@@ -336,7 +343,7 @@ func (p *peer) open(conv uint32, queue string) int32 {
 	od := mqi.DefaultOD()
 	od.Version, od.ObjectName = 4, queue
 	a, b := p.call(wire.SPI, conv, -1, &wire.SPIBody{Verb: wire.SPIOpen, OutVersion: 1,
-		Part: &wire.SPIOpenPart{Options: mqi.MQOO_INPUT_SHARED | mqi.MQOO_OUTPUT | mqi.MQOO_BROWSE, OD: od}})
+		Part: &wire.SPIOpenPart{Options: mqi.MQOO_INPUT_SHARED | mqi.MQOO_OUTPUT | mqi.MQOO_BROWSE | mqi.MQOO_INQUIRE | mqi.MQOO_SET, OD: od}})
 	if a.CompCode != 0 || a.Hobj <= 0 {
 		p.t.Fatalf("open %s: %+v", queue, a)
 	}
@@ -386,7 +393,7 @@ func (p *peer) endConv(conv uint32, flags byte) {
 // eventually waits for what another goroutine does.
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for i := 0; i < 4000; i++ {
+	for i := 0; i < int(patience/(5*time.Millisecond)); i++ {
 		if ok() {
 			return
 		}

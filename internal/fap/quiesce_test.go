@@ -12,7 +12,7 @@ import (
 
 func TestQuiescedStopDisconnectsAClientThatStays(t *testing.T) {
 	clk := clock.NewFake(time.Now())
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, m, clk)
 	p := s.client(t)
 	s.Stop(onChannel("DEV.APP.SVRCONN"), false)
@@ -34,7 +34,7 @@ func TestQuiescedStopDisconnectsAClientThatStays(t *testing.T) {
 
 func TestQuiescedStopLetsASlowClientReadItsMessage(t *testing.T) {
 	clk := clock.NewFake(time.Now())
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, m, clk)
 	p := s.client(t)
 	q, text := p.open(1, "Q1"), strings.Repeat("x", 400<<10) // more than the client's buffer takes, less than the server's

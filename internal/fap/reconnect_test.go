@@ -12,7 +12,7 @@ import (
 
 // TestReconnect: clients that asked for automatic reconnection lose their connection without a word, others keep it.
 func TestReconnect(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	stays, goes := s.client(t), s.dial(t)
 	goes.negotiate(firstID())
 	a, _ := goes.call(wire.MQCONN, 1, 0, &wire.Conn{QMgr: "QM1", ApplName: "test", ApplType: 28, Version: 4,
@@ -73,7 +73,7 @@ func (b *xaBackend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn
 
 // TestXA: XA verbs reach the connection with branch and flags, and their return values come back in the header.
 func TestXA(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	b := &xaBackend{Manager: m, conn: &xaConn{}}
 	p := start(t, m, b, nil).client(t)
 	call := func(verb wire.Type, flags int32, body wire.Body) (wire.API, wire.Body) {
@@ -105,11 +105,11 @@ func TestXA(t *testing.T) {
 	}
 }
 
-// TestXANotOffered: a connection without two-phase units answers XAER_PROTO.
-func TestXANotOffered(t *testing.T) {
-	p := start(t, faptest.New("QM1", "Q1"), nil, nil).client(t)
-	p.sendH(p.header(wire.XAOpen, 1, 0, 0), wire.API{}, &wire.XAInfo{Info: "QM1"})
-	if _, a, _ := p.want(wire.XAOpen + wire.ReplyOffset); a.CompCode != -6 {
+// TestXABeforeOpen: a branch cannot be started before xa_open.
+func TestXABeforeOpen(t *testing.T) {
+	p := start(t, faptest.New(t, "Q1"), nil, nil).client(t)
+	p.sendH(p.header(wire.XAStart, 1, 0, 0), wire.API{}, &wire.XABranch{XID: wire.XID{Format: 9, Global: []byte("g"), Branch: []byte("b")}})
+	if _, a, _ := p.want(wire.XAStart + wire.ReplyOffset); a.CompCode != -6 {
 		t.Errorf("%+v", a)
 	}
 }
@@ -117,7 +117,7 @@ func TestXANotOffered(t *testing.T) {
 // TestSubscribeAgain: the reply to a subscribe verb has the strings with which a client subscribes again, and RESUME beside ALTER
 // means resume.
 func TestSubscribeAgain(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	b := &xaBackend{Manager: m, conn: &xaConn{}}
 	p := start(t, m, b, nil).client(t)
 	sd := mqi.DefaultSD()

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHandshakeReplyFlags(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	for _, c := range []struct {
 		product string
 		process int32
@@ -27,7 +27,7 @@ func TestHandshakeReplyFlags(t *testing.T) {
 }
 
 func TestRepliesHaveIBMsLayout(t *testing.T) {
-	p := start(t, faptest.New("QM1", "Q1"), nil, nil).dial(t)
+	p := start(t, faptest.New(t, "Q1"), nil, nil).dial(t)
 	qmid := p.negotiate(firstID()).QMgrID
 	_, b := p.call(wire.MQCONN, 1, 0, &wire.Conn{ApplName: "till", Version: 4})
 	conn := b.(*wire.Conn)
@@ -51,7 +51,7 @@ func TestRepliesHaveIBMsLayout(t *testing.T) {
 }
 
 func TestLaterStructureVersionsAreAccepted(t *testing.T) {
-	p := start(t, faptest.New("QM1", "Q1"), nil, nil).dial(t)
+	p := start(t, faptest.New(t, "Q1"), nil, nil).dial(t)
 	p.negotiate(firstID())
 	later := wire.Extension{Version: 2, Fields: append(bytes.Repeat([]byte(" "), 48), make([]byte, 8)...)}
 	if a, _ := p.call(wire.MQCONN, 1, 0, &wire.Conn{Version: 5, Later: later.Fields}); a.Reason != 0 {

@@ -22,7 +22,7 @@ func (c *conv) resumeAll(block bool) error {
 	if err := c.resumeGet(); err != nil {
 		return err
 	}
-	if c.waiter == nil || c.streams.slow {
+	if c.streams.slow {
 		return nil
 	}
 	if rc, upTo := c.woken(); rc != 0 {
@@ -106,7 +106,7 @@ func (c *conv) startStreams(n int) error {
 	if c.conn == nil {
 		return nil
 	}
-	if c.waiter == nil || c.streams.slow {
+	if c.streams.slow {
 		if c.streams.ready() {
 			c.askGoroutine()
 		}
@@ -154,7 +154,7 @@ func (c *conv) stream() (more bool, err error) {
 	if err := c.remind(); err != nil {
 		return false, err
 	}
-	if c.waiter != nil && !c.streams.slow {
+	if !c.streams.slow {
 		if err := c.startStreams(ownMessages); err != nil {
 			return false, err
 		}

@@ -42,7 +42,7 @@ func TestLevels(t *testing.T) {
 		{"channel lowered to 12", 17, true, 12, 10, 12, 10, 0},
 		{"not shared", 17, true, 0, 0, 12, 0, 1},
 	} {
-		m := faptest.New("QM1", "Q1")
+		m := faptest.New(t, "Q1")
 		m.Instance.PlainPasswords, m.Instance.Level, m.Instance.ShareCnv = tc.plain, tc.level, tc.share
 		p := start(t, m, nil, nil).dial(t)
 		id := firstID()
@@ -63,7 +63,7 @@ func TestVerbs(t *testing.T) {
 		order wire.Order
 		ccsid uint16
 	}{{wire.Big, 819}, {wire.Little, 1208}, {wire.Big, 500}} {
-		m := faptest.New("QM1", "Q1")
+		m := faptest.New(t, "Q1")
 		s := start(t, m, nil, nil)
 		p := s.dial(t)
 		p.order, p.ccsid, p.zos = kind.order, kind.ccsid, kind.ccsid == 500
@@ -128,7 +128,7 @@ func TestVerbs(t *testing.T) {
 // TestOpenReplies: the descriptor that comes back has the version that was asked with, and names no string: the Java client ends with an
 // internal error where one is named that it does not keep. A failed open gives no handle, and the defaults of no object.
 func TestOpenReplies(t *testing.T) {
-	p := start(t, faptest.New("QM1", "Q1"), nil, nil).client(t)
+	p := start(t, faptest.New(t, "Q1"), nil, nil).client(t)
 	for _, queue := range []string{"Q1", "NONE"} {
 		for _, version := range []int32{1, 4} {
 			od := mqi.DefaultOD()
@@ -172,7 +172,7 @@ func (c optionsConn) Open(ctx context.Context, od *mqi.OD, options int32) (int32
 
 // TestSavedContext: JMS asks for all its opens to keep the context of what they get; of those for output alone the engine would refuse that.
 func TestSavedContext(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	var got int32
 	p := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return optionsConn{c, &got} }}, nil).client(t)
 	for options, want := range map[int32]int32{mqi.MQOO_OUTPUT: mqi.MQOO_OUTPUT, mqi.MQOO_INPUT_SHARED: mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CONTEXT} {
@@ -188,7 +188,7 @@ func TestSavedContext(t *testing.T) {
 
 // TestWarnedInquiry: a warning (2068: an attribute that the queue does not have) leaves the values of the others in the reply.
 func TestWarnedInquiry(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	p := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return warnedConn{c} }}, nil).client(t)
 	a, b := p.call(wire.MQINQ, 1, p.open(1, "Q1"), &wire.Attrs{Selectors: []int32{mqi.MQIA_Q_TYPE}, IntCount: 1})
 	if r := b.(*wire.Attrs); a.CompCode != int32(mqi.CCWarning) || a.Reason != int32(mqi.MQRC_SELECTOR_NOT_FOR_TYPE) || len(r.Ints) != 1 || r.Ints[0] != 7 {
@@ -198,7 +198,7 @@ func TestWarnedInquiry(t *testing.T) {
 
 // TestInquiryRoom: the answer has as many numbers as were asked for, since clients look for the characters behind those.
 func TestInquiryRoom(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	p := start(t, m, nil, nil).client(t)
 	h := p.open(1, "Q1")
 	ask := func(ints int32) (wire.API, *wire.Attrs) {
@@ -221,7 +221,7 @@ func TestInquiryRoom(t *testing.T) {
 
 // TestRefused: peers that are not let in, with the status that tells them why (facts/fap.md 2.5).
 func TestRefused(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Refuse = map[string]error{
 		"NO.SUCH": &fap.Refusal{Code: wire.CodeNoChannel, Err: errors.New("not defined")},
 		"STOPPED": errors.New("stopped"),
@@ -262,7 +262,7 @@ func TestRefusedInTheSecondProposal(t *testing.T) {
 		"negative messages": func(i *wire.ID) { i.MaxMsgLength = -1 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+			s := start(t, faptest.New(t, "Q1"), nil, nil)
 			p := s.dial(t)
 			id := firstID()
 			id.MaxTransmission = 1 << 20 // too much: it is asked again
@@ -290,7 +290,7 @@ func TestRefusedInTheSecondProposal(t *testing.T) {
 // through the negotiation.
 func TestLevelOfTheSecondProposal(t *testing.T) {
 	for _, second := range []struct{ fap, size byte }{{0, 240}, {7, 240}, {12, 102}} {
-		s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+		s := start(t, faptest.New(t, "Q1"), nil, nil)
 		p := s.dial(t)
 		id := firstID()
 		id.Convs, id.MaxTransmission = 0, 1<<20
@@ -306,7 +306,7 @@ func TestLevelOfTheSecondProposal(t *testing.T) {
 
 // TestMQCONNRefused: what a client hears that has come as far as MQCONN.
 func TestMQCONNRefused(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Users = map[string]string{"app": "passw0rd"}
 	s := start(t, m, nil, nil)
 	p := s.dial(t)
@@ -354,7 +354,7 @@ func TestMQCONNRefused(t *testing.T) {
 func TestHandshakeTime(t *testing.T) {
 	for _, upTo := range []string{"nothing", "half a segment", "initial data"} {
 		clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
-		s := start(t, faptest.New("QM1"), nil, clk)
+		s := start(t, faptest.New(t), nil, clk)
 		ok := s.dial(t)
 		ok.negotiate(firstID())
 		ok.connect(1)
@@ -378,7 +378,7 @@ func TestHandshakeTime(t *testing.T) {
 
 // TestBadBytes: a peer that breaks the protocol is told and closed, others go on.
 func TestBadBytes(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
 	other := s.client(t)
 	for _, tc := range []struct {
 		name  string
@@ -420,7 +420,7 @@ func TestBadBytes(t *testing.T) {
 
 // TestBadStructures: a call with a structure of an unknown kind is answered with its reason code.
 func TestBadStructures(t *testing.T) {
-	p := start(t, faptest.New("QM1", "Q1"), nil, nil).client(t)
+	p := start(t, faptest.New(t, "Q1"), nil, nil).client(t)
 	q := p.open(1, "Q1")
 	h := p.header(wire.MQPUT, 1, 0, 0)
 	c, _ := h.Codec()
@@ -464,7 +464,7 @@ func (p *peer) recvRaw() (wire.Header, wire.API, []byte) {
 
 // TestMaxSockets: one socket more than the bound is closed at once, and there is room again when one has ended.
 func TestMaxSockets(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := startWith(t, m, fap.Options{MaxSockets: 2}, nil)
 	a, _ := s.client(t), s.client(t)
 	s.dial(t).closed()
@@ -483,7 +483,7 @@ func TestLogged(t *testing.T) {
 		"AMQ9504E": func(p *peer) { p.nc.Write([]byte("nonsense, nonsense")) },
 		"AMQ9208E": func(p *peer) {},
 	} {
-		s := start(t, faptest.New("QM1", "Q1"), nil, nil)
+		s := start(t, faptest.New(t, "Q1"), nil, nil)
 		p := s.client(t)
 		end(p)
 		p.nc.(*net.TCPConn).CloseWrite()
@@ -493,7 +493,7 @@ func TestLogged(t *testing.T) {
 
 // TestTLS: inside TLS the level is the client's own and its password is readable.
 func TestTLS(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.PlainPasswords = false
 	m.Users = map[string]string{"app": "passw0rd"}
 	s := startWith(t, m, fap.Options{}, selfSigned(t))

@@ -123,9 +123,7 @@ func (s *Server) Stop(match func(*Instance) bool, force bool) int {
 		}
 	}
 	for _, c := range conns {
-		if q, ok := c.(Quiescer); ok {
-			q.QuiesceChannel()
-		}
+		c.QuiesceChannel()
 	}
 	return len(all)
 }

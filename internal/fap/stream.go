@@ -47,7 +47,7 @@ type stream struct {
 	told  mqi.RC      // why its listener is not served, as it has been told
 	again bool        // it has been told that it is served again, whereupon the client repeats its request
 
-	wait   Wait        // of a connection whose gets need no goroutine
+	wait   Wait        // where its get waits without a goroutine
 	parked bool        // it waits there
 	blocks bool        // it is to be finished by the conversation's goroutine
 	until  time.Time   // it is left alone until then,
@@ -111,13 +111,11 @@ func (c *conv) request(m call, r *wire.Request) error {
 			return c.k.complain(&wire.Error{Struct: "REQUEST_MSGS", Off: 32, Why: wire.BadValue})
 		}
 		st = &stream{}
-		if c.waiter != nil {
-			st.wait = c.waiter.NewWait(&waker{c: c, st: st})
-		}
+		st.wait = c.conn.NewWait(&waker{c: c, st: st})
 		c.streams.open[r.Hobj] = st
 	}
 	if r.Flags&wire.ReqCallback != 0 && st.req.Flags&wire.ReqCallback == 0 {
-		if watched, ok := c.conn.(Watched); ok && !watched.Consumer(r.Hobj, true) {
+		if !c.conn.Consumer(r.Hobj, true) {
 			return c.listensToNothing(m, r)
 		}
 	}
@@ -231,17 +229,12 @@ func (c *conv) note(h wire.Header, n *wire.Notify) error {
 
 // notified serves NOTIFICATION.
 func (c *conv) notified(m call, n *wire.Notify) error {
-	watched, ok := c.conn.(Watched)
 	switch n.Code {
 	case wire.NoteConnState:
 		c.streams.started = n.Value == connStarted
-		if ok {
-			watched.Consuming(n.Value)
-		}
+		c.conn.Consuming(n.Value)
 	case wire.NoteQState:
-		if ok {
-			watched.Consumer(n.Hobj, n.Value&queueConsumer != 0)
-		}
+		c.conn.Consumer(n.Hobj, n.Value&queueConsumer != 0)
 	}
 	if m.h.Flags&wire.FlagConfirm == 0 {
 		return nil
@@ -366,14 +359,14 @@ func (c *conv) cannot(st *stream, rc mqi.RC) error {
 	}
 	switch rc {
 	case mqi.MQRC_GET_INHIBITED:
-		if st.wait != nil && !c.streams.slow {
+		if !c.streams.slow {
 			c.pause(st, inhibitedPause)
 			return nil
 		}
 		c.turn.flush()
 		c.idle(inhibitedPause)
 	case mqi.MQRC_NO_MSG_AVAILABLE:
-		if st.wait != nil && !c.streams.slow {
+		if !c.streams.slow {
 			c.pause(st, pollSlice)
 		}
 	case mqi.MQRC_CONNECTION_BROKEN, mqi.MQRC_Q_MGR_STOPPING, mqi.MQRC_CONNECTION_STOPPING, mqi.MQRC_HCONN_ERROR:

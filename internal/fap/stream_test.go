@@ -1,17 +1,15 @@
 package fap_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // request sends REQUEST_MSGS.
@@ -58,7 +56,7 @@ func (p *peer) quiet() {
 	if n, _ := p.nc.Read(b); n > 0 {
 		p.t.Fatalf("something was sent: %x", b[:n])
 	}
-	p.nc.SetReadDeadline(time.Now().Add(20 * time.Second))
+	p.nc.SetReadDeadline(time.Now().Add(patience))
 }
 
 // stopped is CONN_STATE with an answer: what a client sends to stop its listeners.
@@ -74,7 +72,7 @@ func (p *peer) stopped(conv uint32, value int32) {
 // TestListener is the flow of facts/fap.md 6.4, MessageListener.
 func TestListener(t *testing.T) {
 	const options = mqi.MQGMO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	p := start(t, m, nil, nil).client(t)
 	p.startConv(3)
 	p.connect(3)
@@ -111,17 +109,25 @@ func TestListener(t *testing.T) {
 	p.quiet() // closed
 }
 
+// retry ends the pause of a request whose queue has GET(DISABLED). The clock had that many timers before the pause.
+func retry(t *testing.T, clk *clock.Fake, timers int) {
+	t.Helper()
+	eventually(t, "the request pauses", func() bool { return clk.Timers() > timers })
+	clk.Advance(time.Second)
+}
+
 // TestListenerTold: a listener is told, once, that its queue is GET(DISABLED), and that it is not any more. The client repeats its
 // request then, before or after the message that answers the first one: it is sent one message all the same.
 func TestListenerTold(t *testing.T) {
-	testtier.Long(t)
-	m := faptest.New("QM1", "Q1")
-	s := start(t, m, nil, nil)
+	m := faptest.New(t, "Q1")
+	clk := clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	s := start(t, m, nil, clk)
 	p, putter := s.client(t), s.client(t)
 	q, other := p.open(1, "Q1"), putter.open(1, "Q1")
 	p.note(1, -1, wire.NoteConnState, 2, false)
 	p.request(1, q, wire.ReqSelection|wire.ReqCallback, 0, 1, 0, false)
 	p.quiet()
+	timers := clk.Timers()
 	told := func(code wire.Note, rc mqi.RC) {
 		t.Helper()
 		h, _, b := p.want(wire.Notification)
@@ -132,10 +138,13 @@ func TestListenerTold(t *testing.T) {
 	set := func(inhibit int32, code wire.Note, rc mqi.RC) {
 		t.Helper()
 		putter.call(wire.MQSET, 1, other, &wire.Attrs{Selectors: []int32{mqi.MQIA_INHIBIT_GET}, IntCount: 1, Ints: []int32{inhibit}, Values: true})
+		if inhibit == mqi.MQQA_GET_ALLOWED {
+			retry(t, clk, timers)
+		}
 		told(code, rc)
 	}
 	set(mqi.MQQA_GET_INHIBITED, wire.NoteGetInhibited, mqi.MQRC_GET_INHIBITED)
-	time.Sleep(1200 * time.Millisecond) // it has been tried again
+	retry(t, clk, timers)
 	p.quiet()
 	set(mqi.MQQA_GET_ALLOWED, wire.NoteGetAllowed, mqi.MQRC_GET_ENABLED)
 	p.request(1, q, wire.ReqCallback, 0, 1, 0, false) // again
@@ -173,7 +182,7 @@ func TestListenerTold(t *testing.T) {
 
 // TestStreamedGet is a synchronous get at level 12: the client keeps the time, and asks once more at its end.
 func TestStreamedGet(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.Level = 12
 	p := start(t, m, nil, nil).client(t)
 	p.startConv(3)
@@ -211,7 +220,7 @@ func TestStreamedGet(t *testing.T) {
 
 // TestStreamedReasons: how a streamed get learns of anything but a message.
 func TestStreamedReasons(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	s := start(t, m, nil, nil)
 	p := s.client(t)
 	p.startConv(3)
@@ -281,7 +290,7 @@ func TestStreamedReasons(t *testing.T) {
 
 // TestReadAhead: messages are sent up to the size of the window, and go on when the client has read.
 func TestReadAhead(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	p := start(t, m, nil, nil).client(t)
 	q := p.open(1, "Q1")
 	for i := 0; i < 6; i++ {
@@ -307,7 +316,7 @@ func TestReadAhead(t *testing.T) {
 // whatever way the client then asks for what it has, nothing comes twice and nothing is lost.
 func TestReadAheadLarge(t *testing.T) {
 	for name, options := range map[string]int32{"": 0, "accepting a cut": mqi.MQGMO_ACCEPT_TRUNCATED_MSG} {
-		m := faptest.New("QM1", "Q1")
+		m := faptest.New(t, "Q1")
 		p := start(t, m, nil, nil).client(t)
 		q := p.open(1, "Q1")
 		for i := range 4 {
@@ -341,7 +350,7 @@ func TestReadAheadLarge(t *testing.T) {
 
 // TestLargeStreamed: a message of a stream that is longer than a segment has a fixed part in each.
 func TestLargeStreamed(t *testing.T) {
-	p := start(t, faptest.New("QM1", "Q1"), nil, nil).client(t)
+	p := start(t, faptest.New(t, "Q1"), nil, nil).client(t)
 	q := p.open(1, "Q1")
 	data := make([]byte, 100_000)
 	for i := range data {
@@ -374,7 +383,7 @@ func TestLargeStreamed(t *testing.T) {
 
 // TestAsyncPut: puts without an answer are counted, and MQSTAT tells the first that failed.
 func TestAsyncPut(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
+	m := faptest.New(t, "Q1")
 	m.Instance.MaxMsg = 4000
 	p := start(t, m, nil, nil).client(t)
 	q := p.open(1, "Q1")
@@ -413,7 +422,7 @@ func TestAsyncPut(t *testing.T) {
 
 // TestWindowOutlivesNotify: the end of a get that waits ends no window: messages go on without being asked for.
 func TestWindowOutlivesNotify(t *testing.T) {
-	s := start(t, faptest.New("QM1", "Q1", "Q2"), nil, nil)
+	s := start(t, faptest.New(t, "Q1", "Q2"), nil, nil)
 	p, putter := s.client(t), s.client(t)
 	p.startConv(3)
 	conn := p.connect(3)
@@ -445,8 +454,8 @@ func TestWindowOutlivesNotify(t *testing.T) {
 
 // What is asked for on handles that are not open is not kept: a client could have any number of them.
 func TestRequestsOfNoHandle(t *testing.T) {
-	m := faptest.New("QM1", "Q1")
-	s := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return watched{c} }}, nil)
+	m := faptest.New(t, "Q1")
+	s := start(t, m, nil, nil)
 	p := s.client(t)
 	q := p.open(1, "Q1")
 	for i := int32(1); i <= 50; i++ {
@@ -472,14 +481,4 @@ func TestRequestsOfNoHandle(t *testing.T) {
 	p.request(1, q, wire.ReqSelection|wire.ReqCallback, 0, 1, 0, false)
 	p.put(1, q, "m", 0)
 	eventually(t, "what was asked for on the one handle that is open is all that is kept", func() bool { return s.Streams() == 1 })
-}
-
-// watched is a connection that knows which handles there are.
-type watched struct{ fap.Conn }
-
-func (watched) Consuming(int32) {}
-
-func (w watched) Consumer(hobj int32, there bool) bool {
-	_, _, err := w.Inq(context.Background(), hobj, nil, 0, 0)
-	return err == nil
 }

@@ -2,6 +2,7 @@ package fap
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -83,26 +84,25 @@ func TestFlowIsEmptied(t *testing.T) {
 // A connection may end while the reader waits for a getter, without being the conversation's owner: what it then looks at is the
 // reader's own. The race detector tells.
 func TestConnectionEndsWhileReaderWaits(t *testing.T) {
+	synctest.Test(t, connectionEndsWhileReaderWaits)
+}
+
+func connectionEndsWhileReaderWaits(t *testing.T) {
 	clk := clock.NewFake(time.Unix(1000, 0))
 	s := &Server{opt: Options{Clock: clk}}
 	k := &socket{s: s, ctx: t.Context()}
 	k.out.init(pieces{list: make(chan string, 10)}, &k.wg, func(error) {}, func() {})
 	k.turn.home = k
 	c, getter := &conv{k: k, turn: &k.turn}, &conv{k: k, ctx: t.Context(), owned: true}
-	c.setConn(struct {
-		Conn
-		*passes
-	}{passes: &passes{}})
+	c.setConn(passingConn{passes: &passes{}})
 	for c.taker = getter; k.turn.ahead == nil; c.taker = nil {
 		c.overtaken(1)
 	}
 	over := make(chan struct{}, 2)
 	go func() { k.catchUp(); over <- struct{}{} }()
-	for clk.Timers() == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	synctest.Wait()
 	go func() { c.setConn(nil); over <- struct{}{} }()
-	time.Sleep(20 * time.Millisecond)
+	synctest.Wait()
 	clk.Advance(flowWait)
 	<-over
 	<-over
@@ -130,3 +130,11 @@ func TestTurnCountsData(t *testing.T) {
 		t.Errorf("%d bytes", n)
 	}
 }
+
+// passingConn is a connection that only counts what passes its queues.
+type passingConn struct {
+	Conn
+	passes *passes
+}
+
+func (c passingConn) Passed(hobj int32) (put, got uint64, depth int) { return c.passes.Passed(hobj) }

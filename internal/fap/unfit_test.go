@@ -22,7 +22,6 @@ func (c unfitConn) Close(ctx context.Context, hobj, options int32) error {
 }
 
 func (unfitConn) NewWait(fap.Waker) fap.Wait { return unfitWait{} }
-func (unfitConn) RunWoken(any)               {}
 
 // unfitWait waits for nothing: its other methods are not called.
 type unfitWait struct{ fap.Wait }
@@ -34,7 +33,7 @@ func (unfitWait) Get(int32, *mqi.MD, *mqi.GMO, int) ([]byte, int, fap.WaitState,
 // TestUnfitRequest: a request whose gets need the conversation's goroutine is served too when that goroutine, and not the reader, is
 // the first to see it, since it is still at the call before.
 func TestUnfitRequest(t *testing.T) {
-	m, closes := faptest.New("QM1", "Q1"), make(chan struct{})
+	m, closes := faptest.New(t, "Q1"), make(chan struct{})
 	p := start(t, m, wrapped{m, func(c fap.Conn) fap.Conn { return unfitConn{c, closes} }}, nil).client(t)
 	p.startConv(3)
 	p.connect(3)

@@ -99,19 +99,13 @@ func (c conn) Close(ctx context.Context, hobj, options int32) error {
 	return c.Conn.Close(ctx, qmgr.Handle(hobj), options)
 }
 
-// Put leaves out the message handles of the options: they are the client's own, and their properties are in the data.
-func (c conn) Put(ctx context.Context, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
-	defer withoutHandles(pmo)()
-	return c.Conn.Put(ctx, qmgr.Handle(hobj), md, pmo, body)
-}
-
-// Put1 is as Put.
+// Put1 leaves out the message handles of the options: they are the client's own, and their properties are in the data.
 func (c conn) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
 	defer withoutHandles(pmo)()
 	return c.Conn.Put1(ctx, od, md, pmo, body)
 }
 
-// Consuming implements fap.Watched.
+// Consuming implements fap.Conn.
 func (c conn) Consuming(state int32) {
 	s, ok := map[int32]qmgr.Consumption{0: qmgr.ConsumptionStopped, 2: qmgr.ConsumptionStarted, 3: qmgr.ConsumptionSuspended}[state]
 	if ok {
@@ -119,10 +113,10 @@ func (c conn) Consuming(state int32) {
 	}
 }
 
-// Consumer implements fap.Watched.
+// Consumer implements fap.Conn.
 func (c conn) Consumer(hobj int32, there bool) bool { return c.Conn.Consumer(qmgr.Handle(hobj), there) }
 
-// CountAsync implements fap.Statuser.
+// CountAsync implements fap.Conn.
 func (c conn) CountAsync(hobj int32, object string, md *mqi.MD, pmo *mqi.PMO, err error) {
 	c.Conn.CountRefused(qmgr.Handle(hobj), object, md, pmo, err)
 }

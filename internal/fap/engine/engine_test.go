@@ -114,7 +114,7 @@ func TestContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	md, pmo, gmo := mqi.DefaultMD(), mqi.DefaultPMO(), mqi.DefaultGMO()
-	if err := c.Put(ctx, h, &md, &pmo, []byte("body")); err != nil {
+	if err := c.PutBy(ctx, nil, h, &md, &pmo, []byte("body"), false); err != nil {
 		t.Fatal(err)
 	}
 	in := mqi.DefaultMD()
@@ -155,7 +155,7 @@ func TestClientsMessageHandles(t *testing.T) {
 		t.Fatal(err)
 	}
 	pmo.Version, pmo.OriginalMsgHandle, pmo.NewMsgHandle = 3, 4711, 12
-	if err := c.Put(ctx, h, &md, &pmo, body); err != nil || pmo.OriginalMsgHandle != 4711 {
+	if err := c.PutBy(ctx, nil, h, &md, &pmo, body, false); err != nil || pmo.OriginalMsgHandle != 4711 {
 		t.Fatalf("%v %+v", err, pmo)
 	}
 	const asked = mqi.MQGMO_PROPERTIES_IN_HANDLE

@@ -8,15 +8,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// Prompt implements fap.Prompter.
+// Prompt implements fap.Conn.
 func (c conn) Prompt(hobj int32, md *mqi.MD, pmo *mqi.PMO) bool {
 	return c.Conn.Prompt(qmgr.Handle(hobj), md, pmo)
 }
 
-// Borrows implements fap.Prompter.
+// Borrows implements fap.Conn.
 func (c conn) Borrows(hobj int32) bool { return c.Conn.Borrows(qmgr.Handle(hobj)) }
 
-// PutBy implements fap.Prompter.
+// PutBy implements fap.Conn.
 func (c conn) PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mqi.PMO, body []byte, lent bool) error {
 	original, fresh := pmo.OriginalMsgHandle, pmo.NewMsgHandle
 	pmo.OriginalMsgHandle, pmo.NewMsgHandle = mqi.MQHM_NONE, mqi.MQHM_NONE
@@ -25,10 +25,7 @@ func (c conn) PutBy(ctx context.Context, by any, hobj int32, md *mqi.MD, pmo *mq
 	return err
 }
 
-// Gather and Deliver of qmgr.Conn are fap.Gatherer's.
-var _ fap.Gatherer = conn{}
-
-// NewWait implements fap.Waiter.
+// NewWait implements fap.Conn.
 func (c conn) NewWait(w fap.Waker) fap.Wait { return &wait{w: c.Conn.NewWaiting(w)} }
 
 // wait is a qmgr.Waiting that gives properties as conn.Get does.
@@ -77,7 +74,7 @@ func (w *wait) state(body []byte, n int, s qmgr.GetState, err error) ([]byte, in
 var states = [...]fap.WaitState{qmgr.GetOver: fap.Over, qmgr.GetWaits: fap.Waits, qmgr.GetBlocks: fap.Blocks,
 	qmgr.GetUnfit: fap.Unfit}
 
-// Passed implements fap.Passer.
+// Passed implements fap.Conn.
 func (c conn) Passed(hobj int32) (put, got uint64, depth int) {
 	return c.Conn.Passed(qmgr.Handle(hobj))
 }

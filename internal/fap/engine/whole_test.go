@@ -50,7 +50,7 @@ func TestWholeByTheSameRight(t *testing.T) {
 	text := bytes.Repeat([]byte("long "), 2000)
 	for _, waiting := range []bool{false, true} {
 		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
-		if err := root.Put(ctx, out, &md, &pmo, text); err != nil {
+		if err := root.PutBy(ctx, nil, out, &md, &pmo, text, false); err != nil {
 			t.Fatal(err)
 		}
 		get := func(gmo *mqi.GMO, max int) ([]byte, int, error) {
@@ -59,7 +59,7 @@ func TestWholeByTheSameRight(t *testing.T) {
 			if !waiting {
 				return app.Get(ctx, in, &md, gmo, max)
 			}
-			body, total, s, err := app.(fap.Waiter).NewWait(noWaker{}).Get(in, &md, gmo, max)
+			body, total, s, err := app.NewWait(noWaker{}).Get(in, &md, gmo, max)
 			if s != fap.Over {
 				t.Fatalf("state %v", s)
 			}

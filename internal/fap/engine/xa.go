@@ -3,14 +3,11 @@ package engine
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-var _ fap.Coordinated = conn{}
-
-// XA implements fap.Coordinated.
+// XA implements fap.Conn.
 func (c conn) XA(ctx context.Context, verb wire.Type, info string, w wire.XID, flags int32) int32 {
 	x := qmgr.XID{Format: w.Format, Global: string(w.Global), Branch: string(w.Branch)}
 	rc := qmgr.XAProto
@@ -35,7 +32,7 @@ func (c conn) XA(ctx context.Context, verb wire.Type, info string, w wire.XID, f
 	return int32(rc)
 }
 
-// XARecover implements fap.Coordinated.
+// XARecover implements fap.Conn.
 func (c conn) XARecover(ctx context.Context, max, flags int32) ([]wire.XID, int32) {
 	list, rc := c.Conn.XARecover(ctx, int(max), flags)
 	out := make([]wire.XID, len(list))
