@@ -5,141 +5,148 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-// engines are the packages that get time from clock and files from vfs (ARCHITECTURE.md, invariant 7).
-var engines = []string{"internal/amqp", "internal/distpub", "internal/mqi", "internal/attr", "internal/mqsc", "internal/esql", "internal/pubsub", "internal/xmitq",
-	"internal/store", "internal/replica", "internal/qmgr", "internal/instrument", "internal/hosted", "internal/channel", "internal/cluster", "internal/pcf",
-	"internal/objdef", "internal/msghead", "internal/command", "internal/admin", "internal/export", "internal/dlq"}
+// testSupport is code that only tests and generators use. No rule below applies to it.
+const testSupport = `internal/testnet internal/auth/authtest internal/clock/clocktest internal/store/storetest internal/vfs/crashfs
+	internal/vfs/errfs internal/fap/wire/wiretest internal/attr/gen internal/attr/gendoc internal/attr/effects/page.go internal/mqi/gen`
 
-// outside are calls that reach the machine past clock and vfs, by package.
-var outside = map[string]string{
-	"time":         "Now Sleep Since Until After AfterFunc Tick NewTimer NewTicker",
-	"os":           "Open OpenFile Create CreateTemp ReadFile WriteFile Mkdir MkdirAll MkdirTemp Remove RemoveAll Rename ReadDir Stat Lstat Truncate",
-	"math/rand":    "*",
-	"math/rand/v2": "*",
+// rule forbids some names of the standard library in every source file of the module.
+type rule struct {
+	packages string // import paths
+	names    string // or * for all
+	advice   string
+	// exceptions gives the reason for each file or folder that may use the names.
+	exceptions map[string]string
 }
 
-// allowed are the uses that do no harm, with the reason.
-var allowed = map[string]string{
-	"internal/attr/effects/page.go os":      "it writes docs/compatibility.md at generate time; no engine imports it",
-	"internal/qmgr/runtime.go math/rand/v2": "the start of the identifiers, which must differ from run to run",
+// TestTimeComesFromClock checks ARCHITECTURE.md, invariant 7.
+func TestTimeComesFromClock(t *testing.T) {
+	rule{"time", "Now Sleep Since Until After AfterFunc Tick NewTimer NewTicker", "use clock", map[string]string{
+		"internal/clock":                   "it implements the clock",
+		"cmd mq internal/daemon":           "the programs and the client library, which choose the real clock",
+		"internal/group/sharing/node":      "it supervises etcd, whose timers cannot be replaced",
+		"internal/group/sharing/signal.go": "pauses between requests to etcd",
+		"internal/memory/spool/turn.go":    "a pause between attempts to write to a full disk",
+		"internal/monitor/cpu.go":          "the process's CPU time is compared with real time",
+	}}.check(t)
 }
 
-// TestEnginesUseClockAndVFS reads every file of the engines.
-func TestEnginesUseClockAndVFS(t *testing.T) {
-	files := 0
-	for _, dir := range engines {
-		err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
-				return err
-			}
-			if base := filepath.Base(filepath.Dir(name)); base == "storetest" || strings.Contains(name, "/gen/") ||
-				strings.Contains(name, "/internal/") && base == "gen" {
-				return nil
-			}
-			files++
-			lintEngine(t, name)
-			return nil
-		})
-		if err != nil && !strings.Contains(err.Error(), "no such file") {
-			t.Fatal(err)
-		}
-	}
-	if files < 50 {
-		t.Fatalf("%d files: the engines are elsewhere", files)
-	}
+// TestFilesComeFromVFS checks ARCHITECTURE.md, invariant 7.
+func TestFilesComeFromVFS(t *testing.T) {
+	names := "Open OpenFile Create CreateTemp ReadFile WriteFile Mkdir MkdirAll MkdirTemp Remove RemoveAll Rename ReadDir Stat Lstat Truncate"
+	rule{"os", names, "use vfs", map[string]string{
+		"internal/vfs": "it implements the file system",
+		"cmd mq internal/daemon internal/paths internal/standby internal/backup":                 "they lay out, lock and copy the host's directories",
+		"internal/textfile internal/auth/tlsconfig internal/auth/token internal/flow/flowimport": "they read files that an operator provides",
+		"internal/obs internal/web/console/errorlog.go":                                          "the error log",
+		"internal/group/sharing/node internal/group/service.go internal/group/leave.go":          "the group directory, which etcd opens directly",
+	}}.check(t)
 }
 
-func lintEngine(t *testing.T, name string) {
-	t.Helper()
-	set := token.NewFileSet()
-	f, err := parser.ParseFile(set, name, nil, 0)
-	if err != nil || f.Name.Name == "main" {
-		return // generators, and files that somebody is writing: the compiler judges those
+func TestRandomNumbersComeFromTheCaller(t *testing.T) {
+	rule{"math/rand math/rand/v2", "*", "take a seed from the caller", map[string]string{
+		"internal/qmgr/runtime.go":              "the start of the identifiers, which must differ from run to run",
+		"internal/flow/compute.go":              "the seed of ESQL's RAND",
+		"internal/group/sharing/node/create.go": "the choice of a free port",
+		"mq":                                    "channel weights and the jitter of reconnection",
+	}}.check(t)
+}
+
+// TestLocksAreWatched: a plain mutex would hide from the lock checks what is held over a sync or a write to a peer.
+func TestLocksAreWatched(t *testing.T) {
+	rule{"sync", "Mutex RWMutex", "use a lock of internal/invariants", map[string]string{
+		"internal/invariants":         "it implements the checked locks",
+		"internal/obs internal/clock": "logging and reading the time are allowed under any lock, even a leaf",
+		"mq":                          "the client library runs in the application's process",
+	}}.check(t)
+}
+
+// check reports each use outside the exceptions, and each exception that nothing needs.
+func (r rule) check(t *testing.T) {
+	var exempt []string
+	for paths := range r.exceptions {
+		exempt = append(exempt, strings.Fields(paths)...)
 	}
-	names := map[string]string{} // local name → import path
-	for _, imp := range f.Imports {
-		p, _ := strconv.Unquote(imp.Path.Value)
-		calls, ok := outside[p]
-		if !ok || allowed[name+" "+p] != "" {
+	needed := map[string]bool{}
+	for _, name := range goFiles(t) {
+		if strings.HasSuffix(name, "_test.go") || under(testSupport, name) {
 			continue
 		}
-		local := filepath.Base(p)
-		if local == "v2" {
-			local = "rand"
+		set, f := parse(t, name)
+		for _, use := range r.uses(f) {
+			if i := slices.IndexFunc(exempt, func(e string) bool { return under(e, name) }); i >= 0 {
+				needed[exempt[i]] = true
+			} else {
+				t.Errorf("%s: %s.%s: %s", set.Position(use.Pos()), use.X, use.Sel, r.advice)
+			}
 		}
-		if imp.Name != nil {
-			local = imp.Name.Name
+	}
+	for _, e := range exempt {
+		if !needed[e] {
+			t.Errorf("%s no longer needs its exception", e)
 		}
-		if calls == "*" {
-			t.Errorf("%s imports %s: chance comes from the caller", name, p)
-			continue
+	}
+}
+
+func (r rule) uses(f *ast.File) (uses []*ast.SelectorExpr) {
+	var imported []string
+	for _, spec := range f.Imports {
+		switch p, _ := strconv.Unquote(spec.Path.Value); {
+		case !slices.Contains(strings.Fields(r.packages), p):
+		case spec.Name != nil:
+			imported = append(imported, spec.Name.Name)
+		default:
+			imported = append(imported, path.Base(strings.TrimSuffix(p, "/v2")))
 		}
-		names[local] = calls
 	}
 	ast.Inspect(f, func(n ast.Node) bool {
-		sel, ok := n.(*ast.SelectorExpr)
-		if !ok {
-			return true
-		}
-		id, ok := sel.X.(*ast.Ident)
-		if !ok || id.Obj != nil {
-			return true
-		}
-		for _, call := range strings.Fields(names[id.Name]) {
-			if call == sel.Sel.Name {
-				t.Errorf("%s: %s.%s: use clock or vfs", set.Position(sel.Pos()), id.Name, call)
+		if sel, ok := n.(*ast.SelectorExpr); ok {
+			id, ok := sel.X.(*ast.Ident)
+			if ok && id.Obj == nil && slices.Contains(imported, id.Name) && (r.names == "*" || slices.Contains(strings.Fields(r.names), sel.Sel.Name)) {
+				uses = append(uses, sel)
 			}
 		}
 		return true
 	})
+	return uses
 }
 
-// watched are the packages whose locks the instrument of internal/invariants knows (internal/qmgr/LOCKS.md).
-var watched = []string{"internal/amqp", "internal/distpub", "internal/channel", "internal/auth", "internal/daemon", "internal/fap", "internal/pcf", "internal/pubsub", "internal/qmgr", "internal/store",
-	"internal/web", "internal/xmitq", "internal/instrument", "internal/hosted",
-	"internal/objdef", "internal/msghead", "internal/command", "internal/admin", "internal/export", "internal/dlq"}
-
-// unwatched are locks that may be plain ones, with the reason.
-var unwatched = map[string]string{
-	"internal/fap/faptest/memory.go": "a manager for tests of the protocol; the product has another",
-}
-
-// TestLocksAreWatched: a plain mutex would hide from the instrument what is held over a sync or a write to a peer.
-func TestLocksAreWatched(t *testing.T) {
-	files := 0
-	for _, dir := range watched {
-		err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || unwatched[name] != "" ||
-				filepath.Base(filepath.Dir(name)) == "storetest" {
-				return err
+// goFiles lists the Go files of this module.
+func goFiles(t *testing.T) (names []string) {
+	t.Helper()
+	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && name != ".":
+			modules, _ := filepath.Glob(filepath.Join(name, "go.mod"))
+			if len(modules) > 0 || d.Name() == "testdata" || d.Name() == "node_modules" || strings.HasPrefix(d.Name(), ".") {
+				return fs.SkipDir
 			}
-			files++
-			set := token.NewFileSet()
-			f, err := parser.ParseFile(set, name, nil, 0)
-			if err != nil {
-				return nil
-			}
-			ast.Inspect(f, func(n ast.Node) bool {
-				if sel, ok := n.(*ast.SelectorExpr); ok {
-					if id, ok := sel.X.(*ast.Ident); ok && id.Name == "sync" && (sel.Sel.Name == "Mutex" || sel.Sel.Name == "RWMutex") {
-						t.Errorf("%s: sync.%s: use a lock of internal/invariants", set.Position(sel.Pos()), sel.Sel.Name)
-					}
-				}
-				return true
-			})
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
+		case strings.HasSuffix(name, ".go"):
+			names = append(names, name)
 		}
+		return nil
+	})
+	if err != nil || len(names) < 500 {
+		t.Fatalf("found only %d Go files: %v", len(names), err)
 	}
-	if files < 200 {
-		t.Fatalf("%d files: the locks are elsewhere", files)
+	return names
+}
+
+func parse(t *testing.T, name string) (*token.FileSet, *ast.File) {
+	t.Helper()
+	set := token.NewFileSet()
+	f, err := parser.ParseFile(set, name, nil, 0)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return set, f
 }
