@@ -411,37 +411,10 @@ One valid MQSC command could not be processed.
 	}
 }
 
-func TestCompletion(t *testing.T) {
-	dir := t.TempDir()
-	serve(t, dir, "QM1", &fakeExec{}, nil)
-	s := &session{f: &flags{}, door: newDoor(paths.Socket(dir, "QM1"), "QM1")}
-	defer s.door.close()
-	c := &completer{s: s, pending: func() string { return "" }}
-	for _, tc := range []struct{ typed, tail string }{
-		{"disp", "lay "},
-		{"Disp", "LAY "},
-		{"define qlocal(x) maxd", "epth("},
-		{"DEFINE QLO", "CAL("},
-		{"DEFINE QLOCAL(X) MAXD", "EPTH("},
-		{"DIS QL(", "APP.A"},
-		{"DIS QL('APP", ".B"},
-		{"DEF CHL(X) CHLTYPE(SVRC", "ONN) "},
-	} {
-		list, _ := c.Do([]rune(tc.typed), len([]rune(tc.typed)))
-		found := false
-		for _, r := range list {
-			found = found || string(r) == tc.tail
-		}
-		if !found {
-			t.Errorf("%q: %q is not in %q", tc.typed, tc.tail, list)
-		}
-	}
-}
-
 func TestPrompt(t *testing.T) {
 	t.Setenv("WHERE_AM_I", "here")
-	for in, want := range map[string]string{"a+b": "a+b", "+QMNAME+ +WHERE_AM_I+:": "QM1 here:", "": ""} {
-		s := &session{f: &flags{prompt: in}, qmgr: "QM1"}
+	for in, want := range map[string]string{"a+b": "a+b", "+QMNAME+ +WHERE_AM_I+:": "QM1 here:", "": "QM1> ", "+MQ_USER_ID+": "app"} {
+		s := &session{f: &flags{prompt: in, user: "app"}, qmgr: "QM1"}
 		if got := s.prompt(); got != want {
 			t.Errorf("%q: %q", in, got)
 		}

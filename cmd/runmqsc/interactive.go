@@ -1,0 +1,165 @@
+package main
+
+// The interactive loop: prompts, continuation lines, history and Ctrl-C.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"os/user"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+)
+
+const (
+	defaultPrompt = "+QMNAME+> "
+	// continuation is the prompt inside a command.
+	continuation = "  > "
+)
+
+// interactive runs commands line by line.
+func (s *session) interactive(ctx context.Context, tt lineReader) int {
+	if tt.Plain() {
+		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ8521I"}, plainIDs()))
+	}
+	var (
+		join  mqsc.Joiner
+		total mqsc.Result
+		lines []string       // of the pending command
+		ended []*mqsc.Source // the commands that have ended on those lines
+	)
+	for !total.Ended {
+		p := s.prompt()
+		if join.Pending() {
+			p = continuation
+		}
+		text, err := tt.ReadLine(p)
+		if errors.Is(err, errInterrupt) && (join.Pending() || text != "") {
+			join, lines, ended = mqsc.Joiner{}, nil, nil // drop what is half typed; on an empty line it ends the session
+			continue
+		}
+		if err != nil {
+			if rest := join.Finish(); rest != nil {
+				total = s.typed(ctx, lines, total)
+			}
+			s.echo("       : \n")
+			break
+		}
+		line := join.Add(text)
+		lines, ended = append(lines, text), append(ended, line.Commands...)
+		if join.Pending() {
+			continue
+		}
+		remember(tt, lines, ended)
+		switch {
+		case len(ended) == 0: // comment or blank line
+			s.echo("       : " + text + "\n")
+		case len(ended) == 1 && mqsc.IsEnd(ended[0].Text):
+			s.echo(fmt.Sprintf("%6d : %s\n", total.Commands+1, text))
+			total.Ended = true
+		default:
+			total = s.typed(ctx, lines, total)
+		}
+		lines, ended = nil, nil
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	mqsc.WriteSummary(s.out, total)
+	return total.ExitCode()
+}
+
+// typed sends the lines of a complete command. Ctrl-C ends the wait for its reply.
+func (s *session) typed(ctx context.Context, lines []string, total mqsc.Result) mqsc.Result {
+	o := mqsc.RunOptions{Echo: !s.f.noEcho, FirstNumber: total.Commands + 1, PlainIDs: plainIDs()}
+	waiting, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	res, err := s.door.script(waiting, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), s.out, o, s.f.wait)
+	switch {
+	case err == nil:
+		return total.Add(res)
+	case waiting.Err() != nil:
+		fmt.Fprintln(s.err, "\nrunmqsc: interrupted; the queue manager may still complete the command")
+	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ECONNREFUSED): // nothing listens on the socket
+		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ8146E", Inserts: []string{s.qmgr}}, plainIDs()))
+	default:
+		s.broken(err)
+	}
+	return total.Add(mqsc.Result{Commands: 1, Failed: 1})
+}
+
+func (s *session) echo(line string) {
+	if !s.f.noEcho {
+		fmt.Fprint(s.out, line)
+	}
+}
+
+// remember adds input to the history as one entry, unless it holds a secret.
+func remember(tt lineReader, lines []string, commands []*mqsc.Source) {
+	entry := lines[0]
+	if len(lines) > 1 {
+		var texts []string
+		for _, c := range commands {
+			texts = append(texts, c.Text)
+		}
+		entry = strings.Join(texts, "; ")
+	}
+	if strings.TrimSpace(entry) != "" && !mqsc.MentionsPassword(entry) && !mqsc.MentionsPassword(strings.Join(lines, "\n")) {
+		tt.Remember(entry)
+	}
+}
+
+// prompt gives the prompt of -p or MQPROMPT with its inserts: +QMNAME+, +MQ_HOST_NAME+, +MQ_DATE+, +MQ_TIME+,
+// +MQ_USER_ID+, or a variable of the environment.
+func (s *session) prompt() string {
+	text, set := os.LookupEnv("MQPROMPT")
+	if !set {
+		text = defaultPrompt
+	}
+	text = cmp.Or(s.f.prompt, text)
+	var b strings.Builder
+	for {
+		before, rest, ok := strings.Cut(text, "+")
+		name, after, closed := strings.Cut(rest, "+")
+		b.WriteString(before)
+		if !ok {
+			return b.String()
+		}
+		if !closed {
+			b.WriteString("+" + rest)
+			return b.String()
+		}
+		b.WriteString(s.insert(name))
+		text = after
+	}
+}
+
+func (s *session) insert(name string) string {
+	switch name {
+	case "QMNAME":
+		return s.qmgr
+	case "MQ_HOST_NAME":
+		host, err := os.Hostname()
+		if err != nil {
+			return ""
+		}
+		return host
+	case "MQ_USER_ID":
+		if u, err := user.Current(); err == nil && s.f.user == "" {
+			return u.Username
+		}
+		return s.f.user
+	case "MQ_DATE":
+		return time.Now().Format(time.DateOnly)
+	case "MQ_TIME":
+		return time.Now().Format(time.TimeOnly)
+	}
+	return os.Getenv(name)
+}

@@ -1,0 +1,239 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+	"pgregory.net/rapid"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+// argsVariable makes the test program run as runmqsc with these arguments.
+const argsVariable = "RUNMQSC_TEST_ARGS"
+
+func init() {
+	if args := os.Getenv(argsVariable); args != "" {
+		os.Exit(run(context.Background(), strings.Split(args, "\n"), os.Stdin, os.Stdout, os.Stderr))
+	}
+}
+
+// queues is a queue manager that lists the queues ORDERS and orders, and never answers PING CHANNEL.
+type queues struct {
+	fakeExec
+	silence silence
+}
+
+// silence is a reply that does not come before the end of the test.
+type silence <-chan struct{}
+
+func (s silence) Wait(context.Context) *attr.Reply { <-s; return nil }
+
+func (q *queues) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	if c.Verb != "DISPLAY" {
+		if reply := q.fakeExec.Submit(ctx, c); c.Object != "CHANNEL" {
+			return reply
+		}
+		return q.silence
+	}
+	return done{&attr.Reply{Rows: func(yield func(attr.Row) bool) {
+		for _, name := range []string{"ORDERS", "orders"} {
+			if strings.HasPrefix(name, strings.TrimSuffix(c.Name, "*")) && !yield(attr.Row{ID: "AMQ8409I", Items: []attr.Item{{Key: "QUEUE", Val: name}}}) {
+				return
+			}
+		}
+	}}}
+}
+
+// take returns and forgets the commands that have arrived.
+func (q *queues) take() (commands []string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	commands, q.got = q.got, nil
+	return commands
+}
+
+// shell is runmqsc on a pseudo-terminal.
+type shell struct {
+	t       *testing.T
+	dir     string
+	manager queues
+	cmd     *exec.Cmd
+	keys    *os.File
+
+	mu     sync.Mutex
+	screen []byte // what expect has not passed yet
+}
+
+func startShell(t *testing.T, report io.Writer, check func(*http.Request) int, args ...string) *shell {
+	s := &shell{t: t, dir: t.TempDir(), manager: queues{silence: t.Context().Done()}}
+	serve(t, s.dir, "QM1", &s.manager, check)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.cmd = exec.Command(self)
+	s.cmd.Stdout = report
+	s.cmd.Env = []string{"TERM=xterm", "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
+		argsVariable + "=" + strings.Join(append(args, "--data", s.dir, "QM1"), "\n")}
+	if s.keys, err = pty.Start(s.cmd); err != nil {
+		t.Fatal(err)
+	}
+	var copying sync.WaitGroup
+	copying.Go(func() { _, _ = io.Copy(s, s.keys) })
+	t.Cleanup(func() {
+		_ = s.cmd.Process.Kill()
+		_ = s.cmd.Wait()
+		copying.Wait()
+		s.keys.Close()
+	})
+	s.expect(enablePasteMarks)
+	return s
+}
+
+func (s *shell) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.screen = append(s.screen, p...)
+	return len(p), nil
+}
+
+func (s *shell) send(keys string) {
+	s.t.Helper()
+	if _, err := s.keys.WriteString(keys); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// expect waits for each text in turn, and returns all that was shown up to the last.
+func (s *shell) expect(texts ...string) (shown string) {
+	s.t.Helper()
+	for deadline := time.Now().Add(time.Minute); len(texts) > 0; time.Sleep(time.Millisecond) {
+		s.mu.Lock()
+		before, after, found := bytes.Cut(s.screen, []byte(texts[0]))
+		if found {
+			shown, s.screen, texts = shown+string(before)+texts[0], after, texts[1:]
+		}
+		s.mu.Unlock()
+		if !found && time.Now().After(deadline) {
+			s.t.Fatalf("%q is not in %q", texts[0], before)
+		}
+	}
+	return shown
+}
+
+// ran waits for a reply and the next prompt, and checks what the queue manager received.
+func (s *shell) ran(reply string, commands ...string) {
+	s.t.Helper()
+	s.expect(reply, enablePasteMarks)
+	if got := s.manager.take(); !slices.Equal(got, commands) {
+		s.t.Fatalf("the queue manager received %q, want %q", got, commands)
+	}
+}
+
+func TestTabAtATerminalNeverChoosesBetweenCases(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send("clear ql(ord\t")
+	s.expect("ORDERS    'orders'")
+	s.send("\x7f\x7f\x7f'o\t")
+	s.expect("clear ql('orders')")
+	s.send("\r")
+	s.ran("AMQ8022I", "clear ql('orders')")
+}
+
+func TestPastedScriptRunsAsFromAPipe(t *testing.T) {
+	s := startShell(t, nil, nil)
+	blanks := rapid.StringMatching(`[ \t]{1,3}`)
+	command := rapid.Custom(func(t *rapid.T) string {
+		return rapid.SampledFrom([]string{"", "\t", "* remark\t\n"}).Draw(t, "start") + "DEFINE" + blanks.Draw(t, "gap") +
+			"QLOCAL(" + rapid.StringMatching(`[oO]RD|'[oO]rd'`).Draw(t, "name") + ")" + blanks.Draw(t, "gap") +
+			rapid.SampledFrom([]string{"", "+\n\t", "-\t\r\n"}).Draw(t, "continuation") +
+			"DESCR('" + rapid.StringMatching(`[ab\té漢;\x01\x0c]{0,5}`).Draw(t, "text") + "')" +
+			rapid.SampledFrom([]string{"\n", " \t\t\t\n", "\r\n", ";\t"}).Draw(t, "end")
+	})
+	rapid.Check(t, func(rt *rapid.T) {
+		script := strings.Join(rapid.SliceOfN(command, 1, 3).Draw(rt, "script"), "") + "\nPING QMGR\n"
+		call(script, "--data", s.dir, "QM1")
+		piped := s.manager.take()
+		s.send(pasteStart + script + pasteEnd)
+		s.ran("AMQ8415I", piped...)
+	})
+}
+
+func TestPasteWithoutMarksKeepsItsTabs(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send("DEFINE QLOCAL(A)\tDESCR('a\tb') \t\t\r")
+	s.ran("AMQ8006I", "DEFINE QLOCAL(A)\tDESCR('a\tb')")
+}
+
+func TestContinuedCommandIsOneHistoryEntry(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send("def ql(X) +\rmaxdepth(5)\r")
+	s.ran("AMQ8006I", "def ql(X) maxdepth(5)")
+	s.send("\x1b[A\r")
+	s.ran("AMQ8006I", "def ql(X) maxdepth(5)")
+}
+
+func TestCtrlCEndsTheWaitAndNotTheSession(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send("PING CHANNEL(SILENT)\r")
+	for len(s.manager.take()) == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	s.send("\x03")
+	s.ran("interrupted")
+	s.send("PING QMGR\r")
+	s.ran("AMQ8415I", "PING QMGR")
+	s.send("\x04")
+	s.expect("2 MQSC commands read.")
+}
+
+func TestEditingStaysOutOfARedirectedReport(t *testing.T) {
+	var report bytes.Buffer
+	s := startShell(t, &report, nil)
+	s.expect("QM1> ")
+	s.send("PING QMGX\x7fR\rEND\r")
+	if err := s.cmd.Wait(); err != nil || !strings.Contains(report.String(), "1 : PING QMGR\nAMQ8415I") ||
+		strings.ContainsAny(report.String(), "\x1b\b\r>") {
+		t.Errorf("%v: %q", err, &report)
+	}
+}
+
+func TestPasswordAtATerminalIsNotShown(t *testing.T) {
+	s := startShell(t, nil, func(r *http.Request) int {
+		if _, password, _ := r.BasicAuth(); password != "s3cret" {
+			return http.StatusUnauthorized
+		}
+		return 0
+	}, "-u", "app")
+	s.expect(passwordPrompt)
+	s.send(pasteStart + "s3cret" + pasteEnd + "\r")
+	if shown := s.expect("QM1> "); strings.Contains(shown, "s3cret") {
+		t.Errorf("the screen shows %q", shown)
+	}
+	s.send("PING QMGR\r")
+	s.ran("AMQ8415I", "PING QMGR")
+}
+
+func TestStoppedQueueManagerIsReportedInOneLine(t *testing.T) {
+	s := startShell(t, nil, nil)
+	if err := os.Remove(paths.Socket(s.dir, "QM1")); err != nil {
+		t.Fatal(err)
+	}
+	s.send("PING QMGR\r")
+	if shown := s.expect("AMQ8146E", enablePasteMarks); strings.Contains(shown, s.dir) || strings.Contains(shown, "http") {
+		t.Errorf("the screen shows %q", shown)
+	}
+}
