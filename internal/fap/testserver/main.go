@@ -37,7 +37,6 @@ func run(args []string) error {
 	beat := f.Int("hbint", 300, "HBINT")
 	user := f.String("user", "", "user:password that is asked for")
 	level := f.Uint("level", 0, "highest protocol level, 0 for the highest known")
-	f.Bool("engine", true, "has no effect: the server always runs a queue manager")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
