@@ -52,16 +52,20 @@ type Config struct {
 	TLS            *TLS // nil: plaintext, which needs loopback addresses or AllowPlaintext
 	AllowPlaintext bool
 
+	Restored bool // treat the directory as a copy, as after MarkRestored
+
 	Version       string          // of the program; reported to the peers
 	Store         store.Options   // AcceptLoss and ReadOnly are refused
 	WatchInterval time.Duration   // if set, the instance stops when a store file is removed or replaced
 	Log           *zerolog.Logger // nil: none
 
-	// Listener and Dial replace the host's network.
+	// Listener, Dial and Lookup replace the host's network.
 	Listener net.Listener
 	Dial     func(ctx context.Context, address string) (net.Conn, error)
+	Lookup   func(ctx context.Context, host string) ([]string, error)
 
-	reads uint16 // lets a test play a program with another store.EntryFormat
+	uptime func() int64 // replaces the clock of the lease
+	reads  uint16       // lets a test play a program with another store.EntryFormat
 }
 
 // heartbeat returns the interval and the timeout with their defaults.

@@ -40,6 +40,17 @@ func MarkNew(fsys vfs.FS, dir string) error {
 	return identityFile{orOS(fsys), dir, store.EntryFormat}.write(identity{phase: phaseNew, id: randomID()})
 }
 
+// MarkRestored records that the directory of a stopped instance may be out of date, as after the restore of a disk snapshot.
+// fsys may be nil.
+func MarkRestored(fsys vfs.FS, dir string) error {
+	lock, err := lockDirectory(orOS(fsys), dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	return identityFile{orOS(fsys), dir, store.EntryFormat}.markCopied()
+}
+
 // IsReplicated reports whether dir belongs to a replicated queue manager. fsys may be nil.
 func IsReplicated(fsys vfs.FS, dir string) (bool, error) {
 	switch id, err := (identityFile{orOS(fsys), dir, store.EntryFormat}).read(); {
@@ -82,7 +93,8 @@ func Standalone(o store.Options) error {
 		if err != nil {
 			return err
 		}
-		if err := log.Close(); err != nil {
+		log.Verify()
+		if err := errors.Join(log.Err(), log.Close()); err != nil {
 			return err
 		}
 	}

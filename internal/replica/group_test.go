@@ -290,7 +290,8 @@ func (g *group) awaitQuorum() (m *manager) {
 			n, ok := in.node.Load(), false
 			if n != nil {
 				n.call(context.Background(), func() error {
-					ok = list.named(in.name) == member{in.name, n.self.id, true} && n.settled() == list.Index && n.storage.log.Applied().Index >= commit
+					ok = list.named(in.name) == member{in.name, n.self.id, true} && n.settled() == list.Index && n.storage.log.Applied().Index >= commit &&
+						!n.scrubbing.Load()
 					return nil
 				})
 			}

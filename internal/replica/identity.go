@@ -141,6 +141,16 @@ func (f identityFile) write(id identity) error {
 	return nil
 }
 
+// markCopied makes the directory count as a copy until it has caught up.
+func (f identityFile) markCopied() error {
+	id, err := f.read()
+	if err != nil {
+		return err
+	}
+	id.copied = true
+	return f.write(id)
+}
+
 // renew is write with a new file, unless the disk has no space for one.
 func (f identityFile) renew(id identity) error {
 	if f.create(id) == nil {

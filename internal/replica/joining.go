@@ -83,6 +83,9 @@ func (n *Node) changeMembers(change *pb.ConfChange, index uint64) {
 	n.raft.ApplyConfChange(change)
 	n.members = n.members.changed(change, index)
 	n.leading.changing = false
+	if change.GetType() == pb.ConfChangeRemoveNode {
+		delete(n.leading.catchUps, string(change.Context))
+	}
 	if n.leading.term != 0 {
 		n.log.Info().Str("instance", string(change.Context)).Msg(changeMessages[change.GetType()])
 	}

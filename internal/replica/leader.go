@@ -29,6 +29,10 @@ type leadership struct {
 
 	hadRoomAt int64
 	replicas  map[string]replicaState
+	catchUps  map[string]*catchUp
+
+	lastIndex uint64
+	waitingAt int64 // since then a commit has been in progress without adding an entry
 }
 
 func (n *Node) lead() error {
@@ -44,7 +48,8 @@ func (n *Node) lead() error {
 		return fmt.Errorf("%w: a write to its log has not completed in %v", ErrSteppedDown, stallLimit)
 	}
 	if l.term != status.GetTerm() {
-		*l = leadership{term: status.GetTerm(), target: status.GetCommit(), nextTarget: status.GetCommit(), periodAt: now, hadRoomAt: now}
+		*l = leadership{term: status.GetTerm(), target: status.GetCommit(), nextTarget: status.GetCommit(), periodAt: now, hadRoomAt: now,
+			waitingAt: now}
 	}
 	if now-l.periodAt > n.tenthsOfTimeout(5) {
 		l.target, l.nextTarget, l.periodAt = l.nextTarget, status.GetCommit(), now
@@ -56,10 +61,22 @@ func (n *Node) lead() error {
 	n.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) { progress[id] = p })
 	n.observeReplicas(progress, status.Applied)
 	n.measurePeerRoom()
+	n.probeDisk(now, status.GetCommit())
 	if n.leadsWithAllApplied() && !n.leaving {
 		n.reconcile(progress)
 	}
 	return n.checkRoom(now)
+}
+
+// probeDisk writes an entry while a commit waits for the disk outside the log, as for a checkpoint. If the disk hangs, that write does
+// too, and the leader steps down.
+func (n *Node) probeDisk(now int64, commit uint64) {
+	l := &n.leading
+	if _, last := n.storage.bounds(); last != l.lastIndex || last != commit || n.writes > 0 || !n.storage.log.Committing() {
+		l.lastIndex, l.waitingAt = last, now
+	} else if now-l.waitingAt > n.tenthsOfTimeout(10) {
+		_ = n.raft.Propose(nil) // it is repeated at the next tick
+	}
 }
 
 // reconcile proposes at most one membership change at a time.
@@ -78,7 +95,7 @@ func (n *Node) caughtUp(p tracker.Progress, r report) bool {
 	return min(p.Match, r.Last) >= max(n.leading.target, n.members.Index)
 }
 
-// observeReplicas notes how far each replica is, and keeps the entries that the connected ones still need.
+// observeReplicas notes how far each replica is, and keeps the entries that they still need.
 func (n *Node) observeReplicas(progress map[uint64]tracker.Progress, applied uint64) {
 	log, needed := n.storage.log, applied
 	n.leading.replicas = map[string]replicaState{n.cfg.Name: {Connected: true, InSync: n.settled() == n.members.Index}}
@@ -86,11 +103,12 @@ func (n *Node) observeReplicas(progress map[uint64]tracker.Progress, applied uin
 		r, heard := n.net.reportOf(name)
 		m := n.members.named(name)
 		p, isMember := progress[m.ID], heard && m.ID == r.ID
-		n.leading.replicas[name] = replicaState{Connected: heard && !n.isForeign(r), Backlog: log.BytesAfter(p.Match),
-			InSync: isMember && m.Voter && n.caughtUp(p, r) && r.Settled == n.members.Index && !r.Full && !r.Copied}
-		if isMember {
-			needed = min(needed, max(p.Match, p.PendingSnapshot, p.Next-1-min(p.Next-1, maxInflight), 1))
+		inSync := isMember && m.Voter && n.caughtUp(p, r) && r.Settled == n.members.Index && !r.Full && !r.Copied
+		if n.needsLog(name, p, isMember, inSync) {
+			needed = min(needed, max(p.Match, 1))
 		}
+		n.leading.replicas[name] = replicaState{Connected: heard && !n.isForeign(r), Backlog: log.BytesAfter(p.Match), InSync: inSync,
+			Restarts: n.catchUpOf(name).restarts}
 	}
 	log.Retain(needed)
 	n.storage.forget(needed)

@@ -11,7 +11,7 @@ import (
 
 // Raft stops the writes of a former leader, but not its reads. So the active instance serves only while a majority has recently
 // confirmed it. The lease runs for 0.8 of the timeout from the request, and an instance that has answered refuses to vote for 0.9 of it.
-// The difference allows for clocks that run at different rates.
+// The difference allows for clocks that run at different rates. The lease also runs while the machine is suspended.
 
 const (
 	leaseTenths  = 8
@@ -22,7 +22,7 @@ const (
 )
 
 type lease struct {
-	until   atomic.Int64 // clock.Ticks
+	until   atomic.Int64 // Node.leaseTime
 	ended   atomic.Bool
 	changed atomic.Pointer[chan struct{}] // closed and replaced at each change
 }
@@ -48,7 +48,14 @@ func (n *Node) tenthsOfTimeout(tenths int64) int64 {
 	return int64(timeout) / 10 * tenths
 }
 
-func (n *Node) requestLease() { n.raft.ReadIndex(le.AppendUint64(nil, uint64(n.now()))) }
+func (n *Node) leaseTime() int64 {
+	if n.cfg.uptime != nil {
+		return n.cfg.uptime()
+	}
+	return n.now()
+}
+
+func (n *Node) requestLease() { n.raft.ReadIndex(le.AppendUint64(nil, uint64(n.leaseTime()))) }
 
 func (n *Node) renewLease(confirmed raft.ReadState) {
 	if !n.lease.ended.Load() {
@@ -73,7 +80,7 @@ func (n *Node) leaderMayHaveLease() bool { return n.now()-n.heardAt < n.tenthsOf
 // HasLease reports whether no other instance can be active at this moment.
 func (n *Node) HasLease() bool {
 	until := n.lease.until.Load()
-	return n.now() < until
+	return n.leaseTime() < until
 }
 
 // AwaitLease returns nil when this instance has the lease. If it will not get it again, the result is Err or ErrSteppedDown.

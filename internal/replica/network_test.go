@@ -20,6 +20,7 @@ type network struct {
 	listeners map[string]*listener
 	cut       map[[2]string]bool
 	carrying  sync.WaitGroup
+	perByte   atomic.Int64 // nanoseconds that a byte takes on each connection
 }
 
 func newNetwork() *network {
@@ -130,13 +131,13 @@ func (n *network) pipe() (a, b net.Conn) {
 	end := func(read, to net.Conn) net.Conn {
 		e := &pipeEnd{Conn: read, out: make(chan packet, maxWritesInFlight), closed: make(chan struct{}), broken: make(chan struct{})}
 		e.writeDeadline.Store(new(time.Now().Add(waitLimit)))
-		n.carrying.Go(func() { e.carry(to) })
+		n.carrying.Go(func() { e.carry(to, &n.perByte) })
 		return e
 	}
 	return end(readA, toB), end(readB, toA)
 }
 
-func (e *pipeEnd) carry(to net.Conn) {
+func (e *pipeEnd) carry(to net.Conn, perByte *atomic.Int64) {
 	defer to.Close()
 	defer close(e.broken)
 	for {
@@ -149,7 +150,7 @@ func (e *pipeEnd) carry(to net.Conn) {
 			}
 			continue
 		}
-		time.Sleep(time.Until(p.due))
+		time.Sleep(max(time.Until(p.due), time.Duration(perByte.Load()*int64(len(p.data)))))
 		if _, err := to.Write(p.data); err != nil {
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -56,10 +57,11 @@ type Node struct {
 	err      error
 	closeErr error
 
-	lease    lease
-	room     atomic.Uint64 // of the local store
-	peerRoom atomic.Uint64 // see store.Leader
-	status   atomic.Pointer[Status]
+	lease     lease
+	room      atomic.Uint64 // of the local store
+	peerRoom  atomic.Uint64 // see store.Leader
+	status    atomic.Pointer[Status]
+	scrubbing atomic.Bool
 
 	loopState
 }
@@ -89,15 +91,16 @@ type loopState struct {
 	cancelLog context.CancelFunc
 	logUsers  sync.WaitGroup
 
-	ticks   uint64
-	probed  []uint64 // members that were sent an empty append in this tick
-	heardAt int64    // clock.Ticks of the last heartbeat from a leader, or of the start
-	leading leadership
-	leaving bool            // HandOver was called
-	sending map[uint64]bool // members that are being sent a snapshot
-	ledTerm uint64          // the last term in which a leader was known
-	waiting string          // the last Status.Waiting that was logged
-	counts  struct{ elections, sent, installed, rebuilds uint64 }
+	ticks       uint64
+	probed      []uint64 // members that were sent an empty append in this tick
+	heardAt     int64    // clock.Ticks of the last heartbeat from a leader, or of the start
+	leading     leadership
+	leaving     bool            // HandOver was called
+	sending     map[uint64]bool // members that are being sent a snapshot
+	copyFailure string          // why the last snapshot could not be received
+	ledTerm     uint64          // the last term in which a leader was known
+	waiting     string          // the last Status.Waiting that was logged, without its numbers
+	counts      struct{ elections, sent, installed, rebuilds uint64 }
 }
 
 // Start opens the directory, binds the replication port, and joins or forms the group in the background.
@@ -108,6 +111,12 @@ func Start(c Config) (*Node, error) {
 	c.Store.FS = orOS(c.Store.FS)
 	if c.Store.Clock == nil {
 		c.Store.Clock = clock.Real()
+	}
+	if c.Store.Clock == clock.Real() {
+		c.uptime = uptime()
+	}
+	if c.Store.Progress == nil {
+		c.Store.Progress = &store.Progress{}
 	}
 	if c.Log == nil {
 		c.Log = new(zerolog.Nop())
@@ -140,11 +149,21 @@ func (n *Node) open() (err error) {
 	if n.net, err = newTransport(n.cfg, n.inbox, n.receiveSnapshot); err != nil {
 		return errors.Join(err, n.lock.Close())
 	}
-	if err = errors.Join(store.DiscardReceived(fsys, dir), n.openDirectory()); err != nil {
+	if err = n.openAtStart(); err != nil {
 		n.net.close()
 		return errors.Join(err, n.closeLog(), n.lock.Close())
 	}
 	return nil
+}
+
+func (n *Node) openAtStart() error {
+	if n.cfg.Restored {
+		// openDirectory rebuilds a directory without an identity.
+		if err := n.file.markCopied(); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errIdentityDamaged) {
+			return err
+		}
+	}
+	return errors.Join(store.DiscardReceived(n.file.fs, n.file.dir), n.openDirectory())
 }
 
 // run runs Raft until the instance stops. A replica whose store must be reopened or replaced starts Raft again.
@@ -190,7 +209,7 @@ func (n *Node) repairFor(err error) func() error {
 		return nil
 	case errors.Is(err, errFound):
 		return n.found
-	case errors.Is(err, errUnusable):
+	case errors.Is(err, errUnusable), errors.Is(err, errNoSpaceForBoth):
 		return func() error { return n.discard(err) }
 	case store.IsDamage(err):
 		n.log.Error().Err(err).Msg("the store is damaged and will be checked")
@@ -204,13 +223,13 @@ func (n *Node) finish(err error) {
 	if n.active.term != 0 && (store.IsDamage(err) || errors.Is(err, errUnusable)) {
 		err = fmt.Errorf("%w: %w", ErrSteppedDown, err) // the next start repairs it
 	}
-	if !errors.Is(err, ErrClosed) {
-		n.log.Warn().Err(err).Msg("replication has stopped")
-	}
 	n.lease.end()
 	n.err, n.raft = err, nil
 	n.publish()
 	close(n.done)
+	if !errors.Is(err, ErrClosed) {
+		n.log.Warn().Err(err).Msg("replication has stopped")
+	}
 }
 
 // AwaitActive waits until this instance is active and returns its store. Call it once. Closing the store does not stop the Node.
@@ -244,6 +263,27 @@ func (n *Node) Err() error {
 		return n.err
 	default:
 		return nil
+	}
+}
+
+// Checkpoint shortens the next start. It gives up waiting when ctx ends; Close then interrupts the checkpoint.
+func (n *Node) Checkpoint(ctx context.Context) {
+	done := make(chan struct{})
+	started := n.call(ctx, func() error {
+		log := n.storage.log
+		n.logUsers.Go(func() {
+			defer close(done)
+			if log != nil {
+				_ = log.Checkpoint(ctx) // the log still has everything
+			}
+		})
+		return nil
+	})
+	if started {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -91,6 +91,8 @@ func (n *Node) openLog() error {
 	n.logCtx, n.cancelLog = context.WithCancel(context.Background())
 	ctx := n.logCtx
 	n.logUsers.Go(func() { n.measureRoom(ctx, log) })
+	n.scrubbing.Store(true)
+	n.logUsers.Go(func() { n.scrub(ctx, log) })
 	if n.cfg.WatchInterval > 0 {
 		n.logUsers.Go(func() { _ = log.Watch(ctx, n.cfg.WatchInterval) }) // it fails the store
 	}
@@ -106,6 +108,16 @@ func (n *Node) measureRoom(ctx context.Context, log *store.ReplicaLog) {
 	}
 }
 
+// scrub finds damage while the other instances can still repair it.
+func (n *Node) scrub(ctx context.Context, log *store.ReplicaLog) {
+	for {
+		log.Scrub(ctx)
+		if n.scrubbing.Store(log.Err() != nil); !n.sleep(ctx, store.ScrubEvery) {
+			return
+		}
+	}
+}
+
 // closeLog closes the store, if it is open.
 func (n *Node) closeLog() error {
 	log := n.storage.log
@@ -117,6 +129,7 @@ func (n *Node) closeLog() error {
 	n.logUsers.Wait()
 	n.storage, n.members = storage{}, members{}
 	clear(n.sending)
+	n.scrubbing.Store(false)
 	return err
 }
 
@@ -130,6 +143,9 @@ func (n *Node) discard(cause error) error {
 		if err := n.file.fs.RemoveAll(filepath.Join(n.file.dir, store.DamagedDir)); err != nil {
 			return err
 		}
+	}
+	if store.IsDamage(cause) || errors.Is(cause, errNoSpaceForBoth) { // other causes may mean that only these files have some commits
+		n.markExpendable()
 	}
 	n.self, n.forgotten = n.self.withNewID(), forgotten{}
 	n.self.phase = phaseDiscarding

@@ -22,6 +22,7 @@ func (n *Node) sendSnapshot(name string, m *pb.Message) {
 		return
 	}
 	n.sending[to] = true
+	n.noteSnapshot(name)
 	n.logUsers.Go(func() {
 		status := raft.SnapshotFinish
 		if err := n.transferSnapshot(ctx, log, name, envelope{group, m}); err != nil && ctx.Err() == nil {
@@ -36,6 +37,7 @@ func (n *Node) sendSnapshot(name string, m *pb.Message) {
 			delete(n.sending, to)
 			if n.raft.ReportSnapshot(to, status); status == raft.SnapshotFinish {
 				n.counts.sent++
+				n.noteSnapshotSent(name)
 			}
 			return nil
 		})
@@ -77,7 +79,21 @@ func (n *Node) receiveSnapshot(ctx context.Context, in envelope, size int64, fil
 	if n.call(ctx, func() error { accepted = n.accepts(in); return nil }); !accepted {
 		return errors.New("it is for another member or group")
 	}
-	at, err := store.Receive(n.file.fs, n.file.dir, size, file)
+	err := n.storeSnapshot(ctx, in, size, file)
+	n.call(ctx, func() error {
+		if n.copyFailure = ""; err != nil {
+			n.copyFailure = err.Error()
+		}
+		return nil
+	})
+	return err
+}
+
+func (n *Node) storeSnapshot(ctx context.Context, in envelope, size int64, file io.Reader) error {
+	if err := n.makeSpace(ctx, size); err != nil {
+		return err
+	}
+	at, err := store.Receive(n.cfg.Store, size, file)
 	if store.IsDamage(err) {
 		return fmt.Errorf("%w: %w", errSnapshotDamaged, err)
 	}
@@ -104,7 +120,7 @@ func (n *Node) receiveSnapshot(ctx context.Context, in envelope, size int64, fil
 	return errors.Join(err, store.DiscardReceived(n.file.fs, n.file.dir))
 }
 
-// install replaces the store by the snapshot that Raft has accepted.
+// install replaces the store by the snapshot that Raft has accepted. That has been checked, and is not read again.
 func (n *Node) install() error {
 	if err := n.awaitWrites(0); err != nil {
 		return err

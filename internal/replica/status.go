@@ -1,7 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,9 +52,14 @@ type InstanceStatus struct {
 	ConnectedActive bool // to the active instance
 	InSync          bool
 	Backlog         uint64 // bytes
+	Progress        string // what it is doing to catch up, or why it cannot; "" if it is in sync or not heard
 	Version         string
 	Free            uint64    // bytes that its store can still accept
 	Heard           time.Time // of its last report; zero if there was none
+}
+
+func (s *Status) instance(name string) InstanceStatus {
+	return s.Instances[slices.IndexFunc(s.Instances, func(in InstanceStatus) bool { return in.Name == name })]
 }
 
 // report is what an instance tells its peers at each tick.
@@ -68,6 +76,9 @@ type report struct {
 	Last    uint64   `json:"last"`           // index of its log
 	Settled uint64   `json:"settled"`        // see Node.settled
 	Timeout int64    `json:"timeout"`        // its heartbeat timeout in nanoseconds
+
+	Activity    string `json:"activity,omitempty"`    // see store.Progress
+	CopyFailure string `json:"copyFailure,omitempty"` // why the last snapshot could not be received
 
 	// See copied.go and lineage.go.
 	Copied    bool              `json:"copied,omitempty"`
@@ -90,6 +101,7 @@ type replicaState struct {
 	Connected bool   `json:"connected"`
 	InSync    bool   `json:"inSync"`
 	Backlog   uint64 `json:"backlog"`
+	Restarts  int    `json:"restarts,omitempty"` // of its rebuild
 }
 
 // Status returns the state at the last tick. The caller must not change Instances.
@@ -106,6 +118,7 @@ func (n *Node) publish() {
 		Reads: n.file.reads, Format: n.self.format, Room: n.room.Load(), Full: n.writer != nil && n.writer.full.Load(), Settled: n.settled(),
 		Timeout: n.tenthsOfTimeout(10), Copied: n.self.copied, Term: n.self.term, LastTerm: end.term, Last: end.index,
 		Remembers: n.net.memories(), Applied: n.storage.applied(), Lineage: n.members.Lineage, at: n.clk.Now()}
+	own.Activity, own.CopyFailure = n.cfg.Store.Progress.String(), n.copyFailure[:min(len(n.copyFailure), maxFailureText)]
 	if log := n.storage.log; log != nil {
 		own.Committed = log.Committed()
 	}
@@ -145,9 +158,14 @@ func (n *Node) publish() {
 		}
 		if row.InSync {
 			s.Quorum++
+		} else if row.Connected {
+			row.Progress = progressOf(r, seen)
 		}
 		if in.Name == n.cfg.Name {
 			s.Role, s.InSync = row.Role, row.InSync
+			if row.InSync {
+				n.copyFailure = ""
+			}
 		}
 		s.Format = min(s.Format, r.Format)
 		s.Instances = append(s.Instances, row)
@@ -155,13 +173,36 @@ func (n *Node) publish() {
 	if n.raft != nil || n.err == nil {
 		s.Waiting = n.waitingFor(s, own, leaderName)
 	}
-	if s.Waiting != n.waiting && s.Waiting != "" && n.raft != nil {
-		n.log.Info().Msg(s.Waiting)
-	}
-	if n.raft != nil {
-		n.waiting = s.Waiting
+	if gist := numbers.ReplaceAllString(s.Waiting, ""); n.raft != nil && gist != n.waiting {
+		if n.waiting = gist; gist != "" {
+			n.log.Info().Msg(s.Waiting)
+		}
 	}
 	n.status.Store(s)
+}
+
+// numbers change too often for each value to be logged.
+var numbers = regexp.MustCompile(`\d+`)
+
+// maxFailureText keeps a report within maxControlFrame.
+const maxFailureText = 1000
+
+// progressOf describes an instance that is not in sync.
+func progressOf(r report, seen replicaState) (text string) {
+	switch {
+	case r.Activity != "":
+		text = r.Activity
+	case r.CopyFailure != "":
+		text = "unable to receive a copy of the data (" + r.CopyFailure + ")"
+	case r.Full:
+		text = "waiting for disk space"
+	case r.Phase == phaseMember && seen.Backlog > 0:
+		text = fmt.Sprintf("%d KB behind", (seen.Backlog+1023)>>10)
+	}
+	if seen.Restarts > 0 {
+		text = fmt.Sprintf("%s, in attempt %d because the active instance could not keep its log", cmp.Or(text, "starting over"), seen.Restarts+1)
+	}
+	return text
 }
 
 // waitingFor explains why the instance is neither active nor in sync.
@@ -170,12 +211,12 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 	switch {
 	case s.Role == RoleActive || s.InSync:
 		return ""
-	case own.Full:
+	case own.Full && own.Activity+own.CopyFailure == "":
 		return "waiting for disk space"
 	case own.Copied && !n.forgotten.known:
 		goal = "waiting for both other instances, because this directory was copied or restored and may lack commits"
 	case s.Active != "":
-		return "catching up with the active instance " + s.Active
+		return strings.TrimSuffix("catching up with the active instance "+s.Active+": "+s.instance(s.Name).Progress, ": ")
 	case leader == "" && n.onlyOneHasData():
 		goal = "only one instance has the data, which is no quorum; if the data of both others is lost, run qmgrd standalone on that one"
 	case leader != "" && !n.members.Formed:
@@ -188,12 +229,17 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 		goal = "waiting for a quorum of two instances that have the data"
 	}
 	var reasons []string
+	if own.Activity+own.CopyFailure != "" {
+		reasons = append(reasons, "this instance is "+s.instance(s.Name).Progress)
+	}
 	for _, name := range n.net.names {
 		switch r, heard := n.net.reportOf(name); {
 		case !heard:
 			reasons = append(reasons, fmt.Sprintf("%s at %s is not connected", name, n.cfg.address(name)))
 		case n.isForeign(r):
 			reasons = append(reasons, name+" has the data of another queue manager or group")
+		case r.Activity+r.CopyFailure != "":
+			reasons = append(reasons, name+" is "+s.instance(name).Progress)
 		case r.Phase != phaseMember && own.Phase != phaseNew && own.Phase != phaseConverting:
 			reasons = append(reasons, name+" has no data yet")
 		case n.hasDiverged(r):

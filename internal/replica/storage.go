@@ -138,6 +138,9 @@ func (s raftStorage) LastIndex() (uint64, error) {
 
 // Snapshot only describes the applied state. sendSnapshot replaces it by the checkpoint that it sends.
 func (s raftStorage) Snapshot() (*pb.Snapshot, error) {
+	if !s.n.storage.log.Indexed() {
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
+	}
 	return snapshotOf(s.n.storage.log.Applied(), s.n.members), nil
 }
 

@@ -26,7 +26,7 @@ const (
 	maxQueuedMessages = 4096 // for one peer; Raft sends again what is dropped
 	maxWarnings       = 64   // different texts in one warningPeriod
 	warningPeriod     = time.Minute
-	snapshotWait      = 30 * time.Minute // for the checkpoint before a snapshot, and for the check after it
+	snapshotWait      = 30 * time.Minute // for the checkpoint before a snapshot, and for a receiver that reports no activity
 	bufferSize        = 64 << 10
 )
 
@@ -58,7 +58,9 @@ type transport struct {
 
 type peer struct {
 	queue     chan envelope
-	reachable atomic.Bool // the outbound connection is open
+	reachable atomic.Bool              // the outbound connection is open
+	addresses atomic.Pointer[[]string] // from the last lookup that succeeded
+	lookup    *lookup                  // the latest
 
 	mu     invariants.Mutex
 	report report
@@ -193,7 +195,7 @@ type connection struct {
 	net.Conn
 	in        *bufio.Reader
 	out       *bufio.Writer
-	readLimit time.Duration
+	readLimit time.Duration // 0: none
 	close     func()
 }
 
@@ -212,7 +214,11 @@ func (t *transport) wrap(ctx context.Context, raw net.Conn, secure func(net.Conn
 func deadline(d time.Duration) time.Time { return clock.Real().Now().Add(d) }
 
 func (c *connection) Read(p []byte) (int, error) {
-	_ = c.SetReadDeadline(deadline(c.readLimit)) // the read reports a closed connection
+	var until time.Time
+	if c.readLimit > 0 {
+		until = deadline(c.readLimit)
+	}
+	_ = c.SetReadDeadline(until) // the read reports a closed connection
 	return c.Conn.Read(p)
 }
 
@@ -230,20 +236,11 @@ func (c *connection) sendFrame(kind byte, payload []byte) error {
 	return c.out.Flush()
 }
 
+var errNotConnected = errors.New("the member's instance is not connected")
+
 // dial opens a connection that the peer has accepted.
 func (t *transport) dial(ctx context.Context, name string) (*connection, error) {
-	if t.peers[name] == nil {
-		return nil, errors.New("the member's instance is not connected")
-	}
-	dial := t.cfg.Dial
-	if dial == nil {
-		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
-		}
-	}
-	limited, cancel := context.WithTimeout(ctx, t.silence())
-	defer cancel()
-	raw, err := dial(limited, t.cfg.address(name))
+	raw, err := t.connect(ctx, t.peers[name])
 	if err != nil {
 		return nil, err
 	}
@@ -261,7 +258,9 @@ func (t *transport) dial(ctx context.Context, name string) (*connection, error) 
 
 func (t *transport) keepConnected(name string) {
 	for {
-		if c, err := t.dial(t.ctx, name); err != nil {
+		if err := t.resolve(name); err != nil {
+			t.warnOnce(name, "cannot connect to a replication peer", err)
+		} else if c, err := t.dial(t.ctx, name); err != nil {
 			t.warnOnce(name, "cannot connect to a replication peer", err)
 		} else {
 			t.warnOnce(name, "the connection to a replication peer has ended", t.stream(c, t.peers[name]))
@@ -420,43 +419,4 @@ func (p *peer) closed(c *connection) {
 	if p.source == c {
 		p.source = nil
 	}
-}
-
-func (t *transport) serveSnapshot(c *connection, name string, header []byte) error {
-	in, size, err := parseSnapshotHeader(header)
-	if err != nil {
-		return err
-	}
-	c.readLimit = stallLimit
-	if err = t.onSnapshot(t.ctx, in, size, &dataReader{in: c.in}); err != nil {
-		t.warnOnce(name, "a snapshot could not be received", err)
-	}
-	return c.sendFrame(frameResult, encodeResult(err))
-}
-
-// snapshotTransfer is the sender's end of a snapshot's connection.
-type snapshotTransfer struct{ *connection }
-
-func (t *transport) openTransfer(ctx context.Context, name string) (snapshotTransfer, error) {
-	c, err := t.dial(ctx, name)
-	return snapshotTransfer{c}, err
-}
-
-func (s snapshotTransfer) send(out envelope, size int64, file io.Reader) error {
-	header, err := appendEnvelope(le.AppendUint64(nil, uint64(size)), out)
-	if err == nil {
-		err = s.sendFrame(frameSnapshot, header)
-	}
-	for buf := make([]byte, dataFrameLen); size > 0 && err == nil; size -= dataFrameLen {
-		data := buf[:min(size, dataFrameLen)]
-		if _, err = io.ReadFull(file, data); err == nil {
-			err = s.sendFrame(frameData, data)
-		}
-	}
-	return err
-}
-
-func (s snapshotTransfer) awaitResult() error {
-	s.readLimit = snapshotWait
-	return readResult(s.in)
 }

@@ -78,7 +78,7 @@ func openBase(o Options, format int) (_ *base, err error) {
 	if err := b.prepareDir(format); err != nil {
 		return nil, err
 	}
-	if b.state, err = openState(o.FS, o.Dir, o.ReadOnly); err != nil {
+	if b.state, err = openState(o); err != nil {
 		return nil, err
 	}
 	if !o.ReadOnly {
@@ -94,8 +94,10 @@ func openBase(o Options, format int) (_ *base, err error) {
 				return nil, err
 			}
 		}
-		if err := b.compact(compactMin, nil); err != nil {
-			return nil, err
+		if used, _ := b.state.wasteful(compactMin); used <= maxCompactAtStart || format != formatLog {
+			if err := b.compact(compactMin, nil); err != nil {
+				return nil, err
+			}
 		}
 	}
 	if format == formatLog {
@@ -176,7 +178,7 @@ func makeLogDirs(fsys vfs.FS, dir string) error {
 
 // refuseUsed tells a creation that was cut short from a store that lost its format file.
 func (b *base) refuseUsed() error {
-	s, err := openState(b.opt.FS, b.opt.Dir, false)
+	s, err := openState(b.opt)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (c *checker) openState() (*state, func() error, error) {
 	if c.live != nil {
 		return c.live, func() error { return nil }, nil
 	}
-	s, err := openState(c.fs, c.dir, true)
+	s, err := openState(Options{FS: c.fs, Dir: c.dir, ReadOnly: true})
 	return s, s.close, err
 }
 
@@ -125,7 +125,7 @@ func (c *checker) checkKept() error {
 		return c.addErr(keptPath(c.dir), readKept(c.fs, c.dir, func(QID, Seq, []byte, []byte) error { return nil }))
 	}
 	nat, _ := c.fs.(vfs.Native)
-	if verifyPages(nat, statePath(c.dir), everyPage) != nil {
+	if verifyPages(nat, statePath(c.dir), everyPage, nil) != nil {
 		return nil // reported already
 	}
 	said := uint64(0)
@@ -158,7 +158,7 @@ func (c *checker) checkLog() error {
 		return nil
 	}
 	nat, _ := c.fs.(vfs.Native)
-	if verifyPages(nat, statePath(c.dir), everyPage) != nil {
+	if verifyPages(nat, statePath(c.dir), everyPage, nil) != nil {
 		return nil // reported already; without the state file nobody knows where the log begins
 	}
 	st, release, err := c.openState()
@@ -214,7 +214,7 @@ func (c *checker) checkState() error {
 		return errors.New("store: this file system has no real files, bbolt needs one")
 	}
 	before := len(c.out)
-	if err := walkPages(nat, statePath(c.dir), strictly, c.add); err != nil {
+	if err := walkPages(nat, statePath(c.dir), strictly, nil, c.add); err != nil {
 		return fmt.Errorf("store: read %s: %w", statePath(c.dir), err)
 	}
 	if len(c.out) > before {

@@ -15,6 +15,9 @@ import (
 // compactMin is the least free space that is worth a copy; tests lower it.
 var compactMin = int64(16 << 20)
 
+// maxCompactAtStart is the most that a start copies. A larger file is left to the background.
+const maxCompactAtStart = 64 << 20
+
 // compactEvery keeps a queue that fills and drains quickly from causing a copy each time.
 const compactEvery = 20 * time.Second
 
@@ -105,7 +108,7 @@ const copySlack = 128 << 10
 // openCopy writes and opens a copy of the file, of which used bytes are in use. It leaves nothing behind if it fails.
 func (s *state) openCopy(path string, used int64, quit <-chan struct{}) (db *bolt.DB, info fs.FileInfo, err error) {
 	// A damaged page could hide records from the copy.
-	if err := verifyPages(s.nat, s.path, everyPage); err != nil {
+	if err := verifyPages(s.nat, s.path, everyPage, nil); err != nil {
 		return nil, nil, err
 	}
 	undo, err := s.makeSpace(2*used + copySlack)

@@ -85,7 +85,7 @@ func (b *base) dropDamagedMessages() error {
 	}
 	damaged := map[message]bool{}
 	s := b.state
-	if err := verifyPages(s.nat, s.path, everyPage); err != nil { // intact messages can still be served
+	if err := verifyPages(s.nat, s.path, everyPage, nil); err != nil { // intact messages can still be served
 		b.notice(fmt.Sprintf("damaged messages cannot be discarded: %v", err))
 		return nil
 	}

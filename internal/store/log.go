@@ -178,6 +178,8 @@ func (s *logStore) recover() error {
 			return err
 		}
 	}
+	sc.step = s.opt.Progress.begin("reading the recovery log", 0)
+	defer sc.step.end()
 	if err := sc.run(start); err != nil {
 		if !errors.Is(err, ErrCorrupt) || !s.opt.AcceptLoss {
 			return err
@@ -503,7 +505,10 @@ func (s *logStore) Live(fn func(Live) error) error {
 	}
 	s.ck.run.Lock() // no checkpoint moves what is being listed
 	defer s.ck.run.Unlock()
+	step := s.opt.Progress.begin("loading messages", countsMessages)
+	defer step.end()
 	return s.walkLive(&liveView{s: s}, func(l Live) error {
+		step.add(1)
 		s.noteSize(uint64(l.BodyLen))
 		return fn(l)
 	})

@@ -9,3 +9,8 @@ func dontNeed(addr uintptr, size int64) error {
 	}
 	return nil
 }
+
+// willNeed starts reading pages of a map. It is advice only.
+func willNeed(addr, size uintptr) {
+	_, _, _ = unix.Syscall(unix.SYS_MADVISE, addr, size, unix.MADV_WILLNEED)
+}

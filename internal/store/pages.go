@@ -49,14 +49,16 @@ const (
 	// says that the file is as a commit left it: Live looks at the leaves with heads in the same way, a body is read
 	// through its own checksum, and one that is missing is missed by its head.
 	noMessageLeaves
+	// noBodyLeaves is for a replica, which may not call Live for a long time.
+	noBodyLeaves
 	// strictly finds a damaged meta page a fault, though the other one will do.
 	strictly
 )
 
 // verifyPages returns the first structural fault of a state file as an ErrCorrupt.
-func verifyPages(nat vfs.Native, path string, depth pageDepth) error {
+func verifyPages(nat vfs.Native, path string, depth pageDepth, progress *Progress) error {
 	var first *Problem
-	err := walkPages(nat, path, depth, func(p Problem) bool {
+	err := walkPages(nat, path, depth, progress, func(p Problem) bool {
 		first = &p
 		return false
 	})
@@ -80,6 +82,7 @@ type pageWalk struct {
 	depth  pageDepth
 	report func(Problem) bool
 	stop   bool
+	step   *progressStep
 
 	txid     uint64 // of the newer meta page
 	free     uint64 // page of the free list, noFreelist when there is none
@@ -99,7 +102,7 @@ type pageWalk struct {
 }
 
 // walkPages calls report for every fault until it returns false. The error is one of reading, not of the content.
-func walkPages(nat vfs.Native, path string, depth pageDepth, report func(Problem) bool) error {
+func walkPages(nat vfs.Native, path string, depth pageDepth, progress *Progress, report func(Problem) bool) error {
 	w, root, err := newPageWalk(nat, path, depth, report)
 	if err != nil {
 		return err
@@ -108,6 +111,8 @@ func walkPages(nat vfs.Native, path string, depth pageDepth, report func(Problem
 	if root == 0 {
 		return nil
 	}
+	w.step = progress.begin("checking the pages of the data", int64(w.high)*w.page)
+	defer w.step.end()
 	w.tree(root, true, nil, nil, 0)
 	w.freelist()
 	return nil
@@ -217,6 +222,7 @@ func (w *pageWalk) use(id, n uint64) bool {
 	if n == 0 || id+n < id || id+n > w.high {
 		return false
 	}
+	w.step.add(int64(n) * w.page)
 	for ; n > 0; id, n = id+1, n-1 {
 		if w.seen[id/64]&(1<<(id%64)) != 0 {
 			return false
@@ -517,7 +523,7 @@ func (w *pageWalk) bucketCell(p *pageData, c child, depth int) {
 			w.fault(p.off+c.at, "bucket %q has %d bytes too many", c.key, c.valLen-bucketHdrLen)
 			return
 		}
-		w.branches = w.depth == noMessageLeaves && len(c.key) > 0 && (c.key[0] == bucketBody || c.key[0] == bucketHead)
+		w.branches = w.depth == noMessageLeaves && !sealedHere(c.key) || w.depth == noBodyLeaves && c.key[0] == bucketBody
 		w.tree(root, false, nil, nil, depth+1)
 		w.branches = false
 		return

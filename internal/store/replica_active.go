@@ -21,6 +21,8 @@ type Leader struct {
 	Propose func(data []byte)
 	// Room returns the largest Room that another voting instance has reported.
 	Room func() uint64
+	// Format returns the newest entry format that may be written.
+	Format func() uint16
 }
 
 // activeStore is the Store of the active instance.
@@ -29,15 +31,18 @@ type activeStore struct {
 	leader  Leader
 	applied chan struct{} // one signal for each entry of leader.Term
 
+	stageTurn chan struct{} // holds a token while a batch is staged
+
 	// Used by the committer only.
 	inFlight   int
+	stageRoom  uint64        // bytes that the staged batch has still to write
 	commitTime time.Duration // a moving average
 }
 
 // Activate returns the Store of the leader, which must have applied an entry of its term. It may be called once.
 // Call RestoreSaved before using the Store.
 func (r *ReplicaLog) Activate(l Leader) Store {
-	a := &activeStore{logStore: r.s, leader: l, applied: make(chan struct{}, maxInFlight)}
+	a := &activeStore{logStore: r.s, leader: l, applied: make(chan struct{}, maxInFlight), stageTurn: make(chan struct{}, 1)}
 	r.active.Store(a)
 	return a
 }
@@ -56,8 +61,15 @@ func addsNothing(t *Tx) bool {
 // possible error from then on is ErrFailed.
 func (r *ReplicaLog) commitBatch(batch []*unit) {
 	s, a := r.s, r.active.Load()
-	e := batchEncoder{limit: int(min(maxEntryData, s.opt.SegmentSize/4)), flags: flagRemovesOnly, emit: a.propose}
-	if slices.ContainsFunc(batch, func(u *unit) bool { return !addsNothing(u.tx) }) {
+	e := &batchEncoder{limit: a.entryLimit(), flags: flagRemovesOnly, emit: a.propose}
+	if i := slices.IndexFunc(batch, func(u *unit) bool { return u.tx.stage != nil }); i >= 0 && len(batch) > 1 {
+		r.commitBatch(batch[:i])
+		r.commitBatch(batch[i : i+1])
+		r.commitBatch(batch[i+1:])
+		return
+	} else if i >= 0 {
+		e = a.takeStage(batch[0].tx)
+	} else if slices.ContainsFunc(batch, func(u *unit) bool { return !addsNothing(u.tx) }) {
 		batch = a.admit(batch)
 	}
 	if len(batch) == 0 {
@@ -65,7 +77,7 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 	}
 	for _, u := range batch {
 		if e.pending += encodedSize(u.tx); !addsNothing(u.tx) {
-			e.flags = 0
+			e.flags &^= flagRemovesOnly
 		}
 	}
 	began := s.clk.Now()
@@ -86,6 +98,8 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 		s.finish(u, nil)
 	}
 }
+
+func (a *activeStore) entryLimit() int { return int(min(maxEntryData, a.opt.SegmentSize/4)) }
 
 // maxJoinDelay limits adaptJoinDelay.
 const maxJoinDelay = 2 * time.Millisecond
@@ -109,6 +123,7 @@ func (a *activeStore) admit(batch []*unit) []*unit {
 		return nil
 	}
 	room := min(a.rep.Room(), a.leader.Room())
+	room -= min(room, a.stageRoom)
 	return slices.DeleteFunc(batch, func(u *unit) bool {
 		size, err := uint64(encodedSize(u.tx)), refusal
 		if err == nil && size > room {
@@ -187,7 +202,13 @@ func (a *activeStore) checked(err error) error {
 
 // Submit implements Store. A unit of work that meets the end of the instance gets ErrFailed, like those before and after it.
 func (a *activeStore) Submit(t *Tx) Ticket {
+	if t.room == 0 { // otherwise Admit has done it, and the caller may hold a lock
+		a.stage(t)
+	}
 	u := a.logStore.Submit(t).(*unit)
+	if u.done == alreadyDone && t.stage != nil {
+		a.abandonStage(t)
+	}
 	if u.done == alreadyDone && errors.Is(u.err, ErrClosed) {
 		u.err = a.checked(u.err)
 	}
@@ -196,11 +217,13 @@ func (a *activeStore) Submit(t *Tx) Ticket {
 
 // Commit implements Store.
 func (a *activeStore) Commit(ctx context.Context, t *Tx) ([]Loc, error) {
-	locs, err := a.logStore.Commit(ctx, t)
-	if errors.Is(err, ErrClosed) {
-		err = a.checked(err)
+	k := a.Submit(t)
+	if err := k.Wait(ctx); errors.Is(err, ErrClosed) {
+		return nil, a.checked(err)
+	} else if err != nil {
+		return nil, err
 	}
-	return locs, err
+	return k.Locs(), nil
 }
 
 // Read implements Store.

@@ -11,11 +11,18 @@ import (
 // over one or more entries. It holds no file positions, because every instance stores it at a different place.
 
 // EntryFormat is the newest entry format that this program reads.
-const EntryFormat = 1
+const EntryFormat = formatStaged
+
+// An entry has the oldest format that can express it.
+const (
+	formatPlain  = 1
+	formatStaged = 2
+)
 
 const (
 	entryDataHeader = 2 // format u8 | flags u8
 	flagRemovesOnly = 1 // the batch may use the reserve
+	flagStaged      = 2 // other batches may come between the entries of this one
 
 	recordPiece  = 1 // length u32 | bytes: the start of a value that continues in the next entry
 	recordValue  = 2 // checksum u32 | length u32 | bytes: a value or its last piece. Values are numbered from 1
@@ -57,7 +64,11 @@ func (e *batchEncoder) reserve(n int) {
 		e.flush()
 	}
 	if e.data == nil {
-		e.data = append(make([]byte, 0, entryDataHeader+max(n, min(e.pending+1, e.limit))), EntryFormat, e.flags)
+		format := byte(formatPlain)
+		if e.flags&flagStaged != 0 {
+			format = formatStaged
+		}
+		e.data = append(make([]byte, 0, entryDataHeader+max(n, min(e.pending+1, e.limit))), format, e.flags)
 	}
 }
 
@@ -161,6 +172,26 @@ func (d *batchDecoder) reset() {
 	d.open, d.ops, d.values, d.pieces = false, d.ops[:0], d.values[:0], nil
 }
 
+// openBatches are the two batches that can be unfinished at a time.
+type openBatches struct{ ordinary, staged batchDecoder }
+
+func newOpenBatches(join func([]ref) uint64) openBatches {
+	return openBatches{batchDecoder{join: join}, batchDecoder{join: join}}
+}
+
+// of returns the batch to which an entry belongs.
+func (b *openBatches) of(data []byte) *batchDecoder {
+	if len(data) >= entryDataHeader && data[1]&flagStaged != 0 {
+		return &b.staged
+	}
+	return &b.ordinary
+}
+
+func (b *openBatches) reset() {
+	b.ordinary.reset()
+	b.staged.reset()
+}
+
 var errEntryTruncated = errors.New("a record is truncated")
 
 // decode reads one entry, whose data is at offset base of segment seg. If it has the end mark, d.ops is the whole batch.
@@ -168,7 +199,7 @@ func (d *batchDecoder) decode(data []byte, seg uint32, base uint64) (end bool, e
 	if len(data) < entryDataHeader {
 		return false, errEntryTruncated
 	}
-	if data[0] != EntryFormat {
+	if data[0] < formatPlain || data[0] > EntryFormat {
 		return false, fmt.Errorf("it has format %d, and this program reads up to %d: use a newer program", data[0], EntryFormat)
 	}
 	d.open = true

@@ -21,7 +21,8 @@ func (r *ReplicaLog) freeze(leave bool) {
 	defer c.mu.Unlock()
 	// A checkpoint that a crash interrupted may have put any part of the recovered log in the state file. A checkpoint in the
 	// middle of that log would end the generation that knows this.
-	if s.cause.Load() != nil || c.pending || r.applied.Index < r.gate {
+	// While a batch is staged, the delta is ahead of the boundary.
+	if s.cause.Load() != nil || c.pending || r.applied.Index < r.gate || r.staging {
 		return
 	}
 	next, unapplied := r.index.slot(r.boundary.Index + 1)
@@ -72,26 +73,26 @@ func (r *ReplicaLog) endCheckpoint() uint32 {
 	return r.trim()
 }
 
-// Retain asks to keep the entries after index beyond the usual segments, within twice the log's limit. 0 withdraws the request.
+// Retain asks to keep the entries after index beyond the usual segments, for as long as the disk has space. 0 withdraws the request.
 func (r *ReplicaLog) Retain(index uint64) { r.needed.Store(index) }
 
 // trim forgets the entries that are not retained, and returns the first segment to keep.
 func (r *ReplicaLog) trim() uint32 {
 	s := r.s
-	short := r.room() < uint64(s.opt.SegmentSize) // retained segments are the first thing to give up
+	short := r.room() < uint64(s.opt.SegmentSize) || s.refusing.Load() // retained segments are the first thing to give up
 	s.ck.mu.Lock()
 	defer s.ck.mu.Unlock()
 	start := s.ck.last.seg
-	back := func(n uint32) uint32 { return max(start, n) - n }
-	first := back(retainedSegments)
+	first := max(start, retainedSegments) - retainedSegments
 	if needed := r.needed.Load(); needed > 0 {
-		if slot, ok := r.index.slot(needed + 1); ok {
-			first = min(first, max(slot.seg, back(2*uint32(s.opt.LogSegments))))
+		if slot, ok := r.index.slot(max(needed, r.index.prev) + 1); ok {
+			first = min(first, slot.seg)
 		}
 	}
 	if short {
 		first = start
 	}
+	r.keptFrom = max(r.keptFrom, first)
 	r.index.dropBefore(first)
 	s.files.dropExtents(start)
 	return first

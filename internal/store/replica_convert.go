@@ -132,6 +132,6 @@ func restoreKept(o Options) error {
 func (r *ReplicaLog) dropUnfinishedBatch() {
 	r.s.ck.mu.Lock()
 	defer r.s.ck.mu.Unlock()
-	r.batch.reset()
-	r.boundary = r.applied
+	r.batches.reset()
+	r.boundary, r.staging = r.applied, false
 }

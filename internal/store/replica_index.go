@@ -83,6 +83,19 @@ func (x *entryIndex) add(e LogEntry, commit uint64, at position) error {
 	return nil
 }
 
+// prepend adds earlier entries, unless there would be a gap.
+func (x *entryIndex) prepend(earlier entryIndex) {
+	tail, ok := earlier.slot(earlier.last())
+	if !ok || earlier.last() != x.prev {
+		return
+	}
+	for i, total := 0, tail.total; i < len(x.slots); i++ {
+		total += uint64(x.slots[i].size)
+		x.slots[i].total = total
+	}
+	x.prev, x.prevTerm, x.slots = earlier.prev, earlier.prevTerm, append(earlier.slots, x.slots...)
+}
+
 // dropBefore forgets the entries in segments before seg.
 func (x *entryIndex) dropBefore(seg uint32) {
 	n, _ := slices.BinarySearchFunc(x.slots, seg, func(s entrySlot, seg uint32) int { return int(int64(s.seg) - int64(seg)) })

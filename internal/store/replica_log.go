@@ -23,11 +23,14 @@ type ReplicaLog struct {
 	frozen    Applied       // the boundary of the last freeze
 	gate      uint64        // no checkpoint before this index is applied; see freeze
 	complete  bool          // the state file is as a complete checkpoint left it
+	staging   bool          // a staged batch is unfinished
+	keptFrom  uint32        // the segments before it are given up
 	waiters   int           // callers that are interrupting checkpoints
 	interrupt chan struct{} // closed while there are any
 
-	batch  batchDecoder // used by Apply only
-	active atomic.Pointer[activeStore]
+	retained retained
+	batches  openBatches // used by Apply only
+	active   atomic.Pointer[activeStore]
 
 	needed  atomic.Uint64 // see Retain
 	exports atomic.Int32
@@ -35,7 +38,7 @@ type ReplicaLog struct {
 }
 
 func newReplicaLog(s *logStore) *ReplicaLog {
-	return &ReplicaLog{s: s, interrupt: make(chan struct{}), batch: batchDecoder{join: s.files.addExtents}}
+	return &ReplicaLog{s: s, interrupt: make(chan struct{}), batches: newOpenBatches(s.files.addExtents)}
 }
 
 // Bounds returns the index before the first entry in the log, and the index of the last.
@@ -182,14 +185,23 @@ func (r *ReplicaLog) Apply(e LogEntry, members []byte) error {
 	if !ok || e.Index != last.Index+1 || slot.term != e.Term {
 		return s.fail(fmt.Errorf("entry %d of term %d cannot be applied after entry %d", e.Index, e.Term, last.Index))
 	}
-	newTerm, isBatch, end := e.Term != last.Term, e.Type == 0 && len(e.Data) > 0, false
+	newTerm, isBatch := e.Term != last.Term, e.Type == 0 && len(e.Data) > 0
 	if newTerm {
-		r.batch.reset() // its end mark will never come
+		r.batches.reset() // their end marks will never come
 	}
+	var finished *batchDecoder
 	if isBatch {
-		var err error
-		if end, err = r.batch.decode(e.Data, slot.seg, uint64(slot.off)+frameHeaderLen+entryHeaderLen); err != nil {
+		d := r.batches.of(e.Data)
+		if d == &r.batches.staged && !d.open { // the last chance until it ends
+			r.freeze(false)
+			s.ck.ask()
+		}
+		end, err := d.decode(e.Data, slot.seg, uint64(slot.off)+frameHeaderLen+entryHeaderLen)
+		if err != nil {
 			return s.fail(fmt.Errorf("entry %d cannot be read: %w", e.Index, err))
+		}
+		if end {
+			finished = d
 		}
 		if !e.mayUseReserve() {
 			s.refusing.Store(false)
@@ -198,7 +210,7 @@ func (r *ReplicaLog) Apply(e LogEntry, members []byte) error {
 	if members == nil {
 		members = last.Members
 	}
-	r.advance(Applied{Index: e.Index, Term: e.Term, Members: members}, newTerm, end)
+	r.advance(Applied{Index: e.Index, Term: e.Term, Members: members}, newTerm, finished)
 	if a := r.active.Load(); a != nil && isBatch && e.Term == a.leader.Term {
 		a.applied <- struct{}{}
 	}
@@ -206,7 +218,7 @@ func (r *ReplicaLog) Apply(e LogEntry, members []byte) error {
 }
 
 // advance moves the delta and the boundary together, so that a freeze sees both or neither.
-func (r *ReplicaLog) advance(to Applied, newTerm, end bool) {
+func (r *ReplicaLog) advance(to Applied, newTerm bool, finished *batchDecoder) {
 	s := r.s
 	s.ck.mu.Lock()
 	defer s.ck.mu.Unlock()
@@ -217,11 +229,11 @@ func (r *ReplicaLog) advance(to Applied, newTerm, end bool) {
 		s.delta.cur.recovered = true
 		s.delta.mu.Unlock()
 	}
-	if end {
-		s.delta.apply(r.batch.ops)
-		r.batch.reset()
+	if finished != nil {
+		s.delta.apply(finished.ops)
+		finished.reset()
 	}
-	if r.applied = to; r.batch.open {
+	if r.applied, r.staging = to, r.batches.staged.open; r.staging || r.batches.ordinary.open {
 		return
 	}
 	r.boundary = to
@@ -237,6 +249,16 @@ func (r *ReplicaLog) Checkpoint(ctx context.Context) error { return r.s.Checkpoi
 func (r *ReplicaLog) Watch(ctx context.Context, interval time.Duration) error {
 	return r.s.Watch(ctx, interval)
 }
+
+// Scrub is Scrubber.Scrub, except that damage fails the store.
+func (r *ReplicaLog) Scrub(ctx context.Context) {
+	if err := r.s.Scrub(ctx); err != nil {
+		r.Fail(err)
+	}
+}
+
+// Committing reports whether the active instance is working on a commit.
+func (r *ReplicaLog) Committing() bool { return r.active.Load() != nil && len(r.s.com.lead) > 0 }
 
 // Fail makes the store refuse all work with ErrFailed. Only the first cause is kept.
 func (r *ReplicaLog) Fail(cause error) { _ = r.s.fail(cause) }
@@ -268,6 +290,13 @@ func (r *ReplicaLog) Close() error {
 	s.com.stop(r.Err())
 	s.ck.run.Lock()
 	defer s.ck.run.Unlock()
+	if r.retained.indexed != nil {
+		<-r.retained.indexed
+	}
+	var err error
+	if IsDamage(r.Err()) { // the next start checks everything
+		err = removeIfPresent(s.opt.FS, cleanPath(s.opt.Dir))
+	}
 	s.vouch.close()
-	return errors.Join(s.files.close(), s.release(false))
+	return errors.Join(err, s.files.close(), s.release(false))
 }

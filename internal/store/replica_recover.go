@@ -46,27 +46,15 @@ func (s *state) applied() (a Applied, err error) {
 	return a, err
 }
 
-// verify reads every page and record. The caller excludes writers.
-func (s *state) verify() error {
-	if err := verifyPages(s.nat, s.path, everyPage); err != nil {
-		return err
-	}
-	defer s.forget()
-	return s.view(func(tx *bolt.Tx) error {
-		return tx.ForEach(func(name []byte, b *bolt.Bucket) error {
-			return b.ForEach(func(key, rec []byte) error { return s.checkRecord(tx, name, key, rec) })
-		})
-	})
-}
-
 // IsDamage reports whether err says that the store's own files are damaged.
 func IsDamage(err error) bool {
 	var c *corruption
 	return errors.As(err, &c)
 }
 
-// OpenReplica opens a replicated store, after completing an interrupted Install. It verifies every record, so that an instance
-// finds damage while the others can still repair it.
+// OpenReplica opens a replicated store, after completing an interrupted Install. It checks the message bodies only if the state file is
+// not as a checkpoint left it, or was found to be damaged. The caller runs Scrub, so that damage is found while the other instances
+// can still repair it.
 func OpenReplica(o Options) (*ReplicaLog, error) {
 	o.setDefaults()
 	if err := finishInstall(o.FS, o.Dir); err != nil {
@@ -86,13 +74,14 @@ func OpenReplica(o Options) (*ReplicaLog, error) {
 	if err != nil {
 		return nil, err
 	}
+	go s.rep.indexRetained()
 	return s.rep, nil
 }
 
 // load prepares sc to index the log from start on. It returns the first segment to keep.
 func (r *ReplicaLog) load(sc *scanner, start position) (first uint32, err error) {
-	if r.s.opt.verify {
-		if err := r.s.state.verify(); err != nil {
+	if r.s.opt.verify && !r.s.state.wasClean {
+		if err := r.s.state.verifyRecords(); err != nil {
 			return 0, err
 		}
 	}
@@ -103,7 +92,7 @@ func (r *ReplicaLog) load(sc *scanner, start position) (first uint32, err error)
 	r.index = entryIndex{prev: r.applied.Index, prevTerm: r.applied.Term}
 	first = start.seg
 	if r.s.opt.verify {
-		first = r.loadRetained(start)
+		first = r.openRetained(start)
 	}
 	r.index.commit = r.applied.Index
 	sc.visit = r.index.visitor(sc, r.applied.Index)
@@ -126,73 +115,6 @@ func (w *logWriter) position() position {
 		return position{lsn: w.lsn, seg: w.last + 1}
 	}
 	return position{lsn: w.lsn, seg: w.cur.no, off: w.off}
-}
-
-// loadRetained indexes the entries before the checkpoint, which serve only to let another instance catch up. If anything is wrong
-// with them, they are given up. It returns the first segment to keep.
-func (r *ReplicaLog) loadRetained(start position) uint32 {
-	l, first := r.s.files, start.seg
-	for first > 1 && start.seg-first < retainedSegments {
-		if there, _ := exists(l.fs, l.segName(first-1)); !there {
-			break
-		}
-		first--
-	}
-	var x entryIndex
-	var opened []*segment
-	next, ok := uint64(0), true
-	for no := first; ok && (no < start.seg || no == start.seg && start.off > 0); no++ {
-		seg, err := l.openSeg(no, os.O_RDWR)
-		if ok = err == nil; !ok {
-			break
-		}
-		next, ok = indexRetained(&x, seg, next, start.lsn)
-		if no == start.seg {
-			seg.f.Close() // the scanner opens it again
-		} else {
-			opened = append(opened, seg)
-		}
-	}
-	if term, found := x.term(r.applied.Index); !ok || next != start.lsn || !found || term != r.applied.Term {
-		for _, seg := range opened {
-			seg.f.Close()
-		}
-		return start.seg
-	}
-	for _, seg := range opened {
-		l.add(seg)
-	}
-	x.slots = x.slots[:r.applied.Index-x.prev]
-	r.index = x
-	return first
-}
-
-// indexRetained adds the entries of a segment up to the frame stop. Its first frame must be lsn, unless that is 0. It returns the
-// number of the next frame.
-func indexRetained(x *entryIndex, seg *segment, lsn, stop uint64) (next uint64, ok bool) {
-	w := &window{f: seg.f, size: seg.size}
-	h, err := w.bytes(0, segHeaderLen)
-	next, _, ok = parseSegHeader(h, seg.no)
-	if err != nil || !ok || lsn != 0 && next != lsn {
-		return 0, false
-	}
-	for off := int64(segHeaderLen); next < stop; next++ {
-		f, n, ok, err := readFrame(w, off)
-		if err != nil || !ok || f.lsn != next {
-			break
-		}
-		if f.kind == kindEntry {
-			e, _, err := parseEntry(f.payload)
-			if err != nil {
-				return 0, false
-			}
-			if x.prev == 0 || x.add(e, 0, position{lsn: next, seg: seg.no, off: off}) != nil {
-				*x = entryIndex{prev: e.Index, prevTerm: e.Term} // the term of the entry before it is unknown
-			}
-		}
-		off += n
-	}
-	return next, true
 }
 
 // applyAll applies the whole local log, whether committed or not.
@@ -218,7 +140,7 @@ func checkEntries(l *files, start position, applied Applied) error {
 	if err := sc.run(start); err != nil {
 		return err
 	}
-	d, term := batchDecoder{join: func([]ref) uint64 { return firstExtentList }}, applied.Term
+	batches, term := newOpenBatches(func([]ref) uint64 { return firstExtentList }), applied.Term
 	for _, slot := range x.slots {
 		e, err := l.readEntry(slot)
 		if err != nil {
@@ -226,11 +148,12 @@ func checkEntries(l *files, start position, applied Applied) error {
 		}
 		if e.Term != term {
 			term = e.Term
-			d.reset()
+			batches.reset()
 		}
 		if e.Type != 0 || len(e.Data) == 0 {
 			continue
 		}
+		d := batches.of(e.Data)
 		end, err := d.decode(e.Data, slot.seg, 0)
 		if err != nil {
 			return corrupt(l.segName(slot.seg), fmt.Sprintf("offset %d", slot.off), err.Error())

@@ -26,6 +26,9 @@ type handLog struct {
 	t    *testing.T
 	opt  Options
 	term uint64
+
+	format   uint16            // that may be written
+	proposed func(data []byte) // may be nil
 }
 
 func (h *handLog) ok(err error) {
@@ -53,6 +56,7 @@ func (h *handLog) reopen() {
 	log, err := OpenReplica(h.opt)
 	h.ok(err)
 	h.ReplicaLog = log
+	<-log.retained.indexed
 }
 
 // add appends an entry without applying it.
@@ -84,9 +88,12 @@ func (h *handLog) activate() Store {
 	h.term++
 	h.add(nil)
 	h.ok(h.applyAll())
-	st := h.Activate(Leader{Term: h.term, Room: func() uint64 { return 1 << 40 }, Propose: func(data []byte) {
+	st := h.Activate(Leader{Term: h.term, Room: func() uint64 { return 1 << 40 }, Format: func() uint16 { return h.format }, Propose: func(data []byte) {
 		h.add(data)
 		h.ok(h.applyAll())
+		if h.proposed != nil {
+			h.proposed(data)
+		}
 	}})
 	h.ok(h.RestoreSaved(context.Background()))
 	return st
@@ -232,7 +239,7 @@ func TestReplicaDoesNotCheckpointBeforeTheRecoveredLogIsApplied(t *testing.T) {
 	h.requireSeqs(1)
 }
 
-// The start verifies every message in the state file, so an interrupted checkpoint must not mix the chunks of two.
+// A scrub verifies every message in the state file, so an interrupted checkpoint must not mix the chunks of two.
 func TestReplicaInterruptedCheckpointOfAReusedNumberIsNoDamage(t *testing.T) {
 	testtier.Long(t)
 	defer SetSmallFiles()()
@@ -249,6 +256,7 @@ func TestReplicaInterruptedCheckpointOfAReusedNumberIsNoDamage(t *testing.T) {
 		finished = h.Checkpoint(context.Background()) == nil
 		disk.Set(nil)
 		h.reopen()
+		h.ok(h.s.state.verify())
 		h.ok(h.applyAll())
 		h.requireSeqs(1)
 		h.ok(h.Close())
@@ -409,7 +417,7 @@ func TestReplicaRefusesADamagedSnapshot(t *testing.T) {
 	h.commit(putOf(5000, 1))
 	file := h.export()
 	file[bytes.Index(file, numberedBody(1, 5000))+100] ^= 1
-	if _, err := Receive(h.opt.FS, "/qm", int64(len(file)), bytes.NewReader(file)); !IsDamage(err) {
+	if _, err := Receive(h.opt, int64(len(file)), bytes.NewReader(file)); !IsDamage(err) {
 		t.Fatal(err)
 	}
 	if there, _ := exists(h.opt.FS, incomingPath("/qm")); there {
@@ -449,7 +457,7 @@ func TestReplicaCrashWhileInstalling(t *testing.T) {
 			disk, err := old.Crash(crashfs.All, 0, t.TempDir())
 			h.ok(err)
 			disk.CrashAt(at)
-			if _, err = Receive(disk, "/qm", int64(len(file)), bytes.NewReader(file)); err == nil {
+			if _, err = Receive(Options{FS: disk, Dir: "/qm"}, int64(len(file)), bytes.NewReader(file)); err == nil {
 				err = Install(disk, "/qm")
 			}
 			if finished = err == nil; !finished && !disk.Dead() {

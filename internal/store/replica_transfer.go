@@ -80,9 +80,34 @@ func (r *ReplicaLog) Verify() {
 	}
 }
 
-// Receive stores an exported state file beside the store in dir, checks every record, and returns what it stands for.
+// SpaceMissing returns how many more bytes must be free in dir before Receive accepts a snapshot.
+func SpaceMissing(fsys vfs.FS, dir string, size int64) uint64 {
+	free, err := fsys.Free(dir)
+	if err != nil {
+		return 0 // the write itself will tell
+	}
+	return max(uint64(size+minReserve), free) - free
+}
+
+// DiskUsage returns the bytes that the store in dir occupies.
+func DiskUsage(fsys vfs.FS, dir string) (size uint64) {
+	files := []string{statePath(dir)}
+	segments, _ := fsys.List(filepath.Join(dir, "log")) // there may be no store
+	for _, name := range segments {
+		files = append(files, filepath.Join(dir, "log", name))
+	}
+	for _, name := range files {
+		if info, err := fsys.Stat(name); err == nil {
+			size += uint64(info.Size())
+		}
+	}
+	return size
+}
+
+// Receive stores an exported state file beside the store in o.Dir, checks every record, and returns what it stands for.
 // Install or DiscardReceived must follow.
-func Receive(fsys vfs.FS, dir string, size int64, file io.Reader) (at Applied, err error) {
+func Receive(o Options, size int64, file io.Reader) (at Applied, err error) {
+	fsys, dir := o.FS, o.Dir
 	nat, ok := fsys.(vfs.Native)
 	if !ok {
 		return at, errors.New("store: this file system has no real files, bbolt needs one")
@@ -90,10 +115,10 @@ func Receive(fsys vfs.FS, dir string, size int64, file io.Reader) (at Applied, e
 	if err := DiscardReceived(fsys, dir); err != nil {
 		return at, err
 	}
-	if free, err := fsys.Free(dir); err == nil && free < uint64(size+minReserve) {
-		return at, fmt.Errorf("%w: %s has %d bytes left, and the snapshot has %d", ErrFull, dir, free, size)
+	if missing := SpaceMissing(fsys, dir, size); missing > 0 {
+		return at, fmt.Errorf("%w: the copy has %d MB, and %s needs %d MB more", ErrFull, megabytes(size), dir, megabytes(int64(missing)))
 	}
-	s := &state{fs: fsys, nat: nat, path: incomingPath(dir), dir: dir}
+	s := &state{fs: fsys, nat: nat, path: incomingPath(dir), dir: dir, progress: o.Progress}
 	defer func() {
 		if err != nil {
 			_ = DiscardReceived(fsys, dir) // otherwise the next attempt removes it
@@ -104,13 +129,15 @@ func Receive(fsys vfs.FS, dir string, size int64, file io.Reader) (at Applied, e
 		if err != nil {
 			return err
 		}
-		if _, err = io.CopyN(f, file, size); err == nil {
+		step := o.Progress.begin("receiving a copy of the data", size)
+		defer step.end()
+		if _, err = io.CopyN(f, io.TeeReader(file, step), size); err == nil {
 			err = f.Sync()
 		}
 		return errors.Join(err, f.Close())
 	})
 	if err == nil {
-		err = verifyPages(nat, s.path, everyPage)
+		err = verifyPages(nat, s.path, everyPage, s.progress)
 	}
 	if err != nil {
 		return at, err
@@ -120,12 +147,12 @@ func Receive(fsys vfs.FS, dir string, size int64, file io.Reader) (at Applied, e
 		return at, err
 	}
 	s.use(db, info)
-	if err = s.verify(); err == nil {
+	if err = s.verifyRecords(); err == nil {
 		at, err = s.applied()
 	}
 	// The position is one in the sender's log. bbolt falls back on the previous commit if the last is damaged, so both need the change.
 	for i := 0; i < 2 && err == nil; i++ {
-		err = s.update(func(t *stateTx) error { return t.setReplay(position{}) })
+		_, err = s.commit(func(t *stateTx) error { return t.setReplay(position{}) }, listAlways)
 	}
 	return at, errors.Join(err, s.close())
 }
@@ -145,7 +172,12 @@ func Install(fsys vfs.FS, dir string) error {
 	if err := fsys.Rename(incomingPath(dir), readyPath(dir)); err != nil {
 		return fmt.Errorf("store: install a snapshot: %w", err)
 	}
-	return finishInstall(fsys, dir)
+	if err := finishInstall(fsys, dir); err != nil {
+		return err
+	}
+	// Receive has checked it, so OpenReplica need not.
+	(&state{fs: fsys, nat: fsys.(vfs.Native), path: statePath(dir), dir: dir}).sayClean(true)
+	return nil
 }
 
 // finishInstall does nothing unless an installation has begun. It can be repeated after a crash at any step.

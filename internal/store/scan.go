@@ -21,6 +21,7 @@ type position struct {
 
 // scanner reads frames in order.
 type scanner struct {
+	step  *progressStep
 	files *files
 	flag  int // to open segments with
 	// visit takes each good frame; base is the offset of its payload. payload is valid during the call.
@@ -67,7 +68,7 @@ func (sc *scanner) run(start position) error {
 		if err != nil {
 			return err
 		}
-		if !more {
+		if sc.step.add(s.size); !more {
 			break
 		}
 	}

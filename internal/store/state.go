@@ -32,6 +32,9 @@ type state struct {
 	dir  string // where "clean" lies
 	list uint8  // how much of the free list a commit writes down (clean.go)
 
+	progress *Progress
+	wasClean bool // "clean" matched when the file was opened
+
 	renamed bool // the file has been replaced, and the directory is not synced yet
 }
 
@@ -85,20 +88,23 @@ func createState(fsys vfs.FS, dir string) error {
 // openState opens the state file. Before bbolt maps it, its structure is checked with plain reads: bbolt trusts
 // what it maps, and a wrong page number would end the process. When "clean" fits, the pages with heads and bodies are left
 // out: Live reads the former, and the start must not take longer the more there is of the latter.
-func openState(fsys vfs.FS, dir string, readOnly bool) (*state, error) {
+func openState(o Options) (*state, error) {
+	fsys, dir := o.FS, o.Dir
 	nat, ok := fsys.(vfs.Native)
 	if !ok {
 		return nil, errors.New("store: this file system has no real files, bbolt needs one")
 	}
-	s := &state{fs: fsys, nat: nat, path: statePath(dir), dir: dir}
+	s := &state{fs: fsys, nat: nat, path: statePath(dir), dir: dir, progress: o.Progress, wasClean: endedCleanly(fsys, nat, dir)}
 	depth := everyPage
-	if endedCleanly(fsys, nat, dir) {
+	if s.wasClean && o.replicated {
+		depth = noBodyLeaves
+	} else if s.wasClean {
 		depth = noMessageLeaves
 	}
-	if err := verifyPages(nat, s.path, depth); err != nil {
+	if err := verifyPages(nat, s.path, depth, s.progress); err != nil {
 		return nil, err
 	}
-	db, info, err := s.open(s.path, readOnly)
+	db, info, err := s.open(s.path, o.ReadOnly)
 	if err != nil {
 		return nil, fmt.Errorf("store: open %s: %w", s.path, err)
 	}

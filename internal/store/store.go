@@ -170,7 +170,9 @@ type Options struct {
 	// Notice is told in a sentence what an operator should know (an unfinished write at the end of the log); nil =
 	// nobody.
 	Notice func(string)
+	// Progress observes the long steps of a start or of Receive; it may be nil.
+	Progress *Progress
 
 	replicated bool // format 4 is expected
-	verify     bool // read every record of a replicated store, and index its retained segments
+	verify     bool // check a replicated store that was not stopped cleanly, and index its retained segments
 }

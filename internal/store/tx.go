@@ -12,6 +12,8 @@ type Tx struct {
 
 	spilledOps, spilledBytes int // how far SpillBodies has come
 
+	stage *batchEncoder // its bodies are in the replicated log already
+
 	puts *putIndex // nil until ReadPut or CancelPut needs it
 }
 

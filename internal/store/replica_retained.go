@@ -1,0 +1,96 @@
+package store
+
+import "os"
+
+// The segments before the checkpoint serve only to let another instance catch up. A start does not wait for them to be read, and if
+// anything is wrong with them, they are not used.
+
+// retained is the part of the log that a start found before the checkpoint.
+type retained struct {
+	first   uint32
+	end     position
+	applied Applied
+	indexed chan struct{} // closed when the entries are in the index, or were given up; nil if they are not wanted
+}
+
+// openRetained returns the first segment to keep.
+func (r *ReplicaLog) openRetained(start position) uint32 {
+	l, first := r.s.files, start.seg
+	for ; first > 1 && start.seg-first < retainedSegments; first-- {
+		seg, err := l.openSeg(first-1, os.O_RDWR)
+		if err != nil {
+			break
+		}
+		l.add(seg)
+	}
+	r.retained = retained{first: first, end: start, applied: r.applied, indexed: make(chan struct{})}
+	return first
+}
+
+// Indexed reports whether Bounds includes the retained entries. Until then a replica may seem to need a snapshot although it does not.
+func (r *ReplicaLog) Indexed() bool {
+	select {
+	case <-r.retained.indexed:
+		return true
+	default:
+		return false
+	}
+}
+
+// indexRetained runs beside appends and checkpoints, which may delete the segments.
+func (r *ReplicaLog) indexRetained() {
+	defer close(r.retained.indexed)
+	end, applied := r.retained.end, r.retained.applied
+	var x entryIndex
+	var next uint64
+	for no := r.retained.first; no < end.seg || no == end.seg && end.off > 0; no++ {
+		if r.closed.Load() {
+			return
+		}
+		seg, err := r.s.files.openSeg(no, os.O_RDONLY)
+		if err != nil {
+			return
+		}
+		var ok bool
+		next, ok = indexSegment(&x, seg, next, end.lsn)
+		if seg.f.Close(); !ok {
+			return
+		}
+	}
+	if term, found := x.term(applied.Index); next != end.lsn || !found || term != applied.Term {
+		return
+	}
+	x.slots = x.slots[:applied.Index-x.prev]
+	r.s.ck.mu.Lock()
+	defer r.s.ck.mu.Unlock()
+	x.dropBefore(r.keptFrom)
+	r.index.prepend(x)
+}
+
+// indexSegment adds the entries of a segment up to the frame stop. Its first frame must be lsn, unless that is 0. It returns the
+// number of the next frame.
+func indexSegment(x *entryIndex, seg *segment, lsn, stop uint64) (next uint64, ok bool) {
+	w := &window{f: seg.f, size: seg.size}
+	h, err := w.bytes(0, segHeaderLen)
+	next, _, ok = parseSegHeader(h, seg.no)
+	if err != nil || !ok || lsn != 0 && next != lsn {
+		return 0, false
+	}
+	for off := int64(segHeaderLen); next < stop; next++ {
+		f, n, ok, err := readFrame(w, off)
+		if err != nil || !ok || f.lsn != next {
+			break
+		}
+		if f.kind == kindEntry {
+			e, _, err := parseEntry(f.payload)
+			if err != nil {
+				return 0, false
+			}
+			if x.prev == 0 || x.add(e, 0, position{lsn: next, seg: seg.no, off: off}) != nil {
+				*x = entryIndex{prev: e.Index, prevTerm: e.Term} // the term of the entry before it is unknown
+			}
+		}
+		off += n
+	}
+	return next, true
+}
