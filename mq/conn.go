@@ -10,16 +10,19 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/stagger"
 )
 
 // Options of Connect. Addr and Channel are required, or CCDT.
 type Options struct {
-	Addr         string // host:port of the listener; several with commas between them are tried in turn
+	Addr         string // host:port of the listener; several with commas between them are tried in turn, a silent one for 3 s
 	Channel      string // a server-connection channel
 	QueueManager string // blank, or *anything: whatever the channel reaches
 
@@ -42,7 +45,7 @@ type Options struct {
 	// Reconnect has a connection that was lost made again (reconnect.go says what becomes of verbs); nil: it stays lost.
 	Reconnect *Reconnect
 
-	// Dial replaces the dialer, for proxies and tests.
+	// Dial replaces the dialer, for proxies and tests. It must return when ctx ends, and may be called for several addresses at once.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
@@ -89,57 +92,95 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 	return c, nil
 }
 
+// errSkipped is the result of an address whose definition was given up.
+var errSkipped = errors.New("the channel cannot be started")
+
 // establish connects to the first address that answers as a queue manager does. A definition whose channel cannot be started
 // leaves it to the next one.
 func (c *Conn) establish(ctx context.Context) error {
+	type target struct {
+		by      *candidate
+		addr    string
+		skipped *atomic.Bool // shared by the addresses of a definition
+	}
+	var targets []target
 	all, err := c.opt.candidates()
 	for i := range all {
-		if err = c.connectBy(ctx, &all[i]); err == nil || ctx.Err() != nil || !passing(err) && !notStarted(err) {
-			return err
+		skipped := new(atomic.Bool)
+		for addr := range strings.SplitSeq(all[i].Addr, ",") {
+			targets = append(targets, target{&all[i], strings.TrimSpace(addr), skipped})
 		}
 	}
-	return err
-}
-
-func (c *Conn) connectBy(ctx context.Context, by *candidate) error {
-	err := by.bad
-	if err != nil {
-		return err
+	try := func(ctx context.Context, i int) (*link, error) {
+		switch t := targets[i]; {
+		case t.by.bad != nil:
+			return nil, t.by.bad
+		case t.skipped.Load():
+			return nil, errSkipped
+		default:
+			return openLink(ctx, &t.by.Options, t.addr)
+		}
 	}
-	for addr := range strings.SplitSeq(by.Addr, ",") {
-		if err = c.connectTo(ctx, &by.Options, strings.TrimSpace(addr)); err == nil || ctx.Err() != nil || !passing(err) {
+	for r := range stagger.Attempts(ctx, clock.Real(), len(targets), try, func(l *link) { l.nc.Close() }) {
+		if r.Err == errSkipped {
+			continue
+		}
+		if err = r.Err; err == nil {
+			err = c.connectOver(ctx, &targets[r.Index].by.Options, r.Value)
+		}
+		if err == nil || ctx.Err() != nil || !passing(err) && !notStarted(err) {
 			break
+		}
+		if !passing(err) {
+			targets[r.Index].skipped.Store(true)
 		}
 	}
 	return err
 }
 
 func (c *Conn) connectTo(ctx context.Context, o *Options, addr string) error {
-	err := c.connectLink(ctx, o, addr, &link{})
-	if err == errNoSyncGet {
-		err = c.connectLink(ctx, o, addr, &link{plainGets: true})
+	l, err := openLink(ctx, o, addr)
+	if err != nil {
+		return err
 	}
-	return err
+	return c.connectOver(ctx, o, l)
 }
 
-func (c *Conn) connectLink(ctx context.Context, o *Options, addr string, l *link) error {
+// openLink dials and agrees on the channel's values. It does not touch the connection, so several can run at once.
+func openLink(ctx context.Context, o *Options, addr string) (*link, error) {
+	l := &link{}
+	err := l.open(ctx, o, addr)
+	if err == errNoSyncGet {
+		l = &link{plainGets: true}
+		err = l.open(ctx, o, addr)
+	}
+	return l, err
+}
+
+func (l *link) open(ctx context.Context, o *Options, addr string) error {
 	nc, err := dial(ctx, o, addr)
 	if err != nil {
 		return err
 	}
 	l.init(nc)
-	l.atEnd = c.linkEnded
+	l.atEnd = func(error) {}
 	stop := context.AfterFunc(ctx, func() { nc.Close() })
 	err = l.handshake(o)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
-	if err != nil {
-		if nc.Close(); err == errNoSyncGet {
-			return err
-		}
-		return l.explain("MQCONN", o.QueueManager, ctx, err)
+	if err == nil {
+		return nil
 	}
+	if nc.Close(); err == errNoSyncGet {
+		return err
+	}
+	return l.explain("MQCONN", o.QueueManager, ctx, err)
+}
+
+// connectOver makes an open link the connection's.
+func (c *Conn) connectOver(ctx context.Context, o *Options, l *link) error {
+	l.atEnd = c.linkEnded
 	c.link = l
 	l.start()
 	if err := c.connect(ctx, o); err != nil {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/stagger"
 )
 
 const defaultPort = 1414
@@ -51,28 +53,38 @@ func connName(a net.Addr) string {
 	return host + "(" + port + ")"
 }
 
-// call tries the addresses of CONNAME in order, and returns a session with the first partner that accepts the channel.
+// call tries the addresses of CONNAME in order, and returns a session with the first partner that accepts the channel. It
+// does not wait out a silent one.
 func (e *Engine) call(ctx context.Context, d *definition, ping bool) (*session, error) {
 	remotes, err := parseAddresses(d.text("CONNAME"))
 	if err != nil {
 		return nil, err
 	}
-	worst := badAddress.because("CONNAME is blank")
-	for i, remote := range remotes {
-		nc, err := e.dial(ctx, d, remote)
-		if err == nil {
-			s := e.newSession(nc, d)
-			s.connName = connName(nc.RemoteAddr())
-			if err = s.during(ctx, func() error { return s.propose(ping) }); err == nil {
-				return s, nil
+	try := func(ctx context.Context, i int) (*session, error) {
+		nc, err := e.dial(ctx, d, remotes[i])
+		if err != nil {
+			return nil, err
+		}
+		s := e.newSession(nc, d)
+		s.connName = connName(nc.RemoteAddr())
+		if err = s.during(ctx, func() error { return s.propose(ping) }); err != nil {
+			if ctx.Err() != nil {
+				nc.Close() // a silent partner would not read the reason either
 			}
 			s.close(err)
 		}
-		if i == 0 || worst.kind == unreachable { // a refusal says more than a dead address
-			worst = classify(err)
+		return s, err
+	}
+	var worst *failure
+	for r := range stagger.Attempts(ctx, e.clk, len(remotes), try, func(s *session) { s.link.close(nil) }) {
+		if r.Err == nil {
+			return r.Value, nil
+		}
+		if worst == nil || worst.kind == unreachable { // a refusal says more than a dead address
+			worst = classify(r.Err)
 		}
 	}
-	return nil, worst
+	return nil, cmp.Or(worst, badAddress.because("CONNAME is blank"))
 }
 
 func (e *Engine) dial(ctx context.Context, d *definition, remote address) (net.Conn, error) {

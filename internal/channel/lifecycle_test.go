@@ -1,7 +1,10 @@
 package channel_test
 
 import (
+	"io"
+	"net"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -183,6 +186,30 @@ func TestSecondAddressIsTriedAtOnce(t *testing.T) {
 	p.alterSender("CONNAME('%s, %s') LOCLADDR('%s')", testnet.ConnName(testnet.FreeAddr(t)), p.b.ConnName(), local)
 	p.start()
 	p.a.WaitFor(chstatus, p.b.ConnName(), local)
+}
+
+// The first address accepts the connection and says nothing, as a process that hangs does.
+func TestSilentAddressIsNotWaitedOut(t *testing.T) {
+	testtier.Long(t)
+	p := newPair(t, "SHORTRTY(0) LONGRTY(0)")
+	silent, err := net.Listen("tcp", testnet.FreeAddr(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	p.alterSender("CONNAME('%s, %s')", testnet.ConnName(silent.Addr().String()), p.b.ConnName())
+	p.a.MQSC("START CHANNEL(A.B)")
+	first, err := silent.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer first.Close()
+	// The link's own limit for a silent partner is longer than this.
+	first.SetDeadline(time.Now().Add(25 * time.Second))
+	if _, err := io.ReadAll(first); err != nil {
+		t.Errorf("the first attempt was not given up: %v", err)
+	}
+	p.a.WaitFor(chstatus, "STATUS(RUNNING)", p.b.ConnName())
 }
 
 func TestLocalPortCanBeUsedAgainAtOnce(t *testing.T) {
