@@ -63,6 +63,16 @@ func (e *env) endReplicated(p *parsed, dir, qm string, ha *web.NativeHA, mode st
 	return nil
 }
 
+// isStarting reports whether the queue manager that a probe asks about has a process that is not ready yet.
+func (e *env) isStarting(args []string) bool {
+	dir, qm, err := mqmName(&parsed{args: args})
+	if err != nil {
+		return false
+	}
+	st, err := daemon.StatusOf(e.ctx, dir, qm)
+	return err == nil && st.Status == daemon.StatusStarting
+}
+
 // inactiveInstance returns the status of the instance that a probe asks about, if it runs and is not serving as the active one.
 func (e *env) inactiveInstance(args []string) *web.Status {
 	dir, qm, err := mqmName(&parsed{args: args})
@@ -140,6 +150,27 @@ func (e *env) standaloneCmd() *cobra.Command {
 		}}
 	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "confirm that the newest commits may be lost")
 	return c
+}
+
+func (e *env) markRestoredCmd() *cobra.Command {
+	return &cobra.Command{Use: "mark-restored QM", Short: "tell a replicated instance that its disk was restored", Args: cobra.ExactArgs(1),
+		Long: "mark-restored is for a stopped instance whose disk, file system or virtual machine was restored from a snapshot,\n" +
+			"which it cannot always detect. It then votes only after it has heard both other instances, so that it cannot\n" +
+			"help to elect one that lacks commits.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := dataDir(c)
+			if err != nil {
+				return err
+			}
+			if err := e.actAsOwner(dir, args[0]); err != nil {
+				return err
+			}
+			if err := daemon.MarkRestored(dir, args[0]); err != nil {
+				return err
+			}
+			fmt.Fprintf(e.stdout, "this instance of %s is marked as restored; its next start needs both other instances\n", args[0])
+			return nil
+		}}
 }
 
 // imageUser runs the container image.

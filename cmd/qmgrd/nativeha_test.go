@@ -199,7 +199,12 @@ func TestNativeHACommands(t *testing.T) {
 				return restarting(replica, replica.gives(exitNoStandby, "would be lost", "endmqm", "-x", "QM1"))
 			})
 	})
+	stopped.want(0, "marked as restored", "qmgrd", "mark-restored", "QM1")
 	stopped.start()
+	testnet.Eventually(t, "the instance to notice the mark", func() bool {
+		log, _ := os.ReadFile(filepath.Join(stopped.data, "QM1", "errors", "AMQERR01.LOG"))
+		return bytes.Contains(log, []byte("AMQ3207W"))
+	})
 	withRoles(t, hosts, func(_ *haHost, replicas []*haHost) error {
 		stopped = replicas[0]
 		return restarting(stopped, stopped.gives(0, "replica queue manager instance 'QM1' ended", "endmqm", "-x", "QM1"))
@@ -232,6 +237,7 @@ func TestNativeHACommands(t *testing.T) {
 	survivor.want(20, "--accept-loss", "qmgrd", "standalone", "QM1")
 	survivor.want(0, "no longer replicated", "qmgrd", "standalone", "QM1", "--accept-loss")
 	survivor.want(20, "is not replicated", "qmgrd", "standalone", "QM1", "--accept-loss")
+	survivor.want(20, "is not replicated", "qmgrd", "mark-restored", "QM1")
 	survivor.want(0, "started", "strmqm", "QM1")
 	survivor.want(0, `ROLE\(Not configured\)\n`, "dspmq", "-o", "nativeha")
 }

@@ -372,6 +372,9 @@ func (e *env) chkmqstarted(args []string) error {
 	if st := e.inactiveInstance(args); st != nil {
 		return replicaStarted(st.NativeHA)
 	}
+	if e.isStarting(args) { // a long recovery must not get the container killed
+		return e.probeInstance("/healthz", args)
+	}
 	return e.probeInstance("/readyz", args)
 }
 
@@ -405,7 +408,8 @@ func (e *env) probe(path string, args []string, also func(context.Context, *clie
 	if err != nil {
 		return withCode(1, err)
 	}
-	resp, err := cl.do(e.ctx, http.MethodGet, path, url.Values{}, nil)
+	// On a full disk, consumers must still get through to free space.
+	resp, err := cl.do(e.ctx, http.MethodGet, path, url.Values{"consumers": {""}}, nil)
 	if err != nil {
 		return withCode(1, err)
 	}

@@ -8,7 +8,7 @@ data:
     DEFINE QLOCAL(DEAD.LETTERS) REPLACE
     DEFINE AUTHINFO(PASSWORDS) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED) ADOPTCTX(YES) REPLACE
     ALTER QMGR DEADQ(DEAD.LETTERS) CONNAUTH(PASSWORDS)
-    DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) SSLCIPH(ANY_TLS12_OR_HIGHER) SSLCAUTH(OPTIONAL) REPLACE
+    DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) SSLCIPH(ANY_TLS12_OR_HIGHER) SSLCAUTH(OPTIONAL) HBINT(3) REPLACE
     DEFINE QLOCAL(APP.ORDERS) DEFPSIST(YES) REPLACE
     SET AUTHREC OBJTYPE(QMGR) GROUP('apps') AUTHADD(CONNECT,INQ)
     SET AUTHREC OBJTYPE(QUEUE) PROFILE('APP.**') GROUP('apps') AUTHADD(PUT,GET,BROWSE,INQ)
@@ -95,7 +95,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          startupProbe: # recovery takes as long as the log requires
+          startupProbe:
             exec: {command: [chkmqstarted]}
             periodSeconds: 2
             timeoutSeconds: 5

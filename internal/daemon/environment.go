@@ -21,8 +21,8 @@ func (d *daemon) readEnvironment(c *Config) error {
 	if list := os.Getenv("AMQ_SSL_ALLOWED_CIPHERS"); list != "" {
 		c.protections.allowCipherSpecs(list)
 	}
-	if !d.inContainer() {
-		return nil
+	if err := c.NativeHA.RefuseRecoveryGroup(d.inContainer()); err != nil || !d.inContainer() {
+		return err
 	}
 	if err := c.NativeHA.ReadEnvironment(); err != nil {
 		return err

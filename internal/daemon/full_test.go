@@ -77,6 +77,9 @@ func TestFullDiskSaysSo(t *testing.T) {
 	if code, b := ask("GET", "/readyz", ""); code != http.StatusServiceUnavailable || !strings.Contains(b, "disk is full") {
 		t.Errorf("/readyz: %d %s", code, b)
 	}
+	if code, b := ask("GET", "/readyz?consumers", ""); code != http.StatusOK { // as chkmqready and chkmqstarted ask
+		t.Errorf("/readyz?consumers: %d %s", code, b)
+	}
 	if code, _ := ask("GET", "/healthz", ""); code != http.StatusOK {
 		t.Errorf("/healthz: %d", code)
 	}

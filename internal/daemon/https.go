@@ -77,7 +77,10 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 func (d *daemon) serveHTTP(name string, server *web.Server, l net.Listener) {
 	d.group.Go(name, func(ctx context.Context) error {
 		defer context.AfterFunc(ctx, func() { server.Close() })()
-		return server.Serve(l)
+		if err := server.Serve(l); !d.steppedDown() { // which shuts the port
+			return err
+		}
+		return nil
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
@@ -25,7 +27,8 @@ var errReplicaEnded = errors.New("the replica was stopped")
 // replication is the state of a replicated queue manager's instance.
 type replication struct {
 	*nativeha.Instance
-	stopServers func() // ends what answers in place of the queue manager
+	dropOnce  sync.Once
+	droppedAt atomic.Pointer[time.Time] // when the clients were dropped
 }
 
 func init() {
@@ -36,6 +39,7 @@ func init() {
 
 // openStore opens the store. If the queue manager is replicated, it first waits until this instance is active.
 func (d *daemon) openStore(ctx context.Context, o store.Options) (store.Store, error) {
+	o.Progress = &d.starting.progress
 	if d.cfg.NativeHA.Enabled() {
 		return d.awaitPromotion(ctx, o)
 	}
@@ -65,18 +69,20 @@ func (d *daemon) awaitPromotion(ctx context.Context, o store.Options) (store.Sto
 	if err := d.refuseReplication(); err != nil {
 		return nil, err
 	}
-	instance, err := nativeha.Start(nativeha.Options{Config: d.cfg.NativeHA, QueueManager: d.opt.Name, Version: Version, Store: o, Log: d.log,
+	config := d.cfg.NativeHA
+	config.AssumeRestored = config.AssumeRestored && !wasRestarted() // nothing was restored while this process ran
+	instance, err := nativeha.Start(nativeha.Options{Config: config, QueueManager: d.opt.Name, Version: Version, Store: o, Log: d.log,
 		Keys: &tlsconfig.Keys{Log: d.log, Home: d.dir, PasswordFile: d.cfg.KeyPasswordFile}, ReadUsers: d.usersToImport})
 	if err != nil {
 		return nil, err
 	}
 	d.ha = &replication{Instance: instance}
+	d.starting.instance.Store(instance)
+	d.group.Go("role", d.watchRole)
 	_ = recordTakeover(d.dir, os.Geteuid()) // repeated, with a warning, at the promotion
 	d.metrics = append(d.metrics, instance.Metrics)
 	d.status.Store(StatusReplica)
-	if err := d.serveAsReplica(); err != nil {
-		return nil, err
-	}
+	d.serveAsReplica()
 	d.notify.send("READY=1\nSTATUS=" + StatusReplica)
 
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -131,43 +137,6 @@ func (d *daemon) announceReplica(ctx context.Context) error {
 		d.opt.OnReplica()
 	}
 	return nil
-}
-
-// restartIfSteppedDown is called after any failure. If this instance has lost the active role, it replaces the process, so that
-// nothing of the queue manager survives. It returns true instead if a stop is waiting in d.stops.
-func (d *daemon) restartIfSteppedDown() (stopWaiting bool) {
-	if d.ha == nil {
-		return false
-	}
-	if d.store != nil {
-		select {
-		case <-d.store.Failed():
-			<-d.ha.Done() // follows at once, with the cause
-		default:
-		}
-	}
-	if !d.ha.SteppedDown() {
-		return false
-	}
-	select {
-	case r := <-d.opt.Stops:
-		d.request(r)
-	default:
-	}
-	if len(d.stops) > 0 || d.opt.Restart == nil {
-		return len(d.stops) > 0
-	}
-	d.log.Warn().Str(obs.FieldAMQ, "AMQ3202W").Err(d.ha.Err()).
-		Msgf("instance %s of %s is no longer active, and restarts as a replica", d.cfg.NativeHA.Name, d.opt.Name)
-	d.services.signalAll()
-	d.act.keepAcrossExec()
-	err := d.opt.Restart()
-	if errors.Is(err, errStopSignalled) {
-		d.request(StopRequest{Mode: store.Immediate, Why: "a signal"})
-		return true
-	}
-	d.log.Error().Str(obs.FieldAMQ, "AMQ3203E").Err(err).Msg("the instance cannot restart itself")
-	return false
 }
 
 // endReplica ends an instance that was stopped before it served clients.
@@ -238,11 +207,25 @@ func (d *daemon) addNativeHA(f *features) error {
 
 // addReplicationStatus adds the instances, and what is wrong with them, to a status.
 func (d *daemon) addReplicationStatus(st *web.Status) {
-	if d.ha == nil {
+	instance := d.starting.instance.Load()
+	if instance == nil {
 		return
 	}
-	if st.NativeHA = d.ha.Status(); st.NativeHA.Waiting != "" {
+	st.NativeHA = instance.Status()
+	if instance.SteppedDown() && (st.Status == StatusRunning || st.Status == StatusStarting) {
+		st.Status, st.NativeHA.Waiting = StatusReplica, instance.Err().Error()
+	}
+	if err := d.stuck(); err != nil {
+		st.NativeHA.Waiting = err.Error()
+	}
+	if st.NativeHA.Waiting != "" {
 		st.Warnings = append(st.Warnings, st.NativeHA.Waiting)
+		return
+	}
+	for _, other := range st.NativeHA.Instances {
+		if other.Progress != "" {
+			st.Warnings = append(st.Warnings, "instance "+other.Name+" is "+other.Progress)
+		}
 	}
 }
 

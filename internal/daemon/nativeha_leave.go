@@ -23,6 +23,17 @@ func Standalone(dataDir, qm string) error {
 	})
 }
 
+// MarkRestored makes a stopped instance treat its directory as an old copy at its next start.
+func MarkRestored(dataDir, qm string) error {
+	return WhileStopped(dataDir, qm, func() error {
+		dir, _ := find(dataDir, qm)
+		if !hasReplicatedStore(dir) {
+			return fmt.Errorf("queue manager %s is not replicated", qm)
+		}
+		return nativeha.MarkRestored(dir)
+	})
+}
+
 func hasReplicatedStore(dir string) bool {
 	replicated, _ := nativeha.IsReplicated(dir) // the caller's next step reports a directory that cannot be read
 	return replicated

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -34,6 +35,11 @@ func (s StopSignals) Release() {
 
 var errStopSignalled = errors.New("a signal has asked the process to stop")
 
+// restartedVariable holds the id of a process that RestartProcess has replaced.
+const restartedVariable = "QMGRD_RESTARTED"
+
+func wasRestarted() bool { return os.Getenv(restartedVariable) == strconv.Itoa(os.Getpid()) }
+
 // RestartProcess replaces the process with a new run of its program, under the same process id. variables, as NAME=value,
 // replace those that the process started with. It returns only if it fails, or if a stop signal has come.
 func (s StopSignals) RestartProcess(variables ...string) error {
@@ -45,6 +51,7 @@ func (s StopSignals) RestartProcess(variables ...string) error {
 		return err
 	}
 	environment := slices.Clone(startEnvironment)
+	variables = append(variables, restartedVariable+"="+strconv.Itoa(os.Getpid()))
 	for _, variable := range variables {
 		name, _, _ := strings.Cut(variable, "=")
 		environment = slices.DeleteFunc(environment, func(v string) bool { return strings.HasPrefix(v, name+"=") })

@@ -53,6 +53,7 @@ type daemon struct {
 
 	instance   *standby.Active // nil unless a standby is permitted
 	wasStandby bool
+	starting   starting
 	ha         *replication // nil unless the queue manager is replicated
 
 	group     *obs.Group
@@ -90,6 +91,8 @@ type daemon struct {
 	foreground sync.Map
 
 	keyWarnings atomic.Pointer[[]string] // from the last reading of the key repository
+
+	damage atomic.Pointer[string] // that the background check has found
 
 	serving    atomic.Bool // the start is complete
 	configured atomic.Bool // the start-up scripts have run, including their deferred commands
@@ -205,6 +208,9 @@ func (d *daemon) start(ctx context.Context) error {
 	d.services.endLeftovers()
 	if cfg.NativeHA.Enabled() && d.opt.Restart != nil {
 		reapChildren()
+	}
+	if err := d.serveWhileStarting(); err != nil {
+		return err
 	}
 	so := storeOptions(d.dir, cfg)
 	if d.instance != nil {
@@ -344,6 +350,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 		Network: network{d}, Remote: d.runRemote,
 		CheckCertificate: d.keys.Recheck, SecurityFindings: d.checkSecurity,
 		Status:     d.statusNow,
+		Stuck:      d.stuck,
 		ServeMQI:   d.serveLocalMQI,
 		Metrics:    d.metrics,
 		Flows:      d.flows.ServeFlow,
@@ -370,6 +377,9 @@ func (d *daemon) statusNow() web.Status {
 	}
 	st.Warnings = append(st.Warnings, d.groupWarnings()...)
 	d.addReplicationStatus(&st)
+	if damage := d.damage.Load(); damage != nil {
+		st.Warnings = append(st.Warnings, *damage)
+	}
 	for _, f := range d.missingRuleFindings() {
 		st.Warnings = append(st.Warnings, f.Text+": "+f.Fix[0])
 	}
@@ -405,7 +415,7 @@ func (d *daemon) ready() {
 // abandon takes down a start that failed.
 func (d *daemon) abandon() error {
 	var errs []error
-	d.stopReplicaServers()
+	_ = d.claimSocket() // it cannot fail
 	if d.sock != nil {
 		d.sock.Close()
 	}

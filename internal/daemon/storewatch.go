@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -11,9 +12,29 @@ import (
 // watchStore logs the loss of the store's files. The store has failed by then, which stops the queue manager.
 func (d *daemon) watchStore(ctx context.Context) error {
 	if w, ok := d.store.(store.Watcher); ok && d.ha == nil { // replication watches its own files
+		d.group.Go("store check", d.scrubStore)
 		if err := w.Watch(ctx, time.Second); err != nil {
 			d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).
 				Msg("the queue manager's data is no longer on disk; restore the data directory, then start the queue manager")
+		}
+	}
+	return nil
+}
+
+// scrubStore reports damage that no read has met yet. The intact messages are still served.
+func (d *daemon) scrubStore(ctx context.Context) error {
+	for s, ok := d.store.(store.Scrubber); ok; {
+		var warning *string
+		if err := s.Scrub(ctx); err != nil {
+			warning = new(fmt.Sprintf("the data is damaged (%v); stop the queue manager and run qmgrd check %s, then restore a backup "+
+				"or start with --accept-loss", err, d.opt.Name))
+			d.log.Warn().Str(obs.FieldAMQ, "AMQ7048W").Msg(*warning)
+		}
+		d.damage.Store(warning)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-d.clk.After(store.ScrubEvery):
 		}
 	}
 	return nil

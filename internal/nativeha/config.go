@@ -21,6 +21,7 @@ import (
 const (
 	LocalStanza    = "NativeHALocalInstance"
 	InstanceStanza = "NativeHAInstance"
+	recoveryStanza = "NativeHARecoveryGroup"
 )
 
 const (
@@ -39,7 +40,11 @@ type Config struct {
 
 	HeartbeatInterval, HeartbeatTimeout time.Duration
 
+	AssumeRestored bool // each start treats the directory as a copy
+
 	hasLocalStanza bool
+	groupRole      string
+	recoveryGroups []bool // whether each is enabled
 }
 
 // Enabled reports whether the queue manager is configured for replication, even if incompletely.
@@ -52,6 +57,8 @@ func (c *Config) BeginStanza(name string) {
 		c.hasLocalStanza = true
 	case strings.ToLower(InstanceStanza):
 		c.Instances = append(c.Instances, replica.Instance{})
+	case strings.ToLower(recoveryStanza):
+		c.recoveryGroups = append(c.recoveryGroups, true)
 	}
 }
 
@@ -61,7 +68,10 @@ var Keys = map[string]func(c *Config, value string) error{
 	"nativehalocalinstance.keyrepository":     func(c *Config, v string) error { c.KeyRepository = v; return nil },
 	"nativehalocalinstance.certificatelabel":  func(c *Config, v string) error { c.CertificateLabel = v; return nil },
 	"nativehalocalinstance.cipherspec":        (*Config).setCipherSpec,
-	"nativehalocalinstance.plainreplication":  (*Config).setPlainReplication,
+	"nativehalocalinstance.plainreplication":  func(c *Config, v string) error { return yesOrNo(&c.PlainReplication, v) },
+	"nativehalocalinstance.assumerestored":    func(c *Config, v string) error { return yesOrNo(&c.AssumeRestored, v) },
+	"nativehalocalinstance.grouprole":         func(c *Config, v string) error { c.groupRole = v; return nil },
+	"nativeharecoverygroup.enabled":           (*Config).setRecoveryEnabled,
 	"nativehalocalinstance.localaddress":      (*Config).setLocalAddress,
 	"nativehalocalinstance.heartbeatinterval": func(c *Config, v string) error { return milliseconds(&c.HeartbeatInterval, v, 10, 60_000) },
 	"nativehalocalinstance.heartbeattimeout":  func(c *Config, v string) error { return milliseconds(&c.HeartbeatTimeout, v, 100, 120_000) },
@@ -152,8 +162,8 @@ func (c *Config) setCipherSpec(name string) error {
 	return nil
 }
 
-func (c *Config) setPlainReplication(value string) error {
-	if c.PlainReplication = strings.EqualFold(value, "YES"); !c.PlainReplication && !strings.EqualFold(value, "NO") {
+func yesOrNo(to *bool, value string) error {
+	if *to = strings.EqualFold(value, "YES"); !*to && !strings.EqualFold(value, "NO") {
 		return fmt.Errorf("%q: use YES or NO", value)
 	}
 	return nil

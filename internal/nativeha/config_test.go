@@ -75,6 +75,10 @@ func TestBadConfigurationStopsTheStart(t *testing.T) {
 		{local("HeartbeatInterval=5s"), "milliseconds"},
 		{local("HeartbeatInterval=500\nHeartbeatTimeout=600"), "twice the interval"},
 		{local("CipherSpec=ANY_TLS12"), "no KeyRepository"},
+		{local("GroupName=london\nGroupRole=Recovery"), "second live queue manager"},
+		{local("GroupRole=Live\nNativeHARecoveryGroup:\nGroupName=rome\nEnabled=Yes"), "Enabled=No"},
+		{"NativeHARecoveryGroup:\nGroupName=rome", "Enabled=No"},
+		{local("AssumeRestored=always"), "YES or NO"},
 		{local("CipherSpec=RC4"), "not supported"},
 		{local("CipherSpec=TLS_AES_128_GCM_SHA256"), "ANY_TLS13"},
 		{local("KeyRepository=missing/key"), "no private key"},
@@ -91,7 +95,7 @@ func TestBadConfigurationStopsTheStart(t *testing.T) {
 }
 
 func TestDisableStanzasLeavesTheRest(t *testing.T) {
-	text, changed := nativeha.DisableStanzas([]byte("Log:\r\n SegmentSize=4M\r\n" + stanzas + " # a comment\nStore: ; here\n MemoryLimit=2M\n"))
+	text, changed := nativeha.DisableStanzas([]byte("Log:\r\n SegmentSize=4M\r\n" + stanzas + "NativeHARecoveryGroup:\n Enabled=No\n # a comment\nStore: ; here\n MemoryLimit=2M\n"))
 	active := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.HasPrefix(line, "#") })
 	if want := "Log:\n SegmentSize=4M\n # a comment\nStore: ; here\n MemoryLimit=2M\n"; !changed || strings.Join(active, "\n") != want {
 		t.Errorf("changed %v:\n%s", changed, text)
@@ -114,5 +118,25 @@ func TestChartVariables(t *testing.T) {
 	if c.Name != "qm-1" || c.KeyRepository != "/etc/mqm/ha/pki/keys" || c.CertificateLabel != "ha" || c.CipherSpec != "ANY_TLS13" ||
 		!slices.Equal(c.Hosts(), []string{"replica-0", "replica-1", "replica-2"}) {
 		t.Errorf("%+v", c)
+	}
+}
+
+func TestRecoveryGroupVariables(t *testing.T) {
+	config, err := readConfig(t, stanzas+"NativeHALocalInstance:\n GroupRole=live\nNativeHARecoveryGroup:\n GroupName=rome\n Enabled=No")
+	must(t, err)
+	for _, c := range []struct{ role, name, enabled, want string }{
+		{"", "", "", ""},
+		{"Live", "rome", "false", ""},
+		{"Recovery", "rome", "false", "second live queue manager"},
+		{"Live", "rome", "", "MQ_NATIVE_HA_GROUP_RECOVERY_ENABLED=false"},
+		{"", "rome", "true", "MQ_NATIVE_HA_GROUP_RECOVERY_ENABLED=false"},
+	} {
+		t.Setenv("MQ_NATIVE_HA_GROUP_ROLE", c.role)
+		t.Setenv("MQ_NATIVE_HA_GROUP_RECOVERY_NAME", c.name)
+		t.Setenv("MQ_NATIVE_HA_GROUP_RECOVERY_ENABLED", c.enabled)
+		must(t, config.RefuseRecoveryGroup(false))
+		if err := config.RefuseRecoveryGroup(true); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 // MarkNew records that a directory was just created for an instance, so that the group may replace its store.
 func MarkNew(dir string) error { return replica.MarkNew(nil, dir) }
 
+// MarkRestored records that the directory of a stopped instance may be out of date.
+func MarkRestored(dir string) error { return replica.MarkRestored(nil, dir) }
+
 // IsReplicated reports whether a directory was created for an instance, or has joined a group.
 func IsReplicated(dir string) (bool, error) { return replica.IsReplicated(nil, dir) }
 
@@ -43,7 +46,7 @@ func DisableStanzas(ini []byte) (text string, changed bool) {
 		if name, isStanza := strings.CutSuffix(content, ":"); isStanza && !strings.Contains(name, "=") {
 			var c Config
 			c.BeginStanza(strings.TrimFunc(name, textfile.IsSpace))
-			inside = c.Enabled()
+			inside = c.Enabled() || len(c.recoveryGroups) > 0
 		}
 		if inside && content != "" {
 			lines[i], changed = "#"+line, true

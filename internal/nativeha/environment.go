@@ -16,12 +16,14 @@ const (
 	containerLabel = "ha"
 )
 
-func isOn(variable string) bool {
-	switch strings.ToUpper(os.Getenv(variable)) {
+func isOn(variable string) bool { return !isOff(os.Getenv(variable)) }
+
+func isOff(value string) bool {
+	switch strings.ToUpper(value) {
 	case "", "NO", "N", "FALSE", "F", "0":
-		return false
+		return true
 	}
-	return true
+	return false
 }
 
 // ContainerInstance returns the name of this container's instance, or "" if the environment does not ask for replication.
@@ -80,7 +82,7 @@ func (c *Config) ReadEnvironment() error {
 func ReadsVariable(name string) bool {
 	suffix, ours := strings.CutPrefix(name, Variable+"_")
 	switch suffix {
-	case "TLS", "CIPHERSPEC", "KEY_REPOSITORY", "IN_SYNC_TIMEOUT":
+	case "TLS", "CIPHERSPEC", "KEY_REPOSITORY", "IN_SYNC_TIMEOUT", "GROUP_ROLE", "GROUP_RECOVERY_ENABLED":
 	default:
 		ours = ours && strings.HasPrefix(suffix, "INSTANCE_")
 	}

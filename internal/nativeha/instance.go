@@ -28,9 +28,10 @@ type Options struct {
 
 // Instance is the local instance. It becomes active at most once, because no state of a queue manager may outlive its role.
 type Instance struct {
-	opt     Options
-	node    *replica.Node
-	started time.Time
+	opt      Options
+	node     *replica.Node
+	started  time.Time
+	logQueue *obs.LossyWriter // of node
 
 	// Set by AwaitActive.
 	store store.Store
@@ -47,20 +48,23 @@ func Start(o Options) (*Instance, error) {
 	if err := importUsers(o.Store, o.ReadUsers); err != nil {
 		return nil, err
 	}
+	var logQueue *obs.LossyWriter
+	config.Log, logQueue = newQueuedLog(o.Log)
 	node, err := replica.Start(config)
 	if err != nil {
+		logQueue.Flush()
 		return nil, err
 	}
 	for _, warning := range o.Keys.ExpiryWarnings(o.Store.Clock.Now()) {
 		o.Log.Warn().Str(obs.FieldAMQ, qmgr.MsgSecurityWarning).Msg("replication: " + warning)
 	}
-	return &Instance{opt: o, node: node, started: o.Store.Clock.Now()}, nil
+	return &Instance{opt: o, node: node, logQueue: logQueue, started: o.Store.Clock.Now()}, nil
 }
 
 func (o *Options) replicaConfig() (replica.Config, error) {
 	config := replica.Config{QueueManager: o.QueueManager, Name: o.Name, Instances: o.Instances, LocalAddress: o.bindAddress(),
 		HeartbeatInterval: o.HeartbeatInterval, HeartbeatTimeout: o.HeartbeatTimeout, AllowPlaintext: o.PlainReplication,
-		Version: o.Version, Store: o.Store, WatchInterval: time.Second, Log: o.Log}
+		Version: o.Version, Store: o.Store, WatchInterval: time.Second, Restored: o.AssumeRestored}
 	if o.Store.AcceptLoss {
 		return config, errors.New("--accept-loss is not needed: a damaged instance copies the data from the others")
 	}
@@ -114,5 +118,12 @@ func (i *Instance) Stop(ctx context.Context) error {
 			i.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ3204W").Err(err).Msg("the instance ends without a successor")
 		}
 	}
+	i.node.Checkpoint(ctx)
+	return i.Close()
+}
+
+// Close ends replication without handing over. It waits for the disk.
+func (i *Instance) Close() error {
+	defer i.logQueue.Flush()
 	return i.node.Close()
 }

@@ -129,7 +129,8 @@ func ofError(err error) *Problem {
 // fail writes a Problem.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := ofError(err)
-	if p.status >= http.StatusInternalServerError && p.status != http.StatusNotImplemented {
+	probe := r.URL.Path == "/readyz" || r.URL.Path == "/healthz" // it must not wait for a log on a disk that hangs
+	if p.status >= http.StatusInternalServerError && p.status != http.StatusNotImplemented && !probe {
 		s.log.Warn().Err(err).Str("path", r.URL.Path).Str("user", identityOf(r).User).Msg("request failed")
 	}
 	if p.status == http.StatusUnauthorized {

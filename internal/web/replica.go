@@ -3,6 +3,7 @@ package web
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -34,6 +35,7 @@ type NativeHAInstance struct {
 	Reachable bool      `json:"reachable"` // from the instance that reports
 	InSync    bool      `json:"inSync"`
 	Backlog   uint64    `json:"backlogBytes"`
+	Progress  string    `json:"progress,omitempty"` // what it is doing to catch up, or why it cannot
 	Version   string    `json:"version,omitempty"`
 	Heard     time.Time `json:"heard,omitzero"` // of its last report
 }
@@ -88,7 +90,7 @@ func (h *NativeHA) Refusal(qm string) string {
 	}
 }
 
-// NewReplica returns the server of an instance that does not run the queue manager. It needs neither Manager nor Store.
+// NewReplica returns the server of a process that does not run the queue manager, or not yet. It needs neither Manager nor Store.
 // With public, it serves only the metrics, and to anyone.
 func NewReplica(o Options, public bool) *Server {
 	s := New(o)
@@ -115,7 +117,11 @@ func NewReplica(o Options, public bool) *Server {
 		// Reply at once, although runmqsc may still be waiting for its input.
 		_ = http.NewResponseController(w).EnableFullDuplex()
 		w.Header().Set("Connection", "close")
-		return refuse("MQWB0111E", "%s", o.Status().NativeHA.Refusal(o.Name))
+		st := o.Status()
+		if st.NativeHA == nil {
+			return refuse("MQWB0111E", "%s", strings.Join(append([]string{"queue manager " + o.Name + " is starting"}, st.Warnings...), ": "))
+		}
+		return refuse("MQWB0111E", "%s", st.NativeHA.Refusal(o.Name))
 	})
 	return s
 }

@@ -103,6 +103,8 @@ type Options struct {
 	ErrorLog string
 	// Users is nil unless the queue manager is replicated.
 	Users UserFile
+	// Stuck returns why the process cannot go on, or nil. It may be nil.
+	Stuck func() error
 }
 
 // Server is the HTTP door of one manager.
@@ -404,8 +406,13 @@ func (s *Server) getStatus(w http.ResponseWriter, _ *http.Request) error {
 	return nil
 }
 
-// getHealth says that the process answers.
+// getHealth says that the process answers, and is not stuck.
 func (s *Server) getHealth(w http.ResponseWriter, _ *http.Request) error {
+	if s.opt.Stuck != nil {
+		if err := s.opt.Stuck(); err != nil {
+			return refuse("MQWB0111E", "%v", err)
+		}
+	}
 	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "live"})
 	return nil
 }
@@ -420,7 +427,7 @@ func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 			return refuse("MQWB0111E", "queue manager %s is running without its queue-sharing group", s.opt.Name)
 		}
 	}
-	if s.opt.Manager.DiskFull() {
+	if s.opt.Manager.DiskFull() && !r.URL.Query().Has("consumers") {
 		return refuse("MQWB0113E", "queue manager %s is running, but its disk is full: operations that need space are refused", s.opt.Name)
 	}
 	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "ready"})
