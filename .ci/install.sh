@@ -29,6 +29,9 @@ need mypy mypy
 need openssl openssl
 need ip iproute2
 need gcc build-essential
+need nft nftables
+need vde_switch vde-switch
+need wirefilter vde-wirefilter
 if ! /usr/bin/python3 -c 'import proton' 2>/dev/null || ! compgen -G '/usr/lib/*/sasl2/libplain.so*' >/dev/null; then
   [ -n "$updated" ] || { again apt update -q; updated=1; }
   again apt install -qy --no-install-recommends python3-qpid-proton libsasl2-modules

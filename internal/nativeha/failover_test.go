@@ -100,6 +100,56 @@ func TestNothingIsLostWithTheActiveDisk(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	r := start(t, "QM1")
+	r.underTraffic(func(progress func()) {
+		for range testnet.Rounds(t, 3, 30) {
+			progress()
+			r.loseActiveDisk()
+		}
+	})
+}
+
+// The released program also gets a copy from the current one, and must never be sent a format that it cannot read.
+func TestRollingUpgradeFromTheLastRelease(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	r := startRig(t, testnet.NewReleasedReplicated(t, "QM1", testnet.PreviousRelease))
+	r.MQSC("DEFINE QLOCAL(HUGE) DEFPSIST(YES) REPLACE")
+	huge := slices.Repeat([]string{strings.Repeat("x", 3<<20)}, 12) // the current program stages such a unit of work
+	r.underTraffic(func(progress func()) {
+		active := r.AwaitInSync()
+		first, last := r.others(active)[0], r.others(active)[1]
+		progress()
+		first.Upgrade()
+		r.AwaitInSync()
+		progress()
+		active.Upgrade()
+		for r.AwaitInSync() == last {
+			r.switchOver()
+		}
+		progress()
+		last.Stop()
+		r.put("HUGE", huge...) // more than the log retains
+		last.Launch()
+		r.AwaitInSync()
+		progress()
+		last.Upgrade()
+		r.AwaitInSync()
+		r.put("HUGE", huge...)
+		r.loseActiveDisk()
+	})
+	if got := bodies(r.messages("HUGE")); !slices.Equal(got, slices.Concat(huge, huge)) {
+		t.Errorf("HUGE has %d messages", len(got))
+	}
+	for _, n := range r.Instances {
+		if strings.Contains(n.Log(), "AMQ3206E") {
+			t.Error("an instance has given up its data")
+		}
+	}
+}
+
+// underTraffic runs a procedure beside producers, and then accounts for their messages. progress waits for further commits.
+func (r *rig) underTraffic(procedure func(progress func())) {
+	t := r.t
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -114,10 +164,7 @@ func TestNothingIsLostWithTheActiveDisk(t *testing.T) {
 			testnet.Eventually(t, "further commits", func() bool { return p.commits.Load() > before+3 })
 		}
 	}
-	for range testnet.Rounds(t, 3, 30) {
-		progress()
-		r.loseActiveDisk()
-	}
+	procedure(progress)
 	progress()
 	stop()
 	running.Wait()

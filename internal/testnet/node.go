@@ -87,7 +87,11 @@ func (n *Node) writeINI() {
 func (n *Node) create() {
 	n.t.Helper()
 	if n.DataDir = n.t.TempDir(); n.opt.Release != "" {
-		run(n.t, ".", Released(n.t, n.opt.Release), "create", n.Name, "--data", n.DataDir)
+		args := []string{"create", n.Name, "--data", n.DataDir}
+		if n.opt.instance != "" {
+			args = append(args, "--instance", n.opt.instance)
+		}
+		run(n.t, ".", Released(n.t, n.opt.Release), args...)
 		return
 	}
 	_, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance})

@@ -76,6 +76,9 @@ func run(t testing.TB, dir, program string, args ...string) string {
 func (n *Node) Upgrade() {
 	n.t.Helper()
 	n.Stop()
-	n.opt.Release = ""
-	n.Start()
+	if n.opt.Release = ""; n.opt.instance != "" {
+		n.Launch()
+	} else {
+		n.Start()
+	}
 }

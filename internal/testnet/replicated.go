@@ -29,6 +29,17 @@ type Replicated struct {
 // If existing is not nil, that stopped Process node becomes the last instance.
 func NewReplicated(t testing.TB, name, local string, existing *Node) *Replicated {
 	t.Helper()
+	return newReplicated(t, name, local, "", existing)
+}
+
+// NewReleasedReplicated is NewReplicated with the program of a released commit, which each instance uses until its Upgrade.
+func NewReleasedReplicated(t testing.TB, name, commit string) *Replicated {
+	t.Helper()
+	return newReplicated(t, name, "", commit, nil)
+}
+
+func newReplicated(t testing.TB, name, local, release string, existing *Node) *Replicated {
+	t.Helper()
 	r := &Replicated{t: t, stanzas: "NativeHALocalInstance:\n HeartbeatTimeout=1500\n" + local + "\n"}
 	for _, instance := range InstanceNames {
 		r.stanzas += fmt.Sprintf("NativeHAInstance:\n Name=%s\n ReplicationAddress=%s\n", instance, ConnName(FreeAddr(t)))
@@ -36,7 +47,7 @@ func NewReplicated(t testing.TB, name, local string, existing *Node) *Replicated
 	for i, instance := range InstanceNames {
 		n := existing
 		if n == nil || i < len(InstanceNames)-1 {
-			n = New(t, name, Options{Process: true, instance: instance})
+			n = New(t, name, Options{Process: true, Release: release, instance: instance})
 		}
 		n.opt.instance, n.opt.INI = instance, r.stanzas+"NativeHALocalInstance:\n Name="+instance+"\n"
 		n.writeINI()
