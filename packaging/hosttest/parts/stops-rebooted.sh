@@ -1,0 +1,4 @@
+for qm in ALONE CONNECTED; do
+  eventually unit_is $qm "$running"
+  survivors $qm Immediate reboot
+done
