@@ -153,7 +153,7 @@ func execIn(args []string) {
 	if args = args[1:]; args[0] == "--" {
 		args = args[1:]
 	}
-	cmd := c.command(filepath.Join(os.Getenv("BUILT"), args[0]), args[1:])
+	cmd := c.command(must(exec.LookPath(args[0])), args[1:])
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, os.Stdout, os.Stderr
 	orExit(cmd.Run())
 }
@@ -215,6 +215,7 @@ func kubectl(args []string) {
 		createSecret(args[3], args[4:])
 	case strings.HasPrefix(line, "apply -f "):
 		apply(args[2])
+	case line == "rollout status statefulset qm1": // apply has waited
 	default:
 		orExit(errors.ErrUnsupported)
 	}

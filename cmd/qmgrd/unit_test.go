@@ -321,13 +321,32 @@ func TestUnitStatusShowsABusyPortUntilTheListenerBinds(t *testing.T) {
 	h.awaitStatus("^Running; listener L cannot bind .*; listener UNWANTED cannot bind")
 	h.mqsc("STOP LISTENER(UNWANTED)")
 	h.awaitStatus("^Running; listener L cannot bind [^;]*$")
-	h.wantMetric(`qmgrd_listener_bind_failed{listener="L",qmgr="QM1"} 1`)
+	h.wantMetric(`qmgrd_listener_bind_failed{listener="L",qmgr="QM1",type="TCP"} 1`)
 	holder.Close()
 	h.awaitStatus("^Running$")
-	h.wantMetric(`qmgrd_listener_bind_failed{listener="L",qmgr="QM1"} 0`)
+	h.wantMetric(`qmgrd_listener_bind_failed{listener="L",qmgr="QM1",type="TCP"} 0`)
 	if got := statusJSON(t, h.data, "QM1").Listeners; len(got) != 1 || got[0].Name != "L" {
 		t.Errorf("listening: %v", got)
 	}
+}
+
+func TestUnitStatusShowsABusyAMQPPortUntilTheChannelBinds(t *testing.T) {
+	t.Parallel()
+	h := newUnitHost(t)
+	addr := testnet.FreeAddr(t)
+	_, port, _ := strings.Cut(addr, ":")
+	h.must(h.startUnit())
+	h.mqsc("DEFINE CHANNEL(A) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(" + port + ")\nSTART CHANNEL(A)")
+	h.want(0, "ended", "endmqm", "-i", "QM1")
+	holder, err := net.Listen("tcp", addr)
+	h.must(err)
+	defer holder.Close()
+	h.must(h.startUnit())
+	h.awaitStatus("^Running; AMQP channel A cannot listen on ")
+	h.wantMetric(`qmgrd_listener_bind_failed{listener="A",qmgr="QM1",type="AMQP"} 1`)
+	holder.Close()
+	h.awaitStatus("^Running$")
+	h.wantMetric(`qmgrd_amqp_listening{channel="A",qmgr="QM1"} 1`)
 }
 
 func (h *unitHost) wantMetric(line string) {

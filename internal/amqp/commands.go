@@ -119,7 +119,8 @@ func (e *Engine) stopCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
 func (e *Engine) stop(ch *channel) (wasRunning bool, err error) {
 	e.control.Lock()
 	defer e.control.Unlock()
-	wasRunning = e.closePort(ch)
+	wasRunning = e.closePort(ch) || e.unboundReason(ch) != ""
+	e.locked(func() { ch.unbound = "" })
 	e.disconnect(ch, "", "", "the channel was stopped")
 	return wasRunning, e.qm.SubmitState(startedRecord(ch.name, false)).Wait(context.Background())
 }

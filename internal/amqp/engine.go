@@ -93,8 +93,9 @@ type channel struct {
 	received, sent, rejected atomic.Int64
 
 	// Under Engine.mu.
-	port  *port // nil while the channel is stopped
-	conns map[*conn]struct{}
+	port    *port  // nil while the channel is stopped
+	unbound string // why it could not listen again after a restart, until it does or is stopped
+	conns   map[*conn]struct{}
 }
 
 // port is one run of a channel.
@@ -128,7 +129,7 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 		if d := e.definition(name); d == nil {
 			m.SubmitState(startedRecord(name, false))
 		} else if !e.opt.NoAutoStart {
-			_ = e.listen(d) // it is logged, and the queue manager is useful without this channel
+			e.resume(name)
 		}
 	}
 	return err
@@ -189,12 +190,15 @@ func (e *Engine) listen(d *objdef.Def) error {
 	ch := e.channel(name)
 	l, err := e.opt.Listen(addr)
 	if err != nil {
-		e.qm.Log().Error().Str(obs.FieldAMQ, "AMQ9218E").Str("channel", name).Err(err).Msgf("AMQP channel %s cannot bind %s", name, addr)
+		if e.unboundReason(ch) == "" { // retries do not fill the log
+			e.qm.Log().Error().Str(obs.FieldAMQ, "AMQ9218E").Str("channel", name).Err(err).Msgf("AMQP channel %s cannot bind %s", name, addr)
+		}
 		return fmt.Errorf("cannot listen on %s: %w", addr, err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	e.locked(func() {
+		ch.unbound = ""
 		ch.port = &port{addr: addr, started: e.clock.Now(), close: func() {
 			cancel()
 			l.Close()

@@ -148,26 +148,28 @@ func (h *listeners) closeAll() {
 	}
 }
 
-// listenerWarnings says which LISTENER objects could not bind their address.
+// listenerWarnings says which LISTENER objects and AMQP channels could not bind their address.
 func (d *daemon) listenerWarnings() (warnings []string) {
 	for _, o := range d.qm.List("*", qmgr.ClassListener) {
 		if st, _ := o.RunStatus(); st.Failure != "" {
 			warnings = append(warnings, "listener "+o.Name+" "+st.Failure)
 		}
 	}
+	d.amqp.Unbound(func(channel, why string) { warnings = append(warnings, "AMQP channel "+channel+" "+why) })
 	return warnings
 }
 
 func (d *daemon) listenerSamples(emit func(obs.Sample)) {
-	for _, o := range d.qm.List("*", qmgr.ClassListener) {
-		st, running := o.RunStatus()
-		sample := obs.Sample{Name: "qmgrd_listener_bind_failed", Help: "1 if the listener could not bind its address, 0 if it is running.",
-			Labels: []string{"qmgr", "listener"}, Values: []string{d.opt.Name, o.Name}}
-		if st.Failure != "" {
-			sample.Value = 1
-		} else if !running {
-			continue
-		}
-		emit(sample)
+	sample := func(name, kind string, failed float64) {
+		emit(obs.Sample{Name: "qmgrd_listener_bind_failed", Help: "1 while a listener or AMQP channel cannot bind its address.",
+			Labels: []string{"qmgr", "listener", "type"}, Values: []string{d.opt.Name, name, kind}, Value: failed})
 	}
+	for _, o := range d.qm.List("*", qmgr.ClassListener) {
+		if st, running := o.RunStatus(); st.Failure != "" {
+			sample(o.Name, "TCP", 1)
+		} else if running {
+			sample(o.Name, "TCP", 0)
+		}
+	}
+	d.amqp.Unbound(func(channel, _ string) { sample(channel, "AMQP", 1) })
 }

@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -156,7 +157,7 @@ func writeKeptRecords(w *seqWriter, v *volatile, qs []QID) error {
 	count := uint64(0)
 	for _, q := range qs {
 		for _, s := range v.seqs(q) {
-			rec, ok, err := v.read(q, s)
+			rec, ok, err := v.readToSave(q, s)
 			if err != nil {
 				return err
 			}
@@ -220,6 +221,7 @@ func readKept(fsys vfs.FS, dir string, fn func(q QID, s Seq, head, body []byte) 
 		if n != hn+bn || n > keptMaxRecord || off+n > size {
 			return errors.Join(append(bad, corrupt(name, where, "impossible lengths"))...)
 		}
+		membudget.CollectFor(n)
 		data := make([]byte, n)
 		if err := readFull(f, data, off); err != nil {
 			return errors.Join(append(bad, corrupt(name, where, "the file ends too early"))...)

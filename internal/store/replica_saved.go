@@ -22,7 +22,7 @@ func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
 	t := &Tx{}
 	for _, q := range queues {
 		for _, s := range b.vol.seqs(q) {
-			rec, ok, err := b.vol.read(q, s)
+			rec, ok, err := b.vol.readToSave(q, s)
 			if ok && err == nil {
 				key := be.AppendUint64(be.AppendUint32(nil, uint32(q)), uint64(s))
 				t.Set(tableSaved, key, slices.Concat(le.AppendUint32(nil, uint32(len(rec.Head))), rec.Head, rec.Body))

@@ -163,13 +163,16 @@ func (s *spill) grant(n int64) error {
 	return nil
 }
 
-// read returns head and body in one new piece of memory.
+// read returns head and body in new memory.
 func (s *spill) read(e extent) (head, body []byte, err error) {
 	b := make([]byte, uint64(e.head)+uint64(e.body))
 	if err := s.readInto(b, e); err != nil {
 		return nil, nil, err
 	}
 	head, body = b[:e.head:e.head], b[e.head:]
+	if len(body) > copyBuffer { // a get under syncpoint keeps the head, which must not keep the body in memory
+		head = append([]byte(nil), head...)
+	}
 	return head, body, s.checkBody(body, e)
 }
 

@@ -308,6 +308,19 @@ func (v *volatile) read(q QID, s Seq) (rec Rec, ok bool, err error) {
 	return v.readWith(q, s, Rec.clone)
 }
 
+// readToSave is read for a stop, which saves one message after another within the memory budget. The result must not be changed.
+// It does not wait for a reservation, whose holder may be a reader that ends only after the store.
+func (v *volatile) readToSave(q QID, s Seq) (rec Rec, ok bool, err error) {
+	v.mu.RLock()
+	var spilled extent
+	if m := v.queues[q]; m != nil {
+		spilled = m.file[s]
+	}
+	v.mu.RUnlock()
+	membudget.CollectFor(int64(spilled.body))
+	return v.readWith(q, s, func(r Rec) Rec { return r })
+}
+
 func (v *volatile) readWith(q QID, s Seq, inMemory func(Rec) Rec) (rec Rec, ok bool, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -32,13 +32,13 @@ func (r *Reservation) Reserve(ctx context.Context, n int) error {
 		return err
 	}
 	r.n = want
-	collectFor(int64(n))
+	CollectFor(int64(n))
 	return nil
 }
 
-// collectFor returns the previous holders' messages to the system if a very large one would not fit beside them. On a busy
+// CollectFor returns the previous holders' messages to the system if a very large one would not fit beside them. On a busy
 // machine the runtime stops doing that in order to save CPU time, and several would pile up.
-func collectFor(n int64) {
+func CollectFor(n int64) {
 	if n < Limit()/8 {
 		return
 	}

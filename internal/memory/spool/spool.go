@@ -5,6 +5,7 @@ package spool
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"sync/atomic"
 
@@ -25,6 +26,7 @@ type Spool struct {
 	chunks   []chunk
 	tail     []byte
 	excess   bool                  // a chunk is in memory because it could not be spilled
+	lost     error                 // the store has closed or failed, so chunks were dropped
 	turn     *Turn                 // held by an arriving message with excess
 	reserved membudget.Reservation // held by a departing message with excess
 }
@@ -35,7 +37,8 @@ type chunk struct {
 	spilled *store.Spilled
 }
 
-// New returns an empty spool. If to is nil, or its disk is full, the data stays in memory.
+// New returns an empty spool. If to is nil, or its disk is full, the data stays in memory. Once the store has closed or failed,
+// data beyond the limit is dropped, and reading the spool fails.
 func New(to store.Spiller) *Spool { return &Spool{to: to, limit: membudget.Limit() / 16} }
 
 // Len returns the number of bytes in the spool.
@@ -61,7 +64,11 @@ func (s *Spool) Write(p []byte) (int, error) {
 
 func (s *Spool) seal() {
 	if inMemory.Add(chunkSize) > s.limit && s.to != nil {
-		if spilled, err := s.to.Spill(s.tail); err == nil {
+		spilled, err := s.to.Spill(s.tail)
+		if errors.Is(err, store.ErrClosed) || errors.Is(err, store.ErrFailed) { // the queue manager is ending, and the message with it
+			s.lost, err = err, nil
+		}
+		if err == nil {
 			inMemory.Add(-chunkSize)
 			s.chunks, s.tail = append(s.chunks, chunk{spilled: spilled}), s.tail[:0]
 			return
@@ -105,6 +112,9 @@ func (s *Spool) TakeOver(r *membudget.Reservation) {
 // Drain writes the contents to w and frees the spool.
 func (s *Spool) Drain(w io.Writer) error {
 	defer s.Free()
+	if s.lost != nil {
+		return s.lost
+	}
 	scratch := buffers.Get(chunkSize)[:chunkSize]
 	defer buffers.Free(scratch)
 	for _, c := range s.chunks {
@@ -124,12 +134,16 @@ func (s *Spool) Drain(w io.Writer) error {
 
 // Load waits until r has room for the contents, returns them in one piece and frees the spool. The caller releases r.
 func (s *Spool) Load(ctx context.Context, r *membudget.Reservation) ([]byte, error) {
-	if err := r.Reserve(ctx, s.Len()); err != nil {
+	err := s.lost
+	if err == nil {
+		err = r.Reserve(ctx, s.Len())
+	}
+	if err != nil {
 		s.Free()
 		return nil, err
 	}
 	whole := bytes.NewBuffer(make([]byte, 0, s.Len()))
-	err := s.Drain(whole)
+	err = s.Drain(whole)
 	return whole.Bytes(), err
 }
 
@@ -148,5 +162,5 @@ func (s *Spool) Free() {
 	if s.turn != nil {
 		s.turn.add(-1)
 	}
-	s.chunks, s.tail, s.excess, s.turn = nil, nil, false, nil
+	s.chunks, s.tail, s.excess, s.lost, s.turn = nil, nil, false, nil, nil
 }
