@@ -139,7 +139,11 @@ func TestNotify(t *testing.T) {
 		}
 	}()
 	stop := runHere(t, Options{Name: "QM1", DataDir: t.TempDir(), Create: true})
-	if got := <-said; !strings.Contains(got, "READY=1") {
+	got := <-said
+	for got == "WATCHDOG=1" { // the watchdog starts a moment earlier
+		got = <-said
+	}
+	if !strings.Contains(got, "READY=1") {
 		t.Errorf("first %q", got)
 	}
 	if got := <-said; got != "WATCHDOG=1" {
