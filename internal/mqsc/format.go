@@ -60,13 +60,13 @@ func bareOrQuoted(v string) string {
 	return v
 }
 
-// quoteText puts a text in quotes. A blank one is ' ', as MQSC has no empty string. A line break cannot stand in a
+// quoteText puts a text in quotes. A blank one is ' ', as MQSC has no empty string. A line break or NUL cannot stand in a
 // script; it becomes a blank.
 func quoteText(v string) string {
 	if v == "" {
 		return "' '"
 	}
-	return "'" + strings.NewReplacer("'", "''", "\n", " ").Replace(v) + "'"
+	return "'" + strings.NewReplacer("'", "''", "\n", " ", "\x00", " ").Replace(v) + "'"
 }
 
 // FormatOptions of FormatDefine.
@@ -104,14 +104,10 @@ func FormatDefine(w io.Writer, kind attr.Kind, name string, vals []attr.Item, o 
 			}
 			continue
 		}
-		if strings.Contains(it.Val, "\n") {
-			lineEnd(&b, it.Key, obj, name)
-		}
+		noteBlanked(&b, it.Val, it.Key, obj, name)
 		lines = append(lines, formatItem(it))
 	}
-	if strings.Contains(name, "\n") {
-		lineEnd(&b, "the name", obj, name)
-	}
+	noteBlanked(&b, name, "the name", obj, name)
 	if o.Replace {
 		lines = append(lines, "REPLACE")
 	}
@@ -133,9 +129,13 @@ func FormatDefine(w io.Writer, kind attr.Kind, name string, vals []attr.Item, o 
 	return err
 }
 
-// lineEnd says in a comment what the script cannot: PCF and programs may give a text with line ends.
-func lineEnd(b *strings.Builder, what, obj, name string) {
-	b.WriteString("* " + what + " of " + obj + "(" + printable(name) + ") contains a line break, exported as a blank\n")
+// noteBlanked says in a comment what the script cannot hold: PCF and programs may give a text with any character.
+func noteBlanked(b *strings.Builder, text, what, obj, name string) {
+	for _, c := range [][2]string{{"\n", "a line break"}, {"\x00", "a NUL character"}} {
+		if strings.Contains(text, c[0]) {
+			b.WriteString("* " + what + " of " + obj + "(" + printable(name) + ") contains " + c[1] + ", exported as a blank\n")
+		}
+	}
 }
 
 // written reports whether the verb may give the attribute.
