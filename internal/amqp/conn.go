@@ -65,6 +65,7 @@ type conn struct {
 	mq        *qmgr.Conn
 	puts      batch
 	spoolTurn spool.Turn
+	held      heldMemory // safe for concurrent use
 	sessions  map[uint16]*session
 	links     int
 
@@ -138,6 +139,7 @@ func (c *conn) serve() {
 	defer c.recoverPanic()
 	defer c.end()
 	defer c.recoverPanic()
+	c.held.init(&c.e.memory)
 	err := c.login()
 	for err == nil {
 		err = c.nextFrame()

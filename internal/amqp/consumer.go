@@ -42,7 +42,8 @@ type consumer struct {
 	properties   qmgr.MsgHandle
 	memory       membudget.Reservation
 	unsettled    int
-	limit        int // of unsettled; MAXUMSGS can lower it
+	charged      int64 // for them, in heldMemory
+	limit        int   // of unsettled; MAXUMSGS can lower it
 
 	// Under conn.mu.
 	deliveryCount, credit uint32
@@ -221,6 +222,7 @@ func (l *consumer) finish() {
 		}
 	})
 	err := l.settle()
+	l.s.c.held.unsettled.Resize(&l.charged, 0)
 	l.node.close(l.mq)
 	if err = cmp.Or(err, l.unsubscribe(how.closed)); how.err == nil {
 		how.err = protocolError(err)

@@ -31,10 +31,11 @@ func (l *consumer) deliverNext() (more bool, err error) {
 	var ctx context.Context
 	l.s.c.locked(func() {
 		idle = len(l.settlements) == 0
-		if l.drain && idle && l.unsettled >= l.limit {
+		full := l.atLimit()
+		if l.drain && idle && full {
 			l.finishDrain()
 		}
-		drain, ready = l.drain, l.credit > 0 && l.unsettled < l.limit && l.hasSpace()
+		drain, ready = l.drain, l.credit > 0 && !full && l.hasSpace()
 		if l.waitCtx == nil {
 			l.waitCtx, l.endWait = context.WithCancel(l.ctx)
 		}
@@ -120,6 +121,12 @@ func (l *consumer) deliver(md *mqi.MD, body []byte, queue string) (err error) {
 	start, body := convertOutgoing(md, l.readProperties(), body, c.e.qm.Name())
 	if w.left = len(start) + len(body); l.maxEncoded != 0 && uint64(w.left) > l.maxEncoded {
 		return cmp.Or(w.withdraw(), l.tooBig())
+	}
+	if held := int64(min(w.left, spoolAbove)); w.left > c.frameSize || l.browse { // the client can keep it waiting
+		if !c.held.departing.Add(held) {
+			return cmp.Or(w.withdraw(), error(errNoMemory))
+		}
+		defer c.held.departing.Add(-held)
 	}
 	if l.presettled && w.unit != nil { // at most once: the message is removed before it is sent
 		var ready bool

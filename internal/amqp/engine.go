@@ -22,6 +22,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -64,6 +65,8 @@ func (r *Refusal) Error() string { return r.Err.Error() }
 
 // Engine is the qmgr.Component that runs all AMQP channels.
 type Engine struct {
+	memory membudget.Quota // for heldMemory
+
 	opt     Options
 	qm      *qmgr.Manager
 	clock   clock.Clock
@@ -107,7 +110,8 @@ type port struct {
 
 // New returns an engine without running channels.
 func New(o Options) *Engine {
-	return &Engine{opt: o, ready: make(chan struct{}), channels: map[string]*channel{}, clientIDs: map[string]*clientIDOwner{},
+	return &Engine{memory: membudget.Quota{Size: membudget.Limit() / budgetShare},
+		opt: o, ready: make(chan struct{}), channels: map[string]*channel{}, clientIDs: map[string]*clientIDOwner{},
 		subscribers: map[string]*consumer{}}
 }
 

@@ -25,6 +25,9 @@ const (
 // errRefused marks a refusal that has been logged.
 var errRefused = errors.New("the client was refused")
 
+// errTryLater marks a refusal for a passing fault.
+var errTryLater = errors.New("the client may try again")
+
 // login exchanges the protocol headers, the SASL frames if the client wants them, and the open frames.
 func (c *conn) login() error {
 	header, err := c.in.Header()
@@ -63,6 +66,9 @@ func (c *conn) authenticate() (credentials access.Credentials, identified bool, 
 	credentials, err = c.readCredentials()
 	if identified = err == nil && credentials.Given && !c.def.Yes("USECLTID"); identified {
 		err = c.identify(credentials)
+	}
+	if errors.Is(err, errTryLater) { // clients give up after any outcome but success, and retry after a closed socket
+		return credentials, identified, errRefused
 	}
 	outcome := codec.Ubyte(saslOK)
 	if err != nil {
@@ -160,12 +166,21 @@ func (c *conn) identify(credentials access.Credentials) (err error) {
 		a.User = credentials.User
 	}
 	if c.user, err = c.e.gate.Identify(c.ctx, c.nc, a); err == nil && c.e.qm.Access().ConnAuth() != rules {
-		err = &Refusal{"AMQ5540E", errors.New("CONNAUTH changed during the login")}
+		return c.postpone(&Refusal{"AMQ5540E", errors.New("CONNAUTH changed during the login")})
+	}
+	if reason(err) == mqi.MQRC_Q_MGR_NOT_AVAILABLE {
+		return c.postpone(err)
 	}
 	if err != nil {
 		return c.refuse(err, reasonError(mqi.MQRC_NOT_AUTHORIZED))
 	}
 	return nil
+}
+
+// postpone refuses a client in a way that makes it reconnect.
+func (c *conn) postpone(cause error) error {
+	report := codec.Errorf(codec.ConnectionForced, "the login cannot be checked now; try again")
+	return fmt.Errorf("%w: %w", errTryLater, c.refuse(cause, report))
 }
 
 // enter acquires what an identified client needs.

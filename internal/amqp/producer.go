@@ -35,6 +35,7 @@ type producer struct {
 	// The delivery that is arriving in several frames.
 	first   *codec.Transfer
 	partial *spool.Spool
+	charged int64 // for its tail, in heldMemory
 }
 
 // batch is the connection's uncommitted puts.
@@ -106,11 +107,16 @@ func (p *producer) stop(how ending) {
 		return
 	}
 	p.ended = true
-	p.partial.Free()
+	p.freePartial()
 	if !p.relay {
 		p.node.close(p.s.c.mq)
 	}
 	p.s.sendDetach(p.handle, how)
+}
+
+func (p *producer) freePartial() {
+	p.partial.Free()
+	p.s.c.held.arriving.Resize(&p.charged, 0)
 }
 
 // fail ends the link, after the messages that came before the failure have been settled.
@@ -155,6 +161,12 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 	if p.partial.Append(payload); !t.More {
 		return p.receiveSpooled()
 	}
+	if !c.held.arriving.Resize(&p.charged, int64(p.partial.Uncounted())) {
+		c.ch.rejected.Add(1)
+		c.warn("AMQ9510E", "lost its link to %.200q: %v", p.address, errNoMemory)
+		p.fail(errNoMemory)
+		return nil
+	}
 	if p.partial.MustWait() {
 		c.commitPuts()
 		return c.spoolTurn.Await(c.ctx, p.partial)
@@ -177,7 +189,7 @@ func (p *producer) receiveSpooled() error {
 }
 
 func (p *producer) endDelivery() {
-	p.partial.Free()
+	p.freePartial()
 	p.first, p.partial = nil, nil
 	p.deliveryCount++
 	if p.credit--; p.credit <= producerCredit/2 {

@@ -44,12 +44,19 @@ func New(to store.Spiller) *Spool { return &Spool{to: to, limit: membudget.Limit
 // Len returns the number of bytes in the spool.
 func (s *Spool) Len() int { return len(s.chunks)*chunkSize + len(s.tail) }
 
+// Uncounted returns the memory of the unfinished chunk. An owner of many spools must count it against the budget.
+func (s *Spool) Uncounted() int { return cap(s.tail) }
+
 // Append adds a copy of p.
 func (s *Spool) Append(p []byte) {
 	for len(p) > 0 {
 		room := chunkSize - len(s.tail)
 		n := min(len(p), room)
-		s.tail, p = append(buffers.Grow(s.tail, room), p[:n]...), p[n:]
+		grow := room
+		if len(s.chunks) == 0 { // a short sequence takes only what it needs
+			grow = n
+		}
+		s.tail, p = append(buffers.Grow(s.tail, grow), p[:n]...), p[n:]
 		if n == room {
 			s.seal()
 		}
