@@ -32,17 +32,16 @@ func connect(data, qm string) (*client, error) {
 	if err := paths.ValidName(qm); err != nil {
 		return nil, fmt.Errorf("%w: %v", daemon.ErrBadName, err)
 	}
+	data = paths.Locate(data, qm)
 	if _, err := os.Stat(filepath.Join(paths.Dir(data, qm), "qm.ini")); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s in %s", daemon.ErrNoSuch, qm, data)
-	} else if errors.Is(err, fs.ErrPermission) {
-		return nil, notAllowed(qm)
-	} else if err != nil {
+	} else if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
 	sock := paths.Socket(data, qm)
 	tr := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return paths.DialUnix(ctx, sock)
+			return paths.DialSocket(ctx, sock)
 		},
 		DisableCompression: true,
 	}
@@ -51,7 +50,7 @@ func connect(data, qm string) (*client, error) {
 
 func notAllowed(qm string) error {
 	return fmt.Errorf("%w: this user cannot open the socket of %s: run the command as root, as the queue manager's user or as a "+
-		"member of its administrators' group (qm.ini)", fs.ErrPermission, qm)
+		"member of its administrators' group (qm.ini), or let other users read the data directory", fs.ErrPermission, qm)
 }
 
 // restID is the identifier of the HTTP interface in front of a message, which is nothing to who typed a command.

@@ -27,7 +27,7 @@ func connectLocal(ctx context.Context, o mq.Options) (*mq.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := paths.DialUnix(ctx, paths.Socket(dir, o.QueueManager))
+	conn, err := paths.DialSocket(ctx, paths.Socket(paths.Locate(dir, o.QueueManager), o.QueueManager))
 	if err != nil {
 		return nil, cl.unreachable(err)
 	}

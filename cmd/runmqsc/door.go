@@ -44,7 +44,7 @@ type door struct {
 
 func newDoor(socket, qmgr string) *door {
 	t := &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return paths.DialUnix(ctx, socket) },
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return paths.DialSocket(ctx, socket) },
 		// A script's response begins when its first reply is there, which may be long after the request.
 		DisableCompression: true,
 	}
@@ -57,7 +57,7 @@ func (d *door) close()                      { d.http.CloseIdleConnections() }
 
 // probe implements scriptDoor.
 func (d *door) probe(ctx context.Context) error {
-	conn, err := paths.DialUnix(ctx, d.socket)
+	conn, err := paths.DialSocket(ctx, d.socket)
 	if err != nil {
 		return err
 	}

@@ -118,6 +118,7 @@ func (s *session) open() error {
 	if err := s.resolve(); err != nil {
 		return err
 	}
+	s.dir = paths.Locate(s.dir, s.qmgr)
 	s.door = newDoor(paths.Socket(s.dir, s.qmgr), s.qmgr)
 	return s.useGateway()
 }

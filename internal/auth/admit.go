@@ -63,10 +63,11 @@ type Outcome struct {
 	Proven bool   // the id comes from a password, a record or the channel, and not from the client's word alone
 	By     string // where the id comes from, for the log
 
-	Refused Stage
-	Why     string // of a refusal: what decided, with the name of the record or object
-	Wrong   bool   // credentials were given and are wrong: the answer is to be held up by FAILDLAY
-	Warn    []Warning
+	Refused     Stage
+	Why         string // of a refusal: what decided, with the name of the record or object
+	Wrong       bool   // credentials were given and are wrong: the answer is to be held up by FAILDLAY
+	Unavailable bool   // the credentials could not be checked, so the caller may try again
+	Warn        []Warning
 }
 
 // Warning is a record with WARN(YES) that would have refused.
@@ -86,7 +87,8 @@ func Admit(p *Policy, a *Attempt, dir Directory) Outcome {
 	if a.Given && p.checks(p.Client) {
 		if err := a.Verify(); err != nil {
 			o.refuse(StagePassword, "AUTHINFO(%s) CHCKCLNT(%s): %v", p.Name, p.Client, err)
-			o.Wrong = !errors.Is(err, ErrUnavailable)
+			o.Unavailable = errors.Is(err, ErrUnavailable)
+			o.Wrong = !o.Unavailable
 			return o
 		}
 		verified = true
@@ -198,7 +200,8 @@ func AdmitLocal(c *ConnAuth, id Identity, given bool, verify func() (user string
 		var err error
 		if who, err = verify(); err != nil {
 			o.refuse(StagePassword, "AUTHINFO(%s) CHCKLOCL(%s): %v", c.Name, c.Local, err)
-			o.Wrong = !errors.Is(err, ErrUnavailable)
+			o.Unavailable = errors.Is(err, ErrUnavailable)
+			o.Wrong = !o.Unavailable
 			return id, o
 		}
 		verified = true

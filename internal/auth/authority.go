@@ -117,11 +117,12 @@ func NewRecords(list []Record) *Records {
 }
 
 // MatchDirectory lets Has find records by DirectoryEntity. It must be called before the table is used.
-func (r *Records) MatchDirectory(canonical func(string) string) {
+func (r *Records) MatchDirectory(names Names) {
 	r.spellings = map[string][]recordKey{}
 	for k := range r.of {
-		name := DirectoryEntity(k.entityType, canonical(k.entity))
-		r.spellings[name] = append(r.spellings[name], k)
+		if name := names.inDirectory(k.entityType, k.entity); name != "" {
+			r.spellings[name] = append(r.spellings[name], k)
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ type Rule struct {
 	MCAUser string
 	Check   string // CHCKCLNT: ASQMGR REQDADM REQUIRED
 	Warn    bool
+
+	Names Names // compares CLNTUSER and USERLIST
 }
 
 // String names the record as SET CHLAUTH would.
@@ -98,7 +100,7 @@ func (r *Rule) maps(q *Query) bool {
 	}
 	switch r.Type {
 	case "USERMAP":
-		return q.User != "" && r.User == q.User
+		return q.User != "" && r.Names.refersToUser(r.User, q.User)
 	case "QMGRMAP":
 		return q.QMgr != "" && MatchStars(r.QMgr, q.QMgr)
 	case "SSLPEERMAP":
@@ -160,7 +162,7 @@ func BlockedUser(rules []Rule, channel, user string, admin bool) (*Rule, string)
 		return nil, ""
 	}
 	for _, u := range best.List {
-		if u == user || admin && strings.EqualFold(u, AnyAdmin) {
+		if best.Names.refersToUser(u, user) || admin && strings.EqualFold(u, AnyAdmin) {
 			return best, u
 		}
 	}

@@ -35,6 +35,7 @@ var (
 // Entry is a user of an LDAP directory.
 type Entry struct {
 	User, DN string
+	Stamp    string   // changes when the password does
 	Names    []string // the DirectoryEntity of each name of the user and of the user's groups
 }
 
@@ -49,6 +50,8 @@ type UserDirectory interface {
 	Cached(user string) (entry Entry, lookup <-chan struct{}, err error)
 	// FindQuickly is like Find, but prefers an outdated entry, or failure, to a slow directory.
 	FindQuickly(user string) (Entry, error)
+	// Recheck reads a cached entry again if it is more than a few seconds old. With wait, it waits as FindQuickly does.
+	Recheck(user string, wait bool)
 	// Canonical returns the form in which the directory's names are compared.
 	Canonical(name string) string
 	// Status is the value of LDAPCONN.

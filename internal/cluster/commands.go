@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/cluster/repos"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -17,8 +16,8 @@ import (
 
 func (s *Service) commands() []qmgr.Command {
 	return []qmgr.Command{
-		{Verb: "DISPLAY", Object: "CLUSQMGR", Authority: auth.Display, Run: s.displayMembers},
-		{Verb: "DISPLAY", Object: "TCLUSTER", Authority: auth.Display, Run: s.displayTopics},
+		{Verb: "DISPLAY", Object: "CLUSQMGR", Run: s.displayMembers},
+		{Verb: "DISPLAY", Object: "TCLUSTER", Run: s.displayTopics},
 		{Verb: "DISPLAY", Object: "APSTATUS", Run: s.displayApplications},
 		{Verb: "SUSPEND", Object: "QMGR", Run: s.suspendOrResume},
 		{Verb: "RESUME", Object: "QMGR", Run: s.suspendOrResume},

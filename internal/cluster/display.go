@@ -23,7 +23,7 @@ func (s *Service) ExtendDisplays(commands []qmgr.Command) {
 		switch class := objdef.ClassOf(attr.Kind(c.Object)); {
 		case c.Verb != "DISPLAY":
 		case c.Object == "QCLUSTER":
-			commands[i].Authority, commands[i].Run = auth.Display, s.displayQueues
+			commands[i].Run = s.displayQueues
 		case class == objdef.ClassQueue:
 			commands[i].Run = withClusterObjects(c.Run, s.displayQueues)
 		case class == objdef.ClassTopic:

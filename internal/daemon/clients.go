@@ -39,7 +39,7 @@ type clients struct {
 	// maxActive and maxChannels are MaxActiveChannels and MaxChannels of qm.ini; 0: no such limit.
 	maxActive, maxChannels int
 	repeats                *obs.Repeats
-	early                  early
+	early                  *early
 
 	mu     invariants.Mutex
 	active int                       // running instances
@@ -52,7 +52,7 @@ type client struct{ user, appl string }
 
 // newClients creates the server for client channels. It sets the clock and the logging of o.
 func newClients(qm *qmgr.Manager, log *zerolog.Logger, clk clock.Clock, k *tlsconfig.Keys, o fap.Options) *clients {
-	c := &clients{qm: qm, log: log, clk: clk, keys: k, inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{},
+	c := &clients{qm: qm, log: log, clk: clk, keys: k, early: &early{}, inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{},
 		repeats: obs.NewRepeats(func(d time.Duration, f func()) func() bool { return clk.AfterFunc(d, f).Stop })}
 	o.Clock, o.Log, o.Repeats = clk, log, c.repeats
 	o.MessageChannel = c.serveMessageChannel

@@ -12,7 +12,7 @@ import (
 )
 
 func limitedClients() *clients {
-	return &clients{inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{}}
+	return &clients{early: &early{}, inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{}}
 }
 
 // MAXINST bounds all instances of a channel, MAXINSTC those of one address; an ended one makes room. A refusal is logged

@@ -89,7 +89,7 @@ func doorOf(t *testing.T, commands ...string) (*doorway, string, context.CancelF
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	d := newDoorway(ctx, &clients{qm: qm, log: &log, clk: clock.Real(), keys: &tlsconfig.Keys{Log: &log}}, "L1", l)
+	d := newDoorway(ctx, &clients{qm: qm, early: &early{}, log: &log, clk: clock.Real(), keys: &tlsconfig.Keys{Log: &log}}, "L1", l)
 	t.Cleanup(func() {
 		cancel()
 		l.Close()

@@ -81,7 +81,7 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
 	}
-	if err := os.MkdirAll(o.DataDir, 0o750); err != nil {
+	if err := os.MkdirAll(o.DataDir, dataDirMode); err != nil {
 		return 0, err
 	}
 	sweep(o.DataDir)
@@ -121,7 +121,7 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 
 // usable makes the data directory, or says that it is the trouble and how to choose another.
 func usable(dir string) error {
-	err := os.MkdirAll(dir, 0o750)
+	err := os.MkdirAll(dir, dataDirMode)
 	if err == nil {
 		err = unix.Access(dir, unix.W_OK|unix.X_OK)
 	}

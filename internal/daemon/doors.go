@@ -43,6 +43,28 @@ func (d *daemon) openSocket() error {
 	return errors.Join(errs...)
 }
 
+// dataDirMode lets every user reach the local sockets. The queue managers' own directories are private.
+const dataDirMode = 0o755
+
+// openLocalSocket opens the socket on which every local user is held to the authority records. Administrators do not need it, so a
+// failure does not end the start.
+func (d *daemon) openLocalSocket() {
+	name := paths.LocalSocket(d.opt.DataDir, d.opt.Name)
+	l, err := paths.ListenUnix(name)
+	if err == nil {
+		if err = os.Chmod(name, 0o666); err != nil {
+			l.Close()
+		}
+	}
+	if err != nil {
+		d.log.Warn().Err(err).Msg("only administrators can use local commands, because the socket for other users cannot be opened")
+		return
+	}
+	options := d.webOptions(false)
+	options.LocalUsers = true
+	d.serveHTTP("local users", web.New(options), d.limited("local", l))
+}
+
 // metricsAddr is where containers of the vendor's have their metrics.
 const metricsAddr = ":9157"
 
@@ -59,7 +81,7 @@ func (d *daemon) openMetrics(addr string) {
 	}
 	d.metricsAt = l.Addr().String()
 	d.log.Info().Str("address", d.metricsAt).Msg("serving Prometheus metrics at /metrics without authentication (MQ_ENABLE_METRICS)")
-	d.serveHTTP("metrics", web.NewMetrics(d.webOptions(false)), l)
+	d.serveHTTP("metrics", web.NewMetrics(d.webOptions(false)), d.limited("metrics", l))
 }
 
 // isLoopback takes literal addresses and localhost only: another name may resolve to anything tomorrow.

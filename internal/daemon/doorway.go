@@ -10,11 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
-	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 const (
@@ -47,6 +44,8 @@ func newDoorway(ctx context.Context, c *clients, name string, l net.Listener) *d
 	d.wg.Go(d.run)
 	return d
 }
+
+func (d *doorway) portLog() portLog { return portLog{d.c.log, d.c.repeats, d.name} }
 
 // leave counts one less inside.
 func (d *doorway) leave() {
@@ -81,7 +80,7 @@ func (d *doorway) run() {
 			}
 			return
 		case err != nil:
-			d.c.log.Warn().Err(err).Str("listener", d.name).Msg("accept failed, trying again")
+			d.portLog().acceptFailed(err)
 			select {
 			case <-d.c.clk.After(acceptPause):
 			case <-d.ctx.Done():
@@ -100,7 +99,7 @@ func (d *doorway) meet(nc net.Conn) {
 		return
 	}
 	if drop, why := d.c.early.enter(nc, d.c.clk.Now()); drop != nil {
-		d.refuse(drop, why)
+		d.portLog().refuse(drop, why)
 		if drop == nc {
 			return
 		}
@@ -123,19 +122,6 @@ func (d *doorway) meet(nc net.Conn) {
 	})
 }
 
-// refuse closes a peer for which there is no room any more. A flood of them does not flood the log.
-func (d *doorway) refuse(nc net.Conn, why error) {
-	defer nc.Close()
-	entry := func() *zerolog.Event {
-		return d.c.log.Warn().Str(obs.FieldAMQ, "AMQ9513E").Str("listener", d.name)
-	}
-	if d.c.repeats.Allow("AMQ9513E "+d.name, func(left int) {
-		entry().Int("left_out", left).Msgf("listener %s: %d more connections were refused in the last minute", d.name, left)
-	}) {
-		entry().Stringer("peer", nc.RemoteAddr()).Msgf("connection refused: %v", why)
-	}
-}
-
 // firstByte tells TLS from plain.
 func (d *doorway) firstByte(nc net.Conn) (net.Conn, error) {
 	if err := nc.SetReadDeadline(d.c.clk.Now().Add(firstByteTime)); err != nil {
@@ -148,7 +134,7 @@ func (d *doorway) firstByte(nc net.Conn) (net.Conn, error) {
 	if err := nc.SetReadDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
-	p := &begun{Conn: nc, first: b[:], early: &d.c.early, left: sync.OnceFunc(d.leave)}
+	p := &begun{Conn: nc, first: b[:], early: d.c.early, left: sync.OnceFunc(d.leave)}
 	if b[0] == tlsRecord {
 		return tls.Server(&coalesce.Conn{Conn: p}, p.hello.Watch(d.tlsConfig(p))), nil
 	}

@@ -20,6 +20,10 @@ const (
 	// have are a crowd.
 	maxTally    = 1000
 	crowdMargin = 32
+	// minEarly peers are let in however few descriptors are left.
+	minEarly = 16
+	// maxSpareFiles bounds the descriptors that are kept from such peers, for the store and for connected applications.
+	maxSpareFiles = 1024
 )
 
 // early holds the peers that have not connected yet. When there are enough of them the oldest makes room for the newcomer, if it
@@ -27,11 +31,14 @@ const (
 // that are on their way get through. Where most of the latest have not connected it is no rush but a crowd, and the oldest makes room
 // at once: whoever comes and goes to be always young locks nobody out either. The zero value is ready.
 type early struct {
-	mu   invariants.Mutex
-	open map[pair]*earlyPeer
-	all  list.List             // of *earlyPeer, the oldest first
-	by   map[string]*earlyHost // the same of one host
-	ends tally
+	files int // the process's limit on descriptors; 0 if there is none
+
+	mu    invariants.Mutex
+	open  map[pair]*earlyPeer
+	all   list.List             // of *earlyPeer, the oldest first
+	by    map[string]*earlyHost // the same of one host
+	ends  tally
+	short bool // descriptors ran short, and these peers have not been reduced to minEarly since
 }
 
 // pair is the addresses of a connection. A peer may use one port of his for several of ours.
@@ -78,10 +85,29 @@ type earlyPeer struct {
 
 // enter notes a peer. It returns the one that the caller has to close, the newcomer or one that makes room for it, and why.
 func (e *early) enter(nc net.Conn, now time.Time) (drop net.Conn, why error) {
-	p := &earlyPeer{nc: nc, at: pairOf(nc.LocalAddr(), nc.RemoteAddr()), since: now}
-	p.host = hostOf(p.at.remote)
+	at := pairOf(nc.LocalAddr(), nc.RemoteAddr())
+	return e.enterAs(nc, at, hostOf(at.remote), now)
+}
+
+// limits returns the number of peers that may be waiting when nc arrives: in all, and from one host. mu is held.
+func (e *early) limits(nc net.Conn) (all, ofHost int) {
+	if e.files == 0 {
+		return maxEarly, maxEarlyAddr
+	}
+	all = min(maxEarly, e.files/2)
+	// The kernel hands out the lowest free descriptor, so a high one shows that few are left.
+	if e.short = descriptorOf(nc) >= e.files-min(e.files/6, maxSpareFiles) || e.short && len(e.open) > minEarly; e.short {
+		all = minEarly
+	}
+	return all, min(maxEarlyAddr, e.files/4)
+}
+
+// enterAs is enter for a peer that is known by other names than its addresses.
+func (e *early) enterAs(nc net.Conn, at pair, host string, now time.Time) (drop net.Conn, why error) {
+	p := &earlyPeer{nc: nc, at: at, host: host, since: now}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	maxAll, maxOfHost := e.limits(nc)
 	if e.open == nil {
 		e.open, e.by = map[pair]*earlyPeer{}, map[string]*earlyHost{}
 	}
@@ -91,12 +117,15 @@ func (e *early) enter(nc net.Conn, now time.Time) (drop net.Conn, why error) {
 	var oldest *earlyPeer
 	crowd := false
 	switch of := e.by[p.host]; {
-	case of != nil && of.Len() >= maxEarlyAddr:
+	case of != nil && of.Len() >= maxOfHost:
 		oldest, crowd = of.Front().Value.(*earlyPeer), of.ends.crowd()
-		why = fmt.Errorf("%d connections from %s have not completed the handshake, which is the maximum", maxEarlyAddr, p.host)
-	case len(e.open) >= maxEarly:
+		why = fmt.Errorf("%d connections from %s have not completed the handshake, which is the maximum", maxOfHost, p.host)
+	case len(e.open) >= maxAll:
 		oldest, crowd = e.all.Front().Value.(*earlyPeer), e.ends.crowd()
-		why = fmt.Errorf("%d connections have not completed the handshake, which is the maximum", maxEarly)
+		why = fmt.Errorf("%d connections have not completed the handshake, which is the maximum", maxAll)
+		if maxAll == minEarly {
+			why = fmt.Errorf("%d connections have not completed the handshake, and nearly all %d file descriptors are in use (ulimit -n)", len(e.open), e.files)
+		}
 	}
 	if oldest != nil {
 		if !crowd && now.Sub(oldest.since) < earlyGrace {

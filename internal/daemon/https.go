@@ -59,6 +59,7 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 		return err
 	}
 	d.httpAddr = l.Addr().String()
+	l = d.limited("http", l)
 	options := d.webOptions(insecure)
 	if config == nil {
 		d.log.Warn().Str("address", d.httpAddr).Msg("any local user can administer this queue manager (--http-insecure)")

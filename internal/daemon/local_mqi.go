@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // serveLocalMQI serves the client protocol to a program on the local socket. No channel is involved: CHCKLOCL applies.
@@ -24,6 +25,7 @@ func (d *daemon) serveLocalMQI(conn net.Conn, peer auth.Identity) {
 			credentials(&attempt, &r)
 			return d.qm.Access().AdmitLocal(ctx, peer, attempt.Credentials)
 		},
+		Connected: func(fap.ConnectRequest, auth.Identity) { web.LoggedIn(conn) },
 	}
 	options := fap.Options{Clock: d.clk, Log: d.log, Repeats: d.clients.repeats, Spiller: store.SpillerOf(d.store)}
 	fap.New(backend, options).ServeConn(d.group.Context(), conn)

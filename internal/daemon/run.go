@@ -80,6 +80,7 @@ type daemon struct {
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]
 
+	early      early        // the peers of all ports that have not logged in
 	bindSocket func() error // claimSocket, once
 
 	before string       // how the last process ended; a start that fails says no more than that
@@ -202,6 +203,7 @@ func (d *daemon) start(ctx context.Context) error {
 	d.listeners = newListeners(d.group, d.log, d.act)
 	d.metrics = append(d.metrics, d.listenerSamples)
 	d.services = newServices(d.log, d.dir, d.clk)
+	d.early.files = descriptorLimit()
 	d.bindSocket = sync.OnceValue(d.claimSocket)
 	d.services.installPath, d.services.bindSocket = d.opt.InstallPath, d.bindSocket
 	d.services.sharedDir = d.instance != nil
@@ -317,12 +319,13 @@ func (d *daemon) openDoors() error {
 		fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths})
 	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
 	d.clients.failOpen, d.clients.protections = d.cfg.FailOpen, d.cfg.enforced()
-	d.clients.awaitedRule = d.awaitedRule
+	d.clients.awaitedRule, d.clients.early = d.awaitedRule, &d.early
 	d.clients.maxChannels, d.clients.maxActive = int(d.cfg.MaxChannels), int(d.cfg.MaxActiveChannels)
 	d.qm.SetClientHost(d.clients)
 	d.balanced.server.Store(d.clients.srv)
 	d.clients.channels = d.channels
 	d.listeners.open(d.clients.serve)
+	d.openLocalSocket()
 	d.channels.Ready()
 	d.amqp.Ready(amqpGate{d.clients})
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/replica"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -133,11 +134,21 @@ func (d *daemon) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
 	add(d.metricsAt != "", "the metrics at "+d.metricsAt+" need no credentials", "restart without MQ_ENABLE_METRICS, and scrape the HTTPS port")
 	add(d.acceptsPlainPasswords(defs), "channels without TLS accept plaintext passwords from other machines",
 		"set PlainPasswords=NO in the Security stanza of qm.ini, and restart")
+	add(d.replicatesOpenly(), "replication has no TLS, so whoever reaches its port can read and replace the data",
+		"set KeyRepository and remove PlainReplication in the NativeHALocalInstance stanza of every instance, and restart them")
 	add(d.cfg.FailOpen, "FailClosed=NO ignores protections that are configured", "set FailClosed=YES in qm.ini, and restart")
 	if err := d.cfg.protections.access.Refusal; err != nil {
 		list = append(list, finding(err.Error(), "remove its stanza from qm.ini, and restart"))
 	}
 	return list
+}
+
+// replicatesOpenly reports whether another machine can reach a replication port that has no TLS.
+func (d *daemon) replicatesOpenly() bool {
+	ha := &d.cfg.NativeHA
+	remote := func(address string) bool { return !isLoopback(hostOf(address)) }
+	return ha.PlainReplication && ha.KeyRepository == "" && (strings.Trim(ha.LocalAddress, ":") != "" && remote(ha.LocalAddress) ||
+		slices.ContainsFunc(ha.Instances, func(i replica.Instance) bool { return remote(i.Address) }))
 }
 
 func issuerFindings(issuers []token.Issuer) (list []audit.Finding) {

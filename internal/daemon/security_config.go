@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -59,7 +60,8 @@ var securityKeys = map[string]func(c *Config, v string){
 	"apiexitlocal.module":  func(c *Config, v string) { c.protections.cannotEnforce("ApiExitLocal " + v) },
 	"apiexitcommon.module": func(c *Config, v string) { c.protections.cannotEnforce("ApiExitCommon " + v) },
 
-	"channels.chlauthearlyadopt": func(c *Config, v string) { c.protections.access.LateAdopt = v != "" && isOff(v) },
+	"security.directoryadmingroup": setDirectoryAdminGroup,
+	"channels.chlauthearlyadopt":   func(c *Config, v string) { c.protections.access.LateAdopt = v != "" && isOff(v) },
 	"security.clusterqueueaccesscontrol": func(c *Config, v string) {
 		if c.protections.access.ClusterQueues = strings.ToUpper(v); !isOneOf(v, "", "XMITQ") {
 			c.protections.access.ClusterQueues = "RQMNAME"
@@ -108,6 +110,15 @@ func setPlainPasswords(c *Config, v string) error {
 	return yesNoKey(func(c *Config) *bool { return &c.PlainPasswords })(c, v)
 }
 
+// setDirectoryAdminGroup takes only a DN, because whoever can create a group could choose a short name.
+func setDirectoryAdminGroup(c *Config, v string) {
+	if c.protections.access.AdminGroup = ""; directory.IsFullDN(v) {
+		c.protections.access.AdminGroup = v
+	} else if v != "" {
+		c.Warnings = append(c.Warnings, "DirectoryAdminGroup makes nobody an administrator, because it is not the full DN of a group")
+	}
+}
+
 func setMinimumRSAKeySize(c *Config, v string) {
 	var err error
 	if c.protections.tls.MinRSABits, err = strconv.Atoi(cmp.Or(v, "0")); err != nil {
@@ -130,7 +141,7 @@ func (p *protections) requireOCSP(required bool) {
 // enforced returns the protections that apply.
 func (c *Config) enforced() protections {
 	if c.FailOpen {
-		return protections{}
+		return protections{access: access.Settings{AdminGroup: c.protections.access.AdminGroup}}
 	}
 	return c.protections
 }

@@ -73,7 +73,7 @@ func (d *daemon) serveAsReplica() {
 		if l, err := net.Listen("tcp", metricsAddr); err != nil {
 			d.log.Error().Err(err).Msgf("MQ_ENABLE_METRICS: cannot serve metrics on %s", metricsAddr)
 		} else {
-			d.serveStarting("metrics", l, true)
+			d.serveStarting("metrics", d.limited("metrics", l), true)
 		}
 	}
 	d.act.refuseIdle(true)

@@ -126,7 +126,8 @@ func (e *exporter) setmqaut(d *objdef.Def) {
 
 // isDefaultAuthrec reports whether a record is one of those that Create makes, unchanged.
 func (e *exporter) isDefaultAuthrec(d *objdef.Def) bool {
-	if d.Get("ENTTYPE") != "GROUP" || d.Get("ENTITY") != objdef.OwnerGroup && d.Get("ENTITY") != e.m.OwnerGroup() {
+	group := d.Get("ENTITY")
+	if d.Get("ENTTYPE") != "GROUP" || group != objdef.OwnerGroup && (group != e.m.OwnerGroup() || !e.m.Access().IsCreatorGroup(group)) {
 		return false
 	}
 	t, p := d.Get("OBJTYPE"), d.Get("PROFILE")

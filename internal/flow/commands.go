@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -16,17 +15,12 @@ const msgRejected = "AMQ8985E"
 
 var findingMessages = map[graph.Severity]string{graph.Error: msgRejected, graph.Warning: "AMQ8986W", graph.Info: "AMQ8987I"}
 
-// Commands returns the MQSC handlers. DISPLAY needs +dsp on the queue manager. The rest is for administrators only,
-// because flows run with full authority.
+// Commands returns the MQSC handlers.
 func (e *Engine) Commands() []qmgr.Command {
 	var list []qmgr.Command
 	add := func(verb string, run func(*qmgr.Request) *attr.Reply, objects ...string) {
 		for _, object := range objects {
-			c := qmgr.Command{Verb: verb, Object: object, Run: adminOnly(run)}
-			if verb == "DISPLAY" {
-				c.Authority, c.Run = auth.Display, run
-			}
-			list = append(list, c)
+			list = append(list, qmgr.Command{Verb: verb, Object: object, Run: run})
 		}
 	}
 	add("DEFINE", e.edit, "FLOW", "FNODE", "FWIRE", "ESQL", "AGGRPOL")
@@ -41,15 +35,6 @@ func (e *Engine) Commands() []qmgr.Command {
 	add("STOP", e.stopCommand, "FLOW")
 	add("RESOLVE", e.resolveCommand, "AGGR")
 	return list
-}
-
-func adminOnly(run func(*qmgr.Request) *attr.Reply) func(*qmgr.Request) *attr.Reply {
-	return func(r *qmgr.Request) *attr.Reply {
-		if !r.Identity().Admin {
-			return command.Failed(mqi.MQRC_NOT_AUTHORIZED, msgRejected, "only an administrator can change or control message flows")
-		}
-		return run(r)
-	}
 }
 
 // rejectf fails a command, with one message for each line of the text.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -79,7 +78,7 @@ func (e *Engine) serve(r *http.Request, path string, id auth.Identity) *httpmsg.
 	switch {
 	case in == nil:
 		return httpmsg.Fault(http.StatusNotFound, "no running flow serves this path")
-	case !in.flow.admits(id):
+	case !id.Admin && !e.qm.Access().IsListed(id, in.flow.httpUsers, in.flow.httpGroups):
 		in.flow.logf(zerolog.WarnLevel, in.node, "user %.64q is not in HTTPUSER or HTTPGRP", id.User)
 		return httpmsg.Fault(http.StatusForbidden, "user %.64s is not in HTTPUSER or HTTPGRP of the flow", id.User)
 	}
@@ -92,10 +91,6 @@ func (e *Engine) serve(r *http.Request, path string, id auth.Identity) *httpmsg.
 		return httpmsg.Fault(http.StatusServiceUnavailable, "%d requests are already waiting", maxWaitingRequests)
 	}
 	return in.exchange(r, c)
-}
-
-func (f *flow) admits(id auth.Identity) bool {
-	return id.Admin || slices.Contains(f.httpUsers, id.User) || slices.ContainsFunc(id.Groups, func(g string) bool { return slices.Contains(f.httpGroups, g) })
 }
 
 // httpInputFor prefers an exact path, and then the longest that ends in *.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
@@ -22,8 +21,8 @@ const (
 
 func (s *Service) commands() []qmgr.Command {
 	return []qmgr.Command{
-		{Verb: "DISPLAY", Object: "GROUP", Authority: auth.Display, Run: s.displayGroup},
-		{Verb: "DISPLAY", Object: "CFSTATUS", Authority: auth.Display, Run: s.displayStructureStatus},
+		{Verb: "DISPLAY", Object: "GROUP", Run: s.displayGroup},
+		{Verb: "DISPLAY", Object: "CFSTATUS", Run: s.displayStructureStatus},
 		{Verb: "RESET", Object: "CFSTRUCT", Run: s.failStructure},
 		{Verb: "RECOVER", Object: "CFSTRUCT", Run: s.recoverStructure},
 	}

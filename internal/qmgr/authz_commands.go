@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -14,79 +15,80 @@ import (
 
 // The authorities that commands need of somebody who is no administrator.
 
-// verbAuths are the authorities that a command on an object needs over it.
-var verbAuths = map[string]auth.Auth{"ALTER": auth.Change, "DELETE": auth.Delete, "CLEAR": auth.Clear, "START": auth.Control,
-	"STOP": auth.Control, "PING": auth.Control, "RESET": auth.ControlX, "RESOLVE": auth.ControlX, "PURGE": auth.Control}
+const msgRejected = "AMQ8985E"
 
-// commandNeeds are commands that are not about one object: what they need over the queue manager.
-var commandNeeds = map[string]auth.Auth{
-	"ALTER QMGR": auth.Change, "PING QMGR": auth.Display, "REFRESH SECURITY": auth.Change, "REFRESH QMGR": auth.Change,
-	"SET AUTHREC": auth.Change, "DELETE AUTHREC": auth.Change, "SET CHLAUTH": auth.Change, "STOP CONN": auth.Change,
-	"DISPLAY AUTHREC": auth.Display, "DISPLAY AUTHSERV": auth.Display, "DISPLAY CHLAUTH": auth.Display,
-	"DISPLAY CONN": auth.Display, "DISPLAY ENTAUTH": auth.Display, "DISPLAY PUBSUB": auth.Display,
-	"DISPLAY QMSTATUS": auth.Display, "DISPLAY CHSTATUS": auth.Display, "DISPLAY QMGR": auth.Display,
-	"DISPLAY APSTATUS": auth.Display,
-}
-
-// needs lists what a command needs; ok is false for commands that administrators alone may give.
-func (x *exec) needs() (list []access.Need, ok bool) {
+// needs lists what a command needs under its rule.
+func (x *exec) needs(rule access.Rule) []access.Need {
 	c := x.c
-	if h := x.handler; h != nil && h.Authority != 0 {
-		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: h.Authority}}, true
-	}
-	if a, ok := commandNeeds[c.Verb+" "+c.Object]; ok {
-		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: a}}, true
-	}
-	if c.Verb == "DISPLAY" {
-		return nil, displayFiltered[c.Object] // what may not be seen is left out
-	}
-	if c.Object == "SUB" || c.Object == "TOPICSTR" {
-		return x.topicNeeds()
+	switch rule.Scope {
+	case access.Listed:
+		return nil // what may not be seen is left out
+	case access.Topic:
+		return x.topicNeeds(rule.Auth)
+	case access.QueueManager:
+		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: rule.Auth}}
 	}
 	class := objdef.ClassOf(attr.Kind(c.Object))
-	t := objdef.AuthTypeOf(class)
-	if t == "" {
-		return nil, false
-	}
 	if class == ClassChannel && (c.Kind == "CHANNEL(CLNTCONN)" || command.ParamOf(c, "CHLTYPE") == "CLNTCONN") {
-		class, t = ClassClntconn, string(ClassClntconn)
+		class = ClassClntconn
 	}
-	if c.Verb == "DEFINE" {
-		list = append(list, access.Need{Type: t, Name: objdef.ClassProfile, Auth: auth.Create})
-		if like := command.ParamOf(c, "LIKE"); !objdef.Blank(like) {
-			list = append(list, access.Need{Type: t, Name: like, Auth: auth.Display})
+	t := objdef.AuthTypeOf(class)
+	if rule.Scope == access.Object {
+		if c.Verb == "DELETE" && command.Yes(c, "PURGE") {
+			rule.Auth |= auth.Clear
 		}
-		if x.m.Lookup(class, c.Name) != nil {
-			list = append(list, access.Need{Type: t, Name: c.Name, Auth: auth.Change})
-		}
-		return list, true
+		return []access.Need{{Type: t, Name: c.Name, Auth: rule.Auth}}
 	}
-	a := verbAuths[c.Verb]
-	if c.Verb == "DELETE" && command.Yes(x.c, "PURGE") {
-		a |= auth.Clear
+	list := []access.Need{{Type: t, Name: objdef.ClassProfile, Auth: rule.Auth}}
+	if like := command.ParamOf(c, "LIKE"); !objdef.Blank(like) {
+		list = append(list, access.Need{Type: t, Name: like, Auth: auth.Display})
 	}
-	return []access.Need{{Type: t, Name: c.Name, Auth: a}}, a != 0
+	if x.m.Lookup(class, c.Name) != nil {
+		list = append(list, access.Need{Type: t, Name: c.Name, Auth: auth.Change})
+	}
+	return list
 }
 
 // topicNeeds are the needs of commands on subscriptions and topic strings: over the topic.
-func (x *exec) topicNeeds() ([]access.Need, bool) {
-	topic, a := x.c.Name, auth.Clear
+func (x *exec) topicNeeds(a auth.Auth) []access.Need {
+	topic, scheme := x.c.Name, pubsub.SchemeTopic
 	if x.c.Object == "SUB" {
-		a = auth.Control
-		if x.c.Verb == "DEFINE" && x.m.Lookup(ClassSub, x.c.Name) == nil {
-			return nil, true // checked when LIKE and TOPICOBJ have said what the topic is: maySub
+		name := x.c.Name
+		if x.c.Verb != "DEFINE" {
+			name, _ = x.subName() // the command reports a missing one
 		}
-		scheme := pubsub.SchemeTopic
-		if o := x.m.Lookup(ClassSub, x.c.Name); o != nil {
-			topic, scheme = o.Def().SubExtra().Topic, subScheme(o.Def())
-		} else {
-			topic = ""
+		d := accessHost{x.m}.Def(ClassSub, name)
+		if topic = ""; d != nil {
+			topic, scheme = d.SubExtra().Topic, subScheme(d)
+		} else if x.c.Verb == "DEFINE" {
+			return nil // checked when LIKE and TOPICOBJ have said what the topic is: maySub
 		}
-		topic = aboveWild(topic, scheme)
-	} else {
-		topic = aboveWild(topic, pubsub.SchemeTopic)
 	}
-	return []access.Need{{Type: "TOPIC", Auth: a, Topic: topic}}, true
+	return []access.Need{{Type: "TOPIC", Auth: a, Topic: aboveWild(topic, scheme)}}
+}
+
+// mayTarget checks the attributes of a definition that direct the queue manager to another object, program or user.
+func (x *exec) mayTarget(d, old *Def) *attr.Reply {
+	if x.id.Admin {
+		return nil
+	}
+	for _, alternatives := range x.m.access.TargetNeeds(x.id.User, d, old) {
+		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.missing(&n); return lacks == 0 }) {
+			return x.requireNeed(&alternatives[0])
+		}
+	}
+	return nil
+}
+
+// missing is what the command's user lacks. The creator of a dynamic queue lacks nothing over it.
+func (x *exec) missing(n *access.Need) (lacks auth.Auth, by []string) {
+	lacks, by = x.m.access.Missing(&x.id, n)
+	if lacks != 0 && n.Type == "QUEUE" && !x.id.Unproven {
+		if o := x.m.Lookup(ClassQueue, n.Name); o != nil && o.made.Load().by(x.id.User) {
+			return 0, nil
+		}
+	}
+	return lacks, by
 }
 
 // maySub checks the definition of a subscription by somebody who is no administrator: CTRL over its topic; to have its
@@ -169,20 +171,18 @@ func (x *exec) subUser(old *Def) string {
 	return x.id.User
 }
 
-// displayFiltered are the DISPLAY commands whose lists leave out what the user has no DSP for.
-var displayFiltered = map[string]bool{"QUEUE": true, "QLOCAL": true, "QALIAS": true, "QREMOTE": true, "QMODEL": true, "QSTATUS": true,
-	"TOPIC": true, "CHANNEL": true, "PROCESS": true, "NAMELIST": true, "AUTHINFO": true, "COMMINFO": true, "LISTENER": true,
-	"SERVICE": true, "LSSTATUS": true, "SVSTATUS": true, "SUB": true, "SBSTATUS": true}
-
 // authorized refuses somebody who is no administrator and lacks what the command needs.
 func (x *exec) authorized() *attr.Reply {
 	if x.id.Admin {
 		return nil
 	}
-	list, ok := x.needs()
-	if !ok {
-		list = []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.SystemAuth}}
+	rule, _ := access.CommandRule(x.c.Verb, x.c.Object)
+	if rule.Scope == access.Administrator {
+		r := x.denied(&access.Need{Type: "QMGR", Name: objdef.SelfProfile}, 0, nil)
+		r.Msgs = append(r.Msgs, attr.Message{ID: msgRejected, Inserts: []string{"only an administrator can run " + x.c.Verb + " " + x.c.Object}})
+		return r
 	}
+	list := x.needs(rule)
 	for i := range list {
 		if r := x.requireNeed(&list[i]); r != nil {
 			return r
@@ -204,7 +204,7 @@ func (x *exec) requireNeed(n *access.Need) *attr.Reply {
 			lacks, by = l, append(by, b...)
 		}
 	} else {
-		lacks, by = x.m.access.Missing(&x.id, n)
+		lacks, by = x.missing(n)
 	}
 	if lacks == 0 {
 		return nil
@@ -262,7 +262,7 @@ func (x *exec) maySee(o *Object) bool {
 	if t == "" {
 		return false
 	}
-	l, _ := x.m.access.Missing(&x.id, &access.Need{Type: t, Name: o.Name, Auth: auth.Display})
+	l, _ := x.missing(&access.Need{Type: t, Name: o.Name, Auth: auth.Display})
 	return l == 0
 }
 

@@ -82,8 +82,8 @@ func (c *Conn) openEvent(h *handle, od *mqi.OD) mqi.Event {
 	return e
 }
 
-// mayOpen checks the options of an open over one object, and those that need a right over the queue manager too. Who made
-// the object (made, nil when that does not count) needs only the latter, when he acts for himself.
+// mayOpen checks the options of an open over one object, and those that need a right over the queue manager too. The creator
+// of the object (made, nil when that does not count) needs only the latter, also as an alternate user.
 func (c *Conn) mayOpen(op string, h *handle, od *mqi.OD, objType, name string, more auth.Auth, made *maker) error {
 	if c.mayAll(h.opts, od.AlternateUserID) {
 		return nil
@@ -99,7 +99,7 @@ func (c *Conn) mayOpen(op string, h *handle, od *mqi.OD, objType, name string, m
 			n.Auth |= o.auth
 		}
 	}
-	if !made.by(c.who.User) || id.User != c.who.User {
+	if !made.by(id.User) {
 		if err := c.require(op, id, n, e); err != nil {
 			return err
 		}
@@ -109,7 +109,8 @@ func (c *Conn) mayOpen(op string, h *handle, od *mqi.OD, objType, name string, m
 
 // mayOpenQueue checks the open of a queue, by the definition that was named: whoever may use an alias need not have
 // rights over its target. A queue that is named with another queue manager counts as its transmission queue, unless a
-// record for that queue manager (RQMNAME) says something of whoever it is for. Who made a dynamic queue may do with it what he likes, for himself.
+// record for that queue manager (RQMNAME) says something of whoever it is for.
+// The creator of a dynamic queue has full authority over it.
 func (c *Conn) mayOpenQueue(op string, h *handle, od *mqi.OD, r *resolved) error {
 	switch {
 	case c.mayAll(h.opts, od.AlternateUserID):
@@ -293,7 +294,7 @@ func (s *subscribing) maySubscribe(filter string, scheme pubsub.Scheme, a auth.A
 		n.Auth |= auth.SetID
 	}
 	e.Qualifier, e.QName = mqi.MQRQ_SUB_DEST_NOT_AUTHORIZED, n.Name
-	if !h.res.path[0].made.Load().by(c.who.User) || id.User != c.who.User {
+	if !h.res.path[0].made.Load().by(id.User) {
 		if err := c.require("MQSUB", id, n, e); err != nil {
 			return err
 		}
@@ -317,7 +318,7 @@ func (s *subscribing) mayUseDest(d *Def) error {
 	}
 	c.m.access.CompleteGroups(c.lookupContext(), id)
 	n, made := c.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), id)
-	if n == nil || made.by(c.who.User) && id.User == c.who.User {
+	if n == nil || made.by(id.User) {
 		return nil // nobody can put there: resumedQueue says so; or it is his own
 	}
 	if o := c.m.Lookup(ClassQueue, n.Name); n.Type == "QUEUE" && n.Name == d.Get("DEST") && o != nil && o.Queue != nil {

@@ -79,8 +79,9 @@ func (x *exec) resetQStats() *attr.Reply {
 			continue
 		}
 		if !x.id.Admin {
-			n := access.Need{Type: "QUEUE", Name: o.Name, Auth: auth.Display | auth.Change}
-			if lacks, by := x.m.access.Missing(&x.id, &n); lacks != 0 {
+			rule, _ := access.CommandRule("RESET", "QSTATS")
+			n := access.Need{Type: "QUEUE", Name: o.Name, Auth: rule.Auth}
+			if lacks, by := x.missing(&n); lacks != 0 {
 				if one {
 					return x.denied(&n, lacks, by)
 				}

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -294,6 +295,8 @@ func storeReason(op, object string, err error) error {
 		return nil
 	case backend.Reason(err) != 0:
 		return mqi.Wrap(op, object, backend.Reason(err), err)
+	case errors.Is(err, store.ErrFull) && obs.LacksDescriptors(err):
+		return mqi.Wrap(op, object, mqi.MQRC_RESOURCE_PROBLEM, err)
 	case errors.Is(err, store.ErrFull) && (op == "MQPUT" || op == "MQPUT1"):
 		return mqi.Wrap(op, object, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, err)
 	case errors.Is(err, store.ErrFull):

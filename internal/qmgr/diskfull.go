@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -33,10 +34,17 @@ func (m *Manager) noteStore(tx *store.Tx, err error) {
 		return
 	}
 	now := clock.Ticks(m.opt.Clock.Now())
-	d.refused.Store(now)
-	d.full.Store(true)
+	noFiles := obs.LacksDescriptors(err)
+	if !noFiles {
+		d.refused.Store(now)
+		d.full.Store(true)
+	}
 	last := d.told.Load()
 	if last != 0 && now-last < int64(fullEvery) || !d.told.CompareAndSwap(last, now) {
+		return
+	}
+	if noFiles {
+		m.opt.Log.Error().Str("amq", "AMQ6109E").Err(err).Msg("operations that need a new log file are refused: " + obs.NoDescriptors)
 		return
 	}
 	d.tell.Store(true)

@@ -257,6 +257,8 @@ func (p *Pending) Wait(ctx context.Context) *attr.Reply {
 // storeFailed makes the reply for a change that the store refused, or did not finish.
 func (m *Manager) storeFailed(err error) *attr.Reply {
 	switch {
+	case errors.Is(err, store.ErrFull) && obs.LacksDescriptors(err):
+		return command.Failed(mqi.MQRC_RESOURCE_PROBLEM, command.MsgUnexpected, obs.NoDescriptors)
 	case errors.Is(err, store.ErrFull):
 		return command.Failed(mqi.MQRC_STORAGE_MEDIUM_FULL, command.MsgDiskFull, m.opt.Name)
 	case errors.Is(err, store.ErrClosed):

@@ -15,6 +15,9 @@ type rule func(x *exec, d, old *Def, o *Object) *attr.Reply
 
 // check runs the rules of a definition's kind. old is nil for a new object.
 func (x *exec) check(d, old *Def, o *Object) *attr.Reply {
+	if r := x.mayTarget(d, old); r != nil {
+		return r
+	}
 	for _, f := range rulesOf(d.Kind) {
 		if r := f(x, d, old, o); r != nil {
 			return r

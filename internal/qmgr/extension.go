@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -20,10 +19,8 @@ type Command struct {
 	Verb, Object string
 	// Types restricts the handler: for CHANNEL to channels of these types, otherwise to these values of TYPE.
 	Types []string
-	// Authority is what a user who is not an administrator needs over the queue manager. With zero, the core's rule for
-	// the command applies; a command without a rule needs +system.
-	Authority auth.Auth
-	// Run is called with no lock held. It returns the reply, or the result of Change.Submit.
+	// Run is called with no lock held, once the command's row in access.Commands allows it.
+	// It returns the reply, or the result of Change.Submit.
 	Run func(*Request) *attr.Reply
 }
 

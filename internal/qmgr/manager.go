@@ -32,7 +32,7 @@ type Options struct {
 	Clock   clock.Clock
 	Log     *zerolog.Logger
 	User    string // user id the manager runs as
-	Group   string // that user's group; owns the SYSTEM objects beside group mqm when not blank
+	Group   string // that user's primary group
 	Version string
 	// InstallPath returns the directory of the installation. It may be nil.
 	InstallPath func() string

@@ -18,7 +18,7 @@ func (m *Manager) Clock() clock.Clock { return m.opt.Clock }
 // Log returns the queue manager's logger.
 func (m *Manager) Log() *zerolog.Logger { return m.opt.Log }
 
-// OwnerGroup returns the group that owns the SYSTEM objects in addition to mqm, or "".
+// OwnerGroup returns the primary group of the queue manager's user, to which earlier releases granted the SYSTEM objects.
 func (m *Manager) OwnerGroup() string { return m.opt.Group }
 
 // QmgrDefault returns the initial value of CERTLABL or SSLKEYR, which depend on the name and the data directory.

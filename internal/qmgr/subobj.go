@@ -48,8 +48,12 @@ func (x *exec) subName() (string, *attr.Reply) {
 		}
 		return x.c.Name, nil
 	}
-	for _, o := range x.list(x.m.SubNameByID(id), ClassSub) {
-		if strings.EqualFold(o.Def().Get("SUBID"), id) && (x.c.Name == "" || x.c.Name == o.Name) {
+	list := x.m.List // other commands need CTRL, not DSP
+	if x.c.Verb == "DISPLAY" {
+		list = x.list
+	}
+	for _, o := range list(x.m.SubNameByID(id), ClassSub) {
+		if d := o.Def(); d != nil && strings.EqualFold(d.Get("SUBID"), id) && (x.c.Name == "" || x.c.Name == o.Name) {
 			return o.Name, nil
 		}
 	}

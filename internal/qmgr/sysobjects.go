@@ -141,26 +141,21 @@ func (c *creator) chlauth(s attr.SystemObject) error {
 	return nil
 }
 
-// authrecs gives the owning groups every authority over the objects, and the right to make more.
+// authrecs gives the group mqm every authority over the objects, and the right to make more.
 func (c *creator) authrecs() error {
-	groups := []string{objdef.OwnerGroup}
-	if g := c.m.opt.Group; g != "" && g != objdef.OwnerGroup {
-		groups = append(groups, g)
+	const g = objdef.OwnerGroup
+	if err := c.authrec("QMGR", objdef.SelfProfile, g, objdef.AuthsOf["QMGR"]); err != nil {
+		return err
 	}
-	for _, g := range groups {
-		if err := c.authrec("QMGR", objdef.SelfProfile, g, objdef.AuthsOf["QMGR"]); err != nil {
+	for t := range objdef.AuthsOf {
+		if err := c.authrec(t, objdef.ClassProfile, g, []string{objdef.CrtAuth}); err != nil {
 			return err
 		}
-		for t := range objdef.AuthsOf {
-			if err := c.authrec(t, objdef.ClassProfile, g, []string{objdef.CrtAuth}); err != nil {
+	}
+	for _, s := range c.made {
+		if t := objdef.AuthTypeOf(objdef.ClassOf(s.Kind)); t != "" {
+			if err := c.authrec(t, s.Name, g, objdef.AuthsOf[t]); err != nil {
 				return err
-			}
-		}
-		for _, s := range c.made {
-			if t := objdef.AuthTypeOf(objdef.ClassOf(s.Kind)); t != "" {
-				if err := c.authrec(t, s.Name, g, objdef.AuthsOf[t]); err != nil {
-					return err
-				}
 			}
 		}
 	}

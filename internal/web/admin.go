@@ -34,6 +34,11 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	c, err := s.commandSession(r, applREST)
+	if err != nil {
+		return err
+	}
+	defer leave(r, c)
 	var typ struct {
 		Type       string          `json:"type"`
 		Parameters json.RawMessage `json:"parameters"`
@@ -75,11 +80,6 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		writeJSON(w, http.StatusOK, syntaxReply(serr, asJSON))
 		return nil
 	}
-	c, err := s.commandSession(r, applREST)
-	if err != nil {
-		return err
-	}
-	defer leave(r, c)
 	executor, err := s.scriptExecutor(r, c.Identity())
 	if err != nil {
 		return err

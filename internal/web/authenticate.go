@@ -14,19 +14,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
-// publicRoutes are the patterns that need no credentials on the HTTPS port. Every other route needs them.
-var publicRoutes = map[string]bool{
-	"GET /{$}":                  true,
-	"GET /healthz":              true,
-	"GET /readyz":               true,
-	"GET /console/{$}":          true,
-	"GET /ibmmq/console/{$}":    true,
-	"GET /console/login/{file}": true,
-	"POST /ibmmq/rest/v1/login": true,
-	"POST /ibmmq/rest/v2/login": true,
-	"POST /ibmmq/rest/v3/login": true,
-}
-
 // apiPolicy keeps a browser from running, embedding or framing an API response.
 const apiPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 
@@ -42,9 +29,10 @@ func mechanismOf(r *http.Request) string {
 	return mechanism
 }
 
-// protect applies the browser protections and authentication to one route.
-func (s *Server) protect(pattern string, next handler) handler {
+// protect applies the browser protections, authentication and the rule to one route.
+func (s *Server) protect(rule access.Rule, next handler) handler {
 	origins := http.NewCrossOriginProtection()
+	next = s.require(rule, next)
 	return func(w http.ResponseWriter, r *http.Request) error {
 		h := w.Header()
 		h.Set("Content-Security-Policy", apiPolicy)
@@ -53,7 +41,7 @@ func (s *Server) protect(pattern string, next handler) handler {
 		if origins.Check(r) != nil {
 			return refuse("MQWB0122E", "cross-origin request from %s", clip(r.Header.Get("Origin")))
 		}
-		if publicRoutes[pattern] {
+		if rule.Scope == access.Public {
 			return next(w, r)
 		}
 		refreshed := s.opt.Manager.Access().SecurityRefreshed()
@@ -63,6 +51,9 @@ func (s *Server) protect(pattern string, next handler) handler {
 				h.Set("Connection", "close") // reply without waiting for the body
 			}
 			return err
+		}
+		if mechanism != "" || identityOf(r).Admin {
+			loggedIn(r)
 		}
 		if mechanism == "" {
 			return next(w, r)
@@ -97,8 +88,10 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user acce
 		user, err = s.checkPassword(w, r, name, password)
 		return user, "basic", err
 	}
-	if user, ok := s.cookieUser(r); ok {
+	if user, ok, err := s.cookieUser(r); ok {
 		return user, "form", nil
+	} else if err != nil {
+		return user, "", passwordProblem(err)
 	}
 	if !s.opt.RequireLogin {
 		return user, "", nil
@@ -108,7 +101,9 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user acce
 	}
 	name := r.TLS.VerifiedChains[0][0].Subject.CommonName
 	if user, err = s.opt.Manager.Access().LoginOf(name); err != nil {
-		s.loginFailed(r, name, err)
+		if s.loginFailed(r, name, err); errors.Is(err, auth.ErrUnavailable) {
+			return user, "", passwordProblem(err)
+		}
 		return user, "", refuse("MQWB0120E", "the certificate's common name %q is not a user of this queue manager", clip(name))
 	}
 	return user, "clientCertificate", nil
@@ -150,11 +145,12 @@ func (s *Server) loginFailed(r *http.Request, name string, cause error) {
 
 // passwordProblem tells an outage from a wrong password, and leaves the details to the log.
 func passwordProblem(cause error) *Problem {
-	text := "the user name or password is wrong"
 	if errors.Is(cause, auth.ErrUnavailable) {
-		text = "the password cannot be checked, because the directory is unavailable"
+		p := refuse("MQWB0124E", "the login cannot be checked, because the directory is unavailable")
+		p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_Q_MGR_NOT_AVAILABLE)
+		return p
 	}
-	p := refuse("MQWB0120E", "%s", text)
+	p := refuse("MQWB0120E", "the user name or password is wrong")
 	p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
 	return p
 }
@@ -166,20 +162,26 @@ func challenge(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// authorized admits administrators, and authenticated users who have the given authority over the queue manager.
-func (s *Server) authorized(needed auth.Auth, next handler) handler {
+// ruleOf returns a route's row in access.Routes, as it applies to this server.
+func (s *Server) ruleOf(pattern string) access.Rule {
+	if rule, _ := access.RouteRule(pattern); rule.Local || !s.opt.LocalUsers {
+		return rule
+	}
+	return access.Rule{Scope: access.Administrator}
+}
+
+// require admits the callers whom a rule allows.
+func (s *Server) require(rule access.Rule, next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if mechanismOf(r) == "" {
+		switch id := identityOf(r); {
+		case rule.Local && id.Origin == "local": // MQCONN checks the caller
+		case rule.Scope == access.Administrator, rule.Scope == access.QueueManager && mechanismOf(r) == "":
 			return s.admin(next)(w, r)
-		}
-		if id := identityOf(r); !s.opt.Manager.Access().HasQmgrAuthority(id, needed) {
-			p := refuse("MQWB0123E", "user %s needs %s authority over queue manager %s", id.User, needed, s.opt.Name)
+		case rule.Scope == access.QueueManager && !s.opt.Manager.Access().HasQmgrAuthority(id, rule.Auth):
+			p := refuse("MQWB0123E", "user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
 			p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
 			return p
 		}
 		return next(w, r)
 	}
 }
-
-// monitor admits users who may see the state of the whole queue manager.
-func (s *Server) monitor(next handler) handler { return s.authorized(auth.Connect|auth.Display, next) }

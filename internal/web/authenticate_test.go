@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -142,6 +143,9 @@ func TestEveryRouteChecksItsCaller(t *testing.T) {
 	}
 	wildcard, body := regexp.MustCompile(`\{\w+\.*\}`), runCommand("ALTER QLOCAL(Q) DESCR(X)")
 	for _, pattern := range h.patterns {
+		if _, listed := access.RouteRule(pattern); !listed {
+			t.Errorf("%s has no row in access.Routes", pattern)
+		}
 		method, path, ok := strings.Cut(pattern, " ")
 		if !ok {
 			method, path = "GET", pattern+"unknown"
@@ -149,6 +153,9 @@ func TestEveryRouteChecksItsCaller(t *testing.T) {
 		path = strings.NewReplacer("{qm}", "QM1", "{$}", "").Replace(path)
 		if path = wildcard.ReplaceAllString(path, "Q"); method != "DELETE" {
 			path += "?queue=Q&topic=t&ack=no&wait=1"
+		}
+		if strings.Contains(path, "/message/retry") {
+			path += "&messageId=01"
 		}
 		public := openToAnyone.MatchString(pattern)
 		app := public || openToApp.MatchString(pattern)

@@ -18,18 +18,18 @@ func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
 			return writeAsset(w, dir, r.PathValue("file"))
 		})
 	}
-	handle("GET /qmgrd/queues", s.monitor(s.getQueues))
-	handle("GET /qmgrd/queues/history", s.monitor(s.getQueueHistory))
-	handle("GET /qmgrd/attributes", s.monitor(getAttributes))
-	handle("GET /qmgrd/topics", s.monitor(s.getTopics))
-	handle("GET /qmgrd/topics/history", s.monitor(s.getTopicHistory))
+	handle("GET /qmgrd/queues", s.getQueues)
+	handle("GET /qmgrd/queues/history", s.getQueueHistory)
+	handle("GET /qmgrd/attributes", getAttributes)
+	handle("GET /qmgrd/topics", s.getTopics)
+	handle("GET /qmgrd/topics/history", s.getTopicHistory)
 	handle("GET /qmgrd/messages", s.getBrowsedMessages)
 	handle("GET /qmgrd/message", s.getDecodedMessage)
 	handle("GET /qmgrd/message/data", s.getMessageData)
 	s.bulkRoutes(handle)
-	handle("POST /qmgrd/message/retry", s.admin(meant(s.postRetry)))
-	handle("GET /qmgrd/flow.svg", s.admin(s.getFlowDrawing))
-	handle("GET /qmgrd/log", s.admin(s.getErrorLog))
+	handle("POST /qmgrd/message/retry", meant(s.postRetry))
+	handle("GET /qmgrd/flow.svg", s.getFlowDrawing)
+	handle("GET /qmgrd/log", s.getErrorLog)
 }
 
 func redirectToConsole(w http.ResponseWriter, r *http.Request) error {

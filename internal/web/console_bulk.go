@@ -72,12 +72,8 @@ var bulkActions = map[string]bulkAction{
 }
 
 func (s *Server) bulkRoutes(handle func(pattern string, h handler)) {
-	for name, action := range bulkActions {
-		h := meant(func(w http.ResponseWriter, r *http.Request) error { return s.postBulk(w, r, name) })
-		if action.options == removing {
-			h = s.admin(h)
-		}
-		handle("POST /qmgrd/messages/"+name, h)
+	for name := range bulkActions {
+		handle("POST /qmgrd/messages/"+name, meant(func(w http.ResponseWriter, r *http.Request) error { return s.postBulk(w, r, name) }))
 	}
 }
 
@@ -133,6 +129,9 @@ func (b *bulk) checkDestination(ctx context.Context, from string) error {
 
 func (s *Server) postBulk(w http.ResponseWriter, r *http.Request, name string) error {
 	action := bulkActions[name]
+	if action.options == removing {
+		s.logAdminRequest(r)
+	}
 	x, err := s.openCursor(r, "", action.options)
 	if err != nil {
 		return err

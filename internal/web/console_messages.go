@@ -172,6 +172,7 @@ func (s *Server) getMessageData(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) postRetry(w http.ResponseWriter, r *http.Request) error {
+	s.logAdminRequest(r)
 	if r.URL.Query().Get("messageId") == "" { // a token alone can name another message after a restart
 		return refuse("MQWB0104E", "name the message with messageId")
 	}

@@ -3,7 +3,7 @@
 //
 // Invariants
 //   - The caller of the local socket is who its peer credentials say, unless the request proves another user.
-//   - On the HTTPS port every route needs credentials unless it is in publicRoutes.
+//   - On the HTTPS port every route needs credentials unless access.Routes makes it public.
 //   - A slow reader or writer holds no lock and no message that others wait for.
 //   - Every body has a bound, but for a script, which is read as it runs.
 //

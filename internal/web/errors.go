@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -67,6 +68,8 @@ var problems = map[string]problemRow{
 		"Correct the credentials and wait for the time in Retry-After."},
 	"MQWB0122E": {http.StatusForbidden, "A page from another origin may not change anything.",
 		"Send the request from a program, or from a page of this server."},
+	"MQWB0124E": {http.StatusServiceUnavailable, "The LDAP directory does not answer.",
+		"Try again later; errors/AMQERR01.LOG has the cause."},
 	"MQWB0123E": {http.StatusForbidden, "The user is authenticated but lacks authority.",
 		"Grant it with SET AUTHREC OBJTYPE(QMGR)."},
 	"MQWB0130E": {http.StatusNotFound, "What the request names does not exist, or has been removed.",
@@ -118,7 +121,9 @@ func ofError(err error) *Problem {
 	if errors.Is(err, errModel) {
 		p.Message += ": " + errModel.Error()
 	}
-	if errors.Is(err, store.ErrFull) {
+	if obs.LacksDescriptors(err) {
+		p.Message += ": " + obs.NoDescriptors
+	} else if errors.Is(err, store.ErrFull) {
 		p.status = http.StatusInsufficientStorage
 		p.Message += ": the disk of the queue manager's data directory is full"
 		p.Action = problems["MQWB0113E"].action

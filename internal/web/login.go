@@ -4,10 +4,12 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
@@ -68,17 +70,20 @@ func (t *loginTable) remove(token string) {
 }
 
 // cookieUser returns the user of a valid login cookie. Changing or deleting a user ends that user's logins.
-func (s *Server) cookieUser(r *http.Request) (access.Login, bool) {
+// The error is an outage of the directory.
+func (s *Server) cookieUser(r *http.Request) (user access.Login, valid bool, outage error) {
 	for _, cookie := range r.CookiesNamed(loginCookie) {
 		l, ok := s.logins.find(cookie.Value)
 		if !ok || !s.opt.Clock.Now().Before(l.expires) {
 			continue
 		}
 		if current, err := s.opt.Manager.Access().LoginOf(l.user.User); err == nil && current == l.user {
-			return current, true
+			return current, true, nil
+		} else if errors.Is(err, auth.ErrUnavailable) {
+			outage = err
 		}
 	}
-	return access.Login{}, false
+	return access.Login{}, false, outage
 }
 
 func setLoginCookie(w http.ResponseWriter, r *http.Request, token string, maxAge int) {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/monitor"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
@@ -74,7 +75,7 @@ func (s *Server) encodeObjectMetrics(ctx context.Context, to expfmt.Encoder) err
 func NewMetrics(o Options) *Server {
 	o.LoopbackAdmin = false
 	s := New(o)
-	mux, handle := s.newMux()
+	mux, handle := s.newMux(func(string) access.Rule { return access.Rule{Scope: access.Public} })
 	handle("GET /metrics", s.getMetrics)
 	s.http.Handler = s.guard(mux)
 	return s

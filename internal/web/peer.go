@@ -14,6 +14,7 @@ import (
 type (
 	identityKey struct{}
 	pidKey      struct{}
+	connKey     struct{}
 )
 
 // Peer is what the kernel says of the other end of a local socket.
@@ -53,17 +54,41 @@ func (a Admins) Identify(p Peer) auth.Identity {
 // one over TCP, has an identity without rights.
 func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
 	limitUnsent(c)
+	ctx = context.WithValue(ctx, connKey{}, c)
 	id := auth.Identity{User: "nobody", UID: -1, Origin: "http"}
 	if s.opt.LoopbackAdmin && c.LocalAddr().Network() == "tcp" {
 		// --http-insecure: everybody on this machine is the manager's own user, as the flag's help says.
 		id = s.opt.Admins.Identify(Peer{UID: os.Getuid()})
 		id.Origin = "http"
 	}
-	if p, err := peerOf(c); err == nil {
+	if p, err := PeerOf(c); err == nil {
 		id = s.opt.Admins.Identify(p)
 		ctx = context.WithValue(ctx, pidKey{}, p.PID)
 	}
 	return context.WithValue(ctx, identityKey{}, id)
+}
+
+// PeerOf asks the kernel who is at the other end of a local socket.
+func PeerOf(c net.Conn) (Peer, error) {
+	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
+		return PeerOf(wrapper.NetConn())
+	}
+	return peerOf(c)
+}
+
+// LoggedIn tells a connection that counts against a limit on anonymous peers that its user is known.
+func LoggedIn(c net.Conn) {
+	switch c := c.(type) {
+	case interface{ LoggedIn() }:
+		c.LoggedIn()
+	case interface{ NetConn() net.Conn }:
+		LoggedIn(c.NetConn())
+	}
+}
+
+func loggedIn(r *http.Request) {
+	c, _ := r.Context().Value(connKey{}).(net.Conn)
+	LoggedIn(c)
 }
 
 func identityOf(r *http.Request) auth.Identity {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -93,7 +94,13 @@ func (s *Server) commandSession(r *http.Request, appl string) (*qmgr.Conn, error
 	if a := r.URL.Query().Get("appl"); a != "" {
 		appl = clip(a)
 	}
-	return s.connectAs(r, qmgr.ConnectOptions{ApplName: appl, Commands: true})
+	c, err := s.connectAs(r, qmgr.ConnectOptions{ApplName: appl, Commands: true})
+	if id := identityOf(r); !id.Admin && isReason(err, mqi.MQRC_NOT_AUTHORIZED) {
+		p := ofError(err)
+		p.Message += ": user " + id.User + " may not connect; the error log has the cause"
+		return nil, p
+	}
+	return c, err
 }
 
 // runForm runs the script part of a form, which comes first. No command of this version reads a file, so another part

@@ -20,6 +20,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -89,6 +90,8 @@ type Options struct {
 	LoopbackAdmin bool
 	// RequireLogin demands credentials for all but the public routes (the HTTPS port).
 	RequireLogin bool
+	// LocalUsers offers those who are not administrators only the routes that access.Routes marks as local.
+	LocalUsers bool
 	// CheckCertificate verifies a connection's client certificate, if it has one. It may be nil.
 	CheckCertificate func(*tls.ConnectionState) error
 	// SecurityFindings runs qmgrd check --security. It may be nil.
@@ -181,11 +184,11 @@ func (s *Server) Close() error {
 type handler func(w http.ResponseWriter, r *http.Request) error
 
 // newMux makes a mux, to which handle adds routes; any other answers as nowhere does.
-func (s *Server) newMux() (mux *http.ServeMux, handle func(pattern string, h handler)) {
+func (s *Server) newMux(ruleOf func(pattern string) access.Rule) (mux *http.ServeMux, handle func(pattern string, h handler)) {
 	mux = http.NewServeMux()
 	handle = func(pattern string, h handler) {
 		s.patterns = append(s.patterns, pattern)
-		h = s.protect(pattern, h)
+		h = s.protect(ruleOf(pattern), h)
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := h(w, r); err != nil {
 				s.fail(w, r, err)
@@ -197,17 +200,17 @@ func (s *Server) newMux() (mux *http.ServeMux, handle func(pattern string, h han
 }
 
 func (s *Server) routes() http.Handler {
-	mux, handle := s.newMux()
+	mux, handle := s.newMux(s.ruleOf)
 	for _, v := range []string{"v1", "v2", "v3"} {
 		base := "/ibmmq/rest/" + v
 		handle("POST "+base+"/login", s.postLogin)
 		handle("GET "+base+"/login", s.getLogin)
 		handle("DELETE "+base+"/login", meant(s.deleteLogin))
-		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.authorized(auth.Connect, s.viaGateway(s.postMQSC)))
-		handle("GET "+base+"/admin/qmgr", s.authorized(auth.Connect, s.getQmgrs))
-		handle("GET "+base+"/admin/qmgr/{qm}", s.authorized(auth.Connect, s.forQM(s.getQmgr)))
-		handle("GET "+base+"/admin/installation", s.authorized(auth.Connect, s.getInstallation))
-		handle("GET "+base+"/admin/installation/{name}", s.authorized(auth.Connect, s.getInstallation))
+		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.viaGateway(s.postMQSC))
+		handle("GET "+base+"/admin/qmgr", s.getQmgrs)
+		handle("GET "+base+"/admin/qmgr/{qm}", s.forQM(s.getQmgr))
+		handle("GET "+base+"/admin/installation", s.getInstallation)
+		handle("GET "+base+"/admin/installation/{name}", s.getInstallation)
 		msg := base + "/messaging/qmgr/{qm}/queue/{q}/message"
 		handle("POST "+msg, s.forQM(meant(s.postMessage)))
 		handle("DELETE "+msg, s.forQM(meant(s.deleteMessage)))
@@ -217,28 +220,28 @@ func (s *Server) routes() http.Handler {
 	}
 	handle("GET /healthz", s.getHealth)
 	handle("GET /readyz", s.getReady)
-	handle("GET /metrics", s.monitor(s.getMetrics))
-	handle("GET /qmgrd/status", s.monitor(s.getStatus))
-	handle("POST /qmgrd/stop", s.admin(meant(s.postStop)))
-	handle("GET /qmgrd/top", s.monitor(s.getTop))
-	handle("GET /qmgrd/channels", s.admin(s.needsNetwork(s.getChannels)))
-	handle("POST /qmgrd/route", s.admin(meant(s.needsNetwork(s.postRoute))))
-	handle("POST /qmgrd/listeners", s.admin(meant(s.needsNetwork(s.postListener))))
-	handle("DELETE /qmgrd/listeners", s.admin(meant(s.needsNetwork(s.deleteListeners))))
-	handle("GET /qmgrd/cmdserv", s.admin(s.getCommandServer))
-	handle("POST /qmgrd/cmdserv", s.admin(meant(s.postCommandServer)))
-	handle("GET /qmgrd/transactions", s.admin(s.getTransactions))
-	handle("POST /qmgrd/transactions", s.admin(meant(s.postTransaction)))
-	handle("GET /qmgrd/export", s.admin(s.getExport))
-	handle("GET /qmgrd/security", s.admin(s.getSecurity))
-	handle("GET /qmgrd/users", s.admin(s.storedUsers(s.getUsers)))
-	handle("POST /qmgrd/users", s.admin(meant(s.storedUsers(s.postUsers))))
-	handle("POST /qmgrd/backup", s.admin(meant(s.postBackup)))
-	handle("POST /qmgrd/mqi", s.admin(meant(s.postMQI)))
+	handle("GET /metrics", s.getMetrics)
+	handle("GET /qmgrd/status", s.getStatus)
+	handle("POST /qmgrd/stop", meant(s.postStop))
+	handle("GET /qmgrd/top", s.getTop)
+	handle("GET /qmgrd/channels", s.needsNetwork(s.getChannels))
+	handle("POST /qmgrd/route", meant(s.needsNetwork(s.postRoute)))
+	handle("POST /qmgrd/listeners", meant(s.needsNetwork(s.postListener)))
+	handle("DELETE /qmgrd/listeners", meant(s.needsNetwork(s.deleteListeners)))
+	handle("GET /qmgrd/cmdserv", s.getCommandServer)
+	handle("POST /qmgrd/cmdserv", meant(s.postCommandServer))
+	handle("GET /qmgrd/transactions", s.getTransactions)
+	handle("POST /qmgrd/transactions", meant(s.postTransaction))
+	handle("GET /qmgrd/export", s.getExport)
+	handle("GET /qmgrd/security", s.getSecurity)
+	handle("GET /qmgrd/users", s.storedUsers(s.getUsers))
+	handle("POST /qmgrd/users", meant(s.storedUsers(s.postUsers)))
+	handle("POST /qmgrd/backup", meant(s.postBackup))
+	handle("POST /qmgrd/mqi", meant(s.postMQI))
 	handle("POST /qmgrd/put", meant(s.postPut))
 	handle("POST /qmgrd/get", meant(s.postGet))
-	handle("POST /qmgrd/deadletters", s.admin(meant(s.postDeadLetters)))
-	handle("POST /qmgrd/undeliverable", s.admin(meant(s.postUndeliverable)))
+	handle("POST /qmgrd/deadletters", meant(s.postDeadLetters))
+	handle("POST /qmgrd/undeliverable", meant(s.postUndeliverable))
 	handle("POST /qmgrd/publish", meant(s.postPublish))
 	handle("POST /qmgrd/subscribe", meant(s.postSubscribe))
 	handle("GET /flows/{path...}", s.callFlow)

@@ -79,7 +79,11 @@ func (s *Server) connectAs(r *http.Request, o qmgr.ConnectOptions) (*qmgr.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	return s.opt.Manager.Connect(r.Context(), id, o)
+	c, err := s.opt.Manager.Connect(r.Context(), id, o)
+	if err == nil {
+		loggedIn(r)
+	}
+	return c, err
 }
 
 // end ends the connection in order (MQDISC), when everything in its unit of work is committed.

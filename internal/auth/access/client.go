@@ -63,8 +63,8 @@ func (ctl *Control) asksHost(rules []auth.Rule, channel string) bool {
 	return ctl.host.QmgrDef().Get("REVDNS") != "DISABLED" && auth.NeedsHost(rules, channel)
 }
 
-// AdmitClient decides who a client is, and whether it comes in. The error is 2035; its cause names the user and what
-// decided, for the log and not for the peer.
+// AdmitClient decides who a client is, and whether it comes in. The error is 2035, or 2059 during an outage of the
+// directory. Its cause names the user and what decided, for the log and not for the peer.
 func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Identity, error) {
 	conn := ctl.loaded.Load()
 	p := &auth.Policy{Rules: ctl.chlauthInForce(), ConnAuth: conn.ConnAuth, LateAdopt: ctl.opt.Settings.LateAdopt}
@@ -82,24 +82,43 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 	if a.Hosts != nil && ctl.asksHost(p.Rules, a.Channel) {
 		at.Hosts = a.Hosts()
 	}
-	o := auth.Admit(p, at, auth.DirectoryFunc(conn.LocalAccount))
+	var lookupErr error
+	o := auth.Admit(p, at, auth.DirectoryFunc(func(user string) (account auth.Account) {
+		if conn.AdminGroup == "" {
+			return conn.LocalAccount(user)
+		}
+		account, lookupErr = conn.AwaitAccount(ctx, user) // REQDADM and *MQADMIN cover the directory's administrators
+		return account
+	}))
 	for _, w := range o.Warn {
 		ctl.blockedEvent(a, stageQualifier[w.Stage], o.User, true)
 		ctl.refusalLog(a, stageMessage[w.Stage], o.User, true).Str("by", w.Why).
 			Msgf("client at %s on channel %s would be refused by %s", a.Addr, a.Channel, w.Why)
 	}
 	if o.Refused == auth.StageNone {
-		account, err := conn.AwaitAccount(ctx, o.User)
+		account, err := auth.Account{}, lookupErr
+		if err == nil {
+			account, err = conn.AwaitAccount(ctx, o.User)
+		}
 		if err == nil {
 			return o.Identity(a.Channel, auth.DirectoryFunc(func(string) auth.Account { return account })), nil
 		}
-		o.Refused, o.Why = auth.StagePassword, err.Error()
+		o.Refused, o.Why, o.Unavailable = auth.StagePassword, err.Error(), errors.Is(err, auth.ErrUnavailable)
 	}
 	ctl.refusedClient(a, &o)
 	if o.Wrong {
 		ctl.failDelay(ctx, conn.Delay)
 	}
-	return auth.Identity{}, mqi.Wrap("MQCONN", ctl.opt.Name, mqi.MQRC_NOT_AUTHORIZED, errors.New(o.Why))
+	return auth.Identity{}, ctl.connectError(&o)
+}
+
+// connectError reports an outage with a reason code after which reconnecting clients keep trying.
+func (ctl *Control) connectError(o *auth.Outcome) error {
+	var rc mqi.RC = mqi.MQRC_NOT_AUTHORIZED
+	if o.Unavailable {
+		rc = mqi.MQRC_Q_MGR_NOT_AVAILABLE
+	}
+	return mqi.Wrap("MQCONN", ctl.opt.Name, rc, errors.New(o.Why))
 }
 
 // stageMessage and stageQualifier say how a refusal is logged, and what its event tells.
@@ -183,29 +202,4 @@ func (ctl *Control) failDelay(ctx context.Context, seconds int) {
 	case <-ctx.Done():
 	case <-ctl.ctx.Done():
 	}
-}
-
-// AdmitLocal decides about a program on this machine: CHCKLOCL.
-func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credentials) (auth.Identity, error) {
-	conn := ctl.loaded.Load()
-	verify := func() (string, error) { return ctl.verifyConnection(ctx, conn, c) }
-	account := func(user string) auth.Account {
-		a, _ := conn.QuickAccount(ctx, user) // the directory logs its failures
-		return a
-	}
-	got, o := auth.AdmitLocal(&conn.ConnAuth, id, c.Given, verify, auth.DirectoryFunc(account))
-	if o.Refused == auth.StageNone {
-		return got, nil
-	}
-	user := id.User
-	if c.Given {
-		user = c.User
-	}
-	ctl.opt.Log.Warn().Str(obs.FieldAMQ, stageMessage[o.Refused]).Str("user", user).Str("by", o.Why).
-		Msgf("local application of user %s refused: %s", id.User, o.Why)
-	ctl.host.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user})
-	if o.Wrong {
-		ctl.failDelay(ctx, conn.Delay)
-	}
-	return auth.Identity{}, mqi.Wrap("MQCONN", ctl.opt.Name, mqi.MQRC_NOT_AUTHORIZED, errors.New(o.Why))
 }

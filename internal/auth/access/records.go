@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -12,8 +13,9 @@ import (
 
 // recordSnap holds the authority records of a generation.
 type recordSnap struct {
-	gen  uint64
-	recs *auth.Records
+	gen   uint64
+	recs  *auth.Records
+	names auth.Names
 }
 
 // ruleSnap holds the channel authentication records of a generation; rules[i] is defs[i].
@@ -31,21 +33,38 @@ func (ctl *Control) RecordsChanged(class objdef.Class) {
 }
 
 // AuthRecords are the authority records in force.
-func (ctl *Control) AuthRecords() *auth.Records {
+func (ctl *Control) AuthRecords() *auth.Records { return ctl.records().recs }
+
+func (ctl *Control) records() *recordSnap {
 	gen := ctl.gen.Load() // before reading them: a change meanwhile makes the snapshot old
 	if s := ctl.recs.Load(); s != nil && s.gen == gen {
-		return s.recs
+		return s
 	}
 	var list []auth.Record
 	for _, d := range ctl.host.Defs(objdef.ClassAuthrec) {
 		list = append(list, RecordOf(d))
 	}
-	s := &recordSnap{gen: gen, recs: auth.NewRecords(list)}
-	if sources := ctl.loaded.Load(); sources != nil && sources.DirectoryGroups {
-		s.recs.MatchDirectory(sources.Directory.Canonical)
-	}
+	s := &recordSnap{gen: gen, recs: auth.NewRecords(list), names: ctl.directoryNames()}
+	s.names.LocalGroups = append(CreatorGroups(list), auth.AdminGroup)
+	s.recs.MatchDirectory(s.names)
 	ctl.recs.Store(s)
-	return s.recs
+	return s
+}
+
+func (ctl *Control) directoryNames() auth.Names {
+	if sources := ctl.sources(); sources != nil && sources.DirectoryGroups {
+		return auth.Names{Canonical: sources.Directory.Canonical}
+	}
+	return auth.Names{}
+}
+
+// IsListed reports whether one of the names refers to the identity, as it would in an authority record.
+func (ctl *Control) IsListed(id auth.Identity, users, groups []string) bool {
+	names := ctl.records().names
+	refers := func(entityType string) func(string) bool {
+		return func(name string) bool { return names.Refers(entityType, name, id.User, id.Groups) }
+	}
+	return slices.ContainsFunc(users, refers(auth.Principal)) || slices.ContainsFunc(groups, refers(auth.Group))
 }
 
 // chlauthRules are the channel authentication records in force, whether or not CHLAUTH(ENABLED) is set.
@@ -56,7 +75,9 @@ func (ctl *Control) chlauthRules() *ruleSnap {
 	}
 	s := &ruleSnap{gen: gen}
 	for _, d := range ctl.host.Defs(objdef.ClassChlauth) {
-		s.rules = append(s.rules, RuleOf(d))
+		rule := RuleOf(d)
+		rule.Names = ctl.directoryNames()
+		s.rules = append(s.rules, rule)
 		s.defs = append(s.defs, d)
 	}
 	ctl.rules.Store(s)
@@ -119,7 +140,7 @@ func (ctl *Control) Missing(id *auth.Identity, n *Need) (lacks auth.Auth, by []s
 type Denial struct {
 	Op    string
 	Need  Need
-	Lacks auth.Auth
+	Lacks auth.Auth // zero if only an administrator may
 	By    []string
 	User  string
 	Event mqi.Event
@@ -142,12 +163,16 @@ func (ctl *Control) Deny(d *Denial) *mqi.Error {
 	if d.Unproven {
 		by = "an administrator ID asserted by the client grants no authority without a password or a CHLAUTH record"
 	}
+	lacks := d.Lacks.String()
+	if d.Lacks == 0 {
+		lacks, by = "administrator authority", "no authority record can grant it"
+	}
 	ctl.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("verb", d.Op).Str("user", d.User).Str("object", d.Need.Name).
-		Str("objtype", d.Need.Type).Str("missing", d.Lacks.String()).Str("by", by).Str("channel", d.Event.Channel).
+		Str("objtype", d.Need.Type).Str("missing", lacks).Str("by", by).Str("channel", d.Event.Channel).
 		Str("address", d.Event.ConnName).Str("appl", d.Event.ApplName).
-		Msgf("%s: user %s lacks %s for %s (%s)", d.Op, d.User, d.Lacks, &d.Need, by)
+		Msgf("%s: user %s lacks %s for %s (%s)", d.Op, d.User, lacks, &d.Need, by)
 	e := d.Event
 	e.Reason, e.User = mqi.MQRC_NOT_AUTHORIZED, d.User
 	ctl.host.RaiseEvent(e)
-	return mqi.Wrap(d.Op, d.Need.Name, mqi.MQRC_NOT_AUTHORIZED, fmt.Errorf("user %s lacks %s for %s", d.User, d.Lacks, &d.Need))
+	return mqi.Wrap(d.Op, d.Need.Name, mqi.MQRC_NOT_AUTHORIZED, fmt.Errorf("user %s lacks %s for %s", d.User, lacks, &d.Need))
 }

@@ -56,5 +56,9 @@ func (ctl *Control) RunCheck(ctx context.Context, q auth.Query) []*objdef.Def {
 	if q.Addr.IsValid() && ctl.opt.HostNames != nil && ctl.asksHost(rules.rules, q.Channel) {
 		q.Hosts = ctl.opt.HostNames(ctx, q.Addr.String())
 	}
-	return rules.runcheck(&q, ctl.host.MCAUser(q.Channel), auth.DirectoryFunc(ctl.sources().LocalAccount))
+	account := ctl.LocalAccount
+	if ctl.opt.Settings.AdminGroup != "" {
+		account = func(user string) auth.Account { return ctl.AccountFor(ctx, user) }
+	}
+	return rules.runcheck(&q, ctl.host.MCAUser(q.Channel), auth.DirectoryFunc(account))
 }

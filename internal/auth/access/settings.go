@@ -10,6 +10,8 @@ type Settings struct {
 	LateAdopt bool
 	// ClusterQueues is ClusterQueueAccessControl: XMITQ, RQMNAME, or blank to accept the authority of either.
 	ClusterQueues string
+	// AdminGroup is the DN of the directory group whose members are administrators.
+	AdminGroup string
 }
 
 // refusal says why a message channel, or an HTTP login if channel is blank, is refused whatever its credentials.

@@ -29,6 +29,7 @@ func (ctl *Control) sources() *loginSources { return ctl.loaded.Load() }
 func (ctl *Control) loadSources(users *auth.Users) *loginSources {
 	s, name := &loginSources{}, ctl.host.QmgrDef().Get("CONNAUTH")
 	s.Users, s.Owner, s.Connected = users, ctl.opt.User, ctl.host.ConnectedUsers
+	s.AdminGroup = ctl.opt.Settings.AdminGroup
 	if ctl.opt.Security != nil {
 		s.System = ctl.opt.Security.Account
 	}

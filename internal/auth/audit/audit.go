@@ -4,10 +4,12 @@ package audit
 import (
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
@@ -61,6 +63,7 @@ func Check(in Input) []Finding {
 		c.add("CHLAUTH is disabled, so no channel authentication record applies", "ALTER QMGR CHLAUTH(ENABLED)")
 	}
 	c.checkConnAuth()
+	c.checkCreatorGroups()
 	for _, d := range in.Definitions {
 		for _, w := range Warnings(d, in.FailOpen) {
 			if w.Fix != nil {
@@ -128,4 +131,24 @@ func (c *checker) requirePasswords() []string {
 		return []string{alter(c.authInfo, attributes), refresh}
 	}
 	return []string{"DEFINE AUTHINFO(PASSWORDS) AUTHTYPE(IDPWOS) " + attributes + " REPLACE", "ALTER QMGR CONNAUTH(PASSWORDS)", refresh}
+}
+
+// checkCreatorGroups lists the records that identify such a group last, so that a partial fix does not hide the finding.
+func (c *checker) checkCreatorGroups() {
+	for _, group := range access.CreatorGroups(c.records) {
+		var first, later []string
+		for _, r := range c.records {
+			if r.EntityType != auth.Group || r.Entity != group || !access.IsCreatorRecord(r) {
+				continue
+			}
+			remove := fmt.Sprintf("DELETE AUTHREC OBJTYPE(%s) PROFILE('%s') GROUP(%s)", r.Type, r.Profile, mqsc.Quote(group, nil))
+			if strings.HasPrefix(r.Profile, "SYSTEM.DEFAULT.") {
+				later = append(later, remove)
+			} else {
+				first = append(first, remove)
+			}
+		}
+		c.add(fmt.Sprintf("group %s has full authority, because it is the primary group of the user who created the queue manager", group),
+			append(first, later...)...)
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
@@ -27,13 +28,17 @@ const (
 // useDirectory leaves attribute names unquoted, so that they are in upper case.
 func useDirectory(t *testing.T, conname string) *rig {
 	r := newRig(t, "")
+	r.defineDirectory(conname)
+	r.grant("GROUP('sales')")
+	return r
+}
+
+func (r *rig) defineDirectory(conname string) {
 	r.MQSC(`DEFINE AUTHINFO(CORP) AUTHTYPE(IDPWLDAP) CONNAME('%s') LDAPUSER('cn=mq,dc=example,dc=org') LDAPPWD('lookup-password') +
 BASEDNU('ou=people,dc=example,dc=org') SHORTUSR(uid) AUTHORMD(SEARCHGRP) BASEDNG('ou=groups,dc=example,dc=org') +
 CLASSGRP(groupOfUniqueNames) GRPFIELD(cn) FINDGRP(uniqueMember) NESTGRP(YES) FAILDLAY(0)
 ALTER QMGR CONNAUTH(CORP)
 REFRESH SECURITY`, conname)
-	r.grant("GROUP('sales')")
-	return r
 }
 
 func directoryRig(t *testing.T, config, ldif string) (*rig, *Slapd) {
@@ -94,7 +99,7 @@ func TestDirectoryRefusalsAreExplainedWithoutSecrets(t *testing.T) {
 	r.alterDirectory("SHORTUSR(employeeNumber) USRFIELD(uid)")
 	r.denies(as("buyer"), "has 0 values")
 	r.alterDirectory("LDAPPWD('outdated-secret')")
-	r.denies(as("buyer"), "binding as LDAPUSER")
+	r.postpones(as("buyer"), "binding as LDAPUSER")
 	r.fails("ALTER AUTHINFO(CORP) AUTHTYPE(IDPWLDAP) SHORTUSR(' ') CHCKCLNT(OPTIONAL)\nREFRESH SECURITY", "SHORTUSR is required")
 	r.denies(mq.Options{})
 	r.post(401, r.browser(), "local", ordersPath, "hi")
@@ -191,16 +196,16 @@ func TestLoginsFollowTheAvailableServers(t *testing.T) {
 	r := useDirectory(t, first.ConnName()+","+second.ConnName())
 	r.admits(as("buyer"))
 	second.Cut()
-	r.denies(as("buyer"), "directory is unavailable")
+	r.postpones(as("buyer"), "directory is unavailable")
 	r.waitStatus("ERROR")
 	r.Restart()
 	r.alterDirectory("CHCKCLNT(OPTIONAL)")
-	r.denies(mq.Options{}, "groups of user")
+	r.postpones(mq.Options{}, "groups of user")
 	for range 12 { // an outage must not count as password guessing
-		r.post(401, r.browser(), "buyer", ordersPath, "hi")
+		r.post(503, r.browser(), "buyer", ordersPath, "hi")
 	}
 	first.Heal()
-	r.admits(as("buyer"))
+	r.admitsSoon(as("buyer"))
 	r.post(201, r.browser(), "buyer", ordersPath, "hi")
 	r.waitStatus("CONNECTED")
 }
@@ -230,20 +235,20 @@ func TestSilentDirectoryDelaysOnlyLogins(t *testing.T) {
 		t.Error("established connections waited until a login had ended")
 	}
 	for range cap(logins) { // without the login's own limit, the handshake's would break the connection
-		if err := <-logins; !errors.Is(err, mq.NotAuthorized) {
-			t.Errorf("%v, want 2035", err)
+		if err := <-logins; !errors.Is(err, mq.Reason(mqi.MQRC_Q_MGR_NOT_AVAILABLE)) {
+			t.Errorf("%v, want 2059", err)
 		}
 	}
 	r.waitStatus("ERROR")
 	link.Heal()
-	r.admits(as("trainee"))
+	r.admitsSoon(as("trainee"))
 }
 
 func TestDirectoryOverTLS(t *testing.T) {
 	testtier.Long(t)
 	r, s := directoryRig(t, "", "")
 	r.alterDirectory("SECCOMM(YES) CONNAME('" + testnet.ConnName(s.TLSAddr) + "')")
-	r.denies(as("buyer"), "failed to verify certificate") // before anything is sent
+	r.postpones(as("buyer"), "failed to verify certificate") // before anything is sent
 	r.write("ssl/trust.pem", s.CA.PEM())
 	r.write("ssl/qm.pem", "")
 	r.Restart()
@@ -256,7 +261,7 @@ func TestDirectoryOverTLS(t *testing.T) {
 	r.alterDirectory("CONNAME('" + testnet.ConnName(strict.TLSAddr) + "')")
 	r.admits(as("buyer"))
 	r.alterDirectory("SECCOMM(ANON)")
-	r.denies(as("buyer"), "directory is unavailable")
+	r.postpones(as("buyer"), "directory is unavailable")
 }
 
 func TestRemovedDirectoryUserLosesTheConsole(t *testing.T) {
@@ -302,6 +307,11 @@ func TestGroupsAreCachedAndOutliveAnOutage(t *testing.T) {
 		t.Errorf("established connections did not get the last known groups: %v", err)
 	}
 	link.Heal()
+	watched := make(chan struct{})
+	go func() { d.Watch(t.Context()); close(watched) }()
+	testnet.Eventually(t, "a probe", func() bool { _, err := d.Find(t.Context(), "buyer"); return err == nil })
+	d.Close()
+	<-watched
 	if inSales(d.Find(t.Context(), "buyer")) {
 		t.Error("the groups did not expire")
 	}
@@ -317,8 +327,8 @@ func TestLoopbackOnlyCoversDirectoriesAndIssuers(t *testing.T) {
 	r.WaitLog("SECCOMM(NO) sends plaintext")
 	r.addINI("JWKS:\nIssuerName=" + issuer.Name + "\nEndpoint=https://" + addr)
 	r.MQSC("REFRESH SECURITY")
-	r.denies(as("buyer"), "QMGRD_LOOPBACK_ONLY")
-	r.denies(bearer(issuer.Sign(issuer.Key, nil)), "QMGRD_LOOPBACK_ONLY")
+	r.postpones(as("buyer"), "QMGRD_LOOPBACK_ONLY")
+	r.postpones(bearer(issuer.Sign(issuer.Key, nil)), "QMGRD_LOOPBACK_ONLY")
 	if link.Bytes() > 0 {
 		t.Error("the server was called")
 	}
@@ -327,6 +337,6 @@ func TestLoopbackOnlyCoversDirectoriesAndIssuers(t *testing.T) {
 func TestTLSToAPlainDirectoryPortIsExplained(t *testing.T) {
 	r, _ := directoryRig(t, "", "")
 	r.alterDirectory("SECCOMM(ANON)")
-	r.denies(as("buyer"), "needs its ldaps port")
-	contains(t, r.post(401, r.browser(), "buyer", ordersPath, "hi"), "the directory is unavailable")
+	r.postpones(as("buyer"), "needs its ldaps port")
+	contains(t, r.post(503, r.browser(), "buyer", ordersPath, "hi"), "the directory is unavailable")
 }

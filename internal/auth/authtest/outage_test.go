@@ -129,20 +129,24 @@ func TestLoginCookieOutlastsAnOutage(t *testing.T) {
 	r.waitStatus("ERROR")
 	r.post(201, browser, "", ordersPath, "hi")
 	r.MQSC("REFRESH SECURITY") // empties the cache
-	r.post(401, browser, "", ordersPath, "hi")
+	r.post(503, browser, "", ordersPath, "hi")
 }
 
 // watchedDirectory runs on a clock that only the test advances, so a call that waits for a silent server hangs.
 func watchedDirectory(t *testing.T, now clock.Clock, previous *directory.Directory, attributes map[string]string) *directory.Directory {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	d := newDirectory(t, now, previous, attributes, running.Go)
+	running.Go(func() { d.Watch(t.Context()) })
+	return d
+}
+
+func newDirectory(t *testing.T, now clock.Clock, previous *directory.Directory, attributes map[string]string, start func(func())) *directory.Directory {
 	attributes["SECCOMM"], attributes["SHORTUSR"], attributes["BASEDNU"], attributes["AUTHORMD"] = "NO", "uid", inPeople[1:], "OS"
 	config, err := directory.ParseConfig(func(k string) string { return attributes[k] })
 	check(t, err)
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	background := func(f func(context.Context)) { running.Go(func() { f(t.Context()) }) }
-	d := directory.New(config, directory.Options{Clock: now, Log: new(zerolog.Nop()), Go: background, Previous: previous})
-	background(d.Watch)
-	return d
+	background := func(f func(context.Context)) { start(func() { f(t.Context()) }) }
+	return directory.New(config, directory.Options{Clock: now, Log: new(zerolog.Nop()), Go: background, Previous: previous})
 }
 
 func TestProbesKeepCallsFromWaitingForASilentDirectory(t *testing.T) {

@@ -2,6 +2,7 @@ package authtest
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +21,10 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testnet.RunChild()
+	leaks.VerifyTestMain(m)
+}
 
 const (
 	refreshKeys = "REFRESH SECURITY TYPE(SSL)"
@@ -117,6 +121,34 @@ func (r *rig) denies(o mq.Options, logged ...string) {
 	if err := r.refuses(o, logged...); !errors.Is(err, mq.NotAuthorized) {
 		r.t.Fatalf("user %q: %v, want 2035", o.User, err)
 	}
+}
+
+// postpones expects the refusal of an outage, after which clients try again.
+func (r *rig) postpones(o mq.Options, logged ...string) {
+	r.t.Helper()
+	if err := r.refuses(o, logged...); !errors.Is(err, mq.Reason(mqi.MQRC_Q_MGR_NOT_AVAILABLE)) {
+		r.t.Fatalf("user %q: %v, want 2059", o.User, err)
+	}
+}
+
+// admitsSoon waits for a probe to find the directory again.
+func (r *rig) admitsSoon(o mq.Options) {
+	r.t.Helper()
+	testnet.Eventually(r.t, "a login", func() bool { return r.put(o) == nil })
+}
+
+// status is that of a request with the browser's cookie.
+func (r *rig) status(browser *http.Client) int {
+	resp, err := browser.Do(r.request("", "GET", loginPath, nil))
+	check(r.t, err)
+	defer resp.Body.Close()
+	_, _ = io.Copy(io.Discard, resp.Body)
+	return resp.StatusCode
+}
+
+func decode[T any](t *testing.T, text string) (v T) {
+	check(t, json.Unmarshal([]byte(text), &v))
+	return v
 }
 
 func contains(t *testing.T, text string, wanted ...string) {

@@ -35,6 +35,11 @@ type Slapd struct {
 // StartSlapd adds the lines of config and the entries of ldif. Without slapd it skips the test, unless REQUIRE_SLAPD is 1.
 func StartSlapd(t testing.TB, config, ldif string) *Slapd {
 	t.Helper()
+	return startSlapd(t, config, people+"\n"+ldif)
+}
+
+func startSlapd(t testing.TB, config, ldif string) *Slapd {
+	t.Helper()
 	onPath, _ := exec.LookPath("slapd")
 	program, err := exec.LookPath(cmp.Or(onPath, "/usr/sbin/slapd"))
 	if err != nil && os.Getenv("REQUIRE_SLAPD") != "1" {
@@ -46,7 +51,7 @@ func StartSlapd(t testing.TB, config, ldif string) *Slapd {
 	WriteFile(t, filepath.Join(dir, "slapd.conf"),
 		"TLSCertificateFile ssl/qm.pem\nTLSCertificateKeyFile ssl/qm.pem\nTLSCACertificateFile ssl/trust.pem\n"+config+"\n"+slapdConf)
 	load := exec.Command(program, "-T", "add", "-q", "-f", "slapd.conf")
-	load.Dir, load.Stdin = dir, strings.NewReader(people+"\n"+ldif)
+	load.Dir, load.Stdin = dir, strings.NewReader(ldif)
 	if out, err := load.CombinedOutput(); err != nil {
 		t.Fatalf("loading the directory: %v\n%s", err, out)
 	}
@@ -61,11 +66,16 @@ func StartSlapd(t testing.TB, config, ldif string) *Slapd {
 	return s
 }
 
-// Delete removes an entry.
-func (s *Slapd) Delete(dn string) {
+func (s *Slapd) manager() *ldap.Conn {
 	conn, err := ldap.DialURL("ldap://" + s.Addr)
 	check(s.t, err)
-	defer conn.Close()
 	check(s.t, conn.Bind("cn=mq,dc=example,dc=org", "lookup-password"))
+	return conn
+}
+
+// Delete removes an entry.
+func (s *Slapd) Delete(dn string) {
+	conn := s.manager()
+	defer conn.Close()
 	check(s.t, conn.Del(ldap.NewDelRequest(dn, nil)))
 }

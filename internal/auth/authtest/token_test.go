@@ -86,10 +86,10 @@ func TestKnownKeysNeedNoIssuer(t *testing.T) {
 	r.admits(client)
 	r.admits(as("shop"))
 	r.Restart()
-	r.denies(client, "status 503")
+	r.postpones(client, "status 503")
 	r.write("issuer-ca.pem", r.ca.PEM())
 	r.MQSC("REFRESH SECURITY")
-	r.denies(client, "failed to verify certificate")
+	r.postpones(client, "failed to verify certificate")
 }
 
 func TestRefreshRereadsIssuers(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 const (
 	cacheLifetime = 5 * time.Minute
+	recheckAfter  = 10 * time.Second // for a user with an HTTP session
 	maxCached     = 16384
 	maxBackground = 8
 	maxPending    = 1024
@@ -61,13 +62,14 @@ func (d *Directory) remember(user string, entry auth.Entry, err error) {
 
 // Find implements auth.UserDirectory.
 func (d *Directory) Find(ctx context.Context, user string) (auth.Entry, error) {
-	return d.find(ctx, user, d.slots)
-}
-
-func (d *Directory) find(ctx context.Context, user string, slots chan struct{}) (entry auth.Entry, err error) {
 	if c, fresh := d.recall(user); fresh && !isFailure(c.err) {
 		return c.entry, c.err
 	}
+	return d.read(ctx, user, d.slots)
+}
+
+// read asks the directory, and caches its answer.
+func (d *Directory) read(ctx context.Context, user string, slots chan struct{}) (entry auth.Entry, err error) {
 	err = d.withSession(ctx, forLookup, slots, func(s *session) error {
 		found, err := s.findUser(equals(s.shortField, user))
 		if err != nil {
@@ -104,18 +106,42 @@ func (d *Directory) Cached(user string) (entry auth.Entry, lookup <-chan struct{
 // FindQuickly implements auth.UserDirectory.
 func (d *Directory) FindQuickly(user string) (auth.Entry, error) {
 	invariants.Blocking("a directory lookup")
-	if _, pending := d.renew(user, d.background); pending != nil && d.Responsive() {
-		if left := pending.overdue.Sub(d.opt.Clock.Now()); left > 0 {
-			select {
-			case <-pending.done:
-			case <-d.opt.Clock.After(left):
-				d.giveUp(user, pending)
-			}
-		}
-	}
+	_, pending := d.renew(user, d.background)
+	d.await(user, pending)
 	d.noteUse(user)
 	c, _ := d.recall(user)
 	return c.entry, c.err
+}
+
+// Recheck implements auth.UserDirectory.
+func (d *Directory) Recheck(user string, wait bool) {
+	c, _ := d.recall(user)
+	now := d.opt.Clock.Now()
+	if c.err != nil || now.Sub(c.expires.Add(-cacheLifetime)) < recheckAfter || d.down() {
+		return
+	}
+	pending, first := d.claimLookup(user, now, false)
+	if first {
+		d.opt.Go(func(ctx context.Context) { d.lookUp(ctx, user, d.background) })
+	}
+	if wait {
+		invariants.Blocking("a directory lookup")
+		d.await(user, pending)
+	}
+}
+
+// await waits for a lookup, which may be nil, until it is overdue. It does not wait for a directory that is known to be slow.
+func (d *Directory) await(user string, pending *pendingLookup) {
+	if pending == nil || !d.Responsive() {
+		return
+	}
+	if left := pending.overdue.Sub(d.opt.Clock.Now()); left > 0 {
+		select {
+		case <-pending.done:
+		case <-d.opt.Clock.After(left):
+			d.giveUp(user, pending)
+		}
+	}
 }
 
 // giveUp keeps later callers from waiting, whichever server their lookups would try.
@@ -156,7 +182,7 @@ func (d *Directory) claimLookup(user string, now time.Time, down bool) (pending 
 func (d *Directory) lookUp(ctx context.Context, user string, slots chan struct{}) {
 	defer d.endLookup(user)
 	reported := d.down()
-	if _, err := d.find(ctx, user, slots); isFailure(err) && !reported {
+	if _, err := d.read(ctx, user, slots); isFailure(err) && !reported {
 		d.opt.Log.Warn().Msgf("the groups of user %q cannot be read: %v", user, err)
 	}
 }

@@ -36,6 +36,7 @@ type Directory struct {
 	background chan struct{} // for the lookups of established connections
 	renewals   chan struct{} // for renewUsed, so that a round does not delay those lookups
 	closed     chan struct{}
+	probeNow   map[string]chan struct{} // by server
 
 	mu      invariants.Mutex
 	health  map[string]health // by server
@@ -49,12 +50,19 @@ func New(cfg *Config, o Options) *Directory {
 	d := &Directory{cfg: cfg, opt: o, slots: make(chan struct{}, maxSessions), background: make(chan struct{}, maxBackground),
 		renewals: make(chan struct{}, maxBackground), closed: make(chan struct{}),
 		health: map[string]health{}, cache: map[string]cached{}, pending: map[string]*pendingLookup{}}
+	d.probeNow = map[string]chan struct{}{}
+	for _, server := range cfg.servers {
+		d.probeNow[server] = make(chan struct{}, 1)
+	}
 	if o.Previous != nil && reflect.DeepEqual(o.Previous.cfg, cfg) {
 		d.health, d.stalled = o.Previous.healthOfServers(), o.Previous.isStalled()
+		for server := range d.health { // the administrator may have just repaired it
+			d.updateHealth(server, func(h *health) { h.dead = nil })
+		}
 	}
 	d.opt.Previous = nil // so that it can be freed
 	o.Go(func(ctx context.Context) {
-		if err := d.withSession(ctx, forProbe, d.slots, func(*session) error { return nil }); err != nil && ctx.Err() == nil {
+		if err := d.withSession(ctx, forProbe, d.slots, (*session).checkBase); err != nil && ctx.Err() == nil {
 			o.Log.Warn().Msgf("LDAP logins will fail: %v", err)
 		}
 	})
@@ -84,7 +92,7 @@ func (d *Directory) Login(ctx context.Context, login, password string) (entry au
 		if err != nil {
 			return err
 		}
-		if c, fresh := d.recall(user); fresh && c.err == nil && c.entry.DN == found.DN {
+		if c, fresh := d.recall(user); fresh && c.err == nil && c.entry.DN == found.DN && c.entry.Stamp == stampOf(found) {
 			entry = c.entry
 			return nil
 		}

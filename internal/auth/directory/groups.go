@@ -2,6 +2,7 @@ package directory
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,10 @@ const (
 	noAttributes   = "1.1" // RFC 4511
 )
 
-var errTooManyGroups = fmt.Errorf("the user is in more than %d groups", maxGroups)
+var (
+	errTooManyGroups = fmt.Errorf("the user is in more than %d groups", maxGroups)
+	errSizeLimit     = errors.New("more entries match than the server's size limit allows; raise it for LDAPUSER")
+)
 
 // groupNames returns the DN of each of a user's groups, and its GRPFIELD if no other group has the same.
 func (s *session) groupNames(found *ldap.Entry, user string) ([]string, error) {
@@ -32,7 +36,7 @@ func (s *session) groupNames(found *ldap.Entry, user string) ([]string, error) {
 			own[group.DN], short = true, append(short, group.GetEqualFoldAttributeValues(s.groupField)...)
 		}
 	}
-	namesakes, err := s.searchGroups(s.groupField, short)
+	namesakes, err := s.namesakes(short)
 	if err != nil {
 		return nil, err
 	}
@@ -50,6 +54,23 @@ func (s *session) groupNames(found *ldap.Entry, user string) ([]string, error) {
 	}
 	slices.Sort(names)
 	return names, nil
+}
+
+// namesakes returns the groups that have the names: all of them if they are few, and otherwise two for each name, which is
+// enough to show that it is ambiguous.
+func (s *session) namesakes(names []string) ([]*ldap.Entry, error) {
+	groups, err := s.searchGroups(s.groupField, names)
+	if !errors.Is(err, errSizeLimit) && !errors.Is(err, errTooManyGroups) {
+		return groups, err
+	}
+	if len(names) == 1 {
+		return s.search(s.groupBase, ldap.ScopeWholeSubtree, s.groupClass, equals(s.groupField, names[0]), 2, s.groupAttributes())
+	}
+	if groups, err = s.namesakes(names[:len(names)/2]); err != nil {
+		return nil, err
+	}
+	more, err := s.namesakes(names[len(names)/2:])
+	return append(groups, more...), err
 }
 
 // groupsOf follows memberships level by level.

@@ -3,8 +3,10 @@ package directory
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,8 +16,9 @@ import (
 )
 
 const (
-	probeInterval = 5 * time.Second
-	demotion      = 30 * time.Second // how long a server's failure or slow lookup counts against it
+	probeInterval    = 5 * time.Second
+	minProbeInterval = 250 * time.Millisecond // while refused requests ask for probes
+	demotion         = 30 * time.Second       // how long a server's failure or slow lookup counts against it
 )
 
 // purpose is why a server is called.
@@ -29,9 +32,10 @@ const (
 
 // health is what the requests to one server have shown.
 type health struct {
-	reached     bool // by the last request
-	late        bool // a request has failed or is overdue, and none has been answered in time since
-	badPassword bool // the server refuses LDAPPWD, so probes could lock the account
+	reached     bool  // by the last request
+	late        bool  // a request has failed or is overdue, and none has been answered in time since
+	badPassword bool  // the server refuses LDAPPWD, so probes could lock the account
+	dead        error // why the server serves nobody, or nil
 
 	failedAt, slowAt time.Time
 }
@@ -94,6 +98,25 @@ func (d *Directory) down() bool {
 	return !d.anyServer(func(h health) bool { return h.reached || h.failedAt.IsZero() })
 }
 
+// outage refuses a request while every server is known to be dead, and has them probed early.
+func (d *Directory) outage() error {
+	var failures []string
+	of := d.healthOfServers()
+	for _, server := range d.cfg.servers {
+		if of[server].dead == nil || of[server].badPassword { // no probe would find that it has recovered
+			return nil
+		}
+		failures = append(failures, server+": "+of[server].dead.Error())
+	}
+	for _, wake := range d.probeNow {
+		select {
+		case wake <- struct{}{}:
+		default:
+		}
+	}
+	return fmt.Errorf("%w: %s", auth.ErrUnavailable, strings.Join(failures, "; "))
+}
+
 func (d *Directory) serverOrder() []string {
 	now, of := d.opt.Clock.Now(), d.healthOfServers()
 	return slices.SortedStableFunc(slices.Values(d.cfg.servers), func(a, b string) int { return of[a].rank(now) - of[b].rank(now) })
@@ -114,6 +137,11 @@ func (d *Directory) call(ctx context.Context, server string, why purpose, use fu
 			return
 		}
 		h.reached, h.badPassword = !failed, failed && ldap.IsErrorWithCode(failure.error, ldap.LDAPResultInvalidCredentials)
+		if !failed {
+			h.dead = nil
+		} else if why == forProbe || errors.As(failure.error, &connectError{}) { // one user's request cannot lock the others out
+			h.dead = failure
+		}
 		switch timely := now.Sub(start) < auth.LookupWait; {
 		case failed:
 			h.late, h.failedAt = true, now
@@ -134,16 +162,23 @@ func (d *Directory) Watch(ctx context.Context) {
 	var servers sync.WaitGroup
 	defer servers.Wait()
 	for _, server := range d.cfg.servers {
-		servers.Go(func() { d.repeat(ctx, func() { d.probe(ctx, server) }) })
+		servers.Go(func() { d.repeat(ctx, d.probeNow[server], func() { d.probe(ctx, server) }) })
 	}
-	d.repeat(ctx, d.renewUsed)
+	d.repeat(ctx, nil, d.renewUsed)
 }
 
-func (d *Directory) repeat(ctx context.Context, step func()) {
-	for {
+func (d *Directory) repeat(ctx context.Context, early <-chan struct{}, step func()) {
+	var last time.Time
+	for due := d.opt.Clock.After(probeInterval); ; {
 		select {
-		case <-d.opt.Clock.After(probeInterval):
+		case <-due:
 			step()
+			last, due = d.opt.Clock.Now(), d.opt.Clock.After(probeInterval)
+		case <-early:
+			if d.opt.Clock.Now().Sub(last) >= minProbeInterval {
+				step()
+				last = d.opt.Clock.Now()
+			}
 		case <-d.closed:
 			return
 		case <-ctx.Done():
@@ -159,10 +194,7 @@ func (d *Directory) probe(ctx context.Context, server string) {
 	ctx, cancel := context.WithTimeout(ctx, auth.LoginTimeout)
 	defer cancel()
 	wasDown := d.down()
-	err := d.call(ctx, server, forProbe, func(s *session) error {
-		_, err := s.findUser(equals(s.shortField, "UNKNOWN")) // never a user name; any verdict will do
-		return err
-	})
+	err := d.call(ctx, server, forProbe, (*session).checkBase)
 	if !wasDown && d.down() {
 		d.opt.Log.Warn().Msgf("LDAP logins will fail: %v: %s: %v", auth.ErrUnavailable, server, err)
 	}

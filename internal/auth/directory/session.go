@@ -32,9 +32,19 @@ type session struct {
 // serverError is a failure that another server might not have.
 type serverError struct{ error }
 
+// connectError is a failure before anything was asked about a user.
+type connectError struct{ error }
+
+func (e connectError) Unwrap() error { return e.error }
+
 // withSession calls use for each server in turn, until one answers. slots limits the requests that run at once.
 func (d *Directory) withSession(caller context.Context, why purpose, slots chan struct{}, use func(*session) error) error {
 	invariants.Blocking("a directory request")
+	if why != forProbe {
+		if err := d.outage(); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(caller, auth.LoginTimeout)
 	defer cancel()
 	select {
@@ -67,7 +77,7 @@ func (d *Directory) tryServer(ctx context.Context, server string, use func(*sess
 	}()
 	s := &session{Config: d.cfg, dial: func() (*ldap.Conn, error) { return d.dial(ctx, server) }}
 	if s.conn, err = s.dial(); err != nil {
-		return serverError{err}
+		return serverError{connectError{err}}
 	}
 	defer s.conn.Close()
 	bind := &ldap.SimpleBindRequest{AllowEmptyPassword: true}
@@ -75,7 +85,7 @@ func (d *Directory) tryServer(ctx context.Context, server string, use func(*sess
 		bind = ldap.NewSimpleBindRequest(s.bindDN, s.bindPassword, nil)
 	}
 	if _, err := s.conn.SimpleBind(bind); err != nil {
-		return serverError{fmt.Errorf("binding as LDAPUSER(%s): %w", s.bindDN, err)}
+		return serverError{connectError{fmt.Errorf("binding as LDAPUSER(%s): %w", s.bindDN, err)}}
 	}
 	return use(s)
 }
@@ -109,12 +119,18 @@ func (d *Directory) dial(ctx context.Context, server string) (*ldap.Conn, error)
 	return conn, nil
 }
 
-// failure describes an error of a request, as a serverError unless the server gave a verdict.
-func failure(step string, err error) error {
-	result, answered := errors.AsType[*ldap.Error](err)
-	err = fmt.Errorf("%s: %w", step, err)
-	if !answered || result.ResultCode == ldap.ErrorNetwork || result.ResultCode == ldap.LDAPResultBusy ||
-		result.ResultCode == ldap.LDAPResultUnavailable {
+// The result codes that say something about the user. Any other is a failure of that server.
+var (
+	bindVerdicts = []uint16{ldap.LDAPResultInvalidCredentials, ldap.LDAPResultInappropriateAuthentication, ldap.LDAPResultNoSuchObject,
+		ldap.LDAPResultInsufficientAccessRights, ldap.LDAPResultConstraintViolation, ldap.LDAPResultUnwillingToPerform}
+	searchVerdicts = []uint16{ldap.LDAPResultInvalidDNSyntax, ldap.LDAPResultUndefinedAttributeType,
+		ldap.LDAPResultInappropriateMatching, ldap.LDAPResultInvalidAttributeSyntax, ldap.ErrorFilterCompile}
+)
+
+// failure describes an error of a request, as a serverError unless it is one of the verdicts.
+func failure(step string, err error, verdicts []uint16) error {
+	isVerdict := ldap.IsErrorAnyOf(err, verdicts...)
+	if err = fmt.Errorf("%s: %w", step, err); !isVerdict {
 		return serverError{err}
 	}
 	return err
@@ -127,7 +143,7 @@ func (s *session) checkPassword(dn, password string) error {
 	}
 	defer conn.Close()
 	if err := conn.Bind(dn, password); err != nil {
-		return failure(fmt.Sprintf("the directory did not accept the password of %q", dn), err)
+		return failure(fmt.Sprintf("the directory did not accept the password of %q", dn), err, bindVerdicts)
 	}
 	return nil
 }
@@ -141,6 +157,8 @@ func (s *session) search(base string, scope int, class, filter string, limit int
 		return result.Entries, nil
 	case scope == ldap.ScopeBaseObject && ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultReferral):
 		return nil, nil
+	case ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded):
+		return nil, fmt.Errorf("searching %q: %w", base, errSizeLimit)
 	}
-	return nil, failure(fmt.Sprintf("searching %q", base), err)
+	return nil, failure(fmt.Sprintf("searching %q", base), err, searchVerdicts)
 }

@@ -1,7 +1,9 @@
 package directory
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
@@ -25,6 +27,12 @@ func canonical(name string) string {
 		name = dn.String()
 	}
 	return strings.ToLower(name)
+}
+
+// IsFullDN reports whether a name is a DN of more than one level.
+func IsFullDN(name string) bool {
+	dn, err := ldap.ParseDN(name)
+	return err == nil && len(dn.RDNs) > 1
 }
 
 // within reports whether name is a DN at or below base.
@@ -51,14 +59,45 @@ func (c *Config) attributes(names ...string) []string {
 }
 
 func (s *session) searchUsers(base string, scope int, filter string) ([]*ldap.Entry, error) {
-	return s.search(base, scope, s.userClass, filter, 2, s.attributes(s.shortField, s.userField))
+	return s.search(base, scope, s.userClass, filter, 2, s.attributes(slices.Concat([]string{s.shortField, s.userField}, passwordStamps, entryStamps, loginStamps)...))
 }
 
 func (s *session) findLogin(login string) (*ldap.Entry, error) {
 	if within(s.userBase, login) {
-		return s.only(s.searchUsers(login, ldap.ScopeBaseObject, ""))
+		found, err := s.searchUsers(login, ldap.ScopeBaseObject, "")
+		if err == nil && len(found) == 0 {
+			err = s.checkBase()
+		}
+		return s.only(found, err)
 	}
 	return s.findUser(s.loginFilter(login))
+}
+
+// checkBase fails on a server that does not have BASEDNU.
+func (s *session) checkBase() error {
+	_, err := s.searchUsers(s.userBase, ldap.ScopeWholeSubtree, equals(s.shortField, auth.UnknownUser))
+	return err
+}
+
+// The attributes that show a change of the password, of the whole entry, and that logins change the entry too.
+var (
+	passwordStamps = []string{"pwdChangedTime", "pwdLastSet"}
+	entryStamps    = []string{"entryCSN", "modifyTimestamp"}
+	loginStamps    = []string{"pwdLastSuccess", "authTimestamp", "lastLoginTime"}
+)
+
+// stampOf returns a value that changes with the user's password, but not with a login.
+func stampOf(user *ldap.Entry) string {
+	first := func(attributes []string) (value string) {
+		for _, name := range attributes {
+			value = cmp.Or(value, user.GetEqualFoldAttributeValue(name))
+		}
+		return value
+	}
+	if stamp := first(passwordStamps); stamp != "" || first(loginStamps) != "" {
+		return stamp
+	}
+	return first(entryStamps)
 }
 
 func (s *session) findUser(filter string) (*ldap.Entry, error) {
@@ -100,7 +139,7 @@ func (s *session) userName(entry *ldap.Entry) (string, error) {
 
 // describe collects the names under which authority records can refer to a user.
 func (s *session) describe(found *ldap.Entry, user string) (auth.Entry, error) {
-	entry := auth.Entry{User: user, DN: found.DN}
+	entry := auth.Entry{User: user, DN: found.DN, Stamp: stampOf(found)}
 	if s.method == "OS" {
 		return entry, nil
 	}

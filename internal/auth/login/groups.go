@@ -49,7 +49,8 @@ func (s *Sources) account(user string, find func() (auth.Entry, error)) (auth.Ac
 	case err != nil:
 		return auth.Account{}, fmt.Errorf("the groups of user %.64q cannot be read: %w", user, err)
 	}
-	return auth.Account{Groups: entry.Names}, nil
+	names := auth.Names{Canonical: s.Directory.Canonical}
+	return auth.Account{Groups: entry.Names, Admin: s.AdminGroup != "" && names.Refers(auth.Group, s.AdminGroup, user, entry.Names)}, nil
 }
 
 // knownEntry is Cached, except that a connected user has nothing to wait for: until the directory answers, the groups of
@@ -71,6 +72,8 @@ func (s *Sources) knownEntry(user string) (auth.Entry, <-chan struct{}, error) {
 
 // findLogin does not wait to renew the entry of a connected user.
 func (s *Sources) findLogin(user string) (auth.Entry, error) {
+	_, connected := s.Connected()[user]
+	s.Directory.Recheck(user, !connected)
 	if entry, lookup, _ := s.knownEntry(user); lookup == nil && entry.DN != "" {
 		return entry, nil
 	}
@@ -95,4 +98,18 @@ func (s *Sources) LookUpConnected(ctx context.Context) {
 			}
 		})
 	}
+}
+
+// OtherOwner names the source in which a user name belongs to somebody who logs in with a password, or returns "".
+func (s *Sources) OtherOwner(ctx context.Context, user string) (source string, err error) {
+	if !s.DirectoryGroups {
+		if _, found := s.Users.Find(user); found && !s.LDAP {
+			return "the password file", nil
+		}
+		return "", nil
+	}
+	if _, err = s.Directory.Find(ctx, user); errors.Is(err, auth.ErrNoEntry) {
+		return "", nil
+	}
+	return "the directory", err
 }

@@ -20,6 +20,7 @@ type Sources struct {
 	LDAP            bool                           // the password file admits nobody
 	Directory       auth.UserDirectory             // nil without a usable IDPWLDAP object
 	DirectoryGroups bool                           // AUTHORMD is not OS
+	AdminGroup      string                         // the DN of the directory group whose members are administrators, or ""
 	// Connected returns the groups of each connected user whose groups were found by name.
 	Connected func() map[string][]string
 

@@ -20,7 +20,7 @@ type Credentials struct {
 // Login is a user whose credentials were right.
 type Login struct {
 	User    string // blank for a token without a user
-	version string // of the user's entry in the password file, or its DN
+	version string // of the user's entry in the password file, or its DN and stamp
 }
 
 // Verify checks credentials. The error is for the log, not for the peer.
@@ -33,7 +33,7 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 		if err != nil {
 			return Login{}, err
 		}
-		return Login{entry.User, entry.DN}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
+		return Login{entry.User, entry.DN + " " + entry.Stamp}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	}
@@ -62,11 +62,23 @@ func (s *Sources) verifyToken(ctx context.Context, token string) (Login, error) 
 	case err != nil:
 		return Login{}, err
 	case user != "":
-		return Login{User: user}, s.checkExternalUser(user, false)
+		return Login{User: user}, s.checkTokenUser(ctx, user)
 	case s.Adopt:
 		return Login{}, errors.New("ADOPTCTX(YES) needs a UserClaim in the issuer's JWKS stanza")
 	}
 	return Login{}, nil
+}
+
+// checkTokenUser also refuses the name of a directory's administrator.
+func (s *Sources) checkTokenUser(ctx context.Context, user string) error {
+	if err := s.checkExternalUser(user, false); err != nil || s.AdminGroup == "" {
+		return err
+	}
+	account, err := s.AwaitAccount(ctx, user)
+	if account.Admin {
+		return fmt.Errorf("%s is the name of an administrator in the directory", user)
+	}
+	return err
 }
 
 // checkExternalUser keeps a directory or issuer from making an administrator by its choice of a name.
@@ -88,7 +100,7 @@ func (s *Sources) LoginOf(user string) (Login, error) {
 		if err != nil {
 			return Login{}, err
 		}
-		return Login{entry.User, entry.DN}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
+		return Login{entry.User, entry.DN + " " + entry.Stamp}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	}

@@ -6,23 +6,27 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 const (
-	keyLifetime   = 15 * time.Minute
-	fetchInterval = 10 * time.Second // the least time between fetches
-	fetchTimeout  = 5 * time.Second
-	maxKeySet     = 1 << 20
+	keyLifetime      = 15 * time.Minute
+	fetchInterval    = 10 * time.Second // the least time between fetches
+	fetchTimeout     = 5 * time.Second
+	maxSkippedLogged = 10
+	maxKeySet        = 1 << 20
 )
 
 // keySource holds the keys of one issuer.
@@ -69,6 +73,11 @@ func (s *keySource) keysFor(ctx context.Context, id string) ([]jose.JSONWebKey, 
 	return nil, fmt.Errorf("issuer %s has no key %.64q", s.Name, id)
 }
 
+// outage is an auth.ErrUnavailable with its own text.
+type outage struct{ error }
+
+func (outage) Is(target error) bool { return target == auth.ErrUnavailable }
+
 // renew fetches the keys unless that was tried a moment ago. A failure keeps the old keys.
 func (s *keySource) renew(ctx context.Context) *keySet {
 	old, now := s.current.Load(), s.opt.Clock.Now()
@@ -79,7 +88,7 @@ func (s *keySource) renew(ctx context.Context) *keySet {
 	next := &keySet{keys: keys, fetched: now, tried: now}
 	if err != nil {
 		next.keys, next.fetched = old.keys, old.fetched
-		next.err = fmt.Errorf("the keys of issuer %s cannot be fetched: %w", s.Name, err)
+		next.err = outage{fmt.Errorf("the keys of issuer %s cannot be fetched: %w", s.Name, err)}
 		s.opt.Log.Warn().Msg(next.err.Error())
 	}
 	s.current.Store(next)
@@ -98,7 +107,11 @@ func (s *keySource) fetch(ctx context.Context) ([]jose.JSONWebKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseKeys(data)
+	keys, skipped, err := parseKeys(data)
+	for _, why := range skipped[:min(len(skipped), maxSkippedLogged)] {
+		s.opt.Log.Warn().Msgf("issuer %s: %v", s.Name, why)
+	}
+	return keys, err
 }
 
 // CheckKeyFile says why a file: endpoint has no usable keys. It calls no other endpoint.
@@ -106,7 +119,7 @@ func (i Issuer) CheckKeyFile() error {
 	if u, err := url.Parse(i.Endpoint); err != nil || u.Scheme != "file" {
 		return nil
 	}
-	keys, err := (&keySource{Issuer: i}).fetch(context.Background())
+	keys, err := (&keySource{Issuer: i, opt: Options{Log: new(zerolog.Nop())}}).fetch(context.Background())
 	if err == nil && len(keys) == 0 {
 		return errors.New("the key set has no public signature key")
 	}
@@ -140,25 +153,43 @@ func (s *keySource) open(ctx context.Context) (io.ReadCloser, error) {
 }
 
 // parseKeys returns the public signature keys of a key set. RFC 7517 requires skipping the keys that are not understood.
-func parseKeys(data []byte) (keys []jose.JSONWebKey, err error) {
+func parseKeys(data []byte) (keys []jose.JSONWebKey, skipped []error, err error) {
 	if len(data) > maxKeySet {
-		return nil, errors.New("the key set is larger than 1 MiB")
+		return nil, nil, errors.New("the key set is larger than 1 MiB")
 	}
 	var set struct{ Keys []json.RawMessage }
 	if data, err = textfile.JSON(data); err == nil {
 		err = json.Unmarshal(data, &set)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the key set is not valid JSON: %w", err)
+		return nil, nil, fmt.Errorf("the key set is not valid JSON: %w", err)
 	}
 	if set.Keys == nil {
-		return nil, errors.New(`the key set has no "keys" member`)
+		return nil, nil, errors.New(`the key set has no "keys" member`)
 	}
-	for _, raw := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(raw) == nil && key.IsPublic() && (key.Use == "" || key.Use == "sig") {
+	for i, raw := range set.Keys {
+		switch key, err := parseKey(raw); {
+		case err != nil:
+			skipped = append(skipped, fmt.Errorf("key %d of the key set is skipped: %.200v", i+1, err))
+		case key.Use == "" || key.Use == "sig":
 			keys = append(keys, key)
 		}
 	}
-	return keys, nil
+	return keys, skipped, nil
+}
+
+// parseKey ignores the members about certificates: the key's numbers are what is trusted.
+func parseKey(raw json.RawMessage) (key jose.JSONWebKey, err error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(raw, &members); err != nil {
+		return key, err
+	}
+	maps.DeleteFunc(members, func(name string, _ json.RawMessage) bool { return strings.HasPrefix(name, "x5") })
+	if raw, err = json.Marshal(members); err == nil {
+		err = key.UnmarshalJSON(raw)
+	}
+	if err == nil && !key.IsPublic() {
+		err = errors.New("it is not a public key")
+	}
+	return key, err
 }

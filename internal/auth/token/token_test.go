@@ -20,7 +20,7 @@ func TestEndpointsNeedTLSOrAFile(t *testing.T) {
 
 func TestUnusableKeySetsAreErrors(t *testing.T) {
 	for _, text := range []string{"", "<html>", "{}", `{"keys":[]}` + strings.Repeat(" ", maxKeySet)} {
-		if _, err := parseKeys([]byte(text)); err == nil {
+		if _, _, err := parseKeys([]byte(text)); err == nil {
 			t.Errorf("%.20q was accepted", text)
 		}
 	}
@@ -29,7 +29,7 @@ func TestUnusableKeySetsAreErrors(t *testing.T) {
 func FuzzKeySetHasOnlyPublicKeys(f *testing.F) {
 	f.Add(`{"keys":[{"kty":"oct","k":"AAAA"},{"kty":"RSA","n":"AQAB","e":"AQAB"},null]}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		keys, _ := parseKeys([]byte(text))
+		keys, _, _ := parseKeys([]byte(text))
 		for _, key := range keys {
 			if !key.IsPublic() {
 				t.Fatalf("%T", key.Key)
@@ -44,7 +44,7 @@ func FuzzUnsignedTokenIsRefused(f *testing.F) {
 		`{"alg":"ES256","jwk":{"kty":"EC"},"x5c":[""]}`} {
 		f.Add(header, claims, "signature")
 	}
-	keys, err := parseKeys([]byte(`{"keys":[{"kty":"RSA","kid":"1","e":"AQAB","n":"` + strings.Repeat("9", 344) + `"}]}`))
+	keys, _, err := parseKeys([]byte(`{"keys":[{"kty":"RSA","kid":"1","e":"AQAB","n":"` + strings.Repeat("9", 344) + `"}]}`))
 	if err != nil || len(keys) != 1 {
 		f.Fatal(keys, err)
 	}
@@ -59,4 +59,12 @@ func FuzzUnsignedTokenIsRefused(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestKeysAreUsedWhateverTheirCertificateMembersHold(t *testing.T) {
+	numbers := `{"kty":"RSA","e":"AQAB","n":"` + strings.Repeat("9", 344) + `",`
+	keys, skipped, err := parseKeys([]byte(`{"keys":[` + numbers + `"x5c":["MAA="]},` + numbers + `"x5t":"AAAA=="},{"kty":"RSA"}]}`))
+	if err != nil || len(keys) != 2 || len(skipped) != 1 || !strings.Contains(skipped[0].Error(), "key 3") {
+		t.Errorf("%d keys, skipped %v, %v", len(keys), skipped, err)
+	}
 }

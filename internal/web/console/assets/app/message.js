@@ -1,5 +1,5 @@
 // One message, with its headers.
-import { get, queryString, send, session } from './api.js';
+import { get, queryString, send } from './api.js';
 import { h } from './dom.js';
 import { count, dateTime } from './format.js';
 import { bar, button, card, columns, fields, queueLink, stack } from './widgets.js';
@@ -42,5 +42,5 @@ function deadLetter(view, queue, m) {
     outcome.textContent = `The message was put to ${m.destination} and removed from ${queue}.`;
   };
   const control = button('Retry delivery', () => view.attempt(retry), 'primary');
-  return bar(outcome, session.admin && control);
+  return bar(outcome, control);
 }

@@ -1,0 +1,66 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// AdmitLocal decides about a program on this machine, whose user the operating system has named. CHCKLOCL applies.
+func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credentials) (auth.Identity, error) {
+	conn, proven := ctl.sources(), ""
+	verify := func() (user string, err error) {
+		if user, err = ctl.verifyConnection(ctx, conn, c); err == nil {
+			proven = user
+		}
+		return user, err
+	}
+	account := func(user string) auth.Account {
+		a, _ := conn.QuickAccount(ctx, user) // the directory logs its failures
+		return a
+	}
+	got, o := auth.AdmitLocal(&conn.ConnAuth, id, c.Given, verify, auth.DirectoryFunc(account))
+	if o.Refused == auth.StageNone && !got.Admin && got.UID >= 0 {
+		if err := ctl.confineSystemUser(ctx, conn, &got, proven); err != nil {
+			o = auth.Outcome{Refused: auth.StagePassword, Why: err.Error(), Unavailable: errors.Is(err, auth.ErrUnavailable)}
+		}
+	}
+	if o.Refused == auth.StageNone {
+		return got, nil
+	}
+	user := id.User
+	if c.Given {
+		user = c.User
+	}
+	ctl.opt.Log.Warn().Str(obs.FieldAMQ, stageMessage[o.Refused]).Str("user", user).Str("by", o.Why).
+		Msgf("local application of user %s refused: %s", id.User, o.Why)
+	ctl.host.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED, User: user, ClientUser: user})
+	if o.Wrong {
+		ctl.failDelay(ctx, conn.Delay)
+	}
+	return auth.Identity{}, ctl.connectError(&o)
+}
+
+// confineSystemUser keeps an operating system user from the records that were not written for it: those of a user of the same
+// name who logs in with a password, and those that came with the queue manager. proven is the user whose password was given.
+func (ctl *Control) confineSystemUser(ctx context.Context, conn *loginSources, id *auth.Identity, proven string) error {
+	if proven == id.User {
+		account, err := conn.AwaitAccount(ctx, proven)
+		id.UID, id.Groups, id.Admin = -1, account.Groups, account.Admin
+		return err
+	}
+	source, err := conn.OtherOwner(ctx, id.User)
+	if err != nil {
+		return err
+	}
+	if source != "" {
+		return fmt.Errorf("%s also has a user %s, so the operating system's user of that name must give that user's password", source, id.User)
+	}
+	id.Groups = slices.DeleteFunc(slices.Clone(id.Groups), ctl.IsCreatorGroup)
+	return nil
+}

@@ -1,0 +1,153 @@
+package access
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// Target is a group of attributes that direct the queue manager to another object, program or user. Whoever changes one of
+// them needs authority for that target too, because the queue manager acts on them with its own.
+type Target struct {
+	Kinds      []string // of objects, as in DEFINE, or a channel's CHLTYPE
+	Attributes []string
+	Needs      string // for the manual
+	// needs returns lists of alternatives. The user must have one from each.
+	needs func(c change) [][]Need
+}
+
+// change is a definition that a user wants to store.
+type change struct {
+	*objdef.Def
+	ctl  *Control
+	user string
+}
+
+func (c change) text(key string) string { return strings.TrimSpace(c.Get(key)) }
+
+// Targets lists all such attributes, apart from those of subscriptions, which depend on the subscription's user.
+var Targets = []Target{
+	{strings.Fields("QLOCAL QMODEL"), []string{"STREAMQ"}, "CHG on that queue", onQueue("STREAMQ", auth.Change)},
+	{strings.Fields("QLOCAL QMODEL"), []string{"BOQNAME"}, "PUT or CHG on that queue", putTo("BOQNAME")},
+	{strings.Fields("QLOCAL QMODEL"), []string{"INITQ", "PROCESS"}, "PUT or CHG on the initiation queue", putTo("INITQ")},
+	{strings.Fields("QLOCAL QMODEL"), []string{"CLCHNAME"}, "CHG on channels of that name", clusterChannel},
+	{[]string{"QLOCAL"}, []string{"USAGE"}, "CRT on queues, to make a dynamic queue a transmission queue", dynamicXmitQ},
+	{[]string{"QALIAS"}, []string{"TARGET", "TARGTYPE"}, "CHG on the target, or all of PUT, GET and BROWSE; for a topic, CHG or PUB", aliasTarget},
+	{[]string{"QREMOTE"}, []string{"RNAME", "RQMNAME", "XMITQ"}, "PUT or CHG on the transmission queue, or on RNAME if it is local. " +
+		"Without XMITQ, PUT on the RQMNAME is enough. An alias of this queue manager needs CHG on the queue manager", remoteTarget},
+	{[]string{"TOPIC"}, []string{"MDURMDL"}, "PUT or CHG on that model queue", putTo("MDURMDL")},
+	{[]string{"TOPIC"}, []string{"MNDURMDL"}, "PUT or CHG on that model queue", putTo("MNDURMDL")},
+	{[]string{"QMGR"}, []string{"DEADQ"}, "PUT or CHG on that queue", putTo("DEADQ")},
+	{[]string{"QMGR"}, []string{"DEFXMITQ"}, "PUT or CHG on that queue", putTo("DEFXMITQ")},
+	{[]string{"PROCESS"}, strings.Fields("APPLICID APPLTYPE ENVRDATA USERDATA"),
+		"PUT or CHG on the initiation queue of each queue that names the process", triggeredProgram},
+	{[]string{"SERVICE"}, strings.Fields("STARTCMD STARTARG STOPCMD STOPARG STDOUT STDERR"),
+		"CHG or SYSTEM on the queue manager, because the program runs as the queue manager's user", func(change) [][]Need { return fullControl }},
+	{strings.Fields("SDR SVR"), []string{"XMITQ", "CONNAME"}, "GET or CHG on the transmission queue", onQueue("XMITQ", auth.Get, auth.Change)},
+	{strings.Fields("SVRCONN AMQP SDR SVR CLUSSDR RCVR RQSTR CLUSRCVR"), []string{"MCAUSER", "USECLTID"},
+		"ALTUSR on the queue manager, unless it is the user's own name. CHG or SYSTEM on the queue manager if the channel " +
+			"would run as an administrator, as a new receiving channel with a blank MCAUSER does", channelUser},
+}
+
+// fullControl is the authority of those who could grant themselves anything.
+var fullControl = [][]Need{anyOf("QMGR", objdef.SelfProfile, auth.Change, auth.SystemAuth)}
+
+// anyOf returns no alternatives for a blank name, which directs nothing anywhere.
+func anyOf(objType, name string, auths ...auth.Auth) (needs []Need) {
+	for _, a := range auths {
+		if name != "" {
+			needs = append(needs, Need{Type: objType, Name: name, Auth: a})
+		}
+	}
+	return needs
+}
+
+func onQueue(key string, auths ...auth.Auth) func(change) [][]Need {
+	return func(c change) [][]Need { return [][]Need{anyOf("QUEUE", c.text(key), auths...)} }
+}
+
+func putTo(key string) func(change) [][]Need { return onQueue(key, auth.Put, auth.Change) }
+
+func clusterChannel(c change) [][]Need {
+	return [][]Need{anyOf("CHANNEL", c.text("CLCHNAME"), auth.Change)}
+}
+
+// dynamicXmitQ keeps the creator of a dynamic queue from collecting the messages for a queue manager of that name.
+func dynamicXmitQ(c change) [][]Need {
+	if c.Get("USAGE") != "XMITQ" || !strings.HasSuffix(c.Get("DEFTYPE"), "DYN") {
+		return nil
+	}
+	return [][]Need{anyOf("QUEUE", objdef.ClassProfile, auth.Create)}
+}
+
+func aliasTarget(c change) [][]Need {
+	if c.Get("TARGTYPE") == "TOPIC" {
+		return [][]Need{anyOf("TOPIC", c.text("TARGET"), auth.Change, auth.Publish)}
+	}
+	return [][]Need{anyOf("QUEUE", c.text("TARGET"), auth.Change, auth.Put|auth.Get|auth.Browse)}
+}
+
+func remoteTarget(c change) [][]Need {
+	manager, xmitq := c.text("RQMNAME"), c.text("XMITQ")
+	needs := [][]Need{anyOf("QUEUE", xmitq, auth.Put, auth.Change)}
+	switch isLocal := manager == "" || manager == c.ctl.opt.Name; {
+	case isLocal && c.text("RNAME") == "":
+		return append(needs, fullControl...)
+	case isLocal:
+		return append(needs, anyOf("QUEUE", c.text("RNAME"), auth.Put, auth.Change))
+	case xmitq == "":
+		return [][]Need{append(anyOf("QUEUE", manager, auth.Put, auth.Change), anyOf("RQMNAME", manager, auth.Put)...)}
+	}
+	return needs
+}
+
+// triggeredProgram asks for the authority with which the user could put the same trigger messages.
+func triggeredProgram(c change) (needs [][]Need) {
+	for _, q := range c.ctl.host.Defs(objdef.ClassQueue) {
+		if strings.TrimSpace(q.Get("PROCESS")) == c.Name {
+			needs = append(needs, anyOf("QUEUE", strings.TrimSpace(q.Get("INITQ")), auth.Put, auth.Change))
+		}
+	}
+	return needs
+}
+
+// defaultsAreRisky reports whether blank attributes give a new object a target too: full authority, or every local queue.
+func defaultsAreRisky(d *objdef.Def) bool {
+	return d.Kind == "QREMOTE" || slices.Contains([]string{"RCVR", "RQSTR", "CLUSRCVR"}, d.Get("CHLTYPE"))
+}
+
+func channelUser(c change) [][]Need {
+	user, forClients := c.text("MCAUSER"), c.Get("CHLTYPE") == "SVRCONN" || c.Get("CHLTYPE") == "AMQP"
+	if user == "" && !forClients {
+		return fullControl
+	}
+	if user == c.user && c.Get("USECLTID") != "YES" {
+		return nil
+	}
+	if account, _, err := c.ctl.sources().KnownAccount(user); account.Admin || err != nil && c.ctl.opt.Settings.AdminGroup != "" {
+		return fullControl
+	}
+	return [][]Need{anyOf("QMGR", objdef.SelfProfile, auth.AltUser, auth.Change, auth.SystemAuth)}
+}
+
+// TargetNeeds returns what a user needs for the targets of a definition: one alternative from each list. old is nil for a new
+// object, which may keep the values of its SYSTEM.DEFAULT object. It never waits.
+func (ctl *Control) TargetNeeds(user string, d, old *objdef.Def) (needs [][]Need) {
+	base := old
+	if base == nil {
+		base = ctl.host.Def(objdef.ClassOf(d.Kind), objdef.TemplateOf(d.Kind))
+	}
+	if base == nil {
+		base, _ = objdef.New(d.Kind, d.Name) // the kind is known, since d has it
+	}
+	for _, t := range Targets {
+		changed := slices.ContainsFunc(t.Attributes, func(k string) bool { return strings.TrimSpace(d.Get(k)) != strings.TrimSpace(base.Get(k)) })
+		if slices.Contains(t.Kinds, cmp.Or(d.Get("CHLTYPE"), string(d.Kind))) && (changed || old == nil && defaultsAreRisky(d)) {
+			needs = append(needs, t.needs(change{d, ctl, user})...)
+		}
+	}
+	return slices.DeleteFunc(needs, func(alternatives []Need) bool { return len(alternatives) == 0 })
+}

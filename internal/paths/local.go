@@ -1,0 +1,42 @@
+package paths
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+)
+
+// localSuffix cannot occur in a folder's name, which has no dot.
+const localSuffix = ".sock"
+
+// LocalSocket is the socket for users who are not administrators. It is beside the queue manager's folder, which they cannot enter.
+func LocalSocket(dir, qm string) string { return Dir(dir, qm) + localSuffix }
+
+// DialSocket connects to a queue manager's Socket or, if this user may not, to its LocalSocket.
+func DialSocket(ctx context.Context, socket string) (net.Conn, error) {
+	conn, err := DialUnix(ctx, socket)
+	if errors.Is(err, fs.ErrPermission) {
+		return DialUnix(ctx, filepath.Dir(socket)+localSuffix)
+	}
+	return conn, err
+}
+
+// Locate returns the data directory in which to reach a queue manager. That is dir, unless dir is only this user's default and
+// the system's data directory has the queue manager instead.
+func Locate(dir, qm string) string { return locate(dir, systemDir, qm) }
+
+func locate(dir, system, qm string) string {
+	if standard, _ := DataDir(""); dir != standard || os.Getenv("QMGRD_DATA") != "" {
+		return dir
+	}
+	if _, err := os.Stat(Dir(dir, qm)); err == nil {
+		return dir
+	}
+	if _, err := os.Stat(Dir(system, qm)); err == nil {
+		return system
+	}
+	return dir
+}
