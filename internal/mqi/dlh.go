@@ -16,7 +16,10 @@ type DLH struct {
 
 // ParseDLH reads an MQDLH (172 bytes) and gives what follows it.
 func ParseDLH(b []byte, c Coding) (DLH, []byte, error) {
-	r := newReader(b, c, "MQDLH", MQRC_DLH_ERROR)
+	return newReader(b, c, "MQDLH", MQRC_DLH_ERROR).dlh()
+}
+
+func (r *hdrReader) dlh() (DLH, []byte, error) {
 	r.id("DLH ")
 	r.version(MQDLH_VERSION_1, MQDLH_CURRENT_VERSION)
 	var h DLH
@@ -30,6 +33,11 @@ func ParseDLH(b []byte, c Coding) (DLH, []byte, error) {
 // Append appends the structure.
 func (h *DLH) Append(dst []byte, c Coding) ([]byte, error) {
 	w := newWriter(dst, c, "MQDLH")
+	w.dlh(h)
+	return w.done(dst)
+}
+
+func (w *hdrWriter) dlh(h *DLH) {
 	w.str("DLH", 4)
 	w.i32(MQDLH_CURRENT_VERSION, h.Reason)
 	w.str(h.DestQName, MQ_Q_NAME_LENGTH)
@@ -40,5 +48,4 @@ func (h *DLH) Append(dst []byte, c Coding) ([]byte, error) {
 	w.str(h.PutApplName, MQ_PUT_APPL_NAME_LENGTH)
 	w.str(h.PutDate, MQ_PUT_DATE_LENGTH)
 	w.str(h.PutTime, MQ_PUT_TIME_LENGTH)
-	return w.done(dst)
 }

@@ -1,6 +1,7 @@
 package mqi
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -41,13 +42,14 @@ var (
 
 // hdrReader reads one structure. Its first error stays, and what is read after it is zero.
 type hdrReader struct {
-	b    []byte
-	off  int
-	o    byteOrder
-	cs   Charset
-	name string
-	rc   RC // of a structure that is wrong
-	err  error
+	b        []byte
+	off      int
+	o        byteOrder
+	cs       Charset
+	verbatim bool // see Verbatim
+	name     string
+	rc       RC // of a structure that is wrong
+	err      error
 }
 
 func newReader(b []byte, c Coding, name string, rc RC) *hdrReader {
@@ -112,13 +114,17 @@ func (r *hdrReader) i64() int64 {
 
 // str reads a character field. Bytes that are no characters are taken as they come: a header is not refused for them.
 func (r *hdrReader) str(n int) string {
+	if r.verbatim {
+		field, _, _ := bytes.Cut(r.take(n), []byte{0})
+		return string(bytes.TrimRight(field, " "))
+	}
 	s, _ := r.cs.Field(r.take(n))
 	return s
 }
 
 // id reads an eye-catcher, which may be in ASCII or EBCDIC whatever the CCSID.
 func (r *hdrReader) id(want string) {
-	if p := r.take(4); p != nil && string(p) != want && string(ebcdic37(want)) != string(p) {
+	if p := r.take(4); p != nil && string(p) != want && (r.verbatim || string(ebcdic37(want)) != string(p)) {
 		r.off -= 4
 		r.fail(errStrucID)
 	}
@@ -148,11 +154,12 @@ func ebcdic37(s string) []byte {
 
 // hdrWriter builds one structure.
 type hdrWriter struct {
-	b    []byte
-	o    byteOrder
-	cs   Charset
-	name string
-	err  error
+	b        []byte
+	o        byteOrder
+	cs       Charset
+	verbatim bool // see Verbatim
+	name     string
+	err      error
 }
 
 func newWriter(dst []byte, c Coding, name string) *hdrWriter {
@@ -195,6 +202,11 @@ func (w *hdrWriter) raw(p []byte) { w.b = append(w.b, p...) }
 func (w *hdrWriter) setI32(at int, v int) { w.o.PutUint32(w.b[at:], uint32(v)) }
 
 func (w *hdrWriter) str(s string, n int) {
+	if w.verbatim {
+		s = s[:min(len(s), n)]
+		w.b = append(append(w.b, s...), blanks[:n-len(s)]...)
+		return
+	}
 	var fits bool
 	if w.b, fits = w.cs.AppendField(w.b, s, n); !fits {
 		w.fail(MQRC_CONVERTED_STRING_TOO_BIG, fmt.Errorf("%q does not fit in %d bytes", s, n))
@@ -312,7 +324,10 @@ func NeedsMDE(m *MD) bool {
 
 // ParseMDE reads an MQMDE (72 bytes) and gives what follows it.
 func ParseMDE(b []byte, c Coding) (MDE, []byte, error) {
-	r := newReader(b, c, "MQMDE", MQRC_MDE_ERROR)
+	return newReader(b, c, "MQMDE", MQRC_MDE_ERROR).mde()
+}
+
+func (r *hdrReader) mde() (MDE, []byte, error) {
 	r.id("MDE ")
 	r.version(MQMDE_VERSION_2, MQMDE_CURRENT_VERSION)
 	if n := r.i32(); r.err == nil && n != MQMDE_CURRENT_LENGTH {
@@ -330,11 +345,15 @@ func ParseMDE(b []byte, c Coding) (MDE, []byte, error) {
 // Append appends the structure.
 func (h *MDE) Append(dst []byte, c Coding) ([]byte, error) {
 	w := newWriter(dst, c, "MQMDE")
+	w.mde(h)
+	return w.done(dst)
+}
+
+func (w *hdrWriter) mde(h *MDE) {
 	w.str("MDE", 4)
 	w.i32(MQMDE_CURRENT_VERSION, MQMDE_CURRENT_LENGTH, h.Encoding, h.CodedCharSetID)
 	w.str(h.Format, MQ_FORMAT_LENGTH)
 	w.i32(h.Flags)
 	w.mdExtension(&MD{GroupID: h.GroupID, MsgSeqNumber: h.MsgSeqNumber, Offset: h.Offset, MsgFlags: h.MsgFlags,
 		OriginalLength: h.OriginalLength})
-	return w.done(dst)
 }

@@ -20,18 +20,25 @@ func ParseXQH(b []byte, c Coding) (XQH, []byte, error) {
 	if err != nil {
 		return h, nil, err
 	}
-	m := &h.MD
+	e.extend(&h.MD)
+	return h, rest, nil
+}
+
+// extend folds the structure into the version 1 descriptor that it follows.
+func (e *MDE) extend(m *MD) {
 	m.Version = 2
 	m.GroupID, m.MsgSeqNumber, m.Offset, m.MsgFlags = e.GroupID, e.MsgSeqNumber, e.Offset, e.MsgFlags
 	m.OriginalLength = e.OriginalLength
 	m.Encoding, m.CodedCharSetID = next(e.Encoding, e.CodedCharSetID, m.Encoding, m.CodedCharSetID)
 	m.Format = e.Format
-	return h, rest, nil
 }
 
 // parseXQH reads the header alone.
 func parseXQH(b []byte, c Coding) (XQH, []byte, error) {
-	r := newReader(b, c, "MQXQH", MQRC_XQH_ERROR)
+	return newReader(b, c, "MQXQH", MQRC_XQH_ERROR).xqh()
+}
+
+func (r *hdrReader) xqh() (XQH, []byte, error) {
 	r.id("XQH ")
 	r.version(MQXQH_VERSION_1, MQXQH_CURRENT_VERSION)
 	var h XQH
@@ -45,6 +52,13 @@ func parseXQH(b []byte, c Coding) (XQH, []byte, error) {
 
 // Append appends the structure, with an MQMDE when the descriptor is version 2 and says more than version 1 can.
 func (h *XQH) Append(dst []byte, c Coding) ([]byte, error) {
+	w := newWriter(dst, c, "MQXQH")
+	w.xqh(h, c)
+	return w.done(dst)
+}
+
+// xqh writes the header. c labels the MQMDE, if there is one.
+func (w *hdrWriter) xqh(h *XQH, c Coding) {
 	m := h.MD
 	var e *MDE
 	if NeedsMDE(&m) {
@@ -53,20 +67,14 @@ func (h *XQH) Append(dst []byte, c Coding) ([]byte, error) {
 		m.Format, m.Encoding, m.CodedCharSetID = MQFMT_MD_EXTENSION, c.Encoding, c.CCSID
 	}
 	m.Version = 1
-	w := newWriter(dst, c, "MQXQH")
 	w.str("XQH", 4)
 	w.i32(MQXQH_CURRENT_VERSION)
 	w.str(h.RemoteQName, MQ_Q_NAME_LENGTH)
 	w.str(h.RemoteQMgrName, MQ_Q_MGR_NAME_LENGTH)
 	w.md(&m)
-	out, err := w.done(dst)
-	if err != nil || e == nil {
-		return out, err
+	if e != nil {
+		w.mde(e)
 	}
-	if out, err = e.Append(out, c); err != nil {
-		return dst, err
-	}
-	return out, nil
 }
 
 // next gives the encoding and CCSID of the data behind a header: what its fields say, or where they inherit what the

@@ -72,14 +72,15 @@ func TestHeaderLayout(t *testing.T) {
 // A channel from a big-endian machine leaves its own encoding in what it did not convert.
 func TestBigEndianHeader(t *testing.T) {
 	in := Header{RemoteQName: "LQ1", RemoteQMgrName: "QMG2", MD: sample(1)}
-	c := writer(nil, 273)
-	md := in.MD
-	c.header(&in, &md)
-	out, _, err := ParseHeader(c.buf, 273)
+	b, err := in.Append(nil, mqi.Coding{Encoding: 273, CCSID: 1208})
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, _, err := ParseHeader(b, 273)
 	if d := cmp.Diff(in, out); d != "" || err != nil {
 		t.Error(d, err)
 	}
-	if _, _, err := ParseHeader(c.buf, mqi.MQENC_NATIVE); err == nil {
+	if _, _, err := ParseHeader(b, mqi.MQENC_NATIVE); err == nil {
 		t.Error("the wrong byte order is not noticed")
 	}
 }
@@ -128,7 +129,7 @@ func TestDeadLetter(t *testing.T) {
 
 func TestMalformedHeaders(t *testing.T) {
 	md := sample(2)
-	good := AppendHeader(nil, &Header{"Q", "M", md}, 1208)
+	good := AppendHeader(nil, &Header{RemoteQName: "Q", RemoteQMgrName: "M", MD: md}, 1208)
 	for _, c := range []struct {
 		name string
 		msg  []byte
@@ -158,13 +159,13 @@ func TestMalformedHeaders(t *testing.T) {
 func FuzzHeaders(f *testing.F) {
 	for _, v := range []int32{1, 2} {
 		md := sample(v)
-		f.Add(AppendHeader(nil, &Header{"Q", "M", md}, 1208), int32(mqi.MQENC_NATIVE))
+		f.Add(AppendHeader(nil, &Header{RemoteQName: "Q", RemoteQMgrName: "M", MD: md}, 1208), int32(mqi.MQENC_NATIVE))
 	}
 	f.Add(AppendDeadLetter(nil, &DeadLetter{Reason: 2053, DestQName: "Q"}), int32(mqi.MQENC_NATIVE))
 	f.Fuzz(func(t *testing.T, b []byte, encoding int32) {
 		if h, rest, err := ParseHeader(b, encoding); err == nil {
 			again, rest2, err := ParseHeader(append(AppendHeader(nil, &h, 1208), rest...), mqi.MQENC_NATIVE)
-			if needsMDE(&h.MD) == (h.MD.Version == 2) && (err != nil || cmp.Diff(h, again) != "" || !bytes.Equal(rest, rest2)) {
+			if mqi.NeedsMDE(&h.MD) == (h.MD.Version == 2) && (err != nil || cmp.Diff(h, again) != "" || !bytes.Equal(rest, rest2)) {
 				t.Fatalf("%v\n%s", err, cmp.Diff(h, again))
 			}
 		}
