@@ -500,3 +500,23 @@ func TestStreamedStopped(t *testing.T) {
 		}
 	}
 }
+
+// One of several listeners in a session asks only after a message, and may leave out the flag of a listener. Every message
+// closes its window, so that it always asks.
+func TestReadAheadWithSeveralListeners(t *testing.T) {
+	r := startReading(t, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT)
+	r.puts("ABcD")
+	r.got("....")
+	r.note(1, r.q, wire.NoteQState, 16, false)
+	r.note(1, r.open(1, "Q2"), wire.NoteQState, 16, false)
+	r.note(1, -1, wire.NoteConnState, 2, false)
+	flags := int32(wire.ReqSelection)
+	for i, want := range "ABcD" {
+		r.ask(flags)
+		a := r.message(string(want), int32(i+1), int32(i+1))
+		if r.seen, r.size, flags = a.GlobalIndex, 364+1, 0; a.Status != wire.WindowClosed {
+			t.Fatalf("%c left the window open", want)
+		}
+		r.call(wire.MQCMIT, 1, 0, &wire.Empty{})
+	}
+}

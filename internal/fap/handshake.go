@@ -47,14 +47,14 @@ func (k *socket) negotiate() error {
 	}
 	answer := k.propose(id)
 	h.Flags, h.Unsegmented = 0, !needsSegmentFlags(id)
-	if answer.Err1 == 0 {
+	if !answer.Flagged() {
 		if err := k.write(h, wire.API{}, answer); err != nil {
 			return err
 		}
 		return k.settle(answer)
 	}
 	second, h, id, err := k.proposeAgain(h, answer)
-	if err == nil && answer.Err1&wire.ErrCCSID != 0 && second.Err1 != 0 { // a client that changed its code page starts over
+	if err == nil && answer.Err1&wire.ErrCCSID != 0 && second.Flagged() { // a client that changed its code page starts over
 		answer = second
 		h.Flags, h.Unsegmented = 0, !needsSegmentFlags(id)
 		second, h, id, err = k.proposeAgain(h, answer)
@@ -62,9 +62,9 @@ func (k *socket) negotiate() error {
 	if err != nil {
 		return err
 	}
-	if second.Err1 != 0 || second.Convs != answer.Convs {
+	if second.Flagged() || second.Convs != answer.Convs {
 		k.refuse(wire.CodeNegotiation)
-		return fmt.Errorf("the client repeated values that were refused (flags %#x)", second.Err1)
+		return fmt.Errorf("the client repeated values that were refused (flags %#x, %#x)", second.Err1, second.Err2)
 	}
 	h.Flags, h.Unsegmented = 0, !needsSegmentFlags(id)
 	if err := k.write(h, wire.API{}, second); err != nil {
@@ -170,7 +170,7 @@ func (k *socket) usable(id *wire.ID) error {
 	return nil
 }
 
-// propose makes the answer to a client's proposal. Flags in Err1 name the values that the client has to take over; the
+// propose makes the answer to a client's proposal. Flags in Err1 and Err2 name the values that the client has to take over; the
 // client does so only for flagged ones.
 //
 // A client of a level above plainFAP would send its password protected, unless the server's level says that it can't. So
@@ -185,6 +185,12 @@ func (k *socket) propose(c *wire.ID) *wire.ID {
 	a.MaxBatch, a.SeqWrap, a.SSLReset = 0, 0, 0
 	a.HdrComp = [2]byte{0, 0xFF}
 	a.MsgComp = [16]byte{0, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF}
+	if prefersCompression(c.HdrComp[:]) {
+		a.Err2 |= wire.Err2HdrComp
+	}
+	if prefersCompression(c.MsgComp[:]) {
+		a.Err2 |= wire.Err2MsgComp
+	}
 	a.QMgr, a.QMgrID, a.Product = k.inst.QMgr, k.inst.QMID, productID
 	a.EFLLength = 0
 	a.Nonce, a.ProcessID, a.ThreadID, a.TraceID = [12]byte{}, 0, 1, 1
@@ -228,6 +234,10 @@ func (k *socket) propose(c *wire.ID) *wire.ID {
 	a.Err1 |= c.Err1 & wire.ErrCCSID
 	return &a
 }
+
+// prefersCompression reports whether a client's list begins with a method other than NONE. It uses that method unless the answer
+// flags the list, and this server has none.
+func prefersCompression(list []byte) bool { return list[0] != 0 && list[0] != 0xFF }
 
 // settle takes over what was agreed, and opens the first conversation.
 func (k *socket) settle(a *wire.ID) error {

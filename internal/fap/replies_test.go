@@ -68,3 +68,26 @@ func TestLaterStructureVersionsAreAccepted(t *testing.T) {
 		Part: &wire.SPIOpenPart{Options: mqi.MQOO_OUTPUT, Later: later, OD: od}})
 	p.put(1, a.Hobj, "two", 0)
 }
+
+func TestCompressionIsNegotiatedAway(t *testing.T) {
+	s := start(t, faptest.New(t, "Q1"), nil, nil)
+	const system, zlibFast, end = 8, 2, 0xFF
+	for _, c := range []struct{ header, message, want byte }{
+		{0, 0, 0}, {system, 0, wire.Err2HdrComp}, {0, zlibFast, wire.Err2MsgComp}, {system, zlibFast, wire.Err2HdrComp | wire.Err2MsgComp},
+	} {
+		p, id := s.dial(t), firstID()
+		id.HeartbeatIv, id.MaxMsgLength, id.HdrComp, id.MsgComp = 999, 1<<20, [2]byte{c.header, end}, [16]byte{c.message, 0, end}
+		p.sendH(p.header(wire.InitialData, 0, 0, wire.FlagConfirm), wire.API{}, id)
+		h, _, b := p.want(wire.InitialData)
+		answer := b.(*wire.ID)
+		if answer.Err1 != 0 || answer.Err2 != c.want || (h.Flags&wire.FlagError != 0) != (c.want != 0) || answer.MsgComp[0] != 0 {
+			t.Fatalf("%+v: flags %#x, %+v", c, h.Flags, answer)
+		}
+		if p.magic = wire.TSHM; c.want != 0 {
+			id.HdrComp, id.MsgComp = answer.HdrComp, answer.MsgComp
+			p.sendH(p.header(wire.InitialData, 1, 0, wire.FlagConfirm), wire.API{}, id)
+			p.want(wire.InitialData)
+		}
+		p.connect(1)
+	}
+}

@@ -248,7 +248,7 @@ func (c *conv) cancelWaits() {
 
 // wants reports whether a stream is open for a message.
 func (s *streams) wants(st *stream) bool {
-	return st.open && (s.started || st.req.Flags&wire.ReqCallback == 0) && !s.c.k.deliveriesPaused()
+	return st.open && (s.started || st.req.Flags&wire.ReqCallback == 0) && !s.waitsForTurn(st) && !s.c.k.deliveriesPaused()
 }
 
 // waker is told of the get that waits for a stream, or, without one, for an MQGET.

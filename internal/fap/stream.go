@@ -30,22 +30,23 @@ const (
 
 // stream is what a client has asked for on one handle with REQUEST_MSGS: messages are sent as they come.
 type stream struct {
-	req   wire.Request
-	sel   wire.Selection
-	h     wire.Header // of the last request
-	open  bool        // wants a message
-	next  bool        // the browse cursor has been set by this request
-	index int32       // messages sent
-	ahead int         // bytes sent that the client has not reported yet
-	seq   int64       // of the last request
-	asked bool        // somebody waits for the message
-	last  int32       // number of the last message in the conversation
-	doubt bool        // a request that was sent before the last message was has not been taken for one of somebody who waits
-	shut  bool        // the client has been told that its window is closed, and no message since
-	hint  int         // how often it has been told while it asks for nothing
-	vain  bool        // somebody has looked in vain: the request that follows may be to have the window open only
-	told  mqi.RC      // why its listener is not served, as it has been told
-	again bool        // it has been told that it is served again, whereupon the client repeats its request
+	req    wire.Request
+	sel    wire.Selection
+	h      wire.Header // of the last request
+	open   bool        // wants a message
+	next   bool        // the browse cursor has been set by this request
+	index  int32       // messages sent
+	ahead  int         // bytes sent that the client has not reported yet
+	seq    int64       // of the last request
+	asked  bool        // somebody waits for the message
+	last   int32       // number of the last message in the conversation
+	doubt  bool        // a request that was sent before the last message was has not been taken for one of somebody who waits
+	shut   bool        // the client has been told that its window is closed, and no message since
+	hint   int         // how often it has been told while it asks for nothing
+	vain   bool        // somebody has looked in vain: the request that follows may be to have the window open only
+	told   mqi.RC      // why its listener is not served, as it has been told
+	window int32       // the most that the client has asked for; it asks for less while it holds messages
+	again  bool        // it has been told that it is served again, whereupon the client repeats its request
 
 	wait   Wait        // where its get waits without a goroutine
 	parked bool        // it waits there
@@ -58,12 +59,14 @@ type stream struct {
 
 // streams are those of a conversation, by handle.
 type streams struct {
-	c       *conv
-	slow    bool // one of them looks into messages: all are served by the conversation's goroutine, in turn
-	open    map[int32]*stream
-	started bool
-	global  int32     // messages sent
-	list    []*stream // wanted's
+	c         *conv
+	slow      bool // one of them looks into messages: all are served by the conversation's goroutine, in turn
+	open      map[int32]*stream
+	started   bool
+	listeners map[int32]bool // the handles that have one
+	busy      *stream        // the listener that has a message under syncpoint, or nil
+	global    int32          // messages sent
+	list      []*stream      // wanted's
 }
 
 func (s *streams) wanted() []*stream {
@@ -93,6 +96,7 @@ func (s *streams) hush(hobj int32) {
 		s.c.unpark(st)
 		st.endPause()
 		st.open, st.asked, st.hint = false, false, 0
+		s.finished(st)
 	}
 }
 
@@ -100,6 +104,7 @@ func (s *streams) hush(hobj int32) {
 func (s *streams) forget(hobj int32) {
 	s.hush(hobj)
 	delete(s.open, hobj)
+	delete(s.listeners, hobj)
 }
 
 // request serves REQUEST_MSGS. With the confirm flag the client wants to know now whether there is a message; without, the
@@ -121,9 +126,11 @@ func (c *conv) request(m call, r *wire.Request) error {
 	}
 	confirm := m.h.Flags&wire.FlagConfirm != 0
 	waits := confirm || r.Flags&(wire.ReqSync|wire.ReqCallback) != 0 || r.Wait != 0
+	if waits = c.streams.restoreCallback(st, r) || waits; waits || r.Requested <= 1 {
+		c.streams.finished(st)
+	}
 	if r.Sel == nil {
-		r.Flags |= st.req.Flags & wire.ReqCallback // a listener that has been told of an event leaves it out at times
-		if st.again && r.Received == 0 {           // those after a message report its bytes
+		if st.again && r.Received == 0 { // those after a message report its bytes
 			if st.again = false; !st.open {
 				return nil // what it asked for has been sent meanwhile
 			}
@@ -234,7 +241,8 @@ func (c *conv) notified(m call, n *wire.Notify) error {
 		c.streams.started = n.Value == connStarted
 		c.conn.Consuming(n.Value)
 	case wire.NoteQState:
-		c.conn.Consumer(n.Hobj, n.Value&queueConsumer != 0)
+		there := n.Value&queueConsumer != 0
+		c.streams.setListener(n.Hobj, c.conn.Consumer(n.Hobj, there) && there)
 	}
 	if m.h.Flags&wire.FlagConfirm == 0 {
 		return nil
@@ -264,6 +272,9 @@ func (c *conv) pump() error {
 	}
 	sent := false
 	for _, st := range all {
+		if c.streams.waitsForTurn(st) {
+			continue
+		}
 		rc, err := c.deliver(c.ctx, st, false)
 		if err != nil {
 			return err
@@ -445,8 +456,11 @@ func (c *conv) send(st *stream, md *mqi.MD, gmo *mqi.GMO, body []byte, total int
 	a := &c.async
 	*a = wire.Async{Reason: int32(rc), Total: int32(total), Actual: int32(len(body)), Token: gmo.MsgToken,
 		Resolved: gmo.ResolvedQName, MD: *md, Data: body}
-	if st.readsAhead() && st.keeps(md) {
+	if st.readsAhead() && st.keeps(md) || c.streams.oneAtATime(st) {
 		a.Status, st.open, st.shut = wire.WindowClosed, false, true // the next one may be persistent too, and has to be asked for
+	}
+	if st.inUnit(md) && rc != mqi.MQRC_TRUNCATED_MSG_FAILED {
+		c.streams.sentInUnit(st)
 	}
 	err = c.sendAsync(st, a)
 	a.Data = nil
@@ -462,9 +476,17 @@ func (st *stream) readsAhead() bool { return st.req.Requested > 1 }
 // keeps reports whether a message must not be lost with the client: one that it gets, and not just browses, and that is persistent, or
 // part of the unit of work.
 func (st *stream) keeps(md *mqi.MD) bool {
+	return !st.browses() && (md.Persistence == mqi.MQPER_PERSISTENT || st.req.Options&mqi.MQGMO_SYNCPOINT != 0)
+}
+
+// inUnit reports whether a message is got under syncpoint.
+func (st *stream) inUnit(md *mqi.MD) bool {
 	o := st.req.Options
-	return o&(mqi.MQGMO_BROWSE_FIRST|mqi.MQGMO_BROWSE_NEXT|mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR) == 0 &&
-		(md.Persistence == mqi.MQPER_PERSISTENT || o&mqi.MQGMO_SYNCPOINT != 0)
+	return o&mqi.MQGMO_SYNCPOINT != 0 || o&mqi.MQGMO_SYNCPOINT_IF_PERSISTENT != 0 && md.Persistence == mqi.MQPER_PERSISTENT
+}
+
+func (st *stream) browses() bool {
+	return st.req.Options&(mqi.MQGMO_BROWSE_FIRST|mqi.MQGMO_BROWSE_NEXT|mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR) != 0
 }
 
 // room is how much of a message a request wants. Who reads ahead is sent all of each, whatever its buffer was: it cuts a message

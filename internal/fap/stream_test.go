@@ -482,3 +482,23 @@ func TestRequestsOfNoHandle(t *testing.T) {
 	p.put(1, q, "m", 0)
 	eventually(t, "what was asked for on the one handle that is open is all that is kept", func() bool { return s.Streams() == 1 })
 }
+
+// The listeners of a session share its unit of work, so only one of them has a message in it at a time.
+func TestListenersTakeTurnsInAUnitOfWork(t *testing.T) {
+	m := faptest.New(t, "Q1")
+	p := start(t, m, nil, nil).client(t)
+	first, second := p.open(1, "Q1"), p.open(1, "Q1")
+	for _, text := range []string{"one", "two"} {
+		p.put(1, first, text, 0)
+	}
+	p.note(1, -1, wire.NoteConnState, 2, false)
+	p.request(1, first, wire.ReqSelection|wire.ReqCallback, mqi.MQGMO_SYNCPOINT, 1, 0, false)
+	p.message("one", 1, 1)
+	p.request(1, second, wire.ReqSelection|wire.ReqCallback, mqi.MQGMO_SYNCPOINT, 1, 0, false)
+	p.call(wire.MQCMIT, 1, 0, &wire.Empty{})
+	if n := m.Depth("Q1"); n != 1 {
+		t.Fatalf("%d messages are left after the first listener's commit", n)
+	}
+	p.call(wire.MQCLOSE, 1, first, &wire.Close{})
+	p.message("two", 1, 2)
+}

@@ -52,7 +52,13 @@ const (
 	ErrFAP          = 0x08
 	ErrMsgLength    = 0x10
 	ErrHeartbeat    = 0x80
+
+	Err2HdrComp = 0x01
+	Err2MsgComp = 0x02
 )
+
+// Flagged reports whether an answer names values that the other end must take over before it proposes again.
+func (i *ID) Flagged() bool { return i.Err1 != 0 || i.Err2 != 0 }
 
 // IDSize is the size of the structure that a level uses.
 func IDSize(fap byte) int {

@@ -8,6 +8,7 @@ import java.util.function.BooleanSupplier;
 import javax.jms.JMSException;
 import javax.jms.JMSRuntimeException;
 import javax.jms.Message;
+import javax.jms.Session;
 import javax.jms.TextMessage;
 
 /** Runs named checks, prints a line for each, and counts failures; and the comparisons that checks are made of. */
@@ -50,6 +51,13 @@ final class Checks {
     /** Ends the program; the exit code is the number of failures. */
     void exit() {
         System.exit(Math.min(failed, 100));
+    }
+
+    /** With the system property idle, adds a listener for the queue that it names, so that the session has several. */
+    static void addIdleListener(Session s) throws JMSException {
+        if (System.getProperty("idle") != null) {
+            s.createConsumer(s.createQueue("queue:///" + System.getProperty("idle"))).setMessageListener(m -> { });
+        }
     }
 
     static void same(Object want, Object got) {

@@ -121,6 +121,7 @@ public final class Consumers {
                 int me = i;
                 Session s = (i < 2 ? a : b).createSession(i % 2 == 0, i % 2 == 0 ? Session.SESSION_TRANSACTED
                         : Session.AUTO_ACKNOWLEDGE);
+                Checks.addIdleListener(s);
                 s.createConsumer(queue(s)).setMessageListener(m -> {
                     got.add(body(m));
                     try {
@@ -219,6 +220,7 @@ public final class Consumers {
         send(2);
         connected(c -> {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            Checks.addIdleListener(s);
             s.createConsumer(queue(s)).setMessageListener(m -> {
                 got.add(body(m));
                 if (body(m).equals("m0")) {

@@ -200,6 +200,7 @@ public final class Jms {
         try (Connection c = factory.createConnection()) {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
             MessageConsumer r = s.createConsumer(queue(s));
+            Checks.addIdleListener(s);
             r.setMessageListener(m -> got.add(body(m)));
             c.start();
             send("1", "2", "3");
@@ -220,6 +221,7 @@ public final class Jms {
         BlockingQueue<String> got = new LinkedBlockingQueue<>();
         try (Connection c = factory.createConnection()) {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            Checks.addIdleListener(s);
             s.createConsumer(queue(s)).setMessageListener(m -> got.add("one " + body(m)));
             s.createConsumer(s.createQueue("queue:///Q2")).setMessageListener(m -> got.add("two " + body(m)));
             c.start();
@@ -235,6 +237,7 @@ public final class Jms {
         BlockingQueue<String> got = new LinkedBlockingQueue<>();
         try (Connection c = factory.createConnection()) {
             Session s = c.createSession(true, Session.SESSION_TRANSACTED);
+            Checks.addIdleListener(s);
             s.createConsumer(queue(s)).setMessageListener(m -> {
                 try {
                     got.add(body(m) + " " + m.getJMSRedelivered());
@@ -259,6 +262,7 @@ public final class Jms {
         BlockingQueue<String> got = new LinkedBlockingQueue<>();
         try (Connection c = factory.createConnection()) {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            Checks.addIdleListener(s);
             s.createConsumer(queue(s)).setMessageListener(m -> got.add(body(m)));
             c.start();
             send("1");
@@ -381,6 +385,7 @@ public final class Jms {
             try (Relay relay = new Relay(target)) {
                 Connection c = relay.target().factory().createConnection();
                 Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+                Checks.addIdleListener(s);
                 s.createConsumer(aheadOf(s)).setMessageListener(m -> {
                     got.add(body(m));
                     on.acquireUninterruptibly();

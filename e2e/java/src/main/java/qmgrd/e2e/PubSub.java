@@ -162,6 +162,7 @@ public final class PubSub {
         BlockingQueue<Message> got = new LinkedBlockingQueue<>();
         try (Connection c = factory.createConnection()) {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            Checks.addIdleListener(s);
             s.createConsumer(s.createTopic("topic://L/1")).setMessageListener(got::add);
             c.start();
             Session t = c.createSession(false, Session.AUTO_ACKNOWLEDGE);

@@ -126,7 +126,9 @@ public final class Shared {
         try (Connection c = target.factory().createConnection()) {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
             Session t = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            Checks.addIdleListener(s);
             s.createSharedConsumer(topic(s), "listeners").setMessageListener(m -> one.add(Checks.body(m)));
+            Checks.addIdleListener(t);
             t.createSharedConsumer(topic(t), "listeners").setMessageListener(m -> two.add(Checks.body(m)));
             c.start();
             publish();
