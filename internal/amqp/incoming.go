@@ -33,6 +33,8 @@ type incoming struct {
 	body       []byte
 	to         string
 	toKind     nodeKind
+
+	replyToTopic bool
 }
 
 // convertIncoming converts an encoded message. The result refers to data.
@@ -124,12 +126,15 @@ func (m *incoming) setCorrelationString(id string) {
 	}
 }
 
-// setDestinationKind reads the annotation in which Qpid JMS says whether "to" is a queue or a topic.
+// setDestinationKind reads the annotations in which Qpid JMS says whether "to" and reply-to are queues or topics.
 func (m *incoming) setDestinationKind(annotations codec.Value) {
 	_, pairs := annotations.Described()
 	for key, value := range pairs.Pairs() {
 		if key.Text() == "x-opt-jms-dest" && value.Type() == codec.TypeByte {
 			m.toKind = [...]nodeKind{queueNode, topicNode}[value.Uint()%2]
+		}
+		if key.Text() == "x-opt-jms-reply-to" && value.Type() == codec.TypeByte {
+			m.replyToTopic = value.Uint()%2 == 1
 		}
 	}
 }

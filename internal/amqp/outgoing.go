@@ -24,7 +24,7 @@ func convertOutgoing(md *mqi.MD, properties []mqi.Property, body []byte, localMa
 		codec.Optional(ttl, codec.Uint), nil, codec.Optional(uint32(md.BackoutCount), codec.Uint))
 	binarySection := codec.DescData
 	if sent, ok := originalSections(md, properties); ok {
-		start = slices.Concat(start, sent.Annotations, sent.Properties, sent.ApplicationProperties)
+		start = slices.Concat(start, sent.Annotations, qualifyReplyTo(sent.Properties, md, properties, localManager), sent.ApplicationProperties)
 		if sent.Body != nil {
 			binarySection = codec.DescValue
 		}
@@ -90,10 +90,7 @@ func validString(s string) codec.Value { return codec.String(strings.ToValidUTF8
 
 // appendProperties appends the sections that describe a message from an MQ application.
 func appendProperties(dst []byte, md *mqi.MD, properties []mqi.Property, localManager string) []byte {
-	topic, replyTo := findProperty(properties, topicProperty).Text, md.ReplyToQ
-	if replyTo != "" && md.ReplyToQMgr != "" && md.ReplyToQMgr != localManager {
-		replyTo = queueScheme + md.ReplyToQMgr + "/" + replyTo
-	}
+	topic, replyTo := findProperty(properties, topicProperty).Text, replyAddress(md, localManager)
 	if replyTo != "" && topic != "" { // Qpid JMS would otherwise take the address for a topic
 		dst = append(dst, codec.Describe(codec.DescMessageAnnotations, codec.Map(codec.Symbol("x-opt-jms-reply-to"), codec.Byte(0)))...)
 	}

@@ -203,6 +203,7 @@ func (p *producer) receive(data []byte) {
 	p.endDelivery()
 	m, err := convertIncoming(format, data, c.e.clock.Now())
 	if err == nil {
+		m.markForeignReplyTo(c.e.qm)
 		err = p.put(m, mqi.MQPMO_SYNCPOINT)
 	}
 	if reason(err) == mqi.MQRC_SYNCPOINT_LIMIT_REACHED {
