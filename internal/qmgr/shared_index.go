@@ -15,6 +15,7 @@ type sharedIndex struct {
 	ids         map[uint32]string
 	uncommitted map[uint32]uncommittedPut
 	held        int64    // bytes of their bodies
+	recheckDue  bool     // ReadersLeft has an effect waiting
 	effects     []func() // triggers and events, which may block; the first one is running
 	keep        bool     // MQCLOSE is to delete the queue only if it is empty
 	deleted     bool     // unlike Queue.dead, not set by a deletion that the group may refuse
@@ -109,6 +110,20 @@ func (s *sharedIndex) SetState(id string, state backend.State) {
 	q.serve(slot)
 	if q.cfg.Load().watch.trigger != mqi.MQTT_NONE && len(s.effects) == 0 {
 		s.later(func() { q.m.recheck(q) })
+	}
+}
+
+// ReadersLeft makes the check for a trigger message that follows the last MQCLOSE, as the member that closed the queue does.
+func (s *sharedIndex) ReadersLeft() {
+	q := s.q
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.cfg.Load().watch.trigger != mqi.MQTT_NONE && !s.recheckDue {
+		s.recheckDue = true
+		s.later(func() {
+			q.under(func() { s.recheckDue = false })
+			q.m.recheck(q)
+		})
 	}
 }
 

@@ -125,6 +125,17 @@ func (m *Member) readersOf(queue string) (own string, others []string) {
 	return own, others
 }
 
+// watchReaders is called before a queue's list of readers changes, and the function that it returns afterwards.
+func (m *Member) watchReaders(queue string) (changed func()) {
+	_, before := m.readersOf(queue)
+	return func() {
+		own, others := m.readersOf(queue)
+		if q := m.queues[queue]; len(before) > 0 && len(others) == 0 && own == "" && q != nil && q.index != nil {
+			q.index.ReadersLeft()
+		}
+	}
+}
+
 // ReaderRank implements backend.Queues.
 func (m *Member) ReaderRank(queue string) (rank, count int) {
 	m.mu.Lock()

@@ -139,6 +139,9 @@ func (m *Member) applyEntry(t Table, name string, kv *mvccpb.KeyValue) {
 	if t == blocks {
 		m.touchBlock(name)
 	}
+	if t == readers {
+		defer m.watchReaders(name)()
+	}
 	if kv != nil {
 		m.tables[t][name] = entryOf(kv)
 	} else {

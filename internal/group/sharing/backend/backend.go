@@ -59,6 +59,8 @@ type Index interface {
 	SetState(id string, state State)
 	// Remove deletes a message.
 	Remove(id string)
+	// ReadersLeft says that another member has closed its last input handle, and that no member has one now.
+	ReadersLeft()
 }
 
 // State tells whether a message can be got.
