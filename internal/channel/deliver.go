@@ -3,10 +3,10 @@ package channel
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -33,18 +33,23 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 	if m.MD.Format == route.Format {
 		return r.continueTrace(ctx, m, fast)
 	}
-	for retries := 0; ; retries++ {
+	for retries := 0; ; {
 		t, why := r.put(ctx, m, fast)
-		switch {
+		switch class := mover.Classify(why); {
 		case why == 0:
 			return nil
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case class == mover.Interrupted && !fast:
+			return putFailed.because("cannot put a message on queue %s: %s", m.RemoteQName, reasonText(why))
 		case why == mqi.MQRC_Q_FULL && t != nil && t.uncommitted && !fast && !r.peer.foreign:
 			return errBatchFillsQueue
 		case why != mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why):
 			return nil
-		case transient(why) && retries < r.def.number("MRRTY") && !(fast && r.ending()):
+		case (class == mover.Outage || class != mover.Refused && retries < r.def.number("MRRTY")) && !(fast && r.ending()):
+			if class != mover.Outage { // which MRRTY does not limit
+				retries++
+			}
 			if err := r.pauseWith(ctx, m); err != nil {
 				return err
 			}
@@ -57,11 +62,6 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			return r.deadLetter(ctx, m, why, fast)
 		}
 	}
-}
-
-func transient(rc mqi.RC) bool {
-	return slices.Contains([]mqi.RC{mqi.MQRC_Q_FULL, mqi.MQRC_PUT_INHIBITED, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_STORAGE_MEDIUM_FULL,
-		mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE}, rc)
 }
 
 // ending reports whether message retry is over. A batch is then backed out, and a fast message dead-lettered.
@@ -84,13 +84,9 @@ func (r *receiver) pause(ctx context.Context) error {
 func (r *receiver) put(ctx context.Context, m *Message, fast bool) (*target, mqi.RC) {
 	t, err := r.target(ctx, m)
 	if err != nil {
-		return nil, failedReason(err)
+		return nil, mover.Reason(err)
 	}
-	md, pmo := m.MD, mqi.DefaultPMO()
-	if pmo.Options = mqi.MQPMO_SET_ALL_CONTEXT; !fast {
-		pmo.Options |= mqi.MQPMO_SYNCPOINT
-	}
-	why := failedReason(r.conn.Put(ctx, t.handle, &md, &pmo, m.Body))
+	why := mover.Reason(mover.Put(ctx, r.conn, t.handle, m.MD, m.Body, mover.PutOptions{NoSyncpoint: fast}))
 	if why == mqi.MQRC_OBJECT_CHANGED { // resolve the name again
 		r.closeTargets(ctx)
 		return r.put(ctx, m, fast)
@@ -121,7 +117,7 @@ func (r *receiver) target(ctx context.Context, m *Message) (*target, error) {
 	}
 	od, options := r.openArguments(m)
 	h, err := r.conn.Open(ctx, od, options)
-	if failedReason(err) != 0 {
+	if mover.Reason(err) != 0 {
 		return nil, err
 	}
 	r.targets[key] = &target{handle: h}

@@ -237,14 +237,6 @@ func descriptor(queue, manager string) *mqi.OD {
 	return &mqi.OD{Version: 3, ObjectType: mqi.MQOT_Q, ObjectName: queue, ObjectQMgrName: manager}
 }
 
-// failedReason returns the reason of a failed MQI call, or 0 for success and warnings.
-func failedReason(err error) mqi.RC {
-	if cc, rc := mqi.Reason(err); cc == mqi.CCFailed {
-		return rc
-	}
-	return 0
-}
-
 func reasonText(rc mqi.RC) string {
 	name := rc.Name()
 	if rc == mqi.MQFB_XMIT_Q_MSG_ERROR {

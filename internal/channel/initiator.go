@@ -3,9 +3,9 @@ package channel
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -62,16 +62,14 @@ func (e *Engine) initiate(c *qmgr.Conn, h qmgr.Handle, queue string) error {
 		}
 	}
 	for {
-		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
-		gmo.Options = mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT
-		data, _, err := c.Get(e.ctx, h, &md, &gmo, math.MaxInt32)
-		if failedReason(err) != 0 {
+		m, err := mover.Get(e.ctx, c, h, mover.Request{Options: mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT, WaitMillis: mqi.MQWI_UNLIMITED})
+		if err != nil {
 			return err
 		}
-		tm, _, err := mqi.ParseTM(data, mqi.Coding{Encoding: md.Encoding, CCSID: md.CodedCharSetID})
+		tm, _, err := mqi.ParseTM(m.Data, mqi.Coding{Encoding: m.MD.Encoding, CCSID: m.MD.CodedCharSetID})
 		if err == nil {
 			e.trigger(&tm)
-		} else if err := e.rejectTrigger(c, &md, data, queue); err != nil {
+		} else if err := e.rejectTrigger(c, m, queue); err != nil {
 			return err
 		}
 		if err := c.Commit(e.ctx); err != nil {
@@ -81,15 +79,15 @@ func (e *Engine) initiate(c *qmgr.Conn, h qmgr.Handle, queue string) error {
 }
 
 // rejectTrigger disposes of a message that is not a trigger message. An error means that it must stay on its queue.
-func (e *Engine) rejectTrigger(c *qmgr.Conn, md *mqi.MD, data []byte, queue string) error {
-	outcome := "discarded"
-	switch dlq, err := c.SetAside(md, data, queue, mqi.MQFB_TM_ERROR); {
-	case err == nil:
-		outcome = "moved to " + dlq
-	case md.Persistence != mqi.MQPER_PERSISTENT:
-		e.qm.Discarded(discard.Event{Reason: discard.SystemQueue, Count: 1, Object: queue})
-	default:
+func (e *Engine) rejectTrigger(c *qmgr.Conn, m *mover.Message, queue string) error {
+	o, err := mover.DeadLetter(e.ctx, c, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: queue}, Reason: mqi.MQFB_TM_ERROR,
+		SystemQueue: true, Drop: &discard.Event{Reason: discard.SystemQueue, Object: queue}})
+	if err != nil {
 		return fmt.Errorf("a persistent message is not a trigger message and cannot be dead-lettered: %w", err)
+	}
+	outcome := "moved to " + o.Queue
+	if o.Dropped != nil {
+		outcome = "discarded"
 	}
 	e.logf(endpoint{name: "initiator"}, "AMQ9544W", "found a message on %s that is not a trigger message. It is %s", queue, outcome)
 	return nil

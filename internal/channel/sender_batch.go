@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/channel/route"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -86,7 +87,7 @@ func (s *sender) firstMessage(ctx context.Context, md *mqi.MD) ([]byte, error) {
 	if s.e.clk.Now().Sub(begun) >= time.Second { // a channel that stayed up with nothing to send has recovered
 		s.agent.update((*status).recovered)
 	}
-	switch rc := failedReason(err); {
+	switch rc := mover.Reason(err); {
 	case err == nil:
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
@@ -101,7 +102,7 @@ func (s *sender) firstMessage(ctx context.Context, md *mqi.MD) ([]byte, error) {
 // get takes the next message. Before it waits, it completes deferred work.
 func (s *sender) get(ctx context.Context, md *mqi.MD, wait time.Duration) ([]byte, error) {
 	data, err := s.mqget(ctx, md, mqi.ID{}, 0)
-	if wait <= 0 || failedReason(err) != mqi.MQRC_NO_MSG_AVAILABLE {
+	if wait <= 0 || mover.Reason(err) != mqi.MQRC_NO_MSG_AVAILABLE {
 		return data, err
 	}
 	if err := cmp.Or(s.link.idle(), s.commitConfirmed()); err != nil {
@@ -117,19 +118,16 @@ func (s *sender) mqget(ctx context.Context, md *mqi.MD, msgID mqi.ID, waitMillis
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	*md = mqi.DefaultMD()
-	md.Version, md.MsgID, md.CorrelID = mqi.MQMD_VERSION_2, msgID, s.correlID
-	gmo := mqi.DefaultGMO()
-	gmo.Options, gmo.WaitInterval = mqi.MQGMO_SYNCPOINT, waitMillis
+	r := mover.Request{Options: mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT, WaitMillis: waitMillis, MsgID: msgID, CorrelID: s.correlID}
 	if s.fast {
-		gmo.Options = mqi.MQGMO_SYNCPOINT_IF_PERSISTENT
+		r.Options = mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT
 	}
-	gmo.Options |= mqi.MQGMO_WAIT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
-	data, _, err := s.conn.Get(ctx, s.queue, md, &gmo, math.MaxInt32)
-	if failedReason(err) != 0 {
+	m, err := mover.Get(ctx, s.conn, s.queue, r)
+	if err != nil {
 		return nil, err
 	}
-	return data, nil
+	*md = m.MD
+	return m.Data, nil
 }
 
 // transmit adds a message from the transmission queue to the batch, or dead-letters it.

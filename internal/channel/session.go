@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/memory/spool"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -126,7 +127,7 @@ func (s *session) run(a *agent) (err error) {
 	s.conn, err = s.e.qm.Connect(ctx, s.user, qmgr.ConnectOptions{ApplName: "qmgrd channel", ApplType: mqi.MQAT_QMGR, Internal: true,
 		Channel: s.name, ConnName: s.connName, Partner: s.partner.QMgr, Reserve: reserve,
 		Broken: func() { cancel(endedAbnormally.because("its connection was ended by STOP CONN")) }})
-	if failedReason(err) == mqi.MQRC_NOT_AUTHORIZED {
+	if mover.Reason(err) == mqi.MQRC_NOT_AUTHORIZED {
 		return notAuthorized.because("user %s: %v", s.user.User, err)
 	} else if err != nil {
 		return err
@@ -198,7 +199,8 @@ func (s *session) deadLetter(ctx context.Context, m *Message, why mqi.RC, fast b
 		outcome, err = "put on the dead-letter queue", s.mayUseDeadLetterQueue(ctx)
 	}
 	if err == nil {
-		err = s.conn.Undeliverable(ctx, &m.MD, m.Body, m.RemoteQName, m.RemoteQMgrName, why, !fast)
+		to := mover.Destination{Queue: m.RemoteQName, QMgr: m.RemoteQMgrName}
+		_, err = mover.DeadLetter(ctx, s.conn, mover.Undelivered{MD: m.MD, Data: m.Body, To: to, Reason: why, NoSyncpoint: fast})
 	}
 	switch {
 	case err != nil && !fast:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -31,7 +32,7 @@ func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, queue, manager string,
 		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
 		gmo.Options, gmo.WaitInterval = mqi.MQGMO_WAIT, int32(max(0, deadline.Sub(e.clk.Now()).Milliseconds()))
 		data, _, err := c.Get(ctx, replies, &md, &gmo, route.MaxSize)
-		if failedReason(err) == mqi.MQRC_NO_MSG_AVAILABLE {
+		if mover.Reason(err) == mqi.MQRC_NO_MSG_AVAILABLE {
 			break
 		} else if err != nil {
 			return t, err
@@ -50,7 +51,7 @@ func (e *Engine) traceHop(ctx context.Context, c *qmgr.Conn, od *mqi.OD, options
 		hop.Notes = e.cluster.Explain(od.ObjectName, od.ObjectQMgrName)
 	}
 	h, err := c.Open(ctx, od, options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
-	if why := failedReason(err); why != 0 {
+	if why := mover.Reason(err); why != 0 {
 		hop.Error = reasonText(why)
 		return t.With(hop)
 	}
@@ -68,7 +69,7 @@ func (e *Engine) traceHop(ctx context.Context, c *qmgr.Conn, od *mqi.OD, options
 			pmo.Options = mqi.MQPMO_SET_ALL_CONTEXT
 		}
 		hop.Forwarded = true
-		if why := failedReason(c.Put(ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
+		if why := mover.Reason(c.Put(ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
 			hop.Forwarded, hop.Error = false, reasonText(why)
 		}
 	}

@@ -30,8 +30,8 @@ const (
 	settleTime = 5 * time.Second
 )
 
-// mover decides which instances of one application are moved. It backs off if they come back.
-type mover struct {
+// clientMover decides which instances of one application are moved. It backs off if they come back.
+type clientMover struct {
 	countAtMove int // the local count at the last move; 0 once the move has been judged
 	backoff     int
 	skip        int // rounds still to wait
@@ -44,7 +44,7 @@ type mover struct {
 }
 
 // due is called once per round with the local count.
-func (m *mover) due(local int) bool {
+func (m *clientMover) due(local int) bool {
 	if m.countAtMove > 0 {
 		if m.backoff = min(2*m.backoff+1, maxBackoffRounds); local < m.countAtMove {
 			m.backoff = 0
@@ -59,7 +59,7 @@ func (m *mover) due(local int) bool {
 }
 
 // candidates returns the instances to try, those without an obstacle first.
-func (m *mover) candidates(local []*instance, now time.Time) []*instance {
+func (m *clientMover) candidates(local []*instance, now time.Time) []*instance {
 	m.followed = m.followed || len(local) < m.stillHere && now.Sub(m.movedAt) >= settleTime
 	maps.DeleteFunc(m.tried, func(_ mqi.ID, at time.Time) bool { return now.Sub(at) >= retryAfter })
 	list := slices.DeleteFunc(slices.Clone(local), func(in *instance) bool {
@@ -72,7 +72,7 @@ func (m *mover) candidates(local []*instance, now time.Time) []*instance {
 
 // balance spreads application instances over a uniform cluster.
 func (s *Service) balance() {
-	movers, last := map[string]*mover{}, s.now()
+	movers, last := map[string]*clientMover{}, s.now()
 	interval := cmp.Or(s.opt.Auto.BalanceInterval, defaultBalanceInterval)
 	for s.pause(min(interval, suspendedInterval), nil) {
 		if v := s.view.Load(); s.suspendedFromUniform(v) || s.now().Sub(last) >= interval {
@@ -82,11 +82,11 @@ func (s *Service) balance() {
 	}
 }
 
-func (s *Service) balanceRound(v *view, movers map[string]*mover) {
+func (s *Service) balanceRound(v *view, movers map[string]*clientMover) {
 	s.connectPeers(v)
 	instances := s.instances()
 	s.report(s.update(func(r *repository) error { r.advertiseApplications(instances); return nil }))
-	maps.DeleteFunc(movers, func(name string, m *mover) bool {
+	maps.DeleteFunc(movers, func(name string, m *clientMover) bool {
 		return instances[name] == nil && s.now().Sub(m.movedAt) >= settleTime
 	})
 	if !v.clusters[s.opt.Auto.Name].published() { // the counts of the others may be stale too
@@ -95,7 +95,7 @@ func (s *Service) balanceRound(v *view, movers map[string]*mover) {
 	var applications sync.WaitGroup
 	defer applications.Wait()
 	for name, local := range instances {
-		m := cmp.Or(movers[name], &mover{tried: map[mqi.ID]time.Time{}})
+		m := cmp.Or(movers[name], &clientMover{tried: map[mqi.ID]time.Time{}})
 		movers[name] = m
 		applications.Go(func() { s.balanceApplication(v, name, local, m) })
 	}
@@ -117,7 +117,7 @@ func (s *Service) connectPeers(v *view) {
 }
 
 // balanceApplication moves one instance if this member has too many, or all of them if it is suspended.
-func (s *Service) balanceApplication(v *view, name string, local []*instance, m *mover) {
+func (s *Service) balanceApplication(v *view, name string, local []*instance, m *clientMover) {
 	s.reportReturns(name, local, m)
 	loads, list := s.loads(v, name, local), m.candidates(local, s.now())
 	low, _ := extremes(loads)
@@ -159,7 +159,7 @@ func (s *Service) moveInstances(name string, list []*instance, loads []load) []b
 }
 
 // reportReturns logs once that instances of an application come back.
-func (s *Service) reportReturns(name string, local []*instance, m *mover) {
+func (s *Service) reportReturns(name string, local []*instance, m *clientMover) {
 	if !m.warned && slices.ContainsFunc(local, func(in *instance) bool { return in.immovable == cameBack }) {
 		m.warned = true
 		s.qm.Log().Warn().Str(obs.FieldAMQ, "AMQ9871W").Str("application", name).

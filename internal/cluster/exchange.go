@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/cluster/repos"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -82,12 +83,12 @@ func (s *Service) watchCommandQueue() error {
 	return c.reading(commandQueue, func(h qmgr.Handle) (err error) {
 		var keptAt uint64 // Service.changes when a message was last kept
 		for err == nil {
-			if _, err = c.get(h, selection{}, mqi.MQGMO_BROWSE_FIRST|mqi.MQGMO_WAIT, 0); err == nil {
+			if _, err = c.get(h, mover.Request{Options: mqi.MQGMO_BROWSE_FIRST | mqi.MQGMO_WAIT, WaitMillis: mqi.MQWI_UNLIMITED, Limit: 1}); err == nil {
 				err = s.update((*repository).receiveBatch)
 			}
 			if k, ok := errors.AsType[kept](err); ok { // an uncommitted get keeps it out of the way of the others
 				keptAt = s.changes.Load()
-				_, err = c.take(h, selection{token: k.token})
+				_, err = c.take(h, mover.Request{Token: k.token})
 			} else if err == nil && keptAt != 0 && keptAt != s.changes.Load() {
 				keptAt, err = 0, c.Backout(c.ctx)
 			}
@@ -104,7 +105,7 @@ func (r *repository) receiveBatch() error {
 	r.stale = true
 	return c.reading(commandQueue, func(h qmgr.Handle) error {
 		for range r.s.batchSize() {
-			m, err := c.take(h, selection{})
+			m, err := c.take(h, mover.Request{})
 			if m == nil {
 				return err
 			}
@@ -119,14 +120,14 @@ func (r *repository) receiveBatch() error {
 }
 
 func (r *repository) receive(m *message) error {
-	from := m.md.CorrelID
+	from := m.MD.CorrelID
 	if r.parts[from] == nil {
 		if len(r.parts) >= maxOrigins {
 			clear(r.parts)
 		}
 		r.parts[from] = &repos.Assembler{}
 	}
-	msg, err := r.parts[from].Add(m.body)
+	msg, err := r.parts[from].Add(m.Data)
 	if msg == nil {
 		return err
 	}
@@ -156,14 +157,14 @@ func (kept) Error() string { return "a message cannot be dead-lettered" }
 
 func (r *repository) reject(c *session, m *message, why error) error {
 	r.s.counters.rejected.Add(1)
-	switch dlq, err := c.SetAside(&m.md, m.body, commandQueue, mqi.MQFB_NOT_A_REPOSITORY_MSG); {
-	case err == nil:
-		r.s.warn("a malformed message on %s was dead-lettered to %s: %v", commandQueue, dlq, why)
-	case m.md.Persistence == mqi.MQPER_PERSISTENT:
+	o, err := mover.DeadLetter(c.ctx, c.Conn, mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: commandQueue},
+		Reason: mqi.MQFB_NOT_A_REPOSITORY_MSG, SystemQueue: true, Drop: &discard.Event{Reason: discard.SystemQueue, Object: commandQueue, Detail: why.Error()}})
+	if err != nil {
 		r.s.warn("a malformed message stays on %s (%v), because it cannot be dead-lettered: %v. Set DEADQ to a usable queue", commandQueue, why, err)
-		return kept{m.token}
-	default:
-		c.DiscardOnCommit(discard.Event{Reason: discard.SystemQueue, Count: 1, Object: commandQueue, Detail: why.Error()})
+		return kept{m.Token}
+	}
+	if o.Dropped == nil {
+		r.s.warn("a malformed message on %s was dead-lettered to %s: %v", commandQueue, o.Queue, why)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -64,7 +65,7 @@ func (s *Service) reallocate(c *session, from *senderDef, queue string) error {
 
 func (r *reallocation) run() error {
 	for r.wanted() {
-		m, err := r.conn.get(r.handle, selection{correlID: r.from.correlID}, mqi.MQGMO_BROWSE_NEXT, headerLength)
+		m, err := r.conn.get(r.handle, mover.Request{Options: mqi.MQGMO_BROWSE_NEXT, CorrelID: r.from.correlID, Limit: headerLength})
 		if err == nil && m == nil {
 			return r.finish()
 		}
@@ -106,20 +107,20 @@ func (r *reallocation) commit() error {
 
 func (r *reallocation) consider(m *message) error {
 	r.s.counters.examined.Add(1)
-	header, _, err := xmitq.ParseHeader(m.body, m.md.Encoding)
+	header, _, err := xmitq.ParseHeader(m.Data, m.MD.Encoding)
 	if err != nil {
 		return nil // the channel dead-letters it
 	}
-	p := &parcel{header: header, binding: binding(m.md.ApplOriginData), seq: 1}
+	p := &parcel{header: header, binding: binding(m.MD.ApplOriginData), seq: 1}
 	if p.binding != grouped || header.MD.MsgFlags&(groupFlags|segmentFlags) == 0 {
-		p.tokens = []mqi.Token{m.token}
+		p.tokens = []mqi.Token{m.Token}
 		return r.place(p)
 	}
 	key := groupKey{targetKey{name: header.RemoteQName}, header.MD.GroupID}
 	if r.groups[key] == nil {
 		r.groups[key] = p
 	}
-	if p = r.groups[key]; !p.extend(&header.MD, m.token) {
+	if p = r.groups[key]; !p.extend(&header.MD, m.Token) {
 		return nil
 	}
 	delete(r.groups, key)
@@ -162,7 +163,8 @@ func (r *reallocation) place(p *parcel) error {
 			r.conn.DiscardOnCommit(discard.Event{Reason: discard.RepositoryMessage, Count: 1, Object: r.from.name})
 		case !ok:
 			r.s.warn("cluster-sender %s is no longer defined; its messages with no other destination go to the dead-letter queue", r.from.name)
-			err = r.conn.Undeliverable(r.conn.ctx, &header.MD, body, header.RemoteQName, header.RemoteQMgrName, mqi.MQFB_BIND_OPEN_CLUSRCVR_DEL, true)
+			_, err = mover.DeadLetter(r.conn.ctx, r.conn.Conn, mover.Undelivered{MD: header.MD, Data: body,
+				To: mover.Destination{Queue: header.RemoteQName, QMgr: header.RemoteQMgrName}, Reason: mqi.MQFB_BIND_OPEN_CLUSRCVR_DEL})
 		default:
 			err = r.deliver(c, d, p.binding, &header, body)
 		}
@@ -187,12 +189,12 @@ func (r *reallocation) choiceFor(p *parcel) choice {
 }
 
 func (r *reallocation) take(token mqi.Token) (xmitq.Header, []byte, error) {
-	m, err := r.conn.take(r.handle, selection{token: token})
+	m, err := r.conn.take(r.handle, mover.Request{Token: token})
 	if m == nil {
 		return xmitq.Header{}, nil, cmp.Or(err, errInterrupted)
 	}
-	header, body, err := xmitq.ParseHeader(m.body, m.md.Encoding)
-	header.MD.Expiry = m.md.Expiry
+	header, body, err := xmitq.ParseHeader(m.Data, m.MD.Encoding)
+	header.MD.Expiry = m.MD.Expiry
 	return header, body, err
 }
 

@@ -9,7 +9,7 @@ import (
 
 func TestBalancingBacksOffWhenInstancesReturn(t *testing.T) {
 	testtier.Long(t)
-	var m mover
+	var m clientMover
 	var moves []int
 	for round := range 20 {
 		if m.due(4) {

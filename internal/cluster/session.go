@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	applName     = "cluster repository"
-	wholeMessage = math.MaxInt32
-	maxBatch     = 100
+	applName = "cluster repository"
+	maxBatch = 100
 )
 
 // session is a connection with shorthands for the calls that this package makes. Puts and gets are under syncpoint.
@@ -29,11 +28,7 @@ type session struct {
 	memory membudget.Reservation // for the last message read
 }
 
-type message struct {
-	md    mqi.MD
-	body  []byte
-	token mqi.Token
-}
+type message = mover.Message
 
 func (s *Service) connect() (*session, error) { return s.connectAs(&session{ctx: s.ctx}, nil) }
 
@@ -74,14 +69,6 @@ func (s *Service) batchSize() int {
 	return max(1, min(maxBatch, objdef.NumAttr(s.qm.QmgrDef(), "MAXUMSGS", maxBatch)/4))
 }
 
-// failure drops warnings.
-func failure(err error) error {
-	if cc, _ := mqi.Reason(err); cc == mqi.CCWarning {
-		return nil
-	}
-	return err
-}
-
 func hasReason(err error, want mqi.RC) bool {
 	_, rc := mqi.Reason(err)
 	return rc == want
@@ -99,43 +86,23 @@ func (c *session) reading(queue string, fn func(qmgr.Handle) error) error {
 	return errors.Join(fn(h), c.Close(c.ctx, h, mqi.MQCO_NONE))
 }
 
-// selection says which message a get wants. Zero fields match any.
-type selection struct {
-	correlID mqi.ID
-	token    mqi.Token
-}
-
 // get returns nil if no message is available.
-func (c *session) get(h qmgr.Handle, sel selection, options int32, length int) (*message, error) {
-	m, gmo := &message{md: mqi.DefaultMD()}, mqi.DefaultGMO()
-	m.md.Version, m.md.CorrelID = 2, sel.correlID
-	gmo.Version, gmo.MatchOptions, gmo.WaitInterval = 3, mqi.MQMO_MATCH_CORREL_ID, mqi.MQWI_UNLIMITED
-	gmo.Options = options | mqi.MQGMO_ACCEPT_TRUNCATED_MSG | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
-	if sel.token != (mqi.Token{}) {
-		gmo.MatchOptions, gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, sel.token
-	}
+func (c *session) get(h qmgr.Handle, r mover.Request) (*message, error) {
 	c.memory.Release()
-	body, _, err := c.Get(c.ctx, h, &m.md, &gmo, length)
-	if hasReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+	m, err := mover.Get(c.ctx, c.Conn, h, r)
+	if mover.IsEmpty(err) {
 		return nil, nil
 	}
-	if failure(err) != nil {
-		return nil, err
-	}
-	m.body, m.token = body, gmo.MsgToken
-	return m, nil
+	return m, err
 }
 
-func (c *session) take(h qmgr.Handle, sel selection) (*message, error) {
-	return c.get(h, sel, mqi.MQGMO_SYNCPOINT, wholeMessage)
+func (c *session) take(h qmgr.Handle, r mover.Request) (*message, error) {
+	r.Options = mqi.MQGMO_SYNCPOINT
+	return c.get(h, r)
 }
 
-// put keeps the message's context.
 func (c *session) put(queue, qmgrName string, md mqi.MD, body []byte) error {
-	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
-	od.ObjectName, od.ObjectQMgrName = queue, qmgrName
-	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_SET_ALL_CONTEXT
-	return failure(c.Put1(c.ctx, &od, &md, &pmo, body))
+	return mover.Put1(c.ctx, c.Conn, mover.Destination{Queue: queue, QMgr: qmgrName}, md, body, mover.PutOptions{})
 }
 
 // transmit puts a message on a sender's transmission queue.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -159,7 +160,7 @@ func (w *sweeper) hasMessages(def *senderDef) (found bool, err error) {
 		return false, nil
 	}
 	err = w.conn.reading(def.queue(), func(h qmgr.Handle) error {
-		m, err := w.conn.get(h, selection{correlID: def.correlID}, mqi.MQGMO_BROWSE_FIRST, 0)
+		m, err := w.conn.get(h, mover.Request{Options: mqi.MQGMO_BROWSE_FIRST, CorrelID: def.correlID, Limit: 1})
 		found = m != nil
 		return err
 	})

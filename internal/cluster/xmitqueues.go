@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -149,9 +150,9 @@ func (s *Service) moveAll(c *session, snd *sender, from, to string) error {
 	}
 	return c.reading(from, func(h qmgr.Handle) error {
 		for n, batch := 1, s.batchSize(); c.ctx.Err() == nil; n++ {
-			m, err := c.take(h, selection{correlID: snd.correlID})
+			m, err := c.take(h, mover.Request{CorrelID: snd.correlID})
 			if m != nil {
-				err = c.put(to, "", m.md, m.body)
+				err = c.put(to, "", m.MD, m.Data)
 			}
 			if err == nil && (m == nil || n%batch == 0) {
 				err = c.Commit(c.ctx)

@@ -69,7 +69,7 @@ func (r *reader) next(ctx context.Context, wait int32) (*message, error) {
 		if m == nil {
 			return nil, err
 		}
-		w := waiting{token: m.token, key: r.keyOf(m)}
+		w := waiting{token: m.Token, key: r.keyOf(m)}
 		if !d.keys[w.key] {
 			return r.in.get(ctx, mqi.MQGMO_SYNCPOINT, w.token)
 		}
@@ -92,14 +92,14 @@ func (r *reader) postponeRun(ctx context.Context, w waiting, sender string) erro
 		if m == nil {
 			return err
 		}
-		if w = (waiting{token: m.token, key: r.keyOf(m)}); !r.deferred.keys[w.key] || senderOf(m) != sender {
+		if w = (waiting{token: m.Token, key: r.keyOf(m)}); !r.deferred.keys[w.key] || senderOf(m) != sender {
 			return nil
 		}
 	}
 }
 
 func senderOf(m *message) string {
-	header, _, err := proxysub.Decode(m.data)
+	header, _, err := proxysub.Decode(m.Data)
 	if err != nil {
 		return ""
 	}

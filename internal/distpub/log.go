@@ -52,5 +52,5 @@ func (l logger) queueUnavailable(queue string, rc mqi.RC) {
 
 func (l logger) notDeadLettered(queue string, m *message, cause, failure error, outcome string) {
 	l.errorf(msgNotDeadLettered, queue, "message %X on %s cannot be processed (%v) or dead-lettered (%v), so it %s. "+
-		"Set DEADQ to a usable queue", m.md.MsgID[:], queue, cause, failure, outcome)
+		"Set DEADQ to a usable queue", m.MD.MsgID[:], queue, cause, failure, outcome)
 }

@@ -42,7 +42,7 @@ func (e *Engine) publicationReader() *reader {
 
 // topicOf returns the topic string of a publication, or "" if it is malformed.
 func topicOf(m *message) string {
-	if _, payload, err := proxysub.Decode(m.data); err == nil {
+	if _, payload, err := proxysub.Decode(m.Data); err == nil {
 		if p, err := qmgr.DecodePublication(payload); err == nil {
 			return p.Topic
 		}

@@ -2,8 +2,8 @@ package distpub
 
 import (
 	"context"
-	"math"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -68,31 +68,15 @@ func openInput(ctx context.Context, c *qmgr.Conn, queue string) (input, error) {
 	return input{c, h, mqi.MQWI_UNLIMITED}, err
 }
 
-// message is a message as it was on its queue.
-type message struct {
-	md    mqi.MD
-	data  []byte
-	token mqi.Token
-}
+type message = mover.Message
 
 // get returns nil if there is no such message. A zero token matches any.
 func (in input) get(ctx context.Context, options int32, token mqi.Token) (*message, error) {
-	m, gmo := &message{md: mqi.DefaultMD()}, mqi.DefaultGMO()
-	m.md.Version = 2
-	gmo.Version, gmo.Options, gmo.WaitInterval = 3, options, in.waitMillis
-	if token != (mqi.Token{}) {
-		gmo.MatchOptions, gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, token
-	}
-	var err error
-	m.data, _, err = in.conn.Get(ctx, in.handle, &m.md, &gmo, math.MaxInt32)
-	switch cc, rc := mqi.Reason(err); {
-	case rc == mqi.MQRC_NO_MSG_AVAILABLE:
+	m, err := mover.Get(ctx, in.conn, in.handle, mover.Request{Options: options, WaitMillis: in.waitMillis, Token: token})
+	if mover.IsEmpty(err) {
 		return nil, nil
-	case cc == mqi.CCFailed:
-		return nil, err
 	}
-	m.token = gmo.MsgToken
-	return m, nil
+	return m, err
 }
 
 func reasonOf(err error) mqi.RC {

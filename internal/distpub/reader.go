@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -107,7 +108,7 @@ func (r *reader) readBatch(ctx context.Context) ([]*message, error) {
 		if m == nil {
 			return batch, err
 		}
-		batch, size, wait = append(batch, m), size+len(m.data), 0
+		batch, size, wait = append(batch, m), size+len(m.Data), 0
 		if r.singly > 0 || len(batch) == r.batchSize || size >= maxBatchBytes {
 			return batch, nil
 		}
@@ -116,7 +117,7 @@ func (r *reader) readBatch(ctx context.Context) ([]*message, error) {
 
 func (r *reader) process(ctx context.Context, batch []*message, x *exhausted) error {
 	if first := batch[0]; x != nil {
-		err := r.in.conn.Undeliverable(ctx, first.withoutBackouts(), first.data, r.queue, "", reasonOf(x.cause), true)
+		_, err := mover.DeadLetter(ctx, r.in.conn, r.undelivered(first, reasonOf(x.cause)))
 		if err == nil {
 			r.deadLettered(first, r.m.QmgrDef().Get("DEADQ"), reasonOf(x.cause), fmt.Errorf("after %d backouts, %w. %s", x.backouts, x.cause, r.remedy))
 			return nil
@@ -135,24 +136,25 @@ func (r *reader) process(ctx context.Context, batch []*message, x *exhausted) er
 }
 
 func (r *reader) processOne(ctx context.Context, m *message) error {
-	header, payload, err := proxysub.Decode(m.data)
+	header, payload, err := proxysub.Decode(m.Data)
 	if err != nil {
 		err = malformed(err)
 	} else {
-		err = r.handle(ctx, delivery{header, payload, &m.md, r.in.conn})
+		err = r.handle(ctx, delivery{header, payload, &m.MD, r.in.conn})
 	}
 	rejected, ok := errors.AsType[rejection](err)
 	if !ok {
 		return err
 	}
-	switch dlq, failure := r.in.conn.SetAside(m.withoutBackouts(), m.data, r.queue, rejected.reason); {
-	case failure == nil:
-		r.deadLettered(m, dlq, rejected.reason, err)
-	case m.md.Persistence == mqi.MQPER_PERSISTENT:
+	u := r.undelivered(m, rejected.reason)
+	u.SystemQueue, u.Drop = true, &discard.Event{Reason: discard.SystemQueue, Object: r.queue}
+	switch o, failure := mover.DeadLetter(ctx, r.in.conn, u); {
+	case failure != nil:
 		return mqi.Wrap("process", r.queue, rejected.reason, err)
+	case o.Dropped != nil:
+		r.log.notDeadLettered(r.queue, m, err, o.Dropped, "is discarded, being nonpersistent")
 	default:
-		r.log.notDeadLettered(r.queue, m, err, failure, "is discarded, being nonpersistent")
-		r.in.conn.DiscardOnCommit(discard.Event{Reason: discard.SystemQueue, Count: 1, Object: r.queue})
+		r.deadLettered(m, o.Queue, rejected.reason, err)
 	}
 	return nil
 }
@@ -168,7 +170,13 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 		r.singly = len(batch)
 		return r.in.conn.Backout(ctx)
 	}
-	md, w := &batch[0].md, waiting{token: batch[0].token, key: r.keyOf(batch[0])}
+	md, w := &batch[0].MD, waiting{token: batch[0].Token, key: r.keyOf(batch[0])}
+	if mover.ClassOf(failure).MustWait() {
+		if err := r.in.conn.Backout(ctx); err != nil { // it does not count
+			return err
+		}
+		return r.postpone(ctx, w)
+	}
 	r.counters.backouts.Add(1)
 	if md.BackoutCount == 0 {
 		r.log.errorf(r.failureID, r.queue, "message %X is backed out to %s and will be retried: %v", md.MsgID[:], r.queue, failure)
@@ -190,14 +198,12 @@ func (r *reader) threshold() int64 {
 	return r.m.QmgrDef().Int("PSRTYCNT")
 }
 
-func (m *message) withoutBackouts() *mqi.MD {
-	md := m.md
-	md.BackoutCount = 0
-	return &md
+func (r *reader) undelivered(m *message, why mqi.RC) mover.Undelivered {
+	return mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: r.queue}, Reason: why}
 }
 
 func (r *reader) deadLettered(m *message, dlq string, reason mqi.RC, cause error) {
 	r.counters.deadLetters.Add(1)
 	r.log.errorf(msgDeadLettered, r.queue, "message %X was moved from %s to dead-letter queue %s with %s: %v",
-		m.md.MsgID[:], r.queue, dlq, describe(reason), cause)
+		m.MD.MsgID[:], r.queue, dlq, describe(reason), cause)
 }

@@ -59,7 +59,7 @@ func (e *Engine) loadState(ctx context.Context) error {
 	err := e.withStateQueue(ctx, func(in input) error {
 		m, err := in.get(ctx, mqi.MQGMO_BROWSE_FIRST, mqi.Token{})
 		if m != nil {
-			stored, err = decodeState(m.data)
+			stored, err = decodeState(m.Data)
 		}
 		return err
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -47,8 +48,8 @@ type deadMessage struct {
 	data  []byte
 }
 
-// maxDeadBuffer is the longest message the handler takes.
-const maxDeadBuffer = 104857600
+// removeUnderCursor gets the message that has been browsed, without reading it again.
+var removeUnderCursor = mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT, Limit: 1}
 
 // Run runs the dead-letter handler (runmqdlq) until its rule table lets it end, or ctx does. queue may be
 // blank: INPUTQ of the table, else DEADQ. say is told what is done with each message.
@@ -126,21 +127,15 @@ func (h *deadHandler) pass(ctx context.Context) error {
 
 // browse reads a message and leaves it.
 func (h *deadHandler) browse(ctx context.Context, opt int32, wait time.Duration) (*deadMessage, mqi.Token, error) {
-	d := &deadMessage{md: mqi.DefaultMD()}
-	d.md.Version = 2
-	gmo := mqi.DefaultGMO()
-	gmo.Version, gmo.MatchOptions = 3, mqi.MQMO_NONE
-	gmo.Options = opt | mqi.MQGMO_FAIL_IF_QUIESCING | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
+	r := mover.Request{Options: opt | mqi.MQGMO_FAIL_IF_QUIESCING}
 	if wait != 0 {
-		gmo.Options |= mqi.MQGMO_WAIT
-		gmo.WaitInterval = int32(min(wait/time.Millisecond, math.MaxInt32))
+		r.Options, r.WaitMillis = r.Options|mqi.MQGMO_WAIT, int32(min(wait/time.Millisecond, math.MaxInt32))
 	}
-	var err error
-	d.body, _, err = h.c.Get(ctx, h.in, &d.md, &gmo, maxDeadBuffer)
-	if cc, _ := mqi.Reason(err); cc == mqi.CCFailed {
-		return nil, gmo.MsgToken, err
+	m, err := mover.Get(ctx, h.c, h.in, r)
+	if err != nil {
+		return nil, mqi.Token{}, err
 	}
-	return d, gmo.MsgToken, nil
+	return &deadMessage{md: m.MD, body: m.Data}, m.Token, nil
 }
 
 // treat does with the message under the cursor what its rules say.
@@ -169,6 +164,12 @@ func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) 
 		if err != nil || rc == 0 {
 			st.done = true
 			return err
+		}
+		if mover.Classify(rc).MustWait() { // the next rule might discard a sound message
+			h.say("message %X: the action at line %d failed with reason %d (%s), which does not count as an attempt", d.md.MsgID[:], r.line,
+				int32(rc), rc.Name())
+			st.next = now.Add(max(h.t.RetryInt, time.Second))
+			return nil
 		}
 		st.tries++
 		h.say("message %X: the action at line %d failed with reason %d (%s), attempt %d of %d", d.md.MsgID[:], r.line, int32(rc),
@@ -255,20 +256,16 @@ func (r *deadRule) target(d *deadMessage) (queue, qmgr string, ok bool) {
 // act takes the message under the cursor and puts it where the rule says, in one unit of work. The reason code says why
 // the message is still there; an error ends the handler.
 func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi.RC, error) {
-	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
-	md.Version, gmo.Version, gmo.MatchOptions = 2, 2, mqi.MQMO_NONE
-	gmo.Options = mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
-	if _, _, err := h.c.Get(ctx, h.in, &md, &gmo, maxDeadBuffer); err != nil {
-		switch cc, rc := mqi.Reason(err); {
-		case rc == mqi.MQRC_NO_MSG_UNDER_CURSOR:
-			return 0, nil // somebody else took it
-		case cc == mqi.CCFailed:
-			return rc, nil
-		}
+	if _, err := mover.Get(ctx, h.c, h.in, removeUnderCursor); mover.Reason(err) == mqi.MQRC_NO_MSG_UNDER_CURSOR {
+		return 0, nil // somebody else took it
+	} else if err != nil {
+		return mover.Reason(err), nil
 	}
 	queue, qmgr, ok := r.target(d)
 	if ok {
-		if rc := h.put(ctx, d, r, queue, qmgr); rc != 0 {
+		if rc := h.put(ctx, d, r, queue, qmgr); mover.Classify(rc).MustWait() {
+			return rc, h.c.Withdraw(ctx)
+		} else if rc != 0 {
 			return rc, h.c.Backout(ctx)
 		}
 	} else {
@@ -299,14 +296,8 @@ func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queu
 	if r.action == deadForward && !r.noHeader {
 		md, body = d.md, d.body
 	}
-	md.Version = 2
-	od, options := mqi.DefaultOD(), int32(0)
-	od.ObjectName, od.ObjectQMgrName = queue, qmgr
-	if r.context {
-		options, od.AlternateUserID = mqi.MQPMO_ALTERNATE_USER_AUTHORITY, d.md.UserIdentifier
-	}
-	_, rc := mqi.Reason(Forward(ctx, h.c, h.in, od, md, options, body))
-	return rc
+	to := mover.Destination{Queue: queue, QMgr: qmgr}
+	return mover.Reason(mover.Put1(ctx, h.c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context}))
 }
 
 // wait waits for something to do; false: the handler ends.

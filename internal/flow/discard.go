@@ -81,7 +81,7 @@ func (w *worker) rescue(m unprotected) bool {
 
 // setAside keeps a message that an MQGET node has removed but cannot pass on.
 func (g *getter) setAside(w *worker, r *getRequest) {
-	m := unprotected{r.gmo.ResolvedQName, aggr.Reply{MD: r.md, Data: r.data}}
+	m := unprotected{r.Queue, aggr.Reply{MD: r.MD, Data: r.Data}}
 	switch {
 	case g.node.Yes("BROWSE"):
 	case g.node.Get("TRANMODE") == "NO":

@@ -45,22 +45,22 @@ func (g *getter) handle(w *worker, a assembly) error {
 	if !found {
 		return w.propagate(g.node, "NOMSG", a)
 	}
-	root, err := message.Parse(message.Message{MD: request.md, Data: request.data, Domain: g.domain(w.flow)})
-	if len(request.data) <= shortMessage { // a loop can hold many
-		err = cmp.Or(err, w.admit(len(request.data)))
+	root, err := message.Parse(message.Message{MD: request.MD, Data: request.Data, Domain: g.domain(w.flow)})
+	if len(request.Data) <= shortMessage { // a loop can hold many
+		err = cmp.Or(err, w.admit(len(request.Data)))
 	}
 	if err == nil {
 		a, err = g.merge(w, a, root)
 	}
 	if err == nil && !g.node.wired("WARNING") {
-		err = request.warning
+		err = request.Warning
 	}
 	if err != nil {
 		g.setAside(w, request)
 		return err
 	}
-	if request.warning != nil {
-		return w.catch(g.node, "WARNING", a, request.warning)
+	if request.Warning != nil {
+		return w.catch(g.node, "WARNING", a, request.Warning)
 	}
 	return w.propagate(g.node, "OUT", a)
 }
@@ -78,14 +78,14 @@ func (g *getter) request(w *worker, a assembly) (openQueue, *getRequest, error) 
 		// Options that differ from an input node's give a separate handle, and so a separate browse cursor.
 		queue.options, options = mqi.MQOO_BROWSE|mqi.MQOO_INQUIRE, mqi.MQGMO_BROWSE_FIRST
 	}
-	options |= mqi.MQGMO_WAIT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | n.option("CONVERT", mqi.MQGMO_CONVERT)
+	options |= mqi.MQGMO_WAIT | n.option("CONVERT", mqi.MQGMO_CONVERT)
 	msgID, msgErr := g.match(w, a, "BYMSGID", "MsgId")
 	correlID, correlErr := g.match(w, a, "BYCORID", "CorrelId")
 	request := newGet(options, msgID, correlID)
 	queue.options, request.admit = queue.options|w.flow.authority(), w.admit
-	request.gmo.WaitInterval = int32(n.Int("WAITINT"))
+	request.WaitMillis = int32(n.Int("WAITINT"))
 	if wait, ok := esql.WholeAsInteger(message.Value(overrides, "MQGMO", "WaitInterval")).Int64(); ok {
-		request.gmo.WaitInterval = int32(wait)
+		request.WaitMillis = int32(wait)
 	}
 	return queue, request, cmp.Or(msgErr, correlErr)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // Flows connect as the queue manager. This file limits what a flow, a message or a module can reach.
@@ -41,7 +42,11 @@ func (w *worker) probe(od *mqi.OD, options int32) error {
 		return err
 	}
 	od.Version, od.AlternateUserID, od.DynamicQName = mqi.MQOD_VERSION_4, s.user, "" // a model queue must fail
-	h, err := s.conn.Open(s.ctx, od, mqi.MQOO_OUTPUT|options|w.flow.authority())
+	var h qmgr.Handle
+	err := w.outlast(func() (err error) {
+		h, err = s.conn.Open(s.ctx, od, mqi.MQOO_OUTPUT|options|w.flow.authority())
+		return err
+	})
 	if err != nil {
 		return w.catchable(2667, err)
 	}

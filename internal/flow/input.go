@@ -31,7 +31,7 @@ type input struct {
 func newInput(f *flow, n *node) *input {
 	in := &input{flow: f, node: n, queue: openQueue{n.Get("QNAME"), mqi.MQOO_INPUT_AS_Q_DEF},
 		msgID: hexID(n.Get("MATCHMID")), correlID: hexID(n.Get("MATCHCID"))}
-	in.options = mqi.MQGMO_WAIT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 |
+	in.options = mqi.MQGMO_WAIT |
 		n.option("LOGORDER", mqi.MQGMO_LOGICAL_ORDER|mqi.MQGMO_COMPLETE_MSG) |
 		n.option("ALLMSGS", mqi.MQGMO_ALL_MSGS_AVAILABLE) | n.option("CONVERT", mqi.MQGMO_CONVERT)
 	if n.Yes("BROWSE") {
@@ -120,12 +120,12 @@ func (r *reader) serve() {
 func (r *reader) next() (found bool, err error) {
 	defer r.worker.finish()
 	g := newGet(r.options, r.msgID, r.correlID)
-	g.gmo.WaitInterval = mqi.MQWI_UNLIMITED
+	g.WaitMillis = mqi.MQWI_UNLIMITED
 	var timeout <-chan time.Time
 	// The rest of a group is already in order, and must not wait for a thread that waits for a new message.
 	ordered := r.order != nil && !r.inGroup
 	if r.mayLeave() {
-		g.gmo.WaitInterval = int32(poolIdle.Milliseconds())
+		g.WaitMillis = int32(poolIdle.Milliseconds())
 		if ordered {
 			timeout = r.flow.clock.After(poolIdle)
 		}
@@ -176,8 +176,8 @@ func (r *reader) admit(size int) error {
 // awaitTurn waits for the user's earlier messages. A long message must not hold memory that they may need, so it keeps
 // other threads from getting more instead.
 func (r *reader) awaitTurn(g *getRequest) (done func(), err error) {
-	previous, done := r.order.join(g.md.UserIdentifier)
-	if len(g.data) > memoryStep {
+	previous, done := r.order.join(g.MD.UserIdentifier)
+	if len(g.Data) > memoryStep {
 		defer r.order.leave()
 	} else {
 		r.order.leave()
@@ -185,20 +185,20 @@ func (r *reader) awaitTurn(g *getRequest) (done func(), err error) {
 	if previous != nil {
 		<-previous
 	}
-	return done, r.worker.admit(len(g.data))
+	return done, r.worker.admit(len(g.Data))
 }
 
 // process runs one message and ends its unit of work.
 func (r *reader) process(g *getRequest) {
 	w := r.worker
 	r.flow.messagesIn.Add(1)
-	err := w.begin(g.gmo.ResolvedQName, g.md.Persistence == mqi.MQPER_PERSISTENT)
+	err := w.begin(g.Queue, g.MD.Persistence == mqi.MQPER_PERSISTENT)
 	consumed := err == nil && (!w.transactional || r.node.Yes("BROWSE"))
-	moreInGroup := r.node.Yes("LOGORDER") && g.gmo.GroupStatus == mqi.MQGS_MSG_IN_GROUP
+	moreInGroup := r.node.Yes("LOGORDER") && g.MoreInGroup
 	groupUnit := r.node.Yes("COMITGRP")
 	if err == nil {
 		if !r.node.Yes("BROWSE") {
-			w.consumed(w.source, aggr.Reply{MD: g.md, Data: g.data})
+			w.consumed(w.source, aggr.Reply{MD: g.MD, Data: g.Data})
 		}
 		err = r.route(g, consumed)
 		w.accountEnd(either(r.node.Yes("BROWSE"), 0, 1))

@@ -15,7 +15,7 @@ var errStuck = errors.New("a poison message has nowhere to go")
 // route chooses the terminal of an input node. consumed says that a backout would not deliver the message again.
 func (r *reader) route(g *getRequest, consumed bool) error {
 	w, n := r.worker, r.node
-	backouts, threshold := int(g.md.BackoutCount), 1
+	backouts, threshold := int(g.MD.BackoutCount), 1
 	if consumed {
 		backouts = 0
 	} else if backouts > 0 {
@@ -30,7 +30,7 @@ func (r *reader) route(g *getRequest, consumed bool) error {
 	case err != nil:
 		return w.catch(n, "FAILURE", a, w.raise(n, err))
 	case backouts >= threshold:
-		err := bip(2631, "message %X has been backed out %d times and goes to the FAILURE terminal", g.md.MsgID[:], backouts)
+		err := bip(2631, "message %X has been backed out %d times and goes to the FAILURE terminal", g.MD.MsgID[:], backouts)
 		r.flow.logf(zerolog.WarnLevel, n, "%s", err)
 		return w.catch(n, "FAILURE", a, &exception{n, err})
 	}
@@ -43,27 +43,27 @@ func (r *reader) route(g *getRequest, consumed bool) error {
 
 // parse builds the message tree. The assembly is usable on the failure path even if there is an error.
 func (r *reader) parse(g *getRequest) (assembly, error) {
-	root, err := message.Parse(message.Message{MD: g.md, Data: g.data, Domain: r.flow.domainOf(r.node)})
+	root, err := message.Parse(message.Message{MD: g.MD, Data: g.Data, Domain: r.flow.domainOf(r.node)})
 	properties := root.Child("Properties")
 	message.Set(properties, "Transactional", esql.Bool(r.worker.transactional))
 	if topic := r.node.Get("TOPIC"); topic != "" {
 		message.Set(properties, "Topic", esql.Char(topic))
 	}
 	root.Child("MQMD").AppendValue("SourceQueue", esql.Char(r.queue.name))
-	return newAssembly(root), cmp.Or(err, g.warning)
+	return newAssembly(root), cmp.Or(err, g.Warning)
 }
 
 // giveUp moves a message that has used up its retries.
 func (r *reader) giveUp(g *getRequest) error {
 	source := r.worker.source
-	destination, err := r.worker.session.sideline(source, g.md, g.data)
+	destination, err := r.worker.session.sideline(source, g.MD, g.Data)
 	if r.worker.accounted = true; err == nil {
 		r.flow.logf(zerolog.ErrorLevel, r.node, "BIP2649: message %X was backed out %d times and is moved from %s to %s",
-			g.md.MsgID[:], g.md.BackoutCount, source, destination)
+			g.MD.MsgID[:], g.MD.BackoutCount, source, destination)
 		return nil
 	}
 	if now, last := r.flow.clock.Now().Unix(), r.stuckLogged.Load(); now-last >= 60 && r.stuckLogged.CompareAndSwap(last, now) {
-		r.flow.logf(zerolog.ErrorLevel, r.node, "poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %v", g.md.MsgID[:], source, err)
+		r.flow.logf(zerolog.ErrorLevel, r.node, "poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %v", g.MD.MsgID[:], source, err)
 	}
 	r.stuck.Store(true)
 	return errStuck

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/message"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -68,6 +69,9 @@ func bip(number int, format string, args ...any) *esql.Exception {
 
 // catchable turns a failed MQI call into an exception that an ESQL handler around PROPAGATE can catch.
 func (w *worker) catchable(number int, err error) error {
+	if mover.ClassOf(err) == mover.Outage && w.transactional { // the message returns to its queue, and waits there
+		w.outage = err
+	}
 	if _, rc := mqi.Reason(err); rc == mqi.MQRC_BACKED_OUT || w.aborted() != nil {
 		return err
 	}
@@ -174,9 +178,9 @@ func (w *worker) catch(n *node, terminal string, a assembly, err error) error {
 	return w.propagate(n, terminal, a.withException(err))
 }
 
-// aborted returns an error that no node may catch: STOP FLOW, a deadlock, or half-written aggregation state.
+// aborted returns an error that no node may catch: STOP FLOW, a deadlock, an outage of the group, or half-written aggregation state.
 func (w *worker) aborted() error {
-	return cmp.Or(context.Cause(w.flow.abort), w.lockErr, w.session.tx.Err())
+	return cmp.Or(context.Cause(w.flow.abort), w.lockErr, w.outage, w.session.tx.Err())
 }
 
 // tree returns the tree in which a location starts.

@@ -51,7 +51,7 @@ func (o *output) handle(w *worker, a assembly) error {
 	for _, d := range destinations {
 		md := m.MD
 		o.adjust(&md, d)
-		if err := w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data); err != nil {
+		if err := w.outlast(func() error { return w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }); err != nil {
 			return w.catchable(2667, err)
 		}
 		w.sent()

@@ -3,9 +3,9 @@ package flow
 import (
 	"context"
 	"errors"
-	"math"
 
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -39,7 +39,7 @@ func (s *session) connect() (err error) {
 		s.handles = map[openQueue]qmgr.Handle{}
 		s.conn, err = s.engine.qm.Connect(s.ctx, s.engine.opt.Identity, qmgr.ConnectOptions{
 			ApplName: s.appl[:min(len(s.appl), mqi.MQ_PUT_APPL_NAME_LENGTH)], ApplType: mqi.MQAT_BROKER, ApplDesc: "Message flow",
-			Internal: s.internal, Reserve: s.reserve, ReserveAbove: shortMessage,
+			Internal: s.internal, WaitsForGroup: true, Reserve: s.reserve, ReserveAbove: shortMessage,
 		})
 	}
 	return err
@@ -80,20 +80,14 @@ func (s *session) closeQueue(q openQueue) error {
 
 // getRequest holds the parameters and results of one MQGET.
 type getRequest struct {
-	md      mqi.MD
-	gmo     mqi.GMO
-	limit   int
+	mover.Request
+	mover.Message
 	admit   func(size int) error // if set, waits for memory before a long message is read
 	refusal error                // from admit
-	data    []byte
-	warning error
 }
 
 func newGet(options int32, msgID, correlID mqi.ID) *getRequest {
-	g := &getRequest{md: mqi.DefaultMD(), gmo: mqi.DefaultGMO(), limit: math.MaxInt32}
-	g.md.Version, g.md.MsgID, g.md.CorrelID = mqi.MQMD_VERSION_2, msgID, correlID
-	g.gmo.Version, g.gmo.Options, g.gmo.MatchOptions = mqi.MQGMO_VERSION_2, options, mqi.MQMO_MATCH_MSG_ID|mqi.MQMO_MATCH_CORREL_ID
-	return g
+	return &getRequest{Request: mover.Request{Options: options, MsgID: msgID, CorrelID: correlID}}
 }
 
 // get reports whether there was a message. ctx ends a wait.
@@ -103,13 +97,13 @@ func (s *session) get(ctx context.Context, q openQueue, g *getRequest) (bool, er
 		return false, err
 	}
 	s.getting = g
-	g.data, _, err = s.conn.Get(ctx, h, &g.md, &g.gmo, g.limit)
+	m, err := mover.Get(ctx, s.conn, h, g.Request)
 	s.getting = nil
-	switch cc, rc := mqi.Reason(err); {
+	switch rc := mover.Reason(err); {
 	case g.refusal != nil:
 		return false, g.refusal
-	case cc != mqi.CCFailed:
-		g.warning = err
+	case err == nil:
+		g.Message = *m
 		return true, nil
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE:
 		return false, nil
@@ -119,17 +113,14 @@ func (s *session) get(ctx context.Context, q openQueue, g *getRequest) (bool, er
 	return false, err
 }
 
+// put is for the messages that a flow builds. Their options come from its nodes.
 func (s *session) put(queue, manager string, md *mqi.MD, options int32, data []byte) error {
 	if err := s.connect(); err != nil {
 		return err
 	}
 	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
 	od.ObjectName, od.ObjectQMgrName, pmo.Options = queue, manager, options|mqi.MQPMO_SYNC_RESPONSE
-	err := s.conn.Put1(s.ctx, &od, md, &pmo, data)
-	if cc, _ := mqi.Reason(err); cc != mqi.CCFailed {
-		return nil
-	}
-	return err
+	return mover.Failure(s.conn.Put1(s.ctx, &od, md, &pmo, data))
 }
 
 // Put implements aggr.Queues.
@@ -143,7 +134,7 @@ func (s *session) Take(queue string, msgID, correlID mqi.ID) (*mqi.MD, []byte, e
 	if found, err := s.get(s.ctx, openQueue{queue, mqi.MQOO_INPUT_SHARED}, g); !found {
 		return nil, nil, err
 	}
-	return &g.md, g.data, nil
+	return &g.MD, g.Data, nil
 }
 
 // commit ends the unit of work. After an error the caller must call backout.
@@ -184,8 +175,11 @@ func (s *session) close() {
 // sideline puts a poison message on the backout queue of its source queue, or else on the dead-letter queue.
 func (s *session) sideline(source string, md mqi.MD, data []byte) (destination string, err error) {
 	if queue := s.engine.queueAttr(source, "BOQNAME"); queue != "" && queue != source {
-		if err = s.put(queue, "", new(md), mqi.MQPMO_SYNCPOINT|mqi.MQPMO_SET_ALL_CONTEXT, data); err == nil {
+		if err = mover.Put1(s.ctx, s.conn, mover.Destination{Queue: queue}, md, data, mover.PutOptions{}); err == nil {
 			return queue, nil
+		}
+		if mover.ClassOf(err).MustWait() && !s.internal { // a rescue cannot wait
+			return "", err
 		}
 	}
 	deadq := s.engine.qm.QmgrDef().Get("DEADQ")
@@ -193,18 +187,9 @@ func (s *session) sideline(source string, md mqi.MD, data []byte) (destination s
 		return "", errors.Join(err, errors.New("the message is already on the dead-letter queue"))
 	}
 	md.Report &^= mqi.MQRO_DISCARD_MSG // the message was delivered; only its processing failed
-	if deadErr := s.conn.Undeliverable(s.ctx, &md, data, source, "", mqi.MQRC_BACKOUT_THRESHOLD_REACHED, true); deadErr != nil {
+	poison := mover.Undelivered{MD: md, Data: data, To: mover.Destination{Queue: source}, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED}
+	if _, deadErr := mover.DeadLetter(s.ctx, s.conn, poison); deadErr != nil {
 		return "", errors.Join(err, deadErr)
 	}
 	return deadq, nil
-}
-
-// transient reports whether aggregation storage failed for a reason that has nothing to do with the message.
-func transient(err error) bool {
-	switch _, rc := mqi.Reason(err); rc {
-	case mqi.MQRC_PUT_INHIBITED, mqi.MQRC_GET_INHIBITED, mqi.MQRC_Q_FULL, mqi.MQRC_Q_SPACE_NOT_AVAILABLE,
-		mqi.MQRC_OBJECT_IN_USE, mqi.MQRC_OBJECT_CHANGED:
-		return true
-	}
-	return errors.Is(err, aggr.ErrDeadlock)
 }

@@ -203,13 +203,13 @@ func (l *lease) replay(queue string, kind aggr.Kind, store *aggr.Store) error {
 	qm := l.engine.qm
 	reported := qm.Clock().Now()
 	for count := 0; l.ctx.Err() == nil; count++ {
-		g := newGet(mqi.MQGMO_BROWSE_NEXT|mqi.MQGMO_ACCEPT_TRUNCATED_MSG, mqi.ID{}, mqi.ID{})
-		g.limit = aggr.IndexedBytes
+		g := newGet(mqi.MQGMO_BROWSE_NEXT, mqi.ID{}, mqi.ID{})
+		g.Limit = aggr.IndexedBytes
 		if found, err := l.get(l.ctx, openQueue{queue, mqi.MQOO_BROWSE}, g); !found {
 			return err
 		}
-		if err := store.Added(kind, &g.md, g.data); err != nil {
-			return fmt.Errorf("message %X: %w", g.md.MsgID[:], err)
+		if err := store.Added(kind, &g.MD, g.Data); err != nil {
+			return fmt.Errorf("message %X: %w", g.MD.MsgID[:], err)
 		}
 		if now := qm.Clock().Now(); now.Sub(reported) >= 5*time.Second {
 			reported = now

@@ -1,12 +1,15 @@
 package flow
 
 import (
+	"cmp"
+	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -49,6 +52,7 @@ type invocation struct {
 	unprotected               []unprotected
 	request                   mqi.ID // of an HTTPINPUT node
 	extended                  bool   // an error path has been given a new deadline
+	outage                    error  // a queue could not be reached, for a reason that is not the message's fault
 	overLimit                 bool   // it has run out of time, memory or aggregation storage
 	accounted                 bool   // something was put or stored, or a discard was recorded
 	current                   *node  // the node being charged for the time since mark
@@ -101,8 +105,8 @@ func (w *worker) inSyncpoint(mode string) bool {
 }
 
 func (w *worker) commit() error {
-	if w.lockErr != nil { // an ESQL handler may have hidden it
-		return w.lockErr
+	if err := cmp.Or(w.lockErr, w.outage); err != nil { // an ESQL handler may have hidden it
+		return err
 	}
 	if err := w.session.commit(); err != nil {
 		return w.raise(w.owner, err)
@@ -113,12 +117,17 @@ func (w *worker) commit() error {
 
 // backout undoes a failed invocation. It reports whether the failure counts against the message.
 func (w *worker) backout(cause error) (counted bool) {
-	counted = w.flow.abort.Err() == nil && w.lockErr == nil && !transient(w.session.tx.Err())
+	counted = w.flow.abort.Err() == nil && w.lockErr == nil && w.outage == nil && !storageUnavailable(w.session.tx.Err())
 	w.session.backout(counted)
 	w.sendReplies(false)
 	w.flow.backouts.Add(1)
 	w.dispose(cause, !counted || w.overLimit)
 	return counted
+}
+
+// storageUnavailable reports whether aggregation storage failed for a reason that has nothing to do with the message.
+func storageUnavailable(err error) bool {
+	return mover.ClassOf(err) != mover.Refused || errors.Is(err, aggr.ErrDeadlock)
 }
 
 // aggregate changes aggregation state: in the invocation's unit of work, or else in one of its own.

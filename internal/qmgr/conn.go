@@ -32,6 +32,9 @@ type ConnectOptions struct {
 	Options  int32  // MQCNO_*
 	// Internal marks the queue manager's own connections: accepted while quiescing, and not waited for.
 	Internal bool
+	// WaitsForGroup says that the caller repeats a put that fails because the queue-sharing group is not available. A
+	// publication then fails as a whole, instead of dead-lettering the copy for a shared queue. Internal implies it.
+	WaitsForGroup bool
 	// SkipDamaged lets a get on a private queue go on to the next message instead of failing with 2101. Internal implies it.
 	SkipDamaged bool
 	// Commands marks a session of commands (runmqsc): it is shown as an application's, but accepted while quiescing and

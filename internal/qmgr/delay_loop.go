@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"errors"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -23,6 +25,8 @@ const (
 	// delayRetry is when a message that neither its destination nor the dead-letter queue takes is tried again, and when the
 	// staging queue is opened again that could not be.
 	delayRetry = 30 * time.Second
+	// delayOutage is when a message for a shared queue is tried again while the queue-sharing group is not available.
+	delayOutage = time.Second
 )
 
 // errDelayedHeld: the message is there, but locked by who browses it, or another get is at work on it.
@@ -169,6 +173,8 @@ func (m *Manager) moveDelayed(list []delayed) {
 			m.againIn(delayHidden, x)
 		case errors.As(err, &unknown):
 			m.awaitUser(string(unknown), x)
+		case mover.ClassOf(err) == mover.Outage:
+			m.againIn(delayOutage, x)
 		case err != nil:
 			m.againIn(delayRetry, x)
 		}
@@ -232,12 +238,8 @@ func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
 	if o == nil || o.Queue == nil {
 		return mqi.E("MQGET", delayQueue, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
-	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
-	md.Version, gmo.Version = 2, 3
-	gmo.Options = mqi.MQGMO_SYNCPOINT | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
-	gmo.MatchOptions, gmo.MsgToken = mqi.MQMO_MATCH_MSG_TOKEN, makeToken(o.Queue.qid, x.slot, x.seq)
-	body, _, err := c.Get(m.ctx, h, &md, &gmo, maxDelayedBody)
-	switch _, rc := mqi.Reason(err); {
+	got, err := mover.Get(m.ctx, c, h, mover.Request{Options: mqi.MQGMO_SYNCPOINT, Token: makeToken(o.Queue.qid, x.slot, x.seq)})
+	switch rc := mover.Reason(err); {
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE && o.Queue.holds(x):
 		return errDelayedHeld
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE: // expired, or cleared
@@ -246,51 +248,29 @@ func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
 		m.delayTrouble(delayQueue, err, 1)
 		return err
 	}
-	head, data, d, err := undelayed(&msghead.Head{MD: md}, body)
+	head, data, d, err := undelayed(&msghead.Head{MD: got.MD}, got.Data)
 	if err != nil {
 		m.delayTrouble(delayQueue, err, 1)
-		return c.Undeliverable(m.ctx, &md, body, delayQueue, m.opt.Name, mqi.MQRC_FORMAT_ERROR, true)
+		_, err = mover.DeadLetter(m.ctx, c, mover.Undelivered{MD: got.MD, Data: got.Data, To: mover.Destination{Queue: delayQueue},
+			Reason: mqi.MQRC_FORMAT_ERROR})
+		return err
 	}
 	if d.options&heldReport != 0 {
 		return c.sendHeldReport(&head.MD, data, d)
 	}
-	dest := d.queue
-	if d.topic != "" {
-		dest = d.topic
-	}
-	err = m.deliverDelayed(c, head, data, d)
-	cc, rc := mqi.Reason(err)
-	if cc != mqi.CCFailed {
-		m.delayWell(dest)
+	to, name := mover.Destination{Queue: d.queue, QMgr: d.qmgr, Topic: d.topic}, cmp.Or(d.topic, d.queue)
+	c.republishes = d.topic != "" // a queue name may have become an alias of a topic since the put
+	err = mover.Put1(context.WithoutCancel(m.ctx), c, to, head.MD, data, mover.PutOptions{Extra: d.options})
+	if err == nil {
+		m.delayWell(name)
 		return nil
 	}
-	if rc == mqi.MQRC_CONNECTION_BROKEN || m.ctx.Err() != nil {
+	if mover.ClassOf(err) == mover.Interrupted || m.ctx.Err() != nil {
 		return err
 	}
-	m.delayTrouble(dest, err, 1)
-	if err := c.Undeliverable(m.ctx, &head.MD, data, dest, d.qmgr, rc, true); err != nil {
-		m.delayTrouble(dest, err, 1)
-		return err
-	}
-	return nil
-}
-
-// maxDelayedBody is room for any message and the header.
-const maxDelayedBody = 1 << 30
-
-// deliverDelayed puts the message where it was put.
-func (m *Manager) deliverDelayed(c *Conn, head *msghead.Head, data []byte, d *delayHeader) error {
-	od, pmo := mqi.DefaultOD(), mqi.DefaultPMO()
-	pmo.Version = 2
-	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_SET_ALL_CONTEXT | d.options
-	if d.topic != "" {
-		od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, d.topic
-	} else {
-		od.ObjectName, od.ObjectQMgrName = d.queue, d.qmgr
-	}
-	md := head.MD
-	c.republishes = d.topic != "" // a queue name may have become an alias of a topic since the put
-	return c.Put1(context.WithoutCancel(m.ctx), &od, &md, &pmo, data)
+	m.delayTrouble(name, err, 1)
+	_, err = mover.DeadLetter(m.ctx, c, mover.Undelivered{MD: head.MD, Data: data, To: to, Reason: mover.Reason(err)})
+	return err
 }
 
 // delayTrouble writes to the log why delayed messages do not move: once for each destination.

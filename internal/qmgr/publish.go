@@ -175,6 +175,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 	if pmo.Version >= 3 {
 		pub.level = uint8(pmo.PubLevel)
 	}
+	pub.waitsForGroup = c.waitsForGroup()
 	pub.setDeliveryRule(&attrs)
 	p.pub = pub
 	return 0

@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -29,6 +30,8 @@ type publication struct {
 	handed   bool // the last copy went to a get that waited
 	copy     msghead.Head
 
+	waitsForGroup bool // see ConnectOptions.WaitsForGroup
+
 	arrival *arrival      // nil if it was published here
 	proxies []*pubsub.Sub // matching proxy subscriptions, set by recipients
 	refusal mqi.RC        // of the copy that made the publication fail
@@ -42,6 +45,13 @@ func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *
 }
 
 func (p *publication) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
+
+func (c *Conn) waitsForGroup() bool { return c.opt.Internal || c.opt.WaitsForGroup }
+
+// mustWait reports whether a copy's failure fails the whole publication, because its publisher will repeat it.
+func (p *publication) mustWait(rc mqi.RC) bool {
+	return p.waitsForGroup && mover.Classify(rc) == mover.Outage
+}
 
 // setDeliveryRule takes from the topic what is to happen when a copy cannot be put.
 func (p *publication) setDeliveryRule(attrs *pubsub.Attrs) {
@@ -107,6 +117,9 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 		if s.Owner.(*subState).gone.Load() {
 			continue // it ended while its copy was made
 		}
+		if p.mustWait(rc) {
+			return rc
+		}
 		if p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable {
 			if p.arrival == nil { // the Distributor logs its own failures, and retries
 				m.opt.Log.Warn().Str("topic", p.topic).Str("sub", s.Name).Int32("rc", int32(rc)).
@@ -154,7 +167,7 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 // deadLetterCopy puts a copy that failed with rc on the dead-letter queue if USEDLQ allows it. Otherwise it returns rc.
 func (m *Manager) deadLetterCopy(u *uow, p *publication, rc mqi.RC, queue, qm string, head *msghead.Head, body []byte) mqi.RC {
 	dlq := m.QmgrDef().Get("DEADQ")
-	if !p.useDLQ || objdef.Blank(dlq) {
+	if !p.useDLQ || objdef.Blank(dlq) || p.mustWait(rc) {
 		return rc
 	}
 	if qm == "" {

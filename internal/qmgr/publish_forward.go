@@ -63,6 +63,8 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 	for _, f := range list {
 		switch rc := m.putForward(u, p, f); {
 		case rc == 0:
+		case p.mustWait(rc):
+			return 0, rc
 		case p.rule == "ALLAVAIL":
 			u.discardOne(discard.SubscriberUnavailable, p.topic)
 		case f.Optional && p.head.MD.Persistence != mqi.MQPER_PERSISTENT:

@@ -124,6 +124,7 @@ func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pub
 	if p.retained {
 		p.level = retainedLevel
 	}
+	p.waitsForGroup = c.waitsForGroup()
 	p.setDeliveryRule(attrs)
 	return p
 }

@@ -100,7 +100,7 @@ func checkV2(md *mqi.MD, n int, remote bool) mqi.RC {
 		return mqi.MQRC_OFFSET_ERROR
 	case !originalLength(md, n):
 		return mqi.MQRC_ORIGINAL_LENGTH_ERROR
-	case n == 0 && md.MsgFlags&segmentFlags == mqi.MQMF_SEGMENT:
+	case n == 0 && md.MsgFlags&segmentFlags == mqi.MQMF_SEGMENT && md.MsgType != mqi.MQMT_REPORT: // a report need not have data
 		return mqi.MQRC_SEGMENT_LENGTH_ZERO
 	case md.MsgFlags&segmentFlags != 0 && int64(md.Offset)+int64(n) > maxOffset:
 		return mqi.MQRC_OFFSET_ERROR

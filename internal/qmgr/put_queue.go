@@ -132,7 +132,7 @@ func (m *Manager) enqueue(u *uow, q *Queue, head *msghead.Head, body []byte, own
 	if q.obj.Name == delayQueue { // what is there is believed, and delivered as the queue manager: only stageDelayed puts there
 		return mqi.MQRC_PUT_INHIBITED
 	}
-	if cfg := q.cfg.Load(); cfg.streamQ != "" {
+	if cfg := q.cfg.Load(); cfg.streamQ != "" && !u.streamed {
 		if u.lent { // a shared STREAMQ may keep its copy in memory
 			body = append([]byte(nil), body...)
 		}

@@ -127,7 +127,9 @@ func (m *Manager) sendReport(u *uow, r *report) {
 	rc := m.mayReport(r)
 	switch {
 	case rc == 0:
-		rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body)
+		if rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body); r.holdForGroup(m, u, rc) {
+			return
+		}
 	case rc == mqi.MQRC_SECURITY_ERROR && m.holdReport(u, r):
 		return
 	case MayDiscard(&r.head.MD, rc):

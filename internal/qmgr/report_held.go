@@ -4,12 +4,14 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 )
 
 // A report whose authority depends on groups that the directory has yet to supply is held on the staging queue of delayed
-// messages. The call that caused it does not wait, and the report survives an outage and a restart.
+// messages. The call that caused it does not wait, and the report survives an outage and a restart. So is a
+// report that needs a shared queue while the queue-sharing group is not available.
 
 // heldReport in the options of a delayHeader marks a report that has not been authorized.
 const heldReport = mqi.MQPMO_ALTERNATE_USER_AUTHORITY
@@ -36,6 +38,15 @@ func (m *Manager) holdReport(u *uow, r *report) bool {
 	slot := u.puts[first].slot
 	m.awaitUser(staged.MD.UserIdentifier, delayed{slot: slot, seq: o.Queue.seqAt(slot)})
 	return true
+}
+
+// holdForGroup reports whether a report that failed with rc waits on the staging queue for the queue-sharing group.
+func (r *report) holdForGroup(m *Manager, u *uow, rc mqi.RC) bool {
+	if mover.Classify(rc) != mover.Outage {
+		return false
+	}
+	r.outage = rc
+	return r.held || m.holdReport(u, r)
 }
 
 // unknownGroupsError names the user for whom a held report must go on waiting.
@@ -99,7 +110,10 @@ func (c *Conn) sendHeldReport(md *mqi.MD, body []byte, d *delayHeader) error {
 	now, u := c.m.opt.Clock.Now(), c.begun()
 	head := &msghead.Head{MD: *md, PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
 	head.MD.BackoutCount = 0
-	c.m.sendReport(u, &report{head: head, body: body, queue: d.queue, qmgr: d.qmgr})
+	r := &report{head: head, body: body, queue: d.queue, qmgr: d.qmgr, held: true}
+	if c.m.sendReport(u, r); r.outage != 0 {
+		return mqi.E("report", d.queue, r.outage)
+	}
 	u.n++
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
 // Streaming queues: what is put on a queue with STREAMQ is put on that queue too, in the same unit of work.
@@ -20,6 +21,7 @@ func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msghead
 		return rc
 	}
 	dup := u.part()
+	dup.streamed = true
 	if rc := m.streamCopy(dup, cfg.streamQ, head, body, owner); rc == 0 {
 		both.join(dup)
 	} else {
@@ -40,10 +42,16 @@ func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msghead
 
 // notStreamed are report options that a copy does not keep: its getter is not whom the putter waits for.
 const notStreamed = mqi.MQRO_COA_WITH_FULL_DATA | mqi.MQRO_COD_WITH_FULL_DATA | mqi.MQRO_EXPIRATION_WITH_FULL_DATA |
-	mqi.MQRO_EXCEPTION_WITH_FULL_DATA
+	mqi.MQRO_EXCEPTION_WITH_FULL_DATA | mqi.MQRO_ACTIVITY
 
-// streamCopy puts the copy of a message.
+// streamCopy puts the copy of a message. It expires only if the STREAMQ has a CAPEXPRY.
 func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byte, owner uint32) mqi.RC {
+	h := *head
+	h.MD.Report &^= notStreamed
+	h.MD.Expiry, h.Expire = mqi.MQEI_UNLIMITED, 0
+	if alias := m.aliasOfTopic(&mqi.OD{ObjectName: name}, mqi.MQOO_OUTPUT); alias != nil {
+		return m.publishStreamed(u, alias, &h, body, owner)
+	}
 	r, rc := m.resolveMessage("", name, head, body)
 	switch {
 	case rc != 0:
@@ -53,8 +61,9 @@ func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byt
 	case r.putAllowed() != 0, r.base.Name == delayQueue:
 		return mqi.MQRC_PUT_INHIBITED
 	}
-	h := *head
-	h.MD.Report &^= notStreamed
+	for _, o := range r.path {
+		capExpiry(&h, m.opt.Clock.Now(), o)
+	}
 	cfg := r.base.Queue.cfg.Load()
 	if h.MD.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
 		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
@@ -65,11 +74,54 @@ func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byt
 	out := &h
 	if r.remote {
 		out, body = m.envelope(r, &h, body)
+	} else {
+		r.hop.stamp(&h.MD)
 	}
 	if len(body) > cfg.maxMsgL {
 		return mqi.MQRC_MSG_TOO_BIG_FOR_Q
 	}
 	return m.enqueueAlone(u, r.base.Queue, out, body, owner)
+}
+
+// publishStreamed publishes a copy on the topic of an alias. It needs no authority: the definition of the queue has asked for it.
+func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body []byte, owner uint32) mqi.RC {
+	def := alias.Def()
+	if def == nil { // deleted meanwhile
+		return mqi.MQRC_UNKNOWN_OBJECT_NAME
+	}
+	topic, _, err := m.topicOf(def.Get("TARGET"), "")
+	if err != nil {
+		return mqi.MQRC_UNKNOWN_ALIAS_BASE_Q
+	}
+	attrs := m.topics.tree.ResolveAll(topic)
+	switch {
+	case m.pubsubOff():
+		return mqi.MQRC_PUBSUB_INHIBITED
+	case pubsub.IsAdminTopic(topic):
+		return mqi.MQRC_ADMIN_TOPIC_STRING_ERROR
+	case def.Get("PUT") == "DISABLED", attrs[pubsub.PUB] == "DISABLED":
+		return mqi.MQRC_PUT_INHIBITED
+	case h.MD.MsgFlags&^mqi.MQMF_SEGMENTATION_ALLOWED != 0:
+		return mqi.MQRC_MSG_NOT_ALLOWED_IN_GROUP
+	}
+	now := m.opt.Clock.Now()
+	if limit := int32(objdef.NumOf(attrs[pubsub.CAPEXPRY], 0)); limit > 0 {
+		h.MD.Expiry, h.Expire = limit, msghead.ExpiryAt(now, limit)
+	}
+	capExpiry(h, now, alias)
+	h.MD.GroupID, h.Deliver = mqi.ID{}, deliverAt(h.MD.Priority)
+	p := newPublication(m, topic, h, published(h, body))
+	p.owner, p.waitsForGroup = owner, true // with MUSTDUP the put fails, as it does if the STREAMQ is itself shared
+	p.setDeliveryRule(&attrs)
+	subs := p.recipients(m.topics.tree.Match(nil, topic))
+	forwarded, rc := m.forward(u, p, subs)
+	if rc != 0 {
+		return rc
+	}
+	if len(subs)+forwarded == 0 {
+		u.discardOne(discard.NoSubscriber, topic)
+	}
+	return m.fanOut(u, p, subs)
 }
 
 // capExpiry shortens a message's time to the CAPEXPRY (tenths of a second) of a definition on its way.

@@ -16,7 +16,7 @@ func TestStreamQueue(t *testing.T) {
 	h, d := r.openQ(r.c, "Q", inOut), r.openQ(r.c, "COPY", inOut)
 	put := r.put(r.c, h, "1", 0, func(md *mqi.MD) { md.Report, md.ReplyToQ, md.Expiry = mqi.MQRO_COD, "Q2", 50 })
 	text, md := r.get(r.c, d, 0)
-	if text != "1" || md.MsgID != put.MsgID || md.Expiry != 50 || md.Report != 0 {
+	if text != "1" || md.MsgID != put.MsgID || md.Expiry != mqi.MQEI_UNLIMITED || md.Report != 0 {
 		t.Errorf("%q %+v", text, md)
 	}
 	r.wantNext(h, 0, "1")

@@ -38,6 +38,8 @@ type uow struct {
 	latched bool     // made while objects are latched: what it causes to queues waits in later
 	later   []func() // to be done, in order, when the latches are let go
 
+	streamed bool // it puts a streaming copy, of which no further copy is made
+
 	fired  []*firing // trigger messages that are put when the unit ends
 	firing []*firing // those of them that submit has put
 
@@ -103,7 +105,7 @@ func (u *uow) unlatched() {
 }
 
 // part makes a unit that will be joined to this one, or given back alone.
-func (u *uow) part() *uow { return &uow{quiet: u.quiet, latched: u.latched} }
+func (u *uow) part() *uow { return &uow{quiet: u.quiet, latched: u.latched, streamed: u.streamed} }
 
 func (u *uow) put(q *Queue, slot uint32, seq store.Seq, r store.Rec) {
 	u.tx.Put(q.qid, seq, r)

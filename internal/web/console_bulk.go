@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/dlq"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/web/console"
@@ -234,7 +235,11 @@ func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message
 		b.Failed, b.Problem = b.Failed+1, messageGone
 	default:
 		b.Failed, b.Problem = b.Failed+1, err.Error()
-		if b.c.Backout(ctx) != nil || !action.continues { // now, so that the message is back before the reply says so
+		undo := b.c.Backout
+		if mover.ClassOf(err).MustWait() {
+			undo = b.c.Withdraw
+		}
+		if undo(ctx) != nil || !action.continues { // now, so that the message is back before the reply says so
 			return err
 		}
 	}
@@ -286,14 +291,12 @@ func (b *bulk) move(ctx context.Context, m console.Message) error {
 	case b.toRemote && hasXQH:
 		return refuse("MQWB0104E", "%s is a remote queue, and the message already has an MQXQH; move it to a transmission queue", clip(b.To))
 	}
-	md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT)
-	body, err := b.get(ctx, md, gmo)
+	b.room.Release()
+	got, err := mover.Get(ctx, b.c, b.h, mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING})
 	if err != nil {
 		return err
 	}
-	to := mqi.DefaultOD()
-	to.ObjectName = b.To
-	if err := dlq.Forward(ctx, b.c, b.h, to, *md, 0, body); err != nil {
+	if err := mover.Put1(ctx, b.c, mover.Destination{Queue: b.To}, got.MD, got.Data, mover.PutOptions{ContextOf: int32(b.h)}); err != nil {
 		return err
 	}
 	return b.c.Commit(ctx)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -76,12 +77,13 @@ func (a *Agent) run(ctx context.Context) {
 		sharing.Sleep(ctx, startInterval)
 	}
 	for logged := ""; ctx.Err() == nil; {
-		switch err := a.drain(ctx); {
+		err := a.drain(ctx)
+		switch class := mover.ClassOf(err); {
 		case err == nil:
 			logged = ""
 			a.Retries.Store(0)
 			a.arrived.Wait(ctx, idleInterval)
-		case transient(reason(err)):
+		case class.MustWait(), class == mover.NoStorage:
 			a.disconnect()
 			sharing.Sleep(ctx, outageInterval)
 		default:
@@ -100,16 +102,6 @@ func retryInterval(failures int64) time.Duration {
 		return shortInterval
 	}
 	return longInterval
-}
-
-// transient reports whether a failure lies with the group or the connection, not with a message.
-func transient(rc mqi.RC) bool {
-	switch rc {
-	case mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE, mqi.MQRC_CF_STRUC_FAILED, mqi.MQRC_CF_STRUC_AUTH_FAILED,
-		mqi.MQRC_STORAGE_MEDIUM_FULL, mqi.MQRC_BACKED_OUT, mqi.MQRC_CALL_INTERRUPTED, mqi.MQRC_CONNECTION_BROKEN, mqi.MQRC_Q_MGR_STOPPING:
-		return true
-	}
-	return false
 }
 
 func (a *Agent) disconnect() {

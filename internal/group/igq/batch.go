@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -57,31 +57,32 @@ func (b *batch) run(ctx context.Context) (err error) {
 }
 
 func (b *batch) move(ctx context.Context) error {
-	outer := mqi.DefaultMD()
-	outer.CorrelID = xmitq.AgentKey(b.member)
-	data, n, err := b.conn.Get(ctx, b.source, &outer, &mqi.GMO{Version: 1, Options: mqi.MQGMO_SYNCPOINT}, math.MaxInt32)
-	if b.empty = reason(err) == mqi.MQRC_NO_MSG_AVAILABLE; b.empty {
+	m, err := mover.Get(ctx, b.conn, b.source, mover.Request{Options: mqi.MQGMO_SYNCPOINT, CorrelID: xmitq.AgentKey(b.member)})
+	if b.empty = mover.IsEmpty(err); b.empty {
 		return nil
 	}
-	if reason(err) != 0 {
+	if err != nil {
 		return err
 	}
-	b.bytes, b.persistent = b.bytes+n, outer.Persistence == mqi.MQPER_PERSISTENT
-	header, body, err := xmitq.ParseHeader(data, outer.Encoding)
+	b.bytes, b.persistent = b.bytes+len(m.Data), m.MD.Persistence == mqi.MQPER_PERSISTENT
+	header, body, err := xmitq.ParseHeader(m.Data, m.MD.Encoding)
 	if err != nil {
-		return b.reject(ctx, xmitq.Header{RemoteQName: xmitq.IGQQueue, MD: outer}, data, reason(err))
+		return b.reject(ctx, xmitq.Header{RemoteQName: xmitq.IGQQueue, MD: m.MD}, m.Data, mover.Reason(err))
 	}
-	header.MD.Expiry = outer.Expiry
-	// A full store cannot be waited out here: the waiting messages may be what fills it.
+	header.MD.Expiry = m.MD.Expiry
 	switch rc := b.put(ctx, header, body); {
 	case rc == 0:
 		b.delivered++
 		return nil
-	case ctx.Err() != nil, transient(rc) && rc != mqi.MQRC_STORAGE_MEDIUM_FULL && rc != mqi.MQRC_CF_STRUC_FAILED:
+	case ctx.Err() != nil, mover.Classify(rc).MustWait():
 		return mqi.E("MQPUT1", header.RemoteQName, rc)
 	default:
 		return b.reject(ctx, header, body, rc)
 	}
+}
+
+func destination(h *xmitq.Header) mover.Destination {
+	return mover.Destination{Queue: h.RemoteQName, QMgr: h.RemoteQMgrName}
 }
 
 func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
@@ -93,8 +94,7 @@ func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
 			return rc
 		}
 	}
-	od := mqi.OD{Version: 1, ObjectType: mqi.MQOT_Q, ObjectName: h.RemoteQName, ObjectQMgrName: h.RemoteQMgrName}
-	return reason(b.conn.Put1(ctx, &od, &h.MD, &mqi.PMO{Version: 1, Options: mqi.MQPMO_SYNCPOINT | mqi.MQPMO_SET_ALL_CONTEXT}, body))
+	return mover.Reason(mover.Put1(ctx, b.conn, destination(&h), h.MD, body, mover.PutOptions{}))
 }
 
 // checkedUsers returns who needs authority to put to the destination under IGQAUT. The sending member is trusted.
@@ -111,12 +111,12 @@ func checkedUsers(manager *qmgr.Def, sender string) (users []string) {
 
 // reject dead-letters a message. If that fails, a nonpersistent one is discarded.
 func (b *batch) reject(ctx context.Context, h xmitq.Header, body []byte, why mqi.RC) error {
-	if err := b.conn.Undeliverable(ctx, &h.MD, body, h.RemoteQName, h.RemoteQMgrName, why, true); err != nil {
-		err = fmt.Errorf("queue %s refused a message with %s, and it cannot be dead-lettered: %w", h.RemoteQName, why.Name(), err)
-		if b.persistent || h.MD.Persistence == mqi.MQPER_PERSISTENT {
-			return err
-		}
-		b.conn.DiscardOnCommit(discard.Event{Reason: discard.IGQUndeliverable, Count: 1, Object: h.RemoteQName, Detail: err.Error()})
+	u := mover.Undelivered{MD: h.MD, Data: body, To: destination(&h), Reason: why}
+	if !b.persistent {
+		u.Drop = &discard.Event{Reason: discard.IGQUndeliverable, Object: h.RemoteQName}
+	}
+	if _, err := mover.DeadLetter(ctx, b.conn, u); err != nil {
+		return fmt.Errorf("queue %s refused a message with %s, and it cannot be dead-lettered: %w", h.RemoteQName, why.Name(), err)
 	}
 	b.undelivered++
 	return nil

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
@@ -39,7 +40,7 @@ func (r Router) Resolve(_ context.Context, req qmgr.RouteRequest) (qmgr.Route, m
 	hop, state := qmgr.Hop{Queue: req.Local.Queue, Remote: true, QName: req.QName, QMgrName: req.QMgrName}, r.Group.Routing()
 	paths, err := xmitq.Resolve(xmitq.Target{QName: req.QName, QMgr: req.QMgrName, XmitQ: hop.Queue, RC: req.Reason}, state)
 	if err != nil {
-		return nil, reason(err)
+		return nil, mover.Reason(err)
 	}
 	if req.Options&notForRemote != 0 {
 		return nil, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE
@@ -75,7 +76,7 @@ func choose(paths xmitq.Candidates, state xmitq.Group, hop qmgr.Hop, m qmgr.Rout
 		_, hop.QMgrName = paths.Resolved()
 		hop.CorrelID, hop.Tag = xmitq.AgentKey(hop.QMgrName), ""
 	}
-	return hop, reason(err)
+	return hop, mover.Reason(err)
 }
 
 // clusterRoute chooses the path after the cluster has chosen an instance.
@@ -93,15 +94,7 @@ func (r clusterRoute) Choose(m qmgr.RouteMessage) (qmgr.Hop, mqi.RC) {
 	state := r.group.Routing()
 	paths, err := xmitq.Resolve(xmitq.Target{QName: hop.QName, QMgr: target, XmitQ: hop.Queue}, state)
 	if err != nil {
-		return hop, reason(err)
+		return hop, mover.Reason(err)
 	}
 	return choose(paths, state, hop, m)
-}
-
-// reason returns the reason code of a failure, and 0 for success or a warning.
-func reason(err error) mqi.RC {
-	if cc, rc := mqi.Reason(err); cc == mqi.CCFailed || rc == mqi.MQRC_BACKED_OUT {
-		return rc
-	}
-	return 0
 }

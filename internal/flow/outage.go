@@ -1,0 +1,29 @@
+package flow
+
+import (
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mover"
+)
+
+// outageInterval is how often a flow tries a shared queue while the queue-sharing group is not available.
+const outageInterval = time.Second
+
+// outlast runs a put. If the group is not available and the input message has left its queue for good, it repeats the put
+// until the group returns or the flow is stopped. A transactional invocation is backed out instead; see catchable.
+func (w *worker) outlast(put func() error) error {
+	for {
+		err := put()
+		if mover.ClassOf(err) != mover.Outage || len(w.unprotected) == 0 {
+			return err
+		}
+		w.flow.reportError(w.current, err)
+		began := w.flow.clock.Now()
+		w.flow.sleep(w.flow.running, outageInterval)
+		w.deadline = w.deadline.Add(w.flow.clock.Now().Sub(began)) // MAXTIME limits the flow's own work
+		if w.flow.running.Err() != nil {
+			w.outage = err // no node may catch it, and a persistent message is kept
+			return err
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package mover_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/fap/faptest"
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// connect returns a connection to a queue manager that has the queue Q and no DEADQ.
+func connect(t *testing.T) (*faptest.Manager, *qmgr.Conn) {
+	m := faptest.New(t, "Q")
+	c, err := m.QMgr.Connect(t.Context(), auth.System("root"), qmgr.ConnectOptions{})
+	check(t, err)
+	t.Cleanup(c.Break)
+	return m, c
+}
+
+func TestPutAndGetKeepContextGroupAndProperties(t *testing.T) {
+	_, c := connect(t)
+	md := mqi.DefaultMD()
+	md.Version, md.Priority, md.Persistence, md.CodedCharSetID = 2, 3, mqi.MQPER_PERSISTENT, 819
+	md.MsgID[0], md.GroupID[0], md.MsgSeqNumber, md.MsgFlags = 1, 2, 3, mqi.MQMF_MSG_IN_GROUP
+	md.ReplyToQ, md.ReplyToQMgr = "REPLIES", "ELSEWHERE"
+	md.UserIdentifier, md.PutApplName, md.PutDate, md.PutTime = "clerk", "till", "20200101", "01020304"
+	data, err := mqi.JoinProps(&md, []byte("body"), []mqi.Property{{Name: "shop.id", Value: mqi.PropString("7"), PD: mqi.DefaultPD()}})
+	check(t, err)
+	queue := mover.Destination{Queue: "Q"}
+	check(t, mover.Put1(t.Context(), c, queue, md, data, mover.PutOptions{}))
+	h, err := c.Open(t.Context(), queue.Descriptor(), mqi.MQOO_INPUT_SHARED)
+	check(t, err)
+	if _, err := mover.Get(t.Context(), c, h, mover.Request{}); !mover.IsEmpty(err) {
+		t.Fatalf("a get before the commit: %v", err)
+	}
+	check(t, c.Commit(t.Context()))
+	got, err := mover.Get(t.Context(), c, h, mover.Request{})
+	check(t, err)
+	if got.MD != md || !bytes.Equal(got.Data, data) {
+		t.Errorf("got  %+v %q\nwant %+v %q", got.MD, got.Data, md, data)
+	}
+}
+
+func TestDeadLetterWithoutADeadLetterQueue(t *testing.T) {
+	drop := &discard.Event{Reason: discard.SystemQueue, Object: "Q"}
+	for name, c := range map[string]struct {
+		mover.Undelivered
+		persistence   int32
+		want          mqi.RC
+		dropped, kept bool
+	}{
+		"persistent":                {mover.Undelivered{Reason: mqi.MQRC_Q_FULL, Drop: drop}, 1, mqi.MQRC_UNKNOWN_OBJECT_NAME, false, false},
+		"nonpersistent":             {mover.Undelivered{Reason: mqi.MQRC_Q_FULL, Drop: drop}, 0, 0, true, false},
+		"nonpersistent, not to go":  {mover.Undelivered{Reason: mqi.MQRC_Q_FULL}, 0, mqi.MQRC_UNKNOWN_OBJECT_NAME, false, false},
+		"nonpersistent, an outage":  {mover.Undelivered{Reason: mqi.MQRC_CF_NOT_AVAILABLE, Drop: drop}, 0, mqi.MQRC_CF_NOT_AVAILABLE, false, false},
+		"blocks one of the systems": {mover.Undelivered{Reason: mqi.MQRC_FORMAT_ERROR, SystemQueue: true}, 1, 0, false, true},
+	} {
+		m, conn := connect(t)
+		c.MD, c.To.Queue = mqi.DefaultMD(), "Q"
+		c.MD.Priority, c.MD.Persistence = 0, c.persistence
+		o, err := mover.DeadLetter(t.Context(), conn, c.Undelivered)
+		check(t, conn.Commit(t.Context()))
+		if kept := m.Depth("SYSTEM.DEAD.LETTER.QUEUE") == 1; mover.Reason(err) != c.want || (o.Dropped != nil) != c.dropped || kept != c.kept {
+			t.Errorf("%s: %+v, %v; on the last resort queue: %v", name, o, err, kept)
+		}
+	}
+}

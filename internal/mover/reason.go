@@ -1,0 +1,60 @@
+package mover
+
+import "github.com/qmgrd/qmgrd/internal/mqi"
+
+// Class says where the cause of a failure lies, and so whether waiting can help.
+type Class uint8
+
+const (
+	// Refused means that the message, or its address, will not be accepted as it is.
+	Refused Class = iota
+	// Blocked means that one queue is full, disabled or in use. Where MQ defines a retry, it is limited.
+	Blocked
+	// NoStorage means that a disk or a structure is full or has failed. It is treated as Blocked, because the messages that wait
+	// may be what fills it.
+	NoStorage
+	// Outage means that the queue-sharing group is not available. The call can be repeated in the same unit of work.
+	Outage
+	// Interrupted means that the unit of work or the connection has ended. The mover must back out and begin again.
+	Interrupted
+)
+
+// Classify returns the class of a reason code.
+func Classify(rc mqi.RC) Class {
+	switch rc {
+	case mqi.MQRC_Q_FULL, mqi.MQRC_PUT_INHIBITED, mqi.MQRC_GET_INHIBITED, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_OBJECT_IN_USE,
+		mqi.MQRC_OBJECT_CHANGED:
+		return Blocked
+	case mqi.MQRC_STORAGE_MEDIUM_FULL, mqi.MQRC_CF_STRUC_FAILED:
+		return NoStorage
+	case mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE, mqi.MQRC_CF_STRUC_AUTH_FAILED:
+		return Outage
+	case mqi.MQRC_BACKED_OUT, mqi.MQRC_CALL_INTERRUPTED, mqi.MQRC_CONNECTION_BROKEN, mqi.MQRC_CONNECTION_STOPPING, mqi.MQRC_Q_MGR_STOPPING,
+		mqi.MQRC_Q_MGR_QUIESCING:
+		return Interrupted
+	}
+	return Refused
+}
+
+// ClassOf returns the class of an error's reason code. It is Refused for nil.
+func ClassOf(err error) Class { return Classify(Reason(err)) }
+
+// MustWait reports whether the message is certainly not at fault. It then keeps its place: it is not dead-lettered, and its
+// backout count does not rise.
+func (c Class) MustWait() bool { return c == Outage || c == Interrupted }
+
+// Reason returns the reason code of a call that has failed, and 0 for success or a warning. A commit that was backed out has failed.
+func Reason(err error) mqi.RC {
+	if cc, rc := mqi.Reason(err); cc == mqi.CCFailed || rc == mqi.MQRC_BACKED_OUT {
+		return rc
+	}
+	return 0
+}
+
+// Failure returns err unless it is a warning.
+func Failure(err error) error {
+	if Reason(err) == 0 {
+		return nil
+	}
+	return err
+}
