@@ -1,0 +1,50 @@
+package routes
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// lastWithOwnCodecs is the last release in which package xmitq had codecs of its own.
+const lastWithOwnCodecs = "8deaa5d5"
+
+// TestRoutesBetweenReleases takes every route between an old queue manager and a new one, in both directions.
+func TestRoutesBetweenReleases(t *testing.T) {
+	testtier.Long(t)
+	for _, old := range []string{"A", "B"}[:testnet.Rounds(t, 1, 2)] { // the voter, and another member
+		t.Run("old "+old, func(t *testing.T) {
+			var list []*plan
+			for _, r := range []route{channel, cluster, shared, igq, hierarchy, clusTopic} {
+				for _, hop := range r.hops() {
+					for range testnet.Rounds(t, 1, 5) {
+						if strings.Contains(hop, old) {
+							list = append(list, mixedPlan(len(allRoutes)+len(list), leg{r, hop[:1], hop[1:]}))
+						}
+					}
+				}
+			}
+			startNetwork(t, lastWithOwnCodecs, old).run(list)
+		})
+	}
+}
+
+// mixedPlan avoids two faults of that release: it dead-letters reports on segments, and intra-group queuing drops all
+// properties unless one of them is a user's.
+func mixedPlan(seed int, l leg) *plan {
+	r := rand.New(rand.NewPCG(uint64(seed), 2))
+	p := &plan{seed: seed, sender: mqClient, receiver: mqClient, legs: []leg{l}, blockage: unblocked, outage: noOutage}
+	p.messages = newMessages(r, p)
+	for i := range p.messages {
+		if m := &p.messages[i]; m.Flags&mq.Segment != 0 {
+			m.Report = 0
+		} else {
+			m.properties = append(m.properties, property{"user", "any"})
+		}
+	}
+	return p
+}
