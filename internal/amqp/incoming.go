@@ -14,6 +14,7 @@ import (
 const (
 	// sectionsProperty holds a message's encoded annotations, properties and application properties, so that an AMQP
 	// consumer receives them unchanged. An empty amqp-value at its end says that a binary body was sent as a value.
+	// An empty header at its start says that reply-to is to be delivered as it was sent.
 	sectionsProperty = "mq_amqp.Sections"
 	// correlationProperty is where IBM's JMS client keeps a JMSCorrelationID that is a string.
 	correlationProperty = "jms.Cid"

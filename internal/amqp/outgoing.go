@@ -24,7 +24,7 @@ func convertOutgoing(md *mqi.MD, properties []mqi.Property, body []byte, localMa
 		codec.Optional(ttl, codec.Uint), nil, codec.Optional(uint32(md.BackoutCount), codec.Uint))
 	binarySection := codec.DescData
 	if sent, ok := originalSections(md, properties); ok {
-		start = slices.Concat(start, sent.Annotations, qualifyReplyTo(sent.Properties, md, properties, localManager), sent.ApplicationProperties)
+		start = slices.Concat(start, sent.Annotations, qualifyReplyTo(&sent, md, localManager), sent.ApplicationProperties)
 		if sent.Body != nil {
 			binarySection = codec.DescValue
 		}

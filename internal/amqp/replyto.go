@@ -9,17 +9,19 @@ import (
 // A reply-to address without a queue manager names a queue where the request was sent. A consumer on another queue manager
 // gets it as queue://QMGR/QUEUE. As it was sent, it would be taken for a topic there, and the reply would be discarded.
 
-// replyAsSentProperty marks a message whose reply-to is not a private queue of its sender's queue manager. It may be a
-// topic, a cluster queue or a shared queue, and then means the same elsewhere.
-const replyAsSentProperty = "mq_amqp.ReplyAsSent"
-
 // propertiesFields is the number of fields in a properties section.
 const propertiesFields = 13
 
-// markForeignReplyTo adds replyAsSentProperty if it applies.
+// markForeignReplyTo notes that reply-to is not a private queue of this queue manager. It may be a topic, a cluster queue or a
+// shared queue, and then means the same elsewhere. The mark is an empty header section at the start of sectionsProperty.
 func (m *incoming) markForeignReplyTo(qm *qmgr.Manager) {
-	if m.md.ReplyToQ != "" && m.md.ReplyToQMgr == "" && (m.replyToTopic || !isPrivateQueue(qm, m.md.ReplyToQ)) {
-		m.addProperty(replyAsSentProperty, mqi.PropBool(true))
+	if m.md.ReplyToQ == "" || m.md.ReplyToQMgr != "" || !m.replyToTopic && isPrivateQueue(qm, m.md.ReplyToQ) {
+		return
+	}
+	for i := range m.properties {
+		if p := &m.properties[i]; p.Name == sectionsProperty {
+			p.Value.Bytes = append(codec.Composite(codec.DescHeader), p.Value.Bytes...)
+		}
 	}
 }
 
@@ -37,9 +39,9 @@ func replyAddress(md *mqi.MD, localManager string) string {
 }
 
 // qualifyReplyTo returns the properties section that an AMQP client sent, with the queue manager in reply-to if it needs one.
-func qualifyReplyTo(section codec.Value, md *mqi.MD, properties []mqi.Property, localManager string) codec.Value {
-	address := replyAddress(md, localManager)
-	if section == nil || address == md.ReplyToQ || findProperty(properties, replyAsSentProperty).Int != 0 {
+func qualifyReplyTo(sent *codec.Message, md *mqi.MD, localManager string) codec.Value {
+	section, address := sent.Properties, replyAddress(md, localManager)
+	if section == nil || address == md.ReplyToQ || sent.Header != nil {
 		return section
 	}
 	fields := section.Fields()

@@ -32,16 +32,12 @@ const expiredReport = 600
 func wantsReport(r int32) bool { return r&(mqi.MQRO_COD|mqi.MQRO_EXPIRATION) != 0 }
 
 // arrivalReports, deliveryReports and expiryReports make the COA, COD and expiration reports a message asks for.
-// A message with a dead-letter header has not reached its destination, so it causes neither of the first two.
 func (m *Manager) arrivalReports(h *msghead.Head, body []byte) []*report {
-	if h.MD.Format == mqi.MQFMT_DEAD_LETTER_HEADER {
-		return nil
-	}
 	return m.reports(h, body, mqi.MQRO_COA, mqi.MQRO_COA_WITH_FULL_DATA, mqi.MQFB_COA)
 }
 
 func (m *Manager) deliveryReports(h *msghead.Head, body []byte) []*report {
-	if h.MD.Format == mqi.MQFMT_DEAD_LETTER_HEADER {
+	if h.MD.Format == mqi.MQFMT_DEAD_LETTER_HEADER { // it has not reached its destination
 		return nil
 	}
 	return m.reports(h, body, mqi.MQRO_COD, mqi.MQRO_COD_WITH_FULL_DATA, mqi.MQFB_COD)
