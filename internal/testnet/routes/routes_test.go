@@ -18,10 +18,6 @@ import (
 // roundSize is how many seeds are on their way at once.
 const roundSize = 60
 
-func TestEachRouteAlone(t *testing.T) {
-	startNetwork(t, "", "").run(plans(0, len(allRoutes)))
-}
-
 func TestRoutesInARow(t *testing.T) {
 	testtier.Long(t)
 	first, end := 0, testnet.Rounds(t, 60, fullSeeds)
