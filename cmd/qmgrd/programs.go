@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -321,17 +323,20 @@ func yesNo(b bool) string {
 
 // dspmqList finds one queue manager, those that a generic name fits, or all.
 func (e *env) dspmqList(dir, name string) ([]web.Status, error) {
-	prefix, generic := strings.CutSuffix(name, "*")
-	if name != "" && !generic {
+	if name != "" && !strings.ContainsAny(name, "*?") {
 		return e.statuses(dir, []string{name})
 	}
 	list, err := e.statuses(dir, nil)
 	if err != nil {
 		return nil, err
 	}
+	pattern, err := regexp.Compile("^" + strings.NewReplacer(`\*`, ".*", `\?`, ".").Replace(regexp.QuoteMeta(cmp.Or(name, "*"))) + "$")
+	if err != nil {
+		return nil, err
+	}
 	out := list[:0]
 	for _, st := range list {
-		if strings.HasPrefix(st.Name, prefix) {
+		if pattern.MatchString(st.Name) {
 			out = append(out, st)
 		}
 	}

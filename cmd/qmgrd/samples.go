@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
@@ -20,13 +22,50 @@ import (
 // getterWait is how long amqsget waits for another message, in seconds.
 const getterWait = 15
 
+// sampleArgument is an argument after the queue manager. Its value must be one of those listed, unless there are none.
+type sampleArgument struct {
+	name   string
+	values []int
+}
+
+var closeOptions = sampleArgument{"close options", []int{mqi.MQCO_NONE}}
+
+func openOptions(mode int) sampleArgument {
+	return sampleArgument{"open options", []int{mode, mode | mqi.MQOO_FAIL_IF_QUIESCING}}
+}
+
+// samples has each program's first line, which scripts look for, and its further arguments.
+var samples = map[string]struct {
+	first string
+	more  []sampleArgument
+}{
+	"amqsput": {"Sample AMQSPUT0 start", []sampleArgument{openOptions(mqi.MQOO_OUTPUT), closeOptions, {name: "target queue manager"}}},
+	"amqsget": {"Sample AMQSGET0 start", []sampleArgument{openOptions(mqi.MQOO_INPUT_AS_Q_DEF), closeOptions}},
+	"amqsbcg": {"AMQSBCG0 - starts here", []sampleArgument{{"property option", []int{0}}}},
+	"amqspub": {"Sample AMQSPUBA start", nil},
+	"amqssub": {"Sample AMQSSUBA start", nil},
+}
+
+// checkSampleArguments refuses what the program would not honour.
+func checkSampleArguments(known []sampleArgument, args []string) error {
+	if len(args) > len(known) {
+		return fmt.Errorf("argument %q is not supported", args[len(known)])
+	}
+	for i, text := range args {
+		if n, err := strconv.Atoi(text); known[i].values != nil && (err != nil || !slices.Contains(known[i].values, n)) {
+			return fmt.Errorf("%q is not supported as the %s; use one of %v", text, known[i].name, known[i].values)
+		}
+	}
+	return nil
+}
+
 // sample finds queue and manager of a command line.
 func (e *env) sample(name string, args []string) (*client, string, error) {
 	if len(args) < 1 {
 		return nil, "", &exitError{code: 99, err: errors.New("the queue or topic name is missing"), usage: true}
 	}
-	if len(args) > 2 {
-		fmt.Fprintf(e.stderr, "%s: the arguments after the queue manager are ignored\n", name)
+	if err := checkSampleArguments(samples[name].more, args[min(len(args), 2):]); err != nil {
+		return nil, "", &exitError{code: 99, err: err, usage: true}
 	}
 	dir, err := paths.DataDir("")
 	if err != nil {
@@ -42,7 +81,7 @@ func (e *env) sample(name string, args []string) (*client, string, error) {
 	if err != nil {
 		return nil, "", reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err)
 	}
-	fmt.Fprintf(e.stdout, "%s start\n", name)
+	fmt.Fprintln(e.stdout, samples[name].first)
 	return cl, args[0], nil
 }
 
@@ -85,10 +124,14 @@ func (e *env) amqsput(args []string) error {
 	fmt.Fprintf(e.stdout, "target queue is %s\n", queue)
 	in := *e
 	in.stdin = untilBlank(e.stdin)
-	if err := in.put(cl, url.Values{"queue": {queue}, "appl": {"amqsput"}}, messageFlags{}, nil); err != nil {
+	query := url.Values{"queue": {queue}, "appl": {"amqsput"}}
+	if len(args) > 4 {
+		query.Set("targetQmgr", args[4])
+	}
+	if err := in.put(cl, query, messageFlags{}, nil); err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintln(e.stdout, "amqsput end")
+	fmt.Fprintln(e.stdout, "Sample AMQSPUT0 end")
 	return nil
 }
 
@@ -132,7 +175,7 @@ func (e *env) amqsget(args []string) error {
 	if err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintf(e.stdout, "no more messages\namqsget end\n")
+	fmt.Fprintf(e.stdout, "no more messages\nSample AMQSGET0 end\n")
 	return nil
 }
 
@@ -152,7 +195,7 @@ func (e *env) amqsbcg(args []string) error {
 	if err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintf(e.stdout, "\nno more messages\namqsbcg end\n")
+	fmt.Fprintf(e.stdout, "\n No more messages\n MQCLOSE\n MQDISC\n")
 	return nil
 }
 

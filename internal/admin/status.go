@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -133,13 +134,53 @@ func (x *exec) displayConn() *attr.Reply {
 			rows = append(rows, row)
 		}
 	}
-	if typ == "CONN" || typ == "ALL" || typ == "*" {
+	both := typ == "ALL" || typ == "*"
+	if typ == "CONN" || both {
 		add(x.m.ConnRows(), "CONN")
 	}
-	if typ == "HANDLE" || typ == "ALL" || typ == "*" {
+	if typ == "HANDLE" || both {
 		add(x.m.ConnHandleRows(), "HANDLE")
 	}
+	if both {
+		rows = wholeConnections(rows, x.c.Where)
+		unfiltered := *x.c
+		unfiltered.Where = nil
+		x.c = &unfiltered
+	}
 	return command.OrElse(x.showRows("CONN", q, rows), command.Failed(mqi.MQRCCF_CONNECTION_ID_ERROR, command.MsgNoConnection, x.c.Name))
+}
+
+// wholeConnections puts each connection's row in front of those of its handles. It keeps the connections that match the
+// filter, if there is one. A filter on an attribute of handles keeps the handles that match, and their connections.
+func wholeConnections(rows []map[string]string, where *attr.Filter) (kept []map[string]string) {
+	schema, _ := attr.SchemaOf("CONN")
+	matches := func(row map[string]string) bool {
+		if where == nil {
+			return true
+		}
+		value, has := row[where.Key]
+		a, known := schema.Lookup(where.Key)
+		return has && known && command.FilterMatches(where, a, value)
+	}
+	handles := map[string][]map[string]string{}
+	for _, row := range rows {
+		if id := row["EXTCONN"] + row["CONN"]; row["TYPE"] == "HANDLE" {
+			handles[id] = append(handles[id], row)
+		}
+	}
+	for _, row := range rows {
+		if row["TYPE"] != "CONN" {
+			continue
+		}
+		own := handles[row["EXTCONN"]+row["CONN"]]
+		if !matches(row) {
+			if own = slices.DeleteFunc(own, func(handle map[string]string) bool { return !matches(handle) }); len(own) == 0 {
+				continue
+			}
+		}
+		kept = append(append(kept, row), own...)
+	}
+	return kept
 }
 
 // displayLsstatus runs DISPLAY LSSTATUS: the listeners that run.

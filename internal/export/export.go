@@ -101,6 +101,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 	}
 	e.hasSubs = e.makesSubs()
 	e.comment("qmgrd export of queue manager " + m.Name())
+	e.comment("Queue manager name: " + m.Name()) // topology tools look for this line
 	e.readGroup()
 	if o.wants(objdef.ClassQmgr) {
 		e.qmgr()

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"sort"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -19,6 +21,7 @@ type ErrorLog struct {
 	file    *Rotating
 	qmgr    string
 	version string
+	user    string
 	now     func() time.Time
 }
 
@@ -35,7 +38,11 @@ func OpenErrorLog(dir, qmgr, version string, max int64, now func() time.Time) (*
 	if err != nil {
 		return nil, err
 	}
-	return &ErrorLog{file: f, qmgr: qmgr, version: version, now: now}, nil
+	name := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(name); err == nil {
+		name = u.Username
+	}
+	return &ErrorLog{file: f, qmgr: qmgr, version: version, user: name, now: now}, nil
 }
 
 // Write adds one entry. fields are the event's: those that are not shown elsewhere are listed as inserts.
@@ -46,20 +53,20 @@ func (l *ErrorLog) Write(id, text string, fields map[string]any) {
 // Close ends the file.
 func (l *ErrorLog) Close() error { return l.file.Close() }
 
+// entry has the fields and sections that log collectors expect of IBM MQ, in their order.
 func (l *ErrorLog) entry(id, text string, fields map[string]any) []byte {
 	var b bytes.Buffer
 	now := l.now()
 	host, _ := os.Hostname()
-	fmt.Fprintf(&b, "%s - Process(%d) Program(qmgrd)\n", now.Format("01/02/2006 03:04:05 PM"), os.Getpid())
-	fmt.Fprintf(&b, "%20sHost(%s) VRMF(%s) QMgr(%s)\n", "", host, l.version, l.qmgr)
+	fmt.Fprintf(&b, "%s - Process(%d) User(%s) Program(qmgrd)\n", now.Format("01/02/2006 03:04:05 PM"), os.Getpid(), l.user)
+	fmt.Fprintf(&b, "%20sHost(%s) Installation(qmgrd) VRMF(%s) QMgr(%s)\n", "", host, l.version, l.qmgr)
 	fmt.Fprintf(&b, "%20sTime(%s)\n", "", now.UTC().Format("2006-01-02T15:04:05.000Z"))
 	if ins := inserts(fields); ins != "" {
-		fmt.Fprintf(&b, "%20s%s\n", "", ins)
+		fmt.Fprintf(&b, "%20sCommentInsert1(%s)\n", "", ins)
 	}
 	fmt.Fprintf(&b, "\n%s: %s\n", id, clean(text))
-	if n, ok := Explain(id); ok {
-		fmt.Fprintf(&b, "\nEXPLANATION:\n%s\nACTION:\n%s\n", n.Explanation, n.Action)
-	}
+	n, _ := Explain(id)
+	fmt.Fprintf(&b, "\nEXPLANATION:\n%s\nACTION:\n%s\n", n.Explanation, n.Action)
 	fmt.Fprintf(&b, "%s\n", strings.Repeat("-", 79))
 	return b.Bytes()
 }

@@ -38,13 +38,18 @@ func (s *Server) newSession(r *http.Request, appl string) (x *session, err error
 
 // openQueue connects as the request's user and opens a queue; authority records decide what it may do.
 func (s *Server) openQueue(r *http.Request, queue, appl string, options int32) (*session, error) {
+	return s.openQueueAt(r, queue, "", appl, options)
+}
+
+// openQueueAt is openQueue for a queue of the queue manager target, which is this one if blank.
+func (s *Server) openQueueAt(r *http.Request, queue, target, appl string, options int32) (*session, error) {
 	x, err := s.newSession(r, appl)
 	if err != nil {
 		return nil, err
 	}
 	c := x.c
 	od := mqi.DefaultOD()
-	od.ObjectName = queue
+	od.ObjectName, od.ObjectQMgrName = queue, target
 	if selector := correlationSelector(r); selector != "" && options&mqi.MQOO_BROWSE != 0 {
 		od.Version, od.SelectionString = 4, selector
 	}

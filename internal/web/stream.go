@@ -175,7 +175,7 @@ func (s *Server) postPut(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	x, err := s.openQueue(r, q.Get("queue"), applName(q), mqi.MQOO_OUTPUT)
+	x, err := s.openQueueAt(r, q.Get("queue"), q.Get("targetQmgr"), applName(q), mqi.MQOO_OUTPUT)
 	if err != nil {
 		return err
 	}

@@ -80,6 +80,9 @@ func parseLogEntry(text string) (e LogEntry, ok bool) {
 	_, stamp, dated := strings.Cut(heading, " Time(")
 	e.Time, _, _ = strings.Cut(stamp, ")")
 	text, e.Explanation, _ = strings.Cut(text, "\n\n")
+	if strings.Join(strings.Fields(e.Explanation), " ") == "EXPLANATION: ACTION:" { // the sections are there even if empty
+		e.Explanation = ""
+	}
 	e.ID, text, _ = strings.Cut(text, ": ")
 	e.Text = strings.TrimPrefix(text, e.ID+": ")
 	return e, complete && dated
