@@ -29,9 +29,6 @@ func (b budget) of(t testing.TB) int {
 	n := b.test
 	switch v := os.Getenv("QMGRD_BUDGET"); v {
 	case "", "test":
-		if testing.Short() {
-			n /= 5
-		}
 	case "crash":
 		n = b.crash
 	case "release":
