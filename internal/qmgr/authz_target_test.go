@@ -45,6 +45,7 @@ func TestAttributesNeedAuthorityForTheirTarget(t *testing.T) {
 		{fmt.Sprintf(channel, "SDR", "CONNAME('localhost(2)')"), "QUEUE", "SECRET", "PUT", "GET"},
 		{fmt.Sprintf(channel, "SVRCONN", "MCAUSER('eve')"), "QMGR", "self", "DSP", "ALTUSR"},
 		{fmt.Sprintf(channel, "SVRCONN", "MCAUSER('root')"), "QMGR", "self", "ALTUSR", "CHG"},
+		{"DEFINE CHANNEL(OWN.NEW) CHLTYPE(SVRCONN)", "QMGR", "self", "DSP", "ALTUSR"},
 		{"DEFINE CHANNEL(OWN.NEW) CHLTYPE(RCVR)", "QMGR", "self", "ALTUSR", "CHG"},
 	} {
 		r := newAuthRig(t)
@@ -78,6 +79,13 @@ func TestCreatorCommandsItsDynamicQueue(t *testing.T) {
 	r.joeMay(true, "DISPLAY QLOCAL(OWN)")
 	r.joeMay(true, "ALTER QLOCAL(OWN) MAXDEPTH(9)")
 	r.joeMay(false, "ALTER QLOCAL(OWN) USAGE(XMITQ)")
+	r.joeMay(false, "ALTER QLOCAL(OWN) CLUSTER(C)")
+	second := openType(mqi.MQOT_Q, "A.MODEL")
+	second.DynamicQName = "PAYROLL"
+	_, err = r.c.Open(bg, second, mqi.MQOO_INPUT_SHARED)
+	wantRC(t, err, 0)
+	r.joeMay(false, "ALTER QLOCAL(OWN) STREAMQ(PAYROLL)")
+	r.joeMay(false, "ALTER QLOCAL(OWN) BOQNAME(PAYROLL)")
 	if reply := r.asJoe("CLEAR QLOCAL(OWN)"); reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
 		t.Error(replyText(reply))
 	}
@@ -107,7 +115,11 @@ func TestLocalUserGetsOnlyItsOwnRecords(t *testing.T) {
 	for _, objType := range []string{"NAMELIST", "PROCESS", "SERVICE"} { // as an earlier release left them
 		r.ok(fmt.Sprintf("SET AUTHREC OBJTYPE(%s) PROFILE(SYSTEM.DEFAULT.%[1]s) GROUP('users') AUTHADD(ALL)", objType))
 	}
-	peer := auth.Identity{User: "joe", UID: 1002, Groups: []string{"users", "mqm", "staff"}}
+	for _, group := range []string{"users", "mqm"} { // the command server would give the name that group's authority
+		_, err := r.m.access.AdmitLocal(bg, auth.Identity{User: "joe", UID: 1002, Groups: []string{group, "staff"}}, access.Credentials{})
+		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
+	}
+	peer := auth.Identity{User: "joe", UID: 1002, Groups: []string{"staff"}}
 	if id, err := r.m.access.AdmitLocal(bg, peer, access.Credentials{}); err != nil || fmt.Sprint(id.Groups) != "[staff]" {
 		t.Errorf("%+v, %v", id, err)
 	}
@@ -115,9 +127,15 @@ func TestLocalUserGetsOnlyItsOwnRecords(t *testing.T) {
 	r.ok("REFRESH SECURITY")
 	_, err := r.m.access.AdmitLocal(bg, peer, access.Credentials{})
 	wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
-	id, err := r.m.access.AdmitLocal(bg, peer, access.Credentials{Given: true, User: "joe", Password: "secret"})
-	if err != nil || fmt.Sprint(id.Groups) != "[apps]" {
-		t.Errorf("with the password: %+v, %v", id, err)
+	for _, check := range []string{"OPTIONAL", "NONE"} {
+		r.ok("ALTER AUTHINFO(SYSTEM.DEFAULT.AUTHINFO.IDPWOS) AUTHTYPE(IDPWOS) FAILDLAY(0) CHCKLOCL(" + check + ")")
+		r.ok("REFRESH SECURITY")
+		id, err := r.m.access.AdmitLocal(bg, peer, access.Credentials{Given: true, User: "joe", Password: "secret"})
+		if err != nil || fmt.Sprint(id.Groups) != "[apps]" {
+			t.Errorf("with the password and CHCKLOCL(%s): %+v, %v", check, id, err)
+		}
+		_, err = r.m.access.AdmitLocal(bg, peer, access.Credentials{Given: true, User: "joe", Password: "wrong"})
+		wantRC(t, err, mqi.MQRC_NOT_AUTHORIZED)
 	}
 }
 

@@ -26,8 +26,12 @@ func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credenti
 	}
 	got, o := auth.AdmitLocal(&conn.ConnAuth, id, c.Given, verify, auth.DirectoryFunc(account))
 	if o.Refused == auth.StageNone && !got.Admin && got.UID >= 0 {
+		if proven == "" && c.Given && c.User == got.User { // CHCKLOCL has not checked the password, but it may be needed below
+			_, _ = verify()
+		}
 		if err := ctl.confineSystemUser(ctx, conn, &got, proven); err != nil {
-			o = auth.Outcome{Refused: auth.StagePassword, Why: err.Error(), Unavailable: errors.Is(err, auth.ErrUnavailable)}
+			unavailable := errors.Is(err, auth.ErrUnavailable)
+			o = auth.Outcome{Refused: auth.StagePassword, Why: err.Error(), Unavailable: unavailable, Wrong: c.Given && !unavailable}
 		}
 	}
 	if o.Refused == auth.StageNone {
@@ -61,6 +65,15 @@ func (ctl *Control) confineSystemUser(ctx context.Context, conn *loginSources, i
 	if source != "" {
 		return fmt.Errorf("%s also has a user %s, so the operating system's user of that name must give that user's password", source, id.User)
 	}
-	id.Groups = slices.DeleteFunc(slices.Clone(id.Groups), ctl.IsCreatorGroup)
+	// Leaving such a group out of the identity is not enough: the command server and CMDSCOPE look the name up again.
+	named := ctl.AccountFor(ctx, id.User)
+	groups := slices.Concat(id.Groups, named.Groups)
+	if i := slices.IndexFunc(groups, ctl.IsCreatorGroup); i >= 0 {
+		return fmt.Errorf("the user is in group %s, whose authority records came with the queue manager; to admit its members, "+
+			"make it the AdminSocket group or delete those records", groups[i])
+	}
+	if named.Admin {
+		return errors.New("the user would be an administrator on a channel, but is not in the AdminSocket group")
+	}
 	return nil
 }

@@ -34,7 +34,7 @@ var Targets = []Target{
 	{strings.Fields("QLOCAL QMODEL"), []string{"BOQNAME"}, "PUT or CHG on that queue", putTo("BOQNAME")},
 	{strings.Fields("QLOCAL QMODEL"), []string{"INITQ", "PROCESS"}, "PUT or CHG on the initiation queue", putTo("INITQ")},
 	{strings.Fields("QLOCAL QMODEL"), []string{"CLCHNAME"}, "CHG on channels of that name", clusterChannel},
-	{[]string{"QLOCAL"}, []string{"USAGE"}, "CRT on queues, to make a dynamic queue a transmission queue", dynamicXmitQ},
+	{[]string{"QLOCAL"}, strings.Fields("USAGE CLUSTER CLUSNL"), "CRT on queues, to make a dynamic queue a transmission or cluster queue", dynamicDestination},
 	{[]string{"QALIAS"}, []string{"TARGET", "TARGTYPE"}, "CHG on the target, or all of PUT, GET and BROWSE; for a topic, CHG or PUB", aliasTarget},
 	{[]string{"QREMOTE"}, []string{"RNAME", "RQMNAME", "XMITQ"}, "PUT or CHG on the transmission queue, or on RNAME if it is local. " +
 		"Without XMITQ, PUT on the RQMNAME is enough. An alias of this queue manager needs CHG on the queue manager", remoteTarget},
@@ -48,7 +48,7 @@ var Targets = []Target{
 		"CHG or SYSTEM on the queue manager, because the program runs as the queue manager's user", func(change) [][]Need { return fullControl }},
 	{strings.Fields("SDR SVR"), []string{"XMITQ", "CONNAME"}, "GET or CHG on the transmission queue", onQueue("XMITQ", auth.Get, auth.Change)},
 	{strings.Fields("SVRCONN AMQP SDR SVR CLUSSDR RCVR RQSTR CLUSRCVR"), []string{"MCAUSER", "USECLTID"},
-		"ALTUSR on the queue manager, unless it is the user's own name. CHG or SYSTEM on the queue manager if the channel " +
+		"ALTUSR on the queue manager, unless it is the user's own name; so also for a new client channel with a blank MCAUSER. CHG or SYSTEM on the queue manager if the channel " +
 			"would run as an administrator, as a new receiving channel with a blank MCAUSER does", channelUser},
 }
 
@@ -75,12 +75,25 @@ func clusterChannel(c change) [][]Need {
 	return [][]Need{anyOf("CHANNEL", c.text("CLCHNAME"), auth.Change)}
 }
 
-// dynamicXmitQ keeps the creator of a dynamic queue from collecting the messages for a queue manager of that name.
-func dynamicXmitQ(c change) [][]Need {
-	if c.Get("USAGE") != "XMITQ" || !strings.HasSuffix(c.Get("DEFTYPE"), "DYN") {
+// createQueues is the authority to choose a queue's name, which the creator of a dynamic queue can do without it.
+var createQueues = anyOf("QUEUE", objdef.ClassProfile, auth.Create)
+
+func isDynamic(d *objdef.Def) bool {
+	return d != nil && strings.HasSuffix(d.Get("DEFTYPE"), "DYN") && d.Kind == "QLOCAL"
+}
+
+// dynamicDestination keeps the creator of a dynamic queue from collecting the messages for a queue manager or a cluster queue of that name.
+func dynamicDestination(c change) [][]Need {
+	if !isDynamic(c.Def) || c.Get("USAGE") != "XMITQ" && c.text("CLUSTER")+c.text("CLUSNL") == "" {
 		return nil
 	}
-	return [][]Need{anyOf("QUEUE", objdef.ClassProfile, auth.Create)}
+	return [][]Need{createQueues}
+}
+
+// namesDynamicQueue reports whether authority over a dynamic queue would do. Its creator could delete it afterwards, and the
+// attribute would then lead to a cluster queue or a later queue of that name.
+func (ctl *Control) namesDynamicQueue(alternatives []Need) bool {
+	return slices.ContainsFunc(alternatives, func(n Need) bool { return n.Type == "QUEUE" && isDynamic(ctl.host.Def(objdef.ClassQueue, n.Name)) })
 }
 
 func aliasTarget(c change) [][]Need {
@@ -114,9 +127,10 @@ func triggeredProgram(c change) (needs [][]Need) {
 	return needs
 }
 
-// defaultsAreRisky reports whether blank attributes give a new object a target too: full authority, or every local queue.
+// defaultsAreRisky reports whether blank attributes give a new object a target too: full authority, any user that a client
+// asserts, or every local queue.
 func defaultsAreRisky(d *objdef.Def) bool {
-	return d.Kind == "QREMOTE" || slices.Contains([]string{"RCVR", "RQSTR", "CLUSRCVR"}, d.Get("CHLTYPE"))
+	return d.Kind == "QREMOTE" || slices.Contains([]string{"RCVR", "RQSTR", "CLUSRCVR", "SVRCONN", "AMQP"}, d.Get("CHLTYPE"))
 }
 
 func channelUser(c change) [][]Need {
@@ -127,7 +141,7 @@ func channelUser(c change) [][]Need {
 	if user == c.user && c.Get("USECLTID") != "YES" {
 		return nil
 	}
-	if account, _, err := c.ctl.sources().KnownAccount(user); account.Admin || err != nil && c.ctl.opt.Settings.AdminGroup != "" {
+	if account, _, err := c.ctl.sources().KnownAccount(user); user != "" && (account.Admin || err != nil && c.ctl.opt.Settings.AdminGroup != "") {
 		return fullControl
 	}
 	return [][]Need{anyOf("QMGR", objdef.SelfProfile, auth.AltUser, auth.Change, auth.SystemAuth)}
@@ -148,6 +162,9 @@ func (ctl *Control) TargetNeeds(user string, d, old *objdef.Def) (needs [][]Need
 		if slices.Contains(t.Kinds, cmp.Or(d.Get("CHLTYPE"), string(d.Kind))) && (changed || old == nil && defaultsAreRisky(d)) {
 			needs = append(needs, t.needs(change{d, ctl, user})...)
 		}
+	}
+	if slices.ContainsFunc(needs, ctl.namesDynamicQueue) {
+		needs = append(needs, createQueues)
 	}
 	return slices.DeleteFunc(needs, func(alternatives []Need) bool { return len(alternatives) == 0 })
 }
