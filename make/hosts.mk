@@ -12,7 +12,7 @@ test-hosts: build $(BIN)/hosts.test ## partition, freeze and power off the hosts
 
 crash-hosts: export QMGRD_BUDGET = crash
 crash-hosts: build $(BIN)/hosts.test ## 100 such faults at random, under counted traffic (needs root)
-	$(HOSTS) -test.timeout 90m -test.run RandomFaults
+	$(HOSTS) -test.timeout 90m -test.run 'RandomFaults|HalfFullDisk'
 
 bench-hosts: build $(BIN)/hosts.test e2e-package ## time a JMS client after the active host vanishes (needs root)
 	$(HOSTS) -test.run '^$$' -test.bench JMSFailover -test.benchtime 3x

@@ -303,6 +303,26 @@ func TestChartVariablesAloneFormAGroup(t *testing.T) {
 	}
 }
 
+func TestProbesAcceptAStartingQueueManager(t *testing.T) {
+	t.Parallel()
+	h := &haHost{t: t, data: t.TempDir()}
+	h.want(0, "", "crtmqm", "QM1")
+	script := filepath.Join(t.TempDir(), "slow.mqsc") // the start waits until it is written
+	if err := syscall.Mkfifo(script, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start := exec.Command(filepath.Join(binDir, "qmgrd"), "start", "QM1", "--data", h.data, "--mqsc", script)
+	if err := start.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { start.Process.Kill(); start.Wait() }()
+	testnet.Eventually(t, "chkmqstarted to succeed", func() bool { return h.gives(0, "", "chkmqstarted", "QM1") == nil })
+	h.want(0, `STATUS\(Starting\)`, "dspmq")
+	h.want(0, "", "chkmqhealthy", "QM1")
+	h.want(1, "is starting", "chkmqready", "QM1")
+	h.want(20, "is starting", "runmqsc", "QM1")
+}
+
 func TestInitContainerPreparesTheVolume(t *testing.T) {
 	h := &haHost{t: t, data: filepath.Join(t.TempDir(), "volume")}
 	h.want(36, "only -i", "runmqserver")

@@ -242,8 +242,17 @@ func (r *ReplicaLog) advance(to Applied, newTerm bool, finished *batchDecoder) {
 	}
 }
 
-// Checkpoint writes what has been applied to the state file.
-func (r *ReplicaLog) Checkpoint(ctx context.Context) error { return r.s.Checkpoint(ctx) }
+// Checkpoint writes what has been applied to the state file, also after the active Store was closed.
+func (r *ReplicaLog) Checkpoint(ctx context.Context) error {
+	if err := cmp.Or(r.Err(), ctx.Err()); err != nil {
+		return err
+	}
+	leftover, err := r.s.checkpoint()
+	if leftover && err == nil {
+		_, err = r.s.checkpoint()
+	}
+	return err
+}
 
 // Watch is Watcher.Watch.
 func (r *ReplicaLog) Watch(ctx context.Context, interval time.Duration) error {

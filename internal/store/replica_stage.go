@@ -6,8 +6,8 @@ import "context"
 // entry at a time, between other batches, as the beginning of a batch that has no effect yet. The unit then takes its turn like any
 // other, and adds only its intents and the end mark. Units still become durable in the order in which they were queued.
 
-// minStaged is the size from which a unit of work is staged; tests lower it.
-var minStaged = 2 * maxBatchBytes
+// minStaged is the size from which a unit of work is staged.
+func (a *activeStore) minStaged() int { return int(min(2*maxBatchBytes, a.opt.SegmentSize/2)) }
 
 // Admit implements Store.
 func (a *activeStore) Admit(t *Tx, more int) {
@@ -17,7 +17,7 @@ func (a *activeStore) Admit(t *Tx, more int) {
 
 // stage does nothing if the unit is small or is going to be refused. After an error the unit fails when it is committed.
 func (a *activeStore) stage(t *Tx) {
-	if t.bytes < minStaged || t.stage != nil || addsNothing(t) || a.leader.Format() < formatStaged || t.validate() != nil {
+	if t.bytes < a.minStaged() || t.stage != nil || addsNothing(t) || a.leader.Format() < formatStaged || t.validate() != nil {
 		return
 	}
 	select {

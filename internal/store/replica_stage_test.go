@@ -9,9 +9,6 @@ import (
 )
 
 func newStagingLog(t *testing.T) (*handLog, Store) {
-	old := minStaged
-	minStaged = 100_000
-	t.Cleanup(func() { minStaged = old })
 	h := newHandLog(t, crashfs.New(t.TempDir()))
 	h.format = formatStaged
 	return h, h.activate()

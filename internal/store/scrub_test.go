@@ -95,3 +95,16 @@ func TestReceivedCopyShowsProgressAndIsCheckedOnce(t *testing.T) {
 	}
 	h.requireSeqs(7, 8)
 }
+
+func TestStoppingInstanceLeavesNoLogToReplay(t *testing.T) {
+	h := newHandLog(t, crashfs.New(t.TempDir()))
+	st := h.activate()
+	_, err := st.Commit(context.Background(), putOf(5000, 1, 2))
+	h.ok(err)
+	h.ok(st.Close(Immediate, nil))
+	h.checkpoint()
+	h.reopen()
+	if _, last := h.Bounds(); h.Applied().Index != last || !h.s.state.wasClean {
+		t.Errorf("the checkpoint is at entry %d of %d; clean: %v", h.Applied().Index, last, h.s.state.wasClean)
+	}
+}

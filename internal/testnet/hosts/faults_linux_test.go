@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -150,6 +151,38 @@ func TestRandomFaults(t *testing.T) {
 		}
 	}
 	runFaults(t, plan[:count], func(g *group, active *host) *host { return pick(rnd, append(g.others(active), active, active)) })
+}
+
+// Each file system has 400 MB.
+func TestReplicaCatchesUpOnAHalfFullDisk(t *testing.T) {
+	testtier.Long(t)
+	g := startGroup(t, " HeartbeatTimeout=1500")
+	tr := g.startTraffic()
+	g.awaitMQSC("DEFINE QLOCAL(DEEP) DEFPSIST(YES) REPLACE")
+	fill := func(megabytes int) {
+		g.await("the puts", func() bool {
+			c, err := g.connect(t.Context())
+			if err != nil {
+				return false
+			}
+			defer c.Close()
+			for ; megabytes > 0 && c.Put1(t.Context(), "DEEP", mq.NewMessage(make([]byte, 1e6)), mq.PutOptions{}) == nil; megabytes-- {
+			}
+			return megabytes == 0
+		})
+	}
+	for range 10 {
+		fill(20)
+	}
+	h := g.others(g.awaitInSync())[0]
+	h.kill()
+	fill(20)
+	h.start()
+	g.awaitInSync()
+	if log, _ := os.ReadFile(h.log); !strings.Contains(string(log), "to make space for a new copy") {
+		t.Error("the copy fitted beside the old data")
+	}
+	tr.check()
 }
 
 func pick(rnd *rand.Rand, hosts []*host) *host { return hosts[rnd.IntN(len(hosts))] }
