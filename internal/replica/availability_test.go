@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -264,5 +266,30 @@ func TestDiskThatHangsOutsideTheLogEndsTheActiveRole(t *testing.T) {
 		defer disk.hang.Store(false)
 		go m.commit(newUnit(0, 0, 10))
 		g.await("a successor", func() bool { next := g.active(); return next != nil && next.in != m.in })
+	})
+}
+
+func TestDamageFoundInTheBackgroundDoesNotCostTheQuorum(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		old := g.commit(newUnit(1, 0, 30_000)).put[0]
+		g.checkpointAll()
+		g.stop()
+		g.beta.damage("/qm/state.db", damage{"change a message in", func(b []byte, _ *rand.Rand) []byte {
+			return bytes.ReplaceAll(b, message{id: old, size: 30_000}.body(), make([]byte, 30_000))
+		}}, nil)
+		g.alpha.start()
+		g.beta.start()
+		g.awaitLog("as soon as both other instances are in sync")
+		want := g.put(10)
+		if g.awaitTimeouts(g.beta, 4); g.beta.status().Rebuilds > 0 {
+			t.Fatal("beta has given up its store while gamma was down")
+		}
+		g.gamma.start()
+		g.awaitLog("AMQ3206E")
+		g.requireQueued(want)
+		g.requireEqualStores()
+		g.requireIntact(g.alpha, g.gamma)
 	})
 }

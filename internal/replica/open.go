@@ -108,11 +108,17 @@ func (n *Node) measureRoom(ctx context.Context, log *store.ReplicaLog) {
 	}
 }
 
-// scrub finds damage while the other instances can still repair it.
+// scrub finds damage while the other instances can still repair it. The rebuild waits for both, because it would cost the quorum.
 func (n *Node) scrub(ctx context.Context, log *store.ReplicaLog) {
 	for {
-		log.Scrub(ctx)
-		if n.scrubbing.Store(log.Err() != nil); !n.sleep(ctx, store.ScrubEvery) {
+		if damage := log.Scrub(ctx); damage != nil {
+			n.log.Error().Err(damage).Msg("the store is damaged; it will be rebuilt as soon as both other instances are in sync")
+			for n.sleep(ctx, n.cfg.tick()) && !n.othersInSync() {
+			}
+			log.Fail(damage)
+			return
+		}
+		if n.scrubbing.Store(false); !n.sleep(ctx, store.ScrubEvery) {
 			return
 		}
 	}
@@ -143,9 +149,9 @@ func (n *Node) discard(cause error) error {
 		if err := n.file.fs.RemoveAll(filepath.Join(n.file.dir, store.DamagedDir)); err != nil {
 			return err
 		}
-	}
-	if store.IsDamage(cause) || errors.Is(cause, errNoSpaceForBoth) { // other causes may mean that only these files have some commits
-		n.markExpendable()
+		if store.IsDamage(cause) || errors.Is(cause, errNoSpaceForBoth) { // other causes may mean that only these files have some commits
+			n.markExpendable()
+		}
 	}
 	n.self, n.forgotten = n.self.withNewID(), forgotten{}
 	n.self.phase = phaseDiscarding

@@ -259,12 +259,8 @@ func (r *ReplicaLog) Watch(ctx context.Context, interval time.Duration) error {
 	return r.s.Watch(ctx, interval)
 }
 
-// Scrub is Scrubber.Scrub, except that damage fails the store.
-func (r *ReplicaLog) Scrub(ctx context.Context) {
-	if err := r.s.Scrub(ctx); err != nil {
-		r.Fail(err)
-	}
-}
+// Scrub is Scrubber.Scrub. After Fail with its result, the next OpenReplica finds the damage too.
+func (r *ReplicaLog) Scrub(ctx context.Context) error { return r.s.Scrub(ctx) }
 
 // Committing reports whether the active instance is working on a commit.
 func (r *ReplicaLog) Committing() bool { return r.active.Load() != nil && len(r.s.com.lead) > 0 }

@@ -37,7 +37,7 @@ func TestReplicaFindsDamageAfterItsStart(t *testing.T) {
 	h.ok(h.Close())
 	damageBody(t, h.opt, numberedBody(4, 5000))
 	h.reopen() // it reads no bodies
-	if h.Scrub(context.Background()); !IsDamage(h.Err()) {
+	if h.Fail(h.Scrub(context.Background())); !IsDamage(h.Err()) {
 		t.Fatalf("after the scrub: %v", h.Err())
 	}
 	h.ok(h.Close())
