@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -35,7 +36,7 @@ func TestContainerMetrics(t *testing.T) {
 	}
 	ctx, end := context.WithCancel(context.Background())
 	d := &daemon{opt: Options{Name: "QM1"}, qm: qm, store: st, log: &log, clk: clock.Real(), group: obs.NewGroup(ctx, &quiet)}
-	d.listeners = newListeners(d.group, &quiet, nil)
+	d.listeners, d.amqp = newListeners(d.group, &quiet, nil), amqp.New(amqp.Options{})
 	d.status.Store(StatusRunning)
 	t.Cleanup(func() {
 		end()
