@@ -43,7 +43,7 @@ test-jms: build
 # Two guides run Java programs, with the libraries that e2e-package fetches.
 JARS = $(if $(HAVE_JAVA),e2e-package)
 
-test-go-long: build $(JARS)
+test-go-long: build $(JARS) ## run the long Go tests
 	@$(SLAPD_NOTICE)
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
 	@for tool in curl openssl; do command -v $$tool >/dev/null || echo "guides that use $$tool: SKIPPED, it is not installed (REQUIRE_TOOLS=1 makes this an error)"; done
