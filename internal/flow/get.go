@@ -45,6 +45,10 @@ func (g *getter) handle(w *worker, a assembly) error {
 	if !found {
 		return w.propagate(g.node, "NOMSG", a)
 	}
+	mode := g.node.Get("TRANMODE")
+	if w.transactional && !g.node.Yes("BROWSE") && (mode == "NO" || mode == "AUTO" && request.MD.Persistence != mqi.MQPER_PERSISTENT) {
+		w.unrepeatable = true
+	}
 	root, err := message.Parse(message.Message{MD: request.MD, Data: request.Data, Domain: g.domain(w.flow)})
 	if len(request.Data) <= shortMessage { // a loop can hold many
 		err = cmp.Or(err, w.admit(len(request.Data)))

@@ -197,7 +197,7 @@ func (r *reader) process(g *getRequest) {
 	moreInGroup := r.node.Yes("LOGORDER") && g.MoreInGroup
 	groupUnit := r.node.Yes("COMITGRP")
 	if err == nil {
-		if !r.node.Yes("BROWSE") {
+		if w.unrepeatable = r.node.Yes("BROWSE"); !w.unrepeatable {
 			w.consumed(w.source, aggr.Reply{MD: g.MD, Data: g.Data})
 		}
 		err = r.route(g, consumed)

@@ -69,7 +69,7 @@ func bip(number int, format string, args ...any) *esql.Exception {
 
 // catchable turns a failed MQI call into an exception that an ESQL handler around PROPAGATE can catch.
 func (w *worker) catchable(number int, err error) error {
-	if mover.ClassOf(err) == mover.Outage && w.transactional { // the message returns to its queue, and waits there
+	if mover.ClassOf(err) == mover.Outage && w.transactional && !w.unrepeatable { // the message returns to its queue, and waits there
 		w.outage = err
 	}
 	if _, rc := mqi.Reason(err); rc == mqi.MQRC_BACKED_OUT || w.aborted() != nil {

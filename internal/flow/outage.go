@@ -9,12 +9,12 @@ import (
 // outageInterval is how often a flow tries a shared queue while the queue-sharing group is not available.
 const outageInterval = time.Second
 
-// outlast runs a put. If the group is not available and the input message has left its queue for good, it repeats the put
-// until the group returns or the flow is stopped. A transactional invocation is backed out instead; see catchable.
+// outlast runs a put. If the group is not available and the invocation cannot be run again, it repeats the put until the
+// group returns or the flow is stopped. Any other invocation is backed out instead; see catchable.
 func (w *worker) outlast(put func() error) error {
 	for {
 		err := put()
-		if mover.ClassOf(err) != mover.Outage || len(w.unprotected) == 0 {
+		if mover.ClassOf(err) != mover.Outage || len(w.unprotected) == 0 && !w.unrepeatable {
 			return err
 		}
 		w.flow.reportError(w.current, err)

@@ -54,6 +54,7 @@ func (o *output) handle(w *worker, a assembly) error {
 		if err := w.outlast(func() error { return w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }); err != nil {
 			return w.catchable(2667, err)
 		}
+		w.unrepeatable = w.unrepeatable || w.transactional && !w.inSyncpoint(d.transaction)
 		w.sent()
 		recordDestination(written, d, &md)
 	}

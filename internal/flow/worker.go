@@ -53,6 +53,7 @@ type invocation struct {
 	request                   mqi.ID // of an HTTPINPUT node
 	extended                  bool   // an error path has been given a new deadline
 	outage                    error  // a queue could not be reached, for a reason that is not the message's fault
+	unrepeatable              bool   // a backout would not undo its work, or would not bring its input message back
 	overLimit                 bool   // it has run out of time, memory or aggregation storage
 	accounted                 bool   // something was put or stored, or a discard was recorded
 	current                   *node  // the node being charged for the time since mark

@@ -44,13 +44,16 @@ DEFINE FWIRE(%[1]s) FROM(IN) FTERM(CATCH) TO(FAILED)`, from, to, inputAttributes
 // Everything that moves messages to a shared queue waits while the group is absent, and goes on when it returns.
 func TestMessagesWaitForTheGroup(t *testing.T) {
 	testtier.Long(t)
-	a, b := startPair(t, "(FLOWED)", "(CONSUMED)", "(DELAYED)", "(RECEIVED)", "(PUBLISHED)", "(REPORTS)")
+	a, b := startPair(t, "(FLOWED)", "(CONSUMED)", "(DELAYED)", "(RECEIVED)", "(PUBLISHED)", "(REPORTS)", "(SEEN)", "(AUDITED)")
 	c := &site{Node: testnet.Start(t, "C", embedded)}
 	connect(b, c)
 	c.define("ALTER QMGR PARENT(B)\nDEFINE QREMOTE(FAR) RNAME(RECEIVED) RQMNAME(B)")
 	c.define("DEFINE TOPIC(T) TOPICSTR('news')\nDEFINE QALIAS(NEWS) TARGTYPE(TOPIC) TARGET(T)")
 	b.define(`DEFINE QLOCAL(BO)
 DEFINE QLOCAL(PLAIN)
+DEFINE QLOCAL(BROWSED)
+DEFINE QLOCAL(TWICE)
+DEFINE QLOCAL(AUDIT)
 DEFINE QLOCAL(IN) BOTHRESH(3) BOQNAME(BO)
 DEFINE QLOCAL(UNSAFE) BOQNAME(BO)
 DEFINE SUB(S) TOPICSTR('news') DEST(PUBLISHED)
@@ -59,7 +62,9 @@ ALTER QMGR PSRTYCNT(1)`)
 	c.runScript()
 	c.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "news")
 	b.Put("IN", numbered(200)...)
-	b.Put("UNSAFE", numbered(10)...)
+	for _, queue := range []string{"UNSAFE", "BROWSED", "TWICE"} {
+		b.Put(queue, numbered(10)...)
+	}
 	b.MQSC("ALTER QLOCAL(SYSTEM.DDELAY.LOCAL.QUEUE) GET(DISABLED)")
 	for _, text := range numbered(10) {
 		m := message{Message: *mq.NewText(text), delay: time.Millisecond}
@@ -74,20 +79,28 @@ ALTER QMGR PSRTYCNT(1)`)
 	b.Start()
 	defineFlow(b, "IN", "FLOWED", "")
 	defineFlow(b, "UNSAFE", "CONSUMED", "TRANMODE(NO)")
-	b.MQSC("START FLOW(IN)\nSTART FLOW(UNSAFE)")
+	defineFlow(b, "BROWSED", "SEEN", "BROWSE(YES)")
+	defineFlow(b, "TWICE", "AUDIT", "")
+	b.MQSC(`ALTER FNODE(OUT) FLOW(TWICE) NTYPE(MQOUTPUT) TRANMODE(NO)
+DEFINE FNODE(SHARED) FLOW(TWICE) NTYPE(MQOUTPUT) QNAME(AUDITED)
+DEFINE FWIRE(TWICE) FROM(OUT) TO(SHARED)`)
+	b.MQSC("START FLOW(IN)\nSTART FLOW(UNSAFE)\nSTART FLOW(BROWSED)\nSTART FLOW(TWICE)")
 	reported := mq.NewText("report this")
 	reported.Persistence, reported.Report, reported.ReplyTo = mq.Persistent, mqi.MQRO_COA, "REPORTS"
 	b.PutMessage("PLAIN", reported)
 	c.Put("NEWS", numbered(10)...)
 	b.WaitLog("flow IN ", "2345")
-	b.WaitLog("flow UNSAFE ", "2345")
+	for _, flow := range []string{"UNSAFE", "BROWSED", "TWICE"} {
+		b.WaitLog("flow "+flow+" ", "2345")
+	}
 	b.WaitLog("AMQ7489W", "2345")
 	b.WaitFor("DISPLAY QLOCAL(SYSTEM.INTER.QMGR.PUBS) CURDEPTH", "CURDEPTH(10)")
 	c.Put("FAR", numbered(10)...)
 	b.WaitFor("DISPLAY CHSTATUS(C.B)", "STATUS(PAUSED)")
 	time.Sleep(time.Second) // longer than the channel's retries, and than a try of the publications
 	a.Start()
-	for queue, n := range map[string]int{"FLOWED": 200, "CONSUMED": 10, "DELAYED": 10, "RECEIVED": 10, "PUBLISHED": 10, "REPORTS": 1} {
+	for queue, n := range map[string]int{"FLOWED": 200, "CONSUMED": 10, "DELAYED": 10, "RECEIVED": 10, "PUBLISHED": 10, "REPORTS": 1,
+		"SEEN": 10, "AUDITED": 10} {
 		a.WaitDepth(queue, n)
 		got := a.Drain(queue)
 		if queue == "DELAYED" {
@@ -96,6 +109,9 @@ ALTER QMGR PSRTYCNT(1)`)
 		if queue != "REPORTS" && !slices.Equal(got, numbered(n)) {
 			t.Errorf("%s has %q", queue, got)
 		}
+	}
+	if got := b.Drain("AUDIT"); !slices.Equal(got, numbered(10)) {
+		t.Errorf("the put outside syncpoint was repeated: %q", got)
 	}
 	if poison, dead := b.Depth("BO"), b.Depth("DLQ"); poison+dead > 0 {
 		t.Errorf("%d messages on the backout queue, %d dead letters", poison, dead)
