@@ -12,10 +12,10 @@ import (
 // propertiesFields is the number of fields in a properties section.
 const propertiesFields = 13
 
-// markForeignReplyTo notes that reply-to is not a private queue of this queue manager. It may be a topic, a cluster queue or a
-// shared queue, and then means the same elsewhere. The mark is an empty header section at the start of sectionsProperty.
+// markForeignReplyTo notes that reply-to is not a queue that this queue manager defines. It may be a topic or another
+// member's cluster queue, and then means the same elsewhere. The mark is an empty header section at the start of sectionsProperty.
 func (m *incoming) markForeignReplyTo(qm *qmgr.Manager) {
-	if m.md.ReplyToQ == "" || m.md.ReplyToQMgr != "" || !m.replyToTopic && isPrivateQueue(qm, m.md.ReplyToQ) {
+	if m.md.ReplyToQ == "" || m.md.ReplyToQMgr != "" || !m.replyToTopic && qm.Lookup(qmgr.ClassQueue, m.md.ReplyToQ) != nil {
 		return
 	}
 	for i := range m.properties {
@@ -23,11 +23,6 @@ func (m *incoming) markForeignReplyTo(qm *qmgr.Manager) {
 			p.Value.Bytes = append(codec.Composite(codec.DescHeader), p.Value.Bytes...)
 		}
 	}
-}
-
-func isPrivateQueue(qm *qmgr.Manager, name string) bool {
-	o := qm.Lookup(qmgr.ClassQueue, name)
-	return o != nil && !qmgr.IsShared(o.Def())
 }
 
 // replyAddress returns the address of a message's reply queue for a consumer.
