@@ -20,7 +20,9 @@ type catchUp struct {
 
 	rebuilding bool // it was to get a snapshot, and has not caught up since
 	delivered  bool // it has accepted that snapshot
-	restarts   int  // snapshots that were followed by another
+	failed     bool // the last snapshot could not be sent
+	offeredAt  int64
+	restarts   int // snapshots that were followed by another
 }
 
 func (n *Node) catchUpOf(name string) *catchUp {
@@ -40,7 +42,9 @@ func (n *Node) needsLog(name string, p tracker.Progress, heard, inSync bool) boo
 	if inSync {
 		*c = catchUp{}
 	}
-	if inSync || p.Match != c.match || n.sending[n.members.named(name).ID] {
+	// A replica that refuses every snapshot at once, as for lack of space, makes no progress.
+	receiving := n.sending[n.members.named(name).ID] && (!c.failed || time.Duration(n.now()-c.offeredAt) > maxStandstill/4)
+	if inSync || p.Match != c.match || receiving {
 		c.match, c.movedAt = p.Match, n.now()
 	}
 	return (heard || c.rebuilding) && time.Duration(n.now()-c.movedAt) < maxStandstill
@@ -54,7 +58,7 @@ func (n *Node) noteSnapshot(name string) {
 		c.restarts++
 		n.net.warnOnce(name, "the rebuild of a replica starts over", errLogNotKept)
 	}
-	c.rebuilding, c.delivered = true, false
+	c.rebuilding, c.delivered, c.offeredAt = true, false, n.now()
 }
 
 func (n *Node) noteSnapshotSent(name string) { n.catchUpOf(name).delivered = true }

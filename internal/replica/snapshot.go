@@ -35,6 +35,7 @@ func (n *Node) sendSnapshot(name string, m *pb.Message) {
 		}
 		n.call(ctx, func() error {
 			delete(n.sending, to)
+			n.catchUpOf(name).failed = status != raft.SnapshotFinish
 			if n.raft.ReportSnapshot(to, status); status == raft.SnapshotFinish {
 				n.counts.sent++
 				n.noteSnapshotSent(name)
