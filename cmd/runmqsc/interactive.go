@@ -47,7 +47,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 		}
 		if err != nil {
 			if rest := join.Finish(); rest != nil {
-				total = s.typed(ctx, lines, total)
+				total = s.typed(ctx, tt, lines, total)
 			}
 			s.echo("       : \n")
 			break
@@ -65,7 +65,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			s.echo(fmt.Sprintf("%6d : %s\n", total.Commands+1, text))
 			total.Ended = true
 		default:
-			total = s.typed(ctx, lines, total)
+			total = s.typed(ctx, tt, lines, total)
 		}
 		lines, ended = nil, nil
 		if ctx.Err() != nil {
@@ -76,8 +76,8 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 	return total.ExitCode()
 }
 
-// typed sends the lines of a complete command. Ctrl-C ends the wait for its reply.
-func (s *session) typed(ctx context.Context, lines []string, total mqsc.Result) mqsc.Result {
+// typed sends the lines of a complete command. Ctrl-C ends the wait for its reply, and the session if more pasted commands would follow.
+func (s *session) typed(ctx context.Context, tt lineReader, lines []string, total mqsc.Result) mqsc.Result {
 	o := mqsc.RunOptions{Echo: !s.f.noEcho, FirstNumber: total.Commands + 1, PlainIDs: plainIDs()}
 	waiting, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
@@ -87,6 +87,10 @@ func (s *session) typed(ctx context.Context, lines []string, total mqsc.Result) 
 		return total.Add(res)
 	case waiting.Err() != nil:
 		fmt.Fprintln(s.err, "\nrunmqsc: interrupted; the queue manager may still complete the command")
+		if tt.InScript() {
+			fmt.Fprintln(s.err, "runmqsc: the rest of the pasted text was not run")
+			return total.Add(mqsc.Result{Commands: 1, Failed: 1, Ended: true})
+		}
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ECONNREFUSED): // nothing listens on the socket
 		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ8146E", Inserts: []string{s.qmgr}}, plainIDs()))
 	default:

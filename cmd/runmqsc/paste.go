@@ -4,7 +4,9 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"io"
+	"sync/atomic"
 	"unicode/utf8"
 )
 
@@ -37,6 +39,8 @@ type pasteReader struct {
 	pasting bool
 	last    byte
 	out     []byte
+
+	several atomic.Bool // the last read was part of several lines that arrived together
 }
 
 func newPasteReader(in io.Reader) *pasteReader { return &pasteReader{in: bufio.NewReader(in)} }
@@ -48,7 +52,9 @@ func (p *pasteReader) Read(b []byte) (int, error) {
 		}
 	}
 	n := copy(b, p.out)
+	lineEnds := bytes.Count(b[:n], []byte("\r")) + bytes.Count(b[:n], []byte("\n"))
 	p.out = p.out[n:]
+	p.several.Store(p.pasting || lineEnds > 1 || len(p.out)+p.in.Buffered() > 0)
 	return n, nil
 }
 

@@ -352,6 +352,7 @@ func (f *fakeTerminal) ReadLine(prompt string) (string, error) {
 }
 func (f *fakeTerminal) ReadPassword(string) (string, error) { return "", errors.New("no") }
 func (f *fakeTerminal) Remember(l string)                   { f.history = append(f.history, l) }
+func (f *fakeTerminal) InScript() bool                      { return false }
 func (f *fakeTerminal) Plain() bool                         { return true }
 func (f *fakeTerminal) Close() error                        { return nil }
 

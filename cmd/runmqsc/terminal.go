@@ -21,6 +21,7 @@ type lineReader interface {
 	ReadPassword(prompt string) (string, error)
 	Remember(line string) // puts a line into the history
 	Plain() bool          // has no completion and no history
+	InScript() bool       // the last line came with others, as in a paste
 	Close() error
 }
 
@@ -39,7 +40,7 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 	if os.Getenv("TERM") == "dumb" {
 		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
 	}
-	t := &terminal{fd: int(in.(*os.File).Fd()), screen: out}
+	t := &terminal{fd: int(in.(*os.File).Fd()), screen: out, input: newPasteReader(in)}
 	if f, ok := out.(*os.File); !ok || !isTerminal(f) { // the report goes to a pipe or a file, and editing must not
 		screen, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
 		if err != nil {
@@ -50,7 +51,7 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 	t.completer = completer{names: s.names, list: t.list}
 	cfg := &readline.Config{Prompt: s.prompt(), HistoryFile: historyFile(), DisableAutoSaveHistory: true,
 		InterruptPrompt: "^C", EOFPrompt: "", HistoryLimit: 1000,
-		Stdin: readline.NewCancelableStdin(newPasteReader(in)), Stdout: t.screen, ForceUseInteractive: true,
+		Stdin: readline.NewCancelableStdin(t.input), Stdout: t.screen, ForceUseInteractive: true,
 		FuncMakeRaw: t.enterRaw, FuncExitRaw: t.exitRaw, FuncGetWidth: t.width, FuncFilterInputRune: t.filter,
 		AutoComplete: t, Listener: &t.completer}
 	rl, err := readline.NewEx(cfg)
@@ -139,6 +140,7 @@ func historyFile() string {
 type terminal struct {
 	rl        *readline.Instance
 	fd        int // of the input
+	input     *pasteReader
 	screen    io.Writer
 	opened    *os.File // the screen, if it is not standard output
 	cooked    atomic.Pointer[readline.State]
@@ -173,6 +175,7 @@ func (t *terminal) ReadPassword(prompt string) (string, error) {
 }
 
 func (t *terminal) Remember(line string) { _ = t.rl.SaveHistory(line) } // without a history it goes on
+func (t *terminal) InScript() bool       { return t.input.several.Load() }
 func (t *terminal) Plain() bool          { return false }
 
 func (t *terminal) Close() error {
@@ -199,5 +202,6 @@ func (t *plainTerminal) ReadLine(prompt string) (string, error) {
 
 func (t *plainTerminal) ReadPassword(prompt string) (string, error) { return t.ReadLine(prompt) }
 func (t *plainTerminal) Remember(string)                            {}
+func (t *plainTerminal) InScript() bool                             { return t.in.Buffered() > 0 }
 func (t *plainTerminal) Plain() bool                                { return true }
 func (t *plainTerminal) Close() error                               { return nil }

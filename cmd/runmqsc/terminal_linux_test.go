@@ -200,6 +200,19 @@ func TestCtrlCEndsTheWaitAndNotTheSession(t *testing.T) {
 	s.expect("2 MQSC commands read.")
 }
 
+func TestCtrlCStopsAPastedScript(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send(pasteStart + "PING CHANNEL(SILENT)\rCLEAR QLOCAL(ORDERS)\r" + pasteEnd)
+	for len(s.manager.take()) == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	s.send("\x03")
+	s.expect("One MQSC command read.")
+	if got := s.manager.take(); got != nil {
+		t.Errorf("%q ran after Ctrl-C", got)
+	}
+}
+
 func TestEditingStaysOutOfARedirectedReport(t *testing.T) {
 	var report bytes.Buffer
 	s := startShell(t, &report, nil)
