@@ -73,8 +73,10 @@ func (x *exec) mayTarget(d, old *Def) *attr.Reply {
 		return nil
 	}
 	for _, alternatives := range x.m.access.TargetNeeds(x.id.User, d, old) {
-		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.missing(&n); return lacks == 0 }) {
-			return x.requireNeed(&alternatives[0])
+		// Only records count here: having created a dynamic queue of the target's name does not.
+		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.m.access.Missing(&x.id, &n); return lacks == 0 }) {
+			lacks, by := x.m.access.Missing(&x.id, &alternatives[0])
+			return x.deniedTo(x.id.User, &alternatives[0], lacks, by)
 		}
 	}
 	return nil

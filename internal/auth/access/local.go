@@ -70,7 +70,7 @@ func (ctl *Control) confineSystemUser(ctx context.Context, conn *loginSources, i
 	groups := slices.Concat(id.Groups, named.Groups)
 	if i := slices.IndexFunc(groups, ctl.IsCreatorGroup); i >= 0 {
 		return fmt.Errorf("the user is in group %s, whose authority records came with the queue manager; to admit its members, "+
-			"make it the AdminSocket group or delete those records", groups[i])
+			"make it the AdminSocket group, or for a group other than mqm delete those records", groups[i])
 	}
 	if named.Admin {
 		return errors.New("the user would be an administrator on a channel, but is not in the AdminSocket group")

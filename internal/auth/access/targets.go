@@ -130,7 +130,10 @@ func triggeredProgram(c change) (needs [][]Need) {
 // defaultsAreRisky reports whether blank attributes give a new object a target too: full authority, any user that a client
 // asserts, or every local queue.
 func defaultsAreRisky(d *objdef.Def) bool {
-	return d.Kind == "QREMOTE" || slices.Contains([]string{"RCVR", "RQSTR", "CLUSRCVR", "SVRCONN", "AMQP"}, d.Get("CHLTYPE"))
+	if kind := d.Get("CHLTYPE"); kind == "SVRCONN" || kind == "AMQP" {
+		return objdef.Blank(d.Get("MCAUSER")) || d.Get("USECLTID") == "YES"
+	}
+	return d.Kind == "QREMOTE" || slices.Contains([]string{"RCVR", "RQSTR", "CLUSRCVR"}, d.Get("CHLTYPE"))
 }
 
 func channelUser(c change) [][]Need {
