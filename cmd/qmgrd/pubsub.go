@@ -137,7 +137,7 @@ func (e *env) amqspub(args []string) error {
 	if err := in.send(cl, "/qmgrd/publish", url.Values{"topic": {topic}, "appl": {"amqspub"}}, messageFlags{}, nil); err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintln(e.stdout, "Sample AMQSPUBA end")
+	fmt.Fprintln(e.stdout, "amqspub end\nSample AMQSPUBA end")
 	return nil
 }
 
@@ -160,6 +160,6 @@ func (e *env) amqssub(args []string) error {
 	if err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintf(e.stdout, "no more publications\nSample AMQSSUBA end\n")
+	fmt.Fprintf(e.stdout, "no more publications\namqssub end\nSample AMQSSUBA end\n")
 	return nil
 }

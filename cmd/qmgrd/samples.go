@@ -34,7 +34,8 @@ func openOptions(mode int) sampleArgument {
 	return sampleArgument{"open options", []int{mode, mode | mqi.MQOO_FAIL_IF_QUIESCING}}
 }
 
-// samples has each program's first line, which scripts look for, and its further arguments.
+// samples has the first line of each of IBM's programs, and its further arguments. Scripts look for IBM's first and last lines,
+// or for those of earlier releases, so both are printed.
 var samples = map[string]struct {
 	first string
 	more  []sampleArgument
@@ -81,7 +82,7 @@ func (e *env) sample(name string, args []string) (*client, string, error) {
 	if err != nil {
 		return nil, "", reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err)
 	}
-	fmt.Fprintln(e.stdout, samples[name].first)
+	fmt.Fprintf(e.stdout, "%s\n%s start\n", samples[name].first, name)
 	return cl, args[0], nil
 }
 
@@ -131,7 +132,7 @@ func (e *env) amqsput(args []string) error {
 	if err := in.put(cl, query, messageFlags{}, nil); err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintln(e.stdout, "Sample AMQSPUT0 end")
+	fmt.Fprintln(e.stdout, "amqsput end\nSample AMQSPUT0 end")
 	return nil
 }
 
@@ -175,7 +176,7 @@ func (e *env) amqsget(args []string) error {
 	if err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintf(e.stdout, "no more messages\nSample AMQSGET0 end\n")
+	fmt.Fprintf(e.stdout, "no more messages\namqsget end\nSample AMQSGET0 end\n")
 	return nil
 }
 
@@ -195,7 +196,7 @@ func (e *env) amqsbcg(args []string) error {
 	if err != nil {
 		return sampleError(err)
 	}
-	fmt.Fprintf(e.stdout, "\n No more messages\n MQCLOSE\n MQDISC\n")
+	fmt.Fprintf(e.stdout, "\nno more messages\namqsbcg end\n No more messages\n MQCLOSE\n MQDISC\n")
 	return nil
 }
 
