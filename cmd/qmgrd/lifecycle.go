@@ -211,7 +211,7 @@ func (e *env) start(f startFlags) error {
 		parent.Failed(err)
 	case errors.Is(err, daemon.ErrStore):
 		return withCode(exitRefused, err)
-	case f.opt.Unit != "" && errors.Is(err, daemon.ErrRunning):
+	case f.opt.Unit != "" && errors.Is(err, daemon.ErrRunning) && daemon.HasProcess(ctx, f.opt.DataDir, f.opt.Name):
 		return withCode(exitRunsOutsideUnit, fmt.Errorf("%w; stop that process, then start %s again", err, f.opt.Unit))
 	}
 	return err

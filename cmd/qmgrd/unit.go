@@ -78,7 +78,9 @@ func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
 	}
 	// If the previous process has only just ended, systemd still counts the unit as active, and a start does nothing.
 	for range unitAttempts {
-		if err := unit.Start(e.ctx); err != nil {
+		if err := unit.Start(e.ctx); err != nil && strings.Contains(err.Error(), daemon.ErrRunning.Error()) { // from the unit's status text
+			return fmt.Errorf("%w: %s", daemon.ErrRunning, qm)
+		} else if err != nil {
 			return fmt.Errorf("queue manager %s: %w", qm, err)
 		}
 		st, err := e.awaitRole(dir, qm)

@@ -38,7 +38,6 @@ func TestUnitStopDuringALargeGetStaysWithinMemoryMax(t *testing.T) {
 	})
 	h.must(get.Process.Kill())
 	_ = get.Wait() // killed
-	h.must(syscall.Kill(pid, syscall.SIGTERM))
 	peak := 0
 	for ; ; time.Sleep(time.Millisecond) {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
@@ -49,9 +48,12 @@ func TestUnitStopDuringALargeGetStaysWithinMemoryMax(t *testing.T) {
 		var kib int
 		_, err := fmt.Sscan(rest, &kib)
 		h.must(err)
-		peak = max(peak, kib>>10)
+		if peak == 0 { // the first sample is taken before the stop, which may be quick
+			h.must(syscall.Kill(pid, syscall.SIGTERM))
+		}
+		peak = max(peak, kib>>10, 1)
 	}
-	if t.Logf("peak %d MiB", peak); peak > 120 {
+	if t.Logf("peak %d MiB", peak); peak == 0 || peak > 120 {
 		t.Error("the stop exceeded the budget")
 	}
 	h.awaitExit(0)

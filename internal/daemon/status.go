@@ -194,3 +194,17 @@ func checkPlaces(dir string) []store.Problem {
 	}
 	return out
 }
+
+// HasProcess reports whether a queue manager is running here or as another instance. Its lock does not show that, because a
+// backup or a check also holds it.
+func HasProcess(ctx context.Context, dataDir, qm string) bool {
+	dir, err := find(dataDir, qm)
+	if err != nil {
+		return false
+	}
+	if instances, status := instanceStatus(dir); len(instances) > 0 || status != "" {
+		return true
+	}
+	_, err = ask(ctx, paths.Socket(dataDir, qm))
+	return err == nil
+}

@@ -67,6 +67,7 @@ func (d *daemon) serve(ctx context.Context) error {
 		}
 		first.Why = "a loop"
 		fault = context.Cause(d.group.Context())
+		d.notify.stopping(StatusEndingNow) // the watchdog has ended with the other loops
 		d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(fault).Msg("a queue manager component ended")
 	}
 	return errors.Join(fault, d.stop(first, fault))
