@@ -2,5 +2,5 @@
 // in a row, a message and an interruption. The sender also sends the message to a plain local queue, and the receiver must
 // see no difference between the two apart from the fields that docs/routes.md lists.
 //
-// QMGRD_SEED=n runs seed n alone. QMGRD_JMS_CLASSPATH adds IBM's JMS client to the senders and receivers.
+// QMGRD_SEED=n runs seed n alone, and n-m a range. QMGRD_JMS_CLASSPATH adds IBM's JMS client to the senders and receivers.
 package routes

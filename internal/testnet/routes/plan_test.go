@@ -89,7 +89,18 @@ func combinablePairs() (pairs [][]route) {
 		}
 	}
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
-	return pairs
+	return slices.DeleteFunc(pairs, refused)
+}
+
+// refused reports whether the routes are combinable in MQ's terms, but not here.
+func refused(routes []route) bool {
+	for i := range routes[1:] {
+		if routes[i] == move && routes[i+1].publishes() { // the console does not move messages to a topic
+			return true
+		}
+	}
+	// The cluster may choose either member, and the STREAMQ is a private queue of one.
+	return slices.Equal(routes, []route{cluster, shared, stream})
 }
 
 // leg is a route between two queue managers, which may be the same one.
@@ -192,7 +203,7 @@ func chooseRoutes(r *rand.Rand, seed int) []route {
 	}
 	pairs := combinablePairs()
 	pair, third := pairs[(seed-len(allRoutes))%len(pairs)], []route{pick(r, allRoutes...)}
-	if routes := pick(r, pair, slices.Concat(pair, third), slices.Concat(third, pair)); combinable(routes...) {
+	if routes := pick(r, pair, slices.Concat(pair, third), slices.Concat(third, pair)); combinable(routes...) && !refused(routes) {
 		return routes
 	}
 	return pair

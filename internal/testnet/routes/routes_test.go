@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"os"
@@ -16,15 +17,21 @@ import (
 )
 
 // roundSize is how many seeds are on their way at once.
-const roundSize = 60
+const roundSize = 100
+
+// minIdlePasses is how often the test looks at every trial before it gives them up.
+const minIdlePasses = 100
 
 func TestRoutesInARow(t *testing.T) {
 	testtier.Long(t)
 	first, end := 0, testnet.Rounds(t, 60, fullSeeds)
 	if text := os.Getenv("QMGRD_SEED"); text != "" {
-		seed, err := strconv.Atoi(text)
+		from, to, _ := strings.Cut(text, "-")
+		seed, err := strconv.Atoi(from)
 		check(t, err)
-		first, end = seed, seed+1
+		last, err := strconv.Atoi(cmp.Or(to, from))
+		check(t, err)
+		first, end = seed, last+1
 	}
 	startNetwork(t, "", "").run(plans(first, end))
 }
@@ -129,7 +136,8 @@ func (w *network) awaitGroup() {
 // finish advances the trials until all are over, and checks that no message is left anywhere.
 func (w *network) finish(trials []*trial, table map[route][]string) {
 	open := slices.Clone(trials)
-	for deadline := time.Now().Add(testnet.Timeout); len(open) > 0; time.Sleep(50 * time.Millisecond) {
+	// A pass can itself take longer than the timeout on a busy machine, so passes without progress are counted too.
+	for deadline, idle := time.Now().Add(testnet.Timeout), 0; len(open) > 0; time.Sleep(50 * time.Millisecond) {
 		before, depths := len(open), w.depths()
 		for s := range depths {
 			if depths[s]["DLQ"] > 0 {
@@ -137,9 +145,9 @@ func (w *network) finish(trials []*trial, table map[route][]string) {
 			}
 		}
 		if open = slices.DeleteFunc(open, func(x *trial) bool { return x.advance(depths, table) }); len(open) < before {
-			deadline = time.Now().Add(testnet.Timeout)
+			deadline, idle = time.Now().Add(testnet.Timeout), 0
 		}
-		if time.Now().After(deadline) {
+		if idle++; idle > minIdlePasses && time.Now().After(deadline) {
 			for _, x := range open {
 				x.failf("timed out waiting for %s", x.waitsFor)
 			}

@@ -238,6 +238,7 @@ func (x *trial) explain(d deadLetter, n int) bool {
 		x.deadLettered = true
 		x.unblock()
 	case d.reason == mqi.MQRC_PUT_INHIBITED && x.count(retry) > 0: // its first retry has failed
+		x.unblock()
 	default:
 		x.failf("a message for %s was dead-lettered with %s", d.queue, d.reason.Name())
 		return false

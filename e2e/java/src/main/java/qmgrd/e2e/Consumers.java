@@ -323,7 +323,8 @@ public final class Consumers {
                 same(7, m.getJMSPriority());
                 same("t", m.getJMSType());
                 isTrue("it expires", m.getJMSExpiration() > System.currentTimeMillis());
-                same(null, r.receiveBodyNoWait(String.class));
+                // This call locks a message, which MQ does not allow on a handle that has begun to read ahead.
+                same(null, other.createConsumer(q, "n = 5").receiveBodyNoWait(String.class));
             }
         }
     }

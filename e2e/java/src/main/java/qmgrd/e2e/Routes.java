@@ -35,6 +35,8 @@ public final class Routes {
             "JMS_IBM_PutApplType", "PutApplType", "JMS_IBM_PutDate", "PutTime", "JMS_IBM_PutTime", "PutTime",
             "JMSXDeliveryCount", "BackoutCount");
 
+    private static final Map<Integer, Connection> CONNECTIONS = new TreeMap<>();
+
     private Routes() { }
 
     public static void main(String[] args) throws Exception {
@@ -49,18 +51,33 @@ public final class Routes {
                     .map(e -> URLEncoder.encode(e.getKey(), UTF_8) + "=" + URLEncoder.encode(e.getValue(), UTF_8))
                     .collect(Collectors.joining("&")));
         }
+        System.exit(0); // with the connections open: their queue managers may have ended
     }
 
     private static Map<String, String> serve(Map<String, String> request) {
         Target target = new Target(new String[] {"127.0.0.1", request.get("port"), request.get("channel"), "", request.get("queue")});
-        try (Connection c = target.factory().createConnection()) {
-            c.start();
-            Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        try (Session s = session(target)) {
             Queue q = s.createQueue("queue:///" + target.queue);
             return request.containsKey("text") ? send(s, q, request) : receive(s, q, request.get("reply"));
         } catch (JMSException e) {
             return Map.of("error", e + ": " + e.getCause());
         }
+    }
+
+    /** Keeps a connection to each queue manager until that has stopped. */
+    private static Session session(Target target) throws JMSException {
+        Connection c = CONNECTIONS.get(target.port);
+        if (c != null) {
+            try {
+                return c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            } catch (JMSException broken) {
+                CONNECTIONS.remove(target.port);
+            }
+        }
+        c = target.factory().createConnection();
+        c.start();
+        CONNECTIONS.put(target.port, c);
+        return c.createSession(false, Session.AUTO_ACKNOWLEDGE);
     }
 
     private static Map<String, String> send(Session s, Queue q, Map<String, String> request) throws JMSException {
