@@ -101,7 +101,9 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 	}
 	e.hasSubs = e.makesSubs()
 	e.comment("qmgrd export of queue manager " + m.Name())
-	e.comment("Queue manager name: " + m.Name()) // topology tools look for this line
+	if o.All { // topology tools look for this line in a full export
+		e.comment("Queue manager name: " + m.Name())
+	}
 	e.readGroup()
 	if o.wants(objdef.ClassQmgr) {
 		e.qmgr()
