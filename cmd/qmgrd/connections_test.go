@@ -25,6 +25,8 @@ const (
 	// What ten thousand may cost, less what a queue manager needs for itself.
 	idleEach, busyEach = (300 - processMiB) << 20 / 10_000, (1024 - processMiB) << 20 / 10_000
 	processMiB         = 48
+	// programMiB stands for the resident part of the program's file, which varies from 29 to 38 MiB with how the kernel has cached it.
+	programMiB = 30
 	// idleLimit is the processor time of idle ones in 3 s: 5 %, as a clock tick is 10 ms.
 	idleLimit = 150 * time.Millisecond
 )
@@ -261,11 +263,11 @@ func rss(t *testing.T, pid int) int64 {
 	}
 	for _, l := range strings.Split(string(b), "\n") {
 		var kb int64
-		if _, err := fmt.Sscanf(l, "VmRSS: %d kB", &kb); err == nil {
-			return kb << 10
+		if _, err := fmt.Sscanf(l, "RssAnon: %d kB", &kb); err == nil {
+			return kb<<10 + programMiB<<20
 		}
 	}
-	t.Fatal("no VmRSS")
+	t.Fatal("no RssAnon")
 	return 0
 }
 
