@@ -222,7 +222,7 @@ func browseDeadLetters(s *site) (map[deadLetter]int, error) {
 // explain checks that MQ defines n dead letters of a kind, and removes their cause. It reports whether to retry them now.
 func (x *trial) explain(d deadLetter, n int) bool {
 	if last := len(x.gates) - 1; last >= 0 && d.queue == x.gates[last].name &&
-		(d.reason == mqi.MQRC_PUT_INHIBITED || x.gates[last] == x.destination && x.blockage == absent) {
+		(d.reason == mqi.MQRC_PUT_INHIBITED || d.reason == mqi.MQRC_CLUSTER_PUT_INHIBITED || x.gates[last] == x.destination && x.blockage == absent) {
 		if n < len(x.messages) {
 			return false
 		}
