@@ -230,9 +230,13 @@ func TestNothingIsAcknowledgedWithoutAQuorum(t *testing.T) {
 	if _, err := survivor.TryConnect(t.Context()); err == nil {
 		t.Error("an instance without a quorum accepted a client")
 	}
-	if out, err := survivor.TryMQSC("DISPLAY QMGR"); err == nil || !strings.Contains(out, "no active instance") {
-		t.Errorf("a command gave %v: %s", err, out)
-	}
+	testnet.Eventually(t, "a command to be refused with the reason", func() bool { // the socket is closed while the process restarts
+		out, err := survivor.TryMQSC("DISPLAY QMGR")
+		if err == nil {
+			t.Fatalf("an instance without a quorum ran a command: %s", out)
+		}
+		return strings.Contains(out, "no active instance")
+	})
 	r.others(survivor)[0].Launch()
 	r.put("Q", "after")
 	r.want("Q", "before", "after")
