@@ -71,7 +71,8 @@ func New(t testing.TB, name string, o Options) *Node {
 		n.create()
 	}
 	n.writeINI()
-	n.client = &http.Client{Timeout: 2 * Timeout, Transport: &http.Transport{DisableKeepAlives: true,
+	// The limit only ends a hang. With the race detector on a busy machine, clearing a deep shared queue takes minutes.
+	n.client = &http.Client{Timeout: 10 * Timeout, Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return paths.DialUnix(ctx, paths.Socket(n.DataDir, name))
 		}}}
