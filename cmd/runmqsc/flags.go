@@ -26,15 +26,17 @@ type flags struct {
 	prompt  string        // -p
 	data    string        // --data
 	json    bool          // --json
+	view    view          // --table, --sort, --filter and --hide-system
 	help    bool
 	qmgr    string
 }
 
 const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file] [-p prompt] [--json]
+               [--table] [--sort attribute] [--filter condition] [--hide-system]
                [--data dir] [queue manager]
 
 runmqsc runs the MQSC commands on standard input. On a terminal it has history and tab
-completion, and "? DEFINE QLOCAL" explains a command.
+completion, and "? DEFINE QLOCAL" explains a command. \? lists the shell's own commands.
 
 Options:
   -e          do not echo the commands in the report
@@ -50,6 +52,10 @@ Options:
   -f file     read commands from a file
   -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
   --json      print one line of JSON for each command
+  --table     print one row for each object. The next three options imply it
+  --sort attribute    sort the rows; -attribute reverses the order
+  --filter condition  keep the rows that match, as in 'CURDEPTH GT 0'; may be repeated
+  --hide-system       omit objects whose names begin with SYSTEM.
   --data dir  data directory (or QMGRD_DATA)
 
 The name defaults to QMGRD_QM, the default queue manager (crtmqm -q), or the only queue manager.
@@ -107,6 +113,22 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 		f.json = true
 	case "help":
 		f.help = true
+	case "table":
+		f.view.on = true
+	case "hide-system":
+		f.view.on, f.view.hideSystem = true, true
+	case "sort", "filter":
+		if !has && len(rest) > 0 {
+			val, rest = rest[0], rest[1:]
+		}
+		if val == "" {
+			return nil, fmt.Errorf("--%s needs a value", name)
+		}
+		if f.view.on = true; name == "filter" {
+			return rest, f.view.addFilter(val)
+		}
+		f.view.setSort(val)
+		return rest, nil
 	case "data":
 		if !has {
 			if len(rest) == 0 {
@@ -180,6 +202,9 @@ func (f *flags) set(c byte, val string) error {
 
 // check refuses flags that do not go together. With -v, -w and -x are ignored.
 func (f *flags) check() error {
+	if f.view.on && (f.json || f.verify) {
+		return errors.New("tables cannot be combined with --json or -v")
+	}
 	if f.help || f.verify {
 		return nil
 	}

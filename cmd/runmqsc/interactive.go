@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"os/user"
@@ -52,6 +53,15 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			s.echo("       : \n")
 			break
 		}
+		if command, ok := strings.CutPrefix(strings.TrimSpace(text), `\`); ok && !join.Pending() {
+			remember(tt, []string{text}, nil)
+			total = s.backslash(ctx, tt, command, total)
+			continue
+		}
+		if !join.Pending() && !tt.InScript() && s.offer(text) {
+			remember(tt, []string{text}, nil)
+			continue
+		}
 		line := join.Add(text)
 		lines, ended = append(lines, text), append(ended, line.Commands...)
 		if join.Pending() {
@@ -65,7 +75,13 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			s.echo(fmt.Sprintf("%6d : %s\n", total.Commands+1, text))
 			total.Ended = true
 		default:
-			total = s.typed(ctx, tt, lines, total)
+			failed, last := total.Failed, ended[len(ended)-1].Text
+			if total = s.typed(ctx, tt, lines, total); total.Failed > failed && len(ended) == 1 && !s.unanswered {
+				s.hintCase(last)
+			}
+			if isDisplay(last) {
+				s.lastDisplay = last
+			}
 		}
 		lines, ended = nil, nil
 		if ctx.Err() != nil {
@@ -76,12 +92,19 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 	return total.ExitCode()
 }
 
-// typed sends the lines of a complete command. Ctrl-C ends the wait for its reply, and the session if more pasted commands would follow.
+// typed sends the lines of a complete command.
 func (s *session) typed(ctx context.Context, tt lineReader, lines []string, total mqsc.Result) mqsc.Result {
+	return s.send(ctx, tt, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), total, false)
+}
+
+// send runs a script. Ctrl-C ends the wait for its replies, and the session if more pasted commands would follow.
+// END in an included file ends only that file.
+func (s *session) send(ctx context.Context, tt lineReader, script io.Reader, total mqsc.Result, included bool) mqsc.Result {
 	o := mqsc.RunOptions{Echo: !s.f.noEcho, FirstNumber: total.Commands + 1, PlainIDs: plainIDs()}
 	waiting, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
-	res, err := s.door.script(waiting, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), s.out, o, s.f.wait)
+	res, err := s.script(waiting, script, o)
+	s.unanswered, res.Ended = err != nil, res.Ended && !included
 	switch {
 	case err == nil:
 		return total.Add(res)

@@ -46,6 +46,9 @@ type session struct {
 	qmgr   string
 	door   scriptDoor
 	openTT func(in io.Reader, out io.Writer, s *session) (lineReader, bool) // nil: never a terminal
+
+	lastDisplay string // the command that \watch repeats
+	unanswered  bool   // the last command got no reply
 }
 
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -230,8 +233,8 @@ func plainIDs() bool { return os.Getenv("AMQ_DIAGNOSTIC_MSG_SEVERITY") == "0" }
 
 // piped sends the whole input as one script.
 func (s *session) piped(ctx context.Context) int {
-	res, err := s.door.script(ctx, s.withSources(mqsc.UntilEnd(s.in)), s.out, mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true, JSON: s.f.json,
-		PlainIDs: plainIDs()}, s.f.wait)
+	res, err := s.script(ctx, s.withSources(mqsc.UntilEnd(s.in)), mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true, JSON: s.f.json,
+		PlainIDs: plainIDs()})
 	if err != nil {
 		return s.broken(err)
 	}

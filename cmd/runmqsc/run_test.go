@@ -307,7 +307,7 @@ func TestJSON(t *testing.T) {
 func TestFlags(t *testing.T) {
 	f, err := parseFlags([]string{"-e", "QM1", "-w", "30", "-m", "QM1", "-uadmin", "--data=/d", "-p", "x "})
 	want := &flags{noEcho: true, qmgr: "QM1", wait: 30 * time.Second, gateway: "QM1", user: "admin", data: "/d", prompt: "x "}
-	if err != nil || !cmp.Equal(f, want, cmp.AllowUnexported(flags{})) {
+	if err != nil || !cmp.Equal(f, want, cmp.AllowUnexported(flags{}, view{}, filter{})) {
 		t.Errorf("%v %+v", err, f)
 	}
 	for _, bad := range [][]string{{"-w"}, {"-w", "0"}, {"-w", "1000000"}, {"-q"}, {"--nope"}, {"A", "B"}, {"-m", "X"}, {"-c", "-w", "1"}, {"--json=1"}, {"--data"}} {

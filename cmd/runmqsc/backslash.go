@@ -1,0 +1,183 @@
+package main
+
+// The shell's own commands, which begin with a backslash, and its hints.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/chzyer/readline"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+const shellHelp = `\table [on|off]            show one row per object
+\sort [[-]ATTRIBUTE]       sort tables; - reverses the order
+\filter [ATTRIBUTE OP VAL] add a filter to tables, or remove all filters
+\system on|off             show or hide SYSTEM objects in tables
+\watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
+\i FILE                    run a script
+\?                         show this list; ? alone explains MQSC
+\q                         quit
+`
+
+// script runs commands, and writes their replies in IBM's layout or as tables.
+func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (mqsc.Result, error) {
+	if !s.f.view.on {
+		return s.door.script(ctx, in, s.out, o, s.f.wait)
+	}
+	tables := &tableWriter{view: &s.f.view, out: s.out, width: s.width()}
+	o.JSON = true
+	res, err := s.door.script(ctx, in, tables, o, s.f.wait)
+	if res.Failed += tables.refused; o.Summary && err == nil {
+		mqsc.WriteSummary(s.out, res)
+	}
+	return res, err
+}
+
+// width is the width of the terminal that shows the report, or 0.
+func (s *session) width() int {
+	if f, ok := s.out.(*os.File); ok {
+		if w, _, err := readline.GetSize(int(f.Fd())); err == nil {
+			return w
+		}
+	}
+	return 0
+}
+
+// backslash runs a shell command, given without its backslash.
+func (s *session) backslash(ctx context.Context, tt lineReader, line string, total mqsc.Result) mqsc.Result {
+	name, arg, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(line, "\t", " ")), " ")
+	arg = strings.TrimSpace(arg)
+	v, isSwitch := &s.f.view, arg == "on" || arg == "off"
+	var err error
+	switch {
+	case (name == "?" || name == "help") && arg == "":
+		fmt.Fprint(s.out, shellHelp)
+	case name == "q" && arg == "":
+		total.Ended = true
+	case name == "table" && (isSwitch || arg == ""):
+		v.on = arg == "on" || arg == "" && !v.on
+		fmt.Fprintln(s.out, map[bool]string{true: "Tables are on.", false: "Tables are off."}[v.on])
+	case name == "system" && isSwitch:
+		v.on, v.hideSystem = true, arg == "off"
+	case name == "sort" && !strings.Contains(arg, " "):
+		v.setSort(arg)
+		v.on = v.on || arg != ""
+	case name == "filter" && arg == "":
+		v.filters = nil
+	case name == "filter":
+		err = v.addFilter(arg)
+		v.on = v.on || err == nil
+	case name == "watch":
+		err = s.watch(ctx, arg)
+	case name == "i" && arg != "":
+		var file *os.File
+		if file, err = os.Open(arg); err == nil {
+			defer file.Close()
+			warn := func(err error) { fmt.Fprintf(s.err, "runmqsc: %v\n", err) }
+			return s.send(ctx, tt, mqsc.AttachSources(mqsc.UntilEnd(file), paths.OpenBeside(arg), warn), total, true)
+		}
+	default:
+		err = fmt.Errorf(`\%s is not valid; \? lists the shell's commands`, line)
+	}
+	if err != nil {
+		fmt.Fprintf(s.err, "runmqsc: %v\n", err)
+		return total.Add(mqsc.Result{Commands: 1, SyntaxErrors: 1})
+	}
+	return total
+}
+
+// watch repeats the last DISPLAY until Ctrl-C, or until it fails.
+func (s *session) watch(ctx context.Context, arg string) error {
+	seconds := 2.0
+	if arg != "" {
+		var err error
+		if seconds, err = strconv.ParseFloat(arg, 64); err != nil || !(seconds >= 0.1 && seconds <= 86400) {
+			return fmt.Errorf(`\watch %s: specify between 0.1 and 86400 seconds`, arg)
+		}
+	}
+	if s.lastDisplay == "" {
+		return errors.New(`\watch repeats the last DISPLAY command; run one first`)
+	}
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	for ctx.Err() == nil {
+		fmt.Fprintf(s.out, "\n%s  %s\n", time.Now().Format(time.TimeOnly), s.lastDisplay)
+		res, err := s.script(ctx, strings.NewReader(s.lastDisplay+"\n"), mqsc.RunOptions{PlainIDs: plainIDs()})
+		if ctx.Err() == nil && (err != nil || res.ExitCode() != 0) {
+			return errors.New(`\watch ended because the command failed`)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Duration(seconds * float64(time.Second))):
+		}
+	}
+	return nil
+}
+
+func isDisplay(command string) bool {
+	words := strings.Fields(strings.ToUpper(command))
+	if len(words) == 0 {
+		return false
+	}
+	verb, _ := attr.CanonVerb(words[0])
+	return verb == "DISPLAY"
+}
+
+// offer answers a partial command that ends with a question mark by listing what may follow. MQSC's own help explains
+// commands that have no bracket yet.
+func (s *session) offer(line string) bool {
+	partial, asked := strings.CutSuffix(strings.TrimSpace(line), "?")
+	if !asked || !strings.Contains(partial, "(") || strings.Count(partial, "'")%2 == 1 || strings.Contains(partial, ";") {
+		return false
+	}
+	got := mqsc.Complete(partial)
+	if got.Names != "" {
+		fmt.Fprint(s.out, columns(s.names(got.Names, strings.ToUpper(got.Prefix)), max(s.width(), 40)))
+		return true
+	}
+	for i, word := range got.Words {
+		got.Words[i] = strings.Trim(word, "() ")
+	}
+	if len(got.Words) > 0 {
+		fmt.Fprintln(s.out, strings.Join(got.Words, " "))
+	}
+	return len(got.Words) > 0
+}
+
+var namedObject = regexp.MustCompile(`^(\s*\w+\s+\w+\s*\()\s*('?)([^'()*\s]+)'?\s*\)`)
+
+// hintCase follows a failed command. If its object exists only in another case, it says how to write the name.
+func (s *session) hintCase(command string) {
+	m := namedObject.FindStringSubmatch(command)
+	if m == nil {
+		return
+	}
+	object, name := mqsc.Complete(m[1]).Names, m[3]
+	if m[2] == "" {
+		name = strings.ToUpper(name)
+	}
+	first, hint := string([]rune(name)[:1]), ""
+	for _, other := range append(s.names(object, strings.ToUpper(first)), s.names(object, strings.ToLower(first))...) {
+		if other == name {
+			return
+		}
+		if strings.EqualFold(other, name) {
+			hint = spell(other, needsQuotes(other))
+		}
+	}
+	if hint != "" {
+		fmt.Fprintf(s.err, "Did you mean %s? Names without quotes are folded to upper case.\n", hint)
+	}
+}

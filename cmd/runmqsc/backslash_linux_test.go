@@ -1,0 +1,85 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// enter types a line, and waits for the texts and the next prompt.
+func (s *shell) enter(line string, texts ...string) string {
+	s.t.Helper()
+	s.send(line + "\r")
+	return s.expect(append(texts, enablePasteMarks)...)
+}
+
+func TestTablesAtATerminal(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.enter(`\sort -queue`)
+	s.enter("dis ql(*)", "QUEUE\r\norders\r\nORDERS\r\nRows: 2")
+	s.enter(`\filter queue lk 'o*'`)
+	s.enter("dis ql(*)", "QUEUE\r\norders\r\nRows: 1, hidden: 1")
+	s.enter(`\filter curdepth gt 0`)
+	s.enter("dis ql(*)", "The reply has no CURDEPTH")
+	s.enter(`\table off`, "Tables are off.")
+	s.enter("dis ql(*)", "AMQ8409I")
+	s.enter(`\nonsense`, "is not valid")
+}
+
+func TestWatchRepeatsOnlyADisplay(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.enter(`\watch`, "run one first")
+	s.enter("dis ql(O*)", "AMQ8409I")
+	s.enter("clear ql(ORDERS)", "AMQ8022I")
+	s.manager.take()
+	s.send("\\watch 0.1\r")
+	s.expect("QUEUE(ORDERS)", "QUEUE(ORDERS)")
+	s.send("\x03")
+	s.expect(enablePasteMarks)
+	if got := s.manager.take(); got != nil {
+		t.Errorf("%q ran again", got)
+	}
+}
+
+func TestEndInAnIncludedFileEndsOnlyTheFile(t *testing.T) {
+	s := startShell(t, nil, nil)
+	file := filepath.Join(s.dir, "a b.mqsc")
+	if err := os.WriteFile(file, []byte("DEFINE QLOCAL(A)\nEND\nDEFINE QLOCAL(B)\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.send(`\i ` + file + "\r")
+	s.ran("AMQ8006I", "DEFINE QLOCAL(A)")
+	s.send("PING QMGR\r")
+	s.ran("AMQ8415I", "PING QMGR")
+}
+
+func TestQuestionMarkListsWhatMayFollow(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send("def ql(A) maxd?\r")
+	s.ran("MAXDEPTH")
+}
+
+func TestHintNamesTheObjectInAnotherCase(t *testing.T) {
+	s := startShell(t, nil, nil)
+	var hints strings.Builder
+	session := &session{f: &flags{data: s.dir, qmgr: "QM1"}, err: &hints}
+	if err := session.open(); err != nil {
+		t.Fatal(err)
+	}
+	defer session.door.close()
+	if session.hintCase("clear ql(orders)"); hints.Len() > 0 {
+		t.Errorf("ORDERS exists, but the hint is %q", &hints)
+	}
+	if session.hintCase("clear ql('Orders')"); !strings.Contains(hints.String(), "Did you mean 'orders'?") {
+		t.Errorf("the hint is %q", &hints)
+	}
+}
+
+func TestTableOmitsColumnsThatDoNotFit(t *testing.T) {
+	lines, omitted := layOut([]string{"queue", "descr", "type"}, []map[string]string{{"queue": "漢字漢", "descr": "a long description", "type": "QLOCAL"}}, 20)
+	if want := []string{"QUEUE   TYPE", "漢字漢  QLOCAL"}; omitted != 1 || !slices.Equal(lines, want) {
+		t.Errorf("%q, %d omitted", lines, omitted)
+	}
+}
