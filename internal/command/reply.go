@@ -2,6 +2,8 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -23,6 +25,22 @@ func Failed(rc mqi.RC, id string, inserts ...string) *attr.Reply {
 
 func Done(id string, inserts ...string) *attr.Reply {
 	return &attr.Reply{Msgs: []attr.Message{{ID: id, Inserts: inserts}}}
+}
+
+// WithWarnings returns r with the warnings after its messages, and leaves r unchanged. It skips the warnings that r
+// already has, as a reply merged from a group's members does.
+func WithWarnings(r *attr.Reply, warnings []attr.Message) *attr.Reply {
+	if len(warnings) == 0 {
+		return r
+	}
+	out := *r
+	out.Msgs = slices.Clone(r.Msgs)
+	for _, w := range warnings {
+		if !slices.ContainsFunc(r.Msgs, func(m attr.Message) bool { return m.ID == w.ID && slices.Equal(m.Inserts, w.Inserts) }) {
+			out.Msgs = append(out.Msgs, w)
+		}
+	}
+	return &out
 }
 
 // Refused turns an error of a verb into a reply.

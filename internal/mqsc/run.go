@@ -175,10 +175,7 @@ func (r *runner) command(s *Source) error {
 		return r.write(r.plain(syntaxBlock(serr)))
 	}
 	if r.o.Verify {
-		if r.o.JSON {
-			return r.write(jsonReply(s, cmd, &attr.Reply{}))
-		}
-		return nil
+		return r.verified(s, cmd)
 	}
 	if !pipelined(cmd) {
 		if err := r.drain(0); err != nil {
@@ -191,6 +188,20 @@ func (r *runner) command(s *Source) error {
 	}
 	r.queue = append(r.queue, entry{cmd: cmd, src: s, pend: r.ex.Submit(r.ctx, cmd)})
 	r.outstanding++
+	return nil
+}
+
+// verified reports a command that is checked but not run.
+func (r *runner) verified(s *Source, cmd *attr.Command) error {
+	reply := &attr.Reply{Msgs: cmd.NoEffect()}
+	if r.o.JSON {
+		return r.write(jsonReply(s, cmd, reply))
+	}
+	for _, m := range reply.Msgs {
+		if err := r.write(MessageLine(m, r.o.PlainIDs) + "\n"); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

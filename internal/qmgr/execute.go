@@ -251,7 +251,10 @@ func (p *Pending) Wait(ctx context.Context) *attr.Reply {
 	if err := p.settle(ctx); err != nil {
 		return command.Failed(mqi.MQRC_CONNECTION_BROKEN, command.MsgUnexpected, "the wait was interrupted: "+err.Error()+"; the command may still be carried out")
 	}
-	return p.reply
+	if p.cmd == nil || p.reply == nil || p.reply.Failed() {
+		return p.reply
+	}
+	return command.WithWarnings(p.reply, p.cmd.c.NoEffect())
 }
 
 // storeFailed makes the reply for a change that the store refused, or did not finish.

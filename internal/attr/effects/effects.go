@@ -1,5 +1,5 @@
 // Package effects reads tables/effects.tsv: what each command and each attribute does in this release. Documents are made
-// from it and tests hold it against the tables and the code; no binary contains it.
+// from it and tests hold it against the tables and the code.
 package effects
 
 import (
@@ -104,22 +104,10 @@ func Load(r io.Reader) (*Table, error) {
 	return t, sc.Err()
 }
 
-// family is the object whose rows hold for a kind: CHANNEL for CHANNEL(SDR), QUEUE for QLOCAL.
-func family(k attr.Kind) string {
-	switch k {
-	case "QLOCAL", "QMODEL", "QALIAS", "QREMOTE":
-		return "QUEUE"
-	}
-	if obj, _, ok := strings.Cut(string(k), "("); ok && !strings.Contains(obj, " ") {
-		return obj
-	}
-	return string(k)
-}
-
 // Of gives the effect of an attribute. Without a row only two things are known: that an option of a command is one, and
 // that what the vendor has on z/OS alone is about queue-sharing groups.
 func (t *Table) Of(k attr.Kind, a *attr.Attr) (Effect, bool) {
-	for _, object := range []string{string(k), family(k)} {
+	for _, object := range []string{string(k), attr.Family(k)} {
 		if e, ok := t.rows[[2]string{object, a.Name}]; ok {
 			return e, true
 		}

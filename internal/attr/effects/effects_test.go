@@ -38,7 +38,7 @@ func TestEveryRowHasAState(t *testing.T) {
 		s, _ := attr.SchemaOf(k)
 		for i := range s.Attrs {
 			if _, ok := tab.Of(k, &s.Attrs[i]); !ok {
-				t.Errorf("effects.tsv needs a row: %s\t%s\tstored\t", family(k), s.Attrs[i].Name)
+				t.Errorf("effects.tsv needs a row: %s\t%s\tstored\t", attr.Family(k), s.Attrs[i].Name)
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func TestRowsFit(t *testing.T) {
 		s, _ := attr.SchemaOf(k)
 		for i := range s.Attrs {
 			has[[2]string{string(k), s.Attrs[i].Name}] = true
-			has[[2]string{family(k), s.Attrs[i].Name}] = true
+			has[[2]string{attr.Family(k), s.Attrs[i].Name}] = true
 		}
 	}
 	for i := range attr.Verbs() {

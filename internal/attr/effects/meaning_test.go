@@ -16,7 +16,7 @@ func TestEveryWorkingAttributeHasAMeaning(t *testing.T) {
 			e, _ := tab.Of(k, a)
 			switch sentence, _ := attr.Meaning(k, a); {
 			case sentence == "" && slices.Contains([]State{Works, Partly, Refuses, Client, Status}, e.State):
-				missing[family(k)+" "+a.Name] = true
+				missing[attr.Family(k)+" "+a.Name] = true
 			case sentence != "" && (e.State == Stored) != (sentence == attr.StoredOnly):
 				t.Errorf("%s %s is %s, but means %q", k, a.Name, e.State, sentence)
 			}

@@ -109,7 +109,7 @@ func (t *Table) attributes(b *bytes.Buffer) error {
 	by := map[string][]group{}
 	for _, k := range attr.Kinds() {
 		s, _ := attr.SchemaOf(k)
-		object := family(k)
+		object := attr.Family(k)
 		if !slices.Contains(objects, object) {
 			objects = append(objects, object)
 		}

@@ -1,0 +1,36 @@
+package mqsc
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestVerifyListsStoredOnlyAttributes(t *testing.T) {
+	named := regexp.MustCompile(`AMQ8988W: (\w+) is stored but has no effect: \w`)
+	for script, want := range map[string]string{
+		"ALTER QMGR CHAD(ENABLED) DEADQ(D) STATCHL(HIGH) ACTVTRC(ON)": "CHAD STATCHL ACTVTRC",
+		"ALTER QMGR CHAD(DISABLED) CHADEXIT(' ')":                     "",
+		"DEFINE QLOCAL(Q) NOHARDENBO":                                 "HARDENBO",
+		"DEFINE QLOCAL(Q) HARDENBO PROPCTL(ALL)":                      "",
+		"ALTER CHANNEL(C) CHLTYPE(SDR) PROPCTL(NONE)":                 "PROPCTL",
+		"ALTER CHANNEL(C) CHLTYPE(SDR) PASSWORD('hush')":              "PASSWORD",
+		"SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('*') CUSTOM('A(B)')": "CUSTOM",
+		"DISPLAY QMGR CHAD":                                           "",
+	} {
+		for _, asJSON := range []bool{false, true} {
+			var out strings.Builder
+			res, err := Run(t.Context(), strings.NewReader(script), &out, nil, RunOptions{Verify: true, JSON: asJSON})
+			if err != nil || res.ExitCode() != 0 {
+				t.Fatalf("%s: %v, %+v\n%s", script, err, res, &out)
+			}
+			var got []string
+			for _, m := range named.FindAllStringSubmatch(out.String(), -1) {
+				got = append(got, m[1])
+			}
+			if strings.Join(got, " ") != want || !asJSON && strings.Contains(out.String(), "hush") {
+				t.Errorf("%s: want warnings for %q, got\n%s", script, want, &out)
+			}
+		}
+	}
+}
