@@ -8,7 +8,8 @@ import uuid
 from collections.abc import Callable
 
 from proton import ConnectionException, Delivery, Link, Message, symbol
-from proton.reactor import LinkOption
+from proton.handlers import TransactionHandler
+from proton.reactor import LinkOption, Transaction
 from proton.utils import BlockingConnection, LinkDetached
 
 URL = sys.argv[1]
@@ -104,6 +105,56 @@ def report_errors() -> None:
     connection.close()
 
 
+class Transactions(TransactionHandler):
+    """Runs one transaction at a time on a blocking connection."""
+
+    def __init__(self, connection: BlockingConnection) -> None:
+        self.connection = connection
+        self.events: list[str] = []
+
+    def on_transaction_declared(self, event: object) -> None:
+        self.events.append("declared")
+
+    def on_transaction_committed(self, event: object) -> None:
+        self.events.append("committed")
+
+    def on_transaction_aborted(self, event: object) -> None:
+        self.events.append("aborted")
+
+    def on_transaction_commit_failed(self, event: object) -> None:
+        self.events.append("failed")
+
+    def expect(self, event: str) -> None:
+        self.connection.wait(lambda: bool(self.events))
+        equal(self.events.pop(), event)
+
+    def begin(self) -> Transaction:
+        transaction = self.connection.container.declare_transaction(self.connection.conn, handler=self)
+        self.expect("declared")
+        return transaction
+
+
+def send_and_receive_in_transactions() -> None:
+    connection = connect()
+    transactions, sender = Transactions(connection), connection.create_sender(QUEUE)
+    for end, event in ((Transaction.abort, "aborted"), (Transaction.commit, "committed")):
+        transaction = transactions.begin()
+        transaction.send(sender.link, Message(body=event, durable=True))
+        end(transaction)
+        transactions.expect(event)
+    receiver = connection.create_receiver(QUEUE, credit=1)
+    assert receiver.fetcher
+    for count, (end, event) in enumerate(((Transaction.abort, "aborted"), (Transaction.commit, "committed"))):
+        transaction, got = transactions.begin(), receiver.receive()
+        equal((got.body, got.delivery_count), ("committed", count))
+        transaction.accept(receiver.fetcher.unsettled.popleft())
+        end(transaction)
+        transactions.expect(event)
+    connection.close()
+    status = subprocess.run(["runmqsc", "QM1"], input=f"DISPLAY QLOCAL({QUEUE}) CURDEPTH", text=True, check=True, stdout=subprocess.PIPE)
+    assert "CURDEPTH(0)" in status.stdout, status.stdout
+
+
 def interoperate_with_ibm_jms() -> None:
     """Makes two requests of IbmPeer, and answers its two."""
     connection = connect()
@@ -129,7 +180,8 @@ def interoperate_with_ibm_jms() -> None:
 
 
 CHECKS: dict[str, list[Callable[[], None]]] = {
-    "basics": [exchange_with_the_command_line, pass_messages_unchanged, redeliver_after_a_kill, report_errors],
+    "basics": [exchange_with_the_command_line, pass_messages_unchanged, redeliver_after_a_kill, report_errors,
+               send_and_receive_in_transactions],
     "interop": [interoperate_with_ibm_jms],
     "die": [accept_the_second_and_die],
 }

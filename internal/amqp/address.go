@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -22,29 +23,21 @@ const (
 // queueScheme begins the address queue://QMGR/QUEUE, which names a queue on another queue manager.
 const queueScheme = "queue://"
 
-var errTemporaryTopic = codec.Errorf(codec.NotImplemented, "temporary topics are not supported")
-
 // kindOf reads the capabilities of a terminus, and leaves those in it that are honored.
-func kindOf(t *codec.Terminus) (kind nodeKind, err error) {
+func kindOf(t *codec.Terminus) (kind nodeKind) {
 	t.Capabilities = slices.DeleteFunc(t.Capabilities, func(capability string) bool {
 		switch capability {
 		case "queue", "temporary-queue":
 			kind = queueNode
-		case "topic":
+		case "topic", "temporary-topic":
 			kind = topicNode
-		case "temporary-topic":
-			err = errTemporaryTopic
-		case "shared":
-			err = codec.Errorf(codec.NotImplemented, "shared subscriptions are not supported")
+		case capabilityShared, capabilityGlobal:
 		default:
 			return true
 		}
 		return false
 	})
-	if t.Dynamic && kind == topicNode {
-		err = errTemporaryTopic
-	}
-	return kind, err
+	return kind
 }
 
 // addressOf returns the address of a link's node, for the log.
@@ -102,22 +95,26 @@ func (c *conn) topicDescriptor(address string) *mqi.OD {
 // node is the open queue or topic of a link.
 type node struct {
 	handle  qmgr.Handle
-	created bool // it is a dynamic queue, which is deleted when the link ends
+	queue   string // blank for a topic
+	created bool   // it is a dynamic queue, which is deleted when the link ends
 }
 
 // openNode opens a terminus as a queue, or calls asTopic. A queue that it creates becomes the terminus's address.
 func (c *conn) openNode(mq *qmgr.Conn, t *codec.Terminus, kind nodeKind, options int32, n *node, asTopic func() error) error {
 	address := t.Address
-	if t.Dynamic {
+	if t.Dynamic && kind != topicNode {
 		if address, kind = strings.TrimSpace(c.def.Get("TMPMODEL")), queueNode; !c.e.qm.IsModel(address) {
 			return codec.Errorf(codec.NotFound, "the channel's TMPMODEL is not a model queue")
 		}
 	}
 	return resolve(address, kind, func(od *mqi.OD) (err error) {
 		name := od.ObjectName
-		od.DynamicQName, od.SelectionString = strings.TrimSpace(c.def.Get("TMPQPRFX")), t.Selector
+		od.DynamicQName, od.SelectionString = strings.TrimSpace(c.def.Get("TMPQPRFX")), selector.ForAMQP(t.Selector)
 		if n.handle, err = mq.Open(c.ctx, od, options); err == nil && od.ObjectName != name {
 			t.Address, n.created = od.ObjectName, true
+		}
+		if err == nil {
+			n.queue = od.ObjectName
 		}
 		return err
 	}, asTopic)

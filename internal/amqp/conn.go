@@ -50,12 +50,15 @@ type conn struct {
 	done    chan struct{}
 
 	// These are constant once loggedIn is set.
-	clientID   string
-	user       auth.Identity
-	frameSize  int // of outgoing frames
-	maxChannel uint16
-	maxMessage int
-	loggedIn   atomic.Bool
+	clientID    string
+	user        auth.Identity
+	frameSize   int // of outgoing frames
+	maxChannel  uint16
+	maxMessage  int
+	sole        bool   // it must be the only connection with its client id
+	reportsSeen bool   // see consumer.abandoned
+	origin      string // see originProperty
+	loggedIn    atomic.Bool
 
 	received, sent atomic.Int64
 
@@ -68,6 +71,9 @@ type conn struct {
 	held      heldMemory // safe for concurrent use
 	sessions  map[uint16]*session
 	links     int
+
+	transactions    map[string]*transaction // by id
+	lastTransaction uint64
 
 	// mu guards out, and the flow control state of all sessions and consumers.
 	mu  invariants.Mutex
@@ -83,7 +89,7 @@ func idleTimeout(d *objdef.Def) time.Duration {
 
 func newConn(e *Engine, ch *channel, d *objdef.Def, nc net.Conn) *conn {
 	c := &conn{e: e, ch: ch, def: d, nc: nc, started: e.clock.Now(), idle: idleTimeout(d), done: make(chan struct{}),
-		sessions: map[uint16]*session{}, out: output{waiters: map[signal]struct{}{}},
+		sessions: map[uint16]*session{}, transactions: map[string]*transaction{}, out: output{waiters: map[signal]struct{}{}},
 		frameSize: codec.MinFrameSize, maxMessage: int(d.Int("MAXMSGL"))}
 	if c.maxMessage == 0 {
 		c.maxMessage = int(e.qm.QmgrDef().Int("MAXMSGL"))
@@ -188,8 +194,9 @@ func (c *conn) nextFrame() error {
 // end completes the connection's work before it sends close, so that a client can rely on its settlements afterwards.
 func (c *conn) end() {
 	c.commitPuts()
+	how := ending{orderly: context.Cause(c.ctx) == errClosedByPeer}
 	for _, s := range c.sessions {
-		s.stopLinks()
+		s.stopLinks(how)
 	}
 	if c.mq != nil {
 		disconnect(c.mq)

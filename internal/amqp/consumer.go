@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -35,15 +37,17 @@ type consumer struct {
 	done           chan struct{}
 	ctx            context.Context // ends when the link is to stop
 	cancel         context.CancelFunc
+	lending        sync.WaitGroup // counts the units that are on their way to a transaction
 
-	mq           *qmgr.Conn
-	node         node
-	subscription subscription
-	properties   qmgr.MsgHandle
-	memory       membudget.Reservation
-	unsettled    int
-	charged      int64 // for them, in heldMemory
-	limit        int   // of unsettled; MAXUMSGS can lower it
+	mq             *qmgr.Conn
+	node           node
+	subscription   subscription
+	temporaryTopic string // which the link has created
+	properties     qmgr.MsgHandle
+	memory         membudget.Reservation
+	unsettled      int
+	charged        int64 // for them, in heldMemory
+	limit          int   // of unsettled; MAXUMSGS can lower it
 
 	// Under conn.mu.
 	deliveryCount, credit uint32
@@ -69,6 +73,7 @@ func (s *session) attachConsumer(a, reply *codec.Attach) (link, error) {
 	}
 	source, err := l.open(a)
 	if err != nil {
+		c.e.deleteTemporaryTopic(l.temporaryTopic)
 		disconnect(l.mq)
 		return nil, err
 	}
@@ -82,22 +87,29 @@ func (s *session) attachConsumer(a, reply *codec.Attach) (link, error) {
 func (l *consumer) open(a *codec.Attach) (source *codec.Terminus, err error) {
 	c := l.s.c
 	if a.Source == nil {
-		source, err = c.e.storedSource(subscriptionName(c.clientID, a.Name), c.user.User)
+		source, err = c.storedSource(a)
 	} else {
 		source, err = codec.DecodeTerminus(a.Source, codec.DescSource)
 	}
 	if err != nil {
 		return nil, err
 	}
-	kind, kindErr := kindOf(source)
+	kind := kindOf(source)
 	result, outcomeErr := outcomeOf(source.DefaultOutcome)
 	l.defaultOutcome = cmp.Or(result, backOut)
 	l.properties, err = l.mq.CreateMsgHandle(mqi.MQCMHO_NO_VALIDATION)
-	if err = cmp.Or(kindErr, outcomeErr, err); err != nil {
+	if err = cmp.Or(outcomeErr, err); err != nil {
 		return nil, err
 	}
 	if source.Address == "" && !source.Dynamic && kind != topicNode {
 		return nil, codec.Errorf(codec.InvalidField, "the source has no address")
+	}
+	if mode := source.DistributionMode; mode != "" && mode != "move" && mode != "copy" {
+		return nil, codec.Errorf(codec.NotImplemented, "distribution mode %.40q is not supported", mode)
+	}
+	if source.Dynamic && kind == topicNode {
+		l.temporaryTopic = c.createTemporaryTopic()
+		source.Address = l.temporaryTopic
 	}
 	options := int32(mqi.MQOO_INPUT_AS_Q_DEF)
 	if l.browse = source.DistributionMode == "copy"; l.browse {
@@ -109,6 +121,10 @@ func (l *consumer) open(a *codec.Attach) (source *codec.Terminus, err error) {
 		}
 		return l.subscribe(a.Name, source)
 	})
+	if err == nil && l.subscription.handle == 0 && (source.NoLocal || slices.Contains(source.Capabilities, capabilityShared)) {
+		l.node.close(l.mq)
+		return nil, codec.Errorf(codec.NotImplemented, "no-local and the capability shared apply only to topics")
+	}
 	if source.DistributionMode = "move"; l.browse || l.subscription.handle != 0 {
 		source.DistributionMode = "copy"
 	}
@@ -208,7 +224,17 @@ func (l *consumer) run() {
 	}
 }
 
-// finish applies the outcomes that have arrived, backs out the other deliveries, and closes the source.
+// abandoned returns the outcome of the deliveries that are unsettled when the link ends. The backout count rises unless
+// the application cannot have seen them. That is known only of a client that ends in order and has either reported
+// each message that it passed on, as Qpid JMS does, or asked for release as the default.
+func (l *consumer) abandoned(how ending) outcome {
+	if how.orderly && (l.s.c.reportsSeen || l.defaultOutcome == withdraw) {
+		return withdraw
+	}
+	return backOut
+}
+
+// finish applies the outcomes that have arrived, returns the other deliveries, and closes the source.
 func (l *consumer) finish() {
 	l.requestStop(ending{})
 	var how ending
@@ -217,10 +243,11 @@ func (l *consumer) finish() {
 		for id, sent := range l.s.unsettled {
 			if sent.consumer == l {
 				delete(l.s.unsettled, id)
-				l.settlements = append(l.settlements, settlement{id: id, unit: sent.unit, outcome: backOut})
+				l.settlements = append(l.settlements, settlement{id: id, unit: sent.unit, outcome: l.abandoned(how)})
 			}
 		}
 	})
+	l.lending.Wait()
 	err := l.settle()
 	l.s.c.held.unsettled.Resize(&l.charged, 0)
 	l.node.close(l.mq)
@@ -229,5 +256,6 @@ func (l *consumer) finish() {
 	}
 	disconnect(l.mq)
 	l.s.c.e.forgetSubscriber(l)
+	l.s.c.e.deleteTemporaryTopic(l.temporaryTopic)
 	l.s.sendDetach(l.handle, how)
 }

@@ -78,16 +78,18 @@ type Engine struct {
 	control invariants.Turn // orders starts and stops
 	running bool            // under control
 
-	mu          invariants.Mutex
-	channels    map[string]*channel
-	clientIDs   map[string]*clientIDOwner
-	subscribers map[string]*consumer // by the name of their durable subscription
+	mu              invariants.Mutex
+	channels        map[string]*channel
+	clientIDs       map[string]*clientIDOwner
+	temporaryTopics map[string]*conn     // their creators
+	subscribers     map[string]*consumer // by the name of their durable subscription
 }
 
 // clientIDOwner is the user whose connections have a client id.
 type clientIDOwner struct {
 	user        string
 	connections int
+	sole        bool // its one connection allows no other
 }
 
 // channel is the state of a channel that has been started at some time.
@@ -112,7 +114,7 @@ type port struct {
 func New(o Options) *Engine {
 	return &Engine{memory: membudget.Quota{Size: membudget.Limit() / budgetShare},
 		opt: o, ready: make(chan struct{}), channels: map[string]*channel{}, clientIDs: map[string]*clientIDOwner{},
-		subscribers: map[string]*consumer{}}
+		subscribers: map[string]*consumer{}, temporaryTopics: map[string]*conn{}}
 }
 
 // Start binds the ports of the channels that were running when the queue manager ended.
@@ -247,15 +249,19 @@ func (e *Engine) accepted(ch *channel, nc net.Conn) {
 	})
 }
 
-// claimClientID registers a client id. One user can have several connections with the same id, as AMQP allows.
-func (e *Engine) claimClientID(id, user string) (release func(), err error) {
+// claimClientID registers a client id. One user can have several connections with the same id, as AMQP allows,
+// unless one of them asks to be the sole one.
+func (e *Engine) claimClientID(id, user string, sole bool) (release func(), err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	owner := cmp.Or(e.clientIDs[id], &clientIDOwner{user: user})
 	if id != "" && owner.user != user {
 		return nil, errors.New("another user is connected with this container id")
 	}
-	e.clientIDs[id] = owner
+	if id != "" && owner.connections > 0 && (sole || owner.sole) {
+		return nil, errors.New("another connection has this container id, and one of the two asks to be the only one")
+	}
+	e.clientIDs[id], owner.sole = owner, sole
 	owner.connections++
 	return func() {
 		e.locked(func() {

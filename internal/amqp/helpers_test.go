@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"testing"
 
@@ -17,6 +18,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if addr := os.Getenv(moverVariable); addr != "" {
+		runMover(addr)
+	}
 	testnet.RunChild()
 	leaks.VerifyTestMain(m)
 }

@@ -9,13 +9,14 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
 
 const (
 	// sectionsProperty holds a message's encoded annotations, properties and application properties, so that an AMQP
 	// consumer receives them unchanged. An empty amqp-value at its end says that a binary body was sent as a value.
 	// An empty header at its start says that reply-to is to be delivered as it was sent.
-	sectionsProperty = "mq_amqp.Sections"
+	sectionsProperty = selector.AMQPSections
 	// correlationProperty is where IBM's JMS client keeps a JMSCorrelationID that is a string.
 	correlationProperty = "jms.Cid"
 	// maxSections limits the size of everything in a message except its body.
@@ -34,6 +35,7 @@ type incoming struct {
 	body       []byte
 	to         string
 	toKind     nodeKind
+	due        int64 // Unix milliseconds; 0 for at once
 
 	replyToTopic bool
 }
@@ -59,6 +61,9 @@ func convertIncoming(format uint32, data []byte, now time.Time) (*incoming, erro
 		err = m.setProperties(sent.Properties.Fields(), now)
 	}
 	m.setDestinationKind(sent.Annotations)
+	if err == nil {
+		err = m.setDeliveryTime(sent.Annotations, now)
+	}
 	m.addApplicationProperties(sent.ApplicationProperties)
 	sections := slices.Concat(unlessEmpty(sent.Annotations), unlessEmpty(sent.Properties), unlessEmpty(sent.ApplicationProperties))
 	if binaryValue := m.setBody(&sent); binaryValue {
@@ -138,6 +143,24 @@ func (m *incoming) setDestinationKind(annotations codec.Value) {
 			m.replyToTopic = value.Uint()%2 == 1
 		}
 	}
+}
+
+// setDeliveryTime reads the annotations that delay a message.
+func (m *incoming) setDeliveryTime(annotations codec.Value, now time.Time) error {
+	_, pairs := annotations.Described()
+	v, from := pairs.Lookup("x-opt-delivery-time"), int64(0)
+	if v.IsNull() {
+		v, from = pairs.Lookup("x-opt-delivery-delay"), now.UnixMilli()
+	}
+	millis, ok := propertyValue(v)
+	switch {
+	case v.IsNull():
+	case !ok || !slices.Contains([]int32{mqi.MQTYPE_INT8, mqi.MQTYPE_INT16, mqi.MQTYPE_INT32, mqi.MQTYPE_INT64}, millis.Type):
+		return codec.Errorf(codec.InvalidField, "a delivery time or delay must be a whole number of milliseconds")
+	case millis.Int > now.UnixMilli()-from:
+		m.due = from + min(millis.Int, math.MaxInt64-from)
+	}
+	return nil
 }
 
 // addApplicationProperties converts those that MQ can hold as user properties. A name with a dot would select a folder.

@@ -80,15 +80,13 @@ func TestBrowseSelectDrainAndPresettle(t *testing.T) {
 	c := s.dial("c")
 	red := text("red")
 	red.ApplicationProperties = map[string]any{"color": "red"}
-	selecting := c.receiver("Q", &amqp.ReceiverOptions{Filters: []amqp.LinkFilter{amqp.NewSelectorFilter("color = 'red'"),
-		amqp.NewLinkFilter("other", 1, "x")}})
-	if selecting.LinkSourceFilterValue("other") != nil {
-		t.Error("an unknown filter was confirmed")
-	}
+	_, err := c.session.NewReceiver(s.ctx, "Q", &amqp.ReceiverOptions{Filters: []amqp.LinkFilter{amqp.NewLinkFilter("other", 1, "x")}})
+	wantError(t, err, "amqp:not-implemented", "other")
+	selecting := c.receiver("Q", &amqp.ReceiverOptions{Filters: []amqp.LinkFilter{amqp.NewSelectorFilter("color = 'red'")}})
 	c.send("Q", text("plain"), red)
 	c.expect(selecting, "red")
 	must(t, selecting.Close(s.ctx))
-	_, err := c.session.NewReceiver(s.ctx, "Q", &amqp.ReceiverOptions{Filters: []amqp.LinkFilter{amqp.NewSelectorFilter("color =")}})
+	_, err = c.session.NewReceiver(s.ctx, "Q", &amqp.ReceiverOptions{Filters: []amqp.LinkFilter{amqp.NewSelectorFilter("color =")}})
 	wantError(t, err, "amqp:invalid-field", "2459")
 
 	browser := dialRaw(s, 100)
@@ -180,7 +178,7 @@ func TestErrorsOfLinksAndPuts(t *testing.T) {
 	_, err = c.session.NewReceiver(s.ctx, "SECRET", nil)
 	wantError(t, err, "amqp:unauthorized-access", "2035")
 	s.WaitLog("SECRET", "MQRC_NOT_AUTHORIZED")
-	_, err = c.session.NewReceiver(s.ctx, "t", &amqp.ReceiverOptions{SourceCapabilities: []string{"topic", "shared"}})
+	_, err = c.session.NewReceiver(s.ctx, "Q", &amqp.ReceiverOptions{SourceCapabilities: []string{"queue", "shared"}})
 	wantError(t, err, "amqp:not-implemented")
 
 	sender := c.sender("Q")

@@ -1,8 +1,10 @@
 package amqp
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +19,8 @@ const (
 	loginTimeout      = 60 * time.Second
 	// minPeerIdleTimeout limits the rate of heartbeats that a client can ask for.
 	minPeerIdleTimeout = 100 * time.Millisecond
+
+	soleConnection = "sole-connection-for-container"
 
 	saslOK         = 0
 	saslAuthFailed = 1
@@ -140,6 +144,8 @@ func (c *conn) readOpen() (*codec.Open, error) {
 		return nil, codec.Errorf(codec.InvalidField, "idle-time-out must be at least %v", minPeerIdleTimeout)
 	}
 	c.clientID, c.frameSize, c.maxChannel = open.ContainerID, int(min(open.MaxFrameSize, maxFrameSize)), open.ChannelMax
+	c.sole = slices.Contains(open.Desired, soleConnection)
+	c.reportsSeen = open.Properties.Lookup("product").Text() == "QpidJMS"
 	return open, nil
 }
 
@@ -150,7 +156,8 @@ func (c *conn) sendOpen(refused bool) {
 	}
 	// The specification advises announcing half of the real timeout.
 	open := codec.Open{ContainerID: c.e.qm.Name(), MaxFrameSize: maxFrameSize, ChannelMax: maxSessions - 1,
-		IdleTimeout: uint32((c.idle.Milliseconds() + 1) / 2), Offered: []string{"ANONYMOUS-RELAY"}, Properties: codec.Map(properties...)}
+		IdleTimeout: uint32((c.idle.Milliseconds() + 1) / 2), Offered: []string{"ANONYMOUS-RELAY", "DELAYED_DELIVERY", "SHARED-SUBS", soleConnection},
+		Properties: codec.Map(properties...)}
 	c.send(0, open.Encode())
 	c.opened = true
 }
@@ -185,9 +192,13 @@ func (c *conn) postpone(cause error) error {
 
 // enter acquires what an identified client needs.
 func (c *conn) enter() error {
-	release, err := c.e.claimClientID(c.clientID, c.user.User)
+	release, err := c.e.claimClientID(c.clientID, c.user.User, c.sole)
 	if err != nil {
-		return c.refuse(&Refusal{"AMQ5540E", err}, codec.Errorf(codec.ResourceLocked, "%v", err))
+		report := codec.Errorf(codec.ResourceLocked, "%v", err)
+		if c.sole {
+			report.Condition, report.Field = codec.InvalidField, "container-id"
+		}
+		return c.refuse(&Refusal{"AMQ5540E", err}, report)
 	}
 	c.releases = append(c.releases, release)
 	if release, err = c.e.gate.Enter(c.ch.name, c.nc); err != nil {
@@ -197,6 +208,7 @@ func (c *conn) enter() error {
 	if c.mq, err = c.connect(nil); err != nil {
 		return c.refuse(err, protocolError(err))
 	}
+	c.origin = c.clientOrigin() + rand.Text()
 	c.loggedIn.Store(true)
 	return nil
 }

@@ -30,6 +30,9 @@ type producer struct {
 	relay   bool // each message has its own address
 	ended   bool
 
+	coordinator    bool   // its messages declare and discharge transactions
+	temporaryTopic string // which the link has created
+
 	deliveryCount, credit uint32
 
 	// The delivery that is arriving in several frames.
@@ -53,22 +56,24 @@ type arrival struct {
 
 func (s *session) attachProducer(a, reply *codec.Attach) (link, error) {
 	if d, _ := a.Target.Described(); d == codec.DescCoordinator {
-		return nil, codec.Errorf(codec.NotImplemented, "AMQP transactions are not supported; use a session that is not transacted")
+		return s.attachCoordinator(a, reply)
 	}
 	target, err := codec.DecodeTerminus(a.Target, codec.DescTarget)
 	if err != nil {
 		return nil, err
 	}
-	kind, err := kindOf(target)
-	if err != nil {
-		return nil, err
-	}
-	c := s.c
+	c, kind := s.c, kindOf(target)
 	p := &producer{s: s, handle: a.Handle, address: addressOf(a), relay: target.Address == "" && !target.Dynamic,
 		deliveryCount: a.InitialDeliveryCount}
-	if !p.relay {
+	switch {
+	case target.Dynamic && kind == topicNode: // it is not opened, because its creator need not have authority to publish
+		p.temporaryTopic = c.createTemporaryTopic()
+		target.Address = p.temporaryTopic
+	case !p.relay:
 		err = c.openNode(c.mq, target, kind, mqi.MQOO_OUTPUT, &p.node, func() (err error) {
-			p.node.handle, err = c.mq.Open(c.ctx, c.topicDescriptor(target.Address), mqi.MQOO_OUTPUT)
+			if err = c.checkTemporaryTopic(target.Address, false); err == nil {
+				p.node.handle, err = c.mq.Open(c.ctx, c.topicDescriptor(target.Address), mqi.MQOO_OUTPUT)
+			}
 			return err
 		})
 	}
@@ -107,8 +112,15 @@ func (p *producer) stop(how ending) {
 		return
 	}
 	p.ended = true
-	p.freePartial()
-	if !p.relay {
+	if p.freePartial(); p.first != nil {
+		p.s.c.failTransaction(p.first.State, errLinkEnded)
+	}
+	switch {
+	case p.coordinator:
+		p.s.c.rollBackAll(p)
+	case p.temporaryTopic != "":
+		p.s.c.e.deleteTemporaryTopic(p.temporaryTopic)
+	case !p.relay:
 		p.node.close(p.s.c.mq)
 	}
 	p.s.sendDetach(p.handle, how)
@@ -130,15 +142,19 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 	c := p.s.c
 	switch {
 	case p.ended:
+		c.failTransaction(t.State, errLinkEnded)
 		return nil
 	case p.first == nil && !t.HasID, p.first != nil && t.HasID && t.DeliveryID != p.first.DeliveryID:
 		return codec.Errorf(codec.InvalidField, "a transfer has a missing or wrong delivery-id")
-	case t.Resume, t.State == codec.DescTransactionalState:
-		return codec.Errorf(codec.NotImplemented, "transactions and resumed deliveries are not supported")
+	case t.Resume:
+		return codec.Errorf(codec.NotImplemented, "resumed deliveries are not supported")
 	case p.first == nil:
 		p.first = t
 	}
 	p.first.Settled = p.first.Settled || t.Settled
+	if t.State != nil {
+		p.first.State = t.State
+	}
 	size := len(payload)
 	if p.partial != nil {
 		size += p.partial.Len()
@@ -147,7 +163,7 @@ func (p *producer) transfer(t *codec.Transfer, payload []byte) error {
 	case t.Aborted:
 		p.endDelivery()
 		return nil
-	case size > c.maxMessage:
+	case size > c.maxMessage && !p.coordinator, size > maxControlSize && p.coordinator:
 		c.ch.rejected.Add(1)
 		c.warn("AMQ9510E", "sent a message to %.200q that exceeds the channel's MAXMSGL of %d", p.address, c.maxMessage)
 		p.fail(reasonError(mqi.MQRC_MSG_TOO_BIG_FOR_CHANNEL))
@@ -200,10 +216,20 @@ func (p *producer) endDelivery() {
 // receive puts a complete message. It is settled when its batch commits.
 func (p *producer) receive(data []byte) {
 	c, a, format := p.s.c, arrival{p, p.first.DeliveryID, p.first.Settled}, p.first.Format
-	p.endDelivery()
+	id, _, transacted := codec.TransactionalState(p.first.State)
+	if p.endDelivery(); p.coordinator {
+		p.control(a, data)
+		return
+	}
 	m, err := convertIncoming(format, data, c.e.clock.Now())
 	if err == nil {
 		m.markForeignReplyTo(c.e.qm)
+	}
+	if transacted {
+		p.putInTransaction(id, a, m, err)
+		return
+	}
+	if err == nil {
 		err = p.put(m, mqi.MQPMO_SYNCPOINT)
 	}
 	if reason(err) == mqi.MQRC_SYNCPOINT_LIMIT_REACHED {
@@ -223,32 +249,6 @@ func (p *producer) receive(data []byte) {
 	if c.puts.bytes += len(data); len(c.puts.arrivals) >= maxBatchMessages || c.puts.bytes >= maxBatchBytes {
 		c.commitPuts()
 	}
-}
-
-func (p *producer) put(m *incoming, syncpoint int32) error {
-	c, md, pmo := p.s.c, m.md, mqi.DefaultPMO()
-	pmo.Options = syncpoint | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_SYNC_RESPONSE
-	if len(m.properties) > 0 {
-		handle, err := c.mq.CreateMsgHandle(mqi.MQCMHO_NO_VALIDATION)
-		if err != nil {
-			return err
-		}
-		defer c.mq.DeleteMsgHandle(handle)
-		for _, property := range m.properties {
-			if err := c.mq.SetProperty(handle, mqi.MQSMPO_SET_FIRST, property.Name, mqi.DefaultPD(), property.Value); err != nil {
-				return err
-			}
-		}
-		pmo.Version, pmo.Action, pmo.OriginalMsgHandle = 3, mqi.MQACTP_NEW, int64(handle)
-	}
-	if !p.relay {
-		return failure(c.mq.Put(c.ctx, p.node.handle, &md, &pmo, m.body))
-	}
-	if m.to == "" {
-		return codec.Errorf(codec.InvalidField, "a message on a link without an address needs the property 'to'")
-	}
-	put1 := func(od *mqi.OD) error { return failure(c.mq.Put1(c.ctx, od, &md, &pmo, m.body)) }
-	return resolve(m.to, m.toKind, put1, func() error { return put1(c.topicDescriptor(m.to)) })
 }
 
 // reject tells the client that a message was not put. The log never shows the message's own address, in which some

@@ -23,7 +23,7 @@ type session struct {
 	unsettled                      map[uint32]delivery
 }
 
-// link is a producer, a consumer or a refused link. It stays in its session until the client detaches it.
+// link is a producer, a coordinator, a consumer or a refused link. It stays in its session until the client detaches it.
 type link interface {
 	flow(*codec.Flow)
 	// stop ends the link's work and sends its detach frame, if that is wanted and has not been done.
@@ -32,9 +32,10 @@ type link interface {
 
 // ending says how a link ends.
 type ending struct {
-	detach bool // a detach frame is due
-	closed bool // the client has closed the link, as opposed to suspending it
-	err    *codec.Error
+	detach  bool // a detach frame is due
+	closed  bool // the client has closed the link, as opposed to suspending it
+	orderly bool // the client has ended the link, its session or its connection
+	err     *codec.Error
 }
 
 // refusedLink waits for the client's detach.
@@ -64,6 +65,9 @@ func (s *session) handle(performative any, payload []byte) error {
 	case *codec.Transfer:
 		return s.transfer(p, payload)
 	case *codec.Flow:
+		if p.Acquires {
+			return codec.Errorf(codec.NotImplemented, "transactional acquisition is not supported; accept messages in the transaction instead")
+		}
 		s.flow(p)
 		return nil
 	case *codec.Disposition:
@@ -78,11 +82,11 @@ func (s *session) handle(performative any, payload []byte) error {
 		if err != nil {
 			return err
 		}
-		l.stop(ending{detach: true, closed: p.Closed})
+		l.stop(ending{detach: true, closed: p.Closed, orderly: true})
 		delete(s.links, p.Handle)
 		s.c.links--
 	case *codec.End:
-		s.stopLinks()
+		s.stopLinks(ending{orderly: true})
 		delete(s.c.sessions, s.channel)
 		s.c.send(s.channel, codec.Composite(codec.DescEnd))
 	}
@@ -96,16 +100,16 @@ func (s *session) link(handle uint32) (link, error) {
 	return nil, codec.Errorf(codec.UnattachedHandle, "handle %d has no link", handle)
 }
 
-func (s *session) stopLinks() {
+func (s *session) stopLinks(how ending) {
 	s.c.locked(func() { // first all of them at once, so that none receives what another backs out
 		for _, l := range s.links {
 			if consumer, ok := l.(*consumer); ok {
-				consumer.markStopping(ending{})
+				consumer.markStopping(how)
 			}
 		}
 	})
 	for _, l := range s.links {
-		l.stop(ending{})
+		l.stop(how)
 	}
 	s.c.links -= len(s.links)
 }
@@ -180,6 +184,7 @@ func (s *session) transfer(t *codec.Transfer, payload []byte) error {
 	case *consumer:
 		return codec.Errorf(codec.IllegalState, "handle %d is a receiver, and cannot send", t.Handle)
 	}
+	s.c.failTransaction(t.State, errLinkEnded)
 	return err
 }
 
@@ -192,30 +197,40 @@ func (s *session) disposition(d *codec.Disposition) error {
 	if span > math.MaxInt32 {
 		return codec.Errorf(codec.InvalidField, "a disposition's range ends at %d, before its start at %d", d.Last, d.First)
 	}
+	if id, state, ok := codec.TransactionalState(d.State); ok {
+		return s.retire(id, state, d)
+	}
 	result, err := outcomeOf(d.State)
 	if err != nil || result == noOutcome && !d.Settled {
 		return err
 	}
+	s.takeUnsettled(d, func(id uint32, sent delivery) {
+		sent.consumer.addSettlement(settlement{id, sent.unit, result, d.State, !d.Settled})
+	})
+	return nil
+}
+
+// takeUnsettled removes the deliveries in a disposition's range, and calls taken for each under conn.mu.
+func (s *session) takeUnsettled(d *codec.Disposition, taken func(uint32, delivery)) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	settle := func(id uint32) {
+	take := func(id uint32) {
 		if sent, ok := s.unsettled[id]; ok {
 			delete(s.unsettled, id)
-			sent.consumer.addSettlement(settlement{id, sent.unit, result, d.State, !d.Settled})
+			taken(id, sent)
 		}
 	}
-	if uint64(span) < uint64(len(s.unsettled)) {
+	if span := d.Last - d.First; uint64(span) < uint64(len(s.unsettled)) {
 		for i := range span + 1 {
-			settle(d.First + i)
+			take(d.First + i)
 		}
 	} else {
 		for id := range s.unsettled {
 			if id-d.First <= span {
-				settle(id)
+				take(id)
 			}
 		}
 	}
-	return nil
 }
 
 // sendSettled settles deliveries, with one frame for each run of consecutive ids.

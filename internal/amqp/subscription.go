@@ -3,6 +3,7 @@ package amqp
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -46,21 +47,47 @@ func ownerOf(d *objdef.Def) (o subscriptionOwner, ok bool) {
 
 func subscriptionName(clientID, link string) string { return clientID + ":" + link }
 
+// Qpid JMS asks for a shared subscription with these capabilities of a source. A global one does not belong to a client id.
+const (
+	capabilityShared = "shared"
+	capabilityGlobal = "global"
+)
+
+// sharedName returns the name of a shared subscription. What follows a bar in the link's name only tells links apart.
+func (c *conn) sharedName(link string, durable, global bool) string {
+	name, _, _ := strings.Cut(link, "|")
+	if !durable {
+		name += "|volatile"
+	}
+	if global {
+		return subscriptionName("", name+"|global")
+	}
+	return subscriptionName(c.clientID, name)
+}
+
 // storedSource describes a durable subscription for a client that attaches without a source.
-func (e *Engine) storedSource(name, user string) (*codec.Terminus, error) {
-	d := e.lookup(objdef.ClassSub, name)
+func (c *conn) storedSource(a *codec.Attach) (*codec.Terminus, error) {
+	name, global := subscriptionName(c.clientID, a.Name), slices.Contains(a.Desired, capabilityGlobal)
+	if global {
+		name = c.sharedName(a.Name, true, true)
+	}
+	d := c.e.lookup(objdef.ClassSub, name)
 	if d == nil {
 		return nil, reasonError(mqi.MQRC_NO_SUBSCRIPTION)
 	}
 	owner, ok := ownerOf(d)
-	if !ok || d.Get("SUBUSER") != user {
+	if !ok || d.Get("SUBUSER") != c.user.User {
 		return nil, reasonError(mqi.MQRC_IDENTITY_MISMATCH)
 	}
 	t := &codec.Terminus{Address: d.Get("TOPICSTR"), Capabilities: []string{"topic"}, Durable: 1, ExpiryPolicy: "never",
-		Timeout: owner.timeout, Selector: d.Get("SELECTOR")}
-	if t.Selector != "" {
-		t.Filter = codec.Map(codec.Symbol("jms-selector"), codec.Describe(codec.DescSelector, codec.String(t.Selector)))
+		Timeout: owner.timeout}
+	if d.SubExtra().Shared {
+		t.Capabilities = append(t.Capabilities, capabilityShared)
 	}
+	if global {
+		t.Capabilities = append(t.Capabilities, capabilityGlobal)
+	}
+	setFilters(t, d.Get("SELECTOR"))
 	return t, nil
 }
 
@@ -69,9 +96,29 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 	c := l.s.c
 	sd := mqi.DefaultSD()
 	sd.Options = mqi.MQSO_CREATE | mqi.MQSO_MANAGED | mqi.MQSO_WILDCARD_TOPIC
-	sd.ObjectName, sd.ObjectString, sd.SelectionString = c.topicRoot(), source.Address, source.Selector
+	sd.ObjectName, sd.ObjectString, sd.Shared = c.topicRoot(), source.Address, slices.Contains(source.Capabilities, capabilityShared)
+	durable, global := source.ExpiryPolicy == "never" || source.Timeout > 0, slices.Contains(source.Capabilities, capabilityGlobal)
+	if sd.Shared && (source.Timeout > 0 || source.NoLocal) {
+		return codec.Errorf(codec.NotImplemented, "a shared subscription cannot have a timeout or no-local")
+	}
+	if err := c.checkTemporaryTopic(source.Address, true); err != nil {
+		return err
+	}
+	if sd.SelectionString, err = c.subscriptionSelector(source, durable); err != nil {
+		return err
+	}
 	var sub subscription
-	if source.ExpiryPolicy == "never" || source.Timeout > 0 {
+	switch {
+	case sd.Shared:
+		owner := subscriptionOwner{channel: c.ch.name}
+		if !global {
+			owner.clientID = c.clientID
+		}
+		sd.Options |= mqi.MQSO_ALTER | mqi.MQSO_FIXED_USERID
+		if sd.SubName = c.sharedName(link, durable, global); durable {
+			sd.Options, sd.SubUserData, sub.name, source.Durable = sd.Options|mqi.MQSO_DURABLE, owner.String(), sd.SubName, 1
+		}
+	case durable:
 		if source.Timeout, source.Durable = min(source.Timeout, maxTimeout), 1; source.Timeout > 0 {
 			source.ExpiryPolicy = "link-detach"
 		}
@@ -80,6 +127,9 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.ch.name, sub.timeout, c.clientID}.String()
 		c.e.stealSubscription(sub.name, c.user.User)
 	}
+	if d := c.e.lookup(objdef.ClassSub, sub.name); d != nil && d.Get("SELECTOR") == source.Selector && !source.NoLocal {
+		sd.SelectionString = source.Selector // an earlier release stored it as it was sent; replacing it would lose messages
+	}
 	attempt := sd
 	l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &attempt, 0)
 	if rc := reason(err); rc == mqi.MQRC_TOPIC_NOT_ALTERABLE || rc == mqi.MQRC_SELECTOR_NOT_ALTERABLE {
@@ -87,7 +137,7 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 			l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &sd, 0)
 		}
 	}
-	if l.subscription = sub; err == nil && sub.name != "" {
+	if l.subscription = sub; err == nil && sub.name != "" && !sd.Shared {
 		c.e.locked(func() { c.e.subscribers[sub.name] = l })
 	}
 	return err
@@ -104,7 +154,7 @@ func (l *consumer) replaceSubscription(sd mqi.SD) error {
 		return l.mq.Close(context.Background(), sub, mqi.MQCO_REMOVE_SUB)
 	}
 	trial, old := sd, mqi.DefaultSD()
-	trial.SubName, trial.Options = "", sd.Options&^(mqi.MQSO_DURABLE|mqi.MQSO_ALTER)|mqi.MQSO_NEW_PUBLICATIONS_ONLY
+	trial.SubName, trial.Shared, trial.Options = "", false, sd.Options&^(mqi.MQSO_DURABLE|mqi.MQSO_ALTER)|mqi.MQSO_NEW_PUBLICATIONS_ONLY
 	old.SubName, old.Options = sd.SubName, mqi.MQSO_RESUME|mqi.MQSO_MANAGED
 	if err := subscribeAndRemove(trial); err != nil {
 		return err

@@ -2,23 +2,29 @@ package group_test
 
 import (
 	"net"
+	"slices"
 	"testing"
 
 	"github.com/Azure/go-amqp"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testnet/amqptxn"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
-func (m *member) amqpSession(t *testing.T) (*amqp.Conn, *amqp.Session) {
-	addr := testnet.FreeAddr(t)
+func (m *member) startAMQP(t *testing.T) (addr string) {
+	addr = testnet.FreeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
 	m.MQSC(`SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)
 SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT,GET)
 DEFINE CHANNEL(AMQP) CHLTYPE(AMQP) LOCLADDR('127.0.0.1') PORT(%s) MCAUSER('app') AMQPKA(0)
 START CHANNEL(AMQP)`, port)
-	conn, err := amqp.Dial(t.Context(), "amqp://"+addr, nil)
+	return addr
+}
+
+func (m *member) amqpSession(t *testing.T) (*amqp.Conn, *amqp.Session) {
+	conn, err := amqp.Dial(t.Context(), "amqp://"+m.startAMQP(t), nil)
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
 	session, err := conn.NewSession(t.Context(), nil)
@@ -76,5 +82,32 @@ func TestAMQPClientsSettleSharedMessagesInAnyOrder(t *testing.T) {
 	}
 	if left := b.Drain("Q"); len(left) > 0 {
 		t.Errorf("%q remain", left)
+	}
+}
+
+func TestAMQPTransactionsOnASharedQueue(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	a, b := startPair(t, node.Config{})
+	a.share("Q", "")
+	b.WaitFor("DISPLAY QLOCAL(Q) QSGDISP(SHARED)", "QUEUE(Q)")
+	c, err := amqptxn.Dial(a.startAMQP(t))
+	check(t, err)
+	defer c.Drop()
+	from, to := c.Receiver("Q"), c.Sender("Q")
+	b.Put("Q", "1", "2", "3")
+	for _, step := range []struct {
+		end  func(string) error
+		want string // the next message
+	}{{c.Rollback, "1"}, {c.Commit, "3"}} {
+		txn, err := c.Move(from, to, 1)
+		check(t, err)
+		check(t, step.end(txn))
+		if got := string(b.Get("Q").Body); got != step.want {
+			t.Fatalf("the other member got %s, want %s", got, step.want)
+		}
+	}
+	if left := b.Drain("Q"); !slices.Equal(left, []string{"2"}) {
+		t.Errorf("%q remain, want the message that was moved", left)
 	}
 }

@@ -89,8 +89,16 @@ func parseDelay(b []byte) (d delayHeader, data []byte, err error) {
 // PutDelayed puts a message that is to be delivered later: how much later says folder mqext of its MQRFH2, Dly in
 // milliseconds. Everything is checked as for an MQPUT now; the delivery checks all but authority once more. Dly counts from now; the moment in Dtm
 // was computed by the client's clock, and counts when there is no Dly.
-func (c *Conn) PutDelayed(_ context.Context, n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte) (err error) {
-	const op = "SPI PUT"
+func (c *Conn) PutDelayed(_ context.Context, n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte) error {
+	return c.putLater("SPI PUT", n, md, pmo, body, func(now int64) (int64, error) { return dueTime(md, body, now) })
+}
+
+// PutAt is PutDelayed for a message that is due at a time in Unix milliseconds.
+func (c *Conn) PutAt(n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte, due int64) error {
+	return c.putLater("MQPUT", n, md, pmo, body, func(now int64) (int64, error) { return min(due, now+maxDelay), nil })
+}
+
+func (c *Conn) putLater(op string, n Handle, md *mqi.MD, pmo *mqi.PMO, body []byte, dueAt func(now int64) (int64, error)) (err error) {
 	if err := c.begin(op, ""); err != nil {
 		return err
 	}
@@ -108,7 +116,7 @@ func (c *Conn) PutDelayed(_ context.Context, n Handle, md *mqi.MD, pmo *mqi.PMO,
 		return mqi.E(op, h.name, mqi.MQRC_FUNCTION_NOT_SUPPORTED)
 	}
 	now := c.m.opt.Clock.Now().UnixMilli()
-	due, err := dueTime(md, body, now)
+	due, err := dueAt(now)
 	if err != nil {
 		return mqi.Wrap(op, h.name, mqi.MQRC_RFH_FORMAT_ERROR, err)
 	}

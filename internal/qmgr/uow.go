@@ -174,7 +174,7 @@ func (c *Conn) room(n int) mqi.RC {
 	if c.opt.Internal { // the queue manager's own moves have a bound of their own
 		return 0
 	}
-	if n += c.detached.counted; c.work != nil {
+	if n += int(c.detached.counted.Load()); c.work != nil {
 		n += c.work.n
 	}
 	if n > c.m.limits().maxUMsgs {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -13,12 +14,16 @@ import (
 
 // Detached is a unit of work that has left its connection's syncpoint, but still belongs to the connection. Its messages
 // count against MAXUMSGS, and it is backed out when the connection ends in any way.
-type Detached struct{ unit *uow }
+type Detached struct {
+	unit    *uow
+	owner   *Conn
+	counted int // messages
+}
 
-// detachedUnits are the open ones of a connection. They change during MQI calls, under Conn.mu.
+// detachedUnits are the open ones of a connection. They change under Conn.mu, also by another connection's Attach.
 type detachedUnits struct {
 	open    map[*Detached]struct{}
-	counted int // messages
+	counted atomic.Int64 // messages
 }
 
 // Detach moves the current unit of work out of the way, so that the next call under syncpoint begins a new one.
@@ -35,15 +40,65 @@ func (c *Conn) Detach() (*Detached, error) {
 	if u == nil {
 		return nil, mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
-	d := &Detached{u}
+	d := &Detached{u, c, u.n}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.detached.open == nil {
 		c.detached.open = map[*Detached]struct{}{}
 	}
 	c.detached.open[d] = struct{}{}
-	c.detached.counted += u.n
+	c.detached.counted.Add(int64(u.n))
 	return d, nil
+}
+
+// Attach makes a detached unit part of the current unit of work. It can come from another connection of the same user,
+// even while that connection waits in a get. If it does not fit into MAXUMSGS, it stays where it is.
+func (c *Conn) Attach(d *Detached) error {
+	const op = "attach"
+	if err := c.begin(op, c.m.opt.Name); err != nil {
+		return err
+	}
+	defer c.verb.Unlock()
+	if rc := c.coordinated(); rc != 0 {
+		return mqi.E(op, c.m.opt.Name, rc)
+	}
+	if d.owner.who.User != c.who.User {
+		return mqi.E(op, c.m.opt.Name, mqi.MQRC_NOT_AUTHORIZED)
+	}
+	if d.owner != c {
+		if rc := c.room(d.counted); rc != 0 {
+			return mqi.E(op, c.m.opt.Name, rc)
+		}
+	}
+	if !d.take() {
+		return mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.work == nil || d.owner == c && c.work.n == 0 && c.work.empty() { // a failed call can leave an empty unit
+		c.work = d.unit
+	} else {
+		c.work.joinDetached(d)
+	}
+	return nil
+}
+
+// take removes the unit from its connection. It reports false if the unit has already ended.
+func (d *Detached) take() bool {
+	c := d.owner
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, open := c.detached.open[d]
+	if open {
+		delete(c.detached.open, d)
+		c.detached.counted.Add(-int64(d.counted))
+	}
+	return open
+}
+
+func (u *uow) joinDetached(d *Detached) {
+	u.join(d.unit)
+	u.lost = lostPuts{u.lost.n + d.unit.lost.n, cmp.Or(u.lost.first, d.unit.lost.first)}
 }
 
 // CommitDetached commits units atomically, with one sync. Its errors are those of Commit.
@@ -80,36 +135,36 @@ func (c *Conn) endDetached(op string, units []*Detached, end func(*uow) error) e
 		return err
 	}
 	defer c.verb.Unlock()
-	for _, d := range units {
-		if _, open := c.detached.open[d]; !open {
-			return mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
-		}
+	c.mu.Lock()
+	ended := slices.ContainsFunc(units, func(d *Detached) bool {
+		_, open := c.detached.open[d]
+		return !open
+	})
+	c.mu.Unlock()
+	if ended {
+		return mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
-	return end(c.mergeDetached(units))
+	return end(mergeDetached(units))
 }
 
-func (c *Conn) mergeDetached(units []*Detached) *uow {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func mergeDetached(units []*Detached) *uow {
 	all := &uow{}
 	for _, d := range units {
-		if _, open := c.detached.open[d]; open { // the caller may name a unit twice
-			delete(c.detached.open, d)
-			all.join(d.unit)
-			all.lost = lostPuts{all.lost.n + d.unit.lost.n, cmp.Or(all.lost.first, d.unit.lost.first)}
+		if d.take() { // the caller may name a unit twice
+			all.joinDetached(d)
 		}
 	}
-	c.detached.counted -= all.n
 	return all
 }
 
 // backoutAllDetached is called when the connection ends.
 func (c *Conn) backoutAllDetached() {
-	if len(c.detached.open) == 0 {
-		return
-	}
+	c.mu.Lock()
 	inOrder := slices.SortedFunc(maps.Keys(c.detached.open), func(a, b *Detached) int { return cmp.Compare(a.unit.num, b.unit.num) })
-	c.rollBack(c.mergeDetached(inOrder))
+	c.mu.Unlock()
+	if len(inOrder) > 0 {
+		c.rollBack(mergeDetached(inOrder))
+	}
 }
 
 // oldestWork returns the connection's oldest open unit of work, or nil. The caller holds c.mu.

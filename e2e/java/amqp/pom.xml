@@ -20,5 +20,16 @@
       <artifactId>com.ibm.mq.jakarta.client</artifactId>
       <version>${mq.version}</version>
     </dependency>
+    <!-- Not the starter: its logging would write to the standard output of the examples. -->
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-autoconfigure</artifactId>
+      <version>3.5.15</version>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-jms</artifactId>
+      <version>6.2.19</version>
+    </dependency>
   </dependencies>
 </project>

@@ -164,6 +164,7 @@ func FuzzDecoder(f *testing.F) {
 		f.Add([]byte(p.Encode()))
 		f.Add(AppendFrame(nil, Frame{Body: p.Encode(), Payload: Describe(DescValue, nested(3))}))
 	}
+	f.Add(AppendFrame(nil, Frame{Body: InTransaction("1", Composite(DescAccepted)), Payload: Describe(DescValue, Composite(DescDischarge, Binary([]byte("1"))))}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		framed := append(binary.BigEndian.AppendUint32(nil, uint32(len(b)+FrameHeaderSize)), 2, 0, 0, 0)
 		for _, stream := range [][]byte{b, append(framed, b...)} {
@@ -171,6 +172,8 @@ func FuzzDecoder(f *testing.F) {
 			for frame, err := r.Next(); err == nil; frame, err = r.Next() {
 				visit(t, frame.Body)
 				_, _ = Decode(frame.Body)
+				_, _ = DecodeControl(frame.Payload)
+				TransactionalState(frame.Body)
 				if m, err := ParseMessage(frame.Payload); err == nil {
 					visit(t, m.Properties)
 					visit(t, m.SingleBody)

@@ -3,7 +3,7 @@ package codec
 // Descriptor identifies a described type.
 type Descriptor uint64
 
-// The descriptors of the specification, and of the selector filter.
+// The descriptors of the specification, and of the filters for JMS.
 const (
 	Unknown Descriptor = 0
 
@@ -25,7 +25,11 @@ const (
 	DescModified           Descriptor = 0x27
 	DescSource             Descriptor = 0x28
 	DescTarget             Descriptor = 0x29
+	DescDeleteOnClose      Descriptor = 0x2b
 	DescCoordinator        Descriptor = 0x30
+	DescDeclare            Descriptor = 0x31
+	DescDischarge          Descriptor = 0x32
+	DescDeclared           Descriptor = 0x33
 	DescTransactionalState Descriptor = 0x34
 
 	DescSASLMechanisms Descriptor = 0x40
@@ -44,6 +48,7 @@ const (
 	DescValue                 Descriptor = 0x77
 	DescFooter                Descriptor = 0x78
 
+	DescNoLocal  Descriptor = 0x0000468C_00000003
 	DescSelector Descriptor = 0x0000468C_00000004
 )
 
@@ -60,7 +65,8 @@ var descriptorNames = map[string]Descriptor{
 	"amqp:message-annotations:map": DescMessageAnnotations, "amqp:properties:list": DescProperties,
 	"amqp:application-properties:map": DescApplicationProperties, "amqp:data:binary": DescData,
 	"amqp:amqp-sequence:list": DescSequence, "amqp:amqp-value:*": DescValue, "amqp:footer:map": DescFooter,
-	"apache.org:selector-filter:string": DescSelector,
+	"apache.org:selector-filter:string": DescSelector, "apache.org:no-local-filter:list": DescNoLocal,
+	"amqp:declare:list": DescDeclare, "amqp:discharge:list": DescDischarge, "amqp:delete-on-close:list": DescDeleteOnClose,
 }
 
 // maxFields is the number of fields of attach, the longest composite. Further fields are ignored.

@@ -26,17 +26,22 @@ const (
 	UnattachedHandle      = "amqp:session:unattached-handle"
 	MessageSizeExceeded   = "amqp:link:message-size-exceeded"
 	LinkStolen            = "amqp:link:stolen"
+	UnknownTransaction    = "amqp:transaction:unknown-id"
+	TransactionRollback   = "amqp:transaction:rollback"
 )
 
 // maxDescription lets an error fit into a frame of MinFrameSize.
 const maxDescription = 400
 
 // Error is an error as it is reported to the peer.
-type Error struct{ Condition, Description string }
+type Error struct {
+	Condition, Description string
+	Field                  string // the invalid field, if clients act on it
+}
 
 // Errorf returns an *Error.
 func Errorf(condition, format string, a ...any) *Error {
-	return &Error{condition, fmt.Sprintf(format, a...)}
+	return &Error{Condition: condition, Description: fmt.Sprintf(format, a...)}
 }
 
 func (e *Error) Error() string { return e.Condition + ": " + e.Description }
@@ -47,5 +52,8 @@ func (e *Error) Encode() Value {
 		return nil
 	}
 	text := strings.ToValidUTF8(e.Description[:min(len(e.Description), maxDescription)], "")
+	if e.Field != "" {
+		return Composite(DescError, Symbol(e.Condition), String(text), Map(Symbol("invalid-field"), Symbol(e.Field)))
+	}
 	return Composite(DescError, Symbol(e.Condition), String(text))
 }

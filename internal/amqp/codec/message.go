@@ -6,10 +6,15 @@ const (
 	HeaderPriority = 1
 	HeaderTTL      = 2
 
+	PropertyMessageID     = 0
 	PropertyTo            = 2
+	PropertySubject       = 3
 	PropertyReplyTo       = 4
 	PropertyCorrelationID = 5
 	PropertyExpiryTime    = 8
+	PropertyCreationTime  = 9
+	PropertyGroupID       = 10
+	PropertyGroupSequence = 11
 )
 
 // Message is a message split into its sections, which keep their descriptors. Delivery annotations are left out, because

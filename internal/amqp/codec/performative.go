@@ -12,13 +12,14 @@ type Open struct {
 	ChannelMax   uint16
 	IdleTimeout  uint32 // milliseconds; 0 for none
 	Offered      []string
+	Desired      []string
 	Properties   Value
 }
 
 // Encode returns the encoded performative.
 func (o *Open) Encode() Value {
 	return Composite(DescOpen, String(o.ContainerID), nil, Uint(o.MaxFrameSize), Ushort(o.ChannelMax), Optional(o.IdleTimeout, Uint),
-		nil, nil, Symbols(o.Offered...), nil, o.Properties)
+		nil, nil, Symbols(o.Offered...), Symbols(o.Desired...), o.Properties)
 }
 
 // Begin is the begin performative.
@@ -53,6 +54,7 @@ type Attach struct {
 	Resumes               bool // it lists unsettled deliveries
 	InitialDeliveryCount  uint32
 	MaxMessageSize        uint64
+	Desired               []string // capabilities; Encode leaves them out
 }
 
 // Encode returns the encoded performative.
@@ -68,6 +70,7 @@ type Flow struct {
 	HasLink, HasCount, HasCredit   bool
 	Handle, DeliveryCount, Credit  uint32
 	Drain, Echo                    bool
+	Acquires                       bool // it asks for deliveries within a transaction
 }
 
 // Encode returns the encoded performative.
@@ -77,7 +80,7 @@ func (f *Flow) Encode() Value {
 		Optional(f.Drain, Bool), Optional(f.Echo, Bool))
 }
 
-// MaxTransferSize bounds the size of an encoded Transfer.
+// MaxTransferSize bounds the size of an encoded Transfer without a state.
 const MaxTransferSize = 32
 
 // Transfer is the transfer performative. Encode uses the delivery id as the tag.
@@ -85,13 +88,13 @@ type Transfer struct {
 	Handle, DeliveryID, Format     uint32
 	HasID                          bool
 	Settled, More, Resume, Aborted bool
-	State                          Descriptor
+	State                          Value
 }
 
 // Encode returns the encoded performative.
 func (t *Transfer) Encode() Value {
 	id := Uint(t.DeliveryID)
-	return Composite(DescTransfer, Uint(t.Handle), id, Binary(id[1:]), Value{codeUint0}, Bool(t.Settled), Bool(t.More), nil, nil, nil,
+	return Composite(DescTransfer, Uint(t.Handle), id, Binary(id[1:]), Value{codeUint0}, Bool(t.Settled), Bool(t.More), nil, t.State, nil,
 		Optional(t.Aborted, Bool))
 }
 
@@ -141,7 +144,7 @@ func Decode(body Value) (performative any, err error) {
 	case DescOpen:
 		f.Require(0)
 		performative = &Open{ContainerID: f.Text(0), MaxFrameSize: f.Uint(2, math.MaxUint32), ChannelMax: uint16(f.Uint(3, math.MaxUint16)),
-			IdleTimeout: f.Uint(4, 0)}
+			IdleTimeout: f.Uint(4, 0), Desired: f.At(8).Symbols(), Properties: bytes.Clone(f.Typed(9, TypeMap, TypeMap))}
 	case DescBegin:
 		f.Require(1, 2, 3)
 		performative = &Begin{IsReply: f.Has(0), RemoteChannel: uint16(f.Uint(0, 0)), NextOutgoingID: f.Uint(1, 0),
@@ -150,17 +153,17 @@ func Decode(body Value) (performative any, err error) {
 		f.Require(0, 1, 2)
 		performative = &Attach{Name: f.Text(0), Handle: f.Uint(1, 0), IsReceiver: f.Bool(2), SendMode: uint8(f.Uint(3, SendMixed)),
 			ReceiveMode: uint8(f.Uint(4, ReceiveFirst)), Source: f.cloneDescribed(5), Target: f.cloneDescribed(6), Resumes: !f.At(7).IsEmpty(),
-			InitialDeliveryCount: f.Uint(9, 0), MaxMessageSize: f.Typed(10, TypeUbyte, TypeUlong).Uint()}
+			InitialDeliveryCount: f.Uint(9, 0), MaxMessageSize: f.Typed(10, TypeUbyte, TypeUlong).Uint(), Desired: f.At(12).Symbols()}
 	case DescFlow:
 		f.Require(1, 2, 3)
 		performative = &Flow{NextIncomingID: f.Uint(0, 0), IncomingWindow: f.Uint(1, 0), NextOutgoingID: f.Uint(2, 0),
 			OutgoingWindow: f.Uint(3, 0), HasLink: f.Has(4), HasCount: f.Has(5), HasCredit: f.Has(6), Handle: f.Uint(4, 0),
-			DeliveryCount: f.Uint(5, 0), Credit: f.Uint(6, 0), Drain: f.Bool(8), Echo: f.Bool(9)}
+			DeliveryCount: f.Uint(5, 0), Credit: f.Uint(6, 0), Drain: f.Bool(8), Echo: f.Bool(9),
+			Acquires: f.At(10).Lookup("txn-id") != nil}
 	case DescTransfer:
 		f.Require(0)
-		state, _ := f.At(7).Described()
 		performative = &Transfer{Handle: f.Uint(0, 0), HasID: f.Has(1), DeliveryID: f.Uint(1, 0), Format: f.Uint(3, 0), Settled: f.Bool(4),
-			More: f.Bool(5), State: state, Resume: f.Bool(8), Aborted: f.Bool(9)}
+			More: f.Bool(5), State: f.cloneDescribed(7), Resume: f.Bool(8), Aborted: f.Bool(9)}
 	case DescDisposition:
 		f.Require(0, 1)
 		first := f.Uint(1, 0)

@@ -12,7 +12,8 @@ type Terminus struct {
 	// Only a source has these.
 	DistributionMode string
 	Selector         string
-	Filter           Value // a filter set with only the selector
+	NoLocal          bool
+	Filter           Value // the filter set
 	DefaultOutcome   Value
 }
 
@@ -23,19 +24,35 @@ func DecodeTerminus(v Value, kind Descriptor) (*Terminus, error) {
 		return nil, Errorf(InvalidField, "the link has no valid source or target")
 	}
 	t := &Terminus{Address: f.Text(0), Durable: f.Uint(1, 0), ExpiryPolicy: f.Text(2), Timeout: f.Uint(3, 0), Dynamic: f.Bool(4)}
+	if policy := f.At(5).Lookup("lifetime-policy"); t.Dynamic && !policy.IsNull() {
+		if d, _ := policy.Described(); d != DescDeleteOnClose {
+			return nil, Errorf(NotImplemented, "the only lifetime-policy is delete-on-close")
+		}
+	}
 	if kind == DescTarget {
 		t.Capabilities = f.At(6).Symbols()
 		return t, f.Err
 	}
 	t.DistributionMode, t.DefaultOutcome, t.Capabilities = f.Text(6), f.Typed(8, TypeDescribed, TypeDescribed), f.At(10).Symbols()
+	var filters []Value
+	hasSelector := false
 	for key, filter := range f.Typed(7, TypeMap, TypeMap).Pairs() {
 		switch d, text := filter.Described(); {
+		case filter.IsNull():
+			continue
+		case d == DescNoLocal:
+			t.NoLocal = true
 		case d != DescSelector:
-		case t.Filter != nil || text.Type() != TypeString:
+			return nil, Errorf(NotImplemented, "filter %.60q is not supported; only a selector and no-local are", key.Text())
+		case hasSelector || text.Type() != TypeString:
 			return nil, Errorf(InvalidField, "a source can have one selector, which must be a string")
 		default:
-			t.Selector, t.Filter = text.Text(), Map(key, filter)
+			t.Selector, hasSelector = text.Text(), true
 		}
+		filters = append(filters, key, filter)
+	}
+	if filters != nil {
+		t.Filter = Map(filters...)
 	}
 	return t, f.Err
 }

@@ -77,6 +77,7 @@ const (
 	TypeMap
 	TypeArray
 	TypeDescribed
+	TypeUUID
 	TypeOther
 )
 
@@ -89,7 +90,7 @@ var types = [256]Type{
 	codeBinary8: TypeBinary, codeBinary32: TypeBinary, codeString8: TypeString, codeString32: TypeString,
 	codeSymbol8: TypeSymbol, codeSymbol32: TypeSymbol, codeList0: TypeList, codeList8: TypeList, codeList32: TypeList,
 	codeMap8: TypeMap, codeMap32: TypeMap, codeArray8: TypeArray, codeArray32: TypeArray,
-	0x73: TypeOther, 0x74: TypeOther, 0x84: TypeOther, 0x94: TypeOther, 0x98: TypeOther,
+	0x73: TypeOther, 0x74: TypeOther, 0x84: TypeOther, 0x94: TypeOther, 0x98: TypeUUID,
 }
 
 var (
@@ -322,4 +323,17 @@ func (v Value) Symbols() (list []string) {
 		list = append(list, string(symbol))
 	}
 	return list
+}
+
+// Lookup returns a map's value for a string or symbol key, or nil.
+func (v Value) Lookup(name string) Value {
+	if v.Type() != TypeMap {
+		return nil
+	}
+	for key, value := range v.Pairs() {
+		if key.Text() == name {
+			return value
+		}
+	}
+	return nil
 }

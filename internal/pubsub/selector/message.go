@@ -24,6 +24,9 @@ func (m Message) Property(name string) Value {
 		}
 		return Value{}
 	}
+	if header, ok := strings.CutPrefix(name, amqpPrefix); ok && amqpHeaders[header] != nil {
+		return m.amqpHeader(header)
+	}
 	if m.Props != nil {
 		if v := m.Props.Property(name); !v.IsNull() {
 			return v

@@ -20,14 +20,18 @@ public class QpidJms {
       browseAndSelect(s, queue);
       requestAndReply(s, queue);
       failure("InvalidDestinationException", () -> s.createProducer(s.createQueue("MISSING")));
-      failure("transactions are not supported", () -> c.createSession(Session.SESSION_TRANSACTED));
-      failure("temporary topics are not supported", s::createTemporaryTopic);
+      failure("InvalidClientIDException", () -> connect(factory));
+      transactions(c, queue);
+      temporaryTopicWithDelayAndNoLocal(s);
+      sharedSubscriptions(factory);
+      onlySeenMessagesCount(factory, s, queue);
       s.createDurableConsumer(s.createTopic("dev/prices"), "prices", "n > 1", false).close();
     }
     try (Connection c = connect(factory)) {
       resumeAndUnsubscribe(c.createSession());
     }
     System.out.println("Qpid JMS: passed");
+    SpringBoot.check(args[0]); // in this JVM, to save its start
   }
 
   static Connection connect(ConnectionFactory factory) throws JMSException {
@@ -74,7 +78,6 @@ public class QpidJms {
     TemporaryQueue replies = s.createTemporaryQueue();
     try (MessageProducer producer = s.createProducer(null); MessageConsumer responder = s.createConsumer(queue);
         MessageConsumer requester = s.createConsumer(replies)) {
-      producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
       MapMessage request = s.createMapMessage();
       request.setDouble("price", 1.5);
       request.setJMSReplyTo(replies);
@@ -89,6 +92,79 @@ public class QpidJms {
     String name = replies.getQueueName();
     replies.delete();
     failure("2085", () -> s.createProducer(s.createQueue(name)));
+  }
+
+  static void expect(MessageConsumer consumer, String text, int deliveries) throws JMSException {
+    Message m = consumer.receive(WAIT_MILLIS);
+    equal("text and count", List.of(text(m), m.getIntProperty("JMSXDeliveryCount")), List.of(text, deliveries));
+  }
+
+  static void transactions(Connection c, Queue queue) throws JMSException {
+    try (Session s = c.createSession(Session.SESSION_TRANSACTED)) {
+      sendNumbers(s, queue);
+      s.rollback();
+      sendNumbers(s, queue);
+      s.commit();
+      MessageConsumer consumer = s.createConsumer(queue);
+      expect(consumer, "m1", 1);
+      s.rollback();
+      expect(consumer, "m1", 2);
+      expect(consumer, "m2", 1);
+      s.commit();
+      equal("left", consumer.receiveNoWait(), null);
+    }
+  }
+
+  static void temporaryTopicWithDelayAndNoLocal(Session s) throws JMSException {
+    TemporaryTopic topic = s.createTemporaryTopic();
+    try (MessageConsumer all = s.createConsumer(topic); MessageConsumer foreign = s.createConsumer(topic, null, true);
+        MessageProducer producer = s.createProducer(topic)) {
+      producer.setDeliveryDelay(200);
+      producer.send(s.createTextMessage("delayed"));
+      Message m = all.receive(WAIT_MILLIS);
+      equal("due", System.currentTimeMillis() >= m.getJMSDeliveryTime(), true);
+      equal("own publication", foreign.receiveNoWait(), null);
+    }
+    topic.delete();
+  }
+
+  static void sharedSubscriptions(ConnectionFactory factory) throws JMSException {
+    try (Connection a = factory.createConnection(USER, PASSWORD); Connection b = factory.createConnection(USER, PASSWORD)) {
+      Session first = a.createSession();
+      Session second = b.createSession();
+      Topic topic = first.createTopic("dev/prices");
+      first.createSharedDurableConsumer(topic, "shared").close();
+      sendNumbers(first, topic);
+      b.start();
+      try (MessageConsumer consumer = second.createSharedDurableConsumer(topic, "shared")) {
+        failure("2429", () -> first.unsubscribe("shared"));
+        expect(consumer, "m1", 1);
+        expect(consumer, "m2", 1);
+      }
+      first.unsubscribe("shared");
+      failure("InvalidDestinationException", () -> second.unsubscribe("shared"));
+    }
+  }
+
+  static void onlySeenMessagesCount(ConnectionFactory factory, Session s, Queue queue) throws JMSException {
+    sendNumbers(s, queue);
+    int deliveries = 1;
+    for (int mode : new int[] {Session.CLIENT_ACKNOWLEDGE, Session.SESSION_TRANSACTED}) {
+      for (boolean closeConsumer : new boolean[] {false, true}) {
+        try (Connection c = factory.createConnection(USER, PASSWORD)) {
+          c.start();
+          MessageConsumer consumer = c.createSession(mode).createConsumer(queue);
+          expect(consumer, "m1", deliveries++);
+          if (closeConsumer) {
+            consumer.close();
+          }
+        }
+      }
+    }
+    try (MessageConsumer consumer = s.createConsumer(queue)) {
+      expect(consumer, "m1", deliveries);
+      expect(consumer, "m2", 1);
+    }
   }
 
   static void resumeAndUnsubscribe(Session s) throws JMSException {

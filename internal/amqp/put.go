@@ -1,0 +1,84 @@
+package amqp
+
+import (
+	"cmp"
+
+	"github.com/qmgrd/qmgrd/internal/amqp/codec"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// put puts a message to the link's node, or to its own address.
+func (p *producer) put(m *incoming, syncpoint int32) error {
+	c := p.s.c
+	if p.node.handle != 0 {
+		return c.putTo(p.node.handle, nil, p.node.queue, m, syncpoint)
+	}
+	to, kind := m.to, m.toKind
+	if p.temporaryTopic != "" {
+		to, kind = p.temporaryTopic, topicNode
+	}
+	if to == "" {
+		return codec.Errorf(codec.InvalidField, "a message on a link without an address needs the property 'to'")
+	}
+	asQueue := func(od *mqi.OD) error { return c.putTo(0, od, od.ObjectName, m, syncpoint) }
+	return resolve(to, kind, asQueue, func() error {
+		if err := c.checkTemporaryTopic(to, false); err != nil {
+			return err
+		}
+		return c.putTo(0, c.topicDescriptor(to), "", m, syncpoint)
+	})
+}
+
+// putTo puts a message to a handle, or to od if that is not nil. queue is blank for a topic.
+func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, queue string, m *incoming, syncpoint int32) (err error) {
+	pmo, properties := mqi.DefaultPMO(), m.properties
+	pmo.Options = syncpoint | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_SYNC_RESPONSE
+	if queue == "" {
+		properties = append(properties, mqi.Property{Name: originProperty, Value: mqi.PropString(c.origin)})
+	}
+	if len(properties) > 0 {
+		list, err := c.mq.CreateMsgHandle(mqi.MQCMHO_NO_VALIDATION)
+		if err != nil {
+			return err
+		}
+		defer c.mq.DeleteMsgHandle(list)
+		for _, property := range properties {
+			if err := c.mq.SetProperty(list, mqi.MQSMPO_SET_FIRST, property.Name, mqi.DefaultPD(), property.Value); err != nil {
+				return err
+			}
+		}
+		pmo.Version, pmo.Action, pmo.OriginalMsgHandle = 3, mqi.MQACTP_NEW, int64(list)
+	}
+	if od != nil && m.due != 0 {
+		if handle, err = c.mq.Open(c.ctx, od, mqi.MQOO_OUTPUT); err != nil {
+			return err
+		}
+		defer node{handle: handle}.close(c.mq)
+	}
+	put := func(md mqi.MD, pmo mqi.PMO) error {
+		switch {
+		case m.due != 0:
+			return failure(c.mq.PutAt(handle, &md, &pmo, m.body, m.due))
+		case od != nil:
+			return failure(c.mq.Put1(c.ctx, od, &md, &pmo, m.body))
+		}
+		return failure(c.mq.Put(c.ctx, handle, &md, &pmo, m.body))
+	}
+	if err = put(m.md, pmo); reason(err) == mqi.MQRC_PERSISTENT_NOT_ALLOWED && c.e.isTemporaryQueue(queue) {
+		md := m.md // JMS sends durable replies by default, and no message outlives a temporary queue
+		md.Persistence = mqi.MQPER_NOT_PERSISTENT
+		err = put(md, pmo)
+	}
+	return err
+}
+
+// isTemporaryQueue reports whether a name is a temporary dynamic queue or an alias of one.
+func (e *Engine) isTemporaryQueue(name string) bool {
+	d := e.lookup(objdef.ClassQueue, name)
+	if d != nil && d.Kind == "QALIAS" {
+		d = cmp.Or(e.lookup(objdef.ClassQueue, d.Get("TARGET")), d)
+	}
+	return d != nil && d.Get("DEFTYPE") == "TEMPDYN"
+}
