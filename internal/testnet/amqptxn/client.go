@@ -172,8 +172,16 @@ func (c *Client) Settle(txn string, m Message, outcome codec.Descriptor) {
 
 // Send sends a durable text in a transaction. It does not wait for the outcome, or for credit.
 func (c *Client) Send(txn string, handle uint32, body string) {
-	c.transfer(handle, codec.InTransaction(txn, nil),
-		append(codec.Composite(codec.DescHeader, codec.Bool(true)), codec.Describe(codec.DescValue, codec.String(body))...))
+	c.send(txn, handle, codec.Describe(codec.DescValue, codec.String(body)))
+}
+
+// SendBytes is Send for a data section.
+func (c *Client) SendBytes(txn string, handle uint32, body []byte) {
+	c.send(txn, handle, codec.Describe(codec.DescData, codec.Binary(body)))
+}
+
+func (c *Client) send(txn string, handle uint32, section codec.Value) {
+	c.transfer(handle, codec.InTransaction(txn, nil), append(codec.Composite(codec.DescHeader, codec.Bool(true)), section...))
 }
 
 func (c *Client) transfer(handle uint32, state codec.Value, message []byte) (id uint32) {
