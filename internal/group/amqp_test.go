@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"fmt"
 	"net"
 	"slices"
 	"testing"
@@ -98,16 +99,17 @@ func TestAMQPTransactionsOnASharedQueue(t *testing.T) {
 	b.Put("Q", "1", "2", "3")
 	for _, step := range []struct {
 		end  func(string) error
-		want string // the next message
-	}{{c.Rollback, "1"}, {c.Commit, "3"}} {
+		want string // the next message, and whether it is the copy that the client sent
+	}{{c.Rollback, "1 false"}, {c.Commit, "2 true"}} {
 		txn, err := c.Move(from, to, 1)
 		check(t, err)
 		check(t, step.end(txn))
-		if got := string(b.Get("Q").Body); got != step.want {
+		m := b.Get("Q") // a copy has a higher priority
+		if got := fmt.Sprintf("%s %t", m.Body, m.User == "app"); got != step.want {
 			t.Fatalf("the other member got %s, want %s", got, step.want)
 		}
 	}
-	if left := b.Drain("Q"); !slices.Equal(left, []string{"2"}) {
-		t.Errorf("%q remain, want the message that was moved", left)
+	if left := b.Drain("Q"); !slices.Equal(left, []string{"3"}) {
+		t.Errorf("%q remain, want only the third", left)
 	}
 }

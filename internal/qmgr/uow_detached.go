@@ -135,16 +135,27 @@ func (c *Conn) endDetached(op string, units []*Detached, end func(*uow) error) e
 		return err
 	}
 	defer c.verb.Unlock()
-	c.mu.Lock()
-	ended := slices.ContainsFunc(units, func(d *Detached) bool {
-		_, open := c.detached.open[d]
-		return !open
-	})
-	c.mu.Unlock()
-	if ended {
+	if !c.ownsDetached(units) {
 		return mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
 	return end(mergeDetached(units))
+}
+
+func (c *Conn) ownsDetached(units []*Detached) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range units {
+		if _, open := c.detached.open[d]; !open {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Conn) detachedInOrder() []*Detached {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(c.detached.open), func(a, b *Detached) int { return cmp.Compare(a.unit.num, b.unit.num) })
 }
 
 func mergeDetached(units []*Detached) *uow {
@@ -159,10 +170,7 @@ func mergeDetached(units []*Detached) *uow {
 
 // backoutAllDetached is called when the connection ends.
 func (c *Conn) backoutAllDetached() {
-	c.mu.Lock()
-	inOrder := slices.SortedFunc(maps.Keys(c.detached.open), func(a, b *Detached) int { return cmp.Compare(a.unit.num, b.unit.num) })
-	c.mu.Unlock()
-	if len(inOrder) > 0 {
+	if inOrder := c.detachedInOrder(); len(inOrder) > 0 {
 		c.rollBack(mergeDetached(inOrder))
 	}
 }
