@@ -25,6 +25,7 @@ const shellHelp = `\table [on|off]            show one row per object
 \sort [[-]ATTRIBUTE]       sort tables; - reverses the order
 \filter [ATTRIBUTE OP VAL] add a filter to tables, or remove all filters
 \system on|off             show or hide SYSTEM objects in tables
+\pager on|off              pause long replies after each screen
 \watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
 \i FILE                    run a script
 \?                         show this list; ? alone explains MQSC
@@ -47,7 +48,11 @@ func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (
 
 // width is the width of the terminal that shows the report, or 0.
 func (s *session) width() int {
-	if f, ok := s.out.(*os.File); ok {
+	out := s.out
+	if held, ok := out.(*heldOutput); ok {
+		out = held.screen
+	}
+	if f, ok := out.(*os.File); ok {
 		if w, _, err := readline.GetSize(int(f.Fd())); err == nil {
 			return w
 		}
@@ -69,6 +74,8 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	case name == "table" && (isSwitch || arg == ""):
 		v.on = arg == "on" || arg == "" && !v.on
 		fmt.Fprintln(s.out, map[bool]string{true: "Tables are on.", false: "Tables are off."}[v.on])
+	case name == "pager" && isSwitch:
+		s.noPager = arg == "off"
 	case name == "system" && isSwitch:
 		v.on, v.hideSystem = true, arg == "off"
 	case name == "sort" && !strings.Contains(arg, " "):
@@ -142,7 +149,7 @@ func (s *session) offer(line string) bool {
 	if !asked || !strings.Contains(partial, "(") || strings.Count(partial, "'")%2 == 1 || strings.Contains(partial, ";") {
 		return false
 	}
-	got := mqsc.Complete(partial)
+	got := completion(partial)
 	if got.Names != "" {
 		fmt.Fprint(s.out, columns(s.names(got.Names, strings.ToUpper(got.Prefix)), max(s.width(), 40)))
 		return true

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/creack/pty"
 )
 
 // enter types a line, and waits for the texts and the next prompt.
@@ -82,4 +84,30 @@ func TestTableOmitsColumnsThatDoNotFit(t *testing.T) {
 	if want := []string{"QUEUE   TYPE", "漢字漢  QLOCAL"}; omitted != 1 || !slices.Equal(lines, want) {
 		t.Errorf("%q, %d omitted", lines, omitted)
 	}
+}
+
+func TestPagerPausesAfterAScreen(t *testing.T) {
+	s := startShell(t, nil, nil)
+	if err := pty.Setsize(s.keys, &pty.Winsize{Rows: 4, Cols: 80}); err != nil {
+		t.Fatal(err)
+	}
+	s.send("dis ql(*)\r")
+	if shown := s.expect(morePrompt); !strings.Contains(shown, "QUEUE(ORDERS)") || strings.Contains(shown, "QUEUE(orders)") {
+		t.Errorf("the first screen is %q", shown)
+	}
+	s.enter("", "QUEUE(orders)")
+}
+
+func TestValueThatNamesAQueueIsCompleted(t *testing.T) {
+	s := startShell(t, nil, nil)
+	s.send("alter qmgr deadq('o\t")
+	s.expect("deadq('orders')")
+}
+
+func TestVerifyAtATerminalEditsAndRunsNothing(t *testing.T) {
+	s := startShell(t, nil, nil, "-v")
+	s.send("def ql(A) maxd\t")
+	s.expect("maxdepth(")
+	s.send("5)\r")
+	s.ran("1 : def ql(A) maxdepth(5)")
 }

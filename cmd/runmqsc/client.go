@@ -82,7 +82,7 @@ func clientRefusal(err error) error {
 	if err == nil {
 		return nil
 	}
-	r := &refusedError{id: "AMQ8146E", text: err.Error()}
+	r := &refusedError{id: "AMQ8146E", text: err.Error(), unreachable: errors.Is(err, mq.HostNotAvailable)}
 	switch {
 	case errors.Is(err, mq.NotAuthorized):
 		r.id = "AMQ8135E"

@@ -35,7 +35,7 @@ type completer struct {
 // complete has the results of readline.AutoCompleter's Do. earlier is the command's text before this line.
 func (c *completer) complete(earlier string, line []rune, pos int) ([][]rune, int) {
 	before, after := string(line[:pos]), string(line[pos:])
-	got := mqsc.Complete(earlier + before)
+	got := completion(earlier + before)
 	if got.Names != "" {
 		c.completeName(got, before, after)
 		return nil, 0
@@ -51,6 +51,25 @@ func (c *completer) complete(earlier string, line []rune, pos int) ([][]rune, in
 		tails = append(tails, []rune(word)[utf8.RuneCountInString(got.Prefix):])
 	}
 	return tails, utf8.RuneCountInString(got.Prefix)
+}
+
+// namedBy maps attributes to the kind of object that their value names.
+var namedBy = map[string]string{
+	"DEADQ": "QUEUE", "BOQNAME": "QUEUE", "STREAMQ": "QUEUE", "TARGET": "QUEUE", "TARGQ": "QUEUE", "DEST": "QUEUE",
+	"INITQ": "QLOCAL", "XMITQ": "QLOCAL", "DEFXMITQ": "QLOCAL", "MDURMDL": "QMODEL", "MNDURMDL": "QMODEL", "PROCESS": "PROCESS",
+	"CLUSNL": "NAMELIST", "REPOSNL": "NAMELIST", "SSLCRLNL": "NAMELIST", "CONNAUTH": "AUTHINFO", "TOPICOBJ": "TOPIC",
+	"TOPICSTR": "TPSTATUS", "CONN": "CONN",
+}
+
+var openValue = regexp.MustCompile(`(\w+)\s*\(\s*(?:'[^']*|[^'()\s]*)$`)
+
+// completion is mqsc.Complete, with names also for the values that name objects.
+func completion(text string) mqsc.Completion {
+	got := mqsc.Complete(text)
+	if m := openValue.FindStringSubmatchIndex(text); m != nil && got.Names == "" && strings.Count(text[:m[0]], "'")%2 == 0 {
+		got.Names = namedBy[strings.ToUpper(text[m[2]:m[3]])]
+	}
+	return got
 }
 
 // OnChange implements readline.Listener, which is called after each key.
@@ -148,7 +167,7 @@ var listedBy = map[string]string{
 	"QLOCAL": "QLOCAL", "QALIAS": "QALIAS", "QREMOTE": "QREMOTE", "QMODEL": "QMODEL", "QUEUE": "QUEUE", "QSTATUS": "QLOCAL",
 	"CHANNEL": "CHANNEL", "CHSTATUS": "CHANNEL", "TOPIC": "TOPIC", "SUB": "SUB", "SBSTATUS": "SUB", "PROCESS": "PROCESS",
 	"NAMELIST": "NAMELIST", "LISTENER": "LISTENER", "LSSTATUS": "LISTENER", "SERVICE": "SERVICE", "SVSTATUS": "SERVICE",
-	"AUTHINFO": "AUTHINFO", "COMMINFO": "COMMINFO",
+	"AUTHINFO": "AUTHINFO", "COMMINFO": "COMMINFO", "TPSTATUS": "TPSTATUS", "CONN": "CONN",
 }
 
 // names asks the queue manager for the names that begin with a prefix. It leaves out those that a terminal cannot show.
@@ -159,7 +178,16 @@ func (s *session) names(object, prefix string) (names []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), namesWait)
 	defer cancel()
 	var out bytes.Buffer
-	command := fmt.Sprintf("DISPLAY %s(%s)\n", object, spell(prefix+"*", true))
+	pattern, key := spell(prefix+"*", true), strings.ToLower(object)
+	switch {
+	case object == "TPSTATUS": // the branch that holds the prefix
+		pattern, key = spell(prefix[:strings.LastIndexByte(prefix, '/')+1]+"#", true), "topicstr"
+	case object == "CONN":
+		pattern = "*"
+	case key[0] == 'q':
+		key = "queue"
+	}
+	command := fmt.Sprintf("DISPLAY %s(%s)\n", object, pattern)
 	if _, err := s.door.script(ctx, strings.NewReader(command), &out, mqsc.RunOptions{JSON: true}, 0); err != nil {
 		return nil
 	}
@@ -167,12 +195,8 @@ func (s *session) names(object, prefix string) (names []string) {
 	if json.Unmarshal(out.Bytes(), &reply) != nil {
 		return nil
 	}
-	key := strings.ToLower(object)
-	if strings.HasPrefix(key, "q") {
-		key = "queue"
-	}
 	for _, o := range reply.Objects {
-		if name, _ := o[key].(string); name != "" && !strings.ContainsFunc(name, unicode.IsControl) {
+		if name, _ := o[key].(string); name != "" && strings.HasPrefix(name, prefix) && !strings.ContainsFunc(name, unicode.IsControl) {
 			names = append(names, name)
 		}
 	}

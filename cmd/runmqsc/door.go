@@ -28,6 +28,8 @@ var errNoReply = errors.New("no reply received within the -w timeout")
 
 // refusedError is an answer other than 200.
 type refusedError struct {
+	unreachable bool // no host accepted the client connection
+
 	id   string // AMQ message that fits, or ""
 	text string
 }

@@ -76,7 +76,13 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			total.Ended = true
 		default:
 			failed, last := total.Failed, ended[len(ended)-1].Text
-			if total = s.typed(ctx, tt, lines, total); total.Failed > failed && len(ended) == 1 && !s.unanswered {
+			send := func() { total = s.typed(ctx, tt, lines, total) }
+			if len(ended) == 1 && isDisplay(last) {
+				s.paged(tt, send)
+			} else {
+				send()
+			}
+			if total.Failed > failed && len(ended) == 1 && !s.unanswered {
 				s.hintCase(last)
 			}
 			if isDisplay(last) {

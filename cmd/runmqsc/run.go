@@ -48,7 +48,8 @@ type session struct {
 	openTT func(in io.Reader, out io.Writer, s *session) (lineReader, bool) // nil: never a terminal
 
 	lastDisplay string // the command that \watch repeats
-	unanswered  bool   // the last command got no reply
+	noPager     bool
+	unanswered  bool // the last command got no reply
 }
 
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -200,6 +201,9 @@ func (s *session) unavailable(err error) int {
 	if s.f.json {
 		return s.refuse(m.ID + ": " + m.Text())
 	}
+	if no != nil && no.unreachable { // monitors test for AMQ9202E; scripts for earlier releases test for the line that follows
+		fmt.Fprintln(s.out, map[bool]string{false: "AMQ9202E", true: "AMQ9202"}[plainIDs()]+": The remote host is not available.")
+	}
 	fmt.Fprintf(s.out, "%s\n\n", mqsc.MessageLine(m, plainIDs()))
 	mqsc.WriteSummary(s.out, mqsc.Result{})
 	if no != nil && no.text != "" {
@@ -220,6 +224,13 @@ func (s *session) verify(ctx context.Context) int {
 		second = "Starting MQSC for queue manager " + s.f.qmgr + "."
 	}
 	s.start(second)
+	if s.openTT != nil && s.f.file == "" && !s.f.json {
+		s.door, s.qmgr = verifier{s.f.qmgr}, s.f.qmgr
+		if tt, ok := s.openTT(s.in, s.out, s); ok {
+			defer tt.Close()
+			return s.interactive(ctx, tt)
+		}
+	}
 	res, err := mqsc.Run(ctx, s.in, s.out, nil, mqsc.RunOptions{Echo: !s.f.noEcho, Verify: true, Summary: true,
 		QMgr: s.f.qmgr, JSON: s.f.json, PlainIDs: plainIDs()})
 	if err != nil {
