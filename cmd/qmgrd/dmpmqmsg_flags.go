@@ -48,12 +48,14 @@ func (d *messageDump) parseEndpoints() error {
 		d.inputFile, files = files[0], files[1:]
 	}
 	d.outputFile = cmp.Or(files...)
+	// -I alone empties the queue. An empty file name is more likely an unset variable, and -ds a wish to look at the messages.
+	discards := d.transfer.Remove && len(files) == 0 && !d.wantsSummary()
 	switch {
 	case len(d.args) > 0:
 		return fmt.Errorf("unexpected argument %q", d.args[0])
 	case len(inputs) > 1 || d.inputQueue+d.inputFile == "" || slices.Contains(inputs, ""):
 		return errors.New("name one input: -i QUEUE, -I QUEUE or -f FILE")
-	case len(files) > 1 || len(outputs) == 0 && d.outputFile == "" && (d.transfer.Remove || !d.wantsSummary()):
+	case len(files) > 1 || len(outputs) == 0 && d.outputFile == "" && !discards && (d.transfer.Remove || !d.wantsSummary()):
 		return errors.New("name the output: -o QUEUE, or one file")
 	case len(d.managers) > 2 || len(d.managers) == 2 && (d.inputQueue == "" || len(outputs) == 0):
 		return errors.New("give -m once, or once for the input queue and once for the output queues")
