@@ -57,9 +57,17 @@ var programs = map[string]program{
 }
 
 func (e *env) linksCmd() *cobra.Command {
-	return &cobra.Command{Use: "links DIR", Short: "create links named after the MQ commands in a directory",
+	var prefix bool
+	cmd := &cobra.Command{Use: "links DIR", Short: "create links named after the MQ commands in a directory",
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error { return e.links(args[0]) }}
+		RunE: func(_ *cobra.Command, args []string) error {
+			if prefix {
+				return e.linkPrefix(args[0])
+			}
+			return e.links(args[0])
+		}}
+	cmd.Flags().BoolVar(&prefix, "prefix", false, "create the layout of /opt/mqm in DIR: bin with setmqenv, and samp/bin")
+	return cmd
 }
 
 // links replaces only what is a link to a qmgrd: a real crtmqm stays.

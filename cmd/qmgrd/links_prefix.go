@@ -1,0 +1,48 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+const setmqenvHeading = "# Written by qmgrd links. Read this file with the shell's dot command.\n"
+
+// setmqenv sets what IBM's script sets for finding programs. There is one installation, so -s, -m, -n and -p all mean it.
+const setmqenv = setmqenvHeading + `MQ_INSTALLATION_PATH=%s
+case ":$PATH:" in *":$MQ_INSTALLATION_PATH/bin:"*) ;; *) PATH="$MQ_INSTALLATION_PATH/bin:$PATH" ;; esac
+export MQ_INSTALLATION_PATH PATH
+`
+
+// linkPrefix creates IBM's layout in a directory such as /opt/mqm: bin with setmqenv, and samp/bin. It refuses an installation of IBM MQ.
+func (e *env) linkPrefix(prefix string) error {
+	prefix, err := filepath.Abs(prefix)
+	if err != nil {
+		return err
+	}
+	bin, samples := filepath.Join(prefix, "bin"), filepath.Join(prefix, "samp", "bin")
+	script := filepath.Join(bin, "setmqenv")
+	if _, err := os.Lstat(script); !errors.Is(err, fs.ErrNotExist) {
+		if old, _ := os.ReadFile(script); !strings.HasPrefix(string(old), setmqenvHeading) {
+			return fmt.Errorf("%s was not written by qmgrd; nothing was changed", script)
+		}
+	}
+	if _, err := os.Lstat(samples); !errors.Is(err, fs.ErrNotExist) {
+		if target, _ := os.Readlink(samples); target != "../bin" {
+			return fmt.Errorf("%s was not created by qmgrd; nothing was changed", samples)
+		}
+	}
+	if err := e.links(bin); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(samples), 0o755); err != nil {
+		return err
+	}
+	if err := os.Symlink("../bin", samples); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return os.WriteFile(script, fmt.Appendf(nil, setmqenv, "'"+strings.ReplaceAll(prefix, "'", `'\''`)+"'"), 0o644)
+}
