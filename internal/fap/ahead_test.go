@@ -520,3 +520,21 @@ func TestReadAheadWithSeveralListeners(t *testing.T) {
 		r.call(wire.MQCMIT, 1, 0, &wire.Empty{})
 	}
 }
+
+// A listener that has run dry may ask twice before the next messages reach it. Neither request is for the persistent message
+// behind them.
+func TestRepeatedLateRequestLeavesThePersistentMessage(t *testing.T) {
+	r := startReading(t, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT)
+	r.puts("abC")
+	r.got("...")
+	r.ask(wire.ReqSelection | wire.ReqCallback)
+	r.note(1, -1, wire.NoteConnState, 2, false)
+	r.got("ab!")
+	r.size /= 2 // only the first has arrived
+	for range 2 {
+		r.askLate(wire.ReqCallback, 1)
+		r.got("!")
+	}
+	r.ask(wire.ReqCallback)
+	r.got("C")
+}

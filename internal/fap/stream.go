@@ -194,9 +194,10 @@ func (c *conv) forgetUnknown(st *stream, rc mqi.RC) {
 
 // ask notes whether somebody waits for what a request asks for. What he waits for may have been sent while his request was on its
 // way: crossed. Then he gets that, and a message more would be one that nobody waits for. A client that does not count what it has
-// got is believed the second time.
+// got is believed the second time. One that counts may send a late request twice: it must also have reported the bytes of all messages.
 func (st *stream) ask(waits, confirm bool) (crossed bool) {
-	crossed = st.index > 0 && st.req.GlobalIndex-st.last < 0 && !st.doubt
+	believed := st.doubt && (st.ahead == 0 || st.req.GlobalIndex == 0)
+	crossed = st.index > 0 && st.req.GlobalIndex-st.last < 0 && !believed
 	st.asked, st.hint = waits && !crossed && (confirm || !st.vain), 0
 	st.doubt = st.doubt || waits && crossed
 	st.vain = st.vain && !waits
