@@ -27,7 +27,10 @@ func (c *Config) loadKeys(keys *tlsconfig.Keys) (*replica.TLS, error) {
 		config.Certificate, config.Roots, err = keys.Identity(c.CertificateLabel)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("KeyRepository=%s: %s", c.KeyRepository, cmp.Or(keys.ConversionAdvice(place), err.Error()))
+		if advice := keys.ConversionAdvice(place); advice != "" {
+			return nil, fmt.Errorf("KeyRepository=%s: %s", c.KeyRepository, advice)
+		}
+		return nil, fmt.Errorf("KeyRepository=%s: %w", c.KeyRepository, err)
 	}
 	return config, nil
 }
