@@ -36,7 +36,7 @@ start_dev() {
   local mqsc=$1 said
   shift
   for _ in $(seq 20); do
-    port=$((12000 + RANDOM % 8000)) # below the range of the Go tests, which run at the same time
+    port=$((12000 + RANDOM % 8000)) # apart from the range of the Go tests, which run at the same time
     said=$(MQ_APP_PASSWORD=$pass MQ_ADMIN_PASSWORD=$pass-2 qmgrd start QM1 --dev --listen "127.0.0.1:$port" --mqsc "$mqsc" --detach "$@" 2>&1) &&
       echo "$said" && return
     [[ $said = *'address already in use'* ]] || break

@@ -114,7 +114,7 @@ type manyQM struct {
 
 func startMany(t *testing.T) *manyQM {
 	t.Helper()
-	q := &manyQM{data: t.TempDir(), addr: "127.0.0.1:" + freePort(t.Fatal)}
+	q := &manyQM{data: t.TempDir(), addr: "127.0.0.1:" + freePort(t)}
 	for _, args := range [][]string{{"create", "QM1"}, {"start", "QM1", "--listen", q.addr, "--detach"}} {
 		if _, err := qmgrd(q.data, nil, args...); err != nil {
 			t.Fatal(err)

@@ -63,7 +63,7 @@ func runCorpusFile(t *testing.T, file string) {
 		t.Fatal(err)
 	}
 	// The scripts name one port; any that is free does, so that another manager on this machine is not in the way.
-	port := []byte(freePort(t.Fatal))
+	port := []byte(freePort(t))
 	text = bytes.ReplaceAll(text, []byte("21414"), port)
 	text = bytes.ReplaceAll(text, []byte("(21415)"), fmt.Appendf(nil, "(%s)", port)) // a cluster-sender calls it unasked
 	want, ok := own[filepath.Base(file)]

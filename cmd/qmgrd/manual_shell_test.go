@@ -53,7 +53,7 @@ func (s *guideShell) localize(host, text string) string {
 		m := printedPort.FindStringSubmatch(match)
 		key := cmp.Or(m[1], host) + ":" + m[3]
 		if s.ports[key] == "" {
-			s.ports[key] = freePort(s.t.Fatal)
+			s.ports[key] = freePort(s.t)
 		}
 		return strings.TrimSuffix(match, m[3]) + s.ports[key]
 	})

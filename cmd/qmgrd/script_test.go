@@ -304,40 +304,17 @@ func cmdFreePort(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: freeport VAR...")
 	}
 	for _, v := range args {
-		ts.Setenv(v, freePort(func(a ...any) { ts.Fatalf("%s", fmt.Sprint(a...)) }))
+		port, release, err := testnet.ReservePort()
+		ts.Check(err)
+		ts.Defer(release)
+		ts.Setenv(v, port)
 	}
 }
 
-// lastPort is the port that freePort has chosen last.
-var lastPort atomic.Int32
-
-func init() { lastPort.Store(20_000 + rand.Int32N(10_000)) }
-
-// freePort is a port that nobody has, is given to nobody else of this process, and lies below those that systems give away by
-// themselves: the tests that run beside take many of those before it is listened on.
-func freePort(fatal func(...any)) string {
-	for range 1000 {
-		port := strconv.Itoa(20_000 + int(lastPort.Add(1))%12_000)
-		if claimPort(port) {
-			return port
-		}
-	}
-	fatal("no port is free")
-	return ""
-}
-
-// portClaims keeps the claims open until the tests end.
-var portClaims sync.Map
-
-// claimPort binds the UDP port of the same number, as testnet.FreeAddr does, so that no other package's test picks it.
-func claimPort(port string) bool {
-	claim, err := net.ListenPacket("udp", "127.0.0.1:"+port)
-	if err != nil {
-		return false
-	}
-	portClaims.Store(port, claim)
-	l, err := net.Listen("tcp", ":"+port)
-	return err == nil && l.Close() == nil
+// freePort reserves a port until the test ends.
+func freePort(t testing.TB) string {
+	t.Helper()
+	return strings.TrimPrefix(testnet.FreeAddr(t), "127.0.0.1:")
 }
 
 // cmdSubst replaces $VAR and ${VAR} in files.

@@ -4,6 +4,7 @@ package testnet
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -60,23 +61,35 @@ func Rand(t testing.TB) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// FreeAddr reserves a loopback address until the test ends. The port is below the ephemeral range, so no outbound
-// connection takes it while a node is down, and a UDP socket of the same number keeps other tests from choosing it.
+// Test ports lie above Linux's ephemeral range, and apart from the range in which a member of a queue-sharing group picks
+// its own port. So nothing takes a test's port before its node listens, or while the node is down.
+const firstPort, portCount = 61000, 4500
+
+// FreeAddr reserves a loopback address until the test ends.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
+	port, release, err := ReservePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return "127.0.0.1:" + port
+}
+
+// ReservePort finds a free loopback port. Until release, a UDP socket of the same number keeps other tests from choosing it.
+func ReservePort() (port string, release func(), err error) {
 	for range 1000 {
-		addr := "127.0.0.1:" + strconv.Itoa(20000+rand.IntN(12000))
-		claim, err := net.ListenPacket("udp", addr)
+		port = strconv.Itoa(firstPort + rand.IntN(portCount))
+		claim, err := net.ListenPacket("udp", "127.0.0.1:"+port)
 		if err != nil {
 			continue
 		}
-		t.Cleanup(func() { claim.Close() })
-		if bindable(addr) {
-			return addr
+		if bindable("127.0.0.1:" + port) {
+			return port, func() { claim.Close() }, nil
 		}
+		claim.Close()
 	}
-	t.Fatal("no free loopback port")
-	return ""
+	return "", nil, errors.New("no free loopback port")
 }
 
 func bindable(addr string) bool {
