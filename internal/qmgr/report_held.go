@@ -13,8 +13,11 @@ import (
 // messages. The call that caused it does not wait, and the report survives an outage and a restart. So is a
 // report that needs a shared queue while the queue-sharing group is not available.
 
-// heldReport in the options of a delayHeader marks a report that has not been authorized.
-const heldReport = mqi.MQPMO_ALTERNATE_USER_AUTHORITY
+// Options of a delayHeader. Applications cannot set them, or put to the staging queue.
+const (
+	heldReport       = mqi.MQPMO_ALTERNATE_USER_AUTHORITY // a report, which needs the authority of the user in its context
+	authorizedReport = mqi.MQPMO_SET_ALL_CONTEXT          // it was authorized before it was held, perhaps as another user
+)
 
 // The interval at which a user's groups are asked for doubles between these.
 const (
@@ -30,22 +33,29 @@ func (m *Manager) holdReport(u *uow, r *report) bool {
 	}
 	staged := *r.head
 	d := delayHeader{options: heldReport, report: staged.MD.Report, queue: r.queue, qmgr: r.qmgr, format: staged.MD.Format}
+	if r.checked {
+		d.options |= authorizedReport
+	}
 	staged.MD.Format, staged.MD.Report, staged.Deliver = delayFormat, 0, 0
 	first := len(u.puts) // a trigger message may follow
 	if m.enqueueAlone(u, o.Queue, &staged, append(d.append(nil), r.body...), 0) != 0 {
 		return false
 	}
 	slot := u.puts[first].slot
-	m.awaitUser(staged.MD.UserIdentifier, delayed{slot: slot, seq: o.Queue.seqAt(slot)})
+	if x := (delayed{slot: slot, seq: o.Queue.seqAt(slot)}); r.checked {
+		m.againIn(minGroupsRetry, x)
+	} else {
+		m.awaitUser(staged.MD.UserIdentifier, x)
+	}
 	return true
 }
 
-// holdForGroup reports whether a report that failed with rc waits on the staging queue for the queue-sharing group.
+// holdForGroup reports whether an authorized report that failed with rc waits on the staging queue for the queue-sharing group.
 func (r *report) holdForGroup(m *Manager, u *uow, rc mqi.RC) bool {
 	if mover.Classify(rc) != mover.Outage {
 		return false
 	}
-	r.outage = rc
+	r.outage, r.checked = rc, true
 	return r.held || m.holdReport(u, r)
 }
 
@@ -100,7 +110,8 @@ func (s *heldReports) takeHeld(user string) []delayed {
 // sendHeldReport sends a report from the staging queue in the connection's unit of work. If the groups are still unknown,
 // as after a restart, the report keeps its place, because the queue may refuse a copy.
 func (c *Conn) sendHeldReport(md *mqi.MD, body []byte, d *delayHeader) error {
-	if c.m.access.ContextIdentity(md.UserIdentifier).GroupsUnknown {
+	authorized := d.options&authorizedReport != 0
+	if !authorized && c.m.access.ContextIdentity(md.UserIdentifier).GroupsUnknown {
 		return unknownGroupsError(md.UserIdentifier)
 	}
 	if err := c.begin("report", d.queue); err != nil {
@@ -110,7 +121,7 @@ func (c *Conn) sendHeldReport(md *mqi.MD, body []byte, d *delayHeader) error {
 	now, u := c.m.opt.Clock.Now(), c.begun()
 	head := &msghead.Head{MD: *md, PutNanos: now.UnixNano(), Expire: msghead.ExpiryAt(now, md.Expiry)}
 	head.MD.BackoutCount = 0
-	r := &report{head: head, body: body, queue: d.queue, qmgr: d.qmgr, held: true}
+	r := &report{head: head, body: body, queue: d.queue, qmgr: d.qmgr, held: true, checked: authorized}
 	if c.m.sendReport(u, r); r.outage != 0 {
 		return mqi.E("report", d.queue, r.outage)
 	}

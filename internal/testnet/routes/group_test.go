@@ -88,6 +88,12 @@ DEFINE FWIRE(TWICE) FROM(OUT) TO(SHARED)`)
 	reported := mq.NewText("report this")
 	reported.Persistence, reported.Report, reported.ReplyTo = mq.Persistent, mqi.MQRO_COA, "REPORTS"
 	b.PutMessage("PLAIN", reported)
+	// A channel reports with its own authority, although this user has none.
+	reported.User, reported.ReplyTo, reported.ReplyToQMgr = "stranger", "REPORTS", "B"
+	far, err := c.Connect().OpenWith(t.Context(), "PLAIN", mq.Output|mqi.MQOO_SET_IDENTITY_CONTEXT, mq.OpenOptions{QueueManager: "B"})
+	check(t, err)
+	check(t, far.Put(t.Context(), reported, mq.PutOptions{Flags: mqi.MQPMO_SET_IDENTITY_CONTEXT}))
+	b.WaitDepth("PLAIN", 2)
 	c.Put("NEWS", numbered(10)...)
 	b.WaitLog("flow IN ", "2345")
 	for _, flow := range []string{"UNSAFE", "BROWSED", "TWICE"} {
@@ -99,7 +105,7 @@ DEFINE FWIRE(TWICE) FROM(OUT) TO(SHARED)`)
 	b.WaitFor("DISPLAY CHSTATUS(C.B)", "STATUS(PAUSED)")
 	time.Sleep(time.Second) // longer than the channel's retries, and than a try of the publications
 	a.Start()
-	for queue, n := range map[string]int{"FLOWED": 200, "CONSUMED": 10, "DELAYED": 10, "RECEIVED": 10, "PUBLISHED": 10, "REPORTS": 1,
+	for queue, n := range map[string]int{"FLOWED": 200, "CONSUMED": 10, "DELAYED": 10, "RECEIVED": 10, "PUBLISHED": 10, "REPORTS": 2,
 		"SEEN": 10, "AUDITED": 10} {
 		a.WaitDepth(queue, n)
 		got := a.Drain(queue)
