@@ -273,8 +273,8 @@ func (m *Manager) resolveTarget(qmName, qName string) (*resolved, mqi.RC) {
 	return m.resolveRouted(m.ctx, nil, qmName, qName, mqi.MQOO_OUTPUT|mqi.MQOO_BIND_NOT_FIXED)
 }
 
-// isRouted reports whether a router knows a queue that has no local definition.
-func (m *Manager) isRouted(qName string) bool {
+// IsRouted reports whether a router knows a queue that has no local definition.
+func (m *Manager) IsRouted(qName string) bool {
 	r, rc := m.resolveTarget("", qName)
 	return rc == 0 && r.routing != nil
 }

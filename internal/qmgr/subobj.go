@@ -228,7 +228,7 @@ func (x *exec) checkDest(d, old *Def) *attr.Reply {
 		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is required unless DESTCLAS(MANAGED) is specified")
 	}
 	if objdef.Blank(qm) || qm == x.m.opt.Name {
-		if x.m.Lookup(ClassQueue, dest) == nil && !x.m.isRouted(dest) {
+		if x.m.Lookup(ClassQueue, dest) == nil && !x.m.IsRouted(dest) {
 			return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, dest)
 		}
 	}

@@ -41,6 +41,12 @@ START CHANNEL(AMQP)`, port, userName())
 
 func TestAMQPReplyAddressNamesTheRequestersQueueManager(t *testing.T) {
 	a, b := startConnected(t)
+	member := testnet.Start(t, "M", embedded) // B is outside the cluster
+	const clusterChannel = "DEFINE CHANNEL(CL.%s) CHLTYPE(%s) CLUSTER(CL) CONNAME('%s') " + quickRetry
+	a.MQSC("ALTER QMGR REPOS(CL)\n"+clusterChannel, "A", "CLUSRCVR", a.ConnName())
+	member.MQSC("DEFINE QLOCAL(CLUSTERED) CLUSTER(CL)\n"+clusterChannel, "M", "CLUSRCVR", member.ConnName())
+	member.MQSC(clusterChannel, "A", "CLUSSDR", a.ConnName())
+	a.WaitFor("DISPLAY QCLUSTER(CLUSTERED) CLUSQMGR", "CLUSQMGR(M)")
 	for _, c := range []struct {
 		sent, seen string
 		kind       any // Qpid JMS's annotation
@@ -49,6 +55,7 @@ func TestAMQPReplyAddressNamesTheRequestersQueueManager(t *testing.T) {
 		{"REPLIES", "queue://A/REPLIES", int8(0)},
 		{"queue:///REPLIES", "queue://A/REPLIES", nil},
 		{"queue://ELSEWHERE/REPLIES", "queue://ELSEWHERE/REPLIES", nil},
+		{"CLUSTERED", "queue:///CLUSTERED", nil},
 		{"answers/shop", "answers/shop", nil}, // no such queue, so a topic
 		{"REPLIES", "REPLIES", int8(1)},       // a topic with the name of a queue
 	} {
