@@ -17,6 +17,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // fakeSystemctl runs one unit, whose state is in the script's directory. make test-systemd covers the same ground with the real one.
@@ -254,6 +255,19 @@ func TestUnitStartIsNotRetriedWhileRunningOutside(t *testing.T) {
 	}
 }
 
+func TestUnitStartIsRetriedWhileABackupHoldsTheLock(t *testing.T) {
+	t.Parallel()
+	h := newUnitHost(t)
+	h.want(0, "", "crtmqm", "QM1")
+	lock, err := vfs.OS().Lock(filepath.Join(h.data, "QM1", "lock"))
+	h.must(err)
+	defer lock.Close()
+	if h.startUnit() == nil {
+		t.Fatal("the unit started")
+	}
+	h.awaitExit(exitNothing)
+}
+
 func TestUnitOfAStandby(t *testing.T) {
 	t.Parallel()
 	h := newUnitHost(t)
@@ -266,6 +280,7 @@ func TestUnitOfAStandby(t *testing.T) {
 	if h.read("exit") != "" {
 		t.Error("strmqm -x did not start the unit")
 	}
+	h.want(5, "AMQ8137E", "strmqm", "-x", "QM1")
 }
 
 func TestUnitsOfAReplicatedQueueManager(t *testing.T) {

@@ -12,6 +12,6 @@ prints 2540 qmgrd put QM1 Q --connect localhost:1414 --channel NONE
 
 endmqm -i QM1 >/dev/null
 echo garbage >>/var/lib/qmgrd/QM1/qm.ini
-prints 'qm.ini:[0-9]+|journalctl|systemctl' strmqm QM1
+prints 'qm.ini:[0-9]+' strmqm QM1
 eventually prints '^\{"message":"qmgrd: .*qm.ini:[0-9]+' journalctl -o cat -p err -u qmgrd@QM1
 eventually prints 'systemd is about to start it again' endmqm QM1
