@@ -7,7 +7,7 @@ import sys
 import uuid
 from collections.abc import Callable
 
-from proton import ConnectionException, Delivery, Link, Message, symbol
+from proton import ConnectionException, Delivery, Link, Message, Sender, symbol
 from proton.handlers import TransactionHandler
 from proton.reactor import LinkOption, Transaction
 from proton.utils import BlockingConnection, LinkDetached
@@ -129,6 +129,7 @@ class Transactions(TransactionHandler):
         equal(self.events.pop(), event)
 
     def begin(self) -> Transaction:
+        assert self.connection.conn
         transaction = self.connection.container.declare_transaction(self.connection.conn, handler=self)
         self.expect("declared")
         return transaction
@@ -136,10 +137,11 @@ class Transactions(TransactionHandler):
 
 def send_and_receive_in_transactions() -> None:
     connection = connect()
-    transactions, sender = Transactions(connection), connection.create_sender(QUEUE)
+    transactions, sender = Transactions(connection), connection.create_sender(QUEUE).link
+    assert isinstance(sender, Sender)
     for end, event in ((Transaction.abort, "aborted"), (Transaction.commit, "committed")):
         transaction = transactions.begin()
-        transaction.send(sender.link, Message(body=event, durable=True))
+        transaction.send(sender, Message(body=event, durable=True))
         end(transaction)
         transactions.expect(event)
     receiver = connection.create_receiver(QUEUE, credit=1)
