@@ -323,8 +323,9 @@ public final class Consumers {
                 same(7, m.getJMSPriority());
                 same("t", m.getJMSType());
                 isTrue("it expires", m.getJMSExpiration() > System.currentTimeMillis());
-                // This call locks a message, which MQ does not allow on a handle that has begun to read ahead.
-                same(null, other.createConsumer(q, "n = 5").receiveBodyNoWait(String.class));
+                // This call locks a message, which IBM's client refuses with 2046 on a handle that may read ahead.
+                javax.jms.Queue direct = other.createQueue("queue:///" + queue + "?readAheadAllowed=0");
+                same(null, other.createConsumer(direct, "n = 5").receiveBodyNoWait(String.class));
             }
         }
     }
