@@ -69,8 +69,10 @@ $(BIN)/crashtest:
 	$(GO) test -c -o $@ ./internal/crashtest
 
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
-# The race detector would delay each process's exit by a second, and the tests start hundreds of processes.
+# The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run
+# all 100 cases of each property test.
 race: export GORACE := atexit_sleep_ms=0 $(GORACE)
+race: export RAPID_CHECKS ?= 20
 race: build ## run the Go tests of both tiers with the race detector and the lock checks
 	CGO_ENABLED=1 $(SEEDED) $(GOTEST) -race -tags invariants $(SLOWEST) ./...
 

@@ -41,6 +41,7 @@ var within = map[string]string{
 	"internal/flow/graph":    "internal/flow/message",
 	"internal/flow":          "internal/flow/aggr",
 	"internal/vfs":           "internal/invariants",
+	"internal/testtier":      "internal/invariants",
 	"internal/vfs/crashfs":   "internal/vfs",
 	"internal/vfs/errfs":     "internal/vfs",
 }

@@ -133,7 +133,7 @@ func TestCrashClearRetained(t *testing.T) {
 	if testing.Short() {
 		points, step = 30, 3
 	}
-	for i := range points {
+	for i := 0; i < points; i += testtier.Stride(7) {
 		r, disk, m := crashPoint(t, dir, i)
 		disk.CrashAt(disk.Ops() + 1 + i*step)
 		may := r.clearUntilDead(m, disk, topics)

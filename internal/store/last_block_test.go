@@ -74,8 +74,9 @@ func TestTakeWithoutAFreeBlock(t *testing.T) {
 					t.Fatalf("take %d of %d away: %v", n, last, err)
 				}
 			}
+			every := tt.every * store.Seq(testtier.Stride(11))
 			for n := store.Seq(1); n <= last; n++ {
-				if n%tt.every == 1%tt.every {
+				if n%every == 1%every {
 					again(tt.mode)
 					for size := range 3 { // refused as soon as the segment is full
 						if err := putOne(s, 2_000_000+n, 1<<(6*size)); err == nil {

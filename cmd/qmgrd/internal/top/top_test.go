@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -164,7 +165,7 @@ func TestTopRender(t *testing.T) {
 	v.Feed(big)
 	for _, part := range []topPart{topBoth, topQueuesOnly, topTopicsOnly} {
 		v.part = part
-		for w := 1; w < 140; w += 7 {
+		for w := 1; w < 140; w += 7 * testtier.Stride(7) {
 			for h := 1 + w/7%4*3; h < 40; h += 12 {
 				lines := v.render(w, h)
 				if len(lines) != h {

@@ -1,0 +1,11 @@
+package testtier
+
+import "github.com/qmgrd/qmgrd/internal/invariants"
+
+// Stride returns the step of an exhaustive sweep: n with the race detector or the lock checks, which are slow, and otherwise 1.
+func Stride(n int) int {
+	if invariants.Enabled {
+		return n
+	}
+	return 1
+}
