@@ -121,8 +121,9 @@ public final class Consumers {
                 int me = i;
                 Session s = (i < 2 ? a : b).createSession(i % 2 == 0, i % 2 == 0 ? Session.SESSION_TRANSACTED
                         : Session.AUTO_ACKNOWLEDGE);
+                MessageConsumer r = s.createConsumer(queue(s));
                 Checks.addIdleListener(s);
-                s.createConsumer(queue(s)).setMessageListener(m -> {
+                r.setMessageListener(m -> {
                     got.add(body(m));
                     try {
                         if (who.add(me)) { // the first session is not done before another has work
@@ -220,8 +221,9 @@ public final class Consumers {
         send(2);
         connected(c -> {
             Session s = c.createSession(false, Session.AUTO_ACKNOWLEDGE);
+            MessageConsumer r = s.createConsumer(queue(s));
             Checks.addIdleListener(s);
-            s.createConsumer(queue(s)).setMessageListener(m -> {
+            r.setMessageListener(m -> {
                 got.add(body(m));
                 if (body(m).equals("m0")) {
                     throw new IllegalStateException("a listener that fails on purpose");
