@@ -25,6 +25,8 @@ type deadHandler struct {
 	clock clock.Clock
 	t     *Table
 	queue string
+	qmgr  string
+	base  string // the local queue that queue resolves to
 	in    qmgr.Handle
 	say   func(format string, args ...any)
 	state map[mqi.Token]*deadState
@@ -74,12 +76,12 @@ func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t
 	}
 	defer c.Break()
 	od := mqi.DefaultOD()
-	od.ObjectName = queue
+	od.Version, od.ObjectName = mqi.MQOD_VERSION_3, queue
 	in, err := c.Open(ctx, &od, mqi.MQOO_INPUT_AS_Q_DEF|mqi.MQOO_BROWSE|mqi.MQOO_SAVE_ALL_CONTEXT|mqi.MQOO_FAIL_IF_QUIESCING)
 	if err != nil {
 		return err
 	}
-	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, in: in, say: say, state: map[mqi.Token]*deadState{}}
+	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, say: say, state: map[mqi.Token]*deadState{}}
 	for {
 		if err := h.pass(ctx); err != nil {
 			return err
@@ -263,10 +265,14 @@ func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi
 	}
 	queue, qmgr, ok := r.target(d)
 	if ok {
-		if rc := h.put(ctx, d, r, queue, qmgr); mover.Classify(rc).MustWait() {
+		switch rc, loops := h.put(ctx, d, r, queue, qmgr); {
+		case mover.Classify(rc).MustWait():
 			return rc, h.c.Withdraw(ctx)
-		} else if rc != 0 {
+		case rc != 0:
 			return rc, h.c.Backout(ctx)
+		case loops: // not a failure, or the next rule might discard a message that this one was meant to keep
+			h.say("message %X left on the queue: the rule at line %d forwards it to the input queue", d.md.MsgID[:], r.line)
+			return 0, h.c.Withdraw(ctx)
 		}
 	} else {
 		h.c.DiscardOnCommit(discard.Event{Reason: discard.DeadLetterRule, Count: 1, Object: h.queue})
@@ -290,14 +296,29 @@ func queueAt(queue, qmgr string) string {
 }
 
 // put puts the message on its new queue, with its context and by PUTAUT with the authority of its user, and without MQDLH when it goes to where it was meant for or
-// the rule says HEADER(NO).
-func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queue, qmgr string) mqi.RC {
+// the rule says HEADER(NO). loops reports that the message went unchanged to the input queue, where the rule would match it again.
+func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queue, qmgr string) (rc mqi.RC, loops bool) {
 	md, body := d.inner, d.data
-	if r.action == deadForward && !r.noHeader {
+	unchanged := r.action == deadForward && !r.noHeader
+	if unchanged {
 		md, body = d.md, d.body
 	}
 	to := mover.Destination{Queue: queue, QMgr: qmgr}
-	return mover.Reason(mover.Put1(ctx, h.c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context}))
+	c := &resolvingPutter{conn: h.c}
+	rc = mover.Reason(mover.Put1(ctx, c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context}))
+	return rc, unchanged && c.queue == h.base && c.qmgr == h.qmgr
+}
+
+// resolvingPutter notes the names that a put resolved to.
+type resolvingPutter struct {
+	conn        *qmgr.Conn
+	queue, qmgr string
+}
+
+func (p *resolvingPutter) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, data []byte) error {
+	err := p.conn.Put1(ctx, od, md, pmo, data)
+	p.queue, p.qmgr = pmo.ResolvedQName, pmo.ResolvedQMgrName
+	return err
 }
 
 // wait waits for something to do; false: the handler ends.

@@ -24,7 +24,7 @@ func Retry(ctx context.Context, c *qmgr.Conn, in qmgr.Handle) (err error) {
 		return err
 	}
 	h := deadHandler{c: c, in: in}
-	if rc := h.put(ctx, d, &deadRule{action: deadRetry}, d.dlh.DestQName, d.dlh.DestQMgrName); rc != 0 {
+	if rc, _ := h.put(ctx, d, &deadRule{action: deadRetry}, d.dlh.DestQName, d.dlh.DestQMgrName); rc != 0 {
 		return mqi.E("MQPUT1", queueAt(d.dlh.DestQName, d.dlh.DestQMgrName), rc)
 	}
 	return c.Commit(ctx)

@@ -67,6 +67,27 @@ func (r *deadRig) wantDepths(want map[string]int) {
 	}
 }
 
+func TestDeadLetterForwardedToItsOwnQueueStays(t *testing.T) {
+	for _, target := range []string{"FWDQ(DLQ)", "FWDQ(DLQ) FWDQM(QM1)", "FWDQ(ALIAS)", "FWDQ(REMOTE)"} {
+		r := newDeadRig(t)
+		r.define("QALIAS", "ALIAS", "TARGET", "DLQ")
+		r.define("QREMOTE", "REMOTE", "RNAME", "DLQ", "RQMNAME", "QM1")
+		r.bury("text", "A", mqi.MQRC_Q_FULL)
+		ctx, cancel := context.WithCancel(bg)
+		err := HandleDeadLetters(ctx, r.m, auth.Identity{User: "op", Admin: true}, "WAIT(NO)\nACTION(FWD) "+target+"\nACTION(DISCARD)",
+			func(format string, _ ...any) {
+				if r.said = append(r.said, format); len(r.said) > 1 {
+					cancel()
+				}
+			})
+		cancel()
+		if err != nil || len(r.said) != 1 || !strings.Contains(r.said[0], "to the input queue") {
+			t.Errorf("%s: %v, %q", target, err, r.said)
+		}
+		r.wantDepths(map[string]int{"DLQ": 1})
+	}
+}
+
 func TestDeadLetterActions(t *testing.T) {
 	for _, tc := range []struct {
 		rules string
