@@ -117,6 +117,11 @@ func (e *Engine) currentRow(ch *channel, d *definition, i *instance) row {
 		if r["MONCHL"] != "OFF" {
 			i.describeMonitoring(r, d.typ)
 		}
+		return r
+	}
+	maps.Copy(r, row{"BYTSSENT": "0", "BYTSRCVD": "0", "BUFSSENT": "0", "BUFSRCVD": "0", "XBATCHSZ": pair("0"), "COMPRATE": pair("0")})
+	if d.typ.sends() {
+		r["NETTIME"], r["XQTIME"] = pair("0"), pair("0")
 	}
 	return r
 }

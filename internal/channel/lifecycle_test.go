@@ -95,8 +95,9 @@ func TestSenderRetriesUntilPartnerStarts(t *testing.T) {
 	p.a.MQSC("ALTER QLOCAL(B) NOTRIGGER\nSTART CHANNEL(A.B)")
 	p.a.Put("R", "late")
 	p.a.WaitLog("AMQ9202", "A.B", p.b.ConnName(), "refused", "listener")
+	p.a.WaitLog("AMQ9999E", "A.B", "ended abnormally")
 	p.a.Restart()
-	p.a.WaitFor(chstatus, "STATUS(RETRYING)")
+	p.a.WaitFor(chstatus, "STATUS(RETRYING)", "BYTSSENT(0)", "XQTIME(0,0)", "NETTIME(0,0)")
 	p.b.Start()
 	p.delivered("late")
 }

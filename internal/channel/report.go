@@ -75,6 +75,9 @@ func (a *agent) reportEnd(f *failure, qualifier int32) {
 		ev = p.event(mqi.MQRC_CHANNEL_STOPPED_BY_USER, mqi.MQRQ_CHANNEL_STOPPED_DISABLED)
 	case !f.normal():
 		a.ch.totals.failures.Add(1)
+		if f.id != endedAbnormally.id { // alerts watch for this one identifier, whatever the cause
+			a.e.logf(p, endedAbnormally.id, "ended abnormally; the preceding entry has the cause")
+		}
 		number, _ := strconv.ParseInt(f.id[3:7], 16, 32) // AMQ9202 is X'20009202'
 		ev.Qualifier, ev.ErrorID, ev.AuxStrings[0] = qualifier, 0x20000000|int32(number), f.cause
 	}

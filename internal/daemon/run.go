@@ -400,6 +400,7 @@ func (d *daemon) ready() {
 		d.log.Info().Str("address", d.httpAddr).Msg("Started web server")
 	}
 	d.log.Info().Msgf("Started queue manager %s", d.opt.Name)
+	d.log.Info().Str(obs.FieldAMQ, "AMQ8003I").Msgf("queue manager %s started using V%s", d.opt.Name, VRMF)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
 		Msgf("queue manager %s is ready", d.opt.Name)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)

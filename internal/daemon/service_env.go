@@ -3,7 +3,9 @@ package daemon
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -29,8 +31,14 @@ func (h *services) environment() (map[string]string, error) {
 	return env, nil
 }
 
+var qmgrsBelowDataPath = regexp.MustCompile(`\+MQ_DATA_PATH\+/*qmgrs/`)
+
 // replaceInserts replaces the inserts that the core does not know. Unknown ones stay as they are.
 func (h *services) replaceInserts(text, service string, env map[string]string) string {
+	// IBM MQ keeps queue managers in qmgrs below the data path. A directory of that name that the site has created still applies.
+	if _, err := os.Stat(filepath.Join(filepath.Dir(h.dir), "qmgrs", filepath.Base(h.dir))); err != nil {
+		text = qmgrsBelowDataPath.ReplaceAllLiteralString(text, "+MQ_DATA_PATH+/")
+	}
 	return attr.ReplaceInserts(text, func(word string) (string, bool) {
 		switch {
 		case word == "MQ_SERVICE_NAME":

@@ -36,7 +36,7 @@ export async function loadErrors(queue, senders) {
   await Promise.all(retrying.map(async c => {
     /** @type {{entries: {id: string, text: string}[]}} */
     const { entries } = await get('qmgrd/log', { match: `channel ${c.name} `, problems: 'yes', limit: 10 });
-    c.error = entries.find(e => e.id.endsWith('E') && !e.text.includes('more such entries'));
+    c.error = entries.find(e => e.id.endsWith('E') && !/more such entries|the preceding entry has the cause/.test(e.text));
   }));
 }
 
