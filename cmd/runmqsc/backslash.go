@@ -27,6 +27,7 @@ const shellHelp = `\table [on|off]            show one row per object
 \system on|off             show or hide SYSTEM objects in tables
 \pager on|off              pause long replies after each screen
 \watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
+\tree [TOPIC]              draw a branch of the topic tree, with what keeps each topic
 \i FILE                    run a script
 \?                         show this list; ? alone explains MQSC
 \q                         quit
@@ -86,6 +87,8 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	case name == "filter":
 		err = v.addFilter(arg)
 		v.on = v.on || err == nil
+	case name == "tree":
+		s.paged(tt, func() { err = s.tree(ctx, arg) })
 	case name == "watch":
 		err = s.watch(ctx, arg)
 	case name == "i" && arg != "":
@@ -175,14 +178,20 @@ func (s *session) hintCase(command string) {
 	if m[2] == "" {
 		name = strings.ToUpper(name)
 	}
-	first, hint := string([]rune(name)[:1]), ""
-	for _, other := range append(s.names(object, strings.ToUpper(first)), s.names(object, strings.ToLower(first))...) {
+	first, hint, q := string([]rune(name)[:1]), "", mqsc.NameQuery{Prefix: name, AnyCase: true}
+	patterns := []string{strings.ToUpper(first) + "*", strings.ToLower(first) + "*"}
+	if listedBy[object] == "TPSTATUS" {
+		patterns = []string{name[:strings.LastIndexByte(name, '/')+1] + "+"}
+	}
+	var others []string
+	for _, pattern := range patterns {
+		others = append(others, s.displayNames(object, pattern, q).Names...)
+	}
+	for _, other := range others {
 		if other == name {
 			return
 		}
-		if strings.EqualFold(other, name) {
-			hint = spell(other, needsQuotes(other))
-		}
+		hint = spell(other, needsQuotes(other))
 	}
 	if hint != "" {
 		fmt.Fprintf(s.err, "Did you mean %s? Names without quotes are folded to upper case.\n", hint)

@@ -27,6 +27,7 @@ func TestTablesAtATerminal(t *testing.T) {
 	s.enter("dis ql(*)", "The reply has no CURDEPTH")
 	s.enter(`\table off`, "Tables are off.")
 	s.enter("dis ql(*)", "AMQ8409I")
+	s.enter(`\tree a/b`, `\tree a/b: `)
 	s.enter(`\nonsense`, "is not valid")
 }
 

@@ -11,22 +11,18 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
-const (
-	namesWait = 2 * time.Second // for the queue manager's reply
-	maxListed = 200
-)
+const namesWait = 2 * time.Second // for the queue manager's reply
 
 // completer completes keywords through readline, which can only append. It completes a name by rewriting the line,
 // because the name may need a quote in front of it, or another case.
 type completer struct {
-	names func(object, prefix string) []string
-	list  func(names []string)
+	names func(object, prefix string) mqsc.NameList
+	list  func(mqsc.NameList)
 
 	rewritten []rune // the line that OnChange is to show
 	cursor    int
@@ -61,7 +57,7 @@ var namedBy = map[string]string{
 	"TOPICSTR": "TPSTATUS", "CONN": "CONN",
 }
 
-var openValue = regexp.MustCompile(`(\w+)\s*\(\s*(?:'[^']*|[^'()\s]*)$`)
+var openValue = regexp.MustCompile(`(\w+)\s*\(\s*(?:'(?:[^']|'')*|[^'()\s]*)$`)
 
 // completion is mqsc.Complete, with names also for the values that name objects.
 func completion(text string) mqsc.Completion {
@@ -91,10 +87,11 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 		return
 	}
 	prefix := strings.ReplaceAll(got.Prefix, "''", "'")
-	names := c.names(got.Names, prefix)
-	if upper := strings.ToUpper(prefix); upper != prefix && (!quoted || len(names) == 0) {
-		names = append(c.names(got.Names, upper), names...)
+	found := c.names(got.Names, prefix)
+	if upper := strings.ToUpper(prefix); upper != prefix && (!quoted || len(found.Names) == 0) {
+		found = join(c.names(got.Names, upper), found)
 	}
+	names := found.Names
 	if len(names) == 0 {
 		return
 	}
@@ -106,7 +103,7 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 	case len(names) == 1:
 		head += spell(common, quoted)
 	case len(common) <= len(prefix):
-		c.list(names)
+		c.list(found)
 		return
 	case quoted && after == "":
 		head += strings.TrimSuffix(spell(common, true), "'")
@@ -116,6 +113,10 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 		head += common
 	}
 	c.rewritten, c.cursor = []rune(head+after), utf8.RuneCountInString(head)
+}
+
+func join(a, b mqsc.NameList) mqsc.NameList {
+	return mqsc.NameList{Names: slices.Concat(a.Names, b.Names), Omitted: a.Omitted + b.Omitted}
 }
 
 var plainName = regexp.MustCompile(`^[A-Z0-9._/%]+$`)
@@ -142,10 +143,10 @@ func commonPrefix(names []string) string {
 }
 
 // columns lays out names as they must be typed, in rows no wider than width.
-func columns(names []string, width int) string {
+func columns(list mqsc.NameList, width int) string {
 	var cells []string
 	cell := 0
-	for _, name := range names[:min(len(names), maxListed)] {
+	for _, name := range list.Names[:min(len(list.Names), mqsc.MaxNames)] {
 		text := spell(name, needsQuotes(name))
 		cells, cell = append(cells, text), max(cell, utf8.RuneCountInString(text)+2)
 	}
@@ -156,7 +157,7 @@ func columns(names []string, width int) string {
 		}
 		fmt.Fprintln(&out, row[len(row)-1])
 	}
-	if more := len(names) - len(cells); more > 0 {
+	if more := len(list.Names) + list.Omitted - len(cells); more > 0 {
 		fmt.Fprintf(&out, "and %d more\n", more)
 	}
 	return out.String()
@@ -167,39 +168,51 @@ var listedBy = map[string]string{
 	"QLOCAL": "QLOCAL", "QALIAS": "QALIAS", "QREMOTE": "QREMOTE", "QMODEL": "QMODEL", "QUEUE": "QUEUE", "QSTATUS": "QLOCAL",
 	"CHANNEL": "CHANNEL", "CHSTATUS": "CHANNEL", "TOPIC": "TOPIC", "SUB": "SUB", "SBSTATUS": "SUB", "PROCESS": "PROCESS",
 	"NAMELIST": "NAMELIST", "LISTENER": "LISTENER", "LSSTATUS": "LISTENER", "SERVICE": "SERVICE", "SVSTATUS": "SERVICE",
-	"AUTHINFO": "AUTHINFO", "COMMINFO": "COMMINFO", "TPSTATUS": "TPSTATUS", "CONN": "CONN",
+	"AUTHINFO": "AUTHINFO", "COMMINFO": "COMMINFO", "TPSTATUS": "TPSTATUS", "TOPICSTR": "TPSTATUS", "CONN": "CONN",
 }
 
-// names asks the queue manager for the names that begin with a prefix. It leaves out those that a terminal cannot show.
-func (s *session) names(object, prefix string) (names []string) {
+// names asks the queue manager for the names that begin with a prefix.
+func (s *session) names(object, prefix string) mqsc.NameList {
+	q := mqsc.NameQuery{Prefix: prefix}
+	if listedBy[object] != "TPSTATUS" {
+		return s.displayNames(object, prefix+"*", q)
+	}
+	// Topics are completed one level at a time, because a branch can have millions. A single match is not final if it has children.
+	level := s.displayNames(object, prefix[:strings.LastIndexByte(prefix, '/')+1]+"+", q)
+	if len(level.Names) == 1 {
+		return join(level, s.displayNames(object, level.Names[0]+"/+", q))
+	}
+	return level
+}
+
+// displayNames runs the DISPLAY that lists a kind of object, and has the queue manager select the names.
+func (s *session) displayNames(object, pattern string, q mqsc.NameQuery) mqsc.NameList {
 	if object = listedBy[object]; object == "" {
-		return nil
+		return mqsc.NameList{}
+	}
+	switch q.Key = object; {
+	case object == "TPSTATUS":
+		q.Key = "TOPICSTR"
+	case object == "CONN":
+		pattern = "*"
+	case object[0] == 'Q':
+		q.Key = "QUEUE"
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), namesWait)
 	defer cancel()
 	var out bytes.Buffer
-	pattern, key := spell(prefix+"*", true), strings.ToLower(object)
-	switch {
-	case object == "TPSTATUS": // the branch that holds the prefix
-		pattern, key = spell(prefix[:strings.LastIndexByte(prefix, '/')+1]+"#", true), "topicstr"
-	case object == "CONN":
-		pattern = "*"
-	case key[0] == 'q':
-		key = "queue"
+	command := fmt.Sprintf("DISPLAY %s(%s)\n", object, spell(pattern, pattern != "*"))
+	_, err := s.door.script(ctx, strings.NewReader(command), &out, mqsc.RunOptions{JSON: true, Names: q}, 0)
+	var reply struct {
+		mqsc.NameList
+		Objects []map[string]any // from an earlier release, which ignores the query
 	}
-	command := fmt.Sprintf("DISPLAY %s(%s)\n", object, pattern)
-	if _, err := s.door.script(ctx, strings.NewReader(command), &out, mqsc.RunOptions{JSON: true}, 0); err != nil {
-		return nil
+	if err != nil || json.Unmarshal(out.Bytes(), &reply) != nil || reply.Objects == nil {
+		return reply.NameList
 	}
-	var reply struct{ Objects []map[string]any }
-	if json.Unmarshal(out.Bytes(), &reply) != nil {
-		return nil
+	names := make([]string, len(reply.Objects))
+	for i, o := range reply.Objects {
+		names[i], _ = o[strings.ToLower(q.Key)].(string)
 	}
-	for _, o := range reply.Objects {
-		if name, _ := o[key].(string); name != "" && strings.HasPrefix(name, prefix) && !strings.ContainsFunc(name, unicode.IsControl) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return q.Select(names)
 }

@@ -13,8 +13,8 @@ import (
 
 // tab presses Tab at the | in a line, or at its end. It returns the new line and the names that were listed.
 func tab(names []string, line string) (result string, listed []string) {
-	c := completer{list: func(names []string) { listed = names }, names: func(_, prefix string) []string {
-		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, prefix) })
+	c := completer{list: func(l mqsc.NameList) { listed = l.Names }, names: func(_, prefix string) mqsc.NameList {
+		return mqsc.NameQuery{Prefix: prefix}.Select(slices.Clone(names))
 	}}
 	before, after, _ := strings.Cut(line, "|")
 	c.complete("", []rune(before+after), len([]rune(before)))
@@ -39,7 +39,7 @@ func TestNamesComeFromTheQueueManager(t *testing.T) {
 	serve(t, dir, "QM1", &fakeExec{}, nil)
 	s := &session{f: &flags{}, door: newDoor(paths.Socket(dir, "QM1"), "QM1")}
 	defer s.door.close()
-	if got := s.names("QSTATUS", "APP"); !slices.Equal(got, []string{"APP.A", "APP.B"}) {
+	if got := s.names("QSTATUS", "APP").Names; !slices.Equal(got, []string{"APP.A", "APP.B"}) {
 		t.Errorf("got %q", got)
 	}
 }

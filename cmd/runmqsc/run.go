@@ -202,7 +202,7 @@ func (s *session) unavailable(err error) int {
 		return s.refuse(m.ID + ": " + m.Text())
 	}
 	if no != nil && no.unreachable { // monitors test for AMQ9202E; scripts for earlier releases test for the line that follows
-		fmt.Fprintln(s.out, map[bool]string{false: "AMQ9202E", true: "AMQ9202"}[plainIDs()]+": The remote host is not available.")
+		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ9202E"}, plainIDs()))
 	}
 	fmt.Fprintf(s.out, "%s\n\n", mqsc.MessageLine(m, plainIDs()))
 	mqsc.WriteSummary(s.out, mqsc.Result{})

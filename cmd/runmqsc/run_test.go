@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/url"
 	"os"
@@ -82,15 +83,28 @@ func serve(t *testing.T, dir, qm string, ex mqsc.Executor, check func(*http.Requ
 		if err := http.NewResponseController(w).EnableFullDuplex(); err != nil {
 			t.Error(err)
 		}
+		// As in package web. END leaves the end of the body unread; net/http would read it after the handler, start its background
+		// read, and panic when it also reads the next request of a connection that stays open.
+		w.Header().Set("Connection", "close")
 		w.Header().Set("Trailer", mqsc.TrailerNames)
 		res, err := mqsc.Run(r.Context(), r.Body, w, ex, o)
 		if err == nil {
 			res.SetTrailers(w.Header().Set)
 		}
 	}
-	srv := &http.Server{Handler: http.HandlerFunc(h), ReadHeaderTimeout: time.Minute}
+	srv := &http.Server{Handler: http.HandlerFunc(h), ReadHeaderTimeout: time.Minute, ErrorLog: log.New(failOnPanic{t}, "", 0)}
 	go func() { _ = srv.Serve(l) }()
 	t.Cleanup(func() { srv.Close() })
+}
+
+// failOnPanic is a server's error log. net/http recovers from a panic and only logs it.
+type failOnPanic struct{ t *testing.T }
+
+func (f failOnPanic) Write(entry []byte) (int, error) {
+	if bytes.Contains(entry, []byte("panic")) {
+		f.t.Errorf("%s", entry)
+	}
+	return len(entry), nil
 }
 
 func call(in string, args ...string) (code int, out, errOut string) {

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 
 	"github.com/chzyer/readline"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 // lineReader is what the interactive loop needs of a terminal.
@@ -93,7 +95,7 @@ func (t *terminal) width() int {
 }
 
 // list prints names in columns above the line that is being edited.
-func (t *terminal) list(names []string) { fmt.Fprint(t.rl.Stdout(), columns(names, t.width())) }
+func (t *terminal) list(names mqsc.NameList) { fmt.Fprint(t.rl.Stdout(), columns(names, t.width())) }
 
 func (t *terminal) enterRaw() error {
 	state, err := readline.MakeRaw(t.fd)

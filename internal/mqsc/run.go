@@ -43,6 +43,7 @@ type RunOptions struct {
 	JSON        bool   // a JSON object for each command instead of the report
 	PlainIDs    bool   // message ids without their severity letter: AMQ8006
 	Each        Watcher
+	Names       NameQuery // with a Key, each reply is written as a NameList
 }
 
 // Watcher is told of every command of a run in order: reply when it was executed, serr when it could not be read. Its error
@@ -280,6 +281,9 @@ func (r *runner) reply(e entry) error {
 		if err := r.o.Each.Command(e.src, reply, nil); err != nil {
 			return err
 		}
+	}
+	if r.o.Names.Key != "" {
+		return r.writeNames(reply)
 	}
 	if r.o.JSON {
 		_, err := r.w.WriteString(jsonReply(e.src, e.cmd, reply))

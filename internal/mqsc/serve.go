@@ -23,13 +23,15 @@ const (
 // TrailerNames is what the Trailer header of the response announces.
 var TrailerNames = strings.Join([]string{TrailerCommands, TrailerSyntaxErrors, TrailerFailed, TrailerEnded}, ", ")
 
-// OptionsOf reads the options of a request: echo=no, first=N, summary=no, json=yes, verify=yes, plainids=yes.
+// OptionsOf reads the options of a request: echo=no, first=N, summary=no, json=yes, verify=yes, plainids=yes,
+// names=KEY, prefix=TEXT, anycase=yes.
 func OptionsOf(q url.Values) (RunOptions, error) {
-	o := RunOptions{Echo: true, Summary: true, FirstNumber: 1}
+	o := RunOptions{Echo: true, Summary: true, FirstNumber: 1, Names: NameQuery{Key: strings.ToUpper(q.Get("names")), Prefix: q.Get("prefix")}}
 	for _, p := range []struct {
 		key string
 		to  *bool
-	}{{"echo", &o.Echo}, {"summary", &o.Summary}, {"json", &o.JSON}, {"verify", &o.Verify}, {"plainids", &o.PlainIDs}} {
+	}{{"echo", &o.Echo}, {"summary", &o.Summary}, {"json", &o.JSON}, {"verify", &o.Verify}, {"plainids", &o.PlainIDs},
+		{"anycase", &o.Names.AnyCase}} {
 		switch v := q.Get(p.key); strings.ToLower(v) {
 		case "":
 		case "yes":
@@ -67,6 +69,13 @@ func (o RunOptions) Query() url.Values {
 	}
 	if o.PlainIDs {
 		q.Set("plainids", "yes")
+	}
+	if o.Names.Key != "" {
+		q.Set("names", o.Names.Key)
+		q.Set("prefix", o.Names.Prefix)
+	}
+	if o.Names.AnyCase {
+		q.Set("anycase", "yes")
 	}
 	if o.FirstNumber > 1 {
 		q.Set("first", strconv.Itoa(o.FirstNumber))

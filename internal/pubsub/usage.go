@@ -22,6 +22,10 @@ type Usage struct {
 
 	Unused   bool      `json:"unused,omitempty"`
 	RemoveAt time.Time `json:"removeAt,omitzero"` // zero while in use, and with TREELIFE(0)
+
+	// The fields above in words, set by Level.Explain.
+	KeptBy  []string `json:"keptBy,omitempty"`
+	Removal string   `json:"removal,omitempty"` // of an unused topic
 }
 
 // SubUsage is a subscription that keeps a topic in use.

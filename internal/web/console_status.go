@@ -77,6 +77,7 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 	if !found {
 		return refuse("MQWB0130E", "topic %s is not in the topic tree", clip(q.Get("topic")))
 	}
+	level.Explain(s.opt.Clock.Now())
 	page := topicPage{Level: level, Time: s.opt.Clock.Now().UnixMilli(), TreeLife: int(m.QmgrDef().Int("TREELIFE"))}
 	page.Topics, page.Subscriptions = m.TreeCounts()
 	writeJSON(w, http.StatusOK, page)

@@ -1,0 +1,140 @@
+package main
+
+// \tree draws a branch of the topic tree from the route that the web console uses.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+)
+
+// Limits of one drawing. The topics that they leave out are counted.
+const (
+	maxTreeChildren = 50
+	maxTreeTopics   = 1000
+	maxTreeDepth    = 20
+)
+
+type topicUsage struct {
+	Topic    string
+	Children int
+	KeptBy   []string
+	Removal  string
+}
+
+type topicLevel struct {
+	Self     topicUsage
+	Children []topicUsage
+}
+
+var errNoTopic = errors.New("no such topic in the topic tree; topic strings are case-sensitive and take no wildcards here")
+
+// topicLevel fetches a topic and its first children. A nil topic is the root.
+func (d *door) topicLevel(ctx context.Context, topic *string) (level topicLevel, err error) {
+	query := url.Values{"limit": {strconv.Itoa(maxTreeChildren)}}
+	if topic != nil {
+		query.Set("topic", *topic)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://qmgrd/qmgrd/topics?"+query.Encode(), nil)
+	if err != nil {
+		return level, err
+	}
+	if d.user != "" {
+		req.SetBasicAuth(d.user, d.password)
+	}
+	resp, err := d.http.Do(req)
+	if err != nil {
+		return level, cmp.Or(ctx.Err(), fmt.Errorf("queue manager %s is not available", d.qmgr))
+	}
+	defer resp.Body.Close()
+	switch resp.StatusCode {
+	case http.StatusOK:
+		err = json.NewDecoder(resp.Body).Decode(&level)
+		return level, err
+	case http.StatusNotFound:
+		return level, errNoTopic
+	}
+	return level, refusal(resp)
+}
+
+// tree draws the branch at a topic string, which may be quoted and may end in /#. Without one it draws the whole tree.
+func (s *session) tree(ctx context.Context, arg string) error {
+	d, ok := s.door.(*door)
+	if !ok || d.target != "" {
+		return errors.New(`\tree needs a local queue manager; use DISPLAY TPSTATUS`)
+	}
+	if len(arg) > 1 && arg[0] == '\'' && arg[len(arg)-1] == '\'' {
+		arg = strings.ReplaceAll(arg[1:len(arg)-1], "''", "'")
+	}
+	var topic *string
+	if arg != "" && arg != "#" {
+		arg = strings.TrimSuffix(arg, "/#")
+		topic = &arg
+	}
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	level, err := d.topicLevel(ctx, topic)
+	if err == nil {
+		drawing := treeDrawing{door: d, out: s.out}
+		drawing.line("", cmp.Or(arg, "(root)"), level.Self)
+		err = drawing.children(ctx, level, "", 1)
+	}
+	if err != nil {
+		return fmt.Errorf(`\tree %s: %w`, arg, err)
+	}
+	return nil
+}
+
+type treeDrawing struct {
+	door  *door
+	out   io.Writer
+	drawn int
+}
+
+func (t *treeDrawing) line(branch, name string, u topicUsage) {
+	t.drawn++
+	note := ""
+	if len(u.KeptBy) > 0 {
+		note = "kept by " + strings.Join(u.KeptBy, ", ")
+	} else if u.Removal != "" {
+		note = "unused, " + u.Removal
+	}
+	fmt.Fprintln(t.out, branch+cellText(name+"  "+note))
+}
+
+func (t *treeDrawing) children(ctx context.Context, level topicLevel, indent string, depth int) error {
+	left := level.Self.Children
+	for _, child := range level.Children {
+		if t.drawn >= maxTreeTopics || depth > maxTreeDepth {
+			break
+		}
+		branch, below := "├─ ", "│  "
+		if left--; left == 0 {
+			branch, below = "└─ ", "   "
+		}
+		t.line(indent+branch, cmp.Or(child.Topic[strings.LastIndexByte(child.Topic, '/')+1:], "''"), child)
+		if child.Children == 0 {
+			continue
+		}
+		next, err := t.door.topicLevel(ctx, &child.Topic)
+		if err == nil {
+			err = t.children(ctx, next, indent+below, depth+1)
+		}
+		if err != nil && !errors.Is(err, errNoTopic) { // it may have been removed meanwhile
+			return err
+		}
+	}
+	if left > 0 {
+		fmt.Fprintf(t.out, "%s└─ (%d more)\n", indent, left)
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package pubsub
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Explain fills KeptBy and Removal of each topic in the page.
+func (l *Level) Explain(now time.Time) {
+	l.Self.explain(now)
+	for i := range l.Children {
+		l.Children[i].explain(now)
+	}
+}
+
+func (u *Usage) explain(now time.Time) {
+	add := func(format string, args ...any) { u.KeptBy = append(u.KeptBy, fmt.Sprintf(format, args...)) }
+	until := func(t time.Time) time.Duration { return max(t.Sub(now), 0).Round(time.Second) }
+	if u.Object != "" {
+		add("topic object %s", u.Object)
+	}
+	if u.Retained && u.RetainedUntil.IsZero() {
+		add("retained publication")
+	} else if u.Retained {
+		add("retained publication (expires in %v)", until(u.RetainedUntil))
+	}
+	for _, conn := range u.Connections {
+		add("publisher CONN(%s)", conn[max(len(conn)-connDigits, 0):])
+	}
+	if more := u.Publishers - len(u.Connections); more > 0 {
+		add("%s", counted(more, "more publisher"))
+	}
+	for _, s := range u.Subscriptions {
+		add("%s", s.describe(u.Topic))
+	}
+	if more := u.Subscribers - len(u.Subscriptions); more > 0 {
+		add("%s", counted(more, "more subscription"))
+	}
+	if u.Children > 0 {
+		add("%s below", counted(u.Children, "topic"))
+	}
+	if !u.RemoveAt.IsZero() {
+		u.Removal = fmt.Sprintf("removed in %v", until(u.RemoveAt))
+	} else if u.Unused {
+		u.Removal = "removed at the next restart, because TREELIFE is 0"
+	}
+}
+
+// connDigits is the part of a connection identifier that DISPLAY CONN takes.
+const connDigits = 16
+
+func (s SubUsage) describe(topic string) string {
+	var words []string
+	if s.Durable {
+		words = append(words, "durable")
+	}
+	if words = append(words, "subscription"); s.Name != "" {
+		words = append(words, "'"+s.Name+"'")
+	}
+	if s.Filter != topic {
+		words = append(words, "to '"+s.Filter+"'")
+	}
+	if !s.Open {
+		words = append(words, "(not open)")
+	}
+	return strings.Join(words, " ")
+}
+
+func counted(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}
