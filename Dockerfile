@@ -8,9 +8,11 @@ RUN make build BIN=/usr/bin VERSION="$VERSION" \
  && cp --remove-destination /usr/bin/qmgrd /usr/bin/runmqsc /image/usr/bin/ \
  && cp LICENSE /image/ \
  && packaging/notices >/image/THIRD-PARTY-NOTICES \
- && mkdir -p /image/etc/mqm /image/mnt/mqm /image/opt/mqm /image/run /image/var \
+ && mkdir -p /image/etc/mqm /image/mnt/mqm /image/opt/mqm/samp /image/run /image/var \
  && ln -s ../run /image/var/run \
  && chmod 1777 /image/mnt/mqm \
+ && cp cmd/qmgrd/setmqenv.sh /image/usr/bin/setmqenv \
+ && ln -s ../bin /image/opt/mqm/samp/bin \
  && ln -s /usr/bin /image/opt/mqm/bin
 
 FROM scratch

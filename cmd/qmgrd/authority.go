@@ -218,6 +218,9 @@ func (e *env) showAuthority(args []string, dir func(*parsed) (string, string, er
 	if err != nil {
 		return err
 	}
+	if t.remove || len(t.words) > 0 {
+		return usageError(errors.New("dspmqaut changes no authority; use setmqaut"))
+	}
 	for _, who := range t.who {
 		list, err := t.cl.authList(e.ctx, "DISPLAY ENTAUTH "+strings.Replace(t.where, "PROFILE(", "OBJNAME(", 1)+" "+who)
 		if err != nil {

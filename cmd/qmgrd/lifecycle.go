@@ -448,7 +448,7 @@ func (e *env) remove(dir, qm string, force bool) error {
 }
 
 func (e *env) exportCmd() *cobra.Command {
-	var all, mqOnly bool
+	var all, mqOnly, ccdt bool
 	var file string
 	c := &cobra.Command{Use: "export QM", Short: "print the object definitions as MQSC",
 		Args: cobra.ExactArgs(1),
@@ -457,15 +457,20 @@ func (e *env) exportCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if ccdt {
+				return e.exportCCDT(dir, args[0], file)
+			}
 			return e.export(dir, args[0], all, mqOnly, file)
 		}}
 	c.Flags().BoolVar(&all, "all", false, "include all attributes and the SYSTEM objects")
 	c.Flags().BoolVar(&mqOnly, "mq-only", false, "omit commands that only qmgrd supports")
+	c.Flags().BoolVar(&ccdt, "ccdt", false, "print the CLNTCONN channels as a JSON channel definition table instead")
+	c.MarkFlagsMutuallyExclusive("ccdt", "all")
+	c.MarkFlagsMutuallyExclusive("ccdt", "mq-only")
 	c.Flags().StringVarP(&file, "output", "o", "", "write to `file`")
 	return c
 }
 
-// export writes to a file under another name first, so that a failure leaves the old one.
 func (e *env) export(dir, qm string, all, mqOnly bool, file string) error {
 	cl, err := connect(dir, qm)
 	if err != nil {
@@ -480,12 +485,17 @@ func (e *env) export(dir, qm string, all, mqOnly bool, file string) error {
 	if file == "" {
 		return e.printScript(resp.Body)
 	}
+	return replaceExport(file, resp.Body, 0o640)
+}
+
+// replaceExport writes to a file under another name first, so that a failure leaves the old one.
+func replaceExport(file string, from io.Reader, mode os.FileMode) error {
 	f, err := os.CreateTemp(filepath.Dir(file), ".export-")
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, resp.Body)
-	if err = errors.Join(err, f.Chmod(0o640), f.Close()); err == nil {
+	_, err = io.Copy(f, from)
+	if err = errors.Join(err, f.Chmod(mode), f.Close()); err == nil {
 		err = os.Rename(f.Name(), file)
 	}
 	if err != nil {

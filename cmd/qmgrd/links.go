@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"syscall"
 
@@ -35,6 +36,9 @@ var programs = map[string]program{
 	"amqsput":      {(*env).amqsput},
 	"amqsget":      {(*env).amqsget},
 	"amqsbcg":      {(*env).amqsbcg},
+	"amqsputc":     {(*env).amqsputc},
+	"amqsgetc":     {(*env).amqsgetc},
+	"amqsbcgc":     {(*env).amqsbcgc},
 	"amqspub":      {(*env).amqspub},
 	"amqsstop":     {(*env).amqsstop},
 	"amqssub":      {(*env).amqssub},
@@ -196,6 +200,9 @@ func (e *env) parseMQ(prog string, flags []mqFlag, args []string) (*parsed, erro
 		if f.quiet {
 			e.stdout, notices = io.Discard, io.Discard
 		}
+		if old, given := p.flags[trimEq(f.name)]; given && old != val && !f.inert && !isRepeatable(prog, trimEq(f.name)) {
+			ignored = append(ignored, trimEq(f.name)+" "+old)
+		}
 		p.flags[trimEq(f.name)] = val
 		p.all[trimEq(f.name)] = append(p.all[trimEq(f.name)], val)
 	}
@@ -203,6 +210,30 @@ func (e *env) parseMQ(prog string, flags []mqFlag, args []string) (*parsed, erro
 		fmt.Fprintf(notices, "%s: option %s is ignored\n", prog, a)
 	}
 	return p, nil
+}
+
+// isRepeatable reports whether a program uses or checks every value of a flag. Of other flags, the last value applies.
+func isRepeatable(prog, flag string) bool {
+	switch prog {
+	case "crtmqm":
+		return flag == "-iv"
+	case "dspmq":
+		return flag == "-o"
+	case "setmqaut", "dspmqaut":
+		return flag == "-p" || flag == "-g"
+	case "dmpmqmsg":
+		return !slices.Contains([]string{"-C", "-a", "-t", "-u", "-w"}, flag)
+	}
+	return false
+}
+
+// warnOverridden reports the flags that have no effect beside another. Earlier releases accepted these combinations.
+func (e *env) warnOverridden(prog string, p *parsed, by string, flags ...string) {
+	for _, flag := range flags {
+		if p.has(by) && p.has(flag) && !p.has("-z") {
+			fmt.Fprintf(e.stderr, "%s: option %s is ignored with %s\n", prog, flag, by)
+		}
+	}
 }
 
 func trimEq(name string) string {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,11 +12,10 @@ import (
 
 const setmqenvHeading = "# Written by qmgrd links. Read this file with the shell's dot command.\n"
 
-// setmqenv sets what IBM's script sets for finding programs. There is one installation, so -s, -m, -n and -p all mean it.
-const setmqenv = setmqenvHeading + `MQ_INSTALLATION_PATH=%s
-case ":$PATH:" in *":$MQ_INSTALLATION_PATH/bin:"*) ;; *) PATH="$MQ_INSTALLATION_PATH/bin:$PATH" ;; esac
-export MQ_INSTALLATION_PATH PATH
-`
+// setmqenv is the script for /opt/mqm, which the image uses unchanged.
+//
+//go:embed setmqenv.sh
+var setmqenv string
 
 // linkPrefix creates IBM's layout in a directory such as /opt/mqm: bin with setmqenv, and samp/bin. It refuses an installation of IBM MQ.
 func (e *env) linkPrefix(prefix string) error {
@@ -44,5 +44,6 @@ func (e *env) linkPrefix(prefix string) error {
 	if err := os.Symlink("../bin", samples); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return os.WriteFile(script, fmt.Appendf(nil, setmqenv, "'"+strings.ReplaceAll(prefix, "'", `'\''`)+"'"), 0o644)
+	quoted := "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
+	return os.WriteFile(script, []byte(strings.Replace(setmqenv, "/opt/mqm", quoted, 1)), 0o644)
 }

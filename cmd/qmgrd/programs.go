@@ -105,6 +105,8 @@ func (e *env) strmqm(args []string) error {
 	if err != nil {
 		return coded(err, strCodes)
 	}
+	e.warnOverridden("strmqm", p, "-e", "-c", "-x")
+	e.warnOverridden("strmqm", p, "-c", "-x")
 	switch {
 	case p.has("-e"):
 		return e.enableLevel(dir, qm, p.flags["-e"])
@@ -246,6 +248,9 @@ func (e *env) dspmq(args []string) error {
 	if err != nil {
 		return usageError(err)
 	}
+	if len(p.args) > 1 || len(p.args) == 1 && p.has("-m") {
+		return usageError(fmt.Errorf("unexpected argument %q", p.args[len(p.args)-1]))
+	}
 	show := map[string]bool{}
 	for _, o := range p.all["-o"] {
 		keys, ok := dspmqShows[strings.ToLower(o)]
@@ -263,7 +268,7 @@ func (e *env) dspmq(args []string) error {
 	if err != nil {
 		return coded(err, nil)
 	}
-	list, err := e.dspmqList(dir, p.flags["-m"])
+	list, err := e.dspmqList(dir, cmp.Or(append(p.args, p.flags["-m"])...))
 	if err != nil {
 		return coded(err, dspCodes)
 	}

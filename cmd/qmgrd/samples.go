@@ -60,13 +60,20 @@ func checkSampleArguments(known []sampleArgument, args []string) error {
 	return nil
 }
 
-// sample finds queue and manager of a command line.
-func (e *env) sample(name string, args []string) (*client, string, error) {
+func checkSampleCommand(name string, args []string) error {
 	if len(args) < 1 {
-		return nil, "", &exitError{code: 99, err: errors.New("the queue or topic name is missing"), usage: true}
+		return &exitError{code: 99, err: errors.New("the queue or topic name is missing"), usage: true}
 	}
 	if err := checkSampleArguments(samples[name].more, args[min(len(args), 2):]); err != nil {
-		return nil, "", &exitError{code: 99, err: err, usage: true}
+		return &exitError{code: 99, err: err, usage: true}
+	}
+	return nil
+}
+
+// sample finds queue and manager of a command line.
+func (e *env) sample(name string, args []string) (*client, string, error) {
+	if err := checkSampleCommand(name, args); err != nil {
+		return nil, "", err
 	}
 	dir, err := paths.DataDir("")
 	if err != nil {

@@ -67,7 +67,7 @@ func (b *tarBuilder) close() error { return errors.Join(b.err, b.Close()) }
 func (r *release) rootLayer(arch string) (v1.Layer, error) {
 	var data bytes.Buffer
 	b := &tarBuilder{Writer: tar.NewWriter(&data), time: r.time}
-	for _, dir := range []string{"dev", "etc", "etc/mqm", "mnt", "opt", "opt/mqm", "proc", "run", "usr", "usr/bin", "var"} {
+	for _, dir := range []string{"dev", "etc", "etc/mqm", "mnt", "opt", "opt/mqm", "opt/mqm/samp", "proc", "run", "usr", "usr/bin", "var"} {
 		b.entry(tar.Header{Name: dir + "/", Mode: 0o755}, nil)
 	}
 	b.entry(tar.Header{Name: "mnt/mqm/", Mode: 0o1777}, nil) // a new volume inherits this, so any uid can use it
@@ -81,6 +81,8 @@ func (r *release) rootLayer(arch string) (v1.Layer, error) {
 		b.symlink("usr/bin/"+name, "qmgrd")
 	}
 	b.symlink("opt/mqm/bin", "../../usr/bin")
+	b.symlink("opt/mqm/samp/bin", "../bin")
+	b.copy(filepath.Join(r.source, "cmd", "qmgrd", "setmqenv.sh"), "usr/bin/setmqenv", 0o644)
 	if err := b.close(); err != nil {
 		return nil, err
 	}

@@ -83,8 +83,16 @@ func parseServer(v string) (server, error) {
 	case len(p[0]) > mqi.MQ_CHANNEL_NAME_LENGTH:
 		return bad("the channel name is too long")
 	}
-	s := server{channel: p[0]}
-	for _, c := range strings.Split(p[2], ",") {
+	addrs, err := Addresses(p[2])
+	if err != nil {
+		return bad(err.Error())
+	}
+	return server{p[0], addrs}, nil
+}
+
+// Addresses converts a CONNAME, a list of host(port), to network addresses.
+func Addresses(connName string) (addrs []string, err error) {
+	for _, c := range strings.Split(connName, ",") {
 		host, port, has := strings.Cut(strings.TrimSpace(c), "(")
 		if !has {
 			port = serverPort + ")"
@@ -92,9 +100,9 @@ func parseServer(v string) (server, error) {
 		port, closed := strings.CutSuffix(port, ")")
 		host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]") // of an IPv6 address
 		if host == "" || strings.ContainsAny(host, "[]") || !closed || port == "" {
-			return bad(c + " is not a valid host(port)")
+			return nil, errors.New(c + " is not a valid host(port)")
 		}
-		s.addrs = append(s.addrs, net.JoinHostPort(host, strings.TrimSpace(port)))
+		addrs = append(addrs, net.JoinHostPort(host, strings.TrimSpace(port)))
 	}
-	return s, nil
+	return addrs, nil
 }
