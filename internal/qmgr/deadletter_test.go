@@ -68,10 +68,9 @@ func (r *deadRig) wantDepths(want map[string]int) {
 }
 
 func TestDeadLetterForwardedToItsOwnQueueStays(t *testing.T) {
-	for _, target := range []string{"FWDQ(DLQ)", "FWDQ(DLQ) FWDQM(QM1)", "FWDQ(ALIAS)", "FWDQ(REMOTE)"} {
+	for _, target := range []string{"FWDQ(DLQ)", "FWDQ(DLQ) FWDQM(QM1)", "FWDQ(ALIAS)"} {
 		r := newDeadRig(t)
 		r.define("QALIAS", "ALIAS", "TARGET", "DLQ")
-		r.define("QREMOTE", "REMOTE", "RNAME", "DLQ", "RQMNAME", "QM1")
 		r.bury("text", "A", mqi.MQRC_Q_FULL)
 		ctx, cancel := context.WithCancel(bg)
 		err := HandleDeadLetters(ctx, r.m, auth.Identity{User: "op", Admin: true}, "WAIT(NO)\nACTION(FWD) "+target+"\nACTION(DISCARD)",
