@@ -521,8 +521,8 @@ func TestReadAheadWithSeveralListeners(t *testing.T) {
 	}
 }
 
-// A listener that has run dry may ask twice before the next messages reach it. Neither request is for the persistent message
-// behind them.
+// A listener with an empty buffer may ask twice before the next messages reach it. Neither request is for the persistent message
+// after them.
 func TestRepeatedLateRequestLeavesThePersistentMessage(t *testing.T) {
 	r := startReading(t, mqi.MQGMO_SYNCPOINT_IF_PERSISTENT)
 	r.puts("abC")

@@ -192,12 +192,12 @@ func (c *conv) forgetUnknown(st *stream, rc mqi.RC) {
 	}
 }
 
-// ask notes whether somebody waits for what a request asks for. What he waits for may have been sent while his request was on its
-// way: crossed. Then he gets that, and a message more would be one that nobody waits for. A client that does not count what it has
-// got is believed the second time. One that counts may send a late request twice: it must also have reported the bytes of all messages.
+// ask notes whether the application waits for a message. A request has crossed if a message was sent while it was in transit; that
+// message answers it. Some clients do not count messages, so a second such request is served if its count is 0 or the client has
+// reported all bytes. Otherwise it is a repetition: IBM's client may send one request twice.
 func (st *stream) ask(waits, confirm bool) (crossed bool) {
-	believed := st.doubt && (st.ahead == 0 || st.req.GlobalIndex == 0)
-	crossed = st.index > 0 && st.req.GlobalIndex-st.last < 0 && !believed
+	served := st.doubt && (st.ahead == 0 || st.req.GlobalIndex == 0)
+	crossed = st.index > 0 && st.req.GlobalIndex-st.last < 0 && !served
 	st.asked, st.hint = waits && !crossed && (confirm || !st.vain), 0
 	st.doubt = st.doubt || waits && crossed
 	st.vain = st.vain && !waits

@@ -126,7 +126,7 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 		return nil
 	}
 	x.m.access.CompleteGroups(x.ctx, who)
-	n, made := x.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), who)
+	n, made, _ := x.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), who)
 	if n == nil { // nobody knows yet where that leads
 		n = &access.Need{Type: "RQMNAME", Name: d.Get("DESTQMGR"), Auth: auth.Put}
 	}

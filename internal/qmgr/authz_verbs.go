@@ -317,7 +317,10 @@ func (s *subscribing) mayUseDest(d *Def) error {
 		return err
 	}
 	c.m.access.CompleteGroups(c.lookupContext(), id)
-	n, made := c.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), id)
+	n, made, outage := c.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), id)
+	if outage != 0 {
+		return mqi.E("MQSUB", d.Get("DEST"), outage)
+	}
 	if n == nil || made.by(id.User) {
 		return nil // nobody can put there: resumedQueue says so; or it is his own
 	}

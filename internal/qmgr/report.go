@@ -16,7 +16,7 @@ type report struct {
 
 	who     *auth.Identity // whose authority it needs; nil: the user's in its context
 	more    auth.Auth      // beside PUT
-	checked bool           // by who made it
+	checked bool           // its authority has been checked, and suffices
 
 	held   bool   // it comes from the staging queue
 	outage mqi.RC // why a held report must stay there

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -54,13 +55,17 @@ func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
 	if who == nil {
 		who = m.access.ContextIdentity(r.head.MD.UserIdentifier)
 	}
-	n, made := m.reportNeed(r.queue, r.qmgr, who)
-	if n == nil || r.more == 0 && made.by(who.User) {
+	n, made, outage := m.reportNeed(r.queue, r.qmgr, who)
+	if n == nil {
+		r.checked = who.Admin
+		return outage
+	}
+	if r.checked = r.more == 0 && made.by(who.User); r.checked {
 		return 0
 	}
 	n.Auth |= r.more
 	lacks, by := m.access.Missing(who, n)
-	if lacks == 0 {
+	if r.checked = lacks == 0; r.checked {
 		return 0
 	}
 	if who.GroupsUnknown {
@@ -82,24 +87,28 @@ func (m *Manager) awaitPutFor(ctx context.Context, op string, r *report) mqi.RC 
 }
 
 // reportNeed is the authority that a put by these names needs, and who made the queue; nil when nothing can be put there.
-func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (*access.Need, *maker) {
+// outage is not 0 if the names cannot be resolved until the queue-sharing group returns. The caller must then grant nothing.
+func (m *Manager) reportNeed(qName, qmName string, who *auth.Identity) (_ *access.Need, _ *maker, outage mqi.RC) {
 	if who.Admin {
-		return nil, nil
+		return nil, nil, 0
 	}
 	r, rc := m.resolveTarget(qmName, qName)
+	if mover.Classify(rc) == mover.Outage {
+		return nil, nil, rc
+	}
 	if rc != 0 || r.base == nil {
-		return nil, nil
+		return nil, nil, 0
 	}
 	if r.remote && qmName != "" && qmName != m.opt.Name {
 		if m.checksQmgrName(r, qmName, who) {
-			return &access.Need{Type: "RQMNAME", Name: qmName, Auth: auth.Put}, nil
+			return &access.Need{Type: "RQMNAME", Name: qmName, Auth: auth.Put}, nil, 0
 		}
-		return &access.Need{Type: "QUEUE", Name: r.base.Name, Auth: auth.Put}, nil
+		return &access.Need{Type: "QUEUE", Name: r.base.Name, Auth: auth.Put}, nil, 0
 	}
 	if r.path[0].standIn {
-		return &access.Need{Type: "QUEUE", Name: m.standInProfile(r, who), Auth: auth.Put}, nil
+		return &access.Need{Type: "QUEUE", Name: m.standInProfile(r, who), Auth: auth.Put}, nil, 0
 	}
-	return &access.Need{Type: "QUEUE", Name: r.path[0].Name, Auth: auth.Put}, r.path[0].made.Load()
+	return &access.Need{Type: "QUEUE", Name: r.path[0].Name, Auth: auth.Put}, r.path[0].made.Load(), 0
 }
 
 // publishedReports leaves of the reports that a publication asks for those that its publisher may have: the copies carry the
@@ -130,7 +139,7 @@ func (m *Manager) sendReport(u *uow, r *report) {
 		if rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body); r.holdForGroup(m, u, rc) {
 			return
 		}
-	case rc == mqi.MQRC_SECURITY_ERROR && m.holdReport(u, r):
+	case rc == mqi.MQRC_SECURITY_ERROR && m.holdReport(u, r), r.holdForGroup(m, u, rc):
 		return
 	case MayDiscard(&r.head.MD, rc):
 		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("queue", r.queue).Int32("rc", int32(rc)).

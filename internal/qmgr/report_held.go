@@ -50,12 +50,12 @@ func (m *Manager) holdReport(u *uow, r *report) bool {
 	return true
 }
 
-// holdForGroup reports whether an authorized report that failed with rc waits on the staging queue for the queue-sharing group.
+// holdForGroup reports whether a report that failed with rc waits on the staging queue for the queue-sharing group.
 func (r *report) holdForGroup(m *Manager, u *uow, rc mqi.RC) bool {
 	if mover.Classify(rc) != mover.Outage {
 		return false
 	}
-	r.outage, r.checked = rc, true
+	r.outage = rc
 	return r.held || m.holdReport(u, r)
 }
 

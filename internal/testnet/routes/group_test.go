@@ -162,3 +162,30 @@ func TestIntraGroupQueuingKeepsPropertiesWhateverItsPropctl(t *testing.T) {
 		}
 	}
 }
+
+// While the group is absent, the route to another member is unknown, and so is the authority that a report needs.
+func TestReportThatWaitedForTheGroupIsAuthorized(t *testing.T) {
+	testtier.Long(t)
+	a, b := startPair(t)
+	a.MQSC("DEFINE QLOCAL(SECRET)")
+	b.MQSC(`DEFINE QLOCAL(PLAIN)
+DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER('shop')
+SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('shop') AUTHADD(CONNECT,INQ)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(PLAIN) PRINCIPAL('shop') AUTHADD(PUT)`)
+	b.stop()
+	a.stop()
+	b.Start()
+	c, err := mq.Connect(t.Context(), mq.Options{Addr: b.Addr, Channel: "APP"})
+	check(t, err)
+	defer c.Close()
+	m := mq.NewText("not for SECRET")
+	m.Persistence, m.Report, m.ReplyTo, m.ReplyToQMgr = mq.Persistent, mqi.MQRO_COA_WITH_FULL_DATA, "SECRET", "A"
+	check(t, c.Put1(t.Context(), "PLAIN", m, mq.PutOptions{}))
+	b.WaitDepth("SYSTEM.DDELAY.LOCAL.QUEUE", 1)
+	a.Start()
+	b.WaitLog("AMQ8077W", "shop")
+	b.WaitDepth("DLQ", 1)
+	if n := a.Depth("SECRET"); n > 0 {
+		t.Errorf("%d reports have arrived", n)
+	}
+}

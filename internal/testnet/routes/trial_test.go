@@ -237,7 +237,8 @@ func (x *trial) explain(d deadLetter, n int) bool {
 	case x.causedByBlockage(d.reason):
 		x.deadLettered = true
 		x.unblock()
-	case d.reason == mqi.MQRC_CF_NOT_AVAILABLE && x.outage == groupAbsent && x.legs[0].route == topic && strings.HasSuffix(d.queue, ".IN1"):
+	case d.reason == mqi.MQRC_CF_NOT_AVAILABLE && x.outage == groupAbsent && x.legs[0].route == topic && d.queue == x.name("IN1") &&
+		n <= len(x.messages):
 		x.deadLettered = true // the copy of an application's own publication follows USEDLQ
 	case d.reason == mqi.MQRC_PUT_INHIBITED && x.count(retry) > 0: // its first retry has failed
 		x.unblock()
