@@ -39,6 +39,8 @@ var programs = map[string]program{
 	"amqsputc":     {(*env).amqsputc},
 	"amqsgetc":     {(*env).amqsgetc},
 	"amqsbcgc":     {(*env).amqsbcgc},
+	"amqsevt":      {(*env).amqsevt},
+	"amqsmon":      {(*env).amqsmon},
 	"amqspub":      {(*env).amqspub},
 	"amqsstop":     {(*env).amqsstop},
 	"amqssub":      {(*env).amqssub},

@@ -30,6 +30,7 @@ type messageFlags struct {
 	wait       float64
 	json       bool
 	file       bool
+	decode     bool
 }
 
 // check looks at what was typed before anything is asked of a queue manager.
@@ -339,6 +340,10 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 	c.Flags().Float64Var(&f.wait, "wait", 0, "wait this many `seconds` for a message")
 	c.Flags().BoolVar(&f.json, "json", false, "print descriptor and body as JSON, one message per line")
 	c.Flags().BoolVar(&f.file, "file", false, "print bodies unchanged, without adding newlines")
+	if browse == "yes" {
+		c.Flags().BoolVar(&f.decode, "decode", false, "explain headers, trigger messages, events and statistics by name")
+		c.MarkFlagsMutuallyExclusive("decode", "file")
+	}
 	r.remote(c)
 	return c
 }
@@ -401,13 +406,16 @@ func (e *env) receive(cl *client, path string, q url.Values, f messageFlags, fn 
 const ackEvery = 20
 
 func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
-	if f.json {
+	if f.json && !f.decode {
 		_, err := fmt.Fprintf(e.stdout, "%s\n", line)
 		return err
 	}
 	b, err := m.bytes()
 	if err != nil {
 		return err
+	}
+	if f.decode {
+		return e.printDecoded(m, b, f.json)
 	}
 	if !f.file {
 		b = append(b, '\n')

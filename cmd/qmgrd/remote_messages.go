@@ -205,7 +205,7 @@ func (e *env) remoteTake(r *remoteFlags, qm, what, from string, f messageFlags, 
 		return err
 	}
 	t := &remoteTaker{e: e, c: c, f: f, out: bufio.NewWriterSize(e.stdout, 64<<10)}
-	t.o = mq.GetOptions{CorrelID: id, Wait: wait, Properties: f.json, Syncpoint: !browse}
+	t.o = mq.GetOptions{CorrelID: id, Wait: wait, Properties: f.json && !f.decode, Syncpoint: !browse}
 	if t.q, err = open(c); err == nil && browse {
 		err = t.browse(e.ctx)
 	} else if err == nil {
@@ -283,6 +283,12 @@ func (t *remoteTaker) commit(ctx context.Context) error {
 
 func (t *remoteTaker) print(m *mq.Message) error {
 	t.n++
+	if t.f.decode {
+		j := jsonMessage(m)
+		return t.e.printDecoded(&received{MessageID: j.MessageID, CorrelationID: j.CorrelationID, Format: j.Format, Encoding: j.Encoding,
+			CodedCharSetID: j.CodedCharSetID, PutApplName: j.PutApplName, PutDate: j.PutDate, PutTime: j.PutTime, BackoutCount: j.BackoutCount},
+			m.Body, t.f.json)
+	}
 	if t.f.json {
 		j := json.NewEncoder(t.out)
 		j.SetEscapeHTML(false)

@@ -38,6 +38,8 @@ var usages = map[string]string{
 	"amqsputc":     "amqsputc QUEUE [QM [8208 [0 [TARGET-QM]]]]",
 	"amqsgetc":     "amqsgetc QUEUE [QM [8193 [0]]]",
 	"amqsbcgc":     "amqsbcgc QUEUE [QM]",
+	"amqsevt":      "amqsevt [-m QM] [-q QUEUE]... [-b] [-w SECONDS] [-o text|json|json_compact]",
+	"amqsmon":      "amqsmon [-m QM] -t statistics|accounting [-b] [-d N] [-w SECONDS]",
 	"amqspub":      "amqspub TOPIC [QM]",
 	"amqsstop":     "amqsstop [-m QM] -p PID",
 	"amqssub":      "amqssub TOPIC [QM]",

@@ -39,3 +39,6 @@ func RecoverSecret(stored string) (string, error) {
 	secret, err := base64.RawStdEncoding.DecodeString(encoded)
 	return string(secret), err
 }
+
+// IsHashOf reports whether a stored password is a hash of secret.
+func IsHashOf(stored, secret string) bool { return new(Users).verify(stored, secret) }

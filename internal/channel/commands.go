@@ -215,14 +215,11 @@ func (e *Engine) resolveCommand(r *qmgr.Request, ch *channel, d *definition) *at
 
 // deleteCommand refuses to delete a channel that is active or in doubt. Cluster channels outlive their definitions.
 func (e *Engine) deleteCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
-	if d.typ.clustered() || command.ParamOf(r.Command(), "CHLTABLE") == "CLNTTBL" {
+	if deletesFreely(r, d) {
 		return r.Builtin()
 	}
-	if len(e.agentsOf(ch)) > 0 {
-		return replyInUse(ch)
-	}
-	if record, inDoubt := e.inDoubt(ch); inDoubt {
-		return outcome(r, stillInDoubt.because("a batch is in doubt with %s", record.Partner))
+	if refusal := e.checkDelete(r, ch); refusal != nil {
+		return refusal
 	}
 	if err := e.restoreQueue(ch); err != nil {
 		return outcome(r, err)
@@ -269,4 +266,20 @@ func (e *Engine) deleted(ch *channel, t chlType) {
 			a.quiesce(errStopped)
 		}
 	}
+}
+
+// deletesFreely reports whether DELETE CHANNEL does not depend on the channel's state.
+func deletesFreely(r *qmgr.Request, d *definition) bool {
+	return d.typ.clustered() || command.ParamOf(r.Command(), "CHLTABLE") == "CLNTTBL"
+}
+
+// checkDelete refuses to delete a channel that is active or in doubt.
+func (e *Engine) checkDelete(r *qmgr.Request, ch *channel) *attr.Reply {
+	if r.Runs(qmgr.Key{Class: objdef.ClassChannel, Name: ch.name}, len(e.agentsOf(ch)) > 0) {
+		return replyInUse(ch)
+	}
+	if record, inDoubt := e.inDoubt(ch); inDoubt {
+		return outcome(r, stillInDoubt.because("a batch is in doubt with %s", record.Partner))
+	}
+	return nil
 }

@@ -197,7 +197,8 @@ func (s *Service) validateQmgr(r *qmgr.Request, old, next *objdef.Def) *attr.Rep
 	if old == nil || old.Get("PSCLUS") == "DISABLED" || next.Get("PSCLUS") != "DISABLED" {
 		return nil
 	}
-	if slices.ContainsFunc(s.definitions(objdef.ClassTopic), clustered) || len(s.knownRoutings("").at) > 0 {
+	clusteredTopic := func(d *objdef.Def) bool { return clustered(d) && d.Name != objdef.TemplateOf(d.Kind) }
+	if slices.ContainsFunc(r.Manager().Definitions("*", objdef.ClassTopic), clusteredTopic) || len(s.knownRoutings("").at) > 0 {
 		return command.Conflict(mqi.MQRCCF_PSCLUS_TOPIC_EXISTS, r.Manager().Name(), "PSCLUS cannot be disabled while clustered topics exist")
 	}
 	return nil

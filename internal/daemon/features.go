@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -33,7 +34,9 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 			return nil, err
 		}
 	}
-	return qmgr.Open(f.options)
+	m, err := qmgr.Open(f.options)
+	d.diffs = diff.New(m, d.scratchCommands)
+	return m, err
 }
 
 func addAdmin(f *features) error {

@@ -24,6 +24,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/cluster"
+	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -70,6 +71,7 @@ type daemon struct {
 	store     store.Store
 	qm        *qmgr.Manager
 	flows     *flow.Engine
+	diffs     *diff.Service
 	metrics   []obs.Source // added by features
 	web       *web.Server
 	sock      *paths.Listener
@@ -357,6 +359,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 		ServeMQI:   d.serveLocalMQI,
 		Metrics:    d.metrics,
 		Flows:      d.flows.ServeFlow,
+		Diff:       d.diffs,
 		Users:      d.storedUsers(),
 		ErrorLog:   filepath.Join(d.dir, errorsDir, "AMQERR01.LOG"),
 		Stop:       func(m store.StopMode) { d.stopByCommand(StopRequest{Mode: m, Why: "a command"}) },

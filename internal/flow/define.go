@@ -81,7 +81,7 @@ func (ed *editor) plan() *attr.Reply {
 		return command.NotFoundOf(ed.key.Class, ed.title)
 	case old != nil && define && !command.Yes(ed.cmd, "REPLACE"):
 		return command.Failed(mqi.MQRCCF_OBJECT_ALREADY_EXISTS, command.MsgExists, ed.title)
-	case ed.flow(ed.owner).active():
+	case ed.runs(ed.owner):
 		return command.Failed(mqi.MQRCCF_OBJECT_IN_USE, msgRejected, fmt.Sprintf("flow %s is running; use STOP FLOW first", ed.owner))
 	case define:
 		return ed.define()
@@ -99,11 +99,19 @@ func (ed *editor) plan() *attr.Reply {
 	return nil
 }
 
+func (ed *editor) runs(flow string) bool {
+	return ed.request.Runs(qmgr.Key{Class: graph.ClassFlow, Name: flow}, ed.flow(flow).active())
+}
+
 // checkUnused refuses to delete ESQL without which a running flow could not start again.
 func (ed *editor) checkUnused() *attr.Reply {
 	for _, d := range ed.qm.Definitions("*", graph.ClassFlow) {
 		f := ed.flow(d.Name)
-		if !f.active() {
+		if !ed.runs(d.Name) {
+			continue
+		}
+		if !f.active() { // only on a scratch copy, where START does not run
+			ed.request.Scratch().Doubt("the command fails if flow " + d.Name + " needs this source")
 			continue
 		}
 		before, _ := ed.link(d, "")

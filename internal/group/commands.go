@@ -51,7 +51,7 @@ func (s *Service) Intercept(r *qmgr.Request) *attr.Reply {
 	case !slices.Contains([]string{"DEFINE", "ALTER", "DELETE", "CLEAR"}, c.Verb):
 		return nil
 	case disposition != "" && disposition != "QMGR" && !hasDisposition(c.Kind):
-		return conflict(c.Name, "this type of object is always private to a queue manager")
+		return alwaysPrivate(c.Name)
 	case disposition == "GROUP" && c.Verb != "CLEAR":
 		return s.changeGroupObject(r)
 	case disposition == "COPY" && c.Verb == "DEFINE":

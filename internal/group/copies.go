@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -43,11 +44,23 @@ func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
 	k := s.objectOf(c)
 	e := s.Entry(sharing.Definitions, groupKey(k))
 	old, err := decode(e)
-	var next *objdef.Def
-	var refused *attr.Reply
-	switch local := s.definition(k.Class, k.Name); {
-	case err != nil:
-		refused = refusal(c.Name, err)
+	if err != nil {
+		return refusal(c.Name, err)
+	}
+	next, refused := planGroupObject(r, k, old, s.definition(k.Class, k.Name))
+	if refused != nil {
+		return refused
+	}
+	if err := s.Swap(sharing.Definitions, groupKey(k), e.Revision, encode(next)); err != nil {
+		return refusal(c.Name, err)
+	}
+	s.AwaitMembers(r.Context())
+	return r.Success(c.Name)
+}
+
+// planGroupObject returns the QSGDISP(GROUP) definition that a command leaves, which is nil after DELETE.
+func planGroupObject(r *qmgr.Request, k qmgr.Key, old, local *objdef.Def) (next *objdef.Def, refused *attr.Reply) {
+	switch c := r.Command(); {
 	case old == nil && c.Verb != "DEFINE" && !command.Yes(c, "IGNSTATE"):
 		refused = command.NotFoundOf(k.Class, c.Name)
 	case old != nil && !objdef.KindFits(c.Kind, old.Kind):
@@ -66,14 +79,7 @@ func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
 	default:
 		next, refused = r.Compose(nil)
 	}
-	if refused != nil {
-		return refused
-	}
-	if err := s.Swap(sharing.Definitions, groupKey(k), e.Revision, encode(next)); err != nil {
-		return refusal(c.Name, err)
-	}
-	s.AwaitMembers(r.Context())
-	return r.Success(c.Name)
+	return next, refused
 }
 
 func alreadyExists(name string) *attr.Reply {
@@ -85,25 +91,35 @@ func (s *Service) defineCopy(r *qmgr.Request) *attr.Reply {
 	c := r.Command()
 	k := s.objectOf(c)
 	source, err := decode(s.Entry(sharing.Definitions, groupKey(k)))
-	switch err = cmp.Or(s.Usable(), err); {
-	case err != nil:
+	if err = cmp.Or(s.Usable(), err); err != nil {
 		return refusal(c.Name, err)
-	case source == nil || source.Kind != c.Kind:
-		return conflict(c.Name, "QSGDISP(COPY) needs a QSGDISP(GROUP) definition of the same name and type")
-	case s.definition(k.Class, k.Name) != nil && !command.Yes(c, "REPLACE"):
-		return alreadyExists(c.Name)
 	}
-	next, refused := r.Compose(source)
+	next, refused := planCopy(r, k, source, s.definition(k.Class, k.Name))
 	if refused != nil {
 		return refused
 	}
 	return cmp.Or(refusal(c.Name, s.installCopy(k, next)), r.Success(c.Name))
 }
 
+// planCopy returns the definition that DEFINE with QSGDISP(COPY) describes.
+func planCopy(r *qmgr.Request, k qmgr.Key, source, local *objdef.Def) (*objdef.Def, *attr.Reply) {
+	switch c := r.Command(); {
+	case source == nil || source.Kind != c.Kind:
+		return nil, conflict(k.Name, "QSGDISP(COPY) needs a QSGDISP(GROUP) definition of the same name and type")
+	case local != nil && !command.Yes(c, "REPLACE"):
+		return nil, alreadyExists(k.Name)
+	}
+	return r.Compose(source)
+}
+
 // installCopy replaces the local copy of an object, or deletes it if source is nil.
 func (s *Service) installCopy(k qmgr.Key, source *objdef.Def) error {
+	return installCopyIn(s.ctx, s.manager, k, source)
+}
+
+func installCopyIn(ctx context.Context, m *qmgr.Manager, k qmgr.Key, source *objdef.Def) error {
 	var problem error
-	err := s.manager.Replicate(s.ctx, k, func(current *objdef.Def) *objdef.Def {
+	err := m.Replicate(ctx, k, func(current *objdef.Def) *objdef.Def {
 		switch foreign := current != nil && current.Get("QSGDISP") != "COPY"; {
 		case !foreign && source == nil:
 			return nil

@@ -251,8 +251,5 @@ func (s *Service) isPeer(name string) bool {
 
 // definition returns a local definition, or nil.
 func (s *Service) definition(class objdef.Class, name string) *objdef.Def {
-	if o := s.manager.Lookup(class, name); o != nil {
-		return o.Def()
-	}
-	return nil
+	return definitionIn(s.manager, qmgr.Key{Class: class, Name: name})
 }

@@ -94,7 +94,11 @@ func (x *exec) run() *attr.Reply {
 	if r := x.authorized(); r != nil {
 		return r
 	}
-	if x.m.opt.Sharing != nil {
+	if s := x.m.scratch; s != nil {
+		if r := s.intercept(x); r != nil {
+			return r
+		}
+	} else if x.m.opt.Sharing != nil {
 		if r := x.m.sharing().Intercept(&Request{x}); r != nil {
 			return r
 		}
@@ -169,6 +173,9 @@ func (x *exec) submit(u *unit) *attr.Reply {
 		u.cancel()
 		p.finish(refusal)
 		return nil
+	}
+	if s := x.m.scratch; s != nil {
+		s.record(u.changes)
 	}
 	t := x.m.opt.Store.Submit(&u.tx)
 	p.ticket = t

@@ -81,7 +81,7 @@ func (x *exec) refuseForeign() *attr.Reply {
 	if s := x.c.Spec; s != nil && s.Priority == 3 {
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgOtherPlatform, x.commandText())
 	}
-	if v, ok := x.c.Get("CMDSCOPE"); ok && !objdef.Blank(v) && v != x.m.opt.Name && x.m.opt.Sharing == nil {
+	if v, ok := x.c.Get("CMDSCOPE"); ok && !objdef.Blank(v) && v != x.m.opt.Name && x.group() == nil {
 		return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, "CMDSCOPE("+v+")")
 	}
 	return nil
@@ -89,7 +89,7 @@ func (x *exec) refuseForeign() *attr.Reply {
 
 // refuseDisposition answers commands on shared objects.
 func (x *exec) refuseDisposition() *attr.Reply {
-	if x.m.opt.Sharing != nil {
+	if x.group() != nil {
 		return nil
 	}
 	switch v, _ := x.c.Get("QSGDISP"); v {

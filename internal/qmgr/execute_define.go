@@ -223,7 +223,7 @@ func (x *exec) apply(d *Def, by applyTo) {
 		}
 		v := p.Val
 		if p.Attr.Hidden && v != "" {
-			v = auth.StoreSecret(p.Attr.Name, v)
+			v = x.storedSecret(d, p.Attr.Name, v)
 		} else if p.Key == "SSLCRYP" {
 			v = auth.MaskHardwarePassword(v)
 		}
@@ -380,11 +380,11 @@ func (x *exec) checkDelete(u *unit, o *Object) *attr.Reply {
 	case ClassSub:
 		return x.checkDeleteSub(u, o)
 	case ClassChannel:
-		if x.m.channelRuns(o.Name) {
+		if x.runs(o) {
 			return command.Failed(mqi.MQRCCF_CHANNEL_IN_USE, command.MsgChannelInUse, o.Name)
 		}
 	case ClassListener, ClassService:
-		if _, active := o.RunStatus(); active {
+		if x.runs(o) {
 			return command.Failed(mqi.MQRCCF_OBJECT_IN_USE, command.MsgInUse, o.Name)
 		}
 	}
@@ -393,19 +393,18 @@ func (x *exec) checkDelete(u *unit, o *Object) *attr.Reply {
 
 func (x *exec) checkDeleteQueue(u *unit, o *Object) *attr.Reply {
 	inUse := command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, o.Name)
-	if x.m.openedVia(o.Name) > 0 {
+	if x.openVia(o.Name) {
 		return inUse
 	}
-	q := o.Queue
-	if q == nil {
+	if o.Queue == nil {
 		return nil
 	}
 	o.deleting.Store(true)
 	u.onUndo(func() { o.deleting.Store(false) })
-	if q.inUse() || q.uncommitted() {
+	if use := x.useOf(o); use.open || use.uncommitted {
 		return inUse
 	}
-	if q.depth() > 0 && !x.purge() {
+	if !x.purge() && x.holdsMessages(o) {
 		return command.Failed(mqi.MQRC_Q_NOT_EMPTY, command.MsgNotEmpty, o.Name)
 	}
 	return nil

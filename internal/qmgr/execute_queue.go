@@ -49,6 +49,8 @@ func (x *exec) clearQueue() *attr.Reply {
 		return x.notFound(x.c.Name)
 	case o.Queue == nil:
 		return command.Failed(mqi.MQRCCF_Q_WRONG_TYPE, command.MsgWrongType, x.c.Name, string(o.Def().Kind), "QLOCAL")
+	case x.m.scratch != nil:
+		return x.m.scratch.clear(x, o)
 	}
 	if err := o.Queue.clear(x.ctx); err != nil {
 		if errors.Is(err, store.ErrFull) || errors.Is(err, store.ErrFailed) {

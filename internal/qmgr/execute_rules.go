@@ -59,8 +59,8 @@ func ruleGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
 	switch {
 	case x.replica:
 		return nil
-	case x.m.opt.Sharing != nil:
-		return x.m.opt.Sharing.Validate(old, d)
+	case x.group() != nil:
+		return x.group().Validate(old, d)
 	}
 	switch disp := d.Get("QSGDISP"); disp {
 	case "", "QMGR":
@@ -71,8 +71,8 @@ func ruleGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
 }
 
 func ruleNeedsGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
-	if x.m.opt.Sharing != nil {
-		return x.m.opt.Sharing.Validate(old, d)
+	if x.group() != nil {
+		return x.group().Validate(old, d)
 	}
 	return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, string(d.Kind)+" "+d.Name)
 }
@@ -113,7 +113,7 @@ func ruleUsage(x *exec, d, old *Def, o *Object) *attr.Reply {
 	if old == nil || o.Queue == nil || d.Get("USAGE") == old.Get("USAGE") || x.forced() {
 		return nil
 	}
-	if o.Queue.inUse() || o.Queue.depth() > 0 {
+	if x.useOf(o).open || x.holdsMessages(o) {
 		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
 	}
 	return nil
@@ -124,7 +124,7 @@ func ruleNoShare(x *exec, d, old *Def, o *Object) *attr.Reply {
 	if old == nil || o.Queue == nil || d.Yes("SHARE") || !old.Yes("SHARE") || x.forced() {
 		return nil
 	}
-	if in, _ := o.Queue.opens(); in > 1 {
+	if x.useOf(o).inputs > 1 {
 		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
 	}
 	return nil
@@ -144,7 +144,7 @@ func (x *exec) openChange(d, old *Def, keys ...string) *attr.Reply {
 		return nil
 	}
 	for _, k := range keys {
-		if d.Get(k) != old.Get(k) && x.m.openedVia(d.Name) > 0 {
+		if d.Get(k) != old.Get(k) && x.openVia(d.Name) {
 			return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
 		}
 	}

@@ -82,7 +82,8 @@ type Options struct {
 
 // Manager is one queue manager. All exported methods are safe for concurrent use.
 type Manager struct {
-	opt Options
+	opt     Options
+	scratch *Scratch // nil unless this is a copy for trying commands
 
 	commands          map[commandKey]*Command
 	componentsStarted atomic.Int32
@@ -171,24 +172,32 @@ func Open(o Options) (*Manager, error) {
 	if m.Lookup(ClassQmgr, objdef.QmgrName) == nil {
 		return nil, fmt.Errorf("queue manager %s: no queue manager definition in the store: create it first", o.Name)
 	}
+	if err := load(m); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// load builds what follows from the definitions, and reads the messages.
+func load(m *Manager) error {
 	if err := m.access.Load(m.ctx); err != nil {
 		m.cancel()
-		return nil, fmt.Errorf("queue manager %s: %w", o.Name, err)
+		return fmt.Errorf("queue manager %s: %w", m.opt.Name, err)
 	}
 	m.loadTopics()
 	if err := m.retain.Load(m.opt.Clock.Now()); err != nil {
 		m.cancel()
-		return nil, fmt.Errorf("loading retained publications of %s: %w", o.Name, err)
+		return fmt.Errorf("loading retained publications of %s: %w", m.opt.Name, err)
 	}
 	if err := m.dropManagedOrphans(); err != nil {
 		m.cancel()
-		return nil, fmt.Errorf("removing managed queues of %s without subscription: %w", o.Name, err)
+		return fmt.Errorf("removing managed queues of %s without subscription: %w", m.opt.Name, err)
 	}
 	if err := m.startMessaging(); err != nil {
 		m.cancel()
-		return nil, fmt.Errorf("loading messages of %s: %w", o.Name, err)
+		return fmt.Errorf("loading messages of %s: %w", m.opt.Name, err)
 	}
-	return m, nil
+	return nil
 }
 
 func newManager(o Options) (*Manager, error) {

@@ -30,6 +30,8 @@ type Sharing interface {
 	CheckPut(d *Def, message store.Rec) error
 	// Intercept answers the authorized commands that the group handles, and returns nil for others.
 	Intercept(r *Request) *attr.Reply
+	// Try is Intercept for a command on a Scratch. It changes nothing in the group.
+	Try(r *Request) *attr.Reply
 	// Validate applies the group's rules to a new or changed definition.
 	Validate(old, next *Def) *attr.Reply
 	// Publish stores a change of a shared definition in the group, before it is stored locally.

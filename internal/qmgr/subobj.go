@@ -228,7 +228,7 @@ func (x *exec) checkDest(d, old *Def) *attr.Reply {
 		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "DEST is required unless DESTCLAS(MANAGED) is specified")
 	}
 	if objdef.Blank(qm) || qm == x.m.opt.Name {
-		if x.m.Lookup(ClassQueue, dest) == nil && !x.m.IsRouted(dest) {
+		if x.m.Lookup(ClassQueue, dest) == nil && !x.isRouted(dest) {
 			return command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNotFound, dest)
 		}
 	}
@@ -351,7 +351,7 @@ func (m *Manager) fullTopic(d *Def) (string, error) {
 
 // checkDeleteSub refuses the deletion of a subscription that an application holds.
 func (x *exec) checkDeleteSub(_ *unit, o *Object) *attr.Reply {
-	if s := o.sub.Load(); s != nil && s.Conn() != "" {
+	if s := x.stateful(o).sub.Load(); s != nil && s.Conn() != "" {
 		return command.Failed(mqi.MQRC_SUBSCRIPTION_IN_USE, command.MsgInUse, shownSub(o.Name))
 	}
 	return nil

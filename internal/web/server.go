@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -102,6 +103,8 @@ type Options struct {
 	Metrics []obs.Source
 	// Flows is nil where there are no message flows.
 	Flows FlowFunc
+	// Diff serves qmgrd diff. It may be nil.
+	Diff *diff.Service
 	// ErrorLog is the path of AMQERR01.LOG.
 	ErrorLog string
 	// Users is nil unless the queue manager is replicated.
@@ -233,6 +236,7 @@ func (s *Server) routes() http.Handler {
 	handle("GET /qmgrd/transactions", s.getTransactions)
 	handle("POST /qmgrd/transactions", meant(s.postTransaction))
 	handle("GET /qmgrd/export", s.getExport)
+	handle("POST /qmgrd/diff", meant(s.postDiff))
 	handle("GET /qmgrd/security", s.getSecurity)
 	handle("GET /qmgrd/users", s.storedUsers(s.getUsers))
 	handle("POST /qmgrd/users", meant(s.storedUsers(s.postUsers)))

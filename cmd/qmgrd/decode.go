@@ -1,0 +1,204 @@
+package main
+
+// browse --decode, amqsevt and amqsmon: messages explained by package decode.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/decode"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+func (m *received) coding() mqi.Coding {
+	return mqi.Coding{Encoding: m.Encoding, CCSID: m.CodedCharSetID}
+}
+
+// putTime is zero if the message has none.
+func (m *received) putTime() time.Time {
+	t, _ := time.Parse("20060102150405", m.PutDate+m.PutTime[:min(6, len(m.PutTime))])
+	return t
+}
+
+// printDecoded prints a message for browse --decode.
+func (e *env) printDecoded(m *received, body []byte, asJSON bool) error {
+	fields := append(decode.Fields{{Name: "Message", Value: decode.Fields{
+		{Name: "MsgId", Value: strings.ToUpper(m.MessageID)}, {Name: "CorrelId", Value: strings.ToUpper(m.CorrelationID)},
+		{Name: "Format", Value: strings.TrimSpace(m.Format)}, {Name: "PutApplName", Value: m.PutApplName},
+		{Name: "PutDate", Value: m.PutDate}, {Name: "PutTime", Value: m.PutTime}, {Name: "BackoutCount", Value: int64(m.BackoutCount)},
+	}}}, decode.Message(m.Format, m.coding(), body)...)
+	if asJSON {
+		return e.printJSON(fields, "")
+	}
+	_, err := fmt.Fprintln(e.stdout, fields.Text())
+	return err
+}
+
+const noFilter = "records are not filtered; use qmgrd browse --decode --json with a JSON tool"
+
+var evtFlags = []mqFlag{{name: "-m="}, {name: "-q="}, {name: "-b"}, {name: "-w="}, {name: "-o="},
+	{name: "-t=", refused: "define a subscription, and name its queue with -q"}, {name: "-c", refused: noClient}, {name: "-u=", refused: noClient},
+	{name: "-r=", refused: noClient}, {name: "-d", refused: "parameters are named in words only"}}
+
+var monFlags = []mqFlag{{name: "-m="}, {name: "-t="}, {name: "-b"}, {name: "-d="}, {name: "-w="},
+	{name: "-a", refused: noFilter}, {name: "-q", refused: noFilter}, {name: "-c", refused: noFilter}, {name: "-i", refused: noFilter},
+	{name: "-s", refused: noFilter}, {name: "-e", refused: noFilter}, {name: "-l", refused: noFilter}}
+
+var eventQueues = []string{"SYSTEM.ADMIN.QMGR.EVENT", "SYSTEM.ADMIN.PERFM.EVENT", "SYSTEM.ADMIN.CHANNEL.EVENT",
+	"SYSTEM.ADMIN.CONFIG.EVENT", "SYSTEM.ADMIN.COMMAND.EVENT", "SYSTEM.ADMIN.LOGGER.EVENT", "SYSTEM.ADMIN.PUBSUB.EVENT"}
+
+// longestWait is the longest wait for a message that the queue manager accepts, in seconds: 24 days.
+const longestWait = math.MaxInt32 / 1000
+
+// recordReader reads the queues of amqsevt or amqsmon.
+type recordReader struct {
+	program string
+	*parsed
+	messageFlags
+}
+
+func (e *env) newRecordReader(program string, flags []mqFlag, args []string, wait int) (*recordReader, error) {
+	p, err := e.parseMQ(program, flags, args)
+	if err != nil {
+		return nil, err
+	}
+	if len(p.args) > 0 {
+		return nil, fmt.Errorf("argument %q is not supported; name the queue manager with -m", p.args[0])
+	}
+	if qm, ok := p.flags["-m"]; ok {
+		p.args = []string{qm}
+	}
+	r := &recordReader{program: program, parsed: p}
+	if p.has("-w") {
+		if wait, err = strconv.Atoi(p.flags["-w"]); err != nil || wait < 0 || wait > longestWait {
+			return nil, fmt.Errorf("flag -w needs 0 to %d seconds", longestWait)
+		}
+	}
+	if p.has("-d") {
+		if r.count, err = strconv.Atoi(p.flags["-d"]); err != nil || r.count < 1 {
+			return nil, errors.New("flag -d needs a positive number")
+		}
+	}
+	r.wait = float64(wait)
+	return r, nil
+}
+
+// read calls show for the messages of all queues, one at a time. A message is removed only after it has been shown.
+func (r *recordReader) read(e *env, queues []string, show func(queue string, m *received, body []byte) error) error {
+	dir, qm, err := mqmName(r.parsed)
+	if err != nil {
+		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err)
+	}
+	cl, err := connect(dir, qm)
+	if err != nil {
+		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err)
+	}
+	ctx, cancel := context.WithCancel(e.ctx)
+	defer cancel()
+	reader, turn, results := *e, make(chan struct{}, 1), make(chan error)
+	reader.ctx = ctx
+	for _, queue := range queues {
+		go func() {
+			q := url.Values{"queue": {queue}, "browse": {map[bool]string{true: "yes", false: "no"}[r.has("-b")]}, "appl": {r.program}}
+			_, err := reader.take(cl, q, r.messageFlags, func(_ []byte, m *received) error {
+				body, err := m.bytes()
+				if err != nil {
+					return err
+				}
+				turn <- struct{}{}
+				defer func() { <-turn }()
+				return show(queue, m, body)
+			})
+			results <- err
+		}()
+	}
+	var first error
+	for range queues {
+		if err := <-results; err != nil && first == nil && e.ctx.Err() == nil {
+			first = err
+			cancel()
+		}
+	}
+	return sampleError(first)
+}
+
+// parsePCF reports false unless the whole message is PCF.
+func parsePCF(m *received, body []byte) (mqi.CFMsg, bool) {
+	msg, rest, err := mqi.ParseCF(body, m.coding())
+	return msg, err == nil && len(rest) == 0 && slices.Contains([]string{"MQEVENT", "MQADMIN", "MQPCF"}, strings.TrimSpace(m.Format))
+}
+
+// eventFields has the layout of amqsevt. A message that is not PCF is shown whole, because it is about to be removed.
+func eventFields(queue string, m *received, body []byte) decode.Fields {
+	fields := decode.Fields{
+		{Name: "EventSource", Value: decode.Fields{{Name: "ObjectName", Value: queue}, {Name: "ObjectType", Value: "Queue"}}},
+		{Name: "EventCreation", Value: decode.Fields{{Name: "TimeStamp", Value: m.putTime().Format(time.RFC3339)}, {Name: "Epoch", Value: m.putTime().Unix()}}}}
+	msg, ok := parsePCF(m, body)
+	if !ok {
+		return append(fields, decode.Message(m.Format, m.coding(), body)...)
+	}
+	return append(fields,
+		decode.Field{Name: "EventType", Value: decode.Constant{Name: decode.Words(decode.Command(&msg).Name), Value: msg.Command}},
+		decode.Field{Name: "EventReason", Value: decode.Constant{Name: decode.Words(msg.Reason.Name()), Value: int32(msg.Reason)}},
+		decode.Field{Name: "EventData", Value: decode.Parameters(msg.Params)})
+}
+
+// amqsevt prints event messages.
+func (e *env) amqsevt(args []string) error {
+	r, err := e.newRecordReader("amqsevt", evtFlags, args, longestWait)
+	if err != nil {
+		return usageError(err)
+	}
+	format := cmp.Or(r.flags["-o"], "text")
+	if !slices.Contains([]string{"text", "json", "json_compact"}, format) {
+		return usageError(fmt.Errorf("-o %s is not supported: use text, json or json_compact", format))
+	}
+	queues, n := r.all["-q"], 0
+	if len(queues) == 0 {
+		queues = eventQueues
+	}
+	return r.read(e, queues, func(queue string, m *received, body []byte) error {
+		n++
+		fields := eventFields(queue, m, body)
+		if format != "text" {
+			return e.printJSON(fields, map[string]string{"json": "  "}[format])
+		}
+		_, err := fmt.Fprintf(e.stdout, "**** Message #%d (%d Bytes) on Queue %s ****\n%s\n", n, len(body), queue, fields.Text())
+		return err
+	})
+}
+
+// amqsmon prints statistics or accounting messages.
+func (e *env) amqsmon(args []string) error {
+	r, err := e.newRecordReader("amqsmon", monFlags, args, 0)
+	if err != nil {
+		return usageError(err)
+	}
+	kind := r.flags["-t"]
+	if kind != "statistics" && kind != "accounting" {
+		return usageError(errors.New("specify -t statistics or -t accounting"))
+	}
+	n := 0
+	err = r.read(e, []string{"SYSTEM.ADMIN." + strings.ToUpper(kind) + ".QUEUE"}, func(_ string, m *received, body []byte) error {
+		n++
+		fields := decode.Message(m.Format, m.coding(), body)
+		if msg, ok := parsePCF(m, body); ok {
+			fields = append(decode.Fields{{Name: "MonitoringType", Value: decode.Command(&msg)}}, decode.Parameters(msg.Params)...)
+		}
+		_, err := io.WriteString(e.stdout, fields.Text()+"\n")
+		return err
+	})
+	if err == nil {
+		_, err = fmt.Fprintf(e.stdout, "%d Records Processed.\n", n)
+	}
+	return err
+}

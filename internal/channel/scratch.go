@@ -1,0 +1,25 @@
+package channel
+
+import (
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// ScratchCommands returns the handlers for a qmgr.Scratch: DELETE CHANNEL with its checks, but without its effects.
+func (e *Engine) ScratchCommands() []qmgr.Command {
+	return []qmgr.Command{{Verb: "DELETE", Object: "CHANNEL", Run: func(r *qmgr.Request) *attr.Reply {
+		d := e.commandTarget(r.Command().Name)
+		if d == nil || r.Manager().Lookup(objdef.ClassChannel, d.name) == nil || deletesFreely(r, d) {
+			return r.Builtin()
+		}
+		ch := e.channel(d.name)
+		if refusal := e.checkDelete(r, ch); refusal != nil {
+			return refusal
+		}
+		if e.controlOf(ch).Stopped && d.typ.sends() {
+			r.Scratch().Doubt("deleting a stopped channel can restore GET and TRIGGER of its transmission queue")
+		}
+		return r.Builtin()
+	}}}
+}

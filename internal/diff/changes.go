@@ -1,0 +1,179 @@
+package diff
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// generated replaces the identifiers that the queue manager will choose.
+const generated = "<generated>"
+
+// ignored are attributes that only record when something was defined.
+var ignored = map[string]bool{"ALTDATE": true, "ALTTIME": true, "CRDATE": true, "CRTIME": true}
+
+type objectKey struct {
+	qmgr.Key
+	group bool
+}
+
+// history is the net effect of the commands on one object.
+type history struct {
+	key           objectKey
+	before, after *objdef.Def
+	place         Place           // of the last command that changed it
+	reset         map[string]bool // attributes that a REPLACE changed without naming them
+	deleted       bool            // the original object, at some point
+	messages      int
+}
+
+func (t *trial) follow(change qmgr.Transition, c *attr.Command, place Place) {
+	key := objectKey{change.Key, change.Group}
+	h := t.objects[key]
+	if h == nil {
+		h = &history{key: key, before: change.Old, place: place, reset: map[string]bool{}}
+		t.objects[key], t.order = h, append(t.order, h)
+	}
+	h.after = change.New
+	h.messages += change.Messages
+	if change.Old == nil || change.New == nil {
+		h.place, h.deleted = place, h.deleted || change.New == nil
+		clear(h.reset)
+		return
+	}
+	replaces := command.Yes(c, "REPLACE") || command.ParamOf(c, "ACTION") == "REPLACE"
+	for i := range change.New.Schema.Attrs {
+		if a := &change.New.Schema.Attrs[i]; !ignored[a.Name] && change.Old.Val(i) != change.New.Val(i) {
+			h.place, h.reset[a.Name] = place, replaces && a.Define == attr.Yes && !c.Has(a.Name)
+		}
+	}
+}
+
+// changes lists the objects that end up different.
+func (t *trial) changes() (list []Change) {
+	hide := t.generatedIDs()
+	for _, h := range t.order {
+		for _, c := range t.describe(h) {
+			c.Name, c.Place, c.Group = hide(c.Name), h.place, h.key.group
+			for i := range c.Attributes {
+				c.Attributes[i].New = hide(c.Attributes[i].New)
+			}
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// generatedIDs returns a function that hides the SUBID of a new subscription and the name of its managed queue.
+func (t *trial) generatedIDs() func(string) string {
+	shown := map[string]string{}
+	for _, h := range t.order {
+		if h.key.Class != objdef.ClassSub || h.after == nil || h.before != nil && !h.deleted {
+			continue
+		}
+		shown[h.after.Get("SUBID")] = generated
+		if q := objdef.ManagedQueue(h.after); q != "" {
+			shown[q] = q[:strings.LastIndex(q, ".")+1] + generated
+		}
+	}
+	return func(value string) string { return cmp.Or(shown[value], value) }
+}
+
+func (t *trial) describe(h *history) []Change {
+	// Deleting a queue or a subscription loses messages or an identity, even if it is then defined as before.
+	recreated := h.before != nil && h.after != nil &&
+		(h.before.Kind != h.after.Kind || h.deleted && (h.before.Kind == "SUB" || h.messages > 0))
+	if h.before != nil && h.after != nil && !recreated {
+		c := newChange(Alter, h.after)
+		for _, a := range differences(h.before, h.after) {
+			if a.Reset = h.reset[a.Name]; a.Name != "DEFORDER" || t.wiresReordered(h.after) {
+				c.Attributes = append(c.Attributes, a)
+			}
+		}
+		if len(c.Attributes) == 0 {
+			return nil
+		}
+		return []Change{c}
+	}
+	var list []Change
+	if h.before != nil {
+		c := newChange(Delete, h.before)
+		c.Messages, c.Attributes = h.messages, differences(h.before, nil)
+		list = append(list, c)
+	}
+	if h.after != nil {
+		c := newChange(Create, h.after)
+		c.Attributes = differences(nil, h.after)
+		list = append(list, c)
+	}
+	return list
+}
+
+// wiresReordered reports whether a wire has changed places with another of its flow. The numbers themselves do not matter.
+func (t *trial) wiresReordered(wire *objdef.Def) bool {
+	before := func(d *objdef.Def) *objdef.Def {
+		if h := t.objects[objectKey{Key: qmgr.Key{Class: graph.ClassWire, Name: d.Name}}]; h != nil {
+			return h.before
+		}
+		return d
+	}
+	flow, _, _ := strings.Cut(wire.Name, objdef.KeySep)
+	return slices.ContainsFunc(t.scratch.Definitions(graph.Key(flow, "*"), graph.ClassWire), func(other *objdef.Def) bool {
+		was := before(other)
+		return was != nil && (was.Int("DEFORDER") < before(wire).Int("DEFORDER")) != (other.Int("DEFORDER") < wire.Int("DEFORDER"))
+	})
+}
+
+// newChange names an object. The key of a record, node or wire has several parts.
+func newChange(action Action, d *objdef.Def) Change {
+	parts := slices.DeleteFunc(strings.Split(d.Name, objdef.KeySep), objdef.Blank)
+	return Change{Action: action, Type: string(d.Kind), Name: strings.Join(parts, " "), Attributes: []Attribute{}}
+}
+
+// differences compares two definitions of one kind. A missing one stands for the product's defaults.
+func differences(before, after *objdef.Def) []Attribute {
+	list := []Attribute{}
+	schema := cmp.Or(before, after).Schema
+	for i := range schema.Attrs {
+		a := &schema.Attrs[i]
+		value := func(d *objdef.Def) string {
+			if d == nil {
+				return a.Default
+			}
+			return d.Val(i)
+		}
+		was, is := value(before), value(after)
+		alters := before != nil && after != nil
+		if was == is || objdef.Blank(was) && objdef.Blank(is) || ignored[a.Name] || a.Positional || !alters && a.Define != attr.Yes && a.Name != "AUTHLIST" {
+			continue
+		}
+		entry := Attribute{Name: a.Name}
+		if before != nil {
+			entry.Old = shown(a, was)
+		}
+		if after != nil {
+			entry.New = shown(a, is)
+		}
+		list = append(list, entry)
+	}
+	return list
+}
+
+func shown(a *attr.Attr, value string) string {
+	switch {
+	case objdef.Blank(value):
+		return ""
+	case mqsc.HoldsPassword(a):
+		return mqsc.HiddenMask
+	case a.Name == "SOURCE":
+		return "<ESQL source>"
+	}
+	return strings.ReplaceAll(value, attr.ListSep, ",")
+}

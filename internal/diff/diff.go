@@ -1,0 +1,144 @@
+// Package diff predicts what MQSC scripts would do to a queue manager, by running them on a qmgr.Scratch.
+package diff
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// MaxInput limits the total size of the scripts of one request.
+const MaxInput = 128 << 20
+
+// maxCommandText is how many characters of a command a report repeats.
+const maxCommandText = 100
+
+// Script is a file, with its sources attached (mqsc.AttachSources).
+type Script struct {
+	Name string `json:"name"`
+	Text []byte `json:"text"`
+}
+
+// Service makes one prediction at a time, because each copies the whole registry.
+type Service struct {
+	manager  *qmgr.Manager
+	commands func() []qmgr.Command
+	turn     chan struct{}
+}
+
+// New returns the service of a queue manager. commands returns the handlers for one scratch copy.
+func New(m *qmgr.Manager, commands func() []qmgr.Command) *Service {
+	return &Service{manager: m, commands: commands, turn: make(chan struct{}, 1)}
+}
+
+// Predict reports what the scripts would do if id ran them now, one after the other.
+func (s *Service) Predict(ctx context.Context, id auth.Identity, scripts []Script) (_ *Report, err error) {
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	scratch, err := qmgr.OpenScratch(s.manager, s.commands())
+	if err != nil {
+		return nil, fmt.Errorf("copying the definitions: %w", err)
+	}
+	defer func() { err = errors.Join(err, scratch.Close()) }()
+	t := &trial{scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
+	for _, script := range scripts {
+		t.file = script.Name
+		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, mqsc.RunOptions{Each: t}); err != nil {
+			return nil, fmt.Errorf("%s: %w", script.Name, err)
+		}
+	}
+	t.report.Changes = append(t.report.Changes, t.changes()...)
+	return t.report, ctx.Err()
+}
+
+// trial is the mqsc.Executor and mqsc.Watcher of one prediction.
+type trial struct {
+	scratch *qmgr.Scratch
+	id      auth.Identity
+	file    string
+	current *pending // whose reply was read last
+	report  *Report
+	objects map[objectKey]*history
+	order   []*history // by first change
+}
+
+// pending is a command that has been tried.
+type pending struct {
+	t       *trial
+	command *attr.Command
+	qmgr.Outcome
+}
+
+func (t *trial) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	return &pending{t, c, t.scratch.Try(ctx, c, t.id)}
+}
+
+func (p *pending) Wait(context.Context) *attr.Reply {
+	p.t.current = p
+	return p.Reply
+}
+
+// Command files the outcome of a command. mqsc.Run calls it directly after that command's Wait.
+func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
+	r := t.report
+	line, _ := src.Place(0)
+	note := Note{Place: Place{t.file, line}}
+	r.Commands++
+	if syntax != nil {
+		note.Command, note.Messages = clip(src.Text), []string{syntax.Error()}
+		if mqsc.MentionsPassword(src.Text) {
+			note.Command, note.Messages = "(not shown, because it may contain a password)", []string{syntax.ID + ": syntax error; runmqsc -v explains it"}
+		}
+		r.Failures = append(r.Failures, note)
+		return nil
+	}
+	p := t.current
+	note.Command = clip(mqsc.ShownText(p.command))
+	var messages []string
+	for _, m := range reply.Msgs {
+		if reply.Failed() || len(m.ID) > 0 && m.ID[len(m.ID)-1] == 'W' {
+			messages = append(messages, mqsc.MessageLine(m, false))
+		}
+	}
+	add := func(list *[]Note, messages []string) {
+		note.Messages = messages
+		*list = append(*list, note)
+	}
+	switch {
+	case reply.Failed():
+		add(&r.Failures, messages)
+	case p.Action:
+		add(&r.NotRun, p.Doubts)
+		return nil
+	case len(messages) > 0:
+		add(&r.Warnings, messages)
+	}
+	if len(p.Doubts) > 0 {
+		add(&r.Uncertain, p.Doubts)
+	}
+	for _, change := range p.Changes {
+		t.follow(change, p.command, note.Place)
+	}
+	return nil
+}
+
+func clip(text string) string {
+	n := 0
+	for i := range text {
+		if n++; n > maxCommandText {
+			return text[:i] + "..."
+		}
+	}
+	return text
+}

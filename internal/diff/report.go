@@ -1,0 +1,142 @@
+package diff
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/textfile"
+)
+
+// Report is what scripts would do. Its JSON form is the output of qmgrd diff --json.
+type Report struct {
+	QueueManager string   `json:"queueManager"`
+	Commands     int      `json:"commands"`
+	Changes      []Change `json:"changes"`
+	Failures     []Note   `json:"failures"`
+	Warnings     []Note   `json:"warnings"`
+	Uncertain    []Note   `json:"uncertain"` // commands whose effect may differ from the prediction
+	NotRun       []Note   `json:"notRun"`    // commands that change no definition
+}
+
+func newReport(queueManager string) *Report {
+	return &Report{QueueManager: queueManager, Changes: []Change{}, Failures: []Note{}, Warnings: []Note{}, Uncertain: []Note{}, NotRun: []Note{}}
+}
+
+// Place is where a command begins.
+type Place struct {
+	File string `json:"file"`
+	Line int    `json:"line"`
+}
+
+func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
+
+// Note is what there is to say about one command.
+type Note struct {
+	Place
+	Command  string   `json:"command"`
+	Messages []string `json:"messages,omitempty"`
+}
+
+// Action is what happens to an object.
+type Action string
+
+// The actions.
+const (
+	Create Action = "create"
+	Alter  Action = "change"
+	Delete Action = "delete"
+)
+
+var signs = map[Action]string{Create: "+", Alter: "~", Delete: "-"}
+
+// Change is the net change of an object or record. Its place is that of the last command that changes it.
+type Change struct {
+	Action Action `json:"action"`
+	Type   string `json:"type"`
+	Name   string `json:"name"`
+	Group  bool   `json:"group,omitempty"` // the QSGDISP(GROUP) definition, which every member copies
+	Place
+	Messages   int         `json:"messagesDiscarded,omitempty"`
+	Attributes []Attribute `json:"attributes"` // of a created or deleted object, those that differ from the product's defaults
+}
+
+// Attribute is a changed value.
+type Attribute struct {
+	Name  string `json:"name"`
+	Old   string `json:"old"`
+	New   string `json:"new"`
+	Reset bool   `json:"reset,omitempty"` // by a REPLACE that does not name it
+}
+
+// ExitCode is 10 if a command would fail, 2 if there are or may be differences, and otherwise 0.
+func (r *Report) ExitCode() int {
+	switch {
+	case len(r.Failures) > 0:
+		return 10
+	case len(r.Changes) > 0 || len(r.Uncertain) > 0:
+		return 2
+	}
+	return 0
+}
+
+// WriteText writes the report for a terminal.
+func (r *Report) WriteText(w io.Writer) error {
+	out := bufio.NewWriter(w)
+	line := func(format string, a ...any) { fmt.Fprintln(out, textfile.Escape(fmt.Sprintf(format, a...))) }
+	count := map[Action]int{}
+	for _, c := range r.Changes {
+		count[c.Action]++
+		line("%s %s  %s", signs[c.Action], c.title(), c.Place)
+		for _, a := range c.Attributes {
+			line("    %s", a.text(c.Action))
+		}
+		if c.Messages > 0 {
+			line("    messages discarded: %d", c.Messages)
+		}
+	}
+	for _, section := range []struct {
+		title string
+		notes []Note
+	}{{"Would fail", r.Failures}, {"Warnings", r.Warnings}, {"Uncertain", r.Uncertain}, {"Not run", r.NotRun}} {
+		if len(section.notes) > 0 {
+			line("%s:", section.title)
+		}
+		for _, n := range section.notes {
+			line("  %s: %s", n.Place, n.Command)
+			for _, m := range n.Messages {
+				line("    %s", strings.ReplaceAll(m, "\n", " "))
+			}
+		}
+	}
+	if r.ExitCode() == 0 {
+		line("No differences.")
+	} else {
+		line("%d to create, %d to change, %d to delete, %d would fail, %d uncertain.",
+			count[Create], count[Alter], count[Delete], len(r.Failures), len(r.Uncertain))
+	}
+	return out.Flush()
+}
+
+// title names the object much as MQSC does: CHANNEL(A) SDR.
+func (c *Change) title() string {
+	object, subtype, _ := strings.Cut(strings.TrimSuffix(c.Type, ")"), "(")
+	title := strings.TrimSpace(object + "(" + c.Name + ") " + subtype)
+	if c.Group {
+		title += " QSGDISP(GROUP)"
+	}
+	return title
+}
+
+func (a *Attribute) text(action Action) string {
+	switch {
+	case action == Create:
+		return a.Name + "(" + a.New + ")"
+	case action == Delete:
+		return a.Name + "(" + a.Old + ")"
+	case a.Reset:
+		return fmt.Sprintf("%s(%s) -> %[1]s(%[3]s)  reset by REPLACE", a.Name, a.Old, a.New)
+	}
+	return fmt.Sprintf("%s(%s) -> %[1]s(%[3]s)", a.Name, a.Old, a.New)
+}

@@ -1,0 +1,27 @@
+package testnet
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+
+	"github.com/qmgrd/qmgrd/internal/diff"
+)
+
+// Diff returns what qmgrd diff reports for a file named "script".
+func (n *Node) Diff(script string) *diff.Report {
+	n.t.Helper()
+	body, _ := json.Marshal([]diff.Script{{Name: "script", Text: []byte(script)}})
+	req, _ := http.NewRequest(http.MethodPost, "http://qmgrd/qmgrd/diff", bytes.NewReader(body))
+	req.Header.Set("ibm-mq-rest-csrf-token", "testnet")
+	resp, err := n.client.Do(req)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var report diff.Report
+	if err := json.NewDecoder(resp.Body).Decode(&report); err != nil || resp.StatusCode != http.StatusOK {
+		n.t.Fatalf("diff: %s: %v", resp.Status, err)
+	}
+	return &report
+}
