@@ -24,7 +24,8 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 	for name, flags := range map[string][]mqFlag{"crtmqm": crtFlags, "strmqm": strFlags, "endmqm": endFlags, "dltmqm": dltFlags,
 		"dspmq": dspmqFlags, "dmpmqcfg": cfgFlags, "dspmqver": verFlags, "setmqaut": autFlags, "dspmqaut": autFlags,
 		"dspmqtrn": dspmqtrnFlags, "rsvmqtrn": rsvmqtrnFlags, "runmqchl": runmqchlFlags, "runmqlsr": runmqlsrFlags,
-		"endmqlsr": endmqlsrFlags, "dspmqrte": dspmqrteFlags, "dmpmqmsg": dmpmqmsgFlags} {
+		"endmqlsr": endmqlsrFlags, "dspmqrte": dspmqrteFlags, "dmpmqmsg": dmpmqmsgFlags,
+		"amqsevt": evtFlags, "amqsmon": monFlags} {
 		c := rows[name]
 		if c == nil {
 			t.Errorf("no row for %s", name)

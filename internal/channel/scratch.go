@@ -15,6 +15,9 @@ func (e *Engine) ScratchCommands() []qmgr.Command {
 		}
 		ch := e.channel(d.name)
 		if refusal := e.checkDelete(r, ch); refusal != nil {
+			if _, inDoubt := e.inDoubt(ch); inDoubt {
+				r.Scratch().Doubt("the command can succeed once the batch in doubt has been resolved")
+			}
 			return refusal
 		}
 		if e.controlOf(ch).Stopped && d.typ.sends() {
