@@ -202,7 +202,7 @@ func (s *session) unavailable(err error) int {
 		return s.refuse(m.ID + ": " + m.Text())
 	}
 	if no != nil && no.unreachable { // monitors test for AMQ9202E; scripts for earlier releases test for the line that follows
-		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ9202E"}, plainIDs()))
+		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ9202E", Inserts: []string{"Check the address and the listener."}}, plainIDs()))
 	}
 	fmt.Fprintf(s.out, "%s\n\n", mqsc.MessageLine(m, plainIDs()))
 	mqsc.WriteSummary(s.out, mqsc.Result{})

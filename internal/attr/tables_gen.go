@@ -4349,7 +4349,7 @@ var messages = [...]messageRow{
 	{"AMQ9086I", "Display IBM MQ Advanced Message Security policy details."},
 	{"AMQ9087I", "Policy set."},
 	{"AMQ9088I", "Policy deleted."},
-	{"AMQ9202E", "The remote host is not available."},
+	{"AMQ9202E", "The remote host is not available. %1"},
 	{"AMQ9502E", "The type of channel %1 does not support this operation."},
 	{"AMQ9514E", "Channel %1 is in use."},
 	{"AMQ9533W", "Channel %1 is not active."},

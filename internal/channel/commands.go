@@ -64,7 +64,7 @@ func outcome(r *qmgr.Request, err error) *attr.Reply {
 	if f.normal() {
 		f = endedAbnormally.because("%v", f)
 	}
-	// These identifiers have no row in the message table, so the insert is the whole text.
+	// Apart from AMQ9202E, these identifiers have no row in the message table, so the insert is the whole text.
 	return command.Failed(f.rc, f.id, fmt.Sprintf("Channel %s: %s. %s.", name, f.cause, f.remedy))
 }
 
