@@ -103,6 +103,9 @@ func (e *env) readDiffScript(name string, room int) ([]byte, error) {
 	if len(text) > room {
 		err = errors.Join(err, fmt.Errorf("the scripts are larger than %d MiB", diff.MaxInput>>20))
 	}
+	if err == nil && len(bytes.TrimSpace(text)) == 0 { // such as a failed export, which must not pass a check for drift
+		err = errors.New("the script is empty")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
