@@ -166,7 +166,8 @@ def interoperate_with_ibm_jms() -> None:
     bodies: list[str | bytes] = ["grüße", b"\x00\x01\xff"]
     correlations: list[str | bytes] = [str(uuid.uuid4()), os.urandom(24)]
     for body, correlation in zip(bodies, correlations):
-        sender.send(Message(body=body, correlation_id=correlation, properties=properties, reply_to=replies.remote_source.address))
+        sender.send(Message(body=body, correlation_id=correlation, properties=properties, reply_to=replies.remote_source.address,
+                            durable=True))  # the reply is then persistent too
         reply = replies.receive()
         equal((reply.body, reply.correlation_id, reply.properties), (body, correlation, properties))
         replies.accept()

@@ -25,6 +25,7 @@ const queueScheme = "queue://"
 
 // kindOf reads the capabilities of a terminus, and leaves those in it that are honored.
 func kindOf(t *codec.Terminus) (kind nodeKind) {
+	shared := slices.Contains(t.Capabilities, capabilityShared)
 	t.Capabilities = slices.DeleteFunc(t.Capabilities, func(capability string) bool {
 		switch capability {
 		case "queue", "temporary-queue":
@@ -32,6 +33,7 @@ func kindOf(t *codec.Terminus) (kind nodeKind) {
 		case "topic", "temporary-topic":
 			kind = topicNode
 		case capabilityShared, capabilityGlobal:
+			return !shared
 		default:
 			return true
 		}
@@ -95,8 +97,8 @@ func (c *conn) topicDescriptor(address string) *mqi.OD {
 // node is the open queue or topic of a link.
 type node struct {
 	handle  qmgr.Handle
-	queue   string // blank for a topic
-	created bool   // it is a dynamic queue, which is deleted when the link ends
+	queue   bool // it is neither a topic nor an alias of one
+	created bool // it is a dynamic queue, which is deleted when the link ends
 }
 
 // openNode opens a terminus as a queue, or calls asTopic. A queue that it creates becomes the terminus's address.
@@ -113,9 +115,7 @@ func (c *conn) openNode(mq *qmgr.Conn, t *codec.Terminus, kind nodeKind, options
 		if n.handle, err = mq.Open(c.ctx, od, options); err == nil && od.ObjectName != name {
 			t.Address, n.created = od.ObjectName, true
 		}
-		if err == nil {
-			n.queue = od.ObjectName
-		}
+		n.queue = err == nil && !c.e.isTopicAlias(od)
 		return err
 	}, asTopic)
 }

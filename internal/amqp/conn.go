@@ -74,6 +74,7 @@ type conn struct {
 
 	transactions    map[string]*transaction // by id
 	lastTransaction uint64
+	retired         int // deliveries, in all transactions
 
 	// mu guards out, and the flow control state of all sessions and consumers.
 	mu  invariants.Mutex
@@ -156,6 +157,7 @@ func (c *conn) serve() {
 func (c *conn) nextFrame() error {
 	if !c.in.HasFrame() {
 		c.commitPuts()
+		c.locked(c.flush)
 		c.awaitOutputSpace()
 	}
 	if c.ctx.Err() != nil {
@@ -279,7 +281,7 @@ func (c *conn) warn(id, format string, a ...any) {
 // connect makes a connection to the queue manager for the client. STOP CONN on it ends the AMQP connection.
 func (c *conn) connect(reserve func(int) error) (*qmgr.Conn, error) {
 	return c.e.qm.Connect(c.ctx, c.user, qmgr.ConnectOptions{ApplName: c.clientID, ApplType: mqi.MQAT_AMQP, Channel: c.ch.name,
-		ConnName: c.host, Reserve: reserve, Broken: func() { c.force("an administrator has ended the connection") }})
+		ConnName: c.host, KeepsTurn: true, Reserve: reserve, Broken: func() { c.force("an administrator has ended the connection") }})
 }
 
 // disconnect ends a connection to the queue manager without committing anything.

@@ -18,6 +18,8 @@ const (
 	maxUnsettled = 1000
 	// maxBurst is the number of deliveries after which a consumer applies the outcomes that have arrived.
 	maxBurst = 256
+	// maxDeferred is the number of outcomes without work that interrupt a waiting get, so that their memory is freed.
+	maxDeferred = 16
 )
 
 // errStopping interrupts a delivery when the link ends.

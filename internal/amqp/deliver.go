@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/memory/spool"
@@ -108,7 +109,10 @@ func (l *consumer) get(ctx context.Context, wait bool) (md mqi.MD, body []byte, 
 // deliver sends a message that has been got, unless it has reached BOTHRESH.
 func (l *consumer) deliver(md *mqi.MD, body []byte, queue string) (err error) {
 	c := l.s.c
-	w := &transferWriter{l: l}
+	w, properties := &transferWriter{l: l}, l.readProperties()
+	if own := l.subscription.skipOrigin; own != "" && strings.HasPrefix(findProperty(properties, originProperty).Text, own) {
+		return l.mq.Commit(context.Background())
+	}
 	if !l.browse {
 		if w.unit, err = l.mq.Detach(); err != nil {
 			return err
@@ -118,7 +122,7 @@ func (l *consumer) deliver(md *mqi.MD, body []byte, queue string) (err error) {
 			return l.reject(w.unit, mqi.MQRC_BACKOUT_THRESHOLD_REACHED)
 		}
 	}
-	start, body := convertOutgoing(md, l.readProperties(), body, c.e.qm.Name())
+	start, body := convertOutgoing(md, properties, body, c.e.qm.Name())
 	if w.left = len(start) + len(body); l.maxEncoded != 0 && uint64(w.left) > l.maxEncoded {
 		return cmp.Or(w.withdraw(), l.tooBig())
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestPrefetchedMessagesCountOnlyIfTheyMayHaveBeenSeen(t *testing.T) {
@@ -37,6 +39,32 @@ func TestADurableReplyReachesATemporaryQueue(t *testing.T) {
 	c.send(r.Address(), text("direct"))
 	c.send("", relayed)
 	c.expect(r, "direct", "relayed")
+}
+
+func TestPersistentRepliesReachTemporaryQueuesAcrossProtocolsAndQueueManagers(t *testing.T) {
+	s := newServer(t)
+	far := testnet.Start(t, "FAR", testnet.Options{Embedded: true})
+	testnet.Channel(s.Node, far, "")
+	testnet.Channel(far, s.Node, "")
+	s.MQSC("SET AUTHREC PROFILE('**') OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT)")
+	c := s.dial("c")
+	persistent := func(body string) *mq.Message {
+		return &mq.Message{Body: []byte(body), Format: "MQSTR", Persistence: mq.Persistent}
+	}
+
+	r := c.receiver("", &amqp.ReceiverOptions{DynamicAddress: true})
+	s.PutMessage(r.Address(), persistent("local"))
+	far.MQSC("DEFINE QREMOTE(REPLIES) RNAME('%s') RQMNAME(QM)", r.Address())
+	far.PutMessage("REPLIES", persistent("remote"))
+	c.expect(r, "local", "remote")
+
+	for _, n := range []*testnet.Node{s.Node, far} {
+		q, err := n.Connect().Open(s.ctx, "SYSTEM.DEFAULT.MODEL.QUEUE", mq.Input|mq.Output)
+		must(t, err)
+		wantError(t, q.Put(s.ctx, persistent("from MQ"), mq.PutOptions{}), "2048")
+		c.send("queue://"+n.Name+"/"+q.Name(), text("from AMQP"))
+		n.WaitDepth(q.Name(), 1)
+	}
 }
 
 func selecting(selector string) *amqp.ReceiverOptions {
@@ -90,8 +118,45 @@ func TestNoLocal(t *testing.T) {
 	s.dial("d").send("t", text("foreign"))
 	c.expect(r, "same client id", "foreign")
 	c.expect(durable, "foreign")
+	s.MQSC(`DEFINE TOPIC(T) TOPICSTR('t')
+DEFINE QALIAS(ALIAS) TARGTYPE(TOPIC) TARGET(T)
+SET AUTHREC PROFILE(ALIAS) OBJTYPE(QUEUE) PRINCIPAL('app') AUTHADD(PUT)`)
+	relayed := text("own, relayed")
+	relayed.Properties = &amqp.MessageProperties{To: new("ALIAS")}
+	c.send("ALIAS", text("own"))
+	c.send("", relayed)
+	other.send("ALIAS", text("through an alias"))
+	c.expect(r, "through an alias")
 	_, err := c.session.NewReceiver(s.ctx, "Q", &amqp.ReceiverOptions{Filters: options.Filters})
 	wantError(t, err, "only to topics")
+}
+
+// Earlier releases ignored no-local, so their subscriptions look like those that were created without it.
+func TestResumingWithNoLocalKeepsTheMessages(t *testing.T) {
+	s := newServer(t)
+	options := &amqp.ReceiverOptions{Name: "durable", SourceExpiryPolicy: amqp.ExpiryPolicyNever}
+	c, foreign := s.dial("c"), s.dial("d")
+	c.receiver("t", options)
+	must(t, c.conn.Close())
+	foreign.send("t", text("stored"))
+	options.Filters = []amqp.LinkFilter{amqp.NewLinkFilter("no-local", uint64(codec.DescNoLocal), "NoLocalFilter{}")}
+	c = s.dial("c")
+	r := c.receiver("t", options)
+	c.send("t", text("own"))
+	foreign.send("t", text("later"))
+	c.expect(r, "stored", "later")
+}
+
+func TestCapabilitiesThatDoNotApplyAreNotConfirmed(t *testing.T) {
+	s := newServer(t)
+	_, err := s.dial("c").session.NewSender(s.ctx, "t", &amqp.SenderOptions{TargetCapabilities: []string{"topic", "shared"}})
+	wantError(t, err, codec.NotImplemented)
+	r := dialRaw(s, 1)
+	source := &codec.Terminus{Address: "t", Capabilities: []string{"topic", "global"}}
+	r.frame((&codec.Attach{Name: "r", IsReceiver: true, Source: source.Encode(codec.DescSource)}).Encode(), nil)
+	source, err = codec.DecodeTerminus(expect[*codec.Attach](r).Source, codec.DescSource)
+	must(t, err)
+	equal(t, "capabilities", source.Capabilities, []string{"topic"})
 }
 
 func TestSharedSubscriptions(t *testing.T) {
@@ -152,6 +217,7 @@ func TestDeliveryDelay(t *testing.T) {
 	}
 	s.WaitDepth("SYSTEM.DDELAY.LOCAL.QUEUE", 2)
 	wantError(t, c.sender("").Send(s.ctx, delayed("SECRET", "x-opt-delivery-delay", 20), nil), "2035")
+	wantError(t, c.sender("").Send(s.ctx, delayed("SYSTEM.DEFAULT.MODEL.QUEUE", "x-opt-delivery-delay", 20), nil), "2057")
 	wantError(t, c.sender("").Send(s.ctx, delayed("Q", "x-opt-delivery-delay", "soon"), nil), "amqp:invalid-field")
 }
 

@@ -54,24 +54,34 @@ func (c *conn) sendSASL(d codec.Descriptor, field codec.Value) {
 func (c *conn) sendHeader(header string) {
 	c.locked(func() {
 		c.out.pending = append(c.out.pending, header...)
-		c.startWriter()
+		c.flush()
 	})
 }
 
-// queue adds a frame to the output. The caller holds c.mu.
+// sendWithNext queues a frame that is written with the next one, or else before the connection waits for input.
+func (c *conn) sendWithNext(channel uint16, body codec.Value) {
+	c.locked(func() { c.appendFrame(codec.Frame{Channel: channel, Body: body}) })
+}
+
+// queue adds a frame to the output. The caller of this and the next two methods holds c.mu.
 func (c *conn) queue(f codec.Frame) {
+	c.appendFrame(f)
+	c.flush()
+}
+
+func (c *conn) appendFrame(f codec.Frame) {
 	switch {
 	case c.out.closed:
 	case codec.FrameHeaderSize+len(f.Body)+len(f.Payload) > c.frameSize:
 		c.abort(codec.Errorf(codec.FrameSizeTooSmall, "a reply does not fit into a frame of %d bytes", c.frameSize))
 	default:
 		c.out.pending = codec.AppendFrame(c.out.pending, f)
-		c.startWriter()
 	}
 }
 
-func (c *conn) startWriter() {
-	if c.out.writer == nil {
+// flush makes sure that the output is being written.
+func (c *conn) flush() {
+	if c.out.writer == nil && len(c.out.pending) > 0 {
 		c.out.writer = make(chan struct{})
 		go c.write()
 	}
@@ -114,7 +124,10 @@ func (c *conn) takePending(empty []byte) (data []byte) {
 }
 
 // wakeOnSpace raises s when output has been taken or a session window has grown. The caller holds c.mu.
-func (c *conn) wakeOnSpace(s signal) { c.out.waiters[s] = struct{}{} }
+func (c *conn) wakeOnSpace(s signal) {
+	c.out.waiters[s] = struct{}{}
+	c.flush()
+}
 
 func (c *conn) wakeWaiters() {
 	for s := range c.out.waiters {
@@ -147,9 +160,9 @@ func (c *conn) awaitOutputSpace() {
 func (c *conn) startHeartbeats(interval time.Duration) {
 	beat := func() {
 		if len(c.out.pending) == 0 {
-			c.queue(codec.Frame{})
+			c.appendFrame(codec.Frame{})
 		}
-		if !c.out.closed {
+		if c.flush(); !c.out.closed {
 			c.out.heartbeat.Reset(interval)
 		}
 	}

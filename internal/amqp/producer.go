@@ -3,6 +3,7 @@ package amqp
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -63,6 +64,9 @@ func (s *session) attachProducer(a, reply *codec.Attach) (link, error) {
 		return nil, err
 	}
 	c, kind := s.c, kindOf(target)
+	if slices.Contains(target.Capabilities, capabilityShared) {
+		return nil, codec.Errorf(codec.NotImplemented, "the capability shared applies only to a source")
+	}
 	p := &producer{s: s, handle: a.Handle, address: addressOf(a), relay: target.Address == "" && !target.Dynamic,
 		deliveryCount: a.InitialDeliveryCount}
 	switch {

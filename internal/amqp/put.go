@@ -1,8 +1,6 @@
 package amqp
 
 import (
-	"cmp"
-
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -13,7 +11,7 @@ import (
 func (p *producer) put(m *incoming, syncpoint int32) error {
 	c := p.s.c
 	if p.node.handle != 0 {
-		return c.putTo(p.node.handle, nil, p.node.queue, m, syncpoint)
+		return c.putTo(p.node.handle, nil, !p.node.queue, m, syncpoint)
 	}
 	to, kind := m.to, m.toKind
 	if p.temporaryTopic != "" {
@@ -22,20 +20,20 @@ func (p *producer) put(m *incoming, syncpoint int32) error {
 	if to == "" {
 		return codec.Errorf(codec.InvalidField, "a message on a link without an address needs the property 'to'")
 	}
-	asQueue := func(od *mqi.OD) error { return c.putTo(0, od, od.ObjectName, m, syncpoint) }
+	asQueue := func(od *mqi.OD) error { return c.putTo(0, od, c.e.isTopicAlias(od), m, syncpoint) }
 	return resolve(to, kind, asQueue, func() error {
 		if err := c.checkTemporaryTopic(to, false); err != nil {
 			return err
 		}
-		return c.putTo(0, c.topicDescriptor(to), "", m, syncpoint)
+		return c.putTo(0, c.topicDescriptor(to), true, m, syncpoint)
 	})
 }
 
-// putTo puts a message to a handle, or to od if that is not nil. queue is blank for a topic.
-func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, queue string, m *incoming, syncpoint int32) (err error) {
+// putTo puts a message to a handle, or to od if that is not nil.
+func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, publishes bool, m *incoming, syncpoint int32) (err error) {
 	pmo, properties := mqi.DefaultPMO(), m.properties
 	pmo.Options = syncpoint | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_SYNC_RESPONSE
-	if queue == "" {
+	if publishes {
 		properties = append(properties, mqi.Property{Name: originProperty, Value: mqi.PropString(c.origin)})
 	}
 	if len(properties) > 0 {
@@ -52,33 +50,30 @@ func (c *conn) putTo(handle qmgr.Handle, od *mqi.OD, queue string, m *incoming, 
 		pmo.Version, pmo.Action, pmo.OriginalMsgHandle = 3, mqi.MQACTP_NEW, int64(list)
 	}
 	if od != nil && m.due != 0 {
+		if c.e.isLocal(od) && c.e.qm.IsModel(od.ObjectName) { // as MQPUT1 does; opening it would create a queue
+			return mqi.E("MQPUT1", od.ObjectName, mqi.MQRC_Q_TYPE_ERROR)
+		}
 		if handle, err = c.mq.Open(c.ctx, od, mqi.MQOO_OUTPUT); err != nil {
 			return err
 		}
 		defer node{handle: handle}.close(c.mq)
 	}
-	put := func(md mqi.MD, pmo mqi.PMO) error {
-		switch {
-		case m.due != 0:
-			return failure(c.mq.PutAt(handle, &md, &pmo, m.body, m.due))
-		case od != nil:
-			return failure(c.mq.Put1(c.ctx, od, &md, &pmo, m.body))
-		}
-		return failure(c.mq.Put(c.ctx, handle, &md, &pmo, m.body))
+	md := m.md
+	switch {
+	case m.due != 0:
+		return failure(c.mq.PutAt(handle, &md, &pmo, m.body, m.due))
+	case od != nil:
+		return failure(c.mq.Put1(c.ctx, od, &md, &pmo, m.body))
 	}
-	if err = put(m.md, pmo); reason(err) == mqi.MQRC_PERSISTENT_NOT_ALLOWED && c.e.isTemporaryQueue(queue) {
-		md := m.md // JMS sends durable replies by default, and no message outlives a temporary queue
-		md.Persistence = mqi.MQPER_NOT_PERSISTENT
-		err = put(md, pmo)
-	}
-	return err
+	return failure(c.mq.Put(c.ctx, handle, &md, &pmo, m.body))
 }
 
-// isTemporaryQueue reports whether a name is a temporary dynamic queue or an alias of one.
-func (e *Engine) isTemporaryQueue(name string) bool {
-	d := e.lookup(objdef.ClassQueue, name)
-	if d != nil && d.Kind == "QALIAS" {
-		d = cmp.Or(e.lookup(objdef.ClassQueue, d.Get("TARGET")), d)
-	}
-	return d != nil && d.Get("DEFTYPE") == "TEMPDYN"
+func (e *Engine) isLocal(od *mqi.OD) bool {
+	return od.ObjectQMgrName == "" || od.ObjectQMgrName == e.qm.Name()
+}
+
+// isTopicAlias reports whether a put to a queue is a publication.
+func (e *Engine) isTopicAlias(od *mqi.OD) bool {
+	d := e.lookup(objdef.ClassQueue, od.ObjectName)
+	return d != nil && d.Kind == "QALIAS" && d.Get("TARGTYPE") == "TOPIC" && e.isLocal(od)
 }

@@ -58,7 +58,11 @@ func outcomeOf(state codec.Value) (outcome, error) {
 // addSettlement passes an outcome to the consumer's goroutine. The caller holds conn.mu.
 func (l *consumer) addSettlement(s settlement) {
 	l.settlements = append(l.settlements, s)
-	l.interrupt()
+	if s.unit != nil || s.confirm || len(l.settlements) >= maxDeferred {
+		l.interrupt()
+	} else {
+		l.wake.raise() // it only frees a place, which a get that is already waiting does not need
+	}
 }
 
 // settle applies the outcomes that have arrived. Those of one kind share a sync.

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -23,6 +24,8 @@ type subscription struct {
 	handle  qmgr.Handle
 	name    string // blank unless it is durable
 	timeout uint32 // seconds for which it outlives its link; 0 for ever
+
+	skipOrigin string // the link discards publications with this origin, because the selector lacks no-local
 }
 
 // subscriptionOwner is stored in the USERDATA of a durable subscription.
@@ -127,8 +130,11 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 		sd.SubName, sd.SubUserData = sub.name, subscriptionOwner{c.ch.name, sub.timeout, c.clientID}.String()
 		c.e.stealSubscription(sub.name, c.user.User)
 	}
-	if d := c.e.lookup(objdef.ClassSub, sub.name); d != nil && d.Get("SELECTOR") == source.Selector && !source.NoLocal {
-		sd.SelectionString = source.Selector // an earlier release stored it as it was sent; replacing it would lose messages
+	// Earlier releases stored the selector as it was sent, and without no-local. Replacing the subscription would lose messages.
+	if d := c.e.lookup(objdef.ClassSub, sub.name); d != nil && selector.FromAMQP(d.Get("SELECTOR")) == source.Selector {
+		if sd.SelectionString = d.Get("SELECTOR"); source.NoLocal {
+			sub.skipOrigin = c.clientOrigin()
+		}
 	}
 	attempt := sd
 	l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &attempt, 0)

@@ -26,6 +26,9 @@ var (
 
 	// returned is the outcome of a delivery whose transaction was rolled back.
 	returned = codec.Composite(codec.DescModified, codec.Bool(true))
+	// confirmations stand in for the client's own states, each of which could fill a frame.
+	confirmations = [...]codec.Value{commit: accepted, withdraw: codec.Composite(codec.DescReleased), backOut: returned,
+		requeue: codec.Composite(codec.DescRejected)}
 )
 
 type transaction struct {
@@ -135,7 +138,8 @@ func (p *producer) putInTransaction(id string, a arrival, m *incoming, err error
 		return
 	}
 	if t.puts++; !a.settled {
-		p.s.sendSettled(true, codec.InTransaction(id, accepted), a.id)
+		d := codec.Disposition{IsReceiver: true, First: a.id, Last: a.id, Settled: true, State: codec.InTransaction(id, accepted)}
+		c.sendWithNext(p.s.channel, d.Encode()) // the discharge has often arrived too, and one write serves both
 	}
 }
 
@@ -170,7 +174,8 @@ func (s *session) retire(id string, state codec.Value, d *codec.Disposition) err
 			if sent.unit == nil || c.enlist(t, sent.unit, cmp.Or(result, sent.consumer.defaultOutcome)) == nil {
 				left.unit = nil
 			}
-			t.retired[deliveryKey{s, sent.id}] = state
+			t.retired[deliveryKey{s, sent.id}] = confirmations[result]
+			c.retired++
 		}
 		c.locked(func() { sent.consumer.addSettlement(left) })
 		sent.consumer.lending.Done()
@@ -191,7 +196,7 @@ func (s *session) retire(id string, state codec.Value, d *codec.Disposition) err
 			t.retired[key] = nil
 		}
 	}
-	if len(t.retired) > int(c.e.qm.QmgrDef().Int("MAXUMSGS"))+maxUnsettled { // failed and browsed ones escape the unit's limit
+	if c.retired > int(c.e.qm.QmgrDef().Int("MAXUMSGS"))+maxUnsettled { // failed and browsed ones escape the units' limit
 		return reasonError(mqi.MQRC_SYNCPOINT_LIMIT_REACHED)
 	}
 	return nil
@@ -229,7 +234,7 @@ func (c *conn) commit(id string) error {
 		c.warn("AMQ9510E", "could not commit a transaction: %s", cause)
 		return codec.Errorf(codec.TransactionRollback, "the transaction was rolled back: %s", cause)
 	}
-	delete(c.transactions, id)
+	c.forgetTransaction(id)
 	c.received.Add(int64(t.puts))
 	c.ch.received.Add(int64(t.puts))
 	for _, m := range t.declined {
@@ -272,7 +277,7 @@ func (c *conn) isArriving(id string) bool {
 // rollBack ends a transaction, and raises the backout counts of the messages that it has received.
 func (c *conn) rollBack(id string) {
 	t := c.transactions[id]
-	delete(c.transactions, id)
+	c.forgetTransaction(id)
 	t.settle(returned) // before the messages can be delivered again
 	for _, m := range t.declined {
 		_ = c.mq.BackoutDetached(m.unit) // it fails only if conn.mq has ended, which backs everything out
@@ -280,6 +285,11 @@ func (c *conn) rollBack(id string) {
 	if t.unit != nil {
 		_ = c.endUnit(t, c.mq.Backout)
 	}
+}
+
+func (c *conn) forgetTransaction(id string) {
+	c.retired -= len(c.transactions[id].retired)
+	delete(c.transactions, id)
 }
 
 // endUnit commits or backs out the transaction's unit of work.

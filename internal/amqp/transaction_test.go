@@ -2,6 +2,7 @@ package amqp_test
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -122,6 +123,81 @@ func TestOtherOutcomesWaitForTheCommit(t *testing.T) {
 	equal(t, "before the commit", []int{len(s.Drain("Q")), s.Depth("OUT")}, []int{0, 0})
 	must(t, c.Commit(txn))
 	equal(t, "after it", []any{s.Get("Q").BackoutCount, s.Drain("OUT")}, []any{int32(0), []string{"rejected"}})
+}
+
+func (s *server) syncs() (n int) {
+	response, err := s.HTTP().Get("http://qmgrd/metrics")
+	must(s.t, err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	must(s.t, err)
+	_, line, _ := strings.Cut(string(page), "\nqmgrd_store_syncs_total")
+	_, err = fmt.Sscan(line[max(0, strings.Index(line, " ")):], &n)
+	must(s.t, err)
+	return n
+}
+
+func TestATransactionTakesOneSync(t *testing.T) {
+	s := newServer(t)
+	s.MQSC(defineOut)
+	const transactions = 20
+	s.PutMessage("Q", numbered(0, 2*transactions)...)
+	c, before := s.transacted(), s.syncs()
+	for range transactions {
+		must(t, c.Commit(c.move(2)))
+	}
+	if n := s.syncs() - before; n < transactions || n >= 2*transactions { // the store's own work can add some
+		t.Errorf("%d syncs for %d transactions", n, transactions)
+	}
+}
+
+// declare attaches a coordinator as handle 1, and declares transactions with the ids 1 to n.
+func (r *raw) declare(n int) {
+	r.frame((&codec.Attach{Name: "c", Handle: 1, Target: codec.Composite(codec.DescCoordinator)}).Encode(), nil)
+	expect[*codec.Attach](r)
+	expect[*codec.Flow](r)
+	for i := range n {
+		r.frame((&codec.Transfer{Handle: 1, DeliveryID: uint32(i)}).Encode(), codec.Describe(codec.DescValue, codec.Composite(codec.DescDeclare)))
+		expect[*codec.Disposition](r)
+	}
+}
+
+func TestASendIsAcceptedBeforeTheDischarge(t *testing.T) {
+	r := dialRaw(newServer(t), 1)
+	r.attachSender("Q")
+	r.declare(1)
+	r.frame((&codec.Transfer{DeliveryID: 1, State: codec.InTransaction("1", nil)}).Encode(), codec.Describe(codec.DescValue, codec.String("m")))
+	equal(t, "state", expect[*codec.Disposition](r).State, codec.InTransaction("1", codec.Composite(codec.DescAccepted)))
+}
+
+func TestTransactionsHoldLittleForTheirOutcomes(t *testing.T) {
+	s := newServer(t)
+	const n = 1100
+	messages := numbered(0, n)
+	for _, m := range messages {
+		m.Persistence = mq.NonPersistent
+	}
+	s.PutMessage("Q", messages...)
+	s.MQSC("ALTER QMGR MAXUMSGS(50)")
+	r := dialRaw(s, n)
+	r.declare(3)
+	r.attachReceiver("Q", "copy", n)
+	retire := func(txn string, first, last uint32, outcome codec.Value) {
+		r.frame((&codec.Disposition{IsReceiver: true, First: first, Last: last, Settled: first != last,
+			State: codec.InTransaction(txn, outcome)}).Encode(), nil)
+	}
+	r.expectTransfers(1000)
+	retire("1", 0, 0, codec.Composite(codec.DescRejected, codec.Errorf("app:error", "of any length").Encode()))
+	r.expectTransfers(1)
+	r.frame((&codec.Transfer{Handle: 1, DeliveryID: 3}).Encode(),
+		codec.Describe(codec.DescValue, codec.Composite(codec.DescDischarge, codec.Binary([]byte("1")))))
+	equal(t, "confirmation", expect[*codec.Disposition](r).State, codec.Composite(codec.DescRejected))
+	expect[*codec.Disposition](r)
+
+	retire("2", 1, 600, codec.Composite(codec.DescAccepted))
+	r.expectTransfers(n - 1001)
+	retire("3", 601, n-1, codec.Composite(codec.DescAccepted)) // the limit is for the two together
+	wantError(t, r.expectClose(), "MQRC_SYNCPOINT_LIMIT_REACHED")
 }
 
 func TestALargeTransactionSurvivesARestart(t *testing.T) {

@@ -160,7 +160,10 @@ func (m *Manager) standInProfile(r *resolved, who *auth.Identity) string {
 const policyQueue = "SYSTEM.PROTECTION.POLICY.QUEUE"
 
 // maker remembers who made a dynamic queue. It holds until the queue manager ends.
-type maker struct{ user string }
+type maker struct {
+	user string
+	amqp bool // it is an AMQP client
+}
 
 func (k *maker) by(user string) bool { return k != nil && user != "" && k.user == user }
 

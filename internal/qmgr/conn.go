@@ -45,6 +45,8 @@ type ConnectOptions struct {
 	// SoleReader says that no other member competes for the shared messages that the connection gets. Its gets do not
 	// ask the group; if a message was taken after all, the commit fails.
 	SoleReader bool
+	// KeepsTurn lets a get wait ahead of those that were served more recently, for a caller that often restarts its wait.
+	KeepsTurn bool
 	// GetsOwnPuts lets a get under syncpoint take a message that the same unit of work has put, as applications expect.
 	// A component that moves messages leaves it unset, or it could read its own output. It excludes CommitTo.
 	GetsOwnPuts bool

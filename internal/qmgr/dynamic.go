@@ -44,7 +44,7 @@ func (c *Conn) openDynamic(ctx context.Context, op string, h *handle, model *Obj
 	if err != nil {
 		return err
 	}
-	o.made.Store(&maker{c.who.User})
+	o.made.Store(&maker{user: c.who.User, amqp: c.opt.ApplType == mqi.MQAT_AMQP})
 	h.name = name
 	h.creator = true
 	h.res = &resolved{path: []*Object{o}, base: o, qName: name, qmName: c.m.opt.Name}
@@ -55,6 +55,17 @@ func (c *Conn) openDynamic(ctx context.Context, op string, h *handle, model *Obj
 	od.ObjectQMgrName = c.m.opt.Name
 	c.resolvedNames(h, od)
 	return nil
+}
+
+// refusesPersistent reports whether the message is persistent and the queue is a temporary one that cannot take it. JMS
+// replies are persistent by default, and between AMQP and MQ neither end can tell that a reply queue is temporary. So the
+// queue takes the message, without logging it, if an AMQP client created the queue or sent the message.
+func (q *Queue) refusesPersistent(md *mqi.MD) bool {
+	if md.Persistence != mqi.MQPER_PERSISTENT || q.cfg.Load().deftype != "TEMPDYN" || md.PutApplType == mqi.MQAT_AMQP {
+		return false
+	}
+	made := q.obj.made.Load()
+	return made == nil || !made.amqp
 }
 
 // Close closes a handle (MQCLOSE), and with MQCO_DELETE or MQCO_DELETE_PURGE deletes a permanent dynamic queue. Wrong

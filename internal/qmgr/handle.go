@@ -47,6 +47,7 @@ type handle struct {
 
 	// What follows is touched under queue.mu, but for saved, which is the connection's.
 	cur   cursor
+	turn  uint64   // with KeepsTurn: Queue.served when a wait last ended with a message
 	locks []locked // what MQGMO_LOCK holds: a message, or the segments of one
 	marks map[uint32]store.Seq
 	saved *savedContext

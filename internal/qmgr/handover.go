@@ -37,6 +37,8 @@ func (p *putting) handoffBy() any {
 		}
 	case p.to.res.remote, p.to.res.hop != nil, p.segmentLen != 0:
 		return nil // the message is rewritten on its way to the queue
+	case p.persistent() && p.to.queue.cfg.Load().deftype == "TEMPDYN":
+		return nil // the handoff would log it
 	}
 	return p.by
 }

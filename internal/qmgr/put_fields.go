@@ -52,7 +52,7 @@ func (c *Conn) complete(h *handle, head *msghead.Head, pmo *mqi.PMO) mqi.RC {
 			md.Persistence = mqi.MQPER_PERSISTENT
 		}
 	}
-	if md.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
+	if h.queue.refusesPersistent(md) {
 		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
 	}
 	c.characters(md)

@@ -149,7 +149,7 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 	if q.shared != nil {
 		return m.enqueueShared(u, q, &n, store.Rec{Head: u.encode(head), Body: body, Persistent: n.pers})
 	}
-	if n.pers && q.cfg.Load().deftype == "TEMPDYN" { // a subscriber's copy, on a queue that does not survive a restart
+	if n.pers && q.cfg.Load().deftype == "TEMPDYN" { // the queue does not survive a restart
 		n.pers, n.unlogged = false, true
 	}
 	slot, seq, rc := q.reserve(&n)

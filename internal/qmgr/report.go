@@ -168,7 +168,7 @@ func (m *Manager) putAs(u *uow, qName, qmName string, head *msghead.Head, body [
 	if cfg.fifo {
 		h.Deliver = cfg.defPrty
 	}
-	if h.MD.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
+	if r.base.Queue.refusesPersistent(&h.MD) {
 		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
 	}
 	n := len(body)

@@ -65,7 +65,7 @@ func (m *Manager) streamCopy(u *uow, name string, head *msghead.Head, body []byt
 		capExpiry(&h, m.opt.Clock.Now(), o)
 	}
 	cfg := r.base.Queue.cfg.Load()
-	if h.MD.Persistence == mqi.MQPER_PERSISTENT && cfg.deftype == "TEMPDYN" {
+	if r.base.Queue.refusesPersistent(&h.MD) {
 		return mqi.MQRC_PERSISTENT_NOT_ALLOWED
 	}
 	if h.Deliver = deliverAt(h.MD.Priority); cfg.fifo {

@@ -73,6 +73,9 @@ func (c *Conn) Attach(d *Detached) error {
 	if !d.take() {
 		return mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
+	if d.owner != c {
+		d.unit.places = nil // they are in the owner's handles, which a backout here must not write
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.work == nil || d.owner == c && c.work.n == 0 && c.work.empty() { // a failed call can leave an empty unit

@@ -77,3 +77,18 @@ func TestRefusedCommitReturnsDetachedGets(t *testing.T) {
 	r.wantGet(h, 0, "a")
 	r.wantGet(h, 0, "b")
 }
+
+// The owner's goroutine may be using its handles meanwhile.
+func TestBackingOutAnAttachedGetLeavesItsOwnersHandleAlone(t *testing.T) {
+	r := newBoltRig(t)
+	r.define("QLOCAL", "Q")
+	h := r.openQ(r.c, "Q", inOut)
+	d, other := r.detachGets(h, "a"), r.connect()
+	position := &r.c.handles[h].getGroup
+	before := *position
+	wantRC(t, other.Attach(d[0]), 0)
+	wantRC(t, other.Backout(bg), 0)
+	if *position != before {
+		t.Errorf("the position changed from %+v to %+v", before, *position)
+	}
+}

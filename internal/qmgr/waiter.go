@@ -65,13 +65,20 @@ func (s *waiters) add(w *waiter) {
 	default:
 		w.list = &s.any
 	}
-	w.prev = w.list.tail
+	w.prev, w.next = w.list.tail, nil
+	for w.h.conn.opt.KeepsTurn && w.prev != nil && w.prev.h.turn > w.h.turn {
+		w.prev, w.next = w.prev.prev, w.prev
+	}
 	if w.prev != nil {
 		w.prev.next = w
 	} else {
 		w.list.head = w
 	}
-	w.list.tail = w
+	if w.next != nil {
+		w.next.prev = w
+	} else {
+		w.list.tail = w
+	}
 	s.n++
 }
 
@@ -190,7 +197,9 @@ func (q *Queue) serve(slot uint32) {
 			q.wait.end(w, look)
 			continue
 		}
-		e.flags |= fClaimed
+		if e.flags |= fClaimed; w.h.conn.opt.KeepsTurn {
+			w.h.turn = q.served
+		}
 		q.wait.end(w, waitResult{slot: slot, seq: e.seq})
 		return
 	}
