@@ -48,8 +48,8 @@ func (d *messageDump) parseEndpoints() error {
 		d.inputFile, files = files[0], files[1:]
 	}
 	d.outputFile = cmp.Or(files...)
-	// -I alone empties the queue. An empty file name is more likely an unset variable, and -ds a wish to look at the messages.
-	discards := d.transfer.Remove && len(files) == 0 && !d.wantsSummary()
+	// -I alone empties the queue. An empty file name is more likely an unset variable, and a display option a wish to see the messages.
+	discards := d.transfer.Remove && len(files) == 0 && !slices.ContainsFunc([]string{"-d", "-a", "-h", "-C"}, d.has)
 	switch {
 	case len(d.args) > 0:
 		return fmt.Errorf("unexpected argument %q", d.args[0])

@@ -219,6 +219,8 @@ func isRepeatable(prog, flag string) bool {
 	switch prog {
 	case "crtmqm":
 		return flag == "-iv"
+	case "amqsevt":
+		return flag == "-q"
 	case "dspmq":
 		return flag == "-o"
 	case "setmqaut", "dspmqaut":

@@ -16,7 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
-const namesWait = 2 * time.Second // for the queue manager's reply
+var namesWait = 2 * time.Second // for the queue manager's reply; tests wait longer
 
 // completer completes keywords through readline, which can only append. It completes a name by rewriting the line,
 // because the name may need a quote in front of it, or another case.

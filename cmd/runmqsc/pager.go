@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/chzyer/readline"
 )
@@ -28,6 +30,9 @@ func (s *session) paged(tt lineReader, display func()) {
 	for line := range bytes.Lines(held.Bytes()) {
 		if shown++; shown == height {
 			if answer, err := tt.ReadLine(morePrompt); err != nil || answer != "" {
+				if answer != "" && !strings.EqualFold(strings.TrimSpace(answer), "q") {
+					fmt.Fprintln(screen, "The output has stopped, and that line was not run.")
+				}
 				return
 			}
 			shown = 1

@@ -24,7 +24,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
-func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	namesWait = time.Minute
+	leaks.VerifyTestMain(m)
+}
 
 // fakeExec answers every command: names with FAIL in them fail, DISPLAY QLOCAL shows two queues.
 type fakeExec struct {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -96,7 +97,8 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 	note := Note{Place: Place{t.file, line}}
 	r.Commands++
 	if syntax != nil {
-		note.Command, note.Messages = clip(src.Text), []string{syntax.Error()}
+		head, _, _ := strings.Cut(src.Text, "(") // a misspelt keyword may hide a password, so no value is shown
+		note.Command, note.Messages = clip(head), []string{syntax.Error()}
 		if mqsc.MentionsPassword(src.Text) {
 			note.Command, note.Messages = "(not shown, because it may contain a password)", []string{syntax.ID + ": syntax error; runmqsc -v explains it"}
 		}
