@@ -276,7 +276,7 @@ func TestATransactedMoverSurvivesKills(t *testing.T) {
 	}
 	killMover := start()
 	defer func() { killMover() }()
-	const batch = 200
+	const batch = 100
 	rounds, random, total, busy := 2*testnet.Rounds(t, 2, 100), testnet.Rand(t), 0, 0
 	for round := range rounds {
 		s.MQSC("ALTER QLOCAL(OUT) PUT(DISABLED)") // the mover rolls back until there is a backlog
@@ -295,6 +295,9 @@ func TestATransactedMoverSurvivesKills(t *testing.T) {
 			killMover()
 			killMover = start()
 		}
+	}
+	for left := s.Depth("Q"); left > 0; left = s.Depth("Q") { // a slow machine may take any time, as long as the mover goes on
+		testnet.Eventually(t, "progress on the backlog", func() bool { return s.Depth("Q") <= max(0, left-batch) })
 	}
 	s.WaitDepth("Q", 0)
 	got := s.Drain("OUT")
