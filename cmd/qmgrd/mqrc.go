@@ -47,18 +47,21 @@ func (e *env) mqrc(args []string) error {
 	return nil
 }
 
-// amq prints the message whose identifier it is, with its inserts as %1, %2.
+// amq prints the message whose identifier it is, with its inserts as %1, %2, and the error log's explanation if it has one.
 func (e *env) amq(id string) error {
+	found := false
 	for _, known := range attr.MessageIDs() {
 		if known == id || strings.TrimRight(known, "IWEST") == id {
 			text, _ := attr.MessageTemplate(known)
 			fmt.Fprintf(e.stdout, "\n%s: %s\n", known, text)
-			return nil
+			found = true
+			break
 		}
 	}
 	if n, ok := obs.Explain(id); ok {
 		fmt.Fprintf(e.stdout, "\n%s: %s\nACTION: %s\n", id, n.Explanation, n.Action)
-		return nil
+	} else if !found {
+		return withCode(1, fmt.Errorf("unknown message %s", id))
 	}
-	return withCode(1, fmt.Errorf("unknown message %s", id))
+	return nil
 }
