@@ -128,9 +128,10 @@ func TestOutOfDescriptors(t *testing.T) {
 		t.Errorf("the client that was in cannot work: %v\n%s", err, k.stderr.String())
 	}
 	crowd.leave()
-	c2, err := k.connect(ctx)
-	must(t, err)
-	must(t, c2.Disconnect(ctx))
+	testnet.Eventually(t, "a new client to be admitted", func() bool { // once the server has seen the other sockets close
+		c2, err := k.connect(ctx)
+		return err == nil && c2.Disconnect(ctx) == nil
+	})
 	_, err = k.script(ctx, "DISPLAY QMGR\n")
 	must(t, err)
 	must(t, putAndGet(ctx, q, 5, 1000))
