@@ -143,6 +143,19 @@ func (s *server) dial(containerID string) *client {
 	return c
 }
 
+// disconnect closes the client with this container id, and waits until the server has ended its links. go-amqp's Close
+// returns without the server's reply.
+func (c *client) disconnect(containerID string) {
+	c.t.Helper()
+	connected := func() bool {
+		out, _ := c.TryMQSC("DISPLAY CHSTATUS(AMQP) CHLTYPE(AMQP) CLIENTID('" + containerID + "')")
+		return strings.Contains(out, "STATUS(RUNNING)")
+	}
+	equal(c.t, "connected", connected(), true)
+	must(c.t, c.conn.Close())
+	testnet.Eventually(c.t, "the end of the connection", func() bool { return !connected() })
+}
+
 func (c *client) sender(address string, capabilities ...string) *amqp.Sender {
 	c.t.Helper()
 	s, err := c.session.NewSender(c.ctx, address, &amqp.SenderOptions{TargetCapabilities: capabilities})

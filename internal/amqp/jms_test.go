@@ -17,13 +17,13 @@ func TestPrefetchedMessagesCountOnlyIfTheyMayHaveBeenSeen(t *testing.T) {
 	for product, want := range map[string]int32{"QpidJMS": 0, "other": 1} {
 		for _, closeLink := range []bool{true, false} {
 			s.Put("Q", "m")
-			c, err := s.tryDial(&amqp.ConnOptions{Properties: map[string]any{"product": product}})
+			c, err := s.tryDial(&amqp.ConnOptions{ContainerID: "c", Properties: map[string]any{"product": product}})
 			must(t, err)
 			r := c.receiver("Q", nil)
 			if c.next(r); closeLink {
 				must(t, r.Close(s.ctx))
 			}
-			must(t, c.conn.Close())
+			c.disconnect("c")
 			equal(t, product, s.Get("Q").BackoutCount, want)
 		}
 	}
@@ -137,7 +137,7 @@ func TestResumingWithNoLocalKeepsTheMessages(t *testing.T) {
 	options := &amqp.ReceiverOptions{Name: "durable", SourceExpiryPolicy: amqp.ExpiryPolicyNever}
 	c, foreign := s.dial("c"), s.dial("d")
 	c.receiver("t", options)
-	must(t, c.conn.Close())
+	c.disconnect("c")
 	foreign.send("t", text("stored"))
 	options.Filters = []amqp.LinkFilter{amqp.NewLinkFilter("no-local", uint64(codec.DescNoLocal), "NoLocalFilter{}")}
 	c = s.dial("c")
@@ -170,7 +170,7 @@ func TestSharedSubscriptions(t *testing.T) {
 		a.send("t", text("1"), text("2"))
 		must(t, first.IssueCredit(1))
 		a.expect(first, "1")
-		must(t, a.conn.Close())
+		a.disconnect("a")
 		must(t, second.IssueCredit(1))
 		b.expect(second, "2")
 		s.MQSC("DISPLAY SUB('%s')", name)
