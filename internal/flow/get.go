@@ -32,7 +32,10 @@ func (g *getter) handle(w *worker, a assembly) error {
 		return err
 	}
 	var found bool
-	w.idle(func(ctx context.Context) { found, err = w.session.get(ctx, queue, request) })
+	err = w.outlast(func() (err error) {
+		w.idle(func(ctx context.Context) { found, err = w.session.get(ctx, queue, request) })
+		return err
+	})
 	if !found {
 		err = cmp.Or(w.interrupted(), err)
 	}

@@ -9,11 +9,11 @@ import (
 // outageInterval is how often a flow tries a shared queue while the queue-sharing group is not available.
 const outageInterval = time.Second
 
-// outlast runs a put. If the group is not available and the invocation cannot be run again, it repeats the put until the
+// outlast runs an MQI call. If the group is not available and the invocation cannot be run again, it repeats the call until the
 // group returns or the flow is stopped. Any other invocation is backed out instead; see catchable.
-func (w *worker) outlast(put func() error) error {
+func (w *worker) outlast(call func() error) error {
 	for {
-		err := put()
+		err := call()
 		if mover.ClassOf(err) != mover.Outage || len(w.unprotected) == 0 && !w.unrepeatable {
 			return err
 		}

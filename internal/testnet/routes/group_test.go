@@ -189,3 +189,29 @@ SET AUTHREC OBJTYPE(QUEUE) PROFILE(PLAIN) PRINCIPAL('shop') AUTHADD(PUT)`)
 		t.Errorf("%d reports have arrived", n)
 	}
 }
+
+// A flow that has already consumed its input cannot back out, so its MQGET node waits.
+func TestGetNodeOutsideSyncpointWaitsForTheGroup(t *testing.T) {
+	testtier.Long(t)
+	a, b := startPair(t, "(LOOKUP)")
+	a.Put("LOOKUP", numbered(3)...)
+	b.MQSC(`DEFINE QLOCAL(IN)
+DEFINE QLOCAL(OUT)
+DEFINE FLOW(F)
+DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(IN) TRANMODE(NO)
+DEFINE FNODE(GET) FLOW(F) NTYPE(MQGET) QNAME(LOOKUP) WAITINT(60000)
+DEFINE FNODE(OUT) FLOW(F) NTYPE(MQOUTPUT) QNAME(OUT)
+DEFINE FWIRE(F) FROM(IN) TO(GET)
+DEFINE FWIRE(F) FROM(GET) TO(OUT)
+START FLOW(F)`)
+	b.stop()
+	a.stop()
+	b.Start()
+	b.Put("IN", "x", "y", "z")
+	b.WaitLog("flow F ", "2345")
+	a.Start()
+	b.WaitDepth("OUT", 3)
+	if got := b.Drain("OUT"); !slices.Equal(got, numbered(3)) {
+		t.Errorf("OUT has %q", got)
+	}
+}
