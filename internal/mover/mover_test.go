@@ -76,3 +76,12 @@ func TestDeadLetterWithoutADeadLetterQueue(t *testing.T) {
 		}
 	}
 }
+
+// A full disk and a lack of file descriptors are retried alike.
+func TestStoreRefusalsAreNotTheMessagesFault(t *testing.T) {
+	for _, rc := range []mqi.RC{mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_STORAGE_MEDIUM_FULL, mqi.MQRC_RESOURCE_PROBLEM} {
+		if mover.Classify(rc) == mover.Refused {
+			t.Errorf("%s is not retried", rc.Name())
+		}
+	}
+}
