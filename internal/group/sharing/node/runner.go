@@ -88,7 +88,8 @@ func (r *runner) run(ctx context.Context, cluster string, listener net.Listener)
 	}
 	r.publish(r.measure())
 	r.busy.Add(-1)
-	front := &http.Server{Handler: r, TLSConfig: settings, ReadHeaderTimeout: requestLimit, ErrorLog: stdlog.New(io.Discard, "", 0)}
+	front := &http.Server{Handler: r, TLSConfig: settings, ReadHeaderTimeout: requestLimit, ErrorLog: stdlog.New(io.Discard, "", 0),
+		ConnState: new(handshakes).track}
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = front.ServeTLS(listener, "", "") }) // until the server stops
