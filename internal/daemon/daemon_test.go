@@ -242,6 +242,24 @@ func TestSecondStartIsRefused(t *testing.T) {
 	}
 }
 
+func TestDeleteRemovesTheLocalSocketOfAKilledProcess(t *testing.T) {
+	data := t.TempDir()
+	if _, err := Create(t.Context(), CreateOptions{DataDir: data, Name: "QM1", SegmentSize: 1 << 20}); err != nil {
+		t.Fatal(err)
+	}
+	socket, err := paths.ListenUnix(paths.LocalSocket(data, "QM1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	if err := errors.Join(socket.UnixListener.Close(), Delete(data, "QM1")); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := os.ReadDir(data); err != nil || len(left) != 0 {
+		t.Errorf("left %v %v", left, err)
+	}
+}
+
 // A start that fails at its last step gives back lock, socket and ports.
 func TestFailedStartGivesEverythingBack(t *testing.T) {
 	data := t.TempDir()

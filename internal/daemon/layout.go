@@ -138,6 +138,10 @@ func Delete(dataDir, qm string) error {
 	if err := refuseIfStandby(dir, qm); err != nil {
 		return err
 	}
+	socket := paths.LocalSocket(dataDir, qm) // a process that was killed leaves it beside the directory
+	if info, err := os.Lstat(socket); err == nil && info.Mode().Type() == os.ModeSocket {
+		_ = os.Remove(socket) // it is harmless if it stays
+	}
 	// Under another name first: a removal that is cut short leaves no half manager.
 	gone := filepath.Join(dataDir, fmt.Sprintf("%s%s-%d", deletePrefix, paths.Folder(qm), os.Getpid()))
 	if err := os.Rename(dir, gone); err != nil {
