@@ -67,9 +67,13 @@ func TestStepDownNeedsNoLogWrite(t *testing.T) {
 	if c, err := net.Dial("tcp", old.Addr); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("the listener: %v, %v", c, err)
 	}
-	if _, err := request(old, http.MethodGet, "/readyz"); !strings.Contains(fmt.Sprint(err), "503") || old.Status().Status != daemon.StatusReplica {
-		t.Errorf("/readyz: %v; status %+v", err, old.Status())
-	}
+	testnet.Eventually(t, "the readiness probe to be refused", func() bool { // the step-down may still be shutting sockets down
+		_, err := request(old, http.MethodGet, "/readyz")
+		if err == nil {
+			t.Fatal("the instance is still ready")
+		}
+		return strings.Contains(err.Error(), "503") && old.Status().Status == daemon.StatusReplica
+	})
 	testnet.Eventually(t, "the health probe to fail", func() bool {
 		_, err := request(old, http.MethodGet, "/healthz")
 		return strings.Contains(fmt.Sprint(err), "until its disk responds")
