@@ -182,7 +182,7 @@ func (p *putting) stageDelayed() mqi.RC {
 		d.topic = p.h.topic.topic
 		d.options = p.pmo.Options & (mqi.MQPMO_RETAIN | mqi.MQPMO_SCOPE_QMGR | mqi.MQPMO_SUPPRESS_REPLYTO)
 	} else {
-		d.queue, d.qmgr = p.to.res.qName, p.to.res.qmName
+		d.queue, d.qmgr = p.to.res.laterAddress()
 	}
 	q, staged := o.Queue, *p.head
 	body := m.propsToData(&staged, p.body)
@@ -203,6 +203,22 @@ func (p *putting) stageDelayed() mqi.RC {
 	slot := p.unit.puts[0].slot
 	m.delay.add(delayed{due: p.due, slot: slot, seq: q.seqAt(slot)})
 	return 0
+}
+
+// laterAddress returns names that resolve to the same destination by the same route. The resolved names would bypass the
+// XMITQ of a remote queue or a queue manager alias, so such a definition is named instead.
+func (r *resolved) laterAddress() (queue, manager string) {
+	for _, o := range r.path {
+		switch d := o.Def(); {
+		case d == nil || d.Kind != "QREMOTE" || o.standIn || !r.remote:
+		case d.Get("XMITQ") == "" && (d.Get("RQMNAME") == r.qmName || d.Get("RQMNAME") == ""): // the resolved names lead the same way
+		case d.Get("RNAME") == "":
+			return r.qName, d.Name
+		default:
+			return d.Name, ""
+		}
+	}
+	return r.qName, r.qmName
 }
 
 func (p *putting) delayedResult() {

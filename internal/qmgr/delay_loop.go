@@ -286,7 +286,7 @@ func (m *Manager) delayTrouble(where string, err error, n int) {
 		return
 	}
 	m.opt.Log.Warn().Err(err).Str(obs.FieldAMQ, "AMQ7489W").Str("destination", where).Int("messages", n).
-		Msgf("delayed messages for %s could not be delivered: they are reported, put on the dead-letter queue or tried again", where)
+		Msgf("delayed messages for %s could not be delivered: they go to the dead-letter queue unless they ask to be discarded, and are tried again if that fails too", where)
 }
 
 // delayWell lets the next trouble with a destination be told again.

@@ -355,3 +355,26 @@ func TestDelayLocked(t *testing.T) {
 		t.Errorf("got %q", s)
 	}
 }
+
+func TestDelayKeepsTheTransmissionQueue(t *testing.T) {
+	r := newPSRig(t)
+	r.ok("DEFINE QLOCAL(CHOSEN) USAGE(XMITQ)")
+	r.ok("DEFINE QLOCAL(FAR) USAGE(XMITQ)")
+	r.ok("DEFINE QREMOTE(REMOTE) RNAME(Q) RQMNAME(FAR) XMITQ(CHOSEN)")
+	r.ok("DEFINE QALIAS(ALIAS) TARGET(REMOTE)")
+	r.ok("DEFINE QREMOTE(QM.ALIAS) RQMNAME(FAR) XMITQ(CHOSEN)")
+	r.ok("DEFINE QREMOTE(BY.ALIAS) RNAME(Q) RQMNAME(QM.ALIAS)")
+	chosen := openFor(t, r.c, "CHOSEN", inOut)
+	for queue, manager := range map[string]string{"REMOTE": "", "ALIAS": "", "BY.ALIAS": "", "Q": "QM.ALIAS"} {
+		od := mqi.DefaultOD()
+		od.ObjectName, od.ObjectQMgrName = queue, manager
+		h, err := r.c.Open(bg, &od, mqi.MQOO_OUTPUT)
+		wantRC(t, err, 0)
+		_, err = tryDelayed(r.c, h, 500, "late", 0)
+		wantRC(t, err, 0)
+		r.advance(time.Second)
+		if data, _ := r.arrives(r.c, chosen); !strings.Contains(data, fmt.Sprintf("%-48s%-48s", "Q", "FAR")) {
+			t.Errorf("by %s: the transmission header is %.104q", queue, data)
+		}
+	}
+}
