@@ -31,7 +31,7 @@ func (e *env) dspmqrte(args []string) error {
 		case last.Error != "":
 			return withCode(exitRefused, fmt.Errorf("the route ends on %s: %s", escaped(last.QMgr), escaped(last.Error)))
 		case last.Forwarded:
-			return withCode(exitRefused, fmt.Errorf("no report from beyond %s: check the channel that serves its queue %s, and the route back to %s",
+			return withCode(exitRefused, fmt.Errorf("no report from beyond %s: check the channel or intra-group agent that serves its queue %s, and the route back to %s",
 				escaped(last.QMgr), escaped(last.Queue), cl.qm))
 		}
 		_, err := fmt.Fprintln(e.stdout, "AMQ8652I: DSPMQRTE command has finished.")

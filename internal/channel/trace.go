@@ -1,17 +1,14 @@
 package channel
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // Trace sends a trace message towards a queue and returns the longest route reported within wait. The route is complete
@@ -46,34 +43,11 @@ func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, queue, manager string,
 
 // traceHop adds this queue manager to a trace, and forwards the trace if the queue is remote.
 func (e *Engine) traceHop(ctx context.Context, c *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace, via string) route.Trace {
-	hop := route.Hop{QMgr: e.qm.Name(), Channel: via, Queue: od.ObjectName}
+	hop := route.Hop{Channel: via}
 	if e.cluster != nil {
 		hop.Notes = e.cluster.Explain(od.ObjectName, od.ObjectQMgrName)
 	}
-	h, err := c.Open(ctx, od, options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
-	if why := mover.Reason(err); why != 0 {
-		hop.Error = reasonText(why)
-		return t.With(hop)
-	}
-	defer c.Close(ctx, h, mqi.MQCO_NONE)
-	hop.Queue = cmp.Or(od.ResolvedQName, hop.Queue)
-	switch q := e.lookup(objdef.ClassQueue, hop.Queue); {
-	case q != nil && q.Get("PUT") == "DISABLED":
-		hop.Error = reasonText(mqi.MQRC_PUT_INHIBITED)
-	case od.UnknownDestCount == 0: // the queue is local
-	case len(t.Hops)+1 >= route.MaxHops:
-		hop.Error = fmt.Sprintf("no end after %d hops; the route is probably a loop", route.MaxHops)
-	default:
-		pmo := mqi.DefaultPMO()
-		if options&mqi.MQOO_SET_ALL_CONTEXT != 0 {
-			pmo.Options = mqi.MQPMO_SET_ALL_CONTEXT
-		}
-		hop.Forwarded = true
-		if why := mover.Reason(c.Put(ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
-			hop.Forwarded, hop.Error = false, reasonText(why)
-		}
-	}
-	return t.With(hop)
+	return tracer.Step(ctx, e.qm, c, od, options, md, t, hop)
 }
 
 // continueTrace handles a trace message that has arrived, and reports the route so far to its origin.
@@ -84,8 +58,7 @@ func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) err
 	}
 	od, options := r.openArguments(m)
 	t = r.e.traceHop(ctx, r.conn, od, options, m.MD, t, r.name)
-	report := Message{xmitq.Header{RemoteQName: m.MD.ReplyToQ, RemoteQMgrName: m.MD.ReplyToQMgr, MD: m.MD}, t.Encode()}
-	report.MD.Format, report.MD.MsgType = "", mqi.MQMT_REPLY
+	report := Message{tracer.ReportHeader(m.MD), t.Encode()}
 	if _, why := r.put(ctx, &report, true); why != 0 {
 		r.e.logf(r.endpoint, "AMQ9599W", "cannot report a trace to %s: %s. Define a route back to it", m.MD.ReplyToQMgr, reasonText(why))
 	}

@@ -1,11 +1,14 @@
 package group_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/channel/route"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -138,6 +141,22 @@ func TestIGQChoosesThePath(t *testing.T) {
 			p.waiting(0, 0)
 			sent := p.sendNumbered(small)
 			wantTexts(p, p.received(1), sent...)
+		},
+		"dspmqrte delivers nothing": func(p *paths) {
+			p.b.MQSC("ALTER QMGR IGQ(ENABLED)")
+			p.runAgent()
+			request, err := http.NewRequest("POST", "http://qmgrd/qmgrd/route?queue=RQ1&wait=120", nil)
+			check(p, err)
+			request.Header.Set("ibm-mq-rest-csrf-token", "1")
+			response, err := p.a.HTTP().Do(request)
+			check(p, err)
+			defer response.Body.Close()
+			var trace route.Trace
+			check(p, json.NewDecoder(response.Body).Decode(&trace))
+			equal(p, len(trace.Hops), 2)
+			equal(p, fmt.Sprint(trace.Last()), fmt.Sprint(route.Hop{QMgr: "QMG2", Queue: "LQ1", Notes: []string{"reached by intra-group queuing"}}))
+			equal(p, p.b.Depth("LQ1"), 0)
+			p.b.MQSC("ALTER QMGR IGQ(DISABLED)")
 		},
 		"level 3 takes 63 KB with the header": func(p *paths) {
 			p.a.MQSC("ALTER QLOCAL(XQ1) MAXDEPTH(20)")

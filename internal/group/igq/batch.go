@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	traceroute "github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -94,7 +96,21 @@ func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
 			return rc
 		}
 	}
+	if h.MD.Format == traceroute.Format {
+		return b.continueTrace(ctx, h, body)
+	}
 	return mover.Reason(mover.Put1(ctx, b.conn, destination(&h), h.MD, body, mover.PutOptions{}))
+}
+
+// continueTrace reports a trace message of dspmqrte to its origin, instead of delivering it.
+func (b *batch) continueTrace(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
+	t, err := traceroute.Decode(body)
+	if err != nil {
+		return mqi.MQRC_FORMAT_ERROR
+	}
+	t = tracer.Step(ctx, b.manager, b.conn, destination(&h).Descriptor(), mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, h.MD, t,
+		traceroute.Hop{Notes: []string{"reached by intra-group queuing"}})
+	return b.put(ctx, tracer.ReportHeader(h.MD), t.Encode())
 }
 
 // checkedUsers returns who needs authority to put to the destination under IGQAUT. The sending member is trusted.
