@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
@@ -82,6 +83,21 @@ func authorityToReplace(t *testing.T, a, _ *member) {
 	equal(t, define("OWN"), 0)
 	a.MQSC("DEFINE QLOCAL(GUARDED) QSGDISP(GROUP)\nDELETE QLOCAL(GUARDED) QSGDISP(COPY)")
 	equal(t, define("GUARDED"), mqi.MQRC_NOT_AUTHORIZED)
+}
+
+func authorityToDisplay(t *testing.T, a, _ *member) {
+	for _, want := range []mqi.RC{mqi.MQRC_NOT_AUTHORIZED, 0} {
+		for _, text := range []string{"DISPLAY CFSTRUCT(*)", "DISPLAY CFSTRUCT(APP)", "DISPLAY CFSTATUS(*)", "DISPLAY GROUP"} {
+			c, err := mqsc.ParseCommand(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := mqi.RC(a.service.Manager().Execute(t.Context(), c, auth.Identity{User: "monitor"}).RC); got != want {
+				t.Errorf("%s: reason %d, want %d", text, got, want)
+			}
+		}
+		a.MQSC("SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('monitor') AUTHADD(CONNECT,DSP)")
+	}
 }
 
 // The second member is active but has no etcd node, as while it gives up its vote.

@@ -35,6 +35,7 @@ func TestSharedQueues(t *testing.T) {
 		"subscriptions": subscriptions, "segments": segments, "clear and delete": clearAndDelete, "metrics": metrics,
 		"put during a deletion": putDuringDeletion, "private queue of the same name": nameClash,
 		"export": exportGroupObjects, "authority to replace": authorityToReplace,
+		"authority to display": authorityToDisplay,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, a, b) })
 	}

@@ -51,7 +51,7 @@ var notices = map[string]Notice{
 		"Correct the cause shown: the application's credentials, CHCKCLNT, the LDAP directory or the token issuer. " +
 			"For the password file, use qmgrd user add and REFRESH SECURITY."},
 	"AMQ8077": {"No authority record grants the requested access to the user or the user's groups.",
-		"To allow access, run SET AUTHREC with the object type, profile and authority shown in this entry."},
+		"To allow access, run SET AUTHREC for the object and the authority that the user lacks. Records in parentheses are those that apply now; a generic one covers other objects too."},
 	"AMQ8505": {"The command server could not deliver a reply, or received a message that is not a valid command. " +
 		"The message is on the dead-letter queue; its dead-letter header contains the reason code.",
 		"Check that the reply-to queue exists and is not full, and that the sender has put authority."},

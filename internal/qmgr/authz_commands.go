@@ -250,8 +250,8 @@ func (x *exec) maySee(o *Object) bool {
 	switch {
 	case d == nil:
 		return false // deleted meanwhile
-	case o.Class == ClassQmgr:
-		return true // asked for before
+	case o.Class == ClassQmgr, o.Class == ClassCFStruct:
+		return true // the command's rule has required DSP on the queue manager
 	case o.Class == ClassSub:
 		for _, name := range x.m.topicPath(aboveWild(d.SubExtra().Topic, subScheme(d))) {
 			if l, _ := x.m.access.Missing(&x.id, &access.Need{Type: "TOPIC", Name: name, Auth: auth.Display}); l == 0 {

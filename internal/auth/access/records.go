@@ -151,10 +151,14 @@ type Denial struct {
 
 // Deny writes the one line that says who was refused what, and by which record.
 func (ctl *Control) Deny(d *Denial) *mqi.Error {
+	object := d.Need.Name
+	if d.Need.Type == "QMGR" { // its profile is called self
+		object = ctl.host.QmgrDef().Name
+	}
 	if d.GroupsUnknown { // no verdict, so no event, and the caller may try again
 		err := fmt.Errorf("user %s cannot be checked for %s: %w", d.User, &d.Need, auth.ErrUnavailable)
 		ctl.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("verb", d.Op).Str("user", d.User).Msgf("%s: %v", d.Op, err)
-		return mqi.Wrap(d.Op, d.Need.Name, mqi.MQRC_SECURITY_ERROR, err)
+		return mqi.Wrap(d.Op, object, mqi.MQRC_SECURITY_ERROR, err)
 	}
 	by := "no authority record matches the user or the user's groups"
 	if len(d.By) > 0 {
@@ -174,5 +178,5 @@ func (ctl *Control) Deny(d *Denial) *mqi.Error {
 	e := d.Event
 	e.Reason, e.User = mqi.MQRC_NOT_AUTHORIZED, d.User
 	ctl.host.RaiseEvent(e)
-	return mqi.Wrap(d.Op, d.Need.Name, mqi.MQRC_NOT_AUTHORIZED, fmt.Errorf("user %s lacks %s for %s", d.User, lacks, &d.Need))
+	return mqi.Wrap(d.Op, object, mqi.MQRC_NOT_AUTHORIZED, fmt.Errorf("user %s lacks %s for %s", d.User, lacks, &d.Need))
 }

@@ -71,8 +71,8 @@ var scopeTexts = map[Scope]string{
 	NewObject:     "%s on the type (`@class`), DSP on the LIKE object, and CHG on a replaced object",
 	Listed:        "%s on each object, or on a subscription's topic; the reply omits the others",
 	Topic:         "%s on a topic object at or above the topic, or above its first wildcard",
-	Opened:        "What the [opens](security.md#authority-records) need. Moving and retrying pass all context",
-	FlowList:      "A place in the flow's HTTPUSER or HTTPGRP",
+	Opened:        "What the [opens](security.md#authority-records) need",
+	FlowList:      "The flow's HTTPUSER names the user, or its HTTPGRP one of the user's groups",
 	LoggedIn:      "A login",
 	Public:        "Nothing",
 }
@@ -81,7 +81,9 @@ func writeRows(b *strings.Builder, heading, column string, rows []Row) {
 	fmt.Fprintf(b, "\n## %s\n\n| %s | Authority |\n|---|---|\n", heading, column)
 	for _, row := range rows {
 		text := strings.Replace(scopeTexts[row.Scope], "%s", strings.ReplaceAll(row.Auth.String(), " ", " and "), 1)
-		if row.Local {
+		if row.Local && row.Scope == Administrator {
+			text = "Administrators, and [local users](security.md#local-users) within their authority"
+		} else if row.Local {
 			text += ". Also for [local users](security.md#local-users), within their authority"
 		}
 		fmt.Fprintf(b, "| `%s` | %s |\n", strings.Join(row.Expand(), "`, `"), text)
@@ -92,7 +94,7 @@ func TestManualMatchesTheTables(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(introduction)
 	writeRows(&b, "Commands", "Commands", Commands)
-	b.WriteString("\nDELETE with PURGE also needs CLR. Only administrators see the SOURCE of ESQL.\n")
+	b.WriteString("\nDELETE with PURGE also needs CLR. RESET QSTATS is available only in PCF. Only administrators see the SOURCE of ESQL.\n")
 	b.WriteString("\n## Attributes with a target\n\nThe queue manager acts on these attributes with its own authority, so a user who changes one needs authority " +
 		"for its target too.\nA new object may keep the values of its SYSTEM.DEFAULT object. To name a dynamic queue as a target also needs CRT on queues,\nbecause its creator could delete it and leave the attribute pointing to another queue. " +
 		"[Subscriptions](security.md#authority-records) have similar rules.\n\n| Objects | Attributes | Authority |\n|---|---|---|\n")
@@ -100,6 +102,7 @@ func TestManualMatchesTheTables(t *testing.T) {
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", strings.Join(target.Kinds, ", "), strings.Join(target.Attributes, ", "), target.Needs)
 	}
 	writeRows(&b, "HTTP routes", "Routes (`vN` is v1, v2 or v3)", Routes)
+	b.WriteString("\nMoving and retrying messages open the destination with MQOO_PASS_ALL_CONTEXT, which needs PASSALL.\n")
 	const page = "../../../docs/authority.md"
 	if *update {
 		if err := os.WriteFile(page, []byte(b.String()), 0o644); err != nil {
