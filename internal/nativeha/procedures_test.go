@@ -74,6 +74,17 @@ func TestConversionKeepsIdentityMessagesAndUsers(t *testing.T) {
 	original.Launch()
 	r.AwaitInSync()
 
+	original.Stop() // a directory with only its settings is rebuilt too
+	entries, err := os.ReadDir(original.Dir())
+	must(t, err)
+	for _, entry := range entries {
+		if entry.Name() != "qm.ini" {
+			must(t, os.RemoveAll(filepath.Join(original.Dir(), entry.Name())))
+		}
+	}
+	original.Launch()
+	r.AwaitInSync()
+
 	r.WaitFor("DISPLAY QMGR QMID", "QMID("+qmid+")")
 	r.want("Q", "old", "new")
 	r.MQSC("DEFINE AUTHINFO(PW) AUTHTYPE(IDPWOS) CHCKCLNT(REQUIRED) ADOPTCTX(NO) FAILDLAY(0) REPLACE\nALTER QMGR CONNAUTH(PW)\nREFRESH SECURITY")

@@ -2,6 +2,7 @@ package nativeha
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/replica"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // Keys in store.TableMeta.
@@ -117,6 +119,9 @@ func withOrdinaryStore(o store.Options, do func(store.Store) error) error {
 func importUsers(o store.Options, read func() ([]byte, error)) error {
 	if replicated, err := replica.IsReplicated(o.FS, o.Dir); err != nil || replicated {
 		return err
+	}
+	if kind, err := store.KindOf(cmp.Or(o.FS, vfs.OS()), o.Dir); err == nil && kind == store.NoStore {
+		return nil // an emptied directory is rebuilt; a store created here would count as unrelated data
 	}
 	file, err := read()
 	if err != nil {
