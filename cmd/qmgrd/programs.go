@@ -402,7 +402,7 @@ func hasPort(ctx context.Context, cl *client) error {
 	if err := json.NewDecoder(resp.Body).Decode(&st); err != nil {
 		return err
 	}
-	if len(st.Listeners) == 0 {
+	if len(st.Listeners)+st.AMQPPorts == 0 {
 		return errors.New("no port is open for clients; use START LISTENER, or start with --listen")
 	}
 	return nil

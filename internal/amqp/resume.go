@@ -36,3 +36,13 @@ func (e *Engine) Unbound(fn func(channel, why string)) {
 		}
 	}
 }
+
+// Listening returns the number of channels whose port is open.
+func (e *Engine) Listening() (n int) {
+	for _, ch := range e.allChannels() {
+		if e.portOf(ch.name) != nil {
+			n++
+		}
+	}
+	return n
+}

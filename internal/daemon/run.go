@@ -374,6 +374,7 @@ func (d *daemon) statusNow() web.Status {
 	for _, b := range d.listeners.bound() {
 		st.Listeners = append(st.Listeners, web.Listener(b))
 	}
+	st.AMQPPorts = d.amqp.Listening()
 	if d.instance != nil {
 		st.Instances, _ = instanceStatus(d.dir)
 	}

@@ -51,6 +51,8 @@ type Status struct {
 	HTTP      string     `json:"http"`
 	Warnings  []string   `json:"warnings,omitempty"` // what should run and does not
 
+	AMQPPorts int `json:"amqpPorts,omitempty"` // the AMQP channels that are listening
+
 	Instances []Instance `json:"instances,omitempty"` // only if a standby is permitted
 	NativeHA  *NativeHA  `json:"nativeHA,omitempty"`  // only if the queue manager is replicated
 }
