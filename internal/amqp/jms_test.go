@@ -41,6 +41,28 @@ func TestADurableReplyReachesATemporaryQueue(t *testing.T) {
 	c.expect(r, "direct", "relayed")
 }
 
+func TestADeletedTemporaryQueueIsNotTakenForATopic(t *testing.T) {
+	s := newServer(t)
+	c := s.dial("c")
+	r := c.receiver("", &amqp.ReceiverOptions{DynamicAddress: true})
+	must(t, r.Close(s.ctx))
+	q, err := s.Connect().Open(s.ctx, "SYSTEM.DEFAULT.MODEL.QUEUE", mq.Input)
+	must(t, err)
+	must(t, q.Close(s.ctx))
+	for _, address := range []string{r.Address(), q.Name()} {
+		_, err = c.session.NewSender(s.ctx, address, nil)
+		wantError(t, err, "amqp:not-found", "2085")
+		_, err = c.session.NewReceiver(s.ctx, address, nil)
+		wantError(t, err, "amqp:not-found", "2085")
+		reply := text("late")
+		reply.Properties = &amqp.MessageProperties{To: &address}
+		wantError(t, c.sender("").Send(s.ctx, reply, nil), "amqp:not-found", "2085")
+		must(t, c.sender(address, "topic").Send(s.ctx, reply, nil))
+	}
+	c.send("device/490154203237518", text("to a topic"))
+	c.send("AMQP.NEWS", text("to a topic"))
+}
+
 func TestPersistentRepliesReachTemporaryQueuesAcrossProtocolsAndQueueManagers(t *testing.T) {
 	s := newServer(t)
 	far := testnet.Start(t, "FAR", testnet.Options{Embedded: true})
@@ -166,7 +188,10 @@ func TestSharedSubscriptions(t *testing.T) {
 		options := &amqp.ReceiverOptions{Name: "s|global1", Credit: -1, SourceExpiryPolicy: policy, SourceCapabilities: []string{"topic", "shared", "global"}}
 		first, second := a.receiver("t", options), b.receiver("t", options)
 		_, err := s.dial("c").session.NewReceiver(s.ctx, "different", options)
-		wantError(t, err, "amqp:resource-locked")
+		wantError(t, err, "amqp:resource-locked", "2429", "different topic")
+		options.Filters = selecting("n = 1").Filters
+		_, err = s.dial("c").session.NewReceiver(s.ctx, "t", options)
+		wantError(t, err, "amqp:resource-locked", "2429", "different selector")
 		a.send("t", text("1"), text("2"))
 		must(t, first.IssueCredit(1))
 		a.expect(first, "1")

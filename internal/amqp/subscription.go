@@ -141,11 +141,23 @@ func (l *consumer) subscribe(link string, source *codec.Terminus) (err error) {
 	if rc := reason(err); rc == mqi.MQRC_TOPIC_NOT_ALTERABLE || rc == mqi.MQRC_SELECTOR_NOT_ALTERABLE {
 		if err = l.replaceSubscription(sd); err == nil {
 			l.node.handle, sub.handle, err = l.mq.Subscribe(c.ctx, &sd, 0)
+		} else if reason(err) == mqi.MQRC_SUBSCRIPTION_IN_USE {
+			err = mismatchInUse(rc)
 		}
 	}
 	if l.subscription = sub; err == nil && sub.name != "" && !sd.Shared {
 		c.e.locked(func() { c.e.subscribers[sub.name] = l })
 	}
+	return err
+}
+
+// mismatchInUse says why a link cannot join a shared subscription. rc is the reason why it could not be altered.
+func mismatchInUse(rc mqi.RC) error {
+	differs, err := "topic", reasonError(mqi.MQRC_SUBSCRIPTION_IN_USE)
+	if rc == mqi.MQRC_SELECTOR_NOT_ALTERABLE {
+		differs = "selector"
+	}
+	err.Description += ": the subscription has a different " + differs + ", and cannot be replaced while another link uses it"
 	return err
 }
 

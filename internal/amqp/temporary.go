@@ -2,6 +2,7 @@ package amqp
 
 import (
 	"crypto/rand"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
@@ -38,4 +39,21 @@ func (c *conn) checkTemporaryTopic(topic string, subscribes bool) error {
 		return codec.Errorf(codec.UnauthorizedAccess, "only the connection that created a temporary topic can subscribe to it")
 	}
 	return nil
+}
+
+// generatedDigits is the number of hexadecimal digits that replace the asterisk in the name of a dynamic queue.
+const generatedDigits = 15
+
+// isDynamicName reports whether a name was generated from a channel's TMPQPRFX, or from the default of MQ applications.
+// The digits alone do not tell, because a topic can end in a serial number.
+func (e *Engine) isDynamicName(name string) bool {
+	cut := len(name) - generatedDigits
+	if cut < 0 || strings.Trim(name[cut:], "0123456789ABCDEF") != "" {
+		return false
+	}
+	pattern := name[:cut] + "*"
+	return pattern == "AMQ.*" || slices.ContainsFunc(e.allChannels(), func(ch *channel) bool {
+		d := e.definition(ch.name)
+		return d != nil && strings.TrimSpace(d.Get("TMPQPRFX")) == pattern
+	})
 }
