@@ -3,13 +3,16 @@ package main
 // The shell's own commands, which begin with a backslash, and its hints.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,6 +35,36 @@ const shellHelp = `\table [on|off]            show one row per object
 \?                         show this list; ? alone explains MQSC
 \q                         quit
 `
+
+// treeArgument is the kind of name that follows \tree: a topic string without brackets.
+const treeArgument = `\tree`
+
+// shellCompletion returns what may follow the start of a shell command, given without its backslash.
+func shellCompletion(text string) mqsc.Completion {
+	name, prefix, hasArgument := strings.Cut(text, " ")
+	prefix = strings.TrimLeft(prefix, " ")
+	var words []string
+	switch {
+	case !hasArgument:
+		prefix = name
+		for line := range strings.Lines(shellHelp) {
+			words = append(words, strings.Fields(line[1:])[0])
+		}
+	case name == "tree":
+		return mqsc.Completion{Prefix: strings.TrimPrefix(prefix, "'"), Names: treeArgument}
+	case name == "table", name == "system", name == "pager":
+		words = []string{"on", "off"}
+	case name == "sort", name == "filter":
+		prefix = strings.TrimPrefix(prefix, "-")
+		if prefix != "" { // there are hundreds
+			words = slices.Sorted(maps.Keys(displayed()))
+		}
+	}
+	words = slices.DeleteFunc(words, func(word string) bool {
+		return !strings.HasPrefix(word, prefix) && !strings.HasPrefix(word, strings.ToUpper(prefix))
+	})
+	return mqsc.Completion{Prefix: prefix, Words: words}
+}
 
 // script runs commands, and writes their replies in IBM's layout or as tables.
 func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (mqsc.Result, error) {
@@ -154,7 +187,8 @@ func (s *session) offer(line string) bool {
 	}
 	got := completion(partial)
 	if got.Names != "" {
-		fmt.Fprint(s.out, columns(s.names(got.Names, strings.ToUpper(got.Prefix)), max(s.width(), 40)))
+		found := (&completer{names: s.names}).matching(got.Names, got.Prefix, false)
+		fmt.Fprint(s.out, cmp.Or(columns(found, max(s.width(), 40)), "No names match.\n"))
 		return true
 	}
 	for i, word := range got.Words {

@@ -24,7 +24,10 @@ func TestTablesAtATerminal(t *testing.T) {
 	s.enter(`\filter queue lk 'o*'`)
 	s.enter("dis ql(*)", "QUEUE\r\norders\r\nRows: 1, hidden: 1")
 	s.enter(`\filter curdepth gt 0`)
-	s.enter("dis ql(*)", "The reply has no CURDEPTH")
+	s.enter("dis ql(*)", "The reply has no CURDEPTH", `enter \filter alone`)
+	s.enter(`\filter curdepth gt abc`, "not a possible value")
+	s.enter(`\sort -curdepth`)
+	s.enter("dis ql(*)", "The reply has no CURDEPTH", `enter \sort alone`)
 	s.enter(`\table off`, "Tables are off.")
 	s.enter("dis ql(*)", "AMQ8409I")
 	s.enter(`\tree a/b`, `\tree a/b: `)
@@ -62,6 +65,8 @@ func TestQuestionMarkListsWhatMayFollow(t *testing.T) {
 	s := startShell(t, nil, nil)
 	s.send("def ql(A) maxd?\r")
 	s.ran("MAXDEPTH")
+	s.enter("clear ql(ord?", "ORDERS    'orders'")
+	s.enter("clear ql(none?", "No names match.")
 }
 
 func TestHintNamesTheObjectInAnotherCase(t *testing.T) {

@@ -32,6 +32,9 @@ type completer struct {
 func (c *completer) complete(earlier string, line []rune, pos int) ([][]rune, int) {
 	before, after := string(line[:pos]), string(line[pos:])
 	got := completion(earlier + before)
+	if command, ok := strings.CutPrefix(strings.TrimLeft(before, " \t"), `\`); ok && earlier == "" {
+		got = shellCompletion(command)
+	}
 	if got.Names != "" {
 		c.completeName(got, before, after)
 		return nil, 0
@@ -54,7 +57,8 @@ var namedBy = map[string]string{
 	"DEADQ": "QUEUE", "BOQNAME": "QUEUE", "STREAMQ": "QUEUE", "TARGET": "QUEUE", "TARGQ": "QUEUE", "DEST": "QUEUE",
 	"INITQ": "QLOCAL", "XMITQ": "QLOCAL", "DEFXMITQ": "QLOCAL", "MDURMDL": "QMODEL", "MNDURMDL": "QMODEL", "PROCESS": "PROCESS",
 	"CLUSNL": "NAMELIST", "REPOSNL": "NAMELIST", "SSLCRLNL": "NAMELIST", "CONNAUTH": "AUTHINFO", "TOPICOBJ": "TOPIC",
-	"TOPICSTR": "TPSTATUS", "CONN": "CONN",
+	"TOPICSTR": "TPSTATUS", "CONN": "CONN", "CFSTRUCT": "CFSTRUCT", "CMDSCOPE": "GROUP", "COMMINFO": "COMMINFO", "CHANNEL": "CHANNEL",
+	"CLCHNAME": "CHANNEL", "TMPMODEL": "QMODEL", "TPROOT": "TOPIC", "FLOW": "FLOW", "ESQL": "ESQL", "QNAME": "QUEUE", "REPLYQ": "QUEUE",
 }
 
 var openValue = regexp.MustCompile(`(\w+)\s*\(\s*(?:'(?:[^']|'')*|[^'()\s]*)$`)
@@ -87,10 +91,7 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 		return
 	}
 	prefix := strings.ReplaceAll(got.Prefix, "''", "'")
-	found := c.names(got.Names, prefix)
-	if upper := strings.ToUpper(prefix); upper != prefix && (!quoted || len(found.Names) == 0) {
-		found = join(c.names(got.Names, upper), found)
-	}
+	found := c.matching(got.Names, prefix, quoted)
 	names := found.Names
 	if len(names) == 0 {
 		return
@@ -98,7 +99,7 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 	quoted = quoted || slices.ContainsFunc(names, needsQuotes)
 	common := commonPrefix(names)
 	switch {
-	case len(names) == 1 && after == "":
+	case len(names) == 1 && after == "" && got.Names != treeArgument:
 		head += spell(common, quoted) + ")"
 	case len(names) == 1:
 		head += spell(common, quoted)
@@ -113,6 +114,15 @@ func (c *completer) completeName(got mqsc.Completion, before, after string) {
 		head += common
 	}
 	c.rewritten, c.cursor = []rune(head+after), utf8.RuneCountInString(head)
+}
+
+// matching lists the names that a prefix can mean, as it was typed or in upper case.
+func (c *completer) matching(object, prefix string, quoted bool) mqsc.NameList {
+	found := c.names(object, prefix)
+	if upper := strings.ToUpper(prefix); upper != prefix && (!quoted || len(found.Names) == 0) {
+		return join(c.names(object, upper), found)
+	}
+	return found
 }
 
 func join(a, b mqsc.NameList) mqsc.NameList {
@@ -145,7 +155,7 @@ func commonPrefix(names []string) string {
 // columns lays out names as they must be typed, in rows no wider than width.
 func columns(list mqsc.NameList, width int) string {
 	var cells []string
-	cell := 0
+	cell := 1
 	for _, name := range list.Names[:min(len(list.Names), mqsc.MaxNames)] {
 		text := spell(name, needsQuotes(name))
 		cells, cell = append(cells, text), max(cell, utf8.RuneCountInString(text)+2)
@@ -169,6 +179,8 @@ var listedBy = map[string]string{
 	"CHANNEL": "CHANNEL", "CHSTATUS": "CHANNEL", "TOPIC": "TOPIC", "SUB": "SUB", "SBSTATUS": "SUB", "PROCESS": "PROCESS",
 	"NAMELIST": "NAMELIST", "LISTENER": "LISTENER", "LSSTATUS": "LISTENER", "SERVICE": "SERVICE", "SVSTATUS": "SERVICE",
 	"AUTHINFO": "AUTHINFO", "COMMINFO": "COMMINFO", "TPSTATUS": "TPSTATUS", "TOPICSTR": "TPSTATUS", "CONN": "CONN",
+	"CFSTRUCT": "CFSTRUCT", "CFSTATUS": "CFSTRUCT", "GROUP": "GROUP", "CHLAUTH": "CHLAUTH", "CLUSQMGR": "CLUSQMGR", "QCLUSTER": "QCLUSTER",
+	"TCLUSTER": "TCLUSTER", "FLOW": "FLOW", "FLSTATUS": "FLOW", "FWIRE": "FLOW", "ESQL": "ESQL", "AGGRPOL": "AGGRPOL", treeArgument: "TPSTATUS",
 }
 
 // names asks the queue manager for the names that begin with a prefix.
@@ -193,7 +205,9 @@ func (s *session) displayNames(object, pattern string, q mqsc.NameQuery) mqsc.Na
 	switch q.Key = object; {
 	case object == "TPSTATUS":
 		q.Key = "TOPICSTR"
-	case object == "CONN":
+	case object == "TCLUSTER":
+		q.Key = "TOPIC"
+	case object == "CONN", object == "CHLAUTH":
 		pattern = "*"
 	case object[0] == 'Q':
 		q.Key = "QUEUE"
@@ -202,6 +216,9 @@ func (s *session) displayNames(object, pattern string, q mqsc.NameQuery) mqsc.Na
 	defer cancel()
 	var out bytes.Buffer
 	command := fmt.Sprintf("DISPLAY %s(%s)\n", object, spell(pattern, pattern != "*"))
+	if object == "GROUP" {
+		command, q.Key = "DISPLAY GROUP\n", "QMNAME"
+	}
 	_, err := s.door.script(ctx, strings.NewReader(command), &out, mqsc.RunOptions{JSON: true, Names: q}, 0)
 	var reply struct {
 		mqsc.NameList

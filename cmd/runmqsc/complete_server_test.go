@@ -2,23 +2,31 @@ package main
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // realSession opens a session with a new queue manager.
 func realSession(t testing.TB) (*session, *testnet.Node) {
 	n := testnet.Start(t, "QM1", testnet.Options{Embedded: true})
+	return sessionWith(t, n), n
+}
+
+func sessionWith(t testing.TB, n *testnet.Node) *session {
 	s := &session{f: &flags{data: n.DataDir, qmgr: n.Name}}
 	if err := s.open(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.door.close)
-	return s, n
+	return s
 }
 
 // wantTab presses Tab after typed, and checks the new line and the end of the list of names.
@@ -48,6 +56,40 @@ func TestTopicStringsAreCompletedByLevel(t *testing.T) {
 	wantTab(t, s, "def sub(S) topicstr('it''s/", "def sub(S) topicstr('it''s/here')", "")
 	wantTab(t, s, "dis tps('/r", "dis tps('/rooted')", "")
 	wantTab(t, s, "dis tps('none/", "dis tps('none/", "")
+	wantTab(t, s, `\tree us`, `\tree 'usa`, "")
+	wantTab(t, s, `\tree 'usa/Alas`, `\tree 'usa/Alaska'`, "")
+}
+
+func TestNamesOfFlowsRulesAndClusterObjectsAreCompleted(t *testing.T) {
+	s, n := realSession(t)
+	n.MQSC(`DEFINE FLOW(ROUTER)
+DEFINE AGGRPOL(QUOTES)
+SET CHLAUTH(PARTNER) TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)
+DEFINE CHANNEL(TO.QM1) CHLTYPE(CLUSRCVR) CLUSTER(C) CONNAME('%s')
+DEFINE QLOCAL(SALES) CLUSTER(C)
+DEFINE TOPIC(NEWS) TOPICSTR('news') CLUSTER(C)`, n.ConnName())
+	for object, name := range map[string]string{"flow": "ROUTER", "aggrpol": "QUOTES", "chlauth": "PARTNER", "clusqmgr": "QM1",
+		"qcluster": "SALES", "tcluster": "NEWS"} {
+		n.WaitFor("DISPLAY "+object+"(*)", name)
+		wantTab(t, s, "dis "+object+"("+name[:2], "dis "+object+"("+name+")", "")
+	}
+	wantTab(t, s, "def fnode(N) flow(", "def fnode(N) flow(ROUTER)", "")
+}
+
+func TestStructuresAndMembersOfAGroupAreCompleted(t *testing.T) {
+	testtier.Long(t)
+	n := testnet.New(t, "QM1", testnet.Options{Embedded: true})
+	config := node.Config{Group: "QSG1", Member: n.Name, Dir: filepath.Join(n.Dir(), daemon.GroupDir), Listen: testnet.FreeAddr(t), LeaseSeconds: 60}
+	if err := node.Create(t.Context(), &config, "", nil); err != nil {
+		t.Fatal(err)
+	}
+	n.Start()
+	n.WaitFor("DISPLAY GROUP", "STATUS(ACTIVE)")
+	n.MQSC("DEFINE CFSTRUCT(APP) CFLEVEL(5) RECOVER(YES)")
+	s := sessionWith(t, n)
+	wantTab(t, s, "dis cfstruct(a", "dis cfstruct(APP)", "")
+	wantTab(t, s, "def ql(z) cfstruct(a", "def ql(z) cfstruct(APP)", "")
+	wantTab(t, s, "dis ql(z) cmdscope(", "dis ql(z) cmdscope(QM1)", "")
 }
 
 func TestConnectionIdentifiersAreCompleted(t *testing.T) {

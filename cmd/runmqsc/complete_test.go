@@ -26,7 +26,8 @@ func tab(names []string, line string) (result string, listed []string) {
 
 func TestKeywordsAreCompleted(t *testing.T) {
 	for typed, tail := range map[string]string{"disp": "lay ", "Disp": "LAY ", "define qlocal(x) maxd": "epth(", "DEFINE QLO": "CAL(",
-		"DEFINE QLOCAL(X) MAXD": "EPTH(", "DEF CHL(X) CHLTYPE(SVRC": "ONN) "} {
+		"DEFINE QLOCAL(X) MAXD": "EPTH(", "DEF CHL(X) CHLTYPE(SVRC": "ONN) ",
+		`\so`: "rt ", `\`: "tree ", `\pager of`: "f ", `\sort -curd`: "epth ", `\filter MAXD`: "EPTH "} {
 		tails, _ := new(completer).complete("", []rune(typed), len(typed))
 		if !slices.ContainsFunc(tails, func(r []rune) bool { return string(r) == tail }) {
 			t.Errorf("%q: %q is not in %q", typed, tail, tails)

@@ -198,18 +198,29 @@ func (s *session) unavailable(err error) int {
 	case errors.As(err, &no) && no.id != "":
 		m.ID = no.id
 	}
+	if s.f.json && no != nil && no.id != "" {
+		return s.broken(err)
+	}
 	if s.f.json {
 		return s.refuse(m.ID + ": " + m.Text())
 	}
 	if no != nil && no.unreachable { // monitors test for AMQ9202E; scripts for earlier releases test for the line that follows
 		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ9202E", Inserts: []string{"Check the address and the listener."}}, plainIDs()))
 	}
-	fmt.Fprintf(s.out, "%s\n\n", mqsc.MessageLine(m, plainIDs()))
+	fmt.Fprintf(s.out, "%s\n\n", no.withoutAdvice(mqsc.MessageLine(m, plainIDs())))
 	mqsc.WriteSummary(s.out, mqsc.Result{})
 	if no != nil && no.text != "" {
 		fmt.Fprintf(s.err, "runmqsc: %s\n", no.text)
 	}
 	return exitNothing
+}
+
+// withoutAdvice removes AMQ8146E's advice to start the queue manager if a refusal gives the cause. A replica, for example, is running.
+func (e *refusedError) withoutAdvice(message string) string {
+	if e == nil {
+		return message
+	}
+	return strings.Replace(message, ": start it and try again", "", 1)
 }
 
 func (s *session) exists() bool {
@@ -263,9 +274,9 @@ func (s *session) broken(err error) int {
 		m.ID = no.id
 	}
 	if s.f.json {
-		return s.refuse(m.ID + ": " + m.Text() + ": " + err.Error())
+		return s.refuse(m.ID + ": " + no.withoutAdvice(m.Text()) + ": " + err.Error())
 	}
-	fmt.Fprintln(s.out, mqsc.MessageLine(m, plainIDs()))
+	fmt.Fprintln(s.out, no.withoutAdvice(mqsc.MessageLine(m, plainIDs())))
 	fmt.Fprintf(s.err, "runmqsc: %v\n", err)
 	return exitNothing
 }

@@ -19,13 +19,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
 func TestMain(m *testing.M) {
 	namesWait = time.Minute
+	testnet.OpenGroup = group.Open
 	leaks.VerifyTestMain(m)
 }
 
@@ -205,6 +208,17 @@ func TestRefusedByDoor(t *testing.T) {
 	code, out, errOut := call("DIS QMGR", "--data", dir, "QM1")
 	if code != 20 || !strings.Contains(out, "AMQ8135E") || !strings.Contains(errOut, "no") {
 		t.Errorf("exit %d\n%s%s", code, out, errOut)
+	}
+}
+
+func TestARunningInstanceGetsNoAdviceToStartIt(t *testing.T) {
+	dir := t.TempDir()
+	serve(t, dir, "QM1", &fakeExec{}, func(*http.Request) int { return http.StatusServiceUnavailable })
+	for _, flag := range []string{"-e", "--json"} {
+		code, out, errOut := call("DIS QMGR", flag, "--data", dir, "QM1")
+		if code != 20 || !strings.Contains(out+errOut, "AMQ8146E: Queue manager QM1 is not available.") || !strings.HasSuffix(errOut, ": no\n") {
+			t.Errorf("exit %d\n%s%s", code, out, errOut)
+		}
 	}
 }
 

@@ -12,9 +12,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/chzyer/readline"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
 )
 
 // view holds the settings of tables. Attribute names are in lower case, as in the JSON replies.
@@ -52,14 +55,58 @@ func (v *view) addFilter(text string) error {
 	if (op == "LK" || op == "NL") && !strings.HasSuffix(value, "*") {
 		return fmt.Errorf("filter %q: the value of %s must end with *", text, op)
 	}
+	if operators[op] != nil && !canHaveValue(strings.ToUpper(key), value) {
+		return fmt.Errorf("filter %q: %q is not a possible value of %s", text, value, strings.ToUpper(key))
+	}
 	v.filters = append(v.filters, filter{strings.ToLower(key), op, value})
 	return nil
+}
+
+// displayed maps each keyword that DISPLAY shows to its definitions, one for each kind of object that has it.
+var displayed = sync.OnceValue(func() map[string][]*attr.Attr {
+	byName := map[string][]*attr.Attr{}
+	for _, kind := range attr.Kinds() {
+		schema, _ := attr.SchemaOf(kind)
+		for i := range schema.Attrs {
+			if a := &schema.Attrs[i]; a.Display == attr.Yes || a.Display == attr.Selector {
+				byName[a.Name] = append(byName[a.Name], a)
+			}
+		}
+	}
+	return byName
+})
+
+// canHaveValue reports whether a value suits an attribute of some kind of object. An unknown attribute is reported with the reply.
+func canHaveValue(keyword, value string) bool {
+	known := displayed()[keyword]
+	return known == nil || value == "" || slices.ContainsFunc(known, func(a *attr.Attr) bool { return suitsType(a, value) })
+}
+
+func isFlag(keyword string) bool {
+	return slices.ContainsFunc(displayed()[keyword], func(a *attr.Attr) bool { return a.Type == attr.TFlag })
+}
+
+func suitsType(a *attr.Attr, value string) bool {
+	switch a.Type {
+	case attr.TInt, attr.TIntOrEnum, attr.TEnum:
+		_, err := strconv.ParseInt(value, 10, 64)
+		return err == nil && a.Type != attr.TEnum || slices.ContainsFunc(a.Enum, func(e attr.EnumVal) bool { return e.Word == value })
+	case attr.TFlag:
+		return value == "YES" || value == "NO"
+	case attr.TDate, attr.TTime:
+		_, err := attr.CheckShown(a, value)
+		return err == nil
+	}
+	return true
 }
 
 func (f filter) matches(row map[string]string) bool {
 	cell, has := row[f.key]
 	if operators[f.op] == nil {
 		return has && strings.HasPrefix(cell, strings.TrimSuffix(f.value, "*")) == (f.op == "LK")
+	}
+	if cell == "" && f.value != "" { // such as MSGAGE without monitoring, which is neither above nor below a limit
+		return has && f.op == "NE"
 	}
 	return has && slices.Contains(operators[f.op], compareCells(cell, f.value))
 }
@@ -137,12 +184,20 @@ func (w *tableWriter) table(objects []map[string]any) []string {
 		rows[i] = map[string]string{}
 		for key, value := range object {
 			rows[i][key], present[key] = cellText(value), true
+			if (value == "yes" || value == "no") && isFlag(strings.ToUpper(key)) { // JSON has only these keywords in lower case
+				rows[i][key] = strings.ToUpper(rows[i][key])
+			}
 		}
 	}
 	for _, f := range append([]filter{{key: v.sort}}, v.filters...) {
 		if f.key != "" && !present[f.key] {
 			w.refused++
-			return []string{fmt.Sprintf("The reply has no %s to sort or filter by. Add it to the command.", strings.ToUpper(f.key))}
+			setting := "filter"
+			if f.op == "" {
+				setting = "sort"
+			}
+			return []string{fmt.Sprintf(`The reply has no %s to %s by. Clear the setting (enter \%[2]s alone, or omit --%[2]s), `+
+				"or display the attribute if these objects have it.", strings.ToUpper(f.key), setting)}
 		}
 	}
 	keys := slices.Sorted(maps.Keys(present))

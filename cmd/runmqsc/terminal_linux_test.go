@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
 // argsVariable makes the test program run as runmqsc with these arguments.
@@ -26,6 +27,7 @@ const argsVariable = "RUNMQSC_TEST_ARGS"
 
 func init() {
 	if args := os.Getenv(argsVariable); args != "" {
+		namesWait = time.Minute // TestMain does not run
 		os.Exit(run(context.Background(), strings.Split(args, "\n"), os.Stdin, os.Stdout, os.Stderr))
 	}
 }
@@ -249,4 +251,17 @@ func TestStoppedQueueManagerIsReportedInOneLine(t *testing.T) {
 	if shown := s.expect("AMQ8146E", enablePasteMarks); strings.Contains(shown, s.dir) || strings.Contains(shown, "http") {
 		t.Errorf("the screen shows %q", shown)
 	}
+}
+
+func TestPromptShowsTheCurrentTime(t *testing.T) {
+	s := startShell(t, nil, nil, "-p", "[+MQ_TIME+]> ")
+	prompt := func() string {
+		shown := s.expect("]> ")
+		return shown[strings.LastIndexByte(shown, '['):]
+	}
+	first := prompt()
+	testnet.Eventually(t, "another time in the prompt", func() bool {
+		s.enter("")
+		return prompt() != first
+	})
 }

@@ -72,8 +72,8 @@ func (s *session) tree(ctx context.Context, arg string) error {
 	if !ok || d.target != "" {
 		return errors.New(`\tree needs a local queue manager; use DISPLAY TPSTATUS`)
 	}
-	if len(arg) > 1 && arg[0] == '\'' && arg[len(arg)-1] == '\'' {
-		arg = strings.ReplaceAll(arg[1:len(arg)-1], "''", "'")
+	if inner, quoted := strings.CutPrefix(arg, "'"); quoted { // Tab leaves the quote open after a topic that has children
+		arg = strings.NewReplacer("''", "'", "'", "").Replace(inner)
 	}
 	var topic *string
 	if arg != "" && arg != "#" {

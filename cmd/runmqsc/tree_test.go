@@ -42,6 +42,7 @@ func TestTreeSaysWhatKeepsEachTopic(t *testing.T) {
 ├─ b  kept by durable subscription 'WATCH' to 'usa/b/#' \(not open\)
 └─ c  kept by publisher CONN\([0-9A-F]{16}\)
 $`)
+	draw("'usa/a", `^usa/a  kept by 2 topics below`)
 	n.MQSC("ALTER QMGR TREELIFE(0)")
 	draw("", `(?s)^\(root\).* idle  unused, removed at the next restart`)
 	publish("deep"+strings.Repeat("/x", maxTreeDepth+1), false)

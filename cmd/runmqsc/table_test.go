@@ -1,0 +1,25 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFilterValuesMustSuitTheAttribute(t *testing.T) {
+	_, n := realSession(t)
+	n.MQSC("DEFINE QLOCAL(Q) MONQ(OFF)")
+	for _, bad := range []string{"CURDEPTH GT 1O", "curdepth gt abc", "DEFPSIST EQ YSE", "DEFPSIST EQ 'no'", "SHARE EQ 1", "CRDATE GT today"} {
+		if code, _, errOut := call("DIS QL(Q)", "--data", n.DataDir, "--filter", bad); code != 20 || !strings.Contains(errOut, "not a possible value") {
+			t.Errorf("%s: exit %d, %s", bad, code, errOut)
+		}
+	}
+	for _, c := range []struct{ object, filter, rows string }{
+		{"QL(Q)", "CURDEPTH GT -1", "1"}, {"QL(Q)", "defpsist eq no", "1"}, {"QL(Q)", "SHARE EQ YES", "1"}, {"QL(Q)", "USAGE LK N*", "1"},
+		{"QL(Q)", "CRDATE GT 2000-01-01", "1"}, {"CHL(SYSTEM.DEF.SENDER)", "KAINT EQ AUTO", "1"},
+		{"QS(Q)", "MSGAGE GT 60", "0"}, {"QS(Q)", "MSGAGE EQ ''", "1"},
+	} {
+		if code, out, errOut := call("DIS "+c.object+" ALL", "--data", n.DataDir, "--filter", c.filter); code != 0 || !strings.Contains(out, "Rows: "+c.rows) {
+			t.Errorf("%s: exit %d\n%s%s", c.filter, code, out, errOut)
+		}
+	}
+}
