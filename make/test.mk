@@ -63,6 +63,7 @@ no-java:
 test-root: build $(BIN)/crashtest ## run the tests that mount disks and change users (needs root)
 	BIN='$(abspath $(BIN))' e2e/ownership
 	BIN='$(abspath $(BIN))' e2e/access
+	BIN='$(abspath $(BIN))' e2e/idle-sockets
 	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse'
 
 $(BIN)/crashtest:
