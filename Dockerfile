@@ -2,8 +2,8 @@
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
-ARG VERSION=dev
-RUN make build BIN=/usr/bin VERSION="$VERSION" \
+ARG VERSION
+RUN make build BIN=/usr/bin \
  && qmgrd links /image/usr/bin \
  && cp --remove-destination /usr/bin/qmgrd /usr/bin/runmqsc /image/usr/bin/ \
  && cp LICENSE /image/ \

@@ -1,7 +1,7 @@
 # The two commands for a newcomer are `make demo` and `make test`. Everything else is below.
 GO       ?= go
 BIN      := bin
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION  ?= $(shell sed -n 's/^var Version = "\(.*\)"/\1/p' internal/daemon/version.go 2>/dev/null)
 LDFLAGS  := -s -w -X github.com/qmgrd/qmgrd/internal/daemon.Version=$(VERSION)
 BUILD    := CGO_ENABLED=0 $(GO) build -buildvcs=false -trimpath -ldflags '$(LDFLAGS)'
 PREFIX   ?= /usr/local

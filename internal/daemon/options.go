@@ -3,7 +3,6 @@ package daemon
 import (
 	"io"
 	"runtime/debug"
-	"strings"
 
 	"github.com/rs/zerolog"
 
@@ -11,16 +10,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
-
-// Version is set by the linker.
-var Version = "dev"
-
-// Without the linker flag, as after go install, the module version names the release or the commit.
-func init() {
-	if info, ok := debug.ReadBuildInfo(); ok && Version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
-		Version = info.Main.Version
-	}
-}
 
 // VRMF is the command level that clients and the error log see.
 const VRMF = "9.4.1.0"

@@ -1,0 +1,4 @@
+package daemon
+
+// Version is the release number. The Makefile reads it from this line for the packages, and `make VERSION=…` overrides it.
+var Version = "0.4.0"
