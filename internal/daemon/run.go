@@ -196,6 +196,10 @@ func (d *daemon) start(ctx context.Context) error {
 	if d.created {
 		d.logCreation()
 	}
+	if d.before == StatusEndedCrashed && !cfg.NativeHA.Enabled() { // another instance may have kept running
+		d.log.Warn().Str(obs.FieldAMQ, "AMQ7499W").
+			Msg("the last run ended unexpectedly: persistent messages are recovered, but nonpersistent ones are lost, even with NPMCLASS(HIGH)")
+	}
 	if d.opt.Unit != "" {
 		if err := systemd.Record(d.dir, d.opt.Unit); err != nil {
 			d.log.Warn().Err(err).Msg("cannot record the systemd unit; unless it is enabled, strmqm will not use it")

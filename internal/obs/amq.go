@@ -23,6 +23,8 @@ var notices = map[string]Notice{
 		"Check STARTCMD, the permissions of the file it names and the user ID the queue manager runs as."},
 	"AMQ5041": {"The queue manager is starting: its store is open and its objects are loaded.", "None."},
 	"AMQ5051": {"The queue manager has started and is accepting connections.", "None."},
+	"AMQ7499": {"The queue manager was killed or failed, or its host stopped, before this start.",
+		"Look for the cause in the earlier entries, and in the log of the system or the container runtime."},
 	"AMQ5776": {"A command in a startup script failed, so the queue manager was not started.",
 		"Correct the command at the file and line shown, or start with --mqsc-lenient to log such failures and continue."},
 	"AMQ5777": {"A command in a startup script failed. Startup continues in lenient mode.",
