@@ -42,13 +42,26 @@ func deniedAdvice(name string, uid int) string {
 		return fmt.Sprintf("%s; run chmod u+rwX %s", facts, name)
 	}
 	facts += ", but the queue manager runs as " + userName(uid)
-	if parent, err := os.Stat(filepath.Dir(name)); err == nil && info.IsDir() {
-		if parentOwner, _ := Owner(parent); parentOwner != uid { // such as a home directory, which must keep its owner
+	if info.IsDir() {
+		if !belowDirectoryOf(uid, name) { // such as a home directory, which must keep its owner
 			return facts + "; move the file, or give that user access"
 		}
 		return fmt.Sprintf("%s; run chown -R %s %s", facts, userName(uid), name)
 	}
 	return fmt.Sprintf("%s; run chown %s %s", facts, userName(uid), name)
+}
+
+// belowDirectoryOf reports whether the user owns any directory above the name.
+func belowDirectoryOf(uid int, name string) bool {
+	for name != filepath.Dir(name) {
+		name = filepath.Dir(name)
+		if info, err := os.Stat(name); err == nil {
+			if owner, _ := Owner(info); owner == uid {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func userName(uid int) string {

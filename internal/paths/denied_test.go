@@ -25,6 +25,9 @@ func TestDeniedFileNamesItsOwnerAndTheRemedy(t *testing.T) {
 	if got := deniedAdvice(filepath.Join(dir, "hidden", "qm.key"), stranger); !strings.HasPrefix(got, dir+" belongs to") || strings.Contains(got, "chown") {
 		t.Errorf("another user's directory: %s", got)
 	}
+	if nested := filepath.Join(dir, "ssl", "replication"); !belowDirectoryOf(me, nested) || belowDirectoryOf(stranger, nested) {
+		t.Error("a directory two levels below the user's own was not recognized")
+	}
 	err := ExplainDenied(ExplainDenied(fmt.Errorf("keys: %w", &fs.PathError{Op: "open", Path: key, Err: syscall.EACCES})))
 	if !errors.Is(err, fs.ErrPermission) || strings.Count(err.Error(), "run chmod u+rwX "+key) != 1 {
 		t.Errorf("the user's own file: %v", err)
