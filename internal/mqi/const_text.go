@@ -24,3 +24,6 @@ func ConstantText(name string) (string, bool) {
 	text, ok := constantTexts()[name]
 	return text, ok
 }
+
+// ConstantsTable returns the text of constants.tsv.
+func ConstantsTable() string { return constantsTable }

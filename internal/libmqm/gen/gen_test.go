@@ -1,0 +1,72 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// The headers and copybooks are compiled, and compared with independent sources, by e2e/mqi.
+
+func mustLoad(t *testing.T) *model {
+	t.Helper()
+	m, err := load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestGoStructuresAreUpToDate(t *testing.T) {
+	want, err := mustLoad(t).goSource()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile("../abi/structures_gen.go"); !bytes.Equal(got, want) {
+		t.Errorf("run go generate ./internal/libmqm/abi (read error: %v)", err)
+	}
+}
+
+func TestSizesEqualTheLengthConstants(t *testing.T) {
+	m := mustLoad(t)
+	for _, s := range m.structures {
+		check := func(suffix string, got int) {
+			if want, _ := m.constants[s.name+suffix].(int); got != want {
+				t.Errorf("%s%s is %d, but the table gives %d", s.name, suffix, want, got)
+			}
+		}
+		switch last := s.fields[len(s.fields)-1]; {
+		case s.name == "MQCHARV" || s.name == "MQOR" || s.name == "MQRR": // MQ has no constant for these
+		case last.count == 1:
+			check("_STRUC_LENGTH_FIXED", last.offset)
+		case strings.HasPrefix(s.name, "MQCF"):
+			check("_STRUC_LENGTH", s.size())
+		default:
+			check("_CURRENT_LENGTH", s.size())
+			for i, n := range s.lengths {
+				check(fmt.Sprint("_LENGTH_", i+1), n)
+			}
+		}
+	}
+}
+
+func TestMistakesInTheTableAreErrors(t *testing.T) {
+	m := mustLoad(t)
+	for row, want := range map[string]string{
+		"F MQLONG":                   "neither a structure nor a field",
+		"F MQWORD 1":                 "unknown type",
+		"F MQLONG 2\n G MQLONG 1":    "out of order",
+		"F MQLONG 1 MQCC_GOOD":       "not a number",
+		"F MQLONG[2] 1 1,2,3":        "too long",
+		"F MQCHAR4 1 MQFMT_STRING":   "up to 4 characters",
+		"F MQPTR 1 1":                "takes no initial value",
+		"F MQCHARV 1 NoSuchField=12": "has no field",
+	} {
+		err := m.addStructures(strings.ReplaceAll("MQNEW new\n "+row, " ", "\t"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: error %v, want %q", row, err, want)
+		}
+	}
+}
