@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -20,11 +21,11 @@ type readAhead struct {
 
 // getAhead takes the next message that was sent ahead, or waits for it.
 func (q *Queue) getAhead(ctx context.Context, m *Message, o *GetOptions) error {
-	q.c.role.want()
-	defer q.c.role.release()
+	q.c.core.BeginRead()
+	defer q.c.core.EndRead()
 	if !q.ahead.open {
 		flags := int32(wire.ReqSync)
-		if q.c.opt.Reconnect != nil { // pull asks once a persistent message is there; until then the get can be repeated
+		if q.c.core.Reconnects() { // pull asks once a persistent message is there; until then the get can be repeated
 			flags = 0
 		}
 		if err := q.request(o, flags); err != nil {
@@ -39,21 +40,21 @@ func (q *Queue) getAhead(ctx context.Context, m *Message, o *GetOptions) error {
 	if found {
 		return err
 	}
-	q.c.pushed.reclaim(q.h.hobj)
+	q.c.pushed().reclaim(q.h.Hobj)
 	switch {
-	case err == errLate:
+	case err == client.ErrLate:
 		return q.check(ctx, m, o)
-	case ctx.Err() != nil && q.c.alive():
+	case ctx.Err() != nil && q.c.core.Alive():
 		return fail("MQGET", q.name, NoMsgAvailable, context.Cause(ctx))
 	}
-	return q.c.abandon(ctx, "MQGET", q.name, err)
+	return q.c.core.Abandon(ctx, "MQGET", q.name, err)
 }
 
 // pull takes the next message as it arrives, until there is nothing more in time. Without a wait it takes what has been read.
 func (q *Queue) pull(ctx context.Context, m *Message, o *GetOptions, until time.Time) (found bool, err error) {
 	c := q.c
 	for {
-		w, ok, shut := c.pushed.pop(q.ahead.ahead)
+		w, ok, shut := c.pushed().pop(q.ahead.ahead)
 		if ok {
 			w.moveTo(m)
 			if found, err = q.found(m, o, w.arrival); found || err != nil {
@@ -62,11 +63,11 @@ func (q *Queue) pull(ctx context.Context, m *Message, o *GetOptions, until time.
 			continue
 		}
 		if o.Wait == 0 {
-			if !c.role.reads() {
-				return false, errLate
+			if !c.core.Reading() {
+				return false, client.ErrLate
 			}
-			if whole, _, err := c.ready(); err == nil && !whole {
-				return false, errLate
+			if whole, _, err := c.core.Ready(); err == nil && !whole {
+				return false, client.ErrLate
 			}
 		}
 		if shut && o.Wait != 0 {
@@ -74,16 +75,16 @@ func (q *Queue) pull(ctx context.Context, m *Message, o *GetOptions, until time.
 				return false, err
 			}
 		}
-		s, err := c.await(ctx, until)
+		s, err := c.core.Await(ctx, until)
 		if err != nil {
 			return false, err
 		}
-		if s.h.Type == wire.AsyncMsg && s.h.Flags&wire.FlagWhole == wire.FlagWhole {
-			a, err := m.aheadFrom(c.link, &s)
+		if s.Header.Type == wire.AsyncMsg && s.Header.Flags&wire.FlagWhole == wire.FlagWhole {
+			a, err := m.aheadFrom(&c.pushed().fields, &s)
 			if err != nil {
 				return false, err
 			}
-			if a.hobj == q.h.hobj && a.segment == 0 {
+			if a.hobj == q.h.Hobj && a.segment == 0 {
 				m.setBody(&s, a.data)
 				if found, err = q.found(m, o, a); found || err != nil {
 					return found, err
@@ -91,10 +92,10 @@ func (q *Queue) pull(ctx context.Context, m *Message, o *GetOptions, until time.
 				continue
 			}
 		}
-		if err := c.dispatch(&s); err != nil {
+		if err := c.core.Dispatch(&s); err != nil {
 			return false, err
 		}
-		c.pushed.lend(q.ahead.ahead, q.h.hobj, m.Body)
+		c.pushed().lend(q.ahead.ahead, q.h.Hobj, m.Body)
 	}
 }
 
@@ -108,7 +109,7 @@ func (q *Queue) found(m *Message, o *GetOptions, a arrival) (bool, error) {
 	}
 	*m = Message{Body: m.Body[:0]}
 	if o.Wait == 0 {
-		return false, errLate
+		return false, client.ErrLate
 	}
 	return false, q.request(o, wire.ReqSync)
 }
@@ -125,17 +126,17 @@ func (q *Queue) check(ctx context.Context, m *Message, o *GetOptions) error {
 		return err
 	}
 	var rc int32
-	for known := false; !known; rc, known = c.pushed.noted(a.ahead) { // a message would have come before it
-		s, err := c.await(ctx, time.Time{})
+	for known := false; !known; rc, known = c.pushed().noted(a.ahead) { // a message would have come before it
+		s, err := c.core.Await(ctx, time.Time{})
 		if err == nil {
-			err = c.dispatch(&s)
+			err = c.core.Dispatch(&s)
 		}
 		if err != nil {
-			return c.abandon(ctx, "MQGET", q.name, err)
+			return c.core.Abandon(ctx, "MQGET", q.name, err)
 		}
 	}
 	a.open, a.asked = rc == 0, false
-	for w, ok, _ := c.pushed.pop(a.ahead); ok; w, ok, _ = c.pushed.pop(a.ahead) {
+	for w, ok, _ := c.pushed().pop(a.ahead); ok; w, ok, _ = c.pushed().pop(a.ahead) {
 		if w.ended(w.m) {
 			continue
 		}
@@ -153,23 +154,23 @@ func (q *Queue) check(ctx context.Context, m *Message, o *GetOptions) error {
 func (q *Queue) request(o *GetOptions, flags int32) error {
 	a := q.ahead
 	gmo, md := o.gmo()
-	r := &wire.Request{Hobj: q.h.hobj, Received: int32(a.taken), Requested: windowBytes, MaxMsg: -1, Options: gmo.Options &^ mqi.MQGMO_WAIT,
+	r := &wire.Request{Hobj: q.h.Hobj, Received: int32(a.taken), Requested: windowBytes, MaxMsg: -1, Options: gmo.Options &^ mqi.MQGMO_WAIT,
 		QueueStatus: 1, Flags: flags, GlobalIndex: a.last}
 	if !a.told {
 		r.Flags |= wire.ReqSelection
 		r.Sel = &wire.Selection{Index: 1, MDVersion: 2, CCSID: md.CodedCharSetID, Encoding: md.Encoding}
 	}
-	h := q.c.header(wire.RequestMsgs, 1)
+	h := q.c.core.Header(wire.RequestMsgs, 1)
 	if flags&wire.ReqCheck != 0 {
 		h.Req, h.Flags = 3, wire.FlagConfirm
 	}
 	if flags&wire.ReqSync != 0 {
 		a.asked = true
-		q.c.pushed.unshut(a.ahead)
+		q.c.pushed().unshut(a.ahead)
 	}
 	a.told, a.open, a.taken = true, true, 0
-	if err := q.c.sendH(h, wire.API{}, r); err != nil {
-		return fail("MQGET", q.name, ConnectionBroken, q.c.why(err))
+	if err := q.c.core.SendH(h, wire.API{}, r); err != nil {
+		return fail("MQGET", q.name, ConnectionBroken, q.c.core.Why(err))
 	}
 	return nil
 }

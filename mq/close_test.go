@@ -14,7 +14,7 @@ import (
 func ofLinks() (out []string) {
 	buf := make([]byte, 1<<20)
 	for _, g := range strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
-		if strings.Contains(g, "mq.(*link).watch") || strings.Contains(g, "mq.(*link).flushLater") {
+		if strings.Contains(g, "client.(*Link).watch") || strings.Contains(g, "client.(*Link).flushLater") {
 			out = append(out, g)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -68,51 +69,48 @@ func (m *Message) fillTook(f *fields, md wire.MDView) {
 }
 
 // setBody takes over data, which lies in s. The segment must not be used afterwards.
-func (m *Message) setBody(s *segment, data []byte) {
-	if s.own && !s.joined && cap(m.Body) == 0 {
+func (m *Message) setBody(s *client.Segment, data []byte) {
+	if s.Own && !s.Joined && cap(m.Body) == 0 {
 		m.Body = data
 		return
 	}
 	m.Body = append(m.Body[:0], data...)
-	if s.joined {
-		buffers.Free(s.body)
+	if s.Joined {
+		buffers.Free(s.Body)
 	}
 }
 
 // tookFrom reads the answer to an MQPUT.
-func (m *Message) tookFrom(l *link, s *segment) (wire.API, error) {
-	if s.h.Plain() && s.h.Type == wire.MQPUT.Reply() {
-		if len(s.body) == sizeAPI {
-			return wire.DecodeAPI(s.body, codec)
+func (m *Message) tookFrom(f *fields, s *client.Segment) (wire.API, error) {
+	if s.Header.Plain() && s.Header.Type == wire.MQPUT.Reply() {
+		if len(s.Body) == client.SizeAPI {
+			return wire.DecodeAPI(s.Body, client.Codec)
 		}
-		a, md, err := wire.ViewPutReply(s.body)
+		a, md, err := wire.ViewPutReply(s.Body)
 		if err == nil && a.CompCode != int32(Failed) {
-			m.fillTook(&l.fields, md)
+			m.fillTook(f, md)
 		}
 		return a, err
 	}
-	a, b, err := s.decode(l)
+	a, b, err := s.Decode()
 	if p, ok := b.(*wire.PutReply); ok && err == nil && a.CompCode != int32(Failed) {
 		m.took(&p.MD)
 	}
 	return a, err
 }
 
-// sizeAPI is the header of calls and their answers.
-const sizeAPI = 16
-
 // gotFrom reads the answer to an MQGET, and whether it has a message.
-func (m *Message) gotFrom(l *link, s *segment) (wire.API, bool, error) {
-	if s.h.Plain() && s.h.Type == wire.MQGET.Reply() {
-		a, g, err := wire.ViewGetReply(s.body)
+func (m *Message) gotFrom(f *fields, s *client.Segment) (wire.API, bool, error) {
+	if s.Header.Plain() && s.Header.Type == wire.MQGET.Reply() {
+		a, g, err := wire.ViewGetReply(s.Body)
 		if err != nil || a.CompCode == int32(Failed) || g.MD == nil {
 			return a, false, err
 		}
-		m.fill(&l.fields, g.MD, g.Resolved, g.Token)
+		m.fill(f, g.MD, g.Resolved, g.Token)
 		m.setBody(s, returned(a, g.Data, g.Returned))
 		return a, true, nil
 	}
-	a, b, err := s.decode(l)
+	a, b, err := s.Decode()
 	g, ok := b.(*wire.GetReply)
 	if err != nil || !ok || a.CompCode == int32(Failed) {
 		return a, false, err
@@ -142,15 +140,15 @@ type arrival struct {
 func (a *arrival) none(m *Message) bool { return a.reason != 0 && m.MsgID == ID{} }
 
 // aheadFrom reads an ASYNC_MESSAGE; a later part has only data. m.Body is not set.
-func (m *Message) aheadFrom(l *link, s *segment) (arrival, error) {
-	if s.h.Plain() {
-		v, err := wire.ViewAsync(s.body)
+func (m *Message) aheadFrom(f *fields, s *client.Segment) (arrival, error) {
+	if s.Header.Plain() {
+		v, err := wire.ViewAsync(s.Body)
 		if err == nil && v.Segment == 0 {
-			m.fill(&l.fields, v.MD, v.Resolved, v.Token)
+			m.fill(f, v.MD, v.Resolved, v.Token)
 		}
 		return arrival{v.Hobj, v.GlobalIndex, v.Reason, v.Actual, v.Segment, v.Status, v.Data}, err
 	}
-	_, b, err := s.decode(l)
+	_, b, err := s.Decode()
 	v, ok := b.(*wire.Async)
 	if err != nil || !ok {
 		return arrival{}, err

@@ -1,13 +1,13 @@
 package mq
 
 import (
-	"fmt"
-
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// Reason is a reason code, MQRC_*. It is an error, for errors.Is.
-type Reason int32
+// Reason is a reason code, MQRC_*. It is an error, for errors.Is. Its String method returns the name, such as
+// "MQRC_NO_MSG_AVAILABLE".
+type Reason = client.Reason
 
 // Reason codes that programs often ask for. Any other number may be converted to a Reason.
 const (
@@ -40,19 +40,11 @@ const (
 	BackedOut           Reason = mqi.MQRC_BACKED_OUT               // 2003
 	CallInterrupted     Reason = mqi.MQRC_CALL_INTERRUPTED         // 2549
 	ReconnectFailed     Reason = mqi.MQRC_RECONNECT_FAILED         // 2548
-	unsupportedCipher   Reason = mqi.MQRC_UNSUPPORTED_CIPHER_SUITE // 2400
-	optionsError        Reason = mqi.MQRC_OPTIONS_ERROR
 	unexpected          Reason = mqi.MQRC_UNEXPECTED_ERROR
 )
 
-// String is the name, "MQRC_NO_MSG_AVAILABLE".
-func (r Reason) String() string { return mqi.RC(r).Name() }
-
-// Error makes a reason code something to compare with.
-func (r Reason) Error() string { return fmt.Sprintf("reason %d (%s)", int32(r), r.String()) }
-
 // CompletionCode says whether a verb did its work.
-type CompletionCode int32
+type CompletionCode = client.CompletionCode
 
 // Completion codes.
 const (
@@ -61,36 +53,15 @@ const (
 	Failed  CompletionCode = CompletionCode(mqi.CCFailed)
 )
 
-// Error is the error of every verb.
-type Error struct {
-	Op     string // the verb, "MQPUT"
-	Object string // what it was about: a queue, a topic, an address
-	Code   CompletionCode
-	Reason Reason
-	Err    error // what was behind it, or nil: a network error, the context's
-}
+// Error is the error of every verb. errors.Is compares its Reason, and Unwrap returns its Err. The fields are:
+//
+//	Op     string // the verb, "MQPUT"
+//	Object string // what it was about: a queue, a topic, an address
+//	Code   CompletionCode
+//	Reason Reason
+//	Err    error // the cause, or nil: a network error, the context's
+type Error = client.Error
 
-func (e *Error) Error() string {
-	s := e.Op
-	if e.Object != "" {
-		s += " " + e.Object
-	}
-	s += ": " + e.Reason.Error()
-	if e.Err != nil {
-		s += ": " + e.Err.Error()
-	}
-	return s
-}
+func fail(op, object string, r Reason, err error) *Error { return client.Fail(op, object, r, err) }
 
-// Unwrap returns what was behind it.
-func (e *Error) Unwrap() error { return e.Err }
-
-// Is reports whether target is the error's reason code.
-func (e *Error) Is(target error) bool {
-	r, ok := target.(Reason)
-	return ok && r == e.Reason
-}
-
-func fail(op, object string, r Reason, err error) *Error {
-	return &Error{Op: op, Object: object, Code: Failed, Reason: r, Err: err}
-}
+func isFailed(err error) bool { return client.IsFailed(err) }

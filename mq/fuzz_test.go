@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/fap/wire/wiretest"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -29,7 +30,7 @@ func FuzzServer(f *testing.F) {
 	h := wire.Header{Magic: wire.TSHM, Conv: 1, Order: wire.Little, CCSID: ccsidUTF8, Flags: wire.FlagWhole}
 	seed := func(t wire.Type, flags byte, b wire.Body) {
 		h.Type, h.Flags = t, flags
-		body := wire.Encode(nil, t, wire.API{}, b, codec, h.Size())
+		body := wire.Encode(nil, t, wire.API{}, b, client.Codec, h.Size())
 		f.Add(append(h.Append(nil, len(body)), body...))
 	}
 	async := wire.Async{Hobj: 1, MD: mqi.DefaultMD(), Resolved: "Q", Data: []byte("data")}
@@ -47,23 +48,23 @@ func FuzzServer(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		l := &link{atEnd: func(error) {}}
-		l.init(script{r: bytes.NewReader(b)})
-		l.shared, l.maxMsg = true, 1<<20
-		l.pushed.register(1, &ahead{})
+		p := newPushed()
+		p.register(1, &ahead{})
+		l := client.NewLink(script{r: bytes.NewReader(b)}, p)
+		l.BeginRead()
 		for {
-			s, err := l.next(context.Background(), time.Time{})
+			s, err := l.Await(context.Background(), time.Time{})
 			if err != nil {
 				return
 			}
 			var m Message
-			switch s.h.Type {
+			switch s.Header.Type {
 			case wire.MQGET.Reply():
-				_, _, err = m.gotFrom(l, &s)
+				_, _, err = m.gotFrom(&p.fields, &s)
 			case wire.MQPUT.Reply():
-				_, err = m.tookFrom(l, &s)
+				_, err = m.tookFrom(&p.fields, &s)
 			default:
-				err = l.dispatch(&s)
+				err = l.Dispatch(&s)
 			}
 			if err != nil {
 				return

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -114,13 +115,13 @@ func (q *Queue) get(ctx context.Context, m *Message, o *GetOptions) error {
 	if err := ctx.Err(); err != nil {
 		return fail(op, q.name, NoMsgAvailable, context.Cause(ctx))
 	}
-	if err := c.lock(ctx, op, q.name); err != nil {
+	if err := c.core.Lock(ctx, op, q.name); err != nil {
 		return err
 	}
-	defer c.unlock()
-	err := c.revive(ctx, op, q.name)
+	defer c.core.Unlock()
+	err := c.core.Revive(ctx, op, q.name)
 	if err == nil {
-		err = c.enter(op, q.name, o.Syncpoint || o.Flags&mqi.MQGMO_SYNCPOINT_IF_PERSISTENT != 0)
+		err = c.core.Enter(op, q.name, o.Syncpoint || o.Flags&mqi.MQGMO_SYNCPOINT_IF_PERSISTENT != 0)
 	}
 	if err != nil {
 		return err
@@ -133,15 +134,15 @@ func (q *Queue) get(ctx context.Context, m *Message, o *GetOptions) error {
 }
 
 func (q *Queue) getOnce(ctx context.Context, m *Message, o *GetOptions) error {
-	if q.ahead != nil && o.plain() && !q.c.link.plainGets {
+	if q.ahead != nil && o.plain() && !q.c.core.PlainGets {
 		return q.getAhead(ctx, m, o)
 	}
 	b := &q.c.getBuf
 	b.GMO, b.MD = o.gmo()
 	if b.MaxLength = int32(o.MaxLength); b.MaxLength <= 0 {
-		b.MaxLength = int32(q.c.maxMsg)
+		b.MaxLength = int32(q.c.core.MaxMsg)
 	}
-	return q.c.get(ctx, m, q.name, q.h.hobj, b)
+	return q.c.get(ctx, m, q.name, q.h.Hobj, b)
 }
 
 // stays reports a warning by its code with which the message has stayed on its queue.
@@ -152,30 +153,30 @@ func stays(err error) bool {
 
 func (c *Conn) get(ctx context.Context, m *Message, object string, hobj int32, b *wire.Get) error {
 	const op = "MQGET"
-	c.role.want()
-	defer c.role.release()
-	c.req++
-	if err := c.send(wire.MQGET, c.req, hobj, b); err != nil {
-		return fail(op, object, ConnectionBroken, c.why(err))
+	c.core.BeginRead()
+	defer c.core.EndRead()
+	c.core.Req++
+	if err := c.core.Send(wire.MQGET, c.core.Req, hobj, b); err != nil {
+		return fail(op, object, ConnectionBroken, c.core.Why(err))
 	}
-	s, err := c.answer(ctx)
+	s, err := c.core.Answer(ctx)
 	switch {
 	case err == nil:
 		return c.gotten(ctx, m, object, &s)
-	case ctx.Err() != nil && c.alive():
+	case ctx.Err() != nil && c.core.Alive():
 		return c.cancelGet(ctx, m, object)
 	}
-	return c.abandon(ctx, op, object, err)
+	return c.core.Abandon(ctx, op, object, err)
 }
 
 // gotten reads what an MQGET answered; a warning comes with the message.
-func (c *Conn) gotten(ctx context.Context, m *Message, object string, s *segment) error {
-	a, ok, err := m.gotFrom(c.link, s)
+func (c *Conn) gotten(ctx context.Context, m *Message, object string, s *client.Segment) error {
+	a, ok, err := m.gotFrom(&c.pushed().fields, s)
 	if err != nil {
-		return c.garbled(ctx, "MQGET", object, err)
+		return c.core.Garbled(ctx, "MQGET", object, err)
 	}
 	m.Body = m.Body[:min(len(m.Body), int(c.getBuf.MaxLength))] // behind a truncated one there may be padding
-	if err := codes(a, "MQGET", object); err != nil || ok {
+	if err := client.Codes(a, "MQGET", object); err != nil || ok {
 		return err
 	}
 	return fail("MQGET", object, unexpected, nil)
@@ -189,22 +190,22 @@ var errNoCancel = errors.New("the server did not cancel the waiting get")
 // cancelGet has the server end the get that waits. Its answer may still be a message: that is no error then, since the
 // message has left its queue.
 func (c *Conn) cancelGet(ctx context.Context, m *Message, object string) error {
-	h := c.header(wire.SPI, c.req)
+	h := c.core.Header(wire.SPI, c.core.Req)
 	h.Flags = wire.FlagConfirm
 	note := &wire.SPIBody{Verb: wire.SPINotify, OutVersion: 1, OutLength: 12,
-		Part: &wire.SPINotifyIn{Options: 1, Reason: int32(NoMsgAvailable), Connection: c.names.id}}
-	if err := c.sendH(h, wire.API{}, note); err != nil {
-		return fail("MQGET", object, ConnectionBroken, c.why(err))
+		Part: &wire.SPINotifyIn{Options: 1, Reason: int32(NoMsgAvailable), Connection: c.core.ID()}}
+	if err := c.core.SendH(h, wire.API{}, note); err != nil {
+		return fail("MQGET", object, ConnectionBroken, c.core.Why(err))
 	}
 	limit, cancel := context.WithTimeoutCause(context.Background(), cancelTime, errNoCancel)
 	defer cancel()
 	var result error
 	for range 2 { // answers: of the get and of the notification, in any order
-		s, err := c.answer(limit)
+		s, err := c.core.Answer(limit)
 		if err != nil {
-			return c.abandon(limit, "MQGET", object, err)
+			return c.core.Abandon(limit, "MQGET", object, err)
 		}
-		if s.h.Type == wire.MQGET.Reply() {
+		if s.Header.Type == wire.MQGET.Reply() {
 			result = c.gotten(ctx, m, object, &s)
 		}
 	}

@@ -16,13 +16,13 @@ import (
 func (q *Queue) getAcrossReconnections(ctx context.Context, m *Message, o GetOptions) error {
 	c := q.c
 	ahead := q.ahead != nil && o.plain()
-	ownUnit := c.opt.Reconnect != nil && c.unit == noUnit && o.Wait != 0 && !ahead && o.fitsOwnUnit()
+	ownUnit := c.core.Reconnects() && !c.core.InUnit() && o.Wait != 0 && !ahead && o.fitsOwnUnit()
 	o.Syncpoint = o.Syncpoint || ownUnit
 	harmless := func() bool {
 		return o.Syncpoint || o.Flags&browseFlags != 0 || ahead && q.ahead != nil && !q.ahead.asked
 	}
 	err := q.getOnce(ctx, m, &o)
-	for c.again(ctx, "MQGET", q.name, harmless(), &err) {
+	for c.core.Again(ctx, "MQGET", q.name, harmless(), &err) {
 		err = q.getOnce(ctx, m, &o)
 	}
 	if !ownUnit || isFailed(err) || stays(err) {
@@ -50,7 +50,7 @@ func (q *Queue) commitOwnUnit(ctx context.Context) error {
 	limit, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(cancelTime, cancel) })()
-	_, err := q.c.roundTrip(limit, "MQGET", q.name, wire.MQCMIT, 0, &wire.Empty{})
+	_, err := q.c.core.RoundTrip(limit, "MQGET", q.name, wire.MQCMIT, 0, &wire.Empty{})
 	switch {
 	case err == nil:
 		return nil

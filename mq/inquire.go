@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -73,20 +74,20 @@ func (c *Conn) Inquire(ctx context.Context, which ...Selector) (Attributes, erro
 	od := mqi.DefaultOD()
 	od.Version, od.ObjectType = 4, mqi.MQOT_Q_MGR
 	name := c.QueueManager()
-	r, err := c.call(ctx, "MQOPEN", name, wire.MQOPEN, none, &wire.Open{OD: od, Options: mqi.MQOO_INQUIRE})
+	r, err := c.core.Call(ctx, "MQOPEN", name, wire.MQOPEN, client.None, &wire.Open{OD: od, Options: mqi.MQOO_INQUIRE})
 	if isFailed(err) {
 		return nil, err
 	}
-	h := &handle{r.api.Hobj}
+	h := &client.Handle{Hobj: r.API.Hobj}
 	a, err := c.inquire(ctx, name, h, which)
-	if _, cerr := c.call(ctx, "MQCLOSE", name, wire.MQCLOSE, h, &wire.Close{}); err == nil && isFailed(cerr) {
+	if _, cerr := c.core.Call(ctx, "MQCLOSE", name, wire.MQCLOSE, h, &wire.Close{}); err == nil && isFailed(cerr) {
 		err = cerr
 	}
 	return a, err
 }
 
 // inquire asks for all integers at once and for texts one by one: their lengths are not in the answer.
-func (c *Conn) inquire(ctx context.Context, object string, h *handle, which []Selector) (Attributes, error) {
+func (c *Conn) inquire(ctx context.Context, object string, h *client.Handle, which []Selector) (Attributes, error) {
 	var ints []int32
 	var calls [][]int32
 	for _, s := range which {
@@ -109,19 +110,19 @@ func (c *Conn) inquire(ctx context.Context, object string, h *handle, which []Se
 		} else {
 			b.IntCount = int32(len(sel))
 		}
-		r, err := c.call(ctx, "MQINQ", object, wire.MQINQ, h, b)
+		r, err := c.core.Call(ctx, "MQINQ", object, wire.MQINQ, h, b)
 		if isFailed(err) {
 			return nil, err
 		}
 		if err != nil {
 			warning = err
 		}
-		v, ok := r.body.(*wire.Attrs)
+		v, ok := r.Body.(*wire.Attrs)
 		if !ok || !text && len(v.Ints) != len(sel) {
 			return nil, fail("MQINQ", object, unexpected, nil)
 		}
 		if text {
-			out[Selector(sel[0])] = strings.TrimRight(codec.Text.Decode(v.Chars), " \x00")
+			out[Selector(sel[0])] = strings.TrimRight(client.Codec.Text.Decode(v.Chars), " \x00")
 		}
 		for i, n := range v.Ints {
 			out[Selector(sel[i])] = n
@@ -148,13 +149,13 @@ func (q *Queue) Set(ctx context.Context, a Attributes) error {
 				return fail("MQSET", q.name, Reason(mqi.MQRC_CHAR_ATTR_LENGTH_ERROR), fmt.Errorf("%v has %d bytes", s, len(v)))
 			}
 			texts = append(texts, int32(s))
-			b.Chars = codec.Text.AppendField(b.Chars, v, sizeTriggerData)
+			b.Chars = client.Codec.Text.AppendField(b.Chars, v, sizeTriggerData)
 		default:
 			return fail("MQSET", q.name, Reason(mqi.MQRC_SELECTOR_ERROR), fmt.Errorf("%v cannot be of type %T", s, v))
 		}
 	}
 	b.Selectors = append(b.Selectors, texts...)
 	b.IntCount, b.CharLength = int32(len(b.Ints)), int32(len(b.Chars))
-	_, err := q.c.call(ctx, "MQSET", q.name, wire.MQSET, &q.h, b)
+	_, err := q.c.core.Call(ctx, "MQSET", q.name, wire.MQSET, &q.h, b)
 	return err
 }

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 )
 
 // pushed holds the messages that the server sent ahead, by handle, and who waits for them.
 type pushed struct {
+	fields fields // belongs to the reader of the link
+
 	mu      sync.Mutex
 	ahead   map[int32]*ahead
 	partial map[int32]*waiting // messages of which more parts come
@@ -38,7 +41,7 @@ const (
 	windowMessages = windowBytes/sizeDescriptor + 2
 )
 
-func (p *pushed) init() { p.ahead, p.partial = map[int32]*ahead{}, map[int32]*waiting{} }
+func newPushed() *pushed { return &pushed{ahead: map[int32]*ahead{}, partial: map[int32]*waiting{}} }
 
 func (p *pushed) register(hobj int32, a *ahead) {
 	p.mu.Lock()
@@ -59,12 +62,12 @@ var (
 	errPart   = errors.New("the server sent a later part of a message before the first")
 )
 
-// add takes a message, or a part of one, for the get that will ask for it.
-func (p *pushed) add(l *link, s *segment) error {
+// Message takes a message, or a part of one, for the get that will ask for it.
+func (p *pushed) Message(s *client.Segment) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var head Message
-	part, err := head.aheadFrom(l, s)
+	part, err := head.aheadFrom(&p.fields, s)
 	if err != nil {
 		return err
 	}
@@ -74,11 +77,11 @@ func (p *pushed) add(l *link, s *segment) error {
 	} else if w == nil {
 		return errPart
 	}
-	if w.m.Body = append(w.m.Body, part.data...); len(w.m.Body) > maxMessage+room {
+	if w.m.Body = append(w.m.Body, part.data...); len(w.m.Body) > client.MaxMessage+client.Room {
 		return errWindow
 	}
 	w.data = nil
-	if s.h.Flags&wire.FlagLast == 0 {
+	if s.Header.Flags&wire.FlagLast == 0 {
 		p.partial[w.hobj] = w
 		return nil
 	}
@@ -138,8 +141,8 @@ func (p *pushed) pop(a *ahead) (w waiting, ok, shut bool) {
 	return w, true, false
 }
 
-// note takes the answer to a request that wanted to know whether there is a message, and the end of a window.
-func (p *pushed) note(n *wire.Notify) {
+// Notify takes the answer to a request that wanted to know whether there is a message, and the end of a window.
+func (p *pushed) Notify(n *wire.Notify) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch a := p.ahead[n.Hobj]; {

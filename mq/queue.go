@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -42,7 +43,7 @@ type Queue struct {
 	name  string
 	mode  OpenMode
 	opt   OpenOptions
-	h     handle
+	h     client.Handle
 	ahead *readAhead
 }
 
@@ -54,30 +55,12 @@ func (c *Conn) Open(ctx context.Context, name string, mode OpenMode) (*Queue, er
 // OpenWith opens a queue with options.
 func (c *Conn) OpenWith(ctx context.Context, name string, mode OpenMode, o OpenOptions) (*Queue, error) {
 	q := &Queue{c: c, name: name, mode: mode, opt: o}
-	err := c.openFirst(ctx, "MQOPEN", name, q, func() error { return q.open(ctx, name) })
+	q.h.Reopen = q.reopen
+	err := c.core.OpenFirst(ctx, "MQOPEN", name, &q.h, func() error { return q.open(ctx, name) })
 	if isFailed(err) {
 		return nil, err
 	}
 	return q, err
-}
-
-// openFirst runs the verb that opens r.
-func (c *Conn) openFirst(ctx context.Context, op, object string, r reopener, open func() error) error {
-	if err := c.lock(ctx, op, object); err != nil {
-		return err
-	}
-	defer c.unlock()
-	if err := c.revive(ctx, op, object); err != nil {
-		return err
-	}
-	err := open()
-	for c.again(ctx, op, object, true, &err) {
-		err = open()
-	}
-	if !isFailed(err) {
-		c.opened(r)
-	}
-	return err
 }
 
 // open sends MQOPEN. With the token.
@@ -96,18 +79,18 @@ func (q *Queue) open(ctx context.Context, name string) error {
 	if !o.AllowQuiesce {
 		opts |= mqi.MQOO_FAIL_IF_QUIESCING
 	}
-	r, err := q.c.roundTrip(ctx, "MQOPEN", name, wire.MQOPEN, 0, &wire.Open{OD: od, Options: opts})
+	r, err := q.c.core.RoundTrip(ctx, "MQOPEN", name, wire.MQOPEN, 0, &wire.Open{OD: od, Options: opts})
 	if isFailed(err) {
 		return err
 	}
-	b, ok := r.body.(*wire.Open)
+	b, ok := r.Body.(*wire.Open)
 	if !ok {
 		return fail("MQOPEN", name, unexpected, nil)
 	}
 	if b.OD.ObjectName != name { // the name was that of a model queue
 		o.model, o.DynamicName = name, b.OD.ObjectName
 	}
-	q.name, q.h.hobj = b.OD.ObjectName, r.api.Hobj
+	q.name, q.h.Hobj = b.OD.ObjectName, r.API.Hobj
 	q.startAhead(q.mode&ReadAhead != 0)
 	return err
 }
@@ -115,48 +98,23 @@ func (q *Queue) open(ctx context.Context, name string) error {
 // reopen opens the queue on a new connection; a dynamic queue is made again, or found, by its name.
 func (q *Queue) reopen(ctx context.Context) error {
 	if q.opt.model == "" {
-		return failedOnly(q.open(ctx, q.name))
+		return client.FailedOnly(q.open(ctx, q.name))
 	}
-	err := q.open(ctx, q.opt.model)
-	if errors.Is(err, objectExists) {
-		if err = q.open(ctx, q.name); errors.Is(err, UnknownObject) { // it has just gone with the old connection
-			err = fail("MQOPEN", q.name, ObjectInUse, err)
-		}
-	}
-	return failedOnly(err)
+	return client.ReopenDynamic(q.opt.model, q.name, func(name string) error { return q.open(ctx, name) })
 }
 
-const (
-	objectExists Reason = mqi.MQRC_OBJECT_ALREADY_EXISTS
-	notEmpty     Reason = mqi.MQRC_Q_NOT_EMPTY
-)
-
-func failedOnly(err error) error {
-	if isFailed(err) {
-		return err
-	}
-	return nil
-}
+const notEmpty Reason = mqi.MQRC_Q_NOT_EMPTY
 
 // startAhead begins to read ahead on the present connection. Messages that have come are kept.
 func (q *Queue) startAhead(on bool) {
-	if !on || q.c.link.plainGets {
+	if !on || q.c.core.PlainGets {
 		return
 	}
 	if q.ahead == nil {
 		q.ahead = &readAhead{ahead: &ahead{}}
 	}
 	*q.ahead = readAhead{ahead: q.ahead.ahead}
-	q.c.pushed.register(q.h.hobj, q.ahead.ahead)
-}
-
-// isFailed reports whether a verb did nothing; a warning has done its work.
-func isFailed(err error) bool {
-	if err == nil {
-		return false
-	}
-	e, ok := err.(*Error)
-	return !ok || e.Code != Warning
+	q.c.pushed().register(q.h.Hobj, q.ahead.ahead)
 }
 
 // Name is the queue's name: that of the new queue when a model queue was opened.
@@ -175,27 +133,27 @@ func (q *Queue) Delete(ctx context.Context, purge bool) error {
 }
 
 func (q *Queue) close(ctx context.Context, options int32) error {
-	return q.closeAs(ctx, q, &q.h, options)
+	return q.closeAs(ctx, &q.h, options)
 }
 
-// closeAs closes h, which is r's.
-func (q *Queue) closeAs(ctx context.Context, r reopener, h *handle, options int32) error {
+// closeAs closes h, which is the queue's handle or its subscription's.
+func (q *Queue) closeAs(ctx context.Context, h *client.Handle, options int32) error {
 	c := q.c
-	if err := c.lock(ctx, "MQCLOSE", q.name); err != nil {
+	if err := c.core.Lock(ctx, "MQCLOSE", q.name); err != nil {
 		return err
 	}
-	defer c.unlock()
-	if c.opt.Reconnect != nil && !c.alive() && options == mqi.MQCO_NONE {
-		c.forget(r) // it is closed
+	defer c.core.Unlock()
+	if c.core.Reconnects() && !c.core.Alive() && options == mqi.MQCO_NONE {
+		c.core.Forget(h) // it is closed
 		return nil
 	}
-	_, err := c.once(ctx, "MQCLOSE", q.name, wire.MQCLOSE, h, &wire.Close{Options: options}, true)
+	_, err := c.core.Once(ctx, "MQCLOSE", q.name, wire.MQCLOSE, h, &wire.Close{Options: options}, true)
 	if errors.Is(err, notEmpty) { // it is open still
 		return err
 	}
-	c.forget(r)
+	c.core.Forget(h)
 	if q.ahead != nil && h == &q.h && !isFailed(err) {
-		c.pushed.forget(h.hobj)
+		c.pushed().forget(h.Hobj)
 	}
 	return err
 }
@@ -238,29 +196,29 @@ func (o *PutOptions) pmo() mqi.PMO {
 // Put puts a message (MQPUT) and fills in what the queue manager made of its descriptor.
 func (q *Queue) Put(ctx context.Context, m *Message, o PutOptions) error {
 	c := q.c
-	if err := c.lock(ctx, "MQPUT", q.name); err != nil {
+	if err := c.core.Lock(ctx, "MQPUT", q.name); err != nil {
 		return err
 	}
-	defer c.unlock()
+	defer c.core.Unlock()
 	if err := c.beginPut(ctx, "MQPUT", q.name, m, &o); err != nil {
 		return err
 	}
-	err := c.put(ctx, q.name, q.h.hobj, m, &o)
-	for c.again(ctx, "MQPUT", q.name, false, &err) {
-		err = c.put(ctx, q.name, q.h.hobj, m, &o)
+	err := c.put(ctx, q.name, q.h.Hobj, m, &o)
+	for c.core.Again(ctx, "MQPUT", q.name, false, &err) {
+		err = c.put(ctx, q.name, q.h.Hobj, m, &o)
 	}
 	return err
 }
 
 // beginPut checks what can be checked before a put is sent.
 func (c *Conn) beginPut(ctx context.Context, op, object string, m *Message, o *PutOptions) error {
-	if err := c.revive(ctx, op, object); err != nil {
+	if err := c.core.Revive(ctx, op, object); err != nil {
 		return err
 	}
-	if len(m.Body) > c.maxMsg {
+	if len(m.Body) > c.core.MaxMsg {
 		return fail(op, object, MsgTooBigForChannel, nil)
 	}
-	return c.enter(op, object, o.Syncpoint)
+	return c.core.Enter(op, object, o.Syncpoint)
 }
 
 // put sends an MQPUT. With the token.
@@ -274,30 +232,30 @@ func (c *Conn) put(ctx context.Context, object string, hobj int32, m *Message, o
 	if err := m.withProperties(b); err != nil {
 		return fail(op, object, reasonOf(err), err)
 	}
-	c.req++
+	c.core.Req++
 	if o.Async {
-		c.async = true
-		if err := c.sendPut(hobj, b, false); err != nil {
-			return fail(op, object, ConnectionBroken, c.why(err))
+		c.core.NoteAsyncPut()
+		if err := c.core.SendPut(hobj, b, false); err != nil {
+			return fail(op, object, ConnectionBroken, c.core.Why(err))
 		}
 		return nil
 	}
-	calls.Add(1)
-	defer calls.Add(-1)
-	c.role.want()
-	defer c.role.release()
-	if err := c.sendPut(hobj, b, true); err != nil {
-		return fail(op, object, ConnectionBroken, c.why(err))
+	client.Calls.Add(1)
+	defer client.Calls.Add(-1)
+	c.core.BeginRead()
+	defer c.core.EndRead()
+	if err := c.core.SendPut(hobj, b, true); err != nil {
+		return fail(op, object, ConnectionBroken, c.core.Why(err))
 	}
-	s, err := c.answer(ctx)
+	s, err := c.core.Answer(ctx)
 	if err != nil {
-		return c.abandon(ctx, op, object, err)
+		return c.core.Abandon(ctx, op, object, err)
 	}
-	a, err := m.tookFrom(c.link, &s)
+	a, err := m.tookFrom(&c.pushed().fields, &s)
 	if err != nil {
-		return c.garbled(ctx, op, object, err)
+		return c.core.Garbled(ctx, op, object, err)
 	}
-	return codes(a, op, object)
+	return client.Codes(a, op, object)
 }
 
 // Put1 puts one message without opening the queue first (MQPUT1).
@@ -309,15 +267,15 @@ func (c *Conn) Put1(ctx context.Context, queue string, m *Message, o PutOptions)
 
 // putOne is MQPUT1 to what od names.
 func (c *Conn) putOne(ctx context.Context, od *mqi.OD, name string, m *Message, o *PutOptions) error {
-	if err := c.lock(ctx, "MQPUT1", name); err != nil {
+	if err := c.core.Lock(ctx, "MQPUT1", name); err != nil {
 		return err
 	}
-	defer c.unlock()
+	defer c.core.Unlock()
 	if err := c.beginPut(ctx, "MQPUT1", name, m, o); err != nil {
 		return err
 	}
 	err := c.put1(ctx, od, name, m, o)
-	for c.again(ctx, "MQPUT1", name, false, &err) {
+	for c.core.Again(ctx, "MQPUT1", name, false, &err) {
 		err = c.put1(ctx, od, name, m, o)
 	}
 	return err
@@ -332,15 +290,15 @@ func (c *Conn) put1(ctx context.Context, od *mqi.OD, queue string, m *Message, o
 		return fail("MQPUT1", queue, reasonOf(err), err)
 	}
 	if o.Async {
-		c.req++
-		c.async = true
-		if err := c.sendGathered(wire.MQPUT1, b); err != nil {
-			return fail("MQPUT1", queue, ConnectionBroken, c.why(err))
+		c.core.Req++
+		c.core.NoteAsyncPut()
+		if err := c.core.SendGathered(wire.MQPUT1, b); err != nil {
+			return fail("MQPUT1", queue, ConnectionBroken, c.core.Why(err))
 		}
 		return nil
 	}
-	r, err := c.roundTrip(ctx, "MQPUT1", queue, wire.MQPUT1, 0, b)
-	if p, ok := r.body.(*wire.Put1Reply); ok && !isFailed(err) {
+	r, err := c.core.RoundTrip(ctx, "MQPUT1", queue, wire.MQPUT1, 0, b)
+	if p, ok := r.Body.(*wire.Put1Reply); ok && !isFailed(err) {
 		m.took(&p.MD)
 	}
 	return err

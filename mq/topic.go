@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -14,7 +15,8 @@ type Topic struct{ q Queue }
 // OpenTopic opens a topic string for publishing.
 func (c *Conn) OpenTopic(ctx context.Context, topic string) (*Topic, error) {
 	t := &Topic{Queue{c: c, name: topic}}
-	err := c.openFirst(ctx, "MQOPEN", topic, t, func() error { return t.open(ctx) })
+	t.q.h.Reopen = t.reopen
+	err := c.core.OpenFirst(ctx, "MQOPEN", topic, &t.q.h, func() error { return t.open(ctx) })
 	if isFailed(err) {
 		return nil, err
 	}
@@ -25,15 +27,15 @@ func (c *Conn) OpenTopic(ctx context.Context, topic string) (*Topic, error) {
 func (t *Topic) open(ctx context.Context) error {
 	od := mqi.DefaultOD()
 	od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, t.q.name
-	r, err := t.q.c.roundTrip(ctx, "MQOPEN", t.q.name, wire.MQOPEN, 0,
+	r, err := t.q.c.core.RoundTrip(ctx, "MQOPEN", t.q.name, wire.MQOPEN, 0,
 		&wire.Open{OD: od, Options: mqi.MQOO_OUTPUT | mqi.MQOO_FAIL_IF_QUIESCING})
 	if !isFailed(err) {
-		t.q.h.hobj = r.api.Hobj
+		t.q.h.Hobj = r.API.Hobj
 	}
 	return err
 }
 
-func (t *Topic) reopen(ctx context.Context) error { return failedOnly(t.open(ctx)) }
+func (t *Topic) reopen(ctx context.Context) error { return client.FailedOnly(t.open(ctx)) }
 
 // PubOptions of a publication.
 type PubOptions struct {
@@ -60,7 +62,7 @@ func (c *Conn) Publish(ctx context.Context, topic string, m *Message, o PubOptio
 }
 
 // Close closes the topic.
-func (t *Topic) Close(ctx context.Context) error { return t.q.closeAs(ctx, t, &t.q.h, mqi.MQCO_NONE) }
+func (t *Topic) Close(ctx context.Context) error { return t.q.closeAs(ctx, &t.q.h, mqi.MQCO_NONE) }
 
 // SubOptions of Subscribe.
 type SubOptions struct {
@@ -83,14 +85,15 @@ type SubOptions struct {
 type Subscription struct {
 	Queue
 	o     SubOptions
-	hsub  handle
+	hsub  client.Handle
 	topic string // as the queue manager resolved it
 }
 
 // Subscribe makes a subscription (MQSUB).
 func (c *Conn) Subscribe(ctx context.Context, o SubOptions) (*Subscription, error) {
 	s := &Subscription{Queue: Queue{c: c, name: o.Topic}, o: o}
-	err := c.openFirst(ctx, "MQSUB", o.Topic, s, func() error { return s.subscribe(ctx) })
+	s.hsub.Reopen = s.reopen
+	err := c.core.OpenFirst(ctx, "MQSUB", o.Topic, &s.hsub, func() error { return s.subscribe(ctx) })
 	if isFailed(err) {
 		return nil, err
 	}
@@ -126,28 +129,28 @@ func (o *SubOptions) sd() mqi.SD {
 func (s *Subscription) subscribe(ctx context.Context) error {
 	var hobj int32
 	if s.o.Queue != nil {
-		hobj = s.o.Queue.h.hobj
+		hobj = s.o.Queue.h.Hobj
 	}
-	r, err := s.c.roundTrip(ctx, "MQSUB", s.name, wire.MQSUB, hobj, &wire.Sub{SD: s.o.sd()})
+	r, err := s.c.core.RoundTrip(ctx, "MQSUB", s.name, wire.MQSUB, hobj, &wire.Sub{SD: s.o.sd()})
 	if isFailed(err) {
 		return err
 	}
-	b, ok := r.body.(*wire.Sub)
+	b, ok := r.Body.(*wire.Sub)
 	if !ok {
 		return fail("MQSUB", s.name, unexpected, nil)
 	}
-	s.h.hobj, s.hsub.hobj, s.topic = r.api.Hobj, b.Hsub, b.SD.ResObjectString
+	s.h.Hobj, s.hsub.Hobj, s.topic = r.API.Hobj, b.Hsub, b.SD.ResObjectString
 	s.startAhead(s.o.ReadAhead && s.o.Queue == nil)
 	return err
 }
 
-func (s *Subscription) reopen(ctx context.Context) error { return failedOnly(s.subscribe(ctx)) }
+func (s *Subscription) reopen(ctx context.Context) error { return client.FailedOnly(s.subscribe(ctx)) }
 
 // Request asks for the retained publications (MQSUBRQ) and returns their number.
 func (s *Subscription) Request(ctx context.Context) (int, error) {
-	r, err := s.c.call(ctx, "MQSUBRQ", s.name, wire.MQSUBRQ, &s.hsub, &wire.SubRq{Action: mqi.MQSR_ACTION_PUBLICATION,
+	r, err := s.c.core.Call(ctx, "MQSUBRQ", s.name, wire.MQSUBRQ, &s.hsub, &wire.SubRq{Action: mqi.MQSR_ACTION_PUBLICATION,
 		SRO: mqi.DefaultSRO()})
-	if b, ok := r.body.(*wire.SubRq); ok {
+	if b, ok := r.Body.(*wire.SubRq); ok {
 		return int(b.SRO.NumPubs), err
 	}
 	return 0, err
@@ -160,9 +163,9 @@ func (s *Subscription) Close(ctx context.Context) error { return s.end(ctx, mqi.
 func (s *Subscription) Remove(ctx context.Context) error { return s.end(ctx, mqi.MQCO_REMOVE_SUB) }
 
 func (s *Subscription) end(ctx context.Context, options int32) error {
-	err := s.closeAs(ctx, s, &s.hsub, options)
+	err := s.closeAs(ctx, &s.hsub, options)
 	if s.o.Queue == nil { // the queue is the subscription's
-		if cerr := s.closeAs(ctx, s, &s.h, mqi.MQCO_NONE); err == nil {
+		if cerr := s.closeAs(ctx, &s.h, mqi.MQCO_NONE); err == nil {
 			err = cerr
 		}
 	}

@@ -19,10 +19,11 @@ var layers = []struct {
 	{1, "internal/stagger internal/systemd internal/amqp/codec internal/channel/route internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
 	{3, "internal/memory/spool internal/auth/tlsconfig internal/auth/directory internal/auth/token internal/qmgr internal/replica"},
-	{4, "internal/channel/tracer internal/auth/audit internal/web/console internal/flow/flowdraw internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload cmd/internal/clientenv internal/dlq internal/distpub/proxysub internal/distpub/topicroute"},
+	{4, "internal/channel/tracer internal/auth/audit internal/web/console internal/flow/flowdraw internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/topicroute"},
 	{5, "internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
-	{6, "internal/flow/flowimport internal/daemon"},
-	{7, "internal/auth/authtest internal/testnet/guide internal/testnet/soak internal/testnet/routes internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
+	{6, "internal/flow/flowimport internal/daemon internal/client"},
+	{7, "internal/libmqm cmd/internal/clientenv"},
+	{8, "cmd/qmgrd-mqi libmqm/test internal/auth/authtest internal/testnet/guide internal/testnet/soak internal/testnet/routes internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
 }
 
 // within holds the arrows inside one layer: L1's, fakes to what they stand for, and those ARCHITECTURE.md names.
@@ -48,7 +49,9 @@ var within = map[string]string{
 
 // barred is what a package must not import although its layer would allow it.
 var barred = map[string]string{
-	"cmd/runmqsc": "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq",
+	"internal/client": "internal/qmgr internal/store internal/web",
+	"internal/libmqm": "internal/qmgr internal/store internal/web internal/daemon",
+	"cmd/runmqsc":     "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq",
 }
 
 // only names third-party modules that one part of the tree alone may import.

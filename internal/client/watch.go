@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"context"
@@ -90,16 +90,25 @@ func (r *role) stepBack() bool {
 	return true
 }
 
-// await is next for a verb, which has called want. The errors that ended the link come as its cause.
-func (l *link) await(ctx context.Context, until time.Time) (segment, error) {
-	if !l.role.reads() {
+// BeginRead claims the reader's role. Call it before sending anything that has a reply.
+func (l *Link) BeginRead() { l.role.want() }
+
+// EndRead releases the role.
+func (l *Link) EndRead() { l.role.release() }
+
+// Reading reports whether the watcher has handed over the role since BeginRead.
+func (l *Link) Reading() bool { return l.role.reads() }
+
+// Await returns the next message, after BeginRead. The errors that ended the link come as its cause.
+func (l *Link) Await(ctx context.Context, until time.Time) (Segment, error) {
+	if !l.Reading() {
 		if err := l.takeOver(ctx, until); err != nil {
-			return segment{}, err
+			return Segment{}, err
 		}
 	}
 	l.follow(ctx)
 	s, err := l.next(ctx, until)
-	if err != nil && err != errLate && ctx.Err() == nil {
+	if err != nil && err != ErrLate && ctx.Err() == nil {
 		l.close(err)
 		err = l.cause()
 	}
@@ -107,7 +116,7 @@ func (l *link) await(ctx context.Context, until time.Time) (segment, error) {
 }
 
 // takeOver waits until the watcher steps back.
-func (l *link) takeOver(ctx context.Context, until time.Time) error {
+func (l *Link) takeOver(ctx context.Context, until time.Time) error {
 	var late <-chan time.Time
 	if !until.IsZero() {
 		t := time.NewTimer(time.Until(until))
@@ -123,18 +132,18 @@ func (l *link) takeOver(ctx context.Context, until time.Time) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-late:
-		return errLate
+		return ErrLate
 	}
 }
 
-// answer waits for the answer to a call, and serves what comes before it.
-func (l *link) answer(ctx context.Context) (segment, error) {
+// Answer waits for the answer to a call, and serves what comes before it.
+func (l *Link) Answer(ctx context.Context) (Segment, error) {
 	for {
-		s, err := l.await(ctx, time.Time{})
-		if err != nil || s.h.Type.IsCallReply() || s.h.Type == wire.StatusData && s.h.Flags&wire.FlagClose == 0 {
+		s, err := l.Await(ctx, time.Time{})
+		if err != nil || s.Header.Type.IsCallReply() || s.Header.Type == wire.StatusData && s.Header.Flags&wire.FlagClose == 0 {
 			return s, err
 		}
-		if err := l.dispatch(&s); err != nil {
+		if err := l.Dispatch(&s); err != nil {
 			l.close(err)
 			return s, l.cause()
 		}
@@ -142,7 +151,7 @@ func (l *link) answer(ctx context.Context) (segment, error) {
 }
 
 // watch reads while no verb does, until the link ends.
-func (l *link) watch() {
+func (l *Link) watch() {
 	pause, seen := watchAfter, uint64(0)
 	t := time.NewTimer(pause)
 	defer t.Stop()
@@ -181,9 +190,9 @@ func (l *link) watch() {
 }
 
 // watchOver reads until a verb wants to.
-func (l *link) watchOver() error {
+func (l *Link) watchOver() error {
 	for {
-		whole, need, err := l.ready()
+		whole, need, err := l.Ready()
 		if err == nil && !whole {
 			err = l.fill(context.Background(), time.Time{}, need)
 		}
@@ -200,32 +209,32 @@ func (l *link) watchOver() error {
 		if err != nil {
 			return err
 		}
-		if err := l.dispatch(&s); err != nil {
+		if err := l.Dispatch(&s); err != nil {
 			return err
 		}
 	}
 }
 
-// dispatch serves what no verb waits for.
-func (l *link) dispatch(s *segment) error {
+// Dispatch serves what no verb waits for.
+func (l *Link) Dispatch(s *Segment) error {
 	switch {
-	case s.h.Type == wire.AsyncMsg:
-		return l.pushed.add(l, s)
-	case s.h.Type == wire.Heartbeat:
-		if s.h.Flags&wire.FlagConfirm == 0 {
+	case s.Header.Type == wire.AsyncMsg:
+		return l.Receiver.Message(s)
+	case s.Header.Type == wire.Heartbeat:
+		if s.Header.Flags&wire.FlagConfirm == 0 {
 			return nil
 		}
-		return l.sendH(l.header(wire.Heartbeat, s.h.Req), wire.API{}, &wire.Empty{})
-	case s.h.Type.IsCallReply():
+		return l.SendH(l.Header(wire.Heartbeat, s.Header.Req), wire.API{}, &wire.Empty{})
+	case s.Header.Type.IsCallReply():
 		return errors.New("the server sent an unexpected reply")
 	}
-	_, b, err := s.decode(l)
+	_, b, err := s.Decode()
 	if err != nil {
 		return err
 	}
 	switch b := b.(type) {
 	case *wire.Notify:
-		l.pushed.note(b)
+		l.Receiver.Notify(b)
 	case *wire.Socket:
 		if b.Action == wire.QMQuiesce || b.Action == wire.StopQuiesce {
 			l.quiesce.Do(func() { close(l.quiescing) })
@@ -234,7 +243,7 @@ func (l *link) dispatch(s *segment) error {
 		if b.Code == wire.CodeMove || b.Code == wire.CodeCleanMove {
 			return moveRequest{target: b.Value, clean: b.Code == wire.CodeCleanMove}
 		}
-		if s.h.Flags&wire.FlagClose != 0 {
+		if s.Header.Flags&wire.FlagClose != 0 {
 			return refusal(b.Code)
 		}
 		return errors.New("the server sent an unexpected reply")

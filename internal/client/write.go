@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"encoding/binary"
@@ -39,12 +39,12 @@ type writer struct {
 
 func (w *writer) init() { w.kick = make(chan struct{}, 1) }
 
-// send writes one message.
-func (l *link) send(t wire.Type, req uint32, hobj int32, b wire.Body) error {
-	return l.sendH(l.header(t, req), wire.API{Hobj: hobj}, b)
+// Send writes one message.
+func (l *Link) Send(t wire.Type, req uint32, hobj int32, b wire.Body) error {
+	return l.SendH(l.Header(t, req), wire.API{Hobj: hobj}, b)
 }
 
-func (l *link) sendH(h wire.Header, a wire.API, b wire.Body) error {
+func (l *Link) SendH(h wire.Header, a wire.API, b wire.Body) error {
 	l.out.mu.Lock()
 	defer l.out.mu.Unlock()
 	if err := l.add(h, a, b); err != nil {
@@ -54,9 +54,9 @@ func (l *link) sendH(h wire.Header, a wire.API, b wire.Body) error {
 }
 
 // add appends a message, and writes a long one in parts as it is encoded. The caller holds the lock.
-func (l *link) add(h wire.Header, a wire.API, b wire.Body) (err error) {
+func (l *Link) add(h wire.Header, a wire.API, b wire.Body) (err error) {
 	w := &l.out
-	w.b = wire.StreamMessage(w.b, h, a, b, codec, l.size, func(encoded []byte) []byte {
+	w.b = wire.StreamMessage(w.b, h, a, b, Codec, l.size, func(encoded []byte) []byte {
 		if err != nil {
 			return encoded[:0]
 		}
@@ -68,13 +68,13 @@ func (l *link) add(h wire.Header, a wire.API, b wire.Body) (err error) {
 	return err
 }
 
-// sendPut writes an MQPUT. Without now it may be gathered with others.
-func (l *link) sendPut(hobj int32, p *wire.Put, now bool) error {
+// SendPut writes an MQPUT. Without now it may be gathered with others.
+func (l *Link) SendPut(hobj int32, p *wire.Put, now bool) error {
 	w := &l.out
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !l.addPut(hobj, p) {
-		if err := l.add(l.header(wire.MQPUT, l.req), wire.API{Hobj: hobj}, p); err != nil {
+		if err := l.add(l.Header(wire.MQPUT, l.Req), wire.API{Hobj: hobj}, p); err != nil {
 			return err
 		}
 	}
@@ -93,11 +93,11 @@ type form struct {
 }
 
 // addPut appends an MQPUT that fits into one segment. With the lock.
-func (l *link) addPut(hobj int32, p *wire.Put) bool {
+func (l *Link) addPut(hobj int32, p *wire.Put) bool {
 	w, f := &l.out, &l.form
 	if f.b == nil || f.hobj != hobj || f.options != p.PMO.Options || f.md != p.MD {
 		head := wire.Put{MD: p.MD, PMO: p.PMO}
-		b, whole := wire.AppendPut(f.b[:0], l.header(wire.MQPUT, 0), hobj, &head, codec, l.size)
+		b, whole := wire.AppendPut(f.b[:0], l.Header(wire.MQPUT, 0), hobj, &head, Codec, l.size)
 		if !whole {
 			return false
 		}
@@ -114,7 +114,7 @@ func (l *link) addPut(hobj int32, p *wire.Put) bool {
 	binary.BigEndian.PutUint32(h[4:], uint32(n))
 	api := l.headerSize()
 	if l.shared {
-		binary.BigEndian.PutUint32(h[12:], l.req)
+		binary.BigEndian.PutUint32(h[12:], l.Req)
 	}
 	binary.BigEndian.PutUint32(h[api:], uint32(n))
 	w.b = binary.LittleEndian.AppendUint32(w.b, uint32(len(p.Data)))
@@ -123,16 +123,16 @@ func (l *link) addPut(hobj int32, p *wire.Put) bool {
 	return true
 }
 
-func (l *link) headerSize() int {
-	h := l.header(wire.MQPUT, 0)
+func (l *Link) headerSize() int {
+	h := l.Header(wire.MQPUT, 0)
 	return h.Size()
 }
 
-// sendGathered writes another message that has no answer.
-func (l *link) sendGathered(t wire.Type, b wire.Body) error {
+// SendGathered writes another message that has no answer.
+func (l *Link) SendGathered(t wire.Type, b wire.Body) error {
 	l.out.mu.Lock()
 	defer l.out.mu.Unlock()
-	if err := l.add(l.header(t, l.req), wire.API{}, b); err != nil {
+	if err := l.add(l.Header(t, l.Req), wire.API{}, b); err != nil {
 		return err
 	}
 	return l.gather()
@@ -152,7 +152,7 @@ func (w *writer) flush(nc io.Writer) error {
 }
 
 // gather applies the rule above to what has just been added. With the lock.
-func (l *link) gather() error {
+func (l *Link) gather() error {
 	w := &l.out
 	now := time.Now()
 	lone := now.Sub(w.last) > closely
@@ -172,7 +172,7 @@ func (l *link) gather() error {
 
 // flushLater writes what is gathered and not followed by more. It looks after gatherAfter, and while the puts go on every
 // gatherMost; with nothing to write it sleeps.
-func (l *link) flushLater() {
+func (l *Link) flushLater() {
 	w := &l.out
 	t := time.NewTimer(gatherAfter)
 	defer t.Stop()

@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"context"
@@ -21,10 +21,10 @@ type moveRequest struct {
 
 // movedCleanly reports whether the link has ended by a move that left nothing in doubt.
 func (c *Conn) movedCleanly() bool {
-	if c.alive() {
+	if c.Alive() {
 		return false
 	}
-	move, _ := errors.AsType[moveRequest](c.link.cause())
+	move, _ := errors.AsType[moveRequest](c.Link.cause())
 	return move.clean && !c.async
 }
 
@@ -35,7 +35,7 @@ func (moveRequest) Error() string {
 // followMove connects to the queue manager that the last one named, if any, and reports whether it did. Only the
 // configured addresses are tried.
 func (c *Conn) followMove(ctx context.Context) bool {
-	move, _ := errors.AsType[moveRequest](c.link.cause())
+	move, _ := errors.AsType[moveRequest](c.Link.cause())
 	if move.target == 0 {
 		return false
 	}
@@ -63,7 +63,7 @@ func (c *Conn) connectIfTarget(ctx context.Context, o *Options, addr string, tar
 		return true
 	}
 	_ = c.goodbye() // only keeps an error out of the queue manager's log
-	c.link.close(errClosed)
-	c.link.wait()
+	c.Link.close(errClosed)
+	c.Link.wait()
 	return false
 }

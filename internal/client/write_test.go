@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"net"
@@ -27,10 +27,10 @@ func TestStreamedPutsLeaveInFewWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const puts = 5000
 		line := &writeCounter{}
-		l := &link{nc: line, size: wire.DefaultTransmission, ended: make(chan struct{})}
+		l := &Link{nc: line, size: wire.DefaultTransmission, ended: make(chan struct{})}
 		l.out.init()
 		for range puts {
-			if err := l.sendPut(1, &wire.Put{MD: mqi.DefaultMD(), PMO: mqi.DefaultPMO(), Data: []byte("one of many")}, false); err != nil {
+			if err := l.SendPut(1, &wire.Put{MD: mqi.DefaultMD(), PMO: mqi.DefaultPMO(), Data: []byte("one of many")}, false); err != nil {
 				t.Error(err)
 			}
 			time.Sleep(closely / 2)

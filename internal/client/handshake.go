@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"context"
@@ -16,15 +16,15 @@ var errNoSyncGet = errors.New("the server refused MULTIPLEX_SYNCGET")
 const maxProposals = 3
 
 // handshake agrees on the values of the connection. It adopts those that the server flags, and proposes again.
-func (l *link) handshake(o *Options) error {
+func (l *Link) handshake(o *Options) error {
 	id := proposal(o)
-	if l.plainGets {
+	if l.PlainGets {
 		id.Cap3, id.Convs = id.Cap3&^wire.Cap3SyncGet, 0
 	}
 	for try := 1; ; try++ {
-		h := l.header(wire.InitialData, 0)
+		h := l.Header(wire.InitialData, 0)
 		h.Flags = wire.FlagConfirm
-		if err := l.sendH(h, wire.API{}, id); err != nil {
+		if err := l.SendH(h, wire.API{}, id); err != nil {
 			return err
 		}
 		got, h, err := l.initial()
@@ -37,9 +37,10 @@ func (l *link) handshake(o *Options) error {
 		got.Convs = min(got.Convs, id.Convs)
 		l.shared = got.Convs > 0
 		if h.Flags&wire.FlagError == 0 && got.Err1 == 0 {
-			l.size, l.maxMsg = int(got.MaxTransmission), int(got.MaxMsgLength)
+			l.size, l.MaxMsg = int(got.MaxTransmission), int(got.MaxMsgLength)
 			l.beat = time.Duration(got.HeartbeatIv) * time.Second
-			l.in.asm.Max = l.maxMsg + room
+			l.in.asm.Max = l.MaxMsg + Room + o.PropertyRoom
+			l.names.qmid = got.QMgrID
 			return nil
 		}
 		if try == maxProposals {
@@ -55,7 +56,7 @@ const endOfList = 0xFF
 func proposal(o *Options) *wire.ID {
 	id := &wire.ID{Size: wire.IDSize(level), FAP: level, Cap1: wire.Cap1Conversion | wire.Cap1Split | wire.Cap1MQRequest,
 		Cap2: wire.Cap2DistLists | wire.Cap2XA | wire.Cap2SPI, Cap3: wire.Cap3SyncGet,
-		MaxTransmission: wire.DefaultTransmission, MaxMsgLength: maxMessage, Channel: o.Channel, CCSID: ccsidUTF8,
+		MaxTransmission: wire.DefaultTransmission, MaxMsgLength: MaxMessage, Channel: o.Channel, CCSID: ccsidUTF8,
 		QMgr: o.QueueManager, HeartbeatIv: defaultHeartbeat, EFLLength: uint16(wire.IDSize(level) - 102), Convs: 1,
 		Product: product, HdrComp: [2]byte{0, endOfList}}
 	for i := 1; i < len(id.MsgComp); i++ {
@@ -68,7 +69,7 @@ func proposal(o *Options) *wire.ID {
 		id.HeartbeatIv = int32(max(1, (o.Heartbeat+time.Second-1)/time.Second))
 	}
 	if o.MaxMsgLength > 0 {
-		id.MaxMsgLength = int32(min(o.MaxMsgLength, maxMessage))
+		id.MaxMsgLength = int32(min(o.MaxMsgLength, MaxMessage))
 	}
 	return id
 }
@@ -95,13 +96,13 @@ func adopt(id, got *wire.ID) {
 }
 
 // initial reads the server's INITIAL_DATA.
-func (l *link) initial() (*wire.ID, wire.Header, error) {
+func (l *Link) initial() (*wire.ID, wire.Header, error) {
 	s, err := l.next(context.Background(), time.Time{}) // the context of Connect closes the socket
 	if err != nil {
-		return nil, s.h, err
+		return nil, s.Header, err
 	}
-	h := s.h
-	_, b, err := s.decode(l)
+	h := s.Header
+	_, b, err := s.Decode()
 	if err != nil {
 		return nil, h, err
 	}

@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"context"
@@ -17,44 +17,46 @@ const (
 	// level is the protocol level that is offered: the last at which a password is not hidden by an algorithm that is not
 	// public.
 	level = 12
-	// maxMessage is the most that a channel can carry.
-	maxMessage = 100 << 20
-	// room is what descriptors and options may add to a message.
-	room = 64 << 10
+	// MaxMessage is the most that a channel can carry.
+	MaxMessage = 100 << 20
+	// Room is what descriptors and options may add to a message.
+	Room = 64 << 10
 	// defaultHeartbeat is offered when the program has no wish, and replaced by the channel's.
 	defaultHeartbeat = 1
 	conversation     = 1
+	ccsidUTF8        = 1208
 )
 
-// codec is that of what we write, and of what servers answer.
-var codec = func() wire.Codec {
+// Codec is that of what we write, and of what servers answer.
+var Codec = func() wire.Codec {
 	text, _ := wire.NewText(ccsidUTF8, nil)
 	return wire.Codec{Order: wire.Little, Text: text}
 }()
 
-// link is the socket below a connection, with one conversation on it. Whoever waits for something reads (read.go); a
+// Link is the socket below a connection, with one conversation on it. Whoever waits for something reads (read.go); a
 // goroutine of the link reads while nobody does (watch.go).
-type link struct {
+type Link struct {
 	nc     net.Conn
 	shared bool
-	// plainGets asks for no shared conversations and no read-ahead, for a server that has refused MULTIPLEX_SYNCGET.
-	plainGets bool
+	// PlainGets asks for no shared conversations and no read-ahead, for a server that has refused MULTIPLEX_SYNCGET.
+	PlainGets bool
 	size      int // of a segment
-	maxMsg    int
+	MaxMsg    int
 	beat      time.Duration
 
-	out    writer
-	form   form // with the writer's lock
-	in     reader
-	role   role
-	pushed pushed
-	fields fields
-	req    uint32 // request number of the last call; with the connection's token
+	out  writer
+	form form // with the writer's lock
+	in   reader
+	role role
+	Req  uint32 // request number of the last call; with the connection's token
 
 	names struct { // of what was reached; set before anybody but Connect has the link
 		qmgr string
+		qmid string
 		id   mqi.ID
 	}
+
+	Receiver Receiver
 
 	atEnd     func(error)
 	quiescing chan struct{}
@@ -65,17 +67,25 @@ type link struct {
 	running   sync.WaitGroup // its goroutines
 }
 
-func (l *link) init(nc net.Conn) {
-	l.nc, l.size = nc, wire.DefaultTransmission
+// Receiver takes what the server sends without a call. The link's current reader calls it.
+type Receiver interface {
+	// Message takes one segment of an ASYNC_MESSAGE. An error ends the link.
+	Message(*Segment) error
+	Notify(*wire.Notify)
+}
+
+// NewLink wraps a socket before its handshake.
+func NewLink(nc net.Conn, r Receiver) *Link {
+	l := &Link{nc: nc, size: wire.DefaultTransmission, Receiver: r, atEnd: func(error) {}}
 	l.quiescing, l.ended = make(chan struct{}), make(chan struct{})
 	l.in.init()
 	l.out.init()
 	l.role.init()
-	l.pushed.init()
+	return l
 }
 
-// header is that of a segment that we send.
-func (l *link) header(t wire.Type, req uint32) wire.Header {
+// Header is that of a segment that we send.
+func (l *Link) Header(t wire.Type, req uint32) wire.Header {
 	h := wire.Header{Magic: wire.TSH, Order: wire.Little, Encoding: wire.EncodingLittle, CCSID: ccsidUTF8, Type: t, Req: req}
 	if !l.shared {
 		return h
@@ -88,22 +98,22 @@ func (l *link) header(t wire.Type, req uint32) wire.Header {
 }
 
 // start begins to watch.
-func (l *link) start() { l.running.Go(l.watch) }
+func (l *Link) start() { l.running.Go(l.watch) }
 
 // goodbye ends the conversation and the channel.
-func (l *link) goodbye() error {
+func (l *Link) goodbye() error {
 	if l.shared {
-		h := l.header(wire.SocketAction, 0)
+		h := l.Header(wire.SocketAction, 0)
 		h.Flags = wire.FlagClose
-		return l.sendH(h, wire.API{}, &wire.Socket{Conv: conversation, Action: wire.EndConv})
+		return l.SendH(h, wire.API{}, &wire.Socket{Conv: conversation, Action: wire.EndConv})
 	}
-	h := l.header(wire.StatusData, 0)
+	h := l.Header(wire.StatusData, 0)
 	h.Flags = wire.FlagClose
-	return l.sendH(h, wire.API{}, &wire.Status{None: true})
+	return l.SendH(h, wire.API{}, &wire.Status{None: true})
 }
 
 // close ends the connection; the first cause stays.
-func (l *link) close(err error) {
+func (l *Link) close(err error) {
 	l.once.Do(func() {
 		l.err = err
 		l.nc.Close()
@@ -114,7 +124,7 @@ func (l *link) close(err error) {
 }
 
 // wait returns when the goroutines of a link that has been closed have ended. They never call it.
-func (l *link) wait() {
+func (l *Link) wait() {
 	l.out.mu.Lock()
 	l.out.flusher = true // none begins any more
 	l.out.mu.Unlock()
@@ -122,24 +132,24 @@ func (l *link) wait() {
 }
 
 // cause is why the connection has ended.
-func (l *link) cause() error { return l.err }
+func (l *Link) cause() error { return l.err }
 
-// why prefers the cause of the end to what a write said.
-func (l *link) why(err error) error {
+// Why prefers the cause of the end to what a write said.
+func (l *Link) Why(err error) error {
 	l.close(err)
 	return l.err
 }
 
 // explain makes the error of a verb during which the connection ended.
-func (l *link) explain(op, object string, ctx context.Context, err error) error {
+func (l *Link) explain(op, object string, ctx context.Context, err error) error {
 	var r *refused
 	switch {
 	case errors.As(err, &r):
-		return fail(op, object, r.reason, err)
+		return Fail(op, object, r.reason, err)
 	case ctx.Err() != nil:
-		return fail(op, object, ConnectionBroken, context.Cause(ctx))
+		return Fail(op, object, ConnectionBroken, context.Cause(ctx))
 	case op == "MQCONN" && refusedByTLS(err):
-		return fail(op, object, SSLInitialization, err)
+		return Fail(op, object, SSLInitialization, err)
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
 	}
@@ -147,7 +157,7 @@ func (l *link) explain(op, object string, ctx context.Context, err error) error 
 	if errors.As(err, &bad) {
 		err = fmt.Errorf("the data received is not the MQ client protocol: %w", err)
 	}
-	return fail(op, object, ConnectionBroken, err)
+	return Fail(op, object, ConnectionBroken, err)
 }
 
 // refusedByTLS reports whether the server has ended the connection by an alert. In TLS 1.3 the handshake is over for a client before
@@ -157,8 +167,8 @@ func refusedByTLS(err error) bool {
 	return errors.As(err, &o) && o.Op == "remote error"
 }
 
-// alive reports whether the link has not ended.
-func (l *link) alive() bool {
+// Alive reports whether the link has not ended.
+func (l *Link) Alive() bool {
 	select {
 	case <-l.ended:
 		return false

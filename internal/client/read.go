@@ -1,4 +1,4 @@
-package mq
+package client
 
 import (
 	"context"
@@ -39,87 +39,87 @@ type reader struct {
 
 func (in *reader) init() {
 	in.b = make([]byte, readBuffer)
-	in.asm.Max = room
+	in.asm.Max = Room
 	in.heard = true
 }
 
-// segment is one whole message, or a part of one that was pushed.
-type segment struct {
-	h    wire.Header
-	body []byte
-	own  bool // body is memory of its own; else it lies in the read buffer, and is good until the next read
+// Segment is one whole message, or a part of one that was pushed.
+type Segment struct {
+	Header wire.Header
+	Body   []byte
+	Own    bool // Body is memory of its own; else it lies in the read buffer, and is good until the next read
 
-	joined bool // body is the assembler's, and may be recycled
+	Joined bool // Body is the assembler's, and may be recycled
 }
 
-// decode reads any segment. What it returns is kept.
-func (s *segment) decode(l *link) (wire.API, wire.Body, error) {
-	c := codec
-	if !s.h.Plain() {
+// Decode reads any segment. What it returns is kept.
+func (s *Segment) Decode() (wire.API, wire.Body, error) {
+	c := Codec
+	if !s.Header.Plain() {
 		var ok bool
-		if c, ok = s.h.Codec(); !ok {
-			return wire.API{}, nil, fmt.Errorf("the server used unsupported CCSID %d", s.h.CCSID)
+		if c, ok = s.Header.Codec(); !ok {
+			return wire.API{}, nil, fmt.Errorf("the server used unsupported CCSID %d", s.Header.CCSID)
 		}
 	}
-	if s.h.Type.IsCallReply() && len(s.body) == sizeAPI { // of a call that failed there may be no more
-		a, err := wire.DecodeAPI(s.body, c)
+	if s.Header.Type.IsCallReply() && len(s.Body) == SizeAPI { // of a call that failed there may be no more
+		a, err := wire.DecodeAPI(s.Body, c)
 		return a, &wire.Empty{}, err
 	}
-	return wire.Decode(s.h.Type, s.kept(), c)
+	return wire.Decode(s.Header.Type, s.kept(), c)
 }
 
 // kept is the body in memory of its own.
-func (s *segment) kept() []byte {
-	if !s.own {
-		s.body, s.own = append(make([]byte, 0, len(s.body)), s.body...), true
+func (s *Segment) kept() []byte {
+	if !s.Own {
+		s.Body, s.Own = append(make([]byte, 0, len(s.Body)), s.Body...), true
 	}
-	return s.body
+	return s.Body
 }
 
 var (
 	errSilent = errors.New("the server stopped responding")
-	errLate   = errors.New("timed out waiting for data")
+	ErrLate   = errors.New("timed out waiting for data")
 )
 
 // next returns the next message. It waits until the time given, if there is one, and as long as ctx lasts; the errors of these
 // two leave the link good.
-func (l *link) next(ctx context.Context, until time.Time) (segment, error) {
+func (l *Link) next(ctx context.Context, until time.Time) (Segment, error) {
 	in := &l.in
 	for {
 		h, body, size, whole, err := wire.CutSegment(in.b[in.r:in.w], max(l.size, wire.DefaultTransmission))
 		if err != nil {
-			return segment{}, err
+			return Segment{}, err
 		}
 		if !whole {
 			if err := l.fill(ctx, until, size); err != nil {
-				return segment{}, err
+				return Segment{}, err
 			}
 			continue
 		}
 		in.r += size
 		if h.Type == wire.AsyncMsg { // whose parts have a layout of their own
-			return segment{h: h, body: body}, nil
+			return Segment{Header: h, Body: body}, nil
 		}
 		one := h.Flags&wire.FlagWhole == wire.FlagWhole
 		msg, done, err := in.asm.Add(h, body)
 		if err != nil {
-			return segment{}, err
+			return Segment{}, err
 		}
 		if done {
-			return segment{h: h, body: msg, own: !one, joined: h.Flags&wire.FlagWhole == wire.FlagLast && cap(msg) <= buffers.Max}, nil
+			return Segment{Header: h, Body: msg, Own: !one, Joined: h.Flags&wire.FlagWhole == wire.FlagLast && cap(msg) <= buffers.Max}, nil
 		}
 	}
 }
 
-// ready reports whether a whole segment has been read, and the size of the one that has begun.
-func (l *link) ready() (whole bool, size int, err error) {
+// Ready reports whether a whole segment has been read, and the size of the one that has begun.
+func (l *Link) Ready() (whole bool, size int, err error) {
 	in := &l.in
 	_, _, size, whole, err = wire.CutSegment(in.b[in.r:in.w], max(l.size, wire.DefaultTransmission))
 	return whole, size, err
 }
 
 // fill reads something. need is the size of the segment that has begun.
-func (l *link) fill(ctx context.Context, until time.Time, need int) error {
+func (l *Link) fill(ctx context.Context, until time.Time, need int) error {
 	in := &l.in
 	in.makeRoom(need)
 	for {
@@ -148,20 +148,20 @@ func (l *link) fill(ctx context.Context, until time.Time, need int) error {
 	}
 }
 
-// calls counts the verbs of the process that are to be answered at once, by whatever server.
-var calls atomic.Int32
+// Calls counts the verbs of the process that are to be answered at once, by whatever server.
+var Calls atomic.Int32
 
 // receive reads what is there, or waits for it. When more verbs are under way than the processors can be busy with, the others have
 // their turn first: by then the server has often answered, which costs less than to go to sleep for it and to be woken.
-func (l *link) receive(b []byte) (int, error) {
-	if int(calls.Load()) > 2*runtime.GOMAXPROCS(0) {
+func (l *Link) receive(b []byte) (int, error) {
+	if int(Calls.Load()) > 2*runtime.GOMAXPROCS(0) {
 		runtime.Gosched()
 	}
 	return l.nc.Read(b)
 }
 
 // late says what a timeout means: the end of a wait, a silent server, or nothing for the one who reads now.
-func (l *link) late(ctx context.Context, until time.Time) error {
+func (l *Link) late(ctx context.Context, until time.Time) error {
 	in := &l.in
 	in.moved = true // if a context woke us
 	now := time.Now()
@@ -169,22 +169,22 @@ func (l *link) late(ctx context.Context, until time.Time) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !until.IsZero() && !now.Before(until):
-		return errLate
+		return ErrLate
 	case !l.beats() || now.Before(in.silent):
 		return nil
 	case in.asked:
 		return errSilent
 	}
 	in.asked, in.silent = true, now.Add(l.beat)
-	h := l.header(wire.Heartbeat, 0)
+	h := l.Header(wire.Heartbeat, 0)
 	h.Flags = wire.FlagConfirm
-	return l.sendH(h, wire.API{}, &wire.Empty{})
+	return l.SendH(h, wire.API{}, &wire.Empty{})
 }
 
-func (l *link) beats() bool { return l.beat > 0 && l.shared }
+func (l *Link) beats() bool { return l.beat > 0 && l.shared }
 
 // arm sets the deadline of the socket for a read. It is set anew only when it has to be.
-func (l *link) arm(until time.Time) error {
+func (l *Link) arm(until time.Time) error {
 	in := &l.in
 	d := until
 	if l.beats() {
@@ -217,7 +217,7 @@ func (in *reader) makeRoom(need int) {
 }
 
 // follow has the end of ctx wake the reader. The last context stays followed: programs use the same one again and again.
-func (l *link) follow(ctx context.Context) {
+func (l *Link) follow(ctx context.Context) {
 	in := &l.in
 	done := ctx.Done()
 	in.mu.Lock()
@@ -249,3 +249,6 @@ func (in *reader) unfollow() {
 		in.forget, in.done = nil, nil
 	}
 }
+
+// SizeAPI is the header of calls and their answers.
+const SizeAPI = 16
