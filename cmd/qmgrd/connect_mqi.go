@@ -1,16 +1,14 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"os"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
+	"github.com/qmgrd/qmgrd/internal/client/local"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -35,17 +33,13 @@ func connectLocal(ctx context.Context, o mq.Options) (*mq.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	o.Addr, o.Channel = "local:0", "SYSTEM.LOCAL.SOCKET"
+	o.Addr, o.Channel = local.Addr, local.Channel
 	o.Dial = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 	return mq.Connect(ctx, o)
 }
 
 func upgradeToMQI(conn net.Conn) error {
-	const request = "POST /qmgrd/mqi HTTP/1.1\r\nHost: qmgrd\r\nibm-mq-rest-csrf-token: qmgrd\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n"
-	if _, err := fmt.Fprintf(conn, request, web.MQIProtocol); err != nil {
-		return err
-	}
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil) // the server sends nothing more until the client speaks
+	resp, err := local.Upgrade(conn, os.Getpid())
 	if err != nil || resp.StatusCode == http.StatusSwitchingProtocols {
 		return err
 	}

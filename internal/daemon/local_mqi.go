@@ -13,9 +13,11 @@ import (
 )
 
 // serveLocalMQI serves the client protocol to a program on the local socket. No channel is involved: CHCKLOCL applies.
-func (d *daemon) serveLocalMQI(conn net.Conn, peer auth.Identity) {
+func (d *daemon) serveLocalMQI(conn net.Conn, peer auth.Identity, pid int) {
 	backend := &engine.Backend{
 		Manager: d.qm,
+		Local:   true,
+		PID:     pid,
 		Start: func(_ context.Context, p fap.Peer) (*fap.Instance, error) {
 			return &fap.Instance{Channel: p.Channel, QMgr: d.qm.Name(), QMID: d.qm.ID(), Heartbeat: 300,
 				MaxMsg: 100 << 20, ShareCnv: 1, PlainPasswords: true, Close: func() {}}, nil

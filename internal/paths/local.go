@@ -12,6 +12,12 @@ import (
 // localSuffix cannot occur in a folder's name, which has no dot.
 const localSuffix = ".sock"
 
+// MQIProtocol is the Upgrade token of POST /qmgrd/mqi on either socket, and ProgramHeader names the program's process ID there.
+const (
+	MQIProtocol   = "qmgrd-mqi"
+	ProgramHeader = "Qmgrd-Program-Pid"
+)
+
 // LocalSocket is the socket for users who are not administrators. It is beside the queue manager's folder, which they cannot enter.
 func LocalSocket(dir, qm string) string { return Dir(dir, qm) + localSuffix }
 
@@ -27,6 +33,20 @@ func DialSocket(ctx context.Context, socket string) (net.Conn, error) {
 // Locate returns the data directory in which to reach a queue manager. That is dir, unless dir is only this user's default and
 // the system's data directory has the queue manager instead.
 func Locate(dir, qm string) string { return locate(dir, systemDir, qm) }
+
+// SearchDirs returns the data directories in which a program with this environment finds a queue manager, in Locate's order.
+func SearchDirs(getenv func(string) string) []string {
+	dir, err := dataDir("", getenv)
+	switch explicit := getenv("QMGRD_DATA") != ""; {
+	case explicit && err != nil:
+		return nil
+	case explicit:
+		return []string{dir}
+	case err != nil:
+		return []string{systemDir}
+	}
+	return []string{dir, systemDir}
+}
 
 func locate(dir, system, qm string) string {
 	if standard, _ := DataDir(""); dir != standard || os.Getenv("QMGRD_DATA") != "" {

@@ -31,8 +31,10 @@ const (
 )
 
 // MultiInstance reports whether the environment asks a container to be one instance of a multi-instance queue manager.
-func MultiInstance() bool {
-	return !slices.Contains([]string{"", "NO", "N", "FALSE", "F", "0"}, strings.ToUpper(os.Getenv("MQ_MULTI_INSTANCE")))
+func MultiInstance() bool { return multiInstance(os.Getenv) }
+
+func multiInstance(getenv func(string) string) bool {
+	return !slices.Contains([]string{"", "NO", "N", "FALSE", "F", "0"}, strings.ToUpper(getenv("MQ_MULTI_INSTANCE")))
 }
 
 // multiInstanceDir returns the shared volume, unless the container's own has a queue manager: earlier releases ignored the variable.
@@ -56,33 +58,35 @@ func multiInstanceDir(own, shared string) (string, error) {
 // DataDir resolves the data directory: the flag, QMGRD_DATA, systemd's state directory, /var/lib/qmgrd for root, else
 // the user's state directory. The owner of /var/lib/qmgrd gets that too, unless it has queue managers of its own.
 // The result is absolute; the directory need not exist.
-func DataDir(flag string) (string, error) {
+func DataDir(flag string) (string, error) { return dataDir(flag, os.Getenv) }
+
+func dataDir(flag string, getenv func(string) string) (string, error) {
 	dir := flag
 	if dir == "" {
-		if dir = os.Getenv("QMGRD_DATA"); dir == ImageDir && MultiInstance() {
+		if dir = getenv("QMGRD_DATA"); dir == ImageDir && multiInstance(getenv) {
 			return multiInstanceDir(ImageDir, SharedImageDir)
 		}
 	}
 	if dir == "" {
 		// systemd joins several directories with colons; ours is the first.
-		dir, _, _ = strings.Cut(os.Getenv("STATE_DIRECTORY"), ":")
+		dir, _, _ = strings.Cut(getenv("STATE_DIRECTORY"), ":")
 	}
 	if dir == "" && os.Geteuid() == 0 {
 		dir = systemDir
 	}
 	personal := dir == ""
 	if dir == "" {
-		if state := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
+		if state := getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
 			dir = filepath.Join(state, "qmgrd")
 		}
 	}
 	if dir == "" {
-		home, err := os.UserHomeDir()
-		if err != nil && ownsSystemDir() {
+		home := getenv("HOME")
+		if home == "" && ownsSystemDir() {
 			return systemDir, nil
 		}
-		if err != nil {
-			return "", fmt.Errorf("no data directory: %w; specify --data or set QMGRD_DATA", err)
+		if home == "" {
+			return "", errors.New("no data directory: $HOME is not defined; specify --data or set QMGRD_DATA")
 		}
 		dir = filepath.Join(home, ".local", "state", "qmgrd")
 	}

@@ -100,7 +100,8 @@ type Options struct {
 	// SecurityFindings runs qmgrd check --security. It may be nil.
 	SecurityFindings func() []audit.Finding
 	// ServeMQI serves the client protocol on a connection of the local socket, and returns when that ends.
-	ServeMQI func(net.Conn, auth.Identity)
+	// pid is the process to show for it.
+	ServeMQI func(conn net.Conn, peer auth.Identity, pid int)
 	// Metrics are the sources that features add to /metrics.
 	Metrics []obs.Source
 	// Flows is nil where there are no message flows.

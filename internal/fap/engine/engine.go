@@ -15,7 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// Backend serves clients of one queue manager. All fields but the last are required.
+// Backend serves clients of one queue manager. All fields up to Identify are required.
 type Backend struct {
 	Manager *qmgr.Manager
 	// Start starts an instance of a server-connection channel; its error refuses the peer (fap.Refusal names the status).
@@ -24,6 +24,9 @@ type Backend struct {
 	Identify func(ctx context.Context, r fap.ConnectRequest) (auth.Identity, error)
 	// Connected is told of each client that Identify let in and the queue manager did not refuse.
 	Connected func(r fap.ConnectRequest, id auth.Identity)
+	// Local shows the client as a program on this machine, without a channel. PID is then its process.
+	Local bool
+	PID   int
 }
 
 // Channel implements fap.Backend.
@@ -37,9 +40,13 @@ func (b *Backend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	c, err := b.Manager.Connect(ctx, id, qmgr.ConnectOptions{ApplName: r.ApplName, ApplType: r.ApplType,
+	o := qmgr.ConnectOptions{ApplName: r.ApplName, ApplType: r.ApplType,
 		ApplDesc: applDesc, PID: os.Getpid(), Channel: r.Instance.Channel, ConnName: host(r.Peer.Addr), Options: r.Options,
-		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true})
+		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true}
+	if b.Local {
+		o.ApplDesc, o.PID, o.Channel, o.ConnName = "", b.PID, "", ""
+	}
+	c, err := b.Manager.Connect(ctx, id, o)
 	if err != nil {
 		return nil, err
 	}
@@ -157,6 +164,9 @@ func insteadOfHandle(gmo *mqi.GMO) (back func()) {
 
 // propsInData asks for properties in the data where the client wants them in a handle of its own.
 func propsInData(gmo *mqi.GMO) {
+	if gmo.MsgHandle == mqi.HandleInReply {
+		return
+	}
 	gmo.MsgHandle = mqi.MQHM_NONE
 	if gmo.Options&mqi.MQGMO_PROPERTIES_IN_HANDLE != 0 {
 		gmo.Options = gmo.Options&^mqi.MQGMO_PROPERTIES_IN_HANDLE | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
