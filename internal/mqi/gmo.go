@@ -18,6 +18,8 @@ type GMO struct {
 	ReturnedLength int32 // out
 	// Version 4.
 	MsgHandle int64
+
+	Properties string // out with HandleInReply, as EncodeProps writes them
 }
 
 // DefaultGMO returns initial values of MQGMO that every version shares, version 1.

@@ -145,6 +145,24 @@ func CopyProps(props []Property, to int32) []Property {
 	return out
 }
 
+// PropsToPut combines the two message handles of an MQPMO as its Action says. Either may be nil.
+func PropsToPut(action int32, original, fresh *Props) (props []Property, rc RC) {
+	switch {
+	case original == nil && action != MQACTP_NEW: // a message made from another needs that one's handle
+		return nil, MQRC_HMSG_ERROR
+	case original == nil:
+	case action == MQACTP_NEW:
+		props = original.All()
+	default:
+		copied := map[int32]int32{MQACTP_FORWARD: MQCOPY_FORWARD, MQACTP_REPLY: MQCOPY_REPLY, MQACTP_REPORT: MQCOPY_REPORT}
+		props = CopyProps(original.All(), copied[action])
+	}
+	if fresh != nil {
+		props = overlay(props, fresh.All())
+	}
+	return props, 0
+}
+
 // PublicationProps gives the properties that a subscriber's copy of a publication has beside the publisher's: its topic,
 // the subscription's user data, and that it was retained when it was published before the subscription was made.
 func PublicationProps(topic, userData string, retained bool) []Property {

@@ -150,9 +150,6 @@ func (p *Props) Inquire(options int32, name string, typ int32) (Property, error)
 	at := p.cursor - 1
 	if where != MQIMPO_INQ_PROP_UNDER_CURSOR {
 		bare := strings.TrimSuffix(name, "%")
-		if bare == "" && name != "%" {
-			return fail(MQRC_PROPERTY_NAME_ERROR)
-		}
 		from := 0
 		if where == MQIMPO_INQ_NEXT {
 			from = p.cursor
@@ -184,6 +181,9 @@ func (p *Props) Inquire(options int32, name string, typ int32) (Property, error)
 
 // checkInquired checks the name of a property to look for; one with % may end anywhere.
 func checkInquired(name, bare string) RC {
+	if name == "" {
+		return MQRC_PROPERTY_NAME_LENGTH_ERR
+	}
 	if name == bare {
 		return CheckPropName(name)
 	}

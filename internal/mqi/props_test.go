@@ -176,7 +176,7 @@ func TestHandleInquire(t *testing.T) {
 		{MQIMPO_INQ_FIRST, "a%", "a"}, {MQIMPO_INQ_NEXT, "a%", "ab"}, {MQIMPO_INQ_NEXT, "a%", none},
 		{MQIMPO_INQ_FIRST, "JMSCorrelationID", "jms.Cid"}, {MQIMPO_INQ_FIRST, "jms.%", "jms.Cid"},
 		{MQIMPO_INQ_FIRST, "usr.%", "a"}, {MQIMPO_INQ_FIRST, "usr.ab", "ab"}, {MQIMPO_INQ_FIRST, "nothing", none},
-		{MQIMPO_INQ_FIRST, "a b", bad}, {MQIMPO_INQ_FIRST, "a%b%", bad}, {MQIMPO_INQ_FIRST, "", bad},
+		{MQIMPO_INQ_FIRST, "a b", bad}, {MQIMPO_INQ_FIRST, "a%b%", bad}, {MQIMPO_INQ_FIRST, "", "rc MQRC_PROPERTY_NAME_LENGTH_ERR"},
 		{MQIMPO_INQ_NEXT | MQIMPO_INQ_PROP_UNDER_CURSOR, "%", "rc MQRC_OPTIONS_ERROR"}, {1 << 20, "%", "rc MQRC_OPTIONS_ERROR"},
 		{MQIMPO_INQ_FIRST | MQIMPO_QUERY_LENGTH, "ab", "ab"},
 	} {

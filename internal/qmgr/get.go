@@ -294,5 +294,8 @@ func (g *getting) inWork(pers bool) bool {
 
 // tooSmall reports whether a message of n bytes stays because the buffer is too short and truncation is not accepted.
 func (g *getting) tooSmall(n int) bool {
-	return n > g.max && g.gmo.Options&mqi.MQGMO_ACCEPT_TRUNCATED_MSG == 0
+	return n > g.max && g.gmo.Options&mqi.MQGMO_ACCEPT_TRUNCATED_MSG == 0 || g.probes()
 }
+
+// probes reports whether the get only asks if there is a message.
+func (g *getting) probes() bool { return g.gmo.Options&mqi.GetProbe != 0 }

@@ -13,7 +13,7 @@ const (
 	getKnown = mqi.MQGMO_WAIT | getSync | mqi.MQGMO_SET_SIGNAL | getBrowse | mqi.MQGMO_ACCEPT_TRUNCATED_MSG |
 		mqi.MQGMO_MARK_SKIP_BACKOUT | mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_LOCK | mqi.MQGMO_UNLOCK |
 		mqi.MQGMO_FAIL_IF_QUIESCING | mqi.MQGMO_CONVERT | mqi.MQGMO_LOGICAL_ORDER | mqi.MQGMO_COMPLETE_MSG |
-		mqi.MQGMO_ALL_MSGS_AVAILABLE | mqi.MQGMO_ALL_SEGMENTS_AVAILABLE | getMarks | getProps
+		mqi.MQGMO_ALL_MSGS_AVAILABLE | mqi.MQGMO_ALL_SEGMENTS_AVAILABLE | getMarks | getProps | mqi.GetProbe
 )
 
 // checkGetOptions checks MQGMO_* for themselves and against the handle.

@@ -124,6 +124,9 @@ func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC)
 	if o&mqi.MQGMO_ACCEPT_TRUNCATED_MSG != 0 {
 		w.buffer = math.MaxInt
 	}
+	if g.probes() {
+		w.buffer = -1
+	}
 	if g.parked != nil {
 		g.parked.register(w)
 	} else {

@@ -46,7 +46,9 @@ func (g *getting) fillResult(f *found, msg *readMsg, out *shaped) ([]byte, int, 
 	body, n := out.data, len(out.data)
 	g.fillGMO(f, msg.head)
 	if g.tooSmall(n) {
-		if !g.c.opt.Whole {
+		if g.probes() {
+			body, n = nil, 0
+		} else if !g.c.opt.Whole {
 			body = body[:g.max]
 		}
 		g.returned(min(n, g.max))

@@ -192,7 +192,7 @@ func (g *getting) moveNow(f *found) bool {
 // leave lets a message stay that does not fit. A browse of the first then stands before it.
 func (g *getting) leave(f *found) {
 	g.giveUp(f)
-	if g.browse && g.gmo.Options&mqi.MQGMO_BROWSE_FIRST != 0 {
+	if g.browse && g.gmo.Options&mqi.MQGMO_BROWSE_FIRST != 0 && !g.probes() {
 		g.q.under(func() { g.q.setCursor(g.h, cursor{}) })
 	}
 }

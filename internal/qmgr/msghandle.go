@@ -15,9 +15,24 @@ type MsgHandle int64
 type msgHandle struct {
 	props    *mqi.Props
 	validate bool
+	reply    *mqi.GMO // gets the properties instead, for mqi.HandleInReply
 }
 
-func (h *msgHandle) fill(props []mqi.Property) { h.props = mqi.NewProps(props) }
+func (h *msgHandle) fill(props []mqi.Property) {
+	if h.reply != nil {
+		h.reply.Properties = string(mqi.EncodeProps(props))
+		return
+	}
+	h.props = mqi.NewProps(props)
+}
+
+// properties returns nil for no handle.
+func (h *msgHandle) properties() *mqi.Props {
+	if h == nil {
+		return nil
+	}
+	return h.props
+}
 
 // msgHandle finds a handle; 0 and MQHM_UNUSABLE_HMSG stand for none.
 func (c *Conn) msgHandle(n int64) (*msgHandle, mqi.RC) {
@@ -32,7 +47,9 @@ func (c *Conn) msgHandle(n int64) (*msgHandle, mqi.RC) {
 
 // handleOfProps finds the message handle of a get and checks it against the options.
 func (g *getting) handleOfProps() (rc mqi.RC) {
-	if g.gmo.Version >= 4 {
+	if g.gmo.MsgHandle == mqi.HandleInReply {
+		g.handle = &msgHandle{reply: g.gmo}
+	} else if g.gmo.Version >= 4 {
 		if g.handle, rc = g.c.msgHandle(g.gmo.MsgHandle); rc != 0 {
 			return rc
 		}

@@ -176,37 +176,9 @@ func (c *Conn) propsToPut(pmo *mqi.PMO) (props []mqi.Property, strict bool, rc m
 	if fresh, rc = c.msgHandle(pmo.NewMsgHandle); rc != 0 {
 		return nil, false, rc
 	}
-	copied := map[int32]int32{mqi.MQACTP_FORWARD: mqi.MQCOPY_FORWARD, mqi.MQACTP_REPLY: mqi.MQCOPY_REPLY,
-		mqi.MQACTP_REPORT: mqi.MQCOPY_REPORT}
-	switch {
-	case given == nil && fresh == nil:
+	if given == nil && fresh == nil {
 		return nil, false, 0
-	case pmo.Action == mqi.MQACTP_NEW:
-		if given == nil {
-			given = fresh
-		}
-		return given.props.All(), true, 0
-	case given == nil: // a message made of another needs that one's handle
-		return nil, false, mqi.MQRC_HMSG_ERROR
 	}
-	props = mqi.CopyProps(given.props.All(), copied[pmo.Action])
-	if fresh != nil {
-		props = overlayProps(fresh.props.All(), props)
-	}
-	return props, true, 0
-}
-
-// overlayProps gives first, and of second what has other names.
-func overlayProps(first, second []mqi.Property) []mqi.Property {
-	out := append([]mqi.Property(nil), first...)
-	names := map[string]bool{}
-	for i := range first {
-		names[first[i].Name] = true
-	}
-	for _, p := range second {
-		if !names[p.Name] {
-			out = append(out, p)
-		}
-	}
-	return out
+	props, rc = mqi.PropsToPut(pmo.Action, given.properties(), fresh.properties())
+	return props, true, rc
 }

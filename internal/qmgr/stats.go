@@ -72,6 +72,9 @@ func (c *Conn) getDone(h *handle, md *mqi.MD, gmo *mqi.GMO, size int, err error)
 	if err == ErrHeld { // the get continues when the application asks for the message
 		return
 	}
+	if gmo.Options&mqi.GetProbe != 0 {
+		return
+	}
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_GET_INHIBITED {
 		c.inhibited(h.name, rc)

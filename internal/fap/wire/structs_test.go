@@ -88,7 +88,7 @@ func versionedStructs() (out []versioned) {
 		var g mqi.GMO
 		filled(&g)
 		g.Version = v
-		without(&g, []string{"MatchOptions", "MsgToken", "MsgHandle", ""}[v-1], mqi.DefaultGMO())
+		without(&g, []string{"MatchOptions", "MsgToken", "MsgHandle", "Properties"}[v-1], mqi.DefaultGMO())
 		add("GMO", v, []int{72, 80, 100, 112}[v-1], g, func(e *Encoder) { e.gmo(&g) }, func(d *Decoder) any { return d.gmo() })
 	}
 	var sro mqi.SRO

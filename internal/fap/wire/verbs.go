@@ -234,9 +234,16 @@ type GetReply struct {
 	Data       []byte
 }
 
+// propertiesFollow as the message handle of a reply says that the length and bytes of GMO.Properties follow the MQGMO.
+// It differs from the request's value, which a server without this extension returns unchanged.
+const propertiesFollow = mqi.HandleInReply - 1
+
 func (g *GetReply) decode(d *Decoder) {
 	g.MD, g.GMO = d.md(), d.gmo()
 	d.in = "MQGET"
+	if g.GMO.MsgHandle == propertiesFollow {
+		g.GMO.MsgHandle, g.GMO.Properties = mqi.HandleInReply, string(d.take(d.count(1)))
+	}
 	if g.DataLength = d.i32(); d.err == nil && g.DataLength < 0 {
 		d.fail(BadLength)
 	}
@@ -245,7 +252,15 @@ func (g *GetReply) decode(d *Decoder) {
 
 func (g *GetReply) encode(e *Encoder) {
 	e.md(&g.MD)
-	e.gmo(&g.GMO)
+	if g.GMO.Properties == "" {
+		e.gmo(&g.GMO)
+	} else {
+		gmo := g.GMO
+		gmo.MsgHandle = propertiesFollow
+		e.gmo(&gmo)
+		e.i32(int32(len(gmo.Properties)))
+		e.raw([]byte(gmo.Properties))
+	}
 	if e.i32(g.DataLength); !e.omitData {
 		e.raw(g.Data)
 	}
