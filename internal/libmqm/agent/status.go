@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"cmp"
+
+	"github.com/qmgrd/qmgrd/internal/client"
+	"github.com/qmgrd/qmgrd/internal/libmqm/abi"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// reconnection is the state of a reconnection that has not succeeded.
+type reconnection struct{ lastError error }
+
+// reconnecting and attempted run on the goroutine of the call that found the link lost.
+func (c *connection) reconnecting() {
+	if c.reconnection.CompareAndSwap(nil, &reconnection{}) {
+		c.reconnectionEvent(warning(mqi.MQRC_RECONNECTING))
+	}
+}
+
+func (c *connection) attempted(err error) {
+	if err != nil {
+		c.reconnection.Store(&reconnection{err})
+		return
+	}
+	c.reconnection.Store(nil)
+	c.reconnectionEvent(&client.Error{Code: client.OK, Reason: mqi.MQRC_RECONNECTED})
+}
+
+// reconnectionEvent calls the event handler without lending it the connection, which is in the middle of a call.
+func (c *connection) reconnectionEvent(event error) {
+	if k := c.handler; k != nil && !k.suspended() {
+		c.exchange(c.current, k, c.invocation(k, mqi.MQCBCT_EVENT_CALL, event))
+	}
+}
+
+// health returns nil, or why the connection cannot be used now.
+func (c *connection) health() error {
+	switch reconnecting := c.reconnection.Load() != nil; {
+	case reconnecting && c.ended():
+		return failure(mqi.MQRC_RECONNECT_FAILED)
+	case reconnecting:
+		return warning(mqi.MQRC_RECONNECTING)
+	case c.ended():
+		return failure(mqi.MQRC_CONNECTION_BROKEN)
+	}
+	return nil
+}
+
+// status serves MQSTAT. The types about reconnection do not wait for the connection.
+func (c *connection) status(r *request) error {
+	typ, sts := r.int(), abi.DefaultMQSTS()
+	out := r.structure(&sts)
+	s := mqi.STS{Version: mqi.MQSTS_VERSION_2, ObjectType: mqi.MQOT_Q_MGR, ObjectName: c.core.QueueManager(), ObjectQMgrName: c.origin.name}
+	switch typ {
+	case mqi.MQSTAT_TYPE_ASYNC_ERROR:
+		if err := c.exclusively(r, func(*connection, *request) (err error) {
+			s, err = c.core.AsyncStatus(r.ctx, s)
+			return err
+		}); err != nil {
+			return err
+		}
+		sts.CompCode, sts.Reason = int32(s.CompCode), int32(s.Reason)
+	case mqi.MQSTAT_TYPE_RECONNECTION:
+		sts.CompCode, sts.Reason = codes(c.health())
+	case mqi.MQSTAT_TYPE_RECONNECTION_ERROR:
+		sts.CompCode, sts.Reason = codes(cmp.Or(c.reconnection.Load(), &reconnection{}).lastError)
+	default:
+		return failure(mqi.MQRC_STAT_TYPE_ERROR)
+	}
+	sts.PutSuccessCount, sts.PutWarningCount, sts.PutFailureCount = s.PutSuccessCount, s.PutWarningCount, s.PutFailureCount
+	sts.ObjectType, sts.OpenOptions, sts.SubOptions = s.ObjectType, s.OpenOptions, s.SubOptions
+	setText(sts.ObjectName[:], s.ObjectName)
+	setText(sts.ObjectQMgrName[:], s.ObjectQMgrName)
+	setText(sts.ResolvedObjectName[:], s.ResolvedObject)
+	setText(sts.ResolvedQMgrName[:], s.ResolvedQMgrName)
+	r.next().writeString(&sts.ObjectString, s.ObjectString)
+	r.next().writeString(&sts.SubName, s.SubName)
+	out.write(sts.Bytes())
+	return nil
+}
