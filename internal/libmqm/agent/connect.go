@@ -101,9 +101,10 @@ func (a *agent) establish(r *request, p *connecting) (*connection, error) {
 	if err = cmp.Or(p.check(), err); err != nil {
 		return nil, err
 	}
-	c := &connection{agent: a, objects: map[int32]*object{}, origin: origin{binding: binding, name: p.name, user: p.user,
-		channel: text(p.cd.ChannelName[:]), address: p.connectionName() + p.tableURL, cipher: text(p.cd.SSLCipherSpec[:])}}
-	c.gate.changed.L, c.gate.noBlock = &c.gate.mu, p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NO_BLOCK != 0
+	c := newConnection(a)
+	c.origin = origin{binding: binding, name: p.name, user: p.user,
+		channel: text(p.cd.ChannelName[:]), address: p.connectionName() + p.tableURL, cipher: text(p.cd.SSLCipherSpec[:])}
+	c.gate.noBlock = p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NO_BLOCK != 0
 	if p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NONE != 0 {
 		c.gate.only = r.thread
 	}

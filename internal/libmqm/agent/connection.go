@@ -28,6 +28,12 @@ type connection struct {
 	callbacks
 }
 
+func newConnection(a *agent) *connection {
+	c := &connection{agent: a, objects: map[int32]*object{}}
+	c.gate.changed.L = &c.gate.mu
+	return c
+}
+
 // exclusively runs a call once its thread owns the connection.
 func (c *connection) exclusively(r *request, call func(*connection, *request) error) error {
 	if err := c.gate.enter(r); err != nil {

@@ -93,7 +93,6 @@ func (c *connection) dispatch(r *request) (err error) {
 	for _, k := range c.registered() {
 		c.stopCall(r, k)
 	}
-	c.gate.update(func() { c.gate.dispatcher = 0 })
 	c.setState(stopped)
 	return err
 }
@@ -230,6 +229,7 @@ func (d *dispatcher) serve(k *callback) {
 		d.event(d.r, k, err)
 	case (rc == mqi.MQRC_CALL_INTERRUPTED || rc == mqi.MQRC_BACKED_OUT) && d.link != d.core.Link: // it has just reconnected
 		d.event(d.r, k, err)
+	case d.r.ctx.Err() != nil && d.core.Reconnects(): // an interruption may have prevented the reconnection, so try again
 	default:
 		k.state = mqi.MQCS_SUSPENDED_USER_ACTION
 		d.event(d.r, k, err)

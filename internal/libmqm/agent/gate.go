@@ -81,6 +81,9 @@ func (g *gate) leave(r *request) {
 		if g.inCallback = r.nested; !r.nested {
 			g.owner = 0
 		}
+		if g.state == stopped {
+			g.dispatcher = 0
+		}
 	})
 }
 
