@@ -25,6 +25,6 @@ $(MQM_TARGETS): library-%: libmqm-headers
 	@mv '$(MQM_DIR)/lib64/$*.new' '$(MQM_DIR)/lib64/$*.so'
 
 # The tests build their own copy of the library, with AddressSanitizer.
-test-libmqm: build ## test the C library with C programs
+test-libmqm: ## test the C library with C programs
 	@command -v $(firstword $(CC)) >/dev/null || echo 'libmqm tests: SKIPPED, there is no C compiler (REQUIRE_MQI=1 makes this an error)'
 	CC='$(CC)' $(SEEDED) $(GOTEST) -count 1 ./libmqm/test

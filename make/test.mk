@@ -30,7 +30,7 @@ test-all: test ## make test, then the long Go tests, the guides, all clients and
 	$(MAKE) --no-print-directory -o build test-long
 
 test-long: build ## run the part of test-all that make test leaves out
-	E2E_TIER=long $(TOGETHER) test-go-long $(if $(HAVE_JAVA),e2e,no-java) e2e-console
+	E2E_TIER=long $(TOGETHER) test-go-long test-libmqm $(if $(HAVE_JAVA),e2e,no-java) e2e-console
 
 test-go: build ## run the Go tests of make test
 	@$(SLAPD_NOTICE)
@@ -64,6 +64,7 @@ test-root: build $(BIN)/crashtest ## run the tests that mount disks and change u
 	BIN='$(abspath $(BIN))' e2e/ownership
 	BIN='$(abspath $(BIN))' e2e/access
 	BIN='$(abspath $(BIN))' e2e/idle-sockets
+	$(GOTEST) -count 1 -run TestOrdinaryUser ./libmqm/test
 	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse'
 
 $(BIN)/crashtest:

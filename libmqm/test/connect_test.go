@@ -1,0 +1,91 @@
+//go:build linux
+
+package test
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/authtest"
+	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
+
+func (r *rig) defineChannels() {
+	r.MQSC("ALTER QMGR CHLAUTH(DISABLED)")
+	for _, name := range []string{"CD", "VARIABLE", "INI", "TABLE", "SECURE"} {
+		r.MQSC("DEFINE CHANNEL(%s) CHLTYPE(SVRCONN) LIKE(%s)", name, testnet.ClientChannel)
+	}
+}
+
+func (r *rig) writeTable(file, channel, more string) {
+	host, port, _ := net.SplitHostPort(r.Addr)
+	r.write(file, fmt.Sprintf(`{"channel": [{"name": %q, "type": "clientConnection", %s
+		"clientConnection": {"queueManager": %q, "connection": [{"host": %q, "port": %s}]}}]}`, channel, more, r.Name, host, port))
+}
+
+func TestChannelComesFromTheFirstSource(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "asan")
+	r.defineChannels()
+	r.writeTable("table.json", "TABLE", `"exits": {"security": {"name": ""}},`)
+	r.writeTable("exits.json", "TABLE", `"exits": {"send": [{"name": "exit(entry)"}]},`)
+	r.write("binary.tab", "AMQR")
+	r.write("configured/mqclient.ini", "# comment\nTCP:\n KeepAlive=Yes\nCHANNELS:\n ServerConnectionParms = INI/TCP/"+r.ConnName())
+	if stderr := r.run("channel_sources"); strings.Count(stderr, "TCP.KeepAlive has no effect") != 1 {
+		t.Errorf("want one notice about KeepAlive:\n%s", stderr)
+	}
+}
+
+func TestMessageLongerThanTheChannelAllows(t *testing.T) {
+	testtier.Long(t)
+	runEach(t, "channel_limit", (*rig).defineChannels)
+}
+
+func TestClientLibraryNeverConnectsLocally(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "plain")
+	r.defineChannels()
+	r.install("plain/lib64/libmqic.so", "libmqm.so")
+	r.run("client_library")
+}
+
+func TestPasswordIsChecked(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "asan")
+	r.defineChannels()
+	r.check(daemon.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error {
+		return u.Set("chief", "a long password", []string{auth.AdminGroup})
+	}))
+	r.MQSC("ALTER QMGR CONNAUTH(SYSTEM.DEFAULT.AUTHINFO.IDPWOS)\nREFRESH SECURITY TYPE(CONNAUTH)\nREFRESH SECURITY")
+	r.run("credentials")
+}
+
+func TestTLSIsVerifiedOrRefused(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "asan")
+	r.defineChannels()
+	ca := authtest.NewCA(t)
+	ca.Install(r.Dir(), "server")
+	r.MQSC("ALTER CHANNEL(SECURE) CHLTYPE(SVRCONN) SSLCIPH(ANY_TLS12_OR_HIGHER) SSLCAUTH(REQUIRED)\nREFRESH SECURITY TYPE(SSL)")
+	own := ca.Issue("program", nil)
+	block, _ := pem.Decode([]byte(ca.PEM()))
+	authorities, err := x509.ParseCertificates(block.Bytes)
+	r.check(err)
+	store, err := pkcs12.Modern.Encode(own.PrivateKey, own.Leaf, authorities, "secret")
+	r.check(err)
+	r.write("store.p12", string(store))
+	r.write("keys.pem", own.PEM+ca.PEM())
+	r.write("keys.kdb", own.PEM+ca.PEM())
+	r.write("distrusting.pem", own.PEM)
+	r.writeTable("secure.json", "SECURE", `"transmissionSecurity": {"cipherSpecification": "ANY_TLS13"},`)
+	r.run("tls")
+}

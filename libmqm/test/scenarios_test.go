@@ -1,0 +1,80 @@
+//go:build linux
+
+package test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
+
+// runEach runs scenarios under AddressSanitizer, each with its own queue manager.
+func runEach(t *testing.T, scenarios string, prepare func(*rig)) {
+	for scenario := range strings.FieldsSeq(scenarios) {
+		t.Run(scenario, func(t *testing.T) {
+			r := newRig(t, "asan")
+			prepare(r)
+			r.run(scenario)
+		})
+	}
+}
+
+const eitherBinding = `units_of_work reused_descriptor conversion_and_truncation attributes passed_context asynchronous_puts
+	distribution_list subscriptions properties_travel consumers start_and_wait competing_consumers reconnection
+	clean_restart waiting_get_reconnects broken_connection`
+
+func TestLocalProgram(t *testing.T) {
+	testtier.Long(t)
+	runEach(t, eitherBinding+" property_calls null_pointers wrong_structures short_structures stale_handles threads forks", func(*rig) {})
+}
+
+func TestClientProgram(t *testing.T) {
+	testtier.Long(t)
+	runEach(t, eitherBinding, func(r *rig) {
+		r.env = append(r.env, "MQ_CONNECT_TYPE=CLIENT", "MQSERVER="+testnet.ClientChannel+"/TCP/"+r.ConnName())
+	})
+}
+
+func TestAgentLifetime(t *testing.T) {
+	testtier.Long(t)
+	runEach(t, "unobtrusive_agent killed_agent killed_program", (*rig).watchAgent)
+}
+
+// The sanitizer's own allocator can deadlock in the child of a program with threads, so this test runs without it.
+func TestThreadsAndForksLoseNothing(t *testing.T) {
+	testtier.Long(t)
+	newRig(t, "plain").run("threads_and_forks")
+}
+
+func TestAgentThatCannotStartIsReported(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "asan")
+	for script, want := range map[string]string{
+		"":            "No such file",
+		"#!/bin/sh\n": "ended at once",
+		"#!/bin/sh\nprintf 9999 >&3\nexec /bin/cat <&3\n": "another version",
+	} {
+		if r.vacate("qmgrd-mqi"); script != "" {
+			r.write("qmgrd-mqi", script)
+		}
+		if got := r.run("missing_agent"); !strings.Contains(got, want) {
+			t.Errorf("standard error has %q, want %q", got, want)
+		}
+	}
+}
+
+func TestOrdinaryUserIsHeldToAuthorityRecords(t *testing.T) {
+	testtier.Long(t)
+	if os.Geteuid() != 0 {
+		t.Skip("SKIPPED: changing the user needs root; make test-root runs this test")
+	}
+	r := newRig(t, "asan")
+	for _, path := range []string{filepath.Dir(r.dir), r.dir, r.DataDir, filepath.Join(r.dir, "qmgrd-mqi")} {
+		r.check(os.Chmod(path, 0o755))
+	}
+	r.run("ordinary_user")
+}

@@ -1,0 +1,110 @@
+/* Message handles. */
+#include "check.h"
+
+static MQHMSG create(MQHCONN c) {
+    MQHMSG hmsg;
+    OK(MQCRTMH, c, NEW(MQCMHO), &hmsg);
+    return hmsg;
+}
+
+static void set(MQHCONN c, MQHMSG hmsg, char *name, MQLONG type, MQLONG length, void *value) {
+    OK(MQSETMP, c, hmsg, NEW(MQSMPO), &STRING(name), NEW(MQPD), type, length, value);
+}
+
+static int has(MQHCONN c, MQHMSG hmsg, char *name, MQLONG type, MQLONG length, const void *value) {
+    char found[100];
+    MQLONG found_type = MQTYPE_AS_SET, found_length;
+    MQINQMP(c, hmsg, NEW(MQIMPO), &STRING(name), NEW(MQPD), &found_type, sizeof found, found, &found_length, &cc, &rc);
+    return cc == MQCC_OK && found_type == type && found_length == length && memcmp(found, value, length) == 0;
+}
+
+SCENARIO(properties_travel) {
+    struct {
+        char *name;
+        MQLONG type, length;
+        void *value;
+    } all[] = {
+        {"text", MQTYPE_STRING, 5, "<\xc3\xa9&>"},
+        {"bytes", MQTYPE_BYTE_STRING, 3, "a\0b"},
+        {"nothing", MQTYPE_NULL, 0, ""},
+        {"flag", MQTYPE_BOOLEAN, 4, &(MQLONG){1}},
+        {"tiny", MQTYPE_INT8, 1, &(MQINT8){-3}},
+        {"small", MQTYPE_INT16, 2, &(MQINT16){-300}},
+        {"large", MQTYPE_INT64, 8, &(MQINT64){-5000000000}},
+        {"single", MQTYPE_FLOAT32, 4, &(float){0.1f}},
+        {"my.precise", MQTYPE_FLOAT64, 8, &(double){0.1}},
+        {"Root.MQMD.Priority", MQTYPE_INT32, 4, &(MQLONG){3}},
+    };
+    MQHCONN c = connect_with(0);
+    MQHOBJ q = open_queue(c, "Q", IN_OUT);
+    MQMD md = {MQMD_DEFAULT};
+    MQPMO pmo = {MQPMO_DEFAULT};
+    MQGMO gmo = {MQGMO_DEFAULT};
+    pmo.Version = MQPMO_VERSION_3;
+    pmo.OriginalMsgHandle = create(c);
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        set(c, pmo.OriginalMsgHandle, all[i].name, all[i].type, all[i].length, all[i].value);
+    SET(md.Format, MQFMT_STRING);
+    OK(MQPUT, c, q, &md, &pmo, 4, "body");
+    CHECK(STARTS(md.Format, MQFMT_STRING) && md.CodedCharSetId == MQCCSI_Q_MGR &&
+          md.Priority == MQPRI_PRIORITY_AS_Q_DEF);
+
+    char body[4];
+    MQLONG length;
+    gmo.Version = MQGMO_VERSION_4;
+    gmo.Options = MQGMO_PROPERTIES_IN_HANDLE;
+    FAILS(MQRC_HMSG_ERROR, MQGET, c, q, &md, &gmo, 4, body, &length);
+    gmo.MsgHandle = create(MQHC_UNASSOCIATED_HCONN);
+    WARNS(MQRC_TRUNCATED_MSG_FAILED, MQGET, c, q, &md, &gmo, 3, body, &length);
+    CHECK(length == 4);
+    OK(MQGET, c, q, &md, &gmo, 4, body, &length);
+    CHECK(length == 4 && STARTS(body, "body") && STARTS(md.Format, MQFMT_STRING) && md.Priority == 3);
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        CHECK(has(c, gmo.MsgHandle, all[i].name, all[i].type, all[i].length, all[i].value));
+
+    pmo.Action = MQACTP_REPLY;
+    pmo.OriginalMsgHandle = gmo.MsgHandle;
+    OK(MQPUT, c, q, NULL, &pmo, 2, "re");
+    OK(MQGET, c, q, NULL, &gmo, 4, body, &length);
+    CHECK(has(c, gmo.MsgHandle, "Root.MQMD.CorrelId", MQTYPE_BYTE_STRING, sizeof md.MsgId, md.MsgId));
+    CHECK(!has(c, gmo.MsgHandle, "nothing", MQTYPE_NULL, 0, "") && rc == MQRC_PROPERTY_NOT_AVAILABLE);
+}
+
+SCENARIO(property_calls) {
+    MQHCONN c = connect_with(0);
+    MQHMSG first = create(c), second = create(c), stale = first;
+    MQIMPO impo = {MQIMPO_DEFAULT};
+    MQMD md = {MQMD_DEFAULT};
+    MQLONG type = MQTYPE_INT32, number, length;
+    char name[10], buffer[200];
+    set(c, first, "count", MQTYPE_STRING, MQVL_NULL_TERMINATED, "42");
+    set(c, first, "other", MQTYPE_STRING, 1, "x");
+    impo.Options = MQIMPO_CONVERT_TYPE;
+    impo.ReturnedName = ROOM(name);
+    OK(MQINQMP, c, first, &impo, &STRING("%"), NEW(MQPD), &type, sizeof number, &number, &length);
+    CHECK(number == 42 && impo.ReturnedName.VSLength == 5 && STARTS(name, "count"));
+    FAILS(MQRC_PROPERTY_VALUE_TOO_BIG, MQINQMP, c, first, NEW(MQIMPO), &STRING("count"), NEW(MQPD), &type, 1, buffer,
+          &length);
+    CHECK(length == 2);
+    FAILS(MQRC_PROPERTY_NAME_LENGTH_ERR, MQINQMP, c, first, &impo, &STRING(""), NEW(MQPD), &type, 0, NULL, &length);
+    FAILS(MQRC_BUFFER_LENGTH_ERROR, MQSETMP, c, first, NEW(MQSMPO), &STRING("n"), NEW(MQPD), MQTYPE_INT64, 4, &number);
+    FAILS(MQRC_PROPERTY_NAME_ERROR, MQSETMP, c, first, NEW(MQSMPO), &STRING("Root.MQMD.No"), NEW(MQPD), MQTYPE_INT32, 4,
+          &number);
+
+    FAILS(MQRC_PROPERTY_VALUE_TOO_BIG, MQMHBUF, c, first, NEW(MQMHBO), &STRING("c%"), &md, 0, NULL, &length);
+    OK(MQMHBUF, c, first, NEW(MQMHBO), &STRING("c%"), &md, length, buffer, &length);
+    CHECK(STARTS(md.Format, MQFMT_RF_HEADER_2));
+    MQBMHO bmho = {MQBMHO_DEFAULT};
+    bmho.Options = MQBMHO_DELETE_PROPERTIES;
+    buffer[length] = '!';
+    OK(MQBUFMH, c, second, &bmho, &md, length + 1, buffer, &length);
+    CHECK(length == 1 && buffer[0] == '!' && has(c, second, "count", MQTYPE_STRING, 2, "42"));
+    CHECK(!has(c, second, "other", MQTYPE_STRING, 1, "x"));
+    OK(MQDLTMP, c, second, NEW(MQDMPO), &STRING("count"));
+    CHECK(!has(c, second, "count", MQTYPE_STRING, 2, "42"));
+
+    FAILS(MQRC_HMSG_ERROR, MQDLTMH, connect_with(MQCNO_HANDLE_SHARE_BLOCK), &first, NEW(MQDMHO));
+    OK(MQDLTMH, c, &first, NEW(MQDMHO));
+    CHECK(first == MQHM_UNUSABLE_HMSG);
+    FAILS(MQRC_HMSG_ERROR, MQDLTMH, c, &stale, NEW(MQDMHO));
+}
