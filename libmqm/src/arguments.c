@@ -87,7 +87,8 @@ void *locate(struct call *call, void *base, void *pointer, MQLONG offset, MQLONG
 
 /* Adds the characters of an MQCHARV that is part of the structure at base. */
 void add_string(struct call *call, void *base, const MQCHARV *string, int direction, MQLONG reason) {
-    char *text = locate(call, base, string->VSPtr, string->VSOffset, reason);
+    /* The binding for Node.js sets VSPtr and leaves VSOffset uninitialised. */
+    char *text = string->VSPtr ? string->VSPtr : locate(call, base, NULL, string->VSOffset, reason);
     int64_t sent = direction & INPUT ? string->VSLength : 0;
     int64_t room = (direction & OUTPUT) && text ? string->VSBufSize : 0;
     if (sent == MQVS_NULL_TERMINATED)

@@ -100,7 +100,8 @@ SCENARIO(property_calls) {
     OK(MQBUFMH, c, second, &bmho, &md, length + 1, buffer, &length);
     CHECK(length == 1 && buffer[0] == '!' && has(c, second, "count", MQTYPE_STRING, 2, "42"));
     CHECK(!has(c, second, "other", MQTYPE_STRING, 1, "x"));
-    OK(MQDLTMP, c, second, NEW(MQDMPO), &STRING("count"));
+    MQCHARV untidy = {"count", 12345, -12345, 5, MQCCSI_APPL}; /* as Node.js passes names */
+    OK(MQDLTMP, c, second, NEW(MQDMPO), &untidy);
     CHECK(!has(c, second, "count", MQTYPE_STRING, 2, "42"));
 
     FAILS(MQRC_HMSG_ERROR, MQDLTMH, connect_with(MQCNO_HANDLE_SHARE_BLOCK), &first, NEW(MQDMHO));
