@@ -15,7 +15,8 @@ import (
 
 // testSupport is code that only tests and generators use. No rule below applies to it.
 const testSupport = `internal/testnet internal/auth/authtest internal/clock/clocktest internal/store/storetest internal/vfs/crashfs
-	internal/vfs/errfs internal/fap/wire/wiretest internal/attr/gen internal/attr/gendoc internal/attr/effects/page.go internal/mqi/gen`
+	internal/vfs/errfs internal/fap/wire/wiretest internal/attr/gen internal/attr/gendoc internal/attr/effects/page.go internal/mqi/gen
+	internal/libmqm/gen`
 
 // rule forbids some names of the standard library in every source file of the module.
 type rule struct {
@@ -31,6 +32,7 @@ func TestTimeComesFromClock(t *testing.T) {
 	rule{"time", "Now Sleep Since Until After AfterFunc Tick NewTimer NewTicker", "use clock", map[string]string{
 		"internal/clock":                   "it implements the clock",
 		"cmd mq internal/daemon":           "the programs and the client library, which choose the real clock",
+		"internal/client internal/libmqm":  "the application's side of a connection, whose sockets have real deadlines",
 		"internal/group/sharing/node":      "it supervises etcd, whose timers cannot be replaced",
 		"internal/group/sharing/signal.go": "pauses between requests to etcd",
 		"internal/memory/spool/turn.go":    "a pause between attempts to write to a full disk",
@@ -45,8 +47,9 @@ func TestFilesComeFromVFS(t *testing.T) {
 		"internal/vfs": "it implements the file system",
 		"cmd mq internal/daemon internal/paths internal/standby internal/backup internal/systemd": "they lay out, lock and copy the host's directories",
 		"internal/textfile internal/auth/tlsconfig internal/auth/token internal/flow/flowimport":  "they read files that an operator provides",
-		"internal/obs internal/web/console/errorlog.go":                                           "the error log",
-		"internal/group/sharing/node internal/group/service.go internal/group/leave.go":           "the group directory, which etcd opens directly",
+		"internal/client internal/libmqm":                                               "an application's configuration and keys",
+		"internal/obs internal/web/console/errorlog.go":                                 "the error log",
+		"internal/group/sharing/node internal/group/service.go internal/group/leave.go": "the group directory, which etcd opens directly",
 	}}.check(t)
 }
 
@@ -55,16 +58,17 @@ func TestRandomNumbersComeFromTheCaller(t *testing.T) {
 		"internal/qmgr/runtime.go":              "the start of the identifiers, which must differ from run to run",
 		"internal/flow/compute.go":              "the seed of ESQL's RAND",
 		"internal/group/sharing/node/create.go": "the choice of a free port",
-		"mq":                                    "channel weights and the jitter of reconnection",
+		"internal/libmqm/agent/put.go":          "the start of the identifiers of asynchronous puts",
+		"internal/client":                       "channel weights and the jitter of reconnection",
 	}}.check(t)
 }
 
 // TestLocksAreWatched: a plain mutex would hide from the lock checks what is held over a sync or a write to a peer.
 func TestLocksAreWatched(t *testing.T) {
 	rule{"sync", "Mutex RWMutex", "use a lock of internal/invariants", map[string]string{
-		"internal/invariants":         "it implements the checked locks",
-		"internal/obs internal/clock": "logging and reading the time are allowed under any lock, even a leaf",
-		"mq":                          "the client library runs in the application's process",
+		"internal/invariants":                "it implements the checked locks",
+		"internal/obs internal/clock":        "logging and reading the time are allowed under any lock, even a leaf",
+		"mq internal/client internal/libmqm": "the client libraries run outside the queue manager",
 	}}.check(t)
 }
 

@@ -50,7 +50,7 @@ SCENARIO(conversion_and_truncation) {
     static char large[3 << 20], copy[sizeof large];
     for (size_t i = 0; i < sizeof large; i++)
         large[i] = i % 127;
-    MQLONG length;
+    MQLONG length = 0;
     char start[3];
     OK(MQPUT, c, q, NEW(MQMD), NEW(MQPMO), sizeof large, large);
     WARNS(MQRC_TRUNCATED_MSG_FAILED, MQGET, c, q, NEW(MQMD), NEW(MQGMO), sizeof start, start, &length);
@@ -118,7 +118,7 @@ SCENARIO(distribution_list) {
     struct {
         MQBYTE24 id, correl;
     } records[] = {{"", "first"}, {"", ""}, {"", "third"}};
-    MQRR responses[3];
+    MQRR responses[3] = {{0}};
     MQHOBJ all;
     MQPMO pmo = {MQPMO_DEFAULT};
     list.od.Version = pmo.Version = 2;

@@ -54,7 +54,7 @@ MQMD get(MQHCONN hconn, MQHOBJ hobj, MQLONG options, const char *expected) {
     MQMD md = {MQMD_DEFAULT};
     MQGMO gmo = {MQGMO_DEFAULT};
     char text[100] = "";
-    MQLONG length;
+    MQLONG length = 0;
     gmo.Options = options;
     gmo.WaitInterval = MQWI_UNLIMITED;
     OK(MQGET, hconn, hobj, &md, &gmo, sizeof text - 1, text, &length);

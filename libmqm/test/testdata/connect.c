@@ -1,7 +1,7 @@
 /* How a program finds its queue manager. ../connect_test.go defines the channels and writes the files. */
 #include "check.h"
 
-static struct {
+static struct parameters {
     MQCNO cno;
     MQCD cd;
     MQSCO sco;
@@ -17,7 +17,7 @@ static void reset(const char *channel) {
     p.cd.Version = MQCD_VERSION_13;
     p.sco.Version = MQSCO_CURRENT_VERSION;
     p.cno.SSLConfigPtr = &p.sco;
-    p.cno.SecurityParmsOffset = (char *)&p.csp - (char *)&p;
+    p.cno.SecurityParmsOffset = offsetof(struct parameters, csp);
     if (channel) {
         p.cno.ClientConnPtr = &p.cd;
         SET(p.cd.ChannelName, channel);
@@ -142,7 +142,7 @@ SCENARIO(channel_limit) {
     static char message[20000];
     MQHCONN c, local = connect_with(MQCNO_HANDLE_SHARE_BLOCK);
     MQGMO gmo = {MQGMO_DEFAULT};
-    MQLONG length;
+    MQLONG length = 0;
     reset("CD");
     p.cd.MaxMsgLength = sizeof message / 2;
     OK(MQCONNX, QM, &p.cno, &c);

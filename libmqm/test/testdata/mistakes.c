@@ -48,7 +48,7 @@ SCENARIO(null_pointers) {
 
 SCENARIO(wrong_structures) {
     MQHCONN c = connect_with(0);
-    MQHOBJ q = open_queue(c, "Q", IN_OUT), h;
+    MQHOBJ q = open_queue(c, "Q", IN_OUT), h = 0;
     FAILS(MQRC_OD_ERROR, MQOPEN, c, NEW(MQMD), IN_OUT, &h);
     FAILS(MQRC_MD_ERROR, MQPUT, c, q, NEW(MQPMO), NEW(MQPMO), 0, NULL);
     FAILS(MQRC_PMO_ERROR, MQPUT, c, q, NEW(MQMD), NEW(MQGMO), 0, NULL);
@@ -69,6 +69,7 @@ SCENARIO(wrong_structures) {
 /* Copies bytes to the end of a page, after which every access faults. */
 static void *at_edge(const void *from, size_t length) {
     size_t page = sysconf(_SC_PAGESIZE);
+    // cppcheck-suppress invalidFunctionArg
     char *pages = mmap(NULL, 2 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     CHECK(pages != MAP_FAILED && mprotect(pages + page, page, PROT_NONE) == 0);
     return memcpy(pages + page - length, from, length);
@@ -79,7 +80,7 @@ static void *at_edge(const void *from, size_t length) {
 SCENARIO(short_structures) {
     MQHCONN c;
     MQHOBJ q;
-    MQLONG length;
+    MQLONG length = 0;
     MQOD od = {MQOD_DEFAULT};
     memcpy(od.ObjectName, "Q\0rubbish", 9);
     OK(MQCONNX, at_edge(QM, sizeof QM), SHORT(MQCNO), &c);

@@ -42,7 +42,7 @@ SCENARIO(unobtrusive_agent) {
     harness("await DISPLAY QSTATUS(Q) TYPE(HANDLE) ALL|PID(%d)|CHANNEL( )|CONNAME( )|APPLTAG(scenarios)", getpid());
 
     MQGMO gmo = {MQGMO_DEFAULT};
-    MQLONG length;
+    MQLONG length = 0;
     gmo.Options = MQGMO_WAIT;
     gmo.WaitInterval = 100;
     sigaction(SIGALRM, &(struct sigaction){.sa_handler = ignore}, NULL);
@@ -55,7 +55,7 @@ static MQHOBJ shared_queue;
 
 static void *wait_for_message(void *unused) {
     MQGMO gmo = {MQGMO_DEFAULT};
-    MQLONG length;
+    MQLONG length = 0;
     gmo.Options = MQGMO_WAIT;
     gmo.WaitInterval = MQWI_UNLIMITED;
     FAILS(MQRC_HCONN_ERROR, MQCMIT, unshared);
@@ -93,7 +93,7 @@ static sem_t turns;
 
 /* Puts a numbered message and gets any. As every get follows a put, the queue has a message for it. */
 static void exchange(MQHCONN c, MQHOBJ q, int syncpoint) {
-    MQLONG number = tally->next++, length;
+    MQLONG number = tally->next++, length = 0;
     MQGMO gmo = {MQGMO_DEFAULT};
     gmo.Options = MQGMO_WAIT | (syncpoint ? MQGMO_SYNCPOINT : 0);
     gmo.WaitInterval = MQWI_UNLIMITED;
@@ -135,6 +135,7 @@ static void counted_traffic(int threads, int forks_at_once) {
     pthread_t thread[THREADS];
     pid_t child[FORKS_AT_ONCE];
     const int batches = FORKS / FORKS_AT_ONCE;
+    // cppcheck-suppress invalidFunctionArg
     tally = mmap(NULL, sizeof *tally, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     sem_init(&turns, 0, 0);
     shared = connect_with(MQCNO_HANDLE_SHARE_BLOCK);

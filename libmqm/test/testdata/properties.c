@@ -2,7 +2,7 @@
 #include "check.h"
 
 static MQHMSG create(MQHCONN c) {
-    MQHMSG hmsg;
+    MQHMSG hmsg = 0;
     OK(MQCRTMH, c, NEW(MQCMHO), &hmsg);
     return hmsg;
 }
@@ -50,7 +50,7 @@ SCENARIO(properties_travel) {
           md.Priority == MQPRI_PRIORITY_AS_Q_DEF);
 
     char body[4];
-    MQLONG length;
+    MQLONG length = 0;
     gmo.Version = MQGMO_VERSION_4;
     gmo.Options = MQGMO_PROPERTIES_IN_HANDLE;
     FAILS(MQRC_HMSG_ERROR, MQGET, c, q, &md, &gmo, 4, body, &length);
@@ -75,7 +75,7 @@ SCENARIO(property_calls) {
     MQHMSG first = create(c), second = create(c), stale = first;
     MQIMPO impo = {MQIMPO_DEFAULT};
     MQMD md = {MQMD_DEFAULT};
-    MQLONG type = MQTYPE_INT32, number, length;
+    MQLONG type = MQTYPE_INT32, number, length = 0;
     char name[10], buffer[200];
     set(c, first, "count", MQTYPE_STRING, MQVL_NULL_TERMINATED, "42");
     set(c, first, "other", MQTYPE_STRING, 1, "x");
