@@ -142,7 +142,7 @@ func (*MQCBC) Layout() *Layout { return &layoutMQCBC }
 func DefaultMQCBC() MQCBC {
 	return MQCBC{
 		StrucId: [4]byte{'C', 'B', 'C', ' '},
-		Version: 1,
+		Version: 2,
 	}
 }
 
@@ -1454,7 +1454,7 @@ func DefaultMQCD() MQCD {
 		MsgRetryInterval:      1000,
 		HeartbeatInterval:     300,
 		NonPersistentMsgSpeed: 2,
-		StrucLength:           1688,
+		StrucLength:           2000,
 		ExitNameLength:        128,
 		ExitDataLength:        32,
 		KeepAliveInterval:     -1,
@@ -1775,6 +1775,7 @@ func DefaultMQEPH() MQEPH {
 		StrucLength: 68,
 		Format:      [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
 		PCFHeader: MQCFH{
+			Type:         1,
 			StrucLength:  36,
 			Version:      3,
 			MsgSeqNumber: 1,
@@ -1803,12 +1804,12 @@ func DefaultMQCDClientConn() MQCD {
 		MsgRetryInterval:      1000,
 		HeartbeatInterval:     1,
 		NonPersistentMsgSpeed: 2,
-		StrucLength:           1688,
+		StrucLength:           2000,
 		ExitNameLength:        128,
 		ExitDataLength:        32,
 		KeepAliveInterval:     -1,
-		HdrCompList:           [2]int32{0, -1},
-		MsgCompList:           [16]int32{0, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1},
+		HdrCompList:           [2]int32{-1, -1},
+		MsgCompList:           [16]int32{-1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1},
 		CLWLChannelWeight:     50,
 		SharingConversations:  10,
 		MaxInstances:          999999999,

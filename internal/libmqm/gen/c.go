@@ -106,7 +106,9 @@ func (m *model) cConstants(header string) string {
 		}
 		switch value := m.constants[name].(type) {
 		case int:
-			if value < 0 {
+			if name == "MQCCSI_APPL" { // a program may define it as its own CCSID
+				fmt.Fprintf(&b, "#ifndef %s\n#define %[1]s (%d)\n#endif\n", name, value)
+			} else if value < 0 {
 				define(name, fmt.Sprintf("(%d)", value))
 			} else {
 				define(name, strconv.Itoa(value))
@@ -152,6 +154,9 @@ func cValue(f field) string {
 	case nested:
 		return "{" + commas(f.inner.fields, cValue) + "}"
 	case integer:
+		if f.count == 0 {
+			return cmp.Or(f.initial, "0") // by name, so that a program's own MQCCSI_APPL applies
+		}
 		value = commas(f.numbers, strconv.Itoa)
 	default: // C++ rejects a string literal that leaves no space for its NUL
 		value = cmp.Or(commas([]rune(f.text), strconv.QuoteRune), "0")

@@ -35,6 +35,8 @@ type field struct {
 	count     int // of elements; 0 if the field is no array
 	offset    int
 
+	initial string // as the table writes it
+
 	// The initial value is one of these, by kind.
 	numbers []int
 	text    string // NULs fill the rest
@@ -140,6 +142,7 @@ func (m *model) newField(name, cType string) (field, error) {
 }
 
 func (m *model) initialize(f *field, initial string) (err error) {
+	f.initial = initial
 	switch {
 	case f.kind == integer:
 		f.numbers, err = m.numbers(cmp.Or(initial, "0"), max(f.count, 1))

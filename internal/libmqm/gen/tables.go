@@ -46,7 +46,8 @@ func load() (*model, error) {
 	}
 	err := m.addStructures(abi.Table)
 	if err == nil {
-		m.clientConn, err = m.variant(m.structure("MQCD"), "ChannelType=MQCHT_CLNTCONN,TransportType=MQXPT_TCP,HeartbeatInterval=1")
+		m.clientConn, err = m.variant(m.structure("MQCD"), "ChannelType=MQCHT_CLNTCONN,TransportType=MQXPT_TCP,HeartbeatInterval=1,"+
+			"HdrCompList=MQCOMPRESS_NOT_AVAILABLE,MsgCompList=MQCOMPRESS_NOT_AVAILABLE")
 	}
 	return m, err
 }
