@@ -29,6 +29,15 @@ need mypy mypy
 need openssl openssl
 need ip iproute2
 need gcc build-essential
+need c++ build-essential
+need clang-format clang-format
+need cppcheck cppcheck
+need cobc gnucobol3
+need /usr/bin/python3-config python3-dev
+if ! /usr/bin/python3 -c 'import ensurepip' 2>/dev/null; then
+  [ -n "$updated" ] || { again apt update -q; updated=1; }
+  again apt install -qy --no-install-recommends python3-venv
+fi
 need nft nftables
 need vde_switch vde-switch
 need wirefilter vde-wirefilter

@@ -5,6 +5,7 @@ BENCH_TARGETS += bench-console
 typecheck: ## check the types of the web console, its tests and the examples (needs Node.js, mypy and Qpid Proton)
 	e2e/console/run typecheck
 	e2e/amqp/typecheck
+	e2e/mqi/typecheck
 
 e2e-console: build ## test the web console in headless Chromium
 	GO=$(GO) BIN='$(CURDIR)/$(BIN)' e2e/console/run features actions paging
