@@ -1,5 +1,5 @@
 // Command dist turns the built programs into a .deb, an .rpm and an OCI image, without a container engine.
-// It is run by "make dist", and is a separate module so that its libraries stay out of the server's.
+// It is run by "make dist" and "make dist-mqi", and is a separate module so that its libraries stay out of the server's.
 package main
 
 import (
@@ -36,9 +36,14 @@ func main() {
 	flag.StringVar(&r.out, "out", "../../dist", "output directory, which holds the programs in linux-ARCH")
 	flag.StringVar(&r.version, "version", "dev", "output of git describe")
 	epoch := flag.Int64("time", time.Now().Unix(), "Unix time for all timestamps")
+	mqi := flag.Bool("mqi", false, "package the C library instead of the server")
 	flag.Parse()
 	r.time = time.Unix(*epoch, 0).UTC()
-	if err := r.build(flag.Args()); err != nil {
+	build := r.build
+	if *mqi {
+		build = r.buildMQI
+	}
+	if err := build(flag.Args()); err != nil {
 		log.Fatal("dist: ", err)
 	}
 }

@@ -75,6 +75,13 @@ func (r *release) sharedContents() ([]files.Content, error) {
 	return contents, nil
 }
 
+func (r *release) packageInfo(name, arch, description string) *nfpm.Info {
+	info := nfpm.WithDefaults(&nfpm.Info{Name: name, Arch: arch, Version: r.packageVersion(), VersionSchema: "none",
+		Section: "net", Maintainer: "The qmgrd project", Description: description, Homepage: homepage, License: license, MTime: r.time})
+	info.RPM.BuildHost = "localhost"
+	return info
+}
+
 // rpmPaths maps Debian's locations to those of RPM distributions.
 var rpmPaths = strings.NewReplacer("/lib/systemd/", "/usr/lib/systemd/", zshCompletion, "/usr/share/zsh/site-functions/_qmgrd")
 
@@ -88,9 +95,8 @@ func (r *release) writePackages(arch string, shared []files.Content) error {
 		useradd string // the package that provides it
 		paths   *strings.Replacer
 	}{{deb.Default, "passwd", strings.NewReplacer()}, {rpm.DefaultRPM, "/usr/sbin/useradd", rpmPaths}} {
-		info := nfpm.WithDefaults(&nfpm.Info{Name: "qmgrd", Arch: arch, Version: r.packageVersion(), VersionSchema: "none",
-			Section: "net", Maintainer: "The qmgrd project", Description: summary, Homepage: homepage, License: license, MTime: r.time})
-		info.Depends, info.RPM.BuildHost = []string{format.useradd}, "localhost"
+		info := r.packageInfo("qmgrd", arch, summary)
+		info.Depends = []string{format.useradd}
 		info.Scripts.PostInstall = filepath.Join(r.source, "packaging/scripts/postinstall")
 		info.Scripts.PreRemove = filepath.Join(r.source, "packaging/scripts/preremove")
 		for _, c := range contents {
