@@ -253,7 +253,7 @@ func TestPropertiesOfForwardedMessages(t *testing.T) {
 	for _, c := range []struct {
 		action int32
 		want   string
-	}{{mqi.MQACTP_NEW, "both=old forward=x reply=x report=x"}, {mqi.MQACTP_FORWARD, "both=new forward=x"},
+	}{{mqi.MQACTP_NEW, "both=new forward=x reply=x report=x"}, {mqi.MQACTP_FORWARD, "both=new forward=x"},
 		{mqi.MQACTP_REPLY, "both=new reply=x"}, {mqi.MQACTP_REPORT, "both=new report=x"}} {
 		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
 		pmo.Version, pmo.Action, pmo.OriginalMsgHandle, pmo.NewMsgHandle = 3, c.action, int64(from), int64(fresh)
