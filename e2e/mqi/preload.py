@@ -29,8 +29,8 @@ def application(environ: dict[str, str], start_response: Callable[[str, list[tup
 def main() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
-        options = f"--preload --workers 2 --timeout 0 --no-control-socket --log-level warning --bind fd://{listener.fileno()}"
-        command = [sys.executable, "-m", "gunicorn", *options.split(), "preload"]
+        options = "--preload --workers 2 --timeout 0 --graceful-timeout 1 --no-control-socket --log-level warning"
+        command = [sys.executable, "-m", "gunicorn", *options.split(), f"--bind=fd://{listener.fileno()}", "preload"]
         server = subprocess.Popen(command, cwd=Path(__file__).parent, pass_fds=[listener.fileno()])
     try:
         for path in "/one", "/two", "/three":
