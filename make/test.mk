@@ -1,5 +1,5 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race locks no-java $(BIN)/crashtest
+.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -60,15 +60,19 @@ no-java:
 	@if [ "$$REQUIRE_JAVA" = 1 ]; then echo 'e2e: REQUIRE_JAVA=1, but java or mvn is missing' >&2; exit 1; fi
 	@echo 'e2e: SKIPPED, java and mvn are not installed (REQUIRE_JAVA=1 makes this an error)'
 
-test-root: build $(BIN)/crashtest ## run the tests that mount disks and change users (needs root)
+test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount disks and change users (needs root)
 	BIN='$(abspath $(BIN))' e2e/ownership
 	BIN='$(abspath $(BIN))' e2e/access
 	BIN='$(abspath $(BIN))' e2e/idle-sockets
-	$(GOTEST) -count 1 -run TestOrdinaryUser ./libmqm/test
+	cd libmqm/test && MQM_PREBUILT='$(abspath $(BIN))/mqitest-mqm' '$(abspath $(BIN))/mqitest' -test.v -test.run 'TestOrdinaryUser'
 	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse'
 
 $(BIN)/crashtest:
 	$(GO) test -c -o $@ ./internal/crashtest
+
+$(BIN)/mqitest:
+	$(GO) test -vet=off -c -o $@ ./libmqm/test
+	$(MAKE) --no-print-directory libmqm-headers libmqm-agent MQM_DIR='$@-mqm'
 
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
 # The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run

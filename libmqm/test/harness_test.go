@@ -49,6 +49,12 @@ var build = sync.OnceValue(func() (err error) {
 		{"asan", "-g -fsanitize=address", "library-libmqm"},
 	} {
 		dir := filepath.Join(buildDir, tree.name)
+		if prebuilt := os.Getenv("MQM_PREBUILT"); prebuilt != "" { // the headers and the agent, for a user without Go
+			if err := os.CopyFS(dir, os.DirFS(prebuilt)); err != nil {
+				return err
+			}
+			tree.targets += " -o libmqm-headers -o libmqm-agent"
+		}
 		for _, args := range [][]string{
 			append([]string{"make", "-sC", "../..", "MQM_DIR=" + dir, "CFLAGS=" + tree.flags}, strings.Fields(tree.targets)...),
 			slices.Concat(compiler(), strings.Fields(tree.flags+" -O0 -D_GNU_SOURCE -Wall -Werror -no-pie -rdynamic -pthread"), sources,
