@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <unistd.h>
 
 #ifndef CLIENT_ONLY
@@ -103,6 +104,7 @@ static void connect_with(char *name, MQCNO *cno, MQHCONN *hconn, MQLONG *cc, MQL
     add_number(&call, CLIENT_ONLY);
     add_area(&call, program, length, 0, MQRC_STORAGE_NOT_AVAILABLE);
     add_cno(&call, cno);
+    add_number(&call, getauxval(AT_SECURE) != 0);
     if (run(&call, cc, rc) == AGENT_LOST) /* perhaps long before this call; the second attempt starts another */
         run(&call, cc, rc);
     free(program);

@@ -58,7 +58,8 @@ var build = sync.OnceValue(func() (err error) {
 		for _, args := range [][]string{
 			append([]string{"make", "-sC", "../..", "MQM_DIR=" + dir, "CFLAGS=" + tree.flags}, strings.Fields(tree.targets)...),
 			slices.Concat(compiler(), strings.Fields(tree.flags+" -O0 -D_GNU_SOURCE -Wall -Werror -no-pie -rdynamic -pthread"), sources,
-				[]string{"-o", dir + "/scenarios", "-I" + dir + "/inc", "-L" + dir + "/lib64", "-lmqm", "-ldl"}),
+				[]string{"-o", dir + "/scenarios", "-I" + dir + "/inc", "-L" + dir + "/lib64", "-lmqm", "-ldl",
+					"-Wl,--enable-new-dtags,-rpath," + dir + "/lib64"}),
 		} {
 			cmd := exec.Command(args[0], args[1:]...)
 			cmd.Env = append(os.Environ(), "MAKEFLAGS=")

@@ -67,11 +67,30 @@ func TestAgentThatCannotStartIsReported(t *testing.T) {
 	}
 }
 
-func TestOrdinaryUserIsHeldToAuthorityRecords(t *testing.T) {
-	testtier.Long(t)
+func needRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: changing the user needs root; make test-root runs this test")
 	}
+}
+
+func TestPrivilegedProgramIgnoresItsEnvironment(t *testing.T) {
+	testtier.Long(t)
+	needRoot(t)
+	if _, err := os.Stat("/var/mqm/mqclient.ini"); err == nil {
+		t.Skip("SKIPPED: this machine's mqclient.ini could name another host")
+	}
+	r := newRig(t, "plain")
+	r.defineChannels()
+	r.env = append(r.env, "MQSERVER=VARIABLE/TCP/"+r.ConnName(), "HOME="+r.dir)
+	r.write("mqclient.ini", "CHANNELS:\n ServerConnectionParms = INI/TCP/"+r.ConnName())
+	if stderr := r.run("privileged_program"); strings.Count(stderr, `ignores "MQSERVER"`) != 1 {
+		t.Errorf("want one notice about MQSERVER:\n%s", stderr)
+	}
+}
+
+func TestOrdinaryUserIsHeldToAuthorityRecords(t *testing.T) {
+	testtier.Long(t)
+	needRoot(t)
 	r := newRig(t, "asan")
 	for _, path := range []string{filepath.Dir(r.dir), r.dir, r.DataDir, filepath.Join(r.dir, "qmgrd-mqi")} {
 		r.check(os.Chmod(path, 0o755))

@@ -65,6 +65,9 @@ func readConnect(r *request) *connecting {
 	r.structure(&p.csp)
 	p.user, p.password, p.tableURL = text(r.next().data), strings.TrimRight(string(r.next().data), "\x00"), text(r.next().data)
 	r.structure(&p.bno)
+	if privileged := r.int() != 0; privileged {
+		p.dropEnvironment()
+	}
 	if password := text(p.cd.Password[:]); p.user == "" && password != "" {
 		p.user, p.password = text(p.cd.UserIdentifier[:]), password
 	}

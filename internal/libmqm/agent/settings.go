@@ -3,8 +3,10 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/client"
@@ -17,6 +19,8 @@ const (
 	iniReconnect        = "=reconnect"
 	iniReconnectTimeout = "=timeout"
 )
+
+const systemIni = "/var/mqm/mqclient.ini"
 
 // iniKeys maps a stanza and key of mqclient.ini, in lower case, to the variable that overrides it.
 var iniKeys = map[string]string{
@@ -41,6 +45,7 @@ type settings struct {
 	program, directory string
 	values             map[string]string
 	notices            []string // for the program's standard error
+	privileged         bool     // see dropEnvironment
 }
 
 // parseSettings reads the program's name, directory and variables, which NULs separate.
@@ -55,6 +60,18 @@ func parseSettings(b []byte) *settings {
 	}
 	s.values["QMGRD_DATA"] = s.path(s.get("QMGRD_DATA"))
 	return s
+}
+
+// dropEnvironment is for a program with more privileges than the user who started it. That user must not choose where the
+// program sends its password, which certificates it trusts or which files it reads.
+func (s *settings) dropEnvironment() {
+	for _, name := range slices.Sorted(maps.Keys(s.values)) {
+		if s.get(name) != "" && (strings.HasPrefix(name, "MQ") || strings.HasPrefix(name, "QMGRD_")) {
+			s.notices = append(s.notices, fmt.Sprintf("the library ignores %q in a program with raised privileges", name))
+		}
+	}
+	clear(s.values)
+	s.privileged = true
 }
 
 func (s *settings) get(name string) string { return s.values[name] }
@@ -77,7 +94,11 @@ func (s *settings) path(name string) string {
 // readIni adds the settings of the file that MQCLNTCF names, or else of the first mqclient.ini that exists.
 func (s *settings) readIni() error {
 	named := s.get("MQCLNTCF")
-	for _, name := range []string{cmp.Or(named, "mqclient.ini"), "/var/mqm/mqclient.ini", filepath.Join(s.get("HOME"), "mqclient.ini")} {
+	names := []string{cmp.Or(named, "mqclient.ini"), systemIni, filepath.Join(s.get("HOME"), "mqclient.ini")}
+	if s.privileged {
+		names = []string{systemIni}
+	}
+	for _, name := range names {
 		name = s.path(name)
 		if _, err := os.Stat(name); err != nil && named == "" {
 			continue

@@ -164,3 +164,16 @@ SCENARIO(client_library) {
     reset("CD");
     USES("CD");
 }
+
+/* The kernel treats a program that starts with another effective group like one with the setgid bit. */
+SCENARIO(privileged_program) {
+    reset(NULL);
+    if (getegid() == getgid()) {
+        USES(" ");
+        CHECK(setegid(getgid() + 1) == 0);
+        CHECK(execl("/proc/self/exe", "scenarios", "privileged_program", (char *)NULL) == 0);
+    }
+    REFUSED(MQRC_Q_MGR_NAME_ERROR);
+    reset("CD");
+    USES("CD");
+}
