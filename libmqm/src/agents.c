@@ -19,7 +19,9 @@ struct agent {
     int control;
     uid_t uid;
     gid_t gid;
+    int group_count;
     MQLONG ended; /* the reason code of calls, once the agent is out of reach */
+    gid_t groups[];
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -76,18 +78,39 @@ __attribute__((constructor)) static void watch_forks(void) {
     pthread_atfork(lock_agents, unlock_agents, after_fork);
 }
 
-/* Returns the agent of the current user, which it starts if necessary. */
-static struct agent *current_agent(void) {
-    uid_t uid = geteuid();
-    gid_t gid = getegid();
-    struct agent *agent;
-    for (agent = newest; agent; agent = agent->older)
-        if (!agent->ended && agent->uid == uid && agent->gid == gid)
-            return agent;
-    if (!(agent = malloc(sizeof *agent)))
+/* Returns a record that has only the process's user and groups, or NULL. */
+static struct agent *identify(void) {
+    int count = getgroups(0, NULL);
+    struct agent *agent = count < 0 ? NULL : calloc(1, sizeof *agent + count * sizeof(gid_t));
+    if (!agent || getgroups(count, agent->groups) != count) {
+        free(agent);
         return NULL;
-    int generation = newest ? newest->generation % MAX_GENERATION + 1 : 1;
-    *agent = (struct agent){newest, NULL, generation, spawn_agent(generation), uid, gid, MQRC_NONE};
+    }
+    agent->uid = geteuid();
+    agent->gid = getegid();
+    agent->group_count = count;
+    return agent;
+}
+
+static bool same_identity(const struct agent *a, const struct agent *b) {
+    return a->uid == b->uid && a->gid == b->gid && a->group_count == b->group_count &&
+           memcmp(a->groups, b->groups, a->group_count * sizeof(gid_t)) == 0;
+}
+
+/* Returns the agent of the current user and groups, which it starts if necessary. */
+static struct agent *current_agent(void) {
+    struct agent *agent = identify();
+    if (!agent)
+        return NULL;
+    for (struct agent *running = newest; running; running = running->older) {
+        if (!running->ended && same_identity(running, agent)) {
+            free(agent);
+            return running;
+        }
+    }
+    agent->older = newest;
+    agent->generation = newest ? newest->generation % MAX_GENERATION + 1 : 1;
+    agent->control = spawn_agent(agent->generation);
     if (agent->control < 0) {
         free(agent);
         return NULL;

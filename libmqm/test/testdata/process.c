@@ -175,6 +175,8 @@ SCENARIO(ordinary_user) {
     const int nobody = 65534;
     MQHCONN c, privileged = connect_with(0);
     MQOD od = {MQOD_DEFAULT};
+    CHECK(setgroups(1, &(gid_t){nobody}) == 0);
+    CHECK(connect_with(0) != privileged); /* the first agent would return the same handle */
     CHECK(setgroups(0, NULL) == 0 && setgid(nobody) == 0 && setuid(nobody) == 0);
     FAILS(MQRC_NOT_AUTHORIZED, MQCONN, QM, &c);
     harness("mqsc SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('nobody') AUTHADD(CONNECT)");
