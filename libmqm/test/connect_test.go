@@ -87,5 +87,6 @@ func TestTLSIsVerifiedOrRefused(t *testing.T) {
 	r.write("keys.kdb", own.PEM+ca.PEM())
 	r.write("distrusting.pem", own.PEM)
 	r.writeTable("secure.json", "SECURE", `"transmissionSecurity": {"cipherSpecification": "ANY_TLS13"},`)
+	r.writeTable("unchecked.json", "TABLE", `"transmissionSecurity": {"certificatePeerName": "CN=server"},`)
 	r.run("tls")
 }

@@ -61,6 +61,8 @@ func (p *connecting) checkCD() error {
 		return refusal(mqi.MQRC_CD_ERROR, "channel exits are not supported")
 	case cd.QuantumSafeRequired != 0, misplaced == 1:
 		return refusal(mqi.MQRC_CD_ERROR, "QuantumSafeRequired is not supported")
+	case p.peerName != "" && text(cd.SSLCipherSpec[:]) == "":
+		return refusal(mqi.MQRC_CD_ERROR, "an SSLPeerName needs an SSLCipherSpec")
 	case text(cd.LocalAddress[:]) != "":
 		return refusal(mqi.MQRC_CD_ERROR, "LocalAddress is not supported")
 	case p.connectionName() != "" && cd.TransportType != mqi.MQXPT_TCP:
@@ -93,6 +95,9 @@ func (p *connecting) tableChannels() ([]client.Channel, error) {
 	for _, c := range channels {
 		if c.HasExits {
 			return nil, refusal(mqi.MQRC_CHANNEL_CONFIG_ERROR, "%s: channel %s has exits, which are not supported", name, c.Name)
+		}
+		if strings.TrimSpace(c.PeerName) != "" && c.CipherSpec == "" {
+			return nil, refusal(mqi.MQRC_CHANNEL_CONFIG_ERROR, "%s: channel %s has a peer name but no cipher specification", name, c.Name)
 		}
 	}
 	return channels, nil

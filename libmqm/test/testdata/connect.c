@@ -136,6 +136,13 @@ SCENARIO(tls) {
     p.cno.Options = MQCNO_CLIENT_BINDING;
     setenv("MQCCDTURL", "secure.json", 1);
     USES("SECURE");
+
+    setenv("MQCCDTURL", "unchecked.json", 1); /* nothing would check these peer names */
+    REFUSED(MQRC_CHANNEL_CONFIG_ERROR);
+    reset("CD");
+    p.cd.SSLPeerNamePtr = "CN=server";
+    p.cd.SSLPeerNameLength = 9;
+    REFUSED(MQRC_CD_ERROR);
 }
 
 SCENARIO(channel_limit) {
