@@ -60,7 +60,9 @@ func readConnect(r *request) *connecting {
 	p.cnoOut = r.structure(&p.cno)
 	r.structure(&p.cd)
 	p.peerName = text(r.next().data)
-	r.structure(&p.sco)
+	if r.structure(&p.sco); p.sco.Version < mqi.MQSCO_VERSION_5 {
+		clear(p.sco.CertificateLabel[:]) // it begins in the padding of version 4
+	}
 	p.keysPassword = string(r.next().data)
 	r.structure(&p.csp)
 	p.user, p.password, p.tableURL = text(r.next().data), strings.TrimRight(string(r.next().data), "\x00"), text(r.next().data)

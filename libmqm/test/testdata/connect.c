@@ -121,6 +121,9 @@ SCENARIO(tls) {
     USES("SECURE");
     SET(p.sco.CertificateLabel, "missing");
     REFUSED(MQRC_KEY_REPOSITORY_ERROR);
+    p.sco.Version = MQSCO_VERSION_4; /* which has no label */
+    setenv("MQKEYRPWD", "secret", 1);
+    USES("SECURE");
     reset_tls("SECURE", "distrusting");
     REFUSED(MQRC_SSL_INITIALIZATION_ERROR);
     p.sco.CertificateValPolicy = MQ_CERT_VAL_POLICY_NONE;
