@@ -16,6 +16,8 @@ type callbacks struct {
 	consumers []*callback // the next to be served comes first
 	handler   *callback
 	ctlo      abi.MQCTLO // of the last start or resumption
+
+	waitSuspended bool // a callback has ended MQOP_START_WAIT with MQOP_SUSPEND
 }
 
 // callback is a message consumer or the event handler.

@@ -19,12 +19,17 @@ import (
 func (c *connection) control(r *request) error {
 	operation, ctlo := r.int(), abi.DefaultMQCTLO()
 	r.structure(&ctlo)
+	if operation == mqi.MQOP_RESUME && c.waitSuspended {
+		operation, ctlo.Options = mqi.MQOP_START_WAIT, ctlo.Options|c.ctlo.Options
+		ctlo.ConnectionArea = cmp.Or(ctlo.ConnectionArea, c.ctlo.ConnectionArea)
+	}
 	starts := operation == mqi.MQOP_START || operation == mqi.MQOP_START_WAIT
 	switch state := c.gate.state; {
 	case ctlo.Options&^(mqi.MQCTLO_THREAD_AFFINITY|mqi.MQCTLO_FAIL_IF_QUIESCING) != 0:
 		return failure(mqi.MQRC_OPTIONS_ERROR)
 	case operation == mqi.MQOP_STOP:
 		c.gate.stop(r)
+		c.waitSuspended = false
 		return nil
 	case !starts && operation != mqi.MQOP_SUSPEND && operation != mqi.MQOP_RESUME:
 		return failure(mqi.MQRC_OPERATION_ERROR)
@@ -76,6 +81,7 @@ func (c *connection) dispatch(r *request) (err error) {
 		return failure(mqi.MQRC_OPERATION_NOT_ALLOWED)
 	}
 	c.gate.update(func() { c.gate.state, c.gate.dispatcher = started, r.thread })
+	c.waitSuspended = false
 	d := &dispatcher{connection: c, r: r}
 	err = cmp.Or(d.prepareForLoss(), r.channel.send(frameStarted, nil, 0, nil))
 	for running := true; running && err == nil; {
@@ -83,6 +89,9 @@ func (c *connection) dispatch(r *request) (err error) {
 		if running = c.gate.yield(interrupt); running {
 			r.ctx, c.current = ctx, r
 			err = d.step()
+			if c.waitSuspended = err == nil && r.verb == verbCtl && c.gate.state == suspended; c.waitSuspended {
+				err = warning(mqi.MQRC_CONNECTION_SUSPENDED) // the program may have no other thread to resume with
+			}
 		}
 		interrupt()
 	}

@@ -27,6 +27,8 @@ static void recorder(MQHCONN c, MQMD *md, MQGMO *gmo, char *buffer, MQCBC *conte
         OK(MQCMIT, c);
     if (strcmp(record->calls[i].text, "stop") == 0 || context->Reason == MQRC_NO_MSG_AVAILABLE)
         control(c, MQOP_STOP);
+    if (strcmp(record->calls[i].text, "suspend") == 0)
+        control(c, MQOP_SUSPEND);
     sem_post(&record->ready);
 }
 
@@ -127,6 +129,20 @@ SCENARIO(start_and_wait) {
     CHECK(next(record, MQCBCT_MSG_NOT_REMOVED, MQRC_TRUNCATED_MSG_FAILED, "much too l") && depth(c, q) == 3);
     OK(MQCB, c, MQOP_DEREGISTER, NULL, q, NULL, NULL);
     FAILS(MQRC_CALLBACK_NOT_REGISTERED, MQCB, c, MQOP_RESUME, NULL, q, NULL, NULL);
+}
+
+SCENARIO(suspended_wait) {
+    MQHCONN c = connect_with(0);
+    MQHOBJ q = open_queue(c, "Q", IN_OUT);
+    put(c, q, 0, "suspend");
+    put(c, q, 0, "stop");
+    struct record *record = listen_to(c, q, 0, 0);
+    WARNS(MQRC_CONNECTION_SUSPENDED, MQCTL, c, MQOP_START_WAIT, NEW(MQCTLO));
+    MESSAGE(record, "suspend");
+    CHECK(depth(c, q) == 1);
+    control(c, MQOP_RESUME);
+    MESSAGE(record, "stop");
+    FAILS(MQRC_OPERATION_NOT_ALLOWED, MQCTL, c, MQOP_RESUME, NEW(MQCTLO));
 }
 
 static void count(MQHCONN c, MQMD *md, MQGMO *gmo, char *buffer, MQCBC *context) {
