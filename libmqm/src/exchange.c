@@ -112,7 +112,8 @@ static bool serve_callback(struct channel *channel, const struct frame *frame, M
         invoke(&callback, hconn, message);
     free(message);
     struct iovec reply = {&callback.context, sizeof callback.context};
-    return received && send_all(channel, &reply, 1);
+    /* An agent that died during the callback may have left a FRAME_IF_LOST to read. */
+    return received && (send_all(channel, &reply, 1) || errno == EPIPE);
 }
 
 static enum outcome exchange(struct channel *channel, struct call *call, struct frame *frame) {

@@ -41,7 +41,7 @@ func TestClientProgram(t *testing.T) {
 
 func TestAgentLifetime(t *testing.T) {
 	testtier.Long(t)
-	runEach(t, "unobtrusive_agent killed_agent killed_program", (*rig).watchAgent)
+	runEach(t, "unobtrusive_agent killed_agent killed_program deregistered_before_loss", (*rig).watchAgent)
 }
 
 // The sanitizer's own allocator can deadlock in the child of a program with threads, so this test runs without it.

@@ -17,7 +17,8 @@ type callbacks struct {
 	handler   *callback
 	ctlo      abi.MQCTLO // of the last start or resumption
 
-	waitSuspended bool // a callback has ended MQOP_START_WAIT with MQOP_SUSPEND
+	running       *dispatcher // nil while the connection is stopped
+	waitSuspended bool        // a callback has ended MQOP_START_WAIT with MQOP_SUSPEND
 }
 
 // callback is a message consumer or the event handler.
@@ -148,6 +149,9 @@ func (c *connection) register(r *request, k, old *callback) error {
 }
 
 func (c *callbacks) remove(k *callback) {
+	if c.running != nil && c.running.ifLost.callback == k {
+		_ = c.running.setIfLost(nil) // the program may now free its area; an error means that the program has ended
+	}
 	if k.gone = true; c.handler == k {
 		c.handler = nil
 	}

@@ -71,8 +71,14 @@ type dispatcher struct {
 	*connection
 	r             *request
 	link          *client.Link // that knows the connection's state
-	ifLost        *callback    // that the library calls if the agent dies
+	ifLost        lossEvent
 	toldQuiescing bool
+}
+
+// lossEvent is what the library calls if the agent dies.
+type lossEvent struct {
+	callback                     *callback
+	callbackArea, connectionArea abi.Pointer
 }
 
 // dispatch starts the connection, and returns when it has stopped.
@@ -83,6 +89,8 @@ func (c *connection) dispatch(r *request) (err error) {
 	c.gate.update(func() { c.gate.state, c.gate.dispatcher = started, r.thread })
 	c.waitSuspended = false
 	d := &dispatcher{connection: c, r: r}
+	c.running = d
+	defer func() { c.running = nil }()
 	err = cmp.Or(d.prepareForLoss(), r.channel.send(frameStarted, nil, 0, nil))
 	for running := true; running && err == nil; {
 		ctx, interrupt := context.WithCancel(context.Background())
@@ -108,17 +116,24 @@ func (c *connection) dispatch(r *request) (err error) {
 
 // prepareForLoss leaves the library an event for the handler or else a consumer, without which the program would wait for ever.
 func (d *dispatcher) prepareForLoss() error {
-	k := d.handler
-	if k == nil && d.ifLost != nil && !d.ifLost.gone {
-		k = d.ifLost
-	} else if k == nil && len(d.consumers) > 0 {
+	k := cmp.Or(d.handler, d.ifLost.callback)
+	if k == nil && len(d.consumers) > 0 {
 		k = d.consumers[0]
 	}
-	if k == d.ifLost {
+	return d.setIfLost(k)
+}
+
+// setIfLost replaces that event if it has changed. k may be nil. The caller owns the gate, and so the dispatcher's channel.
+func (d *dispatcher) setIfLost(k *callback) error {
+	var event lossEvent
+	if k != nil {
+		event = lossEvent{k, k.cbd.CallbackArea, d.ctlo.ConnectionArea}
+	}
+	if event == d.ifLost {
 		return nil
 	}
 	v := &invocation{}
-	if d.ifLost = k; k != nil {
+	if d.ifLost = event; k != nil {
 		v = d.invocation(k, mqi.MQCBCT_EVENT_CALL, failure(mqi.MQRC_CONNECTION_BROKEN))
 		v.context.State = mqi.MQCS_STOPPED
 	}

@@ -275,3 +275,45 @@ SCENARIO(killed_agent) {
     harness("agent-gone");
     connect_with(0);
 }
+
+static pthread_key_t thread_end;
+static sem_t first_call, ended;
+
+static void post(void *semaphore) {
+    sem_post(semaphore);
+}
+
+/* Deregisters itself if it has a CallbackArea. */
+static void called_once(MQHCONN c, MQMD *md, MQGMO *gmo, char *buffer, MQCBC *context) {
+    CHECK(context->CallType == MQCBCT_START_CALL && pthread_setspecific(thread_end, &ended) == 0);
+    if (context->CallbackArea) {
+        OK(MQCB, c, MQOP_DEREGISTER, NULL, context->Hobj, NULL, NULL);
+        harness("signal-agent %d", SIGKILL);
+        harness("agent-gone");
+    }
+    sem_post(&first_call);
+}
+
+/* A program may free what a deregistered consumer used, so the loss of the agent must not call it. */
+SCENARIO(deregistered_before_loss) {
+    MQCBD cbd = {MQCBD_DEFAULT};
+    cbd.CallbackFunction = called_once;
+    cbd.Options = MQCBDO_START_CALL;
+    sem_init(&first_call, 0, 0);
+    sem_init(&ended, 0, 0);
+    CHECK(pthread_key_create(&thread_end, post) == 0);
+    for (int by_itself = 0; by_itself < 2; by_itself++) {
+        MQHCONN c = connect_with(0);
+        MQHOBJ q = open_queue(c, "Q", IN_OUT);
+        cbd.CallbackArea = by_itself ? &cbd : NULL;
+        OK(MQCB, c, MQOP_REGISTER, &cbd, q, NULL, NEW(MQGMO));
+        control(c, MQOP_START);
+        sem_wait(&first_call);
+        if (!by_itself) {
+            control(c, MQOP_SUSPEND);
+            OK(MQCLOSE, c, &q, 0);
+            harness("signal-agent %d", SIGKILL);
+        }
+        sem_wait(&ended);
+    }
+}
