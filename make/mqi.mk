@@ -1,12 +1,11 @@
 # Users of the C library: its demo, the tests with language bindings, and its packages.
 .PHONY: demo-mqi e2e-mqi lint-c dist-mqi verify-dist-mqi
-E2E_TARGETS += e2e-mqi
 
 demo-mqi: build libmqm ## pass messages between a C, a COBOL and a Python program
 	@PATH='$(abspath $(BIN))':"$$PATH" MQM='$(abspath $(MQM_DIR))' examples/mqi/demo.sh
 
-e2e-mqi: ## test libmqm's headers, and the bindings for COBOL, Python, Node.js, Go and Rust
-	GO=$(GO) MQM_DIR='$(MQM_DIR)' e2e/mqi/run
+e2e-mqi: build ## test libmqm's headers, and the bindings for COBOL, Python, Node.js, Go and Rust
+	GO=$(GO) E2E_BIN='$(abspath $(BIN))' MQM_DIR='$(MQM_DIR)' e2e/mqi/run
 
 # $(call have,TOOL) is a shell condition. Under REQUIRE_MQI=1 it holds, so that a missing tool is an error.
 have = command -v $1 >/dev/null || [ "$$REQUIRE_MQI" = 1 ] || ! echo 'lint-c: SKIPPED, $1 is not installed'

@@ -30,7 +30,7 @@ test-all: test ## make test, then the long Go tests, the guides, all clients and
 	$(MAKE) --no-print-directory -o build test-long
 
 test-long: build ## run the part of test-all that make test leaves out
-	E2E_TIER=long $(TOGETHER) test-go-long test-libmqm $(if $(HAVE_JAVA),e2e,no-java) e2e-console
+	E2E_TIER=long $(TOGETHER) test-go-long test-libmqm e2e-mqi $(if $(HAVE_JAVA),e2e,no-java) e2e-console
 
 test-go: build ## run the Go tests of make test
 	@$(SLAPD_NOTICE)
