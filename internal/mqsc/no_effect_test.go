@@ -16,6 +16,8 @@ func TestVerifyListsStoredOnlyAttributes(t *testing.T) {
 		"ALTER CHANNEL(C) CHLTYPE(SDR) PROPCTL(NONE)":                 "PROPCTL",
 		"ALTER CHANNEL(C) CHLTYPE(SDR) PASSWORD('hush')":              "PASSWORD",
 		"SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('*') CUSTOM('A(B)')": "CUSTOM",
+		"ALT CHL(C) CHLTYPE(CLNTCONN) QMNAME(Q2) DEFRECON(YES)":       "",
+		"ALT CHL(C) CHLTYPE(CLNTCONN) AFFINITY(NONE) CLNTWGHT(1)":     "",
 		"DISPLAY QMGR CHAD":                                           "",
 	} {
 		for _, asJSON := range []bool{false, true} {
