@@ -142,12 +142,21 @@ static enum outcome exchange(struct channel *channel, struct call *call, struct 
     return AGENT_LOST;
 }
 
+static int64_t request_length(const struct call *call) {
+    int64_t length = 0;
+    for (uint32_t i = 0; i < call->request.count; i++)
+        length += call->request.sizes[i].sent;
+    return length;
+}
+
 /* A call that cannot report its outcome is not made. */
 enum outcome run(struct call *call, MQLONG *cc, MQLONG *rc) {
     int saved_errno = errno, cancellation;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancellation); /* a cancelled get would lose its message */
     if (!cc || !rc)
         refuse(call, MQRC_PARAMETER_MISSING);
+    if (request_length(call) > MAX_REQUEST_LENGTH)
+        refuse(call, MQRC_DATA_LENGTH_ERROR);
     struct channel *channel = NULL;
     struct frame result = {.cc = MQCC_FAILED, .rc = call->refusal};
     enum outcome outcome = ABANDONED;

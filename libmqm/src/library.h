@@ -29,6 +29,7 @@
 
 #define PROTOCOL_VERSION 1
 #define MAX_ARGUMENTS 16
+#define MAX_REQUEST_LENGTH (128 << 20) /* of all arguments; the agent closes a socket that sends more */
 #define MAX_ARGUMENT_LENGTH (100 << 20)
 #define GENERATION_SHIFT 20 /* the bits of a connection handle from here up name its agent */
 

@@ -29,7 +29,8 @@ const eitherBinding = `units_of_work reused_descriptor conversion_and_truncation
 
 func TestLocalProgram(t *testing.T) {
 	testtier.Long(t)
-	runEach(t, eitherBinding+" property_calls null_pointers wrong_structures short_structures stale_handles threads forks", func(*rig) {})
+	runEach(t, eitherBinding+" property_calls null_pointers wrong_structures short_structures stale_handles oversized_call threads forks",
+		func(*rig) {})
 }
 
 func TestClientProgram(t *testing.T) {

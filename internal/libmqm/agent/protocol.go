@@ -25,7 +25,7 @@ import (
 const (
 	protocolVersion = 1
 	maxArguments    = 16
-	maxRequest      = 128 << 20
+	maxRequest      = 128 << 20 // MAX_REQUEST_LENGTH in library.h
 	// channelBuffer is the size of a channel's read and write buffers, and maxKept that of the largest request buffer it reuses.
 	channelBuffer = 16 << 10
 	maxKept       = 256 << 10

@@ -107,3 +107,17 @@ SCENARIO(stale_handles) {
     FAILS(MQRC_HCONN_ERROR, MQDISC, &c);
     FAILS(MQRC_HCONN_ERROR, MQCMIT, MQHC_UNASSOCIATED_HCONN);
 }
+
+SCENARIO(oversized_call) {
+    const MQLONG length = 65 << 20; /* allowed once, but not twice */
+    char *area = calloc(1, length);
+    CHECK(area);
+    MQHCONN c = connect_with(MQCNO_NONE);
+    MQOD od = {MQOD_DEFAULT};
+    od.Version = MQOD_VERSION_4;
+    od.ObjectString.VSPtr = area;
+    od.ObjectString.VSLength = length;
+    FAILS(MQRC_DATA_LENGTH_ERROR, MQPUT1, c, &od, NEW(MQMD), NEW(MQPMO), length, area);
+    OK(MQCMIT, c);
+    free(area);
+}
