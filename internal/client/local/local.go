@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,7 @@ const (
 	Channel = "SYSTEM.LOCAL.SOCKET"
 )
 
-// maxRefusal is how much of a refusal's text an error quotes.
+// maxRefusal is how much of a refusal's body is read.
 const maxRefusal = 1024
 
 // Upgrade asks the queue manager to switch a connection to the client protocol. pid is the program's process ID.
@@ -74,9 +75,18 @@ func Dial(ctx context.Context, socket string, pid int) (net.Conn, error) {
 		case http.StatusUnauthorized, http.StatusForbidden:
 			rc = mqi.MQRC_NOT_AUTHORIZED
 		}
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
-		err = fmt.Errorf("%s: %s", resp.Status, bytes.TrimSpace(text))
+		err = refusal(resp)
 	}
 	conn.Close()
 	return nil, mqi.Wrap("MQCONN", socket, rc, err)
+}
+
+// refusal returns the message of a REST error, or else quotes the response.
+func refusal(resp *http.Response) error {
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxRefusal))
+	var reply struct{ Error []struct{ Message string } }
+	if json.Unmarshal(body, &reply) == nil && len(reply.Error) > 0 && reply.Error[0].Message != "" {
+		return errors.New(reply.Error[0].Message)
+	}
+	return fmt.Errorf("%s: %s", resp.Status, bytes.TrimSpace(body))
 }
