@@ -299,6 +299,15 @@ func osUser() string {
 // QueueManager is the name of the queue manager that was reached.
 func (c *Conn) QueueManager() string { return c.present().names.qmgr }
 
+// Route returns the channel and the address in use, and the TLS state, which is zero without TLS.
+func (c *Conn) Route() (channel string, addr net.Addr, state tls.ConnectionState) {
+	l := c.present()
+	if t, ok := l.nc.(*tls.Conn); ok {
+		state = t.ConnectionState()
+	}
+	return l.names.channel, l.nc.RemoteAddr(), state
+}
+
 // ID is the connection's identifier, as DISPLAY CONN shows it.
 func (c *Conn) ID() mqi.ID { return c.present().names.id }
 

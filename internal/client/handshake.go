@@ -40,7 +40,7 @@ func (l *Link) handshake(o *Options) error {
 			l.size, l.MaxMsg = int(got.MaxTransmission), int(got.MaxMsgLength)
 			l.beat = time.Duration(got.HeartbeatIv) * time.Second
 			l.in.asm.Max = l.MaxMsg + Room + o.PropertyRoom
-			l.names.qmid = got.QMgrID
+			l.names.qmid, l.names.channel = got.QMgrID, o.Channel
 			return nil
 		}
 		if try == maxProposals {

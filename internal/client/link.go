@@ -51,9 +51,10 @@ type Link struct {
 	Req  uint32 // request number of the last call; with the connection's token
 
 	names struct { // of what was reached; set before anybody but Connect has the link
-		qmgr string
-		qmid string
-		id   mqi.ID
+		qmgr    string
+		qmid    string
+		channel string
+		id      mqi.ID
 	}
 
 	Receiver Receiver

@@ -45,6 +45,27 @@ func TestChannelComesFromTheFirstSource(t *testing.T) {
 	}
 }
 
+// runAndExpect runs a scenario that must print each text on standard error.
+func (r *rig) runAndExpect(scenario string, texts ...string) {
+	r.t.Helper()
+	stderr := r.run(scenario)
+	for _, text := range texts {
+		if !strings.Contains(stderr, text) {
+			r.t.Errorf("standard error lacks %q:\n%s", text, stderr)
+		}
+	}
+}
+
+func TestDebugOutputNamesTheConnectionOrTheMistake(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "asan")
+	r.defineChannels()
+	r.write("word.ini", "CHANNELS:\n DefRecon=TRUE")
+	r.write("unit.ini", "CHANNELS:\n DefRecon=YES\n MQReconnectTimeout=5s")
+	r.runAndExpect("wrong_settings", "connected to LIBMQM locally", "as a client: channel CD at "+r.Addr+", no TLS",
+		"has another name", "host(port)", "DefRecon=TRUE in mqclient.ini", "MQReconnectTimeout=5s in mqclient.ini is not a number of seconds")
+}
+
 func TestMessageLongerThanTheChannelAllows(t *testing.T) {
 	testtier.Long(t)
 	runEach(t, "channel_limit", (*rig).defineChannels)
@@ -66,7 +87,7 @@ func TestPasswordIsChecked(t *testing.T) {
 		return u.Set("chief", "a long password", []string{auth.AdminGroup})
 	}))
 	r.MQSC("ALTER QMGR CONNAUTH(SYSTEM.DEFAULT.AUTHINFO.IDPWOS)\nREFRESH SECURITY TYPE(CONNAUTH)\nREFRESH SECURITY")
-	r.run("credentials")
+	r.runAndExpect("credentials", "AMQERR01.LOG")
 }
 
 func TestTLSIsVerifiedOrRefused(t *testing.T) {
@@ -88,5 +109,5 @@ func TestTLSIsVerifiedOrRefused(t *testing.T) {
 	r.write("distrusting.pem", own.PEM)
 	r.writeTable("secure.json", "SECURE", `"transmissionSecurity": {"cipherSpecification": "ANY_TLS13"},`)
 	r.writeTable("unchecked.json", "TABLE", `"transmissionSecurity": {"certificatePeerName": "CN=server"},`)
-	r.run("tls")
+	r.runAndExpect("tls", "channel SECURE at "+r.Addr+", TLS 1.3 with TLS_", "connected without TLS", "is a directory")
 }

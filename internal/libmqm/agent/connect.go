@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"os/user"
@@ -17,9 +18,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/libmqm/abi"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
-
-// debugVariable makes a failed MQCONN explain itself on standard error.
-const debugVariable = "QMGRD_MQI_DEBUG"
 
 // Groups of MQCNO options.
 const (
@@ -89,8 +87,8 @@ func (a *agent) connect(r *request) error {
 		}
 	}
 	var lines []byte
-	if failed(err) && p.get(debugVariable) != "" {
-		lines = fmt.Appendf(lines, "libmqm: %v\n", err)
+	if p.get(debugVariable) != "" {
+		lines = fmt.Appendf(lines, "libmqm: %s\n", describeConnect(c, err))
 	}
 	for _, notice := range p.notices {
 		if _, printed := a.noticed.LoadOrStore(notice, true); !printed {
@@ -215,23 +213,27 @@ func (p *connecting) connect(c *connection, o client.Options, defRecon string) e
 	if o.Flags = p.cno.Options&^reconnectOptions | reconnect; reconnect != 0 {
 		seconds, err := strconv.ParseUint(cmp.Or(p.get(iniReconnectTimeout), "0"), 10, 31)
 		if err != nil {
-			return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "MQReconnectTimeout: %w", err)
+			return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "MQReconnectTimeout=%s in mqclient.ini is not a number of seconds from 0 to %d",
+				p.get(iniReconnectTimeout), math.MaxInt32)
 		}
 		o.Reconnect = &client.Reconnect{Timeout: time.Duration(seconds) * time.Second, Notify: c.attempted}
 	}
 	c.core, err = client.Connect(context.Background(), o)
-	return err
+	return withAdvice(err, o.CCDT)
 }
 
 // reconnectOption returns MQCNO_RECONNECT, MQCNO_RECONNECT_Q_MGR or 0. The program decides, unless the default is DISABLED.
 func (p *connecting) reconnectOption(defRecon string) (int32, error) {
-	word := cmp.Or(p.keyword(iniReconnect), strings.ToUpper(defRecon), "NO")
+	word, source := p.keyword(iniReconnect), "DefRecon="+p.get(iniReconnect)+" in mqclient.ini"
+	if word == "" {
+		word, source = cmp.Or(strings.ToUpper(defRecon), "NO"), "the channel's default for reconnection, "+defRecon+","
+	}
 	standard, known := map[string]int32{"NO": 0, "YES": mqi.MQCNO_RECONNECT, "QMGR": mqi.MQCNO_RECONNECT_Q_MGR}[word]
 	switch {
 	case word == "DISABLED":
 		return 0, nil
 	case !known:
-		return 0, refusal(mqi.MQRC_ENVIRONMENT_ERROR, "the default for reconnection is %s, not YES, NO, QMGR or DISABLED", word)
+		return 0, refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%s is not YES, NO, QMGR or DISABLED", source)
 	}
 	return cmp.Or(p.cno.Options&reconnectOptions, standard) &^ mqi.MQCNO_RECONNECT_DISABLED, nil
 }

@@ -143,9 +143,10 @@ func (p *connecting) checkTLS() error {
 		return refusal(mqi.MQRC_CRYPTO_HARDWARE_ERROR, "cryptographic hardware is not supported")
 	case sco.KeyResetCount != 0, differs("MQSSLRESET", "0"):
 		return refusal(mqi.MQRC_SSL_KEY_RESET_ERROR, "resetting the secret key is not supported")
-	case sco.CertificateValPolicy < 0, sco.CertificateValPolicy > mqi.MQ_CERT_VAL_POLICY_NONE,
-		!slices.Contains([]string{"", "ANY", "RFC5280", "NONE"}, p.keyword("MQCERTVPOL")):
-		return refusal(mqi.MQRC_CERT_VAL_POLICY_ERROR, "unknown certificate validation policy")
+	case sco.CertificateValPolicy < 0, sco.CertificateValPolicy > mqi.MQ_CERT_VAL_POLICY_NONE:
+		return refusal(mqi.MQRC_CERT_VAL_POLICY_ERROR, "unknown CertificateValPolicy %d in the MQSCO", sco.CertificateValPolicy)
+	case !slices.Contains([]string{"", "ANY", "RFC5280", "NONE"}, p.keyword("MQCERTVPOL")):
+		return refusal(mqi.MQRC_CERT_VAL_POLICY_ERROR, "MQCERTVPOL or CertificateValPolicy is %s, not ANY, RFC5280 or NONE", p.get("MQCERTVPOL"))
 	}
 	return nil
 }

@@ -78,6 +78,22 @@ SCENARIO(channel_sources) {
     REFUSED(MQRC_UNKNOWN_CHANNEL_NAME);
 }
 
+SCENARIO(wrong_settings) {
+    reset(NULL);
+    USES(" ");
+    reset("CD");
+    USES("CD");
+    FAILS(MQRC_Q_MGR_NAME_ERROR, MQCONNX, "OTHER", &p.cno, &(MQHCONN){0});
+    reset(NULL);
+    p.cno.Options = MQCNO_CLIENT_BINDING;
+    setenv("MQSERVER", "VARIABLE/TCP/127.0.0.1:1", 1);
+    REFUSED(MQRC_HOST_NOT_AVAILABLE);
+    setenv("MQCLNTCF", "word.ini", 1);
+    REFUSED(MQRC_ENVIRONMENT_ERROR);
+    setenv("MQCLNTCF", "unit.ini", 1);
+    REFUSED(MQRC_ENVIRONMENT_ERROR);
+}
+
 SCENARIO(credentials) {
     for (int client = 0; client < 2; client++) {
         reset(client ? "CD" : NULL);
@@ -128,6 +144,10 @@ SCENARIO(tls) {
     REFUSED(MQRC_SSL_INITIALIZATION_ERROR);
     p.sco.CertificateValPolicy = MQ_CERT_VAL_POLICY_NONE;
     USES("SECURE");
+    reset("SECURE");
+    REFUSED(MQRC_SSL_INITIALIZATION_ERROR);
+    reset_tls("SECURE", ".");
+    REFUSED(MQRC_KEY_REPOSITORY_ERROR);
     reset_tls("SECURE", "keys.kdb");
     REFUSED(MQRC_KEY_REPOSITORY_ERROR);
 
