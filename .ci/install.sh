@@ -1,6 +1,6 @@
 # Installs the programs that .ci/run needs and that are missing. To be sourced.
 # shellcheck shell=bash
-PATH=$PATH:/usr/sbin
+PATH=$PATH:/usr/sbin:${CARGO_HOME:-$HOME/.cargo}/bin
 sudo=; [ "$(id -u)" = 0 ] || sudo=sudo
 updated=
 # again COMMAND …: what needs the network has three attempts.
@@ -33,6 +33,10 @@ need c++ build-essential
 need clang-format clang-format
 need cppcheck cppcheck
 need cobc gnucobol3
+if ! command -v cargo >/dev/null; then # Debian 12 has cargo 1.85 or later only as cargo-web
+  [ -n "$updated" ] || { again apt update -q; updated=1; }
+  if apt-cache show cargo-web 2>/dev/null | grep '^Package:' >/dev/null; then need cargo cargo-web; else need cargo cargo; fi
+fi
 need /usr/bin/python3-config python3-dev
 if ! /usr/bin/python3 -c 'import ensurepip' 2>/dev/null; then
   [ -n "$updated" ] || { again apt update -q; updated=1; }
