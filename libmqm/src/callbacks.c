@@ -28,6 +28,7 @@ struct start {
     MQHCONN hconn;
     MQLONG cc, rc;
     sem_t done;
+    _Atomic bool *returned;
 };
 
 /* Makes one call, which starts the connection and lasts until it stops. */
@@ -36,10 +37,12 @@ static void *dispatch(void *argument) {
     struct call call = CALL(DISPATCH, start->hconn);
     MQLONG cc, rc;
     call.started = &start->done;
+    start->returned = &call.start_returned;
     run(&call, &cc, &rc);
     if (call.started) { /* it did not start, so MQCTL is still waiting */
         start->cc = cc;
         start->rc = rc;
+        start->returned = NULL;
         sem_post(&start->done);
     }
     return NULL;
@@ -76,6 +79,8 @@ static void start_connection(MQHCONN hconn, MQLONG *cc, MQLONG *rc) {
     pthread_setcancelstate(cancellation, NULL);
     *cc = created ? start.cc : MQCC_FAILED;
     *rc = created ? start.rc : MQRC_RESOURCE_PROBLEM;
+    if (start.returned)
+        *start.returned = true;
 }
 
 ENTRY MQCTL(IN(MQHCONN) hconn, IN(MQLONG) operation, PMQVOID ctlo, PMQLONG cc, PMQLONG rc) {

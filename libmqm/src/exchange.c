@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 enum frame_kind { FRAME_RESULT, FRAME_CALLBACK, FRAME_IF_LOST, FRAME_STARTED };
 
@@ -135,6 +136,10 @@ static enum outcome exchange(struct channel *channel, struct call *call, struct 
         if (frame->kind == FRAME_STARTED && call->started) {
             sem_post(call->started);
             call->started = NULL;
+            /* The Node.js binding stalls if a callback runs before MQCTL has returned. This polls, because waking this
+               thread could preempt MQCTL's. */
+            while (!call->start_returned)
+                usleep(1000);
         }
     }
     if (channel->fd >= 0)

@@ -77,6 +77,7 @@ struct call {
     int64_t numbers[MAX_ARGUMENTS]; /* the areas of arguments that are passed by value */
     MQLONG refusal;                 /* the reason code of the first bad argument */
     sem_t *started;                 /* posted and cleared when the agent has started the connection */
+    _Atomic bool start_returned;    /* MQCTL is returning to the program */
 };
 
 #define CALL(name, handle)                                                                                             \
