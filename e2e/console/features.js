@@ -279,8 +279,12 @@ test('the browser enforces CSP, and another origin cannot use the login', async 
   const withoutHeader = () => fetch('../qmgrd/message/retry', { method: 'POST' }).then(response => response.text());
   assert.match(await tab.evaluate(withoutHeader), /MQWB0100E/);
 
-  await tab.goto(other);
-  assert.match(tab.frames()[1].url(), /^chrome-error:/);
+  // The frame's URL can still be empty after the load, so wait for the browser to report that it has refused the frame.
+  const refused = Promise.any([
+    tab.waitForEvent('requestfailed', request => request.url() === home && request.failure()?.errorText === 'net::ERR_BLOCKED_BY_RESPONSE'),
+    tab.waitForEvent('console', message => message.text().includes('frame-ancestors')),
+  ]);
+  await Promise.all([refused, tab.goto(other)]);
   await tab.click('button');
   await see(tab, 'body', 'MQWB0122E');
   assert.doesNotMatch(qm.mqsc('DISPLAY QLOCAL(*)'), /FORGED/);
