@@ -54,7 +54,7 @@ func readRepository(name string) (string, []byte, error) {
 		}
 	}
 	if st, err := os.Stat(name); err == nil && st.IsDir() {
-		return "", nil, fmt.Errorf("key repository %s is a directory: it must be one PEM or PKCS#12 file", name)
+		return "", nil, fmt.Errorf("key repository %s: file not found; this is a directory, not a PEM or PKCS#12 file", name)
 	}
 	return "", nil, fmt.Errorf("key repository %s: file not found, with or without a .p12 or .pem extension", name)
 }
