@@ -99,15 +99,16 @@ test('topics say what keeps them, and the suggested commands release them', asyn
   qm.qmgrd('publish', ["price/farmer's", '--retain'], '1');
   qm.qmgrd('publish', ['price/old'], '1');
   await page.keyboard.press('2');
-  await see(page, 'tr', 'price', '2 child topics');
+  await see(page, 'tr', 'price', '2 topics below');
   await see(page, 'section', 'TPCOUNT', `${qm.mqsc('DISPLAY PUBSUB ALL').match(/TPCOUNT\((\d+)/)?.[1]} topics`);
   await page.keyboard.press('/');
   await enter('price');
-  await see(page, 'tr', 'old', /In (2\d|30) min/);
-  await see(page, 'tr', "farmer's", 'Topic object FRUIT', 'Retained publication', '1 subscription');
+  await see(page, 'tr', 'old', /removed in (2\d|30)m/);
+  const reasons = ['topic object FRUIT', 'retained publication', "durable subscription 'watch' to 'price/farmer's/+'"];
+  await see(page, 'tr', "farmer's", ...reasons);
   await tabTo('td a');
   await enter();
-  await see(page, 'h2', 'Why this topic is in use');
+  await see(page, 'section', 'Why this topic is in use', `Kept by ${reasons.join(', ')}`);
   qm.mqsc('ALTER QMGR TREELIFE(0)');
   for (const label of ['Delete subscription', 'Clear publication', 'Delete topic object']) {
     await page.click(`dd button:text-is("${label}")`);

@@ -3,15 +3,16 @@ import { get, queryString } from './api.js';
 import { chart } from './chart.js';
 import { closeConnection, commandButton, quote } from './command.js';
 import { h, update } from './dom.js';
-import { count, dateTime, duration, number } from './format.js';
+import { dateTime, duration, number } from './format.js';
 import { Pager } from './pager.js';
 import { publishButton } from './put.js';
-import { badge, card, columns, fields, form, link, searchBox, stack, table } from './widgets.js';
+import { card, columns, fields, form, link, searchBox, stack, table } from './widgets.js';
 
 /**
  * @typedef {{name: string, filter: string, durable: boolean, open: boolean}} Subscription
  * @typedef {{topic: string, children?: number, object?: string, retained?: boolean, retainedUntil?: string, publishers?: number,
- *   connections?: string[], subscribers?: number, subscriptions?: Subscription[], unused?: boolean, removeAt?: string}} Usage
+ *   connections?: string[], subscribers?: number, subscriptions?: Subscription[], unused?: boolean,
+ *   keptBy?: string[], removal?: string}} Usage
  * @typedef {{self: Usage, children: Usage[], sorted: boolean, next: string, time: number, topics: number,
  *   subscriptions: number, treeLife: number}} TopicPage
  */
@@ -35,8 +36,8 @@ export function topicsView(view) {
       update(summary, columns(chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), topic === null ? treeCard(page) : topicCard(page)));
       update(list, table('Topics', page.children, [
         [page.sorted ? 'Topic' : 'Topic (too many to sort)', u => link('topics', { topic: u.topic }, levelName(u.topic))],
-        ['Kept by', reasons],
-        ['Removal', u => removal(u, page.time)],
+        ['Kept by', u => reasons(u).map(reason => h('div', {}, reason))],
+        ['Removal', removal],
       ], 'There are no topics below this one.'));
       pager.show(page.children.length, page.next, page.self.children);
     };
@@ -53,24 +54,11 @@ function breadcrumbs(topic) {
     ...levels.flatMap((level, i) => [' / ', link('topics', { topic: levels.slice(0, i + 1).join('/') }, levelName(level))]));
 }
 
-/** @param {Usage} u */
-function reasons(u) {
-  if (u.unused) return ['Nothing'];
-  const found = [
-    u.object && badge('accent', `Topic object ${u.object}`),
-    u.retained && badge('warn', 'Retained publication'),
-    !!u.subscribers && badge('good', count(u.subscribers, 'subscription')),
-    !!u.publishers && badge('good', count(u.publishers, 'publisher')),
-    !!u.children && badge('muted', count(u.children, 'child topic')),
-  ];
-  return found.some(Boolean) ? found : ['A publication in progress'];
-}
+/** The queue manager words the reasons, for this page and for \tree in runmqsc. @param {Usage} u */
+const reasons = u => u.keptBy ?? [u.unused ? 'nothing' : 'a publication in progress'];
 
-/** @param {Usage} u @param {number} now */
-function removal(u, now) {
-  if (u.removeAt) return `In ${duration((Date.parse(u.removeAt) - now) / 1000)}, at ${dateTime(u.removeAt)}`;
-  return u.unused ? 'At the next restart, because TREELIFE is 0' : 'Not while in use';
-}
+/** @param {Usage} u */
+const removal = u => u.removal ?? 'not while in use';
 
 /** @param {TopicPage} page */
 function treeCard(page) {
@@ -95,10 +83,10 @@ const subscription = s => withCommand(`${s.filter} (${s.durable ? 'durable' : 'n
     { warning: 'The subscription is deleted, with the publications on its managed queue.' }));
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
-function topicCard({ self: u, time }) {
+function topicCard({ self: u }) {
   const publishers = u.connections?.map(id => withCommand('Open for output', id && closeConnection(id)));
   const wildcard = u.topic.split('/').some(level => level === '#' || level === '+'); // CLEAR would match other topics
-  return card(u.unused ? 'This topic is unused' : 'Why this topic is in use', fields([
+  return card(u.unused ? 'This topic is unused' : 'Why this topic is in use', h('p', { class: 'wrap' }, `Kept by ${reasons(u).join(', ')}.`), fields([
     ['Topic object', u.object && withCommand(u.object, !u.object.startsWith('SYSTEM.') &&
       commandButton('Delete topic object', `DELETE TOPIC(${quote(u.object)})`, { warning: 'The definition is deleted.' }))],
     ['Retained publication', u.retained && withCommand(u.retainedUntil ? `Expires ${dateTime(u.retainedUntil)}` : 'Never expires',
@@ -107,6 +95,6 @@ function topicCard({ self: u, time }) {
     ['Subscriptions', holders(u.subscriptions?.map(subscription), u.subscribers)],
     ['Publishers', holders(publishers, u.publishers)],
     ['Child topics', !!u.children && number(u.children)],
-    ['Removal', removal(u, time)],
+    ['Removal', removal(u)],
   ]));
 }
