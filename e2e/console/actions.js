@@ -68,16 +68,45 @@ const post = (page, path, data) => page.request.post(qm.url + path, { data, head
 /** @param {string} queue */
 const bodies = queue => qm.qmgrd('browse', [queue]).split('\n').filter(Boolean);
 
+/** Opens the group of a form's field, if it is closed. @param {Page} page @param {string} name */
+async function reveal(page, name) {
+  const field = page.locator(`[name=${name}]`);
+  await field.waitFor({ state: 'attached' });
+  if (!(await field.isVisible())) await page.click(`details:has([name=${name}]) summary`);
+  return field;
+}
+
+test('a form shows the usual attributes first, and finds the others in their groups', async () => {
+  const shown = () => admin.locator('label strong:visible').allTextContents(), usual = ['DESCR', 'MAXDEPTH', 'MAXMSGL', 'DEFPSIST', 'USAGE'];
+  await visit(admin, 'object?kind=qlocal');
+  await see(admin, 'summary', 'Triggering', 'INITQ');
+  assert.deepEqual(await shown(), usual);
+  /** @type {{name: string, define: boolean}[]} */
+  const all = await (await admin.request.get(`${qm.url}/qmgrd/attributes?kind=QLOCAL`)).json();
+  assert.deepEqual((await admin.locator('label strong').allTextContents()).sort(), all.filter(a => a.define).map(a => a.name).sort());
+  await admin.fill('main [type=search]', 'bothresh');
+  await admin.fill('[name=BOTHRESH]', '3');
+  assert.equal(await admin.locator('summary:visible').count(), 1);
+  await admin.fill('main [type=search]', '');
+  await see(admin, 'summary', 'Triggering');
+  assert.deepEqual(await shown(), [...usual, 'BOQNAME', 'BOTHRESH']); // a group with a change stays open
+  await admin.click('details[open] summary');
+  await admin.fill('[aria-label=Name]', 'GROUPED');
+  await admin.click('button.primary');
+  await see(admin, 'dialog', "DEFINE QLOCAL('GROUPED') BOTHRESH(3)");
+});
+
 test('a queue is created, altered, filled, cleared and deleted', async () => {
   await act('object?kind=qlocal', async page => {
     await page.fill('[aria-label=Name]', 'new.queue');
     await page.fill('[name=DESCR]', AWKWARD);
-    await page.selectOption('[name=SHARE]', 'NO');
+    await (await reveal(page, 'SHARE')).selectOption('NO');
     await page.click('button.primary');
   }, "DEFINE QLOCAL('new.queue') DESCR('it''s '') <img id=injected src=x>') NOSHARE", 'AMQ8006I');
   await see(admin, 'tr', 'new.queue', AWKWARD);
   const form = 'object?kind=qlocal&name=new.queue';
   await act(form, async page => {
+    await reveal(page, 'NPMCLASS');
     await see(page, 'label', 'NPMCLASS', 'survive a clean shutdown');
     await page.fill('[name=MAXDEPTH]', '7');
     await page.click('button.primary');
@@ -109,7 +138,7 @@ test('every kind of object is created, altered and deleted', async () => {
     }, 'DEFINE', /AMQ\d+I/);
     await see(admin, 'td a', keyword);
     await act(form, async page => {
-      await page.fill(`[name=${text}]`, AWKWARD);
+      await (await reveal(page, text)).fill(AWKWARD);
       await page.click('button.primary');
     }, 'ALTER', /AMQ\d+I/);
     const stored = qm.mqsc(`DISPLAY ${keyword}('${keyword}') ALL`);
@@ -118,7 +147,7 @@ test('every kind of object is created, altered and deleted', async () => {
     await act(form, press('Delete'), 'DELETE', /AMQ\d+I/);
   }
   await act('object?kind=qmgr&name=SHOP', async page => {
-    await page.fill('[name=TREELIFE]', '60');
+    await (await reveal(page, 'TREELIFE')).fill('60');
     await page.click('button.primary');
   }, 'ALTER QMGR TREELIFE(60)', 'AMQ8005I');
 });

@@ -1,5 +1,6 @@
 // The form that creates or alters an object. Its fields come from the queue manager's attribute tables.
 import { ApiError, display, get, queryString, session } from './api.js';
+import { arrange } from './attribute-groups.js';
 import { commandButton, quote, runCommand } from './command.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
@@ -33,20 +34,36 @@ function field(attribute, current) {
   return { attribute, control, initial };
 }
 
+/** @param {Field} f */
+const isChanged = f => f.control.value !== f.initial;
+
 /** @param {string} head The command without attributes. @param {Field[]} fields @param {string | undefined} then */
 function submit(head, fields, then) {
-  const changed = fields.filter(f => f.control.value !== f.initial);
+  const changed = fields.filter(isChanged);
   /** @param {boolean} masked */
   const command = masked => [head, ...changed.map(f => parameter(f.attribute, masked && f.attribute.hidden ? '********' : f.control.value))].join(' ');
   ask({ title: then ? 'Create' : 'Save changes', verb: 'Run', then, run: () => runCommand(command(false)) }, h('pre', { class: 'command' }, command(true)));
 }
 
-/** @param {Field[]} fields */
-function fieldGrid(fields) {
-  const labels = fields.map(f => h('label', {}, h('strong', {}, f.attribute.name), f.control, h('small', { class: 'muted' }, f.attribute.meaning)));
+/** The usual fields, and the others in closed groups. A search opens the groups that match. @param {string} kindOrType @param {Field[]} fields */
+function fieldGroups(kindOrType, fields) {
+  const labels = new Map(fields.map(({ attribute: a, control }) =>
+    [a.name, h('label', {}, h('strong', {}, a.name), control, h('small', { class: 'muted' }, a.meaning))]));
+  /** @param {string[]} names */
+  const grid = names => h('div', { class: 'fields' }, ...names.map(name => labels.get(name)));
+  const { usual, groups } = arrange(kindOrType, [...labels.keys()]);
+  const sections = [h('section', { class: 'card', 'aria-label': 'Usual attributes' }, grid(usual)), ...groups.map(({ title, names }) =>
+    h('details', { class: 'card' }, h('summary', {}, h('strong', {}, title), h('small', { class: 'muted' }, names.join(', '))), grid(names)))];
   const match = searchBox('Find an attribute', null);
-  const apply = () => labels.forEach(label => (label.hidden = !label.textContent?.toUpperCase().includes(match.value.trim().toUpperCase())));
-  return [filters(apply, match), h('div', { class: 'card fields' }, ...labels)];
+  const apply = () => {
+    const text = match.value.trim().toUpperCase();
+    for (const label of labels.values()) label.hidden = !label.textContent?.toUpperCase().includes(text);
+    for (const section of sections) {
+      section.hidden = !section.querySelector('label:not([hidden])');
+      if (section instanceof HTMLDetailsElement) section.open = text !== '' || fields.some(f => isChanged(f) && section.contains(f.control));
+    }
+  };
+  return [filters(apply, match), ...sections];
 }
 
 /** @param {string} kind @param {string | undefined} type @param {'define' | 'alter'} use @returns {Promise<Attribute[]>} */
@@ -86,7 +103,8 @@ async function createForm(kind, chosen) {
   if (chooser) chooser.onchange = () => location.replace(`#object${queryString({ kind, type: chooser.value })}`);
   const fields = (await attributesOf(kind, type, 'define')).map(a => field(a, undefined));
   const create = () => submit(`DEFINE ${identity(kind, name.value, type)}${transport(kind)}`, fields, `#objects${queryString({ kind })}`);
-  const element = form(create, bar(chooser && h('label', {}, 'Type ', chooser), name, h('button', { class: 'primary' }, 'Create…')), ...fieldGrid(fields));
+  const element = form(create, bar(chooser && h('label', {}, 'Type ', chooser), name, h('button', { class: 'primary' }, 'Create…')),
+    ...fieldGroups(type ?? kind, fields));
   element.className = 'stack';
   return element;
 }
@@ -112,7 +130,8 @@ async function alterForm(kind, name, id, chosen) {
     then: `#objects${queryString({ kind })}`,
   });
   const save = () => submit(`ALTER ${subscription || identity(kind, name, type)}${transport(kind)}`, fields, undefined);
-  const element = form(save, bar(h('button', { class: 'primary' }, 'Save changes…'), ...controls?.(name, type) ?? [], remove), ...fieldGrid(fields));
+  const element = form(save, bar(h('button', { class: 'primary' }, 'Save changes…'), ...controls?.(name, type) ?? [], remove),
+    ...fieldGroups(type ?? kind, fields));
   element.className = 'stack';
   return element;
 }
