@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { after, afterEach, test } from 'node:test';
 import { launch, newPage, open, PASSWORD, see, submitLogin } from './browser.js';
-import { Manager, startReplicated } from './manager.js';
+import { Manager, startReplicated, waitUntil } from './manager.js';
 
 const MARKUP = '<img id=injected src=x>&amp;';
 const qm = new Manager('SHOP', '--qsg', 'QSG1'), home = `${qm.url}/console/`;
@@ -204,6 +204,39 @@ test('a dead letter on a shared queue is retried, and a selected message is move
   assert.equal(qm.qmgrd('browse', ['RESCUED']), 'two\n');
   assert.match(qm.qmgrd('browse', ['SHARED.DEAD']), /^DLH [^]*one\n$/);
   qm.mqsc('ALTER QMGR DEADQ(UNDELIVERED)');
+});
+
+test('queues are marked by their use', async () => {
+  qm.mqsc(`DEFINE QLOCAL(USE.A) BOQNAME(USE.B)\nDEFINE QLOCAL(USE.B)\nDEFINE QLOCAL(USE.C) CLUSTER(SALES)
+    DEFINE QLOCAL(USE.S) QSGDISP(SHARED) CFSTRUCT(APP)\nDEFINE QLOCAL(USE.X) USAGE(XMITQ)`);
+  await open(page, 'queues?match=USE.*&sort=name');
+  await see(page, 'tr', 'USE.X');
+  assert.deepEqual(await page.locator('[aria-label=Queues] td:first-child').allTextContents(),
+    ['USE.A', 'USE.BBackout', 'USE.CCluster', 'USE.SShared', 'USE.XTransmission']);
+  await open(page, 'queue?name=USE.B');
+  await see(page, 'p .badge', 'Backout');
+});
+
+test('a consumer on another member counts for a shared queue', async () => {
+  const member = new Manager('TILL', '--qsg', 'QSG1', '--group-lease', '300');
+  waitUntil('TILL to put to the shared queue', () => {
+    try {
+      member.putOrders('USE.S', 1);
+      return true;
+    } catch {
+      return false; // it has not joined the group yet
+    }
+  });
+  await open(page, 'queues?match=USE.S');
+  await see(page, 'tr:has(td:last-child :text-is("0"))', 'USE.S', 'No consumer');
+  const ended = member.startGetter('USE.S', '--correlid', '01'); // which leaves the message on the queue
+  await see(page, 'tr:has(.depth)', 'USE.S', 'at least 1');
+  assert.doesNotMatch(await page.innerText('[aria-label=Queues]'), /No consumer/);
+  await open(page, 'queue?name=USE.S');
+  await see(page, 'p', 'Shared', 'Open for input on 1 other member');
+  member.mqsc('ALTER QLOCAL(USE.S) GET(DISABLED)');
+  await ended;
+  await see(page, '.notice', 'No consumer');
 });
 
 test('a flow is drawn with its counts', async () => {

@@ -89,9 +89,9 @@ export class Manager {
     waitUntil(`${this.name} to end`, () => !/Running/.test(run('qmgrd', ['status', this.name])));
   }
 
-  /** Starts an application that waits for a message. @param {string} queue @returns {Promise<unknown>} Its exit code. */
-  async startGetter(queue) {
-    const [code] = await once(spawn('qmgrd', ['get', this.name, queue, '--wait', '90'], { env, stdio: 'ignore' }), 'exit');
+  /** Starts an application that waits for a message. @param {string} queue @param {string[]} flags @returns {Promise<unknown>} Its exit code. */
+  async startGetter(queue, ...flags) {
+    const [code] = await once(spawn('qmgrd', ['get', this.name, queue, '--wait', '600', ...flags], { env, stdio: 'ignore' }), 'exit');
     return code;
   }
 

@@ -76,7 +76,7 @@ type Traffic struct {
 // Traffic returns the history of the queues that a query selects now.
 func (h *QueueHistory) Traffic(m *qmgr.Manager, query QueueQuery) Traffic {
 	names := map[string]bool{}
-	for _, q := range query.matching(m, deadQueueOf(m)) {
+	for _, q := range query.matching(m.QueueMetrics(), deadQueueOf(m)) {
 		names[q.Name] = true
 	}
 	return h.sum(names)

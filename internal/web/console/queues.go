@@ -25,6 +25,12 @@ type Queue struct {
 	GetDisabled  bool   `json:"getDisabled"`
 	Transmission bool   `json:"transmission"`
 	DeadLetter   bool   `json:"deadLetter"`
+	Shared       bool   `json:"shared"`
+	Cluster      bool   `json:"cluster"`
+	Backout      bool   `json:"backout"` // a local queue names it in BOQNAME
+
+	// ConsumingMembers is the number of other members that have a shared queue open for input. Consumers covers only this one.
+	ConsumingMembers int `json:"consumingMembers"`
 }
 
 // QueueQuery selects a page of queues.
@@ -49,7 +55,9 @@ type QueuePage struct {
 // Queues returns a page of the local queues.
 func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 	deadQueue := deadQueueOf(m)
-	all := query.matching(m, deadQueue)
+	all := m.QueueMetrics()
+	backout := backoutQueues(all)
+	all = query.matching(all, deadQueue)
 	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
 	for _, q := range all {
 		page.Depth += q.Depth
@@ -68,18 +76,38 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 			Depth: q.Depth, MaxDepth: q.Max, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
 			Consumers: q.In, Producers: q.Out, Puts: q.Puts, Gets: q.Gets,
 			PutDisabled: q.Def.Get("PUT") == "DISABLED", GetDisabled: q.Def.Get("GET") == "DISABLED",
-			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: q.Name == deadQueue})
+			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: q.Name == deadQueue,
+			Shared: qmgr.IsShared(q.Def), Cluster: strings.TrimSpace(q.Def.Get("CLUSTER")+q.Def.Get("CLUSNL")) != "",
+			Backout: backout[q.Name], ConsumingMembers: consumingMembers(m, q.Def)})
 	}
 	return page
 }
 
+func backoutQueues(all []qmgr.QueueMetrics) map[string]bool {
+	names := map[string]bool{}
+	for _, q := range all {
+		names[strings.TrimSpace(q.Def.Get("BOQNAME"))] = true
+	}
+	return names
+}
+
+// consumingMembers reads this member's view of the group, so it never waits for another member.
+func consumingMembers(m *qmgr.Manager, queue *qmgr.Def) int {
+	if m.Group() == nil || !qmgr.IsShared(queue) {
+		return 0
+	}
+	_, readers := m.Group().ReaderRank(queue.Name)
+	return readers - 1 // this member is always counted
+}
+
 func deadQueueOf(m *qmgr.Manager) string { return strings.TrimSpace(m.QmgrDef().Get("DEADQ")) }
 
-func (query QueueQuery) matching(m *qmgr.Manager, deadQueue string) []qmgr.QueueMetrics {
+// matching filters all in place.
+func (query QueueQuery) matching(all []qmgr.QueueMetrics, deadQueue string) []qmgr.QueueMetrics {
 	if query.Match = strings.ToUpper(query.Match); query.Match != "" && !strings.Contains(query.Match, "*") {
 		query.Match = "*" + query.Match + "*"
 	}
-	return slices.DeleteFunc(m.QueueMetrics(), func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueue) })
+	return slices.DeleteFunc(all, func(q qmgr.QueueMetrics) bool { return !query.selects(&q, deadQueue) })
 }
 
 func (query *QueueQuery) selects(q *qmgr.QueueMetrics, deadQueue string) bool {

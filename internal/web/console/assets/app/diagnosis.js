@@ -3,6 +3,7 @@ import { get, session } from './api.js';
 import { commandButton, quote, startChannel } from './command.js';
 import { h } from './dom.js';
 import { objectLink } from './objects.js';
+import { consumers } from './queue-usage.js';
 import { loadChannels } from './topology.js';
 import { link } from './widgets.js';
 
@@ -64,7 +65,7 @@ function channelFinding(c) {
 /** @param {Queue} q @param {Channel[]} senders */
 function channelFindings(q, senders) {
   const own = senders.filter(c => c.xmitq === q.name);
-  if (!own.length && q.depth > 0 && !q.consumers) {
+  if (!own.length && q.depth > 0 && !consumers(q)) {
     return [finding('bad', 'No channel', 'No channel of this queue manager sends from this transmission queue.',
       link('object', { kind: 'channel', type: 'SDR' }, 'Create a sender…'))];
   }
@@ -77,7 +78,7 @@ function channelFindings(q, senders) {
 export function diagnose(q, getRate, senders) {
   const channels = senders && dependsOnChannel(q) ? channelFindings(q, senders) : [];
   const waiting = q.depth > 0 && !q.deadLetter && !STATE_QUEUES.includes(q.name) && !channels.length;
-  const unread = waiting && !q.consumers && !getRate, full = q.depth >= q.maxDepth;
+  const unread = waiting && !consumers(q) && !getRate, full = q.depth >= q.maxDepth;
   /** @param {string} label @param {string} attribute */
   const alter = (label, attribute) => commandButton(label, `ALTER QLOCAL(${quote(q.name)}) ${attribute}`);
   const enlarge = () => alter('Double MAXDEPTH', `MAXDEPTH(${Math.min(Math.max(2 * q.maxDepth, 1), 999999999)})`);
@@ -96,7 +97,7 @@ export function diagnose(q, getRate, senders) {
     unread && !q.transmission && finding('warn', 'No consumer', 'No application has the queue open for input.', objectLink('qlocal', q.name, 'Triggering')),
     q.uncommitted > 0 && getRate === 0 && !channels.length &&
       finding('warn', 'Uncommitted', 'Messages in an open unit of work are not available until it ends.', link('connections', { work: 'yes' }, 'Connections')),
-    waiting && q.oldestAge >= STALE_SECONDS && q.consumers > 0 &&
+    waiting && q.oldestAge >= STALE_SECONDS && consumers(q) > 0 &&
       finding('warn', 'Old messages', q.transmission ? 'The channel is slower than the puts.' : 'The consumers are slow, or select other messages.'),
   ].filter(f => f !== false);
 }

@@ -8,6 +8,7 @@ import { messageList } from './messages.js';
 import { clearQueue, objectLink } from './objects.js';
 import { Pager } from './pager.js';
 import { putButton } from './put.js';
+import { marks, readElsewhere } from './queue-usage.js';
 import { Traffic } from './traffic.js';
 import { bar, stack, table } from './widgets.js';
 
@@ -38,10 +39,11 @@ function state(view, name) {
       const q = page.queues.find(queue => queue.name === name);
       if (!q) return update(element);
       traffic.add(page);
-      const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`];
+      const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`,
+        readElsewhere(q)];
       const findings = diagnose(q, traffic.rate(q, 'gets'), senders).map(({ tone, label, cause, remedies }) =>
         h('div', { class: `notice bar ${tone}` }, h('p', { class: 'grow' }, h('strong', {}, `${label}. `), cause), ...remedies));
-      update(element, h('p', { class: 'muted' }, facts.filter(Boolean).join(' · ')), stack(...findings), traffic.charts());
+      update(element, h('p', { class: 'muted' }, ...marks(q), facts.filter(Boolean).join(' · ')), stack(...findings), traffic.charts());
     };
   });
   return element;
@@ -58,7 +60,7 @@ function handles(view, name) {
       ['User', r => r.userid],
       ['Channel', r => r.channel],
       ['Address', r => r.conname],
-    ], 'No application has the queue open.'));
+    ], 'No application on this queue manager has the queue open.'));
   });
   return stack(h('h2', {}, 'Applications'), list, pager.element);
 }

@@ -4,6 +4,7 @@ import { diagnose, loadSenders } from './diagnosis.js';
 import { h, update } from './dom.js';
 import { duration, number } from './format.js';
 import { Pager } from './pager.js';
+import { consumers, marks, readElsewhere } from './queue-usage.js';
 import { findRoutes, routeTable } from './routes.js';
 import { Traffic } from './traffic.js';
 import { badge, filters, link, queueLink, searchBox, select, stack, table } from './widgets.js';
@@ -71,13 +72,13 @@ const rateText = rate => (rate === undefined ? '–' : number(rate));
 /** @param {Queue[]} queues @param {Traffic} traffic @param {import('./topology.js').Channel[] | undefined} senders */
 function queueTable(queues, traffic, senders) {
   return table('Queues', queues, [
-    ['Queue', q => [queueLink(q.name), h('small', {}, q.description)]],
+    ['Queue', q => [queueLink(q.name), ...marks(q), h('small', {}, q.description)]],
     ['Attention', q => diagnose(q, traffic.rate(q, 'gets'), senders).map(({ tone, label }) => badge(tone, label))],
     ['Depth', q => (q.depth ? [depthMeter(q), h('span', { class: 'depth' }, number(q.depth))] : '0'), 'number'],
     ['Oldest', q => (q.depth ? duration(q.oldestAge) : '–'), 'number'],
     ['In/s', q => rateText(traffic.rate(q, 'puts')), 'number'],
     ['Out/s', q => rateText(traffic.rate(q, 'gets')), 'number'],
     ['Producers', q => number(q.producers), 'number'],
-    ['Consumers', q => number(q.consumers), 'number'],
-  ], 'No local queue matches. Shared queues are listed under Network.');
+    ['Consumers', q => h('span', { title: readElsewhere(q) }, q.consumingMembers > 0 && 'at least ', number(consumers(q))), 'number'],
+  ], 'No local queue matches.');
 }
