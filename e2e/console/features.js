@@ -120,6 +120,34 @@ test('topics say what keeps them, and the suggested commands release them', asyn
   await see(page, 'tr', "farmer's", 'Nothing', 'TREELIFE is 0');
 });
 
+test('the overview shows resources, discards and certificates', async () => {
+  qm.qmgrd('publish', ['unheard'], '1');
+  await page.keyboard.press('0');
+  await see(page, 'section', 'Memory', /\d MiB in use/, /Budget[\d.,]+ [MGT]iB/);
+  await see(page, 'section', 'Disk', /\d [MGT]iB free/);
+  await see(page, 'section', /Connections\d/, '127.0.0.1');
+  await see(page, 'section', 'Discarded messages', /no_subscriber[1-9]/);
+  await see(page, 'section', /Next expiry in \d+ days/, 'generated for HTTPS');
+  await see(page, 'section', 'Not replicated');
+});
+
+test('the overview warns of what is running out', async t => {
+  t.after(() => Promise.all(['overview', 'status'].map(name => page.unroute(`**/qmgrd/${name}`))));
+  await page.route('**/qmgrd/status', route =>
+    route.fulfill({ json: { status: 'Running', listeners: null, warnings: [MARKUP], instances: [{ host: 'a', mode: 'Active' }] } }));
+  for (const { used, full, expires, warnings } of [
+    { used: 50, full: false, expires: 29 * 86400000, warnings: ['Tight', 'Nearly full', 'Renew soon'] },
+    { used: 101, full: true, expires: -1000, warnings: ['Over budget', 'Full', 'Renew now'] },
+  ]) {
+    await page.route('**/qmgrd/overview', route => route.fulfill({ json: { time: 0, started: 0, connections: 0, discards: [],
+      memory: { used, budget: 100, tight: true }, disk: { total: 100, free: 9, log: 0, full }, certificates: [{ label: MARKUP, expires }] } }));
+    await open(page, `overview?${used}`);
+    await see(page, 'main', `${used} bytes in use`, 'Multi-instance');
+    for (const selector of ['dt', '.notice']) await see(page, selector, MARKUP);
+    await see(page, 'main', ...[...warnings, 'No standby'].map(text => new RegExp(text)));
+  }
+});
+
 test('the network picture shows channels, hierarchy, cluster and group', async () => {
   const hub = new Manager('HUB');
   qm.connect(hub, 'SALES');
@@ -150,12 +178,14 @@ test('a route through the cluster is not taken for a fault', async () => {
   assert.equal(await page.locator('[aria-label="Other queues"] .badge').count(), 0);
 });
 
-test('the network page lists the instances of a replicated queue manager', async t => {
+test('the network page and the overview list the instances of a replicated queue manager', async t => {
   const other = await newPage(browser);
   t.after(() => other.close());
   await submitLogin(other, `${await startReplicated('SAFE')}/console/#network`);
   for (const instance of ['alpha', 'beta', 'gamma']) await see(other, '[aria-label=Instances] tr', instance, '127.0.0.1', /ACTIVE|YES/);
   assert.deepEqual((await other.locator('[aria-label=Instances] td:nth-child(2)').allTextContents()).sort(), ['ACTIVE', 'REPLICA', 'REPLICA']);
+  await open(other, 'overview');
+  await see(other, 'section', /Active instance (alpha|beta|gamma)/, 'Active, in sync', 'Replica, in sync');
 });
 
 test('a chart starts with the history of the queue manager', async () => {
@@ -338,6 +368,8 @@ test('a monitoring user sees depths but no messages', async () => {
   assert.doesNotMatch(await page.innerText('main'), /order/);
   await page.keyboard.press('3');
   await see(page, '.notice', 'The picture is incomplete');
+  await page.keyboard.press('0');
+  await see(page, 'section', 'Memory', 'in use');
 });
 
 test('an expired login returns to the login page', async () => {

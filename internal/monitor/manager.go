@@ -55,6 +55,12 @@ func diskUsage(dir string) fileSystem {
 	return fileSystem{total: int64(st.Blocks) * block, used: int64(st.Blocks-st.Bfree) * block, free: int64(st.Bavail) * block}
 }
 
+// DiskSpace returns the size and the free space of a directory's file system, in bytes. Both are zero when unknown.
+func DiskSpace(dir string) (total, free int64) {
+	disk := diskUsage(dir)
+	return disk.total, disk.free
+}
+
 // freeHundredths is the free space in hundredths of a percent.
 func (f fileSystem) freeHundredths() int64 {
 	return int64(1e4 * float64(f.free) / float64(max(f.total, 1)))

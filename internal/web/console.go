@@ -18,6 +18,7 @@ func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
 			return writeAsset(w, dir, r.PathValue("file"))
 		})
 	}
+	handle("GET /qmgrd/overview", s.getOverview)
 	handle("GET /qmgrd/queues", s.getQueues)
 	handle("GET /qmgrd/queues/history", s.getQueueHistory)
 	handle("GET /qmgrd/attributes", getAttributes)

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/flow/flowdraw"
+	"github.com/qmgrd/qmgrd/internal/monitor"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/web/console"
@@ -19,6 +20,11 @@ import (
 func pageLimit(r *http.Request) (int, error) {
 	limit, err := parseInt("limit", cmp.Or(r.URL.Query().Get("limit"), "50"), 1, pubsub.PageRows)
 	return int(limit), err
+}
+
+func (s *Server) getOverview(w http.ResponseWriter, _ *http.Request) error {
+	writeJSON(w, http.StatusOK, console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace))
+	return nil
 }
 
 func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {

@@ -83,7 +83,7 @@ var Routes = []Row{
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr", "GET "+rest+"/admin/qmgr/{qm}",
 		"GET "+rest+"/admin/installation", "GET "+rest+"/admin/installation/{name}"),
 	local(row(QueueManager, auth.Connect, "POST "+rest+"/admin/action/qmgr/{qm}/mqsc")),
-	row(QueueManager, auth.Connect|auth.Display, "GET /metrics|/qmgrd/status|/qmgrd/top|/qmgrd/attributes",
+	row(QueueManager, auth.Connect|auth.Display, "GET /metrics|/qmgrd/status|/qmgrd/top|/qmgrd/attributes|/qmgrd/overview",
 		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history"),
 	row(Opened, 0, "GET|POST|DELETE "+rest+"/messaging/qmgr/{qm}/queue/{q}/message", "GET "+rest+"/messaging/qmgr/{qm}/queue/{q}/messagelist",
 		"POST "+rest+"/messaging/qmgr/{qm}/topic/{topic}/message", "GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data",

@@ -11,6 +11,7 @@ import { mqscView } from './mqsc.js';
 import { networkView } from './network.js';
 import { objectView } from './object.js';
 import { objectsView } from './objects.js';
+import { overviewView } from './overview.js';
 import { queueView } from './queue.js';
 import { queuesView } from './queues.js';
 import { topicsView } from './topics.js';
@@ -19,6 +20,7 @@ import { button } from './widgets.js';
 
 /** @type {{label: string, views: Record<string, (view: View) => void>}[]} A tab opens its first view. */
 const sections = [
+  { label: 'Overview', views: { overview: overviewView } },
   { label: 'Queues', views: { queues: queuesView, queue: queueView, message: messageView } },
   { label: 'Topics', views: { topics: topicsView } },
   { label: 'Network', views: { network: networkView } },
@@ -30,7 +32,7 @@ const sections = [
   { label: 'Authorities', views: { authorities: authoritiesView } },
 ];
 const tabs = sections.map(({ label, views }, i) =>
-  h('a', { href: `#${Object.keys(views)[0]}`, 'data-key': i + 1, title: `Shortcut: ${i + 1}` }, label));
+  h('a', { href: `#${Object.keys(views)[0]}`, 'data-key': i, title: `Shortcut: ${i}` }, label));
 let view = new View('', new URLSearchParams());
 
 function navigate() {
