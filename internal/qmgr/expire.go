@@ -33,6 +33,9 @@ func (m *Manager) expireTick() {
 	x.busy.Add(1)
 	x.mu.Unlock()
 	m.expireAll()
+	for _, o := range m.localQueues() {
+		o.Queue.trim()
+	}
 	m.warnLongUnits()
 	x.busy.Done()
 	x.mu.Lock()

@@ -21,6 +21,7 @@ type Queue struct {
 	cfg atomic.Pointer[queueCfg]
 
 	observer atomic.Pointer[CommitObserver]
+	watched  *watchedQueue
 
 	shared *sharedIndex // nil unless QSGDISP(SHARED)
 
@@ -99,6 +100,7 @@ const expireBatch = 256
 
 func newQueue(m *Manager, o *Object, qid store.QID) *Queue {
 	q := &Queue{m: m, obj: o, qid: qid, nextSeq: 1, queueRun: resting}
+	q.watched = newWatchedQueue(q)
 	q.shared = newSharedIndex(q)
 	q.cfg.Store(m.cfgs.of(o.Def()))
 	m.noteInitQ(q.cfg.Load())
@@ -358,6 +360,15 @@ func (l *list) start(q *Queue) uint32 {
 	return s
 }
 
+// trim frees the memory that a past backlog has left in the index.
+func (q *Queue) trim() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.slab.trim() {
+		q.byMsg, q.byCor = nil, nil
+	}
+}
+
 func (q *Queue) depthLocked() int { return q.slab.used - q.got }
 
 // depth is CURDEPTH: committed and uncommitted puts, without what units of work have taken.
@@ -427,6 +438,7 @@ func (q *Queue) deletedLocked() {
 		}
 		return true
 	})
+	q.watched.queueDeleted()
 }
 
 // each walks all entries in delivery order until fn says false; fn may unlink the entry.

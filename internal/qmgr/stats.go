@@ -8,28 +8,6 @@ import (
 
 // What the core reports to package statistics.
 
-// watchedQueue implements statistics.Queue.
-type watchedQueue struct{ *Queue }
-
-func (w watchedQueue) Name() string { return w.obj.Name }
-func (w watchedQueue) Def() *Def    { return w.obj.Def() }
-
-func (w watchedQueue) Monitoring() (statQ, acctQ string) {
-	cfg := &w.cfg.Load().watch
-	return cfg.statQ, cfg.acctQ
-}
-
-func (w watchedQueue) DepthRange() (low, high int) {
-	q := w.Queue
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	seen := &q.use().watch
-	d := q.depthLocked()
-	low, high = min(seen.statLow, d), max(seen.statHigh, d)
-	seen.statLow, seen.statHigh = d, d
-	return low, high
-}
-
 // application describes the connection for accounting. It returns nil for the queue manager's own.
 func (c *Conn) application() *statistics.Application {
 	if c.opt.Internal {
@@ -44,13 +22,13 @@ func (c *Conn) count(q *Queue, call *statistics.Call) {
 	if q == nil {
 		c.m.statistics.Count(c.app, nil, call)
 	} else {
-		c.m.statistics.Count(c.app, watchedQueue{q}, call)
+		c.m.statistics.Count(c.app, q.watched, call)
 	}
 }
 
 // countRemoved counts messages that expired or were purged.
 func (q *Queue) countRemoved(kind statistics.Kind, n int) {
-	q.m.statistics.Count(nil, watchedQueue{q}, &statistics.Call{Kind: kind, Messages: n})
+	q.m.statistics.Count(nil, q.watched, &statistics.Call{Kind: kind, Messages: n})
 }
 
 // putDone counts MQPUT and MQPUT1, and raises the event that a failure causes.

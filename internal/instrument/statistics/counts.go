@@ -69,12 +69,17 @@ const objectKinds = 13
 type counts struct {
 	opens, closes, inqs, sets                         [objectKinds]int32
 	opensFailed, closesFailed, inqsFailed, setsFailed [objectKinds]int32
-	puts, put1s, gets, browses                        [2]int32
-	putBytes, getBytes, browseBytes                   [2]int64
-	putsFailed, put1sFailed, getsFailed, browsFailed  int32
 	commits, commitsFailed, backouts                  int32
 	conns, discs, breaks, connsMax                    int32
-	expired, purged                                   int32
+	messageCounts
+}
+
+// messageCounts are the counters that a queue has too.
+type messageCounts struct {
+	puts, put1s, gets, browses                       [2]int32
+	putBytes, getBytes, browseBytes                  [2]int64
+	putsFailed, put1sFailed, getsFailed, browsFailed int32
+	expired, purged                                  int32
 }
 
 func (c *counts) add(call *Call) {
@@ -91,14 +96,6 @@ func (c *counts) add(call *Call) {
 		tally(&c.inqs[t], &c.inqsFailed[t], call.Failed)
 	case Set:
 		tally(&c.sets[t], &c.setsFailed[t], call.Failed)
-	case Put:
-		moved(call, &c.puts, &c.putsFailed, &c.putBytes)
-	case Put1:
-		moved(call, &c.put1s, &c.put1sFailed, &c.putBytes)
-	case Get:
-		moved(call, &c.gets, &c.getsFailed, &c.getBytes)
-	case Browse:
-		moved(call, &c.browses, &c.browsFailed, &c.browseBytes)
 	case Commit:
 		tally(&c.commits, &c.commitsFailed, call.Failed)
 	case Backout:
@@ -109,6 +106,21 @@ func (c *counts) add(call *Call) {
 		c.discs++
 	case Break:
 		c.breaks++
+	default:
+		c.messageCounts.add(call)
+	}
+}
+
+func (c *messageCounts) add(call *Call) {
+	switch call.Kind {
+	case Put:
+		moved(call, &c.puts, &c.putsFailed, &c.putBytes)
+	case Put1:
+		moved(call, &c.put1s, &c.put1sFailed, &c.putBytes)
+	case Get:
+		moved(call, &c.gets, &c.getsFailed, &c.getBytes)
+	case Browse:
+		moved(call, &c.browses, &c.browsFailed, &c.browseBytes)
 	case Expire:
 		c.expired += int32(call.Messages)
 	case Purge:
@@ -148,7 +160,8 @@ func (s *sizes) add(call *Call, first bool) {
 
 // queueCounts are those of one queue.
 type queueCounts struct {
-	counts
+	messageCounts
+	opens, closes    int32
 	put, get, browse sizes
 	timeSum          [2]int64 // microseconds on the queue, of the messages got
 	timeMin, timeMax [2]int64
@@ -156,11 +169,19 @@ type queueCounts struct {
 }
 
 func (c *queueCounts) add(call *Call) {
-	c.counts.add(call)
+	c.messageCounts.add(call)
 	if call.Failed {
 		return
 	}
 	switch call.Kind {
+	case Open:
+		if call.ObjectType == mqi.MQOT_Q {
+			c.opens++
+		}
+	case Close:
+		if call.ObjectType == mqi.MQOT_Q {
+			c.closes++
+		}
 	case Put, Put1:
 		c.put.add(call, c.puts[call.class()]+c.put1s[call.class()] == 1)
 	case Browse:

@@ -79,7 +79,7 @@ func (c *counts) params(conns bool) []mqi.CFParam {
 }
 
 // moves are the counters of messages.
-func (c *counts) moves() []mqi.CFParam {
+func (c *messageCounts) moves() []mqi.CFParam {
 	return []mqi.CFParam{
 		pair(mqi.MQIAMO_PUTS, c.puts), mqi.CFInt(mqi.MQIAMO_PUTS_FAILED, c.putsFailed),
 		pair(mqi.MQIAMO_PUT1S, c.put1s), mqi.CFInt(mqi.MQIAMO_PUT1S_FAILED, c.put1sFailed),
@@ -124,8 +124,7 @@ func accountingOf(q Queue, c *queueCounts) mqi.CFParam {
 	}
 	stamp(mqi.MQCAMO_OPEN_DATE, mqi.MQCAMO_OPEN_TIME, c.opened)
 	stamp(mqi.MQCAMO_CLOSE_DATE, mqi.MQCAMO_CLOSE_TIME, c.closed)
-	q0 := mqi.MQOT_Q
-	p = append(p, mqi.CFInt(mqi.MQIAMO_OPENS, c.opens[q0]), mqi.CFInt(mqi.MQIAMO_CLOSES, c.closes[q0]))
+	p = append(p, mqi.CFInt(mqi.MQIAMO_OPENS, c.opens), mqi.CFInt(mqi.MQIAMO_CLOSES, c.closes))
 	p = append(p, c.moves()...)
 	p = append(p, pair(mqi.MQIAMO_PUT_MIN_BYTES, c.put.min), pair(mqi.MQIAMO_PUT_MAX_BYTES, c.put.max),
 		pair(mqi.MQIAMO_GET_MIN_BYTES, c.get.min), pair(mqi.MQIAMO_GET_MAX_BYTES, c.get.max),
