@@ -17,7 +17,7 @@ var layers = []struct {
 }{
 	{0, "internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/testtier internal/memory/buffers internal/memory/membudget internal/textfile"},
 	{1, "internal/stagger internal/systemd internal/amqp/codec internal/channel/route internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
-	{2, "internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
+	{2, "internal/qmgr/index internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
 	{3, "internal/memory/spool internal/auth/tlsconfig internal/auth/directory internal/auth/token internal/qmgr internal/replica"},
 	{4, "internal/channel/tracer internal/auth/audit internal/web/console internal/flow/flowdraw internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/topicroute"},
 	{5, "internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
@@ -29,6 +29,7 @@ var layers = []struct {
 // within holds the arrows inside one layer: L1's, fakes to what they stand for, and those ARCHITECTURE.md names.
 var within = map[string]string{
 	"internal/pubsub/retain": "internal/pubsub internal/store",
+	"internal/qmgr/index":    "internal/store",
 	"internal/mqsc":          "internal/attr internal/mqi",
 	"internal/objdef":        "internal/attr internal/mqi",
 	"internal/msghead":       "internal/mqi",
@@ -49,9 +50,10 @@ var within = map[string]string{
 
 // barred is what a package must not import although its layer would allow it.
 var barred = map[string]string{
-	"internal/client": "internal/qmgr internal/store internal/web",
-	"internal/libmqm": "internal/qmgr internal/store internal/web internal/daemon",
-	"cmd/runmqsc":     "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq",
+	"internal/qmgr/index": "internal/clock internal/vfs internal/invariants internal/obs",
+	"internal/client":     "internal/qmgr internal/store internal/web",
+	"internal/libmqm":     "internal/qmgr internal/store internal/web internal/daemon",
+	"cmd/runmqsc":         "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq",
 }
 
 // only names third-party modules that one part of the tree alone may import.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // A client may be sent messages before its application asks for them. With the client, those that it has not asked for are lost, so
@@ -25,8 +26,8 @@ const (
 	spareAll // of a get in a unit of work: the commit of one message would take those behind it along
 )
 
-func (s sparing) holds(flags uint16) bool {
-	return s == spareAll || s == sparePersistent && flags&(fPersistent|fUnlogged) != 0
+func (s sparing) holds(e index.Entry) bool {
+	return s == spareAll || s == sparePersistent && e.Persistent()
 }
 
 // GetAhead is Get for a caller for whom nobody waits: a message that must not be lost ends it with ErrHeld.

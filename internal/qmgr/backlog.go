@@ -20,24 +20,6 @@ func (m *Manager) Backlog(queue string, correlID mqi.ID) (b Backlog) {
 	q, hash := o.Queue, msghead.HashID(&correlID)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	index := q.indexFor(&match{byCor: true})
-	for p := range uint8(len(q.lists)) {
-		slot := q.lists[p].head
-		if index != nil && slot != 0 {
-			slot = index.head[index.bucket(hash, p)]
-		}
-		for slot != 0 {
-			e := q.slab.at(slot)
-			if e.prio == p && e.cid == hash && e.flags&unserved == 0 {
-				b.Messages++
-				b.Checksum += uint64(e.seq)
-			}
-			if index != nil {
-				slot = index.next[slot]
-			} else {
-				slot = e.next
-			}
-		}
-	}
+	b.Messages, b.Checksum = q.msgs.Backlog(hash)
 	return b
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 func benchPutGet(b *testing.B, r *rig, change ...func(*mqi.MD)) {
@@ -90,11 +91,11 @@ func BenchmarkGetByCorrelID(b *testing.B) {
 // BenchmarkEntry reports what a message costs in the queue's own memory: one that stands alone, and one of a group of ten.
 func BenchmarkEntry(b *testing.B) {
 	const n = 200000
-	for name, of := range map[string]func(i int) *part{
-		"alone": func(int) *part { return nil },
-		"group": func(i int) *part {
-			p := part{seq: int32(i%10 + 1), flags: groupMsg}
-			binary.BigEndian.PutUint32(p.group[:], uint32(i/10))
+	for name, of := range map[string]func(i int) *index.Part{
+		"alone": func(int) *index.Part { return nil },
+		"group": func(i int) *index.Part {
+			p := index.Part{Seq: int32(i%10 + 1), Flags: groupMsg}
+			binary.BigEndian.PutUint32(p.Group[:], uint32(i/10))
 			return &p
 		},
 	} {

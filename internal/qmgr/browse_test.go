@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 func browseRig(t *testing.T, texts ...string) (*rig, Handle) {
@@ -268,15 +269,18 @@ func TestBrowseByIdentifierGoesOn(t *testing.T) {
 		return err
 	}
 	wantRC(t, browse(mqi.MQGMO_BROWSE_FIRST), 0)
-	q := r.m.Lookup(ClassQueue, "Q").Queue
 	for range many - 1 {
-		// Hide the start of the cursor's chain, so that a browse that started there again would miss the rest.
-		head := &q.byCor.head[q.byCor.bucketOf(r.c.handles[h].cur.slot)]
-		first := *head
-		*head = 0
-		err := browse(mqi.MQGMO_BROWSE_NEXT)
-		*head = first
-		wantRC(t, err, 0)
+		wantRC(t, browse(mqi.MQGMO_BROWSE_NEXT), 0)
+	}
+	g := getting{}
+	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+	gmo.Options = mqi.MQGMO_BROWSE_NEXT
+	_, err := g.validate(r.c, r.c.handles[h], &md, &gmo, 100)
+	wantRC(t, err, 0)
+	s := index.Search{Reader: &g.h.reader, Match: &g.match.Match}
+	g.q.under(func() { g.locate(&s) })
+	if _, cursor := g.h.reader.Cursor(); cursor == 0 || s.From != cursor {
+		t.Errorf("the search starts at slot %d, but the cursor is at %d", s.From, cursor)
 	}
 	wantRC(t, browse(mqi.MQGMO_BROWSE_NEXT), mqi.MQRC_NO_MSG_AVAILABLE)
 }

@@ -16,17 +16,17 @@ func (g *getting) setAside(f *found, cause error) {
 	first := false
 	g.q.under(func() {
 		for _, x := range f.all() {
-			if !g.q.slab.valid(x.slot, x.e.seq) {
+			if !g.q.msgs.Holds(x.slot, x.e.Seq) {
 				continue
 			}
 			// Of several segments any may be the bad one: together they are no message any more.
-			e := g.q.slab.at(x.slot)
-			first = first || e.flags&fDamaged == 0
-			e.flags |= fDamaged
+			e := g.q.msgs.At(x.slot)
+			first = first || !e.Damaged()
+			g.q.msgs.SetDamaged(x.slot)
 		}
 	})
 	if first {
-		g.c.m.opt.Log.Error().Str(obs.FieldAMQ, msgDamaged).Str("queue", g.q.obj.Name).Uint64("number", uint64(f.e.seq)).Err(cause).
+		g.c.m.opt.Log.Error().Str(obs.FieldAMQ, msgDamaged).Str("queue", g.q.obj.Name).Uint64("number", uint64(f.e.Seq)).Err(cause).
 			Msgf("a message on queue %s is damaged and is skipped; later messages are still delivered", g.q.obj.Name)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -126,8 +127,8 @@ func (m *Manager) findDelayed() {
 	q := o.Queue
 	var all []delayed
 	q.under(func() {
-		q.each(func(slot uint32, e *entry) bool {
-			all = append(all, delayed{slot: slot, seq: e.seq})
+		q.msgs.Each(func(slot uint32, e index.Entry) bool {
+			all = append(all, delayed{slot: slot, seq: e.Seq})
 			return true
 		})
 	})
@@ -194,9 +195,9 @@ func (m *Manager) ready(list []delayed) []delayed {
 	defer q.mu.Unlock()
 	for _, x := range list {
 		switch {
-		case !q.slab.valid(x.slot, x.seq):
-		case q.slab.at(x.slot).flags&fDamaged != 0:
-		case q.slab.at(x.slot).flags&(hidden|fLocked) != 0:
+		case !q.msgs.Holds(x.slot, x.seq):
+		case q.msgs.At(x.slot).Damaged():
+		case q.msgs.At(x.slot).Hidden(), q.msgs.At(x.slot).Locked():
 			x.due = soon
 			m.delay.add(x)
 		default:
@@ -208,7 +209,7 @@ func (m *Manager) ready(list []delayed) []delayed {
 
 // holds reports whether the message has not left the queue.
 func (q *Queue) holds(x delayed) (there bool) {
-	q.under(func() { there = q.slab.valid(x.slot, x.seq) })
+	q.under(func() { there = q.msgs.Holds(x.slot, x.seq) })
 	return there
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -170,7 +171,7 @@ func (q *Queue) readyToDelete(purge bool) mqi.RC {
 	switch {
 	case q.dead:
 		return mqi.MQRC_Q_DELETED
-	case q.uncom > 0, !purge && q.slab.used > 0:
+	case q.msgs.Uncommitted() > 0, !purge && q.msgs.Len() > 0:
 		return mqi.MQRC_Q_NOT_EMPTY
 	}
 	q.dead = true
@@ -193,9 +194,9 @@ func (m *Manager) dropDynamic(ctx context.Context, q *Queue) error {
 	}
 	var tx store.Tx // it has no record to drop: its messages are removed one by one, without a sync
 	q.under(func() {
-		q.each(func(_ uint32, e *entry) bool {
-			if e.flags&hidden == 0 {
-				tx.Remove(q.qid, e.seq, e.flags&fPersistent != 0)
+		q.msgs.Each(func(_ uint32, e index.Entry) bool {
+			if !e.Hidden() {
+				tx.Remove(q.qid, e.Seq, e.Logged())
 			}
 			return true
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -66,7 +67,7 @@ func (m *Manager) expireAll() {
 			continue
 		}
 		for more := true; more; {
-			var dead []deadMsg
+			var dead []index.Expired
 			dead, more = q.expired(now, fresh)
 			fresh = false
 			if err := m.discard(q, dead); err != nil {
@@ -78,57 +79,15 @@ func (m *Manager) expireAll() {
 	}
 }
 
-// scanBatch bounds how many entries one hold of a queue's lock looks at.
-const scanBatch = 4096
-
-// sooner is the earlier of two times of expiry, of which 0 is none.
-func sooner(a, b int64) int64 {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
-}
-
-// expired condemns expired messages, looking at a bounded number of entries. more says that the scan is to go on; fresh
-// begins it. The scan's place is the entry it looked at last, and moves back when that one leaves, so that it never
-// walks twice over what stays.
-func (q *Queue) expired(now int64, fresh bool) (dead []deadMsg, more bool) {
+// expired runs one step of the scan for expired messages.
+func (q *Queue) expired(now int64, fresh bool) (dead []index.Expired, more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if fresh {
-		if q.soonest == 0 || q.soonest > now {
-			return nil, false
-		}
-		q.scanning, q.scanMin, q.scanPrio, q.scanSlot = true, 0, int8(len(q.lists)-1), 0
-	}
-	for n := 0; q.scanPrio >= 0; {
-		s := q.lists[q.scanPrio].head
-		if q.scanSlot != 0 {
-			s = q.slab.at(q.scanSlot).next
-		}
-		for ; s != 0; s = q.slab.at(s).next {
-			if n >= scanBatch || len(dead) >= expireBatch {
-				return dead, true
-			}
-			n++
-			q.scanSlot = s
-			switch e := q.slab.at(s); {
-			case e.expire == 0:
-			case e.expire <= now && e.flags&(hidden|fLocked) == 0:
-				q.condemn(s, &dead)
-			default:
-				q.scanMin = sooner(q.scanMin, e.expire)
-			}
-		}
-		q.scanPrio--
-		q.scanSlot = 0
-	}
-	q.scanning, q.soonest = false, q.scanMin
-	return dead, false
+	return q.msgs.ScanExpired(now, fresh)
 }
 
 // discard removes condemned messages, with the expiration reports they asked for. On failure they come back.
-func (m *Manager) discard(q *Queue, dead []deadMsg) error {
+func (m *Manager) discard(q *Queue, dead []index.Expired) error {
 	if len(dead) == 0 {
 		return nil
 	}
@@ -137,15 +96,15 @@ func (m *Manager) discard(q *Queue, dead []deadMsg) error {
 	var reports []*report
 	q.under(func() {
 		for _, d := range dead {
-			q.take(d.slot, 0)
-			u.get(getRef{q: q, slot: d.slot, seq: d.seq, pers: d.pers})
+			q.msgs.Take(d.Slot, 0)
+			u.get(getRef{q: q, slot: d.Slot, seq: d.Seq, pers: d.Logged})
 		}
 	})
 	for _, d := range dead {
-		if !d.rep {
+		if !d.Report {
 			continue
 		}
-		rec, err := q.read(d.slot, d.seq)
+		rec, err := q.read(d.Slot, d.Seq)
 		if err == nil {
 			if h, err := msghead.Decode(rec.Head); err == nil {
 				reports = append(reports, expiryReports(m, h, rec.Body)...)

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // The scan for expired messages goes on where it was, however many stay before that place, holds the lock for a bounded
 // number of entries, and remembers the next time of expiry, that of messages put meanwhile too.
 func TestExpiryScan(t *testing.T) {
-	const live, over = 3 * scanBatch, 10 * expireBatch
+	const live, over = 3 * index.ScanBatch, 10 * index.ExpireBatch
 	r := newPSRig(t)
 	r.ok("DEFINE QLOCAL(Q) MAXDEPTH(999999)")
 	h := openFor(t, r.c, "Q", inOut)
@@ -30,24 +31,24 @@ func TestExpiryScan(t *testing.T) {
 	now := start.Add(5 * time.Second).UnixMilli()
 	holds, fresh := 0, true
 	for more := true; more; holds++ {
-		var dead []deadMsg
+		var dead []index.Expired
 		dead, more = q.expired(now, fresh)
-		if fresh = false; len(dead) > expireBatch {
+		if fresh = false; len(dead) > index.ExpireBatch {
 			t.Fatalf("%d condemned at once", len(dead))
 		}
 		wantRC(t, r.m.discard(q, dead), 0)
 		if holds == 0 {
 			put(9, 20) // before the place of the scan
 		}
-		if holds > live/scanBatch+over/expireBatch+2 {
+		if holds > live/index.ScanBatch+over/index.ExpireBatch+2 {
 			t.Fatal("the scan does not go on where it was")
 		}
 	}
 	if d := q.depth(); d != live+1 {
 		t.Errorf("%d messages are left, not %d", d, live+1)
 	}
-	if want := start.Add(2 * time.Second).UnixMilli(); q.soonest != want {
-		t.Errorf("next expiry %d, not %d", q.soonest, want)
+	if want := start.Add(2 * time.Second).UnixMilli(); q.msgs.NextExpiry() != want {
+		t.Errorf("next expiry %d, not %d", q.msgs.NextExpiry(), want)
 	}
 }
 
@@ -95,14 +96,14 @@ func TestDiscardingEnds(t *testing.T) {
 			r := newPSRig(t)
 			r.ok("DEFINE QLOCAL(Q) MAXDEPTH(999999)")
 			h := openFor(t, r.c, "Q", inOut)
-			for range 3 * expireBatch {
+			for range 3 * index.ExpireBatch {
 				_, err := tryPut(r.c, h, "x", 0, func(md *mqi.MD) { md.Expiry = 10 })
 				wantRC(t, err, 0)
 			}
 			r.clk.Advance(5 * time.Second)
 			wantRC(t, get(r.c, h), mqi.MQRC_CONNECTION_BROKEN)
-			if d := r.m.Lookup(ClassQueue, "Q").Queue.depth(); d != 2*expireBatch {
-				t.Errorf("%d messages are left, want %d", d, 2*expireBatch)
+			if d := r.m.Lookup(ClassQueue, "Q").Queue.depth(); d != 2*index.ExpireBatch {
+				t.Errorf("%d messages are left, want %d", d, 2*index.ExpireBatch)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // The path of a get. validate runs once. find chooses a message or waits for one, and fetch passes it through read,
@@ -29,16 +30,16 @@ type getting struct {
 	until                   time.Time // end of the wait; zero: for ever
 	wantCCSID, wantEncoding int32
 	missedSlot              uint32
-	seen                    uint64     // Queue.served when the search from the start began
-	passes                  int        // searches from the start
-	msg                     readMsg    // that was read last, and
-	out                     shaped     // how it is given
-	handle                  *msgHandle // gets the properties
-	markUntil               int64      // end of the cooperative mark that a browse makes
-	parked                  *Waiting   // how it waits; nil: in its goroutine
-	matching                match      // what match points to
-	spare, later            sparing    // what it leaves to others, and what when it waits on behind a message that it was handed
-	missed                  place      // a message whose hash fitted but whose identifiers did not: go on behind it
+	seen                    uint64      // Queue.served when the search from the start began
+	passes                  int         // searches from the start
+	msg                     readMsg     // that was read last, and
+	out                     shaped      // how it is given
+	handle                  *msgHandle  // gets the properties
+	markUntil               int64       // end of the cooperative mark that a browse makes
+	parked                  *Waiting    // how it waits; nil: in its goroutine
+	matching                match       // what match points to
+	spare, later            sparing     // what it leaves to others, and what when it waits on behind a message that it was handed
+	missed                  index.Place // a message whose hash fitted but whose identifiers did not: go on behind it
 
 	// The state of one fetch.
 	fits     bool   // the caller's buffer is large enough, or truncation is accepted
@@ -191,7 +192,7 @@ func (g *getting) read(f *found) error {
 
 // admit decides whether the caller may have the message, and if so claims it or moves the browse cursor to it.
 func (g *getting) admit(f *found) error {
-	if g.spare.holds(f.e.flags) {
+	if g.spare.holds(f.e) {
 		return ErrHeld
 	}
 	switch g.fits = !g.tooSmall(len(g.shape(g.msg.head, g.msg.body).data)); {
@@ -210,7 +211,7 @@ func (g *getting) stage(f *found) error {
 	m := g.c.m
 	reports := m.deliveryReports(g.msg.head, g.msg.body)
 	n := 1 + len(f.more) + len(reports)
-	if n == 1 && f.e.flags&fPersistent == 0 && !g.inWork(f.persistent()) && g.q.shared == nil && !g.q.observed() {
+	if n == 1 && !f.e.Logged() && !g.inWork(f.persistent()) && g.q.shared == nil && !g.q.observed() {
 		events := g.takeParts(f)
 		g.volatile = true
 		m.afterGet(g.q, &events)
@@ -264,7 +265,7 @@ func (g *getting) deliver(f *found, fits bool) ([]byte, int, error) {
 func (g *getting) release(f *found) {
 	if g.volatile {
 		g.alone = &uow{}
-		g.alone.get(getRef{q: g.q, slot: f.slot, seq: f.e.seq})
+		g.alone.get(getRef{q: g.q, slot: f.slot, seq: f.e.Seq})
 	}
 	if g.alone != nil {
 		g.c.m.leftover(g.alone)

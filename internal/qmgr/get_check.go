@@ -87,17 +87,17 @@ func (h *handle) unmark(gmo *mqi.GMO) (done bool, warn, fail mqi.RC) {
 	var slot uint32
 	if gmo.Version >= 3 && gmo.MatchOptions&mqi.MQMO_MATCH_MSG_TOKEN != 0 {
 		s, seq := splitToken(gmo.MsgToken, q.qid)
-		if slot = s; !q.slab.valid(s, seq) {
+		if slot = s; !q.msgs.Holds(s, seq) {
 			return true, 0, mqi.MQRC_NO_MSG_AVAILABLE
 		}
-	} else if slot = q.underCursor(h, h.conn.m.opt.Clock.Now().UnixMilli()); slot == 0 {
+	} else if slot = q.msgs.UnderCursor(&h.reader, h.conn.m.opt.Clock.Now().UnixMilli()); slot == 0 {
 		return true, 0, mqi.MQRC_NO_MSG_UNDER_CURSOR
 	}
 	if o&mqi.MQGMO_UNMARK_BROWSE_HANDLE != 0 {
-		delete(h.marks, slot)
+		q.msgs.Unmark(&h.reader, slot)
 	}
 	if o&mqi.MQGMO_UNMARK_BROWSE_CO_OP != 0 {
-		q.unmarkCoop(slot)
+		q.msgs.UnmarkCoop(slot)
 	}
 	q.wait.endIf(func(w *waiter) bool { return w.kind == waitBrowse }, waitResult{look: true})
 	return true, 0, 0
@@ -124,18 +124,19 @@ func (g *getting) prepare() mqi.RC {
 	if o&(mqi.MQGMO_MSG_UNDER_CURSOR|mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR) != 0 {
 		*t = match{} // the cursor decides alone
 	} else {
-		t.unmarked = o&mqi.MQGMO_UNMARKED_BROWSE_MSG != 0
+		t.Unmarked = o&mqi.MQGMO_UNMARKED_BROWSE_MSG != 0
 		t.sel = h.sel
-		t.whole = o&mqi.MQGMO_ALL_MSGS_AVAILABLE != 0
-		t.wholeMsg = o&(mqi.MQGMO_ALL_SEGMENTS_AVAILABLE|mqi.MQGMO_ALL_MSGS_AVAILABLE) != 0
+		t.WholeGroup = o&mqi.MQGMO_ALL_MSGS_AVAILABLE != 0
+		t.WholeMsg = o&(mqi.MQGMO_ALL_SEGMENTS_AVAILABLE|mqi.MQGMO_ALL_MSGS_AVAILABLE) != 0
 		if logical {
 			t.logical = h.logicalPlace(o)
+			t.Logical = &t.logical.GroupPosition
 			if t.logical.contradicts(t) {
 				return mqi.MQRC_MATCH_OPTIONS_ERROR
 			}
 		}
 	}
-	t.complete = o&mqi.MQGMO_COMPLETE_MSG != 0
+	t.Complete = o&mqi.MQGMO_COMPLETE_MSG != 0
 	g.match = t
 	return 0
 }
@@ -145,7 +146,7 @@ func (g *getting) checkUOW() mqi.RC {
 	o := g.gmo.Options
 	l := g.match.logical
 	switch {
-	case !g.browse && l != nil && l.inside() && l.sync != g.inWork(l.pers == mqi.MQPER_PERSISTENT):
+	case !g.browse && l != nil && l.Inside() && l.sync != g.inWork(l.pers == mqi.MQPER_PERSISTENT):
 		return mqi.MQRC_INCONSISTENT_UOW
 	case g.browse || o&(mqi.MQGMO_SYNCPOINT|mqi.MQGMO_SYNCPOINT_IF_PERSISTENT) == 0:
 		return 0

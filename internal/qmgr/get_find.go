@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // The find stage of a get: searching the queue under its lock.
@@ -18,7 +19,7 @@ const maxPasses = 100
 // found is a message chosen under the queue's lock.
 type found struct {
 	slot    uint32
-	e       entry
+	e       index.Entry
 	claimed bool     // hidden from others, together with more
 	more    []*found // COMPLETE_MSG: the segments that follow
 	self    [1]*found
@@ -35,10 +36,10 @@ func (f *found) all() []*found {
 	return append([]*found{f}, f.more...)
 }
 
-func (f *found) persistent() bool { return f.e.flags&(fPersistent|fUnlogged) != 0 }
+func (f *found) persistent() bool { return f.e.Persistent() }
 
 // uncommitted reports whether the getter's own unit of work has put this part.
-func (f *found) uncommitted() bool { return f.e.flags&fUncommitted != 0 }
+func (f *found) uncommitted() bool { return f.e.Uncommitted() }
 
 func (f *found) anyUncommitted() bool {
 	return f.uncommitted() || slices.ContainsFunc(f.more, (*found).uncommitted)
@@ -46,9 +47,9 @@ func (f *found) anyUncommitted() bool {
 
 // size is how long the message is as the queue knows it.
 func (f *found) size() int {
-	n := int(f.e.size)
+	n := int(f.e.Size)
 	for _, x := range f.more {
-		n += int(x.e.size)
+		n += int(x.e.Size)
 	}
 	return n
 }
@@ -57,13 +58,13 @@ func (f *found) size() int {
 // expired messages) nothing.
 func (g *getting) find() (*found, *waiter, error) {
 	now := g.c.m.opt.Clock.Now()
-	s := search{h: g.h, match: g.match, after: g.missed, now: now.UnixMilli()}
+	s := index.Search{Reader: &g.h.reader, Match: &g.match.Match, After: g.missed, Now: now.UnixMilli()}
 	if g.gmo.Options&mqi.MQGMO_MARK_BROWSE_CO_OP != 0 {
 		g.markUntil = g.c.m.markEnd(now) // before the lock: the registry's comes first
 	}
 	f, w, rc := g.lookOnce(&s, now)
-	if len(s.dead) > 0 {
-		if err := g.c.m.discard(g.q, s.dead); err != nil && f == nil && w == nil {
+	if len(s.Expired) > 0 {
+		if err := g.c.m.discard(g.q, s.Expired); err != nil && f == nil && w == nil {
 			return nil, nil, storeReason("MQGET", g.h.name, err)
 		}
 	}
@@ -73,13 +74,13 @@ func (g *getting) find() (*found, *waiter, error) {
 	return f, w, nil
 }
 
-func (g *getting) lookOnce(s *search, now time.Time) (*found, *waiter, mqi.RC) {
+func (g *getting) lookOnce(s *index.Search, now time.Time) (*found, *waiter, mqi.RC) {
 	g.q.mu.Lock()
 	defer g.q.mu.Unlock()
 	return g.lookLocked(s, now)
 }
 
-func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC) {
+func (g *getting) lookLocked(s *index.Search, now time.Time) (*found, *waiter, mqi.RC) {
 	q, o := g.q, g.gmo.Options
 	switch {
 	case q.dead:
@@ -89,23 +90,25 @@ func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC)
 	case q.cfg.Load().getInhibited:
 		return nil, nil, mqi.MQRC_GET_INHIBITED
 	}
-	s.own = g.ownPuts()
+	if own := g.ownPuts(); own != nil {
+		s.Own = own
+	}
 	slot, rc := g.locate(s)
 	if rc != 0 {
 		return nil, nil, rc
 	}
 	switch {
-	case slot != 0 && g.match.certain() && g.spare.holds(q.slab.at(slot).flags):
+	case slot != 0 && g.match.certain() && g.spare.holds(q.msgs.At(slot)):
 		return nil, nil, rcHeld
 	case slot != 0:
 		return g.choose(s, g.designated(s, slot)), nil, 0
-	case len(s.dead) > 0:
+	case len(s.Expired) > 0:
 		return nil, nil, 0
-	case g.match.byToken && g.match.unmarked && q.tokenMarked(s):
+	case g.match.byToken && g.match.Unmarked && g.tokenMarked(s):
 		return nil, nil, mqi.MQRC_MSG_MARKED_BROWSE_CO_OP
-	case g.missed.set && q.served != g.seen && g.looksAgain(now):
+	case g.missed.IsSet() && q.served != g.seen && g.looksAgain(now):
 		// While messages were looked into one by one, another became visible, perhaps before the place reached.
-		g.missed = place{}
+		g.missed = index.Place{}
 		return nil, nil, 0
 	case o&mqi.MQGMO_WAIT == 0 || g.late(now):
 		g.passedLock()
@@ -118,7 +121,7 @@ func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC)
 		return nil, nil, g.h.res.aliasGet()
 	}
 	g.passedLock()
-	g.missed = place{}
+	g.missed = index.Place{}
 	w := &waiter{h: g.h, match: g.match, quiet: o&mqi.MQGMO_FAIL_IF_QUIESCING != 0, kind: g.waitKind(),
 		spare: g.spare, later: g.later, buffer: g.max}
 	if o&mqi.MQGMO_ACCEPT_TRUNCATED_MSG != 0 {
@@ -137,40 +140,51 @@ func (g *getting) lookLocked(s *search, now time.Time) (*found, *waiter, mqi.RC)
 }
 
 // locate is the place of the message under the cursor, or of the next one that fits; 0: there is none.
-func (g *getting) locate(s *search) (slot uint32, rc mqi.RC) {
+func (g *getting) locate(s *index.Search) (slot uint32, rc mqi.RC) {
 	q, o := g.q, g.gmo.Options
 	if o&(mqi.MQGMO_MSG_UNDER_CURSOR|mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR) != 0 {
-		if slot = q.underCursor(g.h, s.now); slot == 0 {
+		if slot = q.msgs.UnderCursor(&g.h.reader, s.Now); slot == 0 {
 			return 0, mqi.MQRC_NO_MSG_UNDER_CURSOR
 		}
-		if p := q.parts.of(slot); g.match.complete && p.segment() && p.offset != 0 {
+		if p := q.msgs.PartAt(slot); g.match.Complete && p.Segment() && p.Offset != 0 {
 			return 0, mqi.MQRC_INVALID_MSG_UNDER_CURSOR
-		} else if g.match.complete && !q.placeFits(s, slot) {
+		} else if g.match.Complete && !q.msgs.PartFits(s, slot) {
 			return 0, mqi.MQRC_NO_MSG_AVAILABLE
 		}
 		return slot, 0
 	}
-	if !s.after.set {
+	if !s.After.IsSet() {
 		g.seen = q.served
 		g.passes++
 	}
 	switch {
-	case s.after.set && q.slab.valid(g.missedSlot, s.after.seq):
-		s.from = g.missedSlot
-	case o&mqi.MQGMO_BROWSE_NEXT != 0 && !s.after.set:
-		s.after, s.from = g.h.cur.at, g.h.cur.slot
+	case s.After.IsSet() && q.msgs.Holds(g.missedSlot, s.After.Seq()):
+		s.From = g.missedSlot
+	case o&mqi.MQGMO_BROWSE_NEXT != 0 && !s.After.IsSet():
+		s.After, s.From = g.h.reader.Cursor()
 	}
-	if g.match.byToken && g.missed.set { // behind the message that a token names there is no other
+	if g.match.byToken && g.missed.IsSet() { // behind the message that a token names there is no other
 		return 0, 0
 	}
 	if g.remembersRejected() {
-		if g.missed.set && o&mqi.MQGMO_WAIT != 0 && g.gmo.WaitInterval > 0 && g.late(g.c.m.opt.Clock.Now()) {
-			g.h.scanned.reject(g.missed, g.missedSlot)
+		if g.missed.IsSet() && o&mqi.MQGMO_WAIT != 0 && g.gmo.WaitInterval > 0 && g.late(g.c.m.opt.Clock.Now()) {
+			g.h.scanned.Reject(g.missed, g.missedSlot)
 			return 0, 0 // the next get continues from here
 		}
-		return g.h.scanned.next(q, s), 0
+		return g.h.scanned.Next(&q.msgs, s), 0
 	}
-	return q.find(s), 0
+	if g.match.byToken {
+		slot, seq := splitToken(g.match.token, q.qid)
+		return q.msgs.FindAt(s, slot, seq), 0
+	}
+	return q.msgs.Find(s), 0
+}
+
+// tokenMarked reports whether the message that the token names is available, but marked for the cooperating browsers.
+func (g *getting) tokenMarked(s *index.Search) bool {
+	msgs := &g.q.msgs
+	slot, seq := splitToken(g.match.token, g.q.qid)
+	return msgs.Holds(slot, seq) && msgs.Available(s, slot) && msgs.MarkedCoop(s.Reader, slot, s.Now)
 }
 
 // passedLock gives up the lock that the handle holds: a browse has gone on from that message, though to no other.
@@ -190,16 +204,16 @@ func (g *getting) looksAgain(now time.Time) bool {
 
 // choose notes the message, and hides it when it is to be taken. A message that will not be taken because the buffer
 // is too small stays in sight, and so do one that must be looked into first and one that is left to others.
-func (g *getting) choose(s *search, slot uint32) *found {
+func (g *getting) choose(s *index.Search, slot uint32) *found {
 	q := g.q
-	f := &found{slot: slot, e: *q.slab.at(slot)}
-	if p := q.parts.of(slot); g.match.complete && p.segment() && p.offset == 0 {
-		slots, _ := q.segments(s, p)
+	f := &found{slot: slot, e: q.msgs.At(slot)}
+	if p := q.msgs.PartAt(slot); g.match.Complete && p.Segment() && p.Offset == 0 {
+		slots, _ := q.msgs.Segments(s, &p)
 		for _, x := range slots[1:] {
-			f.more = append(f.more, &found{slot: x, e: *q.slab.at(x)})
+			f.more = append(f.more, &found{slot: x, e: q.msgs.At(x)})
 		}
 	}
-	if !g.browse && g.match.sure() && !g.spare.holds(f.e.flags) && !g.tooSmall(f.size()) {
+	if !g.browse && g.match.sure() && !g.spare.holds(f.e) && !g.tooSmall(f.size()) {
 		q.claimAll(f)
 	}
 	return f
@@ -207,8 +221,8 @@ func (g *getting) choose(s *search, slot uint32) *found {
 
 func (q *Queue) claimAll(f *found) {
 	f.claimed = true
-	q.claim(f.slot)
+	q.msgs.Claim(f.slot)
 	for _, x := range f.more {
-		q.claim(x.slot)
+		q.msgs.Claim(x.slot)
 	}
 }

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // What a get returns to its caller.
@@ -17,7 +18,7 @@ func (g *getting) moveOn(msg *readMsg, fits bool) mqi.RC {
 			return msg.warn
 		case g.browse:
 			return g.h.browseGroup.unfinished()
-		case !g.h.getGroup.inside():
+		case !g.h.getGroup.Inside():
 			return 0
 		}
 		md := msg.head.MD
@@ -32,7 +33,7 @@ func (g *getting) moveOn(msg *readMsg, fits bool) mqi.RC {
 	if sync && !g.browse {
 		g.c.begun().remember(l)
 	}
-	p := part{group: md.GroupID, seq: md.MsgSeqNumber, offset: md.Offset, flags: md.MsgFlags, size: int32(len(msg.body))}
+	p := index.Part{Group: md.GroupID, Seq: md.MsgSeqNumber, Offset: md.Offset, Flags: md.MsgFlags, Size: int32(len(msg.body))}
 	l.got(&p, md.Persistence, sync)
 	return msg.warn
 }
@@ -114,6 +115,6 @@ func (g *getting) fillGMO(f *found, head *msghead.Head) {
 		}
 	}
 	if gmo.Version >= 3 {
-		gmo.MsgToken = makeToken(g.q.qid, f.slot, f.e.seq)
+		gmo.MsgToken = makeToken(g.q.qid, f.slot, f.e.Seq)
 	}
 }

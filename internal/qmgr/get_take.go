@@ -24,7 +24,7 @@ type readMsg struct {
 
 // pass continues the search after a message that does not match.
 func (g *getting) pass(f *found) {
-	g.missed, g.missedSlot = place{prio: f.e.prio, seq: f.e.seq, set: true}, f.slot
+	g.missed, g.missedSlot = f.e.Place(), f.slot
 	g.giveUp(f)
 }
 
@@ -64,11 +64,11 @@ func (g *getting) readParts(f *found) error {
 func (g *getting) readPart(x *found) (store.Rec, error) {
 	switch {
 	case x.uncommitted():
-		return g.c.work.readOwn(g.q, x.slot, x.e.seq)
+		return g.c.work.readOwn(g.q, x.slot, x.e.Seq)
 	case g.parked != nil: // its caller does not change the data
-		return g.c.m.opt.Store.Peek(g.q.qid, x.e.seq, g.buffer)
+		return g.c.m.opt.Store.Peek(g.q.qid, x.e.Seq, g.buffer)
 	}
-	return g.q.read(x.slot, x.e.seq)
+	return g.q.read(x.slot, x.e.Seq)
 }
 
 // readFailed releases a message that could not be read, and returns errLookAgain or the error of the get.
@@ -143,7 +143,7 @@ func (g *getting) still(f *found) bool {
 	g.q.mu.Lock()
 	defer g.q.mu.Unlock()
 	for _, x := range f.all() {
-		if !g.q.slab.valid(x.slot, x.e.seq) || g.q.slab.at(x.slot).flags&hidden != 0 {
+		if !g.q.msgs.Holds(x.slot, x.e.Seq) || g.q.msgs.At(x.slot).Hidden() {
 			return false
 		}
 	}
@@ -155,11 +155,7 @@ func (g *getting) claimNow(f *found) bool {
 	g.q.mu.Lock()
 	defer g.q.mu.Unlock()
 	for _, x := range f.all() {
-		if !g.q.slab.valid(x.slot, x.e.seq) {
-			return false
-		}
-		e := g.q.slab.at(x.slot)
-		if e.flags&hidden&^(x.e.flags&fUncommitted) != 0 || e.flags&fLocked != 0 && e.owner != g.h.id {
+		if !g.q.msgs.Claimable(&g.h.reader, x.slot, x.e) {
 			return false
 		}
 	}
@@ -174,15 +170,15 @@ func (g *getting) moveNow(f *found) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, x := range f.all() {
-		if !q.slab.valid(x.slot, x.e.seq) {
+		if !q.msgs.Holds(x.slot, x.e.Seq) {
 			return false
 		}
-		e := q.slab.at(x.slot)
-		if e.flags&hidden != 0 || e.flags&fLocked != 0 && e.owner != g.h.id {
+		e := q.msgs.At(x.slot)
+		if e.Hidden() || e.Locked() && !e.LockedBy(&g.h.reader) {
 			return false
 		}
 	}
-	if g.match.unmarked && q.marked(g.h, f.slot, g.c.m.opt.Clock.Now().UnixMilli()) {
+	if g.match.Unmarked && q.msgs.Marked(&g.h.reader, f.slot, g.c.m.opt.Clock.Now().UnixMilli()) {
 		return false
 	}
 	g.h.moveTo(q, f, o, g.markUntil)
@@ -193,7 +189,7 @@ func (g *getting) moveNow(f *found) bool {
 func (g *getting) leave(f *found) {
 	g.giveUp(f)
 	if g.browse && g.gmo.Options&mqi.MQGMO_BROWSE_FIRST != 0 && !g.probes() {
-		g.q.under(func() { g.q.setCursor(g.h, cursor{}) })
+		g.q.under(func() { g.q.msgs.ResetCursor(&g.h.reader) })
 	}
 }
 
@@ -225,7 +221,7 @@ func (g *getting) unitFor(f *found, n int) (*uow, mqi.RC) {
 		u := g.c.begun()
 		u.n += n
 		return u, 0
-	case len(f.more) > 0 && f.e.flags&fPersistent != 0 && g.c.work != nil:
+	case len(f.more) > 0 && f.e.Logged() && g.c.work != nil:
 		return nil, mqi.MQRC_UOW_NOT_AVAILABLE // persistent segments need a unit of work of their own
 	}
 	g.alone = &uow{}
@@ -247,7 +243,7 @@ func (g *getting) removals(refs []getRef, f *found) []getRef {
 		if g.alone == nil && len(rec.Body) > pinnedBody {
 			rec.Head = slices.Clone(rec.Head)
 		}
-		refs = append(refs, getRef{q: g.q, slot: x.slot, seq: x.e.seq, pers: x.e.flags&fPersistent != 0, head: rec.Head, back: backouts})
+		refs = append(refs, getRef{q: g.q, slot: x.slot, seq: x.e.Seq, pers: x.e.Logged(), head: rec.Head, back: backouts})
 	}
 	return refs
 }
@@ -261,7 +257,7 @@ func (g *getting) takeParts(f *found) outcome {
 		if x.uncommitted() {
 			g.c.work.takeOwn(g.q, x.slot, now)
 		} else {
-			g.q.take(x.slot, g.c.num)
+			g.q.msgs.Take(x.slot, g.c.num)
 		}
 	}
 	f.claimed = false
@@ -272,7 +268,7 @@ func (g *getting) takeParts(f *found) outcome {
 // removeVolatile commits the get of a nonpersistent message, which never waits for the disk.
 func (g *getting) removeVolatile(f *found) error {
 	var tx store.Tx
-	tx.Remove(g.q.qid, f.e.seq, false)
+	tx.Remove(g.q.qid, f.e.Seq, false)
 	err := g.c.m.opt.Store.Submit(&tx).Wait(context.Background())
 	if g.c.m.noteStore(nil, err); err == nil {
 		g.volatile = false

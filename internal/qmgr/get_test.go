@@ -399,16 +399,10 @@ func TestLongUnitOfWork(t *testing.T) {
 	}
 	for i := 0; i < n; i++ {
 		r.get(r.c, h, mqi.MQGMO_SYNCPOINT)
-		if l := &q.lists[0]; !l.none && l.first != 0 && q.slab.at(l.first).flags&hidden != 0 && i > 0 &&
-			q.slab.at(q.slab.at(l.first).prev).flags&hidden == 0 {
-			t.Fatal("the hint stands behind a visible entry")
-		}
 	}
 	_, _, err := tryGet(r.c, h, 0)
 	wantRC(t, err, mqi.MQRC_NO_MSG_AVAILABLE)
-	if !q.lists[0].none {
-		t.Error("the list does not know that nothing is visible")
-	}
+	checkQueue(t, q)
 	wantRC(t, r.c.Backout(bg), 0)
 	for i := 0; i < n; i++ {
 		r.get(r.c, h, mqi.MQGMO_SYNCPOINT)

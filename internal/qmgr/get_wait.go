@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // A get that waits for a message. waiting.go does the same without a goroutine.
@@ -20,9 +21,9 @@ func (g *getting) waitKind() waitKind {
 		return waitBrowse
 	case !t.plain():
 		return waitLook
-	case t.byMsg:
+	case t.ByMsgID:
 		return waitMsg
-	case t.byCor:
+	case t.ByCorrelID:
 		return waitCor
 	}
 	return waitAny
@@ -75,12 +76,12 @@ func (g *getting) claimed(r waitResult) *found {
 	defer q.dropLate()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	f := &found{slot: r.slot, e: *q.slab.at(r.slot), claimed: true}
+	f := &found{slot: r.slot, e: q.msgs.At(r.slot), claimed: true}
 	if q.dead {
 		q.unclaim(r.slot)
 		return nil
 	}
-	if e := f.e.expire; e != 0 && e <= g.c.m.opt.Clock.Now().UnixMilli() { // since it was claimed
+	if e := f.e.Expire; e != 0 && e <= g.c.m.opt.Clock.Now().UnixMilli() { // since it was claimed
 		q.unclaim(r.slot)
 		return nil // the search that follows discards it
 	}
@@ -93,11 +94,11 @@ func (g *getting) shown(r waitResult) *found {
 	q, now := g.q, g.c.m.opt.Clock.Now().UnixMilli()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.slab.valid(r.slot, r.seq) || !q.available(&search{h: g.h, match: g.match, now: now}, r.slot) {
+	if !q.msgs.Holds(r.slot, r.seq) || !q.msgs.Available(&index.Search{Reader: &g.h.reader, Now: now}, r.slot) {
 		return nil
 	}
 	g.seen = r.seen // what came after it is to be looked for
-	return &found{slot: r.slot, e: *q.slab.at(r.slot)}
+	return &found{slot: r.slot, e: q.msgs.At(r.slot)}
 }
 
 // abandon gives back what was claimed for a wait in its last moment: nobody would take it.
@@ -106,7 +107,7 @@ func (g *getting) abandon(r waitResult) bool {
 		return false
 	}
 	g.q.under(func() {
-		if g.q.slab.valid(r.slot, r.seq) {
+		if g.q.msgs.Holds(r.slot, r.seq) {
 			g.q.unclaim(r.slot)
 		}
 	})
@@ -116,17 +117,11 @@ func (g *getting) abandon(r waitResult) bool {
 
 // unmarkTimer wakes a browser that waits for unmarked messages when the first cooperative mark runs out.
 func (g *getting) unmarkTimer(w *waiter) clock.Timer {
-	if !g.match.unmarked || !g.h.cooperates() {
+	if !g.match.Unmarked || !g.h.cooperates() {
 		return nil
 	}
 	var first int64
-	g.q.under(func() {
-		for _, m := range g.q.coop {
-			if m.until != 0 && (first == 0 || m.until < first) {
-				first = m.until
-			}
-		}
-	})
+	g.q.under(func() { first = g.q.msgs.NextUnmark() })
 	if first == 0 {
 		return nil
 	}

@@ -1,31 +1,27 @@
 package qmgr
 
-import "github.com/qmgrd/qmgrd/internal/mqi"
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+)
 
 // Groups and segments in logical order (MQPMO_LOGICAL_ORDER, MQGMO_LOGICAL_ORDER). The handle remembers where it is in a
 // group, and in a logical message that comes in segments.
 
 // groupPos is a handle's place. The zero value is outside of groups and logical messages.
 type groupPos struct {
-	id      mqi.ID
-	seq     int32 // of the last message
-	off     int32 // where the next segment begins
-	inGroup bool  // the group's last message is still to come
-	inMsg   bool  // the logical message's last segment is still to come
-	lastMsg bool  // the logical message is the group's last
+	index.GroupPosition
+	lastMsg bool // the logical message is the group's last
 	pers    int32
 	sync    bool
 }
 
-// inside reports whether something has been begun.
-func (g *groupPos) inside() bool { return g.inGroup || g.inMsg }
-
 // unfinished is the reason for leaving what was begun: 0 when nothing was.
 func (g *groupPos) unfinished() mqi.RC {
 	switch {
-	case g.inMsg:
+	case g.InMsg:
 		return mqi.MQRC_INCOMPLETE_MSG
-	case g.inGroup:
+	case g.InGroup:
 		return mqi.MQRC_INCOMPLETE_GROUP
 	}
 	return 0
@@ -34,7 +30,7 @@ func (g *groupPos) unfinished() mqi.RC {
 // astray is the reason, for a warning, of a put or get that is not in the logical order that has been begun: for a message of a group,
 // or a segment, that it is not like those before.
 func (g *groupPos) astray(md *mqi.MD, sync bool) mqi.RC {
-	if member := md.Version >= 2 && md.MsgFlags&(groupFlags|segmentFlags) != 0; member && g.inside() {
+	if member := md.Version >= 2 && md.MsgFlags&(groupFlags|segmentFlags) != 0; member && g.Inside() {
 		switch {
 		case g.pers != md.Persistence:
 			return mqi.MQRC_INCONSISTENT_PERSISTENCE
@@ -57,62 +53,50 @@ func (m *Manager) putInGroup(g groupPos, md *mqi.MD, n int, logical, sync bool) 
 	inGroup, segment := md.MsgFlags&groupFlags != 0, md.MsgFlags&segmentFlags != 0
 	last := md.MsgFlags&mqi.MQMF_LAST_MSG_IN_GROUP != 0
 	switch {
-	case g.inMsg && (!segment || inGroup != (g.inGroup || g.lastMsg) || last != g.lastMsg):
+	case g.InMsg && (!segment || inGroup != (g.InGroup || g.lastMsg) || last != g.lastMsg):
 		return g, 0, mqi.MQRC_INCOMPLETE_MSG // what a message is in its group does not change within it
-	case g.inGroup && !inGroup:
+	case g.InGroup && !inGroup:
 		return g, 0, mqi.MQRC_INCOMPLETE_GROUP
 	case !inGroup && !segment:
 		md.MsgSeqNumber, md.Offset = 1, 0
 		return g, 0, 0
-	case g.inside() && g.pers != md.Persistence:
+	case g.Inside() && g.pers != md.Persistence:
 		return g, 0, mqi.MQRC_INCONSISTENT_PERSISTENCE
-	case g.inside() && g.sync != sync:
+	case g.Inside() && g.sync != sync:
 		return g, 0, mqi.MQRC_INCONSISTENT_UOW
 	}
-	if !g.inside() {
-		g = groupPos{id: m.newID("AMQ "), pers: md.Persistence, sync: sync}
+	if !g.Inside() {
+		g = groupPos{GroupPosition: index.GroupPosition{ID: m.newID("AMQ ")}, pers: md.Persistence, sync: sync}
 	}
-	if !g.inMsg {
-		g.seq++
-		g.off = 0
+	if !g.InMsg {
+		g.Seq++
+		g.Offset = 0
 	}
-	md.GroupID, md.MsgSeqNumber, md.Offset = g.id, g.seq, g.off
-	p := part{group: g.id, seq: g.seq, offset: g.off, flags: md.MsgFlags, size: int32(n)}
+	md.GroupID, md.MsgSeqNumber, md.Offset = g.ID, g.Seq, g.Offset
+	p := index.Part{Group: g.ID, Seq: g.Seq, Offset: g.Offset, Flags: md.MsgFlags, Size: int32(n)}
 	g.pass(&p)
 	return g, 0, 0
 }
 
 // pass moves the place behind a message.
-func (g *groupPos) pass(p *part) {
-	last := p.lastInGroup() || !p.inGroup()
-	inMsg := p.segment() && !p.lastSegment()
+func (g *groupPos) pass(p *index.Part) {
+	last := p.LastInGroup() || !p.InGroup()
+	inMsg := p.Segment() && !p.LastSegment()
 	if last && !inMsg {
 		*g = groupPos{}
 		return
 	}
-	g.id, g.seq, g.off = p.group, p.seq, p.offset+p.size
-	g.inMsg, g.inGroup, g.lastMsg = inMsg, !last, p.lastInGroup()
-}
-
-// next reports whether a message is the next in logical order: the following segment, the group's following message, or, when
-// nothing has been begun, a message of its own or the first of a group.
-func (g *groupPos) next(p *part) bool {
-	switch {
-	case g.inMsg:
-		return p.group == g.id && p.seq == g.seq && p.offset == g.off && p.segment()
-	case g.inGroup:
-		return p.group == g.id && p.seq == g.seq+1 && p.offset == 0 && p.inGroup()
-	}
-	return (!p.inGroup() || p.seq == 1) && (!p.segment() || p.offset == 0)
+	g.ID, g.Seq, g.Offset = p.Group, p.Seq, p.Offset+p.Size
+	g.InMsg, g.InGroup, g.lastMsg = inMsg, !last, p.LastInGroup()
 }
 
 // contradicts reports match options that exclude the message that is next (2247).
 func (g *groupPos) contradicts(t *match) bool {
-	seq, off := g.seq, g.off
-	if !g.inMsg {
+	seq, off := g.Seq, g.Offset
+	if !g.InMsg {
 		seq, off = seq+1, 0
 	}
-	return g.inside() && (t.byGroup && t.groupID != g.id || t.bySeq && t.seqNo != seq || t.byOffset && t.offset != off)
+	return g.Inside() && (t.ByGroup && t.GroupID != g.ID || t.BySeq && t.SeqNumber != seq || t.ByOffset && t.Offset != off)
 }
 
 // logicalPlace is the handle's place for gets, or for browses, which BROWSE_FIRST starts anew.
@@ -127,9 +111,23 @@ func (h *handle) logicalPlace(o int32) *groupPos {
 }
 
 // got moves the place behind a message that was got in logical order.
-func (g *groupPos) got(p *part, pers int32, sync bool) {
+func (g *groupPos) got(p *index.Part, pers int32, sync bool) {
 	g.pass(p)
-	if g.inside() {
+	if g.Inside() {
 		g.pers, g.sync = pers, sync
 	}
+}
+
+const (
+	groupFlags   = mqi.MQMF_MSG_IN_GROUP | mqi.MQMF_LAST_MSG_IN_GROUP
+	segmentFlags = mqi.MQMF_SEGMENT | mqi.MQMF_LAST_SEGMENT
+)
+
+// partOf returns a message's position in its group and logical message, or nil if it has none.
+func partOf(md *mqi.MD, size int) *index.Part {
+	const flags = groupFlags | segmentFlags | mqi.MQMF_SEGMENTATION_ALLOWED
+	if md.Version < 2 || md.MsgFlags&flags == 0 && md.GroupID.IsZero() && md.MsgSeqNumber == 1 && md.Offset == 0 {
+		return nil
+	}
+	return &index.Part{Group: md.GroupID, Seq: md.MsgSeqNumber, Offset: md.Offset, Flags: md.MsgFlags, Size: int32(size)}
 }

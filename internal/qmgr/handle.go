@@ -5,7 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
-	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // Handle is an object handle (Hobj) of one connection. 0 is never given out.
@@ -33,8 +33,8 @@ type handle struct {
 
 	shared *sharedHandle // from the first get of a shared queue
 
-	sel     *selector.Selector // selection string of the open
-	scanned *selectorScan      // what sel has rejected; may be nil
+	sel     *selector.Selector  // selection string of the open
+	scanned *index.SelectorScan // what sel has rejected; may be nil
 
 	list    *distList // distribution list; then queue is nil
 	warning error     // with which the open was completed
@@ -46,25 +46,9 @@ type handle struct {
 	browsed, browseLogical          bool     // the last browse, and whether it was in logical order
 
 	// What follows is touched under queue.mu, but for saved, which is the connection's.
-	cur   cursor
-	turn  uint64   // with KeepsTurn: Queue.served when a wait last ended with a message
-	locks []locked // what MQGMO_LOCK holds: a message, or the segments of one
-	marks map[uint32]store.Seq
-	saved *savedContext
-}
-
-// cursor is a browse cursor. Once its message has left the queue it stands between two messages: slot is then the one
-// before (0: start of the list of that priority).
-type cursor struct {
-	at   place
-	slot uint32
-	gone bool
-}
-
-// locked is a message with the handle's browse lock.
-type locked struct {
-	slot uint32
-	seq  store.Seq
+	reader index.Reader
+	turn   uint64 // with KeepsTurn: Queue.served when a wait last ended with a message
+	saved  *savedContext
 }
 
 // savedContext is the context of the last message got through a SAVE_ALL_CONTEXT handle.
@@ -142,6 +126,7 @@ func (q *Queue) attach(h *handle) (first bool, rc mqi.RC) {
 		return false, mqi.MQRC_OBJECT_DAMAGED
 	}
 	q.use()
+	h.reader.ID, h.reader.Cooperates = h.id, h.cooperates()
 	if h.input {
 		if q.excl || h.excl && q.in > 0 {
 			return false, mqi.MQRC_OBJECT_IN_USE
@@ -176,6 +161,5 @@ func (q *Queue) detach(h *handle) {
 		q.out--
 	}
 	q.unlock(h)
-	q.setCursor(h, cursor{})
-	h.marks = nil
+	q.msgs.Forget(&h.reader)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -223,7 +224,7 @@ func (w *Waiting) give(seq store.Seq) (data []byte, n int, err error) {
 		}
 	}()
 	f, g := &w.direct, &w.g
-	*f = found{e: entry{seq: seq}}
+	*f = found{e: index.Entry{Seq: seq}}
 	g.spare = g.later // as its waiter, when it has to look again
 	data, n, err = g.deliver(f, true)
 	g.msg, g.out = readMsg{}, shaped{}

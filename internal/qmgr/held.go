@@ -89,8 +89,8 @@ func (w *preparedWork) removeMessages(tx *store.Tx, commit bool) {
 	}
 	for _, p := range w.puts {
 		p.q.under(func() {
-			e := p.q.slab.at(p.slot)
-			tx.Remove(p.q.qid, e.seq, e.flags&fPersistent != 0)
+			e := p.q.msgs.At(p.slot)
+			tx.Remove(p.q.qid, e.Seq, e.Logged())
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
@@ -275,7 +276,7 @@ func runHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
 	r.define("QLOCAL", "Q2", "NPMCLASS", "HIGH")
 	h.reopen()
 	if dir == "" && rapid.Bool().Draw(rt, "deep") { // deep enough for the indexes
-		for i := 0; i < indexFrom+10; i++ {
+		for i := 0; i < index.HashFrom+10; i++ {
 			h.n++
 			m := &modelMsg{text: fmt.Sprint(h.n), seq: h.n, cor: byte(i%3 + 1), prio: i % 10, putter: noConn, getter: noConn}
 			for qi, q := range h.queues {

@@ -297,9 +297,9 @@ func (x *medley) drain(r *rig, name string) {
 	}
 	q := r.m.Lookup(ClassQueue, name).Queue
 	checkQueue(x.t, q)
-	if q.depth() != 0 || q.uncom != 0 || q.got != 0 || q.wait.n != 0 || len(q.cursors) != 0 || len(q.coop) != 0 || q.parts.bySlot != nil {
-		x.t.Errorf("%s: depth %d, uncommitted %d, got %d, %d wait, %d cursors, %d marks, %d places in groups", name, q.depth(), q.uncom, q.got,
-			q.wait.n, len(q.cursors), len(q.coop), len(q.parts.bySlot))
+	checkQueue(x.t, q) // an empty queue must have no cursors, marks or parts
+	if q.depth() != 0 || q.msgs.Uncommitted() != 0 || q.msgs.Got() != 0 || q.wait.n != 0 {
+		x.t.Errorf("%s: depth %d, uncommitted %d, got %d, %d wait", name, q.depth(), q.msgs.Uncommitted(), q.msgs.Got(), q.wait.n)
 	}
 }
 

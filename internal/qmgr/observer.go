@@ -45,7 +45,7 @@ func (m *Manager) notifyObservers(u *uow) {
 
 func (m *Manager) notifyAdded(o *CommitObserver, p putRef) {
 	var seq store.Seq
-	p.q.under(func() { seq = p.q.slab.at(p.slot).seq })
+	p.q.under(func() { seq = p.q.msgs.At(p.slot).Seq })
 	rec, readErr := m.opt.Store.Read(p.q.qid, seq, store.Loc{})
 	if head, err := msghead.Decode(rec.Head); readErr != nil || err != nil {
 		o.Missed()

@@ -5,8 +5,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/msghead"
 )
 
-// The path of a put. Every put to a queue, a topic or a distribution list, delayed or not, passes the stages of
+// The path of a put. An MQPUT to a queue, a topic or a distribution list, delayed or not, passes the stages of
 // putting.run. The parts for each kind of destination are in put_queue.go, publish.go, distlist.go and delay.go.
+// PutAgain and putAs skip the stages. Every put that adds an index entry passes enqueueAlone.
 
 // putting is one put on its way through the stages.
 type putting struct {

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
@@ -52,13 +53,13 @@ func (q *Queue) clearSome(u *uow) mqi.RC {
 		return mqi.MQRC_Q_DELETED
 	case len(q.handles) > 0:
 		return mqi.MQRC_OBJECT_IN_USE
-	case q.uncom > 0:
+	case q.msgs.Uncommitted() > 0:
 		return mqi.MQRC_Q_NOT_EMPTY
 	}
-	q.each(func(slot uint32, e *entry) bool {
-		if e.flags&hidden == 0 {
-			u.get(getRef{q: q, slot: slot, seq: e.seq, pers: e.flags&fPersistent != 0})
-			q.take(slot, 0)
+	q.msgs.Each(func(slot uint32, e index.Entry) bool {
+		if !e.Hidden() {
+			u.get(getRef{q: q, slot: slot, seq: e.Seq, pers: e.Logged()})
+			q.msgs.Take(slot, 0)
 		}
 		return len(u.gets) < clearBatch
 	})

@@ -22,7 +22,7 @@ func (m *Manager) QueueMetrics() []QueueMetrics {
 			continue // deleted meanwhile
 		}
 		q.under(func() {
-			s.Uncommitted, s.OldestAge = q.uncom, q.oldestAge(now)
+			s.Uncommitted, s.OldestAge = q.msgs.Uncommitted(), q.oldestAge(now)
 			s.LastPut, s.LastGet, s.TimeShort, s.TimeLong = q.stats.lastPut, q.stats.lastGet, q.stats.qtShort, q.stats.qtLong
 		})
 		all = append(all, s)

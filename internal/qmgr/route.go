@@ -234,7 +234,7 @@ func (p *putting) routed() (*handle, mqi.RC) {
 			persistent = md.Persistence == mqi.MQPER_PERSISTENT
 		}
 		rc = rt.choose(c.m, RouteMessage{MD: md, Length: lengthWithProps(md, p.body, props), Persistent: persistent,
-			Logical: pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0, Continues: h.putGroup.inside()})
+			Logical: pmo.Options&mqi.MQPMO_LOGICAL_ORDER != 0, Continues: h.putGroup.Inside()})
 	}
 	if rc != 0 {
 		return nil, rc

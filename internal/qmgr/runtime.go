@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -108,18 +109,9 @@ func (q *Queue) load(l *store.Live, h *msghead.Head) (slot uint32) {
 }
 
 func (q *Queue) loadLocked(l *store.Live, h *msghead.Head) (slot uint32) {
-	e := entry{seq: l.S, expire: h.Expire, mid: msghead.HashID(&h.MD.MsgID), cid: msghead.HashID(&h.MD.CorrelID),
-		put: uint32(h.PutNanos / 1e9), size: l.BodyLen, prio: min(h.Deliver, 9)}
-	if l.Persistent {
-		e.flags |= fPersistent
-	}
-	if wantsReport(h.MD.Report) {
-		e.flags |= fReport
-	}
-	slot = q.link(&e)
-	if p := partOf(&h.MD, int(l.BodyLen)); p != nil {
-		q.parts.add(slot, p)
-	}
+	e := index.Entry{Seq: l.S, Expire: h.Expire, MsgHash: msghead.HashID(&h.MD.MsgID), CorrelHash: msghead.HashID(&h.MD.CorrelID),
+		PutTime: uint32(h.PutNanos / 1e9), Size: l.BodyLen, Priority: min(h.Deliver, 9)}
+	slot = q.use().msgs.Load(e, index.Traits{Logged: l.Persistent, Report: wantsReport(h.MD.Report), Part: partOf(&h.MD, int(l.BodyLen))})
 	if l.S >= q.nextSeq {
 		q.nextSeq = l.S + 1
 	}

@@ -96,19 +96,3 @@ func TestSelectorScanAgreesWithAFreshHandle(t *testing.T) {
 		}
 	})
 }
-
-func TestSelectorScanWithoutAnchorResumesAtTheLastExamined(t *testing.T) {
-	r, plain, _, _ := selectorRig(t)
-	for range 9 {
-		r.put(r.c, plain, "other", 0)
-	}
-	q := r.m.Lookup(ClassQueue, "Q").Queue
-	q.under(func() {
-		for seq := store.Seq(0); seq <= 10; seq++ {
-			l := scannedList{seq: seq}
-			if got := q.slab.at(l.resume(q, &q.lists[0])).seq; got != min(max(seq, 1), 9) {
-				t.Errorf("examined up to %d, resumes at %d", seq, got)
-			}
-		}
-	})
-}

@@ -1,6 +1,10 @@
 package qmgr
 
-import "hash/crc32"
+import (
+	"hash/crc32"
+
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+)
 
 // Members with many getters would all claim the same first messages, and most claims would fail. After such a failure a
 // member briefly prefers the messages whose identifier hashes to it. A member with one getter takes the first. Only after a
@@ -34,16 +38,16 @@ func (s *sharedIndex) claimLost(blocksLost int) {
 }
 
 // designated returns the message that a get should claim instead of first, which may be first itself.
-func (g *getting) designated(s *search, first uint32) uint32 {
-	q, index := g.q, g.q.shared
-	if index == nil || s.now >= max(index.until, index.competing) || !g.takesAny() {
+func (g *getting) designated(s *index.Search, first uint32) uint32 {
+	q, shared := g.q, g.q.shared
+	if shared == nil || s.Now >= max(shared.until, shared.competing) || !g.takesAny() {
 		return first
 	}
-	anyShare := s.now >= index.until || g.batching()
-	for slot, n := first, 0; slot != 0 && n < designationWindow; slot, n = q.slab.at(slot).next, n+1 {
-		if q.slab.at(slot).flags&fReserved != 0 {
-			index.competing = s.now + competitionMillis
-		} else if q.available(s, slot) && (anyShare || crc32.ChecksumIEEE([]byte(index.ids[slot]))%uint32(index.readers) == uint32(index.rank)) {
+	anyShare := s.Now >= shared.until || g.batching()
+	for slot, n := first, 0; slot != 0 && n < designationWindow; slot, n = q.msgs.Next(slot), n+1 {
+		if q.msgs.At(slot).Reserved() {
+			shared.competing = s.Now + competitionMillis
+		} else if q.msgs.Available(s, slot) && (anyShare || crc32.ChecksumIEEE([]byte(shared.ids[slot]))%uint32(shared.readers) == uint32(shared.rank)) {
 			return slot
 		}
 	}

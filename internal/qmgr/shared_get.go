@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // batchFrom is the number of gets in one unit of work from which a handle claims ahead.
@@ -54,7 +55,7 @@ func (g *getting) rejectsHeader(f *found) bool {
 	if g.q.shared == nil || g.match.sel == nil || len(f.more) > 0 || f.uncommitted() {
 		return false
 	}
-	msg := g.c.m.opt.Sharing.Head(g.q.shared.ref(f.slot, f.e.seq))
+	msg := g.c.m.opt.Sharing.Head(g.q.shared.ref(f.slot, f.e.Seq))
 	head, err := msghead.Decode(msg.Head)
 	if err != nil || mqi.MayHoldProps(head.MD.Format) {
 		return false
@@ -70,7 +71,7 @@ func (g *getting) groupGets(f *found, msg *readMsg) (gets []backend.Get) {
 		}
 		var head msghead.Head
 		_ = head.Decode(msg.recs[i].Head, false, nil) // read has decoded it
-		gets = append(gets, backend.Get{Ref: g.q.shared.ref(part.slot, part.e.seq), Backouts: head.MD.BackoutCount})
+		gets = append(gets, backend.Get{Ref: g.q.shared.ref(part.slot, part.e.Seq), Backouts: head.MD.BackoutCount})
 	}
 	return gets
 }
@@ -108,11 +109,11 @@ func (g *getting) endClaiming() {
 // lostShared prepares the next search after another member took the message.
 func (g *getting) lostShared(f *found) {
 	g.giveUp(f)
-	if f.e.flags&fReserved != 0 {
+	if f.e.Reserved() {
 		g.h.shared.blocksLost++
 	}
 	g.q.shared.claimLost(g.h.shared.blocksLost)
-	g.missed = place{}
+	g.missed = index.Place{}
 }
 
 func (s *sharedHandle) count(unit uint64) {
@@ -138,11 +139,11 @@ func (g *getting) ahead(f *found) func(n int) []string {
 		return nil
 	}
 	return func(n int) (ids []string) {
-		q, s := g.q, &search{h: g.h, now: g.c.m.opt.Clock.Now().UnixMilli()}
+		q, s := g.q, &index.Search{Reader: &g.h.reader, Now: g.c.m.opt.Clock.Now().UnixMilli()}
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		for slot, seen := f.slot, 0; slot != 0 && len(ids) < n && seen < designationWindow; slot, seen = q.slab.at(slot).next, seen+1 {
-			if q.available(s, slot) && q.slab.at(slot).flags&fReserved == 0 {
+		for slot, seen := f.slot, 0; slot != 0 && len(ids) < n && seen < designationWindow; slot, seen = q.msgs.Next(slot), seen+1 {
+			if q.msgs.Available(s, slot) && !q.msgs.At(slot).Reserved() {
 				ids = append(ids, q.shared.ids[slot])
 			}
 		}
@@ -173,7 +174,7 @@ func (h *handle) releaseLocks() {
 	q := h.queue
 	q.under(func() {
 		for _, lock := range h.shared.locks {
-			if slot := q.shared.slots[lock.ID]; slot != 0 && q.slab.at(slot).flags&fLocked != 0 && q.slab.at(slot).owner == h.id {
+			if slot := q.shared.slots[lock.ID]; slot != 0 && q.msgs.At(slot).LockedBy(&h.reader) {
 				held = append(held, lock)
 			} else {
 				ended = append(ended, lock)

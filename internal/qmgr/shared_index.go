@@ -5,6 +5,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -46,7 +47,7 @@ func (s *sharedIndex) forget(slot uint32) {
 func (s *sharedIndex) ref(slot uint32, seq store.Seq) backend.Ref {
 	s.q.mu.Lock()
 	defer s.q.mu.Unlock()
-	if !s.q.slab.valid(slot, seq) {
+	if !s.q.msgs.Holds(slot, seq) {
 		slot = 0
 	}
 	return backend.Ref{Queue: s.q.obj.Name, ID: s.ids[slot]}
@@ -56,7 +57,7 @@ func (s *sharedIndex) ref(slot uint32, seq store.Seq) backend.Ref {
 func (s *sharedIndex) dropUncommitted(id string) bool {
 	_, found := s.uncommitted[s.slots[id]]
 	if found {
-		s.q.drop(s.slots[id])
+		s.q.msgs.Drop(s.slots[id])
 	}
 	return found
 }
@@ -76,13 +77,12 @@ func (s *sharedIndex) Add(id string, encoded []byte, size int, state backend.Sta
 	}
 	slot := q.loadLocked(&store.Live{S: q.nextSeq, BodyLen: uint32(size), Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT}, &head)
 	s.name(slot, id)
-	e := q.slab.at(slot)
-	e.flags |= stateFlags[state]
+	q.msgs.SetGroupState(slot, groupStates[state])
 	if damage != nil {
-		e.flags |= fDamaged
+		q.msgs.SetDamaged(slot)
 	}
 	q.stats.put(now)
-	fx := q.arrived(e, q.cfg.Load(), now)
+	fx := q.arrived(q.msgs.At(slot), q.cfg.Load(), now)
 	if fx.trigger || fx.sinceTrig != 0 && q.m.intervalOver(now, fx.sinceTrig) {
 		s.later(func() { s.trigger(id) })
 	}
@@ -92,19 +92,14 @@ func (s *sharedIndex) Add(id string, encoded []byte, size int, state backend.Sta
 	q.serve(slot)
 }
 
-var stateFlags = [...]uint16{backend.Claimed: fGroupClaim, backend.Reserved: fReserved}
+var groupStates = [...]index.GroupState{backend.Claimed: index.GroupClaimed, backend.Reserved: index.GroupReserved}
 
 func (s *sharedIndex) SetState(id string, state backend.State) {
 	q := s.q
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	slot := s.slots[id]
-	if slot == 0 {
-		return
-	}
-	e := q.slab.at(slot)
-	wasClaimed := e.flags&fGroupClaim != 0
-	if e.flags = e.flags&^(fGroupClaim|fReserved) | stateFlags[state]; !wasClaimed || e.flags&hidden != 0 {
+	if slot == 0 || !q.msgs.SetGroupState(slot, groupStates[state]) {
 		return
 	}
 	q.serve(slot)
@@ -131,12 +126,8 @@ func (s *sharedIndex) Remove(id string) {
 	q := s.q
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch slot := s.slots[id]; {
-	case slot == 0:
-	case q.slab.at(slot).flags&(fClaimed|fGot) != 0:
-		q.slab.at(slot).flags |= fGone
-	default:
-		q.unlink(slot)
+	if slot := s.slots[id]; slot != 0 {
+		q.msgs.DeletedInGroup(slot)
 	}
 }
 

@@ -40,8 +40,8 @@ func (m *Manager) commitWithReceipts(u *uow, w *sharedWork) (tried bool, err err
 // mayExpire reports whether another member could report the message as expired after its delivery.
 func (g getRef) mayExpire() (may bool) {
 	g.q.under(func() {
-		e := g.q.slab.at(g.slot)
-		may = e.expire != 0 && e.flags&fReport != 0
+		e := g.q.msgs.At(g.slot)
+		may = e.Expire != 0 && e.WantsReport()
 	})
 	return may
 }

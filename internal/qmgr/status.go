@@ -52,7 +52,7 @@ func (q *Queue) StatusItems() map[string]string {
 		"CURDEPTH": strconv.Itoa(q.depthLocked() + kept),
 		"IPPROCS":  strconv.Itoa(q.in),
 		"OPPROCS":  strconv.Itoa(q.out),
-		"UNCOM":    objdef.YesNo(q.uncom > 0),
+		"UNCOM":    objdef.YesNo(q.msgs.Uncommitted() > 0),
 		"MONQ":     monq,
 		"LGETDATE": "", "LGETTIME": "", "LPUTDATE": "", "LPUTTIME": "", "MSGAGE": "", "QTIME": "",
 	}
@@ -72,18 +72,11 @@ func (q *Queue) StatusItems() map[string]string {
 
 // oldestAge is the age of the oldest message in seconds, 0 for an empty queue.
 func (q *Queue) oldestAge(now time.Time) int64 {
-	var first *entry
-	for p := range q.lists {
-		if s := q.lists[p].head; s != 0 {
-			if e := q.slab.at(s); first == nil || e.seq < first.seq {
-				first = e
-			}
-		}
-	}
-	if first == nil {
+	oldest, found := q.msgs.Oldest()
+	if !found {
 		return 0
 	}
-	return max(now.Unix()-int64(first.put), 0)
+	return max(now.Unix()-int64(oldest.PutTime), 0)
 }
 
 // monq is the monitoring level in force: the queue's, or the queue manager's when it says QMGR. NONE at the queue

@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // watchCfg are the attributes of a local queue that trigger messages and performance events depend on.
@@ -105,22 +106,20 @@ func (w *watchCfg) wants(e perfEvent) bool {
 
 // triggering counts the messages that TRIGMPRI lets count: all, and those that are surely committed.
 func (q *Queue) triggering(minPrio uint8) (all, committed int) {
-	for p := int(minPrio); p < len(q.lists); p++ {
-		all += q.lists[p].n
-	}
-	// uncom counts puts and gets that have not ended, got the gets among them.
-	return all, max(all-(q.uncom-q.got), 0)
+	all = q.msgs.DepthFrom(minPrio)
+	uncommittedPuts := q.msgs.Uncommitted() - q.msgs.Got()
+	return all, max(all-uncommittedPuts, 0)
 }
 
 // arrived notes a message that has got its place.
-func (q *Queue) arrived(e *entry, cfg *queueCfg, now time.Time) (fx outcome) {
+func (q *Queue) arrived(e index.Entry, cfg *queueCfg, now time.Time) (fx outcome) {
 	w := &cfg.watch
 	depth := q.depthLocked()
 	q.watch.enq++
-	q.watch.countPut(int(e.size), e.flags&fPersistent != 0)
+	q.watch.countPut(int(e.Size), e.Logged())
 	q.watch.highest = max(q.watch.highest, depth)
 	q.watch.statHigh = max(q.watch.statHigh, depth)
-	if w.trigger != mqi.MQTT_NONE && e.prio >= w.minPrio && !cfg.getInhibited {
+	if w.trigger != mqi.MQTT_NONE && e.Priority >= w.minPrio && !cfg.getInhibited {
 		q.putTriggers(w, &fx)
 	}
 	if w.evHigh && depth*100 >= cfg.maxDepth*w.high {

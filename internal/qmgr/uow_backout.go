@@ -88,7 +88,7 @@ func (u *uow) giveBackOn(b *batch, late *store.Tx) {
 	for b.shown < len(b.puts) {
 		p := u.puts[b.puts[b.shown]]
 		b.shown++
-		b.q.drop(p.slot)
+		b.q.msgs.Drop(p.slot)
 	}
 	for b.removed < len(b.gets) {
 		g := &u.gets[b.gets[b.removed]]

@@ -112,9 +112,9 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 		p := u.puts[b.puts[b.shown]]
 		b.shown++
 		if b.q.dead {
-			e := b.q.slab.at(p.slot)
-			late.Remove(b.q.qid, e.seq, e.flags&fPersistent != 0)
-			b.q.drop(p.slot)
+			e := b.q.msgs.At(p.slot)
+			late.Remove(b.q.qid, e.Seq, e.Logged())
+			b.q.msgs.Drop(p.slot)
 			b.q.discarded(discard.QueueDeleted, 1)
 			continue
 		}

@@ -36,7 +36,7 @@ func (g *getting) ownPuts() *ownPuts {
 	}
 	for ; own.indexed < len(u.puts); own.indexed++ {
 		if p := u.puts[own.indexed]; p.q == g.q {
-			prio := g.q.slab.at(p.slot).prio
+			prio := g.q.msgs.At(p.slot).Priority
 			own.bySlot[p.slot], own.byPrio[prio] = own.indexed, append(own.byPrio[prio], own.indexed)
 		}
 	}
@@ -44,31 +44,22 @@ func (g *getting) ownPuts() *ownPuts {
 	return own
 }
 
-// has reports whether an uncommitted entry is one that the get may take. o may be nil.
-func (o *ownPuts) has(slot uint32, e *entry) bool {
-	if o == nil || o.persistentOnly && e.flags&(fPersistent|fUnlogged) == 0 {
-		return false
-	}
+// Has implements index.OwnPuts.
+func (o *ownPuts) Has(slot uint32, persistent bool) bool {
 	_, found := o.bySlot[slot]
-	return found
+	return found && (persistent || !o.persistentOnly)
 }
 
-// start returns where a walk of one priority must begin, given the first committed entry (0 if there is none).
-func (o *ownPuts) start(q *Queue, prio int, committed uint32) uint32 {
-	if o == nil {
-		return committed
-	}
+// First implements index.OwnPuts.
+func (o *ownPuts) First(prio int) uint32 {
 	list := o.byPrio[prio]
 	for len(list) > 0 && o.unit.puts[list[0]].cancelled {
 		list = list[1:]
 	}
 	if o.byPrio[prio] = list; len(list) == 0 {
-		return committed
+		return 0
 	}
-	if first := o.unit.puts[list[0]].slot; committed == 0 || q.slab.at(first).seq < q.slab.at(committed).seq {
-		return first
-	}
-	return committed
+	return o.unit.puts[list[0]].slot
 }
 
 // readOwn returns a copy of a message that the unit has put.
@@ -84,16 +75,16 @@ func (u *uow) readOwn(q *Queue, slot uint32, seq store.Seq) (store.Rec, error) {
 
 // takeOwn cancels a put that the unit has got back. The caller holds the queue's lock.
 func (u *uow) takeOwn(q *Queue, slot uint32, now time.Time) {
-	own, e := u.own[q], q.slab.at(slot)
+	own, e := u.own[q], q.msgs.At(slot)
 	u.puts[own.bySlot[slot]].cancelled, u.cancelled = true, true
 	delete(own.bySlot, slot)
 	if q.shared == nil {
-		u.tx.CancelPut(q.qid, e.seq)
+		u.tx.CancelPut(q.qid, e.Seq)
 	} else {
 		q.arrived(e, q.cfg.Load(), now) // only counts it; triggers and events need a commit
 	}
 	q.stats.put(now)
-	q.drop(slot)
+	q.msgs.Drop(slot)
 }
 
 // dropCancelled removes the traces of takeOwn. It is called when the unit leaves its connection. u may be nil.

@@ -38,7 +38,7 @@ func (c *Conn) requeue(op string, u *uow, why mqi.RC) (queue string, err error) 
 	}
 	if r := c.opt.Reserve; r != nil {
 		var size int
-		got.q.under(func() { size = int(got.q.slab.at(got.slot).size) })
+		got.q.under(func() { size = int(got.q.msgs.At(got.slot).Size) })
 		if err := r(size); err != nil {
 			return "", mqi.Wrap(op, source.Name, mqi.MQRC_CONNECTION_BROKEN, err)
 		}

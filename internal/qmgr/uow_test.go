@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -348,8 +349,8 @@ func TestClaimedOnADeletedQueue(t *testing.T) {
 	q := r.m.Lookup(ClassQueue, "D").Queue
 	q.mu.Lock()
 	var slot uint32
-	q.each(func(s uint32, _ *entry) bool { slot = s; return false })
-	q.claim(slot)
+	q.msgs.Each(func(s uint32, _ index.Entry) bool { slot = s; return false })
+	q.msgs.Claim(slot)
 	q.mu.Unlock()
 	wantRC(t, r.c.Close(bg, h, mqi.MQCO_NONE), 0)
 	if n := r.st.Stats().MemoryMessages; n != 1 {

@@ -300,8 +300,8 @@ func TestConcurrent(t *testing.T) {
 		}
 		q := r.m.Lookup(ClassQueue, fmt.Sprint("Q", i)).Queue
 		checkQueue(t, q)
-		if q.depth() != 0 || q.uncommitted() || q.got != 0 {
-			t.Errorf("Q%d: depth %d, uncommitted %d, got %d", i, q.depth(), q.uncom, q.got)
+		if q.depth() != 0 || q.uncommitted() || q.msgs.Got() != 0 {
+			t.Errorf("Q%d: depth %d, uncommitted %d, got %d", i, q.depth(), q.msgs.Uncommitted(), q.msgs.Got())
 		}
 	}
 	for s, n := range sent {

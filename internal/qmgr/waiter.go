@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -55,9 +56,9 @@ type waiters struct {
 func (s *waiters) add(w *waiter) {
 	switch w.kind {
 	case waitMsg:
-		w.key, w.list = w.match.mid, keyed(&s.msg, w.match.mid)
+		w.key, w.list = w.match.MsgHash, keyed(&s.msg, w.match.MsgHash)
 	case waitCor:
-		w.key, w.list = w.match.cid, keyed(&s.cor, w.match.cid)
+		w.key, w.list = w.match.CorrelHash, keyed(&s.cor, w.match.CorrelHash)
 	case waitLook:
 		w.list = &s.look
 	case waitBrowse:
@@ -165,19 +166,17 @@ func (s *waiters) endIf(cond func(*waiter) bool, r waitResult) {
 // serve offers a message that became visible: every browser looks again, one get has it claimed. Those that asked for
 // its MsgId or CorrelId come first.
 func (q *Queue) serve(slot uint32) {
-	e := q.slab.at(slot)
-	if e.flags&fGone != 0 {
-		q.unlink(slot)
+	if q.msgs.DeleteIfGone(slot) {
 		return
 	}
-	if e.flags&hidden == 0 {
+	e := q.msgs.At(slot)
+	if !e.Hidden() {
 		q.served++
-		q.lists[e.prio].unhidden(q, slot, e)
 	}
-	if q.wait.n == 0 || e.flags&unserved != 0 {
+	if q.wait.n == 0 || e.Hidden() || e.Damaged() {
 		return
 	}
-	if e.expire != 0 && e.expire <= q.m.opt.Clock.Now().UnixMilli() {
+	if e.Expire != 0 && e.Expire <= q.m.opt.Clock.Now().UnixMilli() {
 		q.serveExpired()
 		return
 	}
@@ -185,22 +184,22 @@ func (q *Queue) serve(slot uint32) {
 	for q.wait.browse.head != nil {
 		q.wait.end(q.wait.browse.head, look)
 	}
-	if e.flags&fLocked != 0 {
+	if e.Locked() {
 		return
 	}
 	for w := q.wait.pick(e); w != nil; w = q.wait.pick(e) {
-		if w.spare.holds(e.flags) {
+		if w.spare.holds(e) {
 			q.wait.end(w, w.held())
 			continue
 		}
-		if int(e.size) > w.buffer {
+		if int(e.Size) > w.buffer {
 			q.wait.end(w, look)
 			continue
 		}
-		if e.flags |= fClaimed; w.h.conn.opt.KeepsTurn {
+		if q.msgs.Claim(slot); w.h.conn.opt.KeepsTurn {
 			w.h.turn = q.served
 		}
-		q.wait.end(w, waitResult{slot: slot, seq: e.seq})
+		q.wait.end(w, waitResult{slot: slot, seq: e.Seq})
 		return
 	}
 	q.serveLookers(slot)
@@ -229,25 +228,25 @@ func (q *Queue) serveExpired() {
 func (q *Queue) serveLookers(slot uint32) {
 	for w := q.wait.look.head; w != nil; {
 		next := w.next
-		switch e := q.slab.at(slot); {
-		case !w.match.direct() || !q.meets(w.match, slot):
-		case w.spare.holds(e.flags):
+		switch e := q.msgs.At(slot); {
+		case !w.match.direct() || !q.msgs.Meets(&w.match.Match, slot):
+		case w.spare.holds(e):
 			q.wait.end(w, w.held())
-		case int(e.size) > w.buffer:
+		case int(e.Size) > w.buffer:
 			q.wait.end(w, waitResult{look: true})
 		default:
-			e.flags |= fClaimed
-			q.wait.end(w, waitResult{slot: slot, seq: e.seq})
+			q.msgs.Claim(slot)
+			q.wait.end(w, waitResult{slot: slot, seq: e.Seq})
 			return
 		}
 		w = next
 	}
 	for w := q.wait.look.head; w != nil; {
 		next := w.next
-		switch e := q.slab.at(slot); {
-		case w.match.direct(), w.match.alone() && !q.meets(w.match, slot):
+		switch e := q.msgs.At(slot); {
+		case w.match.direct(), w.match.alone() && !q.msgs.Meets(&w.match.Match, slot):
 		case w.match.alone(): // but for its selector
-			q.wait.end(w, waitResult{look: true, slot: slot, seq: e.seq, seen: q.served})
+			q.wait.end(w, waitResult{look: true, slot: slot, seq: e.Seq, seen: q.served})
 		default:
 			q.wait.end(w, waitResult{look: true})
 		}
@@ -255,21 +254,15 @@ func (q *Queue) serveLookers(slot uint32) {
 	}
 }
 
-// meets reports whether a visible message meets a direct match.
-func (q *Queue) meets(t *match, slot uint32) bool {
-	e := q.slab.at(slot)
-	return (!t.byMsg || t.mid == e.mid) && (!t.byCor || t.cid == e.cid) && q.placeFits(&search{match: t}, slot)
-}
-
-func (s *waiters) pick(e *entry) *waiter {
-	if l := s.msg[e.mid]; l != nil {
+func (s *waiters) pick(e index.Entry) *waiter {
+	if l := s.msg[e.MsgHash]; l != nil {
 		for w := l.head; w != nil; w = w.next {
-			if !w.match.byCor || w.match.cid == e.cid {
+			if !w.match.ByCorrelID || w.match.CorrelHash == e.CorrelHash {
 				return w
 			}
 		}
 	}
-	if l := s.cor[e.cid]; l != nil {
+	if l := s.cor[e.CorrelHash]; l != nil {
 		return l.head
 	}
 	return s.any.head

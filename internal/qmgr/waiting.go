@@ -210,13 +210,13 @@ func (w *Waiting) mayWait(f *found) bool {
 	if w.g.mustReserve(f) {
 		return true
 	}
-	if f.e.flags&fPersistent == 0 {
+	if !f.e.Logged() {
 		return false
 	}
-	if w.g.spare.holds(f.e.flags) { // it is only looked into
-		return !w.c.m.opt.Store.InMemory(w.g.q.qid, f.e.seq)
+	if w.g.spare.holds(f.e) { // it is only looked into
+		return !w.c.m.opt.Store.InMemory(w.g.q.qid, f.e.Seq)
 	}
-	return !w.g.inWork(true) || w.g.browse || len(f.more) > 0 || !w.c.m.opt.Store.InMemory(w.g.q.qid, f.e.seq)
+	return !w.g.inWork(true) || w.g.browse || len(f.more) > 0 || !w.c.m.opt.Store.InMemory(w.g.q.qid, f.e.Seq)
 }
 
 // register makes a waiter the place's.

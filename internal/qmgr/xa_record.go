@@ -259,16 +259,13 @@ func (m *Manager) loadIndoubt() (map[msgRef]awaited, error) {
 func (a awaited) hide(q *Queue, slot uint32, l *store.Live, backout int32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	e, w := q.slab.at(slot), a.b.prepared
-	q.uncom++
+	w := a.b.prepared
 	if !a.got {
-		e.flags |= fUncommitted
+		q.msgs.Uncommit(slot)
 		w.puts = append(w.puts, putRef{q: q, slot: slot})
 		return
 	}
-	e.flags |= fGot
-	q.lists[e.prio].n--
-	q.got++
+	q.msgs.Take(slot, 0)
 	w.gets = append(w.gets, getRef{q: q, slot: slot, seq: l.S, pers: l.Persistent, head: append([]byte(nil), l.Head...),
 		back: backout})
 }

@@ -1,4 +1,4 @@
-package qmgr
+package index
 
 import (
 	"testing"
@@ -12,7 +12,7 @@ func TestSlabShrinksAfterABacklog(t *testing.T) {
 	} {
 		var s slab
 		for i := range c.backlog {
-			s.at(s.alloc()).seq = store.Seq(i + 1)
+			s.at(s.alloc()).Seq = store.Seq(i + 1)
 		}
 		for slot := uint32(1); slot <= c.backlog; slot++ {
 			if slot != c.stays {
@@ -34,10 +34,10 @@ func TestSlabShrinksAfterABacklog(t *testing.T) {
 		}
 		for range 2 * c.backlog {
 			slot := s.alloc()
-			if slot == 0 || s.at(slot).seq != 0 {
+			if slot == 0 || s.at(slot).Seq != 0 {
 				t.Fatalf("%+v: slot %d was not free", c, slot)
 			}
-			s.at(slot).seq = 1
+			s.at(slot).Seq = 1
 		}
 	}
 }

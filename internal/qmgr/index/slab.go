@@ -1,47 +1,10 @@
-package qmgr
+package index
 
 import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/store"
 )
-
-// entry is what a queue keeps in memory of one message: 48 bytes, free of pointers, so that the garbage collector
-// never looks into a deep queue. Head and body are the store's, which finds them by queue and number.
-type entry struct {
-	seq        store.Seq
-	expire     int64  // Unix milliseconds, 0 never
-	mid, cid   uint32 // hashes of MsgId and CorrelId
-	prev, next uint32 // neighbours in the delivery list; 0 none
-	put        uint32 // Unix seconds of the put
-	size       uint32 // bytes of the body
-	owner      uint32 // conn of an uncommitted put or get, handle of a lock
-	flags      uint16
-	prio       uint8 // delivery priority
-	_          uint8
-}
-
-const (
-	fPersistent  uint16 = 1 << iota
-	fUncommitted        // put, its unit of work has not ended
-	fClaimed            // a get is at work on it right now
-	fGot                // taken in a unit of work that has not ended
-	fLocked             // browse lock, owner is the handle
-	fCursor             // a browse cursor stands on it
-	fCoop               // marked for the cooperating browsers (Queue.coop)
-	fReport             // asks for an expiration or delivery report
-	fDamaged            // could not be read back: it is passed over, and stays until it is cleared
-	fUnlogged           // persistent by its descriptor, but kept like a nonpersistent message
-	fGroupClaim         // of a shared queue: a member has claimed it
-	fGone               // of a shared queue: deleted in the group while a get here holds it
-	fReserved           // of a shared queue: another member has claimed it ahead, and may release it
-)
-
-// hidden are the states in which nobody else sees a message.
-const hidden = fUncommitted | fClaimed | fGot | fGroupClaim
-
-// unserved are the states in which nobody gets or browses a message.
-const unserved = hidden | fDamaged
 
 const (
 	chunkBits = 10
@@ -55,16 +18,16 @@ const (
 // The first chunk starts small and is copied as it grows, so alloc and trim invalidate pointers to entries.
 type slab struct {
 	chunks []chunk
-	free   uint32 // the first free slot; entry.next links the others
+	free   uint32 // the first free slot; Entry.next links the others
 	used   int
 }
 
 type chunk struct {
-	entries []entry // nil if trim has freed them
+	entries []Entry // nil if trim has freed them
 	used    int
 }
 
-func (s *slab) at(slot uint32) *entry { return &s.chunks[slot>>chunkBits].entries[slot&(chunkSize-1)] }
+func (s *slab) at(slot uint32) *Entry { return &s.chunks[slot>>chunkBits].entries[slot&(chunkSize-1)] }
 
 func (s *slab) alloc() uint32 {
 	if s.free == 0 {
@@ -92,7 +55,7 @@ func (s *slab) grow() {
 }
 
 func (c *chunk) resize(size int) {
-	entries := make([]entry, size)
+	entries := make([]Entry, size)
 	copy(entries, c.entries)
 	c.entries = entries
 }
@@ -101,7 +64,7 @@ func (c *chunk) resize(size int) {
 func (s *slab) linkFree(i int) {
 	entries := s.chunks[i].entries
 	for j := len(entries) - 1; j >= 0; j-- {
-		if slot := uint32(i<<chunkBits + j); slot != 0 && entries[j].seq == 0 {
+		if slot := uint32(i<<chunkBits + j); slot != 0 && entries[j].Seq == 0 {
 			entries[j].next, s.free = s.free, slot
 		}
 	}
@@ -109,7 +72,7 @@ func (s *slab) linkFree(i int) {
 
 // release frees a slot. An emptied slab keeps a single chunk until the next trim, so that a busy queue does not allocate.
 func (s *slab) release(slot uint32) {
-	*s.at(slot) = entry{next: s.free}
+	*s.at(slot) = Entry{next: s.free}
 	s.free = slot
 	s.chunks[slot>>chunkBits].used--
 	if s.used--; s.used == 0 && len(s.chunks) > 1 {
@@ -145,7 +108,7 @@ func (s *slab) trim() bool {
 func (s *slab) needed(i int) int {
 	entries := s.chunks[i].entries
 	n := len(entries)
-	for i == 0 && n > minChunk && entries[n-1].seq == 0 {
+	for i == 0 && n > minChunk && entries[n-1].Seq == 0 {
 		n--
 	}
 	return n
@@ -167,5 +130,5 @@ func (s *slab) exists(slot uint32) bool {
 
 // valid reports whether the slot holds the message with this number.
 func (s *slab) valid(slot uint32, seq store.Seq) bool {
-	return seq != 0 && s.exists(slot) && s.at(slot).seq == seq
+	return seq != 0 && s.exists(slot) && s.at(slot).Seq == seq
 }
