@@ -49,13 +49,19 @@ func (x *exec) displayTpstatus() *attr.Reply {
 		typ, kind = pubsub.StatusPub, "TPSTATUS TYPE(PUB)"
 	}
 	q := command.Select(x.c, []string{"TOPICSTR"}, nil) // TYPE is not shown, other than by QSTATUS
+	var wanted func(*pubsub.Row) bool
+	if typ == pubsub.StatusTopic && len(x.providers) == 0 { // a provider may change the value that WHERE tests
+		wanted = topicFilter(x.c.Where)
+	}
 	page := func(p pubsub.Page) (*attr.Reply, pubsub.Page) {
 		for !p.Done() {
 			var found []pubsub.Row
 			found, p = x.m.TopicStatus(f, typ, p)
-			rows := make([]map[string]string, len(found))
+			var rows []map[string]string
 			for i := range found {
-				rows[i] = tpRow(&found[i], typ)
+				if wanted == nil || wanted(&found[i]) {
+					rows = append(rows, tpRow(&found[i], typ))
+				}
 			}
 			if r := x.showRows(kind, q, rows); r != nil {
 				return r, p
@@ -89,12 +95,9 @@ func tpRow(r *pubsub.Row, typ pubsub.StatusType) map[string]string {
 		return map[string]string{"TOPICSTR": r.Topic, "ACTCONN": connText(r.Conn), "LPUBDATE": objdef.DateOrBlank(r.LastPub),
 			"LPUBTIME": objdef.TimeOrBlank(r.LastPub), "MCASTREL": "0" + attr.ListSep + "0", "NUMPUBS": strconv.FormatInt(r.NumPubs, 10)}
 	}
-	row := map[string]string{"TOPICSTR": r.Topic, "ADMIN": r.Admin, "PUBCOUNT": strconv.Itoa(r.PubCount),
-		"SUBCOUNT": strconv.Itoa(r.SubCount), "RETAINED": objdef.YesNo(r.Retained)}
-	for i := range pubsub.NumAttrs {
-		if i != pubsub.WILDCARD && i != pubsub.PROXYSUB {
-			row[i.String()] = r.Attrs[i]
-		}
+	row := make(map[string]string, len(topicValues))
+	for key, value := range topicValues {
+		row[key] = value(r)
 	}
 	return row
 }

@@ -76,11 +76,13 @@ func FilterMatches(f *attr.Filter, a *attr.Attr, v string) bool {
 	if a.Type == attr.TFlag {
 		return holds(f.Op, compareText(v, flagText(f.Val, a)))
 	}
+	if a.Type != attr.TInt && a.Type != attr.TIntOrEnum {
+		return holds(f.Op, compareText(v, f.Val))
+	}
 	x, err1 := strconv.ParseInt(v, 10, 64)
 	y, err2 := strconv.ParseInt(f.Val, 10, 64)
-	numeric := a.Type == attr.TInt || a.Type == attr.TIntOrEnum
 	switch {
-	case numeric && err1 == nil && err2 == nil:
+	case err1 == nil && err2 == nil:
 		switch {
 		case x < y:
 			return holds(f.Op, -1)
@@ -88,7 +90,7 @@ func FilterMatches(f *attr.Filter, a *attr.Attr, v string) bool {
 			return holds(f.Op, 1)
 		}
 		return holds(f.Op, 0)
-	case numeric && (err1 == nil) != (err2 == nil):
+	case (err1 == nil) != (err2 == nil):
 		return f.Op == "NE" // a number is never a word
 	}
 	return holds(f.Op, compareText(v, f.Val))
