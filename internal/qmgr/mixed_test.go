@@ -296,7 +296,6 @@ func (x *medley) drain(r *rig, name string) {
 		x.note(x.got, s)
 	}
 	q := r.m.Lookup(ClassQueue, name).Queue
-	checkQueue(x.t, q)
 	checkQueue(x.t, q) // an empty queue must have no cursors, marks or parts
 	if q.depth() != 0 || q.msgs.Uncommitted() != 0 || q.msgs.Got() != 0 || q.wait.n != 0 {
 		x.t.Errorf("%s: depth %d, uncommitted %d, got %d, %d wait", name, q.depth(), q.msgs.Uncommitted(), q.msgs.Got(), q.wait.n)

@@ -36,8 +36,9 @@ func (x *Index) DeletedInGroup(slot uint32) {
 }
 
 // DeleteIfGone completes a deferred DeletedInGroup, and reports whether there was one. Call it after Unclaim and Restore.
+// It leaves a message that a get still holds.
 func (x *Index) DeleteIfGone(slot uint32) bool {
-	gone := x.slab.at(slot).flags&fGone != 0
+	gone := x.slab.at(slot).flags&(fGone|fClaimed|fGot) == fGone
 	if gone {
 		x.unlink(slot)
 	}
