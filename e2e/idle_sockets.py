@@ -19,6 +19,7 @@ def connect(name: str, port: str) -> socket.socket:
         return s
     s = socket.create_connection(("127.0.0.1", int(port)), timeout=60)
     if name == "keep-alive":
+        s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # or each request waits 40 ms for an acknowledgement
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         tls.load_verify_locations(f"{DATA}/QM1/https/tls.crt")
         try:
