@@ -2,6 +2,7 @@ package testnet
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -201,10 +202,19 @@ func (n *Node) Stop() {
 	select {
 	case err := <-n.exited:
 		n.check(err)
-	case <-time.After(Timeout):
+	case <-time.After(Timeout + n.groupLease()):
 		n.t.Fatalf("%s did not stop in time", n.Name)
 	}
 	awaitForks()
+}
+
+// groupLease is 0 outside a queue-sharing group. A member without a quorum waits that long for a write in flight before it stops.
+func (n *Node) groupLease() time.Duration {
+	var config struct{ LeaseSeconds int }
+	if text, err := os.ReadFile(filepath.Join(n.Dir(), daemon.GroupDir, "group.json")); err != nil || json.Unmarshal(text, &config) != nil {
+		return 0
+	}
+	return time.Duration(config.LeaseSeconds) * time.Second
 }
 
 // Restart stops and starts the queue manager.
