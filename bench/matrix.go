@@ -19,6 +19,7 @@ const (
 	workStreamed   = "nonpersistent, streamed"
 	workRoundTrip  = "request/reply"
 	workFanOut     = "durable subscriptions"
+	workBacklog    = "backlog"
 	workJMS        = "JMS transacted request/reply"
 
 	metricRate     = "rate"
@@ -55,6 +56,8 @@ func persistent(pairs, size int, variant string) cell {
 	return cell{workPersistent, pairs, pairs, size, variant}
 }
 
+func backlogOf(size int, variant string) cell { return cell{workBacklog, 1, 1, size, variant} }
+
 // comparison is a set of servers that run side by side, and the rows that they are measured for.
 type comparison struct {
 	peers []string
@@ -65,10 +68,12 @@ type comparison struct {
 var comparisons = []comparison{
 	{peers: []string{"qmgrd", "nats", "rabbit-classic"}, cells: []cell{
 		persistent(1, smallSize, ""), persistent(1, 200<<10, ""), persistent(1, 2<<20, ""),
-		persistent(16, smallSize, ""), persistent(16, 200<<10, ""), persistent(16, 2<<20, "")}},
+		persistent(16, smallSize, ""), persistent(16, 200<<10, ""), persistent(16, 2<<20, ""),
+		backlogOf(120<<10, ""), backlogOf(1<<20, "")}},
 	{peers: []string{"qmgrd", "nats", "rabbit-classic"}, tls: true, cells: []cell{persistent(16, smallSize, "TLS")}},
 	{peers: []string{"qmgrd-ha", "nats-cluster", "rabbit-cluster"}, cells: []cell{
-		persistent(1, smallSize, "replicated"), persistent(16, smallSize, "replicated")}},
+		persistent(1, smallSize, "replicated"), persistent(16, smallSize, "replicated"),
+		backlogOf(120<<10, "replicated"), backlogOf(1<<20, "replicated")}},
 	{peers: []string{"qmgrd-group", "rabbit-cluster"}, cells: []cell{persistent(16, smallSize, "shared queue")}},
 	{peers: []string{"qmgrd-amqp", "artemis-nio"}, cells: []cell{persistent(16, smallSize, "AMQP 1.0")}},
 	{peers: []string{"qmgrd", "nats"}, cells: []cell{
@@ -136,11 +141,23 @@ func (m *matrix) compare(set comparison) error {
 	for _, c := range set.cells {
 		for turn := range m.reps * len(servers) {
 			p := servers[(turn+turn/len(servers))%len(servers)] // each round begins with another server
-			s, err := m.benchOf(c, p).measure(c)
-			if err := m.record(c, p.Name(), s, err); err != nil {
+			if err := m.takeSample(c, p); err != nil {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+func (m *matrix) takeSample(c cell, p Peer) error {
+	b := m.benchOf(c, p)
+	if c.work != workBacklog {
+		s, err := b.measure(c)
+		return m.record(c, p.Name(), s, err)
+	}
+	b.warm, b.out = false, &m.out
+	if err := b.backlog(); err != nil {
+		return fmt.Errorf("%s, %s: %w", p.Name(), c, err)
 	}
 	return nil
 }

@@ -68,13 +68,32 @@ func (m *matrix) row(c cell) string {
 func (m *matrix) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nMeasured on %s with %d CPUs (%s/%s). Each figure is the median of %d samples of %v, with their range.\n"+
-		"With qmgrd, %.0f messages were due and %.0f arrived.\n\n", time.Now().Format(time.DateOnly), runtime.NumCPU(),
+		"Over all samples of the first table, qmgrd had to deliver %.0f messages and delivered %.0f.\n\n", time.Now().Format(time.DateOnly), runtime.NumCPU(),
 		runtime.GOOS, runtime.GOARCH, m.reps, m.d, m.total(metricSent), m.total(metricReceived))
 	b.WriteString("| Workload | qmgrd, per second | Fastest peer | Peer, per second | Ratio |\n|---|--:|---|--:|--:|\n")
 	for _, c := range m.cells {
 		b.WriteString(m.row(c))
 	}
-	return b.String() + "\n"
+	return b.String() + m.backlogTable() + "\n"
+}
+
+// backlogTable has a row for each server, because no peer is the best in every column.
+func (m *matrix) backlogTable() string {
+	var b strings.Builder
+	b.WriteString("\nA steady application's put latency in milliseconds, beside another application's backlog:\n\n" +
+		"| Backlog | Server | Built at MB/s | p50 | p99 | Drained per second | p50 | p99 |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
+	for _, built := range m.out.order {
+		if built.Metric != metricBuildRate {
+			continue
+		}
+		of := func(metric string) Result { return m.out.order[m.out.at[resultKey(built.Peer, built.Work, metric)]] }
+		p99 := func(r Result) string {
+			return fmt.Sprintf("%.1f (%.1f–%.1f)", r.Value, slices.Min(r.Samples), slices.Max(r.Samples))
+		}
+		fmt.Fprintf(&b, "| %s | %s | %.0f | %.1f | %s | %s | %.1f | %s |\n", strings.TrimPrefix(built.Work, workBacklog+", 1+1, "), product(built.Peer),
+			built.Value, of(metricBuildP50).Value, p99(of(metricBuildP99)), withRange(of(metricDrainRate)), of(metricDrainP50).Value, p99(of(metricDrainP99)))
+	}
+	return b.String()
 }
 
 // writePage replaces the generated part of the page.
