@@ -103,7 +103,7 @@ func (e *env) startCmd() *cobra.Command {
 	c.Flags().StringArrayVar(&f.opt.Scripts, "mqsc", nil, "run this MQSC `file`, or a directory's *.mqsc files, before accepting connections")
 	c.Flags().BoolVar(&f.opt.Lenient, "mqsc-lenient", false, "log failed --mqsc commands and continue")
 	c.Flags().BoolVar(&f.opt.LowLatency, "low-latency", false, "keep CPUs out of idle states under heavy client traffic (/dev/cpu_dma_latency)")
-	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start despite damaged data, discarding it and everything written after it")
+	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start despite damaged data, discarding damaged messages, and the log from its first damage on")
 	c.Flags().BoolVar(&f.opt.NoAutoStart, "no-autostart", false, "do not start listeners, services, channels, flows or the command server (strmqm -ns)")
 	c.Flags().BoolVar(&f.opt.Standby, "standby", false, "permit a standby instance, or become it if another instance is active (strmqm -x)")
 	c.Flags().BoolVar(&f.detach, "detach", false, "run in the background; return when the queue manager is ready")
@@ -304,7 +304,7 @@ func (e *env) stopCmd() *cobra.Command {
 	c.MarkFlagsMutuallyExclusive("switchover", "standby")
 	c.Flags().BoolVarP(&quiesce, "quiesce", "c", false, "wait until applications have disconnected (default)")
 	c.Flags().BoolVarP(&immediate, "immediate", "i", false, "stop immediately: interrupt calls and back out units of work")
-	c.Flags().BoolVarP(&preempt, "preemptive", "p", false, "stop without waiting for applications or calls")
+	c.Flags().BoolVarP(&preempt, "preemptive", "p", false, "stop without waiting for applications or calls; NPMCLASS(HIGH) messages are not saved")
 	c.Flags().BoolVarP(&wait, "wait", "w", false, "return when the queue manager has ended")
 	c.Flags().BoolVarP(&reconnect, "reconnect", "r", false, "tell reconnectable clients to reconnect")
 	return c
