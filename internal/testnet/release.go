@@ -12,6 +12,7 @@ import (
 
 // The commits of the releases that tests run beside the current code.
 const (
+	FirstRelease    = "94ded9e"
 	SecondRelease   = "2221eba"
 	PreviousRelease = "8deaa5d5" // the latest
 )

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# open.sh OLD NEW stopped|killed|backup: the qmgrd program NEW must find everything that OLD stored. It runs in an empty directory.
+set -euxo pipefail
+old=$1 new=$2 how=$3
+export QMGRD_DATA=$PWD/d
+trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT
+start() {
+  "$1" start QM1 "${@:2}" &
+  until "$1" browse QM1 SHORT >/dev/null 2>&1; do kill -0 $!; sleep 0.1; done
+}
+stop() { "$1" stop QM1 -w; wait; }
+fill() {
+  seq 100 | tee -a short | "$1" put QM1 SHORT
+  for size in 20000 120000 1700000 3000000 6000000; do
+    head -c $size /dev/urandom | tee -a long | "$1" put QM1 LONG --file
+  done
+}
+
+cat >define.mqsc <<MQSC
+ALTER QMGR MAXMSGL(10000000)
+DEFINE QLOCAL(LONG) DEFPSIST(YES) MAXMSGL(10000000)
+DEFINE QLOCAL(SHORT) DEFPSIST(YES)
+MQSC
+start "$old" --create --mqsc define.mqsc
+fill "$old"
+stop "$old" # these messages are now in state.db, and the next ones will be in the log
+start "$old"
+fill "$old"
+case $how in
+stopped) stop "$old" ;;
+killed) kill -9 $! && wait ;;
+backup)
+  "$old" backup QM1 -o archive
+  stop "$old"
+  rm -r "$QMGRD_DATA/QM1"
+  "$new" restore archive
+  ;;
+esac
+
+start "$new"
+fill "$new"
+stop "$new"
+"$new" check QM1
+start "$new"
+"$new" get QM1 SHORT | cmp - short
+"$new" get QM1 LONG --file | cmp - long
+stop "$new"
