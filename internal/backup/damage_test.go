@@ -27,9 +27,9 @@ func must(t *testing.T, errs ...error) {
 // storedBodies are in the state file, a log segment, a big file and memory, in this order.
 var storedBodies = []string{"in state.db", "in the log", string(bytes.Repeat([]byte("big"), 10_000)), "nonpersistent"}
 
-func filledStore(t *testing.T) (store.Store, string) {
+func filledStore(t *testing.T, copyBodies bool) (store.Store, string) {
 	dir := t.TempDir()
-	s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointEvery: time.Hour})
+	s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, CheckpointEvery: time.Hour, CopyBodies: copyBodies})
 	must(t, err)
 	for i, body := range storedBodies {
 		var tx store.Tx
@@ -99,10 +99,10 @@ func TestAGoodArchiveAlwaysRestores(t *testing.T) {
 		{"running", "state.db", storedBodies[0], 2}, {"running", "log/*.seg", storedBodies[1], 1}, {"running", "big/*", "big", 2},
 		{"killed", "state.db", storedBodies[0], 2}, {"killed", "log/*.seg", storedBodies[1], 1}, {"killed", "big/*", "big", 2},
 		{"killed", "log/durable", "", 0}, {"stopped", "meta/format", "", 0}, {"stopped", "kept", storedBodies[3], 3},
-		{"stopped", "state.db", "big", 2},
+		{"stopped", "state.db", "big", 2}, {"stopped", "big/*", "big", 2},
 	} {
 		t.Run(c.state+" "+c.file, func(t *testing.T) {
-			s, dir := filledStore(t)
+			s, dir := filledStore(t, c.file == "state.db")
 			source := backup.Source{Name: "QM1", Dir: dir}
 			switch c.state {
 			case "running":
@@ -146,7 +146,7 @@ func TestAGoodArchiveAlwaysRestores(t *testing.T) {
 }
 
 func TestVerifySaysWhenNothingCanBeRecovered(t *testing.T) {
-	s, dir := filledStore(t)
+	s, dir := filledStore(t, false)
 	var tx store.Tx
 	tx.Set(store.TableObjects, []byte("k"), []byte("a definition"))
 	must(t, s.Submit(&tx).Wait(t.Context()), s.Close(store.Immediate, nil))

@@ -131,7 +131,7 @@ func (r *Reader) extractMember(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.copyMember(out), out.Sync(), out.Close())
+	return errors.Join(r.copyMember(vfs.SyncInSteps(out)), out.Sync(), out.Close())
 }
 
 func (r *Reader) copyMember(w io.Writer) error {

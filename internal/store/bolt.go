@@ -89,13 +89,16 @@ func openBase(o Options, format int) (_ *base, err error) {
 		for _, p := range faults {
 			b.notice(p.String())
 		}
+		if err := b.state.loadPins(); err != nil {
+			return nil, err
+		}
 		if o.AcceptLoss {
 			if err := b.dropDamagedMessages(); err != nil {
 				return nil, err
 			}
 		}
 		if used, _ := b.state.wasteful(compactMin); used <= maxCompactAtStart || format != formatLog {
-			if err := b.compact(compactMin, nil); err != nil {
+			if err := b.compact(compactMin, nil, nil); err != nil {
 				return nil, err
 			}
 		}

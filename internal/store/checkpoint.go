@@ -38,6 +38,8 @@ type checkpointer struct {
 	oldLog   uint64   // what the start found in the log, until the first checkpoint
 	oldBigs  uint64   // of it in big files
 
+	firstBig uint64 // a replay needs no big file before it; guarded by run
+
 	attempt chan struct{} // closed when the running attempt ends; guarded by mu
 	err     error         // of the last attempt
 
@@ -96,7 +98,6 @@ func (s *logStore) background() {
 			}
 		}
 		due, written = s.clk.Now().Add(s.opt.CheckpointEvery), s.written.Load()
-		s.linger()
 		// A lack of room is tried again; any other error has ended the store already.
 		if _, err := s.checkpoint(); err == nil && s.reclaimDue(reclaimed) {
 			_ = s.reclaim() // it reports its own errors
@@ -189,6 +190,12 @@ func (s *logStore) checkpoint() (leftover bool, err error) {
 		err = s.writeFrozen()
 	}
 	if err == nil {
+		err = s.unpinSparse()
+	}
+	if err == nil || isFull(err) {
+		s.releasePinned()
+	}
+	if err == nil {
 		err = s.keepSpare()
 	}
 	if err != nil && !isFull(err) && !errors.Is(err, ErrClosed) && !errors.Is(err, errInterrupted) {
@@ -216,7 +223,7 @@ func (s *logStore) writeFrozen() error {
 	s.delta.mu.RLock()
 	old := s.delta.old
 	s.delta.mu.RUnlock()
-	f := &freezer{s: s, g: old}
+	f := s.newFreezer(old)
 	if s.rep != nil {
 		f.applied = s.rep.beginCheckpoint()
 	}
@@ -230,6 +237,7 @@ func (s *logStore) writeFrozen() error {
 	c.mu.Unlock()
 	c.count.Add(1)
 	c.base.Store(at)
+	c.firstBig = bigLimit
 	// From here on nothing needs the old files. What cannot be deleted now is deleted at the next start.
 	if s.rep != nil {
 		pos.seg = s.rep.endCheckpoint()
@@ -238,7 +246,7 @@ func (s *logStore) writeFrozen() error {
 	ids, lerr := s.files.numbers(s.files.big, "")
 	err = errors.Join(err, lerr)
 	for _, id := range ids {
-		if id < bigLimit {
+		if id < bigLimit && !s.state.pins.holds(fileID{segBig, id}) {
 			err = errors.Join(err, s.files.removeBig(id))
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // bbolt rewrites a whole leaf of up to five values in memory, so a long body is stored in chunks. The first chunk has
@@ -42,30 +44,39 @@ func (f *freezer) chunkedMessage(q QID, s Seq, e entry) error {
 	if err := f.add(0, func(tx *stateTx) error { return tx.remove(q, s) }); err != nil {
 		return err
 	}
-	var first []byte
-	var writeErr error
-	err = f.s.files.readChunks(e.body, func(offset uint32, chunk []byte) error {
-		if offset == 0 {
-			first = sealRecord(bodies, key, chunk)
-			return nil
-		}
-		at := chunkKey(key, offset)
-		rec := sealRecord(bodies, at, chunk)
-		writeErr = f.addStep(len(rec), step{takes: true, do: func(tx *stateTx) error { return tx.putRecord(bodies, at, rec) }})
-		return writeErr
-	})
-	if writeErr == nil && unreadable(err) {
+	chunks := &chunkWriter{f: f, bucket: bodies, key: key}
+	err = f.s.files.readChunks(e.body, chunks.add)
+	if chunks.err == nil && unreadable(err) {
 		return f.withoutBody(q, s, e, err)
 	}
 	if err != nil {
 		return err
 	}
 	head = sealRecord(heads, key, le.AppendUint32(nil, e.body.n), head)
-	return f.addStep(len(first), step{takes: true, do: func(tx *stateTx) error { return tx.putSealed(heads, bodies, s, head, first) }})
+	return f.addStep(len(chunks.first), step{takes: true, do: func(tx *stateTx) error { return tx.putSealed(heads, bodies, s, head, chunks.first) }})
+}
+
+// chunkWriter adds the later chunks of a body, and keeps the first for the step that completes the message.
+type chunkWriter struct {
+	f           *freezer
+	bucket, key []byte
+	first       []byte // sealed
+	err         error
+}
+
+func (w *chunkWriter) add(offset uint32, chunk []byte) error {
+	if offset == 0 {
+		w.first = sealRecord(w.bucket, w.key, chunk)
+		return nil
+	}
+	at := chunkKey(w.key, offset)
+	rec := sealRecord(w.bucket, at, chunk)
+	w.err = w.f.addStep(len(rec), step{takes: true, do: func(tx *stateTx) error { return tx.putRecord(w.bucket, at, rec) }})
+	return w.err
 }
 
 func (b *base) requireFormat(n int) error {
-	if b.opt.replicated || b.format >= n { // the replicated format includes all the others
+	if b.opt.replicated || b.format >= n { // the replicated format includes chunks
 		return nil
 	}
 	have, err := readFormat(b.opt.FS, b.opt.Dir)
@@ -92,10 +103,15 @@ func (l *files) readChunks(r ref, fn func(offset uint32, chunk []byte) error) er
 		return err
 	}
 	defer file.Close()
-	buf, sum := make([]byte, chunkSize), uint32(0)
-	for offset := uint32(0); offset < r.n; offset += chunkSize {
-		chunk := buf[:min(chunkSize, r.n-offset)]
-		if err := readFull(file, chunk, int64(offset)); err != nil {
+	return readInPieces(file, name, r, make([]byte, chunkSize), fn)
+}
+
+// readInPieces is readChunks for an open file, with pieces of the length of buf.
+func readInPieces(file vfs.File, name string, r ref, buf []byte, fn func(offset uint32, chunk []byte) error) error {
+	piece, sum := uint32(len(buf)), uint32(0)
+	for offset := uint32(0); offset < r.n; offset += piece {
+		chunk := buf[:min(piece, r.n-offset)]
+		if err := readFull(file, chunk, r.at()+int64(offset)); err != nil {
 			return readErr(name, err)
 		}
 		sum = crc32.Update(sum, castagnoli, chunk)
@@ -104,7 +120,7 @@ func (l *files) readChunks(r ref, fn func(offset uint32, chunk []byte) error) er
 		}
 	}
 	if sum != r.crc {
-		return corrupt(name, "offset 0", "checksum of a stored value does not match")
+		return corrupt(name, fmt.Sprintf("offset %d", r.at()), "checksum of a stored value does not match")
 	}
 	return nil
 }

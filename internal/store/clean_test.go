@@ -14,7 +14,7 @@ import (
 // filled makes a store with n messages of 3 kB in its state file, ended as m says.
 func filled(t *testing.T, dir string, n int, m StopMode) {
 	t.Helper()
-	s, err := Open(Options{Dir: dir, SegmentSize: minSegmentSize, LogSegments: 1000, CheckpointBytes: 1 << 40})
+	s, err := Open(Options{Dir: dir, CopyBodies: true, SegmentSize: minSegmentSize, LogSegments: 1000, CheckpointBytes: 1 << 40})
 	if err != nil {
 		t.Fatal(err)
 	}

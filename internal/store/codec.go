@@ -19,10 +19,15 @@ var (
 const (
 	bucketHead  = 'h' // + qid: seq → head record
 	bucketBody  = 'b' // + qid: seq → body record
+	bucketRef   = 'r' // + qid: seq → reference to a body in a pinned file
 	bucketTable = 't' // + table: key → table record
 
 	bucketLog = "log" // what the log store notes at a checkpoint
 )
+
+func holdsMessages(kind byte) bool {
+	return kind == bucketHead || kind == bucketBody || kind == bucketRef
+}
 
 func queueBucket(kind byte, q QID) []byte {
 	return be.AppendUint32([]byte{kind}, uint32(q))
@@ -84,9 +89,9 @@ func splitHead(file string, bucket, key, val []byte) (bodyLen uint32, head []byt
 // placeOf names a record as a reader of the format document would.
 func placeOf(bucket, key []byte) string {
 	switch {
-	case len(bucket) == 5 && (bucket[0] == bucketHead || bucket[0] == bucketBody):
+	case len(bucket) == 5 && holdsMessages(bucket[0]):
 		kind := "heads"
-		if bucket[0] == bucketBody {
+		if bucket[0] != bucketHead {
 			kind = "bodies"
 		}
 		if len(key) == 8 {

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -106,9 +105,7 @@ func (s *logStore) commitUnits(batch []*unit, last bool) (again []*unit) {
 		return again
 	}
 	s.vouch.say(w.synced)
-	s.syncs.Add(1)
-	took := int64(s.opt.Clock.Now().Sub(began))
-	s.syncLatency.Store((7*cmp.Or(s.syncLatency.Load(), took) + took) / 8)
+	s.noteSync(began)
 	s.written.Store(w.written)
 	s.apply(batch, results, ops)
 	if w.written-s.ck.writtenAt >= uint64(s.opt.CheckpointBytes) {

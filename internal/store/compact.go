@@ -39,7 +39,7 @@ func (s *logStore) reclaim() error {
 	if s.rep != nil {
 		quit = s.rep.interruption()
 	}
-	err := s.compact(s.worthReclaiming(), quit)
+	err := s.compact(s.worthReclaiming(), s.newPacer(), quit)
 	if errors.Is(err, ErrCorrupt) && s.rep == nil { // undamaged messages can still be served; a replicated store is rebuilt
 		s.compactSkipped = true
 		s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
@@ -78,7 +78,7 @@ func (s *state) wasteful(least int64) (used int64, yes bool) {
 
 // compact replaces the state file by a copy if that frees least bytes. If the copy fails, or quit is closed, the file stays
 // as it is. The caller excludes other writers.
-func (b *base) compact(least int64, quit <-chan struct{}) error {
+func (b *base) compact(least int64, pace *pacer, quit <-chan struct{}) error {
 	s := b.state
 	tmp := s.path + ".new"
 	if left, err := exists(s.fs, tmp); err != nil || left && s.fs.Remove(tmp) != nil { // left by a crash
@@ -88,7 +88,7 @@ func (b *base) compact(least int64, quit <-chan struct{}) error {
 	if !yes {
 		return nil
 	}
-	db, info, err := s.openCopy(tmp, used, quit)
+	db, info, err := s.openCopy(tmp, used, pace, quit)
 	switch {
 	case err == nil:
 		b.compactSkipped = false
@@ -106,14 +106,14 @@ func (b *base) compact(least int64, quit <-chan struct{}) error {
 const copySlack = 128 << 10
 
 // openCopy writes and opens a copy of the file, of which used bytes are in use. It leaves nothing behind if it fails.
-func (s *state) openCopy(path string, used int64, quit <-chan struct{}) (db *bolt.DB, info fs.FileInfo, err error) {
+func (s *state) openCopy(path string, used int64, pace *pacer, quit <-chan struct{}) (db *bolt.DB, info fs.FileInfo, err error) {
 	// A damaged page could hide records from the copy.
 	if err := verifyPages(s.nat, s.path, everyPage, nil); err != nil {
 		return nil, nil, err
 	}
 	undo, err := s.makeSpace(2*used + copySlack)
 	if err == nil {
-		err = s.nat.Durable(path, func() error { return s.copyTo(path, quit) })
+		err = s.nat.Durable(path, func() error { return s.copyTo(path, pace, quit) })
 	}
 	if err == nil {
 		db, info, err = s.open(path, false)
@@ -154,14 +154,23 @@ func (s *state) syncRename() error {
 }
 
 // copyTo writes every record to a new file. Unlike bbolt's Compact, it can be interrupted and bounds mapped memory.
-func (s *state) copyTo(path string, quit <-chan struct{}) error {
+func (s *state) copyTo(path string, pace *pacer, quit <-chan struct{}) error {
 	to, err := bolt.Open(path, 0o600, boltOptions(s.nat, false))
 	if err != nil {
 		return err
 	}
 	to.NoSync = true
+	unsynced := 0
+	copied := func(size int) error {
+		if unsynced += size; unsynced < pace.stepBytes() {
+			return nil
+		}
+		unsynced = 0
+		defer pace.pause()
+		return to.Sync()
+	}
 	err = s.view(func(tx *bolt.Tx) error {
-		return tx.ForEach(func(name []byte, b *bolt.Bucket) error { return s.copyBucket(to, name, b, quit) })
+		return tx.ForEach(func(name []byte, b *bolt.Bucket) error { return s.copyBucket(to, name, b, pace, quit, copied) })
 	})
 	if err == nil {
 		err = to.Sync()
@@ -169,7 +178,7 @@ func (s *state) copyTo(path string, quit <-chan struct{}) error {
 	return errors.Join(err, to.Close())
 }
 
-func (s *state) copyBucket(to *bolt.DB, name []byte, from *bolt.Bucket, quit <-chan struct{}) error {
+func (s *state) copyBucket(to *bolt.DB, name []byte, from *bolt.Bucket, pace *pacer, quit <-chan struct{}, copied func(int) error) error {
 	c := from.Cursor()
 	for key, rec := c.First(); key != nil; {
 		select {
@@ -177,15 +186,15 @@ func (s *state) copyBucket(to *bolt.DB, name []byte, from *bolt.Bucket, quit <-c
 			return ErrClosed
 		default:
 		}
-		size := 0
+		size, step := 0, pace.stepBytes()
 		err := to.Update(func(tx *bolt.Tx) error {
 			b, err := tx.CreateBucketIfNotExists(name)
 			if err != nil {
 				return err
 			}
 			b.FillPercent = 1
-			for ; key != nil && size < ckptBytes && err == nil; key, rec = c.Next() {
-				size += len(rec)
+			for ; key != nil && size < step && err == nil; key, rec = c.Next() {
+				size, step = size+len(rec), max(step, min(minStepRecords*len(rec), ckptBytes))
 				err = b.Put(key, rec)
 			}
 			_ = dontNeed(to.Info().Data, tx.Size()) // advice only
@@ -195,6 +204,9 @@ func (s *state) copyBucket(to *bolt.DB, name []byte, from *bolt.Bucket, quit <-c
 			return err
 		}
 		s.touched(from.Tx(), size)
+		if err := copied(size); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -54,9 +54,10 @@ func remainder(s store.Store) error {
 	return nil
 }
 
+// The bodies go to the state file; pins_test.go covers those that do not.
 func openWithoutAutoCheckpoint(t *testing.T, o store.Options) store.Store {
 	t.Helper()
-	o.CheckpointBytes = 1 << 40
+	o.CheckpointBytes, o.CopyBodies = 1<<40, true
 	s, err := store.OpenLog(o)
 	if err != nil {
 		t.Fatal(err)

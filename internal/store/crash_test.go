@@ -30,12 +30,17 @@ type kind struct {
 // The clock stands still: what a test sees does not depend on when a background tick comes.
 func opts(f vfs.FS, dir string) store.Options {
 	return store.Options{Dir: dir, FS: f, SegmentSize: 64 << 10, JoinDelay: -1, LogSegments: 4,
-		NoYield: true, Clock: clock.NewFake(time.Unix(0, 0))}
+		NoYield: true, CopyBodies: true, Clock: clock.NewFake(time.Unix(0, 0))}
 }
 
 var kinds = []kind{
 	{"bolt", func(f vfs.FS, dir string) (store.Store, error) { return store.OpenBolt(opts(f, dir)) }},
 	{"log", func(f vfs.FS, dir string) (store.Store, error) { return store.OpenLog(opts(f, dir)) }},
+	{"pinning", func(f vfs.FS, dir string) (store.Store, error) {
+		o := opts(f, dir)
+		o.CopyBodies = false
+		return store.OpenLog(o)
+	}},
 }
 
 // scratch is a directory for real files; in memory where the system has that, since what is tested is not the disk.
@@ -246,7 +251,12 @@ func TestCrashAtEveryChange(t *testing.T) {
 // The power fails while the store starts after a crash, at every change that makes.
 func TestCrashInRecovery(t *testing.T) {
 	testtier.Long(t)
-	k := kinds[1]
+	for _, k := range kinds[1:] {
+		t.Run(k.name, func(t *testing.T) { crashInRecovery(t, k) })
+	}
+}
+
+func crashInRecovery(t *testing.T, k kind) {
 	for seed := range uint64(seeds(t, 4, 200)) {
 		for n := 1; n < 60; n++ {
 			disk := crashfs.New(scratchSub(t))

@@ -52,7 +52,7 @@ func (l *files) verifyBig(r ref) error {
 	if r.n == 0 || r.seg != segBig {
 		return nil
 	}
-	return l.readChunks(r, func(uint32, []byte) error { return nil })
+	return l.readChunks(r, ignoreChunk)
 }
 
 // verifyBigs checks the big files that a checkpoint cannot do without. With AcceptLoss it checks the bodies too.
@@ -96,8 +96,8 @@ func (b *base) dropDamagedMessages() error {
 			}
 			return bucket.ForEach(func(key, rec []byte) error {
 				err := s.checkRecord(tx, name, key, rec)
-				if err == nil {
-					return nil
+				if !errors.Is(err, ErrCorrupt) { // a pinned file that cannot be opened now is not damaged
+					return err
 				}
 				if len(key) == chunkKeyLen {
 					key = key[:8]

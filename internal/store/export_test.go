@@ -1,5 +1,7 @@
 package store
 
+import bolt "go.etcd.io/bbolt"
+
 // SetCheckpointBatch makes checkpoints use many small transactions; it returns the function that undoes it.
 func SetCheckpointBatch(n int) func() {
 	old := ckptBytes
@@ -23,3 +25,12 @@ func SetSmallFiles() func() {
 
 // Reclaim compacts the state file as the background goroutine does.
 func Reclaim(s Store) error { return s.(*logStore).reclaim() }
+
+// PinnedFiles counts the segments and big files that the state file refers to.
+func PinnedFiles(s Store) int { return len(s.(*logStore).state.pins.ids()) }
+
+// HasRefBucket reports whether a queue has a bucket of references, even an empty one.
+func HasRefBucket(s Store, q QID) (has bool) {
+	_ = s.(*logStore).state.view(func(tx *bolt.Tx) error { has = tx.Bucket(queueBucket(bucketRef, q)) != nil; return nil })
+	return has
+}

@@ -21,7 +21,9 @@ const (
 
 	formatReplicated = 4 // the log holds replicated entries; an ordinary store never has it
 
-	formatNewest = formatReplicated
+	formatPinned = 5 // as 3, and state.db may refer to bodies in log/ and big/; a replicated store never has it
+
+	formatNewest = formatPinned
 )
 
 const formatWord = "qmgrd-store"

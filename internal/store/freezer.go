@@ -28,10 +28,18 @@ type freezer struct {
 	at           []placed
 
 	maxBytes, maxSteps int // of a transaction
+	pacedBytes         int // a lower limit, while commits go first
 
 	waited time.Duration // for readers, of this transaction
 
 	applied *Applied // stored with the log position; nil unless the store is replicated
+
+	pace    *pacer
+	pinning bool // long bodies stay in their files
+}
+
+func (s *logStore) newFreezer(g *generation) *freezer {
+	return &freezer{s: s, g: g, pace: s.newPacer()}
 }
 
 // step is a part of a transaction that is not cut in two: do, or, when that is nil, a table's entry.
@@ -54,6 +62,7 @@ func (s *step) run(tx *stateTx) error {
 }
 
 func (f *freezer) write(pos position) error {
+	f.pinning = f.s.worthPinning(f.g)
 	f.measure()
 	qs := make([]QID, 0, len(f.g.queues))
 	for q := range f.g.queues {
@@ -158,7 +167,8 @@ func (f *freezer) add(bytes int, do func(*stateTx) error) error {
 func (f *freezer) addStep(bytes int, s step) error {
 	f.steps = append(f.steps, s)
 	f.bytes += bytes
-	most := f.maxBytes
+	f.pacedBytes = max(f.pacedBytes, minStepRecords*bytes)
+	most := min(f.maxBytes, f.pacedBytes)
 	if s.do == nil {
 		most = min(most, ckptBytes/2)
 	}
@@ -168,13 +178,14 @@ func (f *freezer) addStep(bytes int, s step) error {
 	if err := f.flush(); err != nil {
 		return err
 	}
+	f.pace.pause()
 	f.measure()
 	return nil
 }
 
 // measure makes the next transaction so small that its pages find room.
 func (f *freezer) measure() {
-	f.maxBytes, f.maxSteps = ckptBytes, ckptOps
+	f.maxBytes, f.maxSteps, f.pacedBytes = ckptBytes, ckptOps, f.pace.stepBytes()
 	free, err := f.s.opt.FS.Free(f.s.opt.Dir)
 	if err != nil {
 		return
@@ -238,9 +249,13 @@ func (f *freezer) messages(q QID, gq *genQueue) error {
 		}
 	}
 	for seqs := sortedKeys(gq.msgs); len(seqs) > 0; {
-		if e := gq.msgs[seqs[0]]; e.chunked() {
+		if e := gq.msgs[seqs[0]]; e.chunked() || f.pins(e) {
+			add := f.chunkedMessage
+			if f.pins(e) {
+				add = f.pinnedMessage
+			}
 			for _, s := range f.s.delta.notRemoved(q, seqs[:1]) {
-				if err := f.chunkedMessage(q, s, e); err != nil {
+				if err := add(q, s, e); err != nil {
 					return err
 				}
 			}
@@ -248,7 +263,7 @@ func (f *freezer) messages(q QID, gq *genQueue) error {
 			continue
 		}
 		n, size := 0, 0
-		for n < len(seqs) && !gq.msgs[seqs[n]].chunked() && n < tableAtOnce && (n == 0 || size < tableBytes) {
+		for n < len(seqs) && !gq.msgs[seqs[n]].chunked() && !f.pins(gq.msgs[seqs[n]]) && n < tableAtOnce && (n == 0 || size < tableBytes) {
 			size += messageRoom(gq.msgs[seqs[n]])
 			n++
 		}

@@ -24,6 +24,7 @@ import (
 // the frozen generation of the delta. Readers ask cache, delta and state file, in this order.
 type logStore struct {
 	syncLatency atomic.Int64 // Stats.SyncLatency; written only by the committer
+	lastSync    atomic.Int64 // Unix nanoseconds
 
 	*base
 	files *files
@@ -317,7 +318,7 @@ func (s *logStore) tidy(sc *scanner, start position, first uint32) error {
 	removed := false
 	for _, n := range nos {
 		no := uint32(n)
-		if uint64(no) == n && no >= max(first, 1) && no <= sc.pos.seg {
+		if uint64(no) == n && (no >= max(first, 1) || s.state.pins.holds(fileID{seg: no})) && no <= sc.pos.seg {
 			continue
 		}
 		if seg := kept[no]; seg != nil {
@@ -349,6 +350,12 @@ func (s *logStore) tidy(sc *scanner, start position, first uint32) error {
 	if err := s.sweepBig(); err != nil {
 		return err
 	}
+	if s.opt.AcceptLoss && sc.torn != "" && len(s.state.pins.ids()) > 0 { // an interrupted checkpoint may have pinned the discarded log
+		if err := s.dropDamagedMessages(); err != nil {
+			return err
+		}
+	}
+	s.releasePinned()
 	s.makeReserve(0)
 	if err := s.keepSpare(); err != nil {
 		return fmt.Errorf("store: %w", err)
@@ -408,11 +415,20 @@ func (s *logStore) sweepBig() error {
 	})
 	for _, id := range ids {
 		s.w.nextBig = max(s.w.nextBig, id+1)
-		if !used[id] {
+		if !used[id] && !s.state.pins.holds(fileID{segBig, id}) {
 			if err := s.files.removeBig(id); err != nil {
 				return fmt.Errorf("store: %w", err)
 			}
 		}
+	}
+	for _, id := range s.state.pins.ids() {
+		if id.seg == segBig { // the number of a lost file is not used again
+			s.w.nextBig = max(s.w.nextBig, id.big+1)
+		}
+	}
+	s.ck.firstBig = s.w.nextBig
+	for id := range used {
+		s.ck.firstBig = min(s.ck.firstBig, id)
 	}
 	return nil
 }
@@ -544,6 +560,7 @@ func (s *logStore) cleanEnd(keep func(QID) bool) error {
 	if err := s.writeFrozen(); err != nil && !isFull(err) {
 		return err // when there is no room, the log still has everything
 	}
+	s.releasePinned()
 	if w := s.w; w.cur != nil && !w.ended {
 		if _, _, err := w.frame(kindStop, nil); err == nil {
 			if err := w.sync(); err != nil {

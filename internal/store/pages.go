@@ -454,7 +454,7 @@ func (w *pageWalk) follow(p *pageData, flags uint16, top bool, hi []byte, depth 
 // sealedHere says whether the walk looks at the checksums of a bucket's records: those of messages are looked at when the queues are
 // loaded, but of the others nobody asks for what has lost its name.
 func sealedHere(bucket []byte) bool {
-	return len(bucket) > 0 && bucket[0] != bucketHead && bucket[0] != bucketBody
+	return len(bucket) > 0 && !holdsMessages(bucket[0])
 }
 
 // sealed checks a record by its checksum, which covers its key and the bucket's name.
@@ -483,7 +483,7 @@ func knownBucket(name []byte) bool {
 	case len(name) == 2 && name[0] == bucketTable, string(name) == bucketLog:
 		return true
 	}
-	return len(name) == 5 && (name[0] == bucketHead || name[0] == bucketBody)
+	return len(name) == 5 && holdsMessages(name[0])
 }
 
 // child is a decoded cell.
@@ -523,7 +523,8 @@ func (w *pageWalk) bucketCell(p *pageData, c child, depth int) {
 			w.fault(p.off+c.at, "bucket %q has %d bytes too many", c.key, c.valLen-bucketHdrLen)
 			return
 		}
-		w.branches = w.depth == noMessageLeaves && !sealedHere(c.key) || w.depth == noBodyLeaves && c.key[0] == bucketBody
+		// References are always checked: one that damage hid would cost its file.
+		w.branches = w.depth == noMessageLeaves && !sealedHere(c.key) && c.key[0] != bucketRef || w.depth == noBodyLeaves && c.key[0] == bucketBody
 		w.tree(root, false, nil, nil, depth+1)
 		w.branches = false
 		return

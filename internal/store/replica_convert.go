@@ -46,6 +46,7 @@ func Replicate(o Options, a Applied) error {
 	if kind, err := KindOf(o.FS, o.Dir); err != nil || kind == Replicated {
 		return err
 	}
+	o.CopyBodies = true
 	s, err := openLog(o)
 	if err != nil {
 		return err
@@ -80,6 +81,9 @@ func (s *logStore) startReplicatedLog(a Applied) error {
 	s.ck.run.Lock()
 	defer s.ck.run.Unlock()
 	if err := s.state.verify(); err != nil {
+		return err
+	}
+	if err := s.unpinAll(); err != nil {
 		return err
 	}
 	start, err := s.state.replayFrom()

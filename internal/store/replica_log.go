@@ -146,9 +146,7 @@ func (r *ReplicaLog) append(entries []LogEntry, commit uint64) error {
 		return r.undoAppend(before, err, w.torn && isFull(err))
 	}
 	s.vouch.say(w.synced)
-	s.syncs.Add(1)
-	took := int64(s.clk.Now().Sub(began))
-	s.syncLatency.Store((7*cmp.Or(s.syncLatency.Load(), took) + took) / 8)
+	s.noteSync(began)
 
 	s.ck.mu.Lock()
 	defer s.ck.mu.Unlock()

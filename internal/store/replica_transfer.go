@@ -118,7 +118,7 @@ func Receive(o Options, size int64, file io.Reader) (at Applied, err error) {
 	if missing := SpaceMissing(fsys, dir, size); missing > 0 {
 		return at, fmt.Errorf("%w: the copy has %d MB, and %s needs %d MB more", ErrFull, megabytes(size), dir, megabytes(int64(missing)))
 	}
-	s := &state{fs: fsys, nat: nat, path: incomingPath(dir), dir: dir, progress: o.Progress}
+	s := &state{fs: fsys, nat: nat, path: incomingPath(dir), dir: dir, names: newFiles(fsys, dir), progress: o.Progress}
 	defer func() {
 		if err != nil {
 			_ = DiscardReceived(fsys, dir) // otherwise the next attempt removes it
@@ -131,7 +131,7 @@ func Receive(o Options, size int64, file io.Reader) (at Applied, err error) {
 		}
 		step := o.Progress.begin("receiving a copy of the data", size)
 		defer step.end()
-		if _, err = io.CopyN(f, io.TeeReader(file, step), size); err == nil {
+		if _, err = io.CopyN(vfs.SyncInSteps(f), io.TeeReader(file, step), size); err == nil {
 			err = f.Sync()
 		}
 		return errors.Join(err, f.Close())

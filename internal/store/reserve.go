@@ -140,10 +140,15 @@ func (s *logStore) useReserve(no uint32, least int64, first, synced uint64) (*se
 	return seg, nil
 }
 
-// dropBelow gives up the segments before no.
+// dropBelow gives up the segments before no. Those that are pinned stay on disk.
 func (s *logStore) dropBelow(no uint32) error {
 	var errs []error
 	for _, seg := range s.files.below(no) {
+		if s.state.pins.holds(fileID{seg: seg.no}) {
+			s.files.forget(seg)
+			errs = append(errs, seg.f.Close())
+			continue
+		}
 		errs = append(errs, s.spareSegment(seg))
 	}
 	return errors.Join(errs...)

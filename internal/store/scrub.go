@@ -85,11 +85,12 @@ type recordCheck struct {
 	finished    bool
 
 	aheadFrom, aheadTo uintptr
+	buf                []byte // for pinned bodies
 }
 
 // next checks about checkPiece bytes, and returns how many.
 func (c *recordCheck) next() (size int, err error) {
-	err = c.s.view(func(tx *bolt.Tx) error {
+	err = c.s.viewBodies(func(tx *bolt.Tx) error {
 		buckets := tx.Cursor()
 		for name, _ := buckets.Seek(c.bucket); name != nil; name, _ = buckets.Next() {
 			n, err := c.checkBucket(tx, name, checkPiece-size)
@@ -127,7 +128,8 @@ func (c *recordCheck) checkBucket(tx *bolt.Tx, name []byte, limit int) (size int
 	return size, nil
 }
 
-// checkRecord is state.checkRecord, except that a header only needs a body of its length: the body has a turn of its own.
+// checkRecord is state.checkRecord, except that a header only needs a body of its length: the body has a turn of its own,
+// unless it is in a pinned file.
 func (c *recordCheck) checkRecord(tx *bolt.Tx, name, key, rec []byte) (size int, err error) {
 	s := c.s
 	c.readAhead(tx, rec)
@@ -142,7 +144,14 @@ func (c *recordCheck) checkRecord(tx *bolt.Tx, name, key, rec []byte) (size int,
 	if s.touched(tx, size); err != nil || want == 0 {
 		return size, err
 	}
-	bodies, have := queueBucket(bucketBody, QID(be.Uint32(name[1:]))), 0
+	q := QID(be.Uint32(name[1:]))
+	if r, pinned, err := s.bodyRef(tx, q, key, want); err != nil {
+		return 0, err
+	} else if pinned {
+		c.buf = sized(c.buf, chunkSize)
+		return size + int(want), s.readPinned(r, c.buf, ignoreChunk)
+	}
+	bodies, have := queueBucket(bucketBody, q), 0
 	for b, at := tx.Bucket(bodies), key; b != nil && have < int(want); at = chunkKey(key, uint32(have)) {
 		n := len(b.Get(at)) - recordHeader
 		if n <= 0 {

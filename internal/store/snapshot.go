@@ -85,7 +85,7 @@ func (s *logStore) Snapshot(ctx context.Context) (*Snapshot, error) {
 		if !timer.Stop() {
 			continue
 		}
-		if err = errors.Join(err, listing.err); err != nil {
+		if err = errors.Join(err, listing.err, s.listPinned(snapshot)); err != nil {
 			snapshot.Close()
 			return nil, err
 		}
@@ -120,6 +120,19 @@ func (s *logStore) listFiles(snapshot *Snapshot) error {
 		err = errors.Join(err, snapshot.add(seg.name, limit))
 	}
 	return errors.Join(err, snapshot.addWholeFiles(s.files))
+}
+
+// listPinned adds the segments before the log. Check reports one that is missing.
+func (s *logStore) listPinned(snapshot *Snapshot) error {
+	for _, id := range s.state.pins.ids() {
+		if id.seg == segBig || !s.beforeLog(id) {
+			break
+		}
+		if err := snapshot.add(s.files.segName(id.seg), math.MaxInt64); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Snapshot) addWholeFiles(log *files) error {

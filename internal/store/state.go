@@ -36,6 +36,9 @@ type state struct {
 	wasClean bool // "clean" matched when the file was opened
 
 	renamed bool // the file has been replaced, and the directory is not synced yet
+
+	pins  pins
+	names *files // only names the pinned files
 }
 
 const forgetAfter = 32 << 20
@@ -94,7 +97,7 @@ func openState(o Options) (*state, error) {
 	if !ok {
 		return nil, errors.New("store: this file system has no real files, bbolt needs one")
 	}
-	s := &state{fs: fsys, nat: nat, path: statePath(dir), dir: dir, progress: o.Progress, wasClean: endedCleanly(fsys, nat, dir)}
+	s := &state{fs: fsys, nat: nat, path: statePath(dir), dir: dir, names: newFiles(fsys, dir), progress: o.Progress, wasClean: endedCleanly(fsys, nat, dir)}
 	depth := everyPage
 	if s.wasClean && o.replicated {
 		depth = noBodyLeaves
@@ -214,7 +217,10 @@ func (s *state) commit(fn func(*stateTx) error, list uint8) (listed bool, err er
 			return s.db.Load().Update(func(tx *bolt.Tx) error {
 				t := &stateTx{tx: tx, buckets: map[string]*bolt.Bucket{}}
 				id := int64(tx.ID())
-				tx.OnCommit(func() { s.txid.Store(id) })
+				tx.OnCommit(func() {
+					s.txid.Store(id)
+					s.pins.apply(t.pinChanges...)
+				})
 				err := fn(t)
 				listed = listFree(list, t.last, s.freePages())
 				s.db.Load().NoFreelistSync = !listed // asked for at the end of Update, in this goroutine
@@ -272,11 +278,13 @@ type stateTx struct {
 	buckets map[string]*bolt.Bucket
 	last    bool   // of a checkpoint
 	key     []byte // used again: bbolt copies keys, but not values
+
+	pinChanges []pinChange
 }
 
 // bucket returns the bucket by name; with make false it may return nil.
 func (t *stateTx) bucket(name []byte, make bool) (*bolt.Bucket, error) {
-	if b := t.buckets[string(name)]; b != nil {
+	if b, known := t.buckets[string(name)]; b != nil || known && !make {
 		return b, nil
 	}
 	b := t.tx.Bucket(name)
@@ -286,12 +294,10 @@ func (t *stateTx) bucket(name []byte, make bool) (*bolt.Bucket, error) {
 			return nil, err
 		}
 	}
-	if b != nil {
-		if name[0] != bucketTable {
-			b.FillPercent = 0.95 // keys only rise
-		}
-		t.buckets[string(name)] = b
+	if b != nil && name[0] != bucketTable {
+		b.FillPercent = 0.95 // keys only rise
 	}
+	t.buckets[string(name)] = b
 	return b, nil
 }
 
@@ -307,6 +313,9 @@ func (t *stateTx) put(q QID, s Seq, head, body []byte) error {
 // putSealed is put of records that have been made, which must stay as they are until the transaction is over; body is nil when there is none.
 func (t *stateTx) putSealed(heads, bodies []byte, s Seq, head, body []byte) error {
 	t.key = be.AppendUint64(t.key[:0], uint64(s))
+	if err := t.removeBodyRef(QID(be.Uint32(heads[1:])), t.key); err != nil { // left by an interrupted checkpoint
+		return err
+	}
 	b, err := t.bucket(heads, true)
 	if err != nil {
 		return err
@@ -334,7 +343,7 @@ func (t *stateTx) removeKey(q QID, key []byte) error {
 			}
 		}
 	}
-	return nil
+	return t.removeBodyRef(q, key)
 }
 
 // setHead does nothing when the message is not there: a unit may come behind the one that removed it.
@@ -360,7 +369,8 @@ func (t *stateTx) setHead(file string, q QID, s Seq, head []byte) error {
 }
 
 func (t *stateTx) dropQueue(q QID) error {
-	for _, kind := range []byte{bucketHead, bucketBody} {
+	eachBodyRef(t.tx, q, allSeqs, func(b pinnedBody) { t.pinChanges = append(t.pinChanges, pinChange{b, false}) })
+	for _, kind := range []byte{bucketHead, bucketBody, bucketRef} {
 		name := queueBucket(kind, q)
 		delete(t.buckets, string(name))
 		if t.tx.Bucket(name) == nil {
@@ -451,7 +461,7 @@ func (s *state) get(table Table, key []byte) (out []byte, err error) {
 
 func (s *state) read(q QID, sq Seq, buf []byte) (rec Rec, err error) {
 	name, key := queueBucket(bucketHead, q), seqKey(sq)
-	err = s.view(func(tx *bolt.Tx) error {
+	err = s.viewBodies(func(tx *bolt.Tx) error {
 		b := tx.Bucket(name)
 		if b == nil {
 			return ErrNotFound
@@ -491,7 +501,15 @@ func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32, buf []byte) ([]by
 		stored = b.Get(key)
 	}
 	if stored == nil {
-		return nil, corrupt(s.path, placeOf(name, key), "body is missing")
+		r, pinned, err := s.bodyRef(tx, q, key, n)
+		if !pinned {
+			err = corrupt(s.path, placeOf(name, key), "body is missing")
+		}
+		if err != nil {
+			return nil, err
+		}
+		buf = sized(buf, n)
+		return buf, s.readPinned(r, buf, ignoreChunk)
 	}
 	body, err := openRecord(s.path, name, key, stored)
 	if err == nil {

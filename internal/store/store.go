@@ -165,8 +165,10 @@ type Options struct {
 	// JoinDelay is how long a get or a put that is alone waits for another one to share its sync, when such waits were of use
 	// lately; 0 = 200 µs; negative = never.
 	JoinDelay time.Duration
-	// NoYield stops checkpoints from pausing for large reads and for consumers.
+	// NoYield stops checkpoints from pausing for large reads and for commits.
 	NoYield bool
+	// CopyBodies makes checkpoints copy long bodies to the state file too, instead of pinning their files.
+	CopyBodies bool
 	// Notice is told in a sentence what an operator should know (an unfinished write at the end of the log); nil =
 	// nobody.
 	Notice func(string)

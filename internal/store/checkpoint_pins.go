@@ -1,0 +1,196 @@
+package store
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// When a checkpoint pins a file (pins.go), and how the file's space returns. All of this runs under ck.run.
+
+// minPinnedBody is the length from which a body is worth a read from a file of its own.
+func (s *logStore) minPinnedBody() uint32 { return uint32(min(16<<10, s.opt.SegmentSize/256)) }
+
+// ampleSpace reports whether the disk can afford segments that are partly unused.
+func (s *logStore) ampleSpace() bool {
+	free, err := s.opt.FS.Free(s.opt.Dir)
+	return err == nil && free > 3*uint64(s.opt.LogSegments)*uint64(s.opt.SegmentSize) && !s.refusing.Load()
+}
+
+// worthPinning reports whether a generation has a backlog of long bodies. A replicated store pins nothing, because another instance
+// is rebuilt from its state file alone.
+func (s *logStore) worthPinning(g *generation) bool {
+	if s.rep != nil || s.opt.CopyBodies {
+		return false
+	}
+	var bytes int64
+	for _, gq := range g.queues {
+		for _, e := range gq.msgs {
+			if e.body.n >= s.minPinnedBody() {
+				bytes += int64(e.body.n)
+			}
+		}
+	}
+	return bytes >= s.opt.SegmentSize/8 && s.ampleSpace()
+}
+
+func (f *freezer) pins(e entry) bool { return f.pinning && e.body.n >= f.s.minPinnedBody() }
+
+// pinnedMessage adds a message whose body stays in its file.
+func (f *freezer) pinnedMessage(q QID, s Seq, e entry) error {
+	if err := f.s.requireFormat(formatPinned); err != nil {
+		return err
+	}
+	head, err := f.s.files.read(e.head)
+	if err != nil {
+		return err
+	}
+	head = sealRecord(queueBucket(bucketHead, q), seqKey(s), le.AppendUint32(nil, e.body.n), head)
+	return f.addStep(len(head)+bodyRefLen, step{takes: true, do: func(tx *stateTx) error {
+		return tx.putPinned(pinnedBody{q, s, e.body}, head)
+	}})
+}
+
+// beforeLog reports whether a replay can do without a file.
+func (s *logStore) beforeLog(id fileID) bool {
+	if id.seg == segBig {
+		return id.big < s.ck.firstBig
+	}
+	s.ck.mu.Lock()
+	defer s.ck.mu.Unlock()
+	return id.seg < s.ck.last.seg
+}
+
+func (s *logStore) pinnedBeforeLog() []fileID {
+	return slices.DeleteFunc(s.state.pins.ids(), func(id fileID) bool { return !s.beforeLog(id) })
+}
+
+// releasePinned deletes the files that no message refers to. If space is short, it also deallocates the unused parts of the others.
+// It needs no space, so it also follows a checkpoint that found none.
+func (s *logStore) releasePinned() {
+	pace, short := s.newPacer(), !s.ampleSpace()
+	for _, id := range s.pinnedBeforeLog() {
+		var err error
+		switch f := s.state.pins.file(id); {
+		case f.bytes == 0:
+			err = s.removePinned(id)
+			pace.pause()
+		case short && !f.holes && id.seg != segBig:
+			f.holes = true
+			err = s.deallocateUnused(id)
+		}
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+			s.notice(fmt.Sprintf("cannot free the space of consumed messages: %v", err))
+		}
+	}
+}
+
+func (s *logStore) removePinned(id fileID) error {
+	s.state.pins.forget(id) // if it cannot be deleted now, the next start deletes it
+	return removeIfPresent(s.opt.FS, s.files.nameOf(id))
+}
+
+func (s *logStore) deallocateUnused(id fileID) error {
+	bodies, err := s.state.bodiesIn(id)
+	if err != nil {
+		return err
+	}
+	seg, err := s.files.openSeg(id.seg, os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	defer seg.f.Close()
+	slices.SortFunc(bodies, func(a, b pinnedBody) int { return cmp.Compare(a.body.off, b.body.off) })
+	used := int64(segHeaderLen)
+	for _, b := range append(bodies, pinnedBody{body: ref{off: uint64(seg.size)}}) {
+		// Whole pages only: zeroing part of one would rewrite the body beside it.
+		if from, to := (used+filePage-1)&^(filePage-1), b.body.at()&^(filePage-1); from < to {
+			if err := vfs.Deallocate(seg.f, from, to-from); err != nil {
+				return err
+			}
+		}
+		used = max(used, b.body.at()+int64(b.body.n))
+	}
+	return seg.f.Sync() // a journaling file system reuses the blocks only afterwards
+}
+
+// unpinSparse copies the bodies out of segments that are mostly unused and are not being consumed. It takes as many segments as one
+// checkpoint can pin, so it neither falls behind nor holds up the next checkpoint for long.
+func (s *logStore) unpinSparse() error {
+	allowed := s.opt.LogSegments
+	for _, id := range s.pinnedBeforeLog() {
+		f := s.state.pins.file(id)
+		recent := f.recent
+		if f.recent = false; recent || f.damaged || id.seg == segBig || f.bytes == 0 || f.bytes >= s.opt.SegmentSize/3 {
+			continue
+		}
+		if allowed--; allowed < 0 {
+			s.ck.ask()
+			continue
+		}
+		// The space that puts were promised, and that gets need, is not for this.
+		if free, err := s.opt.FS.Free(s.opt.Dir); err != nil || s.closed.Load() ||
+			free < 2*(s.written.Load()-s.ck.base.Load()+uint64(s.opt.SegmentSize+f.bytes))+s.floor() {
+			return nil
+		}
+		switch err := s.unpin(id); {
+		case errors.Is(err, ErrCorrupt):
+			f.damaged = true
+			s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
+		case isFull(err):
+			return nil
+		case err != nil:
+			return err
+		}
+	}
+	return nil
+}
+
+// unpinAll makes the state file hold every body.
+func (s *logStore) unpinAll() error {
+	for _, id := range s.state.pins.ids() {
+		err := s.unpin(id)
+		if err == nil && s.beforeLog(id) && s.state.pins.file(id).bytes == 0 {
+			err = s.removePinned(id)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.state.update((*stateTx).dropEmptyRefBuckets)
+}
+
+// unpin copies the bodies in a file to the state file. Each reference stays until its body is complete.
+func (s *logStore) unpin(id fileID) error {
+	bodies, err := s.state.bodiesIn(id)
+	if err != nil {
+		return err
+	}
+	f, buf := s.newFreezer(nil), make([]byte, chunkSize)
+	f.measure()
+	for _, b := range bodies {
+		if where, _, _ := s.delta.find(b.q, b.s); where != inState {
+			continue // the next checkpoint removes its reference
+		}
+		bucket, key := queueBucket(bucketBody, b.q), seqKey(b.s)
+		chunks := &chunkWriter{f: f, bucket: bucket, key: key}
+		if err := s.state.readPinned(b.body, buf, chunks.add); err != nil {
+			return err
+		}
+		err := f.addStep(len(chunks.first), step{takes: true, do: func(tx *stateTx) error {
+			return errors.Join(tx.removeBodyRef(b.q, key), tx.putRecord(bucket, key, chunks.first))
+		}})
+		if err != nil {
+			return err
+		}
+	}
+	if err := f.flush(); err != nil {
+		return err
+	}
+	// bbolt falls back on the previous commit if the last is damaged, so neither may refer to the file.
+	return s.state.update(func(tx *stateTx) error { tx.last = true; return nil })
+}

@@ -1,0 +1,121 @@
+package store
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
+)
+
+// A checkpoint may leave a long body where it was first synced, and store only a reference to it (body_refs.go). The reference pins
+// the body's segment or big file, which then outlives the log (checkpoint_pins.go). The references are the only stored record of
+// this: a start counts them again.
+
+// fileID names a segment, or with seg == segBig a big file.
+type fileID struct {
+	seg uint32
+	big uint64
+}
+
+func (r ref) file() fileID {
+	if r.seg == segBig {
+		return fileID{segBig, r.off}
+	}
+	return fileID{seg: r.seg}
+}
+
+func (l *files) nameOf(id fileID) string {
+	if id.seg == segBig {
+		return l.bigName(id.big)
+	}
+	return l.segName(id.seg)
+}
+
+// pinnedBody is a message and the place of its body.
+type pinnedBody struct {
+	q    QID
+	s    Seq
+	body ref
+}
+
+// pinChange is a reference that a transaction added or removed.
+type pinChange struct {
+	pinnedBody
+	added bool
+}
+
+type seqRange struct{ first, last Seq }
+
+// pinnedFile summarizes the references to one file.
+type pinnedFile struct {
+	bytes   int64            // a body counts once for each message, as it would in the state file
+	queues  map[QID]seqRange // bounds the search for the references
+	recent  bool             // a reference has changed since the last review
+	holes   bool             // the ranges without a reference are deallocated
+	damaged bool             // its bodies could not be copied
+}
+
+// pins follows the committed references.
+type pins struct {
+	mu    invariants.Ranked[invariants.Leaf]
+	files map[fileID]*pinnedFile
+
+	removals atomic.Uint64 // rises before the space of a removed reference is freed
+}
+
+func (p *pins) apply(changes ...pinChange) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range changes {
+		f := p.files[c.body.file()]
+		if f == nil {
+			if p.files == nil {
+				p.files = map[fileID]*pinnedFile{}
+			}
+			f = &pinnedFile{queues: map[QID]seqRange{}}
+			p.files[c.body.file()] = f
+		}
+		if f.recent, f.holes = true, false; !c.added {
+			f.bytes -= int64(c.body.n)
+			p.removals.Add(1)
+			continue
+		}
+		r, known := f.queues[c.q]
+		if !known {
+			r.first = c.s
+		}
+		f.bytes += int64(c.body.n)
+		f.queues[c.q] = seqRange{min(r.first, c.s), max(r.last, c.s)}
+	}
+}
+
+// holds reports whether a file is pinned, or is waiting for releasePinned to delete it.
+func (p *pins) holds(id fileID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.files[id] != nil
+}
+
+// file returns a summary, which the caller may use while it excludes writers of the state file.
+func (p *pins) file(id fileID) *pinnedFile {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.files[id]
+}
+
+func (p *pins) forget(id fileID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.files, id)
+}
+
+// ids lists the segments in order, and then the big files.
+func (p *pins) ids() []fileID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(p.files), func(a, b fileID) int {
+		return cmp.Or(cmp.Compare(a.seg, b.seg), cmp.Compare(a.big, b.big))
+	})
+}
