@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/systemd"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -490,18 +491,14 @@ func (e *env) export(dir, qm string, all, mqOnly bool, file string) error {
 
 // replaceExport writes to a file under another name first, so that a failure leaves the old one.
 func replaceExport(file string, from io.Reader, mode os.FileMode) error {
-	f, err := os.CreateTemp(filepath.Dir(file), ".export-")
-	if err != nil {
-		return err
+	err := vfs.Replace(file, 0o600, func(f *os.File) error {
+		_, err := io.Copy(f, from)
+		return errors.Join(err, f.Chmod(mode))
+	})
+	if errors.Is(err, vfs.ErrCannotSyncDir) { // such as a write-only directory, which is a valid place for an export
+		return nil
 	}
-	_, err = io.Copy(f, from)
-	if err = errors.Join(err, f.Chmod(mode), f.Close()); err == nil {
-		err = os.Rename(f.Name(), file)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return nil
+	return err
 }
 
 func (e *env) checkCmd() *cobra.Command {

@@ -69,17 +69,8 @@ func disableStanzas(dir string) error {
 	if !changed {
 		return nil
 	}
-	f, err := os.CreateTemp(dir, "."+iniName+"-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.WriteString(text)
-	if err := errors.Join(err, f.Chmod(0o640), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), name); err != nil {
-		return err
-	}
-	return vfs.OS().SyncDir(dir)
+	return vfs.Replace(name, 0o600, func(f *os.File) error {
+		_, err := f.WriteString(text)
+		return errors.Join(err, f.Chmod(0o640))
+	})
 }

@@ -50,24 +50,15 @@ func ReadUsers(dir string) (*auth.Users, error) {
 
 // writeUsers replaces the password file as a whole. It belongs to whom the folder belongs to.
 func writeUsers(dir string, u *auth.Users) error {
-	f, err := os.CreateTemp(dir, "."+usersName+"-") // 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // of a name that is gone when all went well
-	_, err = f.Write(u.Format())
-	if st, serr := os.Stat(dir); serr == nil {
-		if sys, ok := st.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {
-			err = errors.Join(err, f.Chown(int(sys.Uid), int(sys.Gid)))
+	return vfs.Replace(filepath.Join(dir, usersName), 0o600, func(f *os.File) error {
+		_, err := f.Write(u.Format())
+		if st, serr := os.Stat(dir); serr == nil {
+			if sys, ok := st.Sys().(*syscall.Stat_t); ok && os.Geteuid() == 0 {
+				err = errors.Join(err, f.Chown(int(sys.Uid), int(sys.Gid)))
+			}
 		}
-	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
-	}
-	if err := os.Rename(f.Name(), filepath.Join(dir, usersName)); err != nil {
-		return err
-	}
-	return vfs.OS().SyncDir(dir)
+	})
 }
 
 // EditUsers changes the password file of a manager, running or not. One change at a time.

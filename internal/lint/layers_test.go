@@ -43,6 +43,7 @@ var within = map[string]string{
 	"internal/flow/graph":    "internal/flow/message",
 	"internal/flow":          "internal/flow/aggr",
 	"internal/vfs":           "internal/invariants",
+	"internal/paths":         "internal/vfs",
 	"internal/testtier":      "internal/invariants",
 	"internal/vfs/crashfs":   "internal/vfs",
 	"internal/vfs/errfs":     "internal/vfs",

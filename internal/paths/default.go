@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // defaultFile names the default queue manager of a data directory; no manager's folder can have its name.
@@ -37,9 +39,5 @@ func SetDefault(dir, qm string) error {
 		}
 		return nil
 	}
-	tmp := name + ".new"
-	if err := os.WriteFile(tmp, []byte(qm+"\n"), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(tmp, name)
+	return vfs.ReplaceBytes(name, 0o644, []byte(qm+"\n"))
 }

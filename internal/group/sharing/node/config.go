@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -195,16 +194,5 @@ func checkAddress(address string) error {
 
 // Save durably replaces a file in the group directory.
 func (c Config) Save(name string, data []byte) error {
-	f, err := os.OpenFile(c.Path(name+".new"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), c.Path(name)); err != nil {
-		return err
-	}
-	return vfs.OS().SyncDir(c.Dir)
+	return vfs.ReplaceBytes(c.Path(name), 0o600, data)
 }
