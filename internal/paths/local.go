@@ -34,8 +34,10 @@ func DialSocket(ctx context.Context, socket string) (net.Conn, error) {
 // the system's data directory has the queue manager instead.
 func Locate(dir, qm string) string { return locate(dir, systemDir, qm) }
 
-// SearchDirs returns the data directories in which a program with this environment finds a queue manager, in Locate's order.
-func SearchDirs(getenv func(string) string) []string {
+// SearchDirs returns, in order, the data directories in which a program with this environment finds a queue manager.
+func SearchDirs(getenv func(string) string) []string { return searchDirs(getenv, systemDir) }
+
+func searchDirs(getenv func(string) string, system string) []string {
 	dir, err := dataDir("", getenv)
 	switch explicit := getenv("QMGRD_DATA") != ""; {
 	case explicit && err != nil:
@@ -43,20 +45,20 @@ func SearchDirs(getenv func(string) string) []string {
 	case explicit:
 		return []string{dir}
 	case err != nil:
-		return []string{systemDir}
+		return []string{system}
 	}
-	return []string{dir, systemDir}
+	return []string{dir, system}
 }
 
 func locate(dir, system, qm string) string {
-	if standard, _ := DataDir(""); dir != standard || os.Getenv("QMGRD_DATA") != "" {
+	dirs := searchDirs(os.Getenv, system)
+	if len(dirs) == 0 || dir != dirs[0] { // the caller chose dir
 		return dir
 	}
-	if _, err := os.Stat(Dir(dir, qm)); err == nil {
-		return dir
-	}
-	if _, err := os.Stat(Dir(system, qm)); err == nil {
-		return system
+	for _, candidate := range dirs {
+		if _, err := os.Stat(Dir(candidate, qm)); err == nil {
+			return candidate
+		}
 	}
 	return dir
 }
