@@ -34,7 +34,7 @@ func main() {
 	flag.StringVar(&r.source, "source", "../..", "root of the source tree")
 	flag.StringVar(&r.hostBin, "bin", "../../bin", "programs that run on this machine")
 	flag.StringVar(&r.out, "out", "../../dist", "output directory, which holds the programs in linux-ARCH")
-	flag.StringVar(&r.version, "version", "dev", "output of git describe")
+	flag.StringVar(&r.version, "version", "dev", "version of the release, such as 1.2.3 or 1.2.3-rc1")
 	epoch := flag.Int64("time", time.Now().Unix(), "Unix time for all timestamps")
 	mqi := flag.Bool("mqi", false, "package the C library instead of the server")
 	flag.Parse()

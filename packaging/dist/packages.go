@@ -25,7 +25,7 @@ var (
 	punctuation   = regexp.MustCompile(`[^0-9A-Za-z]+`)
 )
 
-// packageVersion turns the output of git describe into a version that dpkg and rpm order correctly.
+// packageVersion turns the release's version into one that dpkg and rpm order correctly.
 func (r *release) packageVersion() string {
 	match := taggedVersion.FindStringSubmatch(r.version)
 	if match == nil {
