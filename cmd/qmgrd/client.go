@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -17,14 +16,15 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // client speaks HTTP over a manager's local socket.
 type client struct {
-	qm   string
-	http *http.Client
+	qm     string
+	socket *adminsock.Client
 }
 
 // connect finds a manager and makes a client of its socket; the first request tells whether somebody is there.
@@ -38,14 +38,7 @@ func connect(data, qm string) (*client, error) {
 	} else if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
-	sock := paths.Socket(data, qm)
-	tr := &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return paths.DialSocket(ctx, sock)
-		},
-		DisableCompression: true,
-	}
-	return &client{qm: qm, http: &http.Client{Transport: tr}}, nil
+	return &client{qm: qm, socket: adminsock.NewForAnyUser(paths.Socket(data, qm))}, nil
 }
 
 func notAllowed(qm string) error {
@@ -56,24 +49,15 @@ func notAllowed(qm string) error {
 // restID is the identifier of the HTTP interface in front of a message, which is nothing to who typed a command.
 var restID = regexp.MustCompile(`^MQWB\d+E: `)
 
-// refusal is an error of the door: its reason code and what it said.
-type refusal struct {
-	Message string `json:"message"`
-	RC      int32  `json:"reasonCode"`
-	status  int
-}
-
-func (r *refusal) Error() string { return r.Message }
+type refusal = adminsock.Refusal
 
 // do sends a request. A status that is not 2xx is a *refusal with exit code 10.
 func (c *client) do(ctx context.Context, method, path string, q url.Values, body io.Reader) (*http.Response, error) {
-	u := url.URL{Scheme: "http", Host: "qmgrd", Path: path, RawQuery: q.Encode()}
-	req, err := http.NewRequestWithContext(ctx, method, u.String(), body)
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("ibm-mq-rest-csrf-token", "qmgrd")
-	resp, err := c.http.Do(req)
+	return c.send(ctx, adminsock.Request{Method: method, Path: (&url.URL{Path: path}).EscapedPath(), Query: q, Body: body})
+}
+
+func (c *client) send(ctx context.Context, r adminsock.Request) (*http.Response, error) {
+	resp, err := c.socket.Do(ctx, r)
 	if err != nil {
 		return nil, c.unreachable(err)
 	}
@@ -100,18 +84,11 @@ func (c *client) unreachable(err error) error {
 }
 
 func readRefusal(resp *http.Response) error {
-	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err != nil {
-		return err
-	}
-	var list struct{ Error []refusal }
-	if json.Unmarshal(b, &list) == nil && len(list.Error) > 0 {
-		r := list.Error[0]
-		r.status = resp.StatusCode
+	err := adminsock.ReadRefusal(resp)
+	if r, ok := errors.AsType[*refusal](err); ok {
 		r.Message = restID.ReplaceAllString(r.Message, "")
-		return &r
 	}
-	return fmt.Errorf("the queue manager returned %s: %s", resp.Status, strings.TrimSpace(string(b)))
+	return err
 }
 
 // mqscReply is one command's answer to runCommand.
@@ -140,21 +117,12 @@ func (c *client) runCommand(ctx context.Context, request any) (*mqscReply, error
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
-		"http://qmgrd/ibmmq/rest/v2/admin/action/qmgr/"+url.PathEscape(c.qm)+"/mqsc", bytes.NewReader(body))
+	resp, err := c.send(ctx, adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(c.qm),
+		ContentType: "application/json", Body: bytes.NewReader(body)})
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("ibm-mq-rest-csrf-token", "qmgrd")
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return nil, c.unreachable(err)
-	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, withCode(exitRefused, readRefusal(resp))
-	}
 	var r mqscReply
 	return &r, json.NewDecoder(resp.Body).Decode(&r)
 }

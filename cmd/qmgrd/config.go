@@ -49,7 +49,7 @@ func (e *env) dmpmqcfg(args []string) error {
 	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/export", q, nil)
 	var r *refusal
 	switch {
-	case errors.As(err, &r) && r.status == http.StatusBadRequest:
+	case errors.As(err, &r) && r.Status == http.StatusBadRequest:
 		return usageError(r)
 	case errors.As(err, &r):
 		return err

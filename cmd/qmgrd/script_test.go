@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -194,9 +194,7 @@ func cmdCurl(ts *testscript.TestScript, neg bool, args []string) {
 	req, err := http.NewRequest(args[1], "http://qmgrd"+args[2], bytes.NewReader(body))
 	ts.Check(err)
 	req.Header = h
-	tr := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return paths.DialUnix(ctx, sock)
-	}}
+	tr := adminsock.Transport(sock)
 	resp, err := (&http.Client{Transport: tr}).Do(req)
 	ts.Check(err)
 	defer resp.Body.Close()

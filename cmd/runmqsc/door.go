@@ -5,23 +5,17 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/url"
-	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
-
-// maxErrorBody is the most of an error's answer that is read.
-const maxErrorBody = 64 << 10
 
 // errNoReply is the end of a -w.
 var errNoReply = errors.New("no reply received within the -w timeout")
@@ -38,24 +32,18 @@ func (e *refusedError) Error() string { return e.text }
 
 // door sends scripts to one manager.
 type door struct {
-	socket, qmgr   string
-	target         string // in indirect mode, the queue manager that runs the commands
-	user, password string
-	http           *http.Client
+	socket, qmgr string
+	target       string // in indirect mode, the queue manager that runs the commands
+	client       *adminsock.Client
 }
 
 func newDoor(socket, qmgr string) *door {
-	t := &http.Transport{
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return paths.DialSocket(ctx, socket) },
-		// A script's response begins when its first reply is there, which may be long after the request.
-		DisableCompression: true,
-	}
-	return &door{socket: socket, qmgr: qmgr, http: &http.Client{Transport: t}}
+	return &door{socket: socket, qmgr: qmgr, client: adminsock.NewForAnyUser(socket)}
 }
 
-func (d *door) login(user, password string) { d.user, d.password = user, password }
+func (d *door) login(user, password string) { d.client.User, d.client.Password = user, password }
 func (d *door) name() string                { return cmp.Or(d.target, d.qmgr) }
-func (d *door) close()                      { d.http.CloseIdleConnections() }
+func (d *door) close()                      { d.client.Close() }
 
 // probe implements scriptDoor.
 func (d *door) probe(ctx context.Context) error {
@@ -74,19 +62,8 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 	guard := newGuard(d.indirect(query, wait), func() { cancel(errNoReply) })
 	defer guard.stop()
 
-	u := url.URL{Scheme: "http", Host: "qmgrd", Path: "/ibmmq/rest/v3/admin/action/qmgr/" + d.qmgr + "/mqsc",
-		RawPath: "/ibmmq/rest/v3/admin/action/qmgr/" + url.PathEscape(d.qmgr) + "/mqsc", RawQuery: query.Encode()}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), io.NopCloser(guard.input(in)))
-	if err != nil {
-		return mqsc.Result{}, err
-	}
-	req.ContentLength = -1
-	req.Header.Set("Content-Type", "text/plain; charset=utf-8")
-	req.Header.Set("ibm-mq-rest-csrf-token", "runmqsc")
-	if d.user != "" {
-		req.SetBasicAuth(d.user, d.password)
-	}
-	resp, err := d.http.Do(req)
+	resp, err := d.client.Do(ctx, adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(d.qmgr), Query: query,
+		ContentType: "text/plain; charset=utf-8", Body: io.NopCloser(guard.input(in))})
 	if err != nil {
 		return mqsc.Result{}, because(ctx, err)
 	}
@@ -114,20 +91,7 @@ func because(ctx context.Context, err error) error {
 
 // refusal turns an error's answer into an error.
 func refusal(resp *http.Response) error {
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorBody))
-	if err != nil {
-		return err
-	}
-	e := &refusedError{text: strings.TrimSpace(string(body))}
-	var doc struct {
-		Error []struct{ Message string } `json:"error"`
-	}
-	if json.Unmarshal(body, &doc) == nil && len(doc.Error) > 0 {
-		e.text = doc.Error[0].Message
-	}
-	if e.text == "" {
-		e.text = resp.Status
-	}
+	e := &refusedError{text: adminsock.ReadRefusal(resp).Error()}
 	switch resp.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		e.id = "AMQ8135E"

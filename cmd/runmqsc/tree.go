@@ -15,6 +15,8 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 )
 
 // Limits of one drawing. The topics that they leave out are counted.
@@ -44,14 +46,7 @@ func (d *door) topicLevel(ctx context.Context, topic *string) (level topicLevel,
 	if topic != nil {
 		query.Set("topic", *topic)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://qmgrd/qmgrd/topics?"+query.Encode(), nil)
-	if err != nil {
-		return level, err
-	}
-	if d.user != "" {
-		req.SetBasicAuth(d.user, d.password)
-	}
-	resp, err := d.http.Do(req)
+	resp, err := d.client.Do(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/topics", Query: query})
 	if err != nil {
 		return level, cmp.Or(ctx.Err(), fmt.Errorf("queue manager %s is not available", d.qmgr))
 	}

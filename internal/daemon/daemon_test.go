@@ -18,6 +18,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/leaks"
@@ -461,9 +462,7 @@ func TestFailedSyncEndsTheManager(t *testing.T) {
 	<-ready
 	disk.Set(&errfs.Rule{Kind: errfs.Sync, N: 1, Sticky: true, Err: syscall.EIO})
 	sock := paths.Socket(data, "QM1")
-	tr := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return paths.DialUnix(ctx, sock)
-	}}
+	tr := adminsock.Transport(sock)
 	req, err := http.NewRequest("POST", "http://q/ibmmq/rest/v2/admin/action/qmgr/QM1/mqsc",
 		strings.NewReader(`{"type":"runCommand","parameters":{"command":"DEFINE QLOCAL(A)"}}`))
 	if err != nil {

@@ -5,13 +5,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -28,9 +28,7 @@ func TestFullDiskSaysSo(t *testing.T) {
 			Stops: stops, Ready: func() { close(ready) }, Exit: func(int) {}})
 	}()
 	<-ready
-	tr := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return paths.DialUnix(ctx, paths.Socket(data, "QM1"))
-	}}
+	tr := adminsock.Transport(paths.Socket(data, "QM1"))
 	ask := func(method, path, body string) (int, string) {
 		t.Helper()
 		req, err := http.NewRequest(method, "http://q"+path, strings.NewReader(body))

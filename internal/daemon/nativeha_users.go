@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -88,19 +87,10 @@ func (u activeUsers) Replace(old, next []byte) error {
 }
 
 func (u activeUsers) call(method string, body []byte) (file []byte, err error) {
-	connected := false
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		c, err := paths.DialUnix(ctx, paths.Socket(u.dataDir, u.qm))
-		connected = err == nil
-		return c, err
-	}}}
-	req, err := http.NewRequest(method, "http://qmgrd/qmgrd/users", bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("ibm-mq-rest-csrf-token", "qmgrd")
-	resp, err := client.Do(req)
-	if err != nil && !connected {
+	client := adminsock.New(paths.Socket(u.dataDir, u.qm))
+	defer client.Close()
+	resp, err := client.Do(context.Background(), adminsock.Request{Method: method, Path: "/qmgrd/users", Body: bytes.NewReader(body)})
+	if adminsock.NotConnected(err) {
 		return nil, fmt.Errorf("%w: %s is replicated; manage its users on the active instance", ErrNotRunning, u.qm)
 	} else if err != nil {
 		return nil, err
@@ -110,9 +100,5 @@ func (u activeUsers) call(method string, body []byte) (file []byte, err error) {
 		err = json.NewDecoder(resp.Body).Decode(&file)
 		return file, err
 	}
-	var refusal struct{ Error []web.Problem }
-	if json.NewDecoder(resp.Body).Decode(&refusal) != nil || len(refusal.Error) == 0 {
-		return nil, errors.New(resp.Status)
-	}
-	return nil, &refusal.Error[0]
+	return nil, adminsock.ReadRefusal(resp)
 }

@@ -2,10 +2,8 @@ package daemon
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -34,9 +33,7 @@ func (s slowLog) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, er
 
 func TestStartIsVisibleAndDamageIsFoundAfterIt(t *testing.T) {
 	data := t.TempDir()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return paths.DialUnix(ctx, paths.Socket(data, "QM1"))
-	}}}
+	client := http.Client{Transport: adminsock.Transport(paths.Socket(data, "QM1"))}
 	ask := func(method, path, body string) string {
 		req, _ := http.NewRequest(method, "http://q"+path, strings.NewReader(body))
 		req.Header.Set("ibm-mq-rest-csrf-token", "")

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -81,19 +81,10 @@ func ask(ctx context.Context, socket string) (web.Status, error) {
 	var st web.Status
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	connected := false
-	tr := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		c, err := paths.DialUnix(ctx, socket)
-		connected = err == nil
-		return c, err
-	}}
-	defer tr.CloseIdleConnections()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://qmgrd/qmgrd/status", nil)
-	if err != nil {
-		return st, err
-	}
-	resp, err := (&http.Client{Transport: tr}).Do(req)
-	if err != nil && connected {
+	client := adminsock.New(socket)
+	defer client.Close()
+	resp, err := client.Do(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/status"})
+	if err != nil && !adminsock.NotConnected(err) {
 		err = fmt.Errorf("%w: %v", errNoAnswer, err)
 	}
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/user"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
@@ -73,10 +73,7 @@ func New(t testing.TB, name string, o Options) *Node {
 	}
 	n.writeINI()
 	// The limit only ends a hang. With the race detector on a busy machine, clearing a deep shared queue takes minutes.
-	n.client = &http.Client{Timeout: 10 * Timeout, Transport: &http.Transport{DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return paths.DialUnix(ctx, paths.Socket(n.DataDir, name))
-		}}}
+	n.client = &http.Client{Timeout: 10 * Timeout, Transport: adminsock.Transport(paths.Socket(n.DataDir, name))}
 	t.Cleanup(n.cleanup)
 	return n
 }

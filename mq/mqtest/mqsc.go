@@ -4,27 +4,19 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/url"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // MQSC runs a script and returns the report of runmqsc. If a command fails, the error contains the report too.
 func (s *Server) MQSC(script string) (string, error) {
-	target := "http://qmgrd/ibmmq/rest/v2/admin/action/qmgr/" + url.PathEscape(s.Name) + "/mqsc"
-	request, err := http.NewRequest(http.MethodPost, target, strings.NewReader(script))
-	if err != nil {
-		return "", err
-	}
-	request.Header.Set("Content-Type", "text/plain")
-	request.Header.Set("ibm-mq-rest-csrf-token", "mqtest")
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return paths.DialUnix(ctx, paths.Socket(s.dataDir, s.Name))
-	}}
-	resp, err := transport.RoundTrip(request)
+	client := adminsock.New(paths.Socket(s.dataDir, s.Name))
+	defer client.Close()
+	resp, err := client.Do(context.Background(), adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(s.Name),
+		ContentType: "text/plain", Body: strings.NewReader(script)})
 	if err != nil {
 		return "", err
 	}
