@@ -8,16 +8,14 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -42,11 +40,7 @@ func startServer(set func(*fap.Instance), wrap func(net.Listener) net.Listener, 
 
 func startOn(st store.Store, set func(*fap.Instance), wrap func(net.Listener) net.Listener, commands ...string) (*server, error) {
 	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: "memory", Store: st, Clock: clock.Real(), Log: &log, User: "root"}
-	if err := qmgr.Create(o); err != nil {
-		return nil, err
-	}
-	m, err := qmgr.Open(o)
+	m, err := qmgrtest.Open(qmgr.Options{Dir: "memory", Store: st, Log: &log, User: "root"})
 	if err != nil {
 		return nil, err
 	}
@@ -92,14 +86,7 @@ func startOn(st store.Store, set func(*fap.Instance), wrap func(net.Listener) ne
 
 // run runs an MQSC command.
 func run(m *qmgr.Manager, text string) error {
-	c, serr := mqsc.ParseCommand(text)
-	if serr != nil {
-		return serr
-	}
-	if r := m.Execute(ctx, c, auth.System("root")); r.Failed() {
-		return errors.New(r.Msgs[0].Text())
-	}
-	return nil
+	return qmgrtest.Run(m, "root", text)
 }
 
 func serve(t *testing.T, set func(*fap.Instance), commands ...string) *server {

@@ -7,27 +7,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rs/zerolog"
-
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 func openWith(t *testing.T, o qmgr.Options) (*qmgr.Manager, error) {
 	t.Helper()
-	log := zerolog.Nop()
-	o.Name, o.Store, o.Clock, o.Log = "QM1", store.OpenMem(), clock.Real(), &log
-	if err := qmgr.Create(o); err != nil {
-		return nil, err
-	}
-	m, err := qmgr.Open(o)
+	m, err := qmgrtest.Open(o)
 	if err == nil {
 		t.Cleanup(func() { _ = m.Stop(context.Background(), store.Immediate) })
 	}

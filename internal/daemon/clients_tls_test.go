@@ -14,12 +14,12 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -73,11 +73,7 @@ func TestCheckTLS(t *testing.T) {
 func doorOf(t *testing.T, commands ...string) (*doorway, string, context.CancelFunc) {
 	t.Helper()
 	log := zerolog.New(io.Discard)
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "x"}
-	if err := qmgr.Create(o); err != nil {
-		t.Fatal(err)
-	}
-	qm, err := qmgr.Open(o)
+	qm, err := qmgrtest.Open(qmgr.Options{Log: &log, User: "x"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,11 +9,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -23,17 +23,7 @@ func TestContainerMetrics(t *testing.T) {
 	var text strings.Builder
 	log, quiet := zerolog.New(&text), zerolog.Nop()
 	st := store.OpenMem()
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clock.Real(), Log: &quiet, User: "x"}
-	if err := qmgr.Create(o); err != nil {
-		t.Fatal(err)
-	}
-	qm, err := qmgr.Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := qm.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	qm := qmgrtest.Start(t, qmgr.Options{Store: st, User: "x"})
 	ctx, end := context.WithCancel(context.Background())
 	d := &daemon{opt: Options{Name: "QM1"}, qm: qm, store: st, log: &log, clk: clock.Real(), group: obs.NewGroup(ctx, &quiet)}
 	d.listeners, d.amqp = newListeners(d.group, &quiet, nil), amqp.New(amqp.Options{})
@@ -41,9 +31,6 @@ func TestContainerMetrics(t *testing.T) {
 	t.Cleanup(func() {
 		end()
 		if err := d.group.Wait(); err != nil {
-			t.Error(err)
-		}
-		if err := qm.Stop(context.Background(), store.Immediate); err != nil {
 			t.Error(err)
 		}
 	})

@@ -1,26 +1,19 @@
 package daemon
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 func mustRun(t *testing.T, qm *qmgr.Manager, text string) {
 	t.Helper()
-	c, serr := mqsc.ParseCommand(text)
-	if serr != nil {
-		t.Fatal(serr)
-	}
-	if r := qm.Execute(context.Background(), c, auth.System("QM1")); r.Failed() {
-		t.Fatalf("%s: %s", text, messagesOf(r))
-	}
+	qmgrtest.MustRun(t, qm, "QM1", text)
 }
 
 // The users file is replaced as a whole, is the owner's alone, and is not followed through a link.

@@ -1,7 +1,6 @@
 package monitor_test
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -13,17 +12,14 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
-	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/authtest"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/monitor"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
@@ -45,26 +41,18 @@ type rig struct {
 }
 
 func newRig(t testing.TB) *rig {
-	r, log := &rig{TB: t, clock: clock.NewFake(time.Now())}, zerolog.Nop()
+	r := &rig{TB: t, clock: clock.NewFake(time.Now())}
 	metadata, err := monitor.Metadata("QM1")
 	check(t, err)
-	options := qmgr.Options{Name: "QM1", Store: store.OpenMem(), Clock: r.clock, Log: &log, User: "mqm",
-		Commands: admin.Commands(), Retained: metadata, Components: []qmgr.Component{&monitor.Publisher{}}}
-	check(t, qmgr.Create(options))
-	r.manager, err = qmgr.Open(options)
-	check(t, err)
-	check(t, r.manager.Start(context.Background()))
-	t.Cleanup(func() { check(t, r.manager.Stop(context.Background(), store.Immediate)) })
+	r.manager = qmgrtest.Start(t, qmgr.Options{Clock: r.clock, User: "mqm", Retained: metadata, Components: []qmgr.Component{&monitor.Publisher{}}})
 	r.conn, err = r.manager.Connect(t.Context(), auth.System("mqm"), qmgr.ConnectOptions{})
 	check(t, err)
 	return r
 }
 
 func (r *rig) mqsc(text string) {
-	cmd, err := mqsc.ParseCommand(text)
-	if err != nil || r.manager.Execute(r.Context(), cmd, auth.System("mqm")).Failed() {
-		r.Fatalf("%s failed: %v", text, err)
-	}
+	r.Helper()
+	qmgrtest.MustRun(r, r.manager, "mqm", text)
 }
 
 // put sends a message and leaves the handle open.

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -57,11 +58,8 @@ func newServerRig(t *testing.T, change ...func(*qmgr.Options)) *serverRig {
 	for _, f := range change {
 		f(&o)
 	}
-	if err := qmgr.Create(o); err != nil {
-		t.Fatal(err)
-	}
 	var err error
-	if r.m, err = qmgr.Open(o); err != nil {
+	if r.m, err = qmgrtest.Open(o); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.m.Start(bg); err != nil {
@@ -109,13 +107,7 @@ func (r *serverRig) connect(user string, admin bool) (*qmgr.Conn, qmgr.Handle) {
 
 func (r *serverRig) mqsc(text string) {
 	r.t.Helper()
-	cmd, serr := mqsc.ParseCommand(text)
-	if serr != nil {
-		r.t.Fatalf("%s: %v", text, serr)
-	}
-	if rep := r.m.Execute(bg, cmd, auth.System("mqm")); rep.Failed() {
-		r.t.Fatalf("%s: %v", text, rep.Msgs)
-	}
+	qmgrtest.MustRun(r.t, r.m, "mqm", text)
 }
 
 // send puts a message on the command queue.

@@ -21,13 +21,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
 
 // newServer makes a door to a manager in memory.
-func newServer(t *testing.T, adjust ...func(*qmgr.Options)) *Server {
+func newServer(t testing.TB, adjust ...func(*qmgr.Options)) *Server {
 	t.Helper()
 	log := zerolog.Nop()
 	st := store.OpenMem()
@@ -35,23 +36,9 @@ func newServer(t *testing.T, adjust ...func(*qmgr.Options)) *Server {
 	for _, f := range adjust {
 		f(&o)
 	}
-	if err := qmgr.Create(o); err != nil {
-		t.Fatal(err)
-	}
-	m, err := qmgr.Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := m.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	m := qmgrtest.Start(t, o)
 	s := New(Options{Manager: m, Store: st, Name: "QM1", Clock: clock.Real(), Log: &log, Admins: Admins{UID: os.Getuid()},
 		Status: func() Status { return Status{Name: "QM1", Status: "Running"} }, Stop: func(store.StopMode) {}})
-	t.Cleanup(func() {
-		if err := m.Stop(context.Background(), store.Immediate); err != nil {
-			t.Error(err)
-		}
-	})
 	return s
 }
 

@@ -5,18 +5,13 @@ import (
 	"net"
 	"testing"
 
-	"github.com/rs/zerolog"
-
-	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 var ctx = context.Background()
@@ -24,28 +19,7 @@ var ctx = context.Background()
 // backend is a queue manager with the definitions given, where user "stranger" is not let in.
 func backend(t *testing.T, commands ...string) *engine.Backend {
 	t.Helper()
-	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: t.TempDir(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "root"}
-	if err := qmgr.Create(o); err != nil {
-		t.Fatal(err)
-	}
-	m, err := qmgr.Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := m.Start(ctx); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { m.Stop(ctx, store.Immediate) })
-	for _, text := range commands {
-		c, serr := mqsc.ParseCommand(text)
-		if serr != nil {
-			t.Fatalf("%s: %v", text, serr)
-		}
-		if r := m.Execute(ctx, c, auth.System("root")); r.Failed() {
-			t.Fatalf("%s: %v", text, r.Msgs)
-		}
-	}
+	m := qmgrtest.Start(t, qmgr.Options{Dir: t.TempDir(), User: "root"}, commands...)
 	return &engine.Backend{Manager: m,
 		Start: func(_ context.Context, p fap.Peer) (*fap.Instance, error) {
 			return &fap.Instance{Channel: p.Channel}, nil

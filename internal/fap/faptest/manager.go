@@ -10,14 +10,13 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -47,12 +46,7 @@ func New(t testing.TB, queues ...string) *Manager {
 
 // Open starts a queue manager with the given local queues.
 func Open(name string, log *zerolog.Logger, queues ...string) (*Manager, error) {
-	o := qmgr.Options{Name: name, Commands: admin.Commands(), Dir: "memory", Store: store.OpenMem(), Clock: clock.Real(), Log: log,
-		User: "root", Version: "test"}
-	if err := qmgr.Create(o); err != nil {
-		return nil, err
-	}
-	qm, err := qmgr.Open(o)
+	qm, err := qmgrtest.Open(qmgr.Options{Name: name, Dir: "memory", Log: log, User: "root", Version: "test"})
 	if err != nil {
 		return nil, err
 	}
