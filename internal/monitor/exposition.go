@@ -1,19 +1,18 @@
 // Package monitor reports the state of a queue manager to monitoring systems: as Prometheus metrics under the names of
 // IBM's mq_prometheus exporter (WriteMetrics), and as resource publications under $SYS/MQ/INFO (Publisher).
 //
-// Metrics are streamed in the text format. The Prometheus client library would hold every sample of a scrape in
+// Metrics are streamed, as text or protobuf. The Prometheus client library would hold every sample of a scrape in
 // memory, which takes hundreds of megabytes for 50,000 queues.
 package monitor
 
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"math"
-	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -33,27 +32,49 @@ type metric[T any] struct {
 	value            func(*T) int64
 }
 
+// family names a metric family.
+type family struct{ name, kind, help string }
+
+// encoder writes one exposition format.
+type encoder interface {
+	// appendLabels encodes name and value pairs for the other methods.
+	appendLabels(dst []byte, pairs []string) []byte
+	// writeFamily writes a sample for each value that is not absent.
+	writeFamily(f family, labels []string, values []int64)
+	writeFraction(f family, labels string, value float64)
+}
+
+// Options shape a scrape. The zero value gives all metrics in the text format.
+type Options struct {
+	Queues   Selection
+	Protobuf bool // the length-delimited format
+}
+
 // scrape is one run of WriteMetrics.
 type scrape struct {
 	ctx     context.Context
 	manager *qmgr.Manager
 	now     time.Time
-	out     *bufio.Writer // keeps the first write error for Flush
+	encoder encoder
 
 	truncated bool // maxRows was exceeded
 }
 
-// WriteMetrics writes the metrics of queues, channels, topics and subscriptions in the Prometheus text format.
-func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager) error {
-	s := &scrape{ctx: ctx, manager: m, now: m.Clock().Now(), out: bufio.NewWriterSize(w, 64<<10)}
-	s.writeQueues()
+// WriteMetrics writes the metrics of queues, channels, topics and subscriptions.
+func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager, o Options) error {
+	out := bufio.NewWriterSize(w, 64<<10) // keeps the first write error for Flush
+	s := &scrape{ctx: ctx, manager: m, now: m.Clock().Now(), encoder: textEncoder{out}}
+	if o.Protobuf {
+		s.encoder = protobufEncoder{out}
+	}
+	s.writeQueues(o.Queues)
 	s.writeTopics()
 	s.writeSubscriptions()
 	s.writeManager()
 	if err := s.writeChannels(); err != nil {
 		return err
 	}
-	return s.out.Flush()
+	return out.Flush()
 }
 
 // writeFamilies writes each metric for all objects. labelsOf returns name and value pairs, sorted by name.
@@ -64,43 +85,29 @@ func writeFamilies[T any](s *scrape, objects []T, labelsOf func(*T) []string, me
 	labels := make([]string, len(objects))
 	var line []byte
 	for i := range objects {
-		line = appendLabels(line[:0], labelsOf(&objects[i]))
+		line = s.encoder.appendLabels(line[:0], labelsOf(&objects[i]))
 		labels[i] = string(line)
 	}
+	values := make([]int64, len(objects))
 	for _, m := range metrics {
-		fmt.Fprintf(s.out, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", m.name, m.help, m.kind)
 		for i := range objects {
-			value := m.value(&objects[i])
-			if value == absent {
-				continue
-			}
-			line = append(append(line[:0], m.name...), labels[i]...)
-			line = append(strconv.AppendInt(line, value, 10), '\n')
-			if _, err := s.out.Write(line); err != nil {
-				return
-			}
+			values[i] = m.value(&objects[i])
 		}
+		s.encoder.writeFamily(family{m.name, m.kind, m.help}, labels, values)
 	}
 }
 
 // writeFraction writes a gauge with one sample that is not a whole number.
 func (s *scrape) writeFraction(name, help string, labels []string, value float64) {
-	fmt.Fprintf(s.out, "# HELP %s %s\n# TYPE %[1]s gauge\n%[1]s%[3]s%[4]g\n", name, help, appendLabels(nil, labels), value)
+	s.encoder.writeFraction(family{name, gauge, help}, string(s.encoder.appendLabels(nil, labels)), value)
 }
 
-var escapeLabel = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-func appendLabels(dst []byte, pairs []string) []byte {
-	separator := byte('{')
-	for i := 0; i < len(pairs); i += 2 {
-		dst = append(append(append(dst, separator), pairs[i]...), `="`...)
-		dst = append(append(dst, escapeLabel.Replace(validText(pairs[i+1]))...), '"')
-		separator = ','
+func validText(s string) string {
+	if utf8.ValidString(s) { // several times faster than the scan of ToValidUTF8
+		return s
 	}
-	return append(dst, "} "...)
+	return strings.ToValidUTF8(s, "\uFFFD")
 }
-
-func validText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 func (s *scrape) secondsSince(t time.Time) int64 {
 	if t.Unix() <= 0 {

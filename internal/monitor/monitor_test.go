@@ -118,7 +118,7 @@ func TestQueueTopicAndSubscriptionMetrics(t *testing.T) {
 	}
 	r.clock.Advance(7 * time.Second)
 	var out strings.Builder
-	check(t, monitor.WriteMetrics(t.Context(), &out, r.manager))
+	check(t, monitor.WriteMetrics(t.Context(), &out, r.manager, monitor.Options{}))
 	wantSamples(t, out.String(),
 		regexp.QuoteMeta(`ibmmq_queue_depth{cluster="",description="a \"b\" \\",platform="UNIX",qmgr="QM1",queue="Q",usage="NORMAL"} 2`),
 		`ibmmq_queue_oldest_message_age.*"Q".* 7`, `ibmmq_queue_mqput_mqput1_count.*"Q".* 2`,
@@ -225,6 +225,6 @@ func BenchmarkScrape50000Queues(b *testing.B) {
 		r.mqsc(fmt.Sprintf("DEFINE QLOCAL(APP.QUEUE.%d)", i))
 	}
 	for b.Loop() {
-		check(b, monitor.WriteMetrics(b.Context(), io.Discard, r.manager))
+		check(b, monitor.WriteMetrics(b.Context(), io.Discard, r.manager, monitor.Options{}))
 	}
 }

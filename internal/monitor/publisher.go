@@ -84,7 +84,7 @@ func (p *Publisher) publishAll() error {
 	if err != nil {
 		return err
 	}
-	queues, previous := p.manager.QueueMetrics(), p.counts
+	queues, previous := p.manager.QueueMetrics(nil), p.counts
 	p.counts = make(map[string]queueCounts, len(queues))
 	for _, q := range queues {
 		p.counts[q.Name] = queueCounts{q.Puts, q.Gets}

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -8,13 +9,23 @@ import (
 
 type queue = qmgr.QueueMetrics
 
-func (s *scrape) writeQueues() {
+func (s *scrape) writeQueues(selected Selection) {
+	var pairs []string
 	labels := func(q *queue) []string {
-		return []string{"cluster", q.Def.Get("CLUSTER"), "description", q.Def.Get("DESCR"), "platform", platform,
-			"qmgr", s.manager.Name(), "queue", q.Name, "usage", q.Def.Get("USAGE")}
+		pairs = append(pairs[:0], "cluster", q.Def.Get("CLUSTER"), "description", q.Def.Get("DESCR"), "platform", platform,
+			"qmgr", s.manager.Name(), "queue", q.Name, "usage", q.Def.Get("USAGE"))
+		return pairs
 	}
-	deadLetterQueue := s.manager.QmgrDef().Get("DEADQ")
-	writeFamilies(s, s.manager.QueueMetrics(), labels, []metric[queue]{
+	// Dead letters are always reported, so that a selection does not silence their alert.
+	deadName := s.manager.QmgrDef().Get("DEADQ")
+	queues := s.manager.QueueMetrics(func(name string) bool { return name == deadName || selected.has(name) })
+	var dead []queue
+	if i := slices.IndexFunc(queues, func(q queue) bool { return q.Name == deadName }); i >= 0 {
+		if dead = []queue{queues[i]}; !selected.has(deadName) {
+			queues = slices.Delete(queues, i, i+1)
+		}
+	}
+	writeFamilies(s, queues, labels, []metric[queue]{
 		{"ibmmq_queue_depth", gauge, "Messages on the queue.", func(q *queue) int64 { return int64(q.Depth) }},
 		{"ibmmq_queue_attribute_max_depth", gauge, "MAXDEPTH of the queue.", func(q *queue) int64 { return int64(q.Max) }},
 		{"ibmmq_queue_input_handles", gauge, "Handles open for input.", func(q *queue) int64 { return int64(q.In) }},
@@ -31,8 +42,9 @@ func (s *scrape) writeQueues() {
 			func(q *queue) int64 { return onlyIf(q.LastGet != 0, q.TimeShort) }},
 		{"ibmmq_queue_qtime_long", gauge, "Long-term average time on the queue in microseconds.",
 			func(q *queue) int64 { return onlyIf(q.LastGet != 0, q.TimeLong) }},
-		{"qmgrd_dead_letter_messages", gauge, "Messages on the queue that DEADQ names.",
-			func(q *queue) int64 { return onlyIf(q.Name == deadLetterQueue, int64(q.Depth)) }},
+	})
+	writeFamilies(s, dead, labels, []metric[queue]{
+		{"qmgrd_dead_letter_messages", gauge, "Messages on the queue that DEADQ names.", func(q *queue) int64 { return int64(q.Depth) }},
 	})
 }
 

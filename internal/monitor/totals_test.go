@@ -21,7 +21,7 @@ func TestTotalsOutliveTheirQueues(t *testing.T) {
 	r.mqsc("DELETE SUB(S)") // and its managed queue
 	r.put("P", "")
 	var out strings.Builder
-	check(t, monitor.WriteMetrics(t.Context(), &out, r.manager))
+	check(t, monitor.WriteMetrics(t.Context(), &out, r.manager, monitor.Options{}))
 	wantSamples(t, out.String(), `ibmmq_qmgr_put_persistent_messages_bytes{.*} 2`, `ibmmq_qmgr_published_to_subscribers_message_count{.*} 2`,
 		fmt.Sprint(`ibmmq_qmgr_put_non_persistent_messages_bytes{.*} `, before.NonpersistentBytes+2),
 		fmt.Sprint(`ibmmq_qmgr_interval_mqput_mqput1_total_count{.*} `, before.Puts+4))

@@ -1,5 +1,10 @@
 package qmgr
 
+import (
+	"slices"
+	"strings"
+)
+
 // QueueMetrics is a snapshot of a local queue. Unlike DISPLAY QSTATUS, it does not depend on MONQ.
 type QueueMetrics struct {
 	QueueActivity
@@ -11,9 +16,13 @@ type QueueMetrics struct {
 	TimeShort, TimeLong int64
 }
 
-// QueueMetrics returns a snapshot of each local queue, in name order.
-func (m *Manager) QueueMetrics() []QueueMetrics {
-	queues, now := m.localQueues(), m.opt.Clock.Now()
+// QueueMetrics returns a snapshot of each wanted local queue, in name order. If wanted is nil, all are.
+func (m *Manager) QueueMetrics(wanted func(name string) bool) []QueueMetrics {
+	queues := slices.DeleteFunc(m.appendWith(nil, ClassQueue, ""), func(o *Object) bool {
+		return o.Queue == nil || wanted != nil && !wanted(o.Name)
+	})
+	slices.SortFunc(queues, func(a, b *Object) int { return strings.Compare(a.Name, b.Name) })
+	now := m.opt.Clock.Now()
 	all := make([]QueueMetrics, 0, len(queues))
 	for _, o := range queues {
 		q := o.Queue

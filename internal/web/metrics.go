@@ -24,6 +24,10 @@ const platform = "UNIX"
 
 // getMetrics writes the metrics of the registry, then streams those of the objects.
 func (s *Server) getMetrics(w http.ResponseWriter, r *http.Request) error {
+	queues, err := scrapedQueues(w.Header(), r.URL.RawQuery)
+	if err != nil {
+		return err
+	}
 	families, err := s.metrics.Gather()
 	if err != nil {
 		s.log.Warn().Err(err).Msg("metrics are incomplete")
@@ -46,10 +50,10 @@ func (s *Server) getMetrics(w http.ResponseWriter, r *http.Request) error {
 			panic(http.ErrAbortHandler)
 		}
 	}
-	if format.FormatType() == expfmt.TypeTextPlain {
-		err = monitor.WriteMetrics(r.Context(), out, s.opt.Manager)
+	if typ := format.FormatType(); typ == expfmt.TypeTextPlain || typ == expfmt.TypeProtoDelim {
+		err = monitor.WriteMetrics(r.Context(), out, s.opt.Manager, monitor.Options{Queues: queues, Protobuf: typ == expfmt.TypeProtoDelim})
 	} else {
-		err = s.encodeObjectMetrics(r.Context(), encoder)
+		err = s.encodeObjectMetrics(r.Context(), encoder, queues)
 	}
 	if err != nil {
 		panic(http.ErrAbortHandler)
@@ -57,10 +61,10 @@ func (s *Server) getMetrics(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// encodeObjectMetrics converts the metrics of the objects from text. Unlike text, they are all in memory meanwhile.
-func (s *Server) encodeObjectMetrics(ctx context.Context, to expfmt.Encoder) error {
+// encodeObjectMetrics converts the metrics of the objects from text to a debugging format of protobuf. They are all in memory meanwhile.
+func (s *Server) encodeObjectMetrics(ctx context.Context, to expfmt.Encoder, queues monitor.Selection) error {
 	var text bytes.Buffer
-	if err := monitor.WriteMetrics(ctx, &text, s.opt.Manager); err != nil {
+	if err := monitor.WriteMetrics(ctx, &text, s.opt.Manager, monitor.Options{Queues: queues}); err != nil {
 		return err
 	}
 	parser := expfmt.NewTextParser(model.UTF8Validation)

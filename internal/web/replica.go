@@ -126,7 +126,10 @@ func NewReplica(o Options, public bool) *Server {
 	return s
 }
 
-func (s *Server) getReplicaMetrics(w http.ResponseWriter, _ *http.Request) error {
+func (s *Server) getReplicaMetrics(w http.ResponseWriter, r *http.Request) error {
+	if _, err := scrapedQueues(w.Header(), r.URL.RawQuery); err != nil { // a replica reports no queues
+		return err
+	}
 	families, err := s.metrics.Gather()
 	if err != nil {
 		return err

@@ -55,7 +55,7 @@ type QueuePage struct {
 // Queues returns a page of the local queues.
 func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 	deadQueue := deadQueueOf(m)
-	all := m.QueueMetrics()
+	all := m.QueueMetrics(nil)
 	backout := backoutQueues(all)
 	all = query.matching(all, deadQueue)
 	page := QueuePage{Time: m.Clock().Now().UnixMilli(), Total: len(all), Queues: []Queue{}}
