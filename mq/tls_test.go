@@ -2,9 +2,6 @@ package mq_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -16,28 +13,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 // certificate makes one for "localhost" that signs itself.
 func certificate() (tls.Certificate, *x509.CertPool, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, nil, err
-	}
 	x := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"localhost"}, NotAfter: time.Now().Add(time.Hour),
 		IsCA: true, BasicConstraintsValid: true}
-	der, err := x509.CreateCertificate(rand.Reader, x, x, &key.PublicKey, key)
-	if err != nil {
-		return tls.Certificate{}, nil, err
-	}
-	leaf, err := x509.ParseCertificate(der)
+	c, err := certtest.Issue(x, nil, nil)
 	if err != nil {
 		return tls.Certificate{}, nil, err
 	}
 	pool := x509.NewCertPool()
-	pool.AddCert(leaf)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pool, nil
+	pool.AddCert(c.Leaf)
+	return c.Certificate, pool, nil
 }
 
 // Over TLS the server's certificate is checked against the name of Addr.

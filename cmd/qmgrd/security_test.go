@@ -2,13 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
@@ -21,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	pkcs12 "software.sslmate.com/src/go-pkcs12"
 
+	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -118,25 +115,13 @@ func cmdMakeCerts(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	dir := ts.MkAbs(args[0])
 	ts.Check(os.MkdirAll(dir, 0o700))
-	write := func(name string, blocks ...*pem.Block) {
-		var b []byte
-		for _, blk := range blocks {
-			b = append(b, pem.EncodeToMemory(blk)...)
-		}
-		ts.Check(os.WriteFile(filepath.Join(dir, name), b, 0o600))
-	}
-	caKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	ts.Check(err)
+	write := func(name, content string) { ts.Check(os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600)) }
 	ca := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Test CA", Organization: []string{"Example"}},
 		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	caDER, err := x509.CreateCertificate(rand.Reader, ca, ca, &caKey.PublicKey, caKey)
+	root, err := certtest.Issue(ca, nil, nil)
 	ts.Check(err)
-	caCert, err := x509.ParseCertificate(caDER)
-	ts.Check(err)
-	write("ca.pem", &pem.Block{Type: "CERTIFICATE", Bytes: caDER})
+	write("ca.pem", root.CertPEM)
 	for i, name := range args[1:] {
-		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		ts.Check(err)
 		x := &x509.Certificate{SerialNumber: big.NewInt(int64(i + 2)), NotAfter: time.Now().Add(time.Hour),
 			Subject:  pkix.Name{CommonName: name, OrganizationalUnit: []string{"dev"}, Organization: []string{"Example"}},
 			DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
@@ -144,19 +129,14 @@ func cmdMakeCerts(ts *testscript.TestScript, neg bool, args []string) {
 		if strings.HasPrefix(name, "old") {
 			x.NotAfter = time.Now().Add(-time.Hour)
 		}
-		der, err := x509.CreateCertificate(rand.Reader, x, caCert, &key.PublicKey, caKey)
+		c, err := certtest.Issue(x, nil, &root.Certificate)
 		ts.Check(err)
-		leaf, err := x509.ParseCertificate(der)
+		write(name+".pem", c.KeyPEM+c.CertPEM)
+		write(name+".key", c.KeyPEM)
+		write(name+".crt", c.CertPEM)
+		p12, err := pkcs12.Modern.Encode(c.PrivateKey, c.Leaf, []*x509.Certificate{root.Leaf}, "p12 secret")
 		ts.Check(err)
-		keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-		ts.Check(err)
-		k, c := &pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}, &pem.Block{Type: "CERTIFICATE", Bytes: der}
-		write(name+".pem", k, c)
-		write(name+".key", k)
-		write(name+".crt", c)
-		p12, err := pkcs12.Modern.Encode(key, leaf, []*x509.Certificate{caCert}, "p12 secret")
-		ts.Check(err)
-		ts.Check(os.WriteFile(filepath.Join(dir, name+".p12"), p12, 0o600))
+		write(name+".p12", string(p12))
 	}
 }
 

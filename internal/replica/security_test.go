@@ -12,24 +12,20 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // newCertificate returns a certificate for subject. Without an issuer it is a self-signed CA.
 func newCertificate(t *testing.T, subject string, issuer *tls.Certificate) tls.Certificate {
-	public, private, err := ed25519.GenerateKey(rand.Reader)
+	_, private, err := ed25519.GenerateKey(rand.Reader)
 	must(t, err)
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: subject}, NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(1, 0, 0),
 		IsCA: issuer == nil, BasicConstraintsValid: true}
-	if issuer == nil {
-		issuer = &tls.Certificate{Leaf: template, PrivateKey: private}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, issuer.Leaf, public, issuer.PrivateKey)
+	c, err := certtest.Issue(template, private, issuer)
 	must(t, err)
-	leaf, err := x509.ParseCertificate(der)
-	must(t, err)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}
+	return c.Certificate
 }
 
 func poolOf(ca tls.Certificate) *x509.CertPool {

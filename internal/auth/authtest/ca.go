@@ -17,6 +17,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/certtest"
 )
 
 const year = 365 * 24 * time.Hour
@@ -75,18 +77,13 @@ func (ca *CA) Issue(name string, key crypto.Signer, edits ...func(*x509.Certific
 	for _, edit := range edits {
 		edit(template)
 	}
-	issuer, issuerKey := ca.root.Leaf, ca.root.PrivateKey
-	if issuer == nil {
-		issuer, issuerKey = template, key
+	var issuer *tls.Certificate
+	if ca.root.Leaf != nil {
+		issuer = &ca.root.Certificate
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, issuer, key.Public(), issuerKey)
+	c, err := certtest.Issue(template, key, issuer)
 	check(ca.t, err)
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	check(ca.t, err)
-	text := encode("CERTIFICATE", der) + encode("PRIVATE KEY", keyDER)
-	pair, err := tls.X509KeyPair([]byte(text), []byte(text))
-	check(ca.t, err)
-	return Certificate{pair, text}
+	return Certificate{c.Certificate, c.CertPEM + c.KeyPEM}
 }
 
 // Install writes ssl/qm.pem and ssl/trust.pem in a queue manager's directory.
