@@ -19,16 +19,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testnet/qsgtest"
 )
 
 func TestMain(m *testing.M) {
 	namesWait = time.Minute
-	testnet.OpenGroup = group.Open
+	qsgtest.Enable()
 	leaks.VerifyTestMain(m)
 }
 

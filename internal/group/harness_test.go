@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -32,6 +33,7 @@ func TestMain(m *testing.M) {
 	runEtcdChild()
 	// The tests mostly wait for elections. The command line overrides this.
 	_ = flag.Set("test.parallel", "4")
+	qsgtest.Enable()
 	testnet.OpenGroup = func(dir string, o *qmgr.Options) (obs.Source, error) {
 		found, inProcess := membersByDir.Load(dir)
 		managerClock := o.Clock

@@ -2,7 +2,6 @@ package testnet
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -27,8 +26,12 @@ import (
 // ClientChannel is the server-connection channel through which tests connect as an administrator.
 const ClientChannel = "TESTNET"
 
-// OpenGroup is set by the TestMain of a package whose nodes are in queue-sharing groups.
-var OpenGroup daemon.GroupOpener
+// qsgtest.Enable sets these for a package whose nodes are in queue-sharing groups.
+var (
+	OpenGroup daemon.GroupOpener
+	// GroupLease reads a group directory. A member without a quorum waits that long for a write in flight before it stops.
+	GroupLease = func(dir string) time.Duration { return 0 }
+)
 
 // Options configure a Node.
 type Options struct {
@@ -199,19 +202,10 @@ func (n *Node) Stop() {
 	select {
 	case err := <-n.exited:
 		n.check(err)
-	case <-time.After(Timeout + n.groupLease()):
+	case <-time.After(Timeout + GroupLease(filepath.Join(n.Dir(), daemon.GroupDir))):
 		n.t.Fatalf("%s did not stop in time", n.Name)
 	}
 	awaitForks()
-}
-
-// groupLease is 0 outside a queue-sharing group. A member without a quorum waits that long for a write in flight before it stops.
-func (n *Node) groupLease() time.Duration {
-	var config struct{ LeaseSeconds int }
-	if text, err := os.ReadFile(filepath.Join(n.Dir(), daemon.GroupDir, "group.json")); err != nil || json.Unmarshal(text, &config) != nil {
-		return 0
-	}
-	return time.Duration(config.LeaseSeconds) * time.Second
 }
 
 // Restart stops and starts the queue manager.

@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestMain(m *testing.M) {
-	testnet.OpenGroup = group.Open
+	qsgtest.Enable()
 	debug.SetGCPercent(400)
 	testnet.Main(m)
 }

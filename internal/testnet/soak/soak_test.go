@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testnet/qsgtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -19,7 +19,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	testnet.OpenGroup = group.Open
+	qsgtest.Enable()
 	testnet.Main(m)
 }
 
