@@ -11,43 +11,12 @@ type MQCHARV struct {
 	VSCCSID   int32
 }
 
-var layoutMQCHARV = Layout{"MQCHARV", "", []int{24}}
-
 func (s *MQCHARV) Bytes() []byte { return memory(s) }
-func (*MQCHARV) Layout() *Layout { return &layoutMQCHARV }
 
 // DefaultMQCHARV returns MQCHARV_DEFAULT.
 func DefaultMQCHARV() MQCHARV {
 	return MQCHARV{
 		VSCCSID: -3,
-	}
-}
-
-// MQAIR is the authentication information record.
-type MQAIR struct {
-	StrucId            [4]byte
-	Version            int32
-	AuthInfoType       int32
-	AuthInfoConnName   [264]byte
-	_                  [4]byte
-	LDAPUserNamePtr    Pointer
-	LDAPUserNameOffset int32
-	LDAPUserNameLength int32
-	LDAPPassword       [32]byte
-	OCSPResponderURL   [256]byte
-}
-
-var layoutMQAIR = Layout{"MQAIR", "AIR ", []int{328, 584}}
-
-func (s *MQAIR) Bytes() []byte { return memory(s) }
-func (*MQAIR) Layout() *Layout { return &layoutMQAIR }
-
-// DefaultMQAIR returns MQAIR_DEFAULT.
-func DefaultMQAIR() MQAIR {
-	return MQAIR{
-		StrucId:      [4]byte{'A', 'I', 'R', ' '},
-		Version:      1,
-		AuthInfoType: 1,
 	}
 }
 
@@ -60,10 +29,7 @@ type MQBNO struct {
 	Options  int32
 }
 
-var layoutMQBNO = Layout{"MQBNO", "BNO ", []int{20}}
-
 func (s *MQBNO) Bytes() []byte { return memory(s) }
-func (*MQBNO) Layout() *Layout { return &layoutMQBNO }
 
 // DefaultMQBNO returns MQBNO_DEFAULT.
 func DefaultMQBNO() MQBNO {
@@ -81,10 +47,7 @@ type MQBMHO struct {
 	Options int32
 }
 
-var layoutMQBMHO = Layout{"MQBMHO", "BMHO", []int{12}}
-
 func (s *MQBMHO) Bytes() []byte { return memory(s) }
-func (*MQBMHO) Layout() *Layout { return &layoutMQBMHO }
 
 // DefaultMQBMHO returns MQBMHO_DEFAULT.
 func DefaultMQBMHO() MQBMHO {
@@ -102,10 +65,7 @@ type MQBO struct {
 	Options int32
 }
 
-var layoutMQBO = Layout{"MQBO", "BO  ", []int{12}}
-
 func (s *MQBO) Bytes() []byte { return memory(s) }
-func (*MQBO) Layout() *Layout { return &layoutMQBO }
 
 // DefaultMQBO returns MQBO_DEFAULT.
 func DefaultMQBO() MQBO {
@@ -133,10 +93,7 @@ type MQCBC struct {
 	_              [4]byte
 }
 
-var layoutMQCBC = Layout{"MQCBC", "CBC ", []int{56, 64}}
-
 func (s *MQCBC) Bytes() []byte { return memory(s) }
-func (*MQCBC) Layout() *Layout { return &layoutMQCBC }
 
 // DefaultMQCBC returns MQCBC_DEFAULT.
 func DefaultMQCBC() MQCBC {
@@ -159,10 +116,7 @@ type MQCBD struct {
 	_                [4]byte
 }
 
-var layoutMQCBD = Layout{"MQCBD", "CBD ", []int{168}}
-
 func (s *MQCBD) Bytes() []byte { return memory(s) }
-func (*MQCBD) Layout() *Layout { return &layoutMQCBD }
 
 // DefaultMQCBD returns MQCBD_DEFAULT.
 func DefaultMQCBD() MQCBD {
@@ -174,82 +128,6 @@ func DefaultMQCBD() MQCBD {
 	}
 }
 
-// MQCIH is the CICS bridge header.
-type MQCIH struct {
-	StrucId            [4]byte
-	Version            int32
-	StrucLength        int32
-	Encoding           int32
-	CodedCharSetId     int32
-	Format             [8]byte
-	Flags              int32
-	ReturnCode         int32
-	CompCode           int32
-	Reason             int32
-	UOWControl         int32
-	GetWaitInterval    int32
-	LinkType           int32
-	OutputDataLength   int32
-	FacilityKeepTime   int32
-	ADSDescriptor      int32
-	ConversationalTask int32
-	TaskEndStatus      int32
-	Facility           [8]byte
-	Function           [4]byte
-	AbendCode          [4]byte
-	Authenticator      [8]byte
-	Reserved1          [8]byte
-	ReplyToFormat      [8]byte
-	RemoteSysId        [4]byte
-	RemoteTransId      [4]byte
-	TransactionId      [4]byte
-	FacilityLike       [4]byte
-	AttentionId        [4]byte
-	StartCode          [4]byte
-	CancelCode         [4]byte
-	NextTransactionId  [4]byte
-	Reserved2          [8]byte
-	Reserved3          [8]byte
-	CursorPosition     int32
-	ErrorOffset        int32
-	InputItem          int32
-	Reserved4          int32
-}
-
-var layoutMQCIH = Layout{"MQCIH", "CIH ", []int{164, 180}}
-
-func (s *MQCIH) Bytes() []byte { return memory(s) }
-func (*MQCIH) Layout() *Layout { return &layoutMQCIH }
-
-// DefaultMQCIH returns MQCIH_DEFAULT.
-func DefaultMQCIH() MQCIH {
-	return MQCIH{
-		StrucId:           [4]byte{'C', 'I', 'H', ' '},
-		Version:           2,
-		StrucLength:       180,
-		Format:            [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		UOWControl:        273,
-		GetWaitInterval:   -2,
-		LinkType:          1,
-		OutputDataLength:  -1,
-		Function:          [4]byte{' ', ' ', ' ', ' '},
-		AbendCode:         [4]byte{' ', ' ', ' ', ' '},
-		Authenticator:     [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		Reserved1:         [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		ReplyToFormat:     [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		RemoteSysId:       [4]byte{' ', ' ', ' ', ' '},
-		RemoteTransId:     [4]byte{' ', ' ', ' ', ' '},
-		TransactionId:     [4]byte{' ', ' ', ' ', ' '},
-		FacilityLike:      [4]byte{' ', ' ', ' ', ' '},
-		AttentionId:       [4]byte{' ', ' ', ' ', ' '},
-		StartCode:         [4]byte{' ', ' ', ' ', ' '},
-		CancelCode:        [4]byte{' ', ' ', ' ', ' '},
-		NextTransactionId: [4]byte{' ', ' ', ' ', ' '},
-		Reserved2:         [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		Reserved3:         [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-	}
-}
-
 // MQCMHO is the options of MQCRTMH.
 type MQCMHO struct {
 	StrucId [4]byte
@@ -257,10 +135,7 @@ type MQCMHO struct {
 	Options int32
 }
 
-var layoutMQCMHO = Layout{"MQCMHO", "CMHO", []int{12}}
-
 func (s *MQCMHO) Bytes() []byte { return memory(s) }
-func (*MQCMHO) Layout() *Layout { return &layoutMQCMHO }
 
 // DefaultMQCMHO returns MQCMHO_DEFAULT.
 func DefaultMQCMHO() MQCMHO {
@@ -279,10 +154,7 @@ type MQCTLO struct {
 	ConnectionArea Pointer
 }
 
-var layoutMQCTLO = Layout{"MQCTLO", "CTLO", []int{24}}
-
 func (s *MQCTLO) Bytes() []byte { return memory(s) }
-func (*MQCTLO) Layout() *Layout { return &layoutMQCTLO }
 
 // DefaultMQCTLO returns MQCTLO_DEFAULT.
 func DefaultMQCTLO() MQCTLO {
@@ -318,10 +190,7 @@ type MQSCO struct {
 	HTTPSKeyStoreLength    int32
 }
 
-var layoutMQSCO = Layout{"MQSCO", "SCO ", []int{536, 544, 560, 568, 632, 648, 672}}
-
 func (s *MQSCO) Bytes() []byte { return memory(s) }
-func (*MQSCO) Layout() *Layout { return &layoutMQSCO }
 
 // DefaultMQSCO returns MQSCO_DEFAULT.
 func DefaultMQSCO() MQSCO {
@@ -355,10 +224,7 @@ type MQCSP struct {
 	TokenLength        int32
 }
 
-var layoutMQCSP = Layout{"MQCSP", "CSP ", []int{56, 80, 104}}
-
 func (s *MQCSP) Bytes() []byte { return memory(s) }
-func (*MQCSP) Layout() *Layout { return &layoutMQCSP }
 
 // DefaultMQCSP returns MQCSP_DEFAULT.
 func DefaultMQCSP() MQCSP {
@@ -392,10 +258,7 @@ type MQCNO struct {
 	Reserved3           [4]byte
 }
 
-var layoutMQCNO = Layout{"MQCNO", "CNO ", []int{12, 24, 152, 168, 200, 224, 256, 272}}
-
 func (s *MQCNO) Bytes() []byte { return memory(s) }
-func (*MQCNO) Layout() *Layout { return &layoutMQCNO }
 
 // DefaultMQCNO returns MQCNO_DEFAULT.
 func DefaultMQCNO() MQCNO {
@@ -406,65 +269,6 @@ func DefaultMQCNO() MQCNO {
 	}
 }
 
-// MQDH is the distribution header.
-type MQDH struct {
-	StrucId         [4]byte
-	Version         int32
-	StrucLength     int32
-	Encoding        int32
-	CodedCharSetId  int32
-	Format          [8]byte
-	Flags           int32
-	PutMsgRecFields int32
-	RecsPresent     int32
-	ObjectRecOffset int32
-	PutMsgRecOffset int32
-}
-
-var layoutMQDH = Layout{"MQDH", "DH  ", []int{48}}
-
-func (s *MQDH) Bytes() []byte { return memory(s) }
-func (*MQDH) Layout() *Layout { return &layoutMQDH }
-
-// DefaultMQDH returns MQDH_DEFAULT.
-func DefaultMQDH() MQDH {
-	return MQDH{
-		StrucId: [4]byte{'D', 'H', ' ', ' '},
-		Version: 1,
-		Format:  [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-	}
-}
-
-// MQDLH is the dead-letter header.
-type MQDLH struct {
-	StrucId        [4]byte
-	Version        int32
-	Reason         int32
-	DestQName      [48]byte
-	DestQMgrName   [48]byte
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	PutApplType    int32
-	PutApplName    [28]byte
-	PutDate        [8]byte
-	PutTime        [8]byte
-}
-
-var layoutMQDLH = Layout{"MQDLH", "DLH ", []int{172}}
-
-func (s *MQDLH) Bytes() []byte { return memory(s) }
-func (*MQDLH) Layout() *Layout { return &layoutMQDLH }
-
-// DefaultMQDLH returns MQDLH_DEFAULT.
-func DefaultMQDLH() MQDLH {
-	return MQDLH{
-		StrucId: [4]byte{'D', 'L', 'H', ' '},
-		Version: 1,
-		Format:  [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-	}
-}
-
 // MQDMHO is the options of MQDLTMH.
 type MQDMHO struct {
 	StrucId [4]byte
@@ -472,10 +276,7 @@ type MQDMHO struct {
 	Options int32
 }
 
-var layoutMQDMHO = Layout{"MQDMHO", "DMHO", []int{12}}
-
 func (s *MQDMHO) Bytes() []byte { return memory(s) }
-func (*MQDMHO) Layout() *Layout { return &layoutMQDMHO }
 
 // DefaultMQDMHO returns MQDMHO_DEFAULT.
 func DefaultMQDMHO() MQDMHO {
@@ -492,10 +293,7 @@ type MQDMPO struct {
 	Options int32
 }
 
-var layoutMQDMPO = Layout{"MQDMPO", "DMPO", []int{12}}
-
 func (s *MQDMPO) Bytes() []byte { return memory(s) }
-func (*MQDMPO) Layout() *Layout { return &layoutMQDMPO }
 
 // DefaultMQDMPO returns MQDMPO_DEFAULT.
 func DefaultMQDMPO() MQDMPO {
@@ -525,10 +323,7 @@ type MQGMO struct {
 	MsgHandle      int64
 }
 
-var layoutMQGMO = Layout{"MQGMO", "GMO ", []int{72, 80, 100, 112}}
-
 func (s *MQGMO) Bytes() []byte { return memory(s) }
-func (*MQGMO) Layout() *Layout { return &layoutMQGMO }
 
 // DefaultMQGMO returns MQGMO_DEFAULT.
 func DefaultMQGMO() MQGMO {
@@ -541,49 +336,6 @@ func DefaultMQGMO() MQGMO {
 		Segmentation:   ' ',
 		Reserved1:      ' ',
 		ReturnedLength: -1,
-	}
-}
-
-// MQIIH is the IMS bridge header.
-type MQIIH struct {
-	StrucId        [4]byte
-	Version        int32
-	StrucLength    int32
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	Flags          int32
-	LTermOverride  [8]byte
-	MFSMapName     [8]byte
-	ReplyToFormat  [8]byte
-	Authenticator  [8]byte
-	TranInstanceId [16]byte
-	TranState      byte
-	CommitMode     byte
-	SecurityScope  byte
-	Reserved       byte
-}
-
-var layoutMQIIH = Layout{"MQIIH", "IIH ", []int{84}}
-
-func (s *MQIIH) Bytes() []byte { return memory(s) }
-func (*MQIIH) Layout() *Layout { return &layoutMQIIH }
-
-// DefaultMQIIH returns MQIIH_DEFAULT.
-func DefaultMQIIH() MQIIH {
-	return MQIIH{
-		StrucId:       [4]byte{'I', 'I', 'H', ' '},
-		Version:       1,
-		StrucLength:   84,
-		Format:        [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		LTermOverride: [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		MFSMapName:    [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		ReplyToFormat: [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		Authenticator: [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		TranState:     ' ',
-		CommitMode:    '0',
-		SecurityScope: 'C',
-		Reserved:      ' ',
 	}
 }
 
@@ -601,10 +353,7 @@ type MQIMPO struct {
 	TypeString        [8]byte
 }
 
-var layoutMQIMPO = Layout{"MQIMPO", "IMPO", []int{64}}
-
 func (s *MQIMPO) Bytes() []byte { return memory(s) }
-func (*MQIMPO) Layout() *Layout { return &layoutMQIMPO }
 
 // DefaultMQIMPO returns MQIMPO_DEFAULT.
 func DefaultMQIMPO() MQIMPO {
@@ -653,10 +402,7 @@ type MQMD struct {
 	OriginalLength   int32
 }
 
-var layoutMQMD = Layout{"MQMD", "MD  ", []int{324, 364}}
-
 func (s *MQMD) Bytes() []byte { return memory(s) }
-func (*MQMD) Layout() *Layout { return &layoutMQMD }
 
 // DefaultMQMD returns MQMD_DEFAULT.
 func DefaultMQMD() MQMD {
@@ -674,141 +420,6 @@ func DefaultMQMD() MQMD {
 	}
 }
 
-// MQMD1 is the message descriptor of version 1.
-type MQMD1 struct {
-	StrucId          [4]byte
-	Version          int32
-	Report           int32
-	MsgType          int32
-	Expiry           int32
-	Feedback         int32
-	Encoding         int32
-	CodedCharSetId   int32
-	Format           [8]byte
-	Priority         int32
-	Persistence      int32
-	MsgId            [24]byte
-	CorrelId         [24]byte
-	BackoutCount     int32
-	ReplyToQ         [48]byte
-	ReplyToQMgr      [48]byte
-	UserIdentifier   [12]byte
-	AccountingToken  [32]byte
-	ApplIdentityData [32]byte
-	PutApplType      int32
-	PutApplName      [28]byte
-	PutDate          [8]byte
-	PutTime          [8]byte
-	ApplOriginData   [4]byte
-}
-
-var layoutMQMD1 = Layout{"MQMD1", "MD  ", []int{324}}
-
-func (s *MQMD1) Bytes() []byte { return memory(s) }
-func (*MQMD1) Layout() *Layout { return &layoutMQMD1 }
-
-// DefaultMQMD1 returns MQMD1_DEFAULT.
-func DefaultMQMD1() MQMD1 {
-	return MQMD1{
-		StrucId:     [4]byte{'M', 'D', ' ', ' '},
-		Version:     1,
-		MsgType:     8,
-		Expiry:      -1,
-		Encoding:    546,
-		Format:      [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		Priority:    -1,
-		Persistence: 2,
-	}
-}
-
-// MQMD2 is the message descriptor of version 2.
-type MQMD2 struct {
-	StrucId          [4]byte
-	Version          int32
-	Report           int32
-	MsgType          int32
-	Expiry           int32
-	Feedback         int32
-	Encoding         int32
-	CodedCharSetId   int32
-	Format           [8]byte
-	Priority         int32
-	Persistence      int32
-	MsgId            [24]byte
-	CorrelId         [24]byte
-	BackoutCount     int32
-	ReplyToQ         [48]byte
-	ReplyToQMgr      [48]byte
-	UserIdentifier   [12]byte
-	AccountingToken  [32]byte
-	ApplIdentityData [32]byte
-	PutApplType      int32
-	PutApplName      [28]byte
-	PutDate          [8]byte
-	PutTime          [8]byte
-	ApplOriginData   [4]byte
-	GroupId          [24]byte
-	MsgSeqNumber     int32
-	Offset           int32
-	MsgFlags         int32
-	OriginalLength   int32
-}
-
-var layoutMQMD2 = Layout{"MQMD2", "MD  ", []int{324, 364}}
-
-func (s *MQMD2) Bytes() []byte { return memory(s) }
-func (*MQMD2) Layout() *Layout { return &layoutMQMD2 }
-
-// DefaultMQMD2 returns MQMD2_DEFAULT.
-func DefaultMQMD2() MQMD2 {
-	return MQMD2{
-		StrucId:        [4]byte{'M', 'D', ' ', ' '},
-		Version:        2,
-		MsgType:        8,
-		Expiry:         -1,
-		Encoding:       546,
-		Format:         [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		Priority:       -1,
-		Persistence:    2,
-		MsgSeqNumber:   1,
-		OriginalLength: -1,
-	}
-}
-
-// MQMDE is the message descriptor extension.
-type MQMDE struct {
-	StrucId        [4]byte
-	Version        int32
-	StrucLength    int32
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	Flags          int32
-	GroupId        [24]byte
-	MsgSeqNumber   int32
-	Offset         int32
-	MsgFlags       int32
-	OriginalLength int32
-}
-
-var layoutMQMDE = Layout{"MQMDE", "MDE ", []int{0, 72}}
-
-func (s *MQMDE) Bytes() []byte { return memory(s) }
-func (*MQMDE) Layout() *Layout { return &layoutMQMDE }
-
-// DefaultMQMDE returns MQMDE_DEFAULT.
-func DefaultMQMDE() MQMDE {
-	return MQMDE{
-		StrucId:        [4]byte{'M', 'D', 'E', ' '},
-		Version:        2,
-		StrucLength:    72,
-		Encoding:       546,
-		Format:         [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		MsgSeqNumber:   1,
-		OriginalLength: -1,
-	}
-}
-
 // MQMHBO is the options of MQMHBUF.
 type MQMHBO struct {
 	StrucId [4]byte
@@ -816,10 +427,7 @@ type MQMHBO struct {
 	Options int32
 }
 
-var layoutMQMHBO = Layout{"MQMHBO", "MHBO", []int{12}}
-
 func (s *MQMHBO) Bytes() []byte { return memory(s) }
-func (*MQMHBO) Layout() *Layout { return &layoutMQMHBO }
 
 // DefaultMQMHBO returns MQMHBO_DEFAULT.
 func DefaultMQMHBO() MQMHBO {
@@ -857,10 +465,7 @@ type MQOD struct {
 	_                   [4]byte
 }
 
-var layoutMQOD = Layout{"MQOD", "OD  ", []int{168, 208, 344, 424}}
-
 func (s *MQOD) Bytes() []byte { return memory(s) }
-func (*MQOD) Layout() *Layout { return &layoutMQOD }
 
 // DefaultMQOD returns MQOD_DEFAULT.
 func DefaultMQOD() MQOD {
@@ -881,22 +486,6 @@ func DefaultMQOD() MQOD {
 	}
 }
 
-// MQOR is the object record of a distribution list.
-type MQOR struct {
-	ObjectName     [48]byte
-	ObjectQMgrName [48]byte
-}
-
-var layoutMQOR = Layout{"MQOR", "", []int{96}}
-
-func (s *MQOR) Bytes() []byte { return memory(s) }
-func (*MQOR) Layout() *Layout { return &layoutMQOR }
-
-// DefaultMQOR returns MQOR_DEFAULT.
-func DefaultMQOR() MQOR {
-	return MQOR{}
-}
-
 // MQPD is the property descriptor.
 type MQPD struct {
 	StrucId     [4]byte
@@ -907,10 +496,7 @@ type MQPD struct {
 	CopyOptions int32
 }
 
-var layoutMQPD = Layout{"MQPD", "PD  ", []int{24}}
-
 func (s *MQPD) Bytes() []byte { return memory(s) }
-func (*MQPD) Layout() *Layout { return &layoutMQPD }
 
 // DefaultMQPD returns MQPD_DEFAULT.
 func DefaultMQPD() MQPD {
@@ -946,10 +532,7 @@ type MQPMO struct {
 	PubLevel          int32
 }
 
-var layoutMQPMO = Layout{"MQPMO", "PMO ", []int{128, 160, 184}}
-
 func (s *MQPMO) Bytes() []byte { return memory(s) }
-func (*MQPMO) Layout() *Layout { return &layoutMQPMO }
 
 // DefaultMQPMO returns MQPMO_DEFAULT.
 func DefaultMQPMO() MQPMO {
@@ -961,113 +544,13 @@ func DefaultMQPMO() MQPMO {
 	}
 }
 
-// MQRFH is the rules and formatting header of version 1.
-type MQRFH struct {
-	StrucId        [4]byte
-	Version        int32
-	StrucLength    int32
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	Flags          int32
-}
-
-var layoutMQRFH = Layout{"MQRFH", "RFH ", []int{32}}
-
-func (s *MQRFH) Bytes() []byte { return memory(s) }
-func (*MQRFH) Layout() *Layout { return &layoutMQRFH }
-
-// DefaultMQRFH returns MQRFH_DEFAULT.
-func DefaultMQRFH() MQRFH {
-	return MQRFH{
-		StrucId:     [4]byte{'R', 'F', 'H', ' '},
-		Version:     1,
-		StrucLength: 32,
-		Encoding:    546,
-		Format:      [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-	}
-}
-
-// MQRFH2 is the rules and formatting header of version 2.
-type MQRFH2 struct {
-	StrucId        [4]byte
-	Version        int32
-	StrucLength    int32
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	Flags          int32
-	NameValueCCSID int32
-}
-
-var layoutMQRFH2 = Layout{"MQRFH2", "RFH ", []int{0, 36}}
-
-func (s *MQRFH2) Bytes() []byte { return memory(s) }
-func (*MQRFH2) Layout() *Layout { return &layoutMQRFH2 }
-
-// DefaultMQRFH2 returns MQRFH2_DEFAULT.
-func DefaultMQRFH2() MQRFH2 {
-	return MQRFH2{
-		StrucId:        [4]byte{'R', 'F', 'H', ' '},
-		Version:        2,
-		StrucLength:    36,
-		Encoding:       546,
-		CodedCharSetId: -2,
-		Format:         [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		NameValueCCSID: 1208,
-	}
-}
-
-// MQRMH is the reference message header.
-type MQRMH struct {
-	StrucId            [4]byte
-	Version            int32
-	StrucLength        int32
-	Encoding           int32
-	CodedCharSetId     int32
-	Format             [8]byte
-	Flags              int32
-	ObjectType         [8]byte
-	ObjectInstanceId   [24]byte
-	SrcEnvLength       int32
-	SrcEnvOffset       int32
-	SrcNameLength      int32
-	SrcNameOffset      int32
-	DestEnvLength      int32
-	DestEnvOffset      int32
-	DestNameLength     int32
-	DestNameOffset     int32
-	DataLogicalLength  int32
-	DataLogicalOffset  int32
-	DataLogicalOffset2 int32
-}
-
-var layoutMQRMH = Layout{"MQRMH", "RMH ", []int{108}}
-
-func (s *MQRMH) Bytes() []byte { return memory(s) }
-func (*MQRMH) Layout() *Layout { return &layoutMQRMH }
-
-// DefaultMQRMH returns MQRMH_DEFAULT.
-func DefaultMQRMH() MQRMH {
-	return MQRMH{
-		StrucId:    [4]byte{'R', 'M', 'H', ' '},
-		Version:    1,
-		Encoding:   546,
-		Format:     [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		ObjectType: [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-	}
-}
-
 // MQRR is the response record of a distribution list.
 type MQRR struct {
 	CompCode int32
 	Reason   int32
 }
 
-var layoutMQRR = Layout{"MQRR", "", []int{8}}
-
 func (s *MQRR) Bytes() []byte { return memory(s) }
-func (*MQRR) Layout() *Layout { return &layoutMQRR }
 
 // DefaultMQRR returns MQRR_DEFAULT.
 func DefaultMQRR() MQRR {
@@ -1098,10 +581,7 @@ type MQSD struct {
 	ResObjectString     MQCHARV
 }
 
-var layoutMQSD = Layout{"MQSD", "SD  ", []int{344}}
-
 func (s *MQSD) Bytes() []byte { return memory(s) }
-func (*MQSD) Layout() *Layout { return &layoutMQSD }
 
 // DefaultMQSD returns MQSD_DEFAULT.
 func DefaultMQSD() MQSD {
@@ -1138,10 +618,7 @@ type MQSMPO struct {
 	ValueCCSID    int32
 }
 
-var layoutMQSMPO = Layout{"MQSMPO", "SMPO", []int{20}}
-
 func (s *MQSMPO) Bytes() []byte { return memory(s) }
-func (*MQSMPO) Layout() *Layout { return &layoutMQSMPO }
 
 // DefaultMQSMPO returns MQSMPO_DEFAULT.
 func DefaultMQSMPO() MQSMPO {
@@ -1161,10 +638,7 @@ type MQSRO struct {
 	NumPubs int32
 }
 
-var layoutMQSRO = Layout{"MQSRO", "SRO ", []int{16}}
-
 func (s *MQSRO) Bytes() []byte { return memory(s) }
-func (*MQSRO) Layout() *Layout { return &layoutMQSRO }
 
 // DefaultMQSRO returns MQSRO_DEFAULT.
 func DefaultMQSRO() MQSRO {
@@ -1194,10 +668,7 @@ type MQSTS struct {
 	SubOptions         int32
 }
 
-var layoutMQSTS = Layout{"MQSTS", "STAT", []int{224, 280}}
-
 func (s *MQSTS) Bytes() []byte { return memory(s) }
-func (*MQSTS) Layout() *Layout { return &layoutMQSTS }
 
 // DefaultMQSTS returns MQSTS_DEFAULT.
 func DefaultMQSTS() MQSTS {
@@ -1210,124 +681,6 @@ func DefaultMQSTS() MQSTS {
 		},
 		SubName: MQCHARV{
 			VSCCSID: -3,
-		},
-	}
-}
-
-// MQTM is the trigger message.
-type MQTM struct {
-	StrucId     [4]byte
-	Version     int32
-	QName       [48]byte
-	ProcessName [48]byte
-	TriggerData [64]byte
-	ApplType    int32
-	ApplId      [256]byte
-	EnvData     [128]byte
-	UserData    [128]byte
-}
-
-var layoutMQTM = Layout{"MQTM", "TM  ", []int{684}}
-
-func (s *MQTM) Bytes() []byte { return memory(s) }
-func (*MQTM) Layout() *Layout { return &layoutMQTM }
-
-// DefaultMQTM returns MQTM_DEFAULT.
-func DefaultMQTM() MQTM {
-	return MQTM{
-		StrucId: [4]byte{'T', 'M', ' ', ' '},
-		Version: 1,
-	}
-}
-
-// MQTMC2 is the trigger message in character form.
-type MQTMC2 struct {
-	StrucId     [4]byte
-	Version     [4]byte
-	QName       [48]byte
-	ProcessName [48]byte
-	TriggerData [64]byte
-	ApplType    [4]byte
-	ApplId      [256]byte
-	EnvData     [128]byte
-	UserData    [128]byte
-	QMgrName    [48]byte
-}
-
-var layoutMQTMC2 = Layout{"MQTMC2", "TMC ", []int{684, 732}}
-
-func (s *MQTMC2) Bytes() []byte { return memory(s) }
-func (*MQTMC2) Layout() *Layout { return &layoutMQTMC2 }
-
-// DefaultMQTMC2 returns MQTMC2_DEFAULT.
-func DefaultMQTMC2() MQTMC2 {
-	return MQTMC2{
-		StrucId: [4]byte{'T', 'M', 'C', ' '},
-		Version: [4]byte{' ', ' ', ' ', '2'},
-	}
-}
-
-// MQWIH is the work information header.
-type MQWIH struct {
-	StrucId        [4]byte
-	Version        int32
-	StrucLength    int32
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	Flags          int32
-	ServiceName    [32]byte
-	ServiceStep    [8]byte
-	MsgToken       [16]byte
-	Reserved       [32]byte
-}
-
-var layoutMQWIH = Layout{"MQWIH", "WIH ", []int{120}}
-
-func (s *MQWIH) Bytes() []byte { return memory(s) }
-func (*MQWIH) Layout() *Layout { return &layoutMQWIH }
-
-// DefaultMQWIH returns MQWIH_DEFAULT.
-func DefaultMQWIH() MQWIH {
-	return MQWIH{
-		StrucId:     [4]byte{'W', 'I', 'H', ' '},
-		Version:     1,
-		StrucLength: 120,
-		Format:      [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		ServiceName: [32]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		ServiceStep: [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		Reserved:    [32]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-	}
-}
-
-// MQXQH is the transmission queue header.
-type MQXQH struct {
-	StrucId        [4]byte
-	Version        int32
-	RemoteQName    [48]byte
-	RemoteQMgrName [48]byte
-	MsgDesc        MQMD1
-}
-
-var layoutMQXQH = Layout{"MQXQH", "XQH ", []int{428}}
-
-func (s *MQXQH) Bytes() []byte { return memory(s) }
-func (*MQXQH) Layout() *Layout { return &layoutMQXQH }
-
-// DefaultMQXQH returns MQXQH_DEFAULT.
-func DefaultMQXQH() MQXQH {
-	return MQXQH{
-		StrucId: [4]byte{'X', 'Q', 'H', ' '},
-		Version: 1,
-		MsgDesc: MQMD1{
-			StrucId:     [4]byte{'M', 'D', ' ', ' '},
-			Version:     1,
-			MsgType:     8,
-			Expiry:      -1,
-			Encoding:    546,
-			Format:      [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-			Priority:    -1,
-			Persistence: 2,
 		},
 	}
 }
@@ -1429,10 +782,7 @@ type MQCD struct {
 	_                      [4]byte
 }
 
-var layoutMQCD = Layout{"MQCD", "", []int{984, 1312, 1480, 1568, 1584, 1688, 1792, 1888, 1912, 1920, 1984, 1992, 2000}}
-
 func (s *MQCD) Bytes() []byte { return memory(s) }
-func (*MQCD) Layout() *Layout { return &layoutMQCD }
 
 // DefaultMQCD returns MQCD_DEFAULT.
 func DefaultMQCD() MQCD {
@@ -1467,320 +817,6 @@ func DefaultMQCD() MQCD {
 		ConnectionAffinity:    1,
 		BatchDataLimit:        5000,
 		UseDLQ:                2,
-	}
-}
-
-// MQCFH is the PCF header.
-type MQCFH struct {
-	Type           int32
-	StrucLength    int32
-	Version        int32
-	Command        int32
-	MsgSeqNumber   int32
-	Control        int32
-	CompCode       int32
-	Reason         int32
-	ParameterCount int32
-}
-
-var layoutMQCFH = Layout{"MQCFH", "", []int{36}}
-
-func (s *MQCFH) Bytes() []byte { return memory(s) }
-func (*MQCFH) Layout() *Layout { return &layoutMQCFH }
-
-// DefaultMQCFH returns MQCFH_DEFAULT.
-func DefaultMQCFH() MQCFH {
-	return MQCFH{
-		Type:         1,
-		StrucLength:  36,
-		Version:      1,
-		MsgSeqNumber: 1,
-		Control:      1,
-	}
-}
-
-// MQCFBF is the PCF byte string filter.
-type MQCFBF struct {
-	Type              int32
-	StrucLength       int32
-	Parameter         int32
-	Operator          int32
-	FilterValueLength int32
-	FilterValue       [1]byte
-	_                 [3]byte
-}
-
-var layoutMQCFBF = Layout{"MQCFBF", "", []int{24}}
-
-func (s *MQCFBF) Bytes() []byte { return memory(s) }
-func (*MQCFBF) Layout() *Layout { return &layoutMQCFBF }
-
-// DefaultMQCFBF returns MQCFBF_DEFAULT.
-func DefaultMQCFBF() MQCFBF {
-	return MQCFBF{
-		Type:        15,
-		StrucLength: 20,
-	}
-}
-
-// MQCFBS is the PCF byte string.
-type MQCFBS struct {
-	Type         int32
-	StrucLength  int32
-	Parameter    int32
-	StringLength int32
-	String       [1]byte
-	_            [3]byte
-}
-
-var layoutMQCFBS = Layout{"MQCFBS", "", []int{20}}
-
-func (s *MQCFBS) Bytes() []byte { return memory(s) }
-func (*MQCFBS) Layout() *Layout { return &layoutMQCFBS }
-
-// DefaultMQCFBS returns MQCFBS_DEFAULT.
-func DefaultMQCFBS() MQCFBS {
-	return MQCFBS{
-		Type:        9,
-		StrucLength: 16,
-	}
-}
-
-// MQCFGR is the PCF group.
-type MQCFGR struct {
-	Type           int32
-	StrucLength    int32
-	Parameter      int32
-	ParameterCount int32
-}
-
-var layoutMQCFGR = Layout{"MQCFGR", "", []int{16}}
-
-func (s *MQCFGR) Bytes() []byte { return memory(s) }
-func (*MQCFGR) Layout() *Layout { return &layoutMQCFGR }
-
-// DefaultMQCFGR returns MQCFGR_DEFAULT.
-func DefaultMQCFGR() MQCFGR {
-	return MQCFGR{
-		Type:        20,
-		StrucLength: 16,
-	}
-}
-
-// MQCFIF is the PCF integer filter.
-type MQCFIF struct {
-	Type        int32
-	StrucLength int32
-	Parameter   int32
-	Operator    int32
-	FilterValue int32
-}
-
-var layoutMQCFIF = Layout{"MQCFIF", "", []int{20}}
-
-func (s *MQCFIF) Bytes() []byte { return memory(s) }
-func (*MQCFIF) Layout() *Layout { return &layoutMQCFIF }
-
-// DefaultMQCFIF returns MQCFIF_DEFAULT.
-func DefaultMQCFIF() MQCFIF {
-	return MQCFIF{
-		Type:        13,
-		StrucLength: 20,
-	}
-}
-
-// MQCFIL is the PCF integer list.
-type MQCFIL struct {
-	Type        int32
-	StrucLength int32
-	Parameter   int32
-	Count       int32
-	Values      [1]int32
-}
-
-var layoutMQCFIL = Layout{"MQCFIL", "", []int{20}}
-
-func (s *MQCFIL) Bytes() []byte { return memory(s) }
-func (*MQCFIL) Layout() *Layout { return &layoutMQCFIL }
-
-// DefaultMQCFIL returns MQCFIL_DEFAULT.
-func DefaultMQCFIL() MQCFIL {
-	return MQCFIL{
-		Type:        5,
-		StrucLength: 16,
-	}
-}
-
-// MQCFIL64 is the PCF list of 64-bit integers.
-type MQCFIL64 struct {
-	Type        int32
-	StrucLength int32
-	Parameter   int32
-	Count       int32
-	Values      [1]int64
-}
-
-var layoutMQCFIL64 = Layout{"MQCFIL64", "", []int{24}}
-
-func (s *MQCFIL64) Bytes() []byte { return memory(s) }
-func (*MQCFIL64) Layout() *Layout { return &layoutMQCFIL64 }
-
-// DefaultMQCFIL64 returns MQCFIL64_DEFAULT.
-func DefaultMQCFIL64() MQCFIL64 {
-	return MQCFIL64{
-		Type:        25,
-		StrucLength: 16,
-	}
-}
-
-// MQCFIN is the PCF integer.
-type MQCFIN struct {
-	Type        int32
-	StrucLength int32
-	Parameter   int32
-	Value       int32
-}
-
-var layoutMQCFIN = Layout{"MQCFIN", "", []int{16}}
-
-func (s *MQCFIN) Bytes() []byte { return memory(s) }
-func (*MQCFIN) Layout() *Layout { return &layoutMQCFIN }
-
-// DefaultMQCFIN returns MQCFIN_DEFAULT.
-func DefaultMQCFIN() MQCFIN {
-	return MQCFIN{
-		Type:        3,
-		StrucLength: 16,
-	}
-}
-
-// MQCFIN64 is the PCF 64-bit integer.
-type MQCFIN64 struct {
-	Type        int32
-	StrucLength int32
-	Parameter   int32
-	Reserved    int32
-	Value       int64
-}
-
-var layoutMQCFIN64 = Layout{"MQCFIN64", "", []int{24}}
-
-func (s *MQCFIN64) Bytes() []byte { return memory(s) }
-func (*MQCFIN64) Layout() *Layout { return &layoutMQCFIN64 }
-
-// DefaultMQCFIN64 returns MQCFIN64_DEFAULT.
-func DefaultMQCFIN64() MQCFIN64 {
-	return MQCFIN64{
-		Type:        23,
-		StrucLength: 24,
-	}
-}
-
-// MQCFSF is the PCF string filter.
-type MQCFSF struct {
-	Type              int32
-	StrucLength       int32
-	Parameter         int32
-	Operator          int32
-	CodedCharSetId    int32
-	FilterValueLength int32
-	FilterValue       [1]byte
-	_                 [3]byte
-}
-
-var layoutMQCFSF = Layout{"MQCFSF", "", []int{28}}
-
-func (s *MQCFSF) Bytes() []byte { return memory(s) }
-func (*MQCFSF) Layout() *Layout { return &layoutMQCFSF }
-
-// DefaultMQCFSF returns MQCFSF_DEFAULT.
-func DefaultMQCFSF() MQCFSF {
-	return MQCFSF{
-		Type:        14,
-		StrucLength: 24,
-	}
-}
-
-// MQCFSL is the PCF string list.
-type MQCFSL struct {
-	Type           int32
-	StrucLength    int32
-	Parameter      int32
-	CodedCharSetId int32
-	Count          int32
-	StringLength   int32
-	Strings        [1]byte
-	_              [3]byte
-}
-
-var layoutMQCFSL = Layout{"MQCFSL", "", []int{28}}
-
-func (s *MQCFSL) Bytes() []byte { return memory(s) }
-func (*MQCFSL) Layout() *Layout { return &layoutMQCFSL }
-
-// DefaultMQCFSL returns MQCFSL_DEFAULT.
-func DefaultMQCFSL() MQCFSL {
-	return MQCFSL{
-		Type:        6,
-		StrucLength: 24,
-	}
-}
-
-// MQCFST is the PCF string.
-type MQCFST struct {
-	Type           int32
-	StrucLength    int32
-	Parameter      int32
-	CodedCharSetId int32
-	StringLength   int32
-	String         [1]byte
-	_              [3]byte
-}
-
-var layoutMQCFST = Layout{"MQCFST", "", []int{24}}
-
-func (s *MQCFST) Bytes() []byte { return memory(s) }
-func (*MQCFST) Layout() *Layout { return &layoutMQCFST }
-
-// DefaultMQCFST returns MQCFST_DEFAULT.
-func DefaultMQCFST() MQCFST {
-	return MQCFST{
-		Type:        4,
-		StrucLength: 20,
-	}
-}
-
-// MQEPH is the embedded PCF header.
-type MQEPH struct {
-	StrucId        [4]byte
-	Version        int32
-	StrucLength    int32
-	Encoding       int32
-	CodedCharSetId int32
-	Format         [8]byte
-	Flags          int32
-	PCFHeader      MQCFH
-}
-
-var layoutMQEPH = Layout{"MQEPH", "EPH ", []int{68}}
-
-func (s *MQEPH) Bytes() []byte { return memory(s) }
-func (*MQEPH) Layout() *Layout { return &layoutMQEPH }
-
-// DefaultMQEPH returns MQEPH_DEFAULT.
-func DefaultMQEPH() MQEPH {
-	return MQEPH{
-		StrucId:     [4]byte{'E', 'P', 'H', ' '},
-		Version:     1,
-		StrucLength: 68,
-		Format:      [8]byte{' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
-		PCFHeader: MQCFH{
-			Type:         1,
-			StrucLength:  36,
-			Version:      3,
-			MsgSeqNumber: 1,
-			Control:      1,
-		},
 	}
 }
 

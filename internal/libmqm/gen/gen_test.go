@@ -2,10 +2,15 @@ package main
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/libmqm/abi"
 )
 
 // The headers and copybooks are compiled, and compared with independent sources, by e2e/mqi.
@@ -26,6 +31,26 @@ func TestGoStructuresAreUpToDate(t *testing.T) {
 	}
 	if got, err := os.ReadFile("../abi/structures_gen.go"); !bytes.Equal(got, want) {
 		t.Errorf("run go generate ./internal/libmqm/abi (read error: %v)", err)
+	}
+}
+
+func TestGoLaysOutStructuresAsC(t *testing.T) {
+	m := mustLoad(t)
+	for _, s := range []abi.Struct{
+		&abi.MQMD{}, &abi.MQOD{}, &abi.MQPMO{}, &abi.MQGMO{}, &abi.MQCNO{}, &abi.MQCD{}, &abi.MQCSP{}, &abi.MQSCO{}, &abi.MQSD{},
+		&abi.MQSTS{}, &abi.MQCBD{}, &abi.MQCBC{}, &abi.MQCTLO{}, &abi.MQIMPO{},
+	} {
+		c := m.structure(reflect.TypeOf(s).Elem().Name())
+		// binary.Size leaves out any padding that the compiler adds, which would move a field.
+		if len(s.Bytes()) != c.size() || binary.Size(s) != c.size() {
+			t.Errorf("%s has %d bytes, %d of them in fields; want %d", c.name, len(s.Bytes()), binary.Size(s), c.size())
+		}
+	}
+}
+
+func TestOnlyExistingVersionsHaveALength(t *testing.T) {
+	if got, want := mustLoad(t).structure("MQMDE").lengths, []int{0, 72}; !slices.Equal(got, want) {
+		t.Errorf("the versions of MQMDE have the lengths %v, want %v", got, want)
 	}
 }
 
