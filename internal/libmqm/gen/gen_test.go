@@ -88,6 +88,8 @@ func TestMistakesInTheTableAreErrors(t *testing.T) {
 		"F MQCHAR4 1 MQFMT_STRING":   "up to 4 characters",
 		"F MQPTR 1 1":                "takes no initial value",
 		"F MQCHARV 1 NoSuchField=12": "has no field",
+		"F MQLONG 1\nMQX x 1 MQY":    "unknown structure",
+		"F MQLONG 1\nMQX x 3 MQMD":   "not a number",
 	} {
 		err := m.addStructures(strings.ReplaceAll("MQNEW new\n "+row, " ", "\t"))
 		if err == nil || !strings.Contains(err.Error(), want) {

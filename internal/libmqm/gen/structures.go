@@ -34,6 +34,7 @@ type field struct {
 	width     int // of one element
 	count     int // of elements; 0 if the field is no array
 	offset    int
+	since     int // the version that added it
 
 	initial string // as the table writes it
 
@@ -69,8 +70,11 @@ func (m *model) addStructures(table string) error {
 	var s *structure
 	for _, row := range rows(table, "\t") {
 		switch {
-		case row[0] != "" && len(row) == 2:
+		case row[0] != "" && len(row) >= 2 && len(row) <= 4:
 			s = &structure{name: row[0], description: row[1]}
+			if err := m.addImpliedFields(s, row[2:]); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
 			m.structures = append(m.structures, s)
 		case row[0] == "" && s != nil && (len(row) == 4 || len(row) == 5):
 			if err := m.addField(s, row[1], row[2], row[3], strings.Join(row[4:], "")); err != nil {
@@ -83,14 +87,35 @@ func (m *model) addStructures(table string) error {
 	return nil
 }
 
+// addImpliedFields takes the optional columns of a structure's line: its initial version, and the structure that it copies.
+func (m *model) addImpliedFields(s *structure, columns []string) error {
+	if len(columns) == 0 {
+		return nil
+	}
+	base := s
+	if len(columns) > 1 {
+		if base = m.structure(columns[1]); base == nil {
+			return fmt.Errorf("unknown structure %s", columns[1])
+		}
+	}
+	if err := cmp.Or(m.addField(s, "StrucId", "MQCHAR4", "1", base.name+"_STRUC_ID"),
+		m.addField(s, "Version", "MQLONG", "1", base.name+"_VERSION_"+columns[0])); err != nil || base == s {
+		return err
+	}
+	version := s.fields[1].numbers[0]
+	s.align, s.lengths = base.align, slices.Clone(base.lengths[:version])
+	s.fields = slices.DeleteFunc(append(s.fields, base.fields[2:]...), func(f field) bool { return f.since > version })
+	return nil
+}
+
 // addField places a field at its natural alignment.
 func (m *model) addField(s *structure, name, cType, since, initial string) error {
 	f, err := m.newField(name, cType)
 	if err != nil {
 		return err
 	}
-	version, err := strconv.Atoi(since)
-	if err != nil || version < max(len(s.lengths), 1) {
+	f.since, err = strconv.Atoi(since)
+	if err != nil || f.since < max(len(s.lengths), 1) {
 		return fmt.Errorf("version %s is out of order", since)
 	}
 	if err := m.initialize(&f, initial); err != nil {
@@ -105,8 +130,8 @@ func (m *model) addField(s *structure, name, cType, since, initial string) error
 	}
 	s.fields = append(s.fields, f)
 	s.align = max(s.align, align)
-	s.lengths = append(s.lengths, make([]int, version-len(s.lengths))...)
-	s.lengths[version-1] = roundUp(f.offset+f.size(), s.align)
+	s.lengths = append(s.lengths, make([]int, f.since-len(s.lengths))...)
+	s.lengths[f.since-1] = roundUp(f.offset+f.size(), s.align)
 	return nil
 }
 
