@@ -71,10 +71,7 @@ MQLONG add_optional(struct call *call, void *structure, const struct layout *lay
 }
 
 /* The agent decides whether a call can do without a descriptor. */
-void add_md(struct call *call, void *md) {
-    static const struct layout layout = {MQMD_STRUC_ID, MQRC_MD_ERROR, {MQMD_LENGTH_1, MQMD_LENGTH_2}};
-    add_optional(call, md, &layout);
-}
+void add_md(struct call *call, void *md) { add_optional(call, md, &md_layout); }
 
 /* A structure refers to other memory by a pointer or by an offset from its own start, never by both. */
 void *locate(struct call *call, void *base, void *pointer, MQLONG offset, MQLONG reason) {

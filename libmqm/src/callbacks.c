@@ -7,9 +7,6 @@
 
 #define THREAD_STACK_SIZE (8 << 20) /* musl's default is too small for an interpreter */
 
-static const struct layout cbd_layout = {MQCBD_STRUC_ID, MQRC_CBD_ERROR, {MQCBD_LENGTH_1}};
-static const struct layout ctlo_layout = {MQCTLO_STRUC_ID, MQRC_CTLO_ERROR, {MQCTLO_LENGTH_1}};
-
 ENTRY MQCB(IN(MQHCONN) hconn, IN(MQLONG) operation, PMQVOID cbd, IN(MQHOBJ) hobj, PMQVOID md, PMQVOID gmo, PMQLONG cc,
            PMQLONG rc) {
     struct call call = CALL(CB, VALUE(hconn));

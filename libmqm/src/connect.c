@@ -12,25 +12,6 @@
 #define CLIENT_ONLY 0
 #endif
 
-static const struct layout cno_layout = {MQCNO_STRUC_ID,
-                                         MQRC_CNO_ERROR,
-                                         {MQCNO_LENGTH_1, MQCNO_LENGTH_2, MQCNO_LENGTH_3, MQCNO_LENGTH_4,
-                                          MQCNO_LENGTH_5, MQCNO_LENGTH_6, MQCNO_LENGTH_7, MQCNO_LENGTH_8}};
-static const struct layout cd_layout = {NULL,
-                                        MQRC_CD_ERROR,
-                                        {MQCD_LENGTH_1, MQCD_LENGTH_2, MQCD_LENGTH_3, MQCD_LENGTH_4, MQCD_LENGTH_5,
-                                         MQCD_LENGTH_6, MQCD_LENGTH_7, MQCD_LENGTH_8, MQCD_LENGTH_9, MQCD_LENGTH_10,
-                                         MQCD_LENGTH_11, MQCD_LENGTH_12, MQCD_LENGTH_13}};
-static const struct layout sco_layout = {
-    MQSCO_STRUC_ID,
-    MQRC_SCO_ERROR,
-    {MQSCO_LENGTH_1, MQSCO_LENGTH_2, MQSCO_LENGTH_3, MQSCO_LENGTH_4, MQSCO_LENGTH_5, MQSCO_LENGTH_6, MQSCO_LENGTH_7}};
-static const struct layout csp_layout = {
-    MQCSP_STRUC_ID, MQRC_CSP_ERROR, {MQCSP_LENGTH_1, MQCSP_LENGTH_2, MQCSP_LENGTH_3}};
-static const struct layout bno_layout = {MQBNO_STRUC_ID, MQRC_BNO_ERROR, {MQBNO_LENGTH_1}};
-static const struct layout bo_layout = {MQBO_STRUC_ID, MQRC_BO_ERROR, {MQBO_LENGTH_1}};
-static const struct layout sts_layout = {MQSTS_STRUC_ID, MQRC_STS_ERROR, {MQSTS_LENGTH_1, MQSTS_LENGTH_2}};
-
 /* Returns the program's name, its directory and its environment, each string followed by a NUL. */
 static char *describe_program(size_t *length) {
     char *text = NULL;

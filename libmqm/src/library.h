@@ -92,7 +92,7 @@ struct layout {
     int16_t lengths[16]; /* by version, from 1 */
 };
 
-extern const struct layout gmo_layout;
+#include "tables_gen.h"
 
 /* arguments.c. Each add function appends a fixed number of arguments, also when it refuses the call. */
 void refuse(struct call *call, MQLONG reason);

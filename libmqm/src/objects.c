@@ -3,15 +3,6 @@
 
 #define MAX_SELECTORS 256
 
-static const struct layout od_layout = {
-    MQOD_STRUC_ID, MQRC_OD_ERROR, {MQOD_LENGTH_1, MQOD_LENGTH_2, MQOD_LENGTH_3, MQOD_LENGTH_4}};
-static const struct layout pmo_layout = {
-    MQPMO_STRUC_ID, MQRC_PMO_ERROR, {MQPMO_LENGTH_1, MQPMO_LENGTH_2, MQPMO_LENGTH_3}};
-const struct layout gmo_layout = {
-    MQGMO_STRUC_ID, MQRC_GMO_ERROR, {MQGMO_LENGTH_1, MQGMO_LENGTH_2, MQGMO_LENGTH_3, MQGMO_LENGTH_4}};
-static const struct layout sd_layout = {MQSD_STRUC_ID, MQRC_SD_ERROR, {MQSD_LENGTH_1}};
-static const struct layout sro_layout = {MQSRO_STRUC_ID, MQRC_SRO_ERROR, {MQSRO_LENGTH_1}};
-
 /* Adds the records of a distribution list, if the structure at base has any. */
 static void add_records(struct call *call, void *base, void *pointer, MQLONG offset, int64_t length, MQLONG reason) {
     void *records = locate(call, base, pointer, offset, reason);

@@ -3,15 +3,6 @@
 
 #include <string.h>
 
-static const struct layout cmho_layout = {MQCMHO_STRUC_ID, MQRC_CMHO_ERROR, {MQCMHO_LENGTH_1}};
-static const struct layout dmho_layout = {MQDMHO_STRUC_ID, MQRC_DMHO_ERROR, {MQDMHO_LENGTH_1}};
-static const struct layout smpo_layout = {MQSMPO_STRUC_ID, MQRC_SMPO_ERROR, {MQSMPO_LENGTH_1}};
-static const struct layout impo_layout = {MQIMPO_STRUC_ID, MQRC_IMPO_ERROR, {MQIMPO_LENGTH_1}};
-static const struct layout dmpo_layout = {MQDMPO_STRUC_ID, MQRC_DMPO_ERROR, {MQDMPO_LENGTH_1}};
-static const struct layout mhbo_layout = {MQMHBO_STRUC_ID, MQRC_MHBO_ERROR, {MQMHBO_LENGTH_1}};
-static const struct layout bmho_layout = {MQBMHO_STRUC_ID, MQRC_BMHO_ERROR, {MQBMHO_LENGTH_1}};
-static const struct layout pd_layout = {MQPD_STRUC_ID, MQRC_PD_ERROR, {MQPD_LENGTH_1}};
-
 /* Adds the CCSID and the characters of a property's name. */
 static void add_name(struct call *call, MQCHARV *name) {
     if (!name) {

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-//go:generate go run ../gen -go structures_gen.go
+//go:generate go run ../gen -go structures_gen.go -c ../../../libmqm/src/tables_gen.h
 
 // Table is the text of structures.tsv, for the generator.
 //

@@ -34,6 +34,12 @@ func TestGoStructuresAreUpToDate(t *testing.T) {
 	}
 }
 
+func TestLibraryTablesAreUpToDate(t *testing.T) {
+	if got, err := os.ReadFile("../../../libmqm/src/tables_gen.h"); !bytes.Equal(got, mustLoad(t).libraryTables()) {
+		t.Errorf("run go generate ./internal/libmqm/abi (read error: %v)", err)
+	}
+}
+
 func TestGoLaysOutStructuresAsC(t *testing.T) {
 	m := mustLoad(t)
 	for _, s := range []abi.Struct{

@@ -12,18 +12,19 @@ import (
 func main() {
 	inc := flag.String("inc", "", "write the headers and copybooks to this `directory`")
 	goFile := flag.String("go", "", "write the Go structures to this `file`")
+	cFile := flag.String("c", "", "write the library's private tables to this `file`")
 	flag.Parse()
-	if flag.NArg() > 0 || *inc == "" && *goFile == "" {
+	if flag.NArg() > 0 || *inc == "" && *goFile == "" && *cFile == "" {
 		flag.Usage()
 		os.Exit(2)
 	}
-	if err := run(*inc, *goFile); err != nil {
+	if err := run(*inc, *goFile, *cFile); err != nil {
 		fmt.Fprintln(os.Stderr, "gen:", err)
 		os.Exit(1)
 	}
 }
 
-func run(inc, goFile string) error {
+func run(inc, goFile, cFile string) error {
 	m, err := load()
 	if err != nil {
 		return err
@@ -35,6 +36,11 @@ func run(inc, goFile string) error {
 			if err := write(filepath.Join(inc, name), []byte(text)); err != nil {
 				return err
 			}
+		}
+	}
+	if cFile != "" {
+		if err := write(cFile, m.libraryTables()); err != nil {
+			return err
 		}
 	}
 	if goFile == "" {
