@@ -94,7 +94,11 @@ func TestTreeLife(t *testing.T) {
 
 	tr.SetLife(0) // 14: never
 	touch(t, tr, "Z")
-	pass(tr, clk, 100*time.Hour)
+	for range 100 {
+		pass(tr, clk, 5*time.Second)
+		clk.Advance(time.Hour)
+	}
+	reapAll(tr, clk)
 	wantTopics(t, tr, "#", "Z")
 	if _, ok := tr.NextDue(); ok {
 		t.Fatal("something is due under TREELIFE(0)")
