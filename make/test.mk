@@ -13,7 +13,7 @@ TOGETHER = $(MAKE) --no-print-directory -k -j$(TEST_JOBS) $(if $(filter output-s
 GOTEST = $(GO) test -vet=off -timeout 40m -p $(TEST_JOBS)
 
 # The slowest packages start first.
-SLOWEST = ./internal/group ./cmd/qmgrd
+SLOWEST = ./internal/group ./cmd/qmgrd ./internal/store ./internal/qmgr
 
 # A long test begins with testtier.Long(t), which skips it under -short.
 LONG_FILES    = $(shell grep -rlF --include='*_test.go' 'testtier.Long(t)' cmd internal mq | grep -v '^internal/lint/')
@@ -76,8 +76,9 @@ $(BIN)/mqitest:
 
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
 # The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run
-# all 100 cases of each property test.
-race: export GORACE := atexit_sleep_ms=0 $(GORACE)
+# all 100 cases of each property test. By default the detector maps new shadow memory for each large allocation, which costs
+# more in page faults than clearing the old.
+race: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
 race: export RAPID_CHECKS ?= 20
 race: build ## run the Go tests of both tiers with the race detector and the lock checks
 	CGO_ENABLED=1 $(SEEDED) $(GOTEST) -race -tags invariants $(SLOWEST) ./...

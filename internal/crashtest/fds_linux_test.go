@@ -178,6 +178,8 @@ func TestNoLeaks(t *testing.T) {
 	testtier.Long(t)
 	cycles := budget{test: 200, crash: 1_000, release: 20_000}.of(t)
 	t.Setenv("GOGC", "50") // as at rest: under load the daemon lets 32 MiB of garbage lie
+	// With its default threshold, the race detector releases the shadow memory of large allocations.
+	t.Setenv("GORACE", os.Getenv("GORACE")+" clear_shadow_mmap_threshold=65536")
 	k := startServing(t, order{})
 	ctx, cancel := context.WithTimeout(bg, 20*time.Minute)
 	defer cancel()
