@@ -33,5 +33,9 @@ install_pymqi() {
   MQ_FILE_PATH=$MQM cached pymqi "$("$python" -V; cat "$MQM"/inc/*.h | sha256sum)" venv --no-cache-dir --use-pep517 pymqi==1.12.13
 }
 
+# Go's build cache depends on the paths in the cgo flags, and not on the files there. So their content decides the path of a copy.
+cgo_files() { "$@" "$MQM"/inc/*.h "$MQM"/lib64/*.so; }
+install_cgo_files() { cached cgo "$(cgo_files cat | sha256sum)" cgo_files cp -t .; }
+
 # Without MQIJS_NOREDIST the package would download IBM's library.
 install_node() { MQIJS_NOREDIST=1 cached nodejs "$(node --version)" npm install --prefix . --no-audit --no-fund --loglevel error ibmmq@2.1.9; }
