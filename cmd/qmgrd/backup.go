@@ -93,7 +93,7 @@ func replaceFile(name string, write func(io.Writer) error) error {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file", name)
 	}
-	return vfs.Replace(name, 0o600, func(f *os.File) error { return write(f) })
+	return vfs.Replace(name, 0o600, func(f *os.File) error { return write(vfs.SyncInSteps(f)) })
 }
 
 func (e *env) restoreCmd() *cobra.Command {
