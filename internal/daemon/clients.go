@@ -118,7 +118,7 @@ func limit(id, format string, a ...any) error {
 func (c *clients) count(sc *qmgr.ServerConn, host string) error {
 	qualifier, err := c.tryCount(sc, host)
 	if qualifier != 0 && c.qm != nil {
-		c.qm.LimitReached(sc.Name, host, qualifier)
+		c.qm.RaiseEvent(mqi.Event{Reason: mqi.MQRC_CHANNEL_NOT_AVAILABLE, Qualifier: qualifier, Channel: sc.Name, ConnName: host})
 	}
 	return err
 }

@@ -13,7 +13,7 @@ import (
 func (d *daemon) startCommandServer(ctx context.Context) {
 	name, _ := account()
 	d.commands = &commandServer{d: d, srv: pcf.NewServer(d.qm, d.clk, d.log, name)}
-	if d.qm.CommandServerControl() == "MANUAL" || d.opt.NoAutoStart {
+	if d.qm.QmgrDef().Get("SCMDSERV") == "MANUAL" || d.opt.NoAutoStart {
 		return
 	}
 	if err := d.commands.Start(ctx); err != nil {

@@ -61,7 +61,7 @@ func (e *Engine) propagates(s qmgr.Subscription) bool {
 }
 
 func (e *Engine) inScope(v *view, to pubsub.Peer, p pubsub.Pattern) bool {
-	return (to.Cluster == "" || v.topics.Concerns(to, p)) && e.m.ResolveTopic(p.Topic, pubsub.SUBSCOPE) != "QMGR"
+	return (to.Cluster == "" || v.topics.Concerns(to, p)) && e.m.Topics().Resolve(p.Topic, pubsub.SUBSCOPE) != "QMGR"
 }
 
 // needed returns those candidates for which a peer should hold a proxy subscription. nil stands for all patterns.

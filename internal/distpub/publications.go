@@ -79,7 +79,7 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 // optedOut reports whether this queue manager neither hosts a topic nor forwards its publications.
 func (e *Engine) optedOut(topic string) bool {
 	t, viaHost := e.view.Load().topics.Find(topic)
-	return (t == nil || viaHost) && (e.m.ResolveTopic(topic, pubsub.PUBSCOPE) == "QMGR" || e.m.ResolveTopic(topic, pubsub.SUBSCOPE) == "QMGR")
+	return (t == nil || viaHost) && (e.m.Topics().Resolve(topic, pubsub.PUBSCOPE) == "QMGR" || e.m.Topics().Resolve(topic, pubsub.SUBSCOPE) == "QMGR")
 }
 
 // admit reports whether a received publication is to be delivered. Without an error, false means to discard it.

@@ -55,7 +55,7 @@ func (e *Engine) readClusters() {
 	e.topicsDue.Store(true)
 	if topics := e.directory.Topics(); !reflect.DeepEqual(topics, c.topics) {
 		c.topics, c.table = topics, topicroute.New(e.m.Name(), topics)
-		e.m.SetClusteredTopics(topicObjects(topics))
+		e.m.Topics().SetClustered(topicObjects(topics))
 		for peer, l := range e.links {
 			if self := (pubsub.Peer{QMgr: e.m.Name(), Cluster: peer.Cluster}); peer.Cluster != "" {
 				l.sent, l.asked = nil, l.asked && slices.Equal(e.hostedBy(self), c.coverage[peer])
@@ -89,8 +89,8 @@ func topicObjects(topics []directory.Topic) []pubsub.Topic {
 
 // readTopics follows SUBSCOPE and PROXYSUB of the topic objects.
 func (e *Engine) readTopics() {
-	b := branches{e.m.TopicsWith(pubsub.SUBSCOPE, "QMGR"), e.m.TopicsWith(pubsub.SUBSCOPE, "ALL"),
-		e.m.TopicsWith(pubsub.PROXYSUB, "FORCE"), e.m.TopicsWith(pubsub.WILDCARD, "BLOCK")}
+	b := branches{e.m.Topics().TopicsWith(pubsub.SUBSCOPE, "QMGR"), e.m.Topics().TopicsWith(pubsub.SUBSCOPE, "ALL"),
+		e.m.Topics().TopicsWith(pubsub.PROXYSUB, "FORCE"), e.m.Topics().TopicsWith(pubsub.WILDCARD, "BLOCK")}
 	if !reflect.DeepEqual(b, e.branches) {
 		e.branches = b
 		for _, l := range e.links {

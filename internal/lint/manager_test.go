@@ -12,8 +12,8 @@ import (
 
 // Lower these limits when qmgr.Manager loses methods. Do not raise them.
 const (
-	maxManagerMethods  = 313
-	maxManagerExported = 74
+	maxManagerMethods  = 293
+	maxManagerExported = 69
 )
 
 func TestManagerGainsNoMethods(t *testing.T) {

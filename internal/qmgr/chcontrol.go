@@ -200,8 +200,3 @@ func (c *Conn) QuiesceChannel() {
 		})
 	}
 }
-
-// LimitReached raises Channel Not Available: a client was refused for want of an instance. qualifier is one of MQRQ_*.
-func (m *Manager) LimitReached(channel, addr string, qualifier int32) {
-	m.RaiseEvent(mqi.Event{Reason: mqi.MQRC_CHANNEL_NOT_AVAILABLE, Qualifier: qualifier, Channel: channel, ConnName: addr})
-}

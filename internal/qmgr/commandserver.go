@@ -14,14 +14,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// What the command server needs beside Submit: where it reads, whether it starts by itself, what kind an object is, and
+// What the command server needs beside Submit: where it reads, what kind an object is, and
 // the one command that PCF has and MQSC (except on z/OS) has not.
 
 // CommandQueue is the queue that commands in PCF come on: COMMANDQ.
 func (m *Manager) CommandQueue() string { return strings.TrimSpace(m.QmgrDef().Get("COMMANDQ")) }
-
-// CommandServerControl is SCMDSERV: QMGR or MANUAL.
-func (m *Manager) CommandServerControl() string { return m.QmgrDef().Get("SCMDSERV") }
 
 // CCSID is the queue manager's coded character set.
 func (m *Manager) CCSID() int32 { return m.ccsid() }

@@ -42,6 +42,9 @@ type delayed struct {
 
 // delays are the messages on the staging queue, the next due first: 24 bytes of memory each.
 type delays struct {
+	m       *Manager
+	reports heldReports
+
 	mu   invariants.Ranked[invariants.Leaf]
 	heap delayHeap
 	wake chan struct{} // holds a token when the next due may be another
@@ -65,7 +68,7 @@ func (h *delayHeap) Pop() any {
 	return last
 }
 
-func (d *delays) init() { d.wake, d.told = make(chan struct{}, 1), map[string]bool{} }
+func (d *delays) init(m *Manager) { d.m, d.wake, d.told = m, make(chan struct{}, 1), map[string]bool{} }
 
 func (d *delays) add(x delayed) {
 	d.push(x)
@@ -97,30 +100,30 @@ func (d *delays) due(now int64) (list []delayed, wait time.Duration) {
 	return nil, min(time.Duration(d.heap[0].due-now)*time.Millisecond, time.Hour)
 }
 
-// runDelays moves messages whose time has come, until the manager ends.
-func (m *Manager) runDelays() {
-	m.findDelayed()
-	for m.ctx.Err() == nil {
-		list, wait := m.delay.due(m.opt.Clock.Now().UnixMilli())
+// run moves messages whose time has come, until the manager ends.
+func (d *delays) run() {
+	d.load()
+	for d.m.ctx.Err() == nil {
+		list, wait := d.due(d.m.opt.Clock.Now().UnixMilli())
 		if len(list) > 0 {
-			m.moveDelayed(list)
+			d.move(list)
 			continue
 		}
 		var timer <-chan time.Time
 		if wait >= 0 {
-			timer = m.opt.Clock.After(wait)
+			timer = d.m.opt.Clock.After(wait)
 		}
 		select {
 		case <-timer:
-		case <-m.delay.wake:
-		case <-m.ctx.Done():
+		case <-d.wake:
+		case <-d.m.ctx.Done():
 		}
 	}
 }
 
-// findDelayed reads what the last run left on the staging queue.
-func (m *Manager) findDelayed() {
-	o := m.Lookup(ClassQueue, delayQueue)
+// load reads what the last run left on the staging queue.
+func (d *delays) load() {
+	o := d.m.Lookup(ClassQueue, delayQueue)
 	if o == nil || o.Queue == nil {
 		return
 	}
@@ -133,64 +136,64 @@ func (m *Manager) findDelayed() {
 		})
 	})
 	for _, x := range all {
-		rec, err := m.opt.Store.Read(q.qid, x.seq, store.Loc{})
+		rec, err := d.m.opt.Store.Read(q.qid, x.seq, store.Loc{})
 		if err != nil {
 			continue // gone meanwhile, or damaged: then every get says so
 		}
-		if d, _, err := parseDelay(rec.Body); err == nil {
-			x.due = d.due
-			m.delay.add(x)
+		if header, _, err := parseDelay(rec.Body); err == nil {
+			x.due = header.due
+			d.add(x)
 		}
 	}
 }
 
-// moveDelayed moves what is due; together, or one by one when that fails.
-func (m *Manager) moveDelayed(list []delayed) {
-	list = m.ready(list)
+// move moves what is due; together, or one by one when that fails.
+func (d *delays) move(list []delayed) {
+	list = d.ready(list)
 	if len(list) == 0 {
 		return
 	}
-	c, err := m.Connect(m.ctx, auth.System(m.opt.User), ConnectOptions{ApplName: "delivery delay", Internal: true, NoLookupWait: true})
+	c, err := d.m.Connect(d.m.ctx, auth.System(d.m.opt.User), ConnectOptions{ApplName: "delivery delay", Internal: true, NoLookupWait: true})
 	if err != nil {
-		m.againIn(delayRetry, list...) // the queue manager ends
+		d.againIn(delayRetry, list...) // the queue manager ends
 		return
 	}
 	defer c.Break()
 	od := mqi.DefaultOD()
 	od.ObjectName = delayQueue
-	h, err := c.Open(m.ctx, &od, mqi.MQOO_INPUT_AS_Q_DEF)
+	h, err := c.Open(d.m.ctx, &od, mqi.MQOO_INPUT_AS_Q_DEF)
 	if err != nil {
-		m.delayTrouble(delayQueue, err, len(list))
-		m.againIn(delayRetry, list...)
+		d.logFailure(delayQueue, err, len(list))
+		d.againIn(delayRetry, list...)
 		return
 	}
-	if len(list) > 1 && m.moveUnit(c, h, list) == nil {
+	if len(list) > 1 && d.moveUnit(c, h, list) == nil {
 		return
 	}
 	for _, x := range list {
 		var unknown unknownGroupsError
-		switch err := m.moveUnit(c, h, []delayed{x}); {
+		switch err := d.moveUnit(c, h, []delayed{x}); {
 		case errors.Is(err, errDelayedHeld):
-			m.againIn(delayHidden, x)
+			d.againIn(delayHidden, x)
 		case errors.As(err, &unknown):
-			m.awaitUser(string(unknown), x)
+			d.awaitUser(string(unknown), x)
 		case mover.ClassOf(err) == mover.Outage:
-			m.againIn(delayOutage, x)
+			d.againIn(delayOutage, x)
 		case err != nil:
-			m.againIn(delayRetry, x)
+			d.againIn(delayRetry, x)
 		}
 	}
 }
 
 // ready leaves out what is gone, and puts off what its unit of work still hides or a browser has locked.
-func (m *Manager) ready(list []delayed) []delayed {
-	o := m.Lookup(ClassQueue, delayQueue)
+func (d *delays) ready(list []delayed) []delayed {
+	o := d.m.Lookup(ClassQueue, delayQueue)
 	if o == nil || o.Queue == nil {
 		return nil
 	}
 	q := o.Queue
 	out := list[:0]
-	soon := m.opt.Clock.Now().Add(delayHidden).UnixMilli()
+	soon := d.m.opt.Clock.Now().Add(delayHidden).UnixMilli()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, x := range list {
@@ -199,7 +202,7 @@ func (m *Manager) ready(list []delayed) []delayed {
 		case q.msgs.At(x.slot).Damaged():
 		case q.msgs.At(x.slot).Hidden(), q.msgs.At(x.slot).Locked():
 			x.due = soon
-			m.delay.add(x)
+			d.add(x)
 		default:
 			out = append(out, x)
 		}
@@ -213,86 +216,85 @@ func (q *Queue) holds(x delayed) (there bool) {
 	return there
 }
 
-func (m *Manager) againIn(d time.Duration, list ...delayed) {
-	at := m.opt.Clock.Now().Add(d).UnixMilli()
+func (d *delays) againIn(wait time.Duration, list ...delayed) {
+	at := d.m.opt.Clock.Now().Add(wait).UnixMilli()
 	for _, x := range list {
 		x.due = at
-		m.delay.add(x)
+		d.add(x)
 	}
 }
 
 // moveUnit moves messages in one unit of work.
-func (m *Manager) moveUnit(c *Conn, h Handle, list []delayed) error {
+func (d *delays) moveUnit(c *Conn, h Handle, list []delayed) error {
 	for _, x := range list {
-		if err := m.moveOne(c, h, x); err != nil {
-			_ = c.Backout(m.ctx)
+		if err := d.moveOne(c, h, x); err != nil {
+			_ = c.Backout(d.m.ctx)
 			return err
 		}
 	}
-	return c.Commit(m.ctx)
+	return c.Commit(d.m.ctx)
 }
 
 // moveOne moves a message in the connection's unit of work. A message that its destination does not take is treated as one that
 // came over a channel: an exception report if it asks for one, then the dead-letter queue unless it wants to be discarded.
-func (m *Manager) moveOne(c *Conn, h Handle, x delayed) error {
-	o := m.Lookup(ClassQueue, delayQueue)
+func (d *delays) moveOne(c *Conn, h Handle, x delayed) error {
+	o := d.m.Lookup(ClassQueue, delayQueue)
 	if o == nil || o.Queue == nil {
 		return mqi.E("MQGET", delayQueue, mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
-	got, err := mover.Get(m.ctx, c, h, mover.Request{Options: mqi.MQGMO_SYNCPOINT, Token: makeToken(o.Queue.qid, x.slot, x.seq)})
+	got, err := mover.Get(d.m.ctx, c, h, mover.Request{Options: mqi.MQGMO_SYNCPOINT, Token: makeToken(o.Queue.qid, x.slot, x.seq)})
 	switch rc := mover.Reason(err); {
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE && o.Queue.holds(x):
 		return errDelayedHeld
 	case rc == mqi.MQRC_NO_MSG_AVAILABLE: // expired, or cleared
 		return nil
 	case err != nil:
-		m.delayTrouble(delayQueue, err, 1)
+		d.logFailure(delayQueue, err, 1)
 		return err
 	}
-	head, data, d, err := undelayed(&msghead.Head{MD: got.MD}, got.Data)
+	head, data, header, err := undelayed(&msghead.Head{MD: got.MD}, got.Data)
 	if err != nil {
-		m.delayTrouble(delayQueue, err, 1)
-		_, err = mover.DeadLetter(m.ctx, c, mover.Undelivered{MD: got.MD, Data: got.Data, To: mover.Destination{Queue: delayQueue},
+		d.logFailure(delayQueue, err, 1)
+		_, err = mover.DeadLetter(d.m.ctx, c, mover.Undelivered{MD: got.MD, Data: got.Data, To: mover.Destination{Queue: delayQueue},
 			Reason: mqi.MQRC_FORMAT_ERROR})
 		return err
 	}
-	if d.options&heldReport != 0 {
-		return c.sendHeldReport(&head.MD, data, d)
+	if header.options&heldReport != 0 {
+		return c.sendHeldReport(&head.MD, data, header)
 	}
-	to, name := mover.Destination{Queue: d.queue, QMgr: d.qmgr, Topic: d.topic}, cmp.Or(d.topic, d.queue)
-	c.republishes = d.topic != "" // a queue name may have become an alias of a topic since the put
-	err = mover.Put1(context.WithoutCancel(m.ctx), c, to, head.MD, data, mover.PutOptions{Extra: d.options})
+	to, name := mover.Destination{Queue: header.queue, QMgr: header.qmgr, Topic: header.topic}, cmp.Or(header.topic, header.queue)
+	c.republishes = header.topic != "" // a queue name may have become an alias of a topic since the put
+	err = mover.Put1(context.WithoutCancel(d.m.ctx), c, to, head.MD, data, mover.PutOptions{Extra: header.options})
 	if err == nil {
-		m.delayWell(name)
+		d.clearFailure(name)
 		return nil
 	}
-	if mover.ClassOf(err) == mover.Interrupted || m.ctx.Err() != nil {
+	if mover.ClassOf(err) == mover.Interrupted || d.m.ctx.Err() != nil {
 		return err
 	}
-	m.delayTrouble(name, err, 1)
-	_, err = mover.DeadLetter(m.ctx, c, mover.Undelivered{MD: head.MD, Data: data, To: to, Reason: mover.Reason(err)})
+	d.logFailure(name, err, 1)
+	_, err = mover.DeadLetter(d.m.ctx, c, mover.Undelivered{MD: head.MD, Data: data, To: to, Reason: mover.Reason(err)})
 	return err
 }
 
-// delayTrouble writes to the log why delayed messages do not move: once for each destination.
-func (m *Manager) delayTrouble(where string, err error, n int) {
-	d := &m.delay
+// logFailure writes to the log why delayed messages do not move: once for each destination.
+func (d *delays) logFailure(where string, err error, n int) {
 	d.mu.Lock()
 	again := d.told[where]
 	if len(d.told) < 1000 {
 		d.told[where] = true
 	}
 	d.mu.Unlock()
-	if again || m.ctx.Err() != nil {
+	if again || d.m.ctx.Err() != nil {
 		return
 	}
-	m.opt.Log.Warn().Err(err).Str(obs.FieldAMQ, "AMQ7489W").Str("destination", where).Int("messages", n).
+	d.m.opt.Log.Warn().Err(err).Str(obs.FieldAMQ, "AMQ7489W").Str("destination", where).Int("messages", n).
 		Msgf("delayed messages for %s could not be delivered: they go to the dead-letter queue unless they ask to be discarded, and are tried again if that fails too", where)
 }
 
-// delayWell lets the next trouble with a destination be told again.
-func (m *Manager) delayWell(where string) {
-	m.delay.mu.Lock()
-	defer m.delay.mu.Unlock()
-	delete(m.delay.told, where)
+// clearFailure lets the next trouble with a destination be told again.
+func (d *delays) clearFailure(where string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.told, where)
 }

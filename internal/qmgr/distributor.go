@@ -97,16 +97,6 @@ func (m *Manager) distributorHead() *msghead.Head {
 	return &msghead.Head{MD: md, PutNanos: now.UnixNano()}
 }
 
-// ResolveTopic returns an attribute of a topic string, inherited if necessary.
-func (m *Manager) ResolveTopic(topic string, a pubsub.Attr) string {
-	return m.topics.tree.Resolve(topic, a)
-}
-
-// TopicsWith returns the sorted topic strings of the local and clustered topic objects that set an attribute to a value.
-func (m *Manager) TopicsWith(a pubsub.Attr, value string) []string {
-	return m.topics.tree.TopicsWith(a, value)
-}
-
 // InterestedPeers returns the peer of each proxy subscription that matches a topic string.
 func (m *Manager) InterestedPeers(topic string) (peers []pubsub.Peer) {
 	for _, s := range m.topics.tree.Match(nil, topic) {
@@ -116,9 +106,6 @@ func (m *Manager) InterestedPeers(topic string) (peers []pubsub.Peer) {
 	}
 	return peers
 }
-
-// SetClusteredTopics replaces the topic objects that are known from clusters.
-func (m *Manager) SetClusteredTopics(topics []pubsub.Topic) { m.topics.tree.SetClustered(topics) }
 
 // topicString returns the topic string of a local or clustered topic object.
 func (m *Manager) topicString(name string) (string, bool) {

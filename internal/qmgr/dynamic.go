@@ -140,7 +140,7 @@ func (c *Conn) closeHandle(ctx context.Context, h *handle, options int32) error 
 	c.closeShared(h)
 	q.detach(h)
 	if h.input {
-		c.m.inputClosed(q)
+		c.m.recheck(q)
 	}
 	if c.m.topics.over.last(q) {
 		return c.m.dropDynamic(ctx, q)

@@ -143,7 +143,7 @@ func (p *Pending) end() {
 	switch {
 	case p.over:
 	case p.ticket != nil:
-		p.m.settleLater(p)
+		p.m.settling.add(p)
 	default:
 		if p.unit != nil {
 			p.unit.cancel()
@@ -180,7 +180,7 @@ func (x *exec) submit(u *unit) *attr.Reply {
 	t := x.m.opt.Store.Submit(&u.tx)
 	p.ticket = t
 	close(p.ready)
-	x.m.settleLater(p)
+	x.m.settling.add(p)
 	p.over = true
 	if shared {
 		x.awaitMembers()

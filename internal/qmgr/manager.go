@@ -109,7 +109,6 @@ type Manager struct {
 	retain *retain.Store   // retained publications
 	rt     runtime         // message half: queues' loops, connections
 	access *access.Control // who may do what
-	held   heldReports
 	disk   diskState
 	initQs sync.Map // names that are, or were, the INITQ of a triggering queue
 	look   topicLook
@@ -227,7 +226,7 @@ func newManager(o Options) (*Manager, error) {
 	m.instrument()
 	m.hosted = m.newSupervisor()
 	m.topics.init(m)
-	m.delay.init()
+	m.delay.init(m)
 	return m, nil
 }
 
@@ -286,7 +285,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	if err := m.startComponents(ctx); err != nil {
 		return err
 	}
-	m.wg.Go(m.runDelays) // after the components, which route what is due
+	m.wg.Go(m.delay.run) // after the components, which route what is due
 	m.wg.Go(func() {
 		m.hosted.RetryListeners(m.ctx, func(do func(hosted.Object)) { m.eachHosted(m.ctx, ClassListener, do) })
 	})

@@ -40,7 +40,7 @@ func (p *publication) retainedHead() []byte {
 func (p *publication) forwards(proxies []*pubsub.Sub) []Forward {
 	m := p.m
 	if p.arrival == nil && !m.distributing() || p.opts&mqi.MQPMO_SCOPE_QMGR != 0 || p.head.Deliver&retainedLocalScope != 0 ||
-		m.ResolveTopic(p.topic, pubsub.PUBSCOPE) == "QMGR" {
+		m.Topics().Resolve(p.topic, pubsub.PUBSCOPE) == "QMGR" {
 		return nil
 	}
 	interested := make([]pubsub.Peer, len(proxies))
@@ -82,7 +82,7 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 func (m *Manager) replayToProxy(u *uow, original *publication, s *pubsub.Sub) {
 	p := *original
 	p.retained, p.proxies = true, nil
-	p.useDLQ = m.ResolveTopic(p.topic, pubsub.USEDLQ) == "YES"
+	p.useDLQ = m.Topics().Resolve(p.topic, pubsub.USEDLQ) == "YES"
 	for _, f := range p.forwards([]*pubsub.Sub{s}) {
 		if f.QMgr == cfgOf(s).destQMgr && m.putForward(u, &p, f) != 0 {
 			u.discardOne(discard.SubscriberUnavailable, p.topic)

@@ -43,10 +43,8 @@ func (c *Conn) arrived(head *msghead.Head, body []byte) []*report {
 	return list
 }
 
-// mayReport checks the authority for a report, as MQOPEN of its queue for output would. A queue that cannot be put to anyway
+// mayPutFor checks the authority for a report, as MQOPEN of its queue for output would. A queue that cannot be put to anyway
 // is none of its business. It never waits: MQRC_SECURITY_ERROR means that the answer depends on groups that are not known yet.
-func (m *Manager) mayReport(r *report) mqi.RC { return m.mayPutFor("report", r) }
-
 func (m *Manager) mayPutFor(op string, r *report) mqi.RC {
 	if r.checked {
 		return 0
@@ -133,7 +131,7 @@ func (c *Conn) publishedReports(head *msghead.Head) {
 // dead-letter queue, and when that cannot either, it is dropped: a report never fails the call that made it. One that says
 // MQRO_DISCARD_MSG itself, as who asked for it wanted, is dropped at once.
 func (m *Manager) sendReport(u *uow, r *report) {
-	rc := m.mayReport(r)
+	rc := m.mayPutFor("report", r)
 	switch {
 	case rc == 0:
 		if rc = m.putAs(u, r.queue, r.qmgr, r.head, r.body); r.holdForGroup(m, u, rc) {

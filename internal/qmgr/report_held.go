@@ -43,9 +43,9 @@ func (m *Manager) holdReport(u *uow, r *report) bool {
 	}
 	slot := u.puts[first].slot
 	if x := (delayed{slot: slot, seq: o.Queue.seqAt(slot)}); r.checked {
-		m.againIn(minGroupsRetry, x)
+		m.delay.againIn(minGroupsRetry, x)
 	} else {
-		m.awaitUser(staged.MD.UserIdentifier, x)
+		m.delay.awaitUser(staged.MD.UserIdentifier, x)
 	}
 	return true
 }
@@ -64,21 +64,21 @@ type unknownGroupsError string
 
 func (e unknownGroupsError) Error() string { return "the groups of user " + string(e) + " are unknown" }
 
-func (m *Manager) awaitUser(user string, x delayed) {
-	if m.held.hold(user, x) {
-		m.awaitGroups(user, minGroupsRetry)
+func (d *delays) awaitUser(user string, x delayed) {
+	if d.reports.hold(user, x) {
+		d.awaitGroups(user, minGroupsRetry)
 	}
 }
 
 // awaitGroups makes a user's held reports due once the user's groups are known.
-func (m *Manager) awaitGroups(user string, interval time.Duration) {
-	m.opt.Clock.AfterFunc(interval, func() {
+func (d *delays) awaitGroups(user string, interval time.Duration) {
+	d.m.opt.Clock.AfterFunc(interval, func() {
 		switch {
-		case m.ctx.Err() != nil:
-		case m.access.ContextIdentity(user).GroupsUnknown:
-			m.awaitGroups(user, min(2*interval, maxGroupsRetry))
+		case d.m.ctx.Err() != nil:
+		case d.m.access.ContextIdentity(user).GroupsUnknown:
+			d.awaitGroups(user, min(2*interval, maxGroupsRetry))
 		default:
-			m.againIn(0, m.held.takeHeld(user)...)
+			d.againIn(0, d.reports.takeHeld(user)...)
 		}
 	})
 }

@@ -15,9 +15,8 @@ type settler struct {
 	ended bool       // no goroutine is started any more
 }
 
-// settleLater hands a submitted change over.
-func (m *Manager) settleLater(p *Pending) {
-	s := &m.settling
+// add queues a submitted change.
+func (s *settler) add(p *Pending) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ended {
@@ -26,7 +25,7 @@ func (m *Manager) settleLater(p *Pending) {
 	s.queue = append(s.queue, p)
 	if !s.busy {
 		s.busy = true
-		m.wg.Go(m.settleAll)
+		p.m.wg.Go(s.settleAll)
 	}
 }
 
@@ -38,8 +37,7 @@ func (s *settler) end() {
 }
 
 // settleAll ends when nothing is left.
-func (m *Manager) settleAll() {
-	s := &m.settling
+func (s *settler) settleAll() {
 	for {
 		s.mu.Lock()
 		todo := s.queue

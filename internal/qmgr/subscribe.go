@@ -290,7 +290,7 @@ func (s *subscribing) letQueueGo(h *handle) {
 		return
 	}
 	h.queue.detach(h)
-	s.m.inputClosed(h.queue)
+	s.m.recheck(h.queue)
 }
 
 // register gives a handle its number.

@@ -2,5 +2,6 @@ package qmgr
 
 import "github.com/qmgrd/qmgrd/internal/pubsub"
 
-// TopicLevel returns a page of the children of a topic, with what keeps each in use.
-func (m *Manager) TopicLevel(q pubsub.LevelQuery) (pubsub.Level, bool) { return m.topics.tree.Level(q) }
+// Topics returns the topic tree. Other packages may query it and set its clustered topics; only the core changes its
+// subscriptions, publishers and retained publications.
+func (m *Manager) Topics() *pubsub.Tree { return m.topics.tree }

@@ -216,9 +216,6 @@ func (m *Manager) recheck(q *Queue) {
 	}
 }
 
-// inputClosed is told that a handle for input has been closed.
-func (m *Manager) inputClosed(q *Queue) { m.recheck(q) }
-
 // initiatesAgain is told that a queue can be an initiation queue now: it was opened for input by the first one, or enabled.
 // It gets the trigger messages of the queues whose conditions are met already.
 func (m *Manager) initiatesAgain(initq *Queue) {

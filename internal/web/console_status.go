@@ -79,7 +79,7 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q, m := r.URL.Query(), s.opt.Manager
-	level, found := m.TopicLevel(pubsub.LevelQuery{Topic: q.Get("topic"), Root: !q.Has("topic"), From: q.Get("from"), Limit: limit})
+	level, found := m.Topics().Level(pubsub.LevelQuery{Topic: q.Get("topic"), Root: !q.Has("topic"), From: q.Get("from"), Limit: limit})
 	if !found {
 		return refuse("MQWB0130E", "topic %s is not in the topic tree", clip(q.Get("topic")))
 	}
