@@ -68,12 +68,6 @@ func (a *AsyncPuts) Take() STS {
 	return s
 }
 
-// BO is the begin options.
-type BO struct {
-	Version int32
-	Options int32
-}
-
 // SRO is the subscription request options.
 type SRO struct {
 	Version int32
@@ -81,6 +75,5 @@ type SRO struct {
 	NumPubs int32 // out
 }
 
-// DefaultBO and DefaultSRO return the initial values of MQBO and MQSRO.
-func DefaultBO() BO   { return BO{Version: 1} }
+// DefaultSRO returns the initial values of MQSRO.
 func DefaultSRO() SRO { return SRO{Version: 1} }

@@ -166,12 +166,12 @@ func TestJoinUTF16(t *testing.T) {
 // TestPublication: a copy for a JMS subscriber (facts/fap.md §5.6): the folder mqps behind those of the publisher.
 func TestPublication(t *testing.T) {
 	md, body := rfhMessage("<mcd><Msd>jms_text</Msd></mcd>")
-	out, err := JoinProps(&md, body, PublicationProps("a/b", "", true))
+	out, err := JoinProps(&md, body, publicationProps("a/b", "", true))
 	if got := show(t, md, out, nil); err != nil || got != "<mcd><Msd>jms_text</Msd></mcd><mqps><Top>a/b</Top><Ret>1</Ret></mqps>|body" {
 		t.Errorf("%s %v", got, err)
 	}
 	md = mdOf(MQFMT_STRING, Coding{MQENC_NORMAL, 1208})
-	out, err = JoinProps(&md, []byte("body"), PublicationProps("a<b", "mine", false))
+	out, err = JoinProps(&md, []byte("body"), publicationProps("a<b", "mine", false))
 	if got := show(t, md, out, nil); err != nil || got != "<mqps><Top>a&lt;b</Top><Sud>mine</Sud></mqps>|body" {
 		t.Errorf("%s %v", got, err)
 	}
@@ -215,4 +215,17 @@ func FuzzSplitProps(f *testing.F) {
 			t.Fatalf("%v: %d properties, then %d", err, len(props), len(back))
 		}
 	})
+}
+
+// publicationProps gives the properties that a subscriber's copy of a publication has beside the publisher's: its topic,
+// the subscription's user data, and that it was retained when it was published before the subscription was made.
+func publicationProps(topic, userData string, retained bool) []Property {
+	out := []Property{{Name: "mqps.Top", Value: PropString(topic), PD: DefaultPD()}}
+	if userData != "" {
+		out = append(out, Property{Name: "mqps.Sud", Value: PropString(userData), PD: DefaultPD()})
+	}
+	if retained {
+		out = append(out, Property{Name: "mqps.Ret", Value: PropBool(true), PD: DefaultPD()})
+	}
+	return out
 }

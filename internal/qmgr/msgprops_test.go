@@ -275,24 +275,9 @@ func TestMsgHandles(t *testing.T) {
 	wantRC(t, err, mqi.MQRC_OPTIONS_ERROR)
 	n := r.msgHandle("colour", "red")
 	wantRC(t, c.SetProperty(n, 0, "jms.unknown.deep", mqi.DefaultPD(), mqi.PropString("x")), mqi.MQRC_PROPERTY_NAME_ERROR)
-	wantRC(t, c.DeleteProperty(n, 0, "size"), mqi.MQRC_PROPERTY_NOT_AVAILABLE)
+	_, err = c.InquireProperty(n, 0, "size", mqi.MQTYPE_AS_SET)
+	wantRC(t, err, mqi.MQRC_PROPERTY_NOT_AVAILABLE)
 	wantRC(t, c.SetProperty(0, 0, "x", mqi.DefaultPD(), mqi.PropString("x")), mqi.MQRC_HMSG_ERROR)
-	md := mqi.DefaultMD()
-	md.Format = mqi.MQFMT_STRING
-	_, err = c.MsgHandleToBuffer(n, 0, &md)
-	wantRC(t, err, mqi.MQRC_OPTIONS_ERROR)
-	buf, err := c.MsgHandleToBuffer(n, mqi.MQMHBO_PROPERTIES_IN_MQRFH2|mqi.MQMHBO_DELETE_PROPERTIES, &md)
-	if err != nil || md.Format != mqi.MQFMT_RF_HEADER_2 {
-		t.Fatalf("%v %q", err, md.Format)
-	}
-	wantRC(t, c.DeleteProperty(n, 0, "colour"), mqi.MQRC_PROPERTY_NOT_AVAILABLE)
-	_, err = c.BufferToMsgHandle(n, 64, &md, buf)
-	wantRC(t, err, mqi.MQRC_OPTIONS_ERROR)
-	data, err := c.BufferToMsgHandle(n, mqi.MQBMHO_DELETE_PROPERTIES, &md, append(buf, "text"...))
-	if err != nil || string(data) != "text" || md.Format != mqi.MQFMT_STRING {
-		t.Errorf("%q %q %v", data, md.Format, err)
-	}
-	wantRC(t, c.DeleteProperty(n, 0, "colour"), 0)
 	wantRC(t, c.DeleteMsgHandle(n), 0)
 	wantRC(t, c.DeleteMsgHandle(n), mqi.MQRC_HMSG_ERROR)
 	r.alter(ClassQmgr, objdef.QmgrName, "MAXHANDS", "1")

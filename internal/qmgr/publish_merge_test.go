@@ -17,7 +17,9 @@ func TestMergedCopiesAgreeWithAFreshMerge(t *testing.T) {
 	lent := make([]byte, 0, 1024)
 	for i := range 64 {
 		variant := i / 2 // each one twice in a row
-		head := msghead.Head{MD: mqi.DefaultMD(), Props: mqi.EncodeProps(mqi.PublicationProps("topic", fmt.Sprint(variant&1), false))}
+		head := msghead.Head{MD: mqi.DefaultMD(), Props: mqi.EncodeProps([]mqi.Property{
+			{Name: "mqps.Top", Value: mqi.PropString("topic"), PD: mqi.DefaultPD()},
+			{Name: "mqps.Sud", Value: mqi.PropString(fmt.Sprint(variant & 1)), PD: mqi.DefaultPD()}})}
 		head.MD.PutApplType, head.MD.CodedCharSetID = mqi.MQAT_QMGR_PUBLISH, 1208
 		body, err := mqi.JoinProps(&head.MD, []byte(fmt.Sprint("data", variant>>1&1)),
 			[]mqi.Property{{Name: "usr.n", Value: mqi.PropString("v"), PD: mqi.DefaultPD()}})

@@ -149,8 +149,6 @@ func TestReasonsByVerb(t *testing.T) {
 			mqi.MQRC_INT_ATTR_COUNT_ERROR},
 		{"MQSET", func(v verbs) error { return v.c.Set(bg, v.q, []int32{mqi.MQCA_TRIGGER_DATA}, nil, []byte("x")) },
 			mqi.MQRC_CHAR_ATTR_LENGTH_ERROR},
-		{"MQBEGIN", func(v verbs) error { return v.c.Begin(bg, &mqi.BO{Version: 2}) }, mqi.MQRC_BO_ERROR},
-		{"MQBEGIN", func(v verbs) error { return v.c.Begin(bg, &mqi.BO{Version: 1, Options: 1}) }, mqi.MQRC_OPTIONS_ERROR},
 		{"MQSET", func(v verbs) error { return v.c.Set(bg, v.q, sel(257), nil, nil) }, mqi.MQRC_SELECTOR_LIMIT_EXCEEDED},
 		{"MQGET", func(v verbs) error {
 			return v.getWith(0, func(md *mqi.MD, g *mqi.GMO) { md.Version, g.MatchOptions = 1, mqi.MQMO_MATCH_GROUP_ID })

@@ -172,8 +172,9 @@ func TestRefusedPutBeginsNothing(t *testing.T) {
 	h := openFor(t, r.c, "Q", mqi.MQOO_OUTPUT)
 	_, err := tryPut(r.c, h, "x", mqi.MQPMO_SYNCPOINT)
 	wantRC(t, err, mqi.MQRC_Q_FULL)
-	bo := mqi.DefaultBO()
-	wantRC(t, r.c.Begin(bg, &bo), mqi.MQRC_NO_EXTERNAL_PARTICIPANTS)
+	if r.c.work != nil {
+		t.Error("the connection has a unit of work")
+	}
 }
 
 // MAXUMSGS counts the trigger messages of a publication too.

@@ -237,24 +237,6 @@ func (c *Conn) Backout(ctx context.Context) error {
 	return nil
 }
 
-// Begin starts a global unit of work (MQBEGIN). There are no other resource managers here, so it warns with 2121.
-func (c *Conn) Begin(ctx context.Context, bo *mqi.BO) error {
-	if err := c.begin("MQBEGIN", c.m.opt.Name); err != nil {
-		return err
-	}
-	defer c.verb.Unlock()
-	switch {
-	case bo.Version != 1:
-		return mqi.E("MQBEGIN", c.m.opt.Name, mqi.MQRC_BO_ERROR)
-	case bo.Options != 0:
-		return mqi.E("MQBEGIN", c.m.opt.Name, mqi.MQRC_OPTIONS_ERROR)
-	case c.work != nil || c.xa.active != nil:
-		return mqi.E("MQBEGIN", c.m.opt.Name, mqi.MQRC_UOW_IN_PROGRESS)
-	}
-	c.begun()
-	return mqi.Warn("MQBEGIN", c.m.opt.Name, mqi.MQRC_NO_EXTERNAL_PARTICIPANTS)
-}
-
 // endWork takes the unit of work off the connection.
 func (c *Conn) endWork() *uow {
 	u := c.work

@@ -111,14 +111,6 @@ func TestMarkSkipBackout(t *testing.T) {
 	}
 }
 
-func TestBegin(t *testing.T) {
-	r := newRig(t)
-	bo := mqi.DefaultBO()
-	wantRC(t, r.c.Begin(bg, &bo), mqi.MQRC_NO_EXTERNAL_PARTICIPANTS)
-	wantRC(t, r.c.Begin(bg, &bo), mqi.MQRC_UOW_IN_PROGRESS)
-	wantRC(t, r.c.Commit(bg), 0)
-}
-
 func TestDisconnectAndBreak(t *testing.T) {
 	r := newRig(t)
 	r.define("QLOCAL", "Q")

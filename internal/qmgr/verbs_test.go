@@ -14,7 +14,6 @@ func verbsOf(c *Conn, h Handle) []func() error {
 	od := mqi.DefaultOD()
 	od.ObjectName = "Q"
 	return []func() error{
-		func() error { return c.Begin(bg, &mqi.BO{Version: 1}) },
 		func() error { return c.Commit(bg) },
 		func() error { return c.Backout(bg) },
 		func() error { _, err := c.Open(bg, &od, mqi.MQOO_OUTPUT); return err },

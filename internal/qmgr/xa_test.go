@@ -227,8 +227,6 @@ func TestXAProtocol(t *testing.T) {
 	wantXA(t, c.XARollback(bg, x), XAProto)
 	wantRC(t, c.Commit(bg), mqi.MQRC_ENVIRONMENT_ERROR)
 	wantRC(t, c.Backout(bg), mqi.MQRC_ENVIRONMENT_ERROR)
-	bo := mqi.BO{Version: 1}
-	wantRC(t, c.Begin(bg, &bo), mqi.MQRC_UOW_IN_PROGRESS)
 	r.put(c, b, "one", syncPut)
 	wantXA(t, c.XAEnd(bg, x, 7), XAInval)
 	wantXA(t, c.XAEnd(bg, x, TMSuspend), XAOK)
