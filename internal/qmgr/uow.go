@@ -38,8 +38,6 @@ type uow struct {
 	latched bool     // made while objects are latched: what it causes to queues waits in later
 	later   []func() // to be done, in order, when the latches are let go
 
-	streamed bool // it puts a streaming copy, of which no further copy is made
-
 	fired  []*firing // trigger messages that are put when the unit ends
 	firing []*firing // those of them that submit has put
 
@@ -62,6 +60,7 @@ type uow struct {
 	discards []discard.Event // recorded when the unit commits
 
 	deliverFirst bool // see Conn.DeliverFirst
+	streamed     bool // it puts a streaming copy, of which no further copy is made
 
 	ended bool // committed, joined to another one or taken back
 	back  bool // given back
