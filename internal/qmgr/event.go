@@ -1,6 +1,8 @@
 package qmgr
 
 import (
+	"bytes"
+
 	"github.com/qmgrd/qmgrd/internal/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -65,6 +67,7 @@ func (m *Manager) putPCF(queue, format string, msgs ...mqi.CFMsg) {
 			_, rc = mqi.Reason(err)
 			break
 		}
+		body = bytes.Clone(body) // the store would keep the spare capacity too
 		if rc = m.putAs(u, queue, "", head, body); rc != 0 {
 			break
 		}

@@ -84,7 +84,7 @@ func useTemporaryQueue(t *testing.T, c *Conn) Handle {
 func TestMemoryOfStatisticsOnTemporaryQueues(t *testing.T) {
 	r := newPSRig(t)
 	r.ok("ALTER QMGR STATQ(ON) ACCTQ(ON)")
-	accounting := openFor(t, r.c, statistics.AccountingQueue, inOut)
+	r.ok("ALTER QLOCAL(" + statistics.AccountingQueue + ") MAXDEPTH(5000)")
 	before := liveHeap()
 	for range memoryScale(5000) {
 		c := r.connect("app")
@@ -96,7 +96,9 @@ func TestMemoryOfStatisticsOnTemporaryQueues(t *testing.T) {
 		}
 		r.pub("t", "small", 0)
 		wantRC(t, c.Disconnect(bg), 0)
-		r.all(r.c, accounting)
+	}
+	if unread := r.m.Lookup(ClassQueue, statistics.AccountingQueue).Queue.depth(); unread != memoryScale(5000) {
+		t.Errorf("%d accounting messages", unread)
 	}
 	wantMemory(t, "after the last connection", before, memoryScale(100<<20))
 }
@@ -113,7 +115,7 @@ func TestStatisticsKeepNoDeletedQueue(t *testing.T) {
 		goruntime.GC()
 		return queue.Value() == nil
 	})
-	if low, high := watched.DepthRange(); watched.Name() != name || watched.Def().Get("DEFTYPE") != "TEMPDYN" || low != 0 || high != 1 {
+	if low, high := watched.DepthRange(); watched.Name() != name || watched.Origin().Type != "TEMPDYN" || low != 0 || high != 1 {
 		t.Errorf("the statistics have queue %s with depths %d to %d", watched.Name(), low, high)
 	}
 }

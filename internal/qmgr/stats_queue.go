@@ -1,6 +1,11 @@
 package qmgr
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"unique"
+
+	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+)
 
 // watchedQueue implements statistics.Queue. Statistics and accounting hold it until their interval ends, so when the
 // queue is deleted it keeps only what their messages need.
@@ -11,9 +16,14 @@ type watchedQueue struct {
 
 type deletedQueue struct {
 	name         string
-	def          *Def
-	statQ, acctQ string
+	attrs        unique.Handle[deletedAttrs]
 	highestDepth atomic.Int64
+}
+
+// deletedAttrs are shared by the queues that were created from one model in the same second.
+type deletedAttrs struct {
+	origin       statistics.Origin
+	statQ, acctQ string
 }
 
 func newWatchedQueue(q *Queue) *watchedQueue {
@@ -29,7 +39,7 @@ func (w *watchedQueue) queueDeleted() {
 		return
 	}
 	statQ, acctQ := w.Monitoring()
-	w.deleted = &deletedQueue{name: q.obj.Name, def: q.obj.Def(), statQ: statQ, acctQ: acctQ}
+	w.deleted = &deletedQueue{name: q.obj.Name, attrs: unique.Make(deletedAttrs{w.Origin(), statQ, acctQ})}
 	w.deleted.highestDepth.Store(int64(q.watch.statHigh))
 	w.live.Store(nil)
 }
@@ -41,11 +51,15 @@ func (w *watchedQueue) Name() string {
 	return w.deleted.name
 }
 
-func (w *watchedQueue) Def() *Def {
+func (w *watchedQueue) Origin() statistics.Origin {
 	if q := w.live.Load(); q != nil {
-		return q.obj.Def()
+		d := q.obj.Def()
+		if d == nil { // its creation failed
+			return statistics.Origin{}
+		}
+		return statistics.Origin{Date: d.Get("CRDATE"), Time: d.Get("CRTIME"), Type: d.Get("DEFTYPE")}
 	}
-	return w.deleted.def
+	return w.deleted.attrs.Value().origin
 }
 
 func (w *watchedQueue) Monitoring() (statQ, acctQ string) {
@@ -53,7 +67,8 @@ func (w *watchedQueue) Monitoring() (statQ, acctQ string) {
 		cfg := &q.cfg.Load().watch
 		return cfg.statQ, cfg.acctQ
 	}
-	return w.deleted.statQ, w.deleted.acctQ
+	attrs := w.deleted.attrs.Value()
+	return attrs.statQ, attrs.acctQ
 }
 
 func (w *watchedQueue) DepthRange() (low, high int) {

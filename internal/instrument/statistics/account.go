@@ -29,7 +29,7 @@ type account struct {
 	seq         int32
 	countsCalls bool
 	calls       counts
-	queues      queueTable
+	queues      queueTable[queueCounts]
 }
 
 // override applies the connect options that ACCTCONO(ENABLED) allows. a may be nil.
@@ -104,7 +104,7 @@ func (c *Collector) writeAccount(app *Application, how int32) {
 	if a.countsCalls {
 		c.put(mqi.MQCFT_ACCOUNTING, mqi.MQCMD_ACCOUNTING_MQI, slices.Concat(head, a.calls.params(false)))
 	}
-	c.putQueues(mqi.MQCFT_ACCOUNTING, mqi.MQCMD_ACCOUNTING_Q, head, a.queues, accountingOf)
+	c.putQueues(mqi.MQCFT_ACCOUNTING, mqi.MQCMD_ACCOUNTING_Q, head, a.queues.groups(accountingOf))
 }
 
 // params say whose account it is.

@@ -23,12 +23,15 @@ const (
 // Queue is a local queue. Its value must be comparable.
 type Queue interface {
 	Name() string
-	Def() *objdef.Def
+	Origin() Origin
 	// Monitoring returns STATQ and ACCTQ. It is called for every MQI call on the queue.
 	Monitoring() (statQ, acctQ string)
 	// DepthRange returns the lowest and highest depth since it was last called.
 	DepthRange() (low, high int)
 }
+
+// Origin is a queue's CRDATE, CRTIME and DEFTYPE.
+type Origin struct{ Date, Time, Type string }
 
 // Options connect a Collector to its queue manager. The functions are called with no lock held.
 type Options struct {
@@ -47,7 +50,7 @@ type Collector struct {
 	mu      invariants.Ranked[invariants.Leaf] // also guards Application.account
 	since   time.Time
 	calls   counts
-	queues  queueTable
+	queues  queueTable[queueTotals]
 	timer   clock.Timer
 	stopped bool
 	writing sync.WaitGroup
@@ -119,14 +122,14 @@ func (c *Collector) locked(f func()) {
 	f()
 }
 
-type queueTable map[Queue]*queueCounts
+type queueTable[C any] map[Queue]*C
 
-func (t *queueTable) of(q Queue) *queueCounts {
+func (t *queueTable[C]) of(q Queue) *C {
 	if *t == nil {
-		*t = queueTable{}
+		*t = queueTable[C]{}
 	}
 	if (*t)[q] == nil {
-		(*t)[q] = &queueCounts{}
+		(*t)[q] = new(C)
 	}
 	return (*t)[q]
 }
@@ -183,7 +186,7 @@ func (c *Collector) Stop() {
 func (c *Collector) EndInterval() {
 	var (
 		calls  counts
-		queues queueTable
+		queues queueTable[queueTotals]
 		since  time.Time
 	)
 	now := c.opt.Clock.Now()
@@ -196,6 +199,6 @@ func (c *Collector) EndInterval() {
 		calls.connsMax = int32(c.opt.Connections())
 		c.put(mqi.MQCFT_STATISTICS, mqi.MQCMD_STATISTICS_MQI, slices.Concat(head, calls.params(true)))
 	}
-	c.putQueues(mqi.MQCFT_STATISTICS, mqi.MQCMD_STATISTICS_Q, head, queues, statisticsOf)
+	c.putQueues(mqi.MQCFT_STATISTICS, mqi.MQCMD_STATISTICS_Q, head, queues.groups(statisticsOf))
 	c.Reschedule()
 }

@@ -158,18 +158,30 @@ func (s *sizes) add(call *Call, first bool) {
 	s.min[call.class()], s.max[call.class()] = min(s.min[call.class()], n), max(s.max[call.class()], n)
 }
 
-// queueCounts are those of one queue.
-type queueCounts struct {
+// queueTotals are the statistics of one queue.
+type queueTotals struct {
 	messageCounts
+	timeSum [2]int64 // microseconds on the queue, of the messages got
+}
+
+func (c *queueTotals) add(call *Call) {
+	c.messageCounts.add(call)
+	if call.Kind == Get && !call.Failed {
+		c.timeSum[call.class()] += call.onQueue.Microseconds()
+	}
+}
+
+// queueCounts are a connection's account of one queue.
+type queueCounts struct {
+	queueTotals
 	opens, closes    int32
 	put, get, browse sizes
-	timeSum          [2]int64 // microseconds on the queue, of the messages got
 	timeMin, timeMax [2]int64
 	opened, closed   time.Time
 }
 
 func (c *queueCounts) add(call *Call) {
-	c.messageCounts.add(call)
+	c.queueTotals.add(call)
 	if call.Failed {
 		return
 	}
@@ -190,7 +202,6 @@ func (c *queueCounts) add(call *Call) {
 		first := c.gets[call.class()] == 1
 		c.get.add(call, first)
 		t := max(call.onQueue.Microseconds(), 0)
-		c.timeSum[call.class()] += t
 		if first || t < c.timeMin[call.class()] {
 			c.timeMin[call.class()] = t
 		}
@@ -199,7 +210,7 @@ func (c *queueCounts) add(call *Call) {
 }
 
 // average is the mean time on the queue in microseconds.
-func (c *queueCounts) average(pers int) int64 {
+func (c *queueTotals) average(pers int) int64 {
 	if c.gets[pers] == 0 {
 		return 0
 	}

@@ -2,6 +2,7 @@ package statistics
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -33,15 +34,26 @@ func (c *Collector) intervalParams(since, now time.Time) []mqi.CFParam {
 	}
 }
 
-// putQueues writes a parameter group for each queue, in the order of their names.
-func (c *Collector) putQueues(typ, command int32, head []mqi.CFParam, queues queueTable, group func(Queue, *queueCounts) mqi.CFParam) {
-	byName := func(a, b Queue) int { return cmp.Compare(a.Name(), b.Name()) }
-	for part := range slices.Chunk(slices.SortedFunc(maps.Keys(queues), byName), MaxQueuesInMessage) {
-		params := append(slices.Clip(head), mqi.CFInt(mqi.MQIAMO_OBJECT_COUNT, int32(len(part))))
-		for _, q := range part {
-			params = append(params, group(q, queues[q]))
+// groups yields the parameter groups of one message at a time, in the order of the queues' names.
+func (t queueTable[C]) groups(group func(Queue, *C) mqi.CFParam) iter.Seq[[]mqi.CFParam] {
+	return func(yield func([]mqi.CFParam) bool) {
+		byName := func(a, b Queue) int { return cmp.Compare(a.Name(), b.Name()) }
+		for part := range slices.Chunk(slices.SortedFunc(maps.Keys(t), byName), MaxQueuesInMessage) {
+			params := make([]mqi.CFParam, len(part))
+			for i, q := range part {
+				params[i] = group(q, t[q])
+			}
+			if !yield(params) {
+				return
+			}
 		}
-		c.put(typ, command, params)
+	}
+}
+
+// putQueues writes a message for each list of parameter groups.
+func (c *Collector) putQueues(typ, command int32, head []mqi.CFParam, messages iter.Seq[[]mqi.CFParam]) {
+	for groups := range messages {
+		c.put(typ, command, slices.Concat(head, []mqi.CFParam{mqi.CFInt(mqi.MQIAMO_OBJECT_COUNT, int32(len(groups)))}, groups))
 	}
 }
 
@@ -96,16 +108,16 @@ var definitionTypes = map[string]int32{"PREDEFINED": mqi.MQQDT_PREDEFINED, "PERM
 
 // queueNamed are the parameters that say which queue a group is about.
 func queueNamed(q Queue) []mqi.CFParam {
-	d := q.Def()
+	origin := q.Origin()
 	return []mqi.CFParam{
 		mqi.CFString(mqi.MQCA_Q_NAME, q.Name()),
-		mqi.CFString(mqi.MQCA_CREATION_DATE, d.Get("CRDATE")), mqi.CFString(mqi.MQCA_CREATION_TIME, d.Get("CRTIME")),
-		mqi.CFInt(mqi.MQIA_Q_TYPE, mqi.MQQT_LOCAL), mqi.CFInt(mqi.MQIA_DEFINITION_TYPE, definitionTypes[d.Get("DEFTYPE")]),
+		mqi.CFString(mqi.MQCA_CREATION_DATE, origin.Date), mqi.CFString(mqi.MQCA_CREATION_TIME, origin.Time),
+		mqi.CFInt(mqi.MQIA_Q_TYPE, mqi.MQQT_LOCAL), mqi.CFInt(mqi.MQIA_DEFINITION_TYPE, definitionTypes[origin.Type]),
 	}
 }
 
 // statisticsOf is the group of one queue. The depths are those since the last message; asking begins anew.
-func statisticsOf(q Queue, c *queueCounts) mqi.CFParam {
+func statisticsOf(q Queue, c *queueTotals) mqi.CFParam {
 	low, high := q.DepthRange()
 	p := append(queueNamed(q), mqi.CFInt(mqi.MQIAMO_Q_MIN_DEPTH, int32(low)), mqi.CFInt(mqi.MQIAMO_Q_MAX_DEPTH, int32(high)),
 		longs(mqi.MQIAMO64_AVG_Q_TIME, c.average(0), c.average(1)))
