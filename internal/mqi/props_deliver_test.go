@@ -203,9 +203,13 @@ func FuzzSplitProps(f *testing.F) {
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		md := mdOf(MQFMT_RF_HEADER_2, Coding{MQENC_NORMAL, 1208})
+		read := AppendProps(nil, &md, b, func(string) bool { return true })
 		props, rest, err := SplitProps(&md, b, false)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if string(EncodeProps(read)) != string(EncodeProps(props)) {
+			t.Fatalf("AppendProps found %v, want %v", read, props)
 		}
 		out, err := JoinProps(&md, rest, props)
 		if err != nil {

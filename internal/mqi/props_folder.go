@@ -22,8 +22,8 @@ func isPropFolder(name string) bool {
 func folderHead(text string) (name string, props bool) {
 	p := &folderParser{s: text}
 	p.blanks()
-	e, _, err := p.tag()
-	if err != nil {
+	var e element
+	if _, err := p.tag(&e); err != nil {
 		return "", false
 	}
 	content, _ := e.attr("content")
@@ -32,12 +32,13 @@ func folderHead(text string) (name string, props bool) {
 
 // FolderProps reads the properties of a folder. Elements that are no property are left out: those whose name no property
 // can have. A folder that is not well formed gives 2421.
-func FolderProps(text string) ([]Property, error) {
+func FolderProps(text string) ([]Property, error) { return appendFolderProps(nil, text) }
+
+func appendFolderProps(out []Property, text string) ([]Property, error) {
 	e, err := parseFolder(text)
 	if err != nil {
 		return nil, Wrap("read", "MQRFH2 folder", MQRC_RFH_FORMAT_ERROR, err)
 	}
-	var out []Property
 	for _, k := range e.kids {
 		if out, err = folderProps(out, e.name, k); err != nil {
 			return nil, err

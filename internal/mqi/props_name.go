@@ -78,13 +78,13 @@ func CheckPropName(name string) RC {
 	if strings.HasPrefix(name, "JMS") || strings.HasPrefix(name, "usr.JMS") {
 		return MQRC_PROPERTY_NAME_ERROR
 	}
-	parts := strings.Split(name, ".")
-	for _, p := range parts {
+	for p := range strings.SplitSeq(name, ".") {
 		if !isIdentifier(p) {
 			return MQRC_PROPERTY_NAME_ERROR
 		}
 	}
-	if isSelectorWord(CanonicalPropName(name)) || len(parts) > 2 && isFlat(parts[0]) {
+	folder, path, _ := strings.Cut(name, ".")
+	if isSelectorWord(CanonicalPropName(name)) || strings.Contains(path, ".") && isFlat(folder) {
 		return MQRC_PROPERTY_NAME_ERROR
 	}
 	return 0

@@ -39,6 +39,12 @@ const (
 
 var errFolder = errors.New("the folder is not well formed")
 
+var (
+	folderBlank = [256]bool{' ': true, '\t': true, '\r': true, '\n': true, 0: true}
+	endsName    = [256]bool{' ': true, '\t': true, '\r': true, '\n': true,
+		'<': true, '>': true, '/': true, '=': true, '\'': true, '"': true, '&': true}
+)
+
 type folderParser struct {
 	s string
 	i int
@@ -64,7 +70,7 @@ func (p *folderParser) bad(what string) error {
 }
 
 func (p *folderParser) blanks() {
-	for p.i < len(p.s) && strings.IndexByte(" \t\r\n\x00", p.s[p.i]) >= 0 {
+	for p.i < len(p.s) && folderBlank[p.s[p.i]] {
 		p.i++
 	}
 }
@@ -80,37 +86,37 @@ func (p *folderParser) eat(s string) bool {
 // name reads a name: up to a blank or a character that means something.
 func (p *folderParser) name() string {
 	at := p.i
-	for p.i < len(p.s) && strings.IndexByte(" \t\r\n<>/='\"&", p.s[p.i]) < 0 {
+	for p.i < len(p.s) && !endsName[p.s[p.i]] {
 		p.i++
 	}
 	return p.s[at:p.i]
 }
 
 // tag reads the beginning of an element up to its > and tells whether it ends there too.
-func (p *folderParser) tag() (e *element, empty bool, err error) {
+func (p *folderParser) tag(e *element) (empty bool, err error) {
 	if !p.eat("<") {
-		return nil, false, p.bad("expected an element")
+		return false, p.bad("expected an element")
 	}
-	e = &element{name: p.name()}
+	e.name = p.name()
 	if e.name == "" || !utf8.ValidString(e.name) {
-		return nil, false, p.bad("an element without a name")
+		return false, p.bad("an element without a name")
 	}
 	for {
 		p.blanks()
 		if p.eat("/>") {
-			return e, true, nil
+			return true, nil
 		}
 		if p.eat(">") {
-			return e, false, nil
+			return false, nil
 		}
 		a := elementAttr{name: p.name()}
 		p.blanks()
 		if a.name == "" || !p.eat("=") {
-			return nil, false, p.bad("expected an attribute")
+			return false, p.bad("expected an attribute")
 		}
 		p.blanks()
 		if a.value, err = p.quoted(); err != nil {
-			return nil, false, err
+			return false, err
 		}
 		e.attrs = append(e.attrs, a)
 	}
@@ -131,7 +137,8 @@ func (p *folderParser) element(depth int) (*element, error) {
 	if p.n++; p.n > maxElements || depth > maxElementDepth {
 		return nil, p.bad("too many elements in the folder")
 	}
-	e, empty, err := p.tag()
+	e := new(element)
+	empty, err := p.tag(e)
 	if err != nil || empty {
 		return e, err
 	}

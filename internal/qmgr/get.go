@@ -44,9 +44,9 @@ type getting struct {
 	// The state of one fetch.
 	fits     bool   // the caller's buffer is large enough, or truncation is accepted
 	claiming bool   // it counts in sharedIndex.claiming
+	volatile bool   // a nonpersistent message is taken without a unit of work, and not yet removed
 	alone    *uow   // removes the message outside syncpoint
 	buffer   []byte // for the body; see ConnectOptions.Recycle
-	volatile bool   // a nonpersistent message is taken without a unit of work, and not yet removed
 }
 
 // Get gets or browses a message (MQGET) into at most max bytes. It returns the data, cut to max when the message was

@@ -19,6 +19,7 @@ type match struct {
 	token        mqi.Token
 	logical      *groupPos          // contains Match.Logical
 	sel          *selector.Selector // of the handle; nil selects all
+	examined     *examined
 }
 
 // plain reports whether identifiers alone answer the match: a waiter can then be given the message that comes.

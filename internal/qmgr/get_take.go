@@ -98,13 +98,18 @@ func (g *getting) readFailed(f *found, err error) error {
 // joined is for the head of the first of several segments that are given as one: that is the only segment.
 func joined(h *msghead.Head) { h.MD.MsgFlags |= segmentFlags }
 
-// decode is decodeHead of the nth part. A place for gets has two heads, in turn: what a message has in common with the one before
-// is not made again.
+// decode decodes the header of the nth part. A parked get and one with a selector use two headers in turn, so that a
+// message shares its strings with the previous one.
 func (g *getting) decode(b []byte, n int) (*msghead.Head, error) {
-	if g.parked == nil || n > 0 {
+	var pair *[2]*msghead.Head
+	switch {
+	case n == 0 && g.parked != nil:
+		pair = &g.parked.heads
+	case n == 0 && g.match.examined != nil:
+		pair = &g.match.examined.heads
+	default:
 		return msghead.Decode(b)
 	}
-	pair := &g.parked.heads
 	pair[0], pair[1] = pair[1], pair[0]
 	if pair[0] == nil {
 		pair[0] = &msghead.Head{}

@@ -35,5 +35,24 @@ func (t *match) selects(h *msghead.Head, body []byte) bool {
 	if t.sel == nil {
 		return true
 	}
-	return t.sel.Matches(selector.Message{MD: &h.MD, Props: messageProps(h, body)})
+	if t.examined == nil {
+		t.examined = &examined{values: selector.Map{}}
+	}
+	x := t.examined
+	clear(x.values)
+	x.props = mqi.AppendProps(x.props[:0], &h.MD, body, t.sel.Reads)
+	addProps(x.values, x.props)
+	if beside, err := mqi.DecodeProps(h.Props); err == nil {
+		addProps(x.values, beside)
+	}
+	x.message = selector.Message{MD: &h.MD, Props: x.values}
+	return t.sel.Matches(&x.message)
+}
+
+// examined is the memory that one get reuses for each message that its selector examines.
+type examined struct {
+	heads   [2]*msghead.Head
+	props   []mqi.Property
+	values  selector.Map
+	message selector.Message
 }

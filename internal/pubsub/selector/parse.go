@@ -47,8 +47,9 @@ func syntax(pos int, why string) *Error { return &Error{RC: RCSyntax, Pos: pos, 
 
 // Selector is a parsed selector.
 type Selector struct {
-	text string
-	root node
+	text    string
+	root    node
+	sources []string // see Reads
 }
 
 // String is the selector as written.
@@ -83,7 +84,7 @@ func parse(text string, stored bool) (*Selector, error) {
 	if err := p.want(root, asCond, 0); err != nil {
 		return nil, err
 	}
-	s := &Selector{text: text, root: root}
+	s := &Selector{text: text, root: root, sources: sourcesOf(p.idents)}
 	if !stored && len(p.idents) == 0 && !s.Matches(None) {
 		return nil, &Error{RC: RCAlwaysFalse, Pos: -1, Why: "it can never be true"}
 	}
