@@ -38,7 +38,7 @@ func newPSBoltRig(t *testing.T) *psRig {
 	return r
 }
 
-func openTestStore(t *testing.T, dir string) store.Store {
+func openTestStore(t testing.TB, dir string) store.Store {
 	t.Helper()
 	st, err := store.Open(testStoreOptions(dir))
 	if err != nil {
