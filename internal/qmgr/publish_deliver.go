@@ -99,7 +99,7 @@ func (p *publication) selected(sel *selector.Selector) bool {
 // fanOut puts a copy on the queue of each subscription as part of u. When one that the delivery rule needs cannot have
 // its copy nobody gets one: the caller must give u back.
 func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
-	if p.by == nil { // otherwise most copies may be handed off
+	if p.by == nil || m.opt.NoFastPaths { // otherwise most copies may be handed off
 		u.reserve(len(subs))
 	}
 	for _, s := range subs {

@@ -157,7 +157,8 @@ func (q *Queue) dropLate() {
 		}
 	})
 	if tx.Len() > 0 {
-		q.m.removeLate(&tx)
+		late := tx // only this copy escapes, so the usual call allocates nothing
+		q.m.removeLate(&late)
 	}
 }
 
