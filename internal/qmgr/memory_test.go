@@ -100,7 +100,8 @@ func TestMemoryOfStatisticsOnTemporaryQueues(t *testing.T) {
 	if unread := r.m.Lookup(ClassQueue, statistics.AccountingQueue).Queue.depth(); unread != memoryScale(5000) {
 		t.Errorf("%d accounting messages", unread)
 	}
-	wantMemory(t, "after the last connection", before, memoryScale(100<<20))
+	const idle = 25 << 20 // resident memory that is not heap
+	wantMemory(t, "after the last connection", before, memoryScale(100<<20-idle))
 }
 
 func TestStatisticsKeepNoDeletedQueue(t *testing.T) {
