@@ -42,16 +42,26 @@ func (s *scrape) writeTopics() {
 
 // topics sums up to maxRows rows of DISPLAY TPSTATUS('#') by topic string.
 func (s *scrape) topics(typ pubsub.StatusType) []topic {
+	// The order only matters when rows are left out.
+	if _, subscriptions := s.manager.TreeCounts(); typ == pubsub.StatusPub || typ == pubsub.StatusSub && subscriptions <= maxRows {
+		if topics, complete := s.sumTopics(typ, pubsub.Page{AnyOrder: true}); complete {
+			return topics
+		}
+	}
+	topics, complete := s.sumTopics(typ, pubsub.Page{})
+	s.truncated = s.truncated || !complete
+	return topics
+}
+
+func (s *scrape) sumTopics(typ pubsub.StatusType, page pubsub.Page) (topics []topic, complete bool) {
 	everything, _ := pubsub.ParseFilter("#", pubsub.SchemeTopic) // a valid constant
-	var topics []topic
 	var rows []pubsub.Row
 	index, count := map[string]int{}, 0
-	for page := (pubsub.Page{}); !page.Done() && s.ctx.Err() == nil; {
+	for !page.Done() && s.ctx.Err() == nil {
 		rows, page = s.manager.TopicStatus(everything, typ, page)
 		for i := range rows {
 			if count++; count > maxRows {
-				s.truncated = true
-				return topics
+				return topics, false
 			}
 			name := validText(rows[i].Topic)
 			if _, ok := index[name]; !ok {
@@ -60,7 +70,7 @@ func (s *scrape) topics(typ pubsub.StatusType) []topic {
 			topics[index[name]].add(&rows[i])
 		}
 	}
-	return topics
+	return topics, true
 }
 
 func (t *topic) add(row *pubsub.Row) {

@@ -1,6 +1,9 @@
 package pubsub
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // DISPLAY TPSTATUS.
 
@@ -47,6 +50,9 @@ func (t *Tree) Status(f *Filter, ty StatusType, p Page) ([]Row, Page) {
 		if ty != StatusTopic && n.ext == 0 { // nearly all topics of a big tree
 			return 0, false
 		}
+		if len(rows) == PageRows/16 { // the page will probably fill, and rows are large to copy
+			rows = slices.Grow(rows, max)
+		}
 		topic := t.mem.topic(n)
 		switch ty {
 		case StatusSub:
@@ -59,7 +65,11 @@ func (t *Tree) Status(f *Filter, ty StatusType, p Page) ([]Row, Page) {
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	p = t.walk(f, p, emit)
+	if p.AnyOrder && ty != StatusTopic {
+		p = t.walkHolders(f, ty, p, emit)
+	} else {
+		p = t.walk(f, p, emit)
+	}
 	return rows, p
 }
 

@@ -22,7 +22,10 @@ const (
 // Page is a place in a walk. The zero value is the beginning.
 type Page struct {
 	Limit int // rows a page; 0 is PageRows
+	// AnyOrder lets Status list publishers or subscriptions without walking the tree.
+	AnyOrder bool
 
+	ext     int    // with AnyOrder, the place in nodes.exts
 	path    []step // of the node last visited, from below the root
 	started bool
 	off     int // rows of that node already given; -1: all
@@ -37,6 +40,13 @@ type step struct {
 
 // Done reports that a walk has reached its end.
 func (p Page) Done() bool { return p.done }
+
+func (p Page) rows() int {
+	if p.Limit <= 0 {
+		return PageRows
+	}
+	return min(p.Limit, PageRows)
+}
 
 // level is a step of a walk that goes on, while mu is held.
 type level struct {
@@ -66,11 +76,7 @@ type walker struct {
 
 // walk runs one page of a walk. Called with mu held.
 func (t *Tree) walk(f *Filter, p Page, emit func(n *Node, from, max int) (int, bool)) Page {
-	limit := p.Limit
-	if limit <= 0 || limit > PageRows {
-		limit = PageRows
-	}
-	w := &walker{t: t, f: f, rows: limit, visits: pageVisits, emit: emit, off: -2}
+	w := &walker{t: t, f: f, rows: p.rows(), visits: pageVisits, emit: emit, off: -2}
 	if p.done {
 		return p
 	}

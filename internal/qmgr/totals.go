@@ -55,8 +55,10 @@ func (m *Manager) Totals() Totals {
 	t.mu.Lock()
 	sum := t.deleted
 	t.mu.Unlock()
-	for _, o := range m.localQueues() {
-		o.Queue.under(func() { sum.add(o.Queue.watch.Traffic) })
+	for _, o := range m.appendWith(nil, ClassQueue, "") {
+		if o.Queue != nil {
+			o.Queue.under(func() { sum.add(o.Queue.watch.Traffic) })
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
