@@ -26,6 +26,8 @@ const (
 	busyInterval = time.Second
 	// startUp is over before memory counts as that of load.
 	startUp = 2 * time.Second
+	// quietAfter is how long after the last collection under load the load counts as over.
+	quietAfter = 10 * time.Second
 )
 
 // pacer sets the collector's pace after each collection.
@@ -34,6 +36,7 @@ type pacer struct {
 	started time.Time
 	last    time.Time
 	percent int
+	release clock.Timer // returns the garbage of a burst to the system
 }
 
 // tick is garbage from the start: its finalizer runs after each collection.
@@ -71,6 +74,11 @@ func (p *pacer) next(live, scanned int64) int {
 	percent := max(deepGC, int(grow*100/max(live, leastHeap)))
 	if !busy {
 		return min(restingGC, percent)
+	}
+	if p.release == nil {
+		p.release = p.clk.AfterFunc(quietAfter, debug.FreeOSMemory)
+	} else {
+		p.release.Reset(quietAfter)
 	}
 	return percent
 }
