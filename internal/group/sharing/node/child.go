@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -72,6 +73,7 @@ func runChild() error {
 	// A signal to the process group is for the parent, which needs etcd until its applications have disconnected.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	nameProcess()
+	runtime.MemProfileRate = 0 // etcd links the heap profiler, but the node serves no profiles
 	wal.SegmentSizeBytes = segmentSize
 	c, in := &child{reports: make(chan report, pendingReports)}, json.NewDecoder(os.Stdin)
 	if err := in.Decode(&c.task); err != nil {
