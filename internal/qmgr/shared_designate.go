@@ -44,12 +44,16 @@ func (g *getting) designated(s *index.Search, first uint32) uint32 {
 		return first
 	}
 	anyShare := s.Now >= shared.until || g.batching()
+	last := first
 	for slot, n := first, 0; slot != 0 && n < designationWindow; slot, n = q.msgs.Next(slot), n+1 {
 		if q.msgs.At(slot).Reserved() {
 			shared.competing = s.Now + competitionMillis
-		} else if q.msgs.Available(s, slot) && (anyShare || crc32.ChecksumIEEE([]byte(shared.ids[slot]))%uint32(shared.readers) == uint32(shared.rank)) {
-			return slot
+		} else if q.msgs.Available(s, slot) {
+			if anyShare || crc32.ChecksumIEEE([]byte(shared.ids[slot]))%uint32(shared.readers) == uint32(shared.rank) {
+				return slot
+			}
+			last = slot
 		}
 	}
-	return first
+	return last // this member's share is empty, and the others take theirs from the front
 }
