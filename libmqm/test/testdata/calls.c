@@ -10,6 +10,11 @@ SCENARIO(units_of_work) {
         WARNS(MQRC_NO_EXTERNAL_PARTICIPANTS, MQBEGIN, c, NEW(MQBO));
         FAILS(MQRC_UOW_IN_PROGRESS, MQBEGIN, c, NULL);
     }
+    MQBO bo = {MQBO_DEFAULT};
+    bo.Options = 1;
+    FAILS(MQRC_OPTIONS_ERROR, MQBEGIN, c, &bo);
+    bo.Version = 9;
+    FAILS(MQRC_BO_ERROR, MQBEGIN, c, &bo);
     put(c, q, MQPMO_SYNCPOINT, "undone");
     OK(MQBACK, c);
     put(c, q, MQPMO_SYNCPOINT, "committed");

@@ -103,6 +103,14 @@ SCENARIO(property_calls) {
     MQCHARV untidy = {"count", 12345, -12345, 5, MQCCSI_APPL}; /* as Node.js passes names */
     OK(MQDLTMP, c, second, NEW(MQDMPO), &untidy);
     CHECK(!has(c, second, "count", MQTYPE_STRING, 2, "42"));
+    WARNS(MQRC_PROPERTY_NOT_AVAILABLE, MQDLTMP, c, second, NEW(MQDMPO), &untidy);
+    MQMHBO mhbo = {MQMHBO_DEFAULT};
+    bmho.Options = mhbo.Options = 64;
+    FAILS(MQRC_OPTIONS_ERROR, MQBUFMH, c, second, &bmho, &md, 1, buffer, &length);
+    FAILS(MQRC_OPTIONS_ERROR, MQMHBUF, c, first, &mhbo, &STRING("c%"), &md, sizeof buffer, buffer, &length);
+    mhbo.Options = MQMHBO_PROPERTIES_IN_MQRFH2 | MQMHBO_DELETE_PROPERTIES;
+    OK(MQMHBUF, c, first, &mhbo, &STRING("c%"), &md, sizeof buffer, buffer, &length);
+    CHECK(!has(c, first, "count", MQTYPE_STRING, 2, "42"));
 
     FAILS(MQRC_HMSG_ERROR, MQDLTMH, connect_with(MQCNO_HANDLE_SHARE_BLOCK), &first, NEW(MQDMHO));
     OK(MQDLTMH, c, &first, NEW(MQDMHO));
