@@ -361,7 +361,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 		Status:     d.statusNow,
 		Stuck:      d.stuck,
 		ServeMQI:   d.serveLocalMQI,
-		Metrics:    d.metrics,
+		Metrics:    append([]obs.Source{buildInfo}, d.metrics...),
 		Flows:      d.flows.ServeFlow,
 		Diff:       d.diffs,
 		Users:      d.storedUsers(),

@@ -56,7 +56,7 @@ func (d *daemon) serveStarting(name string, l net.Listener, public bool) {
 		}
 	}
 	server := web.NewReplica(web.Options{Name: d.opt.Name, Clock: d.clk, Log: d.log, Admins: web.Admins{UID: os.Getuid(), Group: d.cfg.AdminGroup},
-		Metrics: []obs.Source{metrics}, Status: d.startingStatus, Stuck: d.stuck, Switchover: d.prepareSwitchover,
+		Metrics: []obs.Source{metrics, buildInfo}, Status: d.startingStatus, Stuck: d.stuck, Switchover: d.prepareSwitchover,
 		Stop: func(m store.StopMode) { d.stopByCommand(StopRequest{Mode: m, Why: "a command"}) }}, public)
 	d.starting.servers.Go(name, func(context.Context) error { return server.Serve(l) })
 	d.starting.servers.Go(name+" shutdown", func(ctx context.Context) error {
