@@ -45,6 +45,7 @@ type tick struct{ p *pacer }
 // startPacer begins; it goes on until the process ends, since the collector is the process's.
 func startPacer(clk clock.Clock) {
 	p := &pacer{clk: clk, started: clk.Now(), percent: restingGC}
+	runtime.MemProfileRate = 0 // etcd links the heap profiler, but the daemon serves no profiles
 	debug.SetGCPercent(restingGC)
 	p.arm()
 }
@@ -73,6 +74,9 @@ func (p *pacer) next(live, scanned int64) int {
 	grow = max(grow, min(scanned, live)/2)
 	percent := max(deepGC, int(grow*100/max(live, leastHeap)))
 	if !busy {
+		if p.release != nil {
+			p.release.Stop() // this collection has found the burst's garbage, or the load goes on
+		}
 		return min(restingGC, percent)
 	}
 	if p.release == nil {

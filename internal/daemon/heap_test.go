@@ -35,3 +35,18 @@ func TestPacer(t *testing.T) {
 		t.Errorf("a heap of pointers: %d, want 40", got)
 	}
 }
+
+func TestGarbageIsReleasedOnlyAfterTheLoad(t *testing.T) {
+	clk := clock.NewFake(time.Unix(0, 0))
+	p := &pacer{clk: clk, started: clk.Now()}
+	collectAfter := func(d time.Duration) { clk.Advance(d); p.next(1<<20, 0) }
+	collectAfter(time.Minute)
+	collectAfter(busyInterval / 2)
+	due := clk.Now().Add(quietAfter)
+	if !clk.Waits(due) {
+		t.Fatal("no release follows a burst")
+	}
+	if collectAfter(2 * busyInterval); clk.Waits(due) {
+		t.Error("a release is due although the load goes on")
+	}
+}
