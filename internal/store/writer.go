@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // logWriter turns units into frames and puts them behind each other. Only the committer's goroutine uses it.
@@ -41,6 +42,8 @@ type logWriter struct {
 const (
 	flushAt  = 4 << 20
 	bigValue = 1 << 20
+
+	writebackFrom = 512 << 10 // the disk writes a value of this length while the rest of the batch is prepared
 )
 
 // limits by segment size, so that small disks and tests work the same way.
@@ -234,6 +237,9 @@ func (w *logWriter) longFrame(kind frameKind, payload, rest []byte, sum uint32) 
 	}
 	if err := w.write(rest, w.off); err != nil {
 		return 0, 0, err
+	}
+	if len(rest) >= writebackFrom {
+		vfs.StartWriteback(w.cur.f, w.off, int64(len(rest)))
 	}
 	w.buf = f.appendPadding(w.buf)
 	w.off += int64(len(rest) + len(w.buf))

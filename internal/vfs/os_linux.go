@@ -45,6 +45,11 @@ func (f osFile) Deallocate(off, size int64) error {
 	return nil
 }
 
+// startWriteback does not wait, so a write error remains for Sync to report.
+func (f osFile) startWriteback(off, size int64) {
+	_ = unix.SyncFileRange(int(f.Fd()), off, size, unix.SYNC_FILE_RANGE_WRITE)
+}
+
 // Locks are of the open file (OFD), as flock's are, but can be asked about.
 func ofdLock() *unix.Flock_t { return &unix.Flock_t{Type: unix.F_WRLCK} }
 

@@ -52,3 +52,10 @@ func Deallocate(f File, off, size int64) error {
 	}
 	return errors.ErrUnsupported
 }
+
+// StartWriteback lets the system begin to write a range to disk, so that a later Sync has less to wait for. It makes nothing durable.
+func StartWriteback(f File, off, size int64) {
+	if w, ok := f.(interface{ startWriteback(off, size int64) }); ok {
+		w.startWriteback(off, size)
+	}
+}
