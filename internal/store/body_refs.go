@@ -8,8 +8,11 @@ import (
 	"math"
 	"os"
 	"slices"
+	"syscall"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // The state file's references to bodies in pinned files (docs/format/state.md). A message has a reference or a first chunk, never both.
@@ -139,11 +142,25 @@ func (s *state) readPinned(r ref, buf []byte, fn func(offset uint32, chunk []byt
 	if errors.Is(err, fs.ErrNotExist) {
 		return corrupt(name, "file", "missing, though it holds the body of a queued message")
 	}
+	if isFull(err) {
+		return full(err)
+	}
 	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
 	defer f.Close()
-	return readInPieces(f, name, r, buf, fn)
+	return readInPieces(pinnedReader{f}, name, r, buf, fn)
+}
+
+// pinnedReader reports an unreadable sector as damage, which affects only the message in it.
+type pinnedReader struct{ vfs.File }
+
+func (r pinnedReader) ReadAt(p []byte, off int64) (int, error) {
+	n, err := r.File.ReadAt(p, off)
+	if errors.Is(err, syscall.EIO) {
+		err = corrupt(r.Name(), fmt.Sprintf("offset %d", off), syscall.EIO.Error())
+	}
+	return n, err
 }
 
 func ignoreChunk(uint32, []byte) error { return nil }

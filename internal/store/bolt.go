@@ -81,6 +81,9 @@ func openBase(o Options, format int) (_ *base, err error) {
 	if b.state, err = openState(o); err != nil {
 		return nil, err
 	}
+	if err := b.state.loadPins(); err != nil {
+		return nil, err
+	}
 	if !o.ReadOnly {
 		faults, err := metaFaults(b.state.nat, b.state.path)
 		if err != nil {
@@ -88,9 +91,6 @@ func openBase(o Options, format int) (_ *base, err error) {
 		}
 		for _, p := range faults {
 			b.notice(p.String())
-		}
-		if err := b.state.loadPins(); err != nil {
-			return nil, err
 		}
 		if o.AcceptLoss {
 			if err := b.dropDamagedMessages(); err != nil {

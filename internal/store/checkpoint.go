@@ -189,9 +189,6 @@ func (s *logStore) checkpoint() (leftover bool, err error) {
 	if err == nil {
 		err = s.writeFrozen()
 	}
-	if err == nil {
-		err = s.unpinSparse()
-	}
 	if err == nil || isFull(err) {
 		s.releasePinned()
 	}
@@ -208,6 +205,11 @@ func (s *logStore) checkpoint() (leftover bool, err error) {
 	close(s.ck.attempt)
 	s.ck.attempt = make(chan struct{})
 	s.ck.mu.Unlock()
+	if err == nil { // commits do not wait for this
+		if err = s.unpinSparse(); err != nil {
+			err = s.fail(fmt.Errorf("checkpoint: %w", err))
+		}
+	}
 	return leftover, err
 }
 

@@ -69,28 +69,40 @@ func (s *logStore) pinnedBeforeLog() []fileID {
 	return slices.DeleteFunc(s.state.pins.ids(), func(id fileID) bool { return !s.beforeLog(id) })
 }
 
+// maxRemovalsInAHurry is as many big files as a full log has.
+const maxRemovalsInAHurry = 256
+
 // releasePinned deletes the files that no message refers to. If space is short, it also deallocates the unused parts of the others.
 // It needs no space, so it also follows a checkpoint that found none.
 func (s *logStore) releasePinned() {
-	pace, short := s.newPacer(), !s.ampleSpace()
+	pace, short, removed := s.newPacer(), !s.ampleSpace(), 0
 	for _, id := range s.pinnedBeforeLog() {
 		var err error
 		switch f := s.state.pins.file(id); {
 		case f.bytes == 0:
-			err = s.removePinned(id)
-			pace.pause()
+			if removed++; removed > maxRemovalsInAHurry && s.hurry() {
+				s.ck.ask()
+				return
+			}
+			err = s.removePinned(id, pace)
 		case short && !f.holes && id.seg != segBig:
-			f.holes = true
 			err = s.deallocateUnused(id)
+			if f.holes = !isFull(err); !f.holes {
+				continue // tried again next time
+			}
 		}
 		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 			s.notice(fmt.Sprintf("cannot free the space of consumed messages: %v", err))
 		}
+		if s.noReserve.Load() {
+			s.makeReserve(0) // before another program takes the space
+		}
 	}
 }
 
-func (s *logStore) removePinned(id fileID) error {
+func (s *logStore) removePinned(id fileID, pace *pacer) error {
 	s.state.pins.forget(id) // if it cannot be deleted now, the next start deletes it
+	pace.shrink(s.files.nameOf(id))
 	return removeIfPresent(s.opt.FS, s.files.nameOf(id))
 }
 
@@ -121,7 +133,7 @@ func (s *logStore) deallocateUnused(id fileID) error {
 // unpinSparse copies the bodies out of segments that are mostly unused and are not being consumed. It takes as many segments as one
 // checkpoint can pin, so it neither falls behind nor holds up the next checkpoint for long.
 func (s *logStore) unpinSparse() error {
-	allowed := s.opt.LogSegments
+	allowed, pace := s.opt.LogSegments, s.newPacer()
 	for _, id := range s.pinnedBeforeLog() {
 		f := s.state.pins.file(id)
 		recent := f.recent
@@ -138,13 +150,15 @@ func (s *logStore) unpinSparse() error {
 			return nil
 		}
 		switch err := s.unpin(id); {
-		case errors.Is(err, ErrCorrupt):
+		case errors.Is(err, ErrCorrupt), errors.Is(err, os.ErrPermission):
 			f.damaged = true
 			s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
 		case isFull(err):
 			return nil
 		case err != nil:
 			return err
+		case f.bytes == 0:
+			_ = s.removePinned(id, pace) // otherwise the next start deletes it
 		}
 	}
 	return nil
@@ -155,7 +169,7 @@ func (s *logStore) unpinAll() error {
 	for _, id := range s.state.pins.ids() {
 		err := s.unpin(id)
 		if err == nil && s.beforeLog(id) && s.state.pins.file(id).bytes == 0 {
-			err = s.removePinned(id)
+			err = s.removePinned(id, nil)
 		}
 		if err != nil {
 			return err
@@ -189,6 +203,9 @@ func (s *logStore) unpin(id fileID) error {
 		}
 	}
 	if err := f.flush(); err != nil {
+		return err
+	}
+	if err := s.keepSpare(); err != nil {
 		return err
 	}
 	// bbolt falls back on the previous commit if the last is damaged, so neither may refer to the file.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"os"
 	"time"
 )
 
@@ -12,6 +13,7 @@ const (
 	pacedStepShare = 8  // a step is this fraction of ckptBytes
 	minStepRecords = 20 // unless that is fewer records: bbolt rewrites up to four earlier ones with each step
 	pacedSegments  = 3  // of log awaiting a checkpoint; beyond this, background work runs at full speed
+	shrinkStep     = 2 << 20
 	maxPause       = 20 * time.Millisecond
 	idleAfter      = time.Second // without a commit
 )
@@ -59,6 +61,23 @@ func (p *pacer) pause() {
 		}
 	}
 	p.began = p.s.clk.Now()
+}
+
+// shrink shortens a file that is about to be deleted. Freeing all its blocks at once can occupy a disk for tens of milliseconds.
+func (p *pacer) shrink(name string) {
+	if !p.yields() {
+		return
+	}
+	f, err := p.s.opt.FS.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	p.began = p.s.clk.Now()
+	for size, err := f.Size(); err == nil && size > shrinkStep && p.yields(); p.pause() {
+		size -= shrinkStep
+		err = f.Truncate(size)
+	}
 }
 
 // noteSync records a sync of the log.

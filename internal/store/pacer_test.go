@@ -78,8 +78,11 @@ func TestCrashOfAProducerThatNeverPauses(t *testing.T) {
 			s = openForTest(t, o)
 			replayed := s.Stats().LogSegments
 			t.Logf("%d segments written: at most %d of log and %d pinned, %d replayed, %d MiB more heap", segments, longest, pinned, replayed, grown>>20)
-			if max(longest, replayed) > uint64(o.LogSegments)+1 || grown > 64<<20 || c.keepEvery > 1 && pinned > 5*o.LogSegments {
+			if max(longest, replayed) > uint64(o.LogSegments)+1 || grown > 64<<20 || c.keepEvery > 1 && pinned > 6*o.LogSegments {
 				t.Error("a bound was exceeded")
+			}
+			if (pinned == 0) != c.copyBodies {
+				t.Errorf("%d pinned files", pinned)
 			}
 			if err := s.Live(func(Live) error { queued--; return nil }); err != nil || queued != 0 {
 				t.Errorf("%d messages are missing: %v", queued, err)

@@ -316,3 +316,46 @@ func TestConsumingHalfOfEachPinnedSegmentRelievesAFullDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadablePinnedFileDoesNotFailTheStore(t *testing.T) {
+	for want, rule := range map[error]errfs.Rule{
+		store.ErrCorrupt: {Kind: errfs.Read, Err: syscall.EIO},
+		store.ErrFull:    {Kind: errfs.Open, Err: syscall.EMFILE},
+		os.ErrPermission: {Kind: errfs.Open, Err: syscall.EACCES},
+	} {
+		disk := errfs.New(vfs.OS())
+		o := pinningOptions(disk, scratch(t))
+		o.CacheBytes = 1
+		s := pinnedBacklog(t, o)
+		keepEvery(t, s, 5)
+		rule.N, rule.Sticky, rule.Match = 1, true, func(name string) bool { return filepath.Base(name) == "0000000000000001.seg" }
+		disk.Set(&rule)
+		if _, err := s.Read(1, 5, store.Loc{}); !errors.Is(err, want) {
+			t.Errorf("%v, want %v", err, want)
+		}
+		noError(t, s.Checkpoint(t.Context()), s.Checkpoint(t.Context()))
+		disk.Set(nil)
+		noError(t, holdsEvery(s, 5))
+	}
+}
+
+func TestCrashWhileReplicatingPinnedFiles(t *testing.T) {
+	testtier.Long(t)
+	first := store.Applied{Index: 1, Term: 1}
+	for n, crashed := 1, true; crashed; n = nextPoint(n) {
+		disk := crashfs.New(scratchSub(t))
+		noError(t, pinnedBacklog(t, pinningOptions(disk, "/d/QM")).Close(store.Immediate, nil))
+		disk.CrashAt(n)
+		if err := store.Replicate(pinningOptions(disk, "/d/QM"), first); !disk.Dead() {
+			noError(t, err)
+			crashed = false
+		}
+		disk, err := disk.Crash(crashfs.Random, uint64(n), scratchSub(t))
+		noError(t, err)
+		o := pinningOptions(disk, "/d/QM")
+		noError(t, store.Replicate(o, first), intact(o), store.Unreplicate(o))
+		s := mustOpen(t, o)
+		noError(t, holdsEvery(s, 1), s.Close(store.Preempt, nil))
+		wipe(t)
+	}
+}

@@ -144,11 +144,11 @@ func (s *logStore) useReserve(no uint32, least int64, first, synced uint64) (*se
 func (s *logStore) dropBelow(no uint32) error {
 	var errs []error
 	for _, seg := range s.files.below(no) {
-		if s.state.pins.holds(fileID{seg: seg.no}) {
-			s.files.forget(seg)
+		if s.files.forget(seg); s.state.pins.holds(fileID{seg: seg.no}) {
 			errs = append(errs, seg.f.Close())
 			continue
 		}
+		s.newPacer().shrink(seg.name)
 		errs = append(errs, s.spareSegment(seg))
 	}
 	return errors.Join(errs...)
