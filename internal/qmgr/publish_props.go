@@ -51,11 +51,7 @@ func (p *publication) properties() selector.Properties {
 // messageProps are a message's properties by the names that selectors use: those beside it, then those in its MQRFH2.
 func messageProps(h *msghead.Head, body []byte) selector.Map {
 	out := selector.Map{}
-	md := h.MD
-	inData, _, err := mqi.SplitProps(&md, body, false)
-	if err == nil {
-		addProps(out, inData)
-	}
+	addProps(out, mqi.AppendProps(nil, &h.MD, body, func(string) bool { return true }))
 	if beside, err := mqi.DecodeProps(h.Props); err == nil {
 		addProps(out, beside)
 	}
