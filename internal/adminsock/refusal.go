@@ -28,7 +28,7 @@ func ReadRefusal(resp *http.Response) error {
 	}
 	var list struct{ Error []Refusal }
 	if json.Unmarshal(body, &list) != nil || len(list.Error) == 0 {
-		return fmt.Errorf("the queue manager returned %s: %s", resp.Status, strings.TrimSpace(string(body)))
+		return fmt.Errorf("the queue manager returned %s", strings.TrimSuffix(resp.Status+": "+strings.TrimSpace(string(body)), ": "))
 	}
 	list.Error[0].Status = resp.StatusCode
 	return &list.Error[0]

@@ -2,6 +2,8 @@ package monitor
 
 import (
 	"encoding/hex"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -45,6 +47,7 @@ func (s *scrape) topics(typ pubsub.StatusType) []topic {
 	// The order only matters when rows are left out.
 	if _, subscriptions := s.manager.TreeCounts(); typ == pubsub.StatusPub || typ == pubsub.StatusSub && subscriptions <= maxRows {
 		if topics, complete := s.sumTopics(typ, pubsub.Page{AnyOrder: true}); complete {
+			slices.SortFunc(topics, func(a, b topic) int { return strings.Compare(a.name, b.name) })
 			return topics
 		}
 	}

@@ -129,7 +129,7 @@ func (e *endless) Read(p []byte) (int, error) {
 // However long a line, a command or a comment is, memory stays bounded and what follows runs.
 func TestLongInput(t *testing.T) {
 	testtier.Long(t)
-	size := int64(64 << 20 / testtier.Stride(16))
+	size := int64(64 << 20 / testtier.Stride(16)) // the plain run checks the memory
 	for name, in := range map[string]*endless{
 		"line":           {head: "DEFINE QLOCAL(A) DESCR('", body: "xxxxxxxx", tail: "')\nPING QMGR\n", left: size},
 		"blank line":     {head: " ", body: "    \t   ", tail: "\nDEF QL(\nPING QMGR\n", left: size},

@@ -39,5 +39,8 @@ func SetDefault(dir, qm string) error {
 		}
 		return nil
 	}
-	return vfs.ReplaceBytes(name, 0o644, []byte(qm+"\n"))
+	if err := vfs.ReplaceBytes(name, 0o644, []byte(qm+"\n")); !errors.Is(err, vfs.ErrCannotSyncDir) {
+		return err
+	}
+	return nil
 }

@@ -22,7 +22,8 @@ const (
 // Page is a place in a walk. The zero value is the beginning.
 type Page struct {
 	Limit int // rows a page; 0 is PageRows
-	// AnyOrder lets Status list publishers or subscriptions without walking the tree.
+	// AnyOrder lets Status list publishers or subscriptions without walking the tree. A topic that is removed and created
+	// again between two pages may be listed twice.
 	AnyOrder bool
 
 	ext     int    // with AnyOrder, the place in nodes.exts

@@ -8,7 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/monitor"
 )
 
-// scrapedQueues reads the query of GET /metrics. Other parameters than queue only get a warning, because released versions
+// scrapedQueues reads the query of GET /metrics. Parameters other than queue only get a warning, because released versions
 // accept any query. URL.Query would drop a name with an unescaped %, and so select every queue.
 func scrapedQueues(response http.Header, query string) (queues monitor.Selection, _ error) {
 	for parameter := range strings.SplitSeq(query, "&") {

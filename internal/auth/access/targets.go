@@ -48,7 +48,7 @@ var Targets = []Target{
 		"CHG or SYSTEM on the queue manager, because the program runs as the queue manager's user", func(change) [][]Need { return fullControl }},
 	{strings.Fields("SDR SVR"), []string{"XMITQ", "CONNAME"}, "GET or CHG on the transmission queue", onQueue("XMITQ", auth.Get, auth.Change)},
 	{strings.Fields("SVRCONN AMQP SDR SVR CLUSSDR RCVR RQSTR CLUSRCVR"), []string{"MCAUSER", "USECLTID"},
-		"ALTUSR on the queue manager, unless it is the user's own name; so also for a new client channel with a blank MCAUSER. CHG or SYSTEM on the queue manager if the channel " +
+		"ALTUSR on the queue manager, to name another user or to define a client channel with a blank MCAUSER. CHG or SYSTEM on the queue manager if the channel " +
 			"would run as an administrator, as a new receiving channel with a blank MCAUSER does", channelUser},
 }
 
