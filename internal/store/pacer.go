@@ -14,7 +14,8 @@ const (
 	minStepRecords = 20 // unless that is fewer records: bbolt rewrites up to four earlier ones with each step
 	pacedSegments  = 3  // of log awaiting a checkpoint; beyond this, background work runs at full speed
 	shrinkStep     = 2 << 20
-	maxPause       = 20 * time.Millisecond
+	pauseFactor    = 3 // times the duration of the step
+	maxPause       = 50 * time.Millisecond
 	idleAfter      = time.Second // without a commit
 )
 
@@ -49,14 +50,14 @@ func (p *pacer) stepBytes() int {
 	return ckptBytes
 }
 
-// pause ends a step, and waits for as long as it took.
+// pause ends a step, and leaves the disk to commits for a while.
 func (p *pacer) pause() {
 	if p == nil {
 		return
 	}
 	if took := p.s.clk.Now().Sub(p.began); took > 0 && p.yields() {
 		select {
-		case <-p.s.clk.After(min(took, maxPause)):
+		case <-p.s.clk.After(min(pauseFactor*took, maxPause)):
 		case <-p.s.ck.quit:
 		}
 	}

@@ -28,7 +28,7 @@ func TestBackgroundWorkYieldsToCommits(t *testing.T) {
 			}
 		}
 		put(10, 1)
-		expect("after a commit", ckptBytes/pacedStepShare, time.Millisecond)
+		expect("after a commit", ckptBytes/pacedStepShare, pauseFactor*time.Millisecond)
 		time.Sleep(idleAfter)
 		expect("when idle", ckptBytes, 0)
 		put(pacedSegments*minSegmentSize, 2)
