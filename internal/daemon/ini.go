@@ -184,7 +184,7 @@ const initialIni = `# Queue manager %s: qmgrd reads this file at startup. Sizes 
 #Tuning:
 #   ; NO: never delay a producer for consumers that have fallen behind
 #   ProducerFlowControl=YES
-#   ; NO: no direct handoff, batching, write coalescing or group-commit delay
+#   ; NO: no direct handoff, batching, group-commit delay or pacing of checkpoints
 #   FastPaths=YES
 
 #Process:

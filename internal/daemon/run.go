@@ -322,7 +322,7 @@ func (d *daemon) openDoors() error {
 	}
 	d.openMetrics(metricsAddr)
 	d.clients = newClients(d.qm, d.log, d.clk, d.keys,
-		fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths})
+		fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl})
 	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
 	d.clients.failOpen, d.clients.protections = d.cfg.FailOpen, d.cfg.enforced()
 	d.clients.awaitedRule, d.clients.early = d.awaitedRule, &d.early

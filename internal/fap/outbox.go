@@ -43,7 +43,6 @@ type outbox struct {
 	writing bool      // somebody writes, and goes on with what is added meanwhile
 	asked   bool      // room is to be called
 	spools  []spooled // to be written before buf
-	hold    hold
 	err     error
 }
 
@@ -124,7 +123,6 @@ func (o *outbox) flush() {
 func (o *outbox) swap() ([]byte, *outBuf) {
 	b, box := o.buf, o.box
 	o.buf, o.box = nil, nil
-	o.hold.n = 0
 	return b, box
 }
 
@@ -231,6 +229,5 @@ func (o *outbox) close(err error) {
 		o.err = err
 	}
 	o.buf, o.box = nil, nil
-	o.hold.stop()
 	o.empty.Broadcast()
 }

@@ -48,8 +48,6 @@ type Options struct {
 	Spiller store.Spiller
 	// NoFlowControl stops asynchronous puts from waiting for a getter that has fallen behind.
 	NoFlowControl bool
-	// NoFastPaths turns off write coalescing for read-ahead messages.
-	NoFastPaths bool
 }
 
 // Server serves one or more listeners.

@@ -451,7 +451,6 @@ func (c *conv) send(st *stream, md *mqi.MD, gmo *mqi.GMO, body []byte, total int
 	st.next = true
 	st.ahead += sizeMD2 + len(body)
 	st.open = st.readsAhead() && st.ahead < int(st.req.Requested)
-	asked := st.asked
 	st.asked, st.vain, st.doubt, st.shut = false, false, false, false
 	st.last = c.streams.global + 1
 	a := &c.async
@@ -465,9 +464,6 @@ func (c *conv) send(st *stream, md *mqi.MD, gmo *mqi.GMO, body []byte, total int
 	}
 	err = c.sendAsync(st, a)
 	a.Data = nil
-	if asked {
-		c.turn.touch(c.k, 0) // it is not to be held back
-	}
 	return 0, err
 }
 
@@ -529,8 +525,6 @@ func (c *conv) sendAsync(st *stream, a *wire.Async) error {
 		return err
 	case much:
 		k.out.flush()
-	case st.readsAhead() && a.Reason == 0 && a.MD.Persistence != mqi.MQPER_PERSISTENT:
-		c.turn.push(k, sizeMD2+len(a.Data))
 	default:
 		c.turn.touch(k, sizeMD2+len(a.Data))
 	}

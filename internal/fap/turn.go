@@ -8,8 +8,6 @@ type turn struct {
 	home    *socket
 	touched []*socket
 	bytes   int   // put into their outboxes
-	waited  bool  // for one of them somebody waits, or may
-	put     bool  // a put was answered
 	ahead   *flow // whose getter the reader has overtaken
 	follow  bool  // each socket gets many messages one after the other: it is written to when the next one's turn comes
 }
@@ -26,12 +24,6 @@ const turnBytes = 16 << 20
 
 // touch notes a socket in whose outbox n bytes were put. Of several turns that touch a socket each flushes it.
 func (t *turn) touch(k *socket, n int) {
-	t.waited = t.waited || k != t.home
-	t.push(k, n)
-}
-
-// push is touch for a message that nobody waits for.
-func (t *turn) push(k *socket, n int) {
 	if k == t.home {
 		return
 	}
@@ -56,23 +48,17 @@ func (t *turn) flushMuch() {
 // flush is called before the goroutine waits for anything.
 func (t *turn) flush() {
 	t.home.out.flush()
-	t.flushOthers(t.put && !t.waited && len(t.touched) == 1)
+	t.flushTouched()
 }
 
-func (t *turn) flushTouched() { t.flushOthers(false) }
-
-// flushOthers flushes the other sockets, or with soon leaves to their outboxes when that is, and begins anew.
-func (t *turn) flushOthers(soon bool) {
+// flushTouched flushes the other sockets.
+func (t *turn) flushTouched() {
 	for _, k := range t.touched {
 		k.touchedBy.CompareAndSwap(t, nil)
-		if soon && !k.s.opt.NoFastPaths {
-			k.out.flushSoon(k.s.opt.Clock)
-		} else {
-			k.out.flush()
-		}
+		k.out.flush()
 	}
 	clear(t.touched)
-	t.touched, t.bytes, t.waited, t.put = t.touched[:0], 0, false, false
+	t.touched, t.bytes = t.touched[:0], 0
 }
 
 // Puts that are not answered come faster than any getter's window opens. Rather than laying the messages on the queue, and
