@@ -71,7 +71,9 @@ MQLONG add_optional(struct call *call, void *structure, const struct layout *lay
 }
 
 /* The agent decides whether a call can do without a descriptor. */
-void add_md(struct call *call, void *md) { add_optional(call, md, &md_layout); }
+void add_md(struct call *call, void *md) {
+    add_optional(call, md, &md_layout);
+}
 
 /* A structure refers to other memory by a pointer or by an offset from its own start, never by both. */
 void *locate(struct call *call, void *base, void *pointer, MQLONG offset, MQLONG reason) {
