@@ -107,7 +107,11 @@ func (h *messageHandle) delete(r *request) error {
 		delete(h.fields, name)
 		return nil
 	}
-	return h.props.Delete(dmpo.Options, name)
+	err := h.props.Delete(dmpo.Options, name)
+	if reason(err) == mqi.MQRC_PROPERTY_NOT_AVAILABLE {
+		return warning(mqi.MQRC_PROPERTY_NOT_AVAILABLE)
+	}
+	return err
 }
 
 // toBuffer serves MQMHBUF.
