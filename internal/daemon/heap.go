@@ -74,8 +74,8 @@ func (p *pacer) next(live, scanned int64) int {
 	grow = max(grow, min(scanned, live)/2)
 	percent := max(deepGC, int(grow*100/max(live, leastHeap)))
 	if !busy {
-		if p.release != nil {
-			p.release.Stop() // this collection has found the burst's garbage, or the load goes on
+		if p.release != nil && p.release.Stop() {
+			p.release.Reset(quietAfter) // the load goes on
 		}
 		return min(restingGC, percent)
 	}

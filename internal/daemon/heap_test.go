@@ -46,7 +46,7 @@ func TestGarbageIsReleasedOnlyAfterTheLoad(t *testing.T) {
 	if !clk.Waits(due) {
 		t.Fatal("no release follows a burst")
 	}
-	if collectAfter(2 * busyInterval); clk.Waits(due) {
-		t.Error("a release is due although the load goes on")
+	if collectAfter(2 * busyInterval); clk.Waits(due) || !clk.Waits(clk.Now().Add(quietAfter)) {
+		t.Error("the release was not postponed while the load goes on")
 	}
 }
