@@ -205,8 +205,11 @@ func (s *logStore) checkpoint() (leftover bool, err error) {
 	close(s.ck.attempt)
 	s.ck.attempt = make(chan struct{})
 	s.ck.mu.Unlock()
-	if err == nil { // commits do not wait for this
-		if err = s.unpinSparse(); err != nil {
+	if err == nil { // the commits that waited for this checkpoint have resumed
+		if err = s.unpinSparse(); err == nil && !s.noSpare.Load() {
+			err = s.keepSpare()
+		}
+		if err != nil {
 			err = s.fail(fmt.Errorf("checkpoint: %w", err))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -69,18 +70,25 @@ func (s *logStore) pinnedBeforeLog() []fileID {
 	return slices.DeleteFunc(s.state.pins.ids(), func(id fileID) bool { return !s.beforeLog(id) })
 }
 
-// maxRemovalsInAHurry is as many big files as a full log has.
-const maxRemovalsInAHurry = 256
+// After this much work, releasePinned lets a checkpoint or a backup have its turn.
+const (
+	maxRemovalsInAHurry = 256 // as many big files as a full log has
+	maxPacedRemoval     = 10 * time.Second
+)
 
 // releasePinned deletes the files that no message refers to. If space is short, it also deallocates the unused parts of the others.
 // It needs no space, so it also follows a checkpoint that found none.
 func (s *logStore) releasePinned() {
 	pace, short, removed := s.newPacer(), !s.ampleSpace(), 0
+	if short {
+		pace = nil
+	}
+	began := s.clk.Now()
 	for _, id := range s.pinnedBeforeLog() {
 		var err error
 		switch f := s.state.pins.file(id); {
 		case f.bytes == 0:
-			if removed++; removed > maxRemovalsInAHurry && s.hurry() {
+			if removed++; removed > maxRemovalsInAHurry && s.hurry() || pace.yields() && s.clk.Now().Sub(began) > maxPacedRemoval {
 				s.ck.ask()
 				return
 			}
@@ -150,7 +158,7 @@ func (s *logStore) unpinSparse() error {
 			return nil
 		}
 		switch err := s.unpin(id); {
-		case errors.Is(err, ErrCorrupt), errors.Is(err, os.ErrPermission):
+		case errors.Is(err, ErrCorrupt), errors.Is(err, errPinnedUnreadable):
 			f.damaged = true
 			s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
 		case isFull(err):
@@ -178,6 +186,8 @@ func (s *logStore) unpinAll() error {
 	return s.state.update((*stateTx).dropEmptyRefBuckets)
 }
 
+var errPinnedUnreadable = errors.New("a message body cannot be read")
+
 // unpin copies the bodies in a file to the state file. Each reference stays until its body is complete.
 func (s *logStore) unpin(id fileID) error {
 	bodies, err := s.state.bodiesIn(id)
@@ -192,8 +202,10 @@ func (s *logStore) unpin(id fileID) error {
 		}
 		bucket, key := queueBucket(bucketBody, b.q), seqKey(b.s)
 		chunks := &chunkWriter{f: f, bucket: bucket, key: key}
-		if err := s.state.readPinned(b.body, buf, chunks.add); err != nil {
+		if err := s.state.readPinned(b.body, buf, chunks.add); chunks.err != nil || isFull(err) {
 			return err
+		} else if err != nil {
+			return fmt.Errorf("%w: %w", errPinnedUnreadable, err)
 		}
 		err := f.addStep(len(chunks.first), step{takes: true, do: func(tx *stateTx) error {
 			return errors.Join(tx.removeBodyRef(b.q, key), tx.putRecord(bucket, key, chunks.first))
@@ -203,9 +215,6 @@ func (s *logStore) unpin(id fileID) error {
 		}
 	}
 	if err := f.flush(); err != nil {
-		return err
-	}
-	if err := s.keepSpare(); err != nil {
 		return err
 	}
 	// bbolt falls back on the previous commit if the last is damaged, so neither may refer to the file.

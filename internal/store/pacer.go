@@ -39,7 +39,8 @@ func (p *pacer) yields() bool {
 	s := p.s
 	base := s.ck.base.Load() // first: it never runs ahead of written
 	return s.clk.Now().Sub(time.Unix(0, s.lastSync.Load())).Abs() < idleAfter &&
-		s.written.Load()-base < pacedSegments*uint64(s.opt.SegmentSize) && !s.refusing.Load() && !s.hurry()
+		s.written.Load()-base < pacedSegments*uint64(s.opt.SegmentSize) && !s.refusing.Load() && !s.hurry() &&
+		(s.rep == nil || !s.rep.interrupted()) // a failover waits for this work
 }
 
 // stepBytes is how much the next step may write.

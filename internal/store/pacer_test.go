@@ -1,13 +1,16 @@
 package store
 
 import (
+	"errors"
 	"os"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 func TestBackgroundWorkYieldsToCommits(t *testing.T) {
@@ -78,7 +81,7 @@ func TestCrashOfAProducerThatNeverPauses(t *testing.T) {
 			s = openForTest(t, o)
 			replayed := s.Stats().LogSegments
 			t.Logf("%d segments written: at most %d of log and %d pinned, %d replayed, %d MiB more heap", segments, longest, pinned, replayed, grown>>20)
-			if max(longest, replayed) > uint64(o.LogSegments)+1 || grown > 64<<20 || c.keepEvery > 1 && pinned > 6*o.LogSegments {
+			if max(longest, replayed) > uint64(o.LogSegments)+1 || grown > 64<<20 || c.keepEvery > 1 && pinned > 5*o.LogSegments {
 				t.Error("a bound was exceeded")
 			}
 			if (pinned == 0) != c.copyBodies {
@@ -89,4 +92,35 @@ func TestCrashOfAProducerThatNeverPauses(t *testing.T) {
 			}
 		})
 	}
+}
+
+// undeletable leaves a file as a crash before its deletion would.
+type undeletable struct {
+	vfs.FS
+	vfs.Native
+}
+
+func (u undeletable) Remove(name string) error {
+	if _, err := u.Stat(name); err != nil {
+		return err
+	}
+	return os.ErrPermission
+}
+
+func TestObsoleteSegmentShrinksBeforeItIsDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Options{Dir: t.TempDir(), FS: undeletable{vfs.OS(), vfs.OS().(vfs.Native)}, SegmentSize: 2 * shrinkStep, CopyBodies: true,
+			CheckpointBytes: 1 << 40, JoinDelay: -1}
+		s, want := openForTest(t, o), []Seq{1, 2, 3, 4, 5}
+		err := errors.Join(s.Submit(putOf(1<<20, want...)).Wait(t.Context()), s.Checkpoint(t.Context()))
+		s.Close(Preempt, nil)
+		if info, statErr := os.Stat(s.files.segName(1)); err != nil || statErr != nil || info.Size() != shrinkStep {
+			t.Fatal(info, err, statErr)
+		}
+		o.FS = nil
+		s = openForTest(t, o)
+		if left, _ := exists(vfs.OS(), s.files.segName(1)); left || !slices.Equal(readSeqs(t, s), want) {
+			t.Errorf("messages %v; the segment is left: %v", readSeqs(t, s), left)
+		}
+	})
 }

@@ -321,6 +321,7 @@ func TestUnreadablePinnedFileDoesNotFailTheStore(t *testing.T) {
 	for want, rule := range map[error]errfs.Rule{
 		store.ErrCorrupt: {Kind: errfs.Read, Err: syscall.EIO},
 		store.ErrFull:    {Kind: errfs.Open, Err: syscall.EMFILE},
+		syscall.EIO:      {Kind: errfs.Open, Err: syscall.EIO},
 		os.ErrPermission: {Kind: errfs.Open, Err: syscall.EACCES},
 	} {
 		disk := errfs.New(vfs.OS())
