@@ -163,6 +163,14 @@ func (r pinnedReader) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
+// namingMessage adds to the damage of a pinned file which message it costs.
+func namingMessage(err error, bucket, key []byte) error {
+	if c, ok := errors.AsType[*corruption](err); ok {
+		return corrupt(c.File, c.Where+", "+placeOf(bucket, key), c.What)
+	}
+	return err
+}
+
 func ignoreChunk(uint32, []byte) error { return nil }
 
 // viewBodies is view for a function that reads pinned bodies. A checkpoint may free a body that an older transaction still refers

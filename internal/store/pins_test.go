@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -222,8 +223,8 @@ func TestDamagedPinnedFileCostsOnlyItsMessages(t *testing.T) {
 	} {
 		o := pinningOptions(vfs.OS(), scratch(t))
 		noError(t, pinnedBacklog(t, o).Close(store.Immediate, nil))
-		if c.harm(o.Dir); intact(o) == nil {
-			t.Errorf("%s: the check found nothing", name)
+		if c.harm(o.Dir); strings.Count(fmt.Sprint(intact(o)), "of queue 1, message ") != c.lost {
+			t.Errorf("%s: the check found %v", name, intact(o))
 		}
 		for _, want := range []error{store.ErrCorrupt, store.ErrNotFound} {
 			s, lost := mustOpen(t, o), 0

@@ -149,7 +149,7 @@ func (c *recordCheck) checkRecord(tx *bolt.Tx, name, key, rec []byte) (size int,
 		return 0, err
 	} else if pinned {
 		c.buf = sized(c.buf, chunkSize)
-		return size + int(want), s.readPinned(r, c.buf, ignoreChunk)
+		return size + int(want), namingMessage(s.readPinned(r, c.buf, ignoreChunk), queueBucket(bucketBody, q), key)
 	}
 	bodies, have := queueBucket(bucketBody, q), 0
 	for b, at := tx.Bucket(bodies), key; b != nil && have < int(want); at = chunkKey(key, uint32(have)) {

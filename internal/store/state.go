@@ -509,7 +509,7 @@ func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32, buf []byte) ([]by
 			return nil, err
 		}
 		buf = sized(buf, n)
-		return buf, s.readPinned(r, buf, ignoreChunk)
+		return buf, namingMessage(s.readPinned(r, buf, ignoreChunk), name, key)
 	}
 	body, err := openRecord(s.path, name, key, stored)
 	if err == nil {
