@@ -388,6 +388,9 @@ func (d *daemon) statusNow() web.Status {
 	}
 	st.Warnings = append(st.Warnings, d.groupWarnings()...)
 	d.addReplicationStatus(&st)
+	if d.qm.DiskFull() {
+		st.Warnings = append(st.Warnings, "the disk is full: operations that need space are refused")
+	}
 	if damage := d.damage.Load(); damage != nil {
 		st.Warnings = append(st.Warnings, *damage)
 	}
