@@ -27,6 +27,7 @@ func (a activity) weight() uint64 { return a.depth + a.puts + a.gets }
 type queueSample struct {
 	time, length int64      // milliseconds; length is 0 for the first sample
 	queues       []activity // without idle, empty ones
+	partial      bool       // there were more than maxSampledQueues
 }
 
 // QueueHistory keeps the last hour of the local queues' depths and rates. The zero value is empty.
@@ -62,6 +63,7 @@ func (h *QueueHistory) add(now time.Time, queues []qmgr.QueueMetrics) {
 		}
 	}
 	slices.SortFunc(sample.queues, func(a, b activity) int { return cmp.Compare(b.weight(), a.weight()) })
+	sample.partial = len(sample.queues) > maxSampledQueues
 	sample.queues = slices.Clone(sample.queues[:min(len(sample.queues), maxSampledQueues)])
 	h.counters, h.samples = counters, append(h.samples[max(len(h.samples)+1-maxQueueSamples, 0):], sample)
 }
@@ -88,10 +90,15 @@ func (h *QueueHistory) sum(names map[string]bool) Traffic {
 	t := Traffic{[][2]float64{}, [][2]float64{}, [][2]float64{}}
 	for _, s := range h.samples {
 		var total activity
+		found := 0
 		for _, a := range s.queues {
 			if names[a.name] {
+				found++
 				total.depth, total.puts, total.gets = total.depth+a.depth, total.puts+a.puts, total.gets+a.gets
 			}
+		}
+		if s.partial && found < len(names) {
+			continue // the total may be too low
 		}
 		at, seconds := float64(s.time), float64(s.length)/1000
 		if t.Depth = append(t.Depth, [2]float64{at, float64(total.depth)}); seconds > 0 {

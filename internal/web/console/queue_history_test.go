@@ -21,7 +21,10 @@ func TestQueueHistoryKeepsAnHourOfTheBusiestQueues(t *testing.T) {
 		}
 		h.add(time.Unix(0, 0).Add(time.Duration(n)*queueInterval), queues)
 	}
-	got := h.sum(map[string]bool{"Q0": true, "Q1": true, "Q2": true})
+	if got := h.sum(map[string]bool{"Q0": true, "Q1": true}); len(got.Depth) > 0 {
+		t.Errorf("a total without the unsampled queue: %v", got.Depth[0])
+	}
+	got := h.sum(map[string]bool{"Q1": true, "Q2": true})
 	if len(got.Depth) != 120 || got.Depth[0] != [2]float64{3600_000, 2 + 3} || got.Puts[0][1] != 10 || got.Puts[119][1] != 2 || got.Gets[0][1] != 0 {
 		t.Fatalf("%d samples: %v %v", len(got.Depth), got.Depth[0], got.Puts)
 	}
