@@ -18,11 +18,14 @@ var ErrCannotSyncDir = errors.New("the file was written, but its directory canno
 //
 // The file has the mode perm, less the umask, and belongs to this process's user, unless write changes that.
 func Replace(name string, perm fs.FileMode, write func(*os.File) error) error {
+	if info, err := os.Lstat(name); err == nil && info.IsDir() {
+		return &fs.PathError{Op: "create", Path: name, Err: syscall.EISDIR}
+	}
 	dir := filepath.Dir(name)
 	temporary := filepath.Join(dir, fmt.Sprintf(".%.32s-%.12s", filepath.Base(name), rand.Text()))
 	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm)
 	if err != nil {
-		return err
+		return &fs.PathError{Op: "create", Path: name, Err: errors.Unwrap(err)}
 	}
 	if err = write(f); err == nil {
 		err = f.Sync()
