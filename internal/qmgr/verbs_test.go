@@ -27,7 +27,7 @@ func verbsOf(c *Conn, h Handle) []func() error {
 	}
 }
 
-const noHandle = 6 // of verbsOf
+const noHandle = 5 // of verbsOf
 
 // Every verb of a connection that is gone, broken, ended by the queue manager, or in use says so.
 func TestVerbsOfNoConnection(t *testing.T) {
