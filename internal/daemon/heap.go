@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -42,13 +43,14 @@ type pacer struct {
 // tick is garbage from the start: its finalizer runs after each collection.
 type tick struct{ p *pacer }
 
-// startPacer begins; it goes on until the process ends, since the collector is the process's.
-func startPacer(clk clock.Clock) {
+// startPacer starts the process's one pacer, which runs until the process ends.
+var startPacer = sync.OnceFunc(func() {
+	clk := clock.Real()
 	p := &pacer{clk: clk, started: clk.Now(), percent: restingGC}
 	runtime.MemProfileRate = 0 // etcd links the heap profiler, but the daemon serves no profiles
 	debug.SetGCPercent(restingGC)
 	p.arm()
-}
+})
 
 func (p *pacer) arm() {
 	runtime.SetFinalizer(&tick{p}, func(t *tick) {

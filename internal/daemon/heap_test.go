@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,5 +50,18 @@ func TestGarbageIsReleasedOnlyAfterTheLoad(t *testing.T) {
 	}
 	if collectAfter(2 * busyInterval); clk.Waits(due) || !clk.Waits(clk.Now().Add(quietAfter)) {
 		t.Error("the release was not postponed while the load goes on")
+	}
+}
+
+// Queue managers in one process share its collector. The race detector checks the concurrent starts.
+func TestConcurrentStartsTuneMemory(t *testing.T) {
+	unset := func(string) string { return "" }
+	var starts sync.WaitGroup
+	for range 4 {
+		starts.Go(func() { tuneMemory(Config{}, unset) })
+	}
+	starts.Wait()
+	if runtime.MemProfileRate != 0 {
+		t.Error("heap sampling is still on")
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -73,7 +72,7 @@ type Options struct {
 // tuneMemory keeps a resting manager small, and a busy one from collecting garbage all the time. An operator's GOGC and GOMEMLIMIT win, because the runtime read them.
 func tuneMemory(c Config, env func(string) string) {
 	if env("GOGC") == "" {
-		startPacer(clock.Real())
+		startPacer()
 	}
 	if c.HeapLimit > 0 && env("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(c.HeapLimit)
