@@ -68,7 +68,7 @@ func untilEOF(t testing.TB, cmd *exec.Cmd) (stop func()) {
 const (
 	firstNameServer  = "10.99.0.2"
 	secondNameServer = "10.99.0.1"
-	linkDelay        = "3" // milliseconds each way on a host's link, so at least 5 between hosts. With 2.5, wirefilter may release a packet after 2.
+	linkDelay        = "4" // milliseconds each way on a host's link. wirefilter may release a packet 1 ms early, which leaves at least 5 between hosts.
 )
 
 func hostAddress(i int) string { return fmt.Sprint("10.99.0.", 11+i) }
