@@ -92,6 +92,7 @@ nft '%s'`, resolver, secondNameServer, firstNameServer, emptyFilter)
 		shell(t, `n=%s; ip netns add $n; ip link add $n type veth peer name eth0 netns $n
 ip -n $n link set lo up; ip -n $n addr add %s/24 dev eth0; ip -n $n link set eth0 up; ip netns exec $n nft '%s'
 ip link add $n-bridge type bridge; ip tuntap add $n-near mode tap; ip tuntap add $n-far mode tap
+ip link set $n-bridge arp off # or it answers for this process's addresses, which bypasses the delay
 ip link set $n master $n-bridge; ip link set $n-near master $n-bridge; ip link set $n-far master lan
 for link in $n $n-bridge $n-near $n-far; do ip link set $link up; done`, name, hostAddress(i), emptyFilter)
 		t.Cleanup(func() {
