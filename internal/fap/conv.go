@@ -61,6 +61,7 @@ type conv struct {
 	turn     *turn       // of the goroutine that is the owner
 	blocks   bool        // the owner may wait for the disk
 	mine     turn        // of the conversation's goroutine
+	lastReq  int64       // seq of the last REQUEST_MSGS that was served
 	getReply wire.GetReply
 	async    wire.Async
 	poke     chan struct{} // holds one token when a message has arrived
@@ -243,6 +244,7 @@ func (c *conv) work() error {
 			if err := c.serveQueued(&m); err != nil {
 				return err
 			}
+			c.servedRequest(m.seq)
 			c.k.letOthersReply()
 			c.turn.flush()
 			continue
@@ -349,6 +351,7 @@ func (c *conv) inline(m call) (served bool, err error) {
 	if served, err = c.serveNow(m); !served || err != nil {
 		return served, err
 	}
+	c.lastReq = max(c.lastReq, m.seq)
 	return true, c.startStreams(inlineMessages)
 }
 

@@ -41,3 +41,9 @@ func (s *Server) Streams() int {
 	}
 	return n
 }
+
+// Occupy keeps an idle conversation from serving its messages until release is called.
+func (s *Server) Occupy(connection [24]byte) (release func(), ok bool) {
+	w := &waker{c: s.byConnection(connection)}
+	return w.Disown, w.Own()
+}

@@ -294,10 +294,28 @@ func (c *conv) pump() error {
 	return nil
 }
 
+// wakeDue reports whether the client has cancelled its streamed gets, and their requests have been served. A cancellation
+// overtakes queued requests, and would otherwise miss them. The caller is the owner and holds c.mu.
+func (c *conv) wakeDue() bool { return c.wakeStream != 0 && c.lastReq >= c.wakeUpTo }
+
+// servedRequest records that a queued message was served, and schedules a cancellation that has waited for it.
+func (c *conv) servedRequest(seq int64) {
+	if seq == 0 { // not REQUEST_MSGS
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastReq = seq
+	c.kicked = c.kicked || c.wakeDue()
+}
+
 // woken takes the reason with which the client ends its streamed gets, or 0, and the last request that it is for.
 func (c *conv) woken() (mqi.RC, int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.wakeDue() {
+		return 0, 0
+	}
 	rc := c.wakeStream
 	c.wakeStream = 0
 	return rc, c.wakeUpTo
