@@ -122,13 +122,17 @@ project() {
   for file in "files/$1"/*; do ln -s "..data/${file##*/}" "$target/${file##*/}"; done
 }
 
+probe() { inside "$(pod ".containers[0].$1.exec.command[0]")"; }
+
+# The startup probe already succeeds during recovery. A pod gets traffic only once it is also ready.
+pod_ready() { probe startupProbe && probe readinessProbe; }
+
 verify_kubernetes() {
-  local fs_group probe client startup zone
+  local fs_group client zone
   unpack_image kubernetes
   mapfile -t -O ${#environment[@]} environment < <(pod '.containers[0].env[] | "\(.name)=\(.value)"')
   mapfile -t arguments < <(pod '.containers[0].args[]')
   user=$(pod '.securityContext | "\(.runAsUser):\(.runAsGroup)"') fs_group=$(pod .securityContext.fsGroup)
-  startup=$(pod '.containers[0].startupProbe.exec.command[0]')
   [ "$(pod '.containers[0].volumeMounts[] | select(.name == "data") | .mountPath')" = /mnt/mqm ]
   mkdir -p files/{config,tls,users}
   jq -j '.[] | select(.kind == "ConfigMap") | .data["config.mqsc"]' "$work/manifest.json" >files/config/config.mqsc
@@ -145,8 +149,8 @@ verify_kubernetes() {
   mount_root
   client=(QM1 APP.ORDERS --connect localhost:1414 --channel APP --tls-ca /ca.crt)
 
-  run_until inside "$startup"
-  for probe in readinessProbe livenessProbe; do inside "$(pod ".containers[0].$probe.exec.command[0]")"; done
+  run_until pod_ready
+  probe livenessProbe
   rest --cacert files/tls/tls.crt -u orders:orders-secret -H 'ibm-mq-md-persistence: persistent' -d hello $queues/APP.ORDERS/message
   [[ $(inside qmgrd get "${client[@]}" 2>&1 || true) == *2035* ]]
   inside qmgrd check QM1 --security
@@ -156,7 +160,7 @@ verify_kubernetes() {
 
   chmod -R g+rw volume
   user=$((200000 + RANDOM)):$fs_group
-  run_until inside "$startup"
+  run_until pod_ready
   [ "$(echo orders-secret | inside qmgrd get "${client[@]}" --user orders --password-file -)" = hello ]
   stop_container
 
