@@ -272,7 +272,11 @@ func (e *env) startDetached(f startFlags) error {
 	if f.opt.Standby {
 		args = append(args, "--standby")
 	}
-	return daemon.Detach(e.ctx, f.opt.DataDir, f.opt.Name, self, args, f.opt.Standby)
+	err = daemon.Detach(e.ctx, f.opt.DataDir, f.opt.Name, self, args, f.opt.Standby)
+	if err == nil && f.opt.AcceptLoss {
+		fmt.Fprintf(e.stderr, "Any data that was discarded is listed as AMQ7048W in %s\n", daemon.DetachedLog(f.opt.DataDir, f.opt.Name))
+	}
+	return err
 }
 
 func (e *env) stopCmd() *cobra.Command {

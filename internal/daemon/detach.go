@@ -182,8 +182,13 @@ func NewDetached() *Detached {
 
 // Log is where a detached manager's log goes.
 func (d *Detached) Log(dataDir, qm string) (io.WriteCloser, error) {
-	name := filepath.Join(paths.Dir(dataDir, qm), errorsDir, logName)
+	name := DetachedLog(dataDir, qm)
 	return obs.OpenRotating(maxLog, name, name+".1", name+".2")
+}
+
+// DetachedLog returns the log file of a detached queue manager.
+func DetachedLog(dataDir, qm string) string {
+	return filepath.Join(paths.Dir(dataDir, qm), errorsDir, logName)
 }
 
 // Ready tells the parent that it may return.
