@@ -1,8 +1,8 @@
 # The two commands for a newcomer are `make demo` and `make test`. Everything else is below.
 GO       ?= go
 BIN      := bin
-VERSION  ?= $(shell sed -n 's/^var Version = "\(.*\)"/\1/p' internal/daemon/version.go 2>/dev/null)
-LDFLAGS  := -s -w -X github.com/qmgrd/qmgrd/internal/daemon.Version=$(VERSION)
+VERSION  ?= $(shell sed -n 's/^var Version = "\(.*\)"/\1/p' internal/version/version.go 2>/dev/null)
+LDFLAGS  := -s -w -X github.com/qmgrd/qmgrd/internal/version.Version=$(VERSION)
 BUILD    := CGO_ENABLED=0 $(GO) build -buildvcs=false -trimpath -ldflags '$(LDFLAGS)'
 PREFIX   ?= /usr/local
 DESTDIR  ?=

@@ -19,7 +19,7 @@ jobs:
         with:
           go-version-file: go.mod
       - name: Check that the tag is the version
-        run: grep -Fx "var Version = \"${GITHUB_REF_NAME#v}\"" internal/daemon/version.go
+        run: grep -Fx "var Version = \"${GITHUB_REF_NAME#v}\"" internal/version/version.go
       - name: Build the packages and images
         run: |
           python3 -m venv "$RUNNER_TEMP/zig"

@@ -28,6 +28,7 @@ type flags struct {
 	json    bool          // --json
 	view    view          // --table, --sort, --filter and --hide-system
 	help    bool
+	version bool
 	qmgr    string
 }
 
@@ -57,6 +58,7 @@ Options:
   --filter condition  keep the rows that match, as in 'CURDEPTH GT 0'; may be repeated
   --hide-system       omit objects whose names begin with SYSTEM.
   --data dir  data directory (or QMGRD_DATA)
+  --version   print the version
 
 The name defaults to QMGRD_QM, the default queue manager (crtmqm -q), or the only queue manager.
 Not supported: -n and -x.
@@ -113,6 +115,8 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 		f.json = true
 	case "help":
 		f.help = true
+	case "version":
+		f.version = true
 	case "table":
 		f.view.on = true
 	case "hide-system":

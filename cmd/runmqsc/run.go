@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/version"
 )
 
 // Exit codes: 0 all done and 10 some refused come from mqsc.Result.
@@ -60,6 +61,10 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	if f.help {
 		fmt.Fprint(stdout, usage)
+		return 0
+	}
+	if f.version {
+		fmt.Fprintln(stdout, "runmqsc version", version.Version)
 		return 0
 	}
 	s := &session{f: f, in: stdin, out: stdout, err: stderr, openTT: openTerminal}

@@ -1,9 +1,12 @@
 package daemon
 
-import "github.com/qmgrd/qmgrd/internal/obs"
+import (
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/version"
+)
 
-// Version is the release number. The Makefile reads it from this line for the packages, and `make VERSION=…` overrides it.
-var Version = "0.4.0"
+// Version is the release number that a queue manager reports.
+var Version = version.Version
 
 func buildInfo(emit func(obs.Sample)) {
 	emit(obs.Sample{Name: "qmgrd_build_info", Help: "Always 1; the label has the version.", Labels: []string{"version"}, Values: []string{Version}, Value: 1})
