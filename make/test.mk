@@ -1,5 +1,5 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race locks no-java $(BIN)/crashtest $(BIN)/mqitest
+.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -74,6 +74,8 @@ $(BIN)/mqitest:
 	$(GO) test -vet=off -c -o $@ ./libmqm/test
 	$(MAKE) --no-print-directory libmqm-headers libmqm-agent MQM_DIR='$@-mqm'
 
+RACE_FLAGS = -race -tags invariants
+
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
 # The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run
 # all 100 cases of each property test. By default the detector maps new shadow memory for each large allocation, which costs
@@ -81,6 +83,10 @@ $(BIN)/mqitest:
 race: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
 race: export RAPID_CHECKS ?= 20
 race: build ## run the Go tests of both tiers with the race detector and the lock checks
-	CGO_ENABLED=1 $(SEEDED) $(GOTEST) -race -tags invariants $(SLOWEST) ./...
+	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) $(SLOWEST) ./...
+
+# Fills the build cache for race, and runs nothing.
+race-compile:
+	CGO_ENABLED=1 $(GO) list -buildvcs=false -test -export $(RACE_FLAGS) ./... >/dev/null
 
 locks: race
