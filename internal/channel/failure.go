@@ -166,3 +166,6 @@ func (e *Engine) guard(fn func() error) (err error) {
 	}()
 	return fn()
 }
+
+// undeliverable reports whether a message, rather than the connection, ended the channel.
+func (f *failure) undeliverable() bool { return f.kind == batchRefused || f.kind == putFailed }

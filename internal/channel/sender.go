@@ -105,7 +105,7 @@ func (s *sender) conclude(err error) error {
 		err = s.readErr
 	}
 	f := classify(err)
-	if f.kind == batchRefused || f.kind == putFailed {
+	if f.undeliverable() {
 		s.agent.singleBatches = max(s.agent.singleBatches, s.batch.taken)
 		s.agent.blocked = !s.batch.urgent || s.batch.taken > 1
 	}

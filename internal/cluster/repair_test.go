@@ -144,6 +144,11 @@ func TestRepositoryMessagesPassARefusedMessage(t *testing.T) {
 	f.WaitLog("AMQ9506", "2085")
 	exchange(t, p, f, "NEW")
 	exchange(t, p, f, "NEWER")
+	testnet.Eventually(t, "the channel to wait for SHORTTMR", func() bool {
+		starts := strings.Count(f.Log(), "AMQ9002I")
+		time.Sleep(time.Second)
+		return strings.Count(f.Log(), "AMQ9002I") == starts
+	})
 }
 
 // The channel has failed before, so that no immediate retry follows the refusal of the batch that holds both.

@@ -173,7 +173,10 @@ func (s *Service) Changed(c channel.Change) {
 	def.health.Store(int32(healthOf(c)))
 	switch c.State {
 	case channel.Running:
-		def.connected.Store(true)
+		// After a refusal, the digest that follows a start would end the next retry wait, and so cause the next start.
+		if !c.Refused {
+			def.connected.Store(true)
+		}
 		s.wake.raise()
 	case channel.Retrying, channel.Stopped:
 		s.sweep.raise()

@@ -251,3 +251,17 @@ func FuzzReceive(f *testing.F) {
 		}
 	})
 }
+
+func TestUpdatePassesAChannelThatRestartsForEachMessage(t *testing.T) {
+	w := newNetwork(t, 2, 1)
+	w.settle()
+	owner, other := w.nodes[0], w.nodes[1]
+	w.step(owner, Connected{other.qmid})
+	owner.queues["NEW"] = "value"
+	w.define(owner)
+	for range 10 {
+		w.step(owner, Connected{other.qmid})
+		w.deliver(1)
+	}
+	w.wantConverged(owner, other)
+}

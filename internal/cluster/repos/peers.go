@@ -15,6 +15,7 @@ type peer struct {
 	holds    map[string]holding // by owner; nil until the peer has sent its stamps
 	full     bool               // it replied as a full repository
 	digest   bool               // a digest is due
+	compared bool               // it has answered a digest in this step
 	current  bool               // it lacked nothing when last checked
 	forced   bool               // a manual sender to use although its partner is known
 	replied  bool               // a manual sender whose partner has replied
@@ -114,6 +115,9 @@ func (m *Machine) peerAddresses() (out []Address) {
 
 // serve sends a peer the next request, if one is due.
 func (m *Machine) serve(p *peer) {
+	// What a digest found missing goes before the next digest. Otherwise a channel that keeps restarting would carry only digests.
+	updateFirst := p.compared && p.digest && len(m.lacking(p)) > 0
+	p.compared = false
 	switch {
 	case m.leaving():
 		// No reply can arrive any more, so the empty set does not wait for one.
@@ -122,7 +126,7 @@ func (m *Machine) serve(p *peer) {
 			m.sendUpdate(p, []*Set{m.own})
 		}
 	case p.pending != nil:
-	case p.digest || p.holds == nil:
+	case p.digest && !updateFirst || p.holds == nil:
 		m.request(p, &Message{Type: Digest, Stamps: m.stamps(), Rival: p.rival}, nil)
 		p.digest, p.rival = false, Stamp{}
 	case !p.current:

@@ -159,7 +159,7 @@ func (m *Machine) completeRequest(p *peer, ack *Message) {
 	r := p.pending
 	p.pending, p.failures = nil, 0
 	if r.sets == nil {
-		p.query = r.query
+		p.query, p.compared = r.query, true
 		m.noteStamps(p, ack)
 	} else if p.holds != nil {
 		for _, s := range r.sets {
