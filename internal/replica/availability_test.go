@@ -271,13 +271,22 @@ func TestDiskThatHangsOutsideTheLogEndsTheActiveRole(t *testing.T) {
 
 func TestDamageFoundInTheBackgroundDoesNotCostTheQuorum(t *testing.T) {
 	t.Parallel()
+	t.Run("copied body", func(t *testing.T) { findDamageInTheBackground(t, true, "/qm/state.db") })
+	t.Run("pinned body", func(t *testing.T) { findDamageInTheBackground(t, false, "/qm/log/0000000000000001.seg") })
+}
+
+func findDamageInTheBackground(t *testing.T, copyBodies bool, file string) {
 	synctest.Test(t, func(t *testing.T) {
-		g := startGroup(t)
+		g := newGroup(t)
+		g.beta.config.Store.CopyBodies = copyBodies
+		g.start()
+		g.awaitQuorum()
+		g.awaitFormat(store.EntryFormat)
 		old := g.commit(newUnit(1, 0, 30_000)).put[0]
 		g.checkpointAll()
 		g.stop()
-		g.beta.damage("/qm/state.db", damage{"change a message in", func(b []byte, _ *rand.Rand) []byte {
-			return bytes.ReplaceAll(b, message{id: old, size: 30_000}.body(), make([]byte, 30_000))
+		g.beta.damage(file, damage{"change a message in", func(b []byte, _ *rand.Rand) []byte {
+			return bytes.ReplaceAll(b, message{id: old, size: 30_000}.body()[:10_000], make([]byte, 10_000))
 		}}, nil)
 		g.alpha.start()
 		g.beta.start()

@@ -97,6 +97,7 @@ func newGroup(t *testing.T) *group {
 		g.all = append(g.all, in)
 	}
 	g.alpha, g.beta, g.gamma = g.all[0], g.all[1], g.all[2]
+	g.gamma.config.Store.CopyBodies = true // as with little disk space
 	t.Cleanup(func() {
 		g.stop()
 		g.net.carrying.Wait()

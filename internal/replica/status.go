@@ -178,6 +178,9 @@ func (n *Node) publish() {
 			n.log.Info().Msg(s.Waiting)
 		}
 	}
+	if log := n.storage.log; log != nil {
+		log.AllowFormat(s.Format)
+	}
 	n.status.Store(s)
 }
 

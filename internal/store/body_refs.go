@@ -17,25 +17,32 @@ import (
 
 // The state file's references to bodies in pinned files (docs/format/state.md). A message has a reference or a first chunk, never both.
 
-const bodyRefLen = 4 + 8 + 4 + 4 // segment | offset, or number of a big file | length | checksum
+const bodyRefLen = 4 + 8 + 4 + 4 // for each piece: segment | offset, or number of a big file | length | checksum
 
-func sealBodyRef(bucket, key []byte, r ref) []byte {
-	v := le.AppendUint64(le.AppendUint32(make([]byte, 0, bodyRefLen), r.seg), r.off)
-	return sealRecord(bucket, key, le.AppendUint32(le.AppendUint32(v, r.n), r.crc))
+func sealBodyRef(bucket, key []byte, body extents) []byte {
+	v := make([]byte, 0, len(body)*bodyRefLen)
+	for _, r := range body {
+		v = le.AppendUint32(le.AppendUint32(le.AppendUint64(le.AppendUint32(v, r.seg), r.off), r.n), r.crc)
+	}
+	return sealRecord(bucket, key, v)
 }
 
-func openBodyRef(file string, bucket, key, rec []byte) (ref, error) {
+func openBodyRef(file string, bucket, key, rec []byte) (body extents, err error) {
 	v, err := openRecord(file, bucket, key, rec)
 	if err != nil {
-		return ref{}, err
+		return nil, err
 	}
-	if len(v) == bodyRefLen && len(key) == 8 {
+	for ; len(v) >= bodyRefLen; v = v[bodyRefLen:] {
 		r := ref{seg: le.Uint32(v), off: le.Uint64(v[4:]), n: le.Uint32(v[12:]), crc: le.Uint32(v[16:])}
-		if r.n > 0 && r.n <= maxValue && r.off < math.MaxInt64/2 {
-			return r, nil
+		if r.n == 0 || r.off >= math.MaxInt64/2 {
+			break
 		}
+		body = append(body, r)
 	}
-	return ref{}, corrupt(file, placeOf(bucket, key), "not a reference to a body")
+	if len(v) > 0 || body == nil || body.size() > maxValue || len(key) != 8 {
+		return nil, corrupt(file, placeOf(bucket, key), "not a reference to a body")
+	}
+	return body, nil
 }
 
 // eachBodyRef skips damaged references: their messages cannot be read, so they pin nothing.
@@ -78,8 +85,8 @@ func (s *state) bodiesIn(id fileID) (bodies []pinnedBody, err error) {
 	err = s.view(func(tx *bolt.Tx) error {
 		for _, q := range slices.Sorted(maps.Keys(f.queues)) {
 			eachBodyRef(tx, q, f.queues[q], func(b pinnedBody) {
-				if b.body.file() == id {
-					bodies, found = append(bodies, b), found+int64(b.body.n)
+				if pieces := piecesIn(id, b); pieces != nil {
+					bodies, found = append(bodies, b), found+pieces.size()
 				}
 			})
 		}
@@ -119,37 +126,41 @@ func (t *stateTx) removeBodyRef(q QID, key []byte) error {
 }
 
 // bodyRef returns the reference of a message whose header gives a body of n bytes. pinned is false if it has none.
-func (s *state) bodyRef(tx *bolt.Tx, q QID, key []byte, n uint32) (r ref, pinned bool, err error) {
+func (s *state) bodyRef(tx *bolt.Tx, q QID, key []byte, n uint32) (r extents, pinned bool, err error) {
 	name := queueBucket(bucketRef, q)
 	var rec []byte
 	if b := tx.Bucket(name); b != nil {
 		rec = b.Get(key)
 	}
 	if rec == nil {
-		return ref{}, false, nil
+		return nil, false, nil
 	}
-	if r, err = openBodyRef(s.path, name, key, rec); err == nil && r.n != n {
-		err = corrupt(s.path, placeOf(name, key), fmt.Sprintf("body has %d bytes, the header says %d", r.n, n))
+	if r, err = openBodyRef(s.path, name, key, rec); err == nil && r.size() != int64(n) {
+		err = corrupt(s.path, placeOf(name, key), fmt.Sprintf("body has %d bytes, the header says %d", r.size(), n))
 	}
 	return r, true, err
 }
 
-// readPinned reads a body through buf, and passes each piece to fn. It verifies the checksum at the end. The file is opened for each
-// body, so a backlog holds no descriptors.
-func (s *state) readPinned(r ref, buf []byte, fn func(offset uint32, chunk []byte) error) error {
-	name := s.names.nameOf(r.file())
+// readPinned reads a body through buf, and passes each chunk to fn. It verifies the checksum at the end.
+func (s *state) readPinned(body extents, buf []byte, fn func(offset uint32, chunk []byte) error) error {
+	return body.readChunks(s.readPinnedPiece, buf, fn)
+}
+
+// readPinnedPiece is an extentReader. It opens the file each time, so a backlog holds no descriptors.
+func (s *state) readPinnedPiece(b []byte, piece ref, skip uint32) (name string, err error) {
+	name = s.names.nameOf(piece.file())
 	f, err := s.fs.OpenFile(name, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return corrupt(name, "file", "missing, though it holds the body of a queued message")
+		return name, corrupt(name, "file", "missing, though it holds the body of a queued message")
 	}
 	if isFull(err) {
-		return full(err)
+		return name, full(err)
 	}
 	if err != nil {
-		return fmt.Errorf("store: %w", err)
+		return name, fmt.Errorf("store: %w", err)
 	}
 	defer f.Close()
-	return readInPieces(pinnedReader{f}, name, r, buf, fn)
+	return name, readErr(name, readFull(pinnedReader{f}, b, piece.at()+int64(skip)))
 }
 
 // pinnedReader reports an unreadable sector as damage, which affects only the message in it.

@@ -70,10 +70,10 @@ func TestReadOfAFreedBodyIsRepeated(t *testing.T) {
 
 func FuzzBodyRef(f *testing.F) {
 	bucket, key := queueBucket(bucketRef, 1), seqKey(1)
-	f.Add(sealBodyRef(bucket, key, ref{seg: 1, off: 72, n: 9, crc: 5})[recordHeader:])
+	f.Add(sealBodyRef(bucket, key, extents{{seg: 1, off: 72, n: 9}, {seg: 2, off: 72, n: 9, crc: 5}})[recordHeader:])
 	f.Fuzz(func(t *testing.T, value []byte) {
 		rec := sealRecord(bucket, key, value)
-		if r, err := openBodyRef("", bucket, key, rec); err == nil && (r.at() < 0 || !bytes.Equal(sealBodyRef(bucket, key, r), rec)) {
+		if r, err := openBodyRef("", bucket, key, rec); err == nil && (r[len(r)-1].at() < 0 || !bytes.Equal(sealBodyRef(bucket, key, r), rec)) {
 			t.Fatalf("%x gives %+v", value, r)
 		}
 	})

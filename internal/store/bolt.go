@@ -135,11 +135,11 @@ func (b *base) prepareDir(format int) error {
 	if err != nil {
 		return err
 	}
-	if have == formatReplicated && b.opt.ReadOnly {
+	if isReplicatedFormat(have) && b.opt.ReadOnly {
 		b.opt.replicated = true
 	}
 	switch {
-	case have == formatReplicated && !b.opt.replicated:
+	case isReplicatedFormat(have) && !b.opt.replicated:
 		return fmt.Errorf("%w: %s", ErrReplicated, dir)
 	case b.opt.ReadOnly && (have == 0 || !there):
 		return fmt.Errorf("store: there is no store in %s", dir)

@@ -107,7 +107,7 @@ func (c *checker) run() error {
 		return err
 	}
 	if n >= formatLog {
-		c.replicated = n == formatReplicated
+		c.replicated = isReplicatedFormat(n)
 		if err := c.checkLog(); err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -22,10 +21,10 @@ func (s *logStore) ampleSpace() bool {
 	return err == nil && free > 3*uint64(s.opt.LogSegments)*uint64(s.opt.SegmentSize) && !s.refusing.Load()
 }
 
-// worthPinning reports whether a generation has a backlog of long bodies. A replicated store pins nothing, because another instance
-// is rebuilt from its state file alone.
+// worthPinning reports whether a generation has a backlog of long bodies. A replicated store pins nothing until all instances can
+// receive a snapshot with references.
 func (s *logStore) worthPinning(g *generation) bool {
-	if s.rep != nil || s.opt.CopyBodies {
+	if s.opt.CopyBodies || s.rep != nil && s.rep.format.Load() < formatStaged {
 		return false
 	}
 	var bytes int64
@@ -50,9 +49,13 @@ func (f *freezer) pinnedMessage(q QID, s Seq, e entry) error {
 	if err != nil {
 		return err
 	}
+	body, err := f.s.files.extentsOf(e.body)
+	if err != nil {
+		return err
+	}
 	head = sealRecord(queueBucket(bucketHead, q), seqKey(s), le.AppendUint32(nil, e.body.n), head)
-	return f.addStep(len(head)+bodyRefLen, step{takes: true, do: func(tx *stateTx) error {
-		return tx.putPinned(pinnedBody{q, s, e.body}, head)
+	return f.addStep(len(head)+len(body)*bodyRefLen, step{takes: true, do: func(tx *stateTx) error {
+		return tx.putPinned(pinnedBody{q, s, body}, head)
 	}})
 }
 
@@ -66,8 +69,9 @@ func (s *logStore) beforeLog(id fileID) bool {
 	return id.seg < s.ck.last.seg
 }
 
+// pinnedBeforeLog omits the segments that a replicated store retains for other instances.
 func (s *logStore) pinnedBeforeLog() []fileID {
-	return slices.DeleteFunc(s.state.pins.ids(), func(id fileID) bool { return !s.beforeLog(id) })
+	return slices.DeleteFunc(s.state.pins.ids(), func(id fileID) bool { return !s.beforeLog(id) || s.files.isOpen(id.seg) })
 }
 
 // After this much work, releasePinned lets a checkpoint or a backup have its turn.
@@ -87,6 +91,8 @@ func (s *logStore) releasePinned() {
 	for _, id := range s.pinnedBeforeLog() {
 		var err error
 		switch f := s.state.pins.file(id); {
+		case s.rep != nil && s.rep.interrupted():
+			return
 		case f.bytes == 0:
 			if removed++; removed > maxRemovalsInAHurry && s.hurry() || pace.yields() && s.clk.Now().Sub(began) > maxPacedRemoval {
 				s.ck.ask()
@@ -114,6 +120,9 @@ func (s *logStore) removePinned(id fileID, pace *pacer) error {
 	return removeIfPresent(s.opt.FS, s.files.nameOf(id))
 }
 
+func pageStart(offset int64) int64 { return offset &^ (filePage - 1) }
+func pageEnd(offset int64) int64   { return pageStart(offset + filePage - 1) }
+
 func (s *logStore) deallocateUnused(id fileID) error {
 	bodies, err := s.state.bodiesIn(id)
 	if err != nil {
@@ -124,16 +133,15 @@ func (s *logStore) deallocateUnused(id fileID) error {
 		return err
 	}
 	defer seg.f.Close()
-	slices.SortFunc(bodies, func(a, b pinnedBody) int { return cmp.Compare(a.body.off, b.body.off) })
 	used := int64(segHeaderLen)
-	for _, b := range append(bodies, pinnedBody{body: ref{off: uint64(seg.size)}}) {
+	for _, piece := range append(piecesIn(id, bodies...), ref{off: uint64(seg.size)}) {
 		// Whole pages only: zeroing part of one would rewrite the body beside it.
-		if from, to := (used+filePage-1)&^(filePage-1), b.body.at()&^(filePage-1); from < to {
+		if from, to := pageEnd(used), pageStart(piece.at()); from < to {
 			if err := vfs.Deallocate(seg.f, from, to-from); err != nil {
 				return err
 			}
 		}
-		used = max(used, b.body.at()+int64(b.body.n))
+		used = max(used, piece.at()+int64(piece.n))
 	}
 	return seg.f.Sync() // a journaling file system reuses the blocks only afterwards
 }
@@ -152,16 +160,18 @@ func (s *logStore) unpinSparse() error {
 			s.ck.ask()
 			continue
 		}
-		// The space that puts were promised, and that gets need, is not for this.
-		if free, err := s.opt.FS.Free(s.opt.Dir); err != nil || s.closed.Load() ||
-			free < 2*(s.written.Load()-s.ck.base.Load()+uint64(s.opt.SegmentSize+f.bytes))+s.floor() {
-			return nil
+		bodies, err := s.state.bodiesIn(id)
+		if err == nil {
+			if s.closed.Load() || !s.hasSpaceToCopy(bodies) {
+				return nil
+			}
+			err = s.unpin(bodies)
 		}
-		switch err := s.unpin(id); {
+		switch {
 		case errors.Is(err, ErrCorrupt), errors.Is(err, errPinnedUnreadable):
 			f.damaged = true
 			s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
-		case isFull(err):
+		case isFull(err), errors.Is(err, errInterrupted):
 			return nil
 		case err != nil:
 			return err
@@ -172,10 +182,23 @@ func (s *logStore) unpinSparse() error {
 	return nil
 }
 
+// hasSpaceToCopy leaves the space that puts were promised, and that gets need.
+func (s *logStore) hasSpaceToCopy(bodies []pinnedBody) bool {
+	size := s.opt.SegmentSize
+	for _, b := range bodies {
+		size += b.body.size()
+	}
+	free, err := s.opt.FS.Free(s.opt.Dir)
+	return err == nil && free >= 2*(s.written.Load()-s.ck.base.Load()+uint64(size))+s.floor()
+}
+
 // unpinAll makes the state file hold every body.
 func (s *logStore) unpinAll() error {
 	for _, id := range s.state.pins.ids() {
-		err := s.unpin(id)
+		bodies, err := s.state.bodiesIn(id)
+		if err == nil {
+			err = s.unpin(bodies)
+		}
 		if err == nil && s.beforeLog(id) && s.state.pins.file(id).bytes == 0 {
 			err = s.removePinned(id, nil)
 		}
@@ -188,12 +211,8 @@ func (s *logStore) unpinAll() error {
 
 var errPinnedUnreadable = errors.New("a message body cannot be read")
 
-// unpin copies the bodies in a file to the state file. Each reference stays until its body is complete.
-func (s *logStore) unpin(id fileID) error {
-	bodies, err := s.state.bodiesIn(id)
-	if err != nil {
-		return err
-	}
+// unpin copies bodies to the state file. Each reference stays until its body is complete.
+func (s *logStore) unpin(bodies []pinnedBody) error {
 	f, buf := s.newFreezer(nil), make([]byte, chunkSize)
 	f.measure()
 	for _, b := range bodies {

@@ -2,15 +2,11 @@ package store
 
 import (
 	"errors"
-	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"os"
 	"slices"
 
 	bolt "go.etcd.io/bbolt"
-
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // bbolt rewrites a whole leaf of up to five values in memory, so a long body is stored in chunks. The first chunk has
@@ -76,7 +72,10 @@ func (w *chunkWriter) add(offset uint32, chunk []byte) error {
 }
 
 func (b *base) requireFormat(n int) error {
-	if b.opt.replicated || b.format >= n { // the replicated format includes chunks
+	if b.opt.replicated && n == formatPinned {
+		n = formatReplicatedPinned
+	}
+	if b.format >= n {
 		return nil
 	}
 	have, err := readFormat(b.opt.FS, b.opt.Dir)
@@ -91,9 +90,18 @@ func (b *base) requireFormat(n int) error {
 
 // readChunks passes a long value to fn in pieces and verifies its checksum at the end.
 func (l *files) readChunks(r ref, fn func(offset uint32, chunk []byte) error) error {
-	if r.seg != segBig || r.hasExtents() {
-		return l.readLogChunks(r, fn)
+	buf := make([]byte, chunkSize)
+	if r.seg == segBig && !r.hasExtents() {
+		return l.readBigChunks(r, buf, fn)
 	}
+	pieces, err := l.extentsOf(r)
+	if err != nil {
+		return err
+	}
+	return pieces.readChunks(l.readExtent, buf, fn)
+}
+
+func (l *files) readBigChunks(r ref, buf []byte, fn func(offset uint32, chunk []byte) error) error {
 	name := l.bigName(r.off)
 	file, err := l.fs.OpenFile(name, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -103,51 +111,9 @@ func (l *files) readChunks(r ref, fn func(offset uint32, chunk []byte) error) er
 		return err
 	}
 	defer file.Close()
-	return readInPieces(file, name, r, make([]byte, chunkSize), fn)
-}
-
-// readInPieces is readChunks for an open file, with pieces of the length of buf.
-func readInPieces(file vfs.File, name string, r ref, buf []byte, fn func(offset uint32, chunk []byte) error) error {
-	piece, sum := uint32(len(buf)), uint32(0)
-	for offset := uint32(0); offset < r.n; offset += piece {
-		chunk := buf[:min(piece, r.n-offset)]
-		if err := readFull(file, chunk, r.at()+int64(offset)); err != nil {
-			return readErr(name, err)
-		}
-		sum = crc32.Update(sum, castagnoli, chunk)
-		if err := fn(offset, chunk); err != nil {
-			return err
-		}
-	}
-	if sum != r.crc {
-		return corrupt(name, fmt.Sprintf("offset %d", r.at()), "checksum of a stored value does not match")
-	}
-	return nil
-}
-
-// readLogChunks is readChunks for a value in one frame or in a list of extents.
-func (l *files) readLogChunks(r ref, fn func(offset uint32, chunk []byte) error) (err error) {
-	var name string
-	buf, sum := make([]byte, chunkSize), uint32(0)
-	for offset := uint32(0); offset < r.n; offset += chunkSize {
-		chunk := buf[:min(chunkSize, r.n-offset)]
-		if r.hasExtents() {
-			name, err = l.readExtents(chunk, r, offset)
-		} else {
-			name, err = l.readInto(chunk, ref{seg: r.seg, off: r.off + uint64(offset)})
-		}
-		if err != nil {
-			return err
-		}
-		sum = crc32.Update(sum, castagnoli, chunk)
-		if err := fn(offset, chunk); err != nil {
-			return err
-		}
-	}
-	if sum != r.crc {
-		return corrupt(name, fmt.Sprintf("offset %d", r.at()), "checksum of a stored value does not match")
-	}
-	return nil
+	return extents{r}.readChunks(func(b []byte, _ ref, skip uint32) (string, error) {
+		return name, readErr(name, readFull(file, b, int64(skip)))
+	}, buf, fn)
 }
 
 func (t *stateTx) putRecord(bucket, key, rec []byte) error {

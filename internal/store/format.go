@@ -23,8 +23,12 @@ const (
 
 	formatPinned = 5 // as 3, and state.db may refer to bodies in log/ and big/; a replicated store never has it
 
-	formatNewest = formatPinned
+	formatReplicatedPinned = 6 // as 4, and state.db may refer to bodies in log/
+
+	formatNewest = formatReplicatedPinned
 )
+
+func isReplicatedFormat(n int) bool { return n == formatReplicated || n == formatReplicatedPinned }
 
 const formatWord = "qmgrd-store"
 

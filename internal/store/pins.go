@@ -37,7 +37,20 @@ func (l *files) nameOf(id fileID) string {
 type pinnedBody struct {
 	q    QID
 	s    Seq
-	body ref
+	body extents
+}
+
+// piecesIn returns the pieces of some bodies that are in one file, ordered by offset.
+func piecesIn(id fileID, bodies ...pinnedBody) (pieces extents) {
+	for _, b := range bodies {
+		for _, piece := range b.body {
+			if piece.file() == id {
+				pieces = append(pieces, piece)
+			}
+		}
+	}
+	slices.SortFunc(pieces, func(a, b ref) int { return cmp.Compare(a.off, b.off) })
+	return pieces
 }
 
 // pinChange is a reference that a transaction added or removed.
@@ -69,26 +82,32 @@ func (p *pins) apply(changes ...pinChange) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range changes {
-		f := p.files[c.body.file()]
-		if f == nil {
-			if p.files == nil {
-				p.files = map[fileID]*pinnedFile{}
-			}
-			f = &pinnedFile{queues: map[QID]seqRange{}}
-			p.files[c.body.file()] = f
+		for _, piece := range c.body {
+			p.countLocked(c, piece)
 		}
-		if f.recent, f.holes = true, false; !c.added {
-			f.bytes -= int64(c.body.n)
-			p.removals.Add(1)
-			continue
-		}
-		r, known := f.queues[c.q]
-		if !known {
-			r.first = c.s
-		}
-		f.bytes += int64(c.body.n)
-		f.queues[c.q] = seqRange{min(r.first, c.s), max(r.last, c.s)}
 	}
+}
+
+func (p *pins) countLocked(c pinChange, piece ref) {
+	f := p.files[piece.file()]
+	if f == nil {
+		if p.files == nil {
+			p.files = map[fileID]*pinnedFile{}
+		}
+		f = &pinnedFile{queues: map[QID]seqRange{}}
+		p.files[piece.file()] = f
+	}
+	if f.recent, f.holes = true, false; !c.added {
+		f.bytes -= int64(piece.n)
+		p.removals.Add(1)
+		return
+	}
+	r, known := f.queues[c.q]
+	if !known {
+		r.first = c.s
+	}
+	f.bytes += int64(piece.n)
+	f.queues[c.q] = seqRange{min(r.first, c.s), max(r.last, c.s)}
 }
 
 // holds reports whether a file is pinned, or is waiting for releasePinned to delete it.

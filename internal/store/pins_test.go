@@ -272,7 +272,7 @@ func TestSnapshotHasThePinnedFiles(t *testing.T) {
 }
 
 // Instances of earlier releases must be able to read the state file.
-func TestReplicatedStoreHasNoReferences(t *testing.T) {
+func TestNewlyReplicatedStoreHasNoReferences(t *testing.T) {
 	o := pinningOptions(vfs.OS(), scratch(t))
 	noError(t, pinnedBacklog(t, o).Close(store.Preempt, nil), store.Replicate(o, store.Applied{Index: 1, Term: 1}), intact(o))
 	if format, _ := os.ReadFile(filepath.Join(o.Dir, "meta", "format")); string(format) != "qmgrd-store 4\n" || len(bodyFiles(o.Dir)) != 1 {

@@ -21,8 +21,6 @@ type Leader struct {
 	Propose func(data []byte)
 	// Room returns the largest Room that another voting instance has reported.
 	Room func() uint64
-	// Format returns the newest entry format that may be written.
-	Format func() uint16
 }
 
 // activeStore is the Store of the active instance.

@@ -16,7 +16,7 @@ const EntryFormat = formatStaged
 // An entry has the oldest format that can express it.
 const (
 	formatPlain  = 1
-	formatStaged = 2
+	formatStaged = 2 // a group with this format may also pin files
 )
 
 const (
@@ -240,17 +240,14 @@ func (d *batchDecoder) value(rec []byte, seg uint32, off uint64) (int, error) {
 		d.pieces = append(d.pieces, r)
 		return size, nil
 	}
-	if d.pieces != nil {
-		pieces, total := append(d.pieces, r), uint64(0)
-		for _, p := range pieces {
-			total += uint64(p.n)
-		}
+	if r.crc = le.Uint32(rec[1:]); d.pieces != nil {
+		pieces := extents(append(d.pieces, r))
+		total := pieces.size()
 		if total > maxValue {
 			return 0, fmt.Errorf("a value has %d bytes", total)
 		}
-		r, d.pieces = ref{seg: segBig, off: d.join(pieces), n: uint32(total)}, nil
+		r, d.pieces = ref{seg: segBig, off: d.join(pieces), n: uint32(total), crc: r.crc}, nil
 	}
-	r.crc = le.Uint32(rec[1:])
 	d.values = append(d.values, r)
 	return size, nil
 }

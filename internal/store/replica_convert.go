@@ -29,7 +29,7 @@ func KindOf(fsys vfs.FS, dir string) (Kind, error) {
 	switch n, err := checkFormat(fsys, dir, formatNewest); {
 	case err != nil:
 		return NoStore, err
-	case n == formatReplicated:
+	case isReplicatedFormat(n):
 		return Replicated, nil
 	case n > 0:
 		return Ordinary, nil
@@ -46,7 +46,7 @@ func Replicate(o Options, a Applied) error {
 	if kind, err := KindOf(o.FS, o.Dir); err != nil || kind == Replicated {
 		return err
 	}
-	o.CopyBodies = true
+	o.CopyBodies = true // the other instances may not read references
 	s, err := openLog(o)
 	if err != nil {
 		return err
@@ -100,8 +100,13 @@ func Unreplicate(o Options) error {
 	if err := finishInstall(o.FS, o.Dir); err != nil {
 		return err
 	}
-	if n, err := readFormat(o.FS, o.Dir); err != nil || n != formatReplicated {
+	have, err := readFormat(o.FS, o.Dir)
+	if err != nil || !isReplicatedFormat(have) {
 		return err
+	}
+	ordinary := formatChunks
+	if have == formatReplicatedPinned {
+		ordinary = formatPinned
 	}
 	o.replicated = true
 	s, err := openLog(o)
@@ -116,7 +121,7 @@ func Unreplicate(o Options) error {
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
 	}
-	if err := writeFormat(o.FS, o.Dir, formatChunks); err != nil {
+	if err := writeFormat(o.FS, o.Dir, ordinary); err != nil {
 		return fmt.Errorf("store: write %s: %w", formatPath(o.Dir), err)
 	}
 	o.replicated = false

@@ -28,24 +28,29 @@ func (l *files) dropExtents(seg uint32) {
 	maps.DeleteFunc(l.extents, func(_ uint64, pieces []ref) bool { return pieces[0].seg < seg })
 }
 
-// readExtents fills b from the value r, starting at offset. It returns the name of the last file that it read.
-func (l *files) readExtents(b []byte, r ref, offset uint32) (name string, err error) {
+// extentsOf returns the pieces of any value.
+func (l *files) extentsOf(r ref) (extents, error) {
+	if !r.hasExtents() {
+		return extents{r}, nil
+	}
 	l.mu.RLock()
-	pieces := l.extents[r.off]
-	l.mu.RUnlock()
-	if pieces == nil {
-		return l.dir, errMoved
+	defer l.mu.RUnlock()
+	if pieces := l.extents[r.off]; pieces != nil {
+		return pieces, nil
 	}
-	for _, p := range pieces {
-		if offset >= p.n {
-			offset -= p.n
-			continue
-		}
-		n := min(len(b), int(p.n-offset))
-		if name, err = l.readInto(b[:n], ref{seg: p.seg, off: p.off + uint64(offset)}); err != nil || n == len(b) {
-			break
-		}
-		b, offset = b[n:], 0
+	return nil, errMoved
+}
+
+// readExtents fills b from the start of the value r. It returns the name of the last file that it read.
+func (l *files) readExtents(b []byte, r ref) (name string, err error) {
+	pieces, err := l.extentsOf(r)
+	if err != nil {
+		return l.dir, err
 	}
-	return name, err
+	return pieces.readAt(l.readExtent, b, 0)
+}
+
+// readExtent is the extentReader for the segments of the log.
+func (l *files) readExtent(b []byte, piece ref, skip uint32) (name string, err error) {
+	return l.readInto(b, ref{seg: piece.seg, off: piece.off + uint64(skip)})
 }

@@ -33,6 +33,7 @@ type ReplicaLog struct {
 	active   atomic.Pointer[activeStore]
 
 	needed  atomic.Uint64 // see Retain
+	format  atomic.Uint32 // see AllowFormat
 	exports atomic.Int32
 	closed  atomic.Bool
 }
@@ -40,6 +41,9 @@ type ReplicaLog struct {
 func newReplicaLog(s *logStore) *ReplicaLog {
 	return &ReplicaLog{s: s, interrupt: make(chan struct{}), batches: newOpenBatches(s.files.addExtents)}
 }
+
+// AllowFormat sets the newest replication format that may be written, because all instances read it.
+func (r *ReplicaLog) AllowFormat(format uint16) { r.format.Store(uint32(format)) }
 
 // Bounds returns the index before the first entry in the log, and the index of the last.
 func (r *ReplicaLog) Bounds() (prev, last uint64) {

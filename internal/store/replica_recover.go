@@ -63,7 +63,7 @@ func OpenReplica(o Options) (*ReplicaLog, error) {
 	switch n, err := readFormat(o.FS, o.Dir); {
 	case err != nil:
 		return nil, err
-	case n != formatReplicated:
+	case !isReplicatedFormat(n):
 		return nil, corrupt(formatPath(o.Dir), "file", "missing, or not that of a replicated store")
 	}
 	if err := makeLogDirs(o.FS, o.Dir); err != nil {

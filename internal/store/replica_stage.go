@@ -17,7 +17,7 @@ func (a *activeStore) Admit(t *Tx, more int) {
 
 // stage does nothing if the unit is small or is going to be refused. After an error the unit fails when it is committed.
 func (a *activeStore) stage(t *Tx) {
-	if t.bytes < a.minStaged() || t.stage != nil || addsNothing(t) || a.leader.Format() < formatStaged || t.validate() != nil {
+	if t.bytes < a.minStaged() || t.stage != nil || addsNothing(t) || a.rep.format.Load() < formatStaged || t.validate() != nil {
 		return
 	}
 	select {

@@ -10,7 +10,7 @@ import (
 
 func newStagingLog(t *testing.T) (*handLog, Store) {
 	h := newHandLog(t, crashfs.New(t.TempDir()))
-	h.format = formatStaged
+	h.allow(formatStaged)
 	return h, h.activate()
 }
 
@@ -92,7 +92,7 @@ func TestStagedUnitOfWorkHasNoEffectUntilItIsSubmitted(t *testing.T) {
 
 func TestNothingIsStagedUntilAllInstancesReadIt(t *testing.T) {
 	h, st := newStagingLog(t)
-	h.format = formatPlain
+	h.allow(formatPlain)
 	h.proposed = func(data []byte) {
 		if data[0] != formatPlain || data[1]&flagStaged != 0 {
 			t.Errorf("an entry has format %d and flags %d", data[0], data[1])

@@ -56,7 +56,13 @@ func (h *handLog) reopen() {
 	log, err := OpenReplica(h.opt)
 	h.ok(err)
 	h.ReplicaLog = log
+	log.AllowFormat(h.format)
 	<-log.retained.indexed
+}
+
+func (h *handLog) allow(format uint16) {
+	h.format = format
+	h.AllowFormat(format)
 }
 
 // add appends an entry without applying it.
@@ -88,7 +94,7 @@ func (h *handLog) activate() Store {
 	h.term++
 	h.add(nil)
 	h.ok(h.applyAll())
-	st := h.Activate(Leader{Term: h.term, Room: func() uint64 { return 1 << 40 }, Format: func() uint16 { return h.format }, Propose: func(data []byte) {
+	st := h.Activate(Leader{Term: h.term, Room: func() uint64 { return 1 << 40 }, Propose: func(data []byte) {
 		h.add(data)
 		h.ok(h.applyAll())
 		if h.proposed != nil {
@@ -445,15 +451,21 @@ func TestReplicaDoesNotExportAnEarlierCommit(t *testing.T) {
 // After a power cut at any step, the store is the old one or the snapshot.
 func TestReplicaCrashWhileInstalling(t *testing.T) {
 	testtier.Long(t)
+	t.Run("copied bodies", func(t *testing.T) { crashWhileInstalling(t, formatPlain, 5000) })
+	t.Run("pinned bodies", func(t *testing.T) { crashWhileInstalling(t, EntryFormat, 40_000) })
+}
+
+func crashWhileInstalling(t *testing.T, format uint16, size int) {
 	sender := newHandLog(t, crashfs.New(t.TempDir()))
-	sender.commit(putOf(5000, 7, 8))
+	sender.allow(format)
+	sender.commit(putOf(size, 7, 8))
 	file := sender.export()
 	old := crashfs.New(t.TempDir())
 	h := newHandLog(t, old)
 	h.commit(putOf(40_000, 1, 2))
 	h.ok(h.Close())
 	for at, finished := 1, false; !finished; at++ {
-		for seed, keep := range []crashfs.Keep{crashfs.None, crashfs.Random} {
+		for seed, keep := range []crashfs.Keep{crashfs.None, crashfs.Random, crashfs.All} {
 			disk, err := old.Crash(crashfs.All, 0, t.TempDir())
 			h.ok(err)
 			disk.CrashAt(at)
@@ -465,6 +477,7 @@ func TestReplicaCrashWhileInstalling(t *testing.T) {
 			}
 			h.opt.FS, err = disk.Crash(keep, uint64(at+seed), t.TempDir())
 			h.ok(err)
+			h.ok(DiscardReceived(h.opt.FS, "/qm")) // as a start does
 			h.reopen()
 			h.ok(h.applyAll())
 			if got := readSeqs(t, h.s); !slices.Equal(got, []Seq{7, 8}) && (finished || !slices.Equal(got, []Seq{1, 2})) {

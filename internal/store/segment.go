@@ -41,6 +41,7 @@ type segment struct {
 type files struct {
 	fs       vfs.FS
 	dir, big string
+	suffix   string // of segments
 
 	mu   invariants.RankedRW[invariants.Leaf]
 	segs map[uint32]*segment
@@ -50,11 +51,11 @@ type files struct {
 }
 
 func newFiles(fsys vfs.FS, dir string) *files {
-	return &files{fs: fsys, dir: filepath.Join(dir, "log"), big: filepath.Join(dir, "big"), segs: map[uint32]*segment{}}
+	return &files{fs: fsys, dir: filepath.Join(dir, "log"), big: filepath.Join(dir, "big"), suffix: segSuffix, segs: map[uint32]*segment{}}
 }
 
 func (l *files) segName(no uint32) string {
-	return filepath.Join(l.dir, fmt.Sprintf("%016x%s", no, segSuffix))
+	return filepath.Join(l.dir, fmt.Sprintf("%016x%s", no, l.suffix))
 }
 func (l *files) bigName(id uint64) string { return filepath.Join(l.big, fmt.Sprintf("%016x", id)) }
 
@@ -129,6 +130,13 @@ func (l *files) forget(s *segment) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.segs, s.no)
+}
+
+// isOpen reports whether a segment is still part of the log.
+func (l *files) isOpen(no uint32) bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.segs[no] != nil
 }
 
 // below lists the segments before no, the largest first.
@@ -299,7 +307,7 @@ func (r ref) at() int64 {
 func (l *files) readInto(b []byte, r ref) (name string, err error) {
 	if r.seg == segBig {
 		if r.hasExtents() {
-			return l.readExtents(b, r, 0)
+			return l.readExtents(b, r)
 		}
 		name = l.bigName(r.off)
 		f, err := l.fs.OpenFile(name, os.O_RDONLY, 0)
