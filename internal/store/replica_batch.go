@@ -38,7 +38,7 @@ const (
 
 // batchEncoder turns units of work into entries. After an error it does nothing more.
 type batchEncoder struct {
-	limit int // of an entry; a long key may exceed it
+	limit int // of a piece, and roughly of an entry; a long key may exceed it
 	flags byte
 	emit  func(data []byte) error
 
@@ -60,7 +60,9 @@ func (e *batchEncoder) flush() {
 
 // reserve starts a new entry unless n more bytes fit in the current one.
 func (e *batchEncoder) reserve(n int) {
-	if len(e.data)+n > e.limit {
+	// The short records around a full piece share its entry. In entries of their own, they would often cost a sync each.
+	capacity := e.limit + e.limit/16
+	if len(e.data)+n > capacity {
 		e.flush()
 	}
 	if e.data == nil {
@@ -68,7 +70,7 @@ func (e *batchEncoder) reserve(n int) {
 		if e.flags&flagStaged != 0 {
 			format = formatStaged
 		}
-		e.data = append(make([]byte, 0, entryDataHeader+max(n, min(e.pending+1, e.limit))), format, e.flags)
+		e.data = append(make([]byte, 0, entryDataHeader+max(n, min(e.pending+1, capacity))), format, e.flags)
 	}
 }
 

@@ -346,6 +346,14 @@ func TestReplicaLongValuesAndSharedBodies(t *testing.T) {
 	}
 }
 
+func TestReplicaHeaderAndIntentShareTheEntriesOfALongBody(t *testing.T) {
+	for size, want := range map[int]int{maxEntryData: 1, 1_700_000: 2, 4 * maxEntryData: 4} {
+		if got := len(entriesOf(putOf(size, 1), maxEntryData)); got != want {
+			t.Errorf("%d bytes take %d entries, want %d", size, got, want)
+		}
+	}
+}
+
 func TestReplicaRetainsSegmentsAcrossARestart(t *testing.T) {
 	h := newHandLog(t, crashfs.New(t.TempDir()))
 	for s := range Seq(60) {
