@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"text/tabwriter"
 	"time"
 )
@@ -153,6 +154,9 @@ func runPeers(names, work []string, base string, d time.Duration, reps, big, siz
 			errs = errors.Join(errs, b.round(work))
 			b.p.Stop(true)
 			os.RemoveAll(dir)
+			// A disk can stall for seconds afterwards while it discards the blocks. That must not count against the next server.
+			syscall.Sync()
+			time.Sleep(min(2*d, 6*time.Second))
 		}
 	}
 	return out.order, errs
