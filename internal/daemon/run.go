@@ -228,7 +228,13 @@ func (d *daemon) start(ctx context.Context) error {
 		so.FS = d.opt.FS
 	}
 	so.Clock, so.AcceptLoss = d.clk, d.opt.AcceptLoss
-	so.Notice = func(text string) { d.log.Warn().Str(obs.FieldAMQ, "AMQ7048W").Msg(text) }
+	so.Notice = func(text string) {
+		log := d.log
+		if d.opt.AcceptLoss { // these warnings are the only record of what is discarded
+			log = new(log.Level(zerolog.WarnLevel))
+		}
+		log.Warn().Str(obs.FieldAMQ, "AMQ7048W").Msg(text)
+	}
 	if d.store, err = d.openStore(ctx, so); errors.Is(err, errReplicaEnded) {
 		return err
 	} else if err != nil {
