@@ -231,3 +231,19 @@ func TestDamagedInstanceDoesNotCountAsEmpty(t *testing.T) {
 		}
 	})
 }
+
+func TestDeletedPinnedSegmentIsNoticedWithoutARead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := startGroup(t)
+		g.awaitFormat(store.EntryFormat)
+		want := g.put(200_000, 200_000)
+		g.checkpointAll()
+		in := g.others(g.awaitQuorum().in)[0]
+		must(t, in.disk.Remove("/qm/log/0000000000000002.seg"))
+		want = append(want, g.put(100_000)...) // causes a checkpoint
+		g.awaitLog("AMQ3206E")
+		g.requireQueued(want)
+		g.requireEqualStores()
+	})
+}

@@ -110,18 +110,21 @@ func (n *Node) measureRoom(ctx context.Context, log *store.ReplicaLog) {
 
 // scrub finds damage while the other instances can still repair it. The rebuild waits for both, because it would cost the quorum.
 func (n *Node) scrub(ctx context.Context, log *store.ReplicaLog) {
-	for {
-		if damage := log.Scrub(ctx); damage != nil {
-			n.log.Error().Err(damage).Msg("the store is damaged; it will be rebuilt as soon as both other instances are in sync")
-			for n.sleep(ctx, n.cfg.tick()) && !n.othersInSync() {
-			}
-			log.Fail(damage)
+	damage := log.Scrub(ctx)
+	for damage == nil {
+		n.scrubbing.Store(false)
+		select {
+		case <-ctx.Done():
 			return
-		}
-		if n.scrubbing.Store(false); !n.sleep(ctx, store.ScrubEvery) {
-			return
+		case damage = <-log.Damaged():
+		case <-n.clk.After(store.ScrubEvery):
+			damage = log.Scrub(ctx)
 		}
 	}
+	n.log.Error().Err(damage).Msg("the store is damaged; it will be rebuilt as soon as both other instances are in sync")
+	for n.sleep(ctx, n.cfg.tick()) && !n.othersInSync() {
+	}
+	log.Fail(damage)
 }
 
 // closeLog closes the store, if it is open.

@@ -13,7 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// A snapshot is the leader's state file as a complete checkpoint left it.
+// A snapshot is the leader's state file as a complete checkpoint left it, with the bodies that it refers to.
 
 // sendSnapshot starts a transfer, unless one is in progress, and reports its result to Raft.
 func (n *Node) sendSnapshot(name string, m *pb.Message) {

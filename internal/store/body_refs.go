@@ -151,7 +151,7 @@ func (s *state) readPinnedPiece(b []byte, piece ref, skip uint32) (name string, 
 	name = s.names.nameOf(piece.file())
 	f, err := s.fs.OpenFile(name, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return name, corrupt(name, "file", "missing, though it holds the body of a queued message")
+		return name, pinnedFileMissing(name)
 	}
 	if isFull(err) {
 		return name, full(err)
@@ -161,6 +161,10 @@ func (s *state) readPinnedPiece(b []byte, piece ref, skip uint32) (name string, 
 	}
 	defer f.Close()
 	return name, readErr(name, readFull(pinnedReader{f}, b, piece.at()+int64(skip)))
+}
+
+func pinnedFileMissing(name string) error {
+	return corrupt(name, "file", "missing, though it holds the body of a queued message")
 }
 
 // pinnedReader reports an unreadable sector as damage, which affects only the message in it.

@@ -181,6 +181,7 @@ func (s *logStore) checkpoint() (leftover bool, err error) {
 	defer s.ck.run.Unlock()
 	if s.rep != nil {
 		s.rep.releaseSegments()
+		s.rep.checkPinnedFiles()
 	}
 	leftover, err = s.freezeOrJoin()
 	if p := s.failure(); p != nil {

@@ -169,7 +169,9 @@ func (s *logStore) unpinSparse() error {
 		}
 		switch {
 		case errors.Is(err, ErrCorrupt), errors.Is(err, errPinnedUnreadable):
-			f.damaged = true
+			if f.damaged = true; s.rep != nil && IsDamage(err) {
+				s.rep.noteDamage(err)
+			}
 			s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
 		case isFull(err), errors.Is(err, errInterrupted):
 			return nil

@@ -124,6 +124,15 @@ func (p *pins) file(id fileID) *pinnedFile {
 	return p.files[id]
 }
 
+func (p *pins) bytes() (total int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, f := range p.files {
+		total += f.bytes
+	}
+	return total
+}
+
 func (p *pins) forget(id fileID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

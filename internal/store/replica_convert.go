@@ -97,7 +97,7 @@ func (s *logStore) startReplicatedLog(a Applied) error {
 // to an ordinary store.
 func Unreplicate(o Options) error {
 	o.setDefaults()
-	if err := finishInstall(o.FS, o.Dir); err != nil {
+	if err := errors.Join(finishInstall(o.FS, o.Dir), DiscardReceived(o.FS, o.Dir)); err != nil {
 		return err
 	}
 	have, err := readFormat(o.FS, o.Dir)

@@ -68,14 +68,8 @@ func replaceLog(fsys vfs.FS, dir string) (format int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	removeOld := func(name string) error {
-		if strings.HasSuffix(name, incomingSuffix) {
-			return nil
-		}
-		return fsys.Remove(name)
-	}
 	if !renaming {
-		if err := emptyDir(fsys, log.dir, removeOld); err != nil || len(segments) == 0 {
+		if err := emptyDir(fsys, log.dir, fsys.Remove); err != nil || len(segments) == 0 {
 			return formatReplicated, err
 		}
 		if err := writeFileAtomic(fsys, marker, nil); err != nil {
@@ -90,14 +84,14 @@ func replaceLog(fsys vfs.FS, dir string) (format int, err error) {
 	return formatReplicatedPinned, fsys.SyncDir(log.dir)
 }
 
-// emptyDir passes each file in dir to remove, and syncs dir. A missing directory is empty.
+// emptyDir passes each file in dir to remove, except those of Receive, and syncs dir. A missing directory is empty.
 func emptyDir(fsys vfs.FS, dir string, remove func(name string) error) error {
 	names, err := fsys.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, name := range names {
-		if err == nil {
+		if err == nil && !strings.HasSuffix(name, incomingSuffix) {
 			err = remove(filepath.Join(dir, name))
 		}
 	}

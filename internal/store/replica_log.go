@@ -36,10 +36,11 @@ type ReplicaLog struct {
 	format  atomic.Uint32 // see AllowFormat
 	exports atomic.Int32
 	closed  atomic.Bool
+	damaged chan error // see Damaged
 }
 
 func newReplicaLog(s *logStore) *ReplicaLog {
-	return &ReplicaLog{s: s, interrupt: make(chan struct{}), batches: newOpenBatches(s.files.addExtents)}
+	return &ReplicaLog{s: s, interrupt: make(chan struct{}), damaged: make(chan error, 1), batches: newOpenBatches(s.files.addExtents)}
 }
 
 // AllowFormat sets the newest replication format that may be written, because all instances read it.
@@ -263,6 +264,9 @@ func (r *ReplicaLog) Watch(ctx context.Context, interval time.Duration) error {
 
 // Scrub is Scrubber.Scrub. After Fail with its result, the next OpenReplica finds the damage too.
 func (r *ReplicaLog) Scrub(ctx context.Context) error { return r.s.Scrub(ctx) }
+
+// Damaged delivers damage to pinned files that a checkpoint has noticed. Like the result of Scrub, it does not fail the store.
+func (r *ReplicaLog) Damaged() <-chan error { return r.damaged }
 
 // Committing reports whether the active instance is working on a commit.
 func (r *ReplicaLog) Committing() bool { return r.active.Load() != nil && len(r.s.com.lead) > 0 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
@@ -145,6 +146,44 @@ func TestReplicaDoesNotPassOnADamagedPinnedBody(t *testing.T) {
 	err = h.Export(func(_ Applied, _ int64, in io.Reader) error { _, err := io.ReadAll(in); return err })
 	if !IsDamage(err) || !IsDamage(h.Err()) {
 		t.Errorf("missing file: %v, %v", err, h.Err())
+	}
+}
+
+func TestReplicaReportsDamageFoundWhileUnpinning(t *testing.T) {
+	h := newBacklogLog(t, EntryFormat)
+	f, err := h.opt.FS.OpenFile(h.s.files.nameOf(h.s.state.pins.ids()[0]), os.O_RDWR, 0)
+	h.ok(err)
+	h.ok(errors.Join(f.Truncate(100), f.Close()))
+	h.remove(2, 3)
+	h.checkpoint()
+	if h.checkpoint(); len(h.Damaged()) == 0 {
+		t.Error("no damage is reported")
+	}
+}
+
+func TestReplicaReceivedFilesSurviveSetAsideButNotStandalone(t *testing.T) {
+	h := newBacklogLog(t, EntryFormat)
+	export := h.export()
+	receive := func() {
+		_, err := Receive(h.opt, int64(len(export)), bytes.NewReader(export))
+		h.ok(errors.Join(err, h.Close()))
+	}
+	receive()
+	h.ok(errors.Join(SetAside(h.opt.FS, h.opt.Dir), Install(h.opt.FS, h.opt.Dir)))
+	h.reopen()
+	h.requireSeqs(backlogSeqs...)
+	receive()
+	h.ok(Unreplicate(h.opt))
+	if left, _ := h.s.files.numbers(h.s.files.dir, segSuffix+incomingSuffix); left != nil {
+		t.Errorf("received segments remain: %v", left)
+	}
+}
+
+func TestReplicaDiskUsageOmitsHoles(t *testing.T) {
+	dir := t.TempDir()
+	err := errors.Join(os.WriteFile(statePath(dir), []byte("data"), 0o600), os.Truncate(statePath(dir), 64<<20))
+	if used := DiskUsage(vfs.OS(), dir); err != nil || used > 32<<20 {
+		t.Errorf("%d bytes: %v", used, err)
 	}
 }
 

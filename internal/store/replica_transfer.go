@@ -10,14 +10,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
-// An instance that is too far behind receives the state file of another one. The copy is state.db.in until it has been checked
-// and accepted. From its rename to state.db.ready on, the old store is void, and every start completes the installation.
+// An instance that is too far behind receives the state file and the pinned bodies of another one. The copy's files end in .in until it
+// has been checked and accepted. From the rename to state.db.ready on, the old store is void, and every start completes the installation.
 
 func incomingPath(dir string) string { return statePath(dir) + incomingSuffix }
 func readyPath(dir string) string    { return statePath(dir) + ".ready" }
@@ -112,10 +113,18 @@ func DiskUsage(fsys vfs.FS, dir string) (size uint64) {
 	}
 	for _, name := range files {
 		if info, err := fsys.Stat(name); err == nil {
-			size += uint64(info.Size())
+			size += uint64(allocated(info))
 		}
 	}
 	return size
+}
+
+// allocated is the size of a file without its holes.
+func allocated(info fs.FileInfo) int64 {
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return min(info.Size(), stat.Blocks*512)
+	}
+	return info.Size()
 }
 
 // Receive stores an export beside the store in o.Dir, checks every record, and returns what it stands for.
@@ -153,7 +162,7 @@ func Receive(o Options, size int64, file io.Reader) (at Applied, err error) {
 		return at, err
 	}
 	s.use(db, info)
-	if err = s.verifyRecords(); err == nil {
+	if err = cmp.Or(s.loadPins(), s.verifyRecords()); err == nil {
 		at, err = s.applied()
 	}
 	// The position is one in the sender's log. bbolt falls back on the previous commit if the last is damaged, so both need the change.

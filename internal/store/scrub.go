@@ -64,7 +64,7 @@ func (s *state) verifyRecords() error {
 	if err := s.view(func(tx *bolt.Tx) error { total = tx.Size(); return nil }); err != nil {
 		return err
 	}
-	step := s.progress.begin("checking the records of the data", total)
+	step := s.progress.begin("checking the records of the data", total+s.pins.bytes())
 	defer step.end()
 	defer s.forget()
 	for c := (recordCheck{s: s}); !c.finished; {
