@@ -149,7 +149,7 @@ func (d *definition) retryWait(n int) (time.Duration, bool) {
 
 // retry reports a failure and waits for the next attempt. It returns false if there is none.
 func (a *agent) retry(d *definition, f *failure) bool {
-	a.update(func(st *status) { st.failures, st.lastErr = st.failures+1, f })
+	a.update(func(st *status) { st.failures, st.lastErr, st.refused = st.failures+1, f, f.undeliverable() })
 	wait, ok := d.retryWait(a.snapshot().failures)
 	if !ok || f.kind == exitNamed {
 		a.reportEnd(f, mqi.MQRQ_CHANNEL_STOPPED_DISABLED)
@@ -233,6 +233,18 @@ func (a *agent) snapshot() (st status) {
 // enter changes the state, and tells the cluster.
 func (a *agent) enter(state State) {
 	a.update(func(st *status) { st.state = state })
+	a.tellCluster()
+}
+
+// endRefusal notes that no undeliverable message holds up the channel.
+func (a *agent) endRefusal() {
+	var refused bool
+	if a.update(func(st *status) { refused, st.refused = st.refused, false }); refused {
+		a.tellCluster()
+	}
+}
+
+func (a *agent) tellCluster() {
 	if a.typ == typeClusterSender && a.e.cluster != nil {
 		a.e.cluster.Changed(a.e.changeOf(a.ch, a.snapshot()))
 	}

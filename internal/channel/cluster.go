@@ -59,7 +59,7 @@ type Change struct {
 	InDoubt bool
 	Attempt int   // consecutive failures
 	Err     error // the last failure
-	Refused bool  // the last failure was an undeliverable message
+	Refused bool  // the last failure was an undeliverable message, and only urgent messages have passed since
 	Ignored bool  // the partner has said that its repository ignores this queue manager
 }
 

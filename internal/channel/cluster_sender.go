@@ -65,7 +65,7 @@ func (e *Engine) Probe(ctx context.Context, name string, attrs Attributes) (Part
 func (e *Engine) changeOf(ch *channel, st status) Change {
 	_, inDoubt := e.inDoubt(ch)
 	return Change{Channel: ch.name, State: st.state, Partner: st.partner, InDoubt: inDoubt, Attempt: st.failures, Err: st.lastErr,
-		Refused: st.lastErr != nil && classify(st.lastErr).undeliverable(), Ignored: st.ignored}
+		Refused: st.refused, Ignored: st.ignored}
 }
 
 func (e *Engine) launchOnDemand(ch *channel) {

@@ -108,6 +108,7 @@ func (s *sender) get(ctx context.Context, md *mqi.MD, wait time.Duration) ([]byt
 	if err := cmp.Or(s.link.idle(), s.commitConfirmed()); err != nil {
 		return nil, err
 	}
+	s.agent.endRefusal()
 	if wait == forever {
 		return s.mqget(ctx, md, mqi.ID{}, mqi.MQWI_UNLIMITED)
 	}
@@ -210,6 +211,7 @@ func (s *sender) confirm(b *outgoing) error {
 	s.confirmed, s.limit = b.Messages > 0, s.batchSize
 	if s.agent.singleBatches > 0 && !b.urgent {
 		s.agent.singleBatches--
+		s.agent.endRefusal()
 	}
 	s.countBatch(b.sent)
 	elapsed := s.e.clk.Now().Sub(asked)

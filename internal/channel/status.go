@@ -16,6 +16,7 @@ type status struct {
 	failures int // in a row
 	lastErr  error
 	ignored  bool     // by the partner's cluster repository
+	refused  bool     // see Change.Refused
 	session  *session // nil while not connected; readers use only what negotiation fixed, and the link's counters
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -148,6 +149,13 @@ func TestRepositoryMessagesPassARefusedMessage(t *testing.T) {
 		starts := strings.Count(f.Log(), "AMQ9002I")
 		time.Sleep(time.Second)
 		return strings.Count(f.Log(), "AMQ9002I") == starts
+	})
+	p.MQSC("DEFINE QLOCAL(MISSING)")
+	f.MQSC("START CHANNEL(C.P)")
+	p.Get("MISSING")
+	testnet.Eventually(t, "a digest to follow the message", func() bool {
+		count, _ := strconv.Atoi(p.Attr("DISPLAY CHSTATUS(C.P) MSGS", "MSGS"))
+		return count > 1
 	})
 }
 

@@ -173,7 +173,7 @@ func (s *Service) Changed(c channel.Change) {
 	def.health.Store(int32(healthOf(c)))
 	switch c.State {
 	case channel.Running:
-		// After a refusal, the digest that follows a start would end the next retry wait, and so cause the next start.
+		// The digest that follows a start waits until a refusal is over. It would end the retry wait, and so cause the next start.
 		if !c.Refused {
 			def.connected.Store(true)
 		}
