@@ -265,7 +265,7 @@ func (r *ReplicaLog) Watch(ctx context.Context, interval time.Duration) error {
 // Scrub is Scrubber.Scrub. After Fail with its result, the next OpenReplica finds the damage too.
 func (r *ReplicaLog) Scrub(ctx context.Context) error { return r.s.Scrub(ctx) }
 
-// Damaged delivers damage to pinned files that a checkpoint has noticed. Like the result of Scrub, it does not fail the store.
+// Damaged delivers damage that a checkpoint or a backup has noticed. Like the result of Scrub, it does not fail the store.
 func (r *ReplicaLog) Damaged() <-chan error { return r.damaged }
 
 // Committing reports whether the active instance is working on a commit.

@@ -161,6 +161,23 @@ func TestReplicaReportsDamageFoundWhileUnpinning(t *testing.T) {
 	}
 }
 
+func TestReplicaReportsDamageFoundByABackup(t *testing.T) {
+	h := newBacklogLog(t, EntryFormat)
+	reports := func() int {
+		snapshot, err := h.s.Snapshot(t.Context())
+		h.ok(err)
+		defer snapshot.Close()
+		_, err = snapshot.Check()
+		h.ok(err)
+		return len(h.Damaged())
+	}
+	intact := reports()
+	h.ok(h.opt.FS.Remove(h.s.files.nameOf(h.s.state.pins.ids()[0])))
+	if damaged := reports(); intact != 0 || damaged != 1 {
+		t.Errorf("%d reports before the damage, %d after it", intact, damaged)
+	}
+}
+
 func TestReplicaReceivedFilesSurviveSetAsideButNotStandalone(t *testing.T) {
 	h := newBacklogLog(t, EntryFormat)
 	export := h.export()

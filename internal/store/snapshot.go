@@ -29,6 +29,7 @@ type Snapshot struct {
 	fs      vfs.FS
 	dir     string
 	state   *state          // nil if the store is closed
+	replica *ReplicaLog     // nil unless the store is open and replicated
 	valid   context.Context // ends before checkpoints resume
 	release context.CancelCauseFunc
 }
@@ -74,7 +75,7 @@ func (s *logStore) Snapshot(ctx context.Context) (*Snapshot, error) {
 			return nil, err
 		}
 		snapshot := newSnapshot(ctx, s.opt.FS, s.opt.Dir)
-		snapshot.state = s.state
+		snapshot.state, snapshot.replica = s.state, s.rep
 		suspended := make(chan struct{})
 		go s.suspendCheckpoints(snapshot, suspended)
 		<-suspended

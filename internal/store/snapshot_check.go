@@ -21,6 +21,9 @@ func (s *Snapshot) Check() ([]Problem, error) {
 	if cause := context.Cause(s.valid); cause != nil {
 		return nil, cause
 	}
+	if s.replica != nil && len(c.out) > 0 {
+		s.replica.noteDamage(&corruption{c.out[0]})
+	}
 	return c.out, err
 }
 
