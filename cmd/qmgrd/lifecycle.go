@@ -531,6 +531,9 @@ func (e *env) checkCmd() *cobra.Command {
 			if err != nil {
 				warnings = append(warnings, "the selectors of subscriptions were not checked: "+err.Error())
 			}
+			if daemon.NeverJoined(dir, args[0]) {
+				warnings = append(warnings, "this instance is empty, because it has not received the group's data yet")
+			}
 			for _, w := range warnings {
 				fmt.Fprintln(e.stdout, "warning:", w)
 			}

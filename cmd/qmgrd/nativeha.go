@@ -142,10 +142,14 @@ func (e *env) standaloneCmd() *cobra.Command {
 			if err := e.actAsOwner(dir, args[0]); err != nil {
 				return err
 			}
+			advice := "delete its other instances before you start it"
+			if daemon.NeverJoined(dir, args[0]) {
+				advice = "it is empty, because it never received the group's data. Do not delete the other instances if you need that data"
+			}
 			if err := daemon.Standalone(dir, args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(e.stdout, "queue manager %s is no longer replicated; delete its other instances before you start it\n", args[0])
+			fmt.Fprintf(e.stdout, "queue manager %s is no longer replicated; %s\n", args[0], advice)
 			return nil
 		}}
 	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "confirm that the newest commits may be lost")

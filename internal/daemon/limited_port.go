@@ -56,6 +56,9 @@ func (l portLog) refuse(nc net.Conn, why error) {
 }
 
 func (l portLog) acceptFailed(err error) {
+	if errors.Is(err, syscall.EINVAL) { // an instance that steps down has shut the socket down
+		return
+	}
 	if obs.LacksDescriptors(err) {
 		err = fmt.Errorf("%s: %w", obs.NoDescriptors, err)
 	}

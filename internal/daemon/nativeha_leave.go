@@ -34,6 +34,12 @@ func MarkRestored(dataDir, qm string) error {
 	})
 }
 
+// NeverJoined reports whether a queue manager is an instance that has none of its group's data.
+func NeverJoined(dataDir, qm string) bool {
+	dir, err := find(dataDir, qm)
+	return err == nil && nativeha.NeverJoined(dir)
+}
+
 func hasReplicatedStore(dir string) bool {
 	replicated, _ := nativeha.IsReplicated(dir) // the caller's next step reports a directory that cannot be read
 	return replicated

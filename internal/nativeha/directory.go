@@ -18,6 +18,9 @@ func MarkRestored(dir string) error { return replica.MarkRestored(nil, dir) }
 // IsReplicated reports whether a directory was created for an instance, or has joined a group.
 func IsReplicated(dir string) (bool, error) { return replica.IsReplicated(nil, dir) }
 
+// NeverJoined reports whether a directory was created for an instance, and has not received the group's data.
+func NeverJoined(dir string) bool { return replica.NeverJoined(dir) }
+
 // Leave makes a stopped instance, or a restored backup of one, an ordinary store. It calls writeUsers with the password file
 // first, so that it can be repeated after a crash.
 func Leave(o store.Options, writeUsers func([]byte) error) error {

@@ -92,7 +92,7 @@ var notices = map[string]Notice{
 	"AMQ9798": {"Passwords are sent over the network in plaintext.", "Use --dev for development only, or configure certificates (docs/dev-setup.md)."},
 	"AMQ6109": {"This event has no specific message ID.",
 		"See the message text. If the problem recurs, report it with the surrounding entries."},
-	"AMQ6119": {"A write or sync failed, so the state of the data on disk is unknown. Continuing would risk " +
+	"AMQ6119": {"A write or sync failed, or a file of the store is damaged or gone. Continuing would risk " +
 		"acknowledged messages, so the queue manager ends.",
 		"Check the disk and the free space of the data directory, run qmgrd check, then start again."},
 	"AMQ6125": {"An internal error ended one request. The queue manager continues.",

@@ -66,6 +66,13 @@ func IsReplicated(fsys vfs.FS, dir string) (bool, error) {
 	return kind == store.Replicated, err
 }
 
+// NeverJoined reports whether dir was created for an instance, and has not received the group's data.
+func NeverJoined(dir string) bool {
+	id, err := identityFile{vfs.OS(), dir, store.EntryFormat}.read()
+	kind, _ := store.KindOf(vfs.OS(), dir) // opening the store reports an error
+	return err == nil && id.phase == phaseNew && kind != store.Replicated
+}
+
 // Standalone makes a stopped instance, or a restored backup of one, an ordinary queue manager. It applies the whole local log, which may
 // lack the last commits, and removes the identity. It can be repeated after a crash, and does nothing to an ordinary queue manager.
 func Standalone(o store.Options) error {

@@ -83,7 +83,7 @@ func TestTwoLostDisksNameTheRemedy(t *testing.T) {
 			in.start()
 		}
 		for _, in := range g.all {
-			g.await("the advice", func() bool { return strings.Contains(in.status().Waiting, "run qmgrd standalone") })
+			g.await("the advice", func() bool { return strings.Contains(in.status().Waiting, "run qmgrd standalone on gamma") })
 		}
 	})
 }

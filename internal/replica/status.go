@@ -220,8 +220,9 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 		goal = "waiting for both other instances, because this directory was copied or restored and may lack commits"
 	case s.Active != "":
 		return strings.TrimSuffix("catching up with the active instance "+s.Active+": "+s.instance(s.Name).Progress, ": ")
-	case leader == "" && n.onlyOneHasData():
-		goal = "only one instance has the data, which is no quorum; if the data of both others is lost, run qmgrd standalone on that one"
+	case leader == "" && n.onlyInstanceWithData() != "":
+		goal = fmt.Sprintf("only instance %s has the data, which is no quorum (if the data of both others is lost, run qmgrd standalone on %[1]s)",
+			n.onlyInstanceWithData())
 	case leader != "" && !n.members.Formed:
 		goal = "waiting for all three instances to join the group"
 	case own.Phase == phaseNew || own.Phase == phaseConverting:
@@ -257,20 +258,23 @@ func (n *Node) waitingFor(s *Status, own report, leader string) string {
 	return goal + ": " + strings.Join(reasons, "; ")
 }
 
-// onlyOneHasData reports whether all three instances are connected, and two of them are empty.
-func (n *Node) onlyOneHasData() bool {
-	members := 0
+// onlyInstanceWithData returns "" unless all three instances are connected, and two of them are empty.
+func (n *Node) onlyInstanceWithData() string {
+	var members []string
 	if n.self.phase == phaseMember {
-		members++
+		members = append(members, n.cfg.Name)
 	}
 	for _, name := range n.net.names {
 		r, heard := n.net.reportOf(name)
 		if !heard || n.isForeign(r) {
-			return false
+			return ""
 		}
 		if r.Phase == phaseMember {
-			members++
+			members = append(members, name)
 		}
 	}
-	return members == 1
+	if len(members) != 1 {
+		return ""
+	}
+	return members[0]
 }

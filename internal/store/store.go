@@ -71,7 +71,7 @@ var (
 	// ErrClosed answers every call after Close.
 	ErrClosed = errors.New("store: closed")
 	// ErrFailed answers every call after a sync failed: what is on disk is unknown, the manager must end.
-	ErrFailed = errors.New("store: a write or sync failed, the store accepts no more work")
+	ErrFailed = errors.New("store: the store has stopped accepting work")
 	// ErrFull: no room on disk. Nothing of the unit was kept; the store goes on.
 	ErrFull = errors.New("store: no space left")
 	// ErrNotFound: no such record.
