@@ -48,7 +48,8 @@ type Refresh struct {
 
 func (e Refresh) apply(m *Machine) {
 	member := m.own.Member
-	member.Joins = max(member.Joins, m.local.Marks[member.QMID].Joins) + 1
+	// The time keeps a member that was restored from a backup from reusing a number for which it has been removed since.
+	member.Joins = max(member.Joins, m.local.Marks[member.QMID].Joins, uint64(max(m.now.Unix(), 0))) + 1
 	m.publish(member, m.own.Records, 0)
 	Repeat{}.apply(m)
 	if e.Repositories {

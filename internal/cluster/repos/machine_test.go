@@ -265,3 +265,15 @@ func TestUpdatePassesAChannelThatRestartsForEachMessage(t *testing.T) {
 	}
 	w.wantConverged(owner, other)
 }
+
+func TestOneRefreshRejoinsAMemberThatHasForgottenItsLastRemoval(t *testing.T) {
+	w, n := settled(t)
+	step := func(n *node, e Event) { w.step(n, e); w.settle() }
+	step(w.nodes[0], Remove{n.qmid})
+	n.backup = n.clone()
+	step(n, Refresh{})
+	step(w.nodes[0], Remove{n.qmid})
+	w.restore(n)
+	step(n, Refresh{})
+	w.wantConverged(w.nodes...)
+}
