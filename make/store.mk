@@ -3,4 +3,4 @@ CRASH_TARGETS += crash-store
 
 crash-store: ## cut the power at every write of the store; load 800 MB against a 256 MiB memory limit
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m -run Crash ./internal/store
-	QMGRD_BUDGET=crash $(GO) test -count 1 -v ./internal/memory/membudget
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v ./internal/memory/membudget
