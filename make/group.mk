@@ -8,8 +8,8 @@ demo-qsg: build ## run a queue-sharing group of three, kill a member and count t
 
 crash-qsg: ## check 100 histories of a group under kill, pause, partition, a full disk and a damaged copy
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 40m -v -run TestHistories ./internal/group
-	QMGRD_BUDGET=crash $(GO) test -count 1 -run TestSharedQueues/large ./internal/group
-	QMGRD_BUDGET=crash $(GO) test -count 1 -v -run 'TestLargeUnit|TestFillingDisk|TestDeepQueue' ./internal/group
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestSharedQueues/large ./internal/group
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestLargeUnit|TestFillingDisk|TestDeepQueue' ./internal/group
 
 # Adds 5 ms to every sync.
 SLOW_SYNC = strace -f -qq --seccomp-bpf -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=5000

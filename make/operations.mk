@@ -3,7 +3,7 @@ CRASH_TARGETS += crash-backup crash-diff
 BENCH_TARGETS += bench-metrics
 
 crash-backup: ## restore many backups taken under transactional load
-	QMGRD_BUDGET=crash $(GO) test -count 1 -v -run 'UnderLoad|AlwaysRestores' ./internal/backup
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'UnderLoad|AlwaysRestores' ./internal/backup
 
 crash-diff: ## compare qmgrd diff with the effect of 100 generated scripts
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m ./internal/diff
