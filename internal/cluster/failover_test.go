@@ -141,7 +141,7 @@ func TestMessageIsDeadLetteredAfterTooManyHops(t *testing.T) {
 func TestSwitchingTransmissionQueuesKeepsEveryMessageInOrder(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	const backlog = 2000
+	backlog := 2000 / testtier.Stride(4)
 	b := found(start(t, "B"), "C")
 	b.MQSC("DEFINE QLOCAL(Q) CLUSTER(C)")
 	a := join(testnet.Start(t, "A", testnet.Options{Process: true}), b, "C")

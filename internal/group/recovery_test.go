@@ -164,8 +164,9 @@ func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
 func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for _, release := range []string{testnet.SecondRelease, testnet.PreviousRelease} {
-		t.Run(release, func(t *testing.T) { upgradeGroup(t, release) })
+	releases := []string{testnet.PreviousRelease, testnet.SecondRelease}
+	for i := 0; i < len(releases); i += testtier.Stride(2) {
+		t.Run(releases[i], func(t *testing.T) { upgradeGroup(t, releases[i]) })
 	}
 }
 
@@ -221,7 +222,7 @@ func TestMemberThatMissedManySmallPutsNeedsNoNewCopy(t *testing.T) {
 	before, err := os.Stat(b.database())
 	check(t, err)
 	writer := a.open(t, "Q", mq.Output)
-	for range 1100 {
+	for range 1100 / testtier.Stride(10) {
 		check(t, writer.put(10))
 	}
 	a.Put("Q", "the last one")

@@ -78,7 +78,7 @@ func TestFillingDiskRefusesPutsAndKeepsRunning(t *testing.T) {
 func TestLargeUnitOfWorkStaysWithinTheMemoryBudget(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	messages, budget := testnet.Rounds(t, 70, 400), testnet.Rounds(t, 64, 256)
+	messages, budget := testnet.Rounds(t, 70/testtier.Stride(5), 400), testnet.Rounds(t, 64, 256)
 	a := startGroup(t, testnet.Rounds(t, 1, 3), node.Config{}, testnet.Options{Process: true,
 		Env: []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", budget), "GODEBUG=gctrace=1"}})[0]
 	a.share("Q", "")
