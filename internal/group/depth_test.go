@@ -17,7 +17,7 @@ import (
 func TestDeepQueueSurvivesARestartWithinTheMemoryBudget(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	messages, size, budget := testnet.Rounds(t, 2500/testtier.Stride(5), 100000), testnet.Rounds(t, 4000, 1024), testnet.Rounds(t, 64, 256)
+	messages, size, budget := testnet.Rounds(t, 2500, 100000), testnet.Rounds(t, 4000, 1024), testnet.Rounds(t, 64, 256)
 	a := startGroup(t, 1, node.Config{}, testnet.Options{Process: true, Env: []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", budget), "GODEBUG=gctrace=1"}})[0]
 	a.share("Q", "MAXDEPTH(999999)")
 	body := func(n int) string { return strings.Repeat(fmt.Sprintf("%8d", n), size/8) }

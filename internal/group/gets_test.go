@@ -100,13 +100,12 @@ func detachedGets(t *testing.T, a, b *member) {
 
 func clearDeepQueue(t *testing.T, a, b *member) {
 	a.share("DEEP", "MAXDEPTH(20000)")
-	half := 5250 / testtier.Stride(10)
 	for range 2 {
-		a.Put("DEEP", numbered(half)...)
+		a.Put("DEEP", numbered(5250)...)
 	}
 	a.MQSC("CLEAR QLOCAL(DEEP)")
 	equal(t, b.Depth("DEEP"), 0)
-	equal(t, a.service.Manager().Discards().Count(discard.Cleared), int64(2*half))
+	equal(t, a.service.Manager().Discards().Count(discard.Cleared), 10500)
 	a.Put("DEEP", "purged")
 	a.MQSC("DELETE QLOCAL(DEEP) PURGE")
 	equal(t, a.service.Manager().Discards().Count(discard.QueueDeleted), 1)
