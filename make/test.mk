@@ -76,6 +76,9 @@ $(BIN)/mqitest:
 
 RACE_FLAGS = -race -tags invariants
 
+# make race leaves out the long tests of the directories in RACE_SHORT.
+RACE_PACKAGES = $(filter-out $(RACE_SHORT),$(SLOWEST) $(patsubst github.com/qmgrd/qmgrd%,.%,$(shell $(GO) list -e -buildvcs=false -tags race,invariants ./...)))
+
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
 # The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run
 # all 100 cases of each property test. By default the detector maps new shadow memory for each large allocation, which costs
@@ -83,7 +86,8 @@ RACE_FLAGS = -race -tags invariants
 race: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
 race: export RAPID_CHECKS ?= 20
 race: build ## run the Go tests of both tiers with the race detector and the lock checks
-	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) $(SLOWEST) ./...
+	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) $(RACE_PACKAGES)
+	$(if $(RACE_SHORT),CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -short $(RACE_SHORT))
 
 # Fills the build cache for race, and runs nothing.
 race-compile:
