@@ -67,12 +67,12 @@ func seeds(t *testing.T, short, long int) int {
 }
 
 // nextPoint returns the point of a sweep that follows n. With the race detector or the lock checks, which are slow, a sweep
-// takes a fixed sample of one point in fifteen or so; the plain run takes them all.
+// takes a fixed sample of one point in seven or so; the plain run takes them all.
 func nextPoint(n int) int {
 	if !invariants.Enabled {
 		return n + 1
 	}
-	return n + 1 + rand.New(rand.NewPCG(uint64(n), 1)).IntN(min(3*n, 29))
+	return n + 1 + rand.New(rand.NewPCG(uint64(n), 1)).IntN(min(2*n, 13))
 }
 
 // play runs a history on disk until it ends or the power fails. It returns the model of what was acknowledged, and
