@@ -50,10 +50,7 @@ func envInt(t *testing.T, name string, otherwise int64) int64 {
 // crashRounds is the number of kills for QMGRD_BUDGET, of which QMGRD_SCALE is a percentage.
 func crashRounds(t *testing.T) int {
 	const least = 15 // fewer may never kill a start
-	rounds := testnet.Rounds(t, 20, 250)
-	if os.Getenv("QMGRD_BUDGET") == "release" {
-		rounds = 2000
-	}
+	rounds := testtier.ByBudget(20, 250, 2000)
 	return max(rounds*int(envInt(t, "QMGRD_SCALE", 100))/100, least)
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // budget is what each part may cost: rounds, sequences or images, by QMGRD_BUDGET: test (the default), crash, release.
@@ -26,16 +27,7 @@ const raceShare = 10
 // of returns the number that is in force. QMGRD_SCALE is a percentage of it.
 func (b budget) of(t testing.TB) int {
 	t.Helper()
-	n := b.test
-	switch v := os.Getenv("QMGRD_BUDGET"); v {
-	case "", "test":
-	case "crash":
-		n = b.crash
-	case "release":
-		n = b.release
-	default:
-		t.Fatalf("QMGRD_BUDGET=%s: it is test, crash or release", v)
-	}
+	n := testtier.ByBudget(b.test, b.crash, b.release)
 	n = max(n*envInt(t, "QMGRD_SCALE", 100)/100, min(n, 8)) // fewer rounds may exercise nothing
 	if invariants.Enabled {
 		n /= raceShare
@@ -63,7 +55,7 @@ func seeds(t testing.TB, part string) []uint64 {
 		t.Logf("%s: QMGRD_SEED=%d", part, n)
 		return []uint64{uint64(n)}
 	}
-	if b := os.Getenv("QMGRD_BUDGET"); b == "" || b == "test" {
+	if !testtier.FullSize() {
 		return append(keptSeeds(t, part), 1)
 	}
 	out := append(keptSeeds(t, part), uint64(time.Now().UnixNano()>>10&0xffffffff))

@@ -121,7 +121,7 @@ func TestPowerFuse(t *testing.T) {
 		must(t, os.Mkdir(dir, 0o700))
 		d := startDisk(t, dir)
 		if d == nil {
-			if b := os.Getenv("QMGRD_BUDGET"); (b == "crash" || b == "release" || os.Getenv("QMGRD_REQUIRE_MOUNTS") != "") && os.Getenv("QMGRD_NO_FUSE") == "" {
+			if (testtier.FullSize() || os.Getenv("QMGRD_REQUIRE_MOUNTS") != "") && os.Getenv("QMGRD_NO_FUSE") == "" {
 				t.Fatal("this part needs root and /dev/fuse; QMGRD_NO_FUSE=1 leaves it out")
 			}
 			t.Skip("this part needs root and /dev/fuse")

@@ -24,3 +24,15 @@ func TestLongTestsCanBeFound(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTesttierReadsTheBudget(t *testing.T) {
+	for _, name := range goFiles(t) {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if bytes.Contains(text, []byte(`"QMGRD_BUDGET"`)) && !under("internal/lint internal/testtier", name) {
+			t.Errorf("%s reads QMGRD_BUDGET: use testtier.Rounds, FullSize or ByBudget", name)
+		}
+	}
+}

@@ -2,7 +2,6 @@ package qmgr
 
 import (
 	"fmt"
-	"os"
 	goruntime "runtime"
 	"runtime/debug"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // liveHeap returns the bytes of reachable objects.
@@ -24,10 +24,7 @@ func liveHeap() int {
 
 // memoryScale returns how many of the full number of objects a test creates.
 func memoryScale(full int) int {
-	if budget := os.Getenv("QMGRD_BUDGET"); budget == "crash" || budget == "release" {
-		return full
-	}
-	return full / 25
+	return testtier.Rounds(full/25, full)
 }
 
 // wantMemory allows the live heap to grow by two thirds of limit, because the daemon lets garbage add half (daemon/heap.go).

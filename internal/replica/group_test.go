@@ -20,6 +20,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -33,13 +34,7 @@ func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
 // waitLimit only keeps a broken test from hanging.
 const waitLimit = 3 * time.Minute
 
-// rounds is testnet.Rounds, which cannot be imported here because it depends on this package.
-func rounds(quick, full int) int {
-	if budget := os.Getenv("QMGRD_BUDGET"); budget == "crash" || budget == "release" {
-		return full
-	}
-	return quick
-}
+var rounds = testtier.Rounds
 
 func newRand(t *testing.T) *rand.Rand {
 	seed, _ := strconv.ParseUint(os.Getenv("QMGRD_SEED"), 10, 64)

@@ -57,13 +57,11 @@ func scratch(t testing.TB) string {
 
 func seeds(t *testing.T, short, long int) int {
 	t.Helper()
-	switch {
-	case os.Getenv("QMGRD_BUDGET") == "release":
-		return long
-	case testing.Short() || os.Getenv("QMGRD_BUDGET") == "" || invariants.Enabled: // the race detector makes it ten times slower
-		return max(short/2, 1)
+	half := max(short/2, 1)
+	if testing.Short() || invariants.Enabled { // the race detector makes it ten times slower
+		short = half
 	}
-	return short
+	return testtier.ByBudget(half, short, long)
 }
 
 // nextPoint returns the point of a sweep that follows n. With the race detector or the lock checks, which are slow, a sweep

@@ -43,7 +43,7 @@ func TestBackgroundWorkYieldsToCommits(t *testing.T) {
 func TestCrashOfAProducerThatNeverPauses(t *testing.T) {
 	testtier.Long(t)
 	segment, segments := 256<<10, 64/testtier.Stride(2)
-	if os.Getenv("QMGRD_BUDGET") != "" {
+	if testtier.FullSize() {
 		segment = defaultSegmentSize / 2
 	}
 	heap := func() int64 {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Timeout bounds every wait. It is generous, so that tests pass on an overloaded machine.
@@ -37,18 +39,8 @@ func Eventually(t testing.TB, what string, cond func() bool) {
 	}
 }
 
-// Rounds returns full if QMGRD_BUDGET is crash or release, and quick otherwise.
-func Rounds(t testing.TB, quick, full int) int {
-	t.Helper()
-	switch v := os.Getenv("QMGRD_BUDGET"); v {
-	case "crash", "release":
-		return full
-	case "", "test":
-	default:
-		t.Fatalf("QMGRD_BUDGET=%s: use test, crash or release", v)
-	}
-	return quick
-}
+// Rounds is testtier.Rounds.
+func Rounds(_ testing.TB, quick, full int) int { return testtier.Rounds(quick, full) }
 
 // Rand returns a generator seeded from QMGRD_SEED, or with 1.
 func Rand(t testing.TB) *rand.Rand {

@@ -1,4 +1,4 @@
-// Package testtier divides the tests between `make test` and `make test-all`.
+// Package testtier divides the tests between `make test` and `make test-all`, and sets their size.
 package testtier
 
 import "testing"

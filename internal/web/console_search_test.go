@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // steppingClock makes a bulk action report its progress after every hundred messages.
@@ -43,7 +44,7 @@ func (r progressReader) Write(line []byte) (int, error) {
 
 func TestConsoleSearchBlocksNoGetterAndCanBeCancelled(t *testing.T) {
 	total := 5000
-	if fullSize() {
+	if testtier.FullSize() {
 		total = 1_000_000
 	}
 	s := newServer(t)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -83,18 +84,13 @@ func TestConsoleShowsOnlyItsLoginPageWithoutCredentials(t *testing.T) {
 	h.want(404, "", "GET", "/console/login/..%2Fapp%2Fmain.js", "")
 }
 
-func fullSize() bool {
-	budget := os.Getenv("QMGRD_BUDGET")
-	return budget == "crash" || budget == "release"
-}
-
 // The queue manager is filled in-process, because a million topics would take minutes over a connection.
 func TestConsolePagesInABrowser(t *testing.T) {
 	if os.Getenv("QMGRD_BROWSER_TEST") == "" {
 		t.Skip("run by make e2e-console")
 	}
 	queues, topics := 10_000, 20_000
-	if fullSize() {
+	if testtier.FullSize() {
 		topics = 1_000_000
 	}
 	h := newHTTPS(t)

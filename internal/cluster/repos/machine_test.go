@@ -2,11 +2,12 @@ package repos
 
 import (
 	"fmt"
-	"os"
 	"reflect"
 	"runtime/debug"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestMain(m *testing.M) {
@@ -16,10 +17,7 @@ func TestMain(m *testing.M) {
 
 // CL-36
 func TestFiftyMembersConvergeAfterRandomFaults(t *testing.T) {
-	seeds := uint64(10)
-	if os.Getenv("QMGRD_BUDGET") == "crash" {
-		seeds = 1000
-	}
+	seeds := uint64(testtier.Rounds(10, 1000))
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulate(t, 50, seed) })
 	}
