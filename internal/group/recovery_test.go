@@ -164,9 +164,8 @@ func TestBackupHoldsTheCommittedMessagesInOrder(t *testing.T) {
 func TestGroupOfThePreviousReleaseUpgradesOneMemberAtATime(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	releases := []string{testnet.PreviousRelease, testnet.SecondRelease}
-	for i := 0; i < len(releases); i += testtier.Stride(2) {
-		t.Run(releases[i], func(t *testing.T) { upgradeGroup(t, releases[i]) })
+	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
+		t.Run(release, func(t *testing.T) { upgradeGroup(t, release) })
 	}
 }
 

@@ -112,7 +112,13 @@ func TestNothingIsLostWithTheActiveDisk(t *testing.T) {
 func TestRollingUpgradeFromTheLastRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	r := startRig(t, testnet.NewReleasedReplicated(t, "QM1", testnet.PreviousRelease))
+	for _, release := range testnet.PartnersSince(testnet.ThirdRelease) {
+		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
+	}
+}
+
+func rollingUpgrade(t *testing.T, release string) {
+	r := startRig(t, testnet.NewReleasedReplicated(t, "QM1", release))
 	r.MQSC("DEFINE QLOCAL(HUGE) DEFPSIST(YES) REPLACE")
 	huge := slices.Repeat([]string{strings.Repeat("x", 3<<20)}, 12) // the current program stages such a unit of work
 	r.underTraffic(func(progress func()) {

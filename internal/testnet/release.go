@@ -5,20 +5,55 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
+	"syscall"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
-// The commits of the releases that tests run beside the current code.
+// The commits of releases that a test names, because a feature or a fault begins or ends there.
 const (
-	FirstRelease    = "94ded9e"
-	SecondRelease   = "2221eba"
-	PreviousRelease = "8deaa5d5" // the latest
+	FirstRelease  = "94ded9e"  // 0.1.0
+	SecondRelease = "2221eba"  // 0.2.0: channels, clusters, groups and backups
+	ThirdRelease  = "8deaa5d5" // 0.3.0: replication
+	FourthRelease = "6ca1858d" // 0.4.0: pinned files
 )
 
-// building is held while a release is built.
-var building sync.Mutex
+// Releases lists the commit of every release, oldest first. The compatibility tests range over it.
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease}
+
+// PreviousRelease is the latest release.
+var PreviousRelease = Releases[len(Releases)-1]
+
+// ReleasesSince returns a release and all later ones.
+func ReleasesSince(first string) []string { return Releases[slices.Index(Releases, first):] }
+
+// PartnersSince returns the releases that a test connects to the current code: the latest, or ReleasesSince(first) with
+// QMGRD_RELEASES=all or a full-size budget.
+func PartnersSince(first string) []string {
+	if os.Getenv("QMGRD_RELEASES") == "all" || testtier.FullSize() {
+		return ReleasesSince(first)
+	}
+	return []string{PreviousRelease}
+}
+
+// lockDir creates a directory and waits until no other test, in any process, has it locked.
+func lockDir(t testing.TB, dir string) (unlock func()) {
+	t.Helper()
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	return func() { f.Close() }
+}
 
 // Released returns the path of the qmgrd program of a released commit. The environment variable QMGRD_RELEASE_<commit> may
 // name a directory that holds it. Otherwise it is built from the git history and kept in the user's cache directory.
@@ -32,23 +67,22 @@ func Released(t testing.TB, commit string) string {
 		cache = t.TempDir()
 	}
 	program := filepath.Join(cache, "qmgrd-releases", commit, "qmgrd")
-	building.Lock()
-	defer building.Unlock()
+	defer lockDir(t, filepath.Dir(program))()
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
 	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
 		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow, or set QMGRD_RELEASE_%[1]s", commit)
-		if os.Getenv("CI") != "" || Rounds(t, 0, 1) == 1 {
+		if os.Getenv("CI") != "" || testtier.FullSize() {
 			t.Fatal(missing)
 		}
 		t.Skip(missing)
 	}
-	source, partial := t.TempDir(), fmt.Sprint(program, ".", os.Getpid()) // another package's tests may be building it too
+	source, partial := t.TempDir(), fmt.Sprint(program, ".", os.Getpid())
 	archive := filepath.Join(source, "source.tar")
 	run(t, run(t, ".", "git", "rev-parse", "--show-toplevel"), "git", "archive", "-o", archive, commit)
 	run(t, source, "tar", "-xf", archive)
-	run(t, source, "go", "build", "-buildvcs=false", "-trimpath", "-o", partial, "./cmd/qmgrd")
+	run(t, source, "go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-o", partial, "./cmd/qmgrd")
 	if err := os.Rename(partial, program); err != nil {
 		t.Fatal(err)
 	}

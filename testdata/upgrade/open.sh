@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# open.sh OLD NEW stopped|killed|backup: the qmgrd program NEW must find everything that OLD stored. It runs in an empty directory.
+# open.sh OLD NEW stopped|killed|backup [pinned]: the qmgrd program NEW must find everything that OLD stored. It runs in an empty directory.
+# With "pinned", OLD must have left message bodies in pinned files.
 set -euxo pipefail
 old=$1 new=$2 how=$3
 export QMGRD_DATA=$PWD/d
@@ -24,6 +25,7 @@ MQSC
 start "$old" --create --mqsc define.mqsc
 fill "$old"
 stop "$old" # these messages are now in state.db, and the next ones will be in the log
+[ "${4:-}" != pinned ] || [ "$(cut -d' ' -f2 "$QMGRD_DATA/QM1/meta/format")" -ge 5 ]
 start "$old"
 fill "$old"
 case $how in

@@ -35,7 +35,7 @@ func TestCreatorsGroupDoesNotReachTheDirectory(t *testing.T) {
 	s := StartSlapd(t, "", group(dn, "outsider"))
 	useDirectory(t, testnet.ConnName(s.Addr)).denies(as("outsider"), "lacks CONNECT")
 
-	r := &rig{t: t, https: "qmgrd", Node: testnet.Start(t, "QM1", testnet.Options{Release: testnet.PreviousRelease})}
+	r := &rig{t: t, https: "qmgrd", Node: testnet.Start(t, "QM1", testnet.Options{Release: testnet.ThirdRelease})}
 	r.MQSC("DEFINE QLOCAL(ORDERS)\nDEFINE CHANNEL(APP) CHLTYPE(SVRCONN)")
 	r.grant("GROUP('sales')")
 	r.Upgrade()

@@ -1,38 +1,163 @@
 package mixed_test
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
-func TestDataOfEachRelease(t *testing.T) {
-	if testnet.Rounds(t, 0, 1) == 0 {
-		t.Skip("builds the earlier releases; run make crash-mixed")
+func hasPinnedFiles(release string) bool {
+	return slices.Contains(testnet.ReleasesSince(testnet.FourthRelease), release)
+}
+
+// currentProgram returns the qmgrd that make has built, or builds one.
+func currentProgram(t *testing.T) string {
+	if dir := os.Getenv("BIN"); dir != "" {
+		return filepath.Join(dir, "qmgrd")
 	}
-	current := filepath.Join(t.TempDir(), "qmgrd")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", current, "../../../cmd/qmgrd").CombinedOutput(); err != nil {
+	program := filepath.Join(t.TempDir(), "qmgrd")
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", program, "../../../cmd/qmgrd").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return program
+}
+
+func TestDataOfEachRelease(t *testing.T) {
+	testtier.Long(t)
+	current := currentProgram(t)
 	script, err := filepath.Abs("../../../testdata/upgrade/open.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for release, ways := range map[string][]string{
-		testnet.FirstRelease:    {"stopped", "killed"}, // it has no backup command
-		testnet.SecondRelease:   {"stopped", "killed", "backup"},
-		testnet.PreviousRelease: {"stopped", "killed", "backup"},
-	} {
+	for _, release := range testnet.Releases {
+		ways := []string{"stopped", "killed"}
+		if release != testnet.FirstRelease { // it has no backup command
+			ways = append(ways, "backup")
+		}
 		for _, how := range ways {
 			t.Run(release+" "+how, func(t *testing.T) {
 				cmd := exec.Command(script, testnet.Released(t, release), current, how)
+				if hasPinnedFiles(release) {
+					cmd.Args = append(cmd.Args, "pinned")
+				}
 				cmd.Dir = t.TempDir()
 				if out, err := cmd.CombinedOutput(); err != nil {
 					t.Fatalf("%v\n%s", err, out)
 				}
 			})
 		}
+	}
+}
+
+// All three instances are down at once, so none can replace its data with a copy from the earlier release.
+func TestReplicatedDataOfEachRelease(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range testnet.ReleasesSince(testnet.ThirdRelease) {
+		for how, end := range map[string]func(*node){"stopped": (*node).Stop, "killed": (*node).Kill} {
+			t.Run(release+" "+how, func(t *testing.T) {
+				t.Parallel()
+				openReplicated(t, release, end)
+			})
+		}
+	}
+}
+
+func openReplicated(t *testing.T, release string, end func(*node)) {
+	r := testnet.NewReleasedReplicated(t, "QM1", release)
+	r.Start()
+	var texts []string
+	for i, size := range []int{10, 20_000, 120_000, 700_000, 700_000, 3_000_000} {
+		texts = append(texts, strings.Repeat(fmt.Sprint(i), size))
+	}
+	fill(t, r, "CHECKPOINTED", texts)
+	for _, n := range r.Instances {
+		n.Stop()
+	}
+	if hasPinnedFiles(release) && !slices.ContainsFunc(r.Instances, pinsFiles) {
+		t.Fatal("the release has pinned no file")
+	}
+	r.Start()
+	fill(t, r, "LOGGED", texts)
+	for _, step := range []func(*node){end, (*node).Upgrade} {
+		for _, n := range r.Instances {
+			step(n)
+		}
+	}
+	active := r.AwaitInSync()
+	expectReplicated(t, r, texts)
+	active.Kill()
+	expectReplicated(t, r, texts)
+	for _, n := range r.Instances {
+		if strings.Contains(n.Log(), "AMQ3206E") {
+			t.Error("an instance has given up its data")
+		}
+	}
+}
+
+func pinsFiles(n *node) bool {
+	text, _ := os.ReadFile(filepath.Join(n.Dir(), "meta", "format"))
+	var format int
+	_, err := fmt.Sscanf(string(text), "qmgrd-store %d", &format)
+	return err == nil && format >= 6
+}
+
+// withQueue calls use with the open queue. It leaves a unit of work uncommitted, which backs it out.
+func withQueue(t *testing.T, n *node, queue string, use func(*mq.Queue) error) error {
+	c, err := n.TryConnect(t.Context())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	q, err := c.Open(t.Context(), queue, mq.Output|mq.InputShared)
+	if err != nil {
+		return err
+	}
+	return use(q)
+}
+
+// fill creates a queue with persistent messages. It starts again if an election interrupts it.
+func fill(t *testing.T, r *testnet.Replicated, queue string, texts []string) {
+	r.Retry("fill "+queue, func(n *node) error {
+		if _, err := n.TryMQSC(fmt.Sprintf("DEFINE QLOCAL(%s) REPLACE\nCLEAR QLOCAL(%[1]s)", queue)); err != nil {
+			return err
+		}
+		return withQueue(t, n, queue, func(q *mq.Queue) error {
+			for _, text := range texts {
+				m := mq.NewText(text)
+				m.Persistence = mq.Persistent
+				if err := q.Put(t.Context(), m, mq.PutOptions{}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+}
+
+func expectReplicated(t *testing.T, r *testnet.Replicated, texts []string) {
+	for _, queue := range []string{"CHECKPOINTED", "LOGGED"} {
+		r.WaitFor("DISPLAY QLOCAL("+queue+") CURDEPTH", fmt.Sprintf("CURDEPTH(%d)", len(texts)))
+		r.Retry("read "+queue, func(n *node) error {
+			return withQueue(t, n, queue, func(q *mq.Queue) error {
+				for i, text := range texts {
+					m, err := q.Get(t.Context(), mq.GetOptions{Syncpoint: true})
+					if err != nil {
+						return err
+					}
+					if string(m.Body) != text {
+						return fmt.Errorf("message %d has changed", i)
+					}
+				}
+				return nil
+			})
+		})
 	}
 }

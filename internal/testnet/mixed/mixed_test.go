@@ -1,4 +1,4 @@
-// Package mixed_test runs the previous release beside the current code.
+// Package mixed_test runs earlier releases beside the current code.
 package mixed_test
 
 import (
@@ -8,18 +8,16 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 type node = testnet.Node
 
 func TestMain(m *testing.M) { testnet.Main(m) }
 
-// eachMix runs a test with A, B or both at each earlier release.
+// eachMix runs a test with A, B or both at an earlier release.
 func eachMix(t *testing.T, test func(t *testing.T, a, b *node)) {
-	if testnet.Rounds(t, 0, 1) == 0 {
-		t.Skip("builds the previous release; run make crash-mixed")
-	}
-	for _, release := range []string{testnet.SecondRelease, testnet.PreviousRelease} {
+	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
 		eachMixWith(t, release, test)
 	}
 }
@@ -71,6 +69,7 @@ func connect(from, to *node) *testnet.Link {
 }
 
 func TestChannelsBetweenReleases(t *testing.T) {
+	testtier.Long(t)
 	large := strings.Repeat("large ", 1e6)
 	eachMix(t, func(t *testing.T, a, b *node) {
 		connect(a, b)
@@ -83,6 +82,7 @@ func TestChannelsBetweenReleases(t *testing.T) {
 }
 
 func TestInDoubtBatchSurvivesTheUpgrade(t *testing.T) {
+	testtier.Long(t)
 	for _, c := range []struct{ first, committed bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			eachMix(t, func(t *testing.T, a, b *node) {
@@ -132,6 +132,7 @@ func hierarchy(parent, child *node) {
 }
 
 func TestHierarchyBetweenReleases(t *testing.T) {
+	testtier.Long(t)
 	eachMix(t, func(t *testing.T, a, b *node) {
 		hierarchy(a, b)
 		throughUpgrades(a, b, func(from, to *node) {
@@ -142,6 +143,7 @@ func TestHierarchyBetweenReleases(t *testing.T) {
 }
 
 func TestStateLostBeforeTheUpgradeKeepsTheChild(t *testing.T) {
+	testtier.Long(t)
 	eachMix(t, func(t *testing.T, a, b *node) {
 		hierarchy(a, b)
 		b.Stop()
@@ -158,6 +160,7 @@ func TestStateLostBeforeTheUpgradeKeepsTheChild(t *testing.T) {
 }
 
 func TestClusterBetweenReleases(t *testing.T) {
+	testtier.Long(t)
 	const channel = "DEFINE CHANNEL(C.%s) CHLTYPE(%s) CLUSTER(C) CONNAME('%s') SHORTTMR(1) SHORTRTY(999)"
 	const hosted = "DEFINE TOPIC(HOSTED) TOPICSTR('HOSTED') CLUSTER(C) CLROUTE(TOPICHOST)"
 	eachMix(t, func(t *testing.T, a, b *node) {

@@ -10,12 +10,15 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// lastWithOwnCodecs is the last release in which package xmitq had codecs of its own.
-const lastWithOwnCodecs = "8deaa5d5"
-
 // TestRoutesBetweenReleases takes every route between an old queue manager and a new one, in both directions.
 func TestRoutesBetweenReleases(t *testing.T) {
 	testtier.Long(t)
+	for _, release := range testnet.PartnersSince(testnet.ThirdRelease) {
+		t.Run(release, func(t *testing.T) { routesWith(t, release) })
+	}
+}
+
+func routesWith(t *testing.T, release string) {
 	for _, old := range []string{"A", "B"}[:testnet.Rounds(t, 1, 2)] { // the voter, and another member
 		t.Run("old "+old, func(t *testing.T) {
 			var list []*plan
@@ -28,12 +31,12 @@ func TestRoutesBetweenReleases(t *testing.T) {
 					}
 				}
 			}
-			startNetwork(t, lastWithOwnCodecs, old).run(list)
+			startNetwork(t, release, old).run(list)
 		})
 	}
 }
 
-// mixedPlan avoids two faults of that release: it dead-letters reports on segments, and intra-group queuing drops all
+// mixedPlan avoids two faults of 0.3.0: it dead-letters reports on segments, and intra-group queuing drops all
 // properties unless one of them is a user's.
 func mixedPlan(seed int, l leg) *plan {
 	r := rand.New(rand.NewPCG(uint64(seed), 2))
