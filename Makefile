@@ -14,15 +14,21 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
 .PHONY: e2e-package e2e-run e2e-security e2e-clients e2e-recovery
-.PHONY: crash-core bench-core help lint release-check all build demo check fmt vet staticcheck tidy bench bench-servers fuzz crash e2e samples bench-java install cross clean
+.PHONY: crash-core bench-core help help-all lint release-check all build demo check fmt vet staticcheck tidy bench bench-servers fuzz crash e2e samples bench-java install cross clean
 
 all: build
 
 # Each feature adds its own targets, and appends to E2E_TARGETS, CRASH_TARGETS and BENCH_TARGETS.
 include $(wildcard make/*.mk)
 
-help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | LC_ALL=C sort -t: -k1,1 | awk -F':.*## ' -f make/help.awk
+MAIN_TARGETS := build|libmqm|install|dist|clean|help-all|demo[a-z-]*|lint|test|test-all|race|crash|fuzz|soak|bench|bench-page
+list_targets = grep -hE '^($1):.*\#\# ' $(MAKEFILE_LIST) | LC_ALL=C sort -t: -k1,1 | awk -F':.*\#\# ' -f make/help.awk
+
+help: ## list the main targets
+	@$(call list_targets,$(MAIN_TARGETS))
+
+help-all: ## list every target
+	@$(call list_targets,[a-z0-9-]+)
 
 build: ## build bin/qmgrd and bin/runmqsc
 	@mkdir -p $(BIN)
@@ -96,6 +102,7 @@ e2e: $(E2E_CORE) $(E2E_TARGETS) ## test with IBM's Java clients (E2E_CLIENTS=all
 $(E2E_CORE) $(E2E_TARGETS): export E2E_BUILT = 1
 $(E2E_CORE) $(E2E_TARGETS): export E2E_BIN = $(abspath $(BIN))
 $(E2E_CORE) $(E2E_TARGETS): build e2e-package
+$(addprefix timed-,$(E2E_CORE) $(E2E_TARGETS)): e2e-package
 $(E2E_CORE) e2e-package: e2e-%:
 	e2e/$*
 

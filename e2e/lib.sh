@@ -62,8 +62,14 @@ program() {
       -cp "$top/e2e/java/$client/target/classes:$top/e2e/java/$client/target/lib/*" "qmgrd.e2e.$class" "$@")
 }
 
-# selected CLIENT: the current client library always runs; the other versions run with E2E_CLIENTS=all.
-selected() { [ "$1" = client ] || [ "${E2E_CLIENTS:-}" = all ]; }
+# selected CLIENT [CLASS]: the current client library always runs. The other versions run every suite with E2E_CLIENTS=all,
+# and two suites each with E2E_CLIENTS=some.
+selected() {
+  case "${E2E_CLIENTS:-} $1 ${2:-}" in
+  *' client '* | 'all '* | 'some client-9.1 Base' | 'some client-9.1 Jms' | 'some jakarta Jms' | 'some jakarta PubSub') ;;
+  *) return 1 ;;
+  esac
+}
 
 finish() {
   [ $bad = 0 ] && echo "$0: all runs passed" || echo "$0: $bad runs failed" >&2

@@ -1,7 +1,7 @@
 # Groups the lines of `make help` by the name of the target.
 {
   group = 3
-  if ($1 ~ /^(build|install|cross|dist|verify-dist|clean|help)$/) group = 1
+  if ($1 ~ /^(build|libmqm|install|cross|dist|verify-dist|clean|help|help-all)$/) group = 1
   if ($1 ~ /^demo/) group = 2
   if ($1 ~ /^(crash|soak|fuzz|release-check)/) group = 4
   if ($1 ~ /^bench/) group = 5

@@ -1,5 +1,5 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
+.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -24,13 +24,19 @@ HAVE_JAVA = $(shell command -v java >/dev/null && command -v mvn >/dev/null && e
 SLAPD_NOTICE = PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
 
 test: build ## test every feature once, in a few minutes
-	$(TOGETHER) test-go $(if $(HAVE_JAVA),test-jms,no-java)
+	$(TOGETHER) timed-test-go $(if $(HAVE_JAVA),timed-test-jms,no-java)
 
 test-all: test ## make test, then the long Go tests, the guides, all clients and the browser
 	$(MAKE) --no-print-directory -o build test-long
 
 test-long: build ## run the part of test-all that make test leaves out
-	E2E_TIER=long $(TOGETHER) test-go-long test-libmqm e2e-mqi $(if $(HAVE_JAVA),e2e,no-java) e2e-console
+	E2E_TIER=long $(TOGETHER) $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
+
+LONG_SUITES = test-go-long test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
+
+# Runs a suite and prints its time. Suites run at once, so the outer make builds what they share.
+timed-%: build
+	@$(MAKE) --no-print-directory -o build -o e2e-package $*; status=$$?; echo "suite $* took $$SECONDS s"; exit $$status
 
 test-go: build ## run the Go tests of make test
 	@$(SLAPD_NOTICE)
@@ -43,6 +49,7 @@ test-jms: build
 # Two guides run Java programs, with the libraries that e2e-package fetches.
 JARS = $(if $(HAVE_JAVA),e2e-package)
 
+timed-test-go-long: $(JARS)
 test-go-long: build $(JARS) ## run the long Go tests
 	@$(SLAPD_NOTICE)
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
@@ -76,17 +83,21 @@ $(BIN)/mqitest:
 
 RACE_FLAGS = -race -tags invariants
 
-# make race leaves out the long tests of the directories in RACE_SHORT.
-RACE_PACKAGES = $(filter-out $(RACE_SHORT),$(SLOWEST) $(patsubst github.com/qmgrd/qmgrd%,.%,$(shell $(GO) list -e -buildvcs=false -tags race,invariants ./...)))
+# make race runs the long tests only of the directories that match a pattern in RACE_LONG.
+RACE_LONG ?= %
+RACE_PACKAGES = $(SLOWEST) $(patsubst github.com/qmgrd/qmgrd%,.%,$(shell $(GO) list -e -buildvcs=false -tags race,invariants ./...))
+RACE_SHORT = $(filter-out $(RACE_LONG),$(RACE_PACKAGES))
 
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
 # The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run
 # all 100 cases of each property test. By default the detector maps new shadow memory for each large allocation, which costs
 # more in page faults than clearing the old.
-race: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
-race: export RAPID_CHECKS ?= 20
-race: build ## run the Go tests of both tiers with the race detector and the lock checks
-	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) $(RACE_PACKAGES)
+race-long race-short: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
+race-long race-short: export RAPID_CHECKS ?= 20
+race: race-long race-short ## run the Go tests of both tiers with the race detector and the lock checks
+race-long: build
+	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) $(filter $(RACE_LONG),$(RACE_PACKAGES))
+race-short: build
 	$(if $(RACE_SHORT),CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -short $(RACE_SHORT))
 
 # Fills the build cache for race, and runs nothing.
