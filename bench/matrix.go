@@ -113,7 +113,7 @@ func runMatrix(base string, d time.Duration, reps int) ([]Result, error) {
 	for _, c := range comparisons {
 		err = errors.Join(err, withTLS(c.tls, func() error { return m.compare(c) }))
 	}
-	if err = errors.Join(err, withTLS(true, m.compareJMS)); err != nil {
+	if err = errors.Join(err, withTLS(false, m.compareDistant), withTLS(true, m.compareJMS)); err != nil {
 		return m.out.order, fmt.Errorf("%w\nthe servers' logs are in %s", err, dir)
 	}
 	return m.out.order, errors.Join(m.writePage(*pageFile), os.RemoveAll(dir))

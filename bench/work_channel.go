@@ -25,17 +25,27 @@ const (
 
 // channel measures how fast a backlog of persistent messages moves from one server to another.
 func (b *bench) channel() error {
+	s, err := b.moveBacklog(*channelRoundTrip)
+	if err == nil {
+		b.put(metricMoved, "msg/s", s.rate)
+	}
+	return err
+}
+
+func (b *bench) moveBacklog(roundTrip time.Duration) (s sample, err error) {
 	switch p := b.p.(type) {
 	case *qmgrdPeer:
-		return b.withPartner(p, 1, func(to *qmgrdPeer) error { return b.qmgrdChannel(p, to) })
+		err = b.withPartner(p, 1, roundTrip, func(to *qmgrdPeer) error { return b.qmgrdChannel(p, to, &s) })
 	case *rabbitPeer:
-		return b.shovel(p.kind)
+		err = b.shovel(p.kind, roundTrip, &s)
+	default:
+		err = errUnsupported
 	}
-	return errUnsupported
+	return s, err
 }
 
 // timeArrival records the rate from the first tenth of the backlog to its end, which leaves out connecting.
-func (b *bench) timeArrival(depth func() (int, error)) error {
+func (s *sample) timeArrival(depth func() (int, error)) error {
 	var began time.Time
 	before := 0
 	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
@@ -45,7 +55,7 @@ func (b *bench) timeArrival(depth func() (int, error)) error {
 		case n >= channelBacklog && before == 0:
 			return errors.New("the backlog arrived before timing began")
 		case n >= channelBacklog:
-			b.put(metricMoved, "msg/s", float64(n-before)/time.Since(began).Seconds())
+			*s = sample{float64(n-before) / time.Since(began).Seconds(), channelBacklog, int64(n)}
 			return nil
 		case n >= channelBacklog/10 && before == 0:
 			began, before = time.Now(), n
@@ -64,10 +74,19 @@ func (p *qmgrdPeer) forChannels(n int, script string) error {
 }
 
 // withPartner starts two queue managers with n channels C#. Remote queue R# leads through C# to queue W1.
-func (b *bench) withPartner(from *qmgrdPeer, n int, measure func(to *qmgrdPeer) error) error {
+func (b *bench) withPartner(from *qmgrdPeer, n int, roundTrip time.Duration, measure func(to *qmgrdPeer) error) error {
 	to := &qmgrdPeer{addr: freeAddr()}
 	defer to.Stop(true)
-	if err := errors.Join(from.Start(filepath.Join(b.dir, b.now)), to.Start(filepath.Join(b.dir, b.now+"-to"))); err != nil {
+	home, err := os.MkdirTemp(b.dir, "channel")
+	if err != nil {
+		return err
+	}
+	partner, stop, err := distant(to.addr, roundTrip)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	if err := errors.Join(from.Start(home), to.Start(home+"-to")); err != nil {
 		return err
 	}
 	for _, p := range []Peer{from, to} { // a port is bound before its queue manager is ready
@@ -77,9 +96,9 @@ func (b *bench) withPartner(from *qmgrdPeer, n int, measure func(to *qmgrdPeer) 
 		}
 		c.Close()
 	}
-	err := errors.Join(to.forChannels(n, "DEFINE CHANNEL(C#) CHLTYPE(RCVR)\nDEFINE QREMOTE(X#) RQMNAME("+qmgrdName+")"),
+	err = errors.Join(to.forChannels(n, "DEFINE CHANNEL(C#) CHLTYPE(RCVR) "+*channelAttrs+"\nDEFINE QREMOTE(X#) RQMNAME("+qmgrdName+")"),
 		from.forChannels(n, "DEFINE QLOCAL(X#) USAGE(XMITQ) MAXDEPTH(999999999)\nDEFINE QREMOTE(R#) RNAME(W1) RQMNAME(X#)\n"+
-			"DEFINE CHANNEL(C#) CHLTYPE(SDR) XMITQ(X#) CONNAME('"+strings.Replace(to.addr, ":", "(", 1)+")')"))
+			"DEFINE CHANNEL(C#) CHLTYPE(SDR) XMITQ(X#) CONNAME('"+strings.Replace(partner, ":", "(", 1)+")') "+*channelAttrs))
 	if err != nil {
 		return err
 	}
@@ -102,7 +121,7 @@ func (b *bench) putBacklog(p *qmgrdPeer, queue string) error {
 	return err
 }
 
-func (b *bench) qmgrdChannel(from, to *qmgrdPeer) error {
+func (b *bench) qmgrdChannel(from, to *qmgrdPeer, s *sample) error {
 	began := time.Now()
 	if err := b.putBacklog(from, "W1"); err != nil {
 		return err
@@ -117,7 +136,7 @@ func (b *bench) qmgrdChannel(from, to *qmgrdPeer) error {
 	if err = errors.Join(err, b.putBacklog(from, "R0"), from.forChannels(1, "START CHANNEL(C#)")); err != nil {
 		return err
 	}
-	return b.timeArrival(func() (int, error) {
+	return s.timeArrival(func() (int, error) {
 		a, err := q.Inquire(bg, mq.CurrentDepth)
 		return a.Int(mq.CurrentDepth), err
 	})
@@ -128,7 +147,7 @@ func (b *bench) idleChannels() error {
 	if !ok {
 		return errUnsupported
 	}
-	return b.withPartner(from, idleChannelCount, func(to *qmgrdPeer) error {
+	return b.withPartner(from, idleChannelCount, 0, func(to *qmgrdPeer) error {
 		sending, receiving := rss(from.Pid()), rss(to.Pid())
 		if err := from.forChannels(idleChannelCount, "START CHANNEL(C#)"); err != nil {
 			return err
@@ -144,11 +163,19 @@ func (b *bench) idleChannels() error {
 }
 
 // shovel moves the backlog between two brokers, with confirms and the shovel's default prefetch.
-func (b *bench) shovel(kind string) error {
+func (b *bench) shovel(kind string, roundTrip time.Duration, s *sample) error {
 	from, to := &rabbitPeer{kind: kind, plugins: "rabbitmq_shovel"}, &rabbitPeer{kind: kind, node: 1}
 	defer from.Stop(true)
 	defer to.Stop(true)
-	home := filepath.Join(b.dir, "shovel")
+	home, err := os.MkdirTemp(b.dir, "shovel")
+	if err != nil {
+		return err
+	}
+	partner, stop, err := distant(to.addr(), roundTrip)
+	if err != nil {
+		return err
+	}
+	defer stop()
 	if err := errors.Join(from.Start(home), to.Start(home+"-to")); err != nil {
 		return err
 	}
@@ -168,12 +195,12 @@ func (b *bench) shovel(kind string) error {
 		err = source.PutAsync("W1", b.body, true)
 	}
 	ctl := exec.Command("/usr/lib/rabbitmq/bin/rabbitmqctl", "-q", "-n", from.nodeName(), "set_parameter", "shovel", "bench",
-		fmt.Sprintf(`{"src-uri":"amqp://","src-queue":%q,"dest-uri":"amqp://%s","dest-queue":%[1]q,"ack-mode":"on-confirm"}`, queue, to.addr()))
+		fmt.Sprintf(`{"src-uri":"amqp://","src-queue":%q,"dest-uri":"amqp://%s","dest-queue":%[1]q,"ack-mode":"on-confirm"}`, queue, partner))
 	ctl.Env, ctl.Stderr = append(os.Environ(), "HOME="+home), os.Stderr
 	if err = errors.Join(err, source.Flush(), ctl.Start()); err != nil {
 		return err
 	}
-	return errors.Join(b.timeArrival(func() (int, error) {
+	return errors.Join(s.timeArrival(func() (int, error) {
 		q, err := target.plain.QueueDeclarePassive(queue, true, false, false, false, nil)
 		return q.Messages, err
 	}), ctl.Wait())
