@@ -44,6 +44,7 @@ type delayed struct {
 type delays struct {
 	m       *Manager
 	reports heldReports
+	saved   *Queue // the staging queue, if applyNPMClass wants it saved
 
 	mu   invariants.Ranked[invariants.Leaf]
 	heap delayHeap

@@ -330,6 +330,7 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	}
 	m.stopEvents(mode)
 	m.stopMessaging()
+	m.delay.applyNPMClass(mode)
 	if m.opt.Sharing != nil {
 		m.sharing().Close()
 	}

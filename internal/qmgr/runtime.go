@@ -125,8 +125,7 @@ func (m *Manager) keepNonpersistent(id store.QID) bool {
 	if o == nil || o.Queue == nil {
 		return false
 	}
-	cfg := o.Queue.cfg.Load()
-	return cfg.npmHigh && cfg.deftype != "TEMPDYN"
+	return o.Queue.savesNonpersistent() || o.Queue == m.delay.saved
 }
 
 // newID makes a message, group or connection identifier: product, queue manager, unique part.

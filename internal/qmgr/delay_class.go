@@ -1,0 +1,76 @@
+package qmgr
+
+import (
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// applyNPMClass gives delayed nonpersistent messages their destination's NPMCLASS at shutdown. The store saves whole queues,
+// so if any of them is to survive, this removes the others and has the staging queue saved.
+func (d *delays) applyNPMClass(mode store.StopMode) {
+	o := d.m.Lookup(ClassQueue, delayQueue)
+	if mode == store.Preempt || o == nil || o.Queue == nil || o.Queue.savesNonpersistent() {
+		return
+	}
+	q := o.Queue
+	var waiting []store.Seq
+	q.under(func() {
+		q.msgs.Each(func(_ uint32, e index.Entry) bool {
+			if !e.Logged() {
+				waiting = append(waiting, e.Seq)
+			}
+			return true
+		})
+	})
+	var others store.Tx
+	for _, seq := range waiting {
+		rec, err := d.m.opt.Store.Peek(q.qid, seq, nil)
+		if err != nil { // it was delivered meanwhile
+			continue
+		}
+		if d.survives(rec) {
+			d.saved = q
+		} else {
+			others.Remove(q.qid, seq, false)
+		}
+	}
+	if d.saved != nil {
+		d.m.removeLate(&others)
+	}
+}
+
+// survives reports whether a staged message would be on an NPMCLASS(HIGH) queue had it not been delayed. For a publication,
+// one subscription with such a queue is enough.
+func (d *delays) survives(rec store.Rec) bool {
+	head, err := msghead.Decode(rec.Head)
+	if err != nil {
+		return false
+	}
+	head, body, header, err := undelayed(head, rec.Body)
+	if err != nil {
+		return false
+	}
+	isHigh := func(queue, manager string) bool {
+		r, rc := d.m.resolveMessage(manager, queue, head, body)
+		if rc != 0 {
+			return mover.Classify(rc) != mover.Refused // the route is unavailable, and its class unknown
+		}
+		return r.base != nil && r.base.Queue != nil && r.base.Queue.savesNonpersistent()
+	}
+	if header.topic == "" {
+		return isHigh(header.queue, header.qmgr)
+	}
+	return slices.ContainsFunc(d.m.topics.tree.Match(nil, header.topic), func(s *pubsub.Sub) bool {
+		return isHigh(cfgOf(s).dest, cfgOf(s).destQMgr)
+	})
+}
+
+func (q *Queue) savesNonpersistent() bool {
+	cfg := q.cfg.Load()
+	return cfg.npmHigh && cfg.deftype != "TEMPDYN"
+}
