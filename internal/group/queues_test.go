@@ -35,7 +35,7 @@ func TestSharedQueues(t *testing.T) {
 		"subscriptions": subscriptions, "segments": segments, "clear and delete": clearAndDelete, "metrics": metrics,
 		"put during a deletion": putDuringDeletion, "private queue of the same name": nameClash,
 		"export": exportGroupObjects, "authority to replace": authorityToReplace,
-		"authority to display": authorityToDisplay,
+		"authority to display": authorityToDisplay, "NPMCLASS": npmClassIsHigh,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, a, b) })
 	}
@@ -330,5 +330,16 @@ func metrics(t *testing.T, a, _ *member) {
 				t.Errorf("%s uses %s, which does not exist", name, metric)
 			}
 		}
+	}
+}
+
+func npmClassIsHigh(t *testing.T, a, b *member) {
+	a.share("CLASS", "NPMCLASS(NORMAL)")
+	b.MQSC("ALTER QLOCAL(CLASS) QSGDISP(SHARED) NPMCLASS(NORMAL)")
+	for _, m := range []*member{a, b} {
+		equal(t, m.Attr("DISPLAY QLOCAL(CLASS) QSGDISP(SHARED) NPMCLASS", "NPMCLASS"), "HIGH")
+		values, err := m.open(t, "CLASS", mq.InquireMode).q.Inquire(t.Context(), mqi.MQIA_NPM_CLASS)
+		check(t, err)
+		equal(t, values.Int(mqi.MQIA_NPM_CLASS), mqi.MQNPM_CLASS_HIGH)
 	}
 }

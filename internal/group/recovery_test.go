@@ -183,11 +183,15 @@ func upgradeGroup(t *testing.T, release string) {
 			wantTexts(t, next.Drain("PASSED"), texts...)
 			kept = append(kept, texts...)
 		}
+		for _, m := range members {
+			m.WaitFor("ALTER QLOCAL(PASSED) QSGDISP(SHARED) DESCR('"+m.Name+"')", "AMQ8008")
+		}
 		withTraffic(t, members, func() {
 			upgraded.Upgrade()
 			waitJoined(t, members...)
 		})
 	}
+	equal(t, members[0].Attr("DISPLAY QLOCAL(KEPT) NPMCLASS", "NPMCLASS"), "HIGH")
 	members[0].Stop()
 	members[0].checkFinds(t, "")
 	wantTexts(t, members[1].Drain("KEPT"), kept...)

@@ -127,6 +127,13 @@ func (d *Def) shown() string {
 	return name
 }
 
+// FixNPMClass enforces NPMCLASS(HIGH) for a shared queue, whose nonpersistent messages outlive any member.
+func (d *Def) FixNPMClass() {
+	if d.Kind == "QLOCAL" && d.Get("QSGDISP") == "SHARED" {
+		d.Set("NPMCLASS", "HIGH")
+	}
+}
+
 // Fix writes what follows from kind and name: the positional attribute and the type.
 func (d *Def) Fix() {
 	if i := d.Schema.NameIndex(); i >= 0 {
@@ -135,6 +142,7 @@ func (d *Def) Fix() {
 	switch {
 	case isQueue(d.Kind):
 		d.Set("TYPE", string(d.Kind))
+		d.FixNPMClass()
 	case IsChannel(d.Kind):
 		d.Set("CHLTYPE", Subtype(d.Kind))
 	case ClassOf(d.Kind) == ClassAuthinfo:

@@ -229,6 +229,7 @@ func (x *exec) apply(d *Def, by applyTo) {
 		}
 		d.Set(p.Key, v)
 	}
+	d.FixNPMClass()
 }
 
 // alter runs ALTER of every kind but QMGR.
