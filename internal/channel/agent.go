@@ -24,6 +24,7 @@ type agent struct {
 	// singleBatches is the number of batches still to be limited to one message, because the disk was full or a batch
 	// was refused.
 	singleBatches int
+	limit         batchLimit
 	blocked       bool        // the last attempt failed on an undeliverable message, which urgent messages can pass
 	draining      atomic.Bool // a receiver has sent its closing status
 

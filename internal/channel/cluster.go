@@ -76,7 +76,7 @@ type Cluster interface {
 	// Arrived may rewrite a message before a cluster receiver puts it.
 	Arrived(m *Message)
 	// Reroute reports whether it put an undeliverable message elsewhere, under syncpoint on c.
-	Reroute(ctx context.Context, c *qmgr.Conn, m *Message, why mqi.RC) bool
+	Reroute(ctx context.Context, c *qmgr.Conn, m *Message, why mqi.RC, fast bool) bool
 	// Explain describes the choice of destination for dspmqrte.
 	Explain(queue, qmgr string) []string
 }

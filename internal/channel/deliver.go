@@ -20,9 +20,9 @@ type target struct {
 	uncommitted bool
 }
 
-// errBatchFillsQueue means that the batch's own uncommitted messages take up room on a full queue. Consumers cannot remove
-// them, so a shorter batch helps where waiting may not.
-var errBatchFillsQueue = errors.New("the batch fills a queue")
+// errBatchTooLong means that the messages before this one should be committed first. They may be what fills a queue, the
+// memory or the disk, and consumers cannot get them while the receiver waits.
+var errBatchTooLong = errors.New("the batch is too long")
 
 // deliver puts a message on its queue, with message retry, or dead-letters it.
 func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
@@ -43,9 +43,11 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 		case class == mover.Interrupted && !fast:
 			return putFailed.because("cannot put a message on queue %s: %s", m.RemoteQName, reasonText(why))
 		case why == mqi.MQRC_Q_FULL && t != nil && t.uncommitted && !fast && !r.peer.foreign:
-			return errBatchFillsQueue
-		case why != mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why):
+			return errBatchTooLong
+		case why != mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
 			return nil
+		case (class != mover.Refused || why == mqi.MQRC_STORAGE_NOT_AVAILABLE) && !fast && r.mayShorten():
+			return errBatchTooLong
 		case (class == mover.Outage || class != mover.Refused && retries < r.def.number("MRRTY")) && !(fast && r.ending()):
 			if class != mover.Outage { // which MRRTY does not limit
 				retries++
@@ -56,7 +58,7 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			if !fast && r.ending() {
 				return context.Cause(r.agent.stopping)
 			}
-		case why == mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why):
+		case why == mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
 			return nil
 		default:
 			return r.deadLetter(ctx, m, why, fast)

@@ -83,6 +83,7 @@ type channel struct {
 	batch   invariants.Turn // held by a connected sender, or by RESOLVE CHANNEL
 	totals  totals
 	warned  atomic.Bool  // about full authority
+	advised atomic.Bool  // about larger batches
 	starts  atomic.Int64 // START commands; after each, repeated errors are logged in full again
 
 	// Guarded by Engine.mu.

@@ -70,3 +70,16 @@ func TestFastMessagesLostWithTheConnectionAreLogged(t *testing.T) {
 	p.reconnect()
 	p.a.WaitLog("AMQ7493W", "fast_in_transit", "1 message")
 }
+
+func TestHighMessagesSurviveStopsWhileTheDestinationIsFull(t *testing.T) {
+	p := newPair(t, "SHORTTMR(0)")
+	p.a.MQSC("ALTER QLOCAL(B) NPMCLASS(HIGH)")
+	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) NPMCLASS(HIGH) MAXDEPTH(10)")
+	p.putFast(numbered(200)...)
+	for _, n := range []*testnet.Node{p.b, p.a} {
+		p.b.WaitFor(chstatus, "STATUS(PAUSED)")
+		n.Restart()
+	}
+	p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(200)")
+	p.delivered(numbered(200)...)
+}

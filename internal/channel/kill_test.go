@@ -48,12 +48,17 @@ func TestKillAtEachStepOfABatch(t *testing.T) {
 func TestRandomKillsDeliverOnceAndInOrder(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	const perRound, wireSize = 60, 480
-	rounds, random := testnet.Rounds(t, 24, 1000), testnet.Rand(t)
-	p := newPairWith(t, testnet.Options{Process: true}, "SHORTTMR(0) BATCHSZ(3)")
+	t.Run("small batches", func(t *testing.T) { killAtRandom(t, "BATCHSZ(3)", 60, testtier.Rounds(24, 1000)) })
+	t.Run("default batches", func(t *testing.T) { killAtRandom(t, "", 2500, testtier.Rounds(4, 100)) })
+}
+
+func killAtRandom(t *testing.T, senderAttrs string, perRound, rounds int) {
+	const wireSize = 480
+	random := testnet.Rand(t)
+	p := newPairWith(t, testnet.Options{Process: true}, "SHORTTMR(0) "+senderAttrs)
 	all := numbered(rounds * perRound)
 	for backlog := range slices.Chunk(all, perRound) {
-		target := p.link.Bytes() + 1 + random.Int64N(perRound*wireSize)
+		target := p.link.Bytes() + 1 + random.Int64N(int64(perRound*wireSize))
 		p.a.Put("R", backlog...)
 		for deadline := time.Now().Add(testnet.Timeout); p.link.Bytes() < target; time.Sleep(100 * time.Microsecond) {
 			if time.Now().After(deadline) {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestStartDeliversBacklogInBatches(t *testing.T) {
-	p := newPair(t, "MONCHL(HIGH)")
+	p := newPair(t, "MONCHL(HIGH) BATCHSZ(50)")
 	p.a.MQSC("ALTER QLOCAL(B) NOTRIGGER")
 	p.a.Put("R", numbered(120)...)
 	refused(t, p.a, chstatus, "AMQ8420I")

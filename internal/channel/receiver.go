@@ -7,6 +7,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/channel/frame"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -18,7 +20,7 @@ type receiver struct {
 	announced  chan struct{} // closed when draining begins
 	open       batchMark     // counts only the messages under syncpoint
 	received   int
-	// fitted, if not 0, is the number of messages that were put before the batch was backed out for filling a queue.
+	// fitted, if not 0, is the number of messages to ask for instead of this batch, which has been backed out.
 	fitted  int
 	targets map[destination]*target
 }
@@ -169,20 +171,33 @@ func (r *receiver) receive(ctx context.Context, f *frame.Frame) (err error) {
 	case f.Number != r.next(r.open.Seq):
 		return outOfSequence(f.Number, r.next(r.open.Seq))
 	}
+	before := r.conn.Mark()
 	err = r.deliver(ctx, &m, fast)
-	if errors.Is(err, errBatchFillsQueue) {
-		r.fitted = r.open.Messages
-		r.uncountMessages(r.fitted)
-		return r.conn.Backout(ctx)
-	}
-	if err != nil {
+	large := !fast && r.mayShorten()
+	switch {
+	case errors.Is(err, errBatchTooLong), err != nil && large && classify(err).kind == putFailed:
+		return r.shorten(ctx, r.open.Messages)
+	case err != nil:
 		return err
+	case large && r.conn.Crowds(before, r.open.Messages):
+		return r.shorten(ctx, max(r.open.Messages/2, smallBatch))
 	}
 	if !fast {
 		r.open.Seq, r.open.Messages = f.Number, r.open.Messages+1
 	}
 	r.countMessage(r.open, size)
 	return nil
+}
+
+// shorten backs the batch out. Its remaining messages are skipped, except fast ones.
+func (r *receiver) shorten(ctx context.Context, to int) error {
+	r.fitted = to
+	r.uncountMessages(r.open.Messages)
+	return r.conn.Backout(ctx)
+}
+
+func (r *receiver) askForShorter(luwid frame.LUWID, messages int) error {
+	return r.link.send(&frame.Frame{Type: wire.StatusData, Code: frame.CodeShortenBatch, Number: int32(messages), LUWID: luwid})
 }
 
 // endBatch commits the messages and the batch's identifier in one unit of work, then confirms.
@@ -195,9 +210,10 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 	// From here on a failure may leave the batch committed, so the sender must not be told to back it out.
 	r.open, r.received, r.fitted, r.uncommitted = batchMark{}, 0, 0, 0
 	r.closeTargets(ctx)
+	last := r.record.Last
 	switch {
 	case fitted > 0:
-		return r.link.send(&frame.Frame{Type: wire.StatusData, Code: frame.CodeShortenBatch, Number: int32(fitted), LUWID: luwid})
+		return r.askForShorter(luwid, fitted)
 	case batch.Messages > 0 && luwid != batch.LUWID:
 		return protocolError.because("asked to confirm batch %v while %v is open", luwid, batch.LUWID)
 	case batch.Messages > 0:
@@ -207,7 +223,13 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 			return err
 		}
 	}
-	if err := r.conn.Commit(ctx); err != nil {
+	err := r.conn.Commit(ctx)
+	if mover.Reason(err) == mqi.MQRC_BACKED_OUT && batch.Messages > smallBatch && !r.peer.foreign { // there may be space for fewer
+		r.record.Last = last
+		r.uncountMessages(batch.Messages)
+		return r.askForShorter(luwid, smallBatch)
+	}
+	if err != nil {
 		return err
 	}
 	if batch.Messages > 0 {

@@ -3,6 +3,7 @@ package channel
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/frame"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
@@ -23,13 +24,17 @@ type sender struct {
 	// confirmed means that the partner has committed the batch in record.Doubt. The local commit waits to share a disk
 	// write with the next batch.
 	confirmed bool
-	limit     int          // size of the next batch
-	batch     outgoing     // until it is confirmed
-	spooled   *spool.Spool // a large message that is ready to be written
+	gotFast   bool          // the last message was got outside syncpoint
+	maxBytes  int           // BATCHLIM
+	roundTrip time.Duration // the shortest so far
+	slow      int           // batches of this backlog that mostly waited for it
+	batch     outgoing      // until it is confirmed
+	spooled   *spool.Spool  // a large message that is ready to be written
 }
 
 func newSender(s *session) *sender {
-	return &sender{session: s, convert: s.def.text("CONVERT") == "YES", replies: make(chan frame.Frame, 1), limit: s.batchSize}
+	return &sender{session: s, convert: s.def.text("CONVERT") == "YES", replies: make(chan frame.Frame, 1),
+		maxBytes: s.def.number("BATCHLIM") << 10, roundTrip: forever}
 }
 
 func (s *sender) run(ctx context.Context) error {
@@ -105,8 +110,11 @@ func (s *sender) conclude(err error) error {
 		err = s.readErr
 	}
 	f := classify(err)
+	if s.batch.taken > smallBatch { // the link may never last long enough for so many
+		s.agent.limit.reduce(smallBatch)
+	}
 	if f.undeliverable() {
-		s.agent.singleBatches = max(s.agent.singleBatches, s.batch.taken)
+		s.agent.singleBatches = max(s.agent.singleBatches, min(s.batch.taken, smallBatch))
 		s.agent.blocked = !s.batch.urgent || s.batch.taken > 1
 	}
 	if !written || !f.drains && f.kind != putFailed {
@@ -153,6 +161,7 @@ func (s *sender) resynchronize() (err error) {
 	if theirs.LUWID == 0 && !s.peer.foreign {
 		start.LUWID = newLUWID()
 	}
+	asked := s.e.clk.Now()
 	if err := s.link.send(&start); err != nil {
 		return err
 	}
@@ -160,6 +169,7 @@ func (s *sender) resynchronize() (err error) {
 	if err != nil {
 		return err
 	}
+	s.roundTrip = s.e.clk.Now().Sub(asked)
 	// The ends differ after a manual RESOLVE or if one was re-created. A later resolution must recognize the receiver's.
 	s.record.Last.LUWID = cmp.Or(theirs.LUWID, accepted.LUWID)
 	if s.noteIgnored(accepted.Data); start.Type != wire.Reset {

@@ -51,16 +51,13 @@ func (s *sender) sendBatch(ctx context.Context) error {
 	b := &s.batch
 	*b = outgoing{batchMark: batchMark{LUWID: newLUWID(), Seq: s.record.resolved(s.confirmed).Last.Seq}, age: age(&md, now),
 		urgent: md.MsgID == s.correlID}
-	closes, maxBytes := now.Add(s.def.duration("BATCHINT", time.Millisecond)), s.def.number("BATCHLIM")<<10
-	if s.agent.singleBatches > 0 {
-		s.limit = 1
-	}
+	closes := now.Add(s.def.duration("BATCHINT", time.Millisecond))
 	for err == nil { // a failed get ends the batch; the next batch reports the error
 		b.taken++
 		if err := cmp.Or(s.transmit(s.agent.forced, b, &md, data), s.sendSpooled()); err != nil {
 			return err
 		}
-		if b.taken >= s.limit || maxBytes > 0 && b.bytes >= maxBytes {
+		if s.isComplete(b) {
 			break
 		}
 		data, err = s.get(ctx, &md, closes.Sub(s.e.clk.Now()))
@@ -70,6 +67,7 @@ func (s *sender) sendBatch(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	if err = s.confirm(b); err == nil {
+		s.adviseOnBatches(b, s.e.clk.Now().Sub(now))
 		*b = outgoing{}
 	}
 	return err
@@ -120,7 +118,8 @@ func (s *sender) mqget(ctx context.Context, md *mqi.MD, msgID mqi.ID, waitMillis
 		return nil, context.Cause(ctx)
 	}
 	r := mover.Request{Options: mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT, WaitMillis: waitMillis, MsgID: msgID, CorrelID: s.correlID}
-	if s.fast {
+	fast := s.fast && !s.queueIsHigh()
+	if fast {
 		r.Options = mqi.MQGMO_WAIT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT
 	}
 	m, err := mover.Get(ctx, s.conn, s.queue, r)
@@ -128,12 +127,20 @@ func (s *sender) mqget(ctx context.Context, md *mqi.MD, msgID mqi.ID, waitMillis
 		return nil, err
 	}
 	*md = m.MD
+	s.gotFast = fast && md.Persistence != mqi.MQPER_PERSISTENT
 	return m.Data, nil
+}
+
+// queueIsHigh reports whether the transmission queue has NPMCLASS(HIGH). Its messages then travel under syncpoint whatever
+// NPMSPEED is, so that neither end holds the only copy of one when it stops.
+func (s *sender) queueIsHigh() bool {
+	d := s.e.lookup(objdef.ClassQueue, s.def.xmitQ)
+	return d != nil && d.Get("NPMCLASS") == "HIGH"
 }
 
 // transmit adds a message from the transmission queue to the batch, or dead-letters it.
 func (s *sender) transmit(ctx context.Context, b *outgoing, md *mqi.MD, data []byte) error {
-	fast := s.fast && md.Persistence != mqi.MQPER_PERSISTENT
+	fast := s.gotFast
 	var m Message
 	f := frame.Frame{Type: wire.Message, LUWID: b.LUWID, Data: data}
 	if why := s.prepare(&m, md, &f); why != 0 {
@@ -202,19 +209,21 @@ func (s *sender) confirm(b *outgoing) error {
 	case err != nil:
 		return err
 	case reply.Code == frame.CodeShortenBatch && reply.Number > 0 && int(reply.Number) < b.Messages:
-		s.limit = int(reply.Number)
+		s.agent.limit.reduce(int(reply.Number))
 		s.uncountMessages(b.Messages)
 		return s.e.resolve(s.agent.ch, &s.record, false)
 	case reply.Code != wire.CodeOK:
 		return protocolError.because("the partner answered a batch with status %d", reply.Code)
 	}
-	s.confirmed, s.limit = b.Messages > 0, s.batchSize
+	s.confirmed = b.Messages > 0
+	s.agent.limit.confirmed(b.taken)
 	if s.agent.singleBatches > 0 && !b.urgent {
 		s.agent.singleBatches--
 		s.agent.endRefusal()
 	}
 	s.countBatch(b.sent)
 	elapsed := s.e.clk.Now().Sub(asked)
+	s.roundTrip = min(s.roundTrip, elapsed)
 	s.agent.update(func(st *status) {
 		st.recovered()
 		st.netTime.add(elapsed.Microseconds())
@@ -240,7 +249,7 @@ func (s *sender) hold(b *outgoing) error {
 	next := s.record.resolved(s.confirmed)
 	next.Doubt = b.batchMark
 	if err := s.conn.Hold(s.name, s.agent.ch.syncEntry(next)); err != nil {
-		if errors.Is(err, store.ErrFull) {
+		if errors.Is(err, store.ErrFull) && b.taken <= smallBatch { // after a larger one, a small batch is tried first
 			s.agent.singleBatches = fullDiskBatches
 		}
 		return err

@@ -123,7 +123,7 @@ func (s *Service) Arrived(*channel.Message) {}
 
 // Reroute passes an unbound message on to another instance if the local one is unusable. It implements channel.Cluster.
 // BackoutCount, which the final put resets, counts the hops.
-func (s *Service) Reroute(ctx context.Context, c *qmgr.Conn, m *channel.Message, why mqi.RC) bool {
+func (s *Service) Reroute(ctx context.Context, c *qmgr.Conn, m *channel.Message, why mqi.RC, fast bool) bool {
 	unusable := why == mqi.MQRC_PUT_INHIBITED || why == mqi.MQRC_UNKNOWN_OBJECT_NAME || why == mqi.MQRC_Q_DELETED
 	if !unusable || m.RemoteQMgrName != "" || uint32(m.MD.BackoutCount) >= maxHops {
 		return false
@@ -134,7 +134,7 @@ func (s *Service) Reroute(ctx context.Context, c *qmgr.Conn, m *channel.Message,
 	}
 	header := m.Header
 	header.MD.BackoutCount++
-	if err := s.transmit(&session{Conn: c, ctx: ctx}, d.sender, unbound, &header, m.Body); err != nil {
+	if err := s.transmit(&session{Conn: c, ctx: ctx, noSyncpoint: fast}, d.sender, unbound, &header, m.Body); err != nil {
 		s.warn("a message for queue %s cannot be passed on to %s: %v", m.RemoteQName, d.qmgr, err)
 		return false
 	}

@@ -24,6 +24,8 @@ const (
 // session is a connection with shorthands for the calls that this package makes. Puts and gets are under syncpoint.
 type session struct {
 	*qmgr.Conn
+	noSyncpoint bool // for a fast message, which a backout would lose
+
 	ctx    context.Context
 	memory membudget.Reservation // for the last message read
 }
@@ -102,7 +104,7 @@ func (c *session) take(h qmgr.Handle, r mover.Request) (*message, error) {
 }
 
 func (c *session) put(queue, qmgrName string, md mqi.MD, body []byte) error {
-	return mover.Put1(c.ctx, c.Conn, mover.Destination{Queue: queue, QMgr: qmgrName}, md, body, mover.PutOptions{})
+	return mover.Put1(c.ctx, c.Conn, mover.Destination{Queue: queue, QMgr: qmgrName}, md, body, mover.PutOptions{NoSyncpoint: c.noSyncpoint})
 }
 
 // transmit puts a message on a sender's transmission queue.

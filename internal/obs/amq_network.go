@@ -104,6 +104,8 @@ var networkNotices = map[string]Notice{
 		"Follow the entry for this channel in the partner's error log."},
 	"AMQ9599": {"A message for another queue manager could not be routed.",
 		"Check the name and the transmission queue to it."},
+	"AMQ9797": {"A sending channel with a backlog spends most of its time waiting for its partner to confirm batches.",
+		"Allow larger batches as the message says. For a cluster-sender, change the partner's cluster-receiver."},
 	"AMQ9799": {"A receiving channel has no MCAUSER, so it puts messages with full authority.",
 		"Restrict it with MCAUSER or a CHLAUTH rule."},
 	"AMQ9999": {"A channel ended abnormally.",

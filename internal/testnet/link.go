@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // Link is a TCP proxy in front of one address. Its methods are safe for concurrent use.
@@ -23,6 +24,7 @@ type Link struct {
 type direction struct {
 	muted atomic.Bool
 	bytes atomic.Int64
+	delay atomic.Int64 // time.Duration
 }
 
 // NewLink starts a proxy for target, a loopback host:port.
@@ -75,6 +77,9 @@ func (l *Link) Mute(toTarget, fromTarget bool) {
 	l.back.muted.Store(fromTarget)
 }
 
+// DelayReplies holds up each read from the target.
+func (l *Link) DelayReplies(by time.Duration) { l.back.delay.Store(int64(by)) }
+
 // Heal undoes Cut and Mute.
 func (l *Link) Heal() {
 	l.Mute(false, false)
@@ -108,6 +113,7 @@ func (d *direction) relay(to, from net.Conn) {
 	buf := make([]byte, 32<<10)
 	for muted := false; ; {
 		n, err := from.Read(buf)
+		time.Sleep(time.Duration(d.delay.Load()))
 		if muted = muted || d.muted.Load(); !muted {
 			d.bytes.Add(int64(n))
 			_, _ = to.Write(buf[:n]) // the opposite relay notices a broken connection

@@ -72,12 +72,17 @@ func TestChannelsBetweenReleases(t *testing.T) {
 	testtier.Long(t)
 	large := strings.Repeat("large ", 1e6)
 	eachMix(t, func(t *testing.T, a, b *node) {
+		const defaultSender = "DISPLAY CHANNEL(SYSTEM.DEF.SENDER) ALL"
+		sizes := map[*node]string{a: a.Attr(defaultSender, "BATCHSZ"), b: b.Attr(defaultSender, "BATCHSZ")} // an upgrade keeps them
 		connect(a, b)
 		connect(b, a)
 		throughUpgrades(a, b, func(from, to *node) {
 			from.Put("R", "small", large)
 			expect(t, to, "IN", "small", large)
 		})
+		for n, want := range sizes {
+			n.WaitFor(defaultSender, "BATCHSZ("+want+")")
+		}
 	})
 }
 

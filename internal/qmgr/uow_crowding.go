@@ -1,0 +1,34 @@
+package qmgr
+
+// Crowds reports whether a mover's unit of work has grown large enough to harm others: it has more than MAXUMSGS puts,
+// copies included, or the work since a mark has nearly filled a queue. Consumers cannot make room by getting uncommitted messages.
+// batch is the number of messages that the mover has moved in the unit.
+func (c *Conn) Crowds(since Mark, batch int) bool {
+	if c.begin("crowds", "") != nil {
+		return false
+	}
+	defer c.verb.Unlock()
+	u := c.work
+	if u == nil {
+		return false
+	}
+	for _, p := range u.puts[min(since.puts, len(u.puts)):] {
+		if p.q.nearlyFull(0, batch) {
+			return true
+		}
+	}
+	for _, f := range u.fired[min(since.fired, len(u.fired)):] { // the commit puts the trigger messages
+		if o := c.m.Lookup(ClassQueue, f.initq); o != nil && o.Queue != nil && o.Queue.nearlyFull(len(u.fired), batch) {
+			return true
+		}
+	}
+	return len(u.puts) > c.m.limits().maxUMsgs
+}
+
+// nearlyFull reports whether the queue, with the coming messages, is over three quarters full and has no room for another batch.
+func (q *Queue) nearlyFull(coming, batch int) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	maxDepth := q.cfg.Load().maxDepth
+	return maxDepth-q.depthLocked()-coming < min(batch, maxDepth/4)
+}
