@@ -59,6 +59,8 @@ type choice struct {
 
 // chooser applies the workload algorithm to the current view.
 type chooser struct {
+	absent func(member string) bool // from the queue-sharing group
+
 	mu                  invariants.Mutex
 	targets             map[targetKey]*target
 	groups, olderGroups map[groupKey]destination
@@ -106,6 +108,9 @@ func (ch *chooser) collect(t *target, c choice) {
 		candidate := t.candidates[i]
 		if d.sender != nil {
 			candidate.Health, candidate.LastUsed = d.sender.state(), d.sender.lastUsed.Load()
+			if ch.absent(d.qmgr) { // its channel is not used, and so never fails
+				candidate.Health = max(candidate.Health, workload.Retrying)
+			}
 			if d.sender == c.fixed.sender && d.sender.available() {
 				ch.candidates, ch.destinations = append(ch.candidates[:0], candidate), append(ch.destinations[:0], d)
 				return

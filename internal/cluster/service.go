@@ -95,6 +95,7 @@ func New(o Options) *Service {
 
 // Register adds the service to the options of a queue manager.
 func (s *Service) Register(o *qmgr.Options) {
+	s.chooser.absent = func(member string) bool { return o.Sharing != nil && o.Sharing.IsAbsent(member) } // the group registers later
 	o.Routers = append([]qmgr.Router{s}, o.Routers...)
 	o.Components = append(o.Components, s)
 	o.Hooks = append(o.Hooks, s.hooks()...)

@@ -254,11 +254,12 @@ func (h heldWriter) Write(p []byte) (int, error) {
 // disk is a member's local store, which refuses all work while it is full.
 type disk struct {
 	store.Store
-	full atomic.Bool
+	full        atomic.Bool
+	largestUnit atomic.Int64 // if not 0, there is no space for more operations at once
 }
 
 func (d *disk) Submit(tx *store.Tx) store.Ticket {
-	if d.full.Load() {
+	if largest := int(d.largestUnit.Load()); d.full.Load() || largest > 0 && tx.Len() > largest {
 		return refusedTicket{}
 	}
 	return d.Store.Submit(tx)

@@ -33,6 +33,11 @@ func (s *Service) IsLocal(qmgrName, queue string) bool {
 		s.manager.QmgrDef().Get("SQQMNAME") == "IGNORE" && s.isPeer(qmgrName) && qmgr.IsShared(s.definition(objdef.ClassQueue, queue))
 }
 
+// IsAbsent implements qmgr.Sharing.
+func (s *Service) IsAbsent(member string) bool {
+	return s.IsPeer(member) && s.manager.QmgrDef().Get("IGQ") == "ENABLED" && !s.has(sharing.Active, member) && s.Usable() == nil
+}
+
 // CheckQueue implements qmgr.Sharing.
 func (s *Service) CheckQueue(d *objdef.Def) error {
 	if !qmgr.IsShared(d) {

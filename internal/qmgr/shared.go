@@ -20,6 +20,8 @@ type Sharing interface {
 	backend.Queues
 	// IsLocal reports whether a queue that is qualified with another name than this queue manager's is opened here.
 	IsLocal(qmgrName, queue string) bool
+	// IsAbsent reports whether intra-group queuing would hold messages for a member because it is not active.
+	IsAbsent(member string) bool
 	// Usable returns why shared objects cannot be used now.
 	Usable() error
 	// Settle waits until the messages that members have delivered from a queue are deleted from it.
