@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
@@ -108,8 +109,8 @@ func (e *Engine) checkStateQueue(ctx context.Context) error {
 
 // stateFailed switches to PSMODE(COMPAT), unless the failure is not the state queue's, such as a full disk.
 func (e *Engine) stateFailed(ctx context.Context, err error) error {
-	switch rc := reasonOf(err); rc {
-	case mqi.MQRC_BACKED_OUT, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_CONNECTION_BROKEN, mqi.MQRC_Q_MGR_STOPPING:
+	switch rc := reasonOf(err); {
+	case mover.Classify(rc).MustWait(), mover.Classify(rc) == mover.NoStorage, rc == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
 		e.log.queueUnavailable(stateQueue, rc)
 	default:
 		e.relations.enabled = false

@@ -13,9 +13,11 @@ const (
 	// NoStorage means that a disk or a structure is full or has failed, or that the store lacks file descriptors. It is treated
 	// as Blocked, because the messages that wait may be what fills the disk.
 	NoStorage
-	// Outage means that the queue-sharing group is not available. The call can be repeated in the same unit of work.
+	// Outage means that the queue-sharing group, or the directory that an authority check needs, is not available. The call
+	// can be repeated in the same unit of work.
 	Outage
-	// Interrupted means that the unit of work or the connection has ended. The mover must back out and begin again.
+	// Interrupted means that the unit of work or the connection has ended, or that the outcome of a commit is unknown.
+	// The mover must back out and begin again.
 	Interrupted
 )
 
@@ -27,10 +29,10 @@ func Classify(rc mqi.RC) Class {
 		return Blocked
 	case mqi.MQRC_STORAGE_MEDIUM_FULL, mqi.MQRC_CF_STRUC_FAILED, mqi.MQRC_RESOURCE_PROBLEM:
 		return NoStorage
-	case mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE, mqi.MQRC_CF_STRUC_AUTH_FAILED:
+	case mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE, mqi.MQRC_CF_STRUC_AUTH_FAILED, mqi.MQRC_SECURITY_ERROR:
 		return Outage
 	case mqi.MQRC_BACKED_OUT, mqi.MQRC_CALL_INTERRUPTED, mqi.MQRC_CONNECTION_BROKEN, mqi.MQRC_CONNECTION_STOPPING, mqi.MQRC_Q_MGR_STOPPING,
-		mqi.MQRC_Q_MGR_QUIESCING:
+		mqi.MQRC_Q_MGR_QUIESCING, mqi.MQRC_CONNECTION_QUIESCING:
 		return Interrupted
 	}
 	return Refused

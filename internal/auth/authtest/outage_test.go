@@ -107,7 +107,7 @@ func TestChannelKeepsMessagesOfUsersThatCannotBeChecked(t *testing.T) {
 	r, link, _ := outageRig(t)
 	a := testnet.Start(t, "A", testnet.Options{})
 	testnet.Channel(a, r.Node, "")
-	r.MQSC("ALTER CHANNEL(A.QM1) CHLTYPE(RCVR) PUTAUT(CTX)")
+	r.MQSC("ALTER CHANNEL(A.QM1) CHLTYPE(RCVR) PUTAUT(CTX) MRRTY(0)")
 	a.MQSC("DEFINE QREMOTE(ORDERS) RNAME(ORDERS) RQMNAME(QM1)\nSTART CHANNEL(A.QM1)")
 	r.MQSC("SET AUTHREC OBJTYPE(QMGR) GROUP('sales') AUTHADD(SETALL)\nSET AUTHREC OBJTYPE(QUEUE) PROFILE(ORDERS) GROUP('sales') AUTHADD(SETALL)")
 	link.Mute(false, true)
@@ -115,9 +115,11 @@ func TestChannelKeepsMessagesOfUsersThatCannotBeChecked(t *testing.T) {
 	for _, user := range []string{"trainee", "buyer"} {
 		check(t, sender.Put1(t.Context(), "ORDERS", persistentFrom(user, mqi.MQRO_DISCARD_MSG), withIdentity))
 	}
-	r.WaitDepth("ORDERS", 1)
-	r.WaitDepth("DLQ", 1)
-	r.WaitLog("AMQ9544W", "2063", "put on the dead-letter queue")
+	r.WaitFor("DISPLAY CHSTATUS(A.QM1)", "STATUS(PAUSED)")
+	link.Cut()
+	link.Heal()
+	r.WaitDepth("ORDERS", 2)
+	r.WaitDepth("DLQ", 0)
 }
 
 func TestLoginCookieOutlastsAnOutage(t *testing.T) {
