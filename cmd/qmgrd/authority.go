@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 )
 
 // setmqaut and dspmqaut are SET AUTHREC and DISPLAY ENTAUTH in other words: what is shown of a user is what its groups may do, too.
@@ -29,7 +29,7 @@ var authTypes = map[string]string{
 func autError(code int, err error) error { return &exitError{code: code, err: err, usage: true} }
 
 // autCodes are their codes for a queue manager that cannot be reached.
-var autCodes = map[error]int{daemon.ErrNotRunning: 40, daemon.ErrNoSuch: 72, daemon.ErrBadName: 72}
+var autCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 72, qmdir.ErrBadName: 72}
 
 // authTarget is what both programs name: manager, profile, type and who.
 type authTarget struct {
@@ -181,7 +181,7 @@ func (t *authTarget) unknownEntities(ctx context.Context) (unknown []string) {
 	if r, err := t.cl.mqsc(ctx, "DISPLAY QMSTATUS LDAPCONN"); err != nil || !strings.Contains(r.text(), "LDAPCONN(INACTIVE)") {
 		return nil // they may be in the directory
 	}
-	own, err := daemon.ListUsers(t.dataDir, t.cl.qm)
+	own, err := qmdir.ListUsers(t.dataDir, t.cl.qm)
 	if err != nil {
 		return nil // this administrator may not read the password file
 	}

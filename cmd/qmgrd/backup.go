@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/backup"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -69,8 +69,8 @@ func openBackup(ctx context.Context, dir, qm string, acceptLoss bool) (io.ReadCl
 		return nil, err
 	}
 	resp, err := cl.do(ctx, http.MethodPost, "/qmgrd/backup", url.Values{"accept-loss": {strconv.FormatBool(acceptLoss)}}, nil)
-	if errors.Is(err, daemon.ErrNotRunning) {
-		return pipeFrom(ctx, func(w io.Writer) error { return daemon.BackupStopped(ctx, w, dir, qm, acceptLoss) }), nil
+	if errors.Is(err, qmdir.ErrNotRunning) {
+		return pipeFrom(ctx, func(w io.Writer) error { return qmdir.BackupStopped(ctx, w, dir, qm, acceptLoss) }), nil
 	}
 	if err != nil {
 		return nil, err
@@ -106,12 +106,12 @@ func (e *env) restoreCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			use, outcome := func(r *backup.Reader) error { return daemon.Restore(dir, r) }, "restored in "+dir
+			use, outcome := func(r *backup.Reader) error { return qmdir.Restore(dir, r) }, "restored in "+dir
 			if verifyOnly {
-				use, outcome = func(r *backup.Reader) error { return daemon.VerifyBackup(dir, r) }, "is intact"
+				use, outcome = func(r *backup.Reader) error { return qmdir.VerifyBackup(dir, r) }, "is intact"
 			} else if acceptLoss {
 				use = func(r *backup.Reader) error {
-					return daemon.RestoreAcceptingLoss(dir, r, func(loss string) { fmt.Fprintln(e.stderr, loss) })
+					return qmdir.RestoreAcceptingLoss(dir, r, func(loss string) { fmt.Fprintln(e.stderr, loss) })
 				}
 			}
 			ctx, stop := signal.NotifyContext(e.ctx, os.Interrupt, syscall.SIGTERM)
@@ -132,7 +132,7 @@ func (e *env) restoreCmd() *cobra.Command {
 				fmt.Fprintf(e.stdout, "backup of queue manager %s from %s %s\n", manifest.QueueManager, manifest.Created.Format(time.RFC3339), outcome)
 			}
 			if err == nil && !verifyOnly {
-				for _, name := range daemon.MissingFiles(dir, manifest.QueueManager) {
+				for _, name := range qmdir.MissingFiles(dir, manifest.QueueManager) {
 					fmt.Fprintf(e.stderr, "warning: qm.ini names %s, which is not in the backup and cannot be read here; provide it before starting\n", name)
 				}
 			}

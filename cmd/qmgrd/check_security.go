@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 )
 
 // withSecurityCheck adds --security to the check command.
@@ -56,7 +57,7 @@ func (e *env) securityFindings(dir, qm string) (findings []audit.Finding, err er
 		return nil, err
 	}
 	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/security", nil, nil)
-	if errors.Is(err, daemon.ErrNotRunning) {
+	if errors.Is(err, qmdir.ErrNotRunning) {
 		if err := e.actAsOwner(dir, qm); err != nil {
 			return nil, err
 		}

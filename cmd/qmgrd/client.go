@@ -17,7 +17,7 @@ import (
 	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -30,11 +30,11 @@ type client struct {
 // connect finds a manager and makes a client of its socket; the first request tells whether somebody is there.
 func connect(data, qm string) (*client, error) {
 	if err := paths.ValidName(qm); err != nil {
-		return nil, fmt.Errorf("%w: %v", daemon.ErrBadName, err)
+		return nil, fmt.Errorf("%w: %v", qmdir.ErrBadName, err)
 	}
 	data = paths.Locate(data, qm)
 	if _, err := os.Stat(filepath.Join(paths.Dir(data, qm), "qm.ini")); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s in %s", daemon.ErrNoSuch, qm, data)
+		return nil, fmt.Errorf("%w: %s in %s", qmdir.ErrNoSuch, qm, data)
 	} else if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (c *client) send(ctx context.Context, r adminsock.Request) (*http.Response,
 // unreachable says why nobody answered.
 func (c *client) unreachable(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("%w: %s; start it with qmgrd start %s", daemon.ErrNotRunning, c.qm, c.qm)
+		return fmt.Errorf("%w: %s; start it with qmgrd start %s", qmdir.ErrNotRunning, c.qm, c.qm)
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return notAllowed(c.qm)

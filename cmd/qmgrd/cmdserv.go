@@ -8,13 +8,13 @@ import (
 	"net/url"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 )
 
 // The programs that start, end and show the command server: strmqcsv, endmqcsv, dspmqcsv. On this platform MQSC has no
 // command for it.
 
-var csvCodes = map[error]int{daemon.ErrNotRunning: exitNothing, daemon.ErrNoSuch: exitNothing, daemon.ErrBadName: exitNothing}
+var csvCodes = map[error]int{qmdir.ErrNotRunning: exitNothing, qmdir.ErrNoSuch: exitNothing, qmdir.ErrBadName: exitNothing}
 
 func (e *env) strmqcsv(args []string) error {
 	p, err := e.parseMQ("strmqcsv", []mqFlag{{name: "-a", inert: true}}, args)

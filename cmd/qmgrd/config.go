@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -61,7 +62,7 @@ func (e *env) dmpmqcfg(args []string) error {
 }
 
 // dmpCodes: 10 is a command that failed, 20 nothing done [?].
-var dmpCodes = map[error]int{daemon.ErrNoSuch: exitNothing, daemon.ErrNotRunning: exitNothing, daemon.ErrBadName: exitNothing}
+var dmpCodes = map[error]int{qmdir.ErrNoSuch: exitNothing, qmdir.ErrNotRunning: exitNothing, qmdir.ErrBadName: exitNothing}
 
 // versionRow is a line of dspmqver, and its bit in -f.
 type versionRow struct {

@@ -19,7 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
@@ -371,7 +372,7 @@ func TestCrashedManagerSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	st := statusJSON(t, data, "QM1")
-	if st.Status != daemon.StatusRunning || st.PID == 0 {
+	if st.Status != lifecycle.StatusRunning || st.PID == 0 {
 		t.Fatalf("status %+v", st)
 	}
 	if err := syscall.Kill(st.PID, syscall.SIGKILL); err != nil {
@@ -379,10 +380,10 @@ func TestCrashedManagerSaysSo(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
-	if err := daemon.WaitEnded(ctx, data, "QM1"); err != nil {
+	if err := qmdir.WaitEnded(ctx, data, "QM1"); err != nil {
 		t.Fatal(err)
 	}
-	if st := statusJSON(t, data, "QM1"); st.Status != daemon.StatusEndedCrashed || st.PID != 0 {
+	if st := statusJSON(t, data, "QM1"); st.Status != lifecycle.StatusEndedCrashed || st.PID != 0 {
 		t.Errorf("status %+v", st)
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -51,7 +53,7 @@ func (g *groupFlags) register(c *cobra.Command) {
 }
 
 // createMember is create, with the group that the flags describe, if any.
-func (e *env) createMember(o daemon.CreateOptions, g groupFlags) (err error) {
+func (e *env) createMember(o qmdir.CreateOptions, g groupFlags) (err error) {
 	if reflect.ValueOf(g).IsZero() {
 		return e.create(o)
 	}
@@ -74,7 +76,7 @@ func (e *env) createMember(o daemon.CreateOptions, g groupFlags) (err error) {
 
 func (g *groupFlags) complete(qm string) (err error) {
 	g.config.Member = qm
-	if g.config.QuotaBytes, err = daemon.ParseSize(cmp.Or(g.quota, "0")); err != nil {
+	if g.config.QuotaBytes, err = config.ParseSize(cmp.Or(g.quota, "0")); err != nil {
 		return fmt.Errorf("--group-quota: %w", err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
@@ -40,7 +41,7 @@ func (e *env) onStoppedMember(do func(node.Config) error) func(*cobra.Command, [
 		if err != nil {
 			return err
 		}
-		return daemon.WhileStopped(dir, qm, func() error { return withCode(exitRefused, do(c)) })
+		return qmdir.WhileStopped(dir, qm, func() error { return withCode(exitRefused, do(c)) })
 	})
 }
 
@@ -50,7 +51,7 @@ func (e *env) groupJoinCmd() *cobra.Command {
 		Long: "join makes an existing queue manager a member, with the flags of create.\n" +
 			"If the group has an inactive member of that name, such as after qmgrd restore, the queue manager takes its place.",
 		RunE: e.inDataDir(func(dir, qm string) error {
-			return daemon.WhileStopped(dir, qm, func() error { return e.joinGroup(dir, qm, flags) })
+			return qmdir.WhileStopped(dir, qm, func() error { return e.joinGroup(dir, qm, flags) })
 		})}
 	flags.register(c)
 	return c
@@ -186,7 +187,7 @@ func (e *env) checkGroup(dataDir, qm string) (problems []store.Problem) {
 	if _, err := os.Stat(groupDir(dataDir, qm)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	err := daemon.WhileStopped(dataDir, qm, func() error {
+	err := qmdir.WhileStopped(dataDir, qm, func() error {
 		c, err := node.Load(groupDir(dataDir, qm))
 		if err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/systemd"
@@ -26,7 +27,7 @@ import (
 )
 
 func (e *env) createCmd() *cobra.Command {
-	var o daemon.CreateOptions
+	var o qmdir.CreateOptions
 	var member groupFlags
 	c := &cobra.Command{Use: "create QM", Short: "create a queue manager", Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -49,11 +50,11 @@ func (e *env) createCmd() *cobra.Command {
 	return c
 }
 
-func (e *env) create(o daemon.CreateOptions) error {
+func (e *env) create(o qmdir.CreateOptions) error {
 	if err := e.actAsOwner(o.DataDir, o.Name); err != nil {
 		return err
 	}
-	n, err := daemon.Create(e.ctx, o)
+	n, err := qmdir.Create(e.ctx, o)
 	if err != nil {
 		return err
 	}
@@ -210,9 +211,9 @@ func (e *env) start(f startFlags) error {
 		return nil
 	case parent != nil && !started:
 		parent.Failed(err)
-	case errors.Is(err, daemon.ErrStore):
+	case errors.Is(err, qmdir.ErrStore):
 		return withCode(exitRefused, err)
-	case f.opt.Unit != "" && errors.Is(err, daemon.ErrRunning) && daemon.HasProcess(ctx, f.opt.DataDir, f.opt.Name):
+	case f.opt.Unit != "" && errors.Is(err, qmdir.ErrRunning) && qmdir.HasProcess(ctx, f.opt.DataDir, f.opt.Name):
 		return withCode(exitRunsOutsideUnit, fmt.Errorf("%w; stop that process, then start %s again", err, f.opt.Unit))
 	}
 	return err
@@ -220,10 +221,10 @@ func (e *env) start(f startFlags) error {
 
 // startDetached makes the manager here, where its failure can be shown, and starts this program again for the rest.
 func (e *env) startDetached(f startFlags) error {
-	_, err := daemon.StatusOf(e.ctx, f.opt.DataDir, f.opt.Name)
-	if errors.Is(err, daemon.ErrNoSuch) && f.opt.Create {
-		_, err = daemon.Create(e.ctx, f.opt.Creation())
-		if errors.Is(err, daemon.ErrExists) {
+	_, err := qmdir.StatusOf(e.ctx, f.opt.DataDir, f.opt.Name)
+	if errors.Is(err, qmdir.ErrNoSuch) && f.opt.Create {
+		_, err = qmdir.Create(e.ctx, f.opt.Creation())
+		if errors.Is(err, qmdir.ErrExists) {
 			err = nil // somebody else has just made it; whose start came first is told below
 		}
 	}
@@ -292,13 +293,13 @@ func (e *env) stopCmd() *cobra.Command {
 				return err
 			}
 			if standbyOnly || switchover {
-				if st, err := daemon.StatusOf(e.ctx, dir, args[0]); err == nil && st.NativeHA != nil {
+				if st, err := qmdir.StatusOf(e.ctx, dir, args[0]); err == nil && st.NativeHA != nil {
 					return e.stopInstance(dir, args[0], st.NativeHA, switchover, mode, wait || standbyOnly)
 				}
 			}
 			switch {
 			case standbyOnly:
-				return daemon.EndStandby(e.ctx, dir, args[0])
+				return qmdir.EndStandby(e.ctx, dir, args[0])
 			case switchover:
 				return e.switchOver(dir, args[0], mode, wait)
 			}
@@ -345,14 +346,14 @@ func (e *env) stop(dir, qm, mode string, wait bool) error {
 }
 
 func (e *env) stopWith(dir, qm string, how url.Values, wait bool) error {
-	if host := daemon.ActiveElsewhere(dir, qm); host != "" {
+	if host := qmdir.ActiveElsewhere(dir, qm); host != "" {
 		return fmt.Errorf("the active instance of %s runs on %s; stop it there, or stop the standby with -x", qm, host)
 	}
 	cl, err := connect(dir, qm)
 	if err != nil {
 		return e.noteRestart(dir, qm, err)
 	}
-	ended := daemon.EndWaiter(dir, qm)
+	ended := qmdir.EndWaiter(dir, qm)
 	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/stop", how, nil)
 	if err != nil {
 		return e.noteRestart(dir, qm, err)
@@ -390,9 +391,9 @@ func (e *env) statusCmd() *cobra.Command {
 
 func (e *env) statuses(dir string, names []string) ([]web.Status, error) {
 	if len(names) == 0 {
-		return daemon.Statuses(e.ctx, dir)
+		return qmdir.Statuses(e.ctx, dir)
 	}
-	st, err := daemon.StatusOf(e.ctx, dir, names[0])
+	st, err := qmdir.StatusOf(e.ctx, dir, names[0])
 	return []web.Status{st}, err
 }
 
@@ -432,7 +433,7 @@ func (e *env) remove(dir, qm string, force bool) error {
 		}
 	}
 	unit, _ := systemd.Find(e.ctx, dir, qm) // only for advice
-	if err := daemon.Delete(dir, qm); err != nil {
+	if err := qmdir.Delete(dir, qm); err != nil {
 		return err
 	}
 	if unit != nil && unit.HasFlag("--create") {
@@ -516,7 +517,7 @@ func (e *env) checkCmd() *cobra.Command {
 			if err := e.actAsOwner(dir, args[0]); err != nil {
 				return err
 			}
-			problems, err := daemon.Check(dir, args[0])
+			problems, err := qmdir.Check(dir, args[0])
 			if err != nil {
 				return err
 			}
@@ -527,11 +528,11 @@ func (e *env) checkCmd() *cobra.Command {
 			if n := len(problems); n > 0 {
 				return withCode(exitRefused, fmt.Errorf("%d errors in %s", n, args[0]))
 			}
-			warnings, err := daemon.SelectorWarnings(dir, args[0])
+			warnings, err := qmdir.SelectorWarnings(dir, args[0])
 			if err != nil {
 				warnings = append(warnings, "the selectors of subscriptions were not checked: "+err.Error())
 			}
-			if daemon.NeverJoined(dir, args[0]) {
+			if qmdir.NeverJoined(dir, args[0]) {
 				warnings = append(warnings, "this instance is empty, because it has not received the group's data yet")
 			}
 			for _, w := range warnings {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -292,7 +292,7 @@ func defaultQM(dir string) (string, error) {
 		return "", err
 	}
 	if len(names) != 1 {
-		return "", fmt.Errorf("%w: specify one, or set QMGRD_QM (%d queue managers in %s)", daemon.ErrNoSuch, len(names), dir)
+		return "", fmt.Errorf("%w: specify one, or set QMGRD_QM (%d queue managers in %s)", qmdir.ErrNoSuch, len(names), dir)
 	}
 	return names[0], nil
 }

@@ -13,6 +13,7 @@ import (
 	_ "time/tzdata" // the container image has no zone files
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 )
 
@@ -108,7 +109,7 @@ func (e *env) exit(name string, err error) int {
 // withoutAdvice removes the advice to create or start a queue manager from the error of a command that stops or
 // deletes one.
 func withoutAdvice(command string, err error) error {
-	if !errors.Is(err, daemon.ErrNoSuch) && !errors.Is(err, daemon.ErrNotRunning) {
+	if !errors.Is(err, qmdir.ErrNoSuch) && !errors.Is(err, qmdir.ErrNotRunning) {
 		return err
 	}
 	switch command {
@@ -133,8 +134,8 @@ var inMQWords = strings.NewReplacer("qmgrd start --", "qmgrd start --", "qmgrd c
 
 // codeOf finds the MQ program's exit code of a daemon error: existing, missing, running, stopped, badly named.
 func codeOf(err error, codes map[error]int, other int) int {
-	for _, k := range []error{daemon.ErrExists, daemon.ErrNoSuch, daemon.ErrRunning, daemon.ErrNotRunning,
-		daemon.ErrBadName, daemon.ErrScript, daemon.ErrBadOption} {
+	for _, k := range []error{qmdir.ErrExists, qmdir.ErrNoSuch, qmdir.ErrRunning, qmdir.ErrNotRunning,
+		qmdir.ErrBadName, daemon.ErrScript, qmdir.ErrBadOption} {
 		if c, ok := codes[k]; ok && errors.Is(err, k) {
 			return c
 		}

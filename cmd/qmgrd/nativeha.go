@@ -13,7 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -32,7 +33,7 @@ var errWrongInstance = errors.New("the instance was not stopped")
 func (e *env) stopInstance(dir, qm string, ha *web.NativeHA, active bool, mode string, wait bool) error {
 	switch isActive := ha.Local().Role == web.RoleActive; {
 	case ha.Started.IsZero():
-		return fmt.Errorf("%w: %s", daemon.ErrNotRunning, qm)
+		return fmt.Errorf("%w: %s", qmdir.ErrNotRunning, qm)
 	case active && !isActive:
 		return fmt.Errorf("%w: %s", errWrongInstance, ha.Refusal(qm))
 	case !active && isActive:
@@ -69,8 +70,8 @@ func (e *env) isStarting(args []string) bool {
 	if err != nil {
 		return false
 	}
-	st, err := daemon.StatusOf(e.ctx, dir, qm)
-	return err == nil && st.Status == daemon.StatusStarting
+	st, err := qmdir.StatusOf(e.ctx, dir, qm)
+	return err == nil && st.Status == lifecycle.StatusStarting
 }
 
 // inactiveInstance returns the status of the instance that a probe asks about, if it runs and is not serving as the active one.
@@ -79,8 +80,8 @@ func (e *env) inactiveInstance(args []string) *web.Status {
 	if err != nil {
 		return nil
 	}
-	st, err := daemon.StatusOf(e.ctx, dir, qm)
-	if err != nil || st.NativeHA == nil || st.NativeHA.Started.IsZero() || st.Status != daemon.StatusReplica && st.Status != daemon.StatusStarting {
+	st, err := qmdir.StatusOf(e.ctx, dir, qm)
+	if err != nil || st.NativeHA == nil || st.NativeHA.Started.IsZero() || st.Status != lifecycle.StatusReplica && st.Status != lifecycle.StatusStarting {
 		return nil
 	}
 	return &st
@@ -143,10 +144,10 @@ func (e *env) standaloneCmd() *cobra.Command {
 				return err
 			}
 			advice := "delete its other instances before you start it"
-			if daemon.NeverJoined(dir, args[0]) {
+			if qmdir.NeverJoined(dir, args[0]) {
 				advice = "it is empty, because it never received the group's data. Do not delete the other instances if you need that data"
 			}
-			if err := daemon.Standalone(dir, args[0]); err != nil {
+			if err := qmdir.Standalone(dir, args[0]); err != nil {
 				return err
 			}
 			fmt.Fprintf(e.stdout, "queue manager %s is no longer replicated; %s\n", args[0], advice)
@@ -169,7 +170,7 @@ func (e *env) markRestoredCmd() *cobra.Command {
 			if err := e.actAsOwner(dir, args[0]); err != nil {
 				return err
 			}
-			if err := daemon.MarkRestored(dir, args[0]); err != nil {
+			if err := qmdir.MarkRestored(dir, args[0]); err != nil {
 				return err
 			}
 			fmt.Fprintf(e.stdout, "this instance of %s is marked as restored; its next start needs both other instances\n", args[0])

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
@@ -214,7 +214,7 @@ func TestNativeHACommands(t *testing.T) {
 	var survivor *haHost
 	var pid int
 	withRoles(t, hosts, func(active *haHost, replicas []*haHost) error {
-		st, err := daemon.StatusOf(t.Context(), active.data, "QM1")
+		st, err := qmdir.StatusOf(t.Context(), active.data, "QM1")
 		survivor, pid = active, st.PID
 		return err
 	})

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 )
 
 func TestSurvivesItsLogReaderAndHangup(t *testing.T) {
@@ -46,7 +46,7 @@ func TestSurvivesItsLogReaderAndHangup(t *testing.T) {
 			_, err = bufio.NewReader(out).ReadString('\n')
 			check(err)
 			check(cmd.Process.Signal(syscall.SIGHUP))
-			if st := statusJSON(t, data, "QM1"); st.Status != daemon.StatusRunning {
+			if st := statusJSON(t, data, "QM1"); st.Status != lifecycle.StatusRunning {
 				t.Errorf("after SIGHUP: %s", st.Status)
 			}
 			check(cmd.Process.Signal(syscall.SIGTERM))

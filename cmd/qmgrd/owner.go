@@ -3,12 +3,12 @@ package main
 import (
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 )
 
 // actAsOwner is called by every command before it writes to a queue manager's directory. qm is empty for one that does not exist yet.
 func (e *env) actAsOwner(dataDir, qm string) error {
-	name, err := daemon.BecomeOwner(dataDir, qm)
+	name, err := qmdir.BecomeOwner(dataDir, qm)
 	if name != "" {
 		e.owner = name
 	}

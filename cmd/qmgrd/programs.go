@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
@@ -28,19 +29,19 @@ import (
 const exitUnexpected = 71
 
 var (
-	crtCodes = map[error]int{daemon.ErrExists: 8, daemon.ErrBadName: 72, daemon.ErrBadOption: 36}
-	strCodes = map[error]int{daemon.ErrRunning: 5, daemon.ErrNoSuch: 16, daemon.ErrBadName: 72}
-	endCodes = map[error]int{daemon.ErrNotRunning: 40, daemon.ErrNoSuch: 16, daemon.ErrBadName: 72}
-	dltCodes = map[error]int{daemon.ErrRunning: 5, daemon.ErrNoSuch: 16, daemon.ErrBadName: 72}
-	dspCodes = map[error]int{daemon.ErrNoSuch: 72, daemon.ErrBadName: 72}
+	crtCodes = map[error]int{qmdir.ErrExists: 8, qmdir.ErrBadName: 72, qmdir.ErrBadOption: 36}
+	strCodes = map[error]int{qmdir.ErrRunning: 5, qmdir.ErrNoSuch: 16, qmdir.ErrBadName: 72}
+	endCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 16, qmdir.ErrBadName: 72}
+	dltCodes = map[error]int{qmdir.ErrRunning: 5, qmdir.ErrNoSuch: 16, qmdir.ErrBadName: 72}
+	dspCodes = map[error]int{qmdir.ErrNoSuch: 72, qmdir.ErrBadName: 72}
 )
 
 // amqIDs are the message identifiers that scripts look for in what these programs say.
 var amqIDs = []struct {
 	err error
 	id  string
-}{{daemon.ErrExists, "AMQ8110E"}, {daemon.ErrNoSuch, "AMQ8118E"}, {daemon.ErrNotRunning, "AMQ8146E"},
-	{daemon.ErrRunning, "AMQ8137E"}, {daemon.ErrBadName, "AMQ8158E"}, {fs.ErrPermission, "AMQ8135E"}}
+}{{qmdir.ErrExists, "AMQ8110E"}, {qmdir.ErrNoSuch, "AMQ8118E"}, {qmdir.ErrNotRunning, "AMQ8146E"},
+	{qmdir.ErrRunning, "AMQ8137E"}, {qmdir.ErrBadName, "AMQ8158E"}, {fs.ErrPermission, "AMQ8135E"}}
 
 // coded gives a program's error its exit code and its message identifier.
 func coded(err error, codes map[error]int) error {
@@ -71,7 +72,7 @@ func (e *env) crtmqm(args []string) error {
 	if err != nil {
 		return coded(err, nil)
 	}
-	o := daemon.CreateOptions{DataDir: dir, Name: p.args[0], DeadQ: p.flags["-u"], DefXmitQ: p.flags["-d"],
+	o := qmdir.CreateOptions{DataDir: dir, Name: p.args[0], DeadQ: p.flags["-u"], DefXmitQ: p.flags["-d"],
 		Descr: p.flags["-c"], MQSCConfig: p.flags["-ic"], IniConfig: p.flags["-ii"], Variables: p.all["-iv"], Instance: p.flags["-lr"]}
 	if p.has("-lr") && o.Instance == "" {
 		return usageError(errors.New("flag -lr needs an instance name"))
@@ -140,7 +141,7 @@ func (e *env) enableLevel(dir, qm, setting string) error {
 	if n, err := strconv.Atoi(level); !ok || err != nil || n < 1 || n > most {
 		return usageError(fmt.Errorf("-e %s: use CMDLEVEL= with a level up to %d", setting, most))
 	}
-	if _, err := daemon.StatusOf(e.ctx, dir, qm); err != nil {
+	if _, err := qmdir.StatusOf(e.ctx, dir, qm); err != nil {
 		return coded(err, strCodes)
 	}
 	fmt.Fprintf(e.stdout, "queue manager %s already has command level %d; it was not started\n", qm, most)
@@ -211,7 +212,7 @@ const immediateGrace = 3 * time.Second
 // stopWithin asks for an end in one way, and for a harder one when the time is over: immediate, then with hard
 // preemptive.
 func (e *env) stopWithin(dir, qm string, how url.Values, limit time.Duration, hard bool) error {
-	ended := daemon.EndWaiter(dir, qm)
+	ended := qmdir.EndWaiter(dir, qm)
 	if err := e.stopWith(dir, qm, how, false); err != nil {
 		return err
 	}
@@ -230,7 +231,7 @@ func (e *env) stopWithin(dir, qm string, how url.Values, limit time.Duration, ha
 		if !errors.Is(err, context.DeadlineExceeded) || e.ctx.Err() != nil {
 			return err
 		}
-		if err := e.stop(dir, qm, next, false); err != nil && !errors.Is(err, daemon.ErrNotRunning) {
+		if err := e.stop(dir, qm, next, false); err != nil && !errors.Is(err, qmdir.ErrNotRunning) {
 			return err
 		}
 		limit = immediateGrace
@@ -346,7 +347,7 @@ func (e *env) dspmqList(dir, name string) ([]web.Status, error) {
 		}
 	}
 	if len(out) == 0 && name != "" {
-		return nil, fmt.Errorf("%w: %s in %s", daemon.ErrNoSuch, name, dir)
+		return nil, fmt.Errorf("%w: %s in %s", qmdir.ErrNoSuch, name, dir)
 	}
 	return out, nil
 }

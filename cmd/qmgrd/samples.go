@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
@@ -117,7 +117,7 @@ func sampleError(err error) error {
 		repeated := fmt.Sprintf(" ended with reason %d (%s)", rc, rc.Name())
 		detail := strings.NewReplacer("MQWB0300E: "+call+" of ", "", repeated, "").Replace(err.Error())
 		return reasonCode(call, rc, &rewordedError{detail, err})
-	case errors.Is(err, daemon.ErrNotRunning):
+	case errors.Is(err, qmdir.ErrNotRunning):
 		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NOT_AVAILABLE, err)
 	}
 	return withCode(1, err)

@@ -23,7 +23,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
@@ -137,7 +137,7 @@ func runScripts(t *testing.T, long bool) {
 
 // killAll ends what a script left running.
 func killAll(data string) {
-	list, err := daemon.Statuses(context.Background(), data)
+	list, err := qmdir.Statuses(context.Background(), data)
 	if err != nil {
 		return
 	}
@@ -223,7 +223,7 @@ func cmdKill(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: killqm QM")
 	}
 	data := ts.Getenv("QMGRD_DATA")
-	st, err := daemon.StatusOf(context.Background(), data, args[0])
+	st, err := qmdir.StatusOf(context.Background(), data, args[0])
 	ts.Check(err)
 	if st.PID == 0 {
 		ts.Fatalf("%s is not running: %s", args[0], st.Status)
@@ -231,7 +231,7 @@ func cmdKill(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(syscall.Kill(st.PID, syscall.SIGKILL))
 	ctx, cancel := context.WithTimeout(context.Background(), testnet.Timeout)
 	defer cancel()
-	ts.Check(daemon.WaitEnded(ctx, data, args[0]))
+	ts.Check(qmdir.WaitEnded(ctx, data, args[0]))
 }
 
 // cmdSignal sends a running manager INT or TERM.
@@ -240,7 +240,7 @@ func cmdSignal(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 || !ok {
 		ts.Fatalf("usage: signalqm QM INT|TERM|KILL")
 	}
-	st, err := daemon.StatusOf(context.Background(), ts.Getenv("QMGRD_DATA"), args[0])
+	st, err := qmdir.StatusOf(context.Background(), ts.Getenv("QMGRD_DATA"), args[0])
 	ts.Check(err)
 	if st.PID == 0 {
 		ts.Fatalf("%s is not running: %s", args[0], st.Status)
@@ -255,7 +255,7 @@ func cmdWaitFor(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	last := ""
 	for deadline := time.Now().Add(testnet.Timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		st, err := daemon.StatusOf(context.Background(), ts.Getenv("QMGRD_DATA"), args[0])
+		st, err := qmdir.StatusOf(context.Background(), ts.Getenv("QMGRD_DATA"), args[0])
 		if err == nil && st.Status == args[1] {
 			return
 		}

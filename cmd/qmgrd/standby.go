@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"sync"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/standby"
 )
 
@@ -20,10 +20,10 @@ const (
 
 // switchOver ends the active instance so that the standby takes over.
 func (e *env) switchOver(dir, qm, mode string, wait bool) error {
-	if _, err := daemon.StatusOf(e.ctx, dir, qm); err != nil {
+	if _, err := qmdir.StatusOf(e.ctx, dir, qm); err != nil {
 		return err
 	}
-	ended, err := daemon.SwitchoverWaiter(dir, qm)
+	ended, err := qmdir.SwitchoverWaiter(dir, qm)
 	if err != nil {
 		return err
 	}
@@ -39,14 +39,14 @@ func (e *env) endInstance(p *parsed, dir, qm, mode string) (err error) {
 	if p.has("-t") || p.has("-tp") || p.has("-s") && p.has("-x") {
 		return usageError(errors.New("specify only one of -s, -x, -t and -tp"))
 	}
-	if st, err := daemon.StatusOf(e.ctx, dir, qm); err == nil && st.NativeHA != nil {
+	if st, err := qmdir.StatusOf(e.ctx, dir, qm); err == nil && st.NativeHA != nil {
 		return e.endReplicated(p, dir, qm, st.NativeHA, mode)
 	}
 	var outcome string
 	switch {
 	case p.has("-x"):
 		outcome = "IBM MQ standby queue manager instance '%s' ended.\n"
-		err = daemon.EndStandby(e.ctx, dir, qm)
+		err = qmdir.EndStandby(e.ctx, dir, qm)
 	case p.has("-w") || mode != "quiesce":
 		outcome = "IBM MQ queue manager '%s' ended, permitting switchover to a standby instance.\n"
 		err = e.switchOver(dir, qm, mode, true)
@@ -65,7 +65,7 @@ func (e *env) endInstance(p *parsed, dir, qm, mode string) (err error) {
 
 // probeInstance is a probe that also succeeds on the standby's host. A failed liveness or startup probe would get the standby killed.
 func (e *env) probeInstance(path string, args []string) error {
-	if dir, qm, err := mqmName(&parsed{args: args}); err == nil && daemon.StandbyHere(dir, qm) {
+	if dir, qm, err := mqmName(&parsed{args: args}); err == nil && qmdir.StandbyHere(dir, qm) {
 		return nil
 	}
 	return e.probe(path, args, nil)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -125,7 +125,7 @@ const (
 	exitUnknownTrn     = 85
 )
 
-var trnCodes = map[error]int{daemon.ErrNotRunning: 40, daemon.ErrNoSuch: 72, daemon.ErrBadName: 72}
+var trnCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 72, qmdir.ErrBadName: 72}
 
 var dspmqtrnFlags = []mqFlag{{name: "-m="}, {name: "-e"}, {name: "-h"}, {name: "-i"}, {name: "-a"}, {name: "-q", inert: true}}
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -54,21 +56,21 @@ func missingOptions(unit *systemd.Unit, f startFlags) (missing []string) {
 }
 
 // runsHere reports whether a process of the queue manager runs on this host.
-func runsHere(st web.Status) bool { return st.PID != 0 || st.Status == daemon.StatusStandby }
+func runsHere(st web.Status) bool { return st.PID != 0 || st.Status == lifecycle.StatusStandby }
 
 // startUnit returns what daemon.Detach would.
 func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
 	dir, qm := f.opt.DataDir, f.opt.Name
-	switch st, err := daemon.StatusOf(e.ctx, dir, qm); {
-	case errors.Is(err, daemon.ErrNoSuch) && f.opt.Create && unit.HasFlag("--create"):
+	switch st, err := qmdir.StatusOf(e.ctx, dir, qm); {
+	case errors.Is(err, qmdir.ErrNoSuch) && f.opt.Create && unit.HasFlag("--create"):
 	case err != nil:
 		return err
 	case f.opt.Standby && len(st.Instances) == 2:
 		return standby.ErrThird
-	case runsHere(st), st.Status == daemon.StatusElsewhere && !unit.HasFlag("--standby"):
-		return fmt.Errorf("%w: %s", daemon.ErrRunning, qm)
+	case runsHere(st), st.Status == lifecycle.StatusElsewhere && !unit.HasFlag("--standby"):
+		return fmt.Errorf("%w: %s", qmdir.ErrRunning, qm)
 	default:
-		if err := daemon.ReturnToOwner(dir, qm); err != nil {
+		if err := qmdir.ReturnToOwner(dir, qm); err != nil {
 			return err
 		}
 	}
@@ -78,8 +80,8 @@ func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
 	}
 	// If the previous process has only just ended, systemd still counts the unit as active, and a start does nothing.
 	for range unitAttempts {
-		if err := unit.Start(e.ctx); err != nil && strings.Contains(err.Error(), daemon.ErrRunning.Error()) { // from the unit's status text
-			return fmt.Errorf("%w: %s", daemon.ErrRunning, qm)
+		if err := unit.Start(e.ctx); err != nil && strings.Contains(err.Error(), qmdir.ErrRunning.Error()) { // from the unit's status text
+			return fmt.Errorf("%w: %s", qmdir.ErrRunning, qm)
 		} else if err != nil {
 			return fmt.Errorf("queue manager %s: %w", qm, err)
 		}
@@ -87,11 +89,11 @@ func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
 		switch {
 		case err != nil:
 			return err
-		case st.Status == daemon.StatusStandby:
+		case st.Status == lifecycle.StatusStandby:
 			return daemon.ErrIsStandby
-		case st.Status == daemon.StatusReplica:
+		case st.Status == lifecycle.StatusReplica:
 			return daemon.ErrIsReplica
-		case runsHere(st), st.Status == daemon.StatusNotAvailable:
+		case runsHere(st), st.Status == lifecycle.StatusNotAvailable:
 			return nil
 		}
 		<-clock.Real().After(unitPause)
@@ -109,9 +111,9 @@ const (
 // awaitRole returns the status once it is known whether this instance is the active one.
 func (e *env) awaitRole(dir, qm string) (web.Status, error) {
 	for waited := time.Duration(0); ; waited += unitPause {
-		st, err := daemon.StatusOf(e.ctx, dir, qm)
-		electing := st.Status == daemon.StatusReplica && st.NativeHA != nil && st.NativeHA.Local().Role != web.RoleReplica && waited < electionWait
-		if err != nil || !electing && st.Status != daemon.StatusStarting {
+		st, err := qmdir.StatusOf(e.ctx, dir, qm)
+		electing := st.Status == lifecycle.StatusReplica && st.NativeHA != nil && st.NativeHA.Local().Role != web.RoleReplica && waited < electionWait
+		if err != nil || !electing && st.Status != lifecycle.StatusStarting {
 			return st, err
 		}
 		<-clock.Real().After(unitPause)
@@ -120,7 +122,7 @@ func (e *env) awaitRole(dir, qm string) (web.Status, error) {
 
 // noteRestart warns if a queue manager that a stop has found not running is about to be restarted. It returns err.
 func (e *env) noteRestart(dir, qm string, err error) error {
-	if errors.Is(err, daemon.ErrNotRunning) {
+	if errors.Is(err, qmdir.ErrNotRunning) {
 		if unit, _ := systemd.Find(e.ctx, dir, qm); unit != nil && unit.Restarting {
 			fmt.Fprintf(e.stderr, "warning: %s has failed, and systemd is about to start it again; run %s\n", qm, unit.Command("sudo systemctl stop"))
 		}
@@ -142,7 +144,7 @@ func (e *env) reportQuiesce(dir, qm string) (stop func()) {
 				return
 			case <-clock.Real().After(quiesceReportDelay):
 			}
-			st, _ := daemon.StatusOf(ctx, dir, qm) // the wait reports any error
+			st, _ := qmdir.StatusOf(ctx, dir, qm) // the wait reports any error
 			for _, w := range st.Warnings {
 				if strings.HasPrefix(w, daemon.QuiesceWarning) {
 					fmt.Fprintf(e.stderr, "%s: %s\n", qm, w)

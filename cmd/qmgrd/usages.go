@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -137,11 +139,11 @@ func (e *env) warnings(f startFlags, err error) error {
 	if err != nil {
 		return err
 	}
-	st, err := daemon.StatusOf(e.ctx, f.opt.DataDir, f.opt.Name)
-	if users, err := daemon.ListUsers(f.opt.DataDir, f.opt.Name); f.opt.Dev && err == nil {
+	st, err := qmdir.StatusOf(e.ctx, f.opt.DataDir, f.opt.Name)
+	if users, err := qmdir.ListUsers(f.opt.DataDir, f.opt.Name); f.opt.Dev && err == nil {
 		st.Warnings = append(st.Warnings, daemon.DevHints(users)...)
 	}
-	if cfg, err := daemon.ReadConfig(paths.Dir(f.opt.DataDir, f.opt.Name)); err == nil {
+	if cfg, err := config.Read(paths.Dir(f.opt.DataDir, f.opt.Name)); err == nil {
 		st.Warnings = append(st.Warnings, cfg.Warnings...)
 	}
 	for _, w := range st.Warnings {

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
@@ -50,14 +50,14 @@ func (e *env) userAdd(dir, qm, name string, groups []string, given bool) error {
 	if err := e.actAsOwner(dir, qm); err != nil {
 		return err
 	}
-	if _, err := daemon.ListUsers(dir, qm); err != nil {
+	if _, err := qmdir.ListUsers(dir, qm); err != nil {
 		return err // before anybody types a password for nothing
 	}
 	password, err := e.newPassword(name)
 	if err != nil {
 		return err
 	}
-	err = daemon.EditUsers(dir, qm, func(u *auth.Users) error {
+	err = qmdir.EditUsers(dir, qm, func(u *auth.Users) error {
 		if old, ok := u.Find(name); ok && !given {
 			groups = old.Groups
 		}
@@ -106,7 +106,7 @@ func (e *env) userDeleteCmd() *cobra.Command {
 			if err := e.actAsOwner(dir, args[0]); err != nil {
 				return err
 			}
-			err = daemon.EditUsers(dir, args[0], func(u *auth.Users) error {
+			err = qmdir.EditUsers(dir, args[0], func(u *auth.Users) error {
 				if !u.Delete(args[1]) {
 					return withCode(exitRefused, fmt.Errorf("queue manager %s has no user %s", args[0], args[1]))
 				}
@@ -126,7 +126,7 @@ func (e *env) userListCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := daemon.ListUsers(dir, args[0])
+			list, err := qmdir.ListUsers(dir, args[0])
 			for _, u := range list {
 				fmt.Fprintf(e.stdout, "USER(%s) GROUPS(%s)\n", u.Name, strings.Join(u.Groups, ","))
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 )
@@ -99,7 +99,7 @@ func (s *server) refuses(command string, texts ...string) {
 
 // requirePasswords makes CONNAUTH check passwords. Each user's password is "secret".
 func (s *server) requirePasswords(users ...string) {
-	must(s.t, daemon.EditUsers(s.DataDir, s.Name, func(table *auth.Users) (err error) {
+	must(s.t, qmdir.EditUsers(s.DataDir, s.Name, func(table *auth.Users) (err error) {
 		for _, user := range users {
 			err = errors.Join(err, table.SetForDevelopment(user, "secret", nil))
 		}

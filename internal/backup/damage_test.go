@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/backup"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -77,7 +77,7 @@ func judge(t *testing.T, source backup.Source) *bytes.Buffer {
 		must(t, backup.Write(t.Context(), &archive, source, time.Now()))
 	}
 	dataDir := t.TempDir()
-	verified, restored := daemon.VerifyBackup(dataDir, reader(t, &archive)), daemon.Restore(dataDir, reader(t, &archive))
+	verified, restored := qmdir.VerifyBackup(dataDir, reader(t, &archive)), qmdir.Restore(dataDir, reader(t, &archive))
 	if (backedUp == nil) != (restored == nil) || (verified == nil) != (restored == nil) {
 		t.Fatalf("backup: %v\nverify: %v\nrestore: %v", backedUp, verified, restored)
 	}
@@ -137,7 +137,7 @@ func TestAGoodArchiveAlwaysRestores(t *testing.T) {
 			if archive == nil {
 				t.Fatal("a damaged message was not found")
 			}
-			must(t, daemon.RestoreAcceptingLoss(dataDir, reader(t, archive), func(string) { losses++ }))
+			must(t, qmdir.RestoreAcceptingLoss(dataDir, reader(t, archive), func(string) { losses++ }))
 			if n := intactMessages(t, dataDir); n != c.salvaged || losses == 0 {
 				t.Errorf("%d messages recovered, want %d; %d losses reported", n, c.salvaged, losses)
 			}
@@ -157,7 +157,7 @@ func TestVerifySaysWhenNothingCanBeRecovered(t *testing.T) {
 	if archive == nil {
 		t.Fatal("the damage was not found")
 	}
-	if err := daemon.VerifyBackup(t.TempDir(), reader(t, archive)); !strings.Contains(err.Error(), "use an earlier backup") {
+	if err := qmdir.VerifyBackup(t.TempDir(), reader(t, archive)); !strings.Contains(err.Error(), "use an earlier backup") {
 		t.Error(err)
 	}
 }

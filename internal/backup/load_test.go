@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/qmgrd/qmgrd/internal/backup"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
@@ -105,7 +105,7 @@ func TestBackupUnderLoadHoldsWholeUnitsOfWork(t *testing.T) {
 				acknowledged[i] = workers[i].committed.Load()
 			}
 			dir := t.TempDir()
-			if err := daemon.Restore(dir, startBackup(t, node)); err != nil {
+			if err := qmdir.Restore(dir, startBackup(t, node)); err != nil {
 				t.Fatal(err)
 			}
 			restored := testnet.Start(t, "QM1", testnet.Options{DataDir: dir})

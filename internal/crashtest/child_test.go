@@ -20,6 +20,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
@@ -181,7 +182,7 @@ func (c *child) script(ctx context.Context, text string) (string, error) {
 
 // locate asks for the port that was bound.
 func (c *child) locate(ctx context.Context) error {
-	st, err := daemon.StatusOf(ctx, c.order.Data, "QM1")
+	st, err := qmdir.StatusOf(ctx, c.order.Data, "QM1")
 	if err != nil {
 		return err
 	}

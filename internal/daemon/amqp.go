@@ -1,104 +1,21 @@
 package daemon
 
 import (
-	"cmp"
-	"context"
-	"crypto/tls"
-	"errors"
 	"net"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/amqp"
-	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // addAMQP adds AMQP channels.
 func (d *daemon) addAMQP(f *features) error {
 	d.amqp = amqp.New(amqp.Options{User: f.options.User, Version: Version, Spiller: store.SpillerOf(d.store), NoAutoStart: d.opt.NoAutoStart,
-		Listen: func(addr string) (net.Listener, error) { return d.act.listen(addr, 0) }})
+		Listen: func(addr string) (net.Listener, error) { return d.act.Listen(addr, 0) }})
 	d.metrics = append(d.metrics, d.amqp.Samples)
 	f.options.Components = append(f.options.Components, d.amqp)
 	f.options.Commands = append(f.options.Commands, d.amqp.Commands()...)
 	f.options.Hooks = append(f.options.Hooks, d.amqp.Hook())
 	f.providers = append(f.providers, admin.Provider{Object: "CHSTATUS", Rows: d.amqp.StatusRows})
 	return nil
-}
-
-// amqpGate implements amqp.Gate with the checks and limits of client channels.
-type amqpGate struct{ c *clients }
-
-// channelPort is a listener that belongs to one channel.
-type channelPort struct {
-	net.Listener
-	channel string
-}
-
-// tlsConfig returns the TLS configuration for a peer.
-func (d *doorway) tlsConfig(peer *begun) *tls.Config {
-	port, ok := d.Listener.(channelPort)
-	if !ok {
-		return d.c.tlsConfig(peer)
-	}
-	sc, _ := d.c.qm.ServerConn(port.channel)
-	return d.c.keys.ChannelServer(port.channel, tlsPolicy(&sc))
-}
-
-func (g amqpGate) Accept(ctx context.Context, channel string, l net.Listener, accepted func(net.Conn)) {
-	d := newDoorway(ctx, g.c, channel, channelPort{l, channel})
-	defer d.wg.Wait()
-	for {
-		nc, err := d.Accept()
-		if err != nil {
-			return
-		}
-		accepted(nc)
-	}
-}
-
-func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAttempt) (auth.Identity, error) {
-	c := g.c
-	var secure *tls.ConnectionState
-	if t, ok := nc.(*tls.Conn); ok {
-		secure = new(t.ConnectionState())
-		if len(secure.PeerCertificates) > 0 {
-			a.Peer = secure.PeerCertificates[0]
-		}
-	}
-	sc, _ := c.qm.ServerConn(a.Channel)
-	if err := checkTLS(c.keys, &sc, secure); err != nil {
-		c.sslEvent(&sc, hostOf(a.Addr), err)
-		return auth.Identity{}, logEntryOf(err)
-	}
-	err := cmp.Or(c.refuseExit(a.Channel), c.refuseEarly(a.Channel))
-	if a.Given && secure == nil && !c.plainPasswords(nc.RemoteAddr()) {
-		err = errors.New("a password needs TLS here; see PlainPasswords and PasswordProtection in qm.ini")
-	}
-	if err != nil {
-		return auth.Identity{}, &amqp.Refusal{ID: "AMQ5540E", Err: err}
-	}
-	a.Hosts = func() []string { return hostNames(ctx, auth.ParseIP(a.Addr).WithZone("").String()) }
-	c.early.asks(pairOf(nc.LocalAddr(), nc.RemoteAddr()), c.clk.Now())
-	return c.qm.Access().AdmitClient(ctx, a)
-}
-
-func (g amqpGate) Enter(channel string, nc net.Conn) (leave func(), err error) {
-	sc, _ := g.c.qm.ServerConn(channel)
-	host := hostOf(nc.RemoteAddr().String())
-	if err := g.c.count(&sc, host); err != nil {
-		return nil, logEntryOf(err)
-	}
-	g.c.early.connected(pairOf(nc.LocalAddr(), nc.RemoteAddr()))
-	return func() { g.c.uncount(&fap.Instance{Channel: channel}, host) }, nil
-}
-
-// logEntryOf converts a refusal of the client protocol.
-func logEntryOf(err error) error {
-	r, ok := errors.AsType[*fap.Refusal](err)
-	if !ok {
-		return err
-	}
-	return &amqp.Refusal{ID: cmp.Or(r.LogID(), "AMQ9631E"), Err: r.Err}
 }

@@ -1,12 +1,8 @@
 package daemon
 
 import (
-	"fmt"
 	"os"
-	"strconv"
-	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/cluster"
@@ -58,20 +54,4 @@ func (b *balancedClients) List() (out []cluster.Client) {
 
 func (b *balancedClients) Move(connection mqi.ID, qmgr string) bool {
 	return b.server.Load().Move(connection, qmgr)
-}
-
-func setAutoClusterType(c *Config, v string) error {
-	if c.AutoCluster.Uniform = strings.EqualFold(v, "Uniform"); !c.AutoCluster.Uniform {
-		return fmt.Errorf("%q: use Uniform", v)
-	}
-	return nil
-}
-
-func setBalanceInterval(c *Config, v string) error {
-	seconds, err := strconv.Atoi(v)
-	if err != nil || seconds < 1 || seconds > 3600 {
-		return fmt.Errorf("%q: use a number of seconds from 1 to 3600", v)
-	}
-	c.AutoCluster.BalanceInterval = time.Duration(seconds) * time.Second
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/pcf"
 )
@@ -11,7 +12,7 @@ import (
 // startCommandServer makes the command server, and starts it unless SCMDSERV(MANUAL) says that somebody else will. A queue
 // manager without it is of use, so what keeps it from starting is logged and no more.
 func (d *daemon) startCommandServer(ctx context.Context) {
-	name, _ := account()
+	name, _ := qmdir.Account()
 	d.commands = &commandServer{d: d, srv: pcf.NewServer(d.qm, d.clk, d.log, name)}
 	if d.qm.QmgrDef().Get("SCMDSERV") == "MANUAL" || d.opt.NoAutoStart {
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -33,12 +34,12 @@ func (e startupExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pendi
 
 // yieldPort takes the port from the listener that a container is created with, if the given one needs it. It reports whether it did.
 func (d *daemon) yieldPort(ctx context.Context, to *objdef.Def) bool {
-	builtIn := d.qm.Definitions(portListener, qmgr.ClassListener)
-	if !d.inContainer() || to.Name == portListener || len(builtIn) == 0 || builtIn[0].Get("CONTROL") == "MANUAL" ||
+	builtIn := d.qm.Definitions(qmdir.PortListener, qmgr.ClassListener)
+	if !d.inContainer() || to.Name == qmdir.PortListener || len(builtIn) == 0 || builtIn[0].Get("CONTROL") == "MANUAL" ||
 		listenerPort(builtIn[0]) != listenerPort(to) {
 		return false
 	}
-	d.log.Info().Msgf("listener %s gives port %d to listener %s", portListener, listenerPort(to), to.Name)
+	d.log.Info().Msgf("listener %s gives port %d to listener %s", qmdir.PortListener, listenerPort(to), to.Name)
 	// A script's listener that is not started automatically leaves the port to the built-in one at later starts.
 	commands := devNoPort
 	if to.Get("CONTROL") == "MANUAL" {
@@ -79,7 +80,7 @@ func (d *daemon) warnOfDeveloperObjects() {
 
 // warnOfNoListener reports a container that no client can reach, as after the removal of a listener that had the built-in one's port.
 func (d *daemon) warnOfNoListener() {
-	if d.opt.Container && !d.opt.NoAutoStart && len(d.listeners.bound()) == 0 && d.qm.Defined(qmgr.ClassListener, portListener) {
-		d.log.Warn().Msgf("no listener is running, so clients cannot connect; add START LISTENER(%s) to a start-up script", portListener)
+	if d.opt.Container && !d.opt.NoAutoStart && len(d.listeners.Bound()) == 0 && d.qm.Defined(qmgr.ClassListener, qmdir.PortListener) {
+		d.log.Warn().Msgf("no listener is running, so clients cannot connect; add START LISTENER(%s) to a start-up script", qmdir.PortListener)
 	}
 }

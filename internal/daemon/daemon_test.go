@@ -16,13 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/hosted"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/leaks"
-	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -31,68 +28,25 @@ import (
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
 
-func TestConfig(t *testing.T) {
-	dir := t.TempDir()
-	write := func(text string) {
-		if err := os.WriteFile(filepath.Join(dir, iniName), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("\ufeffLog:\r\n   SegmentSize = 4M\r\n   LogPrimaryFiles=3\n# note\nadminsocket:\n  GROUP=mqm\n")
-	c, err := ReadConfig(dir)
-	if err != nil || c.SegmentSize != 4<<20 || c.AdminGroup != "mqm" {
-		t.Fatalf("%+v %v", c, err)
-	}
-	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], ":3: key LogPrimaryFiles of stanza Log") {
-		t.Errorf("warnings %q", c.Warnings)
-	}
-	for text, want := range map[string]string{"Log:\nSegmentSize=1K": ":2: SegmentSize: 1024 is out of range",
-		"Log:\nSegmentSize=lots": "not a number", "Log:\nnonsense": ":2:", "Store:\nMemoryLimit=99999999999G": "not a number",
-		"Process:\nLowLatency=1": "use YES or NO"} {
-		write(text)
-		if _, err := ReadConfig(dir); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", text, err)
-		}
-	}
-	write("Variables:\n  Conname=host.example(1414)\nAutoCluster:\n  Type=Uniform\n  ClusterName=UC\n")
-	if c, err := ReadConfig(dir); err != nil || c.Inserts["CONNAME"] != "host.example(1414)" || c.Inserts["AUTOCL"] != "UC" ||
-		!c.AutoCluster.Uniform || len(c.Warnings) != 0 {
-		t.Errorf("inserts: %+v %v", c, err)
-	}
-	for text, want := range map[string]bool{"Process:\nLowLatency=YES": true, "Process:\nLowLatency=no": false} {
-		write(text)
-		if c, err := ReadConfig(dir); err != nil || c.LowLatency != want || len(c.Warnings) != 0 {
-			t.Errorf("%q: %+v %v", text, c, err)
-		}
-	}
-	write(initialIni)
-	if c, err := ReadConfig(dir); err != nil || len(c.Warnings) != 0 {
-		t.Errorf("what create writes: %v %q", err, c.Warnings)
-	}
-	if _, err := ReadConfig(t.TempDir()); err != nil {
-		t.Errorf("no file: %v", err)
-	}
-}
-
 // A creation that fails leaves nothing behind.
 func TestCreateLeavesNothingBehind(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "deep", "data")
-	_, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "QM1", Descr: strings.Repeat("X", 65)})
-	if !errors.Is(err, ErrBadOption) {
+	_, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: data, Name: "QM1", Descr: strings.Repeat("X", 65)})
+	if !errors.Is(err, qmdir.ErrBadOption) {
 		t.Fatalf("a DESCR of 65 characters: %v", err)
 	}
 	left, err := os.ReadDir(data)
 	if err != nil || len(left) != 0 {
 		t.Fatalf("left behind: %v %v", left, err)
 	}
-	n, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "QM1", DeadQ: "DEAD", Port: 21499})
+	n, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: data, Name: "QM1", DeadQ: "DEAD", Port: 21499})
 	if err != nil || n < 60 {
 		t.Fatalf("%d objects, %v", n, err)
 	}
-	if _, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "QM1"}); !errors.Is(err, ErrExists) {
+	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: data, Name: "QM1"}); !errors.Is(err, qmdir.ErrExists) {
 		t.Errorf("again: %v", err)
 	}
-	if _, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "A B"}); !errors.Is(err, ErrBadName) {
+	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: data, Name: "A B"}); !errors.Is(err, qmdir.ErrBadName) {
 		t.Errorf("bad name: %v", err)
 	}
 	st, err := os.Stat(paths.Dir(data, "QM1"))
@@ -222,20 +176,20 @@ func TestSecondStartIsRefused(t *testing.T) {
 	data := t.TempDir()
 	stop := runHere(t, Options{Name: "QM1", DataDir: data, Create: true})
 	err := Run(context.Background(), Options{Name: "QM1", DataDir: data, Log: &bytes.Buffer{}})
-	if !errors.Is(err, ErrRunning) || !strings.Contains(err.Error(), strconv.Itoa(os.Getpid())) {
+	if !errors.Is(err, qmdir.ErrRunning) || !strings.Contains(err.Error(), strconv.Itoa(os.Getpid())) {
 		t.Errorf("second start: %v", err)
 	}
-	st, err := StatusOf(context.Background(), data, "QM1")
-	if err != nil || st.Status != StatusRunning || st.PID != os.Getpid() {
+	st, err := qmdir.StatusOf(context.Background(), data, "QM1")
+	if err != nil || st.Status != lifecycle.StatusRunning || st.PID != os.Getpid() {
 		t.Errorf("status %+v %v", st, err)
 	}
 	if err := stop(store.Immediate); err != nil {
 		t.Fatal(err)
 	}
-	if st, err := StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != StatusEndedNow {
+	if st, err := qmdir.StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != lifecycle.StatusEndedNow {
 		t.Errorf("status %+v %v", st, err)
 	}
-	if err := Delete(data, "QM1"); err != nil {
+	if err := qmdir.Delete(data, "QM1"); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(data); err != nil || len(left) != 0 {
@@ -245,7 +199,7 @@ func TestSecondStartIsRefused(t *testing.T) {
 
 func TestDeleteRemovesTheLocalSocketOfAKilledProcess(t *testing.T) {
 	data := t.TempDir()
-	if _, err := Create(t.Context(), CreateOptions{DataDir: data, Name: "QM1", SegmentSize: 1 << 20}); err != nil {
+	if _, err := qmdir.Create(t.Context(), qmdir.CreateOptions{DataDir: data, Name: "QM1", SegmentSize: 1 << 20}); err != nil {
 		t.Fatal(err)
 	}
 	socket, err := paths.ListenUnix(paths.LocalSocket(data, "QM1"))
@@ -253,7 +207,7 @@ func TestDeleteRemovesTheLocalSocketOfAKilledProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer socket.Close()
-	if err := errors.Join(socket.UnixListener.Close(), Delete(data, "QM1")); err != nil {
+	if err := errors.Join(socket.UnixListener.Close(), qmdir.Delete(data, "QM1")); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(data); err != nil || len(left) != 0 {
@@ -275,7 +229,7 @@ func TestFailedStartGivesEverythingBack(t *testing.T) {
 		t.Fatalf("%v; log %s", err, log.String())
 	}
 	stop := runHere(t, Options{Name: "QM1", DataDir: data, Listen: "127.0.0.1:0"})
-	st, err := StatusOf(context.Background(), data, "QM1")
+	st, err := qmdir.StatusOf(context.Background(), data, "QM1")
 	if err != nil || len(st.Listeners) != 1 {
 		t.Fatalf("%+v %v", st, err)
 	}
@@ -296,73 +250,6 @@ func TestFailedStartGivesEverythingBack(t *testing.T) {
 	}
 	if err := stop(store.Preempt); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestActivationTakesThePortAsked(t *testing.T) {
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := &activation{sockets: []*activatedSocket{{TCPListener: l}}}
-	defer a.close()
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	for _, other := range []string{"127.0.0.1:1", "10.1.1.1:" + port, ":0", "nonsense"} {
-		if a.sockets[0].serves(other) {
-			t.Errorf("%s would be given the socket", other)
-		}
-	}
-	for _, addr := range []string{":" + port, "127.0.0.1:" + port} {
-		lent, err := a.listen(addr, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := a.listen(l.Addr().String(), 0); err == nil {
-			t.Error("the socket was lent twice at once")
-		}
-		lent.Close()
-	}
-}
-
-func TestServices(t *testing.T) {
-	dir := t.TempDir()
-	out := filepath.Join(dir, "out")
-	log := zerolog.Nop()
-	h := newServices(&log, dir, clock.Real())
-	ended := make(chan int, 1)
-	spec := hosted.ServiceSpec{Name: "S", StartCmd: "/bin/sh", StartArg: `-c "echo QM1 'a b'; exit 3"`, Stdout: out,
-		Stderr: out, Server: true, Ended: func(code int) { ended <- code }}
-	if pid, err := h.Start(spec); err != nil || pid <= 0 {
-		t.Fatalf("%d %v", pid, err)
-	}
-	if code := <-ended; code != 3 {
-		t.Errorf("exit code %d", code)
-	}
-	h.children.Wait()
-	if b, err := os.ReadFile(out); err != nil || string(b) != "QM1 a b\n" {
-		t.Errorf("%q %v", b, err)
-	}
-	spec.StartArg = `-c "sleep 60"`
-	if _, err := h.Start(spec); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := h.Start(spec); err == nil {
-		t.Error("a server was started twice")
-	}
-	if err := h.Stop(spec); err != nil {
-		t.Fatal(err)
-	}
-	<-ended
-	h.children.Wait()
-	if err := h.Stop(spec); err == nil {
-		t.Error("a server that has ended was stopped again")
-	}
-	spec.StartCmd = "/no/such/program"
-	if _, err := h.Start(spec); err == nil {
-		t.Error("a missing program was started")
-	}
-	if _, err := splitArgs(`a "b c`); err == nil {
-		t.Error("an open quote was taken")
 	}
 }
 
@@ -393,62 +280,6 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
-// A listener whose gate is shut binds its port and answers nobody.
-func TestListenersWaitForTheGate(t *testing.T) {
-	var out syncBuffer
-	log := obs.NewLogger(&out, zerolog.InfoLevel, "QM1", nil)
-	g := obs.NewGroup(context.Background(), log)
-	h := newListeners(g, log, &activation{})
-	addr, err := h.Start("L", "127.0.0.1:0", 7)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := h.Start("L", "127.0.0.1:0", 0); err == nil {
-		t.Error("one name was bound twice")
-	}
-	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if err := c.SetReadDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("before the gate opened: %v", err)
-	}
-	h.open(func(_ context.Context, name string, l net.Listener) error {
-		in, err := l.Accept()
-		if err != nil {
-			return err
-		}
-		log.Info().Msgf("served by %s", name)
-		return in.Close()
-	})
-	if err := c.SetReadDeadline(time.Now().Add(testTimeout)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the connection was left open")
-	}
-	if err := h.Stop("L"); err != nil {
-		t.Fatal(err)
-	}
-	if err := h.Stop("L"); err == nil {
-		t.Error("a listener was stopped twice")
-	}
-	if len(h.bound()) != 0 {
-		t.Errorf("still bound: %v", h.bound())
-	}
-	g.Stop()
-	if err := g.Wait(); err != nil {
-		t.Error(err)
-	}
-	if !strings.Contains(out.String(), "served by L") {
-		t.Errorf("the connection was not served: %s", out.String())
-	}
-}
-
 // A sync that fails ends the manager with ErrStore and AMQ6119: nothing is acknowledged after it (T-FSYNCERR).
 func TestFailedSyncEndsTheManager(t *testing.T) {
 	data := t.TempDir()
@@ -476,13 +307,13 @@ func TestFailedSyncEndsTheManager(t *testing.T) {
 			t.Errorf("acknowledged although the sync failed: %s", b)
 		}
 	}
-	if err := <-done; !errors.Is(err, ErrStore) {
+	if err := <-done; !errors.Is(err, qmdir.ErrStore) {
 		t.Errorf("Run: %v", err)
 	}
 	if !strings.Contains(log.String(), "AMQ6119S") {
 		t.Errorf("log: %s", log.String())
 	}
-	if st, err := StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != StatusEndedCrashed {
+	if st, err := qmdir.StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != lifecycle.StatusEndedCrashed {
 		t.Errorf("status %+v %v", st, err)
 	}
 	stop := runHere(t, Options{Name: "QM1", DataDir: data})

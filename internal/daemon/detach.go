@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
@@ -46,19 +48,19 @@ var ErrIsReplica = errors.New("a replica instance was started")
 
 // Detach starts prog with args and returns when the manager it runs is ready. shared says that it may become a standby instance.
 func Detach(ctx context.Context, dataDir, qm, prog string, args []string, shared bool) error {
-	dir, err := find(dataDir, qm)
+	dir, err := qmdir.Find(dataDir, qm)
 	if err != nil {
 		return err
 	}
 	mode := os.O_TRUNC
-	if up, err := running(dir); err != nil {
+	if up, err := qmdir.Locked(dir); err != nil {
 		return err
 	} else if up && shared {
 		mode = 0 // the active instance has the file open
 	} else if up {
-		return fmt.Errorf("%w: %s", ErrRunning, qm)
+		return fmt.Errorf("%w: %s", qmdir.ErrRunning, qm)
 	}
-	outFile := filepath.Join(dir, errorsDir, outName)
+	outFile := filepath.Join(dir, qmdir.ErrorsDir, outName)
 	if err := os.MkdirAll(filepath.Dir(outFile), 0o750); err != nil {
 		return err
 	}
@@ -77,7 +79,7 @@ func Detach(ctx context.Context, dataDir, qm, prog string, args []string, shared
 	cmd.ExtraFiles = []*os.File{w}
 	cmd.Env = append(os.Environ(), detachedEnv+"=1")
 	cmd.Dir = "/"
-	detachFrom(cmd)
+	services.Detach(cmd)
 	err = cmd.Start()
 	w.Close()
 	if err != nil {
@@ -144,8 +146,8 @@ func (e *DetachError) Error() string { return e.Text }
 func (e *DetachError) Is(target error) bool { return target != nil && target == e.kind }
 
 // failures are what a detached start may fail with that a command wants to tell, by the code it is written with.
-var failures = map[string]error{"running": ErrRunning, "script": ErrScript, "missing": ErrNoSuch, "name": ErrBadName,
-	"store": ErrStore, "third": standby.ErrThird}
+var failures = map[string]error{"running": qmdir.ErrRunning, "script": ErrScript, "missing": qmdir.ErrNoSuch, "name": qmdir.ErrBadName,
+	"store": qmdir.ErrStore, "third": standby.ErrThird}
 
 // newDetachError takes what Failed wrote apart: a code, a colon, the text.
 func newDetachError(exit int, said string) *DetachError {
@@ -188,7 +190,7 @@ func (d *Detached) Log(dataDir, qm string) (io.WriteCloser, error) {
 
 // DetachedLog returns the log file of a detached queue manager.
 func DetachedLog(dataDir, qm string) string {
-	return filepath.Join(paths.Dir(dataDir, qm), errorsDir, logName)
+	return filepath.Join(paths.Dir(dataDir, qm), qmdir.ErrorsDir, logName)
 }
 
 // Ready tells the parent that it may return.

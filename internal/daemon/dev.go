@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/textfile"
@@ -179,12 +180,12 @@ func (d *daemon) runDev(ctx context.Context, v *dev) error {
 				"use this for development only")
 		}
 	}
-	if d.qm.Defined(qmgr.ClassListener, portListener) {
+	if d.qm.Defined(qmgr.ClassListener, qmdir.PortListener) {
 		return nil
 	}
 	// Scripts written for IBM's image alter or stop this listener.
 	s := &script{d: d, name: "--dev", id: auth.System(d.opt.Name)}
-	return s.run(ctx, strings.NewReader(fmt.Sprintf("DEFINE LISTENER(%s) TRPTYPE(TCP) PORT(%d) CONTROL(MANUAL)", portListener, containerPort)))
+	return s.run(ctx, strings.NewReader(fmt.Sprintf("DEFINE LISTENER(%s) TRPTYPE(TCP) PORT(%d) CONTROL(MANUAL)", qmdir.PortListener, containerPort)))
 }
 
 // devText fills the script in. With --listen that port is the clients', and no listener is made.
@@ -199,7 +200,7 @@ func (d *daemon) devText(v *dev) string {
 	switch {
 	case d.opt.Listen != "":
 		listen = ""
-	case d.qm.Defined(qmgr.ClassListener, portListener):
+	case d.qm.Defined(qmgr.ClassListener, qmdir.PortListener):
 		listen = devNoPort + listen
 	}
 	return strings.NewReplacer("%APPCHECK%", check, "%TLS%", tls, "%LISTEN%", listen).Replace(devScript)

@@ -13,8 +13,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -41,7 +44,7 @@ func TestDevListener(t *testing.T) {
 			log := zerolog.New(io.Discard)
 			dir := t.TempDir()
 			for start := range 3 {
-				st, err := store.Open(storeOptions(dir, Config{}))
+				st, err := store.Open(qmdir.StoreOptions(dir, config.Config{}))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -58,7 +61,7 @@ func TestDevListener(t *testing.T) {
 				}
 				d := &daemon{opt: Options{Name: "QM1", Dev: true}, qm: qm, log: &log, keys: &tlsconfig.Keys{Log: &log, Home: o.Dir}}
 				if start == 0 && script != "" {
-					mustRun(t, qm, script)
+					qmgrtest.MustRun(t, qm, "QM1", script)
 				}
 				if err := qm.Start(context.Background()); err != nil {
 					t.Fatal(err)
@@ -72,7 +75,7 @@ func TestDevListener(t *testing.T) {
 				if host.bound != "DEV.LISTENER.TCP" {
 					t.Errorf("start %d: %q is bound", start, host.bound)
 				}
-				if !strings.Contains(shown(t, qm, "DISPLAY LISTENER(*)"), portListener) {
+				if !strings.Contains(shown(t, qm, "DISPLAY LISTENER(*)"), qmdir.PortListener) {
 					t.Error("the listener of IBM's image is missing")
 				}
 				if err := qm.Stop(context.Background(), store.Immediate); err != nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -34,17 +35,14 @@ func (d *daemon) openSocket() error {
 	errs := []error{os.Chmod(name, sockMode)}
 	if gid >= 0 {
 		errs = append(errs, os.Chown(name, -1, gid), os.Chown(d.dir, -1, gid))
-		for _, name := range []string{lockName, stateName} { // administrators read them to see that the queue manager has ended
+		for _, name := range []string{qmdir.LockName, qmdir.StateName} { // administrators read them to see that the queue manager has ended
 			name = filepath.Join(d.dir, name)
 			errs = append(errs, os.Chown(name, -1, gid), os.Chmod(name, 0o640))
 		}
 	}
-	errs = append(errs, d.setDirectoryMode(dirMode))
+	errs = append(errs, qmdir.SetMode(d.dir, dirMode, d.opt.Container))
 	return errors.Join(errs...)
 }
-
-// dataDirMode lets every user reach the local sockets. The queue managers' own directories are private.
-const dataDirMode = 0o755
 
 // openLocalSocket opens the socket on which every local user is held to the authority records. Administrators do not need it, so a
 // failure does not end the start.
@@ -62,7 +60,7 @@ func (d *daemon) openLocalSocket() {
 	}
 	options := d.webOptions(false)
 	options.LocalUsers = true
-	d.serveHTTP("local users", web.New(options), d.limited("local", l))
+	d.serveHTTP("local users", web.New(options), d.early.Limit("local", l, d.clk, d.log))
 }
 
 // metricsAddr is where containers of the vendor's have their metrics.
@@ -81,7 +79,7 @@ func (d *daemon) openMetrics(addr string) {
 	}
 	d.metricsAt = l.Addr().String()
 	d.log.Info().Str("address", d.metricsAt).Msg("serving Prometheus metrics at /metrics without authentication (MQ_ENABLE_METRICS)")
-	d.serveHTTP("metrics", web.NewMetrics(d.webOptions(false)), d.limited("metrics", l))
+	d.serveHTTP("metrics", web.NewMetrics(d.webOptions(false)), d.early.Limit("metrics", l, d.clk, d.log))
 }
 
 // isLoopback takes literal addresses and localhost only: another name may resolve to anything tomorrow.

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -53,7 +54,7 @@ func managerWithFeatures(t *testing.T) *qmgr.Manager {
 	t.Helper()
 	o := Options{DataDir: t.TempDir(), Name: "QM1", Create: true, Log: io.Discard}
 	dir, err := prepare(t.Context(), o)
-	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: newActivation()}
+	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: ports.NewActivation()}
 	if err == nil {
 		err = d.start(t.Context())
 	}

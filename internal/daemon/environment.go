@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
@@ -17,9 +18,9 @@ var ignoredVariables = strings.Fields(`MQ_CONNAUTH_USE_HTP MQ_CMDLEVEL MQ_GENERA
 	MQ_ENABLE_CERT_VALIDATION MQ_BETA_ MQ_USER_NAME MQSNOAUT LOG_FORMAT AMQ_ADDITIONAL_JSON_LOG AMQ_EXTRA_QM_STANZAS`)
 
 // readEnvironment adds the variables of IBM MQ and its container image to the configuration.
-func (d *daemon) readEnvironment(c *Config) error {
+func (d *daemon) readEnvironment(c *config.Config) error {
 	if list := os.Getenv("AMQ_SSL_ALLOWED_CIPHERS"); list != "" {
-		c.protections.allowCipherSpecs(list)
+		c.Protections.AllowCipherSpecs(list)
 	}
 	if err := c.NativeHA.RefuseRecoveryGroup(d.inContainer()); err != nil || !d.inContainer() {
 		return err
@@ -29,17 +30,17 @@ func (d *daemon) readEnvironment(c *Config) error {
 	}
 	if value := os.Getenv("MQ_GRACE_PERIOD"); value != "" {
 		seconds, err := strconv.ParseUint(value, 10, 31)
-		if c.gracePeriod = time.Duration(seconds) * time.Second; err != nil {
-			c.gracePeriod, c.Warnings = 0, append(c.Warnings, "MQ_GRACE_PERIOD="+value+" is ignored: use a number of seconds")
+		if c.GracePeriod = time.Duration(seconds) * time.Second; err != nil {
+			c.GracePeriod, c.Warnings = 0, append(c.Warnings, "MQ_GRACE_PERIOD="+value+" is ignored: use a number of seconds")
 		}
 	}
 	if paths.MultiInstance() && d.opt.DataDir == paths.ImageDir {
 		c.Warnings = append(c.Warnings, "MQ_MULTI_INSTANCE is set, but the queue manager is in "+paths.ImageDir+
 			": unless that volume is shared, stop the queue manager and move its directory to "+paths.SharedImageDir)
 	}
-	c.protections.tls.FIPS = d.containerEnables("MQ_ENABLE_FIPS")
+	c.Protections.TLS.FIPS = d.containerEnables("MQ_ENABLE_FIPS")
 	if os.Getenv("MQ_TLS_KEYSTORE") != "" {
-		c.protections.tls.RequiredBy = "MQ_TLS_KEYSTORE"
+		c.Protections.TLS.RequiredBy = "MQ_TLS_KEYSTORE"
 	}
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); value != "" && d.ignoresVariable(name) {

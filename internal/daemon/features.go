@@ -22,7 +22,6 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		d.addClusters,
 		d.addDistributedPubSub,
 		addMonitor,
-		d.addInstallPath,
 		d.addMultiInstance,
 		d.addNativeHA,
 		d.addFlows,

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -13,7 +14,7 @@ import (
 )
 
 func (d *daemon) addFlows(f *features) error {
-	trace := filepath.Join(d.dir, errorsDir, "flowtrace.log")
+	trace := filepath.Join(d.dir, qmdir.ErrorsDir, "flowtrace.log")
 	d.flows = flow.New(flow.Options{
 		Identity:    auth.System(f.options.User),
 		LookupEnv:   os.LookupEnv,

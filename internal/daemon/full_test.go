@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -81,7 +82,7 @@ func TestFullDiskSaysSo(t *testing.T) {
 	if code, _ := ask("GET", "/healthz", ""); code != http.StatusOK {
 		t.Errorf("/healthz: %d", code)
 	}
-	log, err := os.ReadFile(filepath.Join(paths.Dir(data, "QM1"), errorsDir, "AMQERR01.LOG"))
+	log, err := os.ReadFile(filepath.Join(paths.Dir(data, "QM1"), qmdir.ErrorsDir, "AMQERR01.LOG"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,9 +108,9 @@ func TestFullDiskSaysSo(t *testing.T) {
 // Values that no queue manager can have are refused before a directory is made.
 func TestCreateChecksItsOptions(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
-	for _, o := range []CreateOptions{{DeadQ: "bad name"}, {DefXmitQ: strings.Repeat("X", 49)}, {Port: 65536}, {Port: -1}} {
+	for _, o := range []qmdir.CreateOptions{{DeadQ: "bad name"}, {DefXmitQ: strings.Repeat("X", 49)}, {Port: 65536}, {Port: -1}} {
 		o.Name, o.DataDir = "QM1", data
-		if _, err := Create(context.Background(), o); !errors.Is(err, ErrBadOption) {
+		if _, err := qmdir.Create(context.Background(), o); !errors.Is(err, qmdir.ErrBadOption) {
 			t.Errorf("%+v: %v", o, err)
 		}
 	}
@@ -117,7 +118,7 @@ func TestCreateChecksItsOptions(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Create(context.Background(), CreateOptions{Name: "QM1", DataDir: file}); err == nil ||
+	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{Name: "QM1", DataDir: file}); err == nil ||
 		!strings.Contains(err.Error(), "data directory "+file) {
 		t.Errorf("a file as data directory: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -25,7 +26,7 @@ func TestGracePeriodEndsAStopThatHangs(t *testing.T) {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	st, err := StatusOf(t.Context(), data, "QM1")
+	st, err := qmdir.StatusOf(t.Context(), data, "QM1")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,23 +34,6 @@ func (d *daemon) addGroup(f *features) error {
 	return err
 }
 
-// ParseSize reads a number of bytes with an optional K, M or G.
-func ParseSize(text string) (int64, error) { return parseSize(text) }
-
-// WhileStopped runs do if the queue manager is stopped, and keeps it from starting meanwhile.
-func WhileStopped(dataDir, name string, do func() error) error {
-	dir, err := find(dataDir, name)
-	if err != nil {
-		return err
-	}
-	held, err := lock(dir, name)
-	if err != nil {
-		return err
-	}
-	defer held.Close()
-	return do()
-}
-
 func (d *daemon) groupWarnings() []string {
 	if group := d.qm.Group(); group != nil {
 		return group.Warnings()

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -56,7 +57,7 @@ func (s *script) deferForGroup(src *mqsc.Source, r *attr.Reply) bool {
 	kept := deferredCommand{s, mqsc.Source{Text: src.Text}, c, line, lacksGroup(r)}
 	s.d.deferred = append(s.d.deferred, kept)
 	s.d.awaitRule(kept, !kept.unrun && hasFailed(src, r))
-	s.d.log.Warn().Msgf("%s:%d will run again when the queue-sharing group is available: %s", s.name, line, messagesOf(r))
+	s.d.log.Warn().Msgf("%s:%d will run again when the queue-sharing group is available: %s", s.name, line, qmdir.MessagesOf(r))
 	return true
 }
 
@@ -88,7 +89,7 @@ func (d *daemon) runDeferred(ctx context.Context) error {
 			return nil
 		}
 		if hasFailed(&next.source, r) {
-			d.log.Error().Str(obs.FieldAMQ, "AMQ5776E").Msgf("%s:%d: %s", next.script.name, next.line, messagesOf(r))
+			d.log.Error().Str(obs.FieldAMQ, "AMQ5776E").Msgf("%s:%d: %s", next.script.name, next.line, qmdir.MessagesOf(r))
 			failed = append(failed, d.failedRule(next)...)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
 )
 
 // A busy heap may grow by a fixed size between collections, a resting one and one that starts by half at most.
@@ -58,7 +59,7 @@ func TestConcurrentStartsTuneMemory(t *testing.T) {
 	unset := func(string) string { return "" }
 	var starts sync.WaitGroup
 	for range 4 {
-		starts.Go(func() { tuneMemory(Config{}, unset) })
+		starts.Go(func() { tuneMemory(config.Config{}, unset) })
 	}
 	starts.Wait()
 	if runtime.MemProfileRate != 0 {

@@ -54,12 +54,12 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	} else if !isLoopback(host) {
 		return errors.New("--http-insecure needs a loopback address; omit it to serve TLS on any address")
 	}
-	l, err := d.act.listen(addr, 0)
+	l, err := d.act.Listen(addr, 0)
 	if err != nil {
 		return err
 	}
 	d.httpAddr = l.Addr().String()
-	l = d.limited("http", l)
+	l = d.early.Limit("http", l, d.clk, d.log)
 	options := d.webOptions(insecure)
 	if config == nil {
 		d.log.Warn().Str("address", d.httpAddr).Msg("any local user can administer this queue manager (--http-insecure)")

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
@@ -48,7 +49,7 @@ func (h *identities) background(lookUp func(context.Context)) {
 
 func (h *identities) Tokens() auth.TokenVerifier {
 	d := h.d
-	cfg, err := ReadConfig(d.dir, d.containerConfig()...)
+	cfg, err := config.Read(d.dir, d.containerConfig()...)
 	if err != nil {
 		d.warn(fmt.Sprintf("tokens are refused, because the JWKS stanzas cannot be read: %v", err))
 		return nil

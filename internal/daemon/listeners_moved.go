@@ -5,18 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // earlyListener is a listener that was started before the start-up scripts ran, with its definition at that time.
 type earlyListener struct {
-	Bound
+	ports.Bound
 	def *objdef.Def
 }
 
 func (d *daemon) earlyListeners() (early []earlyListener) {
-	for _, bound := range d.listeners.bound() {
+	for _, bound := range d.listeners.Bound() {
 		for _, def := range d.qm.Definitions(bound.Name, qmgr.ClassListener) {
 			early = append(early, earlyListener{bound, def})
 		}
@@ -28,7 +29,7 @@ func (d *daemon) earlyListeners() (early []earlyListener) {
 // until the next start. All stop first, because they may exchange their ports.
 func (d *daemon) moveListeners(ctx context.Context, early []earlyListener) error {
 	var stop, start strings.Builder
-	bound := d.listeners.bound()
+	bound := d.listeners.Bound()
 	for _, was := range early {
 		for _, def := range d.qm.Definitions(was.Name, qmgr.ClassListener) {
 			moved := listenerPort(def) != listenerPort(was.def) || def.Get("IPADDR") != was.def.Get("IPADDR")

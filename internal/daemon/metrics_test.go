@@ -11,6 +11,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
@@ -25,9 +27,9 @@ func TestContainerMetrics(t *testing.T) {
 	st := store.OpenMem()
 	qm := qmgrtest.Start(t, qmgr.Options{Store: st, User: "x"})
 	ctx, end := context.WithCancel(context.Background())
-	d := &daemon{opt: Options{Name: "QM1"}, qm: qm, store: st, log: &log, clk: clock.Real(), group: obs.NewGroup(ctx, &quiet)}
-	d.listeners, d.amqp = newListeners(d.group, &quiet, nil), amqp.New(amqp.Options{})
-	d.status.Store(StatusRunning)
+	d := &daemon{opt: Options{Name: "QM1"}, qm: qm, early: ports.NewEarly(), store: st, log: &log, clk: clock.Real(), group: obs.NewGroup(ctx, &quiet)}
+	d.listeners, d.amqp = ports.NewListeners(d.group, &quiet, nil), amqp.New(amqp.Options{})
+	d.status.Store(lifecycle.StatusRunning)
 	t.Cleanup(func() {
 		end()
 		if err := d.group.Wait(); err != nil {

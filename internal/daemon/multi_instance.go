@@ -9,28 +9,21 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/web"
-)
-
-// The status of a multi-instance queue manager on a host that does not run its active instance.
-const (
-	StatusStandby   = "Running as standby"
-	StatusElsewhere = "Running elsewhere"
 )
 
 // acquire takes the queue manager's lock. With Options.Standby it waits for it, and returns standby.ErrEnded if it is stopped first.
 func (d *daemon) acquire(ctx context.Context) (err error) {
 	if !d.opt.Standby {
-		if err := refuseIfStandby(d.dir, d.opt.Name); err != nil {
+		if err := qmdir.RefuseIfStandby(d.dir, d.opt.Name); err != nil {
 			return err
 		}
-		d.lock, err = lock(d.dir, d.opt.Name)
+		d.lock, err = qmdir.Lock(d.dir, d.opt.Name)
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -52,7 +45,7 @@ func (d *daemon) acquire(ctx context.Context) (err error) {
 	case err == nil:
 		d.lock = d.instance
 	case errors.Is(err, standby.ErrNotPermitted), errors.Is(err, standby.ErrEnding):
-		err = fmt.Errorf("%w: %s: %w", ErrRunning, d.opt.Name, err)
+		err = fmt.Errorf("%w: %s: %w", qmdir.ErrRunning, d.opt.Name, err)
 	}
 	return err
 }
@@ -62,18 +55,10 @@ func (d *daemon) standbyLog() *zerolog.Logger {
 	return obs.NewLogger(d.opt.StandbyLog, d.opt.LogLevel, d.opt.Name, nil)
 }
 
-// refuseIfStandby fails while a standby waits, because the lock is free for a moment before each takeover.
-func refuseIfStandby(dir, qm string) error {
-	if _, waiting := standby.Instances(dir); waiting != nil {
-		return fmt.Errorf("%w: %s has a standby instance on %s", ErrRunning, qm, waiting.Host)
-	}
-	return nil
-}
-
 // startOrTakeOver is start. A standby has told systemd that it is ready, so it must answer the watchdog throughout a long recovery.
 func (d *daemon) startOrTakeOver(ctx context.Context) error {
 	if d.wasStandby {
-		d.notify.send(statusField(StatusStarting + " as the active instance"))
+		d.notify.send(statusField(lifecycle.StatusStarting + " as the active instance"))
 		group := obs.NewGroup(ctx, d.standbyLog())
 		group.Go("watchdog", d.answerWatchdog)
 		defer group.Wait()
@@ -87,8 +72,8 @@ func (d *daemon) answerWatchdog(ctx context.Context) error {
 }
 
 func (d *daemon) tryLock() (io.Closer, error) {
-	held, err := lock(d.dir, d.opt.Name)
-	if errors.Is(err, ErrRunning) {
+	held, err := qmdir.Lock(d.dir, d.opt.Name)
+	if errors.Is(err, qmdir.ErrRunning) {
 		return nil, nil
 	}
 	return held, err
@@ -98,7 +83,7 @@ func (d *daemon) becomeStandby() {
 	d.wasStandby = true
 	d.standbyLog().Info().Str(obs.FieldAMQ, "AMQ8060I").
 		Msgf("queue manager %s started as a standby instance", d.opt.Name)
-	d.notify.send("READY=1\nSTATUS=" + StatusStandby)
+	d.notify.send("READY=1\nSTATUS=" + lifecycle.StatusStandby)
 	if d.opt.OnStandby != nil {
 		d.opt.OnStandby()
 	}
@@ -142,67 +127,4 @@ func (d *daemon) stopByCommand(r StopRequest) {
 		}
 	}
 	d.request(r)
-}
-
-// instanceStatus lists the instances of a multi-instance queue manager, and gives its status if the active one is on another host.
-func instanceStatus(dir string) (instances []web.Instance, elsewhere string) {
-	active, waiting := standby.Instances(dir)
-	if active != nil {
-		instances = append(instances, web.Instance{Host: active.Host, PID: active.PID, Mode: "Active"})
-	}
-	if waiting != nil {
-		instances = append(instances, web.Instance{Host: waiting.Host, PID: waiting.PID, Mode: "Standby"})
-	}
-	switch here := standby.Host(); {
-	case active != nil && active.Host == here:
-	case waiting != nil && waiting.Host == here:
-		elsewhere = StatusStandby
-	case len(instances) > 0:
-		elsewhere = StatusElsewhere
-	}
-	return instances, elsewhere
-}
-
-// StandbyHere reports whether this host runs the standby instance and not the active one.
-func StandbyHere(dataDir, qm string) bool {
-	_, status := instanceStatus(paths.Dir(dataDir, qm))
-	return status == StatusStandby
-}
-
-// ActiveElsewhere returns the host of the active instance if that is another one.
-func ActiveElsewhere(dataDir, qm string) string {
-	if active, _ := standby.Instances(paths.Dir(dataDir, qm)); active != nil && active.Host != standby.Host() {
-		return active.Host
-	}
-	return ""
-}
-
-// EndStandby ends the standby instance.
-func EndStandby(ctx context.Context, dataDir, qm string) error {
-	dir, err := find(dataDir, qm)
-	if err != nil {
-		return err
-	}
-	return standby.End(ctx, dir, clock.Real())
-}
-
-// EndWaiter returns a function that waits until the instances that run now have ended. Call it before asking them to stop, because
-// a service manager may start new ones at once.
-func EndWaiter(dataDir, qm string) (wait func(context.Context) error) {
-	dir := paths.Dir(dataDir, qm)
-	active, waiting := standby.Instances(dir)
-	if active == nil {
-		return func(ctx context.Context) error { return WaitEnded(ctx, dataDir, qm) }
-	}
-	return func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, waiting) }
-}
-
-// SwitchoverWaiter returns a function that waits until the instance that is active now has ended, whoever holds the lock then.
-func SwitchoverWaiter(dataDir, qm string) (wait func(context.Context) error, err error) {
-	dir := paths.Dir(dataDir, qm)
-	active, waiting := standby.Instances(dir)
-	if active == nil || waiting == nil {
-		return nil, standby.ErrNoStandby
-	}
-	return func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, nil) }, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -18,7 +19,7 @@ import (
 func createShared(t *testing.T) (data string) {
 	t.Helper()
 	o := Options{Name: "QM1", DataDir: t.TempDir()}
-	if _, err := Create(t.Context(), o.Creation()); err != nil {
+	if _, err := qmdir.Create(t.Context(), o.Creation()); err != nil {
 		t.Fatal(err)
 	}
 	return o.DataDir
@@ -41,7 +42,7 @@ func TestStandbyPreventsDelete(t *testing.T) {
 	first := takeInstance(t, data, nil)
 	takeInstance(t, data, func() {
 		first.Close()
-		if err := Delete(data, "QM1"); !errors.Is(err, ErrRunning) {
+		if err := qmdir.Delete(data, "QM1"); !errors.Is(err, qmdir.ErrRunning) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -61,7 +62,7 @@ func TestStandbySurvivesOverlappingSwitchovers(t *testing.T) {
 func TestEndWaiterIgnoresARestartedInstance(t *testing.T) {
 	data := createShared(t)
 	first := takeInstance(t, data, nil)
-	ended := EndWaiter(data, "QM1")
+	ended := qmdir.EndWaiter(data, "QM1")
 	first.Close()
 	takeInstance(t, data, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -12,14 +12,13 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
-
-// StatusReplica is the status of a replicated queue manager's instance that is not active.
-const StatusReplica = "Replica"
 
 // errReplicaEnded ends the start of an instance that was stopped before it became active.
 var errReplicaEnded = errors.New("the replica was stopped")
@@ -31,19 +30,13 @@ type replication struct {
 	droppedAt atomic.Pointer[time.Time] // when the clients were dropped
 }
 
-func init() {
-	for key, set := range nativeha.Keys {
-		iniKeys[key] = func(c *Config, v string) error { return set(&c.NativeHA, v) }
-	}
-}
-
 // openStore opens the store. If the queue manager is replicated, it first waits until this instance is active.
 func (d *daemon) openStore(ctx context.Context, o store.Options) (store.Store, error) {
 	o.Progress = &d.starting.progress
 	if d.cfg.NativeHA.Enabled() {
 		return d.awaitPromotion(ctx, o)
 	}
-	d.act.closeOriginals()
+	d.act.CloseOriginals()
 	if replicated, err := nativeha.IsReplicated(d.dir); err != nil {
 		return nil, err
 	} else if replicated {
@@ -79,11 +72,11 @@ func (d *daemon) awaitPromotion(ctx context.Context, o store.Options) (store.Sto
 	d.ha = &replication{Instance: instance}
 	d.starting.instance.Store(instance)
 	d.group.Go("role", d.watchRole)
-	_ = recordTakeover(d.dir, os.Geteuid()) // repeated, with a warning, at the promotion
+	_ = qmdir.RecordTakeover(d.dir, os.Geteuid()) // repeated, with a warning, at the promotion
 	d.metrics = append(d.metrics, instance.Metrics)
-	d.status.Store(StatusReplica)
+	d.status.Store(lifecycle.StatusReplica)
 	d.serveAsReplica()
-	d.notify.send("READY=1\nSTATUS=" + StatusReplica)
+	d.notify.send("READY=1\nSTATUS=" + lifecycle.StatusReplica)
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	waiting := obs.NewGroup(ctx, d.log)
@@ -107,7 +100,7 @@ func (d *daemon) awaitPromotion(ctx context.Context, o store.Options) (store.Sto
 	cancel(nil)
 	_ = waiting.Wait() // neither loop fails
 	if err == nil {
-		d.status.Store(StatusStarting)
+		d.status.Store(lifecycle.StatusStarting)
 	}
 	return s, err
 }
@@ -212,8 +205,8 @@ func (d *daemon) addReplicationStatus(st *web.Status) {
 		return
 	}
 	st.NativeHA = instance.Status()
-	if instance.SteppedDown() && (st.Status == StatusRunning || st.Status == StatusStarting) {
-		st.Status, st.NativeHA.Waiting = StatusReplica, instance.Err().Error()
+	if instance.SteppedDown() && (st.Status == lifecycle.StatusRunning || st.Status == lifecycle.StatusStarting) {
+		st.Status, st.NativeHA.Waiting = lifecycle.StatusReplica, instance.Err().Error()
 	}
 	if err := d.stuck(); err != nil {
 		st.NativeHA.Waiting = err.Error()
@@ -227,12 +220,4 @@ func (d *daemon) addReplicationStatus(st *web.Status) {
 			st.Warnings = append(st.Warnings, "instance "+other.Name+" is "+other.Progress)
 		}
 	}
-}
-
-// stoppedInstance returns the instances that qm.ini names, or nil.
-func stoppedInstance(dir string) *web.NativeHA {
-	if c, _ := ReadConfig(dir); c.NativeHA.Enabled() {
-		return c.NativeHA.StoppedStatus()
-	}
-	return nil
 }

@@ -4,11 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"slices"
-	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -42,11 +37,11 @@ func (d *daemon) steppedDown() bool {
 func (d *daemon) dropClients() {
 	d.ha.droppedAt.Store(new(d.clk.Now()))
 	if d.opt.Restart != nil { // the process is ours alone
-		shutDownSockets(d.act.ports())
+		d.act.ShutDownSockets()
 	}
-	d.act.refuseIdle(true)
-	d.listeners.closeAll()
-	d.services.signalAll()
+	d.act.RefuseIdle(true)
+	d.listeners.CloseAll()
+	d.services.SignalAll()
 }
 
 // stuck returns an error while a step-down cannot finish.
@@ -58,48 +53,6 @@ func (d *daemon) stuck() error {
 		return fmt.Errorf("instance %s is no longer active, and cannot restart until its disk responds", d.cfg.NativeHA.Name)
 	}
 	return nil
-}
-
-func (a *activation) ports() (ports []int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, s := range a.sockets {
-		ports = append(ports, s.Addr().(*net.TCPAddr).Port)
-	}
-	return ports
-}
-
-// shutDownSockets ends the TCP listeners and the connections of every protocol, as exec would, without needing the goroutines that
-// own them. It spares the listeners on keepPorts and on Unix sockets, and the standard streams.
-func shutDownSockets(keepPorts []int) {
-	for _, listeners := range []bool{true, false} { // so that no connection is accepted behind its back
-		descriptors, err := os.ReadDir("/proc/self/fd")
-		if err != nil {
-			descriptors, _ = os.ReadDir("/dev/fd") // otherwise exec closes them
-		}
-		for _, entry := range descriptors {
-			if fd, _ := strconv.Atoi(entry.Name()); fd > syscall.Stderr && servesClients(fd, listeners, keepPorts) {
-				_ = syscall.Shutdown(fd, syscall.SHUT_RDWR) // it may have been closed since
-			}
-		}
-	}
-}
-
-func servesClients(fd int, listener bool, keepPorts []int) bool {
-	kind, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_TYPE)
-	listening, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN)
-	if kind != syscall.SOCK_STREAM || (listening != 0) != listener {
-		return false
-	}
-	switch local, _ := syscall.Getsockname(fd); local := local.(type) {
-	case *syscall.SockaddrInet4:
-		return !listener || !slices.Contains(keepPorts, local.Port)
-	case *syscall.SockaddrInet6:
-		return !listener || !slices.Contains(keepPorts, local.Port)
-	case *syscall.SockaddrUnix:
-		return !listener && len(local.Name) > 1 // accepted on admin.sock
-	}
-	return false
 }
 
 // restartIfSteppedDown is called after any failure. If this instance has lost the active role, it replaces the process, so that
@@ -128,8 +81,8 @@ func (d *daemon) restartIfSteppedDown() (stopWaiting bool) {
 	if d.stopIsWaiting() {
 		return true
 	}
-	d.services.signalAll() // a start may have added some
-	d.act.keepAcrossExec()
+	d.services.SignalAll() // a start may have added some
+	d.act.KeepAcrossExec()
 	err := d.opt.Restart()
 	if errors.Is(err, errStopSignalled) {
 		d.request(StopRequest{Mode: store.Immediate, Why: "a signal"})

@@ -34,9 +34,7 @@ func (n network) Trace(ctx context.Context, c *qmgr.Conn, queue, manager string,
 func (n network) Listen(ctx context.Context, addr string, backlog int, bound func()) error {
 	name := "runmqlsr " + addr // no LISTENER object can have this name
 	if _, err := n.d.listeners.Start(name, addr, backlog); err != nil {
-		n.d.listeners.mu.Lock()
-		defer n.d.listeners.mu.Unlock()
-		delete(n.d.listeners.failed, name) // the caller is told, so qmgrd status need not warn
+		n.d.listeners.ForgetFailure(name) // the caller is told, so qmgrd status need not warn
 		return err
 	}
 	ended := make(chan struct{})
@@ -55,7 +53,7 @@ func (n network) Listen(ctx context.Context, addr string, backlog int, bound fun
 
 func (n network) EndListeners(ctx context.Context, id auth.Identity) (int, error) {
 	var errs []error
-	for _, l := range n.d.listeners.bound() {
+	for _, l := range n.d.listeners.Bound() {
 		errs = append(errs, n.endListener(ctx, id, l.Name))
 	}
 	return len(errs), errors.Join(errs...)
@@ -92,4 +90,30 @@ func (d *daemon) channelSamples(emit func(obs.Sample)) {
 		counter("qmgrd_channel_undeliverable_total", "Messages dead-lettered or discarded.", m.DeadLetters)
 		counter("qmgrd_channel_failures_total", "Failed attempts and abnormal ends.", m.Failures)
 	}
+}
+
+// listenerWarnings says which LISTENER objects and AMQP channels could not bind their address.
+func (d *daemon) listenerWarnings() (warnings []string) {
+	for _, o := range d.qm.List("*", qmgr.ClassListener) {
+		if st, _ := o.RunStatus(); st.Failure != "" {
+			warnings = append(warnings, "listener "+o.Name+" "+st.Failure)
+		}
+	}
+	d.amqp.Unbound(func(channel, why string) { warnings = append(warnings, "AMQP channel "+channel+" "+why) })
+	return warnings
+}
+
+func (d *daemon) listenerSamples(emit func(obs.Sample)) {
+	sample := func(name, kind string, failed float64) {
+		emit(obs.Sample{Name: "qmgrd_listener_bind_failed", Help: "1 while a listener or AMQP channel cannot bind its address.",
+			Labels: []string{"qmgr", "listener", "type"}, Values: []string{d.opt.Name, name, kind}, Value: failed})
+	}
+	for _, o := range d.qm.List("*", qmgr.ClassListener) {
+		if st, running := o.RunStatus(); st.Failure != "" {
+			sample(o.Name, "TCP", 1)
+		} else if running {
+			sample(o.Name, "TCP", 0)
+		}
+	}
+	d.amqp.Unbound(func(channel, _ string) { sample(channel, "AMQP", 1) })
 }

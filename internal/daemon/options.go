@@ -6,7 +6,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -70,7 +73,7 @@ type Options struct {
 }
 
 // tuneMemory keeps a resting manager small, and a busy one from collecting garbage all the time. An operator's GOGC and GOMEMLIMIT win, because the runtime read them.
-func tuneMemory(c Config, env func(string) string) {
+func tuneMemory(c config.Config, env func(string) string) {
 	if env("GOGC") == "" {
 		startPacer()
 	}
@@ -93,4 +96,17 @@ func loading(env func(string) string) (done func()) {
 	}
 	before := debug.SetGCPercent(loadingGC)
 	return func() { debug.SetGCPercent(before) }
+}
+
+// Creation is how a start makes the manager that is missing. One that a container brings, or that has no developer objects though it
+// was started with --dev, listens; developer objects have a listener of their own.
+func (o *Options) Creation() qmdir.CreateOptions {
+	c := qmdir.CreateOptions{DataDir: o.DataDir, Name: o.Name}
+	if o.Listen == "" && (o.Container || o.Dev) && !(o.Dev && devObjects()) {
+		c.Port = containerPort
+	}
+	if o.Container || o.Dev {
+		c.Instance = nativeha.ContainerInstance()
+	}
+	return c
 }

@@ -13,6 +13,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -43,9 +46,9 @@ func serveDistantClients(t *testing.T, ini []byte) string {
 	o := Options{DataDir: t.TempDir(), Name: "QM1", Create: true, Log: io.Discard}
 	dir, err := prepare(t.Context(), o)
 	check(err)
-	check(os.WriteFile(filepath.Join(dir, iniName), ini, 0o600))
-	check(editUsers(dir, func(u *auth.Users) error { return u.Set("app", "passw0rd", nil) }))
-	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: newActivation()}
+	check(os.WriteFile(filepath.Join(dir, config.FileName), ini, 0o600))
+	check(qmdir.EditUsersFile(dir, func(u *auth.Users) error { return u.Set("app", "passw0rd", nil) }))
+	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: ports.NewActivation()}
 	check(d.start(t.Context()))
 	var serving sync.WaitGroup
 	t.Cleanup(serving.Wait)
@@ -54,7 +57,7 @@ func serveDistantClients(t *testing.T, ini []byte) string {
 		"DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER('nobody')\nSET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)")))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
-	serving.Go(func() { _ = d.clients.serve(t.Context(), "distant", distantListener{l}) })
+	serving.Go(func() { _ = d.clients.Serve(t.Context(), "distant", distantListener{l}) })
 	return l.Addr().String()
 }
 

@@ -9,113 +9,36 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/hosted"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-func testServices(t *testing.T) (*services, *bytes.Buffer) {
-	var buf bytes.Buffer
-	log := zerolog.New(zerolog.SyncWriter(&buf))
-	return newServices(&log, t.TempDir(), clock.Real()), &buf
-}
-
-// A pipe that nobody reads refuses the start at once, and holds nobody up.
-func TestServiceOutputIsAPipe(t *testing.T) {
-	h, _ := testServices(t)
-	fifo := filepath.Join(t.TempDir(), "fifo")
-	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan error, 1)
-	go func() {
-		_, err := h.Start(hosted.ServiceSpec{Name: "S", StartCmd: "/bin/true", Stdout: fifo, Server: true})
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		if err == nil || !strings.Contains(err.Error(), "pipe with no reader") {
-			t.Fatalf("%v", err)
-		}
-	case <-time.After(testTimeout):
-		t.Fatal("START SERVICE waits for a reader of its pipe")
-	}
-	h.stopAll()
-}
-
-// A file that was opened without waiting is an ordinary one for the program, and its output is there.
-func TestServiceOutput(t *testing.T) {
-	h, _ := testServices(t)
-	out := filepath.Join(t.TempDir(), "out")
-	ended := make(chan int, 1)
-	if _, err := h.Start(hosted.ServiceSpec{Name: "S", StartCmd: "/bin/sh", StartArg: `-c "echo told; echo bad >&2"`, Stdout: out,
-		Stderr: out, Server: true, Ended: func(exit int) { ended <- exit }}); err != nil {
-		t.Fatal(err)
-	}
-	if exit := <-ended; exit != 0 {
-		t.Fatalf("exit code %d", exit)
-	}
-	h.stopAll()
-	if b, err := os.ReadFile(out); err != nil || string(b) != "told\nbad\n" {
-		t.Fatalf("%q %v", b, err)
-	}
-}
-
-// A server that ignores SIGTERM is killed, and its goroutine has ended when stopAll returns; nothing starts afterwards.
-func TestServicesEndAtStop(t *testing.T) {
-	h, log := testServices(t)
-	fake := clock.NewFake(time.Unix(0, 0))
-	h.clk = fake
-	ended := make(chan int, 1)
-	mark := filepath.Join(t.TempDir(), "up")
-	if _, err := h.Start(hosted.ServiceSpec{Name: "DEAF", StartCmd: "/bin/sh",
-		StartArg: `-c "trap '' TERM; : > ` + mark + `; while :; do sleep 1; done"`, Server: true,
-		Ended: func(exit int) { ended <- exit }}); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the service to ignore SIGTERM", func() bool { _, err := os.Stat(mark); return err == nil })
-	stopped := make(chan struct{})
-	go func() { h.stopAll(); close(stopped) }()
-	for done := false; !done; {
-		select {
-		case <-stopped:
-			done = true
-		case <-time.After(5 * time.Millisecond):
-			fake.Advance(serviceGrace)
-		}
-	}
-	if len(ended) != 1 || !strings.Contains(log.String(), "was killed") {
-		t.Fatalf("ended %d, log %s", len(ended), log.String())
-	}
-	if _, err := h.Start(hosted.ServiceSpec{Name: "LATE", StartCmd: "/bin/true"}); !errors.Is(err, errEnding) {
-		t.Fatalf("a start after the end: %v", err)
-	}
-}
-
 // A fault keeps its exit code and its word though the tidy end takes too long.
 func TestFaultEndsWithItsCode(t *testing.T) {
-	for _, fault := range []error{nil, ErrStore} {
+	for _, fault := range []error{nil, qmdir.ErrStore} {
 		dir := t.TempDir()
-		h, _ := testServices(t)
+		h := services.New(new(zerolog.Nop()), dir, clock.Real())
 		code := -1
 		d := &daemon{dir: dir, services: h, opt: Options{Exit: func(c int) { code = c }}}
 		d.exit(store.Preempt, fault)
-		b, err := os.ReadFile(filepath.Join(dir, stateName))
+		b, err := os.ReadFile(filepath.Join(dir, qmdir.StateName))
 		if err != nil {
 			t.Fatal(err)
 		}
-		var st state
+		var st qmdir.State
 		if err := json.Unmarshal(b, &st); err != nil {
 			t.Fatal(err)
 		}
-		if fault == nil && (code != 0 || st.Status != StatusEndedHard) || fault != nil && (code == 0 || st.Status != StatusEndedCrashed) {
+		if fault == nil && (code != 0 || st.Status != lifecycle.StatusEndedHard) || fault != nil && (code == 0 || st.Status != lifecycle.StatusEndedCrashed) {
 			t.Errorf("fault %v: code %d, %s", fault, code, st.Status)
 		}
 	}
@@ -134,7 +57,7 @@ func TestLeftoversAreSwept(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "QM1"}); err != nil {
+	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: data, Name: "QM1"}); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(data)
@@ -163,9 +86,9 @@ func TestDamagedStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for left, want := range map[string]string{StatusRunning: StatusEndedCrashed, StatusEndedCrashed: StatusEndedCrashed,
-		StatusEndedNormal: StatusEndedNormal} {
-		if err := writeState(paths.Dir(data, "QM1"), state{left, 0}); err != nil {
+	for left, want := range map[string]string{lifecycle.StatusRunning: lifecycle.StatusEndedCrashed, lifecycle.StatusEndedCrashed: lifecycle.StatusEndedCrashed,
+		lifecycle.StatusEndedNormal: lifecycle.StatusEndedNormal} {
+		if err := qmdir.WriteState(paths.Dir(data, "QM1"), qmdir.State{Status: left, PID: 0}); err != nil {
 			t.Fatal(err)
 		}
 		err = Run(context.Background(), Options{Name: "QM1", DataDir: data, Log: &bytes.Buffer{}})
@@ -174,7 +97,7 @@ func TestDamagedStore(t *testing.T) {
 			t.Fatalf("%v", err)
 		}
 		// A start that fails does not change how the queue manager ended.
-		if st, err := StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != want {
+		if st, err := qmdir.StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != want {
 			t.Errorf("it had left %q: %+v %v", left, st, err)
 		}
 	}
@@ -191,14 +114,14 @@ func TestDamagedStore(t *testing.T) {
 // A detached start's failure keeps its kind by its code, not by its words.
 func TestDetachErrorKind(t *testing.T) {
 	e := newDetachError(5, "running: the queue manager is running: QM1")
-	if !errors.Is(e, ErrRunning) || errors.Is(e, ErrNoSuch) || e.Error() != "the queue manager is running: QM1" {
+	if !errors.Is(e, qmdir.ErrRunning) || errors.Is(e, qmdir.ErrNoSuch) || e.Error() != "the queue manager is running: QM1" {
 		t.Errorf("%+v", e)
 	}
 	e = newDetachError(20, "other: the queue manager does not exist in this text")
-	if errors.Is(e, ErrNoSuch) {
+	if errors.Is(e, qmdir.ErrNoSuch) {
 		t.Errorf("%+v is told by its words", e)
 	}
-	if e = newDetachError(20, "a plain: text"); e.Error() != "a plain: text" || errors.Is(e, ErrRunning) {
+	if e = newDetachError(20, "a plain: text"); e.Error() != "a plain: text" || errors.Is(e, qmdir.ErrRunning) {
 		t.Errorf("%+v", e)
 	}
 }
@@ -206,19 +129,19 @@ func TestDetachErrorKind(t *testing.T) {
 // A manager whose door is open and does not answer is busy, not starting.
 func TestBusyIsNotStarting(t *testing.T) {
 	data := t.TempDir()
-	if _, err := Create(context.Background(), CreateOptions{DataDir: data, Name: "QM1"}); err != nil {
+	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: data, Name: "QM1"}); err != nil {
 		t.Fatal(err)
 	}
 	dir := paths.Dir(data, "QM1")
-	l, err := lock(dir, "QM1")
+	l, err := qmdir.Lock(dir, "QM1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if err := writeState(dir, state{StatusRunning, 4711}); err != nil {
+	if err := qmdir.WriteState(dir, qmdir.State{Status: lifecycle.StatusRunning, PID: 4711}); err != nil {
 		t.Fatal(err)
 	}
-	if st, err := StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != StatusStarting {
+	if st, err := qmdir.StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != lifecycle.StatusStarting {
 		t.Errorf("no door: %+v %v", st, err)
 	}
 	door, err := paths.ListenUnix(paths.Socket(data, "QM1"))
@@ -228,7 +151,7 @@ func TestBusyIsNotStarting(t *testing.T) {
 	srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) })}
 	go func() { _ = srv.Serve(door) }()
 	defer srv.Close()
-	if st, err := StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != StatusRunning || st.PID != 4711 {
+	if st, err := qmdir.StatusOf(context.Background(), data, "QM1"); err != nil || st.Status != lifecycle.StatusRunning || st.PID != 4711 {
 		t.Errorf("busy: %+v %v", st, err)
 	}
 }

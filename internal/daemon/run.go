@@ -1,13 +1,12 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
-	"os/user"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -20,14 +19,20 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/amqp"
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/cluster"
+	"github.com/qmgrd/qmgrd/internal/daemon/clients"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/flow"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -42,12 +47,12 @@ import (
 type daemon struct {
 	opt    Options
 	dir    string
-	cfg    Config
+	cfg    config.Config
 	clk    clock.Clock
 	log    *zerolog.Logger
 	errlog *obs.ErrorLog
 	notify notifier
-	act    *activation
+	act    *ports.Activation
 	lock   io.Closer
 
 	created bool // by this start
@@ -58,15 +63,15 @@ type daemon struct {
 	ha         *replication // nil unless the queue manager is replicated
 
 	group     *obs.Group
-	listeners *listeners
-	clients   *clients
+	listeners *ports.Listeners
+	clients   *clients.Server
 	channels  *channel.Engine
 	amqp      *amqp.Engine
 	clusters  *cluster.Service
 	balanced  balancedClients
 	keys      *tlsconfig.Keys
 	keysRead  chan struct{} // closed after the first attempt
-	services  *services
+	services  *services.Host
 	commands  *commandServer
 	store     store.Store
 	qm        *qmgr.Manager
@@ -82,7 +87,7 @@ type daemon struct {
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]
 
-	early      early        // the peers of all ports that have not logged in
+	early      *ports.Early // the peers of all ports that have not logged in
 	bindSocket func() error // claimSocket, once
 
 	before string       // how the last process ended; a start that fails says no more than that
@@ -104,18 +109,18 @@ type daemon struct {
 // Run starts a manager, says when it is ready, and returns when it has ended. An error before ready means that
 // nothing was started.
 func Run(ctx context.Context, o Options) (err error) {
-	d := &daemon{opt: o, clk: clock.Real(), act: &activation{}, stops: make(chan StopRequest, 4)}
+	d := &daemon{opt: o, clk: clock.Real(), act: &ports.Activation{}, stops: make(chan StopRequest, 4)}
 	if !o.Embedded { // otherwise systemd's variables and sockets belong to the embedding program
-		d.notify, d.act = newNotifier(d.clk), newActivation()
+		d.notify, d.act = newNotifier(d.clk), ports.NewActivation()
 	}
-	defer d.act.close()
+	defer d.act.Close()
 	defer func() {
 		if err != nil {
 			d.notify.send(statusField(systemd.FailedStatus + err.Error()))
 		}
 	}()
-	_, err = find(o.DataDir, o.Name)
-	d.created = errors.Is(err, ErrNoSuch)
+	_, err = qmdir.Find(o.DataDir, o.Name)
+	d.created = errors.Is(err, qmdir.ErrNoSuch)
 	if d.dir, err = prepare(ctx, o); err != nil {
 		return err
 	}
@@ -123,7 +128,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		d.opt.Exit = os.Exit
 	}
 	if err := d.acquire(ctx); errors.Is(err, standby.ErrEnded) {
-		d.notify.stopping(StatusEndedNormal)
+		d.notify.stopping(lifecycle.StatusEndedNormal)
 		return nil
 	} else if err != nil {
 		return err
@@ -136,7 +141,7 @@ func Run(ctx context.Context, o Options) (err error) {
 func (d *daemon) run(ctx context.Context) error {
 	if err := d.startOrTakeOver(ctx); err != nil {
 		if d.ha != nil && (errors.Is(err, errReplicaEnded) || ctx.Err() != nil || d.restartIfSteppedDown()) {
-			defer d.notify.stopping(StatusEndedNormal)
+			defer d.notify.stopping(lifecycle.StatusEndedNormal)
 			return d.endReplica()
 		}
 		return errors.Join(err, d.abandon())
@@ -146,13 +151,13 @@ func (d *daemon) run(ctx context.Context) error {
 
 // prepare finds the manager's folder, and makes the manager when asked to.
 func prepare(ctx context.Context, o Options) (string, error) {
-	dir, err := find(o.DataDir, o.Name)
-	if errors.Is(err, ErrNoSuch) && o.Create {
-		_, err = Create(ctx, o.Creation())
-		if err != nil && !errors.Is(err, ErrExists) {
+	dir, err := qmdir.Find(o.DataDir, o.Name)
+	if errors.Is(err, qmdir.ErrNoSuch) && o.Create {
+		_, err = qmdir.Create(ctx, o.Creation())
+		if err != nil && !errors.Is(err, qmdir.ErrExists) {
 			return "", err
 		}
-		return find(o.DataDir, o.Name)
+		return qmdir.Find(o.DataDir, o.Name)
 	}
 	return dir, err
 }
@@ -169,8 +174,8 @@ func (d *daemon) logCreation() {
 
 // start brings everything up to the point where the doors can open.
 func (d *daemon) start(ctx context.Context) error {
-	d.status.Store(StatusStarting)
-	cfg, err := ReadConfig(d.dir, d.containerConfig()...)
+	d.status.Store(lifecycle.StatusStarting)
+	cfg, err := config.Read(d.dir, d.containerConfig()...)
 	if err != nil {
 		return err
 	}
@@ -181,11 +186,11 @@ func (d *daemon) start(ctx context.Context) error {
 	if !d.opt.Embedded {
 		tuneMemory(cfg, os.Getenv)
 	}
-	d.before = leftBehind(d.dir)
-	if err := writeState(d.dir, state{StatusRunning, os.Getpid()}); err != nil {
+	d.before = qmdir.LeftBehind(d.dir)
+	if err := qmdir.WriteState(d.dir, qmdir.State{Status: lifecycle.StatusRunning, PID: os.Getpid()}); err != nil {
 		return err
 	}
-	if d.errlog, err = obs.OpenErrorLog(filepath.Join(d.dir, errorsDir), d.opt.Name, VRMF, cfg.ErrorLogSize,
+	if d.errlog, err = obs.OpenErrorLog(filepath.Join(d.dir, qmdir.ErrorsDir), d.opt.Name, VRMF, cfg.ErrorLogSize,
 		d.clk.Now); err != nil {
 		return err
 	}
@@ -196,7 +201,7 @@ func (d *daemon) start(ctx context.Context) error {
 	if d.created {
 		d.logCreation()
 	}
-	if d.before == StatusEndedCrashed && !cfg.NativeHA.Enabled() { // another instance may have kept running
+	if d.before == lifecycle.StatusEndedCrashed && !cfg.NativeHA.Enabled() { // another instance may have kept running
 		d.log.Warn().Str(obs.FieldAMQ, "AMQ7499W").
 			Msg("the last run ended unexpectedly: persistent messages are recovered, but nonpersistent ones are lost, even with NPMCLASS(HIGH)")
 	}
@@ -206,21 +211,21 @@ func (d *daemon) start(ctx context.Context) error {
 		}
 	}
 	d.group = obs.NewGroup(context.WithoutCancel(ctx), d.log)
-	d.listeners = newListeners(d.group, d.log, d.act)
+	d.listeners = ports.NewListeners(d.group, d.log, d.act)
 	d.metrics = append(d.metrics, d.listenerSamples)
-	d.services = newServices(d.log, d.dir, d.clk)
-	d.early.files = descriptorLimit()
+	d.services = services.New(d.log, d.dir, d.clk)
+	d.early = ports.NewEarly()
 	d.bindSocket = sync.OnceValue(d.claimSocket)
-	d.services.installPath, d.services.bindSocket = d.opt.InstallPath, d.bindSocket
-	d.services.sharedDir = d.instance != nil
-	d.services.endLeftovers()
+	d.services.InstallPath, d.services.BeforeStart = d.opt.InstallPath, func() { _ = d.bindSocket() }
+	d.services.SharedDir = d.instance != nil
+	d.services.EndLeftovers()
 	if cfg.NativeHA.Enabled() && d.opt.Restart != nil {
 		reapChildren()
 	}
 	if err := d.serveWhileStarting(); err != nil {
 		return err
 	}
-	so := storeOptions(d.dir, cfg)
+	so := qmdir.StoreOptions(d.dir, cfg)
 	if d.instance != nil {
 		so.FS = vfs.Shared()
 	}
@@ -241,7 +246,7 @@ func (d *daemon) start(ctx context.Context) error {
 		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).Msg("the store cannot be opened")
 		return d.storeError(err)
 	}
-	if err := recordTakeover(d.dir, os.Geteuid()); err != nil {
+	if err := qmdir.RecordTakeover(d.dir, os.Geteuid()); err != nil {
 		d.log.Warn().Err(err).Msg("cannot record which user runs the queue manager; do not run its commands as root")
 	}
 	dev, err := d.devSetup()
@@ -276,7 +281,7 @@ func (d *daemon) start(ctx context.Context) error {
 func (d *daemon) storeError(err error) error {
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("%w: another process, perhaps qmgrd check, has the data of %s open: %v", ErrRunning, d.opt.Name, err)
+		return fmt.Errorf("%w: another process, perhaps qmgrd check, has the data of %s open: %v", qmdir.ErrRunning, d.opt.Name, err)
 	case errors.Is(err, store.ErrCorrupt):
 		return fmt.Errorf("the data of queue manager %s is damaged: %w. qmgrd check %s lists every error; restore the directory "+
 			"from a backup, or start with --accept-loss to discard the damaged data and everything written after it", d.opt.Name, err, d.opt.Name)
@@ -284,36 +289,17 @@ func (d *daemon) storeError(err error) error {
 	return err
 }
 
-func storeOptions(dir string, cfg Config) store.Options {
-	o := store.Options{Dir: dir, FS: vfs.OS(), SegmentSize: cfg.SegmentSize,
-		MemoryLimit: cmp.Or(cfg.MemoryLimit, min(64<<20, membudget.Limit()/4))}
-	if cfg.NoFastPaths {
-		o.JoinDelay, o.NoYield = -1, true
-	}
-	return o
-}
-
 func (d *daemon) managerOptions() qmgr.Options {
-	name, group := account()
+	name, group := qmdir.Account()
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
 		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services, NoAutoStart: d.opt.NoAutoStart,
-		Security: securityHost{d}, HostNames: hostNames, NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
-}
-
-// account is the user and group this process runs as; numbers where the system has no names for them.
-func account() (name, group string) {
-	name, group = strconv.Itoa(os.Getuid()), strconv.Itoa(os.Getgid())
-	if u, err := user.LookupId(name); err == nil {
-		name = u.Username
-	}
-	if g, err := user.LookupGroupId(group); err == nil {
-		group = g.Name
-	}
-	return name, group
+		Security: securityHost{d}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }
 
 // openDoors opens the socket, --listen and --http, in this order, and then lets connections in.
 func (d *daemon) openDoors() error {
+	d.clients = clients.New(clients.Options{Manager: d.qm, Log: d.log, Clock: d.clk, Keys: d.keys, Channels: d.channels, Early: d.early,
+		Config: d.cfg, Dev: d.opt.Dev, AwaitedRule: d.awaitedRule, Protocol: fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency()}})
 	d.web = web.New(d.webOptions(false))
 	if err := d.bindSocket(); err != nil {
 		return err
@@ -327,19 +313,12 @@ func (d *daemon) openDoors() error {
 		return err
 	}
 	d.openMetrics(metricsAddr)
-	d.clients = newClients(d.qm, d.log, d.clk, d.keys,
-		fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency(), NoFlowControl: d.cfg.NoFlowControl})
-	d.clients.plainEverywhere = d.cfg.PlainPasswords || d.opt.Dev
-	d.clients.failOpen, d.clients.protections = d.cfg.FailOpen, d.cfg.enforced()
-	d.clients.awaitedRule, d.clients.early = d.awaitedRule, &d.early
-	d.clients.maxChannels, d.clients.maxActive = int(d.cfg.MaxChannels), int(d.cfg.MaxActiveChannels)
 	d.qm.SetClientHost(d.clients)
-	d.balanced.server.Store(d.clients.srv)
-	d.clients.channels = d.channels
-	d.listeners.open(d.clients.serve)
+	d.balanced.server.Store(d.clients.Remote())
+	d.listeners.Open(d.clients.Serve)
 	d.openLocalSocket()
 	d.channels.Ready()
-	d.amqp.Ready(amqpGate{d.clients})
+	d.amqp.Ready(d.clients.AMQPGate())
 	return nil
 }
 
@@ -366,12 +345,12 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 		CheckCertificate: d.keys.Recheck, SecurityFindings: d.checkSecurity,
 		Status:     d.statusNow,
 		Stuck:      d.stuck,
-		ServeMQI:   d.serveLocalMQI,
+		ServeMQI:   func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) },
 		Metrics:    append([]obs.Source{buildInfo}, d.metrics...),
 		Flows:      d.flows.ServeFlow,
 		Diff:       d.diffs,
 		Users:      d.storedUsers(),
-		ErrorLog:   filepath.Join(d.dir, errorsDir, "AMQERR01.LOG"),
+		ErrorLog:   filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG"),
 		Stop:       func(m store.StopMode) { d.stopByCommand(StopRequest{Mode: m, Why: "a command"}) },
 		Switchover: d.prepareSwitchover,
 		Reconnect:  func() { d.reconnect.Store(true) }, Commands: d.commands, LoopbackAdmin: loopbackAdmin}
@@ -381,12 +360,12 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 func (d *daemon) statusNow() web.Status {
 	st := web.Status{Name: d.opt.Name, Status: d.status.Load().(string), PID: os.Getpid(),
 		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []web.Listener{}, HTTP: d.httpAddr}
-	for _, b := range d.listeners.bound() {
+	for _, b := range d.listeners.Bound() {
 		st.Listeners = append(st.Listeners, web.Listener(b))
 	}
 	st.AMQPPorts = d.amqp.Listening()
 	if d.instance != nil {
-		st.Instances, _ = instanceStatus(d.dir)
+		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}
 	st.Warnings = append(d.quiesceWarnings(), d.listenerWarnings()...)
 	if keys := d.keyWarnings.Load(); keys != nil {
@@ -408,10 +387,10 @@ func (d *daemon) statusNow() web.Status {
 
 // ready tells everybody.
 func (d *daemon) ready() {
-	d.status.Store(StatusRunning)
+	d.status.Store(lifecycle.StatusRunning)
 	d.serving.Store(true)
 	// Test frameworks wait for these entries, and then expect everything to work.
-	d.listeners.announce()
+	d.listeners.Announce()
 	d.warnOfNoListener()
 	if d.httpAddr != "" {
 		d.log.Info().Str("address", d.httpAddr).Msg("Started web server")
@@ -421,7 +400,7 @@ func (d *daemon) ready() {
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
 		Msgf("queue manager %s is ready", d.opt.Name)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
-	d.act.refuseIdle(true)
+	d.act.RefuseIdle(true)
 	text := statusText(d.statusNow())
 	d.notify.send("READY=1\n" + statusField(text) + "\nMAINPID=" + strconv.Itoa(os.Getpid()))
 	d.group.Go("unit status", func(ctx context.Context) error { return d.notify.followStatus(ctx, text, d.statusNow) })
@@ -442,8 +421,8 @@ func (d *daemon) abandon() error {
 	}
 	if d.group != nil {
 		d.group.Stop()
-		d.listeners.closeAll()
-		d.services.stopAll()
+		d.listeners.CloseAll()
+		d.services.StopAll()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopGrace)
 	defer cancel()
@@ -459,7 +438,7 @@ func (d *daemon) abandon() error {
 		errs = append(errs, d.group.Wait())
 	}
 	if d.errlog != nil {
-		errs = append(errs, writeState(d.dir, state{d.before, 0}), d.errlog.Close())
+		errs = append(errs, qmdir.WriteState(d.dir, qmdir.State{Status: d.before, PID: 0}), d.errlog.Close())
 	}
 	return errors.Join(errs...)
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -22,22 +24,6 @@ import (
 
 // ErrScript: a command of a start-up script failed, and the start was strict.
 var ErrScript = errors.New("startup script")
-
-// filesIn returns place if it is a file, else its files with the extension, in any case, in name order. Hidden files,
-// such as the ._NAME that macOS adds, are skipped.
-func filesIn(place, ext string) ([]string, error) {
-	if st, err := os.Stat(place); err != nil || !st.IsDir() {
-		return []string{place}, err
-	}
-	list, err := os.ReadDir(place)
-	var files []string
-	for _, e := range list {
-		if name := e.Name(); !e.IsDir() && name[0] != '.' && strings.EqualFold(filepath.Ext(name), ext) {
-			files = append(files, filepath.Join(place, name))
-		}
-	}
-	return files, err
-}
 
 // containerConfig returns /etc/mqm if this start stands in for IBM's container image and the directory exists.
 func (d *daemon) containerConfig() []string {
@@ -54,16 +40,16 @@ func (d *daemon) runScripts(ctx context.Context) error {
 	}
 	auto := d.containerConfig()
 	if d.cfg.MQSCConfig != "" {
-		auto = slices.Compact(append(auto, filepath.Clean(relativeTo(d.dir, d.cfg.MQSCConfig))))
+		auto = slices.Compact(append(auto, filepath.Clean(config.RelativeTo(d.dir, d.cfg.MQSCConfig))))
 	}
 	early := d.earlyListeners()
 	var explicit []string
 	for _, place := range d.opt.Scripts {
-		files, _ := filesIn(place, ".mqsc") // an error is reported below
+		files, _ := config.FilesIn(place, ".mqsc") // an error is reported below
 		explicit = append(explicit, files...)
 	}
 	for i, place := range slices.Concat(auto, d.opt.Scripts) {
-		files, err := filesIn(place, ".mqsc")
+		files, err := config.FilesIn(place, ".mqsc")
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrScript, err)
 		}
@@ -128,7 +114,7 @@ func (s *script) run(ctx context.Context, in io.Reader) error {
 func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError) error {
 	line, _ := src.Place(0)
 	note := func(e *zerolog.Event) {
-		e.Str("file", s.name).Int("line", line).Msgf("%s:%d: %s", s.name, line, messagesOf(r))
+		e.Str("file", s.name).Int("line", line).Msgf("%s:%d: %s", s.name, line, qmdir.MessagesOf(r))
 	}
 	switch {
 	case serr != nil && mqsc.MentionsPassword(src.Text):
@@ -143,7 +129,7 @@ func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError
 	case isThere(r) || alreadyInState(src, r):
 		note(s.d.log.Info())
 	default:
-		return s.fault(src, messagesOf(r))
+		return s.fault(src, qmdir.MessagesOf(r))
 	}
 	return nil
 }
@@ -176,14 +162,6 @@ var inStateMessages = map[string][]string{
 func alreadyInState(src *mqsc.Source, r *attr.Reply) bool {
 	c, serr := mqsc.ParseSource(src)
 	return serr == nil && len(r.Msgs) > 0 && slices.Contains(inStateMessages[c.Verb], r.Msgs[0].ID)
-}
-
-func messagesOf(r *attr.Reply) string {
-	var b strings.Builder
-	if err := mqsc.WriteReply(&b, &attr.Command{}, &attr.Reply{CC: r.CC, RC: r.RC, Msgs: r.Msgs}); err != nil {
-		return err.Error()
-	}
-	return strings.Join(strings.Fields(b.String()), " ")
 }
 
 // fault reports a command that failed; strict starts end with it.

@@ -24,7 +24,7 @@ func (d *daemon) addSecurity(f *features) error {
 		d.keys.Fallback = containerKeys
 	}
 	d.metrics = append(d.metrics, d.certificateSamples)
-	f.options.Identities, f.options.Access = &identities{d: d}, d.cfg.enforced().access
+	f.options.Identities, f.options.Access = &identities{d: d}, d.cfg.Enforced().Access
 	f.options.Access.AwaitedRule = d.awaitedRule
 	for _, class := range warnedClasses {
 		f.options.Hooks = append(f.options.Hooks, qmgr.ObjectHook{Class: class, Warn: d.newWarnings})
@@ -36,7 +36,7 @@ var warnedClasses = []objdef.Class{objdef.ClassQmgr, objdef.ClassAuthinfo, objde
 
 func (d *daemon) newKeys(qmgrDef func() *objdef.Def) *tlsconfig.Keys {
 	return &tlsconfig.Keys{Log: d.log, Home: d.dir, PasswordFile: d.cfg.KeyPasswordFile,
-		Restrictions: func() tlsconfig.Restrictions { return d.cfg.restrictions(qmgrDef()) },
+		Restrictions: func() tlsconfig.Restrictions { return d.cfg.Restrictions(qmgrDef()) },
 		Password: func() string {
 			password, _ := auth.RecoverSecret(qmgrDef().Get("KEYRPWD")) // audit.Warnings reports a hash
 			return password
@@ -71,7 +71,7 @@ func (d *daemon) definitions(classes ...objdef.Class) (defs []*objdef.Def) {
 func (d *daemon) startSecurity() {
 	d.loadKeysAtStart()
 	close(d.keysRead)
-	if err := d.cfg.protections.access.Refusal; err != nil {
+	if err := d.cfg.Protections.Access.Refusal; err != nil {
 		d.warn(err.Error())
 	}
 	for _, def := range d.definitions(warnedClasses...) {

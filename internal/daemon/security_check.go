@@ -14,6 +14,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/replica"
@@ -26,18 +29,18 @@ func finding(text string, fix ...string) audit.Finding { return audit.Finding{Te
 
 // CheckSecurity judges the configuration of a stopped queue manager.
 func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
-	dir, err := find(dataDir, qm)
+	dir, err := qmdir.Find(dataDir, qm)
 	if err != nil {
 		return nil, err
 	}
-	if isReplicated(dir) {
+	if qmdir.IsReplicated(dir) {
 		return nil, fmt.Errorf("%s is replicated: run the command on its active instance", qm)
 	}
 	d := &daemon{opt: Options{Name: qm}, dir: dir, clk: clock.Real(), log: new(zerolog.Nop())}
-	if d.cfg, err = ReadConfig(dir); err != nil {
+	if d.cfg, err = config.Read(dir); err != nil {
 		return nil, err
 	}
-	users, err := ReadUsers(dir)
+	users, err := qmdir.ReadUsers(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -58,12 +61,12 @@ func (d *daemon) storedDefinitions() ([]*objdef.Def, error) {
 	} else if owner := info.Sys().(*syscall.Stat_t).Uid; int(owner) != os.Geteuid() {
 		return nil, fmt.Errorf("%s belongs to uid %d: run the command as that user, or start the queue manager first", d.dir, owner)
 	}
-	l, err := lock(d.dir, d.opt.Name)
+	l, err := qmdir.Lock(d.dir, d.opt.Name)
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close()
-	st, err := store.Open(storeOptions(d.dir, d.cfg))
+	st, err := store.Open(qmdir.StoreOptions(d.dir, d.cfg))
 	if err != nil {
 		return nil, d.storeError(err)
 	}
@@ -78,7 +81,7 @@ func (d *daemon) checkSecurity() []audit.Finding {
 }
 
 func (d *daemon) securityFindings(in audit.Input, users *auth.Users) []audit.Finding {
-	owner, _ := account()
+	owner, _ := qmdir.Account()
 	accounts := map[string]auth.Account{}
 	in.Account = func(user string) auth.Account {
 		if _, known := accounts[user]; !known {
@@ -86,9 +89,9 @@ func (d *daemon) securityFindings(in audit.Input, users *auth.Users) []audit.Fin
 		}
 		return accounts[user]
 	}
-	in.FailOpen, in.TLSOnly = d.cfg.FailOpen, d.cfg.enforced().tls.RequiredBy != ""
+	in.FailOpen, in.TLSOnly = d.cfg.FailOpen, d.cfg.Enforced().TLS.RequiredBy != ""
 	issuers, trustStore := d.cfg.Issuers, d.cfg.HTTPSKeyStore
-	if cfg, err := ReadConfig(d.dir, d.containerConfig()...); err == nil {
+	if cfg, err := config.Read(d.dir, d.containerConfig()...); err == nil {
 		issuers, trustStore = cfg.Issuers, cfg.HTTPSKeyStore
 	}
 	return slices.Concat(audit.Check(in), d.developerFindings(in.Definitions, users), d.settingFindings(in.Definitions),
@@ -115,11 +118,11 @@ func (d *daemon) developerFindings(defs []*objdef.Def, users *auth.Users) (list 
 
 // acceptsPlainPasswords reports whether some client on another machine could log in without TLS.
 func (d *daemon) acceptsPlainPasswords(defs []*objdef.Def) bool {
-	if p := d.cfg.enforced(); p.noPlainPasswords || p.protectPasswords || p.tls.RequiredBy != "" {
+	if p := d.cfg.Enforced(); p.NoPlainPasswords || p.ProtectPasswords || p.TLS.RequiredBy != "" {
 		return false
 	}
 	return d.cfg.PlainPasswords || slices.ContainsFunc(defs, func(def *objdef.Def) bool {
-		return isOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP") && objdef.Blank(def.Get("SSLCIPH")) && !strings.HasPrefix(def.Name, "SYSTEM.")
+		return config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP") && objdef.Blank(def.Get("SSLCIPH")) && !strings.HasPrefix(def.Name, "SYSTEM.")
 	})
 }
 
@@ -137,7 +140,7 @@ func (d *daemon) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
 	add(d.replicatesOpenly(), "replication has no TLS, so whoever reaches its port can read and replace the data",
 		"set KeyRepository and remove PlainReplication in the NativeHALocalInstance stanza of every instance, and restart them")
 	add(d.cfg.FailOpen, "FailClosed=NO ignores protections that are configured", "set FailClosed=YES in qm.ini, and restart")
-	if err := d.cfg.protections.access.Refusal; err != nil {
+	if err := d.cfg.Protections.Access.Refusal; err != nil {
 		list = append(list, finding(err.Error(), "remove its stanza from qm.ini, and restart"))
 	}
 	return list
@@ -146,7 +149,7 @@ func (d *daemon) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
 // replicatesOpenly reports whether another machine can reach a replication port that has no TLS.
 func (d *daemon) replicatesOpenly() bool {
 	ha := &d.cfg.NativeHA
-	remote := func(address string) bool { return !isLoopback(hostOf(address)) }
+	remote := func(address string) bool { return !isLoopback(ports.HostOf(address)) }
 	return ha.PlainReplication && ha.KeyRepository == "" && (strings.Trim(ha.LocalAddress, ":") != "" && remote(ha.LocalAddress) ||
 		slices.ContainsFunc(ha.Instances, func(i replica.Instance) bool { return remote(i.Address) }))
 }
@@ -191,7 +194,7 @@ func (d *daemon) keyFindings(in audit.Input) (list []audit.Finding) {
 	}
 	place := strings.TrimSpace(in.QueueManager().Get("SSLKEYR"))
 	needed := slices.ContainsFunc(in.Definitions, func(def *objdef.Def) bool {
-		return !objdef.Blank(def.Get("SSLCIPH")) && isOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP", "RCVR", "CLUSRCVR")
+		return !objdef.Blank(def.Get("SSLCIPH")) && config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP", "RCVR", "CLUSRCVR")
 	})
 	if err := stored.Load(place, ""); err != nil {
 		list = append(list, finding("the key repository cannot be read: "+err.Error(), "correct the file", refreshKeys))

@@ -1,40 +1,25 @@
 package daemon
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/replica"
 )
-
-func FuzzSecurityStanzas(f *testing.F) {
-	f.Add("JWKS:\nIssuerName=shop\nEndpoint=https://localhost/keys\nAudience='x'\nAuthToken:\nCertLabel=a")
-	f.Add("SSL:\nAllowedCipherSpecs=ANY,TLS_AES_256_GCM_SHA384\nMinimumRSAKeySize=x\nSecurity:\nFailClosed=NO")
-	f.Add("JWK\u017f:\nIssuerName=shop") // equal to JWKS when folded, but not in lower case
-	dir := f.TempDir()
-	f.Fuzz(func(t *testing.T, ini string) {
-		if err := os.WriteFile(filepath.Join(dir, iniName), []byte(ini), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var c Config
-		if c.read(filepath.Join(dir, iniName)) == nil && c.FailOpen && !strings.Contains(strings.ToLower(ini), "failclosed") {
-			t.Fatalf("%q turned the protections off", ini)
-		}
-	})
-}
 
 func TestEnvironmentOverridesAllowedCipherSpecs(t *testing.T) {
 	t.Setenv("AMQ_SSL_ALLOWED_CIPHERS", "tls_aes_256_gcm_sha384, ANY_TLS13")
-	var c Config
-	c.setSecurityKey("SSL", "AllowedCipherSpecs", "ANY")
+	var c config.Config
+	c.Protections.AllowCipherSpecs("ANY")
 	if err := (&daemon{}).readEnvironment(&c); err != nil {
 		t.Fatal(err)
 	}
-	if got := c.enforced().tls.CipherSpecs; !slices.Equal(got, []string{"TLS_AES_256_GCM_SHA384", "ANY_TLS13"}) {
+	if got := c.Enforced().TLS.CipherSpecs; !slices.Equal(got, []string{"TLS_AES_256_GCM_SHA384", "ANY_TLS13"}) {
 		t.Error(got)
 	}
 }
@@ -51,5 +36,24 @@ func TestHashedKeyrpwdIsReportedAndNotUsed(t *testing.T) {
 	}
 	if warnings := d.newWarnings(nil, def); len(warnings) != 1 || !strings.Contains(warnings[0], "run ALTER QMGR KEYRPWD") {
 		t.Error(warnings)
+	}
+}
+
+func TestCheckReportsAnOpenReplicationPort(t *testing.T) {
+	at := func(address string) []replica.Instance { return []replica.Instance{{Name: "a", Address: address}} }
+	for _, c := range []struct {
+		ha   nativeha.Config
+		open bool
+	}{
+		{nativeha.Config{PlainReplication: true, Instances: at("192.0.2.1:9414")}, true},
+		{nativeha.Config{PlainReplication: true, Instances: at("127.0.0.1:9414"), LocalAddress: "0.0.0.0:"}, true},
+		{nativeha.Config{PlainReplication: true, Instances: at("127.0.0.1:9414")}, false},
+		{nativeha.Config{PlainReplication: true, Instances: at("192.0.2.1:9414"), KeyRepository: "keys"}, false},
+	} {
+		d := &daemon{}
+		d.cfg.NativeHA = c.ha
+		if found := d.settingFindings(nil); (len(found) == 1 && strings.Contains(found[0].Text, "replication")) != c.open {
+			t.Errorf("%+v: %v", c.ha, found)
+		}
 	}
 }

@@ -110,13 +110,6 @@ func (d *daemon) missingRuleFindings() (list []audit.Finding) {
 	return list
 }
 
-func (c *clients) refuseEarly(channel string) error {
-	if c.awaitedRule == nil {
-		return nil
-	}
-	return c.awaitedRule(channel)
-}
-
 // applyDeferredSecurity does for the commands that waited for the group what configure does for the others.
 func (d *daemon) applyDeferredSecurity() []missingRule {
 	if !slices.ContainsFunc(d.deferred, func(c deferredCommand) bool { return c.command.Object == "QMGR" || c.command.Object == "AUTHINFO" }) {

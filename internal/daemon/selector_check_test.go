@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 )
@@ -27,7 +27,7 @@ func TestSelectorOfTheFirstReleaseIsNamedAndNotExported(t *testing.T) {
 	if err := errors.Join(err, st.Submit(&tx).Wait(t.Context()), st.Close(store.Immediate, nil)); err != nil {
 		t.Fatal(err)
 	}
-	if warnings, err := daemon.SelectorWarnings(node.DataDir, "QM1"); len(warnings) != 1 || !strings.Contains(warnings[0], `"OLD"`) {
+	if warnings, err := qmdir.SelectorWarnings(node.DataDir, "QM1"); len(warnings) != 1 || !strings.Contains(warnings[0], `"OLD"`) {
 		t.Errorf("%q, %v", warnings, err)
 	}
 	node.Start()

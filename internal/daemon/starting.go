@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -42,7 +44,7 @@ func (d *daemon) serveWhileStarting() error {
 		s.servers.Stop()
 		_ = s.servers.Wait() // a request that was cut short is repeated by its sender
 		_ = socket.SetDeadline(time.Time{})
-		d.act.refuseIdle(false)
+		d.act.RefuseIdle(false)
 	})
 	d.serveStarting("socket", socket, false)
 	s.servers.Go("progress", d.logProgress)
@@ -73,11 +75,13 @@ func (d *daemon) serveAsReplica() {
 		if l, err := net.Listen("tcp", metricsAddr); err != nil {
 			d.log.Error().Err(err).Msgf("MQ_ENABLE_METRICS: cannot serve metrics on %s", metricsAddr)
 		} else {
-			d.serveStarting("metrics", d.limited("metrics", l), true)
+			d.serveStarting("metrics", d.early.Limit("metrics", l, d.clk, d.log), true)
 		}
 	}
-	d.act.refuseIdle(true)
-	d.starting.servers.Go("unit status", func(ctx context.Context) error { return d.notify.followStatus(ctx, StatusReplica, d.startingStatus) })
+	d.act.RefuseIdle(true)
+	d.starting.servers.Go("unit status", func(ctx context.Context) error {
+		return d.notify.followStatus(ctx, lifecycle.StatusReplica, d.startingStatus)
+	})
 	d.group.Go("replica watchdog", func(ctx context.Context) error {
 		return d.notify.watchdog(ctx, func() bool { return !d.serving.Load() })
 	})
@@ -108,7 +112,7 @@ func (d *daemon) startingStatus() web.Status {
 	st := web.Status{Name: d.opt.Name, Status: d.status.Load().(string), PID: os.Getpid(),
 		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []web.Listener{}}
 	if d.instance != nil {
-		st.Instances, _ = instanceStatus(d.dir)
+		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}
 	d.addReplicationStatus(&st)
 	step := d.starting.progress.String()
@@ -116,7 +120,7 @@ func (d *daemon) startingStatus() web.Status {
 		st.NativeHA = d.cfg.NativeHA.StoppedStatus()
 		st.NativeHA.Started, st.NativeHA.Waiting = d.starting.began, "this instance is opening its data"
 	}
-	if step != "" && st.Status == StatusStarting {
+	if step != "" && st.Status == lifecycle.StatusStarting {
 		st.Warnings = append(st.Warnings, step)
 	}
 	return st

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -78,12 +79,12 @@ func TestStartIsVisibleAndDamageIsFoundAfterIt(t *testing.T) {
 		asked = true
 		want(ask("GET", "/healthz", ""), "200 ")
 		want(ask("GET", "/readyz", ""), "503 ", "is starting")
-		want(ask("GET", "/qmgrd/status", ""), StatusStarting, "reading the recovery log (0 MB so far)")
+		want(ask("GET", "/qmgrd/status", ""), lifecycle.StatusStarting, "reading the recovery log (0 MB so far)")
 	}, func() {
 		for limit := time.Now().Add(time.Minute); !strings.Contains(ask("GET", "/qmgrd/status", ""), "damaged") && time.Now().Before(limit); {
 			time.Sleep(5 * time.Millisecond)
 		}
-		want(ask("GET", "/qmgrd/status", ""), StatusRunning, "qmgrd check QM1")
+		want(ask("GET", "/qmgrd/status", ""), lifecycle.StatusRunning, "qmgrd check QM1")
 	})
 	if !asked {
 		t.Error("the start opened no log segment")

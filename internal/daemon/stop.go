@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -23,10 +25,10 @@ type StopRequest struct {
 const preemptGrace = 2 * time.Second
 
 var (
-	stoppingWords = map[store.StopMode]string{store.Quiesce: StatusQuiescing, store.Immediate: StatusEndingNow,
-		store.Preempt: StatusEndingHard}
-	endedWords = map[store.StopMode]string{store.Quiesce: StatusEndedNormal, store.Immediate: StatusEndedNow,
-		store.Preempt: StatusEndedHard}
+	stoppingWords = map[store.StopMode]string{store.Quiesce: lifecycle.StatusQuiescing, store.Immediate: lifecycle.StatusEndingNow,
+		store.Preempt: lifecycle.StatusEndingHard}
+	endedWords = map[store.StopMode]string{store.Quiesce: lifecycle.StatusEndedNormal, store.Immediate: lifecycle.StatusEndedNow,
+		store.Preempt: lifecycle.StatusEndedHard}
 )
 
 // request hands a stop request over. One more than anybody needs is dropped: a stop is under way then.
@@ -58,7 +60,7 @@ func (d *daemon) serve(ctx context.Context) error {
 			break
 		}
 		first = StopRequest{Mode: store.Preempt, Why: "the store"}
-		fault = fmt.Errorf("%w: a write failed or a file was lost; run qmgrd check %s", ErrStore, d.opt.Name)
+		fault = fmt.Errorf("%w: a write failed or a file was lost; run qmgrd check %s", qmdir.ErrStore, d.opt.Name)
 		d.log.Error().Str(obs.FieldAMQ, "AMQ6119S").Msg("the store has failed; the queue manager is stopping")
 	case <-d.group.Context().Done():
 		if d.restartIfSteppedDown() {
@@ -67,7 +69,7 @@ func (d *daemon) serve(ctx context.Context) error {
 		}
 		first.Why = "a loop"
 		fault = context.Cause(d.group.Context())
-		d.notify.stopping(StatusEndingNow) // the watchdog has ended with the other loops
+		d.notify.stopping(lifecycle.StatusEndingNow) // the watchdog has ended with the other loops
 		d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(fault).Msg("a queue manager component ended")
 	}
 	return errors.Join(fault, d.stop(first, fault))
@@ -77,11 +79,11 @@ func (d *daemon) serve(ctx context.Context) error {
 //
 // A stop is never cut short by the watchdog: saving NPMCLASS(HIGH) messages may hold the store for long.
 func (d *daemon) alive() bool {
-	if d.status.Load() != StatusRunning {
+	if d.status.Load() != lifecycle.StatusRunning {
 		return true
 	}
 	d.qm.Status()
-	d.qm.Defined(qmgr.ClassListener, portListener)
+	d.qm.Defined(qmgr.ClassListener, qmdir.PortListener)
 	select {
 	case <-d.store.Failed():
 		return false
@@ -108,7 +110,7 @@ func (d *daemon) forward(ctx context.Context) error {
 // sendAway breaks the connections of clients that connect again by themselves, if that was asked for.
 func (d *daemon) sendAway() {
 	if d.reconnect.Load() {
-		d.clients.srv.Reconnect()
+		d.clients.Reconnect()
 	}
 }
 
@@ -121,12 +123,12 @@ func (d *daemon) stop(r StopRequest, fault error) error {
 	d.status.Store(stoppingWords[r.Mode])
 	d.log.Info().Str("why", r.Why).Msgf("queue manager %s: %s", d.opt.Name, stoppingWords[r.Mode])
 	d.group.Go("quiesce clients", func(context.Context) error {
-		d.clients.quiesce()
+		d.clients.Quiesce()
 		d.sendAway()
 		return nil
 	})
 	d.group.Go("quiesce log", d.logQuiesce)
-	d.act.refuseIdle(r.Mode == store.Quiesce) // otherwise new clients can wait for the next start
+	d.act.RefuseIdle(r.Mode == store.Quiesce) // otherwise new clients can wait for the next start
 	ctx, quicker := context.WithCancel(context.Background())
 	defer quicker()
 	type outcome struct {
@@ -169,8 +171,8 @@ func (d *daemon) stop(r StopRequest, fault error) error {
 
 // graceEnd returns when a container's grace period is over, or nil if the request does not begin one.
 func (d *daemon) graceEnd(r StopRequest) <-chan time.Time {
-	if d.cfg.gracePeriod > 0 && r.Why == syscall.SIGTERM.String() {
-		return d.clk.After(d.cfg.gracePeriod)
+	if d.cfg.GracePeriod > 0 && r.Why == syscall.SIGTERM.String() {
+		return d.clk.After(d.cfg.GracePeriod)
 	}
 	return nil
 }
@@ -182,10 +184,10 @@ const faultCode = 10
 func (d *daemon) exit(mode store.StopMode, fault error) {
 	word, code := endedWords[mode], 0
 	if fault != nil {
-		word, code = StatusEndedCrashed, faultCode
+		word, code = lifecycle.StatusEndedCrashed, faultCode
 	}
-	d.services.signalAll()
-	_ = writeState(d.dir, state{word, 0}) // the process ends whatever comes of it
+	d.services.SignalAll()
+	_ = qmdir.WriteState(d.dir, qmdir.State{Status: word, PID: 0}) // the process ends whatever comes of it
 	d.notify.stopping(word)
 	d.opt.Exit(code)
 }
@@ -203,18 +205,18 @@ func (d *daemon) ended(mode store.StopMode, failed bool, err error) error {
 		errs = append(errs, serr)
 	}
 	d.sock.Close() // closed by Shutdown as a rule; this removes the file in any case
-	d.listeners.closeAll()
-	d.services.stopAll()
+	d.listeners.CloseAll()
+	d.services.StopAll()
 	errs = append(errs, d.group.Wait())
 	word := endedWords[mode]
 	if failed {
-		word = StatusEndedCrashed
+		word = lifecycle.StatusEndedCrashed
 	}
 	if err != nil {
 		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).Msg("the queue manager did not shut down cleanly")
 	}
 	d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Msgf("queue manager %s ended: %s", d.opt.Name, word)
-	if err := writeState(d.dir, state{word, 0}); err != nil {
+	if err := qmdir.WriteState(d.dir, qmdir.State{Status: word, PID: 0}); err != nil {
 		d.log.Warn().Err(err).Msg("could not save the shutdown status")
 	}
 	d.notify.send(statusField(word))

@@ -3,6 +3,7 @@ package daemon
 import (
 	"bytes"
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -10,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/client/local"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -39,10 +42,10 @@ func askToStop(t *testing.T, data, query string) {
 // Whose quiesced queue manager does not end asks once more, with -r: clients that connect again by themselves are sent away then, too.
 func TestSecondStopSendsClientsAway(t *testing.T) {
 	ctx, data := context.Background(), t.TempDir()
-	if _, err := Create(ctx, CreateOptions{DataDir: data, Name: "QM1"}); err != nil {
+	if _, err := qmdir.Create(ctx, qmdir.CreateOptions{DataDir: data, Name: "QM1"}); err != nil {
 		t.Fatal(err)
 	}
-	name, _ := account()
+	name, _ := qmdir.Account()
 	script := filepath.Join(t.TempDir(), "setup.mqsc")
 	if err := os.WriteFile(script, []byte("DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('"+name+"')\n"+
 		"ALTER QMGR CHLAUTH(DISABLED) CONNAUTH(' ')\nREFRESH SECURITY TYPE(CONNAUTH)\n"), 0o600); err != nil {
@@ -58,7 +61,7 @@ func TestSecondStopSendsClientsAway(t *testing.T) {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	st, err := StatusOf(ctx, data, "QM1")
+	st, err := qmdir.StatusOf(ctx, data, "QM1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,5 +82,28 @@ func TestSecondStopSendsClientsAway(t *testing.T) {
 		t.Error("the queue manager waits for a client that connects again by itself")
 		askToStop(t, data, "mode=immediate")
 		<-ended
+	}
+}
+
+func TestLocalProgramIsToldToQuiesceAndToReconnect(t *testing.T) {
+	data := t.TempDir()
+	ready, ended := make(chan struct{}), make(chan error, 1)
+	go func() {
+		ended <- Run(t.Context(), Options{DataDir: data, Name: "QM1", Create: true, Log: io.Discard, Ready: func() { close(ready) }})
+	}()
+	receive(t, "the start", ready)
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return local.Dial(ctx, paths.Socket(data, "QM1"), os.Getpid())
+	}
+	c, err := mq.Connect(t.Context(), mq.Options{Addr: local.Addr, Channel: local.Channel, Dial: dial, Reconnect: &mq.Reconnect{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	askToStop(t, data, "mode=quiesce")
+	receive(t, "the quiesce notice", c.Quiescing())
+	askToStop(t, data, "mode=quiesce&reconnect=true")
+	if err := receive(t, "the end", ended); err != nil {
+		t.Error(err)
 	}
 }

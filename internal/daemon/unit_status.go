@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -74,7 +75,7 @@ const QuiesceWarning = "waiting for applications to disconnect: "
 const maxAwaitedShown = 10
 
 func (d *daemon) quiesceWarnings() []string {
-	if d.status.Load() != StatusQuiescing {
+	if d.status.Load() != lifecycle.StatusQuiescing {
 		return nil
 	}
 	var names []string

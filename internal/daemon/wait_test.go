@@ -8,12 +8,12 @@ import (
 // testTimeout bounds every wait. It only catches a hang, so it is long enough for an overloaded machine.
 const testTimeout = 2 * time.Minute
 
-// eventually is testnet.Eventually, which this package cannot import.
-func eventually(t *testing.T, what string, cond func() bool) {
+func receive[T any](t *testing.T, what string, c <-chan T) (value T) {
 	t.Helper()
-	for end := time.Now().Add(testTimeout); !cond(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
+	select {
+	case value = <-c:
+	case <-time.After(testTimeout):
+		t.Fatalf("timed out waiting for %s", what)
 	}
+	return value
 }

@@ -485,7 +485,7 @@ func (c *conv) tryConnect(b *wire.Conn) error {
 	if user == "" {
 		user = who.User
 	}
-	conn, err := c.k.s.backend.Connect(c.ctx, ConnectRequest{
+	conn, err := c.k.backend.Connect(c.ctx, ConnectRequest{
 		Peer: c.k.peer, Instance: c.k.inst, User: user, Password: who.Password, Auth: c.auth,
 		Protected: c.k.link.Load().protected, ApplName: b.ApplName, ApplType: b.ApplType,
 		AccountingToken: b.AccountingToken, Options: b.XOptions, Broken: c.lost, Reserve: c.reserveMemory,

@@ -142,7 +142,7 @@ func (k *socket) startInstance(h wire.Header, id *wire.ID) error {
 	if err := k.usable(id); err != nil {
 		return err
 	}
-	inst, err := k.s.backend.Channel(k.ctx, k.peer)
+	inst, err := k.backend.Channel(k.ctx, k.peer)
 	if err != nil {
 		code := wire.CodeChannelUnavailable
 		var r *Refusal

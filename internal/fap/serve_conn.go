@@ -5,9 +5,10 @@ import (
 	"net"
 )
 
-// ServeConn serves one established connection until it or ctx ends.
-func (s *Server) ServeConn(ctx context.Context, nc net.Conn) {
+// ServeConn serves one established connection until it or ctx ends. It uses b instead of the server's backend.
+func (s *Server) ServeConn(ctx context.Context, nc net.Conn, b Backend) {
 	k := newSocket(ctx, s, nc)
+	k.backend = b
 	s.mu.Lock()
 	s.sockets[k] = struct{}{}
 	s.mu.Unlock()

@@ -35,6 +35,8 @@ const (
 // socket is one TCP connection. Its goroutine reads, and runs the verbs that need not wait; each conversation has a goroutine
 // for the others.
 type socket struct {
+	backend Backend
+
 	s      *Server
 	nc     net.Conn
 	ctx    context.Context
@@ -108,7 +110,7 @@ func styleOf(h wire.Header) style {
 }
 
 func newSocket(ctx context.Context, s *Server, nc net.Conn) *socket {
-	k := &socket{s: s, nc: nc, convs: map[uint32]*conv{}, fewer: make(chan struct{}, 1), ended: make(chan struct{})}
+	k := &socket{s: s, backend: s.backend, nc: nc, convs: map[uint32]*conv{}, fewer: make(chan struct{}, 1), ended: make(chan struct{})}
 	k.ctx, k.cancel = context.WithCancelCause(ctx)
 	k.out.init(nc, &k.wg, func(err error) { k.cancel(err) }, k.hasRoom)
 	k.turn.home = k

@@ -11,7 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/export"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
@@ -26,7 +26,7 @@ import (
 func (m *member) warns(t testing.TB, text string) {
 	t.Helper()
 	testnet.Eventually(t, "the warning "+text, func() bool {
-		status, err := daemon.StatusOf(t.Context(), m.DataDir, m.Name)
+		status, err := qmdir.StatusOf(t.Context(), m.DataDir, m.Name)
 		return err == nil && slices.ContainsFunc(status.Warnings, regexp.MustCompile(text).MatchString)
 	})
 }

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -43,7 +43,7 @@ func onOwnDisk(t *testing.T, name string) testnet.Options {
 		check(t, unix.Mount("none", dir, "tmpfs", 0, "size=300000000"))
 		t.Cleanup(func() { check(t, unix.Unmount(dir, unix.MNT_DETACH)) })
 	}
-	_, err := daemon.Create(t.Context(), daemon.CreateOptions{DataDir: dir, Name: name, SegmentSize: 1 << 20})
+	_, err := qmdir.Create(t.Context(), qmdir.CreateOptions{DataDir: dir, Name: name, SegmentSize: 1 << 20})
 	check(t, err)
 	return testnet.Options{Process: true, DataDir: dir}
 }
@@ -66,7 +66,7 @@ func (m *member) fillDisk(t *testing.T) (free func()) {
 }
 
 func pidOf(t *testing.T, n *testnet.Node) int {
-	status, err := daemon.StatusOf(t.Context(), n.DataDir, n.Name)
+	status, err := qmdir.StatusOf(t.Context(), n.DataDir, n.Name)
 	check(t, err)
 	return status.PID
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 )
 
@@ -29,7 +31,7 @@ NativeHAInstance:
 func readConfig(t *testing.T, ini string) (nativeha.Config, error) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "qm.ini"), []byte(ini), 0o600))
-	c, err := daemon.ReadConfig(dir)
+	c, err := config.Read(dir)
 	return c.NativeHA, err
 }
 
@@ -54,7 +56,7 @@ func TestLocalStanzasMerge(t *testing.T) {
 func TestBadConfigurationStopsTheStart(t *testing.T) {
 	t.Parallel()
 	dataDir := t.TempDir()
-	_, err := daemon.Create(t.Context(), daemon.CreateOptions{DataDir: dataDir, Name: "QM1", SegmentSize: 1 << 20, Instance: "alpha"})
+	_, err := qmdir.Create(t.Context(), qmdir.CreateOptions{DataDir: dataDir, Name: "QM1", SegmentSize: 1 << 20, Instance: "alpha"})
 	must(t, err)
 	local := func(keys string) string { return stanzas + "NativeHALocalInstance:\n" + keys }
 	replace := func(old, new string) string { return strings.Replace(stanzas, old, new, 1) }

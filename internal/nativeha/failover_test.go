@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -224,7 +224,7 @@ func TestNothingIsAcknowledgedWithoutAQuorum(t *testing.T) {
 	var st web.Status
 	testnet.Eventually(t, "the survivor to wait", func() bool {
 		st = survivor.Status()
-		return st.Status == daemon.StatusReplica && st.NativeHA.Local().Role == web.RoleUnknown && st.NativeHA.Waiting != ""
+		return st.Status == lifecycle.StatusReplica && st.NativeHA.Local().Role == web.RoleUnknown && st.NativeHA.Waiting != ""
 	})
 	if st.PID != pid {
 		t.Errorf("the survivor has process id %d, and had %d", st.PID, pid)

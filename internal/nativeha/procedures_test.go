@@ -15,7 +15,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/backup"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -26,11 +27,11 @@ import (
 )
 
 func addUser(n *testnet.Node, name string) error {
-	return daemon.EditUsers(n.DataDir, n.Name, func(u *auth.Users) error { return u.Set(name, "a long password", nil) })
+	return qmdir.EditUsers(n.DataDir, n.Name, func(u *auth.Users) error { return u.Set(name, "a long password", nil) })
 }
 
 func userNames(n *testnet.Node) (names []string, err error) {
-	users, err := daemon.ListUsers(n.DataDir, n.Name)
+	users, err := qmdir.ListUsers(n.DataDir, n.Name)
 	for _, u := range users {
 		names = append(names, u.Name)
 	}
@@ -59,7 +60,7 @@ func TestConversionKeepsIdentityMessagesAndUsers(t *testing.T) {
 	r := startRig(t, testnet.NewReplicated(t, "QM1", longLease, original))
 	r.wantUsers("kept", "revoked")
 	r.Retry("revoke a user", func(n *testnet.Node) error {
-		return daemon.EditUsers(n.DataDir, n.Name, func(u *auth.Users) error { u.Delete("revoked"); return nil })
+		return qmdir.EditUsers(n.DataDir, n.Name, func(u *auth.Users) error { u.Delete("revoked"); return nil })
 	})
 	r.put("Q", "new")
 	for _, n := range r.Instances { // the original's password file is still there
@@ -123,7 +124,7 @@ func request(n *testnet.Node, method, path string) ([]byte, error) {
 // wantNewGroup requires an ordinary queue manager in a data directory, and converts it.
 func wantNewGroup(t *testing.T, dataDir string) {
 	t.Helper()
-	config, err := daemon.ReadConfig(filepath.Join(dataDir, "QM1"))
+	config, err := config.Read(filepath.Join(dataDir, "QM1"))
 	if must(t, err); config.NativeHA.Enabled() || config.SegmentSize == 0 {
 		t.Fatalf("qm.ini has %+v", config)
 	}
@@ -150,7 +151,7 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		archive, err = request(n, http.MethodPost, "/qmgrd/backup")
 		return err
 	})
-	if err := daemon.Standalone(survivor.DataDir, "QM1"); err == nil {
+	if err := qmdir.Standalone(survivor.DataDir, "QM1"); err == nil {
 		t.Fatal("a running instance was made standalone")
 	}
 	for _, n := range r.Instances {
@@ -161,23 +162,23 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		reader, err := backup.NewReader(bytes.NewReader(archive))
 		dataDir := t.TempDir()
 		must(t, err)
-		must(t, daemon.Restore(dataDir, reader))
+		must(t, qmdir.Restore(dataDir, reader))
 		wantNewGroup(t, dataDir)
 	})
 	t.Run("damaged directory", func(t *testing.T) {
 		aside, rescue := t.TempDir(), filepath.Join(t.TempDir(), "QM1")
 		must(t, os.RemoveAll(filepath.Join(survivor.Dir(), paths.SocketName)), os.CopyFS(aside, os.DirFS(survivor.Dir())))
 		must(t, store.SetAside(vfs.OS(), aside), os.Rename(filepath.Join(aside, store.DamagedDir), rescue))
-		must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), daemon.Standalone(filepath.Dir(rescue), "QM1"))
+		must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), qmdir.Standalone(filepath.Dir(rescue), "QM1"))
 		if n := testnet.Start(t, "QM1", testnet.Options{Process: true, DataDir: filepath.Dir(rescue)}); n.Get("Q") == nil {
 			t.Fatal("the message is missing")
 		}
 	})
 	t.Run("survivor", func(t *testing.T) {
-		if problems, err := daemon.Check(survivor.DataDir, "QM1"); err != nil || len(problems) > 0 {
+		if problems, err := qmdir.Check(survivor.DataDir, "QM1"); err != nil || len(problems) > 0 {
 			t.Fatal(problems, err)
 		}
-		must(t, daemon.Standalone(survivor.DataDir, "QM1"))
+		must(t, qmdir.Standalone(survivor.DataDir, "QM1"))
 		wantNewGroup(t, survivor.DataDir)
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
@@ -72,7 +72,7 @@ func TestStepDownNeedsNoLogWrite(t *testing.T) {
 		if err == nil {
 			t.Fatal("the instance is still ready")
 		}
-		return strings.Contains(err.Error(), "503") && old.Status().Status == daemon.StatusReplica
+		return strings.Contains(err.Error(), "503") && old.Status().Status == lifecycle.StatusReplica
 	})
 	testnet.Eventually(t, "the health probe to fail", func() bool {
 		_, err := request(old, http.MethodGet, "/healthz")

@@ -20,6 +20,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -96,7 +97,7 @@ func (n *Node) create() {
 		run(n.t, ".", Released(n.t, n.opt.Release), args...)
 		return
 	}
-	_, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance})
+	_, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance})
 	n.check(err)
 }
 

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -112,14 +113,14 @@ func (n *Node) Recreate() {
 	n.t.Helper()
 	n.Kill()
 	n.check(os.RemoveAll(n.Dir()))
-	_, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance})
+	_, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance})
 	n.check(err)
 	n.writeINI()
 }
 
 func (r *Replicated) active(inSync int) *Node {
 	for _, n := range r.Instances {
-		if st := n.Status(); st.Status == daemon.StatusRunning && st.NativeHA.Local().Role == web.RoleActive && st.NativeHA.InSync() >= inSync {
+		if st := n.Status(); st.Status == lifecycle.StatusRunning && st.NativeHA.Local().Role == web.RoleActive && st.NativeHA.InSync() >= inSync {
 			return n
 		}
 	}

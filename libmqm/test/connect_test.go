@@ -14,7 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/authtest"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
@@ -83,7 +83,7 @@ func TestPasswordIsChecked(t *testing.T) {
 	testtier.Long(t)
 	r := newRig(t, "asan")
 	r.defineChannels()
-	r.check(daemon.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error {
+	r.check(qmdir.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error {
 		return u.Set("chief", "a long password", []string{auth.AdminGroup})
 	}))
 	r.MQSC("ALTER QMGR CONNAUTH(SYSTEM.DEFAULT.AUTHINFO.IDPWOS)\nREFRESH SECURITY TYPE(CONNAUTH)\nREFRESH SECURITY")

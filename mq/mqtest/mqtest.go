@@ -20,6 +20,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -81,7 +82,7 @@ func NewServer(c Config) (*Server, error) {
 }
 
 func (s *Server) create(script string) error {
-	if _, err := daemon.Create(context.Background(), daemon.CreateOptions{DataDir: s.dataDir, Name: s.Name}); err != nil {
+	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: s.dataDir, Name: s.Name}); err != nil {
 		return err
 	}
 	ini := filepath.Join(paths.Dir(s.dataDir, s.Name), "qm.ini")
@@ -91,7 +92,7 @@ func (s *Server) create(script string) error {
 	if err := s.start(); err != nil {
 		return err
 	}
-	status, err := daemon.StatusOf(context.Background(), s.dataDir, s.Name)
+	status, err := qmdir.StatusOf(context.Background(), s.dataDir, s.Name)
 	if err != nil || len(status.Listeners) == 0 {
 		return errors.Join(errors.New("cannot find the listener's address"), err)
 	}

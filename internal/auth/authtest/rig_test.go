@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -71,7 +71,7 @@ func (r *rig) grant(entity string) {
 }
 
 func (r *rig) addUser(name string, groups ...string) {
-	check(r.t, daemon.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error { return u.Set(name, Password, groups) }))
+	check(r.t, qmdir.EditUsers(r.DataDir, r.Name, func(u *auth.Users) error { return u.Set(name, Password, groups) }))
 	r.MQSC("REFRESH SECURITY")
 }
 

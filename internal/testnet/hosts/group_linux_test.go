@@ -13,7 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -121,7 +122,7 @@ func (h *host) freeze() (thaw func()) {
 }
 
 func (h *host) status() web.Status {
-	st, _ := daemon.StatusOf(h.t.Context(), h.data, "QM1")
+	st, _ := qmdir.StatusOf(h.t.Context(), h.data, "QM1")
 	st.NativeHA = cmp.Or(st.NativeHA, &web.NativeHA{})
 	return st
 }
@@ -153,7 +154,7 @@ func (g *group) awaitInSync() (active *host) {
 			if !st.NativeHA.Local().InSync || st.NativeHA.InSync() < len(g.hosts) {
 				return false
 			}
-			if st.Status == daemon.StatusRunning {
+			if st.Status == lifecycle.StatusRunning {
 				active = h
 			}
 		}

@@ -1,0 +1,2 @@
+// Package clients admits and serves client channels and local programs.
+package clients

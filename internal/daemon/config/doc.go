@@ -1,0 +1,2 @@
+// Package config reads qm.ini and the files that override it.
+package config

@@ -1,0 +1,132 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/qmgrd/qmgrd/internal/textfile"
+)
+
+// Read reads dir/qm.ini, then the files that its AutoConfig stanza names, then the *.ini of overrides. An unknown
+// key is a warning, so that a file written for IBM MQ does not prevent a start; a known key with a bad value is an error.
+func Read(dir string, overrides ...string) (Config, error) {
+	var c Config
+	if err := c.read(filepath.Join(dir, FileName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return c, err
+	}
+	if c.IniConfig != "" {
+		overrides = append([]string{RelativeTo(dir, c.IniConfig)}, overrides...)
+	}
+	for _, place := range overrides {
+		files, err := FilesIn(place, ".ini")
+		if err != nil {
+			return c, fmt.Errorf("automatic configuration: %w", err)
+		}
+		for _, name := range files {
+			if err := c.read(name); err != nil {
+				return c, err
+			}
+		}
+	}
+	return c, nil
+}
+
+func RelativeTo(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(dir, name)
+}
+
+var (
+	Comment = regexp.MustCompile(`[\s\p{Zs}]+[#;].*`)
+	// iniStrayText is a remark without a comment sign, set off from the value by a wide gap.
+	iniStrayText = regexp.MustCompile(`\S(\s{3}|\t)\s*\S`)
+)
+
+func (c *Config) read(file string) error {
+	stanza := ""
+	return ReadSettings(file, func(n int, line string) error {
+		key, val, isKey := strings.Cut(Comment.ReplaceAllString(line, ""), "=")
+		key, val = TrimSpace(key), TrimSpace(val)
+		set, known := iniKeys[strings.ToLower(stanza+"."+key)]
+		switch {
+		case !isKey && len(key) > 1 && strings.HasSuffix(key, ":"):
+			stanza = TrimSpace(key[:len(key)-1])
+			c.beginStanza(stanza)
+			c.NativeHA.BeginStanza(stanza)
+		case !isKey:
+			return fmt.Errorf("%q is neither a stanza (Name:) nor Key=Value", line)
+		case strings.EqualFold(stanza, "Variables"):
+			c.addInsert(key, val)
+		case c.setSecurityKey(stanza, key, val):
+		case !known:
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is unknown and is ignored", file, n, key, stanza))
+		case strings.EqualFold(stanza, "AutoCluster"): // a fault in it does not stop the start
+			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
+				c.AutoCluster.Err = fmt.Errorf("%s:%d: %s: %w", file, n, key, err)
+			}
+		default:
+			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
+				return fmt.Errorf("%s: %w", key, err)
+			}
+		}
+		return nil
+	})
+}
+
+func checkIniValue(val string) error {
+	if iniStrayText.MatchString(val) {
+		return errors.New("text follows the value; start a comment with #")
+	}
+	if first, _ := utf8.DecodeRuneInString(val); first == '"' || first == '\'' || textfile.CheckQuotes(string(first)) != nil {
+		return fmt.Errorf("write the value without the quote %c", first)
+	}
+	return nil
+}
+
+// ReadSettings calls each for the lines of a file that are not blank or comments, and adds the file and line to its error.
+func ReadSettings(file string, each func(n int, line string) error) error {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	for i, raw := range strings.Split(textfile.Normalize(data), "\n") {
+		switch line := TrimSpace(raw); {
+		case line == "" || line[0] == '#' || line[0] == ';':
+		case textfile.HasSequenceNumber(raw) && raw[len(raw)-9] == ' ':
+			err = errors.New("remove the sequence numbers in columns 73 to 80")
+		default:
+			err = cmp.Or(textfile.CheckEncoding(line), each(i+1, line))
+		}
+		if err != nil {
+			return fmt.Errorf("%s:%d: %w", file, i+1, err)
+		}
+	}
+	return nil
+}
+
+func TrimSpace(s string) string { return strings.TrimFunc(s, textfile.IsSpace) }
+
+// FilesIn returns place if it is a file, else its files with the extension, in any case, in name order. Hidden files,
+// such as the ._NAME that macOS adds, are skipped.
+func FilesIn(place, ext string) ([]string, error) {
+	if st, err := os.Stat(place); err != nil || !st.IsDir() {
+		return []string{place}, err
+	}
+	list, err := os.ReadDir(place)
+	var files []string
+	for _, e := range list {
+		if name := e.Name(); !e.IsDir() && name[0] != '.' && strings.EqualFold(filepath.Ext(name), ext) {
+			files = append(files, filepath.Join(place, name))
+		}
+	}
+	return files, err
+}

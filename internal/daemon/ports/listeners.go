@@ -1,0 +1,155 @@
+package ports
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// Bound is a listener as qmgrd status --json shows it.
+type Bound struct {
+	Name    string `json:"name"`
+	Address string `json:"address"`
+}
+
+// Listeners implements hosted.ListenerHost. A port is bound at once, so that a port in use is known at START LISTENER;
+// connections are taken only after open was called, when the start-up scripts have run.
+type Listeners struct {
+	group *obs.Group
+	log   *zerolog.Logger
+	act   *Activation
+	gate  chan struct{}
+	once  sync.Once
+	serve func(ctx context.Context, name string, l net.Listener) error // set by open
+
+	mu     invariants.Mutex
+	all    map[string]net.Listener
+	failed map[string]string // why a listener's last start failed, so that retries do not fill the log
+	closed bool              // closeAll was here: the queue manager ends
+
+	announced bool // the queue manager is ready
+}
+
+func NewListeners(g *obs.Group, log *zerolog.Logger, act *Activation) *Listeners {
+	return &Listeners{group: g, log: log, act: act, gate: make(chan struct{}), all: map[string]net.Listener{},
+		failed: map[string]string{}}
+}
+
+// Open lets connections in, to be served by fn.
+func (h *Listeners) Open(fn func(ctx context.Context, name string, l net.Listener) error) {
+	h.once.Do(func() {
+		h.serve = fn
+		close(h.gate)
+	})
+}
+
+// Start binds addr.
+func (h *Listeners) Start(name, addr string, backlog int) (string, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if l, ok := h.all[name]; ok {
+		return l.Addr().String(), fmt.Errorf("listener %s is already listening on %s", name, l.Addr())
+	}
+	l, err := h.act.Listen(addr, backlog)
+	if err != nil {
+		if h.failed[name] != err.Error() {
+			h.log.Error().Str(obs.FieldAMQ, "AMQ9218E").Str("listener", name).Str("address", addr).Err(err).
+				Msgf("listener %s cannot bind %s", name, addr)
+		}
+		h.failed[name] = err.Error()
+		return "", err
+	}
+	boundSegments(l)
+	h.all[name] = l
+	delete(h.failed, name)
+	bound := l.Addr().String()
+	if h.announced {
+		h.logListening(name, bound)
+	}
+	h.group.Go("listener "+name, func(ctx context.Context) error { return h.accept(ctx, name, l) })
+	return bound, nil
+}
+
+// Announce logs the listeners that were bound during the start. They serve clients only now.
+func (h *Listeners) Announce() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.announced = true
+	for _, name := range slices.Sorted(maps.Keys(h.all)) {
+		h.logListening(name, h.all[name].Addr().String())
+	}
+}
+
+func (h *Listeners) logListening(name, address string) {
+	h.log.Info().Str(obs.FieldAMQ, "AMQ5026I").Str("listener", name).Str("address", address).
+		Msgf("listener %s is listening on %s", name, address)
+}
+
+// accept serves what comes in, once the gate is open.
+func (h *Listeners) accept(ctx context.Context, name string, l net.Listener) error {
+	stop := context.AfterFunc(ctx, func() { l.Close() })
+	defer stop()
+	select {
+	case <-h.gate:
+	case <-ctx.Done():
+		return nil
+	}
+	return h.serve(ctx, name, l)
+}
+
+// Stop closes the port.
+func (h *Listeners) Stop(name string) error {
+	h.mu.Lock()
+	l, ok := h.all[name]
+	delete(h.all, name)
+	closed := h.closed
+	h.mu.Unlock()
+	switch {
+	case ok:
+	case closed:
+		return nil // a start that failed closes the ports first
+	default:
+		return fmt.Errorf("listener %s is not listening", name)
+	}
+	h.log.Info().Str(obs.FieldAMQ, "AMQ5027I").Str("listener", name).Msgf("listener %s ended", name)
+	return l.Close()
+}
+
+// Bound lists what is bound, by name.
+func (h *Listeners) Bound() []Bound {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	out := make([]Bound, 0, len(h.all))
+	for n, l := range h.all {
+		out = append(out, Bound{n, l.Addr().String()})
+	}
+	sort.Slice(out, func(i, j int) bool { return out[i].Name < out[j].Name })
+	return out
+}
+
+// CloseAll closes every port; the loops end with it.
+func (h *Listeners) CloseAll() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closed = true
+	for n, l := range h.all {
+		l.Close()
+		delete(h.all, n)
+	}
+}
+
+// ForgetFailure forgets why a listener could not start.
+func (h *Listeners) ForgetFailure(name string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.failed, name)
+}

@@ -1,0 +1,161 @@
+package qmdir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// BackupStopped writes a backup of a queue manager that is not running, and keeps it from starting meanwhile.
+func BackupStopped(ctx context.Context, w io.Writer, dataDir, name string, acceptDamage bool) error {
+	dir, err := Find(dataDir, name)
+	if err != nil {
+		return err
+	}
+	held, err := Lock(dir, name)
+	if err != nil {
+		return err
+	}
+	defer held.Close()
+	return backup.Write(ctx, w, backup.Source{Name: name, Dir: dir, AcceptDamage: acceptDamage}, clock.Real().Now())
+}
+
+// Restore creates the queue manager in an archive. It appears in the data directory complete and checked, or not at all.
+func Restore(dataDir string, archive *backup.Reader) error {
+	return RestoreAcceptingLoss(dataDir, archive, nil)
+}
+
+// RestoreAcceptingLoss is Restore, but if lost is not nil it discards damaged data and describes each loss to lost.
+func RestoreAcceptingLoss(dataDir string, archive *backup.Reader, lost func(string)) error {
+	dir := paths.Dir(dataDir, archive.QueueManager)
+	if _, err := os.Lstat(dir); err == nil {
+		return fmt.Errorf("%w: %s in %s; delete it first, or choose another directory with --data", ErrExists, archive.QueueManager, dataDir)
+	}
+	defer removeEmpty(missingDirs(dataDir))
+	if err := usable(dataDir); err != nil {
+		return err
+	}
+	sweep(dataDir)
+	staging, err := os.MkdirTemp(dataDir, createPrefix)
+	if err != nil {
+		return err
+	}
+	if err = unpack(staging, archive, lost); err == nil {
+		err = os.Rename(staging, dir) // fails if the name was taken meanwhile
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(staging))
+	}
+	return vfs.OS().SyncDir(dataDir)
+}
+
+// MissingFiles lists the files that a queue manager's qm.ini names and that cannot be read.
+func MissingFiles(dataDir, qm string) (missing []string) {
+	dir := paths.Dir(dataDir, qm)
+	c, _ := config.Read(dir) // after an error it has what qm.ini itself says
+	for _, name := range []string{c.MQSCConfig, c.IniConfig, c.KeyPasswordFile, c.HTTPSKeyStore} {
+		if name != "" && unix.Access(config.RelativeTo(dir, name), unix.R_OK) != nil {
+			missing = append(missing, name)
+		}
+	}
+	return missing
+}
+
+// VerifyBackup restores an archive to a scratch directory, which it removes again. That is in the temporary directory, or
+// else in the data directory.
+func VerifyBackup(dataDir string, archive *backup.Reader) error {
+	var obstacles error
+	for _, parent := range []string{os.TempDir(), dataDir} {
+		scratch, err := "", requireSpace(parent, archive)
+		if err == nil {
+			scratch, err = os.MkdirTemp(parent, createPrefix)
+		}
+		if err == nil {
+			return errors.Join(unpack(scratch, archive, nil), os.RemoveAll(scratch))
+		}
+		obstacles = errors.Join(obstacles, err)
+	}
+	return fmt.Errorf("the backup cannot be unpacked for checking; set TMPDIR: %w", obstacles)
+}
+
+func requireSpace(dir string, archive *backup.Reader) error {
+	if free, err := vfs.OS().Free(dir); err == nil && archive.Bytes > 0 && free < uint64(archive.Bytes) {
+		return fmt.Errorf("the backup needs %d bytes, and %s has %d free", archive.Bytes, dir, free)
+	}
+	return nil
+}
+
+func unpack(dir string, archive *backup.Reader, lost func(string)) error {
+	if err := requireSpace(filepath.Dir(dir), archive); err != nil {
+		return err
+	}
+	for _, name := range append([]string{ErrorsDir}, store.SnapshotDirs...) {
+		if err := os.Mkdir(filepath.Join(dir, name), 0o750); err != nil {
+			return err
+		}
+	}
+	if err := archive.Extract(dir); err != nil {
+		return err
+	}
+	replicated := hasReplicatedStore(dir) // a salvage would hide it
+	if err := checkUnpacked(dir, lost); err != nil {
+		return err
+	}
+	if err := leaveGroup(dir, replicated); err != nil {
+		return err
+	}
+	if err := os.Chmod(filepath.Join(dir, config.FileName), 0o640); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return WriteState(dir, State{Status: lifecycle.StatusEndedNow, PID: 0})
+}
+
+// checkUnpacked requires an intact store, or salvages it if lost is not nil.
+func checkUnpacked(dir string, lost func(string)) error {
+	problems, err := store.Check(dir, vfs.OS())
+	if err != nil || len(problems) == 0 {
+		return err
+	}
+	relative := strings.NewReplacer(dir+string(filepath.Separator), "").Replace
+	if lost == nil {
+		if err := store.Salvage(dir, nil); errors.Is(err, store.ErrCorrupt) { // a trial: the caller removes dir
+			return fmt.Errorf("the store was already damaged when it was backed up, and cannot be recovered; use an earlier backup: %s",
+				relative(err.Error()))
+		}
+		return fmt.Errorf("the store was already damaged when it was backed up: %s. restore --accept-loss recovers what it can",
+			relative(problems[0].String()))
+	}
+	if err := store.Salvage(dir, func(text string) { lost(relative(text)) }); err != nil {
+		return fmt.Errorf("the store cannot be recovered; use an earlier backup: %s", relative(err.Error()))
+	}
+	return nil
+}
+
+// missingDirs lists dir and its parents as far as they do not exist, innermost first.
+func missingDirs(dir string) []string {
+	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(dir) == dir {
+		return nil
+	}
+	return append([]string{dir}, missingDirs(filepath.Dir(dir))...)
+}
+
+func removeEmpty(dirs []string) {
+	for _, dir := range dirs {
+		_ = os.Remove(dir) // fails unless it is empty
+	}
+}

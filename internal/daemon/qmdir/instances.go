@@ -1,0 +1,92 @@
+package qmdir
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+// RefuseIfStandby fails while a standby waits, because the lock is free for a moment before each takeover.
+func RefuseIfStandby(dir, qm string) error {
+	if _, waiting := standby.Instances(dir); waiting != nil {
+		return fmt.Errorf("%w: %s has a standby instance on %s", ErrRunning, qm, waiting.Host)
+	}
+	return nil
+}
+
+// InstanceStatus lists the instances of a multi-instance queue manager, and gives its status if the active one is on another host.
+func InstanceStatus(dir string) (instances []web.Instance, elsewhere string) {
+	active, waiting := standby.Instances(dir)
+	if active != nil {
+		instances = append(instances, web.Instance{Host: active.Host, PID: active.PID, Mode: "Active"})
+	}
+	if waiting != nil {
+		instances = append(instances, web.Instance{Host: waiting.Host, PID: waiting.PID, Mode: "Standby"})
+	}
+	switch here := standby.Host(); {
+	case active != nil && active.Host == here:
+	case waiting != nil && waiting.Host == here:
+		elsewhere = lifecycle.StatusStandby
+	case len(instances) > 0:
+		elsewhere = lifecycle.StatusElsewhere
+	}
+	return instances, elsewhere
+}
+
+// StandbyHere reports whether this host runs the standby instance and not the active one.
+func StandbyHere(dataDir, qm string) bool {
+	_, status := InstanceStatus(paths.Dir(dataDir, qm))
+	return status == lifecycle.StatusStandby
+}
+
+// ActiveElsewhere returns the host of the active instance if that is another one.
+func ActiveElsewhere(dataDir, qm string) string {
+	if active, _ := standby.Instances(paths.Dir(dataDir, qm)); active != nil && active.Host != standby.Host() {
+		return active.Host
+	}
+	return ""
+}
+
+// EndStandby ends the standby instance.
+func EndStandby(ctx context.Context, dataDir, qm string) error {
+	dir, err := Find(dataDir, qm)
+	if err != nil {
+		return err
+	}
+	return standby.End(ctx, dir, clock.Real())
+}
+
+// EndWaiter returns a function that waits until the instances that run now have ended. Call it before asking them to stop, because
+// a service manager may start new ones at once.
+func EndWaiter(dataDir, qm string) (wait func(context.Context) error) {
+	dir := paths.Dir(dataDir, qm)
+	active, waiting := standby.Instances(dir)
+	if active == nil {
+		return func(ctx context.Context) error { return WaitEnded(ctx, dataDir, qm) }
+	}
+	return func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, waiting) }
+}
+
+// SwitchoverWaiter returns a function that waits until the instance that is active now has ended, whoever holds the lock then.
+func SwitchoverWaiter(dataDir, qm string) (wait func(context.Context) error, err error) {
+	dir := paths.Dir(dataDir, qm)
+	active, waiting := standby.Instances(dir)
+	if active == nil || waiting == nil {
+		return nil, standby.ErrNoStandby
+	}
+	return func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, nil) }, nil
+}
+
+// stoppedInstance returns the instances that qm.ini names, or nil.
+func stoppedInstance(dir string) *web.NativeHA {
+	if c, _ := config.Read(dir); c.NativeHA.Enabled() {
+		return c.NativeHA.StoppedStatus()
+	}
+	return nil
+}

@@ -1,0 +1,196 @@
+package qmdir
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// Errors that the commands turn into exit codes.
+var (
+	ErrExists     = errors.New("the queue manager already exists")
+	ErrNoSuch     = errors.New("the queue manager does not exist")
+	ErrBadName    = errors.New("the name is not allowed")
+	ErrRunning    = errors.New("the queue manager is running")
+	ErrNotRunning = errors.New("the queue manager is not running")
+	// ErrStore: the store refused to accept more work while the manager ran.
+	ErrStore = errors.New("the store failed")
+)
+
+const (
+	LockName  = "lock"
+	StateName = "qmstatus.json"
+	ErrorsDir = "errors"
+)
+
+// State is qmstatus.json: what the last process that held the lock said of itself.
+type State struct {
+	Status string `json:"status"`
+	PID    int    `json:"pid"`
+}
+
+func readState(dir string) (State, error) {
+	var s State
+	b, err := os.ReadFile(filepath.Join(dir, StateName))
+	if err != nil {
+		return s, err
+	}
+	return s, json.Unmarshal(b, &s)
+}
+
+// stateSize is what qmstatus.json always has, so that a full disk does not keep a manager from saying how it ended.
+const stateSize = 128
+
+// WriteState overwrites qmstatus.json. It is not synced: what it says of a machine that lost power is not asked for,
+// and half of it reads as a crash.
+func WriteState(dir string, s State) error {
+	b, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	b = append(b, bytes.Repeat([]byte{' '}, max(0, stateSize-1-len(b)))...)
+	b = append(b, '\n')
+	f, err := os.OpenFile(filepath.Join(dir, StateName), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o640)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(b, 0)
+	return errors.Join(err, f.Close())
+}
+
+// Find returns the folder of a manager that exists.
+func Find(dataDir, qm string) (string, error) {
+	if err := paths.ValidName(qm); err != nil {
+		return "", fmt.Errorf("%w: %v", ErrBadName, err)
+	}
+	dir := paths.Dir(dataDir, qm)
+	_, err := os.Stat(filepath.Join(dir, config.FileName))
+	switch {
+	case err == nil:
+		return dir, nil
+	case errors.Is(err, fs.ErrNotExist):
+		return "", fmt.Errorf("%w: %s in %s; create it with qmgrd create %s", ErrNoSuch, qm, dataDir, qm)
+	case errors.Is(err, fs.ErrPermission):
+		return "", fmt.Errorf("%w: run the command as root, as the user of queue manager %s, or as a member of its administrators' "+
+			"group (qm.ini)", err, qm)
+	default:
+		return "", err
+	}
+}
+
+// Lock takes the manager's lock for this process.
+func Lock(dir, qm string) (io.Closer, error) {
+	c, err := vfs.OS().Lock(filepath.Join(dir, LockName))
+	if errors.Is(err, vfs.ErrLocked) {
+		who := ""
+		if s, err := readState(dir); err == nil && s.PID > 0 {
+			who = fmt.Sprintf(" (process %d)", s.PID)
+		}
+		return nil, fmt.Errorf("%w: %s%s holds %s", ErrRunning, qm, who, dir)
+	}
+	if err == nil && os.Geteuid() == 0 {
+		returnToOwner(dir, LockName)
+	}
+	return c, err
+}
+
+// Locked reports whether some process holds the manager's lock.
+func Locked(dir string) (bool, error) { return vfs.Locked(filepath.Join(dir, LockName)) }
+
+// Delete removes a stopped manager and everything it kept.
+func Delete(dataDir, qm string) error {
+	dir, err := Find(dataDir, qm)
+	if err != nil {
+		return err
+	}
+	l, err := Lock(dir, qm)
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	if err := RefuseIfStandby(dir, qm); err != nil {
+		return err
+	}
+	socket := paths.LocalSocket(dataDir, qm) // a process that was killed leaves it beside the directory
+	if info, err := os.Lstat(socket); err == nil && info.Mode().Type() == os.ModeSocket {
+		_ = os.Remove(socket) // it is harmless if it stays
+	}
+	// Under another name first: a removal that is cut short leaves no half manager.
+	gone := filepath.Join(dataDir, fmt.Sprintf("%s%s-%d", deletePrefix, paths.Folder(qm), os.Getpid()))
+	if err := os.Rename(dir, gone); err != nil {
+		return err
+	}
+	if err := vfs.OS().SyncDir(dataDir); err != nil {
+		return err
+	}
+	sweep(dataDir)
+	return os.RemoveAll(gone)
+}
+
+// Prefixes of folders under way: a manager that is being made, and one that is being removed.
+const (
+	createPrefix = ".create-"
+	deletePrefix = ".delete-"
+	// sweepAfter is the age of a .create- folder that nobody can be working on any more.
+	sweepAfter = time.Hour
+)
+
+// sweep removes what a creation or removal that was cut short has left. That it cannot is no failure of what calls it.
+func sweep(dataDir string) {
+	names, err := vfs.OS().List(dataDir)
+	if err != nil {
+		return
+	}
+	for _, n := range names {
+		dir := filepath.Join(dataDir, n)
+		switch {
+		case strings.HasPrefix(n, deletePrefix):
+		case strings.HasPrefix(n, createPrefix):
+			if st, err := os.Lstat(dir); err != nil || clock.Real().Now().Sub(st.ModTime()) < sweepAfter {
+				continue
+			}
+		default:
+			continue
+		}
+		_ = os.RemoveAll(dir)
+	}
+}
+
+func StoreOptions(dir string, cfg config.Config) store.Options {
+	o := store.Options{Dir: dir, FS: vfs.OS(), SegmentSize: cfg.SegmentSize,
+		MemoryLimit: cmp.Or(cfg.MemoryLimit, min(64<<20, membudget.Limit()/4))}
+	if cfg.NoFastPaths {
+		o.JoinDelay, o.NoYield = -1, true
+	}
+	return o
+}
+
+// WhileStopped runs do if the queue manager is stopped, and keeps it from starting meanwhile.
+func WhileStopped(dataDir, name string, do func() error) error {
+	dir, err := Find(dataDir, name)
+	if err != nil {
+		return err
+	}
+	held, err := Lock(dir, name)
+	if err != nil {
+		return err
+	}
+	defer held.Close()
+	return do()
+}

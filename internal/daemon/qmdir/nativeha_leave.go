@@ -1,0 +1,83 @@
+package qmdir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/nativeha"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// Standalone makes a stopped instance of a replicated queue manager an ordinary queue manager.
+func Standalone(dataDir, qm string) error {
+	return WhileStopped(dataDir, qm, func() error {
+		dir, _ := Find(dataDir, qm)
+		if !IsReplicated(dir) {
+			return fmt.Errorf("queue manager %s is not replicated", qm)
+		}
+		return leaveGroup(dir, hasReplicatedStore(dir))
+	})
+}
+
+// MarkRestored makes a stopped instance treat its directory as an old copy at its next start.
+func MarkRestored(dataDir, qm string) error {
+	return WhileStopped(dataDir, qm, func() error {
+		dir, _ := Find(dataDir, qm)
+		if !hasReplicatedStore(dir) {
+			return fmt.Errorf("queue manager %s is not replicated", qm)
+		}
+		return nativeha.MarkRestored(dir)
+	})
+}
+
+// NeverJoined reports whether a queue manager is an instance that has none of its group's data.
+func NeverJoined(dataDir, qm string) bool {
+	dir, err := Find(dataDir, qm)
+	return err == nil && nativeha.NeverJoined(dir)
+}
+
+func hasReplicatedStore(dir string) bool {
+	replicated, _ := nativeha.IsReplicated(dir) // the caller's next step reports a directory that cannot be read
+	return replicated
+}
+
+// leaveGroup converts a replicated store, moves its users to the password file, and comments out the stanzas.
+func leaveGroup(dir string, replicatedStore bool) error {
+	if replicatedStore {
+		cfg, _ := config.Read(dir) // a restored qm.ini may name files that this host lacks
+		err := nativeha.Leave(StoreOptions(dir, cfg), func(file []byte) error {
+			users, err := auth.ParseUsers(file)
+			if err != nil {
+				return err
+			}
+			return writeUsers(dir, users)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return disableStanzas(dir)
+}
+
+func disableStanzas(dir string) error {
+	name := filepath.Join(dir, config.FileName)
+	old, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	text, changed := nativeha.DisableStanzas(old)
+	if !changed {
+		return nil
+	}
+	return vfs.Replace(name, 0o600, func(f *os.File) error {
+		_, err := f.WriteString(text)
+		return errors.Join(err, f.Chmod(0o640))
+	})
+}

@@ -1,0 +1,203 @@
+package qmdir
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+// askTimeout bounds how long a manager may take to say how it is.
+const askTimeout = 5 * time.Second
+
+// StatusOf says how a manager is: from the manager itself when it runs, from what it left behind when not.
+func StatusOf(ctx context.Context, dataDir, qm string) (web.Status, error) {
+	dir, err := Find(dataDir, qm)
+	if err != nil {
+		return web.Status{}, err
+	}
+	st := web.Status{Name: qm, Socket: paths.Socket(dataDir, qm), Listeners: []web.Listener{}}
+	if st.Instances, st.Status = InstanceStatus(dir); st.Status != "" {
+		return st, nil
+	}
+	// The manager itself first: a member of the administrators' group may open the socket, but not the lock.
+	if got, err := ask(ctx, st.Socket); err == nil {
+		return got, nil
+	}
+	st.NativeHA = stoppedInstance(dir)
+	left, lerr := readState(dir)
+	up, err := Locked(dir)
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		st.Status = lifecycle.StatusNotAvailable
+		return st, nil
+	case err != nil:
+		return st, err
+	case up:
+		got, err := ask(ctx, st.Socket)
+		switch {
+		case err == nil:
+			return got, nil // it has become ready since
+		case errors.Is(err, errNoAnswer) && left.Status == lifecycle.StatusRunning:
+			st.Status = lifecycle.StatusRunning // its door is open: it is busy
+		default:
+			st.Status = lifecycle.StatusStarting // no socket yet, or none any more
+		}
+		st.PID = left.PID
+		return st, nil
+	}
+	st.Status = endedAs(left, lerr)
+	return st, nil
+}
+
+// endedAs is how a process ended by what it left in its state file.
+func endedAs(left State, err error) string {
+	if err != nil || left.Status == lifecycle.StatusRunning {
+		return lifecycle.StatusEndedCrashed
+	}
+	return left.Status
+}
+
+// LeftBehind is how the last process that held the lock ended.
+func LeftBehind(dir string) string { return endedAs(readState(dir)) }
+
+// errNoAnswer: the socket is open, and nobody answered as expected or in time.
+var errNoAnswer = errors.New("the queue manager is busy")
+
+func ask(ctx context.Context, socket string) (web.Status, error) {
+	var st web.Status
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	client := adminsock.New(socket)
+	defer client.Close()
+	resp, err := client.Do(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/status"})
+	if err != nil && !adminsock.NotConnected(err) {
+		err = fmt.Errorf("%w: %v", errNoAnswer, err)
+	}
+	if err != nil {
+		return st, err
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%w: status: %s", errNoAnswer, resp.Status)
+	}
+	if err != nil {
+		return st, err
+	}
+	return st, json.Unmarshal(b, &st)
+}
+
+// Statuses says how every manager of a data directory is.
+func Statuses(ctx context.Context, dataDir string) ([]web.Status, error) {
+	names, err := paths.List(dataDir)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]web.Status, 0, len(names))
+	for _, n := range names {
+		st, err := StatusOf(ctx, dataDir, n)
+		if errors.Is(err, ErrNoSuch) {
+			continue // deleted since
+		}
+		if errors.Is(err, fs.ErrPermission) {
+			out = append(out, web.Status{Name: n, Status: lifecycle.StatusNotAvailable, Listeners: []web.Listener{},
+				Warnings: []string{err.Error()}})
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, st)
+	}
+	return out, nil
+}
+
+// WaitEnded returns when no process holds the manager any more.
+func WaitEnded(ctx context.Context, dataDir, qm string) error {
+	dir := paths.Dir(dataDir, qm)
+	for {
+		up, err := Locked(dir)
+		if active, waiting := standby.Instances(dir); active != nil || waiting != nil {
+			up = true
+		}
+		if errors.Is(err, fs.ErrNotExist) || err == nil && !up {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+}
+
+// Check verifies a stopped manager's data.
+func Check(dataDir, qm string) ([]store.Problem, error) {
+	dir, err := Find(dataDir, qm)
+	if err != nil {
+		return nil, err
+	}
+	l, err := Lock(dir, qm)
+	if err != nil {
+		return nil, err
+	}
+	defer l.Close()
+	if _, err := config.Read(dir); err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, config.FileName), err)
+	}
+	ps, err := store.Check(dir, vfs.OS())
+	if _, err := ReadUsers(dir); err != nil {
+		ps = append(ps, store.Problem{File: usersName, Where: "file", What: err.Error()})
+	}
+	return append(checkPlaces(dir), ps...), err
+}
+
+// checkPlaces reports what stands in the way of a start beside the store: a file for a directory, or the other way round.
+func checkPlaces(dir string) []store.Problem {
+	var out []store.Problem
+	for name, wantDir := range map[string]bool{ErrorsDir: true, StateName: false} {
+		path := filepath.Join(dir, name)
+		st, err := os.Stat(path)
+		switch {
+		case err != nil: // a start makes it
+		case wantDir && !st.IsDir():
+			out = append(out, store.Problem{File: path, Where: "file", What: "expected a directory"})
+		case !wantDir && !st.Mode().IsRegular():
+			out = append(out, store.Problem{File: path, Where: "file", What: "expected a regular file"})
+		}
+	}
+	return out
+}
+
+// HasProcess reports whether a queue manager is running here or as another instance. Its lock does not show that, because a
+// backup or a check also holds it.
+func HasProcess(ctx context.Context, dataDir, qm string) bool {
+	dir, err := Find(dataDir, qm)
+	if err != nil {
+		return false
+	}
+	if instances, status := InstanceStatus(dir); len(instances) > 0 || status != "" {
+		return true
+	}
+	_, err = ask(ctx, paths.Socket(dataDir, qm))
+	return err == nil
+}

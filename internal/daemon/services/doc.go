@@ -1,0 +1,2 @@
+// Package services runs the programs of SERVICE objects.
+package services
