@@ -87,6 +87,8 @@ type network struct {
 	*testing.T
 	sites   map[string]*site
 	clients map[string]client
+
+	directory *testnet.Link // to the LDAP server, if there is one
 }
 
 var embedded = testnet.Options{Embedded: true}

@@ -127,6 +127,9 @@ const (
 	restart     outage = "restart"
 	groupAbsent outage = "group absent"
 	failover    outage = "failover"
+
+	stopWhileFull   outage = "stop while the destination is full"
+	directoryAbsent outage = "directory absent"
 )
 
 // plan is what a seed has chosen.

@@ -24,7 +24,12 @@ const minIdlePasses = 100
 
 func TestRoutesInARow(t *testing.T) {
 	testtier.Long(t)
-	first, end := 0, testnet.Rounds(t, 60, fullSeeds)
+	startNetwork(t, "", "").run(plans(seedRange(t, 60, fullSeeds)))
+}
+
+// seedRange returns the seed or range in QMGRD_SEED, or as many seeds as the budget allows.
+func seedRange(t *testing.T, quick, full int) (first, end int) {
+	end = testtier.Rounds(quick, full)
 	if text := os.Getenv("QMGRD_SEED"); text != "" {
 		from, to, _ := strings.Cut(text, "-")
 		seed, err := strconv.Atoi(from)
@@ -33,7 +38,7 @@ func TestRoutesInARow(t *testing.T) {
 		check(t, err)
 		first, end = seed, last+1
 	}
-	startNetwork(t, "", "").run(plans(first, end))
+	return first, end
 }
 
 func TestRoutesThroughAFailover(t *testing.T) {
@@ -57,7 +62,7 @@ func plans(first, end int) (list []*plan) {
 // run runs the plans in rounds, each of which has one kind of outage.
 func (w *network) run(plans []*plan) {
 	table := readTable(w.T)
-	for _, kind := range []outage{noOutage, restart, groupAbsent, failover} {
+	for _, kind := range []outage{noOutage, restart, groupAbsent, failover, stopWhileFull, directoryAbsent} {
 		chosen := slices.DeleteFunc(slices.Clone(plans), func(p *plan) bool { return p.outage != kind })
 		for round := range slices.Chunk(chosen, roundSize) {
 			trials := w.define(round)
@@ -106,6 +111,10 @@ func (w *network) interrupt(kind outage, trials []*trial) {
 		time.Sleep(2 * time.Second) // for delays to end and movers to fail; a slow machine only makes the round easier
 		a.Start()
 		w.awaitGroup()
+	case stopWhileFull:
+		w.stopWhileFull(trials)
+	case directoryAbsent:
+		w.sendWithoutDirectory(trials)
 	case failover:
 		h := w.sites["H"]
 		for i, x := range trials {

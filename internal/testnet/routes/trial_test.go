@@ -234,6 +234,9 @@ func (x *trial) explain(d deadLetter, n int) bool {
 		return true
 	}
 	switch {
+	case x.outage == stopWhileFull && x.legs[len(x.legs)-1].route == channel:
+		x.failf("a receiver that should wait dead-lettered a message with %s", d.reason.Name())
+		return false
 	case x.causedByBlockage(d.reason):
 		x.deadLettered = true
 		x.unblock()
