@@ -364,6 +364,15 @@ DEFINE CHANNEL(C.%s) CHLTYPE(CLUSSDR) CLUSTER(C) CONNAME('%s') SHORTTMR(1)`, fro
 			p.b.faults.headroom.Store(0)
 			equal(p, string(p.a.Get("TIGHT").Body), sent[1])
 		},
+		"onwards through a transmission queue that is briefly full": func(p *paths) {
+			p.b.MQSC("DEFINE QLOCAL(FAR) USAGE(XMITQ) MAXDEPTH(2)\nDEFINE QREMOTE(ONWARD) RNAME(Q) RQMNAME(FAR)")
+			p.a.MQSC("ALTER QREMOTE(RQ1) RNAME(ONWARD)")
+			p.a.Put("RQ1", numbered(5)...)
+			p.runAgent()
+			for _, want := range numbered(5) {
+				equal(p, strings.HasSuffix(string(p.b.Get("FAR").Body), want), true)
+			}
+		},
 		"after the target restarts": func(p *paths) {
 			p.runAgent()
 			p.b.Stop()

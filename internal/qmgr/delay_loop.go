@@ -33,6 +33,8 @@ const (
 // errDelayedHeld: the message is there, but locked by who browses it, or another get is at work on it.
 var errDelayedHeld = errors.New("the delayed message is locked by another operation")
 
+var errDelayedCongested = errors.New("the transmission queue of the delayed message is full")
+
 // delayed is a message on the staging queue.
 type delayed struct {
 	due  int64 // Unix milliseconds
@@ -44,7 +46,8 @@ type delayed struct {
 type delays struct {
 	m       *Manager
 	reports heldReports
-	saved   *Queue // the staging queue, if applyNPMClass wants it saved
+	full    mover.Congestion // belongs to run
+	saved   *Queue           // the staging queue, if applyNPMClass wants it saved
 
 	mu   invariants.Ranked[invariants.Leaf]
 	heap delayHeap
@@ -178,7 +181,7 @@ func (d *delays) move(list []delayed) {
 			d.againIn(delayHidden, x)
 		case errors.As(err, &unknown):
 			d.awaitUser(string(unknown), x)
-		case mover.ClassOf(err) == mover.Outage:
+		case mover.ClassOf(err) == mover.Outage, errors.Is(err, errDelayedCongested):
 			d.againIn(delayOutage, x)
 		case err != nil:
 			d.againIn(delayRetry, x)
@@ -268,7 +271,11 @@ func (d *delays) moveOne(c *Conn, h Handle, x delayed) error {
 	err = mover.Put1(context.WithoutCancel(d.m.ctx), c, to, head.MD, data, mover.PutOptions{Extra: header.options})
 	if err == nil {
 		d.clearFailure(name)
+		d.full.Moved(to)
 		return nil
+	}
+	if mover.Reason(err) == mqi.MQRC_Q_FULL && to.Topic == "" && c.PassesOn(to.Queue, to.QMgr) && d.full.Waits(to, d.m.opt.Clock.Now()) {
+		return errDelayedCongested
 	}
 	if mover.ClassOf(err) == mover.Interrupted || d.m.ctx.Err() != nil {
 		return err

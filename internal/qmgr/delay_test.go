@@ -378,3 +378,22 @@ func TestDelayKeepsTheTransmissionQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestDelayWaitsForATransmissionQueueWhileItDrains(t *testing.T) {
+	r := newPSRig(t)
+	r.ok("DEFINE QLOCAL(X) USAGE(XMITQ) MAXDEPTH(1)")
+	r.ok("DEFINE QREMOTE(R) RNAME(Q) RQMNAME(X)")
+	r.ok("DEFINE QLOCAL(DLQ)")
+	r.ok("ALTER QMGR DEADQ(DLQ)")
+	remote, xmitQ := openFor(t, r.c, "R", mqi.MQOO_OUTPUT), openFor(t, r.c, "X", inOut)
+	for range 6 {
+		_, err := tryDelayed(r.c, remote, 1000, "delayed", 0)
+		wantRC(t, err, 0)
+	}
+	for range 3 {
+		r.advance(5 * time.Second)
+		r.arrives(r.c, xmitQ)
+	}
+	r.advance(15 * time.Second)
+	eventually(t, "two dead letters", func() bool { return r.m.Lookup(ClassQueue, "DLQ").Queue.depth() == 2 })
+}

@@ -278,3 +278,10 @@ func (m *Manager) IsRouted(qName string) bool {
 	r, rc := m.resolveTarget("", qName)
 	return rc == 0 && r.routing != nil
 }
+
+// PassesOn reports whether a put to a queue would go to one that the queue manager itself drains: a transmission queue, or
+// the queue of received publications.
+func (c *Conn) PassesOn(qName, qmName string) bool {
+	r, rc := c.m.resolveTarget(qmName, qName)
+	return rc == 0 && (r.remote || r.qName == PublicationQueue)
+}

@@ -39,6 +39,7 @@ type Agent struct {
 	manager        *qmgr.Manager
 	conn           *qmgr.Conn
 	batchLimit     uint64
+	full           mover.Congestion
 	arrived, retry sharing.Signal
 	cancel         context.CancelFunc
 	wg             sync.WaitGroup
@@ -83,7 +84,7 @@ func (a *Agent) run(ctx context.Context) {
 			logged = ""
 			a.Retries.Store(0)
 			a.arrived.Wait(ctx, idleInterval)
-		case class.MustWait(), class == mover.NoStorage:
+		case class.MustWait(), class == mover.NoStorage, errors.Is(err, errCongested):
 			a.disconnect()
 			sharing.Sleep(ctx, outageInterval)
 		default:

@@ -3,6 +3,7 @@ package igq
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -19,6 +20,8 @@ const (
 	batchMessages = 50
 	batchBytes    = 4 << 20
 )
+
+var errCongested = errors.New("the next transmission queue is full")
 
 // batch is one unit of work of the agent.
 type batch struct {
@@ -72,10 +75,14 @@ func (b *batch) move(ctx context.Context) error {
 		return b.reject(ctx, xmitq.Header{RemoteQName: xmitq.IGQQueue, MD: m.MD}, m.Data, mover.Reason(err))
 	}
 	header.MD.Expiry = m.MD.Expiry
+	to := destination(&header)
 	switch rc := b.put(ctx, header, body); {
 	case rc == 0:
 		b.delivered++
+		b.full.Moved(to)
 		return nil
+	case rc == mqi.MQRC_Q_FULL && b.conn.PassesOn(to.Queue, to.QMgr) && b.full.Waits(to, b.manager.Clock().Now()):
+		return errCongested
 	case ctx.Err() != nil, mover.Classify(rc).MustWait():
 		return mqi.E("MQPUT1", header.RemoteQName, rc)
 	default:
