@@ -35,7 +35,7 @@ func (s *Service) IsLocal(qmgrName, queue string) bool {
 
 // IsAbsent implements qmgr.Sharing.
 func (s *Service) IsAbsent(member string) bool {
-	return s.IsPeer(member) && s.manager.QmgrDef().Get("IGQ") == "ENABLED" && !s.has(sharing.Active, member) && s.Usable() == nil
+	return s.loaded.Load() && s.isPeer(member) && s.manager.QmgrDef().Get("IGQ") == "ENABLED" && !s.has(sharing.Active, member) && s.Usable() == nil
 }
 
 // CheckQueue implements qmgr.Sharing.
