@@ -56,6 +56,7 @@ type consumer struct {
 	drain                 bool
 	sending               bool // a delivery has further frames
 	settlements           []settlement
+	restored              int // deliveries that rollbacks have made unsettled again, not yet counted in unsettled
 	stopping              *ending
 	waitCtx               context.Context // of gets that wait
 	endWait               context.CancelFunc

@@ -21,8 +21,9 @@ var errNoSpace = errors.New("the client cannot take the message now")
 
 // delivery is a message that has been sent and awaits its outcome. unit is nil for a browsed message.
 type delivery struct {
-	consumer *consumer
-	unit     *qmgr.Detached
+	consumer   *consumer
+	unit       *qmgr.Detached
+	rolledBack bool // it had an outcome in a transaction, and unit belongs to conn.mq
 }
 
 // deliverNext sends the next message. It waits for credit or for a message only if there are no outcomes to apply.
@@ -233,7 +234,7 @@ func (w *transferWriter) queueFrame(p []byte) int {
 		c.sent.Add(1)
 		c.ch.sent.Add(1)
 		if !l.presettled {
-			s.unsettled[w.id] = delivery{l, w.unit}
+			s.unsettled[w.id] = delivery{consumer: l, unit: w.unit}
 			l.unsettled++
 		}
 	}

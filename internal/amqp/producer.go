@@ -32,6 +32,7 @@ type producer struct {
 	ended   bool
 
 	coordinator    bool   // its messages declare and discharge transactions
+	cannotReject   bool   // the coordinator's source lacks the outcome rejected
 	temporaryTopic string // which the link has created
 
 	deliveryCount, credit uint32
@@ -50,9 +51,10 @@ type batch struct {
 
 // arrival is a message that the client has sent.
 type arrival struct {
-	from    *producer
-	id      uint32
-	settled bool
+	from        *producer
+	id          uint32
+	settled     bool
+	transaction string // its id, if the message is part of one
 }
 
 func (s *session) attachProducer(a, reply *codec.Attach) (link, error) {
@@ -219,7 +221,7 @@ func (p *producer) endDelivery() {
 
 // receive puts a complete message. It is settled when its batch commits.
 func (p *producer) receive(data []byte) {
-	c, a, format := p.s.c, arrival{p, p.first.DeliveryID, p.first.Settled}, p.first.Format
+	c, a, format := p.s.c, arrival{from: p, id: p.first.DeliveryID, settled: p.first.Settled}, p.first.Format
 	id, _, transacted := codec.TransactionalState(p.first.State)
 	if p.endDelivery(); p.coordinator {
 		p.control(a, data)
@@ -272,7 +274,11 @@ func (a arrival) reject(cause error) {
 	if a.settled {
 		p.fail(err)
 	} else if !p.ended {
-		p.s.sendSettled(true, codec.Composite(codec.DescRejected, err.Encode()), a.id)
+		state := codec.Composite(codec.DescRejected, err.Encode())
+		if a.transaction != "" {
+			state = codec.InTransaction(a.transaction, state)
+		}
+		p.s.sendSettled(true, state, a.id)
 	}
 }
 

@@ -14,7 +14,8 @@ type session struct {
 	c         *conn
 	channel   uint16
 	maxHandle uint32
-	links     map[uint32]link // belongs to the reading goroutine
+	retired   map[uint32]*retirement // by delivery id, for all open transactions
+	links     map[uint32]link        // belongs to the reading goroutine
 
 	// Under conn.mu.
 	nextIncomingID, nextOutgoingID uint32 // they count transfer frames
@@ -197,6 +198,9 @@ func (s *session) disposition(d *codec.Disposition) error {
 	if span > math.MaxInt32 {
 		return codec.Errorf(codec.InvalidField, "a disposition's range ends at %d, before its start at %d", d.Last, d.First)
 	}
+	if d.Settled {
+		eachInRange(s.retired, d, func(_ uint32, r *retirement) { r.settled = true })
+	}
 	if id, state, ok := codec.TransactionalState(d.State); ok {
 		return s.retire(id, state, d)
 	}
@@ -214,21 +218,26 @@ func (s *session) disposition(d *codec.Disposition) error {
 func (s *session) takeUnsettled(d *codec.Disposition, taken func(uint32, delivery)) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	take := func(id uint32) {
-		if sent, ok := s.unsettled[id]; ok {
-			delete(s.unsettled, id)
-			taken(id, sent)
-		}
-	}
-	if span := d.Last - d.First; uint64(span) < uint64(len(s.unsettled)) {
+	eachInRange(s.unsettled, d, func(id uint32, sent delivery) {
+		delete(s.unsettled, id)
+		taken(id, sent)
+	})
+}
+
+// eachInRange visits the entries whose delivery id is in a disposition's range.
+func eachInRange[V any](deliveries map[uint32]V, d *codec.Disposition, visit func(uint32, V)) {
+	span := d.Last - d.First
+	if uint64(span) < uint64(len(deliveries)) {
 		for i := range span + 1 {
-			take(d.First + i)
-		}
-	} else {
-		for id := range s.unsettled {
-			if id-d.First <= span {
-				take(id)
+			if v, ok := deliveries[d.First+i]; ok {
+				visit(d.First+i, v)
 			}
+		}
+		return
+	}
+	for id, v := range deliveries {
+		if id-d.First <= span {
+			visit(id, v)
 		}
 	}
 }

@@ -68,16 +68,25 @@ func (l *consumer) addSettlement(s settlement) {
 // settle applies the outcomes that have arrived. Those of one kind share a sync.
 func (l *consumer) settle() (err error) {
 	var list []settlement
-	l.s.c.locked(func() { list, l.settlements = l.settlements, nil })
-	l.unsettled -= len(list)
+	l.s.c.locked(func() {
+		l.unsettled += l.restored - len(l.settlements)
+		list, l.settlements, l.restored = l.settlements, nil, 0
+	})
 	// A waiting consumer must see returned messages in their order. Delivery ids wrap around.
 	slices.SortFunc(list, func(a, b settlement) int { return int(int32(a.id - b.id)) })
 	var units [requeue + 1][]*qmgr.Detached
 	for _, s := range list {
-		if s.unit != nil {
-			result := cmp.Or(s.outcome, l.defaultOutcome)
-			units[result] = append(units[result], s.unit)
+		if s.unit == nil {
+			continue
 		}
+		unit, adoptErr := l.mq.Adopt(s.unit) // after a rollback it belongs to conn.mq
+		if adoptErr != nil {
+			err = cmp.Or(err, adoptErr)
+			l.s.c.force("the connection to the queue manager is broken") // which backs the unit out
+			continue
+		}
+		result := cmp.Or(s.outcome, l.defaultOutcome)
+		units[result] = append(units[result], unit)
 	}
 	apply := func(result outcome, end func(...*qmgr.Detached) error) {
 		if len(units[result]) > 0 {

@@ -40,6 +40,10 @@ func (c *Conn) Detach() (*Detached, error) {
 	if u == nil {
 		return nil, mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
+	return c.keepDetached(u), nil
+}
+
+func (c *Conn) keepDetached(u *uow) *Detached {
 	d := &Detached{u, c, u.n}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,7 +52,41 @@ func (c *Conn) Detach() (*Detached, error) {
 	}
 	c.detached.open[d] = struct{}{}
 	c.detached.counted.Add(int64(u.n))
-	return d, nil
+	return d
+}
+
+// Adopt moves a detached unit from another connection of the same user to this one, where it stays detached. It may exceed
+// MAXUMSGS by that, so the caller must limit what it adopts.
+func (c *Conn) Adopt(d *Detached) (*Detached, error) {
+	const op = "adopt"
+	if d.owner == c {
+		return d, nil
+	}
+	if err := c.begin(op, c.m.opt.Name); err != nil {
+		return nil, err
+	}
+	defer c.verb.Unlock()
+	if d.owner.who.User != c.who.User {
+		return nil, mqi.E(op, c.m.opt.Name, mqi.MQRC_NOT_AUTHORIZED)
+	}
+	if !d.take() {
+		return nil, mqi.E(op, c.m.opt.Name, mqi.MQRC_UOW_NOT_AVAILABLE)
+	}
+	d.unit.places = nil // as in Attach
+	return c.keepDetached(d.unit), nil
+}
+
+// CheckUncommitted fails if the connection holds more messages than MAXUMSGS allows.
+func (c *Conn) CheckUncommitted() error {
+	const op = "adopt"
+	if err := c.begin(op, c.m.opt.Name); err != nil {
+		return err
+	}
+	defer c.verb.Unlock()
+	if rc := c.room(0); rc != 0 {
+		return mqi.E(op, c.m.opt.Name, rc)
+	}
+	return nil
 }
 
 // Attach makes a detached unit part of the current unit of work. It can come from another connection of the same user,
