@@ -332,7 +332,7 @@ func (k *socket) read() (h wire.Header, body []byte, err error) {
 		if h.Type == wire.AsyncMsg { // only servers send it, and its parts have a layout of their own
 			return h, nil, &wire.Error{Struct: "TSH", Why: wire.BadValue}
 		}
-		if h.Flags&wire.FlagWhole == wire.FlagWhole {
+		if h.Whole() {
 			return h, body, nil
 		}
 		whole, done, err := k.gather(l, h, body)

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -137,4 +138,22 @@ func FuzzRevocationList(f *testing.F) {
 			t.Fatal("a list without an issuer was accepted")
 		}
 	})
+}
+
+func TestAChannelsFirstRecordsHaveFullSize(t *testing.T) {
+	keys, err := repository(t, "one.key", "one.pem", "trust.pem=ca.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	near, far := net.Pipe()
+	written := make(chan error)
+	const size = 16 << 10
+	go func() {
+		_, err := tls.Server(far, keys.ChannelServer("CH", Policy{})).Write(make([]byte, size))
+		written <- errors.Join(err, far.Close())
+	}()
+	n, err := tls.Client(near, &tls.Config{InsecureSkipVerify: true}).Read(make([]byte, size)) // returns one record
+	if err = errors.Join(err, near.Close(), <-written); err != nil || n != size {
+		t.Errorf("the first record has %d bytes: %v", n, err)
+	}
 }

@@ -69,7 +69,8 @@ func (k *Keys) server(channelOf func(serverName string) (string, bool), policyOf
 		}
 		rules := k.channelRules()
 		return rules.restrict(&tls.Config{MinVersion: spec.Min, MaxVersion: spec.Max, CipherSuites: spec.Suites, Certificates: []tls.Certificate{*cert},
-			ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: ring.trust, VerifyConnection: rules.verifier(ring)}, cert, hi)
+			DynamicRecordSizingDisabled: true, // IBM's .NET client 9.2 hangs on a segment that arrives in many short records
+			ClientAuth:                  tls.VerifyClientCertIfGiven, ClientCAs: ring.trust, VerifyConnection: rules.verifier(ring)}, cert, hi)
 	}}
 }
 

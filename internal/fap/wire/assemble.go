@@ -1,6 +1,10 @@
 package wire
 
-import "github.com/qmgrd/qmgrd/internal/memory/buffers"
+import (
+	"bytes"
+
+	"github.com/qmgrd/qmgrd/internal/memory/buffers"
+)
 
 // partCost is what an unfinished message counts beside its bytes: there may be many without any.
 const partCost = 256
@@ -25,11 +29,14 @@ type partKey struct {
 // Add takes a segment's body and returns the whole message when this part was the last. A message that was joined
 // is the caller's, who may pass it to buffers.Free.
 func (a *Assembler) Add(h Header, body []byte) ([]byte, bool, error) {
-	if h.Flags&FlagWhole == FlagWhole || h.Flags&FlagWhole == 0 && neverSplit(h.Type) {
+	if h.Whole() {
 		return body, true, nil
 	}
 	k := partKey{h.Conv, h.Type}
 	sofar, open := a.part[k]
+	if !open && h.Flags&FlagWhole == 0 && h.Type == ConAuthInfo { // a control message too, but a long token can split it
+		return bytes.Clone(body), true, nil
+	}
 	if open == (h.Flags&FlagFirst != 0) { // a first part inside a message, or a later one without a first
 		return nil, false, &Error{Struct: "TSH", Why: BadValue}
 	}
@@ -98,7 +105,13 @@ func (a *Assembler) Drop(conv uint32) {
 	}
 }
 
-// neverSplit reports the control messages that a peer may send without the first and last flags.
-func neverSplit(t Type) bool {
-	return t == InitialData || t == SocketAction || t == StatusData || t == Heartbeat
+// Whole reports whether the segment is a complete message. A control message that always fits into one segment needs neither
+// the first nor the last flag.
+func (h Header) Whole() bool {
+	flags := h.Flags & FlagWhole
+	switch h.Type {
+	case InitialData, SocketAction, StatusData, Heartbeat, UserIDData, Notification, RequestMsgs:
+		return flags == FlagWhole || flags == 0
+	}
+	return flags == FlagWhole
 }
