@@ -61,6 +61,9 @@ func (c *Conn) countAsync(h *handle, typ int32, object string, md *mqi.MD, pmo *
 	if cc, _ := mqi.Reason(err); pmo.Options&mqi.MQPMO_SYNCPOINT == 0 || cc != mqi.CCFailed && !mixed(err) || c.ephemeral(h, md) {
 		return
 	}
+	if c.outsideBranch() { // there is no unit of work to fail
+		return
+	}
 	l := &c.begun().lost
 	if l.n++; l.first == nil {
 		l.first = err

@@ -173,6 +173,9 @@ func (c *Conn) room(n int) mqi.RC {
 	if c.opt.Internal { // the queue manager's own moves have a bound of their own
 		return 0
 	}
+	if c.outsideBranch() {
+		return mqi.MQRC_SYNCPOINT_NOT_AVAILABLE
+	}
 	if n += int(c.detached.counted.Load()); c.work != nil {
 		n += c.work.n
 	}

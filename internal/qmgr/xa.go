@@ -354,3 +354,7 @@ func (c *Conn) coordinated() mqi.RC {
 	}
 	return 0
 }
+
+// outsideBranch reports whether a transaction manager has opened the connection, but no branch is active. Work under syncpoint
+// is then refused: it would begin a local unit of work, which MQDISC commits whatever became of the transaction.
+func (c *Conn) outsideBranch() bool { return c.xa.open && c.xa.active == nil }

@@ -216,7 +216,9 @@ func TestXAProtocol(t *testing.T) {
 	wantXA(t, c.XAForget(bg, x), XANotA)
 
 	a, b := r.openQ(c, "A", inOut), r.openQ(c, "B", inOut)
+	wantXA(t, c.XAClose(bg), XAOK)
 	r.put(c, b, "own", syncPut)
+	wantXA(t, c.XAOpen(bg, ""), XAOK)
 	wantXA(t, c.XAStart(bg, x, TMNoFlags), XAOutside)
 	wantRC(t, c.Backout(bg), 0)
 
@@ -231,8 +233,8 @@ func TestXAProtocol(t *testing.T) {
 	wantXA(t, c.XAEnd(bg, x, 7), XAInval)
 	wantXA(t, c.XAEnd(bg, x, TMSuspend), XAOK)
 
-	// Work of its own between, and of another branch.
-	r.put(c, b, "own", syncPut)
+	// Work outside syncpoint while the branch is suspended.
+	r.put(c, b, "own", 0)
 	wantRC(t, c.Commit(bg), 0)
 	wantXA(t, c.XAStart(bg, x, TMJoin), XAProto) // suspended
 	wantXA(t, c.XAStart(bg, x, TMNoFlags), XADupID)

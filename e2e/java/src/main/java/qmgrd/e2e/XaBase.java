@@ -323,19 +323,18 @@ public final class XaBase {
         seen("of a", "of b");
     }
 
-    /** Between branches the same connection has units of its own. */
+    /** Between branches the connection works only outside syncpoint. */
     private void between() throws Exception {
         try (App a = new App()) {
-            a.put("own");
-            a.manager.commit();
+            Checks.reason(CMQC.MQRC_SYNCPOINT_NOT_AVAILABLE, () -> a.put("before"));
+            a.queue.put(text("own"), pmo(CMQC.MQPMO_NO_SYNCPOINT));
             seen("own");
             Xid x = branch("between", 1);
             a.resource.start(x, XAResource.TMNOFLAGS);
             a.put("of the branch");
             a.resource.end(x, XAResource.TMSUCCESS);
             a.resource.rollback(x);
-            a.put("own again");
-            a.manager.backout();
+            Checks.reason(CMQC.MQRC_SYNCPOINT_NOT_AVAILABLE, () -> a.put("after"));
         }
         seen();
     }
