@@ -34,9 +34,7 @@ func (c *conv) spi(m call, a wire.API, b *wire.SPIBody) error {
 		hobj, p.Defaults, err = c.openObject(&p.OD, options)
 		out = p
 	case *wire.SPISub:
-		p.SD.Options = subOptions(p.SD.Options)
-		p.SD.Shared = p.LSD.Options&wire.LSDJoinShared != 0
-		hobj, p.Hsub, err = c.subscribe(&p.SD, hobj)
+		hobj, err = c.spiSubscribe(p, hobj)
 		out = p
 	case *wire.SPIReserveIn:
 		out, err = c.reserve(p)
@@ -50,6 +48,19 @@ func (c *conv) spi(m call, a wire.API, b *wire.SPIBody) error {
 	}
 	b.Reply, b.Part = true, out
 	return c.reply(m.h, api(err, hobj), b)
+}
+
+// spiSubscribe is MQSUB with the additions of the LSD. It turns p into the reply.
+func (c *conv) spiSubscribe(p *wire.SPISub, hobj int32) (queue int32, err error) {
+	sd, lsd := &p.SD, &p.LSD
+	sd.Options = subOptions(sd.Options)
+	sd.Shared, sd.ByID = lsd.Options&wire.LSDJoinShared != 0, lsd.Options&wire.LSDByID != 0
+	sd.SubID, sd.DestOpenOptions = lsd.SubID, lsd.DestOpenOptions
+	queue, p.Hsub, err = c.subscribe(sd, hobj)
+	if !failed(err) {
+		lsd.SubID, lsd.DestQ, lsd.DestQMgr = sd.SubID, sd.DestQ, sd.DestQMgr
+	}
+	return queue, err
 }
 
 const inputOptions = mqi.MQOO_INPUT_AS_Q_DEF | mqi.MQOO_INPUT_SHARED | mqi.MQOO_INPUT_EXCLUSIVE

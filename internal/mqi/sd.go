@@ -22,6 +22,11 @@ type SD struct {
 	// Shared asks to share the subscription with others that do, as the shared subscriptions of JMS 2. It is not part of
 	// MQSD: clients say it beside (LSD).
 	Shared bool
+	// The other fields of the LSD follow. ByID asks for more handles to the subscription SubID, which stays with its holders.
+	ByID            bool
+	SubID           ID     // out, and in with ByID
+	DestOpenOptions int32  // MQOO_* for the queue that MQSUB opens
+	DestQ, DestQMgr string // out
 }
 
 // DefaultSD returns the initial values of MQSD, version 1.

@@ -126,6 +126,9 @@ func (c *Conn) mayOpenQueue(op string, h *handle, od *mqi.OD, r *resolved) error
 		return c.mayOpen(op, h, od, "QUEUE", c.m.standInProfile(r, c.opener(h, od, "QUEUE", r.path[0].Name)), 0, nil)
 	}
 	o := r.path[0]
+	if c.reopensManaged(o.Name, h.opts) {
+		return nil
+	}
 	if o.Name == policyQueue && o.Queue != nil && h.opts&openKinds == mqi.MQOO_BROWSE && o.Queue.depth() == 0 {
 		if lacks, _ := c.m.access.Missing(&c.who, &access.Need{Type: "QUEUE", Name: o.Name, Auth: auth.Browse}); lacks != 0 {
 			return mqi.E(op, od.ObjectName, mqi.MQRC_UNKNOWN_OBJECT_NAME)

@@ -99,7 +99,7 @@ func (h *handle) unmark(gmo *mqi.GMO) (done bool, warn, fail mqi.RC) {
 	if o&mqi.MQGMO_UNMARK_BROWSE_CO_OP != 0 {
 		q.msgs.UnmarkCoop(slot)
 	}
-	q.wait.endIf(func(w *waiter) bool { return w.kind == waitBrowse }, waitResult{look: true})
+	q.marksEnded()
 	return true, 0, 0
 }
 
@@ -152,6 +152,8 @@ func (g *getting) checkUOW() mqi.RC {
 		return 0
 	case o&mqi.MQGMO_MARK_SKIP_BACKOUT != 0 && g.c.work != nil && g.c.work.skip != 0:
 		return mqi.MQRC_SECOND_MARK_NOT_ALLOWED
+	case o&mqi.MQGMO_SYNCPOINT == 0 && g.c.outsideBranch():
+		return 0 // unitFor refuses the get if the message is persistent
 	}
 	return g.c.room(1)
 }

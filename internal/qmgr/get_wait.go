@@ -125,9 +125,16 @@ func (g *getting) unmarkTimer(w *waiter) clock.Timer {
 	if first == 0 {
 		return nil
 	}
-	d := time.UnixMilli(first).Sub(g.c.m.opt.Clock.Now())
-	return g.c.m.opt.Clock.AfterFunc(max(d, 0), func() {
-		g.q.under(func() { g.q.wait.end(w, waitResult{look: true}) })
+	q, clk := g.q, g.c.m.opt.Clock // the timer can fire after the get has ended
+	d := time.UnixMilli(first).Sub(clk.Now())
+	return clk.AfterFunc(max(d, 0), func() {
+		now := clk.Now().UnixMilli()
+		q.under(func() {
+			q.wait.end(w, waitResult{look: true})
+			if q.msgs.ExpireMarks(now) { // a search removes only those of the messages that it examines
+				q.marksEnded()
+			}
+		})
 	})
 }
 

@@ -162,4 +162,7 @@ func (q *Queue) detach(h *handle) {
 	}
 	q.unlock(h)
 	q.msgs.Forget(&h.reader)
+	if h.cooperates() && !q.hasCooperatingHandle() {
+		q.msgs.UnmarkAllCoop()
+	}
 }

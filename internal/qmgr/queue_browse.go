@@ -45,6 +45,22 @@ func (h *handle) moveTo(q *Queue, f *found, o int32, markUntil int64) {
 	}
 }
 
+// marksEnded makes browsers search again, including those that are in the middle of a search with a selector.
+func (q *Queue) marksEnded() {
+	q.served++
+	q.wait.endIf(func(w *waiter) bool { return w.kind == waitBrowse }, waitResult{look: true})
+}
+
+// hasCooperatingHandle reports whether the queue is open with MQOO_CO_OP.
+func (q *Queue) hasCooperatingHandle() bool {
+	for h := range q.handles {
+		if h.reader.Cooperates {
+			return true
+		}
+	}
+	return false
+}
+
 // markEnd is when a cooperative mark made now runs out: after MARKINT; 0 never.
 func (m *Manager) markEnd(now time.Time) int64 {
 	d := m.QmgrDef()

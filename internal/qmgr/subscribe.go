@@ -16,7 +16,10 @@ import (
 // MQSUB: making a subscription. Resuming and altering one is in subscribe_resume.go, the checks are in subscribe_check.go.
 
 // subHandle is an open subscription (Hsub).
-type subHandle struct{ obj *Object }
+type subHandle struct {
+	obj  *Object
+	byID bool // it is not among the subscription's holders
+}
 
 // subscribing is one MQSUB in progress.
 type subscribing struct {
@@ -63,6 +66,9 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 	s.user = c.who.User
 	if s.asks(mqi.MQSO_ALTERNATE_USER_AUTHORITY) && !objdef.Blank(sd.AlternateUserID) {
 		s.user = strings.TrimSpace(sd.AlternateUserID)
+	}
+	if sd.ByID {
+		return s.openByID(ctx)
 	}
 	id, name := c.m.newSubID(), strings.TrimRight(sd.SubName, " \x00")
 	if name == "" {
@@ -268,6 +274,9 @@ func (s *subscribing) givenQueue() (*handle, mqi.RC) {
 // managedOptions are those of the handle of a managed queue.
 const managedOptions = mqi.MQOO_INPUT_SHARED | mqi.MQOO_BROWSE | mqi.MQOO_INQUIRE | mqi.MQOO_FAIL_IF_QUIESCING
 
+// destOptions are those that the subscriber can add. None of them needs authority.
+const destOptions = mqi.MQOO_CO_OP | mqi.MQOO_SAVE_ALL_CONTEXT | mqi.MQOO_READ_AHEAD | mqi.MQOO_NO_READ_AHEAD
+
 // openManaged opens a managed queue for the application.
 func (s *subscribing) openManaged(q *Object) (*handle, error) {
 	return s.openForGets(q, managedOptions)
@@ -276,6 +285,7 @@ func (s *subscribing) openManaged(q *Object) (*handle, error) {
 // openForGets makes a handle that has no number yet: what may fail comes before anything is stored.
 func (s *subscribing) openForGets(q *Object, options int32) (*handle, error) {
 	c := s.c
+	options |= s.sd.DestOpenOptions & destOptions
 	h := &handle{id: c.m.rt.handleSeq.Add(1), conn: c, opts: options, name: q.Name, objType: mqi.MQOT_Q, first: q.making.Load(),
 		res: &resolved{path: []*Object{q}, base: q, qName: q.Name, qmName: c.m.opt.Name}}
 	if err := c.bind("MQSUB", h); err != nil {
@@ -307,9 +317,14 @@ func (c *Conn) register(h *handle) Handle {
 // hold makes the handle of the subscription.
 func (s *subscribing) hold(o *Object, ps *pubsub.Sub) Handle {
 	c := s.c
-	ps.Owner.(*subState).held.add(ps, c.connHex(), c.m.opt.Clock.Now())
+	ps.Owner.(*subState).held.add(ps, c.holder(), c.m.opt.Clock.Now())
+	return s.newSubHandle(o)
+}
+
+func (s *subscribing) newSubHandle(o *Object) Handle {
+	c := s.c
 	return c.register(&handle{id: c.m.rt.handleSeq.Add(1), conn: c, name: o.Def().Name, objType: mqi.MQOT_TOPIC,
-		res: &resolved{qmName: c.m.opt.Name}, sub: &subHandle{obj: o}})
+		res: &resolved{qmName: c.m.opt.Name}, sub: &subHandle{obj: o, byID: s.sd.ByID}})
 }
 
 // closeSub closes a subscription's handle: a nondurable one ends, a durable one is kept unless MQCO_REMOVE_SUB is given.
@@ -322,6 +337,11 @@ func (c *Conn) closeSub(ctx context.Context, h *handle, options int32) error {
 		return mqi.E("MQCLOSE", h.name, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
 	case options&mqi.MQCO_KEEP_SUB != 0 && !durable:
 		return mqi.E("MQCLOSE", h.name, mqi.MQRC_OPTIONS_ERROR)
+	case h.sub.byID && durable && options&mqi.MQCO_REMOVE_SUB != 0:
+		return mqi.E("MQCLOSE", h.name, mqi.MQRC_SUBSCRIPTION_IN_USE)
+	case h.sub.byID:
+		c.forget(h)
+		return nil
 	}
 	if durable && options&mqi.MQCO_REMOVE_SUB != 0 {
 		// Under the latch, so that nobody resumes it in between.
@@ -345,7 +365,7 @@ func (c *Conn) closeSub(ctx context.Context, h *handle, options int32) error {
 // letGo ends a subscription's handle and reports whether the subscription has others.
 func (c *Conn) letGo(h *handle) (others bool) {
 	if s := h.sub.obj.sub.Load(); s != nil {
-		others = s.Owner.(*subState).held.drop(s, c.connHex(), c.m.opt.Clock.Now())
+		others = s.Owner.(*subState).held.drop(s, c.holder(), c.m.opt.Clock.Now())
 	}
 	c.forget(h)
 	return others
@@ -380,6 +400,8 @@ func (s *subscribing) returned(d *Def) {
 	sd.ResObjectString = e.Topic
 	sd.ObjectName, sd.ObjectString = d.Get("TOPICOBJ"), d.Get("TOPICSTR")
 	sd.SubName = d.Name
+	decodeHex(sd.SubID[:], d.Get("SUBID"))
+	sd.DestQ, sd.DestQMgr = cfg.dest, cfg.destQMgr
 	sd.SubUserData = cfg.userData
 	sd.SubCorrelID = cfg.correl
 	sd.PubPriority = cfg.priority

@@ -57,7 +57,7 @@ func (s *subscribing) check() mqi.RC {
 		return mqi.MQRC_PUBSUB_INHIBITED
 	case s.asks(mqi.MQSO_FAIL_IF_QUIESCING) && s.c.quiescing() != 0:
 		return s.c.quiescing()
-	case tooLong(sd.SubName, mqi.MQ_SUB_NAME_LENGTH), !named && (durable || !s.asks(mqi.MQSO_CREATE)):
+	case tooLong(sd.SubName, mqi.MQ_SUB_NAME_LENGTH), !named && !sd.ByID && (durable || !s.asks(mqi.MQSO_CREATE)):
 		return mqi.MQRC_SUB_NAME_ERROR
 	case strings.TrimRight(sd.SubName, " ") == TemplateSub:
 		return mqi.MQRC_INVALID_SUBSCRIPTION

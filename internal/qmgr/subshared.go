@@ -15,26 +15,30 @@ import (
 // subHolders are the connections that have a subscription open, one entry for each handle. mu is a leaf.
 type subHolders struct {
 	mu    invariants.Ranked[invariants.Leaf]
-	conns []string
+	conns []subHolder
 }
 
+type subHolder struct{ conn, user string }
+
+func (c *Conn) holder() subHolder { return subHolder{c.connHex(), c.who.User} }
+
 // add notes a handle; the subscription shows the connection that came last.
-func (h *subHolders) add(s *pubsub.Sub, conn string, now time.Time) {
+func (h *subHolders) add(s *pubsub.Sub, by subHolder, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.conns = append(h.conns, conn)
-	s.Attach(conn, now)
+	h.conns = append(h.conns, by)
+	s.Attach(by.conn, now)
 }
 
 // drop takes a handle back and reports whether there are others. The subscription then shows one of those.
-func (h *subHolders) drop(s *pubsub.Sub, conn string, now time.Time) (others bool) {
+func (h *subHolders) drop(s *pubsub.Sub, by subHolder, now time.Time) (others bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if i := slices.Index(h.conns, conn); i >= 0 {
+	if i := slices.Index(h.conns, by); i >= 0 {
 		h.conns = slices.Delete(h.conns, i, i+1)
 	}
 	if n := len(h.conns); n > 0 {
-		s.HandOver(h.conns[n-1])
+		s.HandOver(h.conns[n-1].conn)
 		return true
 	}
 	s.Attach("", now)
@@ -45,7 +49,14 @@ func (h *subHolders) drop(s *pubsub.Sub, conn string, now time.Time) (others boo
 func (h *subHolders) has(conn string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Contains(h.conns, conn)
+	return slices.ContainsFunc(h.conns, func(by subHolder) bool { return by.conn == conn })
+}
+
+// hasUser reports whether a connection of this user has the subscription open.
+func (h *subHolders) hasUser(user string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.conns, func(by subHolder) bool { return by.user == user })
 }
 
 func (h *subHolders) count() int {

@@ -214,7 +214,7 @@ func TestJoinWhileTheLastLeaves(t *testing.T) {
 	go func() { left <- a.c.Close(bg, a.hsub, 0) }()
 	ps := o.sub.Load()
 	r.eventually("the last one has let go", func() bool { return ps.Conn() == "" })
-	ps.Owner.(*subState).held.add(ps, "joined", r.clk.Now()) // as MQSUB does under the latch
+	ps.Owner.(*subState).held.add(ps, subHolder{conn: "joined"}, r.clk.Now()) // as MQSUB does under the latch
 	p.finish(nil)
 	inTime(t, "MQCLOSE", func() { wantRC(t, <-left, 0) })
 	if r.m.Lookup(ClassSub, "S") != o || o.sub.Load() != ps {

@@ -321,8 +321,11 @@ type LSD struct {
 
 const sizeLSD = 196
 
-// LSDJoinShared in LSD.Options: the subscription may be shared. Clients set 0x40 with it.
+// LSDJoinShared in LSD.Options: the subscription may be shared. Clients add 0x40 unless it is a cloned subscription.
 const LSDJoinShared = 0x10
+
+// LSDByID in LSD.Options: LSD.SubID names the subscription, which another conversation holds.
+const LSDByID = 0x20000
 
 func (*SPISub) letter() string { return "B" }
 

@@ -37,6 +37,7 @@ const (
 	fLocked
 	fCursor // listed in Index.cursors
 	fCoop   // listed in Index.coop
+	fMarked // one of Index.markers may have marked it
 	fDamaged
 	fGroupClaim // a member of the group has claimed it
 	fReserved   // another member has claimed it ahead

@@ -14,6 +14,7 @@ type Index struct {
 	byMsg, byCor *idIndex // nil until a search needs them
 	cursors      map[uint32][]*Reader
 	coop         map[uint32]coopMark
+	markers      map[*Reader]struct{} // the readers that have marks of their own
 	parts        parts
 	soonest      int64 // no message expires before this time; 0 if none expires
 	scan         expiryScan

@@ -51,9 +51,7 @@ func (x *Index) unlink(slot uint32) {
 	if x.byCor != nil {
 		x.byCor.remove(slot)
 	}
-	if e.flags&fCoop != 0 {
-		delete(x.coop, slot)
-	}
+	x.endMarks(slot, e)
 	if x.parts.bySlot != nil {
 		x.parts.remove(slot)
 	}

@@ -10,10 +10,16 @@ type coopMark struct {
 
 // Mark marks a message as browsed by r.
 func (x *Index) Mark(r *Reader, slot uint32) {
+	if x.markers == nil {
+		x.markers = map[*Reader]struct{}{}
+	}
 	if r.marks == nil {
+		x.markers[r] = struct{}{}
 		r.marks = map[uint32]store.Seq{}
 	}
-	r.marks[slot] = x.slab.at(slot).Seq
+	e := x.slab.at(slot)
+	e.flags |= fMarked
+	r.marks[slot] = e.Seq
 }
 
 // Unmark undoes Mark.
@@ -33,6 +39,37 @@ func (x *Index) MarkCoop(slot uint32, until int64) {
 func (x *Index) UnmarkCoop(slot uint32) {
 	delete(x.coop, slot)
 	x.slab.at(slot).flags &^= fCoop
+}
+
+// UnmarkAllCoop removes every cooperative mark.
+func (x *Index) UnmarkAllCoop() {
+	for slot := range x.coop {
+		x.UnmarkCoop(slot)
+	}
+}
+
+// ExpireMarks removes the cooperative marks that have run out, and reports whether there were any.
+func (x *Index) ExpireMarks(now int64) (expired bool) {
+	for slot, m := range x.coop {
+		if m.until != 0 && m.until <= now {
+			x.UnmarkCoop(slot)
+			expired = true
+		}
+	}
+	return expired
+}
+
+// endMarks removes all marks from a message.
+func (x *Index) endMarks(slot uint32, e *Entry) {
+	if e.flags&fCoop != 0 {
+		delete(x.coop, slot)
+	}
+	if e.flags&fMarked != 0 {
+		for r := range x.markers {
+			delete(r.marks, slot)
+		}
+	}
+	e.flags &^= fCoop | fMarked
 }
 
 // Marked reports whether r has marked the message, or MarkedCoop applies.

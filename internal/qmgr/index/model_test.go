@@ -121,6 +121,9 @@ func (m *model) change() {
 		msg.damaged = true
 	case m.oneIn(8):
 		wasHidden, group := msg.hidden(), GroupState(m.rng.IntN(3))
+		if group == GroupClaimed && !msg.groupClaimed && msg.lockedBy == nil {
+			msg.markedUntil = 0
+		}
 		msg.groupClaimed = group == GroupClaimed
 		if x.SetGroupState(slot, group) != (wasHidden && !msg.hidden()) {
 			m.Fatalf("SetGroupState is wrong about %+v", msg)
@@ -140,7 +143,7 @@ func (m *model) change() {
 		m.release(msg)
 	case msg.state == claimed:
 		x.Take(slot, 1)
-		msg.state, msg.lockedBy = got, nil
+		msg.state, msg.lockedBy, msg.markedUntil = got, nil, 0
 	default:
 		x.Remove(slot)
 		m.removed(msg)

@@ -35,6 +35,7 @@ func (x *Index) ResetCursor(r *Reader) { x.setCursor(r, cursor{}) }
 func (x *Index) Forget(r *Reader) {
 	x.ResetCursor(r)
 	r.marks = nil
+	delete(x.markers, r)
 }
 
 // UnderCursor returns the message under the cursor, or 0 if it is gone or unavailable.

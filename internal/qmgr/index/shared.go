@@ -18,6 +18,9 @@ func (x *Index) SetGroupState(slot uint32, state GroupState) (released bool) {
 	switch state {
 	case GroupClaimed:
 		e.flags |= fGroupClaim
+		if !wasClaimed && e.flags&fLocked == 0 { // a get on another member ends marks as a local one does
+			x.endMarks(slot, e)
+		}
 	case GroupReserved:
 		e.flags |= fReserved
 	}

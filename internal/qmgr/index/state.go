@@ -51,11 +51,12 @@ func (x *Index) Claim(slot uint32) { x.slab.at(slot).flags |= fClaimed }
 // Unclaim undoes Claim.
 func (x *Index) Unclaim(slot uint32) { x.clearFlags(slot, fClaimed) }
 
-// Take records an uncommitted get by the connection owner. It ends the message's claim and browse lock.
+// Take records an uncommitted get by the connection owner. It ends the message's claim, browse lock and marks.
 func (x *Index) Take(slot uint32, owner uint32) {
 	e := x.slab.at(slot)
 	e.flags = e.flags&^(fClaimed|fLocked) | fGot
 	e.owner = owner
+	x.endMarks(slot, e)
 	x.lists[e.Priority].n--
 	x.got++
 	x.uncom++
