@@ -59,3 +59,8 @@ if ! command -v promtool >/dev/null || ! command -v prometheus >/dev/null; then
   $sudo install "$tools"/usr/bin/{prometheus,promtool} /usr/local/bin/
   rm -rf "$tools"
 fi
+if ${full:-false} && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then
+  echo 'create_main_cluster = false' | $sudo install -D -m 0644 /dev/stdin /etc/postgresql-common/createcluster.d/qmgrd-ci.conf # no service
+  [ -n "$updated" ] || { again apt update -q; updated=1; }
+  again apt install -qy --no-install-recommends postgresql
+fi
