@@ -42,6 +42,7 @@ if ! /usr/bin/python3 -c 'import ensurepip' 2>/dev/null; then
   [ -n "$updated" ] || { again apt update -q; updated=1; }
   again apt install -qy --no-install-recommends python3-venv
 fi
+need mkfs.xfs xfsprogs
 need nft nftables
 need vde_switch vde-switch
 need wirefilter vde-wirefilter

@@ -136,7 +136,7 @@ func (e *env) leaveGroup(dataDir, qm string, force bool) error {
 	}
 	stops := make(chan daemon.StopRequest, 1)
 	var service *group.Service
-	var refused error
+	refused := daemon.ErrCancelled
 	err = daemon.Run(e.ctx, daemon.Options{Name: qm, Stops: stops, DataDir: dataDir, NoAutoStart: true, Log: io.Discard, LogLevel: zerolog.InfoLevel,
 		OpenGroup: func(dir string, o *qmgr.Options) (_ obs.Source, err error) {
 			service, err = group.New(dir, o)

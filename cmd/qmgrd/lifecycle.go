@@ -207,6 +207,8 @@ func (e *env) start(f startFlags) error {
 	f.opt.OpenGroup = group.Open
 	err = daemon.Run(ctx, f.opt)
 	switch {
+	case err == nil && parent != nil && !started:
+		parent.Failed(daemon.ErrCancelled)
 	case err == nil:
 		return nil
 	case parent != nil && !started:

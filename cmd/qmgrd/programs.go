@@ -155,7 +155,10 @@ func (e *env) resetDefaults(dir, qm string) error {
 	}
 	ctx, stop := context.WithCancel(e.ctx)
 	defer stop()
-	err := daemon.Run(ctx, daemon.Options{Name: qm, DataDir: dir, NoAutoStart: true, ResetDefaults: true, OpenGroup: group.Open, Log: io.Discard, Ready: stop})
+	outcome := daemon.ErrCancelled
+	err := daemon.Run(ctx, daemon.Options{Name: qm, DataDir: dir, NoAutoStart: true, ResetDefaults: true, OpenGroup: group.Open, Log: io.Discard,
+		Ready: func() { outcome = nil; stop() }})
+	err = cmp.Or(err, outcome)
 	if err == nil {
 		fmt.Fprintf(e.stdout, "default objects of %s replaced; the queue manager has ended\n", qm)
 	}

@@ -112,3 +112,16 @@ func (a *awake) traffic(ctx context.Context) bool {
 	}
 	return true
 }
+
+// lowLatency keeps the processors awake while clients send much, if that is wanted. The result is told of what they send.
+func (d *daemon) lowLatency() (arrived func()) {
+	if !d.cfg.LowLatency && !d.opt.LowLatency {
+		return nil
+	}
+	a := newAwake(d.clk, d.log, keepAwake)
+	if !a.possible() {
+		return nil
+	}
+	d.group.Go("low latency", a.watch)
+	return a.note
+}

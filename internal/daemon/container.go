@@ -14,38 +14,46 @@ import (
 )
 
 // inContainer reports whether this start follows the conventions of IBM's container image.
-func (d *daemon) inContainer() bool { return d.opt.Dev || d.opt.Container }
+func (o *Options) inContainer() bool { return o.Dev || o.Container }
 
 // startupExecutor runs the commands of start-up scripts.
 type startupExecutor struct {
 	web.Executor
-	d *daemon
+	startup *startup
 }
 
 // Submit implements mqsc.Executor.
 func (e startupExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	if ctx.Err() != nil {
+		return notRun{}
+	}
 	if c.Verb == "START" && c.Object == "LISTENER" {
-		for _, listener := range e.d.qm.Definitions(c.Name, qmgr.ClassListener) {
-			e.d.yieldPort(ctx, listener)
+		for _, listener := range e.startup.qm.Definitions(c.Name, qmgr.ClassListener) {
+			e.startup.yieldPort(ctx, listener)
 		}
 	}
 	return e.Executor.Submit(ctx, c)
 }
 
+// notRun is a command of a cancelled start. Having no reply, it ends its script.
+type notRun struct{}
+
+func (notRun) Wait(context.Context) *attr.Reply { return nil }
+
 // yieldPort takes the port from the listener that a container is created with, if the given one needs it. It reports whether it did.
-func (d *daemon) yieldPort(ctx context.Context, to *objdef.Def) bool {
-	builtIn := d.qm.Definitions(qmdir.PortListener, qmgr.ClassListener)
-	if !d.inContainer() || to.Name == qmdir.PortListener || len(builtIn) == 0 || builtIn[0].Get("CONTROL") == "MANUAL" ||
+func (up *startup) yieldPort(ctx context.Context, to *objdef.Def) bool {
+	builtIn := up.qm.Definitions(qmdir.PortListener, qmgr.ClassListener)
+	if !up.opt.inContainer() || to.Name == qmdir.PortListener || len(builtIn) == 0 || builtIn[0].Get("CONTROL") == "MANUAL" ||
 		listenerPort(builtIn[0]) != listenerPort(to) {
 		return false
 	}
-	d.log.Info().Msgf("listener %s gives port %d to listener %s", qmdir.PortListener, listenerPort(to), to.Name)
+	up.log.Info().Msgf("listener %s gives port %d to listener %s", qmdir.PortListener, listenerPort(to), to.Name)
 	// A script's listener that is not started automatically leaves the port to the built-in one at later starts.
 	commands := devNoPort
 	if to.Get("CONTROL") == "MANUAL" {
 		commands = stopPortListener
 	}
-	return d.runOwn(ctx, commands) == nil
+	return up.runOwn(ctx, commands) == nil
 }
 
 func listenerPort(listener *objdef.Def) int64 {
@@ -56,25 +64,25 @@ func listenerPort(listener *objdef.Def) int64 {
 }
 
 // settleListeners starts a listener that the scripts defined for the built-in one's port. Otherwise the next start would have both.
-func (d *daemon) settleListeners(ctx context.Context) error {
-	for _, listener := range d.qm.Definitions("*", qmgr.ClassListener) {
-		if listener.Get("CONTROL") != "MANUAL" && !d.opt.NoAutoStart && d.yieldPort(ctx, listener) {
-			return d.runOwn(ctx, "START LISTENER('"+listener.Name+"') IGNSTATE(YES)")
+func (up *startup) settleListeners(ctx context.Context) error {
+	for _, listener := range up.qm.Definitions("*", qmgr.ClassListener) {
+		if listener.Get("CONTROL") != "MANUAL" && !up.opt.NoAutoStart && up.yieldPort(ctx, listener) {
+			return up.runOwn(ctx, "START LISTENER('"+listener.Name+"') IGNSTATE(YES)")
 		}
 	}
 	return nil
 }
 
-func (d *daemon) runOwn(ctx context.Context, commands string) error {
-	s := &script{d: d, name: "built-in configuration", id: auth.System(d.opt.Name), auto: true}
+func (up *startup) runOwn(ctx context.Context, commands string) error {
+	s := &script{startup: up, name: "built-in configuration", id: auth.System(up.opt.Name), auto: true}
 	return s.run(ctx, strings.NewReader(commands))
 }
 
 // warnOfDeveloperObjects reports a volume that was first used for development.
-func (d *daemon) warnOfDeveloperObjects() {
-	if d.opt.Container && !(d.opt.Dev && devObjects()) && d.qm.Defined(qmgr.ClassChannel, "DEV.ADMIN.SVRCONN") {
-		d.warn("the channels and users of an earlier start with --dev still exist and admit clients; " +
-			"qmgrd check " + d.opt.Name + " --security shows how to remove them")
+func (up *startup) warnOfDeveloperObjects() {
+	if up.opt.Container && !(up.opt.Dev && devObjects()) && up.qm.Defined(qmgr.ClassChannel, "DEV.ADMIN.SVRCONN") {
+		up.warn("the channels and users of an earlier start with --dev still exist and admit clients; " +
+			"qmgrd check " + up.opt.Name + " --security shows how to remove them")
 	}
 }
 

@@ -344,3 +344,19 @@ func TestSignals(t *testing.T) {
 	}
 	cancel()
 }
+
+// startDaemon runs a queue manager until the test ends.
+func startDaemon(t *testing.T, o Options) *daemon {
+	t.Helper()
+	d, ctx := newDaemon(t.Context(), o)
+	d.start(ctx)
+	t.Cleanup(func() {
+		if err := d.finish(); err != nil {
+			t.Error(err)
+		}
+	})
+	if d.failure != nil {
+		t.FailNow()
+	}
+	return d
+}

@@ -11,7 +11,7 @@ import (
 )
 
 // resetDefaults re-creates missing SYSTEM objects and resets the attributes of the others. Messages are kept.
-func (d *daemon) resetDefaults(ctx context.Context) error {
+func (up *startup) resetDefaults(ctx context.Context) error {
 	var text bytes.Buffer
 	for _, o := range attr.SystemObjects() {
 		if o.QSG || o.Kind == "CHLAUTH" || o.Kind == "QMGR" || o.Kind == "SUB" {
@@ -32,6 +32,6 @@ func (d *daemon) resetDefaults(ctx context.Context) error {
 			return err
 		}
 	}
-	s := &script{d: d, name: "default objects", id: auth.System(d.opt.Name)}
+	s := &script{startup: up, name: "default objects", id: auth.System(up.opt.Name)}
 	return s.run(ctx, &text)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/standby"
 )
 
@@ -61,10 +62,12 @@ func Detach(ctx context.Context, dataDir, qm, prog string, args []string, shared
 		return fmt.Errorf("%w: %s", qmdir.ErrRunning, qm)
 	}
 	outFile := filepath.Join(dir, qmdir.ErrorsDir, outName)
-	if err := os.MkdirAll(filepath.Dir(outFile), 0o750); err != nil {
+	if err := spare.Do(dir, func() error { return os.MkdirAll(filepath.Dir(outFile), 0o750) }); err != nil {
 		return err
 	}
-	out, err := os.OpenFile(outFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY|mode, 0o640)
+	out, err := spare.Use(dir, func() (*os.File, error) {
+		return os.OpenFile(outFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY|mode, 0o640)
+	})
 	if err != nil {
 		return err
 	}
@@ -185,7 +188,7 @@ func NewDetached() *Detached {
 // Log is where a detached manager's log goes.
 func (d *Detached) Log(dataDir, qm string) (io.WriteCloser, error) {
 	name := DetachedLog(dataDir, qm)
-	return obs.OpenRotating(maxLog, name, name+".1", name+".2")
+	return spare.Use(paths.Dir(dataDir, qm), func() (*obs.Rotating, error) { return obs.OpenRotating(maxLog, name, name+".1", name+".2") })
 }
 
 // DetachedLog returns the log file of a detached queue manager.

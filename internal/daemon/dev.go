@@ -39,8 +39,8 @@ type dev struct {
 func devObjects() bool { return !strings.EqualFold(os.Getenv("MQ_DEV"), "false") }
 
 // devSetup makes the users. nil without --dev.
-func (d *daemon) devSetup() (*dev, error) {
-	if !d.opt.Dev {
+func (up *startup) devSetup() (*dev, error) {
+	if !up.opt.Dev {
 		return nil, nil
 	}
 	v := &dev{objects: devObjects()}
@@ -57,10 +57,10 @@ func (d *daemon) devSetup() (*dev, error) {
 			given[u.name] = p
 		}
 		if p != "" && len(p) < auth.MinPassword {
-			d.warn(fmt.Sprintf("--dev: the password of user %s has fewer than %d characters", u.name, auth.MinPassword))
+			up.warn(fmt.Sprintf("--dev: the password of user %s has fewer than %d characters", u.name, auth.MinPassword))
 		}
 	}
-	users, err := d.readUsers()
+	users, err := up.security.readUsers()
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (d *daemon) devSetup() (*dev, error) {
 		}
 	}
 	if len(change) > 0 {
-		err := d.editUsers(func(users *auth.Users) error {
+		err := up.security.editUsers(func(users *auth.Users) error {
 			for _, u := range devUsers {
 				if p, ok := change[u.name]; ok {
 					if err := users.SetForDevelopment(u.name, p, []string{u.group}); err != nil {
@@ -84,12 +84,12 @@ func (d *daemon) devSetup() (*dev, error) {
 		if err != nil {
 			return nil, err
 		}
-		if users, err = d.readUsers(); err != nil {
+		if users, err = up.security.readUsers(); err != nil {
 			return nil, err
 		}
 	}
 	for _, hint := range DevHints(users.List()) {
-		d.log.Warn().Msg(hint)
+		up.log.Warn().Msg(hint)
 	}
 	_, v.appPass = users.Find("app")
 	return v, nil
@@ -162,34 +162,34 @@ START LISTENER('DEV.LISTENER.TCP') IGNSTATE(YES)
 `
 
 // runDev creates the developer objects.
-func (d *daemon) runDev(ctx context.Context, v *dev) error {
+func (up *startup) runDev(ctx context.Context, v *dev) error {
 	if v == nil {
 		return nil
 	}
 	if v.objects {
-		if err := d.devKeys(v); err != nil {
+		if err := up.devKeys(v); err != nil {
 			return err
 		}
-		s := &script{d: d, name: "--dev", id: auth.System(d.opt.Name)}
-		if err := s.run(ctx, strings.NewReader(d.devText(v))); err != nil {
+		s := &script{startup: up, name: "--dev", id: auth.System(up.opt.Name)}
+		if err := s.run(ctx, strings.NewReader(up.devText(v))); err != nil {
 			return err
 		}
-		d.log.Info().Int("commands", s.n).Int("failed", s.failed).Bool("tls", v.tls).Msg("developer objects created")
+		up.log.Info().Int("commands", s.n).Int("failed", s.failed).Bool("tls", v.tls).Msg("developer objects created")
 		if !v.tls {
-			d.log.Warn().Str(obs.FieldAMQ, "AMQ9798W").Msg("--dev: clients without TLS send passwords in plaintext; " +
+			up.log.Warn().Str(obs.FieldAMQ, "AMQ9798W").Msg("--dev: clients without TLS send passwords in plaintext; " +
 				"use this for development only")
 		}
 	}
-	if d.qm.Defined(qmgr.ClassListener, qmdir.PortListener) {
+	if up.qm.Defined(qmgr.ClassListener, qmdir.PortListener) {
 		return nil
 	}
 	// Scripts written for IBM's image alter or stop this listener.
-	s := &script{d: d, name: "--dev", id: auth.System(d.opt.Name)}
+	s := &script{startup: up, name: "--dev", id: auth.System(up.opt.Name)}
 	return s.run(ctx, strings.NewReader(fmt.Sprintf("DEFINE LISTENER(%s) TRPTYPE(TCP) PORT(%d) CONTROL(MANUAL)", qmdir.PortListener, containerPort)))
 }
 
 // devText fills the script in. With --listen that port is the clients', and no listener is made.
-func (d *daemon) devText(v *dev) string {
+func (up *startup) devText(v *dev) string {
 	check, tls, listen := "ASQMGR", "", fmt.Sprintf(devListener, containerPort)
 	if v.appPass {
 		check = "REQUIRED"
@@ -198,26 +198,26 @@ func (d *daemon) devText(v *dev) string {
 		tls = "SSLCIPH(ANY_TLS12_OR_HIGHER) SSLCAUTH(OPTIONAL)"
 	}
 	switch {
-	case d.opt.Listen != "":
+	case up.opt.Listen != "":
 		listen = ""
-	case d.qm.Defined(qmgr.ClassListener, qmdir.PortListener):
+	case up.qm.Defined(qmgr.ClassListener, qmdir.PortListener):
 		listen = devNoPort + listen
 	}
 	return strings.NewReplacer("%APPCHECK%", check, "%TLS%", tls, "%LISTEN%", listen).Replace(devScript)
 }
 
 // devKeys uses the keys that a container brings when the queue manager has none of its own.
-func (d *daemon) devKeys(v *dev) error {
-	if !d.keys.Loaded() {
-		place, label := d.qm.KeyRepository()
-		if !d.keys.Trusts() {
+func (up *startup) devKeys(v *dev) error {
+	if !up.security.keys.Loaded() {
+		place, label := up.qm.KeyRepository()
+		if !up.security.keys.Trusts() {
 			place = "" // it is empty, or its fault has been logged
 		}
-		if err := d.keys.Load(place, label); err != nil {
+		if err := up.security.keys.Load(place, label); err != nil {
 			return fmt.Errorf("--dev: %w", err)
 		}
-		d.warn(d.keys.ExpiryWarnings(time.Now())...)
+		up.warn(up.security.keys.ExpiryWarnings(time.Now())...)
 	}
-	v.tls = d.keys.Loaded()
+	v.tls = up.security.keys.Loaded()
 	return nil
 }

@@ -59,7 +59,8 @@ func TestDevListener(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				d := &daemon{opt: Options{Name: "QM1", Dev: true}, qm: qm, log: &log, keys: &tlsconfig.Keys{Log: &log, Home: o.Dir}}
+				shared := &process{opt: Options{Name: "QM1", Dev: true}, qm: qm, log: &log}
+				d := &startup{process: shared, security: &security{process: shared, keys: &tlsconfig.Keys{Log: &log, Home: o.Dir}}}
 				if start == 0 && script != "" {
 					qmgrtest.MustRun(t, qm, "QM1", script)
 				}

@@ -8,9 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/attr/effects"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -53,14 +51,5 @@ func TestCommandsAreAsThePageSays(t *testing.T) {
 func managerWithFeatures(t *testing.T) *qmgr.Manager {
 	t.Helper()
 	o := Options{DataDir: t.TempDir(), Name: "QM1", Create: true, Log: io.Discard}
-	dir, err := prepare(t.Context(), o)
-	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: ports.NewActivation()}
-	if err == nil {
-		err = d.start(t.Context())
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = d.serve(t.Context()) }) // the context has ended, so it stops at once
-	return d.qm
+	return startDaemon(t, o).qm
 }

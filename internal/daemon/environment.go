@@ -18,11 +18,11 @@ var ignoredVariables = strings.Fields(`MQ_CONNAUTH_USE_HTP MQ_CMDLEVEL MQ_GENERA
 	MQ_ENABLE_CERT_VALIDATION MQ_BETA_ MQ_USER_NAME MQSNOAUT LOG_FORMAT AMQ_ADDITIONAL_JSON_LOG AMQ_EXTRA_QM_STANZAS`)
 
 // readEnvironment adds the variables of IBM MQ and its container image to the configuration.
-func (d *daemon) readEnvironment(c *config.Config) error {
+func (o *Options) readEnvironment(c *config.Config) error {
 	if list := os.Getenv("AMQ_SSL_ALLOWED_CIPHERS"); list != "" {
 		c.Protections.AllowCipherSpecs(list)
 	}
-	if err := c.NativeHA.RefuseRecoveryGroup(d.inContainer()); err != nil || !d.inContainer() {
+	if err := c.NativeHA.RefuseRecoveryGroup(o.inContainer()); err != nil || !o.inContainer() {
 		return err
 	}
 	if err := c.NativeHA.ReadEnvironment(); err != nil {
@@ -34,23 +34,23 @@ func (d *daemon) readEnvironment(c *config.Config) error {
 			c.GracePeriod, c.Warnings = 0, append(c.Warnings, "MQ_GRACE_PERIOD="+value+" is ignored: use a number of seconds")
 		}
 	}
-	if paths.MultiInstance() && d.opt.DataDir == paths.ImageDir {
+	if paths.MultiInstance() && o.DataDir == paths.ImageDir {
 		c.Warnings = append(c.Warnings, "MQ_MULTI_INSTANCE is set, but the queue manager is in "+paths.ImageDir+
 			": unless that volume is shared, stop the queue manager and move its directory to "+paths.SharedImageDir)
 	}
-	c.Protections.TLS.FIPS = d.containerEnables("MQ_ENABLE_FIPS")
+	c.Protections.TLS.FIPS = o.containerEnables("MQ_ENABLE_FIPS")
 	if os.Getenv("MQ_TLS_KEYSTORE") != "" {
 		c.Protections.TLS.RequiredBy = "MQ_TLS_KEYSTORE"
 	}
 	for _, entry := range os.Environ() {
-		if name, value, _ := strings.Cut(entry, "="); value != "" && d.ignoresVariable(name) {
+		if name, value, _ := strings.Cut(entry, "="); value != "" && o.ignoresVariable(name) {
 			c.Warnings = append(c.Warnings, "the value of environment variable "+name+" is ignored")
 		}
 	}
 	return nil
 }
 
-func (d *daemon) ignoresVariable(name string) bool {
+func (o *Options) ignoresVariable(name string) bool {
 	for _, prefix := range ignoredVariables {
 		if strings.HasPrefix(name, prefix) {
 			return !nativeha.ReadsVariable(name)
@@ -58,7 +58,7 @@ func (d *daemon) ignoresVariable(name string) bool {
 	}
 	for _, u := range devUsers {
 		if strings.HasPrefix(name, u.env) {
-			return !d.opt.Dev || !devObjects()
+			return !o.Dev || !devObjects()
 		}
 	}
 	return false

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/daemon/clients"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -16,14 +18,14 @@ type features struct {
 func (d *daemon) openManager() (*qmgr.Manager, error) {
 	f := features{options: d.managerOptions()}
 	for _, add := range []func(*features) error{
-		d.addSecurity,
+		d.security.addSecurity,
 		d.addChannels,
 		d.addAMQP,
 		d.addClusters,
 		d.addDistributedPubSub,
 		addMonitor,
-		d.addMultiInstance,
-		d.addNativeHA,
+		d.multi.addFeature,
+		d.ha.addFeature,
 		d.addFlows,
 		d.addGroup,
 		addAdmin, // takes the status providers of those above
@@ -41,4 +43,11 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 func addAdmin(f *features) error {
 	f.options.Commands = append(f.options.Commands, admin.Commands(f.providers...)...)
 	return nil
+}
+
+func (d *daemon) managerOptions() qmgr.Options {
+	name, group := qmdir.Account()
+	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
+		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services, NoAutoStart: d.opt.NoAutoStart,
+		Security: securityHost{d.security}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }

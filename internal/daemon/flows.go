@@ -28,6 +28,6 @@ func (d *daemon) addFlows(f *features) error {
 }
 
 // withSources adds the files that a start-up script names in DEFINE ESQL SRCFILE.
-func (d *daemon) withSources(name string, script io.Reader) io.Reader {
-	return mqsc.AttachSources(script, paths.OpenBeside(name), func(err error) { d.log.Error().Str("file", name).Msg(err.Error()) })
+func (up *startup) withSources(name string, script io.Reader) io.Reader {
+	return mqsc.AttachSources(script, paths.OpenBeside(name), func(err error) { up.log.Error().Str("file", name).Msg(err.Error()) })
 }

@@ -28,7 +28,7 @@ func (d *daemon) addGroup(f *features) error {
 	if d.opt.OpenGroup == nil {
 		return fmt.Errorf("queue manager %s is in a queue-sharing group; start it with qmgrd start", d.opt.Name)
 	}
-	f.options.Configured = d.configured.Load
+	f.options.Configured = d.startup.configured.Load
 	metrics, err := d.opt.OpenGroup(dir, &f.options)
 	d.metrics = append(d.metrics, metrics)
 	return err
@@ -45,13 +45,13 @@ func (d *daemon) groupWarnings() []string {
 }
 
 // finishGroupStart follows the start-up scripts.
-func (d *daemon) finishGroupStart() {
-	if err := d.qm.GroupProblem(); err != nil && d.qm.Group() == nil {
-		d.log.Error().Str(obs.FieldAMQ, "AMQ8597E").Msg(err.Error())
+func (up *startup) finishGroupStart() {
+	if err := up.qm.GroupProblem(); err != nil && up.qm.Group() == nil {
+		up.log.Error().Str(obs.FieldAMQ, "AMQ8597E").Msg(err.Error())
 	}
-	if len(d.deferred) > 0 {
-		d.group.Go("deferred commands", d.runDeferred)
+	if len(up.deferred) > 0 {
+		up.group.Go("deferred commands", up.runDeferred)
 	} else {
-		d.configured.Store(true)
+		up.configured.Store(true)
 	}
 }

@@ -46,26 +46,26 @@ func hasFailed(src *mqsc.Source, r *attr.Reply) bool {
 // deferForGroup keeps a command that failed for want of the group, because the group may need this member's vote to start.
 // It also keeps the later commands that must follow that one.
 func (s *script) deferForGroup(src *mqsc.Source, r *attr.Reply) bool {
-	if s.d.qm.Group() == nil || !lacksGroup(r) && len(s.d.deferred) == 0 {
+	if s.startup.qm.Group() == nil || !lacksGroup(r) && len(s.startup.deferred) == 0 {
 		return false
 	}
 	c, syntax := mqsc.ParseSource(src)
-	if syntax != nil || !lacksGroup(r) && !s.d.followsDeferred(c, src, r) {
+	if syntax != nil || !lacksGroup(r) && !s.startup.followsDeferred(c, src, r) {
 		return false
 	}
 	line, _ := src.Place(0)
 	kept := deferredCommand{s, mqsc.Source{Text: src.Text}, c, line, lacksGroup(r)}
-	s.d.deferred = append(s.d.deferred, kept)
-	s.d.awaitRule(kept, !kept.unrun && hasFailed(src, r))
-	s.d.log.Warn().Msgf("%s:%d will run again when the queue-sharing group is available: %s", s.name, line, qmdir.MessagesOf(r))
+	s.startup.deferred = append(s.startup.deferred, kept)
+	s.startup.security.awaitRule(kept, !kept.unrun && hasFailed(src, r))
+	s.startup.log.Warn().Msgf("%s:%d will run again when the queue-sharing group is available: %s", s.name, line, qmdir.MessagesOf(r))
 	return true
 }
 
 // followsDeferred reports whether a kept command would undo c, or may be the reason why c failed. Any other command must not run
 // again: it would undo the rest of the script, or remove messages that applications have put since.
-func (d *daemon) followsDeferred(c *attr.Command, src *mqsc.Source, r *attr.Reply) bool {
+func (up *startup) followsDeferred(c *attr.Command, src *mqsc.Source, r *attr.Reply) bool {
 	failed, class := hasFailed(src, r), objdef.ClassOf(c.Kind)
-	if slices.ContainsFunc(d.deferred, func(kept deferredCommand) bool { return kept.changes(class, c.Name) }) {
+	if slices.ContainsFunc(up.deferred, func(kept deferredCommand) bool { return kept.changes(class, c.Name) }) {
 		return failed || c.Verb == "DEFINE" || c.Verb == "ALTER" || c.Verb == "DELETE"
 	}
 	return failed && (class != objdef.ClassQueue || c.Verb != "DELETE" && c.Verb != "CLEAR")
@@ -81,39 +81,39 @@ func (c deferredCommand) changes(class objdef.Class, name string) bool {
 }
 
 // runDeferred runs the kept commands in order. The queue manager is at work by then, so a failure does not stop it.
-func (d *daemon) runDeferred(ctx context.Context) error {
+func (up *startup) runDeferred(ctx context.Context) error {
 	var failed []missingRule
-	for _, next := range d.deferred {
-		r := d.runInGroup(ctx, next)
+	for _, next := range up.deferred {
+		r := up.runInGroup(ctx, next)
 		if r == nil {
 			return nil
 		}
 		if hasFailed(&next.source, r) {
-			d.log.Error().Str(obs.FieldAMQ, "AMQ5776E").Msgf("%s:%d: %s", next.script.name, next.line, qmdir.MessagesOf(r))
-			failed = append(failed, d.failedRule(next)...)
+			up.log.Error().Str(obs.FieldAMQ, "AMQ5776E").Msgf("%s:%d: %s", next.script.name, next.line, qmdir.MessagesOf(r))
+			failed = append(failed, up.security.failedRule(next)...)
 		}
 	}
-	d.setMissingRules(append(failed, d.applyDeferredSecurity()...))
-	for _, f := range d.missingRuleFindings() {
-		d.warn(f.Text + ": " + f.Fix[0] + "; " + auth.FailClosedHint)
+	up.security.setMissingRules(append(failed, up.applyDeferredSecurity()...))
+	for _, f := range up.security.missingRuleFindings() {
+		up.warn(f.Text + ": " + f.Fix[0] + "; " + auth.FailClosedHint)
 	}
-	d.configured.Store(true)
-	d.log.Info().Int("commands", len(d.deferred)).Msg("the start-up commands that waited for the group have run")
+	up.configured.Store(true)
+	up.log.Info().Int("commands", len(up.deferred)).Msg("the start-up commands that waited for the group have run")
 	return nil
 }
 
 // runInGroup returns nil if ctx ends before the group has answered.
-func (d *daemon) runInGroup(ctx context.Context, c deferredCommand) *attr.Reply {
+func (up *startup) runInGroup(ctx context.Context, c deferredCommand) *attr.Reply {
 	for {
-		if d.qm.Group().Usable() == nil {
-			if r := d.qm.Execute(ctx, c.command, c.script.id); !lacksGroup(r) {
+		if up.qm.Group().Usable() == nil {
+			if r := up.qm.Execute(ctx, c.command, c.script.id); !lacksGroup(r) {
 				return r
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-d.clk.After(groupPollInterval):
+		case <-up.clk.After(groupPollInterval):
 		}
 	}
 }

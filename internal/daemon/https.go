@@ -12,6 +12,8 @@ import (
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -27,7 +29,7 @@ func (d *daemon) openHTTP() error {
 		if err := d.listenHTTP(addr, false); err != nil {
 			return fmt.Errorf("qm.ini: HTTPS: Address=%s: %w", addr, err)
 		}
-	} else if d.containerEnables("MQ_ENABLE_EMBEDDED_WEB_SERVER") {
+	} else if d.opt.containerEnables("MQ_ENABLE_EMBEDDED_WEB_SERVER") {
 		if err := d.listenHTTP(containerHTTPSAddr, false); err != nil {
 			d.log.Error().Err(err).Msg("MQ_ENABLE_EMBEDDED_WEB_SERVER: cannot serve HTTPS; choose another port with --http")
 		}
@@ -36,9 +38,9 @@ func (d *daemon) openHTTP() error {
 }
 
 // containerEnables reports whether a switch of IBM's container image applies to this start and is on.
-func (d *daemon) containerEnables(variable string) bool {
+func (o *Options) containerEnables(variable string) bool {
 	value := os.Getenv(variable)
-	return d.inContainer() && (strings.EqualFold(value, "true") || value == "1")
+	return o.inContainer() && (strings.EqualFold(value, "true") || value == "1")
 }
 
 func (d *daemon) listenHTTP(addr string, insecure bool) error {
@@ -74,11 +76,14 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	return nil
 }
 
-// serveHTTP runs a server until the daemon stops.
+// serveHTTP runs a server from the end of the start until the daemon stops.
 func (d *daemon) serveHTTP(name string, server *web.Server, l net.Listener) {
 	d.group.Go(name, func(ctx context.Context) error {
+		if !d.life.Await(ctx, lifecycle.State.Settled).Served {
+			return l.Close()
+		}
 		defer context.AfterFunc(ctx, func() { server.Close() })()
-		if err := server.Serve(l); !d.steppedDown() { // which shuts the port
+		if err := server.Serve(l); !d.ha.steppedDown() { // which shuts the port
 			return err
 		}
 		return nil
@@ -90,19 +95,21 @@ func (d *daemon) httpsConfig(host string) (*tls.Config, error) {
 	generated := sync.OnceValues(func() (*tls.Certificate, error) {
 		hostname, _ := os.Hostname() // an empty name is skipped
 		dir := filepath.Join(d.dir, httpsDir)
-		cert, err := tlsconfig.SelfSigned(dir, d.opt.Name, []string{"localhost", "127.0.0.1", "::1", hostname, host}, d.clk.Now())
+		cert, err := spare.Use(d.dir, func() (*tls.Certificate, error) {
+			return tlsconfig.SelfSigned(dir, d.opt.Name, []string{"localhost", "127.0.0.1", "::1", hostname, host}, d.clk.Now())
+		})
 		if err != nil {
 			return nil, fmt.Errorf("cannot generate a certificate: %w", err)
 		}
 		d.log.Warn().Msgf("HTTPS uses the self-signed certificate %s with SHA-256 fingerprint %s",
 			filepath.Join(dir, "tls.crt"), tlsconfig.Fingerprint(cert))
-		d.keys.WatchGenerated(cert.Leaf)
+		d.security.keys.WatchGenerated(cert.Leaf)
 		return cert, nil
 	})
-	if !d.keys.Loaded() {
+	if !d.security.keys.Loaded() {
 		if _, err := generated(); err != nil {
 			return nil, err
 		}
 	}
-	return d.keys.HTTPS(generated), nil
+	return d.security.keys.HTTPS(generated), nil
 }

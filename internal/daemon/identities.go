@@ -16,7 +16,7 @@ import (
 
 // identities implements access.IdentityHost.
 type identities struct {
-	d         *daemon
+	s         *security
 	tokens    atomic.Pointer[token.Verifier]
 	directory atomic.Pointer[directory.Directory]
 }
@@ -28,7 +28,7 @@ func (h *identities) Directory(authInfo *objdef.Def) (auth.UserDirectory, error)
 	if err != nil {
 		return nil, fmt.Errorf("AUTHINFO(%s): %w", authInfo.Name, err)
 	}
-	dir := directory.New(config, directory.Options{Clock: h.d.clk, Log: h.d.log, TLS: h.d.keys.Directory, Go: h.background,
+	dir := directory.New(config, directory.Options{Clock: h.s.clk, Log: h.s.log, TLS: h.s.keys.Directory, Go: h.background,
 		LoopbackOnly: loopbackOnly(), Previous: h.directory.Load()})
 	h.directory.Store(dir)
 	h.background(dir.Watch)
@@ -37,9 +37,9 @@ func (h *identities) Directory(authInfo *objdef.Def) (auth.UserDirectory, error)
 
 // background runs a lookup once the keys that it may need are loaded.
 func (h *identities) background(lookUp func(context.Context)) {
-	h.d.group.Go("directory", func(ctx context.Context) error {
+	h.s.group.Go("directory", func(ctx context.Context) error {
 		select {
-		case <-h.d.keysRead:
+		case <-h.s.keysRead:
 			lookUp(ctx)
 		case <-ctx.Done():
 		}
@@ -48,17 +48,17 @@ func (h *identities) background(lookUp func(context.Context)) {
 }
 
 func (h *identities) Tokens() auth.TokenVerifier {
-	d := h.d
-	cfg, err := config.Read(d.dir, d.containerConfig()...)
+	s := h.s
+	cfg, err := config.Read(s.dir, s.opt.containerConfig()...)
 	if err != nil {
-		d.warn(fmt.Sprintf("tokens are refused, because the JWKS stanzas cannot be read: %v", err))
+		s.warn(fmt.Sprintf("tokens are refused, because the JWKS stanzas cannot be read: %v", err))
 		return nil
 	}
 	for _, f := range issuerFindings(cfg.Issuers) {
-		d.warn(f.Text)
+		s.warn(f.Text)
 	}
-	verifier := token.New(cfg.Issuers, h.tokens.Load(), token.Options{Clock: d.clk, Log: d.log, LoopbackOnly: loopbackOnly(),
-		TLS: func() (*tls.Config, error) { return d.keys.Issuer(cfg.HTTPSKeyStore) }})
+	verifier := token.New(cfg.Issuers, h.tokens.Load(), token.Options{Clock: s.clk, Log: s.log, LoopbackOnly: loopbackOnly(),
+		TLS: func() (*tls.Config, error) { return s.keys.Issuer(cfg.HTTPSKeyStore) }})
 	h.tokens.Store(verifier)
 	return verifier
 }

@@ -16,9 +16,9 @@ type earlyListener struct {
 	def *objdef.Def
 }
 
-func (d *daemon) earlyListeners() (early []earlyListener) {
-	for _, bound := range d.listeners.Bound() {
-		for _, def := range d.qm.Definitions(bound.Name, qmgr.ClassListener) {
+func (up *startup) earlyListeners() (early []earlyListener) {
+	for _, bound := range up.listeners.Bound() {
+		for _, def := range up.qm.Definitions(bound.Name, qmgr.ClassListener) {
 			early = append(early, earlyListener{bound, def})
 		}
 	}
@@ -27,11 +27,11 @@ func (d *daemon) earlyListeners() (early []earlyListener) {
 
 // moveListeners restarts the early listeners whose address the scripts have changed. Otherwise the old address would serve
 // until the next start. All stop first, because they may exchange their ports.
-func (d *daemon) moveListeners(ctx context.Context, early []earlyListener) error {
+func (up *startup) moveListeners(ctx context.Context, early []earlyListener) error {
 	var stop, start strings.Builder
-	bound := d.listeners.Bound()
+	bound := up.listeners.Bound()
 	for _, was := range early {
-		for _, def := range d.qm.Definitions(was.Name, qmgr.ClassListener) {
+		for _, def := range up.qm.Definitions(was.Name, qmgr.ClassListener) {
 			moved := listenerPort(def) != listenerPort(was.def) || def.Get("IPADDR") != was.def.Get("IPADDR")
 			if moved && slices.Contains(bound, was.Bound) {
 				stop.WriteString("STOP LISTENER('" + was.Name + "')\n")
@@ -39,5 +39,5 @@ func (d *daemon) moveListeners(ctx context.Context, early []earlyListener) error
 			}
 		}
 	}
-	return d.runOwn(ctx, stop.String()+start.String())
+	return up.runOwn(ctx, stop.String()+start.String())
 }

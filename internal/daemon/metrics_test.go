@@ -1,41 +1,17 @@
 package daemon
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/rs/zerolog"
-
-	"github.com/qmgrd/qmgrd/internal/amqp"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
-	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // MQ_ENABLE_METRICS opens the metrics of a start that takes a container's environment, and of no other; where the port is taken
 // the start goes on.
 func TestContainerMetrics(t *testing.T) {
-	var text strings.Builder
-	log, quiet := zerolog.New(&text), zerolog.Nop()
-	st := store.OpenMem()
-	qm := qmgrtest.Start(t, qmgr.Options{Store: st, User: "x"})
-	ctx, end := context.WithCancel(context.Background())
-	d := &daemon{opt: Options{Name: "QM1"}, qm: qm, early: ports.NewEarly(), store: st, log: &log, clk: clock.Real(), group: obs.NewGroup(ctx, &quiet)}
-	d.listeners, d.amqp = ports.NewListeners(d.group, &quiet, nil), amqp.New(amqp.Options{})
-	d.status.Store(lifecycle.StatusRunning)
-	t.Cleanup(func() {
-		end()
-		if err := d.group.Wait(); err != nil {
-			t.Error(err)
-		}
-	})
+	var text syncBuffer
+	d := startDaemon(t, Options{Name: "QM1", DataDir: t.TempDir(), Create: true, Log: &text})
 	const free = "127.0.0.1:0"
 	t.Setenv("MQ_ENABLE_METRICS", "true")
 	d.openMetrics(free)

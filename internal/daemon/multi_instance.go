@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/rs/zerolog"
 
@@ -17,114 +18,98 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// acquire takes the queue manager's lock. With Options.Standby it waits for it, and returns standby.ErrEnded if it is stopped first.
-func (d *daemon) acquire(ctx context.Context) (err error) {
-	if !d.opt.Standby {
-		if err := qmdir.RefuseIfStandby(d.dir, d.opt.Name); err != nil {
-			return err
-		}
-		d.lock, err = qmdir.Lock(d.dir, d.opt.Name)
+// multiInstance is the role of a process that shares its directory with another one (strmqm -x).
+type multiInstance struct {
+	*process
+	ownLog  *zerolog.Logger // for the time in which the directory belongs to the other instance
+	active  *standby.Active // nil until this instance is active
+	watcher *obs.Group
+	lost    chan struct{}
+	fence   func() // ends the process without another write to the directory
+}
+
+func newMultiInstance(p *process) *multiInstance {
+	log := obs.NewLogger(p.opt.StandbyLog, p.opt.LogLevel, p.opt.Name, nil)
+	return &multiInstance{process: p, ownLog: log, watcher: obs.NewGroup(context.Background(), log), lost: make(chan struct{}),
+		fence: sync.OnceFunc(func() {
+			log.Error().Str(obs.FieldAMQ, "AMQ7279E").Msgf("another instance of %s has become active; this one ends", p.opt.Name)
+			p.opt.Exit(faultCode)
+		})}
+}
+
+func (m *multiInstance) AwaitActive(ctx context.Context) (err error) {
+	m.active, err = standby.Acquire(ctx, standby.Options{Dir: m.dir, Clock: m.clk, TryLock: m.tryLock, Waiting: m.announce})
+	switch {
+	case errors.Is(err, standby.ErrEnded):
+		m.life.Send(StopRequest{Why: "a command"})
+		return ctx.Err()
+	case errors.Is(err, standby.ErrNotPermitted), errors.Is(err, standby.ErrEnding):
+		return fmt.Errorf("%w: %s: %w", qmdir.ErrRunning, m.opt.Name, err)
+	case err != nil:
 		return err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	group := obs.NewGroup(ctx, d.standbyLog())
-	group.Go("watchdog", d.answerWatchdog)
-	group.Go("signals", func(ctx context.Context) error {
-		select {
-		case r := <-d.opt.Stops:
-			d.request(r) // in case this instance has just become active
-			cancel(standby.ErrEnded)
-		case <-ctx.Done():
-		}
-		return nil
-	})
-	d.instance, err = standby.Acquire(ctx, standby.Options{Dir: d.dir, Clock: d.clk, TryLock: d.tryLock, Waiting: d.becomeStandby})
-	cancel(nil)
-	_ = group.Wait() // neither loop fails
-	switch {
-	case err == nil:
-		d.lock = d.instance
-	case errors.Is(err, standby.ErrNotPermitted), errors.Is(err, standby.ErrEnding):
-		err = fmt.Errorf("%w: %s: %w", qmdir.ErrRunning, d.opt.Name, err)
-	}
-	return err
-}
-
-// standbyLog is the log of an instance that does not own the queue manager's directory.
-func (d *daemon) standbyLog() *zerolog.Logger {
-	return obs.NewLogger(d.opt.StandbyLog, d.opt.LogLevel, d.opt.Name, nil)
-}
-
-// startOrTakeOver is start. A standby has told systemd that it is ready, so it must answer the watchdog throughout a long recovery.
-func (d *daemon) startOrTakeOver(ctx context.Context) error {
-	if d.wasStandby {
-		d.notify.send(statusField(lifecycle.StatusStarting + " as the active instance"))
-		group := obs.NewGroup(ctx, d.standbyLog())
-		group.Go("watchdog", d.answerWatchdog)
-		defer group.Wait()
-		defer group.Stop()
-	}
-	return d.start(ctx)
-}
-
-func (d *daemon) answerWatchdog(ctx context.Context) error {
-	return d.notify.watchdog(ctx, func() bool { return true })
-}
-
-func (d *daemon) tryLock() (io.Closer, error) {
-	held, err := qmdir.Lock(d.dir, d.opt.Name)
-	if errors.Is(err, qmdir.ErrRunning) {
-		return nil, nil
-	}
-	return held, err
-}
-
-func (d *daemon) becomeStandby() {
-	d.wasStandby = true
-	d.standbyLog().Info().Str(obs.FieldAMQ, "AMQ8060I").
-		Msgf("queue manager %s started as a standby instance", d.opt.Name)
-	d.notify.send("READY=1\nSTATUS=" + lifecycle.StatusStandby)
-	if d.opt.OnStandby != nil {
-		d.opt.OnStandby()
-	}
-}
-
-// addMultiInstance reports that a standby is permitted, and ends the process if another instance has taken over.
-func (d *daemon) addMultiInstance(f *features) error {
-	if d.instance == nil {
-		return nil
-	}
-	if d.wasStandby {
-		d.log.Info().Str(obs.FieldAMQ, "AMQ8352I").Msgf("the standby instance of %s on %s is becoming active", d.opt.Name, standby.Host())
-	}
-	f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: func(_ *qmgr.Request, row map[string]string) {
-		row["STANDBY"] = "PERMIT"
-	}})
-	d.group.Go("instance", func(ctx context.Context) error {
-		if d.instance.AwaitLoss(ctx, d.clk) { // the directory is no longer ours, so nothing more is written to it
-			d.standbyLog().Error().Str(obs.FieldAMQ, "AMQ7279E").
-				Msgf("another instance of %s has become active; this one ends", d.opt.Name)
-			d.opt.Exit(faultCode)
+	m.watcher.Go("instance", func(ctx context.Context) error {
+		if m.active.AwaitLoss(ctx, m.clk) {
+			close(m.lost)
 		}
 		return nil
 	})
 	return nil
 }
 
-// prepareSwitchover returns a function that stops this instance and leaves the standby running, or nil if there is no standby.
-func (d *daemon) prepareSwitchover() func(store.StopMode) {
-	if _, waiting := standby.Instances(d.dir); waiting == nil {
+func (m *multiInstance) Lost() <-chan struct{} { return m.lost }
+
+func (m *multiInstance) Leave(context.Context) error {
+	m.watcher.Stop()
+	if m.active == nil {
 		return nil
 	}
-	return func(m store.StopMode) { d.request(StopRequest{Mode: m, Why: "a command"}) }
+	return errors.Join(m.watcher.Wait(), m.active.Close())
 }
 
-// stopByCommand ends the standby too.
-func (d *daemon) stopByCommand(r StopRequest) {
-	if d.instance != nil {
-		if err := d.instance.EndStandby(); err != nil {
-			d.log.Error().Err(err).Msg("cannot tell the standby instance to end; it will take over")
-		}
+func (m *multiInstance) tryLock() (io.Closer, error) {
+	held, err := qmdir.Lock(m.dir, m.opt.Name)
+	if errors.Is(err, qmdir.ErrRunning) {
+		return nil, nil
 	}
-	d.request(r)
+	return held, err
+}
+
+func (m *multiInstance) announce() {
+	m.life.Send(lifecycle.Wait{As: lifecycle.StatusStandby})
+	m.ownLog.Info().Str(obs.FieldAMQ, "AMQ8060I").Msgf("queue manager %s started as a standby instance", m.opt.Name)
+	m.unit.ready()
+	if m.opt.OnStandby != nil {
+		m.opt.OnStandby()
+	}
+}
+
+// addFeature reports that a standby is permitted. m may be nil.
+func (m *multiInstance) addFeature(f *features) error {
+	if m == nil {
+		return nil
+	}
+	if m.life.State().WaitedAs != "" {
+		m.log.Info().Str(obs.FieldAMQ, "AMQ8352I").Msgf("the standby instance of %s on %s is becoming active", m.opt.Name, standby.Host())
+	}
+	f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: func(_ *qmgr.Request, row map[string]string) {
+		row["STANDBY"] = "PERMIT"
+	}})
+	return nil
+}
+
+// prepareSwitchover returns a function that stops this instance and leaves the standby running, or nil if there is no standby.
+func (m *multiInstance) prepareSwitchover() func(store.StopMode) {
+	if _, waiting := standby.Instances(m.dir); waiting == nil {
+		return nil
+	}
+	return func(mode store.StopMode) { m.life.Send(StopRequest{Mode: mode, Why: "a command"}) }
+}
+
+// stopBoth ends the standby too.
+func (m *multiInstance) stopBoth(mode store.StopMode) {
+	if err := m.active.EndStandby(); err != nil {
+		m.log.Error().Err(err).Msg("cannot tell the standby instance to end; it will take over")
+	}
+	m.life.Send(StopRequest{Mode: mode, Why: "a command"})
 }

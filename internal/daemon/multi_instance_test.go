@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
@@ -28,7 +29,7 @@ func createShared(t *testing.T) (data string) {
 // takeInstance takes an instance's locks without starting the queue manager.
 func takeInstance(t *testing.T, data string, waiting func()) *standby.Active {
 	t.Helper()
-	d := &daemon{dir: paths.Dir(data, "QM1")}
+	d := &multiInstance{process: &process{dir: paths.Dir(data, "QM1")}}
 	a, err := standby.Acquire(t.Context(), standby.Options{Dir: d.dir, Clock: clock.Real(), TryLock: d.tryLock, Waiting: waiting})
 	if err != nil {
 		t.Fatal(err)
@@ -50,12 +51,14 @@ func TestStandbyPreventsDelete(t *testing.T) {
 
 func TestStandbySurvivesOverlappingSwitchovers(t *testing.T) {
 	data := createShared(t)
-	d := &daemon{dir: paths.Dir(data, "QM1"), instance: takeInstance(t, data, nil)}
+	life, _ := lifecycle.Start(t.Context(), nil)
+	defer life.Close()
+	d := &multiInstance{process: &process{dir: paths.Dir(data, "QM1"), life: life}, active: takeInstance(t, data, nil)}
 	takeInstance(t, data, func() {
 		one, two := d.prepareSwitchover(), d.prepareSwitchover()
 		one(store.Quiesce)
 		two(store.Immediate)
-		d.instance.Close()
+		d.active.Close()
 	})
 }
 

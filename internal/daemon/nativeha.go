@@ -3,7 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
-	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -16,199 +16,120 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
-// errReplicaEnded ends the start of an instance that was stopped before it became active.
-var errReplicaEnded = errors.New("the replica was stopped")
-
-// replication is the state of a replicated queue manager's instance.
+// replication is the role of a replicated queue manager's instance. The process has already locked its own directory.
 type replication struct {
-	*nativeha.Instance
-	dropOnce  sync.Once
-	droppedAt atomic.Pointer[time.Time] // when the clients were dropped
+	*process
+	storeOptions store.Options
+	webOptions   web.Options
+	began        time.Time
+
+	instance    atomic.Pointer[nativeha.Instance] // nil until it has opened its data
+	store       store.Store                       // nil until it is active
+	stopMetrics func()                            // frees the metrics port for the queue manager
+
+	lost      chan struct{}
+	fenceOnce sync.Once
+	fencedAt  atomic.Pointer[time.Time]
 }
 
-// openStore opens the store. If the queue manager is replicated, it first waits until this instance is active.
-func (d *daemon) openStore(ctx context.Context, o store.Options) (store.Store, error) {
-	o.Progress = &d.starting.progress
-	if d.cfg.NativeHA.Enabled() {
-		return d.awaitPromotion(ctx, o)
-	}
-	d.act.CloseOriginals()
-	if replicated, err := nativeha.IsReplicated(d.dir); err != nil {
-		return nil, err
-	} else if replicated {
-		return nil, fmt.Errorf("%s is an instance of a replicated queue manager, but qm.ini has no %s stanzas. Add them again, or "+
-			"leave the group with qmgrd standalone %[1]s --accept-loss", d.opt.Name, nativeha.InstanceStanza)
-	}
-	return store.Open(o)
-}
-
-func (d *daemon) refuseReplication() error {
-	switch _, err := os.Stat(filepath.Join(d.dir, GroupDir)); {
-	case err == nil:
-		return errors.New("a member of a queue-sharing group cannot be replicated")
-	case d.opt.Standby:
-		return errors.New("a replicated queue manager cannot have a standby instance; start it without -x or --standby")
-	case d.opt.ResetDefaults:
-		return errors.New("strmqm -c is not supported for a replicated queue manager")
-	}
-	return nil
-}
-
-func (d *daemon) awaitPromotion(ctx context.Context, o store.Options) (store.Store, error) {
-	if err := d.refuseReplication(); err != nil {
-		return nil, err
-	}
-	config := d.cfg.NativeHA
-	config.AssumeRestored = config.AssumeRestored && !wasRestarted() // nothing was restored while this process ran
-	instance, err := nativeha.Start(nativeha.Options{Config: config, QueueManager: d.opt.Name, Version: Version, Store: o, Log: d.log,
-		Keys: &tlsconfig.Keys{Log: d.log, Home: d.dir, PasswordFile: d.cfg.KeyPasswordFile}, ReadUsers: d.usersToImport})
-	if err != nil {
-		return nil, err
-	}
-	d.ha = &replication{Instance: instance}
-	d.starting.instance.Store(instance)
-	d.group.Go("role", d.watchRole)
-	_ = qmdir.RecordTakeover(d.dir, os.Geteuid()) // repeated, with a warning, at the promotion
-	d.metrics = append(d.metrics, instance.Metrics)
-	d.status.Store(lifecycle.StatusReplica)
-	d.serveAsReplica()
-	d.notify.send("READY=1\nSTATUS=" + lifecycle.StatusReplica)
-
-	ctx, cancel := context.WithCancelCause(ctx)
-	waiting := obs.NewGroup(ctx, d.log)
-	waiting.Go("role", d.announceReplica)
-	waiting.Go("stop", func(ctx context.Context) error {
-		var r StopRequest
-		select {
-		case r = <-d.opt.Stops:
-		case r = <-d.stops:
-		case <-ctx.Done():
-			return nil
-		}
-		d.request(r) // for endReplica, or for serve if this instance has just become active
-		cancel(errReplicaEnded)
-		return nil
-	})
-	s, err := instance.AwaitActive(ctx)
-	if err != nil && ctx.Err() != nil {
-		err = errReplicaEnded
-	}
-	cancel(nil)
-	_ = waiting.Wait() // neither loop fails
-	if err == nil {
-		d.status.Store(lifecycle.StatusStarting)
-	}
-	return s, err
-}
-
-const (
-	rolePoll = 20 * time.Millisecond
-	// An instance reports that it is a replica after aloneWait if too few others run, and after electionWait in any case.
-	aloneWait    = 500 * time.Millisecond
-	electionWait = 5 * time.Second
-)
-
-// announceReplica reports that this instance is not the active one, as soon as that is known or unlikely to change.
-func (d *daemon) announceReplica(ctx context.Context) error {
-	for waited := time.Duration(0); waited < electionWait; waited += rolePoll {
-		status := d.ha.Status()
-		if active := status.Active().Name; active != "" && active != status.Instance || waited >= aloneWait && !d.ha.CanElect() {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-d.clk.After(rolePoll):
-		}
-	}
-	d.log.Info().Str(obs.FieldAMQ, "AMQ3200I").Msgf("instance %s of %s has started as a replica", d.cfg.NativeHA.Name, d.opt.Name)
-	if d.opt.OnReplica != nil {
-		d.opt.OnReplica()
-	}
-	return nil
-}
-
-// endReplica ends an instance that was stopped before it served clients.
-func (d *daemon) endReplica() error {
-	r := StopRequest{Mode: store.Immediate}
-	select {
-	case r = <-d.stops:
-	default:
-	}
-	d.before = endedWords[r.Mode]
-	d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Str("why", r.Why).Msgf("the replica of queue manager %s ended", d.opt.Name)
-	if err := d.abandon(); !d.ha.SteppedDown() { // after a step-down, closing the store fails
+func (r *replication) AwaitActive(ctx context.Context) error {
+	if err := r.refuseReplication(); err != nil {
 		return err
 	}
-	return nil
+	settings := r.cfg.NativeHA
+	settings.AssumeRestored = settings.AssumeRestored && !wasRestarted() // nothing was restored while this process ran
+	instance, err := nativeha.Start(nativeha.Options{Config: settings, QueueManager: r.opt.Name, Version: Version, Store: r.storeOptions, Log: r.log,
+		Keys: &tlsconfig.Keys{Log: r.log, Home: r.dir, PasswordFile: r.cfg.KeyPasswordFile}, ReadUsers: r.usersToImport})
+	if err != nil {
+		return err
+	}
+	r.instance.Store(instance)
+	r.group.Go("role", r.watchRole)
+	_ = spare.Do(r.dir, func() error { return qmdir.RecordTakeover(r.dir, os.Geteuid()) }) // repeated, with a warning, at the promotion
+	r.life.Send(lifecycle.Wait{As: lifecycle.StatusReplica})
+	r.stopMetrics = r.serveMetrics()
+	r.act.RefuseIdle(true)
+	r.unit.ready()
+
+	waiting := obs.NewGroup(ctx, r.log)
+	waiting.Go("role", r.announceReplica)
+	r.store, err = instance.AwaitActive(ctx)
+	waiting.Stop()
+	return errors.Join(err, waiting.Wait())
 }
 
-// compareCertificates warns if the previous active instance presented another certificate to clients.
-func (d *daemon) compareCertificates() {
-	if d.ha == nil {
-		return
-	}
-	fingerprint := ""
-	if cert, _, err := d.keys.Identity(""); err == nil {
-		fingerprint = tlsconfig.Fingerprint(&cert)
-	}
-	if other := d.ha.RecordCertificate(fingerprint); other != "" {
-		d.warn("the queue manager's certificate differs from the one that instance " + other + " used; key repositories are not replicated")
-	}
-}
+func (r *replication) Lost() <-chan struct{} { return r.lost }
 
-// beginHandOver prepares the stop of an active instance: its clients are to reconnect to the successor.
-func (d *daemon) beginHandOver() {
-	if d.ha != nil {
-		d.reconnect.Store(true)
-	}
-}
-
-// stopManager stops the queue manager and then replication. Losing the quorum meanwhile is no failure of the stop: it is what
-// happens when all instances are stopped together.
-func (d *daemon) stopManager(ctx context.Context, mode store.StopMode) error {
-	err := d.qm.Stop(ctx, mode)
-	if err != nil && d.ha != nil && d.ha.SteppedDown() {
-		d.log.Warn().Str(obs.FieldAMQ, "AMQ3204W").Err(err).Msg("the instance lost its role while it was stopping")
-		err = nil
-	}
-	return errors.Join(err, d.stopReplication())
-}
-
-// stopReplication hands over if it can, and leaves the group. The store is closed.
-func (d *daemon) stopReplication() error {
-	if d.ha == nil {
+// Leave hands over if it can, and ends replication. The store is closed.
+func (r *replication) Leave(ctx context.Context) error {
+	instance := r.instance.Load()
+	if instance == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), stopGrace)
-	defer cancel()
-	return d.ha.Stop(ctx)
+	defer r.stopMetrics()
+	err := instance.Stop(ctx)
+	if instance.SteppedDown() && !r.life.State().Served { // after a step-down, closing the store fails
+		return nil
+	}
+	return err
 }
 
-// addNativeHA adds the lease and the status of a replicated queue manager.
-func (d *daemon) addNativeHA(f *features) error {
-	if d.ha != nil {
-		d.ha.Register(&f.options)
-		f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: d.ha.AmendStatus})
+// serveMetrics serves a replica's metrics, if a container asks for them.
+func (r *replication) serveMetrics() (stop func()) {
+	if !r.opt.containerEnables("MQ_ENABLE_METRICS") {
+		return func() {}
+	}
+	l, err := net.Listen("tcp", metricsAddr)
+	if err != nil {
+		r.log.Error().Err(err).Msgf("MQ_ENABLE_METRICS: cannot serve metrics on %s", metricsAddr)
+		return func() {}
+	}
+	server := web.NewReplica(r.webOptions, true)
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(r.early.Limit("metrics", l, r.clk, r.log)) }) // a step-down shuts the port
+	return func() {
+		server.Close()
+		serving.Wait()
+	}
+}
+
+func (r *replication) samples(emit func(obs.Sample)) {
+	if instance := r.instance.Load(); instance != nil {
+		instance.Metrics(emit)
+	}
+}
+
+// addFeature adds the lease and the status of a replicated queue manager. r may be nil.
+func (r *replication) addFeature(f *features) error {
+	if r != nil {
+		instance := r.instance.Load()
+		instance.Register(&f.options)
+		f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: instance.AmendStatus})
 	}
 	return nil
 }
 
-// addReplicationStatus adds the instances, and what is wrong with them, to a status.
-func (d *daemon) addReplicationStatus(st *web.Status) {
-	instance := d.starting.instance.Load()
+// addStatus adds the instances, and what is wrong with them, to a status. r may be nil.
+func (r *replication) addStatus(st *web.Status) {
+	if r == nil {
+		return
+	}
+	instance := r.instance.Load()
 	if instance == nil {
+		st.NativeHA = r.cfg.NativeHA.StoppedStatus()
+		st.NativeHA.Started, st.NativeHA.Waiting = r.began, "this instance is opening its data"
 		return
 	}
 	st.NativeHA = instance.Status()
-	if instance.SteppedDown() && (st.Status == lifecycle.StatusRunning || st.Status == lifecycle.StatusStarting) {
-		st.Status, st.NativeHA.Waiting = lifecycle.StatusReplica, instance.Err().Error()
+	if s := r.life.State().Next(lifecycle.RoleLost{}); instance.SteppedDown() && s.Phase == lifecycle.SteppedDown { // the event may be on its way
+		st.Status, st.NativeHA.Waiting = s.Status(), instance.Err().Error()
 	}
-	if err := d.stuck(); err != nil {
+	if err := r.stuck(); err != nil {
 		st.NativeHA.Waiting = err.Error()
 	}
 	if st.NativeHA.Waiting != "" {
@@ -220,4 +141,51 @@ func (d *daemon) addReplicationStatus(st *web.Status) {
 			st.Warnings = append(st.Warnings, "instance "+other.Name+" is "+other.Progress)
 		}
 	}
+}
+
+const (
+	rolePoll = 20 * time.Millisecond
+	// An instance reports that it is a replica after aloneWait if too few others run, and after electionWait in any case.
+	aloneWait    = 500 * time.Millisecond
+	electionWait = 5 * time.Second
+)
+
+// announceReplica reports that this instance is not the active one, as soon as that is known or unlikely to change.
+func (r *replication) announceReplica(ctx context.Context) error {
+	for waited := time.Duration(0); waited < electionWait; waited += rolePoll {
+		status := r.instance.Load().Status()
+		if active := status.Active().Name; active != "" && active != status.Instance || waited >= aloneWait && !r.instance.Load().CanElect() {
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-r.clk.After(rolePoll):
+		}
+	}
+	r.log.Info().Str(obs.FieldAMQ, "AMQ3200I").Msgf("instance %s of %s has started as a replica", r.cfg.NativeHA.Name, r.opt.Name)
+	if r.opt.OnReplica != nil {
+		r.opt.OnReplica()
+	}
+	return nil
+}
+
+func (r *replication) refuseReplication() error {
+	switch _, err := os.Stat(filepath.Join(r.dir, GroupDir)); {
+	case err == nil:
+		return errors.New("a member of a queue-sharing group cannot be replicated")
+	case r.opt.Standby:
+		return errors.New("a replicated queue manager cannot have a standby instance; start it without -x or --standby")
+	case r.opt.ResetDefaults:
+		return errors.New("strmqm -c is not supported for a replicated queue manager")
+	}
+	return nil
+}
+
+func (r *replication) usersToImport() ([]byte, error) {
+	users, err := qmdir.ReadUsers(r.dir)
+	if err != nil {
+		return nil, err
+	}
+	return users.Format(), nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -17,86 +18,75 @@ import (
 // stuckAfter is how long a step-down may take before the health probe fails.
 const stuckAfter = 5 * time.Second
 
-// watchRole drops the clients at a step-down, whatever the start or the stop is waiting for.
-func (d *daemon) watchRole(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-	case <-d.ha.Done():
-		if d.ha.SteppedDown() {
-			d.ha.dropOnce.Do(d.dropClients)
-		}
+func (r *replication) watchRole(context.Context) error {
+	<-r.instance.Load().Done() // at the latest in Leave
+	if r.steppedDown() {
+		close(r.lost)
 	}
 	return nil
 }
 
-func (d *daemon) steppedDown() bool {
-	instance := d.starting.instance.Load()
+// steppedDown reports whether the instance has lost the active role. r may be nil.
+func (r *replication) steppedDown() bool {
+	if r == nil {
+		return false
+	}
+	instance := r.instance.Load()
 	return instance != nil && instance.SteppedDown()
 }
 
-func (d *daemon) dropClients() {
-	d.ha.droppedAt.Store(new(d.clk.Now()))
-	if d.opt.Restart != nil { // the process is ours alone
-		d.act.ShutDownSockets()
+// explainsFailure is steppedDown for a caller that has just met a failure.
+func (r *replication) explainsFailure() bool {
+	if r.store != nil {
+		select {
+		case <-r.store.Failed():
+			<-r.instance.Load().Done() // follows at once, with the cause
+		default:
+		}
 	}
-	d.act.RefuseIdle(true)
-	d.listeners.CloseAll()
-	d.services.SignalAll()
+	return r.steppedDown()
+}
+
+// fence drops the clients. It writes nothing, not even to the log.
+func (r *replication) fence() {
+	r.fenceOnce.Do(func() {
+		r.fencedAt.Store(new(r.clk.Now()))
+		if r.opt.Restart != nil { // the process is ours alone
+			r.act.ShutDownSockets()
+		}
+		r.act.RefuseIdle(true)
+		r.listeners.CloseAll()
+		r.services.SignalAll()
+	})
 }
 
 // stuck returns an error while a step-down cannot finish.
-func (d *daemon) stuck() error {
-	if !d.steppedDown() {
-		return nil
-	}
-	if at := d.ha.droppedAt.Load(); at != nil && d.clk.Now().Sub(*at) > stuckAfter {
-		return fmt.Errorf("instance %s is no longer active, and cannot restart until its disk responds", d.cfg.NativeHA.Name)
+func (r *replication) stuck() error {
+	if at := r.fencedAt.Load(); at != nil && r.clk.Now().Sub(*at) > stuckAfter {
+		return fmt.Errorf("instance %s is no longer active, and cannot restart until its disk responds", r.cfg.NativeHA.Name)
 	}
 	return nil
 }
 
-// restartIfSteppedDown is called after any failure. If this instance has lost the active role, it replaces the process, so that
-// nothing of the queue manager survives. It returns true instead if a stop is waiting in d.stops.
-func (d *daemon) restartIfSteppedDown() (stopWaiting bool) {
-	if d.ha == nil {
-		return false
+// restart replaces the process, so that nothing of the queue manager survives its role. It returns if it cannot, or if a stop comes.
+func (r *replication) restart() {
+	r.fence()
+	if r.opt.Restart == nil {
+		return
 	}
-	if d.store != nil {
-		select {
-		case <-d.store.Failed():
-			<-d.ha.Done() // follows at once, with the cause
-		default:
-		}
+	instance := r.instance.Load()
+	r.log.Warn().Str(obs.FieldAMQ, "AMQ3202W").Err(instance.Err()).
+		Msgf("instance %s of %s is no longer active, and restarts as a replica", r.cfg.NativeHA.Name, r.opt.Name)
+	_ = instance.Close() // the next start finds any damage
+	if r.life.State().Phase != lifecycle.SteppedDown {
+		return
 	}
-	if !d.ha.SteppedDown() {
-		return false
-	}
-	d.ha.dropOnce.Do(d.dropClients)
-	if d.stopIsWaiting() || d.opt.Restart == nil {
-		return len(d.stops) > 0
-	}
-	d.log.Warn().Str(obs.FieldAMQ, "AMQ3202W").Err(d.ha.Err()).
-		Msgf("instance %s of %s is no longer active, and restarts as a replica", d.cfg.NativeHA.Name, d.opt.Name)
-	_ = d.ha.Close() // the next start finds any damage
-	if d.stopIsWaiting() {
-		return true
-	}
-	d.services.SignalAll() // a start may have added some
-	d.act.KeepAcrossExec()
-	err := d.opt.Restart()
+	r.services.SignalAll() // a start may have added some
+	r.act.KeepAcrossExec()
+	err := r.opt.Restart()
 	if errors.Is(err, errStopSignalled) {
-		d.request(StopRequest{Mode: store.Immediate, Why: "a signal"})
-		return true
+		r.life.Send(StopRequest{Mode: store.Immediate, Why: "a signal"})
+		return
 	}
-	d.log.Error().Str(obs.FieldAMQ, "AMQ3203E").Err(err).Msg("the instance cannot restart itself")
-	return false
-}
-
-func (d *daemon) stopIsWaiting() bool {
-	select {
-	case r := <-d.opt.Stops:
-		d.request(r)
-	default:
-	}
-	return len(d.stops) > 0
+	r.log.Error().Str(obs.FieldAMQ, "AMQ3203E").Err(err).Msg("the instance cannot restart itself")
 }

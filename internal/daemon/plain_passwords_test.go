@@ -12,9 +12,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
-	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -48,12 +46,10 @@ func serveDistantClients(t *testing.T, ini []byte) string {
 	check(err)
 	check(os.WriteFile(filepath.Join(dir, config.FileName), ini, 0o600))
 	check(qmdir.EditUsersFile(dir, func(u *auth.Users) error { return u.Set("app", "passw0rd", nil) }))
-	d := &daemon{opt: o, dir: dir, clk: clock.Real(), notify: newNotifier(clock.Real()), act: ports.NewActivation()}
-	check(d.start(t.Context()))
+	d := startDaemon(t, o)
 	var serving sync.WaitGroup
 	t.Cleanup(serving.Wait)
-	serving.Go(func() { _ = d.serve(t.Context()) })
-	check((&script{d: d, id: auth.System("root")}).run(t.Context(), strings.NewReader(
+	check((&script{startup: d.startup, id: auth.System("root")}).run(t.Context(), strings.NewReader(
 		"DEFINE CHANNEL(APP) CHLTYPE(SVRCONN) MCAUSER('nobody')\nSET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)")))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/signal"
@@ -8,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // startEnvironment is the environment before the daemon removed systemd's variables and the passwords from it.
@@ -66,4 +69,35 @@ func reapChildren() {
 			return
 		}
 	}
+}
+
+// signalMode is what a signal asks for: SIGINT quiesces, SIGTERM ends at once, a second one preempts.
+func signalMode(s os.Signal, n int) store.StopMode {
+	switch {
+	case n > 1:
+		return store.Preempt
+	case s == os.Interrupt:
+		return store.Quiesce
+	}
+	return store.Immediate
+}
+
+// ForwardSignals turns signals into stop requests until ctx ends.
+func ForwardSignals(ctx context.Context, sigs <-chan os.Signal) <-chan StopRequest {
+	out := make(chan StopRequest)
+	go func() {
+		for n := 1; ; n++ {
+			select {
+			case <-ctx.Done():
+				return
+			case s := <-sigs:
+				select {
+				case out <- StopRequest{Mode: signalMode(s, n), Why: s.String()}:
+				case <-ctx.Done():
+					return
+				}
+			}
+		}
+	}()
+	return out
 }

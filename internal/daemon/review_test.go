@@ -28,8 +28,8 @@ func TestFaultEndsWithItsCode(t *testing.T) {
 		dir := t.TempDir()
 		h := services.New(new(zerolog.Nop()), dir, clock.Real())
 		code := -1
-		d := &daemon{dir: dir, services: h, opt: Options{Exit: func(c int) { code = c }}}
-		d.exit(store.Preempt, fault)
+		d := &daemon{process: &process{dir: dir, unit: &unit{}, services: h, opt: Options{Exit: func(c int) { code = c }}}}
+		d.exit(lifecycle.State{Phase: lifecycle.Stopping, Fault: fault})
 		b, err := os.ReadFile(filepath.Join(dir, qmdir.StateName))
 		if err != nil {
 			t.Fatal(err)

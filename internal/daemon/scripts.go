@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -25,51 +27,61 @@ import (
 // ErrScript: a command of a start-up script failed, and the start was strict.
 var ErrScript = errors.New("startup script")
 
+// startup runs the developer set-up and the start-up scripts.
+type startup struct {
+	*process
+	security *security
+
+	dev        *dev // nil without --dev
+	deferred   []deferredCommand
+	configured atomic.Bool // the scripts have run, including their deferred commands
+}
+
 // containerConfig returns /etc/mqm if this start stands in for IBM's container image and the directory exists.
-func (d *daemon) containerConfig() []string {
-	if _, err := os.Stat(containerScripts); err != nil || !d.inContainer() {
+func (o *Options) containerConfig() []string {
+	if _, err := os.Stat(containerScripts); err != nil || !o.inContainer() {
 		return nil
 	}
 	return []string{containerScripts}
 }
 
 // runScripts runs the automatic configuration and then --mqsc, before connections are accepted.
-func (d *daemon) runScripts(ctx context.Context) error {
-	if d.opt.ResetDefaults {
-		return d.resetDefaults(ctx)
+func (up *startup) runScripts(ctx context.Context) error {
+	if up.opt.ResetDefaults {
+		return up.resetDefaults(ctx)
 	}
-	auto := d.containerConfig()
-	if d.cfg.MQSCConfig != "" {
-		auto = slices.Compact(append(auto, filepath.Clean(config.RelativeTo(d.dir, d.cfg.MQSCConfig))))
+	auto := up.opt.containerConfig()
+	if up.cfg.MQSCConfig != "" {
+		auto = slices.Compact(append(auto, filepath.Clean(config.RelativeTo(up.dir, up.cfg.MQSCConfig))))
 	}
-	early := d.earlyListeners()
+	early := up.earlyListeners()
 	var explicit []string
-	for _, place := range d.opt.Scripts {
+	for _, place := range up.opt.Scripts {
 		files, _ := config.FilesIn(place, ".mqsc") // an error is reported below
 		explicit = append(explicit, files...)
 	}
-	for i, place := range slices.Concat(auto, d.opt.Scripts) {
+	for i, place := range slices.Concat(auto, up.opt.Scripts) {
 		files, err := config.FilesIn(place, ".mqsc")
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrScript, err)
 		}
 		if len(files) == 0 && place != containerScripts {
-			d.log.Warn().Str("directory", place).Msg("the start-up script directory has no *.mqsc file")
+			up.log.Warn().Str("directory", place).Msg("the start-up script directory has no *.mqsc file")
 		}
 		for _, name := range files {
 			if i < len(auto) && slices.ContainsFunc(explicit, func(other string) bool { return sameFile(name, other) }) {
 				continue // it runs once, where --mqsc names it
 			}
-			s := &script{d: d, name: name, id: auth.System(d.opt.Name), auto: i < len(auto)}
+			s := &script{startup: up, name: name, id: auth.System(up.opt.Name), auto: i < len(auto)}
 			if err := s.runFile(ctx); err != nil {
 				return err
 			}
 		}
 	}
-	if err := d.moveListeners(ctx, early); err != nil {
+	if err := up.moveListeners(ctx, early); err != nil {
 		return err
 	}
-	return d.settleListeners(ctx)
+	return up.settleListeners(ctx)
 }
 
 func sameFile(a, b string) bool {
@@ -84,16 +96,17 @@ func (s *script) runFile(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrScript, err)
 	}
 	defer f.Close()
-	if err := s.run(ctx, s.d.withSources(s.name, f)); err != nil {
+	defer context.AfterFunc(ctx, func() { f.Close() })() // it may be a pipe
+	if err := s.run(ctx, s.startup.withSources(s.name, f)); err != nil {
 		return err
 	}
-	s.d.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("startup script completed")
+	s.startup.log.Info().Str("file", s.name).Int("commands", s.n).Int("failed", s.failed).Msg("startup script completed")
 	return nil
 }
 
 // script is one start-up script in execution.
 type script struct {
-	d         *daemon
+	startup   *startup
 	name      string
 	id        auth.Identity
 	n, failed int
@@ -101,8 +114,8 @@ type script struct {
 }
 
 func (s *script) run(ctx context.Context, in io.Reader) error {
-	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{web.Executor{Manager: s.d.qm, Identity: s.id}, s.d},
-		mqsc.RunOptions{QMgr: s.d.opt.Name, Each: s})
+	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{web.Executor{Manager: s.startup.qm, Identity: s.id}, s.startup},
+		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s})
 	s.n = res.Commands
 	if err != nil && !errors.Is(err, ErrScript) {
 		err = fmt.Errorf("%w %s: %v", ErrScript, s.name, err)
@@ -125,9 +138,9 @@ func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError
 	case s.deferForGroup(src, r), !r.Failed():
 	case s.auto:
 		s.failed++
-		note(s.d.log.Warn().Str(obs.FieldAMQ, "AMQ8940E"))
+		note(s.startup.log.Warn().Str(obs.FieldAMQ, "AMQ8940E"))
 	case isThere(r) || alreadyInState(src, r):
-		note(s.d.log.Info())
+		note(s.startup.log.Info())
 	default:
 		return s.fault(src, qmdir.MessagesOf(r))
 	}
@@ -169,12 +182,31 @@ func (s *script) fault(src *mqsc.Source, what string) error {
 	line, _ := src.Place(0)
 	s.failed++
 	id := "AMQ5776E"
-	if s.d.opt.Lenient {
+	if s.startup.opt.Lenient {
 		id = "AMQ5777W"
 	}
-	s.d.log.Warn().Str(obs.FieldAMQ, id).Str("file", s.name).Int("line", line).Msgf("%s:%d: %s", s.name, line, what)
-	if s.d.opt.Lenient {
+	s.startup.log.Warn().Str(obs.FieldAMQ, id).Str("file", s.name).Int("line", line).Msgf("%s:%d: %s", s.name, line, what)
+	if s.startup.opt.Lenient {
 		return nil
 	}
 	return fmt.Errorf("%w %s:%d: %s", ErrScript, s.name, line, what)
+}
+
+// configure runs the start-up scripts, and applies the security settings that they changed as the next start would.
+func (up *startup) configure(ctx context.Context, v *dev) error {
+	if err := up.runDev(ctx, v); err != nil {
+		return err
+	}
+	up.warnOfDeveloperObjects()
+	settings := func() []*objdef.Def { return up.definitions(objdef.ClassQmgr, objdef.ClassAuthinfo) }
+	before, qmgrBefore := settings(), up.qm.QmgrDef()
+	if err := up.runScripts(ctx); err != nil || slices.Equal(before, settings()) {
+		return err
+	}
+	changed := func(keyword string) bool { return qmgrBefore.Get(keyword) != up.qm.QmgrDef().Get(keyword) }
+	if slices.ContainsFunc(keyAttributes, changed) {
+		up.security.keys.Forget()
+		up.security.loadKeysAtStart()
+	}
+	return up.qm.Access().Load(context.Background())
 }

@@ -36,7 +36,7 @@ func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
 	if qmdir.IsReplicated(dir) {
 		return nil, fmt.Errorf("%s is replicated: run the command on its active instance", qm)
 	}
-	d := &daemon{opt: Options{Name: qm}, dir: dir, clk: clock.Real(), log: new(zerolog.Nop())}
+	d := &security{process: &process{opt: Options{Name: qm}, dir: dir, clk: clock.Real(), log: new(zerolog.Nop())}}
 	if d.cfg, err = config.Read(dir); err != nil {
 		return nil, err
 	}
@@ -55,51 +55,51 @@ func CheckSecurity(dataDir, qm string) ([]audit.Finding, error) {
 }
 
 // storedDefinitions opens the store, which may write to it and must therefore be done by its owner.
-func (d *daemon) storedDefinitions() ([]*objdef.Def, error) {
-	if info, err := os.Stat(d.dir); err != nil {
+func (s *security) storedDefinitions() ([]*objdef.Def, error) {
+	if info, err := os.Stat(s.dir); err != nil {
 		return nil, err
 	} else if owner := info.Sys().(*syscall.Stat_t).Uid; int(owner) != os.Geteuid() {
-		return nil, fmt.Errorf("%s belongs to uid %d: run the command as that user, or start the queue manager first", d.dir, owner)
+		return nil, fmt.Errorf("%s belongs to uid %d: run the command as that user, or start the queue manager first", s.dir, owner)
 	}
-	l, err := qmdir.Lock(d.dir, d.opt.Name)
+	l, err := qmdir.Lock(s.dir, s.opt.Name)
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close()
-	st, err := store.Open(qmdir.StoreOptions(d.dir, d.cfg))
+	st, err := store.Open(qmdir.StoreOptions(s.dir, s.cfg))
 	if err != nil {
-		return nil, d.storeError(err)
+		return nil, s.storeError(err)
 	}
-	defs, err := qmgr.StoredDefinitions(st, d.dir, audit.Classes...)
+	defs, err := qmgr.StoredDefinitions(st, s.dir, audit.Classes...)
 	return defs, errors.Join(err, st.Close(store.Immediate, func(store.QID) bool { return true }))
 }
 
 // checkSecurity judges the configuration of the running queue manager.
-func (d *daemon) checkSecurity() []audit.Finding {
-	in := audit.Input{Definitions: d.definitions(audit.Classes...), InEffect: new(d.qm.Access().ConnAuth()), Loaded: d.qm.Access().LoadedAuthInfo()}
-	return d.securityFindings(in, d.qm.Access().Users())
+func (s *security) checkSecurity() []audit.Finding {
+	in := audit.Input{Definitions: s.definitions(audit.Classes...), InEffect: new(s.qm.Access().ConnAuth()), Loaded: s.qm.Access().LoadedAuthInfo()}
+	return s.securityFindings(in, s.qm.Access().Users())
 }
 
-func (d *daemon) securityFindings(in audit.Input, users *auth.Users) []audit.Finding {
+func (s *security) securityFindings(in audit.Input, users *auth.Users) []audit.Finding {
 	owner, _ := qmdir.Account()
 	accounts := map[string]auth.Account{}
 	in.Account = func(user string) auth.Account {
 		if _, known := accounts[user]; !known {
-			accounts[user] = users.Account(user, owner, securityHost{d}.Account(user))
+			accounts[user] = users.Account(user, owner, securityHost{s}.Account(user))
 		}
 		return accounts[user]
 	}
-	in.FailOpen, in.TLSOnly = d.cfg.FailOpen, d.cfg.Enforced().TLS.RequiredBy != ""
-	issuers, trustStore := d.cfg.Issuers, d.cfg.HTTPSKeyStore
-	if cfg, err := config.Read(d.dir, d.containerConfig()...); err == nil {
+	in.FailOpen, in.TLSOnly = s.cfg.FailOpen, s.cfg.Enforced().TLS.RequiredBy != ""
+	issuers, trustStore := s.cfg.Issuers, s.cfg.HTTPSKeyStore
+	if cfg, err := config.Read(s.dir, s.opt.containerConfig()...); err == nil {
 		issuers, trustStore = cfg.Issuers, cfg.HTTPSKeyStore
 	}
-	return slices.Concat(audit.Check(in), d.developerFindings(in.Definitions, users), d.settingFindings(in.Definitions),
-		issuerFindings(issuers), d.issuerTrustFindings(in, issuers, trustStore), d.keyFindings(in), d.missingRuleFindings())
+	return slices.Concat(audit.Check(in), s.developerFindings(in.Definitions, users), s.settingFindings(in.Definitions),
+		issuerFindings(issuers), s.issuerTrustFindings(in, issuers, trustStore), s.keyFindings(in), s.missingRuleFindings())
 }
 
 // developerFindings recognizes a volume that was used with --dev by its AUTHINFO object and channels.
-func (d *daemon) developerFindings(defs []*objdef.Def, users *auth.Users) (list []audit.Finding) {
+func (s *security) developerFindings(defs []*objdef.Def, users *auth.Users) (list []audit.Finding) {
 	used := false
 	for _, def := range defs {
 		if def.Get("CHLTYPE") == "SVRCONN" && (def.Name == "DEV.APP.SVRCONN" || def.Name == "DEV.ADMIN.SVRCONN") {
@@ -110,45 +110,45 @@ func (d *daemon) developerFindings(defs []*objdef.Def, users *auth.Users) (list 
 	for _, dev := range devUsers {
 		if u, ok := users.Find(dev.name); ok && used && slices.Equal(u.Groups, []string{dev.group}) {
 			list = append(list, finding(fmt.Sprintf("the developer user %s exists, in group %s", u.Name, dev.group),
-				"qmgrd user delete "+d.opt.Name+" "+u.Name, "REFRESH SECURITY"))
+				"qmgrd user delete "+s.opt.Name+" "+u.Name, "REFRESH SECURITY"))
 		}
 	}
 	return list
 }
 
 // acceptsPlainPasswords reports whether some client on another machine could log in without TLS.
-func (d *daemon) acceptsPlainPasswords(defs []*objdef.Def) bool {
-	if p := d.cfg.Enforced(); p.NoPlainPasswords || p.ProtectPasswords || p.TLS.RequiredBy != "" {
+func (s *security) acceptsPlainPasswords(defs []*objdef.Def) bool {
+	if p := s.cfg.Enforced(); p.NoPlainPasswords || p.ProtectPasswords || p.TLS.RequiredBy != "" {
 		return false
 	}
-	return d.cfg.PlainPasswords || slices.ContainsFunc(defs, func(def *objdef.Def) bool {
+	return s.cfg.PlainPasswords || slices.ContainsFunc(defs, func(def *objdef.Def) bool {
 		return config.IsOneOf(def.Get("CHLTYPE"), "SVRCONN", "AMQP") && objdef.Blank(def.Get("SSLCIPH")) && !strings.HasPrefix(def.Name, "SYSTEM.")
 	})
 }
 
-func (d *daemon) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
+func (s *security) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
 	add := func(applies bool, text, fix string) {
 		if applies {
 			list = append(list, finding(text, fix))
 		}
 	}
-	add(d.opt.Dev, "--dev accepts plaintext passwords and creates the developer objects", "restart without --dev")
-	add(d.opt.HTTPInsecure, "every local user is an administrator over HTTP", "restart without --http-insecure")
-	add(d.metricsAt != "", "the metrics at "+d.metricsAt+" need no credentials", "restart without MQ_ENABLE_METRICS, and scrape the HTTPS port")
-	add(d.acceptsPlainPasswords(defs), "channels without TLS accept plaintext passwords from other machines",
+	add(s.opt.Dev, "--dev accepts plaintext passwords and creates the developer objects", "restart without --dev")
+	add(s.opt.HTTPInsecure, "every local user is an administrator over HTTP", "restart without --http-insecure")
+	add(s.metricsAt != "", "the metrics at "+s.metricsAt+" need no credentials", "restart without MQ_ENABLE_METRICS, and scrape the HTTPS port")
+	add(s.acceptsPlainPasswords(defs), "channels without TLS accept plaintext passwords from other machines",
 		"set PlainPasswords=NO in the Security stanza of qm.ini, and restart")
-	add(d.replicatesOpenly(), "replication has no TLS, so whoever reaches its port can read and replace the data",
+	add(s.replicatesOpenly(), "replication has no TLS, so whoever reaches its port can read and replace the data",
 		"set KeyRepository and remove PlainReplication in the NativeHALocalInstance stanza of every instance, and restart them")
-	add(d.cfg.FailOpen, "FailClosed=NO ignores protections that are configured", "set FailClosed=YES in qm.ini, and restart")
-	if err := d.cfg.Protections.Access.Refusal; err != nil {
+	add(s.cfg.FailOpen, "FailClosed=NO ignores protections that are configured", "set FailClosed=YES in qm.ini, and restart")
+	if err := s.cfg.Protections.Access.Refusal; err != nil {
 		list = append(list, finding(err.Error(), "remove its stanza from qm.ini, and restart"))
 	}
 	return list
 }
 
 // replicatesOpenly reports whether another machine can reach a replication port that has no TLS.
-func (d *daemon) replicatesOpenly() bool {
-	ha := &d.cfg.NativeHA
+func (s *security) replicatesOpenly() bool {
+	ha := &s.cfg.NativeHA
 	remote := func(address string) bool { return !isLoopback(ports.HostOf(address)) }
 	return ha.PlainReplication && ha.KeyRepository == "" && (strings.Trim(ha.LocalAddress, ":") != "" && remote(ha.LocalAddress) ||
 		slices.ContainsFunc(ha.Instances, func(i replica.Instance) bool { return remote(i.Address) }))
@@ -174,11 +174,11 @@ func issuerFindings(issuers []token.Issuer) (list []audit.Finding) {
 }
 
 // issuerTrustFindings reports an unusable HTTPSKeyStore, which the keys already fetched hide until the next start.
-func (d *daemon) issuerTrustFindings(in audit.Input, issuers []token.Issuer, trustStore string) []audit.Finding {
+func (s *security) issuerTrustFindings(in audit.Input, issuers []token.Issuer, trustStore string) []audit.Finding {
 	if !slices.ContainsFunc(issuers, func(i token.Issuer) bool { return strings.HasPrefix(strings.ToLower(i.Endpoint), "https:") }) {
 		return nil
 	}
-	if _, err := d.newKeys(in.QueueManager).Issuer(trustStore); err != nil {
+	if _, err := s.newKeys(in.QueueManager).Issuer(trustStore); err != nil {
 		return []audit.Finding{finding("the keys of token issuers cannot be fetched: "+err.Error(),
 			"correct HTTPSKeyStore in the SSL stanza of qm.ini", "REFRESH SECURITY")}
 	}
@@ -186,11 +186,11 @@ func (d *daemon) issuerTrustFindings(in audit.Input, issuers []token.Issuer, tru
 }
 
 // keyFindings judges the keys in use, and those that the next start would load.
-func (d *daemon) keyFindings(in audit.Input) (list []audit.Finding) {
-	stored := d.newKeys(in.QueueManager)
+func (s *security) keyFindings(in audit.Input) (list []audit.Finding) {
+	stored := s.newKeys(in.QueueManager)
 	inUse := stored
-	if d.keys != nil {
-		inUse, stored.Fallback = d.keys, d.keys.Fallback
+	if s.keys != nil {
+		inUse, stored.Fallback = s.keys, s.keys.Fallback
 	}
 	place := strings.TrimSpace(in.QueueManager().Get("SSLKEYR"))
 	needed := slices.ContainsFunc(in.Definitions, func(def *objdef.Def) bool {
@@ -202,7 +202,7 @@ func (d *daemon) keyFindings(in audit.Input) (list []audit.Finding) {
 		list = append(list, finding("channels use TLS, but SSLKEYR("+place+") has no certificate", "install a key and certificate", refreshKeys))
 	}
 	list = append(list, choiceFindings(stored, in.Definitions)...)
-	for _, text := range inUse.ExpiryWarnings(d.clk.Now()) {
+	for _, text := range inUse.ExpiryWarnings(s.clk.Now()) {
 		list = append(list, finding(text, "replace the certificate", refreshKeys))
 	}
 	return list

@@ -16,7 +16,7 @@ func TestEnvironmentOverridesAllowedCipherSpecs(t *testing.T) {
 	t.Setenv("AMQ_SSL_ALLOWED_CIPHERS", "tls_aes_256_gcm_sha384, ANY_TLS13")
 	var c config.Config
 	c.Protections.AllowCipherSpecs("ANY")
-	if err := (&daemon{}).readEnvironment(&c); err != nil {
+	if err := (&Options{}).readEnvironment(&c); err != nil {
 		t.Fatal(err)
 	}
 	if got := c.Enforced().TLS.CipherSpecs; !slices.Equal(got, []string{"TLS_AES_256_GCM_SHA384", "ANY_TLS13"}) {
@@ -30,7 +30,7 @@ func TestHashedKeyrpwdIsReportedAndNotUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	def.Set("KEYRPWD", auth.StoreSecret("PASSWORD", "store-password"))
-	d := &daemon{}
+	d := &security{process: &process{}}
 	if password := d.newKeys(func() *objdef.Def { return def }).Password(); password != "" {
 		t.Errorf("the password is %q", password)
 	}
@@ -50,7 +50,7 @@ func TestCheckReportsAnOpenReplicationPort(t *testing.T) {
 		{nativeha.Config{PlainReplication: true, Instances: at("127.0.0.1:9414")}, false},
 		{nativeha.Config{PlainReplication: true, Instances: at("192.0.2.1:9414"), KeyRepository: "keys"}, false},
 	} {
-		d := &daemon{}
+		d := &security{process: &process{}}
 		d.cfg.NativeHA = c.ha
 		if found := d.settingFindings(nil); (len(found) == 1 && strings.Contains(found[0].Text, "replication")) != c.open {
 			t.Errorf("%+v: %v", c.ha, found)

@@ -44,12 +44,12 @@ func decidesAccess(c *attr.Command, qm string) bool {
 }
 
 // strict reports whether a failed command of the script stops the start.
-func (s *script) strict() bool { return !s.auto && !s.d.opt.Lenient }
+func (s *script) strict() bool { return !s.auto && !s.startup.opt.Lenient }
 
 // awaitRule refuses peers while a deferred command that decides about access waits. A command that has failed may have a
 // mistyped name, so in a strict script it concerns every channel.
-func (d *daemon) awaitRule(c deferredCommand, failed bool) {
-	if !decidesAccess(c.command, d.opt.Name) {
+func (s *security) awaitRule(c deferredCommand, failed bool) {
+	if !decidesAccess(c.command, s.opt.Name) {
 		return
 	}
 	rule := missingRule{cause: fmt.Sprintf("%s:%d waits for the queue-sharing group", c.script.name, c.line),
@@ -57,35 +57,35 @@ func (d *daemon) awaitRule(c deferredCommand, failed bool) {
 	if c.command.Object == "CHANNEL" && !strings.Contains(c.command.Name, "*") && (!failed || !c.script.strict()) {
 		rule.channel = c.command.Name
 	}
-	d.setMissingRules(append(slices.Clone(d.missingRules()), rule))
+	s.setMissingRules(append(slices.Clone(s.missingRules()), rule))
 }
 
 // failedRule returns the refusal that stands in for the failure of a start, if the command would have caused one.
 // Stopping the member instead could cost the group its quorum.
-func (d *daemon) failedRule(c deferredCommand) []missingRule {
-	if !c.script.strict() || !decidesAccess(c.command, d.opt.Name) {
+func (s *security) failedRule(c deferredCommand) []missingRule {
+	if !c.script.strict() || !decidesAccess(c.command, s.opt.Name) {
 		return nil
 	}
 	return []missingRule{{cause: fmt.Sprintf("the start-up command at %s:%d failed", c.script.name, c.line),
 		fix: "correct the script, and restart"}}
 }
 
-func (d *daemon) setMissingRules(rules []missingRule) {
-	if !d.cfg.FailOpen {
-		d.missing.Store(&rules)
+func (s *security) setMissingRules(rules []missingRule) {
+	if !s.cfg.FailOpen {
+		s.missing.Store(&rules)
 	}
 }
 
-func (d *daemon) missingRules() []missingRule {
-	if rules := d.missing.Load(); rules != nil {
+func (s *security) missingRules() []missingRule {
+	if rules := s.missing.Load(); rules != nil {
 		return *rules
 	}
 	return nil
 }
 
 // awaitedRule says why the peers of a channel are refused, or returns nil. A blank channel stands for HTTPS.
-func (d *daemon) awaitedRule(channel string) error {
-	for _, rule := range d.missingRules() {
+func (s *security) awaitedRule(channel string) error {
+	for _, rule := range s.missingRules() {
 		if rule.channel == "" || rule.channel == channel {
 			return fmt.Errorf("%s: %s; %s", rule.cause, rule.fix, auth.FailClosedHint)
 		}
@@ -94,9 +94,9 @@ func (d *daemon) awaitedRule(channel string) error {
 }
 
 // missingRuleFindings describes the first missing rule of each channel, and the first that concerns all.
-func (d *daemon) missingRuleFindings() (list []audit.Finding) {
+func (s *security) missingRuleFindings() (list []audit.Finding) {
 	seen := map[string]bool{}
-	for _, rule := range d.missingRules() {
+	for _, rule := range s.missingRules() {
 		if seen[rule.channel] {
 			continue
 		}
@@ -111,20 +111,20 @@ func (d *daemon) missingRuleFindings() (list []audit.Finding) {
 }
 
 // applyDeferredSecurity does for the commands that waited for the group what configure does for the others.
-func (d *daemon) applyDeferredSecurity() []missingRule {
-	if !slices.ContainsFunc(d.deferred, func(c deferredCommand) bool { return c.command.Object == "QMGR" || c.command.Object == "AUTHINFO" }) {
+func (up *startup) applyDeferredSecurity() []missingRule {
+	if !slices.ContainsFunc(up.deferred, func(c deferredCommand) bool { return c.command.Object == "QMGR" || c.command.Object == "AUTHINFO" }) {
 		return nil
 	}
-	if slices.ContainsFunc(d.deferred, func(c deferredCommand) bool { return altersQmgr(c.command, keyAttributes) }) {
-		if _, err := d.loadKeys(); err != nil {
-			d.keys.Forget() // the previous repository may trust other peers
+	if slices.ContainsFunc(up.deferred, func(c deferredCommand) bool { return altersQmgr(c.command, keyAttributes) }) {
+		if _, err := up.security.loadKeys(); err != nil {
+			up.security.keys.Forget() // the previous repository may trust other peers
 		}
 	}
-	d.loadKeysAtStart()
-	if err := d.qm.Access().Load(context.Background()); err != nil {
+	up.security.loadKeysAtStart()
+	if err := up.qm.Access().Load(context.Background()); err != nil {
 		rule := missingRule{cause: fmt.Sprintf("the security settings of the start-up scripts are not in effect: %v", err),
 			fix: "correct this, and restart"}
-		d.warn(rule.cause + "; " + rule.fix)
+		up.warn(rule.cause + "; " + rule.fix)
 		return []missingRule{rule}
 	}
 	return nil

@@ -27,8 +27,8 @@ func TestDeferredCommandsRefuseThePeersThatTheyConcern(t *testing.T) {
 		if syntax != nil {
 			t.Fatalf("%s: %v", text, syntax)
 		}
-		d := &daemon{opt: Options{Name: "QM1"}}
-		c := deferredCommand{script: &script{d: d}, command: command}
+		d := &security{process: &process{opt: Options{Name: "QM1"}}}
+		c := deferredCommand{script: &script{startup: &startup{process: d.process}}, command: command}
 		check := func(state, want string) {
 			got := nobody
 			if d.awaitedRule("") != nil && d.awaitedRule("OTHER") != nil {

@@ -12,21 +12,21 @@ import (
 )
 
 // securityHost implements access.SecurityHost.
-type securityHost struct{ d *daemon }
+type securityHost struct{ s *security }
 
 // Users implements access.SecurityHost.
 func (h securityHost) Users() (*auth.Users, error) {
-	users, err := h.d.readUsers()
-	if err == nil && h.d.inContainer() {
-		err = h.d.secretUsers.addTo(users)
+	users, err := h.s.readUsers()
+	if err == nil && h.s.opt.inContainer() {
+		err = h.s.secretUsers.addTo(users)
 	}
 	return users, paths.ExplainDenied(err)
 }
 
 // ReloadTLS implements access.SecurityHost.
 func (h securityHost) ReloadTLS() ([]string, error) {
-	defer h.d.compareCertificates()
-	return h.d.loadKeys()
+	defer h.s.compareCertificates()
+	return h.s.loadKeys()
 }
 
 // Account implements access.SecurityHost: the groups of a user of this machine, and whether it administers the manager as it
@@ -47,37 +47,29 @@ func (h securityHost) Account(name string) auth.Account {
 			continue
 		}
 		a.Groups = append(a.Groups, g.Name)
-		a.Admin = a.Admin || g.Name == h.d.cfg.AdminGroup
+		a.Admin = a.Admin || g.Name == h.s.cfg.AdminGroup
 	}
 	return a
 }
 
-func (d *daemon) usersToImport() ([]byte, error) {
-	users, err := qmdir.ReadUsers(d.dir)
-	if err != nil {
-		return nil, err
-	}
-	return users.Format(), nil
-}
-
 // storedUsers is nil unless the queue manager is replicated.
-func (d *daemon) storedUsers() web.UserFile {
-	if d.ha == nil {
+func (s *security) storedUsers() web.UserFile {
+	if s.ha == nil {
 		return nil
 	}
-	return d.ha.Users()
+	return s.ha.instance.Load().Users()
 }
 
-func (d *daemon) readUsers() (*auth.Users, error) {
-	if d.ha == nil {
-		return qmdir.ReadUsers(d.dir)
+func (s *security) readUsers() (*auth.Users, error) {
+	if s.ha == nil {
+		return qmdir.ReadUsers(s.dir)
 	}
-	return qmdir.ReadStoredUsers(d.ha.Users())
+	return qmdir.ReadStoredUsers(s.ha.instance.Load().Users())
 }
 
-func (d *daemon) editUsers(edit func(*auth.Users) error) error {
-	if d.ha == nil {
-		return qmdir.EditUsersFile(d.dir, edit)
+func (s *security) editUsers(edit func(*auth.Users) error) error {
+	if s.ha == nil {
+		return qmdir.EditUsersFile(s.dir, edit)
 	}
-	return qmdir.EditStoredUsers(d.ha.Users(), edit)
+	return qmdir.EditStoredUsers(s.ha.instance.Load().Users(), edit)
 }

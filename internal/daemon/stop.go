@@ -4,253 +4,189 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"syscall"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// StopRequest asks a running manager to end.
-type StopRequest struct {
-	Mode store.StopMode
-	Why  string // for the log: "SIGTERM", "a command"
-}
+// StopRequest asks a queue manager to end.
+type StopRequest = lifecycle.Stop
 
-// preemptGrace is what a preemptive stop waits for the tidy way before the process ends as it stands.
-const preemptGrace = 2 * time.Second
+// ErrCancelled is for a caller of Run that needed the start to finish.
+var ErrCancelled = errors.New("the queue manager was stopped before it was ready")
 
-var (
-	stoppingWords = map[store.StopMode]string{store.Quiesce: lifecycle.StatusQuiescing, store.Immediate: lifecycle.StatusEndingNow,
-		store.Preempt: lifecycle.StatusEndingHard}
-	endedWords = map[store.StopMode]string{store.Quiesce: lifecycle.StatusEndedNormal, store.Immediate: lifecycle.StatusEndedNow,
-		store.Preempt: lifecycle.StatusEndedHard}
+const (
+	// preemptGrace is how long a preemptive stop may take before the process exits as it is.
+	preemptGrace = 2 * time.Second
+	// faultCode is the exit code of a process that does so after a fault.
+	faultCode = 10
 )
 
-// request hands a stop request over. One more than anybody needs is dropped: a stop is under way then.
-func (d *daemon) request(r StopRequest) {
-	select {
-	case d.stops <- r:
-	default:
-	}
-}
-
-// serve says ready, and runs until a stop request, a failed store or a failed loop.
-func (d *daemon) serve(ctx context.Context) error {
-	d.group.Go("socket", func(context.Context) error { return d.web.Serve(d.sock) })
-	d.group.Go("store files", d.watchStore)
-	d.group.Go("watchdog", func(c context.Context) error { return d.notify.watchdog(c, d.alive) })
-	if d.opt.Stops != nil {
-		d.group.Go("signals", d.forward)
-	}
-	d.ready()
-	first := StopRequest{Mode: store.Immediate}
-	var fault error
-	select {
-	case first = <-d.stops:
-	case <-ctx.Done():
-		first.Why = "the caller"
-	case <-d.store.Failed():
-		if d.restartIfSteppedDown() {
-			first = <-d.stops
-			break
-		}
-		first = StopRequest{Mode: store.Preempt, Why: "the store"}
-		fault = fmt.Errorf("%w: a write failed or a file was lost; run qmgrd check %s", qmdir.ErrStore, d.opt.Name)
-		d.log.Error().Str(obs.FieldAMQ, "AMQ6119S").Msg("the store has failed; the queue manager is stopping")
-	case <-d.group.Context().Done():
-		if d.restartIfSteppedDown() {
-			first = <-d.stops
-			break
-		}
-		first.Why = "a loop"
-		fault = context.Cause(d.group.Context())
-		d.notify.stopping(lifecycle.StatusEndingNow) // the watchdog has ended with the other loops
-		d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(fault).Msg("a queue manager component ended")
-	}
-	return errors.Join(fault, d.stop(first, fault))
-}
-
-// alive answers the watchdog. If the core is deadlocked it blocks, and systemd restarts the process.
-//
-// A stop is never cut short by the watchdog: saving NPMCLASS(HIGH) messages may hold the store for long.
-func (d *daemon) alive() bool {
-	if d.status.Load() != lifecycle.StatusRunning {
-		return true
-	}
-	d.qm.Status()
-	d.qm.Defined(qmgr.ClassListener, qmdir.PortListener)
-	select {
-	case <-d.store.Failed():
-		return false
-	default:
-		return true
-	}
-}
-
-// forward takes requests from outside.
-func (d *daemon) forward(ctx context.Context) error {
-	for {
+// awaitEnd returns when the process is leaving. Until then it watches for failures.
+func (d *daemon) awaitEnd() {
+	for s, changed := d.life.Watch(); !s.Leaving(); s, changed = d.life.Watch() {
 		select {
+		case <-changed:
+		case <-d.store.Failed():
+			if d.fail(storeFailure(d.opt.Name)) {
+				d.log.Error().Str(obs.FieldAMQ, "AMQ6119S").Msg("the store has failed; the queue manager is stopping")
+			}
+		case <-d.group.Context().Done():
+			err := context.Cause(d.group.Context())
+			if d.fail(lifecycle.Failure{Stop: StopRequest{Mode: store.Immediate, Why: "a loop"}, Err: err}) {
+				d.unit.stopping() // so that systemd limits this stop
+				d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(err).Msg("a queue manager component ended")
+			}
+		}
+	}
+}
+
+func storeFailure(qm string) lifecycle.Failure {
+	return lifecycle.Failure{Stop: StopRequest{Mode: store.Preempt, Why: "the store"},
+		Err: fmt.Errorf("%w: a write failed or a file was lost; run qmgrd check %s", qmdir.ErrStore, qm)}
+}
+
+// fail reports a failure. It returns false if that is only an effect of a step-down.
+func (d *daemon) fail(f lifecycle.Failure) bool {
+	if d.ha != nil && d.ha.explainsFailure() {
+		d.life.Send(lifecycle.RoleLost{})
+		return false
+	}
+	d.failure = f.Err
+	d.life.Send(f)
+	return true
+}
+
+// restart replaces or ends a process that has lost its role. If it returns, the process is stopping.
+func (d *daemon) restart() {
+	if d.ha != nil {
+		d.ha.restart()
+	} else {
+		d.multi.fence()
+	}
+	d.failure = d.life.Send(storeFailure(d.opt.Name)).Fault // nil if a stop came first
+}
+
+// closeStore stops the queue manager, which closes the store. A start that was given up saves the NPMCLASS(HIGH) messages again,
+// whatever the mode of the stop.
+func (d *daemon) closeStore() (err error) {
+	switch s := d.life.State(); {
+	case s.Served:
+		err = d.stopServing(s)
+	case d.qm != nil:
+		ctx, cancel := context.WithTimeout(context.Background(), stopGrace)
+		defer cancel()
+		err = d.qm.Stop(ctx, store.Immediate)
+	default: // the definitions are unknown, and the store has only the nonpersistent messages that were saved
+		err = d.store.Close(store.Immediate, func(store.QID) bool { return true })
+	}
+	_, d.messagesLost = errors.AsType[*store.KeepError](err)
+	if err != nil && d.ha.steppedDown() { // as happens when all instances are stopped together
+		d.log.Warn().Str(obs.FieldAMQ, "AMQ3204W").Err(err).Msg("the instance lost its role while it was stopping")
+		return nil
+	}
+	return err
+}
+
+func (d *daemon) stopServing(s lifecycle.State) error {
+	if d.ha != nil || d.multi != nil && d.multi.active.HasSuccessor() {
+		d.life.Send(lifecycle.Reconnect{})
+	}
+	d.logStop(s)
+	ctx, hurry := context.WithCancel(context.Background())
+	defer hurry()
+	d.stopper.Go(func() { d.followStop(s, hurry) })
+	d.group.Go("quiesce clients", d.quiesceClients)
+	d.group.Go("quiesce log", d.logQuiesce)
+	d.act.RefuseIdle(s.Mode == store.Quiesce) // otherwise new clients can wait for the next start
+	return d.qm.Stop(ctx, s.Mode)
+}
+
+func (p *process) logStop(s lifecycle.State) {
+	p.log.Info().Str("why", s.Why).Msgf("queue manager %s: %s", p.opt.Name, s.Status())
+}
+
+// quiesceClients tells the clients of the stop. A later request can still ask them to reconnect.
+func (d *daemon) quiesceClients(ctx context.Context) error {
+	d.clients.Quiesce()
+	for {
+		s, changed := d.life.Watch()
+		if s.Reconnect {
+			d.clients.Reconnect()
+		}
+		select {
+		case <-changed:
 		case <-ctx.Done():
 			return nil
-		case r, ok := <-d.opt.Stops:
-			if !ok {
-				return nil
-			}
-			d.request(r)
 		}
 	}
 }
 
-// sendAway breaks the connections of clients that connect again by themselves, if that was asked for.
-func (d *daemon) sendAway() {
-	if d.reconnect.Load() {
-		d.clients.Reconnect()
+// followStop applies time limits and quicker requests to a stop, until the store is closed.
+func (d *daemon) followStop(first lifecycle.State, hurry func()) {
+	defer hurry()
+	var limit <-chan time.Time
+	mode := first.Mode
+	if mode == store.Preempt {
+		limit = d.clk.After(preemptGrace)
 	}
-}
-
-// stop ends the manager. Further requests while it ends can only make it quicker, or send clients away.
-func (d *daemon) stop(r StopRequest, fault error) error {
-	if d.instance != nil && d.instance.HasSuccessor() {
-		d.reconnect.Store(true)
-	}
-	d.beginHandOver()
-	d.status.Store(stoppingWords[r.Mode])
-	d.log.Info().Str("why", r.Why).Msgf("queue manager %s: %s", d.opt.Name, stoppingWords[r.Mode])
-	d.group.Go("quiesce clients", func(context.Context) error {
-		d.clients.Quiesce()
-		d.sendAway()
-		return nil
-	})
-	d.group.Go("quiesce log", d.logQuiesce)
-	d.act.RefuseIdle(r.Mode == store.Quiesce) // otherwise new clients can wait for the next start
-	ctx, quicker := context.WithCancel(context.Background())
-	defer quicker()
-	type outcome struct {
-		mode store.StopMode
-		err  error
-	}
-	done := make(chan outcome, 1)
-	go func() { done <- outcome{r.Mode, d.stopManager(ctx, r.Mode)} }()
-	var hard <-chan time.Time
-	if r.Mode == store.Preempt {
-		hard = d.clk.After(preemptGrace)
-	} else {
-		hard = d.graceEnd(r)
-	}
-	mode := r.Mode
-	for {
-		select {
-		case o := <-done:
-			return d.ended(mode, errors.Join(o.err, fault) != nil, o.err)
-		case <-hard:
-			d.exit(store.Preempt, fault)
-		case n := <-d.stops:
-			d.sendAway()
-			if hard == nil {
-				hard = d.graceEnd(n)
-			}
-			if n.Mode <= mode {
-				continue
-			}
-			mode = n.Mode
-			d.status.Store(stoppingWords[mode])
-			d.log.Info().Str("why", n.Why).Msgf("queue manager %s: %s", d.opt.Name, stoppingWords[mode])
-			quicker()
+	for s, changed := d.life.Watch(); s.Phase == lifecycle.Stopping; s, changed = d.life.Watch() {
+		if limit == nil && s.Terminated && d.cfg.GracePeriod > 0 {
+			limit = d.clk.After(d.cfg.GracePeriod)
+		}
+		if s.Mode > mode {
+			mode = s.Mode
+			d.logStop(s)
 			if mode == store.Preempt {
-				d.exit(mode, fault)
+				d.exit(s)
 			}
+			hurry()
+		}
+		select {
+		case <-changed:
+		case <-limit:
+			d.exit(s)
 		}
 	}
 }
 
-// graceEnd returns when a container's grace period is over, or nil if the request does not begin one.
-func (d *daemon) graceEnd(r StopRequest) <-chan time.Time {
-	if d.cfg.GracePeriod > 0 && r.Why == syscall.SIGTERM.String() {
-		return d.clk.After(d.cfg.GracePeriod)
-	}
-	return nil
-}
-
-// faultCode is the exit code of a process that ends as it stands because of a fault; run's error gives the same.
-const faultCode = 10
-
-// exit ends the process as it stands: what was acknowledged is on disk.
-func (d *daemon) exit(mode store.StopMode, fault error) {
-	word, code := endedWords[mode], 0
-	if fault != nil {
-		word, code = lifecycle.StatusEndedCrashed, faultCode
+// exit ends the process at once. All acknowledged persistent work is on disk.
+func (d *daemon) exit(s lifecycle.State) {
+	status := s.Next(StopRequest{Mode: store.Preempt}).Next(lifecycle.Finished{}).Status()
+	code := 0
+	if s.Fault != nil {
+		code = faultCode
 	}
 	d.services.SignalAll()
-	_ = qmdir.WriteState(d.dir, qmdir.State{Status: word, PID: 0}) // the process ends whatever comes of it
-	d.notify.stopping(word)
+	_ = qmdir.WriteState(d.dir, qmdir.State{Status: status}) // the process ends in any case
+	d.unit.sendStopping(status)
 	d.opt.Exit(code)
 }
 
-// ended closes the doors that had to stay open while the manager was ending, so that status could be asked.
-func (d *daemon) ended(mode store.StopMode, failed bool, err error) error {
-	d.notify.stopping(stoppingWords[mode]) // the store is closed, and the watchdog ends here
-	d.group.Stop()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	errs := []error{err}
-	if mode == store.Preempt {
-		errs = append(errs, d.web.Close())
-	} else if serr := d.web.Shutdown(ctx); serr != nil && !errors.Is(serr, context.DeadlineExceeded) {
-		errs = append(errs, serr)
+// recordEnd logs the end, and leaves it in the state file. A start that failed leaves the previous status there.
+func (d *daemon) recordEnd(previous string) {
+	s := d.life.Send(lifecycle.Finished{Err: errors.Join(d.failure, d.releaseErr)})
+	state := qmdir.State{Status: s.Status()}
+	if d.messagesLost {
+		state.LossAt = d.clk.Now().UnixNano()
 	}
-	d.sock.Close() // closed by Shutdown as a rule; this removes the file in any case
-	d.listeners.CloseAll()
-	d.services.StopAll()
-	errs = append(errs, d.group.Wait())
-	word := endedWords[mode]
-	if failed {
-		word = lifecycle.StatusEndedCrashed
+	if d.releaseErr != nil {
+		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(d.releaseErr).Msg("the queue manager did not shut down cleanly")
 	}
-	if err != nil {
-		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).Msg("the queue manager did not shut down cleanly")
+	switch {
+	case s.StartFailed():
+		state.Status = previous
+	case s.Served:
+		d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Msgf("queue manager %s ended: %s", d.opt.Name, state.Status)
+	case d.ha != nil:
+		d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Str("why", s.Why).Msgf("the replica of queue manager %s ended", d.opt.Name)
+	default:
+		d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Str("why", s.Why).Msgf("queue manager %s ended before it was ready", d.opt.Name)
 	}
-	d.log.Info().Str(obs.FieldAMQ, "AMQ8004I").Msgf("queue manager %s ended: %s", d.opt.Name, word)
-	if err := qmdir.WriteState(d.dir, qmdir.State{Status: word, PID: 0}); err != nil {
+	if err := qmdir.WriteState(d.dir, state); err != nil {
 		d.log.Warn().Err(err).Msg("could not save the shutdown status")
 	}
-	d.notify.send(statusField(word))
-	errs = append(errs, d.errlog.Close())
-	return errors.Join(errs...)
-}
-
-// signalMode is what a signal asks for: SIGINT quiesces, SIGTERM ends at once, a second one preempts.
-func signalMode(s os.Signal, n int) store.StopMode {
-	switch {
-	case n > 1:
-		return store.Preempt
-	case s == os.Interrupt:
-		return store.Quiesce
-	}
-	return store.Immediate
-}
-
-// ForwardSignals turns signals into stop requests until ctx ends.
-func ForwardSignals(ctx context.Context, sigs <-chan os.Signal) <-chan StopRequest {
-	out := make(chan StopRequest)
-	go func() {
-		for n := 1; ; n++ {
-			select {
-			case <-ctx.Done():
-				return
-			case s := <-sigs:
-				select {
-				case out <- StopRequest{Mode: signalMode(s, n), Why: s.String()}:
-				case <-ctx.Done():
-					return
-				}
-			}
-		}
-	}()
-	return out
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -48,25 +47,9 @@ func statusField(text string) string {
 	}, strings.ToValidUTF8(text, "?"))
 }
 
-// followStatus tells systemd whenever the status differs from the text that it was last told, until ctx ends.
-func (n notifier) followStatus(ctx context.Context, told string, status func() web.Status) error {
-	for n.addr != "" {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-n.clk.After(statusInterval):
-		}
-		if text := statusText(status()); text != told {
-			told = text
-			n.send(statusField(text))
-		}
-	}
-	return nil
-}
-
-// stopping tells systemd that the process is about to exit. It must not be sent earlier: systemd would start TimeoutStopSec, and
+// sendStopping tells systemd that the process is about to exit. It must not be sent earlier: systemd would start TimeoutStopSec, and
 // would no longer send SIGTERM for systemctl stop.
-func (n notifier) stopping(status string) { n.send("STOPPING=1\n" + statusField(status)) }
+func (n notifier) sendStopping(status string) { n.send("STOPPING=1\n" + statusField(status)) }
 
 // QuiesceWarning begins the warning that lists the connections that a quiesce waits for.
 const QuiesceWarning = "waiting for applications to disconnect: "
@@ -75,7 +58,7 @@ const QuiesceWarning = "waiting for applications to disconnect: "
 const maxAwaitedShown = 10
 
 func (d *daemon) quiesceWarnings() []string {
-	if d.status.Load() != lifecycle.StatusQuiescing {
+	if d.life.State().Status() != lifecycle.StatusQuiescing {
 		return nil
 	}
 	var names []string
@@ -114,14 +97,4 @@ func (d *daemon) logQuiesce(ctx context.Context) error {
 			}
 		}
 	}
-}
-
-// noteKeys explains the outcome of reading the key repository, and keeps it for the status.
-func (d *daemon) noteKeys(err error) error {
-	var warnings []string
-	if err = paths.ExplainDenied(err); err != nil {
-		warnings = []string{"keys and certificates cannot be read: " + err.Error()}
-	}
-	d.keyWarnings.Store(&warnings)
-	return err
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -88,8 +89,9 @@ func TestBadConfigurationStopsTheStart(t *testing.T) {
 	} {
 		must(t, os.WriteFile(filepath.Join(dataDir, "QM1", "qm.ini"), []byte(c.ini), 0o600))
 		stops := make(chan daemon.StopRequest, 1)
-		stops <- daemon.StopRequest{} // ends a start that wrongly succeeds
-		err := daemon.Run(t.Context(), daemon.Options{Name: "QM1", DataDir: dataDir, Log: io.Discard, Embedded: true, Stops: stops})
+		stop := sync.OnceFunc(func() { stops <- daemon.StopRequest{} }) // ends a start that wrongly succeeds
+		err := daemon.Run(t.Context(), daemon.Options{Name: "QM1", DataDir: dataDir, Log: io.Discard, Embedded: true, Stops: stops,
+			Ready: stop, OnReplica: stop})
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q, for:\n%s", err, c.want, c.ini)
 		}

@@ -86,7 +86,7 @@ func (i *Instance) AwaitActive(ctx context.Context) (store.Store, error) {
 	}
 	i.opt.Log.Info().Str(obs.FieldAMQ, "AMQ3201I").Msgf("instance %s of %s is becoming active", i.opt.Name, i.opt.QueueManager)
 	i.store, i.users = s, &Users{store: s}
-	i.epoch, err = nextEpoch(ctx, s, i.opt.Store.Clock.Now())
+	i.epoch, err = nextEpoch(context.WithoutCancel(ctx), s, i.opt.Store.Clock.Now())
 	return s, err
 }
 

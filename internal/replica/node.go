@@ -242,7 +242,7 @@ func (n *Node) AwaitActive(ctx context.Context) (store.Store, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	err := n.active.log.RestoreSaved(ctx)
+	err := n.active.log.RestoreSaved(context.WithoutCancel(ctx)) // half of them would be neither saved nor served
 	if errors.Is(err, store.ErrFailed) {
 		<-n.done
 		err = n.err

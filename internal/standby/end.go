@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 )
 
 // socketFile is the standby's socket. A connection ends the standby, so only its user and root can open it.
@@ -29,7 +30,7 @@ const endTimeout = 30 * time.Second
 // answered, and End is not answered any more.
 func serveEnd(ctx context.Context, dir string) (_ context.Context, stop func(), _ error) {
 	path := filepath.Join(dir, socketFile)
-	l, err := paths.ListenUnix(path)
+	l, err := spare.Listen(dir, path)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -66,6 +67,9 @@ func write(dir, file string, i Instance) error {
 	if info, err := f.Stat(); err == nil {
 		_ = f.Chmod(info.Mode() | 0o044) // fails for another user's file
 	}
-	_, err = f.WriteAt(append(text, bytes.Repeat([]byte{' '}, max(recordSize-len(text), 0))...), 0)
+	err = spare.Do(dir, func() error {
+		_, err := f.WriteAt(append(text, bytes.Repeat([]byte{' '}, max(recordSize-len(text), 0))...), 0)
+		return err
+	})
 	return errors.Join(err, f.Sync(), f.Close())
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -77,7 +78,7 @@ func Acquire(ctx context.Context, o Options) (*Active, error) {
 
 func takeRole(ctx context.Context, o Options, file string) (io.Closer, error) {
 	for attempt := 1; ; attempt++ {
-		role, err := vfs.OS().Lock(filepath.Join(o.Dir, file))
+		role, err := spare.Use(o.Dir, func() (io.Closer, error) { return vfs.OS().Lock(filepath.Join(o.Dir, file)) })
 		if !errors.Is(err, vfs.ErrLocked) {
 			return role, err
 		}

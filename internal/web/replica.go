@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -104,7 +105,7 @@ func NewReplica(o Options, public bool) *Server {
 			}
 		})
 	}
-	s.http.Handler = s.guard(mux)
+	s.http.Handler = s.forwarding(s.guard(mux))
 	if public {
 		handle("GET /metrics", s.getReplicaMetrics)
 		return s
@@ -124,6 +125,22 @@ func NewReplica(o Options, public bool) *Server {
 		return refuse("MQWB0111E", "%s", st.NativeHA.Refusal(o.Name))
 	})
 	return s
+}
+
+// ForwardTo makes a server from NewReplica pass requests to the server that await returns, unless that is nil. It still answers
+// stop requests and the health probe itself, so they never wait.
+func (s *Server) ForwardTo(await func(context.Context) *Server) { s.successor.Store(&await) }
+
+func (s *Server) forwarding(own http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if await := s.successor.Load(); await != nil && r.URL.Path != "/qmgrd/stop" && r.URL.Path != "/healthz" {
+			if next := (*await)(r.Context()); next != nil {
+				next.http.Handler.ServeHTTP(w, r)
+				return
+			}
+		}
+		own.ServeHTTP(w, r)
+	})
 }
 
 func (s *Server) getReplicaMetrics(w http.ResponseWriter, r *http.Request) error {

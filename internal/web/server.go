@@ -118,6 +118,8 @@ type Options struct {
 
 // Server is the HTTP door of one manager.
 type Server struct {
+	successor atomic.Pointer[func(context.Context) *Server] // see ForwardTo
+
 	opt     Options
 	log     *zerolog.Logger
 	http    *http.Server

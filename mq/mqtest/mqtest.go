@@ -115,7 +115,7 @@ func (s *Server) start() error {
 		return nil
 	case err := <-ended:
 		cancel()
-		return err
+		return cmp.Or(err, daemon.ErrCancelled)
 	}
 }
 

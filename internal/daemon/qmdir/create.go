@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/version"
@@ -93,6 +94,7 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	if objects, err = fill(ctx, tmp, o); err != nil {
 		return 0, err
 	}
+	spare.Fill(tmp)
 	if o.Instance != "" {
 		if err = nativeha.MarkNew(tmp); err != nil {
 			return 0, err

@@ -2,6 +2,7 @@ package qmdir
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -68,9 +69,9 @@ func EndWaiter(dataDir, qm string) (wait func(context.Context) error) {
 	dir := paths.Dir(dataDir, qm)
 	active, waiting := standby.Instances(dir)
 	if active == nil {
-		return func(ctx context.Context) error { return WaitEnded(ctx, dataDir, qm) }
+		return reportingLoss(dir, qm, func(ctx context.Context) error { return WaitEnded(ctx, dataDir, qm) })
 	}
-	return func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, waiting) }
+	return reportingLoss(dir, qm, func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, waiting) })
 }
 
 // SwitchoverWaiter returns a function that waits until the instance that is active now has ended, whoever holds the lock then.
@@ -80,7 +81,7 @@ func SwitchoverWaiter(dataDir, qm string) (wait func(context.Context) error, err
 	if active == nil || waiting == nil {
 		return nil, standby.ErrNoStandby
 	}
-	return func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, nil) }, nil
+	return reportingLoss(dir, qm, func(ctx context.Context) error { return standby.AwaitEnd(ctx, dir, clock.Real(), active, nil) }), nil
 }
 
 // stoppedInstance returns the instances that qm.ini names, or nil.
@@ -89,4 +90,21 @@ func stoppedInstance(dir string) *web.NativeHA {
 		return c.NativeHA.StoppedStatus()
 	}
 	return nil
+}
+
+// ErrMessagesLost is the result of waiting for a stop that could not save the NPMCLASS(HIGH) messages.
+var ErrMessagesLost = errors.New("nonpersistent messages on NPMCLASS(HIGH) queues could not be saved and are lost")
+
+// reportingLoss makes wait fail if a stop loses messages from now on.
+func reportingLoss(dir, qm string, wait func(context.Context) error) func(context.Context) error {
+	before, _ := readState(dir) // a file that cannot be read records no loss
+	return func(ctx context.Context) error {
+		if err := wait(ctx); err != nil {
+			return err
+		}
+		if after, _ := readState(dir); after.LossAt != 0 && after.LossAt != before.LossAt {
+			return fmt.Errorf("queue manager %s has ended, but %w; AMQ7492E in its log names the queues", qm, ErrMessagesLost)
+		}
+		return nil
+	}
 }

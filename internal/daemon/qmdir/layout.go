@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -43,6 +44,9 @@ const (
 type State struct {
 	Status string `json:"status"`
 	PID    int    `json:"pid"`
+	// LossAt is when a stop last failed to save NPMCLASS(HIGH) messages, in Unix nanoseconds. WriteState carries it over, because
+	// the next process may start before a waiting stop has read it.
+	LossAt int64 `json:"lossAt,omitempty"`
 }
 
 func readState(dir string) (State, error) {
@@ -60,6 +64,8 @@ const stateSize = 128
 // WriteState overwrites qmstatus.json. It is not synced: what it says of a machine that lost power is not asked for,
 // and half of it reads as a crash.
 func WriteState(dir string, s State) error {
+	previous, _ := readState(dir) // a new queue manager has none
+	s.LossAt = cmp.Or(s.LossAt, previous.LossAt)
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err
@@ -96,7 +102,7 @@ func Find(dataDir, qm string) (string, error) {
 
 // Lock takes the manager's lock for this process.
 func Lock(dir, qm string) (io.Closer, error) {
-	c, err := vfs.OS().Lock(filepath.Join(dir, LockName))
+	c, err := spare.Use(dir, func() (io.Closer, error) { return vfs.OS().Lock(filepath.Join(dir, LockName)) })
 	if errors.Is(err, vfs.ErrLocked) {
 		who := ""
 		if s, err := readState(dir); err == nil && s.PID > 0 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/standby"
 )
 
@@ -53,7 +54,7 @@ func (h *Host) noteChildren() {
 	if h.SharedDir {
 		fmt.Fprintf(&b, "host %s\n", standby.Host())
 	}
-	if err := os.WriteFile(path, []byte(b.String()), 0o640); err != nil {
+	if err := spare.Do(h.dir, func() error { return os.WriteFile(path, []byte(b.String()), 0o640) }); err != nil {
 		h.log.Warn().Str(obs.FieldAMQ, "AMQ5029W").Err(err).
 			Msg("could not record the running service programs: if the queue manager is killed, the next start will not stop them")
 	}

@@ -1,0 +1,96 @@
+package daemon
+
+import (
+	"context"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/amqp"
+	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/cluster"
+	"github.com/qmgrd/qmgrd/internal/daemon/clients"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/daemon/services"
+	"github.com/qmgrd/qmgrd/internal/diff"
+	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// process is what the daemon and its parts share. The steps of the start fill it in.
+type process struct {
+	opt  Options
+	clk  clock.Clock
+	life *lifecycle.Machine
+	unit *unit
+	act  *ports.Activation
+
+	dir       string
+	cfg       config.Config
+	log       *zerolog.Logger
+	group     *obs.Group   // the goroutines that end after the store is closed
+	early     *ports.Early // the peers of all ports that have not logged in
+	listeners *ports.Listeners
+	services  *services.Host
+	metrics   []obs.Source // added by features
+	qm        *qmgr.Manager
+
+	httpAddr  string
+	metricsAt string // address of the metrics, when a container asks for them
+}
+
+// daemon starts, connects and stops the parts of one queue manager.
+type daemon struct {
+	*process
+	created bool // by this start
+
+	multi    *multiInstance // nil unless a standby is permitted
+	ha       *replication   // nil unless the queue manager is replicated
+	socket   *adminSocket
+	security *security
+	startup  *startup
+
+	progress store.Progress
+	store    store.Store
+	damage   atomic.Pointer[string] // that the background check has found
+	clients  *clients.Server
+	channels *channel.Engine
+	amqp     *amqp.Engine
+	clusters *cluster.Service
+	balanced balancedClients
+	commands *commandServer
+	flows    *flow.Engine
+	diffs    *diff.Service
+	// foreground maps the listeners of runmqlsr to channels that endmqlsr closes.
+	foreground sync.Map
+
+	// Only the goroutine of Run uses these.
+	releases     []func() error
+	stopper      sync.WaitGroup // followStop
+	failure      error
+	releaseErr   error
+	messagesLost bool // NPMCLASS(HIGH) messages could not be saved
+}
+
+// newDaemon also returns the context for the start.
+func newDaemon(ctx context.Context, o Options) (*daemon, context.Context) {
+	if o.Exit == nil {
+		o.Exit = os.Exit
+	}
+	p := &process{opt: o, clk: clock.Real(), act: &ports.Activation{}, early: ports.NewEarly()}
+	var n notifier
+	if !o.Embedded { // otherwise systemd's variables and sockets belong to the embedding program
+		n, p.act = newNotifier(p.clk), ports.NewActivation()
+	}
+	p.life, ctx = lifecycle.Start(ctx, o.Stops)
+	p.unit = newUnit(n, p.life)
+	s := &security{process: p}
+	return &daemon{process: p, security: s, startup: &startup{process: p, security: s}}, ctx
+}

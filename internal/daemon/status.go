@@ -1,0 +1,87 @@
+package daemon
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+const progressLogEvery = 10 * time.Second
+
+func (d *daemon) logProgress(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-d.clk.After(progressLogEvery):
+		}
+		if d.life.State().Served {
+			return nil
+		}
+		if step := d.progress.String(); step != "" {
+			d.log.Info().Msgf("queue manager %s is %s", d.opt.Name, step)
+		}
+	}
+}
+
+// startingStatus is the status until the start is complete.
+func (d *daemon) startingStatus() web.Status {
+	s := d.life.State()
+	st := web.Status{Name: d.opt.Name, Status: s.Status(), PID: os.Getpid(),
+		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []web.Listener{}}
+	if d.multi != nil {
+		st.Instances, _ = qmdir.InstanceStatus(d.dir)
+	}
+	d.ha.addStatus(&st)
+	if step := d.progress.String(); step != "" && s.Phase != lifecycle.Waiting {
+		st.Warnings = append(st.Warnings, step)
+	}
+	return st
+}
+
+// alive answers the watchdog. If the core is deadlocked it blocks, and systemd restarts the process.
+func (d *daemon) alive() bool {
+	d.qm.Status()
+	d.qm.Defined(qmgr.ClassListener, qmdir.PortListener)
+	select {
+	case <-d.store.Failed():
+		return false
+	default:
+		return true
+	}
+}
+
+// statusNow is what status shows.
+func (d *daemon) statusNow() web.Status {
+	st := web.Status{Name: d.opt.Name, Status: d.life.State().Status(), PID: os.Getpid(),
+		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []web.Listener{}, HTTP: d.httpAddr}
+	for _, b := range d.listeners.Bound() {
+		st.Listeners = append(st.Listeners, web.Listener(b))
+	}
+	st.AMQPPorts = d.amqp.Listening()
+	if d.multi != nil {
+		st.Instances, _ = qmdir.InstanceStatus(d.dir)
+	}
+	st.Warnings = append(d.quiesceWarnings(), d.listenerWarnings()...)
+	if keys := d.security.keyWarnings.Load(); keys != nil {
+		st.Warnings = append(st.Warnings, *keys...)
+	}
+	st.Warnings = append(st.Warnings, d.groupWarnings()...)
+	d.ha.addStatus(&st)
+	if d.qm.DiskFull() {
+		st.Warnings = append(st.Warnings, "the disk is full: operations that need space are refused")
+	}
+	if damage := d.damage.Load(); damage != nil {
+		st.Warnings = append(st.Warnings, *damage)
+	}
+	for _, f := range d.security.missingRuleFindings() {
+		st.Warnings = append(st.Warnings, f.Text+": "+f.Fix[0])
+	}
+	return st
+}

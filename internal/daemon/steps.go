@@ -1,0 +1,282 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/daemon/clients"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/ports"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/daemon/services"
+	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/paths/spare"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/systemd"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+// The steps of a start, in the order in which run.go lists them.
+
+func (d *daemon) findDirectory(ctx context.Context) (err error) {
+	_, err = qmdir.Find(d.opt.DataDir, d.opt.Name)
+	d.created = errors.Is(err, qmdir.ErrNoSuch)
+	d.dir, err = prepare(context.WithoutCancel(ctx), d.opt)
+	return err
+}
+
+func (d *daemon) takeDirectory(ctx context.Context) error {
+	if !d.opt.Standby {
+		return d.assume(ctx, &single{process: d.process}, nil)
+	}
+	d.multi = newMultiInstance(d.process)
+	return d.assume(ctx, d.multi, d.multi.fence)
+}
+
+func (d *daemon) readConfig(context.Context) (err error) {
+	if d.cfg, err = config.Read(d.dir, d.opt.containerConfig()...); err != nil {
+		return err
+	}
+	if err := d.opt.readEnvironment(&d.cfg); err != nil {
+		return err
+	}
+	if !d.opt.Embedded {
+		tuneMemory(d.cfg, os.Getenv)
+	}
+	if d.cfg.NativeHA.Enabled() {
+		d.ha = &replication{process: d.process, began: d.clk.Now(), lost: make(chan struct{})}
+		d.security.ha = d.ha
+	}
+	return nil
+}
+
+// openLogs opens the error log, and records that this process runs the queue manager.
+func (d *daemon) openLogs(context.Context) error {
+	errlog, err := spare.Use(d.dir, func() (*obs.ErrorLog, error) {
+		return obs.OpenErrorLog(filepath.Join(d.dir, qmdir.ErrorsDir), d.opt.Name, VRMF, d.cfg.ErrorLogSize, d.clk.Now)
+	})
+	if err != nil {
+		return err
+	}
+	d.atEnd(errlog.Close)
+	d.log = obs.NewLogger(d.opt.Log, d.opt.LogLevel, d.opt.Name, errlog)
+	previous := qmdir.LeftBehind(d.dir)
+	if err := qmdir.WriteState(d.dir, qmdir.State{Status: lifecycle.StatusRunning, PID: os.Getpid()}); err != nil {
+		return err
+	}
+	d.atEnd(func() error {
+		d.recordEnd(previous)
+		spare.Fill(d.dir)
+		return nil
+	})
+	spare.Fill(d.dir)
+	for _, w := range d.cfg.Warnings {
+		d.log.Warn().Str(obs.FieldAMQ, "AMQ7090W").Msg(w)
+	}
+	if d.created {
+		d.logCreation()
+	}
+	if previous == lifecycle.StatusEndedCrashed && d.ha == nil { // another instance may have kept running
+		d.log.Warn().Str(obs.FieldAMQ, "AMQ7499W").
+			Msg("the last run ended unexpectedly: persistent messages are recovered, but nonpersistent ones are lost, even with NPMCLASS(HIGH)")
+	}
+	if d.opt.Unit != "" {
+		if err := spare.Do(d.dir, func() error { return systemd.Record(d.dir, d.opt.Unit) }); err != nil {
+			d.log.Warn().Err(err).Msg("cannot record the systemd unit; unless it is enabled, strmqm will not use it")
+		}
+	}
+	return nil
+}
+
+// prepareHosts creates the owners of goroutines, ports and service programs.
+func (d *daemon) prepareHosts(ctx context.Context) error {
+	d.group = obs.NewGroup(context.WithoutCancel(ctx), d.log)
+	d.listeners = ports.NewListeners(d.group, d.log, d.act)
+	d.metrics = append(d.metrics, d.listenerSamples)
+	d.services = services.New(d.log, d.dir, d.clk)
+	d.services.InstallPath, d.services.SharedDir = d.opt.InstallPath, d.multi != nil
+	d.atEnd(func() error {
+		d.group.Stop()
+		d.listeners.CloseAll()
+		d.services.StopAll()
+		return d.group.Wait()
+	})
+	d.services.EndLeftovers()
+	if d.ha != nil && d.opt.Restart != nil {
+		reapChildren()
+	}
+	return nil
+}
+
+// serveWhileStarting opens admin.sock for probes, the status and stop requests. It answers until the store is closed again.
+func (d *daemon) serveWhileStarting(context.Context) error {
+	d.socket = &adminSocket{process: d.process, handedOver: make(chan struct{})}
+	d.atEnd(func() error {
+		d.life.Send(lifecycle.Closed{})
+		d.stopper.Wait()
+		d.unit.stopping()
+		d.group.Stop()
+		return d.socket.close()
+	})
+	if err := d.socket.openSocket(); err != nil {
+		return err
+	}
+	d.socket.serveEarly(d.earlyWebOptions())
+	d.services.BeforeStart = d.socket.holdRequests
+	d.unit.view.Store(&unitView{status: d.startingStatus})
+	d.group.Go("progress", d.logProgress)
+	return nil
+}
+
+func (d *daemon) openStore(ctx context.Context) (err error) {
+	if d.ha != nil {
+		d.ha.storeOptions, d.ha.webOptions = d.storeOptions(), d.earlyWebOptions()
+		err = d.assume(ctx, d.ha, d.ha.fence)
+		d.store = d.ha.store
+	} else {
+		d.act.CloseOriginals()
+		d.store, err = openLocalStore(d.opt.Name, d.storeOptions())
+	}
+	if d.store != nil {
+		d.atEnd(d.closeStore)
+	}
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
+	if err != nil {
+		d.log.Error().Str(obs.FieldAMQ, "AMQ7017E").Err(err).Msg("the store cannot be opened")
+		return d.storeError(err)
+	}
+	if err := spare.Do(d.dir, func() error { return qmdir.RecordTakeover(d.dir, os.Geteuid()) }); err != nil {
+		d.log.Warn().Err(err).Msg("cannot record which user runs the queue manager; do not run its commands as root")
+	}
+	return nil
+}
+
+// startManager loads the objects and messages, and starts the components.
+func (d *daemon) startManager(ctx context.Context) (err error) {
+	if d.startup.dev, err = d.startup.devSetup(); err != nil {
+		return err
+	}
+	loaded := func() {}
+	if !d.opt.Embedded {
+		loaded = loading(os.Getenv)
+	}
+	d.qm, err = d.openManager()
+	loaded()
+	if err != nil {
+		return err
+	}
+	d.log.Info().Str(obs.FieldAMQ, "AMQ5041I").Msgf("queue manager %s is starting", d.opt.Name)
+	d.security.startSecurity()
+	err = d.qm.Start(ctx)
+	return cmp.Or(ctx.Err(), err)
+}
+
+func (d *daemon) runStartupScripts(ctx context.Context) error {
+	err := d.startup.configure(ctx, d.startup.dev)
+	return cmp.Or(ctx.Err(), err) // a stop makes the current command fail
+}
+
+// startApplications starts what works inside the queue manager, and needs its complete configuration.
+func (d *daemon) startApplications(ctx context.Context) error {
+	d.security.compareCertificates()
+	d.startup.finishGroupStart()
+	d.flows.Autostart(ctx)
+	d.startCommandServer(ctx)
+	return nil
+}
+
+// bindEndpoints binds the remaining ports and the local socket. Their peers wait until the start is complete.
+func (d *daemon) bindEndpoints(context.Context) error {
+	d.clients = clients.New(clients.Options{Manager: d.qm, Log: d.log, Clock: d.clk, Keys: d.security.keys, Channels: d.channels, Early: d.early,
+		Config: d.cfg, Dev: d.opt.Dev, AwaitedRule: d.security.awaitedRule,
+		Protocol: fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency()}})
+	d.qm.SetClientHost(d.clients)
+	d.balanced.server.Store(d.clients.Remote())
+	d.socket.holdRequests()
+	if d.ha != nil {
+		d.ha.stopMetrics()
+	}
+	d.act.RefuseIdle(false)
+	if d.opt.Listen != "" {
+		if _, err := d.listeners.Start(commandLineListener, d.opt.Listen, 0); err != nil {
+			return fmt.Errorf("--listen %s: %w", d.opt.Listen, err)
+		}
+	}
+	if err := d.openHTTP(); err != nil {
+		return err
+	}
+	d.openMetrics(metricsAddr)
+	d.openLocalSocket()
+	return nil
+}
+
+// admit lets applications and other queue managers connect.
+func (d *daemon) admit() {
+	d.listeners.Open(d.clients.Serve)
+	d.channels.Ready()
+	d.amqp.Ready(d.clients.AMQPGate())
+	d.socket.handOver(web.New(d.webOptions(false)))
+	d.group.Go("store files", d.watchStore)
+	d.unit.view.Store(&unitView{status: d.statusNow, alive: d.alive})
+}
+
+// announce tells the log, systemd and the caller that the queue manager is ready.
+func (d *daemon) announce() {
+	// Test frameworks wait for these entries, and then expect everything to work.
+	d.listeners.Announce()
+	d.warnOfNoListener()
+	if d.httpAddr != "" {
+		d.log.Info().Str("address", d.httpAddr).Msg("Started web server")
+	}
+	d.log.Info().Msgf("Started queue manager %s", d.opt.Name)
+	d.log.Info().Str(obs.FieldAMQ, "AMQ8003I").Msgf("queue manager %s started using V%s", d.opt.Name, VRMF)
+	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
+		Msgf("queue manager %s is ready", d.opt.Name)
+	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
+	d.act.RefuseIdle(true)
+	d.unit.ready()
+	if d.opt.Ready != nil {
+		d.opt.Ready()
+	}
+	if !d.opt.Embedded {
+		d.group.Go("memory", func(context.Context) error { debug.FreeOSMemory(); return nil }) // what loading left behind
+	}
+}
+
+// prepare finds the manager's folder, and makes the manager when asked to.
+func prepare(ctx context.Context, o Options) (string, error) {
+	dir, err := qmdir.Find(o.DataDir, o.Name)
+	if errors.Is(err, qmdir.ErrNoSuch) && o.Create {
+		_, err = qmdir.Create(ctx, o.Creation())
+		if err != nil && !errors.Is(err, qmdir.ErrExists) {
+			return "", err
+		}
+		return qmdir.Find(o.DataDir, o.Name)
+	}
+	return dir, err
+}
+
+// logCreation reports a queue manager that this start has created. Beside others, its name may be a slip.
+func (d *daemon) logCreation() {
+	entry, others := d.log.Info(), ""
+	names, _ := paths.List(d.opt.DataDir)
+	if names = slices.DeleteFunc(names, func(name string) bool { return name == d.opt.Name }); len(names) > 0 {
+		entry, others = d.log.Warn(), ", which also has "+strings.Join(names[:min(len(names), 10)], ", ")
+	}
+	entry.Str(obs.FieldAMQ, "AMQ8001I").Msgf("queue manager %s did not exist and was created in %s%s", d.opt.Name, d.opt.DataDir, others)
+}
+
+// commandLineListener is the name of what --listen binds; no LISTENER object can have it.
+const commandLineListener = "--listen"
