@@ -2,6 +2,7 @@ package nativeha
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/replica"
@@ -40,19 +41,17 @@ func Leave(o store.Options, writeUsers func([]byte) error) error {
 	return replica.Standalone(o)
 }
 
+var trailingComment = regexp.MustCompile(`[#;].*`)
+
 // DisableStanzas comments out the stanzas for replication in the text of a qm.ini.
 func DisableStanzas(ini []byte) (text string, changed bool) {
-	lines, inside := strings.Split(textfile.Normalize(ini), "\n"), false
-	for i, line := range lines {
-		content, _, _ := strings.Cut(strings.ReplaceAll(line, ";", "#"), "#")
-		content = strings.TrimFunc(content, textfile.IsSpace)
-		if name, isStanza := strings.CutSuffix(content, ":"); isStanza && !strings.Contains(name, "=") {
-			var c Config
-			c.BeginStanza(strings.TrimFunc(name, textfile.IsSpace))
-			inside = c.Enabled() || len(c.recoveryGroups) > 0
-		}
-		if inside && content != "" {
-			lines[i], changed = "#"+line, true
+	text = textfile.Normalize(ini)
+	lines := strings.Split(text, "\n")
+	for _, line := range textfile.ScanINI(text, trailingComment) {
+		var c Config
+		c.BeginStanza(line.Stanza)
+		if c.Enabled() || len(c.recoveryGroups) > 0 {
+			lines[line.Number-1], changed = "#"+line.Raw, true
 		}
 	}
 	return strings.Join(lines, "\n"), changed

@@ -52,18 +52,15 @@ var (
 )
 
 func (c *Config) read(file string) error {
-	stanza := ""
-	return ReadSettings(file, func(n int, line string) error {
-		key, val, isKey := strings.Cut(Comment.ReplaceAllString(line, ""), "=")
-		key, val = TrimSpace(key), TrimSpace(val)
+	return ReadSettings(file, Comment, func(line textfile.INILine) error {
+		n, stanza, key, val := line.Number, line.Stanza, line.Key, line.Value
 		set, known := iniKeys[strings.ToLower(stanza+"."+key)]
 		switch {
-		case !isKey && len(key) > 1 && strings.HasSuffix(key, ":"):
-			stanza = TrimSpace(key[:len(key)-1])
+		case line.Kind == textfile.INIStanza && stanza != "":
 			c.beginStanza(stanza)
 			c.NativeHA.BeginStanza(stanza)
-		case !isKey:
-			return fmt.Errorf("%q is neither a stanza (Name:) nor Key=Value", line)
+		case line.Kind != textfile.INISetting:
+			return fmt.Errorf("%q is neither a stanza (Name:) nor Key=Value", trimSpace(line.Raw))
 		case strings.EqualFold(stanza, "Variables"):
 			c.addInsert(key, val)
 		case c.setSecurityKey(stanza, key, val):
@@ -93,27 +90,25 @@ func checkIniValue(val string) error {
 }
 
 // ReadSettings calls each for the lines of a file that are not blank or comments, and adds the file and line to its error.
-func ReadSettings(file string, each func(n int, line string) error) error {
+func ReadSettings(file string, trailing *regexp.Regexp, each func(textfile.INILine) error) error {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	for i, raw := range strings.Split(textfile.Normalize(data), "\n") {
-		switch line := TrimSpace(raw); {
-		case line == "" || line[0] == '#' || line[0] == ';':
-		case textfile.HasSequenceNumber(raw) && raw[len(raw)-9] == ' ':
+	for _, line := range textfile.ScanINI(textfile.Normalize(data), trailing) {
+		if textfile.HasSequenceNumber(line.Raw) && line.Raw[len(line.Raw)-9] == ' ' {
 			err = errors.New("remove the sequence numbers in columns 73 to 80")
-		default:
-			err = cmp.Or(textfile.CheckEncoding(line), each(i+1, line))
+		} else {
+			err = cmp.Or(textfile.CheckEncoding(trimSpace(line.Raw)), each(line))
 		}
 		if err != nil {
-			return fmt.Errorf("%s:%d: %w", file, i+1, err)
+			return fmt.Errorf("%s:%d: %w", file, line.Number, err)
 		}
 	}
 	return nil
 }
 
-func TrimSpace(s string) string { return strings.TrimFunc(s, textfile.IsSpace) }
+func trimSpace(s string) string { return strings.TrimFunc(s, textfile.IsSpace) }
 
 // FilesIn returns place if it is a file, else its files with the extension, in any case, in name order. Hidden files,
 // such as the ._NAME that macOS adds, are skipped.

@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // environment returns the variables that service programs get: QMGRD_DATA, so that they find this queue manager, then
@@ -17,12 +17,11 @@ import (
 func (h *Host) environment() (map[string]string, error) {
 	env := map[string]string{"QMGRD_DATA": filepath.Dir(h.dir)}
 	for _, dir := range []string{filepath.Dir(h.dir), h.dir} {
-		err := config.ReadSettings(filepath.Join(dir, "service.env"), func(_ int, line string) error {
-			name, value, ok := strings.Cut(line, "=")
-			if !ok {
+		err := config.ReadSettings(filepath.Join(dir, "service.env"), nil, func(line textfile.INILine) error {
+			if line.Kind != textfile.INISetting {
 				return errors.New("NAME=value is expected")
 			}
-			env[config.TrimSpace(name)] = config.TrimSpace(value)
+			env[line.Key] = line.Value
 			return nil
 		})
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

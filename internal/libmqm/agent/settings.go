@@ -114,21 +114,17 @@ func (s *settings) readIni() error {
 
 // parseIni lets the last of several lines with the same key count.
 func (s *settings) parseIni(file, content string) error {
-	stanza, found := "", map[string]string{}
-	for i, line := range strings.Split(content, "\n") {
-		line = strings.TrimSpace(line)
-		key, value, assigns := strings.Cut(line, "=")
-		key = stanza + "." + strings.TrimSpace(key)
+	found := map[string]string{}
+	for _, line := range textfile.ScanINI(content, nil) { // a password may contain # or ;
+		key := line.Stanza + "." + line.Key
 		switch name := iniKeys[strings.ToLower(key)]; {
-		case line == "", line[0] == '#', line[0] == ';':
-		case !assigns && strings.HasSuffix(line, ":"):
-			stanza = strings.TrimSpace(line[:len(line)-1])
-		case !assigns, stanza == "":
-			return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%s:%d: expected a stanza, or a key and a value inside one", file, i+1)
+		case line.Kind == textfile.INIStanza:
+		case line.Kind != textfile.INISetting, line.Stanza == "":
+			return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%s:%d: expected a stanza, or a key and a value inside one", file, line.Number)
 		case name == "":
 			s.notices = append(s.notices, fmt.Sprintf("%s: %s has no effect", file, key))
 		default:
-			found[name] = strings.TrimSpace(value)
+			found[name] = line.Value
 		}
 	}
 	for name, value := range found {
