@@ -92,6 +92,27 @@ func (f *Filter) String() string { return f.text }
 // Wild reports whether there is a wildcard in it.
 func (f *Filter) Wild() bool { return f.wild }
 
+// AboveWildcard returns the topic whose authority a subscription needs: the levels of its filter before the first that is, or with
+// character wildcards contains, a wildcard. A longer one would not do, because open* also matches opensecret.
+// It takes the text, because authority is checked before the filter is parsed.
+func AboveWildcard(filter string, scheme Scheme) string {
+	for at := 0; at <= len(filter); {
+		level, _, _ := strings.Cut(filter[at:], "/")
+		wild := level == "#" || level == "+"
+		if scheme == SchemeChar {
+			wild = strings.ContainsAny(level, "*?")
+		}
+		switch {
+		case wild && at == 1: // "/" itself
+			return "/"
+		case wild:
+			return filter[:max(at-1, 0)]
+		}
+		at += len(level) + 1
+	}
+	return filter
+}
+
 // ParseFilter reads a filter.
 func ParseFilter(text string, s Scheme) (*Filter, error) {
 	if err := CheckLen(text); err != nil {

@@ -64,7 +64,7 @@ func (x *exec) topicNeeds(a auth.Auth) []access.Need {
 			return nil // checked when LIKE and TOPICOBJ have said what the topic is: maySub
 		}
 	}
-	return []access.Need{{Type: "TOPIC", Auth: a, Topic: aboveWild(topic, scheme)}}
+	return []access.Need{{Type: "TOPIC", Auth: a, Topic: pubsub.AboveWildcard(topic, scheme)}}
 }
 
 // mayTarget checks the attributes of a definition that direct the queue manager to another object, program or user.
@@ -101,7 +101,7 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 		return nil
 	}
 	if old == nil {
-		if r := x.requireNeed(&access.Need{Type: "TOPIC", Auth: auth.Control, Topic: aboveWild(topic, subScheme(d))}); r != nil {
+		if r := x.requireNeed(&access.Need{Type: "TOPIC", Auth: auth.Control, Topic: pubsub.AboveWildcard(topic, subScheme(d))}); r != nil {
 			return r
 		}
 	}
@@ -253,7 +253,7 @@ func (x *exec) maySee(o *Object) bool {
 	case o.Class == ClassQmgr, o.Class == ClassCFStruct:
 		return true // the command's rule has required DSP on the queue manager
 	case o.Class == ClassSub:
-		for _, name := range x.m.topicPath(aboveWild(d.SubExtra().Topic, subScheme(d))) {
+		for _, name := range x.m.topicPath(pubsub.AboveWildcard(d.SubExtra().Topic, subScheme(d))) {
 			if l, _ := x.m.access.Missing(&x.id, &access.Need{Type: "TOPIC", Name: name, Auth: auth.Display}); l == 0 {
 				return true
 			}

@@ -191,26 +191,6 @@ func (m *Manager) topicPath(topic string) []string {
 	return append(out, pubsub.BaseTopic)
 }
 
-// aboveWild is the topic that a subscription's filter is asked about: the levels in front of the first that is, or with
-// character wildcards holds, a wildcard. Less would be asked about too little: open* gets what is published on opensecret.
-func aboveWild(filter string, scheme pubsub.Scheme) string {
-	for at := 0; at <= len(filter); {
-		level, _, _ := strings.Cut(filter[at:], "/")
-		wild := level == "#" || level == "+"
-		if scheme == pubsub.SchemeChar {
-			wild = strings.ContainsAny(level, "*?")
-		}
-		switch {
-		case wild && at == 1: // "/" itself
-			return "/"
-		case wild:
-			return filter[:max(at-1, 0)]
-		}
-		at += len(level) + 1
-	}
-	return filter
-}
-
 // requireTopic checks an authority along the tree: the nearest topic object that gives it decides, and one that does not
 // leaves the question to those above. from is where it begins for topic.
 func (c *Conn) requireTopic(op string, id *auth.Identity, topic, from string, a auth.Auth, e mqi.Event) error {
@@ -283,7 +263,7 @@ func (s *subscribing) maySubscribe(filter string, scheme pubsub.Scheme, a auth.A
 	if err != nil {
 		return err
 	}
-	if err := c.requireTopic("MQSUB", id, filter, aboveWild(filter, scheme), a, e); err != nil {
+	if err := c.requireTopic("MQSUB", id, filter, pubsub.AboveWildcard(filter, scheme), a, e); err != nil {
 		return err
 	}
 	if s.asks(mqi.MQSO_MANAGED) || s.hobj == 0 {
