@@ -64,7 +64,7 @@ func Start(o Options) (*Instance, error) {
 func (o *Options) replicaConfig() (replica.Config, error) {
 	config := replica.Config{QueueManager: o.QueueManager, Name: o.Name, Instances: o.Instances, LocalAddress: o.bindAddress(),
 		HeartbeatInterval: o.HeartbeatInterval, HeartbeatTimeout: o.HeartbeatTimeout, AllowPlaintext: o.PlainReplication,
-		Version: o.Version, Store: o.Store, WatchInterval: time.Second, Restored: o.AssumeRestored}
+		Version: o.Version, Store: o.Store, WatchInterval: time.Second, Restored: o.AssumeRestored, BootClock: true}
 	if o.Store.AcceptLoss {
 		return config, errors.New("--accept-loss is not needed: a damaged instance copies the data from the others")
 	}

@@ -52,6 +52,9 @@ type Config struct {
 	TLS            *TLS // nil: plaintext, which needs loopback addresses or AllowPlaintext
 	AllowPlaintext bool
 
+	// BootClock times the lease with the host's clock that also runs during a suspension, instead of Store.Clock.
+	BootClock bool
+
 	Restored bool // treat the directory as a copy, as after MarkRestored
 
 	Version       string          // of the program; reported to the peers

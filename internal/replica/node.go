@@ -112,7 +112,7 @@ func Start(c Config) (*Node, error) {
 	if c.Store.Clock == nil {
 		c.Store.Clock = clock.Real()
 	}
-	if c.Store.Clock == clock.Real() {
+	if c.BootClock {
 		c.uptime = uptime()
 	}
 	if c.Store.Progress == nil {
