@@ -78,6 +78,7 @@ func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
 		return fmt.Errorf("queue manager %s belongs to a systemd unit that does not have %s; add that with %s, or run it once in the "+
 			"foreground with qmgrd start %s %[1]s", qm, missing, unit.Command("sudo systemctl edit"), missing)
 	}
+	before := qmdir.StateChanged(dir, qm)
 	// If the previous process has only just ended, systemd still counts the unit as active, and a start does nothing.
 	for range unitAttempts {
 		if err := unit.Start(e.ctx); err != nil && strings.Contains(err.Error(), qmdir.ErrRunning.Error()) { // from the unit's status text
@@ -95,6 +96,8 @@ func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
 			return daemon.ErrIsReplica
 		case runsHere(st), st.Status == lifecycle.StatusNotAvailable:
 			return nil
+		case st.Status != lifecycle.StatusElsewhere && st.Status != lifecycle.StatusEndedCrashed && !qmdir.StateChanged(dir, qm).Equal(before):
+			return fmt.Errorf("%w: %s", daemon.ErrCancelled, qm) // another attempt would undo that stop
 		}
 		<-clock.Real().After(unitPause)
 	}

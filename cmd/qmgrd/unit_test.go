@@ -34,7 +34,7 @@ rm -f stdout exit
 export NOTIFY_SOCKET="$UNIT_NOTIFY" JOURNAL_STREAM="$UNIT_JOURNAL" QMGRD_UNIT=qmgrd@QM1.service
 (sh -c 'LISTEN_PID=$$ exec "$@"' sh $command >stdout 2>>journal; echo $? >exit) >/dev/null 2>&1 &
 until [ -s stdout ] || [ -s exit ]; do sleep 0.02; done
-[ ! -s exit ]
+[ ! -s exit ] || [ "$(cat exit)" = 0 ]
 `
 
 // unitHost is a host with a stand-in for systemd: systemctl, the notification socket and the journal.
@@ -234,6 +234,21 @@ func TestUnitIsStartedByStrmqm(t *testing.T) {
 	h.write("substate", "auto-restart")
 	h.want(40, "run sudo systemctl stop qmgrd@QM1", "endmqm", "QM1")
 	h.want(0, "creates QM1 again; run sudo systemctl disable --now qmgrd@QM1", "dltmqm", "QM1")
+}
+
+func TestUnitStartIsNotRetriedAfterAStop(t *testing.T) {
+	t.Parallel()
+	h := newUnitHost(t)
+	h.must(h.startUnit())
+	h.mqsc("DEFINE SERVICE(STOP) CONTROL(STARTONLY) STARTCMD('" + filepath.Join(binDir, "qmgrd") + "') STARTARG('stop QM1')")
+	h.want(0, "ended", "endmqm", "-i", "QM1")
+	script := filepath.Join(h.dir, "endless.mqsc")
+	h.must(syscall.Mkfifo(script, 0o600))
+	pipe, err := os.OpenFile(script, os.O_RDWR, 0)
+	h.must(err)
+	defer pipe.Close()
+	h.write("options", "--mqsc "+script)
+	h.want(exitUnexpected, "stopped before it was ready", "strmqm", "QM1")
 }
 
 func TestUnitStartIsNotRetriedWhileRunningOutside(t *testing.T) {

@@ -201,3 +201,12 @@ func HasProcess(ctx context.Context, dataDir, qm string) bool {
 	_, err = ask(ctx, paths.Socket(dataDir, qm))
 	return err == nil
 }
+
+// StateChanged returns when a process of the queue manager last started or ended, or the zero time if that is unknown.
+func StateChanged(dataDir, qm string) time.Time {
+	info, err := os.Stat(filepath.Join(paths.Dir(dataDir, qm), StateName))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
