@@ -48,6 +48,9 @@ func (x *exec) displayTpstatus() *attr.Reply {
 	case "PUB":
 		typ, kind = pubsub.StatusPub, "TPSTATUS TYPE(PUB)"
 	}
+	if refusal := x.checkTpstatusType(kind); refusal != nil {
+		return refusal
+	}
 	q := command.Select(x.c, []string{"TOPICSTR"}, nil) // TYPE is not shown, other than by QSTATUS
 	var wanted func(*pubsub.Row) bool
 	if typ == pubsub.StatusTopic && len(x.providers) == 0 { // a provider may change the value that WHERE tests
@@ -82,6 +85,34 @@ func (x *exec) displayTpstatus() *attr.Reply {
 			}
 		}
 	}}
+}
+
+// checkTpstatusType refuses an attribute that only another TYPE has.
+func (x *exec) checkTpstatusType(kind attr.Kind) *attr.Reply {
+	has := func(kind attr.Kind, key string) bool {
+		schema, _ := attr.SchemaOf(kind)
+		_, found := schema.Index(key)
+		return found
+	}
+	var keys []string
+	for _, p := range x.c.Params {
+		keys = append(keys, p.Key)
+	}
+	if x.c.Where != nil {
+		keys = append(keys, x.c.Where.Key)
+	}
+	for _, key := range keys {
+		var types []string
+		for _, typ := range []string{"TYPE(TOPIC)", "TYPE(SUB)", "TYPE(PUB)"} {
+			if has(attr.Kind("TPSTATUS "+typ), key) {
+				types = append(types, typ)
+			}
+		}
+		if len(types) > 0 && !has(kind, key) {
+			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.c.Name, key+" needs "+strings.Join(types, " or "))
+		}
+	}
+	return nil
 }
 
 // tpRow is one block of DISPLAY TPSTATUS by keyword.
