@@ -32,6 +32,7 @@ func (e *Engine) startFlow(ctx context.Context, d *objdef.Def) graph.Findings {
 	f.checkInputs(&found)
 	f.checkPaths(&found)
 	f.checkAggregateNames(&found)
+	f.checkReplyQueues(&found)
 	if e.stopped {
 		found.Errorf("", "the queue manager is stopping")
 	}
@@ -183,6 +184,19 @@ func (f *flow) checkAggregateNames(found *graph.Findings) {
 			found.Warnf("QPREFIX", b.node.Name, "flow %s still uses an earlier QPREFIX; restart it", other.flow.graph.Name)
 		case other == nil && !slices.ContainsFunc(f.fanIns, func(own *fanIn) bool { return own.name == b.name }):
 			found.Infof(b.node.Name, "no AGGREPLY node with AGGRNAME(%s) is running yet", b.name)
+		}
+	}
+}
+
+// checkReplyQueues warns of replies that another member of the group could take.
+func (f *flow) checkReplyQueues(found *graph.Findings) {
+	for _, fan := range f.fanIns {
+		feeds := f.graph.ReplyInputs(fan.node.Name)
+		for _, in := range f.inputs {
+			if feeds[in.node.Name] && f.engine.isShared(in.queue.name) {
+				found.Warnf("SHAREDQ", in.node.Name, "reply queue %s is shared, but aggregations are private to one queue manager: a reply that "+
+					"another member reads goes to UNKNOWN there. Give each member its own reply queue", in.queue.name)
+			}
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 )
 
@@ -55,6 +57,9 @@ func (w *worker) consumed(source string, messages ...aggr.Reply) {
 func (w *worker) dispose(cause error, interrupted bool) {
 	for _, m := range w.unprotected {
 		if interrupted && m.Persistent() && w.rescue(m) {
+			if mover.Reason(cause) == mqi.MQRC_CALL_INTERRUPTED {
+				w.flow.logf(zerolog.WarnLevel, w.owner, "message %X may also reach its destination; check before you retry it: %v", m.MD.MsgID[:], cause)
+			}
 			continue
 		}
 		w.flow.logf(zerolog.ErrorLevel, w.owner, "message %X is discarded, because it was not got under syncpoint: %v", m.MD.MsgID[:], cause)

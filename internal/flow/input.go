@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -196,6 +197,9 @@ func (r *reader) process(g *getRequest) {
 	consumed := err == nil && (!w.transactional || r.node.Yes("BROWSE"))
 	moreInGroup := r.node.Yes("LOGORDER") && g.MoreInGroup
 	groupUnit := r.node.Yes("COMITGRP")
+	if mover.Reason(err) == mqi.MQRC_CALL_INTERRUPTED && !r.node.Yes("BROWSE") { // the get may have been committed
+		w.consumed(w.source, aggr.Reply{MD: g.MD, Data: g.Data})
+	}
 	if err == nil {
 		if w.unrepeatable = r.node.Yes("BROWSE"); !w.unrepeatable {
 			w.consumed(w.source, aggr.Reply{MD: g.MD, Data: g.Data})

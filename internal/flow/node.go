@@ -72,6 +72,9 @@ func (w *worker) catchable(number int, err error) error {
 	if mover.ClassOf(err) == mover.Outage && w.transactional && !w.unrepeatable { // the message returns to its queue, and waits there
 		w.outage = err
 	}
+	if mover.ClassOf(err) == mover.Interrupted && mover.Reason(err) != mqi.MQRC_BACKED_OUT { // the call cannot be repeated
+		w.outage = err
+	}
 	if _, rc := mqi.Reason(err); rc == mqi.MQRC_BACKED_OUT || w.aborted() != nil {
 		return err
 	}

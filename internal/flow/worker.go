@@ -122,7 +122,7 @@ func (w *worker) backout(cause error) (counted bool) {
 	w.session.backout(counted)
 	w.sendReplies(false)
 	w.flow.backouts.Add(1)
-	w.dispose(cause, !counted || w.overLimit || mover.Reason(cause) == mqi.MQRC_BACKED_OUT)
+	w.dispose(cause, !counted || w.overLimit || mover.ClassOf(cause).MustWait())
 	return counted
 }
 

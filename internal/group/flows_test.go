@@ -1,0 +1,79 @@
+package group_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
+
+func TestFlowWithoutSyncpointKeepsItsInputAfterAnUnknownOutcome(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for name, outputMode := range map[string]string{"put": "NO", "commit": "YES"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
+			a.share("SHARED", "")
+			a.MQSC(`DEFINE QLOCAL(BO)
+DEFINE QLOCAL(IN) BOQNAME(BO)
+DEFINE FLOW(F)
+DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(IN) TRANMODE(NO)
+DEFINE FNODE(OUT) FLOW(F) NTYPE(MQOUTPUT) QNAME(SHARED) TRANMODE(%s)
+DEFINE FWIRE(F) FROM(IN) TO(OUT)
+START FLOW(F)`, outputMode)
+			a.faults.once("/m/SHARED/", func(*txn) (*clientv3.TxnResponse, error) {
+				a.cutOff()
+				return nil, errInjected
+			})
+			a.Put("IN", "kept")
+			a.WaitLog("may also reach its destination", "2549")
+			a.Restart()
+			wantTexts(t, a.Drain("BO"), "kept")
+		})
+	}
+}
+
+const aggregationFlow = `DEFINE FLOW(F) REPLACE
+DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(IN)
+DEFINE FNODE(CONTROL) FLOW(F) NTYPE(AGGRCTL) AGGRNAME(A) TIMEOUT(600)
+DEFINE FNODE(ASK) FLOW(F) NTYPE(MQOUTPUT) QNAME(REQUESTS) REQUEST(YES) REPLYQ(%[1]s)
+DEFINE FNODE(ASKED) FLOW(F) NTYPE(AGGRREQ) FOLDER('Leg')
+DEFINE FNODE(REPLIES) FLOW(F) NTYPE(MQINPUT) QNAME(%[1]s)
+DEFINE FNODE(COLLECT) FLOW(F) NTYPE(AGGREPLY) AGGRNAME(A)
+DEFINE FWIRE(F) FROM(IN) TO(CONTROL)
+DEFINE FWIRE(F) FROM(CONTROL) TO(ASK)
+DEFINE FWIRE(F) FROM(ASK) TO(ASKED)
+DEFINE FWIRE(F) FROM(REPLIES) TO(COLLECT)
+START FLOW(F)`
+
+func TestAggregationInAGroupNeedsAReplyQueueForEachMember(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	a, b := startPair(t, node.Config{})
+	a.share("COMMON", "")
+	a.share("REQUESTS", "")
+	for _, m := range []*member{a, b} {
+		m.WaitFor("DISPLAY QLOCAL(REQUESTS) QSGDISP(SHARED)", "QUEUE(REQUESTS)")
+		m.MQSC("ALTER QMGR IGQ(ENABLED)\nDEFINE QLOCAL(IN)\nDEFINE QLOCAL(OWN)")
+		for _, queue := range []string{"COMMON", "OWN"} {
+			m.MQSC("STOP FLOW(F) IGNSTATE(YES)")
+			equal(t, strings.Contains(m.MQSC(aggregationFlow, queue), "its own reply queue"), queue == "COMMON")
+		}
+	}
+	a.MQSC(`DEFINE QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) CFSTRUCT(APP) USAGE(XMITQ) INDXTYPE(CORRELID) REPLACE
+DEFINE FLOW(BACKEND)
+DEFINE FNODE(IN) FLOW(BACKEND) NTYPE(MQINPUT) QNAME(REQUESTS)
+DEFINE FNODE(REPLY) FLOW(BACKEND) NTYPE(MQREPLY)
+DEFINE FWIRE(BACKEND) FROM(IN) TO(REPLY)
+START FLOW(BACKEND)`)
+	for _, m := range []*member{a, b} {
+		m.Put("IN", slices.Repeat([]string{"booking"}, 5)...)
+		m.WaitFor("DISPLAY AGGRSTATUS(A) COMPLETED", "COMPLETED(5)")
+	}
+}
