@@ -184,15 +184,21 @@ func Namesakes(cluster, name, used, ignored string) string {
 		"as after a restore, run RESET CLUSTER('%s') ACTION(FORCEREMOVE) QMID('%[2]s') QUEUES(YES) on a full repository", name, used, ignored, cluster)
 }
 
-// publish replaces the own set with one whose version is higher than both the current one and above.
+// publish replaces the own set with one whose version is higher than both the current one and above. The time keeps
+// it ahead of the versions that were issued before a restore from a backup, and that may still be in transit.
 func (m *Machine) publish(member Member, records Records, above uint64) {
-	stamp := Stamp{max(m.own.Stamp.Version, above) + 1, hash(member, records)}
+	stamp := Stamp{max(m.own.Stamp.Version, above, m.millis()) + 1, hash(member, records)}
 	m.own = &Set{Member: member, Stamp: stamp, Received: m.now.Unix(), Records: records}
 	m.store(m.own)
 }
 
+func (m *Machine) millis() uint64 { return uint64(max(m.now.UnixMilli(), 0)) }
+
 func (m *Machine) store(s *Set) {
 	old := m.sets[s.QMID]
+	if _, marked := m.local.Marks[s.QMID]; marked && old == nil {
+		m.notice("%s (QMID %s) has rejoined after its removal; if that is not wanted, remove it again with RESET CLUSTER", s.Name, s.QMID)
+	}
 	if other := m.latest[s.Name]; old == nil && other != "" {
 		m.warn("%s", Namesakes(m.cluster, s.Name, max(other, s.QMID), min(other, s.QMID)))
 	}

@@ -179,18 +179,19 @@ func TestChangeTravelsAsDelta(t *testing.T) {
 
 func TestTwinIsReportedAndSlowsDown(t *testing.T) {
 	w, n := settled(t)
+	base := uint64(w.now.UnixMilli())
 	for i := range uint64(10) {
-		w.step(n, &Message{Type: Digest, From: w.nodes[0].machine.Own().Contact(), Rival: Stamp{Version: 100 * (i + 1)}})
+		w.step(n, &Message{Type: Digest, From: w.nodes[0].machine.Own().Contact(), Rival: Stamp{Version: base + 100*(i+1)}})
 	}
 	w.wantLog(n, "another queue manager is running with QMID M3_1")
-	if got := n.machine.Own().Stamp.Version; got != 100*maxJumps+1 {
+	if got := n.machine.Own().Stamp.Version; got != base+100*maxJumps+1 {
 		t.Errorf("version %d", got)
 	}
 }
 
 func TestPartialRepositoryCannotRelay(t *testing.T) {
 	w, n := settled(t)
-	forged := Change{Member: w.nodes[0].machine.Own().Member, Stamp: Stamp{Version: 99}}
+	forged := Change{Member: w.nodes[0].machine.Own().Member, Stamp: Stamp{Version: maxCounter}}
 	w.step(n, &Message{Type: Update, From: w.nodes[2].machine.Own().Contact(), Changes: []Change{forged}})
 	w.wantLog(n, "not a full repository")
 	w.wantConverged(w.nodes...)
@@ -273,5 +274,41 @@ func TestOneRefreshRejoinsAMemberThatHasForgottenItsLastRemoval(t *testing.T) {
 	step(w.nodes[0], Remove{n.qmid})
 	w.restore(n)
 	step(n, Refresh{})
+	w.wantConverged(w.nodes...)
+}
+
+func TestLateRefreshOfARemovedMemberIsLogged(t *testing.T) {
+	w, n := settled(t)
+	w.step(n, Refresh{})
+	w.step(w.nodes[0], Remove{n.qmid})
+	w.settle()
+	w.wantLog(w.nodes[0], "M3 (QMID M3_1) has rejoined after its removal")
+}
+
+func TestLateMessageDoesNotBringBackAnOldAddress(t *testing.T) {
+	w, n := settled(t)
+	w.step(n, Repeat{})
+	late := w.flight[0]
+	w.step(n, Define{Records: Records{{ReceiverKey + n.name, "moved"}}})
+	w.settle()
+	w.step(late.to, late.message)
+	if got := late.to.machine.Contact(n.qmid).Receivers[0].Value; got != "moved" {
+		t.Errorf("the address is %q", got)
+	}
+}
+
+func TestUpdateFromBeforeARestoreUndoesNoLaterOne(t *testing.T) {
+	w, n := settled(t)
+	n.backup = n.clone()
+	for i := range 5 {
+		n.queues["Q"] = fmt.Sprint(i)
+		w.define(n)
+	}
+	late := &Message{Type: Update, Seq: 1, From: n.machine.Own().Contact(), Changes: []Change{changeOf(nil, n.machine.Own())}}
+	w.restore(n)
+	n.queues["Q"] = "after the restore"
+	w.define(n)
+	w.settle()
+	w.step(w.nodes[0], late)
 	w.wantConverged(w.nodes...)
 }

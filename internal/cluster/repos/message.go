@@ -37,6 +37,8 @@ type Message struct {
 	Stamps  map[string]Stamp `json:"stamps,omitempty"`
 	Marks   map[string]Mark  `json:"marks,omitempty"`
 	Changes []Change         `json:"changes,omitempty"`
+	// AsOf is the sender's time in Unix milliseconds, and at least the version of its set. Earlier releases omit it.
+	AsOf uint64 `json:"asof,omitempty"`
 	// Rival is a stamp of the receiver's own set that a third member holds and the sender cannot replace.
 	Rival Stamp `json:"rival,omitzero"`
 }

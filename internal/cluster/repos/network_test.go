@@ -77,9 +77,8 @@ func (w *network) start(n *node) {
 	}
 }
 
-// restore restarts a member from its backup. Channels keep order, so nothing that it sent earlier arrives later.
+// restore restarts a member from its backup. What it sent earlier can still arrive.
 func (w *network) restore(n *node) {
-	w.flight = slices.DeleteFunc(w.flight, func(p packet) bool { return p.from == n })
 	n.disk = n.backup.clone()
 	w.start(n)
 }
@@ -122,7 +121,7 @@ func (w *network) step(n *node, e Event) {
 		w.flight = append(w.flight, packet{n, w.addresses[out.To], out.Message})
 	}
 	w.sent += len(fx.Send)
-	n.log = append(n.log, fx.Warnings...)
+	n.log = append(append(n.log, fx.Warnings...), fx.Notices...)
 }
 
 // deliver takes up to limit messages out of the network in random order.

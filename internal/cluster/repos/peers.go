@@ -176,6 +176,7 @@ func (m *Machine) request(p *peer, msg *Message, sets []*Set) {
 
 func (m *Machine) send(to Address, msg *Message) {
 	msg.Cluster, msg.From = m.cluster, m.own.Contact()
+	msg.AsOf = max(m.millis(), m.own.Stamp.Version)
 	if len(m.local.Marks) > 0 {
 		msg.Marks = m.local.Marks
 	}

@@ -17,7 +17,7 @@ func (msg *Message) apply(m *Machine) {
 	if m.takeMarks(msg); m.outdated(msg) { // its address may be an old one, and no later message need follow
 		return
 	}
-	m.noteContact(from)
+	m.noteSender(msg)
 	if m.removed(from.Member) || m.removed(m.own.Member) {
 		m.acknowledge(msg, nil) // the marks in the reply say why
 		return
@@ -67,6 +67,13 @@ func (m *Machine) outdated(msg *Message) bool {
 	return msg.Seq == 0 && len(msg.Changes) == 1 && msg.Changes[0].Stamp.Version < m.stampOf(msg.From.QMID).Version
 }
 
+// noteSender takes the address and role from a message, unless the sender's stored set is newer.
+func (m *Machine) noteSender(msg *Message) {
+	if msg.AsOf == 0 || msg.AsOf >= m.stampOf(msg.From.QMID).Version {
+		m.noteContact(msg.From)
+	}
+}
+
 // noteContact remembers how to reach a sender whose stored set, if any, says something else.
 func (m *Machine) noteContact(c Contact) {
 	s := m.sets[c.QMID]
@@ -111,7 +118,7 @@ func (m *Machine) takeUpdate(p *peer, msg *Message) {
 			m.noteHolding(p, c.QMID, c.Stamp, m.sets[c.QMID])
 		}
 	}
-	m.noteContact(msg.From)
+	m.noteSender(msg)
 	m.acknowledge(msg, stamps)
 }
 
