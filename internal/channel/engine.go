@@ -53,7 +53,8 @@ type Options struct {
 
 // Engine runs the message channels of a queue manager. It is a qmgr.Component.
 type Engine struct {
-	// PartnerRecreated, if set before Start, is called when a channel starts and its partner has a new QMID. It must not block.
+	// PartnerRecreated, if set before Start, is called when a channel starts and its partner has a new QMID, or may
+	// have been restored because the sequence number was reset. It must not block.
 	PartnerRecreated func(name string)
 
 	opt     Options

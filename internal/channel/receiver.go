@@ -117,7 +117,7 @@ func (r *receiver) agreeSequence(f *frame.Frame) (err error) {
 		err = r.applyReset(f.Number, expected)
 	case f.Number != expected && r.def.typ.clustered():
 		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v", outOfSequence(f.Number, expected))
-		r.record.Last.Seq = f.Number - 1
+		r.record.Last.Seq, r.recreated = f.Number-1, true
 	case f.Number != expected:
 		err = outOfSequence(f.Number, expected)
 	}

@@ -43,7 +43,7 @@ type session struct {
 	memory    membudget.Reservation
 	overflow  spool.Turn
 	record    syncRecord
-	recreated bool // the saved status has another QMID for the partner
+	recreated bool // the saved status has another QMID for the partner, or its sequence number was reset
 }
 
 func (e *Engine) newSession(nc net.Conn, d *definition) *session {
@@ -164,7 +164,7 @@ func (s *session) loadRecord() {
 // the one that it overrules.
 func (s *session) applyReset(next, overruled int32) error {
 	ch := s.agent.ch
-	s.record.Last.Seq = next - 1
+	s.record.Last.Seq, s.recreated = next-1, true
 	if err := s.e.qm.SubmitState(ch.syncEntry(s.record)).Wait(context.Background()); err != nil {
 		return err
 	}

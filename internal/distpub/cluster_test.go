@@ -99,19 +99,18 @@ func TestDeliveryRulesApplyToTheClusterTransmissionQueue(t *testing.T) {
 	a.expectDeadLetter(pubs, 2051)
 }
 
-func TestDeadLetteredProxyRequestReachesNoMember(t *testing.T) {
+func TestDeadLetteredProxyRequestReachesTheMembersAfterTheRepair(t *testing.T) {
 	testtier.Long(t)
 	f1, f2, a, b := cluster(t, "")
 	a.MQSC("ALTER QMGR PSRTYCNT(2)")
 	putDisabled.inject(a, clusterXmitQ)
 	a.subscribe("LQ", "N/1")
 	a.expectDeadLetter(fanreq, 2051)
-	a.WaitLog("AMQ5882E", refresh)
+	a.WaitLog("AMQ5882E", "resynchronized")
 	for _, n := range []node{f1, f2, b} {
 		n.waitProxies()
 	}
 	putDisabled.repair(a, clusterXmitQ)
-	a.MQSC(refresh)
 	for _, n := range []node{f1, f2, b} {
 		n.waitProxies("N/1")
 	}

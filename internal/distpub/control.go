@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rs/zerolog"
+
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -14,7 +16,7 @@ import (
 // controlReader takes one message at a time, so that a crash repeats only the latest.
 func (e *Engine) controlReader() *reader {
 	return &reader{Engine: e, queue: controlQueue, batchSize: 1, handle: e.receiveControl, failureID: msgControlFailed,
-		remedy: "Correct the cause, then run REFRESH QMGR TYPE(PROXYSUB) on the sender"}
+		remedy: "Correct the cause. A sender with version 0.4.0 or earlier then needs REFRESH QMGR TYPE(PROXYSUB)"}
 }
 
 func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
@@ -24,20 +26,22 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	case d.From == e.m.Name():
 		return malformed(errors.New("the sender has this queue manager's name; check the queue manager names and aliases"))
 	case d.Relation != nil:
-		err = e.receiveRelation(ctx, d.From, *d.Relation)
+		err = e.receiveRelation(ctx, d)
 	case d.Update != nil:
 		err = e.receiveUpdate(ctx, d.Sender(), d.Update)
+	case d.Receipt != nil:
+		e.receiveReceipt(d.Sender(), *d.Receipt)
 	default:
 		return errWrongQueue
 	}
 	if err != nil {
 		return fmt.Errorf("control message from %s: %w", d.From, err)
 	}
-	// Replies are sent before the message is removed, so that a crash cannot lose them.
-	if e.flushPeer(ctx, d.Sender()) != nil {
-		e.schedule()
-	}
-	return nil
+	// Replies are sent before the message is removed, so that a crash cannot lose them. The maintenance run repeats them
+	// after a failure, and sends one receipt for a burst of updates.
+	_ = e.flushPeer(ctx, d.Sender(), false)
+	e.schedule()
+	return e.storeReceived(d)
 }
 
 func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysub.Update) error {
@@ -46,31 +50,53 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 		e.disown(from)
 		return nil
 	}
-	if err := e.m.AddProxies(ctx, from, u.Add); err != nil {
-		return err
-	}
-	remove, complete := u.Remove, l.assembly.Collect(u)
-	if complete != nil {
-		if err := e.setCoverage(ctx, from, u.Covers); err != nil {
-			return err
-		}
-		remove = slices.DeleteFunc(e.proxiesOf(from), func(p pubsub.Pattern) bool { return complete[p] })
-	}
-	if len(remove) > 0 {
-		if err := e.setEpoch(ctx, from, u.Epoch); err != nil {
-			return err
-		}
-	}
-	if err := e.removeProxies(ctx, from, remove); err != nil {
-		return err
-	}
-	if u.Last {
-		l.assembly = proxysub.Assembly{}
-	}
-	if u.Ask {
+	x := e.exchangeWith(from)
+	wasLost := x.receiver.Receipt().Lost
+	snapshot, err := x.receiver.Receive(u, peerProxies{e, ctx, from})
+	if snapshot {
 		l.sent = nil
 	}
-	return nil
+	if u.Series == 0 && !wasLost && x.receiver.Receipt().Lost { // every release understands this request
+		l.sent, l.asked = nil, false
+	}
+	x.sender.Heard(u, e.m.Clock().Now())
+	x.receiptDue = x.receiptDue || u.Series != 0
+	return err
+}
+
+func (e *Engine) receiveReceipt(from pubsub.Peer, r proxysub.Receipt) {
+	if l := e.links[from]; l != nil && e.exchangeWith(from).sender.Confirm(r, e.m.Clock().Now()) {
+		l.sent = nil
+		e.log.logf(zerolog.WarnLevel, msgResynchronized, from.QMgr, "%s has missed a change of its proxy subscriptions, so they are sent again", from.QMgr)
+	}
+}
+
+// peerProxies implements proxysub.Proxies for the duration of one update.
+type peerProxies struct {
+	e    *Engine
+	ctx  context.Context
+	peer pubsub.Peer
+}
+
+func (p peerProxies) List() []pubsub.Pattern { return p.e.proxiesOf(p.peer) }
+
+func (p peerProxies) Add(patterns []pubsub.Pattern) error {
+	return p.e.m.AddProxies(p.ctx, p.peer, patterns)
+}
+
+func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error {
+	if u.Last {
+		if err := p.e.setCoverage(p.ctx, p.peer, u.Covers); err != nil {
+			return err
+		}
+	}
+	if len(patterns) == 0 {
+		return nil
+	}
+	if err := p.e.setEpoch(p.ctx, p.peer, u.Epoch); err != nil {
+		return err
+	}
+	return p.e.removeProxies(p.ctx, p.peer, patterns)
 }
 
 // disown tells a queue manager that it is no parent or child. One that disagrees announces itself again, which restores

@@ -47,7 +47,11 @@ func (e *Engine) hostedBy(member pubsub.Peer) (digests []uint64) {
 func (e *Engine) loadMembers() error {
 	c := &e.clusters
 	c.coverage, c.epochs = coverage{}, map[pubsub.Peer]hierarchy.Epoch{}
-	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, epochKey, c.epochs))
+	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, epochKey, c.epochs), e.loadExchanges())
+}
+
+func memberKey(prefix string, member pubsub.Peer) []byte {
+	return []byte(prefix + member.Cluster + " " + member.QMgr)
 }
 
 func loadByMember[T any](e *Engine, prefix string, into map[pubsub.Peer]T) error {
@@ -63,7 +67,7 @@ func loadByMember[T any](e *Engine, prefix string, into map[pubsub.Peer]T) error
 // storeByMember stores or deletes a member's value, and publishes a view with a changed copy of the map.
 func storeByMember[M ~map[pubsub.Peer]T, T any](ctx context.Context, e *Engine, prefix string, m *M, member pubsub.Peer, value T, keep bool) error {
 	next := maps.Clone(*m)
-	entry := qmgr.StateEntry{Table: store.TableMeta, Key: []byte(prefix + member.Cluster + " " + member.QMgr)}
+	entry := qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(prefix, member)}
 	if delete(next, member); keep {
 		next[member] = value
 		entry.Value, _ = json.Marshal(value) // numbers always encode

@@ -12,6 +12,9 @@ import (
 // maxDeferred limits the messages that others can pass. Beyond it, all wait.
 const maxDeferred = 20_000
 
+// drainDelay is the wait for a full queue that is draining.
+const drainDelay = 50 * time.Millisecond
+
 // delayPerKey limits the rate of retries when many keys fail.
 const delayPerKey = 5 * time.Millisecond
 
@@ -26,7 +29,8 @@ type deferred struct {
 type waiting struct {
 	token     mqi.Token
 	key       string
-	exhausted *exhausted
+	due       time.Time // zero if it only waits for an earlier message
+	exhausted bool      // it has reached the backout threshold
 }
 
 func (r *reader) keyOf(m *message) string {
@@ -38,12 +42,18 @@ func (r *reader) keyOf(m *message) string {
 
 // postpone adds a message that is on the queue to the deferred ones.
 func (r *reader) postpone(ctx context.Context, w waiting) error {
-	d := &r.deferred
+	r.deferred.add(w)
+	return r.mark(ctx, w.token)
+}
+
+func (d *deferred) add(w waiting) {
 	if len(d.list) == 0 {
-		d.keys, d.due = map[string]bool{}, r.m.Clock().Now().Add(retryDelay)
+		d.keys, d.due = map[string]bool{}, w.due
+	}
+	if !d.keys[w.key] && w.due.Before(d.due) {
+		d.due = w.due
 	}
 	d.list, d.keys[w.key] = append(d.list, w), true
-	return r.mark(ctx, w.token)
 }
 
 func (r *reader) mark(ctx context.Context, token mqi.Token) error {
@@ -114,8 +124,8 @@ func (r *reader) retryDeferred(ctx context.Context) error {
 	d, list := &r.deferred, r.deferred.list
 	*d = deferred{}
 	for _, w := range list {
-		if d.keys[w.key] {
-			d.list = append(d.list, w)
+		if d.keys[w.key] || r.m.Clock().Now().Before(w.due) {
+			d.add(w)
 			continue
 		}
 		m, err := r.in.get(ctx, mqi.MQGMO_SYNCPOINT, w.token)
@@ -127,6 +137,8 @@ func (r *reader) retryDeferred(ctx context.Context) error {
 			return err
 		}
 	}
-	d.due = r.m.Clock().Now().Add(min(max(retryDelay, time.Duration(len(d.keys))*delayPerKey), maxRetryDelay))
+	if earliest := r.m.Clock().Now().Add(min(time.Duration(len(d.keys))*delayPerKey, maxRetryDelay)); d.due.Before(earliest) {
+		d.due = earliest
+	}
 	return nil
 }

@@ -3,7 +3,8 @@
 //
 // A publication moves in one unit of work from SYSTEM.INTER.QMGR.PUBS to its subscribers and transmission queues. All
 // other messages are idempotent: their effects are committed before they are removed from their queue, and after a
-// restart the queue manager exchanges a snapshot of the proxy subscriptions with each peer.
+// restart the queue manager exchanges a snapshot of the proxy subscriptions with each peer. They are numbered and confirmed,
+// so they can arrive late, twice, out of order or not at all.
 package distpub
 
 import (
@@ -33,8 +34,6 @@ const (
 
 	retryDelay    = time.Second
 	maxRetryDelay = 30 * time.Second
-	firstReminder = 5 * time.Second
-	maxReminder   = time.Hour
 	// maintenancePause lets a burst of changes share one maintenance run.
 	maintenancePause = 20 * time.Millisecond
 )
@@ -69,6 +68,7 @@ type Engine struct {
 	relations relations
 	clusters  clusters
 	links     map[pubsub.Peer]*link
+	exchanges map[pubsub.Peer]*exchange
 	standing  []qmgr.Subscription // interest that no subscription accounts for
 	branches  branches
 	putStatus map[string]mqi.RC // of the system queues, as last logged
@@ -94,7 +94,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
 		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
 		clusters: clusters{table: topicroute.New(o.Name, nil)},
-		links:    map[pubsub.Peer]*link{}, putStatus: map[string]mqi.RC{},
+		links:    map[pubsub.Peer]*link{}, exchanges: map[pubsub.Peer]*exchange{}, putStatus: map[string]mqi.RC{},
 	}
 	e.view.Store(&view{topics: e.clusters.table})
 	o.Distributor = e

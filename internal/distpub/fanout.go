@@ -101,8 +101,17 @@ func (e *Engine) requestReader() *reader {
 		patterns = map[pubsub.Pattern]bool{}
 		return e.fanOut(ctx, batch)
 	}
-	return &reader{Engine: e, queue: requestQueue, batchSize: requestBatch, handle: collect, finish: finish,
-		failureID: msgProxyFailed, remedy: "Repair the transmission queue, then run REFRESH QMGR TYPE(PROXYSUB)"}
+	return &reader{Engine: e, queue: requestQueue, batchSize: requestBatch, handle: collect, finish: finish, giveUp: e.replaceRequests,
+		failureID: msgProxyFailed, remedy: "Repair the transmission queue. Each neighbor is resynchronized as soon as it can be reached"}
+}
+
+// replaceRequests sends snapshots in place of a request that cannot be fanned out. Those go to each peer separately, and a
+// peer whose snapshot is still due does not hold up later requests.
+func (e *Engine) replaceRequests() {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	e.resendAll()
+	e.schedule()
 }
 
 // fanOut updates the proxy subscriptions at all peers or at none.
@@ -115,8 +124,14 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 	e.mu.Unlock()
 	differences := e.differences(patterns)
 	var out []outgoing
+	senders := map[pubsub.Peer]proxysub.Sender{}
 	for peer, d := range differences {
-		out = appendUpdates(out, peer, proxysub.Changes(d.add, d.remove))
+		sender := e.exchangeWith(peer).sender
+		out = appendUpdates(out, peer, sender.Number(proxysub.Changes(d.add, d.remove), e.m.Clock().Now()))
+		senders[peer] = sender
+	}
+	if len(out) > 0 {
+		defer e.schedule() // to await the receipts
 	}
 	if err := e.send(ctx, out); err != nil {
 		u := out[0].message.Update
@@ -126,6 +141,7 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 	e.passedOn = map[pubsub.Pattern]bool{}
 	e.mu.Unlock()
 	for peer, d := range differences {
+		e.exchanges[peer].sender = senders[peer]
 		for _, p := range d.add {
 			e.links[peer].sent[p] = true
 		}

@@ -19,7 +19,6 @@ type link struct {
 	generation string                  // changes when the relation or the cluster member is a new one
 	sent       map[pubsub.Pattern]bool // the proxy subscriptions at the peer; nil while a snapshot is due
 	asked      bool                    // the peer's snapshot has been requested
-	assembly   proxysub.Assembly
 }
 
 // updateView publishes the topology, and creates and drops links to match it.
@@ -55,21 +54,26 @@ func (e *Engine) resyncAll() {
 	}
 }
 
-// flush sends the outbox and the snapshots that are due. One unreachable peer does not hold up the others.
+// resendAll makes a snapshot due for every peer.
+func (e *Engine) resendAll() {
+	for _, l := range e.links {
+		l.sent = nil
+	}
+}
+
+// flush sends the outbox, and the snapshots, checks and receipts that are due. One unreachable peer does not hold up the others.
 func (e *Engine) flush(ctx context.Context) error {
 	due := map[pubsub.Peer]bool{}
 	for name := range e.relations.outbox {
 		due[pubsub.Peer{QMgr: name}] = true
 	}
-	for peer, l := range e.links {
-		if l.sent == nil {
-			due[peer] = true
-		}
+	for peer := range e.links {
+		due[peer] = true
 	}
 	var failures error
 	unreachable := map[pubsub.Peer]mqi.RC{}
 	for peer := range due {
-		if err := e.flushPeer(ctx, peer); err != nil {
+		if err := e.flushPeer(ctx, peer, true); err != nil {
 			failures, unreachable[peer] = errors.Join(failures, err), reasonOf(err)
 			e.sendFailed(peer, reasonOf(err))
 		}
@@ -91,23 +95,36 @@ func (e *Engine) sendFailed(peer pubsub.Peer, rc mqi.RC) {
 	}
 }
 
-func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer) error {
+func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bool) error {
 	var out []outgoing
-	for _, m := range e.relations.outbox[peer.QMgr] {
-		out = append(out, outgoing{peer.QMgr, proxysub.Message{Relation: &m}})
+	now, l, x := e.m.Clock().Now(), e.links[peer], e.exchangeWith(peer)
+	next := *x // takes effect if the messages can be put
+	if peer.Cluster == "" {
+		for _, m := range e.relations.outbox[peer.QMgr] {
+			next.relation.Stamp(&m, now)
+			out = append(out, outgoing{peer.QMgr, proxysub.Message{Relation: &m}})
+		}
 	}
-	l := e.links[peer]
 	snapshot := l != nil && l.sent == nil
 	var needed map[pubsub.Pattern]bool
 	if snapshot {
 		needed = e.needed(peer, nil)
-		out = appendUpdates(out, peer, proxysub.Snapshot(slices.Collect(maps.Keys(needed)), !l.asked))
+		out = appendUpdates(out, peer, next.sender.Number(proxysub.Snapshot(slices.Collect(maps.Keys(needed)), !l.asked), now))
 		out[len(out)-1].message.Update.Covers = e.hostedBy(peer)
+	} else if l != nil {
+		out = appendUpdates(out, peer, next.sender.Check(now))
+	}
+	if withReceipt && x.receiptDue {
+		next.receiptDue = false
+		out = append(out, outgoing{peer.QMgr, proxysub.Message{Cluster: peer.Cluster, Receipt: new(x.receiver.Receipt())}})
 	}
 	if err := e.send(ctx, out); err != nil {
 		return err
 	}
-	delete(e.relations.outbox, peer.QMgr)
+	*x = next
+	if peer.Cluster == "" {
+		delete(e.relations.outbox, peer.QMgr)
+	}
 	if snapshot {
 		l.sent, l.asked = needed, true
 	}
@@ -132,15 +149,22 @@ func (e *Engine) send(ctx context.Context, out []outgoing) error {
 	if len(out) == 0 {
 		return nil
 	}
-	return e.transact(ctx, func(c *qmgr.Conn) error {
+	allPut := false
+	err := e.transact(ctx, func(c *qmgr.Conn) error {
 		for _, o := range out {
-			if o.message.From = e.m.Name(); o.message.Cluster != "" {
+			o.message.From = e.m.Name()
+			if o.message.Cluster != "" && o.message.Update != nil {
 				o.message.Update.Epoch = e.relations.state.Epoch
 			}
 			if err := put(ctx, c, controlQueue, o.to, o.message.Encode()); err != nil {
 				return fmt.Errorf("the transmission queue to %s is unavailable: %w", o.to, err)
 			}
 		}
+		allPut = true
 		return nil
 	})
+	if err != nil && allPut { // the commit may have succeeded, so its numbers must not be used again
+		e.resendAll()
+	}
+	return err
 }

@@ -16,6 +16,7 @@ const (
 	msgCompat            = "AMQ5819E"
 	msgStateLost         = "AMQ5820W"
 	msgAwaited           = "AMQ5827I"
+	msgResynchronized    = "AMQ5828W"
 	msgUnreachable       = "AMQ5821E"
 	msgRefused           = "AMQ5822E"
 	msgProxyFailed       = "AMQ5826E"

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -80,7 +81,7 @@ func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
 	case e.retrying.Load():
 		retry = e.m.Clock().After(failures.next())
 	case e.view.Load().state.AwaitsReply():
-		retry = e.m.Clock().After(firstReminder)
+		retry = e.m.Clock().After(hierarchy.FirstReminder)
 	default:
 		*failures = 0
 	}
@@ -88,6 +89,7 @@ func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
 	case <-e.wake:
 		*failures = 0
 	case <-retry:
+	case <-e.reminderTimer():
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
@@ -124,7 +126,7 @@ func (e *Engine) maintain(ctx context.Context) {
 	if len(e.links) > 0 && e.topicsDue.Swap(false) {
 		e.readTopics()
 	}
-	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx))
+	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
 	e.retrying.Store(err != nil)
 	if len(e.links) == 0 {
 		e.disconnect(ctx)

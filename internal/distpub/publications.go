@@ -64,13 +64,16 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if admitted && r.in.Relay && e.optedOut(publication.Topic) {
 		err = rejection{errors.New("this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on"), mqi.MQRC_PUBLICATION_FAILURE}
 	} else if admitted {
-		err = d.conn.ReceivePublication(publication, d.md.Expiry, r.route)
+		err = d.conn.ReceivePublication(publication, qmgr.Attempt{Route: r.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted})
+		if err != nil {
+			err = judged{err, publication.Verdict}
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("the publication on %.200q from %s was not delivered: %w", publication.Topic, d.From, err)
 	}
 	if publication.DeadLettered != nil {
-		e.log.errorf(msgDeadLettered, d.From, "a subscriber's copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
+		e.log.errorf(msgDeadLettered, d.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
 			publication.Topic, d.From, publication.DeadLettered)
 	}
 	return nil

@@ -22,6 +22,24 @@ type rejection struct {
 	reason mqi.RC
 }
 
+// judged is an error whose handler has decided whether to retry.
+type judged struct {
+	error
+	verdict mover.Verdict
+}
+
+func (j judged) Unwrap() error { return j.error }
+
+func verdictOn(err error) mover.Verdict {
+	if mover.ClassOf(err).MustWait() {
+		return mover.Wait
+	}
+	if j, ok := errors.AsType[judged](err); ok {
+		return j.verdict
+	}
+	return mover.Retry
+}
+
 func malformed(err error) error { return rejection{err, mqi.MQRC_FORMAT_ERROR} }
 
 var errWrongQueue = malformed(errors.New("this type of message does not belong on this queue"))
@@ -32,6 +50,9 @@ type delivery struct {
 	payload []byte
 	md      *mqi.MD
 	conn    *qmgr.Conn
+
+	blockages *mover.Blockages
+	exhausted bool // it has reached the backout threshold
 }
 
 // reader serves one system queue. A message that fails is backed out and retried, and at the backout threshold it is
@@ -42,21 +63,17 @@ type reader struct {
 	batchSize int
 	handle    func(context.Context, delivery) error
 	finish    func(context.Context) error // completes a batch before its commit; may be nil
+	giveUp    func()                      // called when a message is to be dead-lettered; may be nil
 	orderKey  func(*message) string       // if set, a failed message holds up only those with the same key
 	failureID string                      // of the log entry for a failed message
 	remedy    string                      // for a message on the dead-letter queue
 
-	in       input
-	singly   int // messages of a failed batch that are still to be processed one at a time
-	deferred deferred
-	memory   membudget.Reservation
-	reported mqi.RC // why the queue is unavailable, as last logged
-}
-
-// exhausted is why a message has reached the backout threshold.
-type exhausted struct {
-	backouts int32
-	cause    error
+	in        input
+	singly    int // messages of a failed batch that are still to be processed one at a time
+	deferred  deferred
+	blockages mover.Blockages
+	memory    membudget.Reservation
+	reported  mqi.RC // why the queue is unavailable, as last logged
 }
 
 func (r *reader) run(ctx context.Context) {
@@ -90,7 +107,7 @@ func (r *reader) serve(ctx context.Context) error {
 	for err == nil && ctx.Err() == nil {
 		var batch []*message
 		if batch, err = r.readBatch(ctx); len(batch) > 0 {
-			err = r.settle(ctx, batch, r.process(ctx, batch, nil))
+			err = r.settle(ctx, batch, r.process(ctx, batch, false))
 		}
 		if r.memory.Release(); err == nil {
 			err = r.retryDeferred(ctx)
@@ -115,32 +132,44 @@ func (r *reader) readBatch(ctx context.Context) ([]*message, error) {
 	}
 }
 
-func (r *reader) process(ctx context.Context, batch []*message, x *exhausted) error {
-	if first := batch[0]; x != nil {
-		_, err := mover.DeadLetter(ctx, r.in.conn, r.undelivered(first, reasonOf(x.cause)))
-		if err == nil {
-			r.deadLettered(first, r.m.QmgrDef().Get("DEADQ"), reasonOf(x.cause), fmt.Errorf("after %d backouts, %w. %s", x.backouts, x.cause, r.remedy))
-			return nil
-		}
-		r.log.notDeadLettered(r.queue, first, x.cause, err, "stays on its queue and is retried")
-	}
+// process handles a batch. exhausted says that its only message has reached the backout threshold.
+func (r *reader) process(ctx context.Context, batch []*message, exhausted bool) error {
 	for _, m := range batch {
-		if err := r.processOne(ctx, m); err != nil {
+		if err := r.dispose(ctx, m, exhausted, r.processOne(ctx, m, exhausted)); err != nil {
 			return err
 		}
 	}
 	if r.finish != nil {
-		return r.finish(ctx)
+		return r.dispose(ctx, batch[0], exhausted, r.finish(ctx))
 	}
 	return nil
 }
 
-func (r *reader) processOne(ctx context.Context, m *message) error {
+// dispose dead-letters a message that has failed for the last time. Otherwise it returns cause.
+func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause error) error {
+	if cause == nil || ctx.Err() != nil {
+		return cause
+	}
+	if verdict := verdictOn(cause); verdict == mover.Wait || verdict == mover.Retry && !exhausted {
+		return cause
+	}
+	if r.giveUp != nil {
+		r.giveUp()
+	}
+	if _, err := mover.DeadLetter(ctx, r.in.conn, r.undelivered(m, reasonOf(cause))); err != nil {
+		r.log.notDeadLettered(r.queue, m, cause, err, "stays on its queue and is retried")
+		return cause
+	}
+	r.deadLettered(m, r.m.QmgrDef().Get("DEADQ"), reasonOf(cause), fmt.Errorf("after %d backouts, %w. %s", m.MD.BackoutCount, cause, r.remedy))
+	return nil
+}
+
+func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) error {
 	header, payload, err := proxysub.Decode(m.Data)
 	if err != nil {
 		err = malformed(err)
 	} else {
-		err = r.handle(ctx, delivery{header, payload, &m.MD, r.in.conn})
+		err = r.handle(ctx, delivery{header, payload, &m.MD, r.in.conn, &r.blockages, exhausted})
 	}
 	rejected, ok := errors.AsType[rejection](err)
 	if !ok {
@@ -171,7 +200,11 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 		return r.in.conn.Backout(ctx)
 	}
 	md, w := &batch[0].MD, waiting{token: batch[0].Token, key: r.keyOf(batch[0])}
-	if mover.ClassOf(failure).MustWait() {
+	w.due = r.m.Clock().Now().Add(retryDelay)
+	if verdictOn(failure) == mover.Wait {
+		if reasonOf(failure) == mqi.MQRC_Q_FULL {
+			w.due = r.m.Clock().Now().Add(drainDelay)
+		}
 		if err := r.in.conn.Backout(ctx); err != nil { // it does not count
 			return err
 		}
@@ -181,9 +214,7 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 	if md.BackoutCount == 0 {
 		r.log.errorf(r.failureID, r.queue, "message %X is backed out to %s and will be retried: %v", md.MsgID[:], r.queue, failure)
 	}
-	if int64(md.BackoutCount)+1 >= r.threshold() {
-		w.exhausted = &exhausted{md.BackoutCount + 1, failure}
-	}
+	w.exhausted = int64(md.BackoutCount)+1 >= r.threshold()
 	if err := r.in.conn.BackoutCounted(); err != nil {
 		return err
 	}

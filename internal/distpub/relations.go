@@ -34,7 +34,7 @@ func (e *Engine) configuredParent() string { return strings.TrimSpace(e.m.QmgrDe
 
 func (e *Engine) now() hierarchy.Epoch { return hierarchy.Epoch(e.m.Clock().Now().UnixMilli()) }
 
-// PartnerRecreated announces the relations again if a parent or child was re-created, and so has forgotten them.
+// PartnerRecreated announces the relations again if a parent or child was re-created or restored, and so may have forgotten them.
 func (e *Engine) PartnerRecreated(name string) {
 	if _, related := e.view.Load().neighbors[name]; related {
 		e.schedule(&e.announceDue)
@@ -63,6 +63,7 @@ func (e *Engine) maintainRelations(ctx context.Context) error {
 	} else if !e.m.Clock().Now().Before(r.retryAt) {
 		events = append(events, hierarchy.Retry{})
 	}
+	events = append(events, e.repeats()...)
 	if !r.enabled {
 		r.enabled, r.blocked = true, ""
 		e.resyncAll()
@@ -80,9 +81,9 @@ func (r *relations) reminderDue(now time.Time) bool {
 	case !r.state.AwaitsReply():
 		r.asked = time.Time{}
 	case r.asked.IsZero():
-		r.asked, r.remindAt = now, now.Add(firstReminder)
+		r.asked, r.remindAt = now, now.Add(hierarchy.FirstReminder)
 	case !now.Before(r.remindAt):
-		r.remindAt = now.Add(min(now.Sub(r.asked), maxReminder))
+		r.remindAt = now.Add(min(now.Sub(r.asked), hierarchy.MaxReminder))
 		return true
 	}
 	return false
@@ -179,9 +180,19 @@ func (r *relations) enqueue(to string, m hierarchy.Message) {
 	r.outbox[to] = append(others, m)
 }
 
-// receiveRelation handles a relationship message. While relations are frozen only the epoch is followed; the
+// receiveRelation applies and confirms a relationship message, unless a later one has overtaken it.
+func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
+	apply := func() error { return e.applyRelation(ctx, d.From, *d.Relation) }
+	receipt, err := e.exchangeWith(d.Sender()).relation.Receive(*d.Relation, e.m.Clock().Now(), apply)
+	if receipt != nil {
+		e.relations.enqueue(d.From, *receipt)
+	}
+	return err
+}
+
+// applyRelation handles a relationship message. While relations are frozen only the epoch is followed; the
 // announcement after PSMODE(ENABLED) makes up for the rest.
-func (e *Engine) receiveRelation(ctx context.Context, from string, m hierarchy.Message) error {
+func (e *Engine) applyRelation(ctx context.Context, from string, m hierarchy.Message) error {
 	if e.relations.enabled && e.mode() == "ENABLED" {
 		return e.step(ctx, hierarchy.Receive{From: from, Message: m})
 	}

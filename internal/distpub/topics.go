@@ -93,9 +93,7 @@ func (e *Engine) readTopics() {
 		e.m.Topics().TopicsWith(pubsub.PROXYSUB, "FORCE"), e.m.Topics().TopicsWith(pubsub.WILDCARD, "BLOCK")}
 	if !reflect.DeepEqual(b, e.branches) {
 		e.branches = b
-		for _, l := range e.links {
-			l.sent = nil
-		}
+		e.resendAll()
 	}
 	var standing []qmgr.Subscription
 	for _, topic := range b.forced {

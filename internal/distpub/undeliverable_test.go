@@ -153,7 +153,7 @@ func TestProxyRequestIsRetried(t *testing.T) {
 	})
 }
 
-func TestDeadLetteredProxyRequestReachesNoNeighbor(t *testing.T) {
+func TestDeadLetteredProxyRequestIsMadeUpForWithoutACommand(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	qm := chain(t, 3)
@@ -161,14 +161,14 @@ func TestDeadLetteredProxyRequestReachesNoNeighbor(t *testing.T) {
 	putDisabled.inject(qm[1], "QM1")
 	qm[1].subscribe("LQ", "N/7")
 	qm[1].expectDeadLetter(fanreq, 2051)
-	qm[1].WaitLog("AMQ5882E", "N/7", "not delivered to any", "2051", refresh)
-	putDisabled.repair(qm[1], "QM1")
-	settle(qm...)
-	qm[0].waitProxies()
-	qm[2].waitProxies()
-	qm[1].MQSC(refresh)
-	qm[0].waitProxies("N/7")
+	qm[1].WaitLog("AMQ5882E", "N/7", "not delivered to any", "2051")
 	qm[2].waitProxies("N/7")
+	qm[1].subscribe("LATER", "N/8")
+	qm[2].waitProxies("N/7", "N/8")
+	qm[1].expect("DLQ")
+	qm[0].waitProxies()
+	putDisabled.repair(qm[1], "QM1")
+	qm[0].waitProxies("N/7", "N/8")
 	qm[0].publish("N/7", "1", "2")
 	qm[1].expect("LQ", "1", "2")
 }

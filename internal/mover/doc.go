@@ -3,7 +3,7 @@
 //
 //   - Get takes a message with all its properties and fields, whatever the queue's PROPCTL.
 //   - Put and Put1 put it with its context.
-//   - Classify says whether a failure is the message's fault.
+//   - Classify says whether a failure is the message's fault, and Blockages whether a retry counts.
 //   - DeadLetter disposes of a message that cannot be delivered.
 //
 // The caller owns the connection, the unit of work and the retry schedule. The interfaces here are all implemented by

@@ -3,6 +3,7 @@ package mover_test
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/fap/faptest"
@@ -84,4 +85,28 @@ func TestStoreRefusalsAreNotTheMessagesFault(t *testing.T) {
 			t.Errorf("%s is not retried", rc.Name())
 		}
 	}
+}
+
+func TestDrainingQueueUsesNoRetriesAndABlockedOneUsesThemOnce(t *testing.T) {
+	var b mover.Blockages
+	now, full := time.Unix(2e9, 0), mover.FailedPut{To: mover.Destination{Queue: "Q"}, Reason: mqi.MQRC_Q_FULL}
+	want := func(what string, exhausted bool, verdict mover.Verdict) {
+		t.Helper()
+		now = now.Add(3 * time.Second)
+		if got := b.Judge(full, exhausted, now); got != verdict {
+			t.Errorf("%s: verdict %d, want %d", what, got, verdict)
+		}
+	}
+	want("first failure", false, mover.Retry)
+	full.Removed++
+	want("draining", true, mover.Wait)
+	want("between two batches", true, mover.Wait)
+	want("no longer draining", false, mover.Retry)
+	want("at the threshold", true, mover.GiveUp)
+	want("the next message", false, mover.GiveUp)
+	b.Accepted(full.To)
+	want("after a repair", false, mover.Retry)
+	want("at the threshold again", true, mover.GiveUp)
+	now = now.Add(time.Hour)
+	want("much later", false, mover.Retry)
 }

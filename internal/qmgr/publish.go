@@ -294,9 +294,7 @@ func (c *Conn) completePublication(head *msghead.Head, pmo *mqi.PMO, attrs *pubs
 		}
 	}
 	c.characters(md)
-	if n, err := strconv.Atoi(attrs[pubsub.CAPEXPRY]); err == nil && n > 0 && (md.Expiry < 0 || int(md.Expiry) > n) {
-		md.Expiry = int32(n)
-	}
+	md.Expiry = topicExpiry(attrs, md.Expiry)
 	c.replyTo(md)
 	md.GroupID, md.MsgSeqNumber, md.Offset, md.OriginalLength = mqi.ID{}, 1, 0, -1
 	md.MsgFlags &= mqi.MQMF_SEGMENTATION_ALLOWED
@@ -307,4 +305,12 @@ func (c *Conn) completePublication(head *msghead.Head, pmo *mqi.PMO, attrs *pubs
 	head.PutNanos = now.UnixNano()
 	head.Expire = msghead.ExpiryAt(now, md.Expiry)
 	head.Deliver = deliverAt(md.Priority)
+}
+
+// topicExpiry returns a lifetime in tenths of a second, shortened to the topic's CAPEXPRY.
+func topicExpiry(attrs *pubsub.Attrs, expiry int32) int32 {
+	if limit := int32(objdef.NumOf(attrs[pubsub.CAPEXPRY], 0)); limit > 0 && (expiry < 0 || expiry > limit) {
+		return limit
+	}
+	return expiry
 }

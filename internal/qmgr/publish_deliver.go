@@ -50,7 +50,17 @@ func (c *Conn) waitsForGroup() bool { return c.opt.Internal || c.opt.WaitsForGro
 
 // mustWait reports whether a copy's failure fails the whole publication, because its publisher will repeat it.
 func (p *publication) mustWait(rc mqi.RC) bool {
-	return p.waitsForGroup && mover.Classify(rc) == mover.Outage
+	return p.waitsForGroup && mover.Classify(rc) == mover.Outage || rc != 0 && p.arrival != nil && p.arrival.verdict != mover.GiveUp
+}
+
+// requires reports whether the publication fails if a subscription cannot have its copy.
+func (p *publication) requires(s *pubsub.Sub) bool {
+	return p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable
+}
+
+// deadLetters reports whether a copy that cannot be put goes to the dead-letter queue.
+func (p *publication) deadLetters() bool {
+	return p.useDLQ && !objdef.Blank(p.m.QmgrDef().Get("DEADQ"))
 }
 
 // setDeliveryRule takes from the topic what is to happen when a copy cannot be put.
@@ -114,13 +124,13 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 			u.sent = append(u.sent, s)
 			continue
 		}
-		if s.Owner.(*subState).gone.Load() {
-			continue // it ended while its copy was made
-		}
 		if p.mustWait(rc) {
 			return rc
 		}
-		if p.rule == "ALL" || p.rule == "ALLDUR" && s.Durable {
+		if s.Owner.(*subState).gone.Load() {
+			continue // it ended while its copy was made
+		}
+		if p.requires(s) {
 			if p.arrival == nil { // the Distributor logs its own failures, and retries
 				m.opt.Log.Warn().Str("topic", p.topic).Str("sub", s.Name).Int32("rc", int32(rc)).
 					Msg("publication refused: it cannot be delivered to a required subscriber")
@@ -154,28 +164,29 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 			rc = m.putCopy(u, p, cfg, head, body)
 		}
 	}
+	if p.arrival != nil && (rc == 0 || p.requires(s) || p.deadLetters()) && !s.Owner.(*subState).gone.Load() {
+		p.judgeCopy(mover.Destination{Queue: cfg.dest, QMgr: cfg.destQMgr}, rc, head, body)
+	}
 	if rc == 0 {
 		return 0
 	}
-	failure := m.deadLetterCopy(u, p, rc, cfg.dest, cfg.destQMgr, head, body)
-	if failure == 0 && p.arrival != nil {
-		p.arrival.deadLettered = mqi.E("MQPUT", cfg.dest, rc)
-	}
-	return failure
+	return m.deadLetterCopy(u, p, rc, cfg.dest, cfg.destQMgr, head, body)
 }
 
 // deadLetterCopy puts a copy that failed with rc on the dead-letter queue if USEDLQ allows it. Otherwise it returns rc.
 func (m *Manager) deadLetterCopy(u *uow, p *publication, rc mqi.RC, queue, qm string, head *msghead.Head, body []byte) mqi.RC {
-	dlq := m.QmgrDef().Get("DEADQ")
-	if !p.useDLQ || objdef.Blank(dlq) || p.mustWait(rc) {
+	if !p.deadLetters() || p.mustWait(rc) {
 		return rc
 	}
 	if qm == "" {
 		qm = m.opt.Name
 	}
 	dead, deadBody := m.deadLetter(rc, queue, qm, head, p.kept(body))
-	if m.putAs(u, dlq, "", dead, deadBody) != 0 {
+	if m.putAs(u, m.QmgrDef().Get("DEADQ"), "", dead, deadBody) != 0 {
 		return rc
+	}
+	if p.arrival != nil {
+		p.arrival.deadLettered = mqi.E("MQPUT", queue+" at "+qm, rc)
 	}
 	return 0
 }

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -48,7 +49,7 @@ func (p *publication) forwards(proxies []*pubsub.Sub) []Forward {
 		interested[i] = subscriptionOf(s).Peer
 	}
 	if p.arrival != nil {
-		return p.arrival.route(p.topic, interested)
+		return p.arrival.Route(p.topic, interested)
 	}
 	return m.opt.Distributor.Route(p.topic, interested)
 }
@@ -97,6 +98,12 @@ func (m *Manager) putForward(u *uow, p *publication, f Forward) mqi.RC {
 	head.Expire, head.MD.Expiry = p.head.Expire, msghead.ExpiryLeft(m.opt.Clock.Now(), p.head.Expire)
 	body := p.appendTo(slices.Clip(f.Header))
 	rc := m.putAs(u, PublicationQueue, f.QMgr, head, body)
+	if p.arrival != nil && (!f.Optional || p.persistent()) {
+		p.judgeCopy(mover.Destination{Queue: PublicationQueue, QMgr: f.QMgr}, rc, head, body)
+	}
+	if p.mustWait(rc) {
+		return rc
+	}
 	if rc != 0 {
 		m.opt.Distributor.ForwardFailed(p.topic, f.QMgr, rc)
 		return m.deadLetterCopy(u, p, rc, PublicationQueue, f.QMgr, head, body)

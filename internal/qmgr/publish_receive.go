@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -16,8 +17,11 @@ import (
 // RemotePublication is a valid publication from another queue manager.
 type RemotePublication struct {
 	Topic string
-	// DeadLettered is set by ReceivePublication if it dead-letters a subscriber's copy, and says why.
+	// DeadLettered is set by ReceivePublication if it dead-letters a copy, and says why.
 	DeadLettered error
+	// Verdict is set by ReceivePublication if it fails, and says whether to try again.
+	Verdict mover.Verdict
+
 	head         *msghead.Head
 	body         []byte
 	flags, level byte
@@ -31,11 +35,40 @@ func (r *RemotePublication) PutMillis() int64 {
 	return r.head.PutNanos / 1e6
 }
 
+// Attempt is one attempt to deliver a publication from another queue manager.
+type Attempt struct {
+	Route     ForwardFunc
+	Expiry    int32 // the remaining lifetime
+	Blockages *mover.Blockages
+	Exhausted bool // it has reached the backout threshold
+}
+
 // arrival is set in a publication that came from another queue manager.
 type arrival struct {
-	route        ForwardFunc
+	Attempt
 	nanos        int64 // local time; the header keeps the publisher's
 	deadLettered error
+	verdict      mover.Verdict // on the last copy that failed
+}
+
+// judgeCopy decides whether a received publication waits for a copy whose put has ended with rc. See mustWait.
+func (p *publication) judgeCopy(to mover.Destination, rc mqi.RC, head *msghead.Head, body []byte) {
+	a := p.arrival
+	if a.Blockages == nil {
+		return
+	}
+	if rc == 0 {
+		a.Blockages.Accepted(to)
+		return
+	}
+	failed := mover.FailedPut{To: to, Reason: rc}
+	if rc == mqi.MQRC_Q_FULL {
+		if r, rc := p.m.resolveMessage(to.QMgr, to.Queue, head, body); rc == 0 && r.base != nil && r.base.Queue != nil {
+			q := r.base.Queue
+			q.under(func() { failed.Removed = q.msgs.Removed() })
+		}
+	}
+	a.verdict = a.Blockages.Judge(failed, a.Exhausted, p.m.opt.Clock.Now())
 }
 
 // DecodePublication reads what follows Forward.Header in a message.
@@ -78,10 +111,11 @@ func checkRemoteHead(head *msghead.Head) error {
 	return err
 }
 
-// ReceivePublication delivers a publication to the local subscriptions and to the queue managers that route chooses, in
-// the connection's unit of work. expiry is its remaining lifetime. A failure has the reason code of the failed put.
-func (c *Conn) ReceivePublication(r *RemotePublication, expiry int32, route ForwardFunc) error {
+// ReceivePublication delivers a publication to the local subscriptions and to the queue managers that a.Route chooses, in
+// the connection's unit of work. A failure has the reason code of the failed put.
+func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	const op = "publish"
+	r.Verdict = mover.Retry
 	if err := c.begin(op, r.Topic); err != nil {
 		return err
 	}
@@ -100,21 +134,24 @@ func (c *Conn) ReceivePublication(r *RemotePublication, expiry int32, route Forw
 		return mqi.Wrap(op, r.Topic, pubsubRC(err), err)
 	}
 	defer tree.ClosePublisher(pub)
-	p := c.arrivedPublication(r, expiry, &attrs)
-	p.arrival = &arrival{route: route, nanos: c.m.opt.Clock.Now().UnixNano()}
+	p := c.arrivedPublication(r, a.Expiry, &attrs)
+	p.arrival = &arrival{Attempt: a, nanos: c.m.opt.Clock.Now().UnixNano()}
 	h := &handle{name: r.Topic, topic: &topicHandle{topic: r.Topic, pub: pub}}
 	put := putting{c: c, op: op, h: h, to: h, pmo: &mqi.PMO{Options: p.opts}, head: p.head, pub: p}
-	err = put.send() // the publisher's queue manager has validated and admitted it
-	if r.DeadLettered = p.arrival.deadLettered; p.refusal != 0 {
+	err = put.send()          // the publisher's queue manager has validated and admitted it
+	p.arrival.Blockages = nil // a retained publication outlives the attempt
+	r.DeadLettered = p.arrival.deadLettered
+	if p.refusal != 0 || p.arrival.verdict == mover.Wait {
+		r.Verdict = p.arrival.verdict
+	}
+	if p.refusal != 0 {
 		return mqi.E(op, r.Topic, p.refusal)
 	}
 	return err
 }
 
 func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pubsub.Attrs) *publication {
-	if limit := int32(objdef.NumOf(attrs[pubsub.CAPEXPRY], 0)); limit > 0 && (expiry < 0 || expiry > limit) {
-		expiry = limit
-	}
+	expiry = topicExpiry(attrs, expiry)
 	r.head.MD.Expiry, r.head.Expire = expiry, msghead.ExpiryAt(c.m.opt.Clock.Now(), expiry)
 	p := newPublication(c.m, r.Topic, r.head, r.body)
 	p.opts, p.owner, p.level, p.retained = mqi.MQPMO_SYNCPOINT, c.num, r.level, r.flags&forwardReplay != 0

@@ -105,7 +105,7 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 		return mqi.MQRC_MSG_NOT_ALLOWED_IN_GROUP
 	}
 	now := m.opt.Clock.Now()
-	if limit := int32(objdef.NumOf(attrs[pubsub.CAPEXPRY], 0)); limit > 0 {
+	if limit := topicExpiry(&attrs, mqi.MQEI_UNLIMITED); limit > 0 {
 		h.MD.Expiry, h.Expire = limit, msghead.ExpiryAt(now, limit)
 	}
 	capExpiry(h, now, alias)

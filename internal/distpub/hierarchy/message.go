@@ -17,6 +17,7 @@ const (
 	Left    Kind = "left"    // confirms Leave
 	Advance Kind = "advance" // announces a new epoch
 	Unknown Kind = "unknown" // the sender has no relation to the receiver
+	Receipt Kind = "receipt" // confirms a serial; only for partners that number their messages
 )
 
 // maxText bounds the QMID and the reason in a message, in bytes.
@@ -25,8 +26,9 @@ const maxText = 512
 // Message is a relationship message.
 type Message struct {
 	Kind      Kind     `json:"kind"`
-	Epoch     Epoch    `json:"epoch"`           // the sender's; in Leave, the end of the relation
-	Since     Epoch    `json:"since,omitempty"` // the relation that is meant
+	Epoch     Epoch    `json:"epoch"`            // the sender's; in Leave, the end of the relation
+	Since     Epoch    `json:"since,omitempty"`  // the relation that is meant
+	Serial    Serial   `json:"serial,omitempty"` // see Order; in Receipt, the highest that was received
 	QMID      string   `json:"qmid,omitempty"`
 	Ancestors []string `json:"ancestors,omitempty"` // of the sender
 	Reason    string   `json:"reason,omitempty"`
@@ -36,6 +38,10 @@ type Message struct {
 func (m *Message) Validate() error {
 	switch m.Kind {
 	case Advance, Unknown:
+	case Receipt:
+		if m.Serial == 0 {
+			return errors.New("receipt without a serial")
+		}
 	case Join, Accept, Refuse, Defer, Leave, Left:
 		if m.Since <= 0 {
 			return fmt.Errorf("%s message identifies no relation", m.Kind)
@@ -46,6 +52,8 @@ func (m *Message) Validate() error {
 	switch {
 	case !m.Epoch.Valid() || !m.Since.Valid():
 		return errors.New("epoch out of range")
+	case !m.Serial.Valid():
+		return errors.New("serial out of range")
 	case len(m.Ancestors) > MaxDepth:
 		return fmt.Errorf("more than %d ancestors", MaxDepth)
 	case len(m.QMID) > maxText || len(m.Reason) > maxText:

@@ -19,6 +19,10 @@ func (r Receive) apply(s *step) {
 	case Accept, Refuse, Defer:
 		s.onReply(from, m)
 	case Leave:
+		if child >= 0 && s.Children[child].Since < m.Since { // the end of that earlier relation was missed
+			s.sendAccept(s.Children[child])
+			return
+		}
 		if child >= 0 && s.Children[child].Since == m.Since {
 			s.dropChild(child, m.Epoch)
 		}
@@ -26,10 +30,8 @@ func (r Receive) apply(s *step) {
 	case Left:
 		s.confirmLeft(from, m.Since)
 	case Unknown:
-		if child >= 0 {
-			s.sendAccept(s.Children[child])
-		} else if from == s.Parent.Name {
-			s.sendJoin()
+		if child >= 0 || from == s.Parent.Name {
+			Repeat(from).apply(s)
 		}
 	}
 }

@@ -16,6 +16,8 @@ type (
 	SetParent string
 	// Announce repeats the state to all relations: at start and on REFRESH QMGR.
 	Announce struct{}
+	// Repeat announces the relation to one queue manager, which may have missed a message.
+	Repeat string
 	// Retry repeats a request that was refused or deferred.
 	Retry struct{}
 	// Observe reports the epoch of a received publication.
@@ -160,6 +162,16 @@ func (Announce) apply(s *step) {
 	}
 	for _, c := range s.Children {
 		s.sendAccept(c)
+	}
+}
+
+func (name Repeat) apply(s *step) {
+	if i := s.childIndex(string(name)); i >= 0 {
+		s.sendAccept(s.Children[i])
+	} else if string(name) == s.Parent.Name {
+		s.sendJoin()
+	} else if !slices.ContainsFunc(s.Former, func(f Former) bool { return f.Name == string(name) && f.Gone }) {
+		s.send(string(name), Message{Kind: Unknown})
 	}
 }
 

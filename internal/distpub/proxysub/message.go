@@ -18,13 +18,14 @@ const (
 	maxPath   = 255       // queue managers that one publication passes
 )
 
-// Message is the header of a message on a SYSTEM.INTER.QMGR queue. Exactly one of its last four fields is set.
+// Message is the header of a message on a SYSTEM.INTER.QMGR queue. Exactly one of its last five fields is set.
 type Message struct {
 	From    string `json:"from"`
 	Cluster string `json:"cluster,omitempty"`
 
 	Relation    *hierarchy.Message `json:"relation,omitempty"`
 	Update      *Update            `json:"update,omitempty"`
+	Receipt     *Receipt           `json:"receipt,omitempty"`
 	Request     []pubsub.Pattern   `json:"request,omitempty"` // patterns whose subscriptions have changed
 	Publication *Publication       `json:"publication,omitempty"`
 }
@@ -71,9 +72,9 @@ func Decode(data []byte) (m *Message, payload []byte, err error) {
 }
 
 func (m *Message) validate() error {
-	parts := []bool{m.Relation != nil, m.Update != nil, len(m.Request) > 0, m.Publication != nil}
+	parts := []bool{m.Relation != nil, m.Update != nil, m.Receipt != nil, len(m.Request) > 0, m.Publication != nil}
 	if i := slices.Index(parts, true); i < 0 || slices.Contains(parts[i+1:], true) {
-		return errors.New("the header must have exactly one of relation, update, request and publication")
+		return errors.New("the header must have exactly one of relation, update, receipt, request and publication")
 	}
 	err := checkNames(m.From)
 	if m.Cluster != "" {
@@ -82,6 +83,10 @@ func (m *Message) validate() error {
 	switch {
 	case m.Relation != nil:
 		return errors.Join(err, m.Relation.Validate(), checkNames(m.Relation.Ancestors...))
+	case m.Receipt != nil && !m.Receipt.Series.Valid(), m.Update != nil && !m.Update.Series.Valid():
+		return errors.New("series out of range")
+	case m.Update != nil && (m.Update.Series == 0) != (m.Update.Seq == 0):
+		return errors.New("an update must have both series and seq, or neither")
 	case m.Update != nil:
 		return errors.Join(err, checkPatterns(m.Update.Add), checkPatterns(m.Update.Remove))
 	case m.Publication != nil:

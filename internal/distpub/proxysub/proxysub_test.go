@@ -53,6 +53,7 @@ func FuzzControlMessages(f *testing.F) {
 	}
 	f.Add([]byte(`QPS1{"from":"C","cluster":"X","update":{"add":["TOPIC:a/#"],"remove":["CHAR:a*"],"part":1,"last":true}}` + "\n"))
 	f.Add([]byte(`QPS1{"from":"C","request":["TOPIC:\\xff"]}` + "\n" + `QPS1{"from":"C","publication":{"path":["A"],"epoch":1}}` + "\n"))
+	f.Add([]byte(`QPS1{"from":"C","update":{"series":7,"seq":2,"check":true}}` + "\n" + `QPS1{"from":"C","receipt":{"series":7,"lost":true}}` + "\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		self := hierarchy.Node{Name: "SELF"}
 		state, _ := self.Step(hierarchy.State{}, 5, hierarchy.SetParent("P"))

@@ -14,6 +14,12 @@ const (
 
 // Update changes the sender's proxy subscriptions at the receiver. Applying it twice has no further effect.
 type Update struct {
+	// Series identifies a snapshot and the changes after it, and Seq numbers their updates from 1. Earlier releases send neither.
+	Series hierarchy.Serial `json:"series,omitempty"`
+	Seq    uint64           `json:"seq,omitempty"`
+	// Check marks an empty update that is sent long after the others. Any that is missing when it arrives counts as lost.
+	Check bool `json:"check,omitempty"`
+
 	Add    []pubsub.Pattern `json:"add,omitempty"`
 	Remove []pubsub.Pattern `json:"remove,omitempty"`
 	// Part numbers the messages of a snapshot from 1. With the Last one, proxies that no part named are removed.
@@ -21,6 +27,8 @@ type Update struct {
 	Last bool `json:"last,omitempty"`
 	// Ask requests the receiver's snapshot in return.
 	Ask bool `json:"ask,omitempty"`
+	// Asked, in the last part, is the latest series that had Ask. It repeats the request in case that series is lost.
+	Asked hierarchy.Serial `json:"asked,omitempty"`
 	// Covers, in the last part, has a Digest of the topic strings for which the sender takes the receiver for a host.
 	Covers []uint64 `json:"covers,omitempty"`
 	// Epoch is that of the sender's hierarchy. Earlier publications may still be wanted despite a removal.
@@ -74,7 +82,7 @@ func Snapshot(patterns []pubsub.Pattern, ask bool) []Update {
 	return updates
 }
 
-// Assembly collects the parts of one peer's snapshot.
+// Assembly collects the parts of a snapshot from a peer that does not number its updates.
 type Assembly struct {
 	part     int
 	patterns map[pubsub.Pattern]bool

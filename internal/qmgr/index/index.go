@@ -18,6 +18,7 @@ type Index struct {
 	parts        parts
 	soonest      int64 // no message expires before this time; 0 if none expires
 	scan         expiryScan
+	removed      uint64
 }
 
 // Len counts the messages in all states.

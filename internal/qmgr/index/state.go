@@ -74,10 +74,14 @@ func (x *Index) Restore(slot uint32) {
 
 // Remove commits a get.
 func (x *Index) Remove(slot uint32) {
+	x.removed++
 	x.got--
 	x.uncom--
 	x.unlink(slot)
 }
+
+// Removed counts the committed gets.
+func (x *Index) Removed() uint64 { return x.removed }
 
 // Delete removes a message that belongs to no unit of work.
 func (x *Index) Delete(slot uint32) { x.unlink(slot) }

@@ -143,6 +143,10 @@ func TestHierarchyBetweenReleases(t *testing.T) {
 		throughUpgrades(a, b, func(from, to *node) {
 			from.Put("NEWS", "one", "two")
 			expect(t, to, "IN", "one", "two")
+			subscribe(from, to, "BRIEF")
+			awaitProxy(from, to, "BRIEF")
+			to.MQSC("DELETE SUB(BRIEF)")
+			from.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) WHERE(TOPICSTR LK 'BRIEF*')", "not found")
 		})
 	})
 }

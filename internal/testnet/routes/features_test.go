@@ -187,7 +187,6 @@ func TestRestoredMemberKeepsWaitingPublications(t *testing.T) {
 		_, _ = from.TryMQSC("RESOLVE CHANNEL(" + name + ") ACTION(BACKOUT)") // nor in doubt
 		from.MQSC("RESET CHANNEL(%[1]s)\nSTART CHANNEL(%[1]s)", name)
 	}
-	m.MQSC("REFRESH QMGR TYPE(PROXYSUB)")
 	m.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) TOPICSTR", "news")
 	m.MQSC("ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(ENABLED)")
 	l.WaitDepth("IN", 20)

@@ -1,0 +1,78 @@
+package mover
+
+import (
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+const (
+	drainTime    = 5 * time.Second // for which a full queue counts as draining after a message has left it
+	blockageTime = time.Minute     // after which a destination that has not failed again is forgotten
+	maxBlockages = 10_000
+)
+
+// Verdict says what to do with a message whose put has failed.
+type Verdict uint8
+
+const (
+	GiveUp Verdict = iota // dispose of it now
+	Retry                 // try again; the attempt counts towards the mover's limit
+	Wait                  // try again; the attempt does not count
+)
+
+// FailedPut describes a put that has failed.
+type FailedPut struct {
+	To      Destination
+	Reason  mqi.RC
+	Removed uint64 // with MQRC_Q_FULL: how many messages have ever left the queue
+}
+
+// Blockages judges the failed puts of a mover with a limited number of retries. A full queue that is draining uses none
+// of them. Once a destination has used them up, later messages do not wait for it. The zero value is ready to use.
+type Blockages struct{ known map[Destination]*blockage }
+
+type blockage struct {
+	failed, drained time.Time
+	removed         uint64
+	givenUp         bool
+}
+
+// Judge decides about a failure. exhausted says that the message has had all its retries.
+func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
+	switch {
+	case Classify(f.Reason).MustWait():
+		return Wait
+	case f.Reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q, f.Reason == mqi.MQRC_PERSISTENT_NOT_ALLOWED: // the destination takes other messages
+		return GiveUp
+	}
+	k := b.known[f.To]
+	if k == nil || now.Sub(k.failed) > blockageTime {
+		if b.known == nil || len(b.known) >= maxBlockages {
+			b.known = map[Destination]*blockage{}
+		}
+		k = &blockage{removed: f.Removed}
+		b.known[f.To] = k
+	}
+	k.failed = now
+	if f.Reason == mqi.MQRC_Q_FULL {
+		if f.Removed != k.removed {
+			k.removed, k.drained, k.givenUp = f.Removed, now, false
+		}
+		if now.Sub(k.drained) < drainTime {
+			return Wait
+		}
+	}
+	k.givenUp = k.givenUp || exhausted
+	if k.givenUp {
+		return GiveUp
+	}
+	return Retry
+}
+
+// Accepted notes that a destination has taken a message, so that its next failure is retried.
+func (b *Blockages) Accepted(to Destination) {
+	if k := b.known[to]; k != nil {
+		k.givenUp = false
+	}
+}
