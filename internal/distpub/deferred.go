@@ -123,22 +123,53 @@ func (r *reader) retryDeferred(ctx context.Context) error {
 	}
 	d, list := &r.deferred, r.deferred.list
 	*d = deferred{}
-	for _, w := range list {
-		if d.keys[w.key] || r.m.Clock().Now().Before(w.due) {
+	for len(list) > 0 {
+		if w := list[0]; d.keys[w.key] || r.m.Clock().Now().Before(w.due) {
 			d.add(w)
+			list = list[1:]
 			continue
 		}
-		m, err := r.in.get(ctx, mqi.MQGMO_SYNCPOINT, w.token)
-		if m != nil {
-			batch := []*message{m}
-			err = r.settle(ctx, batch, r.process(ctx, batch, w.exhausted))
-		}
+		done, err := r.retryBatch(ctx, list)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
+		list = list[done:]
 	}
 	if earliest := r.m.Clock().Now().Add(min(time.Duration(len(d.keys))*delayPerKey, maxRetryDelay)); d.due.Before(earliest) {
 		d.due = earliest
 	}
 	return nil
+}
+
+// retryBatch processes the first messages of a list in one unit of work. A message that has failed before goes alone. It
+// returns how many it has dealt with, which is 0 if they must be tried again one at a time.
+func (r *reader) retryBatch(ctx context.Context, list []waiting) (done int, err error) {
+	var batch []*message
+	size, alone := 0, r.singly > 0 || !list[0].due.IsZero()
+	for _, w := range list[:min(len(list), r.batchSize)] {
+		if done > 0 && (alone || size >= maxBatchBytes || !w.due.IsZero() || r.deferred.keys[w.key]) {
+			break
+		}
+		m, err := r.in.get(ctx, mqi.MQGMO_SYNCPOINT, w.token)
+		if err != nil {
+			return 0, err
+		}
+		done++
+		if m != nil {
+			batch, size = append(batch, m), size+len(m.Data)
+		}
+	}
+	if len(batch) == 0 {
+		return done, nil
+	}
+	failure := r.process(ctx, batch, list[0].exhausted)
+	if err := r.settle(ctx, batch, failure); err != nil || failure == nil || len(batch) == 1 {
+		return done, err
+	}
+	for _, m := range batch { // the get has removed its mark
+		if err := r.mark(ctx, m.Token); err != nil {
+			return 0, err
+		}
+	}
+	return 0, nil
 }
