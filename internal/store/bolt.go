@@ -85,6 +85,9 @@ func openBase(o Options, format int) (_ *base, err error) {
 		return nil, err
 	}
 	if !o.ReadOnly {
+		if err := b.resync(); err != nil {
+			return nil, err
+		}
 		faults, err := metaFaults(b.state.nat, b.state.path)
 		if err != nil {
 			return nil, err

@@ -360,6 +360,11 @@ func playWithError(t *testing.T, k kind, rule errfs.Rule) (hits int) {
 	if err := verify(k, disk, h, inFlight); err != nil {
 		t.Fatalf("%+v: afterwards: %v", rule, err)
 	}
+	if rule.Kind == errfs.Sync || rule.Kind == errfs.SyncDir || rule.Kind == errfs.DurableSync {
+		if err := survivesPowerLoss(t, k, disk, h, inFlight, rule.Err == syscall.EIO); err != nil {
+			t.Fatalf("%+v: after a restart and a power loss: %v", rule, err)
+		}
+	}
 	return hits
 }
 

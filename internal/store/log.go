@@ -378,17 +378,20 @@ func (s *logStore) remakeStart(kept map[uint32]*segment, start position) error {
 	return err
 }
 
-// resume lets the writer go on at the end. What was replayed may only have been in the system's cache: it is synced
-// before anybody relies on it.
+// resume lets the writer go on at the end. What was replayed may only have been in the system's cache: it is written again
+// and synced first.
 func (s *logStore) resume(sc *scanner, kept map[uint32]*segment) error {
 	cur := kept[sc.pos.seg]
 	if cur != nil && sc.torn != "" {
-		if err := s.files.blankFrom(cur, sc.pos.off); err != nil {
+		if err := s.files.eraseFrom(cur, sc.pos.off); err != nil {
 			return err
 		}
 	}
 	for no, seg := range kept {
 		if no <= sc.pos.seg {
+			if err := sc.rewriteUnsynced(seg); err != nil {
+				return err
+			}
 			if err := seg.f.Sync(); err != nil {
 				return err
 			}

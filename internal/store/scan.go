@@ -31,6 +31,8 @@ type scanner struct {
 
 	pos  position // behind the last good frame
 	segs []*segment
+	// unsynced lists the frames and segment headers that nothing shows to be durable (resync.go).
+	unsynced []position
 	// torn describes what lies behind pos when it is not nothing; "" = a clean end.
 	torn string
 	// startLost: the place where the log begins is missing or damaged.
@@ -93,6 +95,8 @@ func (sc *scanner) segment(s *segment, start position) (more bool, err error) {
 		}
 	} else if !ok || first != sc.pos.lsn {
 		return false, nil
+	} else {
+		sc.noteRead(position{lsn: first, seg: s.no}, 0)
 	}
 	sc.pos.seg, sc.pos.off = s.no, off
 	for {
@@ -106,6 +110,7 @@ func (sc *scanner) segment(s *segment, start position) (more bool, err error) {
 		if err := sc.visit(f, s, uint64(sc.pos.off+frameHeaderLen)); err != nil {
 			return false, corrupt(s.name, fmt.Sprintf("offset %d", sc.pos.off), err.Error())
 		}
+		sc.noteRead(sc.pos, f.synced)
 		sc.pos.off += n
 		sc.pos.lsn++
 	}

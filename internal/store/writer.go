@@ -108,7 +108,7 @@ func (w *logWriter) rollback(m mark) error {
 	case m.cur != nil && !m.ended:
 		// A part of it is in the file. It is gone from the disk before anything is written there again.
 		w.buf, w.ended = w.buf[:0], false
-		errs = append(errs, w.files.blankFrom(m.cur, m.off), m.cur.f.Sync())
+		errs = append(errs, w.files.eraseFrom(m.cur, m.off))
 	default:
 		w.buf, w.ended = w.buf[:0], m.ended
 	}

@@ -88,7 +88,7 @@ func (c *crash) content(n *inode) []byte {
 	return b
 }
 
-// tear plays a write sector by sector: each arrives, does not, or leaves zeros.
+// tear plays a write sector by sector: each arrives, does not, or leaves zeros. Bytes that are written again unchanged stay.
 func (c *crash) tear(b []byte, w write) []byte {
 	b = grown(b, w.off+int64(len(w.data)))
 	for at := int64(0); at < int64(len(w.data)); {
@@ -98,7 +98,9 @@ func (c *crash) tear(b []byte, w write) []byte {
 		case 0:
 			copy(part, w.data[at:end])
 		case 1:
-			clear(part)
+			if !bytes.Equal(part, w.data[at:end]) {
+				clear(part)
+			}
 		}
 		at = end
 	}

@@ -5,6 +5,7 @@
 package errfs
 
 import (
+	"cmp"
 	"io"
 	"io/fs"
 	"os"
@@ -31,10 +32,12 @@ const (
 	SyncDir  Kind = "fsync"
 	// Durable is the commit of a library that writes a real file. It fails as a write would, without having run.
 	Durable Kind = "durable"
+	// DurableSync is the last sync of such a commit, which has run and can be read.
+	DurableSync Kind = "sync"
 )
 
 // Kinds are all of them.
-var Kinds = []Kind{Open, Write, Read, Sync, Truncate, Allocate, Rename, Remove, Mkdir, List, SyncDir, Durable}
+var Kinds = []Kind{Open, Write, Read, Sync, Truncate, Allocate, Rename, Remove, Mkdir, List, SyncDir, Durable, DurableSync}
 
 // Rule says which calls fail.
 type Rule struct {
@@ -190,7 +193,17 @@ func (f *FS) Durable(name string, commit func() error) error {
 		_ = f.grow("write", name, -nativeSpare)
 	}
 	defer func() { f.native(f.sizeOf(name) - before) }()
-	return f.in.(vfs.Native).Durable(name, commit)
+	run := f.in.(vfs.Native).Durable
+	failure := f.check(DurableSync, name)
+	if disk, ok := f.in.(lastSyncFailer); ok && failure != nil {
+		run = disk.FailLastSync
+	}
+	return cmp.Or(run(name, commit), failure)
+}
+
+// lastSyncFailer is a simulated disk.
+type lastSyncFailer interface {
+	FailLastSync(name string, commit func() error) error
 }
 
 // Rename implements vfs.FS.
@@ -306,6 +319,9 @@ func (f *file) ReadAt(b []byte, off int64) (int, error) {
 
 func (f *file) Sync() error {
 	if err := f.fs.check(Sync, f.Name()); err != nil {
+		if simulated, ok := f.File.(interface{ FailSync() }); ok {
+			simulated.FailSync()
+		}
 		return err
 	}
 	return f.File.Sync()
