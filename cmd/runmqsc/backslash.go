@@ -21,7 +21,6 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 const shellHelp = `\table [on|off]            show one row per object
@@ -125,12 +124,7 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	case name == "watch":
 		err = s.watch(ctx, arg)
 	case name == "i" && arg != "":
-		var file *os.File
-		if file, err = os.Open(arg); err == nil {
-			defer file.Close()
-			warn := func(err error) { fmt.Fprintf(s.err, "runmqsc: %v\n", err) }
-			return s.send(ctx, tt, mqsc.AttachSources(mqsc.UntilEnd(file), paths.OpenBeside(arg), warn), total, true)
-		}
+		total, err = s.include(ctx, tt, expandPath(arg), total)
 	default:
 		err = fmt.Errorf(`\%s is not valid; \? lists the shell's commands`, line)
 	}
@@ -141,7 +135,7 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	return total
 }
 
-// watch repeats the last DISPLAY until Ctrl-C, or until it fails.
+// watch repeats the last DISPLAY until Ctrl-C, also while nothing matches or the queue manager is down.
 func (s *session) watch(ctx context.Context, arg string) error {
 	seconds := 2.0
 	if arg != "" {
@@ -158,8 +152,13 @@ func (s *session) watch(ctx context.Context, arg string) error {
 	for ctx.Err() == nil {
 		fmt.Fprintf(s.out, "\n%s  %s\n", time.Now().Format(time.TimeOnly), s.lastDisplay)
 		res, err := s.script(ctx, strings.NewReader(s.lastDisplay+"\n"), mqsc.RunOptions{PlainIDs: plainIDs()})
-		if ctx.Err() == nil && (err != nil || res.ExitCode() != 0) {
-			return errors.New(`\watch ended because the command failed`)
+		refused, _ := errors.AsType[*refusedError](err)
+		switch {
+		case ctx.Err() != nil:
+		case res.SyntaxErrors > 0, refused != nil && refused.id == "AMQ8135E":
+			return errors.New(`\watch ended because the command is not valid or not authorized`)
+		case err != nil:
+			fmt.Fprintf(s.out, "Queue manager %s does not answer; trying again.\n", s.qmgr)
 		}
 		select {
 		case <-ctx.Done():
@@ -169,13 +168,15 @@ func (s *session) watch(ctx context.Context, arg string) error {
 	return nil
 }
 
-func isDisplay(command string) bool {
+func isDisplay(command string) bool { return verbOf(command) == "DISPLAY" }
+
+func verbOf(command string) string {
 	words := strings.Fields(strings.ToUpper(command))
 	if len(words) == 0 {
-		return false
+		return ""
 	}
 	verb, _ := attr.CanonVerb(words[0])
-	return verb == "DISPLAY"
+	return verb
 }
 
 // offer answers a partial command that ends with a question mark by listing what may follow. MQSC's own help explains

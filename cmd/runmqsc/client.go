@@ -39,6 +39,7 @@ type clientDoor struct {
 
 	conn    *mq.Conn
 	replies *mq.Queue
+	lost    bool // the next script connects again
 }
 
 func (d *clientDoor) login(user, password string) { d.user, d.password = user, password }
@@ -100,11 +101,19 @@ func clientRefusal(err error) error {
 
 // script runs a script; wait is not used, as -c and -w exclude each other.
 func (d *clientDoor) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.RunOptions, _ time.Duration) (mqsc.Result, error) {
+	if d.lost {
+		d.close()
+		if err := d.probe(ctx); err != nil {
+			return mqsc.Result{}, err
+		}
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	o.QMgr = d.qmgr
 	res, err := mqsc.Run(ctx, in, out, &remote{d: d, fail: cancel}, o)
-	return res, because(ctx, err)
+	err = because(ctx, err)
+	_, d.lost = errors.AsType[*refusedError](err)
+	return res, err
 }
 
 // remote is an mqsc.Executor that asks the command server.

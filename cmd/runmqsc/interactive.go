@@ -27,6 +27,7 @@ const (
 
 // interactive runs commands line by line.
 func (s *session) interactive(ctx context.Context, tt lineReader) int {
+	s.f.view.optionalSort = true
 	if tt.Plain() {
 		fmt.Fprintln(s.out, mqsc.MessageLine(attr.Message{ID: "AMQ8521I"}, plainIDs()))
 	}
@@ -41,14 +42,14 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 		if join.Pending() {
 			p = continuation
 		}
-		text, err := tt.ReadLine(p)
+		text, err := s.readLine(tt, p)
 		if errors.Is(err, errInterrupt) && (join.Pending() || text != "") {
 			join, lines, ended = mqsc.Joiner{}, nil, nil // drop what is half typed; on an empty line it ends the session
 			continue
 		}
 		if err != nil {
-			if rest := join.Finish(); rest != nil {
-				total = s.typed(ctx, tt, lines, total)
+			if join.Pending() {
+				fmt.Fprintln(s.err, "runmqsc: the unfinished command was not run")
 			}
 			s.echo("       : \n")
 			break
@@ -95,26 +96,28 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 		}
 	}
 	mqsc.WriteSummary(s.out, total)
+	if s.incomplete {
+		return mqsc.Result{Failed: 1}.ExitCode()
+	}
 	return total.ExitCode()
 }
 
 // typed sends the lines of a complete command.
 func (s *session) typed(ctx context.Context, tt lineReader, lines []string, total mqsc.Result) mqsc.Result {
-	return s.send(ctx, tt, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), total, false)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	return s.send(ctx, tt, s.withSources(strings.NewReader(strings.Join(lines, "\n")+"\n")), total)
 }
 
-// send runs a script. Ctrl-C ends the wait for its replies, and the session if more pasted commands would follow.
-// END in an included file ends only that file.
-func (s *session) send(ctx context.Context, tt lineReader, script io.Reader, total mqsc.Result, included bool) mqsc.Result {
+// send runs a script. The end of ctx ends the wait for its replies, and the session if more pasted commands would follow.
+func (s *session) send(ctx context.Context, tt lineReader, script io.Reader, total mqsc.Result) mqsc.Result {
 	o := mqsc.RunOptions{Echo: !s.f.noEcho, FirstNumber: total.Commands + 1, PlainIDs: plainIDs()}
-	waiting, stop := signal.NotifyContext(ctx, os.Interrupt)
-	defer stop()
-	res, err := s.script(waiting, script, o)
-	s.unanswered, res.Ended = err != nil, res.Ended && !included
+	res, err := s.script(ctx, script, o)
+	s.unanswered = err != nil
 	switch {
 	case err == nil:
 		return total.Add(res)
-	case waiting.Err() != nil:
+	case ctx.Err() != nil:
 		fmt.Fprintln(s.err, "\nrunmqsc: interrupted; the queue manager may still complete the command")
 		if tt.InScript() {
 			fmt.Fprintln(s.err, "runmqsc: the rest of the pasted text was not run")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -30,8 +29,8 @@ func (s *session) paged(tt lineReader, display func()) {
 	for line := range bytes.Lines(held.Bytes()) {
 		if shown++; shown == height {
 			if answer, err := tt.ReadLine(morePrompt); err != nil || answer != "" {
-				if answer != "" && !strings.EqualFold(strings.TrimSpace(answer), "q") {
-					fmt.Fprintln(screen, "The output has stopped, and that line was not run.")
+				if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "q") {
+					s.unread = answer
 				}
 				return
 			}
@@ -45,4 +44,14 @@ func (s *session) paged(tt lineReader, display func()) {
 type heldOutput struct {
 	bytes.Buffer
 	screen io.Writer
+}
+
+// readLine returns the line that ended the pager, if there is one, so that a paste runs whole.
+func (s *session) readLine(tt lineReader, prompt string) (string, error) {
+	line := s.unread
+	if line == "" {
+		return tt.ReadLine(prompt)
+	}
+	s.unread = ""
+	return line, nil
 }

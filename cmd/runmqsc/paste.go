@@ -69,6 +69,9 @@ func (p *pasteReader) next() error {
 		p.pasting = true
 	case c == '\x1b' && p.skip(pasteEnd[1:]):
 		p.pasting = false
+	case c == '\x1b' && !p.pasting:
+		p.out = append(p.out, p.translateKey()...)
+	case c == 0 && !p.pasting: // Ctrl-Space, which readline would take for the end of the input
 	case c == '\n' && last == '\r' && p.pasting:
 	case c == deleteChar && p.pasting:
 		p.out = utf8.AppendRune(p.out, deleteStandIn)

@@ -49,6 +49,8 @@ type session struct {
 	openTT func(in io.Reader, out io.Writer, s *session) (lineReader, bool) // nil: never a terminal
 
 	lastDisplay string // the command that \watch repeats
+	unread      string // a line that was entered at the pager's prompt
+	incomplete  bool   // an included file was interrupted
 	noPager     bool
 	unanswered  bool // the last command got no reply
 }

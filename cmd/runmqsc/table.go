@@ -18,6 +18,7 @@ import (
 	"github.com/chzyer/readline"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
 )
 
 // view holds the settings of tables. Attribute names are in lower case, as in the JSON replies.
@@ -25,6 +26,7 @@ type view struct {
 	on, hideSystem, descending bool
 	sort                       string
 	filters                    []filter
+	optionalSort               bool // a reply without the sort attribute is no failure
 }
 
 type filter struct{ key, op, value string }
@@ -105,6 +107,9 @@ func (f filter) matches(row map[string]string) bool {
 	if operators[f.op] == nil {
 		return has && strings.HasPrefix(cell, strings.TrimSuffix(f.value, "*")) == (f.op == "LK")
 	}
+	if f.key == "uncom" {
+		return has && command.UncommittedMatches(f.op, f.value, cell)
+	}
 	if cell == "" && f.value != "" { // such as MSGAGE without monitoring, which is neither above nor below a limit
 		return has && f.op == "NE"
 	}
@@ -141,6 +146,7 @@ func (w *tableWriter) Write(p []byte) (int, error) {
 			break
 		}
 		var reply struct {
+			Command string
 			Text    []string
 			Objects []map[string]any
 		}
@@ -151,7 +157,7 @@ func (w *tableWriter) Write(p []byte) (int, error) {
 		}
 		w.partial = nil
 		if len(reply.Objects) > 0 {
-			reply.Text = append(w.table(reply.Objects), reply.Text...)
+			reply.Text = append(w.table(reply.Objects, namedAttributes(reply.Command)), reply.Text...)
 		}
 		if _, err := fmt.Fprintln(w.out, strings.Join(reply.Text, "\n")); err != nil {
 			return 0, err
@@ -177,7 +183,7 @@ func cellText(value any) string {
 	}, fmt.Sprint(value)))
 }
 
-func (w *tableWriter) table(objects []map[string]any) []string {
+func (w *tableWriter) table(objects []map[string]any, named []string) []string {
 	v, present := w.view, map[string]bool{}
 	rows := make([]map[string]string, len(objects))
 	for i, object := range objects {
@@ -189,18 +195,15 @@ func (w *tableWriter) table(objects []map[string]any) []string {
 			}
 		}
 	}
-	for _, f := range append([]filter{{key: v.sort}}, v.filters...) {
-		if f.key != "" && !present[f.key] {
+	for _, f := range v.filters {
+		if !present[f.key] {
 			w.refused++
-			setting := "filter"
-			if f.op == "" {
-				setting = "sort"
-			}
-			return []string{fmt.Sprintf(`The reply has no %s to %s by. Clear the setting (enter \%[2]s alone, or omit --%[2]s), `+
-				"or display the attribute if these objects have it.", strings.ToUpper(f.key), setting)}
+			return []string{fmt.Sprintf(`The reply has no %s to filter by. Clear the setting (enter \filter alone, or omit --filter), `+
+				"or display the attribute if these objects have it.", strings.ToUpper(f.key))}
 		}
 	}
 	keys := slices.Sorted(maps.Keys(present))
+	orderColumns(keys, append(named, v.sort), rows)
 	if i := slices.IndexFunc(nameKeys, func(key string) bool { return present[key] }); i >= 0 {
 		name := nameKeys[i]
 		if present["queue"] && present["type"] { // a queue with its PROCESS
@@ -219,7 +222,16 @@ func (w *tableWriter) table(objects []map[string]any) []string {
 		return compareCells(a[v.sort], b[v.sort])
 	})
 	lines, omitted := layOut(keys, rows, w.width)
+	if omitted > 0 && len(rows) == 1 {
+		lines, omitted = layOutOne(keys, rows[0]), 0
+	}
 	footer := fmt.Sprintf("Rows: %d", len(rows))
+	if v.sort != "" && !present[v.sort] {
+		footer += ", unsorted: the reply has no " + strings.ToUpper(v.sort)
+		if !v.optionalSort {
+			w.refused++
+		}
+	}
 	if hidden := len(objects) - len(rows); hidden > 0 {
 		footer += fmt.Sprintf(", hidden: %d", hidden)
 	}

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 func TestFilterValuesMustSuitTheAttribute(t *testing.T) {
@@ -20,6 +23,24 @@ func TestFilterValuesMustSuitTheAttribute(t *testing.T) {
 	} {
 		if code, out, errOut := call("DIS "+c.object+" ALL", "--data", n.DataDir, "--filter", c.filter); code != 0 || !strings.Contains(out, "Rows: "+c.rows) {
 			t.Errorf("%s: exit %d\n%s%s", c.filter, code, out, errOut)
+		}
+	}
+}
+
+func TestNarrowTablesKeepTheAnswer(t *testing.T) {
+	s, n := realSession(t)
+	n.MQSC("DEFINE QLOCAL(Q1)\nDEFINE QLOCAL(Q2)")
+	n.Connect()
+	n.Connect()
+	for display, want := range map[string]string{
+		"dis chs(*) bytssent bytsrcvd msgs lstmsgti status": `^CHANNEL +BYTSSENT +BYTSRCVD +MSGS +LSTMSGTI +STATUS`,
+		"dis ql(Q*) all": `^QUEUE +CURDEPTH +MAXDEPTH`,
+		"dis ql(Q1)":     `(?s)^QUEUE +Q1\nCURDEPTH +0\n.*\nTRIGTYPE .*Rows: 1\n`,
+	} {
+		var out strings.Builder
+		_, err := s.door.script(t.Context(), strings.NewReader(display), &tableWriter{view: &view{}, out: &out, width: 80}, mqsc.RunOptions{JSON: true}, 0)
+		if err != nil || !regexp.MustCompile(want).MatchString(out.String()) {
+			t.Errorf("%s: %v\n%s", display, err, &out)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 		InterruptPrompt: "^C", EOFPrompt: "", HistoryLimit: 1000,
 		Stdin: readline.NewCancelableStdin(t.input), Stdout: t.screen, ForceUseInteractive: true,
 		FuncMakeRaw: t.enterRaw, FuncExitRaw: t.exitRaw, FuncGetWidth: t.width, FuncFilterInputRune: t.filter,
-		AutoComplete: t, Listener: &t.completer}
+		AutoComplete: t, Listener: t}
 	rl, err := readline.NewEx(cfg)
 	if err != nil {
 		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
@@ -68,6 +68,13 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 // filter makes Ctrl-C drop the line while completions are listed, where readline would only close the list. It passes a pasted control
 // character on as a completion, which is the only way to make readline insert one.
 func (t *terminal) filter(r rune) (rune, bool) {
+	if r == 0 {
+		t.ended.Store(true)
+	}
+	t.deleting = r == deleteKey
+	if t.deleting {
+		r = readline.CharBell // changes no text; OnChange does
+	}
 	control, pasted := pastedControl(r)
 	if (pasted || r == readline.CharInterrupt) && t.rl.Operation.IsInCompleteMode() {
 		t.rl.Operation.ExitCompleteMode(true)
@@ -147,8 +154,10 @@ type terminal struct {
 	opened    *os.File // the screen, if it is not standard output
 	cooked    atomic.Pointer[readline.State]
 	completer completer
-	pending   string // the command's earlier lines
-	insert    []rune // the pasted character that is being inserted
+	pending   string      // the command's earlier lines
+	insert    []rune      // the pasted character that is being inserted
+	deleting  bool        // the last key was Delete
+	ended     atomic.Bool // the input has ended
 }
 
 func (t *terminal) ReadLine(prompt string) (string, error) {
@@ -157,6 +166,9 @@ func (t *terminal) ReadLine(prompt string) (string, error) {
 	}
 	t.rl.SetPrompt(prompt)
 	line, err := t.rl.Readline()
+	if t.ended.Load() { // readline returns what was typed as if Enter had followed
+		return "", io.EOF
+	}
 	if errors.Is(err, readline.ErrInterrupt) {
 		return line, errInterrupt
 	}
@@ -171,6 +183,9 @@ func (t *terminal) ReadPassword(prompt string) (string, error) {
 	return strings.Map(func(r rune) rune {
 		if control, pasted := pastedControl(r); pasted {
 			return control
+		}
+		if r == deleteKey {
+			return -1
 		}
 		return r
 	}, string(b)), err
@@ -196,7 +211,7 @@ type plainTerminal struct {
 func (t *plainTerminal) ReadLine(prompt string) (string, error) {
 	fmt.Fprint(t.out, prompt)
 	line, err := t.in.ReadString('\n')
-	if err != nil && line == "" {
+	if err != nil {
 		return "", err
 	}
 	return strings.TrimRight(line, "\r\n"), nil

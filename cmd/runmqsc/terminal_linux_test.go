@@ -88,7 +88,7 @@ func startShell(t *testing.T, report io.Writer, check func(*http.Request) int, a
 	}
 	s.cmd = exec.Command(self)
 	s.cmd.Stdout = report
-	s.cmd.Env = []string{"TERM=xterm", "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
+	s.cmd.Env = []string{"TERM=xterm", "HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
 		argsVariable + "=" + strings.Join(append(args, "--data", s.dir, "QM1"), "\n")}
 	if s.keys, err = pty.Start(s.cmd); err != nil {
 		t.Fatal(err)

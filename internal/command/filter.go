@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -23,6 +24,9 @@ func CheckFilter(c *attr.Command) *attr.Reply {
 
 // filterFits reports whether the operator of a WHERE can be used with its attribute's type.
 func filterFits(f *attr.Filter) bool {
+	if f.Attr.Name == "UNCOM" { // PCF passes 0 and 1 as NO and YES
+		return orderOp(f.Op)
+	}
 	switch f.Attr.Type {
 	case attr.TListName, attr.TListString, attr.TListEnum:
 		switch f.Op {
@@ -73,6 +77,9 @@ func FilterMatches(f *attr.Filter, a *attr.Attr, v string) bool {
 	case "EXG":
 		return !anyItem(v, func(s string) bool { return objdef.Generic(f.Val, s) })
 	}
+	if a.Name == "UNCOM" {
+		return UncommittedMatches(f.Op, f.Val, v)
+	}
 	if a.Type == attr.TFlag {
 		return holds(f.Op, compareText(v, flagText(f.Val, a)))
 	}
@@ -94,6 +101,22 @@ func FilterMatches(f *attr.Filter, a *attr.Attr, v string) bool {
 		return f.Op == "NE" // a number is never a word
 	}
 	return holds(f.Op, compareText(v, f.Val))
+}
+
+// UncommittedMatches compares a value of UNCOM. NO is 0, and YES equals every other number.
+func UncommittedMatches(op, wanted, value string) bool {
+	number := func(text string) int {
+		if text == "YES" {
+			return 1
+		}
+		n, _ := strconv.Atoi(text)
+		return n
+	}
+	n := number(value)
+	if wanted == "YES" && (op == "EQ" || op == "NE") {
+		n = min(n, 1)
+	}
+	return holds(op, cmp.Compare(n, number(wanted)))
 }
 
 // flagText takes SHARE, NOSHARE, YES and NO to the canonical YES and NO.

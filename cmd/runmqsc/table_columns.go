@@ -1,0 +1,56 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+)
+
+// usefulKeys are the columns that come first, after those that the command names.
+var usefulKeys = strings.Fields(`status curdepth maxdepth ipprocs opprocs uncom msgage type chltype appltag userid channel conname xmitq
+	target rname rqmname topicstr dest port entity objtype authlist mcauser usage get put defpsist cluster descr`)
+
+// namedAttributes returns the attributes that a DISPLAY command asks for, in its order and in lower case.
+func namedAttributes(text string) (named []string) {
+	c, err := mqsc.ParseCommand(text)
+	if err != nil {
+		return nil
+	}
+	for _, p := range c.Params {
+		if !p.HasValue {
+			named = append(named, strings.ToLower(p.Key))
+		}
+	}
+	if c.Where != nil {
+		named = append(named, strings.ToLower(c.Where.Key))
+	}
+	return named
+}
+
+// orderColumns puts the named keys first, then the useful ones, and those that are blank in every row last.
+func orderColumns(keys, named []string, rows []map[string]string) {
+	preferred, rank := slices.Concat(named, usefulKeys), map[string]int{}
+	for _, key := range keys {
+		blank := !slices.ContainsFunc(rows, func(row map[string]string) bool { return row[key] != "" })
+		switch i := slices.Index(preferred, key); {
+		case blank && !slices.Contains(named, key):
+			rank[key] = len(preferred) + 1
+		case i < 0:
+			rank[key] = len(preferred)
+		default:
+			rank[key] = i
+		}
+	}
+	slices.SortStableFunc(keys, func(a, b string) int { return rank[a] - rank[b] })
+}
+
+// layOutOne shows an object with one attribute on each line.
+func layOutOne(keys []string, row map[string]string) (lines []string) {
+	widest := len(slices.MaxFunc(keys, func(a, b string) int { return len(a) - len(b) }))
+	for _, key := range keys {
+		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%-*s  %s", widest, strings.ToUpper(key), row[key])))
+	}
+	return lines
+}
