@@ -10,8 +10,12 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// Places reads the variables; the connections are tried in turn.
+// Places reads the variables and mqclient.ini, as libmqm does; the connections are tried in turn.
 func Places(env func(string) string) ([]mq.Options, error) {
+	env, err := client.WithINI(env)
+	if err != nil {
+		return nil, err
+	}
 	if v := env(client.ServerVariable); strings.TrimSpace(v) != "" {
 		s, err := client.ParseServer(v)
 		var out []mq.Options

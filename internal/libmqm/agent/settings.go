@@ -16,29 +16,9 @@ import (
 
 // Settings that mqclient.ini has and the environment lacks, under names that no variable can have.
 const (
-	iniReconnect        = "=reconnect"
-	iniReconnectTimeout = "=timeout"
+	iniReconnect        = client.INIReconnect
+	iniReconnectTimeout = client.INIReconnectTimeout
 )
-
-const systemIni = "/var/mqm/mqclient.ini"
-
-// iniKeys maps a stanza and key of mqclient.ini, in lower case, to the variable that overrides it.
-var iniKeys = map[string]string{
-	"channels.serverconnectionparms":      client.ServerVariable,
-	"channels.channeldefinitiondirectory": "MQCHLLIB",
-	"channels.channeldefinitionfile":      "MQCHLTAB",
-	"channels.defrecon":                   iniReconnect,
-	"channels.mqreconnecttimeout":         iniReconnectTimeout,
-	"connection.applname":                 "MQAPPLNAME",
-	"ssl.sslkeyrepository":                client.KeysVariable,
-	"ssl.sslkeyrepositorypassword":        client.KeysPassword,
-	"ssl.certificatelabel":                "MQCERTLABL",
-	"ssl.certificatevalpolicy":            "MQCERTVPOL",
-	"ssl.sslfipsrequired":                 "MQSSLFIPS",
-	"ssl.encryptionpolicysuiteb":          "MQSUITEB",
-	"ssl.sslcryptohardware":               "MQSSLCRYP",
-	"ssl.sslkeyresetcount":                "MQSSLRESET",
-}
 
 // settings are the program's surroundings at the time of one MQCONN.
 type settings struct {
@@ -94,9 +74,9 @@ func (s *settings) path(name string) string {
 // readIni adds the settings of the file that MQCLNTCF names, or else of the first mqclient.ini that exists.
 func (s *settings) readIni() error {
 	named := s.get("MQCLNTCF")
-	names := []string{cmp.Or(named, "mqclient.ini"), systemIni, filepath.Join(s.get("HOME"), "mqclient.ini")}
+	names := client.INIFiles(s.get)
 	if s.privileged {
-		names = []string{systemIni}
+		names = []string{client.SystemINI}
 	}
 	for _, name := range names {
 		name = s.path(name)
@@ -112,21 +92,12 @@ func (s *settings) readIni() error {
 	return nil
 }
 
-// parseIni lets the last of several lines with the same key count.
 func (s *settings) parseIni(file, content string) error {
-	found := map[string]string{}
-	for _, line := range textfile.ScanINI(content, nil) { // a password may contain # or ;
-		key := line.Stanza + "." + line.Key
-		switch name := iniKeys[strings.ToLower(key)]; {
-		case line.Kind == textfile.INIStanza:
-		case line.Kind != textfile.INISetting, line.Stanza == "":
-			return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%s:%d: expected a stanza, or a key and a value inside one", file, line.Number)
-		case name == "":
-			s.notices = append(s.notices, fmt.Sprintf("%s: %s has no effect", file, key))
-		default:
-			found[name] = line.Value
-		}
+	found, notices, err := client.ParseINI(file, content)
+	if err != nil {
+		return refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%w", err)
 	}
+	s.notices = append(s.notices, notices...)
 	for name, value := range found {
 		s.setDefault(name, value)
 	}
