@@ -35,6 +35,9 @@ func (e *env) printDecoded(m *received, body []byte, asJSON bool) error {
 		{Name: "MsgId", Value: strings.ToUpper(m.MessageID)}, {Name: "CorrelId", Value: strings.ToUpper(m.CorrelationID)},
 		{Name: "Format", Value: strings.TrimSpace(m.Format)}, {Name: "PutApplName", Value: m.PutApplName},
 		{Name: "PutDate", Value: m.PutDate}, {Name: "PutTime", Value: m.PutTime}, {Name: "BackoutCount", Value: int64(m.BackoutCount)},
+		{Name: "UserIdentifier", Value: m.UserIdentifier}, {Name: "Expiry", Value: int64(m.Expiry)}, {Name: "Priority", Value: int64(m.Priority)},
+		{Name: "Persistence", Value: decode.Constant{Name: mqi.Name("MQPER", m.Persistence), Value: m.Persistence}},
+		{Name: "ReplyToQ", Value: m.ReplyToQueue}, {Name: "ReplyToQMgr", Value: m.ReplyToQmgr},
 	}}}, decode.Message(m.Format, m.coding(), body)...)
 	if asJSON {
 		return e.printJSON(fields, "")
@@ -62,6 +65,7 @@ const longestWait = math.MaxInt32 / 1000
 // recordReader reads the queues of amqsevt or amqsmon.
 type recordReader struct {
 	program string
+	manager string // set by read
 	*parsed
 	messageFlags
 }
@@ -102,6 +106,7 @@ func (r *recordReader) read(e *env, queues []string, show func(queue string, m *
 	if err != nil {
 		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err)
 	}
+	r.manager = qm
 	ctx, cancel := context.WithCancel(e.ctx)
 	defer cancel()
 	reader, turn, results := *e, make(chan struct{}, 1), make(chan error)
@@ -138,18 +143,33 @@ func parsePCF(m *received, body []byte) (mqi.CFMsg, bool) {
 }
 
 // eventFields has the layout of amqsevt. A message that is not PCF is shown whole, because it is about to be removed.
-func eventFields(queue string, m *received, body []byte) decode.Fields {
+func eventFields(manager, queue string, m *received, body []byte, asJSON bool) decode.Fields {
 	fields := decode.Fields{
-		{Name: "EventSource", Value: decode.Fields{{Name: "ObjectName", Value: queue}, {Name: "ObjectType", Value: "Queue"}}},
+		{Name: "EventSource", Value: decode.Fields{{Name: "ObjectName", Value: queue}, {Name: "ObjectType", Value: "Queue"},
+			{Name: "QueueMgr", Value: manager}}},
 		{Name: "EventCreation", Value: decode.Fields{{Name: "TimeStamp", Value: m.putTime().Format(time.RFC3339)}, {Name: "Epoch", Value: m.putTime().Unix()}}}}
 	msg, ok := parsePCF(m, body)
 	if !ok {
 		return append(fields, decode.Message(m.Format, m.coding(), body)...)
 	}
+	if strings.Trim(m.CorrelationID, "0") != "" {
+		fields = append(fields, decode.Field{Name: "CorrelationID", Value: strings.ToUpper(m.CorrelationID)})
+	}
+	if msg.Reason == mqi.MQRC_CONFIG_CHANGE_OBJECT {
+		state := "Before Change"
+		if msg.Control == mqi.MQCFC_LAST {
+			state = "After Change"
+		}
+		fields = append(fields, decode.Field{Name: "ObjectState", Value: state})
+	}
+	data := decode.Parameters
+	if asJSON {
+		data = decode.EventData
+	}
 	return append(fields,
 		decode.Field{Name: "EventType", Value: decode.Constant{Name: decode.Words(decode.Command(&msg).Name), Value: msg.Command}},
 		decode.Field{Name: "EventReason", Value: decode.Constant{Name: decode.Words(msg.Reason.Name()), Value: int32(msg.Reason)}},
-		decode.Field{Name: "EventData", Value: decode.Parameters(msg.Params)})
+		decode.Field{Name: "EventData", Value: data(msg.Params)})
 }
 
 // amqsevt prints event messages.
@@ -168,7 +188,7 @@ func (e *env) amqsevt(args []string) error {
 	}
 	return r.read(e, queues, func(queue string, m *received, body []byte) error {
 		n++
-		fields := eventFields(queue, m, body)
+		fields := eventFields(r.manager, queue, m, body, format != "text")
 		if format != "text" {
 			return e.printJSON(fields, map[string]string{"json": "  "}[format])
 		}

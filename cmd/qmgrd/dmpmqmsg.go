@@ -202,7 +202,7 @@ func (d *messageDump) baseQueue(name string) string {
 }
 
 func (d *messageDump) openOutputFile() error {
-	out := d.stdout
+	out := d.messageOutput(false)
 	newWriter := func(w io.Writer) *qload.Writer {
 		return qload.NewWriter(w, d.style, d.managers[0], d.inputQueue, time.Now())
 	}

@@ -33,6 +33,8 @@ type env struct {
 	stdout io.Writer
 	stderr io.Writer
 	owner  string // the user that root has become; see actAsOwner
+
+	terminal *bool // whether stdout is one; see escapeOnTerminal
 }
 
 // run is main with everything injected.

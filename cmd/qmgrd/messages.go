@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
@@ -369,6 +370,7 @@ func (e *env) receive(cl *client, path string, q url.Values, f messageFlags, fn 
 		q.Set("ack", "yes")
 		body, acks = io.Pipe()
 		defer acks.Close()
+		defer context.AfterFunc(e.ctx, func() { acks.Close() })() // a cancelled request waits for its body to end
 	}
 	resp, err := cl.do(e.ctx, http.MethodPost, path, q, body)
 	if err != nil {
@@ -407,7 +409,7 @@ const ackEvery = 20
 
 func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
 	if f.json && !f.decode {
-		_, err := fmt.Fprintf(e.stdout, "%s\n", line)
+		_, err := fmt.Fprintf(e.messageOutput(true), "%s\n", line)
 		return err
 	}
 	b, err := m.bytes()
@@ -420,7 +422,7 @@ func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
 	if !f.file {
 		b = append(b, '\n')
 	}
-	_, err = e.stdout.Write(b)
+	_, err = e.messageOutput(false).Write(b)
 	return err
 }
 

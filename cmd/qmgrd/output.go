@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"syscall"
 	"unicode"
 
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // outliveReaders keeps a queue manager running when its terminal or the reader of its log closes or stalls. The signals
@@ -46,4 +48,38 @@ func maskControls(r io.Reader) io.Reader {
 		}
 		return c
 	}))
+}
+
+// messageOutput is standard output for what a sender has written.
+func (e *env) messageOutput(isJSON bool) io.Writer { return e.escapeOnTerminal(e.stdout, isJSON) }
+
+// escapeOnTerminal wraps a writer to standard output, so that a message cannot control a terminal. A pipe or a file gets the bytes unchanged.
+func (e *env) escapeOnTerminal(out io.Writer, isJSON bool) io.Writer {
+	if e.terminal == nil {
+		f, ok := e.stdout.(*os.File)
+		e.terminal = new(ok && readline.IsTerminal(int(f.Fd())))
+	}
+	if !*e.terminal {
+		return out
+	}
+	return escapingWriter{out, isJSON}
+}
+
+// escapingWriter escapes control characters other than line feeds and tabs.
+type escapingWriter struct {
+	out    io.Writer
+	isJSON bool
+}
+
+var betweenLayout = regexp.MustCompile(`[^\n\t]+`)
+
+func (w escapingWriter) Write(p []byte) (int, error) {
+	escape := textfile.Escape
+	if w.isJSON {
+		escape = textfile.EscapeJSON
+	}
+	if _, err := io.WriteString(w.out, betweenLayout.ReplaceAllStringFunc(string(p), escape)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }

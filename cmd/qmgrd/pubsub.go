@@ -154,7 +154,7 @@ func (e *env) amqssub(args []string) error {
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(e.stdout, "message <%s>\n", b)
+		_, err = fmt.Fprintf(e.messageOutput(false), "message <%s>\n", b)
 		return err
 	})
 	if err != nil {

@@ -286,15 +286,16 @@ func (t *remoteTaker) print(m *mq.Message) error {
 	if t.f.decode {
 		j := jsonMessage(m)
 		return t.e.printDecoded(&received{MessageID: j.MessageID, CorrelationID: j.CorrelationID, Format: j.Format, Encoding: j.Encoding,
-			CodedCharSetID: j.CodedCharSetID, PutApplName: j.PutApplName, PutDate: j.PutDate, PutTime: j.PutTime, BackoutCount: j.BackoutCount},
+			CodedCharSetID: j.CodedCharSetID, PutApplName: j.PutApplName, PutDate: j.PutDate, PutTime: j.PutTime, BackoutCount: j.BackoutCount,
+			UserIdentifier: j.UserIdentifier, Expiry: j.Expiry, Priority: j.Priority, Persistence: j.Persistence, ReplyToQueue: j.ReplyToQueue, ReplyToQmgr: j.ReplyToQmgr},
 			m.Body, t.f.json)
 	}
 	if t.f.json {
-		j := json.NewEncoder(t.out)
+		j := json.NewEncoder(t.e.escapeOnTerminal(t.out, true))
 		j.SetEscapeHTML(false)
 		return j.Encode(jsonMessage(m))
 	}
-	_, err := t.out.Write(m.Body)
+	_, err := t.e.escapeOnTerminal(t.out, false).Write(m.Body)
 	if err == nil && !t.f.file {
 		err = t.out.WriteByte('\n')
 	}

@@ -177,7 +177,7 @@ func (e *env) amqsget(args []string) error {
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(e.stdout, "message <%s>\n", b)
+		_, err = fmt.Fprintf(e.messageOutput(false), "message <%s>\n", b)
 		return err
 	})
 	if err != nil {
@@ -233,7 +233,7 @@ func (e *env) dump(n int, m *received) error {
 		fmt.Fprintf(&b, "%08X:  %-50s'%-16s'\n", off, hex.String(), text.String())
 	}
 	b.WriteByte('\n')
-	_, err = e.stdout.Write(b.Bytes())
+	_, err = e.messageOutput(false).Write(b.Bytes())
 	return err
 }
 

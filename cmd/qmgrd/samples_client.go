@@ -96,7 +96,7 @@ func (e *env) amqsgetc(args []string) error {
 				return err
 			}
 			if err == nil {
-				_, err = fmt.Fprintf(e.stdout, "message <%s>\n", m.Body)
+				_, err = fmt.Fprintf(e.messageOutput(false), "message <%s>\n", m.Body)
 			}
 			if err == nil {
 				err = conn.Commit(e.ctx)

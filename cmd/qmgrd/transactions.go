@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // trnCmd shows and settles units of work that a transaction manager has prepared and left.
@@ -34,14 +35,14 @@ func (e *env) trnListCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := e.transactions(dir, args[0])
+			list, err := e.transactions(dir, args[0], nil)
 			if err != nil {
 				return err
 			}
 			if asJSON {
 				return json.NewEncoder(e.stdout).Encode(list)
 			}
-			return e.printTransactions(list)
+			return e.printTransactions(list, false)
 		}}
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
@@ -74,12 +75,12 @@ func trnNumber(s string) (uint64, error) {
 	return n, nil
 }
 
-func (e *env) transactions(dir, qm string) ([]qmgr.Transaction, error) {
+func (e *env) transactions(dir, qm string, query url.Values) ([]qmgr.Transaction, error) {
 	cl, err := connect(dir, qm)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/transactions", url.Values{}, nil)
+	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/transactions", query, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -106,13 +107,19 @@ func (e *env) resolve(dir, qm string, n uint64, action string) error {
 	return resp.Body.Close()
 }
 
-func (e *env) printTransactions(list []qmgr.Transaction) error {
+// printTransactions always lists the queues of prepared units, and those of active ones with allQueues.
+func (e *env) printTransactions(list []qmgr.Transaction, allQueues bool) error {
 	for _, t := range list {
-		_, err := fmt.Fprintf(e.stdout, "TRANSACTION(0.%d) STATE(%s) XA_FORMATID[%08X] XA_GTRID[%s] XA_BQUAL[%s]\n"+
-			"   PREPARED(%s) USERID(%s) APPLTAG(%s) PUTS(%d) GETS(%d) QUEUES(%s)\n",
-			t.Number, t.State, uint32(t.Format), t.Global, t.Branch, t.Prepared.Format(time.RFC3339), t.User, t.Appl, t.Puts, t.Gets,
-			strings.Join(t.Queues, " "))
-		if err != nil {
+		head := fmt.Sprintf("TRANSACTION(0.%d) STATE(%s) XA_FORMATID[%08X] XA_GTRID[%s] XA_BQUAL[%s]\n   PREPARED(%s)",
+			t.Number, t.State, uint32(t.Format), t.Global, t.Branch, t.Prepared.Format(time.RFC3339))
+		if t.State == "ACTIVE" {
+			head = fmt.Sprintf("STATE(ACTIVE)\n   STARTED(%s)", t.Started.Format(time.RFC3339))
+		}
+		details := fmt.Sprintf("USERID(%s) APPLTAG(%s) PUTS(%d) GETS(%d)", t.User, t.Appl, t.Puts, t.Gets)
+		if t.State != "ACTIVE" || allQueues {
+			details += " QUEUES(" + strings.Join(t.Queues, " ") + ")"
+		}
+		if _, err := fmt.Fprintf(e.stdout, "%s %s\n   CONN(%s)\n", head, textfile.Escape(details), t.Conn); err != nil {
 			return err
 		}
 	}
@@ -127,9 +134,9 @@ const (
 
 var trnCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 72, qmdir.ErrBadName: 72}
 
-var dspmqtrnFlags = []mqFlag{{name: "-m="}, {name: "-e"}, {name: "-h"}, {name: "-i"}, {name: "-a"}, {name: "-q", inert: true}}
+var dspmqtrnFlags = []mqFlag{{name: "-m="}, {name: "-e"}, {name: "-h"}, {name: "-i"}, {name: "-a"}, {name: "-q"}}
 
-// dspmqtrn shows prepared transactions, with -h those that an operator has settled, with -a both. There are none that this
+// dspmqtrn shows prepared transactions, with -h those that an operator has settled, with -a every unit of work. There are none that this
 // queue manager coordinates itself (-i).
 func (e *env) dspmqtrn(args []string) error {
 	p, err := e.parseMQ("dspmqtrn", dspmqtrnFlags, args)
@@ -140,7 +147,11 @@ func (e *env) dspmqtrn(args []string) error {
 	if err != nil {
 		return coded(err, trnCodes)
 	}
-	all, err := e.transactions(dir, qm)
+	query := url.Values{}
+	if p.has("-a") {
+		query.Set("active", "yes")
+	}
+	all, err := e.transactions(dir, qm, query)
 	if err != nil {
 		return coded(err, trnCodes)
 	}
@@ -155,7 +166,7 @@ func (e *env) dspmqtrn(args []string) error {
 	if len(list) == 0 {
 		return withCode(exitNoTransactions, fmt.Errorf("queue manager %s has no matching transactions", qm))
 	}
-	return e.printTransactions(list)
+	return e.printTransactions(list, p.has("-q"))
 }
 
 var rsvmqtrnFlags = []mqFlag{{name: "-m="}, {name: "-c="}, {name: "-b="}, {name: "-f="},

@@ -154,6 +154,9 @@ func (x *exec) displayAuthrec() *attr.Reply {
 		profile = objdef.SelfProfile
 	}
 	ents := x.entities()
+	if match == "MEMBERSHIP" {
+		ents = append(ents, x.groupsOf(ents)...)
+	}
 	keep := func(d *objdef.Def) bool {
 		if objType != "" && objType != "ALL" && d.Get("OBJTYPE") != objType {
 			return false
@@ -166,6 +169,19 @@ func (x *exec) displayAuthrec() *attr.Reply {
 	q := command.Select(x.c, strings.Fields("PROFILE ENTITY ENTTYPE OBJTYPE"), nil)
 	r := x.rowsOf(x.records(objdef.ClassAuthrec), keep, q, func(_ *objdef.Def, k string) bool { return objdef.HasWord(authrecShown, k) })
 	return command.OrElse(r, command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNoAuthrec, profile))
+}
+
+// groupsOf returns the groups of the principals among ents.
+func (x *exec) groupsOf(ents []entity) (groups []entity) {
+	for _, e := range ents {
+		if e.kind != "PRINCIPAL" {
+			continue
+		}
+		for _, name := range x.m.Access().AccountFor(x.Context(), e.name).Groups {
+			groups = append(groups, entity{"GROUP", name})
+		}
+	}
+	return groups
 }
 
 func hasEntity(ents []entity, d *objdef.Def) bool {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -225,7 +226,7 @@ func (x *exec) removeAllChlauth(profile, typ string) *attr.Reply {
 		return r
 	}
 	if u.Empty() {
-		return command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, profile)
+		return x.Success(profile)
 	}
 	return u.Submit()
 }
@@ -300,7 +301,11 @@ func (x *exec) runcheck() *attr.Reply {
 	}
 	list := x.m.Access().RunCheck(x.Context(), q)
 	if len(list) == 0 {
-		return command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, x.c.Name)
+		user := q.User
+		if o := x.m.Lookup(objdef.ClassChannel, q.Channel); o != nil {
+			user = cmp.Or(strings.TrimSpace(o.Def().Get("MCAUSER")), user)
+		}
+		return command.Done("AMQ9783I", user)
 	}
 	return x.rowsOf(list, nil, x.chlauthRequest(), objdef.ChlauthApplies)
 }

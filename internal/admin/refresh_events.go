@@ -33,8 +33,15 @@ func (x *exec) refreshConfig() *attr.Reply {
 			}
 			pattern = objdef.QmgrName
 		}
+		profile := map[qmgr.Class]string{qmgr.ClassAuthrec: "PROFILE", qmgr.ClassChlauth: "CHLAUTH"}[class]
+		if profile != "" { // NAME selects a record by its profile, not by its key
+			pattern = "*"
+		}
 		for _, o := range m.List(pattern, class) {
 			d := o.Def()
+			if d != nil && profile != "" && !objdef.Generic(name, d.Get(profile)) {
+				continue
+			}
 			if d == nil || !x.refreshes(class, d.Kind) || d.Get("ALTDATE")+d.Get("ALTTIME") < since {
 				continue
 			}

@@ -4353,6 +4353,7 @@ var messages = [...]messageRow{
 	{"AMQ9502E", "The type of channel %1 does not support this operation."},
 	{"AMQ9514E", "Channel %1 is in use."},
 	{"AMQ9533W", "Channel %1 is not active."},
+	{"AMQ9783I", "Channel will run using MCAUSER('%1')."},
 }
 
 var foreignWords = [...]foreignWord{

@@ -30,17 +30,20 @@ func Parameters(params []mqi.CFParam) Fields {
 	fields := Fields{}
 	for i := range params {
 		p := &params[i]
-		name := fmt.Sprintf("Parameter%d", p.ID)
-		if constant, ok := named(p.ID, parameterPrefixes...); ok {
-			name = strings.ReplaceAll(Words(constant), " ", "")
-		}
 		value := parameterValue(p)
 		if p.Op != 0 {
 			value = Fields{{"Operator", number(int64(p.Op), "MQCFOP")}, {"Value", value}}
 		}
-		fields = append(fields, Field{name, value})
+		fields = append(fields, Field{parameterName(p.ID), value})
 	}
 	return fields
+}
+
+func parameterName(id int32) string {
+	if constant, ok := named(id, parameterPrefixes...); ok {
+		return strings.ReplaceAll(Words(constant), " ", "")
+	}
+	return fmt.Sprintf("Parameter%d", id)
 }
 
 func parameterValue(p *mqi.CFParam) any {

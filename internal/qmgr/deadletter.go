@@ -82,6 +82,7 @@ func (c *Conn) undeliverable(dlq string, md *mqi.MD, body []byte, queue, qmgr st
 	}
 	if sync {
 		u.n += n
+		c.noteWork()
 		return nil
 	}
 	return storeReason(op, queue, c.m.commit(u))

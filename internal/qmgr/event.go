@@ -23,7 +23,8 @@ func (m *Manager) instrument() {
 		}
 		return nil
 	}})
-	m.statistics = statistics.New(statistics.Options{QMgr: m.opt.Name, Clock: m.opt.Clock, Def: m.QmgrDef, Put: m.putPCF,
+	m.statistics = statistics.New(statistics.Options{QMgr: m.opt.Name, Clock: m.opt.Clock, Def: m.QmgrDef,
+		Put:         func(queue, format string, msgs ...mqi.CFMsg) { m.putPCF(queue, format, mqi.ID{}, msgs...) },
 		Connections: func() int { return len(m.connections()) }})
 }
 
@@ -53,7 +54,7 @@ func (m *Manager) ownHead(queue, format string) (*msghead.Head, mqi.RC) {
 }
 
 // putPCF puts PCF messages of the queue manager's own, all or none. A queue that cannot take them loses them.
-func (m *Manager) putPCF(queue, format string, msgs ...mqi.CFMsg) {
+func (m *Manager) putPCF(queue, format string, correlID mqi.ID, msgs ...mqi.CFMsg) {
 	u := &uow{quiet: true}
 	defer m.leftover(u)
 	rc := mqi.RC(0)
@@ -62,6 +63,7 @@ func (m *Manager) putPCF(queue, format string, msgs ...mqi.CFMsg) {
 		if head, rc = m.ownHead(queue, format); rc != 0 {
 			break
 		}
+		head.MD.CorrelID = correlID
 		body, err := msgs[i].Append(nil, mqi.NativeCoding(m.ccsid()))
 		if err != nil {
 			_, rc = mqi.Reason(err)

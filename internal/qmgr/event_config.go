@@ -28,6 +28,14 @@ func (x *exec) origin() int32 {
 	return mqi.MQEVO_CONSOLE
 }
 
+// eventSource gives all events of the command one CorrelId.
+func (x *exec) eventSource() events.Source {
+	if x.eventID.IsZero() {
+		x.eventID = x.m.newID("AMQ ")
+	}
+	return events.Source{User: strings.TrimSpace(x.id.User), Origin: x.origin(), CorrelID: x.eventID}
+}
+
 // changed does what changes of objects cause, after they are in force and nothing is latched for them: configuration
 // events, and trigger messages for what queues hold already.
 func (m *Manager) changed(u *unit, err error) {
@@ -35,7 +43,7 @@ func (m *Manager) changed(u *unit, err error) {
 		return
 	}
 	for _, c := range u.changes {
-		m.events.Changed(events.Source{User: u.id.User, Origin: u.origin}, c.o.Class, c.old, c.now)
+		m.events.Changed(u.source, c.o.Class, c.old, c.now)
 	}
 	for _, c := range u.changes {
 		if c.o.Class == ClassQmgr && c.old != nil && c.old.Get("STATINT") != c.now.Get("STATINT") {
@@ -50,6 +58,6 @@ func (m *Manager) changed(u *unit, err error) {
 // commandDone raises the command event of a command that has succeeded.
 func (m *Manager) commandDone(p *Pending) {
 	if x := p.cmd; x != nil && p.reply != nil && !p.reply.Failed() {
-		m.events.Command(events.Source{User: x.id.User, Origin: x.origin()}, x.c)
+		m.events.Command(x.eventSource(), x.c)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -39,8 +40,7 @@ type unit struct {
 	ok   *attr.Reply
 
 	changes []change // for configuration events
-	id      auth.Identity
-	origin  int32 // MQEVO_*
+	source  events.Source
 }
 
 func (u *unit) onSwap(f func()) { u.swap = append(u.swap, f) }
@@ -59,6 +59,7 @@ type exec struct {
 	replica bool      // the change comes from the queue-sharing group
 
 	warnings []string // for the reply of a command that succeeds
+	eventID  mqi.ID   // see eventSource
 }
 
 // Execute runs a command to its end.
@@ -167,7 +168,7 @@ func (p *Pending) finish(r *attr.Reply) {
 func (x *exec) submit(u *unit) *attr.Reply {
 	p := x.p
 	p.unit = u
-	u.id, u.origin = x.id, x.origin()
+	u.source = x.eventSource()
 	shared, refusal := x.publish(u)
 	if refusal != nil {
 		u.cancel()

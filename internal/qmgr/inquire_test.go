@@ -121,7 +121,7 @@ func TestQueueStatus(t *testing.T) {
 	q := r.define("QLOCAL", "Q", "MONQ", "QMGR").Queue
 	h := r.openQ(r.c, "Q", inOut)
 	r.put(r.c, h, "x", mqi.MQPMO_SYNCPOINT)
-	if s := q.StatusItems(); s["MONQ"] != "OFF" || s["LPUTDATE"] != "" || s["QTIME"] != "" || s["UNCOM"] != "YES" ||
+	if s := q.StatusItems(); s["MONQ"] != "OFF" || s["LPUTDATE"] != "" || s["QTIME"] != "" || s["UNCOM"] != "1" ||
 		s["CURDEPTH"] != "1" || s["IPPROCS"] != "1" || s["OPPROCS"] != "1" {
 		t.Errorf("%v", s)
 	}

@@ -27,7 +27,7 @@ func TestChlauth(t *testing.T) {
 		{cmd: "SET CHLAUTH(C) TYPE(USERMAP) CLNTUSER('v') USERSRC(NOACCESS)"},
 		{cmd: "SET CHLAUTH(C) TYPE(USERMAP) CLNTUSER('v\x1f') USERSRC(NOACCESS)", id: "AMQ8203E"},
 		{cmd: "SET CHLAUTH(C) TYPE(USERMAP) ACTION(REMOVEALL)"},
-		{cmd: "SET CHLAUTH(C) TYPE(USERMAP) ACTION(REMOVEALL)", id: "AMQ8884E"},
+		{cmd: "SET CHLAUTH(C) TYPE(USERMAP) ACTION(REMOVEALL)"},
 		{cmd: "SET CHLAUTH(C) TYPE(BLOCKUSER) USERLIST('a','b')", show: "DISPLAY CHLAUTH(C)", want: "CHLAUTH(C) TYPE(BLOCKUSER) USERLIST(a,b)"},
 		{cmd: "SET CHLAUTH(C) TYPE(BLOCKUSER) USERLIST('b','c')", show: "DISPLAY CHLAUTH(C)", want: "CHLAUTH(C) TYPE(BLOCKUSER) USERLIST(a,b,c)"},
 		{cmd: "SET CHLAUTH(C) TYPE(BLOCKUSER) USERLIST('a') ACTION(REMOVE)", show: "DISPLAY CHLAUTH(C)", want: "CHLAUTH(C) TYPE(BLOCKUSER) USERLIST(b,c)"},
@@ -82,7 +82,7 @@ func TestChlauthMatch(t *testing.T) {
 			t.Errorf("%s shows %s, want %s", cmd, got, want)
 		}
 	}
-	r.refuse("AMQ8884E", "DISPLAY CHLAUTH(FREE)"+run+"('joe')")
+	r.ok("DISPLAY CHLAUTH(FREE)" + run + "('joe')")
 	r.refuse("AMQ8203E", "DISPLAY CHLAUTH('APP.*') MATCH(RUNCHECK) ADDRESS('1.1.1.1') CLNTUSER('x')")
 }
 

@@ -2,13 +2,11 @@ package qmgr
 
 import (
 	"context"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/instrument/events"
 )
 
 // Request is a command in execution, as a handler in another package sees it.
@@ -50,7 +48,7 @@ func (r *Request) Success(inserts ...string) *attr.Reply { return r.x.success(in
 
 // RaiseRefresh raises the Refresh Object event of a definition in the name of the command's user.
 func (r *Request) RaiseRefresh(c Class, d *Def) {
-	r.x.m.events.Refreshed(events.Source{User: strings.TrimSpace(r.x.id.User), Origin: r.x.origin()}, c, d)
+	r.x.m.events.Refreshed(r.x.eventSource(), c, d)
 }
 
 // Builtin runs the core's handler for the command. The caller must return the result, which is nil if a change was

@@ -52,9 +52,12 @@ func (q *Queue) StatusItems() map[string]string {
 		"CURDEPTH": strconv.Itoa(q.depthLocked() + kept),
 		"IPPROCS":  strconv.Itoa(q.in),
 		"OPPROCS":  strconv.Itoa(q.out),
-		"UNCOM":    objdef.YesNo(q.msgs.Uncommitted() > 0),
+		"UNCOM":    "NO",
 		"MONQ":     monq,
 		"LGETDATE": "", "LGETTIME": "", "LPUTDATE": "", "LPUTTIME": "", "MSGAGE": "", "QTIME": "",
+	}
+	if n := q.msgs.Uncommitted(); n > 0 {
+		out["UNCOM"] = strconv.Itoa(n)
 	}
 	if monq == "OFF" {
 		return out
@@ -182,6 +185,7 @@ func (m *Manager) ConnRows() []map[string]string {
 			row["UOWSTATE"] = "ACTIVE"
 			row["UOWSTDA"], row["UOWSTTI"] = objdef.MQDate(born), objdef.MQTime(born)
 		}
+		showLogStart(row, c.persistentSince())
 		out = append(out, branches.onConn(c, row)...)
 	}
 	return append(out, branches.rest()...)

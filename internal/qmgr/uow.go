@@ -62,6 +62,9 @@ type uow struct {
 	deliverFirst bool // see Conn.DeliverFirst
 	streamed     bool // it puts a streaming copy, of which no further copy is made
 
+	summary              *unitSummary // nil unless a connection began the unit
+	notedPuts, notedGets int32        // entries that Conn.noteWork has seen
+
 	ended bool // committed, joined to another one or taken back
 	back  bool // given back
 }
@@ -160,7 +163,7 @@ func (u *uow) get(g getRef) {
 // begun returns the connection's unit of work, starting one.
 func (c *Conn) begun() *uow {
 	if c.work == nil {
-		u := &uow{born: c.m.opt.Clock.Now(), num: c.m.units.Add(1)}
+		u := newSummarizedUnit(c.m.opt.Clock.Now(), c.m.units.Add(1))
 		c.mu.Lock()
 		c.work = u
 		c.mu.Unlock()
@@ -312,7 +315,7 @@ func (u *uow) splitSkipped() *uow {
 		return nil
 	}
 	i, end := u.skip-1, u.skip-1+u.skipN
-	kept := &uow{n: u.skipN, born: u.born, num: u.num}
+	kept := &uow{n: u.skipN, born: u.born, num: u.num, summary: u.summary}
 	for _, g := range u.gets[i:end] {
 		kept.get(g)
 	}

@@ -94,6 +94,7 @@ func (u *uow) dropCancelled() {
 	}
 	if u.own = nil; u.cancelled {
 		u.puts = slices.DeleteFunc(u.puts, func(p putRef) bool { return p.cancelled })
+		u.notedPuts = 0
 		u.tx.DropCancelled()
 	}
 }

@@ -30,7 +30,8 @@ type Transaction struct {
 	Appl     string    `json:"appl"`
 	Puts     int       `json:"puts"`
 	Gets     int       `json:"gets"`
-	Queues   []string  `json:"queues"` // of its puts and gets
+	Queues   []string  `json:"queues"`     // of its puts and gets
+	Conn     string    `json:"connection"` // as in DISPLAY CONN
 }
 
 var branchWords = map[branchState]string{branchActive: "ACTIVE", branchSuspended: "ACTIVE", branchIdle: "ACTIVE",
@@ -41,7 +42,8 @@ func (m *Manager) Transactions() []Transaction {
 	out := []Transaction{}
 	for _, b := range m.xa.waiting() {
 		t := Transaction{Number: b.num, State: branchWords[b.state], Format: b.xid.Format, Started: b.born, Prepared: b.since,
-			Global: hexOf(b.xid.Global), Branch: hexOf(b.xid.Branch), User: b.user, Appl: b.appl, Queues: []string{}}
+			Global: hexOf(b.xid.Global), Branch: hexOf(b.xid.Branch), User: b.user, Appl: b.appl, Queues: []string{},
+			Conn: hexOf(string(b.connID[16:]))}
 		if w := b.prepared; w != nil {
 			t.Puts, t.Gets = len(w.puts), len(w.gets)
 			names := map[string]bool{}
@@ -206,5 +208,9 @@ func (r *branchRows) rest() (rows []map[string]string) {
 func (b *branch) fill(row map[string]string) {
 	row["UOWSTATE"] = branchWords[b.state]
 	row["UOWSTDA"], row["UOWSTTI"] = objdef.MQDate(b.born), objdef.MQTime(b.born)
+	if b.state == branchPrepared {
+		showLogStart(row, b.born.UnixNano())
+	}
+	showLogStart(row, b.work.persistentSince())
 	row["URTYPE"], row["QMURID"], row["EXTURID"] = "XA", fmt.Sprintf("0.%d", b.num), b.xid.String()
 }

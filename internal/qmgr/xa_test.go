@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -107,7 +108,7 @@ func TestXAPrepared(t *testing.T) {
 			}
 			r.wantQueues("", "")
 			for _, n := range [...]string{"A", "B"} {
-				if q := r.m.Lookup(ClassQueue, n).Queue; q.StatusItems()["UNCOM"] != "YES" {
+				if q := r.m.Lookup(ClassQueue, n).Queue; objdef.NumOf(q.StatusItems()["UNCOM"], 0) < 1 {
 					t.Errorf("%s: UNCOM(NO) with a prepared unit", n)
 				}
 			}

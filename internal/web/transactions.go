@@ -8,9 +8,17 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// getTransactions lists the prepared units of work (dspmqtrn).
-func (s *Server) getTransactions(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, s.opt.Manager.Transactions())
+// getTransactions lists the prepared units of work (dspmqtrn), and with active=yes also the others.
+func (s *Server) getTransactions(w http.ResponseWriter, r *http.Request) error {
+	active, err := yesNoOf("active", r.URL.Query())
+	if err != nil {
+		return err
+	}
+	list := s.opt.Manager.Transactions()
+	if active {
+		list = append(list, qmgr.ActiveUnits(s.opt.Manager)...)
+	}
+	writeJSON(w, http.StatusOK, list)
 	return nil
 }
 

@@ -16,6 +16,8 @@ import (
 type Source struct {
 	User   string
 	Origin int32 // MQEVO_*
+	// CorrelID is the same in all events of one command.
+	CorrelID mqi.ID
 }
 
 func (r *Raiser) sourceParams(s Source) []mqi.CFParam {
@@ -36,6 +38,8 @@ var objectTypes = map[objdef.Class]struct{ typ, name int32 }{
 	objdef.ClassComminfo: {mqi.MQOT_COMM_INFO, mqi.MQCA_COMM_INFO_NAME},
 	objdef.ClassListener: {mqi.MQOT_LISTENER, mqi.MQCACH_LISTENER_NAME},
 	objdef.ClassService:  {mqi.MQOT_SERVICE, mqi.MQCA_SERVICE_NAME},
+	objdef.ClassAuthrec:  {mqi.MQOT_AUTH_REC, mqi.MQCACF_AUTH_PROFILE_NAME},
+	objdef.ClassChlauth:  {mqi.MQOT_CHLAUTH, mqi.MQCACH_CHANNEL_NAME},
 }
 
 // Classes returns the classes of objects that have configuration events, in order.
@@ -71,21 +75,43 @@ func (r *Raiser) configEvent(s Source, class objdef.Class, reason mqi.RC, defs .
 			Params: append(append(r.sourceParams(s), mqi.CFInt(mqi.MQIACF_OBJECT_TYPE, t.typ)), defParams(d, t.name)...)}
 	}
 	msgs[len(msgs)-1].Control = mqi.MQCFC_LAST
-	r.opt.Put(ConfigQueue, mqi.MQFMT_EVENT, msgs...)
+	r.opt.Put(ConfigQueue, mqi.MQFMT_EVENT, s.CorrelID, msgs...)
 }
 
 // defParams are a definition's name and attributes in PCF. What is secret stays out.
 func defParams(d *objdef.Def, nameID int32) []mqi.CFParam {
 	out := []mqi.CFParam{mqi.CFString(nameID, d.Name)}
-	if d.Kind == "QMGR" {
+	switch d.Kind {
+	case "QMGR":
 		out = nil // QMNAME is among the attributes
+	case "AUTHREC":
+		return authrecParams(d)
+	case "CHLAUTH":
+		out[0] = mqi.CFString(nameID, d.Get("CHLAUTH"))
 	}
 	for i := range d.Schema.Attrs {
 		a := &d.Schema.Attrs[i]
 		if a.ID == 0 || a.Hidden || a.Positional || a.ZOS || a.Define == attr.Option || a.Alter == attr.Option {
 			continue
 		}
+		if d.Kind == "CHLAUTH" && (a.Display == attr.Selector || !objdef.ChlauthApplies(d, a.Name)) {
+			continue
+		}
 		if p, ok := attrParam(a, d.Val(i)); ok {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+func authrecParams(d *objdef.Def) (out []mqi.CFParam) {
+	for _, keyword := range []string{"PROFILE", "OBJTYPE", "ENTITY", "ENTTYPE", "AUTHLIST"} {
+		a, _ := d.Schema.Lookup(keyword)
+		p, ok := attrParam(a, d.Get(keyword))
+		if keyword == "OBJTYPE" { // the event's own object type is MQOT_AUTH_REC
+			p.ID = mqi.MQIACF_AUTH_REC_TYPE
+		}
+		if ok {
 			out = append(out, p)
 		}
 	}
@@ -101,6 +127,14 @@ func attrParam(a *attr.Attr, val string) (mqi.CFParam, bool) {
 		}
 		n, err := strconv.ParseInt(val, 10, 32)
 		return mqi.CFInt(a.ID, int32(n)), err == nil
+	case attr.TListEnum:
+		p := mqi.CFParam{Type: mqi.MQCFT_INTEGER_LIST, ID: a.ID}
+		for _, word := range objdef.Items(val) {
+			if e, ok := a.EnumByWord(word); ok && e.HasNum {
+				p.Ints = append(p.Ints, int64(e.Num))
+			}
+		}
+		return p, len(p.Ints) > 0
 	case attr.TListName, attr.TListString:
 		if val == "" {
 			return mqi.CFStrings(a.ID), true
@@ -121,7 +155,7 @@ func (r *Raiser) Command(s Source, c *attr.Command) {
 	if c.Spec != nil && c.Spec.PCFNum != 0 {
 		number = c.Spec.PCFNum
 	}
-	r.opt.Put(CommandQueue, mqi.MQFMT_EVENT, mqi.CFMsg{Type: mqi.MQCFT_EVENT, Version: mqi.MQCFH_VERSION_3,
+	r.opt.Put(CommandQueue, mqi.MQFMT_EVENT, s.CorrelID, mqi.CFMsg{Type: mqi.MQCFT_EVENT, Version: mqi.MQCFH_VERSION_3,
 		Command: mqi.MQCMD_COMMAND_EVENT, MsgSeqNumber: 1, Control: mqi.MQCFC_LAST, CompCode: mqi.CCWarning,
 		Reason: mqi.MQRC_COMMAND_MQSC, Params: []mqi.CFParam{
 			mqi.CFGroup(mqi.MQGACF_COMMAND_CONTEXT, append(r.sourceParams(s), mqi.CFInt(mqi.MQIACF_COMMAND, number))...),

@@ -20,7 +20,7 @@ type Options struct {
 	Def   func() *objdef.Def            // of the queue manager
 	Queue func(name string) *objdef.Def // nil if there is no such queue
 	// Put puts all of the messages or none, outside any application's unit of work.
-	Put func(queue, format string, msgs ...mqi.CFMsg)
+	Put func(queue, format string, correlID mqi.ID, msgs ...mqi.CFMsg)
 }
 
 // Raiser raises the events of one queue manager. It is safe for concurrent use, but no lock may be held.
@@ -63,7 +63,7 @@ func (r *Raiser) Raise(e mqi.Event) {
 	}
 	e.QMgr = r.opt.QMgr
 	if msg, queue, ok := e.Message(); ok {
-		r.opt.Put(queue, mqi.MQFMT_EVENT, msg)
+		r.opt.Put(queue, mqi.MQFMT_EVENT, mqi.ID{}, msg)
 	}
 }
 

@@ -1,0 +1,149 @@
+package qmgr
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// maxSummaryQueues is how many of its queues an active unit of work lists.
+const maxSummaryQueues = 8
+
+// unitSummary is what operators may read of a unit of work while its connection adds to it.
+type unitSummary struct {
+	persistent atomic.Int64 // when its first persistent message was put or got, in Unix nanoseconds
+	puts, gets atomic.Int32
+	queues     [maxSummaryQueues]atomic.Pointer[Queue]
+}
+
+// newSummarizedUnit allocates a unit and its summary together.
+func newSummarizedUnit(born time.Time, num uint64) *uow {
+	both := &struct {
+		unit    uow
+		summary unitSummary
+	}{unit: uow{born: born, num: num}}
+	both.unit.summary = &both.summary
+	return &both.unit
+}
+
+// noteWork brings the summary up to date at the end of a call.
+func (c *Conn) noteWork() {
+	u := c.work
+	if u == nil || u.summary == nil {
+		return
+	}
+	s, persistent := u.summary, u.tx.Persistent()
+	for ; int(u.notedPuts) < len(u.puts); u.notedPuts++ {
+		put := &u.puts[u.notedPuts]
+		s.addQueue(put.q)
+		persistent = persistent || put.shared()
+	}
+	for ; int(u.notedGets) < len(u.gets); u.notedGets++ {
+		get := &u.gets[u.notedGets]
+		s.addQueue(get.q)
+		persistent = persistent || get.shared()
+	}
+	s.puts.Store(u.notedPuts)
+	s.gets.Store(u.notedGets)
+	if persistent && s.persistent.Load() == 0 {
+		s.persistent.Store(c.m.opt.Clock.Now().UnixNano())
+	}
+}
+
+func (s *unitSummary) addQueue(q *Queue) {
+	for i := range s.queues {
+		switch s.queues[i].Load() {
+		case nil:
+			s.queues[i].Store(q)
+			return
+		case q:
+			return
+		}
+	}
+}
+
+// persistentSince returns 0 if there is no unit, or no persistent work.
+func (u *uow) persistentSince() int64 {
+	if u == nil || u.summary == nil {
+		return 0
+	}
+	return u.summary.persistent.Load()
+}
+
+// openUnits returns the current and the detached units of work.
+func (c *Conn) openUnits() (units []*uow) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.work != nil {
+		units = append(units, c.work)
+	}
+	for d := range c.detached.open {
+		units = append(units, d.unit)
+	}
+	return units
+}
+
+func (c *Conn) persistentSince() (earliest int64) {
+	for _, u := range c.openUnits() {
+		if since := u.persistentSince(); since != 0 && (earliest == 0 || since < earliest) {
+			earliest = since
+		}
+	}
+	return earliest
+}
+
+// showLogStart fills UOWLOGDA and UOWLOGTI, unless nanos is 0.
+func showLogStart(row map[string]string, nanos int64) {
+	if nanos != 0 {
+		t := time.Unix(0, nanos)
+		row["UOWLOGDA"], row["UOWLOGTI"] = objdef.MQDate(t), objdef.MQTime(t)
+	}
+}
+
+// ActiveUnits lists the units of work that have messages and are not prepared, oldest first. They have no Number, because they cannot be resolved.
+func ActiveUnits(m *Manager) (list []Transaction) {
+	seen := map[*uow]bool{}
+	add := func(u *uow, conn mqi.ID, user, appl string) {
+		if u == nil || u.summary == nil || seen[u] {
+			return
+		}
+		seen[u] = true
+		t := Transaction{State: "ACTIVE", Started: u.born, Conn: hexOf(string(conn[16:])), User: user, Appl: appl,
+			Puts: int(u.summary.puts.Load()), Gets: int(u.summary.gets.Load())}
+		for i := range u.summary.queues {
+			if q := u.summary.queues[i].Load(); q != nil {
+				t.Queues = append(t.Queues, q.obj.Name)
+			}
+		}
+		if t.Puts+t.Gets > 0 {
+			list = append(list, t)
+		}
+	}
+	for _, c := range m.connections() {
+		for _, u := range c.openUnits() {
+			add(u, c.id, c.who.User, c.opt.ApplName)
+		}
+	}
+	m.xa.locked(func() {
+		for _, b := range m.xa.branches {
+			if b.state < branchPrepared {
+				add(b.work, b.connID, b.user, b.appl)
+			}
+		}
+	})
+	slices.SortFunc(list, func(a, b Transaction) int { return a.Started.Compare(b.Started) })
+	return list
+}
+
+// Applications returns the program of each connection that is not the queue manager's own.
+func Applications(m *Manager) (list []Application) {
+	for _, c := range m.connections() {
+		if !c.opt.Internal {
+			list = append(list, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
+		}
+	}
+	return list
+}
