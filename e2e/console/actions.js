@@ -271,6 +271,15 @@ test('a diagnosis offers its remedy', async () => {
   await act('queue?name=PAYMENTS', press('Double MAXDEPTH'), 'MAXDEPTH(8)', 'AMQ8008I');
 });
 
+test('a queue near MAXFSIZE shows its size and can be enlarged', async () => {
+  qm.mqsc('DEFINE QLOCAL(SCANS) MAXFSIZE(20)');
+  qm.qmgrd('put', ['SCANS'], `${'x'.repeat(2 ** 20 - 512)}\n`.repeat(17));
+  await visit(admin, 'queues?match=SCANS&sort=bytes');
+  await see(admin, 'tr', 'SCANS', 'Size limit', '17 MiB');
+  await act('queue?name=SCANS', press('Double MAXFSIZE'), 'MAXFSIZE(40)', 'AMQ8008I');
+  await see(admin, 'main', 'Size 17 MiB of 40 MiB');
+});
+
 test('an alias or remote queue shows why its puts fail', async () => {
   qm.mqsc(`DEFINE QLOCAL(BANK)\nDEFINE QREMOTE(TO.BANK) RNAME(IN) RQMNAME(BANK) PUT(DISABLED)\nDEFINE QALIAS(PAY) TARGET(TO.BANK) PUT(DISABLED)
     DEFINE QREMOTE(PAY.NOWHERE) RNAME(IN) RQMNAME(NOWHERE)\nDEFINE QALIAS(PAY.OLD) TARGET(GONE)\nDEFINE QREMOTE(PAY.REPLY) RNAME(BANK)`);

@@ -35,7 +35,7 @@ func (x *exec) displayQstatus() *attr.Reply {
 		if x.inGroup() {
 			row["QSGDISP"] = o.Def().Get("QSGDISP")
 		}
-		row["CURFSIZE"], row["CURMAXFS"], row["MEDIALOG"] = "0", "0", "" // a queue has no file of its own
+		row["MEDIALOG"] = "" // a queue has no file of its own
 		rows = append(rows, row)
 	}
 	return command.OrElse(x.showRows("QSTATUS TYPE(QUEUE)", q, rows), none)

@@ -42,9 +42,9 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			return context.Cause(ctx)
 		case class == mover.Interrupted && !fast:
 			return putFailed.because("cannot put a message on queue %s: %s", m.RemoteQName, reasonText(why))
-		case why == mqi.MQRC_Q_FULL && t != nil && t.uncommitted && !fast && !r.peer.foreign:
+		case mover.Full(why) && t != nil && t.uncommitted && !fast && !r.peer.foreign:
 			return errBatchTooLong
-		case why != mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
+		case !mover.Full(why) && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
 			return nil
 		case (class != mover.Refused || why == mqi.MQRC_STORAGE_NOT_AVAILABLE) && !fast && r.mayShorten():
 			return errBatchTooLong
@@ -58,7 +58,7 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			if !fast && r.ending() {
 				return context.Cause(r.agent.stopping)
 			}
-		case why == mqi.MQRC_Q_FULL && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
+		case mover.Full(why) && clustered && r.e.cluster.Reroute(ctx, r.conn, m, why, fast):
 			return nil
 		default:
 			return r.deadLetter(ctx, m, why, fast)

@@ -81,6 +81,21 @@ func TestFullQueuePausesReceiver(t *testing.T) {
 	p.delivered(numbered(3)...)
 }
 
+func TestReceiverTreatsMAXFSIZEAsAFullQueue(t *testing.T) {
+	p := newPair(t, "")
+	p.stop()
+	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXFSIZE(20)")
+	filler := strings.Repeat("x", 4<<20-512)
+	p.b.Put("Q", filler, filler, filler, filler, filler[2000:]) // room for three short messages
+	p.a.Put("R", numbered(4)...)
+	p.start()
+	p.b.WaitFor(chstatus, "STATUS(PAUSED)", " MSGS(3)", "BATCHES(1)") // the part that fits is committed
+	for range 5 {
+		p.b.Get("Q")
+	}
+	p.delivered(numbered(4)...)
+}
+
 func TestBatchIsRefusedWithoutDeadLetterQueue(t *testing.T) {
 	t.Parallel()
 	for _, change := range []string{"ALTER QMGR DEADQ(' ')", "ALTER CHANNEL(A.B) CHLTYPE(RCVR) USEDLQ(NO)"} {

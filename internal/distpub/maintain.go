@@ -38,7 +38,7 @@ func (e *Engine) queueChanged(old, next *qmgr.Def) {
 	if next == nil {
 		next = old
 	}
-	if next.Name == controlQueue && (!acceptsPuts(old) || old.Int("MAXDEPTH") < next.Int("MAXDEPTH")) {
+	if next.Name == controlQueue && (!acceptsPuts(old) || old.Int("MAXDEPTH") < next.Int("MAXDEPTH") || old.Get("MAXFSIZE") != next.Get("MAXFSIZE")) {
 		e.resyncDue.Store(true)
 	}
 	switch {

@@ -185,6 +185,21 @@ func TestBacklogDoesNotOverrunATransmissionQueueThatDrains(t *testing.T) {
 	middle.expect("DLQ")
 }
 
+func TestReceivedPublicationWaitsForRoomUnderMAXFSIZE(t *testing.T) {
+	testtier.Long(t)
+	publisher, middle, far := hub(t, 999)
+	middle.MQSC("ALTER QLOCAL(LQ) MAXFSIZE(20)")
+	middle.Put("LQ", slices.Repeat([]string{string(make([]byte, 4<<20-512))}, 5)...)
+	publisher.Put("V", "x")
+	middle.waitBackouts(pubs, 1)
+	for range 5 {
+		middle.Get("LQ")
+	}
+	far.expect("LQ", "x")
+	middle.expect("LQ", "x")
+	middle.expect("DLQ")
+}
+
 // With a wait at the threshold for each publication, this would take several minutes.
 func TestBlockedNeighborCostsOnlyItsCopiesAndOneWait(t *testing.T) {
 	testtier.Long(t)

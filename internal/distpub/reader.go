@@ -202,7 +202,7 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 	md, w := &batch[0].MD, waiting{token: batch[0].Token, key: r.keyOf(batch[0])}
 	w.due = r.m.Clock().Now().Add(retryDelay)
 	if verdictOn(failure) == mover.Wait {
-		if reasonOf(failure) == mqi.MQRC_Q_FULL {
+		if mover.Full(reasonOf(failure)) {
 			w.due = r.m.Clock().Now().Add(drainDelay)
 		}
 		if err := r.in.conn.Backout(ctx); err != nil { // it does not count

@@ -191,6 +191,23 @@ func TestFullStoreRefusesPutsAndRecoversByDraining(t *testing.T) {
 	testnet.Eventually(t, "space", func() bool { return writers[0].put(5*size) == nil })
 }
 
+func TestMAXFSIZELimitsASharedQueue(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const size = 3 << 20
+	a, b := startPair(t, node.Config{})
+	a.share("Q", "MAXFSIZE(20)")
+	first, second := a.open(t, "Q", mq.Output), b.open(t, "Q", mq.Output)
+	for range 6 {
+		check(t, first.put(size))
+	}
+	wantReason(t, first.put(size), mqi.MQRC_Q_SPACE_NOT_AVAILABLE)
+	b.WaitFor("DISPLAY QSTATUS(Q) ALL", "CURFSIZE(19)", "CURMAXFS(20)")
+	wantReason(t, second.put(size), mqi.MQRC_Q_SPACE_NOT_AVAILABLE)
+	a.Get("Q")
+	check(t, second.put(size))
+}
+
 func TestNoSpaceAlarmClearsItself(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

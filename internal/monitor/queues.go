@@ -28,6 +28,8 @@ func (s *scrape) writeQueues(selected Selection) {
 	writeFamilies(s, queues, labels, []metric[queue]{
 		{"ibmmq_queue_depth", gauge, "Messages on the queue.", func(q *queue) int64 { return int64(q.Depth) }},
 		{"ibmmq_queue_attribute_max_depth", gauge, "MAXDEPTH of the queue.", func(q *queue) int64 { return int64(q.Max) }},
+		{"ibmmq_queue_qfile_current_size", gauge, "CURFSIZE of the queue in MiB.", func(q *queue) int64 { return qmgr.Megabytes(q.Bytes) }},
+		{"ibmmq_queue_qfile_max_size", gauge, "CURMAXFS of the queue in MiB.", func(q *queue) int64 { return qmgr.Megabytes(q.MaxBytes) }},
 		{"ibmmq_queue_input_handles", gauge, "Handles open for input.", func(q *queue) int64 { return int64(q.In) }},
 		{"ibmmq_queue_output_handles", gauge, "Handles open for output.", func(q *queue) int64 { return int64(q.Out) }},
 		{"ibmmq_queue_oldest_message_age", gauge, "Age of the oldest message in seconds.", func(q *queue) int64 { return q.OldestAge }},

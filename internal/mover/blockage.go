@@ -25,7 +25,7 @@ const (
 type FailedPut struct {
 	To      Destination
 	Reason  mqi.RC
-	Removed uint64 // with MQRC_Q_FULL: how many messages have ever left the queue
+	Removed uint64 // if the queue is Full: how many messages have ever left the queue
 }
 
 // Blockages judges the failed puts of a mover with a limited number of retries. A full queue that is draining uses none
@@ -55,7 +55,7 @@ func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
 		b.known[f.To] = k
 	}
 	k.failed = now
-	if f.Reason == mqi.MQRC_Q_FULL {
+	if Full(f.Reason) {
 		if f.Removed != k.removed {
 			k.removed, k.drained, k.givenUp = f.Removed, now, false
 		}

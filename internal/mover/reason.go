@@ -38,6 +38,9 @@ func Classify(rc mqi.RC) Class {
 	return Refused
 }
 
+// Full reports whether a put has failed for lack of room that gets from its queue can free: by MAXDEPTH, by MAXFSIZE or on disk.
+func Full(rc mqi.RC) bool { return rc == mqi.MQRC_Q_FULL || rc == mqi.MQRC_Q_SPACE_NOT_AVAILABLE }
+
 // ClassOf returns the class of an error's reason code. It is Refused for nil.
 func ClassOf(err error) Class { return Classify(Reason(err)) }
 

@@ -30,6 +30,8 @@ func Repair(queue string, rc mqi.RC) string {
 		return "Run ALTER QLOCAL(" + queue + ") PUT(ENABLED)"
 	case mqi.MQRC_Q_FULL:
 		return "Run ALTER QLOCAL(" + queue + ") MAXDEPTH(999999999)"
+	case mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
+		return "Free disk space, or run ALTER QLOCAL(" + queue + ") MAXFSIZE(DEFAULT)"
 	case mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_Q_DELETED:
 		return "Run DEFINE QLOCAL(" + queue + ") DEFPSIST(YES) MAXDEPTH(999999999)"
 	case mqi.MQRC_OBJECT_IN_USE:

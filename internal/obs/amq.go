@@ -121,6 +121,8 @@ var notices = map[string]Notice{
 	"AMQ9870": {"A uniform cluster moved an application instance, to balance the members or because this one is suspended.", "None."},
 	"AMQ9871": {"A moved application instance reconnected to the same member. DISPLAY APSTATUS TYPE(LOCAL) shows it with IMMREASN(NOREDIR).",
 		"Give the client the addresses of all members. IBM's clients need one channel table entry for each, with clientWeight 1 and affinity none."},
+	"AMQ7495": {"The messages on the queue take more space than MAXFSIZE allows. They are kept, and further puts are refused.",
+		"Get messages from the queue, or raise its MAXFSIZE with ALTER QLOCAL."},
 	"AMQ7493": {"Messages were discarded for the reason shown. qmgrd_discarded_messages_total counts them.",
 		"Look the reason up in the manual, under \"When messages are discarded\". Check that DEADQ names a usable queue."},
 	"AMQ7492": {"A clean shutdown saves the nonpersistent messages on NPMCLASS(HIGH) queues to a file. The file could not be " +

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	admincmd "github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -176,7 +177,7 @@ func (j *job) put(md *mqi.MD, body []byte) error {
 			if j.commit(); j.err != nil {
 				return j.err
 			}
-		case rc == mqi.MQRC_Q_FULL && j.tries > 0:
+		case mover.Full(rc) && j.tries > 0:
 			// What is committed can be read, and makes room.
 			if j.commit(); j.err != nil {
 				return j.err

@@ -27,6 +27,15 @@ func TestStatusHasEveryParameter(t *testing.T) {
 	}
 }
 
+func TestQueueStatusHasTheSizeLimit(t *testing.T) {
+	r := newServerRig(t)
+	r.one(0, command(mqi.MQCMD_CREATE_Q, qname("Q"), num(mqi.MQIA_Q_TYPE, mqi.MQQT_LOCAL), num(mqi.MQIA_MAX_Q_FILE_SIZE, 4321)))
+	reply := r.one(0, command(mqi.MQCMD_INQUIRE_Q_STATUS, qname("Q"), list(mqi.MQIACF_Q_STATUS_ATTRS, mqi.MQIACF_CUR_MAX_FILE_SIZE)))
+	if text := describe(reply); !strings.Contains(text, "4321") {
+		t.Error(text)
+	}
+}
+
 func TestSubscriptionToAnUnknownTopicObject(t *testing.T) {
 	newServerRig(t).one(mqi.MQRCCF_UNKNOWN_OBJECT_NAME, command(mqi.MQCMD_CREATE_SUBSCRIPTION, str(mqi.MQCACF_SUB_NAME, "S"),
 		str(mqi.MQCA_TOPIC_NAME, "NONE"), str(mqi.MQCACF_DESTINATION, "REPLY")))

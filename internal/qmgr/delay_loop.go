@@ -274,7 +274,7 @@ func (d *delays) moveOne(c *Conn, h Handle, x delayed) error {
 		d.full.Moved(to)
 		return nil
 	}
-	if mover.Reason(err) == mqi.MQRC_Q_FULL && to.Topic == "" && c.PassesOn(to.Queue, to.QMgr) && d.full.Waits(to, d.m.opt.Clock.Now()) {
+	if mover.Full(mover.Reason(err)) && to.Topic == "" && c.PassesOn(to.Queue, to.QMgr) && d.full.Waits(to, d.m.opt.Clock.Now()) {
 		return errDelayedCongested
 	}
 	if mover.ClassOf(err) == mover.Interrupted || d.m.ctx.Err() != nil {

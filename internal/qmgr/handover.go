@@ -144,6 +144,7 @@ func (q *Queue) takerOf(n int, pers, stay bool) *Waiting {
 	cfg := q.cfg.Load()
 	switch {
 	case q.dead, q.damaged, q.observed(), cfg.putInhibited, cfg.getInhibited, cfg.streamQ != "", q.depthLocked() >= cfg.maxDepth,
+		index.HeaderSize(0).With(n) > q.freeBytes(cfg),
 		cfg.watch.trigger != mqi.MQTT_NONE, cfg.watch.evHigh, cfg.watch.evLow, cfg.watch.service != 0:
 		return nil // what follows from a put or a get needs its place
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // RemotePublication is a valid publication from another queue manager.
@@ -62,10 +63,13 @@ func (p *publication) judgeCopy(to mover.Destination, rc mqi.RC, head *msghead.H
 		return
 	}
 	failed := mover.FailedPut{To: to, Reason: rc}
-	if rc == mqi.MQRC_Q_FULL {
+	if mover.Full(rc) {
 		if r, rc := p.m.resolveMessage(to.QMgr, to.Queue, head, body); rc == 0 && r.base != nil && r.base.Queue != nil {
 			q := r.base.Queue
 			q.under(func() { failed.Removed = q.msgs.Removed() })
+			if index.HeaderSizeOf(len(msghead.Encode(head))).With(len(body)) > q.cfg.Load().maxBytes { // draining cannot help
+				failed.Reason = mqi.MQRC_MSG_TOO_BIG_FOR_Q
+			}
 		}
 	}
 	a.verdict = a.Blockages.Judge(failed, a.Exhausted, p.m.opt.Clock.Now())

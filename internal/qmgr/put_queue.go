@@ -3,6 +3,7 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -143,11 +144,12 @@ func (m *Manager) enqueue(u *uow, q *Queue, head *msghead.Head, body []byte, own
 
 func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte, owner uint32) mqi.RC {
 	now := m.opt.Clock.Now()
+	encoded := u.encode(head)
 	n := newMsg{prio: min(head.Deliver, 9), mid: msghead.HashID(&head.MD.MsgID), cid: msghead.HashID(&head.MD.CorrelID), size: len(body),
 		expire: head.Expire, pers: head.MD.Persistence == mqi.MQPER_PERSISTENT, report: wantsReport(head.MD.Report),
-		part: partOf(&head.MD, len(body)), owner: owner, now: now}
+		part: partOf(&head.MD, len(body)), header: index.HeaderSizeOf(len(encoded)), owner: owner, now: now}
 	if q.shared != nil {
-		return m.enqueueShared(u, q, &n, store.Rec{Head: u.encode(head), Body: body, Persistent: n.pers})
+		return m.enqueueShared(u, q, &n, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
 	}
 	if n.pers && q.cfg.Load().deftype == "TEMPDYN" { // the queue does not survive a restart
 		n.pers, n.unlogged = false, true
@@ -157,7 +159,7 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 		m.afterRefusal(u, q, &n)
 		return rc
 	}
-	u.put(q, slot, seq, store.Rec{Head: u.encode(head), Body: body, Persistent: n.pers})
+	u.put(q, slot, seq, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
 	m.afterPut(u, q, &n)
 	return 0
 }

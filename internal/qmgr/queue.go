@@ -77,6 +77,7 @@ type newMsg struct {
 	prio     uint8
 	mid, cid uint32
 	size     int
+	header   index.HeaderSize
 	expire   int64
 	pers     bool
 	unlogged bool
@@ -102,11 +103,13 @@ func (q *Queue) reserve(n *newMsg) (slot uint32, seq store.Seq, rc mqi.RC) {
 	case q.depthLocked() >= cfg.maxDepth, q.shared != nil && q.msgs.Len() >= cfg.maxDepth:
 		n.fx = q.refusedFull(cfg)
 		return 0, 0, mqi.MQRC_Q_FULL
+	case n.header.With(n.size) > q.freeBytes(cfg):
+		return 0, 0, mqi.MQRC_Q_SPACE_NOT_AVAILABLE
 	}
 	seq = q.nextSeq
 	q.nextSeq++
 	e := index.Entry{Seq: seq, Expire: n.expire, MsgHash: n.mid, CorrelHash: n.cid, PutTime: uint32(n.now.Unix()), Size: uint32(n.size),
-		Priority: n.prio}
+		Header: n.header, Priority: n.prio}
 	slot = q.use().msgs.Add(e, index.Traits{Logged: n.pers, Unlogged: n.unlogged, Report: n.report, Part: n.part}, n.owner)
 	if q.shared == nil { // a shared message arrives when it is committed
 		n.fx = q.arrived(q.msgs.At(slot), cfg, n.now)

@@ -8,6 +8,7 @@ import (
 // queueCfg are the attributes of a local queue that verbs ask for, parsed once per definition.
 type queueCfg struct {
 	maxDepth     int
+	maxBytes     int64 // MAXFSIZE
 	maxMsgL      int
 	defPrty      uint8
 	defPersist   bool
@@ -29,6 +30,7 @@ type queueCfg struct {
 func parseQueueCfg(d *Def) *queueCfg {
 	return &queueCfg{
 		maxDepth:     objdef.NumAttr(d, "MAXDEPTH", 5000),
+		maxBytes:     int64(objdef.NumAttr(d, "MAXFSIZE", defaultMaxFSize)) * megabyte,
 		maxMsgL:      objdef.NumAttr(d, "MAXMSGL", 4194304),
 		defPrty:      uint8(min(objdef.NumAttr(d, "DEFPRTY", 0), 9)),
 		defPersist:   d.Get("DEFPSIST") == "YES",

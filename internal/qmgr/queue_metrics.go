@@ -10,6 +10,7 @@ type QueueMetrics struct {
 	QueueActivity
 	Def              *Def
 	Uncommitted      int
+	Bytes, MaxBytes  int64 // CURFSIZE and CURMAXFS, in bytes
 	OldestAge        int64 // seconds
 	LastPut, LastGet int64 // Unix nanoseconds; 0 if there was none since the start
 	// TimeShort and TimeLong are moving averages of the time on the queue, in microseconds.
@@ -31,6 +32,7 @@ func (m *Manager) QueueMetrics(wanted func(name string) bool) []QueueMetrics {
 			continue // deleted meanwhile
 		}
 		q.under(func() {
+			s.Bytes, s.MaxBytes = q.msgs.Bytes(), q.cfg.Load().maxBytes
 			s.Uncommitted, s.OldestAge = q.msgs.Uncommitted(), q.oldestAge(now)
 			s.LastPut, s.LastGet, s.TimeShort, s.TimeLong = q.stats.lastPut, q.stats.lastGet, q.stats.qtShort, q.stats.qtLong
 		})

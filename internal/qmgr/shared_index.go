@@ -75,7 +75,7 @@ func (s *sharedIndex) Add(id string, encoded []byte, size int, state backend.Sta
 	if s.deleted || s.slots[id] != 0 {
 		return
 	}
-	slot := q.loadLocked(&store.Live{S: q.nextSeq, BodyLen: uint32(size), Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT}, &head)
+	slot := q.loadLocked(&store.Live{S: q.nextSeq, Head: encoded, BodyLen: uint32(size), Persistent: head.MD.Persistence == mqi.MQPER_PERSISTENT}, &head)
 	s.name(slot, id)
 	q.msgs.SetGroupState(slot, groupStates[state])
 	if damage != nil {

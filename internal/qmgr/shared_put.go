@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -58,7 +59,7 @@ func (m *Manager) enqueueShared(u *uow, q *Queue, n *newMsg, rec store.Rec) mqi.
 		return mqi.MQRC_STORAGE_MEDIUM_FULL
 	}
 	slot, _, rc := q.reserve(n)
-	if rc == mqi.MQRC_Q_FULL && q.syncDepth() == nil {
+	if mover.Full(rc) && q.syncDepth() == nil {
 		slot, _, rc = q.reserve(n)
 	}
 	if rc != 0 {

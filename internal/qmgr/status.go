@@ -50,6 +50,8 @@ func (q *Queue) StatusItems() map[string]string {
 	defer q.mu.Unlock()
 	out := map[string]string{
 		"CURDEPTH": strconv.Itoa(q.depthLocked() + kept),
+		"CURFSIZE": strconv.FormatInt(Megabytes(q.msgs.Bytes()), 10),
+		"CURMAXFS": strconv.FormatInt(Megabytes(q.cfg.Load().maxBytes), 10),
 		"IPPROCS":  strconv.Itoa(q.in),
 		"OPPROCS":  strconv.Itoa(q.out),
 		"UNCOM":    "NO",

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
 // Triggering: when a message on a local queue makes the queue manager put a trigger message on the initiation queue.
@@ -107,7 +108,7 @@ func (q *Queue) initiates() bool {
 	defer q.mu.Unlock()
 	cfg := q.cfg.Load()
 	return !q.dead && !q.damaged && q.in > 0 && !cfg.xmitq && !cfg.getInhibited && !cfg.putInhibited &&
-		q.depthLocked() < cfg.maxDepth
+		q.depthLocked() < cfg.maxDepth && index.HeaderSize(0).With(mqi.MQTM_CURRENT_LENGTH) <= q.freeBytes(cfg)
 }
 
 // applTypeNumber is APPLTYPE of a process as a number.

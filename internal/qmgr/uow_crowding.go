@@ -29,6 +29,8 @@ func (c *Conn) Crowds(since Mark, batch int) bool {
 func (q *Queue) nearlyFull(coming, batch int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	maxDepth := q.cfg.Load().maxDepth
-	return maxDepth-q.depthLocked()-coming < min(batch, maxDepth/4)
+	cfg := q.cfg.Load()
+	average := q.msgs.Bytes() / int64(max(q.msgs.Len(), 1))
+	return cfg.maxDepth-q.depthLocked()-coming < min(batch, cfg.maxDepth/4) ||
+		q.freeBytes(cfg)-int64(coming)*average < min(int64(batch)*average, cfg.maxBytes/4)
 }

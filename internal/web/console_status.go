@@ -36,8 +36,8 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	order := cmp.Or(q.Get("sort"), "name")
-	if order != "name" && order != "depth" && order != "age" {
-		return refuse("MQWB0104E", "sort=%s: use name, depth or age", clip(order))
+	if order != "name" && order != "depth" && order != "bytes" && order != "age" {
+		return refuse("MQWB0104E", "sort=%s: use name, depth, bytes or age", clip(order))
 	}
 	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
 		System: system, Sort: order, Offset: int(offset), Limit: limit}))

@@ -32,6 +32,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.queue }} on {{ $labels.qmgr }} is {{ $value | humanizePercentage }} full"
+      - alert: QueueNearSizeLimit
+        expr: ibmmq_queue_qfile_current_size / ibmmq_queue_qfile_max_size > 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.queue }} on {{ $labels.qmgr }} is at {{ $value | humanizePercentage }} of its MAXFSIZE"
       - alert: MessagesWaiting
         expr: ibmmq_queue_oldest_message_age{queue!~"SYSTEM[.].*",usage="NORMAL"} > 900 unless qmgrd_dead_letter_messages
         for: 5m

@@ -5,6 +5,8 @@ tests:
     input_series:
       - {series: 'up{job="qmgrd"}', values: 1+0x10}
       - {series: 'ibmmq_qmgr_queue_manager_file_system_free_space_percentage', values: 50+0x10}
+      - {series: 'ibmmq_queue_qfile_current_size{queue="Q"}', values: 80+0x10}
+      - {series: 'ibmmq_queue_qfile_max_size{queue="Q"}', values: 100+0x10}
       - {series: 'ibmmq_queue_depth{queue="Q"}', values: 80+0x10}
       - {series: 'ibmmq_queue_attribute_max_depth{queue="Q"}', values: 100+0x10}
       - {series: 'ibmmq_queue_oldest_message_age{queue="Q",usage="NORMAL"}', values: 200+0x10}
@@ -41,6 +43,8 @@ tests:
     input_series:
       - {series: 'up{job="qmgrd"}', values: 0+0x10}
       - {series: 'ibmmq_qmgr_queue_manager_file_system_free_space_percentage', values: 5+0x10}
+      - {series: 'ibmmq_queue_qfile_current_size{queue="Q"}', values: 81+0x10}
+      - {series: 'ibmmq_queue_qfile_max_size{queue="Q"}', values: 100+0x10}
       - {series: 'ibmmq_queue_depth{queue="Q"}', values: 81+0x10}
       - {series: 'ibmmq_queue_attribute_max_depth{queue="Q"}', values: 100+0x10}
       - {series: 'ibmmq_queue_oldest_message_age{queue="Q",usage="NORMAL"}', values: 1000+0x10}
@@ -73,6 +77,7 @@ tests:
           - {labels: '{alertname="CertificateExpiring"}', value: 1}
           - {labels: '{alertname="ListenerCannotBind"}', value: 1}
           - {labels: '{alertname="QueueNearlyFull"}', value: 1}
+          - {labels: '{alertname="QueueNearSizeLimit"}', value: 1}
           - {labels: '{alertname="MessagesWaiting"}', value: 1}
           - {labels: '{alertname="TransmissionQueueStalled"}', value: 1}
           - {labels: '{alertname="DeadLetters"}', value: 1}

@@ -81,7 +81,7 @@ func (b *batch) move(ctx context.Context) error {
 		b.delivered++
 		b.full.Moved(to)
 		return nil
-	case rc == mqi.MQRC_Q_FULL && b.conn.PassesOn(to.Queue, to.QMgr) && b.full.Waits(to, b.manager.Clock().Now()):
+	case mover.Full(rc) && b.conn.PassesOn(to.Queue, to.QMgr) && b.full.Waits(to, b.manager.Clock().Now()):
 		return errCongested
 	case ctx.Err() != nil, mover.Classify(rc).MustWait():
 		return mqi.E("MQPUT1", header.RemoteQName, rc)

@@ -15,7 +15,7 @@ func (x *Index) Check() error {
 			return fmt.Errorf("priority %d: %w", p, err)
 		}
 	}
-	if kept := (totals{x.slab.used, x.got, x.uncom, len(x.cursors), len(x.coop), len(x.parts.bySlot)}); kept != counted {
+	if kept := (totals{x.slab.used, x.got, x.uncom, len(x.cursors), len(x.coop), len(x.parts.bySlot), x.bytes}); kept != counted {
 		return fmt.Errorf("the totals are %+v, but the lists hold %+v", kept, counted)
 	}
 	if counted.parts == 0 && x.parts.bySlot != nil {
@@ -24,7 +24,10 @@ func (x *Index) Check() error {
 	return errors.Join(x.byMsg.check(), x.byCor.check())
 }
 
-type totals struct{ messages, got, uncommitted, cursors, marks, parts int }
+type totals struct {
+	messages, got, uncommitted, cursors, marks, parts int
+	bytes                                             int64
+}
 
 func count(n *int, condition bool) {
 	if condition {
@@ -47,6 +50,7 @@ func (x *Index) checkList(priority int, sum *totals) error {
 		}
 		allHidden = allHidden && e.Hidden()
 		sum.messages++
+		sum.bytes += e.bytes()
 		count(&depth, e.flags&fGot == 0)
 		count(&sum.got, e.flags&fGot != 0)
 		count(&sum.uncommitted, e.flags&(fGot|fUncommitted) != 0)

@@ -13,6 +13,7 @@ type Entry struct {
 	PutTime             uint32    // Unix seconds
 	Size                uint32    // bytes of the body
 	Priority            uint8
+	Header              HeaderSize
 
 	flags      uint16
 	prev, next uint32 // neighbours in the list of its priority, or 0

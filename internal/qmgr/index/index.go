@@ -19,6 +19,7 @@ type Index struct {
 	soonest      int64 // no message expires before this time; 0 if none expires
 	scan         expiryScan
 	removed      uint64
+	bytes        int64
 }
 
 // Len counts the messages in all states.

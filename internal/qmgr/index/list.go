@@ -21,6 +21,7 @@ func (x *Index) link(e *Entry, part *Part) uint32 {
 	}
 	l.tail = slot
 	l.n++
+	x.bytes += e.bytes()
 	if part != nil {
 		x.parts.add(slot, part)
 	}
@@ -78,6 +79,7 @@ func (x *Index) unlink(slot uint32) {
 	} else {
 		l.tail = e.prev
 	}
+	x.bytes -= e.bytes()
 	x.slab.release(slot)
 	if x.slab.used == 0 {
 		x.byMsg, x.byCor, x.soonest = nil, nil, 0

@@ -25,6 +25,7 @@ type message struct {
 	damaged, groupClaimed, gone bool
 	lockedBy                    *Reader
 	markedUntil                 int64
+	bytes                       int64
 }
 
 func (m *message) hidden() bool { return m.state != visible || m.groupClaimed }
@@ -81,6 +82,12 @@ func (m *model) expired(msg *message) bool { return msg.entry.Expire != 0 && msg
 func (m *model) add() {
 	m.seq++
 	msg := &message{entry: Entry{Seq: m.seq, Priority: uint8(3 * m.rng.IntN(4)), MsgHash: m.rng.Uint32N(20), CorrelHash: m.rng.Uint32N(3)}}
+	header, rounded := 256*m.rng.IntN(20)+m.rng.IntN(2), 512
+	for rounded < header {
+		rounded *= 2
+	}
+	msg.entry.Header, msg.entry.Size = HeaderSizeOf(header), m.rng.Uint32N(100<<20)
+	msg.bytes = int64(rounded) + int64(msg.entry.Size)
 	if m.oneIn(20) {
 		msg.entry.Expire = m.now + 1 + m.rng.Int64N(100)
 	}
@@ -249,6 +256,7 @@ func (m *model) compare() {
 		m.Fatal(err)
 	}
 	var inState [got + 1]int
+	var bytes int64
 	n := 0
 	m.x.Each(func(slot uint32, e Entry) bool {
 		msg := m.messages[n]
@@ -256,9 +264,13 @@ func (m *model) compare() {
 			m.Fatalf("position %d holds %+v, want %+v", n, e, msg)
 		}
 		inState[msg.state]++
+		bytes += msg.bytes
 		n++
 		return true
 	})
+	if m.x.Bytes() != bytes {
+		m.Fatalf("%d bytes, want %d", m.x.Bytes(), bytes)
+	}
 	if n != len(m.messages) || m.x.Depth() != n-inState[got] || m.x.Uncommitted() != inState[uncommitted]+inState[got] || m.removals != int(m.seq)-n {
 		m.Fatalf("depth %d, %d uncommitted, %d removals, but the states are %v", m.x.Depth(), m.x.Uncommitted(), m.removals, inState)
 	}

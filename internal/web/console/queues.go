@@ -15,6 +15,8 @@ type Queue struct {
 	Description  string `json:"description"`
 	Depth        int    `json:"depth"`
 	MaxDepth     int    `json:"maxDepth"`
+	Bytes        int64  `json:"bytes"`
+	MaxBytes     int64  `json:"maxBytes"`
 	Uncommitted  int    `json:"uncommitted"`
 	OldestAge    int64  `json:"oldestAge"` // seconds
 	Consumers    int    `json:"consumers"`
@@ -38,7 +40,7 @@ type QueueQuery struct {
 	Name          string // one queue; overrides Match and System
 	Match         string // part of the name, or a pattern with *, in any case
 	System        bool   // include all SYSTEM queues
-	Sort          string // "depth", "age" or "name"
+	Sort          string // "depth", "bytes", "age" or "name"
 	Offset, Limit int
 }
 
@@ -67,13 +69,15 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 	switch query.Sort {
 	case "depth":
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
+	case "bytes":
+		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	case "age":
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
 	}
 	all = all[min(query.Offset, len(all)):]
 	for _, q := range all[:min(query.Limit, len(all))] {
 		page.Queues = append(page.Queues, Queue{Name: q.Name, Description: strings.TrimSpace(q.Def.Get("DESCR")),
-			Depth: q.Depth, MaxDepth: q.Max, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
+			Depth: q.Depth, MaxDepth: q.Max, Bytes: q.Bytes, MaxBytes: q.MaxBytes, Uncommitted: q.Uncommitted, OldestAge: q.OldestAge,
 			Consumers: q.In, Producers: q.Out, Puts: q.Puts, Gets: q.Gets,
 			PutDisabled: q.Def.Get("PUT") == "DISABLED", GetDisabled: q.Def.Get("GET") == "DISABLED",
 			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: q.Name == deadQueue,

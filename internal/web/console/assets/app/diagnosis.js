@@ -3,7 +3,7 @@ import { get, session } from './api.js';
 import { commandButton, quote, startChannel } from './command.js';
 import { h } from './dom.js';
 import { objectLink } from './objects.js';
-import { consumers } from './queue-usage.js';
+import { consumers, doubledMaxFSize } from './queue-usage.js';
 import { loadChannels } from './topology.js';
 import { link } from './widgets.js';
 
@@ -90,6 +90,8 @@ export function diagnose(q, getRate, senders) {
     ...channels,
     full && finding('bad', 'Full', 'Puts fail with reason 2053 until messages are removed or MAXDEPTH is raised.', enlarge()),
     !full && q.depth >= 0.8 * q.maxDepth && finding('warn', 'Nearly full', 'The depth is at least 80% of MAXDEPTH.', enlarge()),
+    q.bytes >= 0.8 * q.maxBytes && finding(q.bytes >= q.maxBytes ? 'bad' : 'warn', 'Size limit',
+      'The size is at least 80% of MAXFSIZE. A put that does not fit fails with reason 2056.', alter('Double MAXFSIZE', `MAXFSIZE(${doubledMaxFSize(q)})`)),
     q.deadLetter && q.depth > 0 && finding('bad', 'Dead letters', 'These messages could not be delivered. Each one names the reason.',
       h('button', { type: 'button', 'data-retry': '' }, 'Retry all')),
     q.putDisabled && finding('warn', 'Put disabled', 'Puts fail with reason 2051.', alter('Enable puts', 'PUT(ENABLED)')),

@@ -1,5 +1,5 @@
 // What a queue is used for, and who reads it.
-import { count } from './format.js';
+import { bytes, count } from './format.js';
 import { badge } from './widgets.js';
 
 /** @import { Queue } from './traffic.js' */
@@ -14,3 +14,15 @@ export const consumers = q => q.consumers + q.consumingMembers;
 
 /** @param {Queue} q */
 export const readElsewhere = q => q.consumingMembers > 0 && `Open for input on ${count(q.consumingMembers, 'other member')}`;
+
+/** The highest MAXFSIZE, which is also the default. */
+const HIGHEST_MAXFSIZE = 267386880;
+
+/** @param {Queue} q */
+const maxFSize = q => q.maxBytes / 2 ** 20;
+
+/** @param {Queue} q */
+export const doubledMaxFSize = q => Math.min(2 * maxFSize(q), HIGHEST_MAXFSIZE);
+
+/** @param {Queue} q */
+export const sizeText = q => `Size ${bytes(q.bytes)}${maxFSize(q) < HIGHEST_MAXFSIZE ? ` of ${bytes(q.maxBytes)}` : ''}`;

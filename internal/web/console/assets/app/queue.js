@@ -8,7 +8,7 @@ import { messageList } from './messages.js';
 import { clearQueue, objectLink } from './objects.js';
 import { Pager } from './pager.js';
 import { putButton } from './put.js';
-import { marks, readElsewhere } from './queue-usage.js';
+import { marks, readElsewhere, sizeText } from './queue-usage.js';
 import { Traffic } from './traffic.js';
 import { bar, stack, table } from './widgets.js';
 
@@ -40,7 +40,7 @@ function state(view, name) {
       if (!q) return update(element);
       traffic.add(page);
       const facts = [q.description, `Depth ${number(q.depth)} of ${number(q.maxDepth)}`, q.depth && `Oldest message ${duration(q.oldestAge)}`,
-        readElsewhere(q)];
+        sizeText(q), readElsewhere(q)];
       const findings = diagnose(q, traffic.rate(q, 'gets'), senders).map(({ tone, label, cause, remedies }) =>
         h('div', { class: `notice bar ${tone}` }, h('p', { class: 'grow' }, h('strong', {}, `${label}. `), cause), ...remedies));
       update(element, h('p', { class: 'muted' }, ...marks(q), facts.filter(Boolean).join(' · ')), stack(...findings), traffic.charts());

@@ -2,7 +2,7 @@
 import { get } from './api.js';
 import { diagnose, loadSenders } from './diagnosis.js';
 import { h, update } from './dom.js';
-import { duration, number } from './format.js';
+import { bytes, duration, number } from './format.js';
 import { Pager } from './pager.js';
 import { consumers, marks, readElsewhere } from './queue-usage.js';
 import { findRoutes, routeTable } from './routes.js';
@@ -14,7 +14,7 @@ import { badge, filters, link, queueLink, searchBox, select, stack, table } from
 /** @param {import('./view.js').View} view */
 export function queuesView(view) {
   const match = searchBox('Filter by name', view.params.get('match'));
-  const sort = select({ depth: 'Depth', age: 'Oldest message', name: 'Name' }, view.params.get('sort'));
+  const sort = select({ depth: 'Depth', bytes: 'Size', age: 'Oldest message', name: 'Name' }, view.params.get('sort'));
   const system = h('input', { type: 'checkbox', checked: view.params.get('system') === 'yes' });
   const read = () => ({ match: match.value.trim(), sort: sort.value, system: system.checked ? 'yes' : 'no' });
   const charts = stack(), list = stack(), routes = stack(), pager = new Pager();
@@ -75,6 +75,7 @@ function queueTable(queues, traffic, senders) {
     ['Queue', q => [queueLink(q.name), ...marks(q), h('small', {}, q.description)]],
     ['Attention', q => diagnose(q, traffic.rate(q, 'gets'), senders).map(({ tone, label }) => badge(tone, label))],
     ['Depth', q => (q.depth ? [depthMeter(q), h('span', { class: 'depth' }, number(q.depth))] : '0'), 'number'],
+    ['Size', q => (q.bytes ? bytes(q.bytes) : '–'), 'number'],
     ['Oldest', q => (q.depth ? duration(q.oldestAge) : '–'), 'number'],
     ['In/s', q => rateText(traffic.rate(q, 'puts')), 'number'],
     ['Out/s', q => rateText(traffic.rate(q, 'gets')), 'number'],

@@ -5,7 +5,7 @@ import { columns } from './widgets.js';
 
 /**
  * @typedef {{name: string, description: string, depth: number, maxDepth: number, uncommitted: number, oldestAge: number,
- *   consumers: number, producers: number, puts: number, gets: number, putDisabled: boolean, getDisabled: boolean,
+ *   bytes: number, maxBytes: number, consumers: number, producers: number, puts: number, gets: number, putDisabled: boolean, getDisabled: boolean,
  *   transmission: boolean, deadLetter: boolean, shared: boolean, cluster: boolean, backout: boolean, consumingMembers: number}} Queue
  * @typedef {{time: number, total: number, depth: number, puts: number, gets: number, queues: Queue[]}} QueuePage
  */
