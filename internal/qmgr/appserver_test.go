@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,9 +77,10 @@ func TestAnExpiredMarkWakesABrowserOnce(t *testing.T) {
 	}
 }
 
-func TestSyncpointOutsideABranchIsRefused(t *testing.T) {
+func TestJMSCannotUseSyncpointOutsideABranch(t *testing.T) {
 	r := newXARig(t)
 	c, x := r.xaConnect(), XID{Format: 1, Global: "g"}
+	c.opt.JMS = true
 	a, b := r.openQ(c, "A", inOut), r.openQ(c, "B", inOut)
 	refused := func() {
 		t.Helper()
@@ -106,6 +108,47 @@ func TestSyncpointOutsideABranchIsRefused(t *testing.T) {
 	r.put(c, b, "local", syncPut)
 	wantRC(t, c.Commit(bg), 0)
 	r.wantQueues("in", "local")
+}
+
+func TestDisconnectDoesNotCommitTheRestOfARolledBackTransaction(t *testing.T) {
+	for steps, want := range map[string]string{
+		"fail rollback put":                   "",
+		"fail rollback put close refused put": "local",
+		"fail put":                            "",
+		"end put rollback close":              "",
+		"fail rollback put MQCMIT":            "local",
+		"fail rollback MQBACK put":            "local",
+		"fail rollback close put":             "local",
+		"end commit put":                      "local",
+		"suspend put fail rollback":           "local",
+		"fail rollback start end commit put":  "local",
+	} {
+		t.Run(steps, func(t *testing.T) {
+			r := newXARig(t)
+			c, coordinator, x := r.xaConnect(), r.xaConnect(), xid("1")
+			b := r.openQ(c, "B", inOut)
+			calls := map[string]func(){
+				"start":    func() { wantXA(t, c.XAStart(bg, x, TMNoFlags), XAOK) },
+				"end":      func() { wantXA(t, c.XAEnd(bg, x, TMSuccess), XAOK) },
+				"fail":     func() { wantXA(t, c.XAEnd(bg, x, TMFail), XAOK) },
+				"suspend":  func() { wantXA(t, c.XAEnd(bg, x, TMSuspend), XAOK) },
+				"close":    func() { wantXA(t, c.XAClose(bg), XAOK) },
+				"rollback": func() { wantXA(t, coordinator.XARollback(bg, x), XAOK) },
+				"commit":   func() { wantXA(t, coordinator.XACommit(bg, x, TMOnePhase), XAOK) },
+				"put":      func() { r.put(c, b, "local", syncPut) },
+				"MQCMIT":   func() { wantRC(t, c.Commit(bg), 0) },
+				"refused":  func() { wantRC(t, c.Commit(bg), mqi.MQRC_BACKED_OUT) },
+				"MQBACK":   func() { wantRC(t, c.Backout(bg), 0) },
+			}
+			for step := range strings.FieldsSeq("start " + steps) {
+				calls[step]()
+			}
+			if _, rc := mqi.Reason(c.Disconnect(bg)); (rc == mqi.MQRC_BACKED_OUT) != (want == "") {
+				t.Errorf("MQDISC returned %d", rc)
+			}
+			r.wantQueues("in", want)
+		})
+	}
 }
 
 func subscribeByID(c *Conn, id mqi.ID) (queue, hsub Handle, err error) {

@@ -30,6 +30,8 @@ type ConnectOptions struct {
 	ConnName string
 	Partner  string // for a message channel: the queue manager at the other end
 	Options  int32  // MQCNO_*
+	// JMS says that the client is a JMS provider, which has no local units of work after xa_open.
+	JMS bool
 	// Internal marks the queue manager's own connections: accepted while quiescing, and not waited for.
 	Internal bool
 	// WaitsForGroup says that the caller repeats a put that fails because the queue-sharing group is not available. A
@@ -214,7 +216,7 @@ func (c *Conn) Disconnect(ctx context.Context) error {
 	}
 	defer c.verb.Unlock()
 	c.endBranches()
-	err := c.commitWork()
+	err := c.commitLocal(true)
 	c.finish(ctx)
 	c.m.statistics.Disconnected(c.app, mqi.MQDISCONNECT_NORMAL)
 	if err != nil { // with 2009 too: the connection is gone all the same

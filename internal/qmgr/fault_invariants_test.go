@@ -260,7 +260,6 @@ func (r *psRig) drained(init Handle) {
 	for _, x := range list {
 		wantXA(r.t, r.c.XARollback(bg, x), XAOK)
 	}
-	wantXA(r.t, r.c.XAClose(bg), XAOK)
 	r.all(r.c, init)
 	for _, name := range []string{"Q", "FIRST", "EVERY", "REPLY"} {
 		h := r.openQ(r.c, name, mqi.MQOO_INPUT_SHARED)

@@ -100,9 +100,7 @@ func TestOwnPutsOfAnotherBranchAreHidden(t *testing.T) {
 	}
 	r.wantGet(h, mqi.MQGMO_SYNCPOINT, "a")
 	wantXA(t, r.c.XAEnd(bg, xid("1"), TMSuspend), XAOK)
-	wantXA(t, r.c.XAStart(bg, xid("2"), TMNoFlags), XAOK)
 	r.wantGet(h, mqi.MQGMO_SYNCPOINT, "")
-	wantXA(t, r.c.XAEnd(bg, xid("2"), TMSuccess), XAOK)
 	wantXA(t, r.c.XAStart(bg, xid("1"), TMResume), XAOK)
 	r.wantGet(h, mqi.MQGMO_SYNCPOINT, "b")
 	wantXA(t, r.c.XAEnd(bg, xid("1"), TMSuccess), XAOK)

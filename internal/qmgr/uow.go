@@ -223,7 +223,7 @@ func (c *Conn) Commit(ctx context.Context) error {
 	if rc := c.coordinated(); rc != 0 {
 		return mqi.E("MQCMIT", c.m.opt.Name, rc)
 	}
-	err := c.commitWork()
+	err := c.commitLocal(!c.xa.open) // IBM's classes for Java close with xa_close, MQCMIT and MQDISC
 	c.unitDone(statistics.Commit, err)
 	return commitError("MQCMIT", c.m.opt.Name, err)
 }
@@ -238,6 +238,7 @@ func (c *Conn) Backout(ctx context.Context) error {
 		return mqi.E("MQBACK", c.m.opt.Name, rc)
 	}
 	c.backoutWork(true)
+	c.xa.abandoned.Store(false)
 	c.unitDone(statistics.Backout, nil)
 	return nil
 }

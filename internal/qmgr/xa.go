@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -129,6 +130,9 @@ type xaConn struct {
 	active   *branch
 	scanning bool   // XARecover goes on
 	scanned  uint64 // behind this transaction number
+
+	ended     uint64      // the number of the branch that it has just ended; under xaState.mu
+	abandoned atomic.Bool // that branch has failed or was rolled back (xa_outside.go)
 }
 
 // xaBegin starts an XA verb; the caller must unlock c.verb when it answers XAOK.
@@ -169,6 +173,9 @@ func (c *Conn) XAClose(context.Context) XARet {
 		return XAProto
 	}
 	c.xa.open = false
+	if c.work == nil {
+		c.xa.abandoned.Store(false)
+	}
 	return XAOK
 }
 
@@ -204,6 +211,8 @@ func (c *Conn) XAStart(_ context.Context, x XID, flags int32) XARet {
 		return rc
 	}
 	b.state, b.conn, b.connID, b.appl = branchActive, c, c.id, c.opt.ApplName
+	c.xa.ended = 0
+	c.xa.abandoned.Store(false)
 	c.mu.Lock()
 	c.work, b.work = b.work, nil
 	c.xa.active, c.xa.used = b, true
@@ -288,6 +297,9 @@ func (c *Conn) XAEnd(_ context.Context, x XID, flags int32) XARet {
 		return XANotA
 	case b == c.xa.active:
 		b.work = c.xaDetach()
+		if flags != TMSuspend {
+			c.xa.ended = b.num
+		}
 	case b.conn != c || b.state != branchSuspended || b.busy:
 		return XAProto
 	}
@@ -297,6 +309,7 @@ func (c *Conn) XAEnd(_ context.Context, x XID, flags int32) XARet {
 		b.state = branchSuspended
 	case TMFail:
 		b.failed = true
+		b.abandon()
 	}
 	return XAOK
 }
@@ -354,7 +367,3 @@ func (c *Conn) coordinated() mqi.RC {
 	}
 	return 0
 }
-
-// outsideBranch reports whether a transaction manager has opened the connection, but no branch is active. Work under syncpoint
-// is then refused: it would begin a local unit of work, which MQDISC commits whatever became of the transaction.
-func (c *Conn) outsideBranch() bool { return c.xa.open && c.xa.active == nil }

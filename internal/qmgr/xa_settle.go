@@ -188,6 +188,7 @@ func (b *branch) forgetPlaces(c *Conn) {
 
 // undoBranch rolls a branch back that is held and not prepared.
 func (m *Manager) undoBranch(c *Conn, b *branch) {
+	m.xa.locked(b.abandon)
 	if b.work != nil {
 		m.undo(b.work)
 		b.forgetPlaces(c)

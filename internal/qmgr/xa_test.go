@@ -217,9 +217,7 @@ func TestXAProtocol(t *testing.T) {
 	wantXA(t, c.XAForget(bg, x), XANotA)
 
 	a, b := r.openQ(c, "A", inOut), r.openQ(c, "B", inOut)
-	wantXA(t, c.XAClose(bg), XAOK)
 	r.put(c, b, "own", syncPut)
-	wantXA(t, c.XAOpen(bg, ""), XAOK)
 	wantXA(t, c.XAStart(bg, x, TMNoFlags), XAOutside)
 	wantRC(t, c.Backout(bg), 0)
 
@@ -234,8 +232,8 @@ func TestXAProtocol(t *testing.T) {
 	wantXA(t, c.XAEnd(bg, x, 7), XAInval)
 	wantXA(t, c.XAEnd(bg, x, TMSuspend), XAOK)
 
-	// Work outside syncpoint while the branch is suspended.
-	r.put(c, b, "own", 0)
+	// Work of its own between, and of another branch.
+	r.put(c, b, "own", syncPut)
 	wantRC(t, c.Commit(bg), 0)
 	wantXA(t, c.XAStart(bg, x, TMJoin), XAProto) // suspended
 	wantXA(t, c.XAStart(bg, x, TMNoFlags), XADupID)

@@ -7,6 +7,7 @@ import (
 	"context"
 	"net"
 	"os"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/fap"
@@ -42,7 +43,8 @@ func (b *Backend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, 
 	}
 	o := qmgr.ConnectOptions{ApplName: r.ApplName, ApplType: r.ApplType,
 		ApplDesc: applDesc, PID: os.Getpid(), Channel: r.Instance.Channel, ConnName: host(r.Peer.Addr), Options: r.Options,
-		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true}
+		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true,
+		JMS: strings.HasPrefix(r.Peer.Product, jmsProduct)}
 	if b.Local {
 		o.ApplDesc, o.PID, o.Channel, o.ConnName = "", b.PID, "", ""
 	}
@@ -55,6 +57,9 @@ func (b *Backend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, 
 	}
 	return conn{c}, nil
 }
+
+// jmsProduct begins the product identifier of IBM's JMS client and resource adapter.
+const jmsProduct = "MQJM"
 
 // applDesc is what DISPLAY CONN says of a client beside its own name.
 const applDesc = "IBM MQ Channel"

@@ -20,6 +20,7 @@ import javax.jms.ServerSession;
 import javax.jms.ServerSessionPool;
 import javax.jms.Session;
 import javax.jms.Topic;
+import javax.jms.TransactionInProgressException;
 import javax.jms.XAConnection;
 import javax.jms.XASession;
 import javax.transaction.xa.XAResource;
@@ -164,6 +165,12 @@ public final class AppServer {
                 resource.end(id, XAResource.TMFAIL);
                 resource.rollback(id);
                 reason(CMQC.MQRC_SYNCPOINT_NOT_AVAILABLE, () -> producer.send(session.createTextMessage("second")));
+            }
+            try {
+                session.getSession().commit();
+                throw new AssertionError("an XA session has committed a local unit of work");
+            } catch (TransactionInProgressException expected) {
+                // So 2072 refuses nothing that the application could commit.
             }
         }
     }

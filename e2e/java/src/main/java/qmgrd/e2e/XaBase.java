@@ -323,19 +323,28 @@ public final class XaBase {
         seen("of a", "of b");
     }
 
-    /** Between branches the connection works only outside syncpoint. */
+    /** Between branches the same connection has units of its own. */
     private void between() throws Exception {
         try (App a = new App()) {
-            Checks.reason(CMQC.MQRC_SYNCPOINT_NOT_AVAILABLE, () -> a.put("before"));
-            a.queue.put(text("own"), pmo(CMQC.MQPMO_NO_SYNCPOINT));
+            a.put("own");
+            a.manager.commit();
             seen("own");
             Xid x = branch("between", 1);
             a.resource.start(x, XAResource.TMNOFLAGS);
             a.put("of the branch");
             a.resource.end(x, XAResource.TMSUCCESS);
             a.resource.rollback(x);
-            Checks.reason(CMQC.MQRC_SYNCPOINT_NOT_AVAILABLE, () -> a.put("after"));
+            a.put("own again");
+            a.manager.backout();
         }
+        seen();
+        App late = new App();
+        Xid timedOut = branch("between", 2);
+        late.resource.start(timedOut, XAResource.TMNOFLAGS);
+        late.resource.end(timedOut, XAResource.TMFAIL);
+        late.resource.rollback(timedOut);
+        late.put("the rest of the transaction");
+        late.close();
         seen();
     }
 }
