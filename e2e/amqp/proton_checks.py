@@ -146,12 +146,9 @@ def send_and_receive_in_transactions() -> None:
         transactions.expect(event)
     receiver = connection.create_receiver(QUEUE, credit=1)
     assert receiver.fetcher
-    # After a rollback Proton releases an unsettled delivery, which leaves its count unchanged.
-    for count, settle, end, event in ((0, False, Transaction.abort, "aborted"), (0, True, Transaction.abort, "aborted"),
-                                      (1, False, Transaction.commit, "committed")):
+    for count, (end, event) in enumerate(((Transaction.abort, "aborted"), (Transaction.commit, "committed"))):
         transaction, got = transactions.begin(), receiver.receive()
         equal((got.body, got.delivery_count), ("committed", count))
-        transaction.settle_before_discharge = settle
         transaction.accept(receiver.fetcher.unsettled.popleft())
         end(transaction)
         transactions.expect(event)

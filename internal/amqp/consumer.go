@@ -246,7 +246,7 @@ func (l *consumer) finish() {
 		for id, sent := range l.s.unsettled {
 			if sent.consumer == l {
 				delete(l.s.unsettled, id)
-				l.settlements = append(l.settlements, settlement{id: id, unit: sent.unit, outcome: l.abandoned(how)})
+				l.settlements = append(l.settlements, settlement{id: id, unit: sent.unit, outcome: sent.effectOf(l.abandoned(how))})
 			}
 		}
 	})

@@ -32,7 +32,7 @@ func (s *session) retire(id string, state codec.Value, d *codec.Disposition) err
 	var list []*retirement
 	s.takeUnsettled(d, func(id uint32, sent delivery) {
 		sent.consumer.lending.Add(1)
-		list = append(list, &retirement{sent, id, t, cmp.Or(result, sent.consumer.defaultOutcome), d.Settled})
+		list = append(list, &retirement{sent, id, t, sent.effectOf(result), d.Settled})
 	})
 	slices.SortFunc(list, func(a, b *retirement) int { return int(int32(a.id - b.id)) })
 	c.commitPuts()
@@ -140,12 +140,24 @@ func (c *conn) undoRetired(t *transaction) {
 	}
 }
 
-// rollbackOutcome is the source's default outcome, except that a rollback never consumes a message.
+// rollbackOutcome is for a settled delivery. Whatever the source's default outcome, a rollback counts and consumes nothing.
 func (l *consumer) rollbackOutcome() outcome {
-	if l.defaultOutcome == commit {
+	if l.defaultOutcome == requeue {
+		return requeue
+	}
+	return backOut
+}
+
+// effectOf returns what the client's outcome does to a delivery. A release after a rollback counts as a backout, or a poison
+// message would never reach BOTHRESH with clients that release by themselves.
+func (d delivery) effectOf(result outcome) outcome {
+	switch {
+	case d.rolledBack && result == noOutcome:
+		return d.consumer.rollbackOutcome()
+	case d.rolledBack && result == withdraw:
 		return backOut
 	}
-	return l.defaultOutcome
+	return cmp.Or(result, d.consumer.defaultOutcome)
 }
 
 // decline applies an outcome other than commit to gets of conn.mq.

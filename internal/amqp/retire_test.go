@@ -68,7 +68,7 @@ func TestARollbackLeavesAnUnsettledDeliveryWithTheClient(t *testing.T) {
 		r = acceptUnsettled(s)
 		rollBack(r)
 		r.dispose(codec.Composite(codec.DescReleased), true)
-		equal(t, name+": backout count after released", s.Get("Q").BackoutCount, int32(0))
+		equal(t, name+": backout count after released", s.Get("Q").BackoutCount, int32(1))
 		r.hangUp()
 
 		r = acceptUnsettled(s)
@@ -103,9 +103,9 @@ func TestARolledBackDeliveryReturnsOnceItIsSettled(t *testing.T) {
 	}
 }
 
-func TestARollbackAppliesTheDefaultOutcomeButConsumesNothing(t *testing.T) {
+func TestARollbackCountsWhateverTheDefaultOutcome(t *testing.T) {
 	s := newServer(t)
-	for outcome, backouts := range map[codec.Descriptor]int32{codec.DescReleased: 0, codec.DescAccepted: 1} {
+	for _, outcome := range []codec.Descriptor{codec.DescReleased, codec.DescAccepted} {
 		s.Put("Q", "m")
 		r := dialRaw(s, 10)
 		r.declare(1)
@@ -116,7 +116,7 @@ func TestARollbackAppliesTheDefaultOutcomeButConsumesNothing(t *testing.T) {
 		r.expectTransfers(1)
 		r.dispose(codec.InTransaction("1", accept), true)
 		r.rollBack()
-		equal(t, "backout count", s.Get("Q").BackoutCount, backouts)
+		equal(t, "backout count", s.Get("Q").BackoutCount, int32(1))
 		r.hangUp()
 	}
 }

@@ -209,7 +209,7 @@ func (s *session) disposition(d *codec.Disposition) error {
 		return err
 	}
 	s.takeUnsettled(d, func(id uint32, sent delivery) {
-		sent.consumer.addSettlement(settlement{id, sent.unit, result, d.State, !d.Settled})
+		sent.consumer.addSettlement(settlement{id, sent.unit, sent.effectOf(result), d.State, !d.Settled})
 	})
 	return nil
 }
