@@ -87,30 +87,25 @@ func (x *exec) displayTpstatus() *attr.Reply {
 	}}
 }
 
-// checkTpstatusType refuses an attribute that only another TYPE has.
+// checkTpstatusType refuses a filter on an attribute that only another TYPE has, because it could match nothing.
 func (x *exec) checkTpstatusType(kind attr.Kind) *attr.Reply {
+	if x.c.Where == nil {
+		return nil
+	}
+	key := x.c.Where.Key
 	has := func(kind attr.Kind, key string) bool {
 		schema, _ := attr.SchemaOf(kind)
 		_, found := schema.Index(key)
 		return found
 	}
-	var keys []string
-	for _, p := range x.c.Params {
-		keys = append(keys, p.Key)
-	}
-	if x.c.Where != nil {
-		keys = append(keys, x.c.Where.Key)
-	}
-	for _, key := range keys {
-		var types []string
-		for _, typ := range []string{"TYPE(TOPIC)", "TYPE(SUB)", "TYPE(PUB)"} {
-			if has(attr.Kind("TPSTATUS "+typ), key) {
-				types = append(types, typ)
-			}
+	var types []string
+	for _, typ := range []string{"TYPE(TOPIC)", "TYPE(SUB)", "TYPE(PUB)"} {
+		if has(attr.Kind("TPSTATUS "+typ), key) {
+			types = append(types, typ)
 		}
-		if len(types) > 0 && !has(kind, key) {
-			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.c.Name, key+" needs "+strings.Join(types, " or "))
-		}
+	}
+	if len(types) > 0 && !has(kind, key) {
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.c.Name, key+" needs "+strings.Join(types, " or "))
 	}
 	return nil
 }

@@ -105,7 +105,8 @@ func TestTopicAndSubCommands(t *testing.T) {
 	r.steps([]step{
 		{cmd: "DEFINE TOPIC(T) TOPICSTR('a/b') DEFPSIST(YES)", show: "DISPLAY TPSTATUS('a/b') ADMIN DEFPSIST", want: "TOPICSTR(a/b) ADMIN(T) DEFPSIST(YES)"},
 		{cmd: "DISPLAY TPSTATUS('a/b') WHERE(DURABLE EQ NO)", id: "AMQ8203E"},
-		{cmd: "DISPLAY TPSTATUS('a/b') TYPE(SUB) RETAINED", id: "AMQ8203E"},
+		{cmd: "DISPLAY TPSTATUS('a/b') TYPE(SUB) WHERE(RETAINED EQ NO)", id: "AMQ8203E"},
+		{cmd: "ALTER TOPIC(T) DESCR('d')", show: "DISPLAY TPSTATUS('a/b') ADMIN DURABLE", want: "TOPICSTR(a/b) ADMIN(T)"},
 		{cmd: "DEFINE TOPIC(T2) TOPICSTR('a/b')", id: "AMQ8211E"},
 		{cmd: "DEFINE TOPIC(T) TOPICSTR('a/c') REPLACE", id: "AMQ8208E"},
 		{cmd: "DEFINE TOPIC(T) TOPICSTR('a/b') REPLACE", show: "DISPLAY TPSTATUS('a/b') DEFPSIST", want: "TOPICSTR(a/b) DEFPSIST(NO)"},
