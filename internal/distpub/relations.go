@@ -111,7 +111,7 @@ func (e *Engine) checkStateQueue(ctx context.Context) error {
 // stateFailed switches to PSMODE(COMPAT), unless the failure is not the state queue's, such as a full disk.
 func (e *Engine) stateFailed(ctx context.Context, err error) error {
 	switch rc := reasonOf(err); {
-	case mover.Classify(rc).MustWait(), mover.Classify(rc) == mover.NoStorage, rc == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
+	case mover.Classify(rc).MustWait(), mover.Classify(rc) == mover.NoStorage:
 		e.log.queueUnavailable(stateQueue, rc)
 	default:
 		e.relations.enabled = false

@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	drainTime    = 5 * time.Second // for which a full queue counts as draining after a message has left it
-	blockageTime = time.Minute     // after which a destination that has not failed again is forgotten
+	drainTime    = 5 * time.Second  // for which a full queue counts as draining after a message has left it
+	blockageTime = time.Minute      // after which a destination that has not failed again is forgotten
+	retryTime    = 10 * time.Second // of a mover without retry settings; as long as a receiving channel retries by default
 	maxBlockages = 10_000
 )
 
@@ -23,9 +24,12 @@ const (
 
 // FailedPut describes a put that has failed.
 type FailedPut struct {
-	To      Destination
-	Reason  mqi.RC
-	Removed uint64 // if the queue is Full: how many messages have ever left the queue
+	To     Destination
+	Reason mqi.RC
+
+	// These are set only if the queue is Full.
+	Removed  uint64 // how many messages have ever left the queue
+	OnTheWay bool   // the queue manager itself drains the queue, as it does a transmission queue
 }
 
 // Blockages judges the failed puts of a mover with a limited number of retries. A full queue that is draining uses none
@@ -34,6 +38,7 @@ type Blockages struct{ known map[Destination]*blockage }
 
 type blockage struct {
 	failed, drained time.Time
+	stuck           time.Time // since when it has neither drained nor accepted a message
 	removed         uint64
 	givenUp         bool
 }
@@ -55,9 +60,12 @@ func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
 		b.known[f.To] = k
 	}
 	k.failed = now
+	if k.stuck.IsZero() {
+		k.stuck = now
+	}
 	if Full(f.Reason) {
 		if f.Removed != k.removed {
-			k.removed, k.drained, k.givenUp = f.Removed, now, false
+			k.removed, k.drained, k.stuck, k.givenUp = f.Removed, now, now, false
 		}
 		if now.Sub(k.drained) < drainTime {
 			return Wait
@@ -70,9 +78,19 @@ func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
 	return Retry
 }
 
+// Waits reports whether a mover without retry settings waits for a full queue. It does so only for one on the way: while that
+// drains, and otherwise for retryTime.
+func (b *Blockages) Waits(f FailedPut, now time.Time) bool {
+	if !f.OnTheWay {
+		return false
+	}
+	verdict := b.Judge(f, false, now)
+	return verdict == Wait || verdict == Retry && now.Sub(b.known[f.To].stuck) < retryTime
+}
+
 // Accepted notes that a destination has taken a message, so that its next failure is retried.
 func (b *Blockages) Accepted(to Destination) {
 	if k := b.known[to]; k != nil {
-		k.givenUp = false
+		k.givenUp, k.stuck = false, time.Time{}
 	}
 }

@@ -110,3 +110,27 @@ func TestDrainingQueueUsesNoRetriesAndABlockedOneUsesThemOnce(t *testing.T) {
 	now = now.Add(time.Hour)
 	want("much later", false, mover.Retry)
 }
+
+func TestMoverWithoutRetrySettingsWaitsForAQueueOnTheWay(t *testing.T) {
+	var b mover.Blockages
+	now, full := time.Unix(2e9, 0), mover.FailedPut{Reason: mqi.MQRC_Q_FULL}
+	want := func(what string, after time.Duration, waits bool) {
+		t.Helper()
+		now = now.Add(after)
+		if b.Waits(full, now) != waits {
+			t.Errorf("%s: want %v", what, waits)
+		}
+	}
+	want("an application's queue", 0, false)
+	full.OnTheWay = true
+	for range 5 {
+		full.Removed++
+		want("others take the room that becomes free", 9*time.Second, true)
+	}
+	want("not draining", 9*time.Second, true)
+	want("stuck", time.Second, false)
+	want("the next message", 0, false)
+	want("full again much later", time.Hour, true)
+	b.Accepted(full.To)
+	want("full again after a put", 30*time.Second, true)
+}

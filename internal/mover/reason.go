@@ -10,8 +10,8 @@ const (
 	Refused Class = iota
 	// Blocked means that one queue is full, disabled or in use. Where MQ defines a retry, it is limited.
 	Blocked
-	// NoStorage means that a disk or a structure is full or has failed, or that the store lacks file descriptors. It is treated
-	// as Blocked, because the messages that wait may be what fills the disk.
+	// NoStorage means that a disk or a structure is full or has failed, that a queue has reached MAXFSIZE, or that the store
+	// lacks file descriptors. It is treated as Blocked, because the messages that wait may be what fills the disk.
 	NoStorage
 	// Outage means that the queue-sharing group, or the directory that an authority check needs, is not available. The call
 	// can be repeated in the same unit of work.
@@ -24,10 +24,9 @@ const (
 // Classify returns the class of a reason code.
 func Classify(rc mqi.RC) Class {
 	switch rc {
-	case mqi.MQRC_Q_FULL, mqi.MQRC_PUT_INHIBITED, mqi.MQRC_GET_INHIBITED, mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_OBJECT_IN_USE,
-		mqi.MQRC_OBJECT_CHANGED:
+	case mqi.MQRC_Q_FULL, mqi.MQRC_PUT_INHIBITED, mqi.MQRC_GET_INHIBITED, mqi.MQRC_OBJECT_IN_USE, mqi.MQRC_OBJECT_CHANGED:
 		return Blocked
-	case mqi.MQRC_STORAGE_MEDIUM_FULL, mqi.MQRC_CF_STRUC_FAILED, mqi.MQRC_RESOURCE_PROBLEM:
+	case mqi.MQRC_Q_SPACE_NOT_AVAILABLE, mqi.MQRC_STORAGE_MEDIUM_FULL, mqi.MQRC_CF_STRUC_FAILED, mqi.MQRC_RESOURCE_PROBLEM:
 		return NoStorage
 	case mqi.MQRC_CF_NOT_AVAILABLE, mqi.MQRC_CF_STRUC_IN_USE, mqi.MQRC_CF_STRUC_AUTH_FAILED, mqi.MQRC_SECURITY_ERROR:
 		return Outage

@@ -46,8 +46,8 @@ type delayed struct {
 type delays struct {
 	m       *Manager
 	reports heldReports
-	full    mover.Congestion // belongs to run
-	saved   *Queue           // the staging queue, if applyNPMClass wants it saved
+	full    mover.Blockages // belongs to run
+	saved   *Queue          // the staging queue, if applyNPMClass wants it saved
 
 	mu   invariants.Ranked[invariants.Leaf]
 	heap delayHeap
@@ -271,10 +271,10 @@ func (d *delays) moveOne(c *Conn, h Handle, x delayed) error {
 	err = mover.Put1(context.WithoutCancel(d.m.ctx), c, to, head.MD, data, mover.PutOptions{Extra: header.options})
 	if err == nil {
 		d.clearFailure(name)
-		d.full.Moved(to)
+		d.full.Accepted(to)
 		return nil
 	}
-	if mover.Full(mover.Reason(err)) && to.Topic == "" && c.PassesOn(to.Queue, to.QMgr) && d.full.Waits(to, d.m.opt.Clock.Now()) {
+	if d.full.Waits(c.FailedPut(to, mover.Reason(err), len(data)), d.m.opt.Clock.Now()) {
 		return errDelayedCongested
 	}
 	if mover.ClassOf(err) == mover.Interrupted || d.m.ctx.Err() != nil {

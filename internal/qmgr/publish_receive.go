@@ -64,12 +64,8 @@ func (p *publication) judgeCopy(to mover.Destination, rc mqi.RC, head *msghead.H
 	}
 	failed := mover.FailedPut{To: to, Reason: rc}
 	if mover.Full(rc) {
-		if r, rc := p.m.resolveMessage(to.QMgr, to.Queue, head, body); rc == 0 && r.base != nil && r.base.Queue != nil {
-			q := r.base.Queue
-			q.under(func() { failed.Removed = q.msgs.Removed() })
-			if index.HeaderSizeOf(len(msghead.Encode(head))).With(len(body)) > q.cfg.Load().maxBytes { // draining cannot help
-				failed.Reason = mqi.MQRC_MSG_TOO_BIG_FOR_Q
-			}
+		if r, rc := p.m.resolveMessage(to.QMgr, to.Queue, head, body); rc == 0 {
+			r.describeFull(&failed, int(index.HeaderSizeOf(len(msghead.Encode(head))).With(len(body))))
 		}
 	}
 	a.verdict = a.Blockages.Judge(failed, a.Exhausted, p.m.opt.Clock.Now())

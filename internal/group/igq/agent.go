@@ -39,7 +39,7 @@ type Agent struct {
 	manager        *qmgr.Manager
 	conn           *qmgr.Conn
 	batchLimit     uint64
-	full           mover.Congestion
+	full           mover.Blockages
 	arrived, retry sharing.Signal
 	cancel         context.CancelFunc
 	wg             sync.WaitGroup
@@ -84,7 +84,7 @@ func (a *Agent) run(ctx context.Context) {
 			logged = ""
 			a.Retries.Store(0)
 			a.arrived.Wait(ctx, idleInterval)
-		case class.MustWait(), class == mover.NoStorage, errors.Is(err, errCongested):
+		case class.MustWait(), errors.Is(err, errCongested):
 			a.disconnect()
 			sharing.Sleep(ctx, outageInterval)
 		default:
@@ -93,7 +93,12 @@ func (a *Agent) run(ctx context.Context) {
 				a.manager.Log().Error().Str(obs.FieldAMQ, "AMQ8598E").Err(err).
 					Msgf("the intra-group queuing agent is retrying; its messages stay on %s", xmitq.IGQQueue)
 			}
-			a.retry.Wait(ctx, retryInterval(a.Retries.Add(1)))
+			interval := retryInterval(a.Retries.Add(1))
+			if class == mover.NoStorage { // nothing signals that space is free again
+				a.disconnect()
+				interval = outageInterval
+			}
+			a.retry.Wait(ctx, interval)
 		}
 	}
 }

@@ -79,9 +79,9 @@ func (b *batch) move(ctx context.Context) error {
 	switch rc := b.put(ctx, header, body); {
 	case rc == 0:
 		b.delivered++
-		b.full.Moved(to)
+		b.full.Accepted(to)
 		return nil
-	case mover.Full(rc) && b.conn.PassesOn(to.Queue, to.QMgr) && b.full.Waits(to, b.manager.Clock().Now()):
+	case b.full.Waits(b.conn.FailedPut(to, rc, len(body)), b.manager.Clock().Now()):
 		return errCongested
 	case ctx.Err() != nil, mover.Classify(rc).MustWait():
 		return mqi.E("MQPUT1", header.RemoteQName, rc)
