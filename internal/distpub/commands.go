@@ -24,9 +24,6 @@ func (e *Engine) refresh(r *qmgr.Request) *attr.Reply {
 	e.turn.Lock()
 	defer e.turn.Unlock()
 	e.resyncAll()
-	for _, x := range e.exchanges {
-		x.receiver.Refresh()
-	}
 	e.schedule(&e.announceDue)
 	return r.Success(e.m.Name())
 }

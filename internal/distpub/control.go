@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -28,6 +30,7 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	case d.Relation != nil:
 		err = e.receiveRelation(ctx, d)
 	case d.Update != nil:
+		d.Update.PutAt = putSerial(d.md)
 		err = e.receiveUpdate(ctx, d.Sender(), d.Update)
 	case d.Receipt != nil:
 		e.receiveReceipt(d.Sender(), *d.Receipt)
@@ -42,6 +45,16 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	_ = e.flushPeer(ctx, d.Sender(), false)
 	e.schedule()
 	return e.storeReceived(d)
+}
+
+// putSerial returns the put time of a message, or 0 if it has none.
+func putSerial(md *mqi.MD) hierarchy.Serial {
+	stamp := fmt.Sprintf("%-16s", md.PutDate+md.PutTime)
+	at, err := time.Parse("20060102150405.00", stamp[:14]+"."+stamp[14:])
+	if err != nil {
+		return 0
+	}
+	return hierarchy.Serial(max(at.UnixMicro(), 0))
 }
 
 func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysub.Update) error {

@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
@@ -89,12 +91,36 @@ func TestUpdateFromBeforeAnUpgradeRemovesNothing(t *testing.T) {
 	verifyFlow(parent, child)
 	settle(parent, child)
 	child.Stop()
-	parent.Put(control, `QPS1{"from":"QM2","update":{"add":["TOPIC:old"],"part":1,"last":true}}`+"\n")
+	parent.putUnnumbered(time.Now().Add(-time.Hour), `"add":["TOPIC:old"],"part":1,"last":true`)
 	parent.waitProxies("N/verify", "old")
 	parent.Restart()
 	parent.waitProxies("N/verify", "old")
 	child.Start()
 	parent.waitProxies("N/verify")
+}
+
+func TestPartnerThatGoesBackToAnEarlierReleaseNeedsNoRefresh(t *testing.T) {
+	testtier.Long(t)
+	parent, child := pair(t)
+	verifyFlow(parent, child)
+	settle(parent, child)
+	child.Stop()
+	later := time.Now().Add(time.Second)
+	parent.putUnnumbered(later, `"add":["TOPIC:a","TOPIC:b"],"part":1,"last":true`)
+	parent.waitProxies("a", "b")
+	parent.Restart()
+	parent.putUnnumbered(later, `"remove":["TOPIC:a"]`)
+	parent.waitProxies("b")
+	child.Start() // upgraded again
+	parent.waitProxies("N/verify")
+}
+
+// putUnnumbered puts an update as QM2 would have sent it with version 0.4.0.
+func (n node) putUnnumbered(at time.Time, fields string) {
+	c := n.Connect()
+	defer c.Close()
+	m := &mq.Message{Body: []byte(`QPS1{"from":"QM2","update":{` + fields + "}}\n"), Persistence: mq.Persistent, PutTime: at}
+	must(n.t, c.Put1(n.t.Context(), control, m, mq.PutOptions{Flags: mqi.MQPMO_SET_ALL_CONTEXT}))
 }
 
 // backUp copies the data directory. The result restores it.

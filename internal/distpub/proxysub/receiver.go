@@ -35,8 +35,7 @@ type Receiver struct {
 	added    map[pubsub.Pattern]uint64 // the last update that added each, while any is missing
 	answered hierarchy.Serial          // the last request for a snapshot
 
-	unnumbered bool // the last update had no number
-	assembly   Assembly
+	assembly Assembly // of updates without numbers
 }
 
 // NewReceiver continues from what Stored returned.
@@ -52,18 +51,10 @@ func (r *Receiver) Stored() Receipt {
 	return stored
 }
 
-// Refresh accepts that the peer has gone back to an earlier release, if its last update says so.
-func (r *Receiver) Refresh() {
-	if r.unnumbered {
-		*r = Receiver{}
-	}
-}
-
 // Receive applies an update, and reports whether the peer needs a snapshot. That holds even with an error,
 // after which the call can be repeated.
 func (r *Receiver) Receive(u *Update, proxies Proxies) (snapshot bool, err error) {
-	r.unnumbered = u.Series == 0
-	if r.unnumbered {
+	if u.Series == 0 {
 		return u.Ask, r.receiveUnnumbered(u, proxies)
 	}
 	if u.Series > r.receipt.Series {
@@ -123,8 +114,8 @@ func (r *Receiver) receiveUnnumbered(u *Update, proxies Proxies) error {
 	if err := proxies.Add(u.Add); err != nil {
 		return err
 	}
-	if r.receipt.Series != 0 { // it was probably sent before the peer's upgrade
-		r.receipt.Lost = true
+	r.receipt.Lost = r.receipt.Series != 0 // so that late updates of that series remove nothing
+	if u.PutAt < r.receipt.Series {        // it is from before the peer's upgrade; otherwise the peer has gone back
 		return nil
 	}
 	named := r.assembly.Collect(u)

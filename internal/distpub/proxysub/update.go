@@ -17,6 +17,8 @@ type Update struct {
 	// Series identifies a snapshot and the changes after it, and Seq numbers their updates from 1. Earlier releases send neither.
 	Series hierarchy.Serial `json:"series,omitempty"`
 	Seq    uint64           `json:"seq,omitempty"`
+	// PutAt is not sent. The receiver sets it to the put time of the message, which is from the same clock as Series.
+	PutAt hierarchy.Serial `json:"-"`
 	// Check marks an empty update that is sent long after the others. Any that is missing when it arrives counts as lost.
 	Check bool `json:"check,omitempty"`
 
