@@ -211,3 +211,21 @@ func (p *instance) stop(how string) {
 		p.must(p.cmd.Process.Signal(s))
 	}
 }
+
+func TestHalfRunScriptKeepsTheSavedMessages(t *testing.T) {
+	t.Parallel()
+	all := startInstances(t, "single")
+	p := all[0]
+	p.write("before.mqsc", "DEFINE QLOCAL(H) REPLACE")
+	p.write("later.mqsc", "ALTER QLOCAL(H) NPMCLASS(HIGH)")
+	holdNextStart(t, all, p).stop("INT")
+	p.wait()
+	p.write("failing.mqsc", "DELETE QLOCAL(H)")
+	p.launch()
+	if p.cmd.Wait() == nil {
+		t.Fatal("the start did not fail")
+	}
+	p.write("failing.mqsc", "")
+	p.launch()
+	activeOf(t, all).want(0, "saved", "qmgrd", "get", "QM1", "H")
+}

@@ -49,5 +49,6 @@ func (d *daemon) managerOptions() qmgr.Options {
 	name, group := qmdir.Account()
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
 		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services, NoAutoStart: d.opt.NoAutoStart,
-		Security: securityHost{d.security}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
+		Security: securityHost{d.security}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, Configured: d.startup.configured.Load,
+		NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }

@@ -28,7 +28,6 @@ func (d *daemon) addGroup(f *features) error {
 	if d.opt.OpenGroup == nil {
 		return fmt.Errorf("queue manager %s is in a queue-sharing group; start it with qmgrd start", d.opt.Name)
 	}
-	f.options.Configured = d.startup.configured.Load
 	metrics, err := d.opt.OpenGroup(dir, &f.options)
 	d.metrics = append(d.metrics, metrics)
 	return err

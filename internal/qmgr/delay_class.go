@@ -70,7 +70,9 @@ func (d *delays) survives(rec store.Rec) bool {
 	})
 }
 
+// savesNonpersistent reports whether a shutdown saves the queue's nonpersistent messages. Saved ones stay until the start-up
+// scripts are complete, because a script may replace a queue first and set NPMCLASS(HIGH) later.
 func (q *Queue) savesNonpersistent() bool {
-	cfg := q.cfg.Load()
-	return cfg.npmHigh && cfg.deftype != "TEMPDYN"
+	cfg, configured := q.cfg.Load(), q.m.opt.Configured
+	return (cfg.npmHigh || q.restored && configured != nil && !configured()) && cfg.deftype != "TEMPDYN"
 }

@@ -26,10 +26,11 @@ type Queue struct {
 
 	shared *sharedIndex // nil unless QSGDISP(SHARED)
 
-	mu      invariants.Ranked[invariants.Queue]
-	nextSeq store.Seq
-	damaged bool // a message could not be read at start: every verb answers 2101
-	dead    bool // deleted: handles answer 2052
+	mu       invariants.Ranked[invariants.Queue]
+	nextSeq  store.Seq
+	damaged  bool // a message could not be read at start: every verb answers 2101
+	restored bool // the start has loaded saved nonpersistent messages
+	dead     bool // deleted: handles answer 2052
 	*queueRun
 }
 
