@@ -149,7 +149,7 @@ func (e *env) reportQuiesce(dir, qm string) (stop func()) {
 			}
 			st, _ := qmdir.StatusOf(ctx, dir, qm) // the wait reports any error
 			for _, w := range st.Warnings {
-				if strings.HasPrefix(w, daemon.QuiesceWarning) {
+				if strings.HasPrefix(w, daemon.QuiesceWarning) || strings.HasPrefix(w, daemon.ChannelWarning) {
 					fmt.Fprintf(e.stderr, "%s: %s\n", qm, w)
 					return
 				}

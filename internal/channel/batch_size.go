@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 )
 
@@ -11,8 +12,6 @@ import (
 // succeed, so either end shortens it when something runs short.
 
 const (
-	// defaultBatch is BATCHSZ of a new queue manager's default channels (attr/tables/system.tsv).
-	defaultBatch = 2000
 	// smallBatch is IBM MQ's default BATCHSZ. No precaution shortens a batch below it.
 	smallBatch = 50
 	// batchesBeforeGrowth is how many full batches must succeed before a reduced limit doubles. A batch that proves too
@@ -58,7 +57,7 @@ func (s *sender) boundOf(b *outgoing) batchBound {
 		return boundBySize
 	case s.maxBytes > 0 && b.bytes >= s.maxBytes:
 		return boundByBytes
-	case b.sent-b.Messages >= smallBatch && s.def.number("BATCHSZ") == defaultBatch: // a broken link loses these messages
+	case b.sent-b.Messages >= smallBatch && (s.e.opt.LimitFastBatches || s.peer.mark == limitMark): // a broken link loses these messages
 		return boundByFast
 	}
 	return noBound
@@ -94,3 +93,11 @@ func (s *sender) adviseOnBatches(b *outgoing, took time.Duration) {
 
 // mayShorten reports whether the receiver has put enough of a batch to ask for a shorter one as a precaution.
 func (r *receiver) mayShorten() bool { return r.open.Messages >= smallBatch && !r.peer.foreign }
+
+// limitEarlierRelease lowers a cluster-receiver's offer, before it is sent, for a sender that does not know LimitFastBatches.
+// That sender has taken its BATCHSZ from this end, so nobody there has chosen to risk more fast messages.
+func (s *session) limitEarlierRelease(ours, theirs *wire.ID) {
+	if s.e.opt.LimitFastBatches && s.def.typ.clustered() && s.peer.mark == "" && ours.Cap2&theirs.Cap2&capFastMessages != 0 {
+		ours.MaxBatch = min(ours.MaxBatch, smallBatch)
+	}
+}

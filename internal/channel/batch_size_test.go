@@ -2,6 +2,8 @@ package channel_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -96,8 +98,17 @@ func TestMessagesAheadOfABlockedOneArriveInOneBatch(t *testing.T) {
 
 func TestBrokenLinkLosesOneBatchOfFastMessages(t *testing.T) {
 	t.Parallel()
-	for attrs, lost := range map[string]int{"": 50, "BATCHSZ(120)": 120} {
-		p := newPairWith(t, testnet.Options{}, attrs)
+	for _, c := range []struct {
+		attrs, unlimited string // the ends that have the qm.ini of an earlier release
+		lost             int
+	}{{"", "", 50}, {"BATCHSZ(120)", "A", 50}, {"", "B", 50}, {"BATCHSZ(120)", "AB", 120}, {"", "AB", 200}} {
+		p, lost := newPairWith(t, testnet.Options{}, c.attrs), c.lost
+		for _, n := range []*testnet.Node{p.a, p.b} {
+			if strings.Contains(c.unlimited, n.Name) {
+				must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte("Log:\n SegmentSize=4M\n"), 0o600))
+				n.Restart()
+			}
+		}
 		p.start()
 		p.link.Mute(true, true)
 		p.putFast(numbered(200)...)
@@ -119,5 +130,37 @@ func TestBacklogThatWaitsOnRoundTripsIsLoggedOnce(t *testing.T) {
 	testnet.Eventually(t, "further batches", func() bool { return p.b.Depth("Q") > arrived+30 })
 	if n := strings.Count(p.a.Log(), "AMQ9797W"); n != 1 {
 		t.Errorf("%d entries", n)
+	}
+}
+
+func TestSenderThatIsShortOfMemorySendsSmallBatches(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	p := newPairWith(t, testnet.Options{Process: true, Env: []string{"GOMEMLIMIT=48MiB"}, INI: "Store:\n MemoryLimit=64M\n"}, "")
+	p.a.MQSC("DEFINE QLOCAL(BALLAST)")
+	c := p.a.Connect()
+	for range 1000 {
+		must(t, c.Put1(t.Context(), "BALLAST", &mq.Message{Body: make([]byte, 32_000), Persistence: mq.NonPersistent}, mq.PutOptions{}))
+	}
+	p.a.Put("R", numbered(200)...)
+	p.b.WaitFor(chstatus, "BATCHSZ(2000)", " MSGS(200)", "BATCHES(4)")
+}
+
+func TestDeadLettersOfAShortenedBatchAreLoggedOnce(t *testing.T) {
+	p := newPair(t, "MAXMSGL(1000)")
+	p.stop()
+	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(1)")
+	p.a.MQSC("DEFINE QREMOTE(NOWHERE) RNAME(NOWHERE) RQMNAME(B)")
+	p.a.Put("NOWHERE", "for the receiver's dead-letter queue", strings.Repeat("too long for the sender", 100))
+	p.a.Put("R", "first", "second")
+	p.start()
+	p.b.WaitFor(chstatus, "STATUS(PAUSED)")
+	p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(2)")
+	p.delivered("first", "second")
+	for _, n := range []*testnet.Node{p.a, p.b} {
+		n.WaitDepth("DLQ", 1)
+		if entries := strings.Count(n.Log(), "AMQ9544W"); entries != 1 {
+			t.Errorf("%s has logged %d dead letters", n.Name, entries)
+		}
 	}
 }

@@ -75,7 +75,7 @@ type Cluster interface {
 	WhyIgnored(Partner) string
 	// Arrived may rewrite a message before a cluster receiver puts it.
 	Arrived(m *Message)
-	// Reroute reports whether it put an undeliverable message elsewhere, under syncpoint on c.
+	// Reroute reports whether it put an undeliverable message elsewhere, under syncpoint on c unless it is fast.
 	Reroute(ctx context.Context, c *qmgr.Conn, m *Message, why mqi.RC, fast bool) bool
 	// Explain describes the choice of destination for dspmqrte.
 	Explain(queue, qmgr string) []string

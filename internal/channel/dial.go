@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"math"
 	"net"
 	"regexp"
@@ -113,6 +114,9 @@ func (e *Engine) dial(ctx context.Context, d *definition, remote address) (net.C
 		}
 	}
 	nc.Close()
+	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.EOF) {
+		return nil, connectionLost.because("the partner closed the connection during the TLS handshake; it may be stopping, or not use TLS: %v", err)
+	}
 	return nil, tlsFailed.because("%v", err)
 }
 

@@ -36,6 +36,8 @@ type Config struct {
 	AdoptCheck []string
 	// ForeignPartners allows partners that are not qmgrd.
 	ForeignPartners bool
+	// LimitFastBatches ends a batch after smallBatch fast messages, whatever BATCHSZ is. It applies if either end sets it.
+	LimitFastBatches bool
 }
 
 // Options configure an Engine.
@@ -146,6 +148,16 @@ func (e *Engine) resume(ch *channel) {
 
 // stopGrace is how long channels may take to finish their batches when the queue manager ends.
 var stopGrace = map[store.StopMode]time.Duration{store.Quiesce: 10 * time.Second, store.Immediate: time.Second}
+
+// Stopping returns the names of the channels that Stop is waiting for.
+func (e *Engine) Stopping() (names []string) {
+	for _, ch := range e.all() {
+		if slices.ContainsFunc(e.agentsOf(ch), func(a *agent) bool { return a.stopping.Err() != nil }) {
+			names = append(names, ch.name)
+		}
+	}
+	return names
+}
 
 // Stop ends all channels. Those that were calling resume at the next start.
 func (e *Engine) Stop(ctx context.Context, mode store.StopMode) {

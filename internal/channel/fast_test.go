@@ -83,3 +83,25 @@ func TestHighMessagesSurviveStopsWhileTheDestinationIsFull(t *testing.T) {
 	p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(200)")
 	p.delivered(numbered(200)...)
 }
+
+func TestHighMessagesInDoubtArriveOnceAfterStops(t *testing.T) {
+	t.Parallel()
+	for _, committed := range []bool{false, true} {
+		p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
+		p.a.MQSC("ALTER QLOCAL(B) NPMCLASS(HIGH)")
+		p.b.MQSC("ALTER QLOCAL(Q) NPMCLASS(HIGH)")
+		p.start()
+		p.link.Mute(!committed, true)
+		p.putFast("one", "two")
+		p.a.WaitFor(chstatus, "INDOUBT(YES)")
+		if committed {
+			p.b.WaitFor(chstatus, "BATCHES(1)")
+		}
+		p.link.Cut()
+		p.a.Restart()
+		p.b.Restart()
+		p.link.Heal()
+		p.putFast("three")
+		p.delivered("one", "two", "three")
+	}
+}

@@ -3,6 +3,8 @@ package channel_test
 import (
 	"io"
 	"net"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -276,4 +278,22 @@ func TestBothEndsNoticeSilence(t *testing.T) {
 	p.a.WaitLog("AMQ9259")
 	p.b.WaitLog("AMQ9259")
 	p.link.Cut()
+}
+
+func TestQuiesceNamesTheChannelThatItWaitsFor(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	p := newPairWith(t, testnet.Options{Process: true}, "")
+	p.enterDoubt(true, "unconfirmed")
+	request, err := http.NewRequest(http.MethodPost, "http://qmgrd/qmgrd/stop?mode=quiesce", nil)
+	must(t, err)
+	request.Header.Set("ibm-mq-rest-csrf-token", "test")
+	reply, err := p.a.HTTP().Do(request)
+	must(t, err)
+	must(t, reply.Body.Close())
+	defer p.a.Kill()
+	p.a.WaitLog("AMQ8156W", "waiting for channels to end their batches: A.B", "second signal")
+	if strings.Contains(p.a.Log(), "amqpcsea") {
+		t.Error("the log blames the command server")
+	}
 }

@@ -16,11 +16,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
-// The product identifier of a qmgrd is product, protocolVersion, a code from typeCodes and, for a ping, pingMark.
+// The product identifier of a qmgrd is product, protocolVersion, a code from typeCodes and a mark. Versions up to 0.4.0 have
+// only pingMark, and ignore the others.
 const (
 	product         = "QMGD"
 	protocolVersion = "0001"
 	pingMark        = "P"
+	limitMark       = "L" // LimitFastBatches=YES
+	noLimitMark     = "N"
 )
 
 var typeCodes = map[chlType]string{typeSender: "SDR", typeServer: "SVR", typeReceiver: "RCV", typeRequester: "RQS",
@@ -68,6 +71,7 @@ type peer struct {
 	product       string
 	ccsid         int32
 	foreign, ping bool
+	mark          string
 }
 
 func peerOf(id *wire.ID) peer {
@@ -78,16 +82,22 @@ func peerOf(id *wire.ID) peer {
 	for t, code := range typeCodes {
 		if rest, ok := strings.CutPrefix(id.Product, product+protocolVersion+code); ok {
 			p.typ, p.foreign, p.ping, p.product = t, false, rest == pingMark, product+protocolVersion
+			p.mark = rest
 		}
 	}
 	return p
 }
 
+func productID(t chlType, mark string) string { return product + protocolVersion + typeCodes[t] + mark }
+
 // offer describes this end of a channel.
 func (e *Engine) offer(d *definition) *wire.ID {
-	self := e.qm.QmgrDef()
+	self, mark := e.qm.QmgrDef(), noLimitMark
+	if e.opt.LimitFastBatches {
+		mark = limitMark
+	}
 	id := &wire.ID{Size: wire.IDSize(fapLevel), FAP: fapLevel, Cap1: capSequence | wire.Cap1Split, Channel: d.name,
-		QMgr: e.qm.Name(), QMgrID: e.qm.ID(), Product: product + protocolVersion + typeCodes[d.typ], CCSID: uint16(self.Int("CCSID")),
+		QMgr: e.qm.Name(), QMgrID: e.qm.ID(), Product: productID(d.typ, mark), CCSID: uint16(self.Int("CCSID")),
 		MaxBatch: uint16(min(d.number("BATCHSZ"), int(self.Int("MAXUMSGS")))), MaxTransmission: wire.DefaultTransmission,
 		MaxMsgLength: int32(cmp.Or(d.number("MAXMSGL"), int(self.Int("MAXMSGL")))), SeqWrap: int32(d.number("SEQWRAP")),
 		HeartbeatIv: int32(d.number("HBINT")), HdrComp: [2]byte{0, endOfList}}
@@ -147,6 +157,7 @@ func (s *session) negotiate(ours, theirs *wire.ID) (err error) {
 	if s.def.typ.sends() {
 		s.terms, err = agree(ours, theirs)
 	} else {
+		s.limitEarlierRelease(ours, theirs)
 		s.terms, err = agree(theirs, ours)
 		s.link.in.MaxMessage = s.maxMessage
 	}
@@ -174,7 +185,7 @@ func (s *session) propose(ping bool) error {
 	s.trusted = true
 	ours := s.e.offer(s.def)
 	if ping {
-		ours.Product += pingMark
+		ours.Product = productID(s.def.typ, pingMark)
 	}
 	if err := s.link.send(&frame.Frame{Type: wire.InitialData, ID: ours}); err != nil {
 		return err

@@ -210,7 +210,8 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 	// From here on a failure may leave the batch committed, so the sender must not be told to back it out.
 	r.open, r.received, r.fitted, r.uncommitted = batchMark{}, 0, 0, 0
 	r.closeTargets(ctx)
-	last := r.record.Last
+	last, deadLetters := r.record.Last, r.deadLetters
+	r.deadLetters = nil
 	switch {
 	case fitted > 0:
 		return r.askForShorter(luwid, fitted)
@@ -232,6 +233,7 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 	if err != nil {
 		return err
 	}
+	r.logDeadLetters(deadLetters...)
 	if batch.Messages > 0 {
 		r.e.remember(r.agent.ch, r.record)
 	}

@@ -1,6 +1,7 @@
 package channel_test
 
 import (
+	"net"
 	"strings"
 	"testing"
 
@@ -106,4 +107,19 @@ func TestLoopbackOnlyRefusesOtherAddresses(t *testing.T) {
 	// The unspecified address would reach B, but is not a loopback address.
 	p.alterSender("CONNAME('%s')", strings.Replace(p.b.ConnName(), "127.0.0.1", "0.0.0.0", 1))
 	refused(t, p.a, "PING CHANNEL(A.B)", "QMGRD_LOOPBACK_ONLY")
+}
+
+func TestPartnerThatClosesDuringTheHandshakeIsNoCertificateError(t *testing.T) {
+	p := newPair(t, "SSLCIPH(ANY_TLS12_OR_HIGHER)")
+	p.a.UseCertificate("one")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer l.Close()
+	go func() {
+		if c, err := l.Accept(); err == nil {
+			c.Close()
+		}
+	}()
+	p.alterSender("CONNAME('%s')", testnet.ConnName(l.Addr().String()))
+	refused(t, p.a, "PING CHANNEL(A.B)", "closed the connection during the TLS handshake")
 }

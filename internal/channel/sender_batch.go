@@ -203,6 +203,10 @@ func (s *sender) confirm(b *outgoing) error {
 	if err := s.hold(b); err != nil {
 		return err
 	}
+	defer func() { // also for a batch that stays in doubt, because it may be committed
+		s.logDeadLetters(s.deadLetters...)
+		s.deadLetters = nil
+	}()
 	asked := s.e.clk.Now()
 	reply, err := s.request(wire.StatusData, b.LUWID)
 	switch {
@@ -211,6 +215,7 @@ func (s *sender) confirm(b *outgoing) error {
 	case reply.Code == frame.CodeShortenBatch && reply.Number > 0 && int(reply.Number) < b.Messages:
 		s.agent.limit.reduce(int(reply.Number))
 		s.uncountMessages(b.Messages)
+		s.deadLetters = nil
 		return s.e.resolve(s.agent.ch, &s.record, false)
 	case reply.Code != wire.CodeOK:
 		return protocolError.because("the partner answered a batch with status %d", reply.Code)

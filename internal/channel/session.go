@@ -44,6 +44,8 @@ type session struct {
 	overflow  spool.Turn
 	record    syncRecord
 	recreated bool // the saved status has another QMID for the partner, or its sequence number was reset
+
+	deadLetters []string // log entries that wait for the outcome of the batch
 }
 
 func (e *Engine) newSession(nc net.Conn, d *definition) *session {
@@ -209,9 +211,19 @@ func (s *session) deadLetter(ctx context.Context, m *Message, why mqi.RC, fast b
 		outcome = fmt.Sprintf("nonpersistent and is dropped under NPMSPEED(FAST): %v", err)
 		s.e.qm.Discarded(discard.Event{Reason: discard.FastUndeliverable, Count: 1, Object: s.name, Detail: what})
 	}
-	s.agent.ch.totals.deadLetters.Add(1)
-	s.e.logf(s.endpoint, "AMQ9544W", "%s. The message is %s", what, outcome)
+	if entry := what + ". The message is " + outcome; fast {
+		s.logDeadLetters(entry)
+	} else {
+		s.deadLetters = append(s.deadLetters, entry)
+	}
 	return nil
+}
+
+func (s *session) logDeadLetters(entries ...string) {
+	for _, entry := range entries {
+		s.agent.ch.totals.deadLetters.Add(1)
+		s.e.logf(s.endpoint, "AMQ9544W", "%s", entry)
+	}
 }
 
 func (s *session) mayUseDeadLetterQueue(ctx context.Context) error {

@@ -54,6 +54,9 @@ func (n notifier) sendStopping(status string) { n.send("STOPPING=1\n" + statusFi
 // QuiesceWarning begins the warning that lists the connections that a quiesce waits for.
 const QuiesceWarning = "waiting for applications to disconnect: "
 
+// ChannelWarning begins the warning that lists the channels that a quiesce waits for.
+const ChannelWarning = "waiting for channels to end their batches: "
+
 // maxAwaitedShown bounds the connections that the warning names.
 const maxAwaitedShown = 10
 
@@ -75,10 +78,14 @@ func (d *daemon) quiesceWarnings() []string {
 	if more := len(awaited) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
-	if len(names) == 0 {
-		return nil
+	var warnings []string
+	if len(names) > 0 {
+		warnings = append(warnings, QuiesceWarning+strings.Join(names, ", "))
 	}
-	return []string{QuiesceWarning + strings.Join(names, ", ")}
+	if channels := d.channels.Stopping(); len(channels) > 0 {
+		warnings = append(warnings, ChannelWarning+strings.Join(channels[:min(len(channels), maxAwaitedShown)], ", "))
+	}
+	return warnings
 }
 
 // logQuiesce logs what a quiesce waits for: once it has lasted a moment, and then at most once a minute if that changes.
@@ -93,7 +100,8 @@ func (d *daemon) logQuiesce(ctx context.Context) error {
 		for _, text := range d.quiesceWarnings() {
 			if text != logged {
 				logged = text
-				d.log.Warn().Str(obs.FieldAMQ, "AMQ8156W").Msgf("queue manager %s is %s; endmqm -i ends it without them", d.opt.Name, text)
+				d.log.Warn().Str(obs.FieldAMQ, "AMQ8156W").Msgf("queue manager %s is %s; endmqm -i ends it without them, "+
+					"and keeps the NPMCLASS(HIGH) messages that a second signal would discard", d.opt.Name, text)
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -47,7 +48,8 @@ func (m *Manager) Status() Status {
 	var awaited []Application
 	if m.state.Load() == stateQuiescing {
 		for _, c := range m.sortedConns() {
-			if c.delaysQuiesce() {
+			own := c.opt.ApplType == mqi.MQAT_QMGR && c.opt.Channel == "" // such as the command server, which ends by itself
+			if c.delaysQuiesce() && !own {
 				awaited = append(awaited, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
 			}
 		}

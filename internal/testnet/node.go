@@ -20,6 +20,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
@@ -84,7 +85,11 @@ func New(t testing.TB, name string, o Options) *Node {
 
 func (n *Node) writeINI() {
 	n.t.Helper()
-	n.check(os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte("Log:\n SegmentSize=4M\n"+n.opt.INI), 0o600))
+	ini := "Log:\n SegmentSize=4M\n" + n.opt.INI
+	if n.opt.Release == "" {
+		ini = fmt.Sprintf(config.Initial, n.Name) + ini
+	}
+	n.check(os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte(ini), 0o600))
 }
 
 func (n *Node) create() {

@@ -77,6 +77,7 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"autoconfig.iniconfig":      func(c *Config, v string) error { c.IniConfig = v; return nil },
 	"channels.adoptnewmca":      wordListKey(func(c *Config) *[]string { return &c.Channels.Adopt }, "ALL NO SDR SVR RCVR RQSTR CLUSRCVR FASTPATH"),
 	"channels.adoptnewmcacheck": wordListKey(func(c *Config) *[]string { return &c.Channels.AdoptCheck }, "ALL QM NAME ADDRESS"),
+	"channels.limitfastbatches": yesNoKey(func(c *Config) *bool { return &c.Channels.LimitFastBatches }),
 	"channels.foreignpartners":  yesNoKey(func(c *Config) *bool { return &c.Channels.ForeignPartners }),
 
 	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = v; return nil },
@@ -161,7 +162,9 @@ const Initial = `# Queue manager %s: qmgrd reads this file at startup. Sizes acc
 #   ; size at which errors/AMQERR01.LOG is rotated
 #   MaxSize=32M
 
-#Channels:
+Channels:
+    ; YES: a broken link loses at most 50 NPMSPEED(FAST) messages, whatever BATCHSZ is
+    LimitFastBatches=YES
 #   ; maximum number of channel instances
 #   MaxChannels=2000
 #   MaxActiveChannels=2000

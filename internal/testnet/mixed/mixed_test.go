@@ -198,3 +198,16 @@ func TestClusterBetweenReleases(t *testing.T) {
 		})
 	})
 }
+
+func TestEarlierClusterSenderRisksNoMoreFastMessages(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const channel = "DEFINE CHANNEL(C.%s) CHLTYPE(%s) CLUSTER(C) CONNAME('%s') SHORTTMR(1) SHORTRTY(999)"
+	a, b := testnet.Start(t, "A", testnet.Options{Release: testnet.FourthRelease}), testnet.Start(t, "B", testnet.Options{})
+	a.MQSC("ALTER QMGR REPOS(C)\n"+channel, a.Name, "CLUSRCVR", a.ConnName())
+	b.MQSC(channel, b.Name, "CLUSRCVR", b.ConnName())
+	b.MQSC(channel, a.Name, "CLUSSDR", a.ConnName())
+	a.WaitFor("DISPLAY CHSTATUS(C.B) ALL", "STATUS(RUNNING)", "BATCHSZ(50)")
+	a.Upgrade()
+	a.WaitFor("DISPLAY CHSTATUS(C.B) ALL", "STATUS(RUNNING)", "BATCHSZ(2000)")
+}
