@@ -120,6 +120,21 @@ func TestUnboundMessageMovesOnIfItsQueueIsUnusableOnArrival(t *testing.T) {
 	wantDeadLetter(t, c.b, mqi.MQRC_PUT_INHIBITED, "bound")
 }
 
+func TestReroutedFastMessageSurvivesTheBackoutOfItsBatch(t *testing.T) {
+	testtier.Long(t)
+	c := newCluster(t)
+	c.alterQueue(c.b, "CLWLRANK(1)")
+	c.b.MQSC("DEFINE QLOCAL(TIGHT) MAXDEPTH(1)")
+	c.a.MQSC("DEFINE QREMOTE(TIGHT) RNAME(TIGHT) RQMNAME(B)")
+	stopChannel(c.a, "C.B")
+	c.a.PutMessage("Q", &mq.Message{Body: []byte("fast"), Persistence: mq.NonPersistent})
+	c.a.Put("TIGHT", "fits", "shortens the batch")
+	c.alterQueue(c.b, "PUT(DISABLED)")
+	c.a.MQSC("START CHANNEL(C.B)")
+	c.f2.WaitDepth("Q", 1)
+	wantEqual(t, c.f2.Drain("Q"), "fast")
+}
+
 func TestMessageIsDeadLetteredAfterTooManyHops(t *testing.T) {
 	testtier.Long(t)
 	c := newCluster(t)

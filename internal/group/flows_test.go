@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,40 @@ START FLOW(F)`, outputMode)
 			wantTexts(t, a.Drain("BO"), "kept")
 		})
 	}
+}
+
+func TestFlowWithoutSyncpointKeepsASharedMessageWhoseGetIsInDoubt(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
+	a.share("IN", "BOQNAME(BO)")
+	a.Put("IN", "kept")
+	etcd := a.faults.etcd(t)
+	stored := func() bool {
+		all, err := etcd.Get(t.Context(), "", clientv3.WithPrefix(), clientv3.WithKeysOnly())
+		return err != nil || strings.Contains(fmt.Sprint(all.Kvs), "/m/IN/")
+	}
+	equal(t, stored(), true)
+	loseReplyToDeletion := func(write *txn) (*clientv3.TxnResponse, error) {
+		reply, err := write.apply()
+		if stored() {
+			return reply, err
+		}
+		a.faults.onWrite.Store(nil)
+		a.cutOff()
+		return nil, errInjected
+	}
+	a.faults.onWrite.Store(&loseReplyToDeletion)
+	a.MQSC(`DEFINE QLOCAL(BO)
+DEFINE QLOCAL(OUT)
+DEFINE FLOW(F)
+DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(IN) TRANMODE(NO)
+DEFINE FNODE(OUT) FLOW(F) NTYPE(MQOUTPUT) QNAME(OUT)
+DEFINE FWIRE(F) FROM(IN) TO(OUT)
+START FLOW(F)`)
+	a.WaitLog("may also reach its destination", "2549")
+	a.Restart()
+	wantTexts(t, slices.Concat(a.Drain("BO"), a.Drain("DLQ"), a.Drain("OUT")), "kept")
 }
 
 const aggregationFlow = `DEFINE FLOW(F) REPLACE
