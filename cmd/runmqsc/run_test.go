@@ -305,9 +305,9 @@ func (brokenExec) Submit(context.Context, *attr.Command) mqsc.Pending { panic(ht
 func TestBrokenConnection(t *testing.T) {
 	dir := t.TempDir()
 	serve(t, dir, "QM1", brokenExec{}, nil)
-	code, out, _ := call("PING QMGR", "--data", dir, "QM1")
-	if code != 20 || !strings.Contains(out, "AMQ8145E") {
-		t.Errorf("exit %d\n%s", code, out)
+	code, out, cause := call("PING QMGR", "--data", dir, "QM1")
+	if code != 20 || !strings.Contains(out, "AMQ8145E") || !strings.Contains(cause, "closed the connection") {
+		t.Errorf("exit %d\n%s%s", code, out, cause)
 	}
 }
 
