@@ -18,7 +18,7 @@ import (
 )
 
 func (e *env) diffCmd() *cobra.Command {
-	var asJSON bool
+	var asJSON, drift bool
 	c := &cobra.Command{Use: "diff QM FILE...", Short: "show what MQSC scripts would change, without running them",
 		Long: "Show the objects and records that MQSC scripts would create, change or delete, and the commands that would fail.\n" +
 			"The queue manager must be running, and is not changed. A FILE of - is standard input.\n" +
@@ -29,7 +29,11 @@ func (e *env) diffCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			report, err := e.predict(dir, args[0], args[1:])
+			route := "/qmgrd/diff"
+			if drift {
+				route = "/qmgrd/drift"
+			}
+			report, err := e.predict(dir, args[0], route, args[1:])
 			if err != nil {
 				return withCode(exitNothing, err)
 			}
@@ -44,6 +48,7 @@ func (e *env) diffCmd() *cobra.Command {
 			return err
 		}}
 	c.Flags().BoolVar(&asJSON, "json", false, "print the report as JSON")
+	c.Flags().BoolVar(&drift, "drift", false, "compare with a new queue manager that has run the files; this also finds what they do not mention")
 	return c
 }
 
@@ -60,7 +65,7 @@ func (e *env) printJSON(v any, indent string) error {
 	return err
 }
 
-func (e *env) predict(dir, qm string, files []string) (*diff.Report, error) {
+func (e *env) predict(dir, qm, route string, files []string) (*diff.Report, error) {
 	var scripts []diff.Script
 	room := diff.MaxInput
 	for _, name := range files {
@@ -78,7 +83,7 @@ func (e *env) predict(dir, qm string, files []string) (*diff.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/diff", nil, bytes.NewReader(body))
+	resp, err := cl.do(e.ctx, http.MethodPost, route, nil, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func (e *env) root() *cobra.Command {
 	c.AddCommand(e.createCmd(), e.startCmd(), e.stopCmd(), e.statusCmd(), e.deleteCmd(), e.exportCmd(), e.diffCmd(), e.withSecurityCheck(e.checkCmd()),
 		e.putCmd(), e.getCmd(), e.browseCmd(), e.publishCmd(), e.subscribeCmd(),
 		e.userCmd(), e.setmqautCmd(), e.dspmqautCmd(), e.trigmonCmd(), e.dlqhandlerCmd(), e.trnCmd(), e.topCmd(), e.flowCmd(), e.linksCmd(), e.versionCmd())
-	c.AddCommand(e.backupCmd(), e.restoreCmd(), e.groupCmd(), e.standaloneCmd(), e.markRestoredCmd())
+	c.AddCommand(e.changesCmd(), e.traceCmd(), e.backupCmd(), e.restoreCmd(), e.groupCmd(), e.standaloneCmd(), e.markRestoredCmd())
 	return c
 }
 

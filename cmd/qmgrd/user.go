@@ -57,7 +57,7 @@ func (e *env) userAdd(dir, qm, name string, groups []string, given bool) error {
 	if err != nil {
 		return err
 	}
-	err = qmdir.EditUsers(dir, qm, func(u *auth.Users) error {
+	err = e.editUsers(dir, qm, func(u *auth.Users) error {
 		if old, ok := u.Find(name); ok && !given {
 			groups = old.Groups
 		}
@@ -106,7 +106,7 @@ func (e *env) userDeleteCmd() *cobra.Command {
 			if err := e.actAsOwner(dir, args[0]); err != nil {
 				return err
 			}
-			err = qmdir.EditUsers(dir, args[0], func(u *auth.Users) error {
+			err = e.editUsers(dir, args[0], func(u *auth.Users) error {
 				if !u.Delete(args[1]) {
 					return withCode(exitRefused, fmt.Errorf("queue manager %s has no user %s", args[0], args[1]))
 				}

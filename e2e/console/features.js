@@ -131,6 +131,30 @@ test('the overview shows resources, discards and certificates', async () => {
   await see(page, 'section', 'Not replicated');
 });
 
+test('the overview names a full queue, and its pages say who changed it', async () => {
+  qm.mqsc('DEFINE QLOCAL(CRAMPED) MAXDEPTH(1)');
+  await post('/ibmmq/rest/v2/admin/action/qmgr/SHOP/mqsc', `ALTER QLOCAL(CRAMPED) DESCR('${MARKUP}')`);
+  qm.qmgrd('put', ['CRAMPED'], '1');
+  await open(page, 'overview?full');
+  await see(page, '[aria-label="Needs attention"] tr', 'Full', 'CRAMPED', 'no application has it open');
+  await see(page, 'main', /qmgrd \d+\.\d+/, 'Messages per second');
+  await post('/qmgrd/messages/delete?queue=CRAMPED', '{"all": true}', { 'ibm-mq-rest-csrf-token': 'console', 'Content-Type': 'application/json' });
+  for (const address of ['queue?name=CRAMPED', 'object?kind=qlocal&name=CRAMPED']) {
+    await open(page, address);
+    await see(page, '[aria-label=Changes] tr', 'REST, 127.0.0.1', `DESCR() → DESCR(${MARKUP})`);
+    await see(page, '[aria-label=Changes] tr', 'console, 127.0.0.1', '1 message discarded');
+    assert.equal(await page.locator('#injected').count(), 0);
+  }
+});
+
+test('queues are sorted by rate', async () => {
+  qm.mqsc('DEFINE QLOCAL(RATE.A)\nDEFINE QLOCAL(RATE.B)');
+  qm.qmgrd('put', ['RATE.B'], '1');
+  qm.qmgrd('get', ['RATE.B']);
+  await open(page, 'queues?match=RATE.&sort=rate');
+  await see(page, '[aria-label=Queues]', /RATE\.B.*RATE\.A/);
+});
+
 test('the overview warns of what is running out', async t => {
   t.after(() => Promise.all(['overview', 'status'].map(name => page.unroute(`**/qmgrd/${name}`))));
   await page.route('**/qmgrd/status', route =>

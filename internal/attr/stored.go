@@ -51,6 +51,9 @@ func (c *Command) NoEffect() []Message {
 		return nil
 	}
 	var warnings []Message
+	if topic, _ := c.Get("TOPICSTR"); c.Object == "SUB" && IsActivityTraceTopic(topic) {
+		warnings = append(warnings, Message{ID: MsgNoEffect, Inserts: []string{"The subscription", NoActivityTrace}})
+	}
 	for _, p := range c.Params {
 		if p.Attr == nil || p.Val == p.Attr.Default || strings.TrimSpace(p.Val) == "" {
 			continue
@@ -71,4 +74,12 @@ func (c *Command) isSystemDefault(p Param) bool {
 	return slices.ContainsFunc(SystemObjects(), func(s SystemObject) bool {
 		return s.Name == c.Name && s.Kind == c.Kind && slices.Contains(s.Attrs, KeyValue{p.Attr.Name, p.Val})
 	})
+}
+
+// NoActivityTrace explains why a subscription to an ActivityTrace topic receives nothing.
+const NoActivityTrace = "nothing is published on ActivityTrace topics; use qmgrd trace"
+
+// IsActivityTraceTopic reports whether IBM MQ publishes an application activity trace on a topic.
+func IsActivityTraceTopic(topic string) bool {
+	return strings.HasPrefix(topic, "$SYS/MQ/INFO/QMGR/") && strings.Contains(topic, "/ActivityTrace")
 }

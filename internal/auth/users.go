@@ -300,3 +300,6 @@ func (u *Users) verify(hash, password string) bool {
 	got := argon2.IDKey([]byte(password), c.salt, c.time, c.memory, c.threads, uint32(len(sum)))
 	return subtle.ConstantTimeCompare(got, sum) == 1
 }
+
+// SameHash reports whether the password has not been set between two versions of a user.
+func (u User) SameHash(other User) bool { return u.hash == other.hash }

@@ -96,6 +96,7 @@ type Metrics struct {
 	Name, Type                               string
 	State                                    State // of an instance that is not running, if there is one
 	Messages, Batches, DeadLetters, Failures int64
+	LastError                                error // of that instance, until it recovers
 }
 
 // Metrics returns the metrics of each channel that has been used.
@@ -106,13 +107,14 @@ func (e *Engine) Metrics() (list []Metrics) {
 			continue
 		}
 		state := Inactive
+		var lastErr error
 		for _, i := range e.instances(ch) {
 			if state == Inactive || i.state != Running {
-				state = i.state
+				state, lastErr = i.state, i.lastErr
 			}
 		}
 		t := &ch.totals
-		m := Metrics{ch.name, string(d.typ), state, t.messages.Load(), t.batches.Load(), t.deadLetters.Load(), t.failures.Load()}
+		m := Metrics{ch.name, string(d.typ), state, t.messages.Load(), t.batches.Load(), t.deadLetters.Load(), t.failures.Load(), lastErr}
 		list = append(list, m)
 	}
 	return list

@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/amqp"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/cluster"
@@ -22,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // process is what the daemon and its parts share. The steps of the start fill it in.
@@ -41,6 +43,8 @@ type process struct {
 	services  *services.Host
 	metrics   []obs.Source // added by features
 	qm        *qmgr.Manager
+	changes   *changelog.Log
+	traces    trace.Hub
 
 	httpAddr  string
 	metricsAt string // address of the metrics, when a container asks for them

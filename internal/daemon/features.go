@@ -24,6 +24,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		d.addClusters,
 		d.addDistributedPubSub,
 		addMonitor,
+		d.addAudit,
 		d.multi.addFeature,
 		d.ha.addFeature,
 		d.addFlows,

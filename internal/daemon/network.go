@@ -22,7 +22,7 @@ type network struct{ d *daemon }
 func (n network) Channels() (list []web.TopChannel) {
 	for _, m := range n.d.channels.Metrics() {
 		list = append(list, web.TopChannel{Name: m.Name, Type: m.Type, Status: string(m.State),
-			Messages: uint64(m.Messages), Batches: uint64(m.Batches), Failures: uint64(m.Failures)})
+			Messages: uint64(m.Messages), Batches: uint64(m.Batches), Failures: uint64(m.Failures), LastError: m.LastError})
 	}
 	return list
 }

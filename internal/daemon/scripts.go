@@ -15,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -114,6 +115,7 @@ type script struct {
 }
 
 func (s *script) run(ctx context.Context, in io.Reader) error {
+	ctx = changelog.WithActor(ctx, changelog.Actor{Origin: "start-up script", Application: s.name})
 	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{web.Executor{Manager: s.startup.qm, Identity: s.id}, s.startup},
 		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s})
 	s.n = res.Commands

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -68,6 +69,10 @@ func (s *security) readUsers() (*auth.Users, error) {
 }
 
 func (s *security) editUsers(edit func(*auth.Users) error) error {
+	return s.changes.EditUsers(changelog.Actor{User: s.opt.Name, Origin: "start-up script", Application: "--dev"}, edit, s.storeUsers)
+}
+
+func (s *security) storeUsers(edit func(*auth.Users) error) error {
 	if s.ha == nil {
 		return qmdir.EditUsersFile(s.dir, edit)
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
@@ -70,6 +71,8 @@ func (d *daemon) openLogs(context.Context) error {
 	}
 	d.atEnd(errlog.Close)
 	d.log = obs.NewLogger(d.opt.Log, d.opt.LogLevel, d.opt.Name, errlog)
+	d.changes = changelog.New(filepath.Join(d.dir, qmdir.ErrorsDir), changelog.FileSize, d.clk.Now, d.reportChangeLog)
+	d.atEnd(d.changes.Close)
 	previous := qmdir.LeftBehind(d.dir)
 	if err := qmdir.WriteState(d.dir, qmdir.State{Status: lifecycle.StatusRunning, PID: os.Getpid()}); err != nil {
 		return err

@@ -37,6 +37,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.Diff = d.flows.ServeFlow, d.diffs
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
+	o.Changes, o.Trace = d.changes, &d.traces
 	o.LoopbackAdmin = loopbackAdmin
 	return o
 }

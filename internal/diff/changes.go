@@ -6,18 +6,15 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // generated replaces the identifiers that the queue manager will choose.
 const generated = "<generated>"
-
-// ignored are attributes that only record when something was defined.
-var ignored = map[string]bool{"ALTDATE": true, "ALTTIME": true, "CRDATE": true, "CRTIME": true}
 
 type objectKey struct {
 	qmgr.Key
@@ -32,15 +29,23 @@ type history struct {
 	reset         map[string]bool // attributes that a REPLACE changed without naming them
 	deleted       bool            // the original object, at some point
 	messages      int
+	namedUser     bool // a command gave SUBUSER
+}
+
+// historyOf returns an object's history, which begins with the given definition if it is new.
+func (t *trial) historyOf(key objectKey, initial *objdef.Def) *history {
+	h := t.objects[key]
+	if h == nil {
+		h = &history{key: key, before: initial, after: initial, reset: map[string]bool{}}
+		t.objects[key], t.order = h, append(t.order, h)
+	}
+	return h
 }
 
 func (t *trial) follow(change qmgr.Transition, c *attr.Command, place Place) {
-	key := objectKey{change.Key, change.Group}
-	h := t.objects[key]
-	if h == nil {
-		h = &history{key: key, before: change.Old, place: place, reset: map[string]bool{}}
-		t.objects[key], t.order = h, append(t.order, h)
-	}
+	h := t.historyOf(objectKey{change.Key, change.Group}, change.Old)
+	h.place = cmp.Or(h.place, place)
+	h.namedUser = h.namedUser || c.Has("SUBUSER")
 	h.after = change.New
 	h.messages += change.Messages
 	if change.Old == nil || change.New == nil {
@@ -50,7 +55,7 @@ func (t *trial) follow(change qmgr.Transition, c *attr.Command, place Place) {
 	}
 	replaces := command.Yes(c, "REPLACE") || command.ParamOf(c, "ACTION") == "REPLACE"
 	for i := range change.New.Schema.Attrs {
-		if a := &change.New.Schema.Attrs[i]; !ignored[a.Name] && change.Old.Val(i) != change.New.Val(i) {
+		if a := &change.New.Schema.Attrs[i]; !changelog.IsTimestamp(a.Name) && change.Old.Val(i) != change.New.Val(i) {
 			h.place, h.reset[a.Name] = place, replaces && a.Define == attr.Yes && !c.Has(a.Name)
 		}
 	}
@@ -131,49 +136,14 @@ func (t *trial) wiresReordered(wire *objdef.Def) bool {
 	})
 }
 
-// newChange names an object. The key of a record, node or wire has several parts.
 func newChange(action Action, d *objdef.Def) Change {
-	parts := slices.DeleteFunc(strings.Split(d.Name, objdef.KeySep), objdef.Blank)
-	return Change{Action: action, Type: string(d.Kind), Name: strings.Join(parts, " "), Attributes: []Attribute{}}
+	return Change{Action: action, Type: string(d.Kind), Name: changelog.NameOf(d), Attributes: []Attribute{}}
 }
 
-// differences compares two definitions of one kind. A missing one stands for the product's defaults.
 func differences(before, after *objdef.Def) []Attribute {
 	list := []Attribute{}
-	schema := cmp.Or(before, after).Schema
-	for i := range schema.Attrs {
-		a := &schema.Attrs[i]
-		value := func(d *objdef.Def) string {
-			if d == nil {
-				return a.Default
-			}
-			return d.Val(i)
-		}
-		was, is := value(before), value(after)
-		alters := before != nil && after != nil
-		if was == is || objdef.Blank(was) && objdef.Blank(is) || ignored[a.Name] || a.Positional || !alters && a.Define != attr.Yes && a.Name != "AUTHLIST" {
-			continue
-		}
-		entry := Attribute{Name: a.Name}
-		if before != nil {
-			entry.Old = shown(a, was)
-		}
-		if after != nil {
-			entry.New = shown(a, is)
-		}
-		list = append(list, entry)
+	for _, a := range changelog.Differences(before, after) {
+		list = append(list, Attribute{Name: a.Name, Old: a.Old, New: a.New})
 	}
 	return list
-}
-
-func shown(a *attr.Attr, value string) string {
-	switch {
-	case objdef.Blank(value):
-		return ""
-	case mqsc.HoldsPassword(a):
-		return mqsc.HiddenMask
-	case a.Name == "SOURCE":
-		return "<ESQL source>"
-	}
-	return strings.ReplaceAll(value, attr.ListSep, ",")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -39,28 +40,59 @@ func New(m *qmgr.Manager, commands func() []qmgr.Command) *Service {
 	return &Service{manager: m, commands: commands, turn: make(chan struct{}, 1)}
 }
 
-// Predict reports what the scripts would do if id ran them now, one after the other.
+// Predict reports what the scripts would do if id ran them now, one after the other. For an export of this queue manager, it adds
+// the changes that running the export would not undo, except for added objects and records.
 func (s *Service) Predict(ctx context.Context, id auth.Identity, scripts []Script) (_ *Report, err error) {
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := s.takeTurn(ctx); err != nil {
+		return nil, err
 	}
+	defer func() { <-s.turn }()
 	scratch, err := qmgr.OpenScratch(s.manager, s.commands())
 	if err != nil {
 		return nil, fmt.Errorf("copying the definitions: %w", err)
 	}
 	defer func() { err = errors.Join(err, scratch.Close()) }()
-	t := &trial{scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
-	for _, script := range scripts {
-		t.file = script.Name
-		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, mqsc.RunOptions{Each: t}); err != nil {
-			return nil, fmt.Errorf("%s: %w", script.Name, err)
+	header, t := headerOf(scripts), s.newTrial(scratch, id)
+	t.ownExport = header.QueueManager == s.manager.Name()
+	if err := t.run(ctx, scripts); err != nil {
+		return nil, err
+	}
+	t.warnOfMissingNames()
+	if t.ownExport && !header.Partial {
+		expected, err := s.buildNew(ctx, id, scripts)
+		if err != nil {
+			return nil, err
+		}
+		t.addDrift(expected)
+		if err := expected.scratch.Close(); err != nil {
+			return nil, err
 		}
 	}
 	t.report.Changes = append(t.report.Changes, t.changes()...)
 	return t.report, ctx.Err()
+}
+
+func (s *Service) takeTurn(ctx context.Context) error {
+	select {
+	case s.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *Service) newTrial(scratch *qmgr.Scratch, id auth.Identity) *trial {
+	return &trial{scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
+}
+
+func (t *trial) run(ctx context.Context, scripts []Script) error {
+	for _, script := range scripts {
+		t.file = script.Name
+		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, mqsc.RunOptions{Each: t}); err != nil {
+			return fmt.Errorf("%s: %w", script.Name, err)
+		}
+	}
+	return nil
 }
 
 // trial is the mqsc.Executor and mqsc.Watcher of one prediction.
@@ -72,6 +104,8 @@ type trial struct {
 	report  *Report
 	objects map[objectKey]*history
 	order   []*history // by first change
+
+	ownExport bool // the scripts begin with an export of this queue manager
 }
 
 // pending is a command that has been tried.
@@ -118,8 +152,11 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 		*list = append(*list, note)
 	}
 	switch {
+	case t.ownExport && reply.RC == mqi.MQRCCF_CHLAUTH_NOT_FOUND: // the default rule is still absent
 	case reply.Failed():
 		add(&r.Failures, messages)
+	case p.Discarded > 0:
+		r.Discards = append(r.Discards, Discard{Note: note, Count: p.Discarded, AtMost: p.command.Verb == "RECOVER"})
 	case p.Action:
 		add(&r.NotRun, p.Doubts)
 		return nil

@@ -43,8 +43,10 @@ var templates = []string{
 
 var choice = regexp.MustCompile(`\{[^}]*\}`)
 
-func generate(rng *rand.Rand) string {
-	text := strings.ReplaceAll(templates[rng.IntN(len(templates))], "@", "\x00")
+func generate(rng *rand.Rand) string { return expand(rng, templates[rng.IntN(len(templates))]) }
+
+func expand(rng *rand.Rand, template string) string {
+	text := strings.ReplaceAll(template, "@", "\x00")
 	text = choice.ReplaceAllStringFunc(text, func(list string) string {
 		options := strings.Split(strings.Trim(list, "{}"), "|")
 		return options[rng.IntN(len(options))]
@@ -81,6 +83,9 @@ func stateOf(t *testing.T, n *testnet.Node) state {
 		c, err := mqsc.ParseCommand(line)
 		if err != nil {
 			t.Fatal(line, err)
+		}
+		if action, _ := c.Get("ACTION"); action == "REMOVE" { // a default rule that is gone
+			continue
 		}
 		v := map[string]string{}
 		for _, p := range c.Params {

@@ -6,18 +6,20 @@ import (
 	"io"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // Report is what scripts would do. Its JSON form is the output of qmgrd diff --json.
 type Report struct {
-	QueueManager string   `json:"queueManager"`
-	Commands     int      `json:"commands"`
-	Changes      []Change `json:"changes"`
-	Failures     []Note   `json:"failures"`
-	Warnings     []Note   `json:"warnings"`
-	Uncertain    []Note   `json:"uncertain"` // commands whose effect may differ from the prediction
-	NotRun       []Note   `json:"notRun"`    // commands that change no definition
+	QueueManager string    `json:"queueManager"`
+	Commands     int       `json:"commands"`
+	Changes      []Change  `json:"changes"`
+	Failures     []Note    `json:"failures"`
+	Warnings     []Note    `json:"warnings"`
+	Uncertain    []Note    `json:"uncertain"` // commands whose effect may differ from the prediction
+	NotRun       []Note    `json:"notRun"`    // commands that change no definition
+	Discards     []Discard `json:"discards,omitempty"`
 }
 
 func newReport(queueManager string) *Report {
@@ -30,7 +32,19 @@ type Place struct {
 	Line int    `json:"line"`
 }
 
-func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
+func (p Place) String() string {
+	if p.Line == 0 {
+		return "not in the files"
+	}
+	return fmt.Sprintf("%s:%d", p.File, p.Line)
+}
+
+// Discard is a command that discards messages and changes no definition.
+type Discard struct {
+	Note
+	Count  int  `json:"messagesDiscarded"`
+	AtMost bool `json:"atMost,omitempty"`
+}
 
 // Note is what there is to say about one command.
 type Note struct {
@@ -75,7 +89,7 @@ func (r *Report) ExitCode() int {
 	switch {
 	case len(r.Failures) > 0:
 		return 10
-	case len(r.Changes) > 0 || len(r.Uncertain) > 0:
+	case len(r.Changes) > 0 || len(r.Uncertain) > 0 || len(r.Discards) > 0:
 		return 2
 	}
 	return 0
@@ -94,6 +108,14 @@ func (r *Report) WriteText(w io.Writer) error {
 		}
 		if c.Messages > 0 {
 			line("    messages discarded: %d", c.Messages)
+		}
+	}
+	for _, d := range r.Discards {
+		line("! %s  %s", d.Command, d.Place)
+		if d.AtMost {
+			line("    messages discarded: at most %d", d.Count)
+		} else {
+			line("    messages discarded: %d", d.Count)
 		}
 	}
 	for _, section := range []struct {
@@ -121,8 +143,7 @@ func (r *Report) WriteText(w io.Writer) error {
 
 // title names the object much as MQSC does: CHANNEL(A) SDR.
 func (c *Change) title() string {
-	object, subtype, _ := strings.Cut(strings.TrimSuffix(c.Type, ")"), "(")
-	title := strings.TrimSpace(object + "(" + c.Name + ") " + subtype)
+	title := changelog.Title(c.Type, c.Name)
 	if c.Group {
 		title += " QSGDISP(GROUP)"
 	}

@@ -100,10 +100,11 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 		return e.flush()
 	}
 	e.hasSubs = e.makesSubs()
-	e.comment("qmgrd export of queue manager " + m.Name())
+	e.comment(headerComment + m.Name())
 	if o.All { // topology tools look for this line in a full export
 		e.comment("Queue manager name: " + m.Name())
 	}
+	e.describeScope()
 	e.readGroup()
 	if o.wants(objdef.ClassQmgr) {
 		e.qmgr()
@@ -266,11 +267,8 @@ func (e *exporter) qmgr() {
 
 // object writes one DEFINE. A SYSTEM object is written only when it was changed, or with All.
 func (e *exporter) object(o *qmgr.Object, d *objdef.Def) {
-	if d.Kind == "QLOCAL" && d.Get("DEFTYPE") != "PREDEFINED" {
-		return // dynamic queues are made by opening, or by their subscription
-	}
-	if d.Kind == "SUB" && (d.Get("DURABLE") == "NO" || d.Get("SUBTYPE") == "PROXY") {
-		return // it ends with its application
+	if !Includes(d) {
+		return
 	}
 	base := e.base(d)
 	if source := e.group[o.Class][o.Name]; source != nil && source.Kind == d.Kind && d.Get("QSGDISP") == "COPY" {

@@ -54,6 +54,7 @@ func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
 	if err := s.Swap(sharing.Definitions, groupKey(k), e.Revision, encode(next)); err != nil {
 		return refusal(c.Name, err)
 	}
+	r.LogChange(old, next)
 	s.AwaitMembers(r.Context())
 	return r.Success(c.Name)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -129,7 +130,8 @@ func (s *Service) answer(value string) (packed string) {
 	var request remoteCommand
 	err := unpack(value, &request)
 	if err == nil {
-		packed, err = pack(remote(s.manager.Execute(s.ctx, &request.Command, s.localIdentity(request.User))))
+		ctx := changelog.WithActor(s.ctx, changelog.Actor{Origin: "CMDSCOPE"})
+		packed, err = pack(remote(s.manager.Execute(ctx, &request.Command, s.localIdentity(request.User))))
 	}
 	if err != nil {
 		packed, _ = pack(remote(refusal(s.config.Member, err)))

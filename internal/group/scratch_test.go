@@ -2,11 +2,14 @@ package group_test
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 func TestDiffLeavesTheGroupUnchanged(t *testing.T) {
@@ -40,5 +43,18 @@ DEFINE QLOCAL(R) CMDSCOPE(`+b.Name+`)`).WriteText(&out))
 	check(t, err)
 	if r := a.Diff(string(script)); r.ExitCode() != 0 {
 		t.Errorf("the export differs: %+v", r)
+	}
+	if r := a.Drift(string(script)); r.ExitCode() != 0 {
+		t.Errorf("the export has drifted: %+v", r)
+	}
+
+	b.MQSC("ALTER QLOCAL(G) QSGDISP(GROUP) MAXDEPTH(8)")
+	equal(t, len(a.Drift(string(script)).Changes), 2) // the group's definition and the copy
+	equal(t, slices.ContainsFunc(b.Changes("G"), func(e changelog.Entry) bool { return e.Origin == "MQSC" }), true)
+	next := a.Trace("queue=S")
+	a.Put("S", "traced")
+	a.Drain("S")
+	for _, op := range []trace.Op{trace.Put, trace.Commit, trace.Get, trace.Commit} {
+		equal(t, next().Op, op)
 	}
 }

@@ -87,6 +87,8 @@ var notices = map[string]Notice{
 			"before allowing administrators to connect over a channel."},
 	"AMQ9777": {"The most specific matching channel authentication record has USERSRC(NOACCESS).",
 		"To allow the connection, add a more specific record with SET CHLAUTH. DISPLAY CHLAUTH MATCH(RUNCHECK) shows which record applies."},
+	"AMQ8998": {"Changes take effect, but errors/changes.log lacks those that could not be written.",
+		"Check the free space and the permissions of the errors directory."},
 	"AMQ9786": {"A channel authentication record of type BLOCKADDR lists the address. Nothing was read from the peer.",
 		"To allow the connection, remove the address from the list: SET CHLAUTH('*') TYPE(BLOCKADDR) ACTION(REMOVE)."},
 	"AMQ9798": {"Passwords are sent over the network in plaintext.", "Use --dev for development only, or configure certificates (docs/dev-setup.md)."},

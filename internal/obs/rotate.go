@@ -16,9 +16,12 @@ type Rotating struct {
 	f     *os.File
 }
 
+// NewRotating is OpenRotating for a file that is opened by the first write.
+func NewRotating(max int64, names ...string) *Rotating { return &Rotating{names: names, max: max} }
+
 // OpenRotating appends to the first of names.
 func OpenRotating(max int64, names ...string) (*Rotating, error) {
-	r := &Rotating{names: names, max: max}
+	r := NewRotating(max, names...)
 	return r, r.open()
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	admincmd "github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -95,7 +96,8 @@ func (j *job) execute(q *Request) *attr.Reply {
 	if q.Command.Verb == "RESET" && q.Command.Object == "QSTATS" && !q.escape {
 		return j.s.m.ResetQStats(j.ctx, q.Command, id)
 	}
-	return j.s.m.Execute(j.ctx, q.Command, id)
+	by := changelog.Actor{Origin: "PCF", Application: strings.TrimSpace(j.md.PutApplName)}
+	return j.s.m.Execute(changelog.WithActor(j.ctx, by), q.Command, id)
 }
 
 // refuse answers a message that is no command. One that asks for no reply is kept on the dead-letter queue, so that its

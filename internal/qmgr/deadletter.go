@@ -85,6 +85,7 @@ func (c *Conn) undeliverable(dlq string, md *mqi.MD, body []byte, queue, qmgr st
 		c.noteWork()
 		return nil
 	}
+	traceSource{conn: c}.describePuts(u.puts)
 	return storeReason(op, queue, c.m.commit(u))
 }
 

@@ -6,7 +6,10 @@ import "github.com/qmgrd/qmgrd/internal/obs/discard"
 func (m *Manager) Discards() *discard.Ledger { return m.discards }
 
 // Discarded records messages that are already gone.
-func (m *Manager) Discarded(e discard.Event) { m.discards.Record(e) }
+func (m *Manager) Discarded(e discard.Event) {
+	m.discards.Record(e)
+	traceDiscard(m, e)
+}
 
 // DiscardOnCommit records messages that are gone once the connection's unit of work commits.
 func (c *Conn) DiscardOnCommit(e discard.Event) {

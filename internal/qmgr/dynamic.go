@@ -41,7 +41,7 @@ func (c *Conn) openDynamic(ctx context.Context, op string, h *handle, model *Obj
 	if rc != 0 {
 		return mqi.E(op, od.DynamicQName, rc)
 	}
-	o, err := c.m.createDynamic(ctx, d, name, deftype, c.who)
+	o, err := c.m.createDynamic(c.withActor(ctx, "MQOPEN"), d, name, deftype, c.who)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (c *Conn) closeHandle(ctx context.Context, h *handle, options int32) error 
 	case rc != 0:
 		return mqi.E("MQCLOSE", h.name, rc)
 	case h.creator && deftype == "TEMPDYN", permanent:
-		return c.m.dropDynamic(ctx, q)
+		return c.m.dropDynamic(c.withActor(ctx, "MQCLOSE"), q)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 type change struct {
 	o        *Object
 	old, now *Def
+	messages int // that a deletion discards
 }
 
 // origin is where a command or change comes from.

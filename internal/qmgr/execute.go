@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -41,6 +42,7 @@ type unit struct {
 
 	changes []change // for configuration events
 	source  events.Source
+	actor   changelog.Actor
 }
 
 func (u *unit) onSwap(f func()) { u.swap = append(u.swap, f) }
@@ -168,7 +170,7 @@ func (p *Pending) finish(r *attr.Reply) {
 func (x *exec) submit(u *unit) *attr.Reply {
 	p := x.p
 	p.unit = u
-	u.source = x.eventSource()
+	u.source, u.actor = x.eventSource(), x.actor()
 	shared, refusal := x.publish(u)
 	if refusal != nil {
 		u.cancel()
@@ -233,6 +235,9 @@ func (p *Pending) complete(err error) {
 	if err == nil {
 		p.reply = u.ok
 		allOf(u.swap)
+		for _, c := range u.changes { // while the objects are latched, so that their entries are in order
+			p.m.opt.Changes.Definition(u.actor, c.old, c.now, c.messages)
+		}
 	} else {
 		p.reply = p.m.storeFailed(err)
 		u.cancel()

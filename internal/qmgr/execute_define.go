@@ -109,7 +109,7 @@ func (m *Manager) putObject(u *unit, o *Object, d *Def) {
 	if record {
 		u.tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), m.portable(d).Encode(uint32(id)))
 	}
-	u.changes = append(u.changes, change{o, o.Def(), d})
+	u.changes = append(u.changes, change{o: o, old: o.Def(), now: d})
 	u.onSwap(func() { m.swapDef(o, d, id, fresh) })
 }
 
@@ -422,7 +422,11 @@ func (m *Manager) dropObject(u *unit, o *Object) {
 		u.tx.Unset(store.TableChannels, []byte(stoppedPrefix+o.Name))
 	}
 	d := o.Def()
-	u.changes = append(u.changes, change{o, d, nil})
+	deletion := change{o: o, old: d}
+	if o.Queue != nil {
+		deletion.messages = o.Queue.depth()
+	}
+	u.changes = append(u.changes, deletion)
 	u.onSwap(func() { m.forget(o, d) })
 }
 

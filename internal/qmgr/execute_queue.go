@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -52,7 +53,7 @@ func (x *exec) clearQueue() *attr.Reply {
 	case x.m.scratch != nil:
 		return x.m.scratch.clear(x, o)
 	}
-	if err := o.Queue.clear(x.ctx); err != nil {
+	if err := o.Queue.clear(changelog.WithActor(x.ctx, x.actor())); err != nil {
 		if errors.Is(err, store.ErrFull) || errors.Is(err, store.ErrFailed) {
 			return x.m.storeFailed(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // expiryScan is how often every queue is searched for messages whose time is over. A get or browse that meets one
@@ -100,6 +101,7 @@ func (m *Manager) discard(q *Queue, dead []index.Expired) error {
 			u.get(getRef{q: q, slot: d.Slot, seq: d.Seq, pers: d.Logged})
 		}
 	})
+	q.traceRemovals(u, trace.Expire, trace.Party{})
 	for _, d := range dead {
 		if !d.Report {
 			continue

@@ -223,6 +223,11 @@ func (g *getting) stage(f *found) error {
 	}
 	var one [1]getRef
 	refs := g.removals(one[:0], f)
+	if len(refs) > 0 {
+		refs[0].traced = g.traceEvent()
+	} else { // the unit gets its own put
+		g.c.traceInWork(g.traceEvent())
+	}
 	events := g.takeParts(f)
 	for _, ref := range refs {
 		u.get(ref)

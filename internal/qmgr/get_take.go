@@ -277,6 +277,9 @@ func (g *getting) removeVolatile(f *found) error {
 	err := g.c.m.opt.Store.Submit(&tx).Wait(context.Background())
 	if g.c.m.noteStore(nil, err); err == nil {
 		g.volatile = false
+		if e := g.traceEvent(); e != nil {
+			emit(g.c.m, e)
+		}
 		g.q.under(func() { g.q.remove(f.slot) })
 	}
 	return err

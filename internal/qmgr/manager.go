@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/instrument/events"
@@ -22,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // Options of Open. Store, Clock and Log are required.
@@ -67,6 +69,10 @@ type Options struct {
 	NoFlowControl bool
 	// NoFastPaths turns off direct handoff, repeated puts and batched publications.
 	NoFastPaths bool
+
+	// Changes records changes of definitions, and Trace follows messages. Both may be nil.
+	Changes *changelog.Log
+	Trace   *trace.Hub
 
 	// Extension points (ARCHITECTURE.md). Without admin.Commands there is no DISPLAY.
 	Commands   []Command

@@ -187,9 +187,10 @@ func (p *putting) stageOnTopic() mqi.RC {
 	if rc := p.count(1); rc != 0 {
 		return rc
 	}
-	pub.by = p.handoffBy()
+	pub.by, pub.publisher = p.handoffBy(), c
 	if pub.by != nil && c.gather.on && pub.opts&mqi.MQPMO_ASYNC_RESPONSE != 0 && !m.distributing() {
 		p.matched = c.gatherIn(pub)
+		pub.traceMatched(p.matched)
 		return 0
 	}
 	u := &uow{}
@@ -208,6 +209,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 	if p.matched = len(subs) + forwarded; p.matched+len(u.retained) == 0 {
 		u.discardOne(discard.NoSubscriber, pub.topic)
 	}
+	pub.traceMatched(p.matched)
 	return m.fanOut(u, pub, subs)
 }
 

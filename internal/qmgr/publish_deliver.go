@@ -32,9 +32,10 @@ type publication struct {
 
 	waitsForGroup bool // see ConnectOptions.WaitsForGroup
 
-	arrival *arrival      // nil if it was published here
-	proxies []*pubsub.Sub // matching proxy subscriptions, set by recipients
-	refusal mqi.RC        // of the copy that made the publication fail
+	publisher *Conn         // nil for the queue manager's own
+	arrival   *arrival      // nil if it was published here
+	proxies   []*pubsub.Sub // matching proxy subscriptions, set by recipients
+	refusal   mqi.RC        // of the copy that made the publication fail
 
 	choose *selector.Message // made when the first selector asks for it
 	beside []byte            // properties of copies without user data
@@ -154,14 +155,18 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	if p.head.Deliver&retainedFromPeer != 0 && s.Scope == "QMGR" {
 		return 0
 	}
+	if m.opt.Trace.Active() {
+		first := len(u.puts)
+		defer func() { p.traceSource(s).describePuts(u.puts[first:]) }()
+	}
 	cfg := cfgOf(s)
 	head, body := p.copyFor(cfg)
-	rc := m.putCopy(u, p, cfg, head, body)
+	rc := m.putCopy(u, p, s, cfg, head, body)
 	if rc != 0 && cfg.queue != nil && cfg.queue.isDead() {
 		if now := m.renewed(s, cfg); now != nil {
 			cfg = now
 			head, body = p.copyFor(cfg)
-			rc = m.putCopy(u, p, cfg, head, body)
+			rc = m.putCopy(u, p, s, cfg, head, body)
 		}
 	}
 	if p.arrival != nil && (rc == 0 || p.requires(s) || p.deadLetters()) && !s.Owner.(*subState).gone.Load() {
@@ -170,6 +175,7 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	if rc == 0 {
 		return 0
 	}
+	p.traceRefusedCopy(s, rc)
 	return m.deadLetterCopy(u, p, rc, cfg.dest, cfg.destQMgr, head, body)
 }
 
@@ -241,7 +247,7 @@ func (p *publication) kept(body []byte) []byte {
 }
 
 // putCopy puts a copy on the subscription's queue.
-func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msghead.Head, body []byte) mqi.RC {
+func (m *Manager) putCopy(u *uow, p *publication, s *pubsub.Sub, cfg *subCfg, h *msghead.Head, body []byte) mqi.RC {
 	q := cfg.queue
 	var r *resolved
 	if q == nil {
@@ -277,7 +283,7 @@ func (m *Manager) putCopy(u *uow, p *publication, cfg *subCfg, h *msghead.Head, 
 	if n > qc.maxMsgL {
 		return mqi.MQRC_MSG_TOO_BIG_FOR_Q
 	}
-	if p.handed = r == nil && q.handOff(p.by, h, body, false); p.handed {
+	if p.handed = r == nil && q.handOff(p.by, p.traceSource(s), h, body, false); p.handed {
 		return 0
 	}
 	body = p.kept(body)

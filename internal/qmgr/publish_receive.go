@@ -140,6 +140,7 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	put := putting{c: c, op: op, h: h, to: h, pmo: &mqi.PMO{Options: p.opts}, head: p.head, pub: p}
 	err = put.send()          // the publisher's queue manager has validated and admitted it
 	p.arrival.Blockages = nil // a retained publication outlives the attempt
+	c.noteWork()
 	r.DeadLettered = p.arrival.deadLettered
 	if p.refusal != 0 || p.arrival.verdict == mover.Wait {
 		r.Verdict = p.arrival.verdict

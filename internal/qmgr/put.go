@@ -70,6 +70,9 @@ func (p *putting) send() error {
 	if rc := p.stage(); rc != 0 {
 		return mqi.E(p.op, p.object(), rc)
 	}
+	if u := p.unit; u != nil && p.c.m.opt.Trace.Active() {
+		p.h.traceSource(p.c).describePuts(u.puts[u.notedPuts:])
+	}
 	if err := p.commit(); err != nil {
 		return p.commitFailed(err)
 	}
@@ -149,7 +152,7 @@ func (p *putting) deliver() {
 		p.c.m.deliver(p.unit)
 	}
 	if p.handoff.getter != nil {
-		p.handoff.complete(p.by, p.head, len(p.body))
+		p.handoff.complete(p.by, p.h.traceSource(p.c), p.head, len(p.body))
 	}
 	p.endPacing()
 }

@@ -149,7 +149,11 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 		expire: head.Expire, pers: head.MD.Persistence == mqi.MQPER_PERSISTENT, report: wantsReport(head.MD.Report),
 		part: partOf(&head.MD, len(body)), header: index.HeaderSizeOf(len(encoded)), owner: owner, now: now}
 	if q.shared != nil {
-		return m.enqueueShared(u, q, &n, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
+		rc := m.enqueueShared(u, q, &n, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
+		if rc == 0 {
+			u.traceLastPut(head, body)
+		}
+		return rc
 	}
 	if n.pers && q.cfg.Load().deftype == "TEMPDYN" { // the queue does not survive a restart
 		n.pers, n.unlogged = false, true
@@ -160,6 +164,7 @@ func (m *Manager) enqueueAlone(u *uow, q *Queue, head *msghead.Head, body []byte
 		return rc
 	}
 	u.put(q, slot, seq, store.Rec{Head: encoded, Body: body, Persistent: n.pers})
+	u.traceLastPut(head, body)
 	m.afterPut(u, q, &n)
 	return 0
 }

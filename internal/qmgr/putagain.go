@@ -74,7 +74,7 @@ func (c *Conn) PutAgain(by any, body []byte) bool {
 	md.PutDate, md.PutTime = c.m.stamps.Of(now)
 	c.head.PutNanos = now.UnixNano()
 	a.n++
-	if !h.queue.handOff(by, &c.head, body, a.n%stayMost != 0) {
+	if !h.queue.handOff(by, h.traceSource(c), &c.head, body, a.n%stayMost != 0) {
 		return false
 	}
 	c.putDone("MQPUT", h, md, len(body), nil)

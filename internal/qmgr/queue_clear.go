@@ -1,21 +1,27 @@
 package qmgr
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
 // (2055).
 func (q *Queue) clear(ctx context.Context) error {
+	by, total := changelog.ActorOf(ctx), 0
+	defer func() { q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total) }()
 	for {
-		n, err := q.clearBatch()
+		n, err := q.clearBatch(by)
+		total += n
 		if errors.Is(err, backend.ErrTaken) && ctx.Err() == nil { // another member removed one of them
 			continue
 		}
@@ -26,7 +32,7 @@ func (q *Queue) clear(ctx context.Context) error {
 }
 
 // clearBatch removes some messages, and says how many.
-func (q *Queue) clearBatch() (int, error) {
+func (q *Queue) clearBatch(by changelog.Actor) (int, error) {
 	u := &uow{}
 	defer q.m.leftover(u)
 	var rc mqi.RC
@@ -38,6 +44,7 @@ func (q *Queue) clearBatch() (int, error) {
 	if n == 0 {
 		return 0, nil
 	}
+	q.traceRemovals(u, trace.Clear, trace.Party{Application: cmp.Or(by.Application, by.Origin), User: by.User, Address: by.Address, PID: by.PID})
 	if err := q.m.commit(u); err != nil {
 		return 0, storeReason("CLEAR QLOCAL", q.obj.Name, err)
 	}

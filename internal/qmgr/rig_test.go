@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 var bg = context.Background()
@@ -61,7 +62,7 @@ func (r *rig) open() {
 	r.t.Helper()
 	log := zerolog.New(&r.log)
 	r.fault = &faultStore{Store: r.st}
-	m, err := Open(tuned(Options{Name: "QM1", Commands: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"}))
+	m, err := Open(tuned(Options{Trace: &trace.Hub{}, Name: "QM1", Commands: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"}))
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -26,6 +26,7 @@ type Scratch struct {
 	fed     map[string]bool // destinations of new subscriptions
 	started map[Key]bool    // the last START (true) or STOP (false) of an object
 	group   map[Key]*Def    // QSGDISP(GROUP) definitions, read when first needed
+	fresh   bool            // it is not a copy, so nothing is open, queued or running
 	changed bool            // by any command so far
 
 	outcome Outcome // of the current command
@@ -41,15 +42,29 @@ type Transition struct {
 
 // Outcome is what a command would do.
 type Outcome struct {
-	Reply   *attr.Reply
-	Action  bool // the command changes no definition and was not run
-	Changes []Transition
-	Doubts  []string // what the prediction cannot know
+	Reply     *attr.Reply
+	Action    bool // the command changes no definition and was not run
+	Changes   []Transition
+	Discarded int      // messages that CLEAR removes, or RECOVER CFSTRUCT at most
+	Doubts    []string // what the prediction cannot know
 }
 
 // OpenScratch copies the definitions of a queue manager. commands are the handlers of the copy, which must have no effect
 // outside it.
 func OpenScratch(live *Manager, commands []Command) (*Scratch, error) {
+	return openScratch(live, commands, AllDefinitions(live))
+}
+
+// OpenFreshScratch is OpenScratch for a queue manager that has only the given definitions, and has never run.
+func OpenFreshScratch(live *Manager, commands []Command, definitions map[Key]*Def) (*Scratch, error) {
+	s, err := openScratch(live, commands, definitions)
+	if err == nil {
+		s.fresh, s.group = true, map[Key]*Def{}
+	}
+	return s, err
+}
+
+func openScratch(live *Manager, commands []Command, definitions map[Key]*Def) (*Scratch, error) {
 	s := &Scratch{live: live, deleted: map[Key]bool{}, cleared: map[string]bool{}, fed: map[string]bool{}, started: map[Key]bool{}}
 	log, o := zerolog.Nop(), &live.opt
 	m, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: store.OpenMem(), Clock: o.Clock, Log: &log, User: o.User,
@@ -58,7 +73,10 @@ func OpenScratch(live *Manager, commands []Command) (*Scratch, error) {
 		return nil, err
 	}
 	s.m, m.scratch = m, s
-	for _, o := range s.copyObjects() {
+	m.nextQID.Store(1)
+	for k, d := range definitions {
+		o := &Object{Class: k.Class, Name: k.Name}
+		o.def.Store(d)
 		m.insertLocked(o)
 		if o.Def().Kind == "QLOCAL" {
 			o.Queue = newQueue(m, o, m.newQID())
@@ -68,21 +86,38 @@ func OpenScratch(live *Manager, commands []Command) (*Scratch, error) {
 	return s, load(m)
 }
 
-// copyObjects shares the definitions, which are immutable.
-func (s *Scratch) copyObjects() (copies []*Object) {
-	s.m.nextQID.Store(1)
-	s.live.mu.RLock()
-	defer s.live.mu.RUnlock()
-	for _, byName := range s.live.objects {
+// AllDefinitions returns the definitions that are in effect.
+func AllDefinitions(m *Manager) map[Key]*Def {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	all := make(map[Key]*Def, len(m.objects[ClassQueue]))
+	for _, byName := range m.objects {
 		for _, o := range byName {
 			if d := o.Def(); d != nil {
-				c := &Object{Class: o.Class, Name: o.Name}
-				c.def.Store(d)
-				copies = append(copies, c)
+				all[Key{o.Class, o.Name}] = d
 			}
 		}
 	}
-	return copies
+	return all
+}
+
+// InitialDefinitions returns what Create would give a queue manager with the name and directory of live.
+func InitialDefinitions(live *Manager) (map[Key]*Def, error) {
+	o := &live.opt
+	m, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: store.OpenMem(), Clock: o.Clock, Log: o.Log})
+	if err != nil {
+		return nil, err
+	}
+	defer m.cancel()
+	c := creator{m: m, u: &unit{}}
+	if err := c.all(); err != nil {
+		return nil, err
+	}
+	all := map[Key]*Def{}
+	for _, made := range c.u.changes {
+		all[Key{made.o.Class, made.o.Name}] = made.now
+	}
+	return all, nil
 }
 
 // checkingHooks returns the live hooks without Changed, so that features check a change but do not follow it.
@@ -111,6 +146,9 @@ func (s *Scratch) Close() error { return s.m.Stop(context.Background(), store.Im
 
 // Definitions returns the copy's definitions whose names match a pattern.
 func (s *Scratch) Definitions(pattern string, c Class) []*Def { return s.m.Definitions(pattern, c) }
+
+// Defined reports whether the copy has an object.
+func (s *Scratch) Defined(k Key) bool { return s.m.Defined(k.Class, k.Name) }
 
 // Try runs a command on the copy.
 func (s *Scratch) Try(ctx context.Context, c *attr.Command, id auth.Identity) Outcome {
@@ -194,8 +232,10 @@ func (s *Scratch) intercept(x *exec) *attr.Reply {
 		}
 	}
 	switch {
-	case !s.outcome.Action, clears: // the copy of a queue is empty
+	case !s.outcome.Action, c.Verb == "CLEAR": // its handlers only count
 		return nil
+	case c.Verb == "RECOVER":
+		s.outcome.Discarded = s.depthOfStructure(c.Name)
 	case c.Verb == "START", c.Verb == "STOP":
 		return s.startOrStop(x)
 	}
@@ -214,7 +254,7 @@ func (s *Scratch) startOrStop(x *exec) *attr.Reply {
 	k := Key{Class(c.Object), c.Name}
 	o := s.m.Lookup(k.Class, k.Name)
 	switch {
-	case o == nil && (command.Yes(c, "IGNSTATE") || k.Class == ClassChannel && s.inCluster()):
+	case o == nil && (command.Yes(c, "IGNSTATE") || k.Class == ClassChannel && s.InCluster()):
 		s.Doubt("the object is not defined on this queue manager")
 		return command.Done("")
 	case o == nil:
@@ -231,7 +271,17 @@ func (s *Scratch) startOrStop(x *exec) *attr.Reply {
 	return command.Done("")
 }
 
-func (s *Scratch) inCluster() bool {
+func (s *Scratch) depthOfStructure(name string) (messages int) {
+	for _, q := range s.live.QueueMetrics(nil) {
+		if IsShared(q.Def) && q.Def.Get("CFSTRUCT") == name {
+			messages += q.Depth
+		}
+	}
+	return messages
+}
+
+// InCluster reports whether the copy is a member of a cluster.
+func (s *Scratch) InCluster() bool {
 	return slices.ContainsFunc(s.Definitions("*", ClassChannel), func(d *Def) bool {
 		return d.Kind == "CHANNEL(CLUSRCVR)" && !objdef.Blank(cmp.Or(d.Get("CLUSTER"), d.Get("CLUSNL")))
 	})
@@ -241,6 +291,9 @@ func (s *Scratch) inCluster() bool {
 func (s *Scratch) clear(x *exec, o *Object) *attr.Reply {
 	if use := x.useOf(o); use.open || use.uncommitted {
 		return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, o.Name)
+	}
+	if q := s.liveQueue(o); q != nil && !s.cleared[o.Name] {
+		s.outcome.Discarded = q.depth()
 	}
 	s.cleared[o.Name] = true
 	delete(s.fed, o.Name)

@@ -16,7 +16,7 @@ type queueUse struct {
 
 // liveObject returns the object that o is a copy of, or nil if a command has created it since.
 func (s *Scratch) liveObject(o *Object) *Object {
-	if s.deleted[Key{o.Class, o.Name}] {
+	if s.fresh || s.deleted[Key{o.Class, o.Name}] {
 		return nil
 	}
 	return s.live.Lookup(o.Class, o.Name)
@@ -70,7 +70,7 @@ func (x *exec) holdsMessages(o *Object) bool {
 // openVia reports whether a handle was opened through an alias or a remote queue.
 func (x *exec) openVia(name string) bool {
 	if s := x.m.scratch; s != nil {
-		return s.live.openedVia(name) > 0
+		return !s.fresh && s.live.openedVia(name) > 0
 	}
 	return x.m.openedVia(name) > 0
 }
@@ -96,6 +96,8 @@ func (r *Request) Runs(k Key, now bool) bool {
 func (s *Scratch) runs(k Key, now bool) bool {
 	started, asked := s.started[k]
 	switch {
+	case s.fresh:
+		return started
 	case !asked:
 		return now && !s.deleted[k]
 	case started && !now:
@@ -112,7 +114,7 @@ func (x *exec) isRouted(qName string) bool {
 	if s == nil {
 		return x.m.IsRouted(qName)
 	}
-	if !s.inCluster() {
+	if !s.InCluster() {
 		return false
 	}
 	s.Doubt("queue " + qName + " is not defined here, so the command fails unless a cluster has it")

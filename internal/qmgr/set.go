@@ -51,7 +51,7 @@ func (c *Conn) Set(ctx context.Context, n Handle, selectors, ints []int32, chars
 	if rc != 0 {
 		return fail(rc)
 	}
-	err = c.m.changeQueue(ctx, c.who, h.res.path[0].Name, values)
+	err = c.m.changeQueue(c.withActor(ctx, "MQSET"), c.who, h.res.path[0].Name, values)
 	c.handleDone(statistics.Set, h, h.objType, err)
 	return err
 }

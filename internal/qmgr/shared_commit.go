@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // A unit of work with shared and persistent local work prepares the local part as a transaction branch. The group's commit
@@ -41,7 +42,7 @@ func (m *Manager) needsGroup(u *uow) bool {
 // sharedWork is the part of a unit of work that the group commits.
 type sharedWork struct {
 	unit    backend.Unit
-	targets []*Queue // of unit.Puts
+	targets []putRef // of unit.Puts
 	gets    []getRef
 }
 
@@ -50,7 +51,7 @@ func splitShared(u *uow) *sharedWork {
 	w := &sharedWork{unit: backend.Unit{Gets: sharedGets(u.gets)}}
 	for _, p := range u.puts {
 		if q := p.q; p.shared() {
-			w.targets = append(w.targets, q)
+			w.targets = append(w.targets, p)
 			q.under(func() {
 				rec := q.shared.uncommitted[p.slot]
 				w.unit.Puts = append(w.unit.Puts, backend.Put{Ref: backend.Ref{Queue: q.obj.Name, ID: q.shared.ids[p.slot]},
@@ -81,13 +82,16 @@ func (m *Manager) releaseShared(u *uow, backout bool) {
 
 // finishShared applies the group's decision to the local indexes.
 func (m *Manager) finishShared(w *sharedWork, outcome error) {
-	for i, q := range w.targets {
+	for i, p := range w.targets {
+		q := p.q
 		q.under(func() { q.shared.dropUncommitted(w.unit.Puts[i].ID) })
 	}
 	if outcome != nil {
+		traceOutcome(m, trace.Backout, nil, w.targets)
 		m.giveBack(&uow{gets: w.gets})
 		return
 	}
+	traceOutcome(m, trace.Commit, w.gets, w.targets)
 	for _, g := range w.gets {
 		g.q.under(func() { g.q.remove(g.slot) })
 	}

@@ -34,6 +34,7 @@ func (q *Queue) countRemoved(kind statistics.Kind, n int) {
 // putDone counts MQPUT and MQPUT1, and raises the event that a failure causes.
 func (c *Conn) putDone(op string, h *handle, md *mqi.MD, size int, err error) {
 	c.noteWork()
+	c.traceRefusedMessage(op, h, md, err)
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_PUT_INHIBITED {
 		c.inhibited(h.name, rc)
@@ -55,6 +56,7 @@ func (c *Conn) getDone(h *handle, md *mqi.MD, gmo *mqi.GMO, size int, err error)
 		return
 	}
 	c.noteWork()
+	c.traceRefusedMessage("MQGET", h, md, err)
 	cc, rc := mqi.Reason(err)
 	if rc == mqi.MQRC_GET_INHIBITED {
 		c.inhibited(h.name, rc)

@@ -324,7 +324,7 @@ func (x *exec) managedQueueFor(u *unit, n *creation) *attr.Reply {
 	d.Set("DEST", qname)
 	d.Set("DESTQMGR", m.opt.Name)
 	n.q, n.qd = objs[0], qd
-	u.changes = append(u.changes, change{n.q, nil, qd})
+	u.changes = append(u.changes, change{o: n.q, now: qd})
 	m.swapDef(n.q, qd, m.newQID(), true)
 	u.tx.Set(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name), m.portable(qd).Encode(uint32(n.q.qid())))
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // MQSUB: making a subscription. Resuming and altering one is in subscribe_resume.go, the checks are in subscribe_check.go.
@@ -58,6 +59,7 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 		return 0, 0, err
 	}
 	defer c.verb.Unlock()
+	defer func() { c.traceRefusal("MQSUB", trace.Event{Opened: sd.ObjectName, Topic: sd.ObjectString}, err) }()
 	s := &subscribing{c: c, m: c.m, sd: sd, hobj: hobj, p: newPending(c.m),
 		work: uow{latched: true}}
 	if rc := s.check(); rc != 0 {
@@ -142,6 +144,10 @@ func (s *subscribing) create(ctx context.Context, o *Object, id string) (Handle,
 		queue = s.c.register(h)
 	}
 	m.swapDef(o, d, 0, false)
+	if n.q != nil && !n.mem {
+		m.opt.Changes.Definition(s.c.actor("MQSUB"), nil, n.qd, 0)
+	}
+	m.opt.Changes.Definition(s.c.actor("MQSUB"), nil, d, 0)
 	o.sub.Store(n.ps)
 	m.topics.ends.set(o, subEnd(d))
 	s.returned(d)
@@ -345,7 +351,7 @@ func (c *Conn) closeSub(ctx context.Context, h *handle, options int32) error {
 	}
 	if durable && options&mqi.MQCO_REMOVE_SUB != 0 {
 		// Under the latch, so that nobody resumes it in between.
-		return c.m.removeSub(ctx, o, func(there bool) (bool, error) {
+		return c.m.removeSub(c.withActor(ctx, "MQCLOSE"), o, func(there bool) (bool, error) {
 			if s := o.sub.Load(); there && s != nil && s.Owner.(*subState).held.count() > 1 {
 				return false, mqi.E("MQCLOSE", h.name, mqi.MQRC_SUBSCRIPTION_IN_USE)
 			}

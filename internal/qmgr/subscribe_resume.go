@@ -189,6 +189,7 @@ func (s *subscribing) changed(o *Object, old *Def, change func(*Def)) (*Def, err
 		}
 	}
 	m.swapDef(o, d, 0, false)
+	m.opt.Changes.Definition(s.c.actor("MQSUB"), old, d, 0)
 	m.subChanged(o, d)
 	return d, nil
 }

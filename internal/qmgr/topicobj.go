@@ -176,9 +176,15 @@ func (x *exec) clearTopicStr() *attr.Reply {
 	if err != nil {
 		return TopicRefused(err, x.c.Name)
 	}
+	if s := x.m.scratch; s != nil {
+		s.outcome.Discarded = countRetained(s.live.topics.tree, f)
+		return x.success(x.c.Name)
+	}
+	n := countRetained(x.m.topics.tree, f)
 	if err := x.m.clearRetained(f); err != nil {
 		return x.m.storeFailed(err)
 	}
+	x.m.opt.Changes.Discarded(x.actor(), "TOPICSTR", x.c.Name, n)
 	return x.success(x.c.Name)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // uow is a unit of work: the intents for the store, and the entries whose state changes when it ends. A verb outside
@@ -73,7 +74,8 @@ type putRef struct {
 	q    *Queue
 	slot uint32
 
-	cancelled bool // the unit has got the message back
+	cancelled bool         // the unit has got the message back
+	traced    *trace.Event // nil unless a trace was running
 }
 
 type getRef struct {
@@ -83,6 +85,8 @@ type getRef struct {
 	pers bool
 	head []byte // as got; for the backout count
 	back int32  // backout count as got
+
+	traced *trace.Event // as in putRef
 }
 
 // cause does what the unit causes beside itself: changes of queues, for which they are latched. One who holds latches would

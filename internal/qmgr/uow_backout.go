@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // Undoing a unit of work.
@@ -60,6 +61,7 @@ func (m *Manager) giveBack(u *uow) {
 		return
 	}
 	u.back = true
+	traceOutcome(m, trace.Backout, u.gets, u.puts)
 	u.tx.FreeSpilled()
 	m.releaseShared(u, false)
 	var late store.Tx

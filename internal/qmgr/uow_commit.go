@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // The commit and deliver stages of a unit of work, which puts, gets and MQCMIT share.
@@ -78,6 +79,7 @@ func (m *Manager) reveal(u *uow) {
 		m.totals.delivered.Add(uint64(len(u.sent)))
 	}
 	m.recordDiscards(u)
+	traceOutcome(m, trace.Commit, u.gets, u.puts)
 	m.notifyObservers(u)
 	var late store.Tx // what was put on a queue that has been deleted meanwhile
 	m.revealAll(u, u.batches(), now, &late)

@@ -20,6 +20,7 @@ func (c *Conn) RejectDetached(d *Detached, why mqi.RC) (queue string, err error)
 			c.m.undo(u)
 			return err
 		}
+		traceSource{conn: c}.describePuts(u.puts)
 		return commitError(op, queue, c.m.commit(u))
 	})
 	return queue, err

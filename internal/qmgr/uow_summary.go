@@ -29,7 +29,7 @@ func newSummarizedUnit(born time.Time, num uint64) *uow {
 	return &both.unit
 }
 
-// noteWork brings the summary up to date at the end of a call.
+// noteWork brings the summary and the trace up to date at the end of a call.
 func (c *Conn) noteWork() {
 	u := c.work
 	if u == nil || u.summary == nil {
@@ -39,11 +39,13 @@ func (c *Conn) noteWork() {
 	for ; int(u.notedPuts) < len(u.puts); u.notedPuts++ {
 		put := &u.puts[u.notedPuts]
 		s.addQueue(put.q)
+		c.traceInWork(put.traced)
 		persistent = persistent || put.shared()
 	}
 	for ; int(u.notedGets) < len(u.gets); u.notedGets++ {
 		get := &u.gets[u.notedGets]
 		s.addQueue(get.q)
+		c.traceInWork(get.traced)
 		persistent = persistent || get.shared()
 	}
 	s.puts.Store(u.notedPuts)

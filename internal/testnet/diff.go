@@ -9,10 +9,15 @@ import (
 )
 
 // Diff returns what qmgrd diff reports for a file named "script".
-func (n *Node) Diff(script string) *diff.Report {
+func (n *Node) Diff(script string) *diff.Report { return n.compare("diff", script) }
+
+// Drift is Diff with --drift.
+func (n *Node) Drift(script string) *diff.Report { return n.compare("drift", script) }
+
+func (n *Node) compare(route, script string) *diff.Report {
 	n.t.Helper()
 	body, _ := json.Marshal([]diff.Script{{Name: "script", Text: []byte(script)}})
-	req, _ := http.NewRequest(http.MethodPost, "http://qmgrd/qmgrd/diff", bytes.NewReader(body))
+	req, _ := http.NewRequest(http.MethodPost, "http://qmgrd/qmgrd/"+route, bytes.NewReader(body))
 	req.Header.Set("ibm-mq-rest-csrf-token", "testnet")
 	resp, err := n.client.Do(req)
 	if err != nil {

@@ -157,6 +157,9 @@ func (s *Server) postBulk(w http.ResponseWriter, r *http.Request, name string) e
 	if err == nil {
 		x.end(r.Context())
 	}
+	if name == "delete" {
+		s.opt.Changes.Discarded(actorOf(r), "QLOCAL", r.URL.Query().Get("queue"), b.Done)
+	}
 	if action.options == removing && audited(r) {
 		s.auditEntry(r, identityOf(r).User).Msgf("%s of messages on %q, destination %q: %d done, %d failed",
 			name, clip(r.URL.Query().Get("queue")), clip(req.To), b.Done, b.Failed)

@@ -10,10 +10,12 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/flow/flowdraw"
 	"github.com/qmgrd/qmgrd/internal/monitor"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/version"
 	"github.com/qmgrd/qmgrd/internal/web/console"
 )
 
@@ -22,8 +24,12 @@ func pageLimit(r *http.Request) (int, error) {
 	return int(limit), err
 }
 
-func (s *Server) getOverview(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace))
+func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
+	writeJSON(w, http.StatusOK, struct {
+		console.Overview
+		Version  string              `json:"version"`
+		Findings []diagnosis.Finding `json:"findings,omitempty"`
+	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version, s.diagnose(r)})
 	return nil
 }
 
@@ -36,11 +42,11 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	order := cmp.Or(q.Get("sort"), "name")
-	if order != "name" && order != "depth" && order != "bytes" && order != "age" {
-		return refuse("MQWB0104E", "sort=%s: use name, depth, bytes or age", clip(order))
+	if order != "name" && order != "depth" && order != "bytes" && order != "age" && order != "rate" {
+		return refuse("MQWB0104E", "sort=%s: use name, depth, bytes, age or rate", clip(order))
 	}
 	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
-		System: system, Sort: order, Offset: int(offset), Limit: limit}))
+		System: system, Sort: order, History: &s.queueHistory, Offset: int(offset), Limit: limit}))
 	return nil
 }
 

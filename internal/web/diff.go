@@ -10,7 +10,7 @@ import (
 // maxDiffRequest leaves room for the base64 encoding of the scripts.
 const maxDiffRequest = diff.MaxInput / 2 * 3
 
-// postDiff serves qmgrd diff.
+// postDiff serves qmgrd diff. --drift has its own path, so that an earlier release refuses it instead of reporting no differences.
 func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Diff == nil {
 		return refuse("MQWB0104E", "this server cannot compare scripts")
@@ -21,7 +21,11 @@ func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 	if err := decoder.Decode(&scripts); err != nil {
 		return refuse("MQWB0103E", "the body must be a JSON array of scripts, each with a name and a text in base64: %v", err)
 	}
-	report, err := s.opt.Diff.Predict(r.Context(), identityOf(r), scripts)
+	compare := s.opt.Diff.Predict
+	if r.URL.Path == "/qmgrd/drift" {
+		compare = s.opt.Diff.Drift
+	}
+	report, err := compare(r.Context(), identityOf(r), scripts)
 	if err != nil {
 		return refuse("MQWB0103E", "%v", err)
 	}

@@ -35,6 +35,8 @@ type TopChannel struct {
 	Messages uint64 `json:"messages"`
 	Batches  uint64 `json:"batches"`
 	Failures uint64 `json:"failures"`
+
+	LastError error `json:"-"`
 }
 
 func (s *Server) needsNetwork(next handler) handler {

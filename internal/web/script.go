@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -34,6 +35,7 @@ func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	if _, ok := r.Header[http.CanonicalHeaderKey("ibm-mq-rest-csrf-token")]; !ok {
 		return refuse("MQWB0100E", "the header ibm-mq-rest-csrf-token is missing")
 	}
+	r = r.WithContext(changelog.WithActor(r.Context(), actorOf(r)))
 	typ, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil {
 		typ = "application/json" // what the vendor's path takes

@@ -22,11 +22,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 	"github.com/qmgrd/qmgrd/internal/web/console"
 )
 
@@ -108,6 +110,9 @@ type Options struct {
 	Flows FlowFunc
 	// Diff serves qmgrd diff. It may be nil.
 	Diff *diff.Service
+	// Changes and Trace are those of the Manager. They may be nil.
+	Changes *changelog.Log
+	Trace   *trace.Hub
 	// ErrorLog is the path of AMQERR01.LOG.
 	ErrorLog string
 	// Users is nil unless the queue manager is replicated.
@@ -242,6 +247,9 @@ func (s *Server) routes() http.Handler {
 	handle("POST /qmgrd/transactions", meant(s.postTransaction))
 	handle("GET /qmgrd/export", s.getExport)
 	handle("POST /qmgrd/diff", meant(s.postDiff))
+	handle("POST /qmgrd/drift", meant(s.postDiff))
+	handle("GET /qmgrd/changes", s.getChanges)
+	handle("POST /qmgrd/trace", meant(s.postTrace))
 	handle("GET /qmgrd/security", s.getSecurity)
 	handle("GET /qmgrd/users", s.storedUsers(s.getUsers))
 	handle("POST /qmgrd/users", meant(s.storedUsers(s.postUsers)))

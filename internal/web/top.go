@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -33,7 +34,8 @@ type Top struct {
 	ByTopic     []TopTopic `json:"byTopic"`
 	OtherTopics uint64     `json:"otherTopics"`
 
-	Channels []TopChannel `json:"channels,omitempty"`
+	Channels []TopChannel        `json:"channels,omitempty"`
+	Findings []diagnosis.Finding `json:"findings,omitempty"`
 }
 
 // TopQueue is a local queue.
@@ -53,7 +55,7 @@ type TopTopic struct {
 	Published uint64 `json:"published"`
 }
 
-func (s *Server) getTop(w http.ResponseWriter, _ *http.Request) error {
+func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	a, st, now := s.opt.Manager.Activity(), s.opt.Store.Stats(), s.opt.Clock.Now()
 	t := Top{Name: s.opt.Name, Status: s.opt.Status().Status, Time: float64(now.UnixMilli()) / 1000,
 		Uptime: now.Sub(s.started).Seconds(), Conns: a.Conns, Topics: a.Topics, Subs: a.Subs, Commits: st.Commits,
@@ -78,6 +80,23 @@ func (s *Server) getTop(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.Network != nil {
 		t.Channels = s.opt.Network.Channels()
 	}
+	t.Findings = s.diagnose(r)
 	writeJSON(w, http.StatusOK, &t)
 	return nil
+}
+
+// diagnose shows a channel's error only to administrators, like the error log that also has it.
+func (s *Server) diagnose(r *http.Request) []diagnosis.Finding {
+	if s.opt.Network == nil {
+		return diagnosis.Examine(s.opt.Manager, nil)
+	}
+	var channels []diagnosis.Channel
+	for _, c := range s.opt.Network.Channels() {
+		channel := diagnosis.Channel{Name: c.Name, Status: c.Status}
+		if c.LastError != nil && identityOf(r).Admin {
+			channel.LastError = c.LastError.Error()
+		}
+		channels = append(channels, channel)
+	}
+	return diagnosis.Examine(s.opt.Manager, channels)
 }

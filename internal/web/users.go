@@ -3,6 +3,9 @@ package web
 import (
 	"encoding/json"
 	"net/http"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/changelog"
 )
 
 // UserFile is a password file that is kept in the store, because the queue manager is replicated.
@@ -49,6 +52,12 @@ func (s *Server) postUsers(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err != nil {
 		return refuse("MQWB0103E", "cannot change the users: %v", err)
+	}
+	before, beforeErr := auth.ParseUsers(change.Old)
+	after, afterErr := auth.ParseUsers(change.New)
+	if beforeErr == nil && afterErr == nil {
+		by := changelog.Actor{User: identityOf(r).User, Origin: "qmgrd user", PID: pidOf(r)}
+		s.opt.Changes.Record(by, changelog.OfUsers(before.List(), after.List())...)
 	}
 	writeJSON(w, http.StatusOK, change.New)
 	return nil

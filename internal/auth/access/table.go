@@ -92,9 +92,9 @@ var Routes = []Row{
 	local(row(Opened, 0, "POST /qmgrd/put|/qmgrd/get|/qmgrd/publish|/qmgrd/subscribe")),
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
-	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log",
+	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/changes",
 		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners",
-		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/diff|/qmgrd/deadletters|/qmgrd/undeliverable"),
+		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/diff|/qmgrd/drift|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
 }
 
 // Expand lists the commands or routes of a row.

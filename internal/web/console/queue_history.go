@@ -68,6 +68,25 @@ func (h *QueueHistory) add(now time.Time, queues []qmgr.QueueMetrics) {
 	h.counters, h.samples = counters, append(h.samples[max(len(h.samples)+1-maxQueueSamples, 0):], sample)
 }
 
+// recentMessages counts each queue's puts and gets in the last complete interval and since.
+func (h *QueueHistory) recentMessages(queues []qmgr.QueueMetrics) map[string]uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	recent := map[string]uint64{}
+	if n := len(h.samples); n > 0 {
+		for _, a := range h.samples[n-1].queues {
+			recent[a.name] = a.puts + a.gets
+		}
+	}
+	for i := range queues {
+		q := &queues[i]
+		if before := h.counters[q.Name]; q.Puts+q.Gets > before[0]+before[1] {
+			recent[q.Name] += q.Puts + q.Gets - before[0] - before[1]
+		}
+	}
+	return recent
+}
+
 // Traffic is the total depth of some queues, and their puts and gets per second. Each point is a time and a value.
 type Traffic struct {
 	Depth [][2]float64 `json:"depth"`

@@ -37,10 +37,11 @@ type Queue struct {
 
 // QueueQuery selects a page of queues.
 type QueueQuery struct {
-	Name          string // one queue; overrides Match and System
-	Match         string // part of the name, or a pattern with *, in any case
-	System        bool   // include all SYSTEM queues
-	Sort          string // "depth", "bytes", "age" or "name"
+	Name          string        // one queue; overrides Match and System
+	Match         string        // part of the name, or a pattern with *, in any case
+	System        bool          // include all SYSTEM queues
+	Sort          string        // "depth", "bytes", "age", "rate" or "name"
+	History       *QueueHistory // for "rate"
 	Offset, Limit int
 }
 
@@ -71,6 +72,9 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
 	case "bytes":
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	case "rate":
+		recent := query.History.recentMessages(all)
+		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(recent[b.Name], recent[a.Name]) })
 	case "age":
 		slices.SortStableFunc(all, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
 	}

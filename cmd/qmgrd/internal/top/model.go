@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
 
@@ -78,13 +79,14 @@ type Report struct {
 	Topics      int     `json:"topics"`
 	TopicGrowth float64 `json:"topicsPerSecond"`
 	// TopicsSince is how many there are more than at the first picture, Since seconds ago.
-	TopicsSince   int              `json:"topicsGrown"`
-	Since         float64          `json:"grownInSeconds"`
-	Subscriptions int              `json:"subscriptions"`
-	Published     float64          `json:"publishedPerSecond"`
-	Queues        []topQueueReport `json:"queues"`
-	ByTopic       []topTopicReport `json:"byTopic"`
-	Channels      []channelReport  `json:"channels,omitempty"`
+	TopicsSince   int                 `json:"topicsGrown"`
+	Since         float64             `json:"grownInSeconds"`
+	Subscriptions int                 `json:"subscriptions"`
+	Published     float64             `json:"publishedPerSecond"`
+	Queues        []topQueueReport    `json:"queues"`
+	ByTopic       []topTopicReport    `json:"byTopic"`
+	Channels      []channelReport     `json:"channels,omitempty"`
+	Findings      []diagnosis.Finding `json:"findings,omitempty"`
 
 	rated bool // there were two pictures
 }
@@ -160,6 +162,7 @@ func (v *View) Report() *Report {
 	}
 	v.order(r.Queues)
 	v.reportTopics(r, p, dt)
+	r.Findings = slices.DeleteFunc(slices.Clone(t.Findings), func(f diagnosis.Finding) bool { return !v.shows(f.Name) })
 	r.Channels = v.reportChannels(p, dt)
 	return r
 }

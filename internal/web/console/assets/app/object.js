@@ -1,6 +1,7 @@
 // The form that creates or alters an object. Its fields come from the queue manager's attribute tables.
 import { ApiError, display, get, queryString, session } from './api.js';
 import { arrange } from './attribute-groups.js';
+import { changeList } from './changes.js';
 import { commandButton, quote, runCommand } from './command.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
@@ -85,7 +86,7 @@ const transport = kind => (kind === 'listener' ? ' TRPTYPE(TCP)' : '');
 /** @param {import('./view.js').View} view */
 export function objectView(view) {
   const kind = knownKind(view.params.get('kind')), name = view.params.get('name'), content = stack();
-  view.show(name === null ? `Create ${kind.toUpperCase()}` : `${kind.toUpperCase()} ${name}`, content);
+  view.show(name === null ? `Create ${kind.toUpperCase()}` : `${kind.toUpperCase()} ${name}`, content, changeList(view, name ?? ''));
   if (name === null) view.attempt(async () => content.append(await createForm(kind, view.params.get('type'))));
   else {
     view.load(async () => {

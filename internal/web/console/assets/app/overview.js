@@ -2,13 +2,15 @@
 import { get } from './api.js';
 import { h, update } from './dom.js';
 import { bytes, count, dateTime, duration, number } from './format.js';
-import { badge, card, columns, fields, link, stack } from './widgets.js';
+import { Traffic } from './traffic.js';
+import { badge, card, columns, fields, link, queueLink, stack, table } from './widgets.js';
 
 /**
  * @import { Child } from './dom.js'
  * @typedef {{time: number, started: number, connections: number, memory: {used: number, budget: number, tight: boolean},
  *   disk: {total: number, free: number, log: number, full: boolean}, discards: {reason: string, messages: number}[],
- *   certificates: {label: string, expires: number}[]}} Overview
+ *   certificates: {label: string, expires: number}[], version: string, findings?: Finding[]}} Overview
+ * @typedef {{severe: boolean, kind: string, name: string, problem: string, cause: string}} Finding
  * @typedef {{name: string, role: string, inSync: boolean}} Replica
  * @typedef {{status: string, warnings?: string[], listeners: {address: string}[] | null, instances?: {host: string, mode: string}[],
  *   nativeHA?: {instance: string, instances: Replica[]}}} Status
@@ -21,16 +23,34 @@ const MAX_CERTIFICATES = 5;
 
 /** @param {import('./view.js').View} view */
 export function overviewView(view) {
-  const content = stack();
+  const content = stack(), traffic = new Traffic();
   view.show('Overview', content);
   view.poll(async () => {
-    /** @type {[Overview, Status]} */
-    const [o, status] = await Promise.all([get('qmgrd/overview'), get('qmgrd/status')]);
-    return () => update(content, note(`${status.status} · Started ${dateTime(o.started)}`),
-      stack(...(status.warnings ?? []).map(text => h('p', { class: 'notice warn' }, text))),
-      columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(status)));
+    await traffic.loadHistory({});
+    /** @type {[Overview, Status, import('./traffic.js').QueuePage]} */
+    const [o, status, queues] = await Promise.all([get('qmgrd/overview'), get('qmgrd/status'), get('qmgrd/queues', { limit: 1 })]);
+    return () => {
+      traffic.add(queues);
+      update(content, note(`${status.status} · Started ${dateTime(o.started)} · qmgrd ${o.version}`),
+        stack(...(status.warnings ?? []).map(text => h('p', { class: 'notice warn' }, text))), findingTable(o.findings ?? []), traffic.charts(),
+        columns(memoryCard(o), diskCard(o), connectionCard(o, status), discardCard(o), certificateCard(o), replicationCard(status)));
+    };
   });
 }
+
+/** @param {Finding} finding */
+function subject({ kind, name }) {
+  if (!name) return '';
+  if (kind === 'queue') return queueLink(name);
+  return kind === 'channel' ? link('network', {}, name) : link('connections', kind === 'connection' ? { work: 'yes' } : {}, name);
+}
+
+/** @param {Finding[]} findings */
+const findingTable = findings => table('Needs attention', findings, [
+  ['Needs attention', f => badge(f.severe ? 'bad' : 'warn', f.problem)],
+  ['Where', f => [subject(f), h('small', {}, f.kind)]],
+  ['Cause', f => f.cause],
+], 'No queue, channel or application needs attention.');
 
 /** @param {string} text @param {Child} [warning] */
 const headline = (text, warning) => h('p', { class: 'bar' }, h('strong', { class: 'headline' }, text), warning);

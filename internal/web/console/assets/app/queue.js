@@ -1,6 +1,7 @@
 // One queue: its state, its applications and its messages.
 import { display, get } from './api.js';
 import { askRetry } from './bulk.js';
+import { changeList } from './changes.js';
 import { diagnose, loadErrors, loadSenders } from './diagnosis.js';
 import { h, update } from './dom.js';
 import { duration, number } from './format.js';
@@ -18,7 +19,7 @@ import { bar, stack, table } from './widgets.js';
 export function queueView(view) {
   const name = view.params.get('name') ?? '';
   view.show(name, bar(putButton(name), clearQueue(name), objectLink('qlocal', name, 'Attributes')),
-    state(view, name), messageList(view, name), handles(view, name));
+    state(view, name), messageList(view, name), handles(view, name), changeList(view, name));
 }
 
 /** @param {View} view @param {string} name */

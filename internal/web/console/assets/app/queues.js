@@ -14,7 +14,7 @@ import { badge, filters, link, queueLink, searchBox, select, stack, table } from
 /** @param {import('./view.js').View} view */
 export function queuesView(view) {
   const match = searchBox('Filter by name', view.params.get('match'));
-  const sort = select({ depth: 'Depth', bytes: 'Size', age: 'Oldest message', name: 'Name' }, view.params.get('sort'));
+  const sort = select({ depth: 'Depth', bytes: 'Size', age: 'Oldest message', rate: 'Rate', name: 'Name' }, view.params.get('sort'));
   const system = h('input', { type: 'checkbox', checked: view.params.get('system') === 'yes' });
   const read = () => ({ match: match.value.trim(), sort: sort.value, system: system.checked ? 'yes' : 'no' });
   const charts = stack(), list = stack(), routes = stack(), pager = new Pager();

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/trace"
+)
+
+// traceFilters are the flags of trace that are also parameters of its request.
+var traceFilters = map[string]string{
+	"queue":       "only this queue, alias or destination; the `name` may end in *",
+	"topic":       "only publications on this topic `string`, which may have the wildcards + and #",
+	"application": "only this application (APPLTAG); the `name` may end in *",
+	"msgid":       "only messages with this MsgId, `hex`",
+	"correlid":    "only messages with this CorrelId, `hex`",
+}
+
+func (e *env) traceCmd() *cobra.Command {
+	var asJSON bool
+	var count uint
+	c := &cobra.Command{Use: "trace QM", Short: "show what happens to messages, as it happens",
+		Long: "Print each put, get, commit, backout, publication, expiry, dead-lettering and refusal until Ctrl-C.\n" +
+			"An event must match all filters. No bodies are shown. The command needs an administrator.",
+		Example: "  qmgrd trace QM1 --queue ORDERS\n  qmgrd trace QM1 --topic 'prices/#' --json",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			query := url.Values{}
+			for name := range traceFilters {
+				if c.Flags().Changed(name) {
+					query[name], _ = c.Flags().GetStringArray(name)
+				}
+			}
+			if _, err := trace.ParseFilter(query); err != nil {
+				return err
+			}
+			dir, err := dataDir(c)
+			if err != nil {
+				return err
+			}
+			cl, err := connect(dir, args[0])
+			if err != nil {
+				return err
+			}
+			return e.printTrace(cl, query, count, asJSON)
+		}}
+	for name, usage := range traceFilters {
+		c.Flags().StringArray(name, nil, usage) // an array, so that a repeated flag is refused
+	}
+	c.Flags().UintVar(&count, "count", 0, "stop after `N` events")
+	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON for each event")
+	return c
+}
+
+func (e *env) printTrace(cl *client, query url.Values, count uint, asJSON bool) error {
+	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/trace", query, nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	fmt.Fprintf(e.stderr, "Tracing %s; press Ctrl-C to stop.\n", cl.qm)
+	out, enough, printed := bufio.NewWriter(e.stdout), errors.New("enough events"), uint(0)
+	err = e.readSome(resp.Body, func(line []byte) error {
+		text, err := traceLine(line, asJSON)
+		if err == nil {
+			_, err = fmt.Fprintln(out, text)
+		}
+		printed++
+		if err == nil && printed == count {
+			return enough
+		}
+		return err
+	}, out.Flush)
+	switch {
+	case errors.Is(err, enough), e.ctx.Err() != nil:
+		err = nil
+	case err == nil:
+		err = withCode(exitRefused, fmt.Errorf("queue manager %s is stopping", cl.qm))
+	}
+	return cmp.Or(err, out.Flush())
+}
+
+func traceLine(line []byte, asJSON bool) (string, error) {
+	if asJSON {
+		return textfile.EscapeJSON(string(line)), nil
+	}
+	var event trace.Event
+	err := json.Unmarshal(line, &event)
+	return event.Text(), err
+}

@@ -1,0 +1,50 @@
+package changelog
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+)
+
+// OfUsers returns an entry for each user that differs between two lists.
+func OfUsers(before, after []auth.User) (entries []Entry) {
+	pairs := map[string][2]auth.User{}
+	for _, u := range before {
+		pairs[u.Name] = [2]auth.User{u}
+	}
+	for _, u := range after {
+		pairs[u.Name] = [2]auth.User{pairs[u.Name][0], u}
+	}
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		old, next := pairs[name][0], pairs[name][1]
+		e := Entry{Action: actionOf(old.Name != "", next.Name != ""), Type: "USER", Name: name}
+		if !slices.Equal(old.Groups, next.Groups) {
+			e.Attributes = append(e.Attributes, Attribute{"GROUPS", strings.Join(old.Groups, ","), strings.Join(next.Groups, ",")})
+		}
+		if e.Action == Alter && !old.SameHash(next) {
+			e.Attributes = append(e.Attributes, Attribute{"PASSWORD", mqsc.HiddenMask, mqsc.HiddenMask})
+		}
+		if e.Action != Alter || len(e.Attributes) > 0 {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+// EditUsers calls store with edit, and records what has changed if that succeeds.
+func (l *Log) EditUsers(by Actor, edit func(*auth.Users) error, store func(edit func(*auth.Users) error) error) error {
+	var entries []Entry
+	err := store(func(users *auth.Users) error {
+		before := users.List()
+		err := edit(users)
+		entries = OfUsers(before, users.List())
+		return err
+	})
+	if err == nil {
+		l.Record(by, entries...)
+	}
+	return err
+}

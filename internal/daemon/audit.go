@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// addAudit attaches the change log and the trace.
+func (p *process) addAudit(f *features) error {
+	f.options.Changes, f.options.Trace = p.changes, &p.traces
+	var warned sync.Once
+	f.options.Hooks = append(f.options.Hooks, qmgr.ObjectHook{Class: qmgr.ClassSub, Changed: func(old, next *objdef.Def) {
+		if old != nil || !attr.IsActivityTraceTopic(next.SubExtra().Topic) {
+			return
+		}
+		warned.Do(func() {
+			p.log.Warn().Str(obs.FieldAMQ, attr.MsgNoEffect).Msgf("subscription to %q: %s", next.SubExtra().Topic, attr.NoActivityTrace)
+		})
+	}})
+	return nil
+}
+
+func (p *process) reportChangeLog(err error) {
+	p.log.Warn().Str(obs.FieldAMQ, "AMQ8998W").Msg(err.Error())
+}

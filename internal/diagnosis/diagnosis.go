@@ -1,0 +1,156 @@
+// Package diagnosis says what needs an operator's attention and why, for qmgrd top and the console's Overview.
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+const (
+	nearlyFullPercent = 80
+	recentGet         = 10 * time.Second // a consumer that opens the queue for each get still counts
+	oldAge            = time.Minute      // of a message or a unit of work
+	manyConnections   = 100              // of one application, user and address
+	maxPerProblem     = 10
+)
+
+// Finding is one problem.
+type Finding struct {
+	Severe  bool   `json:"severe"` // messages are being refused or cannot move
+	Kind    string `json:"kind"`   // queue, channel, connection or application
+	Name    string `json:"name"`   // blank if the finding counts those that are not listed
+	Problem string `json:"problem"`
+	Cause   string `json:"cause"`
+}
+
+// Channel is the state of a message channel.
+type Channel struct{ Name, Status, LastError string }
+
+// Examine returns the findings, the severe ones first.
+func Examine(m *qmgr.Manager, channels []Channel) []Finding {
+	all := slices.Concat(ofChannels(channels), ofQueues(m), ofUnits(m), ofApplications(m))
+	var severe, others []Finding
+	counts := map[string]int{}
+	for _, f := range all {
+		counts[f.Problem]++
+	}
+	listed := map[string]int{}
+	for _, f := range all {
+		listed[f.Problem]++
+		if listed[f.Problem] == maxPerProblem+1 {
+			f.Name, f.Cause = "", fmt.Sprintf("%d more", counts[f.Problem]-maxPerProblem)
+		}
+		switch {
+		case listed[f.Problem] > maxPerProblem+1:
+		case f.Severe:
+			severe = append(severe, f)
+		default:
+			others = append(others, f)
+		}
+	}
+	return append(severe, others...)
+}
+
+func ofChannels(channels []Channel) (list []Finding) {
+	for _, c := range channels {
+		switch {
+		case c.Status == "RUNNING", c.Status == "INACTIVE":
+		case c.Status == "PAUSED":
+			list = append(list, Finding{true, "channel", c.Name, "Paused", "a destination queue is full or has puts disabled"})
+		case c.Status == "STOPPED":
+			list = append(list, Finding{c.LastError != "", "channel", c.Name, "Stopped", cmp.Or(c.LastError, "it waits for START CHANNEL")})
+		case c.Status == "RETRYING", c.LastError != "": // also during an attempt
+			list = append(list, Finding{true, "channel", c.Name, "Retrying", cmp.Or(c.LastError, "the error log has the cause")})
+		}
+	}
+	return list
+}
+
+// ofQueues examines the deepest queues first.
+func ofQueues(m *qmgr.Manager) (list []Finding) {
+	queues := slices.DeleteFunc(m.QueueMetrics(nil), func(q qmgr.QueueMetrics) bool { return q.Depth == 0 })
+	slices.SortStableFunc(queues, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
+	deadQueue := strings.TrimSpace(m.QmgrDef().Get("DEADQ"))
+	for i := range queues {
+		q := &queues[i]
+		f, unread := Finding{Kind: "queue", Name: q.Name}, whyUnread(m, q)
+		fill := fmt.Sprintf("depth %d of %d", q.Depth, q.Max)
+		switch {
+		case q.Depth >= q.Max:
+			f.Severe, f.Problem = true, "Full"
+		case 100*q.Bytes >= nearlyFullPercent*q.MaxBytes:
+			f.Severe, f.Problem = q.Bytes+q.Bytes/int64(q.Depth) > q.MaxBytes, "Size limit" // no room for an average message
+			fill = fmt.Sprintf("%d%% of MAXFSIZE", 100*q.Bytes/max(q.MaxBytes, 1))
+		case q.Name == deadQueue, q.Name == "SYSTEM.DEAD.LETTER.QUEUE":
+			f.Problem, unread = "Dead letters", "each message names its reason"
+		case 100*int64(q.Depth) >= nearlyFullPercent*int64(q.Max):
+			f.Problem = "Nearly full"
+		case strings.HasPrefix(q.Name, "SYSTEM.") && q.Def.Get("USAGE") != "XMITQ" && !strings.HasPrefix(q.Name, "SYSTEM.MANAGED."):
+			continue // it holds state or events
+		case unread != "" && q.Depth > q.Uncommitted:
+			f.Problem = "Unread"
+		case q.OldestAge >= int64(oldAge.Seconds()) && q.Depth > q.Uncommitted:
+			f.Problem = "Old messages"
+		default:
+			continue
+		}
+		f.Cause = fill + "; " + cmp.Or(unread, "its consumers are slow, or select other messages")
+		list = append(list, f)
+	}
+	return list
+}
+
+// whyUnread returns "" if the queue has a consumer that can get messages.
+func whyUnread(m *qmgr.Manager, q *qmgr.QueueMetrics) string {
+	consumers := q.In
+	if m.Group() != nil && qmgr.IsShared(q.Def) {
+		_, members := m.Group().ReaderRank(q.Name)
+		consumers += members - 1 // this member is always counted
+	}
+	switch {
+	case q.Def.Get("GET") == "DISABLED":
+		return "gets are disabled"
+	case q.Uncommitted >= q.Depth:
+		return fmt.Sprintf("%d puts and gets are uncommitted", q.Uncommitted)
+	case consumers > 0, q.LastGet != 0 && m.Clock().Now().Sub(time.Unix(0, q.LastGet)) < recentGet:
+		return ""
+	case q.Def.Get("USAGE") == "XMITQ":
+		return "no channel is sending from it"
+	}
+	return "no application has it open for input"
+}
+
+func ofUnits(m *qmgr.Manager) (list []Finding) {
+	for _, t := range slices.Concat(m.Transactions(), qmgr.ActiveUnits(m)) {
+		age := m.Clock().Now().Sub(t.Started).Truncate(time.Second)
+		problem := map[string]string{"ACTIVE": "Old unit of work", "PREPARED": "In doubt"}[t.State]
+		if age >= oldAge && problem != "" {
+			list = append(list, Finding{false, "connection", t.Conn, problem, fmt.Sprintf("%s (user %s) began it %s ago; puts %d, gets %d, on %s",
+				t.Appl, t.User, age, t.Puts, t.Gets, strings.Join(t.Queues, ", "))})
+		}
+	}
+	return list
+}
+
+func ofApplications(m *qmgr.Manager) (list []Finding) {
+	counts := map[qmgr.Application]int{}
+	for _, a := range qmgr.Applications(m) {
+		host, _, _ := strings.Cut(a.ConnName, "(")
+		counts[qmgr.Application{ApplName: a.ApplName, User: a.User, ConnName: cmp.Or(host, "this host")}]++
+	}
+	maps.DeleteFunc(counts, func(_ qmgr.Application, n int) bool { return n < manyConnections })
+	mostFirst := func(a, b qmgr.Application) int {
+		return cmp.Or(counts[b]-counts[a], cmp.Compare(a.ApplName, b.ApplName), cmp.Compare(a.ConnName, b.ConnName))
+	}
+	for _, a := range slices.SortedFunc(maps.Keys(counts), mostFirst) {
+		list = append(list, Finding{false, "application", cmp.Or(a.ApplName, "(unnamed)"), "Many connections",
+			fmt.Sprintf("%d as user %s from %s", counts[a], a.User, a.ConnName)})
+	}
+	return list
+}

@@ -1,0 +1,50 @@
+package diagnosis
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+)
+
+func TestEachProblemComesWithItsCause(t *testing.T) { synctest.Test(t, examineProblems) }
+
+func examineProblems(t *testing.T) {
+	m := qmgrtest.Start(t, qmgr.Options{}, "DEFINE QLOCAL(FULL) MAXDEPTH(1) GET(DISABLED)", "DEFINE QLOCAL(UNREAD)", "DEFINE QLOCAL(WORK)",
+		"ALTER QMGR MAXMSGL(20000000)", "DEFINE QLOCAL(BIG) MAXFSIZE(20) MAXMSGL(20000000)")
+	expect := func(channels []Channel, want ...string) {
+		t.Helper()
+		got := Examine(m, channels)
+		if !slices.EqualFunc(got, want, func(f Finding, pattern string) bool { return regexp.MustCompile(pattern).MatchString(fmt.Sprint(f)) }) {
+			t.Errorf("got %v, want %q", got, want)
+		}
+	}
+	expect([]Channel{{"A", "RUNNING", ""}})
+	expect(slices.Repeat([]Channel{{"A", "STOPPED", ""}}, maxPerProblem+3), append(slices.Repeat([]string{"A Stopped"}, maxPerProblem), "3 more")...)
+	var c *qmgr.Conn
+	for range manyConnections {
+		var err error
+		c, err = m.Connect(t.Context(), auth.System("ann"), qmgr.ConnectOptions{ApplName: "leaky", ConnName: "192.0.2.1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for queue, options := range map[string]int32{"BIG": 0, "FULL": 0, "UNREAD": 0, "WORK": mqi.MQPMO_SYNCPOINT} {
+		od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+		od.ObjectName, pmo.Options = queue, options
+		if err := c.Put1(t.Context(), &od, &md, &pmo, make([]byte, map[string]int{"BIG": 17 << 20}[queue])); err != nil {
+			t.Fatal(err)
+		}
+	}
+	time.Sleep(2 * oldAge)
+	expect([]Channel{{"A", "RETRYING", "refused"}}, "true channel A Retrying refused", "true queue BIG Size limit 85% of MAXFSIZE",
+		"true queue FULL Full .*gets are disabled",
+		"UNREAD Unread .*no application", `Old unit of work leaky \(user ann\).* on WORK`, "leaky Many connections 100 as user ann from 192.0.2.1")
+}

@@ -1,0 +1,192 @@
+package qmgr
+
+import (
+	"cmp"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/trace"
+)
+
+// What the core reports to package trace. While a trace runs, each put and get of a unit of work carries an event. Under syncpoint
+// the event is emitted at the end of the call, and again with the outcome. Otherwise it is emitted once, when the unit commits.
+
+func emit(m *Manager, e *trace.Event) { m.opt.Trace.Emit(m.opt.Clock.Now(), e) }
+
+func (c *Conn) party() trace.Party {
+	return trace.Party{Application: c.opt.ApplName, User: c.who.User, Channel: c.opt.Channel, Address: c.opt.ConnName, PID: c.opt.PID,
+		Connection: hexOf(string(c.id[16:]))}
+}
+
+// traceSource is what a queue does not know about a message that it is given. Every field is optional.
+type traceSource struct {
+	conn                        *Conn
+	opened, topic, subscription string
+}
+
+func (h *handle) traceSource(c *Conn) traceSource {
+	s := traceSource{conn: c, opened: h.name}
+	if h.topic != nil {
+		s.topic = h.topic.topic
+	}
+	return s
+}
+
+func (p *publication) traceSource(s *pubsub.Sub) traceSource {
+	return traceSource{conn: p.publisher, topic: p.topic, subscription: s.Name}
+}
+
+// describe adds the source to an event.
+func (s traceSource) describe(e *trace.Event) *trace.Event {
+	if s.conn != nil && e.Connection == "" {
+		e.Party = s.conn.party()
+	}
+	e.Topic, e.Subscription = cmp.Or(e.Topic, s.topic), cmp.Or(e.Subscription, shownSub(s.subscription))
+	if s.opened != "" && s.opened != e.Queue && s.opened != e.Topic {
+		e.Opened = s.opened
+	}
+	return e
+}
+
+func (s traceSource) describePuts(puts []putRef) {
+	for _, p := range puts {
+		if p.traced != nil {
+			s.describe(p.traced)
+		}
+	}
+}
+
+// traceLastPut gives an event to the put that has just been added to the unit.
+func (u *uow) traceLastPut(head *msghead.Head, body []byte) {
+	if p := &u.puts[len(u.puts)-1]; p.q.m.opt.Trace.Active() {
+		p.traced = trace.OfMessage(trace.Put, p.q.obj.Name, &head.MD, body)
+	}
+}
+
+// traceEvent returns the event of the get, or nil if no trace is running.
+func (g *getting) traceEvent() *trace.Event {
+	if !g.c.m.opt.Trace.Active() {
+		return nil
+	}
+	return g.h.traceSource(g.c).describe(trace.OfMessage(trace.Get, g.q.obj.Name, &g.msg.head.MD, g.msg.body))
+}
+
+// traceInWork emits a put or get of the connection's unit of work, unless that has been done. e may be nil.
+func (c *Conn) traceInWork(e *trace.Event) {
+	if e != nil && e.Unit == 0 {
+		e.Unit = c.work.num
+		emit(c.m, traceSource{conn: c}.describe(e))
+	}
+}
+
+// traceOutcome reports the commit or backout of gets and puts.
+func traceOutcome(m *Manager, outcome trace.Op, gets []getRef, puts []putRef) {
+	if !m.opt.Trace.Active() {
+		return
+	}
+	report := func(e *trace.Event) {
+		switch {
+		case e == nil:
+		case e.Unit != 0:
+			ended := *e
+			ended.Op, ended.Of = outcome, string(e.Op)
+			emit(m, &ended)
+		case outcome == trace.Commit:
+			emit(m, e)
+		}
+	}
+	for i := range gets {
+		report(gets[i].traced)
+	}
+	for _, p := range puts {
+		report(p.traced)
+	}
+}
+
+// traceHandoff reports the put and the get of a message that bypasses its queue.
+func (h *handoff) traceHandoff(from traceSource) {
+	g := &h.getter.g
+	if got := g.traceEvent(); got != nil {
+		emit(h.q.m, from.describe(trace.OfMessage(trace.Put, h.q.obj.Name, &g.msg.head.MD, g.msg.body)))
+		emit(h.q.m, got)
+	}
+}
+
+// traceRemovals gives events to the messages that a unit removes without a getter. It has to read them.
+func (q *Queue) traceRemovals(u *uow, op trace.Op, by trace.Party) {
+	for i := 0; i < len(u.gets) && q.m.opt.Trace.Active(); i++ {
+		g := &u.gets[i]
+		g.traced = &trace.Event{Op: op, Queue: q.obj.Name}
+		rec, readErr := q.read(g.slot, g.seq)
+		if head, err := msghead.Decode(rec.Head); readErr == nil && err == nil {
+			g.traced = trace.OfMessage(op, q.obj.Name, &head.MD, rec.Body)
+		}
+		g.traced.Party = by
+	}
+}
+
+// traceMatched reports for how many subscriptions and queue managers a publication is.
+func (p *publication) traceMatched(n int) {
+	if p.m.opt.Trace.Active() {
+		e := trace.OfMessage(trace.Publish, "", &p.head.MD, p.body)
+		e.Matched = new(n)
+		emit(p.m, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
+	}
+}
+
+// traceRefusedCopy reports that a subscription's queue has not taken its copy.
+func (p *publication) traceRefusedCopy(s *pubsub.Sub, rc mqi.RC) {
+	if p.m.opt.Trace.Active() {
+		e := trace.OfMessage(trace.Refuse, cfgOf(s).dest, &p.head.MD, p.body)
+		e.Of, e.Reason = string(trace.Put), trace.ReasonText(rc)
+		emit(p.m, p.traceSource(s).describe(e))
+	}
+}
+
+// tracesRefusal reports whether a trace is running and a call has failed. An empty queue is no refusal.
+func (c *Conn) tracesRefusal(err error) bool {
+	if err == nil || !c.m.opt.Trace.Active() {
+		return false
+	}
+	cc, rc := mqi.Reason(err)
+	return cc == mqi.CCFailed && rc != mqi.MQRC_NO_MSG_AVAILABLE
+}
+
+// traceRefusal reports a call if it has failed.
+func (c *Conn) traceRefusal(call string, about trace.Event, err error) {
+	if c.tracesRefusal(err) {
+		_, rc := mqi.Reason(err)
+		e := about
+		e.Op, e.Of, e.Reason, e.Party = trace.Refuse, call, trace.ReasonText(rc), c.party()
+		emit(c.m, &e)
+	}
+}
+
+// traceRefusedMessage is traceRefusal for a put or a get.
+func (c *Conn) traceRefusedMessage(call string, h *handle, md *mqi.MD, err error) {
+	if !c.tracesRefusal(err) {
+		return
+	}
+	if _, rc := mqi.Reason(err); call == "MQGET" && rc == mqi.MQRC_CONNECTION_BROKEN { // the caller has cancelled its wait
+		return
+	}
+	e := trace.OfMessage(trace.Refuse, "", md, nil)
+	if h.queue != nil {
+		e.Queue = h.queue.obj.Name
+	}
+	c.traceRefusal(call, *h.traceSource(c).describe(e), err)
+}
+
+// traceDiscard reports discarded messages that have no event of their own.
+func traceDiscard(m *Manager, d discard.Event) {
+	if !m.opt.Trace.Active() || d.Count == 0 {
+		return
+	}
+	switch d.Reason {
+	case discard.Expired, discard.Cleared, discard.NoSubscriber, discard.SubscriberUnavailable:
+	default:
+		emit(m, &trace.Event{Op: trace.Discard, Queue: d.Object, Reason: d.Reason.String(), Count: d.Count})
+	}
+}
