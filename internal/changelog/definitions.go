@@ -54,7 +54,9 @@ func IsTimestamp(keyword string) bool {
 func Differences(before, after *objdef.Def) []Attribute {
 	list := []Attribute{}
 	schema := cmp.Or(before, after).Schema
-	for i := range schema.Attrs {
+	places := after.AppendSet(before.AppendSet(make([]int, 0, 64)))
+	slices.Sort(places)
+	for _, i := range slices.Compact(places) {
 		a := &schema.Attrs[i]
 		value := func(d *objdef.Def) string {
 			if d == nil {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -77,4 +78,17 @@ func TestUnwritableLogStopsNothing(t *testing.T) {
 	n.Start()
 	n.MQSC("DEFINE QLOCAL(Q)\nDISPLAY QLOCAL(Q)")
 	n.WaitLog("the change log cannot be written")
+}
+
+// BenchmarkScript runs 10,000 definitions.
+func BenchmarkScript(b *testing.B) {
+	n, queue := testnet.Start(b, "QM1", testnet.Options{Embedded: true}), 0
+	for b.Loop() {
+		var script strings.Builder
+		for range 10_000 {
+			queue++
+			fmt.Fprintf(&script, "DEFINE QLOCAL(Q.%d) MAXDEPTH(9) DEFPSIST(YES)\n", queue)
+		}
+		n.MQSC("%s", script.String())
+	}
 }

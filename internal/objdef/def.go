@@ -63,6 +63,18 @@ func (d *Def) Val(i int) string {
 	return d.Schema.Attrs[i].Default
 }
 
+// AppendSet appends, in order, the places in Schema.Attrs whose values may differ from the table's defaults. d may be nil.
+func (d *Def) AppendSet(places []int) []int {
+	if d == nil {
+		return places
+	}
+	for o := d.own; o != ""; {
+		at, _, rest := o.next()
+		places, o = append(places, at), rest
+	}
+	return places
+}
+
 // SetVal changes it. Only before the Def is stored in an Object.
 func (d *Def) SetVal(i int, text string) {
 	if d.Val(i) == text {

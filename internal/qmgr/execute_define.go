@@ -186,7 +186,7 @@ func (x *exec) baseDef() (*Def, *attr.Reply) {
 		return nil, command.Failed(mqi.MQRCCF_LIKE_OBJECT_WRONG_TYPE, command.MsgWrongType, from, string(o.Def().Kind), string(c.Kind))
 	}
 	src := o.Def()
-	for i := range d.Schema.Attrs {
+	for _, i := range src.AppendSet(make([]int, 0, 32)) {
 		if a := &d.Schema.Attrs[i]; a.Define == attr.Yes && !a.Positional {
 			d.SetVal(i, src.Val(i))
 		}
