@@ -60,6 +60,12 @@ DEFINE ESQL(E) SOURCE('CREATE COMPUTE MODULE M CREATE FUNCTION Main() RETURNS BO
 	}
 }
 
+func TestExportHasTemplatesBeforeOtherDefaultObjects(t *testing.T) {
+	n := start(t)
+	n.MQSC("ALTER CHANNEL(SYSTEM.AUTO.RECEIVER) CHLTYPE(RCVR) BATCHSZ(50)\nALTER CHANNEL(SYSTEM.DEF.RECEIVER) CHLTYPE(RCVR) BATCHSZ(50)")
+	expect(t, n, export(t, n, ""), 0)
+}
+
 func TestPreviewCountsDiscardsAndWarnsOfMissingNames(t *testing.T) {
 	n := start(t)
 	n.MQSC("DEFINE QLOCAL(A)\nDEFINE QLOCAL(B)\nDEFINE QALIAS(TO.B) TARGET(B)\nDEFINE QALIAS(OLD) TARGET(NONE)")

@@ -119,7 +119,7 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 				if !o.named(ob.Name) {
 					continue
 				}
-				if d := ob.Def(); d != nil && objdef.SystemDefault(d) == templates {
+				if d := ob.Def(); d != nil && isTemplate(d) == templates {
 					e.object(ob, d)
 				}
 			}
@@ -135,6 +135,9 @@ func Write(m *qmgr.Manager, w io.Writer, o Options) error {
 	e.flows()
 	return e.flush()
 }
+
+// isTemplate reports whether new objects of its kind start from a definition.
+func isTemplate(d *objdef.Def) bool { return objdef.TemplateOf(d.Kind) == d.Name }
 
 func (e *exporter) flush() error {
 	if e.err != nil {
