@@ -44,6 +44,9 @@ type conv struct {
 	incoming incoming // the reader's
 	origin   atomic.Pointer[origin]
 
+	queuedPuts atomic.Int32 // in the inbox, or being served from it
+	clientLeft atomic.Bool  // see awaitLastPuts
+
 	// What follows is the owner's.
 	reserved membudget.Reservation
 	gotBuf   []byte // see ConnectRequest.Recycle
@@ -230,6 +233,9 @@ func (c *conv) work() error {
 		if c.ctx.Err() != nil {
 			return nil
 		}
+		if c.clientLeft.Load() {
+			return c.applyLastPuts()
+		}
 		if kicked {
 			if err := c.resumeAll(true); err != nil {
 				return err
@@ -358,6 +364,9 @@ func (c *conv) inline(m call) (served bool, err error) {
 // queue gives a message to the conversation's goroutine.
 func (c *conv) queue(m call) error {
 	k := c.k
+	if isPutCall(m.h.Type) {
+		c.queuedPuts.Add(1)
+	}
 	if m.lent {
 		m.body, m.lent = append([]byte(nil), m.body...), false
 	}

@@ -77,6 +77,9 @@ func (k *socket) endSpool(c *conv) *spool.Spool {
 // serveQueued serves a call from the inbox.
 func (c *conv) serveQueued(m *call) (err error) {
 	defer c.k.room.Release(m.size())
+	if isPutCall(m.h.Type) {
+		defer c.queuedPuts.Add(-1)
+	}
 	if m.spool != nil {
 		c.turn.flush()
 		defer c.reserved.Release()

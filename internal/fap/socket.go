@@ -149,6 +149,7 @@ func (k *socket) run() {
 		_ = k.guarded("end", func() error { k.hardEnd(); return nil }) // what fails is in the log, and finish closes
 	})
 	err := k.guarded("reader", k.serve)
+	k.awaitLastPuts(k.openConversations()...)
 	k.cancel(err)
 	<-ended
 	k.finish()

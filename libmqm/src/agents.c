@@ -16,7 +16,7 @@ struct agent {
     struct agent *older;
     struct channel *channels;
     int generation;
-    int control;
+    struct endpoint control;
     uid_t uid;
     gid_t gid;
     int group_count;
@@ -35,22 +35,16 @@ static void unlock_agents(void) {
     pthread_mutex_unlock(&lock);
 }
 
-static void close_socket(int *fd) {
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
-
 /* Frees the idle channels that are closed, or beyond the number to keep. */
 static void prune(struct agent *agent, int keep) {
     for (struct channel **link = &agent->channels; *link;) {
         struct channel *channel = *link;
-        if (channel->busy || (channel->fd >= 0 && keep-- > 0)) {
+        if (channel->busy || (channel->socket.fd >= 0 && keep-- > 0)) {
             link = &channel->next;
             continue;
         }
         *link = channel->next;
-        close_socket(&channel->fd);
+        close_socket(&channel->socket);
         free(channel);
     }
 }
@@ -69,7 +63,7 @@ static void after_fork(void) {
         agent->ended = MQRC_HCONN_ERROR;
         close_socket(&agent->control);
         for (struct channel *channel = agent->channels; channel; channel = channel->next)
-            close_socket(&channel->fd);
+            close_socket(&channel->socket);
     }
     unlock_agents();
 }
@@ -103,6 +97,8 @@ static struct agent *current_agent(void) {
     if (!agent)
         return NULL;
     for (struct agent *running = newest; running; running = running->older) {
+        if (!running->ended && !is_ours(&running->control))
+            lose(running);
         if (!running->ended && same_identity(running, agent)) {
             free(agent);
             return running;
@@ -110,8 +106,8 @@ static struct agent *current_agent(void) {
     }
     agent->older = newest;
     agent->generation = newest ? newest->generation % MAX_GENERATION + 1 : 1;
-    agent->control = spawn_agent(agent->generation);
-    if (agent->control < 0) {
+    agent->control = adopt_socket(spawn_agent(agent->generation));
+    if (agent->control.fd < 0) {
         free(agent);
         return NULL;
     }
@@ -144,13 +140,21 @@ static int send_descriptor(int control, int fd) {
 
 static struct channel *idle_channel(struct agent *agent) {
     struct channel *channel;
-    for (channel = agent->channels; channel; channel = channel->next)
-        if (!channel->busy)
+    for (channel = agent->channels; channel; channel = channel->next) {
+        if (channel->busy)
+            continue;
+        if (is_ours(&channel->socket))
             return channel;
+        channel->socket.fd = -1;
+    }
+    if (!is_ours(&agent->control)) {
+        lose(agent);
+        return NULL;
+    }
     int pair[2];
     if (open_pair(SOCK_STREAM, pair) < 0)
         return NULL;
-    int error = send_descriptor(agent->control, pair[1]);
+    int error = send_descriptor(agent->control.fd, pair[1]);
     close(pair[1]);
     bool gone = error == EPIPE || error == ECONNRESET; /* the call then finds the channel closed */
     if ((error && !gone) || !(channel = calloc(1, sizeof *channel))) {
@@ -158,7 +162,7 @@ static struct channel *idle_channel(struct agent *agent) {
         return NULL;
     }
     channel->agent = agent;
-    channel->fd = pair[0];
+    channel->socket = adopt_socket(pair[0]);
     channel->next = agent->channels;
     return agent->channels = channel;
 }
@@ -176,7 +180,7 @@ MQLONG acquire_channel(MQHCONN hconn, struct channel **channel) {
     else if ((*channel = idle_channel(agent)))
         (*channel)->busy = true;
     else
-        reason = MQRC_RESOURCE_PROBLEM;
+        reason = agent->ended ? agent->ended : MQRC_RESOURCE_PROBLEM;
     unlock_agents();
     return reason;
 }
@@ -186,7 +190,7 @@ void release_channel(struct channel *channel, enum outcome outcome) {
     struct agent *agent = channel->agent;
     channel->busy = false;
     if (outcome != COMPLETED)
-        close_socket(&channel->fd);
+        close_socket(&channel->socket);
     if (outcome == AGENT_LOST || agent->ended)
         lose(agent);
     else

@@ -77,9 +77,13 @@ static void connect_with(char *name, MQCNO *cno, MQHCONN *hconn, MQLONG *cc, MQL
     char *program = describe_program(&length);
     if (!program)
         refuse(&call, MQRC_STORAGE_NOT_AVAILABLE);
-    if (hconn)
-        *hconn = MQHC_UNUSABLE_HCONN;
-    ADD_VARIABLE(&call, hconn, MQRC_HCONN_ERROR);
+    if (!hconn)
+        refuse(&call, MQRC_HCONN_ERROR);
+    struct {
+        MQHCONN hconn;
+        MQBOOL newly_bound;
+    } result = {MQHC_UNUSABLE_HCONN, false};
+    ADD_VARIABLE(&call, &result, MQRC_HCONN_ERROR);
     add_buffer(&call, notices, 0, sizeof notices - 1);
     add_area(&call, name, name ? (int64_t)strnlen(name, MQ_Q_MGR_NAME_LENGTH) : -1, 0, MQRC_Q_MGR_NAME_ERROR);
     add_number(&call, CLIENT_ONLY);
@@ -89,6 +93,13 @@ static void connect_with(char *name, MQCNO *cno, MQHCONN *hconn, MQLONG *cc, MQL
     if (run(&call, cc, rc) == AGENT_LOST) /* perhaps long before this call; the second attempt starts another */
         run(&call, cc, rc);
     free(program);
+    if (result.newly_bound && !bind_to_thread(result.hconn)) {
+        result.hconn = MQHC_UNUSABLE_HCONN;
+        *cc = MQCC_FAILED;
+        *rc = MQRC_STORAGE_NOT_AVAILABLE;
+    }
+    if (hconn)
+        *hconn = result.hconn;
     if (notices[0])
         fputs(notices, stderr);
 }
@@ -107,7 +118,10 @@ ENTRY MQCONNX(PMQCHAR name, PMQCNO cno, PMQHCONN hconn, PMQLONG cc, PMQLONG rc) 
 ENTRY MQDISC(PMQHCONN hconn, PMQLONG cc, PMQLONG rc) {
     struct call call = CALL(DISC, hconn ? *hconn : MQHC_UNUSABLE_HCONN);
     ADD_VARIABLE(&call, hconn, MQRC_HCONN_ERROR);
+    add_number(&call, false); /* see abandon */
     run(&call, cc, rc);
+    if (hconn && *hconn == MQHC_UNUSABLE_HCONN)
+        unbind_from_thread(call.request.hconn);
     RETURN;
 }
 

@@ -37,7 +37,7 @@ static uint32_t thread_number(void) {
 static bool send_all(const struct channel *channel, struct iovec *parts, size_t count) {
     while (count > 0) {
         struct msghdr message = {.msg_iov = parts, .msg_iovlen = count};
-        ssize_t n = sendmsg(channel->fd, &message, MSG_NOSIGNAL);
+        ssize_t n = sendmsg(channel->socket.fd, &message, MSG_NOSIGNAL);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
@@ -58,8 +58,8 @@ static bool receive(struct channel *channel, void *area, size_t length) {
             memcpy(to, channel->buffer + channel->start, n);
             channel->start += n;
         } else if (length >= sizeof channel->buffer) {
-            n = recv(channel->fd, to, length, 0);
-        } else if ((n = recv(channel->fd, channel->buffer, sizeof channel->buffer, 0)) > 0) {
+            n = recv(channel->socket.fd, to, length, 0);
+        } else if ((n = recv(channel->socket.fd, channel->buffer, sizeof channel->buffer, 0)) > 0) {
             channel->start = 0;
             channel->end = n;
             continue;
@@ -114,7 +114,7 @@ static bool serve_callback(struct channel *channel, const struct frame *frame, M
     free(message);
     struct iovec reply = {&callback.context, sizeof callback.context};
     /* An agent that died during the callback may have left a FRAME_IF_LOST to read. */
-    return received && (send_all(channel, &reply, 1) || errno == EPIPE);
+    return received && is_ours(&channel->socket) && (send_all(channel, &reply, 1) || errno == EPIPE);
 }
 
 static enum outcome exchange(struct channel *channel, struct call *call, struct frame *frame) {
@@ -142,7 +142,7 @@ static enum outcome exchange(struct channel *channel, struct call *call, struct 
                 usleep(1000);
         }
     }
-    if (channel->fd >= 0)
+    if (channel->socket.fd >= 0)
         invoke(&if_lost, call->request.hconn, NULL);
     return AGENT_LOST;
 }

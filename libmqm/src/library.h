@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* A COBOL program passes every argument by reference, and takes the result as its RETURN-CODE.
  * A missing argument reads as -1, which is no valid handle, length or set of options. */
@@ -109,11 +110,18 @@ void add_md(struct call *call, void *md);
 
 #define ADD_VARIABLE(call, pointer, reason) add_area(call, pointer, sizeof *(pointer), sizeof *(pointer), reason)
 
+/* A socket with its identity, because the program may close the descriptor and reuse its number. */
+struct endpoint {
+    int fd; /* -1 once closed, as in a forked child */
+    dev_t device;
+    ino_t inode;
+};
+
 /* A socket to an agent, which carries one call at a time. */
 struct channel {
     struct channel *next;
     struct agent *agent;
-    int fd; /* -1 in a forked child */
+    struct endpoint socket;
     bool busy;
     size_t start, end; /* of the unread bytes in buffer */
     char buffer[8192];
@@ -123,6 +131,15 @@ struct channel {
 enum outcome { COMPLETED, ABANDONED, AGENT_LOST };
 MQLONG acquire_channel(MQHCONN hconn, struct channel **channel);
 void release_channel(struct channel *channel, enum outcome outcome);
+
+/* endpoint.c */
+struct endpoint adopt_socket(int fd);
+bool is_ours(const struct endpoint *endpoint);
+void close_socket(struct endpoint *endpoint);
+
+/* threads.c */
+bool bind_to_thread(MQHCONN hconn);
+void unbind_from_thread(MQHCONN hconn);
 
 /* spawn.c */
 int open_pair(int type, int pair[2]);

@@ -108,7 +108,7 @@ ENTRY MQGET(IN(MQHCONN) hconn, IN(MQHOBJ) hobj, PMQVOID md, PMQVOID gmo, IN(MQLO
     add_md(&call, md);
     add_struct(&call, gmo, &gmo_layout);
     add_buffer(&call, buffer, 0, VALUE(length));
-    ADD_VARIABLE(&call, data_length, MQRC_DATA_LENGTH_ERROR);
+    add_area(&call, data_length, 0, sizeof *data_length, MQRC_DATA_LENGTH_ERROR);
     run(&call, cc, rc);
     RETURN;
 }

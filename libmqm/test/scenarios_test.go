@@ -25,11 +25,11 @@ func runEach(t *testing.T, scenarios string, prepare func(*rig)) {
 
 const eitherBinding = `units_of_work reused_descriptor conversion_and_truncation attributes passed_context asynchronous_puts
 	distribution_list subscriptions properties_travel consumers start_and_wait competing_consumers reconnection
-	clean_restart waiting_get_reconnects broken_connection suspended_wait`
+	clean_restart waiting_get_reconnects broken_connection suspended_wait puts_before_exit ended_threads`
 
 func TestLocalProgram(t *testing.T) {
 	testtier.Long(t)
-	runEach(t, eitherBinding+" property_calls null_pointers wrong_structures short_structures stale_handles oversized_call threads forks",
+	runEach(t, eitherBinding+" closed_descriptors descriptor_in_handle property_calls null_pointers wrong_structures short_structures stale_handles oversized_call threads forks",
 		func(*rig) {})
 }
 

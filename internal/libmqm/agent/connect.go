@@ -31,6 +31,9 @@ const (
 		mqi.MQCNO_NO_CONV_SHARING | mqi.MQCNO_ALL_CONVS_SHARE | mqi.MQCNO_ACTIVITY_TRACE_DISABLED
 )
 
+// bindVariable makes MQCNO_HANDLE_SHARE_NONE the default, as in IBM MQ.
+const bindVariable = "QMGRD_MQI_BIND_THREADS"
+
 // origin is what a second MQCONN must repeat to get the handle of the first.
 type origin struct {
 	thread                                         thread // 0 for a shared handle
@@ -80,7 +83,11 @@ func (a *agent) connect(r *request) error {
 	p := readConnect(r)
 	c, err := a.establish(r, p)
 	if !failed(err) {
-		hconn.writeInts(c.hconn)
+		var newlyBound int32 // the library ends such a connection with its thread
+		if err == nil && c.gate.only != 0 {
+			newlyBound = 1
+		}
+		hconn.writeInts(c.hconn, newlyBound)
 		if p.cno.Version >= mqi.MQCNO_VERSION_5 {
 			p.cno.ConnectionId = c.core.ID()
 			p.cnoOut.write(p.cno.Bytes())
@@ -108,7 +115,11 @@ func (a *agent) establish(r *request, p *connecting) (*connection, error) {
 	c.origin = origin{binding: binding, name: p.name, user: p.user,
 		channel: text(p.cd.ChannelName[:]), address: p.connectionName() + p.tableURL, cipher: text(p.cd.SSLCipherSpec[:])}
 	c.gate.noBlock = p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NO_BLOCK != 0
-	if p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NONE != 0 {
+	bind := p.keyword(bindVariable)
+	if bind != "" && bind != "YES" && bind != "NO" {
+		return nil, refusal(mqi.MQRC_ENVIRONMENT_ERROR, "%s=%s is not YES or NO", bindVariable, bind)
+	}
+	if p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NONE != 0 || bind == "YES" && p.cno.Options&sharedHandle == 0 {
 		c.gate.only = r.thread
 	}
 	if p.cno.Options&sharedHandle == 0 {

@@ -136,12 +136,17 @@ func (c *connection) backout(r *request) error { return c.core.Backout(r.ctx) }
 
 // disconnect serves MQDISC. The handle is gone afterwards even if the call fails.
 func (c *connection) disconnect(r *request) error {
+	hconn, threadEnded := r.next(), r.int() != 0
 	c.gate.stop(r)
 	for _, k := range c.registered() {
 		c.deregister(r, k)
 	}
 	err := failure(mqi.MQRC_CONNECTION_BROKEN)
-	if !c.ended() {
+	switch {
+	case c.ended():
+	case threadEnded && c.core.Reconnects(): // a call could wait for a reconnection; closing the link backs out too
+	case threadEnded && c.core.Backout(r.ctx) != nil: // MQDISC would commit
+	default:
 		err = c.core.Disconnect(r.ctx)
 	}
 	if err == nil && c.core.InUnit() { // the link broke just before the call
@@ -150,7 +155,7 @@ func (c *connection) disconnect(r *request) error {
 	c.core.Close()
 	c.gate.update(func() { c.gate.closed = true })
 	c.agent.remove(c)
-	r.next().writeInts(mqi.MQHC_UNUSABLE_HCONN)
+	hconn.writeInts(mqi.MQHC_UNUSABLE_HCONN)
 	return err
 }
 

@@ -42,8 +42,10 @@ func (c *connection) get(r *request) error {
 	switch {
 	case g.object == nil:
 		return failure(mqi.MQRC_HOBJ_ERROR)
-	case !md.present && g.gmo.Version < mqi.MQGMO_VERSION_4:
-		return failure(mqi.MQRC_MD_ERROR)
+	case !md.present:
+		if err := c.agent.messages.describeGet(c.hconn, g); err != nil {
+			return err
+		}
 	}
 	g.room = buffer.room
 	err := c.receive(r, g)

@@ -19,7 +19,7 @@ type messageHandle struct {
 	validate bool
 	props    *mqi.Props
 	fields   map[string]mqi.PropValue // the Root.MQMD properties that the program has set
-	md       *abi.MQMD                // of the message that was got with this handle
+	md       *abi.MQMD                // of the message that was got or put with this handle
 }
 
 // messageHandles are those of the whole program. Their calls need no queue manager, and do not wait for a connection.
@@ -105,6 +105,34 @@ func (m *messageHandles) forGet(hconn int32, gmo *abi.MQGMO) (*messageHandle, er
 	return h, err
 }
 
+// describeGet takes the input fields of a get without an MQMD from its message handle.
+func (m *messageHandles) describeGet(hconn int32, g *getting) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h, err := m.find(hconn, g.gmo.MsgHandle)
+	if h == nil {
+		return cmp.Or(err, failure(mqi.MQRC_MD_ERROR))
+	}
+	h.applyTo(&g.md)
+	return nil
+}
+
+// notePut gives the NewMsgHandle of a successful put the descriptor of its message.
+func (m *messageHandles) notePut(hconn int32, p *putting, reply *wire.PutReply) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h, _ := m.find(hconn, p.pmo.NewMsgHandle)
+	if h == nil {
+		return
+	}
+	h.md = new(fullMD())
+	setMD(h.md, &p.MD)
+	setFormat(h.md, &p.unwrapped)
+	if reply != nil {
+		setPutOutput(h.md, &reply.MD)
+	}
+}
+
 // fill replaces a handle's content. The message has been got, so its error is a warning.
 func (m *messageHandles) fill(h *messageHandle, md abi.MQMD, encoded string) error {
 	props, err := mqi.DecodeProps([]byte(encoded))
@@ -147,6 +175,7 @@ func (m *messageHandles) compose(hconn int32, p *putting) error {
 	if p.MD = decodeMD(md); mqi.NeedsMDE(&p.MD) {
 		p.MD.Version = mqi.MQMD_VERSION_2
 	}
+	p.unwrapped = p.MD
 	return addProperties(&p.Put, props)
 }
 

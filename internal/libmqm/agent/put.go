@@ -18,6 +18,7 @@ type putting struct {
 	pmo                               abi.MQPMO
 	mdOut, pmoOut, records, responses argument
 	context                           *object // whose context the put passes on
+	unwrapped                         mqi.MD  // before an MQRFH2 was added for properties
 }
 
 func (p *putting) asks(options int32) bool { return p.PMO.Options&options != 0 }
@@ -36,7 +37,7 @@ func (c *connection) put(r *request) error {
 		p.PMO.Options &^= mqi.MQPMO_ASYNC_RESPONSE // so that the program gets the refusal
 	}
 	reply, err := sendPut[*wire.PutReply](c, r, p, wire.MQPUT, &o.Handle, &p.Put, &p.PMO)
-	p.finish(reply, err)
+	p.finish(c, reply, err)
 	return err
 }
 
@@ -50,11 +51,11 @@ func (c *connection) put1(r *request) error {
 	body := &wire.Put1{OD: d.OD, Put: p.Put}
 	reply, err := sendPut[*wire.Put1Reply](c, r, p, wire.MQPUT1, client.None, body, &body.PMO)
 	if reply == nil {
-		p.finish(nil, err)
+		p.finish(c, nil, err)
 		return err
 	}
 	d.finish(&reply.OD, err)
-	p.finish(&reply.PutReply, err)
+	p.finish(c, &reply.PutReply, err)
 	return err
 }
 
@@ -131,7 +132,7 @@ func sendPut[T wire.Body](c *connection, r *request, p *putting, t wire.Type, to
 }
 
 // finish returns the output fields. reply is nil if none came.
-func (p *putting) finish(reply *wire.PutReply, result error) {
+func (p *putting) finish(c *connection, reply *wire.PutReply, result error) {
 	if reply != nil {
 		from, to := &reply.PMO, &p.pmo
 		to.KnownDestCount, to.UnknownDestCount, to.InvalidDestCount = from.KnownDestCount, from.UnknownDestCount, from.InvalidDestCount
@@ -150,4 +151,5 @@ func (p *putting) finish(reply *wire.PutReply, result error) {
 		setPutOutput(&p.md, &reply.MD)
 	}
 	p.mdOut.write(p.md.Bytes())
+	c.agent.messages.notePut(c.hconn, p, reply)
 }

@@ -61,6 +61,7 @@ func (c *connection) status(r *request) error {
 			return err
 		}
 		sts.CompCode, sts.Reason = int32(s.CompCode), int32(s.Reason)
+		s.ObjectType = cmp.Or(s.ObjectType, mqi.MQOT_Q)
 	case mqi.MQSTAT_TYPE_RECONNECTION:
 		sts.CompCode, sts.Reason = codes(c.health())
 	case mqi.MQSTAT_TYPE_RECONNECTION_ERROR:

@@ -104,7 +104,9 @@ static void exchange(MQHCONN c, MQHOBJ q, int syncpoint) {
 }
 
 static void *traffic(void *unused) {
-    MQHCONN c = connect_with(0);
+    static atomic_int started;
+    const int abandons = started++ % 2; /* every other thread ends without MQDISC */
+    MQHCONN c = connect_with(abandons ? MQCNO_HANDLE_SHARE_NONE : 0);
     MQHOBJ q = open_queue(c, "Q", IN_OUT);
     for (int i = 0; i < FORKS / FORKS_AT_ONCE; i++) {
         sem_wait(&turns);
@@ -112,7 +114,10 @@ static void *traffic(void *unused) {
         if (i == 0)
             exchange(shared, shared_queue, 0);
     }
-    OK(MQDISC, &c);
+    if (abandons)
+        put(c, q, MQPMO_SYNCPOINT, "backed out");
+    else
+        OK(MQDISC, &c);
     return NULL;
 }
 

@@ -117,3 +117,27 @@ SCENARIO(property_calls) {
     CHECK(first == MQHM_UNUSABLE_HMSG);
     FAILS(MQRC_HMSG_ERROR, MQDLTMH, c, &stale, NEW(MQDMHO));
 }
+
+SCENARIO(descriptor_in_handle) {
+    MQHCONN c = connect_with(0);
+    MQHOBJ q = open_queue(c, "Q", IN_OUT);
+    MQPMO pmo = {MQPMO_DEFAULT};
+    MQGMO gmo = {MQGMO_DEFAULT};
+    MQSTS sts = {MQSTS_DEFAULT};
+    MQBYTE24 id = {0};
+    MQLONG type = MQTYPE_AS_SET, length = 0;
+    char body[8] = "";
+    pmo.Version = MQPMO_VERSION_3;
+    gmo.Version = MQGMO_VERSION_4;
+    put(c, q, MQPMO_ASYNC_RESPONSE, "first");
+    OK(MQSTAT, c, MQSTAT_TYPE_ASYNC_ERROR, &sts);
+    CHECK(sts.ObjectType == MQOT_Q);
+    FAILS(MQRC_MD_ERROR, MQGET, c, q, NULL, &gmo, sizeof body, body, &length);
+    OK(MQCRTMH, c, NEW(MQCMHO), &pmo.NewMsgHandle);
+    OK(MQCRTMH, c, NEW(MQCMHO), &gmo.MsgHandle);
+    OK(MQPUT, c, q, NULL, &pmo, 6, "second");
+    OK(MQINQMP, c, pmo.NewMsgHandle, NEW(MQIMPO), &STRING("Root.MQMD.MsgId"), NEW(MQPD), &type, sizeof id, id, &length);
+    OK(MQSETMP, c, gmo.MsgHandle, NEW(MQSMPO), &STRING("Root.MQMD.MsgId"), NEW(MQPD), type, sizeof id, id);
+    OK(MQGET, c, q, NULL, &gmo, sizeof body, body, &length);
+    CHECK(STARTS(body, "second"));
+}
