@@ -3,21 +3,25 @@ package auth
 import (
 	"bytes"
 	"crypto"
+	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
 	"errors"
 	"slices"
+	"strings"
 
 	pkcs12 "software.sslmate.com/src/go-pkcs12"
 )
 
-// ErrPassword says that a PKCS#12 file has another password.
+// ErrPassword says that a key store has another password.
 var ErrPassword = pkcs12.ErrIncorrectPassword
 
-// KeyStore is the content of a PKCS#12 file.
+// KeyStore is the content of a PKCS#12 file or a CMS key database.
 type KeyStore struct {
-	Keys    []LabelledKey
-	Trusted []*x509.Certificate // the certificates without a private key
+	Keys         []LabelledKey
+	Trusted      []*x509.Certificate // the certificates without a private key
+	DefaultLabel string              // of the key that a key database marks as its default
 }
 
 // LabelledKey is a private key with its certificate chain.
@@ -39,6 +43,9 @@ func ReadPKCS12(data []byte, password string) (*KeyStore, error) {
 			if certs, trustErr := pkcs12.DecodeTrustStore(data, password); trustErr == nil {
 				return &KeyStore{Trusted: certs}, nil
 			}
+			if strings.Contains(err.Error(), "private key missing") { // the library has checked the MAC
+				return readWithoutKeys(data, password)
+			}
 			return nil, err
 		}
 		s.Trusted = append([]*x509.Certificate{first}, others...) // every part has all the certificates
@@ -53,6 +60,29 @@ func ReadPKCS12(data []byte, password string) (*KeyStore, error) {
 		s.Trusted = slices.DeleteFunc(s.Trusted, k.Pair.Leaf.Equal)
 	}
 	return s, nil
+}
+
+var oidKeyBag = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 12, 10, 1, 1}
+
+// readWithoutKeys reads a trust store that lacks Java's attributes. The library requires a key, so it gets a placeholder.
+func readWithoutKeys(data []byte, password string) (*KeyStore, error) {
+	l, err := layoutOf(data)
+	if err != nil {
+		return nil, err
+	}
+	placeholder, err := x509.MarshalPKCS8PrivateKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	if err != nil {
+		return nil, err
+	}
+	store, err := l.withOnly(newBag(oidKeyBag, placeholder), password)
+	if err != nil {
+		return nil, err
+	}
+	_, first, others, err := pkcs12.DecodeChain(store, password)
+	if err != nil {
+		return nil, err
+	}
+	return &KeyStore{Trusted: append(others, first)}, nil
 }
 
 // pairFor finds a key's certificate and its issuers among certs, which may be in any order.

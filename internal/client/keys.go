@@ -8,14 +8,16 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"os/user"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
-// KeyRepository is mq.KeyRepository with a label, which chooses among the keys of a PKCS#12 file unless it is empty.
+// KeyRepository is mq.KeyRepository with a label, which chooses among the keys of a PKCS#12 file or a key database.
 // A PEM file has at most one key, which matches every label.
 func KeyRepository(name, password, label string) (*tls.Config, error) {
 	path, b, err := readRepository(name)
@@ -23,10 +25,10 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 		return nil, err
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
-	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") {
+	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") && !auth.IsKDBName(path) {
 		err = pemRepository(c, []byte(text))
 	} else {
-		err = pkcs12Repository(c, b, password, label)
+		err = storeRepository(c, path, b, password, label)
 	}
 	if err == nil && label != "" && len(c.Certificates) == 0 {
 		err = fmt.Errorf("no private key has the label %q", label)
@@ -41,11 +43,9 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 
 // readRepository finds the file that name leads to.
 func readRepository(name string) (string, []byte, error) {
-	for _, path := range []string{name, name + ".p12", name + ".pem"} {
-		b, err := os.ReadFile(path)
+	for _, path := range []string{name, name + ".p12", name + ".pem", name + ".kdb"} {
+		b, err := auth.ReadKeyFile(path)
 		switch st, _ := os.Stat(path); {
-		case err == nil && filepath.Ext(path) == ".kdb":
-			return "", nil, fmt.Errorf("key repository %s is in a format that only IBM's tools can read: export it to PKCS#12", path)
 		case err == nil:
 			return path, b, nil
 		case st != nil && st.IsDir(), errors.Is(err, fs.ErrNotExist):
@@ -56,7 +56,7 @@ func readRepository(name string) (string, []byte, error) {
 	if st, err := os.Stat(name); err == nil && st.IsDir() {
 		return "", nil, fmt.Errorf("key repository %s: file not found; this is a directory, not a PEM or PKCS#12 file", name)
 	}
-	return "", nil, fmt.Errorf("key repository %s: file not found, with or without a .p12 or .pem extension", name)
+	return "", nil, fmt.Errorf("key repository %s: file not found, with or without a .p12, .pem or .kdb extension", name)
 }
 
 func pemRepository(c *tls.Config, b []byte) error {
@@ -73,17 +73,25 @@ func pemRepository(c *tls.Config, b []byte) error {
 	return nil
 }
 
-// pkcs12Repository reads keys with their chains, and trusted certificates.
-func pkcs12Repository(c *tls.Config, b []byte, password, label string) error {
-	keys, err := auth.ReadPKCS12(b, password)
+// storeRepository reads keys with their chains, and trusted certificates.
+func storeRepository(c *tls.Config, path string, b []byte, password, label string) error {
+	keys, err := auth.ReadKeyStore(path, b, password)
 	if errors.Is(err, auth.ErrPassword) {
-		return errors.New("the password is wrong")
+		problem := "the password is wrong"
+		if password == "" {
+			problem = "it needs a password"
+		}
+		return fmt.Errorf("%s: give it in MQKEYRPWD, the MQSCO or mqclient.ini%s", problem, auth.StashNote(path))
 	}
 	if err != nil {
 		return err
 	}
+	if label == "" {
+		label = defaultLabel(keys)
+	}
 	for _, k := range keys.Keys {
-		if label == "" || strings.EqualFold(label, k.Label) {
+		anotherUsers := len(keys.Keys) > 1 && strings.HasPrefix(strings.ToLower(k.Label), labelPrefix)
+		if label == "" && !anotherUsers || strings.EqualFold(label, k.Label) {
 			c.Certificates = append(c.Certificates, k.Pair)
 		}
 		c.RootCAs.AddCert(k.Pair.Leaf) // it may be self-signed
@@ -92,6 +100,21 @@ func pkcs12Repository(c *tls.Config, b []byte, password, label string) error {
 		c.RootCAs.AddCert(x)
 	}
 	return nil
+}
+
+// labelPrefix and a user ID make the label of that user's certificate.
+const labelPrefix = "ibmwebspheremq"
+
+// defaultLabel returns the label of the current user's key, or else of the store's default key. It is empty if there is neither.
+func defaultLabel(keys *auth.KeyStore) string {
+	name := os.Getenv("USER")
+	if u, err := user.LookupId(strconv.Itoa(os.Geteuid())); err == nil {
+		name = u.Username
+	}
+	if slices.ContainsFunc(keys.Keys, func(k auth.LabelledKey) bool { return strings.EqualFold(k.Label, labelPrefix+name) }) {
+		return labelPrefix + name
+	}
+	return keys.DefaultLabel
 }
 
 // fromAuthority checks the server's chain. Nothing is said of the name in it.

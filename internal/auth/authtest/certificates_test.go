@@ -34,11 +34,11 @@ func TestRefreshNeverLosesWorkingKeys(t *testing.T) {
 	r.write("ssl/other.pem", "")
 	keeps("", "CERTLABL(other)")
 	keeps("ALTER QMGR SSLKEYR('mistyped/key')", "mistyped/key")
-	keeps("ALTER QMGR SSLKEYR('old/key.kdb')", "runmqakm")
+	keeps("ALTER QMGR SSLKEYR('old/key.kdb')", "key.kdb does not exist")
 
 	r.MQSC("ALTER QMGR SSLKEYR(' ')\n" + refreshKeys)
 	r.refuses(r.overTLS(), "no certificate")
-	for file, tool := range map[string]string{"key.kdb": "runmqakm -keydb", "key.jks": "keytool -importkeystore"} {
+	for file, tool := range map[string]string{"key.kdb": "key.kdb does not exist", "key.jks": "keytool -importkeystore"} {
 		contains(t, r.MQSC("ALTER QMGR SSLKEYR('old/%s')\n"+refreshKeys, file), "AMQ8995W", tool)
 		r.WaitLog("AMQ8995W", tool)
 	}

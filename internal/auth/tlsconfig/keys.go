@@ -38,8 +38,14 @@ type keyring struct {
 	crls     []*crl
 	unpaired []error // keys without a certificate
 
-	besideName bool   // the place is no directory or key store, so the directory that contains it was read
-	substitute string // see Keys.Substitution
+	database   bool             // the keys are from a .kdb file
+	marked     *tls.Certificate // its default key
+	besideName bool             // the place is no directory or key store, so the directory that contains it was read
+	substitute string           // see Keys.Substitution
+}
+
+func newKeyring() *keyring {
+	return &keyring{byLabel: map[string]*tls.Certificate{}, trust: x509.NewCertPool()}
 }
 
 // Keys holds the queue manager's key repository. It can be reloaded while in use.
@@ -67,7 +73,7 @@ func (r *keyring) hasCertificate() bool { return r != nil && len(r.byLabel) > 0 
 // choose sets the certificate of channels without CERTLABL: the queue manager's, else the first by name that is
 // valid now and is not the CA of another, else the first.
 func (r *keyring) choose(label string) {
-	if r.standard = r.byLabel[strings.ToLower(label)]; r.standard != nil {
+	if r.standard = cmp.Or(r.byLabel[strings.ToLower(label)], r.marked); r.standard != nil {
 		return
 	}
 	for _, l := range slices.Sorted(maps.Keys(r.byLabel)) {
@@ -93,7 +99,7 @@ func (k *Keys) read(place string) (*keyring, error) {
 	if place == "" {
 		return nil, nil
 	}
-	r := &keyring{byLabel: map[string]*tls.Certificate{}, trust: x509.NewCertPool()}
+	r := newKeyring()
 	if err := k.readPlace(r, withoutForeignExtension(place)); err != nil {
 		return nil, err
 	}
@@ -121,7 +127,7 @@ func (k *Keys) readPlace(r *keyring, place string) error {
 	case is:
 		dir = place
 	case isPKCS12(place):
-		return errors.Join(k.readPKCS12(r, place), k.readCRLs(r, dir))
+		return errors.Join(k.readStore(r, place), k.readCRLs(r, dir))
 	default:
 		for _, name := range []string{place + ".p12", place + ".pfx"} {
 			if _, err := os.Stat(name); err == nil {
@@ -348,16 +354,16 @@ func (r *keyring) trustFile(name string) error {
 	return nil
 }
 
-// readPKCS12 reads a key store, and the trusted certificates beside it.
-func (k *Keys) readPKCS12(r *keyring, name string) error {
-	b, err := os.ReadFile(name)
+// readStore reads a key store, and the trusted certificates beside it.
+func (k *Keys) readStore(r *keyring, name string) error {
+	b, err := auth.ReadKeyFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	content, err := k.openPKCS12(name, b)
+	content, err := k.openStore(name, b)
 	if err != nil {
 		return err
 	}
@@ -372,8 +378,8 @@ func (k *Keys) readPKCS12(r *keyring, name string) error {
 	return r.readTrust(filepath.Join(dir, "trust"))
 }
 
-// openPKCS12 decodes a key store with the password of KeyPasswordFile, or else of KEYRPWD.
-func (k *Keys) openPKCS12(name string, data []byte) (*auth.KeyStore, error) {
+// openStore decodes a key store with the password of KeyPasswordFile, or else of KEYRPWD.
+func (k *Keys) openStore(name string, data []byte) (*auth.KeyStore, error) {
 	password, complaint := "", "it needs a password: set KEYRPWD, or SSL: KeyPasswordFile in qm.ini"
 	if k.PasswordFile != "" {
 		text, err := textfile.ReadFile(k.PasswordFile)
@@ -384,15 +390,15 @@ func (k *Keys) openPKCS12(name string, data []byte) (*auth.KeyStore, error) {
 	} else if k.Password != nil && k.Password() != "" {
 		password, complaint = k.Password(), "the password from KEYRPWD is wrong"
 	}
-	content, err := auth.ReadPKCS12(data, password)
+	content, err := auth.ReadKeyStore(name, data, password)
 	if err == nil {
 		return content, nil
 	}
-	if unprotected, err := auth.ReadPKCS12(data, ""); err == nil {
+	if unprotected, err := auth.ReadKeyStore(name, data, ""); err == nil {
 		return unprotected, nil
 	}
 	if errors.Is(err, auth.ErrPassword) {
-		err = errors.New(complaint)
+		err = errors.New(complaint + auth.StashNote(name))
 	}
 	return nil, fmt.Errorf("%s: %w", name, err)
 }
@@ -402,6 +408,7 @@ func (r *keyring) addStore(file string, s *auth.KeyStore) {
 	for _, key := range s.Keys {
 		r.add(cmp.Or(key.Label, file), &key.Pair)
 	}
+	r.marked = r.byLabel[strings.ToLower(s.DefaultLabel)]
 	if len(s.Keys) == 1 {
 		r.add(file, &s.Keys[0].Pair)
 	}

@@ -157,3 +157,25 @@ func TestAChannelsFirstRecordsHaveFullSize(t *testing.T) {
 		t.Errorf("the first record has %d bytes: %v", n, err)
 	}
 }
+
+func TestKeyDatabaseIsReadUnlessOtherKeysExist(t *testing.T) {
+	k, err := repository(t, "key.kdb=two-keys.kdb", "key.sth=password")
+	if err == nil || !strings.Contains(err.Error(), "is wrong; stash files") {
+		t.Errorf("with another password: %v", err)
+	}
+	name := filepath.Join(k.Home, "key.kdb")
+	k.PasswordFile, k.Password = "", func() string { return "secret" }
+	for label, want := range map[string]string{"": "marked", "FIRST": "first"} {
+		k.Forget()
+		if err := errors.Join(os.Chmod(name, 0o600), k.Load(name, label)); err != nil {
+			t.Fatal(err)
+		}
+		if got := k.ring.Load().standard.Leaf.Subject.CommonName; got != want || k.ConversionAdvice(name) != "" {
+			t.Errorf("label %q selects %q; advice %q", label, got, k.ConversionAdvice(name))
+		}
+	}
+	k, err = repository(t, "key.kdb=two-keys.kdb", "one.key", "one.crt=one.pem")
+	if err != nil || !k.Lacks("marked") {
+		t.Errorf("the PEM files did not win: %v", err)
+	}
+}

@@ -23,6 +23,13 @@ func (k *Keys) Load(place, label string, channelLabels ...string) error {
 		}
 		r = cmp.Or(fallback, r)
 	}
+	if r == nil {
+		r, err = k.readDatabase(k.resolve(place))
+		if err != nil {
+			return err
+		}
+		own = r
+	}
 	if r != nil {
 		r.choose(label)
 		r.substitute = k.describeSubstitute(r, place, r != own)
@@ -121,12 +128,14 @@ func exists(name string) bool {
 }
 
 var conversions = []struct{ ext, format, command string }{
-	{".kdb", "a format that only IBM's tools can read", "runmqakm -keydb -convert -db %s -stashed -new_db %s -new_format pkcs12 -new_pw PASSWORD"},
 	{".jks", "Java's own format", "keytool -importkeystore -srckeystore %s -destkeystore %s -deststoretype PKCS12 " +
 		"-deststorepass PASSWORD -destkeypass PASSWORD"},
 }
 
 func withoutForeignExtension(place string) string {
+	if place == databaseName(place) {
+		return strings.TrimSuffix(place, filepath.Ext(place))
+	}
 	for _, c := range conversions {
 		if strings.EqualFold(filepath.Ext(place), c.ext) {
 			return place[:len(place)-len(c.ext)]
@@ -135,7 +144,7 @@ func withoutForeignExtension(place string) string {
 	return place
 }
 
-// ConversionAdvice says how to convert the key store at place, if it has a format that cannot be read.
+// ConversionAdvice says how to convert the key store at place, if its format cannot be read, or why a key database is not in use.
 func (k *Keys) ConversionAdvice(place string) string {
 	place = k.resolve(place)
 	stem := withoutForeignExtension(place)
@@ -148,5 +157,5 @@ func (k *Keys) ConversionAdvice(place string) string {
 			return fmt.Sprintf("key repository %s is in %s: export it to PKCS#12 with: "+c.command, file, c.format, file, stem+".p12")
 		}
 	}
-	return ""
+	return k.databaseAdvice(place)
 }

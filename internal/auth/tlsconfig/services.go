@@ -45,7 +45,7 @@ func (k *Keys) readTrustStore(r *keyring, name string) error {
 	if err != nil {
 		return err
 	}
-	content, err := k.openPKCS12(name, data)
+	content, err := k.openStore(name, data)
 	if err == nil {
 		r.addStore(name, content)
 	}

@@ -1,0 +1,137 @@
+package auth
+
+import (
+	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/sha512"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"encoding/binary"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	pkcs12 "software.sslmate.com/src/go-pkcs12"
+
+	"github.com/qmgrd/qmgrd/internal/certtest"
+)
+
+const kdbPassword = "secret"
+
+func orPanic[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func rawDER(v any) asn1.RawValue { return asn1.RawValue{FullBytes: orPanic(asn1.Marshal(v))} }
+
+func selfSigned(name string) certtest.Certificate {
+	return orPanic(certtest.Issue(&x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour)}, nil, nil))
+}
+
+func encodeRecord(tag int, content []byte, label string, flags byte) []byte {
+	return rawDER(kdbRecord{1, asn1.RawValue{Class: asn1.ClassContextSpecific, Tag: tag, IsCompound: true, Bytes: content},
+		asn1.RawValue{Tag: 26, Bytes: []byte(label)}, asn1.BitString{Bytes: []byte{flags}, BitLength: 2}}).FullBytes
+}
+
+// keyRecord has a certificate whose name is its label. The key of version 6 opens only if rounds is 1.
+func keyRecord(version byte, label string, flags byte, rounds int) []byte {
+	c := selfSigned(label)
+	key := orPanic(layoutOf(orPanic(pkcs12.LegacyDES.Encode(c.PrivateKey, c.Leaf, nil, kdbPassword)))).keys[0].Value.Bytes
+	if version == 6 {
+		data, iv := orPanic(x509.MarshalPKCS8PrivateKey(c.PrivateKey)), make([]byte, 16)
+		padding := 16 - len(data)%16
+		data = append(data, bytes.Repeat([]byte{byte(padding)}, padding)...)
+		cipher.NewCBCEncrypter(orPanic(aes.NewCipher(orPanic(pbkdf2.Key(sha512.New384, kdbPassword, iv, 1, 32)))), iv).CryptBlocks(data, data)
+		d := derivation{Salt: iv, Rounds: rounds, PRF: pkix.AlgorithmIdentifier{Algorithm: oidHMACSHA384}}
+		scheme := pbes2{pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 12}, Parameters: rawDER(d)},
+			pkix.AlgorithmIdentifier{Algorithm: oidAES256CBC, Parameters: rawDER(iv)}}
+		key = rawDER(encryptedKey{pkix.AlgorithmIdentifier{Algorithm: oidPBES2, Parameters: rawDER(scheme)}, data}).FullBytes
+	}
+	return encodeRecord(kdbTagKey, rawDER([]asn1.RawValue{{FullBytes: c.Leaf.Raw}, {FullBytes: key}}).FullBytes, label, flags)
+}
+
+func encodeKDB(version byte, records ...[]byte) []byte {
+	const slotSize = 1000
+	header, slots := make([]byte, kdbHeaderSize), make([]byte, slotSize*len(records))
+	copy(header, []byte{0x37, 0x48, version, 2})
+	copy(header[8:], "X509KEY")
+	binary.BigEndian.PutUint32(header[16:], slotSize)
+	binary.BigEndian.PutUint32(header[20:], uint32(len(records)))
+	for i, record := range records {
+		slot := slots[i*slotSize:]
+		slot[3], slot[7] = kdbSlotInUse, byte(i+1)
+		binary.BigEndian.PutUint32(slot[8:], uint32(len(record)))
+		copy(slot[kdbSlotHeaderSize:], record)
+	}
+	for _, rest := range [][]byte{nil, slots} {
+		mac := hmac.New(kdbHashes[version], []byte(kdbPassword))
+		mac.Write(slices.Concat(header, rest))
+		header = mac.Sum(header)
+	}
+	return append(header, slots...)
+}
+
+// kdbWithKeys makes the last key the default. It wrote tlsconfig/testdata/two-keys.kdb.
+func kdbWithKeys(first, last string) []byte {
+	return encodeKDB(6, keyRecord(6, first, 0x80, 1), keyRecord(6, last, 0xc0, 1))
+}
+
+func TestKDBYieldsOnlyTrustedRecords(t *testing.T) {
+	ca := selfSigned("ca").Leaf
+	for version := range kdbHashes {
+		s := orPanic(ReadKeyStore("k.kdb", encodeKDB(version, keyRecord(version, "own", 0xc0, 1), keyRecord(version, "untrusted", 0, 1),
+			encodeRecord(kdbTagCertificate, ca.Raw, "ca", 0x80), encodeRecord(kdbTagCertificate, selfSigned("x").Leaf.Raw, "x", 0)), kdbPassword))
+		if len(s.Keys) != 1 || s.Keys[0].Label != "own" || s.DefaultLabel != "own" || len(s.Trusted) != 1 || !s.Trusted[0].Equal(ca) {
+			t.Errorf("version %d: %+v", version, s)
+		}
+	}
+}
+
+func TestKDBErrorsNameTheirCause(t *testing.T) {
+	good := kdbWithKeys("a", "b")
+	for want, data := range map[string][]byte{
+		"version 3":      slices.Concat(good[:2], []byte{3}, good[3:]),
+		"length":         good[:500],
+		"header":         good[:20],
+		"integrity":      slices.Concat(good[:len(good)-1], []byte{1}),
+		"rounds":         encodeKDB(6, keyRecord(6, "a", 0x80, 1), keyRecord(6, "b", 0x80, maxRounds)),
+		"no certificate": encodeKDB(4),
+	} {
+		if _, err := ReadKeyStore("k.kdb", data, kdbPassword); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestPKCS12WithoutKeysIsATrustStore(t *testing.T) {
+	ca := selfSigned("ca").Leaf
+	data := orPanic(storeLayout{}.withOnly(newBag(oidCertBag, rawDER(plainContent{oidX509, ca.Raw}).FullBytes), kdbPassword))
+	if s := orPanic(ReadPKCS12(data, kdbPassword)); len(s.Keys) != 0 || len(s.Trusted) != 1 || !s.Trusted[0].Equal(ca) {
+		t.Errorf("got %+v", s)
+	}
+	if _, err := ReadPKCS12(data, "wrong"); err == nil {
+		t.Error("a wrong password opened it")
+	}
+}
+
+// FuzzKDB uses its input as a file, and as a record behind valid HMACs.
+func FuzzKDB(f *testing.F) {
+	f.Add(kdbWithKeys("a", "b"))
+	f.Add(keyRecord(4, "a", 0x80, 1))
+	f.Add(keyRecord(6, "a", 0x80, 1))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		for _, file := range [][]byte{data, encodeKDB(6, data)} {
+			if s, err := ReadKeyStore("k.kdb", file, kdbPassword); err == nil && len(s.Keys)+len(s.Trusted) == 0 {
+				t.Error("an empty store was accepted")
+			}
+		}
+	})
+}
