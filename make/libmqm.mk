@@ -12,6 +12,8 @@ libmqm: libmqm-agent $(MQM_TARGETS) ## build the C library, its agent, headers a
 
 libmqm-headers:
 	GOOS= GOARCH= $(GO) run ./internal/libmqm/gen -inc '$(MQM_DIR)/inc'
+	@mkdir -p '$(MQM_DIR)/lib'
+	@echo 'The libraries are in ../lib64. The MQSeries module for Perl requires this directory.' >'$(MQM_DIR)/lib/README.qmgrd'
 
 libmqm-agent:
 	GOOS=linux GOARCH=$(GOARCH) $(BUILD) -o '$(MQM_DIR)/lib64/qmgrd-mqi' ./cmd/qmgrd-mqi

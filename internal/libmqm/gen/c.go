@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -22,33 +23,37 @@ func (m *model) cHeaders() map[string]string {
 	add("cmqxc.h", "channel definitions", "", cDefault("MQCD_CLIENT_CONN", m.clientConn))
 	add("cmqcfc.h", "PCF commands and events", "", "")
 	add("cmqbc.h", "the MQAI, whose functions fail with MQRC_FUNCTION_NOT_SUPPORTED", cTypedef("MQLONG", "MQHBAG", ""), cPrototypes("mq"))
-	add("cmqpsc.h", "publish/subscribe commands in an MQRFH2", "", "")
+	add("cmqpsc.h", "publish/subscribe commands in an MQRFH or MQRFH2", "", "")
+	add("cmqzc.h", "authorities; the MQZAO constants are in cmqc.h", "", "")
 	add("cmqstrc.h", "the names of constants", "", m.cNames())
 	return files
 }
 
+// Perl's MQSeries parses the headers. It needs this last line, conditions with one defined(), each typedef directly before its
+// structure, and initial values without comments.
 const cFrame = `/* %s: %s.
    Generated from qmgrd's tables. Do not edit. */
-#ifndef %[3]s
+#if !defined(%[3]s)
 #define %[3]s
 
 #include %s
 
-#ifdef __cplusplus
+#if defined(__cplusplus)
 extern "C" {
 #endif
 
 %s
-#ifdef __cplusplus
+#if defined(__cplusplus)
 }
 #endif
 
-#endif
+#endif /* End of header file */
 `
 
-const cPlatform = `#if !defined(__LP64__) || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
-#error "qmgrd's libmqm is for 64-bit little-endian programs only"
+const cPlatform = `#if !defined(__LP64__)
+#error "qmgrd's libmqm is for 64-bit programs only"
 #endif
+typedef char qmgrd_needs_little_endian[__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? 1 : -1];
 
 #define MQ_64_BIT
 #define MQENTRY
@@ -93,21 +98,34 @@ func cElementaryTypes() string {
 
 // cTypedef declares a type, and the pointer types whose names start with P and PP.
 func cTypedef(base, name, dimension string) string {
-	return fmt.Sprintf("typedef %s %s%s;\ntypedef %[2]s *P%[2]s;\ntypedef P%[2]s *PP%[2]s;\n", base, name, dimension)
+	return fmt.Sprintf("typedef %s %s%s;\n", base, name, dimension) + cPointers(name)
+}
+
+func cPointers(name string) string {
+	return fmt.Sprintf("typedef %s *P%[1]s;\ntypedef P%[1]s *PP%[1]s;\n", name)
+}
+
+// namesByValue makes the synonyms within a prefix adjacent, as Ruby's rubywmq requires.
+func (m *model) namesByValue() []string {
+	return slices.SortedStableFunc(slices.Values(m.names), func(a, b string) int {
+		x, _ := m.constants[a].(int)
+		y, _ := m.constants[b].(int)
+		return cmp.Or(cmp.Compare(prefix(a), prefix(b)), cmp.Compare(x, y))
+	})
 }
 
 // cConstants defines macros, not enumerations, because programs test for a constant with #ifdef.
 func (m *model) cConstants(header string) string {
 	var b strings.Builder
 	define := func(name, value string) { fmt.Fprintf(&b, "#define %-34s %s\n", name, value) }
-	for _, name := range m.names {
+	for _, name := range m.namesByValue() {
 		if m.header(name) != header {
 			continue
 		}
 		switch value := m.constants[name].(type) {
 		case int:
 			if name == "MQCCSI_APPL" { // a program may define it as its own CCSID
-				fmt.Fprintf(&b, "#ifndef %s\n#define %[1]s (%d)\n#endif\n", name, value)
+				fmt.Fprintf(&b, "#if !defined(%s)\n#define %[1]s (%d)\n#endif\n", name, value)
 			} else if value < 0 {
 				define(name, fmt.Sprintf("(%d)", value))
 			} else {
@@ -116,7 +134,7 @@ func (m *model) cConstants(header string) string {
 		case byte:
 			define(name, strconv.QuoteRune(rune(value)))
 		case string:
-			define(name, strconv.Quote(value))
+			define(name, strings.ReplaceAll(strconv.Quote(value), `\x00`, `\0`))
 			define(name+"_ARRAY", commas([]rune(value), strconv.QuoteRune))
 		}
 	}
@@ -129,11 +147,11 @@ func (m *model) cStructures(header string) string {
 		if m.header(s.name) != header {
 			continue
 		}
-		fmt.Fprintf(&b, "\n/* The %s. */\nstruct tag%s {\n", s.description, s.name)
+		fmt.Fprintf(&b, "\n/* The %s. */\ntypedef struct tag%s %[2]s;\nstruct tag%[2]s {\n", s.description, s.name)
 		for _, f := range s.fields {
 			fmt.Fprintf(&b, "    %-9s %s%s;\n", f.cType, f.name, f.dimension)
 		}
-		b.WriteString("};\n" + cTypedef("struct tag"+s.name, s.name, "") + cDefault(s.name, s))
+		b.WriteString("};\n" + cPointers(s.name) + cDefault(s.name, s))
 	}
 	return b.String()
 }
@@ -141,7 +159,7 @@ func (m *model) cStructures(header string) string {
 func cDefault(name string, s *structure) string {
 	values := make([]string, len(s.fields))
 	for i, f := range s.fields {
-		values[i] = fmt.Sprintf(" \\\n    /* %s */ %s", f.name, cValue(f))
+		values[i] = fmt.Sprintf(" \\\n    %s", cValue(f))
 	}
 	return "#define " + name + "_DEFAULT" + strings.Join(values, ",") + "\n"
 }
@@ -176,5 +194,5 @@ func cPrototypes(prefix string) string {
 			fmt.Fprintf(&b, "void %s(%s, PMQLONG CompCode, PMQLONG Reason);\n", row[0], row[1])
 		}
 	}
-	return "\n#ifndef QMGRD_NO_PROTOTYPES\n" + b.String() + "#endif\n"
+	return "\n#if !defined(QMGRD_NO_PROTOTYPES)\n" + b.String() + "#endif\n"
 }

@@ -32,6 +32,18 @@ func (m *model) copybooks() map[string]string {
 		for _, suffix := range []string{"V", "L"} {
 			c := &copybook{values: suffix == "V"}
 			c.structure(10, item, s)
+			if s.name == "MQTMC2" { // IBM's names overlay those of release 0.4.0, which programs may use too
+				c.values = false
+				c.item(10, "MQTMC", "REDEFINES MQTMC2", "")
+				c.fields(10, "MQTMC", s)
+
+				short := &copybook{} // version 1 lacks the last field
+				short.item(10, "MQTMC", "", "")
+				for _, f := range s.fields[:len(s.fields)-1] {
+					short.field(15, "MQTMC-"+strings.ToUpper(f.name), f)
+				}
+				add("CMQTMCL", short)
+			}
 			add("C"+file+suffix, c)
 		}
 	}
@@ -77,6 +89,10 @@ func (c *copybook) constant(name string, value any) {
 
 func (c *copybook) structure(level int, name string, s *structure) {
 	c.item(level, name, "", "")
+	c.fields(level, name, s)
+}
+
+func (c *copybook) fields(level int, name string, s *structure) {
 	for i, f := range s.fields {
 		if f.count == 1 {
 			return // a COBOL program declares the part of variable length itself

@@ -103,3 +103,20 @@ func TestMistakesInTheTableAreErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestFilesHaveWhatPublicProgramsExpect(t *testing.T) {
+	m := mustLoad(t)
+	headers, copybooks := m.cHeaders(), m.copybooks()
+	for want, text := range map[string]string{
+		`" MQPSCommand "`:                              headers["cmqpsc.h"],
+		"#endif /* End of header file */":              headers["cmqzc.h"],
+		"typedef struct tagMQMD MQMD;\nstruct tagMQMD": headers["cmqc.h"],
+		"MQTMC-QMGRNAME":                               copybooks["cobcpy64/CMQTMC2L.cpy"],
+		"MQTMC2-QNAME":                                 copybooks["cobcpy64/CMQTMC2L.cpy"],
+		"MQTMC-QNAME":                                  copybooks["cobcpy64/CMQTMCL.cpy"],
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing", want)
+		}
+	}
+}

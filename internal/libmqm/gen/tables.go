@@ -68,6 +68,9 @@ func (m *model) addConstant(name, value string) (err error) {
 		var n int
 		n, err = strconv.Atoi(argument)
 		m.constants[name] = strings.Repeat("\x00", n)
+	case form == "word":
+		m.constants[name], m.constants[name+"_B"] = argument, " "+argument+" "
+		m.headers[name], m.headers[name+"_B"] = "cmqpsc.h", "cmqpsc.h"
 	case form == "tag":
 		m.constants[name], m.constants[name+"_B"], m.constants[name+"_E"] = argument, "<"+argument+">", "</"+argument+">"
 	case value[0] == '\'':
@@ -92,4 +95,6 @@ func prefix(name string) string {
 }
 
 // header returns the C header that has a constant or structure.
-func (m *model) header(name string) string { return cmp.Or(m.headers[prefix(name)], "cmqc.h") }
+func (m *model) header(name string) string {
+	return cmp.Or(m.headers[name], m.headers[prefix(name)], "cmqc.h")
+}
