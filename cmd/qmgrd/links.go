@@ -47,6 +47,7 @@ var programs = map[string]program{
 	"chkmqready":   {(*env).chkmqready},
 	"chkmqhealthy": {(*env).chkmqhealthy},
 	"chkmqstarted": {(*env).chkmqstarted},
+	"runmqtmc":     {(*env).runmqtmc},
 	"runmqtrm":     {(*env).runmqtrm},
 	"runmqdlq":     {(*env).runmqdlq},
 	"dspmqtrn":     {(*env).dspmqtrn},

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 // The trigger monitor: it waits on an initiation queue and starts the program of each trigger message with a shell, as
@@ -92,8 +93,8 @@ func (e *env) trigmon(cl *client, queue string) error {
 
 // startTriggered starts what one trigger message asks for. Only an error of the connection ends the monitor.
 func (e *env) startTriggered(cl *client, queue string, m *received, body []byte) error {
-	bury := func(why int32, text string, args ...any) error {
-		fmt.Fprintf(e.stderr, "qmgrd: trigger message on %s: %s\n", queue, fmt.Sprintf(text, args...))
+	message := &mq.Message{Format: m.Format, Encoding: m.Encoding, CCSID: m.CodedCharSetID, Body: body}
+	return e.runTrigger(cl.qm, queue, message, func(why int32) error {
 		q := url.Values{"queue": {queue}, "format": {m.Format},
 			"encoding": {strconv.Itoa(int(m.Encoding))}, "ccsid": {strconv.Itoa(int(m.CodedCharSetID))}, "reason": {strconv.Itoa(int(why))}, "appl": {"runmqtrm"}}
 		resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/undeliverable", q, strings.NewReader(string(body)))
@@ -106,11 +107,19 @@ func (e *env) startTriggered(cl *client, queue string, m *received, body []byte)
 			return err
 		}
 		return resp.Body.Close()
+	})
+}
+
+// runTrigger starts the program of a trigger message, or calls deadLetter with the feedback code.
+func (e *env) runTrigger(qm, queue string, m *mq.Message, deadLetter func(why int32) error) error {
+	bury := func(why int32, text string, args ...any) error {
+		fmt.Fprintf(e.stderr, "qmgrd: trigger message on %s: %s\n", queue, fmt.Sprintf(text, args...))
+		return deadLetter(why)
 	}
 	if m.Format != mqi.MQFMT_TRIGGER {
 		return bury(mqi.MQFB_TM_ERROR, "its format is %q, not %q", m.Format, mqi.MQFMT_TRIGGER)
 	}
-	tm, _, err := mqi.ParseTM(body, mqi.Coding{Encoding: m.Encoding, CCSID: m.CodedCharSetID})
+	tm, _, err := mqi.ParseTM(m.Body, mqi.Coding{Encoding: m.Encoding, CCSID: m.CCSID})
 	switch {
 	case err != nil:
 		return bury(mqi.MQFB_TM_ERROR, "%v", err)
@@ -120,7 +129,7 @@ func (e *env) startTriggered(cl *client, queue string, m *received, body []byte)
 	case strings.TrimSpace(tm.ApplID) == "":
 		return bury(mqi.MQFB_APPL_CANNOT_BE_STARTED, "process %s of queue %s has no APPLICID", tm.ProcessName, tm.QName)
 	}
-	line, err := triggerCommand(&tm, cl.qm)
+	line, err := triggerCommand(&tm, qm)
 	if err != nil {
 		return bury(mqi.MQFB_TM_ERROR, "%v", err)
 	}

@@ -48,6 +48,7 @@ var usages = map[string]string{
 	"chkmqready":   "chkmqready [QM]",
 	"chkmqhealthy": "chkmqhealthy [QM]",
 	"chkmqstarted": "chkmqstarted [QM]",
+	"runmqtmc":     "runmqtmc [-m QM] [-q QUEUE] [-u USER]",
 	"runmqtrm":     "runmqtrm [-m QM] [-q QUEUE]",
 	"strmqcsv":     "strmqcsv [QM]",
 	"dspmqcsv":     "dspmqcsv [QM]",
