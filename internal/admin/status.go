@@ -147,7 +147,11 @@ func (x *exec) displayConn() *attr.Reply {
 		unfiltered.Where = nil
 		x.c = &unfiltered
 	}
-	return command.OrElse(x.showRows("CONN", q, rows), command.Failed(mqi.MQRCCF_CONNECTION_ID_ERROR, command.MsgNoConnection, x.c.Name))
+	none := command.Failed(mqi.MQRCCF_CONNECTION_ID_ERROR, command.MsgNoConnection, x.c.Name)
+	if x.c.Where != nil {
+		none = command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNoConnection, x.c.Name)
+	}
+	return command.OrElse(x.showRows("CONN", q, rows), none)
 }
 
 // wholeConnections puts each connection's row in front of those of its handles. It keeps the connections that match the

@@ -30,6 +30,7 @@ type Options struct {
 	Addr, Channel, QueueManager string
 	CCDT                        *CCDT
 	User, Password              string
+	Token                       string // instead of User and Password
 	TLS                         *tls.Config
 	ApplName                    string
 	Heartbeat                   time.Duration
@@ -47,8 +48,9 @@ type Options struct {
 	Keys func(label string) (*tls.Config, error)
 	// PropertyRoom is how many bytes of properties a reply may have besides its message (mqi.HandleInReply).
 	PropertyRoom int
-	// Reconnecting is called before the first attempt to replace a link. It must not use the connection.
-	Reconnecting func()
+	// Reconnecting may change the pause before each attempt to reconnect. A negative result ends the connection.
+	// It must not use the connection.
+	Reconnecting func(time.Duration) time.Duration
 }
 
 // handshakeTime bounds the time to connect when the context does not.
@@ -259,9 +261,12 @@ func (c *Conn) connect(ctx context.Context, o *Options) error {
 	if err := c.Send(wire.UserIDData, 0, 0, &wire.UserID{User: short[:min(len(short), 12)], LongUser: name}); err != nil {
 		return Fail("MQCONN", o.QueueManager, ConnectionBroken, err)
 	}
-	if o.User != "" {
-		if _, err := c.RoundTrip(ctx, "MQCONN", o.User, wire.ConAuthInfo, 0, &wire.ConAuth{AuthType: authUserPassword, User: o.User,
-			Password: o.Password}); err != nil {
+	if o.User != "" || o.Token != "" {
+		credentials := &wire.ConAuth{AuthType: authUserPassword, User: o.User, Password: o.Password}
+		if o.Token != "" {
+			credentials = &wire.ConAuth{AuthType: mqi.MQCSP_AUTH_ID_TOKEN, Token: o.Token, Long: true}
+		}
+		if _, err := c.RoundTrip(ctx, "MQCONN", o.User, wire.ConAuthInfo, 0, credentials); err != nil {
 			return err
 		}
 	}

@@ -68,13 +68,13 @@ func ParseServer(v string) (Server, error) {
 
 // Addresses converts a CONNAME, a list of host(port), to network addresses.
 func Addresses(connName string) (addrs []string, err error) {
-	for _, c := range strings.Split(connName, ",") {
+	for _, c := range strings.Split(strings.TrimSuffix(strings.TrimSpace(connName), ","), ",") {
 		host, port, has := strings.Cut(strings.TrimSpace(c), "(")
 		if !has {
 			port = serverPort + ")"
 		}
 		port, closed := strings.CutSuffix(port, ")")
-		host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]") // of an IPv6 address
+		host = strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(host), "["), "]") // of an IPv6 address
 		if host == "" || strings.ContainsAny(host, "[]") || !closed || port == "" {
 			return nil, errors.New(c + " is not a valid host(port)")
 		}

@@ -210,23 +210,20 @@ func (c *Conn) reconnect(ctx context.Context, op, object string) error {
 	if backedOut { // noted first, because a failed attempt replaces the link
 		c.unit = lost
 	}
-	if c.opt.Reconnecting != nil {
-		c.opt.Reconnecting()
-	}
+	begins := c.awaitAttempt(limit, 0)
 	for pause := reconnectFirst; ; pause = min(2*pause, reconnectPause) {
-		err := c.attempt(limit)
+		err := errNotAttempted
+		if begins {
+			err = c.attempt(limit)
+		}
 		if r.Notify != nil {
 			r.Notify(err)
 		}
 		if err == nil {
 			break
 		}
-		if passing(err) {
-			select {
-			case <-limit.Done():
-			case <-time.After(pause/2 + rand.N(pause)): // so that not all clients come at once
-				continue
-			}
+		if begins && passing(err) && limit.Err() == nil && c.awaitAttempt(limit, pause/2+rand.N(pause)) { // so that not all clients come at once
+			continue
 		}
 		switch {
 		case c.life.Err() != nil:
@@ -244,6 +241,27 @@ func (c *Conn) reconnect(ctx context.Context, op, object string) error {
 	}
 	return nil
 }
+
+var errNotAttempted = errors.New("the reconnection ended before its first attempt")
+
+// awaitAttempt pauses, and reports whether to make the next attempt.
+func (c *Conn) awaitAttempt(ctx context.Context, pause time.Duration) bool {
+	if c.opt.Reconnecting != nil {
+		pause = c.opt.Reconnecting(pause)
+	}
+	if pause <= 0 {
+		return pause == 0
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(pause):
+		return true
+	}
+}
+
+// LinkLost is closed when the current link has ended.
+func (c *Conn) LinkLost() <-chan struct{} { return c.present().ended }
 
 // attempt connects once, and opens what was open.
 func (c *Conn) attempt(ctx context.Context) error {

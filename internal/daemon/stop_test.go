@@ -93,7 +93,8 @@ func TestLocalProgramIsToldToQuiesceAndToReconnect(t *testing.T) {
 	}()
 	receive(t, "the start", ready)
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return local.Dial(ctx, paths.Socket(data, "QM1"), os.Getpid())
+		conn, _, err := local.Dial(ctx, paths.Socket(data, "QM1"), os.Getpid())
+		return conn, err
 	}
 	c, err := mq.Connect(t.Context(), mq.Options{Addr: local.Addr, Channel: local.Channel, Dial: dial, Reconnect: &mq.Reconnect{}})
 	if err != nil {

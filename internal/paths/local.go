@@ -62,3 +62,6 @@ func locate(dir, system, qm string) string {
 	}
 	return dir
 }
+
+// CCSIDHeader, in the reply to an upgrade to MQIProtocol, has the queue manager's CCSID.
+const CCSIDHeader = "Qmgrd-Ccsid"

@@ -18,7 +18,8 @@ func (s *Server) postMQI(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer conn.Close()
-	if _, err := io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+paths.MQIProtocol+"\r\n\r\n"); err == nil {
+	ccsid := paths.CCSIDHeader + ": " + strconv.Itoa(int(s.opt.Manager.CCSID()))
+	if _, err := io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+paths.MQIProtocol+"\r\n"+ccsid+"\r\n\r\n"); err == nil {
 		s.opt.ServeMQI(conn, identityOf(r), programPID(r))
 	}
 	return nil

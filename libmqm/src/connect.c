@@ -50,7 +50,13 @@ static void add_sco(struct call *call, MQSCO *sco) {
 }
 
 static void add_csp(struct call *call, MQCSP *csp) {
-    if (!add_optional(call, csp, &csp_layout) || csp->AuthenticationType != MQCSP_AUTH_USER_ID_AND_PWD) {
+    MQLONG version = add_optional(call, csp, &csp_layout);
+    if (version >= MQCSP_VERSION_3 && csp->AuthenticationType == MQCSP_AUTH_ID_TOKEN) {
+        add_absent(call, 1); /* the token takes the place of the password */
+        add_text(call, csp, csp->TokenPtr, csp->TokenOffset, csp->TokenLength, MQRC_CSP_ERROR);
+        return;
+    }
+    if (!version || csp->AuthenticationType != MQCSP_AUTH_USER_ID_AND_PWD) {
         add_absent(call, 2);
         return;
     }

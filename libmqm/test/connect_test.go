@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/authtest"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
@@ -110,4 +112,28 @@ func TestTLSIsVerifiedOrRefused(t *testing.T) {
 	r.writeTable("secure.json", "SECURE", `"transmissionSecurity": {"cipherSpecification": "ANY_TLS13"},`)
 	r.writeTable("unchecked.json", "TABLE", `"transmissionSecurity": {"certificatePeerName": "CN=server"},`)
 	r.runAndExpect("tls", "channel SECURE at "+r.Addr+", TLS 1.3 with TLS_", "connected without TLS", "is a directory")
+}
+
+func TestBlankNameFindsTheConnectionToTheDefault(t *testing.T) {
+	testtier.Long(t)
+	r := newRig(t, "asan")
+	r.check(paths.SetDefault(r.DataDir, r.Name))
+	r.run("default_queue_manager")
+}
+
+func TestTokenIsChecked(t *testing.T) {
+	testtier.Long(t)
+	r, issuer := newRig(t, "asan"), authtest.StartIssuer(t)
+	r.defineChannels()
+	r.MQSC(`DEFINE AUTHINFO(TOKENS) AUTHTYPE(IDPWOS) ADOPTCTX(YES) FAILDLAY(0)
+ALTER QMGR CONNAUTH(TOKENS)
+SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('checkout') AUTHADD(CONNECT)
+SET AUTHREC OBJTYPE(QUEUE) PROFILE(Q) PRINCIPAL('checkout') AUTHADD(ALLMQI)`)
+	r.Stop()
+	authtest.WriteFile(t, filepath.Join(r.Dir(), "issuer.pem"), issuer.CA.PEM())
+	authtest.WriteFile(t, filepath.Join(r.Dir(), "qm.ini"), fmt.Sprintf("JWKS:\nIssuerName=%[1]s\nEndpoint=%[1]s/certs\n"+
+		"UserClaim=preferred_username\nAudience=orders\nSSL:\nHTTPSKeyStore=issuer.pem\n", issuer.Name))
+	r.Start()
+	r.env = append(r.env, "TOKEN="+issuer.Sign(issuer.Key, nil))
+	r.run("tokens")
 }

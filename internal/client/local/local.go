@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -59,26 +60,28 @@ func Find(getenv func(string) string, name string) (socket string, err error) {
 	return "", mqi.Wrap("MQCONN", name, mqi.MQRC_Q_MGR_NAME_ERROR, err)
 }
 
-// Dial connects to a socket and upgrades the connection. Its error is an *mqi.Error.
-func Dial(ctx context.Context, socket string, pid int) (net.Conn, error) {
+// Dial connects to a socket and upgrades the connection. It also returns the queue manager's CCSID, or 0 for release 0.4.0.
+// Its error is an *mqi.Error.
+func Dial(ctx context.Context, socket string, pid int) (net.Conn, int32, error) {
 	rc := mqi.RC(mqi.MQRC_Q_MGR_NOT_AVAILABLE)
 	conn, err := paths.DialSocket(ctx, socket)
 	if err != nil {
-		return nil, mqi.Wrap("MQCONN", socket, rc, err)
+		return nil, 0, mqi.Wrap("MQCONN", socket, rc, err)
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	resp, err := Upgrade(conn, pid)
 	if err == nil {
 		switch resp.StatusCode {
 		case http.StatusSwitchingProtocols:
-			return conn, nil
+			ccsid, _ := strconv.ParseInt(resp.Header.Get(paths.CCSIDHeader), 10, 32)
+			return conn, int32(ccsid), nil
 		case http.StatusUnauthorized, http.StatusForbidden:
 			rc = mqi.MQRC_NOT_AUTHORIZED
 		}
 		err = refusal(resp)
 	}
 	conn.Close()
-	return nil, mqi.Wrap("MQCONN", socket, rc, err)
+	return nil, 0, mqi.Wrap("MQCONN", socket, rc, err)
 }
 
 // refusal returns the message of a REST error, or else quotes the response.

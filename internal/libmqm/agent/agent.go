@@ -109,6 +109,9 @@ func (a *agent) run(r *request) error {
 		return a.connect(r)
 	}
 	c := a.connection(r.hconn)
+	if c != nil {
+		r.charsets = c.charsets
+	}
 	switch {
 	case r.verb >= verbCrtMH && (c != nil || r.hconn == mqi.MQHC_UNASSOCIATED_HCONN):
 		return a.messages.run(r)

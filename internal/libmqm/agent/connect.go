@@ -11,6 +11,7 @@ import (
 	"os/user"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/client"
@@ -44,15 +45,15 @@ type origin struct {
 // connecting is one MQCONN or MQCONNX.
 type connecting struct {
 	*settings
-	name                                             string
-	clientOnly                                       bool
-	cno                                              abi.MQCNO
-	cnoOut                                           argument
-	cd                                               abi.MQCD
-	sco                                              abi.MQSCO
-	csp                                              abi.MQCSP
-	bno                                              abi.MQBNO
-	peerName, keysPassword, user, password, tableURL string
+	name                                                    string
+	clientOnly                                              bool
+	cno                                                     abi.MQCNO
+	cnoOut                                                  argument
+	cd                                                      abi.MQCD
+	sco                                                     abi.MQSCO
+	csp                                                     abi.MQCSP
+	bno                                                     abi.MQBNO
+	peerName, keysPassword, user, password, token, tableURL string
 }
 
 func readConnect(r *request) *connecting {
@@ -71,7 +72,9 @@ func readConnect(r *request) *connecting {
 	if privileged := r.int() != 0; privileged {
 		p.dropEnvironment()
 	}
-	if password := text(p.cd.Password[:]); p.user == "" && password != "" {
+	if p.csp.AuthenticationType == mqi.MQCSP_AUTH_ID_TOKEN {
+		p.token, p.password = strings.TrimSpace(p.password), ""
+	} else if password := text(p.cd.Password[:]); p.user == "" && password != "" {
 		p.user, p.password = text(p.cd.UserIdentifier[:]), password
 	}
 	return p
@@ -114,6 +117,10 @@ func (a *agent) establish(r *request, p *connecting) (*connection, error) {
 	c := newConnection(a)
 	c.origin = origin{binding: binding, name: p.name, user: p.user,
 		channel: text(p.cd.ChannelName[:]), address: p.connectionName() + p.tableURL, cipher: text(p.cd.SSLCipherSpec[:])}
+	if socket, err := local.Find(p.get, p.name); err == nil && binding != mqi.MQCNO_CLIENT_BINDING {
+		c.origin.name = socket // the same for the default queue manager's name and for blanks
+	}
+	c.requestedName = p.name
 	c.gate.noBlock = p.cno.Options&mqi.MQCNO_HANDLE_SHARE_NO_BLOCK != 0
 	bind := p.keyword(bindVariable)
 	if bind != "" && bind != "YES" && bind != "NO" {
@@ -123,7 +130,7 @@ func (a *agent) establish(r *request, p *connecting) (*connection, error) {
 		c.gate.only = r.thread
 	}
 	if p.cno.Options&sharedHandle == 0 {
-		c.origin.thread, c.origin.password = r.thread, p.password
+		c.origin.thread, c.origin.password = r.thread, p.password+p.token
 		if first := a.existing(c.origin); first != nil {
 			return first, warning(mqi.MQRC_ALREADY_CONNECTED)
 		}
@@ -142,6 +149,9 @@ func (a *agent) establish(r *request, p *connecting) (*connection, error) {
 		return nil, err
 	}
 	a.add(c)
+	if c.core.Reconnects() {
+		go c.reconnectWhileIdle()
+	}
 	return c, nil
 }
 
@@ -153,9 +163,9 @@ func (p *connecting) check() error {
 		return refusal(mqi.MQRC_OPTIONS_ERROR, "the MQCNO options %#x are not supported", o&^supported)
 	case several(o & sharingOptions), several(o & bindingOptions), several(o & reconnectOptions):
 		return refusal(mqi.MQRC_OPTIONS_ERROR, "the MQCNO options %#x conflict", o)
-	case p.csp.AuthenticationType == mqi.MQCSP_AUTH_ID_TOKEN:
-		return refusal(mqi.MQRC_FUNCTION_NOT_SUPPORTED, "authentication tokens are not supported")
-	case p.csp.AuthenticationType != mqi.MQCSP_AUTH_NONE && p.csp.AuthenticationType != mqi.MQCSP_AUTH_USER_ID_AND_PWD:
+	case p.csp.AuthenticationType == mqi.MQCSP_AUTH_ID_TOKEN && (p.token == "" || len(p.token) > mqi.MQ_CSP_TOKEN_LENGTH):
+		return refusal(mqi.MQRC_CSP_ERROR, "a token needs an MQCSP of version 3, and 1 to %d bytes", mqi.MQ_CSP_TOKEN_LENGTH)
+	case p.token == "" && p.csp.AuthenticationType != mqi.MQCSP_AUTH_NONE && p.csp.AuthenticationType != mqi.MQCSP_AUTH_USER_ID_AND_PWD:
 		return refusal(mqi.MQRC_CSP_ERROR, "unknown AuthenticationType %d", p.csp.AuthenticationType)
 	case p.user == "" && p.password != "":
 		return refusal(mqi.MQRC_NOT_AUTHORIZED, "a password needs a user ID")
@@ -189,8 +199,15 @@ func (p *connecting) connectLocally(c *connection) error {
 	if err != nil {
 		return err
 	}
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return local.Dial(ctx, socket, c.agent.pid) }
-	return p.connect(c, client.Options{Addr: local.Addr, Channel: local.Channel, Dial: dial}, "")
+	var reported atomic.Int32
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		conn, ccsid, err := local.Dial(ctx, socket, c.agent.pid)
+		reported.Store(ccsid)
+		return conn, err
+	}
+	err = p.connect(c, client.Options{Addr: local.Addr, Channel: local.Channel, Dial: dial}, "")
+	c.charsets.qmgr = reported.Load()
+	return err
 }
 
 func (p *connecting) connectAsClient(c *connection) error {
@@ -198,6 +215,10 @@ func (p *connecting) connectAsClient(c *connection) error {
 		return err
 	}
 	channels, err := p.channels()
+	if err != nil {
+		return err
+	}
+	c.charsets, err = clientCharsets(p.keyword("MQCCSID"))
 	if err != nil {
 		return err
 	}
@@ -210,7 +231,7 @@ func (p *connecting) connectAsClient(c *connection) error {
 
 // connect adds the options that both kinds of connection have. defRecon is the channel's DEFRECON.
 func (p *connecting) connect(c *connection, o client.Options, defRecon string) error {
-	o.QueueManager, o.User, o.Password = p.name, p.user, p.password
+	o.QueueManager, o.User, o.Password, o.Token = p.name, p.user, p.password, p.token
 	o.ApplName = cmp.Or(text(p.cno.ApplName[:]), p.get("MQAPPLNAME"), p.program)
 	o.NewReceiver, o.PropertyRoom, o.Reconnecting = newBell, client.MaxMessage, c.reconnecting
 	o.OSUser = cmp.Or(p.get("USER"), strconv.Itoa(os.Geteuid()))

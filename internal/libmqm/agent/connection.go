@@ -12,13 +12,15 @@ import (
 
 // connection is what a connection handle stands for.
 type connection struct {
-	agent        *agent
-	hconn        int32
-	origin       origin
-	local        bool
-	core         *client.Conn // the gate serialises its use
-	gate         gate
-	reconnection atomic.Pointer[reconnection]
+	agent         *agent
+	hconn         int32
+	origin        origin
+	local         bool
+	requestedName string
+	charsets      charsets
+	core          *client.Conn // the gate serialises its use
+	gate          gate
+	reconnection  atomic.Pointer[reconnection]
 
 	// The rest belongs to the gate's owner.
 	current    *request
@@ -26,6 +28,9 @@ type connection struct {
 	lastObject int32
 	lastID     uint64 // see newID
 	callbacks
+
+	endIdleAttempt       context.CancelFunc // set during attemptWhileIdle
+	reconnectedWhileIdle bool
 }
 
 func newConnection(a *agent) *connection {
@@ -43,6 +48,7 @@ func (c *connection) exclusively(r *request, call func(*connection, *request) er
 	outer := c.current
 	c.current = r
 	defer func() { c.current = outer }()
+	c.reportIdleReconnection()
 	err := call(c, r)
 	if err != nil && !r.nested && c.ended() {
 		c.reportEnd(r)

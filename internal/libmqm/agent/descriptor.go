@@ -10,9 +10,9 @@ import (
 )
 
 // decodeMD converts the program's message descriptor.
-func decodeMD(c *abi.MQMD) mqi.MD {
+func decodeMD(c *abi.MQMD, s charsets) mqi.MD {
 	return mqi.MD{Version: c.Version, Report: c.Report, MsgType: c.MsgType, Expiry: c.Expiry, Feedback: c.Feedback,
-		Encoding: c.Encoding, CodedCharSetID: resolveCCSID(c.CodedCharSetId), Format: text(c.Format[:]), Priority: c.Priority,
+		Encoding: c.Encoding, CodedCharSetID: s.resolve(c.CodedCharSetId), Format: text(c.Format[:]), Priority: c.Priority,
 		Persistence: c.Persistence, MsgID: c.MsgId, CorrelID: c.CorrelId, BackoutCount: c.BackoutCount,
 		ReplyToQ: text(c.ReplyToQ[:]), ReplyToQMgr: text(c.ReplyToQMgr[:]), UserIdentifier: text(c.UserIdentifier[:]),
 		AccountingToken: c.AccountingToken, ApplIdentityData: text(c.ApplIdentityData[:]), PutApplType: c.PutApplType,

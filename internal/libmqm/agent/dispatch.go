@@ -262,7 +262,7 @@ func (d *dispatcher) serve(k *callback) {
 
 // checkEnabled returns MQRC_GET_ENABLED if a queue allows gets again. It removes no message, as the event's callback may stop.
 func (d *dispatcher) checkEnabled(g *getting) error {
-	ask := g.request()
+	ask := g.request(d.charsets)
 	ask.GMO.Options |= mqi.GetProbe
 	if _, err := d.sendGet(d.r, g.object, ask, true); failed(err) && reason(err) != mqi.MQRC_NO_MSG_AVAILABLE {
 		return err

@@ -64,7 +64,7 @@ func (g *gate) enter(r *request) error {
 		case g.owner == 0 && g.state != stopping:
 			g.owner = r.thread
 			return nil
-		case g.noBlock && g.owner != 0 && g.owner != g.dispatcher:
+		case g.noBlock && g.owner != 0 && g.owner != g.dispatcher && g.owner != agentThread:
 			return failure(mqi.MQRC_CALL_IN_PROGRESS)
 		}
 		if g.interrupt != nil {
@@ -74,6 +74,20 @@ func (g *gate) enter(r *request) error {
 		g.changed.Wait()
 		g.waiting--
 	}
+}
+
+// agentThread owns a connection while the agent itself uses it.
+const agentThread thread = -1
+
+// enterIfIdle takes a connection that nothing uses. The next thread that wants it calls interrupt.
+func (g *gate) enterIfIdle(interrupt context.CancelFunc) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closed || g.owner != 0 || g.waiting > 0 || g.state != stopped {
+		return false
+	}
+	g.owner, g.interrupt = agentThread, interrupt
+	return true
 }
 
 func (g *gate) leave(r *request) {

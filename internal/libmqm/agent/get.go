@@ -30,8 +30,8 @@ func (g *getting) removes() bool {
 	return !g.asks(browseOptions | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_SYNCPOINT_IF_PERSISTENT)
 }
 
-func (g *getting) request() wire.Get {
-	return wire.Get{MD: decodeMD(&g.md), MaxLength: int32(g.room), GMO: mqi.GMO{Version: g.gmo.Version, Options: g.gmo.Options,
+func (g *getting) request(s charsets) wire.Get {
+	return wire.Get{MD: decodeMD(&g.md, s), MaxLength: int32(g.room), GMO: mqi.GMO{Version: g.gmo.Version, Options: g.gmo.Options,
 		WaitInterval: g.gmo.WaitInterval, MatchOptions: g.gmo.MatchOptions, MsgToken: g.gmo.MsgToken}}
 }
 
@@ -68,7 +68,7 @@ func (c *connection) receive(r *request, g *getting) error {
 	if err = cmp.Or(err, c.checkUnit(syncpoint, g.asks(mqi.MQGMO_LOGICAL_ORDER))); err != nil {
 		return err
 	}
-	ask := g.request()
+	ask := g.request(c.charsets)
 	if handle != nil {
 		ask.GMO.MsgHandle = mqi.HandleInReply
 	}

@@ -147,7 +147,7 @@ func (m *messageHandles) fill(h *messageHandle, md abi.MQMD, encoded string) err
 }
 
 // compose sets the descriptor and the data that a put sends, from the program's and from its message handles.
-func (m *messageHandles) compose(hconn int32, p *putting) error {
+func (m *messageHandles) compose(hconn int32, s charsets, p *putting) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	original, err1 := m.find(hconn, p.pmo.OriginalMsgHandle)
@@ -162,7 +162,7 @@ func (m *messageHandles) compose(hconn int32, p *putting) error {
 		}
 	}
 	if original == nil && fresh == nil {
-		if p.MD = decodeMD(md); !p.mdOut.present {
+		if p.MD = decodeMD(md, s); !p.mdOut.present {
 			return failure(mqi.MQRC_MD_ERROR)
 		}
 		return nil
@@ -172,7 +172,7 @@ func (m *messageHandles) compose(hconn int32, p *putting) error {
 	if rc != 0 {
 		return failure(rc)
 	}
-	if p.MD = decodeMD(md); mqi.NeedsMDE(&p.MD) {
+	if p.MD = decodeMD(md, s); mqi.NeedsMDE(&p.MD) {
 		p.MD.Version = mqi.MQMD_VERSION_2
 	}
 	p.unwrapped = p.MD

@@ -26,7 +26,7 @@ func (h *messageHandle) set(r *request) error {
 	r.structure(&smpo)
 	name := r.propertyName(true)
 	r.structure(&pd)
-	v, err := decodeValue(r.int(), r.next().data, smpo.ValueCCSID, smpo.ValueEncoding)
+	v, err := decodeValue(r.int(), r.next().data, r.charsets.resolve(smpo.ValueCCSID), smpo.ValueEncoding)
 	if err = cmp.Or(r.invalid, err); err != nil {
 		return err
 	}
@@ -69,8 +69,8 @@ func (h *messageHandle) inquire(r *request) error {
 	impo.ReturnedCCSID, impo.ReturnedEncoding = utf8CCSID, mqi.MQENC_NATIVE
 	value, _ := encodeValue(p.Value, utf8CCSID, mqi.MQENC_NATIVE)
 	if impo.Options&mqi.MQIMPO_CONVERT_VALUE != 0 {
-		if converted, ok := encodeValue(p.Value, impo.RequestedCCSID, impo.RequestedEncoding); ok {
-			value, impo.ReturnedCCSID, impo.ReturnedEncoding = converted, resolveCCSID(impo.RequestedCCSID), impo.RequestedEncoding
+		if converted, ok := encodeValue(p.Value, r.charsets.resolve(impo.RequestedCCSID), impo.RequestedEncoding); ok {
+			value, impo.ReturnedCCSID, impo.ReturnedEncoding = converted, r.charsets.resolve(impo.RequestedCCSID), impo.RequestedEncoding
 		} else {
 			err = warning(mqi.MQRC_PROP_VALUE_NOT_CONVERTED)
 		}
@@ -139,7 +139,7 @@ func (h *messageHandle) toBuffer(r *request) error {
 			return err
 		}
 	}
-	md := decodeMD(&raw)
+	md := decodeMD(&raw, r.charsets)
 	header, err := mqi.JoinProps(&md, nil, chosen)
 	switch length.writeInts(int32(len(header))); {
 	case err != nil:
@@ -169,7 +169,7 @@ func (h *messageHandle) fromBuffer(r *request) error {
 	case !mdOut.present:
 		return failure(mqi.MQRC_MD_ERROR)
 	}
-	md := decodeMD(&raw)
+	md := decodeMD(&raw, r.charsets)
 	props, rest, err := mqi.SplitProps(&md, buffer.data, true)
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func (c *connection) readPut(r *request, list bool) (*putting, error) {
 	if err := cmp.Or(r.invalid, c.checkUnit(p.asks(mqi.MQPMO_SYNCPOINT), p.asks(mqi.MQPMO_LOGICAL_ORDER))); err != nil {
 		return nil, err
 	}
-	if err := c.agent.messages.compose(c.hconn, p); err != nil {
+	if err := c.agent.messages.compose(c.hconn, c.charsets, p); err != nil {
 		return nil, err
 	}
 	if list || pmo.RecsPresent > 0 { // its records are output

@@ -17,12 +17,13 @@ type thread int32
 
 // request is one call. Its handler takes the arguments in the order in which the library added them.
 type request struct {
-	verb    verb
-	hconn   int32
-	thread  thread
-	channel *channel
-	ctx     context.Context // can end a reconnection, but never a call that the queue manager has received
-	nested  bool            // made by a callback
+	verb     verb
+	hconn    int32
+	thread   thread
+	channel  *channel
+	ctx      context.Context // can end a reconnection, but never a call that the queue manager has received
+	charsets charsets
+	nested   bool // made by a callback
 
 	arguments    [maxArguments]argument
 	count, taken int
@@ -67,7 +68,7 @@ func (r *request) decode(a argument, ccsid int32, rc mqi.RC) string {
 	if len(a.data) == 0 {
 		return ""
 	}
-	s, ok := decodeText(a.data, ccsid, mqi.MQENC_NATIVE)
+	s, ok := decodeText(a.data, r.charsets.resolve(ccsid), mqi.MQENC_NATIVE)
 	if s, _, _ = strings.Cut(s, "\x00"); !ok || len(s) > maxString {
 		r.refuse(rc)
 	}
@@ -106,7 +107,7 @@ func (a argument) writeString(v *abi.MQCHARV, s string) {
 	if a.room == 0 {
 		return
 	}
-	b, ok := encodeText(s, v.VSCCSID, mqi.MQENC_NATIVE)
+	b, ok := encodeText(s, a.request.charsets.resolve(v.VSCCSID), mqi.MQENC_NATIVE)
 	if v.VSLength = int32(len(b)); !ok {
 		v.VSCCSID = utf8CCSID
 	}

@@ -3,36 +3,9 @@ package agent
 import (
 	"cmp"
 
-	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/libmqm/abi"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
-
-// reconnection is the state of a reconnection that has not succeeded.
-type reconnection struct{ lastError error }
-
-// reconnecting and attempted run on the goroutine of the call that found the link lost.
-func (c *connection) reconnecting() {
-	if c.reconnection.CompareAndSwap(nil, &reconnection{}) {
-		c.reconnectionEvent(warning(mqi.MQRC_RECONNECTING))
-	}
-}
-
-func (c *connection) attempted(err error) {
-	if err != nil {
-		c.reconnection.Store(&reconnection{err})
-		return
-	}
-	c.reconnection.Store(nil)
-	c.reconnectionEvent(&client.Error{Code: client.OK, Reason: mqi.MQRC_RECONNECTED})
-}
-
-// reconnectionEvent calls the event handler without lending it the connection, which is in the middle of a call.
-func (c *connection) reconnectionEvent(event error) {
-	if k := c.handler; k != nil && !k.suspended() {
-		c.exchange(c.current, k, c.invocation(k, mqi.MQCBCT_EVENT_CALL, event))
-	}
-}
 
 // health returns nil, or why the connection cannot be used now.
 func (c *connection) health() error {
@@ -51,7 +24,7 @@ func (c *connection) health() error {
 func (c *connection) status(r *request) error {
 	typ, sts := r.int(), abi.DefaultMQSTS()
 	out := r.structure(&sts)
-	s := mqi.STS{Version: mqi.MQSTS_VERSION_2, ObjectType: mqi.MQOT_Q_MGR, ObjectName: c.core.QueueManager(), ObjectQMgrName: c.origin.name}
+	s := mqi.STS{Version: mqi.MQSTS_VERSION_2, ObjectType: mqi.MQOT_Q_MGR, ObjectName: c.core.QueueManager(), ObjectQMgrName: c.requestedName}
 	switch typ {
 	case mqi.MQSTAT_TYPE_ASYNC_ERROR:
 		if err := c.exclusively(r, func(*connection, *request) (err error) {

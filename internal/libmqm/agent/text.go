@@ -2,23 +2,41 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
+	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// utf8CCSID is the character set of every program, whatever its locale.
+// utf8CCSID is the default character set of a program, whatever its locale.
 const utf8CCSID = 1208
 
-// resolveCCSID replaces the values that mean the program's own character set.
-func resolveCCSID(ccsid int32) int32 {
-	if ccsid == mqi.MQCCSI_Q_MGR || ccsid == mqi.MQCCSI_APPL {
-		return utf8CCSID
+// charsets are a connection's meanings of MQCCSI_Q_MGR and MQCCSI_APPL. Zero means UTF-8.
+type charsets struct{ qmgr, appl int32 }
+
+// clientCharsets applies the value of MQCCSID.
+func clientCharsets(setting string) (charsets, error) {
+	n, err := strconv.ParseInt(cmp.Or(setting, "0"), 10, 32)
+	ccsid := cmp.Or(int32(n), utf8CCSID)
+	if _, known := mqi.LookupCharset(ccsid, mqi.MQENC_NATIVE); err != nil || !known || ccsid < 0 {
+		return charsets{}, refusal(mqi.MQRC_ENVIRONMENT_ERROR, "MQCCSID=%s is not a supported character set", setting)
+	}
+	return charsets{ccsid, ccsid}, nil
+}
+
+// resolve replaces the values that stand for another character set.
+func (s charsets) resolve(ccsid int32) int32 {
+	switch ccsid {
+	case mqi.MQCCSI_Q_MGR:
+		return cmp.Or(s.qmgr, utf8CCSID)
+	case mqi.MQCCSI_APPL:
+		return cmp.Or(s.appl, utf8CCSID)
 	}
 	return ccsid
 }
 
 func decodeText(b []byte, ccsid, encoding int32) (string, bool) {
-	charset, ok := mqi.LookupCharset(resolveCCSID(ccsid), encoding)
+	charset, ok := mqi.LookupCharset(ccsid, encoding)
 	if !ok {
 		return "", false
 	}
@@ -27,7 +45,7 @@ func decodeText(b []byte, ccsid, encoding int32) (string, bool) {
 
 // encodeText returns UTF-8 and false if the character set is unknown.
 func encodeText(s string, ccsid, encoding int32) ([]byte, bool) {
-	charset, ok := mqi.LookupCharset(resolveCCSID(ccsid), encoding)
+	charset, ok := mqi.LookupCharset(ccsid, encoding)
 	if !ok {
 		return []byte(s), false
 	}

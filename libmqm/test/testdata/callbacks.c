@@ -17,6 +17,9 @@ static void control(MQHCONN c, MQLONG operation) {
 
 static void recorder(MQHCONN c, MQMD *md, MQGMO *gmo, char *buffer, MQCBC *context) {
     struct record *record = context->CallbackArea;
+    if (context->Reason == MQRC_RECONNECTING && record->written > 0 &&
+        record->calls[record->written - 1].reason == MQRC_RECONNECTING)
+        return; /* it comes before every attempt */
     int i = record->written++;
     CHECK(i < 20 && context->BufferLength < 20);
     record->calls[i].type = context->CallType;
@@ -316,4 +319,43 @@ SCENARIO(deregistered_before_loss) {
         }
         sem_wait(&ended);
     }
+}
+
+SCENARIO(idle_reconnection) {
+    MQHCONN c = connect_with(MQCNO_RECONNECT);
+    MQHOBJ subscription = subscribe(c, MQSO_MANAGED, "", MQHO_NONE), q = open_queue(c, "Q", IN_OUT);
+    struct record *events = listen_to(c, MQHO_NONE, 0, 0);
+    put(c, q, MQPMO_SYNCPOINT, "lost");
+    harness("kill");
+    harness("start");
+    harness("await DISPLAY QSTATUS(Q) ALL|IPPROCS(1)");
+    MQSTS sts = {MQSTS_DEFAULT};
+    do
+        OK(MQSTAT, c, MQSTAT_TYPE_RECONNECTION, &sts);
+    while (sts.Reason == MQRC_RECONNECTING);
+    publish(connect_with(MQCNO_HANDLE_SHARE_BLOCK), "news", 0, "extra");
+    get(c, subscription, 0, "extra");
+    EVENT(events, MQRC_RECONNECTING);
+    EVENT(events, MQRC_RECONNECTED);
+    FAILS(MQRC_BACKED_OUT, MQCMIT, c);
+}
+
+static void give_up_at_third(MQHCONN c, void *md, void *gmo, void *buffer, MQCBC *context) {
+    int *count = context->CallbackArea;
+    if (context->Reason == MQRC_RECONNECTING)
+        context->ReconnectDelay = ++*count < 3 ? MQRD_NO_DELAY : MQRD_NO_RECONNECT;
+}
+
+SCENARIO(handler_ends_reconnection) {
+    static int count;
+    MQHCONN c = connect_with(MQCNO_RECONNECT);
+    MQHOBJ q = open_queue(c, "Q", IN_OUT);
+    MQCBD cbd = {MQCBD_DEFAULT};
+    cbd.CallbackType = MQCBT_EVENT_HANDLER;
+    cbd.CallbackFunction = give_up_at_third;
+    cbd.CallbackArea = &count;
+    OK(MQCB, c, MQOP_REGISTER, &cbd, MQHO_NONE, NULL, NULL);
+    harness("kill");
+    FAILS(MQRC_RECONNECT_FAILED, MQPUT, c, q, NEW(MQMD), NEW(MQPMO), 0, NULL);
+    CHECK(count == 3);
 }

@@ -50,7 +50,11 @@ SCENARIO(conversion_and_truncation) {
     SET(md.Format, MQFMT_STRING);
     md.CodedCharSetId = 819;
     OK(MQPUT, c, q, &md, NEW(MQPMO), 1, "\xe9");
-    get(c, q, MQGMO_CONVERT, "\xc3\xa9");
+    get(c, q, MQGMO_CONVERT, getenv("MQSERVER") ? "\xc3\xa9" : "\xe9");
+    setenv("MQCCSID", "850", 1);
+    MQHCONN second = connect_with(MQCNO_HANDLE_SHARE_BLOCK);
+    put(second, open_queue(second, "Q", IN_OUT), 0, "M\xfcller");
+    CHECK(get(c, q, 0, "M\xfcller").CodedCharSetId == (getenv("MQSERVER") ? 850 : 819));
 
     static char large[3 << 20], copy[sizeof large];
     for (size_t i = 0; i < sizeof large; i++)

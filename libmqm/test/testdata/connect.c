@@ -106,7 +106,7 @@ SCENARIO(credentials) {
         p.csp.CSPPasswordLength--;
         REFUSED(MQRC_NOT_AUTHORIZED);
         p.csp.AuthenticationType = MQCSP_AUTH_ID_TOKEN;
-        REFUSED(MQRC_FUNCTION_NOT_SUPPORTED);
+        REFUSED(MQRC_CSP_ERROR);
     }
 }
 
@@ -206,4 +206,23 @@ SCENARIO(privileged_program) {
     REFUSED(MQRC_Q_MGR_NAME_ERROR);
     reset("CD");
     USES("CD");
+}
+
+SCENARIO(tokens) {
+    for (int client = 0; client < 2; client++) {
+        reset(client ? "CD" : NULL);
+        p.csp.Version = MQCSP_VERSION_3;
+        p.csp.AuthenticationType = MQCSP_AUTH_ID_TOKEN;
+        p.csp.TokenPtr = getenv("TOKEN");
+        p.csp.TokenLength = strlen(p.csp.TokenPtr);
+        USES(client ? "CD" : " ");
+        p.csp.TokenLength -= 4;
+        REFUSED(MQRC_NOT_AUTHORIZED);
+    }
+}
+
+SCENARIO(default_queue_manager) {
+    MQHCONN c = connect_with(0), same;
+    WARNS(MQRC_ALREADY_CONNECTED, MQCONN, " ", &same);
+    CHECK(same == c);
 }
