@@ -133,7 +133,7 @@ func readKDB(data []byte, password string) (*KeyStore, error) {
 	for _, k := range s.Keys {
 		issuers = append(issuers, k.Pair.Leaf)
 	}
-	if len(issuers) == 0 {
+	if len(issuers) == 0 && len(slots) > 0 {
 		return nil, errors.New("the key database has no certificate that is marked as trusted")
 	}
 	for i, k := range s.Keys {

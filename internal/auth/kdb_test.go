@@ -95,6 +95,12 @@ func TestKDBYieldsOnlyTrustedRecords(t *testing.T) {
 	}
 }
 
+func TestEmptyKDBOpens(t *testing.T) {
+	if _, err := ReadKeyStore("k.kdb", encodeKDB(6), kdbPassword); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestKDBErrorsNameTheirCause(t *testing.T) {
 	good := kdbWithKeys("a", "b")
 	for want, data := range map[string][]byte{
@@ -103,7 +109,7 @@ func TestKDBErrorsNameTheirCause(t *testing.T) {
 		"header":         good[:20],
 		"integrity":      slices.Concat(good[:len(good)-1], []byte{1}),
 		"rounds":         encodeKDB(6, keyRecord(6, "a", 0x80, 1), keyRecord(6, "b", 0x80, maxRounds)),
-		"no certificate": encodeKDB(4),
+		"no certificate": encodeKDB(4, keyRecord(4, "untrusted", 0, 1)),
 	} {
 		if _, err := ReadKeyStore("k.kdb", data, kdbPassword); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -129,8 +135,8 @@ func FuzzKDB(f *testing.F) {
 	f.Add(keyRecord(6, "a", 0x80, 1))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, file := range [][]byte{data, encodeKDB(6, data)} {
-			if s, err := ReadKeyStore("k.kdb", file, kdbPassword); err == nil && len(s.Keys)+len(s.Trusted) == 0 {
-				t.Error("an empty store was accepted")
+			if s, err := ReadKeyStore("k.kdb", file, kdbPassword); err == nil && slices.ContainsFunc(s.Keys, func(k LabelledKey) bool { return k.Pair.Leaf == nil }) {
+				t.Error("a key has no certificate")
 			}
 		}
 	})

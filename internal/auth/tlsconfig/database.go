@@ -15,7 +15,7 @@ func databaseName(place string) string {
 	return place + ".kdb"
 }
 
-// readDatabase reads the CMS key database that place names. It returns nil if there is none.
+// readDatabase reads the CMS key database that place names. It returns nil if there is none, or it is empty.
 func (k *Keys) readDatabase(place string) (*keyring, error) {
 	name := databaseName(place)
 	if place == "" || !exists(name) {
@@ -23,7 +23,11 @@ func (k *Keys) readDatabase(place string) (*keyring, error) {
 	}
 	r := newKeyring()
 	r.database = true
-	return r, errors.Join(k.readStore(r, name), k.readCRLs(r, filepath.Dir(name)))
+	err := errors.Join(k.readStore(r, name), k.readCRLs(r, filepath.Dir(name)))
+	if err != nil || !r.hasCertificate() && len(r.trusted) == 0 {
+		return nil, err
+	}
+	return r, nil
 }
 
 // databaseAdvice says why the key database that place names is not in use, or is blank.
