@@ -75,8 +75,11 @@ func (c *connection) manageCallback(r *request) error {
 	switch {
 	case operation&^mqi.MQOP_SUSPEND == mqi.MQOP_REGISTER:
 		fresh := &callback{cbd: cbd, get: getting{object: o, md: fullMD(), gmo: abi.DefaultMQGMO()}}
-		r.structure(&fresh.get.md)
+		md := r.structure(&fresh.get.md)
 		r.structure(&fresh.get.gmo)
+		if !md.present {
+			_ = c.agent.messages.describeGet(c.hconn, &fresh.get) // a consumer needs no handle, and its gets refuse a wrong one
+		}
 		if operation&mqi.MQOP_SUSPEND != 0 {
 			fresh.state = mqi.MQCS_SUSPENDED
 		}

@@ -118,12 +118,21 @@ SCENARIO(property_calls) {
     FAILS(MQRC_HMSG_ERROR, MQDLTMH, c, &stale, NEW(MQDMHO));
 }
 
+static void keep_one(MQHCONN c, MQMD *md, MQGMO *gmo, char *buffer, MQCBC *context) {
+    memcpy(context->CallbackArea, buffer, context->DataLength);
+    OK(MQCTL, c, MQOP_STOP, NEW(MQCTLO));
+}
+
 SCENARIO(descriptor_in_handle) {
     MQHCONN c = connect_with(0);
     MQHOBJ q = open_queue(c, "Q", IN_OUT);
     MQPMO pmo = {MQPMO_DEFAULT};
     MQGMO gmo = {MQGMO_DEFAULT};
     MQSTS sts = {MQSTS_DEFAULT};
+    MQPD pd = {MQPD_DEFAULT};
+    MQSMPO smpo = {MQSMPO_DEFAULT};
+    MQCHARV name = STRING("Root.MQMD.MsgId");
+    MQCMHO cmho = {MQCMHO_DEFAULT};
     MQBYTE24 id = {0};
     MQLONG type = MQTYPE_AS_SET, length = 0;
     char body[8] = "";
@@ -133,11 +142,21 @@ SCENARIO(descriptor_in_handle) {
     OK(MQSTAT, c, MQSTAT_TYPE_ASYNC_ERROR, &sts);
     CHECK(sts.ObjectType == MQOT_Q);
     FAILS(MQRC_MD_ERROR, MQGET, c, q, NULL, &gmo, sizeof body, body, &length);
-    OK(MQCRTMH, c, NEW(MQCMHO), &pmo.NewMsgHandle);
-    OK(MQCRTMH, c, NEW(MQCMHO), &gmo.MsgHandle);
+    OK(MQCRTMH, c, &cmho, &pmo.NewMsgHandle);
+    OK(MQCRTMH, c, &cmho, &gmo.MsgHandle);
     OK(MQPUT, c, q, NULL, &pmo, 6, "second");
-    OK(MQINQMP, c, pmo.NewMsgHandle, NEW(MQIMPO), &STRING("Root.MQMD.MsgId"), NEW(MQPD), &type, sizeof id, id, &length);
-    OK(MQSETMP, c, gmo.MsgHandle, NEW(MQSMPO), &STRING("Root.MQMD.MsgId"), NEW(MQPD), type, sizeof id, id);
+    OK(MQINQMP, c, pmo.NewMsgHandle, NEW(MQIMPO), &name, &pd, &type, sizeof id, id, &length);
+    OK(MQSETMP, c, gmo.MsgHandle, &smpo, &name, &pd, type, sizeof id, id);
     OK(MQGET, c, q, NULL, &gmo, sizeof body, body, &length);
     CHECK(STARTS(body, "second"));
+
+    MQMD md = {MQMD_DEFAULT};
+    MQCBD cbd = {MQCBD_DEFAULT};
+    cbd.CallbackFunction = keep_one;
+    cbd.CallbackArea = body;
+    OK(MQPUT, c, q, &md, NEW(MQPMO), 5, "third");
+    OK(MQSETMP, c, gmo.MsgHandle, &smpo, &name, &pd, type, sizeof id, md.MsgId);
+    OK(MQCB, c, MQOP_REGISTER, &cbd, q, NULL, &gmo);
+    OK(MQCTL, c, MQOP_START_WAIT, NEW(MQCTLO));
+    CHECK(STARTS(body, "third"));
 }
