@@ -60,13 +60,19 @@ func (r *region) createOrdinary() {
 	r.ok(m.Stop(ctx, store.Immediate))
 }
 
-func TestRecoveryGroupsOfThree(t *testing.T) {
-	testtier.Long(t)
-	t.Parallel()
-	east, west := newRegions(t, 3)
+// startConverted starts two groups, of which the live one was an ordinary queue manager.
+func startConverted(t *testing.T, size int) (east, west *region) {
+	east, west = newRegions(t, size)
 	east.createOrdinary()
 	west.start()
 	east.start()
+	return east, west
+}
+
+func TestRecoveryGroupsOfThree(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startConverted(t, 3)
 	east.awaitCopy()
 	east.eachLink((*testnet.Link).Cut)
 	east.outgrowLocalLog()
@@ -117,10 +123,7 @@ DEFINE QREMOTE(TO.%[2]s) RNAME(%[4]s) RQMNAME(%[2]s)`
 func TestRecoverySwitchesKeepEverything(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	east, west := newRegions(t, 1)
-	east.createOrdinary()
-	west.start()
-	east.start()
+	east, west := startConverted(t, 1)
 	east.awaitCopy()
 	h := west.hosts[0]
 	h.want(0, `STATUS\(Recovery group leader\) ROLE\(Leader\).*GRPNAME\(west\) GRPROLE\(Recovery\)\n.*\n GRPNAME\(east\).*CONNGRP\(yes\)`, "dspmq", "-s", "-o", "nativeha", "-g")
@@ -258,10 +261,7 @@ func TestRecoveryRejoinExportsTheStrandedMessages(t *testing.T) {
 func TestRecoveryRejoinWithPreparedAndSavedMessages(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	east, west := newRegions(t, 1)
-	east.createOrdinary()
-	west.start()
-	east.start()
+	east, west := startConverted(t, 1)
 	east.mqsc("DEFINE QLOCAL(HIGH) NPMCLASS(HIGH)")
 	east.do("kept", "qmgrd", "put", "QM1", "HIGH")
 	east.awaitCopy()

@@ -96,7 +96,7 @@ func (l *Link) Failover(ctx context.Context) (before Status, err error) {
 			return Refusal{err}
 		}
 		if c := l.connected(); c != nil && c.latest.Load().State.Role == history.PendingRecovery &&
-			!c.partitioned.Load() && l.stored.Follows(c.first.State) {
+			!c.partitioned.Load() && l.lacking.Load() == 0 && (l.follower != nil || l.stored.Follows(c.first.State)) {
 			return refusef("group %s is handing over; this group goes live when everything has arrived", l.cfg.Peer)
 		}
 		before = l.Status()

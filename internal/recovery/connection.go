@@ -50,6 +50,9 @@ type connection struct {
 	partitioned, rebasing, streaming atomic.Bool
 	confirmed, needed                atomic.Uint64 // as in report
 	exported                         atomic.Uint64 // the index of the copy that is being sent
+
+	stamp  stamp // the last of this stream
+	stamps int   // how many it has had
 }
 
 func (c *connection) Read(p []byte) (int, error) {

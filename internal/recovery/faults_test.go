@@ -124,42 +124,64 @@ func TestFailoverIsRefusedOnlyWhileTheOtherGroupServes(t *testing.T) {
 	east.await(func(now Status) bool { return now.Local.Role == history.Recovery })
 }
 
-// After a snapshot of its memory is resumed, a live group finds that its copy has entries which it has not sent.
-func TestRebaseKeepsACopyWithEntriesThatWereNotSent(t *testing.T) {
-	for name, ahead := range map[string]uint64{Normal: 0, Partitioned: 3} {
-		t.Run(name, func(t *testing.T) {
+// A live group that is resumed from a snapshot of its memory has the stamps of that time, and writes past its copy in the same era.
+func TestRebaseKeepsACopyOfAnAbandonedRun(t *testing.T) {
+	for want, resumed := range map[string]bool{Normal: false, Partitioned: true} {
+		t.Run(want, func(t *testing.T) {
 			east, west, _ := startPair(t)
+			snapshot := east.state()
+			east.work(1, 1, 100)
+			east.wantCopyAt(west)
+			copied, position := west.contents(), west.state().Position
 			west.kill()
-			east.await(func(now Status) bool { return !now.Connected })
-			west = startSite(t, west.cfg.Store.Dir, "west", nil)
-			state := west.state()
-			state.Position.Index += ahead
-			must(t, west.call(t.Context(), func() error { return west.change(state) }))
-			east.loseLog(state.Position.Index)
-			east.await(func(Status) bool { return east.record.Load().Sent != nil })
+			if resumed {
+				must(t, east.call(t.Context(), func() error { return east.change(snapshot) }))
+			}
+			east.loseLog(position.Index)
 			east.kill()
-			east = startSite(t, east.cfg.Store.Dir, "east", west)
-			west.await(func(now Status) bool { return now.Status == name })
-			if rebased := west.Status().Rebases > 0; rebased != (ahead == 0) || rebased && east.record.Load().Sent != nil {
+			west = startSite(t, west.cfg.Store.Dir, "west", nil)
+			startSite(t, east.cfg.Store.Dir, "east", west)
+			west.await(func(now Status) bool { return now.Status == want })
+			if kept := maps.Equal(west.contents(), copied); kept != resumed {
 				t.Errorf("%+v", west.Status())
 			}
 		})
 	}
 }
 
-func TestSentEntriesAreComparedUntilTheyAreConfirmed(t *testing.T) {
-	var sent sentLog
-	sent.restart(nil, 10)
-	for _, index := range []uint32{9, 10, 11, 12, 11, 12, 13} {
-		sent.add(uint64(index), index)
+func TestRestoredCopyIsRebased(t *testing.T) {
+	east, west, _ := startPair(t)
+	west.kill()
+	saved := t.TempDir()
+	must(t, os.CopyFS(saved, os.DirFS(west.cfg.Store.Dir)))
+	west = startSite(t, west.cfg.Store.Dir, "west", east)
+	for q := range store.QID(3) {
+		east.work(1+q, 1, 100)
+		east.wantCopyAt(west)
 	}
-	sent.confirm(11)
-	sent.restart(sent.toStore(), 99)
-	for p, want := range map[history.Position]bool{{Index: 11, Sum: 1}: false, {Index: 12, Sum: 12}: false, {Index: 12, Sum: 1}: true,
-		{Index: 13}: false, {Index: 13, Sum: 13}: false, {Index: 14}: true, {Index: history.End}: false} {
-		if sent.excludes(p) != want {
-			t.Errorf("%+v: want %v", p, want)
-		}
+	west.kill()
+	east.await(func(now Status) bool { return !now.Connected })
+	east.wantCopyAt(startSite(t, saved, "west", east))
+}
+
+// A switch by editing GroupRole has no check before the stop.
+func TestTakeoverWaitsForSpaceToRestoreSavedMessages(t *testing.T) {
+	east, west, disk := startPair(t)
+	east.fill(80, false)
+	must(t, east.store.Close(store.Immediate, func(store.QID) bool { return true }), east.Finish(t.Context()))
+	east.kill()
+	east = startSite(t, east.cfg.Store.Dir, "east", west)
+	east.wantCopyAt(west)
+	must(t, west.store.Checkpoint(t.Context()))
+	disk.SetRoom(1e6)
+	must(t, east.call(t.Context(), func() error { return east.change(east.stored.HandOver(east.moment())) }))
+	east.awaitProblem("group west lacks")
+	west.awaitProblem("group west lacks")
+	disk.SetRoom(-1)
+	must(t, <-west.live, west.lead.Log.RestoreSaved(t.Context()))
+	for s := range store.Seq(80) {
+		_, err := west.store.Read(1, s+1, store.Loc{})
+		must(t, err)
 	}
 }
 
@@ -191,7 +213,7 @@ func TestResumeInsideAStagedBatchAppliesEachChangeOnce(t *testing.T) {
 		f := follower{store.RemoteBatches{Spiller: store.SpillerOf(east.store)}, p.Resume, p.Resume, p.Index}
 		for f.last < last {
 			e, err := east.lead.Log.Entry(f.last + 1)
-			must(t, err, f.add(entryFrame(e, 0).payload, tx, &r))
+			must(t, err, f.add(sentEntry{LogEntry: e}.frame().payload, tx, &r))
 			if before == 0 && r.Position.Resume < r.Position.Index {
 				inside, before = r, tx.Len()
 			}

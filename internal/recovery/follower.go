@@ -90,7 +90,7 @@ func (l *Link) applyEntries(c *connection, f frame) error {
 }
 
 func (f *follower) add(payload []byte, tx *store.Tx, next *record) error {
-	e, millis, err := parseEntry(payload)
+	e, err := parseEntry(payload)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (f *follower) add(payload []byte, tx *store.Tx, next *record) error {
 	if f.last == 0 || e.Index != f.last+1 {
 		return fmt.Errorf("entry %d has arrived after entry %d", e.Index, f.last)
 	}
-	batch, changes, err := f.batches.Add(e)
+	batch, changes, err := f.batches.Add(e.LogEntry)
 	if err != nil {
 		return err
 	}
@@ -116,8 +116,8 @@ func (f *follower) add(payload []byte, tx *store.Tx, next *record) error {
 		return nil
 	}
 	tx.Join(batch)
-	err = next.advance(history.Position{Index: e.Index, Sum: entrySum(e), Resume: f.boundary}, changes)
-	next.Time, f.applied = cmp.Or(millis, next.Time), next.Position.Index
+	err = next.advance(history.Position{Index: e.Index, Sum: entrySum(e.LogEntry), Resume: f.boundary, Stamp: e.stamp}, changes)
+	next.Time, f.applied = cmp.Or(e.millis, next.Time), next.Position.Index
 	return err
 }
 
@@ -147,7 +147,7 @@ func (l *Link) removeStaleScratch() {
 
 // rebase leaves the old data usable until the whole copy is on disk and has been checked.
 func (l *Link) rebase(c *connection, f frame) error {
-	if len(f.payload) != 16 || be.Uint64(f.payload) > math.MaxInt64/4 || c.confirmed.Load() != 0 {
+	if len(f.payload) != copyFrameLen || be.Uint64(f.payload) > math.MaxInt64/4 || c.confirmed.Load() != 0 {
 		return errFrame
 	}
 	c.rebasing.Store(true)
@@ -177,6 +177,7 @@ func (l *Link) rebase(c *connection, f frame) error {
 	}
 	tx, next := &store.Tx{}, l.stored
 	next.State, next.Time, next.Listed, next.Hold = next.Load(state), int64(be.Uint64(f.payload[8:])), false, false
+	next.Position = next.Position.Stamped(be.Uint64(f.payload[16:]))
 	l.currentAt.Store(0)
 	if err := l.clearList(tx); err != nil {
 		return err
@@ -242,7 +243,7 @@ func (l *Link) resumeLoad() error {
 	if err == nil {
 		defer copied.Close(store.Preempt, nil)
 	}
-	if err != nil || state.Position != l.stored.Position {
+	if err != nil || state.Position != l.stored.Position.Stamped(0) {
 		l.hasCopy = false
 		return errors.New("this instance cannot finish the rebase; it needs the live group, or the instance that received the copy must lead")
 	}

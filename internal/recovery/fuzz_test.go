@@ -14,7 +14,7 @@ func FuzzGroupFrames(f *testing.F) {
 	own := history.State{Role: history.Recovery, Eras: live.Eras, Position: live.Position}
 	m.Random++
 	next := live.Lead(9, m)
-	entry := entryFrame(store.LogEntry{Index: 10, Term: 2, Data: []byte{1, 0, 4}}, 1)
+	entry := sentEntry{store.LogEntry{Index: 10, Term: 2, Data: []byte{1, 0, 4}}, 1, 1}.frame()
 	for _, seed := range [][]byte{encode(report{State: next}), encode(report{State: own}), encode(next.Last()), encode(next.HandOver(m)),
 		entry.payload, append(entry.header(), entry.payload...), make([]byte, listedLen)} {
 		f.Add(seed)

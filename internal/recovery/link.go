@@ -77,9 +77,9 @@ type Link struct {
 	currentAt    atomic.Int64
 	rebases      atomic.Uint64
 	progress     progress
-	sent         sentLog
 	unsaved      atomic.Bool
-	ownScratch   sync.Once // either a replica removes the scratch directory, or the leader takes it over
+	lacking      atomic.Int64 // as in report
+	ownScratch   sync.Once    // either a replica removes the scratch directory, or the leader takes it over
 
 	mu       invariants.Mutex
 	problem  string

@@ -15,16 +15,17 @@ import (
 
 // loopState belongs to the leader's loop.
 type loopState struct {
-	stored   record
-	began    time.Time
-	waiting  sync.Once
-	retryAt  time.Time
-	heard    history.State // the other group's last report; zero until there is one
-	current  *connection   // whose first report has been acted on
-	follower *follower     // nil unless this group has asked for a stream on current
-	sending  bool          // the other group has
-	hasCopy  bool          // the scratch directory may have the copy that is being loaded
-	retain   uint64
+	stored    record
+	began     time.Time
+	waiting   sync.Once
+	retryAt   time.Time
+	fullUntil time.Time     // see fitsSavedMessages
+	heard     history.State // the other group's last report; zero until there is one
+	current   *connection   // whose first report has been acted on
+	follower  *follower     // nil unless this group has asked for a stream on current
+	sending   bool          // the other group has
+	hasCopy   bool          // the scratch directory may have the copy that is being loaded
+	retain    uint64
 
 	// For the next frameFollow, as in report.
 	copyUpTo int64
@@ -97,7 +98,6 @@ func (l *Link) begin(hasData bool) (err error) {
 	}
 	l.began, l.hasCopy, l.retain = l.clk.Now(), true, store.RemoteUnknown
 	l.progress.restart(l.lead.Log.Applied().Index, 0, l.began)
-	l.sent.restart(next.Sent, l.lead.Log.Applied().Index)
 	return l.commit(&store.Tx{}, next)
 }
 
@@ -127,7 +127,7 @@ func (l *Link) review() error {
 	if l.current != l.connected() {
 		l.forgetConnection()
 	}
-	for _, step := range []func() error{l.resumeLoad, l.reviewPeer, l.reviewSettings, l.reviewStart, l.storeSent} {
+	for _, step := range []func() error{l.resumeLoad, l.reviewPeer, l.reviewSettings, l.reviewStart} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -143,6 +143,7 @@ func (l *Link) forgetConnection() {
 		}
 	}
 	l.current, l.follower, l.sending = nil, nil, false
+	l.lacking.Store(0)
 }
 
 func (l *Link) reviewPeer() error {
@@ -156,7 +157,7 @@ func (l *Link) reviewPeer() error {
 		if l.started {
 			defer l.leave() // even if the commit fails
 		}
-		if !l.started || next.Role == history.Recovery {
+		if next.Role == history.Recovery || !l.started && l.fitsSavedMessages() {
 			return l.change(next)
 		}
 	}
@@ -165,9 +166,6 @@ func (l *Link) reviewPeer() error {
 		// A live group that is superseded is about to change its role, and may then be able to follow.
 		if history.Partitioned(l.state(), c.first.State.Hear(l.state(), l.moment())) && history.Partitioned(l.state(), c.first.State) {
 			l.partition(c)
-			if c.first.State.Role == history.Live && c.first.State.Position.Era == l.stored.Position.Era {
-				return l.diverge()
-			}
 		}
 	}
 	if l.stored.IsSource() {
@@ -182,13 +180,26 @@ func (l *Link) reviewPeer() error {
 	return nil
 }
 
+// fitsSavedMessages holds up a planned takeover that would have to discard NPMCLASS(HIGH) messages.
+func (l *Link) fitsSavedMessages() bool {
+	if l.clk.Now().Before(l.fullUntil) {
+		return false
+	}
+	missing := l.lead.Log.SpaceMissingToRestore()
+	l.lacking.Store(missing)
+	if missing > 0 {
+		l.fullUntil = l.clk.Now().Add(retryPause)
+		l.noteProblem(errors.New(lackOfSpace(l.cfg.Name, l.cfg.Peer, missing)))
+	}
+	return missing == 0
+}
+
 func (l *Link) partition(c *connection) {
 	c.partitioned.Store(true)
 	l.cfg.Log.Error().Str(obs.FieldAMQ, "AMQ3212E").Msgf("groups %s and %s have diverged, so nothing is replicated", l.cfg.Name, l.cfg.Peer)
 }
 
-// diverge stores that the live group has gone back within an era, as after the restore of its memory. Otherwise the evidence would
-// disappear with its log.
+// diverge stores that the live group has another entry at this position. Otherwise the evidence would disappear with its log.
 func (l *Link) diverge() error {
 	if s := l.stored; s.IsSource() || s.Empty() || s.Loading || s.Position.Index == history.End {
 		return nil
@@ -266,15 +277,11 @@ func (l *Link) change(state history.State) (err error) {
 	} else if takesOver {
 		next.Time, next.Unsaved = 0, false
 	}
-	if takesOver || !next.IsSource() {
-		next.Sent = nil
-	}
 	if err := l.commit(&store.Tx{}, next); err != nil {
 		return err
 	}
 	if takesOver {
 		l.progress.restart(next.Last().Start, next.Last().Start, l.clk.Now())
-		l.sent.restart(nil, next.Last().Start)
 		l.keep(next.Last().Start)
 	}
 	if old.Shown() != next.Shown() {

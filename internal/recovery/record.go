@@ -13,9 +13,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// Keys in store.TableRecovery. Each era has an entry of its own, so that a change of role is small enough for a full disk.
+// Keys in store.TableRecovery. The stamps and each era have their own entries, so that a change is small enough for a full disk.
 const (
 	stateKey   = "s"
+	stampsKey  = "t"
 	eraPrefix  = 'e' // + id
 	listPrefix = 'l' // + number of the part
 
@@ -30,8 +31,7 @@ type record struct {
 	Owner   uint64 `json:"owner"`          // the Raft group; a restored backup has the record of another
 	Time    int64  `json:"time,omitempty"` // a copy has the commits up to this Unix millisecond
 
-	Sent    *sentRange `json:"sent,omitempty"`    // only while nothing more is sent
-	Unsaved bool       `json:"unsaved,omitempty"` // as in Group
+	Unsaved bool `json:"unsaved,omitempty"` // as in Group
 
 	// After a forced takeover.
 	Listed bool `json:"listed,omitempty"` // the list of messages is complete
@@ -60,6 +60,9 @@ func readRecord(s store.Store) (r record, err error) {
 	if err = cmp.Or(err, json.Unmarshal(value, &r)); err != nil {
 		return r, err
 	}
+	if r.Stamps, err = readStamps(s); err != nil {
+		return r, err
+	}
 	err = eachWithPrefix(s, eraPrefix, func(_, value []byte) error {
 		r.Eras = append(r.Eras, history.Era{})
 		return json.Unmarshal(value, &r.Eras[len(r.Eras)-1])
@@ -69,6 +72,21 @@ func readRecord(s store.Store) (r record, err error) {
 		err = fmt.Errorf("the group's history, of version %d, cannot be read: use the program that wrote it", r.Version)
 	}
 	return r, err
+}
+
+func readStamps(s store.Store) (stamps history.Stamps, err error) {
+	value, err := s.Get(store.TableRecovery, []byte(stampsKey))
+	if errors.Is(err, store.ErrNotFound) {
+		return stamps, nil
+	}
+	if err != nil || len(value) == 0 || len(value)%8 != 0 {
+		return stamps, cmp.Or(err, errors.New("the group's stamps cannot be read"))
+	}
+	stamps.Confirmed = be.Uint64(value)
+	for id := range slices.Chunk(value[8:], 8) {
+		stamps.IDs = append(stamps.IDs, be.Uint64(id))
+	}
+	return stamps, nil
 }
 
 // write adds the difference from the stored record to a unit of work.
@@ -85,8 +103,17 @@ func (r record) write(tx *store.Tx, stored record) {
 			}
 		}
 	}
-	r.Eras = nil
-	tx.Shrink(store.TableRecovery, []byte(stateKey), encode(r))
+	if !slices.Equal(r.Stamps.IDs, stored.Stamps.IDs) {
+		tx.Shrink(store.TableRecovery, []byte(stampsKey), appendNumbers(appendNumbers(nil, r.Stamps.Confirmed), r.Stamps.IDs...))
+	}
+	if value := r.stateValue(); tx.Len() == 0 || !bytes.Equal(value, stored.stateValue()) { // a commit is never empty
+		tx.Shrink(store.TableRecovery, []byte(stateKey), value)
+	}
+}
+
+func (r record) stateValue() []byte {
+	r.Eras, r.Stamps = nil, history.Stamps{}
+	return encode(r)
 }
 
 // advance moves a copy past a batch of the source, which made these changes to its own record.

@@ -10,7 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// The live end of a stream. It only reads the log, so no commit waits for it.
+// The live end of a stream. It reads the log, so no commit waits for it.
 
 // An idle stream looks for new entries at these intervals.
 const minPoll, maxPoll = 4 * time.Millisecond, 50 * time.Millisecond
@@ -31,16 +31,9 @@ func (l *Link) startSending(c *connection, f frame) error {
 	}
 	l.sending = true
 	own := l.state()
-	from, inLog := own.Stream(asked.State)
-	diverged := !asked.State.Follows(own) || inLog && l.sent.excludes(from)
-	if !diverged {
-		if err := l.clearStoredSent(); err != nil {
-			return err
-		}
-	}
 	l.running.Go(func() {
 		err := errDiverged
-		if !diverged {
+		if asked.State.Follows(own) {
 			err = l.send(c, own, asked)
 		}
 		if errors.Is(err, errDiverged) {
@@ -92,9 +85,11 @@ func (l *Link) send(c *connection, own history.State, asked report) (err error) 
 			if errors.Is(err, store.ErrNoEntry) {
 				err = errOvertaken
 			}
+			if err == nil && !c.stamp.covers(e) {
+				err = l.renewStamp(c)
+			}
 			if err == nil {
-				l.sent.add(e.Index, entrySum(e))
-				err = c.send(entryFrame(e, l.progress.timeOf(e.Index, l.clk.Now())))
+				err = c.send(sentEntry{e, l.progress.timeOf(e.Index, l.clk.Now()), c.stamp.id}.frame())
 			}
 			if err != nil {
 				return err
@@ -121,12 +116,14 @@ func (l *Link) sendCopy(c *connection, limit int64) (index uint64, err error) {
 		if limit > 0 && size > limit {
 			return errTooLarge
 		}
+		if err := l.call(c.ctx, func() error { return l.commitStamp(c) }); err != nil { // not repeated: a stop waits for the export
+			return err
+		}
 		index = at.Index
-		l.sent.add(index, 0)
 		c.exported.Store(index)
 		log.RetainForRemote(index)
 		l.cfg.Log.Info().Int64("bytes", size).Msgf("sending a full copy to group %s", l.cfg.Peer)
-		err := c.send(frame{frameCopy, be.AppendUint64(be.AppendUint64(nil, uint64(size)), uint64(l.progress.timeOf(index, l.clk.Now())))})
+		err := c.send(frame{frameCopy, appendNumbers(nil, uint64(size), uint64(l.progress.timeOf(index, l.clk.Now())), c.stamp.id)})
 		for ; size > 0 && err == nil; size -= dataFrameLen {
 			if log.ExceedsRemoteLimit(index) {
 				return errOvertaken
@@ -146,7 +143,6 @@ func (l *Link) noteConfirmed(c *connection, r *report) {
 		l.keep(needed)
 	}
 	if r.Confirmed > 0 && c.streaming.Load() {
-		l.sent.confirm(r.Confirmed)
 		l.progress.confirm(r.Confirmed, r.Time)
 		if c.rebasing.Swap(false) {
 			l.rebases.Add(1)

@@ -77,6 +77,7 @@ func (l *Link) report(c *connection) report {
 		r.Backlog, r.Lag = l.lead.Log.BytesAfter(confirmed), lag
 		r.InSync = c != nil && c.streaming.Load() && !r.Rebasing && lag < inSyncLag.Milliseconds()
 	} else {
+		r.Lacking = l.lacking.Load()
 		r.Room = l.node.QuorumSpace(func(disk space.Ledger) int64 { return disk.Available(space.Producer) })
 	}
 	return r
@@ -126,6 +127,10 @@ func (l *Link) Status() Status {
 		s.Problem = strings.TrimSuffix("a switch waits for the link; if neither group serves, restore it or run qmgrd recovery failover at one site: "+l.problem, ": ")
 	case c == nil:
 		s.Status = Disconnected
+	case own.Lacking > 0:
+		s.Status, s.Problem = Synchronizing, lackOfSpace(l.cfg.Name, l.cfg.Peer, own.Lacking)
+	case other.Lacking > 0:
+		s.Status, s.Problem = Synchronizing, lackOfSpace(l.cfg.Peer, l.cfg.Name, other.Lacking)
 	case source.InSync:
 		s.Status, l.problem = Normal, ""
 	case own.State.Empty() && other.State.Empty():
@@ -140,6 +145,11 @@ func (l *Link) Status() Status {
 	}
 	s.Problem = cmp.Or(s.Problem, l.problem)
 	return s
+}
+
+func lackOfSpace(group, former string, bytes int64) string {
+	return fmt.Sprintf("the switch waits, because group %s lacks %d MB for the NPMCLASS(HIGH) messages; add space there, "+
+		"or run qmgrd recovery failover on group %s", group, bytes/1e6+1, former)
 }
 
 func (s Status) toRejoin() string {

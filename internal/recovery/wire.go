@@ -12,14 +12,14 @@ import (
 
 // The frames between two groups (docs/format/recovery.md): kind u8 | length u32 | checksum u32 | payload.
 
-const protocolVersion = 1
+const protocolVersion = 2
 
 const (
 	frameHello = iota + 0x41
 	frameReport
 	frameFollow   // the follower's state
-	frameEntry    // index u64 | term u64 | time u64 | type u8 | data
-	frameCopy     // size u64 | time u64
+	frameEntry    // index u64 | term u64 | time u64 | stamp u64 | type u8 | data
+	frameCopy     // size u64 | time u64 | stamp u64
 	frameData     // a part of the copy
 	frameDiverged // the answer to frameFollow if the follower's last entry is not the source's
 	frameSwitch
@@ -29,7 +29,8 @@ const (
 	frameError  // why the sender closes the connection
 
 	frameHeaderLen = 9
-	entryHeaderLen = 25
+	entryHeaderLen = 33
+	copyFrameLen   = 24
 	maxHello       = 4 << 10
 	maxFrame       = 2 << 20
 	dataFrameLen   = 64 << 10
@@ -89,8 +90,9 @@ type report struct {
 
 	// From a follower, about this connection's stream.
 	Confirmed uint64 `json:"confirmed,omitempty"`
-	Needed    uint64 `json:"needed,omitempty"` // a new stream would begin after this entry
-	Room      int64  `json:"room,omitempty"`   // bytes that its disks can still take
+	Needed    uint64 `json:"needed,omitempty"`  // a new stream would begin after this entry
+	Room      int64  `json:"room,omitempty"`    // bytes that its disks can still take
+	Lacking   int64  `json:"lacking,omitempty"` // bytes that it needs before it takes the role that it was handed
 
 	// In frameFollow.
 	CopyUpTo int64 `json:"copyUpTo,omitempty"` // the follower's disk is full, so it wants a copy, but none of more bytes
@@ -109,16 +111,31 @@ func parseReport(f frame, withEras bool) (r report, err error) {
 	return r, nil
 }
 
-func entryFrame(e store.LogEntry, millis int64) frame {
-	b := be.AppendUint64(be.AppendUint64(make([]byte, 0, entryHeaderLen+len(e.Data)), e.Index), e.Term)
-	return frame{frameEntry, append(append(be.AppendUint64(b, uint64(millis)), e.Type), e.Data...)}
+// sentEntry is the payload of frameEntry.
+type sentEntry struct {
+	store.LogEntry
+	millis int64
+	stamp  uint64
 }
 
-func parseEntry(b []byte) (e store.LogEntry, millis int64, err error) {
-	if len(b) < entryHeaderLen || be.Uint64(b) == 0 || be.Uint64(b) == history.End {
-		return e, 0, errFrame
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = be.AppendUint64(b, n)
 	}
-	return store.LogEntry{Index: be.Uint64(b), Term: be.Uint64(b[8:]), Type: b[24], Data: b[entryHeaderLen:]}, int64(be.Uint64(b[16:])), nil
+	return b
+}
+
+func (e sentEntry) frame() frame {
+	b := appendNumbers(make([]byte, 0, entryHeaderLen+len(e.Data)), e.Index, e.Term, uint64(e.millis), e.stamp)
+	return frame{frameEntry, append(append(b, e.Type), e.Data...)}
+}
+
+func parseEntry(b []byte) (sentEntry, error) {
+	if len(b) < entryHeaderLen || be.Uint64(b) == 0 || be.Uint64(b) == history.End {
+		return sentEntry{}, errFrame
+	}
+	e := store.LogEntry{Index: be.Uint64(b), Term: be.Uint64(b[8:]), Type: b[32], Data: b[entryHeaderLen:]}
+	return sentEntry{e, int64(be.Uint64(b[16:])), be.Uint64(b[24:])}, nil
 }
 
 func entrySum(e store.LogEntry) uint32 { return max(crc32.Checksum(e.Data, castagnoli), 1) }

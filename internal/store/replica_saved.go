@@ -124,10 +124,21 @@ func (r *ReplicaLog) BetterSuccessor() bool {
 	if most <= free {
 		return false
 	}
+	needed := r.spaceToRestore()
+	return free < needed && needed <= most
+}
+
+// SpaceMissingToRestore returns how many more bytes must be free for RestoreSaved to discard nothing.
+func (r *ReplicaLog) SpaceMissingToRestore() int64 {
+	return max(r.spaceToRestore()-r.s.disk.refresh().Available(space.Stop), 0)
+}
+
+// spaceToRestore is not positive if the saved messages fit in memory.
+func (r *ReplicaLog) spaceToRestore() int64 {
 	needed := -r.s.vol.limit
 	_ = r.s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
 		needed += int64(len(value)) + min(int64(len(value))/2, filePage) + memOverhead
 		return nil
 	})
-	return free < needed && needed <= most
+	return needed
 }

@@ -39,6 +39,7 @@ type Position struct {
 	Sum   uint32 `json:"sum,omitempty"` // of the entry; 0 if it is unknown
 	// Resume is the last entry up to Index after which no batch was unfinished.
 	Resume uint64 `json:"resume,omitempty"`
+	Stamp  uint64 `json:"stamp,omitempty"` // only in a copy; see Stamps
 }
 
 // within reports whether p is not after limit, which has the same era.
@@ -75,7 +76,8 @@ type State struct {
 	Loading bool `json:"loading,omitempty"` // the data is being replaced by the copy at Position
 	Discard bool `json:"discard,omitempty"` // the operator has exported the data, and it may be replaced
 
-	Eras []Era `json:"eras,omitempty"` // oldest first; never changed in place
+	Eras   []Era  `json:"eras,omitempty"` // oldest first; never changed in place
+	Stamps Stamps `json:"stamps,omitzero"`
 }
 
 // Moment is what a rule needs from the leader that applies it.
@@ -142,7 +144,7 @@ func (s State) find(era uint64) int {
 // Contains reports whether the group's data derives from the data at p.
 func (s State) Contains(p Position) bool {
 	switch i := s.find(p.Era); {
-	case i < 0:
+	case i < 0, s.disowns(p, i):
 		return false
 	case i == len(s.Eras)-1:
 		return p.within(s.Position)
@@ -168,7 +170,7 @@ func (s State) nextEra(m Moment) Era {
 func (s State) takeOver(m Moment, forced int64) State {
 	e := s.nextEra(m)
 	e.Takeovers, e.Forced = e.Takeovers+1, max(e.Forced, forced)
-	return State{Role: Live, Configured: s.Configured, Eras: s.Eras}.Enter(e)
+	return State{Role: Live, Configured: s.Configured, Eras: s.Eras, Stamps: s.Stamps}.Enter(e)
 }
 
 // Lead is the first step of a new leader. end is the last entry that has the term of the last era.
@@ -263,7 +265,7 @@ func (s State) yield(peer State, m Moment) State {
 	if s.Role == Live { // this also protects whatever is still being committed
 		s = s.Diverge(m)
 	}
-	if i := s.find(s.Base.Era); i >= 0 && !peer.Contains(s.Position) {
+	if i := s.find(s.Base.Era); i >= 0 && !peer.Contains(s.Position) && s.baseIsIn(peer) {
 		s.Eras, s.Position = s.Eras[:i+1], s.Base
 	}
 	s.Role, s.Base = Recovery, Position{}
@@ -289,7 +291,7 @@ func (s State) Stream(follower State) (from Position, ok bool) {
 	p, i := follower.Position, s.find(follower.Position.Era)
 	inOwnLog := func(i int) bool { return s.Eras[i].Takeovers == s.Last().Takeovers }
 	switch {
-	case i < 0, follower.Loading, follower.Discard:
+	case i < 0, follower.Loading, follower.Discard, p.Stamp != 0 && !s.Stamps.has(p):
 		return Position{}, false
 	case inOwnLog(i):
 		p.Resume = cmp.Or(p.Resume, p.Index)

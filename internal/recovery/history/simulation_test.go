@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testtier"
@@ -20,11 +21,11 @@ type entry struct {
 
 // disk is what survives a restart, and also a message to the other site. Its slices are only appended to after clipping.
 type disk struct {
-	state    State
-	data     string
-	log      []entry // entry n is at n-1
-	term     uint64
-	exported bool
+	state State
+	data  string
+	log   []entry // entry n is at n-1
+	term  uint64
+	stamp uint64 // the last that was committed
 }
 
 func (d disk) report() State { return d.state.At(uint64(len(d.log))) }
@@ -35,6 +36,8 @@ type site struct {
 	serving, connected bool
 	inbox, snapshots   []disk
 	heard              State
+	stamps             int // of this connection
+	exports            []string
 	skew               int64
 	other              *site
 }
@@ -83,7 +86,25 @@ func (w *world) restart(s *site) {
 	s.change(s.state.Lead(uint64(end), w.moment(s)))
 }
 
+// stamp precedes each message of a source.
+func (w *world) stamp(s *site, reported Position) (ok bool) {
+	next, id := s.state, w.rnd.Uint64()|1
+	if !next.IsSource() {
+		return true
+	}
+	if next.Stamps, ok = next.Stamps.Add(id, reported, s.stamps); ok {
+		s.commit(next, "")
+		s.stamp = id
+		s.stamps++
+	}
+	return ok
+}
+
 func (w *world) connect() {
+	for _, s := range []*site{w.a, w.b} {
+		s.stamps = 0
+		w.stamp(s, s.other.state.Position)
+	}
 	w.a.connected, w.a.inbox, w.b.connected, w.b.inbox = true, []disk{w.b.disk}, true, []disk{w.a.disk}
 }
 
@@ -100,12 +121,13 @@ func (w *world) deliver(s *site, from disk, reliably bool) {
 	if !s.state.Follows(s.heard) {
 		return
 	}
-	w.require(s.exported || len(s.data) <= len(from.data) && from.data[:len(s.data)] == s.data, "diverged data is overwritten")
+	includesOwn := func(data string) bool { return strings.HasPrefix(data, s.data) }
+	w.require(includesOwn(from.data) || slices.ContainsFunc(s.exports, includesOwn), "diverged data is overwritten")
 	at, streams := s.heard.Stream(s.state)
 	if !streams || w.rnd.IntN(10) == 0 { // the log may be gone
 		w.seen["rebases"]++
 		next := s.state.Load(s.heard)
-		next.Loading, s.data, s.exported = !reliably && w.rnd.IntN(4) == 0, from.data, false
+		next.Loading, next.Position, s.data = !reliably && w.rnd.IntN(4) == 0, next.Position.Stamped(from.stamp), from.data
 		s.commit(next, "")
 		return
 	}
@@ -118,7 +140,7 @@ func (w *world) deliver(s *site, from disk, reliably bool) {
 			w.require(e.state.Last().From.Era == next.Position.Era, "an era is skipped")
 			next = next.Enter(e.state.Last())
 		}
-		next.Position = e.state.At(index + 1).Position
+		next.Position = e.state.At(index + 1).Position.Stamped(from.stamp)
 		s.commit(next, e.added)
 		w.require(s.data == e.data, "the stream has lost or repeated a commit")
 		w.seen["entries"]++
@@ -131,14 +153,14 @@ func (w *world) deliver(s *site, from disk, reliably bool) {
 func (w *world) force(s *site, next State) {
 	w.require(!s.state.Loading, "half a copy goes live")
 	s.change(next)
-	s.exported, w.excused = false, true
+	w.excused = true
 	w.seen["forced"]++
 }
 
 func (w *world) rejoin(s *site) {
 	if next, err := s.state.Rejoin(s.heard); err == nil && s.connected && Partitioned(s.report(), s.heard) {
 		s.change(next)
-		s.exported = true
+		s.exports = append(s.exports, s.data)
 		w.seen["rejoins"]++
 	}
 }
@@ -153,7 +175,7 @@ func (w *world) step(s *site, disasters bool) {
 			s.serving = true
 		}
 	case n < 35:
-		if s.connected && s.other.connected {
+		if s.connected && s.other.connected && w.stamp(s, s.heard.Position) {
 			s.other.inbox = append(s.other.inbox, s.disk)
 		}
 	case n < 65:
@@ -189,6 +211,11 @@ func (w *world) step(s *site, disasters bool) {
 		old := s.snapshots[len(s.snapshots)-1]
 		w.excused = w.excused || old.state.Role == Live && (s.state.Role != Live || s.state.Last().Takeovers != old.state.Last().Takeovers)
 		s.disk = old
+		if w.rnd.IntN(2) == 0 { // the snapshot includes the memory, so the era goes on
+			s.serving, s.connected, s.inbox, s.heard = false, false, nil, State{}
+			w.seen["resumes"]++
+			return
+		}
 		w.restart(s)
 		w.seen["restores"]++
 	}
@@ -247,7 +274,7 @@ func TestSimulatedHistories(t *testing.T) {
 		}
 	}
 	t.Log(seen)
-	for _, event := range []string{"planned", "forced", "rebases", "entries", "rejoins", "restores", "both live"} {
+	for _, event := range []string{"planned", "forced", "rebases", "entries", "rejoins", "restores", "resumes", "both live"} {
 		if seen[event] < 100 {
 			t.Errorf("only %d of %q", seen[event], event)
 		}
@@ -267,5 +294,24 @@ func TestTheLaterTakeoverStays(t *testing.T) {
 		if stale := a.Hear(later, Moment{Random: 5}); stale.Role != Recovery || stale.Follows(later) || later.Hear(a, Moment{}).Role != Live {
 			t.Errorf("%+v has met %+v", stale, later)
 		}
+	}
+}
+
+func TestStampsAreLimitedAndKeepThoseThatTheCopyCanHave(t *testing.T) {
+	stamps, reached, id := Stamps{IDs: []uint64{1}}, Position{Index: 7, Stamp: 1}, uint64(1)
+	for range 5 { // connections that deliver nothing
+		first := id + 1
+		for issued := range 100 {
+			if next, ok := stamps.Add(id+1, reached, issued); ok {
+				stamps = next
+				id++
+			}
+		}
+		if id < first || len(stamps.IDs) > 2*maxUnconfirmed || !stamps.has(reached) || !stamps.has(Position{Stamp: first}) {
+			t.Fatalf("%+v after the stamps %d to %d", stamps, first, id)
+		}
+	}
+	if next, ok := stamps.Add(id+1, Position{Index: 9, Stamp: id}, 100); !ok || len(next.IDs) != 2 || next.Confirmed != 9 {
+		t.Errorf("%+v after a confirmation", next)
 	}
 }

@@ -13,6 +13,8 @@
 //
 // Each promise is met first from the space that is allocated for it, such as the free pages of the state file, and then from the disk.
 //
+// Log that is retained for a replica or a recovery group ranks below all of these. It is kept only while producers have space Available.
+//
 // # Classes
 //
 // As the disk fills, Low becomes true, and then the classes are refused in this order:
