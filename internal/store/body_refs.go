@@ -45,25 +45,27 @@ func openBodyRef(file string, bucket, key, rec []byte) (body extents, err error)
 	return body, nil
 }
 
-// eachBodyRef skips damaged references: see holdDoubtfulFiles.
-func eachBodyRef(tx *bolt.Tx, q QID, within seqRange, fn func(pinnedBody)) {
+// eachBodyRef skips damaged references, and reports whether it has: see holdDoubtfulFiles.
+func eachBodyRef(tx *bolt.Tx, q QID, within seqRange, fn func(pinnedBody)) (skipped bool) {
 	name := queueBucket(bucketRef, q)
 	b := tx.Bucket(name)
 	if b == nil {
-		return
+		return false
 	}
 	c := b.Cursor()
 	for key, rec := c.Seek(seqKey(within.first)); key != nil; key, rec = c.Next() {
 		r, err := openBodyRef("", name, key, rec)
 		if err != nil {
+			skipped = true
 			continue
 		}
 		s := Seq(be.Uint64(key))
 		if s > within.last {
-			return
+			break
 		}
 		fn(pinnedBody{q, s, r})
 	}
+	return skipped
 }
 
 var allSeqs = seqRange{0, math.MaxUint64}
@@ -73,7 +75,10 @@ func (s *state) loadPins() error {
 	return s.view(func(tx *bolt.Tx) error {
 		buckets := tx.Cursor()
 		for name, _ := buckets.Seek([]byte{bucketRef}); len(name) > 0 && name[0] == bucketRef; name, _ = buckets.Next() {
-			eachBodyRef(tx, QID(be.Uint32(name[1:])), allSeqs, func(b pinnedBody) { s.pins.apply(pinChange{b, true}) })
+			q := QID(be.Uint32(name[1:]))
+			if skipped := eachBodyRef(tx, q, allSeqs, func(b pinnedBody) { s.pins.apply(pinChange{b, true}) }); skipped {
+				s.pins.incomplete = true
+			}
 		}
 		return nil
 	})

@@ -71,6 +71,9 @@ func (s *logStore) verifyBigs() error {
 
 // holdDoubtfulFiles keeps the files that a damaged reference may have meant: the one that it names, and those that nothing refers to.
 func (s *logStore) holdDoubtfulFiles(start position) error {
+	if !s.state.pins.incomplete {
+		return nil
+	}
 	named, err := s.state.damagedRefs()
 	if err != nil || len(named) == 0 {
 		return err

@@ -83,20 +83,28 @@ func (s *state) rewriteDamagedMeta() {
 		if page == nil || known[id] == nil || intactMeta(page, id) || !intactMeta(known[id], id) || !bytes.Equal(found[1-id], known[1-id]) {
 			continue
 		}
-		err := s.nat.Durable(s.path, func() error {
-			f, err := s.nat.OpenNative(s.path, os.O_RDWR, 0)
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			if _, err := f.WriteAt(known[id], int64(id*s.page)); err != nil {
-				return err
-			}
-			return f.Sync()
+		err := s.changeFile(func(f *os.File) error {
+			_, err := f.WriteAt(known[id], int64(id*s.page))
+			return err
 		})
 		if err == nil {
 			s.meta.repairs.Add(1)
 			s.meta.notice("a meta page of " + s.path + " was damaged, and has been written again")
 		}
 	}
+}
+
+// changeFile writes to the state file without bbolt, and syncs it.
+func (s *state) changeFile(write func(*os.File) error) error {
+	return s.nat.Durable(s.path, func() error {
+		f, err := s.nat.OpenNative(s.path, os.O_RDWR, 0)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if err := write(f); err != nil {
+			return err
+		}
+		return f.Sync()
+	})
 }

@@ -81,7 +81,8 @@ type pins struct {
 	files  map[fileID]*pinnedFile
 	stored int64 // in all files
 
-	removals atomic.Uint64 // rises before the space of a removed reference is freed
+	incomplete bool          // loadPins has skipped a damaged reference
+	removals   atomic.Uint64 // rises before the space of a removed reference is freed
 }
 
 func (p *pins) apply(changes ...pinChange) {

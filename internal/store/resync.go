@@ -72,20 +72,13 @@ func (l *files) eraseFrom(seg *segment, off int64) error {
 
 // rewriteMetaPages makes the last commit durable. bbolt writes a meta page only after it has synced the other pages of that commit.
 func (s *state) rewriteMetaPages() error {
-	return s.nat.Durable(s.path, func() error {
-		f, err := s.nat.OpenNative(s.path, os.O_RDWR, 0)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
+	return s.changeFile(func(f *os.File) error {
 		pages := make([]byte, 2*s.page)
 		if _, err := f.ReadAt(pages, 0); err != nil {
 			return err
 		}
-		if _, err := f.WriteAt(pages, 0); err != nil {
-			return err
-		}
-		return f.Sync()
+		_, err := f.WriteAt(pages, 0)
+		return err
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 // Load is Added for a replay of the queues in the order of Kinds. Loaded ends the replay.
 func (s *Store) Load(kind Kind, md *mqi.MD, body []byte) error {
 	if kind == UnknownQueue {
-		return s.restore(kind, md, body) // its timer record, if there is one, then sets the deadline
+		return s.withRecord(md, body, func(r record) { s.restore(kind, md, r) }) // its timer record, if there is one, then sets the deadline
 	}
 	return s.Added(kind, md, body)
 }
@@ -35,7 +35,7 @@ func (s *Store) Repaired(ctx context.Context, kind Kind, md *mqi.MD, body []byte
 	if tx.err != nil || !queued() {
 		return tx.err
 	}
-	return s.restore(kind, md, body)
+	return s.withRecord(md, body, func(r record) { s.restore(kind, md, r) })
 }
 
 func keyOf(kind Kind, md *mqi.MD) lockKey {
@@ -46,16 +46,7 @@ func keyOf(kind Kind, md *mqi.MD) lockKey {
 }
 
 // restore indexes a record that the index may have already. If it counts a reply twice, takeReplies corrects that.
-func (s *Store) restore(kind Kind, md *mqi.MD, body []byte) error {
-	if md.Format != recordFormat {
-		return nil
-	}
-	r, err := decodeRecord(body)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (s *Store) restore(kind Kind, md *mqi.MD, r record) {
 	id := keyOf(kind, md).id
 	switch a := s.aggregations[id]; {
 	case kind == UnknownQueue && s.timers[md.MsgID] == nil:
@@ -68,7 +59,6 @@ func (s *Store) restore(kind Kind, md *mqi.MD, body []byte) error {
 	if a := s.aggregations[id]; a != nil {
 		s.resume(a)
 	}
-	return nil
 }
 
 func (s *Store) awaits(a *aggregation, replyID mqi.ID) bool {

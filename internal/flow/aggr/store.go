@@ -69,6 +69,11 @@ func (s *Store) group(name string) *group {
 
 // Added indexes a committed message on a storage queue. Messages in another format are ignored.
 func (s *Store) Added(kind Kind, md *mqi.MD, body []byte) error {
+	return s.withRecord(md, body, func(r record) { s.add(kind, md, &r) })
+}
+
+// withRecord decodes a message, and calls index under the lock.
+func (s *Store) withRecord(md *mqi.MD, body []byte, index func(record)) error {
 	if md.Format != recordFormat {
 		return nil
 	}
@@ -78,7 +83,7 @@ func (s *Store) Added(kind Kind, md *mqi.MD, body []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.add(kind, md, &r)
+	index(r)
 	return nil
 }
 
