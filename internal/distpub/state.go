@@ -61,6 +61,14 @@ func (e *Engine) loadState(ctx context.Context) error {
 		if m != nil {
 			stored, err = decodeState(m.Data)
 		}
+		for m != nil && err == nil { // the first is outdated if it was damaged, and has been repaired since the last save
+			if m, err = in.get(ctx, mqi.MQGMO_BROWSE_NEXT, mqi.Token{}); m == nil {
+				break
+			}
+			if newer, err := decodeState(m.Data); err == nil {
+				stored = newer
+			}
+		}
 		return err
 	})
 	switch r.loaded = err == nil; {

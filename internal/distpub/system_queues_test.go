@@ -221,3 +221,16 @@ func TestLoopingAndUnrelatedPublicationsAreDeadLettered(t *testing.T) {
 	child.expectDeadLetter(pubs, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR)
 	child.expect("VERIFY")
 }
+
+func TestTheLastOfSeveralStatesCounts(t *testing.T) {
+	testtier.Long(t)
+	parent, child := pair(t)
+	verifyFlow(parent, child)
+	child.Stop()
+	withChild := parent.Drain(state)
+	parent.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(QM2)")
+	parent.WaitDepth(state, 1)
+	parent.Put(state, withChild...)
+	parent.Restart()
+	parent.waitStatus("CHILD", "QM2", "ACTIVE")
+}
