@@ -192,7 +192,7 @@ func (q *Queue) arrived(m *Message, o *GetOptions, w arrival) error {
 		}
 	}
 	if w.reason != 0 {
-		return &Error{Op: "MQGET", Object: q.name, Code: Warning, Reason: Reason(w.reason)}
+		return warning("MQGET", q.name, Reason(w.reason), nil)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (t *CCDT) Matching(name string) []ClientChannel {
 
 func publicTable(t *client.CCDT, err error) (*CCDT, error) {
 	if err != nil {
-		return nil, err
+		return nil, publicError(err)
 	}
 	return &CCDT{Channels: publicChannels(t.Channels)}, nil
 }

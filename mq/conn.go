@@ -52,7 +52,10 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 	var reconnect *client.Reconnect
 	var flags int32
 	if r := o.Reconnect; r != nil {
-		reconnect = &client.Reconnect{Timeout: r.Timeout, Notify: r.Notify}
+		reconnect = &client.Reconnect{Timeout: r.Timeout}
+		if notify := r.Notify; notify != nil {
+			reconnect.Notify = func(err error) { notify(publicError(err)) }
+		}
 		if r.SameQueueManager {
 			flags = mqi.MQCNO_RECONNECT_Q_MGR
 		}
@@ -61,7 +64,7 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 		User: o.User, Password: o.Password, TLS: o.TLS, ApplName: o.ApplName, Heartbeat: o.Heartbeat, MaxMsgLength: o.MaxMsgLength,
 		Reconnect: reconnect, Flags: flags, Dial: o.Dial, NewReceiver: func() client.Receiver { return newPushed() }})
 	if err != nil {
-		return nil, err
+		return nil, publicError(err)
 	}
 	return &Conn{core: core}, nil
 }
@@ -83,24 +86,24 @@ func (c *Conn) Quiescing() <-chan struct{} { return c.core.Quiescing() }
 func (c *Conn) Done() <-chan struct{} { return c.core.Done() }
 
 // Commit commits the unit of work (MQCMIT): what was put and got with Syncpoint.
-func (c *Conn) Commit(ctx context.Context) error { return c.core.Commit(ctx) }
+func (c *Conn) Commit(ctx context.Context) error { return publicError(c.core.Commit(ctx)) }
 
 // Backout undoes the unit of work (MQBACK).
-func (c *Conn) Backout(ctx context.Context) error { return c.core.Backout(ctx) }
+func (c *Conn) Backout(ctx context.Context) error { return publicError(c.core.Backout(ctx)) }
 
 // Disconnect ends the connection in order (MQDISC): the unit of work is committed. Afterwards, and after an error, the
 // connection is closed. A second call does nothing.
-func (c *Conn) Disconnect(ctx context.Context) error { return c.core.Disconnect(ctx) }
+func (c *Conn) Disconnect(ctx context.Context) error { return publicError(c.core.Disconnect(ctx)) }
 
 // Close drops the connection; the queue manager backs out the unit of work. It waits until the connection's goroutines have ended,
 // not for verbs in progress, which fail. It returns nil, for io.Closer.
-func (c *Conn) Close() error { return c.core.Close() }
+func (c *Conn) Close() error { return publicError(c.core.Close()) }
 
 // Flush waits until all puts with Async have been served, and returns the first failure among those since the last Flush.
 func (c *Conn) Flush(ctx context.Context) error {
 	st, err := c.core.AsyncStatus(ctx, mqi.DefaultSTS())
 	if err != nil {
-		return err
+		return publicError(err)
 	}
 	if st.CompCode == mqi.CCOK {
 		return nil

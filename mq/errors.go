@@ -5,9 +5,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// Reason is a reason code, MQRC_*. It is an error, for errors.Is. Its String method returns the name, such as
-// "MQRC_NO_MSG_AVAILABLE".
-type Reason = client.Reason
+// Reason is a reason code, MQRC_*. It is an error, for errors.Is.
+type Reason int32
+
+// String returns the name, such as "MQRC_NO_MSG_AVAILABLE".
+func (r Reason) String() string { return client.Reason(r).String() }
+
+// Error returns the number and the name.
+func (r Reason) Error() string { return client.Reason(r).Error() }
 
 // Reason codes that programs often ask for. Any other number may be converted to a Reason.
 const (
@@ -44,7 +49,7 @@ const (
 )
 
 // CompletionCode says whether a verb did its work.
-type CompletionCode = client.CompletionCode
+type CompletionCode int32
 
 // Completion codes.
 const (
@@ -53,15 +58,23 @@ const (
 	Failed  CompletionCode = CompletionCode(mqi.CCFailed)
 )
 
-// Error is the error of every verb. errors.Is compares its Reason, and Unwrap returns its Err. The fields are:
-//
-//	Op     string // the verb, "MQPUT"
-//	Object string // what it was about: a queue, a topic, an address
-//	Code   CompletionCode
-//	Reason Reason
-//	Err    error // the cause, or nil: a network error, the context's
-type Error = client.Error
+// Error is the error of every MQI call.
+type Error struct {
+	Op     string // the call, such as "MQPUT"
+	Object string // the queue, topic or address
+	Code   CompletionCode
+	Reason Reason
+	Err    error // the cause, such as a network error or the context's; it may be nil
+}
 
-func fail(op, object string, r Reason, err error) *Error { return client.Fail(op, object, r, err) }
+// Error names the call, the object, the reason and the cause.
+func (e *Error) Error() string { return fail(e.Op, e.Object, e.Reason, e.Err).Error() }
 
-func isFailed(err error) bool { return client.IsFailed(err) }
+// Unwrap returns Err.
+func (e *Error) Unwrap() error { return e.Err }
+
+// Is reports whether target is the error's Reason.
+func (e *Error) Is(target error) bool {
+	r, ok := target.(Reason)
+	return ok && r == e.Reason
+}

@@ -30,5 +30,5 @@ func (c *Conn) EndWait(ctx context.Context, other *Conn, reason Reason) error {
 	if err != nil {
 		return err
 	}
-	return client.Codes(a, "NOTIFY", "")
+	return publicError(client.Codes(a, "NOTIFY", ""))
 }

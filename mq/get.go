@@ -94,19 +94,24 @@ func (o *GetOptions) plain() bool {
 
 // Get gets a message (MQGET). Without one the error is NoMsgAvailable, at once or after the wait.
 func (q *Queue) Get(ctx context.Context, o GetOptions) (*Message, error) {
+	m, err := q.getNew(ctx, o)
+	return m, publicError(err)
+}
+
+func (q *Queue) getNew(ctx context.Context, o GetOptions) (*Message, error) {
 	m := new(Message)
-	if err := q.get(ctx, m, &o); isFailed(err) || stays(err) {
+	err := q.get(ctx, m, &o)
+	if isFailed(err) || stays(err) {
 		return nil, err
-	} else {
-		return m, err
 	}
+	return m, err
 }
 
 // GetInto is Get into a message that the program has, for those that get many: its Body is overwritten, and grows when it is too
 // small. After an error other than a warning its fields are not to be used.
 func (q *Queue) GetInto(ctx context.Context, m *Message, o GetOptions) error {
 	*m = Message{Body: m.Body[:0]}
-	return q.get(ctx, m, &o)
+	return publicError(q.get(ctx, m, &o))
 }
 
 func (q *Queue) get(ctx context.Context, m *Message, o *GetOptions) error {
@@ -147,8 +152,8 @@ func (q *Queue) getOnce(ctx context.Context, m *Message, o *GetOptions) error {
 
 // stays reports a warning by its code with which the message has stayed on its queue.
 func stays(err error) bool {
-	e, ok := err.(*Error)
-	return ok && e.Reason == TruncatedFailed
+	e, ok := err.(*client.Error)
+	return ok && Reason(e.Reason) == TruncatedFailed
 }
 
 func (c *Conn) get(ctx context.Context, m *Message, object string, hobj int32, b *wire.Get) error {
@@ -209,7 +214,7 @@ func (c *Conn) cancelGet(ctx context.Context, m *Message, object string) error {
 			result = c.gotten(ctx, m, object, &s)
 		}
 	}
-	if errors.Is(result, NoMsgAvailable) {
+	if hasReason(result, NoMsgAvailable) {
 		return fail("MQGET", object, NoMsgAvailable, context.Cause(ctx))
 	}
 	return result
@@ -218,7 +223,7 @@ func (c *Conn) cancelGet(ctx context.Context, m *Message, object string) error {
 // Messages gets one message after the other, until there is none within o.Wait, an error, or the loop's end. Only an error
 // other than NoMsgAvailable is handed to the loop; the end of ctx is one.
 func (q *Queue) Messages(ctx context.Context, o GetOptions) iter.Seq2[*Message, error] {
-	return q.each(ctx, func() (*Message, error) { return q.Get(ctx, o) })
+	return q.each(ctx, func() (*Message, error) { return q.getNew(ctx, o) })
 }
 
 // Browse goes through the messages without taking them, from the first. The queue must be open with BrowseMode. With o.Wait
@@ -229,7 +234,7 @@ func (q *Queue) Browse(ctx context.Context, o GetOptions) iter.Seq2[*Message, er
 		flags := o.Flags
 		o.Flags = flags | mqi.MQGMO_BROWSE_FIRST
 		q.each(ctx, func() (*Message, error) {
-			m, err := q.Get(ctx, o)
+			m, err := q.getNew(ctx, o)
 			if !isFailed(err) {
 				o.Flags = flags | mqi.MQGMO_BROWSE_NEXT
 			}
@@ -242,10 +247,10 @@ func (q *Queue) each(ctx context.Context, next func() (*Message, error)) iter.Se
 	return func(yield func(*Message, error) bool) {
 		for {
 			m, err := next()
-			if errors.Is(err, NoMsgAvailable) && ctx.Err() == nil {
+			if hasReason(err, NoMsgAvailable) && ctx.Err() == nil {
 				return
 			}
-			if !yield(m, err) || isFailed(err) {
+			if !yield(m, publicError(err)) || isFailed(err) {
 				return
 			}
 		}

@@ -2,7 +2,6 @@ package mq
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
@@ -31,7 +30,7 @@ func (q *Queue) getAcrossReconnections(ctx context.Context, m *Message, o GetOpt
 	if failure := q.commitOwnUnit(ctx); isFailed(failure) || err == nil {
 		return failure
 	} else if failure != nil { // the get's own warning may say that the body is truncated or not converted
-		return &Error{Op: "MQGET", Object: q.name, Code: Warning, Reason: CallInterrupted, Err: err}
+		return warning("MQGET", q.name, CallInterrupted, err)
 	}
 	return err
 }
@@ -54,8 +53,8 @@ func (q *Queue) commitOwnUnit(ctx context.Context) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, BackedOut):
+	case hasReason(err, BackedOut):
 		return fail("MQGET", q.name, BackedOut, nil)
 	}
-	return &Error{Op: "MQGET", Object: q.name, Code: Warning, Reason: CallInterrupted}
+	return warning("MQGET", q.name, CallInterrupted, nil)
 }

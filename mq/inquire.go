@@ -66,7 +66,8 @@ const maxText = 256 * 48
 // Inquire asks for attributes of the queue (MQINQ), which must be open with InquireMode. One that queues of this kind do not
 // have comes with a warning.
 func (q *Queue) Inquire(ctx context.Context, which ...Selector) (Attributes, error) {
-	return q.c.inquire(ctx, q.name, &q.h, which)
+	attributes, err := q.c.inquire(ctx, q.name, &q.h, which)
+	return attributes, publicError(err)
 }
 
 // Inquire asks for attributes of the queue manager.
@@ -76,14 +77,14 @@ func (c *Conn) Inquire(ctx context.Context, which ...Selector) (Attributes, erro
 	name := c.QueueManager()
 	r, err := c.core.Call(ctx, "MQOPEN", name, wire.MQOPEN, client.None, &wire.Open{OD: od, Options: mqi.MQOO_INQUIRE})
 	if isFailed(err) {
-		return nil, err
+		return nil, publicError(err)
 	}
 	h := &client.Handle{Hobj: r.API.Hobj}
 	a, err := c.inquire(ctx, name, h, which)
 	if _, cerr := c.core.Call(ctx, "MQCLOSE", name, wire.MQCLOSE, h, &wire.Close{}); err == nil && isFailed(cerr) {
 		err = cerr
 	}
-	return a, err
+	return a, publicError(err)
 }
 
 // inquire asks for all integers at once and for texts one by one: their lengths are not in the answer.
@@ -146,16 +147,16 @@ func (q *Queue) Set(ctx context.Context, a Attributes) error {
 			b.Selectors, b.Ints = append(b.Selectors, int32(s)), append(b.Ints, v)
 		case string:
 			if len(v) > sizeTriggerData {
-				return fail("MQSET", q.name, Reason(mqi.MQRC_CHAR_ATTR_LENGTH_ERROR), fmt.Errorf("%v has %d bytes", s, len(v)))
+				return publicError(fail("MQSET", q.name, Reason(mqi.MQRC_CHAR_ATTR_LENGTH_ERROR), fmt.Errorf("%v has %d bytes", s, len(v))))
 			}
 			texts = append(texts, int32(s))
 			b.Chars = client.Codec.Text.AppendField(b.Chars, v, sizeTriggerData)
 		default:
-			return fail("MQSET", q.name, Reason(mqi.MQRC_SELECTOR_ERROR), fmt.Errorf("%v cannot be of type %T", s, v))
+			return publicError(fail("MQSET", q.name, Reason(mqi.MQRC_SELECTOR_ERROR), fmt.Errorf("%v cannot be of type %T", s, v)))
 		}
 	}
 	b.Selectors = append(b.Selectors, texts...)
 	b.IntCount, b.CharLength = int32(len(b.Ints)), int32(len(b.Chars))
 	_, err := q.c.core.Call(ctx, "MQSET", q.name, wire.MQSET, &q.h, b)
-	return err
+	return publicError(err)
 }

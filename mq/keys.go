@@ -13,5 +13,6 @@ import (
 // As with MQ clients the server's certificate must come from one of the authorities, while the name in it may be any: the
 // SSLPEER of a definition table (CCDT) restricts that, or a VerifyConnection of your own.
 func KeyRepository(name, password string) (*tls.Config, error) {
-	return client.KeyRepository(name, password, "")
+	config, err := client.KeyRepository(name, password, "")
+	return config, publicError(err)
 }

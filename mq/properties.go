@@ -28,12 +28,12 @@ func (p *Properties) add(prop *mqi.Property) {
 func (p *Properties) Set(name string, value any) error {
 	v, err := propValue(value)
 	if err != nil {
-		return fail("MQSETMP", name, Reason(mqi.MQRC_PROPERTY_TYPE_ERROR), err)
+		return publicError(fail("MQSETMP", name, Reason(mqi.MQRC_PROPERTY_TYPE_ERROR), err))
 	}
 	prop := &mqi.Property{Name: mqi.CanonicalPropName(name), Value: v, PD: mqi.DefaultPD()}
 	props := mqi.NewProps(p.tree.relatives(prop.Name)) // enough for the checks of MQSETMP
 	if err := props.Set(mqi.MQSMPO_SET_FIRST, name, mqi.DefaultPD(), v, true); err != nil {
-		return fail("MQSETMP", name, reasonOf(err), nil)
+		return publicError(fail("MQSETMP", name, reasonOf(err), nil))
 	}
 	if old := p.tree.find(prop.Name); old != nil {
 		p.tree = p.tree.with(old.key, prop)

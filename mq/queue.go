@@ -2,7 +2,6 @@ package mq
 
 import (
 	"context"
-	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/client"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
@@ -58,9 +57,9 @@ func (c *Conn) OpenWith(ctx context.Context, name string, mode OpenMode, o OpenO
 	q.h.Reopen = q.reopen
 	err := c.core.OpenFirst(ctx, "MQOPEN", name, &q.h, func() error { return q.open(ctx, name) })
 	if isFailed(err) {
-		return nil, err
+		return nil, publicError(err)
 	}
-	return q, err
+	return q, publicError(err)
 }
 
 // open sends MQOPEN. With the token.
@@ -121,15 +120,15 @@ func (q *Queue) startAhead(on bool) {
 func (q *Queue) Name() string { return q.name }
 
 // Close closes the queue (MQCLOSE). A temporary dynamic queue goes with the handle that made it.
-func (q *Queue) Close(ctx context.Context) error { return q.close(ctx, mqi.MQCO_NONE) }
+func (q *Queue) Close(ctx context.Context) error { return publicError(q.close(ctx, mqi.MQCO_NONE)) }
 
 // Delete closes a permanent dynamic queue and deletes it; purge also when there are messages on it. One that is not empty, or in
 // use by a unit of work, stays, and open: reason 2055.
 func (q *Queue) Delete(ctx context.Context, purge bool) error {
 	if purge {
-		return q.close(ctx, mqi.MQCO_DELETE_PURGE)
+		return publicError(q.close(ctx, mqi.MQCO_DELETE_PURGE))
 	}
-	return q.close(ctx, mqi.MQCO_DELETE)
+	return publicError(q.close(ctx, mqi.MQCO_DELETE))
 }
 
 func (q *Queue) close(ctx context.Context, options int32) error {
@@ -148,7 +147,7 @@ func (q *Queue) closeAs(ctx context.Context, h *client.Handle, options int32) er
 		return nil
 	}
 	_, err := c.core.Once(ctx, "MQCLOSE", q.name, wire.MQCLOSE, h, &wire.Close{Options: options}, true)
-	if errors.Is(err, notEmpty) { // it is open still
+	if hasReason(err, notEmpty) { // it is open still
 		return err
 	}
 	c.core.Forget(h)
@@ -197,17 +196,17 @@ func (o *PutOptions) pmo() mqi.PMO {
 func (q *Queue) Put(ctx context.Context, m *Message, o PutOptions) error {
 	c := q.c
 	if err := c.core.Lock(ctx, "MQPUT", q.name); err != nil {
-		return err
+		return publicError(err)
 	}
 	defer c.core.Unlock()
 	if err := c.beginPut(ctx, "MQPUT", q.name, m, &o); err != nil {
-		return err
+		return publicError(err)
 	}
 	err := c.put(ctx, q.name, q.h.Hobj, m, &o)
 	for c.core.Again(ctx, "MQPUT", q.name, false, &err) {
 		err = c.put(ctx, q.name, q.h.Hobj, m, &o)
 	}
-	return err
+	return publicError(err)
 }
 
 // beginPut checks what can be checked before a put is sent.
@@ -262,7 +261,7 @@ func (c *Conn) put(ctx context.Context, object string, hobj int32, m *Message, o
 func (c *Conn) Put1(ctx context.Context, queue string, m *Message, o PutOptions) error {
 	od := mqi.DefaultOD()
 	od.Version, od.ObjectName = 4, queue
-	return c.putOne(ctx, &od, queue, m, &o)
+	return publicError(c.putOne(ctx, &od, queue, m, &o))
 }
 
 // putOne is MQPUT1 to what od names.

@@ -18,9 +18,9 @@ func (c *Conn) OpenTopic(ctx context.Context, topic string) (*Topic, error) {
 	t.q.h.Reopen = t.reopen
 	err := c.core.OpenFirst(ctx, "MQOPEN", topic, &t.q.h, func() error { return t.open(ctx) })
 	if isFailed(err) {
-		return nil, err
+		return nil, publicError(err)
 	}
-	return t, err
+	return t, publicError(err)
 }
 
 // open sends MQOPEN. With the token.
@@ -58,11 +58,13 @@ func (c *Conn) Publish(ctx context.Context, topic string, m *Message, o PubOptio
 	if o.Retain {
 		o.Flags |= mqi.MQPMO_RETAIN
 	}
-	return c.putOne(ctx, &od, topic, m, &o.PutOptions)
+	return publicError(c.putOne(ctx, &od, topic, m, &o.PutOptions))
 }
 
 // Close closes the topic.
-func (t *Topic) Close(ctx context.Context) error { return t.q.closeAs(ctx, &t.q.h, mqi.MQCO_NONE) }
+func (t *Topic) Close(ctx context.Context) error {
+	return publicError(t.q.closeAs(ctx, &t.q.h, mqi.MQCO_NONE))
+}
 
 // SubOptions of Subscribe.
 type SubOptions struct {
@@ -95,13 +97,13 @@ func (c *Conn) Subscribe(ctx context.Context, o SubOptions) (*Subscription, erro
 	s.hsub.Reopen = s.reopen
 	err := c.core.OpenFirst(ctx, "MQSUB", o.Topic, &s.hsub, func() error { return s.subscribe(ctx) })
 	if isFailed(err) {
-		return nil, err
+		return nil, publicError(err)
 	}
 	if o.TopicObject == "" && s.topic != "" && s.topic != o.Topic {
 		// MQSO_RESUME does not compare them, and the caller would wait for something else.
-		return nil, fail("MQSUB", o.Name, mqi.MQRC_TOPIC_NOT_ALTERABLE, s.Close(ctx))
+		return nil, publicError(fail("MQSUB", o.Name, mqi.MQRC_TOPIC_NOT_ALTERABLE, s.Close(ctx)))
 	}
-	return s, err
+	return s, publicError(err)
 }
 
 func (o *SubOptions) sd() mqi.SD {
@@ -151,16 +153,20 @@ func (s *Subscription) Request(ctx context.Context) (int, error) {
 	r, err := s.c.core.Call(ctx, "MQSUBRQ", s.name, wire.MQSUBRQ, &s.hsub, &wire.SubRq{Action: mqi.MQSR_ACTION_PUBLICATION,
 		SRO: mqi.DefaultSRO()})
 	if b, ok := r.Body.(*wire.SubRq); ok {
-		return int(b.SRO.NumPubs), err
+		return int(b.SRO.NumPubs), publicError(err)
 	}
-	return 0, err
+	return 0, publicError(err)
 }
 
 // Close closes the subscription. A durable one stays, and gathers publications until it is resumed.
-func (s *Subscription) Close(ctx context.Context) error { return s.end(ctx, mqi.MQCO_NONE) }
+func (s *Subscription) Close(ctx context.Context) error {
+	return publicError(s.end(ctx, mqi.MQCO_NONE))
+}
 
 // Remove closes the subscription for good, also a durable one.
-func (s *Subscription) Remove(ctx context.Context) error { return s.end(ctx, mqi.MQCO_REMOVE_SUB) }
+func (s *Subscription) Remove(ctx context.Context) error {
+	return publicError(s.end(ctx, mqi.MQCO_REMOVE_SUB))
+}
 
 func (s *Subscription) end(ctx context.Context, options int32) error {
 	err := s.closeAs(ctx, &s.hsub, options)

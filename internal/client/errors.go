@@ -50,7 +50,7 @@ const (
 	Failed  CompletionCode = CompletionCode(mqi.CCFailed)
 )
 
-// Error is the error of every verb. Package mq exports it, with Reason and CompletionCode, so all three are public API.
+// Error is the error of every verb. Package mq converts it to its own type.
 type Error struct {
 	Op     string // the verb, "MQPUT"
 	Object string // what it was about: a queue, a topic, an address
