@@ -315,3 +315,19 @@ func TestStampsAreLimitedAndKeepThoseThatTheCopyCanHave(t *testing.T) {
 		t.Errorf("%+v after a confirmation", next)
 	}
 }
+
+// A resumed live group may have written other entries at the indexes from which its copy was forced.
+func TestFormerLiveGroupFollowsOnlyIfItHasTheStampOfTheTakeover(t *testing.T) {
+	a := New(Live, true, Moment{Group: "a", Random: 1}).At(5)
+	b, err := State{Role: Recovery, Eras: a.Eras, Position: a.Position.Stamped(7)}.Force(State{}, Moment{Group: "b", Random: 2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for stamp, want := range map[uint64]bool{6: false, 7: true} {
+		a.Stamps.IDs = []uint64{stamp}
+		restarted := a.Lead(5, Moment{Group: "a", Random: 3, Index: 6}).At(7)
+		if got := restarted.Hear(b, Moment{Random: 4}).Follows(b); got != want {
+			t.Errorf("with stamp %d, Follows is %v", stamp, got)
+		}
+	}
+}
