@@ -144,11 +144,11 @@ func (i *Instance) SteppedDown() bool { return errors.Is(i.node.Err(), replica.E
 // A successor without a quorum would take the saved NPMCLASS(HIGH) messages and then lose them, so that case leaves them saved.
 func (i *Instance) Stop(ctx context.Context) error {
 	if i.link != nil {
+		// A commit that waits for a lost quorum or a full disk must not hold up the stop.
+		cancel := context.AfterFunc(ctx, func() { _ = i.node.Close() })
 		if err := i.link.Finish(ctx); err != nil {
 			i.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ3211W").Err(err).Msg("the instance ends without completing its work for the other group")
 		}
-		// A commit that waits for a lost quorum or a full disk must not hold up the stop.
-		cancel := context.AfterFunc(ctx, func() { _ = i.node.Close() })
 		i.link.Close()
 		cancel()
 	}

@@ -172,7 +172,7 @@ func isLocalAddress(address string) bool {
 
 // endpoints returns the names and addresses of the link. Without a host, the port is on loopback if the other group is.
 func (g *groupSettings) endpoints() (recovery.Config, error) {
-	c := recovery.Config{Name: g.name, Peer: g.peer, Role: g.groupRole(), Enabled: g.isEnabled()}
+	c := recovery.Config{Name: g.name, Peer: g.peer, Enabled: g.isEnabled()}
 	if !c.Enabled {
 		return c, nil
 	}

@@ -161,7 +161,11 @@ func TestRestoredCopyIsRebased(t *testing.T) {
 	}
 	west.kill()
 	east.await(func(now Status) bool { return !now.Connected })
-	east.wantCopyAt(startSite(t, saved, "west", east))
+	west = startSite(t, saved, "west", east)
+	east.wantCopyAt(west)
+	if west.Status().Rebases == 0 {
+		t.Error("entries were added to data whose stamp is unknown")
+	}
 }
 
 // A switch by editing GroupRole has no check before the stop.
@@ -177,7 +181,7 @@ func TestTakeoverWaitsForSpaceToRestoreSavedMessages(t *testing.T) {
 	must(t, east.call(t.Context(), func() error { return east.change(east.stored.HandOver(east.moment())) }))
 	east.awaitProblem("group west lacks")
 	west.awaitProblem("group west lacks")
-	disk.SetRoom(-1)
+	disk.SetRoom(1e6 + west.lacking.Load())
 	must(t, <-west.live, west.lead.Log.RestoreSaved(t.Context()))
 	for s := range store.Seq(80) {
 		_, err := west.store.Read(1, s+1, store.Loc{})
@@ -287,4 +291,18 @@ func LeaveHalfLoaded(t *testing.T, dir string) {
 	s := startSite(t, dir, "west", nil)
 	must(t, s.call(t.Context(), func() error { return s.change(s.stored.Load(history.New(history.Live, true, s.moment()))) }))
 	s.kill()
+}
+
+func TestLagGrowsWhileNoStampCanBeCommitted(t *testing.T) {
+	east, west, _ := startPair(t)
+	blocked, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	go east.call(t.Context(), func() error { close(blocked); <-release; return nil })
+	<-blocked
+	copied := west.contents()
+	east.work(1, 1, 100)
+	west.await(func(now Status) bool { return now.Status == Synchronizing })
+	if !maps.Equal(west.contents(), copied) {
+		t.Error("data was sent without a stamp")
+	}
 }

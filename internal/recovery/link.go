@@ -39,7 +39,6 @@ const (
 type Config struct {
 	QueueManager, Version string
 	Name, Peer            string // of the groups
-	Role                  history.Role
 	Enabled               bool
 	Listen                string   // host:port; "" if this group only calls
 	Addresses             []string // of the other group
@@ -147,8 +146,11 @@ func (l *Link) Finish(ctx context.Context) (err error) {
 		}
 		// After a handover, the other group closes the connection when it is live.
 		if c := l.connected(); c == nil || !c.streaming.Load() || l.state().Role == history.Live && l.report(c).Backlog == 0 {
-			break
+			return nil
 		}
+	}
+	if err == nil && l.state().Role == history.Live {
+		l.noteProblem(errors.New("the queue manager has stopped before the copy caught up, so a forced switch now would lose the rest"))
 	}
 	return err
 }
@@ -195,7 +197,7 @@ func (l *Link) commit(tx *store.Tx, next record) (err error) {
 	if err := context.Cause(l.ctx); err != nil {
 		return err
 	}
-	next.write(tx, l.stored)
+	next.write(tx, l.stored, next.Role == history.Live && !l.finished)
 	if l.finished {
 		err = l.lead.Log.CommitLast(tx)
 	} else {

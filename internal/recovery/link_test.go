@@ -47,18 +47,19 @@ func startSite(t *testing.T, dir, name string, peer *site) *site {
 
 func startSiteOn(t *testing.T, fsys vfs.FS, dir, name string, peer *site) *site {
 	s := &site{t: t, stopped: make(chan struct{}), live: make(chan error, 1)}
-	c := Config{QueueManager: "QM1", Name: name, Peer: "east", Role: history.Recovery, Enabled: true, Listen: net.JoinHostPort("127.0.0.1", "0"),
+	c := Config{QueueManager: "QM1", Name: name, Peer: "east", Enabled: true, Listen: net.JoinHostPort("127.0.0.1", "0"),
 		Store: store.Options{Dir: dir, FS: fsys, Clock: clock.Real(), SegmentSize: 256 << 10, RemoteLogLimit: 1 << 30, MemoryLimit: 2 << 20},
 		Log:   new(zerolog.Nop()), OnWaiting: func() {}, StopServing: func() { close(s.stopped) }}
+	role := history.Recovery
 	if name == "east" {
-		c.Peer, c.Role = "west", history.Live
+		c.Peer, role = "west", history.Live
 	}
 	if peer != nil {
 		c.Addresses = []string{peer.listener.Addr().String()}
 	}
 	node, err := replica.Start(replica.Config{Name: name, Instances: []replica.Instance{{Name: name}}, Store: c.Store,
 		HeartbeatInterval: 50 * time.Millisecond,
-		Link:              &replica.Link{Role: string(c.Role), Enabled: true, Required: true}})
+		Link:              &replica.Link{Role: string(role), Enabled: true, Required: true}})
 	must(t, err)
 	lead, err := node.AwaitLeader(t.Context())
 	must(t, err)

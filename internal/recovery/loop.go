@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/replica"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
 // loopState belongs to the leader's loop.
@@ -185,11 +186,13 @@ func (l *Link) fitsSavedMessages() bool {
 	if l.clk.Now().Before(l.fullUntil) {
 		return false
 	}
-	missing := l.lead.Log.SpaceMissingToRestore()
+	ofQuorum := l.node.QuorumSpace(func(disk space.Ledger) int64 { return disk.Available(space.Stop) })
+	missing := l.lead.Log.SpaceMissingToRestore(ofQuorum)
 	l.lacking.Store(missing)
 	if missing > 0 {
 		l.fullUntil = l.clk.Now().Add(retryPause)
 		l.noteProblem(errors.New(lackOfSpace(l.cfg.Name, l.cfg.Peer, missing)))
+		l.node.YieldToBetterSuccessor()
 	}
 	return missing == 0
 }
@@ -335,9 +338,7 @@ func (l *Link) keep(after uint64) {
 }
 
 func (l *Link) announce() {
-	if l.stored.IsSource() {
-		l.progress.note(l.lead.Log.Applied().Index, l.clk.Now())
-	} else {
+	if !l.stored.IsSource() {
 		l.keep(0)
 	}
 	l.node.Announce(replica.LinkNews{Retain: l.retain, Status: encode(l.Status())})

@@ -89,8 +89,9 @@ func readStamps(s store.Store) (stamps history.Stamps, err error) {
 	return stamps, nil
 }
 
-// write adds the difference from the stored record to a unit of work.
-func (r record) write(tx *store.Tx, stored record) {
+// write adds the difference from the stored record to a unit of work. While the group may still serve, stamps must leave the
+// reserve of a full disk to gets.
+func (r record) write(tx *store.Tx, stored record, mayServe bool) {
 	if r.Last() != stored.Last() || len(r.Eras) != len(stored.Eras) {
 		for _, e := range stored.Eras {
 			if !slices.Contains(r.Eras, e) {
@@ -104,7 +105,11 @@ func (r record) write(tx *store.Tx, stored record) {
 		}
 	}
 	if !slices.Equal(r.Stamps.IDs, stored.Stamps.IDs) {
-		tx.Shrink(store.TableRecovery, []byte(stampsKey), appendNumbers(appendNumbers(nil, r.Stamps.Confirmed), r.Stamps.IDs...))
+		set := tx.Shrink
+		if mayServe {
+			set = tx.Set
+		}
+		set(store.TableRecovery, []byte(stampsKey), appendNumbers(appendNumbers(nil, r.Stamps.Confirmed), r.Stamps.IDs...))
 	}
 	if value := r.stateValue(); tx.Len() == 0 || !bytes.Equal(value, stored.stateValue()) { // a commit is never empty
 		tx.Shrink(store.TableRecovery, []byte(stateKey), value)

@@ -37,9 +37,14 @@ var errStampLater = errors.New("no stamp can be committed yet")
 
 // renewStamp makes c.stamp cover all applied entries. Only the goroutine that sends the stream calls it.
 func (l *Link) renewStamp(c *connection) error {
-	for pause := min(stampEvery-l.clk.Now().Sub(c.stamp.at), stampEvery); l.sleep(c.ctx, pause); pause = stampEvery {
-		err := l.call(c.ctx, func() error { return l.commitStamp(c) })
-		if !errors.Is(err, errStampLater) && !errors.Is(err, store.ErrClosed) { // during a stop, commits work again after finish
+	for pause := min(stampEvery-l.clk.Now().Sub(c.stamp.at), stampEvery); l.sleep(c.ctx, pause); {
+		switch err := l.call(c.ctx, func() error { return l.commitStamp(c) }); {
+		case errors.Is(err, errStampLater), errors.Is(err, store.ErrClosed): // during a stop, commits work again after finish
+			pause = stampEvery
+		case errors.Is(err, store.ErrFull):
+			l.noteProblem(errors.New("this group's disk is too full to send its latest commits; add space, or consume messages"))
+			pause = time.Second
+		default:
 			return err
 		}
 	}

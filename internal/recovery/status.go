@@ -73,6 +73,7 @@ func (l *Link) report(c *connection) report {
 		r.Time = now.UnixMilli()
 	}
 	if r.State.IsSource() {
+		l.progress.note(l.lead.Log.Applied().Index, now) // not in the loop, which a hung disk can block
 		confirmed, lag := l.progress.lag(now)
 		r.Backlog, r.Lag = l.lead.Log.BytesAfter(confirmed), lag
 		r.InSync = c != nil && c.streaming.Load() && !r.Rebasing && lag < inSyncLag.Milliseconds()

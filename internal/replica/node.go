@@ -256,9 +256,7 @@ func (n *Node) AwaitActive(ctx context.Context) (store.Store, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if n.active.log.BetterSuccessor() {
-		n.active.log.Fail(fmt.Errorf("%w: only another instance has disk space for the saved NPMCLASS(HIGH) messages", ErrSteppedDown))
-	}
+	n.YieldToBetterSuccessor()
 	err := n.active.log.RestoreSaved(context.WithoutCancel(ctx)) // half of them would be neither saved nor served
 	if errors.Is(err, store.ErrFailed) {
 		<-n.done
@@ -268,6 +266,13 @@ func (n *Node) AwaitActive(ctx context.Context) (store.Store, error) {
 		return nil, err
 	}
 	return n.active.store, nil
+}
+
+// YieldToBetterSuccessor makes a leader that does not serve yet step down, if only a replica can restore the saved messages.
+func (n *Node) YieldToBetterSuccessor() {
+	if n.active.log.BetterSuccessor() {
+		n.active.log.Fail(fmt.Errorf("%w: only another instance has disk space for the saved NPMCLASS(HIGH) messages", ErrSteppedDown))
+	}
 }
 
 // Done is closed when the instance has stopped.

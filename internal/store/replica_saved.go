@@ -128,9 +128,9 @@ func (r *ReplicaLog) BetterSuccessor() bool {
 	return free < needed && needed <= most
 }
 
-// SpaceMissingToRestore returns how many more bytes must be free for RestoreSaved to discard nothing.
-func (r *ReplicaLog) SpaceMissingToRestore() int64 {
-	return max(r.spaceToRestore()-r.s.disk.refresh().Available(space.Stop), 0)
+// SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
+func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
+	return max(r.spaceToRestore()-min(r.s.disk.refresh().Available(space.Stop), ofQuorum), 0)
 }
 
 // spaceToRestore is not positive if the saved messages fit in memory.
