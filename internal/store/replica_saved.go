@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,24 +19,27 @@ const (
 	savedBatchMessages = 4096
 )
 
-// saveMessages copies the nonpersistent messages of the queues that keep names to the table.
+// saveMessages copies the nonpersistent messages of the queues that keep names to the table. One that cannot be read is skipped,
+// and reported at the end.
 func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
 	queues := slices.DeleteFunc(b.vol.qids(), func(q QID) bool { return !keep(q) })
 	b.vol.dropAllBut(queues)
 	b.allocateKept() // frees its space
-	t := &Tx{}
+	t, unread := &Tx{}, &KeepError{}
 	for _, q := range queues {
 		for _, s := range b.vol.seqs(q) {
-			rec, ok, err := b.vol.readToSave(q, s)
-			if ok && err == nil {
+			switch rec, ok, err := b.vol.readToSave(q, s); {
+			case err != nil:
+				unread.Queues, unread.Err = slices.Compact(append(unread.Queues, q)), cmp.Or(unread.Err, err)
+			case ok:
 				key := be.AppendUint64(be.AppendUint32(nil, uint32(q)), uint64(s))
 				t.Set(tableSaved, key, slices.Concat(le.AppendUint32(nil, uint32(len(rec.Head))), rec.Head, rec.Body))
 			}
-			if err == nil && (t.bytes >= savedBatchBytes || t.Len() >= savedBatchMessages) {
-				err, t = commit(t), &Tx{}
-			}
-			if err != nil {
-				return &KeepError{queues, err}
+			if t.bytes >= savedBatchBytes || t.Len() >= savedBatchMessages {
+				if err := commit(t); err != nil {
+					return &KeepError{queues, err}
+				}
+				t = &Tx{}
 			}
 		}
 	}
@@ -43,6 +47,9 @@ func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
 		if err := commit(t); err != nil {
 			return &KeepError{queues, err}
 		}
+	}
+	if unread.Err != nil {
+		return unread
 	}
 	return nil
 }
