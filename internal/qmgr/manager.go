@@ -315,7 +315,7 @@ func (m *Manager) logLost(err error) {
 			name = o.Name
 		}
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
-			Msgf("the nonpersistent messages on queue %s, which has NPMCLASS(HIGH), could not be saved at shutdown of the "+
+			Msgf("some or all of the nonpersistent messages on queue %s, which has NPMCLASS(HIGH), could not be saved at shutdown of the "+
 				"queue manager and are lost", name)
 	}
 }

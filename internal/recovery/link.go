@@ -141,18 +141,26 @@ func (l *Link) Finish(ctx context.Context) (err error) {
 	l.serving.Store(false)
 	err = l.call(ctx, l.finish)
 	for began := l.clk.Now(); err == nil && l.clk.Now().Sub(began) < stopWait && l.sleep(ctx, tick/10); {
-		if l.command.Load() {
-			continue
-		}
-		// After a handover, the other group closes the connection when it is live.
-		if c := l.connected(); c == nil || !c.streaming.Load() || l.state().Role == history.Live && l.report(c).Backlog == 0 {
+		if !l.command.Load() && !l.copyIsBehind() {
 			return nil
 		}
 	}
-	if err == nil && l.state().Role == history.Live {
+	if err == nil && l.state().Role == history.Live && l.copyIsBehind() {
 		l.noteProblem(errors.New("the queue manager has stopped before the copy caught up, so a forced switch now would lose the rest"))
 	}
 	return err
+}
+
+// copyIsBehind reports whether a stop has a reason to wait.
+func (l *Link) copyIsBehind() bool {
+	c := l.connected()
+	if c == nil || c.partitioned.Load() {
+		return false
+	}
+	if l.state().Role != history.Live {
+		return c.streaming.Load() // after a handover, the other group closes the connection when it is live
+	}
+	return !c.streaming.Load() || l.report(c).Backlog > 0
 }
 
 // Close ends the link. It waits for a commit in progress, unless the store has failed.

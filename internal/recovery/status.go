@@ -149,7 +149,7 @@ func (l *Link) Status() Status {
 }
 
 func lackOfSpace(group, former string, bytes int64) string {
-	return fmt.Sprintf("the switch waits, because group %s lacks %d MB for the NPMCLASS(HIGH) messages; add space there, "+
+	return fmt.Sprintf("the switch waits, because group %s lacks %d MB for the NPMCLASS(HIGH) messages; add space on most of its instances, "+
 		"or run qmgrd recovery failover on group %s", group, bytes/1e6+1, former)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
@@ -122,17 +123,20 @@ func (b *base) checkSpaceToSaveAll() error {
 
 // BetterSuccessor reports whether the saved messages do not fit on this instance, but do on a replica. It follows Activate.
 func (r *ReplicaLog) BetterSuccessor() bool {
-	free, most := r.s.disk.refresh().Disk().Free, int64(0)
-	for _, report := range r.active.Load().leader.Space().Reports {
-		if report.Index+maxInFlight >= r.Applied().Index { // one that is further behind cannot be elected
-			most = max(most, report.Free)
-		}
-	}
-	if most <= free {
-		return false
-	}
-	needed := r.spaceToRestore()
-	return free < needed && needed <= most
+	own, needed := r.s.disk.refresh().Disk(), sync.OnceValue(r.spaceToRestore)
+	fitsOnlyThere := func(here, there int64) bool { return here < there && here < needed() && needed() <= there }
+	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(report SpaceReport) bool {
+		electable := report.Index+maxInFlight >= r.Applied().Index
+		return electable && (fitsOnlyThere(own.Free, report.Free) || fitsOnlyThere(unpromised(own), unpromised(report.Measurement)))
+	})
+}
+
+// unpromised is the space that restored messages can certainly have. A checkpoint may leave them more of the free space.
+func unpromised(m space.Measurement) int64 {
+	var l space.Ledger
+	m.Stop, m.StopPages = space.Promise{}, 0 // that stop has happened
+	l.Measure(m, space.Cost{})
+	return l.Available(space.Stop)
 }
 
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
