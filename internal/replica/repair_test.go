@@ -111,6 +111,24 @@ func TestBodyWithoutAGoodCopyCostsOneMessage(t *testing.T) {
 	})
 }
 
+func TestCheckIgnoresADamagedBodyThatWasConsumed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := startUncachedGroup(t)
+		ids := g.put(3000, 40_000, 3000)
+		g.checkpointAll()
+		g.commit(newUnit(0, 2))
+		g.requireEqualStores()
+		for _, id := range ids {
+			g.alpha.damageBody(id)
+		}
+		problems, err := store.Check(g.alpha.config.Store.Dir, g.alpha.config.Store.FS)
+		if err != nil || len(problems) != 1 {
+			t.Errorf("one queued message is damaged, and the check gives %v, %v", problems, err)
+		}
+	})
+}
+
 // Each message keeps a good copy, which may be on the instance that is down, or that then needs a snapshot.
 func TestCrashDamagedBodies(t *testing.T) {
 	testtier.Long(t)

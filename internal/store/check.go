@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -29,7 +30,7 @@ func CheckAndName(dir string, fs vfs.FS, namer Namer) ([]Problem, error) {
 		return nil, err
 	}
 	defer lock.Close()
-	c := &checker{ctx: context.Background(), fs: fs, dir: dir, namer: namer}
+	c := &checker{ctx: context.Background(), fs: fs, dir: dir, namer: namer, bodies: map[Problem]messageKey{}}
 	if err := c.run(); err != nil {
 		return c.out, err
 	}
@@ -42,6 +43,8 @@ type checker struct {
 	fs  vfs.FS
 	dir string
 	out []Problem
+
+	bodies map[Problem]messageKey // the problems that affect only a body in the state file of a closed store
 
 	replicated bool // format 4
 	namer      Namer
@@ -190,7 +193,10 @@ func (c *checker) checkLog() error {
 	g, files := newGeneration(), newFiles(c.fs, c.dir)
 	defer files.close()
 	if c.replicated {
-		return c.addErr(files.dir, checkEntries(files, start, applied))
+		g.recovered = true // the state file may have any message of the log
+		err := checkEntries(files, start, applied, g)
+		c.forgetConsumed(g)
+		return c.addErr(files.dir, err)
 	}
 	rep := &replayer{apply: func(ops []logOp) {
 		for i := range ops {
@@ -226,6 +232,33 @@ func (c *checker) checkLog() error {
 	})
 }
 
+// forgetConsumed drops the damaged bodies of messages that the log removes. A replicated store can deliver a message from another
+// instance's copy, and its own stays until the next checkpoint.
+func (c *checker) forgetConsumed(log *generation) {
+	if len(c.out) == maxProblems { // those that are not listed may matter
+		return
+	}
+	c.out = slices.DeleteFunc(c.out, func(p Problem) bool {
+		m, isBody := c.bodies[p]
+		if !isBody {
+			return false
+		}
+		where, _, _ := (&delta{cur: log}).find(m.q, m.s)
+		return where != inState
+	})
+}
+
+// noteIfBody records whether the last problem concerns a message whose header is intact.
+func (c *checker) noteIfBody(s *state, d damagedRecord) {
+	m, isMessage := d.message()
+	if !isMessage || c.live != nil {
+		return
+	}
+	if s.view(func(tx *bolt.Tx) error { _, err := s.messageIn(tx, m); return err }) == nil {
+		c.bodies[c.out[len(c.out)-1]] = m
+	}
+}
+
 func (c *checker) checkState() error {
 	nat, ok := c.fs.(vfs.Native)
 	if !ok {
@@ -259,6 +292,7 @@ func (c *checker) checkState() error {
 	}))
 	for _, d := range found {
 		err = errors.Join(err, c.addErr(s.path, affecting(d.cause, s.describeRecord(d))))
+		c.noteIfBody(s, d)
 	}
 	return err
 }

@@ -132,7 +132,8 @@ func (r *ReplicaLog) applyAll() error {
 }
 
 // checkEntries is the checker's reading of a replicated log: every frame must be intact and every entry must decode.
-func checkEntries(l *files, start position, applied Applied) error {
+// It applies the batches that are known to be committed to g.
+func checkEntries(l *files, start position, applied Applied, g *generation) error {
 	x := entryIndex{prev: applied.Index, prevTerm: applied.Term}
 	sc := &scanner{files: l, flag: os.O_RDONLY, vouched: l.durable()}
 	sc.visit = x.visitor(sc, applied.Index)
@@ -156,6 +157,11 @@ func checkEntries(l *files, start position, applied Applied) error {
 		end, err := d.decode(e.Data, slot.seg, 0)
 		if err != nil {
 			return corrupt(l.segName(slot.seg), fmt.Sprintf("offset %d", slot.off), err.Error())
+		}
+		if end && e.Index <= x.commit {
+			for i := range d.ops {
+				g.apply(&d.ops[i])
+			}
 		}
 		if end {
 			d.reset()
