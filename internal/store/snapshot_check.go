@@ -11,6 +11,7 @@ import (
 )
 
 // Check returns what the package's Check would find in a copy of the snapshot, without needing space for one.
+// Only the damaged bodies of consumed messages are reported in addition.
 func (s *Snapshot) Check() ([]Problem, error) {
 	view := snapshotFS{FS: s.fs, Native: s.fs.(vfs.Native), sizes: map[string]int64{}}
 	for _, f := range s.Files {
