@@ -44,7 +44,7 @@ type checker struct {
 	dir string
 	out []Problem
 
-	bodies map[Problem]messageKey // the problems that affect only a body in the state file of a closed store
+	bodies map[Problem]messageKey // the problems that affect only a body in the state file; nil for a snapshot
 
 	replicated bool // format 4
 	namer      Namer
@@ -251,7 +251,7 @@ func (c *checker) forgetConsumed(log *generation) {
 // noteIfBody records whether the last problem concerns a message whose header is intact.
 func (c *checker) noteIfBody(s *state, d damagedRecord) {
 	m, isMessage := d.message()
-	if !isMessage || c.live != nil {
+	if !isMessage || c.bodies == nil {
 		return
 	}
 	if s.view(func(tx *bolt.Tx) error { _, err := s.messageIn(tx, m); return err }) == nil {
