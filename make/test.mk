@@ -73,7 +73,7 @@ test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount dis
 	BIN='$(abspath $(BIN))' e2e/idle-sockets
 	BIN='$(abspath $(BIN))' e2e/full-volume
 	cd libmqm/test && MQM_PREBUILT='$(abspath $(BIN))/mqitest-mqm' '$(abspath $(BIN))/mqitest' -test.v -test.run 'TestOrdinaryUser|TestPrivileged'
-	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse|TestRestartAfterAFailedSync|TestSpaceUnderRandomWork'
+	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse|TestRestartAfterAFailedSync|TestSpaceUnderRandomWork|TestSpaceReturnsFromACompact'
 
 $(BIN)/crashtest:
 	$(GO) test -c -o $@ ./internal/crashtest

@@ -125,23 +125,18 @@ func (n *Node) Stalled() bool { return n.stalled.Load() }
 
 // QuorumSpace returns a measure of the leader's disk or of its best replica's, whichever is less. A commit needs both.
 func (n *Node) QuorumSpace(measure func(space.Ledger) int64) int64 {
-	of := func(report store.SpaceReport) int64 {
-		var l space.Ledger
-		l.Measure(report.Measurement, space.Cost{})
-		return measure(l)
-	}
 	own, replicas := n.space.Load(), n.peerSpace.Load()
 	if own == nil {
 		return 0
 	}
 	if replicas == nil || len(replicas.Reports) == 0 {
-		return of(*own)
+		return measure(own.Ledger())
 	}
 	var best int64
 	for _, report := range replicas.Reports {
-		best = max(best, of(report))
+		best = max(best, measure(report.Ledger()))
 	}
-	return min(of(*own), best)
+	return min(measure(own.Ledger()), best)
 }
 
 // Announce passes news to the replicas.

@@ -30,7 +30,7 @@ func CheckAndName(dir string, fs vfs.FS, namer Namer) ([]Problem, error) {
 		return nil, err
 	}
 	defer lock.Close()
-	c := &checker{ctx: context.Background(), fs: fs, dir: dir, namer: namer, bodies: map[Problem]messageKey{}}
+	c := &checker{ctx: context.Background(), fs: fs, dir: dir, namer: namer, bodies: map[Problem]damagedRecord{}}
 	if err := c.run(); err != nil {
 		return c.out, err
 	}
@@ -44,7 +44,7 @@ type checker struct {
 	dir string
 	out []Problem
 
-	bodies map[Problem]messageKey // the problems that affect only a body in the state file; nil for a snapshot
+	bodies map[Problem]damagedRecord // the problems that affect only a body in the state file; nil for a snapshot
 
 	replicated bool // format 4
 	namer      Namer
@@ -192,9 +192,12 @@ func (c *checker) checkLog() error {
 	}
 	g, files := newGeneration(), newFiles(c.fs, c.dir)
 	defer files.close()
+	if c.replicated && len(c.bodies) == 0 {
+		return c.addErr(files.dir, checkEntries(files, start, applied, func(*logOp) {}))
+	}
 	if c.replicated {
 		g.recovered = true // the state file may have any message of the log
-		err := checkEntries(files, start, applied, g)
+		err := checkEntries(files, start, applied, g.apply)
 		c.forgetConsumed(g)
 		return c.addErr(files.dir, err)
 	}
@@ -239,12 +242,8 @@ func (c *checker) forgetConsumed(log *generation) {
 		return
 	}
 	c.out = slices.DeleteFunc(c.out, func(p Problem) bool {
-		m, isBody := c.bodies[p]
-		if !isBody {
-			return false
-		}
-		where, _, _ := (&delta{cur: log}).find(m.q, m.s)
-		return where != inState
+		d, isBody := c.bodies[p]
+		return isBody && d.supersededBy(&delta{cur: log})
 	})
 }
 
@@ -255,7 +254,7 @@ func (c *checker) noteIfBody(s *state, d damagedRecord) {
 		return
 	}
 	if s.view(func(tx *bolt.Tx) error { _, err := s.messageIn(tx, m); return err }) == nil {
-		c.bodies[c.out[len(c.out)-1]] = m
+		c.bodies[c.out[len(c.out)-1]] = d
 	}
 }
 

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
@@ -144,10 +145,11 @@ func (s *state) joinChunks(b *bolt.Bucket, name, key, body []byte, n uint32) ([]
 
 // deleteWithChunks deletes a message's record and any chunks, including those that an interrupted checkpoint left.
 func deleteWithChunks(b *bolt.Bucket, key []byte) error {
-	for offset := chunkSize; b.Get(chunkKey(key, offset)) != nil; offset += chunkSize {
-		if err := b.Delete(chunkKey(key, offset)); err != nil {
+	c := b.Cursor()
+	for found, _ := c.Seek(key); bytes.HasPrefix(found, key); found, _ = c.Seek(key) {
+		if err := c.Delete(); err != nil {
 			return err
 		}
 	}
-	return b.Delete(key)
+	return nil
 }

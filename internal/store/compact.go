@@ -63,16 +63,24 @@ func (s *logStore) worthReclaiming() int64 {
 
 // wasteful reports whether a copy of the file would be smaller by half and by least bytes, and its size.
 func (s *state) wasteful(least int64) (used int64, yes bool) {
-	s.repairMetaPages()
-	tx, err := s.db.Load().Begin(true) // ending it counts the free pages
+	size, err := s.releasePages()
 	if err != nil {
 		return 0, false
 	}
-	size := tx.Size()
-	_ = tx.Rollback()
 	free := int64(s.spare())
 	used = max(size-free, 0)
 	return used, free >= least && free >= used
+}
+
+// releasePages makes bbolt free the pages that no reader needs, and count them. It returns the size of the file.
+func (s *state) releasePages() (size int64, err error) {
+	s.repairMetaPages()
+	tx, err := s.db.Load().Begin(true)
+	if err != nil {
+		return 0, err
+	}
+	size = tx.Size()
+	return size, tx.Rollback()
 }
 
 // compact replaces the state file by a copy if that frees least bytes. If the copy fails, or quit is closed, the file stays
@@ -116,7 +124,7 @@ func (s *state) openCopy(path string, need int64, pace *pacer, quit <-chan struc
 	if err := verifyPages(s.nat, s.path, everyPage, nil); err != nil {
 		return nil, nil, err
 	}
-	undo, err := s.makeSpace(need)
+	undo, err := s.makeSpace(need, quit)
 	if err == nil {
 		defer claim()()
 		err = s.nat.Durable(path, func() error { return s.copyTo(path, pace, quit) })

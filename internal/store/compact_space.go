@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -16,7 +17,7 @@ const probeBytes = 128 << 10
 
 // makeSpace makes need bytes available on the disk. Unless the file is then replaced, the caller must call undo, also
 // after an error. The caller excludes other writers, and has verified the pages.
-func (s *state) makeSpace(need int64) (undo func(), err error) {
+func (s *state) makeSpace(need int64, quit <-chan struct{}) (undo func(), err error) {
 	var released []byteRange
 	undo = func() { s.reallocate(released) }
 	available := func() int64 {
@@ -28,8 +29,11 @@ func (s *state) makeSpace(need int64) (undo func(), err error) {
 		return undo, nil
 	}
 	shortage := fmt.Errorf("%w: a copy of %s needs %d bytes, and %d are free", ErrFull, s.path, need, before)
-	if before+int64(s.spare()) < need || s.db.Load().Stats().PendingPageN > 0 { // a reader may still use pending pages
+	if before+int64(s.spare()) < need {
 		return undo, shortage
+	}
+	if err := s.awaitReaders(quit); err != nil {
+		return undo, err
 	}
 	free, err := s.freeRanges()
 	if err != nil {
@@ -42,6 +46,29 @@ func (s *state) makeSpace(need int64) (undo func(), err error) {
 		}
 	}
 	return undo, nil
+}
+
+const (
+	readerPoll = time.Millisecond
+	readerWait = 2 * time.Second
+)
+
+// awaitReaders waits until no read transaction can still use a free page.
+func (s *state) awaitReaders(quit <-chan struct{}) error {
+	for waited := time.Duration(0); s.db.Load().Stats().PendingPageN > 0; waited += readerPoll {
+		if waited >= readerWait {
+			return fmt.Errorf("the free pages of %s are still being read", s.path)
+		}
+		select {
+		case <-quit:
+			return ErrClosed
+		case <-time.After(readerPoll): // readers do not wait for the store's clock
+		}
+		if _, err := s.releasePages(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // freeRanges lists the pages that the last commit does not use.

@@ -15,16 +15,7 @@ import (
 func TestConsumingMessagesRelievesAFullDisk(t *testing.T) {
 	testtier.Long(t)
 	for _, consumed := range []store.Seq{12, 10} {
-		disk := errfs.New(vfs.OS())
-		o := store.Options{Dir: t.TempDir(), FS: disk}
-		s := openWithoutAutoCheckpoint(t, o)
-		for seq := store.Seq(1); seq <= 12; seq++ {
-			noError(t, putOne(s, seq, 6<<20))
-		}
-		noError(t, s.Close(store.Immediate, nil))
-		s = openWithoutAutoCheckpoint(t, o)
-		disk.SetRoom(0)
-		disk.SetInside(true)
+		s := storeOnAFullDisk(t, store.Options{})
 		for seq := store.Seq(1); seq <= consumed; seq++ {
 			noError(t, takeOne(s, seq))
 		}
@@ -43,17 +34,8 @@ func TestConsumingMessagesRelievesAFullDisk(t *testing.T) {
 func TestPutsResumeSoonAfterAFullDiskIsDrained(t *testing.T) {
 	testtier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
-		disk := errfs.New(vfs.OS())
-		o := store.Options{Dir: t.TempDir(), FS: disk, NoYield: true, JoinDelay: -1}
-		s := openWithoutAutoCheckpoint(t, o)
-		for seq := store.Seq(1); seq <= 12; seq++ {
-			noError(t, putOne(s, seq, 6<<20))
-		}
-		noError(t, s.Close(store.Immediate, nil))
-		s = openWithoutAutoCheckpoint(t, o)
+		s := storeOnAFullDisk(t, store.Options{NoYield: true, JoinDelay: -1})
 		defer s.Close(store.Preempt, nil)
-		disk.SetRoom(0)
-		disk.SetInside(true)
 		if err := putOne(s, 13, 6<<20); !errors.Is(err, store.ErrFull) {
 			t.Fatalf("a put on the full disk: %v", err)
 		}
@@ -64,4 +46,33 @@ func TestPutsResumeSoonAfterAFullDiskIsDrained(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		noError(t, putOne(s, 13, 100))
 	})
+}
+
+func TestCompactionOnAFullDiskWaitsForAReader(t *testing.T) {
+	testtier.Long(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := storeOnAFullDisk(t, store.Options{NoYield: true, JoinDelay: -1})
+		defer s.Close(store.Preempt, nil)
+		go store.WhileReading(s, func() { time.Sleep(100 * time.Millisecond) })
+		synctest.Wait()
+		tx := &store.Tx{}
+		tx.DropQueue(1)
+		_, err := s.Commit(t.Context(), tx)
+		noError(t, err, s.Checkpoint(t.Context()), store.Reclaim(s), putOne(s, 13, 100))
+	})
+}
+
+// storeOnAFullDisk has 12 long messages in its state file.
+func storeOnAFullDisk(t *testing.T, o store.Options) store.Store {
+	disk := errfs.New(vfs.OS())
+	o.Dir, o.FS = t.TempDir(), disk
+	s := openWithoutAutoCheckpoint(t, o)
+	for seq := store.Seq(1); seq <= 12; seq++ {
+		noError(t, putOne(s, seq, 6<<20))
+	}
+	noError(t, s.Close(store.Immediate, nil))
+	s = openWithoutAutoCheckpoint(t, o)
+	disk.SetRoom(0)
+	disk.SetInside(true)
+	return s
 }

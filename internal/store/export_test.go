@@ -37,3 +37,19 @@ func HasRefBucket(s Store, q QID) (has bool) {
 
 // Receive accepts only an intact export.
 var Receive = Terms{}.Receive
+
+// WhileReading calls fn within a read transaction of the state file.
+func WhileReading(s Store, fn func()) error {
+	return s.(*logStore).state.view(func(*bolt.Tx) error { fn(); return nil })
+}
+
+// BodyRecords counts a queue's bodies and chunks in the state file.
+func BodyRecords(s Store, q QID) (n int) {
+	_ = s.(*logStore).state.view(func(tx *bolt.Tx) error {
+		if b := tx.Bucket(queueBucket(bucketBody, q)); b != nil {
+			n = b.Stats().KeyN
+		}
+		return nil
+	})
+	return n
+}

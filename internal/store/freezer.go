@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -73,22 +72,19 @@ func (f *freezer) write(pos position) error {
 		qs = append(qs, q)
 	}
 	slices.Sort(qs)
-	if f.s.noReserve.Load() {
-		if err := f.goneSince(); err != nil {
+	toRemove, diskFull := qs, f.diskIsFull()
+	if diskFull {
+		unfinished, err := f.removeConsumed()
+		if err != nil {
 			return err
 		}
+		toRemove = slices.DeleteFunc(unfinished, func(q QID) bool { return f.g.queues[q] == nil })
 	}
-	for _, step := range []func(QID, *genQueue) error{f.removals, f.messages} { // what gives room comes first
-		for _, q := range qs {
-			if err := step(q, f.g.queues[q]); err != nil {
-				return err
-			}
-		}
-		if f.s.noReserve.Load() && len(f.steps) > 0 { // on their own: what takes room may fail
-			if err := f.flush(); err != nil {
-				return err
-			}
-		}
+	if err := f.addQueues(toRemove, f.removals, diskFull); err != nil { // first, because they free pages
+		return err
+	}
+	if err := f.addQueues(qs, f.messages, diskFull); err != nil {
+		return err
 	}
 	for t := Table(0); len(f.g.tables) > 0; t++ {
 		if err := f.table(t, f.g.tables[t]); err != nil {
@@ -107,6 +103,19 @@ func (f *freezer) write(pos position) error {
 		return tx.setReplay(pos)
 	}})
 	return f.flush()
+}
+
+// addQueues adds steps for each queue. On a full disk it commits them, because the later steps may fail.
+func (f *freezer) addQueues(qs []QID, add func(QID, *genQueue) error, diskFull bool) error {
+	for _, q := range qs {
+		if err := add(q, f.g.queues[q]); err != nil {
+			return err
+		}
+	}
+	if (diskFull || f.s.noReserve.Load()) && len(f.steps) > 0 {
+		return f.flush()
+	}
+	return nil
 }
 
 func (f *freezer) flush() error {
@@ -212,27 +221,6 @@ func (f *freezer) removals(q QID, gq *genQueue) error {
 		}
 	}
 	return nil
-}
-
-// goneSince takes out of the state file what was taken away after the generation was frozen. The log says so until the next
-// checkpoint, and again at a start: it is early, and makes room for this one.
-func (f *freezer) goneSince() error {
-	d := f.s.delta
-	d.mu.RLock()
-	gone := map[QID]*genQueue{}
-	for q, gq := range d.cur.queues {
-		gone[q] = &genQueue{dropped: gq.dropped, removed: maps.Clone(gq.removed)}
-	}
-	d.mu.RUnlock()
-	for q, gq := range gone {
-		if err := f.removals(q, gq); err != nil {
-			return err
-		}
-	}
-	if len(f.steps) == 0 {
-		return nil
-	}
-	return f.flush()
 }
 
 func (f *freezer) messages(q QID, gq *genQueue) error {

@@ -132,8 +132,8 @@ func (r *ReplicaLog) applyAll() error {
 }
 
 // checkEntries is the checker's reading of a replicated log: every frame must be intact and every entry must decode.
-// It applies the batches that are known to be committed to g.
-func checkEntries(l *files, start position, applied Applied, g *generation) error {
+// It passes the operations that are known to be committed to apply.
+func checkEntries(l *files, start position, applied Applied, apply func(*logOp)) error {
 	x := entryIndex{prev: applied.Index, prevTerm: applied.Term}
 	sc := &scanner{files: l, flag: os.O_RDONLY, vouched: l.durable()}
 	sc.visit = x.visitor(sc, applied.Index)
@@ -160,7 +160,7 @@ func checkEntries(l *files, start position, applied Applied, g *generation) erro
 		}
 		if end && e.Index <= x.commit {
 			for i := range d.ops {
-				g.apply(&d.ops[i])
+				apply(&d.ops[i])
 			}
 		}
 		if end {

@@ -133,10 +133,8 @@ func (r *ReplicaLog) BetterSuccessor() bool {
 
 // unpromised is the space that restored messages can certainly have. A checkpoint may leave them more of the free space.
 func unpromised(m space.Measurement) int64 {
-	var l space.Ledger
 	m.Stop, m.StopPages = space.Promise{}, 0 // that stop has happened
-	l.Measure(m, space.Cost{})
-	return l.Available(space.Stop)
+	return m.Ledger().Available(space.Stop)
 }
 
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.

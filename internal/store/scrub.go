@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"time"
-	"unsafe"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -215,7 +214,7 @@ func (c *recordCheck) checkRecord(tx *bolt.Tx, name, key, rec []byte) (size int,
 
 // readAhead has the kernel read a record and what follows it in one go, instead of with a fault for each page.
 func (c *recordCheck) readAhead(tx *bolt.Tx, rec []byte) {
-	start, mapped := uintptr(unsafe.Pointer(unsafe.SliceData(rec))), tx.DB().Info().Data
+	start, mapped := addressOf(rec), tx.DB().Info().Data
 	end, mapEnd := start+uintptr(len(rec)), mapped+uintptr(tx.Size())
 	if start < mapped || end > mapEnd || start >= c.aheadFrom && end <= c.aheadTo {
 		return

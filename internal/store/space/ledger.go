@@ -79,6 +79,9 @@ func (l *Ledger) Measure(m Measurement, settled Cost) {
 	}
 }
 
+// Ledger returns the ledger of a disk without work in progress.
+func (m Measurement) Ledger() Ledger { return Ledger{disk: m} }
+
 // Disk returns the last measurement.
 func (l Ledger) Disk() Measurement { return l.disk }
 

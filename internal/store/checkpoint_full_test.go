@@ -1,0 +1,72 @@
+package store_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"syscall"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+)
+
+func TestCrashWhileRemovingLeaves(t *testing.T) {
+	defer store.SetSmallFiles()()
+	for seed := range uint64(4) {
+		for commit, interrupted := 1, true; interrupted && !t.Failed(); commit++ {
+			interrupted = false
+			t.Run(fmt.Sprint(seed, "/", commit), func(t *testing.T) { interrupted = interruptRemovals(t, seed, commit) })
+		}
+	}
+}
+
+// interruptRemovals ends a checkpoint on a full disk at one of its commits. It reports whether the checkpoint had that many.
+func interruptRemovals(t *testing.T, seed uint64, commit int) bool {
+	const messages = 12
+	random, disk := rand.New(rand.NewPCG(seed, 0)), errfs.New(vfs.OS())
+	o := opts(disk, scratch(t))
+	s := openWithoutAutoCheckpoint(t, o)
+	sizes, gets := map[store.Seq]int{}, &store.Tx{}
+	for seq := store.Seq(1); seq <= messages; seq++ {
+		sizes[seq] = []int{0, 100, 5000, 17_000, 30_000}[random.IntN(5)]
+		noError(t, putOne(s, seq, sizes[seq]))
+		if random.IntN(4) > 0 {
+			gets.Remove(1, seq, true)
+			delete(sizes, seq)
+		}
+	}
+	noError(t, s.Checkpoint(t.Context()))
+	_, err := s.Commit(t.Context(), gets)
+	noError(t, err)
+	disk.SetRoom(0)
+	disk.SetInside(true)
+	disk.Set(&errfs.Rule{Kind: errfs.Durable, N: commit, Sticky: true, Err: syscall.EIO})
+	_ = s.Checkpoint(t.Context())
+	interrupted := disk.Hits() > 0
+	_ = s.Close(store.Preempt, nil)
+
+	if problems, err := store.Check(o.Dir, nil); err != nil || len(problems) > 0 {
+		t.Fatalf("check: %v, %v", problems, err)
+	}
+	o.FS = vfs.OS()
+	s = openWithoutAutoCheckpoint(t, o)
+	defer s.Close(store.Preempt, nil)
+	noError(t, s.Checkpoint(t.Context()))
+	for seq := store.Seq(1); seq <= messages; seq++ {
+		got, err := s.Read(1, seq, store.Loc{})
+		size, stays := sizes[seq]
+		if stays != (err == nil) || !bytes.Equal(got.Body, bytes.Repeat([]byte{byte(seq)}, size)) {
+			t.Fatalf("message %d (stays: %v) has %d bytes: %v", seq, stays, len(got.Body), err)
+		}
+		if stays {
+			noError(t, takeOne(s, seq))
+		}
+	}
+	noError(t, s.Checkpoint(t.Context()))
+	if n := store.BodyRecords(s, 1); n > 0 {
+		t.Fatalf("the empty queue has %d records", n)
+	}
+	return interrupted
+}
