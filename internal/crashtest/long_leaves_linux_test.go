@@ -23,7 +23,10 @@ func TestSpaceReturnsFromACompactStateFile(t *testing.T) {
 }
 
 func drainCompactStateFile(t *testing.T, size int) {
-	fs, dir, _ := smallFS(t)
+	fs, dir, kind := smallFS(t)
+	if kind != "tmpfs" {
+		t.Skip("only a mounted disk can refuse bbolt's writes; make test-root runs this test")
+	}
 	o := store.Options{Dir: dir, FS: fs, SegmentSize: smallSegment, CopyBodies: true, NoYield: true, JoinDelay: -1}
 	s, err := store.OpenLog(o)
 	must(t, err)
@@ -50,6 +53,13 @@ func drainCompactStateFile(t *testing.T, size int) {
 	}
 	must(t, s.Checkpoint(bg))
 	consumeUntil(last * 2 / 5) // the file is compacted
+	for seq := range store.Seq(2000) { // short messages use up its free pages
+		tx := &store.Tx{}
+		tx.Put(2, seq+1, store.Rec{Head: []byte("h"), Body: make([]byte, 1000), Persistent: true})
+		_, err := s.Commit(bg, tx)
+		must(t, err)
+	}
+	must(t, s.Checkpoint(bg))
 	(&fullDisk{fs: fs, dir: dir}).crowd(t)
 	time.Sleep(time.Minute)
 	if err := put(last + 1); !errors.Is(err, store.ErrFull) {

@@ -14,7 +14,7 @@ import (
 
 func TestCrashWhileRemovingLeaves(t *testing.T) {
 	defer store.SetSmallFiles()()
-	for seed := range uint64(4) {
+	for seed := range uint64(8) {
 		for commit, interrupted := 1, true; interrupted && !t.Failed(); commit++ {
 			interrupted = false
 			t.Run(fmt.Sprint(seed, "/", commit), func(t *testing.T) { interrupted = interruptRemovals(t, seed, commit) })
@@ -45,6 +45,7 @@ func interruptRemovals(t *testing.T, seed uint64, commit int) bool {
 	disk.Set(&errfs.Rule{Kind: errfs.Durable, N: commit, Sticky: true, Err: syscall.EIO})
 	_ = s.Checkpoint(t.Context())
 	interrupted := disk.Hits() > 0
+	noError(t, store.ReadStateFile(s, 1, messages))
 	_ = s.Close(store.Preempt, nil)
 
 	if problems, err := store.Check(o.Dir, nil); err != nil || len(problems) > 0 {

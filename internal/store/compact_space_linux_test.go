@@ -50,16 +50,21 @@ func TestPutsResumeSoonAfterAFullDiskIsDrained(t *testing.T) {
 
 func TestCompactionOnAFullDiskWaitsForAReader(t *testing.T) {
 	testtier.Long(t)
-	synctest.Test(t, func(t *testing.T) {
-		s := storeOnAFullDisk(t, store.Options{NoYield: true, JoinDelay: -1})
-		defer s.Close(store.Preempt, nil)
-		go store.WhileReading(s, func() { time.Sleep(100 * time.Millisecond) })
-		synctest.Wait()
-		tx := &store.Tx{}
-		tx.DropQueue(1)
-		_, err := s.Commit(t.Context(), tx)
-		noError(t, err, s.Checkpoint(t.Context()), store.Reclaim(s), putOne(s, 13, 100))
+	s := storeOnAFullDisk(t, store.Options{})
+	defer s.Close(store.Preempt, nil)
+	reading, checkpointed := make(chan struct{}), make(chan struct{})
+	go store.WhileReading(s, func() {
+		close(reading)
+		<-checkpointed
+		time.Sleep(300 * time.Millisecond)
 	})
+	<-reading
+	tx := &store.Tx{}
+	tx.DropQueue(1)
+	_, err := s.Commit(t.Context(), tx)
+	err = errors.Join(err, s.Checkpoint(t.Context()))
+	close(checkpointed)
+	noError(t, err, store.Reclaim(s), putOne(s, 13, 100))
 }
 
 // storeOnAFullDisk has 12 long messages in its state file.

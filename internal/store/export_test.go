@@ -1,6 +1,10 @@
 package store
 
-import bolt "go.etcd.io/bbolt"
+import (
+	"errors"
+
+	bolt "go.etcd.io/bbolt"
+)
 
 // SetCheckpointBatch makes checkpoints use many small transactions; it returns the function that undoes it.
 func SetCheckpointBatch(n int) func() {
@@ -52,4 +56,15 @@ func BodyRecords(s Store, q QID) (n int) {
 		return nil
 	})
 	return n
+}
+
+// ReadStateFile reads each message that has a header in the state file, even if the log has removed it.
+func ReadStateFile(s Store, q QID, last Seq) error {
+	state := s.(*logStore).state
+	for seq := Seq(1); seq <= last; seq++ {
+		if _, err := state.read(q, seq, nil); err != nil && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+	}
+	return nil
 }
