@@ -52,7 +52,7 @@ func drainCompactStateFile(t *testing.T, size int) {
 		must(t, put(seq))
 	}
 	must(t, s.Checkpoint(bg))
-	consumeUntil(last * 2 / 5) // the file is compacted
+	consumeUntil(last * 2 / 5)         // the file is compacted
 	for seq := range store.Seq(2000) { // short messages use up its free pages
 		tx := &store.Tx{}
 		tx.Put(2, seq+1, store.Rec{Head: []byte("h"), Body: make([]byte, 1000), Persistent: true})

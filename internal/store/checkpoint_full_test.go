@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 
@@ -70,4 +72,29 @@ func interruptRemovals(t *testing.T, seed uint64, commit int) bool {
 		t.Fatalf("the empty queue has %d records", n)
 	}
 	return interrupted
+}
+
+func TestRemovalEndsBesideADamagedChunkKey(t *testing.T) {
+	for _, offset := range []byte{4, 8, 12} { // times 64 KiB
+		o := store.Options{Dir: scratch(t), FS: vfs.OS()}
+		s := openWithoutAutoCheckpoint(t, o)
+		noError(t, putOne(s, 76, 1<<20), putOne(s, 77, 1<<20), putOne(s, 78, 1<<20), s.Close(store.Immediate, nil))
+		path := filepath.Join(o.Dir, "state.db")
+		info, statErr := os.Stat(path)
+		file, err := os.ReadFile(path)
+		noError(t, statErr, err)
+		key := []byte{0, 0, 0, 0, 0, 0, 0, 77, 0, offset, 0, 0}
+		damaged := false
+		for i := range len(file) - 42 {
+			if bytes.HasPrefix(file[i:], key) && file[i+40] == 77 && file[i+41] == 77 { // in a leaf, the body follows
+				file[i+8], damaged = 1, true
+			}
+		}
+		if !damaged {
+			t.Fatalf("the file has no key %x", key)
+		}
+		noError(t, os.WriteFile(path, file, 0o600), os.Chtimes(path, info.ModTime(), info.ModTime()))
+		s = openWithoutAutoCheckpoint(t, o)
+		noError(t, takeOne(s, 77), s.Checkpoint(t.Context()), s.Close(store.Preempt, nil))
+	}
 }

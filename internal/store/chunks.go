@@ -145,9 +145,13 @@ func (s *state) joinChunks(b *bolt.Bucket, name, key, body []byte, n uint32) ([]
 
 // deleteWithChunks deletes a message's record and any chunks, including those that an interrupted checkpoint left.
 func deleteWithChunks(b *bolt.Bucket, key []byte) error {
+	var keys [][]byte // listed first: beside a damaged key, Delete may not find what the cursor finds
 	c := b.Cursor()
-	for found, _ := c.Seek(key); bytes.HasPrefix(found, key); found, _ = c.Seek(key) {
-		if err := c.Delete(); err != nil {
+	for found, _ := c.Seek(key); bytes.HasPrefix(found, key); found, _ = c.Next() {
+		keys = append(keys, found)
+	}
+	for _, found := range keys {
+		if err := b.Delete(found); err != nil {
 			return err
 		}
 	}
