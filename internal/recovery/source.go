@@ -110,8 +110,8 @@ func (l *Link) sendCopy(c *connection, limit int64) (index uint64, err error) {
 	}
 	log := l.lead.Log
 	err = log.Export(func(at store.Applied, size int64, file io.Reader) error {
-		if at.Index < l.since.Load() {
-			return errors.New("a new copy has to wait for a backup or a large unit of work")
+		if at.Index < l.since.Load() || !log.ExportIsExact() { // a forced switch may come before the next entry
+			return errors.New("a new copy has to wait for a backup, a large unit of work or free disk space")
 		}
 		if limit > 0 && size > limit {
 			return errTooLarge

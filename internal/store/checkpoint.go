@@ -37,6 +37,7 @@ type checkpointer struct {
 	resumedAt  atomic.Uint32       // the last segment of the last suspension; those before it do not count towards the log's limit
 
 	firstBig uint64 // a replay needs no big file before it; guarded by run
+	forCopy  bool   // the state file may be exported after this checkpoint; guarded by run
 
 	attempt chan struct{} // closed when the running attempt ends; guarded by mu
 	err     error         // of the last attempt
@@ -243,7 +244,7 @@ func (s *logStore) writeFrozen() error {
 	s.delta.mu.RUnlock()
 	f := s.newFreezer(old)
 	if s.rep != nil {
-		f.applied = s.rep.beginCheckpoint()
+		f.applied, f.exact = s.rep.beginCheckpoint(), c.forCopy
 	}
 	s.state.complete.Store(false)
 	if err := f.write(pos); err != nil {
@@ -264,7 +265,7 @@ func (s *logStore) writeFrozen() error {
 	c.firstBig = bigLimit
 	// From here on nothing needs the old files. What cannot be deleted now is deleted at the next start.
 	if s.rep != nil {
-		pos.seg = s.rep.endCheckpoint()
+		pos.seg = s.rep.endCheckpoint(!old.laterRemovals)
 	}
 	err := s.dropBelow(pos.seg)
 	ids, lerr := s.files.numbers(s.files.big, "")

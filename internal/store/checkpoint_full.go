@@ -52,6 +52,9 @@ func (f *freezer) consumed() map[QID]*genQueue {
 			to := both.queue(q)
 			to.dropped = to.dropped || from.dropped
 			maps.Copy(to.removed, from.removed)
+			if g == d.cur && (from.dropped || len(from.removed) > 0) {
+				f.g.laterRemovals = true
+			}
 		}
 	}
 	return both.queues

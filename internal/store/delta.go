@@ -27,6 +27,8 @@ type generation struct {
 	// to the state file. So whatever is removed from it needs a tombstone.
 	recovered bool
 
+	laterRemovals bool // an attempt at its checkpoint has applied removals of the next generation; guarded by ck.run
+
 	queues map[QID]*genQueue
 	tables map[Table]*entries
 

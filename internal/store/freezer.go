@@ -16,6 +16,9 @@ var ckptBytes = 4 << 20
 
 const ckptOps = 50_000
 
+// manyRemovals are committed before any put, because each put may search all the leaves that its transaction has emptied.
+const manyRemovals = 1000
+
 // freezer writes a generation to the state file.
 type freezer struct {
 	s     *logStore
@@ -34,6 +37,7 @@ type freezer struct {
 	waited time.Duration // for readers, of this transaction
 
 	applied *Applied // stored with the log position; nil unless the store is replicated
+	exact   bool     // it also writes the messages that were consumed after the freeze, unless the disk is full
 
 	pace    *pacer
 	mayPin  bool  // shared bodies stay in their files
@@ -74,6 +78,7 @@ func (f *freezer) write(pos position) error {
 	slices.Sort(qs)
 	toRemove, diskFull := qs, f.diskIsFull()
 	if diskFull {
+		f.exact = false
 		unfinished, err := f.removeConsumed()
 		if err != nil {
 			return err
@@ -82,6 +87,11 @@ func (f *freezer) write(pos position) error {
 	}
 	if err := f.addQueues(toRemove, f.removals, diskFull); err != nil { // first, because they free pages
 		return err
+	}
+	if len(f.steps) >= manyRemovals {
+		if err := f.flush(); err != nil {
+			return err
+		}
 	}
 	if err := f.addQueues(qs, f.messages, diskFull); err != nil {
 		return err
@@ -240,7 +250,7 @@ func (f *freezer) messages(q QID, gq *genQueue) error {
 			if f.pins(e) {
 				add = f.pinnedMessage
 			}
-			for _, s := range f.s.delta.notRemoved(q, seqs[:1]) {
+			for _, s := range f.toWrite(q, seqs[:1]) {
 				if err := add(q, s, e); err != nil {
 					return err
 				}
@@ -253,12 +263,24 @@ func (f *freezer) messages(q QID, gq *genQueue) error {
 			size += messageRoom(gq.msgs[seqs[n]])
 			n++
 		}
-		if err := f.someMessages(q, gq, f.s.delta.notRemoved(q, seqs[:n]), size); err != nil {
+		if err := f.someMessages(q, gq, f.toWrite(q, seqs[:n]), size); err != nil {
 			return err
 		}
 		seqs = seqs[n:]
 	}
 	return nil
+}
+
+// toWrite returns those of seqs that the state file needs. It reuses seqs.
+func (f *freezer) toWrite(q QID, seqs []Seq) []Seq {
+	if f.exact {
+		return seqs
+	}
+	needed := f.s.delta.notRemoved(q, seqs)
+	if len(needed) < len(seqs) {
+		f.g.laterRemovals = true
+	}
+	return needed
 }
 
 // messageRoom is how much memory the records of a message take.

@@ -68,9 +68,9 @@ func (r *ReplicaLog) beginCheckpoint() *Applied {
 }
 
 // endCheckpoint returns the first segment to keep.
-func (r *ReplicaLog) endCheckpoint() uint32 {
+func (r *ReplicaLog) endCheckpoint(exact bool) uint32 {
 	r.s.ck.mu.Lock()
-	r.complete = true
+	r.complete, r.exact = true, exact
 	r.s.ck.mu.Unlock()
 	return r.trim()
 }

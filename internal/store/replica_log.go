@@ -23,6 +23,7 @@ type ReplicaLog struct {
 	frozen    Applied       // the boundary of the last freeze
 	gate      uint64        // no checkpoint before this index is applied; see freeze
 	complete  bool          // the state file is as a complete checkpoint left it
+	exact     bool          // and that checkpoint applied no later removals
 	staging   bool          // a staged batch is unfinished
 	keptFrom  uint32        // the segments before it are given up
 	waiters   int           // callers that are interrupting checkpoints

@@ -73,6 +73,15 @@ func (r *ReplicaLog) Export(send func(at Applied, size int64, file io.Reader) er
 	return send(at, size, exportReader{r, snapshotReader{in: in, valid: suspended.valid}})
 }
 
+// ExportIsExact reports whether the current export holds only whole units of work. Otherwise it lacks messages that later entries
+// remove, without what those entries put, and is usable only together with them. That happens on a full disk, or if no new checkpoint
+// was possible. The result holds for an export whose index is in the active instance's own term.
+func (r *ReplicaLog) ExportIsExact() bool {
+	r.s.ck.mu.Lock()
+	defer r.s.ck.mu.Unlock()
+	return r.exact
+}
+
 type exportReader struct {
 	log *ReplicaLog
 	in  io.Reader

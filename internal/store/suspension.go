@@ -77,9 +77,11 @@ func (s *logStore) addSuspender(h *suspender) error {
 // beginSuspension takes over ck.run from its caller. The checkpoint keeps consumed messages out of the copy.
 func (s *logStore) beginSuspension(h *suspender) error {
 	err := s.refuse()
+	s.ck.forCopy = true
 	for leftover, tries := !s.opt.ReadOnly, 0; leftover && err == nil && tries < 2; tries++ {
 		leftover, err = s.checkpointLocked()
 	}
+	s.ck.forCopy = false
 	if err != nil && !isFull(err) {
 		s.ck.run.Unlock()
 		return err
