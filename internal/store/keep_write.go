@@ -16,9 +16,25 @@ import (
 // keptStep is how many bytes of messages are written at a time.
 const keptStep = 256 << 10
 
+// queuesToKeep lists the queues that keep names and that have nonpersistent messages.
+func (b *base) queuesToKeep(keep func(QID) bool) []QID {
+	return slices.DeleteFunc(b.vol.qids(), func(q QID) bool { return keep == nil || !keep(q) })
+}
+
+// failedStop returns the error of a store that failed before its stop. It is a KeepError if that stop would have saved messages.
+func (b *base) failedStop(m StopMode, keep func(QID) bool, cause error) error {
+	if m == Preempt {
+		return cause
+	}
+	if queues := b.queuesToKeep(keep); len(queues) > 0 {
+		return &KeepError{queues, cause}
+	}
+	return cause
+}
+
 // keepMessages saves the messages of the queues that keep names. freeSpace, if it is not nil, is the last resort on a full disk.
 func (b *base) keepMessages(keep func(QID) bool, freeSpace func()) error {
-	queues := slices.DeleteFunc(b.vol.qids(), func(q QID) bool { return keep == nil || !keep(q) })
+	queues := b.queuesToKeep(keep)
 	if len(queues) == 0 {
 		return nil
 	}

@@ -544,7 +544,7 @@ func (s *logStore) Close(m StopMode, keep func(QID) bool) error {
 	var errs []error
 	orderly := s.cause.Load() == nil && m != Preempt && !s.opt.ReadOnly
 	if p := s.failure(); p != nil {
-		errs = append(errs, *p)
+		errs = append(errs, s.failedStop(m, keep, *p))
 	} else if orderly {
 		errs = append(errs, s.cleanEnd(keep))
 	}

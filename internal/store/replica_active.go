@@ -171,7 +171,7 @@ func (a *activeStore) Close(m StopMode, keep func(QID) bool) error {
 	}
 	a.com.stop(drop)
 	if p := a.failure(); p != nil {
-		return *p
+		return a.failedStop(m, keep, *p)
 	}
 	if m == Preempt || keep == nil {
 		return nil

@@ -23,7 +23,7 @@ const (
 // saveMessages copies the nonpersistent messages of the queues that keep names to the table. One that cannot be read is skipped,
 // and reported at the end.
 func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
-	queues := slices.DeleteFunc(b.vol.qids(), func(q QID) bool { return !keep(q) })
+	queues := b.queuesToKeep(keep)
 	b.vol.dropAllBut(queues)
 	b.allocateKept() // frees its space
 	t, unread := &Tx{}, &KeepError{}
