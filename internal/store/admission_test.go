@@ -174,3 +174,67 @@ func TestAppendGetsTheSpaceThatAReplicaHoldsForAStop(t *testing.T) {
 	disk.SetRoom(0)
 	h.commit(putOf(3e6, 1))
 }
+
+func TestConversionThatDoesNotFitChangesNothing(t *testing.T) {
+	for _, mode := range []StopMode{Immediate, Preempt} {
+		h, disk := smallDisk(t)
+		s, tx, body := h.openOrdinary(), &Tx{}, numberedBody(1, 400_000)
+		for q := range QID(100) {
+			tx.Put(q+3, 1, Rec{Head: []byte("head"), Body: body, Persistent: true})
+		}
+		h.ok(errors.Join(s.Submit(tx).Wait(t.Context()), s.Close(mode, nil)))
+		high := 0
+		if mode == Immediate { // otherwise the publication is still in the log
+			high = 10
+			h.saveHigh(high, 100_000)
+		}
+		for range 3 {
+			if err := h.convert(); !errors.Is(err, ErrFull) {
+				t.Fatalf("the conversion returned %v", err)
+			}
+		}
+		free, _ := disk.Free(h.opt.Dir)
+		s = h.openOrdinary()
+		if kept := int(s.Stats().MemoryMessages); free < 16<<20 || kept != high {
+			t.Fatalf("%d bytes are free, and %d of %d saved messages remain", free, kept, high)
+		}
+		disk.SetRoom(-1)
+		h.ok(errors.Join(s.Close(Immediate, keepAll), h.convert()))
+		active := h.activateWith(ampleReplicaSpace())
+		for q := range QID(100) {
+			if got, err := active.Read(q+3, 1, Loc{}); err != nil || string(got.Body) != string(body) {
+				t.Fatalf("the message on queue %d differs: %v", q+3, err)
+			}
+		}
+	}
+}
+
+func TestStopAfterAFailureReportsUnsavedMessages(t *testing.T) {
+	for _, replicated := range []bool{false, true} {
+		for _, consumed := range []bool{false, true} {
+			h, _ := smallDisk(t)
+			var s Store
+			var fail func(error) error
+			if replicated {
+				h.ok(h.convert())
+				s = h.activateWith(ampleReplicaSpace())
+				fail = h.s.fail
+			} else {
+				ordinary := h.openOrdinary()
+				s, fail = ordinary, ordinary.fail
+			}
+			put, get := &Tx{}, &Tx{}
+			put.Put(1, 1, Rec{Head: []byte("h")})
+			h.ok(s.Submit(put).Wait(t.Context()))
+			if consumed {
+				get.Remove(1, 1, false)
+				h.ok(s.Submit(get).Wait(t.Context()))
+			}
+			_ = fail(errors.New("no more commits are possible"))
+			err := s.Close(Immediate, keepAll)
+			if _, lost := errors.AsType[*KeepError](err); lost == consumed || !errors.Is(err, ErrFailed) {
+				t.Errorf("replicated %v, consumed %v: %v", replicated, consumed, err)
+			}
+		}
+	}
+}

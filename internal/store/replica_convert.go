@@ -45,7 +45,6 @@ func Replicate(o Options, a Applied) error {
 	if kind, err := KindOf(o.FS, o.Dir); err != nil || kind == Replicated {
 		return err
 	}
-	o.CopyBodies = true // the other instances may not read references
 	s, err := openLog(o)
 	if err != nil {
 		return err
@@ -57,6 +56,12 @@ func Replicate(o Options, a Applied) error {
 	}
 	all := func(QID) bool { return true }
 	err = s.clearSaved() // left by an interrupted conversion; their numbers may have been used again since
+	if err == nil {
+		err = s.Checkpoint(ctx)
+	}
+	if err == nil {
+		err = s.prepareStateFile()
+	}
 	if err == nil {
 		err = s.checkSpaceToSaveAll()
 	}
@@ -78,16 +83,28 @@ func Replicate(o Options, a Applied) error {
 	return writeFormat(o.FS, o.Dir, formatReplicated)
 }
 
-// startReplicatedLog records a, if the store is intact: no other instance would accept a copy otherwise.
-func (s *logStore) startReplicatedLog(a Applied) error {
+// prepareStateFile ensures that other instances accept a copy: it must be intact, and they may not read references.
+func (s *logStore) prepareStateFile() error {
 	s.ck.run.Lock()
 	defer s.ck.run.Unlock()
 	if err := s.state.verify(func(damagedBody) bool { return false }); err != nil {
 		return err
 	}
-	if err := s.unpinAll(); err != nil {
-		return err
+	for _, q := range s.vol.qids() { // the copies must leave the space to save these messages again
+		s.WillKeep(q, true)
+		defer s.WillKeep(q, false)
 	}
+	err := s.unpinAll()
+	if isFull(err) {
+		return full(fmt.Errorf("each message needs its own copy of its body; consume messages or add space: %w", err))
+	}
+	return err
+}
+
+// startReplicatedLog records a.
+func (s *logStore) startReplicatedLog(a Applied) error {
+	s.ck.run.Lock()
+	defer s.ck.run.Unlock()
 	start, err := s.state.replayFrom()
 	if err != nil {
 		return err
