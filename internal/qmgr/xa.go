@@ -39,7 +39,7 @@ const (
 	XANotA       XARet = -4 // no such branch
 	XAInval      XARet = -5
 	XAProto      XARet = -6 // not now
-	XARMFail     XARet = -7 // the connection or the queue manager is gone
+	XARMFail     XARet = -7 // the connection or the queue manager is gone, or a commit must be repeated
 	XADupID      XARet = -8
 	XAOutside    XARet = -9 // the connection has a unit of work of its own
 )

@@ -224,8 +224,8 @@ func (c *Conn) XACommit(_ context.Context, x XID, flags int32) XARet {
 		}
 		err := c.m.commitPrepared(b, 0)
 		c.unitDone(statistics.Commit, err)
-		if err != nil { // it stays prepared: the coordinator tries again
-			return lostOr(err, XARMErr)
+		if err != nil { // it stays prepared, and the coordinator must try again; XAER_RMERR would report a rollback
+			return XARMFail
 		}
 		return XAOK
 	})

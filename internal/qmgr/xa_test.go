@@ -288,7 +288,7 @@ func TestXARefusedByStore(t *testing.T) {
 	r.branchWork(w, xid("2"))
 	wantXA(t, w.XAPrepare(bg, xid("2")), XAOK)
 	r.fault.fail = func(*store.Tx) error { return store.ErrFull }
-	wantXA(t, w.XACommit(bg, xid("2"), TMNoFlags), XARMErr)
+	wantXA(t, w.XACommit(bg, xid("2"), TMNoFlags), XARMFail)
 	wantXA(t, w.XARollback(bg, xid("2")), XARMErr)
 	r.fault.fail = nil
 	wantXA(t, w.XACommit(bg, xid("2"), TMNoFlags), XAOK)
