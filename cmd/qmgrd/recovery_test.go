@@ -246,7 +246,7 @@ func TestRecoveryRejoinExportsTheStrandedMessages(t *testing.T) {
 		t.Error(out)
 	}
 	report, err := os.ReadFile(filepath.Join(export, "report.txt"))
-	if !regexp.MustCompile(`repeat their output(?s:.*)only in the backup.\n.* Q"\n.*\n.*news.*\n$`).Match(report) {
+	if !regexp.MustCompile(`repeat their output(?s:.*)puts and gets.\n  none\n.*only in the backup.\n.* Q"\n.*\n.*news.*\n$`).Match(report) {
 		t.Errorf("%v\n%s", err, report)
 	}
 	west.do("", "qmgrd", "restore", "--verify", filepath.Join(export, "QM1.bak"))

@@ -56,6 +56,7 @@ func Export(s store.Store, manager string, list []byte, dir string) (Counts, err
 			return Counts{}, fmt.Errorf("queue %s: %w", e.name(q), err)
 		}
 	}
+	e.endSection(e.Exported)
 	if len(listed.Messages) > 0 {
 		fmt.Fprintln(&e.report, "Flows and applications may have processed the messages below at both sites, so the files may repeat their output.")
 	}
@@ -155,11 +156,19 @@ func (e *export) reportMessages(heading string, listed map[recovery.Listed]bool)
 	for _, m := range slices.SortedFunc(maps.Keys(listed), byPlace) {
 		fmt.Fprintf(&e.report, "  QUEUE(%s) MSGID(%X)\n", e.name(m.Queue), m.MsgID[:])
 	}
+	e.endSection(len(listed))
+}
+
+func (e *export) endSection(entries int) {
+	if entries == 0 {
+		fmt.Fprintln(&e.report, "  none")
+	}
 }
 
 // reportPrepared reads the keys of docs/format/state.md: format u32 | length of the global part u8 | global part | branch part.
 func (e *export) reportPrepared() error {
 	fmt.Fprintln(&e.report, "Prepared or heuristically completed branches. The files include their uncommitted puts and gets.")
+	defer func() { e.endSection(e.Prepared) }()
 	return e.store.Range(store.TableIndoubt, nil, nil, func(key, _ []byte) error {
 		if len(key) < 5 || len(key)-5 < int(key[4]) {
 			return fmt.Errorf("the prepared branch %X cannot be read", key)
@@ -172,6 +181,7 @@ func (e *export) reportPrepared() error {
 
 func (e *export) reportChanged(listed map[mqi.ID]bool) error {
 	fmt.Fprintln(&e.report, "Definitions and retained publications that are new or changed here. They are only in the backup.")
+	defer func() { e.endSection(e.Changed) }()
 	return recovery.EachEntry(e.store, func(table store.Table, key []byte, digest mqi.ID) {
 		if !listed[digest] {
 			e.Changed++
