@@ -153,7 +153,7 @@ func (n *Node) checkRoom(now int64) error {
 		return nil
 	}
 	l := &n.leading
-	if own := n.space.Load(); own != nil && own.Stop.Needed > 0 && !n.writer.full.Load() {
+	if own := n.space.Load(); own != nil && own.Unsaved && !n.writer.full.Load() {
 		l.hadRoomAt = now
 	}
 	for _, name := range n.net.names {

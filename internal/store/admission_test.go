@@ -238,3 +238,38 @@ func TestStopAfterAFailureReportsUnsavedMessages(t *testing.T) {
 		}
 	}
 }
+
+func TestConversionWithoutSharedBodiesNeedsLittleSpace(t *testing.T) {
+	h, _ := smallDisk(t)
+	s := h.openOrdinary()
+	for seq := range Seq(240) {
+		tx := &Tx{}
+		tx.Put(1, seq+1, Rec{Head: []byte("h"), Body: make([]byte, 100_000), Persistent: true})
+		h.ok(s.Submit(tx).Wait(t.Context()))
+	}
+	h.ok(errors.Join(s.Close(Immediate, nil), h.convert()))
+}
+
+// A leader with a full disk keeps its role while its report says so.
+func TestMessagesAreUnsavedFromTheirRestoreUntilTheyAreSaved(t *testing.T) {
+	h, _ := smallDisk(t)
+	h.saveHigh(2, 100)
+	h.ok(h.convert())
+	s := h.activateWith(ampleReplicaSpace())
+	expect := func(when string, want bool) {
+		if report, _ := h.Space(); report.Unsaved != want {
+			t.Errorf("%s, Unsaved is %v", when, report.Unsaved)
+		}
+	}
+	expect("before the restore", false)
+	h.ok(h.RestoreSaved(t.Context()))
+	h.s.WillKeep(1, false)
+	expect("while the queues are loaded", true)
+	h.s.WillKeep(2, false)
+	expect("with NPMCLASS(NORMAL)", false)
+	h.s.WillKeep(2, true)
+	h.s.vol.dropAllBut([]QID{2})
+	expect("during the stop", true)
+	h.ok(s.Close(Immediate, keepAll))
+	expect("after the stop", false)
+}

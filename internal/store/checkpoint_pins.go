@@ -193,22 +193,18 @@ func (s *logStore) unpinWithinSpace(bodies []pinnedBody) error {
 	return s.unpin(bodies)
 }
 
-// unpinAll makes the state file hold every body. It copies nothing unless the copies of all shared bodies fit.
+// unpinAll makes the state file hold every body. It leaves the space to save all nonpersistent messages.
 func (s *logStore) unpinAll() error {
-	var copies space.Cost
-	for _, id := range s.state.pins.ids() {
-		f := s.state.pins.file(id)
-		copies.Files += inStateFile(0, f.bytes-f.stored)
-	}
-	if copies.Files > 0 {
-		if err := s.disk.refresh().Check(space.Producer, copies); err != nil {
-			return full(err)
-		}
+	unpin := s.unpin
+	for _, q := range s.vol.qids() {
+		unpin = s.unpinWithinSpace
+		s.WillKeep(q, true)
+		defer s.WillKeep(q, false)
 	}
 	for _, id := range s.state.pins.ids() {
 		bodies, err := s.state.bodiesIn(id)
 		if err == nil {
-			err = s.unpinWithinSpace(bodies)
+			err = unpin(bodies)
 		}
 		if err == nil && s.beforeLog(id) && s.state.pins.file(id).bytes == 0 {
 			err = s.removePinned(id, nil)

@@ -14,12 +14,15 @@ type Keeper interface {
 	WillKeep(q QID, keep bool)
 	// CanKeep returns ErrFull if the disk lacks space for the messages that those queues hold.
 	CanKeep() error
+	// Unsaved reports whether there are such messages, and Close has not finished saving them.
+	Unsaved() bool
 }
 
 // WillKeep implements Keeper.
 func (b *base) WillKeep(q QID, keep bool) {
 	v := b.vol
 	v.mu.Lock()
+	delete(v.restored, q)
 	if v.keptQueues[q] == keep {
 		v.mu.Unlock()
 		return
@@ -39,6 +42,24 @@ func (b *base) WillKeep(q QID, keep bool) {
 	v.mu.Unlock()
 	b.disk.charge(added)
 	b.disk.settle(added)
+}
+
+// Unsaved implements Keeper.
+func (b *base) Unsaved() bool {
+	v := b.vol
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	found := v.toKeep.messages > 0
+	for q := range v.restored {
+		found = found || v.queues[q] != nil
+	}
+	return found && !v.saved.Load()
+}
+
+func (v *volatile) noteRestored(q QID) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.restored[q] = true
 }
 
 // CanKeep implements Keeper.

@@ -48,6 +48,7 @@ func (b *base) keepMessages(keep func(QID) bool, freeSpace func()) error {
 	if w.cause != nil {
 		return &KeepError{slices.Sorted(maps.Keys(w.lost)), w.cause}
 	}
+	b.vol.saved.Store(true)
 	if isFull(err) {
 		return nil
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/store/space"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -63,9 +65,6 @@ func Replicate(o Options, a Applied) error {
 		err = s.prepareStateFile()
 	}
 	if err == nil {
-		err = s.checkSpaceToSaveAll()
-	}
-	if err == nil {
 		err = s.saveMessages(all, commit)
 	}
 	if err == nil {
@@ -90,15 +89,39 @@ func (s *logStore) prepareStateFile() error {
 	if err := s.state.verify(func(damagedBody) bool { return false }); err != nil {
 		return err
 	}
-	for _, q := range s.vol.qids() { // the copies must leave the space to save these messages again
-		s.WillKeep(q, true)
-		defer s.WillKeep(q, false)
+	if err := s.checkSpaceToConvert(); err != nil {
+		return err
 	}
-	err := s.unpinAll()
-	if isFull(err) {
-		return full(fmt.Errorf("each message needs its own copy of its body; consume messages or add space: %w", err))
+	if err := s.unpinAll(); err != nil {
+		return err
 	}
-	return err
+	return s.checkSpaceToConvert() // bodies take more space in pages than they did in their files
+}
+
+// checkSpaceToConvert returns ErrFull unless the state file can take every nonpersistent message, and a copy of a shared body for
+// each of its messages. The caller holds ck.run.
+func (s *logStore) checkSpaceToConvert() error {
+	var cost space.Cost
+	var parts []string
+	for _, id := range s.state.pins.ids() {
+		f := s.state.pins.file(id)
+		cost.Files += inStateFile(0, f.bytes-f.stored)
+	}
+	if cost.Files > 0 {
+		parts = append(parts, "each queue's copy of the shared message bodies")
+	}
+	if messages, inMemory := s.vol.stats(); messages > 0 {
+		parts = append(parts, "the saved NPMCLASS(HIGH) messages")
+		cost.Files += int64(inMemory) + savedBatchBytes
+		cost.Checkpoint = inStateFile(int64(messages), int64(inMemory)+s.vol.measure().Stored)
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	if err := s.disk.refresh().Check(space.Stop, cost); err != nil {
+		return full(fmt.Errorf("%s cannot be replicated: %w", strings.Join(parts, " and "), err))
+	}
+	return nil
 }
 
 // startReplicatedLog records a.

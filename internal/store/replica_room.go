@@ -14,7 +14,8 @@ import (
 // SpaceReport describes the disk of an instance after it has applied an entry.
 type SpaceReport struct {
 	space.Measurement
-	Index uint64 `json:"index"`
+	Index   uint64 `json:"index"`
+	Unsaved bool   `json:"-"` // as in Keeper
 }
 
 // ReplicaSpace describes the disks of the replicas.
@@ -42,7 +43,7 @@ func (r *ReplicaLog) Space() (report SpaceReport, room uint64) {
 	if room == 0 && !s.refusing.Swap(true) {
 		s.ck.ask()
 	}
-	return SpaceReport{Measurement: l.Disk(), Index: index}, room
+	return SpaceReport{Measurement: l.Disk(), Index: index, Unsaved: s.Unsaved()}, room
 }
 
 // A commit waits this long for a newer report, if only the entries since the last one keep it from being admitted. A stop waits

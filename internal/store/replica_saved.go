@@ -52,6 +52,7 @@ func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
 	if unread.Err != nil {
 		return unread
 	}
+	b.vol.saved.Store(true)
 	return nil
 }
 
@@ -85,6 +86,7 @@ func (b *base) restoreSaved(ctx context.Context) error {
 		}
 		t.Unset(tableSaved, slices.Clone(key))
 		t.Put(q, s, rec)
+		b.vol.noteRestored(q)
 		if t.bytes < savedBatchBytes && t.Len() < 2*savedBatchMessages {
 			return nil
 		}
@@ -106,19 +108,6 @@ func (b *base) clearSaved() error {
 		_, err = b.Commit(context.Background(), t)
 	}
 	return err
-}
-
-// checkSpaceToSaveAll returns ErrFull unless the table can take every nonpersistent message.
-func (b *base) checkSpaceToSaveAll() error {
-	messages, inMemory := b.vol.stats()
-	if messages == 0 {
-		return nil
-	}
-	cost := space.Cost{Files: int64(inMemory) + savedBatchBytes, Checkpoint: inStateFile(int64(messages), int64(inMemory)+b.vol.measure().Stored)}
-	if err := b.disk.refresh().Check(space.Stop, cost); err != nil {
-		return full(fmt.Errorf("the saved NPMCLASS(HIGH) messages cannot be replicated: %w", err))
-	}
-	return nil
 }
 
 // BetterSuccessor reports whether the saved messages do not fit on this instance, but do on a replica. It follows Activate.

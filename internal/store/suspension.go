@@ -74,7 +74,7 @@ func (s *logStore) addSuspender(h *suspender) error {
 	}
 }
 
-// beginSuspension takes over ck.run from its caller. The checkpoint keeps consumed messages out of the copy.
+// beginSuspension takes over ck.run from its caller. The checkpoint keeps the messages consumed so far out of the copy.
 func (s *logStore) beginSuspension(h *suspender) error {
 	err := s.refuse()
 	s.ck.forCopy = true

@@ -2,6 +2,7 @@ package store
 
 import (
 	"sort"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -60,6 +61,8 @@ type volatile struct {
 	toKeep     volatileSize // their messages
 	longest    int64        // no message is longer
 	saving     bool         // the stop has begun
+	saved      atomic.Bool  // and has saved all messages
+	restored   map[QID]bool // queues with messages from another instance, until WillKeep gives their class
 
 	copying chan struct{} // holds a token while a commit has a large spilled body in memory
 }
@@ -68,7 +71,8 @@ func newVolatile(limit int64, sp *spill) *volatile {
 	if limit <= 0 {
 		limit = defaultMemoryLimit
 	}
-	return &volatile{queues: map[QID]*vqueue{}, keptQueues: map[QID]bool{}, limit: limit, spill: sp, copying: make(chan struct{}, 1)}
+	return &volatile{queues: map[QID]*vqueue{}, keptQueues: map[QID]bool{}, restored: map[QID]bool{},
+		limit: limit, spill: sp, copying: make(chan struct{}, 1)}
 }
 
 // stage takes room for every nonpersistent put of t, in order. On error nothing is taken.
