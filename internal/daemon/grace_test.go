@@ -3,6 +3,9 @@ package daemon
 import (
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -17,9 +20,13 @@ func TestGracePeriodEndsAStopThatHangs(t *testing.T) {
 	data, stops, ready, ended := t.TempDir(), make(chan StopRequest, 1), make(chan struct{}), make(chan error, 1)
 	exited := make(chan struct{})
 	exit := sync.OnceFunc(func() { close(exited) })
+	script := filepath.Join(t.TempDir(), "high.mqsc")
+	if err := os.WriteFile(script, []byte("DEFINE QLOCAL(DEV.HIGH) NPMCLASS(HIGH)\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	go func() {
 		ended <- Run(t.Context(), Options{DataDir: data, Name: "QM1", Create: true, Dev: true, Listen: "127.0.0.1:0", Log: io.Discard,
-			Embedded: true, Stops: stops, Ready: func() { close(ready) }, Exit: func(int) { exit() }})
+			Scripts: []string{script}, Embedded: true, Stops: stops, Ready: func() { close(ready) }, Exit: func(int) { exit() }})
 	}()
 	select {
 	case <-ready:
@@ -34,11 +41,17 @@ func TestGracePeriodEndsAStopThatHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := c.Put1(t.Context(), "DEV.HIGH", &mq.Message{Persistence: mq.NonPersistent}, mq.PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
 	stops <- StopRequest{Mode: store.Quiesce, Why: "terminated"} // a quiesce, so that the client holds it up
 	select {
 	case <-exited:
 	case err := <-ended:
 		t.Fatal("the stop did not wait: ", err)
+	}
+	if state, err := os.ReadFile(filepath.Join(data, "QM1", qmdir.StateName)); !strings.Contains(string(state), "lossAt") {
+		t.Errorf("the loss is not recorded: %s, %v", state, err)
 	}
 	if err := errors.Join(c.Close(), <-ended); err != nil {
 		t.Error(err)
