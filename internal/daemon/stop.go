@@ -163,13 +163,13 @@ func (d *daemon) exit(s lifecycle.State) {
 	if s.Fault != nil {
 		code = faultCode
 	}
+	d.services.SignalAll()
 	state := qmdir.State{Status: status}
 	if keeper, ok := d.store.(store.Keeper); ok && s.Mode != store.Preempt && keeper.Unsaved() {
 		state.LossAt = d.clk.Now().UnixNano()
 		d.log.Error().Str(obs.FieldAMQ, "AMQ7492E").
-			Msg("MQ_GRACE_PERIOD ended before the NPMCLASS(HIGH) messages were saved, so some or all of them are lost")
+			Msg("MQ_GRACE_PERIOD ended before the NPMCLASS(HIGH) or delayed nonpersistent messages were saved, so some or all of them are lost")
 	}
-	d.services.SignalAll()
 	_ = qmdir.WriteState(d.dir, state) // the process ends in any case
 	d.unit.sendStopping(status)
 	d.opt.Exit(code)

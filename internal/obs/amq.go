@@ -134,9 +134,10 @@ var notices = map[string]Notice{
 		"Get messages from the queue, or raise its MAXFSIZE with ALTER QLOCAL."},
 	"AMQ7493": {"Messages were discarded for the reason shown. qmgrd_discarded_messages_total counts them.",
 		"Look the reason up in the manual, under \"When messages are discarded\". Check that DEADQ names a usable queue."},
-	"AMQ7492": {"A clean shutdown saves the nonpersistent messages on NPMCLASS(HIGH) queues to a file. The file could not be " +
-		"written, most likely because the file system of the data directory is full.",
-		"Free space on the file system of the data directory before the next shutdown. Use persistent messages for data that must not be lost."},
+	"AMQ7492": {"A clean shutdown saves the nonpersistent messages on NPMCLASS(HIGH) queues. This one could not, " +
+		"most likely because the disk was full, the instance had lost its quorum, or MQ_GRACE_PERIOD ended.",
+		"Before the next shutdown, free disk space or raise MQ_GRACE_PERIOD. Stop an active instance before its replicas. " +
+			"Use persistent messages for data that must not be lost."},
 	"AMQ7048": {"The store detected an unusual condition at startup or shutdown. No acknowledged data " +
 		"was lost unless the message text says so.",
 		"None after a power failure or a killed process. If it recurs otherwise, check the disk."},

@@ -36,6 +36,7 @@ func (b *base) failedStop(m StopMode, keep func(QID) bool, cause error) error {
 func (b *base) keepMessages(keep func(QID) bool, freeSpace func()) error {
 	queues := b.queuesToKeep(keep)
 	if len(queues) == 0 {
+		b.vol.saved.Store(true)
 		return nil
 	}
 	b.vol.dropAllBut(queues)

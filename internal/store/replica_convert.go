@@ -93,7 +93,7 @@ func (s *logStore) prepareStateFile() error {
 		return err
 	}
 	if err := s.unpinAll(); err != nil {
-		return err
+		return fmt.Errorf("copy the message bodies from the log to the state file: %w", err)
 	}
 	return s.checkSpaceToConvert() // bodies take more space in pages than they did in their files
 }

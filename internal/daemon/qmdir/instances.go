@@ -103,7 +103,7 @@ func reportingLoss(dir, qm string, wait func(context.Context) error) func(contex
 			return err
 		}
 		if after, _ := readState(dir); after.LossAt != 0 && after.LossAt != before.LossAt {
-			return fmt.Errorf("queue manager %s has ended, but %w; AMQ7492E in its log names the queues", qm, ErrMessagesLost)
+			return fmt.Errorf("queue manager %s has ended, but %w; see AMQ7492E in its log", qm, ErrMessagesLost)
 		}
 		return nil
 	}
