@@ -136,7 +136,7 @@ var notices = map[string]Notice{
 		"Look the reason up in the manual, under \"When messages are discarded\". Check that DEADQ names a usable queue."},
 	"AMQ7492": {"A clean shutdown saves the nonpersistent messages on NPMCLASS(HIGH) queues. This one could not, " +
 		"most likely because the disk was full, the instance had lost its quorum, or MQ_GRACE_PERIOD ended.",
-		"Before the next shutdown, free disk space or raise MQ_GRACE_PERIOD. Stop an active instance before its replicas. " +
+		"Before the next shutdown, free disk space or raise MQ_GRACE_PERIOD. Keep a quorum until the active instance has ended. " +
 			"Use persistent messages for data that must not be lost."},
 	"AMQ7048": {"The store detected an unusual condition at startup or shutdown. No acknowledged data " +
 		"was lost unless the message text says so.",

@@ -273,3 +273,21 @@ func TestMessagesAreUnsavedFromTheirRestoreUntilTheyAreSaved(t *testing.T) {
 	h.ok(s.Close(Immediate, keepAll))
 	expect("after the stop", false)
 }
+
+func TestUnreplicateKeepsSavedMessagesOrIsRefused(t *testing.T) {
+	h, disk := smallDisk(t)
+	h.saveHigh(60, 100_000)
+	h.ok(h.convert())
+	disk.SetInside(true)
+	refusals := 0
+	for ; ; refusals++ {
+		disk.SetRoom(int64(refusals+1) << 19)
+		if err := Unreplicate(h.opt); !errors.Is(err, ErrFull) || refusals == 32 {
+			h.ok(err)
+			break
+		}
+	}
+	if kept := h.openOrdinary().Stats().MemoryMessages; kept != 60 || refusals == 0 {
+		t.Errorf("%d messages remain after %d refusals", kept, refusals)
+	}
+}

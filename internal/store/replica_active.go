@@ -49,7 +49,7 @@ func (r *ReplicaLog) Activate(l Leader) Store {
 // RestoreSaved restores the NPMCLASS(HIGH) messages that the previous active instance saved.
 func (r *ReplicaLog) RestoreSaved(ctx context.Context) error {
 	r.ReleaseStopSpace()
-	return r.active.Load().checked(r.s.restoreSaved(ctx))
+	return r.active.Load().checked(r.s.restoreSaved(ctx, func(discarded error) { r.s.notice(discarded.Error()) }))
 }
 
 // commitBatch replaces logStore.commitBatch. Once an entry is proposed the batch may still commit on the other instances, so the only

@@ -158,6 +158,9 @@ func Unreplicate(o Options) error {
 		r.dropUnfinishedBatch()
 		err = s.Checkpoint(ctx)
 	}
+	if err == nil {
+		err = r.checkSpaceForKeptFile()
+	}
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
 	}
@@ -172,13 +175,27 @@ func Unreplicate(o Options) error {
 	return restoreKept(o)
 }
 
+// checkSpaceForKeptFile returns ErrFull if restoreKept would have to discard messages.
+func (r *ReplicaLog) checkSpaceForKeptFile() error {
+	size := r.savedSize()
+	if size == 0 {
+		return nil
+	}
+	if err := r.s.disk.refresh().Check(space.Stop, space.Cost{Files: size + savedBatchBytes}); err != nil {
+		return full(fmt.Errorf("the saved NPMCLASS(HIGH) messages cannot be converted: %w", err))
+	}
+	return nil
+}
+
 // restoreKept moves the saved NPMCLASS(HIGH) messages of a store that was replicated to the kept file.
 func restoreKept(o Options) error {
 	s, err := openLog(o)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.restoreSaved(context.Background()), s.Close(Immediate, func(QID) bool { return true }))
+	var lost error // another program may have taken the space
+	err = s.restoreSaved(context.Background(), func(discarded error) { lost = errors.Join(lost, discarded) })
+	return errors.Join(err, lost, s.Close(Immediate, func(QID) bool { return true }))
 }
 
 // dropUnfinishedBatch lets the next checkpoint pass the entries of a batch that has no end mark.

@@ -65,13 +65,14 @@ func parseSaved(key, value []byte) (q QID, s Seq, rec Rec, ok bool) {
 }
 
 // restoreSaved deletes the table's entries and puts their messages in the same unit of work, so that none can return twice.
-func (b *base) restoreSaved(ctx context.Context) error {
+// It calls report for the messages that find no space.
+func (b *base) restoreSaved(ctx context.Context, report func(discarded error)) error {
 	t := &Tx{}
 	commit := func() error {
 		entries := t.Entries()
 		_, err := b.Commit(ctx, t)
 		if errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) {
-			b.notice(fmt.Sprintf("%d saved nonpersistent messages are discarded: %v", len(entries), err))
+			report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(entries), err))
 			t = &Tx{}
 			t.Apply(entries)
 			_, err = b.Commit(ctx, t)
@@ -132,8 +133,10 @@ func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
 }
 
 // spaceToRestore is not positive if the saved messages fit in memory.
-func (r *ReplicaLog) spaceToRestore() int64 {
-	needed := -r.s.vol.limit
+func (r *ReplicaLog) spaceToRestore() int64 { return r.savedSize() - r.s.vol.limit }
+
+// savedSize bounds what the saved messages take in memory and in the spill file.
+func (r *ReplicaLog) savedSize() (needed int64) {
 	_ = r.s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
 		needed += int64(len(value)) + min(int64(len(value))/2, filePage) + memOverhead
 		return nil
