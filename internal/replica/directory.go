@@ -109,8 +109,12 @@ func Standalone(o store.Options) error {
 	if err := file.write(identity{phase: phaseLeaving, id: randomID()}); err != nil {
 		return err
 	}
-	if err := store.Unreplicate(o); err != nil {
-		return err
+	convert := store.Unreplicate
+	if id.phase == phaseLeaving && kind == store.Ordinary { // an earlier attempt ended in its last step
+		convert = store.RestoreKept
+	}
+	if err := convert(o); err != nil {
+		return fmt.Errorf("%w; correct this and run the command again", err)
 	}
 	if err := o.FS.Remove(file.path()); err != nil {
 		return err

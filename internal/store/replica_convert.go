@@ -172,10 +172,10 @@ func Unreplicate(o Options) error {
 		return fmt.Errorf("store: write %s: %w", formatPath(o.Dir), err)
 	}
 	o.replicated = false
-	return restoreKept(o)
+	return RestoreKept(o)
 }
 
-// checkSpaceForKeptFile returns ErrFull if restoreKept would have to discard messages.
+// checkSpaceForKeptFile returns ErrFull if RestoreKept would have to discard messages.
 func (r *ReplicaLog) checkSpaceForKeptFile() error {
 	size := r.savedSize()
 	if size == 0 {
@@ -187,8 +187,9 @@ func (r *ReplicaLog) checkSpaceForKeptFile() error {
 	return nil
 }
 
-// restoreKept moves the saved NPMCLASS(HIGH) messages of a store that was replicated to the kept file.
-func restoreKept(o Options) error {
+// RestoreKept moves the saved NPMCLASS(HIGH) messages of a store that was replicated to the kept file. It is the last step of
+// Unreplicate, and may be repeated only until the store is used.
+func RestoreKept(o Options) error {
 	s, err := openLog(o)
 	if err != nil {
 		return err

@@ -151,7 +151,11 @@ func checkUnpacked(dir string, lost func(string)) error {
 		return fmt.Errorf("the store was already damaged when it was backed up: %s. restore --accept-loss recovers what it can",
 			relative(problems[0].String()))
 	}
-	if err := store.Salvage(store.Options{Dir: dir, Namer: qmgr.StoreNames{}, Notice: func(text string) { lost(relative(text)) }}); err != nil {
+	err = store.Salvage(store.Options{Dir: dir, Namer: qmgr.StoreNames{}, Notice: func(text string) { lost(relative(text)) }})
+	if errors.Is(err, store.ErrFull) || errors.Is(err, unix.ENOSPC) {
+		return fmt.Errorf("free some disk space and restore again: %s", relative(err.Error()))
+	}
+	if err != nil {
 		return fmt.Errorf("the store cannot be recovered; use an earlier backup: %s", relative(err.Error()))
 	}
 	return nil
