@@ -105,16 +105,17 @@ func Standalone(o store.Options) error {
 			return err
 		}
 	}
-	// The store is about to contain entries that may not be committed, so it must never act as a member again.
-	if err := file.write(identity{phase: phaseLeaving, id: randomID()}); err != nil {
-		return err
-	}
 	convert := store.Unreplicate
-	if id.phase == phaseLeaving && kind == store.Ordinary { // an earlier attempt ended in its last step
-		convert = store.RestoreKept
+	if kind == store.Replicated {
+		// The store is about to contain entries that may not be committed, so it must never act as a member again.
+		if err := file.write(identity{phase: phaseLeaving, id: randomID()}); err != nil {
+			return err
+		}
+	} else if id.phase == phaseLeaving {
+		convert = store.FinishUnreplicate
 	}
 	if err := convert(o); err != nil {
-		return fmt.Errorf("%w; correct this and run the command again", err)
+		return fmt.Errorf("%w; the queue manager cannot start until this command has succeeded", err)
 	}
 	if err := o.FS.Remove(file.path()); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"io/fs"
 	"syscall"
 	"testing"
@@ -28,13 +29,18 @@ func TestRepeatedStandaloneKeepsSavedMessages(t *testing.T) {
 	s, err := store.Open(o)
 	must(t, err)
 	tx := &store.Tx{}
-	tx.Put(1, 1, store.Rec{Head: []byte("h")})
+	tx.Put(1, 1, store.Rec{Head: []byte("h"), Body: make([]byte, 20<<20)})
 	must(t, s.Submit(tx).Wait(t.Context()))
 	must(t, s.Close(store.Immediate, func(store.QID) bool { return true }))
 	must(t, store.Replicate(o, store.Applied{Index: 1, Term: 1}))
 
 	if Standalone(store.Options{Dir: o.Dir, FS: failsOnceOrdinary{errfs.New(vfs.OS()), o.Dir}}) == nil {
 		t.Fatal("the first attempt succeeded")
+	}
+	tight := errfs.New(vfs.OS())
+	tight.SetRoom(512 << 10)
+	if err := Standalone(store.Options{Dir: o.Dir, FS: tight}); !errors.Is(err, store.ErrFull) {
+		t.Fatalf("on a tight disk: %v", err)
 	}
 	must(t, Standalone(o))
 	s, err = store.Open(o)

@@ -56,7 +56,6 @@ func Replicate(o Options, a Applied) error {
 		_, err := s.Commit(ctx, t)
 		return err
 	}
-	all := func(QID) bool { return true }
 	err = s.clearSaved() // left by an interrupted conversion; their numbers may have been used again since
 	if err == nil {
 		err = s.Checkpoint(ctx)
@@ -65,7 +64,7 @@ func Replicate(o Options, a Applied) error {
 		err = s.prepareStateFile()
 	}
 	if err == nil {
-		err = s.saveMessages(all, commit)
+		err = s.saveMessages(everyQueue, commit)
 	}
 	if err == nil {
 		err = s.Checkpoint(ctx)
@@ -74,7 +73,7 @@ func Replicate(o Options, a Applied) error {
 		err = s.startReplicatedLog(a)
 	}
 	if err != nil { // it stays an ordinary store
-		return errors.Join(err, s.clearSaved(), s.Close(Immediate, all))
+		return errors.Join(err, s.clearSaved(), s.Close(Immediate, everyQueue))
 	}
 	if err := s.Close(Immediate, nil); err != nil {
 		return err
@@ -159,7 +158,7 @@ func Unreplicate(o Options) error {
 		err = s.Checkpoint(ctx)
 	}
 	if err == nil {
-		err = r.checkSpaceForKeptFile()
+		err = s.checkSpaceForKeptFile()
 	}
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
@@ -172,31 +171,44 @@ func Unreplicate(o Options) error {
 		return fmt.Errorf("store: write %s: %w", formatPath(o.Dir), err)
 	}
 	o.replicated = false
-	return RestoreKept(o)
+	if s, err = openLog(o); err != nil {
+		return err
+	}
+	return errors.Join(s.restoreAll(), s.Close(Immediate, everyQueue))
 }
 
-// checkSpaceForKeptFile returns ErrFull if RestoreKept would have to discard messages.
-func (r *ReplicaLog) checkSpaceForKeptFile() error {
-	size := r.savedSize()
+// FinishUnreplicate repeats the last step of Unreplicate, which moves the saved NPMCLASS(HIGH) messages to the kept file. The store
+// must not have been used since.
+func FinishUnreplicate(o Options) error {
+	s, err := openLog(o)
+	if err != nil {
+		return err
+	}
+	if err = s.checkSpaceForKeptFile(); err == nil {
+		err = s.restoreAll()
+	}
+	return errors.Join(err, s.Close(Immediate, everyQueue))
+}
+
+func everyQueue(QID) bool { return true }
+
+// checkSpaceForKeptFile returns ErrFull unless the saved messages can be restored and kept.
+func (s *logStore) checkSpaceForKeptFile() error {
+	size := s.savedSize()
 	if size == 0 {
 		return nil
 	}
-	if err := r.s.disk.refresh().Check(space.Stop, space.Cost{Files: size + savedBatchBytes}); err != nil {
+	if err := s.disk.refresh().Check(space.Stop, space.Cost{Files: size + savedBatchBytes}); err != nil {
 		return full(fmt.Errorf("the saved NPMCLASS(HIGH) messages cannot be converted: %w", err))
 	}
 	return nil
 }
 
-// RestoreKept moves the saved NPMCLASS(HIGH) messages of a store that was replicated to the kept file. It is the last step of
-// Unreplicate, and may be repeated only until the store is used.
-func RestoreKept(o Options) error {
-	s, err := openLog(o)
-	if err != nil {
-		return err
-	}
-	var lost error // another program may have taken the space
-	err = s.restoreSaved(context.Background(), func(discarded error) { lost = errors.Join(lost, discarded) })
-	return errors.Join(err, lost, s.Close(Immediate, func(QID) bool { return true }))
+// restoreAll is restoreSaved, and fails if that discards messages because another program has taken their space.
+func (s *logStore) restoreAll() error {
+	var lost error
+	err := s.restoreSaved(context.Background(), func(discarded error) { lost = errors.Join(lost, discarded) })
+	return errors.Join(err, lost)
 }
 
 // dropUnfinishedBatch lets the next checkpoint pass the entries of a batch that has no end mark.

@@ -133,11 +133,11 @@ func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
 }
 
 // spaceToRestore is not positive if the saved messages fit in memory.
-func (r *ReplicaLog) spaceToRestore() int64 { return r.savedSize() - r.s.vol.limit }
+func (r *ReplicaLog) spaceToRestore() int64 { return r.s.savedSize() - r.s.vol.limit }
 
 // savedSize bounds what the saved messages take in memory and in the spill file.
-func (r *ReplicaLog) savedSize() (needed int64) {
-	_ = r.s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
+func (s *logStore) savedSize() (needed int64) {
+	_ = s.Range(tableSaved, nil, nil, func(_, value []byte) error { // RestoreSaved reports an error
 		needed += int64(len(value)) + min(int64(len(value))/2, filePage) + memOverhead
 		return nil
 	})
