@@ -198,6 +198,8 @@ func (s *logStore) checkSpaceForKeptFile() error {
 	if size == 0 {
 		return nil
 	}
+	messages, inMemory := s.vol.stats() // restored by an earlier attempt
+	size += int64(messages)*keptHeaderLen + int64(inMemory)
 	if err := s.disk.refresh().Check(space.Stop, space.Cost{Files: size + savedBatchBytes}); err != nil {
 		return full(fmt.Errorf("the saved NPMCLASS(HIGH) messages cannot be converted: %w", err))
 	}
