@@ -48,21 +48,21 @@ func (s *state) makeSpace(need int64, quit <-chan struct{}) (undo func(), err er
 	return undo, nil
 }
 
-const (
-	readerPoll = time.Millisecond
-	readerWait = 2 * time.Second
-)
+const readerWait = 2 * time.Second
 
 // awaitReaders waits until no read transaction can still use a free page.
 func (s *state) awaitReaders(quit <-chan struct{}) error {
-	for waited := time.Duration(0); s.db.Load().Stats().PendingPageN > 0; waited += readerPoll {
-		if waited >= readerWait {
-			return fmt.Errorf("the free pages of %s are still being read", s.path)
+	var limit <-chan time.Time
+	for s.db.Load().Stats().PendingPageN > 0 {
+		if limit == nil {
+			limit = s.clk.After(readerWait)
 		}
 		select {
 		case <-quit:
 			return ErrClosed
-		case <-time.After(readerPoll): // readers do not wait for the store's clock
+		case <-limit:
+			return fmt.Errorf("the free pages of %s are still being read", s.path)
+		case <-s.readEnded:
 		}
 		if _, err := s.releasePages(); err != nil {
 			return err

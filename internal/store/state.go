@@ -13,6 +13,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -38,6 +39,9 @@ type state struct {
 	complete atomic.Bool // see replica_complete.go
 
 	renamed bool // the file has been replaced, and the directory is not synced yet
+
+	clk       clock.Clock
+	readEnded chan struct{} // signalled after each read transaction
 
 	meta   metaPages
 	naming naming
@@ -102,7 +106,8 @@ func openState(o Options) (*state, error) {
 	if !ok {
 		return nil, errors.New("store: this file system has no real files, bbolt needs one")
 	}
-	s := &state{fs: fsys, nat: nat, path: statePath(dir), dir: dir, names: newFiles(fsys, dir), progress: o.Progress, wasClean: endedCleanly(fsys, nat, dir)}
+	s := &state{fs: fsys, nat: nat, path: statePath(dir), dir: dir, names: newFiles(fsys, dir), progress: o.Progress, wasClean: endedCleanly(fsys, nat, dir),
+		clk: o.Clock, readEnded: make(chan struct{}, 1)}
 	depth := everyPage
 	if s.wasClean && o.replicated {
 		depth = noBodyLeaves
@@ -213,6 +218,10 @@ func (s *state) view(fn func(*bolt.Tx) error) error {
 				return fn(tx)
 			})
 		}))
+		select {
+		case s.readEnded <- struct{}{}:
+		default:
+		}
 		if err == errOlderCommit {
 			s.repairMetaPages()
 			repaired = true
