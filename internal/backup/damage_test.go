@@ -63,7 +63,7 @@ func intactMessages(t *testing.T, dataDir string) (n int) {
 	must(t, err)
 	defer s.Close(store.Preempt, nil)
 	for i, body := range storedBodies[:3] {
-		if r, err := s.Read(1, store.Seq(i+1), store.Loc{}); err == nil && string(r.Body) == body {
+		if r, err := s.Read(1, store.Seq(i+1)); err == nil && string(r.Body) == body {
 			n++
 		}
 	}

@@ -30,7 +30,7 @@ func TestCommitsAndBackupsGoOnBesideASlowBackup(t *testing.T) {
 		for seq := store.Seq(1); seq <= 40 && err == nil; seq++ {
 			var tx store.Tx
 			tx.Put(1, seq, store.Rec{Head: []byte("h"), Body: make([]byte, 10_000), Persistent: true})
-			_, err = st.Commit(t.Context(), &tx)
+			err = st.Commit(t.Context(), &tx)
 		}
 		return err
 	})

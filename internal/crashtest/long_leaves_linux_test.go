@@ -35,7 +35,7 @@ func drainCompactStateFile(t *testing.T, size int) {
 	put := func(seq store.Seq) error {
 		tx := &store.Tx{}
 		tx.Put(1, seq, store.Rec{Head: []byte("h"), Body: body(seq), Persistent: true})
-		_, err := s.Commit(bg, tx)
+		err := s.Commit(bg, tx)
 		return err
 	}
 	first, last := store.Seq(1), store.Seq(32<<20/size)
@@ -44,7 +44,7 @@ func drainCompactStateFile(t *testing.T, size int) {
 		for ; first <= last-left; first++ {
 			tx.Remove(1, first, true)
 		}
-		_, err := s.Commit(bg, tx)
+		err := s.Commit(bg, tx)
 		must(t, err)
 		time.Sleep(time.Minute)
 	}
@@ -56,7 +56,7 @@ func drainCompactStateFile(t *testing.T, size int) {
 	for seq := range store.Seq(2000) { // short messages use up its free pages
 		tx := &store.Tx{}
 		tx.Put(2, seq+1, store.Rec{Head: []byte("h"), Body: make([]byte, 1000), Persistent: true})
-		_, err := s.Commit(bg, tx)
+		err := s.Commit(bg, tx)
 		must(t, err)
 	}
 	must(t, s.Checkpoint(bg))
@@ -69,7 +69,7 @@ func drainCompactStateFile(t *testing.T, size int) {
 	consumeUntil(1)
 	must(t, put(last+1))
 	for seq := first; seq <= last+1; seq++ {
-		if got, err := s.Read(1, seq, store.Loc{}); err != nil || !bytes.Equal(got.Body, body(seq)) {
+		if got, err := s.Read(1, seq); err != nil || !bytes.Equal(got.Body, body(seq)) {
 			t.Fatalf("message %d differs: %v", seq, err)
 		}
 	}

@@ -232,7 +232,7 @@ func (n node) damage(queue string) {
 	must(n.t, err)
 	var tx store.Tx
 	tx.Put(store.QID(id), 1<<30, store.Rec{Head: []byte("damaged"), Persistent: true})
-	_, err = s.Commit(n.t.Context(), &tx)
+	err = s.Commit(n.t.Context(), &tx)
 	must(n.t, errors.Join(err, s.Close(store.Immediate, func(store.QID) bool { return true })))
 	n.Start()
 }

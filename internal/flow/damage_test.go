@@ -38,11 +38,11 @@ func (s *damagedStore) AwaitsRepair(q store.QID, seq store.Seq) bool {
 	return damaged
 }
 
-func (s *damagedStore) Read(q store.QID, seq store.Seq, l store.Loc) (store.Rec, error) {
+func (s *damagedStore) Read(q store.QID, seq store.Seq) (store.Rec, error) {
 	if s.AwaitsRepair(q, seq) {
 		return store.Rec{}, checksumError{store.ErrCorrupt}
 	}
-	rec, err := s.Store.Read(q, seq, l)
+	rec, err := s.Store.Read(q, seq)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.last, s.report = messageKey{q, seq}, qmgr.StoreNames{}.Message(rec.Head)

@@ -291,7 +291,7 @@ func damageQueue(t testing.TB, m *member, queue string) {
 	check(t, err)
 	var tx store.Tx
 	tx.Put(store.QID(id), 1, store.Rec{Head: []byte("damaged"), Persistent: true})
-	_, err = s.Commit(t.Context(), &tx)
+	err = s.Commit(t.Context(), &tx)
 	check(t, err)
 	check(t, s.Close(store.Immediate, func(store.QID) bool { return false }))
 }

@@ -45,7 +45,7 @@ func nextEpoch(ctx context.Context, s store.Store, now time.Time, roundUp func(i
 	second = roundUp(second)
 	var tx store.Tx
 	tx.Shrink(store.TableMeta, epochKey, binary.BigEndian.AppendUint64(nil, uint64(second))) // succeeds on a full disk too
-	_, err = s.Commit(ctx, &tx)
+	err = s.Commit(ctx, &tx)
 	return time.Unix(second, 0), err
 }
 
@@ -103,7 +103,7 @@ func setUsers(s store.Store, file []byte) error {
 	} else {
 		tx.Set(store.TableMeta, usersKey, file)
 	}
-	_, err := s.Commit(context.Background(), &tx)
+	err := s.Commit(context.Background(), &tx)
 	return err
 }
 

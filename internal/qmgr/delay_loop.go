@@ -146,7 +146,7 @@ func (d *delays) load() {
 
 // schedule reads when a message on the staging queue is due.
 func (d *delays) schedule(q *Queue, x delayed) {
-	rec, err := d.m.opt.Store.Read(q.qid, x.seq, store.Loc{})
+	rec, err := d.m.opt.Store.Read(q.qid, x.seq)
 	if err != nil { // it is gone, or damaged
 		q.serveWhenRepaired(err, skippedMessage{x.slot, x.seq})
 		return

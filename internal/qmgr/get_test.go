@@ -370,7 +370,7 @@ func TestDamagedQueue(t *testing.T) {
 	r.put(r.c, r.openQ(r.c, "GOOD", inOut), "p", 0, persistent)
 	var tx store.Tx
 	tx.Put(bad.qid, 1, store.Rec{Head: []byte("nonsense"), Persistent: true})
-	if _, err := r.st.Commit(bg, &tx); err != nil {
+	if err := r.st.Commit(bg, &tx); err != nil {
 		t.Fatal(err)
 	}
 	r.restart(store.Quiesce)

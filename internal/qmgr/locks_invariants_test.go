@@ -129,7 +129,7 @@ func TestInstrumentSeesPlantedLocks(t *testing.T) {
 	commit := func() {
 		var tx store.Tx
 		tx.Set(store.TableMeta, []byte("planted"), []byte("x"))
-		if _, err := r.m.opt.Store.Commit(bg, &tx); err != nil {
+		if err := r.m.opt.Store.Commit(bg, &tx); err != nil {
 			t.Error(err)
 		}
 	}

@@ -157,7 +157,7 @@ func TestOrphansDropped(t *testing.T) {
 	r.put(r.c, r.openQ(r.c, "Q", inOut), "p", 0, persistent)
 	var tx store.Tx
 	tx.Unset(store.TableObjects, storeKey(ClassQueue, "Q"))
-	if _, err := r.st.Commit(bg, &tx); err != nil {
+	if err := r.st.Commit(bg, &tx); err != nil {
 		t.Fatal(err)
 	}
 	r.restart(store.Quiesce)

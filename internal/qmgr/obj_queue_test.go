@@ -236,7 +236,7 @@ func TestDamagedDefinition(t *testing.T) {
 	}
 	var tx store.Tx
 	tx.Set(store.TableObjects, k, v[:9])
-	if _, err := r.st.Commit(context.Background(), &tx); err != nil {
+	if err := r.st.Commit(context.Background(), &tx); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Open(r.opt); !errors.Is(err, objdef.ErrBadDef) {

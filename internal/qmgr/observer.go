@@ -46,7 +46,7 @@ func (m *Manager) notifyObservers(u *uow) {
 func (m *Manager) notifyAdded(o *CommitObserver, p putRef) {
 	var seq store.Seq
 	p.q.under(func() { seq = p.q.msgs.At(p.slot).Seq })
-	rec, readErr := m.opt.Store.Read(p.q.qid, seq, store.Loc{})
+	rec, readErr := m.opt.Store.Read(p.q.qid, seq)
 	if head, err := msghead.Decode(rec.Head); readErr != nil || err != nil {
 		o.Missed()
 	} else {

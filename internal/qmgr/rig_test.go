@@ -123,7 +123,7 @@ func (r *rig) write(kind attr.Kind, name string, kv ...string) (*Def, store.QID)
 	}
 	var tx store.Tx
 	tx.Set(tableOf(objdef.ClassOf(kind)), storeKey(objdef.ClassOf(kind), name), d.Encode(uint32(id)))
-	if _, err := r.st.Commit(bg, &tx); err != nil {
+	if err := r.st.Commit(bg, &tx); err != nil {
 		r.t.Fatal(err)
 	}
 	return d, id
@@ -161,7 +161,7 @@ func (r *rig) alter(class Class, name string, kv ...string) {
 	}
 	var tx store.Tx
 	tx.Set(tableOf(class), storeKey(class, name), d.Encode(uint32(id)))
-	if _, err := r.st.Commit(bg, &tx); err != nil {
+	if err := r.st.Commit(bg, &tx); err != nil {
 		r.t.Fatal(err)
 	}
 	o.def.Store(d)
@@ -285,7 +285,6 @@ type faultStore struct {
 type refusedTicket struct{ err error }
 
 func (f refusedTicket) Wait(context.Context) error { return f.err }
-func (f refusedTicket) Locs() []store.Loc          { return nil }
 
 func (f *faultStore) Submit(t *store.Tx) store.Ticket {
 	if f.fail != nil {

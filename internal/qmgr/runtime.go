@@ -99,7 +99,7 @@ func (m *Manager) loadMessages() error {
 	if tx.Len() == 0 {
 		return nil
 	}
-	_, err = m.opt.Store.Commit(context.Background(), &tx)
+	err = m.opt.Store.Commit(context.Background(), &tx)
 	return err
 }
 

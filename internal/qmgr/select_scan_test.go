@@ -17,11 +17,11 @@ type countedReads struct {
 	onRead func()
 }
 
-func (c *countedReads) Read(q store.QID, s store.Seq, l store.Loc) (store.Rec, error) {
+func (c *countedReads) Read(q store.QID, s store.Seq) (store.Rec, error) {
 	if c.reads++; c.onRead != nil {
 		c.onRead()
 	}
-	return c.Store.Read(q, s, l)
+	return c.Store.Read(q, s)
 }
 
 // selectorRig has a queue, a plain handle, and a handle that selects the messages marked by wanted.

@@ -99,8 +99,8 @@ type looked struct {
 	tell func()
 }
 
-func (l *looked) Read(q store.QID, s store.Seq, at store.Loc) (store.Rec, error) {
-	rec, err := l.Store.Read(q, s, at)
+func (l *looked) Read(q store.QID, s store.Seq) (store.Rec, error) {
+	rec, err := l.Store.Read(q, s)
 	l.tell()
 	return rec, err
 }

@@ -150,7 +150,7 @@ func (c *Conn) refuseXA(q *Queue, syncpoint bool) mqi.RC {
 // read returns a message from the store or from the group.
 func (q *Queue) read(slot uint32, seq store.Seq) (store.Rec, error) {
 	if q.shared == nil {
-		return q.m.opt.Store.Read(q.qid, seq, store.Loc{})
+		return q.m.opt.Store.Read(q.qid, seq)
 	}
 	msg, err := q.m.sharing().Read(q.shared.ref(slot, seq))
 	switch {

@@ -28,12 +28,8 @@ func newPSFaultRig(t *testing.T) (*psRig, *faultStore) {
 // strictStore refuses a Commit like a Submit.
 type strictStore struct{ *faultStore }
 
-func (s strictStore) Commit(ctx context.Context, t *store.Tx) ([]store.Loc, error) {
-	ticket := s.Submit(t)
-	if err := ticket.Wait(ctx); err != nil {
-		return nil, err
-	}
-	return ticket.Locs(), nil
+func (s strictStore) Commit(ctx context.Context, t *store.Tx) error {
+	return s.Submit(t).Wait(ctx)
 }
 
 // once refuses the next unit with err, after calling f. Those that f submits pass.

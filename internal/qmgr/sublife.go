@@ -248,7 +248,7 @@ func (m *Manager) dropManagedOrphans() error {
 		return nil
 	}
 	tx.Set(store.TableMeta, []byte(metaNextQID), putBE32(m.nextQID.Load()))
-	if _, err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
+	if err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
 		return err
 	}
 	for _, o := range gone {

@@ -184,7 +184,7 @@ func (s *subscribing) changed(o *Object, old *Def, change func(*Def)) (*Def, err
 	if d.Get("DURABLE") != "NO" {
 		var tx store.Tx
 		tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.Encode(0))
-		if _, err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
+		if err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
 			return nil, storeReason("MQSUB", d.Name, err)
 		}
 	}

@@ -217,7 +217,7 @@ func TestManagedQueueOfNobody(t *testing.T) {
 	}
 	var tx store.Tx
 	tx.Unset(tableOf(ClassSub), storeKey(ClassSub, "GONE"))
-	if _, err := r.st.Commit(bg, &tx); err != nil {
+	if err := r.st.Commit(bg, &tx); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {

@@ -31,7 +31,7 @@ func Create(o Options) error {
 	if err := c.all(); err != nil {
 		return err
 	}
-	if _, err := o.Store.Commit(context.Background(), &c.u.tx); err != nil {
+	if err := o.Store.Commit(context.Background(), &c.u.tx); err != nil {
 		return fmt.Errorf("creating %s: %w", o.Name, err)
 	}
 	return nil

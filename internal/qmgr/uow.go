@@ -22,7 +22,7 @@ import (
 // syncpoint uses one of its own.
 type uow struct {
 	tx   store.Tx
-	puts []putRef // in the order of tx.Put, so that Ticket.Locs fits
+	puts []putRef // in the order of tx.Put
 	gets []getRef
 	n    int // messages that count against MAXUMSGS
 	born time.Time

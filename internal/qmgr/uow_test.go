@@ -368,7 +368,7 @@ func TestGetOnAQueueThatIsDeleted(t *testing.T) {
 	r.m.opt.Store = &vanishing{st, func() {
 		var tx store.Tx
 		tx.DropQueue(q.qid)
-		if _, err := st.Commit(bg, &tx); err != nil {
+		if err := st.Commit(bg, &tx); err != nil {
 			t.Fatal(err)
 		}
 		q.deleted()
@@ -383,9 +383,9 @@ type vanishing struct {
 	first func()
 }
 
-func (v *vanishing) Read(q store.QID, s store.Seq, at store.Loc) (store.Rec, error) {
+func (v *vanishing) Read(q store.QID, s store.Seq) (store.Rec, error) {
 	v.first()
-	return v.Store.Read(q, s, at)
+	return v.Store.Read(q, s)
 }
 
 // A connection that is lost keeps nothing: a message that it got with MARK_SKIP_BACKOUT comes back like the others.

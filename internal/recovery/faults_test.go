@@ -37,7 +37,7 @@ func (s *site) fill(count store.Seq, persistent bool) {
 	for i := range count {
 		tx := &store.Tx{}
 		tx.Put(1, i+1, store.Rec{Head: []byte("head"), Body: make([]byte, 100_000), Persistent: persistent})
-		_, err := s.store.Commit(s.t.Context(), tx)
+		err := s.store.Commit(s.t.Context(), tx)
 		must(s.t, err)
 	}
 }
@@ -45,7 +45,7 @@ func (s *site) fill(count store.Seq, persistent bool) {
 func (s *site) drain() {
 	tx := &store.Tx{}
 	tx.DropQueue(1)
-	_, err := s.store.Commit(s.t.Context(), tx)
+	err := s.store.Commit(s.t.Context(), tx)
 	must(s.t, err)
 }
 
@@ -184,7 +184,7 @@ func TestTakeoverWaitsForSpaceToRestoreSavedMessages(t *testing.T) {
 	disk.SetRoom(1e6 + west.lacking.Load())
 	must(t, <-west.live, west.lead.Log.RestoreSaved(t.Context()))
 	for s := range store.Seq(80) {
-		_, err := west.store.Read(1, s+1, store.Loc{})
+		_, err := west.store.Read(1, s+1)
 		must(t, err)
 	}
 }
@@ -194,7 +194,7 @@ func TestDamagedBodyHoldsUpARebaseUntilItIsRemoved(t *testing.T) {
 	west.kill()
 	tx := &store.Tx{}
 	tx.Put(1, 1, store.Rec{Head: []byte("head"), Body: []byte("victim"), Persistent: true})
-	_, err := east.store.Commit(t.Context(), tx)
+	err := east.store.Commit(t.Context(), tx)
 	must(t, err, east.store.Checkpoint(t.Context()))
 	east.kill()
 	name := filepath.Join(east.cfg.Store.Dir, "state.db")

@@ -209,7 +209,7 @@ func (l *Link) commit(tx *store.Tx, next record) (err error) {
 	if l.finished {
 		err = l.lead.Log.CommitLast(tx)
 	} else {
-		_, err = l.lead.Store.Commit(l.ctx, tx)
+		err = l.lead.Store.Commit(l.ctx, tx)
 	}
 	if err != nil {
 		return cmp.Or(l.lead.Log.Err(), err)

@@ -96,7 +96,7 @@ func (s *site) await(met func(Status) bool) {
 func (s *site) contents() map[string]string {
 	all := map[string]string{}
 	must(s.t, s.store.Live(func(m store.Live) error {
-		rec, err := s.store.Read(m.Q, m.S, m.L)
+		rec, err := s.store.Read(m.Q, m.S)
 		all[fmt.Sprint(m.Q, m.S)] = string(rec.Head) + string(rec.Body)
 		return err
 	}), s.store.Range(store.TableMeta, nil, nil, func(key, value []byte) error { all[string(key)] = string(value); return nil }))
@@ -118,7 +118,7 @@ func (s *site) work(q store.QID, rounds, size int) {
 		tx.Remove(q, store.Seq(1+i%2), true)
 		tx.Put(q, store.Seq(2-i%2), store.Rec{Head: fmt.Append(nil, i), Body: bytes.Repeat([]byte{byte(i)}, size), Persistent: true})
 		tx.Set(store.TableMeta, fmt.Append(nil, "round", q, i), []byte("done"))
-		if _, err := s.store.Commit(context.Background(), tx); err != nil {
+		if err := s.store.Commit(context.Background(), tx); err != nil {
 			s.t.Error(err)
 		}
 	}
@@ -166,7 +166,7 @@ func TestInterruptedLoadIsFinishedOnlyWithItsCopy(t *testing.T) {
 	for q := range store.QID(300) {
 		tx.Put(2+q, 1, store.Rec{Head: []byte("head"), Body: body, Persistent: true})
 	}
-	_, err := east.store.Commit(t.Context(), tx)
+	err := east.store.Commit(t.Context(), tx)
 	must(t, err)
 
 	west = startSite(t, dir, "west", nil)
@@ -217,18 +217,18 @@ func TestGroupOfOneKeepsItsDamagedStore(t *testing.T) {
 	tx := &store.Tx{}
 	tx.Put(1, 1, store.Rec{Head: []byte("head"), Body: []byte("victim"), Persistent: true})
 	tx.Put(1, 2, store.Rec{Head: []byte("head"), Body: []byte("intact"), Persistent: true})
-	_, err := s.store.Commit(t.Context(), tx)
+	err := s.store.Commit(t.Context(), tx)
 	must(t, err, s.store.Checkpoint(t.Context()))
 	s.kill()
 	name := filepath.Join(dir, "state.db")
 	state, err := os.ReadFile(name)
 	must(t, err, os.WriteFile(name, bytes.ReplaceAll(state, []byte("victim"), []byte("VICTIM")), 0o600))
 	s = startSite(t, dir, "west", nil)
-	if _, err := s.store.Read(1, 1, store.Loc{}); !errors.Is(err, store.ErrCorrupt) {
+	if _, err := s.store.Read(1, 1); !errors.Is(err, store.ErrCorrupt) {
 		t.Fatal(err)
 	}
 	time.Sleep(300 * time.Millisecond) // for the attempts at a repair
-	_, err = s.store.Read(1, 2, store.Loc{})
+	_, err = s.store.Read(1, 2)
 	must(t, err)
 	s.kill()
 	must(t, os.Truncate(name, 100))

@@ -116,7 +116,7 @@ func (l *Link) listMessages() (stored bool, err error) {
 	for at := 0; at < len(list); at += listPartLen {
 		tx.Set(store.TableRecovery, numberedKey(listPrefix, uint64(at/listPartLen)), list[at:min(at+listPartLen, len(list))])
 	}
-	if _, err = l.lead.Store.Commit(l.ctx, tx); errors.Is(err, store.ErrFull) {
+	if err = l.lead.Store.Commit(l.ctx, tx); errors.Is(err, store.ErrFull) {
 		l.cfg.Log.Warn().Err(err).Msg("the messages cannot be listed, so a rejoin of the other group will export all of its own")
 		return false, nil
 	}

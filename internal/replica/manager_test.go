@@ -121,7 +121,7 @@ func (m *manager) commit(u *unitOfWork) error {
 	}
 	tx.Set(tableVersions, []byte{byte(u.queue)}, le.AppendUint64(nil, after.version))
 	tx.Set(tableReceipts, u.receipt(), nil)
-	if _, err := m.store.Commit(context.Background(), tx); err != nil {
+	if err := m.store.Commit(context.Background(), tx); err != nil {
 		return err
 	}
 	queue.contents.Store(after)
@@ -129,7 +129,7 @@ func (m *manager) commit(u *unitOfWork) error {
 }
 
 func (m *manager) verify(queue int, msg message) error {
-	rec, err := m.store.Read(store.QID(queue+1), msg.seq, store.Loc{})
+	rec, err := m.store.Read(store.QID(queue+1), msg.seq)
 	if err == nil && (le.Uint64(rec.Head) != msg.id || !bytes.Equal(rec.Body, msg.body())) {
 		err = fmt.Errorf("%s returns another message for %d", m.in.name, msg.id)
 	}
@@ -156,7 +156,7 @@ func (m *manager) commitOnce(u *unitOfWork) error {
 func (m *manager) set(key, value string) error {
 	tx := &store.Tx{}
 	tx.Shrink(store.TableFlows, []byte(key), []byte(value))
-	_, err := m.store.Commit(context.Background(), tx)
+	err := m.store.Commit(context.Background(), tx)
 	return err
 }
 
@@ -206,7 +206,7 @@ func dump(t *testing.T, o store.Options) string {
 	var live []store.Live
 	must(t, st.Live(func(l store.Live) error { live = append(live, l); return nil }))
 	for _, l := range live {
-		rec, err := st.Read(l.Q, l.S, l.L)
+		rec, err := st.Read(l.Q, l.S)
 		must(t, err)
 		fmt.Fprintf(&out, "queue %d message %d: %d %d %08x\n", l.Q, l.S, le.Uint64(rec.Head), len(rec.Body), crc32.ChecksumIEEE(rec.Body))
 	}

@@ -132,7 +132,7 @@ func TestFullReplicasDelayOneCommitAndCancelNoExport(t *testing.T) {
 			*replicas = ReplicaSpace{Reports: []SpaceReport{{Measurement: space.Measurement{Free: 8 << 20}, Index: 2}}}
 			began := time.Now() // simulated
 			for range 5 {
-				if _, err := st.Commit(t.Context(), putOf(10, 5)); !errors.Is(err, ErrFull) || time.Since(began) > time.Second {
+				if err := st.Commit(t.Context(), putOf(10, 5)); !errors.Is(err, ErrFull) || time.Since(began) > time.Second {
 					t.Errorf("after %v: %v", time.Since(began), err)
 				}
 			}
@@ -147,7 +147,7 @@ func TestPutThatCanNeverFitCancelsNoBackup(t *testing.T) {
 	s := h.openOrdinary()
 	backup, err := s.Snapshot(t.Context())
 	h.ok(errors.Join(err, s.Submit(putOf(10, 1)).Wait(t.Context())))
-	if _, err := s.Commit(t.Context(), putOf(16<<20, 2)); !errors.Is(err, ErrFull) || backup.valid.Err() != nil {
+	if err := s.Commit(t.Context(), putOf(16<<20, 2)); !errors.Is(err, ErrFull) || backup.valid.Err() != nil {
 		t.Errorf("put: %v; backup: %v", err, context.Cause(backup.valid))
 	}
 }
@@ -202,7 +202,7 @@ func TestConversionThatDoesNotFitChangesNothing(t *testing.T) {
 		h.ok(errors.Join(s.Close(Immediate, keepAll), h.convert()))
 		active := h.activateWith(ampleReplicaSpace())
 		for q := range QID(100) {
-			if got, err := active.Read(q+3, 1, Loc{}); err != nil || string(got.Body) != string(body) {
+			if got, err := active.Read(q+3, 1); err != nil || string(got.Body) != string(body) {
 				t.Fatalf("the message on queue %d differs: %v", q+3, err)
 			}
 		}

@@ -25,7 +25,7 @@ func asideStore(t *testing.T, n int) (*logStore, *clock.Fake, [][]byte) {
 		keys = append(keys, fmt.Appendf(nil, "key/%d", i))
 		tx.Set(TableRetained, keys[i], make([]byte, 100))
 	}
-	if _, err := s.Commit(t.Context(), &tx); err != nil {
+	if err := s.Commit(t.Context(), &tx); err != nil {
 		t.Fatal(err)
 	}
 	return s, clk, keys
@@ -56,7 +56,7 @@ func TestCheckpointStepsAside(t *testing.T) {
 		}
 		var tx Tx
 		tx.Set(TableRetained, keys[0], []byte("newer"))
-		if _, err := s.Commit(t.Context(), &tx); err != nil {
+		if err := s.Commit(t.Context(), &tx); err != nil {
 			t.Fatal(err)
 		}
 		read(len(keys))

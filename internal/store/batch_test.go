@@ -51,13 +51,13 @@ func mustHold(t *testing.T, k kind, fs vfs.FS, size int, acked, refused []store.
 	}
 	defer s.Close(store.Preempt, nil)
 	for _, n := range acked {
-		r, err := s.Read(1, n, store.Loc{})
+		r, err := s.Read(1, n)
 		if err != nil || len(r.Body) != size || bytes.Count(r.Body, []byte{byte(n - 1)}) != size {
 			t.Fatalf("acknowledged message %d of %d: %v, %d bytes", n, len(acked), err, len(r.Body))
 		}
 	}
 	for _, n := range refused {
-		if _, err := s.Read(1, n, store.Loc{}); !errors.Is(err, store.ErrNotFound) {
+		if _, err := s.Read(1, n); !errors.Is(err, store.ErrNotFound) {
 			t.Fatalf("refused message %d: %v", n, err)
 		}
 	}

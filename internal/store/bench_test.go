@@ -54,7 +54,7 @@ func benchWithConsumer(b *testing.B) {
 		for n := range todo {
 			tx := &store.Tx{}
 			tx.Remove(1, n, true)
-			if _, err := s.Commit(context.Background(), tx); err != nil {
+			if err := s.Commit(context.Background(), tx); err != nil {
 				b.Error(err)
 			}
 		}
@@ -64,7 +64,7 @@ func benchWithConsumer(b *testing.B) {
 	for i := range b.N {
 		tx := &store.Tx{}
 		tx.Put(1, store.Seq(i+1), store.Rec{Head: head, Body: body, Persistent: true})
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			b.Fatal(err)
 		}
 		todo <- store.Seq(i + 1)
@@ -85,7 +85,7 @@ func benchCommit(b *testing.B, open func(testing.TB, string) store.Store, writer
 		n := store.Seq(seq.Add(1))
 		tx := &store.Tx{}
 		tx.Put(1, n, store.Rec{Head: head, Body: body, Persistent: true})
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			b.Error(err)
 		}
 		if !get {
@@ -93,7 +93,7 @@ func benchCommit(b *testing.B, open func(testing.TB, string) store.Store, writer
 		}
 		tx = &store.Tx{}
 		tx.Remove(1, n, true)
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			b.Error(err)
 		}
 	}

@@ -27,7 +27,7 @@ func TestBacklogOfLongBodiesIsWrittenOnce(t *testing.T) {
 	disk := countingFS{vfs.OS(), vfs.OS().(vfs.Native), new(atomic.Int64)}
 	s := openForTest(t, Options{Dir: t.TempDir(), FS: disk, SegmentSize: 4 << 20, CheckpointBytes: 1 << 40, CheckpointEvery: time.Hour})
 	for seq := range Seq(count) {
-		if _, err := s.Commit(t.Context(), putOf(size, seq+1)); err != nil {
+		if err := s.Commit(t.Context(), putOf(size, seq+1)); err != nil {
 			t.Fatal(err)
 		}
 	}

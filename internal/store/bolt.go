@@ -309,12 +309,8 @@ func (b *base) Submit(t *Tx) Ticket {
 }
 
 // Commit implements Store.
-func (b *base) Commit(ctx context.Context, t *Tx) ([]Loc, error) {
-	k := b.Submit(t)
-	if err := k.Wait(ctx); err != nil {
-		return nil, err
-	}
-	return k.Locs(), nil
+func (b *base) Commit(ctx context.Context, t *Tx) error {
+	return b.Submit(t).Wait(ctx)
 }
 
 // finish gives a unit its result. On nil its persistent part is durable already.
@@ -494,7 +490,7 @@ func (b *base) finishAll(batch []*unit, err error) {
 func (s *boltStore) InMemory(QID, Seq) bool { return false }
 
 // Read implements Store.
-func (s *boltStore) Read(q QID, sq Seq, _ Loc) (Rec, error) {
+func (s *boltStore) Read(q QID, sq Seq) (Rec, error) {
 	if err := s.refuse(); err != nil {
 		return Rec{}, err
 	}
@@ -543,4 +539,4 @@ func (s *boltStore) Stats() Stats {
 }
 
 // Peek implements Store.
-func (s *boltStore) Peek(q QID, sq Seq, _ []byte) (Rec, error) { return s.Read(q, sq, Loc{}) }
+func (s *boltStore) Peek(q QID, sq Seq, _ []byte) (Rec, error) { return s.Read(q, sq) }

@@ -54,7 +54,7 @@ func TestCheckEndsItsList(t *testing.T) {
 	for i := range 3 {
 		tx := &Tx{}
 		tx.Put(1, Seq(i+1), Rec{Head: []byte("head"), Body: make([]byte, 2*minSegmentSize), Persistent: true})
-		if _, err := s.Commit(t.Context(), tx); err != nil {
+		if err := s.Commit(t.Context(), tx); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -226,7 +226,7 @@ func TestCleanEndIsOnDisk(t *testing.T) {
 		}
 		tx := &Tx{}
 		tx.Put(1, Seq(i+1), Rec{Head: []byte("head"), Body: []byte("body"), Persistent: true})
-		if _, err := s.Commit(t.Context(), tx); err != nil {
+		if err := s.Commit(t.Context(), tx); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Close(Immediate, nil); err != nil {
@@ -278,7 +278,7 @@ func TestCopyWithoutRoom(t *testing.T) {
 	if _, err := os.Stat(statePath(dir) + ".new"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("it is still there: %v", err)
 	}
-	if r, err := s.Read(1, 995, Loc{}); err != nil || r.Body[0] != byte(994&0xFF) {
+	if r, err := s.Read(1, 995); err != nil || r.Body[0] != byte(994&0xFF) {
 		t.Errorf("a message: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ func interruptRemovals(t *testing.T, seed uint64, commit int) bool {
 		}
 	}
 	noError(t, s.Checkpoint(t.Context()))
-	_, err := s.Commit(t.Context(), gets)
+	err := s.Commit(t.Context(), gets)
 	noError(t, err)
 	disk.SetRoom(0)
 	disk.SetInside(true)
@@ -58,7 +58,7 @@ func interruptRemovals(t *testing.T, seed uint64, commit int) bool {
 	defer s.Close(store.Preempt, nil)
 	noError(t, s.Checkpoint(t.Context()))
 	for seq := store.Seq(1); seq <= messages; seq++ {
-		got, err := s.Read(1, seq, store.Loc{})
+		got, err := s.Read(1, seq)
 		size, stays := sizes[seq]
 		if stays != (err == nil) || !bytes.Equal(got.Body, bytes.Repeat([]byte{byte(seq)}, size)) {
 			t.Fatalf("message %d (stays: %v) has %d bytes: %v", seq, stays, len(got.Body), err)

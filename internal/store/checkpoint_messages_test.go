@@ -60,7 +60,7 @@ func TestCheckpointReadsMessagesTogether(t *testing.T) {
 		for k := range unit {
 			tx.Put(queue(i+k), store.Seq(i+k+1), rec(i+k))
 		}
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -71,7 +71,7 @@ func TestCheckpointReadsMessagesTogether(t *testing.T) {
 			tx.Remove(queue(i), store.Seq(i+1), true)
 		}
 	}
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 	before := reads.Load()
@@ -84,7 +84,7 @@ func TestCheckpointReadsMessagesTogether(t *testing.T) {
 	check := func(when string) {
 		t.Helper()
 		for i := range messages {
-			got, err := s.Read(queue(i), store.Seq(i+1), store.Loc{})
+			got, err := s.Read(queue(i), store.Seq(i+1))
 			if gone(i) {
 				if !errors.Is(err, store.ErrNotFound) {
 					t.Fatalf("%s: message %d, which was taken away: %v", when, i, err)

@@ -43,7 +43,7 @@ func TestCheckpointOfALargeTable(t *testing.T) {
 		for i := 0; i < entries; i += every {
 			tx.Set(store.TableRetained, key(i), value(i, round))
 			if i/every%group == group-1 || i+every >= entries {
-				if _, err := s.Commit(context.Background(), tx); err != nil {
+				if err := s.Commit(context.Background(), tx); err != nil {
 					t.Fatal(err)
 				}
 				tx = &store.Tx{}

@@ -56,7 +56,7 @@ func TestQueuedBodyIsWrittenAtMost2Point3Times(t *testing.T) {
 		defer s.Close(Preempt, nil)
 		count, before := total/size, stateWritten(s)+disk.written.Load()
 		for i := 1; i <= count; i++ {
-			_, err := s.Commit(t.Context(), putOf(size, Seq(i)))
+			err := s.Commit(t.Context(), putOf(size, Seq(i)))
 			if err == nil && (i == count/2 || i == count) {
 				err = s.Checkpoint(t.Context())
 			}
@@ -81,7 +81,7 @@ func TestCheckpointWritesALongBodyAboutOnce(t *testing.T) {
 	defer s.Close(Preempt, nil)
 	checkpoint := func(tx *Tx, wantFormat int) {
 		t.Helper()
-		_, err := s.Commit(context.Background(), tx)
+		err := s.Commit(context.Background(), tx)
 		if err == nil {
 			err = s.Checkpoint(context.Background())
 		}
@@ -119,7 +119,7 @@ func TestUnchunkedLongBodiesStayReadable(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close(Preempt, nil)
-		if _, err = s.Commit(context.Background(), tx); err == nil {
+		if err = s.Commit(context.Background(), tx); err == nil {
 			err = s.Checkpoint(context.Background())
 		}
 		if format, _ := readFormat(vfs.OS(), dir); err != nil || format != wantFormat {

@@ -90,7 +90,7 @@ func TestStartAfterACleanEndReadsNoBodies(t *testing.T) {
 	}
 	tx := &Tx{}
 	tx.Remove(1, 1, true)
-	if _, err := s.Commit(t.Context(), tx); err != nil {
+	if err := s.Commit(t.Context(), tx); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Checkpoint(t.Context()); err != nil {
@@ -150,7 +150,7 @@ func TestDamagedBodyAfterACleanEnd(t *testing.T) {
 			defer s.Close(Preempt, nil)
 			bad := 0
 			for i := range 200 {
-				r, err := s.Read(1, Seq(i+1), Loc{})
+				r, err := s.Read(1, Seq(i+1))
 				switch {
 				case errors.Is(err, ErrCorrupt):
 					bad++
@@ -247,7 +247,7 @@ func TestStateFileShrinks(t *testing.T) {
 		t.Fatalf("the file has %d bytes, had %d", after, before)
 	}
 	for i := 990; i < 1000; i++ {
-		if r, err := s.Read(1, Seq(i+1), Loc{}); err != nil || r.Body[0] != byte(i) {
+		if r, err := s.Read(1, Seq(i+1)); err != nil || r.Body[0] != byte(i) {
 			t.Fatalf("message %d: %v", i+1, err)
 		}
 	}

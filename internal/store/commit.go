@@ -118,7 +118,6 @@ func (s *logStore) apply(batch []*unit, results []error, ops [][]logOp) {
 		if results[i] == nil {
 			s.delta.apply(ops[i])
 			s.cache.apply(u.tx)
-			u.logged = ops[i]
 		}
 		if results[i] != nil {
 			s.refusing.Store(true)
@@ -127,25 +126,6 @@ func (s *logStore) apply(batch []*unit, results []error, ops [][]logOp) {
 		}
 		s.finish(u, results[i])
 	}
-}
-
-// logLocs gives each Put of the unit its place.
-func logLocs(t *Tx, ops []logOp) []Loc {
-	var locs []Loc
-	for i := range t.ops {
-		o := &t.ops[i]
-		if o.kind == opPut && !o.persistent {
-			locs = append(locs, Loc{Len: uint32(len(o.b))})
-		}
-		if !o.persistent {
-			continue
-		}
-		if o.kind == opPut {
-			locs = append(locs, ops[0].b.loc())
-		}
-		ops = ops[1:]
-	}
-	return locs
 }
 
 // awaitRoom holds commits back while the log is at its bound and a checkpoint can make it shorter. It returns why

@@ -24,7 +24,7 @@ func TestConsumingMessagesRelievesAFullDisk(t *testing.T) {
 		}
 		noError(t, s.Checkpoint(t.Context()), store.Reclaim(s), putOne(s, 13, 100))
 		for seq := consumed + 1; seq <= 13; seq++ {
-			_, err := s.Read(1, seq, store.Loc{})
+			_, err := s.Read(1, seq)
 			noError(t, err)
 		}
 		noError(t, s.Close(store.Immediate, nil))
@@ -61,7 +61,7 @@ func TestCompactionOnAFullDiskWaitsForAReader(t *testing.T) {
 	<-reading
 	tx := &store.Tx{}
 	tx.DropQueue(1)
-	_, err := s.Commit(t.Context(), tx)
+	err := s.Commit(t.Context(), tx)
 	err = errors.Join(err, s.Checkpoint(t.Context()))
 	close(checkpointed)
 	noError(t, err, store.Reclaim(s), putOne(s, 13, 100))

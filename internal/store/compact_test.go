@@ -44,11 +44,11 @@ func backlog(t *testing.T, s store.Store) {
 
 func remainder(s store.Store) error {
 	for seq := store.Seq(1); seq <= 3; seq++ {
-		if r, err := s.Read(1, seq, store.Loc{}); err != nil || !bytes.Equal(r.Body, longBody(seq)) {
+		if r, err := s.Read(1, seq); err != nil || !bytes.Equal(r.Body, longBody(seq)) {
 			return fmt.Errorf("message %d: %d bytes, %v", seq, len(r.Body), err)
 		}
 	}
-	if _, err := s.Read(1, 4, store.Loc{}); !errors.Is(err, store.ErrNotFound) {
+	if _, err := s.Read(1, 4); !errors.Is(err, store.ErrNotFound) {
 		return fmt.Errorf("removed message: %v", err)
 	}
 	return nil
@@ -175,7 +175,7 @@ func TestSpilledCopiesOfAPublicationAreLoggedOnce(t *testing.T) {
 	defer s.Close(store.Preempt, nil)
 	for i, body := range bodies {
 		for q := range store.QID(30) {
-			if r, err := s.Read(q+1, store.Seq(i+1), store.Loc{}); err != nil || !bytes.Equal(r.Body, body) {
+			if r, err := s.Read(q+1, store.Seq(i+1)); err != nil || !bytes.Equal(r.Body, body) {
 				t.Fatalf("body %d on queue %d: %d bytes, %v", i, q+1, len(r.Body), err)
 			}
 		}

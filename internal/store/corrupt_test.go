@@ -33,7 +33,7 @@ func fillStore(t testing.TB, k kind, dir string) *storetest.History {
 		if i%20 == 0 {
 			u = h.NextPublication()
 		}
-		if _, err := s.Commit(context.Background(), u.Tx()); err != nil {
+		if err := s.Commit(context.Background(), u.Tx()); err != nil {
 			t.Fatal(err)
 		}
 		h.Apply(u)
@@ -46,7 +46,7 @@ func fillStore(t testing.TB, k kind, dir string) *storetest.History {
 	// What follows a frame vouches for it; the last one has only this.
 	tx := &store.Tx{}
 	tx.Set(store.TableFlows, []byte("last"), nil)
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(store.Preempt, nil); err != nil {
@@ -241,7 +241,7 @@ func commit(t testing.TB, s store.Store, key string) {
 	t.Helper()
 	tx := &store.Tx{}
 	tx.Set(store.TableMeta, []byte(key), []byte("value"))
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -305,7 +305,7 @@ func TestCorruptKeptFile(t *testing.T) {
 		for n := store.Seq(1); n <= 3; n++ {
 			tx.Put(1, n, store.Rec{Head: []byte("h"), Body: fmt.Appendf(nil, "body %d", n)})
 		}
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Close(store.Quiesce, func(store.QID) bool { return true }); err != nil {
@@ -323,7 +323,7 @@ func TestCorruptKeptFile(t *testing.T) {
 				t.Fatalf("%s: %v", what, err)
 			}
 			for n := store.Seq(1); n <= 3; n++ {
-				_, err := s.Read(1, n, store.Loc{})
+				_, err := s.Read(1, n)
 				lost := what == "missing" || n == 2 || start > 0
 				if lost != errors.Is(err, store.ErrNotFound) {
 					t.Errorf("%s, start %d: message %d: %v", what, start, n, err)

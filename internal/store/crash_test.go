@@ -94,7 +94,7 @@ func play(t *testing.T, k kind, disk *crashfs.FS, seed uint64, steps int) (acked
 		u := h.Next()
 		next := h.Clone()
 		next.Apply(u)
-		if _, err := s.Commit(context.Background(), u.Tx()); err != nil {
+		if err := s.Commit(context.Background(), u.Tx()); err != nil {
 			if !disk.Dead() {
 				t.Fatalf("seed %d: commit: %v", seed, err)
 			}
@@ -179,7 +179,7 @@ func goOn(k kind, disk *crashfs.FS, acked, inFlight *storetest.History) error {
 	}
 	for i := range 16 {
 		u := h.Next()
-		if _, err := s.Commit(context.Background(), u.Tx()); err != nil {
+		if err := s.Commit(context.Background(), u.Tx()); err != nil {
 			return err
 		}
 		h.Apply(u)
@@ -375,7 +375,7 @@ func playOn(t *testing.T, s store.Store, h *storetest.History, rule errfs.Rule) 
 	failed := false
 	for i := range 25 {
 		u := h.Next()
-		_, err := s.Commit(context.Background(), u.Tx())
+		err := s.Commit(context.Background(), u.Tx())
 		switch {
 		case err == nil && failed:
 			t.Fatalf("%+v: a failed store acknowledged a unit", rule)

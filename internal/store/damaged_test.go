@@ -56,7 +56,7 @@ func TestDamagedBodyDoesNotStopCheckpoints(t *testing.T) {
 				noError(t, s.Checkpoint(t.Context()), s.Close(store.Immediate, nil))
 				s = openWithoutAutoCheckpoint(t, o)
 				for i, body := range bodies {
-					r, err := s.Read(1, store.Seq(i+1), store.Loc{})
+					r, err := s.Read(1, store.Seq(i+1))
 					if i == 1 && !errors.Is(err, want) || i != 1 && !bytes.Equal(r.Body, body) {
 						t.Errorf("AcceptLoss %v, message %d: %v", o.AcceptLoss, i+1, err)
 					}

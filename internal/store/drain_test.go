@@ -30,7 +30,7 @@ func TestDrainOfADiskThatOthersFill(t *testing.T) {
 			n++
 			tx.Put(1, n, store.Rec{Head: []byte("head"), Body: bytes.Repeat([]byte{byte(n)}, 10_000), Persistent: true})
 		}
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			t.Fatal(err)
 		}
 	}

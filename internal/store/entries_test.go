@@ -91,7 +91,7 @@ func TestReadAll(t *testing.T) {
 			want[k] = v
 			tx.Set(TableObjects, []byte(k), v)
 		}
-		if _, err := s.Commit(t.Context(), &tx); err != nil {
+		if err := s.Commit(t.Context(), &tx); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -23,7 +23,7 @@ func survivesPowerLoss(t *testing.T, k kind, disk *crashfs.FS, h, inFlight *stor
 	}
 	h.Restart(store.Preempt)
 	u := h.Next()
-	_, err = s.Commit(t.Context(), u.Tx())
+	err = s.Commit(t.Context(), u.Tx())
 	h.Apply(u)
 	if checkpoint {
 		err = errors.Join(err, s.Checkpoint(t.Context()))
@@ -65,11 +65,11 @@ func TestFailedSyncNeverRepeatsASavedMessage(t *testing.T) {
 				o.FS, err = disk.Crash(crashfs.None, 0, scratchSub(t))
 				noError(t, err)
 				s = mustOpen(t, o)
-				if _, err := s.Read(2, 1, store.Loc{}); !errors.Is(err, store.ErrNotFound) {
+				if _, err := s.Read(2, 1); !errors.Is(err, store.ErrNotFound) {
 					t.Errorf("the saved message: %v", err)
 				}
 				for seq := range store.Seq(2) {
-					_, err := s.Read(1, seq+1, store.Loc{})
+					_, err := s.Read(1, seq+1)
 					noError(t, err)
 				}
 			})

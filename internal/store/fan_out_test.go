@@ -34,7 +34,7 @@ func TestWidePublicationAllocatesLittlePerQueue(t *testing.T) {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_, err := s.Commit(t.Context(), &tx)
+	err := s.Commit(t.Context(), &tx)
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / queues; err != nil || each > 4096 {
 		t.Fatalf("%d bytes for each queue: %v", each, err)

@@ -122,8 +122,6 @@ type ref struct {
 
 const segBig = 1<<32 - 1
 
-func (r ref) loc() Loc { return Loc{Seg: r.seg, Len: r.n, Off: r.off} }
-
 // logOp is an intent as the log has it.
 type logOp struct {
 	kind  opKind

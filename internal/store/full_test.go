@@ -19,14 +19,14 @@ import (
 func putOne(s store.Store, n store.Seq, size int) error {
 	tx := &store.Tx{}
 	tx.Put(1, n, store.Rec{Head: []byte("h"), Body: bytes.Repeat([]byte{byte(n)}, size), Persistent: true})
-	_, err := s.Commit(context.Background(), tx)
+	err := s.Commit(context.Background(), tx)
 	return err
 }
 
 func takeOne(s store.Store, n store.Seq) error {
 	tx := &store.Tx{}
 	tx.Remove(1, n, true)
-	_, err := s.Commit(context.Background(), tx)
+	err := s.Commit(context.Background(), tx)
 	return err
 }
 
@@ -65,11 +65,11 @@ func TestFullDisk(t *testing.T) {
 		t.Fatalf("another put: %v", err)
 	}
 	for n := store.Seq(1); n <= last; n++ {
-		if r, err := s.Read(1, n, store.Loc{}); err != nil || len(r.Body) != 8<<10 || r.Body[9] != byte(n) {
+		if r, err := s.Read(1, n); err != nil || len(r.Body) != 8<<10 || r.Body[9] != byte(n) {
 			t.Fatalf("read %d of %d: %v", n, last, err)
 		}
 	}
-	if _, err := s.Read(1, last+1, store.Loc{}); !errors.Is(err, store.ErrNotFound) {
+	if _, err := s.Read(1, last+1); !errors.Is(err, store.ErrNotFound) {
 		t.Fatalf("the refused message: %v", err)
 	}
 	for n := store.Seq(1); n < last; n++ {
@@ -92,7 +92,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatalf("put after the room came back: %v", err)
 		}
 	}
-	if r, err := s.Read(1, last, store.Loc{}); err != nil || len(r.Body) != 8<<10 {
+	if r, err := s.Read(1, last); err != nil || len(r.Body) != 8<<10 {
 		t.Fatalf("the message that stayed: %v", err)
 	}
 	if err := s.Close(store.Quiesce, nil); err != nil {
@@ -124,7 +124,7 @@ func TestLogIsBounded(t *testing.T) {
 		t.Fatalf("%+v", st)
 	}
 	for n := range store.Seq(200) {
-		if r, err := s.Read(1, n+1, store.Loc{Seg: 1, Off: 64, Len: 3 << 10}); err != nil || r.Body[0] != byte(n+1) {
+		if r, err := s.Read(1, n+1); err != nil || r.Body[0] != byte(n+1) {
 			t.Fatalf("message %d: %v", n+1, err)
 		}
 	}
@@ -179,7 +179,7 @@ func TestKeptMessagesOnAFullDisk(t *testing.T) {
 		}
 		tx := &store.Tx{}
 		tx.Put(7, 1, store.Rec{Head: []byte("h"), Body: bytes.Repeat([]byte{3}, size)})
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			t.Fatal(err)
 		}
 		for n := store.Seq(1); err == nil; n++ {
@@ -202,7 +202,7 @@ func TestKeptMessagesOnAFullDisk(t *testing.T) {
 		if s, err = store.Open(o); err != nil {
 			t.Fatal(err)
 		}
-		if r, err := s.Read(7, 1, store.Loc{}); err != nil || len(r.Body) != size {
+		if r, err := s.Read(7, 1); err != nil || len(r.Body) != size {
 			t.Fatalf("the nonpersistent message: %v", err)
 		}
 		if err := s.Close(store.Preempt, nil); err != nil {
@@ -234,7 +234,7 @@ func TestDropOnAFullDisk(t *testing.T) {
 	tx.Unset(store.TableObjects, []byte("Q"))
 	tx.DropQueue(1)
 	tx.Set(store.TableMeta, []byte("next"), []byte{0, 0, 0, 1})
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatalf("delete of the queue: %v", err)
 	}
 }

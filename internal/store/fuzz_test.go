@@ -239,7 +239,7 @@ func FuzzPages(f *testing.F) {
 		tx := &Tx{}
 		tx.Put(1, Seq(i+1), Rec{Head: []byte("h"), Body: bytes.Repeat([]byte{1}, 300*i), Persistent: true})
 		tx.Set(TableMeta, []byte{byte(i)}, []byte("v"))
-		if _, err := st.Commit(f.Context(), tx); err != nil {
+		if err := st.Commit(f.Context(), tx); err != nil {
 			f.Fatal(err)
 		}
 	}

@@ -27,7 +27,7 @@ func deepStore(t *testing.T, dir string, n int) (want map[Seq]string) {
 		t.Helper()
 		tx := &Tx{}
 		if fn(tx); tx.Len() > 0 {
-			if _, err := s.Commit(t.Context(), tx); err != nil {
+			if err := s.Commit(t.Context(), tx); err != nil {
 				t.Fatal(err)
 			}
 		}

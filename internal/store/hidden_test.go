@@ -32,7 +32,7 @@ func TestHiddenRecords(t *testing.T) {
 				tx.Put(store.QID(q+5), store.Seq(n+1), store.Rec{Head: []byte("head"), Body: []byte("body"), Persistent: true})
 			}
 		}
-		if _, err := s.Commit(context.Background(), &tx); err != nil {
+		if err := s.Commit(context.Background(), &tx); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Checkpoint(context.Background()); err != nil {
@@ -112,7 +112,7 @@ func TestHiddenSubtree(t *testing.T) {
 			tx.Set(store.TableObjects, fmt.Appendf(nil, "object %d", i), make([]byte, 100))
 			tx.Put(7, store.Seq(i+1), store.Rec{Head: []byte("head"), Body: make([]byte, 100+i%20*1000), Persistent: true})
 		}
-		if _, err := s.Commit(context.Background(), &tx); err != nil {
+		if err := s.Commit(context.Background(), &tx); err != nil {
 			t.Fatal(err)
 		}
 		if err := s.Checkpoint(context.Background()); err != nil {

@@ -50,7 +50,7 @@ func killChild(dir string) {
 				if n > 20 {
 					tx.Remove(q, n-20, true)
 				}
-				if _, err := s.Commit(context.Background(), tx); err != nil {
+				if err := s.Commit(context.Background(), tx); err != nil {
 					fmt.Println("error", err)
 					os.Exit(3)
 				}
@@ -152,7 +152,7 @@ func checkKilled(t *testing.T, s store.Store, acked map[store.QID]store.Seq) {
 			if want := last - store.Seq(len(ls)-1-i); l.S != want {
 				t.Fatalf("queue %d: message %d where %d should be", q, l.S, want)
 			}
-			r, err := s.Read(q, l.S, l.L)
+			r, err := s.Read(q, l.S)
 			if err != nil || string(r.Body) != string(killBody(q, l.S)) || string(r.Head) != fmt.Sprint(l.S) {
 				t.Fatalf("queue %d message %d: %v", q, l.S, err)
 			}

@@ -57,7 +57,7 @@ func (f *fullLog) fill() error {
 		tx.Put(1, n, store.Rec{Head: []byte("h"), Body: bytes.Repeat([]byte{byte(n)}, fullLogBody(n)), Persistent: true})
 		f.left[n] = true
 	}
-	if _, err := f.s.Commit(context.Background(), tx); err != nil {
+	if err := f.s.Commit(context.Background(), tx); err != nil {
 		return err
 	}
 	if err := f.s.Checkpoint(context.Background()); err != nil {
@@ -86,7 +86,7 @@ func (f *fullLog) takeAll(ends bool) error {
 			tx.Remove(1, n, true)
 		}
 		f.taking = some
-		if _, err := f.s.Commit(context.Background(), tx); err != nil {
+		if err := f.s.Commit(context.Background(), tx); err != nil {
 			return fmt.Errorf("take %d away, %d are left: %w", some, len(f.left), err)
 		}
 		f.taken()
@@ -126,7 +126,7 @@ func (f *fullLog) compare(s store.Store) error {
 		return fmt.Errorf("%d messages, want %d", len(got), len(f.left))
 	}
 	for n := range got {
-		if r, err := s.Read(1, n, store.Loc{}); err != nil || !bytes.Equal(r.Body, bytes.Repeat([]byte{byte(n)}, fullLogBody(n))) {
+		if r, err := s.Read(1, n); err != nil || !bytes.Equal(r.Body, bytes.Repeat([]byte{byte(n)}, fullLogBody(n))) {
 			return fmt.Errorf("message %d: %w", n, err)
 		}
 	}

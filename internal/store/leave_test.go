@@ -25,7 +25,7 @@ func TestLastPagesAreForWhatGivesBack(t *testing.T) {
 		t.Helper()
 		tx := &Tx{}
 		fn(tx)
-		if _, err := s.Commit(t.Context(), tx); err != nil {
+		if err := s.Commit(t.Context(), tx); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -173,6 +173,6 @@ func (l *storedLive) add(h *storedHead) error {
 			h.head = head
 		}
 	}
-	l.out = append(l.out, Live{Q: l.q, S: h.s, L: Loc{Len: h.bodyLen}, Head: h.head, BodyLen: h.bodyLen, Persistent: true})
+	l.out = append(l.out, Live{Q: l.q, S: h.s, Head: h.head, BodyLen: h.bodyLen, Persistent: true})
 	return nil
 }

@@ -52,7 +52,7 @@ func (v *liveView) from(q QID, _ Seq) ([]Live, error) {
 		if err != nil {
 			return nil, err
 		}
-		v.out = append(v.out, Live{Q: q, S: sq, L: e.body.loc(), Head: head, BodyLen: e.body.n, Persistent: true})
+		v.out = append(v.out, Live{Q: q, S: sq, Head: head, BodyLen: e.body.n, Persistent: true})
 	}
 	return v.out, nil
 }

@@ -454,7 +454,7 @@ func (s *logStore) Get(table Table, key []byte) ([]byte, error) {
 }
 
 // Read implements Store.
-func (s *logStore) Read(q QID, sq Seq, _ Loc) (Rec, error) { return s.read(q, sq, nil, Rec.clone) }
+func (s *logStore) Read(q QID, sq Seq) (Rec, error) { return s.read(q, sq, nil, Rec.clone) }
 
 // Peek implements Store.
 func (s *logStore) Peek(q QID, sq Seq, buf []byte) (Rec, error) {

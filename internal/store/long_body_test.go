@@ -18,7 +18,7 @@ func TestLongBodiesAreReplayedFromTheLog(t *testing.T) {
 	for _, n := range sizes {
 		tx.Put(1, store.Seq(n), store.Rec{Head: []byte("head"), Body: data[:n], Persistent: true})
 	}
-	if _, err := s.Commit(t.Context(), &tx); err != nil {
+	if err := s.Commit(t.Context(), &tx); err != nil {
 		t.Fatal(err)
 	}
 	s.Close(store.Preempt, nil)
@@ -27,7 +27,7 @@ func TestLongBodiesAreReplayedFromTheLog(t *testing.T) {
 	}
 	defer s.Close(store.Preempt, nil)
 	for _, n := range sizes {
-		if r, err := s.Read(1, store.Seq(n), store.Loc{}); err != nil || !bytes.Equal(r.Body, data[:n]) {
+		if r, err := s.Read(1, store.Seq(n)); err != nil || !bytes.Equal(r.Body, data[:n]) {
 			t.Errorf("the body of %d bytes has changed: %v", n, err)
 		}
 	}

@@ -82,29 +82,14 @@ func (m *memStore) applyPersistent(op *op) {
 	}
 }
 
-// putLocs gives a store without places the Locs its callers expect.
-func putLocs(t *Tx) []Loc {
-	var locs []Loc
-	for i := range t.ops {
-		if t.ops[i].kind == opPut {
-			locs = append(locs, Loc{Len: uint32(len(t.ops[i].b))})
-		}
-	}
-	return locs
-}
-
-func (m *memStore) Commit(ctx context.Context, t *Tx) ([]Loc, error) {
-	k := m.Submit(t)
-	if err := k.Wait(ctx); err != nil {
-		return nil, err
-	}
-	return k.Locs(), nil
+func (m *memStore) Commit(ctx context.Context, t *Tx) error {
+	return m.Submit(t).Wait(ctx)
 }
 
 // InMemory implements Store.
 func (m *memStore) InMemory(QID, Seq) bool { return true }
 
-func (m *memStore) Read(q QID, s Seq, _ Loc) (Rec, error) {
+func (m *memStore) Read(q QID, s Seq) (Rec, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.closed {
@@ -218,4 +203,4 @@ func (m *memStore) Stats() Stats {
 }
 
 // Peek implements Store.
-func (m *memStore) Peek(q QID, s Seq, _ []byte) (Rec, error) { return m.Read(q, s, Loc{}) }
+func (m *memStore) Peek(q QID, s Seq, _ []byte) (Rec, error) { return m.Read(q, s) }

@@ -26,7 +26,7 @@ func TestBackgroundWorkYieldsToCommits(t *testing.T) {
 			}
 		}
 		put := func(size int, seq Seq) {
-			if _, err := s.Commit(t.Context(), putOf(size, seq)); err != nil {
+			if err := s.Commit(t.Context(), putOf(size, seq)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -71,7 +71,7 @@ func TestCrashOfAProducerThatNeverPauses(t *testing.T) {
 						queued--
 					}
 				}
-				if _, err := s.Commit(t.Context(), tx); err != nil {
+				if err := s.Commit(t.Context(), tx); err != nil {
 					t.Fatal(err)
 				}
 				longest, pinned = max(longest, s.Stats().LogSegments), max(pinned, PinnedFiles(s))

@@ -79,7 +79,7 @@ func keepEvery(t *testing.T, s store.Store, n store.Seq) {
 
 func holdsEvery(s store.Store, n store.Seq) error {
 	for seq := store.Seq(1); seq <= pinnedCount; seq++ {
-		r, err := s.Read(1, seq, store.Loc{})
+		r, err := s.Read(1, seq)
 		if kept := seq%n == 0; kept && !bytes.Equal(r.Body, pinnedBody(seq)) || !kept && !errors.Is(err, store.ErrNotFound) {
 			return fmt.Errorf("message %d: %d bytes, %v", seq, len(r.Body), err)
 		}
@@ -140,7 +140,7 @@ func TestSharedBodyStaysUntilItsLastMessageGoes(t *testing.T) {
 	for q := range store.QID(3) {
 		noError(t, s.Close(store.Immediate, nil))
 		s = mustOpen(t, o)
-		if r, err := s.Read(q+1, 1, store.Loc{}); !bytes.Equal(r.Body, body) || store.PinnedFiles(s) != 1 {
+		if r, err := s.Read(q+1, 1); !bytes.Equal(r.Body, body) || store.PinnedFiles(s) != 1 {
 			t.Fatalf("queue %d, %d pinned files: %v", q+1, store.PinnedFiles(s), err)
 		}
 		var get store.Tx
@@ -229,7 +229,7 @@ func TestDamagedPinnedFileCostsOnlyItsMessages(t *testing.T) {
 		for _, want := range []error{store.ErrCorrupt, store.ErrNotFound} {
 			s, lost := mustOpen(t, o), 0
 			for seq := store.Seq(1); seq <= pinnedCount; seq++ {
-				if r, err := s.Read(1, seq, store.Loc{}); errors.Is(err, want) {
+				if r, err := s.Read(1, seq); errors.Is(err, want) {
 					lost++
 				} else if !bytes.Equal(r.Body, pinnedBody(seq)) {
 					t.Errorf("%s: message %d: %v", name, seq, err)
@@ -312,7 +312,7 @@ func TestConsumingHalfOfEachPinnedSegmentRelievesAFullDisk(t *testing.T) {
 	noError(t, s.Checkpoint(t.Context()), putOne(s, count+1, size), s.Close(store.Immediate, nil), intact(o))
 	s = mustOpen(t, o)
 	for seq := store.Seq(1); seq <= count+1; seq += 2 {
-		if r, err := s.Read(1, seq, store.Loc{}); !bytes.Equal(r.Body, bytes.Repeat([]byte{byte(seq)}, size)) {
+		if r, err := s.Read(1, seq); !bytes.Equal(r.Body, bytes.Repeat([]byte{byte(seq)}, size)) {
 			t.Fatalf("message %d: %v", seq, err)
 		}
 	}
@@ -332,7 +332,7 @@ func TestUnreadablePinnedFileDoesNotFailTheStore(t *testing.T) {
 		keepEvery(t, s, 5)
 		rule.N, rule.Sticky, rule.Match = 1, true, func(name string) bool { return filepath.Base(name) == "0000000000000001.seg" }
 		disk.Set(&rule)
-		if _, err := s.Read(1, 5, store.Loc{}); !errors.Is(err, want) {
+		if _, err := s.Read(1, 5); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
 		noError(t, s.Checkpoint(t.Context()), s.Checkpoint(t.Context()))

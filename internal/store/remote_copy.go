@@ -62,7 +62,7 @@ func (l *loader) step() error {
 }
 
 func (l *loader) commit() error {
-	_, err := l.to.Commit(l.ctx, l.tx)
+	err := l.to.Commit(l.ctx, l.tx)
 	l.tx = &Tx{}
 	return cmp.Or(err, l.ctx.Err())
 }
@@ -135,7 +135,7 @@ func (l *loader) messages(from *Copy) error {
 		}
 		var body []byte
 		for i, key := range all {
-			rec, err := from.Read(key.q, key.s, Loc{})
+			rec, err := from.Read(key.q, key.s)
 			if err != nil {
 				return err
 			}

@@ -57,7 +57,7 @@ func (r *ReplicaLog) keepForRemote(first uint32) uint32 {
 // CommitLast commits a unit of work whether or not the active Store has been closed. Nothing else may be using that Store.
 func (r *ReplicaLog) CommitLast(t *Tx) error {
 	if !r.s.closed.Load() {
-		_, err := r.active.Load().Commit(context.Background(), t)
+		err := r.active.Load().Commit(context.Background(), t)
 		return err
 	}
 	<-r.s.com.ended

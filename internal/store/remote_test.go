@@ -15,7 +15,7 @@ func TestANumberReusedWithinATermStaysConsumed(t *testing.T) {
 	for _, tx := range []*Tx{removalOf(1), putOf(100, 1), removalOf(1)} {
 		h.commit(tx)
 	}
-	if _, err := h.s.Read(1, 1, Loc{}); !errors.Is(err, ErrNotFound) {
+	if _, err := h.s.Read(1, 1); !errors.Is(err, ErrNotFound) {
 		t.Fatalf("the message has returned: %v", err)
 	}
 }

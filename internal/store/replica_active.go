@@ -212,19 +212,17 @@ func (a *activeStore) Submit(t *Tx) Ticket {
 }
 
 // Commit implements Store.
-func (a *activeStore) Commit(ctx context.Context, t *Tx) ([]Loc, error) {
-	k := a.Submit(t)
-	if err := k.Wait(ctx); errors.Is(err, ErrClosed) {
-		return nil, a.checked(err)
-	} else if err != nil {
-		return nil, err
+func (a *activeStore) Commit(ctx context.Context, t *Tx) error {
+	err := a.Submit(t).Wait(ctx)
+	if errors.Is(err, ErrClosed) {
+		return a.checked(err)
 	}
-	return k.Locs(), nil
+	return err
 }
 
 // Read implements Store.
-func (a *activeStore) Read(q QID, s Seq, l Loc) (Rec, error) {
-	rec, err := a.logStore.Read(q, s, l)
+func (a *activeStore) Read(q QID, s Seq) (Rec, error) {
+	rec, err := a.logStore.Read(q, s)
 	return a.orCopy(messageKey{q, s}, rec, err)
 }
 

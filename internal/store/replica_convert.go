@@ -53,7 +53,7 @@ func Replicate(o Options, a Applied) error {
 	}
 	ctx := context.Background()
 	commit := func(t *Tx) error {
-		_, err := s.Commit(ctx, t)
+		err := s.Commit(ctx, t)
 		return err
 	}
 	err = s.clearSaved() // left by an interrupted conversion; their numbers may have been used again since

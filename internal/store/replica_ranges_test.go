@@ -118,7 +118,7 @@ func TestReplicaSendsASharedBodyOnce(t *testing.T) {
 	h.ok(h.applyAll())
 	export := h.export()
 	h.install(export)
-	if rec, err := h.s.Read(3, 1, Loc{}); !bytes.Equal(rec.Body, body) || len(export) > len(body)*3/2 {
+	if rec, err := h.s.Read(3, 1); !bytes.Equal(rec.Body, body) || len(export) > len(body)*3/2 {
 		t.Errorf("the export has %d bytes, and the body %d: %v", len(export), len(rec.Body), err)
 	}
 }

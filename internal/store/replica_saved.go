@@ -70,12 +70,12 @@ func (b *base) restoreSaved(ctx context.Context, report func(discarded error)) e
 	t := &Tx{}
 	commit := func() error {
 		entries := t.Entries()
-		_, err := b.Commit(ctx, t)
+		err := b.Commit(ctx, t)
 		if errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) {
 			report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(entries), err))
 			t = &Tx{}
 			t.Apply(entries)
-			_, err = b.Commit(ctx, t)
+			err = b.Commit(ctx, t)
 		}
 		t = &Tx{}
 		return err
@@ -106,7 +106,7 @@ func (b *base) clearSaved() error {
 		return nil
 	})
 	if err == nil {
-		_, err = b.Commit(context.Background(), t)
+		err = b.Commit(context.Background(), t)
 	}
 	return err
 }

@@ -17,7 +17,7 @@ func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {
 	for i := range 9 {
 		tx.Put(QID(1+i/3), Seq(1+i%3), Rec{Head: []byte("head"), Body: bytes.Repeat([]byte{1}, 100_000)})
 	}
-	if _, err := s.Commit(t.Context(), tx); err != nil {
+	if err := s.Commit(t.Context(), tx); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.spill.f.WriteAt([]byte{0}, s.vol.queues[2].file[2].off+500); err != nil {

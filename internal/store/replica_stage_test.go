@@ -39,7 +39,7 @@ func TestSmallCommitOvertakesAHugeUnitOfWork(t *testing.T) {
 		})
 	})
 	huge := putOf(100_000, 1, 2, 3)
-	_, err := st.Commit(context.Background(), huge)
+	err := st.Commit(context.Background(), huge)
 	h.ok(errors.Join(err, small.Wait(context.Background())))
 	if written := st.Stats().BytesWritten; written > 310_000 {
 		t.Errorf("%d bytes were written", written)
@@ -62,13 +62,13 @@ func TestStagedUnitOfWorkHasNoEffectUntilItIsSubmitted(t *testing.T) {
 		h, st := newStagingLog(t)
 		huge := putOf(100_000, 1, 2)
 		st.Admit(huge, 0)
-		_, err := st.Commit(context.Background(), putOf(10, 9))
+		err := st.Commit(context.Background(), putOf(10, 9))
 		h.ok(err)
 		h.checkpoint()
 		switch outcome {
 		case "refused":
 			huge.Set(TableMeta, make([]byte, keyRoom+1), nil)
-			if _, err := st.Commit(context.Background(), huge); err == nil {
+			if err := st.Commit(context.Background(), huge); err == nil {
 				t.Fatal("an invalid unit of work was committed")
 			}
 		case "standalone":
@@ -79,7 +79,7 @@ func TestStagedUnitOfWorkHasNoEffectUntilItIsSubmitted(t *testing.T) {
 			h.ok(h.applyAll())
 			st = h.activate()
 		}
-		_, err = st.Commit(context.Background(), putOf(100_000, 10))
+		err = st.Commit(context.Background(), putOf(100_000, 10))
 		h.ok(err)
 		h.checkpoint()
 		if at, err := h.s.state.applied(); err != nil || at.Index != h.Applied().Index {
@@ -98,7 +98,7 @@ func TestNothingIsStagedUntilAllInstancesReadIt(t *testing.T) {
 			t.Errorf("an entry has format %d and flags %d", data[0], data[1])
 		}
 	}
-	_, err := st.Commit(context.Background(), putOf(100_000, 1, 2))
+	err := st.Commit(context.Background(), putOf(100_000, 1, 2))
 	h.ok(err)
 	h.requireSeqs(1, 2)
 }

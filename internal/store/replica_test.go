@@ -130,7 +130,7 @@ func readSeqs(t *testing.T, st Store) (seqs []Seq) {
 		t.Fatal(err)
 	}
 	for _, s := range seqs {
-		if rec, err := st.Read(1, s, Loc{}); err != nil || !bytes.Equal(rec.Body, numberedBody(s, len(rec.Body))) {
+		if rec, err := st.Read(1, s); err != nil || !bytes.Equal(rec.Body, numberedBody(s, len(rec.Body))) {
 			t.Fatalf("message %d has %d wrong bytes: %v", s, len(rec.Body), err)
 		}
 	}
@@ -328,7 +328,7 @@ func TestReplicaLongValuesAndSharedBodies(t *testing.T) {
 		tx.Put(q+1, 1, Rec{Head: body[:40_000], Body: body, Persistent: true})
 	}
 	tx.Set(TableRetained, []byte("topic"), body)
-	_, err := st.Commit(context.Background(), tx)
+	err := st.Commit(context.Background(), tx)
 	h.ok(err)
 	if written := st.Stats().BytesWritten; written > 5*40_000+110_000 {
 		t.Fatalf("%d bytes were written", written)
@@ -336,7 +336,7 @@ func TestReplicaLongValuesAndSharedBodies(t *testing.T) {
 	for range 2 { // from the log, then from the state file
 		h.reopen()
 		h.ok(h.applyAll())
-		rec, err := h.s.Read(5, 1, Loc{})
+		rec, err := h.s.Read(5, 1)
 		h.ok(err)
 		value, err := h.s.Get(TableRetained, []byte("topic"))
 		if h.ok(err); !bytes.Equal(rec.Head, body[:40_000]) || !bytes.Equal(rec.Body, body) || !bytes.Equal(value, body) {
@@ -388,7 +388,7 @@ func TestReplicaSavedMessagesReturnOnce(t *testing.T) {
 	nonpersistent := func(st Store, q QID, s Seq) {
 		tx := &Tx{}
 		tx.Put(q, s, Rec{Head: []byte("head"), Body: numberedBody(s, 100)})
-		if _, err := st.Commit(context.Background(), tx); err != nil {
+		if err := st.Commit(context.Background(), tx); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -559,7 +559,7 @@ func TestReplicaJoinDelayFollowsTheCommitTime(t *testing.T) {
 		h.add(data)
 		h.ok(h.applyAll())
 	}})
-	_, err := st.Commit(context.Background(), putOf(10, 1))
+	err := st.Commit(context.Background(), putOf(10, 1))
 	if h.ok(err); h.s.com.company.wait != 1500*time.Microsecond {
 		t.Fatalf("a get would wait %v for a put", h.s.com.company.wait)
 	}

@@ -163,7 +163,7 @@ func TestCheckpointInSmallerPieces(t *testing.T) {
 		t.Fatalf("%d transactions, %+v", calls, st)
 	}
 	for n := range store.Seq(64) {
-		if r, err := s.Read(1, n+1, store.Loc{}); err != nil || r.Body[0] != byte(n+1) {
+		if r, err := s.Read(1, n+1); err != nil || r.Body[0] != byte(n+1) {
 			t.Fatalf("message %d: %v", n+1, err)
 		}
 	}

@@ -60,7 +60,7 @@ func TestScrubIsPacedAndReachesTheLastMessage(t *testing.T) {
 		defer s.Close(Preempt, nil)
 		tx := putOf(300_000, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12)
 		tx.Join(putOf(100, 13, 14))
-		if _, err := s.Commit(t.Context(), tx); err != nil || s.Checkpoint(t.Context()) != nil {
+		if err := s.Commit(t.Context(), tx); err != nil || s.Checkpoint(t.Context()) != nil {
 			t.Fatal("cannot fill the store: ", err)
 		}
 		began := time.Now()
@@ -71,7 +71,7 @@ func TestScrubIsPacedAndReachesTheLastMessage(t *testing.T) {
 		if err := s.Scrub(t.Context()); !IsDamage(err) {
 			t.Fatalf("scrub: %v", err)
 		}
-		if _, err := s.Read(1, 12, Loc{}); err != nil {
+		if _, err := s.Read(1, 12); err != nil {
 			t.Fatalf("an intact message of an ordinary store: %v", err)
 		}
 	})
@@ -103,7 +103,7 @@ func TestReceivedCopyShowsProgressAndIsCheckedOnce(t *testing.T) {
 func TestStoppingInstanceLeavesNoLogToReplay(t *testing.T) {
 	h := newHandLog(t, crashfs.New(t.TempDir()))
 	st := h.activate()
-	_, err := st.Commit(context.Background(), putOf(5000, 1, 2))
+	err := st.Commit(context.Background(), putOf(5000, 1, 2))
 	h.ok(err)
 	h.ok(st.Close(Immediate, nil))
 	h.checkpoint()
@@ -134,7 +134,7 @@ func TestInterruptedRequestForACopyReportsTheEndOfTheInstance(t *testing.T) {
 		h.Fail(errReplicaClosed)
 		return Rec{}, false
 	})
-	if _, err := h.activate().Read(1, 1, Loc{}); err != ErrFailed {
+	if _, err := h.activate().Read(1, 1); err != ErrFailed {
 		t.Error(err)
 	}
 }

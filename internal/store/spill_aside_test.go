@@ -103,7 +103,7 @@ func TestSpillKeepsNobodyWaiting(t *testing.T) {
 		return func() error {
 			tx := &store.Tx{}
 			tx.Put(q, n, store.Rec{Body: body[:size]})
-			_, err := s.Commit(t.Context(), tx)
+			err := s.Commit(t.Context(), tx)
 			return err
 		}
 	}
@@ -144,7 +144,7 @@ func TestSpillKeepsNobodyWaiting(t *testing.T) {
 	<-disk.met
 	soon("a put to another queue while the file is given back", put(2, 2, 10))
 	soon("a put to the queue while the file is given back", put(1, 42, len(body)))
-	r, err := s.Read(1, 42, store.Loc{})
+	r, err := s.Read(1, 42)
 	if err != nil || len(r.Body) != len(body) {
 		t.Fatalf("%d bytes, %v", len(r.Body), err)
 	}

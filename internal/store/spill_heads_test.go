@@ -20,7 +20,7 @@ func putVolatile(t *testing.T, s store.Store, n store.Seq, head, body []byte) {
 	t.Helper()
 	tx := &store.Tx{}
 	tx.Put(1, n, store.Rec{Head: head, Body: body})
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -29,7 +29,7 @@ func setHead(t *testing.T, s store.Store, n store.Seq, head []byte) {
 	t.Helper()
 	tx := &store.Tx{}
 	tx.SetHead(1, n, head, false)
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -59,7 +59,7 @@ func TestSpilledHead(t *testing.T) {
 	want := map[store.Seq]string{1: "head", 2: "same", 3: "longer than it was", 4: "fail", 5: ""}
 	check := func(n store.Seq) {
 		t.Helper()
-		r, err := s.Read(1, n, store.Loc{})
+		r, err := s.Read(1, n)
 		wantBody := body
 		if n == 5 {
 			wantBody = nil
@@ -94,7 +94,7 @@ func TestSpilledHead(t *testing.T) {
 	}
 	tx := &store.Tx{}
 	tx.DropQueue(1)
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 	if st := s.Stats(); st.MemoryBytes != 0 || st.MemoryMessages != 0 {
@@ -124,7 +124,7 @@ func TestSpillDamaged(t *testing.T) {
 		}
 	}
 	for n, want := range []error{nil, store.ErrCorrupt, store.ErrCorrupt} {
-		if _, err := s.Read(1, store.Seq(n+1), store.Loc{}); !errors.Is(err, want) {
+		if _, err := s.Read(1, store.Seq(n+1)); !errors.Is(err, want) {
 			t.Errorf("message %d: %v, want %v", n+1, err, want)
 		}
 	}
@@ -162,7 +162,7 @@ func TestSpillMemory(t *testing.T) {
 	if left := heap() - before; left > 16*n+limit/4 { // the free places of the file
 		t.Errorf("%d bytes with one message left", left)
 	}
-	if r, err := s.Read(1, n, store.Loc{}); err != nil || len(r.Body) != len(body) {
+	if r, err := s.Read(1, n); err != nil || len(r.Body) != len(body) {
 		t.Errorf("the last message: %d bytes, %v", len(r.Body), err)
 	}
 }

@@ -25,13 +25,13 @@ func TestSpill(t *testing.T) {
 	put := func(n store.Seq) {
 		tx := &store.Tx{}
 		tx.Put(1, n, store.Rec{Head: []byte{byte(n)}, Body: bytes.Repeat([]byte{byte(n)}, 1000+int(n))})
-		if _, err := s.Commit(context.Background(), tx); err != nil {
+		if err := s.Commit(context.Background(), tx); err != nil {
 			t.Fatal(err)
 		}
 	}
 	check := func(n store.Seq) {
 		t.Helper()
-		r, err := s.Read(1, n, store.Loc{})
+		r, err := s.Read(1, n)
 		if err != nil || len(r.Body) != 1000+int(n) || r.Body[0] != byte(n) || r.Body[len(r.Body)-1] != byte(n) {
 			t.Fatalf("message %d: %d bytes, %v", n, len(r.Body), err)
 		}
@@ -80,7 +80,7 @@ func TestSpill(t *testing.T) {
 func takeVolatile(s store.Store, n store.Seq) error {
 	tx := &store.Tx{}
 	tx.Remove(1, n, false)
-	_, err := s.Commit(context.Background(), tx)
+	err := s.Commit(context.Background(), tx)
 	return err
 }
 
@@ -100,11 +100,11 @@ func TestSpillFull(t *testing.T) {
 	tx.Put(1, 2, store.Rec{Body: make([]byte, 900)})
 	tx.Put(1, 3, store.Rec{Body: make([]byte, 900)})
 	tx.Set(store.TableMeta, []byte("k"), nil)
-	if _, err := s.Commit(context.Background(), tx); !errors.Is(err, store.ErrFull) {
+	if err := s.Commit(context.Background(), tx); !errors.Is(err, store.ErrFull) {
 		t.Fatalf("commit: %v", err)
 	}
 	for n := range store.Seq(3) {
-		if _, err := s.Read(1, n+1, store.Loc{}); !errors.Is(err, store.ErrNotFound) {
+		if _, err := s.Read(1, n+1); !errors.Is(err, store.ErrNotFound) {
 			t.Fatalf("message %d of a refused unit: %v", n+1, err)
 		}
 	}
@@ -116,7 +116,7 @@ func TestSpillFull(t *testing.T) {
 	}
 	tx = &store.Tx{}
 	tx.Put(1, 4, store.Rec{Body: make([]byte, 1900)})
-	if _, err := s.Commit(context.Background(), tx); err != nil {
+	if err := s.Commit(context.Background(), tx); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -127,7 +127,7 @@ func TestImpossibleUnit(t *testing.T) {
 		s := open(t, t.TempDir())
 		tx := &store.Tx{}
 		tx.Set(store.TableMeta, make([]byte, 40_000), []byte("v"))
-		if _, err := s.Commit(context.Background(), tx); err == nil || errors.Is(err, store.ErrFailed) {
+		if err := s.Commit(context.Background(), tx); err == nil || errors.Is(err, store.ErrFailed) {
 			t.Fatalf("a key of 40000 bytes: %v", err)
 		}
 		commit(t, s, string(bytes.Repeat([]byte("k"), 32_000)))

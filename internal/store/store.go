@@ -34,14 +34,6 @@ func (r Rec) clone() Rec {
 	return r
 }
 
-// Loc says where a record lies. It is a hint: the caller keeps it (16 bytes, no pointer) and hands it back to
-// Read, which falls back on (QID, Seq) when the record has moved since.
-type Loc struct {
-	Seg uint32
-	Len uint32
-	Off uint64
-}
-
 // Table is a named key space for everything that is not a message.
 type Table uint8
 
@@ -86,8 +78,6 @@ type Ticket interface {
 	// Wait returns when the unit is durable (nil) or refused. It may be called more than once and by several.
 	// A cancelled ctx stops the waiting, never the unit.
 	Wait(ctx context.Context) error
-	// Locs returns the place of each Put of the unit, in the order of the calls. Only after Wait returned nil.
-	Locs() []Loc
 }
 
 // Store owns every byte on disk. All methods are safe for concurrent use.
@@ -100,9 +90,9 @@ type Store interface {
 	// held. An admitted unit must be submitted soon.
 	Admit(t *Tx, more int)
 	// Commit is Submit and Wait.
-	Commit(ctx context.Context, t *Tx) ([]Loc, error)
+	Commit(ctx context.Context, t *Tx) error
 	// Read returns head and body of one live record. The slices are the caller's.
-	Read(q QID, s Seq, l Loc) (Rec, error)
+	Read(q QID, s Seq) (Rec, error)
 	// Peek is Read without a copy of what is in memory. The slices stay valid, and must not be changed. A body that is
 	// read from a file may be placed in buf, which may be nil.
 	Peek(q QID, s Seq, buf []byte) (Rec, error)
@@ -131,7 +121,6 @@ type Store interface {
 type Live struct {
 	Q          QID
 	S          Seq
-	L          Loc
 	Head       []byte // valid during the call only
 	BodyLen    uint32
 	Persistent bool

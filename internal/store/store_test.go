@@ -82,7 +82,7 @@ func TestStatsWhileASegmentGrows(t *testing.T) {
 		before := s.Stats().LogBytes
 		var tx store.Tx
 		tx.Put(1, seq+1, store.Rec{Head: []byte("head"), Persistent: true})
-		_, err := s.Commit(t.Context(), &tx)
+		err := s.Commit(t.Context(), &tx)
 		after := s.Stats().LogBytes
 		err = errors.Join(err, s.Close(store.Quiesce, nil))
 		close(stop)

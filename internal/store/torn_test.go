@@ -24,7 +24,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := st.Commit(t.Context(), tornTx(1, 'a')); err != nil {
+	if err := st.Commit(t.Context(), tornTx(1, 'a')); err != nil {
 		t.Fatal(err)
 	}
 	ls := st.(*logStore)
@@ -64,7 +64,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 	if notices != 1 {
 		t.Errorf("%d notices of the torn tail, want 1", notices)
 	}
-	if _, err := st.Commit(t.Context(), tornTx(7, 'n')); err != nil {
+	if err := st.Commit(t.Context(), tornTx(7, 'n')); err != nil {
 		t.Fatal(err)
 	}
 	if err := st.Close(Preempt, nil); err != nil {

@@ -27,7 +27,6 @@ type unit struct {
 	tx     *Tx
 	num    uint64      // rising, gives the overlay its order
 	staged []stagedPut // room already taken for the nonpersistent puts
-	logged []logOp     // what the log wrote of it; nil where there is none
 	err    error
 	done   chan struct{}
 	com    *committer // who waits may commit with it; nil: nothing to do
@@ -64,16 +63,6 @@ func (u *unit) Wait(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-func (u *unit) Locs() []Loc {
-	switch {
-	case u.err != nil:
-		return nil
-	case u.logged != nil:
-		return logLocs(u.tx, u.logged)
-	}
-	return putLocs(u.tx)
 }
 
 func (u *unit) complete(err error) {

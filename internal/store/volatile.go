@@ -464,7 +464,7 @@ func (v *volatile) live(q QID, s Seq) (l Live, ok bool, err error) {
 		}
 		n, ok = at.body, true
 	}
-	return Live{Q: q, S: s, L: Loc{Len: n}, Head: head, BodyLen: n}, ok, err
+	return Live{Q: q, S: s, Head: head, BodyLen: n}, ok, err
 }
 
 func (v *volatile) stats() (msgs, bytes uint64) {

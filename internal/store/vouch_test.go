@@ -25,7 +25,7 @@ func TestLogCutBelowWhatWasSynced(t *testing.T) {
 		var at []int64
 		for i := range 3 {
 			at = append(at, ls.w.off)
-			if _, err := st.Commit(t.Context(), tornTx(Seq(1+i), 'a')); err != nil {
+			if err := st.Commit(t.Context(), tornTx(Seq(1+i), 'a')); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -71,7 +71,7 @@ func logCutToNothing(t *testing.T, o Options) {
 		t.Fatal(err)
 	}
 	for i := range 3 {
-		if _, err := st.Commit(t.Context(), tornTx(Seq(1+i), 'a')); err != nil {
+		if err := st.Commit(t.Context(), tornTx(Seq(1+i), 'a')); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -117,7 +117,7 @@ func (e *export) writeQueue(q store.QID, numbers []store.Seq) error {
 
 // read returns a message as dmpmqmsg gets it, with its properties in an MQRFH2.
 func (e *export) read(q store.QID, number store.Seq) (*mq.Message, error) {
-	rec, err := e.store.Read(q, number, store.Loc{})
+	rec, err := e.store.Read(q, number)
 	if err != nil {
 		return nil, err
 	}

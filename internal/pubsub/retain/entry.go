@@ -122,6 +122,6 @@ func (s *Store) Load(now time.Time) error {
 	if err != nil || tx.Len() == 0 {
 		return err
 	}
-	_, err = s.disk.Commit(context.Background(), &tx)
+	err = s.disk.Commit(context.Background(), &tx)
 	return err
 }

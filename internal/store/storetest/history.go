@@ -214,7 +214,6 @@ func (h *History) Clone() *History {
 // Compare checks everything in a store just opened.
 func (h *History) Compare(s store.Store) error {
 	ids, n := h.ids(), 0
-	locs := map[msgID]store.Loc{}
 	err := s.Live(func(l store.Live) error {
 		id := msgID{l.Q, l.S}
 		m, ok := h.msgs[id]
@@ -227,7 +226,6 @@ func (h *History) Compare(s store.Store) error {
 			return fmt.Errorf("message %v: head %d bytes, body %d, persistent %v; want %d, %d, %v", id, len(l.Head),
 				l.BodyLen, l.Persistent, len(m.head), len(m.body), m.persistent)
 		}
-		locs[id] = l.L
 		n++
 		return nil
 	})
@@ -237,15 +235,13 @@ func (h *History) Compare(s store.Store) error {
 	if n != len(ids) {
 		return fmt.Errorf("%d messages, want %d", n, len(ids))
 	}
-	return h.compare(s, locs)
+	return h.CompareReads(s)
 }
 
 // CompareReads checks what Read, Get and Range answer.
-func (h *History) CompareReads(s store.Store) error { return h.compare(s, nil) }
-
-func (h *History) compare(s store.Store, locs map[msgID]store.Loc) error {
+func (h *History) CompareReads(s store.Store) error {
 	for id, m := range h.msgs {
-		r, err := s.Read(id.q, id.s, locs[id])
+		r, err := s.Read(id.q, id.s)
 		if err != nil {
 			return fmt.Errorf("read %v: %w", id, err)
 		}

@@ -23,7 +23,7 @@ func testNonpersistent(t *testing.T, o Opener) {
 	for i := range n {
 		tx := &store.Tx{}
 		tx.Put(1, store.Seq(i+1), store.Rec{Head: []byte{byte(i)}, Body: bytes.Repeat([]byte{byte(i)}, size)})
-		if k := s.Submit(tx); k.Wait(ctx) != nil || len(k.Locs()) != 1 {
+		if k := s.Submit(tx); k.Wait(ctx) != nil {
 			t.Fatalf("put %d is not complete", i)
 		}
 	}
@@ -32,46 +32,43 @@ func testNonpersistent(t *testing.T, o Opener) {
 		t.Fatalf("stats %+v", st)
 	}
 	for i := range n {
-		wantRec(t, s, 1, store.Seq(i+1), store.Loc{}, string([]byte{byte(i)}), strings.Repeat(string([]byte{byte(i)}), size))
+		wantRec(t, s, 1, store.Seq(i+1), string([]byte{byte(i)}), strings.Repeat(string([]byte{byte(i)}), size))
 	}
-	if r, err := s.Read(1, 1, store.Loc{}); err != nil || r.Persistent {
+	if r, err := s.Read(1, 1); err != nil || r.Persistent {
 		t.Fatalf("persistent: %v, %v", r.Persistent, err)
 	}
 	commit(t, s, func(tx *store.Tx) { tx.SetHead(1, 80, []byte("new"), false) })
-	wantRec(t, s, 1, 80, store.Loc{}, "new", strings.Repeat("\x4f", size))
+	wantRec(t, s, 1, 80, "new", strings.Repeat("\x4f", size))
 	for i := range n {
 		commit(t, s, func(tx *store.Tx) { tx.Remove(1, store.Seq(i+1), false) })
 	}
 	if st := s.Stats(); st.MemoryMessages != 0 || st.MemoryBytes != 0 {
 		t.Fatalf("after removing all: %+v", st)
 	}
-	wantNone(t, s, 1, 1, store.Loc{})
+	wantNone(t, s, 1, 1)
 }
 
 func testMixed(t *testing.T, o Opener) {
 	s := o.Open(t, t.TempDir())
 	defer s.Close(store.Immediate, nil)
-	locs := commit(t, s, func(tx *store.Tx) {
+	commit(t, s, func(tx *store.Tx) {
 		tx.Put(1, 1, rec("n", "volatile", false))
 		tx.Put(1, 2, rec("p", "durable", true))
 		tx.Put(1, 3, rec("n", "volatile too", false))
 		tx.Set(store.TableMeta, []byte("k"), []byte("v"))
 	})
-	if len(locs) != 3 || locs[0].Len != 8 || locs[1].Len != 7 || locs[2].Len != 12 {
-		t.Fatalf("locs %v", locs)
-	}
-	wantRec(t, s, 1, 1, locs[0], "n", "volatile")
-	wantRec(t, s, 1, 2, locs[1], "p", "durable")
-	wantRec(t, s, 1, 3, locs[2], "n", "volatile too")
+	wantRec(t, s, 1, 1, "n", "volatile")
+	wantRec(t, s, 1, 2, "p", "durable")
+	wantRec(t, s, 1, 3, "n", "volatile too")
 	commit(t, s, func(tx *store.Tx) {
 		tx.Remove(1, 1, false)
 		tx.Remove(1, 2, true)
 	})
-	wantNone(t, s, 1, 1, locs[0])
-	wantNone(t, s, 1, 2, locs[1])
-	wantRec(t, s, 1, 3, locs[2], "n", "volatile too")
+	wantNone(t, s, 1, 1)
+	wantNone(t, s, 1, 2)
+	wantRec(t, s, 1, 3, "n", "volatile too")
 	commit(t, s, func(tx *store.Tx) { tx.DropQueue(1) })
-	wantNone(t, s, 1, 3, locs[2])
+	wantNone(t, s, 1, 3)
 }
 
 // A unit far beyond every buffer, with one body on several queues.
@@ -88,34 +85,34 @@ func testBigUnit(t *testing.T, o Opener) {
 	}
 	repeat(body)
 	mid := body[:300<<10]
-	locs := commit(t, s, func(tx *store.Tx) {
+	commit(t, s, func(tx *store.Tx) {
 		tx.Put(1, 1, store.Rec{Head: []byte("a"), Body: body, Persistent: true})
 		for i := range 40 {
 			tx.Put(2, store.Seq(i+1), store.Rec{Head: []byte("b"), Body: mid, Persistent: true})
 		}
 		tx.Set(store.TableMeta, []byte("k"), []byte("v"))
 	})
-	check := func(s store.Store, locs []store.Loc) {
+	check := func(s store.Store) {
 		t.Helper()
-		wantRec(t, s, 1, 1, locs[0], "a", string(body))
+		wantRec(t, s, 1, 1, "a", string(body))
 		for i := range 40 {
-			wantRec(t, s, 2, store.Seq(i+1), locs[i+1], "b", string(mid))
+			wantRec(t, s, 2, store.Seq(i+1), "b", string(mid))
 		}
 	}
-	check(s, locs)
+	check(s)
 	if o.Forgets {
 		closeStore(t, s, store.Immediate, nil)
 		return
 	}
 	closeStore(t, s, store.Preempt, nil)
 	s = o.Open(t, dir)
-	check(s, make([]store.Loc, 41))
+	check(s)
 	if err := s.Checkpoint(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	check(s, locs)
+	check(s)
 	commit(t, s, func(tx *store.Tx) { tx.Remove(1, 1, true); tx.DropQueue(2) })
-	wantNone(t, s, 1, 1, store.Loc{})
+	wantNone(t, s, 1, 1)
 	closeStore(t, s, store.Immediate, nil)
 	wantLive(t, o, dir, "")
 }
@@ -163,16 +160,16 @@ func testReopen(t *testing.T, o Opener) {
 	closeStore(t, s, store.Preempt, nil)
 	for range 3 {
 		s = o.Open(t, dir)
-		var locs []store.Loc
-		if err := s.Live(func(l store.Live) error { locs = append(locs, l.L); return nil }); err != nil {
+		live := 0
+		if err := s.Live(func(store.Live) error { live++; return nil }); err != nil {
 			t.Fatal(err)
 		}
-		if len(locs) != 2 {
-			t.Fatalf("%d live messages, want 2", len(locs))
+		if live != 2 {
+			t.Fatalf("%d live messages, want 2", live)
 		}
-		wantRec(t, s, 7, 2, locs[0], "h2", "")
-		wantRec(t, s, 7, 3, locs[1], "H3", "body three")
-		wantNone(t, s, 7, 1, store.Loc{})
+		wantRec(t, s, 7, 2, "h2", "")
+		wantRec(t, s, 7, 3, "H3", "body three")
+		wantNone(t, s, 7, 1)
 		if v, err := s.Get(store.TableMeta, []byte("k")); err != nil || string(v) != "v" {
 			t.Fatalf("table: %q, %v", v, err)
 		}
@@ -214,13 +211,13 @@ func testDropQueue(t *testing.T, o Opener) {
 		t.Fatal(err)
 	}
 	commit(t, s, func(tx *store.Tx) { tx.Put(1, 2, rec("c", "x", true)) })
-	locs := commit(t, s, func(tx *store.Tx) {
+	commit(t, s, func(tx *store.Tx) {
 		tx.DropQueue(1)
 		tx.Put(1, 3, rec("after", "x", true))
 	})
-	wantNone(t, s, 1, 1, store.Loc{})
-	wantNone(t, s, 1, 2, store.Loc{})
-	wantRec(t, s, 1, 3, locs[0], "after", "x")
+	wantNone(t, s, 1, 1)
+	wantNone(t, s, 1, 2)
+	wantRec(t, s, 1, 3, "after", "x")
 	closeStore(t, s, store.Preempt, nil)
 	wantLive(t, o, dir, "1/3:after:1 2/1:b:1 ")
 	wantLive(t, o, dir, "1/3:after:1 2/1:b:1 ")
@@ -243,7 +240,7 @@ func testKeep(t *testing.T, o Opener) {
 		if got := liveText(t, s); got != "~1/1:high:4 2/2:pers:4 " {
 			t.Fatalf("after the clean end: %q", got)
 		}
-		wantRec(t, s, 1, 1, store.Loc{}, "high", "body")
+		wantRec(t, s, 1, 1, "high", "body")
 		// A preemptive end keeps none, also of those that came through the last one.
 		closeStore(t, s, store.Preempt, func(store.QID) bool { t.Error("asked"); return true })
 		wantLive(t, o, dir, "2/2:pers:4 ")
@@ -275,7 +272,7 @@ func testHistory(t *testing.T, o Opener) {
 			s := o.Open(t, dir)
 			for step := range 300 {
 				u := h.Next()
-				if _, err := s.Commit(context.Background(), u.Tx()); err != nil {
+				if err := s.Commit(context.Background(), u.Tx()); err != nil {
 					t.Fatalf("seed %d step %d: %v", seed, step, err)
 				}
 				h.Apply(u)
@@ -324,12 +321,12 @@ func testConcurrent(t *testing.T, o Opener) {
 				if i%3 == 2 {
 					tx.Remove(q, n-1, true)
 				}
-				locs, err := s.Commit(context.Background(), tx)
+				err := s.Commit(context.Background(), tx)
 				if err != nil {
 					t.Errorf("writer %d: %v", w, err)
 					return
 				}
-				if r, err := s.Read(q, n, locs[0]); err != nil || string(r.Body) != body {
+				if r, err := s.Read(q, n); err != nil || string(r.Body) != body {
 					t.Errorf("writer %d reads its message back: %v", w, err)
 					return
 				}

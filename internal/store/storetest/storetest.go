@@ -52,26 +52,25 @@ func Run(t *testing.T, o Opener) {
 	}
 }
 
-func commit(t testing.TB, s store.Store, build func(*store.Tx)) []store.Loc {
+func commit(t testing.TB, s store.Store, build func(*store.Tx)) {
 	t.Helper()
 	tx := &store.Tx{}
 	build(tx)
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	locs, err := s.Commit(ctx, tx)
+	err := s.Commit(ctx, tx)
 	if err != nil {
 		t.Fatalf("commit: %v", err)
 	}
-	return locs
 }
 
 func rec(head, body string, persistent bool) store.Rec {
 	return store.Rec{Head: []byte(head), Body: []byte(body), Persistent: persistent}
 }
 
-func wantRec(t testing.TB, s store.Store, q store.QID, n store.Seq, l store.Loc, head, body string) {
+func wantRec(t testing.TB, s store.Store, q store.QID, n store.Seq, head, body string) {
 	t.Helper()
-	r, err := s.Read(q, n, l)
+	r, err := s.Read(q, n)
 	if err != nil {
 		t.Fatalf("read %d/%d: %v", q, n, err)
 	}
@@ -84,9 +83,9 @@ func wantRec(t testing.TB, s store.Store, q store.QID, n store.Seq, l store.Loc,
 	}
 }
 
-func wantNone(t testing.TB, s store.Store, q store.QID, n store.Seq, l store.Loc) {
+func wantNone(t testing.TB, s store.Store, q store.QID, n store.Seq) {
 	t.Helper()
-	if _, err := s.Read(q, n, l); !errors.Is(err, store.ErrNotFound) {
+	if _, err := s.Read(q, n); !errors.Is(err, store.ErrNotFound) {
 		t.Fatalf("read %d/%d: %v, want ErrNotFound", q, n, err)
 	}
 }
@@ -101,38 +100,33 @@ func closeStore(t testing.TB, s store.Store, m store.StopMode, keep func(store.Q
 func testMessages(t *testing.T, o Opener) {
 	s := o.Open(t, t.TempDir())
 	defer s.Close(store.Immediate, nil)
-	locs := commit(t, s, func(tx *store.Tx) {
+	commit(t, s, func(tx *store.Tx) {
 		tx.Put(1, 1, rec("h1", "b1", true))
 		tx.Put(1, 2, rec("h2", "", true))
 		tx.Put(2, 1, rec("", "other queue", true))
 	})
-	if len(locs) != 3 || locs[0].Len != 2 || locs[1].Len != 0 {
-		t.Fatalf("locs %v", locs)
-	}
-	wantRec(t, s, 1, 1, locs[0], "h1", "b1")
-	wantRec(t, s, 1, 2, locs[1], "h2", "")
-	wantRec(t, s, 2, 1, locs[2], "", "other queue")
-	wantRec(t, s, 1, 1, store.Loc{}, "h1", "b1") // a Loc is a hint
-	wantRec(t, s, 1, 1, store.Loc{Seg: 1 << 30, Off: 1 << 40, Len: 7}, "h1", "b1")
-	wantNone(t, s, 1, 3, store.Loc{})
-	wantNone(t, s, 3, 1, locs[0])
+	wantRec(t, s, 1, 1, "h1", "b1")
+	wantRec(t, s, 1, 2, "h2", "")
+	wantRec(t, s, 2, 1, "", "other queue")
+	wantNone(t, s, 1, 3)
+	wantNone(t, s, 3, 1)
 
-	r, err := s.Read(1, 1, locs[0])
+	r, err := s.Read(1, 1)
 	if err != nil || !r.Persistent {
 		t.Fatalf("persistence is lost: %v %v", r.Persistent, err)
 	}
 	r.Body[0], r.Head[0] = 'X', 'X' // the caller's own
-	wantRec(t, s, 1, 1, locs[0], "h1", "b1")
+	wantRec(t, s, 1, 1, "h1", "b1")
 
 	commit(t, s, func(tx *store.Tx) { tx.SetHead(1, 1, []byte("longer head"), true) })
-	wantRec(t, s, 1, 1, locs[0], "longer head", "b1")
+	wantRec(t, s, 1, 1, "longer head", "b1")
 	commit(t, s, func(tx *store.Tx) {
 		tx.Remove(1, 1, true)
 		tx.SetHead(1, 1, []byte("late"), true) // nobody there: nothing happens
 		tx.Remove(9, 9, true)
 	})
-	wantNone(t, s, 1, 1, locs[0])
-	wantRec(t, s, 1, 2, locs[1], "h2", "")
+	wantNone(t, s, 1, 1)
+	wantRec(t, s, 1, 2, "h2", "")
 }
 
 func testTables(t *testing.T, o Opener) {
@@ -261,7 +255,7 @@ func testRangeMaySubmit(t *testing.T, o Opener) {
 		done <- s.Range(store.TableSubs, nil, nil, func(k, _ []byte) error {
 			tx := &store.Tx{}
 			tx.Put(1, store.Seq(k[0]), store.Rec{Body: make([]byte, 1<<18), Persistent: true})
-			_, err := s.Commit(context.Background(), tx)
+			err := s.Commit(context.Background(), tx)
 			if err == nil {
 				_, err = s.Get(store.TableSubs, k)
 			}
@@ -283,13 +277,13 @@ func testClosed(t *testing.T, o Opener) {
 	closeStore(t, s, store.Quiesce, nil)
 	tx := &store.Tx{}
 	tx.Set(store.TableMeta, []byte("k"), nil)
-	if _, err := s.Commit(context.Background(), tx); !errors.Is(err, store.ErrClosed) {
+	if err := s.Commit(context.Background(), tx); !errors.Is(err, store.ErrClosed) {
 		t.Fatalf("commit: %v", err)
 	}
 	if _, err := s.Get(store.TableMeta, []byte("k")); !errors.Is(err, store.ErrClosed) {
 		t.Fatalf("get: %v", err)
 	}
-	if _, err := s.Read(1, 1, store.Loc{}); !errors.Is(err, store.ErrClosed) {
+	if _, err := s.Read(1, 1); !errors.Is(err, store.ErrClosed) {
 		t.Fatalf("read: %v", err)
 	}
 	if err := s.Range(store.TableMeta, nil, nil, nil); !errors.Is(err, store.ErrClosed) {
