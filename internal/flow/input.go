@@ -26,7 +26,7 @@ type input struct {
 	exclusive         bool         // the queue admits only one thread
 	stuck             atomic.Bool  // a thread is waiting to retry a poison message that has nowhere to go
 	failing           atomic.Int64 // threads that are waiting to retry a failed open or get
-	stuckLogged       atomic.Int64 // Unix seconds
+	stuckLogged       atomic.Int64 // clock.Ticks
 }
 
 func newInput(f *flow, n *node) *input {

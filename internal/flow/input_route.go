@@ -3,9 +3,11 @@ package flow
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/message"
 )
@@ -62,7 +64,7 @@ func (r *reader) giveUp(g *getRequest) error {
 			g.MD.MsgID[:], g.MD.BackoutCount, source, destination)
 		return nil
 	}
-	if now, last := r.flow.clock.Now().Unix(), r.stuckLogged.Load(); now-last >= 60 && r.stuckLogged.CompareAndSwap(last, now) {
+	if now, last := clock.Ticks(r.flow.clock.Now()), r.stuckLogged.Load(); time.Duration(now-last) >= time.Minute && r.stuckLogged.CompareAndSwap(last, now) {
 		r.flow.logf(zerolog.ErrorLevel, r.node, "poison message %X blocks %s; set BOQNAME or DEADQ to a usable queue: %v", g.MD.MsgID[:], source, err)
 	}
 	r.stuck.Store(true)

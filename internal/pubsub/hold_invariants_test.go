@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -71,7 +72,7 @@ func TestLongHoldIsFound(t *testing.T) {
 	if n := tr.Reap(clk.Now(), 10_000); n != 10_000 || len(found) != 0 {
 		t.Fatalf("%d removed in short holds, found %q", n, found)
 	}
-	tr.reapSome(clk.Now().UnixNano(), 1<<30)
+	tr.reapSome(clock.Ticks(clk.Now()), 1<<30)
 	if len(found) != 1 {
 		t.Errorf("of one hold that removes all the instrument says %q", found)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -12,7 +13,7 @@ import (
 
 // idleEntry is a node's place in the list.
 type idleEntry struct {
-	at         int64 // unused since, unix nanoseconds
+	at         int64 // unused since, in clock.Ticks
 	node       uint32
 	prev, next uint32
 }
@@ -25,7 +26,7 @@ type idleList struct {
 
 func (l *idleList) init() { l.add() }
 
-// push appends a node. Times never go back within the list, whatever the machine's clock does.
+// push appends a node. Times never go back within the list, although a caller may have read the clock before it got the lock.
 func (l *idleList) push(n *Node, at int64) {
 	i, e := l.add()
 	last := l.at(0).prev
@@ -85,7 +86,7 @@ const reapChunk = 100
 func (t *Tree) Reap(now time.Time, max int) int {
 	done := 0
 	for done < max {
-		n := t.reapSome(now.UnixNano(), min(max-done, reapChunk))
+		n := t.reapSome(clock.Ticks(now), min(max-done, reapChunk))
 		done += n
 		if n < reapChunk {
 			break
@@ -129,17 +130,14 @@ func (t *Tree) reapSome(now int64, max int) int {
 func (t *Tree) NextDue() (time.Time, bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	at, due := int64(0), false
+	at, due := time.Time{}, false
 	if e, life := t.idle.first(), t.life.Load(); e != nil && life > 0 {
-		at, due = e.at+life, true
+		at, due = clock.FromTicks(e.at+life, t.clk.Now()), true
 	}
-	if len(t.expiry) > 0 && (!due || t.expiry[0].at < at) {
-		at, due = t.expiry[0].at, true
+	if len(t.expiry) > 0 && (!due || t.expiry[0].at < at.UnixNano()) {
+		at, due = time.Unix(0, t.expiry[0].at), true
 	}
-	if !due {
-		return time.Time{}, false
-	}
-	return time.Unix(0, at), true
+	return at, due
 }
 
 // Run removes unused topics and expired retained publications as they fall due, until ctx ends. It sleeps until
@@ -160,7 +158,7 @@ func (t *Tree) Run(ctx context.Context, expired func([]RetainedAt)) {
 		}
 		var due <-chan time.Time
 		if at, ok := t.NextDue(); ok {
-			due = t.clk.After(max(at.Sub(t.clk.Now()), time.Millisecond))
+			due = t.clk.After(max(clock.SleepToward(at, t.clk.Now()), time.Millisecond))
 		}
 		select {
 		case <-ctx.Done():

@@ -126,7 +126,7 @@ func (t *Tree) use(n *Node) {
 func (t *Tree) unuse(n *Node) {
 	n.uses--
 	if n.uses&usesMask == 0 {
-		t.goIdle(n, t.clk.Now().UnixNano())
+		t.goIdle(n, clock.Ticks(t.clk.Now()))
 	}
 }
 

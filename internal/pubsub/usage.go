@@ -1,6 +1,10 @@
 package pubsub
 
-import "time"
+import (
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+)
 
 // namedHolders is how many subscriptions and publishers a Usage identifies.
 const namedHolders = 5
@@ -102,7 +106,7 @@ func (t *Tree) Level(q LevelQuery) (page Level, found bool) {
 func (t *Tree) usage(n *Node) Usage {
 	u := Usage{Topic: t.mem.topic(n), Children: t.mem.kidsOf(n).len(), Retained: n.retained(), Unused: n.idle != 0}
 	if life := t.life.Load(); u.Unused && life > 0 {
-		u.RemoveAt = timeOf(t.idle.at(n.idle).at + life)
+		u.RemoveAt = clock.FromTicks(t.idle.at(n.idle).at+life, t.clk.Now())
 	}
 	e := t.mem.extOf(n)
 	if e == nil {

@@ -5,6 +5,8 @@ import (
 	"math/bits"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
 // What an operation costs in a large tree, counted in steps that do not depend on the machine.
@@ -87,7 +89,7 @@ func TestReapHoldsAreBounded(t *testing.T) {
 	}
 	clk.Advance(time.Minute)
 	for left := n; left > 0; {
-		got := tr.reapSome(clk.Now().UnixNano(), reapChunk)
+		got := tr.reapSome(clock.Ticks(clk.Now()), reapChunk)
 		if got == 0 || got > reapChunk {
 			t.Fatalf("one hold of the lock removes %d", got)
 		}

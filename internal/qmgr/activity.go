@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -46,7 +47,7 @@ const (
 // addition otherwise.
 type topicLook struct {
 	all   atomic.Uint64
-	until atomic.Int64 // Unix nanoseconds
+	until atomic.Int64 // clock.Ticks
 
 	mu    invariants.Ranked[invariants.Leaf] // a leaf
 	by    map[string]uint64
@@ -61,7 +62,7 @@ func (l *topicLook) published(topic string, now time.Time) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.UnixNano() > until {
+	if clock.Ticks(now) > until {
 		l.by, l.other = nil, 0
 		l.until.Store(0)
 		return
@@ -77,10 +78,10 @@ func (l *topicLook) published(topic string, now time.Time) {
 func (l *topicLook) look(now time.Time) (list []TopicActivity, other uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.by == nil || now.UnixNano() > l.until.Load() {
+	if l.by == nil || clock.Ticks(now) > l.until.Load() {
 		l.by, l.other = map[string]uint64{}, 0
 	}
-	l.until.Store(now.Add(lookFor).UnixNano())
+	l.until.Store(clock.Ticks(now.Add(lookFor)))
 	list = make([]TopicActivity, 0, len(l.by))
 	for t, n := range l.by {
 		list = append(list, TopicActivity{t, n})

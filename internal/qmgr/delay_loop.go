@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -37,7 +38,7 @@ var errDelayedCongested = errors.New("the transmission queue of the delayed mess
 
 // delayed is a message on the staging queue.
 type delayed struct {
-	due  int64 // Unix milliseconds
+	due  int64 // Unix milliseconds, or clock.Ticks for a retry
 	slot uint32
 	seq  store.Seq
 }
@@ -49,10 +50,11 @@ type delays struct {
 	full    mover.Blockages // belongs to run
 	saved   *Queue          // the staging queue, if applyNPMClass wants it saved
 
-	mu   invariants.Ranked[invariants.Leaf]
-	heap delayHeap
-	wake chan struct{} // holds a token when the next due may be another
-	told map[string]bool
+	mu      invariants.Ranked[invariants.Leaf]
+	heap    delayHeap
+	retries delayHeap     // messages that were due and could not be moved
+	wake    chan struct{} // holds a token when the next due may be another
+	told    map[string]bool
 }
 
 type delayHeap []delayed
@@ -74,41 +76,55 @@ func (h *delayHeap) Pop() any {
 
 func (d *delays) init(m *Manager) { d.m, d.wake, d.told = m, make(chan struct{}, 1), map[string]bool{} }
 
-func (d *delays) add(x delayed) {
-	d.push(x)
+// add schedules a message for its delivery time.
+func (d *delays) add(x delayed) { d.push(&d.heap, x) }
+
+func (d *delays) push(h *delayHeap, x delayed) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	heap.Push(h, x)
 	select {
 	case d.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (d *delays) push(x delayed) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	heap.Push(&d.heap, x)
+// next returns the heap whose first message is due first, or nil, and the time until then. The caller holds mu.
+func (d *delays) next(now time.Time) (h *delayHeap, wait time.Duration) {
+	if len(d.heap) > 0 {
+		h, wait = &d.heap, time.UnixMilli(d.heap[0].due).Sub(now)
+	}
+	if len(d.retries) > 0 {
+		if retry := time.Duration(d.retries[0].due - clock.Ticks(now)); h == nil || retry <= wait {
+			return &d.retries, retry
+		}
+	}
+	return h, wait
 }
 
-// due takes what is due, at most delayBatch, or says how long it is until the next; negative: nothing waits.
-func (d *delays) due(now int64) (list []delayed, wait time.Duration) {
+// due takes at most delayBatch messages that are due, or says how long to sleep. The wait is negative if nothing is scheduled.
+func (d *delays) due(now time.Time) (list []delayed, wait time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for len(d.heap) > 0 && d.heap[0].due <= now && len(list) < delayBatch {
-		list = append(list, heap.Pop(&d.heap).(delayed))
+	h, wait := d.next(now)
+	for h != nil && wait <= 0 && len(list) < delayBatch {
+		list = append(list, heap.Pop(h).(delayed))
+		h, wait = d.next(now)
 	}
 	switch {
 	case len(list) > 0:
 		return list, 0
-	case len(d.heap) == 0:
+	case h == nil:
 		return nil, -1
 	}
-	return nil, min(time.Duration(d.heap[0].due-now)*time.Millisecond, time.Hour)
+	return nil, min(wait, clock.MaxSleep)
 }
 
 // run moves messages whose time has come, until the manager ends.
 func (d *delays) run() {
 	d.load()
 	for d.m.ctx.Err() == nil {
-		list, wait := d.due(d.m.opt.Clock.Now().UnixMilli())
+		list, wait := d.due(d.m.opt.Clock.Now())
 		if len(list) > 0 {
 			d.move(list)
 			continue
@@ -203,7 +219,7 @@ func (d *delays) ready(list []delayed) []delayed {
 	}
 	q := o.Queue
 	out := list[:0]
-	soon := d.m.opt.Clock.Now().Add(delayHidden).UnixMilli()
+	soon := clock.Ticks(d.m.opt.Clock.Now().Add(delayHidden))
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, x := range list {
@@ -212,7 +228,7 @@ func (d *delays) ready(list []delayed) []delayed {
 		case q.msgs.At(x.slot).Damaged():
 		case q.msgs.At(x.slot).Hidden(), q.msgs.At(x.slot).Locked():
 			x.due = soon
-			d.add(x)
+			d.push(&d.retries, x)
 		default:
 			out = append(out, x)
 		}
@@ -227,10 +243,10 @@ func (q *Queue) holds(x delayed) (there bool) {
 }
 
 func (d *delays) againIn(wait time.Duration, list ...delayed) {
-	at := d.m.opt.Clock.Now().Add(wait).UnixMilli()
+	at := clock.Ticks(d.m.opt.Clock.Now().Add(wait))
 	for _, x := range list {
 		x.due = at
-		d.add(x)
+		d.push(&d.retries, x)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -76,17 +77,18 @@ func (r *psRig) moverSleeps() bool {
 	d := &r.m.delay
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(d.heap) < staged {
+	if len(d.heap)+len(d.retries) < staged {
 		return false
 	}
-	if len(d.heap) > 0 && d.heap[0].due <= r.clk.Now().UnixMilli() {
+	h, wait := d.next(r.m.opt.Clock.Now())
+	if h != nil && (wait <= 0 || !r.clk.Waits(r.clk.Now().Add(min(wait, clock.MaxSleep)))) {
 		select { // a timer that it set while the clock jumped is late: real clocks do not jump
 		case d.wake <- struct{}{}:
 		default:
 		}
 		return false
 	}
-	return len(d.heap) == 0 || r.clk.Waits(time.UnixMilli(d.heap[0].due))
+	return true
 }
 
 // A delayed message is on the staging queue until it is due, then where it was put, with its own descriptor; the order is that of

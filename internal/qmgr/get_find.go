@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
@@ -58,7 +59,7 @@ func (f *found) size() int {
 // expired messages) nothing.
 func (g *getting) find() (*found, *waiter, error) {
 	now := g.c.m.opt.Clock.Now()
-	s := index.Search{Reader: &g.h.reader, Match: &g.match.Match, After: g.missed, Now: now.UnixMilli()}
+	s := index.Search{Reader: &g.h.reader, Match: &g.match.Match, After: g.missed, Now: now.UnixMilli(), Ticks: clock.Ticks(now)}
 	if g.gmo.Options&mqi.MQGMO_MARK_BROWSE_CO_OP != 0 {
 		g.markUntil = g.c.m.markEnd(now) // before the lock: the registry's comes first
 	}
@@ -184,7 +185,7 @@ func (g *getting) locate(s *index.Search) (slot uint32, rc mqi.RC) {
 func (g *getting) tokenMarked(s *index.Search) bool {
 	msgs := &g.q.msgs
 	slot, seq := splitToken(g.match.token, g.q.qid)
-	return msgs.Holds(slot, seq) && msgs.Available(s, slot) && msgs.MarkedCoop(s.Reader, slot, s.Now)
+	return msgs.Holds(slot, seq) && msgs.Available(s, slot) && msgs.MarkedCoop(s.Reader, slot, s.Ticks)
 }
 
 // passedLock gives up the lock that the handle holds: a browse has gone on from that message, though to no other.

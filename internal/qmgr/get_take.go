@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
@@ -183,7 +184,7 @@ func (g *getting) moveNow(f *found) bool {
 			return false
 		}
 	}
-	if g.match.Unmarked && q.msgs.Marked(&g.h.reader, f.slot, g.c.m.opt.Clock.Now().UnixMilli()) {
+	if g.match.Unmarked && q.msgs.Marked(&g.h.reader, f.slot, clock.Ticks(g.c.m.opt.Clock.Now())) {
 		return false
 	}
 	g.h.moveTo(q, f, o, g.markUntil)

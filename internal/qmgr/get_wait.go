@@ -126,9 +126,9 @@ func (g *getting) unmarkTimer(w *waiter) clock.Timer {
 		return nil
 	}
 	q, clk := g.q, g.c.m.opt.Clock // the timer can fire after the get has ended
-	d := time.UnixMilli(first).Sub(clk.Now())
+	d := time.Duration(first - clock.Ticks(clk.Now()))
 	return clk.AfterFunc(max(d, 0), func() {
-		now := clk.Now().UnixMilli()
+		now := clock.Ticks(clk.Now())
 		q.under(func() {
 			q.wait.end(w, waitResult{look: true})
 			if q.msgs.ExpireMarks(now) { // a search removes only those of the messages that it examines

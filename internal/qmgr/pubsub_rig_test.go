@@ -219,7 +219,7 @@ func (r *psRig) settle() {
 	r.t.Helper()
 	tree := r.m.topics.tree
 	for end := time.Now().Add(20 * time.Second); ; {
-		now := r.clk.Now()
+		now := r.m.opt.Clock.Now()
 		at, idle := tree.NextDue()
 		due, _ := r.m.topics.ends.due(now)
 		if (!idle || at.After(now)) && len(due) == 0 {

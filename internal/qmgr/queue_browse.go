@@ -3,6 +3,7 @@ package qmgr
 import (
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
@@ -61,11 +62,11 @@ func (q *Queue) hasCooperatingHandle() bool {
 	return false
 }
 
-// markEnd is when a cooperative mark made now runs out: after MARKINT; 0 never.
+// markEnd returns the clock.Ticks at which a cooperative mark made now runs out, or 0 with MARKINT(NOLIMIT).
 func (m *Manager) markEnd(now time.Time) int64 {
 	d := m.QmgrDef()
 	if d.Get("MARKINT") == "NOLIMIT" {
 		return 0
 	}
-	return now.UnixMilli() + int64(objdef.NumAttr(d, "MARKINT", 5000))
+	return clock.Ticks(now) + int64(objdef.NumAttr(d, "MARKINT", 5000))*int64(time.Millisecond)
 }

@@ -2,7 +2,9 @@ package qmgr
 
 import (
 	"hash/crc32"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 
@@ -10,9 +12,9 @@ import (
 // member briefly prefers the messages whose identifier hashes to it. A member with one getter takes the first. Only after a
 // get has waited in vain for several blocks that other members claimed ahead does it pass over such blocks.
 const (
-	designationMillis   = 250
+	designationTicks    = int64(250 * time.Millisecond)
 	blocksBeforePassing = 2
-	competitionMillis   = 1000
+	competitionTicks    = int64(time.Second)
 	designationWindow   = 256 // messages that a get may pass over
 )
 
@@ -20,7 +22,7 @@ const (
 type designation struct {
 	claiming         int // gets that are waiting for a claim
 	rank, readers    int
-	until, competing int64 // Unix milliseconds
+	until, competing int64 // clock.Ticks
 }
 
 // claimLost starts or extends the preference. It is called during the claim that failed.
@@ -29,10 +31,10 @@ func (s *sharedIndex) claimLost(blocksLost int) {
 	rank, readers := q.m.opt.Sharing.ReaderRank(q.obj.Name)
 	q.under(func() {
 		if blocksLost >= blocksBeforePassing {
-			s.competing = q.m.opt.Clock.Now().UnixMilli() + competitionMillis
+			s.competing = clock.Ticks(q.m.opt.Clock.Now()) + competitionTicks
 		}
 		if s.claiming > 1 {
-			s.rank, s.readers, s.until = rank, readers, q.m.opt.Clock.Now().UnixMilli()+designationMillis
+			s.rank, s.readers, s.until = rank, readers, clock.Ticks(q.m.opt.Clock.Now())+designationTicks
 		}
 	})
 }
@@ -40,14 +42,14 @@ func (s *sharedIndex) claimLost(blocksLost int) {
 // designated returns the message that a get should claim instead of first, which may be first itself.
 func (g *getting) designated(s *index.Search, first uint32) uint32 {
 	q, shared := g.q, g.q.shared
-	if shared == nil || s.Now >= max(shared.until, shared.competing) || !g.takesAny() {
+	if shared == nil || s.Ticks >= max(shared.until, shared.competing) || !g.takesAny() {
 		return first
 	}
-	anyShare := s.Now >= shared.until || g.batching()
+	anyShare := s.Ticks >= shared.until || g.batching()
 	last := first
 	for slot, n := first, 0; slot != 0 && n < designationWindow; slot, n = q.msgs.Next(slot), n+1 {
 		if q.msgs.At(slot).Reserved() {
-			shared.competing = s.Now + competitionMillis
+			shared.competing = s.Ticks + competitionTicks
 		} else if q.msgs.Available(s, slot) {
 			if anyShare || crc32.ChecksumIEEE([]byte(shared.ids[slot]))%uint32(shared.readers) == uint32(shared.rank) {
 				return slot

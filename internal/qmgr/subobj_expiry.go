@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -146,7 +147,7 @@ func (m *Manager) runSubEnds() {
 		_ = g.Wait() // endSub logs
 		var timer <-chan time.Time
 		if !next.IsZero() {
-			timer = m.opt.Clock.After(max(next.Sub(now), 0))
+			timer = m.opt.Clock.After(clock.SleepToward(next, now))
 		}
 		select {
 		case <-m.ctx.Done():
@@ -175,7 +176,8 @@ func (m *Manager) endSub(ctx context.Context, o *Object) {
 	switch {
 	case err != nil:
 		m.opt.Log.Error().Err(err).Str("sub", o.Name).Msg("could not remove an expired subscription")
-		m.topics.ends.set(o, m.opt.Clock.Now().Add(retrySubEnd))
+		m.topics.ends.set(o, time.Time{})
+		m.opt.Clock.AfterFunc(retrySubEnd, func() { m.topics.ends.set(o, time.Unix(0, 0)) }) // due at any time of day
 	case ended:
 		m.opt.Log.Info().Str("sub", o.Name).Msg("subscription expired (EXPIRY)")
 	}

@@ -119,7 +119,7 @@ func Start(c Config) (*Node, error) {
 		c.Store.Clock = clock.Real()
 	}
 	if c.BootClock {
-		c.uptime = uptime()
+		c.uptime = func() int64 { return clock.Uptime(clock.Real()) }
 	}
 	if c.Store.Progress == nil {
 		c.Store.Progress = &store.Progress{}

@@ -20,9 +20,10 @@ func (c *Settable) Set(by time.Duration) { c.ahead.Add(int64(by / time.Second)) 
 
 // Now is the machine's time with another time of day. A time.Time that has both cannot be made otherwise: the first word of one that
 // comes from time.Now has a 1, the seconds since 1885 in 33 bits, and the nanoseconds in 30.
-func (c *Settable) Now() time.Time {
-	t := time.Now()
-	*(*uint64)(unsafe.Pointer(&t)) += uint64(c.ahead.Load()) << 30
+func (c *Settable) Now() time.Time { return shifted(time.Now(), c.ahead.Load()) }
+
+func shifted(t time.Time, seconds int64) time.Time {
+	*(*uint64)(unsafe.Pointer(&t)) += uint64(seconds) << 30
 	return t
 }
 

@@ -134,16 +134,31 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
-func TestSettingTheClockDoesNotMoveTimers(t *testing.T) {
-	for _, step := range []time.Duration{-time.Hour, time.Hour} {
-		clk := &clocktest.Settable{}
+func TestClockStepMovesDeadlinesButNotRetries(t *testing.T) {
+	clocktest.BothWays(t, func(t *testing.T, clk *clocktest.Stepped, step time.Duration) {
 		s := NewStore("", clk)
-		new(memory).run(t, s, true, threeLegs(0, clk.Now().Add(30*time.Minute)).open)
-		clk.Set(step)
-		if timer, wait, _ := s.popDue("T"); timer != nil || wait > 30*time.Minute {
-			t.Errorf("after a step of %v the timer is due in %v", step, wait)
+		expect := func(after time.Duration) *Timer {
+			t.Helper()
+			clk.Advance(after - time.Second)
+			if timer, wait, _ := s.popDue("T"); timer != nil || wait > time.Second {
+				t.Fatalf("a second early: timer %v, wait %v", timer, wait)
+			}
+			clk.Advance(time.Second)
+			timer, wait, _ := s.popDue("T")
+			if timer == nil {
+				t.Fatalf("not due for another %v", wait)
+			}
+			return timer
 		}
-	}
+		new(memory).run(t, s, true, threeLegs(0, clk.Now().Add(90*time.Minute)).open)
+		if _, wait, _ := s.popDue("T"); wait > time.Minute {
+			t.Errorf("the next look at the clock is in %v", wait)
+		}
+		clk.Set(step)
+		s.ReleaseTimer(expect(90*time.Minute-step), 10*time.Second)
+		clk.Set(step)
+		expect(10 * time.Second)
+	})
 }
 
 func TestWaitForASecondLockTimesOut(t *testing.T) {

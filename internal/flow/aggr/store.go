@@ -27,6 +27,8 @@ type group struct {
 	Counters
 	timers timerHeap
 	wake   chan struct{} // closed and replaced when an earlier timer is added
+
+	clockOffset int64 // the time of day minus clock.Ticks, for which the timers were computed
 }
 
 // aggregation counts the committed records of one aggregation.

@@ -14,7 +14,8 @@ type Timer struct {
 	id      mqi.ID  // of the aggregation or the stored reply
 	replyID *mqi.ID // only for an unknown reply
 	group   *group
-	due     int64 // clock.Ticks, so that setting the system clock does not move it
+	due     int64 // clock.Ticks
+	stored  bool  // due stands for a time of day and follows steps of the clock; false for a retry
 	order   int64 // breaks ties in arrival order
 	recheck bool  // it is no deadline, but an attempt to complete the aggregation
 	index   int   // in the heap; -1 while a worker has the timer
@@ -57,14 +58,35 @@ func (h *timerHeap) Pop() any {
 
 func (s *Store) addTimer(id mqi.ID, r *record) {
 	s.removeTimer(id)
-	t := &Timer{id: id, group: s.group(r.name)}
+	t := &Timer{id: id, group: s.group(r.name), stored: true}
 	if !r.replyID.IsZero() {
 		t.replyID = new(r.replyID)
 		t.group.UnknownStored++
 	}
 	t.group.Timers++
 	s.timers[id] = t
-	s.schedule(t, time.UnixMilli(r.deadline).Sub(s.clock.Now()))
+	now := s.clock.Now()
+	t.group.followClock(now)
+	s.schedule(t, time.UnixMilli(r.deadline).Sub(now))
+}
+
+// minStep is the smallest step of the clock that moves the timers.
+const minStep = 500 * time.Millisecond
+
+// followClock moves the stored deadlines if the time of day has been set since the last call.
+func (g *group) followClock(now time.Time) {
+	offset := now.UnixNano() - clock.Ticks(now)
+	step := offset - g.clockOffset
+	if time.Duration(step).Abs() < minStep {
+		return
+	}
+	g.clockOffset = offset
+	for _, t := range g.timers.items {
+		if t.stored {
+			t.due -= step
+		}
+	}
+	heap.Init(&g.timers)
 }
 
 func (s *Store) schedule(t *Timer, delay time.Duration) {
@@ -115,8 +137,10 @@ func (s *Store) popDue(name string) (t *Timer, wait time.Duration, wake <-chan s
 	if g.timers.Len() == 0 {
 		return nil, time.Hour, g.wake
 	}
-	if wait = time.Duration(g.timers.items[0].due - clock.Ticks(s.clock.Now())); wait > 0 {
-		return nil, wait, g.wake
+	now := s.clock.Now()
+	g.followClock(now)
+	if wait = time.Duration(g.timers.items[0].due - clock.Ticks(now)); wait > 0 {
+		return nil, min(wait, clock.MaxSleep), g.wake
 	}
 	return heap.Pop(&g.timers).(*Timer), 0, nil
 }
@@ -126,6 +150,7 @@ func (s *Store) ReleaseTimer(t *Timer, delay time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.timers[t.id] == t || t.recheck {
+		t.stored = false
 		s.schedule(t, delay)
 	}
 }

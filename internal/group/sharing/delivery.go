@@ -54,7 +54,7 @@ func (m *Member) Deliver(gets []backend.Get, commit func() error) (tried bool, e
 
 // mayDeliver reports whether nothing else can take the messages: the fence was confirmed recently, and the queue has no reader.
 func (m *Member) mayDeliver(gets []backend.Get) bool {
-	if m.ctx.Err() != nil || m.fence == 0 || m.since(m.confirmed) > m.opt.Lease/2 || m.delivering != nil || len(m.delivered) >= maxDelivered || !m.allCurrent() {
+	if m.ctx.Err() != nil || m.fence == 0 || !m.recentlyConfirmed() || m.delivering != nil || len(m.delivered) >= maxDelivered || !m.allCurrent() {
 		return false
 	}
 	return !slices.ContainsFunc(gets, func(g backend.Get) bool {

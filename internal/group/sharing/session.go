@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 )
 
@@ -26,7 +27,7 @@ type session struct {
 	fence     int64 // revision of the member's Active key; 0 while it is not joined
 	lease     clientv3.LeaseID
 	contact   time.Time // when a quorum last answered
-	confirmed time.Time // when the last successful probe was sent
+	confirmed int64     // clock.Uptime when the last successful probe was sent, or 0
 	problem   error     // why the last join or heartbeat failed
 }
 
@@ -162,7 +163,7 @@ func (m *Member) runHeartbeat() {
 
 // probe checks that a quorum answers and that the fence stands. It returns the revision of the group's last write.
 func (m *Member) probe(fence int64) (int64, error) {
-	seen, asked := m.Stats().Revision, m.now()
+	seen, asked := m.Stats().Revision, clock.Uptime(m.opt.Clock)
 	resp, err := call(m, m.attemptLimit(), func(ctx context.Context, c *clientv3.Client) (*clientv3.TxnResponse, error) {
 		return c.Txn(ctx).Then(clientv3.OpGet(m.keys.key(Active, m.opt.Name)), clientv3.OpGet(m.keys.key(lanes, ""), clientv3.WithPrefix())).Commit()
 	})
@@ -199,4 +200,9 @@ func entryAt(resp *clientv3.TxnResponse, n int) Entry {
 		return entryOf(kvs[0])
 	}
 	return Entry{}
+}
+
+// recentlyConfirmed reports whether the lease is sure to last for a while. A suspend of the machine counts against it.
+func (m *Member) recentlyConfirmed() bool {
+	return m.confirmed != 0 && time.Duration(clock.Uptime(m.opt.Clock)-m.confirmed) <= m.opt.Lease/2
 }

@@ -5,7 +5,7 @@ import "github.com/qmgrd/qmgrd/internal/store"
 // coopMark is a mark that all cooperating readers share.
 type coopMark struct {
 	seq   store.Seq
-	until int64 // Unix milliseconds
+	until int64 // in the unit of Search.Ticks
 }
 
 // Mark marks a message as browsed by r.

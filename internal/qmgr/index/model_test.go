@@ -189,7 +189,7 @@ func (m *model) wantFirst(s *Search, slot uint32, meets func(*message) bool) *me
 func (m *model) find() {
 	r := &m.readers[m.rng.IntN(2)]
 	t := Match{ByMsgID: m.oneIn(4), ByCorrelID: m.oneIn(3), Unmarked: m.oneIn(2), MsgHash: m.rng.Uint32N(20), CorrelHash: m.rng.Uint32N(3)}
-	s := Search{Reader: r, Match: &t, Now: m.now}
+	s := Search{Reader: r, Match: &t, Now: m.now, Ticks: m.now}
 	var after *message
 	if m.oneIn(2) {
 		after = m.cursors[r]
@@ -225,7 +225,7 @@ func (m *model) find() {
 
 // findSelected searches with a selector that accepts every seventh message.
 func (m *model) findSelected() {
-	s := Search{Reader: &m.readers[0], Match: &Match{}, Now: m.now}
+	s := Search{Reader: &m.readers[0], Match: &Match{}, Now: m.now, Ticks: m.now}
 	slot := m.scan.Next(&m.x, &s)
 	for ; slot != 0 && m.x.At(slot).Seq%7 != 0; slot = m.scan.Next(&m.x, &s) {
 		s.After, s.From = m.x.At(slot).Place(), slot

@@ -39,9 +39,10 @@ type OwnPuts interface {
 type Search struct {
 	Reader *Reader
 	Match  *Match
-	After  Place  // only later messages qualify
-	From   uint32 // if not 0, an occupied slot at or before After in the same priority, after which the search starts
-	Now    int64
+	After  Place   // only later messages qualify
+	From   uint32  // if not 0, an occupied slot at or before After in the same priority, after which the search starts
+	Now    int64   // Unix milliseconds, for expiry
+	Ticks  int64   // elapsed time, for marks
 	Own    OwnPuts // nil if only committed messages qualify
 
 	// Expired receives the expired messages that the search has claimed. The caller must discard them.
@@ -160,7 +161,7 @@ func (x *Index) fits(s *Search, slot uint32) bool {
 	if e.flags&fLocked != 0 && e.owner != s.Reader.ID { // a lock also hides it from other browsers
 		return false
 	}
-	return (!t.Unmarked || !x.Marked(s.Reader, slot, s.Now)) && x.PartFits(s, slot)
+	return (!t.Unmarked || !x.Marked(s.Reader, slot, s.Ticks)) && x.PartFits(s, slot)
 }
 
 // Available reports whether the state, expiry and lock of a message let the search have it. It ignores s.Match.
