@@ -44,9 +44,9 @@ func (s *logStore) admit(t *Tx, logFull error) (cost space.Cost, mayUseReserve b
 }
 
 // mayRelieve reports whether err is a refusal that more space on this disk could avoid.
-func (b *base) mayRelieve(err error) bool {
+func (s *logStore) mayRelieve(err error) bool {
 	shortage, local := errors.AsType[space.Shortage](err)
-	return local && shortage.Needed-b.disk.estimate().Disk().Checkpoint.Needed <= b.disk.estimate().Capacity()
+	return local && shortage.Needed-s.disk.estimate().Disk().Checkpoint.Needed <= s.disk.estimate().Capacity()
 }
 
 // relieve runs as the committer, between two batches. It reports whether it may have freed space for a refused unit of work.
@@ -75,16 +75,16 @@ func (s *logStore) relieve(class space.Class) bool {
 // relieveFor is relieve for a caller that is not the committer, and whose nonpersistent messages were refused.
 func (s *logStore) relieveFor(t *Tx) bool {
 	class, relieved := t.class, false
-	attempt := s.com.between(func() { relieved = s.relieve(class) })
-	mayWait := t.room == 0 // after Admit the caller may hold a lock
+	attempt := s.com.Between(func() { relieved = s.relieve(class) })
+	mayWait := !t.place.Held // after Admit the caller may hold a lock
 	return mayWait && attempt.Wait(context.Background()) == nil && relieved
 }
 
 // stageNonpersistent takes space for the nonpersistent puts of t.
-func (b *base) stageNonpersistent(t *Tx) ([]stagedPut, error) {
-	staged, err := b.vol.stage(t)
-	if b.mayRelieve(err) && b.reclaimFor != nil && b.reclaimFor(t) {
-		return b.vol.stage(t)
+func (s *logStore) stageNonpersistent(t *Tx) ([]stagedPut, error) {
+	staged, err := s.vol.stage(t)
+	if s.mayRelieve(err) && s.relieveFor(t) {
+		return s.vol.stage(t)
 	}
 	return staged, err
 }

@@ -13,7 +13,7 @@ import (
 func asideStore(t *testing.T, n int) (*logStore, *clock.Fake, [][]byte) {
 	t.Helper()
 	clk := clock.NewFake(time.Unix(1000, 0))
-	st, err := OpenLog(Options{Dir: t.TempDir(), Clock: clk, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40, JoinDelay: -1})
+	st, err := Open(Options{Dir: t.TempDir(), Clock: clk, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40, JoinDelay: -1})
 	if err != nil {
 		t.Fatal(err)
 	}

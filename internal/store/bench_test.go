@@ -32,13 +32,8 @@ func BenchmarkAppendSync(b *testing.B) {
 }
 
 func BenchmarkCommit(b *testing.B) {
-	for _, k := range []struct {
-		name string
-		open func(testing.TB, string) store.Store
-	}{{"log", openLog}, {"bolt", openBolt}} {
-		for _, writers := range []int{1, 16, 64} {
-			b.Run(fmt.Sprintf("%s/%d", k.name, writers), func(b *testing.B) { benchCommit(b, k.open, writers, false) })
-		}
+	for _, writers := range []int{1, 16, 64} {
+		b.Run(fmt.Sprintf("log/%d", writers), func(b *testing.B) { benchCommit(b, openLog, writers, false) })
 	}
 	// A producer and a consumer, each waiting for its own commits: the figure is the producer's.
 	b.Run("log/withConsumer", benchWithConsumer)

@@ -96,7 +96,7 @@ func (s *logStore) background() {
 		case <-s.ck.kick:
 		case <-s.clk.After(markEvery):
 			if s.rep == nil { // the committer of a replicated store does not own the writer
-				s.com.between(s.writeMark)
+				s.com.Between(s.writeMark)
 			}
 			mayRelieve := s.refusing.Load() && s.written.Load() != written // gets on a full disk
 			if s.clk.Now().Before(due) && !mayRelieve {
@@ -176,10 +176,10 @@ func (s *logStore) freezeOrJoin() (leftover bool, err error) {
 		s.freezeNow()
 		return false, nil
 	}
-	u := s.com.between(s.freezeNow)
+	u := s.com.Between(s.freezeNow)
 	select {
-	case <-u.done:
-		return false, u.err
+	case <-u.Done():
+		return false, u.Err()
 	case <-s.ck.frozen: // the committer has frozen on its own account
 		return false, nil
 	}

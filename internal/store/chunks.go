@@ -72,19 +72,19 @@ func (w *chunkWriter) add(offset uint32, chunk []byte) error {
 	return w.err
 }
 
-func (b *base) requireFormat(n int) error {
-	if b.opt.replicated && n == formatPinned {
+func (s *logStore) requireFormat(n int) error {
+	if s.opt.replicated && n == formatPinned {
 		n = formatReplicatedPinned
 	}
-	if b.format >= n {
+	if s.format >= n {
 		return nil
 	}
-	have, err := readFormat(b.opt.FS, b.opt.Dir)
+	have, err := readFormat(s.opt.FS, s.opt.Dir)
 	if err == nil && have < n {
-		err = writeFormat(b.opt.FS, b.opt.Dir, n)
+		err = writeFormat(s.opt.FS, s.opt.Dir, n)
 	}
 	if err == nil {
-		b.format = n
+		s.format = n
 	}
 	return err
 }

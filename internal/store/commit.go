@@ -6,7 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
-// The log store's commit path, all by whoever has the committer's token.
+// Writing a batch to the log. Only the committer runs this code.
 
 // commitBatch writes the frames of a batch and makes them durable with one sync. A unit for which there is no room
 // leaves nothing; the others go on.

@@ -85,31 +85,30 @@ func (s *state) releasePages() (size int64, err error) {
 
 // compact replaces the state file by a copy if that frees least bytes. If the copy fails, or quit is closed, the file stays
 // as it is. The caller excludes other writers.
-func (b *base) compact(least int64, pace *pacer, quit <-chan struct{}) error {
-	s := b.state
-	tmp := s.path + ".new"
-	if left, err := exists(s.fs, tmp); err != nil || left && s.fs.Remove(tmp) != nil { // left by a crash
+func (s *logStore) compact(least int64, pace *pacer, quit <-chan struct{}) error {
+	tmp := s.state.path + ".new"
+	if left, err := exists(s.state.fs, tmp); err != nil || left && s.state.fs.Remove(tmp) != nil { // left by a crash
 		return nil
 	}
-	used, yes := s.wasteful(least)
+	used, yes := s.state.wasteful(least)
 	if !yes {
 		return nil
 	}
-	l := b.disk.refresh()
+	l := s.disk.refresh()
 	promised, cost := l.Disk().Free-l.Available(space.Producer), space.Cost{Files: used}
-	db, info, err := s.openCopy(tmp, 2*used+copySlack+promised, pace, quit, func() (done func()) {
-		b.disk.charge(cost)
-		return func() { b.disk.settle(cost) }
+	db, info, err := s.state.openCopy(tmp, 2*used+copySlack+promised, pace, quit, func() (done func()) {
+		s.disk.charge(cost)
+		return func() { s.disk.settle(cost) }
 	})
 	switch {
 	case err == nil:
-		b.compactSkipped = false
-		return s.replaceWith(tmp, db, info)
+		s.compactSkipped = false
+		return s.state.replaceWith(tmp, db, info)
 	case errors.Is(err, ErrCorrupt):
 		return err
-	case !errors.Is(err, ErrClosed) && !b.compactSkipped:
-		b.compactSkipped = true
-		b.notice(fmt.Sprintf("disk space cannot be reclaimed now, and this is retried after each checkpoint: %v", err))
+	case !errors.Is(err, ErrClosed) && !s.compactSkipped:
+		s.compactSkipped = true
+		s.notice(fmt.Sprintf("disk space cannot be reclaimed now, and this is retried after each checkpoint: %v", err))
 	}
 	return nil
 }

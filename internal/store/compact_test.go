@@ -58,7 +58,7 @@ func remainder(s store.Store) error {
 func openWithoutAutoCheckpoint(t *testing.T, o store.Options) store.Store {
 	t.Helper()
 	o.CheckpointBytes, o.CopyBodies = 1<<40, true
-	s, err := store.OpenLog(o)
+	s, err := store.Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -248,7 +248,7 @@ func commit(t testing.TB, s store.Store, key string) {
 
 func TestFormat(t *testing.T) {
 	dir := t.TempDir()
-	s := openBolt(t, dir)
+	s := openLog(t, dir)
 	commit(t, s, "k")
 	if _, err := store.Open(store.Options{Dir: dir}); !errors.Is(err, vfs.ErrLocked) || !strings.Contains(err.Error(), dir) {
 		t.Fatalf("second opener: %v", err)
@@ -258,16 +258,6 @@ func TestFormat(t *testing.T) {
 	}
 	if err := s.Close(store.Immediate, nil); err != nil {
 		t.Fatal(err)
-	}
-	s = openLog(t, dir) // takes the older layout over
-	if _, err := s.Get(store.TableMeta, []byte("k")); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(store.Immediate, nil); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := store.OpenBolt(store.Options{Dir: dir}); err == nil || !strings.Contains(err.Error(), "format 2") {
-		t.Fatalf("the older program on the newer layout: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "meta", "format"), []byte("qmgrd-store 99\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -34,12 +34,11 @@ func opts(f vfs.FS, dir string) store.Options {
 }
 
 var kinds = []kind{
-	{"bolt", func(f vfs.FS, dir string) (store.Store, error) { return store.OpenBolt(opts(f, dir)) }},
-	{"log", func(f vfs.FS, dir string) (store.Store, error) { return store.OpenLog(opts(f, dir)) }},
+	{"log", func(f vfs.FS, dir string) (store.Store, error) { return store.Open(opts(f, dir)) }},
 	{"pinning", func(f vfs.FS, dir string) (store.Store, error) {
 		o := opts(f, dir)
 		o.CopyBodies = false
-		return store.OpenLog(o)
+		return store.Open(o)
 	}},
 }
 
@@ -249,7 +248,7 @@ func TestCrashAtEveryChange(t *testing.T) {
 // The power fails while the store starts after a crash, at every change that makes.
 func TestCrashInRecovery(t *testing.T) {
 	testtier.Long(t)
-	for _, k := range kinds[1:] {
+	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) { crashInRecovery(t, k) })
 	}
 }

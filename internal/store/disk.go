@@ -100,22 +100,22 @@ func (d *disk) settle(cost space.Cost) {
 // unknownFree stands for a disk that cannot be measured. The writes themselves then report a lack of space.
 const unknownFree = 1 << 60
 
-// measureFiles measures what a store without a log has. Promises are read before the free space, so that one that is being
+// measureFiles measures everything but the log. Promises are read before the free space, so that one that is being
 // fulfilled counts twice and is never missed.
-func (b *base) measureFiles() space.Measurement {
+func (s *logStore) measureFiles() space.Measurement {
 	var m space.Measurement
-	if b.vol != nil {
-		m = b.vol.measure()
+	if s.vol != nil {
+		m = s.vol.measure()
 	}
-	kept := b.keptAllocated.Load()
-	used, free := b.state.usage()
+	kept := s.keptAllocated.Load()
+	used, free := s.state.usage()
 	m.Stored += used + free
-	m.Checkpoint.Allocated = max(free-sparePages*int64(b.state.page), 0)
+	m.Checkpoint.Allocated = max(free-sparePages*int64(s.state.page), 0)
 	m.Free = unknownFree
-	if n, err := b.opt.FS.Free(b.opt.Dir); err == nil {
+	if n, err := s.opt.FS.Free(s.opt.Dir); err == nil {
 		m.Free = int64(min(n, unknownFree))
 	}
-	if b.opt.replicated { // the file only holds space, which the stop frees
+	if s.opt.replicated { // the file only holds space, which the stop frees
 		m.Free += kept
 	} else {
 		m.Stored, m.Stop.Allocated = m.Stored+kept, kept

@@ -72,7 +72,7 @@ func toBytes(in []string) (out [][]byte) {
 func TestReadAll(t *testing.T) {
 	testtier.Long(t)
 	o := Options{Dir: t.TempDir()}
-	st, err := OpenLog(o)
+	st, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}

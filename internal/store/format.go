@@ -15,7 +15,6 @@ import (
 // do not know; nothing is ever changed in place.
 
 const (
-	formatBolt   = 1 // state.db alone
 	formatLog    = 2 // log/ in front of state.db
 	formatChunks = 3 // state.db may hold chunked bodies; set when the first one is written
 

@@ -12,46 +12,46 @@ import (
 // takeKept restores the messages that the last stop saved. It is the last step of a start, so a start that fails leaves them saved.
 // It needs no space: a kept file that is too large for memory becomes the spill file. Damaged messages are reported and dropped,
 // because nonpersistent messages must not keep a queue manager down.
-func (b *base) takeKept() error {
-	fsys, name := b.opt.FS, keptPath(b.opt.Dir)
-	if b.opt.ReadOnly {
-		return b.loadKept(true)
+func (s *logStore) takeKept() error {
+	fsys, name := s.opt.FS, keptPath(s.opt.Dir)
+	if s.opt.ReadOnly {
+		return s.loadKept(true)
 	}
-	said, err := b.state.keptSaid()
+	said, err := s.state.keptSaid()
 	if err != nil {
 		return err
 	}
 	if said > 0 { // first: if this start is interrupted, the next must not miss the file
-		if err := b.state.sayKept(0); err != nil && !isFull(err) {
+		if err := s.state.sayKept(0); err != nil && !isFull(err) {
 			return err
 		}
 	}
 	info, err := fsys.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		if said > 0 {
-			b.notice(fmt.Sprintf("%s is missing: the %d nonpersistent messages saved in it at the last shutdown are lost", name, said))
+			s.notice(fmt.Sprintf("%s is missing: the %d nonpersistent messages saved in it at the last shutdown are lost", name, said))
 		}
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := b.loadKept(info.Size() <= b.vol.limit/4); errors.Is(err, ErrCorrupt) {
-		n, _ := b.vol.stats()
-		b.notice(fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
+	if err := s.loadKept(info.Size() <= s.vol.limit/4); errors.Is(err, ErrCorrupt) {
+		n, _ := s.vol.stats()
+		s.notice(fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
 	} else if err != nil {
 		return err
 	}
-	if err := b.spill.adopt(name, info.Size()); err != nil {
+	if err := s.spill.adopt(name, info.Size()); err != nil {
 		return fmt.Errorf("store: consume the saved messages: %w", err)
 	}
 	return nil
 }
 
 // loadKept adds the saved messages to memory, or else as extents of the kept file.
-func (b *base) loadKept(toMemory bool) error {
-	v := b.vol
-	return readKept(b.opt.FS, b.opt.Dir, b.state.describe, func(q QID, s Seq, off int64, head, body []byte) error {
+func (s *logStore) loadKept(toMemory bool) error {
+	v := s.vol
+	return readKept(s.opt.FS, s.opt.Dir, s.state.describe, func(q QID, seq Seq, off int64, head, body []byte) error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		r := stagedPut{vrec: vrec{head, body}}
@@ -64,7 +64,7 @@ func (b *base) loadKept(toMemory bool) error {
 			v.spill.used += r.at.size()
 			v.spill.adopted = off + r.at.size() + keptHeaderLen
 		}
-		v.insert(q, s, &r)
+		v.insert(q, seq, &r)
 		return nil
 	})
 }

@@ -19,8 +19,8 @@ type Keeper interface {
 }
 
 // WillKeep implements Keeper.
-func (b *base) WillKeep(q QID, keep bool) {
-	v := b.vol
+func (s *logStore) WillKeep(q QID, keep bool) {
+	v := s.vol
 	v.mu.Lock()
 	delete(v.restored, q)
 	if v.keptQueues[q] == keep {
@@ -40,13 +40,13 @@ func (b *base) WillKeep(q QID, keep bool) {
 	}
 	added := space.Cost{Stop: max(v.stopCost(v.toKeep)-before, 0)}
 	v.mu.Unlock()
-	b.disk.charge(added)
-	b.disk.settle(added)
+	s.disk.charge(added)
+	s.disk.settle(added)
 }
 
 // Unsaved implements Keeper.
-func (b *base) Unsaved() bool {
-	v := b.vol
+func (s *logStore) Unsaved() bool {
+	v := s.vol
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	found := v.toKeep.messages > 0
@@ -63,14 +63,14 @@ func (v *volatile) noteRestored(q QID) {
 }
 
 // CanKeep implements Keeper.
-func (b *base) CanKeep() error {
-	if stop := b.disk.refresh().Disk().Stop; stop.Needed <= stop.Allocated {
+func (s *logStore) CanKeep() error {
+	if stop := s.disk.refresh().Disk().Stop; stop.Needed <= stop.Allocated {
 		return nil
 	}
 	probe := space.Cost{Stop: 1}
-	err := b.disk.admitAs(nil, space.Stop, probe)
+	err := s.disk.admitAs(nil, space.Stop, probe)
 	if err == nil {
-		b.disk.settle(probe)
+		s.disk.settle(probe)
 	}
 	return err
 }
@@ -144,30 +144,30 @@ func (v *volatile) messageSize(q QID, s Seq) int64 {
 
 // allocateKept gives the next kept file its space in advance, so that other programs cannot take it. After a failure the ledger
 // still withholds the space from this store's own writers.
-func (b *base) allocateKept() {
-	b.allocating.Lock()
-	defer b.allocating.Unlock()
-	has, needs := b.keptAllocated.Load(), pageEnd(b.vol.measure().Stop.Needed)
-	if b.opt.replicated {
-		l := b.disk.refresh()
+func (s *logStore) allocateKept() {
+	s.allocating.Lock()
+	defer s.allocating.Unlock()
+	has, needs := s.keptAllocated.Load(), pageEnd(s.vol.measure().Stop.Needed)
+	if s.opt.replicated {
+		l := s.disk.refresh()
 		needs = pageStart(l.Disk().ForStop())
 		if l.Available(space.Command) == 0 { // more would take the space of appends and checkpoints
 			needs = min(needs, has)
 		}
 	}
-	if needs == has || 0 < needs && needs < has && has-needs < keptStep || b.failure() != nil {
+	if needs == has || 0 < needs && needs < has && has-needs < keptStep || s.failure() != nil {
 		return
 	}
-	f, err := b.opt.FS.OpenFile(newKeptPath(b.opt.Dir), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := s.opt.FS.OpenFile(newKeptPath(s.opt.Dir), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return
 	}
 	defer f.Close()
 	if needs > has && f.Allocate(has, needs-has) == nil {
-		b.keptAllocated.Store(needs)
+		s.keptAllocated.Store(needs)
 		return
 	}
-	b.keptAllocated.Store(min(has, needs))
+	s.keptAllocated.Store(min(has, needs))
 	_ = f.Truncate(min(has, needs))
 }
 

@@ -17,39 +17,39 @@ import (
 const keptStep = 256 << 10
 
 // queuesToKeep lists the queues that keep names and that have nonpersistent messages.
-func (b *base) queuesToKeep(keep func(QID) bool) []QID {
-	return slices.DeleteFunc(b.vol.qids(), func(q QID) bool { return keep == nil || !keep(q) })
+func (s *logStore) queuesToKeep(keep func(QID) bool) []QID {
+	return slices.DeleteFunc(s.vol.qids(), func(q QID) bool { return keep == nil || !keep(q) })
 }
 
 // failedStop returns the error of a store that failed before its stop. It is a KeepError if that stop would have saved messages.
-func (b *base) failedStop(m StopMode, keep func(QID) bool, cause error) error {
+func (s *logStore) failedStop(m StopMode, keep func(QID) bool, cause error) error {
 	if m == Preempt {
 		return cause
 	}
-	if queues := b.queuesToKeep(keep); len(queues) > 0 {
+	if queues := s.queuesToKeep(keep); len(queues) > 0 {
 		return &KeepError{queues, cause}
 	}
 	return cause
 }
 
 // keepMessages saves the messages of the queues that keep names. freeSpace, if it is not nil, is the last resort on a full disk.
-func (b *base) keepMessages(keep func(QID) bool, freeSpace func()) error {
-	queues := b.queuesToKeep(keep)
+func (s *logStore) keepMessages(keep func(QID) bool, freeSpace func()) error {
+	queues := s.queuesToKeep(keep)
 	if len(queues) == 0 {
-		b.vol.saved.Store(true)
+		s.vol.saved.Store(true)
 		return nil
 	}
-	b.vol.dropAllBut(queues)
-	w := &keptWriter{vol: b.vol, freeSpace: freeSpace, lost: map[QID]bool{}}
-	if err := w.writeFile(b.opt.FS, b.opt.Dir); err != nil {
-		_ = b.opt.FS.Remove(newKeptPath(b.opt.Dir)) // a start removes it too
+	s.vol.dropAllBut(queues)
+	w := &keptWriter{vol: s.vol, freeSpace: freeSpace, lost: map[QID]bool{}}
+	if err := w.writeFile(s.opt.FS, s.opt.Dir); err != nil {
+		_ = s.opt.FS.Remove(newKeptPath(s.opt.Dir)) // a start removes it too
 		return &KeepError{queues, err}
 	}
-	err := b.state.sayKept(w.count)
+	err := s.state.sayKept(w.count)
 	if w.cause != nil {
 		return &KeepError{slices.Sorted(maps.Keys(w.lost)), w.cause}
 	}
-	b.vol.saved.Store(true)
+	s.vol.saved.Store(true)
 	if isFull(err) {
 		return nil
 	}

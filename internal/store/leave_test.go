@@ -14,7 +14,7 @@ import (
 // since it froze, though it cannot bring over what is new.
 func TestLastPagesAreForWhatGivesBack(t *testing.T) {
 	efs := errfs.New(vfs.OS())
-	st, err := OpenLog(Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40, JoinDelay: -1,
+	st, err := Open(Options{Dir: t.TempDir(), FS: efs, SegmentSize: 256 << 10, CheckpointBytes: 1 << 40, JoinDelay: -1,
 		NoYield: true, Clock: clock.NewFake(time.Unix(0, 0))})
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func TestLastPagesAreForWhatGivesBack(t *testing.T) {
 	}
 	do(func(tx *Tx) { tx.Remove(1, 1, true) })
 	s.noReserve.Store(false)
-	s.com.between(func() { s.delta.apply([]logOp{{kind: opPut, q: 1, s: 3}}); s.freezeNow() }) // there is no room to put one
+	s.com.Between(func() { s.delta.apply([]logOp{{kind: opPut, q: 1, s: 3}}); s.freezeNow() }) // there is no room to put one
 	do(func(tx *Tx) { tx.Remove(1, 2, true) })
 	s.noReserve.Store(true)
 	if _, err := s.checkpoint(); !errors.Is(err, ErrFull) {

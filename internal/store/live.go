@@ -16,36 +16,24 @@ func (s *state) used() (used bool, err error) {
 	return used, err
 }
 
-// liveSource is a further origin of live persistent messages: the log store's index of what is not in the state
-// file yet.
-type liveSource interface {
-	queues() []QID
-	// from returns up to some messages of q with a number of s or more, in order; empty is the end.
-	from(q QID, s Seq) ([]Live, error)
-	// hidden reports that the state file's copy of a message counts no more, or returns a newer head for it.
-	hidden(q QID, s Seq) (gone bool, head []byte, err error)
-}
-
-// walkLive merges the state file, the log's index (may be nil) and the nonpersistent messages. Nothing may change the state
+// walkLive merges the state file, the log's index and the nonpersistent messages. Nothing may change the state
 // file meanwhile.
-func (b *base) walkLive(src liveSource, fn func(Live) error) error {
-	qs, err := b.state.queues()
+func (s *logStore) walkLive(src *liveView, fn func(Live) error) error {
+	qs, err := s.state.queues()
 	if err != nil {
 		return err
 	}
-	qs = append(qs, b.vol.qids()...)
-	if src != nil {
-		qs = append(qs, src.queues()...)
-	}
+	qs = append(qs, s.vol.qids()...)
+	qs = append(qs, src.queues()...)
 	slices.Sort(qs)
-	defer b.state.forget()
-	heads, err := b.state.walkHeads()
+	defer s.state.forget()
+	heads, err := s.state.walkHeads()
 	if err != nil {
 		return err
 	}
 	defer heads.close()
 	for _, q := range slices.Compact(qs) {
-		if err := b.walkQueue(q, heads, src, fn); err != nil {
+		if err := s.walkQueue(q, heads, src, fn); err != nil {
 			return err
 		}
 	}
@@ -79,7 +67,7 @@ func (c *cursor) peek() (*Live, error) {
 	return &c.buf[0], nil
 }
 
-func (b *base) walkQueue(q QID, heads *headWalk, src liveSource, fn func(Live) error) error {
+func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live) error) error {
 	r, err := heads.read(q)
 	if err != nil {
 		return err
@@ -87,13 +75,13 @@ func (b *base) walkQueue(q QID, heads *headWalk, src liveSource, fn func(Live) e
 	if r != nil {
 		defer r.stop()
 	}
-	st := &storedLive{s: b.state, r: r, q: q, src: src}
+	st := &storedLive{s: s.state, r: r, q: q, src: src}
 	cs := []*cursor{{fill: st.from}}
-	seqs := b.vol.seqs(q)
+	seqs := s.vol.seqs(q)
 	cs = append(cs, &cursor{fill: func(Seq) (out []Live, _ error) {
 		n := min(len(seqs), chunkKeys)
-		for _, s := range seqs[:n] {
-			l, ok, err := b.vol.live(q, s)
+		for _, seq := range seqs[:n] {
+			l, ok, err := s.vol.live(q, seq)
 			if err != nil {
 				return nil, err
 			}
@@ -104,9 +92,7 @@ func (b *base) walkQueue(q QID, heads *headWalk, src liveSource, fn func(Live) e
 		seqs = seqs[n:]
 		return out, nil
 	}})
-	if src != nil {
-		cs = append(cs, &cursor{fill: func(s Seq) ([]Live, error) { return src.from(q, s) }})
-	}
+	cs = append(cs, &cursor{fill: func(seq Seq) ([]Live, error) { return src.from(q, seq) }})
 	for {
 		var first *cursor
 		var at Live
@@ -134,7 +120,7 @@ type storedLive struct {
 	s   *state
 	r   *headReader // nil for a queue with a few messages, which are read through bbolt
 	q   QID
-	src liveSource
+	src *liveView
 	out []Live
 }
 
@@ -164,14 +150,12 @@ func (l *storedLive) from(from Seq) ([]Live, error) {
 }
 
 func (l *storedLive) add(h *storedHead) error {
-	if l.src != nil {
-		gone, head, err := l.src.hidden(l.q, h.s)
-		if err != nil || gone {
-			return err
-		}
-		if head != nil {
-			h.head = head
-		}
+	gone, head, err := l.src.hidden(l.q, h.s)
+	if err != nil || gone {
+		return err
+	}
+	if head != nil {
+		h.head = head
 	}
 	l.out = append(l.out, Live{Q: l.q, S: h.s, Head: h.head, BodyLen: h.bodyLen, Persistent: true})
 	return nil

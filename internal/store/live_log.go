@@ -35,6 +35,7 @@ func (v *liveView) ask(q QID) {
 	v.lowest, v.beyond = v.s.delta.touched(q)
 }
 
+// from returns the next messages of q that are in the log, and none at the end.
 func (v *liveView) from(q QID, _ Seq) ([]Live, error) {
 	v.ask(q)
 	v.out = v.out[:0]
@@ -81,6 +82,7 @@ func (v *liveView) head(r ref) ([]byte, error) {
 	return b, nil
 }
 
+// hidden reports whether the log has removed or replaced a message of the state file. Otherwise it returns its newer header, if any.
 func (v *liveView) hidden(q QID, sq Seq) (bool, []byte, error) {
 	if v.ask(q); sq < v.lowest || sq >= v.beyond {
 		return false, nil, nil

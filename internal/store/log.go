@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,25 +16,40 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/store/commit"
 	"github.com/qmgrd/qmgrd/internal/store/space"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
-// logStore is implementation C: a log in front of the state file. A unit is durable with one sync of the log; a
-// checkpoint moves what is still alive to the state file and deletes the segments before it.
-//
-// Who does what: the committer's goroutine owns the writer. The background goroutine runs checkpoints, which read
-// the frozen generation of the delta. Readers ask cache, delta and state file, in this order.
+// logStore is the Store on disk: a log in front of the state file. doc.go describes its parts.
 type logStore struct {
-	syncLatency atomic.Int64 // Stats.SyncLatency; written only by the committer
-	lastSync    atomic.Int64 // Unix nanoseconds
+	opt  Options
+	clk  clock.Clock
+	lock io.Closer // of the directory
 
-	*base
+	com   *commit.Queue[*unit]
+	ov    overlay
 	files *files
 	w     *logWriter
 	delta *delta
 	cache *cache
-	clk   clock.Clock
+	state *state
+	vol   *volatile
+	spill *spill
+
+	closed atomic.Bool
+	failed chan struct{}
+	cause  atomic.Pointer[error] // of the failure
+	once   sync.Once
+
+	commits, syncs, written atomic.Uint64
+	syncLatency             atomic.Int64 // Stats.SyncLatency; written only by the committer
+	lastSync                atomic.Int64 // Unix nanoseconds
+
+	disk           disk
+	keptAllocated  atomic.Int64 // see allocateKept
+	allocating     turn         // held during allocateKept
+	compactSkipped bool         // the last compaction was skipped, and that has been reported
+	format         int          // the highest that requireFormat has ensured; only checkpoints use it
 
 	ck     checkpointer
 	aside  aside
@@ -49,85 +66,6 @@ type logStore struct {
 	relieved  relief
 
 	vouch voucher // committer's goroutine only
-}
-
-func (o *Options) setDefaults() {
-	if o.FS == nil {
-		o.FS = vfs.OS()
-	}
-	if o.Clock == nil {
-		o.Clock = clock.Real()
-	}
-	if o.SegmentSize == 0 {
-		o.SegmentSize = defaultSegmentSize
-	}
-	o.SegmentSize = max(align8(o.SegmentSize), minSegmentSize)
-	if o.CheckpointBytes == 0 {
-		o.CheckpointBytes = o.SegmentSize
-	}
-	if o.CheckpointEvery == 0 {
-		o.CheckpointEvery = 30 * time.Second
-	}
-	if o.LogSegments == 0 {
-		o.LogSegments = 16
-	}
-	if o.JoinDelay == 0 {
-		o.JoinDelay = 200 * time.Microsecond
-	}
-}
-
-// OpenLog opens or creates implementation C.
-func OpenLog(o Options) (Store, error) {
-	s, err := openLog(o)
-	if err != nil {
-		return nil, err
-	}
-	return s, nil
-}
-
-func openLog(o Options) (*logStore, error) {
-	o.setDefaults()
-	b, err := openBase(o, formatLog)
-	if err != nil {
-		return nil, err
-	}
-	s := &logStore{base: b, files: newFiles(o.FS, o.Dir), delta: newDelta(o.SegmentSize), cache: newCache(o.CacheBytes),
-		clk: o.Clock}
-	s.get, s.moreKeys = s.Get, s.delta.keys
-	s.aside = aside{clk: o.Clock, off: o.NoYield}
-	s.disk.measure, s.disk.classOf, s.reclaimFor = s.measureDisk, s.classOf, s.relieveFor
-	s.state.naming.logged = s.loggedObjects
-	s.ck.init()
-	commit := s.commitBatch
-	if b.opt.replicated {
-		s.rep = newReplicaLog(s)
-		commit, s.disk.askReplicas = s.rep.commitBatch, s.rep.askReplicas
-	}
-	if err = s.recover(); err == nil && s.rep != nil {
-		if s.rep.loaded(); o.ReadOnly {
-			err = s.rep.applyAll()
-		}
-	}
-	if err == nil {
-		err = s.takeKept()
-	}
-	if err != nil {
-		s.vouch.close()
-		return nil, errors.Join(err, s.files.close(), b.release(false))
-	}
-	s.logTail.Store(s.w.tail())
-	s.disk.refresh()
-	s.com = newCommitter(commit, s.finish)
-	if o.JoinDelay > 0 {
-		s.com.company = newCompany(o.Clock, o.JoinDelay, s.com.alarm)
-	}
-	s.com.start()
-	if o.ReadOnly {
-		close(s.ck.ended)
-	} else {
-		go s.background()
-	}
-	return s, nil
 }
 
 const replayKey = "replay"
@@ -426,33 +364,6 @@ func (s *logStore) sweepBig() error {
 	return nil
 }
 
-// Get implements Store.
-func (s *logStore) Get(table Table, key []byte) ([]byte, error) {
-	for range 3 {
-		if err := s.refuse(); err != nil {
-			return nil, err
-		}
-		if v, ok := s.ov.get(table, key); ok {
-			if v.unset {
-				return nil, ErrNotFound
-			}
-			return append([]byte{}, v.val...), nil
-		}
-		e, ok := s.delta.table(table, key)
-		if !ok {
-			return s.state.get(table, key)
-		}
-		if e.unset {
-			return nil, ErrNotFound
-		}
-		v, err := s.files.read(e.val)
-		if !errors.Is(err, errMoved) {
-			return append([]byte{}, v...), err
-		}
-	}
-	return nil, errMoved
-}
-
 // Read implements Store.
 func (s *logStore) Read(q QID, sq Seq) (Rec, error) { return s.read(q, sq, nil, Rec.clone) }
 
@@ -538,7 +449,7 @@ func (s *logStore) Close(m StopMode, keep func(QID) bool) error {
 	if m == Preempt {
 		drop = ErrClosed
 	}
-	s.com.stop(drop)
+	s.com.Stop(drop)
 	s.ck.run.Lock() // a Checkpoint that somebody asked for may still run
 	defer s.ck.run.Unlock()
 	var errs []error

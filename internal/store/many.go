@@ -12,18 +12,6 @@ import (
 // and one buffer for what is read from the log.
 
 // GetMany implements Store.
-func (b *base) GetMany(table Table, keys [][]byte, fn func(i int, v []byte) error) error {
-	if err := b.refuse(); err != nil {
-		return err
-	}
-	rest, err := b.ov.many(table, keys, fn)
-	if err != nil {
-		return err
-	}
-	return b.state.many(table, keys, rest, fn)
-}
-
-// GetMany implements Store.
 func (s *logStore) GetMany(table Table, keys [][]byte, fn func(i int, v []byte) error) error {
 	if err := s.refuse(); err != nil {
 		return err

@@ -32,11 +32,11 @@ type memStore struct {
 // Admit implements Store.
 func (m *memStore) Admit(t *Tx, _ int) {
 	invariants.Blocking("waiting for room in the store")
-	t.room = 1
+	t.place.Held = true
 }
 
 func (m *memStore) Submit(t *Tx) Ticket {
-	if t.room == 0 {
+	if !t.place.Held {
 		invariants.Blocking("waiting for room in the store")
 	}
 	m.mu.Lock()
@@ -44,7 +44,6 @@ func (m *memStore) Submit(t *Tx) Ticket {
 	if m.closed {
 		return refused(ErrClosed)
 	}
-	u := &unit{tx: t, done: alreadyDone}
 	staged, err := m.vol.stage(t)
 	if err != nil {
 		return refused(err)
@@ -54,7 +53,7 @@ func (m *memStore) Submit(t *Tx) Ticket {
 		m.applyPersistent(&t.ops[i])
 	}
 	m.commits++
-	return u
+	return completed
 }
 
 func (m *memStore) applyPersistent(op *op) {

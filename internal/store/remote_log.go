@@ -57,16 +57,15 @@ func (r *ReplicaLog) keepForRemote(first uint32) uint32 {
 // CommitLast commits a unit of work whether or not the active Store has been closed. Nothing else may be using that Store.
 func (r *ReplicaLog) CommitLast(t *Tx) error {
 	if !r.s.closed.Load() {
-		err := r.active.Load().Commit(context.Background(), t)
-		return err
+		return r.active.Load().Commit(context.Background(), t)
 	}
-	<-r.s.com.ended
+	<-r.s.com.Ended()
 	if err := r.Err(); err != nil {
 		return err
 	}
-	u := &unit{tx: t, done: make(chan struct{})}
+	u := &unit{tx: t}
 	r.commitBatch([]*unit{u})
-	return u.err
+	return u.Err()
 }
 
 // EachSaved is Live for the NPMCLASS(HIGH) messages that RestoreSaved will put.

@@ -108,11 +108,7 @@ const maxJoinDelay = 2 * time.Millisecond
 // sync; after the longer replicated commit, the previous batch would never count as recent.
 func (a *activeStore) adaptJoinDelay(took time.Duration) {
 	a.commitTime = (7*cmp.Or(a.commitTime, took) + took) / 8
-	a.com.mu.Lock()
-	defer a.com.mu.Unlock()
-	if a.com.company != nil {
-		a.com.company.wait = max(a.opt.JoinDelay, min(a.commitTime/2, maxJoinDelay))
-	}
+	a.com.SetDelay(max(a.opt.JoinDelay, min(a.commitTime/2, maxJoinDelay)))
 }
 
 // admitBatch refuses the units of work for which a majority that includes this instance has no space. It returns the others, and
@@ -169,7 +165,7 @@ func (a *activeStore) Close(m StopMode, keep func(QID) bool) error {
 	if m == Preempt {
 		drop = ErrClosed
 	}
-	a.com.stop(drop)
+	a.com.Stop(drop)
 	if p := a.failure(); p != nil {
 		return a.failedStop(m, keep, *p)
 	}
@@ -177,9 +173,9 @@ func (a *activeStore) Close(m StopMode, keep func(QID) bool) error {
 		return nil
 	}
 	return a.saveMessages(keep, func(t *Tx) error {
-		u := &unit{tx: t, done: make(chan struct{})}
+		u := &unit{tx: t}
 		a.rep.commitBatch([]*unit{u})
-		return u.err
+		return u.Err()
 	})
 }
 
@@ -198,15 +194,15 @@ func (a *activeStore) checked(err error) error {
 
 // Submit implements Store. A unit of work that meets the end of the instance gets ErrFailed, like those before and after it.
 func (a *activeStore) Submit(t *Tx) Ticket {
-	if t.room == 0 { // otherwise Admit has done it, and the caller may hold a lock
+	if !t.place.Held { // otherwise Admit has done it, and the caller may hold a lock
 		a.stage(t)
 	}
 	u := a.logStore.Submit(t).(*unit)
-	if u.done == alreadyDone && t.stage != nil {
+	if !u.Queued() && t.stage != nil {
 		a.abandonStage(t)
 	}
-	if u.done == alreadyDone && errors.Is(u.err, ErrClosed) {
-		u.err = a.checked(u.err)
+	if !u.Queued() && errors.Is(u.Err(), ErrClosed) {
+		return refused(a.checked(u.Err()))
 	}
 	return u
 }

@@ -308,7 +308,7 @@ func (r *ReplicaLog) Scrub(ctx context.Context) error {
 func (r *ReplicaLog) Damaged() <-chan error { return r.damaged }
 
 // Committing reports whether the active instance is working on a commit.
-func (r *ReplicaLog) Committing() bool { return r.active.Load() != nil && len(r.s.com.lead) > 0 }
+func (r *ReplicaLog) Committing() bool { return r.active.Load() != nil && r.s.com.Busy() }
 
 // Fail makes the store refuse all work with ErrFailed. Only the first cause is kept.
 func (r *ReplicaLog) Fail(cause error) { _ = r.s.fail(cause) }
@@ -337,7 +337,7 @@ func (r *ReplicaLog) Close() error {
 	r.Fail(errReplicaClosed)
 	s.closed.Store(true)
 	s.ck.stop()
-	s.com.stop(r.Err())
+	s.com.Stop(r.Err())
 	s.ck.run.Lock()
 	defer s.ck.run.Unlock()
 	if r.retained.indexed != nil {

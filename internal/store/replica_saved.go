@@ -22,18 +22,18 @@ const (
 
 // saveMessages copies the nonpersistent messages of the queues that keep names to the table. One that cannot be read is skipped,
 // and reported at the end.
-func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
-	queues := b.queuesToKeep(keep)
-	b.vol.dropAllBut(queues)
-	b.allocateKept() // frees its space
+func (s *logStore) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
+	queues := s.queuesToKeep(keep)
+	s.vol.dropAllBut(queues)
+	s.allocateKept() // frees its space
 	t, unread := &Tx{}, &KeepError{}
 	for _, q := range queues {
-		for _, s := range b.vol.seqs(q) {
-			switch rec, ok, err := b.vol.readToSave(q, s); {
+		for _, seq := range s.vol.seqs(q) {
+			switch rec, ok, err := s.vol.readToSave(q, seq); {
 			case err != nil:
 				unread.Queues, unread.Err = slices.Compact(append(unread.Queues, q)), cmp.Or(unread.Err, err)
 			case ok:
-				key := be.AppendUint64(be.AppendUint32(nil, uint32(q)), uint64(s))
+				key := be.AppendUint64(be.AppendUint32(nil, uint32(q)), uint64(seq))
 				t.Set(tableSaved, key, slices.Concat(le.AppendUint32(nil, uint32(len(rec.Head))), rec.Head, rec.Body))
 			}
 			if t.bytes >= savedBatchBytes || t.Len() >= savedBatchMessages {
@@ -52,7 +52,7 @@ func (b *base) saveMessages(keep func(QID) bool, commit func(*Tx) error) error {
 	if unread.Err != nil {
 		return unread
 	}
-	b.vol.saved.Store(true)
+	s.vol.saved.Store(true)
 	return nil
 }
 
@@ -66,28 +66,28 @@ func parseSaved(key, value []byte) (q QID, s Seq, rec Rec, ok bool) {
 
 // restoreSaved deletes the table's entries and puts their messages in the same unit of work, so that none can return twice.
 // It calls report for the messages that find no space.
-func (b *base) restoreSaved(ctx context.Context, report func(discarded error)) error {
+func (s *logStore) restoreSaved(ctx context.Context, report func(discarded error)) error {
 	t := &Tx{}
 	commit := func() error {
 		entries := t.Entries()
-		err := b.Commit(ctx, t)
+		err := s.Commit(ctx, t)
 		if errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) {
 			report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(entries), err))
 			t = &Tx{}
 			t.Apply(entries)
-			err = b.Commit(ctx, t)
+			err = s.Commit(ctx, t)
 		}
 		t = &Tx{}
 		return err
 	}
-	err := b.Range(tableSaved, nil, nil, func(key, value []byte) error {
-		q, s, rec, ok := parseSaved(key, value)
+	err := s.Range(tableSaved, nil, nil, func(key, value []byte) error {
+		q, seq, rec, ok := parseSaved(key, value)
 		if !ok {
 			return fmt.Errorf("store: the saved message %x cannot be read", key)
 		}
 		t.Unset(tableSaved, slices.Clone(key))
-		t.Put(q, s, rec)
-		b.vol.noteRestored(q)
+		t.Put(q, seq, rec)
+		s.vol.noteRestored(q)
 		if t.bytes < savedBatchBytes && t.Len() < 2*savedBatchMessages {
 			return nil
 		}
@@ -99,14 +99,14 @@ func (b *base) restoreSaved(ctx context.Context, report func(discarded error)) e
 	return err
 }
 
-func (b *base) clearSaved() error {
+func (s *logStore) clearSaved() error {
 	t := &Tx{}
-	err := b.Range(tableSaved, nil, nil, func(key, _ []byte) error {
+	err := s.Range(tableSaved, nil, nil, func(key, _ []byte) error {
 		t.Unset(tableSaved, slices.Clone(key))
 		return nil
 	})
 	if err == nil {
-		err = b.Commit(context.Background(), t)
+		err = s.Commit(context.Background(), t)
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 
+	"github.com/qmgrd/qmgrd/internal/store/commit"
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
@@ -11,7 +12,7 @@ import (
 // other, and adds only its intents and the end mark. Units still become durable in the order in which they were queued.
 
 // minStaged is the size from which a unit of work is staged.
-func (a *activeStore) minStaged() int { return int(min(2*maxBatchBytes, a.opt.SegmentSize/2)) }
+func (a *activeStore) minStaged() int { return int(min(2*commit.MaxBatchBytes, a.opt.SegmentSize/2)) }
 
 // Admit implements Store.
 func (a *activeStore) Admit(t *Tx, more int) {
@@ -28,7 +29,7 @@ func (a *activeStore) stage(t *Tx) {
 	case a.stageTurn <- struct{}{}:
 	case <-a.failed:
 		return
-	case <-a.com.ended:
+	case <-a.com.Ended():
 		return
 	}
 	size := encodedSize(t)
@@ -59,7 +60,7 @@ func (a *activeStore) stage(t *Tx) {
 
 // betweenBatches runs fn as the committer.
 func (a *activeStore) betweenBatches(fn func() error) (err error) {
-	if refusal := a.com.between(func() { err = fn() }).Wait(context.Background()); refusal != nil {
+	if refusal := a.com.Between(func() { err = fn() }).Wait(context.Background()); refusal != nil {
 		return refusal
 	}
 	return err
@@ -77,7 +78,7 @@ func (a *activeStore) takeStage(t *Tx) (*batchEncoder, space.Cost) {
 func (a *activeStore) abandonStage(t *Tx) {
 	staged := &Tx{stage: t.stage}
 	t.stage = nil
-	a.com.between(func() {
+	a.com.Between(func() {
 		e, cost := a.takeStage(staged)
 		defer a.disk.settle(cost)
 		if err := e.end(); err != nil {

@@ -30,7 +30,7 @@ func TestSmallCommitOvertakesAHugeUnitOfWork(t *testing.T) {
 		small = st.Submit(putOf(10, 9))
 		h.after(2, func() { // its own entry, and the next of the huge unit
 			select {
-			case <-small.(*unit).done:
+			case <-small.(*unit).Done():
 			default:
 				t.Error("the small commit waits for the huge one")
 			}

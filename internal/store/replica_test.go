@@ -560,8 +560,8 @@ func TestReplicaJoinDelayFollowsTheCommitTime(t *testing.T) {
 		h.ok(h.applyAll())
 	}})
 	err := st.Commit(context.Background(), putOf(10, 1))
-	if h.ok(err); h.s.com.company.wait != 1500*time.Microsecond {
-		t.Fatalf("a get would wait %v for a put", h.s.com.company.wait)
+	if h.ok(err); h.s.com.Delay() != 1500*time.Microsecond {
+		t.Fatalf("a get would wait %v for a put", h.s.com.Delay())
 	}
 }
 

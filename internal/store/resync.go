@@ -83,14 +83,14 @@ func (s *state) rewriteMetaPages() error {
 }
 
 // resync makes the state file and the names of the files durable as this start found them. It must precede any change.
-func (b *base) resync() error {
-	if !b.state.wasClean { // "clean" is written only after a successful commit
-		if err := b.state.rewriteMetaPages(); err != nil {
-			return fmt.Errorf("store: sync %s: %w", b.state.path, err)
+func (s *logStore) resync() error {
+	if !s.state.wasClean { // "clean" is written only after a successful commit
+		if err := s.state.rewriteMetaPages(); err != nil {
+			return fmt.Errorf("store: sync %s: %w", s.state.path, err)
 		}
 	}
 	for _, sub := range []string{".", "meta", "log"} {
-		err := b.opt.FS.SyncDir(filepath.Join(b.opt.Dir, sub))
+		err := s.opt.FS.SyncDir(filepath.Join(s.opt.Dir, sub))
 		if err != nil && !errors.Is(err, os.ErrNotExist) { // recovery reports a missing log
 			return fmt.Errorf("store: %w", err)
 		}

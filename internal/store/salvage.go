@@ -103,14 +103,13 @@ func (s *state) findDamage(next func() error, visit func(d damagedRecord, first 
 }
 
 // dropDamagedRecords reports each loss before it removes anything.
-func (b *base) dropDamagedRecords(log *delta) error {
-	s := b.state
-	if err := verifyPages(s.nat, s.path, salvaging, nil); err != nil { // intact messages can still be served
-		b.notice(fmt.Sprintf("damaged messages cannot be discarded: %v", err))
+func (s *logStore) dropDamagedRecords(log *delta) error {
+	if err := verifyPages(s.state.nat, s.state.path, salvaging, nil); err != nil { // intact messages can still be served
+		s.notice(fmt.Sprintf("damaged messages cannot be discarded: %v", err))
 		return nil
 	}
 	var all, losses []damagedRecord
-	err := s.findDamage(func() error { return nil }, func(d damagedRecord, first bool) {
+	err := s.state.findDamage(func() error { return nil }, func(d damagedRecord, first bool) {
 		all = append(all, d)
 		if first && !d.supersededBy(log) {
 			losses = append(losses, d)
@@ -120,10 +119,10 @@ func (b *base) dropDamagedRecords(log *delta) error {
 		return err
 	}
 	for _, d := range losses {
-		b.notice(fmt.Sprintf("%v: %s is discarded", d.cause, s.describeRecord(d)))
+		s.notice(fmt.Sprintf("%v: %s is discarded", d.cause, s.state.describeRecord(d)))
 	}
 	for _, d := range all {
-		if err := s.update(d.remove); err != nil {
+		if err := s.state.update(d.remove); err != nil {
 			return err
 		}
 	}
@@ -157,7 +156,7 @@ func Salvage(o Options) error {
 	if err := Unreplicate(o); err != nil {
 		return err
 	}
-	s, err := OpenLog(o)
+	s, err := Open(o)
 	if err != nil {
 		return err
 	}

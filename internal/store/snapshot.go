@@ -74,9 +74,9 @@ func (s *logStore) Snapshot(ctx context.Context) (*Snapshot, error) {
 	}
 	s.state.repairMetaPages() // a backup that joins another makes no checkpoint, which would do this
 	snapshot := &Snapshot{fs: s.opt.FS, dir: s.opt.Dir, state: s.state, replica: s.rep, valid: suspended.valid, release: suspended.cancel}
-	listing := s.com.between(func() { err = s.listFiles(snapshot) })
-	<-listing.done
-	err = errors.Join(err, listing.err, s.listPinned(snapshot))
+	listing := s.com.Between(func() { err = s.listFiles(snapshot) })
+	<-listing.Done()
+	err = errors.Join(err, listing.Err(), s.listPinned(snapshot))
 	if err = cmp.Or(context.Cause(snapshot.valid), err); err != nil {
 		snapshot.Close()
 		return nil, err

@@ -123,17 +123,15 @@ func TestSpillFull(t *testing.T) {
 
 // A unit no store can keep is refused before it is on its way, and hurts nobody.
 func TestImpossibleUnit(t *testing.T) {
-	for _, open := range []func(testing.TB, string) store.Store{openBolt, openLog} {
-		s := open(t, t.TempDir())
-		tx := &store.Tx{}
-		tx.Set(store.TableMeta, make([]byte, 40_000), []byte("v"))
-		if err := s.Commit(context.Background(), tx); err == nil || errors.Is(err, store.ErrFailed) {
-			t.Fatalf("a key of 40000 bytes: %v", err)
-		}
-		commit(t, s, string(bytes.Repeat([]byte("k"), 32_000)))
-		commit(t, s, "short")
-		if err := s.Close(store.Quiesce, nil); err != nil {
-			t.Fatal(err)
-		}
+	s := openLog(t, t.TempDir())
+	tx := &store.Tx{}
+	tx.Set(store.TableMeta, make([]byte, 40_000), []byte("v"))
+	if err := s.Commit(context.Background(), tx); err == nil || errors.Is(err, store.ErrFailed) {
+		t.Fatalf("a key of 40000 bytes: %v", err)
+	}
+	commit(t, s, string(bytes.Repeat([]byte("k"), 32_000)))
+	commit(t, s, "short")
+	if err := s.Close(store.Quiesce, nil); err != nil {
+		t.Fatal(err)
 	}
 }

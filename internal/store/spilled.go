@@ -24,14 +24,14 @@ func SpillerOf(s Store) Spiller {
 }
 
 // Spill implements Spiller.
-func (b *base) Spill(value []byte) (*Spilled, error) { return b.spillFor(nil, value) }
+func (s *logStore) Spill(value []byte) (*Spilled, error) { return s.spillFor(nil, value) }
 
 // spillFor is Spill with the disk space of a unit of work's class. t may be nil.
-func (b *base) spillFor(t *Tx, value []byte) (*Spilled, error) {
-	if err := b.refuse(); err != nil {
+func (s *logStore) spillFor(t *Tx, value []byte) (*Spilled, error) {
+	if err := s.refuse(); err != nil {
 		return nil, err
 	}
-	v := b.vol
+	v := s.vol
 	v.mu.Lock()
 	r, err := v.spillAndUnlock(t, false, nil, value)
 	if err != nil {
@@ -39,9 +39,9 @@ func (b *base) spillFor(t *Tx, value []byte) (*Spilled, error) {
 	}
 	at := r.at
 	release := func(at extent) { v.discard([]stagedPut{{at: at, spilled: true}}) }
-	s := &Spilled{vol: v, at: at}
-	s.cleanup = runtime.AddCleanup(s, release, at)
-	return s, nil
+	spilled := &Spilled{vol: v, at: at}
+	spilled.cleanup = runtime.AddCleanup(spilled, release, at)
+	return spilled, nil
 }
 
 // Len returns the length of the value.

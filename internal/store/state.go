@@ -340,15 +340,6 @@ func (t *stateTx) bucket(name []byte, make bool) (*bolt.Bucket, error) {
 	return b, nil
 }
 
-func (t *stateTx) put(q QID, s Seq, head, body []byte) error {
-	heads, bodies, key := queueBucket(bucketHead, q), queueBucket(bucketBody, q), seqKey(s)
-	first := sealRecord(heads, key, le.AppendUint32(nil, uint32(len(body))), head)
-	if len(body) == 0 {
-		return t.putSealed(heads, bodies, s, first, nil)
-	}
-	return t.putSealed(heads, bodies, s, first, sealRecord(bodies, key, body))
-}
-
 // putSealed is put of records that have been made, which must stay as they are until the transaction is over; body is nil when there is none.
 func (t *stateTx) putSealed(heads, bodies []byte, s Seq, head, body []byte) error {
 	t.key = be.AppendUint64(t.key[:0], uint64(s))
@@ -422,15 +413,6 @@ func (t *stateTx) dropQueue(q QID) error {
 	return nil
 }
 
-func (t *stateTx) set(table Table, key, val []byte) error {
-	name := tableBucket(table)
-	b, err := t.bucket(name, true)
-	if err != nil {
-		return err
-	}
-	return b.Put(storedKey(key), sealRecord(name, storedKey(key), val))
-}
-
 // setSealed is set of a record that has been made, which must stay as it is until the transaction is over.
 func (t *stateTx) setSealed(table Table, key, rec []byte) error {
 	b, err := t.bucket(tableBucket(table), true)
@@ -453,31 +435,6 @@ func (t *stateTx) unset(table Table, key []byte) error {
 func storedKey(key []byte) []byte { return append([]byte{storedPrefix}, key...) }
 
 const storedPrefix = 'k'
-
-// apply writes the persistent part of one intent.
-func (t *stateTx) apply(file string, o *op) error {
-	switch {
-	case o.kind == opSet:
-		return t.set(o.table, o.a, o.b)
-	case o.kind == opUnset:
-		return t.unset(o.table, o.a)
-	case o.kind == opDropQueue:
-		return t.dropQueue(o.q)
-	case !o.persistent:
-		return nil
-	case o.kind == opPut:
-		body, err := o.body()
-		if err != nil {
-			return err
-		}
-		return t.put(o.q, o.s, o.a, body)
-	case o.kind == opRemove:
-		return t.remove(o.q, o.s)
-	case o.kind == opHead:
-		return t.setHead(file, o.q, o.s, o.a)
-	}
-	return nil
-}
 
 func (s *state) get(table Table, key []byte) (out []byte, err error) {
 	name := tableBucket(table)

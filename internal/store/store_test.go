@@ -25,23 +25,9 @@ func TestMem(t *testing.T) {
 	storetest.Run(t, storetest.Opener{Forgets: true, Open: func(testing.TB, string) store.Store { return store.OpenMem() }})
 }
 
-func openBolt(t testing.TB, dir string) store.Store {
-	t.Helper()
-	s, err := store.OpenBolt(store.Options{Dir: dir})
-	if err != nil {
-		t.Fatalf("open: %v", err)
-	}
-	return s
-}
-
-func TestBolt(t *testing.T) {
-	testtier.Long(t)
-	storetest.Run(t, storetest.Opener{Open: openBolt})
-}
-
 func openLog(t testing.TB, dir string) store.Store {
 	t.Helper()
-	s, err := store.OpenLog(store.Options{Dir: dir})
+	s, err := store.Open(store.Options{Dir: dir})
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -55,7 +41,7 @@ func TestLogSmall(t *testing.T) {
 	testtier.Long(t)
 	storetest.Run(t, storetest.Opener{Open: func(t testing.TB, dir string) store.Store {
 		t.Helper()
-		s, err := store.OpenLog(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 4, CacheBytes: 32 << 10})
+		s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 4, CacheBytes: 32 << 10})
 		if err != nil {
 			t.Fatalf("open: %v", err)
 		}

@@ -20,7 +20,7 @@ func tornTx(s Seq, fill byte) *Tx {
 func TestTornTailIsCutOff(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{Dir: dir, FS: vfs.OS(), SegmentSize: minSegmentSize}
-	st, err := OpenLog(o)
+	st, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +29,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 	}
 	ls := st.(*logStore)
 	var at []int64
-	u := ls.com.between(func() {
+	u := ls.com.Between(func() {
 		for i := range 3 {
 			at = append(at, ls.w.off)
 			if _, err := ls.w.unit(tornTx(Seq(2+i), byte('b'+i))); err != nil {
@@ -58,7 +58,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 
 	notices := 0
 	o.Notice = func(string) { notices++ }
-	if st, err = OpenLog(o); err != nil {
+	if st, err = Open(o); err != nil {
 		t.Fatal(err)
 	}
 	if notices != 1 {
@@ -70,7 +70,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 	if err := st.Close(Preempt, nil); err != nil {
 		t.Fatal(err)
 	}
-	if st, err = OpenLog(o); err != nil {
+	if st, err = Open(o); err != nil {
 		t.Fatal(err)
 	}
 	defer st.Close(Preempt, nil)

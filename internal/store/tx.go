@@ -3,6 +3,7 @@ package store
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/store/commit"
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
@@ -12,7 +13,7 @@ type Tx struct {
 	bytes      int
 	persistent bool
 	awaited    bool
-	room       int // 1 + bytes that Admit kept for it; 0: none
+	place      commit.Reservation // set by Admit
 
 	spilledOps, spilledBytes int // how far SpillBodies has come
 

@@ -28,7 +28,7 @@ type companions struct {
 
 func newCompanions(t *testing.T, fs vfs.FS) *companions {
 	clk := clock.NewFake(time.Unix(1_000_000, 0))
-	s, err := OpenLog(Options{Dir: t.TempDir(), FS: fs, NoYield: true, Clock: clk, SegmentSize: 1 << 20, JoinDelay: testJoin})
+	s, err := Open(Options{Dir: t.TempDir(), FS: fs, NoYield: true, Clock: clk, SegmentSize: 1 << 20, JoinDelay: testJoin})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,12 +242,12 @@ func TestLeftUnitFails(t *testing.T) {
 
 // With a clock that may stand still nobody waits unless it is asked for.
 func TestNoCompanyByOtherClock(t *testing.T) {
-	s, err := OpenLog(Options{Dir: t.TempDir(), NoYield: true, JoinDelay: -1, Clock: clock.NewFake(time.Unix(1, 0)), SegmentSize: 1 << 20})
+	s, err := Open(Options{Dir: t.TempDir(), NoYield: true, JoinDelay: -1, Clock: clock.NewFake(time.Unix(1, 0)), SegmentSize: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close(Immediate, nil)
-	if s.(*logStore).com.company != nil {
+	if s.(*logStore).com.Delay() != 0 {
 		t.Error("units wait")
 	}
 }
