@@ -70,7 +70,7 @@ func TestTheUsualSearchesFindAnOpenUnitOfWork(t *testing.T) {
 		t.Error(out)
 	}
 	var out strings.Builder
-	runOn(t, n, &out, "dspmqtrn", "-a", "-q", "-m", "QM1")
+	runOn(t, n, &out, "dspmqtrn", "-q", "-m", "QM1")
 	if !strings.Contains(out.String(), "PUTS(3) GETS(0) QUEUES(WORK)\n   CONN("+n.Attr(search, "CONN")+")") {
 		t.Error(&out)
 	}

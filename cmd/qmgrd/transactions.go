@@ -147,16 +147,17 @@ func (e *env) dspmqtrn(args []string) error {
 	if err != nil {
 		return coded(err, trnCodes)
 	}
+	everything := p.has("-a") || p.has("-q") && !p.has("-e") && !p.has("-h") && !p.has("-i") // -q alone means -a -q
 	query := url.Values{}
-	if p.has("-a") {
+	if everything {
 		query.Set("active", "yes")
 	}
 	all, err := e.transactions(dir, qm, query)
 	if err != nil {
 		return coded(err, trnCodes)
 	}
-	settled := p.has("-h") || p.has("-a")
-	prepared := p.has("-e") || p.has("-a") || !p.has("-h") && !p.has("-i")
+	settled := p.has("-h") || everything
+	prepared := p.has("-e") || everything || !p.has("-h") && !p.has("-i")
 	var list []qmgr.Transaction
 	for _, t := range all {
 		if t.State == "PREPARED" && prepared || t.State != "PREPARED" && settled {

@@ -27,7 +27,8 @@ func Metadata(manager string) ([]qmgr.SystemPublication, error) {
 				mqi.CFString(mqi.MQCAMO_MONITOR_TYPE, typ.name), mqi.CFString(mqi.MQCAMO_MONITOR_DESC, typ.description),
 				mqi.CFString(mqi.MQCA_TOPIC_STRING, elements)))
 			data := mqi.CFString(mqi.MQCA_TOPIC_STRING, class.dataTopic(manager, "%s", typ.name))
-			byTopic[elements] = append([]mqi.CFParam{classID, typeID, data}, describeElements(typ.elements)...)
+			// Some exporters keep only the elements that precede the topic.
+			byTopic[elements] = slices.Concat([]mqi.CFParam{classID, typeID}, describeElements(typ.elements), []mqi.CFParam{data})
 		}
 	}
 	var all []qmgr.SystemPublication

@@ -197,6 +197,9 @@ func TestResourcePublicationsAreFoundThroughTheMetadata(t *testing.T) {
 	_, class := r.describe("$SYS/MQ/INFO/QMGR/QM1/Monitor/METADATA/CLASSES", mqi.MQCAMO_MONITOR_CLASS, "STATQ")
 	_, typ := r.describe(topicOf(class), mqi.MQCAMO_MONITOR_TYPE, "PUT")
 	elements, element := r.describe(topicOf(typ), mqi.MQCAMO_MONITOR_DESC, "MQPUT/MQPUT1 count")
+	if last := elements.Params[len(elements.Params)-1]; last.ID != mqi.MQCA_TOPIC_STRING {
+		t.Error("the topic does not follow the elements")
+	}
 	data := r.subscribe(fmt.Sprintf(topicOf(elements), "A&B"))
 	var total int64
 	for _, want := range []int64{3, 6} {

@@ -129,6 +129,8 @@ func (b *builder) inquiry(p *mqi.CFParam) (bool, error) {
 		}
 		b.ask(word)
 		return true, nil
+	case p.ID == mqi.MQIA_Q_TYPE && p.Type == mqi.MQCFT_INTEGER && b.cmd.Object == "QSTATUS":
+		return true, nil // IBM MQ accepts it, and monitors send any type: only local queues have a status
 	case b.cmd.Object == "AUTHREC" || b.cmd.Object == "ENTAUTH":
 		return b.authority(p)
 	}

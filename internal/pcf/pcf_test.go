@@ -58,6 +58,7 @@ func TestFromPCF(t *testing.T) {
 		{command(mqi.MQCMD_DELETE_Q, qname("A.Q"), num(mqi.MQIA_Q_TYPE, mqi.MQQT_LOCAL), num(mqi.MQIACF_PURGE, mqi.MQPO_YES)),
 			"DELETE QLOCAL('A.Q') PURGE", "QLOCAL"},
 		{command(mqi.MQCMD_DELETE_Q, qname("AN.ALIAS")), "DELETE QALIAS('AN.ALIAS')", "QALIAS"},
+		{command(mqi.MQCMD_INQUIRE_Q_STATUS, qname("A.Q"), num(mqi.MQIA_Q_TYPE, mqi.MQQT_ALL)), "DISPLAY QSTATUS('A.Q') ALL", "QSTATUS TYPE(QUEUE)"},
 		{command(mqi.MQCMD_CLEAR_Q, qname("A.Q")), "CLEAR QLOCAL('A.Q')", "QLOCAL"},
 		{command(mqi.MQCMD_INQUIRE_Q, qname("Q*"), num(mqi.MQIA_Q_TYPE, mqi.MQQT_LOCAL),
 			list(mqi.MQIACF_Q_ATTRS, mqi.MQCA_Q_NAME, mqi.MQIA_CURRENT_Q_DEPTH)), "DISPLAY QUEUE('Q*') TYPE(QLOCAL) CURDEPTH", "QUEUE"},

@@ -269,7 +269,7 @@ func (s *subscribing) givenQueue() (*handle, mqi.RC) {
 	switch {
 	case h == nil, h.topic != nil, h.sub != nil, h.objType != mqi.MQOT_Q:
 		return nil, mqi.MQRC_HOBJ_ERROR
-	case h.opts&inputOptions == 0 && !(h.opts&mqi.MQOO_OUTPUT != 0 && h.res.remote):
+	case h.opts&(inputOptions|mqi.MQOO_OUTPUT) == 0:
 		return nil, mqi.MQRC_HOBJ_ERROR
 	case h.check() != 0:
 		return nil, h.check()

@@ -43,6 +43,19 @@ func TestSubscribeDestination(t *testing.T) {
 	try(mqi.MQRC_INVALID_DESTINATION, mqi.MQSO_RESUME|durable, "a", "D", 0)
 }
 
+func TestSubscribeWithALocalQueueThatIsOpenForOutput(t *testing.T) {
+	r := newPSRig(t)
+	r.ok("DEFINE QLOCAL(Q)")
+	_, _, err := r.c.Subscribe(bg, subSD("a", mqi.MQSO_CREATE), openFor(t, r.c, "Q", mqi.MQOO_INQUIRE))
+	wantRC(t, err, mqi.MQRC_HOBJ_ERROR)
+	_, _, err = r.c.Subscribe(bg, subSD("a", mqi.MQSO_CREATE), openFor(t, r.c, "Q", mqi.MQOO_OUTPUT))
+	wantRC(t, err, 0)
+	wantRC(t, r.c.Put1(bg, topicOD("a"), new(mqi.DefaultMD()), new(mqi.DefaultPMO()), []byte("x")), 0)
+	if depth := r.m.Lookup(ClassQueue, "Q").Queue.depth(); depth != 1 {
+		t.Errorf("the queue has %d publications", depth)
+	}
+}
+
 // A subscription whose publications go on to another queue manager has no queue to open here, also where one is called the same.
 func TestResumeWithQueueElsewhere(t *testing.T) {
 	r := newPSRig(t)

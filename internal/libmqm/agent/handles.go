@@ -106,13 +106,13 @@ func (m *messageHandles) forGet(hconn int32, gmo *abi.MQGMO) (*messageHandle, er
 	return h, err
 }
 
-// describeGet takes the input fields of a get without an MQMD from its message handle.
+// describeGet takes the input fields of a get without an MQMD from its message handle. Without either, any message matches.
 func (m *messageHandles) describeGet(hconn int32, g *getting) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h, err := m.find(hconn, g.gmo.MsgHandle)
 	if h == nil {
-		return cmp.Or(err, failure(mqi.MQRC_MD_ERROR))
+		return err
 	}
 	h.applyTo(&g.md)
 	return nil
