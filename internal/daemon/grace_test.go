@@ -33,18 +33,11 @@ func TestGracePeriodEndsAStopThatHangs(t *testing.T) {
 	case err := <-ended:
 		t.Fatal(err)
 	}
-	st, err := qmdir.StatusOf(t.Context(), data, "QM1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := mq.Connect(t.Context(), mq.Options{Addr: st.Listeners[0].Address, Channel: "DEV.APP.SVRCONN", User: "app", Password: "a long password"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := connectLocally(t, data, nil)
 	if err := c.Put1(t.Context(), "DEV.HIGH", &mq.Message{Persistence: mq.NonPersistent}, mq.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	stops <- StopRequest{Mode: store.Quiesce, Why: "terminated"} // a quiesce, so that the client holds it up
+	stops <- StopRequest{Mode: store.Quiesce, Why: "terminated"} // a quiesce, so that the program holds it up
 	select {
 	case <-exited:
 	case err := <-ended:

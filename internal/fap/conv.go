@@ -479,6 +479,9 @@ func (c *conv) connect(m call, b *wire.Conn) error {
 	if a := c.k.s.quiescing(); a != 0 {
 		c.k.sayQuiesce(a)
 	}
+	if c.k.s.dismissing.Load() {
+		c.k.dismiss()
+	}
 	return c.k.startEarly()
 }
 

@@ -36,11 +36,14 @@ type move struct {
 	k        *socket
 	target   int32 // wire.MoveTarget, or 0 for any
 	forced   bool  // the queue manager or the channel is ending: obstacles do not count
-	stopping bool  // the channel was stopped, so the client is not asked to reconnect
+	stopping bool  // the client is not asked to reconnect
+
+	unitsUntil time.Time // until then, a forced move waits for units of work to end
 
 	arrived, admitted chan struct{} // the reader has a call; it may dispatch it
 	done              chan struct{}
 	holding           bool // the reader waits for admitted
+	began             bool // no other move was under way
 	moved             bool // valid once done is closed
 
 	paused     atomic.Bool // streams and new gets deliver nothing
@@ -61,6 +64,7 @@ func (m *move) run() bool {
 	if !k.move.CompareAndSwap(nil, m) {
 		return false
 	}
+	m.began = true
 	defer close(m.done)
 	if m.moved = m.awaitSafeMoment(); m.moved {
 		m.close()
@@ -102,7 +106,14 @@ func (m *move) awaitSafeMoment() bool {
 	}
 }
 
-func (m *move) free() bool { return m.forced || m.k.obstacle() == NoObstacle }
+// free reports whether the client may be disconnected once it is between calls.
+func (m *move) free() bool {
+	if !m.forced {
+		return m.k.obstacle() == NoObstacle
+	}
+	inUnit, _ := m.k.ties()
+	return !inUnit || !m.k.s.opt.Clock.Now().Before(m.unitsUntil)
+}
 
 func (m *move) pause(on bool) {
 	if m.paused.Swap(on) != on {

@@ -3,30 +3,47 @@ package fap
 import (
 	"context"
 	"time"
-
-	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
 const (
-	// stopGrace is how long a busy client has to finish its work after a quiesced STOP CHANNEL.
+	// stopGrace is how long a client has to disconnect after a quiesced STOP CHANNEL or endmqm.
 	stopGrace = 3 * time.Second
+	// unitGrace is how long it has if it is in a unit of work.
+	unitGrace = 10 * time.Second
 	// stopLimit is how long a call or a reply in progress may delay the stop beyond that.
 	stopLimit = time.Minute
 	// stopWait is how long AwaitStopped waits.
-	stopWait = 10 * time.Second
+	stopWait = unitGrace + 5*time.Second
 )
 
-// disconnectAfterGrace closes the socket of a quiesced channel instance once its client is idle or has had its time.
-// It closes between calls, as a move does, so that no reply with a message is cut off.
-func (k *socket) disconnectAfterGrace() {
+// Dismiss disconnects every client that stays beyond its grace period, including those that connect later. It does not wait.
+func (s *Server) Dismiss() {
+	s.dismissing.Store(true)
+	for _, k := range s.allSockets() {
+		if k.connected.Load() {
+			k.dismiss()
+		}
+	}
+}
+
+// dismiss starts the grace period of a client, unless it has begun.
+func (k *socket) dismiss() {
+	if !k.dismissed.Swap(true) {
+		start := k.s.opt.Clock.Now()
+		k.aside("stop", func() error { k.disconnectAfterGrace(start); return nil })
+	}
+}
+
+// disconnectAfterGrace closes the socket between calls, as a move does, so that no reply with a message is cut off.
+func (k *socket) disconnectAfterGrace(start time.Time) {
 	clk := k.s.opt.Clock
-	for start := clk.Now(); ; {
+	for {
 		elapsed := clk.Now().Sub(start)
-		if elapsed >= stopGrace+stopLimit {
+		if elapsed >= unitGrace+stopLimit {
 			k.cancel(errStopped)
 			return
 		}
-		if (elapsed >= stopGrace || k.idle()) && (&move{k: k, forced: true, stopping: true}).run() {
+		if elapsed >= stopGrace && (&move{k: k, forced: true, stopping: true, unitsUntil: start.Add(unitGrace)}).run() {
 			return
 		}
 		select {
@@ -35,12 +52,6 @@ func (k *socket) disconnectAfterGrace() {
 			return
 		}
 	}
-}
-
-// idle reports whether the client has no unit of work, no waiting get and no recent call.
-func (k *socket) idle() bool {
-	inUnit, _ := k.ties()
-	return !inUnit && k.waits.Load() == 0 && clock.Ticks(k.s.opt.Clock.Now())-k.lastRead.Load() >= int64(moveQuiet)
 }
 
 // AwaitStopped waits, for at most stopWait, until the matching instances that were told to stop have ended.

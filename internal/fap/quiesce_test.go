@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/fap/faptest"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 func TestQuiescedStopDisconnectsAClientThatStays(t *testing.T) {
@@ -56,4 +57,45 @@ func TestQuiescedStopLetsASlowClientReadItsMessage(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestDismissedClientMayFinishItsUnitOfWork(t *testing.T) {
+	for _, commits := range []bool{true, false} {
+		clk := clock.NewFake(time.Now())
+		m := faptest.New(t, "Q1")
+		s := start(t, m, m, clk)
+		p := s.client(t)
+		p.put(1, p.open(1, "Q1"), "x", mqi.MQPMO_SYNCPOINT)
+		s.Dismiss()
+		for range 90 {
+			clk.Advance(100 * time.Millisecond)
+			time.Sleep(time.Millisecond)
+		}
+		want := 0
+		if commits {
+			p.call(wire.MQCMIT, 1, 0, &wire.Empty{})
+			want = 1
+		}
+		eventually(t, "the client is disconnected", func() bool {
+			clk.Advance(100 * time.Millisecond)
+			return s.Sockets() == 0
+		})
+		p.status(wire.CodeUserClosed)
+		if depth := m.Depth("Q1"); depth != want {
+			t.Errorf("commits %v: the queue has %d messages", commits, depth)
+		}
+	}
+}
+
+func TestClientThatConnectsAfterADismissalIsDisconnected(t *testing.T) {
+	clk := clock.NewFake(time.Now())
+	m := faptest.New(t, "Q1")
+	s := start(t, m, m, clk)
+	s.Dismiss()
+	p := s.client(t)
+	eventually(t, "the client is disconnected", func() bool {
+		clk.Advance(100 * time.Millisecond)
+		return s.Sockets() == 0
+	})
+	p.status(wire.CodeUserClosed)
 }

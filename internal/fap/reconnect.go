@@ -38,24 +38,34 @@ func (k *socket) noteReconnect(options int32) {
 // Reconnect breaks the connections of clients that connect again by themselves, and returns their number. Others stay.
 // Running calls finish first, if they do so within moveTimeout.
 func (s *Server) Reconnect() int {
-	s.mu.Lock()
-	all := make([]*socket, 0, len(s.sockets))
-	for k := range s.sockets {
-		all = append(all, k)
-	}
-	s.mu.Unlock()
 	var moves sync.WaitGroup
 	defer moves.Wait()
 	n := 0
-	for _, k := range all {
+	for _, k := range s.allSockets() {
 		if k.again.Load() && k.ctx.Err() == nil && !k.left.Load() { // one that ends already is not sent away, and perhaps has connected again
 			n++
-			moves.Go(func() {
-				if !(&move{k: k, forced: true}).run() {
-					k.cancel(errReconnect)
-				}
-			})
+			moves.Go(k.sendAway)
 		}
 	}
 	return n
+}
+
+// sendAway ends a connection so that its client reconnects. It does not cut off the replies that another move is sending.
+func (k *socket) sendAway() {
+	for {
+		m := &move{k: k, forced: true}
+		switch {
+		case m.run():
+			return
+		case m.began:
+			k.cancel(errReconnect)
+			return
+		}
+		if other := k.move.Load(); other != nil {
+			<-other.done
+			if other.moved {
+				return
+			}
+		}
+	}
 }

@@ -3,7 +3,9 @@ package fap
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,6 +65,7 @@ type Server struct {
 	agenda  agenda
 	busy    atomic.Int32 // readers that wait for nothing
 
+	dismissing atomic.Bool // Dismiss has been called
 	departures departures
 }
 
@@ -145,14 +148,16 @@ func (s *Server) serveSocket(k *socket) {
 func (s *Server) Quiesce(a wire.Action) {
 	s.mu.Lock()
 	s.quiesce = a
-	all := make([]*socket, 0, len(s.sockets))
-	for k := range s.sockets {
-		all = append(all, k)
-	}
 	s.mu.Unlock()
-	for _, k := range all {
+	for _, k := range s.allSockets() {
 		k.aside("quiesce", func() error { k.sayQuiesce(a); return nil })
 	}
+}
+
+func (s *Server) allSockets() []*socket {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.sockets))
 }
 
 // Sockets is the number of sockets that are open.

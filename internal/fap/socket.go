@@ -80,6 +80,7 @@ type socket struct {
 	waits      atomic.Int32  // gets that wait, for heartbeats of unshared sockets
 	ended      chan struct{} // closed when the socket has left the server
 	stopping   atomic.Bool   // the channel was asked to end: no conversation connects any more
+	dismissed  atomic.Bool   // its grace period has begun
 	refused    atomic.Bool   // the peer has been told why
 	refusals   atomic.Int32  // refused MQCONNs
 	deaf       atomic.Bool   // the reader waits for verbs, and reads nothing

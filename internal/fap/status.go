@@ -63,14 +63,8 @@ func (c *counts) sent(n, segment int) {
 
 // Status lists the instances that have come through the negotiation, by channel and start.
 func (s *Server) Status() []Status {
-	s.mu.Lock()
-	all := make([]*socket, 0, len(s.sockets))
-	for k := range s.sockets {
-		all = append(all, k)
-	}
-	s.mu.Unlock()
 	var out []Status
-	for _, k := range all {
+	for _, k := range s.allSockets() {
 		if st, ok := k.status(); ok {
 			out = append(out, st)
 		}
@@ -105,7 +99,7 @@ func (k *socket) status() (Status, bool) {
 	return st, true
 }
 
-// errStopped ends the sockets of a channel that is stopped by force.
+// errStopped ends the sockets of a channel that is stopped, or of a queue manager that quiesces.
 var errStopped = errors.New("the channel was stopped")
 
 // Stop ends the instances that match and returns their number. Without force their clients are told: calls with
@@ -119,7 +113,7 @@ func (s *Server) Stop(match func(*Instance) bool, force bool) int {
 			k.cancel(errStopped)
 		} else if !already {
 			k.aside("quiesce", func() error { k.sayQuiesce(wire.StopQuiesce); return nil })
-			k.aside("stop", func() error { k.disconnectAfterGrace(); return nil })
+			k.dismiss()
 		}
 	}
 	for _, c := range conns {

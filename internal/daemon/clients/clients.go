@@ -93,9 +93,10 @@ func (c *Server) Remote() *fap.Server { return c.srv }
 // AMQPGate applies the checks and limits of client channels to AMQP channels.
 func (c *Server) AMQPGate() amqp.Gate { return amqpGate{c} }
 
-// Quiesce tells clients and local programs that the queue manager is ending.
+// Quiesce tells clients and local programs that the queue manager is ending. Clients that stay are disconnected, as by STOP CHANNEL.
 func (c *Server) Quiesce() {
 	c.srv.Quiesce(wire.QMQuiesce)
+	c.srv.Dismiss()
 	c.local.Quiesce(wire.QMQuiesce)
 }
 

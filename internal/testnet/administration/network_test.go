@@ -31,7 +31,7 @@ const (
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "6") // a seed mostly waits for retry intervals
 	debug.SetGCPercent(400)
-	m.Run()
+	testnet.Main(m)
 }
 
 // totals counts what all seeds did.
