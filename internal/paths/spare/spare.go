@@ -1,4 +1,4 @@
-// Package spare keeps a little disk space in a queue manager's directory, so that a start can create its sockets and logs on a
+// Package spare keeps a little disk space and a few inodes in a queue manager's directory, so that a start can create its sockets and logs on a
 // volume that another program has filled. XFS needs free blocks to create even an empty file, although it hardly uses them.
 package spare
 
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -15,13 +16,17 @@ import (
 const (
 	// FileName is the file that holds the space. It has no content.
 	FileName = "spare"
+	// inodesDir has empty files that hold the inodes.
+	inodesDir = "spare-inodes"
 
-	size = 1 << 20
-	step = 16 << 10
+	inodes = 12
+	size   = 1 << 20
+	step   = 16 << 10
 )
 
 // Fill takes as much of the space as the volume has.
 func Fill(dir string) {
+	holdInodes(dir)
 	f, err := vfs.OS().OpenFile(filepath.Join(dir, FileName), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return // the next start or stop tries again
@@ -43,8 +48,25 @@ func Use[T any](dir string, create func() (T, error)) (T, error) {
 		return result, err
 	}
 	f.Close()
+	_ = os.RemoveAll(filepath.Join(dir, inodesDir)) // create reports what is still missing
 	defer Fill(dir)
 	return create()
+}
+
+// holdInodes creates as many of the empty files as the volume allows.
+func holdInodes(dir string) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+	_ = root.Mkdir(inodesDir, 0o700) // it usually exists
+	for i := range inodes {
+		f, err := root.OpenFile(filepath.Join(inodesDir, strconv.Itoa(i)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err == nil {
+			f.Close()
+		}
+	}
 }
 
 // Do is Use for a function without a result.
