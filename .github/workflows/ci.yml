@@ -12,13 +12,17 @@ jobs:
   checks:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # .ci/run installs Debian's packages. Its root tests mount file systems and create network namespaces.
+    # .ci/run installs the packages of Debian 12, whose clang-format and cppcheck the C code satisfies.
+    # Its root tests mount file systems and create network namespaces.
     container:
-      image: golang:1.26-trixie
+      image: golang:1.26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
+      - uses: actions/setup-node@v6 # Debian 12 has Node.js 18
+        with:
+          node-version: 20
       - run: .ci/run
