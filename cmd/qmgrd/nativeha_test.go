@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -26,6 +27,7 @@ type haHost struct {
 	addr       string // for replication
 	env        []string
 	process    *os.Process // of startActivated
+	released   string      // the qmgrd of an earlier release, if the host has not been upgraded
 }
 
 func newHAHosts(t *testing.T) (hosts []*haHost) {
@@ -41,11 +43,11 @@ func newHAHosts(t *testing.T) (hosts []*haHost) {
 
 // run runs a command with input, and returns its output and exit code.
 func (h *haHost) run(input string, argv ...string) (string, int) {
-	program := "qmgrd"
+	program := cmp.Or(h.released, filepath.Join(binDir, "qmgrd"))
 	if argv[0] == "runmqsc" {
-		program = argv[0]
+		program = filepath.Join(binDir, argv[0])
 	}
-	cmd := exec.Command(filepath.Join(binDir, program))
+	cmd := exec.Command(program)
 	cmd.Args, cmd.Stdin, cmd.Env = argv, strings.NewReader(input), append(os.Environ(), append(h.env, "QMGRD_DATA="+h.data)...)
 	out, _ := cmd.CombinedOutput()
 	return string(out), cmd.ProcessState.ExitCode()

@@ -19,10 +19,11 @@ const (
 	SecondRelease = "2221eba"  // 0.2.0: channels, clusters, groups and backups
 	ThirdRelease  = "8deaa5d5" // 0.3.0: replication
 	FourthRelease = "6ca1858d" // 0.4.0: pinned files
+	FifthRelease  = "e7b11de1" // 0.5.0: shared bodies and recovery groups
 )
 
 // Releases lists the commit of every release, oldest first. The compatibility tests range over it.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease}
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
 
 // PreviousRelease is the latest release.
 var PreviousRelease = Releases[len(Releases)-1]

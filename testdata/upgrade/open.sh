@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# open.sh OLD NEW stopped|killed|backup [pinned]: the qmgrd program NEW must find everything that OLD stored. It runs in an empty directory.
-# With "pinned", OLD must have left message bodies in pinned files.
+# open.sh OLD NEW stopped|killed|backup [pinned [shared]]: the qmgrd program NEW must find everything that OLD stored. It runs in an empty directory.
+# With "pinned", OLD must have left message bodies in pinned files. With "shared", it also has publications whose subscribers share
+# their bodies, and one subscriber has consumed a part.
 set -euxo pipefail
-old=$1 new=$2 how=$3
+old=$1 new=$2 how=$3 subscribers=${5:+1 2 3}
 export QMGRD_DATA=$PWD/d
 trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT
 start() {
@@ -15,6 +16,11 @@ fill() {
   for size in 20000 120000 1700000 3000000 6000000; do
     head -c $size /dev/urandom | tee -a long | "$1" put QM1 LONG --file
   done
+  [ -n "$subscribers" ] || return 0
+  for size in 100 3000 20000 1700000; do
+    head -c $size /dev/urandom | tee -a published | "$1" publish QM1 news --file --persistent
+  done
+  "$1" get QM1 SUB1 --file --count 3 >>consumed
 }
 
 cat >define.mqsc <<MQSC
@@ -22,6 +28,9 @@ ALTER QMGR MAXMSGL(10000000)
 DEFINE QLOCAL(LONG) DEFPSIST(YES) MAXMSGL(10000000)
 DEFINE QLOCAL(SHORT) DEFPSIST(YES)
 MQSC
+for i in $subscribers; do
+  printf '%s\n' "DEFINE QLOCAL(SUB$i)" "DEFINE SUB(SUB$i) TOPICSTR('news') DEST(SUB$i) PSPROP(NONE)" >>define.mqsc
+done
 start "$old" --create --mqsc define.mqsc
 fill "$old"
 stop "$old" # these messages are now in state.db, and the next ones will be in the log
@@ -47,4 +56,8 @@ grep -x 'qmgrd-store 5' "$QMGRD_DATA/QM1/meta/format"
 start "$new"
 "$new" get QM1 SHORT | cmp - short
 "$new" get QM1 LONG --file | cmp - long
+for i in $subscribers; do
+  "$new" get QM1 "SUB$i" --file | cat consumed - | cmp - published
+  : >consumed
+done
 stop "$new"

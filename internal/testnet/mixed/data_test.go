@@ -48,6 +48,9 @@ func TestDataOfEachRelease(t *testing.T) {
 				if hasPinnedFiles(release) {
 					cmd.Args = append(cmd.Args, "pinned")
 				}
+				if slices.Contains(testnet.ReleasesSince(testnet.FifthRelease), release) {
+					cmd.Args = append(cmd.Args, "shared")
+				}
 				cmd.Dir = t.TempDir()
 				if out, err := cmd.CombinedOutput(); err != nil {
 					t.Fatalf("%v\n%s", err, out)
