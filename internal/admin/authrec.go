@@ -167,7 +167,7 @@ func (x *exec) displayAuthrec() *attr.Reply {
 		return !hasProfile || objdef.Blank(profile) || authProfileFits(d.Get("PROFILE"), foldProfile(d.Get("OBJTYPE"), profile), match)
 	}
 	q := command.Select(x.c, strings.Fields("PROFILE ENTITY ENTTYPE OBJTYPE"), nil)
-	r := x.rowsOf(x.records(objdef.ClassAuthrec), keep, q, func(_ *objdef.Def, k string) bool { return objdef.HasWord(authrecShown, k) })
+	r := x.rowsOf(x.records(objdef.ClassAuthrec), keep, func(_ *objdef.Def, k string) bool { return q.Wants(k) && objdef.HasWord(authrecShown, k) })
 	return command.OrElse(r, command.Failed(mqi.MQRC_UNKNOWN_OBJECT_NAME, command.MsgNoAuthrec, profile))
 }
 

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -231,14 +232,19 @@ func (x *exec) removeAllChlauth(profile, typ string) *attr.Reply {
 	return u.Submit()
 }
 
-// chlauthRequest: a DISPLAY CHLAUTH that names nothing shows what tells the record apart and what it maps to.
-func (x *exec) chlauthRequest() command.Selection {
-	q := command.Select(x.c, strings.Fields("CHLAUTH TYPE"), nil)
-	if len(q.Asked) == 0 && !x.c.Has("ALL") {
-		q.All = false
+// chlauthRows answers DISPLAY CHLAUTH. If the command names no attribute, a full name shows all of them, and a generic one shows
+// whom each record matches and what it does. WARN(YES) is always shown, because such a record does not block.
+func (x *exec) chlauthRows(records []*objdef.Def, keep func(*objdef.Def) bool) *attr.Reply {
+	q := command.Select(x.c, []string{"CHLAUTH", "TYPE"}, nil)
+	namesAttributes := slices.ContainsFunc(x.c.Params, func(p attr.Param) bool { return !p.HasValue && p.Key != "ALL" })
+	if !namesAttributes {
+		q.All = x.c.Has("ALL") || !strings.Contains(x.c.Name, "*")
 		q.Always = strings.Fields("CHLAUTH TYPE ADDRESS CLNTUSER SSLPEER SSLCERTI QMNAME USERLIST ADDRLIST USERSRC MCAUSER")
 	}
-	return q
+	return x.rowsOf(records, keep, func(d *objdef.Def, key string) bool {
+		restricts := key == "WARN" && d.Get(key) == "YES" || key == "CHCKCLNT" && !namesAttributes && d.Get(key) != "ASQMGR"
+		return (q.Wants(key) || restricts) && objdef.ChlauthApplies(d, key)
+	})
 }
 
 // displayChlauth runs DISPLAY CHLAUTH.
@@ -260,7 +266,7 @@ func (x *exec) displayChlauth() *attr.Reply {
 		}
 		return chlauthProfileFits(d.Get("CHLAUTH"), pattern, match)
 	}
-	r := x.rowsOf(x.records(objdef.ClassChlauth), keep, x.chlauthRequest(), objdef.ChlauthApplies)
+	r := x.chlauthRows(x.records(objdef.ClassChlauth), keep)
 	return command.OrElse(r, command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, pattern))
 }
 
@@ -307,7 +313,7 @@ func (x *exec) runcheck() *attr.Reply {
 		}
 		return command.Done("AMQ9783I", user)
 	}
-	return x.rowsOf(list, nil, x.chlauthRequest(), objdef.ChlauthApplies)
+	return x.chlauthRows(list, nil)
 }
 
 // peerParam reads a distinguished name; ok is false when it cannot be read.

@@ -289,9 +289,8 @@ func (d *displayed) selects(o *qmgr.Object, def *objdef.Def, p *attr.Param) bool
 	return objdef.Generic(p.Val, v)
 }
 
-// rowsOf answers a DISPLAY of records. keep chooses records, show the attributes of each that apply to it beside those
-// that every record has. It returns nil when nothing is left.
-func (x *exec) rowsOf(defs []*objdef.Def, keep func(*objdef.Def) bool, q command.Selection, applies func(d *objdef.Def, key string) bool) *attr.Reply {
+// rowsOf answers a DISPLAY of records. keep chooses the records, and show their attributes. It returns nil when nothing is left.
+func (x *exec) rowsOf(defs []*objdef.Def, keep func(*objdef.Def) bool, show func(d *objdef.Def, key string) bool) *attr.Reply {
 	id := command.RowID(x.c)
 	var rows []attr.Row
 	for _, d := range defs {
@@ -301,7 +300,7 @@ func (x *exec) rowsOf(defs []*objdef.Def, keep func(*objdef.Def) bool, q command
 		r := attr.Row{ID: id}
 		for i := range d.Schema.Attrs {
 			a := &d.Schema.Attrs[i]
-			if a.Display == attr.Yes && (a.Positional || q.Wants(a.Name)) && applies(d, a.Name) {
+			if a.Display == attr.Yes && show(d, a.Name) {
 				r.Items = append(r.Items, attr.Item{Key: a.Name, Val: d.Val(i), Attr: a})
 			}
 		}

@@ -11,6 +11,9 @@ import (
 // MsgNoEffect is the warning about a stored-only attribute.
 const MsgNoEffect = "AMQ8988W"
 
+// MsgSecurityWarning is the warning about a command that succeeds, but may not give the protection that its user expects.
+const MsgSecurityWarning = "AMQ8995W"
+
 //go:embed tables/effects.tsv
 var effectsFile string
 
@@ -45,12 +48,12 @@ func Family(k Kind) string {
 }
 
 // NoEffect returns a warning for each stored-only attribute that the command sets to a value other than its default.
-// The warnings do not repeat the values, some of which are secret.
+// It also warns of ignored options. The warnings do not repeat the values, some of which are secret.
 func (c *Command) NoEffect() []Message {
+	warnings := c.ignoredOptions()
 	if c.Verb != "DEFINE" && c.Verb != "ALTER" && c.Verb != "SET" {
-		return nil
+		return warnings
 	}
-	var warnings []Message
 	if topic, _ := c.Get("TOPICSTR"); c.Object == "SUB" && IsActivityTraceTopic(topic) {
 		warnings = append(warnings, Message{ID: MsgNoEffect, Inserts: []string{"The subscription", NoActivityTrace}})
 	}

@@ -4373,6 +4373,7 @@ var messages = [...]messageRow{
 	{"AMQ8986W", "Flow warning: %1"},
 	{"AMQ8987I", "Flow note: %1"},
 	{"AMQ8988W", "%1 is stored but has no effect: %2."},
+	{"AMQ8989W", "The option %1 is ignored: %2."},
 	{"AMQ8995W", "Security warning: %1"},
 	{"AMQ8996E", "The security refresh failed: %1"},
 	{"AMQ9086I", "Display IBM MQ Advanced Message Security policy details."},

@@ -34,7 +34,8 @@ type Actor struct {
 	Origin      string `json:"origin"`
 	Application string `json:"application,omitempty"` // or the name of a script
 	Address     string `json:"address,omitempty"`
-	PID         int    `json:"pid,omitempty"`
+	PID         int    `json:"pid,omitempty"`        // of a local program
+	Connection  string `json:"connection,omitempty"` // of an MQI call, as DISPLAY CONN shows it
 }
 
 type actorKey struct{}
@@ -83,6 +84,8 @@ func (e *Entry) Text() string {
 	way := slices.DeleteFunc([]string{e.Origin, e.Application, e.Address}, objdef.Blank)
 	if e.PID != 0 {
 		way = append(way, "pid "+strconv.Itoa(e.PID))
+	} else if e.Connection != "" {
+		way = append(way, "connection "+e.Connection)
 	}
 	line("%s  %s %s  by %s (%s)", e.Time.Local().Format(time.DateTime), e.Action, Title(e.Type, e.Name), e.User, strings.Join(way, ", "))
 	for _, a := range e.Attributes {

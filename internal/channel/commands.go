@@ -119,6 +119,9 @@ func (e *Engine) startCommand(r *qmgr.Request, ch *channel, d *definition) *attr
 
 func (e *Engine) stopCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
 	c := r.Command()
+	if refusal := command.RefuseClientID(c); refusal != nil {
+		return refusal
+	}
 	conn, partner := strings.TrimSpace(command.ParamOf(c, "CONNAME")), strings.TrimSpace(command.ParamOf(c, "QMNAME"))
 	some, wanted := conn != "" || partner != "", State(command.ParamOf(c, "STATUS"))
 	if some && wanted == Stopped {

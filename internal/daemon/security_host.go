@@ -53,6 +53,12 @@ func (h securityHost) Account(name string) auth.Account {
 	return a
 }
 
+// HasGroup implements access.SecurityHost.
+func (securityHost) HasGroup(name string) bool {
+	_, err := user.LookupGroup(name)
+	return err == nil
+}
+
 // storedUsers is nil unless the queue manager is replicated.
 func (s *security) storedUsers() web.UserFile {
 	if s.ha == nil {

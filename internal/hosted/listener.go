@@ -2,8 +2,10 @@ package hosted
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -30,8 +32,40 @@ func listenAddr(d *objdef.Def) string {
 	return net.JoinHostPort(d.Get("IPADDR"), port)
 }
 
+// refuseOtherAddress refuses a START or STOP whose options describe another listener. On z/OS they select the address; here
+// only the definition does.
+func refuseOtherAddress(c *attr.Command, o Object) *attr.Reply {
+	normal := func(key, value string) string {
+		switch value = strings.TrimSpace(value); {
+		case key == "PORT" && (value == "" || value == "0"):
+			return defaultPort
+		case key == "IPADDR" && value == "":
+			return "*"
+		}
+		return value
+	}
+	bound := map[string]string{} // ALTER may have changed the definition since the start
+	if status, active := o.Status(); active {
+		bound["IPADDR"], bound["PORT"], _ = net.SplitHostPort(status.Address)
+	}
+	for _, key := range []string{"TRPTYPE", "PORT", "IPADDR", "LUNAME"} {
+		given := command.ParamOf(c, key)
+		if objdef.Blank(given) || given == bound[key] {
+			continue
+		}
+		if own := normal(key, o.Get(key)); !strings.EqualFold(normal(key, given), own) {
+			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, fmt.Sprintf("the listener has %s(%s), not %[1]s(%[3]s); "+
+				"use DEFINE LISTENER for another address, and give its name", key, own, given))
+		}
+	}
+	return nil
+}
+
 // StartListener runs START LISTENER. Like the other commands, it returns nil if it succeeds.
 func (s *Supervisor) StartListener(c *attr.Command, o Object) *attr.Reply {
+	if refusal := refuseOtherAddress(c, o); refusal != nil {
+		return refusal
+	}
 	switch t := o.Get("TRPTYPE"); {
 	case t != "TCP":
 		return command.Conflict(mqi.MQRCCF_XMIT_PROTOCOL_TYPE_ERR, o.Name, "TRPTYPE("+t+") is not supported; only TCP listeners can be started")
@@ -48,6 +82,9 @@ func (s *Supervisor) StartListener(c *attr.Command, o Object) *attr.Reply {
 
 // StopListener runs STOP LISTENER.
 func (s *Supervisor) StopListener(c *attr.Command, o Object) *attr.Reply {
+	if refusal := refuseOtherAddress(c, o); refusal != nil {
+		return refusal
+	}
 	if o.leaveFailure(stopped) && o.startsWithQMgr() {
 		return nil // it is no longer tried again
 	}

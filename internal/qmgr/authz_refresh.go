@@ -10,7 +10,7 @@ import (
 
 const (
 	// MsgSecurityWarning is logged, and added to the reply of a command that succeeds.
-	MsgSecurityWarning = "AMQ8995W"
+	MsgSecurityWarning = attr.MsgSecurityWarning
 	msgRefreshFailed   = "AMQ8996E"
 )
 

@@ -55,6 +55,7 @@ type fakeHost struct {
 }
 
 func (h *fakeHost) Users() (*auth.Users, error)  { return h.users, h.err }
+func (h *fakeHost) HasGroup(string) bool         { return false }
 func (h *fakeHost) ReloadTLS() ([]string, error) { h.reloads++; return nil, h.err }
 func (h *fakeHost) Account(user string) (a auth.Account) {
 	if user == "joe" {

@@ -30,7 +30,8 @@ func (x *exec) actor() changelog.Actor {
 
 // actor returns the connection as the maker of a change by an MQI call.
 func (c *Conn) actor(call string) changelog.Actor {
-	return changelog.Actor{User: c.who.User, Origin: call, Application: c.opt.ApplName, Address: c.opt.ConnName, PID: c.opt.PID}
+	return changelog.Actor{User: c.who.User, Origin: call, Application: c.opt.ApplName, Address: c.opt.ConnName, PID: c.opt.PID,
+		Connection: hexOf(string(c.id[16:]))}
 }
 
 func (c *Conn) withActor(ctx context.Context, call string) context.Context {

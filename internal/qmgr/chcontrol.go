@@ -129,6 +129,9 @@ func (x *exec) stopChannel() *attr.Reply {
 	if r != nil {
 		return r
 	}
+	if refusal := command.RefuseClientID(x.c); refusal != nil {
+		return refusal
+	}
 	status, _ := x.c.Get("STATUS")
 	conn, byConn := x.c.Get("CONNAME")
 	qmgr, byQMgr := x.c.Get("QMNAME")

@@ -285,9 +285,9 @@ func (c *Conn) handle(op string, n Handle) (*handle, error) {
 }
 
 // stopConn breaks the connection with that CONN value: the last eight bytes of its identifier in hex.
-func (m *Manager) stopConn(connID string) error {
+func (m *Manager) stopConn(extConn, connID string) error {
 	for _, c := range m.connections() {
-		if strings.EqualFold(hex.EncodeToString(c.id[16:]), connID) {
+		if strings.EqualFold(hex.EncodeToString(c.id[16:]), connID) && (extConn == "" || strings.EqualFold(hex.EncodeToString(c.id[:16]), extConn)) {
 			c.Break()
 			return nil
 		}

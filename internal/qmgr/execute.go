@@ -3,6 +3,7 @@ package qmgr
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -60,6 +61,8 @@ type exec struct {
 	unseen  []*Object // what DISPLAY left out, for lack of authority
 	replica bool      // the change comes from the queue-sharing group
 
+	nameWarnings []attr.Message // found before the command runs, so that later commands of a script do not affect them
+
 	warnings []string // for the reply of a command that succeeds
 	eventID  mqi.ID   // see eventSource
 }
@@ -97,6 +100,7 @@ func (x *exec) run() *attr.Reply {
 	if r := x.authorized(); r != nil {
 		return r
 	}
+	x.nameWarnings = x.m.access.CaseWarnings(x.c)
 	if s := x.m.scratch; s != nil {
 		if r := s.intercept(x); r != nil {
 			return r
@@ -267,7 +271,7 @@ func (p *Pending) Wait(ctx context.Context) *attr.Reply {
 	if p.cmd == nil || p.reply == nil || p.reply.Failed() {
 		return p.reply
 	}
-	return command.WithWarnings(p.reply, append(p.cmd.c.NoEffect(), p.cmd.stopSpaceWarnings()...))
+	return command.WithWarnings(p.reply, slices.Concat(p.cmd.c.NoEffect(), p.cmd.nameWarnings, p.cmd.stopSpaceWarnings()))
 }
 
 // storeFailed makes the reply for a change that the store refused, or did not finish.

@@ -15,7 +15,7 @@ import (
 // stopConnection runs STOP CONN.
 func (x *exec) stopConnection() *attr.Reply {
 	id := strings.ToUpper(x.c.Name)
-	if err := x.m.stopConn(id); err != nil {
+	if err := x.m.stopConn(command.ParamOf(x.c, "EXTCONN"), id); err != nil {
 		return command.Refused(err, command.MsgNoConnection, x.c.Name)
 	}
 	return x.success(id)

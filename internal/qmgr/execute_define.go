@@ -315,6 +315,9 @@ func (x *exec) stillThere(o *Object) *attr.Reply {
 
 // delete runs DELETE of every kind.
 func (x *exec) delete() *attr.Reply {
+	if r := x.refuseDisposition(); r != nil {
+		return r
+	}
 	o, r := x.existingForDelete()
 	if r != nil {
 		if command.Yes(x.c, "IGNSTATE") && (r.RC == mqi.MQRC_UNKNOWN_OBJECT_NAME || r.RC == mqi.MQRCCF_CHANNEL_NOT_FOUND) {

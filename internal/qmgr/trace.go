@@ -175,6 +175,13 @@ func (c *Conn) traceRefusal(call string, about trace.Event, err error) {
 	}
 }
 
+// traceRefusedOpen is traceRefusal for MQOPEN. It omits the search for protection policies, which IBM's clients make at every open.
+func (c *Conn) traceRefusedOpen(od *mqi.OD, err error) {
+	if _, rc := mqi.Reason(err); od.ObjectName != policyQueue || rc != mqi.MQRC_UNKNOWN_OBJECT_NAME {
+		c.traceRefusal("MQOPEN", trace.Event{Opened: od.ObjectName, Topic: od.ObjectString}, err)
+	}
+}
+
 // traceRefusedMessage is traceRefusal for a put or a get.
 func (c *Conn) traceRefusedMessage(call string, h *handle, md *mqi.MD, err error) {
 	if !c.tracesRefusal(err) {

@@ -184,8 +184,8 @@ func TestConnectionRows(t *testing.T) {
 	if ch := r.m.ConnHandleRows(); len(ch) != 1 || ch[0]["OBJNAME"] != "Q" || ch[0]["OBJTYPE"] != "QUEUE" {
 		t.Errorf("connection's handles %v", ch)
 	}
-	wantRC(t, r.m.stopConn("0123456789ABCDEF"), mqi.MQRC_HCONN_ERROR)
-	wantRC(t, r.m.stopConn(row["CONN"]), 0)
+	wantRC(t, r.m.stopConn("", "0123456789ABCDEF"), mqi.MQRC_HCONN_ERROR)
+	wantRC(t, r.m.stopConn("", row["CONN"]), 0)
 	if len(r.m.handleRows("")) != 0 || r.depth("Q") != 0 {
 		t.Errorf("handles and unit of work of a stopped connection are still there")
 	}

@@ -130,6 +130,9 @@ func (e *Event) Text() string {
 	add("channel", e.Channel)
 	add("address", e.Address)
 	number("pid", e.PID)
+	if e.PID == 0 { // STOP CONN takes this
+		add("connection", e.Connection)
+	}
 	number("unit", int(e.Unit))
 	number("bytes", e.Bytes)
 	add("msgid", e.MsgID)

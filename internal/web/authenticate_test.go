@@ -48,6 +48,7 @@ type httpsRig struct {
 
 func (h *httpsRig) Users() (*auth.Users, error)  { return auth.ParseUsers(h.users.Format()) }
 func (h *httpsRig) Account(string) auth.Account  { return auth.Account{} }
+func (h *httpsRig) HasGroup(string) bool         { return false }
 func (h *httpsRig) ReloadTLS() ([]string, error) { return nil, h.keys.Load(h.keyDir, "") }
 
 func newHTTPS(t *testing.T) *httpsRig {

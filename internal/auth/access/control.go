@@ -33,6 +33,8 @@ type SecurityHost interface {
 	Users() (*auth.Users, error)
 	// Account is what the system knows of a user id.
 	Account(user string) auth.Account
+	// HasGroup reports whether the system has a group.
+	HasGroup(name string) bool
 	// ReloadTLS reads certificates and keys again.
 	ReloadTLS() (warnings []string, err error)
 }

@@ -6,7 +6,6 @@ package engine
 import (
 	"context"
 	"net"
-	"os"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -26,6 +25,7 @@ type Backend struct {
 	// Connected is told of each client that Identify let in and the queue manager did not refuse.
 	Connected func(r fap.ConnectRequest, id auth.Identity)
 	// Local shows the client as a program on this machine, without a channel. PID is then its process.
+	// The process of a client is unknown.
 	Local bool
 	PID   int
 }
@@ -42,7 +42,7 @@ func (b *Backend) Connect(ctx context.Context, r fap.ConnectRequest) (fap.Conn, 
 		return nil, err
 	}
 	o := qmgr.ConnectOptions{ApplName: r.ApplName, ApplType: r.ApplType,
-		ApplDesc: applDesc, PID: os.Getpid(), Channel: r.Instance.Channel, ConnName: host(r.Peer.Addr), Options: r.Options,
+		ApplDesc: applDesc, Channel: r.Instance.Channel, ConnName: host(r.Peer.Addr), Options: r.Options,
 		Broken: r.Broken, Reserve: r.Reserve, Recycle: r.Recycle, Collects: true, GetsOwnPuts: true, Whole: true,
 		JMS: strings.HasPrefix(r.Peer.Product, jmsProduct)}
 	if b.Local {

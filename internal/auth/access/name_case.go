@@ -1,0 +1,86 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// entityKeywords are the keywords whose values are users or groups.
+var entityKeywords = map[string]string{"GROUP": auth.Group, "PRINCIPAL": auth.Principal, "USERLIST": auth.Principal,
+	"CLNTUSER": auth.Principal, "MCAUSER": auth.Principal, "SUBUSER": auth.Principal, "IGQUSER": auth.Principal}
+
+// CaseWarnings returns a warning for each user or group in a command that is unknown, but differs from a known one only in case.
+// MQSC folds an unquoted name to upper case, so the command succeeds without affecting the intended user.
+func (ctl *Control) CaseWarnings(c *attr.Command) (warnings []attr.Message) {
+	if c.Verb == "DISPLAY" {
+		return nil
+	}
+	for _, p := range c.Params {
+		entityType, names := entityKeywords[p.Key]
+		if !names || ctl.UsesDirectoryGroups() { // a directory ignores case
+			continue
+		}
+		for _, name := range objdef.Items(p.Val) {
+			known := ctl.spellings(c, p.Key, entityType, name)
+			if len(known) == 0 || slices.Contains(known, name) {
+				continue
+			}
+			text := fmt.Sprintf("%s(%s) is unknown, but '%s' exists. Names are case-sensitive, and MQSC folds them to upper case "+
+				"unless they are in quotes.", p.Key, name, slices.Min(known))
+			warnings = append(warnings, attr.Message{ID: attr.MsgSecurityWarning, Inserts: []string{text}})
+		}
+	}
+	return warnings
+}
+
+// spellings returns the known users or groups whose names equal name if case is ignored. Of the system's accounts and the
+// authority records, which it does not list, it finds the name as given and in lower case.
+func (ctl *Control) spellings(c *attr.Command, keyword, entityType, name string) []string {
+	known := ctl.Users().Spellings(entityType, name)
+	lower := strings.ToLower(name)
+	if len(known) == 0 && name == lower {
+		return nil
+	}
+	for _, candidate := range []string{name, lower} {
+		if candidate == auth.AdminGroup || ctl.systemHas(entityType, candidate) {
+			known = append(known, candidate)
+		}
+	}
+	if c.Object == "AUTHREC" && name != lower && ctl.hasRecord(c, entityType, lower) {
+		known = append(known, lower)
+	}
+	if entityType == auth.Principal && keyword != "MCAUSER" && !slices.Contains(known, name) { // an MCAUSER needs no account
+		for _, channel := range ctl.host.Defs(objdef.ClassChannel) {
+			if user := strings.TrimSpace(channel.Get("MCAUSER")); strings.EqualFold(user, name) {
+				known = append(known, user)
+			}
+		}
+	}
+	return known
+}
+
+func (ctl *Control) systemHas(entityType, name string) bool {
+	switch system := ctl.opt.Security; {
+	case system == nil:
+		return false
+	case entityType == auth.Group:
+		return system.HasGroup(name)
+	default:
+		return len(system.Account(name).Groups) > 0
+	}
+}
+
+// hasRecord reports whether an entity has an authority record for the profile of the command.
+func (ctl *Control) hasRecord(c *attr.Command, entityType, name string) bool {
+	objType, _ := c.Get("OBJTYPE")
+	profile, _ := c.Get("PROFILE")
+	if objType == "QMGR" {
+		profile = objdef.SelfProfile
+	}
+	return ctl.host.Def(objdef.ClassAuthrec, objdef.AuthrecKey(objType, profile, entityType, name)) != nil
+}
