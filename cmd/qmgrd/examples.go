@@ -12,7 +12,7 @@ var examples = map[string][]string{
 		"echo hello | qmgrd put QM1 ORDERS", "qmgrd get QM1 ORDERS"},
 
 	"qmgrd create": {"qmgrd create QM1", "qmgrd create QM2 --port 1414 --dead-letter-queue SYSTEM.DEAD.LETTER.QUEUE"},
-	"qmgrd start": {"qmgrd start QM1 --create --detach", "qmgrd start QM1 --mqsc config.mqsc",
+	"qmgrd start": {"qmgrd start QM1 --create --detach", "qmgrd start QM1 --mqsc config.mqsc", "qmgrd start --temporary --mqsc queues.mqsc",
 		"MQ_APP_PASSWORD=passw0rd qmgrd start QM1 --create --dev --listen 127.0.0.1:1414"},
 	"qmgrd stop":   {"qmgrd stop QM1 --wait", "qmgrd stop QM1 --immediate --wait"},
 	"qmgrd status": {"qmgrd status", "qmgrd status QM1 --json"},

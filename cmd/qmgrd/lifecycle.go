@@ -70,10 +70,11 @@ func (e *env) create(o qmdir.CreateOptions) error {
 
 // startFlags are the flags of start, and what they were given as, for a detached child.
 type startFlags struct {
-	opt    daemon.Options
-	detach bool
-	asMQ   bool // strmqm reports a standby by its exit code
-	level  string
+	opt       daemon.Options
+	detach    bool
+	temporary bool
+	asMQ      bool // strmqm reports a standby by its exit code
+	level     string
 }
 
 func (e *env) startCmd() *cobra.Command {
@@ -83,8 +84,13 @@ func (e *env) startCmd() *cobra.Command {
 			"accepts connections, and logs to standard error. SIGINT requests a quiesced shutdown, SIGTERM an immediate\n" +
 			"shutdown, and a second signal a preemptive shutdown.\n\n" +
 			"QM defaults to $MQ_QMGR_NAME, which is created if necessary (for containers). --dev creates the objects and\n" +
-			"users that tutorials assume, and runs the scripts in /etc/mqm; see docs/dev-setup.md.",
+			"users that tutorials assume, and runs the scripts in /etc/mqm; see docs/dev-setup.md.\n\n" +
+			"--temporary runs a new queue manager for tests, on free loopback ports and without passwords. It prints its\n" +
+			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see docs/testing.md.",
 		RunE: func(c *cobra.Command, args []string) error {
+			if f.temporary {
+				return e.startTemporary(c, args, f)
+			}
 			var err error
 			if f.opt.DataDir, err = dataDir(c); err != nil {
 				return err
@@ -99,11 +105,12 @@ func (e *env) startCmd() *cobra.Command {
 			return e.start(f)
 		}}
 	c.Flags().BoolVar(&f.opt.Create, "create", false, "create the queue manager if it does not exist")
+	c.Flags().BoolVar(&f.temporary, "temporary", false, "run a throwaway queue manager for tests (default name QM1, default log level warn)")
 	c.Flags().BoolVar(&f.opt.Dev, "dev", false, "create the developer objects and users (passwords: MQ_APP_PASSWORD, MQ_ADMIN_PASSWORD)")
 	c.Flags().StringVar(&f.opt.Listen, "listen", "", "listen for clients and channels at `host:port`")
 	c.Flags().StringVar(&f.opt.HTTP, "http", "", "serve the REST API over HTTPS at `host:port`")
 	c.Flags().BoolVar(&f.opt.HTTPInsecure, "http-insecure", false, "serve --http without TLS or login (loopback only)")
-	c.Flags().StringArrayVar(&f.opt.Scripts, "mqsc", nil, "run this MQSC `file`, or a directory's *.mqsc files, before accepting connections")
+	c.Flags().StringArrayVar(&f.opt.Scripts, "mqsc", nil, "run this MQSC `file`, or a directory's *.mqsc files, before accepting connections; may be repeated")
 	c.Flags().BoolVar(&f.opt.Lenient, "mqsc-lenient", false, "log failed --mqsc commands and continue")
 	c.Flags().BoolVar(&f.opt.LowLatency, "low-latency", false, "keep CPUs out of idle states under heavy client traffic (/dev/cpu_dma_latency)")
 	c.Flags().BoolVar(&f.opt.AcceptLoss, "accept-loss", false, "start despite damaged data, discarding damaged messages, and the log from its first damage on")
@@ -124,10 +131,18 @@ func nameFromEnv(o *daemon.Options) error {
 	return nil
 }
 
-func (e *env) start(f startFlags) error {
+func (f *startFlags) logLevel() (zerolog.Level, error) {
 	level, err := zerolog.ParseLevel(f.level)
 	if err != nil {
-		return fmt.Errorf("--log-level %s: use debug, info, warn or error", f.level)
+		return level, fmt.Errorf("--log-level %s: use debug, info, warn or error", f.level)
+	}
+	return level, nil
+}
+
+func (e *env) start(f startFlags) error {
+	level, err := f.logLevel()
+	if err != nil {
+		return err
 	}
 	f.opt.LogLevel = level
 	f.opt.Standby = f.opt.Standby || (f.opt.Container || f.opt.Dev) && paths.MultiInstance()

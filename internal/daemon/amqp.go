@@ -9,7 +9,7 @@ import (
 // addAMQP adds AMQP channels.
 func (d *daemon) addAMQP(f *features) error {
 	d.amqp = amqp.New(amqp.Options{User: f.options.User, Version: Version, Spiller: store.SpillerOf(d.store), NoAutoStart: d.opt.NoAutoStart,
-		Listen: d.listenUnlessRehearsal})
+		Listen: d.listenForAMQP})
 	d.metrics = append(d.metrics, d.amqp.Samples)
 	f.options.Components = append(f.options.Components, d.amqp)
 	f.options.Commands = append(f.options.Commands, d.amqp.Commands()...)

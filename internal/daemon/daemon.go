@@ -91,6 +91,9 @@ func newDaemon(ctx context.Context, o Options) (*daemon, context.Context) {
 	if !o.Embedded { // otherwise systemd's variables and sockets belong to the embedding program
 		n, p.act = newNotifier(p.clk), ports.NewActivation()
 	}
+	if o.Temporary != nil {
+		p.act = ports.Borrow(o.Temporary.Sockets)
+	}
 	p.life, ctx = lifecycle.Start(ctx, o.Stops)
 	p.unit = newUnit(n, p.life)
 	s := &security{process: p}

@@ -49,8 +49,9 @@ func addAdmin(f *features) error {
 
 func (d *daemon) managerOptions() qmgr.Options {
 	name, group := qmdir.Account()
+	listeners, services := d.hosts()
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
-		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: d.listeners, Services: d.services, NoAutoStart: d.opt.NoAutoStart,
+		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: listeners, Services: services, NoAutoStart: d.opt.NoAutoStart,
 		Security: securityHost{d.security}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, Configured: d.startup.configured.Load,
 		NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }

@@ -64,7 +64,9 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	l = d.early.Limit("http", l, d.clk, d.log)
 	options := d.webOptions(insecure)
 	if config == nil {
-		d.log.Warn().Str("address", d.httpAddr).Msg("any local user can administer this queue manager (--http-insecure)")
+		if d.opt.Temporary == nil {
+			d.log.Warn().Str("address", d.httpAddr).Msg("any local user can administer this queue manager (--http-insecure)")
+		}
 	} else {
 		l, options.RequireLogin = tlsconfig.NewListener(l, config), true
 		d.log.Info().Str("address", d.httpAddr).Msgf("serving HTTPS on %s", d.httpAddr)

@@ -21,7 +21,7 @@ type identities struct {
 	directory atomic.Pointer[directory.Directory]
 }
 
-func loopbackOnly() bool { return os.Getenv("QMGRD_LOOPBACK_ONLY") != "" }
+func (p *process) loopbackOnly() bool { return p.confined() || os.Getenv("QMGRD_LOOPBACK_ONLY") != "" }
 
 func (h *identities) Directory(authInfo *objdef.Def) (auth.UserDirectory, error) {
 	config, err := directory.ParseConfig(authInfo.Get)
@@ -29,7 +29,7 @@ func (h *identities) Directory(authInfo *objdef.Def) (auth.UserDirectory, error)
 		return nil, fmt.Errorf("AUTHINFO(%s): %w", authInfo.Name, err)
 	}
 	dir := directory.New(config, directory.Options{Clock: h.s.clk, Log: h.s.log, TLS: h.s.keys.Directory, Go: h.background,
-		LoopbackOnly: loopbackOnly(), Previous: h.directory.Load()})
+		LoopbackOnly: h.s.loopbackOnly(), Previous: h.directory.Load()})
 	h.directory.Store(dir)
 	h.background(dir.Watch)
 	return dir, nil
@@ -57,7 +57,7 @@ func (h *identities) Tokens() auth.TokenVerifier {
 	for _, f := range issuerFindings(cfg.Issuers) {
 		s.warn(f.Text)
 	}
-	verifier := token.New(cfg.Issuers, h.tokens.Load(), token.Options{Clock: s.clk, Log: s.log, LoopbackOnly: loopbackOnly(),
+	verifier := token.New(cfg.Issuers, h.tokens.Load(), token.Options{Clock: s.clk, Log: s.log, LoopbackOnly: s.loopbackOnly(),
 		TLS: func() (*tls.Config, error) { return s.keys.Issuer(cfg.HTTPSKeyStore) }})
 	h.tokens.Store(verifier)
 	return verifier

@@ -32,7 +32,7 @@ func (n network) Trace(ctx context.Context, c *qmgr.Conn, queue, manager string,
 }
 
 func (n network) Listen(ctx context.Context, addr string, backlog int, bound func()) error {
-	if err := n.d.isolation(); err != nil {
+	if err := n.d.hostRefusal(); err != nil {
 		return err
 	}
 	name := "runmqlsr " + addr // no LISTENER object can have this name

@@ -58,6 +58,8 @@ type Options struct {
 	AcceptLoss bool
 	// Embedded leaves the garbage collector to the program that hosts the queue manager.
 	Embedded bool
+	// Temporary is nil unless the queue manager is one for tests.
+	Temporary *Temporary
 
 	FS       vfs.FS    // of the store; nil is the machine's
 	Log      io.Writer // JSON lines

@@ -3,11 +3,9 @@ package daemon
 import (
 	"errors"
 	"fmt"
-	"net"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -44,7 +42,6 @@ func (p *process) addRehearsal(f *features) error {
 	if !p.cfg.Rehearsal {
 		return nil
 	}
-	f.options.Listeners, f.options.Services = noListeners{}, noServices{}
 	for i, c := range f.options.Commands {
 		if c.Verb == "START" && (c.Object == "FLOW" || c.Object == "CHINIT") {
 			f.options.Commands[i].Run = func(*qmgr.Request) *attr.Reply {
@@ -54,20 +51,3 @@ func (p *process) addRehearsal(f *features) error {
 	}
 	return nil
 }
-
-func (p *process) listenUnlessRehearsal(addr string) (net.Listener, error) {
-	if err := p.isolation(); err != nil {
-		return nil, err
-	}
-	return p.act.Listen(addr, 0)
-}
-
-type (
-	noListeners struct{}
-	noServices  struct{}
-)
-
-func (noListeners) Start(string, string, int) (string, error) { return "", errRehearsal }
-func (noListeners) Stop(string) error                         { return errRehearsal }
-func (noServices) Start(hosted.ServiceSpec) (int, error)      { return 0, errRehearsal }
-func (noServices) Stop(hosted.ServiceSpec) error              { return errRehearsal }

@@ -142,6 +142,8 @@ func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError
 	case serr != nil:
 		return s.fault(src, serr.Error())
 	case s.deferForGroup(src, r), !r.Failed():
+	case s.startup.skipsPort(r):
+		s.startup.log.Warn().Str("file", s.name).Int("line", line).Msgf("%s:%d: skipped, because %v", s.name, line, errConfined)
 	case s.auto:
 		s.failed++
 		note(s.startup.log.Warn().Str(obs.FieldAMQ, "AMQ8940E"))
@@ -201,6 +203,9 @@ func (s *script) fault(src *mqsc.Source, what string) error {
 // configure runs the start-up scripts, and applies the security settings that they changed as the next start would.
 func (up *startup) configure(ctx context.Context, v *dev) error {
 	if err := up.runDev(ctx, v); err != nil {
+		return err
+	}
+	if err := up.runSetup(ctx); err != nil {
 		return err
 	}
 	up.warnOfDeveloperObjects()

@@ -206,7 +206,7 @@ func (d *daemon) startApplications(ctx context.Context) error {
 // bindEndpoints binds the remaining ports and the local socket. Their peers wait until the start is complete.
 func (d *daemon) bindEndpoints(context.Context) error {
 	d.clients = clients.New(clients.Options{Manager: d.qm, Log: d.log, Clock: d.clk, Keys: d.security.keys, Channels: d.channels, Early: d.early,
-		Config: d.cfg, Dev: d.opt.Dev, AwaitedRule: d.security.awaitedRule,
+		Config: d.cfg, Dev: d.opt.Dev, Breakable: d.opt.Temporary != nil, AwaitedRule: d.security.awaitedRule,
 		Protocol: fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency()}})
 	d.qm.SetClientHost(d.clients)
 	d.balanced.server.Store(d.clients.Remote())
@@ -256,6 +256,9 @@ func (d *daemon) announce() {
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
 	d.act.RefuseIdle(true)
 	d.unit.ready()
+	if d.opt.Temporary != nil {
+		d.opt.Temporary.Attach(Controls{d})
+	}
 	if d.opt.Ready != nil {
 		d.opt.Ready()
 	}

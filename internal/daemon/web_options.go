@@ -39,6 +39,6 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.Flows, o.Diff = d.flows.ServeFlow, d.diffs
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
 	o.Changes, o.Trace = d.changes, &d.traces
-	o.LoopbackAdmin = loopbackAdmin
+	o.LoopbackAdmin, o.Test = loopbackAdmin, d.testControls()
 	return o
 }

@@ -179,7 +179,7 @@ func (g *getting) fetch(f *found) (data []byte, n int, err error) {
 
 // read reads the message without the queue's lock, and checks the conditions that the index cannot answer.
 func (g *getting) read(f *found) error {
-	if !g.rejectsHeader(f) {
+	if !g.rejectsHeader(f) && !(f.uncommitted() && g.q.stale(f.e.Seq)) {
 		if err := g.readParts(f); err != nil {
 			return g.readFailed(f, err)
 		}

@@ -105,6 +105,7 @@ type Manager struct {
 
 	nextQID atomic.Uint32
 	units   atomic.Uint64 // of work that connections began
+	resets  resets
 	cfgs    cfgShare
 	self    atomic.Pointer[Object] // the queue manager's own object, once it was asked for
 	limit   atomic.Pointer[limits] // as they were when last asked for

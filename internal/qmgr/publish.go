@@ -219,7 +219,7 @@ func (p *putting) stageRetained() mqi.RC {
 		return rc
 	}
 	change := &retain.Change{Topic: pub.topic, Head: pub.retainedHead(), Body: pub.kept(pub.body), Persistent: pub.persistent(),
-		Expires: pub.head.Expire, Publication: pub, Seen: m.retain.Subscriptions(), Serial: m.topics.serial.Load()}
+		Expires: pub.head.Expire, Publication: pub, Seen: m.retain.Subscriptions(), Serial: m.topics.serial.Load(), Resets: m.retain.Resets()}
 	if !p.syncpoint() {
 		change.Handle = publisher // open until the change is applied
 	} else if rc := p.c.mayHoldRetained(len(pub.body)); rc != 0 {

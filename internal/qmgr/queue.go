@@ -25,6 +25,8 @@ type Queue struct {
 	onRepair atomic.Pointer[RepairFunc]
 	watched  *watchedQueue
 
+	staleBelow atomic.Uint64 // see reset.go; changes under mu
+
 	shared *sharedIndex // nil unless QSGDISP(SHARED)
 
 	mu       invariants.Ranked[invariants.Queue]
@@ -127,12 +129,12 @@ func (q *Queue) show(slot uint32, now time.Time) {
 	q.serve(slot)
 }
 
-// unclaim gives a claimed message back. On a queue that was deleted meanwhile it goes; the caller calls dropLate when it
+// unclaim gives a claimed message back. On a queue that was deleted or reset meanwhile it goes; the caller calls dropLate when it
 // has let q.mu go.
 func (q *Queue) unclaim(slot uint32) {
 	e := q.msgs.At(slot)
 	q.msgs.Unclaim(slot)
-	if q.dead && !e.Uncommitted() { // an uncommitted put ends with its unit of work
+	if (q.dead || q.stale(e.Seq)) && !e.Uncommitted() { // an uncommitted put ends with its unit of work
 		q.late.Remove(q.qid, e.Seq, e.Logged())
 		q.msgs.Delete(slot)
 		return

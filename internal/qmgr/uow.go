@@ -65,6 +65,7 @@ type uow struct {
 	cancelled    bool // it has got a message that it put
 	many         bool // heads share memory
 	deliverFirst bool // see Conn.DeliverFirst
+	dropsPuts    bool // see applyResets
 	streamed     bool // it puts a streaming copy, of which no further copy is made
 
 	ended bool // committed, joined to another one or taken back

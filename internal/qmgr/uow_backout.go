@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
@@ -55,7 +54,7 @@ func (m *Manager) withdraw(u *uow) {
 	u.fired = nil
 }
 
-// giveBack removes the unit's puts and returns its gets, but for those of queues that have been deleted meanwhile.
+// giveBack removes the unit's puts and returns its gets, but for those of queues that have been deleted or reset meanwhile.
 func (m *Manager) giveBack(u *uow) {
 	if u.back { // by a commit that a panic has ended
 		return
@@ -95,10 +94,10 @@ func (u *uow) giveBackOn(b *batch, late *store.Tx) {
 	for b.removed < len(b.gets) {
 		g := &u.gets[b.gets[b.removed]]
 		b.removed++
-		if b.q.dead {
+		if why, rejected := b.q.rejects(g.seq); rejected {
 			late.Remove(b.q.qid, g.seq, g.pers)
 			b.q.remove(g.slot)
-			b.q.discarded(discard.QueueDeleted, 1)
+			b.q.discarded(why, 1)
 		} else {
 			b.q.restore(g.slot)
 		}

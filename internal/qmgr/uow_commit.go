@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
@@ -26,6 +25,10 @@ func (m *Manager) commit(u *uow) error {
 func (m *Manager) makeDurable(u *uow) (bool, error) {
 	if m.needsGroup(u) {
 		return false, m.commitShared(u)
+	}
+	if err := u.applyResets(m); err != nil {
+		m.withdraw(u)
+		return false, err
 	}
 	t := m.submit(u)
 	if t == nil {
@@ -113,11 +116,11 @@ func (u *uow) revealOn(b *batch, now time.Time, late *store.Tx) (missed bool) {
 	for b.shown < len(b.puts) {
 		p := u.puts[b.puts[b.shown]]
 		b.shown++
-		if b.q.dead {
-			e := b.q.msgs.At(p.slot)
+		e := b.q.msgs.At(p.slot)
+		if why, rejected := b.q.rejects(e.Seq); rejected || u.dropsPuts {
 			late.Remove(b.q.qid, e.Seq, e.Logged())
 			b.q.msgs.Drop(p.slot)
-			b.q.discarded(discard.QueueDeleted, 1)
+			b.q.discarded(why, 1)
 			continue
 		}
 		b.q.show(p.slot, now)

@@ -116,6 +116,9 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		m.undoBranch(c, b)
 		c.unitDone(statistics.Backout, nil)
 		return XARBRollback
+	case u != nil && u.spansReset(m):
+		m.undoBranch(c, b)
+		return XARBRollback
 	case u != nil && m.hasShared(u):
 		m.opt.Log.Warn().Err(errSharedPrepare).Msg("an XA transaction was rolled back")
 		m.undoBranch(c, b)

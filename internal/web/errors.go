@@ -60,7 +60,7 @@ var problems = map[string]problemRow{
 		"Try again when it is running."},
 	"MQWB0113E": {http.StatusServiceUnavailable, "The file system of the data directory has no space for messages or " +
 		"definitions.", "Free disk space; errors/AMQERR01.LOG shows when the disk became full (AMQ7463E)."},
-	"MQWB0119E": {http.StatusForbidden, "This port accepts only local requests (--http-insecure), and the request " +
+	"MQWB0119E": {http.StatusForbidden, "This port accepts only local requests (--http-insecure, --temporary), and the request " +
 		"names another host, or comes from a page of another origin.",
 		"Use http://localhost:PORT or http://127.0.0.1:PORT, and do not send cross-origin requests."},
 	"MQWB0120E": {http.StatusUnauthorized, "The request is not authenticated.",

@@ -116,6 +116,8 @@ type Options struct {
 	Trace   *trace.Hub
 	// ErrorLog is the path of AMQERR01.LOG.
 	ErrorLog string
+	// Test is nil unless the queue manager is temporary.
+	Test *TestControls
 	// Users is nil unless the queue manager is replicated.
 	Users UserFile
 	// Stuck returns why the process cannot go on, or nil. It may be nil.
@@ -271,6 +273,7 @@ func (s *Server) routes() http.Handler {
 		handle(method+" /flows/{path...}", meant(s.callFlow))
 	}
 	s.consoleRoutes(handle)
+	s.testRoutes(handle)
 	return mux
 }
 
@@ -298,7 +301,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		w := &tracked{ResponseWriter: rw}
 		s.pace(w, r)
 		dropFinalSlash(r.URL)
-		if s.opt.LoopbackAdmin && !fromHere(r) {
+		if s.opt.LoopbackAdmin && (!fromHere(r) || s.opt.Test != nil && fromForeignPage(r)) {
 			s.fail(w, r, refuse("MQWB0119E", "Host %s, Origin %s", clip(r.Host), clip(r.Header.Get("Origin"))))
 			return
 		}

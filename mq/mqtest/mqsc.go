@@ -13,7 +13,7 @@ import (
 
 // MQSC runs a script and returns the report of runmqsc. If a command fails, the error contains the report too.
 func (s *Server) MQSC(script string) (string, error) {
-	client := adminsock.New(paths.Socket(s.dataDir, s.Name))
+	client := adminsock.New(paths.Socket(s.server.Data, s.Name))
 	defer client.Close()
 	resp, err := client.Do(context.Background(), adminsock.Request{Method: http.MethodPost, Path: adminsock.MQSCPath(s.Name),
 		ContentType: "text/plain", Body: strings.NewReader(script)})

@@ -8,30 +8,20 @@
 package mqtest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/daemon/temporary"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 // Channel is the server-connection channel that every Server has.
-const Channel = "TEST.SVRCONN"
-
-const setup = `DEFINE CHANNEL(` + Channel + `) CHLTYPE(SVRCONN) MCAUSER('mqm') MAXMSGL(104857600)
-ALTER QMGR CHLAUTH(DISABLED) CONNAUTH(' ')
-REFRESH SECURITY TYPE(CONNAUTH)
-`
+const Channel = temporary.Channel
 
 // Config describes a Server. The zero value is an empty queue manager named QM1.
 type Config struct {
@@ -45,9 +35,7 @@ type Server struct {
 	Name string
 	Addr string // host:port of the listener
 
-	dataDir string
-	log     io.Writer
-	stop    func() error // nil while stopped
+	server *temporary.Server
 }
 
 // Start starts a queue manager named QM1, runs an MQSC script, and closes the server when the test ends.
@@ -67,64 +55,19 @@ func Start(t testing.TB, script string) *Server {
 
 // NewServer starts a queue manager. The caller must close it.
 func NewServer(c Config) (*Server, error) {
-	dir, err := os.MkdirTemp("", "mqtest-")
+	log := io.Discard
+	if c.Log != nil {
+		log = zerolog.SyncWriter(c.Log)
+	}
+	server, err := temporary.Start(context.Background(), temporary.Options{Name: c.Name, Log: log, LogLevel: zerolog.InfoLevel})
 	if err != nil {
 		return nil, fmt.Errorf("mqtest: %w", err)
 	}
-	s := &Server{Name: cmp.Or(c.Name, "QM1"), Addr: "127.0.0.1:0", dataDir: dir, log: io.Discard}
-	if c.Log != nil {
-		s.log = zerolog.SyncWriter(c.Log)
-	}
-	if err := s.create(c.MQSC); err != nil {
+	s := &Server{Name: server.QueueManager, Addr: server.Address, server: server}
+	if _, err := s.MQSC(c.MQSC); err != nil {
 		return nil, fmt.Errorf("mqtest: %w", errors.Join(err, s.Close()))
 	}
 	return s, nil
-}
-
-func (s *Server) create(script string) error {
-	if _, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: s.dataDir, Name: s.Name}); err != nil {
-		return err
-	}
-	ini := filepath.Join(paths.Dir(s.dataDir, s.Name), "qm.ini")
-	if err := os.WriteFile(ini, []byte("Log:\n SegmentSize=4M\n"), 0o600); err != nil {
-		return err
-	}
-	if err := s.start(); err != nil {
-		return err
-	}
-	status, err := qmdir.StatusOf(context.Background(), s.dataDir, s.Name)
-	if err != nil || len(status.Listeners) == 0 {
-		return errors.Join(errors.New("cannot find the listener's address"), err)
-	}
-	s.Addr = status.Listeners[0].Address
-	if _, err = s.MQSC(setup); err == nil {
-		_, err = s.MQSC(script)
-	}
-	return err
-}
-
-func (s *Server) start() error {
-	ctx, cancel := context.WithCancel(context.Background())
-	ready, ended := make(chan struct{}), make(chan error, 1)
-	options := daemon.Options{Name: s.Name, DataDir: s.dataDir, Listen: s.Addr, Log: s.log, LogLevel: zerolog.InfoLevel,
-		Embedded: true, Ready: func() { close(ready) }, Exit: func(int) {}}
-	go func() { ended <- daemon.Run(ctx, options) }()
-	select {
-	case <-ready:
-		s.stop = func() error { cancel(); return <-ended }
-		return nil
-	case err := <-ended:
-		cancel()
-		return cmp.Or(err, daemon.ErrCancelled)
-	}
-}
-
-func (s *Server) shutDown() error {
-	stop := s.stop
-	if s.stop = nil; stop == nil {
-		return nil
-	}
-	return stop()
 }
 
 // Options returns the options with which mq.Connect reaches the server.
@@ -143,13 +86,15 @@ func (s *Server) Connect(t testing.TB) *mq.Conn {
 	return conn
 }
 
+// Reset discards all messages and retained publications, including those of open units of work. Connections, definitions and
+// subscriptions stay.
+func (s *Server) Reset() error { return s.server.Reset() }
+
+// BreakConnections cuts off all clients as a network failure would, and backs out their units of work. They can connect again at once.
+func (s *Server) BreakConnections() error { return s.server.BreakConnections() }
+
 // Restart stops the queue manager as endmqm -i does, and starts it at the same address with its persistent data.
-func (s *Server) Restart() error {
-	if err := s.shutDown(); err != nil {
-		return err
-	}
-	return s.start()
-}
+func (s *Server) Restart() error { return s.server.Restart(false) }
 
 // Close stops the queue manager and deletes its data. It may be called more than once.
-func (s *Server) Close() error { return errors.Join(s.shutDown(), os.RemoveAll(s.dataDir)) }
+func (s *Server) Close() error { return s.server.Close() }

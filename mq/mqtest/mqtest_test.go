@@ -83,3 +83,25 @@ func TestClientPackageDoesNotLinkTheServer(t *testing.T) {
 		}
 	}
 }
+
+func TestResetAndBreakConnections(t *testing.T) {
+	server := mqtest.Start(t, "DEFINE QLOCAL(Q)")
+	conn := server.Connect(t)
+	q, err := conn.Open(t.Context(), "Q", mq.Input|mq.Output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(q.Put(t.Context(), mq.NewText("x"), mq.PutOptions{}), server.Reset()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := q.Get(t.Context(), mq.GetOptions{}); !errors.Is(err, mq.NoMsgAvailable) {
+		t.Errorf("after a reset: %v", err)
+	}
+	if err := server.BreakConnections(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := q.Get(t.Context(), mq.GetOptions{}); !errors.Is(err, mq.ConnectionBroken) {
+		t.Errorf("after a break: %v", err)
+	}
+	server.Connect(t)
+}

@@ -46,6 +46,7 @@ type Server struct {
 	maxActive, maxChannels int
 	repeats                *obs.Repeats
 	early                  *ports.Early
+	open                   *openSockets // nil without Options.Breakable
 
 	mu     invariants.Mutex
 	active int                       // running instances
@@ -58,14 +59,15 @@ type client struct{ user, appl string }
 
 // Options of New.
 type Options struct {
-	Manager  *qmgr.Manager
-	Log      *zerolog.Logger
-	Clock    clock.Clock
-	Keys     *tlsconfig.Keys
-	Channels *channel.Engine
-	Early    *ports.Early
-	Config   config.Config
-	Dev      bool // accept plaintext passwords from other machines
+	Manager   *qmgr.Manager
+	Log       *zerolog.Logger
+	Clock     clock.Clock
+	Keys      *tlsconfig.Keys
+	Channels  *channel.Engine
+	Early     *ports.Early
+	Config    config.Config
+	Dev       bool // accept plaintext passwords from other machines
+	Breakable bool // remember the sockets for CutSockets
 	// AwaitedRule says why peers are refused until a start-up command has run. It may be nil.
 	AwaitedRule func(channel string) error
 	// Protocol gets its clock, logging and flow control from the fields above.
@@ -78,6 +80,9 @@ func New(o Options) *Server {
 		plainEverywhere: o.Config.PlainPasswords || o.Dev, failOpen: o.Config.FailOpen, protections: o.Config.Enforced(),
 		maxChannels: int(o.Config.MaxChannels), maxActive: int(o.Config.MaxActiveChannels),
 		inst: map[string]map[string]int{}, who: map[*fap.Instance]*client{}}
+	if o.Breakable {
+		c.open = &openSockets{}
+	}
 	c.repeats = obs.NewRepeats(func(d time.Duration, f func()) func() bool { return c.clk.AfterFunc(d, f).Stop })
 	protocol := o.Protocol
 	protocol.Clock, protocol.Log, protocol.Repeats, protocol.NoFlowControl = o.Clock, o.Log, c.repeats, o.Config.NoFlowControl

@@ -132,7 +132,11 @@ func (d *doorway) firstByte(nc net.Conn) (net.Conn, error) {
 	if err := nc.SetReadDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
-	p := &begun{Conn: nc, first: b[:], early: d.c.early, left: sync.OnceFunc(d.leave)}
+	p := &begun{Conn: nc, first: b[:], early: d.c.early, left: sync.OnceFunc(func() {
+		d.c.open.remove(nc)
+		d.leave()
+	})}
+	d.c.open.add(nc)
 	if b[0] == tlsRecord {
 		return tls.Server(&coalesce.Conn{Conn: p}, p.hello.Watch(d.tlsConfig(p))), nil
 	}

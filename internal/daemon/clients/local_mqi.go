@@ -28,5 +28,7 @@ func (c *Server) ServeLocal(ctx context.Context, conn net.Conn, peer auth.Identi
 		},
 		Connected: func(fap.ConnectRequest, auth.Identity) { web.LoggedIn(conn) },
 	}
+	c.open.add(conn)
+	defer c.open.remove(conn)
 	c.local.ServeConn(ctx, conn, backend)
 }

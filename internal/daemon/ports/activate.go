@@ -29,6 +29,7 @@ type Activation struct {
 	refusing bool
 	// originals are the descriptors as systemd passed them. A replicated queue manager needs them again after RestartProcess.
 	originals []*os.File
+	borrowed  bool // Close leaves the sockets open
 }
 
 // activatedSocket is a TCP socket from systemd. Nothing accepts on its own descriptor; users get duplicates, which they can close.
@@ -64,6 +65,16 @@ func NewActivation() *Activation {
 		}
 		boundSegments(tcp)
 		a.sockets = append(a.sockets, &activatedSocket{TCPListener: tcp})
+	}
+	return a
+}
+
+// Borrow lends out sockets that the caller keeps bound, as systemd does.
+func Borrow(sockets []*net.TCPListener) *Activation {
+	a := &Activation{borrowed: true}
+	for _, l := range sockets {
+		boundSegments(l)
+		a.sockets = append(a.sockets, &activatedSocket{TCPListener: l})
 	}
 	return a
 }
@@ -188,7 +199,9 @@ func (a *Activation) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, s := range a.sockets {
-		s.Close()
+		if !a.borrowed {
+			s.Close()
+		}
 	}
 	a.sockets = nil
 }

@@ -31,6 +31,7 @@ type Change struct {
 	Spilled    *store.Spilled // the body, if it is to stay on disk
 	Persistent bool
 	Expires    int64             // Unix milliseconds; 0 is never
+	Resets     uint64            // Store.Resets at the time of the put
 	Handle     *pubsub.PubHandle // optional; saves looking up the topic, and must stay open until the change is applied
 
 	// The caller uses these to send copies to subscriptions that are created between the put and the commit.
@@ -49,6 +50,7 @@ type Store struct {
 	disk store.Store
 
 	subscriptions atomic.Uint64 // changes under mu
+	resets        atomic.Uint64 // changes under mu
 	largest       atomic.Int64  // the longest body seen
 	sweepDue      chan struct{}
 
@@ -114,6 +116,7 @@ func (s *Store) Submit(tx *store.Tx, changes []*Change, catchUp func(subscriptio
 		s.mu.Unlock()
 	}
 	defer s.mu.Unlock()
+	changes = slices.DeleteFunc(changes, s.Stale)
 	if tx.Len() == 0 && !slices.ContainsFunc(changes, func(c *Change) bool { return c.stored() || s.mayHaveEntry(c) }) {
 		s.applyNow(changes)
 		return s.disk.Submit(tx), nil

@@ -1,0 +1,40 @@
+package daemon
+
+import (
+	"net"
+
+	"github.com/qmgrd/qmgrd/internal/hosted"
+)
+
+// hostRefusal says why commands may open no port and start no program, or is nil.
+func (p *process) hostRefusal() error {
+	if p.confined() {
+		return errConfined
+	}
+	return p.isolation()
+}
+
+// hosts returns what runs the LISTENER and SERVICE objects.
+func (p *process) hosts() (hosted.ListenerHost, hosted.ServiceHost) {
+	if err := p.hostRefusal(); err != nil {
+		return noListeners{err}, noServices{err}
+	}
+	return p.listeners, p.services
+}
+
+func (p *process) listenForAMQP(addr string) (net.Listener, error) {
+	if err := p.hostRefusal(); err != nil && !(p.confined() && addr == p.opt.Temporary.AMQP) {
+		return nil, err
+	}
+	return p.act.Listen(addr, 0)
+}
+
+type (
+	noListeners struct{ why error }
+	noServices  struct{ why error }
+)
+
+func (n noListeners) Start(string, string, int) (string, error) { return "", n.why }
+func (n noListeners) Stop(string) error                         { return n.why }
+func (n noServices) Start(hosted.ServiceSpec) (int, error)      { return 0, n.why }
+func (n noServices) Stop(hosted.ServiceSpec) error              { return n.why }

@@ -1,0 +1,74 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web"
+)
+
+// Temporary are the options of a queue manager for tests, which package temporary runs.
+type Temporary struct {
+	// Sockets stay bound between restarts. Listen, HTTP and AMQP name their addresses.
+	Sockets []*net.TCPListener
+	AMQP    string
+	// Confined starts no program, opens no other port, and calls no other host.
+	Confined bool
+	// Setup is MQSC that runs before Options.Scripts.
+	Setup string
+	// Restart is web.TestControls.Restart.
+	Restart func(done func(error))
+	// Attach is called before Options.Ready.
+	Attach func(Controls)
+}
+
+// Controls are what a test can do to a running queue manager.
+type Controls struct{ d *daemon }
+
+// Reset discards all messages and retained publications.
+func (c Controls) Reset() error { return qmgr.Reset(c.d.qm) }
+
+// BreakConnections cuts off the clients as a network failure would, and returns when their units of work are backed out.
+func (c Controls) BreakConnections() {
+	conns := qmgr.ClientConnections(c.d.qm)
+	c.d.clients.CutSockets()
+	for _, conn := range conns {
+		conn.Break()
+	}
+}
+
+// AskToReconnect makes the next stop one that reconnectable clients outlast, like endmqm -r.
+func (c Controls) AskToReconnect() { c.d.life.Send(lifecycle.Reconnect{}) }
+
+var errConfined = errors.New("a temporary queue manager starts no programs, and listens only on the ports that it has printed")
+
+func (p *process) confined() bool { return p.opt.Temporary != nil && p.opt.Temporary.Confined }
+
+// testControls is nil unless the queue manager is temporary.
+func (d *daemon) testControls() *web.TestControls {
+	if d.opt.Temporary == nil {
+		return nil
+	}
+	return &web.TestControls{Reset: Controls{d}.Reset, Break: Controls{d}.BreakConnections, Restart: d.opt.Temporary.Restart}
+}
+
+func (up *startup) runSetup(ctx context.Context) error {
+	if up.opt.Temporary == nil {
+		return nil
+	}
+	s := &script{startup: up, name: "built-in configuration", id: auth.System(up.opt.Name)}
+	return s.run(ctx, strings.NewReader(up.opt.Temporary.Setup))
+}
+
+// skipsPort reports a command of a script that failed only because it would open another port. Scripts for real queue managers
+// have such commands, and a test uses the ports that are already open.
+func (up *startup) skipsPort(r *attr.Reply) bool {
+	return up.confined() && (r.RC == mqi.MQRCCF_LISTENER_NOT_STARTED || r.RC == mqi.MQRCCF_BIND_FAILED)
+}
