@@ -28,6 +28,7 @@ func (e *env) root() *cobra.Command {
 	addGroup(c, "Recovery", e.backupCmd(), e.restoreCmd(), e.trnCmd(), e.groupCmd(), e.recoveryCmd(), e.standaloneCmd(), e.markRestoredCmd())
 	c.AddCommand(e.linksCmd(), e.versionCmd())
 	addExamples(c)
+	addCompletion(c)
 	return c
 }
 

@@ -31,7 +31,8 @@ func (e *env) topCmd() *cobra.Command {
 	var f topFlags
 	c := &cobra.Command{Use: "top QM", Short: "watch the busiest queues, topics and connections",
 		Long: "top shows connections, commits and disk syncs per second, the number of topics and its growth rate,\n" +
-			"what needs attention and why, and the busiest queues and topics. It refreshes every second.\n\n" +
+			"what needs attention and why, and the busiest queues and topics. It refreshes every second.\n" +
+			"Empty, idle SYSTEM queues appear only with a filter or --json.\n\n" +
 			top.Keys + "\n\nWith --once it prints one snapshot and exits; with --json it prints one line of JSON per interval.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {

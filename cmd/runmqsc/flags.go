@@ -14,27 +14,28 @@ import (
 const maxWait = 999999
 
 type flags struct {
-	noEcho  bool          // -e
-	verify  bool          // -v
-	wait    time.Duration // -w
-	zos     bool          // -x
-	gateway string        // -m
-	client  bool          // -c
-	user    string        // -u
-	file    string        // -f
-	ccdt    bool          // -n
-	prompt  string        // -p
-	data    string        // --data
-	json    bool          // --json
-	view    view          // --table, --sort, --filter and --hide-system
-	help    bool
-	version bool
-	qmgr    string
+	noEcho   bool          // -e
+	verify   bool          // -v
+	wait     time.Duration // -w
+	zos      bool          // -x
+	gateway  string        // -m
+	client   bool          // -c
+	user     string        // -u
+	file     string        // -f
+	commands []string      // --command
+	ccdt     bool          // -n
+	prompt   string        // -p
+	data     string        // --data
+	json     bool          // --json
+	view     view          // --table, --sort, --filter and --hide-system
+	help     bool
+	version  bool
+	qmgr     string
 }
 
 const usage = `Usage: runmqsc [-e] [-v] [-c] [-w seconds [-m local]] [-u user] [-f file] [-p prompt] [--json]
                [--table] [--sort attribute] [--filter condition] [--hide-system]
-               [--data dir] [queue manager]
+               [--command text] [--data dir] [queue manager]
 
 runmqsc runs the MQSC commands on standard input. On a terminal it has history and tab
 completion, and "? DEFINE QLOCAL" explains a command. \? lists the shell's own commands.
@@ -51,6 +52,7 @@ Options:
   -u user     user ID; the password is prompted for, or read from the first line of input.
               Both are checked according to CHCKLOCL of the CONNAUTH object
   -f file     read commands from a file
+  --command text      run this MQSC instead of standard input; may be repeated
   -p prompt   interactive prompt (or MQPROMPT); +QMNAME+ expands to the queue manager name
   --json      print one line of JSON for each command
   --table     print one row for each object. The next three options imply it
@@ -66,6 +68,7 @@ Not supported: -n and -x.
 Examples:
   runmqsc QM1
   runmqsc -f config.mqsc QM1
+  runmqsc --command 'DEFINE QLOCAL(ORDERS)' QM1
   echo 'DISPLAY QLOCAL(*) CURDEPTH' | runmqsc --hide-system QM1
 
 Exit codes:
@@ -126,12 +129,16 @@ func (f *flags) long(arg string, rest []string) ([]string, error) {
 		f.view.on = true
 	case "hide-system":
 		f.view.on, f.view.hideSystem = true, true
-	case "sort", "filter":
+	case "sort", "filter", "command":
 		if !has && len(rest) > 0 {
 			val, rest = rest[0], rest[1:]
 		}
 		if val == "" {
 			return nil, fmt.Errorf("--%s needs a value", name)
+		}
+		if name == "command" {
+			f.commands = append(f.commands, val)
+			return rest, nil
 		}
 		if f.view.on = true; name == "filter" {
 			return rest, f.view.addFilter(val)
@@ -209,10 +216,16 @@ func (f *flags) set(c byte, val string) error {
 	return nil
 }
 
+// readsInput reports whether the commands come from standard input.
+func (f *flags) readsInput() bool { return f.file == "" && len(f.commands) == 0 }
+
 // check refuses flags that do not go together. With -v, -w and -x are ignored.
 func (f *flags) check() error {
 	if f.view.on && (f.json || f.verify) {
 		return errors.New("tables cannot be combined with --json or -v")
+	}
+	if f.file != "" && len(f.commands) > 0 {
+		return errors.New("-f and --command are mutually exclusive")
 	}
 	if f.help || f.verify {
 		return nil

@@ -85,11 +85,9 @@ func (s *session) run(ctx context.Context) int {
 			return s.refuse(err.Error())
 		}
 		defer file.Close()
-		if s.f.user == "" {
-			s.in = file
-		} else {
-			s.in = &passwordFirst{from: s.in, rest: file}
-		}
+		s.readFrom(file)
+	} else if len(s.f.commands) > 0 {
+		s.readFrom(strings.NewReader(strings.Join(s.f.commands, "\n") + "\n"))
 	}
 	if s.f.verify {
 		return s.verify(ctx)
@@ -99,7 +97,7 @@ func (s *session) run(ctx context.Context) int {
 	}
 	defer s.door.close()
 	var tt lineReader
-	if s.openTT != nil && s.f.file == "" && !s.f.json {
+	if s.openTT != nil && s.f.readsInput() && !s.f.json {
 		tt, _ = s.openTT(s.in, s.out, s)
 	}
 	if tt != nil {
@@ -121,6 +119,15 @@ func (s *session) run(ctx context.Context) int {
 		return s.interactive(ctx, tt)
 	}
 	return s.piped(ctx)
+}
+
+// readFrom takes the commands from a script. Standard input then has only the password, if there is one.
+func (s *session) readFrom(script io.Reader) {
+	if s.f.user == "" {
+		s.in = script
+	} else {
+		s.in = &passwordFirst{from: s.in, rest: script}
+	}
 }
 
 // open chooses the door.
@@ -244,7 +251,7 @@ func (s *session) verify(ctx context.Context) int {
 		second = "Starting MQSC for queue manager " + s.f.qmgr + "."
 	}
 	s.start(second)
-	if s.openTT != nil && s.f.file == "" && !s.f.json {
+	if s.openTT != nil && s.f.readsInput() && !s.f.json {
 		s.door, s.qmgr = verifier{s.f.qmgr}, s.f.qmgr
 		if tt, ok := s.openTT(s.in, s.out, s); ok {
 			defer tt.Close()

@@ -3,6 +3,7 @@ package top
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -68,7 +69,7 @@ func (v *View) Text(w int) []string {
 	lines = append(lines, topLine{})
 	lines = append(lines, findingLines(r.Findings, w, math.MaxInt)...)
 	lines = append(lines, channelTable(r.Channels, w, len(r.Channels))...)
-	lines = append(lines, queueTable(r.Queues, w)...)
+	lines = append(lines, queueTable(v.listed(r.Queues), w)...)
 	if len(r.ByTopic) > 0 {
 		lines = append(lines, topLine{})
 		lines = append(lines, topicTable(r.ByTopic, w)...)
@@ -108,7 +109,7 @@ func (v *View) summary(r *Report) []topLine {
 
 // tables fill h lines: queues, and topics in the lower third when any are published to.
 func (v *View) tables(r *Report, w, h int) []topLine {
-	queues, topics := queueTable(r.Queues, w), topicTable(r.ByTopic, w)
+	queues, topics := queueTable(v.listed(r.Queues), w), topicTable(r.ByTopic, w)
 	switch {
 	case v.part == topTopicsOnly:
 		return v.window(topics, h)
@@ -138,6 +139,13 @@ const (
 	queueColumns = "%8s %5s %7s %7s %4s %4s"
 	topicColumns = "%12s %12s"
 )
+
+// listed leaves out the idle SYSTEM queues, unless a filter asks for them.
+func (v *View) listed(queues []topQueueReport) []topQueueReport {
+	return slices.DeleteFunc(slices.Clone(queues), func(q topQueueReport) bool {
+		return v.filter == "" && strings.HasPrefix(q.Name, "SYSTEM.") && q.Depth == 0 && q.Puts+q.Gets == 0
+	})
+}
 
 func queueTable(list []topQueueReport, w int) []topLine {
 	row := func(name string, style topStyle, cols ...any) topLine {

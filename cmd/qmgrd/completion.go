@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+// completionTimeout keeps a busy queue manager from blocking the shell.
+const completionTimeout = 2 * time.Second
+
+// addCompletion lets a command and all below it complete the arguments that their usage lines call QM and QUEUE.
+func addCompletion(c *cobra.Command) {
+	for _, sub := range c.Commands() {
+		addCompletion(sub)
+	}
+	words := strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(c.Use))[1:]
+	if !slices.Contains(words, "QM") || c.DisableFlagParsing {
+		return
+	}
+	queues := func(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if at := slices.Index(words, "QM"); at < len(args) {
+			return queueNames(c, args[at], prefix), cobra.ShellCompDirectiveNoFileComp
+		}
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	c.ValidArgsFunction = func(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		word := ""
+		if last := len(words) - 1; len(args) <= last || strings.HasSuffix(words[last], "...") {
+			word = strings.TrimSuffix(words[min(len(args), last)], "...")
+		}
+		switch word {
+		case "QM":
+			return managerNames(c, prefix), cobra.ShellCompDirectiveNoFileComp
+		case "QUEUE":
+			return queues(c, args, prefix)
+		case "FILE", "DIR", "ARCHIVE":
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	for _, flag := range []string{"queue", "reply-to"} {
+		_ = c.RegisterFlagCompletionFunc(flag, queues) // most commands have neither
+	}
+}
+
+// localDataDir is false if the command goes to a queue manager elsewhere, whose names are not known here.
+func localDataDir(c *cobra.Command) (dir string, local bool) {
+	dir, err := dataDir(c)
+	return dir, err == nil && !c.Flags().Changed("connect")
+}
+
+func managerNames(c *cobra.Command, prefix string) []string {
+	dir, local := localDataDir(c)
+	if !local {
+		return nil
+	}
+	names, _ := paths.List(dir) // completion has no way to report an error
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) })
+}
+
+// queueNames offers SYSTEM queues only after the first letter.
+func queueNames(c *cobra.Command, qm, prefix string) (names []string) {
+	dir, local := localDataDir(c)
+	if !local {
+		return nil
+	}
+	cl, err := connect(dir, qm)
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), completionTimeout)
+	defer cancel()
+	reply, err := cl.runCommand(ctx, map[string]string{"type": "runCommandJSON", "command": "display", "qualifier": "queue", "name": prefix + "*"})
+	if err != nil {
+		return nil
+	}
+	for _, r := range reply.Response {
+		var q struct{ Queue, Type string }
+		if json.Unmarshal(r.Parameters, &q) == nil && q.Type != "QMODEL" && (prefix != "" || !strings.HasPrefix(q.Queue, "SYSTEM.")) {
+			names = append(names, q.Queue)
+		}
+	}
+	return names
+}
