@@ -18,7 +18,8 @@ var examples = map[string][]string{
 	"qmgrd status": {"qmgrd status", "qmgrd status QM1 --json"},
 	"qmgrd delete": {"qmgrd delete QM1"},
 
-	"qmgrd put": {"echo hello | qmgrd put QM1 ORDERS --persistent", "qmgrd put QM1 ORDERS --file <order.xml",
+	"qmgrd put": {"echo hello | qmgrd put QM1 ORDERS --persistent", "qmgrd put QM1 ORDERS --file <order.bin",
+		"qmgrd put QM1 ORDERS --file --format MQSTR --property region=north --property count:int=3 <order.json",
 		"echo hello | qmgrd put QM1 ORDERS --connect localhost:1414 --channel APP --user app --password-file password"},
 	"qmgrd get":        {"qmgrd get QM1 ORDERS", "qmgrd get QM1 ORDERS --count 1 --wait 60 --json"},
 	"qmgrd browse":     {"qmgrd browse QM1 ORDERS --count 10", "qmgrd browse QM1 SYSTEM.DEAD.LETTER.QUEUE --decode"},

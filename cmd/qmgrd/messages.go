@@ -16,8 +16,12 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // messageFlags are those of put, get and browse.
@@ -32,6 +36,8 @@ type messageFlags struct {
 	json       bool
 	file       bool
 	decode     bool
+	format     string
+	properties []string
 }
 
 // check looks at what was typed before anything is asked of a queue manager.
@@ -47,12 +53,58 @@ func (f *messageFlags) check(c *cobra.Command) error {
 		return fmt.Errorf("--expiry %d: use a positive number of tenths of a second", f.expiry)
 	case err != nil || len(id) > 24:
 		return fmt.Errorf("--correlid %s: use up to 48 hexadecimal digits, two per byte", f.correlID)
+	case changed("format") && !strings.EqualFold(f.format, mqi.MQFMT_STRING) && !strings.EqualFold(f.format, "none"):
+		return fmt.Errorf("--format %s: use MQSTR for text, or none for bytes", f.format)
 	}
-	return nil
+	_, err = web.ParseAssignments(f.properties)
+	return err
 }
+
+// contentFlags adds the flags that put and publish share.
+func (f *messageFlags) contentFlags(c *cobra.Command) {
+	c.Flags().BoolVar(&f.file, "file", false, "send the whole input as one message, instead of one for each line")
+	c.Flags().StringVar(&f.format, "format", "", "`MQSTR` for text (a JMS TextMessage), or none for bytes (default: MQSTR, but none with --file)")
+	c.Flags().StringArrayVar(&f.properties, "property", nil, "set a property, as `NAME[:TYPE]=VALUE`; may be repeated. "+
+		"TYPE is string (default), boolean, byte, short, int, long, float or double")
+	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"MQSTR", "none"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// sendsText reports whether put and publish use the format MQSTR.
+func (f *messageFlags) sendsText() bool {
+	return strings.EqualFold(f.format, mqi.MQFMT_STRING) || f.format == "" && !f.file
+}
+
+// describe adds what the flags of put and publish say of each message to a query.
+func (f *messageFlags) describe(c *cobra.Command, q url.Values) url.Values {
+	if c.Flags().Changed("persistent") {
+		q.Set("persistent", map[bool]string{true: "yes", false: "no"}[f.persistent])
+	}
+	if c.Flags().Changed("priority") {
+		q.Set("priority", strconv.Itoa(f.priority))
+	}
+	if c.Flags().Changed("expiry") {
+		q.Set("expiry", strconv.Itoa(f.expiry))
+	}
+	if f.correlID != "" {
+		q.Set("correlid", f.correlID)
+	}
+	if f.replyTo != "" {
+		q.Set("reply-to", f.replyTo)
+	}
+	if !f.sendsText() {
+		q.Set("format", "none")
+	}
+	q["property"] = f.properties
+	return q
+}
+
+// separatesProperties reports whether get and browse take the properties out of the message data.
+func (f *messageFlags) separatesProperties() bool { return !f.file && !f.decode }
 
 // maxLine bounds a line of standard input: the largest message there is.
 const maxLine = 100 << 20
+
+const ccsidUTF8 = 1208
 
 func (e *env) putCmd() *cobra.Command {
 	var f messageFlags
@@ -70,30 +122,11 @@ func (e *env) putCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := url.Values{"queue": {args[1]}}
-			if c.Flags().Changed("persistent") {
-				q.Set("persistent", map[bool]string{true: "yes", false: "no"}[f.persistent])
-			}
-			if c.Flags().Changed("priority") {
-				q.Set("priority", strconv.Itoa(f.priority))
-			}
-			if c.Flags().Changed("expiry") {
-				q.Set("expiry", strconv.Itoa(f.expiry))
-			}
-			if f.correlID != "" {
-				q.Set("correlid", f.correlID)
-			}
-			if f.replyTo != "" {
-				q.Set("reply-to", f.replyTo)
-			}
-			if f.file {
-				q.Set("format", "none")
-			}
 			cl, err := connect(dir, args[0])
 			if err != nil {
 				return err
 			}
-			return e.put(cl, q, f, nil)
+			return e.put(cl, f.describe(c, url.Values{"queue": {args[1]}}), f, nil)
 		}}
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "put persistent messages, or nonpersistent with =false (default: the queue's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the queue)")
@@ -102,7 +135,7 @@ func (e *env) putCmd() *cobra.Command {
 	c.Flags().StringVar(&f.replyTo, "reply-to", "", "reply-to `queue`, or queue@queuemanager")
 	c.Flags().IntVar(&f.count, "count", 0, "put at most `N` messages")
 	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each message")
-	c.Flags().BoolVar(&f.file, "file", false, "put the whole input as one binary message with no format, instead of MQSTR lines")
+	f.contentFlags(c)
 	r.remote(c)
 	return c
 }
@@ -323,6 +356,9 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 				return err
 			}
 			q := url.Values{"queue": {args[1]}, "browse": {browse}}
+			if f.separatesProperties() {
+				q.Set("properties", "yes")
+			}
 			cl, err := connect(dir, args[0])
 			if err != nil {
 				return err
@@ -339,8 +375,8 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 	c.Flags().StringVar(&f.correlID, "correlid", "", "only messages with this correlation identifier, `hex`")
 	c.Flags().IntVar(&f.count, "count", 0, "stop after `N` messages (default: all available)")
 	c.Flags().Float64Var(&f.wait, "wait", 0, "wait this many `seconds` for a message")
-	c.Flags().BoolVar(&f.json, "json", false, "print descriptor and body as JSON, one message per line")
-	c.Flags().BoolVar(&f.file, "file", false, "print bodies unchanged, without adding newlines")
+	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one message per line")
+	c.Flags().BoolVar(&f.file, "file", false, "print the message data unchanged, including any MQRFH2, without adding newlines")
 	if browse == "yes" {
 		c.Flags().BoolVar(&f.decode, "decode", false, "explain headers, trigger messages, events and statistics by name")
 		c.MarkFlagsMutuallyExclusive("decode", "file")
@@ -420,10 +456,20 @@ func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
 		return e.printDecoded(m, b, f.json)
 	}
 	if !f.file {
-		b = append(b, '\n')
+		b = append(asUTF8(b, m.Format, m.CodedCharSetID, m.Encoding), '\n')
 	}
 	_, err = e.messageOutput(false).Write(b)
 	return err
+}
+
+// asUTF8 converts a text from its character set. Other data stays as it is.
+func asUTF8(body []byte, format string, ccsid, encoding int32) []byte {
+	if charset, known := mqi.LookupCharset(ccsid, encoding); known && format == mqi.MQFMT_STRING && ccsid != ccsidUTF8 {
+		if text, ok := charset.Decode(body); ok {
+			return []byte(text)
+		}
+	}
+	return body
 }
 
 // counted says a number of things in words.

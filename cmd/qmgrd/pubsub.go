@@ -35,30 +35,18 @@ func (e *env) publishCmd() *cobra.Command {
 			if retain {
 				q.Set("retain", "yes")
 			}
-			if c.Flags().Changed("persistent") {
-				q.Set("persistent", map[bool]string{true: "yes", false: "no"}[f.persistent])
-			}
-			if c.Flags().Changed("priority") {
-				q.Set("priority", strconv.Itoa(f.priority))
-			}
-			if c.Flags().Changed("expiry") {
-				q.Set("expiry", strconv.Itoa(f.expiry))
-			}
-			if f.file {
-				q.Set("format", "none")
-			}
 			cl, err := connect(dir, args[0])
 			if err != nil {
 				return err
 			}
-			return e.send(cl, "/qmgrd/publish", q, f, nil)
+			return e.send(cl, "/qmgrd/publish", f.describe(c, q), f, nil)
 		}}
 	c.Flags().BoolVar(&retain, "retain", false, "retain the last line for later subscribers")
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "publish persistent messages, or nonpersistent with =false (default: the topic's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the topic)")
 	c.Flags().IntVar(&f.expiry, "expiry", 0, "expiry time in tenths of a second (default: unlimited)")
 	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each publication")
-	c.Flags().BoolVar(&f.file, "file", false, "publish the whole input as one binary message")
+	f.contentFlags(c)
 	r.remote(c)
 	return c
 }

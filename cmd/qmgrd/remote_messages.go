@@ -28,8 +28,8 @@ const tenth = 100 * time.Millisecond
 // template is the message that the flags of put and publish describe.
 func (f *messageFlags) template(c *cobra.Command) (*mq.Message, error) {
 	m := mq.NewText("")
-	if f.file {
-		m = mq.NewMessage(nil)
+	if !f.sendsText() {
+		m.Format = ""
 	}
 	if c.Flags().Changed("persistent") {
 		m.Persistence = map[bool]mq.Persistence{true: mq.Persistent, false: mq.NonPersistent}[f.persistent]
@@ -38,7 +38,10 @@ func (f *messageFlags) template(c *cobra.Command) (*mq.Message, error) {
 		m.Priority = f.priority
 	}
 	m.Expiry = time.Duration(f.expiry) * tenth
-	m.ReplyTo, m.ReplyToQMgr, _ = strings.Cut(f.replyTo, "@")
+	if f.replyTo != "" {
+		queue, manager, _ := strings.Cut(f.replyTo, "@")
+		m.Type, m.ReplyTo, m.ReplyToQMgr = mq.Request, strings.TrimSpace(queue), strings.TrimSpace(manager)
+	}
 	id, err := f.id()
 	m.CorrelID = id
 	return m, err
@@ -57,11 +60,15 @@ func (e *env) remotePut(c *cobra.Command, r *remoteFlags, qm string, f messageFl
 	if err != nil {
 		return err
 	}
+	props, err := web.ParseAssignments(f.properties)
+	if err != nil {
+		return err
+	}
 	conn, err := e.session(r, qm)
 	if err != nil {
 		return err
 	}
-	p := &remotePutter{e: e, ctx: e.ctx, c: conn, json: f.json, m: m}
+	p := &remotePutter{e: e, ctx: e.ctx, c: conn, json: f.json, m: m, props: props}
 	p.put, err = what.open(e.ctx, conn)
 	if err == nil {
 		err = p.all(f)
@@ -82,13 +89,22 @@ type target struct {
 func (t target) open(ctx context.Context, c *mq.Conn) (func(*mq.Message) error, error) {
 	unit := mq.PutOptions{Syncpoint: true}
 	if t.queue != "" {
-		q, err := c.Open(ctx, t.queue, mq.Output)
+		q, err := openForOutput(ctx, c, t.queue)
 		return func(m *mq.Message) error { return remoteError(q.Put(ctx, m, unit)) }, remoteError(err)
 	}
 	topic, err := c.OpenTopic(ctx, t.topic)
 	return func(m *mq.Message) error {
 		return remoteError(topic.Publish(ctx, m, mq.PubOptions{PutOptions: unit, Retain: t.retain}))
 	}, remoteError(err)
+}
+
+// openForOutput refuses a model queue, as the local put does: nobody else would know the new queue.
+func openForOutput(ctx context.Context, c *mq.Conn, name string) (*mq.Queue, error) {
+	q, err := c.Open(ctx, name, mq.Output)
+	if err != nil || q.Name() == strings.TrimSpace(name) {
+		return q, err
+	}
+	return nil, errors.Join(&mq.Error{Op: "MQOPEN", Object: name, Code: mq.Failed, Reason: mq.Reason(mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)}, q.Delete(ctx, true))
 }
 
 // remotePutter puts messages in units of work. What it has reported is committed.
@@ -99,6 +115,7 @@ type remotePutter struct {
 	put      func(*mq.Message) error
 	json     bool
 	m        *mq.Message // what all begin as
+	props    []mqi.Property
 	pending  []mq.ID
 	accepted int
 }
@@ -136,13 +153,18 @@ func (p *remotePutter) all(f messageFlags) error {
 }
 
 func (p *remotePutter) one(body []byte) error {
+	md := mqi.MD{Format: p.m.Format, Encoding: mqi.MQENC_NATIVE, CodedCharSetID: p.m.CCSID}
+	body, err := web.JoinProperties(&md, body, p.props)
+	if err != nil {
+		return err
+	}
 	m := *p.m
-	m.Body = body
-	err := p.put(&m)
+	m.Body, m.Format = body, md.Format
+	err = p.put(&m)
 	if errors.Is(err, mq.SyncpointLimit) && len(p.pending) > 0 { // MAXUMSGS is less than a batch
 		if err = p.commit(); err == nil {
 			m = *p.m
-			m.Body = body
+			m.Body, m.Format = body, md.Format
 			err = p.put(&m)
 		}
 	}
@@ -175,17 +197,19 @@ func (p *remotePutter) commit() error {
 
 // remoteGet gets or browses a queue.
 func (e *env) remoteGet(r *remoteFlags, qm, queue string, browse bool, f messageFlags) error {
-	mode := mq.Input
+	mode := mq.InputShared
 	if browse {
 		mode = mq.BrowseMode
 	}
 	wait := time.Duration(f.wait * float64(time.Second))
-	return e.remoteTake(r, qm, "messages", queue, f, wait, browse, func(c *mq.Conn) (*mq.Queue, error) { return c.Open(e.ctx, queue, mode) })
+	o := mq.GetOptions{Wait: wait, Properties: f.separatesProperties(), Syncpoint: !browse}
+	return e.remoteTake(r, qm, "messages received from "+queue, f, o, func(c *mq.Conn) (*mq.Queue, error) { return c.Open(e.ctx, queue, mode) })
 }
 
 // remoteSubscribe prints publications. Without a wait of its own it goes on until it is ended.
 func (e *env) remoteSubscribe(r *remoteFlags, qm string, o mq.SubOptions, f messageFlags, wait time.Duration) error {
-	return e.remoteTake(r, qm, "publications", o.Topic, f, wait, false, func(c *mq.Conn) (*mq.Queue, error) {
+	get := mq.GetOptions{Wait: wait, Properties: true, Syncpoint: true}
+	return e.remoteTake(r, qm, "publications received on "+o.Topic, f, get, func(c *mq.Conn) (*mq.Queue, error) {
 		s, err := c.Subscribe(e.ctx, o)
 		if err != nil {
 			return nil, err
@@ -194,25 +218,23 @@ func (e *env) remoteSubscribe(r *remoteFlags, qm string, o mq.SubOptions, f mess
 	})
 }
 
-func (e *env) remoteTake(r *remoteFlags, qm, what, from string, f messageFlags, wait time.Duration, browse bool,
-	open func(*mq.Conn) (*mq.Queue, error)) error {
-	id, err := f.id()
-	if err != nil {
+// remoteTake browses unless o has Syncpoint.
+func (e *env) remoteTake(r *remoteFlags, qm, what string, f messageFlags, o mq.GetOptions, open func(*mq.Conn) (*mq.Queue, error)) (err error) {
+	if o.CorrelID, err = f.id(); err != nil {
 		return err
 	}
 	c, err := e.session(r, qm)
 	if err != nil {
 		return err
 	}
-	t := &remoteTaker{e: e, c: c, f: f, out: bufio.NewWriterSize(e.stdout, 64<<10)}
-	t.o = mq.GetOptions{CorrelID: id, Wait: wait, Properties: f.json && !f.decode, Syncpoint: !browse}
-	if t.q, err = open(c); err == nil && browse {
+	t := &remoteTaker{e: e, c: c, f: f, o: o, out: bufio.NewWriterSize(e.stdout, 64<<10)}
+	if t.q, err = open(c); err == nil && !o.Syncpoint {
 		err = t.browse(e.ctx)
 	} else if err == nil {
 		err = t.get(e.ctx)
 	}
 	if err = closeRemote(e.ctx, c, remoteError(err)); err == nil && t.n < f.count {
-		err = withCode(exitRefused, fmt.Errorf("%d of %d %s received from %s", t.n, f.count, what, from))
+		err = withCode(exitRefused, fmt.Errorf("%d of %d %s", t.n, f.count, what))
 	}
 	return err
 }
@@ -295,10 +317,11 @@ func (t *remoteTaker) print(m *mq.Message) error {
 		j.SetEscapeHTML(false)
 		return j.Encode(jsonMessage(m))
 	}
-	_, err := t.e.escapeOnTerminal(t.out, false).Write(m.Body)
-	if err == nil && !t.f.file {
-		err = t.out.WriteByte('\n')
+	body := m.Body
+	if !t.f.file {
+		body = append(asUTF8(body, m.Format, m.CCSID, m.Encoding), '\n')
 	}
+	_, err := t.e.escapeOnTerminal(t.out, false).Write(body)
 	return err
 }
 

@@ -114,12 +114,28 @@ test('a queue is created, altered, filled, cleared and deleted', async () => {
   assert.match(qm.mqsc("DISPLAY QLOCAL('new.queue') MAXDEPTH SHARE"), /MAXDEPTH\(7\)[^]*NOSHARE/);
   await act('queue?name=new.queue', async page => {
     await press('Put message')(page);
-    await page.fill('dialog textarea', 'grüße');
+    await page.fill('[aria-label="Message text"]', 'grüße');
+    await page.fill('[aria-label=Properties]', 'region=north & south\n\ncount:int=3\n');
   }, 'Put a message to new.queue', 'was put');
+  assert.match(qm.qmgrd('browse', ['new.queue', '--json']), /"count":3,.*"region":"north & south"/);
   await see(admin, '[aria-label=Messages] td', 'grüße');
   for (const view of ['queue?name=new.queue', form]) await act(view, press('Clear'), 'All messages on the queue are deleted', 'AMQ8022I');
   await act(form, press('Delete'), "DELETE QLOCAL('new.queue')", 'AMQ8007I');
   await see(admin, 'h1', 'Local queues');
+});
+
+test('on a phone, a long name leaves the depth and the warnings in view', async () => {
+  qm.mqsc("DEFINE SUB(ABANDONED) TOPICSTR('abandoned') DESTCLAS(MANAGED)");
+  qm.qmgrd('publish', ['abandoned'], 'unread');
+  await admin.setViewportSize({ width: 360, height: 740 });
+  await visit(admin, 'queues?match=MANAGED.DURABLE&system=yes');
+  await see(admin, 'tr', 'SYSTEM.MANAGED.DURABLE');
+  for (const shown of ['td .badge', 'td .depth']) {
+    const box = await admin.locator(shown).first().boundingBox();
+    assert.ok(box && box.x + box.width <= 360 - 12, `${shown} is at ${JSON.stringify(box)}`);
+  }
+  await admin.setViewportSize({ width: 1280, height: 800 });
+  qm.mqsc('DELETE SUB(ABANDONED)');
 });
 
 test('every kind of object is created, altered and deleted', async () => {
@@ -361,7 +377,7 @@ test('a publication is retained and cleared, and a subscription is listed and de
   qm.mqsc(`DEFINE QLOCAL(NEWS)\nDEFINE SUB('${AWKWARD.replaceAll("'", "''")}') TOPICSTR('news') DEST(NEWS)`);
   await act('topics?topic=news', async page => {
     await press('Publish')(page);
-    await page.fill('dialog textarea', 'headline');
+    await page.fill('[aria-label="Message text"]', 'headline');
     await page.check('dialog [type=checkbox]');
   }, 'Publish a message', 'was published');
   assert.deepEqual(bodies('NEWS').map(body => body.slice(-8)).slice(-1), ['headline']);

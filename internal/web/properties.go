@@ -54,6 +54,60 @@ func parseProperties(headers []string) ([]mqi.Property, error) {
 	return props, nil
 }
 
+// maxPropertyText bounds the arguments of ParseAssignments, so that they fit into a query.
+const maxPropertyText = 16 << 10
+
+// ParseAssignments reads the properties of qmgrd put and the console, each NAME=VALUE or NAME:TYPE=VALUE.
+func ParseAssignments(assignments []string) (props []mqi.Property, err error) {
+	size, seen := 0, map[string]bool{}
+	for _, a := range assignments {
+		if size += len(a) + len("&property="); size > maxPropertyText {
+			return nil, fmt.Errorf("the properties have more than %d KiB", maxPropertyText>>10)
+		}
+		p, err := parseAssignment(a)
+		if err == nil && seen[p.Name] {
+			err = errors.New("the name is repeated")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("property %q: %w", clip(a), err)
+		}
+		seen[p.Name], props = true, append(props, p)
+	}
+	return props, nil
+}
+
+func parseAssignment(a string) (p mqi.Property, err error) {
+	left, text, hasValue := strings.Cut(a, "=")
+	name, typeName, typed := strings.Cut(left, ":")
+	p = mqi.Property{Name: mqi.CanonicalPropName(name), PD: mqi.DefaultPD()}
+	switch {
+	case !hasValue:
+		return p, errors.New("use NAME=VALUE or NAME:TYPE=VALUE")
+	case !utf8.ValidString(a):
+		return p, errors.New("it is not UTF-8")
+	case mqi.CheckPropName(name) != 0 || name != "JMSType" && (!isUserProperty(name) || !isUserProperty(p.Name)):
+		return p, errors.New("the name must be JMSType or a Java identifier that is not reserved")
+	case !typed:
+		typeName = "string"
+	case strings.EqualFold(typeName, "int"):
+		typeName = "integer"
+	}
+	p.Value, err = parsePropertyValue(text, typeName)
+	return p, err
+}
+
+// JoinProperties puts properties before a body, in the form of a JMS TextMessage or BytesMessage. It updates md to describe the result.
+func JoinProperties(md *mqi.MD, body []byte, props []mqi.Property) ([]byte, error) {
+	if len(props) == 0 {
+		return body, nil
+	}
+	domain := "jms_bytes"
+	if md.Format == formatString {
+		domain = "jms_text"
+	}
+	return mqi.JoinProps(md, body, append([]mqi.Property{{Name: propDomain, Value: mqi.PropString(domain), PD: mqi.DefaultPD()}}, props...))
+}
+
 func parsePropertyValue(text, typeName string) (mqi.PropValue, error) {
 	for typ, name := range propertyTypes {
 		if !strings.EqualFold(name, typeName) {

@@ -185,6 +185,10 @@ func (s *Server) postPut(w http.ResponseWriter, r *http.Request) error {
 
 // putFrames puts frames as they arrive; options are further MQPMO_ options.
 func (s *Server) putFrames(w http.ResponseWriter, r *http.Request, x *session, md *mqi.MD, options int32) error {
+	props, err := ParseAssignments(r.URL.Query()["property"])
+	if err != nil {
+		return refuse("MQWB0104E", "%v", err)
+	}
 	out, err := s.newLines(w)
 	if err != nil {
 		return err
@@ -193,7 +197,7 @@ func (s *Server) putFrames(w http.ResponseWriter, r *http.Request, x *session, m
 		return nil // nobody reads
 	}
 	defer s.endReads(w, x.c.Done())()
-	p := &putter{s: s, x: x, r: r, md: md, options: options, in: bufio.NewReaderSize(r.Body, 64<<10), out: out}
+	p := &putter{s: s, x: x, r: r, md: md, props: props, options: options, in: bufio.NewReaderSize(r.Body, 64<<10), out: out}
 	n, err := p.run()
 	if err == nil {
 		x.end(r.Context())
@@ -214,6 +218,7 @@ type putter struct {
 	x       *session
 	r       *http.Request
 	md      *mqi.MD
+	props   []mqi.Property
 	options int32
 	in      *bufio.Reader
 	out     *lines
@@ -278,6 +283,10 @@ func (p *putter) next() ([]byte, error) {
 func (p *putter) one(body []byte) error {
 	md, pmo := *p.md, mqi.DefaultPMO()
 	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_FAIL_IF_QUIESCING | p.options
+	body, err := JoinProperties(&md, body, p.props)
+	if err != nil {
+		return err
+	}
 	if err := p.x.c.Put(p.r.Context(), p.x.h, &md, &pmo, body); err != nil && !isWarning(err) {
 		return err
 	}

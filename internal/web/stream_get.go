@@ -22,6 +22,13 @@ func (s *Server) postGet(w http.ResponseWriter, r *http.Request) error {
 	if browse {
 		options, open = mqi.MQGMO_BROWSE_NEXT, mqi.MQOO_BROWSE
 	}
+	props, err := yesNoOf("properties", q)
+	if err != nil {
+		return err
+	}
+	if props {
+		options |= mqi.MQGMO_PROPERTIES_FORCE_MQRFH2
+	}
 	md, gmo, err := selection(r, options)
 	if err != nil {
 		return err
@@ -49,7 +56,7 @@ func (s *Server) postGet(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	g := &getter{s: s, x: x, r: r, md: *md, gmo: *gmo, browse: browse, wait: wait, out: out}
+	g := &getter{s: s, x: x, r: r, md: *md, gmo: *gmo, browse: browse, wait: wait, out: out, props: props}
 	defer g.listen(w, ack)()
 	for count == 0 || int64(g.n) < count {
 		more, err := g.one()

@@ -1,6 +1,6 @@
 // Calls to the HTTP API.
 
-/** @typedef {Record<string, string | number | null | undefined>} Query */
+/** @typedef {Record<string, string | string[] | number | null | undefined>} Query */
 /** @typedef {Record<string, string>} Row One object of a DISPLAY command, by lower-case keyword. */
 
 export const REST = 'ibmmq/rest/v2';
@@ -16,7 +16,7 @@ export class ApiError extends Error {
 
 /** @param {Query} query */
 export function queryString(query) {
-  const pairs = Object.entries(query).flatMap(([key, value]) => (value == null ? [] : [[key, String(value)]]));
+  const pairs = Object.entries(query).flatMap(([key, value]) => [value ?? []].flat().map(one => [key, String(one)]));
   return pairs.length ? `?${new URLSearchParams(pairs)}` : '';
 }
 

@@ -14,29 +14,32 @@ async function putText(route, query, text) {
 
 function messageFields() {
   const text = h('textarea', { rows: 6, 'aria-label': 'Message text', spellcheck: 'false' });
+  const properties = h('textarea', {
+    rows: 2, 'aria-label': 'Properties', placeholder: 'Properties, one per line: region=north or count:int=3', spellcheck: 'false',
+  });
   const persistent = select({ '': 'As defined', yes: 'Yes', no: 'No' }, null);
-  return { text, persistent, option: h('label', {}, 'Persistent ', persistent) };
+  const query = () => ({ persistent: persistent.value, property: properties.value.split('\n').filter(line => line.trim()) });
+  return { text, properties, query, option: h('label', {}, 'Persistent ', persistent) };
 }
 
 /** @param {string} queue */
 export const putButton = queue => button('Put message', () => {
-  const { text, persistent, option } = messageFields();
+  const { text, properties, query, option } = messageFields();
   const run = async () => {
-    await putText('put', { queue, persistent: persistent.value }, text.value);
+    await putText('put', { queue, ...query() }, text.value);
     return `The message was put to ${queue}.`;
   };
-  ask({ title: `Put a message to ${queue}`, verb: 'Put', run }, text, option);
+  ask({ title: `Put a message to ${queue}`, verb: 'Put', run }, text, properties, option);
 });
 
 /** @param {string} initial */
 export const publishButton = initial => button('Publish', () => {
-  const { text, persistent, option } = messageFields();
+  const { text, properties, query, option } = messageFields();
   const topic = h('input', { required: true, 'aria-label': 'Topic string', placeholder: 'Topic string', value: initial, spellcheck: 'false' });
   const retain = h('input', { type: 'checkbox' }), shown = topic.value; // a field drops line breaks
   const run = async () => {
-    const query = { topic: topic.value === shown ? initial : topic.value, persistent: persistent.value, retain: retain.checked ? 'yes' : 'no' };
-    await putText('publish', query, text.value);
+    await putText('publish', { topic: topic.value === shown ? initial : topic.value, retain: retain.checked ? 'yes' : 'no', ...query() }, text.value);
     return 'The message was published.';
   };
-  ask({ title: 'Publish a message', verb: 'Publish', run }, topic, text, bar(option, h('label', {}, retain, ' Retain')));
+  ask({ title: 'Publish a message', verb: 'Publish', run }, topic, text, properties, bar(option, h('label', {}, retain, ' Retain')));
 });

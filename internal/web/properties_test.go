@@ -1,0 +1,32 @@
+package web
+
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// What ParseAssignments accepts comes back from a message.
+func FuzzParseAssignments(f *testing.F) {
+	for _, seed := range []string{"a=b", "n:int=3", "f:float=1e3", "JMSType=x", "a=", "a= <&>\"\r\n\t ", "a=\x01", "=", "a:=1", "a.b=1", "é=ü", "$a=1"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, assignment string) {
+		props, err := ParseAssignments([]string{assignment})
+		if err != nil {
+			return
+		}
+		md := mqi.MD{Format: formatString, Encoding: mqi.MQENC_NATIVE, CodedCharSetID: 1208}
+		data, err := JoinProperties(&md, []byte("body"), props)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, body, err := mqi.SplitProps(&md, data, true)
+		if err != nil || len(got) != 2 || string(body) != "body" {
+			t.Fatalf("%v, %q, %v", got, body, err)
+		}
+		if p, want := got[1], props[0]; p.Name != want.Name || formatPropertyValue(p.Value) != formatPropertyValue(want.Value) {
+			t.Errorf("got %+v, want %+v", p, want)
+		}
+	})
+}
