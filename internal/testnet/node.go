@@ -214,6 +214,24 @@ func (n *Node) Stop() {
 	awaitForks()
 }
 
+// Quiesce stops the queue manager as endmqm -w does.
+func (n *Node) Quiesce() {
+	n.t.Helper()
+	req, err := http.NewRequest(http.MethodPost, "http://qmgrd/qmgrd/stop?mode=quiesce", nil)
+	n.check(err)
+	req.Header.Set("ibm-mq-rest-csrf-token", "testnet")
+	resp, err := n.client.Do(req)
+	n.check(err)
+	resp.Body.Close()
+	select {
+	case err := <-n.exited:
+		n.exited <- err // for Stop
+	case <-time.After(Timeout):
+		n.t.Fatalf("%s did not end", n.Name)
+	}
+	n.Stop()
+}
+
 // Restart stops and starts the queue manager.
 func (n *Node) Restart() {
 	n.t.Helper()

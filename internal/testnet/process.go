@@ -93,13 +93,6 @@ func (n *Node) Signal(sig os.Signal) {
 	}
 }
 
-// Quiesce stops a node that runs in a child process as endmqm -w does.
-func (n *Node) Quiesce() {
-	n.t.Helper()
-	n.stop = func() { n.Signal(os.Interrupt) }
-	n.Stop()
-}
-
 // Kill ends the node's process with SIGKILL and waits until it is gone.
 func (n *Node) Kill() {
 	n.t.Helper()
