@@ -31,11 +31,14 @@ func (s *scrape) writeManager() {
 		{"ibmmq_qmgr_put_persistent_messages_bytes", counter, "Bytes of persistent messages put.", count(totals.PersistentBytes)},
 		{"ibmmq_qmgr_put_non_persistent_messages_bytes", counter, "Bytes of nonpersistent messages put.", count(totals.NonpersistentBytes)},
 		{"ibmmq_qmgr_published_to_subscribers_message_count", counter, "Copies of publications sent to subscribers.", count(totals.Delivered)},
+		{"ibmmq_qmgr_published_to_subscribers_message_total", counter, "Copies of publications sent to subscribers.", count(totals.Delivered)},
+		{"ibmmq_qmgr_log_logical_written_bytes_total", counter, "Bytes written to the log.", count(current.Store.BytesWritten)},
 		{"qmgrd_topic_nodes", gauge, "Nodes in the topic tree (TPCOUNT).", func(*status) int64 { return int64(topics) }},
 		{"qmgrd_subscriptions", gauge, "Subscriptions (SUBCOUNT).", func(*status) int64 { return int64(subscriptions) }},
 		{"qmgrd_metrics_truncated", gauge, "1 if topics or subscriptions were left out of this scrape.",
 			func(*status) int64 { return oneIf(s.truncated) }},
 	})
+	writeFamilies(s, []qmgr.Totals{totals}, func(*qmgr.Totals) []string { return labels(nil) }, callMetrics)
 	user, system := processCPU.percentages()
 	s.writeFraction("ibmmq_qmgr_user_cpu_time_percentage", "Recent user CPU time of the process, as a share of all CPUs.", labels(nil), user)
 	s.writeFraction("ibmmq_qmgr_system_cpu_time_percentage", "Recent system CPU time of the process, as a share of all CPUs.", labels(nil), system)

@@ -1,13 +1,17 @@
 package monitor_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/monitor"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestTotalsOutliveTheirQueues(t *testing.T) {
@@ -27,6 +31,49 @@ func TestTotalsOutliveTheirQueues(t *testing.T) {
 		fmt.Sprint(`ibmmq_qmgr_interval_mqput_mqput1_total_count{.*} `, before.Puts+4))
 	if strings.Contains(out.String(), "SYSTEM.MANAGED") {
 		t.Error("the managed queue was not deleted")
+	}
+}
+
+func TestCallsAreCountedUnderTheNamesOfIBMsImage(t *testing.T) {
+	n := testnet.Start(t, "QM1", testnet.Options{Embedded: true})
+	n.MQSC("DEFINE QLOCAL(P) DEFPSIST(YES)\nDEFINE QLOCAL(N) MAXDEPTH(3)")
+	scrape := func() map[string]int {
+		resp, err := n.HTTP().Get("http://qm/metrics")
+		check(t, err)
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body)
+		check(t, err)
+		values := map[string]int{}
+		for _, m := range regexp.MustCompile(`(?m)^ibmmq_qmgr_(\w+)_total\{.*\} (\d+)$`).FindAllStringSubmatch(string(text), -1) {
+			values[m[1]], _ = strconv.Atoi(m[2])
+		}
+		return values
+	}
+	ctx, c := t.Context(), n.Connect()
+	before := scrape()
+	check(t, c.Put1(ctx, "P", mq.NewMessage([]byte("12345")), mq.PutOptions{Syncpoint: true}))
+	check(t, c.Commit(ctx))
+	q, err := c.Open(ctx, "N", mq.Output|mq.Input)
+	check(t, err)
+	for i := range 4 {
+		if err := q.Put(ctx, mq.NewMessage([]byte("12")), mq.PutOptions{}); (err != nil) != (i == 3) {
+			t.Fatal(i, err)
+		}
+	}
+	_, err = q.Get(ctx, mq.GetOptions{Syncpoint: true})
+	check(t, errors.Join(err, c.Backout(ctx)))
+	topic, err := c.OpenTopic(ctx, "t")
+	check(t, err)
+	check(t, topic.Publish(ctx, mq.NewMessage([]byte("123")), mq.PubOptions{}))
+	n.MQSC("CLEAR QLOCAL(P)")
+	after := scrape()
+	for name, want := range map[string]int{"mqput_mqput1": 4, "mqput_mqput1_bytes": 11, "persistent_message_mqput1": 1,
+		"persistent_message_put_bytes": 5, "non_persistent_message_mqput": 3, "failed_mqput": 1, "destructive_get": 1,
+		"non_persistent_message_get_bytes": 2, "commit": 1, "rollback": 1, "mqopen": 2, "topic_mqput_mqput1": 1, "topic_put_bytes": 3,
+		"purged_queue": 1} {
+		if got := after[name] - before[name]; got != want {
+			t.Errorf("%s rose by %d, want %d", name, got, want)
+		}
 	}
 }
 

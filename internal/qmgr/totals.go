@@ -3,6 +3,7 @@ package qmgr
 import (
 	"sync/atomic"
 
+	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -32,6 +33,7 @@ func (t *Traffic) add(other Traffic) {
 type Totals struct {
 	Traffic
 	Delivered uint64 // copies of publications sent to subscribers
+	Calls     *statistics.Totals
 }
 
 // totals holds what the queues do not: each counts its own traffic under its own lock, so that busy queues share no counter.
@@ -66,5 +68,5 @@ func (m *Manager) Totals() Totals {
 	r := &t.reported
 	*r = Traffic{max(r.Puts, sum.Puts), max(r.Gets, sum.Gets), max(r.PersistentBytes, sum.PersistentBytes),
 		max(r.NonpersistentBytes, sum.NonpersistentBytes)}
-	return Totals{*r, t.delivered.Load()}
+	return Totals{*r, t.delivered.Load(), m.statistics.Totals()}
 }

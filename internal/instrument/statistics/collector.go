@@ -1,5 +1,5 @@
-// Package statistics counts MQI calls while STATMQI, STATQ, ACCTMQI or ACCTQ ask for it, and writes the statistics and
-// accounting messages.
+// Package statistics counts MQI calls. It always keeps totals, and writes statistics and accounting messages while STATMQI, STATQ,
+// ACCTMQI or ACCTQ ask for them.
 package statistics
 
 import (
@@ -46,6 +46,7 @@ type Options struct {
 type Collector struct {
 	opt      Options
 	switches atomic.Pointer[switches]
+	totals   runningTotals
 
 	mu      invariants.Ranked[invariants.Leaf] // also guards Application.account
 	since   time.Time
@@ -85,6 +86,7 @@ func switchedOn(all, own string) bool {
 
 // Count counts a call. app is nil if it is not to be accounted, and q if it concerns no queue.
 func (c *Collector) Count(app *Application, q Queue, call *Call) {
+	c.totals.add(app, call)
 	on := c.current()
 	statQ, acctQ := false, false
 	if q != nil {
