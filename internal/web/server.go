@@ -226,7 +226,7 @@ func (s *Server) routes() http.Handler {
 		handle("GET "+base+"/login", s.getLogin)
 		handle("DELETE "+base+"/login", meant(s.deleteLogin))
 		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.viaGateway(s.postMQSC))
-		handle("GET "+base+"/admin/qmgr", s.getQmgrs)
+		handle("GET "+base+"/admin/qmgr", s.getQmgr)
 		handle("GET "+base+"/admin/qmgr/{qm}", s.forQM(s.getQmgr))
 		handle("GET "+base+"/admin/installation", s.getInstallation)
 		handle("GET "+base+"/admin/installation/{name}", s.getInstallation)
@@ -237,6 +237,8 @@ func (s *Server) routes() http.Handler {
 		handle("GET "+msg+"list", s.forQM(s.getMessageList))
 		handle("POST "+base+"/messaging/qmgr/{qm}/topic/{topic}/message", s.forQM(meant(s.postPublication)))
 	}
+	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue", s.forQM(s.getQueueResource))
+	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue/{q}", s.forQM(s.getQueueResource))
 	handle("GET /healthz", s.getHealth)
 	handle("GET /readyz", s.getReady)
 	handle("GET /metrics", s.getMetrics)
@@ -459,27 +461,6 @@ func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 		return refuse("MQWB0113E", "queue manager %s is running, but its disk is full: operations that need space are refused", s.opt.Name)
 	}
 	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "ready"})
-	return nil
-}
-
-// qmgrEntry is a queue manager as the vendor's admin path shows it.
-type qmgrEntry struct {
-	Name  string `json:"name"`
-	State string `json:"state"`
-}
-
-func (s *Server) entry() qmgrEntry {
-	st := s.opt.Status().Status
-	if st == "Running" {
-		st = "running"
-	}
-	return qmgrEntry{s.opt.Name, st}
-}
-
-func (s *Server) getQmgrs(w http.ResponseWriter, r *http.Request) error { return s.getQmgr(w, r) }
-
-func (s *Server) getQmgr(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, map[string][]qmgrEntry{"qmgr": {s.entry()}})
 	return nil
 }
 

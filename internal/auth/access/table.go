@@ -82,6 +82,7 @@ var Routes = []Row{
 	row(LoggedIn, 0, "GET|DELETE "+rest+"/login", "GET /console/app/{file}"),
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr", "GET "+rest+"/admin/qmgr/{qm}",
 		"GET "+rest+"/admin/installation", "GET "+rest+"/admin/installation/{name}"),
+	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr/{qm}/queue", "GET "+rest+"/admin/qmgr/{qm}/queue/{q}"),
 	local(row(QueueManager, auth.Connect, "POST "+rest+"/admin/action/qmgr/{qm}/mqsc")),
 	row(QueueManager, auth.Connect|auth.Display, "GET /metrics|/qmgrd/status|/qmgrd/top|/qmgrd/attributes|/qmgrd/overview",
 		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history"),
