@@ -3,6 +3,7 @@ package auth
 import (
 	"bytes"
 	"crypto/hmac"
+	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha512"
 	"crypto/x509"
@@ -42,6 +43,15 @@ type kdbRecord struct {
 
 // IsKDBName reports whether a file name is that of a CMS key database.
 func IsKDBName(name string) bool { return strings.EqualFold(filepath.Ext(name), ".kdb") }
+
+// CRLDatabase recognizes the .crl file that runmqakm creates beside a key database, and reports whether it has no records.
+func CRLDatabase(data []byte) (is, empty bool) {
+	if len(data) < kdbHeaderSize || string(data[:2]) != "\x37\x48" || string(data[8:16]) != "X509CRL\x00" {
+		return false, false
+	}
+	checkSize := map[byte]int{3: md5.Size, 4: sha1.Size, 6: sha512.Size384}[data[2]]
+	return true, binary.BigEndian.Uint32(data[20:]) == 0 && checkSize > 0 && len(data) == kdbHeaderSize+2*checkSize
+}
 
 // ReadKeyStore decodes a CMS key database or a PKCS#12 file. The content decides which; the name only chooses the error.
 func ReadKeyStore(name string, data []byte, password string) (*KeyStore, error) {

@@ -41,6 +41,62 @@ func encodeRecord(tag int, content []byte, label string, flags byte) []byte {
 		asn1.RawValue{Tag: 26, Bytes: []byte(label)}, asn1.BitString{Bytes: []byte{flags}, BitLength: 2}}).FullBytes
 }
 
+// draftKeyRecord has a key that is encrypted as runmqakm does it.
+func draftKeyRecord(label string, rounds int) []byte {
+	c, d := selfSigned(label), derivation{Salt: []byte("8 bytes!"), Rounds: 5}
+	data := orPanic(x509.MarshalPKCS8PrivateKey(c.PrivateKey))
+	padding := 8 - len(data)%8
+	data = append(data, bytes.Repeat([]byte{byte(padding)}, padding)...)
+	block, iv, _ := draftTripleDES(kdbPassword, d)
+	cipher.NewCBCEncrypter(block, iv).CryptBlocks(data, data)
+	d.Rounds = rounds
+	key := rawDER(encryptedKey{pkix.AlgorithmIdentifier{Algorithm: oidDraftTripleDES, Parameters: rawDER(d)}, data})
+	return encodeRecord(kdbTagKey, rawDER([]asn1.RawValue{{FullBytes: c.Leaf.Raw}, key}).FullBytes, label, 0x80)
+}
+
+func TestKDBOpensKeysOfRunmqakm(t *testing.T) {
+	if s, err := ReadKeyStore("k.kdb", encodeKDB(4, draftKeyRecord("qm1", 5)), kdbPassword); err != nil || len(s.Keys) != 1 {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
+// The library's keys have the standard scheme, which differs only in the encoding of the password.
+func TestDerivationMatchesTheLibrary(t *testing.T) {
+	c := selfSigned("a")
+	for _, password := range []string{"s", kdbPassword, strings.Repeat("long", 20)} {
+		var key encryptedKey
+		var d derivation
+		der := orPanic(layoutOf(orPanic(pkcs12.LegacyDES.Encode(c.PrivateKey, c.Leaf, nil, password)))).keys[0].Value.Bytes
+		if !parsesAs(der, &key) || !parsesAs(key.Scheme.Parameters.FullBytes, &d) {
+			t.Fatal("the library's key is malformed")
+		}
+		block, iv, _ := draftTripleDES("\x00"+strings.Join(strings.Split(password, ""), "\x00")+"\x00\x00", d)
+		if _, err := decryptCBC(block, iv, key.Data); err != nil {
+			t.Errorf("password %q: %v", password, err)
+		}
+	}
+}
+
+func FuzzCRLDatabase(f *testing.F) {
+	f.Add(append([]byte("\x37\x48\x04\x01\x00\x00\x00\x00X509CRL\x00"), make([]byte, 72)...))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if is, empty := CRLDatabase(data); empty && (!is || len(data) > kdbHeaderSize+2*sha512.Size384) {
+			t.Errorf("a file of %d bytes counts as empty", len(data))
+		}
+	})
+}
+
+func FuzzDraftTripleDES(f *testing.F) {
+	f.Add("secret", []byte("salt"), uint8(5), make([]byte, 16))
+	f.Add("", []byte{}, uint8(0), []byte{1})
+	f.Fuzz(func(t *testing.T, password string, salt []byte, rounds uint8, data []byte) {
+		scheme := pkix.AlgorithmIdentifier{Algorithm: oidDraftTripleDES, Parameters: rawDER(derivation{Salt: salt, Rounds: int(rounds)})}
+		if key, err := (&keyDecrypter{password: password}).decrypt(rawDER(encryptedKey{scheme, data}).FullBytes, nil); err == nil && key == nil {
+			t.Error("neither a key nor an error")
+		}
+	})
+}
+
 // keyRecord has a certificate whose name is its label. The key of version 6 opens only if rounds is 1.
 func keyRecord(version byte, label string, flags byte, rounds int) []byte {
 	c := selfSigned(label)
@@ -109,6 +165,8 @@ func TestKDBErrorsNameTheirCause(t *testing.T) {
 		"header":         good[:20],
 		"integrity":      slices.Concat(good[:len(good)-1], []byte{1}),
 		"rounds":         encodeKDB(6, keyRecord(6, "a", 0x80, 1), keyRecord(6, "b", 0x80, maxRounds)),
+		"derivation":     encodeKDB(4, draftKeyRecord("a", maxRounds+1)),
+		"malformed":      encodeKDB(4, draftKeyRecord("a", 6)),
 		"no certificate": encodeKDB(4, keyRecord(4, "untrusted", 0, 1)),
 	} {
 		if _, err := ReadKeyStore("k.kdb", data, kdbPassword); err == nil || !strings.Contains(err.Error(), want) {
@@ -133,6 +191,7 @@ func FuzzKDB(f *testing.F) {
 	f.Add(kdbWithKeys("a", "b"))
 	f.Add(keyRecord(4, "a", 0x80, 1))
 	f.Add(keyRecord(6, "a", 0x80, 1))
+	f.Add(draftKeyRecord("a", 5))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, file := range [][]byte{data, encodeKDB(6, data)} {
 			if s, err := ReadKeyStore("k.kdb", file, kdbPassword); err == nil && slices.ContainsFunc(s.Keys, func(k LabelledKey) bool { return k.Pair.Leaf == nil }) {

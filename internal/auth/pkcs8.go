@@ -69,6 +69,13 @@ func (k *keyDecrypter) decrypt(der []byte, cert *x509.Certificate) (any, error) 
 		return nil, fmt.Errorf("the keys exceed the limit of %d key-derivation rounds", maxRounds)
 	}
 	k.rounds += d.Rounds
+	if key.Scheme.Algorithm.Equal(oidDraftTripleDES) {
+		block, iv, err := draftTripleDES(k.password, d)
+		if err != nil {
+			return nil, err
+		}
+		return decryptCBC(block, iv, key.Data)
+	}
 	iv := scheme.Cipher.Parameters.Bytes
 	if key.Scheme.Algorithm.Equal(oidPBES2) && (len(iv) != aes.BlockSize || len(key.Data)%aes.BlockSize != 0) {
 		return nil, errMalformedKey
@@ -84,13 +91,24 @@ func (k *keyDecrypter) decrypt(der []byte, cert *x509.Certificate) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	plain := make([]byte, len(key.Data))
-	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, key.Data)
+	return decryptCBC(block, iv, key.Data)
+}
+
+func decryptCBC(block cipher.Block, iv, data []byte) (any, error) {
+	if len(data)%block.BlockSize() != 0 {
+		return nil, errMalformedKey
+	}
+	plain := make([]byte, len(data))
+	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, data)
 	var unpadded asn1.RawValue
 	if !parsesAs(plain, &unpadded) {
 		return nil, errMalformedKey
 	}
-	return x509.ParsePKCS8PrivateKey(unpadded.FullBytes)
+	key, err := x509.ParsePKCS8PrivateKey(unpadded.FullBytes)
+	if err != nil {
+		return nil, fmt.Errorf("its key is malformed or of an unsupported type: %w", err)
+	}
+	return key, nil
 }
 
 // decryptAsPKCS12 wraps a key in a store, so that the library decrypts the schemes that it knows.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/pem"
 	"errors"
 	"os"
 	"os/user"
@@ -51,5 +52,49 @@ func TestKeyFileErrorsNameStashAndSize(t *testing.T) {
 	}
 	if _, err := KeyRepository(name, "secret", ""); err == nil || !strings.Contains(err.Error(), "limit of 32 MiB") {
 		t.Errorf("with a large file: %v", err)
+	}
+}
+
+func TestKeyDatabaseIsFoundBesideACertificate(t *testing.T) {
+	const testdata = "../auth/tlsconfig/testdata/"
+	read := func(name string) []byte {
+		b, err := os.ReadFile(testdata + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	}
+	own, err := KeyRepository(testdata+"two-keys", "secret", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	der := own.Certificates[0].Leaf.Raw
+	extract := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	for about, c := range map[string]struct {
+		file                  []byte
+		password, label, want string
+	}{
+		"an extract and a label":     {extract, "secret", "first", "key first"},
+		"an extract":                 {extract, "secret", "", "key marked"},
+		"a binary extract":           {der, "secret", "", "key marked"},
+		"a wrong password":           {extract, "wrong", "first", "client.kdb: the password is wrong"},
+		"a trust store and a label":  {read("ca.pem"), "secret", "first", "key first"},
+		"a trust store":              {read("ca.pem"), "secret", "", "no key"},
+		"an extract and no password": {extract, "", "", "no key"},
+		"a key":                      {append(read("one.key"), read("one.pem")...), "secret", "first", "key one"},
+	} {
+		name := filepath.Join(t.TempDir(), "client")
+		if err := errors.Join(os.WriteFile(name+".kdb", read("two-keys.kdb"), 0o600), os.WriteFile(name+".pem", c.file, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		got := "no key"
+		if config, err := KeyRepository(name, c.password, c.label); err != nil {
+			got = err.Error()
+		} else if len(config.Certificates) > 0 {
+			got = "key " + config.Certificates[0].Leaf.Subject.CommonName
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("with %s: %s, want %s", about, got, c.want)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -25,7 +26,33 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
+	c, err := openRepository(path, b, password, label)
+	var unread error // why a key database beside the PEM file was not used
+	if path == name+".pem" && !strings.Contains(textfile.Normalize(b), "PRIVATE KEY-----") {
+		switch database, problem := openDatabase(name+".kdb", password, label); {
+		case errors.Is(problem, fs.ErrNotExist):
+		case err != nil, problem == nil && isExtractOf(b, name+".kdb", password):
+			c, err = database, problem
+		default:
+			unread = problem
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.InsecureSkipVerify = true // which leaves all to this:
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		err := fromAuthority(s, c.RootCAs)
+		if err != nil && unread != nil {
+			return fmt.Errorf("%w; only %s is trusted, because of this: %w", err, path, unread)
+		}
+		return err
+	}
+	return c, nil
+}
+
+func openRepository(path string, b []byte, password, label string) (c *tls.Config, err error) {
+	c = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
 	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") && !auth.IsKDBName(path) {
 		err = pemRepository(c, []byte(text))
 	} else {
@@ -37,9 +64,27 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("key repository %s: %w", path, err)
 	}
-	c.InsecureSkipVerify = true // which leaves all to this:
-	c.VerifyConnection = func(s tls.ConnectionState) error { return fromAuthority(s, c.RootCAs) }
 	return c, nil
+}
+
+func openDatabase(path, password, label string) (*tls.Config, error) {
+	b, err := keyfile.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return openRepository(path, b, password, label)
+}
+
+// isExtractOf reports whether a PEM file holds only the certificate of a key in a database, as runmqakm -cert -extract writes it.
+// Such a file is meant for the peer, and is not a trust store.
+func isExtractOf(pemFile []byte, database, password string) bool {
+	block, rest := pem.Decode([]byte(textfile.Normalize(pemFile)))
+	if block == nil || bytes.Contains(rest, []byte("-----BEGIN ")) {
+		return false
+	}
+	b, _ := keyfile.Read(database) // after an error, the next call fails
+	keys, err := auth.ReadKeyStore(database, b, password)
+	return err == nil && slices.ContainsFunc(keys.Keys, func(k auth.LabelledKey) bool { return bytes.Equal(k.Pair.Leaf.Raw, block.Bytes) })
 }
 
 // readRepository finds the file that name leads to.

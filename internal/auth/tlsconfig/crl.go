@@ -84,6 +84,12 @@ func (k *Keys) readCRLFile(r *keyring, name string) error {
 		if block.Type != crlBlock {
 			continue
 		}
+		if is, empty := auth.CRLDatabase(block.Bytes); is {
+			if empty && !k.ring.Load().hasCRLFrom(name) {
+				return nil
+			}
+			return errors.New("IBM's CMS format cannot be read: replace the file with the issuer's list in PEM or DER format")
+		}
 		list, err := k.parseCRL(name, block.Bytes)
 		if err != nil {
 			return err
