@@ -56,6 +56,7 @@ type Keys struct {
 	PasswordFile string // file with the password of a PKCS#12 file, "" for none
 	ring         atomic.Pointer[keyring]
 	generated    atomic.Pointer[x509.Certificate]
+	advice       atomic.Pointer[string] // see TrustAdvice
 	// Fallback is read when the place of the queue manager's keys is empty (in a container).
 	Fallback string
 	// Password returns KEYRPWD, and Restrictions the rules for the next handshake. Both may be nil.

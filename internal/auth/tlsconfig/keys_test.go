@@ -182,3 +182,38 @@ func TestKeyDatabaseIsReadUnlessOtherKeysExist(t *testing.T) {
 		t.Errorf("the PEM files did not win: %v", err)
 	}
 }
+
+func TestKeyDatabaseLoadsWithItsNeighbours(t *testing.T) {
+	k, _ := repository(t, "key.kdb=two-keys.kdb", "key.sth=password", "key.rdb=password", "key.pem=one.pem", "key.arm=one.pem")
+	k.PasswordFile, k.Password = "", func() string { return "secret" }
+	name := filepath.Join(k.Home, "key")
+	loadWithCRL := func(version, slots byte, size int) error {
+		data := make([]byte, size)
+		copy(data, "\x37\x48\x04\x01\x00\x00\x00\x00X509CRL\x00\x00\x00\x13\x88")
+		data[2], data[23] = version, slots
+		return errors.Join(os.Chmod(name+".kdb", 0o600), os.WriteFile(name+".crl", data, 0o600), k.Load(name+".kdb", ""))
+	}
+	if err := errors.Join(loadWithCRL(4, 0, 88), loadWithCRL(6, 0, 144)); err != nil || k.Lacks("marked") || !k.Loaded() {
+		t.Errorf("with an empty .crl file: %v", err)
+	}
+	for _, err := range []error{loadWithCRL(4, 1, 5088), loadWithCRL(4, 0, 5088), loadWithCRL(4, 1, 88)} {
+		if err == nil || !strings.Contains(err.Error(), "key.crl: IBM's CMS format") {
+			t.Errorf("with revocations: %v", err)
+		}
+	}
+}
+
+func TestUnusedCertificateIsNamed(t *testing.T) {
+	k, err := repository(t, "trust.pem=ca.pem")
+	if err := errors.Join(err, os.Rename(filepath.Join(k.Home, "trust.pem"), filepath.Join(k.Home, "corp-CA.cer"))); err != nil {
+		t.Fatal(err)
+	}
+	refresh := k.Load(k.Home, "")
+	k.Forget()
+	_, directory := k.Directory("dc", false)
+	for _, err := range []error{refresh, directory} {
+		if err == nil || !strings.Contains(err.Error(), "to trust corp-CA.cer, move it into "+filepath.Join(k.Home, "trust")) {
+			t.Errorf("got %v", err)
+		}
+	}
+}

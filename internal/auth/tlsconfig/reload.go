@@ -34,9 +34,10 @@ func (k *Keys) Load(place, label string, channelLabels ...string) error {
 		r.choose(label)
 		r.substitute = k.describeSubstitute(r, place, r != own)
 	}
+	k.advice.Store(new(k.trustAdvice(r, place)))
 	if old := k.ring.Load(); old != nil && place != "" {
 		if lost := old.lostIn(r, label, channelLabels); lost != "" {
-			return fmt.Errorf("SSLKEYR(%s) has no %s", place, lost)
+			return fmt.Errorf("SSLKEYR(%s) has no %s%s", place, lost, k.TrustAdvice())
 		}
 	}
 	k.ring.Store(r)

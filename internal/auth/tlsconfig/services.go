@@ -8,13 +8,14 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
 )
 
 // Directory returns the configuration for an LDAP server, which the key repository must trust.
 func (k *Keys) Directory(host string, identify bool) (*tls.Config, error) {
 	ring, rules := k.ring.Load(), k.serviceRules()
 	if ring == nil {
-		return nil, errors.New("the key repository trusts no certificate: add the directory's CA, and run REFRESH SECURITY TYPE(SSL)")
+		return nil, errors.New("the key repository trusts no certificate: add the directory's CA, and run REFRESH SECURITY TYPE(SSL)" + k.TrustAdvice())
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13, ServerName: host, RootCAs: ring.trust,
 		VerifyConnection: rules.verifier(ring)}
@@ -34,6 +35,8 @@ func (k *Keys) Issuer(trustStore string) (*tls.Config, error) {
 		if err := k.readTrustStore(ring, k.resolve(trustStore)); err != nil {
 			return nil, fmt.Errorf("HTTPSKeyStore: %w", err)
 		}
+	} else {
+		publicroots.Install()
 	}
 	return rules.restrict(&tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13, RootCAs: ring.trust,
 		VerifyConnection: rules.verifier(ring)}, nil, nil)

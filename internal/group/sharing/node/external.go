@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
@@ -34,7 +35,9 @@ func (c Config) externalSettings() (settings clientv3.Config, err error) {
 		settings.Username, settings.Password = c.User, strings.TrimRight(string(read(c.PasswordFile)), "\r\n")
 	}
 	settings.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
-	if c.CAFile != "" {
+	if c.CAFile == "" {
+		publicroots.Install()
+	} else {
 		settings.TLS.RootCAs = x509.NewCertPool()
 		if !settings.TLS.RootCAs.AppendCertsFromPEM(read(c.CAFile)) && err == nil {
 			err = fmt.Errorf("%s contains no PEM certificate", c.CAFile)
