@@ -75,3 +75,12 @@ if ${full:-false} && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null;
   [ -n "$updated" ] || { again apt update -q; updated=1; }
   again apt install -qy --no-install-recommends postgresql
 fi
+if ${full:-false} && ! { command -v samba >/dev/null && [ -d /usr/share/samba/setup ]; }; then
+  for unit in smbd nmbd winbind samba-ad-dc; do # no service
+    [ ! -d /run/systemd/system ] || $sudo systemctl mask $unit.service
+  done
+  [ -n "$updated" ] || { again apt update -q; updated=1; }
+  samba=(samba samba-ad-provision samba-dsdb-modules samba-vfs-modules)
+  if apt-cache show samba-ad-dc 2>/dev/null | grep '^Package:' >/dev/null; then samba+=(samba-ad-dc); fi # Debian 13 has the server there
+  again apt install -qy --no-install-recommends "${samba[@]}"
+fi

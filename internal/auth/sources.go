@@ -35,7 +35,8 @@ var (
 // Entry is a user of an LDAP directory.
 type Entry struct {
 	User, DN string
-	Stamp    string   // changes when the password does
+	Stamp    string   // changes when the password does, or when the directory stops accepting it
+	Closed   string   // why nobody may log in to the account, such as "disabled"; usually blank
 	Names    []string // the DirectoryEntity of each name of the user and of the user's groups
 }
 

@@ -29,7 +29,7 @@ func (h *identities) Directory(authInfo *objdef.Def) (auth.UserDirectory, error)
 		return nil, fmt.Errorf("AUTHINFO(%s): %w", authInfo.Name, err)
 	}
 	dir := directory.New(config, directory.Options{Clock: h.s.clk, Log: h.s.log, TLS: h.s.keys.Directory, Go: h.background,
-		LoopbackOnly: h.s.loopbackOnly(), Previous: h.directory.Load()})
+		TrustAdvice: h.s.keys.TrustAdvice, LoopbackOnly: h.s.loopbackOnly(), Previous: h.directory.Load()})
 	h.directory.Store(dir)
 	h.background(dir.Watch)
 	return dir, nil

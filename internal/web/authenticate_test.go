@@ -206,13 +206,13 @@ func TestLoginEnds(t *testing.T) {
 	h.users.Delete("monitor")
 	command(t, h.Server, "REFRESH SECURITY")
 	admin, _ := h.opt.Manager.Access().LoginOf("admin")
-	expired := loginCookie + "=" + h.logins.add(login{admin, time.Now()})
+	expired := loginCookie + "=" + h.logins.add(login{user: admin}, time.Now().Add(-loginLifetime))
 	for _, cookie := range []string{loggedOut, changed, deleted, expired, loginCookie + "=unknown"} {
 		h.want(401, "", "GET", loginPath, "", "Cookie", cookie)
 	}
 	h.want(200, "", "GET", "/qmgrd/export", "", "Cookie", kept)
 	for range maxLoginsPerUser {
-		h.logins.add(login{admin, time.Now()})
+		h.logins.add(login{user: admin}, time.Now())
 	}
 	h.want(401, "", "GET", loginPath, "", "Cookie", kept)
 }

@@ -35,7 +35,8 @@ type loginTable struct {
 	byUser  map[string][]tokenHash // oldest first
 }
 
-func (t *loginTable) add(l login) (token string) {
+func (t *loginTable) add(l login, now time.Time) (token string) {
+	l.expires = now.Add(loginLifetime)
 	token = rand.Text()
 	hash := sha256.Sum256([]byte(token))
 	t.mu.Lock()
@@ -52,11 +53,11 @@ func (t *loginTable) add(l login) (token string) {
 	return token
 }
 
-func (t *loginTable) find(token string) (login, bool) {
+func (t *loginTable) find(token string, now time.Time) (login, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l, ok := t.byToken[sha256.Sum256([]byte(token))]
-	return l, ok
+	return l, ok && now.Before(l.expires)
 }
 
 func (t *loginTable) remove(token string) {
@@ -69,18 +70,33 @@ func (t *loginTable) remove(token string) {
 	}
 }
 
-// cookieUser returns the user of a valid login cookie. Changing or deleting a user ends that user's logins.
+// removeAll ends the logins that a user made with the same credentials.
+func (t *loginTable) removeAll(user access.Login) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.byUser[user.User] = slices.DeleteFunc(t.byUser[user.User], func(h tokenHash) bool {
+		same := t.byToken[h].user == user
+		if same {
+			delete(t.byToken, h)
+		}
+		return same
+	})
+}
+
+// cookieUser returns the user of a valid login cookie. Changing, disabling or deleting a user ends that user's logins for good.
 // The error is an outage of the directory.
 func (s *Server) cookieUser(r *http.Request) (user access.Login, valid bool, outage error) {
 	for _, cookie := range r.CookiesNamed(loginCookie) {
-		l, ok := s.logins.find(cookie.Value)
-		if !ok || !s.opt.Clock.Now().Before(l.expires) {
+		l, ok := s.logins.find(cookie.Value, s.opt.Clock.Now())
+		if !ok {
 			continue
 		}
 		if current, err := s.opt.Manager.Access().LoginOf(l.user.User); err == nil && current == l.user {
 			return current, true, nil
 		} else if errors.Is(err, auth.ErrUnavailable) {
 			outage = err
+		} else {
+			s.logins.removeAll(l.user)
 		}
 	}
 	return access.Login{}, false, outage
@@ -106,7 +122,7 @@ func (s *Server) postLogin(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	s.logLogin(r, user.User, "form")
-	token := s.logins.add(login{user: user, expires: s.opt.Clock.Now().Add(loginLifetime)})
+	token := s.logins.add(login{user: user}, s.opt.Clock.Now())
 	setLoginCookie(w, r, token, int(loginLifetime.Seconds()))
 	w.WriteHeader(http.StatusNoContent)
 	return nil

@@ -44,7 +44,7 @@ func (s *Server) revoked(r *http.Request) error {
 	}
 	id, account := identityOf(r), s.opt.Manager.Access().Account(login.User)
 	if current != login || id.Admin != account.Admin || !slices.Equal(id.Groups, account.Groups) {
-		return errors.New("the user's password or groups have changed")
+		return errors.New("the user's password, account state or groups have changed")
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ DEFINE FWIRE(F) FROM(IN) TO(OUT)`)
 func TestServerWithoutTheEntriesIsPassedOver(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	empty := testnet.ConnName(startSlapd(t, "", "").Addr)
+	empty := testnet.ConnName(startSlapd(t, "", "", "").Addr)
 	r := useDirectory(t, empty)
 	r.waitStatus("ERROR")
 	r.postpones(as("buyer"), "No Such Object")

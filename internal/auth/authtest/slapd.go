@@ -35,10 +35,11 @@ type Slapd struct {
 // StartSlapd adds the lines of config and the entries of ldif. Without slapd it skips the test, unless REQUIRE_SLAPD is 1.
 func StartSlapd(t testing.TB, config, ldif string) *Slapd {
 	t.Helper()
-	return startSlapd(t, config, people+"\n"+ldif)
+	return startSlapd(t, config, "", people+"\n"+ldif)
 }
 
-func startSlapd(t testing.TB, config, ldif string) *Slapd {
+// startSlapd puts config before the database's section, and databaseConfig into it.
+func startSlapd(t testing.TB, config, databaseConfig, ldif string) *Slapd {
 	t.Helper()
 	onPath, _ := exec.LookPath("slapd")
 	program, err := exec.LookPath(cmp.Or(onPath, "/usr/sbin/slapd"))
@@ -49,7 +50,7 @@ func startSlapd(t testing.TB, config, ldif string) *Slapd {
 	s, dir := &Slapd{Addr: testnet.FreeAddr(t), TLSAddr: testnet.FreeAddr(t), CA: NewCA(t), t: t}, t.TempDir()
 	s.CA.Install(dir, "directory")
 	WriteFile(t, filepath.Join(dir, "slapd.conf"),
-		"TLSCertificateFile ssl/qm.pem\nTLSCertificateKeyFile ssl/qm.pem\nTLSCACertificateFile ssl/trust.pem\n"+config+"\n"+slapdConf)
+		"TLSCertificateFile ssl/qm.pem\nTLSCertificateKeyFile ssl/qm.pem\nTLSCACertificateFile ssl/trust.pem\n"+config+"\n"+slapdConf+databaseConfig)
 	load := exec.Command(program, "-T", "add", "-q", "-f", "slapd.conf")
 	load.Dir, load.Stdin = dir, strings.NewReader(ldif)
 	if out, err := load.CombinedOutput(); err != nil {

@@ -21,6 +21,8 @@ type Options struct {
 	Log   *zerolog.Logger
 	// TLS returns the configuration for a server. identify asks for the queue manager's certificate.
 	TLS func(host string, identify bool) (*tls.Config, error)
+	// TrustAdvice continues the error about a server whose issuer is not trusted. It may be nil.
+	TrustAdvice func() string
 	// Go runs a function in the background until the queue manager stops.
 	Go           func(func(context.Context))
 	LoopbackOnly bool
@@ -32,6 +34,7 @@ type Options struct {
 type Directory struct {
 	cfg        *Config
 	opt        Options
+	binds      *bindGuard
 	slots      chan struct{} // for logins and new connections
 	background chan struct{} // for the lookups of established connections
 	renewals   chan struct{} // for renewUsed, so that a round does not delay those lookups
@@ -50,6 +53,11 @@ func New(cfg *Config, o Options) *Directory {
 	d := &Directory{cfg: cfg, opt: o, slots: make(chan struct{}, maxSessions), background: make(chan struct{}, maxBackground),
 		renewals: make(chan struct{}, maxBackground), closed: make(chan struct{}),
 		health: map[string]health{}, cache: map[string]cached{}, pending: map[string]*pendingLookup{}}
+	d.binds = newBindGuard(o.Clock)
+	if p := o.Previous; p != nil && p.cfg.bindDN == cfg.bindDN && p.cfg.bindPassword == cfg.bindPassword {
+		d.binds = p.binds // the previous directory may still have requests in progress
+		d.binds.resume()
+	}
 	d.probeNow = map[string]chan struct{}{}
 	for _, server := range cfg.servers {
 		d.probeNow[server] = make(chan struct{}, 1)
@@ -88,11 +96,16 @@ func (d *Directory) Login(ctx context.Context, login, password string) (entry au
 		if err := s.checkPassword(found.DN, password); err != nil {
 			return err
 		}
+		if refusedState(found, s.now) != "" { // the bind has removed a lock that had run out
+			if found, err = s.findLogin(found.DN); err != nil {
+				return err
+			}
+		}
 		user, err := s.userName(found)
 		if err != nil {
 			return err
 		}
-		if c, fresh := d.recall(user); fresh && c.err == nil && c.entry.DN == found.DN && c.entry.Stamp == stampOf(found) {
+		if c, fresh := d.recall(user); fresh && c.err == nil && c.entry.DN == found.DN && c.entry.Stamp == s.stampOf(found) {
 			entry = c.entry
 			return nil
 		}

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/go-ldap/ldap/v3"
-
 	"github.com/qmgrd/qmgrd/internal/auth"
 )
 
@@ -32,10 +30,9 @@ const (
 
 // health is what the requests to one server have shown.
 type health struct {
-	reached     bool  // by the last request
-	late        bool  // a request has failed or is overdue, and none has been answered in time since
-	badPassword bool  // the server refuses LDAPPWD, so probes could lock the account
-	dead        error // why the server serves nobody, or nil
+	reached bool  // by the last request
+	late    bool  // a request has failed or is overdue, and none has been answered in time since
+	dead    error // why the server serves nobody, or nil
 
 	failedAt, slowAt time.Time
 }
@@ -103,7 +100,7 @@ func (d *Directory) outage() error {
 	var failures []string
 	of := d.healthOfServers()
 	for _, server := range d.cfg.servers {
-		if of[server].dead == nil || of[server].badPassword { // no probe would find that it has recovered
+		if of[server].dead == nil {
 			return nil
 		}
 		failures = append(failures, server+": "+of[server].dead.Error())
@@ -136,7 +133,7 @@ func (d *Directory) call(ctx context.Context, server string, why purpose, use fu
 		if ended = true; failed && errors.Is(ctx.Err(), context.Canceled) {
 			return
 		}
-		h.reached, h.badPassword = !failed, failed && ldap.IsErrorWithCode(failure.error, ldap.LDAPResultInvalidCredentials)
+		h.reached = !failed
 		if !failed {
 			h.dead = nil
 		} else if why == forProbe || errors.As(failure.error, &connectError{}) { // one user's request cannot lock the others out
@@ -188,9 +185,6 @@ func (d *Directory) repeat(ctx context.Context, early <-chan struct{}, step func
 }
 
 func (d *Directory) probe(ctx context.Context, server string) {
-	if d.healthOfServers()[server].badPassword {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, auth.LoginTimeout)
 	defer cancel()
 	wasDown := d.down()

@@ -35,15 +35,6 @@ func TestFailedServerStaysLastUntilItAnswers(t *testing.T) {
 	}
 }
 
-func TestServerThatRefusedThePasswordIsNotProbed(t *testing.T) {
-	d, _ := unreachable(t)
-	server := d.cfg.servers[0]
-	d.updateHealth(server, func(h *health) { h.badPassword = true })
-	if d.probe(t.Context(), server); !d.healthOfServers()[server].failedAt.IsZero() {
-		t.Error("the server was probed")
-	}
-}
-
 // No lookup ever starts here, so no server is known to be slow, and a second wait would hang.
 func TestFirstTimeoutEndsAllWaiting(t *testing.T) {
 	d, now := unreachable(t)

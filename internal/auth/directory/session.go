@@ -3,6 +3,7 @@ package directory
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,7 @@ const (
 // session is a connection to one server, bound as LDAPUSER.
 type session struct {
 	*Config
+	now  time.Time // when it began
 	conn *ldap.Conn
 	dial func() (*ldap.Conn, error) // another connection to the same server
 }
@@ -75,17 +77,24 @@ func (d *Directory) tryServer(ctx context.Context, server string, use func(*sess
 			err = serverError{fmt.Errorf("its reply cannot be read: %v", p)}
 		}
 	}()
-	s := &session{Config: d.cfg, dial: func() (*ldap.Conn, error) { return d.dial(ctx, server) }}
+	bindError := func(err error) error {
+		return serverError{connectError{fmt.Errorf("binding as LDAPUSER(%s): %w", d.cfg.bindDN, err)}}
+	}
+	if err := d.binds.paused(server); err != nil {
+		return bindError(err)
+	}
+	s := &session{Config: d.cfg, now: d.opt.Clock.Now(), dial: func() (*ldap.Conn, error) { return d.dial(ctx, server) }}
 	if s.conn, err = s.dial(); err != nil {
 		return serverError{connectError{err}}
 	}
 	defer s.conn.Close()
-	bind := &ldap.SimpleBindRequest{AllowEmptyPassword: true}
-	if s.bindDN != "" {
-		bind = ldap.NewSimpleBindRequest(s.bindDN, s.bindPassword, nil)
+	if s.bindDN == "" {
+		err = s.conn.UnauthenticatedBind("")
+	} else {
+		err = d.binds.run(ctx, server, func() error { return s.conn.Bind(s.bindDN, s.bindPassword) })
 	}
-	if _, err := s.conn.SimpleBind(bind); err != nil {
-		return serverError{connectError{fmt.Errorf("binding as LDAPUSER(%s): %w", s.bindDN, err)}}
+	if err != nil {
+		return bindError(err)
 	}
 	return use(s)
 }
@@ -108,6 +117,9 @@ func (d *Directory) dial(ctx context.Context, server string) (*ldap.Conn, error)
 	nc, err := dial(ctx, "tcp", server)
 	if secure && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
 		return nil, fmt.Errorf("the server ended the TLS handshake (%w); SECCOMM(%s) needs its ldaps port", err, d.cfg.security)
+	}
+	if errors.As(err, &x509.UnknownAuthorityError{}) && d.opt.TrustAdvice != nil {
+		return nil, fmt.Errorf("%w%s", err, d.opt.TrustAdvice())
 	}
 	if err != nil {
 		return nil, err

@@ -59,7 +59,7 @@ func (c *Config) attributes(names ...string) []string {
 }
 
 func (s *session) searchUsers(base string, scope int, filter string) ([]*ldap.Entry, error) {
-	return s.search(base, scope, s.userClass, filter, 2, s.attributes(slices.Concat([]string{s.shortField, s.userField}, passwordStamps, entryStamps, loginStamps)...))
+	return s.search(base, scope, s.userClass, filter, 2, s.attributes(slices.Concat([]string{s.shortField, s.userField}, passwordStamps, entryStamps, loginStamps, accountAttributes)...))
 }
 
 func (s *session) findLogin(login string) (*ldap.Entry, error) {
@@ -86,8 +86,13 @@ var (
 	loginStamps    = []string{"pwdLastSuccess", "authTimestamp", "lastLoginTime"}
 )
 
-// stampOf returns a value that changes with the user's password, but not with a login.
-func stampOf(user *ldap.Entry) string {
+// stampOf returns a value that changes when the directory stops accepting the user's password.
+func (s *session) stampOf(user *ldap.Entry) string {
+	return strings.Join([]string{passwordStamp(user), refusedState(user, s.now), user.GetEqualFoldAttributeValue(workstations)}, "/")
+}
+
+// passwordStamp returns a value that changes with the user's password, but not with a login.
+func passwordStamp(user *ldap.Entry) string {
 	first := func(attributes []string) (value string) {
 		for _, name := range attributes {
 			value = cmp.Or(value, user.GetEqualFoldAttributeValue(name))
@@ -139,7 +144,7 @@ func (s *session) userName(entry *ldap.Entry) (string, error) {
 
 // describe collects the names under which authority records can refer to a user.
 func (s *session) describe(found *ldap.Entry, user string) (auth.Entry, error) {
-	entry := auth.Entry{User: user, DN: found.DN, Stamp: stampOf(found)}
+	entry := auth.Entry{User: user, DN: found.DN, Stamp: s.stampOf(found), Closed: stateOf(found, closedRules, s.now)}
 	if s.method == "OS" {
 		return entry, nil
 	}

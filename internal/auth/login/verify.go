@@ -100,6 +100,9 @@ func (s *Sources) LoginOf(user string) (Login, error) {
 		if err != nil {
 			return Login{}, err
 		}
+		if entry.Closed != "" {
+			return Login{}, fmt.Errorf("the directory account of user %s is %s", user, entry.Closed)
+		}
 		return Login{entry.User, entry.DN + " " + entry.Stamp}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
