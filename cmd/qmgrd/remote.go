@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -87,7 +88,9 @@ func (f *remoteFlags) config() (*tls.Config, error) {
 		return nil, nil
 	}
 	c := &tls.Config{ServerName: f.name}
-	if f.ca != "" {
+	if f.ca == "" {
+		publicroots.Install()
+	} else {
 		pem, err := os.ReadFile(f.ca)
 		if err != nil {
 			return nil, err
@@ -111,7 +114,10 @@ func (f *remoteFlags) config() (*tls.Config, error) {
 	return c, nil
 }
 
-// password reads the first line of a file that is nobody else's.
+// mayHoldPassword accepts a private file, and mode 0440: Kubernetes gives a secret to root, and lets the pod read it by its group.
+func mayHoldPassword(mode os.FileMode) bool { return mode&0o077 == 0 || mode&^0o440 == 0 }
+
+// password reads the first line of a file that is private, or is a mounted secret.
 func (e *env) password(name string) (string, error) {
 	in := e.stdin
 	if name != "-" {
@@ -120,8 +126,8 @@ func (e *env) password(name string) (string, error) {
 			return "", err
 		}
 		defer file.Close()
-		if st, err := file.Stat(); err == nil && st.Mode().IsRegular() && st.Mode().Perm()&0o077 != 0 {
-			return "", fmt.Errorf("--password-file %s: other users can read it; run chmod 600 %s", name, name)
+		if st, err := file.Stat(); err == nil && st.Mode().IsRegular() && !mayHoldPassword(st.Mode().Perm()) {
+			return "", fmt.Errorf("--password-file %s: other users can read it; run chmod 600 %s, or mount the secret with mode 0440", name, name)
 		}
 		in = textfile.NewReader(file)
 	}
