@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -61,6 +62,27 @@ func listenerPort(listener *objdef.Def) int64 {
 		return port
 	}
 	return int64(containerPort)
+}
+
+// builtInListener returns the MQSC for the listener that a container defines by itself, or "".
+func (p *process) builtInListener() string {
+	if !p.opt.inContainer() || !p.qm.Defined(qmgr.ClassListener, qmdir.PortListener) {
+		return ""
+	}
+	var builtIn *objdef.Def
+	contested := p.opt.Dev
+	for _, listener := range p.qm.Definitions("*", qmgr.ClassListener) {
+		if listener.Name == qmdir.PortListener {
+			builtIn = listener
+		} else if listener.Get("CONTROL") != "MANUAL" && listenerPort(listener) == int64(containerPort) {
+			contested = true
+		}
+	}
+	control := "QMGR"
+	if contested && builtIn != nil { // yieldPort may have changed it
+		control = builtIn.Get("CONTROL")
+	}
+	return fmt.Sprintf("DEFINE LISTENER(%s) TRPTYPE(TCP) PORT(%d) CONTROL(%s)\n", qmdir.PortListener, containerPort, control)
 }
 
 // settleListeners starts a listener that the scripts defined for the built-in one's port. Otherwise the next start would have both.

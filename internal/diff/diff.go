@@ -31,6 +31,9 @@ type Script struct {
 
 // Service makes one prediction at a time, because each copies the whole registry.
 type Service struct {
+	// BuiltIn returns the MQSC that the queue manager runs by itself before any script. It may be nil.
+	BuiltIn func() string
+
 	manager  *qmgr.Manager
 	commands func() []qmgr.Command
 	changes  *changelog.Log

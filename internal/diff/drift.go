@@ -56,6 +56,9 @@ func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Scri
 	if err != nil {
 		return nil, fmt.Errorf("creating the default definitions: %w", err)
 	}
+	if s.BuiltIn != nil && header.QueueManager == "" { // an export has those objects
+		scripts = append([]Script{{Name: "built-in configuration", Text: []byte(s.BuiltIn())}}, scripts...)
+	}
 	t := s.newTrial(scratch, id)
 	if err := t.run(ctx, scripts); err != nil {
 		return nil, errors.Join(err, scratch.Close())
