@@ -4,11 +4,23 @@ groups:
     rules:
       - alert: QueueManagerDown
         # Targets with the same ha_qmgr label are instances of one queue manager. Only the active one serves HTTPS.
-        expr: up{job="qmgrd"} == 0 unless on (ha_qmgr) up{job="qmgrd", ha_qmgr!=""} == 1
+        expr: up{job="qmgrd"} == 0 unless on (ha_qmgr, namespace) up{job="qmgrd", ha_qmgr!=""} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
+      # Add to this list any other target label that changes when a pod is replaced.
+      - record: qmgrd:targets
+        expr: count without (instance, node, kubernetes_node, controller_revision_hash) (up{job="qmgrd"})
+      - alert: QueueManagerGone
+        # There are fewer targets than during some five minutes of the last day. A replaced pod overlaps its successor for less.
+        expr: >
+          max_over_time(min_over_time(qmgrd:targets[5m])[1d:1m]) > (qmgrd:targets or 0 * max_over_time(qmgrd:targets[1d]))
+          unless on (ha_qmgr, namespace) up{job="qmgrd", ha_qmgr!=""} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A queue manager is no longer a target of Prometheus{{ with $labels.pod }}: pod {{ . }}{{ end }}"
       - alert: DiskNearlyFull
         expr: ibmmq_qmgr_queue_manager_file_system_free_space_percentage < 10
         for: 5m
@@ -22,7 +34,7 @@ groups:
         annotations:
           summary: "{{ $labels.qmgr }} will refuse puts after about {{ $value | humanize }}B more"
       - alert: DataDamaged
-        expr: qmgrd_nativeha_damaged_records > 0 or on (instance) qmgrd_store_damaged_records > 0
+        expr: qmgrd_nativeha_damaged_records > 0 or ignoring (ha_instance) qmgrd_store_damaged_records > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -30,7 +42,7 @@ groups:
       - alert: DataRepaired
         expr: >
           increase(qmgrd_nativeha_repairs_total[1h]) > 0 or increase(qmgrd_nativeha_rebuilds_total[1h]) > 0
-          or on (instance) increase(qmgrd_store_repairs_total[1h]) > 0
+          or ignoring (ha_instance) increase(qmgrd_store_repairs_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.qmgr }} has repaired damaged data; check its disk"
@@ -76,13 +88,13 @@ groups:
         annotations:
           summary: "{{ $labels.qmgr }} has {{ $value }} dead letters"
       - alert: ChannelNotConnecting
-        expr: max by (qmgr, channel) (ibmmq_channel_status_squash) == 1
+        expr: max without (connname, description, jobname, platform, rqmname, sslciph, type) (ibmmq_channel_status_squash) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.channel }} on {{ $labels.qmgr }} is retrying or binding"
       - alert: ChannelInDoubt
-        expr: max by (qmgr, channel) (qmgrd_channel_in_doubt == 1 and ibmmq_channel_status_squash != 2)
+        expr: max without (connname, description, jobname, platform, rqmname, sslciph, type) (qmgrd_channel_in_doubt == 1 and ibmmq_channel_status_squash != 2)
         for: 5m
         labels: {severity: critical}
         annotations:

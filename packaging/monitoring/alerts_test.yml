@@ -21,6 +21,27 @@ tests:
       - {series: 'qmgrd_nativeha_active{ha_instance="one"}', values: 1+0x10}
       - {series: 'qmgrd_nativeha_in_sync_instances{ha_instance="one"}', values: 1+0x10}
       - {series: 'qmgrd_recovery_group_instances{ha_instance="one",group="a"}', values: 1+0x10}
+      - {series: 'qmgrd_store_space_for_puts_bytes', values: 30+0x10}
+      - {series: 'qmgrd_store_space_warning_bytes', values: 20+0x10}
+      - {series: 'qmgrd_store_damaged_records', values: 0+0x10}
+      - {series: 'qmgrd_nativeha_damaged_records{ha_instance="a"}', values: 0+0x10}
+      - {series: 'qmgrd_store_repairs_total', values: 2+0x10}
+      - {series: 'qmgrd_nativeha_repairs_total{ha_instance="a"}', values: 2+0x10}
+      - {series: 'qmgrd_nativeha_rebuilds_total{ha_instance="a"}', values: 1+0x10}
+      - {series: 'qmgrd_certificate_expiry_timestamp_seconds{label="later"}', values: 8640000+0x10}
+      - {series: 'qmgrd_nativeha_certificate_expiry_timestamp_seconds{ha_instance="a"}', values: 8640000+0x10}
+      - {series: 'qmgrd_qsg_available{qsg="G"}', values: 1+0x10}
+      - {series: 'qmgrd_qsg_voters{qsg="G"}', values: 3+0x10}
+      - {series: 'qmgrd_qsg_voters_active{qsg="G"}', values: 3+0x10}
+      - {series: 'qmgrd_qsg_node_healthy{qsg="G"}', values: 1+0x10}
+      - {series: 'qmgrd_qsg_store_used_bytes{qsg="G"}', values: 80+0x10}
+      - {series: 'qmgrd_qsg_store_ceiling_bytes{qsg="G"}', values: 100+0x10}
+      - {series: 'qmgrd_igq_retries{qsg="G"}', values: 0+0x10}
+      - {series: 'qmgrd_recovery_connected{group="a"}', values: 1+0x10}
+      - {series: 'qmgrd_recovery_lag_seconds{group="a"}', values: 60+0x10}
+      - {series: 'qmgrd_recovery_partitioned{group="a"}', values: 0+0x10}
+      - {series: 'qmgrd_recovery_live{group="a"}', values: 1+0x10}
+      - {series: 'qmgrd_recovery_remote_live{group="a"}', values: 0+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 1+0x10}
       - {series: 'qmgrd_flow_backouts_total{flow="F"}', values: 3+0x10}
     promql_expr_test:
@@ -41,6 +62,53 @@ tests:
         exp_samples:
           - {labels: '{instance="failed"}', value: 1}
           - {labels: '{instance="stopped"}', value: 1}
+  - name: a queue manager that disappears is reported for a day, but not one that moves
+    interval: 1m
+    input_series:
+      - {series: 'up{job="qmgrd",instance="a",namespace="shop",pod="qm1-0"}', values: 1+0x10 stale}
+      - {series: 'up{job="qmgrd",instance="b",namespace="bank",pod="qm1-0"}', values: 1+0x1500}
+      - {series: 'up{job="qmgrd",instance="c",site="east"}', values: 1+0x10 stale}
+      - {series: 'up{job="qmgrd",instance="d",site="east"}', values: 1+0x1500}
+      - {series: 'up{job="qmgrd",instance="old",namespace="moved",node="1"}', values: 1+0x10 stale}
+      - {series: 'up{job="qmgrd",instance="new",namespace="moved",node="2"}', values: _x9 1+0x1500}
+      - {series: 'up{job="qmgrd",instance="active",namespace="kept",ha_qmgr="QM1"}', values: 1+0x1500}
+      - {series: 'up{job="qmgrd",instance="replica",namespace="kept",ha_qmgr="QM1"}', values: 1+0x10 stale}
+      - {series: 'up{job="qmgrd",instance="last",namespace="lost",ha_qmgr="QM1"}', values: 1+0x10 stale}
+    promql_expr_test:
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="QueueManagerGone",namespace="shop",pod="qm1-0"}', value: 1}
+          - {labels: '{alertname="QueueManagerGone",site="east"}', value: 1}
+          - {labels: '{alertname="QueueManagerGone",ha_qmgr="QM1",namespace="lost"}', value: 1}
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 23h
+        exp_samples:
+          - {labels: '{alertname="QueueManagerGone",namespace="shop",pod="qm1-0"}', value: 1}
+          - {labels: '{alertname="QueueManagerGone",site="east"}', value: 1}
+          - {labels: '{alertname="QueueManagerGone",ha_qmgr="QM1",namespace="lost"}', value: 1}
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+        exp_samples: []
+  - name: queue managers of one name stay apart, and the instances of one channel do not
+    interval: 1m
+    input_series:
+      - {series: 'ibmmq_channel_status_squash{qmgr="QM1",channel="TO.HUB",instance="a",site="east",connname="x",type="SENDER"}', values: 1+0x10}
+      - {series: 'qmgrd_channel_in_doubt{qmgr="QM1",channel="TO.HUB",instance="a",site="east",connname="x",type="SENDER"}', values: 1+0x10}
+      - {series: 'ibmmq_channel_status_squash{qmgr="QM1",channel="TO.HUB",instance="b",site="east",connname="x",type="SENDER"}', values: 2+0x10}
+      - {series: 'ibmmq_channel_status_squash{qmgr="QM1",channel="TO.HUB",instance="b",site="east",connname="y",type="SENDER"}', values: 1+0x10}
+      - {series: 'up{job="qmgrd",instance="a",namespace="shop",ha_qmgr="QM1"}', values: 0+0x10}
+      - {series: 'up{job="qmgrd",instance="b",namespace="bank",ha_qmgr="QM1"}', values: 1+0x10}
+    promql_expr_test:
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="ChannelNotConnecting",qmgr="QM1",channel="TO.HUB",instance="a",site="east"}', value: 1}
+          - {labels: '{alertname="ChannelInDoubt",qmgr="QM1",channel="TO.HUB",instance="a",site="east"}', value: 1}
+          - {labels: '{alertname="QueueManagerDown",instance="a",namespace="shop",ha_qmgr="QM1"}', value: 1}
   - name: each fault raises its alert
     interval: 1m
     input_series:
