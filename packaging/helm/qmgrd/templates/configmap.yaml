@@ -4,6 +4,9 @@ kind: ConfigMap
 metadata:
   name: {{ $name }}-config
 data:
+  {{- with .Values.ini }}
+  config.ini: {{ toJson . }}
+  {{- end }}
   {{- if .Values.mqsc }}
   config.mqsc: {{ toJson .Values.mqsc }}
   {{- else }}

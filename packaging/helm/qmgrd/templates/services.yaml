@@ -6,6 +6,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  {{- with .Values.serviceAnnotations }}
+  annotations: {{ include "qmgrd.annotations" . }}
+  {{- end }}
 spec:
   type: {{ .Values.serviceType }}
   selector: {app: "{{ $name }}"}
@@ -24,4 +27,22 @@ spec:
   selector: {app: "{{ $name }}"}
   ports:
     - {name: replication, port: 9414, targetPort: replication}
+{{- if .Values.recoveryServiceType }}
+{{- range until 3 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-{{ . }}-recovery
+  {{- with $.Values.serviceAnnotations }}
+  annotations: {{ include "qmgrd.annotations" . }}
+  {{- end }}
+spec:
+  type: {{ $.Values.recoveryServiceType }}
+  publishNotReadyAddresses: true # no pod of a recovery group is ready
+  selector: {statefulset.kubernetes.io/pod-name: "{{ $name }}-{{ . }}"}
+  ports:
+    - {name: recovery, port: 9415}
+{{- end }}
+{{- end }}
 {{- end }}

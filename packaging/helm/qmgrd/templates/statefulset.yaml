@@ -1,4 +1,5 @@
 {{- $name := .Release.Name -}}
+{{- $mounted := .Values.secretMounts | default dict | keys | sortAlpha -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,6 +19,9 @@ spec:
   template:
     metadata:
       labels: {app: "{{ $name }}"}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ include "qmgrd.annotations" . }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -44,15 +48,17 @@ spec:
       {{- end }}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 1001
-        runAsGroup: 1001
-        fsGroup: 1001
+        {{- with include "qmgrd.userID" . }}
+        runAsUser: {{ . }}
+        runAsGroup: {{ . }}
+        fsGroup: {{ . }}
+        {{- end }}
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: qmgr
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag }}"
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [start, --mqsc, /etc/qmgrd]
+          args: [start, --mqsc, /etc/qmgrd{{ if .Values.secrets.mqsc }}, --mqsc, /run/secrets/mqsc{{ end }}]
           env:
             - {name: MQ_QMGR_NAME, value: "{{ .Values.queueManager }}"}
             {{- if .Values.replicated }}
@@ -69,6 +75,9 @@ spec:
             {{- end }}
             - {name: GOMEMLIMIT, value: {{ div (mul .Values.memoryMiB 700) 1024 }}MiB}
             - {name: TZ, value: "{{ .Values.timeZone }}"}
+            {{- range $variable, $value := .Values.env }}
+            - {name: {{ quote $variable }}, value: {{ include "qmgrd.text" $value }}}
+            {{- end }}
           ports:
             - {name: mq, containerPort: 1414}
             - {name: https, containerPort: 9443}
@@ -112,6 +121,15 @@ spec:
             - {name: replication, mountPath: /etc/mqm/ha/pki/keys/ha, readOnly: true}
             {{- end }}
             - {name: users, mountPath: /run/secrets/mqUsers, readOnly: true}
+            {{- if .Values.ini }}
+            - {name: config, mountPath: /etc/mqm/config.ini, subPath: config.ini, readOnly: true}
+            {{- end }}
+            {{- if .Values.secrets.mqsc }}
+            - {name: mqsc, mountPath: /run/secrets/mqsc, readOnly: true}
+            {{- end }}
+            {{- range $i, $secret := $mounted }}
+            - {name: secret-{{ $i }}, mountPath: {{ get $.Values.secretMounts $secret | quote }}, readOnly: true}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}-config}
@@ -123,6 +141,14 @@ spec:
         {{- end }}
         - name: users
           secret: {secretName: {{ .Values.secrets.users | default (print $name "-users") | quote }}, defaultMode: 0440}
+        {{- with .Values.secrets.mqsc }}
+        - name: mqsc
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- range $i, $secret := $mounted }}
+        - name: secret-{{ $i }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
