@@ -141,7 +141,7 @@ SCENARIO(descriptor_in_handle) {
     put(c, q, MQPMO_ASYNC_RESPONSE, "first");
     OK(MQSTAT, c, MQSTAT_TYPE_ASYNC_ERROR, &sts);
     CHECK(sts.ObjectType == MQOT_Q && sts.ObjectName[0] == '\0');
-    OK(MQGET, c, q, NULL, &gmo, sizeof body, body, &length); /* with neither an MQMD nor a handle, any message matches */
+    OK(MQGET, c, q, NULL, &gmo, sizeof body, body, &length); /* without a handle, any message matches */
     CHECK(STARTS(body, "first"));
     put(c, q, 0, "first");
     OK(MQCRTMH, c, &cmho, &pmo.NewMsgHandle);
