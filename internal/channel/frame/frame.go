@@ -1,4 +1,4 @@
-// Package frame encodes and decodes what the two ends of a message channel exchange. docs/protocol.md describes the
+// Package frame encodes and decodes what the two ends of a message channel exchange. docs/internals/protocol.md describes the
 // format.
 package frame
 
