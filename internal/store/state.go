@@ -62,6 +62,8 @@ func boltOptions(nat vfs.Native, readOnly bool) *bolt.Options {
 		// The directory lock is ours; this one would only make a second opener wait.
 		Timeout:        time.Second,
 		NoFreelistSync: true,
+		NoSync:         vfs.SkipsSyncs(nat),
+		NoGrowSync:     vfs.SkipsSyncs(nat),
 		FreelistType:   bolt.FreelistMapType,
 		ReadOnly:       readOnly,
 		OpenFile: func(name string, flag int, perm os.FileMode) (*os.File, error) {

@@ -1,6 +1,7 @@
 package qmdir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,9 @@ type CreateOptions struct {
 	MaxHandles    int    // crtmqm -h, 0 for the default
 	SegmentSize   int64  // of the log until the first start, 0 for the default
 
+	// FS holds the store. If it is nil, that is vfs.OS.
+	FS vfs.FS
+
 	// Instance names this instance of a replicated queue manager (crtmqm -lr).
 	Instance string
 
@@ -65,6 +69,7 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	if err := o.check(); err != nil {
 		return 0, err
 	}
+	o.FS = cmp.Or(o.FS, vfs.OS())
 	if err := usable(o.DataDir); err != nil {
 		return 0, err
 	}
@@ -101,7 +106,7 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 			return 0, err
 		}
 	}
-	if err = vfs.OS().SyncDir(tmp); err != nil {
+	if err = o.FS.SyncDir(tmp); err != nil {
 		return 0, err
 	}
 	if err = os.Rename(tmp, dir); err != nil {
@@ -110,7 +115,7 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 		}
 		return 0, err
 	}
-	return objects, vfs.OS().SyncDir(o.DataDir)
+	return objects, o.FS.SyncDir(o.DataDir)
 }
 
 // usable makes the data directory, or says that it is the trouble and how to choose another.
@@ -234,7 +239,9 @@ func iniStanza(name string, settings []string) string {
 
 // withStore opens a new manager's store for fn and closes it.
 func withStore(dir string, fn func(qmgr.Options) (int, error), o CreateOptions) (int, error) {
-	st, err := store.Open(StoreOptions(dir, config.Config{SegmentSize: o.SegmentSize}))
+	options := StoreOptions(dir, config.Config{SegmentSize: o.SegmentSize})
+	options.FS = cmp.Or(o.FS, options.FS)
+	st, err := store.Open(options)
 	if err != nil {
 		return 0, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 const (
@@ -46,7 +47,7 @@ type Options struct {
 	Name    string   // QM1 if empty
 	Scripts []string // files or directories of MQSC, which run once
 	Lenient bool     // as daemon.Options.Lenient
-	// Standalone adds AMQP and HTTP, and confines the queue manager as daemon.Temporary describes.
+	// Standalone adds AMQP and HTTP, skips disk syncs, and confines the queue manager as daemon.Temporary describes.
 	Standalone bool
 	Log        io.Writer
 	LogLevel   zerolog.Level
@@ -111,7 +112,11 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 func (s *Server) create(ctx context.Context, o Options) error {
 	s.Endpoints = Endpoints{QueueManager: cmp.Or(o.Name, defaultName), Channel: Channel, Data: s.dir.path}
-	if _, err := qmdir.Create(ctx, qmdir.CreateOptions{DataDir: s.Data, Name: s.QueueManager, SegmentSize: segmentSize}); err != nil {
+	files := vfs.OS()
+	if o.Standalone {
+		files = vfs.Unsynced()
+	}
+	if _, err := qmdir.Create(ctx, qmdir.CreateOptions{DataDir: s.Data, Name: s.QueueManager, SegmentSize: segmentSize, FS: files}); err != nil {
 		return err
 	}
 	qmDir, err := qmdir.Find(s.Data, s.QueueManager)
@@ -129,7 +134,7 @@ func (s *Server) create(ctx context.Context, o Options) error {
 	s.ConnName = fmt.Sprintf("%s(%d)", s.Host, s.Port)
 	temporary := daemon.Temporary{Confined: o.Standalone, Setup: clientSetup, Restart: s.restartInBackground}
 	s.options = daemon.Options{Name: s.QueueManager, DataDir: s.Data, Listen: s.Address, Scripts: o.Scripts, Lenient: o.Lenient,
-		Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
+		FS: files, Log: o.Log, LogLevel: o.LogLevel, Embedded: true, Temporary: &temporary, Exit: func(code int) {
 			if o.Exit != nil {
 				_ = s.dir.remove() // the next server removes what is left
 				o.Exit(code)
