@@ -33,10 +33,11 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: >-
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes 'See CHANGELOG.md.'
-          dist/*.{deb,rpm,oci.tar} dist/mqi/*.{deb,rpm,tar.gz} dist/SHA256SUMS
+          dist/*.{deb,rpm,oci.tar,tar.gz} dist/mqi/*.{deb,rpm,tar.gz} dist/SHA256SUMS
       - name: Publish the image
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
           packaging/push-image "ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          packaging/push-dev-image "ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"

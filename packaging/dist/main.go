@@ -1,4 +1,4 @@
-// Command dist turns the built programs into a .deb, an .rpm and an OCI image, without a container engine.
+// Command dist turns the built programs into a .deb, an .rpm, an OCI image and plain archives, without a container engine.
 // It is run by "make dist" and "make dist-mqi", and is a separate module so that its libraries stay out of the server's.
 package main
 
@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -21,8 +22,8 @@ const (
 
 // release holds what all outputs have in common.
 type release struct {
-	source, hostBin, out, version string
-	time                          time.Time
+	source, hostBin, out, version, systems string
+	time                                   time.Time
 
 	scratch string   // generated files
 	aliases []string // MQ program names that link to qmgrd
@@ -33,8 +34,9 @@ func main() {
 	var r release
 	flag.StringVar(&r.source, "source", "../..", "root of the source tree")
 	flag.StringVar(&r.hostBin, "bin", "../../bin", "programs that run on this machine")
-	flag.StringVar(&r.out, "out", "../../dist", "output directory, which holds the programs in linux-ARCH")
+	flag.StringVar(&r.out, "out", "../../dist", "output directory, which holds the programs in OS-ARCH")
 	flag.StringVar(&r.version, "version", "dev", "version of the release, such as 1.2.3 or 1.2.3-rc1")
+	flag.StringVar(&r.systems, "systems", "linux", "the values of GOOS that get an archive, separated by blanks")
 	epoch := flag.Int64("time", time.Now().Unix(), "Unix time for all timestamps")
 	mqi := flag.Bool("mqi", false, "package the C library instead of the server")
 	flag.Parse()
@@ -63,6 +65,11 @@ func (r *release) build(architectures []string) (err error) {
 	for _, arch := range architectures {
 		if err := errors.Join(r.writePackages(arch, shared), r.writeImage(arch)); err != nil {
 			return err
+		}
+		for _, system := range strings.Fields(r.systems) {
+			if err := r.writeArchive(system, arch); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
