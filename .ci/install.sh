@@ -52,6 +52,10 @@ if ! /usr/bin/python3 -c 'import proton' 2>/dev/null || ! compgen -G '/usr/lib/*
   [ -n "$updated" ] || { again apt update -q; updated=1; }
   again apt install -qy --no-install-recommends python3-qpid-proton libsasl2-modules
 fi
+if ! /usr/bin/python3 -c 'import pytest' 2>/dev/null; then
+  [ -n "$updated" ] || { again apt update -q; updated=1; }
+  again apt install -qy --no-install-recommends python3-pytest
+fi
 command -v slapd >/dev/null || echo 'slapd slapd/no_configuration boolean true' | $sudo debconf-set-selections # no service
 need slapd slapd
 if ! command -v promtool >/dev/null || ! command -v prometheus >/dev/null; then

@@ -24,7 +24,7 @@ type Block struct {
 func (b Block) IsCommand() bool { return b.Language == "sh" || b.Language == "mqsc" }
 
 var (
-	listings = []string{"ini", "yaml", "go", "java", "csharp", "xml", "sql", "listing", "diagram"}
+	listings = []string{"ini", "yaml", "go", "java", "python", "js", "csharp", "xml", "sql", "listing", "diagram"}
 	options  = []string{"on", "stdin", "exit", "needs"}
 
 	// exemptions are the values of needs, each with the commands that justify it.
@@ -33,7 +33,7 @@ var (
 		"container": regexp.MustCompile(`\b(docker|kubectl) `),
 		"ibm":       regexp.MustCompile(`\b(dmpmqcfg|dmpmqmsg|runmqakm) `),
 	}
-	command = regexp.MustCompile(`(?m)^(\w*\$ |(qmgrd|(crt|str|end|dlt|dsp|dmp|set|run|rsv)mq\w*|sudo|make|curl|echo|export|openssl|docker|kubectl) |` +
+	command = regexp.MustCompile(`(?m)^(\w*\$ |(qmgrd|(crt|str|end|dlt|dsp|dmp|set|run|rsv)mq\w*|sudo|make|curl|echo|openssl|docker|kubectl) |export \w+=|` +
 		`(DEFINE|ALTER|DISPLAY|DELETE|CLEAR|SET|START|STOP|REFRESH|RESET|RESOLVE|PING) )`)
 	placeholder = regexp.MustCompile(`<[a-z]+>`)
 )
