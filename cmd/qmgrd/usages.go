@@ -113,7 +113,7 @@ func unknownSubcommand(c *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q; %s takes one of: %s", args[0], c.CommandPath(), strings.Join(names, ", "))
 }
 
-// argsOf checks arguments against a usage such as "put QM QUEUE" or "status [QM]".
+// argsOf checks arguments against a usage such as "put QM QUEUE", "status [QM]" or "diff QM FILE...".
 func argsOf(use string) cobra.PositionalArgs {
 	var need []string
 	most := 0
@@ -128,7 +128,7 @@ func argsOf(use string) cobra.PositionalArgs {
 		switch {
 		case len(args) < len(need):
 			return fmt.Errorf("%s is missing; %s", strings.Join(need[len(args):], " and "), usage)
-		case len(args) > most:
+		case len(args) > most && !strings.Contains(use, "..."):
 			return fmt.Errorf("unexpected argument %q; %s", args[most], usage)
 		}
 		return nil
