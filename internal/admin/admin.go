@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -18,16 +19,16 @@ type Provider struct {
 	Object string
 	// Rows returns additional rows that match the command's name and that its user may see (Request.List).
 	// WHERE and the choice of attributes are applied afterwards.
-	Rows func(*qmgr.Request) []map[string]string
+	Rows func(*executor.Request) []map[string]string
 	// Amend changes a built-in row.
-	Amend func(*qmgr.Request, map[string]string)
+	Amend func(*executor.Request, map[string]string)
 	// Values supplies live attributes of a definition, by keyword, given the object's name.
 	Values map[string]func(name string) string
 }
 
 // exec is one command in execution.
 type exec struct {
-	*qmgr.Request
+	*executor.Request
 	m         *qmgr.Manager
 	c         *attr.Command
 	providers []Provider
@@ -57,14 +58,14 @@ var handlers = map[string]func(*exec) *attr.Reply{
 	"DISPLAY TPSTATUS": (*exec).displayTpstatus,
 }
 
-// Commands returns the handlers for qmgr.Options.Commands.
-func Commands(providers ...Provider) []qmgr.Command {
-	list := []qmgr.Command{{Verb: "REFRESH", Object: "QMGR", Types: []string{"CONFIGEV"}, Run: func(r *qmgr.Request) *attr.Reply {
+// Commands returns the handlers for an executor.Registry.
+func Commands(providers ...Provider) []executor.Command {
+	list := []executor.Command{{Verb: "REFRESH", Object: "QMGR", Types: []string{"CONFIGEV"}, Run: func(r *executor.Request) *attr.Reply {
 		return (&exec{Request: r, m: r.Manager(), c: r.Command()}).refreshConfig()
 	}}}
 	add := func(verb, object string, run func(*exec) *attr.Reply) {
 		own := slices.DeleteFunc(slices.Clone(providers), func(p Provider) bool { return p.Object != object })
-		list = append(list, qmgr.Command{Verb: verb, Object: object, Run: func(r *qmgr.Request) *attr.Reply {
+		list = append(list, executor.Command{Verb: verb, Object: object, SelfContained: verb != "DISPLAY", Run: func(r *executor.Request) *attr.Reply {
 			return run(&exec{Request: r, m: r.Manager(), c: r.Command(), providers: own})
 		}})
 	}

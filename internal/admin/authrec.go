@@ -93,16 +93,16 @@ func (x *exec) setAuthrec() *attr.Reply {
 			keys = append(keys, qmgr.Key{Class: objdef.ClassAuthrec, Name: objdef.AuthrecKey(objType, objdef.ClassProfile, e.kind, e.name)})
 		}
 	}
-	u, r := x.Change(x.Success(profile), keys...)
+	records, r := x.Latch(keys...)
 	if r != nil {
 		return r
 	}
-	for _, o := range u.Objects() {
-		if r := u.SetAuthority(o, add, rmv); r != nil {
-			return r
+	for _, o := range records {
+		if err := qmgr.SetAuthority(x.Change(), o, add, rmv); err != nil {
+			return command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, err.Error())
 		}
 	}
-	return u.Submit()
+	return x.Submit(x.Success(profile))
 }
 
 // precision ranks how closely a list names an authority: by itself, by ALLMQI or ALLADM, by ALL, or not at all (0).
@@ -132,17 +132,17 @@ func (x *exec) deleteAuthrec() *attr.Reply {
 	for _, e := range x.entities() {
 		keys = append(keys, qmgr.Key{Class: objdef.ClassAuthrec, Name: objdef.AuthrecKey(objType, profile, e.kind, e.name)})
 	}
-	u, r := x.dropThere(profile, keys)
+	found, r := x.dropExisting(keys)
 	if r != nil {
 		return r
 	}
-	if u.Empty() {
+	if !found {
 		if command.Yes(x.c, "IGNSTATE") {
 			return x.Success(profile)
 		}
 		return command.Failed(mqi.MQRCCF_PROFILE_NAME_ERROR, command.MsgNoAuthrec, profile)
 	}
-	return u.Submit()
+	return x.Submit(x.Success(profile))
 }
 
 // displayAuthrec runs DISPLAY AUTHREC.

@@ -43,15 +43,15 @@ func (x *exec) setChlauth() *attr.Reply {
 		}
 		vals = append(vals, v)
 	}
-	u, r := x.Change(x.Success(profile), qmgr.Key{Class: objdef.ClassChlauth, Name: objdef.ChlauthKey(profile, typ, vals...)})
+	records, r := x.Latch(qmgr.Key{Class: objdef.ClassChlauth, Name: objdef.ChlauthKey(profile, typ, vals...)})
 	if r != nil {
 		return r
 	}
-	o := u.Objects()[0]
+	o := records[0]
 	if action == "REMOVE" {
-		return x.removeChlauth(u, o, t)
+		return x.removeChlauth(o, t)
 	}
-	return x.putChlauth(u, o, profile, typ, action, t)
+	return x.putChlauth(o, profile, typ, action, t)
 }
 
 // chlauthParams refuses keywords that do not belong to the type or the action.
@@ -133,7 +133,7 @@ func (x *exec) chlauthValues(profile string) *attr.Reply {
 }
 
 // putChlauth runs ADD and REPLACE.
-func (x *exec) putChlauth(u *qmgr.Change, o *qmgr.Object, profile, typ, action string, t objdef.ChlauthType) *attr.Reply {
+func (x *exec) putChlauth(o *qmgr.Object, profile, typ, action string, t objdef.ChlauthType) *attr.Reply {
 	old := o.Def()
 	if old != nil && action == "ADD" && t.List == "" {
 		return command.Failed(mqi.MQRCCF_CHLAUTH_ALREADY_EXISTS, command.MsgChlauthExists, profile)
@@ -161,8 +161,8 @@ func (x *exec) putChlauth(u *qmgr.Change, o *qmgr.Object, profile, typ, action s
 		return command.Conflict(mqi.MQRCCF_CHLAUTH_MAX_EXCEEDED, profile, "a block list holds at most 256 entries")
 	}
 	d.StampAltered(x.m.Clock().Now())
-	u.Put(o, d)
-	return u.Submit()
+	x.Change().Put(o, d)
+	return x.Submit(x.Success(x.c.Name))
 }
 
 const maxBlockItems = 256
@@ -179,7 +179,7 @@ func joinLists(a, b string) string {
 }
 
 // removeChlauth runs REMOVE: of a list the named entries, of a mapping the record.
-func (x *exec) removeChlauth(u *qmgr.Change, o *qmgr.Object, t objdef.ChlauthType) *attr.Reply {
+func (x *exec) removeChlauth(o *qmgr.Object, t objdef.ChlauthType) *attr.Reply {
 	old := o.Def()
 	if old == nil {
 		return command.Failed(mqi.MQRCCF_CHLAUTH_NOT_FOUND, command.MsgNoChlauth, x.c.Name)
@@ -196,40 +196,35 @@ func (x *exec) removeChlauth(u *qmgr.Change, o *qmgr.Object, t objdef.ChlauthTyp
 			d := old.Clone()
 			d.Set(t.List, strings.Join(left, attr.ListSep))
 			d.StampAltered(x.m.Clock().Now())
-			u.Put(o, d)
-			return u.Submit()
+			x.Change().Put(o, d)
+			return x.Submit(x.Success(x.c.Name))
 		}
 	}
-	u.Drop(o)
-	return u.Submit()
+	x.Change().Drop(o)
+	return x.Submit(x.Success(x.c.Name))
 }
 
-// dropThere latches what the keys name and begins a unit that drops what is there of it; it is empty when nothing is.
-func (x *exec) dropThere(profile string, keys []qmgr.Key) (*qmgr.Change, *attr.Reply) {
-	u, r := x.Change(x.Success(profile), keys...)
-	if r != nil {
-		return nil, r
+// dropExisting latches records and adds the deletion of those that exist to the command's change.
+func (x *exec) dropExisting(keys []qmgr.Key) (found bool, refusal *attr.Reply) {
+	records, refusal := x.Latch(keys...)
+	for _, o := range records {
+		x.Change().Drop(o)
 	}
-	for _, o := range u.Objects() {
-		if o.Def() != nil {
-			u.Drop(o)
-		}
-	}
-	return u, nil
+	return len(x.Change().Transitions()) > 0, refusal
 }
 
 // removeAllChlauth runs REMOVEALL: every record of the profile and type.
 func (x *exec) removeAllChlauth(profile, typ string) *attr.Reply {
 	one := objdef.ChlauthKey(profile, typ)
-	keys := append(x.Keys(objdef.ClassChlauth, one+objdef.KeySep), qmgr.Key{Class: objdef.ClassChlauth, Name: one})
-	u, r := x.dropThere(profile, keys)
+	keys := append(x.m.Catalog().Keys(objdef.ClassChlauth, one+objdef.KeySep), qmgr.Key{Class: objdef.ClassChlauth, Name: one})
+	found, r := x.dropExisting(keys)
 	if r != nil {
 		return r
 	}
-	if u.Empty() {
+	if !found {
 		return x.Success(profile)
 	}
-	return u.Submit()
+	return x.Submit(x.Success(x.c.Name))
 }
 
 // chlauthRows answers DISPLAY CHLAUTH. If the command names no attribute, a full name shows all of them, and a generic one shows

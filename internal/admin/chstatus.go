@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -40,7 +41,7 @@ func (x *exec) displayChstatus() *attr.Reply {
 	running := map[string]bool{}
 	for _, i := range x.channelInstances() {
 		running[i.Channel] = true
-		if !objdef.Blank(conn) && !qmgr.SameHost(conn, i.ConnName) || !objdef.Blank(xmitq) {
+		if !objdef.Blank(conn) && !executor.SameHost(conn, i.ConnName) || !objdef.Blank(xmitq) {
 			continue
 		}
 		rows = append(rows, chstatusRow(x.m, &i))

@@ -73,7 +73,7 @@ func (x *exec) displayDefs() *attr.Reply {
 		pattern = objdef.QmgrName
 	}
 	if id, ok := x.c.Get("SUBID"); ok && pattern == "" {
-		pattern = cmp.Or(x.m.SubNameByID(id), "*") // the selector checks it
+		pattern = cmp.Or(x.m.Subscriptions().NameByID(id), "*") // the selector checks it
 	}
 	objs := append(x.List(pattern, d.spec.classes...), x.groupObjects...)
 	first := -1

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
@@ -33,7 +34,7 @@ func execute(t *testing.T, m *qmgr.Manager, isAdmin bool, text string, want mqi.
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := m.Execute(t.Context(), c, auth.Identity{User: "app", Admin: isAdmin})
+	r := executor.For(m).Execute(t.Context(), c, auth.Identity{User: "app", Admin: isAdmin})
 	if mqi.RC(r.RC) != want {
 		t.Fatalf("%s: reason %d, want %d", text, r.RC, want)
 	}
@@ -42,12 +43,12 @@ func execute(t *testing.T, m *qmgr.Manager, isAdmin bool, text string, want mqi.
 
 func TestAnotherPackageAddsACommandAndStatus(t *testing.T) {
 	var rows []map[string]string
-	start := qmgr.Command{Verb: "START", Object: "CHANNEL", Types: []string{"RCVR"}, Run: func(r *qmgr.Request) *attr.Reply {
+	start := executor.Command{Verb: "START", Object: "CHANNEL", Types: []string{"RCVR"}, Run: func(r *executor.Request) *attr.Reply {
 		rows = append(rows, map[string]string{"CHANNEL": r.Command().Name, "STATUS": "RUNNING"})
 		return r.Success(r.Command().Name)
 	}}
-	status := admin.Provider{Object: "CHSTATUS", Rows: func(*qmgr.Request) []map[string]string { return rows }}
-	m, err := openWith(t, qmgr.Options{Commands: append(admin.Commands(status), start)})
+	status := admin.Provider{Object: "CHSTATUS", Rows: func(*executor.Request) []map[string]string { return rows }}
+	m, err := openWith(t, qmgr.Options{Components: executor.With(append(admin.Commands(status), start))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +65,8 @@ func TestAnotherPackageAddsACommandAndStatus(t *testing.T) {
 }
 
 func TestDuplicateHandlersAreRefused(t *testing.T) {
-	_, err := openWith(t, qmgr.Options{Commands: append(admin.Commands(), qmgr.Command{Verb: "DISPLAY", Object: "CONN"})})
+	registry := executor.Registry{Commands: append(admin.Commands(), executor.Command{Verb: "DISPLAY", Object: "CONN"})}
+	err := registry.Start(t.Context(), nil)
 	if err == nil || !strings.Contains(err.Error(), "DISPLAY CONN") {
 		t.Fatalf("got %v", err)
 	}
@@ -72,15 +74,16 @@ func TestDuplicateHandlersAreRefused(t *testing.T) {
 
 func TestHooksValidateAndFollowChanges(t *testing.T) {
 	var seen []string
-	hook := qmgr.ObjectHook{Class: qmgr.ClassNamelist,
-		Validate: func(_ *qmgr.Request, old, next *qmgr.Def) *attr.Reply {
+	check := executor.Check{Class: qmgr.ClassNamelist,
+		Validate: func(_ *executor.Request, old, next *qmgr.Def) *attr.Reply {
 			if next == nil && old.Get("DESCR") == "BUSY" {
 				return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, old.Name)
 			}
 			return nil
-		},
+		}}
+	hook := qmgr.ObjectHook{Class: qmgr.ClassNamelist,
 		Changed: func(old, next *qmgr.Def) { seen = append(seen, fmt.Sprint(old != nil, next != nil)) }}
-	m, err := openWith(t, qmgr.Options{Hooks: []qmgr.ObjectHook{hook}})
+	m, err := openWith(t, qmgr.Options{Hooks: []qmgr.ObjectHook{hook}, Components: []qmgr.Component{&executor.Registry{Checks: []executor.Check{check}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

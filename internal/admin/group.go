@@ -3,14 +3,14 @@ package admin
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // DisplayWith answers a DISPLAY of objects from the queue manager's definitions and those of its queue-sharing group.
 // It returns nil for any other DISPLAY.
-func DisplayWith(r *qmgr.Request, definitions []*objdef.Def) *attr.Reply {
+func DisplayWith(r *executor.Request, definitions []*objdef.Def) *attr.Reply {
 	x := &exec{Request: r, m: r.Manager(), c: r.Command()}
 	spec, ok := displaySpecs[x.c.Object]
 	if !ok {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -39,7 +40,7 @@ func (x *exec) displayPubsub() *attr.Reply {
 func (x *exec) displayTpstatus() *attr.Reply {
 	f, err := pubsub.ParseFilter(x.c.Name, pubsub.SchemeTopic)
 	if err != nil {
-		return qmgr.TopicRefused(err, x.c.Name)
+		return executor.TopicRefused(err, x.c.Name)
 	}
 	typ, kind := pubsub.StatusTopic, attr.Kind("TPSTATUS TYPE(TOPIC)")
 	switch t, _ := x.c.Get("TYPE"); t {

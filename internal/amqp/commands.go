@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -17,10 +18,10 @@ import (
 // serviceName is the service that scripts for IBM MQ start before an AMQP channel. Here it runs no program.
 const serviceName = "SYSTEM.AMQP.SERVICE"
 
-// Commands returns the handlers for qmgr.Options.Commands.
-func (e *Engine) Commands() []qmgr.Command {
-	onChannel := func(verb string, run func(*qmgr.Request, *objdef.Def) *attr.Reply) qmgr.Command {
-		return qmgr.Command{Verb: verb, Object: "CHANNEL", Types: []string{channelType}, Run: func(r *qmgr.Request) *attr.Reply {
+// Commands returns the handlers for an executor.Registry.
+func (e *Engine) Commands() []executor.Command {
+	onChannel := func(verb string, run func(*executor.Request, *objdef.Def) *attr.Reply) executor.Command {
+		return executor.Command{Verb: verb, Object: "CHANNEL", Types: []string{channelType}, Run: func(r *executor.Request) *attr.Reply {
 			d := e.definition(r.Command().Name)
 			if t := command.ParamOf(r.Command(), "CHLTYPE"); d == nil || t != "" && t != channelType {
 				return r.Builtin()
@@ -28,27 +29,33 @@ func (e *Engine) Commands() []qmgr.Command {
 			return run(r, d)
 		}}
 	}
-	onService := func(verb string, run func() error) qmgr.Command {
-		return qmgr.Command{Verb: verb, Object: "SERVICE", Run: func(r *qmgr.Request) *attr.Reply {
+	onService := func(verb string, run func() error) executor.Command {
+		return executor.Command{Verb: verb, Object: "SERVICE", Run: func(r *executor.Request) *attr.Reply {
 			if r.Command().Name != serviceName {
 				return r.Builtin()
 			}
 			return replyTo(r, run())
 		}}
 	}
-	return []qmgr.Command{onChannel("START", e.startCommand), onChannel("STOP", e.stopCommand), onChannel("PURGE", e.purgeCommand),
+	return []executor.Command{onChannel("START", e.startCommand), onChannel("STOP", e.stopCommand), onChannel("PURGE", e.purgeCommand),
 		onService("START", func() error { return nil }), onService("STOP", e.stopAll)}
 }
 
-// Hook keeps a running channel from being deleted, and forgets a deleted one.
-func (e *Engine) Hook() qmgr.ObjectHook {
-	return qmgr.ObjectHook{Class: objdef.ClassChannel,
-		Validate: func(_ *qmgr.Request, old, next *objdef.Def) *attr.Reply {
-			if old != nil && next == nil && e.portOf(old.Name) != nil {
+// Check keeps a running channel from being deleted.
+func (e *Engine) Check() executor.Check {
+	return executor.Check{Class: objdef.ClassChannel,
+		Concerns: func(_, next *objdef.Def) bool { return next == nil },
+		Validate: func(_ *executor.Request, old, _ *objdef.Def) *attr.Reply {
+			if e.portOf(old.Name) != nil {
 				return command.Failed(mqi.MQRCCF_CHANNEL_IN_USE, command.MsgChannelInUse, old.Name)
 			}
 			return nil
-		},
+		}}
+}
+
+// Hook forgets a deleted channel.
+func (e *Engine) Hook() qmgr.ObjectHook {
+	return qmgr.ObjectHook{Class: objdef.ClassChannel,
 		Changed: func(old, next *objdef.Def) {
 			if next == nil && old.Get("CHLTYPE") == channelType && e.qm != nil {
 				e.qm.SubmitState(startedRecord(old.Name, false))
@@ -61,7 +68,7 @@ func (e *Engine) Hook() qmgr.ObjectHook {
 		}}
 }
 
-func replyTo(r *qmgr.Request, err error) *attr.Reply {
+func replyTo(r *executor.Request, err error) *attr.Reply {
 	name := r.Command().Name
 	if err != nil {
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgUnexpected, fmt.Sprintf("%s: %v", name, err))
@@ -70,7 +77,7 @@ func replyTo(r *qmgr.Request, err error) *attr.Reply {
 }
 
 // startCommand succeeds for a running channel too, because start-up scripts run again after each restart.
-func (e *Engine) startCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
+func (e *Engine) startCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	e.control.Lock()
 	defer e.control.Unlock()
 	p := e.portOf(d.Name)
@@ -93,7 +100,7 @@ func (e *Engine) startCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
 }
 
 // stopCommand closes the port, unless the command selects clients or says STATUS(INACTIVE). It then disconnects the clients.
-func (e *Engine) stopCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
+func (e *Engine) stopCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	c := r.Command()
 	id, host, status := command.ParamOf(c, "CLIENTID"), strings.TrimSpace(command.ParamOf(c, "CONNAME")), command.ParamOf(c, "STATUS")
 	selects := id != "" || host != ""
@@ -134,7 +141,7 @@ func (e *Engine) stopAll() (err error) {
 }
 
 // purgeCommand disconnects clients and deletes their durable subscriptions.
-func (e *Engine) purgeCommand(r *qmgr.Request, d *objdef.Def) *attr.Reply {
+func (e *Engine) purgeCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	id := command.ParamOf(r.Command(), "CLIENTID")
 	e.disconnect(e.channel(d.Name), id, "", "an administrator has purged the client")
 	var err error

@@ -7,14 +7,14 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // StatusRows returns the rows for DISPLAY CHSTATUS: one for each channel or, with CLIENTID or CONNAME, for each client.
-func (e *Engine) StatusRows(r *qmgr.Request) (rows []map[string]string) {
+func (e *Engine) StatusRows(r *executor.Request) (rows []map[string]string) {
 	c := r.Command()
 	if c.Has("SAVED") || !objdef.Blank(command.ParamOf(c, "XMITQ")) {
 		return nil
@@ -69,7 +69,7 @@ func (c *conn) statusRow() map[string]string {
 
 // matches applies a command's CLIENTID and CONNAME, either of which may be blank.
 func (c *conn) matches(clientID, host string) bool {
-	return (clientID == "" || c.loggedIn.Load() && matches(clientID, c.clientID)) && (matches(host, c.host) || qmgr.SameHost(host, c.host))
+	return (clientID == "" || c.loggedIn.Load() && matches(clientID, c.clientID)) && (matches(host, c.host) || executor.SameHost(host, c.host))
 }
 
 // Samples emits the channels' metrics.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
@@ -236,7 +237,7 @@ func (e *Engine) changeSubscription(by changelog.Actor, verb, name, attributes s
 	if err != nil {
 		return err
 	}
-	if r := e.qm.Execute(changelog.WithActor(context.Background(), by), c, auth.System(e.opt.User)); r.Failed() {
+	if r := executor.For(e.qm).Execute(changelog.WithActor(context.Background(), by), c, auth.System(e.opt.User)); r.Failed() {
 		return mqi.E(verb+" SUB", name, mqi.RC(r.RC))
 	}
 	return nil

@@ -98,6 +98,8 @@ type Command struct {
 	Where   *Filter
 	Text    string // as written, joined to one line; for messages
 	Spec    *Verb
+
+	read *sync.Map // the keywords that have been read; nil unless the command is Watched
 }
 
 // Param is a keyword with its value.
@@ -110,6 +112,7 @@ type Param struct {
 
 // Get returns the value of a parameter.
 func (c *Command) Get(key string) (string, bool) {
+	c.MarkRead(key)
 	for i := range c.Params {
 		if c.Params[i].Key == key {
 			return c.Params[i].Val, true

@@ -1,8 +1,10 @@
 package auth
 
 import (
-	"sort"
+	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // Auth is a set of authorities.
@@ -77,8 +79,11 @@ type Record struct {
 	Auths      Auth
 }
 
-// Records decides about authorities. It does not change.
+// Records decides about authorities. It is safe for concurrent use.
 type Records struct {
+	names Names
+
+	mu invariants.RWMutex
 	of map[recordKey]*profiles
 	// spellings lists, by DirectoryEntity, the names under which records refer to a directory's user or group.
 	spellings map[string][]recordKey
@@ -94,41 +99,89 @@ type profiles struct {
 
 // NewRecords makes a table of records.
 func NewRecords(list []Record) *Records {
-	r := &Records{of: map[recordKey]*profiles{}}
+	r := &Records{of: map[recordKey]*profiles{}, spellings: map[string][]recordKey{}}
 	for _, rec := range list {
-		k := recordKey{rec.Type, rec.EntityType, rec.Entity}
-		p := r.of[k]
-		if p == nil {
-			p = &profiles{exact: map[string]Auth{}}
-			r.of[k] = p
-		}
-		if IsGenericProfile(rec.Profile) {
-			p.generic = append(p.generic, rec)
-			continue
-		}
-		p.exact[rec.Profile] = rec.Auths
-	}
-	for _, p := range r.of {
-		sort.SliceStable(p.generic, func(i, j int) bool {
-			return MoreSpecific(p.generic[i].Profile, p.generic[j].Profile)
-		})
+		r.Set(rec)
 	}
 	return r
 }
 
-// MatchDirectory lets Has find records by DirectoryEntity. It must be called before the table is used.
-func (r *Records) MatchDirectory(names Names) {
-	r.spellings = map[string][]recordKey{}
-	for k := range r.of {
-		if name := names.inDirectory(k.entityType, k.entity); name != "" {
-			r.spellings[name] = append(r.spellings[name], k)
+// Set adds or replaces a record.
+func (r *Records) Set(rec Record) {
+	k := recordKey{rec.Type, rec.EntityType, rec.Entity}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.of[k]
+	if p == nil {
+		p = &profiles{exact: map[string]Auth{}}
+		r.of[k] = p
+		r.addSpelling(k)
+	}
+	if !IsGenericProfile(rec.Profile) {
+		p.exact[rec.Profile] = rec.Auths
+	} else if i, found := p.search(rec.Profile); found {
+		p.generic[i] = rec
+	} else {
+		p.generic = slices.Insert(p.generic, i, rec)
+	}
+}
+
+// Delete removes the record with the type, profile and entity of rec.
+func (r *Records) Delete(rec Record) {
+	k := recordKey{rec.Type, rec.EntityType, rec.Entity}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.of[k]
+	if p == nil {
+		return
+	}
+	delete(p.exact, rec.Profile)
+	if i, found := p.search(rec.Profile); found {
+		p.generic = slices.Delete(p.generic, i, i+1)
+	}
+	if len(p.exact) > 0 || len(p.generic) > 0 {
+		return
+	}
+	delete(r.of, k)
+	name := r.names.inDirectory(k.entityType, k.entity)
+	r.spellings[name] = slices.DeleteFunc(r.spellings[name], func(other recordKey) bool { return other == k })
+	if len(r.spellings[name]) == 0 {
+		delete(r.spellings, name)
+	}
+}
+
+// search returns the position of a generic profile. Equally specific ones are in name order.
+func (p *profiles) search(profile string) (int, bool) {
+	return slices.BinarySearchFunc(p.generic, profile, func(rec Record, profile string) int {
+		switch {
+		case MoreSpecific(rec.Profile, profile):
+			return -1
+		case MoreSpecific(profile, rec.Profile):
+			return 1
 		}
+		return strings.Compare(rec.Profile, profile)
+	})
+}
+
+// MatchDirectory lets Has find records by DirectoryEntity. It must be called at most once, before the table is used.
+func (r *Records) MatchDirectory(names Names) {
+	r.names, r.spellings = names, map[string][]recordKey{}
+	for k := range r.of {
+		r.addSpelling(k)
+	}
+}
+
+func (r *Records) addSpelling(k recordKey) {
+	if name := r.names.inDirectory(k.entityType, k.entity); name != "" {
+		r.spellings[name] = append(r.spellings[name], k)
 	}
 }
 
 // Has returns what a user may do with an object, and the profiles that say so. Of the records of one entity the one with
 // the most specific profile decides alone; what the user and each of the groups have adds up.
 func (r *Records) Has(objType, name, user string, groups []string) (Auth, []string) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
 	var sum Auth
 	var by []string
 	add := func(entityType, entity string) {

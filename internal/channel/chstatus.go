@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // row maps the keywords of DISPLAY CHSTATUS to their values.
@@ -31,11 +31,11 @@ func matches(pattern, name string) bool {
 
 // matchesConnName ignores the port if either side lacks one.
 func matchesConnName(pattern, name string) bool {
-	return matches(pattern, name) || qmgr.SameHost(pattern, name) || qmgr.SameHost(name, pattern)
+	return matches(pattern, name) || executor.SameHost(pattern, name) || executor.SameHost(name, pattern)
 }
 
 // StatusRows returns the message channels' rows for DISPLAY CHSTATUS.
-func (e *Engine) StatusRows(r *qmgr.Request) (rows []map[string]string) {
+func (e *Engine) StatusRows(r *executor.Request) (rows []map[string]string) {
 	c := r.Command()
 	for _, ch := range e.all() {
 		// An automatic cluster sender has no object; authority over the queue manager covers it.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -22,10 +23,10 @@ const (
 	stopWait = 5 * time.Second
 )
 
-// Commands returns the handlers for qmgr.Options.Commands.
-func (e *Engine) Commands() []qmgr.Command {
-	on := func(verb string, run func(*qmgr.Request, *channel, *definition) *attr.Reply) qmgr.Command {
-		return qmgr.Command{Verb: verb, Object: "CHANNEL", Run: func(r *qmgr.Request) *attr.Reply {
+// Commands returns the handlers for an executor.Registry.
+func (e *Engine) Commands() []executor.Command {
+	on := func(verb string, run func(*executor.Request, *channel, *definition) *attr.Reply) executor.Command {
+		return executor.Command{Verb: verb, Object: "CHANNEL", Run: func(r *executor.Request) *attr.Reply {
 			d := e.commandTarget(r.Command().Name)
 			if t := command.ParamOf(r.Command(), "CHLTYPE"); d == nil || t != "" && chlType(t) != d.typ {
 				return r.Builtin()
@@ -33,7 +34,7 @@ func (e *Engine) Commands() []qmgr.Command {
 			return run(r, e.channel(d.name), d)
 		}}
 	}
-	return []qmgr.Command{on("START", e.startCommand), on("STOP", e.stopCommand), on("PING", e.pingCommand), on("RESET", e.resetCommand),
+	return []executor.Command{on("START", e.startCommand), on("STOP", e.stopCommand), on("PING", e.pingCommand), on("RESET", e.resetCommand),
 		on("RESOLVE", e.resolveCommand), on("DELETE", e.deleteCommand), {Verb: "START", Object: "CHINIT", Run: e.startInitiatorCommand}}
 }
 
@@ -55,7 +56,7 @@ func (e *Engine) commandTarget(name string) *definition {
 }
 
 // outcome is the reply to a command that succeeded unless err says otherwise.
-func outcome(r *qmgr.Request, err error) *attr.Reply {
+func outcome(r *executor.Request, err error) *attr.Reply {
 	name := r.Command().Name
 	if err == nil {
 		return r.Success(name)
@@ -76,7 +77,7 @@ func replyWrongType(ch *channel) *attr.Reply {
 	return command.Failed(mqi.MQRCCF_CHANNEL_TYPE_ERROR, command.MsgChannelKind, ch.name)
 }
 
-func numberParam(r *qmgr.Request, keyword string, otherwise int) int {
+func numberParam(r *executor.Request, keyword string, otherwise int) int {
 	n, _ := strconv.Atoi(command.ParamOf(r.Command(), keyword))
 	return cmp.Or(n, otherwise)
 }
@@ -89,7 +90,7 @@ func (e *Engine) busy(ch *channel) bool {
 	})
 }
 
-func (e *Engine) startCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
+func (e *Engine) startCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
 	if e.opt.Isolated != nil {
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgConflict, d.name, e.opt.Isolated.Error())
 	}
@@ -117,7 +118,7 @@ func (e *Engine) startCommand(r *qmgr.Request, ch *channel, d *definition) *attr
 	return outcome(r, err)
 }
 
-func (e *Engine) stopCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
+func (e *Engine) stopCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
 	c := r.Command()
 	if refusal := command.RefuseClientID(c); refusal != nil {
 		return refusal
@@ -172,7 +173,7 @@ func (a *agent) stop(mode string) {
 	}
 }
 
-func (e *Engine) pingCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
+func (e *Engine) pingCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
 	switch {
 	case !d.typ.sends():
 		return replyWrongType(ch)
@@ -186,7 +187,7 @@ func (e *Engine) pingCommand(r *qmgr.Request, ch *channel, d *definition) *attr.
 	return outcome(r, err)
 }
 
-func (e *Engine) resetCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
+func (e *Engine) resetCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
 	next := numberParam(r, "SEQNUM", 1)
 	if next > d.number("SEQWRAP") {
 		return command.Conflict(mqi.MQRCCF_MSG_SEQ_NUMBER_ERROR, d.name, "SEQNUM is greater than SEQWRAP")
@@ -196,7 +197,7 @@ func (e *Engine) resetCommand(r *qmgr.Request, ch *channel, d *definition) *attr
 	return outcome(r, e.updateControl(ch, func(c *controlRecord) { c.Reset = int32(next) }))
 }
 
-func (e *Engine) resolveCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
+func (e *Engine) resolveCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
 	switch {
 	case !d.typ.sends():
 		return replyWrongType(ch)
@@ -223,7 +224,7 @@ func (e *Engine) resolveCommand(r *qmgr.Request, ch *channel, d *definition) *at
 }
 
 // deleteCommand refuses to delete a channel that is active or in doubt. Cluster channels outlive their definitions.
-func (e *Engine) deleteCommand(r *qmgr.Request, ch *channel, d *definition) *attr.Reply {
+func (e *Engine) deleteCommand(r *executor.Request, ch *channel, d *definition) *attr.Reply {
 	if deletesFreely(r, d) {
 		return r.Builtin()
 	}
@@ -236,7 +237,7 @@ func (e *Engine) deleteCommand(r *qmgr.Request, ch *channel, d *definition) *att
 	return r.Builtin()
 }
 
-func (e *Engine) startInitiatorCommand(r *qmgr.Request) *attr.Reply {
+func (e *Engine) startInitiatorCommand(r *executor.Request) *attr.Reply {
 	queue := cmp.Or(strings.TrimSpace(command.ParamOf(r.Command(), "INITQ")), defaultInitQ)
 	if err := e.startInitiator(queue); err != nil {
 		return command.Refused(err, openFailed.id, fmt.Sprintf("The channel initiator cannot start: %v.", err))
@@ -278,12 +279,12 @@ func (e *Engine) deleted(ch *channel, t chlType) {
 }
 
 // deletesFreely reports whether DELETE CHANNEL does not depend on the channel's state.
-func deletesFreely(r *qmgr.Request, d *definition) bool {
+func deletesFreely(r *executor.Request, d *definition) bool {
 	return d.typ.clustered() || command.ParamOf(r.Command(), "CHLTABLE") == "CLNTTBL"
 }
 
 // checkDelete refuses to delete a channel that is active or in doubt.
-func (e *Engine) checkDelete(r *qmgr.Request, ch *channel) *attr.Reply {
+func (e *Engine) checkDelete(r *executor.Request, ch *channel) *attr.Reply {
 	if r.Runs(qmgr.Key{Class: objdef.ClassChannel, Name: ch.name}, len(e.agentsOf(ch)) > 0) {
 		return replyInUse(ch)
 	}

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/channel/frame"
 	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // maxPartners limits the partners for which one channel keeps saved status.
@@ -161,5 +161,5 @@ func (s *session) mayAdopt(old *agent) bool {
 		return len(list) == 0 || slices.Contains(list, "ALL") || slices.Contains(list, word)
 	}
 	return lists(s.e.opt.Adopt, string(s.def.typ)) && st.partner.QMgr == s.partner.QMgr &&
-		(!lists(s.e.opt.AdoptCheck, "ADDRESS") || qmgr.SameHost(st.connName, s.connName))
+		(!lists(s.e.opt.AdoptCheck, "ADDRESS") || executor.SameHost(st.connName, s.connName))
 }

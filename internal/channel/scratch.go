@@ -1,14 +1,14 @@
 package channel
 
 import (
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// ScratchCommands returns the handlers for a qmgr.Scratch: DELETE CHANNEL with its checks, but without its effects.
-func (e *Engine) ScratchCommands() []qmgr.Command {
-	return []qmgr.Command{{Verb: "DELETE", Object: "CHANNEL", Run: func(r *qmgr.Request) *attr.Reply {
+// ScratchCommands returns the handlers for a executor.Scratch: DELETE CHANNEL with its checks, but without its effects.
+func (e *Engine) ScratchCommands() []executor.Command {
+	return []executor.Command{{Verb: "DELETE", Object: "CHANNEL", Run: func(r *executor.Request) *attr.Reply {
 		d := e.commandTarget(r.Command().Name)
 		if d == nil || r.Manager().Lookup(objdef.ClassChannel, d.name) == nil || deletesFreely(r, d) {
 			return r.Builtin()

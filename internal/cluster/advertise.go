@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/cluster/repos"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -30,11 +31,21 @@ func (s *Service) hooks() []qmgr.ObjectHook {
 		}
 	}
 	return []qmgr.ObjectHook{
-		{Class: objdef.ClassQueue, Changed: changed, Validate: s.validateTransmitQueue},
-		{Class: objdef.ClassTopic, Changed: changed, Validate: s.validateTopic},
-		{Class: objdef.ClassQmgr, Changed: changed, Validate: s.validateQmgr},
+		{Class: objdef.ClassQueue, Changed: changed},
+		{Class: objdef.ClassTopic, Changed: changed},
+		{Class: objdef.ClassQmgr, Changed: changed},
 		{Class: objdef.ClassChannel, Changed: changed},
 		{Class: objdef.ClassNamelist, Changed: changed},
+	}
+}
+
+func (s *Service) checks() []executor.Check {
+	return []executor.Check{
+		{Class: objdef.ClassQueue, Validate: s.validateTransmitQueue,
+			Concerns: func(old, _ *objdef.Def) bool { return old != nil && old.Get("USAGE") == "XMITQ" }},
+		{Class: objdef.ClassTopic, Validate: s.validateTopic,
+			Concerns: func(_, next *objdef.Def) bool { return next != nil && clustered(next) }},
+		{Class: objdef.ClassQmgr, Validate: s.validateQmgr},
 	}
 }
 

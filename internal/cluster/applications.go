@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/cluster/repos"
 	"github.com/qmgrd/qmgrd/internal/command"
@@ -135,7 +136,7 @@ func extremes(loads []load) (low, high load) {
 	return slices.MinFunc(loads, byCount), slices.MaxFunc(loads, byCount)
 }
 
-func (s *Service) displayApplications(req *qmgr.Request) *attr.Reply {
+func (s *Service) displayApplications(req *executor.Request) *attr.Reply {
 	c, v, local := req.Command(), s.current(), s.instances()
 	names := slices.Collect(maps.Keys(local))
 	for _, m := range s.uniformPeers(v) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // AutoCluster is the AutoCluster stanza of qm.ini.
@@ -38,7 +38,7 @@ func (a *AutoCluster) Validate() error {
 }
 
 // AmendStatus adds the uniform cluster to DISPLAY QMSTATUS.
-func (s *Service) AmendStatus(_ *qmgr.Request, row map[string]string) {
+func (s *Service) AmendStatus(_ *executor.Request, row map[string]string) {
 	if s.opt.Auto.Uniform {
 		row["AUTOCLUS"], row["UNICLUS"] = "UNIFORM", s.opt.Auto.Name
 	}

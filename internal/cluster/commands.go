@@ -6,16 +6,16 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/cluster/repos"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-func (s *Service) commands() []qmgr.Command {
-	return []qmgr.Command{
+func (s *Service) commands() []executor.Command {
+	return []executor.Command{
 		{Verb: "DISPLAY", Object: "CLUSQMGR", Run: s.displayMembers},
 		{Verb: "DISPLAY", Object: "TCLUSTER", Run: s.displayTopics},
 		{Verb: "DISPLAY", Object: "APSTATUS", Run: s.displayApplications},
@@ -30,7 +30,7 @@ func notMember(cluster string) *attr.Reply {
 	return command.Conflict(mqi.MQRCCF_CLUSTER_NAME_CONFLICT, cluster, "this queue manager has no cluster-receiver in that cluster")
 }
 
-func outcome(req *qmgr.Request, err error) *attr.Reply {
+func outcome(req *executor.Request, err error) *attr.Reply {
 	if err != nil {
 		return command.Refused(err, command.MsgUnexpected, err.Error())
 	}
@@ -45,7 +45,7 @@ func (v *view) receivers(cluster string) repos.Records {
 	return nil
 }
 
-func (s *Service) suspendOrResume(req *qmgr.Request) *attr.Reply {
+func (s *Service) suspendOrResume(req *executor.Request) *attr.Reply {
 	c, v := req.Command(), s.current()
 	if c.Has("FACILITY") || c.Has("LOG") {
 		return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgOtherPlatform, c.Verb+" QMGR FACILITY or LOG")
@@ -117,7 +117,7 @@ func (s *Service) resume(cluster string) error {
 	return err
 }
 
-func (s *Service) refresh(req *qmgr.Request) *attr.Reply {
+func (s *Service) refresh(req *executor.Request) *attr.Reply {
 	c := req.Command()
 	event := repos.Refresh{Repositories: command.Yes(c, "REPOS")}
 	var clusters []string
@@ -145,7 +145,7 @@ func (s *Service) refresh(req *qmgr.Request) *attr.Reply {
 	}))
 }
 
-func (s *Service) reset(req *qmgr.Request) *attr.Reply {
+func (s *Service) reset(req *executor.Request) *attr.Reply {
 	c := req.Command()
 	if state := s.current().clusters[c.Name]; !state.joined || !state.own.Full {
 		return command.Conflict(mqi.MQRCCF_COMMAND_FAILED, c.Name, "RESET CLUSTER must be run on a full repository of the cluster")

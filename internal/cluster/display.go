@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/channel"
@@ -14,11 +15,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // ExtendDisplays makes the handlers of DISPLAY QUEUE and DISPLAY TOPIC show cluster objects when they are asked for.
-func (s *Service) ExtendDisplays(commands []qmgr.Command) {
+func (s *Service) ExtendDisplays(commands []executor.Command) {
 	for i, c := range commands {
 		switch class := objdef.ClassOf(attr.Kind(c.Object)); {
 		case c.Verb != "DISPLAY":
@@ -32,10 +32,10 @@ func (s *Service) ExtendDisplays(commands []qmgr.Command) {
 	}
 }
 
-type handler = func(*qmgr.Request) *attr.Reply
+type handler = func(*executor.Request) *attr.Reply
 
 func withClusterObjects(local, cluster handler) handler {
-	return func(req *qmgr.Request) *attr.Reply {
+	return func(req *executor.Request) *attr.Reply {
 		c := req.Command()
 		kind := command.ParamOf(c, "TYPE")
 		only := kind == "QCLUSTER" || kind == "CLUSTER"
@@ -85,7 +85,7 @@ func (m *member) row(attrs attributes) attributes {
 	return row
 }
 
-func (s *Service) displayQueues(req *qmgr.Request) *attr.Reply {
+func (s *Service) displayQueues(req *executor.Request) *attr.Reply {
 	c := req.Command()
 	var rows []attributes
 	for _, m := range s.current().members {
@@ -101,7 +101,7 @@ func (s *Service) displayQueues(req *qmgr.Request) *attr.Reply {
 	return show(c, "QUEUE", rows, command.NotFoundOf(objdef.ClassQueue, c.Name), "TYPE")
 }
 
-func (s *Service) displayTopics(req *qmgr.Request) *attr.Reply {
+func (s *Service) displayTopics(req *executor.Request) *attr.Reply {
 	c := req.Command()
 	var rows []attributes
 	for _, t := range s.current().topicDefs {
@@ -114,7 +114,7 @@ func (s *Service) displayTopics(req *qmgr.Request) *attr.Reply {
 	return show(c, "TOPIC", rows, command.NotFoundOf(objdef.ClassTopic, c.Name), "TYPE")
 }
 
-func (s *Service) displayMembers(req *qmgr.Request) *attr.Reply {
+func (s *Service) displayMembers(req *executor.Request) *attr.Reply {
 	c, v := req.Command(), s.current()
 	var rows []attributes
 	for _, m := range v.members {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -98,8 +99,9 @@ func (s *Service) Register(o *qmgr.Options) {
 	s.chooser.absent = func(member string) bool { return o.Sharing != nil && o.Sharing.IsAbsent(member) } // the group registers later
 	o.Routers = append([]qmgr.Router{s}, o.Routers...)
 	o.Components = append(o.Components, s)
+	executor.In(o).AddChecks(s.checks()...)
 	o.Hooks = append(o.Hooks, s.hooks()...)
-	o.Commands = append(o.Commands, s.commands()...)
+	executor.In(o).Add(s.commands()...)
 }
 
 // Start loads the repositories. It implements qmgr.Component.

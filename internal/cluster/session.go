@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -54,7 +55,7 @@ func (s *Service) run(text string) (*attr.Reply, error) {
 	if syntax != nil {
 		return nil, syntax
 	}
-	reply := s.qm.Execute(s.ctx, c, auth.System(s.opt.User))
+	reply := executor.For(s.qm).Execute(s.ctx, c, auth.System(s.opt.User))
 	if reply.Failed() {
 		return nil, mqi.E(c.Verb+" "+c.Object, c.Name, mqi.RC(reply.RC))
 	}

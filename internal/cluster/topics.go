@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/cluster/repos"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // topicDef is one member's definition of a clustered topic.
@@ -181,9 +181,9 @@ func (s *Service) routingConflicts(topic *objdef.Def) bool {
 	return s.view.Load().routings.conflicts(r) && s.knownRoutings(topic.Name).conflicts(r)
 }
 
-func (s *Service) validateTopic(r *qmgr.Request, old, next *objdef.Def) *attr.Reply {
+func (s *Service) validateTopic(r *executor.Request, old, next *objdef.Def) *attr.Reply {
 	switch {
-	case next == nil || !clustered(next) || old != nil && old.Get("CLUSTER") == next.Get("CLUSTER"):
+	case old != nil && old.Get("CLUSTER") == next.Get("CLUSTER"):
 	case r.Manager().QmgrDef().Get("PSCLUS") == "DISABLED":
 		return command.Conflict(mqi.MQRCCF_PSCLUS_DISABLED_TOPDEF, next.Name, "a topic cannot be clustered while the queue manager has PSCLUS(DISABLED)")
 	case s.routingConflicts(next):
@@ -193,7 +193,7 @@ func (s *Service) validateTopic(r *qmgr.Request, old, next *objdef.Def) *attr.Re
 	return nil
 }
 
-func (s *Service) validateQmgr(r *qmgr.Request, old, next *objdef.Def) *attr.Reply {
+func (s *Service) validateQmgr(r *executor.Request, old, next *objdef.Def) *attr.Reply {
 	if old == nil || old.Get("PSCLUS") == "DISABLED" || next.Get("PSCLUS") != "DISABLED" {
 		return nil
 	}

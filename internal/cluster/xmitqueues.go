@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mover"
@@ -59,8 +60,8 @@ func (s *Service) firstQueue(channel string) string {
 }
 
 // validateTransmitQueue keeps a queue that a sender uses from being deleted or put to another use.
-func (s *Service) validateTransmitQueue(_ *qmgr.Request, old, next *objdef.Def) *attr.Reply {
-	if old == nil || old.Get("USAGE") != "XMITQ" || old.Name == transmitQueue || next != nil && next.Get("USAGE") == "XMITQ" {
+func (s *Service) validateTransmitQueue(_ *executor.Request, old, next *objdef.Def) *attr.Reply {
+	if old.Name == transmitQueue || next != nil && next.Get("USAGE") == "XMITQ" {
 		return nil
 	}
 	for name, def := range s.view.Load().senders {

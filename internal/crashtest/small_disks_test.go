@@ -18,6 +18,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/replica"
@@ -132,7 +133,7 @@ func (v *volume) closeNode() {
 func (s *site) start() {
 	s.t.Helper()
 	log := zerolog.New(s).Level(zerolog.WarnLevel)
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: s.openStore(), Clock: clock.Real(), Log: &log, User: "root",
+	o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Store: s.openStore(), Clock: clock.Real(), Log: &log, User: "root",
 		Version: "test", NoFlowControl: true}
 	m, err := qmgr.Open(o)
 	if err != nil && strings.Contains(err.Error(), "create it first") {

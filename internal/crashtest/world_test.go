@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -58,7 +59,7 @@ func openWorldWith(fsys vfs.FS, dir string, segment int64) (*world, error) {
 		return nil, err
 	}
 	log := zerolog.Nop()
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clk, Log: &log, User: "root", Version: "test",
+	o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Store: st, Clock: clk, Log: &log, User: "root", Version: "test",
 		NoFlowControl: true} // the clock may stand still
 	m, err := qmgr.Open(o)
 	if err != nil && strings.Contains(err.Error(), "create it first") {
@@ -192,7 +193,7 @@ func (w *world) command(text string) ([]map[string]string, error) {
 	if serr != nil {
 		return nil, serr
 	}
-	rep := w.m.Execute(bg, c, auth.Identity{User: "root", Admin: true})
+	rep := executor.For(w.m).Execute(bg, c, auth.Identity{User: "root", Admin: true})
 	if rep.Failed() {
 		id := "no message"
 		if len(rep.Msgs) > 0 {

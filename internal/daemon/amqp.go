@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -12,7 +13,8 @@ func (d *daemon) addAMQP(f *features) error {
 		Listen: d.listenForAMQP})
 	d.metrics = append(d.metrics, d.amqp.Samples)
 	f.options.Components = append(f.options.Components, d.amqp)
-	f.options.Commands = append(f.options.Commands, d.amqp.Commands()...)
+	executor.In(&f.options).Add(d.amqp.Commands()...)
+	executor.In(&f.options).AddChecks(d.amqp.Check())
 	f.options.Hooks = append(f.options.Hooks, d.amqp.Hook())
 	f.providers = append(f.providers, admin.Provider{Object: "CHSTATUS", Rows: d.amqp.StatusRows})
 	return nil

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -13,7 +14,7 @@ func (d *daemon) addChannels(f *features) error {
 	d.channels = e
 	d.metrics = append(d.metrics, d.channelSamples)
 	f.options.Components = append(f.options.Components, e)
-	f.options.Commands = append(f.options.Commands, e.Commands()...)
+	executor.In(&f.options).Add(e.Commands()...)
 	f.options.Hooks = append(f.options.Hooks, e.Hook())
 	f.providers = append(f.providers, admin.Provider{Object: "CHSTATUS", Rows: e.StatusRows},
 		admin.Provider{Object: "CHANNEL", Values: map[string]func(string) string{"RESETSEQ": e.PendingReset}})

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/cluster"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -36,7 +37,7 @@ func (d *daemon) addClusters(f *features) error {
 
 // addClusterDisplays must follow addAdmin, whose handlers it extends.
 func (d *daemon) addClusterDisplays(f *features) error {
-	d.clusters.ExtendDisplays(f.options.Commands)
+	d.clusters.ExtendDisplays(executor.In(&f.options).Commands)
 	return nil
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // inContainer reports whether this start follows the conventions of IBM's container image.
@@ -19,7 +18,7 @@ func (o *Options) inContainer() bool { return o.Dev || o.Container }
 
 // startupExecutor runs the commands of start-up scripts.
 type startupExecutor struct {
-	web.Executor
+	mqsc.Executor
 	startup *startup
 }
 

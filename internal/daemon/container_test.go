@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/diff"
@@ -34,7 +35,7 @@ func TestContainersOwnListenerIsNotDrift(t *testing.T) {
 		"outside a container":   {false, "", "", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: t.TempDir(), Store: store.OpenMem(), Clock: clock.Real(),
+			o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Dir: t.TempDir(), Store: store.OpenMem(), Clock: clock.Real(),
 				Log: new(zerolog.Nop()), User: "x", Listeners: &onePort{}}
 			if err := qmgr.Create(o); err != nil {
 				t.Fatal(err)
@@ -47,7 +48,7 @@ func TestContainersOwnListenerIsNotDrift(t *testing.T) {
 			for command := range strings.Lines(builtIn + c.live) {
 				qmgrtest.MustRun(t, qm, "QM1", command)
 			}
-			service := diff.New(qm, nil, func() []qmgr.Command { return admin.Commands() })
+			service := diff.New(qm, nil, func() []executor.Command { return admin.Commands() })
 			service.BuiltIn = (&process{opt: Options{Container: c.container}, qm: qm}).builtInListener
 			report, err := service.Drift(t.Context(), auth.System("x"), []diff.Script{{Name: "config.mqsc", Text: []byte(c.script)}})
 			if err != nil || len(report.Changes) != c.changes || len(report.Failures) > 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -49,7 +50,7 @@ func TestDevListener(t *testing.T) {
 					t.Fatal(err)
 				}
 				host := &onePort{}
-				o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: "x", Listeners: host}
+				o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: "x", Listeners: host}
 				if start == 0 {
 					if err := qmgr.Create(o); err != nil {
 						t.Fatal(err)
@@ -94,7 +95,7 @@ func shown(t *testing.T, qm *qmgr.Manager, text string) string {
 		t.Fatal(serr)
 	}
 	var b strings.Builder
-	if err := mqsc.WriteReply(&b, c, qm.Execute(context.Background(), c, auth.System("x"))); err != nil {
+	if err := mqsc.WriteReply(&b, c, executor.For(qm).Execute(context.Background(), c, auth.System("x"))); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()

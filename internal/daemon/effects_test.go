@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/attr/effects"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -31,7 +32,7 @@ func TestCommandsAreAsThePageSays(t *testing.T) {
 		}
 		e, _ := tab.Command(v)
 		// No parameter is given, so most are refused; what counts is for which reason.
-		rep := m.Execute(t.Context(), &attr.Command{Verb: v.Verb, Object: v.Object, Kind: attr.Kind(v.Object), Name: "X", HasName: true, Spec: v, Text: v.Verb + " " + v.Object}, auth.System("root"))
+		rep := executor.For(m).Execute(t.Context(), &attr.Command{Verb: v.Verb, Object: v.Object, Kind: attr.Kind(v.Object), Name: "X", HasName: true, Spec: v, Text: v.Verb + " " + v.Object}, auth.System("root"))
 		id := ""
 		if len(rep.Msgs) > 0 {
 			id = rep.Msgs[0].ID

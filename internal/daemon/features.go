@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/diff"
@@ -17,6 +18,7 @@ type features struct {
 // openManager opens the queue manager with every feature. Components start in the order of the list.
 func (d *daemon) openManager() (*qmgr.Manager, error) {
 	f := features{options: d.managerOptions()}
+	executor.In(&f.options).Inserts = d.cfg.Inserts
 	for _, add := range []func(*features) error{
 		d.security.addSecurity,
 		d.addChannels,
@@ -44,7 +46,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 }
 
 func addAdmin(f *features) error {
-	f.options.Commands = append(f.options.Commands, admin.Commands(f.providers...)...)
+	executor.In(&f.options).Add(admin.Commands(f.providers...)...)
 	return nil
 }
 
@@ -52,7 +54,7 @@ func (d *daemon) managerOptions() qmgr.Options {
 	name, group := qmdir.Account()
 	listeners, services := d.hosts()
 	return qmgr.Options{Name: d.opt.Name, Dir: d.dir, Store: d.store, Clock: d.clk, Log: d.log, User: name,
-		Group: group, Version: Version, Inserts: d.cfg.Inserts, Listeners: listeners, Services: services, NoAutoStart: d.opt.NoAutoStart,
+		Group: group, Version: Version, Listeners: listeners, Services: services, NoAutoStart: d.opt.NoAutoStart,
 		Security: securityHost{d.security}, HostNames: clients.HostNames, InstallPath: d.opt.InstallPath, Configured: d.startup.configured.Load,
 		NoFlowControl: d.cfg.NoFlowControl, NoFastPaths: d.cfg.NoFastPaths}
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/flow"
@@ -21,7 +22,7 @@ func (d *daemon) addFlows(f *features) error {
 		NoAutoStart: d.opt.NoAutoStart,
 		OpenTrace:   func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },
 	})
-	f.options.Commands = append(f.options.Commands, d.flows.Commands()...)
+	executor.In(&f.options).Add(d.flows.Commands()...)
 	f.options.Components = append(f.options.Components, d.flows)
 	d.metrics = append(d.metrics, d.flows.Samples)
 	return nil

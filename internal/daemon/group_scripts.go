@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
@@ -108,7 +109,7 @@ func (up *startup) runInGroup(ctx context.Context, c deferredCommand) *attr.Repl
 	ctx = changelog.WithActor(ctx, c.script.actor())
 	for {
 		if up.qm.Group().Usable() == nil {
-			if r := up.qm.Execute(ctx, c.command, c.script.id); !lacksGroup(r) {
+			if r := executor.For(up.qm).Execute(ctx, c.command, c.script.id); !lacksGroup(r) {
 				return r
 			}
 		}

@@ -10,10 +10,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -92,7 +92,7 @@ func (m *multiInstance) addFeature(f *features) error {
 	if m.life.State().WaitedAs != "" {
 		m.log.Info().Str(obs.FieldAMQ, "AMQ8352I").Msgf("the standby instance of %s on %s is becoming active", m.opt.Name, standby.Host())
 	}
-	f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: func(_ *qmgr.Request, row map[string]string) {
+	f.providers = append(f.providers, admin.Provider{Object: "QMSTATUS", Amend: func(_ *executor.Request, row map[string]string) {
 		row["STANDBY"] = "PERMIT"
 	}})
 	return nil

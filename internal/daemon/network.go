@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/channel/route"
@@ -73,7 +74,7 @@ func (n network) endListener(ctx context.Context, id auth.Identity, name string)
 	if err != nil {
 		return err
 	}
-	if r := n.d.qm.Execute(ctx, cmd, id); r.Failed() {
+	if r := executor.For(n.d.qm).Execute(ctx, cmd, id); r.Failed() {
 		return mqi.E("STOP LISTENER", name, mqi.RC(r.RC))
 	}
 	return nil

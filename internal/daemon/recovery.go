@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -57,7 +58,7 @@ func (h publicationHold) Start(ctx context.Context, m *qmgr.Manager) error {
 		if err != nil {
 			return err
 		}
-		if reply := m.Execute(ctx, cmd, auth.System(m.Name())); reply.Failed() {
+		if reply := executor.For(m).Execute(ctx, cmd, auth.System(m.Name())); reply.Failed() {
 			return fmt.Errorf("reason %d", reply.RC)
 		}
 		m.Log().Warn().Str(obs.FieldAMQ, "AMQ3213W").Msgf("after the forced switch, publications wait on %s until it has GET(ENABLED)", HeldPublications)

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // A rehearsal has the name, definitions and messages of a queue manager that is live elsewhere, so it must reach nobody.
@@ -42,9 +42,10 @@ func (p *process) addRehearsal(f *features) error {
 	if !p.cfg.Rehearsal {
 		return nil
 	}
-	for i, c := range f.options.Commands {
+	commands := executor.In(&f.options).Commands
+	for i, c := range commands {
 		if c.Verb == "START" && (c.Object == "FLOW" || c.Object == "CHINIT") {
-			f.options.Commands[i].Run = func(*qmgr.Request) *attr.Reply {
+			commands[i].Run = func(*executor.Request) *attr.Reply {
 				return command.Failed(mqi.MQRCCF_COMMAND_FAILED, command.MsgConflict, p.opt.Name, errRehearsal.Error())
 			}
 		}

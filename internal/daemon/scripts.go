@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
@@ -22,7 +23,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // ErrScript: a command of a start-up script failed, and the start was strict.
@@ -120,7 +120,7 @@ func (s *script) actor() changelog.Actor {
 
 func (s *script) run(ctx context.Context, in io.Reader) error {
 	ctx = changelog.WithActor(ctx, s.actor())
-	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{web.Executor{Manager: s.startup.qm, Identity: s.id}, s.startup},
+	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{executor.For(s.startup.qm).NewScript(s.id), s.startup},
 		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s})
 	s.n = res.Commands
 	if err != nil && !errors.Is(err, ErrScript) {

@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 const expiryCheckInterval = 24 * time.Hour
@@ -41,7 +41,7 @@ func (s *security) addSecurity(f *features) error {
 	f.options.Identities, f.options.Access = &identities{s: s}, s.cfg.Enforced().Access
 	f.options.Access.AwaitedRule = s.awaitedRule
 	for _, class := range warnedClasses {
-		f.options.Hooks = append(f.options.Hooks, qmgr.ObjectHook{Class: class, Warn: s.newWarnings})
+		executor.In(&f.options).AddChecks(executor.Check{Class: class, Warn: s.newWarnings})
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (s *security) newWarnings(old, next *objdef.Def) (texts []string) {
 
 func (p *process) warn(texts ...string) {
 	for _, text := range texts {
-		p.log.Warn().Str(obs.FieldAMQ, qmgr.MsgSecurityWarning).Msg(text)
+		p.log.Warn().Str(obs.FieldAMQ, executor.MsgSecurityWarning).Msg(text)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/replica"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -70,7 +70,7 @@ func (s *security) storedDefinitions() ([]*objdef.Def, error) {
 	if err != nil {
 		return nil, s.storeError(err)
 	}
-	defs, err := qmgr.StoredDefinitions(st, s.dir, audit.Classes...)
+	defs, err := catalog.Read(st, s.dir, audit.Classes...)
 	return defs, errors.Join(err, st.Close(store.Immediate, func(store.QID) bool { return true }))
 }
 

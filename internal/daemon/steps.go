@@ -208,7 +208,7 @@ func (d *daemon) bindEndpoints(context.Context) error {
 	d.clients = clients.New(clients.Options{Manager: d.qm, Log: d.log, Clock: d.clk, Keys: d.security.keys, Channels: d.channels, Early: d.early,
 		Config: d.cfg, Dev: d.opt.Dev, Breakable: d.opt.Temporary != nil, AwaitedRule: d.security.awaitedRule,
 		Protocol: fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency()}})
-	d.qm.SetClientHost(d.clients)
+	d.qm.Connections().SetClientHost(d.clients)
 	d.balanced.server.Store(d.clients.Remote())
 	d.socket.holdRequests()
 	if d.ha != nil {

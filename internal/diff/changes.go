@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/command"
@@ -42,7 +43,7 @@ func (t *trial) historyOf(key objectKey, initial *objdef.Def) *history {
 	return h
 }
 
-func (t *trial) follow(change qmgr.Transition, c *attr.Command, place Place) {
+func (t *trial) follow(change executor.Transition, c *attr.Command, place Place) {
 	h := t.historyOf(objectKey{change.Key, change.Group}, change.Old)
 	h.place = cmp.Or(h.place, place)
 	h.namedUser = h.namedUser || c.Has("SUBUSER")

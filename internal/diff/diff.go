@@ -1,4 +1,4 @@
-// Package diff predicts what MQSC scripts would do to a queue manager, by running them on a qmgr.Scratch.
+// Package diff predicts what MQSC scripts would do to a queue manager, by running them on a executor.Scratch.
 package diff
 
 import (
@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
@@ -35,13 +36,13 @@ type Service struct {
 	BuiltIn func() string
 
 	manager  *qmgr.Manager
-	commands func() []qmgr.Command
+	commands func() []executor.Command
 	changes  *changelog.Log
 	turn     chan struct{}
 }
 
 // New returns the service of a queue manager. commands returns the handlers for one scratch copy.
-func New(m *qmgr.Manager, changes *changelog.Log, commands func() []qmgr.Command) *Service {
+func New(m *qmgr.Manager, changes *changelog.Log, commands func() []executor.Command) *Service {
 	return &Service{manager: m, changes: changes, commands: commands, turn: make(chan struct{}, 1)}
 }
 
@@ -52,7 +53,7 @@ func (s *Service) Predict(ctx context.Context, id auth.Identity, scripts []Scrip
 		return nil, err
 	}
 	defer func() { <-s.turn }()
-	scratch, err := qmgr.OpenScratch(s.manager, s.commands())
+	scratch, err := executor.OpenScratch(s.manager, s.commands())
 	if err != nil {
 		return nil, fmt.Errorf("copying the definitions: %w", err)
 	}
@@ -89,7 +90,7 @@ func (s *Service) takeTurn(ctx context.Context) error {
 	}
 }
 
-func (s *Service) newTrial(scratch *qmgr.Scratch, id auth.Identity) *trial {
+func (s *Service) newTrial(scratch *executor.Scratch, id auth.Identity) *trial {
 	return &trial{scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
 }
 
@@ -105,7 +106,7 @@ func (t *trial) run(ctx context.Context, scripts []Script) error {
 
 // trial is the mqsc.Executor and mqsc.Watcher of one prediction.
 type trial struct {
-	scratch *qmgr.Scratch
+	scratch *executor.Scratch
 	id      auth.Identity
 	file    string
 	current *pending // whose reply was read last
@@ -120,7 +121,7 @@ type trial struct {
 type pending struct {
 	t       *trial
 	command *attr.Command
-	qmgr.Outcome
+	executor.Outcome
 }
 
 func (t *trial) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/export"
@@ -52,7 +53,7 @@ func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Scri
 	if header.Legacy() {
 		useLegacyDefaults(baseline, live)
 	}
-	scratch, err := qmgr.OpenFreshScratch(s.manager, s.commands(), baseline)
+	scratch, err := executor.OpenFreshScratch(s.manager, s.commands(), baseline)
 	if err != nil {
 		return nil, fmt.Errorf("creating the default definitions: %w", err)
 	}
@@ -87,7 +88,7 @@ func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Scri
 
 func (s *Service) liveDefinitions() (map[objectKey]*objdef.Def, error) {
 	live := map[objectKey]*objdef.Def{}
-	for k, d := range qmgr.AllDefinitions(s.manager) {
+	for k, d := range s.manager.Catalog().Definitions() {
 		live[objectKey{Key: k}] = d
 	}
 	if s.manager.Group() == nil {

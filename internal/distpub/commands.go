@@ -3,24 +3,24 @@ package distpub
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-func (e *Engine) commands() []qmgr.Command {
-	return []qmgr.Command{
+func (e *Engine) commands() []executor.Command {
+	return []executor.Command{
 		{Verb: "REFRESH", Object: "QMGR", Types: []string{"PROXYSUB"}, Run: e.refresh},
 		{Verb: "RESET", Object: "QMGR", Types: []string{"PUBSUB"}, Run: e.reset},
 	}
 }
 
 // refresh runs REFRESH QMGR TYPE(PROXYSUB). It resynchronizes both directions with every peer.
-func (e *Engine) refresh(r *qmgr.Request) *attr.Reply {
+func (e *Engine) refresh(r *executor.Request) *attr.Reply {
 	e.turn.Lock()
 	defer e.turn.Unlock()
 	e.resyncAll()
@@ -29,7 +29,7 @@ func (e *Engine) refresh(r *qmgr.Request) *attr.Reply {
 }
 
 // reset runs RESET QMGR TYPE(PUBSUB), which ends a relation whose other side cannot be reached.
-func (e *Engine) reset(r *qmgr.Request) *attr.Reply {
+func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	child, parent := command.ParamOf(r.Command(), "CHILD"), command.ParamOf(r.Command(), "PARENT")
 	if objdef.Blank(child) == objdef.Blank(parent) {
 		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, e.m.Name(), "TYPE(PUBSUB) needs either CHILD or PARENT")
@@ -60,7 +60,7 @@ func (e *Engine) reset(r *qmgr.Request) *attr.Reply {
 }
 
 // StatusRows returns the PARENT and CHILD blocks of DISPLAY PUBSUB.
-func (e *Engine) StatusRows(r *qmgr.Request) []map[string]string {
+func (e *Engine) StatusRows(r *executor.Request) []map[string]string {
 	typ := command.ParamOf(r.Command(), "TYPE")
 	var rows []map[string]string
 	for _, relation := range e.status() {

@@ -94,7 +94,7 @@ type peerProxies struct {
 func (p peerProxies) List() []pubsub.Pattern { return p.e.proxiesOf(p.peer) }
 
 func (p peerProxies) Add(patterns []pubsub.Pattern) error {
-	return p.e.m.AddProxies(p.ctx, p.peer, patterns)
+	return p.e.m.Subscriptions().AddProxies(p.ctx, p.peer, patterns)
 }
 
 func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error {
@@ -122,7 +122,7 @@ func (e *Engine) disown(peer pubsub.Peer) {
 
 func (e *Engine) removeProxies(ctx context.Context, peer pubsub.Peer, patterns []pubsub.Pattern) error {
 	for _, chunk := range proxysub.Chunks(patterns) {
-		if err := e.m.RemoveProxies(ctx, peer, chunk); err != nil {
+		if err := e.m.Subscriptions().RemoveProxies(ctx, peer, chunk); err != nil {
 			return err
 		}
 	}

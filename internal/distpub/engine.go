@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
@@ -99,7 +100,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e.view.Store(&view{topics: e.clusters.table})
 	o.Distributor = e
 	o.Components = append(o.Components, e)
-	o.Commands = append(o.Commands, e.commands()...)
+	executor.In(o).Add(e.commands()...)
 	o.Hooks = append(o.Hooks, e.hooks()...)
 	return e
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/mover"
@@ -125,7 +126,7 @@ func (e *Engine) stateFailed(ctx context.Context, err error) error {
 func (e *Engine) alterManager(ctx context.Context, keyword, value string) *attr.Reply {
 	schema := e.m.QmgrDef().Schema
 	i, _ := schema.Index(keyword)
-	return e.m.Execute(ctx, &attr.Command{Verb: "ALTER", Object: "QMGR", Kind: "QMGR", Text: "ALTER QMGR " + keyword + "('" + value + "')",
+	return executor.For(e.m).Execute(ctx, &attr.Command{Verb: "ALTER", Object: "QMGR", Kind: "QMGR", Text: "ALTER QMGR " + keyword + "('" + value + "')",
 		Params: []attr.Param{{Key: keyword, Val: value, HasValue: true, Attr: &schema.Attrs[i]}}}, e.identity)
 }
 

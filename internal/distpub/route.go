@@ -77,7 +77,7 @@ func (r *routing) toHost(t *directory.Topic) {
 
 func (r *routing) asHost(t *directory.Topic, topic string, members []directory.Member, interested []pubsub.Peer) {
 	r.toInterested(t.Cluster, interested)
-	r.toInterested(t.Cluster, r.e.m.InterestedPeers(topic)) // the view may cover proxies that are newer than the caller's match
+	r.toInterested(t.Cluster, r.e.m.Subscriptions().InterestedPeers(topic)) // the view may cover proxies that are newer than the caller's match
 	digest := proxysub.Digest(t.TopicString)
 	for _, m := range members {
 		if r.v.coverage.awaits(m, t.Cluster, digest) && m.Name != r.from.QMgr {

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 const msgRejected = "AMQ8985E"
@@ -16,11 +16,11 @@ const msgRejected = "AMQ8985E"
 var findingMessages = map[graph.Severity]string{graph.Error: msgRejected, graph.Warning: "AMQ8986W", graph.Info: "AMQ8987I"}
 
 // Commands returns the MQSC handlers.
-func (e *Engine) Commands() []qmgr.Command {
-	var list []qmgr.Command
-	add := func(verb string, run func(*qmgr.Request) *attr.Reply, objects ...string) {
+func (e *Engine) Commands() []executor.Command {
+	var list []executor.Command
+	add := func(verb string, run func(*executor.Request) *attr.Reply, objects ...string) {
 		for _, object := range objects {
-			list = append(list, qmgr.Command{Verb: verb, Object: object, Run: run})
+			list = append(list, executor.Command{Verb: verb, Object: object, Run: run})
 		}
 	}
 	add("DEFINE", e.edit, "FLOW", "FNODE", "FWIRE", "ESQL", "AGGRPOL")
@@ -56,14 +56,14 @@ func findingsReply(found graph.Findings) *attr.Reply {
 }
 
 // ignoreMissing applies IGNSTATE(YES) to a refusal.
-func ignoreMissing(r *qmgr.Request, refusal *attr.Reply, text string) *attr.Reply {
+func ignoreMissing(r *executor.Request, refusal *attr.Reply, text string) *attr.Reply {
 	if refusal != nil && refusal.RC == mqi.MQRC_UNKNOWN_OBJECT_NAME && command.Yes(r.Command(), "IGNSTATE") {
 		return r.Success(text)
 	}
 	return refusal
 }
 
-func (e *Engine) startCommand(r *qmgr.Request) *attr.Reply {
+func (e *Engine) startCommand(r *executor.Request) *attr.Reply {
 	e.admin.Lock()
 	defer e.admin.Unlock()
 	o, refusal := r.Find(graph.ClassFlow, r.Command().Name)
@@ -83,7 +83,7 @@ func (e *Engine) startCommand(r *qmgr.Request) *attr.Reply {
 	return reply
 }
 
-func (e *Engine) stopCommand(r *qmgr.Request) *attr.Reply {
+func (e *Engine) stopCommand(r *executor.Request) *attr.Reply {
 	name := r.Command().Name
 	if _, refusal := r.Find(graph.ClassFlow, name); refusal != nil {
 		return ignoreMissing(r, refusal, fmt.Sprintf("flow %s is not defined.", name))

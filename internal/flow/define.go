@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/esql"
@@ -22,7 +23,7 @@ import (
 // editor runs one DEFINE, ALTER or DELETE.
 type editor struct {
 	*Engine
-	request *qmgr.Request
+	request *executor.Request
 	cmd     *attr.Command
 	key     qmgr.Key
 	owner   string                   // the flow that is changed, if any
@@ -30,7 +31,7 @@ type editor struct {
 	changes map[qmgr.Key]*objdef.Def // nil deletes
 }
 
-func (e *Engine) edit(r *qmgr.Request) *attr.Reply {
+func (e *Engine) edit(r *executor.Request) *attr.Reply {
 	e.admin.Lock()
 	defer e.admin.Unlock()
 	ed := e.newEditor(r)
@@ -41,7 +42,7 @@ func (e *Engine) edit(r *qmgr.Request) *attr.Reply {
 	return ed.submit()
 }
 
-func (e *Engine) newEditor(r *qmgr.Request) *editor {
+func (e *Engine) newEditor(r *executor.Request) *editor {
 	c := r.Command()
 	ed := &editor{Engine: e, request: r, cmd: c, key: qmgr.Key{Class: objdef.Class(c.Object), Name: c.Name},
 		title: c.Object + "(" + c.Name + ")", changes: map[qmgr.Key]*objdef.Def{}}
@@ -214,7 +215,7 @@ func (ed *editor) placeWire(d *objdef.Def) *attr.Reply {
 			return rejectf("wire from %s to %s: node %s is not in flow %s", d.Get("FROM"), d.Get("TO"), name, ed.owner)
 		}
 	}
-	wires, last := ed.request.Keys(graph.ClassWire, graph.Key(ed.owner, "")), int64(0)
+	wires, last := ed.request.Manager().Catalog().Keys(graph.ClassWire, graph.Key(ed.owner, "")), int64(0)
 	if len(wires) >= graph.MaxWires {
 		return rejectf("a flow can have at most %d wires", graph.MaxWires)
 	}
@@ -257,16 +258,17 @@ func (ed *editor) compile(d *objdef.Def) *attr.Reply {
 
 func (ed *editor) submit() *attr.Reply {
 	keys := slices.Collect(maps.Keys(ed.changes))
-	change, refusal := ed.request.Change(ed.request.Success(ed.title), keys...)
+	objects, refusal := ed.request.Latch(keys...)
 	if refusal != nil {
 		return refusal
 	}
-	for i, o := range change.Objects() {
+	change := ed.request.Change()
+	for i, o := range objects {
 		if d := ed.changes[keys[i]]; d != nil {
 			change.Put(o, d)
 		} else {
 			change.Drop(o)
 		}
 	}
-	return change.Submit()
+	return ed.request.Submit(ed.request.Success(ed.title))
 }

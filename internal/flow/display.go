@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // row is one object of a DISPLAY, by keyword.
@@ -33,7 +33,7 @@ func definitionRow(d *objdef.Def) row {
 	return values
 }
 
-func (e *Engine) displayObjects(r *qmgr.Request) *attr.Reply {
+func (e *Engine) displayObjects(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	if c.Has("SOURCE") && !r.Identity().Admin {
 		return command.Failed(mqi.MQRC_NOT_AUTHORIZED, msgRejected, "only an administrator can display the SOURCE of ESQL")
@@ -54,7 +54,7 @@ func selected(c *attr.Command, d *objdef.Def, keys ...string) bool {
 	return !slices.ContainsFunc(keys, func(key string) bool { return !objdef.Generic(cmp.Or(command.ParamOf(c, key), "*"), d.Get(key)) })
 }
 
-func (e *Engine) displayNodes(r *qmgr.Request) *attr.Reply {
+func (e *Engine) displayNodes(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	var rows []row
 	for _, d := range e.qm.Definitions("*", graph.ClassNode) {
@@ -69,7 +69,7 @@ func (e *Engine) displayNodes(r *qmgr.Request) *attr.Reply {
 	return show(c, rows, "FLOW", "NTYPE")
 }
 
-func (e *Engine) displayWires(r *qmgr.Request) *attr.Reply {
+func (e *Engine) displayWires(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	var rows []row
 	for _, flow := range e.qm.Definitions(c.Name, graph.ClassFlow) {

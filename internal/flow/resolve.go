@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // resolution is one RESOLVE AGGR. Each aggregation has its own unit of work.
@@ -25,7 +25,7 @@ type resolution struct {
 	err                     error // the first failure
 }
 
-func (e *Engine) resolveCommand(r *qmgr.Request) *attr.Reply {
+func (e *Engine) resolveCommand(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	res := &resolution{ctx: r.Context(), name: command.ParamOf(c, "AGGRNAME"), pattern: strings.ToUpper(c.Name),
 		createdBy: e.qm.Clock().Now().UnixMilli() - 1000*int64(objdef.NumOf(command.ParamOf(c, "OLDER"), 0))}

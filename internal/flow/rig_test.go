@@ -18,6 +18,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/clock"
@@ -29,7 +30,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 func TestMain(m *testing.M) { testnet.Main(m) }
@@ -116,7 +116,7 @@ func (r *rig) options() qmgr.Options {
 		OpenTrace: func() (io.WriteCloser, error) { return &r.trace, nil },
 	})
 	return qmgr.Options{Name: "QM1", Store: r.store, Clock: clock.Real(), Log: new(zerolog.New(&r.log)), User: "admin", Changes: r.changes,
-		Commands: append(admin.Commands(), r.engine.Commands()...), Components: []qmgr.Component{r.engine}}
+		Components: append(executor.With(append(admin.Commands(), r.engine.Commands()...)), r.engine)}
 }
 
 func (r *rig) open() {
@@ -167,7 +167,7 @@ func withSources(t testing.TB, script string) io.Reader {
 
 func (r *rig) try(script string) (string, bool) {
 	var out strings.Builder
-	result, err := mqsc.Run(r.Context(), withSources(r, script), &out, web.Executor{Manager: r.qm, Identity: r.user}, mqsc.RunOptions{})
+	result, err := mqsc.Run(r.Context(), withSources(r, script), &out, executor.For(r.qm).NewScript(r.user), mqsc.RunOptions{})
 	r.check(err)
 	synctest.Wait()
 	return out.String(), result.ExitCode() == 0

@@ -7,19 +7,19 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 var statusRows = map[string]func(*flow) []row{
 	"FLOW": (*flow).summaryRows, "NODE": (*flow).nodeRows, "WIRE": (*flow).wireRows, "THREAD": (*flow).threadRows,
 }
 
-func (e *Engine) displayFlowStatus(r *qmgr.Request) *attr.Reply {
+func (e *Engine) displayFlowStatus(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	view := cmp.Or(command.ParamOf(c, "TYPE"), "FLOW")
 	var rows []row

@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 const maxOpenRows = 1000
 
-func (e *Engine) displayAggregations(r *qmgr.Request) *attr.Reply {
+func (e *Engine) displayAggregations(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	lease := e.newLease(r.Context(), "DISPLAY AGGRSTATUS")
 	defer lease.release()

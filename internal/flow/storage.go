@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -126,7 +127,7 @@ func (l *lease) createQueues(prefix string) error {
 		if syntaxErr != nil {
 			return syntaxErr
 		}
-		if reply := e.qm.Execute(l.ctx, define, e.opt.Identity); reply.Failed() {
+		if reply := executor.For(e.qm).Execute(l.ctx, define, e.opt.Identity); reply.Failed() {
 			return fmt.Errorf("cannot create queue %s (reason %d): %s", name, reply.RC, reply.Msgs[0].Text())
 		}
 	}

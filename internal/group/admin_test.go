@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
@@ -78,7 +79,7 @@ func authorityToReplace(t *testing.T, a, _ *member) {
 		spec, _ := attr.LookupVerb("DEFINE", "QLOCAL")
 		c := attr.Command{Verb: "DEFINE", Object: "QLOCAL", Kind: "QLOCAL", Name: name, Spec: spec,
 			Params: []attr.Param{{Key: "QSGDISP", Val: "GROUP", HasValue: true}, {Key: "REPLACE", Val: "YES", HasValue: true}}}
-		return mqi.RC(a.service.Manager().Execute(t.Context(), &c, auth.Identity{User: "nobody"}).RC)
+		return mqi.RC(executor.For(a.service.Manager()).Execute(t.Context(), &c, auth.Identity{User: "nobody"}).RC)
 	}
 	equal(t, define("OWN"), 0)
 	a.MQSC("DEFINE QLOCAL(GUARDED) QSGDISP(GROUP)\nDELETE QLOCAL(GUARDED) QSGDISP(COPY)")
@@ -92,7 +93,7 @@ func authorityToDisplay(t *testing.T, a, _ *member) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := mqi.RC(a.service.Manager().Execute(t.Context(), c, auth.Identity{User: "monitor"}).RC); got != want {
+			if got := mqi.RC(executor.For(a.service.Manager()).Execute(t.Context(), c, auth.Identity{User: "monitor"}).RC); got != want {
 				t.Errorf("%s: reason %d, want %d", text, got, want)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
@@ -19,8 +20,8 @@ const (
 	msgUnavailable = "AMQ8595W" // group, cause
 )
 
-func (s *Service) commands() []qmgr.Command {
-	return []qmgr.Command{
+func (s *Service) commands() []executor.Command {
+	return []executor.Command{
 		{Verb: "DISPLAY", Object: "GROUP", Run: s.displayGroup},
 		{Verb: "DISPLAY", Object: "CFSTATUS", Run: s.displayStructureStatus},
 		{Verb: "RESET", Object: "CFSTRUCT", Run: s.failStructure},
@@ -28,8 +29,8 @@ func (s *Service) commands() []qmgr.Command {
 	}
 }
 
-// Intercept implements qmgr.Sharing.
-func (s *Service) Intercept(r *qmgr.Request) *attr.Reply {
+// Intercept implements executor.Group.
+func (s *Service) Intercept(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	if scope := strings.TrimSpace(command.ParamOf(c, "CMDSCOPE")); scope != "" && scope != s.config.Member {
 		return s.forward(r, scope)
@@ -87,14 +88,14 @@ func (s *Service) checkTarget(c *attr.Command, disposition string) *attr.Reply {
 		return otherDisposition(d)
 	case c.Verb != "CLEAR" || !qmgr.IsShared(d):
 	case s.InUse(d.Name):
-		return refusal(d.Name, backend.ErrInUse)
+		return executor.GroupRefusal(d.Name, backend.ErrInUse)
 	default:
-		return refusal(d.Name, s.CheckQueue(d))
+		return executor.GroupRefusal(d.Name, s.CheckQueue(d))
 	}
 	return nil
 }
 
-func (s *Service) displayGroup(r *qmgr.Request) *attr.Reply {
+func (s *Service) displayGroup(r *executor.Request) *attr.Reply {
 	c, err := r.Command(), cmp.Or(s.Sync(), s.Usable())
 	if refused := command.CheckFilter(c); refused != nil {
 		return refused

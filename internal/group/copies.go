@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
@@ -36,23 +37,23 @@ func (s *Service) objectOf(c *attr.Command) qmgr.Key {
 }
 
 // changeGroupObject runs DEFINE, ALTER and DELETE with QSGDISP(GROUP).
-func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
+func (s *Service) changeGroupObject(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	if err := s.Sync(); err != nil {
-		return refusal(c.Name, err)
+		return executor.GroupRefusal(c.Name, err)
 	}
 	k := s.objectOf(c)
 	e := s.Entry(sharing.Definitions, groupKey(k))
 	old, err := decode(e)
 	if err != nil {
-		return refusal(c.Name, err)
+		return executor.GroupRefusal(c.Name, err)
 	}
 	next, refused := planGroupObject(r, k, old, s.definition(k.Class, k.Name))
 	if refused != nil {
 		return refused
 	}
 	if err := s.Swap(sharing.Definitions, groupKey(k), e.Revision, encode(next)); err != nil {
-		return refusal(c.Name, err)
+		return executor.GroupRefusal(c.Name, err)
 	}
 	r.LogChange(old, next)
 	s.AwaitMembers(r.Context())
@@ -60,7 +61,7 @@ func (s *Service) changeGroupObject(r *qmgr.Request) *attr.Reply {
 }
 
 // planGroupObject returns the QSGDISP(GROUP) definition that a command leaves, which is nil after DELETE.
-func planGroupObject(r *qmgr.Request, k qmgr.Key, old, local *objdef.Def) (next *objdef.Def, refused *attr.Reply) {
+func planGroupObject(r *executor.Request, k qmgr.Key, old, local *objdef.Def) (next *objdef.Def, refused *attr.Reply) {
 	switch c := r.Command(); {
 	case old == nil && c.Verb != "DEFINE" && !command.Yes(c, "IGNSTATE"):
 		refused = command.NotFoundOf(k.Class, c.Name)
@@ -88,22 +89,22 @@ func alreadyExists(name string) *attr.Reply {
 }
 
 // defineCopy runs DEFINE with QSGDISP(COPY), which starts from the group's definition.
-func (s *Service) defineCopy(r *qmgr.Request) *attr.Reply {
+func (s *Service) defineCopy(r *executor.Request) *attr.Reply {
 	c := r.Command()
 	k := s.objectOf(c)
 	source, err := decode(s.Entry(sharing.Definitions, groupKey(k)))
 	if err = cmp.Or(s.Usable(), err); err != nil {
-		return refusal(c.Name, err)
+		return executor.GroupRefusal(c.Name, err)
 	}
 	next, refused := planCopy(r, k, source, s.definition(k.Class, k.Name))
 	if refused != nil {
 		return refused
 	}
-	return cmp.Or(refusal(c.Name, s.installCopy(k, next)), r.Success(c.Name))
+	return cmp.Or(executor.GroupRefusal(c.Name, s.installCopy(k, next)), r.Success(c.Name))
 }
 
 // planCopy returns the definition that DEFINE with QSGDISP(COPY) describes.
-func planCopy(r *qmgr.Request, k qmgr.Key, source, local *objdef.Def) (*objdef.Def, *attr.Reply) {
+func planCopy(r *executor.Request, k qmgr.Key, source, local *objdef.Def) (*objdef.Def, *attr.Reply) {
 	switch c := r.Command(); {
 	case source == nil || source.Kind != c.Kind:
 		return nil, conflict(k.Name, "QSGDISP(COPY) needs a QSGDISP(GROUP) definition of the same name and type")
@@ -120,7 +121,7 @@ func (s *Service) installCopy(k qmgr.Key, source *objdef.Def) error {
 
 func installCopyIn(ctx context.Context, m *qmgr.Manager, k qmgr.Key, source *objdef.Def) error {
 	var problem error
-	err := m.Replicate(ctx, k, func(current *objdef.Def) *objdef.Def {
+	err := executor.For(m).Replicate(ctx, k, func(current *objdef.Def) *objdef.Def {
 		switch foreign := current != nil && current.Get("QSGDISP") != "COPY"; {
 		case !foreign && source == nil:
 			return nil
@@ -184,10 +185,10 @@ func (s *Service) Definitions() (definitions []*objdef.Def, err error) {
 }
 
 // displayGroupObjects runs DISPLAY with QSGDISP(GROUP) or QSGDISP(ALL).
-func (s *Service) displayGroupObjects(r *qmgr.Request) *attr.Reply {
+func (s *Service) displayGroupObjects(r *executor.Request) *attr.Reply {
 	definitions, err := s.Definitions()
 	if err != nil && command.ParamOf(r.Command(), "QSGDISP") == "GROUP" {
-		return refusal(r.Command().Name, err)
+		return executor.GroupRefusal(r.Command().Name, err)
 	}
 	reply := admin.DisplayWith(r, definitions)
 	if reply == nil {

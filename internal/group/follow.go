@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -106,7 +107,7 @@ func (s *Service) applyShared(class objdef.Class) (err error) {
 func (s *Service) applyObject(k qmgr.Key) error {
 	var step inStep
 	var problem error
-	err := s.manager.Replicate(s.ctx, k, func(current *objdef.Def) *objdef.Def {
+	err := executor.For(s.manager).Replicate(s.ctx, k, func(current *objdef.Def) *objdef.Def {
 		e := s.Entry(tableOf(k.Class), k.Name)
 		step.revision = e.Revision
 		if step.def, problem = decode(e); current != nil && !qmgr.IsShared(current) {

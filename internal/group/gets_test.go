@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -216,7 +217,7 @@ func authorityAtTheTarget(t *testing.T, a, b *member) {
 	}
 	clearAs := func(id auth.Identity) mqi.RC {
 		c, _ := mqsc.ParseSource(&mqsc.Source{Text: "CLEAR QLOCAL(SCOPED) CMDSCOPE(QMG2)"})
-		return mqi.RC(a.service.Manager().Execute(t.Context(), c, id).RC)
+		return mqi.RC(executor.For(a.service.Manager()).Execute(t.Context(), c, id).RC)
 	}
 	operator := auth.Identity{User: "op", Groups: []string{"ops"}}
 	equal(t, clearAs(operator), mqi.MQRC_NOT_AUTHORIZED)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
@@ -35,7 +36,7 @@ func (s *Service) Leave(ctx context.Context, force bool) error {
 		}
 	}
 	for _, o := range s.manager.List("*", groupClasses...) {
-		if err := s.manager.Replicate(ctx, qmgr.Key{Class: o.Class, Name: o.Name}, outsideGroup); err != nil {
+		if err := executor.For(s.manager).Replicate(ctx, qmgr.Key{Class: o.Class, Name: o.Name}, outsideGroup); err != nil {
 			return err
 		}
 	}

@@ -2,11 +2,11 @@ package group
 
 import (
 	"cmp"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
@@ -19,24 +19,11 @@ import (
 
 var structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]*$`)
 
-// refusal turns an error of the group into the reply to a command. It returns nil for nil.
-func refusal(name string, err error) *attr.Reply {
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, backend.ErrInUse):
-		return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, name)
-	case errors.Is(err, backend.ErrNotEmpty):
-		return command.Failed(mqi.MQRC_Q_NOT_EMPTY, command.MsgNotEmpty, name)
-	}
-	return command.Conflict(cmp.Or(backend.Reason(err), mqi.MQRCCF_COMMAND_FAILED), name, err.Error())
-}
-
 func conflict(name, text string) *attr.Reply {
 	return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, name, text)
 }
 
-// Validate implements qmgr.Sharing.
+// Validate implements executor.Group.
 func (s *Service) Validate(old, next *objdef.Def) *attr.Reply {
 	name := next.Name
 	switch {
@@ -75,7 +62,7 @@ func validateStructure(d *objdef.Def) *attr.Reply {
 }
 
 // validateStructureUse refuses changes that the structure's queues rule out.
-func (s *Service) validateStructureUse(_ *qmgr.Request, old, next *objdef.Def) *attr.Reply {
+func (s *Service) validateStructureUse(_ *executor.Request, old, next *objdef.Def) *attr.Reply {
 	if old == nil {
 		return nil
 	}
@@ -102,7 +89,7 @@ func (s *Service) queuesOf(structure string) (names []string) {
 }
 
 // Publish implements qmgr.Sharing. Of two members that change an object at once, one is refused.
-func (s *Service) Publish(old, next *objdef.Def, purge bool) *attr.Reply {
+func (s *Service) Publish(old, next *objdef.Def, purge bool) error {
 	d := cmp.Or(next, old)
 	table := tableOf(objdef.ClassOf(d.Kind))
 	e := s.Entry(table, d.Name)
@@ -121,5 +108,5 @@ func (s *Service) Publish(old, next *objdef.Def, purge bool) *attr.Reply {
 	default:
 		err = cmp.Or(s.setStructureStatus(d.Name, ""), s.Swap(table, d.Name, e.Revision, ""))
 	}
-	return refusal(d.Name, err)
+	return err
 }

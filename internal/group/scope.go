@@ -8,25 +8,25 @@ import (
 	"sync"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // replyLimit bounds the wait for another member's reply to a command.
 const replyLimit = 30 * time.Second
 
 // forward runs a command with CMDSCOPE on one member, or on all active members.
-func (s *Service) forward(r *qmgr.Request, scope string) *attr.Reply {
+func (s *Service) forward(r *executor.Request, scope string) *attr.Reply {
 	c, label := *r.Command(), "CMDSCOPE("+scope+")"
 	disposition := command.ParamOf(&c, "QSGDISP")
 	switch err := s.Sync(); {
 	case err != nil:
-		return refusal(label, err)
+		return executor.GroupRefusal(label, err)
 	case c.Verb != "DISPLAY" && (disposition == "SHARED" || disposition == "GROUP"):
 		return conflict(label, "a command with QSGDISP("+disposition+") already applies to the whole group")
 	case scope != "*" && !s.has(sharing.Active, scope):
@@ -39,7 +39,7 @@ func (s *Service) forward(r *qmgr.Request, scope string) *attr.Reply {
 	if !s.manager.Access().UsesDirectoryGroups() {
 		send()
 	} else if !auth.Await(r.Context(), send) { // the other member may wait for its directory
-		return refusal(label, auth.ErrUnavailable)
+		return executor.GroupRefusal(label, auth.ErrUnavailable)
 	}
 	return reply
 }
@@ -66,7 +66,7 @@ func (s *Service) ask(ctx context.Context, member string, request remoteCommand)
 		err = s.Post(sharing.Requests, key, value)
 	}
 	if err != nil {
-		return refusal(member, err)
+		return executor.GroupRefusal(member, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, replyLimit)
 	defer cancel()
@@ -74,12 +74,12 @@ func (s *Service) ask(ctx context.Context, member string, request remoteCommand)
 	// If a deletion below fails, the key ends with its writer's lease.
 	if value = s.Entry(sharing.Replies, key).Value; value == "" {
 		_ = s.Post(sharing.Requests, key, "")
-		return refusal(member, errors.New("the member did not reply; it may have run the command"))
+		return executor.GroupRefusal(member, errors.New("the member did not reply; it may have run the command"))
 	}
 	_ = s.Post(sharing.Replies, key, "")
 	var reply remoteReply
 	if err := unpack(value, &reply); err != nil {
-		return refusal(member, err)
+		return executor.GroupRefusal(member, err)
 	}
 	return reply.local()
 }
@@ -131,10 +131,10 @@ func (s *Service) answer(value string) (packed string) {
 	err := unpack(value, &request)
 	if err == nil {
 		ctx := changelog.WithActor(s.ctx, changelog.Actor{Origin: "CMDSCOPE"})
-		packed, err = pack(remote(s.manager.Execute(ctx, &request.Command, s.localIdentity(request.User))))
+		packed, err = pack(remote(executor.For(s.manager).Execute(ctx, &request.Command, s.localIdentity(request.User))))
 	}
 	if err != nil {
-		packed, _ = pack(remote(refusal(s.config.Member, err)))
+		packed, _ = pack(remote(executor.GroupRefusal(s.config.Member, err)))
 	}
 	return packed
 }

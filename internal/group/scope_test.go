@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -55,7 +56,7 @@ REFRESH SECURITY`)
 	defer close(d.ended)
 	waiting.Go(func() {
 		c, _ := mqsc.ParseSource(&mqsc.Source{Text: "DISPLAY QMGR CMDSCOPE(*)"})
-		m.service.Manager().Execute(t.Context(), c, auth.Identity{User: "trainee", Admin: true})
+		executor.For(m.service.Manager()).Execute(t.Context(), c, auth.Identity{User: "trainee", Admin: true})
 	})
 	testnet.Eventually(t, "the lookup", d.asked.Load)
 	m.MQSC("DISPLAY QMGR CMDSCOPE(*)")

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// Try implements qmgr.Sharing. It reads the group's state and changes only the request's Scratch.
-func (s *Service) Try(r *qmgr.Request) *attr.Reply {
+// Try implements executor.Group. It reads the group's state and changes only the request's Scratch.
+func (s *Service) Try(r *executor.Request) *attr.Reply {
 	c, scratch := r.Command(), r.Scratch()
 	if scope := strings.TrimSpace(command.ParamOf(c, "CMDSCOPE")); scope != "" && scope != s.config.Member {
 		scratch.Doubt("what CMDSCOPE(" + scope + ") does on other members is not predicted")
@@ -36,11 +37,11 @@ func (s *Service) Try(r *qmgr.Request) *attr.Reply {
 }
 
 // tryGroupObject changes the scratch's QSGDISP(GROUP) definition, if the command names that, and its copy.
-func tryGroupObject(r *qmgr.Request, k qmgr.Key, local *objdef.Def, disposition string) *attr.Reply {
+func tryGroupObject(r *executor.Request, k qmgr.Key, local *objdef.Def, disposition string) *attr.Reply {
 	scratch := r.Scratch()
 	old, err := scratch.GroupDefinition(k)
 	if err != nil {
-		return refusal(k.Name, err)
+		return executor.GroupRefusal(k.Name, err)
 	}
 	plan := planGroupObject
 	if disposition == "COPY" {
@@ -52,7 +53,7 @@ func tryGroupObject(r *qmgr.Request, k qmgr.Key, local *objdef.Def, disposition 
 	}
 	err = installCopyIn(r.Context(), r.Manager(), k, next)
 	if disposition == "COPY" {
-		return cmp.Or(refusal(k.Name, err), r.Success(k.Name))
+		return cmp.Or(executor.GroupRefusal(k.Name, err), r.Success(k.Name))
 	}
 	if scratch.SetGroupDefinition(k, next); err != nil {
 		scratch.Doubt("this member's copy cannot follow yet: " + err.Error())

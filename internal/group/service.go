@@ -17,6 +17,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/group/igq"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
@@ -81,7 +82,11 @@ func New(dir string, o *qmgr.Options) (*Service, error) {
 	s.agent = igq.NewAgent(s, o)
 	o.Sharing, o.Routers = s, append(o.Routers, igq.Router{Group: s})
 	o.Components = slices.Concat([]qmgr.Component{s}, o.Components, []qmgr.Component{s.agent})
-	o.Commands, o.Hooks = append(o.Commands, s.commands()...), append(o.Hooks, s.hooks()...)
+	o.Hooks = append(o.Hooks, s.hooks()...)
+	registry := executor.In(o)
+	registry.Group = s
+	registry.Add(s.commands()...)
+	registry.AddChecks(executor.Check{Class: objdef.ClassCFStruct, Validate: s.validateStructureUse})
 	return s, nil
 }
 
@@ -99,7 +104,7 @@ func Open(dir string, o *qmgr.Options) (obs.Source, error) {
 func (s *Service) hooks() []qmgr.ObjectHook {
 	retry := func(_, _ *objdef.Def) { s.agent.Retry() }
 	return []qmgr.ObjectHook{{Class: objdef.ClassQueue, Changed: retry}, {Class: objdef.ClassQmgr, Changed: retry},
-		{Class: objdef.ClassCFStruct, Changed: retry, Validate: s.validateStructureUse}}
+		{Class: objdef.ClassCFStruct, Changed: retry}}
 }
 
 func (s *Service) tableChanged(t sharing.Table) {
@@ -217,7 +222,7 @@ func (s *Service) logAvailability() {
 }
 
 func (s *Service) setGroupName(ctx context.Context, name string) error {
-	return s.manager.Replicate(ctx, qmgr.Key{Class: objdef.ClassQmgr, Name: objdef.QmgrName},
+	return executor.For(s.manager).Replicate(ctx, qmgr.Key{Class: objdef.ClassQmgr, Name: objdef.QmgrName},
 		func(d *objdef.Def) *objdef.Def { return with(d, "QSGNAME", name) })
 }
 

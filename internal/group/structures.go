@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
@@ -11,7 +12,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -32,22 +32,22 @@ func (s *Service) setStructureStatus(name, status string) error {
 }
 
 // announce sets the status of the command's structure on all members. It returns nil or a refusal.
-func (s *Service) announce(r *qmgr.Request, status string) *attr.Reply {
+func (s *Service) announce(r *executor.Request, status string) *attr.Reply {
 	name := r.Command().Name
 	if _, missing := r.Find(objdef.ClassCFStruct, name); missing != nil {
 		return missing
 	}
 	defer s.AwaitMembers(r.Context())
-	return refusal(name, s.setStructureStatus(name, status))
+	return executor.GroupRefusal(name, s.setStructureStatus(name, status))
 }
 
 // failStructure runs RESET CFSTRUCT ACTION(FAIL).
-func (s *Service) failStructure(r *qmgr.Request) *attr.Reply {
+func (s *Service) failStructure(r *executor.Request) *attr.Reply {
 	return cmp.Or(s.announce(r, statusFailed), r.Success())
 }
 
 // recoverStructure runs RECOVER CFSTRUCT. As after a real failure, only persistent messages survive.
-func (s *Service) recoverStructure(r *qmgr.Request) *attr.Reply {
+func (s *Service) recoverStructure(r *executor.Request) *attr.Reply {
 	name, all := r.Command().Name, command.ParamOf(r.Command(), "TYPE") == "PURGE"
 	if s.has(sharing.Structures, name) && s.structureStatus(name) == statusActive {
 		return conflict(name, "the structure has not failed")
@@ -61,7 +61,7 @@ func (s *Service) recoverStructure(r *qmgr.Request) *attr.Reply {
 			return all || head.Decode(encoded, false, nil) == nil && head.MD.Persistence != mqi.MQPER_PERSISTENT
 		})
 		if err != nil {
-			return refusal(name, err)
+			return executor.GroupRefusal(name, err)
 		}
 		s.manager.Discarded(discard.Event{Reason: discard.StructureRecovered, Count: n, Object: queue})
 		r.LogDiscard("QLOCAL", queue, n)
@@ -69,7 +69,7 @@ func (s *Service) recoverStructure(r *qmgr.Request) *attr.Reply {
 	return cmp.Or(s.announce(r, ""), r.Success())
 }
 
-func (s *Service) displayStructureStatus(r *qmgr.Request) *attr.Reply {
+func (s *Service) displayStructureStatus(r *executor.Request) *attr.Reply {
 	c, reachable := r.Command(), s.Sync() == nil
 	s.Settle(xmitq.IGQQueue)
 	kind := cmp.Or(command.ParamOf(c, "TYPE"), "SUMMARY")

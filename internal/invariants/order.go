@@ -8,8 +8,6 @@ type (
 	Door struct{}
 	// Registry is the list of a queue manager's objects.
 	Registry struct{}
-	// Object is one of them.
-	Object struct{}
 	// Branches are the transaction branches.
 	Branches struct{}
 	// Managed is the list of managed queues that go with their last handle.
@@ -35,7 +33,6 @@ const leaf = 1 << 10
 
 func (Door) place() (int, string)     { return 1, "Door" }
 func (Registry) place() (int, string) { return 2, "Registry" }
-func (Object) place() (int, string)   { return 3, "Object" }
 func (Branches) place() (int, string) { return 4, "Branches" }
 func (Managed) place() (int, string)  { return 5, "Managed" }
 func (Queue) place() (int, string)    { return 6, "Queue" }

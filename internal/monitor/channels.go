@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -80,7 +81,7 @@ func (s *scrape) channels() ([]channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := s.manager.Execute(s.ctx, cmd, auth.System(s.manager.Name()))
+	reply := executor.For(s.manager).Execute(s.ctx, cmd, auth.System(s.manager.Name()))
 	var all []channel
 	if reply.Rows == nil { // no channel has a status
 		return s.withInactive(all), nil

@@ -13,9 +13,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 )
 
-// Executor runs parsed commands; qmgr.Manager implements it.
+// Executor runs parsed commands; executor.Script implements it.
 type Executor interface {
-	// Submit starts a command. Commands submitted one after the other take effect in that order.
+	// Submit starts a command. The effect must be that of running the submitted commands one after another.
 	Submit(ctx context.Context, c *attr.Command) Pending
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -69,7 +70,7 @@ func Start(o Options) (*Instance, error) {
 		return nil, err
 	}
 	for _, warning := range o.Keys.ExpiryWarnings(o.Store.Clock.Now()) {
-		o.Log.Warn().Str(obs.FieldAMQ, qmgr.MsgSecurityWarning).Msg("replication: " + warning)
+		o.Log.Warn().Str(obs.FieldAMQ, executor.MsgSecurityWarning).Msg("replication: " + warning)
 	}
 	i := &Instance{opt: o, node: node, logQueue: logQueue, started: o.Store.Clock.Now()}
 	if config.Link != nil {
@@ -128,7 +129,7 @@ func (i *Instance) Register(o *qmgr.Options) {
 	o.Replication = qmgr.Replication{Epoch: i.epoch, Lease: func() bool {
 		return i.node.HasLease() || i.node.AwaitLease(context.Background()) == nil
 	}}
-	o.Commands = append(o.Commands, qmgr.Command{Verb: "DISPLAY", Object: "QMSTATUS", Types: []string{"NATIVEHA"}, Run: i.display})
+	executor.In(o).Add(executor.Command{Verb: "DISPLAY", Object: "QMSTATUS", Types: []string{"NATIVEHA"}, Run: i.display})
 }
 
 // Done is closed when replication has ended.

@@ -5,11 +5,11 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/replica"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -51,7 +51,7 @@ func (c *Config) StoppedStatus() *web.NativeHA {
 }
 
 // AmendStatus adds the instance to DISPLAY QMSTATUS.
-func (i *Instance) AmendStatus(_ *qmgr.Request, row map[string]string) {
+func (i *Instance) AmendStatus(_ *executor.Request, row map[string]string) {
 	row["INSTANCE"], row["QUORUM"], row["LOGTYPE"] = i.opt.Name, i.Status().Quorum(), "REPLICATED"
 	if groups := i.Status().Groups; groups != nil { // only a live group runs commands
 		row["GRPNAME"], row["GRPROLE"], row["GRPLSN"] = groups.Local.Name, "LIVE", LogPosition(groups.Local.Index)
@@ -61,7 +61,7 @@ func (i *Instance) AmendStatus(_ *qmgr.Request, row map[string]string) {
 var roleWords = map[replica.Role]string{replica.RoleUnknown: "UNKNOWN", replica.RoleReplica: "REPLICA", replica.RoleActive: "ACTIVE"}
 
 // display runs DISPLAY QMSTATUS TYPE(NATIVEHA).
-func (i *Instance) display(r *qmgr.Request) *attr.Reply {
+func (i *Instance) display(r *executor.Request) *attr.Reply {
 	now := i.node.Status()
 	var rows []map[string]string
 	for _, each := range now.Instances {

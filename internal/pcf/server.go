@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -204,7 +205,7 @@ func ended(c *qmgr.Conn) bool {
 // another user in a message is decided by the authority to set its context. A name that is too long for a message comes as
 // UNKNOWN, which has the rights of nobody: such users give commands by other ways.
 func (s *Server) identity(ctx context.Context, md *mqi.MD) auth.Identity {
-	id := auth.Identity{User: md.UserIdentifier, UID: -1, Origin: qmgr.OriginCommandQueue}
+	id := auth.Identity{User: md.UserIdentifier, UID: -1, Origin: executor.OriginCommandQueue}
 	if md.UserIdentifier == qmgr.UnknownUser {
 		s.log.Warn().Str(obs.FieldAMQ, "AMQ8077W").Str("appl", md.PutApplName).
 			Msgf("command from user %s: the sender's name has more than %d characters, or is not known", qmgr.UnknownUser, mqi.MQ_USER_ID_LENGTH)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	admincmd "github.com/qmgrd/qmgrd/internal/command"
@@ -94,10 +95,10 @@ func (j *job) execute(q *Request) *attr.Reply {
 	}
 	id := j.s.identity(j.ctx, j.md)
 	if q.Command.Verb == "RESET" && q.Command.Object == "QSTATS" && !q.escape {
-		return j.s.m.ResetQStats(j.ctx, q.Command, id)
+		return executor.For(j.s.m).ResetQStats(j.ctx, q.Command, id)
 	}
 	by := changelog.Actor{Origin: "PCF", Application: strings.TrimSpace(j.md.PutApplName)}
-	return j.s.m.Execute(changelog.WithActor(j.ctx, by), q.Command, id)
+	return executor.For(j.s.m).Execute(changelog.WithActor(j.ctx, by), q.Command, id)
 }
 
 // refuse answers a message that is no command. One that asks for no reply is kept on the dead-letter queue, so that its

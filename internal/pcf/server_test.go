@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -54,7 +55,7 @@ func newServerRig(t *testing.T, change ...func(*qmgr.Options)) *serverRig {
 	t.Helper()
 	r := &serverRig{t: t}
 	log := zerolog.New(&r.log)
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "mqm"}
+	o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Store: store.OpenMem(), Clock: clock.Real(), Log: &log, User: "mqm"}
 	for _, f := range change {
 		f(&o)
 	}
@@ -477,7 +478,7 @@ func TestServerIsStoppedInACommand(t *testing.T) {
 		if serr != nil {
 			t.Fatal(serr)
 		}
-		if !r.m.Execute(bg, cmd, auth.System("mqm")).Failed() {
+		if !executor.For(r.m).Execute(bg, cmd, auth.System("mqm")).Failed() {
 			id = "there"
 		}
 		time.Sleep(2 * time.Millisecond)
@@ -489,7 +490,7 @@ func TestServerIsStoppedInACommand(t *testing.T) {
 	if serr != nil {
 		t.Fatal(serr)
 	}
-	for row := range r.m.Execute(bg, cmd, auth.System("mqm")).Rows {
+	for row := range executor.For(r.m).Execute(bg, cmd, auth.System("mqm")).Rows {
 		id = row.Items[0].Val
 	}
 	r.mqsc("STOP CONN(" + id + ")")

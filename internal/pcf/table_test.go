@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/export"
@@ -126,7 +127,7 @@ func TestEveryCommandByBothForms(t *testing.T) {
 				worst = o
 			}
 		}
-		rep := other.m.Execute(bg, c, auth.Identity{User: "root", Admin: true})
+		rep := executor.For(other.m).Execute(bg, c, auth.Identity{User: "root", Admin: true})
 		if rep.Rows != nil {
 			rep.Rows(func(attr.Row) bool { return true })
 		}

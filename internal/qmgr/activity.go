@@ -91,7 +91,7 @@ func (l *topicLook) look(now time.Time) (list []TopicActivity, other uint64) {
 
 // Activity takes a picture.
 func (m *Manager) Activity() Activity {
-	a := Activity{Conns: len(m.connections()), Topics: m.topics.tree.Count(), Subs: m.topics.tree.SubCount(),
+	a := Activity{Conns: len(m.conns.list()), Topics: m.subs.tree.Count(), Subs: m.subs.tree.SubCount(),
 		Published: m.look.all.Load()}
 	a.ByTopic, a.OtherTopics = m.look.look(m.opt.Clock.Now())
 	objs := m.localQueues()

@@ -79,7 +79,7 @@ func (c *Conn) ephemeral(h *handle, md *mqi.MD) bool {
 	case md.Persistence != mqi.MQPER_PERSISTENCE_AS_Q_DEF || h == nil || h.list != nil:
 		return false
 	case h.topic != nil:
-		attrs := h.topic.pub.ResolveAll(c.m.topics.tree)
+		attrs := h.topic.pub.ResolveAll(c.m.subs.tree)
 		return attrs[pubsub.DEFPSIST] != "YES"
 	case h.queue != nil:
 		return h.res.first().Get("DEFPSIST") != "YES"

@@ -5,18 +5,16 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
-// changeAuthrec adds one record's change to a unit.
-func (x *exec) changeAuthrec(u *unit, o *Object, add, rmv map[string]bool) *attr.Reply {
+// SetAuthority adds authorities to a latched authority record, and removes others.
+func SetAuthority(change *Change, o *Object, add, rmv map[string]bool) error {
 	part := strings.Split(o.Name, objdef.KeySep)
 	isClass := part[1] == objdef.ClassProfile
 	d, err := objdef.AuthrecDef(part[0], part[1], part[2], part[3])
 	if err != nil {
-		return command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, err.Error())
+		return err
 	}
 	set := map[string]bool{}
 	if old := o.Def(); old != nil {
@@ -37,17 +35,8 @@ func (x *exec) changeAuthrec(u *unit, o *Object, add, rmv map[string]bool) *attr
 		delete(set, objdef.CrtAuth)
 	}
 	d.Set("AUTHLIST", AuthList(set))
-	x.m.putObject(u, o, d)
+	change.Put(o, d)
 	return nil
-}
-
-// authrecsOf finds the records that go with an object when it is deleted: those of exactly its name.
-func (x *exec) authrecsOf(o *Object) []key {
-	t := objdef.AuthTypeOf(o.Class)
-	if v, ok := x.c.Get("AUTHREC"); t == "" || ok && v == "NO" {
-		return nil
-	}
-	return x.m.keysOf(ClassAuthrec, t+objdef.KeySep+o.Name+objdef.KeySep)
 }
 
 // AuthList is a set in printing order; NONE when it is empty.

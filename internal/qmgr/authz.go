@@ -45,11 +45,8 @@ func (h accessHost) MCAUser(channel string) string {
 }
 
 func (h accessHost) ConnectedUsers() map[string][]string {
-	m := h.m
-	m.rt.mu.Lock()
-	defer m.rt.mu.Unlock()
 	groups, newest := map[string][]string{}, map[string]uint32{}
-	for _, c := range m.rt.conns {
+	for _, c := range h.m.conns.list() {
 		if c.who.UID < 0 && !c.who.Admin && !c.who.Unproven && newest[c.who.User] <= c.num {
 			groups[c.who.User], newest[c.who.User] = c.who.Groups, c.num
 		}

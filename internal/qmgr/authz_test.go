@@ -282,14 +282,14 @@ func TestDynamicOwner(t *testing.T) {
 	h, err = r.c.Open(bg, openType(mqi.MQOT_Q, od.ObjectName), mqi.MQOO_INPUT_SHARED)
 	wantRC(t, err, 0)
 	wantRC(t, r.c.Close(bg, h, mqi.MQCO_DELETE_PURGE), 0)
-	if keys := r.m.keysOf(ClassAuthrec, "QUEUE"+objdef.KeySep+od.ObjectName); len(keys) != 0 {
+	if keys := r.m.catalog.Keys(ClassAuthrec, "QUEUE"+objdef.KeySep+od.ObjectName); len(keys) != 0 {
 		t.Errorf("%d authority records of a queue that is no more", len(keys))
 	}
 	od = openType(mqi.MQOT_Q, "SYSTEM.DEFAULT.MODEL.QUEUE") // a temporary one has none
 	r.grant("QUEUE", od.ObjectName, "GET,DSP")
 	_, err = r.c.Open(bg, od, mqi.MQOO_INPUT_EXCLUSIVE)
 	wantRC(t, err, 0)
-	if keys := r.m.keysOf(ClassAuthrec, "QUEUE"+objdef.KeySep+od.ObjectName); len(keys) != 0 {
+	if keys := r.m.catalog.Keys(ClassAuthrec, "QUEUE"+objdef.KeySep+od.ObjectName); len(keys) != 0 {
 		t.Errorf("%d authority records of a temporary queue", len(keys))
 	}
 }

@@ -170,27 +170,6 @@ type maker struct {
 
 func (k *maker) by(user string) bool { return k != nil && user != "" && k.user == user }
 
-// topicPath lists the topic objects that are asked about a topic: its own first, then those above, up to the root.
-func (m *Manager) topicPath(topic string) []string {
-	var out []string
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	for t := topic; t != ""; {
-		if o := m.topicStrs[t]; o != nil && o.Def() != nil {
-			out = append(out, o.Name)
-			if t == pubsub.AdminTopic { // nothing above it counts here
-				return out
-			}
-		}
-		i := strings.LastIndexByte(t, '/')
-		if i < 0 {
-			break
-		}
-		t = t[:i]
-	}
-	return append(out, pubsub.BaseTopic)
-}
-
 // requireTopic checks an authority along the tree: the nearest topic object that gives it decides, and one that does not
 // leaves the question to those above. from is where it begins for topic.
 func (c *Conn) requireTopic(op string, id *auth.Identity, topic, from string, a auth.Auth, e mqi.Event) error {
@@ -198,7 +177,7 @@ func (c *Conn) requireTopic(op string, id *auth.Identity, topic, from string, a 
 		return nil
 	}
 	e.TopicString = topic
-	path := c.m.topicPath(from)
+	path := c.m.subs.TopicPath(from)
 	d := access.Denial{Op: op, Need: access.Need{Type: "TOPIC", Name: path[0], Auth: a, Topic: topic}, User: id.User, Event: e, Lacks: a,
 		Unproven: id.Unproven}
 	for _, name := range path {

@@ -25,7 +25,7 @@ func (s *slowClients) AwaitEnded(context.Context, string) {
 func TestWaitingStopDoesNotHoldUpAForcedOne(t *testing.T) {
 	r := newObjRig(t)
 	clients := &slowClients{}
-	r.m.SetClientHost(clients)
+	r.m.conns.SetClientHost(clients)
 	r.ok("DEFINE CHANNEL(C) CHLTYPE(SVRCONN)")
 	force, serr := mqsc.ParseCommand("STOP CHANNEL(C) MODE(FORCE)")
 	if serr != nil {

@@ -57,7 +57,7 @@ func (r *objRig) lines(text string) string {
 func TestChannelStatus(t *testing.T) {
 	r := newObjRig(t)
 	f := &fakeClients{}
-	r.m.SetClientHost(f)
+	r.m.conns.SetClientHost(f)
 	r.ok("DEFINE CHANNEL(A.CH) CHLTYPE(SVRCONN)")
 	r.ok("DEFINE CHANNEL(B.CH) CHLTYPE(SVRCONN) MONCHL(HIGH)")
 	f.run("B.CH", "10.1.1.1", 3)

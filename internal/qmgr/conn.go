@@ -2,9 +2,7 @@ package qmgr
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,31 +122,17 @@ func (m *Manager) Connect(ctx context.Context, id auth.Identity, o ConnectOption
 	if o.ApplType == 0 {
 		o.ApplType = mqi.MQAT_UNIX
 	}
-	c := &Conn{m: m, id: m.newID("AMQC"), num: m.rt.connSeq.Add(1), who: id, opt: o, born: m.opt.Clock.Now(),
+	c := &Conn{m: m, id: m.newID("AMQC"), num: m.conns.lastNumber.Add(1), who: id, opt: o, born: m.opt.Clock.Now(),
 		broken: make(chan struct{}), handles: map[Handle]*handle{}}
 	c.app = c.application()
 	if err := c.mayConnect(); err != nil {
 		return nil, err
 	}
-	if rc := m.admit(c); rc != 0 {
+	if rc := m.conns.admit(c); rc != 0 {
 		return nil, mqi.E("MQCONN", m.opt.Name, rc)
 	}
 	c.count(nil, &statistics.Call{Kind: statistics.Connect})
 	return c, nil
-}
-
-// admit registers a connection, unless the queue manager ends.
-func (m *Manager) admit(c *Conn) mqi.RC {
-	m.rt.mu.Lock()
-	defer m.rt.mu.Unlock()
-	switch {
-	case m.rt.stopping.Load():
-		return mqi.MQRC_Q_MGR_STOPPING
-	case m.rt.quiescing.Load() && !c.opt.Internal && !c.opt.Commands:
-		return mqi.MQRC_Q_MGR_QUIESCING
-	}
-	m.rt.conns[c.num] = c
-	return 0
 }
 
 // ID is the connection identifier: "AMQC", queue manager, unique part.
@@ -256,12 +240,7 @@ func (c *Conn) finish(ctx context.Context) {
 	for _, h := range c.openHandles() {
 		c.closeHandle(context.WithoutCancel(ctx), h, mqi.MQCO_NONE)
 	}
-	rt := &c.m.rt
-	rt.mu.Lock()
-	delete(rt.conns, c.num)
-	close(rt.gone)
-	rt.gone = make(chan struct{})
-	rt.mu.Unlock()
+	c.m.conns.remove(c)
 }
 
 func (c *Conn) openHandles() []*handle {
@@ -282,17 +261,6 @@ func (c *Conn) handle(op string, n Handle) (*handle, error) {
 		return h, nil
 	}
 	return nil, mqi.E(op, "", mqi.MQRC_HOBJ_ERROR)
-}
-
-// stopConn breaks the connection with that CONN value: the last eight bytes of its identifier in hex.
-func (m *Manager) stopConn(extConn, connID string) error {
-	for _, c := range m.connections() {
-		if strings.EqualFold(hex.EncodeToString(c.id[16:]), connID) && (extConn == "" || strings.EqualFold(hex.EncodeToString(c.id[:16]), extConn)) {
-			c.Break()
-			return nil
-		}
-	}
-	return mqi.E("STOP CONN", connID, mqi.MQRC_HCONN_ERROR)
 }
 
 // storeReason maps what the store refused to the reason code of a verb.

@@ -2,9 +2,11 @@ package qmgr
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -17,11 +19,12 @@ func TestCountersBeyondPCF(t *testing.T) {
 	h := r.openQ(c, "Q", mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
 	q := r.m.Lookup(ClassQueue, "Q").Queue
 	reset := func() (enq, deq int) {
-		for _, i := range q.resetStats(r.clk.Now(), r.m.startedAt).Items {
+		rows := slices.Collect(ResetQStats(r.m, &attr.Command{Verb: "RESET", Object: "QSTATS", Name: "Q"}, admin).Rows)
+		for _, i := range rows[0].Items {
 			switch n, _ := strconv.Atoi(i.Val); i.Key {
-			case rowStatEnq.Name:
+			case "MSGSIN":
 				enq = n
-			case rowStatDeq.Name:
+			case "MSGSOUT":
 				deq = n
 			}
 		}

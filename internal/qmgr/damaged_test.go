@@ -75,7 +75,7 @@ func TestDamagedMessageIsPassedOver(t *testing.T) {
 	if err := r.c.Close(bg, h, 0); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.m.Lookup(ClassQueue, "A").Queue.clear(bg); err != nil {
+	if err := r.m.Lookup(ClassQueue, "A").Queue.Clear(bg); err != nil {
 		t.Fatal(err)
 	}
 	if n := r.depth("A"); n != 0 {

@@ -65,7 +65,7 @@ func (d *delays) survives(rec store.Rec) bool {
 	if header.topic == "" {
 		return isHigh(header.queue, header.qmgr)
 	}
-	return slices.ContainsFunc(d.m.topics.tree.Match(nil, header.topic), func(s *pubsub.Sub) bool {
+	return slices.ContainsFunc(d.m.subs.tree.Match(nil, header.topic), func(s *pubsub.Sub) bool {
 		return isHigh(cfgOf(s).dest, cfgOf(s).destQMgr)
 	})
 }

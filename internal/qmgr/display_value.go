@@ -32,6 +32,19 @@ func (m *Manager) DisplayValue(o *Object, d *Def, i int) string {
 	return v
 }
 
+// subValue is what DISPLAY SUB shows for DISTYPE(RESOLVED).
+func (m *Manager) subValue(d *Def, key, v string) string {
+	switch key {
+	case "TOPICSTR":
+		if full, err := m.subs.FullTopic(d); err == nil {
+			return full
+		}
+	case "DISTYPE":
+		return "RESOLVED"
+	}
+	return v
+}
+
 func queueValue(o *Object, key, v string) string {
 	switch key {
 	case "CURDEPTH":

@@ -211,7 +211,7 @@ func TestDistributionListHandles(t *testing.T) {
 	if n := len(r.m.handleRows("A")); n != 2 {
 		t.Errorf("%d handles of A shown", n)
 	}
-	r.m.forceChanged(r.m.Lookup(ClassQueue, "B"))
+	r.m.conns.Invalidate(r.m.Lookup(ClassQueue, "B"))
 	md, pmo := mqi.DefaultMD(), putOptions(0)
 	wantCC(t, r.c.Put(bg, h, &md, &pmo, nil), mqi.CCWarning, mqi.MQRC_MULTIPLE_REASONS)
 	wantResponses(t, pmo.ResponseRecords, 0, mqi.MQRC_OBJECT_CHANGED, 0, mqi.MQRC_OPEN_FAILED)

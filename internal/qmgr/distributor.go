@@ -55,9 +55,9 @@ func subscriptionOf(s *pubsub.Sub) Subscription {
 	return sub
 }
 
-// announceSub reports a subscription that has entered the topic tree. u is nil for one loaded from the store.
-func (m *Manager) announceSub(u *uow, s *pubsub.Sub) mqi.RC {
-	d := m.opt.Distributor
+// announce reports a subscription that has entered the topic tree. u is nil for one loaded from the store.
+func (subs *Subscriptions) announce(u *uow, s *pubsub.Sub) mqi.RC {
+	d := subs.m.opt.Distributor
 	switch {
 	case d == nil || s.Scope == "QMGR":
 		return 0
@@ -65,23 +65,23 @@ func (m *Manager) announceSub(u *uow, s *pubsub.Sub) mqi.RC {
 		return d.Subscribed(subscriptionOf(s), nil)
 	}
 	return d.Subscribed(subscriptionOf(s), func(queue string, body []byte) mqi.RC {
-		return m.putAs(u, queue, "", m.distributorHead(), body)
+		return subs.m.putAs(u, queue, "", subs.m.distributorHead(), body)
 	})
 }
 
-// withdrawSub takes a subscription out of the topic tree.
-func (m *Manager) withdrawSub(s *pubsub.Sub) {
+// withdraw takes a subscription out of the topic tree.
+func (subs *Subscriptions) withdraw(s *pubsub.Sub) {
 	if s.Owner.(*subState).gone.Swap(true) {
 		return
 	}
-	m.topics.tree.Unsubscribe(s)
-	if d := m.opt.Distributor; d != nil && s.Scope != "QMGR" {
+	subs.tree.Unsubscribe(s)
+	if d := subs.m.opt.Distributor; d != nil && s.Scope != "QMGR" {
 		d.Unsubscribed(subscriptionOf(s))
 	}
 }
 
-func (m *Manager) announceTopics() {
-	if d := m.opt.Distributor; d != nil {
+func (subs *Subscriptions) announceTopics() {
+	if d := subs.m.opt.Distributor; d != nil {
 		d.TopicsChanged()
 	}
 }
@@ -98,8 +98,8 @@ func (m *Manager) distributorHead() *msghead.Head {
 }
 
 // InterestedPeers returns the peer of each proxy subscription that matches a topic string.
-func (m *Manager) InterestedPeers(topic string) (peers []pubsub.Peer) {
-	for _, s := range m.topics.tree.Match(nil, topic) {
+func (subs *Subscriptions) InterestedPeers(topic string) (peers []pubsub.Peer) {
+	for _, s := range subs.tree.Match(nil, topic) {
 		if s.Type == pubsub.SubProxy {
 			peers = append(peers, subscriptionOf(s).Peer)
 		}
@@ -107,14 +107,14 @@ func (m *Manager) InterestedPeers(topic string) (peers []pubsub.Peer) {
 	return peers
 }
 
-// topicString returns the topic string of a local or clustered topic object.
-func (m *Manager) topicString(name string) (string, bool) {
-	if o := m.Lookup(ClassTopic, name); o != nil {
+// TopicString returns the topic string of a local or clustered topic object.
+func (subs *Subscriptions) TopicString(name string) (string, bool) {
+	if o := subs.m.Lookup(ClassTopic, name); o != nil {
 		if d := o.Def(); d != nil { // not deleted since the lookup
 			return d.Get("TOPICSTR"), true
 		}
 	}
-	return m.topics.tree.ClusteredString(name)
+	return subs.tree.ClusteredString(name)
 }
 
 // BackoutCounted is Backout for an Internal connection whose gets are to have their backout counts raised.

@@ -142,7 +142,7 @@ func (c *Conn) closeHandle(ctx context.Context, h *handle, options int32) error 
 	if h.input {
 		c.m.recheck(q)
 	}
-	if c.m.topics.over.last(q) {
+	if c.m.subs.over.last(q) {
 		return c.m.dropDynamic(ctx, q)
 	}
 	switch {
@@ -187,7 +187,7 @@ func (m *Manager) dropDynamic(ctx context.Context, q *Queue) error {
 	if q.cfg.Load().deftype != "TEMPDYN" {
 		q.setDead(true)
 		err := m.deleteQueueObject(ctx, q.obj)
-		if err != nil && m.objectByQID(q.qid) == q.obj {
+		if err != nil && m.catalog.ByQueueID(q.qid) == q.obj {
 			q.setDead(false)
 		}
 		return err

@@ -25,7 +25,7 @@ func (m *Manager) instrument() {
 	}})
 	m.statistics = statistics.New(statistics.Options{QMgr: m.opt.Name, Clock: m.opt.Clock, Def: m.QmgrDef,
 		Put:         func(queue, format string, msgs ...mqi.CFMsg) { m.putPCF(queue, format, mqi.ID{}, msgs...) },
-		Connections: func() int { return len(m.connections()) }})
+		Connections: func() int { return len(m.conns.list()) }})
 }
 
 // RaiseEvent puts an event message, if the queue manager's attributes ask for its kind.

@@ -235,7 +235,7 @@ func (r *faultRig) strike(n int, verb func(*psRig, *Conn)) (more, half bool) {
 		}
 	}
 	in("the end of the client", c.Break)
-	if half = strings.Contains(at, "(*Pending).complete"); half {
+	if half = strings.Contains(at, ").complete"); half {
 		verb = faultVerbs["put and get"]
 	}
 	in("another client", func() {

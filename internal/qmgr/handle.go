@@ -65,31 +65,6 @@ func (h *handle) check() mqi.RC {
 	return 0
 }
 
-// forceChanged marks every handle that was opened through o: it answers 2041 from now on.
-func (m *Manager) forceChanged(o *Object) {
-	for _, h := range m.handlesThrough(o) {
-		h.changed.Store(true)
-		h.endWaits(mqi.MQRC_OBJECT_CHANGED)
-	}
-}
-
-// handlesThrough are the handles that were opened through o.
-func (m *Manager) handlesThrough(o *Object) (out []*handle) {
-	m.eachHandle(func(h *handle) {
-		if h.res.through(o) {
-			out = append(out, h)
-		}
-	})
-	return out
-}
-
-// inhibitGets ends the gets that wait through an alias which is GET(DISABLED) now.
-func (m *Manager) inhibitGets(o *Object) {
-	for _, h := range m.handlesThrough(o) {
-		h.endWaits(mqi.MQRC_GET_INHIBITED)
-	}
-}
-
 // endWaits ends the get that waits by this handle.
 func (h *handle) endWaits(rc mqi.RC) {
 	if h.queue == nil || !h.input && !h.browse {
@@ -99,20 +74,6 @@ func (h *handle) endWaits(rc mqi.RC) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wait.endIf(func(w *waiter) bool { return w.h == h }, waitResult{rc: rc})
-}
-
-// openedVia counts the handles opened through an alias or remote definition.
-func (m *Manager) openedVia(name string) int {
-	n := 0
-	m.eachHandle(func(h *handle) {
-		for _, o := range h.res.path {
-			if o.Name == name && o.Queue == nil {
-				n++
-				break
-			}
-		}
-	})
-	return n
 }
 
 // attach counts the handle on its queue; the reason code says why it cannot be. first means: the only one for input.

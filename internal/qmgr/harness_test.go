@@ -46,6 +46,7 @@ var admin = auth.Identity{User: "root", Admin: true}
 type objRig struct {
 	t     *testing.T
 	m     *Manager
+	piped mqsc.Executor
 	st    store.Store
 	clk   *clock.Fake
 	ports *fakePorts
@@ -68,7 +69,7 @@ func newObjRig(t *testing.T, change ...func(*Options)) *objRig {
 	t.Helper()
 	log := zerolog.Nop()
 	r := &objRig{t: t, st: store.OpenMem(), clk: clock.NewFake(testTime), ports: &fakePorts{}}
-	r.opt = Options{Name: "QM1", Commands: AdminCommands, Dir: "/data/QM1", Store: r.st, Clock: r.clk, Log: &log, User: "root", Version: "test", Listeners: r.ports}
+	r.opt = Options{Name: "QM1", Components: AdminCommands, Dir: "/data/QM1", Store: r.st, Clock: r.clk, Log: &log, User: "root", Version: "test", Listeners: r.ports}
 	for _, f := range change {
 		f(&r.opt)
 	}
@@ -89,13 +90,13 @@ func (r *objRig) open() {
 	if err := m.Start(context.Background()); err != nil {
 		r.t.Fatal(err)
 	}
-	r.m = m
+	r.m, r.piped = m, NewScript(m, admin)
 	r.t.Cleanup(func() { m.cancel(); m.stopMessaging(); m.wg.Wait() })
 }
 
 // Submit makes the rig an executor of scripts.
 func (r *objRig) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
-	return r.m.Submit(ctx, c, admin)
+	return r.piped.Submit(ctx, c)
 }
 
 // script runs MQSC and returns the report.

@@ -70,11 +70,11 @@ func (m *Manager) replaceHeld(name string, tx *store.Tx, commit bool, next *bran
 		m.fireBackedOut(u)
 		return nil
 	}
-	m.revealPrepared(w, u)
+	m.xa.revealPrepared(w, u)
 	m.recordDiscards(&uow{discards: w.discards})
 	m.fireAlone(w.fired)
 	if w.recovered {
-		m.triggerRecovered(w.puts)
+		m.xa.triggerRecovered(w.puts)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (m *Manager) awaitMessages(wanted map[msgRef]awaited, b *branch, puts, gets
 	for i, r := range slices.Concat(puts, gets) {
 		wanted[r] = awaited{b, i >= len(puts)}
 		// A nonpersistent message may be gone. Its number must not be reused while the record names it.
-		if o := m.objectByQID(r.q); o != nil && o.Queue != nil {
+		if o := m.catalog.ByQueueID(r.q); o != nil && o.Queue != nil {
 			o.Queue.nextSeq = max(o.Queue.nextSeq, r.s+1)
 		}
 	}

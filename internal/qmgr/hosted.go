@@ -3,7 +3,6 @@ package qmgr
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/hosted"
 )
 
@@ -14,35 +13,22 @@ func (m *Manager) newSupervisor() *hosted.Supervisor {
 	return &hosted.Supervisor{Listeners: o.Listeners, Services: o.Services, Clock: o.Clock, Log: o.Log, QMgr: o.Name, Dir: o.Dir, User: o.User}
 }
 
+// Supervisor returns what starts and stops listeners and services.
+func (m *Manager) Supervisor() *hosted.Supervisor { return m.hosted }
+
 // RunStatus returns the state of a listener or service, or false if it is stopped.
 func (o *Object) RunStatus() (hosted.Status, bool) { return o.run.Load().Status() }
 
-func (o *Object) hosted() hosted.Object {
+// Hosted returns a listener or service as its supervisor takes it.
+func (o *Object) Hosted() hosted.Object {
 	o.run.CompareAndSwap(nil, &hosted.State{})
 	return hosted.Object{Def: o.Def(), State: o.run.Load()}
-}
-
-// hostedCommand makes the handler of a START or STOP command.
-func hostedCommand(class Class, run func(*hosted.Supervisor, *attr.Command, hosted.Object) *attr.Reply) func(*exec) *attr.Reply {
-	return func(x *exec) *attr.Reply {
-		if class == ClassListener && x.c.Name == "" {
-			x.c.Name = hosted.DefaultListener
-		}
-		o, failure := x.find(class, x.c.Name)
-		if failure == nil {
-			failure = run(x.m.hosted, x.c, o.hosted())
-		}
-		if failure != nil {
-			return failure
-		}
-		return x.success(o.Name)
-	}
 }
 
 // eachHosted calls do for the listeners or the services, until ctx ends.
 func (m *Manager) eachHosted(ctx context.Context, class Class, do func(hosted.Object)) {
 	for _, o := range m.List("*", class) {
-		if h := o.hosted(); h.Def != nil && ctx.Err() == nil {
+		if h := o.Hosted(); h.Def != nil && ctx.Err() == nil {
 			do(h)
 		}
 	}

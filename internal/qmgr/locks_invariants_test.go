@@ -125,7 +125,6 @@ func TestInstrumentSeesPlantedLocks(t *testing.T) {
 	r := newPSBoltRig(t)
 	r.ok("DEFINE QLOCAL(Q)")
 	q := r.m.Lookup(ClassQueue, "Q").Queue
-	other := r.m.Lookup(ClassQueue, "SYSTEM.DEFAULT.LOCAL.QUEUE")
 	commit := func() {
 		var tx store.Tx
 		tx.Set(store.TableMeta, []byte("planted"), []byte("x"))
@@ -143,12 +142,11 @@ func TestInstrumentSeesPlantedLocks(t *testing.T) {
 		lock sync.Locker
 		wait func()
 	}{
-		{"registry", &r.m.mu, commit},
-		{"object", &other.mu, commit},
+		{"catalog", new(invariants.RankedRW[invariants.Registry]), commit},
 		{"queue", &q.mu, commit},
-		{"retained", new(sync.Mutex), func() { _, _ = r.m.retain.Subscribe(func(uint64) error { commit(); return nil }) }},
+		{"retained", new(sync.Mutex), func() { _, _ = r.m.subs.retain.Subscribe(func(uint64) error { commit(); return nil }) }},
 		{"connection", &r.c.mu, commit},
-		{"list of connections", &r.m.rt.mu, commit},
+		{"list of connections", &r.m.conns.mu, commit},
 		{"totals", &r.m.totals.mu, commit},
 		{"room", &q.mu, func() { var tx store.Tx; r.m.opt.Store.Submit(&tx) }},
 		{"sync", &q.mu, func() { _ = file.Sync() }},

@@ -21,7 +21,7 @@ const (
 // warnLongUnits writes to the log which units of work have not ended for long. It runs with the search for expired messages.
 func (m *Manager) warnLongUnits() {
 	now := m.opt.Clock.Now()
-	for _, c := range m.connections() {
+	for _, c := range m.conns.list() {
 		if u := c.longWork(now); u != nil {
 			m.opt.Log.Warn().Str(obs.FieldAMQ, msgLongUnit).Str("appl", c.opt.ApplName).
 				Str("conn", strings.ToUpper(hex.EncodeToString(c.id[16:]))).Str("user", c.who.User).Str("since", u.born.Format(obs.TimeFormat)).

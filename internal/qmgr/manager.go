@@ -21,7 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
-	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
@@ -38,10 +38,6 @@ type Options struct {
 	Version string
 	// InstallPath returns the directory of the installation. It may be nil.
 	InstallPath func() string
-
-	// Inserts are values for +WORD+ in names and addresses of commands, beside +QMNAME+; words in upper case. Not changed
-	// after Open.
-	Inserts map[string]string
 
 	// Sharing is the queue-sharing group; nil if the queue manager belongs to none.
 	Sharing Sharing
@@ -74,8 +70,7 @@ type Options struct {
 	Changes *changelog.Log
 	Trace   *trace.Hub
 
-	// Extension points (ARCHITECTURE.md). Without admin.Commands there is no DISPLAY.
-	Commands   []Command
+	// Extension points (ARCHITECTURE.md).
 	Components []Component
 	Hooks      []ObjectHook
 	Routers    []Router
@@ -89,32 +84,24 @@ type Options struct {
 // Manager is one queue manager. All exported methods are safe for concurrent use.
 type Manager struct {
 	opt     Options
-	scratch *Scratch // nil unless this is a copy for trying commands
+	catalog *catalog.Catalog[*Object]
 
-	commands          map[commandKey]*Command
 	componentsStarted atomic.Int32
 
 	stamps   msghead.Stamps
 	discards *discard.Ledger
 
-	mu        invariants.RankedRW[invariants.Registry] // registry lock, first in LOCKS.md
-	objects   map[Class]map[string]*Object
-	index     registryIndex
-	byQID     map[store.QID]*Object
-	topicStrs map[string]*Object // TOPICSTR → the one topic object that has it; '' is not in it
-
-	nextQID atomic.Uint32
-	units   atomic.Uint64 // of work that connections began
-	resets  resets
-	cfgs    cfgShare
-	self    atomic.Pointer[Object] // the queue manager's own object, once it was asked for
-	limit   atomic.Pointer[limits] // as they were when last asked for
-	noQmgr  *Def                   // stands in for the QMGR definition while there is none
+	units  atomic.Uint64 // of work that connections began
+	resets resets
+	cfgs   cfgShare
+	self   atomic.Pointer[Object] // the queue manager's own object, once it was asked for
+	limit  atomic.Pointer[limits] // as they were when last asked for
+	noQmgr *Def                   // stands in for the QMGR definition while there is none
 
 	totals totals
-	topics topicFeed       // the topic tree and who is pinned in it
-	retain *retain.Store   // retained publications
-	rt     runtime         // message half: queues' loops, connections
+	subs   Subscriptions
+	conns  Connections
+	rt     runtime         // identifiers and the expiry scanner
 	access *access.Control // who may do what
 	disk   diskState
 	initQs sync.Map // names that are, or were, the INITQ of a triggering queue
@@ -127,14 +114,11 @@ type Manager struct {
 	statistics *statistics.Collector
 	hosted     *hosted.Supervisor // listeners and services
 
-	clients atomic.Pointer[ClientHost] // runs the instances of client channels
-
 	parts     [2]atomic.Bool // by Part: whether it runs
 	state     atomic.Int32   // stateStarting …
 	startedAt time.Time
 	ctx       context.Context // ends with Stop
 	cancel    context.CancelFunc
-	settling  settler
 	wg        sync.WaitGroup // the manager's own goroutines
 }
 
@@ -190,12 +174,12 @@ func load(m *Manager) error {
 		m.cancel()
 		return fmt.Errorf("queue manager %s: %w", m.opt.Name, err)
 	}
-	m.loadTopics()
-	if err := m.retain.Load(m.opt.Clock.Now()); err != nil {
+	m.subs.load()
+	if err := m.subs.retain.Load(m.opt.Clock.Now()); err != nil {
 		m.cancel()
 		return fmt.Errorf("loading retained publications of %s: %w", m.opt.Name, err)
 	}
-	if err := m.dropManagedOrphans(); err != nil {
+	if err := m.subs.dropManagedOrphans(); err != nil {
 		m.cancel()
 		return fmt.Errorf("removing managed queues of %s without subscription: %w", m.opt.Name, err)
 	}
@@ -215,24 +199,21 @@ func newManager(o Options) (*Manager, error) {
 	}
 	m := &Manager{
 		opt:       o,
-		objects:   map[Class]map[string]*Object{},
-		byQID:     map[store.QID]*Object{},
-		topicStrs: map[string]*Object{},
 		startedAt: o.Clock.Now(),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.catalog = catalog.New(catalogHost{m}, catalog.Options{Store: o.Store, Dir: o.Dir, Log: o.Changes, Go: m.wg.Go})
 	m.access = newAccess(m)
 	var err error
 	if m.noQmgr, err = objdef.New("QMGR", o.Name); err != nil {
 		return nil, err
 	}
-	if m.commands, err = indexCommands(o.Commands); err != nil {
-		return nil, err
-	}
 	m.discards = discard.NewLedger(o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop }))
 	m.instrument()
 	m.hosted = m.newSupervisor()
-	m.topics.init(m)
+	m.subs.init(m)
+	m.conns.init()
+	m.xa.m = m
 	m.delay.init(m)
 	return m, nil
 }
@@ -240,52 +221,37 @@ func newManager(o Options) (*Manager, error) {
 // Name is the queue manager's name.
 func (m *Manager) Name() string { return m.opt.Name }
 
-// loadObjects reads every definition.
+// Serving reports whether the queue manager accepts commands: it is not stopping, and it holds its lease.
+func (m *Manager) Serving() bool { return m.state.Load() < stateQuiescing && m.leased() }
+
+// loadObjects reads every definition, and which channels are stopped.
 func (m *Manager) loadObjects() error {
-	var dec objdef.Decoder
-	var top uint32
-	if v, err := m.opt.Store.Get(store.TableMeta, []byte(metaNextQID)); err == nil && len(v) == 4 {
-		top = be32(v)
+	if err := m.catalog.Load(); err != nil {
+		return err
 	}
-	for _, t := range []store.Table{store.TableObjects, store.TableSubs, store.TableAuthority} {
-		err := m.opt.Store.Range(t, nil, nil, func(k, v []byte) error {
-			class, name, ok := cutKey(k)
-			if !ok {
-				return nil // not ours: another user of the table
-			}
-			d, id, err := dec.Def(v)
-			if err != nil {
-				return fmt.Errorf("%q: %w", k, err)
-			}
-			m.atHome(d)
-			o := &Object{Class: class, Name: name}
-			if c := objdef.ClassOf(d.Kind); c == class && d.Name == name {
-				o.Class, o.Name = c, d.Name // not the key's text beside
-			}
-			o.def.Store(d)
-			m.insertLocked(o)
-			if id != 0 {
-				o.Queue = newQueue(m, o, store.QID(id))
-				m.byQID[store.QID(id)] = o
-				top = max(top, id+1)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	m.nextQID.Store(max(top, 1))
 	return m.loadStopped()
+}
+
+// Copy opens a queue manager in memory that has the name, directory and user of this one, the given definitions and no
+// messages. It has no effect outside itself. The caller must stop it.
+func (m *Manager) Copy(definitions map[Key]*Def, components ...Component) (*Manager, error) {
+	o := &m.opt
+	other, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: store.OpenMem(), Clock: o.Clock, Log: new(zerolog.Nop()), User: o.User,
+		Group: o.Group, Version: o.Version, Components: components})
+	if err != nil {
+		return nil, err
+	}
+	other.catalog.LoadFrom(definitions)
+	return other, load(other)
 }
 
 // Start opens the doors that objects name: listeners and services with CONTROL(QMGR) or CONTROL(STARTONLY). One that
 // cannot start is logged and does not keep the others from it, as in the vendor's product.
 func (m *Manager) Start(ctx context.Context) error {
 	m.state.Store(stateRunning)
-	m.wg.Go(m.runTopics)
-	m.wg.Go(m.runSweeps)
-	m.wg.Go(m.runSubEnds)
+	m.wg.Go(m.subs.runTopics)
+	m.wg.Go(m.subs.runSweeps)
+	m.wg.Go(m.subs.runExpiry)
 	if err := m.addSystemObjects(ctx); err != nil {
 		m.opt.Log.Error().Err(err).Msg("missing SYSTEM objects could not be created; the next start tries again")
 	}
@@ -312,7 +278,7 @@ func (m *Manager) logLost(err error) {
 	}
 	for _, id := range ke.Queues {
 		name := ""
-		if o := m.objectByQID(id); o != nil {
+		if o := m.catalog.ByQueueID(id); o != nil {
 			name = o.Name
 		}
 		m.opt.Log.Error().Str(obs.FieldAMQ, "AMQ7492E").Err(ke.Err).Str("queue", name).
@@ -343,11 +309,23 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	}
 	m.cancel()
 	err := m.opt.Store.Close(mode, m.keepNonpersistent)
-	m.settling.end()
+	m.catalog.Close()
 	invariants.Blocking("waiting for the goroutines of a queue manager")
 	m.wg.Wait()
 	m.logLost(err)
 	m.discards.Close()
 	m.state.Store(stateStopped)
 	return err
+}
+
+// quiesceConns ends all connections. With store.Quiesce it first waits until applications disconnect or ctx ends.
+func (m *Manager) quiesceConns(ctx context.Context, mode store.StopMode) {
+	m.conns.quiescing.Store(true)
+	if mode == store.Quiesce {
+		for _, o := range m.localQueues() {
+			o.Queue.quiesce()
+		}
+		m.conns.awaitDisconnects(ctx)
+	}
+	m.conns.breakAll()
 }

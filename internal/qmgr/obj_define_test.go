@@ -133,7 +133,7 @@ func TestTopicAndSubCommands(t *testing.T) {
 	r.clk.Advance(31 * time.Minute)
 	eventually(t, "the unused nodes end", func() bool {
 		r.clk.Advance(time.Minute) // the loop may have set its timer only now, from what the clock said before
-		return r.m.topics.tree.Count() == 6
+		return r.m.subs.tree.Count() == 6
 	})
 	r.want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(0) TPCOUNT(6)")
 }
@@ -152,7 +152,7 @@ func TestManagedSubscription(t *testing.T) {
 	}
 	r.want("DISPLAY QLOCAL('"+q+"') DEFTYPE MAXDEPTH", "QUEUE("+q+") TYPE(QLOCAL) DEFTYPE(PERMDYN) MAXDEPTH(999999999)")
 	r.open() // both are durable
-	if r.m.Lookup(ClassQueue, q) == nil || r.m.Lookup(ClassSub, "M") == nil || r.m.topics.tree.SubCount() != 1 {
+	if r.m.Lookup(ClassQueue, q) == nil || r.m.Lookup(ClassSub, "M") == nil || r.m.subs.tree.SubCount() != 1 {
 		t.Fatal("managed subscription lost by a restart")
 	}
 	r.ok("DELETE SUB(M)")
@@ -282,7 +282,7 @@ func TestSubExpiry(t *testing.T) {
 	}
 	ends("SHORT")
 	eventually(t, "its queue goes", func() bool { return len(r.show("DISPLAY QLOCAL(SYSTEM.MANAGED*)")) == 2 })
-	if n := r.m.topics.tree.SubCount(); n != 2 {
+	if n := r.m.subs.tree.SubCount(); n != 2 {
 		t.Errorf("%d subscriptions", n)
 	}
 	r.m.cancel() // the first manager's loops
@@ -298,7 +298,7 @@ func TestSubExpiry(t *testing.T) {
 func TestTreeLife(t *testing.T) {
 	r := newObjRig(t)
 	r.want("DISPLAY QMGR TREELIFE", "QMNAME(QM1) TREELIFE(1800)")
-	start := r.m.topics.tree.Count()
+	start := r.m.subs.tree.Count()
 	r.ok("DEFINE TOPIC(ALABAMA) TOPICSTR('USA/Alabama')")
 	r.want("DISPLAY TPSTATUS('USA/Alabama') ADMIN", "TOPICSTR(USA/Alabama) ADMIN(ALABAMA)")
 	r.want("DISPLAY TPSTATUS('USA') ADMIN", "TOPICSTR(USA) ADMIN( )")
@@ -310,7 +310,7 @@ func TestTreeLife(t *testing.T) {
 		r.clk.Advance(3 * time.Second)
 		time.Sleep(5 * time.Millisecond)
 	}
-	eventually(t, "the unused topics go", func() bool { r.clk.Advance(time.Second); return r.m.topics.tree.Count() == start })
+	eventually(t, "the unused topics go", func() bool { r.clk.Advance(time.Second); return r.m.subs.tree.Count() == start })
 	r.ok("ALTER QMGR TREELIFE(0)")
 	r.ok("DEFINE TOPIC(Z) TOPICSTR('z')")
 	r.ok("DELETE TOPIC(Z)")
@@ -318,7 +318,7 @@ func TestTreeLife(t *testing.T) {
 	time.Sleep(5 * time.Millisecond)
 	r.want("DISPLAY TPSTATUS('z') ADMIN", "TOPICSTR(z) ADMIN( )")
 	// Seed 000, example 43: TPCOUNT is the number of blocks of TPSTATUS('#').
-	if n := len(r.show("DISPLAY TPSTATUS('#')")); n != r.m.topics.tree.Count() {
-		t.Errorf("%d topics shown, TPCOUNT is %d", n, r.m.topics.tree.Count())
+	if n := len(r.show("DISPLAY TPSTATUS('#')")); n != r.m.subs.tree.Count() {
+		t.Errorf("%d topics shown, TPCOUNT is %d", n, r.m.subs.tree.Count())
 	}
 }

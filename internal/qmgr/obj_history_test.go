@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 // modelObject is what a naive queue manager knows of a queue.
@@ -54,7 +55,7 @@ func testRandomHistory(t *testing.T) {
 	model := map[string]modelObject{}
 	type flying struct {
 		text string
-		p    *Pending
+		p    mqsc.Pending
 		want mqi.RC
 	}
 	var air []flying

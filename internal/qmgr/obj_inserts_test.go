@@ -50,7 +50,7 @@ func TestReplaceKeepsTheTopicString(t *testing.T) {
 
 func TestInserts(t *testing.T) {
 	r := newObjRig(t, func(o *Options) {
-		o.Inserts = map[string]string{"CONNAME": "host.example(1415)", "LONG": "A.NAME.OF.TWENTY.ONE."}
+		o.Components = WithInserts(map[string]string{"CONNAME": "host.example(1415)", "LONG": "A.NAME.OF.TWENTY.ONE."})
 	})
 	r.steps([]step{
 		{cmd: "DEFINE CHANNEL(UC.+QMNAME+) CHLTYPE(CLUSRCVR) CONNAME(+CONNAME+) CLUSTER('UC') DESCR('+QMNAME+')",

@@ -70,13 +70,13 @@ func slowRig(t *testing.T) (*objRig, *slowStore) {
 	return newObjRig(t, func(o *Options) { o.Store = s }), s
 }
 
-func (r *objRig) submit(text string) *Pending {
+func (r *objRig) submit(text string) mqsc.Pending {
 	r.t.Helper()
 	c, serr := mqsc.ParseCommand(text)
 	if serr != nil {
 		r.t.Fatalf("%s: %v", text, serr)
 	}
-	return r.m.Submit(context.Background(), c, admin)
+	return r.Submit(context.Background(), c)
 }
 
 // Nothing is in force, and no reply is given, before the store says that it is durable.
@@ -151,7 +151,7 @@ func TestNobodyWaits(t *testing.T) {
 	waitUntil(t, func() bool {
 		stays := r.m.Lookup(ClassQueue, "STAYS")
 		return len(r.m.List("Q*", ClassQueue)) == 100 && r.m.Lookup(ClassQueue, "OLD") == nil && !stays.deleting.Load() &&
-			stays.latched() == nil
+			len(r.m.catalog.Latched()) == 0
 	})
 }
 
@@ -178,7 +178,7 @@ func TestOutcomeOfACommandUnknown(t *testing.T) {
 // One goroutine with many commands in flight never waits for itself, and each command sees those before it.
 func TestPipelineSeesItself(t *testing.T) {
 	r := newObjRig(t)
-	var ps []*Pending
+	var ps []mqsc.Pending
 	for _, c := range []string{
 		"DEFINE QLOCAL(A) MAXDEPTH(1)", "ALTER QLOCAL(A) MAXDEPTH(2)", "DEFINE QLOCAL(B) LIKE(A)", "DEFINE QLOCAL(A) REPLACE MAXDEPTH(3)",
 		"DELETE QLOCAL(B)", "DEFINE QALIAS(B) TARGET(A)", "DEFINE SUB(S) TOPICSTR('s') DEST(A)", "DELETE SUB(S)",
@@ -233,12 +233,11 @@ func TestConcurrentCommands(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	for c, objs := range r.m.objects {
-		for n, o := range objs {
-			if o.latched() != nil || o.Def() == nil {
-				t.Errorf("%s %s is left latched or empty", c, n)
-			}
-		}
+	if latched := r.m.catalog.Latched(); len(latched) > 0 {
+		t.Errorf("%v are left latched", latched)
+	}
+	if keys, defined := r.m.catalog.Keys(ClassQueue, "C"), r.m.List("C*", ClassQueue); len(keys) != len(defined) {
+		t.Errorf("some of %v are left empty", keys)
 	}
 }
 
@@ -247,7 +246,7 @@ func TestReopen(t *testing.T) {
 	r := newObjRig(t)
 	r.ok("DEFINE QLOCAL(A) MAXDEPTH(9) DESCR('it''s')")
 	r.ok("DEFINE QLOCAL(B)")
-	last := r.m.Lookup(ClassQueue, "B").qid()
+	last := r.m.Lookup(ClassQueue, "B").Queue.qid
 	r.ok("DELETE QLOCAL(B)")
 	r.ok("SET CHLAUTH('X*') TYPE(BLOCKUSER) USERLIST('u')")
 	before := r.show("DISPLAY QLOCAL(A)")
@@ -257,7 +256,7 @@ func TestReopen(t *testing.T) {
 	}
 	r.want("DISPLAY CHLAUTH('X*')", "CHLAUTH(X*) TYPE(BLOCKUSER) USERLIST(u)")
 	r.ok("DEFINE QLOCAL(C)")
-	if id := r.m.Lookup(ClassQueue, "C").qid(); id <= last {
+	if id := r.m.Lookup(ClassQueue, "C").Queue.qid; id <= last {
 		t.Errorf("queue id %d given again", id)
 	}
 	if err := Create(r.opt); !errors.Is(err, ErrExists) {

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/hosted"
-	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 )
 
 // Def is an object's definition.
@@ -34,18 +34,20 @@ const (
 	ClassAuthrec  = objdef.ClassAuthrec
 )
 
-// Object is a registered object: its definition, and its running part.
-type Object struct {
-	Class Class
-	Name  string
-	def   atomic.Pointer[Def]
+// Key names an object, which need not exist.
+type Key = catalog.Key
 
-	mu      invariants.Ranked[invariants.Object]
-	pending *Pending // the change of this object that is not durable yet, or nil
+// Change is an atomic change of definitions.
+type Change = catalog.Change[*Object]
+
+// Object is a catalog entry with its run-time state.
+type Object struct {
+	catalog.Entry
 
 	made     atomic.Pointer[maker] // of a dynamic queue: who made it
 	deleting atomic.Bool           // a DELETE is under way: no new handle may be made
-	making   atomic.Bool           // MQSUB makes it: no handle but that one's may be made
+	making   atomic.Bool           // a managed queue whose subscription is not durable yet: only its MQSUB may open it
+	stopped  atomic.Bool           // of a server-connection channel: STOP CHANNEL, until START CHANNEL, over restarts
 
 	standIn bool // represents a queue on another queue manager for one routed handle; not registered
 
@@ -56,31 +58,21 @@ type Object struct {
 
 	// run is what a listener or service does now; nil until it was first started.
 	run atomic.Pointer[hosted.State]
-
-	stopped atomic.Bool // of a server-connection channel: STOP CHANNEL, until START CHANNEL, over restarts
 }
 
-// Def returns the definition in force; nil while the DEFINE of a new object is not durable.
-func (o *Object) Def() *Def { return o.def.Load() }
-
-// latched returns the change under way.
-func (o *Object) latched() *Pending {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.pending
+// DetachedObject wraps a definition that is not in the catalog, so that it can be displayed. As a queue it is empty.
+func (m *Manager) DetachedObject(d *Def) *Object {
+	o := &Object{Queue: &Queue{m: m, queueRun: resting}}
+	o.Queue.obj = o
+	o.InitDetached(d)
+	return o
 }
 
-func (o *Object) setPending(p *Pending) {
-	o.mu.Lock()
-	o.pending = p
-	o.mu.Unlock()
-}
+// CreatedBy reports whether a user created this dynamic queue since the queue manager started.
+func (o *Object) CreatedBy(user string) bool { return o.made.Load().by(user) }
 
-// unlatch clears the change if it is still p's.
-func (o *Object) unlatch(p *Pending) {
-	o.mu.Lock()
-	if o.pending == p {
-		o.pending = nil
-	}
-	o.mu.Unlock()
+// RefuseOpens keeps applications from opening a queue that a change deletes, unless the change is aborted.
+func (o *Object) RefuseOpens(change *Change) {
+	o.deleting.Store(true)
+	change.OnAbort(func() { o.deleting.Store(false) })
 }

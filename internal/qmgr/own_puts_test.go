@@ -201,8 +201,8 @@ func TestGetOfOwnPuts(t *testing.T) {
 			test(r, r.openQ(r.c, "Q", inOut))
 			wantRC(t, r.c.Commit(bg), 0)
 			q := r.m.Lookup(ClassQueue, "Q").Queue
-			if checkQueue(t, q); q.uncommitted() || q.depth() != 0 {
-				t.Fatalf("depth %d, uncommitted %v", q.depth(), q.uncommitted())
+			if checkQueue(t, q); q.Use().Uncommitted || q.depth() != 0 {
+				t.Fatalf("depth %d, uncommitted %v", q.depth(), q.Use().Uncommitted)
 			}
 			if r.restart(store.Immediate); r.depth("Q") != 0 {
 				t.Fatalf("depth %d after a restart", r.depth("Q"))
@@ -243,8 +243,8 @@ func TestUnitEndsBeforeGetOfOwnPutFinishes(t *testing.T) {
 			if test.want != "other" {
 				r.wantGet(other, 0, "other")
 			}
-			if checkQueue(t, q); q.uncommitted() || q.depth() != 0 {
-				t.Fatalf("depth %d, uncommitted %v", q.depth(), q.uncommitted())
+			if checkQueue(t, q); q.Use().Uncommitted || q.depth() != 0 {
+				t.Fatalf("depth %d, uncommitted %v", q.depth(), q.Use().Uncommitted)
 			}
 		})
 	}

@@ -77,7 +77,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	if alias != nil {
 		h.res.path = append(h.res.path, alias)
 		name = alias.Def().Get("TARGET")
-		if _, known := m.topicString(name); !known {
+		if _, known := m.subs.TopicString(name); !known {
 			return fail(mqi.MQRC_UNKNOWN_ALIAS_BASE_Q)
 		}
 	}
@@ -95,7 +95,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	switch {
 	case pubsub.IsAdminTopic(full):
 		return mqi.E(op, full, mqi.MQRC_ADMIN_TOPIC_STRING_ERROR)
-	case op != "MQPUT1" && m.topics.tree.Resolve(full, pubsub.MCAST) == "ONLY": // MQPUT1 asks for all of them at once
+	case op != "MQPUT1" && m.subs.tree.Resolve(full, pubsub.MCAST) == "ONLY": // MQPUT1 asks for all of them at once
 		return mqi.E(op, full, mqi.MQRC_MULTICAST_ONLY)
 	}
 	if err := c.mayPublish(op, h, od, alias, full); err != nil {
@@ -103,9 +103,9 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	}
 	t := &topicHandle{topic: full, conn: c.connHex()}
 	if op == "MQPUT1" {
-		t.pub, err = m.topics.tree.OpenBriefly(full)
+		t.pub, err = m.subs.tree.OpenBriefly(full)
 	} else {
-		t.pub, err = m.topics.tree.OpenPublisher(full, t.conn)
+		t.pub, err = m.subs.tree.OpenPublisher(full, t.conn)
 	}
 	if err != nil {
 		return mqi.Wrap(op, shown, pubsubRC(err), err)
@@ -125,7 +125,7 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 func (m *Manager) topicOf(object, text string) (full string, obj *Object, err error) {
 	prefix, known := "", false
 	if !objdef.Blank(object) {
-		if prefix, known = m.topicString(object); !known {
+		if prefix, known = m.subs.TopicString(object); !known {
 			return "", nil, &pubsub.Error{RC: mqi.MQRC_UNKNOWN_OBJECT_NAME, Topic: object, Why: "there is no topic object of this name"}
 		}
 		obj = m.Lookup(ClassTopic, object)
@@ -140,7 +140,7 @@ func (c *Conn) closeTopic(h *handle, options int32) error {
 		return mqi.E("MQCLOSE", h.name, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
 	}
 	c.forget(h)
-	c.m.topics.tree.ClosePublisher(h.topic.pub)
+	c.m.subs.tree.ClosePublisher(h.topic.pub)
 	return nil
 }
 
@@ -161,7 +161,7 @@ func (p *putting) admitToTopic() (rc mqi.RC) {
 		return rc
 	}
 	p.body = published(p.head, p.body)
-	attrs := h.topic.pub.ResolveAll(c.m.topics.tree)
+	attrs := h.topic.pub.ResolveAll(c.m.subs.tree)
 	switch {
 	case attrs[pubsub.MCAST] == "ONLY":
 		return mqi.MQRC_MULTICAST_ONLY
@@ -200,7 +200,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 		}
 	}
 	c.overdueCopies(p.by)
-	subs := pub.recipients(m.topics.tree.Match(c.matches[:0], pub.topic))
+	subs := pub.recipients(m.subs.tree.Match(c.matches[:0], pub.topic))
 	c.matches = subs
 	forwarded, rc := m.forward(u, pub, subs)
 	if rc != 0 {
@@ -215,11 +215,11 @@ func (p *putting) stageOnTopic() mqi.RC {
 
 func (p *putting) stageRetained() mqi.RC {
 	m, pub, publisher := p.c.m, p.pub, p.h.topic.pub
-	if rc := m.mayRetain(publisher); rc != 0 {
+	if rc := m.subs.mayRetain(publisher); rc != 0 {
 		return rc
 	}
 	change := &retain.Change{Topic: pub.topic, Head: pub.retainedHead(), Body: pub.kept(pub.body), Persistent: pub.persistent(),
-		Expires: pub.head.Expire, Publication: pub, Seen: m.retain.Subscriptions(), Serial: m.topics.serial.Load(), Resets: m.retain.Resets()}
+		Expires: pub.head.Expire, Publication: pub, Seen: m.subs.retain.Subscriptions(), Serial: m.subs.serial.Load(), Resets: m.subs.retain.Resets()}
 	if !p.syncpoint() {
 		change.Handle = publisher // open until the change is applied
 	} else if rc := p.c.mayHoldRetained(len(pub.body)); rc != 0 {

@@ -208,7 +208,7 @@ func TestAllWithoutWhoHasGone(t *testing.T) {
 	send := func() mqi.RC {
 		p := newPublication(r.m, "T", &msghead.Head{MD: mqi.DefaultMD()}, []byte("x"))
 		p.rule = "ALL"
-		subs := r.m.topics.tree.Match(nil, "T")
+		subs := r.m.subs.tree.Match(nil, "T")
 		r.cmd("DELETE SUB(GOES)")
 		u := &uow{}
 		rc := r.m.fanOut(u, p, subs)

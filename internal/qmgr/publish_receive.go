@@ -120,7 +120,7 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 		return err
 	}
 	defer c.verb.Unlock()
-	tree := c.m.topics.tree
+	tree := c.m.subs.tree
 	attrs := tree.ResolveAll(r.Topic)
 	if attrs[pubsub.SUBSCOPE] == "QMGR" {
 		c.begun().discardOne(discard.NoSubscriber, r.Topic)
@@ -183,6 +183,6 @@ func (c *Conn) alreadyRetained(r *RemotePublication) (bool, error) {
 		}
 	}
 	var current retain.Message
-	err := c.m.retain.ReadCurrent(&pubsub.RetainedAt{Topic: r.Topic}, &current)
+	err := c.m.subs.retain.ReadCurrent(&pubsub.RetainedAt{Topic: r.Topic}, &current)
 	return current.Found && covers(&current.Head), err
 }

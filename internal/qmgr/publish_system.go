@@ -14,19 +14,19 @@ type SystemPublication struct {
 }
 
 // Subscribed reports whether any subscription matches a topic.
-func (m *Manager) Subscribed(topic string) bool { return len(m.topics.tree.Match(nil, topic)) > 0 }
+func (m *Manager) Subscribed(topic string) bool { return len(m.subs.tree.Match(nil, topic)) > 0 }
 
 // HasTopic reports whether the topic tree has a node for a topic string.
-func (m *Manager) HasTopic(topic string) bool { return m.topics.tree.Has(topic) }
+func (m *Manager) HasTopic(topic string) bool { return m.subs.tree.Has(topic) }
 
 // PublishSystem delivers a publication to the local subscribers that can accept it.
 func (m *Manager) PublishSystem(p SystemPublication) error {
-	if m.pubsubOff() || m.topics.tree.Resolve(p.Topic, pubsub.PUB) == "DISABLED" {
+	if m.pubsubOff() || m.subs.tree.Resolve(p.Topic, pubsub.PUB) == "DISABLED" {
 		return nil
 	}
 	u := &uow{}
 	defer m.leftover(u)
-	for _, s := range m.topics.tree.Match(nil, p.Topic) {
+	for _, s := range m.subs.tree.Match(nil, p.Topic) {
 		if !cfgOf(s).reqOnly {
 			m.sendSystemCopy(u, p, s, false)
 		}

@@ -19,7 +19,7 @@ import (
 func benchManager(b *testing.B, st store.Store) *Manager {
 	b.Helper()
 	log := zerolog.Nop()
-	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.Real(), Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Components: AdminCommands, Store: st, Clock: clock.Real(), Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		b.Fatal(err)
 	}
@@ -147,9 +147,9 @@ func benchRetained(b *testing.B, durable bool) {
 	}
 	log := zerolog.Nop()
 	start := time.Now()
-	m = benchOpen(b, Options{Name: "QM1", Commands: AdminCommands, Store: open(), Clock: clock.Real(), Log: &log, User: "root"})
+	m = benchOpen(b, Options{Name: "QM1", Components: AdminCommands, Store: open(), Clock: clock.Real(), Log: &log, User: "root"})
 	b.ReportMetric(time.Since(start).Seconds(), "s/restart")
-	if n := m.topics.tree.RetainedCount(); n != b.N {
+	if n := m.subs.tree.RetainedCount(); n != b.N {
 		b.Fatalf("%d retained publications after restart, want %d", n, b.N)
 	}
 	benchStop(b, m, store.Immediate)
@@ -163,7 +163,7 @@ func BenchmarkRetainedDurable(b *testing.B)       { benchRetained(b, true) }
 func BenchmarkPublishBesideUnused(b *testing.B) {
 	log := zerolog.Nop()
 	clk := clock.NewFake(testTime)
-	o := Options{Name: "QM1", Commands: AdminCommands, Store: store.OpenMem(), Clock: clk, Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Components: AdminCommands, Store: store.OpenMem(), Clock: clk, Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		b.Fatal(err)
 	}
@@ -192,16 +192,16 @@ func BenchmarkPublishBesideUnused(b *testing.B) {
 		b.ReportMetric(float64(time.Since(start).Nanoseconds())/float64(b.N), name)
 	}
 	rate("ns/alone")
-	base := m.topics.tree.Count()
+	base := m.subs.tree.Count()
 	for i := range 100_000 {
 		if err := tryPub(c, fmt.Sprintf("unused/%d", i), "x", 0); err != nil {
 			b.Fatal(err)
 		}
 	}
 	rate("ns/beside")
-	for m.topics.tree.Count() != base {
+	for m.subs.tree.Count() != base {
 		clk.Advance(time.Hour)
-		m.setTreeLife(m.QmgrDef())
+		m.subs.setTreeLife(m.QmgrDef())
 		time.Sleep(time.Millisecond)
 	}
 	rate("ns/after")

@@ -31,7 +31,7 @@ func (r *crashRun) open(fs vfs.FS) (*Manager, error) {
 		return nil, err
 	}
 	log := zerolog.Nop()
-	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Components: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
 	m, err := Open(o)
 	if err != nil && strings.Contains(err.Error(), "create it first") {
 		if err = Create(o); err == nil {

@@ -338,7 +338,7 @@ func (m *psModel) again(mode store.StopMode) {
 // compare looks at what an operator sees.
 func (m *psModel) compare() {
 	rt := m.rt
-	tree := m.m.topics.tree
+	tree := m.m.subs.tree
 	if err := tree.Check(); err != nil {
 		rt.Fatalf("topic tree: %v", err)
 	}
@@ -410,7 +410,7 @@ func runPubsubHistory(t *testing.T, rt *rapid.T, dir string, steps int) {
 	m.used = map[string]time.Time{}
 	m.compare()
 	for _, topic := range psTopics {
-		if len(m.subs) == 0 && len(m.retained) == 0 && len(m.pubs) == 0 && r.m.topics.tree.Has(topic) {
+		if len(m.subs) == 0 && len(m.retained) == 0 && len(m.pubs) == 0 && r.m.subs.tree.Has(topic) {
 			rt.Fatalf("%s is still there", topic)
 		}
 	}

@@ -107,27 +107,27 @@ func pubsubConcurrent(t *testing.T) {
 	if len(seen) != publishers*each {
 		t.Errorf("%d of %d publications came", len(seen), publishers*each)
 	}
-	if err := r.m.topics.tree.Check(); err != nil {
+	if err := r.m.subs.tree.Check(); err != nil {
 		t.Error(err)
 	}
-	if n := r.m.retain.Pending(); n != 0 {
+	if n := r.m.subs.retain.Pending(); n != 0 {
 		t.Errorf("%d topics with changes in flight", n)
 	}
 	inTree := map[string]bool{}
 	for i := range 4 {
 		topic := fmt.Sprint("t/", i)
-		if ref, ok := r.m.topics.tree.RetainedRefOf(topic); ok && retain.Persistent(ref) {
+		if ref, ok := r.m.subs.tree.RetainedRefOf(topic); ok && retain.Persistent(ref) {
 			inTree[topic] = true
 		}
 	}
 	r.restart(store.Immediate)
 	for i := range 4 {
 		topic := fmt.Sprint("t/", i)
-		if _, is := r.m.topics.tree.Retained(topic); is != inTree[topic] {
+		if _, is := r.m.subs.tree.Retained(topic); is != inTree[topic] {
 			t.Errorf("%s: retained in the tree %t, in the store %t", topic, inTree[topic], !inTree[topic])
 		}
 	}
-	if n := r.m.topics.tree.SubCount(); n != 0 {
+	if n := r.m.subs.tree.SubCount(); n != 0 {
 		t.Errorf("%d subscriptions left", n)
 	}
 }

@@ -217,11 +217,11 @@ func (r *psRig) pass(d time.Duration) {
 // settle waits, in real time, until nothing is due in the topic tree.
 func (r *psRig) settle() {
 	r.t.Helper()
-	tree := r.m.topics.tree
+	tree := r.m.subs.tree
 	for end := time.Now().Add(20 * time.Second); ; {
 		now := r.m.opt.Clock.Now()
 		at, idle := tree.NextDue()
-		due, _ := r.m.topics.ends.due(now)
+		due, _ := r.m.subs.ends.due(now)
 		if (!idle || at.After(now)) && len(due) == 0 {
 			return
 		}
@@ -229,8 +229,8 @@ func (r *psRig) settle() {
 			r.t.Fatal("the topic loops do not do what is due")
 		}
 		// A loop that set its timer while the clock jumped would sleep past it: real clocks do not jump.
-		r.m.setTreeLife(r.m.QmgrDef())
-		r.m.topics.ends.kick()
+		r.m.subs.setTreeLife(r.m.QmgrDef())
+		r.m.subs.ends.kick()
 		time.Sleep(100 * time.Microsecond)
 	}
 }
@@ -245,7 +245,7 @@ func (r *psRig) eventually(what string, ok func() bool) {
 	}
 }
 
-func (r *psRig) count() int { return r.m.topics.tree.Count() }
+func (r *psRig) count() int { return r.m.subs.tree.Count() }
 
 func (r *psRig) life(seconds int) {
 	r.t.Helper()

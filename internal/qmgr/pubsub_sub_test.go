@@ -76,7 +76,7 @@ func TestSubscribeRefusals(t *testing.T) {
 			t.Errorf("MQSUB(%.20q, %x): %d, want %d (%v)", tc.topic, tc.opts, rc, tc.rc, err)
 		}
 	}
-	if n := r.m.topics.tree.SubCount(); n != 0 {
+	if n := r.m.subs.tree.SubCount(); n != 0 {
 		t.Errorf("%d subscriptions after refusals", n)
 	}
 	if got := r.show("DISPLAY QLOCAL(SYSTEM.*)"); strings.Contains(strings.Join(got, " "), "MANAGED.ND") {
@@ -164,8 +164,8 @@ func TestManagedNondurable(t *testing.T) {
 		r.managed(c, "a/+", 0, named("with a name"))
 		wantRC(t, c.Disconnect(bg), 0)
 	}
-	if queues() != 0 || r.m.topics.tree.SubCount() != 0 || len(r.m.List("*", ClassSub)) != 1 {
-		t.Errorf("left: %d queues, %d subscriptions", queues(), r.m.topics.tree.SubCount())
+	if queues() != 0 || r.m.subs.tree.SubCount() != 0 || len(r.m.List("*", ClassSub)) != 1 {
+		t.Errorf("left: %d queues, %d subscriptions", queues(), r.m.subs.tree.SubCount())
 	}
 }
 
@@ -206,7 +206,7 @@ func TestManagedDurable(t *testing.T) {
 	r.refuse("AMQ8148E", "DELETE SUB(D)")
 	r.close(r.c, s, mqi.MQCO_REMOVE_SUB)
 	r.close(r.c, q, 0)
-	if n := len(r.m.List(managedDurable+"*", ClassQueue)); n != 0 || r.m.topics.tree.SubCount() != 0 {
+	if n := len(r.m.List(managedDurable+"*", ClassQueue)); n != 0 || r.m.subs.tree.SubCount() != 0 {
 		t.Errorf("left: %d queues", n)
 	}
 	r.restart(store.Immediate)
@@ -311,11 +311,11 @@ func TestSubscriptionExpiry(t *testing.T) {
 	r.managed(r.c, "e", 0, expiry)
 	r.pub("e", "in time", 0)
 	r.pass(2400 * time.Millisecond)
-	if n := r.m.topics.tree.SubCount(); n != 2 {
+	if n := r.m.subs.tree.SubCount(); n != 2 {
 		t.Fatalf("%d subscriptions", n)
 	}
 	r.pass(100 * time.Millisecond)
-	r.eventually("both end", func() bool { return r.m.topics.tree.SubCount() == 0 })
+	r.eventually("both end", func() bool { return r.m.subs.tree.SubCount() == 0 })
 	r.pub("e", "late", 0)
 	if got := r.all(r.c, q); got != "in time" {
 		t.Errorf("got %q", got)

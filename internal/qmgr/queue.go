@@ -212,11 +212,17 @@ func (q *Queue) inUse() bool {
 	return len(q.handles) > 0
 }
 
-// uncommitted reports whether a unit of work in flight has put to or got from the queue.
-func (q *Queue) uncommitted() bool {
+// QueueUse is how a local queue is being used.
+type QueueUse struct {
+	Open, Uncommitted bool
+	Inputs, Depth     int
+}
+
+// Use returns the queue's present use.
+func (q *Queue) Use() QueueUse {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.msgs.Uncommitted() > 0
+	return QueueUse{Open: len(q.handles) > 0, Uncommitted: q.msgs.Uncommitted() > 0, Inputs: q.in, Depth: q.depthLocked()}
 }
 
 // defChanged takes over a new definition. Waiting gets end when the queue is now GET(DISABLED).

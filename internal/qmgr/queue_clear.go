@@ -14,9 +14,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
-// clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
+// Clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted
 // (2055).
-func (q *Queue) clear(ctx context.Context) error {
+func (q *Queue) Clear(ctx context.Context) error {
 	by, total := changelog.ActorOf(ctx), 0
 	defer func() { q.m.opt.Changes.Discarded(by, "QLOCAL", q.obj.Name, total) }()
 	for {

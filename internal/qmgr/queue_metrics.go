@@ -19,7 +19,7 @@ type QueueMetrics struct {
 
 // QueueMetrics returns a snapshot of each wanted local queue, in name order. If wanted is nil, all are.
 func (m *Manager) QueueMetrics(wanted func(name string) bool) []QueueMetrics {
-	queues := slices.DeleteFunc(m.appendWith(nil, ClassQueue, ""), func(o *Object) bool {
+	queues := slices.DeleteFunc(m.catalog.AppendMatching(nil, ClassQueue, ""), func(o *Object) bool {
 		return o.Queue == nil || wanted != nil && !wanted(o.Name)
 	})
 	slices.SortFunc(queues, func(a, b *Object) int { return strings.Compare(a.Name, b.Name) })

@@ -25,7 +25,7 @@ func openReleased(t *testing.T, name string) *psRig {
 	wantRC(t, os.CopyFS(dir, files), 0)
 	r := &psRig{dir: dir, objRig: &objRig{t: t, st: openTestStore(t, dir), clk: clock.NewFake(testTime)}}
 	t.Cleanup(func() { _ = r.st.Close(store.Preempt, nil) })
-	r.opt = Options{Name: "QM1", Commands: AdminCommands, Store: r.st, Clock: r.clk, Log: &log, User: "root"}
+	r.opt = Options{Name: "QM1", Components: AdminCommands, Store: r.st, Clock: r.clk, Log: &log, User: "root"}
 	r.objRig.open()
 	r.c = r.connect("app")
 	return r

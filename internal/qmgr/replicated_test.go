@@ -49,7 +49,7 @@ func TestIdentifiersCountFromTheEpoch(t *testing.T) {
 	if id := r.m.newID("AMQ "); int64(binary.BigEndian.Uint32(id[16:])) != epoch.Unix() {
 		t.Errorf("message identifier %x", id)
 	}
-	if serial := r.m.topics.serial.Load(); serial != uint64(epoch.UnixNano()) {
+	if serial := r.m.subs.serial.Load(); serial != uint64(epoch.UnixNano()) {
 		t.Errorf("subscription number %d", serial)
 	}
 }

@@ -155,3 +155,10 @@ func (m *Manager) sendReport(u *uow, r *report) {
 func MayDiscard(md *mqi.MD, why mqi.RC) bool {
 	return md.Report&mqi.MQRO_DISCARD_MSG != 0 && (why != mqi.MQRC_SECURITY_ERROR || md.Persistence != mqi.MQPER_PERSISTENT)
 }
+
+// PutNeed returns the authority that who needs to put to a queue, and whether who has it as the queue's creator. It returns nil
+// if the names cannot be resolved.
+func (m *Manager) PutNeed(qName, qmName string, who *auth.Identity) (need *access.Need, isCreator bool) {
+	need, creator, _ := m.reportNeed(qName, qmName, who)
+	return need, creator.by(who.User)
+}

@@ -35,7 +35,7 @@ func Reset(m *Manager) error {
 	queues := slices.DeleteFunc(m.localQueues(), func(o *Object) bool { return slices.Contains(controlQueues, o.Name) })
 	r.begun.Store(true)
 	r.marking.Store(true)
-	err := m.retain.Reset() // first, so that a new subscription cannot copy a publication to a queue that is already marked
+	err := m.subs.retain.Reset() // first, so that a new subscription cannot copy a publication to a queue that is already marked
 	for _, o := range queues {
 		q := o.Queue
 		q.under(func() { q.staleBelow.Store(uint64(q.nextSeq)) })
@@ -104,7 +104,7 @@ func (u *uow) applyResets(m *Manager) error {
 		return errSpansReset
 	}
 	u.dropsPuts = stale > 0 || marking && len(u.gets) > 0
-	u.retained = slices.DeleteFunc(u.retained, func(c *retain.Change) bool { return u.dropsPuts || m.retain.Stale(c) })
+	u.retained = slices.DeleteFunc(u.retained, func(c *retain.Change) bool { return u.dropsPuts || m.subs.retain.Stale(c) })
 	return nil
 }
 
@@ -120,11 +120,11 @@ func (u *uow) staleGets() (n int) {
 // spansReset reports whether the unit has work from before the last reset. Such a unit is not prepared, because a restart would
 // forget what is stale.
 func (u *uow) spansReset(m *Manager) bool {
-	return m.resets.begun.Load() && (u.staleGets() > 0 || slices.ContainsFunc(u.retained, m.retain.Stale) ||
+	return m.resets.begun.Load() && (u.staleGets() > 0 || slices.ContainsFunc(u.retained, m.subs.retain.Stale) ||
 		slices.ContainsFunc(u.puts, func(p putRef) bool { return p.q.stale(p.q.seqAt(p.slot)) }))
 }
 
 // ClientConnections returns the connections of the programs that use the client protocol or AMQP.
 func ClientConnections(m *Manager) []*Conn {
-	return slices.DeleteFunc(m.connections(), func(c *Conn) bool { return c.opt.Broken == nil || c.opt.Internal || c.opt.Partner != "" })
+	return slices.DeleteFunc(m.conns.list(), func(c *Conn) bool { return c.opt.Broken == nil || c.opt.Internal || c.opt.Partner != "" })
 }

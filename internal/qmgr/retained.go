@@ -22,7 +22,7 @@ func (m *Manager) submitUnit(u *uow) (t store.Ticket) {
 	if len(u.retained) == 0 {
 		return m.opt.Store.Submit(&u.tx)
 	}
-	t, u.retained = m.retain.Submit(&u.tx, u.retained, func(newest uint64) { m.lateCopies(u, newest) })
+	t, u.retained = m.subs.retain.Submit(&u.tx, u.retained, func(newest uint64) { m.subs.lateCopies(u, newest) })
 	return t
 }
 
@@ -34,19 +34,19 @@ func publicationOf(c *retain.Change) *publication {
 
 // lateCopies puts copies of a unit's retained publications on the queues of subscriptions that were made since they were
 // put. Such a subscription finds no retained publication yet, and would never hear of this one.
-func (m *Manager) lateCopies(u *uow, newest uint64) {
+func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 	for _, c := range u.retained {
 		pub := publicationOf(c)
 		if pub == nil || c.Seen == newest && !c.Recovered {
 			continue
 		}
-		local := pub.recipients(m.topics.tree.Match(nil, c.Topic))
+		local := pub.recipients(subs.tree.Match(nil, c.Topic))
 		late := slices.DeleteFunc(append(local, pub.proxies...), func(s *pubsub.Sub) bool {
 			st, ok := s.Owner.(*subState)
 			return !ok || st.newOnly || !st.createdAfter(c)
 		})
 		for _, s := range late {
-			if m.sendCopy(u, pub, s) == 0 {
+			if subs.m.sendCopy(u, pub, s) == 0 {
 				u.sent = append(u.sent, s)
 			} else {
 				u.discardOne(discard.SubscriberUnavailable, c.Topic)
@@ -71,54 +71,46 @@ func (st *subState) createdAfter(c *retain.Change) bool {
 	return ok && n > c.Serial
 }
 
-// addSub puts a subscription into the topic tree. The caller sends it the retained publications up to the returned number.
-func (m *Manager) addSub(s *pubsub.Sub) (upTo uint64, err error) {
-	return m.retain.Subscribe(func(number uint64) error {
-		s.Owner.(*subState).born = number
-		return m.topics.tree.Subscribe(s)
-	})
-}
-
-// clearRetained removes the retained publications of the topics that match a filter.
-func (m *Manager) clearRetained(f *pubsub.Filter) error {
+// ClearRetained removes the retained publications of the topics that match a filter.
+func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
 	u := &uow{}
 	for p := (pubsub.Page{}); !p.Done(); {
 		var page []pubsub.RetainedAt
-		page, p = m.topics.tree.RetainedMatching(f, p)
+		page, p = subs.tree.RetainedMatching(f, p)
 		for i := range page {
 			u.retained = append(u.retained, &retain.Change{Topic: page[i].Topic})
 		}
 		if len(u.retained) > clearOneByOne {
-			err := m.retain.ClearMany(f, u.retained[0].Topic)
-			m.noteStore(nil, err)
+			err := subs.retain.ClearMany(f, u.retained[0].Topic)
+			subs.m.noteStore(nil, err)
 			return err
 		}
 	}
 	if len(u.retained) == 0 {
 		return nil
 	}
-	return m.commit(u)
+	return subs.m.commit(u)
 }
 
 // runTopics removes unused topics and expired retained publications, until the manager ends.
-func (m *Manager) runTopics() {
-	m.topics.tree.Run(m.ctx, func(gone []pubsub.RetainedAt) {
-		if err := m.retain.Expired(gone); err != nil && m.ctx.Err() == nil {
-			m.opt.Log.Error().Err(err).Int("topics", len(gone)).Msg("expired retained publications not removed from the store")
+func (subs *Subscriptions) runTopics() {
+	subs.tree.Run(subs.m.ctx, func(gone []pubsub.RetainedAt) {
+		if err := subs.retain.Expired(gone); err != nil && subs.m.ctx.Err() == nil {
+			subs.m.opt.Log.Error().Err(err).Int("topics", len(gone)).Msg("expired retained publications not removed from the store")
 		}
 	})
 }
 
-func (m *Manager) runSweeps() {
-	m.retain.RunSweeps(m.ctx, func(err error) {
-		m.opt.Log.Warn().Err(err).Msg("retained publications that were cleared are still in the store; the next clear or start removes them")
+func (subs *Subscriptions) runSweeps() {
+	subs.retain.RunSweeps(subs.m.ctx, func(err error) {
+		subs.m.opt.Log.Warn().Err(err).Msg("retained publications that were cleared are still in the store; the next clear or start removes them")
 	})
 }
 
-// mayRetain says whether a publication can be retained now: the queue that stands for the store of retained
-// publications must be there, take messages, and have room. An operator stops retaining by it, as in the product.
-func (m *Manager) mayRetain(pub *pubsub.PubHandle) mqi.RC {
-	o := m.Lookup(ClassQueue, RetainedQueue)
+// mayRetain returns why a publication cannot be retained now, or 0. As in IBM MQ, SYSTEM.RETAINED.PUB.QUEUE must exist, accept puts
+// and be below its MAXDEPTH.
+func (subs *Subscriptions) mayRetain(pub *pubsub.PubHandle) mqi.RC {
+	o := subs.m.Lookup(ClassQueue, RetainedQueue)
 	if o == nil || o.Queue == nil {
 		return mqi.MQRC_PUT_NOT_RETAINED
 	}
@@ -126,7 +118,7 @@ func (m *Manager) mayRetain(pub *pubsub.PubHandle) mqi.RC {
 	if cfg.putInhibited {
 		return mqi.MQRC_PUT_NOT_RETAINED
 	}
-	if !pub.MayRetain(m.topics.tree, cfg.maxDepth) {
+	if !pub.MayRetain(subs.tree, cfg.maxDepth) {
 		return mqi.MQRC_PUT_NOT_RETAINED
 	}
 	return 0
@@ -137,9 +129,9 @@ func (m *Manager) mayRetain(pub *pubsub.PubHandle) mqi.RC {
 func (q *Queue) kept() int {
 	switch q.obj.Name {
 	case RetainedQueue:
-		return q.m.topics.tree.RetainedCount()
+		return q.m.subs.tree.RetainedCount()
 	case DurableStore:
-		n := q.m.topics.tree.DurableCount()
+		n := q.m.subs.tree.DurableCount()
 		if q.m.Lookup(ClassSub, TemplateSub) != nil {
 			n++
 		}
@@ -151,11 +143,21 @@ func (q *Queue) kept() int {
 // shownDepth is CURDEPTH.
 func (q *Queue) shownDepth() int { return q.depth() + q.kept() }
 
-// retainedReadable says whether retained publications may be sent to subscribers now.
-func (m *Manager) retainedReadable() mqi.RC {
-	o := m.Lookup(ClassQueue, RetainedQueue)
+// RetainedReadable returns why retained publications cannot be sent to subscribers now, or 0.
+func (subs *Subscriptions) RetainedReadable() mqi.RC {
+	o := subs.m.Lookup(ClassQueue, RetainedQueue)
 	if o == nil || o.Queue == nil || o.Queue.cfg.Load().getInhibited {
 		return mqi.MQRC_RETAINED_MSG_Q_ERROR
 	}
 	return 0
+}
+
+// CountRetained returns the number of retained publications that a filter matches.
+func (subs *Subscriptions) CountRetained(f *pubsub.Filter) (n int) {
+	for p := (pubsub.Page{}); !p.Done(); {
+		var page []pubsub.RetainedAt
+		page, p = subs.tree.RetainedMatching(f, p)
+		n += len(page)
+	}
+	return n
 }

@@ -39,7 +39,7 @@ func inTable(t *testing.T, m *Manager) []string {
 func sweepAll(t *testing.T, m *Manager) {
 	t.Helper()
 	for range 100 {
-		over, err := m.retain.Sweep(bg)
+		over, err := m.subs.retain.Sweep(bg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,7 +116,7 @@ func (r *crashRun) clearUntilDead(m *Manager, disk *crashfs.FS, topics int) (may
 			!step("t/3="+text, func() bool { return tryPub(c, "t/3", text, mqi.MQPMO_RETAIN, persistent) == nil }) {
 			return may
 		}
-		if _, err := m.retain.Sweep(bg); err != nil || disk.Dead() {
+		if _, err := m.subs.retain.Sweep(bg); err != nil || disk.Dead() {
 			return may
 		}
 	}

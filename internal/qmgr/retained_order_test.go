@@ -27,7 +27,7 @@ func TestRetainedOvertakes(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- first.Commit(bg) }()
 	r.eventually("the first unit is under way", func() bool {
-		return r.m.retain.Pending() == 1
+		return r.m.subs.retain.Pending() == 1
 	})
 	st.set(nil, nil)
 	wantRC(t, tryPub(second, "T", "later", mqi.MQPMO_RETAIN), 0)
@@ -52,7 +52,7 @@ func TestNewSubscriptionWaitsForRetained(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- tryPub(first, "T", "news", mqi.MQPMO_RETAIN, persistent) }()
 		r.eventually("the publication is under way", func() bool {
-			return r.m.retain.Pending() == 1
+			return r.m.subs.retain.Pending() == 1
 		})
 		st.set(nil, nil)
 		got := make(chan string, 1)
@@ -64,7 +64,7 @@ func TestNewSubscriptionWaitsForRetained(t *testing.T) {
 			}
 			got <- r.all(r.c, q)
 		}()
-		r.eventually("the subscription is in the tree", func() bool { return r.m.topics.tree.SubCount() == 1 })
+		r.eventually("the subscription is in the tree", func() bool { return r.m.subs.tree.SubCount() == 1 })
 		synctest.Wait()
 		select {
 		case s := <-got:
@@ -108,19 +108,19 @@ func TestReadKnowsNewerNumber(t *testing.T) {
 		r := newPSBoltRig(t)
 		put := func(text string, pers int32) pubsub.RetainedAt {
 			r.pub("T", text, mqi.MQPMO_RETAIN, func(md *mqi.MD) { md.Persistence = pers })
-			at, _ := r.m.topics.tree.Retained("T")
+			at, _ := r.m.subs.tree.Retained("T")
 			return at
 		}
 		old := put("old", pers[0])
 		now := put("new", pers[1])
 		read := &retain.Batch{At: []pubsub.RetainedAt{old}}
-		r.m.retain.Read(read)
+		r.m.subs.retain.Read(read)
 		if got := read.Messages[0]; read.Err != nil || !got.Found || string(got.Body) != "new" || read.At[0].Ref != now.Ref || old.Ref == now.Ref {
 			t.Errorf("persistence %v: %v, %q of number %d, want %d", pers, read.Err, got.Body, read.At[0].Ref, now.Ref)
 		}
 		r.ok("CLEAR TOPICSTR('T') CLRTYPE(RETAINED)")
 		read = &retain.Batch{At: []pubsub.RetainedAt{now}}
-		if r.m.retain.Read(read); read.Err != nil || read.Messages[0].Found {
+		if r.m.subs.retain.Read(read); read.Err != nil || read.Messages[0].Found {
 			t.Errorf("persistence %v: after CLEAR: %v, %t", pers, read.Err, read.Messages[0].Found)
 		}
 	}

@@ -77,13 +77,13 @@ func TestRetainedReadFails(t *testing.T) {
 	testtier.Long(t)
 	r, b := nthReadRig(t, pubsub.PageRows+500)
 	b.failed = errors.New("not readable")
-	before := r.m.topics.tree.SubCount()
+	before := r.m.subs.tree.SubCount()
 	for _, at := range []int64{1, 2, 5} {
 		b.at.Store(at)
 		_, _, err := r.c.Subscribe(bg, subSD("many/#", create|managed), 0)
 		wantRC(t, err, mqi.MQRC_RETAINED_MSG_Q_ERROR)
 	}
-	if got := r.m.topics.tree.SubCount(); got != before {
+	if got := r.m.subs.tree.SubCount(); got != before {
 		t.Errorf("%d subscriptions are left, were %d", got, before)
 	}
 }

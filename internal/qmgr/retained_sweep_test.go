@@ -37,7 +37,7 @@ func TestSweepBesideRefusedPublication(t *testing.T) {
 		setClearOneByOne(t, 0)
 		st := &hidingStore{slowStore: &slowStore{Store: store.OpenMem()}, key: string(retain.Key("t"))}
 		log := zerolog.Nop()
-		o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
+		o := Options{Name: "QM1", Components: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
 		if err := Create(o); err != nil {
 			t.Fatal(err)
 		}
@@ -65,13 +65,13 @@ func TestSweepBesideRefusedPublication(t *testing.T) {
 		refused := make(chan error, 1)
 		go func() { refused <- tryPub(c, "t", "new", mqi.MQPMO_RETAIN, persistent) }()
 		for under := false; !under; {
-			under = m.retain.Pending() == 1
+			under = m.subs.retain.Pending() == 1
 		}
 		st.hide.Store(true)
 		st.set(nil, nil)
 		swept := make(chan bool, 1)
 		go func() {
-			over, err := m.retain.Sweep(bg)
+			over, err := m.subs.retain.Sweep(bg)
 			swept <- over || err != nil
 		}()
 		synctest.Wait()
@@ -116,7 +116,7 @@ func TestSweepSparesWhatCameSince(t *testing.T) {
 	setClearOneByOne(t, 0)
 	st := &afterRange{slowStore: &slowStore{Store: store.OpenMem()}}
 	log := zerolog.Nop()
-	o := Options{Name: "QM1", Commands: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
+	o := Options{Name: "QM1", Components: AdminCommands, Store: st, Clock: clock.NewFake(testTime), Log: &log, User: "root", Version: "test"}
 	if err := Create(o); err != nil {
 		t.Fatal(err)
 	}
@@ -137,12 +137,12 @@ func TestSweepSparesWhatCameSince(t *testing.T) {
 		st.set(hold, nil)
 		go func() { done <- tryPub(c, "t", "new", mqi.MQPMO_RETAIN, persistent) }()
 		for under := false; !under; {
-			under = m.retain.Pending() == 1
+			under = m.subs.retain.Pending() == 1
 		}
 		st.set(nil, nil)
 	}
 	inTime(t, "the sweep", func() {
-		if over, err := m.retain.Sweep(bg); over || err != nil {
+		if over, err := m.subs.retain.Sweep(bg); over || err != nil {
 			t.Errorf("the sweep is over: %t, %v", over, err)
 		}
 	})

@@ -44,7 +44,11 @@ func startRig(t testing.TB, dir string) *rig {
 	if dir != "" {
 		r.st = r.openBolt()
 	}
-	r.write("QMGR", objdef.QmgrName)
+	var tx store.Tx
+	tx.Set(store.TableObjects, storeKey(ClassQmgr, objdef.QmgrName), r.newDef("QMGR", objdef.QmgrName).Encode(0))
+	if err := r.st.Commit(bg, &tx); err != nil {
+		t.Fatal(err)
+	}
 	r.open()
 	t.Cleanup(r.stop)
 	return r
@@ -62,7 +66,7 @@ func (r *rig) open() {
 	r.t.Helper()
 	log := zerolog.New(&r.log)
 	r.fault = &faultStore{Store: r.st}
-	m, err := Open(tuned(Options{Trace: &trace.Hub{}, Name: "QM1", Commands: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"}))
+	m, err := Open(tuned(Options{Trace: &trace.Hub{}, Name: "QM1", Components: AdminCommands, Store: r.fault, Clock: r.clk, Log: &log, User: "app"}))
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -104,8 +108,8 @@ func (r *rig) restart(mode store.StopMode) {
 	r.open()
 }
 
-// write stores a definition; kv are keywords and values.
-func (r *rig) write(kind attr.Kind, name string, kv ...string) (*Def, store.QID) {
+// newDef returns a definition; kv are keywords and values.
+func (r *rig) newDef(kind attr.Kind, name string, kv ...string) *Def {
 	r.t.Helper()
 	d, err := objdef.New(kind, name)
 	if err != nil {
@@ -117,57 +121,41 @@ func (r *rig) write(kind attr.Kind, name string, kv ...string) (*Def, store.QID)
 		}
 		d.Set(kv[i], kv[i+1])
 	}
-	var id store.QID
-	if kind == "QLOCAL" {
-		id = r.m.newQID()
+	return d
+}
+
+// store puts a definition into effect without the checks of a command.
+func (r *rig) store(d *Def) *Object {
+	r.t.Helper()
+	change := r.m.catalog.Begin()
+	defer change.End()
+	key := Key{Class: objdef.ClassOf(d.Kind), Name: d.Name}
+	objects, err := change.Latch(bg, key)
+	if err == nil {
+		change.Put(objects[0], d)
+		change.Write = func(tx *store.Tx) error { return r.st.Commit(bg, tx) } // past r.fault
+		err = change.Apply()
 	}
-	var tx store.Tx
-	tx.Set(tableOf(objdef.ClassOf(kind)), storeKey(objdef.ClassOf(kind), name), d.Encode(uint32(id)))
-	if err := r.st.Commit(bg, &tx); err != nil {
+	if err != nil {
 		r.t.Fatal(err)
 	}
-	return d, id
+	return objects[0]
 }
 
 // define makes an object in the running manager and in the store.
 func (r *rig) define(kind attr.Kind, name string, kv ...string) *Object {
 	r.t.Helper()
-	d, id := r.write(kind, name, kv...)
-	o := &Object{Class: objdef.ClassOf(kind), Name: name}
-	o.def.Store(d)
-	if id != 0 {
-		o.Queue = newQueue(r.m, o, id)
-	}
-	r.m.mu.Lock()
-	r.m.insertLocked(o)
-	if id != 0 {
-		r.m.byQID[id] = o
-	}
-	r.m.mu.Unlock()
-	return o
+	return r.store(r.newDef(kind, name, kv...))
 }
 
 // alter changes attributes of a running object.
 func (r *rig) alter(class Class, name string, kv ...string) {
 	r.t.Helper()
-	o := r.m.Lookup(class, name)
-	d := o.Def().Clone()
+	d := r.m.Lookup(class, name).Def().Clone()
 	for i := 0; i < len(kv); i += 2 {
 		d.Set(kv[i], kv[i+1])
 	}
-	var id store.QID
-	if o.Queue != nil {
-		id = o.Queue.qid
-	}
-	var tx store.Tx
-	tx.Set(tableOf(class), storeKey(class, name), d.Encode(uint32(id)))
-	if err := r.st.Commit(bg, &tx); err != nil {
-		r.t.Fatal(err)
-	}
-	o.def.Store(d)
-	if o.Queue != nil {
-		o.Queue.defChanged(d)
-	}
+	r.store(d)
 }
 
 const inOut = mqi.MQOO_INPUT_SHARED | mqi.MQOO_OUTPUT | mqi.MQOO_BROWSE | mqi.MQOO_INQUIRE | mqi.MQOO_SET

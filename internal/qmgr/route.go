@@ -173,8 +173,8 @@ func (m *Manager) openRoute(route Route, path []*Object, local *resolved, opts i
 	hop, def := route.Opened()
 	path = slices.DeleteFunc(path, func(o *Object) bool { return o.Queue != nil })
 	if len(path) == 0 && def != nil {
-		path = []*Object{{Class: ClassQueue, Name: def.Name, standIn: true}}
-		path[0].def.Store(def)
+		path = []*Object{{standIn: true}}
+		path[0].InitDetached(def)
 	}
 	rt := &routing{route: route, prefix: path}
 	if rc := rt.aim(m, hop); rc != 0 {

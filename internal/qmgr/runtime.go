@@ -15,17 +15,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// runtime is the message half's part of a Manager: connections, and the loops that look after queues.
+// runtime holds the counters of identifiers and the state of the expiry scanner.
 type runtime struct {
-	mu    invariants.Ranked[invariants.Leaf]
-	conns map[uint32]*Conn
-	gone  chan struct{} // closed and replaced when a connection ends
-
-	connSeq   atomic.Uint32
 	handleSeq atomic.Uint32
 	idSeq     atomic.Uint64
-	quiescing atomic.Bool // no new connections; gets with FAIL_IF_QUIESCING end
-	stopping  atomic.Bool // no verbs any more
 
 	expire struct {
 		timer clock.Timer
@@ -37,8 +30,6 @@ type runtime struct {
 
 // startMessaging loads the messages of every queue and starts the expiry scanner. Objects are there already.
 func (m *Manager) startMessaging() error {
-	m.rt.conns = map[uint32]*Conn{}
-	m.rt.gone = make(chan struct{})
 	// Identifiers made by this run must differ from those of every run before: time in the upper half, a counter
 	// that starts anywhere in the lower.
 	m.rt.idSeq.Store(uint64(m.epoch().Unix())<<32 | uint64(rand.Uint32()&0xFFFFFF))
@@ -52,17 +43,17 @@ func (m *Manager) startMessaging() error {
 
 // stopMessaging ends the loops. Connections are gone by then.
 func (m *Manager) stopMessaging() {
-	m.rt.stopping.Store(true)
+	m.conns.stopping.Store(true)
 	m.stopExpirer()
 }
 
 // loadMessages fills the queues from the store. Messages of a queue that is no more are dropped.
 func (m *Manager) loadMessages() error {
-	indoubt, err := m.loadIndoubt()
+	indoubt, err := m.xa.loadIndoubt()
 	if err != nil {
 		return err
 	}
-	defer m.tellIndoubt()
+	defer m.xa.tellIndoubt()
 	var tx store.Tx
 	orphans := map[store.QID]bool{}
 	var q *Queue
@@ -70,7 +61,7 @@ func (m *Manager) loadMessages() error {
 	err = m.opt.Store.Live(func(l store.Live) error {
 		if q == nil || q.qid != l.Q {
 			q = nil
-			o := m.objectByQID(l.Q)
+			o := m.catalog.ByQueueID(l.Q)
 			if o == nil || o.Queue == nil {
 				orphans[l.Q] = true
 				return nil
@@ -123,7 +114,7 @@ func (q *Queue) loadLocked(l *store.Live, h *msghead.Head) (slot uint32) {
 // keepNonpersistent tells Store.Close whose nonpersistent messages stay: those of NPMCLASS(HIGH) queues, as the
 // attribute is now, but never those of a temporary dynamic queue.
 func (m *Manager) keepNonpersistent(id store.QID) bool {
-	o := m.objectByQID(id)
+	o := m.catalog.ByQueueID(id)
 	if o == nil || o.Queue == nil {
 		return false
 	}
@@ -139,69 +130,14 @@ func (m *Manager) newID(product string) (id mqi.ID) {
 	return id
 }
 
-// quiesceConns ends all connections. Quiesce waits until they have gone by themselves, or ctx is over; the other modes
-// break them at once.
-func (m *Manager) quiesceConns(ctx context.Context, mode store.StopMode) {
-	m.rt.quiescing.Store(true)
-	if mode == store.Quiesce {
-		for _, o := range m.localQueues() {
-			o.Queue.quiesce()
-		}
-		m.waitConns(ctx)
-	}
-	m.rt.stopping.Store(true)
-	for _, c := range m.connections() {
-		c.breakWith(mqi.MQRC_Q_MGR_STOPPING)
-	}
-}
-
 // delaysQuiesce reports whether a quiesced stop waits for the connection.
 func (c *Conn) delaysQuiesce() bool { return !c.opt.Internal && !c.opt.Commands }
-
-// waitConns returns when only the queue manager's own connections are left.
-func (m *Manager) waitConns(ctx context.Context) {
-	for {
-		m.rt.mu.Lock()
-		left, gone := 0, m.rt.gone
-		for _, c := range m.rt.conns {
-			if c.delaysQuiesce() {
-				left++
-			}
-		}
-		m.rt.mu.Unlock()
-		if left == 0 {
-			return
-		}
-		select {
-		case <-gone:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
 
 // quiesce ends the waits that asked for it.
 func (q *Queue) quiesce() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wait.endIf(func(w *waiter) bool { return w.quiet }, waitResult{rc: mqi.MQRC_Q_MGR_QUIESCING})
-}
-
-func (m *Manager) connections() []*Conn {
-	m.rt.mu.Lock()
-	defer m.rt.mu.Unlock()
-	out := make([]*Conn, 0, len(m.rt.conns))
-	for _, c := range m.rt.conns {
-		out = append(out, c)
-	}
-	return out
-}
-
-// eachHandle calls fn for every open handle.
-func (m *Manager) eachHandle(fn func(h *handle)) {
-	for _, c := range m.connections() {
-		c.eachHandle(fn)
-	}
 }
 
 func (c *Conn) eachHandle(fn func(h *handle)) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 )
 
 // settable are the attributes MQSET changes, with the reason for a wrong value.
@@ -114,36 +114,25 @@ func canonicalInt(a *attr.Attr, n int32) (string, bool) {
 	return strconv.Itoa(int(n)), int64(n) >= a.Min && int64(n) <= a.Max
 }
 
-// changeQueue stores a queue's definition with some values changed and puts it in force.
+// changeQueue changes some attributes of a queue.
 func (m *Manager) changeQueue(ctx context.Context, id auth.Identity, name string, values []setting) error {
-	p := newPending(m)
-	defer p.end()
-	objs, err := m.latch(ctx, p, key{ClassQueue, name})
+	change := m.catalog.Begin()
+	defer change.End()
+	objects, err := change.Latch(ctx, Key{Class: ClassQueue, Name: name})
 	if err != nil {
 		return mqi.Wrap("MQSET", name, mqi.MQRC_CONNECTION_BROKEN, err)
 	}
-	o := objs[0]
+	o := objects[0]
 	if o.Def() == nil {
-		p.finish(nil)
 		return mqi.E("MQSET", name, mqi.MQRC_Q_DELETED)
 	}
-	old := o.Def()
-	d := old.Clone()
+	d := o.Def().Clone()
 	for _, v := range values {
 		d.Set(v.key, v.val)
 	}
-	if d.Get("DEFTYPE") == "TEMPDYN" { // has no record
-		m.swapDef(o, d, o.Queue.qid, false)
-		p.finish(command.Done(""))
-		m.queueChanged(o.Queue, old, d)
-		return nil
+	if catalog.IsStored(d) {
+		m.attribute(ctx, change, id)
 	}
-	u := p.newUnit(command.Done(""))
-	m.putObject(u, o, d)
-	x := &exec{m: m, ctx: ctx, p: p, id: id}
-	x.submit(u)
-	if r := p.Wait(ctx); r.Failed() {
-		return mqi.Wrap("MQSET", name, mqi.RC(r.RC), errOfReply(r))
-	}
-	return nil
+	change.Put(o, d)
+	return changeError("MQSET", name, change.Commit(ctx))
 }

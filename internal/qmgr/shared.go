@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -30,14 +29,8 @@ type Sharing interface {
 	CheckQueue(d *Def) error
 	// CheckPut returns why a shared queue cannot take a message.
 	CheckPut(d *Def, message store.Rec) error
-	// Intercept answers the authorized commands that the group handles, and returns nil for others.
-	Intercept(r *Request) *attr.Reply
-	// Try is Intercept for a command on a Scratch. It changes nothing in the group.
-	Try(r *Request) *attr.Reply
-	// Validate applies the group's rules to a new or changed definition.
-	Validate(old, next *Def) *attr.Reply
 	// Publish stores a change of a shared definition in the group, before it is stored locally.
-	Publish(old, next *Def, purge bool) *attr.Reply
+	Publish(old, next *Def, purge bool) error
 	// AwaitMembers waits, for a bounded time, until active members have applied what was published.
 	AwaitMembers(ctx context.Context)
 	// Definitions returns the QSGDISP(GROUP) definitions as last seen, and an error if they may be out of date.

@@ -142,7 +142,7 @@ func (m *Manager) prepareLocal(u *uow, w *sharedWork) (*branch, error) {
 		b.num = m.xa.last
 		m.xa.keep(b)
 	})
-	if err := m.prepare(b); err != nil {
+	if err := m.xa.prepare(b); err != nil {
 		m.xa.release(b, 0)
 		return nil, err
 	}
@@ -167,9 +167,9 @@ func (m *Manager) finishLocal(u *uow, b *branch, commit bool) error {
 		return nil
 	case !commit:
 		defer m.unfire(u, u.firing)
-		return m.rollbackPrepared(b, 0)
+		return m.xa.rollbackPrepared(b, 0)
 	}
-	err := m.commitPrepared(b, 0)
+	err := m.xa.commitPrepared(b, 0)
 	if err == nil {
 		m.opt.Sharing.Forget(b.xid.Global)
 	}

@@ -137,7 +137,7 @@ func (s *sharedIndex) later(effect func()) {
 		return
 	}
 	s.q.m.wg.Go(func() {
-		for effect != nil && !s.q.m.rt.stopping.Load() {
+		for effect != nil && !s.q.m.conns.stopping.Load() {
 			effect()
 			s.q.under(func() {
 				if effect, s.effects = nil, s.effects[1:]; len(s.effects) > 0 {

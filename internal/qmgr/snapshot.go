@@ -5,7 +5,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/instrument/events"
+	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -18,6 +21,18 @@ func (m *Manager) Clock() clock.Clock { return m.opt.Clock }
 
 // Log returns the queue manager's logger.
 func (m *Manager) Log() *zerolog.Logger { return m.opt.Log }
+
+// User returns the user that the queue manager runs as.
+func (m *Manager) User() string { return m.opt.User }
+
+// ChangeLog returns the change log, which may be nil.
+func (m *Manager) ChangeLog() *changelog.Log { return m.opt.Changes }
+
+// Events returns what raises the queue manager's events.
+func (m *Manager) Events() *events.Raiser { return m.events }
+
+// Statistics returns the collector of statistics and accounting data.
+func (m *Manager) Statistics() *statistics.Collector { return m.statistics }
 
 // OwnerGroup returns the primary group of the queue manager's user, to which earlier releases granted the SYSTEM objects.
 func (m *Manager) OwnerGroup() string { return m.opt.Group }
@@ -47,7 +62,7 @@ type Application struct {
 func (m *Manager) Status() Status {
 	var awaited []Application
 	if m.state.Load() == stateQuiescing {
-		for _, c := range m.sortedConns() {
+		for _, c := range m.conns.sorted() {
 			own := c.opt.ApplType == mqi.MQAT_QMGR && c.opt.Channel == "" // such as the command server, which ends by itself
 			if c.delaysQuiesce() && !own {
 				awaited = append(awaited, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
@@ -56,7 +71,7 @@ func (m *Manager) Status() Status {
 	}
 	return Status{State: stateNames[m.state.Load()], Awaited: awaited, ChannelInitiator: m.partStatus(PartChannels),
 		CommandServer: m.partStatus(PartCommandServer), Dir: m.opt.Dir, Started: m.startedAt,
-		Connections: len(m.connections()), Store: m.opt.Store.Stats()}
+		Connections: len(m.conns.list()), Store: m.opt.Store.Stats()}
 }
 
 // Subscription returns a SUB object's entry in the topic tree, or nil. The caller must not change it.
@@ -64,7 +79,7 @@ func (o *Object) Subscription() *pubsub.Sub { return o.sub.Load() }
 
 // ClientInstances lists the running instances of server-connection channels, in no order.
 func (m *Manager) ClientInstances() []ChannelInstance {
-	if h := m.clientHost(); h != nil {
+	if h := m.conns.ClientHost(); h != nil {
 		return h.Instances()
 	}
 	return nil
@@ -72,10 +87,10 @@ func (m *Manager) ClientInstances() []ChannelInstance {
 
 // TopicStatus returns one page of topic status and the position of the next page.
 func (m *Manager) TopicStatus(f *pubsub.Filter, typ pubsub.StatusType, p pubsub.Page) ([]pubsub.Row, pubsub.Page) {
-	return m.topics.tree.Status(f, typ, p)
+	return m.subs.tree.Status(f, typ, p)
 }
 
 // TreeCounts returns the numbers of topics and subscriptions in the topic tree.
 func (m *Manager) TreeCounts() (topics, subscriptions int) {
-	return m.topics.tree.Count(), m.topics.tree.SubCount()
+	return m.subs.tree.Count(), m.subs.tree.SubCount()
 }

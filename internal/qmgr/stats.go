@@ -1,7 +1,6 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -84,17 +83,8 @@ func (c *Conn) unitDone(kind statistics.Kind, err error) { c.handleDone(kind, ni
 
 // endKind is how a connection ended that did not disconnect.
 func (c *Conn) endKind() int32 {
-	if c.end == mqi.MQRC_Q_MGR_STOPPING || c.m.rt.stopping.Load() {
+	if c.end == mqi.MQRC_Q_MGR_STOPPING || c.m.conns.stopping.Load() {
 		return mqi.MQDISCONNECT_Q_MGR
 	}
 	return mqi.MQDISCONNECT_IMPLICIT
-}
-
-// resetQmgr runs RESET QMGR TYPE(STATISTICS).
-func (x *exec) resetQmgr() *attr.Reply {
-	if v, _ := x.c.Get("TYPE"); v != "STATISTICS" {
-		return x.notBuilt()
-	}
-	x.m.statistics.EndInterval()
-	return x.success(x.m.opt.Name)
 }

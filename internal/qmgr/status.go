@@ -130,7 +130,7 @@ func applType(o ConnectOptions) string {
 // HandleRows are the rows of DISPLAY QSTATUS TYPE(HANDLE) of some queues, from one walk over the connections for all of them.
 func (m *Manager) HandleRows(wanted func(queue string) bool) []map[string]string {
 	var out []map[string]string
-	for _, c := range m.sortedConns() {
+	for _, c := range m.conns.sorted() {
 		for _, h := range c.sortedHandles() {
 			if h.queue == nil || !wanted(h.queue.obj.Name) {
 				continue
@@ -171,8 +171,8 @@ func (h *handle) state() string {
 // ConnRows are the rows of DISPLAY CONN TYPE(CONN).
 func (m *Manager) ConnRows() []map[string]string {
 	var out []map[string]string
-	branches := m.branchRows()
-	for _, c := range m.sortedConns() {
+	branches := m.xa.branchRows()
+	for _, c := range m.conns.sorted() {
 		row := c.applRow()
 		c.connNames(row, "CONN")
 		row["CONNOPTS"] = strings.Join(mqi.FlagNames("MQCNO", c.opt.Options), attr.ListSep)
@@ -223,7 +223,7 @@ func (c *Conn) connNames(row map[string]string, typ string) {
 // ConnHandleRows are the rows of DISPLAY CONN TYPE(HANDLE): one for each open object.
 func (m *Manager) ConnHandleRows() []map[string]string {
 	var out []map[string]string
-	for _, c := range m.sortedConns() {
+	for _, c := range m.conns.sorted() {
 		for _, h := range c.sortedHandles() {
 			row := map[string]string{
 				"OBJNAME":  h.name,
@@ -258,12 +258,6 @@ func objTypeWord(t int32) string {
 		return "NAMELIST"
 	}
 	return "TOPIC"
-}
-
-func (m *Manager) sortedConns() []*Conn {
-	cs := m.connections()
-	sort.Slice(cs, func(i, j int) bool { return cs[i].num < cs[j].num })
-	return cs
 }
 
 func (c *Conn) sortedHandles() []*handle {

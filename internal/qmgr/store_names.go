@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -52,8 +53,8 @@ func (StoreNames) Entry(table store.Table, key []byte) string {
 	case store.TableRetained:
 		return retain.Describe(key)
 	case store.TableObjects, store.TableSubs, store.TableAuthority:
-		if class, name, ok := cutKey(key); ok {
-			return fmt.Sprintf("the definition %.200q", string(class)+" "+name)
+		if k, ok := catalog.ParseKey(key); ok {
+			return fmt.Sprintf("the definition %.200q", string(k.Class)+" "+k.Name)
 		}
 	}
 	return ""

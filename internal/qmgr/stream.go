@@ -93,7 +93,7 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 	if err != nil {
 		return mqi.MQRC_UNKNOWN_ALIAS_BASE_Q
 	}
-	attrs := m.topics.tree.ResolveAll(topic)
+	attrs := m.subs.tree.ResolveAll(topic)
 	switch {
 	case m.pubsubOff():
 		return mqi.MQRC_PUBSUB_INHIBITED
@@ -113,7 +113,7 @@ func (m *Manager) publishStreamed(u *uow, alias *Object, h *msghead.Head, body [
 	p := newPublication(m, topic, h, published(h, body))
 	p.owner, p.waitsForGroup = owner, true // with MUSTDUP the put fails, as it does if the STREAMQ is itself shared
 	p.setDeliveryRule(&attrs)
-	subs := p.recipients(m.topics.tree.Match(nil, topic))
+	subs := p.recipients(m.subs.tree.Match(nil, topic))
 	forwarded, rc := m.forward(u, p, subs)
 	if rc != 0 {
 		return rc

@@ -58,7 +58,7 @@ func TestStreamQueue(t *testing.T) {
 	r.alter(ClassQueue, "Q", "STREAMQ", "NOWHERE")
 	_, err = tryPut(r.c, h, "8", 0)
 	wantRC(t, err, mqi.MQRC_UNKNOWN_OBJECT_NAME)
-	if a, b := r.depth("Q"), r.depth("COPY"); a != 5 || b != 3 || r.m.Lookup(ClassQueue, "Q").Queue.uncommitted() {
+	if a, b := r.depth("Q"), r.depth("COPY"); a != 5 || b != 3 || r.m.Lookup(ClassQueue, "Q").Queue.Use().Uncommitted {
 		t.Errorf("depths %d %d", a, b)
 	}
 }

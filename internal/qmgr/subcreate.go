@@ -1,122 +1,135 @@
 package qmgr
 
 import (
+	"context"
 	"errors"
-	"strconv"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// How a subscription comes to be, by MQSUB and by DEFINE SUB alike: first it enters the topic tree, so that it misses nothing, then it
-// is given the retained publications that fit it. They are one unit of work with its definition: a subscription that cannot
-// have them is not made, and a kill leaves both or neither.
+// A new subscription first enters the topic tree, so that it misses no publication, and then gets the retained publications
+// that match it. These are one transaction with its definition: a subscription that cannot have them is not created, and a
+// crash leaves both or neither.
 
-// creation is what is being made, and is taken back when it cannot be completed.
+// Causes of an *mqi.Error from Subscriptions.Create. For the first two, the error's Object is the model queue.
+var (
+	ErrNoModel        = errors.New("the model of the managed queue does not exist")
+	ErrWrongModel     = errors.New("the model of the managed queue does not create permanent queues")
+	ErrNotPropagated  = errors.New("SYSTEM.INTER.QMGR.FANREQ does not accept the request for a proxy subscription")
+	ErrRetainedUnsent = errors.New("the retained publications cannot be sent to the subscription")
+)
+
+// subOptions are the properties of a new subscription that are not attributes.
+type subOptions struct {
+	topic         string // the full topic string
+	group, shared bool
+	newOnly       bool // it gets no retained publications
+}
+
+// creation adds subscriptions to one change. If the change is aborted, nothing of them remains.
 type creation struct {
-	o   *Object // the subscription
-	d   *Def
-	ps  *pubsub.Sub
-	q   *Object // managed queue
-	qd  *Def
-	mem bool // nothing of it is stored
+	subs   *Subscriptions
+	change *Change
+	work   uow // the messages that the subscriptions cause
 }
 
-var errNotPropagated = errors.New("SYSTEM.INTER.QMGR.FANREQ does not accept the request for a proxy subscription")
-
-// enterSub puts the new subscription into the topic tree, and copies of the retained publications that fit it into u. When it
-// fails nothing is left in u.
-func (m *Manager) enterSub(u *uow, n *creation, newOnly bool) (mqi.RC, error) {
-	ps, err := m.newSub(n.o, n.d)
+// Create adds a new, latched subscription to a change, with its managed queue and its retained publications. d must have
+// its SUBID. After an error the caller must end the change.
+func (subs *Subscriptions) Create(ctx context.Context, change *Change, o *Object, d *Def) error {
+	topic, err := subs.FullTopic(d)
 	if err != nil {
-		return pubsubRC(err), err
+		return subError(d.Name, pubsubRC(err), err)
 	}
-	ps.Owner.(*subState).newOnly = newOnly
-	upTo, err := m.addSub(ps)
-	if err != nil {
-		return pubsubRC(err), err
-	}
-	n.ps = ps
-	if rc := m.announceSub(u, ps); rc != 0 {
-		m.withdraw(u)
-		return rc, errNotPropagated
-	}
-	if newOnly || cfgOf(ps).reqOnly {
-		return 0, nil
-	}
-	if _, rc := m.sendRetained(u, ps, upTo); rc != 0 {
-		m.withdraw(u)
-		return rc, nil
-	}
-	return 0, nil
+	_, err = subs.begin(change).add(ctx, o, d, subOptions{topic: topic})
+	return err
 }
 
-// undoSub takes back what was made for a subscription that could not be completed.
-func (m *Manager) undoSub(n *creation) {
-	if n.ps != nil {
-		m.withdrawSub(n.ps)
-	}
-	if n.q == nil {
-		return
-	}
-	qid := n.q.qid()
-	m.forget(n.q, n.qd)
-	if !n.mem {
-		var tx store.Tx // live publications may have come already
-		tx.DropQueue(qid)
-		tx.Unset(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name))
-		tx.Unset(tableOf(n.o.Class), storeKey(n.o.Class, n.o.Name))
-		m.opt.Store.Submit(&tx)
-	}
+func subError(object string, rc mqi.RC, cause error) error {
+	return mqi.Wrap("MQSUB", object, rc, cause)
 }
 
-// makeSub is for DEFINE SUB: it adds to the unit of a new subscription what comes with it. The subscription is in the topic tree
-// from here on, and in force when the unit is durable.
-func (x *exec) makeSub(u *unit, n *creation) *attr.Reply {
-	m := x.m
-	copies := &uow{latched: true}
-	afterwards := func() {
-		if len(copies.later) > 0 {
-			m.wg.Go(copies.unlatched) // waits until the command, of which this is the end, lets its latches go
+func (subs *Subscriptions) begin(change *Change) *creation {
+	n := &creation{subs: subs, change: change, work: uow{latched: true}}
+	change.OnEnd(func(error) { n.work.unlatched() })
+	return n
+}
+
+// add returns the managed queue, or nil if the subscription has none.
+func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (queue *Object, err error) {
+	subs, work := n.subs, &n.work
+	d.SetSubExtra(objdef.SubExtra{Topic: opt.topic, Group: opt.group, Shared: opt.shared, Expires: subs.expiryOf(d)})
+	if d.Get("DESTCLAS") == "MANAGED" {
+		if queue, err = n.addManagedQueue(ctx, d, opt.topic); err != nil {
+			return nil, err
 		}
 	}
-	u.onUndo(func() {
-		m.undoSub(n)
-		afterwards()
-	})
-	rc, err := m.enterSub(copies, n, false)
-	switch {
-	case errors.Is(err, errNotPropagated):
-		return command.Conflict(rc, n.d.Name, err.Error()+": "+rc.Name())
-	case err != nil:
-		return TopicRefused(err, n.d.Name)
-	case rc != 0:
-		return retainedRefusal(rc, n.d)
+	n.change.Put(o, d)
+	n.change.OnAbort(func() { subs.leaveTree(o) })
+	n.change.OnAbort(func() { subs.m.leftover(work) })
+	upTo, err := subs.enterTree(o, d, opt.newOnly)
+	if err != nil {
+		return nil, subError(d.Name, pubsubRC(err), err)
 	}
-	fired := copies.fired
-	m.fire(copies, fired)
-	u.tx.Join(&copies.tx)
-	u.onUndo(func() {
-		m.giveBack(copies)
-		m.unfire(copies, fired)
-	})
-	u.onSwap(func() {
-		n.o.sub.Store(n.ps)
-		m.topics.ends.set(n.o, subEnd(n.d))
-		m.reveal(copies)
-		afterwards()
-	})
-	return nil
+	s := o.sub.Load()
+	if rc := subs.announce(work, s); rc != 0 {
+		return nil, subError(d.Name, rc, ErrNotPropagated)
+	}
+	if !opt.newOnly && !cfgOf(s).reqOnly {
+		if _, rc := subs.sendRetained(work, s, upTo); rc != 0 {
+			return nil, subError(d.Name, rc, ErrRetainedUnsent)
+		}
+	}
+	if !work.empty() || len(work.puts) > 0 || len(work.discards) > 0 || len(work.later) > 0 {
+		n.change.Write = n.commit
+	}
+	return queue, nil
 }
 
-// retainedRefusal says why a new subscription cannot have the retained publications of its topics.
-func retainedRefusal(rc mqi.RC, d *Def) *attr.Reply {
-	why := "queue " + RetainedQueue + " is missing or GET(DISABLED)"
-	if rc == mqi.MQRC_RETAINED_NOT_DELIVERED {
-		why = "a retained publication cannot be put on its queue " + d.Get("DEST")
+// commit stores the definitions and the messages together, and delivers the messages.
+func (n *creation) commit(definitions *store.Tx) error {
+	n.work.tx.Join(definitions)
+	return n.subs.m.commit(&n.work)
+}
+
+// addManagedQueue creates a subscription's queue from the model that its topic names, and makes it the destination. The
+// queue exists at once, because publications can arrive before the change is durable.
+func (n *creation) addManagedQueue(ctx context.Context, d *Def, topic string) (*Object, error) {
+	m, durable := n.subs.m, catalog.IsStored(d)
+	modelOf, deftype, prefix := pubsub.MNDURMDL, "TEMPDYN", managedNondurable
+	if durable {
+		modelOf, deftype, prefix = pubsub.MDURMDL, "PERMDYN", managedDurable
 	}
-	return command.Conflict(rc, d.Name, "cannot create the subscription: "+why+" (reason "+strconv.Itoa(int(rc))+", "+rc.Name()+"); use REQONLY(YES) to skip retained publications")
+	modelName := n.subs.tree.Resolve(topic, modelOf)
+	model, err := m.catalog.Await(ctx, ClassQueue, modelName)
+	switch {
+	case err != nil:
+		return nil, subError(d.Name, mqi.MQRC_CONNECTION_BROKEN, err)
+	case model == nil:
+		return nil, subError(modelName, mqi.MQRC_INVALID_DESTINATION, ErrNoModel)
+	case model.Def().Kind != "QMODEL", durable && model.Def().Get("DEFTYPE") == "TEMPDYN":
+		return nil, subError(modelName, mqi.MQRC_INVALID_DESTINATION, ErrWrongModel)
+	}
+	name := prefix + d.Get("SUBID")[32:]
+	queueDef, err := dynamicDef(model.Def(), name, deftype, m.opt.Clock.Now())
+	if err != nil {
+		return nil, subError(d.Name, mqi.MQRC_UNEXPECTED_ERROR, err)
+	}
+	objects, err := n.change.Latch(ctx, Key{Class: ClassQueue, Name: name})
+	if err != nil {
+		return nil, subError(d.Name, mqi.MQRC_CONNECTION_BROKEN, err)
+	}
+	queue := objects[0]
+	if queue.Def() != nil { // a user has defined a queue with this name
+		return nil, subError(name, mqi.MQRC_OBJECT_ALREADY_EXISTS, errors.New("queue "+name+" exists already"))
+	}
+	queue.making.Store(true)
+	n.change.OnCommit(func() { queue.making.Store(false) })
+	n.change.PutNow(queue, queueDef)
+	d.Set("DEST", name)
+	d.Set("DESTQMGR", m.opt.Name)
+	return queue, nil
 }

@@ -68,7 +68,7 @@ func TestDefineSubNeedsItsRetained(t *testing.T) {
 			if text := strings.Join(reply.Msgs[0].Inserts, " "); dest == "DEST(Q)" && !strings.Contains(text, c.names) {
 				t.Errorf("%q does not name %s", text, c.names)
 			}
-			subs, queues := r.m.topics.tree.SubCount(), len(r.m.List(managedDurable+"*", ClassQueue))
+			subs, queues := r.m.subs.tree.SubCount(), len(r.m.List(managedDurable+"*", ClassQueue))
 			if !r.cmd("DISPLAY SUB(S)").Failed() || r.curDepth("Q") != 0 || subs != 0 || queues != 0 {
 				t.Errorf("%s: left behind: %d messages, %d subscriptions in the tree, %d managed queues", c.off, r.curDepth("Q"), subs, queues)
 			}
@@ -148,7 +148,7 @@ func TestRefusedSubLeavesNothing(t *testing.T) {
 			if len(queues) != 1 {
 				t.Fatalf("%s: %d managed queues", how, len(queues))
 			}
-			qid = queues[0].qid()
+			qid = queues[0].Queue.qid
 			before := queues[0].Queue.depth()
 			if err := tryPub(pub, "a", "live", 0, persistent); err != nil || queues[0].Queue.depth() != before+1 {
 				t.Errorf("%s: %v, %d messages", how, err, queues[0].Queue.depth())
@@ -157,7 +157,7 @@ func TestRefusedSubLeavesNothing(t *testing.T) {
 		if rc := try(r); rc == 0 {
 			t.Fatalf("%s is not refused", how)
 		}
-		if n, l := r.m.topics.tree.SubCount(), r.m.List(managedDurable+"*", ClassQueue); n != 0 || len(l) != 0 || !r.cmd("DISPLAY SUB(S)").Failed() {
+		if n, l := r.m.subs.tree.SubCount(), r.m.List(managedDurable+"*", ClassQueue); n != 0 || len(l) != 0 || !r.cmd("DISPLAY SUB(S)").Failed() {
 			t.Errorf("%s: %d subscriptions in the tree, %d queues", how, n, len(l))
 		}
 		ctx, cancel := contextDone()
@@ -288,7 +288,7 @@ func TestRetainedNotReadable(t *testing.T) {
 	}
 	sro := mqi.DefaultSRO()
 	wantRC(t, r.c.SubRequest(bg, onRequest, mqi.MQSR_ACTION_PUBLICATION, &sro), mqi.MQRC_RETAINED_MSG_Q_ERROR)
-	if n := r.m.topics.tree.SubCount(); n != 1 {
+	if n := r.m.subs.tree.SubCount(); n != 1 {
 		t.Errorf("%d subscriptions", n)
 	}
 	st.broken = false
@@ -304,10 +304,10 @@ func TestNewerRetainedComesOnce(t *testing.T) {
 		q, hs := r.managed(r.c, "a", mqi.MQSO_NEW_PUBLICATIONS_ONLY)
 		h, err := r.c.handle("test", hs)
 		wantRC(t, err, 0)
-		upTo, _ := r.m.retain.Subscribe(func(uint64) error { return nil }) // as addSub gave it
+		upTo, _ := r.m.subs.retain.Subscribe(func(uint64) error { return nil }) // as addSub gave it
 		r.pub("a", "new", mqi.MQPMO_RETAIN, set)
 		u := &uow{}
-		n, rc := r.m.sendRetained(u, h.sub.obj.sub.Load(), upTo)
+		n, rc := r.m.subs.sendRetained(u, h.sub.obj.sub.Load(), upTo)
 		if err := r.m.commit(u); err != nil || rc != 0 || n != 0 {
 			t.Errorf("%d sent, %d, %v", n, rc, err)
 		}
@@ -322,9 +322,9 @@ func TestNewerRetainedComesOnce(t *testing.T) {
 func TestExpiredBesideNewer(t *testing.T) {
 	r := newPSBoltRig(t)
 	r.pub("a", "old", mqi.MQPMO_RETAIN, persistent)
-	old, _ := r.m.topics.tree.RetainedRefOf("a")
+	old, _ := r.m.subs.tree.RetainedRefOf("a")
 	r.pub("a", "new", mqi.MQPMO_RETAIN, persistent)
-	if err := r.m.retain.Expired([]pubsub.RetainedAt{{Topic: "a", Ref: old}}); err != nil {
+	if err := r.m.subs.retain.Expired([]pubsub.RetainedAt{{Topic: "a", Ref: old}}); err != nil {
 		t.Fatal(err)
 	}
 	r.restart(store.Immediate)

@@ -6,15 +6,14 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
-	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
-	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 )
 
 // What a subscription is while it lives: its place in the topic tree, its parsed definition, its end.
@@ -57,12 +56,12 @@ func cfgOf(s *pubsub.Sub) *subCfg {
 	return st.cfg.Load()
 }
 
-func (m *Manager) parseSubCfg(d *Def) *subCfg {
+func (subs *Subscriptions) parseConfig(d *Def) *subCfg {
 	c := &subCfg{dest: d.Get("DEST"), destQMgr: d.Get("DESTQMGR"), user: contextUser(d.Get("SUBUSER")),
 		applID: d.Get("PUBAPPID"), userData: d.Get("USERDATA"), reqOnly: d.Yes("REQONLY"), psprop: d.Get("PSPROP"),
 		expires: d.SubExtra().Expires}
 	if d.Get("DESTCLAS") == "MANAGED" {
-		if o := m.Lookup(ClassQueue, c.dest); o != nil {
+		if o := subs.m.Lookup(ClassQueue, c.dest); o != nil {
 			c.queue = o.Queue
 		}
 	}
@@ -83,7 +82,7 @@ func (m *Manager) parseSubCfg(d *Def) *subCfg {
 	var err error
 	if c.sel, err = selector.ParseStored(d.Get("SELECTOR")); err != nil {
 		// Definitions are checked when they are made.
-		m.opt.Log.Error().Err(err).Str("sub", d.Name).Msg("selector of a subscription is not readable: it selects nothing")
+		subs.m.opt.Log.Error().Err(err).Str("sub", d.Name).Msg("selector of a subscription is not readable: it selects nothing")
 		c.reqOnly = true
 	}
 	return c
@@ -96,23 +95,15 @@ func decodeHex(to []byte, s string) {
 	}
 }
 
-// expiresAt is when a subscription with this EXPIRY ends.
-func expiresAt(now time.Time, tenths int64) int64 {
-	if tenths < 0 {
-		return 0
-	}
-	return now.UnixMilli() + tenths*100
-}
-
-// newSub makes the subscription of a definition; it is not in the tree yet.
-func (m *Manager) newSub(o *Object, d *Def) (*pubsub.Sub, error) {
-	full, err := m.fullTopic(d)
+// treeEntry returns the topic tree's view of a definition.
+func (subs *Subscriptions) treeEntry(o *Object, d *Def) (*pubsub.Sub, error) {
+	full, err := subs.FullTopic(d)
 	if err != nil {
 		return nil, err
 	}
 	st := &subState{obj: o}
-	st.cfg.Store(m.parseSubCfg(d))
-	s := &pubsub.Sub{Name: d.Name, Topic: full, Scheme: subScheme(d), Level: uint8(max(0, d.Int("SUBLEVEL"))), Scope: d.Get("SUBSCOPE"),
+	st.cfg.Store(subs.parseConfig(d))
+	s := &pubsub.Sub{Name: d.Name, Topic: full, Scheme: SubScheme(d), Level: uint8(max(0, d.Int("SUBLEVEL"))), Scope: d.Get("SUBSCOPE"),
 		Durable: d.Get("DURABLE") != "NO", Type: pubsub.SubAdmin, User: d.Get("SUBUSER"), Owner: st}
 	if d.Get("SUBTYPE") == "API" {
 		s.Type = pubsub.SubAPI
@@ -124,36 +115,6 @@ func (m *Manager) newSub(o *Object, d *Def) (*pubsub.Sub, error) {
 	}
 	decodeHex(s.ID[:], d.Get("SUBID"))
 	return s, nil
-}
-
-// subChanged puts a definition of a subscription in force that was there before: what has its place in the tree cannot be altered, so
-// it stays there and goes on counting. At the start of the queue manager it enters the tree.
-func (m *Manager) subChanged(o *Object, d *Def) {
-	if d.Name == TemplateSub {
-		return
-	}
-	m.topics.ends.set(o, subEnd(d))
-	if old := o.sub.Load(); old != nil {
-		old.Owner.(*subState).cfg.Store(m.parseSubCfg(d))
-		return
-	}
-	s, err := m.newSub(o, d)
-	if err == nil {
-		_, err = m.addSub(s)
-	}
-	if err != nil {
-		m.opt.Log.Error().Err(err).Str("sub", d.Name).Msg("subscription not in the topic tree")
-		return
-	}
-	o.sub.Store(s)
-	m.announceSub(nil, s)
-}
-
-func (m *Manager) subGone(o *Object, _ *Def) {
-	m.topics.ends.set(o, time.Time{})
-	if s := o.sub.Swap(nil); s != nil {
-		m.withdrawSub(s)
-	}
 }
 
 // overQueues are managed queues whose subscription has gone and that somebody still has open: they go with the last
@@ -188,37 +149,30 @@ func (v *overQueues) last(q *Queue) bool {
 	return true
 }
 
-// removeSub ends a subscription, with its managed queue once nobody has it open. may decides under the latch, when nobody
-// can open the subscription; it is told whether the subscription is there still.
-func (m *Manager) removeSub(ctx context.Context, o *Object, may func(there bool) (bool, error)) error {
-	p := newPending(m)
-	defer p.end()
-	objs, err := m.latch(ctx, p, key{o.Class, o.Name})
+// end deletes a subscription, and its managed queue once that is no longer open. may decides under the latch, when no
+// application can open the subscription; it is told whether the subscription still exists.
+func (subs *Subscriptions) end(ctx context.Context, o *Object, may func(exists bool) (bool, error)) error {
+	m := subs.m
+	change := m.catalog.Begin()
+	defer change.End()
+	objects, err := change.Latch(ctx, o.Key())
 	if err != nil {
 		return mqi.Wrap("MQCLOSE", o.Name, mqi.MQRC_CONNECTION_BROKEN, err)
 	}
 	d := o.Def()
-	there := objs[0] == o && d != nil && m.Lookup(o.Class, o.Name) == o
-	if ok, err := may(there); !ok || err != nil || !there {
-		p.finish(nil)
+	exists := objects[0] == o && d != nil
+	if ok, err := may(exists); !ok || err != nil || !exists {
 		return err
 	}
-	if d.Get("DURABLE") == "NO" {
-		m.forget(o, d)
-		p.finish(nil)
-	} else {
-		u := p.newUnit(command.Done(""))
-		m.dropObject(u, o)
-		x := &exec{m: m, ctx: ctx, p: p}
-		x.submit(u)
-		if r := p.Wait(ctx); r.Failed() {
-			return mqi.Wrap("MQCLOSE", o.Name, mqi.RC(r.RC), errOfReply(r))
-		}
+	if catalog.IsStored(d) {
+		m.attribute(ctx, change, auth.Identity{})
 	}
-	if qn := objdef.ManagedQueue(d); qn != "" {
-		if qo := m.Lookup(ClassQueue, qn); qo != nil && qo.Queue != nil && m.topics.over.mark(qo.Queue) {
-			return m.dropDynamic(ctx, qo.Queue)
-		}
+	change.Drop(o)
+	if err := change.Commit(ctx); err != nil {
+		return changeError("MQCLOSE", o.Name, err)
+	}
+	if queue := m.Lookup(ClassQueue, objdef.ManagedQueue(d)); queue != nil && queue.Queue != nil && subs.over.mark(queue.Queue) {
+		return m.dropDynamic(ctx, queue.Queue)
 	}
 	return nil
 }
@@ -228,33 +182,30 @@ const (
 	managedNondurable = "SYSTEM.MANAGED.NDURABLE."
 )
 
-// dropManagedOrphans removes queues of managed subscriptions that are no more: the queue manager ended between the
-// removal of a subscription and the close of its queue.
-func (m *Manager) dropManagedOrphans() error {
+// dropManagedOrphans deletes the managed queues that have no subscription. They remain if the queue manager stopped
+// between the end of a subscription and the close of its queue.
+func (subs *Subscriptions) dropManagedOrphans() error {
+	m := subs.m
 	used := map[string]bool{}
-	for _, o := range m.List("*", ClassSub) {
-		used[objdef.ManagedQueue(o.Def())] = true
+	for _, d := range m.Definitions("*", ClassSub) {
+		used[objdef.ManagedQueue(d)] = true
 	}
-	var tx store.Tx
-	var gone []*Object
+	var keys []Key
 	for _, o := range m.List(managedDurable+"*", ClassQueue) {
 		if o.Queue != nil && o.Def().Get("DEFTYPE") == "PERMDYN" && !used[o.Name] {
-			gone = append(gone, o)
-			tx.Unset(tableOf(o.Class), storeKey(o.Class, o.Name))
-			tx.DropQueue(o.qid())
+			keys = append(keys, o.Key())
 		}
 	}
-	if len(gone) == 0 {
-		return nil
-	}
-	tx.Set(store.TableMeta, []byte(metaNextQID), putBE32(m.nextQID.Load()))
-	if err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
+	change := m.catalog.Begin()
+	defer change.End()
+	orphans, err := change.Latch(m.ctx, keys...)
+	if err != nil {
 		return err
 	}
-	for _, o := range gone {
-		m.forget(o, o.Def())
+	for _, o := range orphans {
+		change.Drop(o)
 	}
-	return nil
+	return change.Apply()
 }
 
 // SubUser is SUBUSER as it is now.
@@ -270,5 +221,5 @@ func SubUser(s *pubsub.Sub) string {
 // unnamed begins the registry's name of a subscription that has none; its SUBID follows.
 const unnamed = "\x00"
 
-// shownSub is a subscription's name for messages: its SUBID when it has none.
-func shownSub(name string) string { return strings.TrimPrefix(name, unnamed) }
+// ShownSub returns a subscription's name for messages, or its SUBID if it has none.
+func ShownSub(name string) string { return strings.TrimPrefix(name, unnamed) }

@@ -134,52 +134,51 @@ func subEnd(d *Def) time.Time {
 	return time.Time{}
 }
 
-// runSubEnds deletes subscriptions whose time is over, until the manager ends.
-func (m *Manager) runSubEnds() {
-	for m.ctx.Err() == nil {
-		now := m.opt.Clock.Now()
-		over, next := m.topics.ends.due(now)
+// runExpiry deletes expired subscriptions until the queue manager stops.
+func (subs *Subscriptions) runExpiry() {
+	for subs.m.ctx.Err() == nil {
+		now := subs.m.opt.Clock.Now()
+		over, next := subs.ends.due(now)
 		var g errgroup.Group
 		g.SetLimit(maxEnding) // they share syncs
 		for _, o := range over {
-			g.Go(func() error { m.endSub(m.ctx, o); return nil })
+			g.Go(func() error { subs.expire(subs.m.ctx, o); return nil })
 		}
-		_ = g.Wait() // endSub logs
+		_ = g.Wait() // expire logs its errors
 		var timer <-chan time.Time
 		if !next.IsZero() {
-			timer = m.opt.Clock.After(clock.SleepToward(next, now))
+			timer = subs.m.opt.Clock.After(clock.SleepToward(next, now))
 		}
 		select {
-		case <-m.ctx.Done():
-		case <-m.topics.ends.wake:
+		case <-subs.m.ctx.Done():
+		case <-subs.ends.wake:
 		case <-timer:
 		}
 	}
 }
 
-// endSub ends one subscription whose time seemed to be over, also one that an application holds: its handle then gets nothing more.
-// Its definition decides, under the latch: ALTER SUB or MQSO_ALTER may have given it another end since the loop looked. One
-// that the store cannot remove now is tried again later.
-func (m *Manager) endSub(ctx context.Context, o *Object) {
+// expire ends a subscription that seemed to have expired, even if an application has it open. The definition decides under the latch,
+// because the expiry may have been altered since. If the store refuses, it is tried again later.
+func (subs *Subscriptions) expire(ctx context.Context, o *Object) {
 	ended := false
-	err := m.removeSub(ctx, o, func(there bool) (bool, error) {
+	err := subs.end(ctx, o, func(there bool) (bool, error) {
 		var at time.Time // of one that is no more: never
 		if there {
 			at = subEnd(o.Def())
-			ended = !at.IsZero() && !at.After(m.opt.Clock.Now())
+			ended = !at.IsZero() && !at.After(subs.m.opt.Clock.Now())
 		}
 		if !ended {
-			m.topics.ends.set(o, at)
+			subs.ends.set(o, at)
 		}
 		return ended, nil
 	})
 	switch {
 	case err != nil:
-		m.opt.Log.Error().Err(err).Str("sub", o.Name).Msg("could not remove an expired subscription")
-		m.topics.ends.set(o, time.Time{})
-		m.opt.Clock.AfterFunc(retrySubEnd, func() { m.topics.ends.set(o, time.Unix(0, 0)) }) // due at any time of day
+		subs.m.opt.Log.Error().Err(err).Str("sub", o.Name).Msg("could not remove an expired subscription")
+		subs.ends.set(o, time.Time{})
+		subs.m.opt.Clock.AfterFunc(retrySubEnd, func() { subs.ends.set(o, time.Unix(0, 0)) }) // due at any time of day
 	case ended:
-		m.opt.Log.Info().Str("sub", o.Name).Msg("subscription expired (EXPIRY)")
+		subs.m.opt.Log.Info().Str("sub", o.Name).Msg("subscription expired (EXPIRY)")
 	}
 }
 

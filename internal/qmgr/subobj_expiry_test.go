@@ -76,7 +76,7 @@ func TestManySubsExpire(t *testing.T) {
 	r.eventually("all have ended", func() bool {
 		return len(r.m.List("D*", ClassSub)) == 0 && len(r.m.List(managedDurable+"*", ClassQueue)) == 1
 	})
-	if n := r.m.topics.tree.SubCount(); n != 1 {
+	if n := r.m.subs.tree.SubCount(); n != 1 {
 		t.Errorf("%d subscriptions in the topic tree", n)
 	}
 }
@@ -100,12 +100,12 @@ func TestNewEndBeforeLatch(t *testing.T) {
 		r := newPSRig(t)
 		r.ok("DEFINE QLOCAL(Q)")
 		r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(50)")
-		found, _ := r.m.topics.ends.due(r.clk.Now().Add(5 * time.Second))
+		found, _ := r.m.subs.ends.due(r.clk.Now().Add(5 * time.Second))
 		if len(found) != 1 {
 			t.Fatalf("%d found", len(found))
 		}
 		change(r)
-		r.m.endSub(bg, found[0])
+		r.m.subs.expire(bg, found[0])
 		if r.cmd("DISPLAY SUB(S)").Failed() {
 			t.Errorf("%s: the subscription was ended by the end it had before", how)
 			continue
@@ -122,14 +122,14 @@ func TestNoEndBeforeLatch(t *testing.T) {
 	r := newPSRig(t)
 	r.ok("DEFINE QLOCAL(Q)")
 	r.ok("DEFINE SUB(S) TOPICSTR('T') DEST(Q) EXPIRY(50)")
-	found, _ := r.m.topics.ends.due(r.clk.Now().Add(5 * time.Second))
+	found, _ := r.m.subs.ends.due(r.clk.Now().Add(5 * time.Second))
 	r.ok("ALTER SUB(S) EXPIRY(UNLIMITED)")
-	r.m.endSub(bg, found[0])
+	r.m.subs.expire(bg, found[0])
 	r.pass(time.Hour)
 	if got := r.field("DISPLAY SUB(S) EXPIRY", "EXPIRY"); got != "UNLIMITED" {
 		t.Errorf("EXPIRY(%s)", got)
 	}
-	if _, next := r.m.topics.ends.due(r.clk.Now()); !next.IsZero() {
+	if _, next := r.m.subs.ends.due(r.clk.Now()); !next.IsZero() {
 		t.Errorf("it stands in the heap with %v", next)
 	}
 }

@@ -42,12 +42,12 @@ func (c *Conn) SubRequest(ctx context.Context, hsub Handle, action int32, sro *m
 	case !cfgOf(s).reqOnly:
 		return fail(mqi.MQRC_ACTION_ERROR)
 	}
-	if rc := c.m.retainedReadable(); rc != 0 {
+	if rc := c.m.subs.RetainedReadable(); rc != 0 {
 		return fail(rc)
 	}
 	u := &uow{}
 	defer c.m.leftover(u)
-	n, rc := c.m.sendRetained(u, s, math.MaxUint64)
+	n, rc := c.m.subs.sendRetained(u, s, math.MaxUint64)
 	if rc == 0 && n == 0 {
 		rc = mqi.MQRC_NO_RETAINED_MSG
 	}
@@ -67,23 +67,23 @@ const retainedLevel = 1
 
 // sendRetained puts the retained publications that fit a subscription on its queue, as part of u. On failure the caller
 // gives u back. Publications with a number above upTo are left out: they reach the subscription by themselves.
-func (m *Manager) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mqi.RC) {
+func (subs *Subscriptions) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mqi.RC) {
 	if upTo != math.MaxUint64 {
-		m.retain.Await(upTo)
+		subs.retain.Await(upTo)
 	}
 	if s.Level > retainedLevel {
 		return 0, 0
 	}
-	n = m.sendSystemRetained(u, s)
-	if m.topics.tree.RetainedCount() == 0 {
+	n = subs.m.sendSystemRetained(u, s)
+	if subs.tree.RetainedCount() == 0 {
 		return n, 0
 	}
-	search := m.retain.Search(s.Filter())
+	search := subs.retain.Search(s.Filter())
 	defer search.Close()
 	for r := search.Next(); r != nil; r = search.Next() {
-		got, rc := m.putRetained(u, s, r, upTo)
+		got, rc := subs.putRetained(u, s, r, upTo)
 		if rc == 0 {
-			rc = m.spillUnit(u)
+			rc = subs.m.spillUnit(u)
 		}
 		if n += got; rc != 0 {
 			return n, rc
@@ -93,10 +93,10 @@ func (m *Manager) sendRetained(u *uow, s *pubsub.Sub, upTo uint64) (n int, rc mq
 }
 
 // putRetained puts copies of publications that have been read on the queue of a subscription.
-func (m *Manager) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, upTo uint64) (n int, rc mqi.RC) {
+func (subs *Subscriptions) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, upTo uint64) (n int, rc mqi.RC) {
 	defer r.Free()
 	if r.Err != nil {
-		m.opt.Log.Error().Err(r.Err).Str("sub", s.Name).Msg("retained publications not readable")
+		subs.m.opt.Log.Error().Err(r.Err).Str("sub", s.Name).Msg("retained publications not readable")
 		return 0, mqi.MQRC_RETAINED_MSG_Q_ERROR
 	}
 	cfg := cfgOf(s)
@@ -107,14 +107,14 @@ func (m *Manager) putRetained(u *uow, s *pubsub.Sub, r *retain.Batch, upTo uint6
 		if !msg.Found || retain.Number(at.Ref) > upTo {
 			continue
 		}
-		*pub = publication{m: m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true}
+		*pub = publication{m: subs.m, topic: at.Topic, head: &msg.Head, body: msg.Body, level: pubsub.MaxSubLevel, retained: true}
 		if !pub.selected(cfg.sel) {
 			continue
 		}
-		rc := m.sendCopy(u, pub, s)
-		if rc != 0 && m.topics.tree.Resolve(pub.topic, pubsub.USEDLQ) == "YES" {
+		rc := subs.m.sendCopy(u, pub, s)
+		if rc != 0 && subs.tree.Resolve(pub.topic, pubsub.USEDLQ) == "YES" {
 			pub.useDLQ = true
-			rc = m.sendCopy(u, pub, s)
+			rc = subs.m.sendCopy(u, pub, s)
 		}
 		if rc != 0 {
 			return n, mqi.MQRC_RETAINED_NOT_DELIVERED

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -28,9 +29,9 @@ type subscribing struct {
 	m    *Manager
 	sd   *mqi.SD
 	hobj Handle
-	p    *Pending // holds the latches of what is made
 	user string
-	work uow // the retained publications that a new subscription gets, with its definition
+
+	change *Change // holds the subscription's latch until the call returns
 
 	full   string // topic string, with its wildcards
 	scheme pubsub.Scheme
@@ -60,8 +61,7 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 	}
 	defer c.verb.Unlock()
 	defer func() { c.traceRefusal("MQSUB", trace.Event{Opened: sd.ObjectName, Topic: sd.ObjectString}, err) }()
-	s := &subscribing{c: c, m: c.m, sd: sd, hobj: hobj, p: newPending(c.m),
-		work: uow{latched: true}}
+	s := &subscribing{c: c, m: c.m, sd: sd, hobj: hobj}
 	if rc := s.check(); rc != 0 {
 		return 0, 0, s.fail(rc)
 	}
@@ -69,23 +69,24 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 	if s.asks(mqi.MQSO_ALTERNATE_USER_AUTHORITY) && !objdef.Blank(sd.AlternateUserID) {
 		s.user = strings.TrimSpace(sd.AlternateUserID)
 	}
+	s.change = c.m.catalog.Begin()
+	defer s.change.End()
+	s.change.Actor = new(c.actor("MQSUB"))
 	if sd.ByID {
 		return s.openByID(ctx)
 	}
-	id, name := c.m.newSubID(), strings.TrimRight(sd.SubName, " \x00")
+	id, name := c.m.subs.NewID(), strings.TrimRight(sd.SubName, " \x00")
 	if name == "" {
 		name = unnamed + id // nobody can name it: it is known by its SUBID
 	}
-	objs, err := c.m.latch(ctx, s.p, key{ClassSub, name})
+	objs, err := s.change.Latch(ctx, Key{Class: ClassSub, Name: name})
 	if err != nil {
 		return 0, 0, mqi.Wrap("MQSUB", sd.SubName, mqi.MQRC_CONNECTION_BROKEN, err)
 	}
-	defer s.work.unlatched()
-	defer s.p.finish(nil)
 	o := objs[0]
 	verbs := sd.Options & (mqi.MQSO_CREATE | mqi.MQSO_RESUME | mqi.MQSO_ALTER) // MQSO_RESUME says nothing beside MQSO_ALTER
 	switch exists := o.Def() != nil; {
-	case reservedForProxy(name, o.Def()):
+	case ReservedForProxy(name, o.Def()):
 		return 0, 0, s.fail(mqi.MQRC_SUB_NAME_ERROR)
 	case exists && verbs == mqi.MQSO_CREATE:
 		return 0, 0, s.fail(mqi.MQRC_SUB_ALREADY_EXISTS)
@@ -98,60 +99,41 @@ func (c *Conn) Subscribe(ctx context.Context, sd *mqi.SD, hobj Handle) (queue, h
 }
 
 func (s *subscribing) create(ctx context.Context, o *Object, id string) (Handle, Handle, error) {
-	m := s.m
 	if err := s.maySubscribe(s.full, s.scheme, auth.Subscribe); err != nil {
 		return 0, 0, err
 	}
 	if rc := s.checkCreate(); rc != 0 {
 		return 0, 0, s.fail(rc)
 	}
-	n := &creation{o: o, mem: !s.asks(mqi.MQSO_DURABLE)}
 	d, rc := s.definition(id)
-	if rc == 0 {
-		n.d = d
-		rc = s.destination(ctx, n)
+	if rc == 0 && !s.asks(mqi.MQSO_MANAGED) {
+		rc = s.setDestination(d)
 	}
 	if rc != 0 {
 		return 0, 0, s.fail(rc)
 	}
-	undo := func(rc mqi.RC, cause error) (Handle, Handle, error) {
-		m.undoSub(n)
-		return 0, 0, mqi.Wrap("MQSUB", s.object(), rc, cause)
+	managed, err := s.m.subs.begin(s.change).add(ctx, o, d, subOptions{topic: s.full, group: s.asks(mqi.MQSO_GROUP_SUB),
+		shared: s.sd.Shared, newOnly: s.asks(mqi.MQSO_NEW_PUBLICATIONS_ONLY)})
+	if err != nil {
+		_, rc := mqi.Reason(err)
+		return 0, 0, mqi.Wrap("MQSUB", s.object(), rc, errors.Unwrap(err))
 	}
-	u := &s.work
-	defer m.leftover(u)
-	if !n.mem {
-		u.tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.Encode(0))
-		if n.q != nil {
-			u.tx.Set(tableOf(n.q.Class), storeKey(n.q.Class, n.q.Name), n.qd.Encode(uint32(n.q.qid())))
+	var h *handle
+	if managed != nil { // before the commit, after which the call must not fail
+		if h, err = s.openManaged(managed); err != nil {
+			return 0, 0, mqi.Wrap("MQSUB", s.object(), mqi.MQRC_OBJECT_IN_USE, err)
 		}
+		s.change.OnAbort(func() { h.queue.detach(h) })
 	}
-	if rc, err := m.enterSub(u, n, s.asks(mqi.MQSO_NEW_PUBLICATIONS_ONLY)); rc != 0 {
-		return undo(rc, err)
+	if err := s.change.Apply(); err != nil {
+		return 0, 0, storeReason("MQSUB", s.object(), err)
 	}
-	if err := m.commit(u); err != nil {
-		_, rc := mqi.Reason(storeReason("MQSUB", d.Name, err))
-		return undo(rc, err)
-	}
-	// From here on nothing fails but by damage: nobody else can have opened the managed queue.
 	queue := s.hobj
-	if n.q != nil {
-		h, err := s.openManaged(n.q)
-		if err != nil {
-			return undo(mqi.MQRC_OBJECT_IN_USE, err)
-		}
-		n.q.making.Store(false)
+	if h != nil {
 		queue = s.c.register(h)
 	}
-	m.swapDef(o, d, 0, false)
-	if n.q != nil && !n.mem {
-		m.opt.Changes.Definition(s.c.actor("MQSUB"), nil, n.qd, 0)
-	}
-	m.opt.Changes.Definition(s.c.actor("MQSUB"), nil, d, 0)
-	o.sub.Store(n.ps)
-	m.topics.ends.set(o, subEnd(d))
 	s.returned(d)
-	return queue, s.hold(o, n.ps), nil
+	return queue, s.hold(o, o.sub.Load()), nil
 }
 
 // definition makes the definition of the new subscription.
@@ -172,7 +154,7 @@ func (s *subscribing) definition(id string) (*Def, mqi.RC) {
 	if strings.TrimSpace(sd.SelectionString) != "" {
 		set("SELTYPE", "STANDARD")
 	}
-	if s.asks(mqi.MQSO_SCOPE_QMGR) || s.m.topics.tree.Resolve(s.full, pubsub.SUBSCOPE) == "QMGR" {
+	if s.asks(mqi.MQSO_SCOPE_QMGR) || s.m.subs.tree.Resolve(s.full, pubsub.SUBSCOPE) == "QMGR" {
 		set("SUBSCOPE", "QMGR")
 	}
 	if s.asks(mqi.MQSO_MANAGED) {
@@ -180,7 +162,6 @@ func (s *subscribing) definition(id string) (*Def, mqi.RC) {
 	}
 	set("DESTCORL", id)
 	s.applyAlterable(d)
-	d.SetSubExtra(objdef.SubExtra{Topic: s.full, Group: s.asks(mqi.MQSO_GROUP_SUB), Shared: sd.Shared, Expires: expiresAt(s.m.opt.Clock.Now(), int64(sd.SubExpiry))})
 	d.StampCreated(s.m.opt.Clock.Now())
 	return d, 0
 }
@@ -219,45 +200,17 @@ func (s *subscribing) applyAlterable(d *Def) {
 	d.Set("PUBAPPID", cut(applID, mqi.MQ_APPL_IDENTITY_DATA_LENGTH))
 }
 
-// destination finds the queue that the application gave, or makes the managed one.
-func (s *subscribing) destination(ctx context.Context, n *creation) mqi.RC {
-	m := s.m
-	if !s.asks(mqi.MQSO_MANAGED) {
-		h, rc := s.givenQueue()
-		if rc != 0 {
-			return rc
-		}
-		if !n.mem && h.queue != nil && h.queue.cfg.Load().deftype == "TEMPDYN" {
-			return mqi.MQRC_INVALID_DESTINATION
-		}
-		n.d.Set("DEST", h.res.qName)
-		n.d.Set("DESTQMGR", h.res.qmName)
-		return 0
+// setDestination makes the queue that the application gave the destination of a new subscription.
+func (s *subscribing) setDestination(d *Def) mqi.RC {
+	h, rc := s.givenQueue()
+	if rc != 0 {
+		return rc
 	}
-	modelOf, deftype, prefix := pubsub.MNDURMDL, "TEMPDYN", managedNondurable
-	if !n.mem {
-		modelOf, deftype, prefix = pubsub.MDURMDL, "PERMDYN", managedDurable
-	}
-	model := m.Lookup(ClassQueue, m.topics.tree.Resolve(s.full, modelOf))
-	switch {
-	case model == nil, model.Def().Kind != "QMODEL":
+	if s.asks(mqi.MQSO_DURABLE) && h.queue != nil && h.queue.cfg.Load().deftype == "TEMPDYN" {
 		return mqi.MQRC_INVALID_DESTINATION
-	case !n.mem && model.Def().Get("DEFTYPE") == "TEMPDYN":
-		return mqi.MQRC_INVALID_DESTINATION // its queue would not outlive the queue manager
 	}
-	name := prefix + n.d.Get("SUBID")[32:]
-	objs, err := m.latch(ctx, s.p, key{ClassQueue, name})
-	if err != nil {
-		return mqi.MQRC_CONNECTION_BROKEN
-	}
-	if n.qd, err = m.dynamicDef(model.Def(), name, deftype); err != nil {
-		return mqi.MQRC_UNEXPECTED_ERROR
-	}
-	n.q = objs[0]
-	n.q.making.Store(true)
-	m.swapDef(n.q, n.qd, m.newQID(), true)
-	n.d.Set("DEST", name)
-	n.d.Set("DESTQMGR", m.opt.Name)
+	d.Set("DEST", h.res.qName)
+	d.Set("DESTQMGR", h.res.qmName)
 	return 0
 }
 
@@ -351,7 +304,7 @@ func (c *Conn) closeSub(ctx context.Context, h *handle, options int32) error {
 	}
 	if durable && options&mqi.MQCO_REMOVE_SUB != 0 {
 		// Under the latch, so that nobody resumes it in between.
-		return c.m.removeSub(c.withActor(ctx, "MQCLOSE"), o, func(there bool) (bool, error) {
+		return c.m.subs.end(c.withActor(ctx, "MQCLOSE"), o, func(there bool) (bool, error) {
 			if s := o.sub.Load(); there && s != nil && s.Owner.(*subState).held.count() > 1 {
 				return false, mqi.E("MQCLOSE", h.name, mqi.MQRC_SUBSCRIPTION_IN_USE)
 			}
@@ -362,7 +315,7 @@ func (c *Conn) closeSub(ctx context.Context, h *handle, options int32) error {
 	if c.letGo(h) || durable {
 		return nil
 	}
-	return c.m.removeSub(ctx, o, func(bool) (bool, error) {
+	return c.m.subs.end(ctx, o, func(bool) (bool, error) {
 		s := o.sub.Load()
 		return s == nil || s.Conn() == "", nil // else somebody has joined it
 	})
@@ -401,7 +354,7 @@ func (h *handle) pubsubNames(row map[string]string) {
 
 // returned fills the descriptor with what the subscription is.
 func (s *subscribing) returned(d *Def) {
-	sd, cfg := s.sd, s.m.parseSubCfg(d)
+	sd, cfg := s.sd, s.m.subs.parseConfig(d)
 	e := d.SubExtra()
 	sd.ResObjectString = e.Topic
 	sd.ObjectName, sd.ObjectString = d.Get("TOPICOBJ"), d.Get("TOPICSTR")

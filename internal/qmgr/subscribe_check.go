@@ -109,36 +109,36 @@ func (s *subscribing) checkCreate() mqi.RC {
 	if s.asks(mqi.MQSO_GROUP_SUB) && s.sd.SubCorrelID.IsZero() {
 		return mqi.MQRC_OPTIONS_ERROR // nothing to know the group by
 	}
-	if no := m.newSubStopped(s.full, s.asks(mqi.MQSO_DURABLE)); no != nil {
-		return no.rc
+	if no := m.subs.Stopped(s.full, s.asks(mqi.MQSO_DURABLE)); no != nil {
+		return no.Reason
 	}
 	if rc := checkSelector(s.sd.SelectionString); rc != 0 {
 		return rc
 	}
 	if !s.asks(mqi.MQSO_NEW_PUBLICATIONS_ONLY | mqi.MQSO_PUBLICATIONS_ON_REQUEST) {
-		return m.retainedReadable()
+		return m.subs.RetainedReadable()
 	}
 	return 0
 }
 
-// subStop is a switch that keeps a new subscription from being made.
-type subStop struct {
-	rc           mqi.RC
-	object, attr string // what an operator turned off, and where
+// SubStop is a setting that prevents new subscriptions.
+type SubStop struct {
+	Reason          mqi.RC
+	Object, Setting string
 }
 
-// newSubStopped finds what stops a new subscription to a topic, nil for nothing. MQSUB and DEFINE SUB ask alike.
-func (m *Manager) newSubStopped(full string, durable bool) *subStop {
-	if m.pubsubOff() {
-		return &subStop{mqi.MQRC_PUBSUB_INHIBITED, "queue manager " + m.opt.Name, "PSMODE(DISABLED)"}
+// Stopped returns the setting that prevents a new subscription to a topic string, or nil.
+func (subs *Subscriptions) Stopped(full string, durable bool) *SubStop {
+	if subs.m.pubsubOff() {
+		return &SubStop{mqi.MQRC_PUBSUB_INHIBITED, "queue manager " + subs.m.opt.Name, "PSMODE(DISABLED)"}
 	}
-	attrs := m.topics.tree.ResolveAll(full)
-	by := func(rc mqi.RC, a pubsub.Attr, shown string) *subStop {
-		name := m.topics.tree.Origin(full, a)
+	attrs := subs.tree.ResolveAll(full)
+	by := func(rc mqi.RC, a pubsub.Attr, shown string) *SubStop {
+		name := subs.tree.Origin(full, a)
 		if name == "" {
 			name = "SYSTEM.BASE.TOPIC"
 		}
-		return &subStop{rc, "topic object " + name, shown}
+		return &SubStop{rc, "topic object " + name, shown}
 	}
 	switch {
 	case attrs[pubsub.SUB] == "DISABLED":
@@ -150,15 +150,15 @@ func (m *Manager) newSubStopped(full string, durable bool) *subStop {
 	case attrs[pubsub.DURSUB] == "NO":
 		return by(mqi.MQRC_DURABILITY_NOT_ALLOWED, pubsub.DURSUB, "DURSUB(NO)")
 	}
-	if why := m.noDurableRoom(); why != "" {
-		return &subStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + DurableStore, why}
+	if why := subs.noDurableRoom(); why != "" {
+		return &SubStop{mqi.MQRC_DURABILITY_NOT_ALLOWED, "queue " + DurableStore, why}
 	}
 	return nil
 }
 
-// noDurableRoom tells why no durable subscription may be made, "" when one may.
-func (m *Manager) noDurableRoom() string {
-	o := m.Lookup(ClassQueue, DurableStore)
+// noDurableRoom returns why no durable subscription can be created, or "".
+func (subs *Subscriptions) noDurableRoom() string {
+	o := subs.m.Lookup(ClassQueue, DurableStore)
 	if o == nil || o.Queue == nil {
 		return "missing: DEFINE it"
 	}

@@ -18,18 +18,17 @@ func (s *subscribing) openByID(ctx context.Context) (queue, hsub Handle, err err
 		return 0, 0, s.fail(mqi.MQRC_OPTIONS_ERROR)
 	}
 	id := HexID(s.sd.SubID)
-	name := s.m.SubNameByID(id)
+	name := s.m.subs.NameByID(id)
 	if name == "" {
 		return 0, 0, mqi.E("MQSUB", id, mqi.MQRC_NO_SUBSCRIPTION)
 	}
-	objs, err := s.m.latch(ctx, s.p, key{ClassSub, name})
+	objs, err := s.change.Latch(ctx, Key{Class: ClassSub, Name: name})
 	if err != nil {
 		return 0, 0, mqi.Wrap("MQSUB", id, mqi.MQRC_CONNECTION_BROKEN, err)
 	}
-	defer s.p.finish(nil)
 	o := objs[0]
 	d, sub := o.Def(), o.sub.Load()
-	if d == nil || sub == nil || sub.ID != s.sd.SubID || reservedForProxy(name, d) {
+	if d == nil || sub == nil || sub.ID != s.sd.SubID || ReservedForProxy(name, d) {
 		return 0, 0, mqi.E("MQSUB", id, mqi.MQRC_NO_SUBSCRIPTION)
 	}
 	if err := s.mayOpenByID(d, &sub.Owner.(*subState).held); err != nil {
@@ -56,7 +55,7 @@ func (s *subscribing) mayOpenByID(d *Def, holders *subHolders) error {
 		if d.Get("SUBUSER") != user {
 			return mqi.E("MQSUB", d.Get("SUBID"), mqi.MQRC_IDENTITY_MISMATCH)
 		}
-		if err := s.maySubscribe(d.SubExtra().Topic, subScheme(d), auth.Resume); err != nil {
+		if err := s.maySubscribe(d.SubExtra().Topic, SubScheme(d), auth.Resume); err != nil {
 			return err
 		}
 	}

@@ -2,12 +2,10 @@ package qmgr
 
 import (
 	"cmp"
-	"context"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // MQSUB with MQSO_RESUME and MQSO_ALTER.
@@ -23,7 +21,7 @@ func (s *subscribing) resume(o *Object) (Handle, Handle, error) {
 	if s.asks(mqi.MQSO_ALTER) {
 		want = auth.Subscribe
 	}
-	if err := s.maySubscribe(d.SubExtra().Topic, subScheme(d), want); err != nil {
+	if err := s.maySubscribe(d.SubExtra().Topic, SubScheme(d), want); err != nil {
 		return 0, 0, err
 	}
 	if rc := s.checkResume(d); rc != 0 {
@@ -110,7 +108,7 @@ func (s *subscribing) checkResume(d *Def) mqi.RC {
 		return mqi.MQRC_DURABILITY_NOT_ALTERABLE
 	case s.full != "" && s.full != e.Topic:
 		return mqi.MQRC_TOPIC_NOT_ALTERABLE
-	case s.full != "" && s.filter.Wild() && s.scheme != subScheme(d):
+	case s.full != "" && s.filter.Wild() && s.scheme != SubScheme(d):
 		return mqi.MQRC_TOPIC_NOT_ALTERABLE
 	case s.asks(mqi.MQSO_MANAGED) && !managed:
 		return mqi.MQRC_DEST_CLASS_NOT_ALTERABLE
@@ -169,29 +167,18 @@ func (s *subscribing) alter(o *Object, old *Def) (*Def, error) {
 				d.Set("DESTQMGR", h.res.qmName)
 			}
 		}
-		e := d.SubExtra()
-		e.Expires = expiresAt(s.m.opt.Clock.Now(), int64(s.sd.SubExpiry))
-		d.SetSubExtra(e)
 	})
 }
 
-// changed stores a changed definition and puts it in force.
-func (s *subscribing) changed(o *Object, old *Def, change func(*Def)) (*Def, error) {
-	m := s.m
+// changed stores an edited copy of the subscription's definition and puts it into effect.
+func (s *subscribing) changed(o *Object, old *Def, edit func(*Def)) (*Def, error) {
 	d := old.Clone()
-	change(d)
-	d.StampAltered(m.opt.Clock.Now())
-	if d.Get("DURABLE") != "NO" {
-		var tx store.Tx
-		tx.Set(tableOf(o.Class), storeKey(o.Class, o.Name), d.Encode(0))
-		if err := m.opt.Store.Commit(context.Background(), &tx); err != nil {
-			return nil, storeReason("MQSUB", d.Name, err)
-		}
+	edit(d)
+	d.StampAltered(s.m.opt.Clock.Now())
+	if err := s.m.subs.Alter(s.change, o, d, s.asks(mqi.MQSO_ALTER)); err != nil {
+		return nil, subError(d.Name, pubsubRC(err), err)
 	}
-	m.swapDef(o, d, 0, false)
-	m.opt.Changes.Definition(s.c.actor("MQSUB"), old, d, 0)
-	m.subChanged(o, d)
-	return d, nil
+	return d, storeReason("MQSUB", d.Name, s.change.Apply())
 }
 
 // resumedQueue opens the managed queue, or the subscription's own when it is here and the application gave none. The handle is nil

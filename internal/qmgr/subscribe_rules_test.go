@@ -47,7 +47,7 @@ func TestEndIsTheDefinitions(t *testing.T) {
 	h, err := r.c.handle("test", hs)
 	wantRC(t, err, 0)
 	o := h.sub.obj
-	r.m.endSub(bg, o)
+	r.m.subs.expire(bg, o)
 	if r.m.Lookup(ClassSub, "S") != o || o.sub.Load() == nil {
 		t.Fatal("a subscription with ten seconds to live was ended")
 	}
@@ -216,7 +216,7 @@ func TestManagedQueueOfNobody(t *testing.T) {
 		r.close(r.c, q, 0)
 	}
 	var tx store.Tx
-	tx.Unset(tableOf(ClassSub), storeKey(ClassSub, "GONE"))
+	tx.Unset(store.TableSubs, storeKey(ClassSub, "GONE"))
 	if err := r.st.Commit(bg, &tx); err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestUnreadableSelectorSelectsNothing(t *testing.T) {
 	}
 	for text, nothing := range map[string]bool{"": false, "a = 1": false, "a = ": true} {
 		d.Set("SELECTOR", text)
-		if c := r.m.parseSubCfg(d); c.reqOnly != nothing {
+		if c := r.m.subs.parseConfig(d); c.reqOnly != nothing {
 			t.Errorf("SELECTOR(%q): gets nothing: %t", text, c.reqOnly)
 		}
 	}

@@ -40,7 +40,7 @@ func TestSharedNondurable(t *testing.T) {
 	r := newPSRig(t)
 	a := r.member("a", "news/#", "JMS:ND:QM1:C:S", 0)
 	b := r.member("b", "news/#", "JMS:ND:QM1:C:S", 0)
-	if n := r.m.topics.tree.SubCount(); n != 1 {
+	if n := r.m.subs.tree.SubCount(); n != 1 {
 		t.Fatalf("%d subscriptions", n)
 	}
 	seen := map[string]int{}
@@ -80,7 +80,7 @@ func TestSharedNondurable(t *testing.T) {
 	}
 	c.c.Break()
 	r.eventually("the end with the last member", func() bool {
-		return r.m.topics.tree.SubCount() == 0 && len(r.m.List(managedNondurable+"*", ClassQueue)) == 0
+		return r.m.subs.tree.SubCount() == 0 && len(r.m.List(managedNondurable+"*", ClassQueue)) == 0
 	})
 }
 
@@ -115,7 +115,7 @@ func TestSharedDurable(t *testing.T) {
 	wantRC(t, err, 0)
 	wantRC(t, u.c.Close(bg, u.hsub, mqi.MQCO_REMOVE_SUB), 0)
 	wantRC(t, u.c.Close(bg, u.queue, 0), 0)
-	if n := r.m.topics.tree.SubCount(); n != 0 {
+	if n := r.m.subs.tree.SubCount(); n != 0 {
 		t.Errorf("%d subscriptions are left", n)
 	}
 }
@@ -206,8 +206,8 @@ func TestJoinWhileTheLastLeaves(t *testing.T) {
 	r := newPSRig(t)
 	a := r.member("a", "T", "S", 0)
 	o := r.m.Lookup(ClassSub, "S")
-	p := newPending(r.m)
-	if _, err := r.m.latch(bg, p, key{ClassSub, "S"}); err != nil {
+	change := r.m.catalog.Begin()
+	if _, err := change.Latch(bg, o.Key()); err != nil {
 		t.Fatal(err)
 	}
 	left := make(chan error, 1)
@@ -215,7 +215,7 @@ func TestJoinWhileTheLastLeaves(t *testing.T) {
 	ps := o.sub.Load()
 	r.eventually("the last one has let go", func() bool { return ps.Conn() == "" })
 	ps.Owner.(*subState).held.add(ps, subHolder{conn: "joined"}, r.clk.Now()) // as MQSUB does under the latch
-	p.finish(nil)
+	change.End()
 	inTime(t, "MQCLOSE", func() { wantRC(t, <-left, 0) })
 	if r.m.Lookup(ClassSub, "S") != o || o.sub.Load() != ps {
 		t.Error("the subscription has ended under the one who joined")

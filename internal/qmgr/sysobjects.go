@@ -1,21 +1,23 @@
 package qmgr
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // ErrExists: the store holds a queue manager already.
 var ErrExists = errors.New("queue manager already exists")
 
-// Create fills an empty store with what a new queue manager has: its own definition, the SYSTEM objects, the default
-// channel authentication and authority records. All of it in one unit: it is there whole or not at all.
+// Create fills an empty store with what a new queue manager has: its own definition, the SYSTEM objects, and the default
+// channel authentication and authority records. It writes them in one transaction.
 func Create(o Options) error {
+	o.Hooks, o.Distributor = nil, nil // the queue manager does not run yet
 	m, err := newManager(o)
 	if err != nil {
 		return err
@@ -27,21 +29,50 @@ func Create(o Options) error {
 	if m.Lookup(ClassQmgr, objdef.QmgrName) != nil {
 		return fmt.Errorf("%s: %w", o.Name, ErrExists)
 	}
-	c := creator{m: m, u: &unit{}}
+	c := creator{m: m, change: m.catalog.Begin()}
+	defer c.change.End()
 	if err := c.all(); err != nil {
 		return err
 	}
-	if err := o.Store.Commit(context.Background(), &c.u.tx); err != nil {
+	if err := c.change.Apply(); err != nil {
 		return fmt.Errorf("creating %s: %w", o.Name, err)
 	}
 	return nil
 }
 
+// InitialDefinitions returns what Create would give a queue manager with the name and directory of live.
+func InitialDefinitions(live *Manager) (map[Key]*Def, error) {
+	o := &live.opt
+	m, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: store.OpenMem(), Clock: o.Clock, Log: o.Log})
+	if err != nil {
+		return nil, err
+	}
+	defer m.cancel()
+	c := creator{m: m, change: m.catalog.Begin()}
+	defer c.change.End()
+	if err := c.all(); err != nil {
+		return nil, err
+	}
+	all := map[Key]*Def{}
+	for _, t := range c.change.Transitions() {
+		all[t.Object.Key()] = t.New
+	}
+	return all, nil
+}
+
 // creator collects the objects of a new queue manager.
 type creator struct {
-	m    *Manager
-	u    *unit
-	made []attr.SystemObject
+	m      *Manager
+	change *Change
+	made   []attr.SystemObject
+}
+
+func (c *creator) put(class Class, name string, d *Def) error {
+	objects, err := c.change.Latch(c.m.ctx, Key{Class: class, Name: name})
+	if err == nil {
+		c.change.Put(objects[0], d)
+	}
+	return err
 }
 
 func (c *creator) all() error {
@@ -63,7 +94,7 @@ func (c *creator) all() error {
 			}
 		}
 	}
-	recordSystemObjects(&c.u.tx)
+	recordSystemObjects(&c.change.Tx)
 	return c.authrecs()
 }
 
@@ -81,40 +112,15 @@ func (c *creator) qmgr() error {
 	for _, k := range []string{"CERTLABL", "SSLKEYR"} {
 		d.Set(k, newQmgrValue(m, k))
 	}
-	m.putObject(c.u, &Object{Class: ClassQmgr, Name: objdef.QmgrName}, d)
-	return nil
+	return c.put(ClassQmgr, objdef.QmgrName, d)
 }
 
-// newQmgrValue is the first value of attributes that follow from name and place of a queue manager.
+// newQmgrValue returns the initial value of CERTLABL or SSLKEYR.
 func newQmgrValue(m *Manager, k string) string {
-	switch {
-	case k == "CERTLABL":
+	if k == "CERTLABL" {
 		return "ibmwebspheremq" + strings.ToLower(m.opt.Name)
-	case m.opt.Dir != "":
-		return m.opt.Dir + "/ssl/key"
 	}
-	return ""
-}
-
-// keyReposAtHome is how the key repository in the data directory is stored: the directory may be moved, and a new
-// queue manager is made in a place that is not its last.
-const keyReposAtHome = "+MQ_Q_MGR_DATA_PATH+/ssl/key"
-
-// atHome puts the data directory of this run into a definition that was read.
-func (m *Manager) atHome(d *Def) {
-	if d.Kind == "QMGR" && d.Get("SSLKEYR") == keyReposAtHome {
-		d.Set("SSLKEYR", newQmgrValue(m, "SSLKEYR"))
-	}
-}
-
-// portable is a definition as it is stored.
-func (m *Manager) portable(d *Def) *Def {
-	if d.Kind != "QMGR" || m.opt.Dir == "" || d.Get("SSLKEYR") != newQmgrValue(m, "SSLKEYR") {
-		return d
-	}
-	c := d.Clone()
-	c.Set("SSLKEYR", keyReposAtHome)
-	return c
+	return catalog.KeyRepository(m.opt.Dir)
 }
 
 func (c *creator) object(s attr.SystemObject) error {
@@ -124,11 +130,10 @@ func (c *creator) object(s attr.SystemObject) error {
 	}
 	d.StampCreated(c.m.opt.Clock.Now())
 	if s.Kind == "SUB" {
-		d.Set("SUBID", c.m.newSubID())
+		d.Set("SUBID", c.m.subs.NewID())
 	}
-	c.m.putObject(c.u, &Object{Class: objdef.ClassOf(s.Kind), Name: s.Name}, d)
 	c.made = append(c.made, s)
-	return nil
+	return c.put(objdef.ClassOf(s.Kind), s.Name, d)
 }
 
 func (c *creator) chlauth(s attr.SystemObject) error {
@@ -137,8 +142,7 @@ func (c *creator) chlauth(s attr.SystemObject) error {
 		return err
 	}
 	d.StampAltered(c.m.opt.Clock.Now())
-	c.m.putObject(c.u, &Object{Class: ClassChlauth, Name: d.Name}, d)
-	return nil
+	return c.put(ClassChlauth, d.Name, d)
 }
 
 // authrecs gives the group mqm every authority over the objects, and the right to make more.
@@ -175,6 +179,5 @@ func (c *creator) authrec(objType, profile, group string, auths []string) error 
 		set[a] = true
 	}
 	d.Set("AUTHLIST", AuthList(set))
-	c.m.putObject(c.u, &Object{Class: ClassAuthrec, Name: d.Name}, d)
-	return nil
+	return c.put(ClassAuthrec, d.Name, d)
 }

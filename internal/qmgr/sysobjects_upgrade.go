@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -65,17 +65,16 @@ func (m *Manager) addSystemObject(ctx context.Context, s attr.SystemObject) erro
 		return err
 	}
 	d.StampCreated(m.opt.Clock.Now())
-	p := newPending(m)
-	defer p.end()
-	objects, err := m.latch(ctx, p, key{class, s.Name})
+	change := m.catalog.Begin()
+	defer change.End()
+	objects, err := change.Latch(ctx, Key{Class: class, Name: s.Name})
 	if err != nil {
 		return err
 	}
-	u := p.newUnit(command.Done(""))
-	m.putObject(u, objects[0], d)
-	(&exec{m: m, ctx: ctx, p: p}).submit(u)
-	if r := p.Wait(ctx); r.Failed() {
-		return errOfReply(r)
+	m.attribute(ctx, change, auth.Identity{})
+	change.Put(objects[0], d)
+	if err := change.Commit(ctx); err != nil {
+		return err
 	}
 	m.opt.Log.Info().Str("object", s.Name).Msgf("created the missing object %s", s.Name)
 	return nil

@@ -57,7 +57,7 @@ func (m *Manager) Totals() Totals {
 	t.mu.Lock()
 	sum := t.deleted
 	t.mu.Unlock()
-	for _, o := range m.appendWith(nil, ClassQueue, "") {
+	for _, o := range m.catalog.AppendMatching(nil, ClassQueue, "") {
 		if o.Queue != nil {
 			o.Queue.under(func() { sum.add(o.Queue.watch.Traffic) })
 		}

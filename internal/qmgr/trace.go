@@ -43,7 +43,7 @@ func (s traceSource) describe(e *trace.Event) *trace.Event {
 	if s.conn != nil && e.Connection == "" {
 		e.Party = s.conn.party()
 	}
-	e.Topic, e.Subscription = cmp.Or(e.Topic, s.topic), cmp.Or(e.Subscription, shownSub(s.subscription))
+	e.Topic, e.Subscription = cmp.Or(e.Topic, s.topic), cmp.Or(e.Subscription, ShownSub(s.subscription))
 	if s.opened != "" && s.opened != e.Queue && s.opened != e.Topic {
 		e.Opened = s.opened
 	}

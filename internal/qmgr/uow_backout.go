@@ -35,7 +35,7 @@ func (m *Manager) undo(u *uow) {
 func (m *Manager) refuse(u *uow) {
 	defer m.unfire(u, u.firing)
 	defer m.giveBack(u)
-	m.retain.Failed(u.retained)
+	m.subs.retain.Failed(u.retained)
 }
 
 // leftover is deferred by who makes a unit of his own: when a panic keeps it from being committed, joined to another one or taken back,

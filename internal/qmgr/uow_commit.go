@@ -65,7 +65,7 @@ func (m *Manager) submit(u *uow) store.Ticket {
 // deliver applies a durable unit to the retained publications and the queues.
 func (m *Manager) deliver(u *uow) {
 	defer m.reveal(u)
-	m.retain.Committed(u.retained)
+	m.subs.retain.Committed(u.retained)
 }
 
 // reveal lets everybody see a unit that is durable: its puts, and that what it got is gone. Where the puts lie nobody keeps: 16

@@ -152,7 +152,7 @@ func ActiveUnits(m *Manager) (list []Transaction) {
 			list = append(list, t)
 		}
 	}
-	for _, c := range m.connections() {
+	for _, c := range m.conns.list() {
 		for _, u := range c.openUnits() {
 			add(u, c.id, c.who.User, c.opt.ApplName)
 		}
@@ -170,7 +170,7 @@ func ActiveUnits(m *Manager) (list []Transaction) {
 
 // Applications returns the program of each connection that is not the queue manager's own.
 func Applications(m *Manager) (list []Application) {
-	for _, c := range m.connections() {
+	for _, c := range m.conns.list() {
 		if !c.opt.Internal {
 			list = append(list, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
 		}

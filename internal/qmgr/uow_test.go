@@ -150,7 +150,7 @@ func TestDisconnectAndBreak(t *testing.T) {
 	if cc, rc := reasonOf(err); cc != mqi.CCWarning || rc != mqi.MQRC_BACKED_OUT || r.depth("Q") != 0 {
 		t.Errorf("%v, depth %d", err, r.depth("Q"))
 	}
-	if n := len(r.m.connections()); n != 1 {
+	if n := len(r.m.conns.list()); n != 1 {
 		t.Errorf("%d connections left", n)
 	}
 }
@@ -184,8 +184,8 @@ func TestConnectionRows(t *testing.T) {
 	if ch := r.m.ConnHandleRows(); len(ch) != 1 || ch[0]["OBJNAME"] != "Q" || ch[0]["OBJTYPE"] != "QUEUE" {
 		t.Errorf("connection's handles %v", ch)
 	}
-	wantRC(t, r.m.stopConn("", "0123456789ABCDEF"), mqi.MQRC_HCONN_ERROR)
-	wantRC(t, r.m.stopConn("", row["CONN"]), 0)
+	wantRC(t, r.m.conns.Stop("", "0123456789ABCDEF"), mqi.MQRC_HCONN_ERROR)
+	wantRC(t, r.m.conns.Stop("", row["CONN"]), 0)
 	if len(r.m.handleRows("")) != 0 || r.depth("Q") != 0 {
 		t.Errorf("handles and unit of work of a stopped connection are still there")
 	}
@@ -276,17 +276,17 @@ func TestHandleInvalid(t *testing.T) {
 	r.define("QLOCAL", "Q")
 	r.define("QALIAS", "A", "TARGET", "Q")
 	q, a := r.openQ(r.c, "Q", inOut), r.openQ(r.c, "A", inOut&^mqi.MQOO_SET)
-	if n := r.m.openedVia("A"); n != 1 {
+	if n := r.m.conns.OpenedVia("A"); n != 1 {
 		t.Errorf("opened via A: %d", n)
 	}
-	r.m.forceChanged(r.m.Lookup(ClassQueue, "A"))
+	r.m.conns.Invalidate(r.m.Lookup(ClassQueue, "A"))
 	_, err := tryPut(r.c, a, "x", 0)
 	wantRC(t, err, mqi.MQRC_OBJECT_CHANGED)
 	_, _, err = tryGet(r.c, a, 0)
 	wantRC(t, err, mqi.MQRC_OBJECT_CHANGED)
 	r.put(r.c, q, "x", 0)
 	obj := r.m.Lookup(ClassQueue, "Q")
-	wantRC(t, obj.Queue.clear(bg), mqi.MQRC_OBJECT_IN_USE)
+	wantRC(t, obj.Queue.Clear(bg), mqi.MQRC_OBJECT_IN_USE)
 	obj.Queue.deleted()
 	_, err = tryPut(r.c, q, "x", 0)
 	wantRC(t, err, mqi.MQRC_Q_DELETED)
@@ -301,9 +301,9 @@ func TestClear(t *testing.T) {
 	}
 	r.put(r.c, h, "x", mqi.MQPMO_SYNCPOINT)
 	wantRC(t, r.c.Close(bg, h, 0), 0)
-	wantRC(t, o.Queue.clear(bg), mqi.MQRC_Q_NOT_EMPTY)
+	wantRC(t, o.Queue.Clear(bg), mqi.MQRC_Q_NOT_EMPTY)
 	wantRC(t, r.c.Commit(bg), 0)
-	wantRC(t, o.Queue.clear(bg), 0)
+	wantRC(t, o.Queue.Clear(bg), 0)
 	if o.Queue.depth() != 0 || r.st.Stats().MemoryMessages != 0 {
 		t.Errorf("depth %d", o.Queue.depth())
 	}
@@ -404,8 +404,8 @@ func TestMarkSkipBackoutConnectionLost(t *testing.T) {
 			wantRC(t, c.Backout(bg), 0)
 		}
 		c.Break()
-		if q := r.m.Lookup(ClassQueue, "Q").Queue; q.depth() != 2 || q.uncommitted() {
-			t.Fatalf("depth %d, uncommitted %v", q.depth(), q.uncommitted())
+		if q := r.m.Lookup(ClassQueue, "Q").Queue; q.depth() != 2 || q.Use().Uncommitted {
+			t.Fatalf("depth %d, uncommitted %v", q.depth(), q.Use().Uncommitted)
 		}
 	}
 	for _, want := range []struct {

@@ -54,7 +54,4 @@ func TestValuesAreAsDocumented(t *testing.T) {
 	if got := string(def.Encode(300)); got != "\x01\x06QLOCAL\x01Q\xac\x02\x08MAXDEPTH\x017" {
 		t.Errorf("definition %q", got)
 	}
-	if got := string(storeKey(ClassQueue, "Q")); !strings.HasSuffix(got, "\x00Q") {
-		t.Errorf("key %q", got)
-	}
 }

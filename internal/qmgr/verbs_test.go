@@ -68,7 +68,7 @@ func TestVerbsOfNoHandle(t *testing.T) {
 		do func(r *rig, h Handle) Handle
 	}{
 		{mqi.MQRC_HOBJ_ERROR, func(_ *rig, h Handle) Handle { return h + 100 }},
-		{mqi.MQRC_OBJECT_CHANGED, func(r *rig, h Handle) Handle { r.m.forceChanged(r.m.Lookup(ClassQueue, "Q")); return h }},
+		{mqi.MQRC_OBJECT_CHANGED, func(r *rig, h Handle) Handle { r.m.conns.Invalidate(r.m.Lookup(ClassQueue, "Q")); return h }},
 		{mqi.MQRC_OBJECT_DAMAGED, func(r *rig, h Handle) Handle { r.m.Lookup(ClassQueue, "Q").Queue.damaged = true; return h }},
 		{mqi.MQRC_Q_DELETED, func(r *rig, h Handle) Handle { r.m.Lookup(ClassQueue, "Q").Queue.setDead(true); return h }},
 	} {

@@ -300,7 +300,7 @@ func TestConcurrent(t *testing.T) {
 		}
 		q := r.m.Lookup(ClassQueue, fmt.Sprint("Q", i)).Queue
 		checkQueue(t, q)
-		if q.depth() != 0 || q.uncommitted() || q.msgs.Got() != 0 {
+		if q.depth() != 0 || q.Use().Uncommitted || q.msgs.Got() != 0 {
 			t.Errorf("Q%d: depth %d, uncommitted %d, got %d", i, q.depth(), q.msgs.Uncommitted(), q.msgs.Got())
 		}
 	}

@@ -47,7 +47,7 @@ func (c *Conn) publishesNow(t *topicHandle, md *mqi.MD, pmo *mqi.PMO) bool {
 	case md.Report != 0 && c.who.Admin && c.m.access.UsesDirectoryGroups():
 		return false // publishedReports may wait for the directory
 	case md.Persistence == mqi.MQPER_PERSISTENCE_AS_TOPIC_DEF:
-		attrs := t.pub.ResolveAll(c.m.topics.tree)
+		attrs := t.pub.ResolveAll(c.m.subs.tree)
 		return attrs[pubsub.DEFPSIST] != "YES"
 	}
 	return md.Persistence == mqi.MQPER_NOT_PERSISTENT

@@ -115,6 +115,8 @@ type preparedWork struct {
 
 // xaState is the transaction branches of a queue manager.
 type xaState struct {
+	m *Manager
+
 	held sync.Map // channel name to *branch; not under mu
 
 	mu       invariants.Ranked[invariants.Branches]

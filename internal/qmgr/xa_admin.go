@@ -74,7 +74,7 @@ const (
 // XA_HEURRB) and then forgets it; or forgets one that was settled so.
 func (m *Manager) ResolveTransaction(number uint64, action, user string) error {
 	if b := m.xa.byNumber(number); b != nil {
-		return m.resolve(b, action, user)
+		return m.xa.resolve(b, action, user)
 	}
 	return mqi.Wrap(opResolve, strconv.FormatUint(number, 10), mqi.MQRC_UOW_NOT_AVAILABLE, fmt.Errorf("there is no prepared unit of work with the "+
 		"number %d; qmgrd trn list %s (dspmqtrn) lists them", number, m.opt.Name))
@@ -83,7 +83,7 @@ func (m *Manager) ResolveTransaction(number uint64, action, user string) error {
 const opResolve = "RESOLVE"
 
 // resolve is ResolveTransaction of a branch that was there a moment ago.
-func (m *Manager) resolve(b *branch, action, user string) error {
+func (s *xaState) resolve(b *branch, action, user string) error {
 	number := strconv.FormatUint(b.num, 10)
 	refuse := func(why string) error {
 		return mqi.Wrap(opResolve, number, mqi.MQRC_UOW_NOT_AVAILABLE, fmt.Errorf("%s", why))
@@ -91,14 +91,14 @@ func (m *Manager) resolve(b *branch, action, user string) error {
 	var err error
 	switch action {
 	case ResolveForget:
-		if rc := m.forgetBranch(b.xid, b.is); rc == XAProto {
+		if rc := s.forgetBranch(b.xid, b.is); rc == XAProto {
 			return refuse("it is prepared: commit it or back it out")
 		} else if rc != XAOK {
 			return refuse(fmt.Sprintf("it cannot be forgotten (XA return value %d)", rc))
 		}
 		return nil
 	case ResolveCommit, ResolveBack:
-		if _, rc := m.xa.hold(b.xid, b.is, func(b *branch) XARet {
+		if _, rc := s.hold(b.xid, b.is, func(b *branch) XARet {
 			if b.state != branchPrepared {
 				return XAProto
 			}
@@ -106,11 +106,11 @@ func (m *Manager) resolve(b *branch, action, user string) error {
 		}); rc != XAOK {
 			return refuse("it is not prepared, or its transaction manager is resolving it")
 		}
-		m.xa.settle(b, func() XARet {
+		s.settle(b, func() XARet {
 			if action == ResolveCommit {
-				err = m.commitPrepared(b, branchCommitted)
+				err = s.commitPrepared(b, branchCommitted)
 			} else {
-				err = m.rollbackPrepared(b, branchRolledBack)
+				err = s.rollbackPrepared(b, branchRolledBack)
 			}
 			return XAOK
 		})
@@ -120,7 +120,7 @@ func (m *Manager) resolve(b *branch, action, user string) error {
 	if err != nil {
 		return storeReason(opResolve, number, err)
 	}
-	m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7488W").Uint64("transaction", b.num).Str("user", user).
+	s.m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7488W").Uint64("transaction", b.num).Str("user", user).
 		Str("action", action).Str("xid", b.xid.String()).
 		Msgf("transaction %d was resolved manually (%s): other resource managers of its global unit of work may have a different outcome",
 			b.num, action)
@@ -152,9 +152,8 @@ type branchRows struct {
 	alone  []branch
 }
 
-func (m *Manager) branchRows() *branchRows {
+func (s *xaState) branchRows() *branchRows {
 	r := &branchRows{byConn: map[*Conn][]branch{}}
-	s := &m.xa
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var all []branch

@@ -142,7 +142,7 @@ func (r *crashRun) settleXA(m *Manager, point, n int, prepared bool) (doubts int
 		r.t.Fatalf("point %d: after branch %d: %q", point, n, now)
 	}
 	for _, q := range [...]string{"IN", "Q1", "Q2"} {
-		if m.Lookup(ClassQueue, q).Queue.uncommitted() {
+		if m.Lookup(ClassQueue, q).Queue.Use().Uncommitted {
 			r.t.Fatalf("point %d: %s has uncommitted work", point, q)
 		}
 	}

@@ -203,7 +203,7 @@ func decodeBranch(k, v []byte) (b *branch, puts, gets []msgRef, err error) {
 
 // revive completes the retained publications of a branch that was prepared when the queue manager ended: subscriptions
 // that are made before they are committed get copies of them.
-func (m *Manager) revive(b *branch) error {
+func (s *xaState) revive(b *branch) error {
 	if b.prepared == nil {
 		return nil
 	}
@@ -217,10 +217,10 @@ func (m *Manager) revive(b *branch) error {
 		if err != nil {
 			return fmt.Errorf("%w: retained publication on %q: %w", errXARecord, cut(op.Topic, 100), err)
 		}
-		p.m, p.head, p.body = m, head, op.Body
-		op.Seen = m.retain.Subscriptions()
-		if m.topics.serial.Load() < op.Serial { // the newest ones may have gone
-			m.topics.serial.Store(op.Serial)
+		p.m, p.head, p.body = s.m, head, op.Body
+		op.Seen = s.m.subs.retain.Subscriptions()
+		if s.m.subs.serial.Load() < op.Serial { // the newest ones may have gone
+			s.m.subs.serial.Store(op.Serial)
 		}
 	}
 	return nil
@@ -233,23 +233,23 @@ type awaited struct {
 }
 
 // loadIndoubt reads the branches that were prepared when the queue manager ended.
-func (m *Manager) loadIndoubt() (map[msgRef]awaited, error) {
-	m.xa.branches, m.xa.byUser = map[XID]*branch{}, map[string]int{}
+func (s *xaState) loadIndoubt() (map[msgRef]awaited, error) {
+	s.branches, s.byUser = map[XID]*branch{}, map[string]int{}
 	wanted := map[msgRef]awaited{}
-	if err := m.loadHeld(wanted); err != nil {
+	if err := s.m.loadHeld(wanted); err != nil {
 		return nil, err
 	}
-	err := m.opt.Store.Range(store.TableIndoubt, nil, nil, func(k, v []byte) error {
+	err := s.m.opt.Store.Range(store.TableIndoubt, nil, nil, func(k, v []byte) error {
 		b, puts, gets, err := decodeBranch(k, v)
 		if err != nil {
 			return fmt.Errorf("%w: %x", err, k)
 		}
-		if err := m.revive(b); err != nil {
+		if err := s.revive(b); err != nil {
 			return fmt.Errorf("%w: %x", err, k)
 		}
-		m.xa.keep(b)
-		m.xa.last = max(m.xa.last, b.num)
-		m.awaitMessages(wanted, b, puts, gets)
+		s.keep(b)
+		s.last = max(s.last, b.num)
+		s.m.awaitMessages(wanted, b, puts, gets)
 		return nil
 	})
 	return wanted, err
@@ -271,17 +271,17 @@ func (a awaited) hide(q *Queue, slot uint32, l *store.Live, backout int32) {
 }
 
 // tellIndoubt writes to the log what waits for its coordinator.
-func (m *Manager) tellIndoubt() {
+func (s *xaState) tellIndoubt() {
 	n := 0
-	for _, b := range m.xa.waiting() {
+	for _, b := range s.waiting() {
 		if b.state == branchPrepared && b.xid.Format != sharedXIDFormat {
 			n++
 		}
 	}
 	if n > 0 {
-		m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7487W").Int("units", n).
+		s.m.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ7487W").Int("units", n).
 			Msgf("%d units of work are prepared and waiting for their transaction manager, which commits or rolls them back when it "+
-				"connects. 'qmgrd trn list %s' shows them, 'qmgrd trn resolve' resolves one manually", n, m.opt.Name)
+				"connects. 'qmgrd trn list %s' shows them, 'qmgrd trn resolve' resolves one manually", n, s.m.opt.Name)
 	}
 }
 

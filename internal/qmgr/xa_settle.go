@@ -113,15 +113,15 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 	m, u := c.m, b.work
 	switch {
 	case b.failed, u != nil && u.lost.n > 0: // a put of it failed that nobody was told of
-		m.undoBranch(c, b)
+		m.xa.undoBranch(c, b)
 		c.unitDone(statistics.Backout, nil)
 		return XARBRollback
 	case u != nil && u.spansReset(m):
-		m.undoBranch(c, b)
+		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u != nil && m.hasShared(u):
 		m.opt.Log.Warn().Err(errSharedPrepare).Msg("an XA transaction was rolled back")
-		m.undoBranch(c, b)
+		m.xa.undoBranch(c, b)
 		return XARBRollback
 	case u == nil || u.empty():
 		if u != nil {
@@ -130,7 +130,7 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 		m.xa.release(b, 0)
 		return XAReadOnly
 	}
-	if err := m.prepare(b); err != nil {
+	if err := m.xa.prepare(b); err != nil {
 		m.giveBack(u)
 		m.unfire(u, u.fired)
 		b.forgetPlaces(c)
@@ -143,24 +143,24 @@ func (c *Conn) prepareHeld(b *branch) XARet {
 }
 
 // prepare makes a unit durable without letting anybody see it.
-func (m *Manager) prepare(b *branch) error {
+func (s *xaState) prepare(b *branch) error {
 	u := b.work
-	if m.hasShared(u) {
+	if s.m.hasShared(u) {
 		return errSharedPrepare
 	}
 	w := &preparedWork{puts: u.puts, gets: u.gets, fired: u.fired, sent: u.sent, discards: u.discards}
 	for _, op := range u.retained {
 		w.retained = append(w.retained, *op)
 	}
-	now := m.opt.Clock.Now()
-	m.xa.mu.Lock() // for those who look on (DISPLAY CONN)
+	now := s.m.opt.Clock.Now()
+	s.mu.Lock() // for those who look on (DISPLAY CONN)
 	b.since, b.prepared = now, w
-	m.xa.mu.Unlock()
+	s.mu.Unlock()
 	tx := u.tx.TakePuts()
 	tx.Set(store.TableIndoubt, b.xid.key(), b.encode(branchPrepared))
-	t := m.opt.Store.Submit(&tx)
+	t := s.m.opt.Store.Submit(&tx)
 	err := t.Wait(context.Background())
-	m.noteStore(&tx, err)
+	s.m.noteStore(&tx, err)
 	if err != nil {
 		return err
 	}
@@ -190,13 +190,13 @@ func (b *branch) forgetPlaces(c *Conn) {
 }
 
 // undoBranch rolls a branch back that is held and not prepared.
-func (m *Manager) undoBranch(c *Conn, b *branch) {
-	m.xa.locked(b.abandon)
+func (s *xaState) undoBranch(c *Conn, b *branch) {
+	s.locked(b.abandon)
 	if b.work != nil {
-		m.undo(b.work)
+		s.m.undo(b.work)
 		b.forgetPlaces(c)
 	}
-	m.xa.release(b, 0)
+	s.release(b, 0)
 }
 
 // XACommit is xa_commit, with TMOnePhase of a branch that is not prepared.
@@ -225,7 +225,7 @@ func (c *Conn) XACommit(_ context.Context, x XID, flags int32) XARet {
 		if once {
 			return c.commitOnce(b)
 		}
-		err := c.m.commitPrepared(b, 0)
+		err := c.m.xa.commitPrepared(b, 0)
 		c.unitDone(statistics.Commit, err)
 		if err != nil { // it stays prepared, and the coordinator must try again; XAER_RMERR would report a rollback
 			return XARMFail
@@ -237,7 +237,7 @@ func (c *Conn) XACommit(_ context.Context, x XID, flags int32) XARet {
 // commitOnce commits a branch without a first phase.
 func (c *Conn) commitOnce(b *branch) XARet {
 	if b.failed || b.work != nil && b.work.lost.n > 0 {
-		c.m.undoBranch(c, b)
+		c.m.xa.undoBranch(c, b)
 		c.unitDone(statistics.Backout, nil)
 		return XARBRollback
 	}
@@ -256,7 +256,7 @@ func (c *Conn) commitOnce(b *branch) XARet {
 }
 
 // commitPrepared commits a branch that is held. With leave its outcome is kept until somebody forgets it.
-func (m *Manager) commitPrepared(b *branch, leave branchState) error {
+func (s *xaState) commitPrepared(b *branch, leave branchState) error {
 	w := b.prepared
 	u := &uow{puts: w.puts[:len(w.puts):len(w.puts)], gets: w.gets, sent: w.sent}
 	for i := range w.retained {
@@ -267,49 +267,49 @@ func (m *Manager) commitPrepared(b *branch, leave branchState) error {
 	w.removeMessages(&u.tx, true)
 	u.tx.Apply(b.entries)
 	b.record(&u.tx, leave)
-	t := m.submitUnit(u)
+	t := s.m.submitUnit(u)
 	err := t.Wait(context.Background())
-	m.noteStore(&u.tx, err)
+	s.m.noteStore(&u.tx, err)
 	if err != nil {
-		m.retain.Failed(u.retained)
-		m.giveBack(&uow{puts: u.puts[len(w.puts):]}) // copies for subscriptions that came after the prepare
-		m.xa.release(b, branchPrepared)
+		s.m.subs.retain.Failed(u.retained)
+		s.m.giveBack(&uow{puts: u.puts[len(w.puts):]}) // copies for subscriptions that came after the prepare
+		s.release(b, branchPrepared)
 		return err
 	}
-	defer b.settled(m, leave) // it is durable: a panic behind this must not have it committed once more
-	m.revealPrepared(w, u)
-	m.fireAlone(w.fired)
+	defer b.settled(s.m, leave) // it is durable: a panic behind this must not have it committed once more
+	s.revealPrepared(w, u)
+	s.m.fireAlone(w.fired)
 	if w.recovered {
-		m.triggerRecovered(w.puts)
+		s.triggerRecovered(w.puts)
 	}
 	return nil
 }
 
 // revealPrepared shows what a committed branch has put, and takes away what it has got.
-func (m *Manager) revealPrepared(w *preparedWork, u *uow) {
-	defer m.reveal(u)
-	m.retain.Committed(u.retained)
+func (s *xaState) revealPrepared(w *preparedWork, u *uow) {
+	defer s.m.reveal(u)
+	s.m.subs.retain.Committed(u.retained)
 	if w.recovered {
 		looksAgain(w.puts)
 	}
 }
 
 // rollbackPrepared rolls a branch back that is held.
-func (m *Manager) rollbackPrepared(b *branch, leave branchState) error {
+func (s *xaState) rollbackPrepared(b *branch, leave branchState) error {
 	w := b.prepared
-	err := m.opt.Store.Submit(b.undoTx(leave, true)).Wait(context.Background())
+	err := s.m.opt.Store.Submit(b.undoTx(leave, true)).Wait(context.Background())
 	if errors.Is(err, store.ErrFull) { // the backout counts take room, the rest gives it back
-		err = m.opt.Store.Submit(b.undoTx(leave, false)).Wait(context.Background())
+		err = s.m.opt.Store.Submit(b.undoTx(leave, false)).Wait(context.Background())
 	}
-	m.noteStore(nil, err)
+	s.m.noteStore(nil, err)
 	if err != nil {
-		m.xa.release(b, branchPrepared)
+		s.release(b, branchPrepared)
 		return err
 	}
 	u := &uow{puts: w.puts, gets: w.gets, fired: w.fired}
-	m.giveBack(u)
-	m.fireBackedOut(u)
-	b.settled(m, leave)
+	s.m.giveBack(u)
+	s.m.fireBackedOut(u)
+	b.settled(s.m, leave)
 	return nil
 }
 
@@ -358,14 +358,14 @@ func looksAgain(puts []putRef) {
 }
 
 // triggerRecovered makes the trigger messages that each of such messages is for.
-func (m *Manager) triggerRecovered(puts []putRef) {
+func (s *xaState) triggerRecovered(puts []putRef) {
 	u := &uow{}
 	for _, p := range puts {
 		if p.q.cfg.Load().watch.trigger == mqi.MQTT_EVERY {
-			m.trigger(u, p.q, true)
+			s.m.trigger(u, p.q, true)
 		}
 	}
-	m.fireAlone(u.fired)
+	s.m.fireAlone(u.fired)
 }
 
 // XARollback is xa_rollback, of a branch that has been ended or prepared.
@@ -391,12 +391,12 @@ func (c *Conn) XARollback(_ context.Context, x XID) XARet {
 
 func (c *Conn) rollbackHeld(b *branch) XARet {
 	if b.state != branchPrepared {
-		c.m.undoBranch(c, b)
+		c.m.xa.undoBranch(c, b)
 		c.unitDone(statistics.Backout, nil)
 		return XAOK
 	}
 	work, mine := b.work, c.m.xa.isOf(b, c)
-	if err := c.m.rollbackPrepared(b, 0); err != nil {
+	if err := c.m.xa.rollbackPrepared(b, 0); err != nil {
 		return lostOr(err, XARMErr)
 	}
 	if mine && work != nil {
@@ -413,11 +413,11 @@ func (c *Conn) XAForget(_ context.Context, x XID) XARet {
 	}
 	defer c.verb.Unlock()
 	all := c.xaOthers("xa_forget", x)
-	return c.m.forgetBranch(x, func(b *branch) bool { return all || b.of(c) })
+	return c.m.xa.forgetBranch(x, func(b *branch) bool { return all || b.of(c) })
 }
 
-func (m *Manager) forgetBranch(x XID, sees func(b *branch) bool) XARet {
-	b, rc := m.xa.hold(x, sees, func(b *branch) XARet {
+func (s *xaState) forgetBranch(x XID, sees func(b *branch) bool) XARet {
+	b, rc := s.hold(x, sees, func(b *branch) XARet {
 		if b.heuristic() == XAOK {
 			return XAProto
 		}
@@ -426,15 +426,15 @@ func (m *Manager) forgetBranch(x XID, sees func(b *branch) bool) XARet {
 	if rc != XAOK {
 		return rc
 	}
-	return m.xa.settle(b, func() XARet {
+	return s.settle(b, func() XARet {
 		var tx store.Tx
 		b.record(&tx, 0)
-		if err := m.opt.Store.Submit(&tx).Wait(context.Background()); err != nil {
-			m.noteStore(nil, err)
-			m.xa.release(b, b.state)
+		if err := s.m.opt.Store.Submit(&tx).Wait(context.Background()); err != nil {
+			s.m.noteStore(nil, err)
+			s.release(b, b.state)
 			return lostOr(err, XARMErr)
 		}
-		m.xa.release(b, 0)
+		s.release(b, 0)
 		return XAOK
 	})
 }

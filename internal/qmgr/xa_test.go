@@ -129,7 +129,7 @@ func TestXAPrepared(t *testing.T) {
 			wantXA(t, o.XACommit(bg, xid("1"), TMNoFlags), XANotA)
 			r.restart(store.Preempt)
 			r.wantQueues(c.a, c.b)
-			if q := r.m.Lookup(ClassQueue, "A").Queue; q.uncommitted() {
+			if q := r.m.Lookup(ClassQueue, "A").Queue; q.Use().Uncommitted {
 				t.Error("work is left uncommitted")
 			}
 		})
@@ -486,7 +486,7 @@ func TestXARace(t *testing.T) {
 	for _, x := range list {
 		wantXA(t, o.XACommit(bg, x, TMNoFlags), XAOK)
 	}
-	if q := r.m.Lookup(ClassQueue, "B").Queue; q.uncommitted() {
+	if q := r.m.Lookup(ClassQueue, "B").Queue; q.Use().Uncommitted {
 		t.Error("work is left uncommitted")
 	}
 }
@@ -584,7 +584,7 @@ func TestResolveOfOneThatWas(t *testing.T) {
 	r.branchWork(c, x)
 	wantXA(t, c.XAPrepare(bg, x), XAOK)
 	for _, action := range []string{ResolveCommit, ResolveBack, ResolveForget} {
-		wantRC(t, r.m.resolve(was, action, "op"), mqi.MQRC_UOW_NOT_AVAILABLE)
+		wantRC(t, r.m.xa.resolve(was, action, "op"), mqi.MQRC_UOW_NOT_AVAILABLE)
 	}
 	wantXA(t, c.XACommit(bg, x, TMNoFlags), XAOK)
 	c.Break()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -21,7 +22,7 @@ func (s *Server) display(r *http.Request, object, name string, parameters map[st
 	if syntaxErr != nil {
 		return nil, refuse("MQWB0104E", "%s", syntaxErr.Text)
 	}
-	reply := s.opt.Manager.Submit(r.Context(), cmd, identityOf(r)).Wait(r.Context())
+	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
 	switch rc := mqi.RC(reply.RC); {
 	case rc == mqi.MQRC_UNKNOWN_OBJECT_NAME, rc == mqi.MQRCCF_Q_STATUS_NOT_FOUND:
 		return nil, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -17,7 +18,7 @@ func command(t *testing.T, s *Server, text string) {
 	if serr != nil {
 		t.Fatal(serr)
 	}
-	ex := Executor{s.opt.Manager, s.opt.Admins.Identify(Peer{})}
+	ex := executor.For(s.opt.Manager).NewScript(s.opt.Admins.Identify(Peer{}))
 	if r := ex.Submit(t.Context(), c).Wait(t.Context()); r.Failed() {
 		t.Fatalf("%s: %+v", text, r.Msgs)
 	}

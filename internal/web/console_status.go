@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/flow/flowdraw"
 	"github.com/qmgrd/qmgrd/internal/monitor"
@@ -159,7 +160,7 @@ func (s *Server) displayRows(r *http.Request, c mqsc.JSONCommand) (rows []json.R
 	if syntaxErr != nil {
 		return nil, refuse("MQWB0104E", "%v", syntaxErr)
 	}
-	reply := s.opt.Manager.Submit(r.Context(), cmd, identityOf(r)).Wait(r.Context())
+	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
 	if reply.Rows == nil {
 		return nil, nil
 	}

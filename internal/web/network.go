@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/channel/route"
@@ -113,7 +114,7 @@ func (s *Server) scriptExecutor(r *http.Request, id auth.Identity) (mqsc.Executo
 	target := commandTarget(r)
 	switch {
 	case target == s.opt.Name:
-		return auditedExecutor{Executor{s.opt.Manager, id}, s, r, id.User}, nil
+		return auditedExecutor{executor.For(s.opt.Manager).NewScript(id), s, r, id.User}, nil
 	case s.opt.Remote == nil:
 		return nil, refuse("MQWB0110E", "this queue manager cannot reach others")
 	}

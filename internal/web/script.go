@@ -1,15 +1,12 @@
 package web
 
 import (
-	"context"
 	"errors"
 	"io"
 	"mime"
 	"mime/multipart"
 	"net/http"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -18,17 +15,6 @@ import (
 
 // scriptPart is the name of the form part that holds the script.
 const scriptPart = "script"
-
-// Executor runs commands as one identity; it is what mqsc.Run needs of a manager.
-type Executor struct {
-	Manager  *qmgr.Manager
-	Identity auth.Identity
-}
-
-// Submit implements mqsc.Executor.
-func (e Executor) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
-	return e.Manager.Submit(ctx, c, e.Identity)
-}
 
 // postMQSC takes one command as JSON, or a script as text or as a part of a form.
 func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {

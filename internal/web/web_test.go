@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/leaks"
@@ -32,7 +33,7 @@ func newServer(t testing.TB, adjust ...func(*qmgr.Options)) *Server {
 	t.Helper()
 	log := zerolog.Nop()
 	st := store.OpenMem()
-	o := qmgr.Options{Name: "QM1", Commands: admin.Commands(), Store: st, Clock: clock.Real(), Log: &log, User: "mqm"}
+	o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Store: st, Clock: clock.Real(), Log: &log, User: "mqm"}
 	for _, f := range adjust {
 		f(&o)
 	}

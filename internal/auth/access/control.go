@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
@@ -66,8 +67,10 @@ type Control struct {
 	host Host
 	opt  Options
 
-	gen   atomic.Uint64 // changes of records
-	recs  atomic.Pointer[recordSnap]
+	updating invariants.Mutex            // orders the builds and changes of recs
+	recs     atomic.Pointer[recordTable] // nil until a check needs it
+
+	gen   atomic.Uint64 // counts the changes that outdate rules
 	rules atomic.Pointer[ruleSnap]
 
 	loaded    atomic.Pointer[loginSources]
@@ -92,10 +95,21 @@ func (ctl *Control) Load(ctx context.Context) error {
 	if old := ctl.loaded.Swap(sources); old != nil && old.Directory != nil {
 		old.Directory.Close()
 	}
-	ctl.RecordsChanged(objdef.ClassAuthrec) // a directory compares their names differently
+	ctl.forgetRecords() // a directory compares their names differently
 	sources.LookUpConnected(ctx)
 	ctl.AnnounceRefresh()
 	return nil
+}
+
+// ReloadTLS reads certificates and keys again.
+func (ctl *Control) ReloadTLS() (warnings []string, err error) {
+	if ctl.opt.Security == nil {
+		return nil, nil
+	}
+	if warnings, err = ctl.opt.Security.ReloadTLS(); err == nil {
+		ctl.AnnounceRefresh()
+	}
+	return warnings, err
 }
 
 // SecurityRefreshed returns a channel that the next REFRESH SECURITY closes.

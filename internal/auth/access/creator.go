@@ -19,8 +19,7 @@ const creatorTypes = 3
 func CreatorGroups(records []auth.Record) (groups []string) {
 	types := map[string][]string{}
 	for _, r := range records {
-		if r.EntityType == auth.Group && r.Entity != auth.AdminGroup && strings.HasPrefix(r.Profile, "SYSTEM.DEFAULT.") &&
-			IsCreatorRecord(r) && !slices.Contains(types[r.Entity], r.Type) {
+		if identifiesCreator(r) && IsCreatorRecord(r) && !slices.Contains(types[r.Entity], r.Type) {
 			if types[r.Entity] = append(types[r.Entity], r.Type); len(types[r.Entity]) == creatorTypes {
 				groups = append(groups, r.Entity)
 			}
@@ -28,6 +27,11 @@ func CreatorGroups(records []auth.Record) (groups []string) {
 	}
 	slices.Sort(groups)
 	return groups
+}
+
+// identifiesCreator reports whether CreatorGroups looks at a record.
+func identifiesCreator(r auth.Record) bool {
+	return r.EntityType == auth.Group && r.Entity != auth.AdminGroup && strings.HasPrefix(r.Profile, "SYSTEM.DEFAULT.")
 }
 
 // IsCreatorGroup reports whether a group is mqm or one of CreatorGroups.

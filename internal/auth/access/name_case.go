@@ -16,7 +16,8 @@ var entityKeywords = map[string]string{"GROUP": auth.Group, "PRINCIPAL": auth.Pr
 
 // CaseWarnings returns a warning for each user or group in a command that is unknown, but differs from a known one only in case.
 // MQSC folds an unquoted name to upper case, so the command succeeds without affecting the intended user.
-func (ctl *Control) CaseWarnings(c *attr.Command) (warnings []attr.Message) {
+// await is called before a definition is read, or with the name "*" a class of them.
+func (ctl *Control) CaseWarnings(c *attr.Command, await func(objdef.Class, string)) (warnings []attr.Message) {
 	if c.Verb == "DISPLAY" {
 		return nil
 	}
@@ -26,7 +27,7 @@ func (ctl *Control) CaseWarnings(c *attr.Command) (warnings []attr.Message) {
 			continue
 		}
 		for _, name := range objdef.Items(p.Val) {
-			known := ctl.spellings(c, p.Key, entityType, name)
+			known := ctl.spellings(c, p.Key, entityType, name, await)
 			if len(known) == 0 || slices.Contains(known, name) {
 				continue
 			}
@@ -40,7 +41,7 @@ func (ctl *Control) CaseWarnings(c *attr.Command) (warnings []attr.Message) {
 
 // spellings returns the known users or groups whose names equal name if case is ignored. Of the system's accounts and the
 // authority records, which it does not list, it finds the name as given and in lower case.
-func (ctl *Control) spellings(c *attr.Command, keyword, entityType, name string) []string {
+func (ctl *Control) spellings(c *attr.Command, keyword, entityType, name string, await func(objdef.Class, string)) []string {
 	known := ctl.Users().Spellings(entityType, name)
 	lower := strings.ToLower(name)
 	if len(known) == 0 && name == lower {
@@ -51,10 +52,11 @@ func (ctl *Control) spellings(c *attr.Command, keyword, entityType, name string)
 			known = append(known, candidate)
 		}
 	}
-	if c.Object == "AUTHREC" && name != lower && ctl.hasRecord(c, entityType, lower) {
+	if c.Object == "AUTHREC" && name != lower && ctl.hasRecord(c, entityType, lower, await) {
 		known = append(known, lower)
 	}
 	if entityType == auth.Principal && keyword != "MCAUSER" && !slices.Contains(known, name) { // an MCAUSER needs no account
+		await(objdef.ClassChannel, "*")
 		for _, channel := range ctl.host.Defs(objdef.ClassChannel) {
 			if user := strings.TrimSpace(channel.Get("MCAUSER")); strings.EqualFold(user, name) {
 				known = append(known, user)
@@ -76,11 +78,13 @@ func (ctl *Control) systemHas(entityType, name string) bool {
 }
 
 // hasRecord reports whether an entity has an authority record for the profile of the command.
-func (ctl *Control) hasRecord(c *attr.Command, entityType, name string) bool {
+func (ctl *Control) hasRecord(c *attr.Command, entityType, name string, await func(objdef.Class, string)) bool {
 	objType, _ := c.Get("OBJTYPE")
 	profile, _ := c.Get("PROFILE")
 	if objType == "QMGR" {
 		profile = objdef.SelfProfile
 	}
-	return ctl.host.Def(objdef.ClassAuthrec, objdef.AuthrecKey(objType, profile, entityType, name)) != nil
+	key := objdef.AuthrecKey(objType, profile, entityType, name)
+	await(objdef.ClassAuthrec, key)
+	return ctl.host.Def(objdef.ClassAuthrec, key) != nil
 }

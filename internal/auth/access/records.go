@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +12,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
-// recordSnap holds the authority records of a generation.
-type recordSnap struct {
-	gen   uint64
+// recordTable holds the authority records, and how their entities are matched.
+type recordTable struct {
 	recs  *auth.Records
 	names auth.Names
 }
@@ -25,26 +25,56 @@ type ruleSnap struct {
 	defs  []*objdef.Def
 }
 
-// RecordsChanged is called when a record has been changed or deleted.
-func (ctl *Control) RecordsChanged(class objdef.Class) {
-	if class == objdef.ClassAuthrec || class == objdef.ClassChlauth {
+// RecordChanged applies the change of an authority or channel authentication record, which Host.Defs already shows.
+// old is nil for a new record, and next for a deleted one.
+func (ctl *Control) RecordChanged(old, next *objdef.Def) {
+	d := cmp.Or(next, old)
+	if objdef.ClassOf(d.Kind) == objdef.ClassChlauth {
 		ctl.gen.Add(1)
+		return
 	}
+	ctl.updating.Lock()
+	defer ctl.updating.Unlock()
+	table := ctl.recs.Load()
+	if table == nil {
+		return
+	}
+	switch record := RecordOf(d); {
+	case identifiesCreator(record): // it can change which names are matched in a directory
+		ctl.recs.Store(nil)
+	case next == nil:
+		table.recs.Delete(record)
+	default:
+		table.recs.Set(record)
+	}
+}
+
+// forgetRecords makes the next check rebuild its table.
+func (ctl *Control) forgetRecords() {
+	ctl.updating.Lock()
+	defer ctl.updating.Unlock()
+	ctl.recs.Store(nil)
+	ctl.gen.Add(1)
 }
 
 // AuthRecords are the authority records in force.
 func (ctl *Control) AuthRecords() *auth.Records { return ctl.records().recs }
 
-func (ctl *Control) records() *recordSnap {
-	gen := ctl.gen.Load() // before reading them: a change meanwhile makes the snapshot old
-	if s := ctl.recs.Load(); s != nil && s.gen == gen {
+// records builds the table if there is none. A change during the build waits, and is then applied to the new table.
+func (ctl *Control) records() *recordTable {
+	if s := ctl.recs.Load(); s != nil {
+		return s
+	}
+	ctl.updating.Lock()
+	defer ctl.updating.Unlock()
+	if s := ctl.recs.Load(); s != nil {
 		return s
 	}
 	var list []auth.Record
 	for _, d := range ctl.host.Defs(objdef.ClassAuthrec) {
 		list = append(list, RecordOf(d))
 	}
-	s := &recordSnap{gen: gen, recs: auth.NewRecords(list), names: ctl.directoryNames()}
+	s := &recordTable{recs: auth.NewRecords(list), names: ctl.directoryNames()}
 	s.names.LocalGroups = append(CreatorGroups(list), auth.AdminGroup)
 	s.recs.MatchDirectory(s.names)
 	ctl.recs.Store(s)

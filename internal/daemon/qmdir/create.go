@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
@@ -247,7 +248,7 @@ func withStore(dir string, fn func(qmgr.Options) (int, error), o CreateOptions) 
 	}
 	log := zerolog.Nop()
 	who, group := Account()
-	n, err := fn(qmgr.Options{Name: o.Name, Commands: admin.Commands(), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: who, Group: group,
+	n, err := fn(qmgr.Options{Name: o.Name, Components: executor.With(admin.Commands()), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: who, Group: group,
 		Version: version.Version})
 	if cerr := st.Close(store.Immediate, func(store.QID) bool { return false }); !errors.Is(cerr, store.ErrClosed) {
 		err = errors.Join(err, cerr)
@@ -301,7 +302,7 @@ func initialCommands(ctx context.Context, qm *qmgr.Manager, o CreateOptions) (in
 		if serr != nil {
 			return 0, fmt.Errorf("%w: %v", ErrBadOption, serr)
 		}
-		if r := qm.Execute(ctx, cmd, auth.System(o.Name)); r.Failed() {
+		if r := executor.For(qm).Execute(ctx, cmd, auth.System(o.Name)); r.Failed() {
 			return 0, fmt.Errorf("%w: %s: %s", ErrBadOption, text, MessagesOf(r))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -19,7 +20,7 @@ func SelectorWarnings(dataDir, qm string) (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	subs, err := qmgr.StoredDefinitions(st, dir, qmgr.ClassSub)
+	subs, err := catalog.Read(st, dir, qmgr.ClassSub)
 	for _, d := range subs {
 		if _, refusal := selector.Parse(d.Get("SELECTOR")); refusal != nil {
 			warnings = append(warnings, fmt.Sprintf("subscription %q still loads, but a script that defines it fails: %v. "+

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
@@ -68,7 +69,7 @@ func (m *Manager) define(queue string) error {
 	if bad != nil {
 		return fmt.Errorf("queue %s: %v", queue, bad)
 	}
-	if r := m.QMgr.Execute(context.Background(), cmd, auth.System("root")); r.Failed() {
+	if r := executor.For(m.QMgr).Execute(context.Background(), cmd, auth.System("root")); r.Failed() {
 		return fmt.Errorf("queue %s: %v", queue, r.Msgs)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -24,8 +25,8 @@ func Open(o qmgr.Options) (*qmgr.Manager, error) {
 	if o.Store == nil {
 		o.Store = store.OpenMem()
 	}
-	if o.Commands == nil {
-		o.Commands = admin.Commands()
+	if registry := executor.In(&o); registry.Commands == nil {
+		registry.Commands = admin.Commands()
 	}
 	if err := qmgr.Create(o); err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func Run(m *qmgr.Manager, user string, commands ...string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", text, err)
 		}
-		if reply := m.Execute(context.Background(), command, auth.System(user)); reply.Failed() {
+		if reply := executor.For(m).Execute(context.Background(), command, auth.System(user)); reply.Failed() {
 			for _, message := range reply.Msgs {
 				text += ": " + message.Text()
 			}

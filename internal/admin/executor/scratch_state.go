@@ -1,28 +1,25 @@
-package qmgr
+package executor
 
 // The run-time state that the rules of commands depend on. On a Scratch it is that of the live queue manager, as the earlier
 // commands would leave it.
 
 import (
+	"slices"
+
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// queueUse is how applications use a local queue.
-type queueUse struct {
-	open, uncommitted bool
-	inputs            int
-}
-
 // liveObject returns the object that o is a copy of, or nil if a command has created it since.
-func (s *Scratch) liveObject(o *Object) *Object {
-	if s.fresh || s.deleted[Key{o.Class, o.Name}] {
+func (s *Scratch) liveObject(o *qmgr.Object) *qmgr.Object {
+	if s.fresh || s.deleted[o.Key()] {
 		return nil
 	}
 	return s.live.Lookup(o.Class, o.Name)
 }
 
-func (s *Scratch) liveQueue(o *Object) *Queue {
+func (s *Scratch) liveQueue(o *qmgr.Object) *qmgr.Queue {
 	if live := s.liveObject(o); live != nil {
 		return live.Queue
 	}
@@ -30,8 +27,8 @@ func (s *Scratch) liveQueue(o *Object) *Queue {
 }
 
 // stateful returns the object that has the run-time state of o.
-func (x *exec) stateful(o *Object) *Object {
-	if s := x.m.scratch; s != nil {
+func (x *Request) stateful(o *qmgr.Object) *qmgr.Object {
+	if s := x.Scratch(); s != nil {
 		if live := s.liveObject(o); live != nil {
 			return live
 		}
@@ -39,26 +36,27 @@ func (x *exec) stateful(o *Object) *Object {
 	return o
 }
 
-func (x *exec) useOf(o *Object) queueUse {
-	q := o.Queue
-	if s := x.m.scratch; s != nil {
-		if q = s.liveQueue(o); q == nil {
-			return queueUse{}
-		}
-		if q.shared != nil {
-			s.Doubt("other members of the group may have the queue open")
-		}
+func (x *Request) useOf(o *qmgr.Object) qmgr.QueueUse {
+	s := x.Scratch()
+	if s == nil {
+		return o.Queue.Use()
 	}
-	inputs, _ := q.opens()
-	return queueUse{open: q.inUse(), uncommitted: q.uncommitted(), inputs: inputs}
+	live := s.liveObject(o)
+	if live == nil || live.Queue == nil {
+		return qmgr.QueueUse{}
+	}
+	if qmgr.IsShared(live.Def()) {
+		s.Doubt("other members of the group may have the queue open")
+	}
+	return live.Queue.Use()
 }
 
-func (x *exec) holdsMessages(o *Object) bool {
-	s := x.m.scratch
+func (x *Request) holdsMessages(o *qmgr.Object) bool {
+	s := x.Scratch()
 	if s == nil {
-		return o.Queue.depth() > 0
+		return o.Queue.Use().Depth > 0
 	}
-	if q := s.liveQueue(o); q != nil && !s.cleared[o.Name] && q.depth() > 0 {
+	if q := s.liveQueue(o); q != nil && !s.cleared[o.Name] && q.Use().Depth > 0 {
 		return true
 	}
 	if s.fed[o.Name] {
@@ -68,32 +66,35 @@ func (x *exec) holdsMessages(o *Object) bool {
 }
 
 // openVia reports whether a handle was opened through an alias or a remote queue.
-func (x *exec) openVia(name string) bool {
-	if s := x.m.scratch; s != nil {
-		return !s.fresh && s.live.openedVia(name) > 0
+func (x *Request) openVia(name string) bool {
+	if s := x.Scratch(); s != nil {
+		return !s.fresh && s.live.Connections().OpenedVia(name) > 0
 	}
-	return x.m.openedVia(name) > 0
+	return x.m.Connections().OpenedVia(name) > 0
 }
 
-// runs reports whether a channel, listener or service is active.
-func (x *exec) runs(o *Object) bool {
-	host := x.m
-	if host.scratch != nil {
-		host = host.scratch.live
+// isActive reports whether a channel, listener or service is running.
+func (x *Request) isActive(o *qmgr.Object) bool {
+	live := x.m
+	if s := x.Scratch(); s != nil {
+		live = s.live
 	}
 	_, active := x.stateful(o).RunStatus()
-	return (&Request{x}).Runs(Key{o.Class, o.Name}, active || o.Class == ClassChannel && host.channelRuns(o.Name))
+	if o.Class == objdef.ClassChannel {
+		active = slices.ContainsFunc(live.ClientInstances(), func(i qmgr.ChannelInstance) bool { return i.Channel == o.Name })
+	}
+	return x.Runs(o.Key(), active)
 }
 
 // Runs returns now, which says whether an object is running. On a Scratch, an earlier START or STOP overrides it.
-func (r *Request) Runs(k Key, now bool) bool {
-	if s := r.Scratch(); s != nil {
+func (x *Request) Runs(k qmgr.Key, now bool) bool {
+	if s := x.Scratch(); s != nil {
 		return s.runs(k, now)
 	}
 	return now
 }
 
-func (s *Scratch) runs(k Key, now bool) bool {
+func (s *Scratch) runs(k qmgr.Key, now bool) bool {
 	started, asked := s.started[k]
 	switch {
 	case s.fresh:
@@ -102,15 +103,15 @@ func (s *Scratch) runs(k Key, now bool) bool {
 		return now && !s.deleted[k]
 	case started && !now:
 		s.Doubt("this assumes that the earlier START succeeds")
-	case !started && now && k.Class != ClassListener && k.Class != "FLOW": // STOP waits for those
+	case !started && now && k.Class != objdef.ClassListener && k.Class != "FLOW": // STOP waits for those
 		s.Doubt("this assumes that the earlier STOP has taken effect")
 	}
 	return started
 }
 
 // isRouted is Manager.IsRouted. A Scratch does not ask, because that can send a query to the cluster's repositories.
-func (x *exec) isRouted(qName string) bool {
-	s := x.m.scratch
+func (x *Request) isRouted(qName string) bool {
+	s := x.Scratch()
 	if s == nil {
 		return x.m.IsRouted(qName)
 	}
@@ -121,18 +122,10 @@ func (x *exec) isRouted(qName string) bool {
 	return true
 }
 
-// group returns the queue-sharing group whose rules apply, or nil.
-func (x *exec) group() Sharing {
-	if s := x.m.scratch; s != nil {
-		return s.live.opt.Sharing
-	}
-	return x.m.opt.Sharing
-}
-
 // storedSecret returns the stored form of a password for d. Hashes are salted, so a Scratch keeps the live one if it
 // matches: setting the same password again is then no difference.
-func (x *exec) storedSecret(d *Def, keyword, secret string) string {
-	if s := x.m.scratch; s != nil {
+func (x *Request) storedSecret(d *objdef.Def, keyword, secret string) string {
+	if s := x.Scratch(); s != nil {
 		name := d.Name
 		if d.Kind == "QMGR" {
 			name = objdef.QmgrName

@@ -1,4 +1,4 @@
-package qmgr
+package executor
 
 import (
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -15,40 +15,37 @@ const (
 )
 
 // refreshSecurity runs REFRESH SECURITY: with TYPE(SSL) for the keys, and otherwise for everything else.
-func (x *exec) refreshSecurity() *attr.Reply {
+func (x *Request) refreshSecurity() *attr.Reply {
 	m := x.m
 	if typ, _ := x.c.Get("TYPE"); typ == "SSL" {
 		return x.refreshKeys()
 	}
 	if name := m.QmgrDef().Get("CONNAUTH"); !objdef.Blank(name) {
-		if d, err := m.access.ConnAuthObject(name); d == nil {
-			return command.NotFoundOf(ClassAuthinfo, name)
+		if d, err := m.Access().ConnAuthObject(name); d == nil {
+			return command.NotFoundOf(objdef.ClassAuthinfo, name)
 		} else if err != nil {
 			return command.WrongType(name, d.Kind, "AUTHINFO(IDPWOS)")
 		}
 	}
-	if err := m.access.Load(x.ctx); err != nil {
+	if err := m.Access().Load(x.ctx); err != nil {
 		return x.refreshFailed(err.Error() + ". The previous users and settings remain in use.")
 	}
-	if why := m.access.ConnAuth().Broken; why != "" {
+	if why := m.Access().ConnAuth().Broken; why != "" {
 		return x.refreshFailed(why + ". Clients are refused until this is corrected.")
 	}
-	return x.success(m.opt.Name)
+	return x.Success(m.Name())
 }
 
-func (x *exec) refreshKeys() *attr.Reply {
-	if h := x.m.opt.Security; h != nil {
-		warnings, err := h.ReloadTLS()
-		if err != nil {
-			return x.refreshFailed(err.Error() + ". The previous keys remain in use.")
-		}
-		x.warnings = warnings
-		x.m.access.AnnounceRefresh()
+func (x *Request) refreshKeys() *attr.Reply {
+	warnings, err := x.m.Access().ReloadTLS()
+	if err != nil {
+		return x.refreshFailed(err.Error() + ". The previous keys remain in use.")
 	}
-	return x.success(x.m.opt.Name)
+	x.warnings = warnings
+	return x.Success(x.m.Name())
 }
 
-func (x *exec) refreshFailed(why string) *attr.Reply {
-	x.m.opt.Log.Error().Str(obs.FieldAMQ, msgRefreshFailed).Msg("REFRESH SECURITY failed: " + why)
+func (x *Request) refreshFailed(why string) *attr.Reply {
+	x.m.Log().Error().Str(obs.FieldAMQ, msgRefreshFailed).Msg("REFRESH SECURITY failed: " + why)
 	return command.Failed(mqi.MQRCCF_COMMAND_FAILED, msgRefreshFailed, why)
 }

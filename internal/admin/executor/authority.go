@@ -1,4 +1,4 @@
-package qmgr
+package executor
 
 import (
 	"slices"
@@ -11,26 +11,27 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// The authorities that commands need of somebody who is no administrator.
+// The authority checks for users who are not administrators.
 
 const msgRejected = "AMQ8985E"
 
 // needs lists what a command needs under its rule.
-func (x *exec) needs(rule access.Rule) []access.Need {
+func (x *Request) needs(rule access.Rule) []access.Need {
 	c := x.c
 	switch rule.Scope {
 	case access.Listed:
-		return nil // what may not be seen is left out
+		return nil // Request.List leaves out what the user may not display
 	case access.Topic:
 		return x.topicNeeds(rule.Auth)
 	case access.QueueManager:
 		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: rule.Auth}}
 	}
 	class := objdef.ClassOf(attr.Kind(c.Object))
-	if class == ClassChannel && (c.Kind == "CHANNEL(CLNTCONN)" || command.ParamOf(c, "CHLTYPE") == "CLNTCONN") {
-		class = ClassClntconn
+	if class == objdef.ClassChannel && (c.Kind == "CHANNEL(CLNTCONN)" || command.ParamOf(c, "CHLTYPE") == "CLNTCONN") {
+		class = objdef.ClassClntconn
 	}
 	t := objdef.AuthTypeOf(class)
 	if rule.Scope == access.Object {
@@ -49,59 +50,60 @@ func (x *exec) needs(rule access.Rule) []access.Need {
 	return list
 }
 
-// topicNeeds are the needs of commands on subscriptions and topic strings: over the topic.
-func (x *exec) topicNeeds(a auth.Auth) []access.Need {
+// topicNeeds returns the authority over a topic that a command on a subscription or a topic string needs.
+func (x *Request) topicNeeds(a auth.Auth) []access.Need {
 	topic, scheme := x.c.Name, pubsub.SchemeTopic
 	if x.c.Object == "SUB" {
 		name := x.c.Name
 		if x.c.Verb != "DEFINE" {
-			name, _ = x.subName() // the command reports a missing one
+			name, _ = x.SubName() // the command reports a missing one
 		}
-		d := accessHost{x.m}.Def(ClassSub, name)
-		if topic = ""; d != nil {
-			topic, scheme = d.SubExtra().Topic, subScheme(d)
+		topic = ""
+		if o := x.m.Lookup(objdef.ClassSub, name); o != nil {
+			d := o.Def()
+			topic, scheme = d.SubExtra().Topic, qmgr.SubScheme(d)
 		} else if x.c.Verb == "DEFINE" {
-			return nil // checked when LIKE and TOPICOBJ have said what the topic is: maySub
+			return nil // maySub checks it, once LIKE and TOPICOBJ have been resolved
 		}
 	}
 	return []access.Need{{Type: "TOPIC", Auth: a, Topic: pubsub.AboveWildcard(topic, scheme)}}
 }
 
 // mayTarget checks the attributes of a definition that direct the queue manager to another object, program or user.
-func (x *exec) mayTarget(d, old *Def) *attr.Reply {
+func (x *Request) mayTarget(d, old *objdef.Def) *attr.Reply {
 	if x.id.Admin {
 		return nil
 	}
-	for _, alternatives := range x.m.access.TargetNeeds(x.id.User, d, old) {
+	for _, alternatives := range x.m.Access().TargetNeeds(x.id.User, d, old) {
 		// Only records count here: having created a dynamic queue of the target's name does not.
-		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.m.access.Missing(&x.id, &n); return lacks == 0 }) {
-			lacks, by := x.m.access.Missing(&x.id, &alternatives[0])
+		if !slices.ContainsFunc(alternatives, func(n access.Need) bool { lacks, _ := x.m.Access().Missing(&x.id, &n); return lacks == 0 }) {
+			lacks, by := x.m.Access().Missing(&x.id, &alternatives[0])
 			return x.deniedTo(x.id.User, &alternatives[0], lacks, by)
 		}
 	}
 	return nil
 }
 
-// missing is what the command's user lacks. The creator of a dynamic queue lacks nothing over it.
-func (x *exec) missing(n *access.Need) (lacks auth.Auth, by []string) {
-	lacks, by = x.m.access.Missing(&x.id, n)
+// missing returns what the command's user lacks. The creator of a dynamic queue has every authority over it.
+func (x *Request) missing(n *access.Need) (lacks auth.Auth, by []string) {
+	lacks, by = x.m.Access().Missing(&x.id, n)
 	if lacks != 0 && n.Type == "QUEUE" && !x.id.Unproven {
-		if o := x.m.Lookup(ClassQueue, n.Name); o != nil && o.made.Load().by(x.id.User) {
+		if o := x.m.Lookup(objdef.ClassQueue, n.Name); o != nil && o.CreatedBy(x.id.User) {
 			return 0, nil
 		}
 	}
 	return lacks, by
 }
 
-// maySub checks the definition of a subscription by somebody who is no administrator: CTRL over its topic; to have its
-// publications put in another user's name the right to act for others, over the queue manager; and that user must be allowed to
-// put to the queue, with an identity context that the command chooses (PUBACCT, PUBAPPID) to set that too, as by MQSUB.
-func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
+// maySub checks the definition of a subscription. The user needs CTRL over its topic, and ALTUSR over the queue manager to name
+// another SUBUSER. That user must be allowed to put to the destination and, if the command sets PUBACCT or PUBAPPID, to set
+// the identity context, as with MQSUB.
+func (x *Request) maySub(d, old *objdef.Def, topic string) *attr.Reply {
 	if x.id.Admin {
 		return nil
 	}
 	if old == nil {
-		if r := x.requireNeed(&access.Need{Type: "TOPIC", Auth: auth.Control, Topic: pubsub.AboveWildcard(topic, subScheme(d))}); r != nil {
+		if r := x.requireNeed(&access.Need{Type: "TOPIC", Auth: auth.Control, Topic: pubsub.AboveWildcard(topic, qmgr.SubScheme(d))}); r != nil {
 			return r
 		}
 	}
@@ -119,15 +121,15 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 		if r := x.requireNeed(&access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.AltUser}); r != nil {
 			return r
 		}
-		who = x.m.access.ContextIdentity(user)
-		who.Admin = false // an administrator's name gives nobody his rights
+		who = x.m.Access().ContextIdentity(user)
+		who.Admin = false // naming an administrator grants nothing
 	}
 	if d.Get("DESTCLAS") == "MANAGED" {
 		return nil
 	}
-	x.m.access.CompleteGroups(x.ctx, who)
-	n, made, _ := x.m.reportNeed(d.Get("DEST"), d.Get("DESTQMGR"), who)
-	if n == nil { // nobody knows yet where that leads
+	x.m.Access().CompleteGroups(x.ctx, who)
+	n, isCreator := x.m.PutNeed(d.Get("DEST"), d.Get("DESTQMGR"), who)
+	if n == nil { // the destination cannot be resolved yet
 		n = &access.Need{Type: "RQMNAME", Name: d.Get("DESTQMGR"), Auth: auth.Put}
 	}
 	needs := []access.Need{*n}
@@ -135,21 +137,20 @@ func (x *exec) maySub(d, old *Def, topic string) *attr.Reply {
 		needs[0].Auth |= auth.SetID
 		needs = append(needs, access.Need{Type: "QMGR", Name: objdef.SelfProfile, Auth: auth.SetID})
 	}
-	if made.by(who.User) {
+	if isCreator {
 		needs = needs[1:]
 	}
 	for i := range needs {
-		if lacks, by := x.m.access.Missing(who, &needs[i]); lacks != 0 {
+		if lacks, by := x.m.Access().Missing(who, &needs[i]); lacks != 0 {
 			return x.deniedTo(who.User, &needs[i], lacks, by)
 		}
 	}
 	return nil
 }
 
-// setsIdentity reports whether a definition chooses the identity context of publications: by values that the subscription has not
-// had, or that an operator gave it and that go along to another queue or user (same: they don't). What MQSUB has given is its
-// application's own.
-func setsIdentity(d, old *Def, same bool) bool {
+// setsIdentity reports whether a definition chooses the identity context of publications. It does so with new values, or by
+// taking an operator's values to another destination or user (same is false). Values from MQSUB are the application's own.
+func setsIdentity(d, old *objdef.Def, same bool) bool {
 	for k, none := range map[string]string{"PUBACCT": "0", "PUBAPPID": " "} {
 		v := d.Get(k)
 		switch {
@@ -161,8 +162,8 @@ func setsIdentity(d, old *Def, same bool) bool {
 	return false
 }
 
-// subUser is whose name a subscription gets its publications in: the one given, the one it has, or who defines it.
-func (x *exec) subUser(old *Def) string {
+// subUser returns SUBUSER: the one that the command gives, else the present one, else the command's user.
+func (x *Request) subUser(old *objdef.Def) string {
 	v, given := x.c.Get("SUBUSER")
 	switch {
 	case given && !objdef.Blank(v):
@@ -173,8 +174,8 @@ func (x *exec) subUser(old *Def) string {
 	return x.id.User
 }
 
-// authorized refuses somebody who is no administrator and lacks what the command needs.
-func (x *exec) authorized() *attr.Reply {
+// authorized returns a refusal if the user lacks what the command needs.
+func (x *Request) authorized() *attr.Reply {
 	if x.id.Admin {
 		return nil
 	}
@@ -193,13 +194,21 @@ func (x *exec) authorized() *attr.Reply {
 	return nil
 }
 
-func (x *exec) requireNeed(n *access.Need) *attr.Reply {
+// Require returns a refusal if the user lacks an authority over an object, otherwise nil.
+func (x *Request) Require(objType, name string, a auth.Auth) *attr.Reply {
+	if x.id.Admin {
+		return nil
+	}
+	return x.requireNeed(&access.Need{Type: objType, Name: name, Auth: a})
+}
+
+func (x *Request) requireNeed(n *access.Need) *attr.Reply {
 	var lacks auth.Auth
 	var by []string
 	if n.Topic != "" || n.Type == "TOPIC" && n.Name == "" {
-		for _, name := range x.m.topicPath(n.Topic) {
+		for _, name := range x.m.Subscriptions().TopicPath(n.Topic) {
 			n.Name = name
-			l, b := x.m.access.Missing(&x.id, n)
+			l, b := x.m.Access().Missing(&x.id, n)
 			if l == 0 {
 				return nil
 			}
@@ -214,22 +223,22 @@ func (x *exec) requireNeed(n *access.Need) *attr.Reply {
 	return x.denied(n, lacks, by)
 }
 
-func (x *exec) denied(n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
+func (x *Request) denied(n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
 	return x.deniedTo(x.id.User, n, lacks, by)
 }
 
-// deniedTo refuses a command for what a user lacks in whose name it would work.
-func (x *exec) deniedTo(user string, n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
+// deniedTo logs and refuses a command because of what a user lacks.
+func (x *Request) deniedTo(user string, n *access.Need, lacks auth.Auth, by []string) *attr.Reply {
 	e := mqi.Event{Qualifier: mqi.MQRQ_CMD_NOT_AUTHORIZED}
 	if x.c.Spec != nil {
 		e.Command = x.c.Spec.PCFNum
 	}
-	x.m.access.Deny(&access.Denial{Op: x.c.Verb + " " + x.c.Object, Need: *n, Lacks: lacks, By: by, User: user, Event: e})
+	x.m.Access().Deny(&access.Denial{Op: x.c.Verb + " " + x.c.Object, Need: *n, Lacks: lacks, By: by, User: user, Event: e})
 	return command.Failed(mqi.MQRC_NOT_AUTHORIZED, command.MsgNotAuthorized, user)
 }
 
-// list is Manager.list without what the user may not see. x.unseen counts that.
-func (x *exec) list(pattern string, classes ...Class) []*Object {
+// List is Manager.List without the objects that the user may not display.
+func (x *Request) List(pattern string, classes ...objdef.Class) []*qmgr.Object {
 	all := x.m.List(pattern, classes...)
 	if x.id.Admin {
 		return all
@@ -239,22 +248,22 @@ func (x *exec) list(pattern string, classes ...Class) []*Object {
 		if x.maySee(o) {
 			out = append(out, o)
 		} else {
-			x.unseen = append(x.unseen, o)
+			x.hidden = append(x.hidden, o)
 		}
 	}
 	return out
 }
 
-func (x *exec) maySee(o *Object) bool {
+func (x *Request) maySee(o *qmgr.Object) bool {
 	d := o.Def()
 	switch {
 	case d == nil:
 		return false // deleted meanwhile
-	case o.Class == ClassQmgr, o.Class == ClassCFStruct:
+	case o.Class == objdef.ClassQmgr, o.Class == objdef.ClassCFStruct:
 		return true // the command's rule has required DSP on the queue manager
-	case o.Class == ClassSub:
-		for _, name := range x.m.topicPath(pubsub.AboveWildcard(d.SubExtra().Topic, subScheme(d))) {
-			if l, _ := x.m.access.Missing(&x.id, &access.Need{Type: "TOPIC", Name: name, Auth: auth.Display}); l == 0 {
+	case o.Class == objdef.ClassSub:
+		for _, name := range x.m.Subscriptions().TopicPath(pubsub.AboveWildcard(d.SubExtra().Topic, qmgr.SubScheme(d))) {
+			if l, _ := x.m.Access().Missing(&x.id, &access.Need{Type: "TOPIC", Name: name, Auth: auth.Display}); l == 0 {
 				return true
 			}
 		}
@@ -268,16 +277,16 @@ func (x *exec) maySee(o *Object) bool {
 	return l == 0
 }
 
-// hidden answers a DISPLAY that found nothing because all of it was left out: 2035, as when there was one object only.
-func (x *exec) hidden(r *attr.Reply) *attr.Reply {
-	if r == nil || !r.Failed() || len(x.unseen) == 0 || x.c.Verb != "DISPLAY" {
+// refuseIfHidden turns "not found" into MQRC_NOT_AUTHORIZED if DISPLAY has left out every object.
+func (x *Request) refuseIfHidden(r *attr.Reply) *attr.Reply {
+	if r == nil || !r.Failed() || len(x.hidden) == 0 || x.c.Verb != "DISPLAY" {
 		return r
 	}
-	o := x.unseen[0]
+	o := x.hidden[0]
 	n := access.Need{Type: objdef.AuthTypeOf(o.Class), Name: o.Name, Auth: auth.Display}
 	if strings.HasSuffix(x.c.Name, "*") {
 		n.Name = x.c.Name
 	}
-	_, by := x.m.access.Missing(&x.id, &n)
+	_, by := x.m.Access().Missing(&x.id, &n)
 	return x.denied(&n, auth.Display, by)
 }

@@ -1,4 +1,4 @@
-package qmgr
+package executor
 
 import (
 	"strings"
@@ -8,22 +8,57 @@ import (
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// rule is a condition over several attributes, or over one and the queue manager. It answers nil when it holds.
-type rule func(x *exec, d, old *Def, o *Object) *attr.Reply
+// rule checks several attributes together, or one against the queue manager. It returns a refusal, or nil.
+type rule func(x *Request, d, old *objdef.Def, o *qmgr.Object) *attr.Reply
 
-// check runs the rules of a definition's kind. old is nil for a new object.
-func (x *exec) check(d, old *Def, o *Object) *attr.Reply {
+// check runs the rules for a definition. old is nil for a new object.
+func (x *Request) check(d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
+	if r := x.aloneIfBusy(o); r != nil {
+		return r
+	}
 	if r := x.mayTarget(d, old); r != nil {
 		return r
 	}
-	for _, f := range rulesOf(d.Kind) {
-		if r := f(x, d, old, o); r != nil {
+	for _, rule := range rulesOf(d.Kind) {
+		if r := rule(x, d, old, o); r != nil {
 			return r
 		}
 	}
-	return x.validate(objdef.ClassOf(d.Kind), old, d)
+	return x.runChecks(objdef.ClassOf(d.Kind), old, d)
+}
+
+// aloneIfBusy is runAlone for a local queue that messages are involved with. Changing it can put trigger messages, and the
+// events of earlier commands can arrive on it.
+func (x *Request) aloneIfBusy(o *qmgr.Object) *attr.Reply {
+	if o.Queue != nil && x.script != nil && (o.Queue.Use() != qmgr.QueueUse{} || x.raisesEvents()) {
+		return x.runAlone()
+	}
+	return nil
+}
+
+// runChecks runs the checks that features have registered for a class.
+func (x *Request) runChecks(class objdef.Class, old, next *objdef.Def) *attr.Reply {
+	for _, check := range x.registry.Checks {
+		if check.Class != class {
+			continue
+		}
+		if check.Warn != nil {
+			x.warnings = append(x.warnings, check.Warn(old, next)...)
+		}
+		if check.Validate == nil || check.Concerns != nil && !check.Concerns(old, next) {
+			continue
+		}
+		if r := x.runAlone(); r != nil {
+			return r
+		}
+		if r := check.Validate(x, old, next); r != nil {
+			return r
+		}
+	}
+	return nil
 }
 
 func rulesOf(k attr.Kind) []rule {
@@ -36,7 +71,7 @@ func rulesOf(k attr.Kind) []rule {
 		return []rule{ruleGroup, ruleOneCluster, ruleAliasOpen}
 	case k == "QREMOTE":
 		return []rule{ruleGroup, ruleOneCluster, ruleRemoteOpen}
-	case objdef.ClassOf(k) == ClassAuthinfo:
+	case objdef.ClassOf(k) == objdef.ClassAuthinfo:
 		return []rule{ruleGroup, ruleAuthinfo}
 	case objdef.IsChannel(k):
 		return []rule{ruleGroup, ruleConname, ruleXmitq, rulePeer, ruleOneCluster}
@@ -55,12 +90,12 @@ func rulesOf(k attr.Kind) []rule {
 }
 
 // ruleGroup refuses dispositions that only a member of a queue-sharing group can have.
-func ruleGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
+func ruleGroup(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	switch {
-	case x.replica:
+	case x.fromGroup:
 		return nil
-	case x.group() != nil:
-		return x.group().Validate(old, d)
+	case x.registry.Group != nil:
+		return x.registry.Group.Validate(old, d)
 	}
 	switch disp := d.Get("QSGDISP"); disp {
 	case "", "QMGR":
@@ -70,35 +105,35 @@ func ruleGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
 	}
 }
 
-func ruleNeedsGroup(x *exec, d, old *Def, _ *Object) *attr.Reply {
-	if x.group() != nil {
-		return x.group().Validate(old, d)
+func ruleNeedsGroup(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
+	if x.registry.Group != nil {
+		return x.registry.Group.Validate(old, d)
 	}
 	return command.Failed(mqi.MQRCCF_Q_MGR_NOT_IN_QSG, command.MsgNeedsGroup, string(d.Kind)+" "+d.Name)
 }
 
-func ruleOneCluster(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleOneCluster(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if !objdef.Blank(d.Get("CLUSTER")) && !objdef.Blank(d.Get("CLUSNL")) {
 		return command.Conflict(mqi.MQRCCF_CLUSTER_NAME_CONFLICT, d.Name, "only one of CLUSTER and CLUSNL may have a value; set the other to ' '")
 	}
 	return nil
 }
 
-func ruleXmitNotClustered(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleXmitNotClustered(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if d.Get("USAGE") == "XMITQ" && !(objdef.Blank(d.Get("CLUSTER")) && objdef.Blank(d.Get("CLUSNL"))) {
 		return command.Conflict(mqi.MQRCCF_CLUSTER_Q_USAGE_ERROR, d.Name, "a transmission queue cannot be in a cluster")
 	}
 	return nil
 }
 
-func ruleDepthLimits(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleDepthLimits(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if d.Int("QDEPTHLO") > d.Int("QDEPTHHI") {
 		return command.Conflict(mqi.MQRCCF_Q_ATTR_CONFLICT, d.Name, "QDEPTHLO must not be above QDEPTHHI")
 	}
 	return nil
 }
 
-func ruleStream(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleStream(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if s := d.Get("STREAMQ"); !objdef.Blank(s) && s == d.Name {
 		return command.Conflict(mqi.MQRCCF_Q_ATTR_CONFLICT, d.Name, "STREAMQ cannot name the queue itself")
 	}
@@ -106,40 +141,40 @@ func ruleStream(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
 }
 
 // forced reports whether the command may change what is in use: ALTER with FORCE; DEFINE REPLACE never.
-func (x *exec) forced() bool { return x.c.Verb == "ALTER" && x.c.Has("FORCE") }
+func (x *Request) forced() bool { return x.c.Verb == "ALTER" && x.c.Has("FORCE") }
 
-// ruleUsage: a queue that holds messages or is open changes between NORMAL and XMITQ only with FORCE.
-func ruleUsage(x *exec, d, old *Def, o *Object) *attr.Reply {
+// ruleUsage requires FORCE to change USAGE of a queue that is open or holds messages.
+func ruleUsage(x *Request, d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 	if old == nil || o.Queue == nil || d.Get("USAGE") == old.Get("USAGE") || x.forced() {
 		return nil
 	}
-	if x.useOf(o).open || x.holdsMessages(o) {
+	if x.useOf(o).Open || x.holdsMessages(o) {
 		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
 	}
 	return nil
 }
 
-// ruleNoShare: NOSHARE while more than one handle is open for input needs FORCE.
-func ruleNoShare(x *exec, d, old *Def, o *Object) *attr.Reply {
+// ruleNoShare requires FORCE for NOSHARE while several handles are open for input.
+func ruleNoShare(x *Request, d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 	if old == nil || o.Queue == nil || d.Yes("SHARE") || !old.Yes("SHARE") || x.forced() {
 		return nil
 	}
-	if x.useOf(o).inputs > 1 {
+	if x.useOf(o).Inputs > 1 {
 		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
 	}
 	return nil
 }
 
-func ruleAliasOpen(x *exec, d, old *Def, _ *Object) *attr.Reply {
+func ruleAliasOpen(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	return x.openChange(d, old, "TARGET", "TARGTYPE")
 }
 
-func ruleRemoteOpen(x *exec, d, old *Def, _ *Object) *attr.Reply {
+func ruleRemoteOpen(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	return x.openChange(d, old, "XMITQ")
 }
 
-// openChange refuses a change of where a name leads while it is open, unless FORCE is given.
-func (x *exec) openChange(d, old *Def, keys ...string) *attr.Reply {
+// openChange requires FORCE to change the resolution of a name that is open.
+func (x *Request) openChange(d, old *objdef.Def, keys ...string) *attr.Reply {
 	if old == nil || x.forced() {
 		return nil
 	}
@@ -151,7 +186,7 @@ func (x *exec) openChange(d, old *Def, keys ...string) *attr.Reply {
 	return nil
 }
 
-func ruleConname(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleConname(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	switch objdef.ChlType(d.Kind) {
 	case "SDR", "RQSTR", "CLNTCONN", "CLUSSDR":
 		if objdef.Blank(d.Get("CONNAME")) && !objdef.SystemDefault(d) {
@@ -161,8 +196,8 @@ func ruleConname(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
 	return nil
 }
 
-// rulePeer refuses a distinguished name that cannot be read: no certificate would fit it.
-func rulePeer(_ *exec, d, old *Def, _ *Object) *attr.Reply {
+// rulePeer refuses a malformed distinguished name, which no certificate could match.
+func rulePeer(_ *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	v := d.Get("SSLPEER")
 	if objdef.Blank(v) || old != nil && old.Get("SSLPEER") == v {
 		return nil
@@ -173,7 +208,7 @@ func rulePeer(_ *exec, d, old *Def, _ *Object) *attr.Reply {
 	return nil
 }
 
-func ruleXmitq(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleXmitq(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	switch objdef.ChlType(d.Kind) {
 	case "SDR", "SVR":
 		if objdef.Blank(d.Get("XMITQ")) && !objdef.SystemDefault(d) {
@@ -183,7 +218,7 @@ func ruleXmitq(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
 	return nil
 }
 
-func ruleAuthinfo(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
+func ruleAuthinfo(_ *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if objdef.SystemDefault(d) {
 		return nil
 	}
@@ -200,28 +235,28 @@ func ruleAuthinfo(_ *exec, d, _ *Def, _ *Object) *attr.Reply {
 	return nil
 }
 
-func ruleQmgr(x *exec, d, old *Def, _ *Object) *attr.Reply {
+func ruleQmgr(x *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	if !objdef.Blank(d.Get("REPOS")) && !objdef.Blank(d.Get("REPOSNL")) {
-		return command.Conflict(mqi.MQRCCF_Q_MGR_ATTR_CONFLICT, x.m.opt.Name, "only one of REPOS and REPOSNL may have a value; set the other to ' '")
+		return command.Conflict(mqi.MQRCCF_Q_MGR_ATTR_CONFLICT, x.m.Name(), "only one of REPOS and REPOSNL may have a value; set the other to ' '")
 	}
 	if d.Get("DEFXMITQ") == "SYSTEM.CLUSTER.TRANSMIT.QUEUE" {
-		return command.Conflict(mqi.MQRCCF_Q_MGR_ATTR_CONFLICT, x.m.opt.Name, "DEFXMITQ cannot be the cluster transmission queue")
+		return command.Conflict(mqi.MQRCCF_Q_MGR_ATTR_CONFLICT, x.m.Name(), "DEFXMITQ cannot be the cluster transmission queue")
 	}
-	if d.Get("PARENT") == x.m.opt.Name {
-		return command.Conflict(mqi.MQRCCF_Q_MGR_ATTR_CONFLICT, x.m.opt.Name, "PARENT cannot be the queue manager itself")
+	if d.Get("PARENT") == x.m.Name() {
+		return command.Conflict(mqi.MQRCCF_Q_MGR_ATTR_CONFLICT, x.m.Name(), "PARENT cannot be the queue manager itself")
 	}
 	if d.Get("LOGGEREV") == "ENABLED" && old.Get("LOGGEREV") != "ENABLED" {
-		return command.Failed(mqi.MQRCCF_PARM_VALUE_ERROR, command.MsgLoggerEvents, x.m.opt.Name)
+		return command.Failed(mqi.MQRCCF_PARM_VALUE_ERROR, command.MsgLoggerEvents, x.m.Name())
 	}
 	if n := d.Int("CCSID"); n != old.Int("CCSID") && !mqi.FitsQueueManager(int32(n)) {
-		return command.Conflict(mqi.MQRCCF_CCSID_ERROR, x.m.opt.Name, "CCSID("+d.Get("CCSID")+") is not supported as a queue manager CCSID; "+
+		return command.Conflict(mqi.MQRCCF_CCSID_ERROR, x.m.Name(), "CCSID("+d.Get("CCSID")+") is not supported as a queue manager CCSID; "+
 			"supported values include 1208, 819, 850, 923 and 1252")
 	}
 	if s := d.Get("SUITEB"); strings.Contains(s, attr.ListSep) && objdef.HasItem(s, "NONE") {
-		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.m.opt.Name, "SUITEB(NONE) cannot be combined with other values")
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, x.m.Name(), "SUITEB(NONE) cannot be combined with other values")
 	}
 	if n := d.Int("MAXPROPL"); n > 104857600 {
-		return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, x.m.opt.Name, "MAXPROPL exceeds the maximum message length")
+		return command.Conflict(mqi.MQRCCF_PARM_VALUE_ERROR, x.m.Name(), "MAXPROPL exceeds the maximum message length")
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package qmgr
+package executor
 
 import (
 	"strings"
@@ -6,28 +6,28 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
-// insertValue gives what a command's insert stands for. What a service's insert names when its program is started is not
-// known here.
-func (m *Manager) insertValue(word string) (string, bool) {
+// insertValue returns the value of +WORD+.
+func (x *Request) insertValue(word string) (string, bool) {
 	switch word = strings.ToUpper(word); word {
 	case "QMNAME", "MQ_Q_MGR_DATA_NAME":
-		return m.opt.Name, true
+		return x.m.Name(), true
 	case "MQ_USER_ID":
-		return m.opt.User, true
+		return x.m.User(), true
 	}
-	v, ok := m.opt.Inserts[word]
+	v, ok := x.registry.Inserts[word]
 	return v, ok
 }
 
-// expandInserts puts values for the inserts in the names and addresses of the command. The texts of a service keep theirs:
-// they get their values when its program is started.
-func (x *exec) expandInserts() *attr.Reply {
+// expandInserts replaces the inserts in the command's names and addresses. Those in a service's texts stay until its
+// program starts.
+func (x *Request) expandInserts() *attr.Reply {
 	if !hasInserts(x.c) {
 		return nil
 	}
-	c := *x.c // the caller's command stays as it is
+	c := *x.c // a copy, because the command belongs to the caller
 	c.Params = append([]attr.Param(nil), x.c.Params...)
 	what := c.Object + "(" + c.Name + ")"
 	var r *attr.Reply
@@ -59,7 +59,7 @@ func (x *exec) expandInserts() *attr.Reply {
 
 // clusterSenderName returns the name of the cluster-sender that the command is about, if any. It keeps +QMNAME+, which
 // there stands for the full repository.
-func (x *exec) clusterSenderName() (string, bool) {
+func (x *Request) clusterSenderName() (string, bool) {
 	if x.c.Object != "CHANNEL" {
 		return "", false
 	}
@@ -67,16 +67,16 @@ func (x *exec) clusterSenderName() (string, bool) {
 		if strings.EqualFold(word, "QMNAME") {
 			return "+QMNAME+", true
 		}
-		return x.m.insertValue(word)
+		return x.insertValue(word)
 	})
 	if x.c.Kind != "CHANNEL" {
 		return name, x.c.Kind == "CHANNEL(CLUSSDR)"
 	}
-	o, _ := x.m.settled(x.ctx, ClassChannel, name) // if the context has ended, the command reports that
+	o, _ := x.await(objdef.ClassChannel, name) // if the context has ended, the command reports that
 	return name, o != nil
 }
 
-// hasInserts reports whether a command may hold any; most do not.
+// hasInserts reports whether a command may contain an insert.
 func hasInserts(c *attr.Command) bool {
 	if strings.IndexByte(c.Name, '+') >= 0 {
 		return true
@@ -89,8 +89,7 @@ func hasInserts(c *attr.Command) bool {
 	return c.Where != nil && strings.IndexByte(c.Where.Val, '+') >= 0
 }
 
-// nameAttr is the row of the command's object name, nil when the name is no MQ name: that of a topic string holds plus
-// signs of its own.
+// nameAttr returns the attribute of the command's object name. It returns nil for a topic string, in which + is a wildcard.
 func nameAttr(c *attr.Command) *attr.Attr {
 	s, ok := attr.SchemaOf(c.Kind)
 	if !ok {
@@ -103,17 +102,17 @@ func nameAttr(c *attr.Command) *attr.Attr {
 	return a
 }
 
-// expand replaces the inserts of one value and checks what comes of it.
-func (x *exec) expand(a *attr.Attr, what, v string) (string, *attr.Reply) {
+// expand replaces the inserts in one value, and checks the result.
+func (x *Request) expand(a *attr.Attr, what, v string) (string, *attr.Reply) {
 	if a == nil || strings.IndexByte(v, '+') < 0 {
 		return v, nil
 	}
 	for _, word := range attr.Inserts(v) {
-		if _, ok := x.m.insertValue(word); !ok {
+		if _, ok := x.insertValue(word); !ok {
 			return v, command.Failed(mqi.MQRCCF_OBJECT_NAME_ERROR, command.MsgNoInsert, "+"+word+"+", what, insertHint(word))
 		}
 	}
-	v = attr.ReplaceInserts(v, x.m.insertValue)
+	v = attr.ReplaceInserts(v, x.insertValue)
 	check := v
 	if a.Positional { // a generic name
 		check = strings.TrimSuffix(v, "*")

@@ -1,0 +1,89 @@
+package executor
+
+import (
+	"errors"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// ruleTopic requires a valid topic string, and refuses changes of what is fixed.
+func ruleTopic(_ *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
+	s := d.Get("TOPICSTR")
+	if s == "" && !rootTopics[d.Name] {
+		return command.Conflict(mqi.MQRCCF_PARM_MISSING, d.Name, "TOPICSTR is required")
+	}
+	if err := pubsub.CheckLen(s); err != nil {
+		return command.Conflict(mqi.MQRC_TOPIC_STRING_ERROR, d.Name, err.Error())
+	}
+	if old == nil {
+		return nil
+	}
+	if s != old.Get("TOPICSTR") {
+		return command.Failed(mqi.MQRC_TOPIC_NOT_ALTERABLE, command.MsgFixed, "TOPICSTR of topic "+d.Name)
+	}
+	if s == pubsub.AdminTopic && d.Get("WILDCARD") != old.Get("WILDCARD") {
+		return command.Failed(mqi.MQRCCF_PARM_VALUE_ERROR, command.MsgFixed, "WILDCARD of topic "+d.Name)
+	}
+	if d.Get("CLROUTE") != old.Get("CLROUTE") && !objdef.Blank(old.Get("CLUSTER")) && !objdef.Blank(d.Get("CLUSTER")) {
+		return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, d.Name, "CLROUTE cannot be changed while CLUSTER is set: set CLUSTER(' ') first")
+	}
+	return nil
+}
+
+// rootTopics may have an empty topic string.
+var rootTopics = map[string]bool{
+	qmgr.TemplateTopic: true, pubsub.BaseTopic: true, "SYSTEM.BROKER.DEFAULT.STREAM": true, "SYSTEM.BROKER.DEFAULT.SUBPOINT": true,
+}
+
+// putTopic reserves the topic string of a new topic object, and adds the definition to the change.
+func (x *Request) putTopic(o *qmgr.Object, old, d *objdef.Def) *attr.Reply {
+	if topic := d.Get("TOPICSTR"); old == nil && topic != "" {
+		if x.m.Catalog().ByTopic(topic) != nil { // the outcome depends on another object
+			if r := x.runAlone(); r != nil {
+				return r
+			}
+		}
+		owner, err := x.change.ClaimTopic(x.ctx, o, topic)
+		switch {
+		case err != nil:
+			return command.Interrupted(err)
+		case owner != nil:
+			return command.Failed(mqi.MQRCCF_TOPICSTR_ALREADY_EXISTS, command.MsgTopicStrTaken, topic, owner.Name)
+		}
+	}
+	x.change.Put(o, d)
+	return nil
+}
+
+// clearTopicStr runs CLEAR TOPICSTR, which removes the retained publications of every matching topic.
+func (x *Request) clearTopicStr() *attr.Reply {
+	filter, err := pubsub.ParseFilter(x.c.Name, pubsub.SchemeTopic)
+	if err != nil {
+		return TopicRefused(err, x.c.Name)
+	}
+	if s := x.Scratch(); s != nil {
+		s.outcome.Discarded = s.live.Subscriptions().CountRetained(filter)
+		return x.Success(x.c.Name)
+	}
+	subs := x.m.Subscriptions()
+	n := subs.CountRetained(filter)
+	if err := subs.ClearRetained(filter); err != nil {
+		return x.changeFailed(err)
+	}
+	x.LogDiscard("TOPICSTR", x.c.Name, n)
+	return x.Success(x.c.Name)
+}
+
+// TopicRefused returns the reply for an invalid topic string.
+func TopicRefused(err error, name string) *attr.Reply {
+	var e *pubsub.Error
+	if errors.As(err, &e) {
+		return command.Conflict(mqi.RC(e.RC), name, e.Why)
+	}
+	return command.Failed(mqi.MQRC_TOPIC_STRING_ERROR, command.MsgUnexpected, err.Error())
+}
