@@ -77,7 +77,7 @@ func TestHooksValidateAndFollowChanges(t *testing.T) {
 	check := executor.Check{Class: qmgr.ClassNamelist,
 		Validate: func(_ *executor.Request, old, next *qmgr.Def) *attr.Reply {
 			if next == nil && old.Get("DESCR") == "BUSY" {
-				return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, old.Name)
+				return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, old.Name, "The hook needs it.")
 			}
 			return nil
 		}}

@@ -4253,7 +4253,7 @@ var messages = [...]messageRow{
 	{"AMQ8145E", "The connection to the queue manager is broken."},
 	{"AMQ8146E", "Queue manager %1 is not available: start it and try again."},
 	{"AMQ8147E", "Object %1 not found."},
-	{"AMQ8148E", "Object %1 is in use: close it first, or use FORCE if the command supports it."},
+	{"AMQ8148E", "Object %1 is in use. %2"},
 	{"AMQ8150E", "Object %1 already exists: use REPLACE or another name."},
 	{"AMQ8156E", "Queue manager %1 is quiescing."},
 	{"AMQ8158E", "Object name %1 is not valid."},

@@ -4,7 +4,7 @@ package command
 const (
 	MsgUnexpected       = "AMQ8101S" // what went wrong
 	MsgNotAuthorized    = "AMQ8135E"
-	MsgInUse            = "AMQ8148E" // object
+	MsgInUse            = "AMQ8148E" // object, what to do
 	MsgNotEmpty         = "AMQ8143E" // queue
 	MsgNotFound         = "AMQ8147E" // object
 	MsgExists           = "AMQ8150E" // object

@@ -322,7 +322,8 @@ func (x *Request) checkDelete(o *qmgr.Object) *attr.Reply {
 		return x.checkDeleteQueue(o)
 	case objdef.ClassSub:
 		if s := x.stateful(o).Subscription(); s != nil && s.Conn() != "" {
-			return command.Failed(mqi.MQRC_SUBSCRIPTION_IN_USE, command.MsgInUse, qmgr.ShownSub(o.Name))
+			return command.Failed(mqi.MQRC_SUBSCRIPTION_IN_USE, command.MsgInUse, qmgr.ShownSub(o.Name),
+				"ACTCONN of DISPLAY SBSTATUS is the connection that has it open.")
 		}
 	case objdef.ClassChannel:
 		if x.isActive(o) {
@@ -330,7 +331,7 @@ func (x *Request) checkDelete(o *qmgr.Object) *attr.Reply {
 		}
 	case objdef.ClassListener, objdef.ClassService:
 		if x.isActive(o) {
-			return command.Failed(mqi.MQRCCF_OBJECT_IN_USE, command.MsgInUse, o.Name)
+			return command.Failed(mqi.MQRCCF_OBJECT_IN_USE, command.MsgInUse, o.Name, "Stop it first.")
 		}
 	}
 	return nil
@@ -338,7 +339,7 @@ func (x *Request) checkDelete(o *qmgr.Object) *attr.Reply {
 
 // checkDeleteQueue also keeps applications from opening the queue until the change ends.
 func (x *Request) checkDeleteQueue(o *qmgr.Object) *attr.Reply {
-	inUse := command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, o.Name)
+	inUse := queueInUse(mqi.MQRC_OBJECT_IN_USE, o.Name, o.Queue != nil)
 	if x.openVia(o.Name) {
 		return inUse
 	}

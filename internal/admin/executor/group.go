@@ -95,7 +95,7 @@ func GroupRefusal(name string, err error) *attr.Reply {
 	case err == nil:
 		return nil
 	case errors.Is(err, backend.ErrInUse):
-		return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, name)
+		return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, name, "On each member, "+listHandles(name, true))
 	case errors.Is(err, backend.ErrNotEmpty):
 		return command.Failed(mqi.MQRC_Q_NOT_EMPTY, command.MsgNotEmpty, name)
 	}

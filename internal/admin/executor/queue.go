@@ -40,7 +40,7 @@ func (x *Request) clearQueue() *attr.Reply {
 	case errors.Is(err, store.ErrFull), errors.Is(err, store.ErrFailed):
 		return x.changeFailed(err)
 	case rc == mqi.MQRC_OBJECT_IN_USE, rc == mqi.MQRC_Q_NOT_EMPTY:
-		return command.Refused(err, command.MsgInUse, o.Name)
+		return queueInUse(rc, o.Name, true)
 	}
 	return command.Refused(err, command.MsgUnexpected, err.Error())
 }

@@ -149,7 +149,7 @@ func ruleUsage(x *Request, d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 		return nil
 	}
 	if x.useOf(o).Open || x.holdsMessages(o) {
-		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
+		return needsForce(d.Name, d.Kind == "QLOCAL")
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func ruleNoShare(x *Request, d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 		return nil
 	}
 	if x.useOf(o).Inputs > 1 {
-		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
+		return needsForce(d.Name, d.Kind == "QLOCAL")
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ func (x *Request) openChange(d, old *objdef.Def, keys ...string) *attr.Reply {
 	}
 	for _, k := range keys {
 		if d.Get(k) != old.Get(k) && x.openVia(d.Name) {
-			return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name)
+			return needsForce(d.Name, d.Kind == "QLOCAL")
 		}
 	}
 	return nil

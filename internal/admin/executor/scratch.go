@@ -243,7 +243,7 @@ func (s *Scratch) InCluster() bool {
 // clear stands in for the removal of a queue's messages.
 func (s *Scratch) clear(x *Request, o *qmgr.Object) *attr.Reply {
 	if use := x.useOf(o); use.Open || use.Uncommitted {
-		return command.Failed(mqi.MQRC_OBJECT_IN_USE, command.MsgInUse, o.Name)
+		return queueInUse(mqi.MQRC_OBJECT_IN_USE, o.Name, true)
 	}
 	if q := s.liveQueue(o); q != nil && !s.cleared[o.Name] {
 		s.outcome.Discarded = q.Use().Depth
