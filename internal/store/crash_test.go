@@ -210,6 +210,7 @@ const storeMetaNote = "one of the two meta pages is damaged: the state before or
 func TestCrashAtEveryChange(t *testing.T) {
 	testtier.Long(t)
 	defer store.SetCheckpointBatch(256)() // several transactions, so that a crash falls between them
+	defer store.SetFirstAllocation(4 << 10)()
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			for seed := range uint64(seeds(t, 2, 300)) {
@@ -248,6 +249,7 @@ func TestCrashAtEveryChange(t *testing.T) {
 // The power fails while the store starts after a crash, at every change that makes.
 func TestCrashInRecovery(t *testing.T) {
 	testtier.Long(t)
+	defer store.SetFirstAllocation(4 << 10)()
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) { crashInRecovery(t, k) })
 	}
@@ -317,6 +319,7 @@ func wipe(t testing.TB) {
 // Every n-th call of every kind fails. A store may refuse work, but must not forget, double or invent any.
 func TestErrorAtEveryCall(t *testing.T) {
 	testtier.Long(t)
+	defer store.SetFirstAllocation(4 << 10)()
 	for _, k := range kinds {
 		for _, errno := range []syscall.Errno{syscall.EIO, syscall.ENOSPC} {
 			for _, call := range errfs.Kinds {

@@ -20,6 +20,13 @@ func SetMinReserve(n int64) func() {
 	return func() { minReserve = old }
 }
 
+// SetFirstAllocation makes short segments grow in steps; it returns the function that undoes it.
+func SetFirstAllocation(n int64) func() {
+	old := firstAllocation
+	firstAllocation = n
+	return func() { firstAllocation = old }
+}
+
 // SetSmallFiles makes short bodies chunked and small state files worth compacting; it returns the function that undoes it.
 func SetSmallFiles() func() {
 	from, size, least := chunkFrom, chunkSize, compactMin

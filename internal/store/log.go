@@ -501,6 +501,7 @@ func (s *logStore) endLog() error {
 			if err := errors.Join(w.cur.f.Truncate(w.off), w.cur.f.Sync()); err != nil {
 				return fmt.Errorf("store: %w", err)
 			}
+			s.trimReserve()
 		}
 	}
 	return nil

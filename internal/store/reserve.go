@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -26,7 +27,17 @@ const (
 )
 
 func (s *logStore) reserveName() string { return filepath.Join(s.files.dir, "reserve") }
-func (s *logStore) reserveSize() int64  { return max(s.opt.SegmentSize/4, minReserve) }
+
+// fullReserve is the size of a busy store's reserve. Only reserveNeeded can make it longer.
+func (s *logStore) fullReserve() int64 { return max(s.opt.SegmentSize/4, minReserve) }
+
+// reserveWanted is the size of the reserve on a disk with ample space: a quarter of the segment that is being allocated, and
+// enough to remove every message in the state file. It rises in steps, because each change costs a sync.
+func (s *logStore) reserveWanted(segment int64) int64 {
+	used, _ := s.state.usage()
+	size := max(segment, firstAllocation)/4 + used/smallest*perGet
+	return min(max(size/minReserve, 1)*minReserve, s.fullReserve())
+}
 
 // reserveNeeded is the least size of the reserve, also after more bytes of log have been written.
 func (s *logStore) reserveNeeded(more int64) int64 {
@@ -38,13 +49,25 @@ func (s *logStore) reserveNeeded(more int64) int64 {
 func (s *logStore) shrinkReserve(now bool) {
 	s.reserveMu.Lock()
 	defer s.reserveMu.Unlock()
-	size, slack := max(s.reserveSize(), s.reserveNeeded(s.opt.SegmentSize)), 2*s.opt.SegmentSize
+	size, slack := max(s.fullReserve(), s.reserveNeeded(s.opt.SegmentSize)), 2*s.opt.SegmentSize
 	if now || s.uncheckpointed() == 0 {
 		slack = 0
 	}
-	if s.reserveHas() <= size+slack {
-		return
+	if s.reserveHas() > size+slack {
+		s.truncateReserve(size)
 	}
+}
+
+// trimReserve follows a clean shutdown, which has trimmed the log. On a nearly full disk, other programs might take the space.
+func (s *logStore) trimReserve() {
+	s.reserveMu.Lock()
+	defer s.reserveMu.Unlock()
+	if size := max(s.reserveWanted(0), s.reserveNeeded(0)); s.reserveHas() > size && !s.shortOfSpace() {
+		s.truncateReserve(size)
+	}
+}
+
+func (s *logStore) truncateReserve(size int64) {
 	if f, err := s.opt.FS.OpenFile(s.reserveName(), os.O_RDWR, 0); err == nil {
 		_ = errors.Join(f.Truncate(size), f.Close()) // the next checkpoint tries again
 	}
@@ -73,23 +96,28 @@ func (s *logStore) makeReserve(more int64) {
 func (s *logStore) allocateReserve(more int64) vfs.File {
 	s.reserveMu.Lock()
 	defer s.reserveMu.Unlock()
-	least := s.reserveNeeded(more)
-	has := s.reserveHas()
-	if has >= least {
+	has, least, size := s.reserveHas(), s.reserveNeeded(more), s.reserveWanted(more)
+	if has < size {
+		size = min(size, s.disk.refresh().Available(space.Consumer)/16)
+	}
+	size = max(size, least)
+	if has >= size {
 		s.noReserve.Store(false)
 		return nil
 	}
-	size := max(least, min(s.reserveSize(), s.disk.refresh().Available(space.Consumer)/16))
 	f, err := s.opt.FS.OpenFile(s.reserveName(), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		s.noReserve.Store(true)
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) { // the open segment can still grow
+			least = s.reserveNeeded(0)
+		}
+		s.noReserve.Store(has < least)
 		return nil // without it the store works; it is tried again after the next checkpoint
 	}
 	if err = f.Allocate(has, size-has); err == nil {
 		s.noReserve.Store(false)
 		return f
 	}
-	s.noReserve.Store(true)
+	s.noReserve.Store(has < least)
 	if has > 0 {
 		_ = f.Truncate(has)
 	} else {
@@ -185,7 +213,7 @@ func (s *logStore) recycle(name string, f vfs.File) bool {
 	if err != nil || has >= least || size <= has || size < leastGive {
 		return false
 	}
-	if most := max(s.reserveSize(), align8(least)); size > most {
+	if most := max(s.fullReserve(), align8(least)); size > most {
 		if size = most; f.Truncate(size) != nil {
 			return false
 		}

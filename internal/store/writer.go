@@ -44,6 +44,9 @@ const (
 	writebackFrom = 512 << 10 // the disk writes a value of this length while the rest of the batch is prepared
 )
 
+// firstAllocation is the size at which a segment starts. It then doubles as it fills, up to segSize. Tests make it small.
+var firstAllocation int64 = 4 << 20
+
 // limits by segment size, so that small disks and tests work the same way.
 func (w *logWriter) inlineMax() int { return int(min(64<<10, w.segSize/16)) }
 func (w *logWriter) opsMax() int    { return int(min(4<<20, w.segSize/4)) }
@@ -138,7 +141,8 @@ func (w *logWriter) place(n int) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	full := max(w.segSize, size+segHeaderLen)
+	first := min(firstAllocation, w.segSize)
+	full := max(first, size+segHeaderLen)
 	if w.room != nil {
 		var err error
 		if full, err = w.room(full, size+segHeaderLen); err != nil {
@@ -149,7 +153,8 @@ func (w *logWriter) place(n int) error {
 		}
 	}
 	s, err := w.files.create(w.last+1, full, w.lsn, w.synced)
-	if err == nil && full < w.segSize && w.reserve == nil {
+	shortSegments := full < first || w.cur != nil && w.cur.size < w.segSize
+	if err == nil && shortSegments && w.reserve == nil {
 		w.trimTail()
 	}
 	if err != nil && isFull(err) && w.reserve != nil {
@@ -192,26 +197,27 @@ func (w *logWriter) fromReserve(least int64, was error) (*segment, error) {
 	return s, w.files.fs.SyncDir(w.files.dir)
 }
 
-// extend gives a segment back the room that a clean end or a recovery took from it. ok is false when it has its full
-// size, or when there is no room on the disk.
+// extend grows the current segment for a frame of the given size. ok is false if the segment would exceed segSize, or if the disk
+// is too full for a segment of the new length.
 func (w *logWriter) extend(size int64) (ok bool, err error) {
 	s := w.cur
 	if s.size >= w.segSize || w.off+size > w.segSize {
 		return false, nil
 	}
+	length := min(max(2*s.size, firstAllocation, w.off+size), w.segSize)
 	if w.room != nil {
-		if n, err := w.room(w.segSize, size); err != nil || n < w.segSize {
+		if n, err := w.room(length, size); err != nil || n < length {
 			return false, nil // place opens a segment as small as the disk allows, or says why not
 		}
 	}
-	if err := s.f.Allocate(s.size, w.segSize-s.size); err != nil {
+	if err := s.f.Allocate(s.size, length-s.size); err != nil {
 		if !isFull(err) {
 			return false, err
 		}
 		w.ended = true
 		return false, s.f.Truncate(s.size)
 	}
-	w.files.resize(s, w.segSize)
+	w.files.resize(s, length)
 	w.soil(s)
 	return true, nil
 }
