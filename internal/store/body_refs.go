@@ -173,7 +173,7 @@ func (s *state) readPinned(body extents, buf []byte, fn func(offset uint32, chun
 	return body.readChunks(s.readPinnedPiece, buf, fn)
 }
 
-// readPinnedPiece is an extentReader. It opens the file each time, so a backlog holds no descriptors.
+// readPinnedPiece is an extentReader. It opens the file each time.
 func (s *state) readPinnedPiece(b []byte, piece ref, skip uint32) (name string, err error) {
 	name = s.names.nameOf(piece.file())
 	f, err := s.fs.OpenFile(name, os.O_RDONLY, 0)

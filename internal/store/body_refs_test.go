@@ -60,7 +60,7 @@ func TestReadOfAFreedBodyIsRepeated(t *testing.T) {
 			return err
 		}
 		s.releasePinned()
-		_, err := s.state.body(tx, 1, seqKey(1), 30_000, nil)
+		_, err := s.state.body(tx, 1, seqKey(1), 30_000, nil, s.state.readPinnedPiece)
 		return err
 	})
 	if err != nil || attempts != 2 {

@@ -330,7 +330,7 @@ func checkMessage(s *state, tx *bolt.Tx, name, key, val []byte, bodies *checkedB
 			_, err = bodies.check(s, body, q, key)
 			return err
 		}
-		_, err = s.body(tx, q, key, n, nil)
+		_, err = s.body(tx, q, key, n, nil, s.readPinnedPiece)
 		s.touched(tx, int(n))
 		return err
 	}

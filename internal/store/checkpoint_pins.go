@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -18,18 +19,49 @@ func (s *logStore) mayPin() bool {
 	return !s.opt.CopyBodies && (s.rep == nil || s.rep.mayPin.Load())
 }
 
-// worthPinning reports whether the long bodies of a generation stay in their files. A few are copied, so that their segments can be
-// deleted. On a tight disk they are copied only to free pages of the state file, which nothing else could use.
-func (s *logStore) worthPinning(g *generation) bool {
+// minPinnedBody is the length below which a pinned body, with the header beside it, takes much more space than a copy.
+const minPinnedBody = 512
+
+// pinChoice says which bodies a checkpoint leaves in their files.
+type pinChoice struct {
+	allowed, long, short bool   // shared bodies stay whenever it is allowed
+	inSegment            uint32 // short bodies stay in this segment, which is pinned already; 0 if there is none
+}
+
+// choosePins pins the bodies of a backlog. A few bodies are copied, so that their segments can be deleted.
+//
+// On a tight disk, long bodies are copied only to free pages of the state file, which nothing else could use. Short ones are always
+// copied there, and the ledger has promised that space. They may be in the segment that has to become the reserve again.
+func (s *logStore) choosePins(g *generation) pinChoice {
+	if !s.mayPin() {
+		return pinChoice{}
+	}
 	l := s.disk.refresh()
 	if l.Tight() {
-		return inStateFile(0, g.pinnable) > l.Reusable()
+		return pinChoice{allowed: true, long: inStateFile(0, g.pinnable) > l.Reusable()}
 	}
-	return g.pinnable >= min(s.opt.SegmentSize/8, l.Available(space.Producer)/8)
+	backlog := min(s.opt.SegmentSize, l.Available(space.Producer)) / 8
+	choice := pinChoice{allowed: true, long: max(g.pinnable, g.short) >= backlog, short: g.short >= backlog}
+	s.ck.mu.Lock()
+	first := s.ck.last.seg
+	s.ck.mu.Unlock()
+	if f := s.state.pins.file(fileID{seg: first}); f != nil && f.bytes > 0 {
+		choice.inSegment = first
+	}
+	return choice
 }
 
 func (f *freezer) pins(e entry) bool {
-	return f.mayPin && (e.body.shared || e.body.n >= f.g.longBody && (f.pinning || int64(e.body.n) > f.mayCopy))
+	switch body, choice := e.body, f.pinning; {
+	case !choice.allowed:
+		return false
+	case body.shared:
+		return true
+	case body.n >= f.g.longBody:
+		return choice.long || int64(body.n) > f.mayCopy
+	default:
+		return body.n >= minPinnedBody && (choice.short || body.seg == choice.inSegment)
+	}
 }
 
 // pinnedMessage adds a message whose body stays in its file.
@@ -110,6 +142,7 @@ func (s *logStore) releasePinned() {
 
 func (s *logStore) removePinned(id fileID, pace *pacer) error {
 	s.state.pins.forget(id) // if it cannot be deleted now, the next start deletes it
+	defer s.state.openPinned.drop(id)
 	pace.shrink(s.files.nameOf(id))
 	return removeIfPresent(s.opt.FS, s.files.nameOf(id))
 }
@@ -150,7 +183,8 @@ func (s *logStore) unpinSparse() error {
 		if recent || f.damaged || id.seg == segBig || f.bytes == 0 || f.bytes >= s.opt.SegmentSize/3 {
 			continue
 		}
-		if occupied := s.occupied(id); f.stored <= occupied && f.bytes >= occupied/3 { // a short segment, or one with holes
+		occupied := s.occupied(id)
+		if f.stored <= occupied && f.bytes >= max(occupied/3, int64(s.delta.longBody)) { // a short segment, or one with holes
 			continue
 		}
 		if allowed--; allowed < 0 {
@@ -161,6 +195,9 @@ func (s *logStore) unpinSparse() error {
 		if err == nil {
 			if s.closed.Load() {
 				return nil
+			}
+			if f.hasShortBodies(s.delta.longBody) {
+				bodies = s.affordablePart(bodies)
 			}
 			err = s.unpinWithinSpace(bodies)
 		}
@@ -180,12 +217,27 @@ func (s *logStore) unpinSparse() error {
 	return nil
 }
 
-// unpinWithinSpace is unpin with the space of a producer.
-func (s *logStore) unpinWithinSpace(bodies []pinnedBody) error {
-	var cost space.Cost
+// affordablePart returns the first bodies of a segment if the disk has no space to copy all. Short bodies can occupy every page of a
+// mostly unused segment. The next review deallocates the pages of those that were copied, which makes space for more.
+func (s *logStore) affordablePart(bodies []pinnedBody) []pinnedBody {
+	slices.SortStableFunc(bodies, func(a, b pinnedBody) int { return cmp.Compare(a.body[0].off, b.body[0].off) })
+	available, n := s.disk.refresh().Available(space.Producer), len(bodies)
+	for n > len(bodies)/16 && unpinCost(bodies[:n]).Files > available {
+		n /= 2
+	}
+	return bodies[:max(n, 1)]
+}
+
+func unpinCost(bodies []pinnedBody) (cost space.Cost) {
 	for _, b := range bodies {
 		cost.Files += inStateFile(1, b.body.size()) // the free pages may be too scattered for it
 	}
+	return cost
+}
+
+// unpinWithinSpace is unpin with the space of a producer.
+func (s *logStore) unpinWithinSpace(bodies []pinnedBody) error {
+	cost := unpinCost(bodies)
 	if _, err := s.disk.admit(nil, cost); err != nil {
 		return err
 	}

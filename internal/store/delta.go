@@ -40,6 +40,7 @@ type generation struct {
 	changed  int64 // their bytes
 	copied   int64 // bytes of headers and of bodies that are not pinnable
 	pinnable int64 // bytes of long or shared bodies, once for each message
+	short    int64 // bytes of the copied bodies that may be pinned instead; see choosePins
 	longest  int64
 }
 
@@ -119,8 +120,11 @@ func (g *generation) count(e entry, by int64) {
 	g.longest = max(g.longest, int64(e.body.n))
 	if e.body.shared || e.body.n >= g.longBody {
 		g.pinnable += by * int64(e.body.n)
-	} else {
-		g.copied += by * int64(e.body.n)
+		return
+	}
+	g.copied += by * int64(e.body.n)
+	if e.body.n >= minPinnedBody {
+		g.short += by * int64(e.body.n)
 	}
 }
 
@@ -160,7 +164,7 @@ type delta struct {
 	cur *generation
 	old *generation // nil when no checkpoint is under way
 
-	longBody uint32 // the length from which a body is worth a read from a file of its own
+	longBody uint32 // from this length, the ledger promises no space for a copy of a body
 }
 
 func newDelta(segmentSize int64) *delta {

@@ -40,8 +40,7 @@ type freezer struct {
 	exact   bool     // it also writes the messages that were consumed after the freeze, unless the disk is full
 
 	pace    *pacer
-	mayPin  bool  // shared bodies stay in their files
-	pinning bool  // and so do long ones
+	pinning pinChoice
 	mayCopy int64 // the longest body for whose copy the disk has space that is not promised
 }
 
@@ -69,7 +68,7 @@ func (s *step) run(tx *stateTx) error {
 }
 
 func (f *freezer) write(pos position) error {
-	f.mayPin, f.pinning = f.s.mayPin(), f.s.worthPinning(f.g)
+	f.pinning = f.s.choosePins(f.g)
 	f.measure()
 	qs := make([]QID, 0, len(f.g.queues))
 	for q := range f.g.queues {

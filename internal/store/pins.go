@@ -9,7 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
-// A checkpoint may leave a long body where it was first synced, and store only a reference to it (body_refs.go). The reference pins
+// A checkpoint may leave a body where it was first synced, and store only a reference to it (body_refs.go). The reference pins
 // the body's segment or big file, which then outlives the log (checkpoint_pins.go). The references are the only stored record of
 // this: a start counts them again.
 
@@ -73,6 +73,11 @@ type pinnedFile struct {
 	holes   bool                   // the ranges without a reference are deallocated
 	held    bool                   // see hold
 	damaged bool                   // its bodies could not be copied
+}
+
+// hasShortBodies reports whether the average body is shorter than limit.
+func (f *pinnedFile) hasShortBodies(limit uint32) bool {
+	return f.stored < int64(len(f.bodies))*int64(limit)
 }
 
 // pins follows the committed references.
@@ -179,6 +184,14 @@ func (p *pins) file(id fileID) *pinnedFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.files[id]
+}
+
+// hasOneReference reports whether it is known that no other message shares a piece.
+func (p *pins) hasOneReference(piece ref) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.files[piece.file()]
+	return f != nil && f.bodies[piece.off].references == 1
 }
 
 // bytes counts each pinned body once.

@@ -52,10 +52,7 @@ func Replicate(o Options, a Applied) error {
 		return err
 	}
 	ctx := context.Background()
-	commit := func(t *Tx) error {
-		err := s.Commit(ctx, t)
-		return err
-	}
+	commit := func(t *Tx) error { return s.Commit(ctx, t) }
 	err = s.clearSaved() // left by an interrupted conversion; their numbers may have been used again since
 	if err == nil {
 		err = s.Checkpoint(ctx)
@@ -98,16 +95,24 @@ func (s *logStore) prepareStateFile() error {
 }
 
 // checkSpaceToConvert returns ErrFull unless the state file can take every nonpersistent message, and a copy of a shared body for
-// each of its messages. The caller holds ck.run.
+// each of its messages, and the short bodies, whose pages may be half empty. The caller holds ck.run.
 func (s *logStore) checkSpaceToConvert() error {
 	var cost space.Cost
 	var parts []string
+	var short int64
 	for _, id := range s.state.pins.ids() {
 		f := s.state.pins.file(id)
 		cost.Files += inStateFile(0, f.bytes-f.stored)
+		if f.hasShortBodies(s.delta.longBody) {
+			short += max(inStateFile(0, f.stored)-s.occupied(id), 0)
+		}
 	}
 	if cost.Files > 0 {
 		parts = append(parts, "each queue's copy of the shared message bodies")
+	}
+	if short > 0 {
+		parts = append(parts, "the short message bodies in the log")
+		cost.Files += short
 	}
 	if messages, inMemory := s.vol.stats(); messages > 0 {
 		parts = append(parts, "the saved NPMCLASS(HIGH) messages")

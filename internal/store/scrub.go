@@ -167,7 +167,7 @@ func (c *recordCheck) passDamagedBody(tx *bolt.Tx, name, key, rec []byte) (int, 
 	if headErr != nil {
 		return size, err
 	}
-	if _, bodyErr := c.s.body(tx, m.q, seqKey(m.s), stored.length, nil); !IsDamage(bodyErr) && name[0] != bucketHead {
+	if _, bodyErr := c.s.body(tx, m.q, seqKey(m.s), stored.length, nil, c.s.readPinnedPiece); !IsDamage(bodyErr) && name[0] != bucketHead {
 		return size, err // a stray record; a pinned body may just have been repaired
 	}
 	c.damaged = append(c.damaged, damagedBody{m, stored, err})

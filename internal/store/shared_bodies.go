@@ -58,6 +58,8 @@ func (c *checkedBodies) check(s *state, body extents, q QID, key []byte) (int, e
 		c.intact, c.buf = map[ref]bool{}, make([]byte, chunkSize)
 	}
 	err := s.readPinned(body, c.buf, ignoreChunk)
-	c.intact[id] = err == nil
+	if err == nil && !s.pins.hasOneReference(id) {
+		c.intact[id] = true
+	}
 	return int(body.size()), namingMessage(err, queueBucket(bucketBody, q), key)
 }

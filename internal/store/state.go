@@ -46,8 +46,9 @@ type state struct {
 	meta   metaPages
 	naming naming
 
-	pins  pins
-	names *files // only names the pinned files
+	pins       pins
+	openPinned openPinned
+	names      *files // only names the pinned files
 }
 
 const forgetAfter = 32 << 20
@@ -311,7 +312,10 @@ func (s *state) keepSpare() error {
 	})
 }
 
-func (s *state) close() error { return s.db.Load().Close() }
+func (s *state) close() error {
+	defer s.openPinned.close()
+	return s.db.Load().Close()
+}
 
 // stateTx writes records in one bbolt transaction.
 type stateTx struct {
@@ -476,7 +480,7 @@ func (s *state) read(q QID, sq Seq, buf []byte) (rec Rec, err error) {
 		if err != nil {
 			return err
 		}
-		body, err := s.body(tx, q, key, n, buf)
+		body, err := s.body(tx, q, key, n, buf, s.readForGet)
 		if err != nil {
 			return err
 		}
@@ -488,7 +492,7 @@ func (s *state) read(q QID, sq Seq, buf []byte) (rec Rec, err error) {
 }
 
 // body returns a copy of the stored body of n bytes, in buf if it fits.
-func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32, buf []byte) ([]byte, error) {
+func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32, buf []byte, pinnedFiles extentReader) ([]byte, error) {
 	if n == 0 {
 		return nil, nil
 	}
@@ -507,7 +511,7 @@ func (s *state) body(tx *bolt.Tx, q QID, key []byte, n uint32, buf []byte) ([]by
 			return nil, err
 		}
 		buf = sized(buf, n)
-		return buf, namingMessage(s.readPinned(r, buf, ignoreChunk), name, key)
+		return buf, namingMessage(r.readChunks(pinnedFiles, buf, ignoreChunk), name, key)
 	}
 	body, err := openRecord(s.path, name, key, stored)
 	if err == nil {

@@ -161,7 +161,7 @@ type Options struct {
 	JoinDelay time.Duration
 	// NoYield stops checkpoints from pausing for large reads and for commits.
 	NoYield bool
-	// CopyBodies makes checkpoints copy long bodies to the state file too, instead of pinning their files. It is for tests.
+	// CopyBodies makes checkpoints copy all bodies to the state file, instead of pinning their files. It is for tests.
 	CopyBodies bool
 	// Notice is told in a sentence what an operator should know (an unfinished write at the end of the log); nil =
 	// nobody.
