@@ -109,13 +109,13 @@ func sampleError(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &r) && r.RC != 0:
-		call, _, ok := strings.Cut(strings.TrimPrefix(r.Message, "MQWB0300E: "), " of ")
+		call, _, ok := strings.Cut(strings.TrimPrefix(r.Message, "MQWB9300E: "), " of ")
 		if !ok {
 			call = "the call"
 		}
 		rc := mqi.RC(r.RC)
 		repeated := fmt.Sprintf(" ended with reason %d (%s)", rc, rc.Name())
-		detail := strings.NewReplacer("MQWB0300E: "+call+" of ", "", repeated, "").Replace(err.Error())
+		detail := strings.NewReplacer("MQWB9300E: "+call+" of ", "", repeated, "").Replace(err.Error())
 		return reasonCode(call, rc, &rewordedError{detail, err})
 	case errors.Is(err, qmdir.ErrNotRunning):
 		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NOT_AVAILABLE, err)

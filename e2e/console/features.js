@@ -374,7 +374,7 @@ test('the browser enforces CSP, and another origin cannot use the login', async 
   ]);
   await Promise.all([refused, tab.goto(other)]);
   await tab.click('button');
-  await see(tab, 'body', 'MQWB0122E');
+  await see(tab, 'body', 'MQWB9122E');
   assert.doesNotMatch(qm.mqsc('DISPLAY QLOCAL(*)'), /FORGED/);
 });
 

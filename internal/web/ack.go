@@ -18,7 +18,7 @@ import (
 // it may lie in a buffer for ever.
 
 // errReaderGone ends a stream whose reader has closed its side before it acknowledged what it was sent.
-var errReaderGone = refuse("MQWB0103E", "the body ends before every message is acknowledged; the others stay on the queue")
+var errReaderGone = refuse("MQWB9103E", "the body ends before every message is acknowledged; the others stay on the queue")
 
 // acks follows what the reader acknowledges.
 type acks struct {
@@ -33,7 +33,7 @@ type acks struct {
 func wantsAcks(q url.Values, browse, must bool) (bool, error) {
 	yes, err := yesNoOf("ack", q)
 	if err == nil && must && !browse && q.Get("ack") == "" {
-		err = refuse("MQWB0104E", "ack is missing: with ack=yes messages are removed when the reader acknowledges them in the "+
+		err = refuse("MQWB9104E", "ack is missing: with ack=yes messages are removed when the reader acknowledges them in the "+
 			"body of its request, with ack=no when they are sent")
 	}
 	return yes && !browse, err
@@ -76,7 +76,7 @@ func readAcks(r *http.Request) *acks {
 func parseAck(line string) (int, error) {
 	n, err := strconv.Atoi(line)
 	if err != nil {
-		return 0, refuse("MQWB0103E", "%q is not a number of acknowledged messages", clip(line))
+		return 0, refuse("MQWB9103E", "%q is not a number of acknowledged messages", clip(line))
 	}
 	return n, nil
 }

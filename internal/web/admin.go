@@ -44,7 +44,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		Parameters json.RawMessage `json:"parameters"`
 	}
 	if err := json.Unmarshal(body, &typ); err != nil {
-		return refuse("MQWB0103E", "the body is not JSON: %v", err)
+		return refuse("MQWB9103E", "the body is not JSON: %v", err)
 	}
 	var cmd *attr.Command
 	var serr *mqsc.SyntaxError
@@ -56,7 +56,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 			Command *string `json:"command"`
 		}
 		if err := json.Unmarshal(typ.Parameters, &p); err != nil || p.Command == nil {
-			return refuse("MQWB0103E", "runCommand needs parameters.command, a string with one MQSC command")
+			return refuse("MQWB9103E", "runCommand needs parameters.command, a string with one MQSC command")
 		}
 		cmd, serr = mqsc.ParseCommand(*p.Command)
 	case "runCommandJSON":
@@ -64,7 +64,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		dec := json.NewDecoder(bytes.NewReader(body))
 		dec.UseNumber()
 		if err := dec.Decode(&c); err != nil {
-			return refuse("MQWB0103E", "the command cannot be read: %v", err)
+			return refuse("MQWB9103E", "the command cannot be read: %v", err)
 		}
 		if commandTarget(r) == s.opt.Name {
 			statusAsText = strings.EqualFold(c.Command+" "+c.Qualifier, "DISPLAY CMDSERV")
@@ -73,8 +73,11 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		if cmd, serr = mqsc.FromJSON(c); serr == nil && commandTarget(r) != s.opt.Name {
 			cmd.Text = mqsc.CommandText(cmd)
 		}
+		if serr != nil && onlyResponseParametersFail(c) {
+			return refuse("MQWB0120E", "%s", serr.Text)
+		}
 	default:
-		return refuse("MQWB0103E", "type %q is not known: use runCommand or runCommandJSON", clip(typ.Type))
+		return refuse("MQWB9103E", "type %q is not known: use runCommand or runCommandJSON", clip(typ.Type))
 	}
 	if serr != nil {
 		writeJSON(w, http.StatusOK, syntaxReply(serr, asJSON))
@@ -94,6 +97,13 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	}
 	writeJSON(w, http.StatusOK, out)
 	return nil
+}
+
+// onlyResponseParametersFail reports whether a command with a syntax error is valid without its response parameters.
+func onlyResponseParametersFail(c mqsc.JSONCommand) bool {
+	c.ResponseParameters = nil
+	_, syntaxErr := mqsc.FromJSON(c)
+	return syntaxErr == nil
 }
 
 // syntaxReply is the answer to a command that could not be read.

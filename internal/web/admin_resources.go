@@ -20,7 +20,7 @@ func (s *Server) display(r *http.Request, object, name string, parameters map[st
 	cmd, syntaxErr := mqsc.FromJSON(mqsc.JSONCommand{Command: "display", Qualifier: object, Name: name, Parameters: parameters,
 		ResponseParameters: attributes})
 	if syntaxErr != nil {
-		return nil, refuse("MQWB0104E", "%s", syntaxErr.Text)
+		return nil, refuse("MQWB9104E", "%s", syntaxErr.Text)
 	}
 	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
 	switch rc := mqi.RC(reply.RC); {
@@ -53,7 +53,7 @@ func (s *Server) getQmgr(w http.ResponseWriter, r *http.Request) error {
 	}
 	wanted, state := query.Get("state"), lowerCamel(status.Status)
 	if wanted != "" && !slices.Contains(qmgrStates, wanted) {
-		return refuse("MQWB0104E", "state=%s: use one of %s", clip(wanted), strings.Join(qmgrStates, ", "))
+		return refuse("MQWB9104E", "state=%s: use one of %s", clip(wanted), strings.Join(qmgrStates, ", "))
 	}
 	if wanted != "" && wanted != state {
 		writeJSON(w, http.StatusOK, map[string][]resource{"qmgr": {}})
@@ -89,15 +89,15 @@ func (s *Server) getQueueResource(w http.ResponseWriter, r *http.Request) error 
 	query, named := r.URL.Query(), r.PathValue("q")
 	for key := range query {
 		if !slices.Contains([]string{"name", "type", "status", "attributes"}, key) {
-			return refuse("MQWB0104E", "the query parameter %s is not supported: use name, type, status and attributes, or runCommandJSON", clip(key))
+			return refuse("MQWB9104E", "the query parameter %s is not supported: use name, type, status and attributes, or runCommandJSON", clip(key))
 		}
 	}
 	object, known := queueTypes[cmp.Or(query.Get("type"), "all")]
 	switch {
 	case !known:
-		return refuse("MQWB0104E", "type=%s: use one of %s", clip(query.Get("type")), strings.Join(slices.Sorted(maps.Keys(queueTypes)), ", "))
+		return refuse("MQWB9104E", "type=%s: use one of %s", clip(query.Get("type")), strings.Join(slices.Sorted(maps.Keys(queueTypes)), ", "))
 	case named != "" && (query.Has("name") || strings.Contains(named, "*")):
-		return refuse("MQWB0104E", "give either a full name in the path, or a pattern in the query parameter name")
+		return refuse("MQWB9104E", "give either a full name in the path, or a pattern in the query parameter name")
 	}
 	attributes, err := selectFields(queueFields, "attributes", query.Get("attributes"))
 	if err != nil {

@@ -107,7 +107,7 @@ func summary(c *attr.Command) string {
 // getSecurity serves qmgrd check --security.
 func (s *Server) getSecurity(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.SecurityFindings == nil {
-		return refuse("MQWB0110E", "this queue manager has no security check")
+		return refuse("MQWB9110E", "this queue manager has no security check")
 	}
 	writeJSON(w, http.StatusOK, s.opt.SecurityFindings())
 	return nil

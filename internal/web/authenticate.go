@@ -39,7 +39,7 @@ func (s *Server) protect(rule access.Rule, next handler) handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cache-Control", "no-store")
 		if origins.Check(r) != nil {
-			return refuse("MQWB0122E", "cross-origin request from %s", clip(r.Header.Get("Origin")))
+			return refuse("MQWB9122E", "cross-origin request from %s", clip(r.Header.Get("Origin")))
 		}
 		if rule.Scope == access.Public {
 			return next(w, r)
@@ -79,7 +79,7 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user acce
 	if err := s.checkCertificate(r); err != nil {
 		s.loginFailed(r, r.TLS.PeerCertificates[0].Subject.CommonName, err)
 		w.Header().Set("Connection", "close")
-		return user, "", refuse("MQWB0120E", "the client certificate is no longer accepted")
+		return user, "", refuse("MQWB0104E", "the client certificate is no longer accepted")
 	}
 	if name, password, ok := r.BasicAuth(); ok {
 		if !s.opt.RequireLogin {
@@ -97,14 +97,17 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (user acce
 		return user, "", nil
 	}
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
-		return user, "", refuse("MQWB0120E", "the request has no credentials, or its login has expired")
+		if len(r.CookiesNamed(loginCookie)) > 0 { // clients log in again after this identifier
+			return user, "", refuse("MQWB0112E", "the login has expired")
+		}
+		return user, "", refuse("MQWB0104E", "the request has no credentials")
 	}
 	name := r.TLS.VerifiedChains[0][0].Subject.CommonName
 	if user, err = s.opt.Manager.Access().LoginOf(name); err != nil {
 		if s.loginFailed(r, name, err); errors.Is(err, auth.ErrUnavailable) {
 			return user, "", passwordProblem(err)
 		}
-		return user, "", refuse("MQWB0120E", "the certificate's common name %q is not a user of this queue manager", clip(name))
+		return user, "", refuse("MQWB0104E", "the certificate's common name %q is not a user of this queue manager", clip(name))
 	}
 	return user, "clientCertificate", nil
 }
@@ -126,7 +129,7 @@ func (s *Server) checkPassword(w http.ResponseWriter, r *http.Request, name, pas
 	if wait > 0 {
 		seconds := int(wait.Seconds()) + 1
 		w.Header().Set("Retry-After", strconv.Itoa(seconds))
-		return user, refuse("MQWB0121E", "too many failed logins; try again in %d seconds", seconds)
+		return user, refuse("MQWB9121E", "too many failed logins; try again in %d seconds", seconds)
 	}
 	if err != nil {
 		s.loginFailed(r, name, err)
@@ -146,11 +149,11 @@ func (s *Server) loginFailed(r *http.Request, name string, cause error) {
 // passwordProblem tells an outage from a wrong password, and leaves the details to the log.
 func passwordProblem(cause error) *Problem {
 	if errors.Is(cause, auth.ErrUnavailable) {
-		p := refuse("MQWB0124E", "the login cannot be checked, because the directory is unavailable")
+		p := refuse("MQWB9124E", "the login cannot be checked, because the directory is unavailable")
 		p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_Q_MGR_NOT_AVAILABLE)
 		return p
 	}
-	p := refuse("MQWB0120E", "the user name or password is wrong")
+	p := refuse("MQWB0104E", "the user name or password is wrong")
 	p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
 	return p
 }
@@ -178,7 +181,7 @@ func (s *Server) require(rule access.Rule, next handler) handler {
 		case rule.Scope == access.Administrator, rule.Scope == access.QueueManager && mechanismOf(r) == "":
 			return s.admin(next)(w, r)
 		case rule.Scope == access.QueueManager && !s.opt.Manager.Access().HasQmgrAuthority(id, rule.Auth):
-			p := refuse("MQWB0123E", "user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
+			p := refuse("MQWB0103E", "user %s needs %s authority over queue manager %s", id.User, rule.Auth, s.opt.Name)
 			p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
 			return p
 		}

@@ -13,7 +13,7 @@ import (
 func (s *Server) postBackup(w http.ResponseWriter, r *http.Request) error {
 	snapshotter, ok := s.opt.Store.(store.Snapshotter)
 	if !ok {
-		return refuse("MQWB0110E", "this queue manager's store cannot be backed up while it runs")
+		return refuse("MQWB9110E", "this queue manager's store cannot be backed up while it runs")
 	}
 	return s.writeBackup(w, r, s.opt.Manager.Status().Dir, snapshotter)
 }
@@ -35,7 +35,7 @@ func (s *Server) writeBackup(w http.ResponseWriter, r *http.Request, dir string,
 		panic(http.ErrAbortHandler)
 	}
 	if _, refused := errors.AsType[recovery.Refusal](err); refused {
-		return refuse("MQWB0140E", "%v", err)
+		return refuse("MQWB9140E", "%v", err)
 	}
-	return refuse("MQWB0112E", "backup failed: %v", err)
+	return refuse("MQWB9112E", "backup failed: %v", err)
 }

@@ -24,7 +24,7 @@ func actorOf(r *http.Request) changelog.Actor {
 // getChanges serves qmgrd changes and the console.
 func (s *Server) getChanges(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Changes == nil {
-		return refuse("MQWB0110E", "this queue manager has no change log")
+		return refuse("MQWB9110E", "this queue manager has no change log")
 	}
 	q := r.URL.Query()
 	limit, limitErr := parseInt("limit", cmp.Or(q.Get("limit"), "50"), 1, changelog.MaxEntries)

@@ -30,7 +30,7 @@ func (s *Server) commandServer(changed bool) commandServerState {
 // getCommandServer is dspmqcsv.
 func (s *Server) getCommandServer(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.Commands == nil {
-		return refuse("MQWB0110E", "the command server is not available")
+		return refuse("MQWB9110E", "the command server is not available")
 	}
 	writeJSON(w, http.StatusOK, s.commandServer(false))
 	return nil
@@ -40,7 +40,7 @@ func (s *Server) getCommandServer(w http.ResponseWriter, _ *http.Request) error 
 func (s *Server) postCommandServer(w http.ResponseWriter, r *http.Request) error {
 	c := s.opt.Commands
 	if c == nil {
-		return refuse("MQWB0110E", "the command server is not available")
+		return refuse("MQWB9110E", "the command server is not available")
 	}
 	var want bool
 	switch action := r.URL.Query().Get("action"); action {
@@ -48,7 +48,7 @@ func (s *Server) postCommandServer(w http.ResponseWriter, r *http.Request) error
 		want = true
 	case "stop":
 	default:
-		return refuse("MQWB0104E", "action=%s: use start or stop", clip(action))
+		return refuse("MQWB9104E", "action=%s: use start or stop", clip(action))
 	}
 	if c.Running() == want {
 		writeJSON(w, http.StatusOK, s.commandServer(false))

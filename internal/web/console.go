@@ -49,7 +49,7 @@ func (s *Server) getConsole(w http.ResponseWriter, r *http.Request) error {
 func writeAsset(w http.ResponseWriter, dir, name string) error {
 	data, contentType, found := console.Asset(dir, name)
 	if !found {
-		return refuse("MQWB0107E", "the console has no file %s", clip(name))
+		return refuse("MQWB9107E", "the console has no file %s", clip(name))
 	}
 	w.Header().Set("Content-Security-Policy", console.Policy)
 	w.Header().Set("Content-Type", contentType)

@@ -87,13 +87,13 @@ func (s *Server) readBulkRequest(r *http.Request, action string) (req bulkReques
 	decoder.DisallowUnknownFields() // a misspelled text would select every message
 	switch err = decoder.Decode(&req); {
 	case err != nil:
-		err = refuse("MQWB0103E", "the selection cannot be read: %v", err)
+		err = refuse("MQWB9103E", "the selection cannot be read: %v", err)
 	case req.All == (len(req.Messages) > 0), req.Text != "" && !req.All:
-		err = refuse("MQWB0104E", `select messages with either "messages", or "all" and optionally "text"`)
+		err = refuse("MQWB9104E", `select messages with either "messages", or "all" and optionally "text"`)
 	case len(req.Messages) > maxChosen || len(req.Text) > maxSearchText:
-		err = refuse("MQWB0104E", "the limits are %d messages and %d bytes of text", maxChosen, maxSearchText)
+		err = refuse("MQWB9104E", "the limits are %d messages and %d bytes of text", maxChosen, maxSearchText)
 	case (action == "move") != (req.To != ""):
-		err = refuse("MQWB0104E", `a move, and only a move, names its destination with "to"`)
+		err = refuse("MQWB9104E", `a move, and only a move, names its destination with "to"`)
 	}
 	req.Text = strings.ToLower(req.Text)
 	return req, err
@@ -115,10 +115,10 @@ func (b *bulk) checkDestination(ctx context.Context, from string) error {
 	case err != nil:
 		return err
 	case target.ResolvedType == mqi.MQOT_TOPIC:
-		return refuse("MQWB0104E", "%s is an alias of a topic, which discards messages that have no subscriber; name a queue", clip(to))
+		return refuse("MQWB9104E", "%s is an alias of a topic, which discards messages that have no subscriber; name a queue", clip(to))
 	case target.ResolvedQName == source.ResolvedQName && target.ResolvedQMgrName == source.ResolvedQMgrName,
 		named.QName == source.ResolvedQName && (named.QMgrName == "" || named.QMgrName == m.Name()):
-		return refuse("MQWB0104E", "%s leads to the queue that holds the messages; name another queue", clip(to))
+		return refuse("MQWB9104E", "%s leads to the queue that holds the messages; name another queue", clip(to))
 	}
 	b.toRemote = target.UnknownDestCount > 0
 	if q := m.Lookup(qmgr.ClassQueue, target.ResolvedQName); q != nil && !b.toRemote {
@@ -174,7 +174,7 @@ func (b *bulk) scan(ctx context.Context, action bulkAction) error {
 	if action.options == removing { // a message may be put back on this queue, so the scan needs an end
 		values, _, err := b.c.Inq(ctx, b.h, []int32{mqi.MQIA_CURRENT_Q_DEPTH}, 1, 0)
 		if err != nil {
-			return refuse("MQWB0104E", "name the local queue that holds the messages, not an alias (%v)", err)
+			return refuse("MQWB9104E", "name the local queue that holds the messages, not an alias (%v)", err)
 		}
 		depth = int(values[0])
 	}
@@ -219,10 +219,10 @@ func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
 func (b *bulk) choose(hexID, hexToken string) error {
 	id, err := hex.DecodeString(hexID)
 	if err != nil || len(id) != len(b.md.MsgID) {
-		return refuse("MQWB0104E", "%s is not a message's id", clip(hexID))
+		return refuse("MQWB9104E", "%s is not a message's id", clip(hexID))
 	}
 	if b.md.MsgID = mqi.ID(id); b.md.MsgID.IsZero() && hexToken == "" {
-		return refuse("MQWB0104E", "a message without a MsgId needs a token") // it would match any message
+		return refuse("MQWB9104E", "a message without a MsgId needs a token") // it would match any message
 	}
 	b.gmo.MatchOptions = mqi.MQMO_MATCH_MSG_ID
 	return matchToken(&b.gmo, hexToken)
@@ -290,9 +290,9 @@ func (b *bulk) delete(ctx context.Context, _ console.Message) error {
 func (b *bulk) move(ctx context.Context, m console.Message) error {
 	switch hasXQH := m.Format == mqi.MQFMT_XMIT_Q_HEADER; {
 	case b.toXmitQ && !hasXQH:
-		return refuse("MQWB0104E", "%s is a transmission queue, and the message has no MQXQH; move it to a remote queue", clip(b.To))
+		return refuse("MQWB9104E", "%s is a transmission queue, and the message has no MQXQH; move it to a remote queue", clip(b.To))
 	case b.toRemote && hasXQH:
-		return refuse("MQWB0104E", "%s is a remote queue, and the message already has an MQXQH; move it to a transmission queue", clip(b.To))
+		return refuse("MQWB9104E", "%s is a remote queue, and the message already has an MQXQH; move it to a transmission queue", clip(b.To))
 	}
 	b.room.Release()
 	got, err := mover.Get(ctx, b.c, b.h, mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING})

@@ -113,7 +113,7 @@ func TestConsoleRefusesAnUnclearSelection(t *testing.T) {
 		h.want(400, "admin", "POST", "/qmgrd/messages/delete?queue=Q", request)
 	}
 	for _, id := range []string{"", "01", strings.Repeat("0", 48)} {
-		h.wantBulk("delete", `{"messages":[{"id":"`+id+`"}]}`, "MQWB0104E")
+		h.wantBulk("delete", `{"messages":[{"id":"`+id+`"}]}`, "MQWB9104E")
 	}
 	h.want(400, "admin", "POST", "/qmgrd/messages/move?queue=Q", `{"all":true,"to":"SYSTEM.DEFAULT.MODEL.QUEUE"}`)
 	h.wantBrowsed("queue=Q", "ab")

@@ -55,7 +55,7 @@ func (s *Server) openCursor(r *http.Request, hexToken string, options int32) (*m
 func matchToken(gmo *mqi.GMO, hexToken string) error {
 	token, err := hex.DecodeString(hexToken)
 	if err != nil || len(token) != 0 && len(token) != len(gmo.MsgToken) {
-		return refuse("MQWB0104E", "%s is not a message token", clip(hexToken))
+		return refuse("MQWB9104E", "%s is not a message token", clip(hexToken))
 	}
 	if copy(gmo.MsgToken[:], token) > 0 {
 		gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_TOKEN
@@ -78,7 +78,7 @@ func (x *messageCursor) next(ctx context.Context, size int) (console.Message, er
 // explainMissing replaces reasons 2033 and 2034 for a message that the caller named.
 func explainMissing(err error) error {
 	if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) || isReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR) {
-		return refuse("MQWB0130E", "the message is no longer on the queue, or the queue manager has restarted; list the messages again")
+		return refuse("MQWB9130E", "the message is no longer on the queue, or the queue manager has restarted; list the messages again")
 	}
 	return err
 }
@@ -174,7 +174,7 @@ func (s *Server) getMessageData(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) postRetry(w http.ResponseWriter, r *http.Request) error {
 	s.logAdminRequest(r)
 	if r.URL.Query().Get("messageId") == "" { // a token alone can name another message after a restart
-		return refuse("MQWB0104E", "name the message with messageId")
+		return refuse("MQWB9104E", "name the message with messageId")
 	}
 	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE|mqi.MQOO_INPUT_SHARED|mqi.MQOO_SAVE_ALL_CONTEXT)
 	if err != nil {

@@ -44,7 +44,7 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 	}
 	order := cmp.Or(q.Get("sort"), "name")
 	if order != "name" && order != "depth" && order != "bytes" && order != "age" && order != "rate" {
-		return refuse("MQWB0104E", "sort=%s: use name, depth, bytes, age or rate", clip(order))
+		return refuse("MQWB9104E", "sort=%s: use name, depth, bytes, age or rate", clip(order))
 	}
 	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
 		System: system, Sort: order, History: &s.queueHistory, Offset: int(offset), Limit: limit}))
@@ -65,7 +65,7 @@ func getAttributes(w http.ResponseWriter, r *http.Request) error {
 	kind := r.URL.Query().Get("kind")
 	attributes, found := console.Attributes(kind)
 	if !found {
-		return refuse("MQWB0104E", "kind=%s: use a kind of object, such as QLOCAL or CHANNEL(SDR)", clip(kind))
+		return refuse("MQWB9104E", "kind=%s: use a kind of object, such as QLOCAL or CHANNEL(SDR)", clip(kind))
 	}
 	writeJSON(w, http.StatusOK, attributes)
 	return nil
@@ -88,7 +88,7 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 	q, m := r.URL.Query(), s.opt.Manager
 	level, found := m.Topics().Level(pubsub.LevelQuery{Topic: q.Get("topic"), Root: !q.Has("topic"), From: q.Get("from"), Limit: limit})
 	if !found {
-		return refuse("MQWB0130E", "topic %s is not in the topic tree", clip(q.Get("topic")))
+		return refuse("MQWB9130E", "topic %s is not in the topic tree", clip(q.Get("topic")))
 	}
 	level.Explain(s.opt.Clock.Now())
 	page := topicPage{Level: level, Time: s.opt.Clock.Now().UnixMilli(), TreeLife: int(m.QmgrDef().Int("TREELIFE"))}
@@ -131,7 +131,7 @@ func (s *Server) getErrorLog(w http.ResponseWriter, r *http.Request) error {
 	}
 	page, err := console.ReadLog(s.opt.ErrorLog, console.LogQuery{Before: before, Match: q.Get("match"), Problems: problemsOnly, Limit: limit})
 	if errors.Is(err, fs.ErrNotExist) {
-		return refuse("MQWB0130E", "the error log does not exist")
+		return refuse("MQWB9130E", "the error log does not exist")
 	}
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (s *Server) getFlowDrawing(w http.ResponseWriter, r *http.Request) error {
 	name := r.URL.Query().Get("name")
 	flow, err := flowdraw.Load(func(c mqsc.JSONCommand) ([]json.RawMessage, error) { return s.displayRows(r, c) }, name)
 	if errors.Is(err, flowdraw.ErrNoFlow) {
-		return refuse("MQWB0130E", "flow %s is not defined", clip(name))
+		return refuse("MQWB9130E", "flow %s is not defined", clip(name))
 	}
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (s *Server) getFlowDrawing(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) displayRows(r *http.Request, c mqsc.JSONCommand) (rows []json.RawMessage, err error) {
 	cmd, syntaxErr := mqsc.FromJSON(c)
 	if syntaxErr != nil {
-		return nil, refuse("MQWB0104E", "%v", syntaxErr)
+		return nil, refuse("MQWB9104E", "%v", syntaxErr)
 	}
 	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
 	if reply.Rows == nil {

@@ -22,7 +22,7 @@ func (s *Server) postDeadLetters(w http.ResponseWriter, r *http.Request) error {
 	}
 	table, err := dlq.ParseTable(bytes.NewReader(rules))
 	if err != nil {
-		return refuse("MQWB0104E", "%v", err)
+		return refuse("MQWB9104E", "%v", err)
 	}
 	out, err := s.newLines(w)
 	if err != nil {

@@ -13,13 +13,13 @@ const maxDiffRequest = diff.MaxInput / 2 * 3
 // postDiff serves qmgrd diff. --drift has its own path, so that an earlier release refuses it instead of reporting no differences.
 func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Diff == nil {
-		return refuse("MQWB0104E", "this server cannot compare scripts")
+		return refuse("MQWB9104E", "this server cannot compare scripts")
 	}
 	var scripts []diff.Script
 	decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxDiffRequest))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&scripts); err != nil {
-		return refuse("MQWB0103E", "the body must be a JSON array of scripts, each with a name and a text in base64: %v", err)
+		return refuse("MQWB9103E", "the body must be a JSON array of scripts, each with a name and a text in base64: %v", err)
 	}
 	compare := s.opt.Diff.Predict
 	if r.URL.Path == "/qmgrd/drift" {
@@ -27,7 +27,7 @@ func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 	}
 	report, err := compare(r.Context(), identityOf(r), scripts)
 	if err != nil {
-		return refuse("MQWB0103E", "%v", err)
+		return refuse("MQWB9103E", "%v", err)
 	}
 	writeJSON(w, http.StatusOK, report)
 	return nil

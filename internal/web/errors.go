@@ -32,50 +32,50 @@ type problemRow struct {
 	explanation, action string
 }
 
-// problems: identifiers that the vendor's interface is known to use keep their meaning; the words are ours.
+// problems has the errors by identifier. Those below 9000 mean what they do in IBM MQ, and the others are qmgrd's own.
 var problems = map[string]problemRow{
 	"MQWB0009E": {http.StatusNotFound, "The path names a different queue manager.",
 		"Use the name that GET /ibmmq/rest/v2/admin/qmgr shows."},
 	"MQWB0100E": {http.StatusForbidden, "Requests that make changes require a CSRF token header.",
 		"Send ibm-mq-rest-csrf-token with any value."},
-	"MQWB0102E": {http.StatusForbidden, "The connected user is not an administrator: root, the user that runs " +
-		"the queue manager, or a member of the administrators' group in qm.ini.", "Send the request as an administrator."},
-	"MQWB0103E": {http.StatusBadRequest, "The body is not the JSON that this path expects.", "Correct the body."},
-	"MQWB0104E": {http.StatusBadRequest, "A query parameter or header has an invalid value.",
+	"MQWB0103E": {http.StatusForbidden, "The user is authenticated but lacks authority.", "Grant it with SET AUTHREC OBJTYPE(QMGR), or " +
+		"send the request as an administrator: root, the user that runs the queue manager, or a member of the administrators' group in qm.ini."},
+	"MQWB0104E": {http.StatusUnauthorized, "The request is not authenticated.",
+		"Send Basic credentials, a client certificate or the cookie from /login. qmgrd user add creates a user."},
+	"MQWB0112E": {http.StatusUnauthorized, "The login of the cookie has expired or was ended.", "Log in again."},
+	"MQWB0120E": {http.StatusBadRequest, "The command cannot display an attribute in responseParameters.", "Remove it, or ask for \"all\"."},
+	"MQWB9103E": {http.StatusBadRequest, "The body is not the JSON that this path expects.", "Correct the body."},
+	"MQWB9104E": {http.StatusBadRequest, "A query parameter or header has an invalid value.",
 		"Correct the value."},
-	"MQWB0105E": {http.StatusUnsupportedMediaType, "This path accepts text only.",
+	"MQWB9105E": {http.StatusUnsupportedMediaType, "This path accepts text only.",
 		"Send Content-Type: text/plain;charset=utf-8, or use qmgrd put --file for binary data."},
-	"MQWB0114E": {http.StatusUnsupportedMediaType, "The body must be a JSON command, or a script sent as text or form data.",
+	"MQWB9114E": {http.StatusUnsupportedMediaType, "The body must be a JSON command, or a script sent as text or form data.",
 		"Send Content-Type: application/json for one command, text/plain for a script."},
-	"MQWB0115E": {http.StatusMethodNotAllowed, "This path does not support the request method.",
+	"MQWB9115E": {http.StatusMethodNotAllowed, "This path does not support the request method.",
 		"Use a method listed in the Allow header; see docs/http.md."},
-	"MQWB0106E": {http.StatusRequestEntityTooLarge, "The body exceeds the maximum message length.",
+	"MQWB9106E": {http.StatusRequestEntityTooLarge, "The body exceeds the maximum message length.",
 		"Send a shorter body."},
-	"MQWB0107E": {http.StatusNotFound, "No resource exists at this path.", "See docs/http.md for the available paths."},
-	"MQWB0109E": {http.StatusUnprocessableEntity, "The message is not text (MQSTR or a JMS TextMessage), so it was left where it is.",
+	"MQWB9107E": {http.StatusNotFound, "No resource exists at this path.", "See docs/http.md for the available paths."},
+	"MQWB9109E": {http.StatusUnprocessableEntity, "The message is not text (MQSTR or a JMS TextMessage), so it was left where it is.",
 		"Get it with qmgrd get --json, which supports binary bodies."},
-	"MQWB0140E": {http.StatusConflict, "The roles or the state of the groups do not allow this request. Nothing was changed.", "See docs/recovery.md."},
-	"MQWB0110E": {http.StatusNotImplemented, "This version does not support this feature.", "See docs/compatibility.md."},
-	"MQWB0111E": {http.StatusServiceUnavailable, "The queue manager is ending or not ready.",
+	"MQWB9140E": {http.StatusConflict, "The roles or the state of the groups do not allow this request. Nothing was changed.", "See docs/recovery.md."},
+	"MQWB9110E": {http.StatusNotImplemented, "This version does not support this feature.", "See docs/compatibility.md."},
+	"MQWB9111E": {http.StatusServiceUnavailable, "The queue manager is ending or not ready.",
 		"Try again when it is running."},
-	"MQWB0113E": {http.StatusServiceUnavailable, "The file system of the data directory has no space for messages or " +
+	"MQWB9113E": {http.StatusServiceUnavailable, "The file system of the data directory has no space for messages or " +
 		"definitions.", "Free disk space; errors/AMQERR01.LOG shows when the disk became full (AMQ7463E)."},
-	"MQWB0119E": {http.StatusForbidden, "This port accepts only local requests (--http-insecure, --temporary), and the request " +
+	"MQWB9119E": {http.StatusForbidden, "This port accepts only local requests (--http-insecure, --temporary), and the request " +
 		"names another host, or comes from a page of another origin.",
 		"Use http://localhost:PORT or http://127.0.0.1:PORT, and do not send cross-origin requests."},
-	"MQWB0120E": {http.StatusUnauthorized, "The request is not authenticated.",
-		"Send Basic credentials, a client certificate or the cookie from /login. qmgrd user add creates a user."},
-	"MQWB0121E": {http.StatusTooManyRequests, "Too many logins from this address have failed.",
+	"MQWB9121E": {http.StatusTooManyRequests, "Too many logins from this address have failed.",
 		"Correct the credentials and wait for the time in Retry-After."},
-	"MQWB0122E": {http.StatusForbidden, "A page from another origin may not change anything.",
+	"MQWB9122E": {http.StatusForbidden, "A page from another origin may not change anything.",
 		"Send the request from a program, or from a page of this server."},
-	"MQWB0124E": {http.StatusServiceUnavailable, "The LDAP directory does not answer.",
+	"MQWB9124E": {http.StatusServiceUnavailable, "The LDAP directory does not answer.",
 		"Try again later; errors/AMQERR01.LOG has the cause."},
-	"MQWB0123E": {http.StatusForbidden, "The user is authenticated but lacks authority.",
-		"Grant it with SET AUTHREC OBJTYPE(QMGR)."},
-	"MQWB0130E": {http.StatusNotFound, "What the request names does not exist, or has been removed.",
+	"MQWB9130E": {http.StatusNotFound, "What the request names does not exist, or has been removed.",
 		"Check the name."},
-	"MQWB0112E": {http.StatusInternalServerError, "The request failed with an internal error; the queue manager is still running.",
+	"MQWB9112E": {http.StatusInternalServerError, "The request failed with an internal error; the queue manager is still running.",
 		"The error log has the details."},
 }
 
@@ -105,7 +105,7 @@ func ofError(err error) *Problem {
 	}
 	var e *mqi.Error
 	if !errors.As(err, &e) {
-		return refuse("MQWB0112E", "internal error")
+		return refuse("MQWB9112E", "internal error")
 	}
 	status, ok := reasonStatus[e.RC]
 	if !ok {
@@ -115,8 +115,8 @@ func ofError(err error) *Problem {
 	if e.Object != "" {
 		what += " of " + e.Object
 	}
-	p = &Problem{Type: "qmgr", MsgID: "MQWB0300E", status: status, CC: int32(e.CC), RC: int32(e.RC),
-		Message:     fmt.Sprintf("MQWB0300E: %s ended with reason %d (%s)", what, e.RC, e.RC.Name()),
+	p = &Problem{Type: "qmgr", MsgID: "MQWB9300E", status: status, CC: int32(e.CC), RC: int32(e.RC),
+		Message:     fmt.Sprintf("MQWB9300E: %s ended with reason %d (%s)", what, e.RC, e.RC.Name()),
 		Explanation: "The queue manager refused the request with an MQ reason code.",
 		Action:      "Look up the reason code with mqrc, or in docs/troubleshooting.md."}
 	if errors.Is(err, errModel) {
@@ -127,7 +127,7 @@ func ofError(err error) *Problem {
 	} else if errors.Is(err, store.ErrFull) {
 		p.status = http.StatusInsufficientStorage
 		p.Message += ": the disk of the queue manager's data directory is full"
-		p.Action = problems["MQWB0113E"].action
+		p.Action = problems["MQWB9113E"].action
 	}
 	return p
 }

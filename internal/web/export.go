@@ -16,7 +16,7 @@ func exportOptions(q url.Values, all, mqOnly bool) export.Options {
 // export refuses what is not known before anything is sent.
 func (s *Server) export(w io.Writer, o export.Options) error {
 	if err := o.Check(); err != nil {
-		return refuse("MQWB0104E", "%v", err)
+		return refuse("MQWB9104E", "%v", err)
 	}
 	return export.Write(s.opt.Manager, w, o)
 }

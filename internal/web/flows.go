@@ -20,11 +20,11 @@ func (s *Server) callFlow(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) runFlow(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Flows == nil {
-		return refuse("MQWB0107E", "this queue manager has no message flows")
+		return refuse("MQWB9107E", "this queue manager has no message flows")
 	}
 	// Even a GET can make a flow put messages, so another site must not send one with the browser's credentials.
 	if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
-		return refuse("MQWB0122E", "cross-origin request for a flow")
+		return refuse("MQWB9122E", "cross-origin request for a flow")
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()

@@ -17,7 +17,7 @@ type installation struct {
 // getInstallation reports the version of IBM MQ whose commands the queue manager implements.
 func (s *Server) getInstallation(w http.ResponseWriter, r *http.Request) error {
 	if name := r.PathValue("name"); name != "" && !strings.EqualFold(name, paths.InstallationName) {
-		return refuse("MQWB0107E", "no installation %s: this one is %s", clip(name), paths.InstallationName)
+		return refuse("MQWB9107E", "no installation %s: this one is %s", clip(name), paths.InstallationName)
 	}
 	version := dottedVersion(s.opt.Manager.QmgrDef().Get("VERSION"))
 	writeJSON(w, http.StatusOK, map[string][]installation{"installation": {{paths.InstallationName, "unix", version}}})

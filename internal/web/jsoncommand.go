@@ -15,7 +15,7 @@ func readJSON(r *http.Request, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if body, err = textfile.JSON(body); err != nil {
-		return nil, refuse("MQWB0103E", "the body is not JSON: %v", err)
+		return nil, refuse("MQWB9103E", "the body is not JSON: %v", err)
 	}
 	return body, nil
 }

@@ -35,7 +35,7 @@ func (s *Server) readMessageBody(r *http.Request) ([]byte, error) {
 	if err := arriving.Receive(r.Context(), io.LimitReader(r.Body, maxMessage+1)); err != nil {
 		return nil, fmt.Errorf("reading the body: %w", err)
 	} else if arriving.Len() > maxMessage {
-		return nil, refuse("MQWB0106E", "the body has more than %d bytes", maxMessage)
+		return nil, refuse("MQWB9106E", "the body has more than %d bytes", maxMessage)
 	}
 	var room membudget.Reservation
 	body, err := arriving.Load(r.Context(), &room)

@@ -115,7 +115,7 @@ func (s *Server) postLogin(w http.ResponseWriter, r *http.Request) error {
 	}
 	var given struct{ Username, Password string }
 	if json.Unmarshal(body, &given) != nil || given.Username == "" {
-		return refuse("MQWB0103E", "the body must be a JSON object with the strings username and password")
+		return refuse("MQWB9103E", "the body must be a JSON object with the strings username and password")
 	}
 	user, err := s.checkPassword(w, r, given.Username, given.Password)
 	if err != nil {

@@ -72,7 +72,7 @@ func textType(r *http.Request) error {
 	cs := strings.ToLower(params["charset"])
 	ok := strings.HasPrefix(typ, "text/") || typ == "application/json" || typ == "application/xml"
 	if err != nil || !ok || cs != "" && cs != "utf-8" {
-		return refuse("MQWB0105E", "content type %s is not supported", clip(v))
+		return refuse("MQWB9105E", "content type %s is not supported", clip(v))
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func descriptorOf(r *http.Request) (*mqi.MD, error) {
 	case "asDestination":
 		md.Persistence = mqi.MQPER_PERSISTENCE_AS_Q_DEF
 	default:
-		return nil, refuse("MQWB0104E", "%s: %s: use persistent, nonPersistent or asDestination", hdrPersistence, clip(v))
+		return nil, refuse("MQWB9104E", "%s: %s: use persistent, nonPersistent or asDestination", hdrPersistence, clip(v))
 	}
 	if v := h.Get(hdrExpiry); v != "" && v != "unlimited" {
 		ms, err := parseInt(hdrExpiry, v, 0, 99999999900)
@@ -205,7 +205,7 @@ func (s *Server) deleteMessage(w http.ResponseWriter, r *http.Request) error {
 }
 
 func errNotText(md *mqi.MD) error {
-	return refuse("MQWB0109E", "message %s has format %q", hex.EncodeToString(md.MsgID[:]), md.Format)
+	return refuse("MQWB9109E", "message %s has format %q", hex.EncodeToString(md.MsgID[:]), md.Format)
 }
 
 // listedMessage is one line of messagelist.
@@ -258,7 +258,7 @@ func (s *Server) readText(r *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	if !isText(body) {
-		return nil, refuse("MQWB0105E", "the body is not UTF-8")
+		return nil, refuse("MQWB9105E", "the body is not UTF-8")
 	}
 	return body, nil
 }

@@ -21,10 +21,10 @@ func scrapedQueues(response http.Header, query string) (queues monitor.Selection
 		}
 		list, err := url.QueryUnescape(value)
 		if err != nil {
-			return queues, refuse("MQWB0104E", "queue=%s: write %% as %%25", clip(value))
+			return queues, refuse("MQWB9104E", "queue=%s: write %% as %%25", clip(value))
 		}
 		if err := queues.Add(list); err != nil {
-			return queues, refuse("MQWB0104E", "queue: %v", err)
+			return queues, refuse("MQWB9104E", "queue: %v", err)
 		}
 	}
 	return queues, nil

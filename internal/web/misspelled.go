@@ -20,12 +20,12 @@ var (
 func selectionQuery(r *http.Request) (url.Values, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, refuse("MQWB0104E", "%v; percent-encode the values in the query", err)
+		return nil, refuse("MQWB9104E", "%v; percent-encode the values in the query", err)
 	}
 	strict := r.TLS != nil && r.Method == http.MethodDelete
 	for name := range query {
 		if !slices.Contains(selectionParameters, name) && (strict || containsFold(selectionParameters, name)) {
-			return nil, refuse("MQWB0104E", "unknown query parameter %s: use %s", clip(name), strings.Join(selectionParameters, ", "))
+			return nil, refuse("MQWB9104E", "unknown query parameter %s: use %s", clip(name), strings.Join(selectionParameters, ", "))
 		}
 	}
 	return query, nil
@@ -37,7 +37,7 @@ func checkDescriptorHeaders(r *http.Request) error {
 	}
 	for name := range r.Header {
 		if strings.HasPrefix(name, "Ibm-Mq-Md-") && !containsFold(descriptorHeaders, name) {
-			return refuse("MQWB0104E", "unknown header %s: use %s", clip(name), strings.Join(descriptorHeaders, ", "))
+			return refuse("MQWB9104E", "unknown header %s: use %s", clip(name), strings.Join(descriptorHeaders, ", "))
 		}
 	}
 	return nil

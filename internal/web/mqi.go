@@ -11,7 +11,7 @@ import (
 // postMQI switches the connection to the client protocol, so that local tools get the whole MQI without a listener.
 func (s *Server) postMQI(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.ServeMQI == nil || identityOf(r).Origin != "local" || r.Header.Get("Upgrade") != paths.MQIProtocol {
-		return refuse("MQWB0104E", "this path needs the local socket and the header Upgrade: %s", paths.MQIProtocol)
+		return refuse("MQWB9104E", "this path needs the local socket and the header Upgrade: %s", paths.MQIProtocol)
 	}
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {

@@ -43,7 +43,7 @@ type TopChannel struct {
 func (s *Server) needsNetwork(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if s.opt.Network == nil {
-			return refuse("MQWB0110E", "this queue manager has no channels or listeners")
+			return refuse("MQWB9110E", "this queue manager has no channels or listeners")
 		}
 		return next(w, r)
 	}
@@ -54,7 +54,7 @@ func remoteWait(r *http.Request) (time.Duration, error) {
 	text := cmp.Or(r.URL.Query().Get("wait"), "60")
 	seconds, err := strconv.Atoi(text)
 	if err != nil || seconds < 1 || seconds > 999999 {
-		return 0, refuse("MQWB0104E", "wait=%s: give seconds from 1 to 999999", clip(text))
+		return 0, refuse("MQWB9104E", "wait=%s: give seconds from 1 to 999999", clip(text))
 	}
 	return time.Duration(seconds) * time.Second, nil
 }
@@ -88,14 +88,14 @@ func (s *Server) postListener(w http.ResponseWriter, r *http.Request) error {
 	addr := r.URL.Query().Get("address")
 	backlog, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("backlog"), "0"))
 	if err != nil || backlog < 0 || addr == "" {
-		return refuse("MQWB0104E", "give address as host:port, and backlog as a number")
+		return refuse("MQWB9104E", "give address as host:port, and backlog as a number")
 	}
 	err = s.opt.Network.Listen(r.Context(), addr, backlog, func() {
 		w.WriteHeader(http.StatusOK)
 		_ = http.NewResponseController(w).Flush() // if the caller is gone, the context ends
 	})
 	if err != nil {
-		return refuse("MQWB0104E", "AMQ9218E: %v", err)
+		return refuse("MQWB9104E", "AMQ9218E: %v", err)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (s *Server) scriptExecutor(r *http.Request, id auth.Identity) (mqsc.Executo
 	case target == s.opt.Name:
 		return auditedExecutor{executor.For(s.opt.Manager).NewScript(id), s, r, id.User}, nil
 	case s.opt.Remote == nil:
-		return nil, refuse("MQWB0110E", "this queue manager cannot reach others")
+		return nil, refuse("MQWB9110E", "this queue manager cannot reach others")
 	}
 	wait, err := remoteWait(r)
 	return auditedExecutor{remoteExecutor{s.opt.Remote, id, target, wait}, s, r, id.User}, err

@@ -17,10 +17,10 @@ func nowhere(mux *http.ServeMux, w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if len(allow) == 0 {
-		return refuse("MQWB0107E", "no resource for %s %s", r.Method, clip(r.URL.Path))
+		return refuse("MQWB9107E", "no resource for %s %s", r.Method, clip(r.URL.Path))
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
-	return refuse("MQWB0115E", "%s is not allowed for %s, use %s", r.Method, clip(r.URL.Path), strings.Join(allow, ", "))
+	return refuse("MQWB9115E", "%s is not allowed for %s, use %s", r.Method, clip(r.URL.Path), strings.Join(allow, ", "))
 }
 
 // dropFinalSlash makes a path of the REST API mean the same with and without a final slash. An encoded slash is data.

@@ -198,7 +198,7 @@ func TestRefusedStreamLeavesNoReader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if text := string(b); !strings.Contains(text, fmt.Sprint(mqi.MQRC_Q_FULL)) || strings.Contains(text, "MQWB0112E") ||
+		if text := string(b); !strings.Contains(text, fmt.Sprint(mqi.MQRC_Q_FULL)) || strings.Contains(text, "MQWB9112E") ||
 			strings.Count(text, "HTTP/1.1 ") != 1 || !strings.Contains(text, "Connection: close") {
 			t.Fatalf("the reply of a refused stream: %q", text)
 		}

@@ -31,22 +31,22 @@ func parseProperties(headers []string) ([]mqi.Property, error) {
 	seen := map[string]bool{}
 	for _, rest := range headers {
 		if !utf8.ValidString(rest) {
-			return nil, refuse("MQWB0104E", "%s is not UTF-8", hdrProperties)
+			return nil, refuse("MQWB9104E", "%s is not UTF-8", hdrProperties)
 		}
 		for rest != "" {
 			match := propertySyntax.FindStringSubmatch(rest)
 			if match == nil {
-				return nil, refuse("MQWB0104E", `%s: %s: use name;value;type, as in colour;"red";string`, hdrProperties, clip(rest))
+				return nil, refuse("MQWB9104E", `%s: %s: use name;value;type, as in colour;"red";string`, hdrProperties, clip(rest))
 			}
 			rest = rest[len(match[0]):]
 			name := match[1]
 			if seen[name] || !isUserProperty(name) || !isUserProperty(mqi.CanonicalPropName(name)) || mqi.CheckPropName(name) != 0 {
-				return nil, refuse("MQWB0104E", "%s: the name %s is repeated or not valid", hdrProperties, clip(name))
+				return nil, refuse("MQWB9104E", "%s: the name %s is repeated or not valid", hdrProperties, clip(name))
 			}
 			seen[name] = true
 			value, err := parsePropertyValue(unescapeQuoted.Replace(match[2])+match[3], match[4])
 			if err != nil {
-				return nil, refuse("MQWB0104E", "%s: %s: %v", hdrProperties, clip(match[0]), err)
+				return nil, refuse("MQWB9104E", "%s: %s: %v", hdrProperties, clip(match[0]), err)
 			}
 			props = append(props, mqi.Property{Name: name, Value: value, PD: mqi.DefaultPD()})
 		}

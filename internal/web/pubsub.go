@@ -48,7 +48,7 @@ func (s *Server) postPublication(w http.ResponseWriter, r *http.Request) error {
 	case "true":
 		pmo.Options |= mqi.MQPMO_RETAIN
 	default:
-		return refuse("MQWB0104E", "%s: %s: use true or false", hdrRetain, clip(v))
+		return refuse("MQWB9104E", "%s: %s: use true or false", hdrRetain, clip(v))
 	}
 	x, err := s.openTopic(r, r.PathValue("topic"), applREST)
 	if err != nil {
@@ -99,7 +99,7 @@ func yesNoOf(name string, q url.Values) (bool, error) {
 	case "yes":
 		return true, nil
 	default:
-		return false, refuse("MQWB0104E", "%s=%s: use yes or no", name, clip(v))
+		return false, refuse("MQWB9104E", "%s=%s: use yes or no", name, clip(v))
 	}
 }
 

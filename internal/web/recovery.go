@@ -19,7 +19,7 @@ func (s *Server) link() *recovery.Link {
 func (s *Server) postRecovery(w http.ResponseWriter, r *http.Request) (err error) {
 	link, query := s.link(), r.URL.Query()
 	if link == nil {
-		return refuse("MQWB0140E", "queue manager %s has no recovery group", s.opt.Name)
+		return refuse("MQWB9140E", "queue manager %s has no recovery group", s.opt.Name)
 	}
 	action := query.Get("action")
 	reply := func(result any) {
@@ -33,7 +33,7 @@ func (s *Server) postRecovery(w http.ResponseWriter, r *http.Request) (err error
 		err = link.Switch(r.Context(), func(before recovery.Status) { reply(before) })
 	case "failover":
 		if query.Get("accept-loss") != "true" {
-			return refuse("MQWB0140E", "a forced switch loses the commits that have not arrived; repeat it with --accept-loss")
+			return refuse("MQWB9140E", "a forced switch loses the commits that have not arrived; repeat it with --accept-loss")
 		}
 		result, err = link.Failover(r.Context())
 	case "compare":
@@ -41,13 +41,13 @@ func (s *Server) postRecovery(w http.ResponseWriter, r *http.Request) (err error
 	case "rejoin":
 		result, err = struct{}{}, link.Rejoin(r.Context(), query.Get("token"))
 	default:
-		return refuse("MQWB0104E", "action=%s: use switch, failover, compare or rejoin", clip(action))
+		return refuse("MQWB9104E", "action=%s: use switch, failover, compare or rejoin", clip(action))
 	}
 	if _, refused := errors.AsType[recovery.Refusal](err); refused {
-		return refuse("MQWB0140E", "%v", err)
+		return refuse("MQWB9140E", "%v", err)
 	}
 	if err != nil {
-		return refuse("MQWB0111E", "%v", err)
+		return refuse("MQWB9111E", "%v", err)
 	}
 	if result != nil {
 		reply(result)

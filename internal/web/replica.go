@@ -132,9 +132,9 @@ func NewReplica(o Options, public bool) *Server {
 		w.Header().Set("Connection", "close")
 		st := o.Status()
 		if st.NativeHA == nil {
-			return refuse("MQWB0111E", "%s", strings.Join(append([]string{"queue manager " + o.Name + " is starting"}, st.Warnings...), ": "))
+			return refuse("MQWB9111E", "%s", strings.Join(append([]string{"queue manager " + o.Name + " is starting"}, st.Warnings...), ": "))
 		}
-		return refuse("MQWB0111E", "%s", st.NativeHA.Refusal(o.Name))
+		return refuse("MQWB9111E", "%s", st.NativeHA.Refusal(o.Name))
 	}
 	handle("/", unavailable)
 	handle("POST /qmgrd/backup", func(w http.ResponseWriter, r *http.Request) error {

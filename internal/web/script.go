@@ -34,14 +34,14 @@ func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	case "application/json":
 		return s.runJSON(w, r)
 	}
-	return refuse("MQWB0114E", "content type %s is not supported for this path", clip(typ))
+	return refuse("MQWB9114E", "content type %s is not supported for this path", clip(typ))
 }
 
 // runScript runs a script as it arrives and sends its report as it comes to be.
 func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Reader) error {
 	o, err := mqsc.OptionsOf(r.URL.Query())
 	if err != nil {
-		return refuse("MQWB0104E", "%v", err)
+		return refuse("MQWB9104E", "%v", err)
 	}
 	o.QMgr = s.opt.Name
 	c, err := s.commandSession(r, "runmqsc")
@@ -95,16 +95,16 @@ func (s *Server) commandSession(r *http.Request, appl string) (*qmgr.Conn, error
 // in its place is refused rather than dropped.
 func (s *Server) runForm(w http.ResponseWriter, r *http.Request, boundary string) error {
 	if boundary == "" {
-		return refuse("MQWB0103E", "multipart/form-data without a boundary")
+		return refuse("MQWB9103E", "multipart/form-data without a boundary")
 	}
 	p, err := multipart.NewReader(r.Body, boundary).NextPart()
 	switch {
 	case errors.Is(err, io.EOF):
-		return refuse("MQWB0103E", "the form has no part named %s", scriptPart)
+		return refuse("MQWB9103E", "the form has no part named %s", scriptPart)
 	case err != nil:
-		return refuse("MQWB0103E", "the form cannot be read: %v", err)
+		return refuse("MQWB9103E", "the form cannot be read: %v", err)
 	case p.FormName() != scriptPart:
-		return refuse("MQWB0110E", "part %q: SRCFILE attachments are not supported here; this request "+
+		return refuse("MQWB9110E", "part %q: SRCFILE attachments are not supported here; this request "+
 			"accepts only the part %s", p.FormName(), scriptPart)
 	}
 	return s.runScript(w, r, p)

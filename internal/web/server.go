@@ -304,7 +304,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		s.pace(w, r)
 		dropFinalSlash(r.URL)
 		if s.opt.LoopbackAdmin && (!fromHere(r) || s.opt.Test != nil && fromForeignPage(r)) {
-			s.fail(w, r, refuse("MQWB0119E", "Host %s, Origin %s", clip(r.Host), clip(r.Header.Get("Origin"))))
+			s.fail(w, r, refuse("MQWB9119E", "Host %s, Origin %s", clip(r.Host), clip(r.Header.Get("Origin"))))
 			return
 		}
 		slots := s.slots
@@ -317,7 +317,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 		default:
-			s.fail(w, r, refuse("MQWB0111E", "queue manager %s has %d requests in progress, which is the maximum",
+			s.fail(w, r, refuse("MQWB9111E", "queue manager %s has %d requests in progress, which is the maximum",
 				s.opt.Name, cap(slots)))
 			return
 		}
@@ -335,7 +335,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 			if w.begun || p == http.ErrAbortHandler {
 				panic(http.ErrAbortHandler) // the reader must not take what it has for the whole
 			}
-			s.fail(w, r, refuse("MQWB0112E", "internal error"))
+			s.fail(w, r, refuse("MQWB9112E", "internal error"))
 		}()
 		next.ServeHTTP(w, r)
 	})
@@ -375,7 +375,7 @@ func (s *Server) admin(h handler) handler {
 		if id := identityOf(r); !id.Admin {
 			s.log.Warn().Str(obs.FieldAMQ, "AMQ7077W").Str("user", id.User).Str("path", r.URL.Path).
 				Msgf("user %s is not an administrator of this queue manager", id.User)
-			return refuse("MQWB0102E", "user %s is not an administrator of queue manager %s", id.User, s.opt.Name)
+			return refuse("MQWB0103E", "user %s is not an administrator of queue manager %s", id.User, s.opt.Name)
 		}
 		s.logAdminRequest(r)
 		return h(w, r)
@@ -411,7 +411,7 @@ func (s *Server) postStop(w http.ResponseWriter, r *http.Request) error {
 	word := r.URL.Query().Get("mode")
 	mode, ok := stopModes[word]
 	if !ok {
-		return refuse("MQWB0104E", "mode=%s: use quiesce, immediate or preemptive", word)
+		return refuse("MQWB9104E", "mode=%s: use quiesce, immediate or preemptive", word)
 	}
 	stop := s.opt.Stop
 	if r.URL.Query().Get("switchover") == "true" {
@@ -419,7 +419,7 @@ func (s *Server) postStop(w http.ResponseWriter, r *http.Request) error {
 			stop = s.opt.Switchover()
 		}
 		if stop == nil {
-			return refuse("MQWB0104E", "switchover=true: queue manager %s has no standby instance", s.opt.Name)
+			return refuse("MQWB9104E", "switchover=true: queue manager %s has no standby instance", s.opt.Name)
 		}
 	}
 	writeJSON(w, http.StatusAccepted, map[string]string{"name": s.opt.Name, "status": "stopping"})
@@ -440,7 +440,7 @@ func (s *Server) getStatus(w http.ResponseWriter, _ *http.Request) error {
 func (s *Server) getHealth(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.Stuck != nil {
 		if err := s.opt.Stuck(); err != nil {
-			return refuse("MQWB0111E", "%v", err)
+			return refuse("MQWB9111E", "%v", err)
 		}
 	}
 	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "live"})
@@ -450,15 +450,15 @@ func (s *Server) getHealth(w http.ResponseWriter, _ *http.Request) error {
 // getReady says that work is accepted.
 func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 	if st := s.opt.Status().Status; st != "Running" {
-		return refuse("MQWB0111E", "queue manager %s is %s", s.opt.Name, st)
+		return refuse("MQWB9111E", "queue manager %s is %s", s.opt.Name, st)
 	}
 	if r.URL.Query().Has("group") {
 		if s.opt.Manager.GroupProblem() != nil { // the route is public, so the cause is left to the status
-			return refuse("MQWB0111E", "queue manager %s is running without its queue-sharing group", s.opt.Name)
+			return refuse("MQWB9111E", "queue manager %s is running without its queue-sharing group", s.opt.Name)
 		}
 	}
 	if s.opt.Manager.DiskFull() && !r.URL.Query().Has("consumers") {
-		return refuse("MQWB0113E", "queue manager %s is running, but its disk is full: operations that need space are refused", s.opt.Name)
+		return refuse("MQWB9113E", "queue manager %s is running, but its disk is full: operations that need space are refused", s.opt.Name)
 	}
 	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "ready"})
 	return nil
@@ -467,14 +467,14 @@ func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 // readBody reads a body of at most limit bytes.
 func readBody(r *http.Request, limit int64) ([]byte, error) {
 	if r.ContentLength > limit {
-		return nil, refuse("MQWB0106E", "the body has %d bytes, at most %d are allowed", r.ContentLength, limit)
+		return nil, refuse("MQWB9106E", "the body has %d bytes, at most %d are allowed", r.ContentLength, limit)
 	}
 	b, err := io.ReadAll(io.LimitReader(r.Body, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("reading the body: %w", err)
 	}
 	if int64(len(b)) > limit {
-		return nil, refuse("MQWB0106E", "the body is longer than %d bytes", limit)
+		return nil, refuse("MQWB9106E", "the body is longer than %d bytes", limit)
 	}
 	return b, nil
 }

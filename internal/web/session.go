@@ -159,7 +159,7 @@ func parseID(what, v string) (mqi.ID, error) {
 	var id mqi.ID
 	b, err := hex.DecodeString(strings.TrimPrefix(v, idPrefix))
 	if err != nil || len(b) > len(id) {
-		return id, refuse("MQWB0104E", "%s=%s: use up to 48 hexadecimal digits, two per byte", what, clip(v))
+		return id, refuse("MQWB9104E", "%s=%s: use up to 48 hexadecimal digits, two per byte", what, clip(v))
 	}
 	copy(id[:], b)
 	return id, nil
@@ -169,7 +169,7 @@ func parseID(what, v string) (mqi.ID, error) {
 func parseInt(what, v string, min, max int64) (int64, error) {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || n < min || n > max {
-		return 0, refuse("MQWB0104E", "%s=%s: use a number from %d to %d", what, clip(v), min, max)
+		return 0, refuse("MQWB9104E", "%s=%s: use a number from %d to %d", what, clip(v), min, max)
 	}
 	return n, nil
 }

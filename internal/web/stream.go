@@ -137,7 +137,7 @@ func putDescriptor(q url.Values) (*mqi.MD, error) {
 	case "no":
 		md.Persistence = mqi.MQPER_NOT_PERSISTENT
 	default:
-		return nil, refuse("MQWB0104E", "persistent=%s: use yes or no", clip(v))
+		return nil, refuse("MQWB9104E", "persistent=%s: use yes or no", clip(v))
 	}
 	if v := q.Get("priority"); v != "" {
 		n, err := parseInt("priority", v, -1, 9)
@@ -187,7 +187,7 @@ func (s *Server) postPut(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) putFrames(w http.ResponseWriter, r *http.Request, x *session, md *mqi.MD, options int32) error {
 	props, err := ParseAssignments(r.URL.Query()["property"])
 	if err != nil {
-		return refuse("MQWB0104E", "%v", err)
+		return refuse("MQWB9104E", "%v", err)
 	}
 	out, err := s.newLines(w)
 	if err != nil {
@@ -272,7 +272,7 @@ func (p *putter) next() ([]byte, error) {
 	arriving := p.s.newSpool()
 	defer arriving.Free()
 	if _, err := io.CopyN(arriving, p.in, int64(n)); errors.Is(err, io.EOF) {
-		return nil, refuse("MQWB0103E", "the stream ends inside a message")
+		return nil, refuse("MQWB9103E", "the stream ends inside a message")
 	} else if err != nil {
 		return nil, err
 	}
@@ -318,24 +318,24 @@ func readFrame(in *bufio.Reader) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {
 		if errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, refuse("MQWB0103E", "the stream ends inside the length of a message")
+			return nil, refuse("MQWB9103E", "the stream ends inside the length of a message")
 		}
 		return nil, err
 	}
 	n := int64(binary.BigEndian.Uint32(head[:]))
 	if n > maxMessage {
-		return nil, refuse("MQWB0106E", "a message of %d bytes, at most %d are allowed", n, maxMessage)
+		return nil, refuse("MQWB9106E", "a message of %d bytes, at most %d are allowed", n, maxMessage)
 	}
 	if n <= int64(in.Size()) {
 		b := make([]byte, n)
 		if _, err := io.ReadFull(in, b); err != nil {
-			return nil, refuse("MQWB0103E", "the stream ends inside a message")
+			return nil, refuse("MQWB9103E", "the stream ends inside a message")
 		}
 		return b, nil
 	}
 	b, err := io.ReadAll(io.LimitReader(in, n))
 	if err == nil && int64(len(b)) < n {
-		return nil, refuse("MQWB0103E", "the stream ends inside a message")
+		return nil, refuse("MQWB9103E", "the stream ends inside a message")
 	}
 	return b, err
 }

@@ -252,7 +252,7 @@ func flag(v string) (bool, error) {
 	}
 	b, err := strconv.ParseBool(v)
 	if err != nil {
-		return false, refuse("MQWB0104E", "%s: use true or false", clip(v))
+		return false, refuse("MQWB9104E", "%s: use true or false", clip(v))
 	}
 	return b, nil
 }

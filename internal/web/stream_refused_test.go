@@ -190,8 +190,8 @@ func TestGetEndsBeforeItIsAcknowledged(t *testing.T) {
 				}
 			}
 		},
-		"MQWB0103E: the body ends":  func(_ *Server, c io.Writer) { _, _ = io.WriteString(c, "0\r\n\r\n") },
-		`MQWB0103E: \"all\" is not`: func(_ *Server, c io.Writer) { _, _ = io.WriteString(c, "4\r\nall\n\r\n") },
+		"MQWB9103E: the body ends":  func(_ *Server, c io.Writer) { _, _ = io.WriteString(c, "0\r\n\r\n") },
+		`MQWB9103E: \"all\" is not`: func(_ *Server, c io.Writer) { _, _ = io.WriteString(c, "4\r\nall\n\r\n") },
 	} {
 		s := newServer(t)
 		open := serveUnix(t, s)

@@ -49,7 +49,7 @@ func (s *Server) postRestart(w http.ResponseWriter, r *http.Request) error {
 		defer conn.Close()
 		reply := http.Response{StatusCode: http.StatusNoContent, ProtoMajor: 1, ProtoMinor: 1, Close: true}
 		if err != nil {
-			p := refuse("MQWB0111E", "the restart failed: %v", err)
+			p := refuse("MQWB9111E", "the restart failed: %v", err)
 			body, _ := json.Marshal(map[string][]*Problem{"error": {p}})
 			reply.StatusCode, reply.Header = p.status, http.Header{"Content-Type": {"application/json"}}
 			reply.Body, reply.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))

@@ -48,7 +48,7 @@ func parseCorrelationID(r *http.Request, what, v string) (id mqi.ID, err error) 
 		return parseID(what, v)
 	}
 	if len(v) > maxCorrelationID || !isHeaderText(v) {
-		return id, refuse("MQWB0104E", "%s: use at most %d bytes of printable UTF-8", what, maxCorrelationID)
+		return id, refuse("MQWB9104E", "%s: use at most %d bytes of printable UTF-8", what, maxCorrelationID)
 	}
 	copy(id[:], v)
 	return id, nil
@@ -146,7 +146,7 @@ func decodeText(md mqi.MD, data []byte) (text []byte, props []mqi.Property, err 
 		}
 	}
 	if !isText(body) {
-		return nil, nil, refuse("MQWB0109E", "message %x with format %q is not text in CCSID %d", md.MsgID[:], md.Format, md.CodedCharSetID)
+		return nil, nil, refuse("MQWB9109E", "message %x with format %q is not text in CCSID %d", md.MsgID[:], md.Format, md.CodedCharSetID)
 	}
 	return body, props, nil
 }

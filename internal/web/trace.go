@@ -10,18 +10,18 @@ import (
 // postTrace streams the events of qmgrd trace. The trace is running once the response has begun.
 func (s *Server) postTrace(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Trace == nil {
-		return refuse("MQWB0110E", "this queue manager has no trace")
+		return refuse("MQWB9110E", "this queue manager has no trace")
 	}
 	filter, err := trace.ParseFilter(r.URL.Query())
 	if err != nil {
-		return refuse("MQWB0104E", "%v", err)
+		return refuse("MQWB9104E", "%v", err)
 	}
 	if _, err := readBody(r, 0); err != nil { // with an unread body, the server would not notice that the reader has gone
 		return err
 	}
 	reader, err := s.opt.Trace.Open(filter, s.opt.Clock.Now)
 	if err != nil {
-		return refuse("MQWB0111E", "%v", err)
+		return refuse("MQWB9111E", "%v", err)
 	}
 	defer reader.Close()
 	if t, ok := w.(*tracked); ok && !audited(r) {

@@ -34,7 +34,7 @@ func (s *Server) postTransaction(w http.ResponseWriter, r *http.Request) error {
 	switch action {
 	case qmgr.ResolveCommit, qmgr.ResolveBack, qmgr.ResolveForget:
 	default:
-		return refuse("MQWB0104E", "action=%s: use commit, backout or forget", clip(action))
+		return refuse("MQWB9104E", "action=%s: use commit, backout or forget", clip(action))
 	}
 	prepared := s.opt.Manager.Transactions()
 	if err := s.opt.Manager.ResolveTransaction(uint64(n), action, identityOf(r).User); err != nil {

@@ -27,7 +27,7 @@ const maxUsersChange = 16 << 20
 func (s *Server) storedUsers(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if s.opt.Users == nil || identityOf(r).Origin != "local" {
-			return refuse("MQWB0107E", "%s is served only on the local socket of a replicated queue manager", r.URL.Path)
+			return refuse("MQWB9107E", "%s is served only on the local socket of a replicated queue manager", r.URL.Path)
 		}
 		return next(w, r)
 	}
@@ -51,7 +51,7 @@ func (s *Server) postUsers(w http.ResponseWriter, r *http.Request) error {
 		err = s.opt.Users.Replace(change.Old, change.New)
 	}
 	if err != nil {
-		return refuse("MQWB0103E", "cannot change the users: %v", err)
+		return refuse("MQWB9103E", "cannot change the users: %v", err)
 	}
 	before, beforeErr := auth.ParseUsers(change.Old)
 	after, afterErr := auth.ParseUsers(change.New)
