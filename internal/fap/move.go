@@ -165,7 +165,7 @@ func (m *move) endGets() bool {
 // close ends the connections and tells a client that understands it where to go.
 func (m *move) close() {
 	k := m.k
-	if m.stopping || !k.cooperative.Load() {
+	if k.dismissed.Load() || !k.cooperative.Load() {
 		m.awaitSent()
 	}
 	if m.stopping {
@@ -201,7 +201,7 @@ func (m *move) awaitSent() {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = coalesce.Below(t)
 	}
-	if m.forced && !m.stopping {
+	if m.forced && !m.k.dismissed.Load() {
 		linger = lastWordTime
 	}
 	for end := clk.Now().Add(linger); direct.Unsent(nc) > 0 && clk.Now().Before(end); {

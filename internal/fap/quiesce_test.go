@@ -34,17 +34,30 @@ func TestQuiescedStopDisconnectsAClientThatStays(t *testing.T) {
 }
 
 func TestQuiescedStopLetsASlowClientReadItsMessage(t *testing.T) {
+	stopBesideSlowReader(t, func(s *server) { s.Stop(onChannel("DEV.APP.SVRCONN"), false) })
+}
+
+func TestQuiesceWithReconnectionLetsASlowClientReadItsMessage(t *testing.T) {
+	stopBesideSlowReader(t, func(s *server) {
+		s.Dismiss()
+		go s.Reconnect()
+	})
+}
+
+func stopBesideSlowReader(t *testing.T, stop func(*server)) {
 	clk := clock.NewFake(time.Now())
 	m := faptest.New(t, "Q1")
 	s := start(t, m, m, clk)
-	p := s.client(t)
+	p := s.dial(t)
+	p.negotiate(firstID())
+	p.call(wire.MQCONN, 1, 0, &wire.Conn{QMgr: "QM1", ApplName: "test", ApplType: 28, Version: 4, XOptions: mqi.MQCNO_RECONNECT})
 	q, text := p.open(1, "Q1"), strings.Repeat("x", 400<<10) // more than the client's buffer takes, less than the server's
 	p.put(1, q, text, 0)
 	get := newGet(0, 0)
 	get.MaxLength = int32(len(text))
 	p.send(wire.MQGET, 1, q, get)
 	eventually(t, "the message has left the queue", func() bool { return m.Depth("Q1") == 0 })
-	s.Stop(onChannel("DEV.APP.SVRCONN"), false)
+	stop(s)
 	for range 100 {
 		clk.Advance(100 * time.Millisecond)
 		time.Sleep(time.Millisecond)

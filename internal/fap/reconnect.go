@@ -36,7 +36,7 @@ func (k *socket) noteReconnect(options int32) {
 }
 
 // Reconnect breaks the connections of clients that connect again by themselves, and returns their number. Others stay.
-// Running calls finish first, if they do so within moveTimeout.
+// Running calls finish first. They have moveTimeout for that, or as long as Dismiss allows if it was called before.
 func (s *Server) Reconnect() int {
 	var moves sync.WaitGroup
 	defer moves.Wait()
@@ -52,12 +52,12 @@ func (s *Server) Reconnect() int {
 
 // sendAway ends a connection so that its client reconnects. It does not cut off the replies that another move is sending.
 func (k *socket) sendAway() {
-	for {
+	for k.ctx.Err() == nil {
 		m := &move{k: k, forced: true}
 		switch {
 		case m.run():
 			return
-		case m.began:
+		case m.began && !k.dismissed.Load(): // otherwise disconnectAfterGrace sets the limit
 			k.cancel(errReconnect)
 			return
 		}
