@@ -120,6 +120,10 @@ func (e *Engine) stopCommand(r *executor.Request, d *objdef.Def) *attr.Reply {
 	if err == nil && !active && !command.Yes(c, "IGNSTATE") {
 		return command.Failed(mqi.MQRCCF_CHANNEL_NOT_ACTIVE, command.MsgChannelIdle, d.Name)
 	}
+	if err == nil && command.ParamOf(c, "MODE") == "QUIESCE" {
+		ignored := attr.Message{ID: attr.MsgOptionIgnored, Inserts: []string{"MODE(QUIESCE)", "AMQP clients are disconnected at once"}}
+		return command.WithWarnings(r.Success(d.Name), []attr.Message{ignored})
+	}
 	return replyTo(r, err)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -36,6 +37,14 @@ func (s *server) fetch(path string) string {
 	body, err := io.ReadAll(response.Body)
 	must(s.t, err)
 	return string(body)
+}
+
+func TestStopWarnsThatItCannotQuiesce(t *testing.T) {
+	s := newServer(t)
+	for mode, warns := range map[string]bool{"MODE(QUIESCE)": true, "MODE(FORCE)": false, "": false} {
+		out := s.MQSC("START CHANNEL(AMQP)\nSTOP CHANNEL(AMQP) %s", mode)
+		equal(t, "a warning about "+mode, strings.Contains(out, "AMQ8989W"), warns)
+	}
 }
 
 func TestStartAndStop(t *testing.T) {
