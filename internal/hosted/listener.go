@@ -32,6 +32,20 @@ func listenAddr(d *objdef.Def) string {
 	return net.JoinHostPort(d.Get("IPADDR"), port)
 }
 
+// normalHost gives one spelling to the values of IPADDR that bind the same address.
+func normalHost(host string) string {
+	ip := net.ParseIP(host)
+	switch {
+	case host == "", ip.IsUnspecified():
+		return "*"
+	case strings.EqualFold(host, "localhost"):
+		return "127.0.0.1"
+	case ip != nil:
+		return ip.String()
+	}
+	return host
+}
+
 // refuseOtherAddress refuses a START or STOP whose options describe another listener. On z/OS they select the address; here
 // only the definition does.
 func refuseOtherAddress(c *attr.Command, o Object) *attr.Reply {
@@ -39,8 +53,8 @@ func refuseOtherAddress(c *attr.Command, o Object) *attr.Reply {
 		switch value = strings.TrimSpace(value); {
 		case key == "PORT" && (value == "" || value == "0"):
 			return defaultPort
-		case key == "IPADDR" && value == "":
-			return "*"
+		case key == "IPADDR":
+			return normalHost(value)
 		}
 		return value
 	}
@@ -50,7 +64,7 @@ func refuseOtherAddress(c *attr.Command, o Object) *attr.Reply {
 	}
 	for _, key := range []string{"TRPTYPE", "PORT", "IPADDR", "LUNAME"} {
 		given := command.ParamOf(c, key)
-		if objdef.Blank(given) || given == bound[key] {
+		if objdef.Blank(given) || bound[key] != "" && normal(key, given) == normal(key, bound[key]) {
 			continue
 		}
 		if own := normal(key, o.Get(key)); !strings.EqualFold(normal(key, given), own) {
