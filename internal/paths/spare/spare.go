@@ -43,14 +43,25 @@ func Use[T any](dir string, create func() (T, error)) (T, error) {
 	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return result, err
 	}
-	f, openErr := os.OpenFile(filepath.Join(dir, FileName), os.O_RDWR|os.O_TRUNC|syscall.O_NOFOLLOW, 0)
-	if openErr != nil {
+	if !release(dir) {
 		return result, err
 	}
-	f.Close()
-	_ = os.RemoveAll(filepath.Join(dir, inodesDir)) // create reports what is still missing
 	defer Fill(dir)
 	return create()
+}
+
+// release frees the space and the inodes, and reports whether it found either. A full volume may have had room for only one of them.
+func release(dir string) (found bool) {
+	if f, err := os.OpenFile(filepath.Join(dir, FileName), os.O_RDWR|os.O_TRUNC|syscall.O_NOFOLLOW, 0); err == nil {
+		f.Close()
+		found = true
+	}
+	held := filepath.Join(dir, inodesDir)
+	if _, err := os.Lstat(held); err == nil {
+		_ = os.RemoveAll(held) // the next attempt reports what is still missing
+		found = true
+	}
+	return found
 }
 
 // holdInodes creates as many of the empty files as the volume allows.
