@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -19,7 +20,14 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-const imageName = "qmgrd:latest"
+const imageName = "qmgrd"
+
+var notInTags = regexp.MustCompile(`[^\w.-]`)
+
+// imageTags are latest, and the version, which the chart and the manifests name.
+func (r *release) imageTags() []string {
+	return []string{"latest", notInTags.ReplaceAllString(r.version, "_")}
+}
 
 // imageConfig must agree with the Dockerfile.
 func (r *release) imageConfig() v1.Config {
@@ -115,9 +123,17 @@ func (r *release) writeImage(arch string) error {
 	if err != nil {
 		return err
 	}
-	err = index.AppendImage(image, layout.WithPlatform(v1.Platform{OS: "linux", Architecture: arch}), layout.WithAnnotations(
-		map[string]string{"org.opencontainers.image.ref.name": "latest", "io.containerd.image.name": "docker.io/library/" + imageName}))
-	if err := errors.Join(err, writeDockerManifest(index, image)); err != nil {
+	var names []string
+	for _, tag := range r.imageTags() {
+		name := imageName + ":" + tag
+		names = append(names, name)
+		err := index.AppendImage(image, layout.WithPlatform(v1.Platform{OS: "linux", Architecture: arch}), layout.WithAnnotations(
+			map[string]string{"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": "docker.io/library/" + name}))
+		if err != nil {
+			return err
+		}
+	}
+	if err := writeDockerManifest(index, image, names); err != nil {
 		return err
 	}
 	return r.create("qmgrd_"+r.packageVersion()+"_"+arch+".oci.tar", func(w io.Writer) error {
@@ -133,13 +149,13 @@ func (r *release) writeImage(arch string) error {
 }
 
 // writeDockerManifest adds the file that docker load needs when it does not use containerd's image store.
-func writeDockerManifest(index layout.Path, image v1.Image) error {
+func writeDockerManifest(index layout.Path, image v1.Image, names []string) error {
 	manifest, err := image.Manifest()
 	if err != nil {
 		return err
 	}
 	const blobs = "blobs/sha256/"
-	data, err := json.Marshal(tarball.Manifest{{Config: blobs + manifest.Config.Digest.Hex, RepoTags: []string{imageName},
+	data, err := json.Marshal(tarball.Manifest{{Config: blobs + manifest.Config.Digest.Hex, RepoTags: names,
 		Layers: []string{blobs + manifest.Layers[0].Digest.Hex}}})
 	if err != nil {
 		return err

@@ -4,11 +4,12 @@ import (
 	"archive/tar"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
-func TestImageHasTheLayoutOfIBMMQ(t *testing.T) {
-	r := &release{source: "../..", out: t.TempDir(), aliases: []string{"amqsputc"}}
+func releaseWithEmptyPrograms(t *testing.T) *release {
+	r := &release{source: "../..", out: t.TempDir(), scratch: t.TempDir(), version: "1.2.3", aliases: []string{"amqsputc"}}
 	if err := os.Mkdir(filepath.Dir(r.binary("amd64", "qmgrd")), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -17,7 +18,24 @@ func TestImageHasTheLayoutOfIBMMQ(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	layer, err := r.rootLayer("amd64")
+	return r
+}
+
+func TestImageIsTaggedWithItsVersion(t *testing.T) {
+	r := releaseWithEmptyPrograms(t)
+	if err := r.writeImage("amd64"); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []string{"index.json", "manifest.json"} {
+		data, err := os.ReadFile(filepath.Join(r.scratch, "image-amd64", file))
+		if err != nil || !strings.Contains(string(data), `qmgrd:1.2.3"`) || !strings.Contains(string(data), `qmgrd:latest"`) {
+			t.Errorf("%s: %v: %s", file, err, data)
+		}
+	}
+}
+
+func TestImageHasTheLayoutOfIBMMQ(t *testing.T) {
+	layer, err := releaseWithEmptyPrograms(t).rootLayer("amd64")
 	if err != nil {
 		t.Fatal(err)
 	}
