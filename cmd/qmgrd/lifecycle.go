@@ -326,7 +326,7 @@ func (e *env) stopCmd() *cobra.Command {
 	c.Flags().BoolVarP(&switchover, "switchover", "s", false, "let the standby instance or a replica take over")
 	c.Flags().BoolVarP(&standbyOnly, "standby", "x", false, "stop only the standby instance, or this replica")
 	c.MarkFlagsMutuallyExclusive("switchover", "standby")
-	c.Flags().BoolVarP(&quiesce, "quiesce", "c", false, "wait until applications have disconnected (default)")
+	c.Flags().BoolVarP(&quiesce, "quiesce", "c", false, "wait for local programs, and give clients a few seconds to disconnect (default)")
 	c.Flags().BoolVarP(&immediate, "immediate", "i", false, "stop immediately: interrupt calls and back out units of work")
 	c.Flags().BoolVarP(&preempt, "preemptive", "p", false, "stop without waiting for applications or calls; NPMCLASS(HIGH) messages are not saved")
 	c.Flags().BoolVarP(&wait, "wait", "w", false, "return when the queue manager has ended")

@@ -64,22 +64,31 @@ func (s *Server) getQmgr(w http.ResponseWriter, r *http.Request) error {
 		entry["extended"] = resource{"installationName": paths.InstallationName}
 	}
 	if len(fields) > 0 && state == "running" {
-		row := displayRow{}
-		manager, err := s.display(r, "qmstatus", "", nil)
-		if err != nil {
+		row, err := s.qmgrStatus(r)
+		if _, rc := mqi.Reason(err); err != nil && rc != mqi.MQRC_NOT_AUTHORIZED { // CONNECT alone still shows the name and state
 			return err
-		}
-		pubsub, err := s.display(r, "pubsub", "", map[string]any{"type": "local"})
-		if err != nil {
-			return err
-		}
-		for _, part := range slices.Concat(manager, pubsub) { // STATUS is then that of publish/subscribe
-			maps.Copy(row, part)
 		}
 		entry.fill(fields, row)
 	}
 	writeJSON(w, http.StatusOK, map[string][]resource{"qmgr": {entry}})
 	return nil
+}
+
+// qmgrStatus returns the row of DISPLAY QMSTATUS, but with the STATUS of publish/subscribe.
+func (s *Server) qmgrStatus(r *http.Request) (displayRow, error) {
+	manager, err := s.display(r, "qmstatus", "", nil)
+	if err != nil {
+		return nil, err
+	}
+	pubsub, err := s.display(r, "pubsub", "", map[string]any{"type": "local"})
+	if err != nil {
+		return nil, err
+	}
+	row := displayRow{}
+	for _, part := range slices.Concat(manager, pubsub) {
+		maps.Copy(row, part)
+	}
+	return row, nil
 }
 
 var queueTypes = map[string]string{"all": "queue", "local": "qlocal", "alias": "qalias", "remote": "qremote", "model": "qmodel", "cluster": "qcluster"}

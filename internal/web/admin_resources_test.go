@@ -21,7 +21,7 @@ func TestMonitorsReadTheQmgrAndQueueResources(t *testing.T) {
 		{"app", "?state=ended", 200, `^{"qmgr":\[\]}`},
 		{"app", "?state=running", 200, `"QM1"`},
 		{"app", "?state=asleep", 400, `state=asleep`},
-		{"app", "/QM1?status=*", 403, `2035`},
+		{"app", "/QM1?status=*", 200, `^{"qmgr":\[{"name":"QM1","state":"running"}\]}`},
 		{"monitor", "/QM1?status=*", 200, `"status":{"channelInitiatorState":"\w+","connectionCount":\d+,"ldapConnectionState":"disconnected",` +
 			`"publishSubscribeState":"running","started":` + stamp},
 		{"monitor", "/QM1?status=status.connectionCount", 200, `"status":{"connectionCount":\d+}`},
