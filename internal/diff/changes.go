@@ -37,7 +37,7 @@ type history struct {
 func (t *trial) historyOf(key objectKey, initial *objdef.Def) *history {
 	h := t.objects[key]
 	if h == nil {
-		h = &history{key: key, before: initial, after: initial, reset: map[string]bool{}}
+		h = &history{key: key, before: initial, after: initial}
 		t.objects[key], t.order = h, append(t.order, h)
 	}
 	return h
@@ -57,6 +57,9 @@ func (t *trial) follow(change executor.Transition, c *attr.Command, place Place)
 	replaces := command.Yes(c, "REPLACE") || command.ParamOf(c, "ACTION") == "REPLACE"
 	for i := range change.New.Schema.Attrs {
 		if a := &change.New.Schema.Attrs[i]; !changelog.IsTimestamp(a.Name) && change.Old.Val(i) != change.New.Val(i) {
+			if h.reset == nil {
+				h.reset = map[string]bool{}
+			}
 			h.place, h.reset[a.Name] = place, replaces && a.Define == attr.Yes && !c.Has(a.Name)
 		}
 	}
@@ -131,7 +134,11 @@ func (t *trial) wiresReordered(wire *objdef.Def) bool {
 		return d
 	}
 	flow, _, _ := strings.Cut(wire.Name, objdef.KeySep)
-	return slices.ContainsFunc(t.scratch.Definitions(graph.Key(flow, "*"), graph.ClassWire), func(other *objdef.Def) bool {
+	prefix := graph.Key(flow, "")
+	return slices.ContainsFunc(t.wires, func(other *objdef.Def) bool {
+		if !strings.HasPrefix(other.Name, prefix) {
+			return false
+		}
 		was := before(other)
 		return was != nil && (was.Int("DEFORDER") < before(wire).Int("DEFORDER")) != (other.Int("DEFORDER") < wire.Int("DEFORDER"))
 	})

@@ -13,8 +13,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -32,6 +35,9 @@ type Script struct {
 
 // Service makes one prediction at a time, because each copies the whole registry.
 type Service struct {
+	// MemoryLimit returns the memory budget of the process.
+	MemoryLimit func() int64
+
 	// BuiltIn returns the MQSC that the queue manager runs by itself before any script. It may be nil.
 	BuiltIn func() string
 
@@ -43,7 +49,7 @@ type Service struct {
 
 // New returns the service of a queue manager. commands returns the handlers for one scratch copy.
 func New(m *qmgr.Manager, changes *changelog.Log, commands func() []executor.Command) *Service {
-	return &Service{manager: m, changes: changes, commands: commands, turn: make(chan struct{}, 1)}
+	return &Service{MemoryLimit: membudget.Limit, manager: m, changes: changes, commands: commands, turn: make(chan struct{}, 1)}
 }
 
 // Predict reports what the scripts would do if id ran them now, one after the other. For an export of this queue manager, it adds
@@ -53,29 +59,31 @@ func (s *Service) Predict(ctx context.Context, id auth.Identity, scripts []Scrip
 		return nil, err
 	}
 	defer func() { <-s.turn }()
+	header := headerOf(scripts)
+	ownExport := header.QueueManager == s.manager.Name()
+	var expected *trial
+	if ownExport && !header.Partial { // first, so that only one copy exists at a time
+		if expected, err = s.buildNew(ctx, id, scripts); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.checkMemory(int64(s.manager.Catalog().Len()) * bytesPerObject); err != nil {
+		return nil, err
+	}
 	scratch, err := executor.OpenScratch(s.manager, s.commands())
 	if err != nil {
 		return nil, fmt.Errorf("copying the definitions: %w", err)
 	}
-	defer func() { err = errors.Join(err, scratch.Close()) }()
-	header, t := headerOf(scripts), s.newTrial(scratch, id)
-	t.ownExport = header.QueueManager == s.manager.Name()
+	t := s.newTrial(scratch, id)
+	t.ownExport = ownExport
 	if err := t.run(ctx, scripts); err != nil {
 		return nil, err
 	}
-	t.warnOfMissingNames()
-	if t.ownExport && !header.Partial {
-		expected, err := s.buildNew(ctx, id, scripts)
-		if err != nil {
-			return nil, err
-		}
+	if expected != nil {
 		if header.Legacy() {
 			t.keepLoggedDrift(expected, s.changes)
 		}
 		t.addDrift(expected)
-		if err := expected.scratch.Close(); err != nil {
-			return nil, err
-		}
 	}
 	t.report.Changes = append(t.report.Changes, t.changes()...)
 	return t.report, ctx.Err()
@@ -91,22 +99,31 @@ func (s *Service) takeTurn(ctx context.Context) error {
 }
 
 func (s *Service) newTrial(scratch *executor.Scratch, id auth.Identity) *trial {
-	return &trial{scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
+	return &trial{service: s, scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
 }
 
-func (t *trial) run(ctx context.Context, scripts []Script) error {
+// run tries the scripts, and then frees the scratch.
+func (t *trial) run(ctx context.Context, scripts []Script) (err error) {
+	defer func() {
+		err = errors.Join(err, t.scratch.Close())
+		t.scratch = nil
+	}()
 	for _, script := range scripts {
 		t.file = script.Name
 		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, mqsc.RunOptions{Each: t}); err != nil {
 			return fmt.Errorf("%s: %w", script.Name, err)
 		}
 	}
+	t.warnOfMissingNames()
+	t.wires = t.scratch.Definitions("*", graph.ClassWire)
 	return nil
 }
 
 // trial is the mqsc.Executor and mqsc.Watcher of one prediction.
 type trial struct {
-	scratch *executor.Scratch
+	service *Service
+	scratch *executor.Scratch // nil after run
+	wires   []*objdef.Def     // as the scripts leave them
 	id      auth.Identity
 	file    string
 	current *pending // whose reply was read last
@@ -139,6 +156,11 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 	line, _ := src.Place(0)
 	note := Note{Place: Place{t.file, line}}
 	r.Commands++
+	if r.Commands%commandsPerCheck == 0 {
+		if err := t.service.checkMemory(0); err != nil {
+			return err
+		}
+	}
 	if syntax != nil {
 		head, _, _ := strings.Cut(src.Text, "(") // a misspelt keyword may hide a password, so no value is shown
 		note.Command, note.Messages = clip(head), []string{syntax.Error()}

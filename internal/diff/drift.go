@@ -3,7 +3,6 @@ package diff
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/export"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -30,7 +30,7 @@ func (s *Service) Drift(ctx context.Context, id auth.Identity, scripts []Script)
 	r.Changes = append(r.Changes, t.changes()...)
 	// Nothing is going to run, so only the definitions decide the exit code.
 	r.Warnings, r.Uncertain, r.Discards = append(r.Warnings, r.Uncertain...), []Note{}, nil
-	return r, errors.Join(ctx.Err(), t.scratch.Close())
+	return r, ctx.Err()
 }
 
 func headerOf(scripts []Script) export.Header {
@@ -40,8 +40,8 @@ func headerOf(scripts []Script) export.Header {
 	return export.ReadHeader(scripts[0].Text)
 }
 
-// buildNew runs the scripts on a new queue manager. The trial has a history for every object, which leads from the live definition
-// to the expected one. The caller closes its scratch.
+// buildNew runs the scripts on a new queue manager. The trial has a history for every object that differs, which leads from the
+// live definition to the expected one.
 func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Script) (*trial, error) {
 	header := headerOf(scripts)
 	live, liveErr := s.liveDefinitions()
@@ -62,9 +62,8 @@ func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Scri
 	}
 	t := s.newTrial(scratch, id)
 	if err := t.run(ctx, scripts); err != nil {
-		return nil, errors.Join(err, scratch.Close())
+		return nil, err
 	}
-	t.warnOfMissingNames()
 	named := len(t.order)
 	for k, d := range baseline {
 		t.historyOf(objectKey{Key: k}, d)
@@ -83,6 +82,8 @@ func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Scri
 			h.after = withPasswordsOf(h.before, h.after)
 		}
 	}
+	t.order = slices.DeleteFunc(t.order, func(h *history) bool { return len(t.describe(h)) == 0 })
+	maps.DeleteFunc(t.objects, func(k objectKey, _ *history) bool { return k.Class != graph.ClassWire }) // wiresReordered needs those
 	return t, nil
 }
 
@@ -157,7 +158,7 @@ func withPasswordsOf(source, d *objdef.Def) *objdef.Def {
 // addDrift adds to a prediction the differences that the commands leave: values that they do not name, and defaults that are gone.
 func (t *trial) addDrift(expected *trial) {
 	for _, e := range expected.order {
-		if e.after == nil || len(expected.describe(e)) == 0 {
+		if e.after == nil {
 			continue
 		}
 		h := t.historyOf(e.key, e.before)

@@ -232,19 +232,6 @@ func (m *Manager) loadObjects() error {
 	return m.loadStopped()
 }
 
-// Copy opens a queue manager in memory that has the name, directory and user of this one, the given definitions and no
-// messages. It has no effect outside itself. The caller must stop it.
-func (m *Manager) Copy(definitions map[Key]*Def, components ...Component) (*Manager, error) {
-	o := &m.opt
-	other, err := newManager(Options{Name: o.Name, Dir: o.Dir, Store: store.OpenMem(), Clock: o.Clock, Log: new(zerolog.Nop()), User: o.User,
-		Group: o.Group, Version: o.Version, Components: components})
-	if err != nil {
-		return nil, err
-	}
-	other.catalog.LoadFrom(definitions)
-	return other, load(other)
-}
-
 // Start opens the doors that objects name: listeners and services with CONTROL(QMGR) or CONTROL(STARTONLY). One that
 // cannot start is logged and does not keep the others from it, as in the vendor's product.
 func (m *Manager) Start(ctx context.Context) error {

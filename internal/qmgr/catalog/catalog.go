@@ -147,14 +147,30 @@ func (c *Catalog[O]) Latched() (keys []Key) {
 	return keys
 }
 
+// Len returns the number of objects.
+func (c *Catalog[O]) Len() (n int) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, objects := range c.byName {
+		n += len(objects)
+	}
+	return n
+}
+
 // Definitions returns all definitions that are in effect.
 func (c *Catalog[O]) Definitions() map[Key]*objdef.Def {
-	all := map[Key]*objdef.Def{}
-	c.each(func(e *Entry) {
-		if d := e.Def(); d != nil {
-			all[e.Key()] = d
+	type pair struct {
+		entry *Entry
+		def   *objdef.Def
+	}
+	list := make([]pair, 0, c.Len()) // building the map under the lock would delay changes, and the lookups behind them
+	c.each(func(e *Entry) { list = append(list, pair{e, e.Def()}) })
+	all := make(map[Key]*objdef.Def, len(list))
+	for _, p := range list {
+		if p.def != nil {
+			all[p.entry.Key()] = p.def
 		}
-	})
+	}
 	return all
 }
 
