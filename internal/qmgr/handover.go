@@ -143,11 +143,8 @@ func (q *Queue) takerOf(n int, pers, stay bool) *Waiting {
 		return nil
 	}
 	cfg := q.cfg.Load()
-	switch {
-	case q.dead, q.damaged, q.observed(), cfg.putInhibited, cfg.getInhibited, cfg.streamQ != "", q.depthLocked() >= cfg.maxDepth,
-		index.HeaderSize(0).With(n) > q.freeBytes(cfg),
-		cfg.watch.trigger != mqi.MQTT_NONE, cfg.watch.evHigh, cfg.watch.evLow, cfg.watch.service != 0:
-		return nil // what follows from a put or a get needs its place
+	if q.refusal(cfg, index.HeaderSize(0).With(n)) != 0 || q.observed() || cfg.preventsHandoff() {
+		return nil
 	}
 	tries := takerTries
 	for x := q.wait.any.head; x != nil && tries > 0; x = x.next {
@@ -233,4 +230,10 @@ func (w *Waiting) give(seq store.Seq) (data []byte, n int, err error) {
 	w.c.getDone(g.h, g.md, g.gmo, n, err)
 	given = true
 	return data, n, err
+}
+
+// preventsHandoff reports whether the queue's attributes give a put or a get effects that only the normal path has.
+func (cfg *queueCfg) preventsHandoff() bool {
+	w := &cfg.watch
+	return cfg.getInhibited || cfg.streamQ != "" || w.trigger != mqi.MQTT_NONE || w.evHigh || w.evLow || w.service != 0
 }

@@ -93,23 +93,33 @@ type newMsg struct {
 	fx       outcome // set by reserve
 }
 
+// refusal returns why the queue cannot accept a message of that many bytes now, or 0. The caller holds q.mu.
+func (q *Queue) refusal(cfg *queueCfg, bytes int64) mqi.RC {
+	switch {
+	case q.dead:
+		return mqi.MQRC_Q_DELETED
+	case q.damaged:
+		return mqi.MQRC_OBJECT_DAMAGED
+	case cfg.putInhibited:
+		return mqi.MQRC_PUT_INHIBITED
+	case q.depthLocked() >= cfg.maxDepth, q.shared != nil && q.msgs.Len() >= cfg.maxDepth:
+		return mqi.MQRC_Q_FULL
+	case bytes > q.freeBytes(cfg):
+		return mqi.MQRC_Q_SPACE_NOT_AVAILABLE
+	}
+	return 0
+}
+
 // reserve gives a message its place, uncommitted. The reason code is 0 or says why it cannot have one.
 func (q *Queue) reserve(n *newMsg) (slot uint32, seq store.Seq, rc mqi.RC) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	cfg := q.cfg.Load()
-	switch {
-	case q.dead:
-		return 0, 0, mqi.MQRC_Q_DELETED
-	case q.damaged:
-		return 0, 0, mqi.MQRC_OBJECT_DAMAGED
-	case cfg.putInhibited:
-		return 0, 0, mqi.MQRC_PUT_INHIBITED
-	case q.depthLocked() >= cfg.maxDepth, q.shared != nil && q.msgs.Len() >= cfg.maxDepth:
-		n.fx = q.refusedFull(cfg)
-		return 0, 0, mqi.MQRC_Q_FULL
-	case n.header.With(n.size) > q.freeBytes(cfg):
-		return 0, 0, mqi.MQRC_Q_SPACE_NOT_AVAILABLE
+	if rc = q.refusal(cfg, n.header.With(n.size)); rc != 0 {
+		if rc == mqi.MQRC_Q_FULL {
+			n.fx = q.refusedFull(cfg)
+		}
+		return 0, 0, rc
 	}
 	seq = q.nextSeq
 	q.nextSeq++

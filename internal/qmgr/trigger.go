@@ -107,8 +107,7 @@ func (q *Queue) initiates() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	cfg := q.cfg.Load()
-	return !q.dead && !q.damaged && q.in > 0 && !cfg.xmitq && !cfg.getInhibited && !cfg.putInhibited &&
-		q.depthLocked() < cfg.maxDepth && index.HeaderSize(0).With(mqi.MQTM_CURRENT_LENGTH) <= q.freeBytes(cfg)
+	return q.in > 0 && !cfg.xmitq && !cfg.getInhibited && q.refusal(cfg, index.HeaderSize(0).With(mqi.MQTM_CURRENT_LENGTH)) == 0
 }
 
 // applTypeNumber is APPLTYPE of a process as a number.
