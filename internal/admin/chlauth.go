@@ -32,6 +32,10 @@ func (x *exec) setChlauth() *attr.Reply {
 	if r := x.chlauthParams(profile, typ, action, t); r != nil {
 		return r
 	}
+	if strings.HasPrefix(action, "REMOVE") { // scripts repeat the texts of the record that they remove
+		x.c.MarkRead("DESCR")
+		x.c.MarkRead("CUSTOM")
+	}
 	if action == "REMOVEALL" {
 		return x.removeAllChlauth(profile, typ)
 	}
@@ -151,6 +155,7 @@ func (x *exec) putChlauth(o *qmgr.Object, profile, typ, action string, t objdef.
 		if p.Key == "ACTION" || p.Key == "MATCH" || p.Key == "CMDSCOPE" {
 			continue
 		}
+		x.c.MarkRead(p.Key)
 		if p.Key == t.List && action == "ADD" && old != nil {
 			d.Set(p.Key, joinLists(old.Get(p.Key), p.Val))
 			continue

@@ -133,7 +133,11 @@ func (d *displayed) readParams() {
 		default:
 			listed = true
 			d.asked[p.Key] = true
+			if p.HasValue {
+				continue // the attribute is shown, but its value selects nothing
+			}
 		}
+		c.MarkRead(p.Key)
 	}
 	generic := strings.HasSuffix(c.Name, "*")
 	if !listed && !generic {

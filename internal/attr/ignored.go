@@ -23,8 +23,7 @@ func valueIs(values ...string) func(*Command, string) bool {
 // paramIs tests another parameter of the command. "" stands for one that is absent.
 func paramIs(key string, values ...string) func(*Command, string) bool {
 	return func(c *Command, _ string) bool {
-		value, _ := c.Get(key)
-		return slices.Contains(values, value)
+		return slices.Contains(values, c.Peek(key))
 	}
 }
 
@@ -67,7 +66,8 @@ func (c *Command) ignoredOptions() (warnings []Message) {
 			continue
 		}
 		for key := range strings.FieldsSeq(o.keywords) {
-			if value, _ := c.Get(key); strings.TrimSpace(value) != "" && (o.when == nil || o.when(c, value)) {
+			if value := c.Peek(key); strings.TrimSpace(value) != "" && (o.when == nil || o.when(c, value)) {
+				c.MarkRead(key)
 				warnings = append(warnings, Message{ID: MsgOptionIgnored, Inserts: []string{key, o.why}})
 			}
 		}

@@ -33,7 +33,10 @@ func Select(c *attr.Command, always []string, groups map[string][]string) Select
 		case !p.HasValue && p.Attr != nil:
 			listed = true
 			q.Asked[p.Key] = true
+		default:
+			continue // the handler must read it
 		}
+		c.MarkRead(p.Key)
 	}
 	if !listed && !strings.HasSuffix(c.Name, "*") {
 		q.All = true

@@ -185,6 +185,7 @@ func (ed *editor) apply(d *objdef.Def) *attr.Reply {
 	for _, p := range ed.cmd.Params {
 		if p.Attr != nil && p.Attr.Define == attr.Yes {
 			d.Set(p.Key, p.Val)
+			ed.cmd.MarkRead(p.Key)
 			if !p.Attr.Required {
 				given[p.Key] = p.Val
 			}

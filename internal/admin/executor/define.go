@@ -207,6 +207,7 @@ func (x *Request) alter() *attr.Reply {
 
 // alterQmgr runs ALTER QMGR.
 func (x *Request) alterQmgr() *attr.Reply {
+	x.c.MarkRead("FORCE") // open handles never refuse this command, so there is nothing to force
 	o, r := x.latchOne(objdef.ClassQmgr, objdef.QmgrName)
 	if r == nil {
 		r = x.putAltered(o)
@@ -260,6 +261,9 @@ func (x *Request) existing() (*qmgr.Object, *attr.Reply) {
 // checkLatched checks that an object exists and is of the command's kind. Until it was latched, another command could delete
 // or replace it.
 func (x *Request) checkLatched(o *qmgr.Object) *attr.Reply {
+	for _, key := range []string{"CHLTYPE", "AUTHTYPE", "TYPE"} { // they make up the kind
+		x.c.MarkRead(key)
+	}
 	switch d := o.Def(); {
 	case d == nil:
 		return x.notFound(o.Name)

@@ -29,6 +29,7 @@ const msgCannotSave = "AMQ7496W"
 type Executor struct {
 	m        *qmgr.Manager
 	registry *Registry
+	strict   bool
 }
 
 // For returns the executor of a queue manager. Without a Registry it has only its own handlers, so there is no DISPLAY.
@@ -37,7 +38,7 @@ func For(m *qmgr.Manager) Executor {
 	if registry == nil {
 		registry = &Registry{}
 	}
-	return Executor{m, registry}
+	return Executor{m: m, registry: registry}
 }
 
 // Execute runs a command and waits for its reply.
@@ -46,7 +47,7 @@ func (e Executor) Execute(ctx context.Context, c *attr.Command, id auth.Identity
 }
 
 func (e Executor) newRequest(ctx context.Context, c *attr.Command, id auth.Identity) *Request {
-	if e.registry.RefuseUnread && c != nil {
+	if e.strict && c != nil {
 		c = c.Watched()
 	}
 	return &Request{m: e.m, registry: e.registry, ctx: ctx, c: c, id: id, change: e.m.Catalog().Begin()}

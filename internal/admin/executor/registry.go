@@ -57,8 +57,6 @@ type Registry struct {
 	Group    Group // nil outside a queue-sharing group
 	// Inserts are the values of +WORD+ in names and addresses, by upper-case word. +QMNAME+ needs no entry.
 	Inserts map[string]string
-	// RefuseUnread is for tests. It fails a successful command whose handler has ignored a parameter.
-	RefuseUnread bool
 
 	scratch *Scratch // nil unless the queue manager is a copy
 

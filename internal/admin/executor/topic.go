@@ -62,6 +62,7 @@ func (x *Request) putTopic(o *qmgr.Object, old, d *objdef.Def) *attr.Reply {
 
 // clearTopicStr runs CLEAR TOPICSTR, which removes the retained publications of every matching topic.
 func (x *Request) clearTopicStr() *attr.Reply {
+	x.c.MarkRead("CLRTYPE") // RETAINED is its only value
 	filter, err := pubsub.ParseFilter(x.c.Name, pubsub.SchemeTopic)
 	if err != nil {
 		return TopicRefused(err, x.c.Name)

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -8,10 +9,18 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-// refuseUnread fails a successful command whose handler neither stored nor read one of its parameters. It does nothing unless
-// Registry.RefuseUnread is set.
+// Strict returns an executor for tests. It fails a successful command whose handler neither stored nor read one of its
+// parameters, so that no parameter can be accepted and then ignored.
+func (e Executor) Strict() Executor {
+	e.strict = true
+	return e
+}
+
+// refuseUnread returns nil unless the executor is Strict and the command has such a parameter.
 func (x *Request) refuseUnread() *attr.Reply {
-	unread := x.c.Unread()
+	unread := slices.DeleteFunc(x.c.Unread(), func(key string) bool {
+		return key == "IGNSTATE" || key == "REPLACE" // they matter only if the command would otherwise fail
+	})
 	if len(unread) == 0 {
 		return nil
 	}
