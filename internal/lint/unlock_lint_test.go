@@ -28,7 +28,6 @@ var plain = map[string]string{
 	"internal/fap/socket.go k.deadline.Stop":               "a timer",
 	"internal/qmgr/expire.go x.timer.Stop":                 "a timer",
 	"internal/qmgr/expire.go x.busy.Add":                   "a WaitGroup that counts up",
-	"internal/qmgr/runtime.go c.delaysQuiesce":             "it reads two fields",
 	"internal/fap/get.go cancel":                           "the end of a context",
 	"internal/pubsub/retain/store.go s.subscriptions.Load": "an atomic number",
 }

@@ -94,13 +94,15 @@ func TestRuncheckHost(t *testing.T) {
 		o.HostNames = func(_ context.Context, ip string) []string { asked += ip + " "; return []string{"app.example.com"} }
 	})
 	run := "DISPLAY CHLAUTH(APP.ONE) MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('x')"
-	none := "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS(*) USERSRC(NOACCESS)"
+	none := "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) DESCR( ) CUSTOM( ) ADDRESS(*) USERSRC(NOACCESS) WARN(NO) ALTDATE(2026-05-14) ALTTIME(14.38.28)"
+	mapped := "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) DESCR( ) CUSTOM( ) ADDRESS(*.example.com) MCAUSER(app) USERSRC(MAP) CHCKCLNT(ASQMGR) " +
+		"ALTDATE(2026-05-14) ALTTIME(14.38.28)"
 	r.ok("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)")
 	if r.want(run, none); asked != "" {
 		t.Errorf("%s looked up, no record asks for it", asked)
 	}
 	r.ok("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('*.example.com') USERSRC(MAP) MCAUSER('app')")
-	if r.want(run, "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS(*.example.com) MCAUSER(app) USERSRC(MAP)"); asked != "10.0.0.9 " {
+	if r.want(run, mapped); asked != "10.0.0.9 " {
 		t.Errorf("looked up: %q", asked)
 	}
 	r.ok("ALTER QMGR REVDNS(DISABLED)")
