@@ -47,6 +47,13 @@ func TestBodiesAreEscapedOnlyOnATerminal(t *testing.T) {
 	if piped.String() != body+"\n" {
 		t.Errorf("a pipe gets %q", &piped)
 	}
+	ebcdic := mq.NewText("\x88\x85\x93\x93\x96")
+	ebcdic.CCSID = 37
+	n.PutMessage("Q", ebcdic)
+	runOn(t, n, terminal, "qmgrd", "get", "QM1", "Q")
+	if line, _ := lines.ReadString('\n'); strings.TrimSpace(line) != "hello" {
+		t.Errorf("an EBCDIC text shows as %q", line)
+	}
 }
 
 func TestTheUsualSearchesFindAnOpenUnitOfWork(t *testing.T) {

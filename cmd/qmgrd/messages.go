@@ -98,9 +98,6 @@ func (f *messageFlags) describe(c *cobra.Command, q url.Values) url.Values {
 	return q
 }
 
-// separatesProperties reports whether get and browse take the properties out of the message data.
-func (f *messageFlags) separatesProperties() bool { return !f.file && !f.decode }
-
 // maxLine bounds a line of standard input: the largest message there is.
 const maxLine = 100 << 20
 
@@ -356,7 +353,7 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 				return err
 			}
 			q := url.Values{"queue": {args[1]}, "browse": {browse}}
-			if f.separatesProperties() {
+			if !f.file && !f.decode {
 				q.Set("properties", "yes")
 			}
 			cl, err := connect(dir, args[0])
@@ -456,15 +453,18 @@ func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
 		return e.printDecoded(m, b, f.json)
 	}
 	if !f.file {
-		b = append(asUTF8(b, m.Format, m.CodedCharSetID, m.Encoding), '\n')
+		b = append(e.convertOnTerminal(b, m.Format, m.CodedCharSetID, m.Encoding), '\n')
 	}
 	_, err = e.messageOutput(false).Write(b)
 	return err
 }
 
-// asUTF8 converts a text from its character set. Other data stays as it is.
-func asUTF8(body []byte, format string, ccsid, encoding int32) []byte {
-	if charset, known := mqi.LookupCharset(ccsid, encoding); known && format == mqi.MQFMT_STRING && ccsid != ccsidUTF8 {
+// convertOnTerminal converts a text from its character set to UTF-8. A pipe or a file gets the bytes unchanged.
+func (e *env) convertOnTerminal(body []byte, format string, ccsid, encoding int32) []byte {
+	if !e.printsToTerminal() || format != mqi.MQFMT_STRING || ccsid == ccsidUTF8 {
+		return body
+	}
+	if charset, known := mqi.LookupCharset(ccsid, encoding); known {
 		if text, ok := charset.Decode(body); ok {
 			return []byte(text)
 		}

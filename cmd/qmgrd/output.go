@@ -55,14 +55,18 @@ func (e *env) messageOutput(isJSON bool) io.Writer { return e.escapeOnTerminal(e
 
 // escapeOnTerminal wraps a writer to standard output, so that a message cannot control a terminal. A pipe or a file gets the bytes unchanged.
 func (e *env) escapeOnTerminal(out io.Writer, isJSON bool) io.Writer {
+	if !e.printsToTerminal() {
+		return out
+	}
+	return escapingWriter{out, isJSON}
+}
+
+func (e *env) printsToTerminal() bool {
 	if e.terminal == nil {
 		f, ok := e.stdout.(*os.File)
 		e.terminal = new(ok && readline.IsTerminal(int(f.Fd())))
 	}
-	if !*e.terminal {
-		return out
-	}
-	return escapingWriter{out, isJSON}
+	return *e.terminal
 }
 
 // escapingWriter escapes control characters other than line feeds and tabs.

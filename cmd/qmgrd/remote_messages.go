@@ -104,7 +104,7 @@ func openForOutput(ctx context.Context, c *mq.Conn, name string) (*mq.Queue, err
 	if err != nil || q.Name() == strings.TrimSpace(name) {
 		return q, err
 	}
-	return nil, errors.Join(&mq.Error{Op: "MQOPEN", Object: name, Code: mq.Failed, Reason: mq.Reason(mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)}, q.Delete(ctx, true))
+	return nil, errors.Join(&mq.Error{Op: "MQOPEN", Object: name, Code: mq.Failed, Reason: mq.Reason(mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)}, q.Delete(ctx, false))
 }
 
 // remotePutter puts messages in units of work. What it has reported is committed.
@@ -197,18 +197,18 @@ func (p *remotePutter) commit() error {
 
 // remoteGet gets or browses a queue.
 func (e *env) remoteGet(r *remoteFlags, qm, queue string, browse bool, f messageFlags) error {
-	mode := mq.InputShared
+	mode := mq.Input
 	if browse {
 		mode = mq.BrowseMode
 	}
 	wait := time.Duration(f.wait * float64(time.Second))
-	o := mq.GetOptions{Wait: wait, Properties: f.separatesProperties(), Syncpoint: !browse}
+	o := mq.GetOptions{Wait: wait, Syncpoint: !browse}
 	return e.remoteTake(r, qm, "messages received from "+queue, f, o, func(c *mq.Conn) (*mq.Queue, error) { return c.Open(e.ctx, queue, mode) })
 }
 
 // remoteSubscribe prints publications. Without a wait of its own it goes on until it is ended.
 func (e *env) remoteSubscribe(r *remoteFlags, qm string, o mq.SubOptions, f messageFlags, wait time.Duration) error {
-	get := mq.GetOptions{Wait: wait, Properties: true, Syncpoint: true}
+	get := mq.GetOptions{Wait: wait, Syncpoint: true}
 	return e.remoteTake(r, qm, "publications received on "+o.Topic, f, get, func(c *mq.Conn) (*mq.Queue, error) {
 		s, err := c.Subscribe(e.ctx, o)
 		if err != nil {
@@ -223,6 +223,7 @@ func (e *env) remoteTake(r *remoteFlags, qm, what string, f messageFlags, o mq.G
 	if o.CorrelID, err = f.id(); err != nil {
 		return err
 	}
+	o.Properties = !f.decode && (f.json || !f.file)
 	c, err := e.session(r, qm)
 	if err != nil {
 		return err
@@ -319,7 +320,7 @@ func (t *remoteTaker) print(m *mq.Message) error {
 	}
 	body := m.Body
 	if !t.f.file {
-		body = append(asUTF8(body, m.Format, m.CCSID, m.Encoding), '\n')
+		body = append(t.e.convertOnTerminal(body, m.Format, m.CCSID, m.Encoding), '\n')
 	}
 	_, err := t.e.escapeOnTerminal(t.out, false).Write(body)
 	return err
