@@ -47,6 +47,21 @@ func TestResetDiscardsMessagesAndRetainedPublications(t *testing.T) {
 	expect(t, "retained after a restart", retained(connect(t, s)), "")
 }
 
+func TestResetReachesRetainedPublicationsThatWildcardsMiss(t *testing.T) {
+	s, ctx := start(t, "DEFINE TOPIC(T) TOPICSTR('blocked') WILDCARD(BLOCK)"), t.Context()
+	c := connect(t, s)
+	topics := []string{"blocked", "blocked/a", "$own/a", "/"}
+	for _, topic := range topics {
+		must(t, c.Publish(ctx, topic, mq.NewText("old"), mq.PubOptions{Retain: true}))
+	}
+	post(t, s, "reset")
+	for _, topic := range topics {
+		sub, err := c.Subscribe(ctx, mq.SubOptions{Topic: topic})
+		must(t, err)
+		expect(t, topic, drain(t, &sub.Queue), "")
+	}
+}
+
 func TestResetDuringOpenUnitsOfWork(t *testing.T) {
 	s, ctx := start(t, queues), t.Context()
 	observer := connect(t, s)
@@ -101,7 +116,7 @@ func TestResetDuringOpenUnitsOfWork(t *testing.T) {
 // Applications keep moving messages between two queues, and back out at random. Each round ends with a reset.
 func TestNoMessageOutlivesAResetWhileApplicationsMoveIt(t *testing.T) {
 	s := start(t, queues)
-	ctx, stop := context.WithCancel(t.Context())
+	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute) // a lost message would otherwise be awaited for ever
 	var movers sync.WaitGroup
 	defer movers.Wait()
 	defer stop()
