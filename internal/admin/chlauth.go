@@ -306,14 +306,15 @@ func (x *exec) runcheck() *attr.Reply {
 		q.Hosts = []string{addr}
 	}
 	list := x.m.Access().RunCheck(x.Context(), q)
-	if len(list) == 0 {
+	reply := command.OrElse(x.chlauthRows(list, nil), &attr.Reply{})
+	if !slices.ContainsFunc(list, func(d *objdef.Def) bool { return d.Get("WARN") != "YES" }) { // no record decides
 		user := q.User
 		if o := x.m.Lookup(objdef.ClassChannel, q.Channel); o != nil {
 			user = cmp.Or(strings.TrimSpace(o.Def().Get("MCAUSER")), user)
 		}
-		return command.Done("AMQ9783I", user)
+		reply.Msgs = command.Done("AMQ9783I", user).Msgs
 	}
-	return x.chlauthRows(list, nil)
+	return reply
 }
 
 // peerParam reads a distinguished name; ok is false when it cannot be read.

@@ -69,7 +69,7 @@ func refuseOtherAddress(c *attr.Command, o Object) *attr.Reply {
 		}
 		if own := normal(key, o.Get(key)); !strings.EqualFold(normal(key, given), own) {
 			return command.Conflict(mqi.MQRCCF_PARM_CONFLICT, o.Name, fmt.Sprintf("the listener has %s(%s), not %[1]s(%[3]s); "+
-				"use DEFINE LISTENER for another address, and give its name", key, own, given))
+				"name the listener that has this address (DISPLAY LISTENER(*) PORT IPADDR), or define one", key, own, given))
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 var entityKeywords = map[string]string{"GROUP": auth.Group, "PRINCIPAL": auth.Principal, "USERLIST": auth.Principal,
 	"CLNTUSER": auth.Principal, "MCAUSER": auth.Principal, "SUBUSER": auth.Principal, "IGQUSER": auth.Principal}
 
-// CaseWarnings returns a warning for each user or group in a command that is unknown, but differs from a known one only in case.
+// CaseWarnings returns a warning for each user, group or profile in a command that is unknown, but differs from a known one only in case.
 // MQSC folds an unquoted name to upper case, so the command succeeds without affecting the intended user.
 // await is called before a definition is read, or with the name "*" a class of them.
 func (ctl *Control) CaseWarnings(c *attr.Command, await func(objdef.Class, string)) (warnings []attr.Message) {
@@ -31,12 +31,46 @@ func (ctl *Control) CaseWarnings(c *attr.Command, await func(objdef.Class, strin
 			if len(known) == 0 || slices.Contains(known, name) {
 				continue
 			}
-			text := fmt.Sprintf("%s(%s) is unknown, but '%s' exists. Names are case-sensitive, and MQSC folds them to upper case "+
-				"unless they are in quotes.", p.Key, name, slices.Min(known))
-			warnings = append(warnings, attr.Message{ID: attr.MsgSecurityWarning, Inserts: []string{text}})
+			warnings = append(warnings, caseWarning(p.Key, name, slices.Min(known)))
 		}
 	}
-	return warnings
+	return append(warnings, ctl.profileWarnings(c, await)...)
+}
+
+func caseWarning(keyword, name, known string) attr.Message {
+	text := fmt.Sprintf("%s(%s) is unknown, but '%s' exists. Names are case-sensitive, and MQSC folds them to upper case "+
+		"unless they are in quotes.", keyword, name, known)
+	return attr.Message{ID: attr.MsgSecurityWarning, Inserts: []string{text}}
+}
+
+// profileWarnings warns if the profile of a record names no object, but did before it was folded.
+func (ctl *Control) profileWarnings(c *attr.Command, await func(objdef.Class, string)) []attr.Message {
+	keyword, class, name := "CHLAUTH", objdef.ClassChannel, c.Name
+	if c.Object == "AUTHREC" {
+		keyword, class, name = "PROFILE", objdef.Class(c.Peek("OBJTYPE")), c.Peek("PROFILE")
+	} else if c.Object != "CHLAUTH" {
+		return nil
+	}
+	typed := asTyped(c, name)
+	if typed == name {
+		return nil
+	}
+	await(class, name)
+	await(class, typed)
+	if ctl.host.Def(class, name) != nil || ctl.host.Def(class, typed) == nil {
+		return nil
+	}
+	return []attr.Message{caseWarning(keyword, name, typed)}
+}
+
+// asTyped returns the spelling that an unquoted value has in the text of a command.
+func asTyped(c *attr.Command, value string) string {
+	for _, after := range strings.Split(c.Text, "(")[1:] {
+		if typed, _, _ := strings.Cut(after, ")"); strings.ToUpper(strings.TrimSpace(typed)) == value {
+			return strings.TrimSpace(typed)
+		}
+	}
+	return value
 }
 
 // spellings returns the known users or groups whose names equal name if case is ignored. Of the system's accounts and the
