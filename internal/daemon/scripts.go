@@ -147,7 +147,7 @@ func (s *script) Command(src *mqsc.Source, r *attr.Reply, serr *mqsc.SyntaxError
 	case s.auto:
 		s.failed++
 		note(s.startup.log.Warn().Str(obs.FieldAMQ, "AMQ8940E"))
-	case isThere(r) || alreadyInState(src, r):
+	case (isThere(r) || alreadyInState(src, r)) && s.startup.toleratesRepeat(src):
 		note(s.startup.log.Info())
 	default:
 		return s.fault(src, qmdir.MessagesOf(r))

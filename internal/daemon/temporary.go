@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -71,4 +72,14 @@ func (up *startup) runSetup(ctx context.Context) error {
 // have such commands, and a test uses the ports that are already open.
 func (up *startup) skipsPort(r *attr.Reply) bool {
 	return up.confined() && (r.RC == mqi.MQRCCF_LISTENER_NOT_STARTED || r.RC == mqi.MQRCCF_BIND_FAILED)
+}
+
+// toleratesRepeat reports whether a command may fail for having nothing to do. A temporary queue manager runs its scripts only
+// once, so there that is a mistake, except in START and STOP: channels also start and stop by themselves.
+func (up *startup) toleratesRepeat(src *mqsc.Source) bool {
+	if up.opt.Temporary == nil {
+		return true
+	}
+	c, err := mqsc.ParseSource(src)
+	return err == nil && (c.Verb == "START" || c.Verb == "STOP")
 }
