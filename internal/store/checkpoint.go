@@ -197,6 +197,7 @@ func (s *logStore) checkpointLocked() (leftover bool, err error) {
 		s.rep.releaseSegments()
 	}
 	s.state.repairMetaPages()
+	s.state.addSpares()
 	s.reviewDamage()
 	leftover, err = s.freezeOrJoin()
 	if p := s.failure(); p != nil {

@@ -147,6 +147,7 @@ func (s *logStore) noteDamaged(m messageKey, cause error) {
 
 // examine reads a message from the disk, and returns and notes any damage. A checkpoint that frees a body can look like damage to others.
 func (s *logStore) examine(m messageKey) error {
+	s.state.closeAllPinned()
 	_, err := s.readOnce(m.q, m.s, nil)
 	if !IsDamage(err) {
 		return nil

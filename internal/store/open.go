@@ -76,6 +76,7 @@ func openLog(o Options) (*logStore, error) {
 	if o.ReadOnly {
 		close(s.ck.ended)
 	} else {
+		s.state.addSpares()
 		go s.background()
 	}
 	return s, nil
