@@ -100,3 +100,26 @@ func TestSpaceForRepliesAfterOthersFillTheDisk(t *testing.T) {
 		w.verifyDepths()
 	})
 }
+
+// A copy in the state file takes more space than the pinned body that the get frees.
+func TestSpaceToMoveAPinnedBacklog(t *testing.T) {
+	testtier.Long(t)
+	for _, c := range []struct{ size, perUnit int }{{2048, 20}, {9000, 1}} {
+		simulated(t, fmt.Sprint(c), func(t *testing.T) {
+			w := newCountedWork(t, 1, 256<<20, 0, store.Options{})
+			batch := slices.Repeat([]int{c.size}, 100)
+			for range 200_000 / c.size {
+				w.do(work{to: "A", sizes: batch})
+			}
+			w.restart()
+			w.active.leaveFree(4 << 20)
+			for len(w.queued["A"]) > 0 {
+				w.do(work{from: "A", gets: c.perUnit, to: "B", sizes: batch[:c.perUnit]})
+				time.Sleep(10 * time.Millisecond)
+			}
+			t.Log(w.describe())
+			w.restart()
+			w.empty("B")
+		})
+	}
+}

@@ -30,15 +30,15 @@ type pinChoice struct {
 
 // choosePins pins the bodies of a backlog. A few bodies are copied, so that their segments can be deleted.
 //
-// On a tight disk, long bodies are copied only to free pages of the state file, which nothing else could use. Short ones are always
-// copied there, and the ledger has promised that space. They may be in the segment that has to become the reserve again.
+// On a tight disk, long bodies are copied only to free pages of the state file, which nothing else could use. Short ones are copied
+// there, and the ledger has promised that space. The exception is in movesPinnedBacklog.
 func (s *logStore) choosePins(g *generation) pinChoice {
 	if !s.mayPin() {
 		return pinChoice{}
 	}
 	l := s.disk.refresh()
 	if l.Tight() {
-		return pinChoice{allowed: true, long: inStateFile(0, g.pinnable) > l.Reusable()}
+		return pinChoice{allowed: true, long: inStateFile(0, g.pinnable) > l.Reusable(), short: s.movesPinnedBacklog(g, l)}
 	}
 	backlog := min(s.opt.SegmentSize, l.Available(space.Producer)) / 8
 	choice := pinChoice{allowed: true, long: max(g.pinnable, g.short) >= backlog, short: g.short >= backlog}
@@ -49,6 +49,21 @@ func (s *logStore) choosePins(g *generation) pinChoice {
 		choice.inSegment = first
 	}
 	return choice
+}
+
+// movesPinnedBacklog reports whether consumers on a full disk seem to be replacing pinned short bodies with new ones. Copies would take
+// more space than their gets free, until they are refused. Without a reserve the bodies are copied all the same, because they may be in
+// the segment that has to become the reserve again.
+func (s *logStore) movesPinnedBacklog(g *generation, l space.Ledger) bool {
+	if l.Disk().NoReserve || l.Available(space.Producer)+l.Reusable() > 0 {
+		return false
+	}
+	s.ck.mu.Lock()
+	logged := int64(s.ck.writtenAt) - int64(s.ck.base.Load())
+	s.ck.mu.Unlock()
+	return g.short >= logged/4 && slices.ContainsFunc(s.state.pins.ids(), func(id fileID) bool {
+		return s.state.pins.file(id).hasShortBodies(s.delta.longBody)
+	})
 }
 
 func (f *freezer) pins(e entry) bool {
@@ -142,7 +157,7 @@ func (s *logStore) releasePinned() {
 
 func (s *logStore) removePinned(id fileID, pace *pacer) error {
 	s.state.pins.forget(id) // if it cannot be deleted now, the next start deletes it
-	defer s.state.openPinned.drop(id)
+	defer s.state.closePinned(id)
 	pace.shrink(s.files.nameOf(id))
 	return removeIfPresent(s.opt.FS, s.files.nameOf(id))
 }
