@@ -52,11 +52,16 @@ type UserDirectory interface {
 	// FindQuickly is like Find, but prefers an outdated entry, or failure, to a slow directory.
 	FindQuickly(user string) (Entry, error)
 	// Recheck reads a cached entry again if it is more than a few seconds old. With wait, it waits as FindQuickly does.
-	Recheck(user string, wait bool)
+	// The end of the lookup, if there is one, closes the channel.
+	Recheck(user string, wait bool) (lookup <-chan struct{})
+	// Changed returns a channel that is closed when a lookup finds the user gone, or with another DN or Stamp.
+	Changed(user string) <-chan struct{}
 	// Canonical returns the form in which the directory's names are compared.
 	Canonical(name string) string
 	// Status is the value of LDAPCONN.
 	Status() string
+	// Warnings names each server that cannot be used, with the cause.
+	Warnings() []string
 	// Responsive reports whether a lookup can be expected to end within LookupWait.
 	Responsive() bool
 	// Close stops the probes of a directory that has been replaced. Requests still work.

@@ -72,6 +72,7 @@ func (d *daemon) statusNow() web.Status {
 	if keys := d.security.keyWarnings.Load(); keys != nil {
 		st.Warnings = append(st.Warnings, *keys...)
 	}
+	st.Warnings = append(st.Warnings, d.qm.Access().DirectoryWarnings()...)
 	st.Warnings = append(st.Warnings, d.groupWarnings()...)
 	st.Warnings = append(st.Warnings, d.heldPublicationWarnings()...)
 	if err := d.isolation(); err != nil {

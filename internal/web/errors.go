@@ -41,7 +41,7 @@ var problems = map[string]problemRow{
 	"MQWB0103E": {http.StatusForbidden, "The user is authenticated but lacks authority.", "Grant it with SET AUTHREC OBJTYPE(QMGR), or " +
 		"send the request as an administrator: root, the user that runs the queue manager, or a member of the administrators' group in qm.ini."},
 	"MQWB0104E": {http.StatusUnauthorized, "The request is not authenticated.",
-		"Send Basic credentials, a client certificate or the cookie from /login. qmgrd user add creates a user."},
+		"Send Basic credentials, a client certificate or the cookie from /login. The error log says why credentials were refused."},
 	"MQWB0112E": {http.StatusUnauthorized, "The login of the cookie has expired or was ended.", "Log in again."},
 	"MQWB0120E": {http.StatusBadRequest, "The command cannot display an attribute in responseParameters.", "Remove it, or ask for \"all\"."},
 	"MQWB9103E": {http.StatusBadRequest, "The body is not the JSON that this path expects.", "Correct the body."},

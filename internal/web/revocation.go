@@ -69,11 +69,13 @@ func (s *Server) untilRevoked(w http.ResponseWriter, r *http.Request, refreshed 
 }
 
 func (s *Server) awaitRevocation(ctx context.Context, r *http.Request, refreshed <-chan struct{}) error {
+	login, _ := r.Context().Value(loginKey{}).(access.Login)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-refreshed:
+		case <-s.opt.Manager.Access().LoginChanged(login):
 		case <-s.opt.Clock.After(recheckInterval):
 		}
 		refreshed = s.opt.Manager.Access().SecurityRefreshed()

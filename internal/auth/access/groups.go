@@ -59,7 +59,9 @@ func (ctl *Control) GroupLookup(user string) (lookup <-chan struct{}) {
 // LoginLookup is GroupLookup for LoginOf.
 func (ctl *Control) LoginLookup(user string) (lookup <-chan struct{}) {
 	if d := ctl.sources().Directory; d != nil && d.Responsive() {
-		_, lookup, _ = d.Cached(user)
+		if lookup = d.Recheck(user, false); lookup == nil {
+			_, lookup, _ = d.Cached(user)
+		}
 	}
 	return lookup
 }

@@ -95,6 +95,17 @@ func (ctl *Control) DirectoryStatus() string {
 	return "INACTIVE"
 }
 
+// DirectoryWarnings says why the directory, or one of its servers, cannot be used.
+func (ctl *Control) DirectoryWarnings() []string {
+	switch s := ctl.sources(); {
+	case s.Directory != nil:
+		return s.Directory.Warnings()
+	case s.LDAP:
+		return []string{"the LDAP directory cannot be used: " + s.Broken}
+	}
+	return nil
+}
+
 // UsesDirectoryGroups reports whether an authority check can need a directory lookup.
 func (ctl *Control) UsesDirectoryGroups() bool { return ctl.sources().DirectoryGroups }
 
@@ -119,6 +130,9 @@ func (ctl *Control) LoginOf(user string) (Login, error) {
 	}
 	return ctl.sources().LoginOf(user)
 }
+
+// LoginChanged returns a channel that is closed once the directory is known to have changed a login. A refresh outdates it.
+func (ctl *Control) LoginChanged(l Login) <-chan struct{} { return ctl.sources().LoginChanged(l) }
 
 // Users returns the password file as of the last REFRESH SECURITY. The caller must not change it.
 func (ctl *Control) Users() *auth.Users { return ctl.sources().Users }

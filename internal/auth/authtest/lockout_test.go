@@ -102,6 +102,7 @@ func TestWrongLDAPPWDDoesNotLockTheAccount(t *testing.T) {
 	r.alterDirectory("LDAPUSER('" + lookupAccount + "') LDAPPWD('outdated-secret')")
 	r.failFiftyLogins("buyer")
 	r.WaitLog("tried again after REFRESH SECURITY")
+	contains(t, r.local("", "GET", "/qmgrd/status", ""), "cannot be used: binding as LDAPUSER")
 	conn := s.manager()
 	defer conn.Close()
 	failures := func() int {

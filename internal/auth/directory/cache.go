@@ -49,6 +49,7 @@ func (d *Directory) remember(user string, entry auth.Entry, err error) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.announceChange(user, entry, err)
 	used := d.cache[user].used
 	delete(d.cache, user)
 	for other := range d.cache {
@@ -114,11 +115,11 @@ func (d *Directory) FindQuickly(user string) (auth.Entry, error) {
 }
 
 // Recheck implements auth.UserDirectory.
-func (d *Directory) Recheck(user string, wait bool) {
+func (d *Directory) Recheck(user string, wait bool) (lookup <-chan struct{}) {
 	c, _ := d.recall(user)
 	now := d.opt.Clock.Now()
 	if c.err != nil || now.Sub(c.expires.Add(-cacheLifetime)) < recheckAfter || d.down() {
-		return
+		return nil
 	}
 	pending, first := d.claimLookup(user, now, false)
 	if first {
@@ -128,6 +129,10 @@ func (d *Directory) Recheck(user string, wait bool) {
 		invariants.Blocking("a directory lookup")
 		d.await(user, pending)
 	}
+	if pending == nil {
+		return nil
+	}
+	return pending.done
 }
 
 // await waits for a lookup, which may be nil, until it is overdue. It does not wait for a directory that is known to be slow.

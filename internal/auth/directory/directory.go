@@ -46,13 +46,16 @@ type Directory struct {
 	stalled bool              // a caller has given up on a lookup, and no server has answered in time since
 	cache   map[string]cached // by user name
 	pending map[string]*pendingLookup
+	changed map[string]chan struct{} // by user name
+	logins  map[string]string        // the user name of each login name that was accepted, in lower case
 }
 
 // New returns at once, and tries the servers in the background so that Status has a result.
 func New(cfg *Config, o Options) *Directory {
 	d := &Directory{cfg: cfg, opt: o, slots: make(chan struct{}, maxSessions), background: make(chan struct{}, maxBackground),
 		renewals: make(chan struct{}, maxBackground), closed: make(chan struct{}),
-		health: map[string]health{}, cache: map[string]cached{}, pending: map[string]*pendingLookup{}}
+		health: map[string]health{}, cache: map[string]cached{}, pending: map[string]*pendingLookup{},
+		changed: map[string]chan struct{}{}, logins: map[string]string{}}
 	d.binds = newBindGuard(o.Clock)
 	if p := o.Previous; p != nil && p.cfg.bindDN == cfg.bindDN && p.cfg.bindPassword == cfg.bindPassword {
 		d.binds = p.binds // the previous directory may still have requests in progress
@@ -88,6 +91,8 @@ func (d *Directory) Login(ctx context.Context, login, password string) (entry au
 	case login == "" || len(login) > auth.MaxLogin:
 		return entry, fmt.Errorf("a login name must have 1 to %d bytes", auth.MaxLogin)
 	}
+	ctx, cancel := context.WithTimeout(ctx, auth.LoginTimeout) // includes rereadRefused
+	defer cancel()
 	err = d.withSession(ctx, forLogin, d.slots, func(s *session) error {
 		found, err := s.findLogin(login)
 		if err != nil {
@@ -114,5 +119,10 @@ func (d *Directory) Login(ctx context.Context, login, password string) (entry au
 		}
 		return err
 	})
+	if err == nil {
+		d.noteLogin(login, entry.User)
+	} else if !errors.Is(err, auth.ErrUnavailable) {
+		d.rereadRefused(ctx, login)
+	}
 	return entry, err
 }

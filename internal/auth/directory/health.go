@@ -90,6 +90,17 @@ func (d *Directory) Status() string {
 	return "ERROR"
 }
 
+// Warnings implements auth.UserDirectory.
+func (d *Directory) Warnings() (warnings []string) {
+	of := d.healthOfServers()
+	for _, server := range d.cfg.servers {
+		if err := of[server].dead; err != nil {
+			warnings = append(warnings, fmt.Sprintf("LDAP server %s cannot be used: %v", server, err))
+		}
+	}
+	return warnings
+}
+
 // down reports that not even a slow answer can be expected.
 func (d *Directory) down() bool {
 	return !d.anyServer(func(h health) bool { return h.reached || h.failedAt.IsZero() })

@@ -70,10 +70,9 @@ func (s *Sources) knownEntry(user string) (auth.Entry, <-chan struct{}, error) {
 	return entry, nil, err
 }
 
-// findLogin does not wait to renew the entry of a connected user.
+// findLogin waits for a recent entry even if the user is connected, because it admits a new request.
 func (s *Sources) findLogin(user string) (auth.Entry, error) {
-	_, connected := s.Connected()[user]
-	s.Directory.Recheck(user, !connected)
+	s.Directory.Recheck(user, true)
 	if entry, lookup, _ := s.knownEntry(user); lookup == nil && entry.DN != "" {
 		return entry, nil
 	}

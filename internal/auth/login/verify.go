@@ -33,7 +33,7 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 		if err != nil {
 			return Login{}, err
 		}
-		return Login{entry.User, entry.DN + " " + entry.Stamp}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
+		return directoryLogin(entry), s.checkExternalUser(entry.User, !s.DirectoryGroups)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	}
@@ -45,6 +45,8 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 	}
 	return user, err
 }
+
+func directoryLogin(entry auth.Entry) Login { return Login{entry.User, entry.DN + " " + entry.Stamp} }
 
 func fileLogin(users *auth.Users, name string) (Login, error) {
 	if user, ok := users.Find(name); ok {
@@ -103,9 +105,24 @@ func (s *Sources) LoginOf(user string) (Login, error) {
 		if entry.Closed != "" {
 			return Login{}, fmt.Errorf("the directory account of user %s is %s", user, entry.Closed)
 		}
-		return Login{entry.User, entry.DN + " " + entry.Stamp}, s.checkExternalUser(entry.User, !s.DirectoryGroups)
+		return directoryLogin(entry), s.checkExternalUser(entry.User, !s.DirectoryGroups)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	}
 	return fileLogin(s.Users, user)
+}
+
+// LoginChanged returns a channel that is closed once the directory is known to have changed a login. It is nil without a directory.
+func (s *Sources) LoginChanged(l Login) <-chan struct{} {
+	if s.Directory == nil {
+		return nil
+	}
+	changed := s.Directory.Changed(l.User)
+	entry, lookup, err := s.Directory.Cached(l.User)
+	if lookup != nil || errors.Is(err, auth.ErrUnavailable) || err == nil && directoryLogin(entry) == l {
+		return changed
+	}
+	already := make(chan struct{})
+	close(already)
+	return already
 }
