@@ -297,7 +297,7 @@ func MoreSpecific(a, b string) bool {
 			return ra > rb
 		}
 		if ra == 3 && a[i] != b[i] {
-			return a < b // no name fits both
+			return a[i] < b[i] // any consistent order will do
 		}
 	}
 	return len(a) > len(b)
