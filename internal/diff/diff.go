@@ -162,8 +162,7 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 		}
 	}
 	if syntax != nil {
-		head, _, _ := strings.Cut(src.Text, "(") // a misspelt keyword may hide a password, so no value is shown
-		note.Command, note.Messages = clip(head), []string{syntax.Error()}
+		note.Command, note.Messages = clip(withoutValues(src.Text)), []string{syntax.Error()}
 		if mqsc.MentionsPassword(src.Text) {
 			note.Command, note.Messages = "(not shown, because it may contain a password)", []string{syntax.ID + ": syntax error; runmqsc -v explains it"}
 		}
@@ -202,6 +201,16 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 		t.follow(change, p.command, note.Place)
 	}
 	return nil
+}
+
+// withoutValues returns a malformed command up to its object's name. A misspelt keyword may hide a password, so no value is shown.
+func withoutValues(text string) string {
+	head, rest, _ := strings.Cut(text, "(")
+	name, _, closed := strings.Cut(rest, ")")
+	if closed && len(strings.Fields(head)) == 2 && !strings.Contains(name, "(") {
+		return head + "(" + name + ")"
+	}
+	return head
 }
 
 func clip(text string) string {

@@ -148,8 +148,11 @@ func ruleUsage(x *Request, d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 	if old == nil || o.Queue == nil || d.Get("USAGE") == old.Get("USAGE") || x.forced() {
 		return nil
 	}
-	if x.useOf(o).Open || x.holdsMessages(o) {
-		return needsForce(d.Name, d.Kind == "QLOCAL")
+	if x.useOf(o).Open {
+		return needsForce(d.Name, true)
+	}
+	if x.holdsMessages(o) {
+		return command.Failed(mqi.MQRCCF_OBJECT_OPEN, command.MsgInUse, d.Name, "It holds messages. Remove them first, or use ALTER with FORCE.")
 	}
 	return nil
 }

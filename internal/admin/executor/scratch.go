@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -154,11 +155,35 @@ func (s *Scratch) record(changes []catalog.Transition[*qmgr.Object]) {
 			s.deleted[t.Key] = true
 			delete(s.started, t.Key)
 		case c.Old == nil && c.New.Kind == "SUB":
-			s.fed[c.New.Get("DEST")] = true
+			s.noteSubscription(c.New)
 		case c.New.Kind == "TOPIC" && !objdef.Blank(c.New.Get("CLUSTER")):
 			s.checkRouting(c.Old, c.New)
 		}
 		s.outcome.Changes, s.changed = append(s.outcome.Changes, t), true
+	}
+}
+
+// noteSubscription records what a new subscription may put on its destination. The copy has no retained publications.
+func (s *Scratch) noteSubscription(d *objdef.Def) {
+	dest := d.Get("DEST")
+	s.fed[dest] = true
+	if o := s.m.Lookup(objdef.ClassQueue, dest); o != nil { // an alias leads to its target, a remote queue to its transmission queue
+		s.fed[cmp.Or(o.Def().Get("TARGET"), o.Def().Get("XMITQ"), o.Def().Get("RQMNAME"), dest)] = true
+	}
+	if qmName := d.Get("DESTQMGR"); !objdef.Blank(qmName) && qmName != s.m.Name() {
+		s.fed[qmName] = true
+	}
+	filter, err := pubsub.ParseFilter(d.SubExtra().Topic, qmgr.SubScheme(d))
+	if err != nil || s.fresh || d.Yes("REQONLY") {
+		return
+	}
+	tree := s.live.Topics()
+	for next := (pubsub.Page{}); !next.Done() && tree.RetainedCount() > 0; {
+		var found []pubsub.RetainedAt
+		if found, next = tree.RetainedMatching(filter, next); len(found) > 0 {
+			s.Doubt("the command fails if its destination cannot take the retained publications that match it")
+			return
+		}
 	}
 }
 
