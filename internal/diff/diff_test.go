@@ -51,7 +51,7 @@ func TestReportNamesResetsFailuresWarningsAndActions(t *testing.T) {
 	expect(t, n, "* comment\nDEFINE QLOCAL(A) +\n MAXDEPTH(7) REPLACE\nDELETE QLOCAL(B)\nDELETE QLOCAL(B) PURGE\nALTER QMGR CHAD(ENABLED)\nREFRESH SECURITY\nDEFINE QLOKAL(C)", 10,
 		"~ QLOCAL(A)  script:2\n", "    MAXDEPTH(9) -> MAXDEPTH(7)\n", "DEFPSIST(YES) -> DEFPSIST(NO)  reset by REPLACE",
 		"Would fail:\n  script:4: DELETE QLOCAL(B)\n    AMQ8143E", "- QLOCAL(B)  script:5\n    messages discarded: 2",
-		"- AUTHREC(QUEUE B PRINCIPAL app)", "AMQ8988W", "Not run:\n  script:7: REFRESH SECURITY", "script:8: DEFINE QLOKAL\n    AMQ8405I")
+		"- AUTHREC(QUEUE B PRINCIPAL app)", "AMQ8988W", "Not run:\n  script:7: REFRESH SECURITY", "script:8: DEFINE QLOKAL(C)\n    AMQ8405I")
 	expect(t, n, "CLEAR QLOCAL(A)\nDEFINE QLOCAL(C)\nDELETE QLOCAL(C)\nEND\nDELETE QLOCAL(A)", 0, "No differences.")
 	expect(t, n, "DELETE QLOCAL(B) PURGE AUTHREC(NO)\nDEFINE QLOCAL(B)", 2, "- QLOCAL(B)", "+ QLOCAL(B)")
 	expect(t, n, "DEFINE SUB(S) TOPICSTR('a') DESTCLAS(MANAGED)", 2, "DEST(SYSTEM.MANAGED.DURABLE.<generated>)")

@@ -171,7 +171,7 @@ func struck(n int, fn func()) (hit bool, at string) {
 		for more := true; more; {
 			var f goruntime.Frame
 			f, more = frames.Next()
-			if i := strings.LastIndex(f.Function, "internal/"); i >= 0 && len(at) < 400 {
+			if i := strings.LastIndex(f.Function, "internal/"); i >= 0 && len(at) < 700 {
 				at += fmt.Sprintf(" %s:%d", f.Function[i+len("internal/"):], f.Line)
 			}
 		}

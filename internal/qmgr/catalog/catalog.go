@@ -307,9 +307,8 @@ func (c *Catalog[O]) defineLocked(o O, d *objdef.Def, queueID store.QID) {
 	case e.Class == objdef.ClassTopic && d.Get("TOPICSTR") != "":
 		c.byTopic[d.Get("TOPICSTR")] = o
 	case queueID != 0 && e.queueID == 0:
-		e.queueID = queueID
-		c.host.AttachQueue(o, queueID)
-		c.byQueueID[queueID] = o
+		c.host.AttachQueue(o, queueID) // first, so that after a panic the next change attaches a queue
+		e.queueID, c.byQueueID[queueID] = queueID, o
 	}
 }
 
