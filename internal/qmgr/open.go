@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 const (
@@ -56,7 +57,7 @@ func (c *Conn) Open(ctx context.Context, od *mqi.OD, options int32) (n Handle, e
 	h, err := c.open(ctx, "MQOPEN", od, options)
 	c.handleDone(statistics.Open, h, od.ObjectType, err)
 	if err != nil {
-		c.traceRefusedOpen(od, err)
+		c.traceRefusal("MQOPEN", trace.Event{Opened: od.ObjectName, Topic: od.ObjectString}, err)
 		return 0, err
 	}
 	return h.num, h.warning

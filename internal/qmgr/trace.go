@@ -169,16 +169,12 @@ func (c *Conn) tracesRefusal(err error) bool {
 func (c *Conn) traceRefusal(call string, about trace.Event, err error) {
 	if c.tracesRefusal(err) {
 		_, rc := mqi.Reason(err)
+		if about.Opened == policyQueue && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME { // IBM's clients look for policies at every open
+			return
+		}
 		e := about
 		e.Op, e.Of, e.Reason, e.Party = trace.Refuse, call, trace.ReasonText(rc), c.party()
 		emit(c.m, &e)
-	}
-}
-
-// traceRefusedOpen is traceRefusal for MQOPEN. It omits the search for protection policies, which IBM's clients make at every open.
-func (c *Conn) traceRefusedOpen(od *mqi.OD, err error) {
-	if _, rc := mqi.Reason(err); od.ObjectName != policyQueue || rc != mqi.MQRC_UNKNOWN_OBJECT_NAME {
-		c.traceRefusal("MQOPEN", trace.Event{Opened: od.ObjectName, Topic: od.ObjectString}, err)
 	}
 }
 
