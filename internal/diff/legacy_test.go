@@ -1,6 +1,7 @@
 package diff_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -26,7 +27,8 @@ DELETE QLOCAL(SYSTEM.ADMIN.LOGGER.EVENT) AUTHREC(NO)`)
 				expect(t, n, script, 0)
 			}
 			missing := []string{"QLOCAL(SYSTEM.ADMIN.LOGGER.EVENT)\n    does not exist"}
-			if release == testnet.FirstRelease { // its upgrade restores the SYSTEM objects
+			// The upgrade from the first release restores the SYSTEM objects, and exports since the fifth name the deleted ones.
+			if release == testnet.FirstRelease || slices.Contains(testnet.ReleasesSince(testnet.FifthRelease), release) {
 				missing = nil
 			}
 			expect(t, n, saved, 0, missing...)
