@@ -1,3 +1,7 @@
+//go:build !race && !invariants
+
+// The sweep runs one command at a time, so the race detector would add only minutes. The plain long tier runs it.
+
 package daemon
 
 import (
