@@ -14,13 +14,15 @@ import (
 // that would mean a collection every hundred messages, and a third of the processor: then the heap may grow by busyHeap
 // between two collections. A large heap is that of deep queues: it grows by less, since there is much of it, and since the
 // collector has nothing to look at in the index of a queue. A heap of pointers, such as that of many subscriptions, is costly
-// to scan, so it may always grow by half of what is scanned.
+// to scan, so it may always grow by half of what is scanned. The stacks of many connections cost several times as much for each
+// byte, so it may also grow by stackWeight times their size.
 const (
-	restingGC = 50
-	deepGC    = 20
-	busyHeap  = 32 << 20
-	deepHeap  = 16 << 20 // growth of a heap of more than deepFrom
-	deepFrom  = 48 << 20
+	restingGC   = 50
+	deepGC      = 20
+	busyHeap    = 32 << 20
+	deepHeap    = 16 << 20 // growth of a heap of more than deepFrom
+	deepFrom    = 48 << 20
+	stackWeight = 3
 	// leastHeap is what the runtime takes a smaller heap for: it lets none be collected below that times the growth.
 	leastHeap = 4 << 20
 	// busyInterval between two collections is one of a manager under load; the runtime's own are two minutes apart.
@@ -54,9 +56,10 @@ var startPacer = sync.OnceFunc(func() {
 
 func (p *pacer) arm() {
 	runtime.SetFinalizer(&tick{p}, func(t *tick) {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/scan/stack:bytes"}}
 		metrics.Read(live)
-		if want := t.p.next(int64(live[0].Value.Uint64()), int64(live[1].Value.Uint64())); want != t.p.percent {
+		want := t.p.next(int64(live[0].Value.Uint64()), int64(live[1].Value.Uint64()), int64(live[2].Value.Uint64()))
+		if want != t.p.percent {
 			t.p.percent = want
 			debug.SetGCPercent(want)
 		}
@@ -65,7 +68,8 @@ func (p *pacer) arm() {
 }
 
 // next is the growth in percent until the next collection, with live bytes left by this one, scanned of which hold pointers.
-func (p *pacer) next(live, scanned int64) int {
+// stacks is the size of the stacks that it scanned.
+func (p *pacer) next(live, scanned, stacks int64) int {
 	now := p.clk.Now()
 	busy := now.Sub(p.last) < busyInterval && now.Sub(p.started) > startUp
 	p.last = now
@@ -73,7 +77,7 @@ func (p *pacer) next(live, scanned int64) int {
 	if live > deepFrom {
 		grow = deepHeap
 	}
-	grow = max(grow, min(scanned, live)/2)
+	grow = max(grow, min(scanned, live)/2, stackWeight*stacks)
 	percent := max(deepGC, int(grow*100/max(live, leastHeap)))
 	if !busy {
 		if p.release != nil && p.release.Stop() {

@@ -30,19 +30,22 @@ func TestPacer(t *testing.T) {
 		{2 * time.Minute, 64 << 20, 25},
 	} {
 		clk.Advance(s.after)
-		if got := p.next(s.live, 0); got != s.want {
+		if got := p.next(s.live, 0, 0); got != s.want {
 			t.Errorf("%v later with %d bytes: %d, want %d", s.after, s.live, got, s.want)
 		}
 	}
-	if got := p.next(1000<<20, 800<<20); got != 40 {
+	if got := p.next(1000<<20, 800<<20, 0); got != 40 {
 		t.Errorf("a heap of pointers: %d, want 40", got)
+	}
+	if got := p.next(60<<20, 40<<20, 20<<20); got != 100 {
+		t.Errorf("many stacks: %d, want 100", got)
 	}
 }
 
 func TestGarbageIsReleasedOnlyAfterTheLoad(t *testing.T) {
 	clk := clock.NewFake(time.Unix(0, 0))
 	p := &pacer{clk: clk, started: clk.Now()}
-	collectAfter := func(d time.Duration) { clk.Advance(d); p.next(1<<20, 0) }
+	collectAfter := func(d time.Duration) { clk.Advance(d); p.next(1<<20, 0, 0) }
 	collectAfter(time.Minute)
 	collectAfter(busyInterval / 2)
 	due := clk.Now().Add(quietAfter)
