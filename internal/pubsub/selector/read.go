@@ -10,7 +10,7 @@ import (
 // PropertiesOf returns a message's own properties by the names that selectors use. One that is stored beside the
 // message overrides one in its MQRFH2.
 func PropertiesOf(h *msghead.Head, body []byte) Map {
-	var r Reader
+	r := Reader{props: make([]mqi.Property, 0, usualProperties)}
 	r.read(h, body, func(string) bool { return true })
 	return r.values
 }
@@ -93,3 +93,6 @@ const maxQuickSteps = 1 << 18
 
 // Quick reports whether s is sure to be evaluated quickly enough for a caller that holds a lock.
 func (p *Parsed) Quick(s *Selector) bool { return len(s.text)*p.longest <= maxQuickSteps }
+
+// usualProperties is enough for the headers of a JMS message and a few properties of its own.
+const usualProperties = 8
