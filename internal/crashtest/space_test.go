@@ -215,3 +215,19 @@ func TestSpaceReturnsOnADiskThatOthersHaveFilled(t *testing.T) {
 		w.putMany("A", 1, 2e6)
 	})
 }
+
+// No promise covers HIGH messages while they pass between instances. The log and the reserve must not grow into their space.
+func TestSpaceOfHighMessagesIsKeptDuringARestart(t *testing.T) {
+	testtier.Long(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := newCountedWork(t, 3, 64<<20, 0, store.Options{})
+		w.putMany("A", 60, 100_000)
+		w.fillWith("HIGH", 200_000)
+		w.fillWith("A", 20_000)
+		for range 3 {
+			w.restart()
+			w.do(work{from: "A", gets: 1, to: "REPLY", sizes: []int{20_000}})
+			w.fillWith("A", 20_000)
+		}
+	})
+}

@@ -45,6 +45,9 @@ func (s *logStore) admit(t *Tx, logFull error) (cost space.Cost, mayUseReserve b
 
 // mayRelieve reports whether err is a refusal that more space on this disk could avoid.
 func (s *logStore) mayRelieve(err error) bool {
+	if err == nil {
+		return false
+	}
 	shortage, local := errors.AsType[space.Shortage](err)
 	return local && shortage.Needed-s.disk.estimate().Disk().Checkpoint.Needed <= s.disk.estimate().Capacity()
 }

@@ -135,10 +135,8 @@ func (s *logStore) measureDisk() space.Measurement {
 	}
 	m.Removals = space.Promise{Needed: pending.removals + minReserve/2, Allocated: reserve}
 	m.NoReserve = s.noReserve.Load() || s.noSpare.Load()
-	if s.rep != nil && s.rep.active.Load() == nil {
-		if leader := s.rep.leaderSpace.Load(); leader != nil {
-			return m.Following(leader.Measurement)
-		}
+	if s.rep != nil {
+		return s.rep.withStopPromise(m)
 	}
 	return m
 }

@@ -49,11 +49,17 @@ func (s *logStore) Unsaved() bool {
 	v := s.vol
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	found := v.toKeep.messages > 0
+	return (v.toKeep.messages > 0 || v.awaitsClass()) && !v.saved.Load()
+}
+
+// awaitsClass reports whether WillKeep has still to be called for restored messages. v.mu is held.
+func (v *volatile) awaitsClass() bool {
 	for q := range v.restored {
-		found = found || v.queues[q] != nil
+		if v.queues[q] != nil {
+			return true
+		}
 	}
-	return found && !v.saved.Load()
+	return false
 }
 
 func (v *volatile) noteRestored(q QID) {
@@ -116,6 +122,7 @@ func (v *volatile) measure() (m space.Measurement) {
 	}
 	v.longest = min(v.longest, m.Stored+v.mem)
 	m.Longest = v.longest
+	m.StopUnknown = v.replicated && (v.saving || v.awaitsClass())
 	switch all := v.stopCost(v.toKeep); {
 	case v.toKeep.messages == 0 || v.saving:
 	case v.replicated:

@@ -47,6 +47,7 @@ func (r *ReplicaLog) Activate(l Leader) Store {
 // RestoreSaved restores the NPMCLASS(HIGH) messages that the previous active instance saved.
 func (r *ReplicaLog) RestoreSaved(ctx context.Context) error {
 	r.ReleaseStopSpace()
+	defer r.restored.Store(true)
 	return r.active.Load().checked(r.s.restoreSaved(ctx, func(discarded error) { r.s.notice(discarded.Error()) }))
 }
 

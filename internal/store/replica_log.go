@@ -35,8 +35,10 @@ type ReplicaLog struct {
 	batches  openBatches // used by Apply only
 	active   atomic.Pointer[activeStore]
 
-	leaderSpace  atomic.Pointer[SpaceReport] // see FollowSpace
-	waitedInVain atomic.Int64                // clock.Ticks of the last commit that got no newer report
+	leaderSpace     atomic.Pointer[SpaceReport] // see FollowSpace
+	writtenAtReport atomic.Uint64               // logStore.written when leaderSpace last had a report
+	restored        atomic.Bool                 // RestoreSaved has ended
+	waitedInVain    atomic.Int64                // clock.Ticks of the last commit that got no newer report
 
 	needed   atomic.Uint64 // see Retain
 	format   atomic.Uint32 // see AllowFormat

@@ -25,7 +25,27 @@ type ReplicaSpace struct {
 }
 
 // FollowSpace makes a replica keep the space that the active instance has promised to its stop. leader may be nil.
-func (r *ReplicaLog) FollowSpace(leader *SpaceReport) { r.leaderSpace.Store(leader) }
+func (r *ReplicaLog) FollowSpace(leader *SpaceReport) {
+	if leader != nil {
+		r.writtenAtReport.Store(r.s.written.Load())
+	}
+	r.leaderSpace.Store(leader)
+}
+
+// withStopPromise completes a measurement with what this instance knows of the next stop. Without a leader's report, an election may
+// be about to bring saved messages back. If the log goes on growing, no report is to come, as in a recovery group.
+func (r *ReplicaLog) withStopPromise(m space.Measurement) space.Measurement {
+	switch leader := r.leaderSpace.Load(); {
+	case r.active.Load() != nil:
+		m.StopUnknown = m.StopUnknown || !r.restored.Load()
+	case leader != nil:
+		m = m.Following(leader.Measurement)
+	default:
+		reported := r.writtenAtReport.Load()
+		m.StopUnknown = r.s.written.Load()-reported < uint64(firstAllocation)
+	}
+	return m
+}
 
 // Space measures the disk, and starts what may free space on it. room is how many more bytes of messages the instance can accept at
 // least: a byte is written to the log once, and may take twice its size in the state file.

@@ -98,7 +98,7 @@ func (s *logStore) allocateReserve(more int64) vfs.File {
 	defer s.reserveMu.Unlock()
 	has, least, size := s.reserveHas(), s.reserveNeeded(more), s.reserveWanted(more)
 	if has < size {
-		size = min(size, s.disk.refresh().Available(space.Consumer)/16)
+		size = min(size, s.disk.refresh().Spare(space.Consumer)/16)
 	}
 	size = max(size, least)
 	if has >= size {

@@ -50,6 +50,8 @@ type Measurement struct {
 	Stop       Promise `json:"stop"`
 	// StopPages is what the stop of a replicated store adds to the state file. It shares the free pages with Checkpoint.
 	StopPages int64 `json:"stopPages"`
+	// StopUnknown is set while NPMCLASS(HIGH) messages may be passing between instances. Stop and StopPages then leave them out.
+	StopUnknown bool `json:"stopUnknown,omitempty"`
 
 	NoReserve bool `json:"noReserve,omitempty"` // space for removals could not be allocated, which stops producers
 }
@@ -106,6 +108,7 @@ func (l Ledger) Replica(m Measurement) Ledger {
 // Following returns a replica's measurement with the promise that the active instance has made to its stop.
 func (m Measurement) Following(active Measurement) Measurement {
 	m.Stop, m.StopPages, m.Longest = Promise{Needed: active.Stop.Needed}, active.StopPages, max(m.Longest, active.Longest)
+	m.StopUnknown = active.StopUnknown
 	return m
 }
 
@@ -202,6 +205,14 @@ func (l Ledger) Available(class Class) int64 {
 	return max(l.disk.Free-l.needed(class, Cost{}), 0)
 }
 
+// Spare returns what may be allocated ahead of need, out of the space of a class. That is nothing while a promise is unknown.
+func (l Ledger) Spare(class Class) int64 {
+	if l.disk.StopUnknown {
+		return 0
+	}
+	return l.Available(class)
+}
+
 // Reusable returns the bytes in the state file that are free and not promised.
 func (l Ledger) Reusable() int64 {
 	return max(l.disk.Checkpoint.Allocated-l.disk.Checkpoint.Needed-l.disk.StopPages-l.unmeasured().Checkpoint, 0)
@@ -220,7 +231,7 @@ func (l Ledger) Tight() bool { return l.Available(Producer) < l.WarningLevel() }
 // shrink as the disk fills. The result is a Shortage if the segment would take promised space. Work in progress does not count
 // towards that: it has been admitted, and the segment is for it.
 func (l Ledger) SegmentSize(full, least int64) (int64, error) {
-	size := min(full, least+max(l.Available(Producer)/8, l.Margin()/4)&^7)
+	size := min(full, least+max(l.Spare(Producer)/8, l.Margin()/4)&^7)
 	if l.disk.StopPages > 0 { // a replicated entry that waited for this promise would block the gets that reduce it
 		l.disk.Stop, l.disk.StopPages = Promise{}, 0
 	}
