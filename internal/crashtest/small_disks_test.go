@@ -49,6 +49,7 @@ type volume struct {
 
 // newSite uses real small file systems where it may mount them.
 func newSite(t *testing.T, instances int, size int64, o store.Options) *site {
+	o.JoinDelay = 200 * time.Microsecond
 	s := &site{t: t, size: size}
 	for i := range instances {
 		dir, v := t.TempDir(), &volume{fs: errfs.New(vfs.OS()), options: o}

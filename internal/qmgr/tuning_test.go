@@ -4,6 +4,7 @@ import (
 	"os"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -26,7 +27,11 @@ func tuned(o Options) Options {
 }
 
 func testStoreOptions(dir string) store.Options {
-	return store.Options{Dir: dir, FS: vfs.OS()}
+	o := store.Options{Dir: dir, FS: vfs.OS()}
+	if !tuningOff {
+		o.JoinDelay = 200 * time.Microsecond
+	}
+	return o
 }
 
 // testSeed returns QMGRD_SEED, or a fixed seed.

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"slices"
+
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
@@ -113,6 +115,11 @@ func addsNothing(t *Tx) bool {
 		}
 	}
 	return frees && adds <= besideRemoves
+}
+
+// removesOnly is addsNothing for a unit of work that writes no nonpersistent message either.
+func removesOnly(t *Tx) bool {
+	return addsNothing(t) && !slices.ContainsFunc(t.ops, func(o op) bool { return o.kind == opPut || o.kind == opHead })
 }
 
 // classOf looks up what t removes, so it is called only when the disk has no space for a producer.

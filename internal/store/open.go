@@ -68,7 +68,7 @@ func openLog(o Options) (*logStore, error) {
 	}
 	s.logTail.Store(s.w.tail())
 	s.disk.refresh()
-	s.com = commit.New(commit.Config[*unit]{Write: write, Drop: s.finish, ErrStopped: ErrClosed})
+	s.com = commit.New(commit.Config[*unit]{Write: write, Drop: s.finish, ErrStopped: ErrClosed, Delay: o.JoinDelay, Clock: o.Clock})
 	s.com.Start()
 	if o.ReadOnly {
 		close(s.ck.ended)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
@@ -32,8 +33,9 @@ type activeStore struct {
 	stageTurn chan struct{} // holds a token while a batch is staged
 
 	// Used by the committer only.
-	inFlight  int
-	stageCost space.Cost // what the staged batch has still to write
+	inFlight   int
+	stageCost  space.Cost    // what the staged batch has still to write
+	commitTime time.Duration // a moving average
 }
 
 // Activate returns the Store of the leader, which must have applied an entry of its term. It may be called once.
@@ -80,6 +82,7 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 			e.flags &^= flagRemovesOnly
 		}
 	}
+	began := s.clk.Now()
 	for _, u := range batch {
 		e.unit(u.tx)
 	}
@@ -91,6 +94,7 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 		s.finishAll(batch, s.fail(err))
 		return
 	}
+	a.adaptJoinDelay(s.clk.Now().Sub(began))
 	for _, u := range batch {
 		s.cache.apply(u.tx)
 		s.finish(u, nil)
@@ -98,6 +102,16 @@ func (r *ReplicaLog) commitBatch(batch []*unit) {
 }
 
 func (a *activeStore) entryLimit() int { return int(min(maxEntryData, a.opt.SegmentSize/4)) }
+
+// maxJoinDelay limits adaptJoinDelay.
+const maxJoinDelay = 2 * time.Millisecond
+
+// adaptJoinDelay lets a lone put or get wait up to half the time of a commit for the other to share it. JoinDelay suits a local
+// sync; after the longer replicated commit, the previous batch would never count as recent.
+func (a *activeStore) adaptJoinDelay(took time.Duration) {
+	a.commitTime = (7*cmp.Or(a.commitTime, took) + took) / 8
+	a.com.SetDelay(max(a.opt.JoinDelay, min(a.commitTime/2, maxJoinDelay)))
+}
 
 // admitBatch refuses the units of work for which a majority that includes this instance has no space. It returns the others, and
 // their cost for the caller to settle.

@@ -156,6 +156,8 @@ type Options struct {
 	CheckpointBytes int64         // log written between two checkpoints; 0 = SegmentSize
 	CheckpointEvery time.Duration // at most, when something was written; 0 = 30 s
 	LogSegments     int           // the log may grow to so many segments, then commits wait; 0 = 16
+	// JoinDelay is how long a lone put or get may wait for the other to share its sync; 0 = never.
+	JoinDelay time.Duration
 	// CopyBodies makes checkpoints copy all bodies to the state file, instead of pinning their files. It is for tests.
 	CopyBodies bool
 	// Notice is told in a sentence what an operator should know (an unfinished write at the end of the log); nil =

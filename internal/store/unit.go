@@ -57,7 +57,10 @@ func (s *logStore) Submit(t *Tx) Ticket {
 		t.FreeSpilled()
 		return completed
 	}
-	u := &unit{Request: commit.Request{Bytes: t.bytes, Awaited: t.awaited}, tx: t, staged: staged}
+	u := &unit{Request: commit.Request{Bytes: t.bytes, Kind: commit.Put, Awaited: t.awaited}, tx: t, staged: staged}
+	if removesOnly(t) {
+		u.Kind = commit.Get
+	}
 	err = s.com.Submit(&u.Request, u, &t.place, func(order uint64) {
 		u.order = order
 		s.ov.add(order, t)

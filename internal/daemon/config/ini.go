@@ -196,7 +196,7 @@ Channels:
 #Tuning:
 #   ; NO: never delay a producer for consumers that have fallen behind
 #   ProducerFlowControl=YES
-#   ; NO: no direct handoff or batching
+#   ; NO: no direct handoff, batching or group-commit delay
 #   FastPaths=YES
 
 #Process:

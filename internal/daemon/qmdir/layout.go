@@ -180,8 +180,12 @@ func sweep(dataDir string) {
 }
 
 func StoreOptions(dir string, cfg config.Config) store.Options {
-	return store.Options{Dir: dir, FS: vfs.OS(), SegmentSize: cfg.SegmentSize, Namer: qmgr.StoreNames{},
+	o := store.Options{Dir: dir, FS: vfs.OS(), SegmentSize: cfg.SegmentSize, Namer: qmgr.StoreNames{},
 		MemoryLimit: cmp.Or(cfg.MemoryLimit, min(64<<20, membudget.Limit()/4))}
+	if !cfg.NoFastPaths {
+		o.JoinDelay = 200 * time.Microsecond
+	}
+	return o
 }
 
 // WhileStopped runs do if the queue manager is stopped, and keeps it from starting meanwhile.

@@ -18,9 +18,9 @@
 //	Submit ─► queued ─take─► in a batch ─Write─► complete
 //	             └──────Stop(err)─► Drop ──────────┘
 //
-// Queue.mu guards the queued requests. It is never held during Write, Drop or a function passed to Between.
+// Queue.mu guards the queued requests and the delay. It is never held during Write, Drop or a function passed to Between.
 //
-// Requests that arrive during a sync form the next batch.
+// Requests that arrive during a sync form the next batch. A single producer and a single consumer wait briefly for each other.
 //
-// Read request.go, queue.go and leader.go, in that order.
+// Read request.go, queue.go, leader.go and delay.go, in that order.
 package commit

@@ -36,6 +36,11 @@ func (q *Queue[T]) waitOrLead(r *Request) {
 	case q.leader <- struct{}{}:
 		leads = true
 	}
+	if leads && q.beginDelay(r) {
+		<-q.leader
+		<-r.done // the next leader writes it, or endDelay wakes the queue's goroutine
+		leads = false
+	}
 	q.waiters.Add(-1)
 	if leads {
 		q.writeUntil(r)
@@ -44,10 +49,10 @@ func (q *Queue[T]) waitOrLead(r *Request) {
 	q.handOver()
 }
 
-// handOver wakes the queue's goroutine if requests remain that no waiting caller will write.
+// handOver wakes the queue's goroutine if requests remain that neither a waiting caller nor the delay's timer will attend to.
 func (q *Queue[T]) handOver() {
 	q.mu.Lock()
-	unattended := len(q.entries) > 0 && q.waiters.Load() == 0
+	unattended := len(q.entries) > 0 && q.waiters.Load() == 0 && q.entries[0].backoff == nil
 	q.mu.Unlock()
 	if unattended {
 		q.wakeGoroutine()

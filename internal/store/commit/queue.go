@@ -3,7 +3,9 @@ package commit
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
@@ -24,6 +26,10 @@ type Config[T any] struct {
 	Drop func(T, error)
 	// ErrStopped is the result of requests that arrive after Stop.
 	ErrStopped error
+
+	// Delay is how long a lone put or get may wait for its counterpart. Unless it is positive, none waits and Clock is unused.
+	Delay time.Duration
+	Clock clock.Clock
 }
 
 type entry[T any] struct {
@@ -47,13 +53,17 @@ type Queue[T any] struct {
 	bytes    int // of the entries and the reservations
 	order    uint64
 	stopped  bool
-	dropErr  error // if it is not nil, entries are dropped instead of written
+	dropErr  error  // if it is not nil, entries are dropped instead of written
+	delay    *delay // nil if no request is ever delayed
 }
 
 // New returns a queue. Call Start before Stop.
 func New[T any](cfg Config[T]) *Queue[T] {
 	q := &Queue[T]{cfg: cfg, leader: make(chan struct{}, 1), wake: make(chan struct{}, 1), ended: make(chan struct{})}
 	q.hasSpace.L = &q.mu
+	if cfg.Delay > 0 {
+		q.delay = &delay{clk: cfg.Clock, limit: cfg.Delay, onTimer: q.endDelay}
+	}
 	return q
 }
 
@@ -185,9 +195,14 @@ func (q *Queue[T]) take() (b batch[T], more bool) {
 	} else {
 		b.work = make([]T, len(taken))
 	}
+	var kinds Kind
 	for i := range b.work {
 		b.work[i] = taken[i].work
+		kinds |= taken[i].Kind
 		q.bytes -= taken[i].Bytes
+	}
+	if q.delay != nil {
+		q.delay.noteBatch(taken[0].Request, len(taken), kinds)
 	}
 	rest := copy(q.entries, q.entries[len(taken):])
 	clear(q.entries[rest:])

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
 var errStopped, errDropped = errors.New("stopped"), errors.New("dropped")
@@ -30,9 +32,9 @@ type rig struct {
 	sizes   []int
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T, delay time.Duration) *rig {
 	r := &rig{t: t, during: func() {}}
-	r.Queue = New(Config[*job]{Write: r.write, Drop: (*job).Complete, ErrStopped: errStopped})
+	r.Queue = New(Config[*job]{Write: r.write, Drop: (*job).Complete, ErrStopped: errStopped, Delay: delay, Clock: clock.Real()})
 	return r
 }
 
@@ -76,7 +78,7 @@ func (r *rig) client(rnd *rand.Rand) {
 	ctx := context.Background()
 	var jobs []*job
 	for range 60 {
-		request := Request{Bytes: rnd.IntN(1 << rnd.IntN(29)), Awaited: rnd.IntN(4) > 0}
+		request := Request{Bytes: rnd.IntN(1 << rnd.IntN(29)), Kind: Get << rnd.IntN(2), Awaited: rnd.IntN(4) > 0}
 		var place Reservation
 		switch rnd.IntN(10) {
 		case 0:
@@ -116,7 +118,7 @@ func TestRandomHistories(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				rnd := rand.New(rand.NewPCG(seed, 0))
-				r := newRig(t)
+				r := newRig(t, time.Duration(rnd.IntN(2))*200*time.Microsecond)
 				syncTime := time.Duration(rnd.IntN(3)) * 50 * time.Microsecond
 				r.during = func() { time.Sleep(syncTime) }
 				r.Start()
@@ -144,7 +146,7 @@ func TestRandomHistories(t *testing.T) {
 
 func TestStopDropsOnlyQueuedRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, proceed := newRig(t), make(chan struct{})
+		r, proceed := newRig(t, 0), make(chan struct{})
 		r.during = func() { <-proceed }
 		r.Start()
 		writing := r.submit(Request{}, Reservation{})
@@ -166,7 +168,7 @@ func TestFullQueueBlocksAllButReservations(t *testing.T) {
 	for name, load := range map[string]struct{ requests, bytes int }{"bytes": {1, maxQueuedBytes - 100}, "requests": {maxQueuedRequests - 1, 0}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+				r := newRig(t, 0)
 				place := r.Reserve(100)
 				for range load.requests {
 					r.submit(Request{Bytes: load.bytes}, Reservation{})

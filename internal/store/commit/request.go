@@ -2,6 +2,7 @@ package commit
 
 import (
 	"context"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
@@ -9,6 +10,7 @@ import (
 // Request is the state of one transaction in a Queue. A request that was never queued counts as complete.
 type Request struct {
 	Bytes int
+	Kind  Kind
 	// Awaited promises that Wait follows Submit at once, with a context that cannot end. The caller of Wait may then lead.
 	Awaited bool
 
@@ -16,6 +18,9 @@ type Request struct {
 	done  chan struct{}                     // nil unless it was queued
 	queue interface{ waitOrLead(*Request) } // nil unless it is Awaited
 	run   func()                            // set by Between
+
+	backoff   *backoff // not nil while it is delayed
+	delayedAt time.Time
 }
 
 // Complete sets the result and wakes the callers of Wait. It is called once.
