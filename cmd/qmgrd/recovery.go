@@ -178,7 +178,8 @@ func (s *site) printFollowUp() error {
 		return err
 	}
 	fmt.Fprint(s.stdout, "If a channel reports AMQ9507E or AMQ9526E, its error says how many messages were lost or will be repeated. Run at its sending end:\n"+
-		"  STOP CHANNEL(name)\n  RESOLVE CHANNEL(name) with the ACTION that AMQ9507E names, if it is in doubt\n  RESET CHANNEL(name)\n  START CHANNEL(name)\n")
+		"  STOP CHANNEL(name)\n  RESOLVE CHANNEL(name) with the ACTION that AMQ9507E names, if it is in doubt\n  RESET CHANNEL(name)\n  START CHANNEL(name)\n"+
+		"A partner can also send its last batch again without an error. The report of rejoin names that batch.\n")
 	held, err := cl.mqsc(s.ctx, "DISPLAY QLOCAL("+daemon.HeldPublications+") GET")
 	if err != nil {
 		return err
@@ -203,14 +204,17 @@ func (s *site) rejoin(to string) error {
 	if err := s.command(url.Values{"action": {"compare"}}, &diverged); err != nil {
 		return err
 	}
-	counts, err := s.exportStranded(filepath.Clean(to), diverged)
+	counts, damage, err := s.exportStranded(filepath.Clean(to), diverged)
 	if err != nil {
 		return fmt.Errorf("the export has failed, so the group keeps its data: %w", err)
 	}
 	fmt.Fprintf(s.stdout, "exported: %d; possibly delivered twice: %d; prepared branches: %d; see %s\n",
 		counts.Exported, counts.Consumed, counts.Prepared, filepath.Join(to, stranded.ReportName))
+	if len(damage.Notices) > 0 {
+		fmt.Fprintln(s.stderr, "warning: some data is damaged, and was not exported; the report names it")
+	}
 	if counts.Apart > 0 {
-		fmt.Fprintf(s.stdout, "set apart in %s, and not to be loaded before you have read the report: %d\n", filepath.Join(to, stranded.ApartDir), counts.Apart)
+		fmt.Fprintf(s.stdout, "set apart in %s, to be loaded only as the report says: %d\n", filepath.Join(to, stranded.ApartDir), counts.Apart)
 	}
 	if counts.Changed > 0 {
 		fmt.Fprintf(s.stdout, "new or changed definitions and retained publications, which are only in the backup: %d\n", counts.Changed)
@@ -233,30 +237,58 @@ func (s *site) rejoin(to string) error {
 }
 
 // exportStranded takes the messages from the backup that it has written, which proves that the backup can be restored.
-func (s *site) exportStranded(to string, diverged recovery.Divergence) (counts stranded.Counts, err error) {
+func (s *site) exportStranded(to string, diverged recovery.Divergence) (counts stranded.Counts, damage stranded.Damage, err error) {
 	if err := os.Mkdir(to, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return counts, err
+		return counts, damage, err
 	}
-	name, scratch := filepath.Join(to, url.PathEscape(s.qm)+".bak"), filepath.Join(to, "scratch")
-	err = replaceFile(name, func(w io.Writer) error { return s.backup(s.ctx, w, s.dir, s.qm, false) })
-	if err := errors.Join(err, vfs.OS().SyncDir(filepath.Dir(to))); err != nil {
-		return counts, err
-	}
-	archive, err := os.Open(name)
-	if err != nil {
-		return counts, err
-	}
-	defer archive.Close()
+	scratch := filepath.Join(to, "scratch")
 	defer os.RemoveAll(scratch)
-	if _, err := s.readArchive(archive, func(r *backup.Reader) error { return qmdir.RestoreRehearsal(scratch, r) }); err != nil {
-		return counts, err
+	if s.backUpAndRead(to, false, func(r *backup.Reader) error { return qmdir.RestoreRehearsal(scratch, r) }) != nil {
+		// Any cause other than damage makes this attempt fail too.
+		if damage, err = s.salvage(to, paths.Dir(scratch, s.qm)); err != nil {
+			return counts, damage, err
+		}
 	}
 	restored, err := store.Open(store.Options{Dir: paths.Dir(scratch, s.qm)})
 	if err != nil {
-		return counts, err
+		return counts, damage, err
 	}
 	defer restored.Close(store.Preempt, nil)
-	return stranded.Export(restored, s.qm, diverged, to)
+	counts, err = stranded.Export(restored, s.qm, diverged, damage, to)
+	return counts, damage, err
+}
+
+// salvage backs up a damaged store, and unpacks what is intact. It refuses to give up data that another instance can repair.
+func (s *site) salvage(to, dir string) (damage stranded.Damage, err error) {
+	err = s.backUpAndRead(to, true, func(r *backup.Reader) (err error) {
+		damage, err = stranded.Salvage(r, dir)
+		return err
+	})
+	if err != nil || len(damage.Notices) == 0 {
+		return damage, err
+	}
+	st, err := qmdir.StatusOf(s.ctx, s.dir, s.qm)
+	if err == nil && st.NativeHA != nil && len(st.NativeHA.Instances) > 1 {
+		err = fmt.Errorf("this instance has damaged data, which the other instances repair; when all three are in sync, run rejoin again: %s",
+			textfile.Escape(damage.Notices[0]))
+	}
+	return damage, err
+}
+
+// backUpAndRead writes the backup of an export, and passes it to use.
+func (s *site) backUpAndRead(to string, acceptDamage bool, use func(*backup.Reader) error) error {
+	name := filepath.Join(to, url.PathEscape(s.qm)+".bak")
+	err := replaceFile(name, func(w io.Writer) error { return s.backup(s.ctx, w, s.dir, s.qm, acceptDamage) })
+	if err := errors.Join(err, vfs.OS().SyncDir(filepath.Dir(to))); err != nil {
+		return err
+	}
+	archive, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	_, err = s.readArchive(archive, use)
+	return err
 }
 
 func (s *site) rehearse(to string) error {

@@ -3,11 +3,18 @@
 package main
 
 import (
+	"bytes"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"math/big"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -96,4 +103,72 @@ func TestRecoveryRejoinOfARestoredSite(t *testing.T) {
 	east.recover("rejoin", "-o", export)
 	west.do("", "dmpmqmsg", "-m", "QM1", "-f", filepath.Join(export, "Q.msgs"), "-o", "Q")
 	west.wantQueue("Q", "after")
+}
+
+func TestRecoveryRejoinExportsWhatIsIntact(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startRegions(t)
+	east.put("copied-victim")
+	east.awaitCopy()
+	east.eachLink((*testnet.Link).Cut)
+	east.put("stranded-victim\nintact")
+	east.stop()
+	name := east.hosts[0].path("state.db")
+	state, err := os.ReadFile(name)
+	east.ok(err, os.WriteFile(name, bytes.ReplaceAll(state, []byte("-victim"), []byte("-VICTIM")), 0o600))
+	west.recover("failover", "--accept-loss")
+	east.eachLink((*testnet.Link).Heal)
+	east.start()
+	east.awaitState(history.Recovery, recovery.Partitioned)
+	export := t.TempDir()
+	out := east.recover("rejoin", "-o", export)
+	if !strings.Contains(out, "exported: 1; possibly delivered twice: 0;") || !strings.Contains(out, "damaged") || strings.Contains(out, "--accept-loss") {
+		t.Error(out)
+	}
+	report, err := os.ReadFile(filepath.Join(export, "report.txt"))
+	const named = `Damaged data.*\n(  .*the message on queue Q with MsgId .*\n){2}Damaged messages that the other group had.*\n  QUEUE\(Q\) MSGID\(\w+\)\nMessages`
+	if !regexp.MustCompile(named).Match(report) {
+		t.Errorf("%v\n%s", err, report)
+	}
+	east.hosts[0].want(0, "restored", "qmgrd", "restore", "--accept-loss", filepath.Join(export, "QM1.bak"), "--data", t.TempDir())
+	west.do("", "dmpmqmsg", "-m", "QM1", "-f", filepath.Join(export, "Q.msgs"), "-o", "Q")
+	west.awaitCopy()
+	west.recover("switch")
+	east.wantQueue("Q", "first copied-victim intact")
+}
+
+func TestRecoveryRenewsItsKeyAndRestoresABackupAsLive(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := newRegions(t, 1)
+	keys := t.TempDir()
+	writeKey := func() {
+		c, err := certtest.Issue(&x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "QM1"}, NotAfter: time.Now().Add(time.Hour)}, nil, nil)
+		east.ok(err, os.WriteFile(filepath.Join(keys, "qm1.crt"), []byte(c.CertPEM), 0o600), os.WriteFile(filepath.Join(keys, "qm1.key"), []byte(c.KeyPEM), 0o600))
+	}
+	writeKey()
+	east.local, west.local = "KeyRepository="+keys, "KeyRepository="+keys
+	east.startBoth()
+	h, archive := east.hosts[0], filepath.Join(t.TempDir(), "QM1.bak")
+	east.do("", "qmgrd", "backup", "QM1", "-o", archive)
+	writeKey()
+	for _, r := range []*region{west, east} {
+		r.stop()
+		r.start()
+	}
+	east.put("second")
+	east.awaitCopy()
+
+	east.kill()
+	east.ok(os.RemoveAll(h.path("")))
+	h.want(0, "restored", "qmgrd", "restore", archive)
+	east.start()
+	west.awaitState(history.Recovery, recovery.Partitioned)
+	export := t.TempDir()
+	west.recover("rejoin", "-o", export)
+	east.wantQueue("Q", "first")
+	if text, err := os.ReadFile(filepath.Join(export, "Q.msgs")); !bytes.Contains(text, []byte("second")) {
+		t.Errorf("%v\n%s", err, text)
+	}
 }

@@ -125,7 +125,7 @@ func TestFirstBatchStaysInDoubtIfTheReceiverWasDeleted(t *testing.T) {
 	p.b.WaitFor("DELETE CHANNEL(A.B)", "AMQ8015")
 	p.b.MQSC("DEFINE CHANNEL(A.B) CHLTYPE(RCVR)")
 	p.link.Heal()
-	p.a.WaitLog("AMQ9507", "RESOLVE CHANNEL")
+	p.a.WaitLog("AMQ9507", "CURSEQNO is 1", "LSTSEQNO is 0", "RESOLVE CHANNEL")
 	p.stop()
 	p.a.MQSC("RESOLVE CHANNEL(A.B) ACTION(COMMIT)\nRESET CHANNEL(A.B)")
 	p.start()

@@ -53,6 +53,8 @@ type Options struct {
 	LoopbackOnly bool
 	// Isolated, unless it is nil, says why no partner may be called or answered.
 	Isolated error
+	// RecordMsgIDs makes receivers store the MsgIds of their last batch, for the export after a forced switch.
+	RecordMsgIDs bool
 }
 
 // Engine runs the message channels of a queue manager. It is a qmgr.Component.

@@ -20,6 +20,7 @@ type receiver struct {
 	announced  chan struct{} // closed when draining begins
 	open       batchMark     // counts only the messages under syncpoint
 	received   int
+	msgIDs     Received // of the open batch, with Options.RecordMsgIDs
 	// fitted, if not 0, is the number of messages to ask for instead of this batch, which has been backed out.
 	fitted  int
 	targets map[destination]*target
@@ -116,10 +117,10 @@ func (r *receiver) agreeSequence(f *frame.Frame) (err error) {
 	case f.Type == wire.Reset, f.Number == pending:
 		err = r.applyReset(f.Number, expected)
 	case f.Number != expected && r.def.typ.clustered():
-		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v", r.outOfSequence(f.Number, expected))
+		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v", r.outOfSequence(f.Number, expected, r.record.Last.Seq))
 		r.record.Last.Seq, r.recreated = f.Number-1, true
 	case f.Number != expected:
-		err = r.outOfSequence(f.Number, expected)
+		err = r.outOfSequence(f.Number, expected, r.record.Last.Seq)
 	}
 	if err != nil {
 		return err
@@ -151,6 +152,9 @@ func (r *receiver) receive(ctx context.Context, f *frame.Frame) (err error) {
 	if r.received++; r.received == 1 {
 		r.inBatch.Store(true)
 		r.open, r.uncommitted = batchMark{LUWID: f.LUWID, Seq: r.record.Last.Seq}, f.LUWID
+		if r.e.opt.RecordMsgIDs {
+			r.msgIDs = Received{MsgIDs: r.msgIDs.MsgIDs[:0], From: r.e.clk.Now().UnixNano()}
+		}
 	}
 	var m Message
 	m.Header, m.Body, err = xmitq.ParseHeader(f.Data, f.Encoding)
@@ -165,7 +169,7 @@ func (r *receiver) receive(ctx context.Context, f *frame.Frame) (err error) {
 	case r.fitted > 0, r.agent.draining.Load():
 		return nil
 	case f.Number != r.next(r.open.Seq):
-		return r.outOfSequence(f.Number, r.next(r.open.Seq))
+		return r.outOfSequence(f.Number, r.next(r.open.Seq), r.record.Last.Seq)
 	}
 	before := r.conn.Mark()
 	err = r.deliver(ctx, &m, fast)
@@ -180,6 +184,9 @@ func (r *receiver) receive(ctx context.Context, f *frame.Frame) (err error) {
 	}
 	if !fast {
 		r.open.Seq, r.open.Messages = f.Number, r.open.Messages+1
+		if r.e.opt.RecordMsgIDs {
+			r.msgIDs.MsgIDs = append(r.msgIDs.MsgIDs, m.MD.MsgID[:]...)
+		}
 	}
 	r.countMessage(r.open, size)
 	return nil
@@ -215,7 +222,10 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 		return protocolError.because("asked to confirm batch %v while %v is open", luwid, batch.LUWID)
 	case batch.Messages > 0:
 		r.record.Last = batch
-		saved := r.agent.ch.syncEntry(r.record)
+		if r.e.opt.RecordMsgIDs {
+			r.msgIDs.To = r.e.clk.Now().UnixNano()
+		}
+		saved := entry(r.agent.ch.syncKey(r.record.Partner), batchRecord{r.record, r.msgIDs})
 		if err := r.conn.SetState(saved.Table, saved.Key, saved.Value); err != nil {
 			return err
 		}

@@ -77,11 +77,18 @@ func (ch *channel) syncKey(partner string) string { return syncPrefix + ch.name 
 
 func (ch *channel) syncEntry(r syncRecord) qmgr.StateEntry { return entry(ch.syncKey(r.Partner), r) }
 
+func decodeRecord(key, value []byte, record any) error {
+	if len(value) == 0 || value[0] != recordVersion || json.Unmarshal(value[1:], record) != nil {
+		return fmt.Errorf("channel record %q is damaged or from a later version", key)
+	}
+	return nil
+}
+
 func loadRecords[T any](e *Engine, prefix string, keep func(*channel, T)) error {
 	return e.qm.RangeState(store.TableChannels, []byte(prefix), func(k, v []byte) error {
 		var record T
-		if len(v) == 0 || v[0] != recordVersion || json.Unmarshal(v[1:], &record) != nil {
-			return fmt.Errorf("channel record %q is damaged or from a later version", k)
+		if err := decodeRecord(k, v, &record); err != nil {
+			return err
 		}
 		ch := e.channel(strings.Split(string(k), "\x00")[1])
 		e.locked(func() { keep(ch, record) })

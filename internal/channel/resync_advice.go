@@ -5,6 +5,9 @@ import "fmt"
 // When one end has been restored or has taken over from an older copy, the ends no longer know each other's last batch. Only their
 // sequence numbers then tell what has happened.
 
+// atOldSite follows a count of messages that a receiver lacks.
+const atOldSite = "If the receiver had a forced switch, rejoin exports what its old site still has, and sets the last batch apart"
+
 // lead returns by how many messages sequence number a is ahead of b. It is negative if a is behind.
 func (t *terms) lead(a, b int32) int64 {
 	wrap := int64(t.wrap)
@@ -25,15 +28,22 @@ func (t *terms) adviceOnDoubt(r syncRecord, received int32) string {
 	case taken > 0:
 		return fmt.Sprintf("%s, so only a part of the batch has arrived: use ACTION(BACKOUT), which repeats %d messages", numbers, taken)
 	default:
-		return fmt.Sprintf("%s, so the receiver does not have the batch: use ACTION(BACKOUT). It also lacks %d earlier messages", numbers, -taken)
+		return fmt.Sprintf("%s, so the receiver does not have the batch: use ACTION(BACKOUT). It also lacks %d earlier messages. %s", numbers, -taken,
+			atOldSite)
 	}
 }
 
-// outOfSequence is the error for a sender that continues with another number than the receiver expects.
-func (t *terms) outOfSequence(sent, expected int32) error {
-	const numbers = "sequence number %d was sent where %d was expected"
+// adviceWithoutStatus is adviceOnDoubt for a receiver that has no saved status.
+func adviceWithoutStatus(r syncRecord) string {
+	return fmt.Sprintf("the sender's CURSEQNO is %d, and the receiver's LSTSEQNO is 0. If the receiver's data is older than the channel's first "+
+		"start, use ACTION(BACKOUT). It then also lacks %d earlier messages. %s", r.Doubt.Seq, r.Last.Seq, atOldSite)
+}
+
+// outOfSequence is the error for a sender that continues with another number than the receiver expects. last ends the receiver's last batch.
+func (t *terms) outOfSequence(sent, expected, last int32) error {
+	numbers := fmt.Sprintf("sequence number %d was sent where %d was expected, and the receiver's LSTSEQNO is %d", sent, expected, last)
 	if n := t.lead(sent, expected); n < 0 {
-		return sequenceError.because(numbers+": the receiver has %d messages that the sender has no record of, and may get them again", sent, expected, -n)
+		return sequenceError.because("%s: the receiver has %d messages that the sender has no record of, and may get them again", numbers, -n)
 	}
-	return sequenceError.because(numbers+": the receiver has no record of %d messages that the sender has delivered", sent, expected, t.lead(sent, expected))
+	return sequenceError.because("%s: the receiver has no record of %d messages that the sender has delivered. %s", numbers, t.lead(sent, expected), atOldSite)
 }

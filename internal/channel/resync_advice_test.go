@@ -21,7 +21,7 @@ func TestAdviceFollowsTheSequenceNumbers(t *testing.T) {
 		}
 	}
 	for sent, want := range map[int32]string{7: "has 5 messages that the sender has no record of", 15: "no record of 3 messages"} {
-		if got := terms.outOfSequence(sent, 12).Error(); !strings.Contains(got, want) {
+		if got := terms.outOfSequence(sent, 12, 11).Error(); !strings.Contains(got, want) || !strings.Contains(got, "LSTSEQNO is 11") {
 			t.Error(got)
 		}
 	}

@@ -199,7 +199,8 @@ func (s *sender) resolveDoubt(committed frame.LUWID, received int32) error {
 			s.partner.QMgr, s.partner.QMID)
 	case committed == r.Doubt.LUWID, committed == r.Last.LUWID:
 	case committed == 0:
-		return stillInDoubt.because("batch %v is in doubt, and the receiver has no saved status, so only its queues can tell", r.Doubt.LUWID)
+		return stillInDoubt.because("batch %v is in doubt, and the receiver has no saved status, so only its queues can tell: %s", r.Doubt.LUWID,
+			adviceWithoutStatus(r))
 	default:
 		return doubtAfterRestore.because("batch %v is in doubt, and the receiver's last batch %v is unknown to the sender: %s", r.Doubt.LUWID, committed,
 			s.adviceOnDoubt(r, received))

@@ -168,6 +168,7 @@ func (s *session) loadRecord() {
 func (s *session) applyReset(next, overruled int32) error {
 	ch := s.agent.ch
 	s.record.Last.Seq, s.recreated = next-1, true
+	s.record.Last.Messages = 0 // a sender resets only when it is not in doubt, so that batch will not come again
 	if err := s.e.qm.SubmitState(ch.syncEntry(s.record)).Wait(context.Background()); err != nil {
 		return err
 	}

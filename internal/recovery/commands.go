@@ -134,6 +134,7 @@ type Divergence struct {
 
 	// The other group has had the messages that are in Common, which is a list too, or that were put before the Unix millisecond
 	// CommonBefore. At most one is set, and only if this group's own work began from data that the other group has had.
+	HasCommon    bool   `json:"hasCommon,omitempty"` // Common is set, even if it is empty
 	Common       []byte `json:"common,omitempty"`
 	CommonBefore int64  `json:"commonBefore,omitempty"`
 }

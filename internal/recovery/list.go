@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"slices"
@@ -26,6 +27,15 @@ type Listed struct {
 	MsgID    mqi.ID
 }
 
+// Place is where a message is stored.
+type Place struct {
+	Queue  store.QID
+	Number store.Seq
+}
+
+// Place returns the message's queue and number.
+func (m Listed) Place() Place { return Place{m.Queue, m.Number} }
+
 // Identify returns a stored message's entry in a list.
 func Identify(m store.Live) (Listed, error) {
 	var h msghead.Head
@@ -37,14 +47,19 @@ func Identify(m store.Live) (Listed, error) {
 type List struct {
 	Messages map[Listed]bool
 	InDoubt  map[Listed]bool // the puts of prepared branches, which may have been rolled back since
-	Entries  map[mqi.ID]bool // the digests of EachEntry
+	Entries  map[mqi.ID]bool // the digests of EachEntry, and of the channels' records
+
+	CorrelIDs map[Place]mqi.ID // of messages with a transmission header
+	Held      map[Place]string // the channels that had messages in doubt
 }
 
-// The last byte of a record in the list.
+// The last byte of a record in the list. A reader skips the kinds that it does not know.
 const (
 	kindMessage = iota
 	kindInDoubt
 	kindEntry
+	kindCorrelID
+	kindHeld
 )
 
 func (m Listed) appendTo(list []byte, kind byte) []byte {
@@ -57,7 +72,7 @@ func ParseList(data []byte) (List, error) {
 	if len(data)%listedLen != 0 {
 		return List{}, errors.New("the list of messages is truncated")
 	}
-	list := List{map[Listed]bool{}, map[Listed]bool{}, map[mqi.ID]bool{}}
+	list := List{map[Listed]bool{}, map[Listed]bool{}, map[mqi.ID]bool{}, map[Place]mqi.ID{}, map[Place]string{}}
 	for b := range slices.Chunk(data, listedLen) {
 		m := Listed{store.QID(be.Uint32(b)), store.Seq(be.Uint64(b[4:])), int64(be.Uint64(b[12:])), mqi.ID(b[20:])}
 		switch b[listedLen-1] {
@@ -67,17 +82,26 @@ func ParseList(data []byte) (List, error) {
 			list.InDoubt[m] = true
 		case kindEntry:
 			list.Entries[m.MsgID] = true
+		case kindCorrelID:
+			list.CorrelIDs[m.Place()] = m.MsgID
+		case kindHeld:
+			list.Held[m.Place()] = string(bytes.TrimRight(m.MsgID[:], "\x00"))
 		}
 	}
 	return list, nil
+}
+
+// Digest stands for a table's entry in a list.
+func Digest(table store.Table, key, value []byte) mqi.ID {
+	sum := sha256.Sum256(slices.Concat(numberedKey(byte(table), uint64(len(key))), key, value))
+	return mqi.ID(sum[:])
 }
 
 // EachEntry passes on a digest of each definition, subscription, authority record and retained publication.
 func EachEntry(s store.Store, fn func(table store.Table, key []byte, digest mqi.ID)) error {
 	for _, table := range []store.Table{store.TableObjects, store.TableSubs, store.TableAuthority, store.TableRetained} {
 		err := s.Range(table, nil, nil, func(key, value []byte) error {
-			sum := sha256.Sum256(slices.Concat(numberedKey(byte(table), uint64(len(key))), key, value))
-			fn(table, key, mqi.ID(sum[:]))
+			fn(table, key, Digest(table, key, value))
 			return nil
 		})
 		if err != nil {
@@ -102,15 +126,32 @@ func (l *Link) listMessages() (stored bool, err error) {
 		return false, err
 	}
 	var list []byte
+	var previous msghead.Head // saves the allocation of equal texts
 	add := func(m store.Live) error {
-		if id, err := Identify(m); err == nil { // an unlisted message is exported
-			list = id.appendTo(list, inDoubt[Listed{Queue: m.Q, Number: m.S}])
+		var h msghead.Head
+		if h.Decode(m.Head, true, &previous) != nil { // an unlisted message is exported
+			return nil
+		}
+		previous = h
+		list = Listed{m.Q, m.S, h.PutNanos, h.MD.MsgID}.appendTo(list, inDoubt[Listed{Queue: m.Q, Number: m.S}])
+		if h.MD.Format == mqi.MQFMT_XMIT_Q_HEADER {
+			list = Listed{Queue: m.Q, Number: m.S, MsgID: h.MD.CorrelID}.appendTo(list, kindCorrelID)
 		}
 		return nil
 	}
 	addEntry := func(_ store.Table, _ []byte, digest mqi.ID) { list = Listed{MsgID: digest}.appendTo(list, kindEntry) }
+	addChannel := func(key, value []byte) error {
+		addEntry(store.TableChannels, key, Digest(store.TableChannels, key, value))
+		return nil
+	}
+	addHeld := func(channel string, q store.QID, s store.Seq) {
+		held := Listed{Queue: q, Number: s}
+		copy(held.MsgID[:], channel) // a channel's name has at most 20 characters
+		list = held.appendTo(list, kindHeld)
+	}
 	tx := &store.Tx{}
-	if err := errors.Join(l.lead.Store.Live(add), l.lead.Log.EachSaved(add), EachEntry(l.lead.Store, addEntry), l.clearList(tx)); err != nil {
+	if err := errors.Join(l.lead.Store.Live(add), l.lead.Log.EachSaved(add), EachEntry(l.lead.Store, addEntry),
+		l.lead.Store.Range(store.TableChannels, nil, nil, addChannel), qmgr.EachHeldGet(l.lead.Store, addHeld), l.clearList(tx)); err != nil {
 		return false, err
 	}
 	for at := 0; at < len(list); at += listPartLen {
@@ -140,7 +181,7 @@ func (l *Link) describeCommonData(d *Divergence) error {
 		d.CommonBefore = era.Began
 		return nil
 	}
-	d.Common = Listed{}.appendTo(nil, kindEntry) // so that it is never empty
+	d.HasCommon = true
 	return eachWithPrefix(l.lead.Store, listPrefix, func(_, part []byte) error {
 		d.Common = append(d.Common, part...)
 		return nil

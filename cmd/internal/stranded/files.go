@@ -12,11 +12,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
-	"github.com/qmgrd/qmgrd/internal/recovery"
-	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 // kind says what the operator is to do with a file.
@@ -25,110 +23,140 @@ type kind int
 const (
 	toLoad kind = iota
 	consumed
-	inBatch
+	inSentBatch
+	inEarlierBatch
+	inReceivedBatch
 	delayedElsewhere
 )
 
-var kinds = [...]struct{ prefix, heading string }{
-	toLoad: {"", "Exported messages. The other group did not have them at its last forced switch. If there was none, it may have them too.\n" +
+var kinds = [...]struct {
+	prefix, heading string
+	named           bool // the report lists each message
+}{
+	toLoad: {heading: "Exported messages. The other group did not have them at its last forced switch. If there was none, it may have them too.\n" +
 		"A message that had a delivery delay is available as soon as it is loaded."},
-	consumed: {"consumed-", "Set apart: messages that the other group has had, and no longer has. Loading them delivers them again.\n" +
+	consumed: {prefix: "consumed-", heading: "Set apart: messages that the other group has had, and no longer has. Loading them delivers them again.\n" +
 		"After a restore this is judged by the put time, so look for a retained publication that a new subscription got later."},
-	inBatch: {"in-doubt-", "Set apart: batches that a channel had in doubt. Load them only if they have not reached the partner; " +
-		"otherwise they are delivered again."},
-	delayedElsewhere: {"delayed-", "Set apart: delayed messages for a topic or another queue manager. Load them into an alias or a remote queue for it."},
+	inSentBatch: {prefix: "in-doubt-", named: true, heading: "Set apart: batches that a sender had in doubt. Load a file only if its batch has not arrived.\n" +
+		"It has arrived if the channel's AMQ9507 or AMQ9526 after the switch gives this CURSEQNO as the receiver's LSTSEQNO.\n" +
+		"If the channel has not run since, DISPLAY CHSTATUS SAVED at the receiver shows that number."},
+	inEarlierBatch: {prefix: "backed-out-", named: true, heading: "Set apart: messages of a batch that the other group had in doubt, and that this one has backed out.\n" +
+		"Load a file only if the channel was resolved with ACTION(COMMIT) after the switch."},
+	inReceivedBatch: {prefix: "received-", named: true, heading: "Set apart: the last batch of each receiver. Load a file unless the sender sends its batch again.\n" +
+		"It does if its error log has AMQ8025I \"backed out in-doubt batch\" with this LSTLUWID, or if it still has that batch in doubt."},
+	delayedElsewhere: {prefix: "delayed-", heading: "Set apart: delayed messages for a topic or another queue manager. Load them into an alias or a remote queue for it."},
 }
 
-// file identifies a file of the export. where is a channel, a topic or a queue manager, as the report shows it.
+// partialSuffix ends the name of a file until the export is complete.
+const partialSuffix = ".partial"
+
+// file identifies a file of the export. where is a batch, a topic or a queue manager, as the report shows it.
 type file struct {
 	kind         kind
 	queue, where string
 }
 
-// commonData tells which messages both groups have had.
-type commonData struct {
-	listed map[recovery.Listed]bool // or nil
-	before int64                    // Unix nanoseconds
+// contents is what has been written to a file.
+type contents struct {
+	name     string // relative to the export
+	messages int
+	named    []string
 }
 
-func newCommonData(d recovery.Divergence) (commonData, error) {
-	if len(d.Common) == 0 {
-		return commonData{before: d.CommonBefore * 1e6}, nil
-	}
-	list, err := recovery.ParseList(d.Common)
-	return commonData{listed: list.Messages}, err
+// fileSet writes the files of an export. It keeps only one open, because there may be thousands.
+type fileSet struct {
+	manager, dir string
+	all          map[file]*contents
+
+	current file
+	open    *os.File // or nil
+	writer  *qload.Writer
 }
 
-func (c commonData) known() bool { return c.listed != nil || c.before > 0 }
-
-func (c commonData) has(m recovery.Listed) bool { return c.listed[m] || m.PutNanos < c.before }
-
-// classify removes the messages that are present from listed, and assigns the other ones that are present to files.
-func (e *export) classify(listed recovery.List, common commonData) (map[file][]recovery.Listed, error) {
-	channels, prepared := map[recovery.Listed]string{}, map[recovery.Listed]bool{} // by queue and number
-	err := errors.Join(
-		e.store.Range(store.TableObjects, nil, nil, func(key, value []byte) error {
-			q, name := qmgr.StoreNames{}.Queue(key, value)
-			e.names[q] = name
-			return nil
-		}),
-		qmgr.EachHeldGet(e.store, func(channel string, q store.QID, s store.Seq) {
-			channels[recovery.Listed{Queue: q, Number: s}] = channel
-		}),
-		qmgr.EachPreparedPut(e.store, func(q store.QID, s store.Seq) { prepared[recovery.Listed{Queue: q, Number: s}] = true }))
-	var unlisted []recovery.Listed
-	err = errors.Join(err, e.store.Live(func(m store.Live) error {
-		id, err := recovery.Identify(m)
-		if !listed.Messages[id] {
-			unlisted = append(unlisted, id)
+func (s *fileSet) write(f file, m *mq.Message) error {
+	if s.open == nil || f != s.current {
+		if err := s.switchTo(f); err != nil {
+			return err
 		}
-		delete(listed.Messages, id)
+	}
+	c := s.all[f]
+	c.messages++
+	if kinds[f.kind].named {
+		var correlID mqi.ID
+		if m.Format == mqi.MQFMT_XMIT_Q_HEADER {
+			correlID = mqi.ID(m.CorrelID)
+		}
+		c.named = append(c.named, identifiers(mqi.ID(m.MsgID), correlID))
+	}
+	return s.writer.Write(m)
+}
+
+func (s *fileSet) switchTo(f file) (err error) {
+	if err := s.close(); err != nil {
 		return err
-	}))
-	if err != nil {
-		return nil, err
 	}
-	files := map[file][]recovery.Listed{}
-	for _, m := range unlisted {
-		f, err := e.destination(m)
+	if s.all[f] == nil {
+		folder, name := "", kinds[f.kind].prefix+url.PathEscape(f.queue)+".msgs"
+		if f.kind != toLoad {
+			folder = ApartDir
+		}
+		if err := os.MkdirAll(filepath.Join(s.dir, folder), 0o700); err != nil {
+			return err
+		}
+		if _, err := os.Lstat(filepath.Join(s.dir, folder, name+partialSuffix)); err == nil { // also if the file system ignores case
+			name = fmt.Sprint(len(s.all), "-", name)
+		}
+		s.all[f] = &contents{name: filepath.Join(folder, name)}
+	}
+	c := s.all[f]
+	if s.open, err = os.OpenFile(filepath.Join(s.dir, c.name+partialSuffix), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
+		return err
+	}
+	s.current = f
+	s.writer = qload.NewWriter(s.open, qload.Style{Strings: true, NoHeader: c.messages > 0}, s.manager, f.queue, time.Now())
+	return nil
+}
+
+func (s *fileSet) close() error {
+	if s.open == nil {
+		return nil
+	}
+	err := errors.Join(s.writer.Flush(), s.open.Close())
+	s.open = nil
+	return err
+}
+
+// finish syncs the files, and gives them their names.
+func (s *fileSet) finish() error {
+	if err := s.close(); err != nil {
+		return err
+	}
+	folders := map[string]bool{s.dir: true}
+	for _, c := range s.all {
+		name := filepath.Join(s.dir, c.name)
+		folders[filepath.Dir(name)] = true
+		f, err := os.OpenFile(name+partialSuffix, os.O_WRONLY, 0)
 		if err != nil {
-			return nil, fmt.Errorf("queue %s: %w", f.queue, err)
+			return err
 		}
-		switch place := (recovery.Listed{Queue: m.Queue, Number: m.Number}); {
-		case common.has(m) && !prepared[place] && !listed.InDoubt[m]: // the other group may have rolled those back
-			f.kind = consumed
-		case channels[place] != "":
-			f.kind, f.where = inBatch, "CHANNEL("+channels[place]+")"
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
 		}
-		files[f] = append(files[f], m)
+		if err := os.Rename(name+partialSuffix, name); err != nil {
+			return err
+		}
 	}
-	return files, nil
+	for folder := range folders {
+		if err := vfs.OS().SyncDir(folder); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// destination returns the file of a message's queue, or of the one that a delayed message is waiting for.
-func (e *export) destination(m recovery.Listed) (file, error) {
-	f := file{queue: e.name(m.Queue)}
-	if f.queue != delaymsg.Queue {
-		return f, nil
-	}
-	rec, err := e.store.Read(m.Queue, m.Number)
-	if err != nil {
-		return f, err
-	}
-	switch to, _, err := delaymsg.Parse(rec.Body); {
-	case err != nil:
-		return f, err
-	case to.Topic != "":
-		return file{delayedElsewhere, "topic", fmt.Sprintf("TOPICSTR(%q)", to.Topic)}, nil
-	case to.QMgr != "" && to.QMgr != e.manager:
-		return file{delayedElsewhere, to.Queue, "QMNAME(" + to.QMgr + ")"}, nil
-	default:
-		return file{queue: to.Queue}, nil
-	}
-}
-
-func (e *export) writeFiles(files map[file][]recovery.Listed) error {
-	ordered := slices.SortedFunc(maps.Keys(files), func(a, b file) int {
+// reportFiles lists the files by kind, and counts their messages.
+func (e *export) reportFiles() {
+	ordered := slices.SortedFunc(maps.Keys(e.files.all), func(a, b file) int {
 		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.queue, b.queue), cmp.Compare(a.where, b.where))
 	})
 	section := toLoad
@@ -136,52 +164,24 @@ func (e *export) writeFiles(files map[file][]recovery.Listed) error {
 	if len(ordered) == 0 || ordered[0].kind != toLoad {
 		e.endSection(0)
 	}
-	for n, f := range ordered {
+	for _, f := range ordered {
 		if f.kind != section {
 			section = f.kind
 			fmt.Fprintln(&e.report, kinds[section].heading)
 		}
-		if err := e.writeFile(n, f, files[f]); err != nil {
-			return fmt.Errorf("queue %s: %w", f.queue, err)
+		c := e.files.all[f]
+		if f.kind == toLoad {
+			e.Exported += c.messages
+		} else {
+			e.Apart += c.messages
+		}
+		fmt.Fprintf(&e.report, "  QUEUE(%s) MESSAGES(%d) FILE(%s)", f.queue, c.messages, c.name)
+		if f.where != "" {
+			fmt.Fprint(&e.report, " ", f.where)
+		}
+		fmt.Fprintln(&e.report)
+		for _, line := range c.named {
+			fmt.Fprintf(&e.report, "    %s\n", line)
 		}
 	}
-	return vfs.OS().SyncDir(e.dir)
-}
-
-// writeFile writes the n-th file, and its lines of the report.
-func (e *export) writeFile(n int, f file, messages []recovery.Listed) error {
-	folder, name := "", kinds[f.kind].prefix+url.PathEscape(f.queue)+".msgs"
-	if f.kind == toLoad {
-		e.Exported += len(messages)
-	} else {
-		folder = ApartDir
-		e.Apart += len(messages)
-	}
-	if err := os.MkdirAll(filepath.Join(e.dir, folder), 0o700); err != nil {
-		return err
-	}
-	if _, err := os.Lstat(filepath.Join(e.dir, folder, name)); err == nil { // also if the file system ignores case
-		name = fmt.Sprint(n, "-", name)
-	}
-	fmt.Fprintf(&e.report, "  QUEUE(%s) MESSAGES(%d) FILE(%s)", f.queue, len(messages), filepath.Join(folder, name))
-	if f.where != "" {
-		fmt.Fprint(&e.report, " ", f.where)
-	}
-	fmt.Fprintln(&e.report)
-	return vfs.Replace(filepath.Join(e.dir, folder, name), 0o600, func(out *os.File) error {
-		w := qload.NewWriter(out, qload.Style{Strings: true}, e.manager, f.queue, time.Now())
-		for _, id := range messages {
-			if f.kind == inBatch {
-				fmt.Fprintf(&e.report, "    MSGID(%X)\n", id.MsgID[:])
-			}
-			m, err := e.read(id.Queue, id.Number)
-			if err == nil {
-				err = w.Write(m)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return w.Flush()
-	})
 }

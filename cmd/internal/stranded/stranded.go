@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -35,69 +34,78 @@ type Counts struct{ Exported, Apart, Consumed, Prepared, InDoubt, Changed int }
 
 type export struct {
 	Counts
-	store        store.Store
-	manager, dir string
-	names        map[store.QID]string
-	report       bytes.Buffer
+	store   store.Store
+	listed  recovery.List
+	common  commonData
+	batches batches
+	names   map[store.QID]string
+	files   fileSet
+	report  bytes.Buffer
 }
 
 // Export writes the messages of a store that are not in the other group's list to dir. All files are on disk when it returns.
-func Export(s store.Store, manager string, diverged recovery.Divergence, dir string) (Counts, error) {
-	e := &export{store: s, manager: manager, dir: dir, names: map[store.QID]string{}}
-	listed, err := recovery.ParseList(diverged.List)
-	if err != nil {
+func Export(s store.Store, manager string, diverged recovery.Divergence, damage Damage, dir string) (_ Counts, err error) {
+	e := &export{store: s, names: map[store.QID]string{}, files: fileSet{manager: manager, dir: dir, all: map[file]*contents{}}}
+	if e.listed, err = recovery.ParseList(diverged.List); err != nil {
 		return Counts{}, err
 	}
-	common, err := newCommonData(diverged)
-	if err != nil {
+	if e.common, err = newCommonData(diverged); err != nil {
 		return Counts{}, err
 	}
-	files, err := e.classify(listed, common)
-	if err == nil {
-		err = e.writeFiles(files)
-	}
-	if err != nil {
+	if e.batches, err = readBatches(s, e.listed, e.common); err != nil {
 		return Counts{}, err
 	}
-	if common.known() { // the rest are the other group's own
-		maps.DeleteFunc(listed.Messages, func(m recovery.Listed, _ bool) bool { return !common.has(m) })
+	if err := e.exportMessages(); err != nil {
+		return Counts{}, errors.Join(err, e.files.close())
 	}
-	if len(listed.Messages) > 0 {
-		fmt.Fprintln(&e.report, "Flows and applications may have processed the messages below at both sites, so the files may repeat their output.")
+	if err := e.files.finish(); err != nil {
+		return Counts{}, err
 	}
-	e.Consumed, e.InDoubt = len(listed.Messages), len(listed.InDoubt)
-	e.reportMessages("Messages that the other group had at its forced switch, and this one has not. They may have been delivered twice.", listed.Messages)
+	e.reportFiles()
+	e.reportDamage(damage)
+	e.reportRepeats()
+	if err := errors.Join(e.reportPrepared(), e.reportChanged(e.listed.Entries)); err != nil {
+		return Counts{}, err
+	}
+	return e.Counts, vfs.ReplaceBytes(filepath.Join(dir, ReportName), 0o600, e.report.Bytes())
+}
+
+// reportRepeats names the messages that both groups may have delivered.
+func (e *export) reportRepeats() {
+	if e.common.known { // the rest are the other group's own
+		maps.DeleteFunc(e.listed.Messages, func(m recovery.Listed, _ bool) bool { return !e.common.has(m) })
+	}
+	if len(e.listed.Messages) > 0 || len(e.batches.all) > 0 {
+		fmt.Fprintln(&e.report, "Flows and applications may have processed the messages below at both sites, so the files may repeat their output.\n"+
+			"On a transmission queue outside clusters, CORRELID is the MsgId with which a message arrives.")
+	}
+	e.Consumed, e.InDoubt = len(e.listed.Messages), len(e.listed.InDoubt)
+	e.reportMessages("Messages that the other group had at its forced switch, and this one has not. They may have been delivered twice.", e.listed.Messages)
+	e.reportBatches()
 	e.reportMessages("Puts that were in doubt at the forced switch. Those that this group has are exported; the other has them too if it committed them.",
-		listed.InDoubt)
-	if err := errors.Join(e.reportPrepared(), e.reportChanged(listed.Entries)); err != nil {
-		return Counts{}, err
-	}
-	return e.Counts, vfs.Replace(filepath.Join(dir, ReportName), 0o600, func(f *os.File) error {
-		_, err := e.report.WriteTo(f)
-		return err
-	})
+		e.listed.InDoubt)
 }
 
 func (e *export) name(q store.QID) string { return cmp.Or(e.names[q], fmt.Sprint("number-", q)) }
 
-// read returns a message as dmpmqmsg gets it, with its properties in an MQRFH2.
-func (e *export) read(q store.QID, number store.Seq) (*mq.Message, error) {
+// read returns a message as dmpmqmsg gets it, with its properties in an MQRFH2. delay is nil unless the message is delayed.
+func (e *export) read(q store.QID, number store.Seq) (_ *mq.Message, delay *delaymsg.Header, _ error) {
 	rec, err := e.store.Read(q, number)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	head, err := msghead.Decode(rec.Head)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if e.name(q) == delaymsg.Queue {
-		if head, rec.Body, _, err = delaymsg.Unwrap(head, rec.Body); err != nil {
-			return nil, err
+		if head, rec.Body, delay, err = delaymsg.Unwrap(head, rec.Body); err != nil {
+			return nil, nil, err
 		}
 	}
 	md := &head.MD
 	if properties, err := mqi.DecodeProps(head.Props); err != nil {
-		return nil, err
+		return nil, nil, err
 	} else if len(properties) > 0 {
 		rec.Body, _ = mqi.DeliverProps(md, rec.Body, properties, mqi.PropControl{Queue: mqi.MQPROP_FORCE_MQRFH2, Options: mqi.MQGMO_PROPERTIES_FORCE_MQRFH2})
 	}
@@ -115,7 +123,20 @@ func (e *export) read(q store.QID, number store.Seq) (*mq.Message, error) {
 	if len(md.PutTime) == 8 {
 		m.PutTime, _ = time.Parse("20060102150405.00", md.PutDate+md.PutTime[:6]+"."+md.PutTime[6:]) // an application may set any text
 	}
-	return m, nil
+	return m, delay, nil
+}
+
+// identifiers names a message. correlID is zero unless the message is on a transmission queue.
+func identifiers(msgID, correlID mqi.ID) string {
+	if correlID == (mqi.ID{}) {
+		return fmt.Sprintf("MSGID(%X)", msgID[:])
+	}
+	return fmt.Sprintf("MSGID(%X) CORRELID(%X)", msgID[:], correlID[:])
+}
+
+// describe names a message of the other group's list.
+func (e *export) describe(m recovery.Listed) string {
+	return fmt.Sprintf("QUEUE(%s) %s", e.name(m.Queue), identifiers(m.MsgID, e.listed.CorrelIDs[m.Place()]))
 }
 
 func (e *export) reportMessages(heading string, listed map[recovery.Listed]bool) {
@@ -124,7 +145,7 @@ func (e *export) reportMessages(heading string, listed map[recovery.Listed]bool)
 		return cmp.Or(cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
 	}
 	for _, m := range slices.SortedFunc(maps.Keys(listed), byPlace) {
-		fmt.Fprintf(&e.report, "  QUEUE(%s) MSGID(%X)\n", e.name(m.Queue), m.MsgID[:])
+		fmt.Fprintf(&e.report, "  %s\n", e.describe(m))
 	}
 	e.endSection(len(listed))
 }

@@ -1,18 +1,22 @@
 package stranded
 
 import (
+	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestDelayedMessagesAndBatchesInDoubtGetTheirOwnFiles(t *testing.T) {
@@ -52,7 +56,7 @@ func TestDelayedMessagesAndBatchesInDoubtGetTheirOwnFiles(t *testing.T) {
 	must(c.Hold("QM1.P", qmgr.StateEntry{Table: store.TableChannels, Key: []byte("sync"), Value: []byte{1}}))
 
 	dir := t.TempDir()
-	counts, err := Export(s, "QM1", recovery.Divergence{}, dir)
+	counts, err := Export(s, "QM1", recovery.Divergence{}, Damage{}, dir)
 	must(err)
 	if counts.Exported != 1 || counts.Apart != 2 {
 		t.Errorf("%+v", counts)
@@ -62,5 +66,36 @@ func TestDelayedMessagesAndBatchesInDoubtGetTheirOwnFiles(t *testing.T) {
 		if text, err := os.ReadFile(filepath.Join(dir, name)); !strings.Contains(string(text), want) || strings.Contains(string(text), "QMDELAY") {
 			t.Errorf("%s: %v\n%s", name, err, text)
 		}
+	}
+
+	text, err := os.ReadFile(filepath.Join(dir, "Q.msgs"))
+	must(err)
+	loaded, err := qload.NewReader(bytes.NewReader(text)).Next()
+	must(err)
+	if string(loaded.Body) != "later" || loaded.Format != "MQSTR" {
+		t.Errorf("the delayed message loads as %+v", loaded)
+	}
+}
+
+func TestFilesCanBeWrittenInTurns(t *testing.T) {
+	s := fileSet{manager: "QM1", dir: t.TempDir(), all: map[file]*contents{}}
+	for _, body := range []string{"A1", "B1", "A2", "B2"} {
+		if err := s.write(file{queue: body[:1]}, mq.NewText(body)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := s.finish()
+	text, readErr := os.ReadFile(filepath.Join(s.dir, "A.msgs"))
+	if err != nil || readErr != nil {
+		t.Fatal(err, readErr)
+	}
+	r := qload.NewReader(bytes.NewReader(text))
+	for _, want := range []string{"A1", "A2"} {
+		if m, err := r.Next(); err != nil || string(m.Body) != want {
+			t.Fatalf("%s is missing: %v\n%s", want, err, text)
+		}
+	}
+	if _, err := r.Next(); err != io.EOF {
+		t.Errorf("the file goes on: %v\n%s", err, text)
 	}
 }

@@ -1,0 +1,82 @@
+package stranded
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/recovery"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// Damage is what Salvage has had to leave out.
+type Damage struct {
+	Notices  []string
+	messages map[recovery.Listed]bool // without queue and number, which the store does not pass on
+}
+
+// damageLog is a store.Namer that notes the messages that the store reports.
+type damageLog struct {
+	qmgr.StoreNames
+	dir string
+
+	mu     invariants.Mutex
+	damage Damage
+}
+
+func (l *damageLog) Message(head []byte) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h, err := msghead.Decode(head); err == nil {
+		l.damage.messages[recovery.Listed{PutNanos: h.PutNanos, MsgID: h.MD.MsgID}] = true
+	}
+	return l.StoreNames.Message(head)
+}
+
+func (l *damageLog) notice(text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.damage.Notices = append(l.damage.Notices, strings.ReplaceAll(text, l.dir+string(filepath.Separator), ""))
+}
+
+// Salvage unpacks the store of an archive into dir, without its damaged records.
+func Salvage(archive *backup.Reader, dir string) (Damage, error) {
+	for _, name := range store.SnapshotDirs {
+		if err := os.MkdirAll(filepath.Join(dir, name), 0o700); err != nil {
+			return Damage{}, err
+		}
+	}
+	if err := archive.Extract(dir); err != nil {
+		return Damage{}, err
+	}
+	log := &damageLog{dir: dir, damage: Damage{messages: map[recovery.Listed]bool{}}}
+	err := store.Salvage(store.Options{Dir: dir, Namer: log, Notice: log.notice})
+	slices.Sort(log.damage.Notices)
+	log.damage.Notices = slices.Compact(log.damage.Notices) // the store is opened more than once
+	return log.damage, err
+}
+
+// reportDamage names what is damaged, and removes it from the listed messages that seem to be consumed.
+func (e *export) reportDamage(d Damage) {
+	if len(d.Notices) == 0 {
+		return
+	}
+	fmt.Fprintln(&e.report, "Damaged data, which is in no file. The backup has it as it is, so only qmgrd restore --accept-loss restores that.")
+	for _, text := range d.Notices {
+		fmt.Fprintf(&e.report, "  %s\n", text)
+	}
+	copied := map[recovery.Listed]bool{}
+	for m := range e.listed.Messages {
+		if d.messages[recovery.Listed{PutNanos: m.PutNanos, MsgID: m.MsgID}] {
+			copied[m] = true
+			delete(e.listed.Messages, m)
+		}
+	}
+	e.reportMessages("Damaged messages that the other group had at its forced switch. It may lack the other damaged ones.", copied)
+}
