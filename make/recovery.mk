@@ -5,7 +5,7 @@ demo-recovery: build ## switch between two regions, lose one and get its strande
 	@BIN='$(CURDIR)/$(BIN)' examples/demo-recovery.sh
 
 crash-recovery: export QMGRD_BUDGET = crash
-crash-recovery: build $(BIN)/hosts.test ## 50 faults and 10 switches between two regions, under counted traffic (needs root)
+crash-recovery: build $(BIN)/hosts.test ## faults, planned and forced switches between two regions, under counted traffic (needs root)
 	$(HOSTS) -test.timeout 30m -test.run Regions
 	BIN='$(abspath $(BIN))' $(GO) test -count 1 -timeout 30m -v -run '^TestRecovery' ./cmd/qmgrd
 

@@ -5,11 +5,18 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/recovery"
+	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/mq"
 )
 
 func (r *region) runRelease(program string) {
@@ -107,4 +114,85 @@ func upgradeRegions(t *testing.T, released, how string) {
 func (r *region) hasPatchedHeaders() bool {
 	format, _ := os.ReadFile(r.hosts[0].path("meta/format"))
 	return string(format) == "qmgrd-store 8\n"
+}
+
+func TestRecoveryUpgradeOneSiteAtATimeUnderTraffic(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+		for _, first := range []string{"recovery", "live"} {
+			t.Run(release+" "+first+" site first", func(t *testing.T) {
+				t.Parallel()
+				upgradeUnderTraffic(t, testnet.Released(t, release), first == "live")
+			})
+		}
+	}
+}
+
+func upgradeUnderTraffic(t *testing.T, released string, liveFirst bool) {
+	east, west := newRegions(t, 1)
+	east.runRelease(released)
+	west.runRelease(released)
+	east.startBoth()
+	partner := east.withPartner()
+	stopTraffic := produce(t, partner.Connect(), "TO.QM1")
+	defer stopTraffic()
+	queued := []string{"first"}
+	// progress waits until messages have come back through the live group, and leaves one more on its queue.
+	progress := func(live *region) {
+		depth := partner.Depth("Q")
+		testnet.Eventually(t, "traffic through "+live.name, func() bool { return partner.Depth("Q") > depth+5 })
+		queued = append(queued, fmt.Sprint(live.name, len(queued)))
+		live.put(queued[len(queued)-1])
+		live.awaitState(history.Live, recovery.Normal)
+	}
+	upgrade := func(r *region) {
+		r.hosts[0].want(0, "", "endmqm", "-i", "QM1")
+		r.runRelease("")
+		r.start()
+	}
+	first, second := west, east
+	if liveFirst {
+		first, second = east, west
+	}
+	progress(east)
+	upgrade(first)
+	progress(east)
+	east.recover("switch")
+	progress(west)
+	west.recover("switch")
+	progress(east)
+	upgrade(second)
+	progress(east)
+	east.recover("switch")
+	progress(west)
+	sent := stopTraffic()
+	partner.WaitDepth("Q", len(sent))
+	if got := partner.Drain("Q"); !slices.Equal(got, sent) {
+		t.Errorf("%d messages were sent, and these came back: %q", len(sent), got)
+	}
+	west.wantQueue("Q", strings.Join(queued, " "))
+	t.Logf("%d messages came back once and in order", len(sent))
+}
+
+// produce puts numbered persistent messages until stop is called, which returns them.
+func produce(t *testing.T, c *mq.Conn, queue string) (stop func() []string) {
+	var sent []string
+	var producer sync.WaitGroup
+	var stopped atomic.Bool
+	producer.Go(func() {
+		for ; !stopped.Load(); time.Sleep(30 * time.Millisecond) {
+			m := mq.NewText(fmt.Sprint(len(sent)))
+			m.Persistence = mq.Persistent
+			if err := c.Put1(t.Context(), queue, m, mq.PutOptions{}); err != nil {
+				t.Error(err)
+				return
+			}
+			sent = append(sent, string(m.Body))
+		}
+	})
+	return func() []string {
+		stopped.Store(true)
+		producer.Wait()
+		return sent
+	}
 }
