@@ -16,7 +16,7 @@ import (
 func (d *daemon) storeOptions() store.Options {
 	o := qmdir.StoreOptions(d.dir, d.cfg)
 	if d.multi != nil {
-		o.FS = vfs.Shared(d.multi.active.Err)
+		o.FS = vfs.Shared(d.multi.active)
 	}
 	if d.opt.FS != nil {
 		o.FS = d.opt.FS

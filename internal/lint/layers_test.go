@@ -51,6 +51,7 @@ var within = map[string]string{
 	"internal/flow/graph":    "internal/flow/message",
 	"internal/flow":          "internal/flow/aggr",
 	"internal/vfs":           "internal/invariants",
+	"internal/obs":           "internal/vfs",
 	"internal/paths":         "internal/vfs",
 	"internal/testtier":      "internal/invariants",
 	"internal/vfs/crashfs":   "internal/vfs",

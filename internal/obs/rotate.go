@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // Rotating is a log of bounded size: when its file is full it takes the name of the older one, and a new one begins.
@@ -26,7 +28,7 @@ func OpenRotating(max int64, names ...string) (*Rotating, error) {
 }
 
 func (r *Rotating) open() error {
-	f, err := os.OpenFile(r.names[0], os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
+	f, err := vfs.OpenLog(r.names[0], 0o640)
 	if err != nil {
 		return err
 	}
@@ -44,6 +46,9 @@ func (r *Rotating) rotate() error {
 	r.f.Close()
 	r.f = nil
 	for i := len(r.names) - 1; i > 0; i-- {
+		if err := vfs.MayChange(r.names[i]); err != nil {
+			return err
+		}
 		if err := os.Rename(r.names[i-1], r.names[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -19,7 +19,10 @@ const (
 )
 
 // LocalSocket is the socket for users who are not administrators. It is beside the queue manager's folder, which they cannot enter.
-func LocalSocket(dir, qm string) string { return Dir(dir, qm) + localSuffix }
+func LocalSocket(dir, qm string) string { return LocalSocketOf(Dir(dir, qm)) }
+
+// LocalSocketOf is LocalSocket for a queue manager's folder.
+func LocalSocketOf(folder string) string { return folder + localSuffix }
 
 // DialSocket connects to a queue manager's Socket or, if this user may not, to its LocalSocket.
 func DialSocket(ctx context.Context, socket string) (net.Conn, error) {

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // maxSocketPath is the longest path that a socket address holds (sun_path less its final NUL).
@@ -65,9 +67,21 @@ func ListenUnix(path string) (*Listener, error) {
 }
 
 // Close stops listening and removes the socket's file.
-func (l *Listener) Close() error {
+func (l *Listener) Close() error { return l.close(removeSocket) }
+
+// Abandon stops listening and leaves the file, which may be another host's by now.
+func (l *Listener) Abandon() error { return l.close(func(string) error { return nil }) }
+
+func removeSocket(path string) error {
+	if err := vfs.MayChange(path); err != nil {
+		return err
+	}
+	return os.Remove(path)
+}
+
+func (l *Listener) close(remove func(path string) error) error {
 	l.once.Do(func() {
-		rm := os.Remove(l.path)
+		rm := remove(l.path)
 		if errors.Is(rm, os.ErrNotExist) {
 			rm = nil
 		}
@@ -101,7 +115,7 @@ func removeStale(path string) error {
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		return err
 	}
-	return os.Remove(path)
+	return removeSocket(path)
 }
 
 // shortAddr gives an address for path that the kernel takes, and the directory to keep open while it is used.

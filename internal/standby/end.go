@@ -27,8 +27,8 @@ var ErrStuck = errors.New("the standby instance does not respond")
 const endTimeout = 30 * time.Second
 
 // serveEnd returns a context that ends with ErrEnded when End is called. After stop, the context's cause is ErrEnded if End was
-// answered, and End is not answered any more.
-func serveEnd(ctx context.Context, dir string) (_ context.Context, stop func(), _ error) {
+// answered, and End is not answered any more. stop removes the socket only if holdsRole.
+func serveEnd(ctx context.Context, dir string, holdsRole func() bool) (_ context.Context, stop func(), _ error) {
 	path := filepath.Join(dir, socketFile)
 	l, err := spare.Listen(dir, path)
 	if err != nil {
@@ -47,7 +47,15 @@ func serveEnd(ctx context.Context, dir string) (_ context.Context, stop func(), 
 			conn.Close()
 		}
 	}()
-	return ctx, sync.OnceFunc(func() { l.Close(); <-done; cancel(nil) }), nil
+	return ctx, sync.OnceFunc(func() {
+		if holdsRole() {
+			l.Close()
+		} else {
+			_ = l.Abandon() // as with Close, nothing depends on it
+		}
+		<-done
+		cancel(nil)
+	}), nil
 }
 
 // End ends the standby instance, which must run on this host, and waits for that.

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -69,8 +69,9 @@ func read(dir, file string) (i Instance, err error) {
 	return i, err
 }
 
-// write syncs the file, so that other hosts see it. Whoever may enter the directory may read it.
-func write(dir, file string, i Instance) error {
+// write stores a record through the role's lock, so that it fails if the lock has expired. It syncs the file, so that other hosts see
+// it. Whoever may enter the directory may read it.
+func write(dir string, role io.Closer, i Instance) error {
 	text, err := json.Marshal(i)
 	for err == nil && len(text) > recordSize && i.NotReady != "" {
 		i.NotReady = strings.ToValidUTF8(i.NotReady[:len(i.NotReady)-1], "")
@@ -79,7 +80,7 @@ func write(dir, file string, i Instance) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(filepath.Join(dir, file), os.O_WRONLY|syscall.O_NOFOLLOW, 0)
+	f, err := vfs.LockedFile(role)
 	if err != nil {
 		return err
 	}
@@ -90,5 +91,5 @@ func write(dir, file string, i Instance) error {
 		_, err := f.WriteAt(append(text, bytes.Repeat([]byte{' '}, max(recordSize-len(text), 0))...), 0)
 		return err
 	})
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(err, f.Sync())
 }

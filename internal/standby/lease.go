@@ -30,6 +30,8 @@ type lease struct {
 	length      atomic.Int64          // nanoseconds
 	confirmedAt atomic.Int64          // the clock.Uptime at which the last successful confirmation began
 	lost        atomic.Pointer[error] // why; it never changes again
+	// confirming admits one confirmation at a time, because the kernel reports a failed write to only one sync.
+	confirming chan struct{}
 }
 
 func (l *lease) lose(why error) { l.lost.CompareAndSwap(nil, &why) }
@@ -53,6 +55,15 @@ func (a *Active) Err() error {
 
 // Confirm renews the lease and returns Err. It blocks for as long as the file system does.
 func (a *Active) Confirm() error {
+	if err := a.Err(); err != nil {
+		return err
+	}
+	asked := clock.Uptime(a.clk)
+	a.lease.confirming <- struct{}{}
+	defer func() { <-a.lease.confirming }()
+	if a.lease.confirmedAt.Load() > asked { // callers that waited together share a confirmation
+		return a.Err()
+	}
 	began := clock.Uptime(a.clk)
 	if a.confirmLock != nil {
 		if err := a.confirmLock(a.lock); err != nil {

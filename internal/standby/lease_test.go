@@ -4,11 +4,16 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // fileServer answers confirmations after a delay.
@@ -84,6 +89,65 @@ func TestRefusedLockEndsTheLeaseAtOnce(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+func TestLostRoleLeavesLogsAndSockets(t *testing.T) {
+	var server fileServer
+	a := onServer(t, &server)
+	name := filepath.Join(a.dir, "log")
+	log := obs.NewRotating(1, name, name+".1")
+	defer log.Close()
+	if _, err := log.Write([]byte("first")); err != nil {
+		t.Fatal(err)
+	}
+	var sockets []*paths.Listener
+	for _, path := range []string{filepath.Join(a.dir, paths.SocketName), paths.LocalSocketOf(a.dir)} {
+		l, err := paths.ListenUnix(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sockets = append(sockets, l)
+	}
+	server.refuses.Store(true)
+	for _, l := range sockets {
+		l.Close()
+		if _, err := os.Lstat(l.Addr().String()); err != nil {
+			t.Error(err)
+		}
+	}
+	_, err := log.Write([]byte("second"))
+	if text, _ := os.ReadFile(name); err == nil || string(text) != "first" {
+		t.Errorf("the log has %q after the error %v", text, err)
+	}
+}
+
+func TestStandbyTakesItsExpiredLockAgain(t *testing.T) {
+	dir := t.TempDir()
+	first := acquire(t, dir)
+	var before *Instance
+	o := options(dir, func() { _, before = Instances(dir) })
+	var expired io.Closer
+	o.ConfirmLock = func(lock io.Closer) error {
+		if expired == nil {
+			expired = lock
+			return syscall.EIO
+		}
+		return nil
+	}
+	o.Check = func(Instance) string {
+		if expired != nil {
+			first.Close()
+		}
+		return ""
+	}
+	second, err := Acquire(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer second.Close()
+	if before == nil || before.Token == second.self.Token {
+		t.Errorf("the standby %v did not register again", before)
+	}
 }
 
 func TestLocalLockDoesNotExpire(t *testing.T) {

@@ -12,9 +12,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/standby/readiness"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -36,6 +38,9 @@ var (
 	ErrNotReady     = errors.New("the standby instance could not take over")
 	ErrEnded        = errors.New("the standby instance was told to end")
 )
+
+// errExpired is the loss of the standby's own lock, after its host could not reach the file server.
+var errExpired = errors.New("the standby's lock has expired")
 
 // Options of Acquire.
 type Options struct {
@@ -60,10 +65,21 @@ type Active struct {
 	clk         clock.Clock
 	confirmLock func(io.Closer) error
 	lease       lease
+	endGuards   []func()
 }
 
 // Acquire returns when this process is the active instance. Until then it does not touch the store.
 func Acquire(ctx context.Context, o Options) (*Active, error) {
+	o.Waiting = sync.OnceFunc(o.Waiting)
+	for {
+		a, err := tryAcquire(ctx, o)
+		if !errors.Is(err, errExpired) {
+			return a, err
+		}
+	}
+}
+
+func tryAcquire(ctx context.Context, o Options) (*Active, error) {
 	role, err := takeRole(ctx, o, standbyFile)
 	if err != nil {
 		return nil, err
@@ -72,20 +88,22 @@ func Acquire(ctx context.Context, o Options) (*Active, error) {
 	self := Instance{Host: Host(), PID: os.Getpid(), Token: rand.Text()}
 	lock, err := o.TryLock()
 	if err == nil && lock == nil {
-		lock, err = await(ctx, o, self)
+		lock, err = await(ctx, o, role, self)
 	}
 	if err != nil {
 		return nil, err
 	}
 	a := &Active{dir: o.Dir, self: self, lock: lock, clk: o.Clock, confirmLock: o.ConfirmLock}
+	a.lease.confirming = make(chan struct{}, 1)
 	a.SetHeartbeat(DefaultHeartbeat)
 	if a.role, err = takeRole(ctx, o, activeFile); err != nil { // the last holder may still be exiting
 		return nil, errors.Join(err, lock.Close())
 	}
 	a.lease.confirmedAt.Store(clock.Uptime(o.Clock))
-	if err := cmp.Or(write(o.Dir, activeFile, self), a.Confirm()); err != nil {
+	if err := cmp.Or(write(o.Dir, a.role, self), a.Confirm()); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
+	a.endGuards = []func(){vfs.Guard(o.Dir, a), vfs.Guard(paths.LocalSocketOf(o.Dir), a)}
 	return a, nil
 }
 
@@ -114,7 +132,7 @@ func pause(ctx context.Context, clk clock.Clock, d time.Duration) error {
 }
 
 // await is the life of the standby. It returns the queue manager's lock.
-func await(ctx context.Context, o Options, self Instance) (io.Closer, error) {
+func await(ctx context.Context, o Options, role io.Closer, self Instance) (io.Closer, error) {
 	active, _ := Instances(o.Dir)
 	if active == nil || active.Final {
 		if lock, err := o.TryLock(); lock != nil || err != nil { // it has just ended
@@ -125,7 +143,12 @@ func await(ctx context.Context, o Options, self Instance) (io.Closer, error) {
 		}
 		return nil, ErrNotPermitted
 	}
-	ctx, stopServing, err := serveEnd(ctx, o.Dir)
+	expired := false
+	holdsRole := func() bool {
+		expired = expired || o.ConfirmLock != nil && o.ConfirmLock(role) != nil
+		return !expired
+	}
+	ctx, stopServing, err := serveEnd(ctx, o.Dir, holdsRole)
 	if err != nil {
 		return nil, err
 	}
@@ -135,10 +158,10 @@ func await(ctx context.Context, o Options, self Instance) (io.Closer, error) {
 		check = func(Instance) string { return "" }
 	}
 	self.NotReady = check(*active)
-	if err := write(o.Dir, standbyFile, self); err != nil {
+	if err := write(o.Dir, role, self); err != nil {
 		return nil, err
 	}
-	defer write(o.Dir, standbyFile, Instance{}) // or the next starter would be taken for this one
+	defer write(o.Dir, role, Instance{}) // or the next starter would be taken for this one
 	o.Waiting()
 	for polls := 1; ; polls++ {
 		lock, err := o.TryLock()
@@ -156,7 +179,10 @@ func await(ctx context.Context, o Options, self Instance) (io.Closer, error) {
 			return lock, err
 		}
 		if polls%pollsPerCheck == 0 {
-			self = publishReadiness(o.Dir, self, check(last))
+			if !holdsRole() {
+				return nil, errExpired
+			}
+			self = publishReadiness(o.Dir, role, self, check(last))
 		}
 		if err := pause(ctx, o.Clock, PollInterval); err != nil {
 			return nil, err
@@ -165,10 +191,10 @@ func await(ctx context.Context, o Options, self Instance) (io.Closer, error) {
 }
 
 // publishReadiness returns the standby's record as it is stored. After a failed write, the next check tries again.
-func publishReadiness(dir string, self Instance, notReady string) Instance {
+func publishReadiness(dir string, role io.Closer, self Instance, notReady string) Instance {
 	next := self
 	next.NotReady = notReady
-	if next == self || write(dir, standbyFile, next) != nil {
+	if next == self || write(dir, role, next) != nil {
 		return self
 	}
 	return next
@@ -181,7 +207,7 @@ func (a *Active) EndStandby() error {
 	}
 	final := a.self
 	final.Final = true
-	return write(a.dir, activeFile, final)
+	return write(a.dir, a.role, final)
 }
 
 // HasSuccessor reports whether a standby will take over when this instance ends.
@@ -191,4 +217,9 @@ func (a *Active) HasSuccessor() bool {
 }
 
 // Close releases the directory.
-func (a *Active) Close() error { return errors.Join(a.lock.Close(), a.role.Close()) }
+func (a *Active) Close() error {
+	for _, end := range a.endGuards {
+		end()
+	}
+	return errors.Join(a.lock.Close(), a.role.Close())
+}

@@ -144,7 +144,7 @@ func TestCommandsGiveUpOnAPausedStandby(t *testing.T) {
 	}
 	defer role.Close()
 	paused := Instance{Token: "paused"}
-	if err := write(dir, standbyFile, paused); err != nil {
+	if err := write(dir, role, paused); err != nil {
 		t.Fatal(err)
 	}
 	l, err := paths.ListenUnix(filepath.Join(dir, socketFile))

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // The programs of SERVTYPE(SERVER) services outlive a queue manager that was killed. What runs is written down with its
@@ -47,6 +48,9 @@ func (h *Host) noteChildren() {
 		}
 	}
 	path := filepath.Join(h.dir, childrenName)
+	if vfs.MayChange(path) != nil {
+		return
+	}
 	if b.Len() == 0 {
 		_ = os.Remove(path)
 		return

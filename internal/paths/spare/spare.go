@@ -43,7 +43,7 @@ func Use[T any](dir string, create func() (T, error)) (T, error) {
 	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return result, err
 	}
-	if !release(dir) {
+	if vfs.MayChange(dir) != nil || !release(dir) {
 		return result, err
 	}
 	defer Fill(dir)
