@@ -46,9 +46,14 @@ func startSite(t *testing.T, dir, name string, peer *site) *site {
 }
 
 func startSiteOn(t *testing.T, fsys vfs.FS, dir, name string, peer *site) *site {
+	return startSiteWith(t, store.Options{Dir: dir, FS: fsys, SegmentSize: 256 << 10, RemoteLogLimit: 1 << 30}, name, peer)
+}
+
+func startSiteWith(t *testing.T, o store.Options, name string, peer *site) *site {
+	o.Clock, o.MemoryLimit = clock.Real(), 2<<20
 	s := &site{t: t, stopped: make(chan struct{}), live: make(chan error, 1)}
 	c := Config{QueueManager: "QM1", Name: name, Peer: "east", Enabled: true, Listen: net.JoinHostPort("127.0.0.1", "0"),
-		Store: store.Options{Dir: dir, FS: fsys, Clock: clock.Real(), SegmentSize: 256 << 10, RemoteLogLimit: 1 << 30, MemoryLimit: 2 << 20},
+		Store: o,
 		Log:   new(zerolog.Nop()), OnWaiting: func() {}, StopServing: func() { close(s.stopped) }}
 	role := history.Recovery
 	if name == "east" {

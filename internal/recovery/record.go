@@ -32,6 +32,7 @@ type record struct {
 	Time    int64  `json:"time,omitempty"` // a copy has the commits up to this Unix millisecond
 
 	Unsaved bool `json:"unsaved,omitempty"` // as in Group
+	Partial bool `json:"partial,omitempty"` // it is loading its first copy, and no instance has the whole of one
 
 	// After a forced takeover.
 	Listed bool `json:"listed,omitempty"` // the list of messages is complete
@@ -42,7 +43,13 @@ var be = binary.BigEndian
 
 func numberedKey(prefix byte, n uint64) []byte { return be.AppendUint64([]byte{prefix}, n) }
 
-func eachWithPrefix(s store.Store, prefix byte, fn func(key, value []byte) error) error {
+// tables is the part of a store.Store that holds a record.
+type tables interface {
+	Get(table store.Table, key []byte) ([]byte, error)
+	Range(table store.Table, from, to []byte, fn func(key, value []byte) error) error
+}
+
+func eachWithPrefix(s tables, prefix byte, fn func(key, value []byte) error) error {
 	return s.Range(store.TableRecovery, []byte{prefix}, []byte{prefix + 1}, fn)
 }
 
@@ -52,7 +59,7 @@ func encode(v any) []byte {
 }
 
 // readRecord returns the zero record if there is none.
-func readRecord(s store.Store) (r record, err error) {
+func readRecord(s tables) (r record, err error) {
 	value, err := s.Get(store.TableRecovery, []byte(stateKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return r, nil
@@ -74,7 +81,7 @@ func readRecord(s store.Store) (r record, err error) {
 	return r, err
 }
 
-func readStamps(s store.Store) (stamps history.Stamps, err error) {
+func readStamps(s tables) (stamps history.Stamps, err error) {
 	value, err := s.Get(store.TableRecovery, []byte(stampsKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return stamps, nil

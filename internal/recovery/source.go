@@ -1,9 +1,12 @@
 package recovery
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
@@ -67,7 +70,7 @@ func (l *Link) send(c *connection, own history.State, asked report) (err error) 
 		return errDiverged
 	}
 	if needsCopy := !inLog || from.Resume < prev; needsCopy || asked.CopyUpTo > 0 {
-		switch index, err := l.sendCopy(c, asked.CopyUpTo); {
+		switch index, err := l.sendCopy(c, asked); {
 		case err == nil:
 			from.Resume = index
 		case needsCopy || c.exported.Load() != 0:
@@ -100,8 +103,8 @@ func (l *Link) send(c *connection, own history.State, asked report) (err error) 
 	return nil
 }
 
-// sendCopy returns the index of the copy. A limit of 0 allows any size.
-func (l *Link) sendCopy(c *connection, limit int64) (index uint64, err error) {
+// sendCopy returns the index of the copy.
+func (l *Link) sendCopy(c *connection, asked report) (index uint64, err error) {
 	c.rebasing.Store(true)
 	for l.state().Role == history.Live && !l.serving.Load() && l.sleep(c.ctx, maxPoll) { // loading the queues would interrupt it
 	}
@@ -109,33 +112,84 @@ func (l *Link) sendCopy(c *connection, limit int64) (index uint64, err error) {
 		return 0, err
 	}
 	log := l.lead.Log
-	err = log.Export(func(at store.Applied, size int64, file io.Reader) error {
-		if at.Index < l.since.Load() || !log.ExportIsExact() { // a forced switch may come before the next entry
-			return errors.New("a new copy has to wait for a backup, a large unit of work or free disk space")
-		}
-		if limit > 0 && size > limit {
-			return errTooLarge
-		}
-		if err := l.call(c.ctx, func() error { return l.commitStamp(c) }); err != nil { // not repeated: a stop waits for the export
+	if !asked.Records {
+		err = log.Export(func(at store.Applied, size int64, file io.Reader) error {
+			index = at.Index
+			if err := l.checkCopy(index, size, asked.CopyUpTo); err != nil {
+				return err
+			}
+			return l.transmit(c, copyHeader{size: size, index: index}, func(w io.Writer) error { _, err := io.CopyN(w, file, size); return err })
+		})
+		return index, err
+	}
+	err = log.ExportRecords(func(records *store.Records) error {
+		index = records.At.Index
+		if err := l.checkCopy(index, records.Size, asked.CopyUpTo); err != nil {
 			return err
 		}
-		index = at.Index
-		c.exported.Store(index)
-		log.RetainForRemote(index)
-		l.cfg.Log.Info().Int64("bytes", size).Msgf("sending a full copy to group %s", l.cfg.Peer)
-		err := c.send(frame{frameCopy, appendNumbers(nil, uint64(size), uint64(l.progress.timeOf(index, l.clk.Now())), c.stamp.id)})
-		for ; size > 0 && err == nil; size -= dataFrameLen {
-			if log.ExceedsRemoteLimit(index) {
-				return errOvertaken
-			}
-			data := make([]byte, min(size, dataFrameLen))
-			if _, err = io.ReadFull(file, data); err == nil {
-				err = c.send(frame{frameData, data})
-			}
+		if err := records.Verify(); err != nil {
+			return err
 		}
-		return err
+		r, err := readRecord(records)
+		if err != nil {
+			return err
+		}
+		return l.transmit(c, copyHeader{size: records.Size, index: index, state: new(r.At(index))}, records.Encode)
 	})
+	if store.IsDamage(err) { // Examine names the damaged messages, and lets a group of three repair them
+		err = fmt.Errorf("the new copy is damaged; the error log of group %s names the messages to remove: %w", l.cfg.Name, cmp.Or(log.Examine(), err))
+	}
 	return index, err
+}
+
+// checkCopy refuses an export that cannot be used. A limit of 0 allows any size.
+func (l *Link) checkCopy(index uint64, size, limit int64) error {
+	if index < l.since.Load() || !l.lead.Log.ExportIsExact() { // a forced switch may come before the next entry
+		return errors.New("a new copy has to wait for a backup, a large unit of work or free disk space")
+	}
+	if limit > 0 && size > limit {
+		return errTooLarge
+	}
+	return nil
+}
+
+// transmit completes and sends the header of a copy, and then its contents.
+func (l *Link) transmit(c *connection, h copyHeader, contents func(io.Writer) error) error {
+	if err := l.call(c.ctx, func() error { return l.commitStamp(c) }); err != nil { // not repeated: a stop waits for the export
+		return err
+	}
+	c.exported.Store(h.index)
+	l.lead.Log.RetainForRemote(h.index)
+	l.cfg.Log.Info().Int64("bytes", h.size).Msgf("sending a full copy to group %s", l.cfg.Peer)
+	h.millis, h.stamp = l.progress.timeOf(h.index, l.clk.Now()), c.stamp.id
+	if err := c.send(h.frame()); err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(copyWriter{c, l.lead.Log, h.index}, dataFrameLen)
+	if err := contents(out); err != nil {
+		return err
+	}
+	return out.Flush()
+}
+
+// copyWriter sends data frames for as long as the log after the copy is kept.
+type copyWriter struct {
+	conn  *connection
+	log   *store.ReplicaLog
+	index uint64
+}
+
+func (w copyWriter) Write(p []byte) (n int, err error) {
+	for data := range slices.Chunk(p, dataFrameLen) {
+		if w.log.ExceedsRemoteLimit(w.index) {
+			return n, errOvertaken
+		}
+		if err := w.conn.send(frame{frameData, slices.Clone(data)}); err != nil {
+			return n, err
+		}
+		n += len(data)
+	}
+	return n, nil
 }
 
 func (l *Link) noteConfirmed(c *connection, r *report) {

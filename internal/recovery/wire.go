@@ -20,7 +20,7 @@ const (
 	frameReport
 	frameFollow   // the follower's state
 	frameEntry    // index u64 | term u64 | time u64 | stamp u64 | type u8 | data
-	frameCopy     // size u64 | time u64 | stamp u64
+	frameCopy     // size u64 | time u64 | stamp u64; before records also index u64 | the state within the copy
 	frameData     // a part of the copy
 	frameDiverged // the answer to frameFollow if the follower's last entry is not the source's
 	frameSwitch
@@ -102,6 +102,7 @@ type report struct {
 	// In frameFollow.
 	CopyUpTo int64 `json:"copyUpTo,omitempty"` // the follower's disk is full, so it wants a copy, but none of more bytes
 	Damaged  bool  `json:"damaged,omitempty"`  // the last copy was
+	Records  bool  `json:"records,omitempty"`  // it has no data to protect, so it loads a copy as it arrives
 
 	// From a source.
 	Backlog uint64 `json:"backlog,omitempty"`

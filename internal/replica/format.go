@@ -55,6 +55,16 @@ func (n *Node) agreeOnFormat() error {
 	return nil
 }
 
+// allRead reports whether the programs of all instances read a format.
+func (n *Node) allRead(format uint16) bool {
+	for _, name := range n.net.names {
+		if r, heard := n.net.reportOf(name); !heard || r.Reads < format {
+			return false
+		}
+	}
+	return n.file.reads >= format
+}
+
 // allReadPatches reports whether the programs of all instances read them.
 func (n *Node) allReadPatches() bool {
 	for _, name := range n.net.names {

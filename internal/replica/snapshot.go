@@ -96,6 +96,9 @@ func (n *Node) storeSnapshot(ctx context.Context, in envelope, size int64, file 
 	if terms.Old != nil {
 		terms.Old.FollowSpace(nil)
 		terms.Old.ReleaseStopSpace()
+		if store.SpaceMissing(n.file.fs, n.file.dir, size) > 0 {
+			terms.Old.GiveUpRetained()
+		}
 	}
 	if err := n.makeSpace(ctx, size); err != nil {
 		return err

@@ -37,6 +37,9 @@ func (s *logStore) admit(t *Tx, logFull error) (cost space.Cost, mayUseReserve b
 	if s.mayRelieve(err) && s.relieve(class) {
 		class, err = s.disk.admit(t, cost)
 	}
+	if s.freeRetainedFor(err) {
+		class, err = s.disk.admit(t, cost)
+	}
 	if err != nil {
 		return space.Cost{}, false, err
 	}
@@ -57,7 +60,8 @@ func (s *logStore) relieve(class space.Class) bool {
 	defer s.ck.ask()
 	now := relief{s.clk.Now(), s.written.Load()}
 	trimmed, refusing := s.vol.trimSpill(), s.refusing.Swap(true)
-	if refusing && (now.written == s.relieved.written || class == space.Producer && now.at.Sub(s.relieved.at).Abs() < reliefEvery) {
+	mayWait := class == space.Producer && s.disk.estimate().Releasable() == 0 // otherwise the retained log would be given up instead
+	if refusing && (now.written == s.relieved.written || mayWait && now.at.Sub(s.relieved.at).Abs() < reliefEvery) {
 		return trimmed
 	}
 	if s.uncheckpointed() > 0 {
@@ -87,6 +91,9 @@ func (s *logStore) relieveFor(t *Tx) bool {
 func (s *logStore) stageNonpersistent(t *Tx) ([]stagedPut, error) {
 	staged, err := s.vol.stage(t)
 	if s.mayRelieve(err) && s.relieveFor(t) {
+		staged, err = s.vol.stage(t)
+	}
+	if s.freeRetainedFor(err) {
 		return s.vol.stage(t)
 	}
 	return staged, err

@@ -210,6 +210,9 @@ func (s *logStore) checkpointLocked() (leftover bool, err error) {
 	if err == nil {
 		err = s.writeFrozen()
 	}
+	if s.rep != nil {
+		s.rep.measureRetained()
+	}
 	if err == nil || isFull(err) {
 		s.releasePinned()
 	}

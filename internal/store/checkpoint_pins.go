@@ -265,15 +265,15 @@ func (s *logStore) unpinWithinSpace(bodies []pinnedBody) error {
 	return s.unpin(bodies)
 }
 
-// unpinAll makes the state file hold every body. It leaves the space to save all nonpersistent messages.
-func (s *logStore) unpinAll() error {
+// unpinFiles makes the state file hold the bodies of some files. It leaves the space to save all nonpersistent messages.
+func (s *logStore) unpinFiles(files []fileID) error {
 	unpin := s.unpin
 	for _, q := range s.vol.qids() {
 		unpin = s.unpinWithinSpace
 		s.WillKeep(q, true)
 		defer s.WillKeep(q, false)
 	}
-	for _, id := range s.state.pins.ids() {
+	for _, id := range files {
 		bodies, err := s.state.bodiesIn(id)
 		if err == nil {
 			err = unpin(bodies)
@@ -285,7 +285,7 @@ func (s *logStore) unpinAll() error {
 			return err
 		}
 	}
-	return s.state.update((*stateTx).dropEmptyRefBuckets)
+	return nil
 }
 
 var errPinnedUnreadable = errors.New("a message body cannot be read")

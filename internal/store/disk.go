@@ -38,11 +38,11 @@ func (d *disk) refresh() space.Ledger {
 	d.ledger.Measure(m, settled)
 	l := d.ledger
 	warn := l.Low() && !d.warned
-	d.warned = (d.warned || warn) && l.Available(space.Producer) < 2*l.WarningLevel()
+	d.warned = (d.warned || warn) && l.WithoutRetained().Available(space.Producer) < 2*l.WarningLevel()
 	d.mu.Unlock()
 	if warn {
 		d.notice(fmt.Sprintf("disk space is low: puts will be refused after about %d MB more. Consume messages or free other space",
-			(l.Available(space.Producer)+l.Reusable())/1e6))
+			l.ForPuts()/1e6))
 	}
 	return l
 }
@@ -136,6 +136,7 @@ func (s *logStore) measureDisk() space.Measurement {
 	m.Removals = space.Promise{Needed: pending.removals + minReserve/2, Allocated: reserve}
 	m.NoReserve = s.noReserve.Load() || s.noSpare.Load()
 	if s.rep != nil {
+		m.Retained = s.rep.retainedBytes.Load()
 		return s.rep.withStopPromise(m)
 	}
 	return m

@@ -75,6 +75,10 @@ func (s *logStore) CanKeep() error {
 	}
 	probe := space.Cost{Stop: 1}
 	err := s.disk.admitAs(nil, space.Stop, probe)
+	if s.freeRetainedFor(err) {
+		s.disk.refresh()
+		err = s.disk.admitAs(nil, space.Stop, probe)
+	}
 	if err == nil {
 		s.disk.settle(probe)
 	}

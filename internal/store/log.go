@@ -17,7 +17,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/store/commit"
-	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
 // logStore is the Store on disk: a log in front of the state file. doc.go describes its parts.
@@ -517,7 +516,7 @@ func (s *logStore) Stats() Stats {
 	st.LogNeeded, st.LogLimit = uint64(s.uncheckpointed()), uint64(s.opt.LogSegments)*uint64(s.opt.SegmentSize)
 	st.Damaged, st.Repairs = s.damageCounts()
 	l := s.disk.estimate()
-	st.SpaceForPuts, st.SpaceWarning = uint64(l.Available(space.Producer)+l.Reusable()), uint64(l.WarningLevel())
+	st.SpaceForPuts, st.SpaceWarning = uint64(l.ForPuts()), uint64(l.WarningLevel())
 	st.MemoryMessages, st.MemoryBytes = s.vol.stats()
 	return st
 }

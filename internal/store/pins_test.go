@@ -343,19 +343,24 @@ func TestUnreadablePinnedFileDoesNotFailTheStore(t *testing.T) {
 
 func TestCrashWhileReplicatingPinnedFiles(t *testing.T) {
 	testtier.Long(t)
+	crashWhileReplicating(t, store.Replicate)
+	crashWhileReplicating(t, store.ReplicatePinned)
+}
+
+func crashWhileReplicating(t *testing.T, replicate func(store.Options, store.Applied) error) {
 	first := store.Applied{Index: 1, Term: 1}
 	for n, crashed := 1, true; crashed; n = nextPoint(n) {
 		disk := crashfs.New(scratchSub(t))
 		noError(t, pinnedBacklog(t, pinningOptions(disk, "/d/QM")).Close(store.Immediate, nil))
 		disk.CrashAt(n)
-		if err := store.Replicate(pinningOptions(disk, "/d/QM"), first); !disk.Dead() {
+		if err := replicate(pinningOptions(disk, "/d/QM"), first); !disk.Dead() {
 			noError(t, err)
 			crashed = false
 		}
 		disk, err := disk.Crash(crashfs.Random, uint64(n), scratchSub(t))
 		noError(t, err)
 		o := pinningOptions(disk, "/d/QM")
-		noError(t, store.Replicate(o, first), intact(o), store.Unreplicate(o))
+		noError(t, replicate(o, first), intact(o), store.Unreplicate(o))
 		s := mustOpen(t, o)
 		noError(t, holdsEvery(s, 1), s.Close(store.Preempt, nil))
 		wipe(t)

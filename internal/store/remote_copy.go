@@ -3,12 +3,12 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
-	"maps"
 	"math"
 	"slices"
 
-	bolt "go.etcd.io/bbolt"
+	"github.com/qmgrd/qmgrd/internal/store/space"
 )
 
 // A recovery group receives an export into a scratch directory, and loads it with ordinary commits, which reach all its instances.
@@ -47,30 +47,56 @@ func OpenCopy(o Options) (*Copy, error) {
 	return &Copy{Store: s, Index: s.rep.Applied().Index, log: s}, nil
 }
 
+// MergeLimit returns the bytes up to which a recovery group combines work in one commit. The ledger must admit that as a whole, so a
+// larger one would be refused on a disk that has space for its parts.
+func (r *ReplicaLog) MergeLimit() int { return int(min(loadBytes, r.s.disk.estimate().Margin()/2)) }
+
 // loader commits whenever its unit of work is large enough.
 type loader struct {
-	ctx context.Context
-	to  Store
-	tx  *Tx
+	ctx      context.Context
+	to       Store
+	maxBytes int
+	tx       *Tx
+	body     []byte // of the last copyMessage
 }
 
 func (l *loader) step() error {
-	if l.tx.bytes < loadBytes && l.tx.Len() < loadIntents {
+	if l.tx.bytes < l.maxBytes && l.tx.Len() < loadIntents {
 		return nil
 	}
 	return l.commit()
 }
 
+// commit may use the headroom of producers, as the consumers at the live site may have.
 func (l *loader) commit() error {
+	l.tx.class = space.Consumer
 	err := l.to.Commit(l.ctx, l.tx)
 	l.tx = &Tx{}
 	return cmp.Or(err, l.ctx.Err())
 }
 
-func eachSharedEntry(s Store, fn func(table Table, key, value []byte) error) error {
+// add puts all messages with the same body in one unit of work, so that they go on sharing it.
+func (l *loader) add(c copyRecord) error {
+	if c.kind != copySharer {
+		if err := l.step(); err != nil {
+			return err
+		}
+		l.body = c.b
+	}
+	if c.kind == copyEntry {
+		l.tx.Set(c.table, c.a, c.b)
+	} else {
+		l.tx.Put(c.q, c.s, Rec{Head: c.a, Body: l.body, Persistent: true})
+	}
+	return nil
+}
+
+type rangeFunc func(table Table, from, to []byte, fn func(key, value []byte) error) error
+
+func eachSharedEntry(each rangeFunc, fn func(table Table, key, value []byte) error) error {
 	for n := range math.MaxUint8 + 1 {
 		if table := Table(n); table != TableRecovery {
-			if err := s.Range(table, nil, nil, func(key, value []byte) error { return fn(table, key, value) }); err != nil {
+			if err := each(table, nil, nil, func(key, value []byte) error { return fn(table, key, value) }); err != nil {
 				return err
 			}
 		}
@@ -80,24 +106,29 @@ func eachSharedEntry(s Store, fn func(table Table, key, value []byte) error) err
 
 // Load replaces all of the active store but TableRecovery by a copy. It is not atomic, but it can be repeated.
 func (r *ReplicaLog) Load(ctx context.Context, from *Copy) error {
-	l := &loader{ctx, r.active.Load(), &Tx{}}
-	if err := l.clear(r.s); err != nil {
+	return r.replaceContents(ctx, from.log.state.eachCopyRecord) // a copy has no log
+}
+
+func (r *ReplicaLog) replaceContents(ctx context.Context, each func(func(copyRecord) error) error) error {
+	l := &loader{ctx: ctx, to: r.active.Load(), maxBytes: r.MergeLimit(), tx: &Tx{}}
+	empty := func() error {
+		l.tx = &Tx{}
+		if err := l.clear(r.s); err != nil {
+			return err
+		}
+		return r.Checkpoint(ctx) // frees the space
+	}
+	if err := empty(); err != nil {
 		return err
 	}
-	if err := r.Checkpoint(ctx); err != nil { // frees the space of the old data
-		return err
-	}
-	err := eachSharedEntry(from, func(table Table, key, value []byte) error {
-		l.tx.Set(table, slices.Clone(key), slices.Clone(value))
-		return l.step()
-	})
+	err := each(l.add)
 	if err == nil {
-		err = l.messages(from)
+		err = l.commit()
 	}
-	if err != nil {
-		return err
+	if errors.Is(err, ErrFull) { // a part is of no use, and would leave no space for a smaller copy
+		_ = empty() // the next attempt repeats it
 	}
-	return l.commit()
+	return err
 }
 
 func (l *loader) clear(s *logStore) error {
@@ -112,7 +143,7 @@ func (l *loader) clear(s *logStore) error {
 			return err
 		}
 	}
-	err = eachSharedEntry(l.to, func(table Table, key, _ []byte) error {
+	err = eachSharedEntry(l.to.Range, func(table Table, key, _ []byte) error {
 		l.tx.Unset(table, slices.Clone(key))
 		return l.step()
 	})
@@ -120,54 +151,4 @@ func (l *loader) clear(s *logStore) error {
 		return err
 	}
 	return l.commit()
-}
-
-// messages puts all messages with the same body in one unit of work, so that they go on sharing it.
-func (l *loader) messages(from *Copy) error {
-	sharers, err := from.log.state.sharers()
-	if err != nil {
-		return err
-	}
-	return from.Live(func(m Live) error {
-		all, shared := sharers[messageKey{m.Q, m.S}]
-		if !shared {
-			all = []messageKey{{m.Q, m.S}}
-		}
-		var body []byte
-		for i, key := range all {
-			rec, err := from.Read(key.q, key.s)
-			if err != nil {
-				return err
-			}
-			if i == 0 {
-				body = rec.Body
-			}
-			l.tx.Put(key.q, key.s, Rec{Head: slices.Clone(rec.Head), Body: body, Persistent: true})
-		}
-		return l.step()
-	})
-}
-
-// sharers has a key for each message whose body is shared. One message of each body lists them all, and the others list none.
-func (s *state) sharers() (map[messageKey][]messageKey, error) {
-	queues, err := s.queues()
-	if err != nil {
-		return nil, err
-	}
-	byBody := map[ref][]messageKey{}
-	err = s.view(func(tx *bolt.Tx) error {
-		for _, q := range queues {
-			eachBodyRef(tx, q, allSeqs, func(b pinnedBody) { byBody[b.body[0]] = append(byBody[b.body[0]], messageKey{b.q, b.s}) })
-		}
-		return nil
-	})
-	maps.DeleteFunc(byBody, func(_ ref, all []messageKey) bool { return len(all) == 1 })
-	sharers := map[messageKey][]messageKey{}
-	for _, all := range byBody {
-		for _, key := range all {
-			sharers[key] = nil
-		}
-		sharers[all[0]] = all
-	}
-	return sharers, err
 }

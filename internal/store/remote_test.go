@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"testing"
@@ -51,6 +52,22 @@ func FuzzRemoteBatches(f *testing.F) {
 			if tx != nil && slices.ContainsFunc(tx.Entries(), func(e Entry) bool { return e.Table == TableRecovery }) {
 				t.Fatal("the other group's history would be applied")
 			}
+		}
+	})
+}
+
+func FuzzCopyRecords(f *testing.F) {
+	var seed bytes.Buffer
+	for _, c := range []copyRecord{{kind: copyEntry, table: TableMeta, a: []byte("key")}, {kind: copyMessage, b: []byte("body")}, {kind: copySharer}, {kind: copyEnd}} {
+		_ = c.writeTo(&seed) // a buffer does not fail
+	}
+	f.Add(seed.Bytes())
+	f.Add(seed.Bytes()[:seed.Len()-1])
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var again bytes.Buffer
+		err := readCopyRecords(bytes.NewReader(data), func(c copyRecord) error { return c.writeTo(&again) })
+		if !bytes.HasPrefix(data, again.Bytes()) || err == nil && (len(data) < again.Len()+copyHeaderLen || data[again.Len()] != copyEnd) {
+			t.Fatalf("the records differ, or end without their mark: %v", err)
 		}
 	})
 }

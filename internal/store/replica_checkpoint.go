@@ -81,18 +81,22 @@ func (r *ReplicaLog) Retain(index uint64) { r.needed.Store(index) }
 // trim forgets the entries that are not retained, and returns the first segment to keep.
 func (r *ReplicaLog) trim() uint32 {
 	s := r.s
-	short := s.disk.refresh().Available(space.Producer) < 2*retainedSegments*s.opt.SegmentSize || s.refusing.Load() // retained segments are the first thing to give up
+	l := s.disk.refresh()
+	ample, giveUp := l.Available(space.Producer) >= 2*retainedSegments*s.opt.SegmentSize && !s.refusing.Load(), r.mustGiveUpRetained(l)
 	s.ck.mu.Lock()
 	defer s.ck.mu.Unlock()
 	start := s.ck.last.seg
-	first := max(start, retainedSegments) - retainedSegments
+	first := start
+	if ample { // nobody has asked for these
+		first = max(start, retainedSegments) - retainedSegments
+	}
 	if needed := r.needed.Load(); needed > 0 {
 		if slot, ok := r.index.slot(max(needed, r.index.prev) + 1); ok {
 			first = min(first, slot.seg)
 		}
 	}
 	first = r.keepForRemote(first)
-	if short {
+	if giveUp {
 		first = start
 	}
 	r.keptFrom = max(r.keptFrom, first)
@@ -109,6 +113,7 @@ func (r *ReplicaLog) releaseSegments() {
 	if err := r.s.dropBelow(r.trim()); err != nil {
 		r.s.notice(fmt.Sprintf("cannot delete an obsolete file: %v", err))
 	}
+	r.measureRetained()
 }
 
 // interruptCheckpoints makes checkpoints, compactions and exports give up until the returned function is called.

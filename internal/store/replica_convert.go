@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
@@ -42,7 +43,13 @@ func KindOf(fsys vfs.FS, dir string) (Kind, error) {
 }
 
 // Replicate turns the closed store in o.Dir into a replicated one whose contents are the state at a. It creates a store if there is none.
-func Replicate(o Options, a Applied) error {
+// Every release can read the result.
+func Replicate(o Options, a Applied) error { return replicate(o, a, false) }
+
+// ReplicatePinned is Replicate for instances that all read EntryFormat. Bodies stay in their segments, and so stay shared.
+func ReplicatePinned(o Options, a Applied) error { return replicate(o, a, true) }
+
+func replicate(o Options, a Applied, mayPin bool) error {
 	o.setDefaults()
 	if kind, err := KindOf(o.FS, o.Dir); err != nil || kind == Replicated {
 		return err
@@ -57,8 +64,9 @@ func Replicate(o Options, a Applied) error {
 	if err == nil {
 		err = s.Checkpoint(ctx)
 	}
+	pinned := false
 	if err == nil {
-		err = s.prepareStateFile()
+		pinned, err = s.prepareStateFile(mayPin)
 	}
 	if err == nil {
 		err = s.saveMessages(everyQueue, commit)
@@ -75,35 +83,47 @@ func Replicate(o Options, a Applied) error {
 	if err := s.Close(Immediate, nil); err != nil {
 		return err
 	}
+	if pinned {
+		return writeFormat(o.FS, o.Dir, formatReplicatedPinned)
+	}
 	return writeFormat(o.FS, o.Dir, formatReplicated)
 }
 
-// prepareStateFile ensures that other instances accept a copy: it must be intact, and they may not read references or patches.
-func (s *logStore) prepareStateFile() error {
+// prepareStateFile ensures that other instances accept a copy: it must be intact, and they may not read patches, or references unless
+// mayPin is set. It reports whether references remain.
+func (s *logStore) prepareStateFile(mayPin bool) (pinned bool, err error) {
 	s.ck.run.Lock()
 	defer s.ck.run.Unlock()
 	if err := s.state.verify(func(damagedBody) bool { return false }); err != nil {
-		return err
+		return false, err
 	}
-	if err := s.checkSpaceToConvert(); err != nil {
-		return err
+	files := s.state.pins.ids()
+	stays := func(id fileID) bool { return mayPin && id.seg != segBig } // a replicated store has no big files
+	pinned = slices.ContainsFunc(files, stays)
+	files = slices.DeleteFunc(files, stays)
+	if err := s.checkSpaceToConvert(files); err != nil {
+		return false, err
 	}
 	if err := s.unshareHeaders(); err != nil {
-		return fmt.Errorf("store each message header in full: %w", err)
+		return false, fmt.Errorf("store each message header in full: %w", err)
 	}
-	if err := s.unpinAll(); err != nil {
-		return fmt.Errorf("copy the message bodies from the log to the state file: %w", err)
+	err = s.unpinFiles(files)
+	if err == nil && !pinned {
+		err = s.state.update((*stateTx).dropEmptyRefBuckets)
 	}
-	return s.checkSpaceToConvert() // bodies take more space in pages than they did in their files
+	if err != nil {
+		return false, fmt.Errorf("copy the message bodies from the log to the state file: %w", err)
+	}
+	return pinned, s.checkSpaceToConvert(slices.DeleteFunc(s.state.pins.ids(), stays)) // bodies take more space in pages than in their files
 }
 
-// checkSpaceToConvert returns ErrFull unless the state file can take every nonpersistent message, and a copy of a shared body for
-// each of its messages, and the short bodies, whose pages may be half empty. The caller holds ck.run.
-func (s *logStore) checkSpaceToConvert() error {
+// checkSpaceToConvert returns ErrFull unless the state file can take every nonpersistent message, and from the files to unpin a copy
+// of a shared body for each of its messages, and the short bodies, whose pages may be half empty. The caller holds ck.run.
+func (s *logStore) checkSpaceToConvert(unpinned []fileID) error {
 	var cost space.Cost
 	var parts []string
 	var short int64
-	for _, id := range s.state.pins.ids() {
+	for _, id := range unpinned {
 		f := s.state.pins.file(id)
 		cost.Files += inStateFile(0, f.bytes-f.stored)
 		if f.hasShortBodies(s.delta.longBody) {

@@ -40,6 +40,9 @@ type ReplicaLog struct {
 	restored        atomic.Bool                 // RestoreSaved has ended
 	waitedInVain    atomic.Int64                // clock.Ticks of the last commit that got no newer report
 
+	retainedBytes atomic.Int64 // see measureRetained
+	spaceWaiters  atomic.Int32 // callers that wait for the retained log to be given up
+
 	needed   atomic.Uint64 // see Retain
 	format   atomic.Uint32 // see AllowFormat
 	mayPin   atomic.Bool   // see NoteReadable
@@ -155,6 +158,10 @@ func (r *ReplicaLog) Append(entries []LogEntry, commit uint64) error {
 		r.s.refusing.Store(true)
 		r.ReleaseStopSpace()
 		r.s.moreRoom()
+		err = r.append(entries, commit)
+	}
+	if errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) && r.retainedBytes.Load() > 0 {
+		r.GiveUpRetained()
 		err = r.append(entries, commit)
 	}
 	return err

@@ -106,6 +106,7 @@ func (r *ReplicaLog) loaded() {
 		r.gate = r.index.last()
 	}
 	r.end = r.s.w.position()
+	r.measureRetained()
 }
 
 // position is where the next frame goes.

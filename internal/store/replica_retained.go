@@ -1,6 +1,9 @@
 package store
 
-import "os"
+import (
+	"math"
+	"os"
+)
 
 // The segments before the checkpoint serve only to let another instance catch up. A start does not wait for them to be read, and if
 // anything is wrong with them, they are not used.
@@ -16,17 +19,22 @@ type retained struct {
 // openRetained returns the first segment to keep.
 func (r *ReplicaLog) openRetained(start position) uint32 {
 	l, first := r.s.files, start.seg
-	most := int64(retainedSegments)
+	most := retainedSegments * r.s.opt.SegmentSize
 	if limit := r.s.opt.RemoteLogLimit; limit > 0 {
-		most += 2 * limit / r.s.opt.SegmentSize // the limit does not count the frames' headers
+		most += 2 * min(limit, math.MaxInt64/4) // the limit does not count the frames' headers
 		r.RetainForRemote(RemoteUnknown)
 	}
-	for ; first > 1 && int64(start.seg-first) < most; first-- {
+	for ; first > 1 && most > 0; first-- {
 		seg, err := l.openSeg(first-1, os.O_RDWR)
 		if err != nil {
 			break
 		}
 		l.add(seg)
+		if r.s.opt.RemoteLogLimit > 0 { // segments shrink as the disk fills
+			most -= max(seg.size, r.s.opt.SegmentSize/16)
+		} else {
+			most -= r.s.opt.SegmentSize
+		}
 	}
 	r.retained = retained{first: first, end: start, applied: r.applied, indexed: make(chan struct{})}
 	return first

@@ -59,10 +59,11 @@ func (r *ReplicaLog) Space() (report SpaceReport, room uint64) {
 	}
 	l := s.disk.refresh()
 	s.checkpointIfShort(l)
-	room = uint64(l.Available(space.Producer) / 3)
-	if room == 0 && !s.refusing.Swap(true) {
+	if l.Available(space.Producer)/3 == 0 && !s.refusing.Swap(true) {
 		s.ck.ask()
 	}
+	l = l.WithoutRetained() // an append takes that space if it needs it
+	room = uint64(l.Available(space.Producer) / 3)
 	return SpaceReport{Measurement: l.Disk(), Index: index, Unsaved: s.Unsaved()}, room
 }
 

@@ -113,7 +113,7 @@ func (s *logStore) clearSaved() error {
 
 // BetterSuccessor reports whether the saved messages do not fit on this instance, but do on a replica. It follows Activate.
 func (r *ReplicaLog) BetterSuccessor() bool {
-	own, needed := r.s.disk.refresh().Disk(), sync.OnceValue(r.spaceToRestore)
+	own, needed := r.s.disk.refresh().WithoutRetained().Disk(), sync.OnceValue(r.spaceToRestore)
 	fitsOnlyThere := func(here, there int64) bool { return here < there && here < needed() && needed() <= there }
 	return slices.ContainsFunc(r.active.Load().leader.Space().Reports, func(report SpaceReport) bool {
 		electable := report.Index+maxInFlight >= r.Applied().Index
@@ -129,7 +129,7 @@ func unpromised(m space.Measurement) int64 {
 
 // SpaceMissingToRestore returns how many more bytes the saved messages need, on this disk or in the space that a quorum has reported.
 func (r *ReplicaLog) SpaceMissingToRestore(ofQuorum int64) int64 {
-	return max(r.spaceToRestore()-min(r.s.disk.refresh().Available(space.Stop), ofQuorum), 0)
+	return max(r.spaceToRestore()-min(r.s.disk.refresh().WithoutRetained().Available(space.Stop), ofQuorum), 0)
 }
 
 // spaceToRestore is not positive if the saved messages fit in memory.

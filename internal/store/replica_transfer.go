@@ -28,6 +28,28 @@ func readyPath(dir string) string    { return statePath(dir) + ".ready" }
 // Reads fail if Live or Close is waiting, or with ErrCopyCancelled.
 func (r *ReplicaLog) Export(send func(at Applied, size int64, file io.Reader) error) error {
 	s := r.s
+	return r.export(func(at Applied, size int64, valid context.Context) error {
+		ranges := s.state.pinnedRanges()
+		if cause := context.Cause(valid); cause != nil {
+			return cause
+		}
+		f, err := s.state.nat.OpenNative(s.state.path, os.O_RDONLY, 0)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		file := io.NewSectionReader(f, 0, size)
+		for _, pinned := range ranges {
+			size += pinned.encodedSize()
+		}
+		in := io.MultiReader(&rangeEncoder{state: s.state, ranges: ranges}, file)
+		return send(at, size, exportReader{r, snapshotReader{in: in, valid: valid}})
+	})
+}
+
+// export calls send with a complete checkpoint and the size of the state file. valid ends before checkpoints resume.
+func (r *ReplicaLog) export(send func(at Applied, size int64, valid context.Context) error) error {
+	s := r.s
 	// A new member cannot use a copy that does not name it, so it waits for a backup that began earlier.
 	if last, err := s.state.applied(); err == nil && !bytes.Equal(last.Members, r.Applied().Members) {
 		if err := s.Checkpoint(context.Background()); err != nil {
@@ -53,24 +75,13 @@ func (r *ReplicaLog) Export(send func(at Applied, size int64, file io.Reader) er
 	if err == nil {
 		err = s.state.view(func(tx *bolt.Tx) error { size = tx.Size(); return nil })
 	}
-	ranges := s.state.pinnedRanges()
 	if cause := context.Cause(suspended.valid); cause != nil {
 		return cause
 	}
 	if err != nil {
 		return s.fail(err)
 	}
-	f, err := s.state.nat.OpenNative(s.state.path, os.O_RDONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	file := io.NewSectionReader(f, 0, size)
-	for _, pinned := range ranges {
-		size += pinned.encodedSize()
-	}
-	in := io.MultiReader(&rangeEncoder{state: s.state, ranges: ranges}, file)
-	return send(at, size, exportReader{r, snapshotReader{in: in, valid: suspended.valid}})
+	return send(at, size, suspended.valid)
 }
 
 // ExportIsExact reports whether the current export holds only whole units of work. Otherwise it lacks messages that later entries

@@ -34,6 +34,10 @@ func (s *logStore) spillFor(t *Tx, value []byte) (*Spilled, error) {
 	v := s.vol
 	v.mu.Lock()
 	r, err := v.spillAndUnlock(t, false, nil, value)
+	if s.freeRetainedFor(err) {
+		v.mu.Lock()
+		r, err = v.spillAndUnlock(t, false, nil, value)
+	}
 	if err != nil {
 		return nil, err
 	}

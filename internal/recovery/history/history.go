@@ -232,7 +232,7 @@ func (s State) Force(heard State, m Moment) (State, error) {
 	case s.Role == Live:
 		return s, errors.New("this group is already live")
 	case s.Loading:
-		return s, errors.New("this group has loaded only a part of a new copy; the instance that received the copy must lead and finish")
+		return s, errors.New("this group has loaded only a part of a new copy; it needs the live group, or the instance that received the copy must lead and finish")
 	case s.Empty():
 		return s, errors.New("this group has never received the data")
 	}

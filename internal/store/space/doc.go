@@ -13,7 +13,8 @@
 //
 // Each promise is met first from the space that is allocated for it, such as the free pages of the state file, and then from the disk.
 //
-// Log that is retained for a replica or a recovery group ranks below all of these. It is kept only while producers have space Available.
+// Log that is retained for a replica or a recovery group ranks below all of these. It is given up when work would be refused
+// that its space can admit, or when the ledger is Starved.
 //
 // # Classes
 //

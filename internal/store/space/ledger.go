@@ -45,6 +45,8 @@ type Measurement struct {
 	LogTail int64 `json:"logTail"` // allocated for the log, and not written yet
 	Longest int64 `json:"longest"` // no stored message is longer
 
+	Retained int64 `json:"-"` // the part of Stored that is log for a replica or a recovery group
+
 	Checkpoint Promise `json:"checkpoint"` // the free pages of the state file are allocated for it
 	Removals   Promise `json:"removals"`   // the reserve is allocated for it
 	Stop       Promise `json:"stop"`
@@ -218,11 +220,47 @@ func (l Ledger) Reusable() int64 {
 	return max(l.disk.Checkpoint.Allocated-l.disk.Checkpoint.Needed-l.disk.StopPages-l.unmeasured().Checkpoint, 0)
 }
 
+// Releasable returns the retained log that work may claim. Less than a margin is not worth the full copy that its loss causes.
+func (l Ledger) Releasable() int64 {
+	if l.disk.Retained < l.Margin() {
+		return 0
+	}
+	return l.disk.Retained
+}
+
+// WithoutRetained returns the ledger as it would be if the Releasable log were given up.
+func (l Ledger) WithoutRetained() Ledger {
+	n := l.Releasable()
+	l.disk.Free, l.disk.Stored, l.disk.Retained = l.disk.Free+n, l.disk.Stored-n, l.disk.Retained-n
+	return l
+}
+
+// RetainedCovers reports whether giving up the retained log would end a shortage.
+func (l Ledger) RetainedCovers(s Shortage) bool {
+	return l.Releasable() > 0 && s.Needed-s.Free <= l.Releasable()
+}
+
+// Starved reports whether the retained log must go before any work is refused: a promise cannot be kept, or no checkpoint could
+// make space for a producer, and that log would.
+func (l Ledger) Starved() bool {
+	if l.disk.NoReserve || l.Available(Stop) == 0 {
+		return true
+	}
+	l.disk.Checkpoint.Needed, l.charged = 0, l.measured
+	return l.Available(Producer) == 0 && l.WithoutRetained().Available(Producer) > 0
+}
+
+// ForPuts returns about how many more bytes producers can add.
+func (l Ledger) ForPuts() int64 { return l.WithoutRetained().Available(Producer) + l.Reusable() }
+
+// LargestLoad returns the size of a copy that fits twice, as it must while it is loaded, with the headroom of producers and the reserve.
+func (l Ledger) LargestLoad() int64 { return max(l.Capacity()-6*l.Margin(), 0) / 2 }
+
 // WarningLevel is the space for producers below which the disk is Low.
 func (l Ledger) WarningLevel() int64 { return max(l.Capacity()/5, maxMargin) }
 
 // Low reports whether the operator should be warned.
-func (l Ledger) Low() bool { return l.Available(Producer)+l.Reusable() < l.WarningLevel() }
+func (l Ledger) Low() bool { return l.ForPuts() < l.WarningLevel() }
 
 // Tight reports whether the store should return unused space to the file system, even if that takes more work.
 func (l Ledger) Tight() bool { return l.Available(Producer) < l.WarningLevel() }

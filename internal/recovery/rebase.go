@@ -1,0 +1,291 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/recovery/history"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/store/space"
+)
+
+// Receiving and loading a full copy. It runs in the leader's loop.
+
+// scratchDir holds a copy while it is received and loaded.
+const scratchDir = "rebase"
+
+// nextScratchSuffix names the directory of a copy that is to replace the one in scratchDir.
+const nextScratchSuffix = ".new"
+
+var errOlderCopy = errors.New("the new copy is older than this group's data")
+
+func (l *Link) scratch() store.Options {
+	o := l.cfg.Store
+	return store.Options{Dir: filepath.Join(o.Dir, scratchDir), FS: o.FS, Clock: o.Clock, Progress: o.Progress}
+}
+
+func (l *Link) removeScratch() error {
+	l.hasCopy = false
+	return l.removeScratchFiles()
+}
+
+func (l *Link) removeScratchFiles() error {
+	o := l.scratch()
+	return errors.Join(o.FS.RemoveAll(o.Dir+nextScratchSuffix), o.FS.RemoveAll(o.Dir))
+}
+
+// removeStaleScratch frees the copy of a former leader, once another leader has whole data.
+func (l *Link) removeStaleScratch() {
+	fsys, dir := l.cfg.Store.FS, l.scratch().Dir
+	if _, err := fsys.Stat(dir); err != nil {
+		return
+	}
+	for l.sleep(l.ctx, tick) && l.record.Load() == nil {
+		if s := l.Status(); s.InSync() || s.Local.Serving {
+			l.ownScratch.Do(func() { _ = l.removeScratchFiles() }) // the next start tries again
+			return
+		}
+	}
+}
+
+// copyHeader is the payload of frameCopy.
+type copyHeader struct {
+	size, millis int64
+	stamp        uint64
+
+	// Only before records. Files contain both.
+	index uint64
+	state *history.State
+}
+
+func (h copyHeader) frame() frame {
+	b := appendNumbers(nil, uint64(h.size), uint64(h.millis), h.stamp)
+	if h.state != nil {
+		b = append(appendNumbers(b, h.index), encode(h.state)...)
+	}
+	return frame{frameCopy, b}
+}
+
+func parseCopyHeader(b []byte) (h copyHeader, err error) {
+	if len(b) < copyFrameLen || be.Uint64(b) > math.MaxInt64/4 {
+		return h, errFrame
+	}
+	h.size, h.millis, h.stamp = int64(be.Uint64(b)), int64(be.Uint64(b[8:])), be.Uint64(b[16:])
+	if b = b[copyFrameLen:]; len(b) == 0 {
+		return h, nil
+	}
+	h.state = &history.State{}
+	if len(b) < 8 || json.Unmarshal(b[8:], h.state) != nil || !h.state.Valid() || h.state.Empty() {
+		return h, errFrame
+	}
+	h.index = be.Uint64(b)
+	return h, nil
+}
+
+// rebase replaces the data by a full copy.
+func (l *Link) rebase(c *connection, f frame) error {
+	h, err := parseCopyHeader(f.payload)
+	if err != nil || c.confirmed.Load() != 0 || h.state != nil && !l.hasNoData() {
+		return errFrame
+	}
+	c.rebasing.Store(true)
+	l.announce() // the next chance is after the rebase
+	if !l.hasOnlyScratch() {
+		if err := l.removeScratch(); err != nil {
+			return err
+		}
+	}
+	receive := l.receiveFiles
+	if h.state != nil {
+		receive = l.receiveRecords
+	}
+	index, err := receive(h, &copyReader{conn: c})
+	if err != nil {
+		return err
+	}
+	l.follower.last, l.follower.boundary, l.follower.applied = index, index, l.stored.Position.Index
+	c.confirmed.Store(index)
+	c.rebasing.Store(false)
+	signal(c.urge)
+	return nil
+}
+
+// receiveRecords loads the first copy as it arrives, and returns its index.
+func (l *Link) receiveRecords(h copyHeader, in io.Reader) (uint64, error) {
+	if limit := l.node.QuorumSpace(space.Ledger.Capacity); h.size > limit {
+		return 0, fmt.Errorf("the data has %d MB, and group %s can take %d MB; add space there", h.size/1e6+1, l.cfg.Name, limit/1e6)
+	}
+	if err := l.beginLoad(h, *h.state); err != nil {
+		return 0, err
+	}
+	if err := l.lead.Log.LoadRecords(l.ctx, in); err != nil {
+		return 0, fmt.Errorf("a new copy cannot be loaded: %w", err)
+	}
+	l.rebases.Add(1)
+	return h.index, l.endLoad()
+}
+
+// receiveFiles leaves the old data usable until the whole copy is on disk and has been checked. It returns the copy's index.
+func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
+	receive := store.ReceiveCopy
+	if l.hasOnlyScratch() {
+		receive = l.replaceScratch
+	}
+	l.hasCopy = true // resumeLoad tidies up after a failure
+	if limit := l.largestCopy(); h.size > limit {
+		remedy := "Add space there, or re-create that group, which deletes its old copy and needs the space only once"
+		if l.hasNoData() {
+			remedy = "Add space there, or upgrade group " + l.cfg.Peer + ", so that its copy needs the space only once"
+		}
+		return 0, fmt.Errorf("a new copy has %d MB, and group %s can take %d MB: it must fit beside the old data, and twice on most instances. %s",
+			h.size/1e6+1, l.cfg.Name, limit/1e6, remedy)
+	}
+	if err := receive(l.scratch(), h.size, in); store.IsDamage(err) {
+		l.damaged = true
+		return 0, fmt.Errorf("the new copy is damaged, so the old one stays; the error log of group %s names the messages to remove: %w", l.cfg.Peer, err)
+	} else if err != nil {
+		return 0, fmt.Errorf("a new copy cannot be received: %w", err)
+	}
+	copied, state, err := openCopy(l.scratch())
+	if err != nil {
+		return 0, err
+	}
+	defer copied.Close(store.Preempt, nil)
+	if err := l.beginLoad(h, state); err != nil {
+		return 0, err
+	}
+	return copied.Index, l.load(copied)
+}
+
+// hasOnlyScratch reports whether the scratch directory has the group's only whole copy, which it could not load.
+func (l *Link) hasOnlyScratch() bool { return l.stored.Loading && !l.stored.Partial && l.hasCopy }
+
+// replaceScratch is store.ReceiveCopy, but keeps the copy in scratch until the new one is complete.
+func (l *Link) replaceScratch(scratch store.Options, size int64, in io.Reader) error {
+	fsys, next := scratch.FS, scratch
+	next.Dir += nextScratchSuffix
+	if err := fsys.RemoveAll(next.Dir); err != nil {
+		return err
+	}
+	defer fsys.RemoveAll(next.Dir) // removeScratch tries again
+	if err := store.ReceiveCopy(next, size, in); err != nil {
+		return err
+	}
+	copied, state, err := openCopy(next)
+	if err != nil {
+		return err
+	}
+	if err := copied.Close(store.Preempt, nil); err != nil || !l.stored.Follows(state) {
+		return cmp.Or(err, errOlderCopy)
+	}
+	if err := fsys.RemoveAll(scratch.Dir); err != nil {
+		return err
+	}
+	if err := fsys.Rename(next.Dir, scratch.Dir); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(scratch.Dir))
+}
+
+// beginLoad marks the data as incomplete. copied is the state within the copy.
+func (l *Link) beginLoad(h copyHeader, copied history.State) error {
+	if !l.stored.Follows(copied) {
+		return errOlderCopy
+	}
+	tx, next := &store.Tx{}, l.stored
+	next.State, next.Time, next.Listed, next.Hold = next.Load(copied), h.millis, false, false
+	next.Position, next.Partial = next.Position.Stamped(h.stamp), h.state != nil
+	l.currentAt.Store(0)
+	if err := l.clearList(tx); err != nil {
+		return err
+	}
+	return l.commit(tx, next)
+}
+
+func (l *Link) endLoad() error {
+	next := l.stored
+	next.Loading, next.Partial = false, false
+	l.cfg.Log.Info().Msgf("loaded a full copy from group %s", l.cfg.Peer)
+	return l.commit(&store.Tx{}, next)
+}
+
+func openCopy(o store.Options) (*store.Copy, history.State, error) {
+	copied, err := store.OpenCopy(o)
+	if err != nil {
+		return nil, history.State{}, err
+	}
+	r, err := readRecord(copied)
+	if err == nil && r.Empty() {
+		err = errors.New("the new copy has no history")
+	}
+	if err != nil {
+		return nil, history.State{}, errors.Join(err, copied.Close(store.Preempt, nil))
+	}
+	return copied, r.At(copied.Index), nil
+}
+
+func (l *Link) load(copied *store.Copy) error {
+	l.rebases.Add(1)
+	l.copyUpTo = 0
+	if err := l.lead.Log.Load(l.ctx, copied); err != nil {
+		l.hasCopy = !store.IsDamage(err)   // otherwise a new one is fetched
+		if errors.Is(err, store.ErrFull) { // this is the only whole copy, so only a clearly smaller one may replace it
+			l.copyUpTo = int64(store.DiskUsage(l.cfg.Store.FS, l.scratch().Dir)) / 4 * 3
+		}
+		return fmt.Errorf("a new copy cannot be loaded: %w", err)
+	}
+	return l.endLoad()
+}
+
+// resumeLoad finishes an interrupted rebase if this instance has its copy, and then removes the copy.
+func (l *Link) resumeLoad() error {
+	switch c := l.connected(); {
+	case !l.hasCopy:
+		return nil
+	case !l.stored.Loading, l.stored.Partial:
+		return l.removeScratch()
+	case l.clk.Now().Before(l.retryAt):
+		return nil
+	case l.follower != nil, l.copyUpTo > 0 && c != nil && l.stored.Follows(c.first.State): // a smaller copy is asked for first
+		return nil
+	}
+	l.waiting.Do(l.cfg.OnWaiting)
+	copied, state, err := openCopy(l.scratch())
+	if err == nil {
+		defer copied.Close(store.Preempt, nil)
+	}
+	if err != nil || state.Position != l.stored.Position.Stamped(0) {
+		l.hasCopy = false
+		return errors.New("this instance cannot finish the rebase; it needs the live group, or the instance that received the copy must lead")
+	}
+	return l.load(copied)
+}
+
+// copyReader reads the contents of consecutive data frames.
+type copyReader struct {
+	conn *connection
+	rest []byte
+}
+
+func (r *copyReader) Read(p []byte) (int, error) {
+	for len(r.rest) == 0 {
+		select {
+		case f := <-r.conn.received:
+			if f.kind != frameData {
+				return 0, errFrame
+			}
+			r.rest = f.payload
+		case <-r.conn.ctx.Done():
+			return 0, fmt.Errorf("the connection has ended: %v", context.Cause(r.conn.ctx))
+		}
+	}
+	n := copy(p, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
+}
