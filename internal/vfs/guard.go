@@ -43,5 +43,5 @@ func OpenLog(name string, perm fs.FileMode) (*os.File, error) {
 	if role := guardOf(name); role != nil {
 		return openInRole(role, name, os.O_CREATE|os.O_APPEND|os.O_RDWR, perm, lockFileShared)
 	}
-	return os.OpenFile(name, os.O_CREATE|os.O_APPEND|os.O_WRONLY, perm)
+	return openFile(name, os.O_CREATE|os.O_APPEND|os.O_WRONLY, perm)
 }

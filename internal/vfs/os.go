@@ -26,7 +26,7 @@ var (
 
 func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	// A data file is never a link: who can write the directory must not be able to lead us elsewhere.
-	f, err := os.OpenFile(name, flag|syscall.O_NOFOLLOW, perm)
+	f, err := openFile(name, flag|syscall.O_NOFOLLOW, perm)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,15 @@ func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 }
 
 func (osFS) OpenNative(name string, flag int, perm fs.FileMode) (*os.File, error) {
-	return os.OpenFile(name, flag|syscall.O_NOFOLLOW, perm)
+	return openFile(name, flag|syscall.O_NOFOLLOW, perm)
+}
+
+func openFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
+	f, err := os.OpenFile(name, flag, perm)
+	if err == nil && flag&(os.O_WRONLY|os.O_RDWR) != 0 {
+		discardOldWriteError(f)
+	}
+	return f, err
 }
 
 func (osFS) Durable(_ string, commit func() error) error {
@@ -81,6 +89,7 @@ func (osFS) Lock(name string) (io.Closer, error) {
 		}
 		return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
 	}
+	discardOldWriteError(f)
 	return heldLock{f}, nil
 }
 

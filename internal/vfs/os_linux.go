@@ -70,6 +70,20 @@ func lockFileShared(f *os.File) error {
 	return err
 }
 
+// discardOldWriteError is for a file that has just been opened. If NFS refused the writes of an instance that had lost its locks, the
+// kernel reports that to the next process on this host that syncs or closes the file. NFS has dropped those pages, so the error says
+// nothing about the data. On a local disk it does, and it stays.
+func discardOldWriteError(f *os.File) {
+	var st unix.Statfs_t
+	if raw, err := f.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			if unix.Fstatfs(int(fd), &st) == nil && st.Type == unix.NFS_SUPER_MAGIC {
+				_ = unix.Fdatasync(int(fd))
+			}
+		})
+	}
+}
+
 func unlockFile(f *os.File) error {
 	return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK})
 }

@@ -23,6 +23,8 @@ func lockFile(f *os.File) error { return flock(f, unix.LOCK_EX) }
 // lockFileShared does nothing: multi-instance queue managers are supported on Linux only.
 func lockFileShared(*os.File) error { return nil }
 
+func discardOldWriteError(*os.File) {}
+
 func unlockFile(f *os.File) error { return flock(f, unix.LOCK_UN) }
 
 // fileLocked has no way to ask but to try; a shared lock for a moment disturbs other askers least.

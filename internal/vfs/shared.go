@@ -61,7 +61,7 @@ func openInRole(role Role, name string, flag int, perm fs.FileMode, lock func(*o
 	if err := role.Err(); err != nil {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
 	}
-	f, err := os.OpenFile(name, flag&^os.O_TRUNC, perm)
+	f, err := openFile(name, flag&^os.O_TRUNC, perm)
 	if err != nil {
 		return nil, err
 	}

@@ -76,6 +76,7 @@ keep_putting() {
       nap 0.3
     done
     exec {to}>&- {from}<&-
+    nap 0.5
   done
 }
 is_putting() { [ "$(grep -c "^$round/" "$t/acknowledged-$1")" -ge 5 ]; }
@@ -185,6 +186,7 @@ eventually listens a
 check_messages a
 at a endmqm -w QM1 >/dev/null
 wait "$foreground"
+[ "$(grep -c ^AMQ8004I $shared/errors/AMQERR01.LOG)" = 2 ] # both hosts can write to files in which their writes were once refused
 qmgrd check QM1 --data /srv/nfs
 echo "$(cat "$t"/{acknowledged-PERSISTENT,put-by-successors} | wc -l) acknowledged persistent messages were found once"
 umount /mnt/{a,b} "$t"/uts-{a,b}
