@@ -41,6 +41,8 @@ func (e *env) stopInstance(dir, qm string, ha *web.NativeHA, active bool, mode s
 	case ha.BreaksQuorum():
 		return fmt.Errorf("%w: QUORUM(%s) would be lost without %s; start the other instances, or stop it without -s and -x",
 			errWrongInstance, ha.Quorum(), ha.Instance)
+	case active && ha.NoSuccessor() != "":
+		return fmt.Errorf("%w: %s", errWrongInstance, ha.NoSuccessor())
 	}
 	return e.stopWith(dir, qm, url.Values{"mode": {mode}}, wait)
 }

@@ -37,6 +37,7 @@ type site struct {
 	*env
 	dir, qm string
 	limit   time.Duration
+	advice  string // what to do if the command does not complete
 }
 
 func (e *env) recoveryCmd() *cobra.Command {
@@ -108,6 +109,9 @@ func (s *site) await(done func(*recovery.Status) bool) error {
 			return nil
 		}
 		state := strings.Join(append([]string{st.Status}, st.Warnings...), "; ")
+		if s.advice != "" {
+			state += ". " + s.advice
+		}
 		if time.Since(noticed) > noticeEvery {
 			noticed = time.Now()
 			fmt.Fprintln(s.stderr, "still waiting:", textfile.Escape(state))
@@ -123,16 +127,31 @@ func (s *site) switchRoles() error {
 	if err := s.command(url.Values{"action": {"switch"}}, &before); err != nil {
 		return err
 	}
-	var live, other recovery.Group
-	cancelled := false
+	// roles returns the group that is to be live, and then the one that was.
+	roles := func(now *recovery.Status) (live, other recovery.Group) {
+		if before.Local.Role == history.Live {
+			return now.Remote, now.Local
+		}
+		return now.Local, now.Remote
+	}
+	live, other := roles(&before)
+	s.advice = fmt.Sprintf("If group %s has ended, its error log says why: correct that and start it, or leave it stopped and run "+
+		"qmgrd recovery failover on group %s", live.Name, other.Name)
+	var cancelled, gaveBack bool
 	err := s.await(func(now *recovery.Status) bool {
 		cancelled = max(now.Local.Forced, now.Remote.Forced) > before.Local.Forced
-		live, other = now.Local, now.Remote
-		if before.Local.Role == history.Live {
-			live, other = other, live
+		live, other = roles(now)
+		gaveBack = live.GaveBack != "" && live.Takeovers > max(before.Local.Takeovers, before.Remote.Takeovers)
+		if gaveBack {
+			s.advice = fmt.Sprintf("If group %s does not take the role back, start it, or leave it stopped, correct the error and run "+
+				"qmgrd recovery failover on group %s", other.Name, live.Name)
+			return cancelled || other.Serving
 		}
 		return cancelled || live.Serving && other.Role == history.Recovery && now.InSync()
 	})
+	if err == nil && gaveBack && !cancelled {
+		return fmt.Errorf("%s. Group %s is live again; correct the error, and repeat the switch", live.FailedSwitch(), other.Name)
+	}
 	if cancelled {
 		return errors.New("a forced switch has cancelled the planned one; dspmq -g shows which group is live")
 	}
@@ -162,6 +181,7 @@ func (s *site) failover(acceptLoss bool) error {
 	if before.Disabled {
 		fmt.Fprintf(s.stdout, "Remove Enabled=No and restart this group before group %s starts, or both will serve.\n", before.Remote.Name)
 	}
+	s.advice = "If the queue manager has ended, its error log says why: correct that and start it"
 	if err := s.await(func(now *recovery.Status) bool { return now.Local.Serving }); err != nil {
 		return err
 	}

@@ -47,9 +47,13 @@ func TestRecoverySwitchNeedsAReadySiteAndOutlivesOlderEdits(t *testing.T) {
 	east.recover("switch")
 	east.editRole("Recovery")
 	west.editRole("Live")
+	east.restartAs("Recovery", "")
+	west.awaitCopy()
 	west.recover("switch", "--timeout", "1m")
 	west.awaitState(history.Recovery, recovery.Normal)
 	east.mqsc("DISPLAY QLOCAL(FROM.SCRIPT)")
+	west.restartAs("Live", " Enabled=No")
+	west.awaitState(history.Recovery, recovery.Disconnected)
 }
 
 func TestRecoveryRejoinSetsConsumedMessagesApart(t *testing.T) {

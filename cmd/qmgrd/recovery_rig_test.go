@@ -32,6 +32,8 @@ type region struct {
 	other     *region
 
 	role, local, remote string // GroupRole, and further keys of the two stanzas
+
+	startFlags []string
 }
 
 func (r *region) ok(errs ...error) {
@@ -115,7 +117,7 @@ func (r *region) start() {
 			}
 		}
 		r.ok(os.WriteFile(h.path("qm.ini"), []byte(ini), 0o600))
-		h.want(0, "", "qmgrd", "start", "QM1", "--detach", "--listen", r.listeners[i])
+		h.want(0, "", append([]string{"qmgrd", "start", "QM1", "--detach", "--listen", r.listeners[i]}, r.startFlags...)...)
 	}
 }
 

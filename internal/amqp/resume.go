@@ -46,3 +46,6 @@ func (e *Engine) Listening() (n int) {
 	}
 	return n
 }
+
+// IsListening reports whether a channel has its port.
+func (e *Engine) IsListening(channel string) bool { return e.portOf(channel) != nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -44,6 +45,8 @@ type process struct {
 	qm        *qmgr.Manager
 	changes   *changelog.Log
 	traces    trace.Hub
+
+	parsed atomic.Pointer[parsedConfig] // see currentConfig
 
 	httpAddr  string
 	metricsAt string // address of the metrics, when a container asks for them

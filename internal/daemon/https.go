@@ -19,6 +19,8 @@ import (
 
 const httpsDir = "https" // holds the generated certificate
 
+var errInsecureAddress = errors.New("--http-insecure needs a loopback address; omit it to serve TLS on any address")
+
 // openHTTP opens the port of --http, of qm.ini, or the one that a container's environment asks for.
 func (d *daemon) openHTTP() error {
 	if d.opt.HTTP != "" {
@@ -54,7 +56,7 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 			return err
 		}
 	} else if !isLoopback(host) {
-		return errors.New("--http-insecure needs a loopback address; omit it to serve TLS on any address")
+		return errInsecureAddress
 	}
 	l, err := d.act.Listen(addr, 0)
 	if err != nil {

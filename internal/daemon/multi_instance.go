@@ -31,6 +31,11 @@ type multiInstance struct {
 
 	fenceOnce sync.Once
 	hosting   atomic.Bool // the process has its listeners and services
+
+	// See servingFile.
+	described []byte        // by this instance
+	heard     servingRecord // from the other one
+	warnOnce  sync.Once
 }
 
 // fenceLogWait limits the wait for the last log entry, whose file can be on the file server.
@@ -45,10 +50,7 @@ func newMultiInstance(p *process) *multiInstance {
 // its sockets for as long as its files hang.
 func (m *multiInstance) fence() {
 	m.fenceOnce.Do(func() {
-		if !m.opt.Embedded {
-			m.act.ShutDownSockets()
-		}
-		m.act.RefuseIdle(true)
+		m.dropClients(!m.opt.Embedded)
 		exit := sync.OnceFunc(func() { m.opt.Exit(faultCode) })
 		defer m.clk.AfterFunc(fenceLogWait, exit).Stop()
 		if m.hosting.Load() {
@@ -69,8 +71,8 @@ func (m *multiInstance) fenceUnlessActive() {
 
 func (m *multiInstance) AwaitActive(ctx context.Context) (err error) {
 	options := standby.Options{Dir: m.dir, Clock: m.clk, TryLock: m.tryLock, Waiting: m.announce}
-	checker := m.newChecker()
-	options.Check = func(active standby.Instance) string { return m.checkStandby(ctx, checker, active) }
+	check := m.newStartCheck()
+	options.Check = func(active standby.Instance) string { return m.checkStandby(ctx, check, active) }
 	if !vfs.IsLocal(m.dir) {
 		options.ConfirmLock = vfs.ConfirmLock
 	}

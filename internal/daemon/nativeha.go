@@ -12,13 +12,13 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
-	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/standby/readiness"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web"
 )
@@ -33,6 +33,7 @@ type replication struct {
 	instance    atomic.Pointer[nativeha.Instance] // nil until it has opened its data
 	store       store.Store                       // nil until it is active
 	stopMetrics func()                            // frees the metrics port for the queue manager
+	replicaOnce sync.Once
 
 	lost      chan struct{}
 	fenceOnce sync.Once
@@ -45,10 +46,10 @@ func (r *replication) AwaitActive(ctx context.Context) error {
 	}
 	settings := r.cfg.NativeHA
 	settings.AssumeRestored = settings.AssumeRestored && !wasRestarted() // nothing was restored while this process ran
-	checker := r.newChecker()
+	check := r.newStartCheck()
 	instance, err := nativeha.Start(nativeha.Options{Config: settings, QueueManager: r.opt.Name, Version: Version, Store: r.storeOptions, Log: r.log,
 		Keys: &tlsconfig.Keys{Log: r.log, Home: r.dir, PasswordFile: r.cfg.KeyPasswordFile}, ReadUsers: r.usersToImport,
-		Readiness: checker.Check(ctx, r.needs(&r.cfg)), ReadConfig: r.rereadSettings,
+		Readiness: check.run(ctx, r.cfg, readiness.Needs{}), ReadConfig: r.rereadSettings,
 		OnLeader: r.leadsWithoutServing, StopServing: func() { r.life.Send(lifecycle.GroupRoleEnded{}) }})
 	if err != nil {
 		return err
@@ -63,17 +64,14 @@ func (r *replication) AwaitActive(ctx context.Context) error {
 
 	waiting := obs.NewGroup(ctx, r.log)
 	waiting.Go("role", r.announceReplica)
-	waiting.Go("readiness", func(ctx context.Context) error { return r.keepChecking(ctx, checker) })
+	waiting.Go("readiness", func(ctx context.Context) error { return r.keepChecking(ctx, check) })
 	r.store, err = instance.AwaitActive(ctx)
 	waiting.Stop()
 	return errors.Join(err, waiting.Wait())
 }
 
 func (r *replication) rereadSettings() (nativeha.Config, error) {
-	cfg, err := config.Read(r.dir, r.opt.containerConfig()...)
-	if err == nil {
-		err = r.opt.readEnvironment(&cfg)
-	}
+	cfg, err := r.currentConfig()
 	return cfg.NativeHA, err
 }
 
@@ -187,10 +185,14 @@ func (r *replication) announceReplica(ctx context.Context) error {
 		}
 	}
 	r.log.Info().Str(obs.FieldAMQ, "AMQ3200I").Msgf("instance %s of %s has started as a replica", r.cfg.NativeHA.Name, r.opt.Name)
-	if r.opt.OnReplica != nil {
-		r.opt.OnReplica()
-	}
+	r.reportReplica()
 	return nil
+}
+
+func (r *replication) reportReplica() {
+	if r.opt.OnReplica != nil {
+		r.replicaOnce.Do(r.opt.OnReplica)
+	}
 }
 
 func (r *replication) refuseReplication() error {

@@ -51,10 +51,7 @@ func (r *replication) explainsFailure() bool {
 func (r *replication) fence() {
 	r.fenceOnce.Do(func() {
 		r.fencedAt.Store(new(r.clk.Now()))
-		if r.opt.Restart != nil { // the process is ours alone
-			r.act.ShutDownSockets()
-		}
-		r.act.RefuseIdle(true)
+		r.dropClients(r.opt.Restart != nil)
 		r.listeners.CloseAll()
 		r.services.SignalAll()
 	})

@@ -3,21 +3,42 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"os"
+	"os/user"
+	"path/filepath"
 
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/standby/readiness"
 )
 
-func (p *process) newChecker() *readiness.Checker {
-	return &readiness.Checker{Host: standby.Host(), TryPort: p.act.Try}
+// How a waiting instance tries the steps of the start that it has not reached. readiness_serving.go has the other side.
+
+// startCheck belongs to one goroutine.
+type startCheck struct {
+	*process
+	checker readiness.Checker
+	next    config.Config // of the start
 }
 
-// needs lists what a start with a configuration would fail without.
-func (p *process) needs(cfg *config.Config) readiness.Needs {
-	needs := readiness.Needs{Lenient: p.opt.Lenient}
-	for _, place := range append(p.automaticScripts(cfg), p.opt.Scripts...) {
+func (p *process) newStartCheck() *startCheck {
+	c := &startCheck{process: p}
+	c.checker = readiness.Checker{Host: standby.Host(), TryPort: p.act.Try, TryKeys: c.tryKeys}
+	return c
+}
+
+// run adds what a start with cfg would need to what the caller knows.
+func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness.Needs) readiness.Report {
+	c.next = cfg
+	needs.Lenient, needs.NoAutoStart = c.opt.Lenient, c.opt.NoAutoStart
+	for _, place := range append(c.automaticScripts(&cfg), c.opt.Scripts...) {
 		files, err := config.FilesIn(place, ".mqsc")
 		if err != nil {
 			needs.Missing = append(needs.Missing, fmt.Errorf("start-up script: %w", err))
@@ -25,39 +46,145 @@ func (p *process) needs(cfg *config.Config) readiness.Needs {
 		}
 		needs.Scripts = append(needs.Scripts, files...)
 	}
-	for _, port := range []readiness.Port{{Setting: "--listen", Address: p.opt.Listen}, {Setting: "HTTP", Address: cmp.Or(p.opt.HTTP, cfg.HTTPSAddress)}} {
+	for _, port := range []readiness.Port{{Setting: "--listen", Address: c.opt.Listen}, {Setting: "HTTP", Address: cmp.Or(c.opt.HTTP, cfg.HTTPSAddress)}} {
 		if port.Address != "" {
 			needs.Ports = append(needs.Ports, port)
 		}
 	}
-	return needs
+	if host, _, err := net.SplitHostPort(c.opt.HTTP); err == nil && c.opt.HTTPInsecure && !isLoopback(host) {
+		needs.Missing = append(needs.Missing, errInsecureAddress)
+	}
+	needs.Missing = append(needs.Missing, c.tryDevPasswords(), c.trySecretUsers(needs.Serving))
+	return c.checker.Check(ctx, needs)
 }
 
-// keepChecking tells the other instances whether this one could start, until ctx ends. They then learn only its ports.
-func (r *replication) keepChecking(ctx context.Context, checker *readiness.Checker) error {
+func (c *startCheck) tryDevPasswords() error {
+	for _, u := range devUsers {
+		if c.opt.Dev && devObjects() && os.Getenv(u.env) == "" {
+			if _, err := devPassword(u); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *startCheck) trySecretUsers(serving *readiness.Serving) error {
+	var names []string
+	if dir := secretUsersDir(); dir != "" && c.opt.inContainer() {
+		var err error
+		if names, err = listSecretUsers(dir); err != nil {
+			return err
+		}
+		for _, name := range names {
+			if _, _, err := readSecretUser(filepath.Join(dir, name)); err != nil {
+				return fmt.Errorf("%s: %w", filepath.Join(dir, name), err)
+			}
+		}
+	}
+	if len(names) == 0 && serving != nil && serving.SecretUsers {
+		return errors.New("the active instance has users from a mounted secret, and this one has none")
+	}
+	return nil
+}
+
+// tryKeys reads the key repository, and the files that verify tokens.
+func (c *startCheck) tryKeys(want readiness.Keys) error {
+	keys := &tlsconfig.Keys{Log: new(zerolog.Nop()), Home: c.dir, PasswordFile: c.next.KeyPasswordFile, Password: func() string {
+		stored, _ := auth.RecoverSecret(want.Password) // the active instance warns of a hash
+		return cmp.Or(want.ScriptPassword, stored)
+	}}
+	if c.opt.inContainer() {
+		keys.Fallback = containerKeys
+	}
+	if want.InHome {
+		want.Place = filepath.Join(c.dir, want.Place)
+	}
+	if err := loadWantedKeys(keys, want); err != nil {
+		return fmt.Errorf("SSLKEYR(%s): %w", want.Place, err)
+	}
+	for _, issuer := range c.next.Issuers {
+		if err := issuer.CheckKeyFile(); err != nil && issuer.Check() == nil { // a faulty stanza is not about this machine
+			return fmt.Errorf("JWKS: %w", err)
+		}
+	}
+	if len(c.next.Issuers) == 0 || c.next.HTTPSKeyStore == "" {
+		return nil
+	}
+	_, err := keys.Issuer(c.next.HTTPSKeyStore)
+	return err
+}
+
+func loadWantedKeys(keys *tlsconfig.Keys, want readiness.Keys) error {
+	if !want.Loaded {
+		return nil
+	}
+	switch err := keys.Load(want.Place, want.Label); {
+	case err != nil:
+		return err
+	case want.Certificate && !keys.Loaded():
+		return errors.New("it has no private key with a certificate")
+	case !keys.Trusts():
+		return errors.New("it has no certificates")
+	}
+	for _, channel := range want.Channels {
+		if channel.Value != "" && keys.Lacks(channel.Value) {
+			return fmt.Errorf("it has no certificate with the label %s, which channel %s needs", channel.Value, channel.Name)
+		}
+	}
+	return nil
+}
+
+// keepChecking tells the other instances whether this one could start, until ctx ends.
+func (r *replication) keepChecking(ctx context.Context, check *startCheck) error {
 	for instance := r.instance.Load(); ; {
-		report := checker.Check(ctx, r.needs(&r.cfg))
+		report := check.run(ctx, r.cfg, readiness.Needs{Serving: instance.Serving(), DiskFull: instance.DiskFull()})
 		if ctx.Err() == nil {
 			instance.SetReadiness(report)
 		}
 		select {
 		case <-r.clk.After(readiness.Interval):
 		case <-ctx.Done():
-			instance.SetReadiness(readiness.Report{Ports: report.Ports})
+			instance.SetReadiness(readiness.Report{})
 			return nil
 		}
 	}
 }
 
-// checkStandby returns why the standby could not take over, or "". It reads qm.ini only at its takeover.
-func (m *multiInstance) checkStandby(ctx context.Context, checker *readiness.Checker, active standby.Instance) string {
-	cfg, err := config.Read(m.dir, m.opt.containerConfig()...)
+// checkStandby returns why the standby could not take over, or "". Unlike a replica, it has yet to read qm.ini and open admin.sock.
+func (m *multiInstance) checkStandby(ctx context.Context, check *startCheck, active standby.Instance) string {
+	cfg, err := m.currentConfig()
 	if err != nil {
 		return err.Error()
 	}
-	report := checker.Check(ctx, m.needs(&cfg))
-	if active.Host == checker.Host {
-		report.Busy = nil
+	needs := readiness.Needs{Serving: m.readServing(active)}
+	if cfg.AdminGroup != "" {
+		if _, err := user.LookupGroup(cfg.AdminGroup); err != nil {
+			needs.Missing = append(needs.Missing, fmt.Errorf("qm.ini: AdminSocket: Group=%s: %w", cfg.AdminGroup, err))
+		}
 	}
-	return report.Problem()
+	return check.run(ctx, cfg, needs).Problem()
+}
+
+// parsedConfig is the configuration for some contents of its files.
+type parsedConfig struct {
+	config.Config
+	digest config.Digest
+}
+
+// currentConfig returns the configuration as the next start would read it. The caller must not change it.
+func (p *process) currentConfig() (config.Config, error) {
+	overrides, last := p.opt.containerConfig(), cmp.Or(p.parsed.Load(), &parsedConfig{})
+	digest := config.DigestOf(p.dir, last.IniConfig, overrides...)
+	if digest == last.digest {
+		return last.Config, nil
+	}
+	cfg, err := config.Read(p.dir, overrides...)
+	if err == nil {
+		err = p.opt.readEnvironment(&cfg)
+	}
+	if err == nil && digest == config.DigestOf(p.dir, last.IniConfig, overrides...) { // no file was being written
+		p.parsed.Store(&parsedConfig{cfg, digest})
+	}
+	return cfg, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -32,12 +33,33 @@ func (r *replication) restartInNewRole() error {
 		return nil
 	}
 	r.log.Info().Msgf("instance %s of %s restarts, because its group is giving up the live role", r.cfg.NativeHA.Name, r.opt.Name)
+	if !r.life.State().Served { // the command that started the process still waits
+		r.reportReplica()
+	}
 	r.services.SignalAll()
 	r.act.KeepAcrossExec()
 	if err := r.opt.Restart(); !errors.Is(err, errStopSignalled) {
 		return fmt.Errorf("the instance cannot restart itself: %w", err)
 	}
 	return nil
+}
+
+// endTrial is the last step of a start. After it, a failure no longer undoes a planned switch.
+func (d *daemon) endTrial(ctx context.Context) error {
+	if link := d.ha.link(); link != nil {
+		return link.EndTrial(ctx)
+	}
+	return nil
+}
+
+// giveRoleBack reports whether a failed start undoes a planned switch. The process then stops, hands over and restarts.
+func (d *daemon) giveRoleBack(ctx context.Context, cause error) bool {
+	link := d.ha.link()
+	if link == nil || d.store == nil || d.opt.Restart == nil || d.life.State().Leaving() || !link.GiveBack(ctx, paths.ExplainDenied(cause)) {
+		return false
+	}
+	d.log.Error().Str(obs.FieldAMQ, "AMQ3210E").Err(cause).Msgf("queue manager %s cannot start, so its group gives the live role back", d.opt.Name)
+	return true
 }
 
 func (r *replication) leadsWithoutServing() { r.life.Send(lifecycle.Wait{As: lifecycle.StatusLeader}) }

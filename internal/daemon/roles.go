@@ -40,6 +40,14 @@ func (d *daemon) assume(ctx context.Context, role lifecycle.Role, fence func()) 
 	return err
 }
 
+// dropClients is the first step of every fence. It needs no disk. ownProcess says that all sockets are the queue manager's.
+func (p *process) dropClients(ownProcess bool) {
+	if ownProcess {
+		p.act.ShutDownSockets()
+	}
+	p.act.RefuseIdle(true)
+}
+
 // single is the role of a process that has its directory to itself.
 type single struct {
 	*process

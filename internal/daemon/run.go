@@ -32,9 +32,10 @@ func (d *daemon) start(ctx context.Context) {
 		d.runStartupScripts,
 		d.startApplications,
 		d.bindEndpoints,
+		d.endTrial,
 	} {
 		err := step(ctx)
-		if err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) {
+		if err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) && !d.giveRoleBack(ctx, err) {
 			d.fail(lifecycle.Failure{Stop: StopRequest{Mode: store.Immediate, Why: "the start"}, Err: err})
 		}
 		if d.life.State().Leaving() {

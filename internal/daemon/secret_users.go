@@ -42,27 +42,39 @@ func findSecret(name string) string {
 	return ""
 }
 
+// secretUsersDir returns "" if there is none.
+func secretUsersDir() string { return cmp.Or(os.Getenv(usersVariable), findSecret(usersSecret)) }
+
+func listSecretUsers(dir string) (names []string, err error) {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, fmt.Errorf("users secret: %w", err)
+	}
+	for _, file := range files {
+		if name := file.Name(); name[0] != '.' && !strings.HasSuffix(name, groupsSuffix) { // Kubernetes keeps versions in hidden directories
+			names = append(names, name)
+		}
+	}
+	if len(names) > maxSecretUsers {
+		return nil, fmt.Errorf("%s has more than %d users", dir, maxSecretUsers)
+	}
+	return names, nil
+}
+
 // addTo adds the users to a table that is not yet in use. They replace stored users of the same name.
 func (s *secretUsers) addTo(users *auth.Users, log *changelog.Log) error {
-	dir := cmp.Or(os.Getenv(usersVariable), findSecret(usersSecret))
+	dir := secretUsersDir()
 	if dir == "" {
 		s.replace(map[[sha256.Size]byte]auth.User{}, dir, log)
 		return nil
 	}
-	files, err := os.ReadDir(dir)
+	names, err := listSecretUsers(dir)
 	if err != nil {
-		return fmt.Errorf("users secret: %w", err)
+		return err
 	}
 	previous := s.previous()
 	current := map[[sha256.Size]byte]auth.User{}
-	for _, file := range files {
-		name := file.Name()
-		if name[0] == '.' || strings.HasSuffix(name, groupsSuffix) { // Kubernetes keeps versions in hidden directories
-			continue
-		}
-		if len(current) == maxSecretUsers {
-			return fmt.Errorf("%s has more than %d users", dir, maxSecretUsers)
-		}
+	for _, name := range names {
 		password, groups, err := readSecretUser(filepath.Join(dir, name))
 		key := sha256.Sum256(fmt.Appendf(nil, "%q", append([]string{name, password}, groups...)))
 		if known, ok := previous[key]; ok && err == nil {

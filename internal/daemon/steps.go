@@ -250,6 +250,9 @@ func (d *daemon) admit() {
 	if link := d.ha.link(); link != nil {
 		link.Admitted()
 	}
+	if d.ha != nil || d.multi != nil {
+		d.group.Go("readiness", d.keepDescribing)
+	}
 }
 
 // announce tells the log, systemd and the caller that the queue manager is ready.

@@ -128,6 +128,18 @@ func (i *Instance) AwaitActive(ctx context.Context) (store.Store, error) {
 // SetReadiness tells the other instances, and the other group, whether this one could start the queue manager.
 func (i *Instance) SetReadiness(r readiness.Report) { i.node.SetReadiness(r) }
 
+// Serving returns what the queue manager uses where it runs, in this group or the other. It is nil if that is unknown.
+func (i *Instance) Serving() *readiness.Serving {
+	serving := i.node.Serving()
+	if serving == nil && i.link != nil {
+		return i.link.RemoteServing()
+	}
+	return serving
+}
+
+// DiskFull reports whether this instance's own disk has no space for puts.
+func (i *Instance) DiskFull() bool { return i.node.DiskFull() }
+
 // Users returns the password file of an active instance.
 func (i *Instance) Users() *Users { return i.users }
 

@@ -34,6 +34,7 @@ func (i *Instance) Metrics(emit func(obs.Sample)) {
 		for _, s := range []obs.Sample{
 			{Name: "qmgrd_nativeha_peer_connected", Help: "1 if this instance reaches the other one.", Value: number(peer.Connected)},
 			{Name: "qmgrd_nativeha_peer_in_sync", Help: "1 if the other instance votes and has caught up.", Value: number(peer.InSync)},
+			{Name: "qmgrd_nativeha_peer_ready", Help: "0 if the other instance could not take over.", Value: number(peer.NotReady == "")},
 			{Name: "qmgrd_nativeha_peer_backlog_bytes", Help: "Bytes of log that the other instance lacks.", Value: float64(peer.Backlog)},
 		} {
 			s.Labels, s.Values = []string{"qmgr", "ha_instance", "peer"}, []string{i.opt.QueueManager, now.Name, peer.Name}

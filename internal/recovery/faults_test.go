@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -318,8 +319,21 @@ func TestDamagedCopyIsNotReadyUntilItHasTakenANewOne(t *testing.T) {
 	name := filepath.Join(west.cfg.Store.Dir, "state.db")
 	state, err := os.ReadFile(name)
 	must(t, err, os.WriteFile(name, bytes.ReplaceAll(state, []byte("victim"), []byte("VICTIM")), 0o600))
-	west = startSite(t, west.cfg.Store.Dir, "west", east)
-	east.await(func(now Status) bool { return strings.Contains(now.Remote.NotReady, "damaged") })
+	east.kill()
+	west = startSite(t, west.cfg.Store.Dir, "west", nil)
+	west.await(func(now Status) bool { return strings.Contains(now.Local.NotReady, "damaged") })
+	repairIn := func(d time.Duration) {
+		must(t, west.call(t.Context(), func() error { west.repair = repair{time.Now().Add(d), repairWait}; return nil }))
+	}
+	repairIn(time.Hour)
+	east = startSite(t, east.cfg.Store.Dir, "east", west)
+	for _, s := range []*site{east, west} {
+		s.await(func(now Status) bool { return now.Status == NotReady })
+		if err := s.Switch(t.Context(), func(Status) {}); err == nil || !strings.Contains(err.Error(), "damaged") {
+			t.Fatalf("the switch gave %v", err)
+		}
+	}
+	repairIn(0)
 	east.await(func(now Status) bool { return now.Status == Normal && now.Remote.NotReady == "" })
 	east.wantCopyAt(west)
 }

@@ -35,6 +35,8 @@ type loopState struct {
 
 	// A process whose queue manager has started takes no other role: it starts again first.
 	started, leaving, handingOver, finished bool
+
+	startFailure string // why the group gives the role back
 }
 
 func (l *Link) run(hasData bool) error {
@@ -298,6 +300,9 @@ func (l *Link) change(state history.State) (err error) {
 		l.progress.restart(next.Last().Start, next.Last().Start, l.clk.Now())
 		l.keep(next.Last().Start)
 	}
+	if takesOver && !forced && l.heard.GaveBack != "" {
+		l.logRoleGivenBack()
+	}
 	if old.Shown() != next.Shown() {
 		l.cfg.Log.Warn().Str(obs.FieldAMQ, "AMQ3210W").Bool("forced", forced).
 			Msgf("the role of group %s has changed from %s to %s", l.cfg.Name, old.Shown(), next.Shown())
@@ -314,7 +319,7 @@ func (l *Link) finish() error {
 	if !l.handingOver || l.stored.Role != history.Live {
 		return nil
 	}
-	err := l.change(l.stored.HandOver(l.moment()))
+	err := l.change(l.handedOver())
 	if l.current != nil {
 		signal(l.current.urge)
 	}
@@ -352,5 +357,5 @@ func (l *Link) announce() {
 	if !l.stored.IsSource() {
 		l.keep(0)
 	}
-	l.node.Announce(replica.LinkNews{Retain: l.retain, Status: encode(l.Status())})
+	l.node.Announce(replica.LinkNews{Retain: l.retain, Status: encode(l.Status()), Serving: l.RemoteServing()})
 }

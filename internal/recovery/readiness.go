@@ -20,6 +20,18 @@ func (l *Link) readiness() readiness.Report {
 	return r
 }
 
+// RemoteServing returns what the other group's queue manager last reported to this leader, or nil if this group is the source.
+func (l *Link) RemoteServing() *readiness.Serving {
+	c := l.conn.Load()
+	if c == nil || l.record.Load().IsSource() {
+		return nil
+	}
+	if serving := c.latest.Load().Readiness.Serving; serving != nil {
+		return serving.Shortened() // it is passed on in smaller frames
+	}
+	return nil
+}
+
 // repair schedules the requests of a damaged copy.
 type repair struct {
 	due   time.Time // zero while there is no damage

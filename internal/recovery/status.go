@@ -54,14 +54,18 @@ type Group struct {
 	Unsaved bool         `json:"unsaved,omitempty"` // it lost NPMCLASS(HIGH) messages when it handed over
 	// NotReady is why a recovery group could not serve.
 	NotReady string `json:"notReady,omitempty"`
+	// GaveBack is why it could not start after its last takeover.
+	GaveBack  string `json:"gaveBack,omitempty"`
+	Takeovers uint64 `json:"takeovers,omitempty"` // by both groups, as far as it knows
 }
 
-func (g *Group) describe(r, other *report) {
+func (g *Group) describe(r *report) {
 	if !r.State.IsSource() {
-		g.NotReady = r.Readiness.Problem(other.Readiness)
+		g.NotReady = r.Readiness.Problem()
 	}
 	g.Role, g.Serving, g.Unsaved = r.State.Shown(), r.Serving, r.Unsaved
-	g.Forced = r.State.Last().Forced
+	g.Forced, g.Takeovers = r.State.Last().Forced, r.State.Last().Takeovers
+	g.GaveBack = fmt.Sprintf("%.*s", maxReasonLen, r.State.GaveBack)
 	if index := r.State.Position.Index; index != history.End {
 		g.Index = index
 	}
@@ -114,11 +118,9 @@ func (l *Link) Status() Status {
 	own, other := l.report(c), &report{}
 	if last := l.conn.Load(); last != nil {
 		other, s.Remote.Version = last.latest.Load(), fmt.Sprintf("%.40s", last.hello.Version)
-		s.Remote.describe(other, &own)
-	} else {
-		own.Readiness.Busy = nil // the other group may be on this machine
+		s.Remote.describe(other)
 	}
-	s.Local.describe(&own, other)
+	s.Local.describe(&own)
 	source := &own
 	if !own.State.IsSource() {
 		source = other
@@ -212,6 +214,11 @@ func (s Status) Warnings(configured history.Role) (warnings []string) {
 	}
 	if text := s.notReady(); text != "" && s.Status != NotReady {
 		warnings = append(warnings, text)
+	}
+	for _, g := range []Group{s.Local, s.Remote} {
+		if g.GaveBack != "" {
+			warnings = append(warnings, g.FailedSwitch())
+		}
 	}
 	if role := s.Local.Role; role != configured && (role == history.Live || role == history.Recovery) {
 		warnings = append(warnings, fmt.Sprintf("group %s has the role %s, although GroupRole is %s; only a change of GroupRole has an effect",

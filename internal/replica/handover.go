@@ -11,8 +11,9 @@ import (
 // handOverTimeouts is how many heartbeat timeouts HandOver waits for a successor.
 const handOverTimeouts = 3
 
-// HandOver transfers leadership to the replica with the longest log, and waits until that one leads. Call it after closing the store.
-// It does nothing on an instance that is not the leader. The instance does not become active afterwards.
+// HandOver transfers leadership to the ready replica with the longest log, or to any if none is ready, and waits until that one leads.
+// Call it after closing the store. It does nothing on an instance that is not the leader.
+// The instance does not become active afterwards.
 func (n *Node) HandOver(ctx context.Context) error {
 	if n.cfg.single() {
 		return nil
@@ -49,9 +50,12 @@ func (n *Node) transfer(first bool) (finished bool, err error) {
 		return false, nil
 	}
 	var successor, longest uint64
+	var foundReady bool
 	n.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if _, heard := n.net.reportOf(n.net.nameOf(id)); heard && !p.IsLearner && (successor == 0 || p.Match > longest) {
-			successor, longest = id, p.Match
+		r, heard := n.net.reportOf(n.net.nameOf(id))
+		ready := r.notReady() == "" && !r.Full && n.caughtUp(p, r)
+		if heard && !p.IsLearner && (successor == 0 || ready && !foundReady || ready == foundReady && p.Match > longest) {
+			successor, longest, foundReady = id, p.Match, ready
 		}
 	})
 	if successor == 0 {

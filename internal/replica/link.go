@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/standby/readiness"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/space"
 )
@@ -30,6 +31,8 @@ type Link struct {
 type LinkNews struct {
 	Retain uint64          `json:"retain"` // see store.ReplicaLog.RetainForRemote
 	Status json.RawMessage `json:"status"`
+
+	Serving *readiness.Serving `json:"serving,omitempty"` // in the other group
 }
 
 // single reports whether this is a group of one instance, which has no replication port.

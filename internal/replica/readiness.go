@@ -12,20 +12,26 @@ func (n *Node) SetReadiness(r readiness.Report) { n.readiness.Store(&r) }
 // Readiness returns the last report of this instance.
 func (n *Node) Readiness() readiness.Report { return *cmp.Or(n.readiness.Load(), &n.cfg.Readiness) }
 
-// notReady says why an instance could not start the queue manager. The ports of a linked group can also be held by the other
-// group, so only package recovery judges them.
-func (n *Node) notReady(name string, r readiness.Report) string {
-	if n.cfg.Link != nil {
-		r.Busy = nil
-	}
-	var others []readiness.Report
-	if name != n.cfg.Name {
-		others = append(others, n.Readiness())
-	}
-	for _, peer := range n.net.names {
-		if other, heard := n.net.reportOf(peer); heard && peer != name {
-			others = append(others, other.Readiness)
+// Serving returns what the queue manager uses, as reported by the active instance or passed on by the leader. It may be nil.
+func (n *Node) Serving() *readiness.Serving {
+	for _, name := range n.net.names {
+		if r, heard := n.net.reportOf(name); heard && r.Readiness.Serving != nil {
+			return r.Readiness.Serving
 		}
 	}
-	return r.Problem(others...)
+	if news := n.News(); news != nil {
+		return news.Serving
+	}
+	return nil
+}
+
+// DiskFull reports whether this instance's own disk has no space for puts.
+func (n *Node) DiskFull() bool { return n.space.Load() != nil && n.room.Load() == 0 }
+
+// notReady says why an instance could not take over, or returns "".
+func (r report) notReady() string {
+	if r.Damaged > 0 && !r.Active {
+		return cmp.Or(r.Readiness.Problem(), "its data is damaged")
+	}
+	return r.Readiness.Problem()
 }

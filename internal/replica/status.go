@@ -185,7 +185,7 @@ func (n *Node) publish() {
 		seen := leader.Replicas[in.Name]
 		row := InstanceStatus{Name: in.Name, Address: in.Address, Connected: heard && !n.isForeign(r) || in.Name == n.cfg.Name,
 			ConnectedActive: leader.Active && seen.Connected, InSync: leader.Active && seen.InSync, Backlog: seen.Backlog,
-			Version: r.Version, Damaged: r.Damaged, Repairs: r.Repairs, Free: r.Room, Heard: r.at, NotReady: n.notReady(in.Name, r.Readiness)}
+			Version: r.Version, Damaged: r.Damaged, Repairs: r.Repairs, Free: r.Room, Heard: r.at, NotReady: r.notReady()}
 		if in.Name == s.Active {
 			row.Role = RoleActive
 		} else if row.ConnectedActive {

@@ -81,6 +81,21 @@ func (h *NativeHA) BreaksQuorum() bool {
 	return len(h.Instances) == 1 || h.Local().InSync && h.InSync() < len(h.Instances)
 }
 
+// NoSuccessor says why no replica could take over from the active instance, or returns "".
+func (h *NativeHA) NoSuccessor() string {
+	var reasons []string
+	for _, instance := range h.Instances {
+		switch {
+		case instance.Role == RoleActive:
+		case instance.NotReady == "":
+			return ""
+		default:
+			reasons = append(reasons, "instance "+instance.Name+" could not take over: "+instance.NotReady)
+		}
+	}
+	return strings.Join(reasons, "; ")
+}
+
 // Kilobytes converts a backlog for display. It rounds up, so that 0 means none.
 func Kilobytes(bytes uint64) uint64 { return (bytes + 1023) >> 10 }
 

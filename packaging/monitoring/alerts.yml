@@ -165,7 +165,7 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.qmgr }} has diverged from the other region"
       - alert: NotReadyToTakeOver
-        expr: qmgrd_standby_ready == 0 or qmgrd_nativeha_ready == 0 or qmgrd_recovery_ready == 0
+        expr: qmgrd_standby_ready == 0 or qmgrd_nativeha_ready == 0 or qmgrd_nativeha_peer_ready == 0 or qmgrd_recovery_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:

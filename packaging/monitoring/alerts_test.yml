@@ -43,6 +43,7 @@ tests:
       - {series: 'qmgrd_recovery_live{group="a"}', values: 1+0x10}
       - {series: 'qmgrd_recovery_ready{group="a"}', values: 1+0x10}
       - {series: 'qmgrd_nativeha_ready{ha_instance="a"}', values: 1+0x10}
+      - {series: 'qmgrd_nativeha_peer_ready{ha_instance="a", peer="c"}', values: 1+0x10}
       - {series: 'qmgrd_standby_ready{qmgr="A"}', values: 1+0x10}
       - {series: 'qmgrd_recovery_remote_live{group="a"}', values: 0+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 1+0x10}
@@ -151,6 +152,7 @@ tests:
       - {series: 'qmgrd_recovery_live{group="b"}', values: 1+0x10}
       - {series: 'qmgrd_recovery_ready{group="b"}', values: 0+0x10}
       - {series: 'qmgrd_nativeha_ready{ha_instance="b"}', values: 0+0x10}
+      - {series: 'qmgrd_nativeha_peer_ready{ha_instance="c", peer="b"}', values: 0+0x10}
       - {series: 'qmgrd_standby_ready{qmgr="B"}', values: 0+0x10}
       - {series: 'qmgrd_recovery_remote_live{group="b"}', values: 1+0x10}
       - {series: 'qmgrd_flow_running{flow="F"}', values: 0+0x10}
@@ -185,6 +187,6 @@ tests:
           - {labels: '{alertname="RecoveryGroupBehind"}', value: 1}
           - {labels: '{alertname="RecoveryGroupPartitioned"}', value: 1}
           - {labels: '{alertname="RecoveryGroupNotOneLive"}', value: 1}
-          - {labels: '{alertname="NotReadyToTakeOver"}', value: 3}
+          - {labels: '{alertname="NotReadyToTakeOver"}', value: 4}
           - {labels: '{alertname="FlowStopped"}', value: 1}
           - {labels: '{alertname="FlowBackingOut"}', value: 1}

@@ -6,6 +6,8 @@
 //	Recovery ──handed the role, or forced──► Live ──HandOver──► PendingRecovery
 //	    ▲                                     │                       │
 //	    └─────────── hears of a later takeover ◄──────────────────────┘
+//
+// GiveBack is a HandOver by a group that was handed the role and could not start.
 package history
 
 import (
@@ -76,6 +78,11 @@ type State struct {
 
 	Loading bool `json:"loading,omitempty"` // the data is being replaced by the copy at Position
 	Discard bool `json:"discard,omitempty"` // the operator has exported the data, and it may be replaced
+
+	// OnTrial is set from a planned takeover until the group admits applications.
+	OnTrial bool `json:"onTrial,omitempty"`
+	// GaveBack is why the group could not start after its last takeover. It did not serve, and has handed over again.
+	GaveBack string `json:"gaveBack,omitempty"`
 
 	Eras   []Era  `json:"eras,omitempty"` // oldest first; never changed in place
 	Stamps Stamps `json:"stamps,omitzero"`
@@ -201,9 +208,23 @@ func (s State) Serve() State {
 	return s
 }
 
+// Admit precedes the first application. The group then keeps the role even if a later start fails.
+func (s State) Admit() State {
+	s.OnTrial = false
+	return s
+}
+
+// GiveBack is HandOver for a group that is OnTrial. To an older program, the result is an ordinary handover.
+func (s State) GiveBack(reason string, m Moment) State {
+	s = s.HandOver(m)
+	s.GaveBack = reason
+	return s
+}
+
 // HandOver closes the era of a live group, which must have stopped serving.
 func (s State) HandOver(m Moment) State {
 	s.Role, s.Position = PendingRecovery, Position{Era: s.Position.Era, Index: End, Sum: uint32(m.Random) | 1}
+	s.OnTrial = false
 	return s
 }
 
@@ -268,7 +289,8 @@ func (s State) Hear(peer State, m Moment) State {
 	case s.Empty() && peer.Role == Live:
 		s.WantsLive = false
 	case peer.Role == PendingRecovery && peer.Position == s.Position:
-		return s.takeOver(m, 0)
+		s = s.takeOver(m, 0)
+		s.OnTrial = peer.GaveBack == "" // or two groups that cannot start would pass the role to and fro
 	}
 	return s
 }

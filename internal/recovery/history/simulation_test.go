@@ -26,6 +26,9 @@ type disk struct {
 	log   []entry // entry n is at n-1
 	term  uint64
 	stamp uint64 // the last that was committed
+
+	// Since the last takeover.
+	served, gaveBack, mayGiveBack bool
 }
 
 func (d disk) report() State { return d.state.At(uint64(len(d.log))) }
@@ -34,6 +37,8 @@ type site struct {
 	disk
 	name               string
 	serving, connected bool
+	starting, failed   bool // the start of the queue manager
+	old                bool // its program knows nothing of giving the role back
 	inbox, snapshots   []disk
 	heard              State
 	stamps             int // of this connection
@@ -62,7 +67,19 @@ func (w *world) moment(s *site) Moment {
 	return Moment{Group: s.name, Random: w.rnd.Uint64() | 1, Term: s.term, Index: uint64(len(s.log)), Millis: w.now + s.skew}
 }
 
+// known returns what the site's program reads of a state.
+func (s *site) known(state State) State {
+	if s.old {
+		state.OnTrial, state.GaveBack = false, ""
+	}
+	return state
+}
+
 func (s *site) commit(next State, added string) {
+	if next.Role == Live && s.state.Role != Live {
+		s.served, s.gaveBack, s.mayGiveBack = false, false, false
+	}
+	next = s.known(next)
 	s.state, s.data = next, s.data+added
 	s.log = append(slices.Clip(s.log), entry{s.term, added, next, s.data})
 }
@@ -71,6 +88,7 @@ func (s *site) commit(next State, added string) {
 func (s *site) change(next State) {
 	s.commit(next, "")
 	s.serving, s.connected, s.inbox = s.serving && next.Role == Live, false, nil
+	s.starting = s.starting && next.Role == Live
 }
 
 func (w *world) restart(s *site) {
@@ -82,7 +100,7 @@ func (w *world) restart(s *site) {
 		s.term++
 		s.commit(s.state, "")
 	}
-	s.serving, s.heard = false, State{}
+	s.serving, s.starting, s.heard = false, false, State{}
 	s.change(s.state.Lead(uint64(end), w.moment(s)))
 }
 
@@ -109,13 +127,18 @@ func (w *world) connect() {
 }
 
 func (w *world) deliver(s *site, from disk, reliably bool) {
-	s.heard = from.report()
+	s.heard = s.known(from.report())
 	if next := s.state.Hear(s.heard, w.moment(s)); next.Shown() != s.state.Shown() || next.Role != s.state.Role {
+		s.change(next)
 		if next.Role == Live {
 			w.require(s.data == from.data, "a planned switch has lost data")
+			w.require(!from.gaveBack || !from.served, "a group has served and given the role back")
 			w.seen["planned"]++
+			s.mayGiveBack = from.state.GaveBack == ""
+			if from.gaveBack {
+				w.seen[fmt.Sprint("taken back, old ", s.old)]++
+			}
 		}
-		s.change(next)
 		return
 	}
 	if !s.state.Follows(s.heard) {
@@ -165,14 +188,58 @@ func (w *world) rejoin(s *site) {
 	}
 }
 
+// start takes one step of the start of a live group, so that a kill can come between any two.
+func (w *world) start(s *site) {
+	switch n := w.rnd.IntN(6); {
+	case !s.starting:
+		s.commit(s.state.Serve(), "")
+		s.starting, s.failed = true, false
+	case s.failed && s.state.OnTrial:
+		w.require(!s.served, "a group that has served gives the role back")
+		w.require(s.mayGiveBack, "a role that was forced or given back is given back")
+		s.starting, s.gaveBack = false, true
+		s.commit(s.state.GiveBack("no script", w.moment(s)), "")
+	case s.failed:
+		w.restart(s)
+	case n == 0:
+		s.commit(s.state, fmt.Sprint("script", w.now, " "))
+	case n < 3 && s.state.OnTrial:
+		s.failed = true
+	case s.state.OnTrial:
+		s.commit(s.state.Admit(), "")
+	default:
+		s.starting, s.serving, s.served = false, true, true
+	}
+}
+
+// startUntilKilled goes on with a start for some steps, and may kill either site after them.
+func (w *world) startUntilKilled(s *site) {
+	for steps := 1 + w.rnd.IntN(6); steps > 0 && s.state.Role == Live && !s.serving; steps-- {
+		w.start(s)
+	}
+	if w.rnd.IntN(4) > 0 {
+		return
+	}
+	switch {
+	case s.gaveBack:
+		w.seen["kills after giving back"]++
+	case s.starting && s.failed:
+		w.seen["kills after a failed start"]++
+	case s.starting && s.state.OnTrial:
+		w.seen["kills on trial"]++
+	case s.starting && s.mayGiveBack && !s.served:
+		w.seen["kills before the first application"]++
+	}
+	w.restart([]*site{s, s, s.other}[w.rnd.IntN(3)])
+}
+
 func (w *world) step(s *site, disasters bool) {
 	switch n := w.rnd.IntN(100); {
 	case n < 20 && s.serving:
 		s.commit(s.state, fmt.Sprint(w.now, " "))
 	case n < 20:
 		if s.state.Role == Live {
-			s.commit(s.state.Serve(), "")
-			s.serving = true
+			w.startUntilKilled(s)
 		}
 	case n < 35:
 		if s.connected && s.other.connected && w.stamp(s, s.heard.Position) {
@@ -213,6 +280,7 @@ func (w *world) step(s *site, disasters bool) {
 		s.disk = old
 		if w.rnd.IntN(2) == 0 { // the snapshot includes the memory, so the era goes on
 			s.serving, s.connected, s.inbox, s.heard = false, false, nil, State{}
+			s.starting = false
 			w.seen["resumes"]++
 			return
 		}
@@ -258,10 +326,12 @@ func TestSimulatedHistories(t *testing.T) {
 		w.a.commit(New(Live, seed%2 == 0, w.moment(w.a)), "")
 		w.b.commit(New(Recovery, false, w.moment(w.b)), "")
 		disasters := seed%3 > 0
+		w.a.old, w.b.old = seed%5 == 0, seed%7 == 0
 		for w.now = 1; w.now <= 300; w.now++ {
 			w.step([]*site{w.a, w.b}[w.rnd.IntN(2)], disasters)
 			w.require(w.a.state.Valid() && w.b.state.Valid(), "a state is invalid")
 			w.require(w.excused || !w.bothLive(), "both groups are live")
+			w.require(w.excused || !w.a.serving || !w.b.serving, "both groups serve")
 			w.require(disasters || !Partitioned(w.a.report(), w.b.report()), "the groups have diverged without a cause")
 			if w.bothLive() && w.rnd.IntN(10) == 0 {
 				w.meet()
@@ -276,6 +346,12 @@ func TestSimulatedHistories(t *testing.T) {
 	t.Log(seen)
 	for _, event := range []string{"planned", "forced", "rebases", "entries", "rejoins", "restores", "resumes", "both live"} {
 		if seen[event] < 100 {
+			t.Errorf("only %d of %q", seen[event], event)
+		}
+	}
+	for _, event := range []string{"taken back, old false", "taken back, old true", "kills after giving back", "kills after a failed start",
+		"kills on trial", "kills before the first application"} {
+		if seen[event] < 5 {
 			t.Errorf("only %d of %q", seen[event], event)
 		}
 	}

@@ -6,20 +6,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // Interval is how often a waiting instance is checked.
 const Interval = time.Second
+
+// checksPerKeyCheck spares the CPU, because a key store is slow to decrypt by design.
+const checksPerKeyCheck = 5
 
 // A report has at most so many faults, of so many characters.
 const maxFaults, maxFaultLen = 3, 300
@@ -27,62 +26,59 @@ const maxFaults, maxFaultLen = 3, 300
 // Port is an address that the start must bind.
 type Port struct{ Setting, Address string }
 
-// Needs are what a start would fail without.
+// Needs are what a start would fail without, or serve badly without.
 type Needs struct {
 	Scripts []string // files
 	Lenient bool     // a syntax error in them does not end the start
 	Ports   []Port
 	Missing []error // what the caller has found while it listed those
+
+	Serving     *Serving // nil if it is unknown
+	NoAutoStart bool     // the start would run no listener or service
+	DiskFull    bool
 }
 
-// Report is the result of a check. Instances exchange it as JSON.
+// Report is what an instance tells the others, as JSON.
 type Report struct {
-	Faults []string `json:"faults,omitempty"`
-	// Ports are those that the instance binds when it is active, as host:port with the machine's name. Busy are those of them that
-	// are in use, which is no fault if an instance on the same machine will release them.
-	Ports []string `json:"ports,omitempty"`
-	Busy  []string `json:"busy,omitempty"`
+	Faults  []string `json:"faults,omitempty"`  // from a waiting instance
+	Serving *Serving `json:"serving,omitempty"` // from the one that runs the queue manager
 }
 
-// Problem says why the instance could not start in place of the others, or returns "".
-func (r Report) Problem(others ...Report) string {
-	faults := slices.Clone(r.Faults)
-	for _, port := range r.Busy {
-		if !slices.ContainsFunc(others, func(other Report) bool { return slices.Contains(other.Ports, port) }) {
-			faults = append(faults, "port "+port+" is in use")
-		}
-	}
-	return fmt.Sprintf("%.*s", maxFaults*maxFaultLen, strings.Join(faults, "; "))
+// Problem says why the instance could not take over, or returns "".
+func (r Report) Problem() string {
+	return fmt.Sprintf("%.*s", maxFaults*maxFaultLen, strings.Join(r.Faults, "; "))
 }
 
-// Checker remembers which scripts are sound. One goroutine uses it.
+// Checker remembers the results of slow checks. One goroutine uses it.
 type Checker struct {
 	Host string
 	// TryPort binds an address without listening on it, and releases it.
 	TryPort func(address string) error
+	// TryKeys reads the key repository.
+	TryKeys func(Keys) error
 
-	sound map[string]fileVersion
-}
-
-type fileVersion struct {
-	size     int64
-	modified time.Time
-	mode     os.FileMode
+	scripts  map[string]script
+	keys     Keys
+	keyFault error
+	keyAge   int // in checks; 0 if the keys are to be read again
 }
 
 // Check changes nothing.
 func (c *Checker) Check(ctx context.Context, needs Needs) (r Report) {
-	faults := slices.Clone(needs.Missing)
+	faults, set := slices.Clone(needs.Missing), settings{}
 	for _, name := range needs.Scripts {
-		faults = append(faults, c.checkScript(ctx, name, needs.Lenient))
+		faults = append(faults, c.checkScript(ctx, name, needs.Lenient, set))
 	}
 	for _, port := range needs.Ports {
-		name := c.Host + port.Address[max(strings.LastIndex(port.Address, ":"), 0):]
-		r.Ports = append(r.Ports, name)
-		if err := c.TryPort(port.Address); errors.Is(err, syscall.EADDRINUSE) {
-			r.Busy = append(r.Busy, name)
-		} else if err != nil {
-			faults = append(faults, fmt.Errorf("%s %s: %w", port.Setting, port.Address, err))
+		faults = append(faults, c.checkPort(port, needs.Serving))
+	}
+	if serving := needs.Serving; serving != nil {
+		faults = append(faults, c.checkKeys(set.keys(serving.Keys)))
+		if !needs.NoAutoStart {
+			faults = append(faults, c.checkStarted(serving, set)...)
+		}
+		if needs.DiskFull && !serving.DiskFull {
+			faults = append(faults, errors.New("its disk is full"))
 		}
 	}
 	for _, fault := range faults {
@@ -93,39 +89,37 @@ func (c *Checker) Check(ctx context.Context, needs Needs) (r Report) {
 	return r
 }
 
-func (c *Checker) checkScript(ctx context.Context, name string, lenient bool) error {
-	info, err := os.Stat(name)
-	if err != nil {
-		return fmt.Errorf("start-up script: %w", err)
-	}
-	version := fileVersion{info.Size(), info.ModTime(), info.Mode()}
-	if !info.Mode().IsRegular() || c.sound[name] == version { // a pipe can be read only once
+// checkPort accepts a port that is in use if the serving instance holds it on this machine, or might.
+func (c *Checker) checkPort(port Port, serving *Serving) error {
+	err := c.TryPort(port.Address)
+	if err == nil || errors.Is(err, syscall.EADDRINUSE) && (serving == nil || serving.holds(c.Host, port.Address)) {
 		return nil
 	}
-	f, err := os.Open(name)
-	if err != nil {
-		return fmt.Errorf("start-up script: %w", err)
-	}
-	defer f.Close()
-	if !lenient {
-		script := mqsc.AttachSources(f, paths.OpenBeside(name), func(error) {}) // a missing source is a syntax error too
-		if _, err := mqsc.Run(ctx, script, io.Discard, nil, mqsc.RunOptions{Verify: true, Each: firstSyntaxError{}}); err != nil {
-			return fmt.Errorf("start-up script %s: %w", name, err)
-		}
-	}
-	if c.sound == nil {
-		c.sound = map[string]fileVersion{}
-	}
-	c.sound[name] = version
-	return nil
+	return fmt.Errorf("%s %s: %w", port.Setting, port.Address, err)
 }
 
-// firstSyntaxError ends a run. It does not quote the command, which may have a password.
-type firstSyntaxError struct{}
-
-func (firstSyntaxError) Command(_ *mqsc.Source, _ *attr.Reply, syntax *mqsc.SyntaxError) error {
-	if syntax == nil {
-		return nil
+// checkStarted tries the listeners and services. A listener's address need not be this machine's, because it may move with the role.
+func (c *Checker) checkStarted(serving *Serving, set settings) (faults []error) {
+	for _, l := range serving.Listeners {
+		err := c.checkPort(Port{strings.ToLower(l.Object) + " " + l.Name, set.address(l)}, serving)
+		if _, unknownName := errors.AsType[*net.DNSError](err); !unknownName && !errors.Is(err, syscall.EADDRNOTAVAIL) {
+			faults = append(faults, err)
+		}
 	}
-	return fmt.Errorf("line %d has a syntax error, which runmqsc -v explains", syntax.Line)
+	for _, service := range serving.Services {
+		if program := set.value("SERVICE", service.Name, "STARTCMD", service.Value); program == service.Value {
+			if _, err := os.Stat(program); err != nil {
+				faults = append(faults, fmt.Errorf("service %s: %w", service.Name, err))
+			}
+		}
+	}
+	return faults
+}
+
+func (c *Checker) checkKeys(keys Keys) error {
+	if c.keyAge == 0 || !keys.equal(c.keys) {
+		c.keys, c.keyFault, c.keyAge = keys, c.TryKeys(keys), 0
+	}
+	c.keyAge = (c.keyAge + 1) % checksPerKeyCheck
+	return c.keyFault
 }

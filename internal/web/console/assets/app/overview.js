@@ -11,7 +11,7 @@ import { badge, card, columns, fields, link, queueLink, stack, table } from './w
  *   disk: {total: number, free: number, log: number, full: boolean}, discards: {reason: string, messages: number}[],
  *   certificates: {label: string, expires: number}[], version: string, findings?: Finding[]}} Overview
  * @typedef {{severe: boolean, kind: string, name: string, problem: string, cause: string}} Finding
- * @typedef {{name: string, role: string, inSync: boolean}} Replica
+ * @typedef {{name: string, role: string, inSync: boolean, notReady?: string}} Replica
  * @typedef {{remote: {name: string}, status: string, lagSeconds: number}} Groups
  * @typedef {{status: string, warnings?: string[], listeners: {address: string}[] | null, instances?: {host: string, mode: string}[],
  *   nativeHA?: {instance: string, instances: Replica[], groups?: Groups}}} Status
@@ -95,7 +95,10 @@ function certificateCard({ certificates, time }) {
 }
 
 /** @param {Replica} replica */
-const replicaBadge = ({ role, inSync }) => (inSync ? badge('good', `${role}, in sync`) : badge('warn', `${role}, not in sync`));
+const replicaBadge = ({ role, inSync, notReady }) => {
+  if (!inSync) return badge('warn', `${role}, not in sync`);
+  return notReady ? badge('warn', `${role}, not ready`) : badge('good', `${role}, in sync`);
+};
 
 /** @param {Groups} groups */
 const copyFields = ({ remote, status, lagSeconds }) => fields([

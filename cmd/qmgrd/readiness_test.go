@@ -1,0 +1,196 @@
+//go:build !race && !invariants
+
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/recovery"
+	"github.com/qmgrd/qmgrd/internal/recovery/history"
+	"github.com/qmgrd/qmgrd/internal/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
+
+func (h *haHost) write(name, text string) {
+	h.t.Helper()
+	if err := os.MkdirAll(filepath.Dir(h.path(name)), 0o700); err != nil {
+		h.t.Fatal(err)
+	}
+	if err := os.WriteFile(h.path(name), []byte(text), 0o600); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+// installKeys fills the default key repository.
+func (h *haHost) installKeys() {
+	h.t.Helper()
+	for to, from := range map[string]string{"own.crt": "one.pem", "own.key": "one.key"} {
+		text, err := os.ReadFile("../../internal/auth/tlsconfig/testdata/" + from)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		h.write("ssl/"+to, string(text))
+	}
+}
+
+func (h *haHost) awaitWarning(text string, shown bool) {
+	h.t.Helper()
+	testnet.Eventually(h.t, fmt.Sprintf("the warning %q to be shown: %v", text, shown), func() bool {
+		return strings.Contains(strings.Join(h.status().Warnings, "\n"), text) == shown
+	})
+}
+
+// wantAlert requires a metric to be 0, for which the alert rules must have a condition.
+func (h *haHost) wantAlert(metric string) {
+	h.t.Helper()
+	cl, err := connect(h.data, "QM1")
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	resp, err := cl.socket.Do(h.t.Context(), adminsock.Request{Method: http.MethodGet, Path: "/metrics"})
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	metrics, _ := io.ReadAll(resp.Body)
+	rules, _ := os.ReadFile("../../packaging/monitoring/alerts.yml")
+	if !regexp.MustCompile(`(?m)^`+metric+`\{.*\} 0$`).Match(metrics) || !strings.Contains(string(rules), metric+" == 0") {
+		h.t.Errorf("%s raises no alert", metric)
+	}
+}
+
+func TestRecoverySiteNeedsKeysAndListenerPorts(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startRegions(t)
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	east.ok(err)
+	defer taken.Close()
+	const listener = "DEFINE LISTENER(L) TRPTYPE(TCP) IPADDR('127.0.0.1') CONTROL(QMGR) REPLACE PORT(%s)\n"
+	script := filepath.Join(t.TempDir(), "west.mqsc")
+	west.ok(os.WriteFile(script, fmt.Appendf(nil, listener, readiness.PortOf(taken.Addr().String())), 0o600))
+	west.restartAs("Recovery", "AutoConfig:\n MQSCConfig="+script)
+	east.hosts[0].installKeys()
+	east.mqsc(fmt.Sprintf(listener, readiness.PortOf(testnet.FreeAddr(t))) + "START LISTENER(L)\nREFRESH SECURITY TYPE(SSL)")
+	for _, h := range []*haHost{east.hosts[0], west.hosts[0]} {
+		h.awaitWarning("has no private key", true)
+		h.awaitWarning("listener L", true)
+		h.wantAlert("qmgrd_recovery_ready")
+		h.want(exitUnchanged, "SSLKEYR.*listener L.*in use", "qmgrd", "recovery", "switch", "QM1")
+	}
+	west.hosts[0].installKeys()
+	west.ok(os.WriteFile(script, nil, 0o600)) // east will release the port of its own definition
+	east.recover("switch")
+	west.wantQueue("Q", "first")
+}
+
+func TestFailedSwitchGivesTheRoleBack(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range []string{"", testnet.FifthRelease} {
+		t.Run("east runs "+release, func(t *testing.T) {
+			t.Parallel()
+			east, west := newRegions(t, 1)
+			if release != "" {
+				east.runRelease(testnet.Released(t, release))
+			}
+			script := filepath.Join(t.TempDir(), "west.mqsc")
+			west.ok(os.WriteFile(script, []byte("ALTER QLOCAL(MISSING) MAXDEPTH(5)\n"), 0o600))
+			west.startFlags = []string{"--mqsc", script}
+			east.startBoth()
+			east.mqsc("DEFINE QLOCAL(HIGH) NPMCLASS(HIGH)")
+			east.do("kept", "qmgrd", "put", "QM1", "HIGH")
+			askers := []*region{west, east}
+			if release != "" { // its command cannot tell
+				askers = askers[:1]
+			}
+			for _, r := range askers {
+				east.awaitCopy()
+				out, code := r.hosts[0].run("", "qmgrd", "recovery", "switch", "QM1", "--timeout", "1m")
+				if code == 0 || code == exitUnchanged || !strings.Contains(out, "west.mqsc:1") || !strings.Contains(out, "Group east is live again") {
+					t.Fatalf("at %s: exit code %d: %s", r.name, code, out)
+				}
+				west.awaitState(history.Recovery, recovery.Normal).awaitWarning("gave the role back", true)
+				east.wantQueue("HIGH", "kept")
+			}
+			east.mqsc("DEFINE QLOCAL(MISSING)")
+			east.put("second")
+			west.recover("switch")
+			west.wantQueue("Q", "first second")
+			west.wantQueue("HIGH", "kept")
+			west.hosts[0].awaitWarning("gave the role back", false)
+		})
+	}
+}
+
+func TestSwitchoverGoesOnlyToAReadyReplica(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	hosts := newHAHosts(t)
+	var stanzas string
+	for _, h := range hosts {
+		stanzas += fmt.Sprintf("NativeHAInstance:\n Name=%s\n ReplicationAddress=%s\n", h.name, h.addr)
+	}
+	for _, h := range hosts {
+		h.want(0, "", "crtmqm", "-lr", h.name, "QM1")
+		h.write("qm.ini", stanzas+"NativeHALocalInstance:\n HeartbeatTimeout=5000\n Name="+h.name+"\n")
+		h.want(0, "", "qmgrd", "start", "QM1", "--detach")
+	}
+	var active *haHost
+	testnet.Eventually(t, "a quorum of three", func() bool {
+		return slices.ContainsFunc(hosts, func(h *haHost) bool {
+			st := h.status()
+			active = h
+			return st.Status == lifecycle.StatusRunning && st.NativeHA.InSync() == 3
+		})
+	})
+	replicas := slices.DeleteFunc(slices.Clone(hosts), func(h *haHost) bool { return h == active })
+	active.installKeys()
+	if out, code := active.run("REFRESH SECURITY TYPE(SSL)\n", "runmqsc", "QM1"); code != 0 {
+		t.Fatal(out)
+	}
+	for _, h := range replicas {
+		for _, viewer := range []*haHost{active, h} {
+			viewer.awaitWarning("instance "+h.name+" could not take over: SSLKEYR", true)
+		}
+		h.wantAlert("qmgrd_nativeha_ready")
+	}
+	active.wantAlert("qmgrd_nativeha_peer_ready")
+	active.want(exitNoStandby, "has no private key", "endmqm", "-s", "-i", "QM1")
+	replicas[1].installKeys()
+	active.awaitWarning("instance "+replicas[1].name+" could not", false)
+	active.want(0, "permitting switchover", "endmqm", "-s", "-i", "QM1")
+	testnet.Eventually(t, "the ready replica to run", func() bool { return replicas[1].status().Status == lifecycle.StatusRunning })
+}
+
+func TestStandbyTriesWhatTheActiveInstanceUses(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	h := newHAHosts(t)[0]
+	h.want(0, "", "crtmqm", "QM1")
+	h.installKeys()
+	listen := testnet.FreeAddr(t)
+	for range 2 {
+		h.want(0, "", "qmgrd", "start", "QM1", "--detach", "--standby", "--listen", listen)
+	}
+	if err := os.RemoveAll(h.path("ssl")); err != nil {
+		t.Fatal(err)
+	}
+	h.awaitWarning("has no private key", true)
+	h.wantAlert("qmgrd_standby_ready")
+	h.want(exitNoStandby, "SSLKEYR", "endmqm", "-s", "-i", "QM1")
+	h.installKeys()
+	h.awaitWarning("could not take over", false)
+	h.want(0, "permitting switchover", "endmqm", "-s", "-i", "QM1")
+}
