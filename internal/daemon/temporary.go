@@ -38,7 +38,7 @@ func (c Controls) Reset() error { return qmgr.Reset(c.d.qm) }
 
 // BreakConnections cuts off the clients as a network failure would, and returns when their units of work are backed out.
 func (c Controls) BreakConnections() {
-	conns := qmgr.ClientConnections(c.d.qm)
+	conns := c.d.qm.Connections().Clients()
 	c.d.clients.CutSockets()
 	for _, conn := range conns {
 		conn.Break()

@@ -143,7 +143,7 @@ func ofUnits(m *qmgr.Manager) (list []Finding) {
 
 func ofApplications(m *qmgr.Manager) (list []Finding) {
 	counts := map[qmgr.Application]int{}
-	for _, a := range qmgr.Applications(m) {
+	for _, a := range m.Connections().Applications() {
 		host, _, _ := strings.Cut(a.ConnName, "(")
 		counts[qmgr.Application{ApplName: a.ApplName, User: a.User, ConnName: cmp.Or(host, "this host")}]++
 	}

@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"go/types"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -14,6 +15,8 @@ import (
 const (
 	maxManagerMethods  = 211
 	maxManagerExported = 75
+	// A function that takes the Manager is a method in all but name.
+	maxManagerFunctions = 19
 )
 
 func TestManagerGainsNoMethods(t *testing.T) {
@@ -21,7 +24,7 @@ func TestManagerGainsNoMethods(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	methods, exported := 0, 0
+	methods, exported, functions := 0, 0, 0
 	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
@@ -32,6 +35,9 @@ func TestManagerGainsNoMethods(t *testing.T) {
 		}
 		for _, decl := range file.Decls {
 			fn, ok := decl.(*ast.FuncDecl)
+			if ok && fn.Recv == nil && slices.ContainsFunc(fn.Type.Params.List, isManager) {
+				functions++
+			}
 			if !ok || fn.Recv == nil || strings.TrimPrefix(types.ExprString(fn.Recv.List[0].Type), "*") != "Manager" {
 				continue
 			}
@@ -41,8 +47,13 @@ func TestManagerGainsNoMethods(t *testing.T) {
 			}
 		}
 	}
+	if functions == 0 || functions > maxManagerFunctions {
+		t.Errorf("%d functions take a *Manager; the limit is %d. Pass only what the function needs", functions, maxManagerFunctions)
+	}
 	if methods == 0 || methods > maxManagerMethods || exported > maxManagerExported {
 		t.Errorf("qmgr.Manager has %d methods, %d exported; the limits are %d and %d. Add the method to the type that owns the state",
 			methods, exported, maxManagerMethods, maxManagerExported)
 	}
 }
+
+func isManager(parameter *ast.Field) bool { return types.ExprString(parameter.Type) == "*Manager" }

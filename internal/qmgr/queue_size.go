@@ -35,9 +35,8 @@ func warnOfOversizedQueues(m *Manager) {
 }
 
 // largestQueues lists the queues that hold the most bytes, as in "A (12 MiB), B (3 MiB)", or returns "none".
-// Call it with no lock held.
-func largestQueues(m *Manager) string {
-	queues := slices.DeleteFunc(m.QueueMetrics(nil), func(q QueueMetrics) bool { return q.Bytes == 0 })
+func largestQueues(all []QueueMetrics) string {
+	queues := slices.DeleteFunc(all, func(q QueueMetrics) bool { return q.Bytes == 0 })
 	slices.SortStableFunc(queues, func(a, b QueueMetrics) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	var names []string
 	for _, q := range queues[:min(len(queues), maxNamedQueues)] {

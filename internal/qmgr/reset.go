@@ -123,8 +123,3 @@ func (u *uow) spansReset(m *Manager) bool {
 	return m.resets.begun.Load() && (u.staleGets() > 0 || slices.ContainsFunc(u.retained, m.subs.retain.Stale) ||
 		slices.ContainsFunc(u.puts, func(p putRef) bool { return p.q.stale(p.q.seqAt(p.slot)) }))
 }
-
-// ClientConnections returns the connections of the programs that use the client protocol or AMQP.
-func ClientConnections(m *Manager) []*Conn {
-	return slices.DeleteFunc(m.conns.list(), func(c *Conn) bool { return c.opt.Broken == nil || c.opt.Internal || c.opt.Partner != "" })
-}

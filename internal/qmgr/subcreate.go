@@ -76,7 +76,7 @@ func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (
 		return nil, subError(d.Name, pubsubRC(err), err)
 	}
 	s := o.sub.Load()
-	traceSubscription(subs.m, opt.by, s)
+	subs.traceSubscription(opt.by, s)
 	if rc := subs.announce(work, s); rc != 0 {
 		return nil, subError(d.Name, rc, ErrNotPropagated)
 	}

@@ -175,7 +175,7 @@ func traceNewTopics(c *Conn, op, topic string, n int) {
 }
 
 // traceSubscription reports a new subscription and the topics that it has created. c is nil unless it comes from MQSUB.
-func traceSubscription(m *Manager, c *Conn, s *pubsub.Sub) {
+func (subs *Subscriptions) traceSubscription(c *Conn, s *pubsub.Sub) {
 	topic, n := s.Created()
 	by := "DEFINE SUB"
 	if c != nil {
@@ -183,8 +183,8 @@ func traceSubscription(m *Manager, c *Conn, s *pubsub.Sub) {
 	} else if s.Type == pubsub.SubProxy {
 		by = "queue manager " + cfgOf(s).destQMgr
 	}
-	m.subs.tree.Grown(topic, n, by)
-	if m.opt.Trace.Active() {
-		emit(m, traceSource{c, "", s.Topic, objectName(s)}.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
+	subs.tree.Grown(topic, n, by)
+	if subs.m.opt.Trace.Active() {
+		emit(subs.m, traceSource{c, "", s.Topic, objectName(s)}.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
 	}
 }

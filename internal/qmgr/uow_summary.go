@@ -167,13 +167,3 @@ func ActiveUnits(m *Manager) (list []Transaction) {
 	slices.SortFunc(list, func(a, b Transaction) int { return a.Started.Compare(b.Started) })
 	return list
 }
-
-// Applications returns the program of each connection that is not the queue manager's own.
-func Applications(m *Manager) (list []Application) {
-	for _, c := range m.conns.list() {
-		if !c.opt.Internal {
-			list = append(list, Application{c.opt.ApplName, c.who.User, c.opt.Channel, c.opt.ConnName, c.opt.PID})
-		}
-	}
-	return list
-}
