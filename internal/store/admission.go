@@ -93,7 +93,7 @@ func (s *logStore) stageNonpersistent(t *Tx) ([]stagedPut, error) {
 	if s.mayRelieve(err) && s.relieveFor(t) {
 		staged, err = s.vol.stage(t)
 	}
-	if s.freeRetainedFor(err) {
+	if !t.place.Held && s.freeRetainedFor(err) { // as in relieveFor, the caller may hold a lock
 		return s.vol.stage(t)
 	}
 	return staged, err

@@ -1,6 +1,9 @@
 package store
 
-import "runtime"
+import (
+	"cmp"
+	"runtime"
+)
 
 // Spilled is a value that was moved from memory to the spill file. It does not survive a restart. Its space is released
 // by Free, or else when it is garbage collected.
@@ -32,11 +35,16 @@ func (s *logStore) spillFor(t *Tx, value []byte) (*Spilled, error) {
 		return nil, err
 	}
 	v := s.vol
-	v.mu.Lock()
-	r, err := v.spillAndUnlock(t, false, nil, value)
-	if s.freeRetainedFor(err) {
+	spill := func() (stagedPut, error) {
 		v.mu.Lock()
-		r, err = v.spillAndUnlock(t, false, nil, value)
+		return v.spillAndUnlock(t, false, nil, value)
+	}
+	r, err := spill()
+	if s.mayRelieve(err) && s.disk.estimate().Releasable() > 0 && s.relieveFor(cmp.Or(t, &Tx{})) { // that may save the retained log
+		r, err = spill()
+	}
+	if (t == nil || !t.place.Held) && s.freeRetainedFor(err) {
+		r, err = spill()
 	}
 	if err != nil {
 		return nil, err
