@@ -25,6 +25,7 @@ const minPinnedBody = 512
 type pinChoice struct {
 	allowed, long, short bool   // shared bodies stay whenever it is allowed
 	inSegment            uint32 // short bodies stay in this segment, which is pinned already; 0 if there is none
+	compact              bool   // short bodies are copied wherever that takes less space
 }
 
 // choosePins pins the bodies of a backlog. A few bodies are copied, so that their segments can be deleted.
@@ -41,6 +42,7 @@ func (s *logStore) choosePins(g *generation) pinChoice {
 	}
 	backlog := min(s.opt.SegmentSize, l.Available(space.Producer)) / 8
 	choice := pinChoice{allowed: true, long: max(g.pinnable, g.short) >= backlog, short: g.short >= backlog}
+	choice.compact = s.rep != nil && s.rep.loading.Load() // the data may have filled a disk of this size
 	s.ck.mu.Lock()
 	first := s.ck.last.seg
 	s.ck.mu.Unlock()
@@ -73,9 +75,18 @@ func (f *freezer) pins(e entry) bool {
 		return true
 	case body.n >= f.g.longBody:
 		return choice.long || int64(body.n) > f.mayCopy
+	case choice.compact && copyTakesLess(int64(e.head.n), int64(body.n)):
+		return false
 	default:
 		return body.n >= minPinnedBody && (choice.short || body.seg == choice.inSegment)
 	}
+}
+
+// copyTakesLess compares a message's share of a page of the state file with a pinned message, whose header is stored twice.
+func copyTakesLess(head, body int64) bool {
+	const overhead = 50 // of a record, in either file
+	perPage := filePage / (head + body + overhead)
+	return perPage > 0 && filePage/perPage < 2*(head+overhead)+body
 }
 
 // pinnedMessage adds a message whose body stays in its file.

@@ -110,6 +110,8 @@ func (r *ReplicaLog) Load(ctx context.Context, from *Copy) error {
 }
 
 func (r *ReplicaLog) replaceContents(ctx context.Context, each func(func(copyRecord) error) error) error {
+	r.loading.Store(true)
+	defer r.loading.Store(false)
 	l := &loader{ctx: ctx, to: r.active.Load(), maxBytes: r.MergeLimit(), tx: &Tx{}}
 	empty := func() error {
 		l.tx = &Tx{}

@@ -40,6 +40,7 @@ type ReplicaLog struct {
 	restored        atomic.Bool                 // RestoreSaved has ended
 	waitedInVain    atomic.Int64                // clock.Ticks of the last commit that got no newer report
 
+	loading       atomic.Bool  // see replaceContents
 	retainedBytes atomic.Int64 // see measureRetained
 	spaceWaiters  atomic.Int32 // callers that wait for the retained log to be given up
 
