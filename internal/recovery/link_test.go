@@ -199,6 +199,35 @@ func TestInterruptedLoadIsFinishedOnlyWithItsCopy(t *testing.T) {
 	}
 }
 
+func TestInterruptedReplacementOfTheOnlyCopyIsFinishedWithoutTheLiveGroup(t *testing.T) {
+	for _, suffix := range []string{nextScratchSuffix, ""} { // before and after the last rename
+		east := startSite(t, t.TempDir(), "east", nil)
+		dir := t.TempDir()
+		west := startSite(t, dir, "west", east)
+		must(t, <-east.live)
+		east.work(1, 2, 100)
+		east.wantCopyAt(west)
+		west.kill()
+
+		west = startSite(t, dir, "west", nil)
+		scratch := west.scratch()
+		scratch.Dir += ".elsewhere"
+		must(t, west.call(t.Context(), func() error { return west.change(west.stored.Load(west.stored.State)) }))
+		tx := &store.Tx{}
+		tx.Put(2, 1, store.Rec{Head: []byte("head"), Body: []byte("newer"), Persistent: true})
+		must(t, east.store.Commit(t.Context(), tx))
+		must(t, east.lead.Log.Export(func(_ store.Applied, size int64, file io.Reader) error { return store.ReceiveCopy(scratch, size, file) }))
+		west.kill()
+		must(t, os.RemoveAll(west.scratch().Dir), os.Rename(scratch.Dir, west.scratch().Dir+suffix))
+
+		west = startSite(t, dir, "west", nil)
+		west.await(func(now Status) bool { return now.Status == Disconnected })
+		if must(t, RequireWhole(west.store)); !maps.Equal(west.contents(), east.contents()) {
+			t.Error("the copy differs")
+		}
+	}
+}
+
 // A live group whose memory is restored writes other entries with the same era and indexes.
 func TestCopyRemembersThatItsLastEntryDiffers(t *testing.T) {
 	east := startSite(t, t.TempDir(), "east", nil)

@@ -29,6 +29,10 @@ type loopState struct {
 	retain    uint64
 	repair    repair
 
+	// See noteCopyTooLarge.
+	copyAt    time.Time
+	copyPause time.Duration
+
 	// For the next frameFollow, as in report.
 	copyUpTo int64
 	damaged  bool
@@ -178,7 +182,8 @@ func (l *Link) reviewPeer() error {
 		at.Era == own.Era && at.Index <= max(own.Index, c.confirmed.Load()) {
 		l.currentAt.Store(latest.Time)
 	}
-	if l.follower == nil && !l.started && (!l.hasCopy || l.copyUpTo > 0) && !l.clk.Now().Before(l.retryAt) && l.stored.Follows(c.first.State) {
+	due := !l.clk.Now().Before(l.retryAt) && !l.clk.Now().Before(l.copyAt)
+	if l.follower == nil && !l.started && (!l.hasCopy || l.copyUpTo > 0) && due && l.stored.Follows(c.first.State) {
 		return l.follow(c)
 	}
 	return nil

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"path/filepath"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -20,8 +22,10 @@ import (
 // scratchDir holds a copy while it is received and loaded.
 const scratchDir = "rebase"
 
-// nextScratchSuffix names the directory of a copy that is to replace the one in scratchDir.
-const nextScratchSuffix = ".new"
+// These name the directories of a copy that is to replace the one in scratchDir, and of the replaced one while it is deleted.
+const nextScratchSuffix, oldScratchSuffix = ".new", ".old"
+
+const maxCopyPause = 5 * time.Minute
 
 var errOlderCopy = errors.New("the new copy is older than this group's data")
 
@@ -37,7 +41,7 @@ func (l *Link) removeScratch() error {
 
 func (l *Link) removeScratchFiles() error {
 	o := l.scratch()
-	return errors.Join(o.FS.RemoveAll(o.Dir+nextScratchSuffix), o.FS.RemoveAll(o.Dir))
+	return errors.Join(o.FS.RemoveAll(o.Dir+nextScratchSuffix), o.FS.RemoveAll(o.Dir+oldScratchSuffix), o.FS.RemoveAll(o.Dir))
 }
 
 // removeStaleScratch frees the copy of a former leader, once another leader has whole data.
@@ -119,16 +123,26 @@ func (l *Link) rebase(c *connection, f frame) error {
 // receiveRecords loads the first copy as it arrives, and returns its index.
 func (l *Link) receiveRecords(h copyHeader, in io.Reader) (uint64, error) {
 	if limit := l.node.QuorumSpace(space.Ledger.Capacity); h.size > limit {
+		l.noteCopyTooLarge()
 		return 0, fmt.Errorf("the data has %d MB, and group %s can take %d MB; add space there", h.size/1e6+1, l.cfg.Name, limit/1e6)
 	}
 	if err := l.beginLoad(h, *h.state); err != nil {
 		return 0, err
 	}
 	if err := l.lead.Log.LoadRecords(l.ctx, in); err != nil {
+		if errors.Is(err, store.ErrFull) {
+			l.noteCopyTooLarge()
+		}
 		return 0, fmt.Errorf("a new copy cannot be loaded: %w", err)
 	}
 	l.rebases.Add(1)
 	return h.index, l.endLoad()
+}
+
+// noteCopyTooLarge delays the next request, for which the live site reads all its data. Each delay is twice as long as the last.
+func (l *Link) noteCopyTooLarge() {
+	l.copyPause = min(max(2*l.copyPause, retryPause), maxCopyPause)
+	l.copyAt = l.clk.Now().Add(l.copyPause)
 }
 
 // receiveFiles leaves the old data usable until the whole copy is on disk and has been checked. It returns the copy's index.
@@ -170,10 +184,27 @@ func (l *Link) hasOnlyScratch() bool { return l.stored.Loading && !l.stored.Part
 func (l *Link) replaceScratch(scratch store.Options, size int64, in io.Reader) error {
 	fsys, next := scratch.FS, scratch
 	next.Dir += nextScratchSuffix
-	if err := fsys.RemoveAll(next.Dir); err != nil {
+	if err := errors.Join(fsys.RemoveAll(next.Dir), fsys.RemoveAll(scratch.Dir+oldScratchSuffix)); err != nil {
 		return err
 	}
-	defer fsys.RemoveAll(next.Dir) // removeScratch tries again
+	if err := l.receiveNewer(next, size, in); err != nil {
+		return errors.Join(err, fsys.RemoveAll(next.Dir))
+	}
+	// Renames only, so that an interruption leaves a whole copy for reopenCopy.
+	if err := fsys.Rename(scratch.Dir, scratch.Dir+oldScratchSuffix); err != nil {
+		return err
+	}
+	if err := fsys.Rename(next.Dir, scratch.Dir); err != nil {
+		return err
+	}
+	if err := fsys.SyncDir(filepath.Dir(scratch.Dir)); err != nil {
+		return err
+	}
+	return fsys.RemoveAll(scratch.Dir + oldScratchSuffix)
+}
+
+// receiveNewer receives a copy, and checks that it opens and may replace this group's data.
+func (l *Link) receiveNewer(next store.Options, size int64, in io.Reader) error {
 	if err := store.ReceiveCopy(next, size, in); err != nil {
 		return err
 	}
@@ -184,13 +215,7 @@ func (l *Link) replaceScratch(scratch store.Options, size int64, in io.Reader) e
 	if err := copied.Close(store.Preempt, nil); err != nil || !l.stored.Follows(state) {
 		return cmp.Or(err, errOlderCopy)
 	}
-	if err := fsys.RemoveAll(scratch.Dir); err != nil {
-		return err
-	}
-	if err := fsys.Rename(next.Dir, scratch.Dir); err != nil {
-		return err
-	}
-	return fsys.SyncDir(filepath.Dir(scratch.Dir))
+	return nil
 }
 
 // beginLoad marks the data as incomplete. copied is the state within the copy.
@@ -256,15 +281,33 @@ func (l *Link) resumeLoad() error {
 		return nil
 	}
 	l.waiting.Do(l.cfg.OnWaiting)
-	copied, state, err := openCopy(l.scratch())
+	copied, state, err := l.reopenCopy()
 	if err == nil {
 		defer copied.Close(store.Preempt, nil)
 	}
-	if err != nil || state.Position != l.stored.Position.Stamped(0) {
+	recorded := state.Position == l.stored.Position.Stamped(0)
+	if err != nil || !recorded && !l.stored.Follows(state) {
 		l.hasCopy = false
 		return errors.New("this instance cannot finish the rebase; it needs the live group, or the instance that received the copy must lead")
 	}
+	if !recorded { // it replaced the recorded copy just before an interruption; its time is unknown, but no earlier
+		if err := l.beginLoad(copyHeader{millis: l.stored.Time, stamp: l.stored.Position.Stamp}, state); err != nil {
+			return err
+		}
+	}
 	return l.load(copied)
+}
+
+// reopenCopy opens the copy in the scratch directory. It first completes an interrupted replaceScratch.
+func (l *Link) reopenCopy() (*store.Copy, history.State, error) {
+	o := l.scratch()
+	if _, err := o.FS.Stat(o.Dir); errors.Is(err, fs.ErrNotExist) {
+		_ = o.FS.Rename(o.Dir+nextScratchSuffix, o.Dir) // if there is none, openCopy fails
+	}
+	if err := o.FS.RemoveAll(o.Dir + oldScratchSuffix); err != nil {
+		return nil, history.State{}, err
+	}
+	return openCopy(o)
 }
 
 // copyReader reads the contents of consecutive data frames.
