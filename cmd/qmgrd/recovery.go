@@ -197,8 +197,10 @@ func (s *site) printFollowUp() error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(s.stdout, "If a channel reports AMQ9507E or AMQ9526E, its error says how many messages were lost or will be repeated. Run at its sending end:\n"+
+	fmt.Fprint(s.stdout, "If a channel reports AMQ9507E or AMQ9526E, its error says how many messages were lost or will be repeated.\n"+
+		"First record the partner's DISPLAY CHSTATUS(name) SAVED ALL for the rejoin. Then run at the channel's sending end:\n"+
 		"  STOP CHANNEL(name)\n  RESOLVE CHANNEL(name) with the ACTION that AMQ9507E names, if it is in doubt\n  RESET CHANNEL(name)\n  START CHANNEL(name)\n"+
+		"Never resolve or reset a channel at the old site, whatever it reports.\n"+
 		"A partner can also send its last batch again without an error. The report of rejoin names that batch.\n")
 	held, err := cl.mqsc(s.ctx, "DISPLAY QLOCAL("+daemon.HeldPublications+") GET")
 	if err != nil {
@@ -284,13 +286,23 @@ func (s *site) salvage(to, dir string) (damage stranded.Damage, err error) {
 		damage, err = stranded.Salvage(r, dir)
 		return err
 	})
-	if err != nil || len(damage.Notices) == 0 {
+	wide := errors.Is(err, stranded.ErrWideDamage)
+	if !wide && (err != nil || len(damage.Notices) == 0) {
 		return damage, err
 	}
+	cause := fmt.Sprint(err)
+	if !wide {
+		cause = damage.Notices[0]
+	}
 	st, err := qmdir.StatusOf(s.ctx, s.dir, s.qm)
-	if err == nil && st.NativeHA != nil && len(st.NativeHA.Instances) > 1 {
+	switch {
+	case err == nil && st.NativeHA != nil && len(st.NativeHA.Instances) > 1:
 		err = fmt.Errorf("this instance has damaged data, which the other instances repair; when all three are in sync, run rejoin again: %s",
-			textfile.Escape(damage.Notices[0]))
+			textfile.Escape(cause))
+	case wide:
+		err = fmt.Errorf("%s. Restore the backup in %s with qmgrd restore --accept-loss on a host that reaches no partner. That copy may "+
+			"lack messages, and have consumed ones again. Unload what you need with dmpmqmsg, and then re-create this group",
+			textfile.Escape(cause), to)
 	}
 	return damage, err
 }

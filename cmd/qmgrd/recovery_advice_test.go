@@ -142,6 +142,37 @@ func TestRecoveryRejoinExportsWhatIsIntact(t *testing.T) {
 	east.wantQueue("Q", "first copied-victim intact")
 }
 
+func TestRecoveryRejoinRefusesADamagedLog(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startRegions(t)
+	east.eachLink((*testnet.Link).Cut)
+	east.put("stranded-victim")
+	east.put("later")
+	east.kill()
+	east.editRole("Recovery") // a restart for the new role would make a checkpoint
+	west.recover("failover", "--accept-loss")
+	east.eachLink((*testnet.Link).Heal)
+	east.start()
+	h := east.awaitState(history.Recovery, recovery.Partitioned)
+	segments, err := filepath.Glob(h.path("log/*"))
+	east.ok(err)
+	for _, name := range segments {
+		data, _ := os.ReadFile(name) // it may be a folder
+		if at := bytes.Index(data, []byte("-victim")); at >= 0 {
+			f, err := os.OpenFile(name, os.O_WRONLY, 0)
+			east.ok(err)
+			_, err = f.WriteAt(make([]byte, 64), int64(at-32))
+			east.ok(err, f.Close())
+		}
+	}
+	export := t.TempDir()
+	out, code := h.run("", "qmgrd", "recovery", "rejoin", "QM1", "-o", export) // the cause varies, because the damage also ends the instance
+	if _, err := os.Stat(filepath.Join(export, "Q.msgs")); code == 0 || err == nil || !strings.Contains(out, "keeps its data") {
+		t.Fatalf("exit code %d: %s", code, out)
+	}
+}
+
 func TestRecoveryRenewsItsKeyAndRestoresABackupAsLive(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

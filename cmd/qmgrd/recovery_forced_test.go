@@ -53,6 +53,7 @@ type disaster struct {
 	qm, partner *end
 	out, in     *lane
 	report      string
+	meanwhile   func() // runs between the forced switch and the return of the link, unless it is nil
 }
 
 func newDisaster(t *testing.T, senderAttrs string) *disaster {
@@ -189,6 +190,9 @@ func (d *disaster) strike() {
 		l.from.host.run("START CHANNEL("+l.channel()+")\n", "runmqsc", l.from.name) // unless it runs already
 		d.flush(l, steps)
 	}
+	if d.meanwhile != nil {
+		d.meanwhile()
+	}
 	d.east.eachLink((*testnet.Link).Heal)
 	d.east.start()
 	diverged := false
@@ -228,6 +232,9 @@ func (d *disaster) followSteps(l *lane, steps string) {
 	if inDoubt && (len(actions) != 1 || !strings.Contains(l.failure, "CURSEQNO is")) || !strings.Contains(l.failure, "LSTSEQNO is") {
 		d.t.Fatalf("the error lacks the sequence numbers or one action: %s", l.failure)
 	}
+	if !strings.Contains(steps, "record the partner's DISPLAY CHSTATUS(name) SAVED ALL") {
+		d.t.Fatalf("the steps do not keep the partner's status: %s", steps)
+	}
 	var script []string
 	for _, step := range regexp.MustCompile(`(?m)^  (\w+) CHANNEL\(name\)`).FindAllStringSubmatch(steps, -1) {
 		if command := step[1] + " CHANNEL(" + l.channel() + ")"; step[1] != "RESOLVE" {
@@ -262,15 +269,19 @@ func (d *disaster) load(export string) {
 			rule += line
 		}
 		value := func(keyword string) string { return submatch(` `+keyword+`\((.*?)\)`, line) }
-		load := false
+		load, committed := false, strings.Contains(d.out.failure, "ACTION(COMMIT)")
+		arrived := strings.Contains(rule, "only if its CURLUWID is the receiver's LSTLUWID") &&
+			strings.Contains(d.qm.log()+d.partner.log(), "receiver's LSTLUWID is "+value("CURLUWID"))
 		switch {
 		case value("FILE") == "":
 		case strings.HasPrefix(rule, "Exported"):
 			load = true
-		case strings.Contains(rule, "gives this CURSEQNO as the receiver's LSTSEQNO"):
-			load = value("CURSEQNO") != submatch(`receiver's LSTSEQNO is (\d+)`, d.out.failure)
-		case strings.Contains(rule, "only if the channel was resolved with ACTION(COMMIT)"):
-			load = strings.Contains(d.out.failure, "ACTION(COMMIT)")
+		case strings.Contains(rule, "unless its batch has arrived"):
+			load = !arrived
+		case strings.Contains(rule, "only if you resolved the channel there with ACTION(COMMIT)."):
+			load = committed
+		case strings.Contains(rule, "only if you used ACTION(COMMIT) there and this batch has not arrived"):
+			load = committed && !arrived
 		case strings.Contains(rule, `AMQ8025I "backed out in-doubt batch" with this LSTLUWID`):
 			load = !strings.Contains(d.partner.log(), "backed out in-doubt batch "+value("LSTLUWID"))
 		default:
@@ -287,9 +298,6 @@ func (d *disaster) audit(l *lane) (repeats int) {
 	d.t.Helper()
 	d.consume(l, 1000)
 	_, warned, _ := strings.Cut(d.report, "They may have been delivered twice.")
-	if backedOut := submatch(`(?s)this one has backed out(.*?)\n(Set apart|Flows|Messages)`, d.report); strings.Contains(l.failure, "ACTION(COMMIT)") {
-		warned += backedOut // nobody knows whether they were sent in a later batch
-	}
 	for n, id := range l.sent {
 		times := l.delivered[id]
 		if times == 0 || times > 2 || times == 2 && !strings.Contains(warned, fmt.Sprintf("ID(%X)", id[:])) {
@@ -362,7 +370,66 @@ func TestRecoveryForcedSwitchWithBatchesInDoubt(t *testing.T) {
 		d.out.link.Cut()
 		d.mqsc(d.partner, "STOP CHANNEL(QM1.P) MODE(FORCE) STATUS(INACTIVE) IGNSTATE(YES)\nALTER QLOCAL(Q) MAXDEPTH(100)")
 		d.strike()
-		d.wantExactlyOnce(`ACTION\(COMMIT\)`, `^$`, `(?s)MESSAGES\(2\) FILE\(apart/backed-out-P.msgs\).*MESSAGES\(2\) FILE\(apart/received-Q.msgs\)`)
+		d.wantExactlyOnce(`ACTION\(COMMIT\)`, `^$`, `(?s)MESSAGES\(2\) FILE\(apart/(backed-out|sent-again)-P.msgs\).*MESSAGES\(2\) FILE\(apart/received-Q.msgs\)`)
+	})
+	t.Run("both sites use the same numbers", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t, "")
+		d.startChannels()
+		d.deliver(d.out, 3)
+		d.east.awaitCopy()
+		d.cutReplication()
+		d.out.link.Mute(true, false)
+		d.send(d.out, 1, 0)
+		d.awaitStatus(d.out, `INDOUBT\(YES\)`)
+		old := *d.qm
+		d.meanwhile = func() {
+			d.awaitStatus(d.out, `LSTSEQNO\(4\)`)
+			d.mqsc(d.qm, "STOP CHANNEL(QM1.P)")
+			d.east.start()
+			d.east.serving().run("START CHANNEL(QM1.P)\n", "runmqsc", "QM1") // unless it runs already
+			testnet.Eventually(t, "the old site's error", func() bool {
+				return strings.Contains(old.log(), "CURSEQNO is 4, and the receiver's LSTSEQNO is 4")
+			})
+			if log := old.log(); strings.Contains(log, "has arrived") || !strings.Contains(log, "At the old site of a forced switch, only run") {
+				t.Error(log)
+			}
+			d.east.kill()
+			d.mqsc(d.qm, "START CHANNEL(QM1.P)")
+		}
+		d.strike()
+		d.wantExactlyOnce(`^$`, `^$`, `MESSAGES\(1\) FILE\(apart/in-doubt-P.msgs\)`)
+	})
+	t.Run("backed out and sent again", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t, "BATCHSZ(2) BATCHINT(200)")
+		d.startChannels()
+		d.deliver(d.out, 1)
+		d.out.link.Mute(true, false)
+		d.send(d.out, 2, 0)
+		d.awaitStatus(d.out, `INDOUBT\(YES\)`)
+		d.east.awaitCopy()
+		d.cutReplication()
+		d.mqsc(d.partner, "ALTER QLOCAL(Q) PUT(DISABLED)\nALTER CHANNEL(QM1.P) CHLTYPE(RCVR) MRRTY(999999) MRTMR(20)") // delays the confirmation
+		d.out.reconnect()
+		testnet.Eventually(t, "the backout", func() bool { return strings.Contains(d.qm.log(), "backed out in-doubt batch") })
+		d.awaitStatus(d.out, `INDOUBT\(YES\)`)
+		d.out.link.Mute(false, true)
+		d.mqsc(d.partner, "ALTER QLOCAL(Q) PUT(ENABLED)")
+		d.awaitArrival(d.out)
+		d.strike()
+		d.wantExactlyOnce(`ACTION\(COMMIT\)`, `^$`, `MESSAGES\(2\) FILE\(apart/sent-again-P.msgs\)`)
+	})
+	t.Run("arrived, with only a sequence error", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t, "BATCHSZ(2) BATCHINT(200)")
+		d.startChannels()
+		d.deliver(d.out, 1)
+		d.east.awaitCopy()
+		d.cutReplication()
+		d.deliverInDoubt(d.out, 2)
+		d.strike()
+		d.wantExactlyOnce(`^AMQ9526E.*LSTLUWID is`, `^$`, `MESSAGES\(2\) FILE\(apart/in-doubt-P.msgs\)`)
 	})
 }
 

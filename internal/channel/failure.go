@@ -43,12 +43,13 @@ var (
 	stillInDoubt  = &kind{"AMQ9507E", wire.CodeGeneral, mqi.MQRCCF_CHANNEL_INDOUBT,
 		"Reconnect to the original partner, or compare DISPLAY CHSTATUS SAVED at both ends and use RESOLVE CHANNEL"}
 	doubtAfterRestore = &kind{"AMQ9507E", wire.CodeGeneral, mqi.MQRCCF_CHANNEL_INDOUBT,
-		"Stop the channel, use RESOLVE CHANNEL with that action, and then RESET CHANNEL and START CHANNEL"}
+		"At the old site of a forced switch, only run qmgrd recovery rejoin. Elsewhere stop the channel, use RESOLVE CHANNEL with that action, " +
+			"and then RESET CHANNEL and START CHANNEL"}
 	openFailed      = &kind{"AMQ9509E", wire.CodeChannelUnavailable, mqi.MQRCCF_MQOPEN_FAILED, "Check that XMITQ exists and that nothing else has it open for input"}
 	putFailed       = &kind{"AMQ9511E", frame.CodeBatchFailed, mqi.MQRCCF_MQPUT_FAILED, "Remove the cause, or provide a dead-letter queue (DEADQ and USEDLQ)"}
 	inUse           = &kind{"AMQ9514E", frame.CodeInUse, mqi.MQRCCF_CHANNEL_IN_USE, "Stop the other instance, or see AdoptNewMCA in qm.ini"}
 	undefined       = &kind{"AMQ9519E", wire.CodeNoChannel, mqi.MQRCCF_CHANNEL_NOT_FOUND, "Define the channel with the same name at both ends"}
-	sequenceError   = &kind{"AMQ9526E", frame.CodeSequence, mqi.MQRCCF_BIND_FAILED, "If one end was re-created or restored, use RESET CHANNEL on the sender"}
+	sequenceError   = &kind{"AMQ9526E", frame.CodeSequence, mqi.MQRCCF_BIND_FAILED, "If one end was re-created or restored, use RESET CHANNEL on the sender, unless that is the old site of a forced switch"}
 	notXmitQ        = &kind{"AMQ9531E", wire.CodeChannelUnavailable, mqi.MQRCCF_NOT_XMIT_Q, "Give the queue USAGE(XMITQ), or name another in XMITQ"}
 	disabled        = &kind{"AMQ9534E", wire.CodeChannelUnavailable, mqi.MQRCCF_CHANNEL_DISABLED, "Use START CHANNEL"}
 	exitNamed       = &kind{"AMQ9535E", wire.CodeChannelUnavailable, mqi.MQRCCF_USER_EXIT_NOT_AVAILABLE, "Clear the attribute; TLS and CHLAUTH can replace a security exit"}

@@ -117,7 +117,8 @@ func (r *receiver) agreeSequence(f *frame.Frame) (err error) {
 	case f.Type == wire.Reset, f.Number == pending:
 		err = r.applyReset(f.Number, expected)
 	case f.Number != expected && r.def.typ.clustered():
-		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v", r.outOfSequence(f.Number, expected, r.record.Last.Seq))
+		r.e.logf(r.endpoint, "AMQ9526W", "resets its sequence number: %v",
+			withLastBatch(r.outOfSequence(f.Number, expected, r.record.Last.Seq), r.record.Last.LUWID))
 		r.record.Last.Seq, r.recreated = f.Number-1, true
 	case f.Number != expected:
 		err = r.outOfSequence(f.Number, expected, r.record.Last.Seq)

@@ -167,7 +167,7 @@ func (s *sender) resynchronize() (err error) {
 	}
 	accepted, err := s.expect(wire.StatusData)
 	if err != nil {
-		return err
+		return withLastBatch(err, theirs.LUWID)
 	}
 	s.roundTrip = s.e.clk.Now().Sub(asked)
 	// The ends differ after a manual RESOLVE or if one was re-created. A later resolution must recognize the receiver's.
@@ -202,7 +202,7 @@ func (s *sender) resolveDoubt(committed frame.LUWID, received int32) error {
 		return stillInDoubt.because("batch %v is in doubt, and the receiver has no saved status, so only its queues can tell: %s", r.Doubt.LUWID,
 			adviceWithoutStatus(r))
 	default:
-		return doubtAfterRestore.because("batch %v is in doubt, and the receiver's last batch %v is unknown to the sender: %s", r.Doubt.LUWID, committed,
+		return doubtAfterRestore.because("batch %v is in doubt, and the receiver's LSTLUWID is %v, which the sender does not know: %s", r.Doubt.LUWID, committed,
 			s.adviceOnDoubt(r, received))
 	}
 	batch, commit := r.Doubt, committed == r.Doubt.LUWID

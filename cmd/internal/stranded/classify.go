@@ -58,6 +58,8 @@ func (e *export) exportMessages() error {
 		if err == nil {
 			f := e.destination(id.Queue, delay)
 			switch held := e.batches.held[id.Place()]; {
+			case backedOut[id] != "" && held != "":
+				f.kind, f.where = inBothBatches, e.batches.describeSent(held)
 			case backedOut[id] != "":
 				f.kind, f.where = inEarlierBatch, "CHANNEL("+backedOut[id]+")"
 			case e.common.has(id) && !prepared[id.Place()] && !e.listed.InDoubt[id]: // the other group may have rolled those back

@@ -1,9 +1,11 @@
 package stranded
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -45,7 +47,7 @@ func (l *damageLog) notice(text string) {
 	l.damage.Notices = append(l.damage.Notices, strings.ReplaceAll(text, l.dir+string(filepath.Separator), ""))
 }
 
-// Salvage unpacks the store of an archive into dir, without its damaged records.
+// Salvage unpacks the store of an archive into dir, without its damaged records. It returns ErrWideDamage if more is lost than those.
 func Salvage(archive *backup.Reader, dir string) (Damage, error) {
 	for _, name := range store.SnapshotDirs {
 		if err := os.MkdirAll(filepath.Join(dir, name), 0o700); err != nil {
@@ -55,8 +57,23 @@ func Salvage(archive *backup.Reader, dir string) (Damage, error) {
 	if err := archive.Extract(dir); err != nil {
 		return Damage{}, err
 	}
+	return salvageDir(dir)
+}
+
+// ErrWideDamage means that the intact data may have consumed messages again, or lack messages that cannot be named.
+var ErrWideDamage = errors.New("the damage is not confined to single messages")
+
+// confined matches the store's notices that concern one record. Any other notice stops the export.
+var confined = regexp.MustCompile(`(?s)( is discarded| keeps its earlier backout count)$| is damaged, and (gets will skip it|it will be copied)`)
+
+func salvageDir(dir string) (Damage, error) {
 	log := &damageLog{dir: dir, damage: Damage{messages: map[recovery.Listed]bool{}}}
 	err := store.Salvage(store.Options{Dir: dir, Namer: log, Notice: log.notice})
+	if at := slices.IndexFunc(log.damage.Notices, func(text string) bool { return !confined.MatchString(text) }); at >= 0 {
+		err = errors.Join(fmt.Errorf("%w: %s", ErrWideDamage, log.damage.Notices[at]), err)
+	} else if errors.Is(err, store.ErrCorrupt) {
+		err = fmt.Errorf("%w: %w", ErrWideDamage, err)
+	}
 	slices.Sort(log.damage.Notices)
 	log.damage.Notices = slices.Compact(log.damage.Notices) // the store is opened more than once
 	return log.damage, err

@@ -25,8 +25,16 @@ const (
 	consumed
 	inSentBatch
 	inEarlierBatch
+	inBothBatches
 	inReceivedBatch
 	delayedElsewhere
+)
+
+const (
+	channelFirst = "First get the channel running at the live site. "
+	// arrivalRule does not use sequence numbers, because both sites may have given the same ones to different batches.
+	arrivalRule = "A batch has arrived only if its CURLUWID is the receiver's LSTLUWID in an AMQ9507 or AMQ9526 of either end,\n" +
+		"or in DISPLAY CHSTATUS SAVED ALL at the receiver, now or as you recorded it after the switch."
 )
 
 var kinds = [...]struct {
@@ -37,13 +45,16 @@ var kinds = [...]struct {
 		"A message that had a delivery delay is available as soon as it is loaded."},
 	consumed: {prefix: "consumed-", heading: "Set apart: messages that the other group has had, and no longer has. Loading them delivers them again.\n" +
 		"After a restore this is judged by the put time, so look for a retained publication that a new subscription got later."},
-	inSentBatch: {prefix: "in-doubt-", named: true, heading: "Set apart: batches that a sender had in doubt. Load a file only if its batch has not arrived.\n" +
-		"It has arrived if the channel's AMQ9507 or AMQ9526 after the switch gives this CURSEQNO as the receiver's LSTSEQNO.\n" +
-		"If the channel has not run since, DISPLAY CHSTATUS SAVED at the receiver shows that number."},
+	inSentBatch: {prefix: "in-doubt-", named: true, heading: "Set apart: batches that a sender had in doubt.\n" +
+		channelFirst + "Load a file unless its batch has arrived.\n" + arrivalRule},
 	inEarlierBatch: {prefix: "backed-out-", named: true, heading: "Set apart: messages of a batch that the other group had in doubt, and that this one has backed out.\n" +
-		"Load a file only if the channel was resolved with ACTION(COMMIT) after the switch."},
-	inReceivedBatch: {prefix: "received-", named: true, heading: "Set apart: the last batch of each receiver. Load a file unless the sender sends its batch again.\n" +
-		"It does if its error log has AMQ8025I \"backed out in-doubt batch\" with this LSTLUWID, or if it still has that batch in doubt."},
+		channelFirst + "Load a file only if you resolved the channel there with ACTION(COMMIT)."},
+	inBothBatches: {prefix: "sent-again-", named: true, heading: "Set apart: messages of a batch that the other group had in doubt, and that this one has sent again in the batch shown.\n" +
+		channelFirst + "Load a file only if you used ACTION(COMMIT) there and this batch has not arrived.\n" +
+		"If it has arrived and you used ACTION(BACKOUT), its messages were delivered twice.\n" + arrivalRule},
+	inReceivedBatch: {prefix: "received-", named: true, heading: "Set apart: the last batch of each receiver.\n" +
+		channelFirst + "Load a file unless the sender has sent its batch again.\n" +
+		"Its error log then has AMQ8025I \"backed out in-doubt batch\" with this LSTLUWID."},
 	delayedElsewhere: {prefix: "delayed-", heading: "Set apart: delayed messages for a topic or another queue manager. Load them into an alias or a remote queue for it."},
 }
 
