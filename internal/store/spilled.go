@@ -43,7 +43,7 @@ func (s *logStore) spillFor(t *Tx, value []byte) (*Spilled, error) {
 	if s.mayRelieve(err) && s.disk.estimate().Releasable() > 0 && s.relieveFor(cmp.Or(t, &Tx{})) { // that may save the retained log
 		r, err = spill()
 	}
-	if (t == nil || !t.place.Held) && s.freeRetainedFor(err) {
+	if s.freeRetainedFor(err) {
 		r, err = spill()
 	}
 	if err != nil {
