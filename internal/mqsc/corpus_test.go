@@ -15,7 +15,7 @@ const corpusDir = "../../testdata/mqsc/corpus"
 
 var corpusHeader = regexp.MustCompile(`commands: (\d+|\?), syntax errors: (\d+|\?), failed: (\d+|\?)`)
 
-// uncertain are our counts for 31-uncertain (internal/attr/effects/prose/mqsc-syntax.md).
+// uncertain are our counts for 31-uncertain (docs/reference/mqsc.md).
 var uncertain = map[string]string{"31-uncertain.mqsc": "13 7"}
 
 // The corpus's headers say what a run reports; -v reports the first two counts.

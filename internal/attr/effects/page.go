@@ -93,9 +93,11 @@ func (t *Table) commands(b *bytes.Buffer) error {
 		if !ok {
 			return fmt.Errorf("effects.tsv says nothing about the command %s %s", v.Verb, v.Object)
 		}
-		groups = put(groups, e, strings.TrimSpace(v.Verb+" "+v.Object))
+		if e.State != Works || e.Remark != "" {
+			groups = put(groups, e, strings.TrimSpace(v.Verb+" "+v.Object))
+		}
 	}
-	b.WriteString("\n## Commands\n\n")
+	b.WriteString("\n## Commands\n\nCommands that are not listed here work in full.\n\n")
 	write(b, "Commands", groups)
 	return nil
 }
