@@ -101,9 +101,11 @@ func followGuide(t *testing.T, page, driver string) {
 		}
 	}
 	runThrough(page, "")
-	for i, b := range guide.Read(t, page) {
-		if !b.IsCommand() {
-			authtest.WriteFile(t, filepath.Join(s.dir, "listings", strconv.Itoa(i)), s.localize("", b.Text))
+	for page := range next {
+		for i, b := range guide.Read(t, page) {
+			if !b.IsCommand() {
+				authtest.WriteFile(t, filepath.Join(s.dir, "listings", filepath.Base(page)+strconv.Itoa(i)), s.localize("", b.Text))
+			}
 		}
 	}
 	out := s.run()

@@ -87,3 +87,20 @@ admits_only_admin() {
   answers 200 /qmgrd/queues -u admin:passw0rd
   answers 401 /qmgrd/queues
 }
+
+# These three do what the prose of availability.md asks for, on the hosts a, b and c.
+configure_instance() {
+  mkdir "$QMGRD_DATA/QM1/ssl"
+  cp -rp replication "$QMGRD_DATA/QM1/ssl/"
+  listing ReplicationAddress >>"$QMGRD_DATA/QM1/qm.ini"
+  printf 'NativeHALocalInstance:\n HeartbeatTimeout=3000\n' >>"$QMGRD_DATA/QM1/qm.ini" # for a busy machine
+}
+start_instances() {
+  local host
+  for host in a b c; do
+    on $host
+    configure_instance
+    strmqm QM1 || [ $? = 94 ]
+  done
+}
+in_sync() { [ "$(dspmq -o nativeha -x -m QM1 | grep -cE 'QUORUM\(3/3\)|CONNACTV\(yes\) INSYNC\(yes\) .*CONNINST\(yes\)')" = 4 ]; }

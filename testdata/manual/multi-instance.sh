@@ -1,0 +1,3 @@
+shared$ crtmqm QM1
+#> strmqm -x
+shared$ prints 'MODE\(Standby\)' dspmq -x
