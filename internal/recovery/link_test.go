@@ -217,6 +217,8 @@ func TestInterruptedReplacementOfTheOnlyCopyIsFinishedWithoutTheLiveGroup(t *tes
 		tx.Put(2, 1, store.Rec{Head: []byte("head"), Body: []byte("newer"), Persistent: true})
 		must(t, east.store.Commit(t.Context(), tx))
 		must(t, east.lead.Log.Export(func(_ store.Applied, size int64, file io.Reader) error { return store.ReceiveCopy(scratch, size, file) }))
+		const stamp = 12345
+		must(t, writeCopyHeader(scratch, copyHeader{stamp: stamp}))
 		west.kill()
 		must(t, os.RemoveAll(west.scratch().Dir), os.Rename(scratch.Dir, west.scratch().Dir+suffix))
 
@@ -224,6 +226,9 @@ func TestInterruptedReplacementOfTheOnlyCopyIsFinishedWithoutTheLiveGroup(t *tes
 		west.await(func(now Status) bool { return now.Status == Disconnected })
 		if must(t, RequireWhole(west.store)); !maps.Equal(west.contents(), east.contents()) {
 			t.Error("the copy differs")
+		}
+		if got := west.state().Position.Stamp; got != stamp {
+			t.Errorf("the copy has the stamp %d, want its own, %d", got, stamp)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"path/filepath"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
@@ -19,44 +19,11 @@ import (
 
 // Receiving and loading a full copy. It runs in the leader's loop.
 
-// scratchDir holds a copy while it is received and loaded.
-const scratchDir = "rebase"
-
-// These name the directories of a copy that is to replace the one in scratchDir, and of the replaced one while it is deleted.
-const nextScratchSuffix, oldScratchSuffix = ".new", ".old"
-
 const maxCopyPause = 5 * time.Minute
 
+var shortages = []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.ENOSPC, syscall.EDQUOT}
+
 var errOlderCopy = errors.New("the new copy is older than this group's data")
-
-func (l *Link) scratch() store.Options {
-	o := l.cfg.Store
-	return store.Options{Dir: filepath.Join(o.Dir, scratchDir), FS: o.FS, Clock: o.Clock, Progress: o.Progress}
-}
-
-func (l *Link) removeScratch() error {
-	l.hasCopy = false
-	return l.removeScratchFiles()
-}
-
-func (l *Link) removeScratchFiles() error {
-	o := l.scratch()
-	return errors.Join(o.FS.RemoveAll(o.Dir+nextScratchSuffix), o.FS.RemoveAll(o.Dir+oldScratchSuffix), o.FS.RemoveAll(o.Dir))
-}
-
-// removeStaleScratch frees the copy of a former leader, once another leader has whole data.
-func (l *Link) removeStaleScratch() {
-	fsys, dir := l.cfg.Store.FS, l.scratch().Dir
-	if _, err := fsys.Stat(dir); err != nil {
-		return
-	}
-	for l.sleep(l.ctx, tick) && l.record.Load() == nil {
-		if s := l.Status(); s.InSync() || s.Local.Serving {
-			l.ownScratch.Do(func() { _ = l.removeScratchFiles() }) // the next start tries again
-			return
-		}
-	}
-}
 
 // copyHeader is the payload of frameCopy.
 type copyHeader struct {
@@ -147,9 +114,9 @@ func (l *Link) noteCopyTooLarge() {
 
 // receiveFiles leaves the old data usable until the whole copy is on disk and has been checked. It returns the copy's index.
 func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
-	receive := store.ReceiveCopy
+	receive := func() error { return store.ReceiveCopy(l.scratch(), h.size, in) }
 	if l.hasOnlyScratch() {
-		receive = l.replaceScratch
+		receive = func() error { return l.replaceScratch(l.scratch(), h, in) }
 	}
 	l.hasCopy = true // resumeLoad tidies up after a failure
 	if limit := l.largestCopy(); h.size > limit {
@@ -160,7 +127,7 @@ func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
 		return 0, fmt.Errorf("a new copy has %d MB, and group %s can take %d MB: it must fit beside the old data, and twice on most instances. %s",
 			h.size/1e6+1, l.cfg.Name, limit/1e6, remedy)
 	}
-	if err := receive(l.scratch(), h.size, in); store.IsDamage(err) {
+	if err := receive(); store.IsDamage(err) {
 		l.damaged = true
 		return 0, fmt.Errorf("the new copy is damaged, so the old one stays; the error log of group %s names the messages to remove: %w", l.cfg.Peer, err)
 	} else if err != nil {
@@ -179,44 +146,6 @@ func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
 
 // hasOnlyScratch reports whether the scratch directory has the group's only whole copy, which it could not load.
 func (l *Link) hasOnlyScratch() bool { return l.stored.Loading && !l.stored.Partial && l.hasCopy }
-
-// replaceScratch is store.ReceiveCopy, but keeps the copy in scratch until the new one is complete.
-func (l *Link) replaceScratch(scratch store.Options, size int64, in io.Reader) error {
-	fsys, next := scratch.FS, scratch
-	next.Dir += nextScratchSuffix
-	if err := errors.Join(fsys.RemoveAll(next.Dir), fsys.RemoveAll(scratch.Dir+oldScratchSuffix)); err != nil {
-		return err
-	}
-	if err := l.receiveNewer(next, size, in); err != nil {
-		return errors.Join(err, fsys.RemoveAll(next.Dir))
-	}
-	// Renames only, so that an interruption leaves a whole copy for reopenCopy.
-	if err := fsys.Rename(scratch.Dir, scratch.Dir+oldScratchSuffix); err != nil {
-		return err
-	}
-	if err := fsys.Rename(next.Dir, scratch.Dir); err != nil {
-		return err
-	}
-	if err := fsys.SyncDir(filepath.Dir(scratch.Dir)); err != nil {
-		return err
-	}
-	return fsys.RemoveAll(scratch.Dir + oldScratchSuffix)
-}
-
-// receiveNewer receives a copy, and checks that it opens and may replace this group's data.
-func (l *Link) receiveNewer(next store.Options, size int64, in io.Reader) error {
-	if err := store.ReceiveCopy(next, size, in); err != nil {
-		return err
-	}
-	copied, state, err := openCopy(next)
-	if err != nil {
-		return err
-	}
-	if err := copied.Close(store.Preempt, nil); err != nil || !l.stored.Follows(state) {
-		return cmp.Or(err, errOlderCopy)
-	}
-	return nil
-}
 
 // beginLoad marks the data as incomplete. copied is the state within the copy.
 func (l *Link) beginLoad(h copyHeader, copied history.State) error {
@@ -281,33 +210,33 @@ func (l *Link) resumeLoad() error {
 		return nil
 	}
 	l.waiting.Do(l.cfg.OnWaiting)
-	copied, state, err := l.reopenCopy()
-	if err == nil {
-		defer copied.Close(store.Preempt, nil)
+	if err := finishReplacement(l.scratch()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("the new copy cannot replace the previous one: %w", err)
 	}
-	recorded := state.Position == l.stored.Position.Stamped(0)
-	if err != nil || !recorded && !l.stored.Follows(state) {
-		l.hasCopy = false
-		return errors.New("this instance cannot finish the rebase; it needs the live group, or the instance that received the copy must lead")
+	copied, state, err := openCopy(l.scratch())
+	if err != nil {
+		return l.copyNotLoadable(err)
 	}
-	if !recorded { // it replaced the recorded copy just before an interruption; its time is unknown, but no earlier
-		if err := l.beginLoad(copyHeader{millis: l.stored.Time, stamp: l.stored.Position.Stamp}, state); err != nil {
+	defer copied.Close(store.Preempt, nil)
+	if state.Position != l.stored.Position.Stamped(0) { // it may have replaced the recorded copy just before an interruption
+		h, err := readCopyHeader(l.scratch())
+		if err != nil || !l.stored.Follows(state) {
+			return l.copyNotLoadable(err)
+		}
+		if err := l.beginLoad(h, state); err != nil {
 			return err
 		}
 	}
 	return l.load(copied)
 }
 
-// reopenCopy opens the copy in the scratch directory. It first completes an interrupted replaceScratch.
-func (l *Link) reopenCopy() (*store.Copy, history.State, error) {
-	o := l.scratch()
-	if _, err := o.FS.Stat(o.Dir); errors.Is(err, fs.ErrNotExist) {
-		_ = o.FS.Rename(o.Dir+nextScratchSuffix, o.Dir) // if there is none, openCopy fails
+// copyNotLoadable makes the leader ask for a new copy, unless the cause is a shortage that may end.
+func (l *Link) copyNotLoadable(cause error) error {
+	if errno, ok := errors.AsType[syscall.Errno](cause); ok && slices.Contains(shortages, errno) {
+		return fmt.Errorf("the new copy cannot be opened now: %w", cause)
 	}
-	if err := o.FS.RemoveAll(o.Dir + oldScratchSuffix); err != nil {
-		return nil, history.State{}, err
-	}
-	return openCopy(o)
+	l.hasCopy = false
+	return errors.New("this instance cannot finish the rebase; it needs the live group, or the instance that received the copy must lead")
 }
 
 // copyReader reads the contents of consecutive data frames.
