@@ -363,14 +363,26 @@ func TestRecoveryForcedSwitchWithBatchesInDoubt(t *testing.T) {
 		d.east.awaitCopy()
 		d.cutReplication()
 		d.deliverInDoubt(d.in, 2)
-		d.send(d.out, 2, 9)
-		d.mqsc(d.partner, "ALTER QLOCAL(Q) MAXDEPTH(3)\nALTER QMGR DEADQ(' ')") // only the urgent messages fit
-		d.out.reconnect()
-		d.awaitStatus(d.out, `LSTSEQNO\(3\)`)
-		d.out.link.Cut()
-		d.mqsc(d.partner, "STOP CHANNEL(QM1.P) MODE(FORCE) STATUS(INACTIVE) IGNSTATE(YES)\nALTER QLOCAL(Q) MAXDEPTH(100)")
+		d.overtakeBatchInDoubt()
 		d.strike()
 		d.wantExactlyOnce(`ACTION\(COMMIT\)`, `^$`, `(?s)MESSAGES\(2\) FILE\(apart/(backed-out|sent-again)-P.msgs\).*MESSAGES\(2\) FILE\(apart/received-Q.msgs\)`)
+	})
+	t.Run("overtaken after a restart", func(t *testing.T) {
+		t.Parallel()
+		d := newDisaster(t, "BATCHSZ(2) BATCHINT(200)")
+		d.startChannels()
+		d.deliver(d.out, 1)
+		d.out.link.Mute(true, false)
+		d.send(d.out, 2, 0)
+		d.awaitStatus(d.out, `INDOUBT\(YES\)`)
+		d.east.awaitCopy()
+		d.cutReplication()
+		d.east.kill()
+		d.east.start()
+		d.qm.host, d.qm.conn = d.east.serving(), d.east.connect()
+		d.overtakeBatchInDoubt()
+		d.strike()
+		d.wantExactlyOnce(`ACTION\(COMMIT\)`, `^$`, `FILE\(apart/(backed-out|sent-again)-P.msgs\)`)
 	})
 	t.Run("both sites use the same numbers", func(t *testing.T) {
 		t.Parallel()
@@ -495,4 +507,15 @@ func forceSwitchUnderTraffic(t *testing.T, r *rand.Rand) {
 	}
 	files := regexp.MustCompile(`FILE\(\S+\)`).FindAllString(d.report, -1)
 	t.Logf("sent %d, repeated %d (%s); received %d, repeated %d (%s); %s", len(d.out.sent), out, outcome(d.out), len(d.in.sent), in, outcome(d.in), files)
+}
+
+// overtakeBatchInDoubt delivers two urgent messages with the sequence numbers of the outgoing batch in doubt, and cuts the channel.
+func (d *disaster) overtakeBatchInDoubt() {
+	d.send(d.out, 2, 9)
+	d.mqsc(d.partner, "ALTER QLOCAL(Q) MAXDEPTH(3)\nALTER QMGR DEADQ(' ')") // only the urgent messages fit
+	d.out.reconnect()
+	d.qm.host.run("START CHANNEL(QM1.P)\n", "runmqsc", "QM1") // it may be running
+	d.awaitStatus(d.out, `LSTSEQNO\(3\)`)
+	d.out.link.Cut()
+	d.mqsc(d.partner, "STOP CHANNEL(QM1.P) MODE(FORCE) STATUS(INACTIVE) IGNSTATE(YES)\nALTER QLOCAL(Q) MAXDEPTH(100)")
 }

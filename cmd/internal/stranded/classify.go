@@ -42,7 +42,7 @@ func (e *export) exportMessages() error {
 		switch sent := e.batches.sent[heldHere]; {
 		case !e.listed.Messages[id]:
 			missing = append(missing, id)
-		case heldThere != "" && (heldHere == "" || sent != nil) && !e.common.has(id): // the batch that the other group has in doubt was not committed
+		case heldThere != "" && (heldHere == "" || sent != nil): // the batch that the other group has in doubt was not committed
 			missing, backedOut[id] = append(missing, id), heldThere
 		case sent != nil:
 			sent.listed = append(sent.listed, e.describe(id))

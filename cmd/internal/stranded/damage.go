@@ -41,7 +41,13 @@ func (l *damageLog) Message(head []byte) string {
 	return l.StoreNames.Message(head)
 }
 
+// housekeeping matches the store's notices about disk space, which say nothing about the data.
+var housekeeping = regexp.MustCompile(`^(disk space (is low|cannot be reclaimed)|cannot (delete an obsolete file|free the space))`)
+
 func (l *damageLog) notice(text string) {
+	if housekeeping.MatchString(text) {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.damage.Notices = append(l.damage.Notices, strings.ReplaceAll(text, l.dir+string(filepath.Separator), ""))

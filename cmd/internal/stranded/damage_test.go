@@ -55,3 +55,12 @@ func TestSalvageAcceptsOnlyDamageToSingleMessages(t *testing.T) {
 		})
 	}
 }
+
+func TestANoticeAboutDiskSpaceIsNoDamage(t *testing.T) {
+	log := &damageLog{}
+	log.notice("disk space is low: puts will be refused after about 3 MB more. Consume messages or free other space")
+	log.notice("message 7 is discarded")
+	if got := log.damage.Notices; len(got) != 1 || got[0] != "message 7 is discarded" {
+		t.Errorf("the damage is %q", got)
+	}
+}
