@@ -18,6 +18,7 @@ var (
 	inlineCode   = regexp.MustCompile("`[^`\n]*`")
 	markdownLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading      = regexp.MustCompile(`(?m)^#+ +(.+)$`)
+	namedPage    = regexp.MustCompile(`\bdocs/([a-z0-9/-]+\.md(?:#[a-z0-9-]+)?)|[^/a-z0-9-]([a-z0-9-]+\.md#[a-z0-9-]+)`)
 	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
@@ -55,6 +56,20 @@ func resolves(t *testing.T, tree fs.FS, page, link string) bool {
 	return u.Fragment == "" || hasAnchor(pageText(t, tree, page), u.Fragment)
 }
 
+// brokenPageNames checks the pages that a source file names, in help texts, messages and comments.
+func brokenPageNames(t *testing.T, tree fs.FS, file string) (broken []string) {
+	text := pageText(t, tree, file)
+	if !strings.Contains(text, ".md") {
+		return nil
+	}
+	for _, m := range namedPage.FindAllStringSubmatch(text, -1) {
+		if link := m[1] + m[2]; !resolves(t, tree, "docs/README.md", link) {
+			broken = append(broken, fmt.Sprintf("%s: %s", file, link))
+		}
+	}
+	return broken
+}
+
 func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 	err := fs.WalkDir(tree, ".", func(page string, d fs.DirEntry, err error) error {
 		switch {
@@ -63,7 +78,10 @@ func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 		case page == compatibilityProse,
 			d.IsDir() && slices.Contains([]string{".git", "bin", "dist", "node_modules", "target"}, d.Name()):
 			return fs.SkipDir
+		case !d.Type().IsRegular() || strings.HasSuffix(page, "_test.go"):
+			return nil
 		case path.Ext(page) != ".md":
+			broken = append(broken, brokenPageNames(t, tree, page)...)
 			return nil
 		}
 		for _, m := range markdownLink.FindAllStringSubmatch(inlineCode.ReplaceAllString(pageText(t, tree, page), ""), -1) {
@@ -89,8 +107,9 @@ func TestLinkCheckFindsMissingFilesAndHeadings(t *testing.T) {
 	got := brokenLinks(t, fstest.MapFS{
 		"a.md":      {Data: []byte("# The `qm.ini` file\n```\n# comment\n```\n")},
 		"docs/b.md": {Data: []byte("[x](../a.md#the-qmini-file) [x](a.md) [x](../a.md#comment) `[x](code)`")},
+		"main.go":   {Data: []byte(`help("see docs/b.md, docs/c.md or b.md#gone")`)},
 	})
-	if want := []string{"docs/b.md: a.md", "docs/b.md: ../a.md#comment"}; !slices.Equal(got, want) {
+	if want := []string{"docs/b.md: a.md", "docs/b.md: ../a.md#comment", "main.go: c.md", "main.go: b.md#gone"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
