@@ -7,7 +7,7 @@ import (
 )
 
 func TestVerifyListsStoredOnlyAttributes(t *testing.T) {
-	named := regexp.MustCompile(`AMQ8988W: (\w+) is stored but has no effect: \w`)
+	named := regexp.MustCompile(`AMQ8988W: (?:The )?(\w+) is stored but has no effect: \w`)
 	for script, want := range map[string]string{
 		"ALTER QMGR CHAD(ENABLED) DEADQ(D) STATCHL(HIGH) ACTVTRC(ON)": "CHAD STATCHL ACTVTRC",
 		"ALTER QMGR CHAD(DISABLED) CHADEXIT(' ')":                     "",
@@ -18,6 +18,9 @@ func TestVerifyListsStoredOnlyAttributes(t *testing.T) {
 		"SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('*') CUSTOM('A(B)')": "CUSTOM",
 		"ALT CHL(C) CHLTYPE(CLNTCONN) QMNAME(Q2) DEFRECON(YES)":       "",
 		"ALT CHL(C) CHLTYPE(CLNTCONN) AFFINITY(NONE) CLNTWGHT(1)":     "",
+		"DEFINE CHANNEL(C) CHLTYPE(MQTT)":                             "object",
+		"DEFINE COMMINFO(C)":                                          "object",
+		"DEFINE COMMINFO(SYSTEM.DEFAULT.COMMINFO.MULTICAST) REPLACE":  "",
 		"DISPLAY QMGR CHAD":                                           "",
 	} {
 		for _, asJSON := range []bool{false, true} {

@@ -181,7 +181,7 @@ type Denial struct {
 
 // words returns the missing authority, and the records that decided.
 func (d *Denial) words() (lacks, by string) {
-	by = "no authority record matches the user or the user's groups"
+	by = "no authority record matches both this object and the user or one of its groups"
 	if len(d.By) > 0 {
 		by = strings.Join(d.By, ", ")
 	}
