@@ -85,11 +85,11 @@ func (d *daemon) statusNow() web.Status {
 		st.Warnings = append(st.Warnings, err.Error())
 	}
 	d.ha.addStatus(&st)
-	if d.qm.DiskFull() {
+	stats := d.store.Stats()
+	if d.qm.DiskFull() || diagnosis.NoSpaceForPuts(stats) {
 		st.Warnings = append(st.Warnings, "the disk is full: operations that need space are refused")
 	}
 	if d.ha == nil { // the status of the instances has it
-		stats := d.store.Stats()
 		remedy := "stop the queue manager and run qmgrd check " + d.opt.Name + ", then restore a backup or start with --accept-loss"
 		st.Warnings = append(st.Warnings, damageWarnings("the store", remedy, stats.Damaged, stats.Repairs)...)
 	}

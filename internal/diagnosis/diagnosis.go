@@ -66,12 +66,17 @@ func Examine(m *qmgr.Manager, channels []Channel, admin bool) []Finding {
 	return append(severe, others...)
 }
 
+const megabyte = 1_000_000
+
+// NoSpaceForPuts reports whether the disk counts as full, although a small put may still fit.
+func NoSpaceForPuts(st store.Stats) bool { return st.SpaceForPuts < min(st.SpaceWarning, megabyte) }
+
 func ofStore(name string, st store.Stats, putRefused bool) (list []Finding) {
-	const kind, remedy, megabyte = "queue manager", "consume messages or free other space", 1_000_000
-	switch low := st.SpaceForPuts < st.SpaceWarning; {
-	case putRefused, low && st.SpaceForPuts < megabyte:
+	const kind, remedy = "queue manager", "consume messages or free other space"
+	switch {
+	case putRefused, NoSpaceForPuts(st):
 		list = append(list, Finding{true, kind, name, "Disk full", "there is no room for puts; " + remedy})
-	case low:
+	case st.SpaceForPuts < st.SpaceWarning:
 		list = append(list, Finding{false, kind, name, "Disk nearly full", fmt.Sprintf("about %d MB are left for puts; %s", st.SpaceForPuts/megabyte, remedy)})
 	}
 	if st.Damaged > 0 {

@@ -28,7 +28,12 @@ type diskState struct {
 func (m *Manager) noteStore(tx *store.Tx, err error) {
 	d := &m.disk
 	if !errors.Is(err, store.ErrFull) {
-		if err == nil && d.full.Load() && tx != nil && tx.Adds() && d.full.Swap(false) && d.tell.Swap(false) {
+		if err != nil || tx == nil || !d.full.Load() && !d.tell.Load() || !tx.Adds() {
+			return
+		}
+		d.full.Store(false)
+		// A small unit may fit while larger ones are refused, and no refusal would be logged within fullEvery.
+		if clock.Ticks(m.opt.Clock.Now())-d.refused.Load() >= int64(fullEvery) && d.tell.Swap(false) {
 			m.opt.Log.Info().Str("amq", "AMQ7474I").Msgf("queue manager %s has free disk space again", m.opt.Name)
 		}
 		return
