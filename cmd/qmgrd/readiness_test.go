@@ -3,8 +3,10 @@
 package main
 
 import (
+	"crypto/x509"
 	"fmt"
 	"io"
+	"math/big"
 	"net"
 	"net/http"
 	"os"
@@ -13,8 +15,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
@@ -90,10 +94,42 @@ func TestRecoverySiteNeedsKeysAndListenerPorts(t *testing.T) {
 		h.wantAlert("qmgrd_recovery_ready")
 		h.want(exitUnchanged, "SSLKEYR.*listener L.*in use", "qmgrd", "recovery", "switch", "QM1")
 	}
+	east.hosts[0].want(0, "(?s)Not ready: recovery group west: .*SSLKEYR", "qmgrd", "top", "QM1", "--once")
 	west.hosts[0].installKeys()
 	west.ok(os.WriteFile(script, nil, 0o600)) // east will release the port of its own definition
 	east.recover("switch")
 	west.wantQueue("Q", "first")
+}
+
+func TestRecoverySiteNeedsItsReplicationKey(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := newRegions(t, 1)
+	c, err := certtest.Issue(&x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}, nil, nil)
+	east.ok(err)
+	var key string // west's
+	for _, r := range []*region{east, west} {
+		dir := t.TempDir()
+		key, r.local = filepath.Join(dir, "qm1.key"), "KeyRepository="+dir
+		r.ok(os.WriteFile(filepath.Join(dir, "qm1.crt"), []byte(c.CertPEM), 0o600), os.WriteFile(key, []byte(c.KeyPEM), 0o600))
+	}
+	east.startBoth()
+	west.ok(os.Remove(key))
+	east.hosts[0].awaitWarning("KeyRepository=", true)
+	east.hosts[0].want(exitUnchanged, "KeyRepository=", "qmgrd", "recovery", "switch", "QM1")
+
+	west.ok(os.WriteFile(key, []byte(c.KeyPEM), 0o600))
+	east.hosts[0].awaitWarning("KeyRepository=", false)
+	east.recover("switch")
+	west.wantQueue("Q", "first")
+
+	// The live site cannot start again after it has handed over. The command must not advise a second live site.
+	west.awaitCopy()
+	west.ok(os.Remove(key))
+	out, _ := west.hosts[0].run("", "qmgrd", "recovery", "switch", "QM1", "--timeout", "15s")
+	if !strings.Contains(out, "Group east may be live") || strings.Contains(out, "failover on group west") {
+		t.Errorf("the switch says: %s", out)
+	}
 }
 
 func TestFailedSwitchGivesTheRoleBack(t *testing.T) {

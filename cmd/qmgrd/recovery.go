@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ type site struct {
 	dir, qm string
 	limit   time.Duration
 	advice  string // what to do if the command does not complete
+
+	adviceIfEnded string // replaces advice while the local instance is not running
 }
 
 func (e *env) recoveryCmd() *cobra.Command {
@@ -109,8 +112,12 @@ func (s *site) await(done func(*recovery.Status) bool) error {
 			return nil
 		}
 		state := strings.Join(append([]string{st.Status}, st.Warnings...), "; ")
-		if s.advice != "" {
-			state += ". " + s.advice
+		advice := s.advice
+		if st.PID == 0 {
+			advice = cmp.Or(s.adviceIfEnded, advice)
+		}
+		if advice != "" {
+			state += ". " + advice
 		}
 		if time.Since(noticed) > noticeEvery {
 			noticed = time.Now()
@@ -137,6 +144,10 @@ func (s *site) switchRoles() error {
 	live, other := roles(&before)
 	s.advice = fmt.Sprintf("If group %s has ended, its error log says why: correct that and start it, or leave it stopped and run "+
 		"qmgrd recovery failover on group %s", live.Name, other.Name)
+	if before.Local.Role == history.Live {
+		s.adviceIfEnded = fmt.Sprintf("This instance of group %s has ended, and its error log says why. Group %s may be live, "+
+			"so check dspmq -g there before you force a switch", other.Name, live.Name)
+	}
 	var cancelled, gaveBack bool
 	err := s.await(func(now *recovery.Status) bool {
 		cancelled = max(now.Local.Forced, now.Remote.Forced) > before.Local.Forced
@@ -150,7 +161,7 @@ func (s *site) switchRoles() error {
 		return cancelled || live.Serving && other.Role == history.Recovery && now.InSync()
 	})
 	if err == nil && gaveBack && !cancelled {
-		return fmt.Errorf("%s. Group %s is live again; correct the error, and repeat the switch", live.FailedSwitch(), other.Name)
+		return fmt.Errorf("%s. Group %s is live again; correct the error, and repeat the switch", strings.TrimSuffix(live.FailedSwitch(), "."), other.Name)
 	}
 	if cancelled {
 		return errors.New("a forced switch has cancelled the planned one; dspmq -g shows which group is live")
@@ -247,13 +258,16 @@ func (s *site) rejoin(to string) error {
 	if err := s.command(url.Values{"action": {"rejoin"}, "token": {diverged.Token}}, &struct{}{}); err != nil {
 		return err
 	}
-	var local recovery.Group
+	var last recovery.Status
 	err = s.await(func(now *recovery.Status) bool {
-		local = now.Local
-		return now.InSync()
+		last = *now
+		return now.InSync() || now.CopyTooLarge
 	})
+	if err == nil && !last.InSync() {
+		return fmt.Errorf("the export is complete, so this group's data is no longer needed, but %s", textfile.Escape(last.Problem))
+	}
 	if err == nil {
-		fmt.Fprintf(s.stdout, "group %s has rejoined with the role %s\n", local.Name, local.Role)
+		fmt.Fprintf(s.stdout, "group %s has rejoined with the role %s\n", last.Local.Name, last.Local.Role)
 	}
 	return err
 }

@@ -137,7 +137,9 @@ func loadWantedKeys(keys *tlsconfig.Keys, want readiness.Keys) error {
 
 // keepChecking tells the other instances whether this one could start, until ctx ends.
 func (r *replication) keepChecking(ctx context.Context, check *startCheck) error {
-	for instance := r.instance.Load(); ; {
+	instance := r.instance.Load()
+	check.checker.TryReplicationKeys = instance.TryKeys
+	for {
 		report := check.run(ctx, r.cfg, readiness.Needs{Serving: instance.Serving(), DiskFull: instance.DiskFull()})
 		if ctx.Err() == nil {
 			instance.SetReadiness(report)

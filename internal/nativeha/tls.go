@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/rs/zerolog"
+
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/replica"
@@ -37,4 +39,18 @@ func (c *Config) loadKeys(keys *tlsconfig.Keys) (*replica.TLS, error) {
 
 func namesTLS13Suite(spec auth.CipherSpec) bool {
 	return spec.Min == tls.VersionTLS13 && len(spec.Suites) == 1
+}
+
+// TryKeys reads the keys of replication as the next start would. An instance starts again whenever it gives up its role.
+func (i *Instance) TryKeys() error {
+	o := i.opt
+	if next, err := o.ReadConfig(); err == nil { // qm.ini may be half edited
+		o.Config = next
+	}
+	o.Log = new(zerolog.Nop())
+	_, err := o.loadKeys(&tlsconfig.Keys{Log: o.Log, Home: o.Keys.Home, PasswordFile: o.Keys.PasswordFile})
+	if err == nil && o.group.isEnabled() {
+		_, err = o.groupTLS()
+	}
+	return err
 }

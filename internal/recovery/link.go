@@ -84,6 +84,7 @@ type Link struct {
 
 	mu       invariants.Mutex
 	problem  string
+	tooLarge bool // problem is a tooLargeError
 	warned   map[string]bool
 	warnedAt time.Time
 
@@ -237,6 +238,7 @@ func (l *Link) noteProblem(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.problem = text
+	_, l.tooLarge = errors.AsType[tooLargeError](err)
 	if now.Sub(l.warnedAt) > time.Minute {
 		l.warned, l.warnedAt = map[string]bool{}, now
 	}

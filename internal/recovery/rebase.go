@@ -23,6 +23,9 @@ const maxCopyPause = 5 * time.Minute
 
 var shortages = []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.ENOSPC, syscall.EDQUOT}
 
+// tooLargeError refuses a copy until the operator adds space or re-creates the group.
+type tooLargeError struct{ error }
+
 var errOlderCopy = errors.New("the new copy is older than this group's data")
 
 // copyHeader is the payload of frameCopy.
@@ -124,8 +127,8 @@ func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
 		if l.hasNoData() {
 			remedy = "Add space there, or upgrade group " + l.cfg.Peer + ", so that its copy needs the space only once"
 		}
-		return 0, fmt.Errorf("a new copy has %d MB, and group %s can take %d MB: it must fit beside the old data, and twice on most instances. %s",
-			h.size/1e6+1, l.cfg.Name, limit/1e6, remedy)
+		return 0, tooLargeError{fmt.Errorf("a new copy has %d MB, and group %s can take %d MB: it must fit beside the old data, and twice on most instances. %s",
+			h.size/1e6+1, l.cfg.Name, limit/1e6, remedy)}
 	}
 	if err := receive(); store.IsDamage(err) {
 		l.damaged = true

@@ -156,6 +156,7 @@ func TestSpaceOfEqualDisksIsEnoughForACopy(t *testing.T) {
 			b.pass(east, r.disk/2)
 			west = westDisk.start(t, "west", east)
 			west.awaitProblem("re-create")
+			west.await(func(now Status) bool { return now.CopyTooLarge })
 			if must(t, RequireWhole(west.store)); len(west.checksums()) != int(b.queued) {
 				t.Fatal("the old copy has changed")
 			}

@@ -36,6 +36,8 @@ type Status struct {
 	Lag       float64 `json:"lagSeconds"`
 	Rebases   uint64  `json:"rebases"` // under this leader
 	Problem   string  `json:"problem,omitempty"`
+	// CopyTooLarge is set at a recovery group if Problem is that a new copy does not fit beside the old one.
+	CopyTooLarge bool `json:"copyTooLarge,omitempty"`
 }
 
 // InSync reports whether the copy has caught up, even if it could not serve.
@@ -159,6 +161,7 @@ func (l *Link) Status() Status {
 	if !s.InSync() && !own.State.IsSource() && own.Time > 0 { // the other's report may be old
 		s.Lag = float64(max(l.clk.Now().UnixMilli()-own.Time, 0)) / 1000
 	}
+	s.CopyTooLarge = l.tooLarge && s.Problem == "" && l.problem != ""
 	s.Problem = cmp.Or(s.Problem, l.problem)
 	return s
 }

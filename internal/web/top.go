@@ -1,12 +1,14 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/recovery"
 )
 
 // topTopics is how many topics one answer names: the most published ones.
@@ -85,7 +87,7 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Network != nil {
 		t.Channels = s.opt.Network.Channels()
 	}
-	t.Findings = s.diagnose(r)
+	t.Findings = append(s.diagnose(r), replicationFindings(s.opt.Status)...)
 	writeJSON(w, http.StatusOK, &t)
 	return nil
 }
@@ -106,6 +108,27 @@ func (s *Server) diagnose(r *http.Request) []diagnosis.Finding {
 	findings := diagnosis.Examine(s.opt.Manager, channels, identityOf(r).Admin)
 	if len(s.opt.Status().Listeners) == 0 {
 		findings = append(findings, diagnosis.WithoutListener(s.opt.Manager)...)
+	}
+	return findings
+}
+
+// replicationFindings names the copies that could not take over. The console shows the same among the warnings of the status.
+func replicationFindings(status func() Status) (findings []diagnosis.Finding) {
+	if status == nil {
+		return nil
+	}
+	ha := status().NativeHA
+	if ha == nil {
+		return nil
+	}
+	if groups := ha.Groups; groups != nil && groups.Status != recovery.Normal {
+		findings = append(findings, diagnosis.Finding{Kind: "recovery group", Name: groups.Remote.Name, Problem: groups.Status,
+			Cause: cmp.Or(groups.Problem, "the copy is not in sync")})
+	}
+	for _, instance := range ha.Instances {
+		if instance.NotReady != "" && len(ha.Instances) > 1 {
+			findings = append(findings, diagnosis.Finding{Kind: "instance", Name: instance.Name, Problem: recovery.NotReady, Cause: instance.NotReady})
+		}
 	}
 	return findings
 }

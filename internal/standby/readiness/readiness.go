@@ -56,16 +56,21 @@ type Checker struct {
 	TryPort func(address string) error
 	// TryKeys reads the key repository.
 	TryKeys func(Keys) error
+	// TryReplicationKeys may be nil.
+	TryReplicationKeys func() error
 
 	scripts  map[string]script
 	keys     Keys
 	keyFault error
 	keyAge   int // in checks; 0 if the keys are to be read again
+
+	replicationFault error
+	replicationAge   int // like keyAge
 }
 
 // Check changes nothing.
 func (c *Checker) Check(ctx context.Context, needs Needs) (r Report) {
-	faults, set := slices.Clone(needs.Missing), settings{}
+	faults, set := append(slices.Clone(needs.Missing), c.checkReplicationKeys()), settings{}
 	for _, name := range needs.Scripts {
 		faults = append(faults, c.checkScript(ctx, name, needs.Lenient, set))
 	}
@@ -122,4 +127,15 @@ func (c *Checker) checkKeys(keys Keys) error {
 	}
 	c.keyAge = (c.keyAge + 1) % checksPerKeyCheck
 	return c.keyFault
+}
+
+func (c *Checker) checkReplicationKeys() error {
+	if c.TryReplicationKeys == nil {
+		return nil
+	}
+	if c.replicationAge == 0 {
+		c.replicationFault = c.TryReplicationKeys()
+	}
+	c.replicationAge = (c.replicationAge + 1) % checksPerKeyCheck
+	return c.replicationFault
 }
