@@ -264,7 +264,8 @@ func (s *site) rejoin(to string) error {
 		return now.InSync() || now.CopyTooLarge
 	})
 	if err == nil && !last.InSync() {
-		return fmt.Errorf("the export is complete, so this group's data is no longer needed, but %s", textfile.Escape(last.Problem))
+		return fmt.Errorf("the export is complete; keep %s outside the queue manager's directory. The group has not rejoined, because %s",
+			to, textfile.Escape(last.Problem))
 	}
 	if err == nil {
 		fmt.Fprintf(s.stdout, "group %s has rejoined with the role %s\n", last.Local.Name, last.Local.Role)

@@ -138,7 +138,13 @@ func loadWantedKeys(keys *tlsconfig.Keys, want readiness.Keys) error {
 // keepChecking tells the other instances whether this one could start, until ctx ends.
 func (r *replication) keepChecking(ctx context.Context, check *startCheck) error {
 	instance := r.instance.Load()
-	check.checker.TryReplicationKeys = instance.TryKeys
+	check.checker.TryReplicationKeys = func() error {
+		next, err := r.currentConfig()
+		if err != nil { // qm.ini may be half edited
+			next = r.cfg
+		}
+		return instance.TryKeys(next.NativeHA, next.KeyPasswordFile)
+	}
 	for {
 		report := check.run(ctx, r.cfg, readiness.Needs{Serving: instance.Serving(), DiskFull: instance.DiskFull()})
 		if ctx.Err() == nil {

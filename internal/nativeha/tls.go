@@ -41,14 +41,12 @@ func namesTLS13Suite(spec auth.CipherSpec) bool {
 	return spec.Min == tls.VersionTLS13 && len(spec.Suites) == 1
 }
 
-// TryKeys reads the keys of replication as the next start would. An instance starts again whenever it gives up its role.
-func (i *Instance) TryKeys() error {
+// TryKeys reads the keys of replication as a start with the settings next would. An instance starts again whenever it gives up its role.
+func (i *Instance) TryKeys(next Config, passwordFile string) error {
 	o := i.opt
-	if next, err := o.ReadConfig(); err == nil { // qm.ini may be half edited
-		o.Config = next
-	}
-	o.Log = new(zerolog.Nop())
-	_, err := o.loadKeys(&tlsconfig.Keys{Log: o.Log, Home: o.Keys.Home, PasswordFile: o.Keys.PasswordFile})
+	o.Config, o.Log = next, new(zerolog.Nop())
+	o.Keys = &tlsconfig.Keys{Log: o.Log, Home: o.Keys.Home, PasswordFile: passwordFile}
+	_, err := o.loadKeys(o.Keys)
 	if err == nil && o.group.isEnabled() {
 		_, err = o.groupTLS()
 	}

@@ -117,9 +117,9 @@ func (l *Link) noteCopyTooLarge() {
 
 // receiveFiles leaves the old data usable until the whole copy is on disk and has been checked. It returns the copy's index.
 func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
-	receive := func() error { return store.ReceiveCopy(l.scratch(), h.size, in) }
+	receive := receiveCopy
 	if l.hasOnlyScratch() {
-		receive = func() error { return l.replaceScratch(l.scratch(), h, in) }
+		receive = l.replaceScratch
 	}
 	l.hasCopy = true // resumeLoad tidies up after a failure
 	if limit := l.largestCopy(); h.size > limit {
@@ -130,7 +130,7 @@ func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
 		return 0, tooLargeError{fmt.Errorf("a new copy has %d MB, and group %s can take %d MB: it must fit beside the old data, and twice on most instances. %s",
 			h.size/1e6+1, l.cfg.Name, limit/1e6, remedy)}
 	}
-	if err := receive(); store.IsDamage(err) {
+	if err := receive(l.scratch(), h, in); store.IsDamage(err) {
 		l.damaged = true
 		return 0, fmt.Errorf("the new copy is damaged, so the old one stays; the error log of group %s names the messages to remove: %w", l.cfg.Peer, err)
 	} else if err != nil {
@@ -221,7 +221,7 @@ func (l *Link) resumeLoad() error {
 		return l.copyNotLoadable(err)
 	}
 	defer copied.Close(store.Preempt, nil)
-	if state.Position != l.stored.Position.Stamped(0) { // it may have replaced the recorded copy just before an interruption
+	if state.Position != l.stored.Position.Stamped(0) { // it arrived just before an interruption
 		h, err := readCopyHeader(l.scratch())
 		if err != nil || !l.stored.Follows(state) {
 			return l.copyNotLoadable(err)

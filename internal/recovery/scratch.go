@@ -20,7 +20,7 @@ const scratchDir = "rebase"
 // These name the directories of a copy that is to replace the one in scratchDir, and of the replaced one while it is deleted.
 const nextScratchSuffix, oldScratchSuffix = ".new", ".old"
 
-// headerFile is in a copy that replaces another. It has the stamp and the time, in case the leader ends before it records them.
+// headerFile has a copy's stamp and time, in case the leader ends before it records them.
 const headerFile = "header"
 
 func (l *Link) scratch() store.Options {
@@ -53,7 +53,14 @@ func (l *Link) removeStaleScratch() {
 	}
 }
 
-// replaceScratch is store.ReceiveCopy, but keeps the copy in scratch until the new one is complete.
+func receiveCopy(dir store.Options, h copyHeader, in io.Reader) error {
+	if err := store.ReceiveCopy(dir, h.size, in); err != nil {
+		return err
+	}
+	return writeCopyHeader(dir, h)
+}
+
+// replaceScratch is receiveCopy, but keeps the copy in scratch until the new one is complete.
 func (l *Link) replaceScratch(scratch store.Options, h copyHeader, in io.Reader) error {
 	fsys, next := scratch.FS, scratch
 	next.Dir += nextScratchSuffix
@@ -75,7 +82,7 @@ func (l *Link) replaceScratch(scratch store.Options, h copyHeader, in io.Reader)
 
 // receiveNewer receives a copy, and checks that it opens and may replace this group's data.
 func (l *Link) receiveNewer(next store.Options, h copyHeader, in io.Reader) error {
-	if err := store.ReceiveCopy(next, h.size, in); err != nil {
+	if err := receiveCopy(next, h, in); err != nil {
 		return err
 	}
 	copied, state, err := openCopy(next)
@@ -85,7 +92,7 @@ func (l *Link) receiveNewer(next store.Options, h copyHeader, in io.Reader) erro
 	if err := copied.Close(store.Preempt, nil); err != nil || !l.stored.Follows(state) {
 		return cmp.Or(err, errOlderCopy)
 	}
-	return writeCopyHeader(next, h)
+	return nil
 }
 
 // finishReplacement completes an interrupted replaceScratch. It deletes the replaced copy only once the new one has its name.
