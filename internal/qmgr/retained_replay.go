@@ -72,7 +72,8 @@ func (r *Replayer) Ready() (bool, error) {
 	return !waiting && (to.base == nil || to.base.Queue.takesReplay()) && r.parts[1].q.takesReplay(), nil
 }
 
-// takesReplay reports whether a transmission queue, which may be nil, is less than half full.
+// takesReplay reports whether a transmission queue, which may be nil, is less than half full. A channel's batch counts,
+// because it may be backed out.
 func (q *Queue) takesReplay() (takes bool) {
 	if q == nil {
 		return true
@@ -82,7 +83,7 @@ func (q *Queue) takesReplay() (takes bool) {
 	if q.shared != nil {
 		limit = min(limit, maxSharedReplay)
 	}
-	q.under(func() { takes = q.dead || q.depthLocked() < limit && q.freeBytes(cfg) > cfg.maxBytes/2 })
+	q.under(func() { takes = q.dead || q.msgs.Len() < limit && q.freeBytes(cfg) > cfg.maxBytes/2 })
 	return takes
 }
 
