@@ -92,6 +92,7 @@ func (s *logStore) lockDirectory() (err error) {
 // openFiles opens the state file and the spill file.
 func (s *logStore) openFiles() (err error) {
 	o := s.opt
+	s.forgetFailedWrites()
 	if err := s.prepareDir(); err != nil {
 		return err
 	}

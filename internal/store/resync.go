@@ -5,12 +5,27 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // A start can read data that is not on the disk. When a write fails, Linux keeps the pages readable and marks them clean, so a second
 // sync succeeds without writing them. A start therefore writes again whatever the last run is not known to have synced.
 //
 // Big files, the kept file and the format file need no rewrite: nothing names them until their own sync has succeeded.
+
+// rewrittenDirs hold the files that are changed in place.
+var rewrittenDirs = []string{".", "meta", "log"}
+
+// forgetFailedWrites must precede all reads. It removes the pages that a second write would not bring to the disk either.
+func (s *logStore) forgetFailedWrites() {
+	if s.opt.ReadOnly {
+		return
+	}
+	for _, sub := range rewrittenDirs {
+		vfs.ForgetFailedWrites(s.opt.FS, filepath.Join(s.opt.Dir, sub))
+	}
+}
 
 // noteRead records a frame, or with offset 0 a segment header, that was written when the frames up to synced were durable.
 func (sc *scanner) noteRead(at position, synced uint64) {
@@ -89,7 +104,7 @@ func (s *logStore) resync() error {
 			return fmt.Errorf("store: sync %s: %w", s.state.path, err)
 		}
 	}
-	for _, sub := range []string{".", "meta", "log"} {
+	for _, sub := range rewrittenDirs {
 		err := s.opt.FS.SyncDir(filepath.Join(s.opt.Dir, sub))
 		if err != nil && !errors.Is(err, os.ErrNotExist) { // recovery reports a missing log
 			return fmt.Errorf("store: %w", err)

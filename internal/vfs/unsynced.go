@@ -28,3 +28,5 @@ func (u unsyncedFS) OpenFile(name string, flag int, perm fs.FileMode) (File, err
 
 func (unsyncedFS) SyncDir(string) error { return nil }
 func (unsyncedFile) Sync() error        { return nil }
+
+func (unsyncedFS) forgetFailedWrites(string) {}
