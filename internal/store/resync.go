@@ -14,16 +14,13 @@ import (
 //
 // Big files, the kept file and the format file need no rewrite: nothing names them until their own sync has succeeded.
 
-// rewrittenDirs hold the files that are changed in place.
-var rewrittenDirs = []string{".", "meta", "log"}
-
 // forgetFailedWrites must precede all reads. It removes the pages that a second write would not bring to the disk either.
 func (s *logStore) forgetFailedWrites() {
 	if s.opt.ReadOnly {
 		return
 	}
-	for _, sub := range rewrittenDirs {
-		vfs.ForgetFailedWrites(s.opt.FS, filepath.Join(s.opt.Dir, sub))
+	for _, path := range []string{statePath(s.opt.Dir), filepath.Join(s.opt.Dir, "meta"), filepath.Join(s.opt.Dir, "log")} {
+		vfs.ForgetFailedWrites(s.opt.FS, path)
 	}
 }
 
@@ -104,7 +101,7 @@ func (s *logStore) resync() error {
 			return fmt.Errorf("store: sync %s: %w", s.state.path, err)
 		}
 	}
-	for _, sub := range rewrittenDirs {
+	for _, sub := range []string{".", "meta", "log"} {
 		err := s.opt.FS.SyncDir(filepath.Join(s.opt.Dir, sub))
 		if err != nil && !errors.Is(err, os.ErrNotExist) { // recovery reports a missing log
 			return fmt.Errorf("store: %w", err)

@@ -1,8 +1,8 @@
 package vfs
 
 import (
+	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 	"unsafe"
 
@@ -30,20 +30,21 @@ type fiemap struct {
 // largestFolio is the largest unit of the page cache on common systems. The kernel drops only whole ones.
 const largestFolio = 2 << 20
 
-func (osFS) forgetFailedWrites(dir string) {
-	if !IsLocal(dir) { // a file server's client drops such pages itself
+func (osFS) forgetFailedWrites(path string) {
+	resolved, err := filepath.EvalSymlinks(path) // the log may be on another volume
+	if err != nil || !IsLocal(resolved) {        // a file server's client drops such pages itself
 		return
 	}
-	entries, _ := os.ReadDir(dir) // whoever uses the directory reports the error
-	for _, entry := range entries {
-		if !entry.Type().IsRegular() {
-			continue
+	_ = filepath.WalkDir(resolved, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() { // whoever uses the file reports the error
+			return nil
 		}
-		if fd, err := unix.Open(filepath.Join(dir, entry.Name()), unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC|unix.O_NONBLOCK, 0); err == nil {
+		if fd, err := unix.Open(name, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC|unix.O_NONBLOCK, 0); err == nil {
 			dropUnwrittenPages(fd)
 			_ = unix.Close(fd)
 		}
-	}
+		return nil
+	})
 }
 
 // dropUnwrittenPages keeps the cache of the ranges that have data on the disk, so that a start need not read them again.

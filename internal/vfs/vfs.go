@@ -60,10 +60,10 @@ func StartWriteback(f File, off, size int64) {
 	}
 }
 
-// ForgetFailedWrites drops those cached pages of a directory's files that have no data on the disk. If the first write to a block has
-// failed, ext4 can lose every later write to its cached page, although the sync succeeds. No file may be mapped or being written.
-func ForgetFailedWrites(fsys FS, dir string) {
-	if cached, ok := fsys.(interface{ forgetFailedWrites(dir string) }); ok {
-		cached.forgetFailedWrites(dir)
+// ForgetFailedWrites drops those cached pages of a file, or of a directory's files, that have no data on the disk. If the first write
+// to a block has failed, ext4 can lose every later write to its cached page, although the sync succeeds. No file may be in use.
+func ForgetFailedWrites(fsys FS, path string) {
+	if cached, ok := fsys.(interface{ forgetFailedWrites(path string) }); ok {
+		cached.forgetFailedWrites(path)
 	}
 }
