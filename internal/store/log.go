@@ -65,6 +65,9 @@ type logStore struct {
 	tried     attemptAt // committer's goroutine only
 	relieved  relief
 
+	// reserveSync keeps the log from opening the reserve between a failed sync and the store's failure. It would not get the error.
+	reserveSync invariants.Turn
+
 	vouch voucher // committer's goroutine only
 }
 
@@ -285,6 +288,9 @@ func (s *logStore) tidy(sc *scanner, start position, first uint32) error {
 	s.shrinkReserve(true)
 	s.releasePinned()
 	s.makeReserve(0)
+	if cause := s.failure(); cause != nil {
+		return *cause
+	}
 	if err := s.keepSpare(); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}

@@ -88,8 +88,19 @@ func (s *logStore) makeReserve(more int64) {
 	if made == nil {
 		return
 	}
+	s.syncReserve(made)
 	// After a power cut it is still there. That it is not is no failure.
-	_ = errors.Join(made.Sync(), made.Close(), s.opt.FS.SyncDir(s.files.dir))
+	_ = errors.Join(made.Close(), s.opt.FS.SyncDir(s.files.dir))
+}
+
+// syncReserve fails the store if a write has failed, because the log must not reuse that page; see forgetFailedWrites.
+// A file server's client keeps no such page, and may report a full disk only here.
+func (s *logStore) syncReserve(f vfs.File) {
+	s.reserveSync.Lock()
+	defer s.reserveSync.Unlock()
+	if err := f.Sync(); err != nil && vfs.IsLocal(s.files.dir) {
+		_ = s.fail(err)
+	}
 }
 
 // allocateReserve returns the file when there was something to do.
@@ -153,6 +164,11 @@ func (s *logStore) keepSpare() error {
 
 // useReserve makes segment no from the reserve, when that has room for least bytes. It returns nil when it has not.
 func (s *logStore) useReserve(no uint32, least int64, first, synced uint64) (*segment, error) {
+	s.reserveSync.Lock()
+	defer s.reserveSync.Unlock()
+	if cause := s.failure(); cause != nil {
+		return nil, *cause
+	}
 	s.reserveMu.Lock()
 	defer s.reserveMu.Unlock()
 	size := s.reserveHas() &^ 7

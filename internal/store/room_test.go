@@ -76,6 +76,47 @@ func TestNothingIsAcceptedWithoutTheReserve(t *testing.T) {
 	}
 }
 
+func TestFailedSyncOfTheReserveFailsTheStore(t *testing.T) {
+	efs := errfs.New(vfs.OS())
+	o := store.Options{Dir: t.TempDir(), FS: efs, SegmentSize: 64 << 10, Clock: clock.NewFake(time.Unix(0, 0))}
+	s, err := store.Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	breakReserve := func() {
+		if err := os.Remove(filepath.Join(o.Dir, "log", "reserve")); err != nil {
+			t.Fatal(err)
+		}
+		efs.Set(&errfs.Rule{Kind: errfs.Sync, N: 1, Err: syscall.EIO, Match: func(name string) bool { return filepath.Base(name) == "reserve" }})
+	}
+	breakReserve()
+	var acknowledged store.Seq
+	for err == nil && acknowledged < 100 {
+		if err = putOne(s, acknowledged+1, 3<<10); err == nil {
+			acknowledged++
+		}
+	}
+	if !errors.Is(err, store.ErrFailed) || !errors.Is(err, syscall.EIO) {
+		t.Fatalf("puts after the failed sync: %v", err)
+	}
+	_ = s.Close(store.Preempt, nil)
+
+	breakReserve()
+	if _, err := store.Open(o); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("a start with the failed sync: %v", err)
+	}
+	efs.Set(nil)
+	if s, err = store.Open(o); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close(store.Preempt, nil)
+	for n := store.Seq(1); n <= acknowledged; n++ {
+		if _, err := s.Read(1, n); err != nil {
+			t.Fatalf("message %d of %d: %v", n, acknowledged, err)
+		}
+	}
+}
+
 // A reserve whose making was cut short by a kill is none, and made anew.
 func TestShortReserve(t *testing.T) {
 	dir := t.TempDir()
