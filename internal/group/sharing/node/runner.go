@@ -19,9 +19,11 @@ import (
 
 	"github.com/rs/zerolog"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 const (
@@ -46,6 +48,9 @@ type runner struct {
 func (c *child) serve(ctx context.Context) error {
 	r := &runner{child: c, config: c.Config, peers: c.Config.newSurvey(), disk: diskOf(c.Dir)}
 	r.config.adjustReserve()
+	// This comes first, so that inspect checks what the disk has.
+	vfs.ForgetFailedWrites(vfs.OS(), datadir.ToWALDir(c.Config.Path(etcdDir)))
+	vfs.ForgetFailedWrites(vfs.OS(), datadir.ToSnapDir(c.Config.Path(etcdDir)))
 	if err := r.inspect(ctx); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -25,7 +24,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // compactionStep is how many records one step of a compaction visits. It bounds the pages that the step copies.
@@ -74,9 +72,6 @@ func (c Config) etcdSettings(cluster string, log *zap.Logger) *embed.Config {
 }
 
 func startServer(settings *embed.Config) (*server, error) {
-	for _, sub := range []string{"wal", "snap"} {
-		vfs.ForgetFailedWrites(vfs.OS(), filepath.Join(settings.Dir, "member", sub))
-	}
 	e, err := embed.StartEtcd(settings)
 	if err != nil {
 		return nil, err
