@@ -65,6 +65,9 @@ func dropUnwrittenPages(fd int) {
 				written = next
 			}
 		}
+		if next <= m.start { // the same question would get the same answer
+			break
+		}
 	}
 	var st unix.Stat_t
 	if unix.Fstat(fd, &st) == nil {
