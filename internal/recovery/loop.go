@@ -29,7 +29,7 @@ type loopState struct {
 	retain    uint64
 	repair    repair
 
-	// See noteCopyTooLarge.
+	// See refuseRecords.
 	copyAt    time.Time
 	copyPause time.Duration
 

@@ -26,6 +26,8 @@ var shortages = []syscall.Errno{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, 
 // tooLargeError refuses a copy until the operator adds space or re-creates the group.
 type tooLargeError struct{ error }
 
+func (e tooLargeError) Unwrap() error { return e.error }
+
 var errOlderCopy = errors.New("the new copy is older than this group's data")
 
 // copyHeader is the payload of frameCopy.
@@ -93,26 +95,28 @@ func (l *Link) rebase(c *connection, f frame) error {
 // receiveRecords loads the first copy as it arrives, and returns its index.
 func (l *Link) receiveRecords(h copyHeader, in io.Reader) (uint64, error) {
 	if limit := l.node.QuorumSpace(space.Ledger.Capacity); h.size > limit {
-		l.noteCopyTooLarge()
-		return 0, fmt.Errorf("the data has %d MB, and group %s can take %d MB; add space there", h.size/1e6+1, l.cfg.Name, limit/1e6)
+		return 0, l.refuseRecords(fmt.Errorf("the data has %d MB, and group %s can take %d MB; add space there", h.size/1e6+1, l.cfg.Name, limit/1e6))
 	}
 	if err := l.beginLoad(h, *h.state); err != nil {
 		return 0, err
 	}
 	if err := l.lead.Log.LoadRecords(l.ctx, in); err != nil {
+		err = fmt.Errorf("a new copy cannot be loaded: %w", err)
 		if errors.Is(err, store.ErrFull) {
-			l.noteCopyTooLarge()
+			return 0, l.refuseRecords(err)
 		}
-		return 0, fmt.Errorf("a new copy cannot be loaded: %w", err)
+		return 0, err
 	}
 	l.rebases.Add(1)
 	return h.index, l.endLoad()
 }
 
-// noteCopyTooLarge delays the next request, for which the live site reads all its data. Each delay is twice as long as the last.
-func (l *Link) noteCopyTooLarge() {
+// refuseRecords marks cause as a tooLargeError. It also delays the next request, for which the live site reads all its data.
+// Each delay is twice as long as the last.
+func (l *Link) refuseRecords(cause error) error {
 	l.copyPause = min(max(2*l.copyPause, retryPause), maxCopyPause)
 	l.copyAt = l.clk.Now().Add(l.copyPause)
+	return tooLargeError{cause}
 }
 
 // receiveFiles leaves the old data usable until the whole copy is on disk and has been checked. It returns the copy's index.

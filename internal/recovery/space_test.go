@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -177,6 +178,21 @@ func TestSpaceOfEqualDisksIsEnoughForACopy(t *testing.T) {
 			b.wantCopy(east, newSmallDisk(t, r.disk).start(t, "west", east))
 		})
 	}
+}
+
+func TestFirstCopyThatDoesNotFitIsReported(t *testing.T) {
+	const size = 32 << 20
+	eastDisk, b := newSmallDisk(t, size), &backlog{size: 100_000}
+	east := eastDisk.start(t, "east", nil)
+	first := newSmallDisk(t, size).start(t, "west", east)
+	must(t, <-east.live)
+	b.fill(east, eastDisk, size*3/10)
+	first.kill()
+
+	west := newSmallDisk(t, size/2).start(t, "west", east)
+	west.await(func(now Status) bool { return now.CopyTooLarge && strings.Contains(now.Problem, "the data has") })
+	west.kill()
+	b.wantCopy(east, newSmallDisk(t, size).start(t, "west", east))
 }
 
 func TestInterruptedFirstCopyIsSentAgainAsRecords(t *testing.T) {

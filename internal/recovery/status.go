@@ -36,7 +36,7 @@ type Status struct {
 	Lag       float64 `json:"lagSeconds"`
 	Rebases   uint64  `json:"rebases"` // under this leader
 	Problem   string  `json:"problem,omitempty"`
-	// CopyTooLarge is set at a recovery group if Problem is that a new copy does not fit beside the old one.
+	// CopyTooLarge is set at a recovery group if Problem is that a new copy does not fit.
 	CopyTooLarge bool `json:"copyTooLarge,omitempty"`
 }
 
