@@ -60,7 +60,8 @@ type TopTopic struct {
 
 func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	a, st, now := s.opt.Manager.Activity(), s.opt.Store.Stats(), s.opt.Clock.Now()
-	t := Top{Name: s.opt.Name, Status: s.opt.Status().Status, Time: float64(now.UnixMilli()) / 1000,
+	status := s.opt.Status()
+	t := Top{Name: s.opt.Name, Status: status.Status, Time: float64(now.UnixMilli()) / 1000,
 		Uptime: now.Sub(s.started).Seconds(), Conns: a.Conns, Topics: a.Topics, Subs: a.Subs, Commits: st.Commits,
 		Syncs: st.Syncs, Written: st.BytesWritten, LogBytes: st.LogBytes, Published: a.Published,
 		Queues: make([]TopQueue, 0, len(a.Queues)), ByTopic: []TopTopic{}, OtherTopics: a.OtherTopics}
@@ -87,7 +88,7 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Network != nil {
 		t.Channels = s.opt.Network.Channels()
 	}
-	t.Findings = append(s.diagnose(r), replicationFindings(s.opt.Status)...)
+	t.Findings = append(s.diagnose(r), replicationFindings(status.NativeHA)...)
 	writeJSON(w, http.StatusOK, &t)
 	return nil
 }
@@ -113,11 +114,7 @@ func (s *Server) diagnose(r *http.Request) []diagnosis.Finding {
 }
 
 // replicationFindings names the copies that could not take over. The console shows the same among the warnings of the status.
-func replicationFindings(status func() Status) (findings []diagnosis.Finding) {
-	if status == nil {
-		return nil
-	}
-	ha := status().NativeHA
+func replicationFindings(ha *NativeHA) (findings []diagnosis.Finding) {
 	if ha == nil {
 		return nil
 	}
