@@ -22,7 +22,7 @@ type checkpointer struct {
 	quit  chan struct{}
 	ended chan struct{}
 	once  sync.Once
-	count atomic.Uint64
+	count atomic.Uint64 // generations written; changes under mu
 
 	frozen chan struct{} // signalled when the committer froze on its own account
 
@@ -42,6 +42,7 @@ type checkpointer struct {
 
 	attempt chan struct{} // closed when the running attempt ends; guarded by mu
 	err     error         // of the last attempt
+	freed   uint64        // count when the last attempt ended
 
 	writtenAt uint64        // writer.written at the last freeze; set by the committer's goroutine, under mu
 	base      atomic.Uint64 // writtenAt of the last checkpoint that is complete
@@ -74,7 +75,7 @@ func (c *checkpointer) ask() {
 
 // endAttemptLocked wakes the callers that wait for a checkpoint.
 func (c *checkpointer) endAttemptLocked(err error) {
-	c.err, c.working = err, false
+	c.err, c.working, c.freed = err, false, c.count.Load()
 	close(c.attempt)
 	c.attempt = make(chan struct{})
 }
@@ -267,8 +268,8 @@ func (s *logStore) writeFrozen() error {
 	s.delta.thaw()
 	c.mu.Lock()
 	c.pending, c.last = false, pos
-	c.mu.Unlock()
 	c.count.Add(1)
+	c.mu.Unlock()
 	c.base.Store(at)
 	c.firstBig = bigLimit
 	// From here on nothing needs the old files. What cannot be deleted now is deleted at the next start.

@@ -172,7 +172,7 @@ func (s *logStore) awaitRoom() error {
 	}
 }
 
-// awaitCheckpoint freezes, unless a frozen generation waits, and waits for an attempt to write it and to free its files. ran is false when there is
+// awaitCheckpoint freezes, unless a frozen generation waits, and waits as awaitFrozen does. ran is false when there is
 // nothing to wait for, checkpoints are suspended, or the store ends.
 func (s *logStore) awaitCheckpoint(leave bool) (ran bool, err error) {
 	if s.ck.suspended() {
@@ -184,27 +184,40 @@ func (s *logStore) awaitCheckpoint(leave bool) (ran bool, err error) {
 		}
 	}
 	s.freeze(leave)
-	s.ck.mu.Lock()
-	attempt, pending := s.ck.attempt, (s.ck.pending || s.ck.working) && len(s.ck.suspenders) == 0
-	s.ck.mu.Unlock()
-	if !pending {
-		return false, nil
+	return s.awaitFrozen()
+}
+
+// awaitFrozen waits until the last frozen generation is written and its files are freed, or an attempt fails. That can take two
+// attempts, because the running one may still be freeing the files of an earlier generation.
+func (s *logStore) awaitFrozen() (ran bool, err error) {
+	c := &s.ck
+	c.mu.Lock()
+	wanted := c.count.Load()
+	if c.pending {
+		wanted++
 	}
-	select {
-	case s.ck.frozen <- struct{}{}:
-	default:
+	attempt := c.attempt
+	waiting := (c.pending || c.working) && len(c.suspenders) == 0
+	c.mu.Unlock()
+	for waiting {
+		select {
+		case c.frozen <- struct{}{}:
+		default:
+		}
+		c.ask()
+		select {
+		case <-attempt:
+		case <-c.quit:
+			return false, nil
+		case <-s.failed:
+			return false, nil
+		}
+		c.mu.Lock()
+		ran, err, attempt = true, c.err, c.attempt
+		waiting = err == nil && c.freed < wanted && len(c.suspenders) == 0
+		c.mu.Unlock()
 	}
-	s.ck.ask()
-	select {
-	case <-attempt:
-	case <-s.ck.quit:
-		return false, nil
-	case <-s.failed:
-		return false, nil
-	}
-	s.ck.mu.Lock()
-	defer s.ck.mu.Unlock()
-	return true, s.ck.err
+	return ran, err
 }
 
 // attemptAt is how things stood when a checkpoint was tried.
