@@ -1,9 +1,13 @@
 package flow
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 // outageInterval is how often a flow tries a shared queue while the queue-sharing group is not available.
@@ -26,4 +30,26 @@ func (w *worker) outlast(call func() error) error {
 			return err
 		}
 	}
+}
+
+// preparedWait is how long an aggregation waits for the group to decide a unit of work, before that counts as an outage.
+const preparedWait = 3 * time.Second
+
+var errUndecided = errors.New("an earlier unit of work of its aggregation awaits the decision of the queue-sharing group")
+
+// awaitPrepared implements aggr.Tx.AwaitPrepared.
+func (s *session) awaitPrepared(id mqi.ID) error {
+	if err := s.connect(); err != nil {
+		return err
+	}
+	for _, completed := range s.conn.PreparedForGroup(id) {
+		select {
+		case <-completed:
+		case <-s.ctx.Done():
+			return context.Cause(s.ctx)
+		case <-s.engine.qm.Clock().After(preparedWait):
+			return &mqi.Error{Op: "aggregate", Object: fmt.Sprintf("%X", id[:]), CC: mqi.CCFailed, RC: mqi.MQRC_CF_NOT_AVAILABLE, Err: errUndecided}
+		}
+	}
+	return nil
 }

@@ -145,11 +145,16 @@ func (w *worker) aggregate(b *binding, change func(aggr.Aggregator)) error {
 		change(b.in(w.session))
 		return w.session.tx.Err()
 	}
-	change(b.in(w.side))
-	err := w.side.commit()
+	err := w.outlast(func() error {
+		change(b.in(w.side))
+		err := w.side.commit()
+		if err != nil {
+			w.side.backout(false)
+		}
+		return err
+	})
 	if err != nil {
 		w.overLimit = true
-		w.side.backout(false)
 	}
 	return err
 }

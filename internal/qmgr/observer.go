@@ -32,6 +32,9 @@ func (m *Manager) notifyObservers(u *uow) {
 			m.notifyAdded(o, p)
 		}
 	}
+	if u.recovered { // its gets were hidden before any observer read their queues
+		return
+	}
 	for i := range u.gets {
 		if o := u.gets[i].q.observer.Load(); o != nil {
 			if head, err := msghead.Decode(u.gets[i].head); err != nil {
@@ -39,6 +42,15 @@ func (m *Manager) notifyObservers(u *uow) {
 			} else {
 				o.Removed(&head.MD)
 			}
+		}
+	}
+}
+
+// notifyRestored reports the gets of a recovered branch that is rolled back. No observer has seen those messages yet.
+func (s *xaState) notifyRestored(gets []getRef) {
+	for _, g := range gets {
+		if o := g.q.observer.Load(); o != nil {
+			s.m.notifyAdded(o, putRef{q: g.q, slot: g.slot})
 		}
 	}
 }

@@ -137,6 +137,7 @@ func (m *Manager) prepareLocal(u *uow, w *sharedWork) (*branch, error) {
 	w.unit.Decision = m.opt.Sharing.NewID()
 	b := &branch{xid: XID{Format: sharedXIDFormat, Global: w.unit.Decision}, state: branchIdle, busy: true, work: u,
 		entries: u.tx.Entries(), born: m.opt.Clock.Now(), user: m.opt.User, appl: "queue-sharing group"}
+	b.watch.addObserved(u)
 	m.xa.locked(func() {
 		m.xa.last++
 		b.num = m.xa.last

@@ -70,6 +70,7 @@ type uow struct {
 	deliverFirst bool // see Conn.DeliverFirst
 	dropsPuts    bool // see applyResets
 	streamed     bool // it puts a streaming copy, of which no further copy is made
+	recovered    bool // it commits a branch that an earlier run prepared
 
 	ended bool // committed, joined to another one or taken back
 	back  bool // given back

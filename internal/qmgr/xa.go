@@ -95,6 +95,7 @@ type branch struct {
 	born     time.Time
 	prepared *preparedWork
 	entries  []store.Entry // table changes of a unit that the queue-sharing group decides
+	watch    branchWatch
 
 	connID mqi.ID // who worked on it, also after a restart
 	user   string // whose it is: who began it
@@ -246,6 +247,7 @@ func (s *xaState) keep(b *branch) {
 
 func (s *xaState) drop(b *branch) {
 	delete(s.branches, b.xid)
+	b.watch.end()
 	if s.byUser[b.user]--; s.byUser[b.user] == 0 {
 		delete(s.byUser, b.user)
 	}

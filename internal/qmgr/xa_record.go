@@ -261,6 +261,9 @@ func (a awaited) hide(q *Queue, slot uint32, l *store.Live, backout int32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	w := a.b.prepared
+	if a.b.xid.Format == sharedXIDFormat { // no queue has its observer yet
+		a.b.watch.add(q.msgs.At(slot))
+	}
 	if !a.got {
 		q.msgs.Uncommit(slot)
 		w.puts = append(w.puts, putRef{q: q, slot: slot})

@@ -290,6 +290,7 @@ func (s *xaState) revealPrepared(w *preparedWork, u *uow) {
 	defer s.m.reveal(u)
 	s.m.subs.retain.Committed(u.retained)
 	if w.recovered {
+		u.recovered = true
 		looksAgain(w.puts)
 	}
 }
@@ -307,6 +308,9 @@ func (s *xaState) rollbackPrepared(b *branch, leave branchState) error {
 		return err
 	}
 	u := &uow{puts: w.puts, gets: w.gets, fired: w.fired}
+	if w.recovered {
+		s.notifyRestored(w.gets)
+	}
 	s.m.giveBack(u)
 	s.m.fireBackedOut(u)
 	b.settled(s.m, leave)

@@ -9,5 +9,5 @@
 //
 // A Tx locks each aggregation that it touches until its unit of work has ended. That is why an aggregation ends exactly
 // once, and why a reply cannot overtake the commit of its fan-out. The lock order is aggregation, reply identifier,
-// Store.mu.
+// Store.mu. Work on shared queues also needs Tx.AwaitPrepared, because the group commits it before this queue manager does.
 package aggr

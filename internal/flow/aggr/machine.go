@@ -114,6 +114,7 @@ func (a Aggregator) Reply(reply Reply, hold time.Duration) *Outcome {
 
 // lockRequester locks the aggregation that waits for a reply. It returns nil if there is none.
 func (a Aggregator) lockRequester(replyID mqi.ID) *working {
+	a.tx.awaitPrepared(replyID)
 	id, found := a.store.requester(a.name, replyID)
 	for found && a.tx.err == nil {
 		locked, w := id, a.lock(id)

@@ -37,6 +37,9 @@ type Tx struct {
 	Thread *waits.Thread
 	// OnReply, if set, sees each stored reply as it is removed from its queue. It may drop the data.
 	OnReply func(*Reply) error
+	// AwaitPrepared, if set, waits for the prepared units of work that change a record with this identifier. Such a unit may have
+	// released its locks, and its requests may have been answered already.
+	AwaitPrepared func(mqi.ID) error
 
 	ctx         context.Context
 	queues      Queues
@@ -134,9 +137,19 @@ func (tx *Tx) lock(s *Store, key lockKey) *working {
 	if tx.held == nil {
 		tx.held = map[heldKey]*working{}
 	}
-	w := &working{aggregation: s.snapshot(key.id)}
+	w := &working{}
 	tx.held[heldKey{s, key}] = w
+	tx.awaitPrepared(key.id)
+	if tx.err == nil {
+		w.aggregation = s.snapshot(key.id)
+	}
 	return w
+}
+
+func (tx *Tx) awaitPrepared(id mqi.ID) {
+	if tx.err == nil && tx.AwaitPrepared != nil {
+		tx.err = tx.AwaitPrepared(id)
+	}
 }
 
 // useLock changes the number of users of a lock.

@@ -1,0 +1,59 @@
+package qmgr
+
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+)
+
+// branchWatch lets the owner of an observed queue wait for a branch that the queue-sharing group decides.
+type branchWatch struct {
+	ids       map[uint32]bool // hashes of the MsgIds and CorrelIds of the messages that the branch puts or gets
+	completed chan struct{}   // nil while ids is empty
+}
+
+func (w *branchWatch) add(e index.Entry) {
+	if w.ids == nil {
+		w.ids, w.completed = map[uint32]bool{}, make(chan struct{})
+	}
+	w.ids[e.MsgHash], w.ids[e.CorrelHash] = true, true
+}
+
+// addObserved adds a unit's messages on observed queues.
+func (w *branchWatch) addObserved(u *uow) {
+	add := func(q *Queue, slot uint32) {
+		if q.observed() {
+			q.under(func() { w.add(q.msgs.At(slot)) })
+		}
+	}
+	for _, p := range u.puts {
+		add(p.q, p.slot)
+	}
+	for _, g := range u.gets {
+		add(g.q, g.slot)
+	}
+}
+
+func (w *branchWatch) end() {
+	if w.completed != nil {
+		close(w.completed)
+	}
+	*w = branchWatch{}
+}
+
+// PreparedForGroup returns a channel for each incomplete unit with shared work that may put or get a message with this MsgId or
+// CorrelId on an observed queue. The channel is closed once the unit's commit or backout is visible here.
+func (c *Conn) PreparedForGroup(id mqi.ID) (completed []<-chan struct{}) {
+	if c.m.opt.Sharing == nil {
+		return nil
+	}
+	hash := msghead.HashID(&id)
+	c.m.xa.locked(func() {
+		for _, b := range c.m.xa.branches {
+			if b.watch.ids[hash] {
+				completed = append(completed, b.watch.completed)
+			}
+		}
+	})
+	return completed
+}
