@@ -222,30 +222,37 @@ func (s *logStore) awaitFrozen() (ran bool, err error) {
 
 // attemptAt is how things stood when a checkpoint was tried.
 type attemptAt struct {
-	lsn, free uint64
+	lsn, free, checkpoints uint64
 }
+
+// Limits of the checkpoints that moreRoom waits for.
+const maxRoomAttempts, maxRoomFailures = 8, 3
 
 // moreRoom has checkpoints make room for units that only take messages away, until there is a reserve.
 func (s *logStore) moreRoom() {
-	now := attemptAt{lsn: s.w.lsn}
+	now := attemptAt{lsn: s.w.lsn, checkpoints: s.ck.count.Load()}
 	now.free = uint64(s.disk.refresh().Disk().Free)
 	if now == s.tried {
 		return // it would fail again
 	}
-	s.resumeCheckpoints()
-	leave := false
-	for range 3 {
-		ran, err := s.awaitCheckpoint(leave)
+	leave, failures := false, 0
+	for range maxRoomAttempts {
+		s.resumeCheckpoints()
+		_, err := s.awaitCheckpoint(leave)
 		switch {
-		case s.reserveHas() >= leastGive:
+		case s.reserveHas() >= leastGive, s.cause.Load() != nil, s.closed.Load():
 			return
-		case !ran && leave, s.cause.Load() != nil, s.closed.Load():
-			return
-		case err == nil && leave:
+		case s.ck.suspended(): // a backup has begun meanwhile
+		case err != nil:
+			failures++
+		case leave:
 			return // no segment was long enough
-		case err == nil:
+		default:
 			leave = true // the next one needs little: it can be risked that the rest of the segment is not used
 		}
+		if failures == maxRoomFailures {
+			s.tried = now
+			return
+		}
 	}
-	s.tried = now
 }
