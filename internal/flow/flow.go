@@ -145,6 +145,7 @@ func (f *flow) spawn(owner *node, role string, serve func(*worker)) bool {
 		session: f.engine.newSession(f.abort, f.graph.Name), side: f.engine.newSession(f.abort, f.graph.Name)}
 	w.releaseMemory()
 	w.session.user, w.session.waitsFor = f.user, f.waitsFor
+	w.session.tx.AwaitPrepared = w.awaitPrepared
 	for _, s := range []*session{w.session, w.side} {
 		s.tx.Thread, s.tx.OnReply = &w.thread, w.admitReply
 	}

@@ -220,7 +220,7 @@ func (r *reader) process(g *getRequest) {
 	if err != nil && !consumed {
 		r.taken.Add(-1)
 	}
-	gaveWay := errors.Is(w.aborted(), waits.ErrDeadlock) || w.outage == errCongested
+	gaveWay := errors.Is(w.aborted(), waits.ErrDeadlock) || errors.Is(w.aborted(), errUndecided) || w.outage == errCongested
 	if _, rc := mqi.Reason(err); err != nil && (!w.backout(err) && !gaveWay || err == errStuck || rc == mqi.MQRC_BACKED_OUT) {
 		r.failures++
 	} else {

@@ -53,3 +53,8 @@ func (s *session) awaitPrepared(id mqi.ID) error {
 	}
 	return nil
 }
+
+// awaitPrepared goes on waiting if a backout would not undo the invocation.
+func (w *worker) awaitPrepared(id mqi.ID) error {
+	return w.outlast(func() error { return w.session.awaitPrepared(id) })
+}

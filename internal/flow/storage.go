@@ -139,6 +139,9 @@ func (l *lease) acquire(prefix string) (*aggr.Store, error) {
 	e := l.engine
 	e.storageMu.Lock()
 	defer e.storageMu.Unlock()
+	if err := l.connect(); err != nil {
+		return nil, err
+	}
 	var queues [len(aggr.Kinds)]*qmgr.Queue
 	for i, kind := range aggr.Kinds {
 		name := aggr.QueueName(prefix, kind)
@@ -151,7 +154,7 @@ func (l *lease) acquire(prefix string) (*aggr.Store, error) {
 	s := e.storages[prefix]
 	if s == nil || s.queues != queues || s.stale.Load() && s.users.Load() == 0 {
 		s = &storage{store: aggr.NewStore(prefix, e.qm.Clock()), queues: queues}
-		if err := l.load(s); err != nil {
+		if err := l.conn.LoadObserved(func() error { return l.load(s) }); err != nil {
 			return nil, err
 		}
 		e.mu.Lock()

@@ -29,14 +29,14 @@ func TestReplyWaitsForItsFanOutToCompleteLocally(t *testing.T) {
 	for _, tt := range []struct {
 		mode    string
 		restart bool
-	}{{"YES", false}, {"NO", false}, {"YES", true}} {
+	}{{"TRANMODE(YES)", false}, {"TRANMODE(NO)", false}, {"BROWSE(YES)", false}, {"TRANMODE(YES)", true}} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			t.Parallel()
 			a, b := startPair(t, node.Config{})
 			a.share("REQUESTS", "")
 			b.WaitFor("DISPLAY QLOCAL(REQUESTS) QSGDISP(SHARED)", "QUEUE(REQUESTS)")
 			a.MQSC("DEFINE QLOCAL(IN)\nDEFINE QLOCAL(OWN)")
-			a.MQSC(strings.Replace(aggregationFlow, "QNAME(%[1]s)", "QNAME(%[1]s) TRANMODE(%[2]s)", 1), "OWN", tt.mode)
+			a.MQSC(strings.Replace(aggregationFlow, "QNAME(%[1]s)", "QNAME(%[1]s) %[2]s", 1), "OWN", tt.mode)
 			held, release := context.WithCancel(t.Context())
 			defer release()
 			a.faults.once("/decision/", func(tx *txn) (*clientv3.TxnResponse, error) {

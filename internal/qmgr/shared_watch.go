@@ -57,3 +57,20 @@ func (c *Conn) PreparedForGroup(id mqi.ID) (completed []<-chan struct{}) {
 	})
 	return completed
 }
+
+// LoadObserved runs load, which reads queues and then observes them. No unit with shared work from an earlier run completes
+// meanwhile, because both the reading and the observer could miss its messages.
+func (c *Conn) LoadObserved(load func() error) error {
+	c.m.xa.loading.Lock()
+	defer c.m.xa.loading.Unlock()
+	return load()
+}
+
+// excludeLoads keeps LoadObserved from running while such a branch is completed.
+func (s *xaState) excludeLoads(b *branch) (done func()) {
+	if b.xid.Format != sharedXIDFormat || !b.prepared.recovered {
+		return func() {}
+	}
+	s.loading.Lock()
+	return s.loading.Unlock
+}

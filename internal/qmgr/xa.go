@@ -120,6 +120,8 @@ type xaState struct {
 
 	held sync.Map // channel name to *branch; not under mu
 
+	loading invariants.Turn // see Conn.LoadObserved
+
 	mu       invariants.Ranked[invariants.Branches]
 	branches map[XID]*branch
 	byUser   map[string]int // how many

@@ -257,6 +257,7 @@ func (c *Conn) commitOnce(b *branch) XARet {
 
 // commitPrepared commits a branch that is held. With leave its outcome is kept until somebody forgets it.
 func (s *xaState) commitPrepared(b *branch, leave branchState) error {
+	defer s.excludeLoads(b)()
 	w := b.prepared
 	u := &uow{puts: w.puts[:len(w.puts):len(w.puts)], gets: w.gets, sent: w.sent}
 	for i := range w.retained {
@@ -297,6 +298,7 @@ func (s *xaState) revealPrepared(w *preparedWork, u *uow) {
 
 // rollbackPrepared rolls a branch back that is held.
 func (s *xaState) rollbackPrepared(b *branch, leave branchState) error {
+	defer s.excludeLoads(b)()
 	w := b.prepared
 	err := s.m.opt.Store.Submit(b.undoTx(leave, true)).Wait(context.Background())
 	if errors.Is(err, store.ErrFull) { // the backout counts take room, the rest gives it back
@@ -348,6 +350,7 @@ func (b *branch) settled(m *Manager, leave branchState) {
 	m.xa.mu.Lock()
 	defer m.xa.mu.Unlock()
 	b.prepared, b.work = nil, nil
+	b.watch.end()
 	m.xa.releaseLocked(b, leave)
 }
 
