@@ -246,6 +246,9 @@ func (s *site) rejoin(to string) error {
 	if len(damage.Notices) > 0 {
 		fmt.Fprintln(s.stderr, "warning: some data is damaged, and was not exported; the report names it")
 	}
+	if diverged.Uncompared() && counts.Exported > 0 {
+		fmt.Fprintln(s.stderr, "warning: the other group has no list of its messages, so it may have had the exported ones too; the report names them")
+	}
 	if counts.Apart > 0 {
 		fmt.Fprintf(s.stdout, "set apart in %s, to be loaded only as the report says: %d\n", filepath.Join(to, stranded.ApartDir), counts.Apart)
 	}

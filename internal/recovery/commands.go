@@ -139,6 +139,9 @@ type Divergence struct {
 	CommonBefore int64  `json:"commonBefore,omitempty"`
 }
 
+// Uncompared reports that nothing tells which messages the other group has had, as after a takeover on a full disk.
+func (d Divergence) Uncompared() bool { return len(d.List) == 0 && !d.HasCommon && d.CommonBefore == 0 }
+
 func (l *Link) rejoined() (next history.State, token string, err error) {
 	next, err = l.stored.Rejoin(l.heard)
 	if err := cmp.Or(l.requireStatus(Partitioned), err, l.requireIdle()); err != nil {
@@ -155,13 +158,14 @@ func (l *Link) Diverged(ctx context.Context) (d Divergence, err error) {
 			return cmp.Or(err, refusef("the groups have only just connected; try again"))
 		}
 		err := l.call(ctx, func() (err error) {
-			if _, d.Token, err = l.rejoined(); err != nil {
-				return err
-			}
-			return l.describeCommonData(&d)
+			_, d.Token, err = l.rejoined()
+			return err
 		})
 		if err == nil {
 			d.List, err = c.ask(ctx, frameList)
+		}
+		if err == nil {
+			err = l.call(ctx, func() error { return l.describeCommonData(&d) })
 		}
 		return err
 	})

@@ -178,7 +178,9 @@ func (l *Link) describeCommonData(d *Divergence) error {
 		return nil
 	}
 	if !forced || era.Forced != l.stored.Last().Forced || !l.stored.Listed { // a later forced takeover has replaced the list
-		d.CommonBefore = era.Began
+		if len(d.List) == 0 || !l.heard.WasForcedAt(era.From) { // otherwise the list is exact, and put times depend on the clock
+			d.CommonBefore = era.Began
+		}
 		return nil
 	}
 	d.HasCommon = true

@@ -31,7 +31,9 @@ const (
 )
 
 const (
-	channelFirst = "First get the channel running at the live site. "
+	channelFirst      = "First get the channel running at the live site. "
+	delayRule         = "A message that had a delivery delay is available as soon as it is loaded."
+	uncomparedHeading = "Exported messages. The other group has no list of what it had, so loading any of these may deliver it twice.\n" + delayRule
 	// arrivalRule does not use sequence numbers, because both sites may have given the same ones to different batches.
 	arrivalRule = "A batch has arrived only if its CURLUWID is the receiver's LSTLUWID in an AMQ9507 or AMQ9526 of either end,\n" +
 		"or in DISPLAY CHSTATUS SAVED ALL at the receiver, now or as you recorded it after the switch."
@@ -41,10 +43,10 @@ var kinds = [...]struct {
 	prefix, heading string
 	named           bool // the report lists each message
 }{
-	toLoad: {heading: "Exported messages. The other group did not have them at its last forced switch. If there was none, it may have them too.\n" +
-		"A message that had a delivery delay is available as soon as it is loaded."},
+	toLoad: {heading: "Exported messages. The other group did not have them at its last forced switch. If there was none, it may have them too.\n" + delayRule},
 	consumed: {prefix: "consumed-", heading: "Set apart: messages that the other group has had, and no longer has. Loading them delivers them again.\n" +
-		"After a restore this is judged by the put time, so look for a retained publication that a new subscription got later."},
+		"After a restore this is judged by the put time, so look for a retained publication that a new subscription got later,\n" +
+		"and for messages that were put after the clock was set back."},
 	inSentBatch: {prefix: "in-doubt-", named: true, heading: "Set apart: batches that a sender had in doubt.\n" +
 		channelFirst + "Load a file unless its batch has arrived.\n" + arrivalRule},
 	inEarlierBatch: {prefix: "backed-out-", named: true, heading: "Set apart: messages of a batch that the other group had in doubt, and that this one has backed out.\n" +
@@ -78,6 +80,7 @@ type contents struct {
 type fileSet struct {
 	manager, dir string
 	all          map[file]*contents
+	uncompared   bool // the other group may have any message, so the report names all
 
 	current file
 	open    *os.File // or nil
@@ -92,7 +95,7 @@ func (s *fileSet) write(f file, m *mq.Message) error {
 	}
 	c := s.all[f]
 	c.messages++
-	if kinds[f.kind].named {
+	if kinds[f.kind].named || s.uncompared {
 		var correlID mqi.ID
 		if m.Format == mqi.MQFMT_XMIT_Q_HEADER {
 			correlID = mqi.ID(m.CorrelID)
@@ -170,8 +173,11 @@ func (e *export) reportFiles() {
 	ordered := slices.SortedFunc(maps.Keys(e.files.all), func(a, b file) int {
 		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.queue, b.queue), cmp.Compare(a.where, b.where))
 	})
-	section := toLoad
-	fmt.Fprintln(&e.report, kinds[section].heading)
+	section, heading := toLoad, kinds[toLoad].heading
+	if e.files.uncompared {
+		heading = uncomparedHeading
+	}
+	fmt.Fprintln(&e.report, heading)
 	if len(ordered) == 0 || ordered[0].kind != toLoad {
 		e.endSection(0)
 	}

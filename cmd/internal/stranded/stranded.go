@@ -52,6 +52,7 @@ func Export(s store.Store, manager string, diverged recovery.Divergence, damage 
 	if e.common, err = newCommonData(diverged); err != nil {
 		return Counts{}, err
 	}
+	e.files.uncompared = diverged.Uncompared()
 	if e.batches, err = readBatches(s, e.listed, e.common); err != nil {
 		return Counts{}, err
 	}

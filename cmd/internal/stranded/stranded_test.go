@@ -68,6 +68,12 @@ func TestDelayedMessagesAndBatchesInDoubtGetTheirOwnFiles(t *testing.T) {
 		}
 	}
 
+	report, err := os.ReadFile(filepath.Join(dir, ReportName))
+	must(err)
+	if !strings.Contains(string(report), "has no list") || !strings.Contains(string(report), "FILE(Q.msgs)\n    MSGID(") {
+		t.Errorf("without a list, the report must name each message:\n%s", report)
+	}
+
 	text, err := os.ReadFile(filepath.Join(dir, "Q.msgs"))
 	must(err)
 	loaded, err := qload.NewReader(bytes.NewReader(text)).Next()

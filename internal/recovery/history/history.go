@@ -172,6 +172,16 @@ func (s State) Departure(peer State) (era Era, forced, found bool) {
 	return Era{}, false, false
 }
 
+// WasForcedAt reports whether the last forced takeover began with the data at p.
+func (s State) WasForcedAt(p Position) bool {
+	for i := len(s.Eras) - 1; i > 0; i-- {
+		if era := s.Eras[i]; era.Forced != s.Eras[i-1].Forced {
+			return era.From.Era == p.Era && era.From.Index == p.Index
+		}
+	}
+	return false
+}
+
 // Enter adds an era.
 func (s State) Enter(e Era) State {
 	s.Eras = append(slices.Clone(s.Eras[max(len(s.Eras)+1-MaxEras, 0):]), e)
