@@ -14,7 +14,10 @@ const repairWait = time.Minute
 // readiness is that of the leader, which would start the queue manager.
 func (l *Link) readiness() readiness.Report {
 	r := l.node.Readiness()
-	if damaged, _ := l.lead.Log.DamageCounts(); damaged > 0 {
+	damaged, _ := l.lead.Log.DamageCounts()
+	if l.lead.Log.HasStructuralDamage() {
+		r.Faults = append(slices.Clip(r.Faults), "its data is damaged beyond message bodies; a group of three rebuilds the instance, and a group of one must be re-created")
+	} else if damaged > 0 {
 		r.Faults = append(slices.Clip(r.Faults), fmt.Sprintf("its data is damaged (records: %d), and it asks for a new copy", damaged))
 	}
 	return r
@@ -38,11 +41,11 @@ type repair struct {
 	pause time.Duration
 }
 
-// reviewDamage ends the stream of a damaged copy, so that it asks for a new copy.
+// reviewDamage ends the stream of a copy with damaged bodies, so that it asks for a new copy.
 func (l *Link) reviewDamage() error {
 	damaged, _ := l.lead.Log.DamageCounts()
 	now := l.clk.Now()
-	if damaged == 0 {
+	if damaged == 0 || l.lead.Log.HasStructuralDamage() {
 		l.repair = repair{}
 		return nil
 	}

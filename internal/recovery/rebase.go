@@ -152,12 +152,17 @@ func (l *Link) receiveFiles(h copyHeader, in io.Reader) (uint64, error) {
 }
 
 // hasOnlyScratch reports whether the scratch directory has the group's only whole copy, which it could not load.
-func (l *Link) hasOnlyScratch() bool { return l.stored.Loading && !l.stored.Partial && l.hasCopy }
+func (l *Link) hasOnlyScratch() bool {
+	return l.stored.Loading && !l.stored.Partial && (l.hasCopy || mayBeComplete(l.scratch()))
+}
 
 // beginLoad marks the data as incomplete. copied is the state within the copy.
 func (l *Link) beginLoad(h copyHeader, copied history.State) error {
 	if !l.stored.Follows(copied) {
 		return errOlderCopy
+	}
+	if err := l.lead.Log.CheckTables(); err != nil { // incomplete data cannot be salvaged
+		return err
 	}
 	tx, next := &store.Tx{}, l.stored
 	next.State, next.Time, next.Listed, next.Hold = next.Load(copied), h.millis, false, false

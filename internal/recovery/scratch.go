@@ -111,6 +111,12 @@ func finishReplacement(scratch store.Options) error {
 	return fsys.RemoveAll(scratch.Dir + oldScratchSuffix)
 }
 
+// mayBeComplete reports whether a directory may hold a copy that was received to its end, even one that cannot be opened now.
+func mayBeComplete(dir store.Options) bool {
+	_, err := dir.FS.Stat(filepath.Join(dir.Dir, headerFile))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 func writeCopyHeader(dir store.Options, h copyHeader) error {
 	f, err := dir.FS.OpenFile(filepath.Join(dir.Dir, headerFile), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

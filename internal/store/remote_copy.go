@@ -104,6 +104,11 @@ func eachSharedEntry(each rangeFunc, fn func(table Table, key, value []byte) err
 	return nil
 }
 
+// CheckTables reads the entries that Load must read to delete them. Damage fails the store, as it would in Load.
+func (r *ReplicaLog) CheckTables() error {
+	return eachSharedEntry(r.active.Load().Range, func(Table, []byte, []byte) error { return nil })
+}
+
 // Load replaces all of the active store but TableRecovery by a copy. It is not atomic, but it can be repeated.
 func (r *ReplicaLog) Load(ctx context.Context, from *Copy) error {
 	return r.replaceContents(ctx, from.log.state.eachCopyRecord) // a copy has no log

@@ -192,3 +192,6 @@ func (s *logStore) replaceBody(m messageKey, body []byte) error {
 
 // DamageCounts returns Stats.Damaged and Stats.Repairs.
 func (r *ReplicaLog) DamageCounts() (damaged, repairs uint64) { return r.s.damageCounts() }
+
+// HasStructuralDamage reports damage beyond that of message bodies, which Load cannot be relied on to repair.
+func (r *ReplicaLog) HasStructuralDamage() bool { return r.s.damage.structure.Load() }
