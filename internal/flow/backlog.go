@@ -40,8 +40,8 @@ func (f *fanIn) noteBacklog(starting bool) {
 	}
 }
 
-// awaitBacklog reports false if the flow stops first.
-func (f *fanIn) awaitBacklog(deadline int64) bool {
+// awaitBacklog returns when the backlog was measured, in clock.Ticks. It returns early if the flow stops.
+func (f *fanIn) awaitBacklog(deadline int64) (measured int64) {
 	b := &f.backlog
 	b.turn <- struct{}{}
 	defer func() { <-b.turn }()
@@ -52,7 +52,7 @@ func (f *fanIn) awaitBacklog(deadline int64) bool {
 		b.inputs[i].awaitTaken(target)
 	}
 	b.targets = nil
-	return f.flow.running.Err() == nil
+	return b.at
 }
 
 // awaitTaken waits until the node has got a number of messages, and has finished with them.

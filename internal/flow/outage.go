@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -57,4 +58,17 @@ func (s *session) awaitPrepared(id mqi.ID) error {
 // awaitPrepared goes on waiting if a backout would not undo the invocation.
 func (w *worker) awaitPrepared(id mqi.ID) error {
 	return w.outlast(func() error { return w.session.awaitPrepared(id) })
+}
+
+// checkNoLateOutcome fails if a unit of work that was in doubt has been completed since a time in clock.Ticks. That may have
+// returned replies to their queue, which must be read before a timeout.
+func (s *session) checkNoLateOutcome(since int64) error {
+	if err := s.connect(); err != nil {
+		return err
+	}
+	if at := s.conn.LastLateOutcome(); at == nil || clock.Ticks(*at) < since {
+		return nil
+	}
+	return &mqi.Error{Op: "time out", Object: "an aggregation", CC: mqi.CCFailed, RC: mqi.MQRC_CF_NOT_AVAILABLE,
+		Err: errors.New("it is tried again after the replies that waited for the queue-sharing group")}
 }

@@ -19,12 +19,23 @@ func (f *fanIn) serveTimers(w *worker) {
 		if timer == nil {
 			return
 		}
-		if deadline, ok := timer.Deadline(); ok && !f.awaitBacklog(deadline) {
+		var measured int64
+		deadline, isDeadline := timer.Deadline()
+		if isDeadline {
+			measured = f.awaitBacklog(deadline)
+		}
+		if f.flow.running.Err() != nil {
 			f.store.ReleaseTimer(timer, 0)
 			return
 		}
 		// An error has been logged, and leaves the timer's record queued for another try.
-		outcome, _ := f.own(w, func(state aggr.Aggregator) *aggr.Outcome { return state.Fire(timer) })
+		outcome, _ := f.own(w, func(state aggr.Aggregator) *aggr.Outcome {
+			outcome := state.Fire(timer)
+			if isDeadline {
+				w.session.tx.Fail(w.session.checkNoLateOutcome(measured))
+			}
+			return outcome
+		})
 		f.store.ReleaseTimer(timer, retryDelay(outcome.Backouts+1))
 	}
 }

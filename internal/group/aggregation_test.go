@@ -63,17 +63,18 @@ func TestReplyWaitsForItsFanOutToCompleteLocally(t *testing.T) {
 	}
 }
 
-// The last reply puts the result on a shared queue, and the member loses the group during that commit.
+// The last reply puts the result on a shared queue, and the member loses the group during that commit, until after the deadline.
 func TestAggregationEndsOnceAfterAnUnknownOutcome(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	const timeout = 10 // seconds
 	for _, tt := range []struct{ committed, restart bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
 			t.Parallel()
 			a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
 			a.share("RESULTS", "")
 			a.MQSC("DEFINE QLOCAL(IN)\nDEFINE QLOCAL(OWN) BOTHRESH(5)\nDEFINE QLOCAL(REQUESTS)")
-			a.MQSC(strings.Replace(aggregationFlow, "START FLOW(F)", `DEFINE ESQL(BUILD) SOURCE('CREATE COMPUTE MODULE Build +
+			a.MQSC(strings.NewReplacer("TIMEOUT(600)", fmt.Sprintf("TIMEOUT(%d)", timeout), "START FLOW(F)", `DEFINE ESQL(BUILD) SOURCE('CREATE COMPUTE MODULE Build +
   CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN +
     SET OutputRoot.Properties = InputRoot.Properties; +
     SET OutputRoot.BLOB.BLOB = InputRoot.ComIbmAggregateReplyBody.Leg.BLOB.BLOB; +
@@ -83,7 +84,7 @@ DEFINE FNODE(BUILD) FLOW(F) NTYPE(COMPUTE) MODULE('Build')
 DEFINE FNODE(RESULT) FLOW(F) NTYPE(MQOUTPUT) QNAME(RESULTS)
 DEFINE FWIRE(F) FROM(COLLECT) TO(BUILD)
 DEFINE FWIRE(F) FROM(BUILD) TO(RESULT)
-START FLOW(F)`, 1), "OWN")
+START FLOW(F)`).Replace(aggregationFlow), "OWN")
 			a.faults.once("/decision/", func(tx *txn) (*clientv3.TxnResponse, error) {
 				if tt.committed {
 					if _, err := tx.apply(); err != nil {
@@ -96,6 +97,7 @@ START FLOW(F)`, 1), "OWN")
 			a.Put("IN", "booking")
 			a.answer(a.Get("REQUESTS").MsgID)
 			a.WaitLog("2549")
+			a.WaitLog(undecided) // the deadline has passed
 			if tt.restart {
 				a.Restart()
 				a.WaitFor("DISPLAY FLSTATUS(F)", "RUNNING")

@@ -118,6 +118,7 @@ func (m *Manager) commitShared(u *uow) error {
 		}
 	}
 	if pending, late := errors.AsType[*backend.Pending](err); late {
+		m.xa.markLate(b)
 		m.wg.Go(func() {
 			if outcome := pending.Wait(); !errors.Is(outcome, backend.ErrUnknown) {
 				finish(outcome)
@@ -179,6 +180,7 @@ func (m *Manager) finishLocal(u *uow, b *branch, commit bool) error {
 
 // retryLocal applies the group's decision to a branch that the store refused, for example because its disk was full.
 func (m *Manager) retryLocal(b *branch, commit bool) {
+	m.xa.markLate(b)
 	for {
 		select {
 		case <-m.ctx.Done():

@@ -1,6 +1,8 @@
 package qmgr
 
 import (
+	"time"
+
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
@@ -10,6 +12,7 @@ import (
 type branchWatch struct {
 	ids       map[uint32]bool // hashes of the MsgIds and CorrelIds of the messages that the branch puts or gets
 	completed chan struct{}   // nil while ids is empty
+	late      bool            // the call that committed the unit has returned without completing it
 }
 
 func (w *branchWatch) add(e index.Entry) {
@@ -34,12 +37,27 @@ func (w *branchWatch) addObserved(u *uow) {
 	}
 }
 
-func (w *branchWatch) end() {
-	if w.completed != nil {
-		close(w.completed)
+// endWatch wakes the callers that wait for a branch. s.mu is held.
+func (s *xaState) endWatch(b *branch) {
+	if b.watch.completed == nil {
+		return
 	}
-	*w = branchWatch{}
+	if b.watch.late {
+		s.lateOutcome.Store(new(s.m.opt.Clock.Now()))
+	}
+	close(b.watch.completed)
+	b.watch = branchWatch{}
 }
+
+// markLate notes that a branch, which may be nil, is completed in the background.
+func (s *xaState) markLate(b *branch) {
+	if b != nil {
+		s.locked(func() { b.watch.late = true })
+	}
+}
+
+// LastLateOutcome returns when a unit that PreparedForGroup reported was last completed after its commit had returned, or nil.
+func (c *Conn) LastLateOutcome() *time.Time { return c.m.xa.lateOutcome.Load() }
 
 // PreparedForGroup returns a channel for each incomplete unit with shared work that may put or get a message with this MsgId or
 // CorrelId on an observed queue. The channel is closed once the unit's commit or backout is visible here.

@@ -120,7 +120,8 @@ type xaState struct {
 
 	held sync.Map // channel name to *branch; not under mu
 
-	loading invariants.Turn // see Conn.LoadObserved
+	loading     invariants.Turn           // see Conn.LoadObserved
+	lateOutcome atomic.Pointer[time.Time] // see Conn.LastLateOutcome
 
 	mu       invariants.Ranked[invariants.Branches]
 	branches map[XID]*branch
@@ -249,7 +250,7 @@ func (s *xaState) keep(b *branch) {
 
 func (s *xaState) drop(b *branch) {
 	delete(s.branches, b.xid)
-	b.watch.end()
+	s.endWatch(b)
 	if s.byUser[b.user]--; s.byUser[b.user] == 0 {
 		delete(s.byUser, b.user)
 	}

@@ -263,6 +263,7 @@ func (a awaited) hide(q *Queue, slot uint32, l *store.Live, backout int32) {
 	w := a.b.prepared
 	if a.b.xid.Format == sharedXIDFormat { // no queue has its observer yet
 		a.b.watch.add(q.msgs.At(slot))
+		a.b.watch.late = true
 	}
 	if !a.got {
 		q.msgs.Uncommit(slot)

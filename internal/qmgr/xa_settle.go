@@ -350,7 +350,7 @@ func (b *branch) settled(m *Manager, leave branchState) {
 	m.xa.mu.Lock()
 	defer m.xa.mu.Unlock()
 	b.prepared, b.work = nil, nil
-	b.watch.end()
+	m.xa.endWatch(b)
 	m.xa.releaseLocked(b, leave)
 }
 
