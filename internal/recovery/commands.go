@@ -89,7 +89,7 @@ func (l *Link) handOver() error {
 
 func (l *Link) otherIsLive() error {
 	if c := l.connected(); c != nil && c.latest.Load().Serving {
-		return refusef("group %s is connected and live; use qmgrd recovery switch, or stop it first", l.cfg.Peer)
+		return refusef("group %s is connected and live; use qmgrd recovery switch, or stop it first and wait for the status Disconnected", l.cfg.Peer)
 	}
 	return nil
 }

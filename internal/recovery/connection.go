@@ -42,8 +42,9 @@ type connection struct {
 	hello    hello
 	first    report
 	latest   atomic.Pointer[report]
-	received chan frame // for the leader's loop
-	answers  chan frame // for ask
+	latestAt atomic.Int64 // clock.Ticks of its arrival
+	received chan frame   // for the leader's loop
+	answers  chan frame   // for ask
 	outgoing chan frame
 	urge     chan struct{} // a report is due
 
@@ -223,11 +224,21 @@ func (l *Link) adopt(c *connection) error {
 			return err
 		}
 	}
-	c.latest.Store(&c.first)
+	c.noteReport(&c.first, l.clk.Now())
 	if old := l.conn.Swap(c); old != nil {
 		old.close(errReplaced)
 	}
 	return nil
+}
+
+func (c *connection) noteReport(r *report, now time.Time) {
+	c.latestAt.Store(clock.Ticks(now))
+	c.latest.Store(r)
+}
+
+// reportAge returns how long ago the last report arrived.
+func (c *connection) reportAge(now time.Time) time.Duration {
+	return time.Duration(clock.Ticks(now) - c.latestAt.Load())
 }
 
 // write has no deadline, because the other group reads nothing during a long commit. Its reports show that it is there.
@@ -272,7 +283,7 @@ func (l *Link) read(c *connection) error {
 			var r report
 			if r, err = parseReport(f, false); err == nil {
 				r.State.Eras = c.first.State.Eras
-				c.latest.Store(&r)
+				c.noteReport(&r, l.clk.Now())
 				l.node.NoteRemoteReadsPatches(r.ReadsPatches)
 				signal(l.wake)
 			}

@@ -337,3 +337,16 @@ func TestDamagedCopyIsNotReadyUntilItHasTakenANewOne(t *testing.T) {
 	east.await(func(now Status) bool { return now.Status == Normal && now.Remote.NotReady == "" })
 	east.wantCopyAt(west)
 }
+
+func TestCopyIsNotNormalOnASilentLink(t *testing.T) {
+	east, west, _ := startPair(t)
+	west.await(func(now Status) bool { return now.Status == Normal })
+	west.await(func(Status) bool { // the next report may arrive in between
+		c := west.conn.Load()
+		c.noteReport(c.latest.Load(), time.Now().Add(-2*inSyncLag))
+		now := west.Status()
+		return now.Status == Synchronizing && strings.Contains(now.Problem, "are late")
+	})
+	east.wantCopyAt(west)
+	west.await(func(now Status) bool { return now.Status == Normal })
+}

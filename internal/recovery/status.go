@@ -147,6 +147,8 @@ func (l *Link) Status() Status {
 		s.Status, s.Problem = Synchronizing, lackOfSpace(l.cfg.Name, l.cfg.Peer, own.Lacking)
 	case other.Lacking > 0:
 		s.Status, s.Problem = Synchronizing, lackOfSpace(l.cfg.Peer, l.cfg.Name, other.Lacking)
+	case source == other && other.InSync && c.reportAge(l.clk.Now()) > inSyncLag:
+		s.Status, s.Problem = Synchronizing, "the reports of group "+l.cfg.Peer+" are late, so the copy may be behind"
 	case source.InSync && s.notReady() != "":
 		s.Status, s.Problem = NotReady, s.notReady()
 	case source.InSync:
