@@ -31,8 +31,12 @@ func (f *fanIn) serveTimers(w *worker) {
 		// An error has been logged, and leaves the timer's record queued for another try.
 		outcome, _ := f.own(w, func(state aggr.Aggregator) *aggr.Outcome {
 			outcome := state.Fire(timer)
-			if isDeadline {
-				w.session.tx.Fail(w.session.checkNoLateOutcome(measured))
+			if !isDeadline {
+				return outcome
+			}
+			if err := w.session.checkNoLateOutcome(measured); err != nil {
+				w.session.tx.Fail(err)
+				return &aggr.Outcome{}
 			}
 			return outcome
 		})
