@@ -13,6 +13,7 @@ import (
 const (
 	ioctlFiemap     = 0xC020660B
 	fiemapSync      = 0x1
+	extentDelayed   = 0x4
 	extentUnwritten = 0x800
 )
 
@@ -27,6 +28,8 @@ type fiemap struct {
 	}
 }
 
+type byteRange struct{ offset, length int64 }
+
 // largestFolio is the largest unit of the page cache on common systems. The kernel drops only whole ones.
 const largestFolio = 2 << 20
 
@@ -40,16 +43,19 @@ func (osFS) forgetFailedWrites(path string) {
 			return nil
 		}
 		if fd, err := unix.Open(name, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC|unix.O_NONBLOCK, 0); err == nil {
-			dropUnwrittenPages(fd)
+			delayed := dropUnwrittenPages(fd)
 			_ = unix.Close(fd)
+			if len(delayed) > 0 {
+				zeroUnreadable(name, delayed)
+			}
 		}
 		return nil
 	})
 }
 
 // dropUnwrittenPages keeps the cache of the ranges that have data on the disk, so that a start need not read them again.
-// If it cannot tell which those are, it drops everything.
-func dropUnwrittenPages(fd int) {
+// If it cannot tell which those are, it drops everything. It returns the ranges that have no place on the disk even after a sync.
+func dropUnwrittenPages(fd int) (delayed []byteRange) {
 	var written uint64 // the end of the last such range
 	for next := uint64(0); ; {
 		m := fiemap{start: next, length: math.MaxInt64, flags: fiemapSync}
@@ -60,7 +66,9 @@ func dropUnwrittenPages(fd int) {
 		}
 		for _, e := range m.extents[:m.mapped] {
 			next = e.offset + e.length
-			if e.flags&extentUnwritten == 0 {
+			if e.flags&extentDelayed != 0 {
+				delayed = append(delayed, byteRange{int64(e.offset), int64(e.length)})
+			} else if e.flags&extentUnwritten == 0 {
 				dropPages(fd, written, e.offset)
 				written = next
 			}
@@ -72,6 +80,26 @@ func dropUnwrittenPages(fd int) {
 	var st unix.Stat_t
 	if unix.Fstat(fd, &st) == nil {
 		dropPages(fd, written, uint64(st.Size))
+	}
+	return delayed
+}
+
+// zeroUnreadable makes failed first writes read as zeros, as they would after a remount. On Linux 7.3, ext4 reports them as
+// delayed extents, and fails every read once their pages are gone. After an error here, the file's reader reports that failure.
+func zeroUnreadable(name string, delayed []byteRange) {
+	fd, err := unix.Open(name, unix.O_RDWR|unix.O_NOFOLLOW|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return
+	}
+	defer unix.Close(fd)
+	var system unix.Statfs_t
+	if unix.Fstatfs(fd, &system) != nil || system.Type != unix.EXT4_SUPER_MAGIC { // with copy-on-write, a delayed extent can hide older data
+		return
+	}
+	for _, r := range delayed {
+		if _, err := unix.Pread(fd, make([]byte, 1), r.offset); err == unix.EIO {
+			_ = unix.Fallocate(fd, unix.FALLOC_FL_ZERO_RANGE|unix.FALLOC_FL_KEEP_SIZE, r.offset, r.length)
+		}
 	}
 }
 
