@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -71,12 +72,13 @@ func FreeAddr(t testing.TB) string {
 // ReservePort finds a free loopback port. Until release, a UDP socket of the same number keeps other tests from choosing it.
 func ReservePort() (port string, release func(), err error) {
 	for range 1000 {
-		port = strconv.Itoa(firstPort + rand.IntN(portCount))
+		number := firstPort + rand.IntN(portCount)
+		port = strconv.Itoa(number)
 		claim, err := net.ListenPacket("udp", "127.0.0.1:"+port)
 		if err != nil {
 			continue
 		}
-		if bindable("127.0.0.1:" + port) {
+		if bindable(number) {
 			return port, func() { claim.Close() }, nil
 		}
 		claim.Close()
@@ -84,12 +86,17 @@ func ReservePort() (port string, release func(), err error) {
 	return "", nil, errors.New("no free loopback port")
 }
 
-func bindable(addr string) bool {
-	// A child forked meanwhile would hold the port until it executes.
-	forking.Lock()
-	defer forking.Unlock()
-	l, err := net.Listen("tcp", addr)
-	return err == nil && l.Close() == nil
+// bindable does not listen, because a child that any test forks meanwhile would hold the port until it executes.
+func bindable(port int) bool {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return false
+	}
+	defer syscall.Close(fd)
+	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) == nil &&
+		syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
 }
 
 // ConnName converts host:port to host(port).
