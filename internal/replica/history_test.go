@@ -128,6 +128,7 @@ func (l *load) check() {
 		g.t.Fatalf("the history of %d calls is not linearizable", len(history))
 	}
 	g.t.Logf("%d calls, %d acknowledged units of work", len(history), l.acked.Load())
+	g.awaitNoDamage() // the last fault may have damaged bodies
 	g.requireEqualStores()
 }
 
