@@ -50,9 +50,8 @@ func decodeBodyRef(body extents, file string, bucket, key, rec []byte) (extents,
 	return body, nil
 }
 
-const refsAtOnce = 64
-
-// eachBodyRef skips damaged references, and reports whether it has: see holdDoubtfulFiles.
+// eachBodyRef skips damaged references, and reports whether it has: see holdDoubtfulFiles. The extents are valid only during
+// the call of fn.
 func eachBodyRef(tx *bolt.Tx, q QID, within seqRange, fn func(pinnedBody)) (skipped bool) {
 	name := queueBucket(bucketRef, q)
 	b := tx.Bucket(name)
@@ -60,13 +59,10 @@ func eachBodyRef(tx *bolt.Tx, q QID, within seqRange, fn func(pinnedBody)) (skip
 		return false
 	}
 	c := b.Cursor()
-	var unused extents // one allocation serves many references
+	var body extents
 	for key, rec := c.Seek(seqKey(within.first)); key != nil; key, rec = c.Next() {
-		if len(unused) == 0 {
-			unused = make(extents, refsAtOnce)
-		}
-		r, err := decodeBodyRef(unused[:0:1], "", name, key, rec)
-		unused = unused[1:]
+		var err error
+		body, err = decodeBodyRef(body[:0], "", name, key, rec)
 		if err != nil {
 			skipped = true
 			continue
@@ -75,7 +71,7 @@ func eachBodyRef(tx *bolt.Tx, q QID, within seqRange, fn func(pinnedBody)) (skip
 		if s > within.last {
 			break
 		}
-		fn(pinnedBody{q, s, r})
+		fn(pinnedBody{q, s, body})
 	}
 	return skipped
 }
@@ -85,19 +81,15 @@ var allSeqs = seqRange{0, math.MaxUint64}
 // loadPins counts the references. It must precede any change to the messages in the state file.
 func (s *state) loadPins() error {
 	return s.view(func(tx *bolt.Tx) error {
-		var batch []pinChange
+		s.pins.mu.Lock()
+		defer s.pins.mu.Unlock()
+		counter := pinCounter{pins: &s.pins}
 		buckets := tx.Cursor()
 		for name, _ := buckets.Seek([]byte{bucketRef}); len(name) > 0 && name[0] == bucketRef; name, _ = buckets.Next() {
 			q := QID(be.Uint32(name[1:]))
-			skipped := eachBodyRef(tx, q, allSeqs, func(b pinnedBody) {
-				if batch = append(batch, pinChange{b, true}); len(batch) == refsAtOnce {
-					s.pins.apply(batch...)
-					batch = batch[:0]
-				}
-			})
+			skipped := eachBodyRef(tx, q, allSeqs, func(b pinnedBody) { counter.count(b, true) })
 			s.pins.incomplete = s.pins.incomplete || skipped
 		}
-		s.pins.apply(batch...)
 		return nil
 	})
 }
@@ -129,9 +121,9 @@ func (s *state) bodiesIn(id fileID) (bodies []pinnedBody, err error) {
 	f, found := s.pins.file(id), int64(0)
 	err = s.view(func(tx *bolt.Tx) error {
 		for _, q := range slices.Sorted(maps.Keys(f.queues)) {
-			eachBodyRef(tx, q, f.queues[q], func(b pinnedBody) {
+			eachBodyRef(tx, q, *f.queues[q], func(b pinnedBody) {
 				if pieces := piecesIn(id, b); pieces != nil {
-					bodies, found = append(bodies, b), found+pieces.size()
+					bodies, found = append(bodies, b.clone()), found+pieces.size()
 				}
 			})
 		}

@@ -1,80 +1,110 @@
 package store
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 )
 
 type pinnedPiece struct {
-	off                uint64
+	off                uint16 // in its block
 	length, references uint32
 }
 
-// pinnedPieces counts the references to the bodies in one file. A start adds those of a backlog in the order of their offsets, for which a
-// slice is much cheaper than a map.
-type pinnedPieces struct {
-	ordered []pinnedPiece          // by offset; one without references keeps its place
-	others  map[uint64]pinnedPiece // those that came after a higher offset
-	count   int                    // of those with references
+// pieceBlockSize is the range of offsets that a pieceBlock covers.
+const pieceBlockSize = 1 << 16
+
+// pieceBlock is short, so an insertion is cheap at any position.
+type pieceBlock struct {
+	number uint64
+	pieces []pinnedPiece // ordered by offset
 }
 
-func (p *pinnedPieces) index(off uint64) (i int, found bool) {
-	if n := len(p.ordered); n == 0 || off > p.ordered[n-1].off {
-		return n, false
+// index searches backwards, because most pieces are added in order.
+func (b *pieceBlock) index(off uint16) (i int, found bool) {
+	for i = len(b.pieces); i > 0 && b.pieces[i-1].off >= off; {
+		i--
 	}
-	return slices.BinarySearchFunc(p.ordered, off, func(piece pinnedPiece, off uint64) int { return cmp.Compare(piece.off, off) })
+	return i, i < len(b.pieces) && b.pieces[i].off == off
+}
+
+func (b *pieceBlock) insert(i int, piece pinnedPiece) {
+	n := len(b.pieces)
+	if n == cap(b.pieces) { // expect more bodies of this length: doubling would leave more garbage than data
+		expected := min(int(pieceBlockSize/max(piece.length, 1)), 16*n)
+		b.pieces = slices.Grow(b.pieces, max(expected-n, 1))
+	}
+	b.pieces = b.pieces[:n+1]
+	copy(b.pieces[i+1:], b.pieces[i:])
+	b.pieces[i] = piece
+}
+
+// pinnedPieces counts the references to the bodies in one file. They arrive queue by queue, so their offsets rise in many
+// interleaved runs. A map entry for each would double the time of a start.
+type pinnedPieces struct {
+	blocks map[uint64]*pieceBlock // by number; none is empty
+	last   *pieceBlock            // of the last change, or nil
+	count  int
+}
+
+// blockFor creates the block if it is missing.
+func (p *pinnedPieces) blockFor(off uint64) *pieceBlock {
+	number := off / pieceBlockSize
+	if p.last != nil && p.last.number == number {
+		return p.last
+	}
+	b := p.blocks[number]
+	if b == nil {
+		b = &pieceBlock{number: number, pieces: make([]pinnedPiece, 0, 4)}
+		if p.blocks == nil {
+			p.blocks = map[uint64]*pieceBlock{}
+		}
+		p.blocks[number] = b
+	}
+	p.last = b
+	return b
 }
 
 func (p *pinnedPieces) references(off uint64) uint32 {
-	if i, found := p.index(off); found {
-		return p.ordered[i].references
+	if b := p.blocks[off/pieceBlockSize]; b != nil {
+		if i, found := b.index(uint16(off)); found {
+			return b.pieces[i].references
+		}
 	}
-	return p.others[off].references
+	return 0
 }
 
 // change adds or removes a reference, and returns by how many bytes the bodies have grown.
-func (p *pinnedPieces) change(r ref, added bool) (grown int64) {
-	var old pinnedPiece
-	i, found := p.index(r.off)
-	if found {
-		old = p.ordered[i]
-	} else if i < len(p.ordered) {
-		old = p.others[r.off]
-	}
-	piece := pinnedPiece{off: r.off}
-	if added {
-		piece.length, piece.references = max(old.length, r.n), old.references+1
-	} else if old.references > 1 {
-		piece.length, piece.references = old.length, old.references-1
-	}
-	switch {
+func (p *pinnedPieces) change(off uint64, length uint32, added bool) (grown int64) {
+	b := p.blockFor(off)
+	switch i, found := b.index(uint16(off)); {
+	case added && found:
+		grown = max(int64(length)-int64(b.pieces[i].length), 0)
+		b.pieces[i].length += uint32(grown)
+		b.pieces[i].references++
+	case added:
+		grown = int64(length)
+		b.insert(i, pinnedPiece{uint16(off), length, 1})
+		p.count++
+	case found && b.pieces[i].references > 1:
+		b.pieces[i].references--
 	case found:
-		p.ordered[i] = piece
-	case piece.references == 0:
-		delete(p.others, r.off)
-	case i == len(p.ordered):
-		if i == cap(p.ordered) { // append would copy a long slice four times as often
-			p.ordered = slices.Grow(p.ordered, i)
-		}
-		p.ordered = append(p.ordered, piece)
-	case p.others == nil:
-		p.others = map[uint64]pinnedPiece{r.off: piece}
-	default:
-		p.others[r.off] = piece
+		grown = -int64(b.pieces[i].length)
+		b.pieces = slices.Delete(b.pieces, i, i+1)
+		p.count--
 	}
-	p.count += int(min(piece.references, 1)) - int(min(old.references, 1))
-	return int64(piece.length) - int64(old.length)
+	if len(b.pieces) == 0 {
+		delete(p.blocks, b.number)
+		p.last = nil
+	}
+	return grown
 }
 
-// ranges lists the bodies that have references, in any order.
+// ranges lists the bodies in order.
 func (p *pinnedPieces) ranges() (used []byteRange) {
-	for _, piece := range p.ordered {
-		if piece.references > 0 {
-			used = append(used, byteRange{int64(piece.off), int64(piece.length)})
+	for _, number := range slices.Sorted(maps.Keys(p.blocks)) {
+		for _, piece := range p.blocks[number].pieces {
+			used = append(used, byteRange{int64(number*pieceBlockSize) + int64(piece.off), int64(piece.length)})
 		}
-	}
-	for _, piece := range p.others {
-		used = append(used, byteRange{int64(piece.off), int64(piece.length)})
 	}
 	return used
 }

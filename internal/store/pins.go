@@ -40,6 +40,8 @@ type pinnedBody struct {
 	body extents
 }
 
+func (b pinnedBody) clone() pinnedBody { return pinnedBody{b.q, b.s, slices.Clone(b.body)} }
+
 // piecesIn returns the pieces of some bodies that are in one file, ordered by offset.
 func piecesIn(id fileID, bodies ...pinnedBody) (pieces extents) {
 	for _, b := range bodies {
@@ -65,12 +67,12 @@ type seqRange struct{ first, last Seq }
 type pinnedFile struct {
 	bytes   int64 // a body counts once for each message, as it would in the state file
 	bodies  pinnedPieces
-	stored  int64            // a body counts once
-	queues  map[QID]seqRange // bounds the search for the references
-	recent  bool             // a reference has changed since the last review
-	holes   bool             // the ranges without a reference are deallocated
-	held    bool             // see hold
-	damaged bool             // its bodies could not be copied
+	stored  int64             // a body counts once
+	queues  map[QID]*seqRange // bounds the search for the references
+	recent  bool              // a reference has changed since the last review
+	holes   bool              // the ranges without a reference are deallocated
+	held    bool              // see hold
+	damaged bool              // its bodies could not be copied
 }
 
 // hasShortBodies reports whether the average body is shorter than limit.
@@ -91,15 +93,9 @@ type pins struct {
 func (p *pins) apply(changes ...pinChange) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var f *pinnedFile
-	var id fileID
+	counter := pinCounter{pins: p}
 	for _, c := range changes {
-		for _, piece := range c.body {
-			if f == nil || piece.file() != id {
-				id, f = piece.file(), p.fileLocked(piece.file())
-			}
-			p.countLocked(f, c, piece)
-		}
+		counter.count(c.pinnedBody, c.added)
 	}
 }
 
@@ -108,7 +104,7 @@ func (p *pins) fileLocked(id fileID) *pinnedFile {
 		p.files = map[fileID]*pinnedFile{}
 	}
 	if p.files[id] == nil {
-		p.files[id] = &pinnedFile{queues: map[QID]seqRange{}}
+		p.files[id] = &pinnedFile{queues: map[QID]*seqRange{}}
 	}
 	return p.files[id]
 }
@@ -120,23 +116,42 @@ func (p *pins) hold(id fileID) {
 	p.fileLocked(id).held = true
 }
 
-func (p *pins) countLocked(f *pinnedFile, c pinChange, piece ref) {
-	f.recent = true
-	grown := f.bodies.change(piece, c.added)
-	p.stored += grown
-	f.stored += grown
-	f.holes = f.holes && grown >= 0
-	if !c.added {
-		f.bytes -= int64(piece.n)
-		p.removals.Add(1)
-		return
+// pinCounter changes the pins while their lock is held. It remembers its map lookups, because the next reference usually has the
+// same file and queue.
+type pinCounter struct {
+	pins *pins
+	id   fileID
+	file *pinnedFile
+	q    QID
+	seqs *seqRange // file.queues[q], or nil
+}
+
+func (c *pinCounter) count(b pinnedBody, added bool) {
+	for i := range b.body {
+		piece := &b.body[i]
+		if id := piece.file(); c.file == nil || id != c.id {
+			c.id, c.file, c.seqs = id, c.pins.fileLocked(id), nil
+		}
+		f := c.file
+		f.recent = true
+		grown := f.bodies.change(piece.off, piece.n, added)
+		c.pins.stored += grown
+		f.stored += grown
+		f.holes = f.holes && grown >= 0
+		if !added {
+			f.bytes -= int64(piece.n)
+			c.pins.removals.Add(1)
+			continue
+		}
+		f.bytes += int64(piece.n)
+		if c.seqs == nil || b.q != c.q {
+			if f.queues[b.q] == nil {
+				f.queues[b.q] = &seqRange{b.s, b.s}
+			}
+			c.q, c.seqs = b.q, f.queues[b.q]
+		}
+		*c.seqs = seqRange{min(c.seqs.first, b.s), max(c.seqs.last, b.s)}
 	}
-	r, known := f.queues[c.q]
-	if !known {
-		r.first = c.s
-	}
-	f.bytes += int64(piece.n)
-	f.queues[c.q] = seqRange{min(r.first, c.s), max(r.last, c.s)}
 }
 
 // pieces returns the merged ranges of a segment that hold bodies.

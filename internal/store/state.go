@@ -400,7 +400,7 @@ func (t *stateTx) setHead(file string, q QID, s Seq, head []byte) error {
 
 // dropQueue releases no bases: freezer.removals has removed the messages that have one.
 func (t *stateTx) dropQueue(q QID) error {
-	eachBodyRef(t.tx, q, allSeqs, func(b pinnedBody) { t.pinChanges = append(t.pinChanges, pinChange{b, false}) })
+	eachBodyRef(t.tx, q, allSeqs, func(b pinnedBody) { t.pinChanges = append(t.pinChanges, pinChange{b.clone(), false}) })
 	for _, kind := range []byte{bucketHead, bucketBody, bucketRef} {
 		name := queueBucket(kind, q)
 		delete(t.buckets, string(name))
