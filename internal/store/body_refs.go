@@ -38,11 +38,12 @@ func decodeBodyRef(body extents, file string, bucket, key, rec []byte) (extents,
 		return nil, err
 	}
 	for ; len(v) >= bodyRefLen; v = v[bodyRefLen:] {
-		r := ref{seg: le.Uint32(v), off: le.Uint64(v[4:]), n: le.Uint32(v[12:]), crc: le.Uint32(v[16:])}
+		body = append(body, ref{})
+		r := &body[len(body)-1]
+		r.seg, r.off, r.n, r.crc = le.Uint32(v), le.Uint64(v[4:]), le.Uint32(v[12:]), le.Uint32(v[16:])
 		if r.n == 0 || r.off >= math.MaxInt64/2 {
 			break
 		}
-		body = append(body, r)
 	}
 	if len(v) > 0 || len(body) == 0 || body.size() > maxValue || len(key) != 8 {
 		return nil, corrupt(file, placeOf(bucket, key), "not a reference to a body")
@@ -78,22 +79,6 @@ func eachBodyRef(tx *bolt.Tx, q QID, within seqRange, fn func(pinnedBody)) (skip
 
 var allSeqs = seqRange{0, math.MaxUint64}
 
-// loadPins counts the references. It must precede any change to the messages in the state file.
-func (s *state) loadPins() error {
-	return s.view(func(tx *bolt.Tx) error {
-		s.pins.mu.Lock()
-		defer s.pins.mu.Unlock()
-		counter := pinCounter{pins: &s.pins}
-		buckets := tx.Cursor()
-		for name, _ := buckets.Seek([]byte{bucketRef}); len(name) > 0 && name[0] == bucketRef; name, _ = buckets.Next() {
-			q := QID(be.Uint32(name[1:]))
-			skipped := eachBodyRef(tx, q, allSeqs, func(b pinnedBody) { counter.count(b, true) })
-			s.pins.incomplete = s.pins.incomplete || skipped
-		}
-		return nil
-	})
-}
-
 // damagedRefs returns the files that damaged references seem to name. It is empty only if there are no such references.
 func (s *state) damagedRefs() (map[fileID]bool, error) {
 	named := map[fileID]bool{}
@@ -121,9 +106,10 @@ func (s *state) bodiesIn(id fileID) (bodies []pinnedBody, err error) {
 	f, found := s.pins.file(id), int64(0)
 	err = s.view(func(tx *bolt.Tx) error {
 		for _, q := range slices.Sorted(maps.Keys(f.queues)) {
-			eachBodyRef(tx, q, *f.queues[q], func(b pinnedBody) {
+			eachBodyRef(tx, q, f.queues[q], func(b pinnedBody) {
 				if pieces := piecesIn(id, b); pieces != nil {
-					bodies, found = append(bodies, b.clone()), found+pieces.size()
+					b.body = slices.Clone(b.body)
+					bodies, found = append(bodies, b), found+pieces.size()
 				}
 			})
 		}
@@ -141,7 +127,7 @@ func (t *stateTx) putPinned(b pinnedBody, head sealedHead) error {
 	if err := t.removeKey(b.q, key); err != nil {
 		return err
 	}
-	t.pinChanges = append(t.pinChanges, pinChange{b, true})
+	t.pinChanges = appendPinChanges(t.pinChanges, b, true)
 	return errors.Join(t.putHead(queueBucket(bucketHead, b.q), key, head), t.putRecord(refs, key, sealBodyRef(refs, key, b.body)))
 }
 
@@ -157,7 +143,7 @@ func (t *stateTx) removeBodyRef(q QID, key []byte) error {
 		return nil
 	}
 	if r, err := openBodyRef("", name, key, rec); err == nil {
-		t.pinChanges = append(t.pinChanges, pinChange{pinnedBody{q, Seq(be.Uint64(key)), r}, false})
+		t.pinChanges = appendPinChanges(t.pinChanges, pinnedBody{q, Seq(be.Uint64(key)), r}, false)
 	}
 	return b.Delete(key)
 }

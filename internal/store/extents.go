@@ -13,8 +13,8 @@ type extents []ref
 type extentReader func(b []byte, piece ref, skip uint32) (name string, err error)
 
 func (x extents) size() (n int64) {
-	for _, piece := range x {
-		n += int64(piece.n)
+	for i := range x {
+		n += int64(x[i].n)
 	}
 	return n
 }

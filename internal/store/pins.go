@@ -40,8 +40,6 @@ type pinnedBody struct {
 	body extents
 }
 
-func (b pinnedBody) clone() pinnedBody { return pinnedBody{b.q, b.s, slices.Clone(b.body)} }
-
 // piecesIn returns the pieces of some bodies that are in one file, ordered by offset.
 func piecesIn(id fileID, bodies ...pinnedBody) (pieces extents) {
 	for _, b := range bodies {
@@ -55,10 +53,24 @@ func piecesIn(id fileID, bodies ...pinnedBody) (pieces extents) {
 	return pieces
 }
 
-// pinChange is a reference that a transaction added or removed.
+// pinChange is one piece of a reference that was added or removed.
 type pinChange struct {
-	pinnedBody
-	added bool
+	file   fileID
+	off    uint64
+	s      Seq
+	q      QID
+	length uint32
+	added  bool
+}
+
+func appendPinChanges(changes []pinChange, b pinnedBody, added bool) []pinChange {
+	for i := range b.body {
+		changes = append(changes, pinChange{})
+		c, piece := &changes[len(changes)-1], &b.body[i] // in place: a start does this for every message
+		c.file, c.off, c.length = piece.file(), piece.off, piece.n
+		c.q, c.s, c.added = b.q, b.s, added
+	}
+	return changes
 }
 
 type seqRange struct{ first, last Seq }
@@ -67,12 +79,12 @@ type seqRange struct{ first, last Seq }
 type pinnedFile struct {
 	bytes   int64 // a body counts once for each message, as it would in the state file
 	bodies  pinnedPieces
-	stored  int64             // a body counts once
-	queues  map[QID]*seqRange // bounds the search for the references
-	recent  bool              // a reference has changed since the last review
-	holes   bool              // the ranges without a reference are deallocated
-	held    bool              // see hold
-	damaged bool              // its bodies could not be copied
+	stored  int64            // a body counts once
+	queues  map[QID]seqRange // bounds the search for the references
+	recent  bool             // a reference has changed since the last review
+	holes   bool             // the ranges without a reference are deallocated
+	held    bool             // see hold
+	damaged bool             // its bodies could not be copied
 }
 
 // hasShortBodies reports whether the average body is shorter than limit.
@@ -90,12 +102,16 @@ type pins struct {
 	removals   atomic.Uint64 // rises before the space of a removed reference is freed
 }
 
-func (p *pins) apply(changes ...pinChange) {
+func (p *pins) apply(changes []pinChange) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	counter := pinCounter{pins: p}
-	for _, c := range changes {
-		counter.count(c.pinnedBody, c.added)
+	for len(changes) > 0 {
+		n := 1
+		for n < len(changes) && changes[n].file == changes[0].file && changes[n].q == changes[0].q {
+			n++
+		}
+		p.countLocked(changes[:n])
+		changes = changes[n:]
 	}
 }
 
@@ -104,7 +120,7 @@ func (p *pins) fileLocked(id fileID) *pinnedFile {
 		p.files = map[fileID]*pinnedFile{}
 	}
 	if p.files[id] == nil {
-		p.files[id] = &pinnedFile{queues: map[QID]*seqRange{}}
+		p.files[id] = &pinnedFile{queues: map[QID]seqRange{}}
 	}
 	return p.files[id]
 }
@@ -116,42 +132,29 @@ func (p *pins) hold(id fileID) {
 	p.fileLocked(id).held = true
 }
 
-// pinCounter changes the pins while their lock is held. It remembers its map lookups, because the next reference usually has the
-// same file and queue.
-type pinCounter struct {
-	pins *pins
-	id   fileID
-	file *pinnedFile
-	q    QID
-	seqs *seqRange // file.queues[q], or nil
-}
-
-func (c *pinCounter) count(b pinnedBody, added bool) {
-	for i := range b.body {
-		piece := &b.body[i]
-		if id := piece.file(); c.file == nil || id != c.id {
-			c.id, c.file, c.seqs = id, c.pins.fileLocked(id), nil
-		}
-		f := c.file
-		f.recent = true
-		grown := f.bodies.change(piece.off, piece.n, added)
-		c.pins.stored += grown
+// countLocked applies changes that all have the same file and queue.
+func (p *pins) countLocked(changes []pinChange) {
+	f, q := p.fileLocked(changes[0].file), changes[0].q
+	f.recent = true
+	seqs, known := f.queues[q]
+	if !known {
+		seqs.first = changes[0].s
+	}
+	for i := range changes {
+		c := &changes[i]
+		grown := f.bodies.change(c.off, c.length, c.added)
+		p.stored += grown
 		f.stored += grown
 		f.holes = f.holes && grown >= 0
-		if !added {
-			f.bytes -= int64(piece.n)
-			c.pins.removals.Add(1)
-			continue
+		if c.added {
+			f.bytes += int64(c.length)
+		} else {
+			f.bytes -= int64(c.length)
+			p.removals.Add(1)
 		}
-		f.bytes += int64(piece.n)
-		if c.seqs == nil || b.q != c.q {
-			if f.queues[b.q] == nil {
-				f.queues[b.q] = &seqRange{b.s, b.s}
-			}
-			c.q, c.seqs = b.q, f.queues[b.q]
-		}
-		*c.seqs = seqRange{min(c.seqs.first, b.s), max(c.seqs.last, b.s)}
+		seqs = seqRange{min(seqs.first, c.s), max(seqs.last, c.s)}
 	}
+	f.queues[q] = seqs
 }
 
 // pieces returns the merged ranges of a segment that hold bodies.

@@ -258,7 +258,7 @@ func (s *state) commit(fn func(*stateTx) error, list uint8) (listed bool, err er
 				id := int64(tx.ID())
 				tx.OnCommit(func() {
 					s.txid.Store(id)
-					s.pins.apply(t.pinChanges...)
+					s.pins.apply(t.pinChanges)
 				})
 				err := fn(t)
 				if err == nil {
@@ -400,7 +400,7 @@ func (t *stateTx) setHead(file string, q QID, s Seq, head []byte) error {
 
 // dropQueue releases no bases: freezer.removals has removed the messages that have one.
 func (t *stateTx) dropQueue(q QID) error {
-	eachBodyRef(t.tx, q, allSeqs, func(b pinnedBody) { t.pinChanges = append(t.pinChanges, pinChange{b.clone(), false}) })
+	eachBodyRef(t.tx, q, allSeqs, func(b pinnedBody) { t.pinChanges = appendPinChanges(t.pinChanges, b, false) })
 	for _, kind := range []byte{bucketHead, bucketBody, bucketRef} {
 		name := queueBucket(kind, q)
 		delete(t.buckets, string(name))
