@@ -93,22 +93,23 @@ func (h *Head) Decode(b []byte, texts bool, like *Head) error {
 	md.BackoutCount = int32(le.Uint32(b[headBackout:]))
 	h.PutNanos = int64(le.Uint64(b[6:]))
 	h.Expire = int64(le.Uint64(b[14:]))
-	p := b[22:]
-	var reserved int32
-	for _, v := range [...]*int32{&md.Version, &md.Report, &md.MsgType, &md.Feedback, &md.Encoding, &md.CodedCharSetID,
-		&md.Priority, &md.Persistence, &md.PutApplType, &md.MsgSeqNumber, &md.Offset, &md.MsgFlags, &md.OriginalLength,
-		&reserved} {
-		*v = int32(le.Uint32(p))
-		p = p[4:]
+	number := func(i int) int32 { return int32(le.Uint32(b[22+4*i:])) }
+	md.Version, md.Report, md.MsgType, md.Feedback = number(0), number(1), number(2), number(3)
+	md.Encoding, md.CodedCharSetID, md.Priority, md.Persistence = number(4), number(5), number(6), number(7)
+	md.PutApplType, md.MsgSeqNumber, md.Offset, md.MsgFlags = number(8), number(9), number(10), number(11)
+	md.OriginalLength = number(12) // the last number is reserved
+	md.MsgID = mqi.ID(b[FixedSize:])
+	md.CorrelID = mqi.ID(b[FixedSize+24:])
+	md.GroupID = mqi.ID(b[FixedSize+48:])
+	p := b[FixedSize+IDsSize:]
+	var fields, old [headTexts]*string
+	if texts {
+		fields = h.texts()
 	}
-	for _, id := range [...]*mqi.ID{&md.MsgID, &md.CorrelID, &md.GroupID} {
-		p = p[copy(id[:], p):]
-	}
-	var old [headTexts]*string
 	if like != nil {
 		old = like.texts()
 	}
-	for i, s := range h.texts() {
+	for i, s := range &fields {
 		f, rest, ok := shortField(p)
 		if !ok {
 			return ErrHead

@@ -86,28 +86,29 @@ type storedHead struct {
 	baseKey []byte // not nil if head has the runs of a patch; see shared_headers.go
 }
 
-// splitHead decodes the value of a header record, which the result aliases.
-func splitHead(file string, bucket, key, val []byte) (h storedHead, err error) {
+// decode reads the value of a header record, which h then aliases.
+func (h *storedHead) decode(file string, bucket, key, val []byte) error {
 	switch {
 	case len(key) != 8:
-		return h, corrupt(file, placeOf(bucket, key), "key is not a message number")
+		return corrupt(file, placeOf(bucket, key), "key is not a message number")
 	case len(val) < bodyLenSize || le.Uint32(val)&patchedFlag != 0 && len(val) < bodyLenSize+baseKeyLen:
-		return h, corrupt(file, placeOf(bucket, key), "header record is too short")
+		return corrupt(file, placeOf(bucket, key), "header record is too short")
 	}
-	h = storedHead{s: Seq(be.Uint64(key)), bodyLen: le.Uint32(val) &^ patchedFlag, head: val[bodyLenSize:]}
+	h.s, h.bodyLen = Seq(be.Uint64(key)), le.Uint32(val)&^patchedFlag
+	h.baseKey, h.head = nil, val[bodyLenSize:]
 	if le.Uint32(val)&patchedFlag != 0 {
 		h.baseKey, h.head = h.head[:baseKeyLen], h.head[baseKeyLen:]
 	}
-	return h, nil
+	return nil
 }
 
-// openHead is openRecord and splitHead.
-func openHead(file string, bucket, key, rec []byte) (storedHead, error) {
+// openHead checks and decodes a header record.
+func openHead(file string, bucket, key, rec []byte) (h storedHead, err error) {
 	val, err := openRecord(file, bucket, key, rec)
-	if err != nil {
-		return storedHead{}, err
+	if err == nil {
+		err = h.decode(file, bucket, key, val)
 	}
-	return splitHead(file, bucket, key, val)
+	return h, err
 }
 
 // placeOf names a record as a reader of the format document would.

@@ -131,9 +131,8 @@ func (r *headReader) run(h *headWalk, name []byte, leaves []headLeaf) {
 		}
 		at := len(b.buf)
 		b.buf = append(b.buf, val...)
-		head, err := splitHead(h.s.path, name, key, b.buf[at:len(b.buf):len(b.buf)])
-		b.heads = append(b.heads, head)
-		return err
+		b.heads = append(b.heads, storedHead{})
+		return b.heads[len(b.heads)-1].decode(h.s.path, name, key, b.buf[at:len(b.buf):len(b.buf)])
 	}
 	defer func() { w.record = nil }()
 	for i, l := range leaves {

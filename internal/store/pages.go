@@ -385,7 +385,8 @@ func (w *pageWalk) cellData(p *pageData, flags uint16, table []byte, top bool, l
 	var last []byte
 	children := w.level(depth).children[:0]
 	for i := range int64(len(table)) / cellLen {
-		c := cellAt(table[i*cellLen:], flags)
+		var c child
+		c.decode(table[i*cellLen:], flags)
 		if pageHeaderLen+i*cellLen+c.pos != at {
 			return w.fault(p.off, "cell %d is at %d, not at %d", i, pageHeaderLen+i*cellLen+c.pos, at)
 		}
@@ -501,13 +502,14 @@ type child struct {
 	at                  int64 // of the value in the page
 }
 
-func cellAt(b []byte, flags uint16) child {
+// decode works in place, because copying the struct costs as much as checking the cell.
+func (c *child) decode(b []byte, flags uint16) {
 	if flags == flagBranch {
-		return child{pos: int64(le.Uint32(b)), keyLen: int64(le.Uint32(b[4:])), page: le.Uint64(b[8:])}
+		c.pos, c.keyLen, c.page = int64(le.Uint32(b)), int64(le.Uint32(b[4:])), le.Uint64(b[8:])
+		return
 	}
-	f := le.Uint32(b)
-	return child{bucket: f == 1, badFlag: f > 1, pos: int64(le.Uint32(b[4:])), keyLen: int64(le.Uint32(b[8:])),
-		valLen: int64(le.Uint32(b[12:]))}
+	c.bucket, c.badFlag = le.Uint32(b) == 1, le.Uint32(b) > 1
+	c.pos, c.keyLen, c.valLen = int64(le.Uint32(b[4:])), int64(le.Uint32(b[8:])), int64(le.Uint32(b[12:]))
 }
 
 // bucketCell follows a bucket. The root holds buckets only, the buckets hold records only.

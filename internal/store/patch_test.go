@@ -272,7 +272,8 @@ func FuzzPatch(f *testing.F) {
 		if got, _ := applyRuns(nil, base, other); len(got) > len(base)+len(other) {
 			t.Fatalf("%d bytes", len(got))
 		}
-		if h, err := splitHead("", nil, seqKey(1), other); err == nil && h.baseKey != nil && len(h.baseKey) != baseKeyLen {
+		var h storedHead
+		if err := h.decode("", nil, seqKey(1), other); err == nil && h.baseKey != nil && len(h.baseKey) != baseKeyLen {
 			t.Fatalf("base key %x", h.baseKey)
 		}
 	})

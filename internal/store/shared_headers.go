@@ -120,7 +120,8 @@ func (t *stateTx) putHead(bucket, key []byte, h sealedHead) error {
 	if h.base == nil {
 		return t.putRecord(bucket, key, h.rec)
 	}
-	stored, _ := splitHead("", bucket, key, h.rec[recordHeader:]) // sealHead has made it
+	var stored storedHead
+	_ = stored.decode("", bucket, key, h.rec[recordHeader:]) // sealHead has made it
 	use := t.base(stored.baseKey)
 	if use.damaged || use.users == math.MaxUint32 || use.users > 0 && !bytes.Equal(use.head, h.base) { // another log had that position
 		full, _ := applyRuns(nil, h.base, stored.head)

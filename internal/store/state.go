@@ -531,9 +531,8 @@ func (s *state) queues() (out []QID, err error) {
 func (s *state) heads(q QID, from Seq) (out []storedHead, err error) {
 	name := queueBucket(bucketHead, q)
 	err = s.chunk(name, seqKey(from), nil, func(key, val []byte) error {
-		h, err := splitHead(s.path, name, key, bytes.Clone(val))
-		out = append(out, h)
-		return err
+		out = append(out, storedHead{})
+		return out[len(out)-1].decode(s.path, name, key, bytes.Clone(val))
 	})
 	return out, err
 }
