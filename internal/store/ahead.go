@@ -30,7 +30,7 @@ func (w *logWriter) fillAhead() {
 	if s == nil || w.ended || n == 0 || w.ahead.wait > 0 || w.off <= s.filled {
 		return
 	}
-	from := (w.off + filePage - 1) / filePage * filePage
+	from := pageEnd(w.off)
 	to := min(from+min(aheadMost, w.segSize/16), s.size)
 	if from < to {
 		if _, err := s.f.WriteAt(aheadZeros[:to-from], from); err != nil {

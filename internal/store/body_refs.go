@@ -151,10 +151,7 @@ func (t *stateTx) removeBodyRef(q QID, key []byte) error {
 // bodyRef returns the reference of a message whose header gives a body of n bytes. pinned is false if it has none.
 func (s *state) bodyRef(tx *bolt.Tx, q QID, key []byte, n uint32) (r extents, pinned bool, err error) {
 	name := queueBucket(bucketRef, q)
-	var rec []byte
-	if b := tx.Bucket(name); b != nil {
-		rec = b.Get(key)
-	}
+	rec := storedRecord(tx, name, key)
 	if rec == nil {
 		return nil, false, nil
 	}

@@ -5,16 +5,11 @@ import "github.com/qmgrd/qmgrd/internal/invariants"
 // cache keeps messages just put, so that a get that follows at once reads no file. First in, first out.
 type cache struct {
 	mu    invariants.Ranked[invariants.Leaf]
-	m     map[cacheKey]cached
-	order []cacheKey
+	m     map[messageKey]cached
+	order []messageKey
 	next  int // in order, of the oldest
 	bytes int64
 	limit int64
-}
-
-type cacheKey struct {
-	q QID
-	s Seq
 }
 
 type cached struct {
@@ -37,7 +32,7 @@ func newCache(limit int64) *cache {
 	if limit == 0 {
 		limit = defaultCache
 	}
-	return &cache{m: map[cacheKey]cached{}, limit: limit}
+	return &cache{m: map[messageKey]cached{}, limit: limit}
 }
 
 // size leaves out the body.
@@ -50,7 +45,7 @@ func (c *cache) apply(t *Tx) {
 	var body *cachedBody // of the previous put
 	for i := range t.ops {
 		o := &t.ops[i]
-		k := cacheKey{o.q, o.s}
+		k := messageKey{o.q, o.s}
 		switch {
 		case o.kind == opDropQueue:
 			for k := range c.m {
@@ -76,7 +71,7 @@ func (c *cache) apply(t *Tx) {
 	}
 }
 
-func (c *cache) put(k cacheKey, e cached) {
+func (c *cache) put(k messageKey, e cached) {
 	if len(e.head)+len(e.body.data) > MaxKept || e.size()+int64(len(e.body.data)) > c.limit {
 		return
 	}
@@ -97,7 +92,7 @@ func (c *cache) put(k cacheKey, e cached) {
 	}
 }
 
-func (c *cache) drop(k cacheKey) {
+func (c *cache) drop(k messageKey) {
 	if e, ok := c.m[k]; ok {
 		c.bytes -= e.size()
 		if e.body.refs--; e.body.refs == 0 {
@@ -110,14 +105,14 @@ func (c *cache) drop(k cacheKey) {
 func (c *cache) has(q QID, s Seq) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, ok := c.m[cacheKey{q, s}]
+	_, ok := c.m[messageKey{q, s}]
 	return ok
 }
 
 // get returns slices that must not be changed.
 func (c *cache) get(q QID, s Seq) (Rec, bool) {
 	c.mu.Lock()
-	e, ok := c.m[cacheKey{q, s}]
+	e, ok := c.m[messageKey{q, s}]
 	c.mu.Unlock()
 	if !ok {
 		return Rec{}, false

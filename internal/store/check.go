@@ -104,7 +104,7 @@ func (c *checker) addErr(file string, err error) error {
 }
 
 func (c *checker) run() error {
-	n, err := checkFormat(c.fs, c.dir, formatNewest)
+	n, err := checkFormat(c.fs, c.dir)
 	if err := c.addErr(formatPath(c.dir), err); err != nil {
 		return err
 	}

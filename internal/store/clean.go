@@ -142,13 +142,8 @@ func fingerprint(nat vfs.Native, path string) ([]byte, error) {
 
 // endedCleanly reports whether the state file is as the last commit left it, and has the free list.
 func endedCleanly(fsys vfs.FS, nat vfs.Native, dir string) bool {
-	f, err := fsys.OpenFile(cleanPath(dir), os.O_RDONLY, 0)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	said := make([]byte, cleanLen)
-	if n, err := f.Size(); err != nil || n != cleanLen || readFull(f, said, 0) != nil {
+	said, err := readFile(fsys, cleanPath(dir), cleanLen)
+	if err != nil || len(said) != cleanLen {
 		return false
 	}
 	is, err := fingerprint(nat, statePath(dir))

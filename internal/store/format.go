@@ -87,15 +87,15 @@ func (s *logStore) requireFormat(n int) error {
 	return err
 }
 
-// checkFormat refuses what this program cannot read. want is the highest number it knows.
-func checkFormat(fsys vfs.FS, dir string, want int) (int, error) {
+// checkFormat refuses what this program cannot read.
+func checkFormat(fsys vfs.FS, dir string) (int, error) {
 	n, err := readFormat(fsys, dir)
 	if err != nil {
 		return 0, err
 	}
-	if n > want {
+	if n > formatNewest {
 		return 0, fmt.Errorf("store: %s has format %d, this program reads up to %d: use the program that wrote it, "+
-			"or a newer one", dir, n, want)
+			"or a newer one", dir, n, formatNewest)
 	}
 	return n, nil
 }

@@ -76,10 +76,8 @@ func frameCRC(header, payload []byte) uint32 {
 func parseHeader(h []byte) (f frame, n int, crc uint32, ok bool) {
 	n = int(le.Uint32(h))
 	f = frame{lsn: le.Uint64(h[8:]), synced: le.Uint64(h[16:]), kind: frameKind(h[24])}
-	for _, b := range h[25:frameHeaderLen] {
-		if b != 0 {
-			return frame{}, 0, 0, false
-		}
+	if !isZero(h[25:frameHeaderLen]) {
+		return frame{}, 0, 0, false
 	}
 	ok = n <= maxPayload && f.lsn > 0 && f.synced < f.lsn && f.kind >= kindTx && f.kind <= kindEntry
 	return f, n, le.Uint32(h[4:]), ok

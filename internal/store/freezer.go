@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -74,11 +75,7 @@ func (f *freezer) write(pos position) error {
 	}
 	f.pinning = f.s.choosePins(f.g)
 	f.measure()
-	qs := make([]QID, 0, len(f.g.queues))
-	for q := range f.g.queues {
-		qs = append(qs, q)
-	}
-	slices.Sort(qs)
+	qs := sortedKeys(f.g.queues)
 	toRemove, diskFull := qs, f.diskIsFull()
 	if diskFull {
 		f.exact = false
@@ -99,12 +96,9 @@ func (f *freezer) write(pos position) error {
 	if err := f.addQueues(qs, f.messages, diskFull); err != nil {
 		return err
 	}
-	for t := Table(0); len(f.g.tables) > 0; t++ {
+	for _, t := range sortedKeys(f.g.tables) {
 		if err := f.table(t, f.g.tables[t]); err != nil {
 			return err
-		}
-		if t == 255 {
-			break
 		}
 	}
 	f.steps = append(f.steps, step{do: func(tx *stateTx) error {
@@ -419,8 +413,8 @@ func (f *freezer) giveBack() {
 	f.taken = append(f.taken[:0], f.taken[last])
 }
 
-func sortedKeys[V any](m map[Seq]V) []Seq {
-	out := make([]Seq, 0, len(m))
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
+	out := make([]K, 0, len(m))
 	for s := range m {
 		out = append(out, s)
 	}

@@ -33,11 +33,7 @@ const keptKey = "kept"
 // keptSaid reads how many messages the last orderly end left in the kept file.
 func (s *state) keptSaid() (n uint64, err error) {
 	err = s.view(func(tx *bolt.Tx) error {
-		b := tx.Bucket([]byte(bucketLog))
-		if b == nil {
-			return nil
-		}
-		rec := b.Get([]byte(keptKey))
+		rec := storedRecord(tx, []byte(bucketLog), []byte(keptKey))
 		if rec == nil {
 			return nil
 		}
@@ -53,16 +49,12 @@ func (s *state) keptSaid() (n uint64, err error) {
 // sayKept writes that down. The kept file does not need it: it only lets a start notice that the file went away.
 func (s *state) sayKept(n uint64) error {
 	return s.update(func(t *stateTx) error {
-		b, err := t.bucket([]byte(bucketLog), true)
-		if err != nil {
-			return err
-		}
-		if b.Get([]byte(replayKey)) == nil {
+		if storedRecord(t.tx, []byte(bucketLog), []byte(replayKey)) == nil {
 			if err := t.setReplay(position{}); err != nil {
 				return err
 			}
 		}
-		return b.Put([]byte(keptKey), sealRecord([]byte(bucketLog), []byte(keptKey), le.AppendUint64(nil, n)))
+		return t.putRecord([]byte(bucketLog), []byte(keptKey), sealRecord([]byte(bucketLog), []byte(keptKey), le.AppendUint64(nil, n)))
 	})
 }
 

@@ -103,6 +103,7 @@ func (e extent) volatileSize() volatileSize { return volatileSize{messages: 1, s
 // count adds messages to the totals, or with a sign of -1 subtracts them. v.mu is held.
 func (v *volatile) count(m *vqueue, size volatileSize, sign int64) {
 	m.size.add(size, sign)
+	v.msgs += sign * size.messages
 	if m.kept {
 		v.toKeep.add(size, sign)
 	}

@@ -24,7 +24,7 @@ func (s *logStore) walkLive(src *liveView, fn func(Live) error) error {
 		return err
 	}
 	qs = append(qs, s.vol.qids()...)
-	qs = append(qs, src.queues()...)
+	qs = append(qs, s.delta.qids()...)
 	slices.Sort(qs)
 	defer s.state.forget()
 	heads, err := s.state.walkHeads()
@@ -75,6 +75,7 @@ func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live
 	if r != nil {
 		defer r.stop()
 	}
+	src.ask(q)
 	st := &storedLive{s: s.state, r: r, q: q, src: src, expander: &heads.expander}
 	cs := []*cursor{{fill: st.from}}
 	seqs := s.vol.seqs(q)
@@ -92,7 +93,7 @@ func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live
 		seqs = seqs[n:]
 		return out, nil
 	}})
-	cs = append(cs, &cursor{fill: func(seq Seq) ([]Live, error) { return src.from(q, seq) }})
+	cs = append(cs, &cursor{fill: func(Seq) ([]Live, error) { return src.from(q) }})
 	for {
 		var first *cursor
 		var at Live

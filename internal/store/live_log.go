@@ -8,12 +8,10 @@ import (
 // liveView shows the delta to walkLive.
 type liveView struct {
 	s    *logStore
-	q    QID
 	seqs []Seq
 	out  []Live
 
 	// What the delta says of messages in the state file: nothing of those outside of these numbers.
-	asked          bool
 	lowest, beyond Seq // beyond 0: of none at all
 
 	// A piece of a segment: heads lie close to each other.
@@ -24,20 +22,14 @@ type liveView struct {
 
 const livePiece = 256 << 10
 
-func (v *liveView) queues() []QID { return v.s.delta.qids() }
-
-// ask turns to another queue.
+// ask turns to another queue. It must precede from and hidden for that queue.
 func (v *liveView) ask(q QID) {
-	if v.asked && v.q == q {
-		return
-	}
-	v.asked, v.q, v.seqs = true, q, v.s.delta.seqs(q)
+	v.seqs = v.s.delta.seqs(q)
 	v.lowest, v.beyond = v.s.delta.touched(q)
 }
 
 // from returns the next messages of q that are in the log, and none at the end.
-func (v *liveView) from(q QID, _ Seq) ([]Live, error) {
-	v.ask(q)
+func (v *liveView) from(q QID) ([]Live, error) {
 	v.out = v.out[:0]
 	for len(v.seqs) > 0 && len(v.out) < chunkKeys {
 		sq := v.seqs[0]
@@ -84,7 +76,7 @@ func (v *liveView) head(r ref) ([]byte, error) {
 
 // hidden reports whether the log has removed or replaced a message of the state file. Otherwise it returns its newer header, if any.
 func (v *liveView) hidden(q QID, sq Seq) (bool, []byte, error) {
-	if v.ask(q); sq < v.lowest || sq >= v.beyond {
+	if sq < v.lowest || sq >= v.beyond {
 		return false, nil, nil
 	}
 	where, _, head := v.s.delta.find(q, sq)

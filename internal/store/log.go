@@ -99,14 +99,10 @@ func (s *state) replayFrom() (p position, err error) {
 
 func (t *stateTx) setReplay(p position) error {
 	t.last = true
-	b, err := t.bucket([]byte(bucketLog), true)
-	if err != nil {
-		return err
-	}
 	v := le.AppendUint64(nil, p.lsn)
 	v = le.AppendUint32(v, p.seg)
 	v = le.AppendUint64(v, uint64(p.off))
-	return b.Put([]byte(replayKey), sealRecord([]byte(bucketLog), []byte(replayKey), v))
+	return t.putRecord([]byte(bucketLog), []byte(replayKey), sealRecord([]byte(bucketLog), []byte(replayKey), v))
 }
 
 // recover plays the log on the delta, cuts off what a crash left behind its end, and readies the writer.

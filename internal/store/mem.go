@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"sort"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
@@ -134,7 +133,7 @@ func (m *memStore) Get(table Table, key []byte) ([]byte, error) {
 	if !ok {
 		return nil, ErrNotFound
 	}
-	return bytes.Clone(append([]byte{}, v...)), nil
+	return append([]byte{}, v...), nil
 }
 
 func (m *memStore) GetMany(table Table, keys [][]byte, fn func(i int, v []byte) error) error {
@@ -159,20 +158,15 @@ func (m *memStore) Range(table Table, from, to []byte, fn func(k, v []byte) erro
 		m.mu.RUnlock()
 		return ErrClosed
 	}
-	type kv struct {
-		k string
-		v []byte
-	}
-	var all []kv
+	found := map[string][]byte{}
 	for k, v := range m.tables[table] {
 		if k >= string(from) && (to == nil || k < string(to)) {
-			all = append(all, kv{k, append([]byte{}, v...)})
+			found[k] = append([]byte{}, v...)
 		}
 	}
 	m.mu.RUnlock()
-	sort.Slice(all, func(i, j int) bool { return all[i].k < all[j].k })
-	for _, e := range all {
-		if err := fn([]byte(e.k), e.v); err != nil {
+	for _, k := range sortedKeys(found) {
+		if err := fn([]byte(k), found[k]); err != nil {
 			return err
 		}
 	}

@@ -166,7 +166,7 @@ func (s *logStore) loadContents() error {
 // prepareDir checks the format, or creates a store. The format file is written last, and marks the creation as complete.
 func (s *logStore) prepareDir() error {
 	fsys, dir := s.opt.FS, s.opt.Dir
-	have, err := checkFormat(fsys, dir, formatNewest)
+	have, err := checkFormat(fsys, dir)
 	if err != nil {
 		return err
 	}

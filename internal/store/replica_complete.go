@@ -18,8 +18,7 @@ func completeRecord(tx *bolt.Tx) []byte {
 
 func (s *state) loadComplete() error {
 	return s.view(func(tx *bolt.Tx) error {
-		b := tx.Bucket([]byte(bucketLog))
-		s.complete.Store(b != nil && bytes.Equal(b.Get([]byte(completeKey)), completeRecord(tx)))
+		s.complete.Store(bytes.Equal(storedRecord(tx, []byte(bucketLog), []byte(completeKey)), completeRecord(tx)))
 		return nil
 	})
 }

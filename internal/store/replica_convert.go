@@ -28,7 +28,7 @@ func KindOf(fsys vfs.FS, dir string) (Kind, error) {
 	if installing, err := exists(fsys, readyPath(dir)); err != nil || installing {
 		return Replicated, err
 	}
-	switch n, err := checkFormat(fsys, dir, formatNewest); {
+	switch n, err := checkFormat(fsys, dir); {
 	case err != nil:
 		return NoStore, err
 	case isReplicatedFormat(n):

@@ -30,10 +30,7 @@ func (t *stateTx) setApplied(a Applied) error {
 func (s *state) applied() (a Applied, err error) {
 	name, key := []byte(bucketLog), []byte(appliedKey)
 	err = s.view(func(tx *bolt.Tx) error {
-		var rec []byte
-		if b := tx.Bucket(name); b != nil {
-			rec = b.Get(key)
-		}
+		rec := storedRecord(tx, name, key)
 		if len(rec) < recordHeader+16 {
 			return corrupt(s.path, "bucket log", "the applied index is missing")
 		}

@@ -67,10 +67,7 @@ func (s *state) newDamagedRecord(tx *bolt.Tx, bucket, key []byte, cause error) d
 }
 
 func headRecord(tx *bolt.Tx, m messageKey) []byte {
-	if heads := tx.Bucket(queueBucket(bucketHead, m.q)); heads != nil {
-		return heads.Get(seqKey(m.s))
-	}
-	return nil
+	return storedRecord(tx, queueBucket(bucketHead, m.q), seqKey(m.s))
 }
 
 func (s *state) describeRecord(d damagedRecord) string {

@@ -177,13 +177,16 @@ func (sc *scanner) late() ([]uint32, error) {
 
 // inLate calls fn with one of them, open for the call.
 func (sc *scanner) inLate(no uint32, fn func(*segment) error) error {
-	s, opened, err := sc.openLate(no)
+	for _, s := range sc.segs {
+		if s.no == no {
+			return fn(s)
+		}
+	}
+	s, err := sc.files.openSeg(no, os.O_RDONLY)
 	if err != nil {
-		return err
+		return fmt.Errorf("store: open log: %w", err)
 	}
-	if opened {
-		defer s.f.Close()
-	}
+	defer s.f.Close()
 	return fn(s)
 }
 
@@ -204,18 +207,6 @@ func (sc *scanner) givenUp() string {
 		text = fmt.Sprintf("%d frames or more, %s", sc.vouched-sc.pos.lsn+1, text)
 	}
 	return text
-}
-
-func (sc *scanner) openLate(no uint32) (s *segment, opened bool, err error) {
-	for _, s := range sc.segs {
-		if s.no == no {
-			return s, false, nil
-		}
-	}
-	if s, err = sc.files.openSeg(no, os.O_RDONLY); err != nil {
-		return nil, false, fmt.Errorf("store: open log: %w", err)
-	}
-	return s, true, nil
 }
 
 func (sc *scanner) judgeSegment(s *segment) error {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"math/bits"
@@ -277,10 +278,7 @@ func (s *spill) close() error {
 	if s.f == nil {
 		return nil
 	}
-	err := s.f.Close()
+	err := cmp.Or(s.f.Close(), removeIfPresent(s.fs, s.name))
 	s.f = nil
-	if rerr := removeIfPresent(s.fs, s.name); err == nil {
-		err = rerr
-	}
 	return err
 }

@@ -67,9 +67,7 @@ func boltOptions(nat vfs.Native, readOnly bool) *bolt.Options {
 		NoGrowSync:     vfs.SkipsSyncs(nat),
 		FreelistType:   bolt.FreelistMapType,
 		ReadOnly:       readOnly,
-		OpenFile: func(name string, flag int, perm os.FileMode) (*os.File, error) {
-			return nat.OpenNative(name, flag, perm)
-		},
+		OpenFile:       nat.OpenNative,
 	}
 }
 
@@ -81,7 +79,7 @@ func createState(fsys vfs.FS, dir string) error {
 	}
 	path := statePath(dir)
 	tmp := path + ".new"
-	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := removeIfPresent(fsys, tmp); err != nil {
 		return err
 	}
 	err := nat.Durable(tmp, func() error {
@@ -291,16 +289,12 @@ func (s *state) keepSpare() error {
 	}
 	name, key := []byte(bucketLog), []byte(spareKey)
 	err := s.update(func(t *stateTx) error {
-		b, err := t.bucket(name, false)
-		if b == nil && err == nil { // with it comes the place where the log goes on
-			if err = t.setReplay(position{}); err == nil {
-				b, err = t.bucket(name, true)
+		if t.tx.Bucket(name) == nil { // with it comes the place where the log goes on
+			if err := t.setReplay(position{}); err != nil {
+				return err
 			}
 		}
-		if err != nil {
-			return err
-		}
-		return b.Put(key, sealRecord(name, key, make([]byte, sparePages*s.page)))
+		return t.putRecord(name, key, sealRecord(name, key, make([]byte, sparePages*s.page)))
 	})
 	if err != nil {
 		return err
@@ -416,12 +410,8 @@ func (t *stateTx) dropQueue(q QID) error {
 
 // setSealed is set of a record that has been made, which must stay as it is until the transaction is over.
 func (t *stateTx) setSealed(table Table, key, rec []byte) error {
-	b, err := t.bucket(tableBucket(table), true)
-	if err != nil {
-		return err
-	}
 	t.key = append(append(t.key[:0], storedPrefix), key...)
-	return b.Put(t.key, rec)
+	return t.putRecord(tableBucket(table), t.key, rec)
 }
 
 func (t *stateTx) unset(table Table, key []byte) error {
@@ -437,14 +427,18 @@ func storedKey(key []byte) []byte { return append([]byte{storedPrefix}, key...) 
 
 const storedPrefix = 'k'
 
+// storedRecord returns nil if the bucket or the key is absent. The result is not verified, and is valid within tx.
+func storedRecord(tx *bolt.Tx, bucket, key []byte) []byte {
+	if b := tx.Bucket(bucket); b != nil {
+		return b.Get(key)
+	}
+	return nil
+}
+
 func (s *state) get(table Table, key []byte) (out []byte, err error) {
 	name := tableBucket(table)
 	err = s.view(func(tx *bolt.Tx) error {
-		b := tx.Bucket(name)
-		if b == nil {
-			return ErrNotFound
-		}
-		rec := b.Get(storedKey(key))
+		rec := storedRecord(tx, name, storedKey(key))
 		if rec == nil {
 			return ErrNotFound
 		}
@@ -459,11 +453,7 @@ func (s *state) get(table Table, key []byte) (out []byte, err error) {
 func (s *state) read(q QID, sq Seq, buf []byte) (rec Rec, err error) {
 	name, key := queueBucket(bucketHead, q), seqKey(sq)
 	err = s.viewBodies(func(tx *bolt.Tx) error {
-		b := tx.Bucket(name)
-		if b == nil {
-			return ErrNotFound
-		}
-		stored := b.Get(key)
+		stored := storedRecord(tx, name, key)
 		if stored == nil {
 			return ErrNotFound
 		}

@@ -4,28 +4,23 @@ import "slices"
 
 // A unit of work can read and cancel its own puts before it is submitted.
 
-type putKey struct {
-	q QID
-	s Seq
-}
-
 // putIndex finds the puts of a Tx. It is built on demand.
 type putIndex struct {
-	at      map[putKey]int
+	at      map[messageKey]int
 	indexed int // entries of Tx.ops
 }
 
 func (t *Tx) findPut(q QID, s Seq) *op {
 	if t.puts == nil {
-		t.puts = &putIndex{at: map[putKey]int{}}
+		t.puts = &putIndex{at: map[messageKey]int{}}
 	}
 	x := t.puts
 	for ; x.indexed < len(t.ops); x.indexed++ {
 		if o := &t.ops[x.indexed]; o.kind == opPut {
-			x.at[putKey{o.q, o.s}] = x.indexed
+			x.at[messageKey{o.q, o.s}] = x.indexed
 		}
 	}
-	if i, ok := x.at[putKey{q, s}]; ok {
+	if i, ok := x.at[messageKey{q, s}]; ok {
 		return &t.ops[i]
 	}
 	return nil
@@ -49,7 +44,7 @@ func (t *Tx) ReadPut(q QID, s Seq) (Rec, error) {
 func (t *Tx) CancelPut(q QID, s Seq) {
 	if o := t.findPut(q, s); o != nil {
 		*o = op{}
-		delete(t.puts.at, putKey{q, s})
+		delete(t.puts.at, messageKey{q, s})
 	}
 }
 

@@ -1,7 +1,8 @@
 package store
 
 import (
-	"sort"
+	"maps"
+	"slices"
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -50,7 +51,7 @@ type volatile struct {
 	mu     invariants.RankedRW[invariants.Leaf]
 	queues map[QID]*vqueue
 	spare  []*vqueue // emptied small ones, to be used again
-	msgs   uint64
+	msgs   int64
 	mem    int64 // bytes of messages in memory, staged ones included
 	limit  int64
 	spill  *spill
@@ -227,9 +228,7 @@ func (v *volatile) insert(q QID, s Seq, r *stagedPut) {
 		m = v.newQueue(1)
 		v.queues[q] = m
 	}
-	if v.release(m, s) {
-		v.msgs--
-	}
+	v.release(m, s)
 	if m.len() == 0 {
 		m.kept = v.keptQueues[q]
 	}
@@ -246,7 +245,6 @@ func (v *volatile) insert(q QID, s Seq, r *stagedPut) {
 		m.mem[s] = r.vrec
 		m.most = max(m.most, len(m.mem))
 	}
-	v.msgs++
 }
 
 // manyAtOnce messages for a queue that has none come from one unit: its map is made for them at once.
@@ -302,9 +300,7 @@ func shrink[V any](m map[Seq]V, most *int) map[Seq]V {
 	}
 	*most = len(m)
 	small := make(map[Seq]V, len(m))
-	for s, r := range m {
-		small[s] = r
-	}
+	maps.Copy(small, m)
 	return small
 }
 
@@ -313,7 +309,6 @@ func (v *volatile) remove(q QID, s Seq) {
 	if m == nil || !v.release(m, s) {
 		return
 	}
-	v.msgs--
 	if m.len() > 0 {
 		return
 	}
@@ -339,7 +334,6 @@ func (v *volatile) dropQueue(q QID) {
 		v.mem -= int64(len(h))
 	}
 	v.count(m, m.size, -1)
-	v.msgs -= uint64(m.len())
 	delete(v.queues, q)
 }
 
@@ -431,19 +425,14 @@ func (v *volatile) seqs(q QID) []Seq {
 	for s := range m.file {
 		out = append(out, s)
 	}
-	sort.Slice(out, func(i, j int) bool { return out[i] < out[j] })
+	slices.Sort(out)
 	return out
 }
 
 func (v *volatile) qids() []QID {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	out := make([]QID, 0, len(v.queues))
-	for q := range v.queues {
-		out = append(out, q)
-	}
-	sort.Slice(out, func(i, j int) bool { return out[i] < out[j] })
-	return out
+	return sortedKeys(v.queues)
 }
 
 // live tells of a message; its body is not read.
@@ -470,5 +459,5 @@ func (v *volatile) live(q QID, s Seq) (l Live, ok bool, err error) {
 func (v *volatile) stats() (msgs, bytes uint64) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return v.msgs, uint64(v.mem)
+	return uint64(v.msgs), uint64(v.mem)
 }

@@ -160,10 +160,7 @@ func (w *logWriter) place(n int) error {
 		w.trimTail()
 	}
 	if err != nil && isFull(err) && w.reserve != nil {
-		var kept *segment
-		if kept, err = w.fromReserve(size+segHeaderLen, err); err == nil {
-			s = kept
-		}
+		s, err = w.fromReserve(size+segHeaderLen, err)
 	}
 	if err != nil {
 		return err
