@@ -31,10 +31,8 @@ func CheckAndName(dir string, fs vfs.FS, namer Namer) ([]Problem, error) {
 	}
 	defer lock.Close()
 	c := &checker{ctx: context.Background(), fs: fs, dir: dir, namer: namer, bodies: map[Problem]damagedRecord{}}
-	if err := c.run(); err != nil {
-		return c.out, err
-	}
-	return c.out, nil
+	err = c.run()
+	return c.out, err
 }
 
 const maxProblems = 1000 // a ruined file must not fill the screen
@@ -46,8 +44,7 @@ type checker struct {
 
 	bodies map[Problem]damagedRecord // the problems that affect only a body in the state file; nil for a snapshot
 
-	replicated bool // format 4
-	namer      Namer
+	namer Namer
 
 	ctx  context.Context
 	live *state // of a running store whose checkpoints are suspended; nil if the store is closed
@@ -82,25 +79,22 @@ func (c *checker) add(p Problem) bool {
 
 // addErr turns an ErrCorrupt into a Problem; another error is handed back.
 func (c *checker) addErr(file string, err error) error {
-	var ce *corruption
-	if several, ok := err.(interface{ Unwrap() []error }); ok && errors.Is(err, ErrCorrupt) {
+	if !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	if several, ok := err.(interface{ Unwrap() []error }); ok {
 		var errs []error
 		for _, err := range several.Unwrap() {
 			errs = append(errs, c.addErr(file, err))
 		}
 		return errors.Join(errs...)
 	}
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &ce):
+	if ce, ok := errors.AsType[*corruption](err); ok {
 		c.add(ce.Problem)
-		return nil
-	case errors.Is(err, ErrCorrupt):
+	} else {
 		c.add(Problem{file, "content", err.Error()})
-		return nil
 	}
-	return err
+	return nil
 }
 
 func (c *checker) run() error {
@@ -124,8 +118,7 @@ func (c *checker) run() error {
 		return err
 	}
 	if n >= formatLog {
-		c.replicated = isReplicatedFormat(n)
-		if err := c.checkLog(); err != nil {
+		if err := c.checkLog(isReplicatedFormat(n)); err != nil {
 			return err
 		}
 	}
@@ -163,7 +156,7 @@ func (c *checker) checkKept() error {
 }
 
 // checkLog replays the log as a start would, reads every value that is alive, and changes nothing.
-func (c *checker) checkLog() error {
+func (c *checker) checkLog(replicated bool) error {
 	before := len(c.out)
 	for _, sub := range []string{"log", "big"} {
 		name := filepath.Join(c.dir, sub)
@@ -184,7 +177,7 @@ func (c *checker) checkLog() error {
 	}
 	start, err := st.replayFrom()
 	var applied Applied
-	if err == nil && c.replicated {
+	if err == nil && replicated {
 		applied, err = st.applied()
 	}
 	if cerr := release(); err != nil || cerr != nil {
@@ -192,10 +185,10 @@ func (c *checker) checkLog() error {
 	}
 	g, files := newGeneration(), newFiles(c.fs, c.dir)
 	defer files.close()
-	if c.replicated && len(c.bodies) == 0 {
+	if replicated && len(c.bodies) == 0 {
 		return c.addErr(files.dir, checkEntries(files, start, applied, func(*logOp) {}))
 	}
-	if c.replicated {
+	if replicated {
 		g.recovered = true // the state file may have any message of the log
 		err := checkEntries(files, start, applied, g.apply)
 		c.forgetConsumed(g)

@@ -72,7 +72,7 @@ func TestCheckEndsItsList(t *testing.T) {
 	}
 	for _, before := range []int{0, maxProblems - 2, maxProblems} {
 		c := &checker{fs: vfs.OS(), dir: dir, out: make([]Problem, before)}
-		if err := c.checkLog(); err != nil || len(c.out) != min(before+3, maxProblems) {
+		if err := c.checkLog(false); err != nil || len(c.out) != min(before+3, maxProblems) {
 			t.Errorf("%d problems, then %d, %v", before, len(c.out), err)
 		}
 	}

@@ -58,20 +58,18 @@ func (r *ReplicaLog) RestoreSaved(ctx context.Context) error {
 func (r *ReplicaLog) commitBatch(batch []*unit) {
 	s, a := r.s, r.active.Load()
 	e := &batchEncoder{limit: a.entryLimit(), flags: flagRemovesOnly, emit: a.propose}
+	var cost space.Cost
 	if i := slices.IndexFunc(batch, func(u *unit) bool { return u.tx.stage != nil }); i >= 0 && len(batch) > 1 {
 		r.commitBatch(batch[:i])
 		r.commitBatch(batch[i : i+1])
 		r.commitBatch(batch[i+1:])
 		return
 	} else if i >= 0 {
-		var cost space.Cost
 		e, cost = a.takeStage(batch[0].tx)
-		defer s.disk.settle(cost)
 	} else {
-		var cost space.Cost
 		batch, cost = a.admitBatch(batch)
-		defer s.disk.settle(cost)
 	}
+	defer s.disk.settle(cost)
 	if len(batch) == 0 {
 		return
 	}

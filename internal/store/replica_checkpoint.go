@@ -143,9 +143,11 @@ func (r *ReplicaLog) interruption() <-chan struct{} {
 	return r.interrupt
 }
 
-func (r *ReplicaLog) interrupted() bool {
+func (r *ReplicaLog) interrupted() bool { return isClosed(r.interruption()) }
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-r.interruption():
+	case <-c:
 		return true
 	default:
 		return false

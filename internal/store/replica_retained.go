@@ -41,14 +41,7 @@ func (r *ReplicaLog) openRetained(start position) uint32 {
 }
 
 // Indexed reports whether Bounds includes the retained entries. Until then a replica may seem to need a snapshot although it does not.
-func (r *ReplicaLog) Indexed() bool {
-	select {
-	case <-r.retained.indexed:
-		return true
-	default:
-		return false
-	}
-}
+func (r *ReplicaLog) Indexed() bool { return isClosed(r.retained.indexed) }
 
 // indexRetained runs beside appends and checkpoints, which may delete the segments.
 func (r *ReplicaLog) indexRetained() {

@@ -164,5 +164,5 @@ func Salvage(o Options) error {
 	if err != nil {
 		return err
 	}
-	return s.Close(Immediate, func(QID) bool { return true })
+	return s.Close(Immediate, everyQueue)
 }

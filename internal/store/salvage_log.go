@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 )
 
 // Each value in a frame has a checksum of its own. If the frame's checksum is right for the value that should be there, the rest of the
@@ -42,13 +43,10 @@ func (d damagedFrame) intactBut(value ref) bool {
 
 // explainedBy reports whether the damage is confined to the application data of one intent.
 func (d damagedFrame) explainedBy(ops []logOp) bool {
-	for _, o := range ops {
+	return slices.ContainsFunc(ops, func(o logOp) bool {
 		isMessage := o.kind == opPut || o.kind == opHead
-		if isMessage && d.intactBut(o.a) || (isMessage || o.table.salvageable()) && d.intactBut(o.b) {
-			return true
-		}
-	}
-	return false
+		return isMessage && d.intactBut(o.a) || (isMessage || o.table.salvageable()) && d.intactBut(o.b)
+	})
 }
 
 // intentsOf returns nil unless the payload is that of a tx or ops frame.
@@ -90,14 +88,9 @@ func (l *logSalvage) prove(f frame, at position) error {
 	if l == nil || len(l.unproven) == 0 || f.kind == kindBody {
 		return nil
 	}
-	ops, rest := intentsOf(f.payload, at.seg, uint64(at.off+frameHeaderLen)), l.unproven[:0]
-	for _, d := range l.unproven {
-		if !d.explainedBy(ops) {
-			rest = append(rest, d)
-		}
-	}
-	l.unproven = rest
-	if len(rest) > 0 && f.kind != kindOps {
+	ops := intentsOf(f.payload, at.seg, uint64(at.off+frameHeaderLen))
+	l.unproven = slices.DeleteFunc(l.unproven, func(d damagedFrame) bool { return d.explainedBy(ops) })
+	if len(l.unproven) > 0 && f.kind != kindOps {
 		return errors.New("an earlier frame of this unit of work is damaged")
 	}
 	return nil

@@ -44,21 +44,16 @@ type SnapshotFile struct {
 // SnapshotDirs are the directories that a restored store needs even if they are empty.
 var SnapshotDirs = []string{"log", "big"}
 
-func newSnapshot(ctx context.Context, fsys vfs.FS, dir string) *Snapshot {
-	s := &Snapshot{fs: fsys, dir: dir}
-	s.valid, s.release = context.WithCancelCause(ctx)
-	return s
-}
-
 // SnapshotClosed captures a store that is not open, including its saved NPMCLASS(HIGH) messages.
 // The caller must prevent it from being opened.
 func SnapshotClosed(dir string) (*Snapshot, error) {
-	s, log := newSnapshot(context.Background(), vfs.OS(), dir), newFiles(vfs.OS(), dir)
+	s, log := &Snapshot{fs: vfs.OS(), dir: dir}, newFiles(vfs.OS(), dir)
+	s.valid, s.release = context.WithCancelCause(context.Background())
 	segments, err := log.numbers(log.dir, segSuffix)
 	for _, n := range segments {
 		err = errors.Join(err, s.add(log.segName(uint32(n)), math.MaxInt64))
 	}
-	for _, optional := range []string{filepath.Join(dir, "kept"), log.durableName()} {
+	for _, optional := range []string{keptPath(dir), log.durableName()} {
 		if failure := s.add(optional, math.MaxInt64); !errors.Is(failure, fs.ErrNotExist) {
 			err = errors.Join(err, failure)
 		}
