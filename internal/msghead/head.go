@@ -97,7 +97,7 @@ func (h *Head) Decode(b []byte, texts bool, like *Head) error {
 	md.Version, md.Report, md.MsgType, md.Feedback = number(0), number(1), number(2), number(3)
 	md.Encoding, md.CodedCharSetID, md.Priority, md.Persistence = number(4), number(5), number(6), number(7)
 	md.PutApplType, md.MsgSeqNumber, md.Offset, md.MsgFlags = number(8), number(9), number(10), number(11)
-	md.OriginalLength = number(12) // the last number is reserved
+	md.OriginalLength = number(12) // number 13 is reserved
 	md.MsgID = mqi.ID(b[FixedSize:])
 	md.CorrelID = mqi.ID(b[FixedSize+24:])
 	md.GroupID = mqi.ID(b[FixedSize+48:])

@@ -42,7 +42,7 @@ func decodeBodyRef(body extents, file string, bucket, key, rec []byte) (extents,
 		r := &body[len(body)-1]
 		r.seg, r.off, r.n, r.crc = le.Uint32(v), le.Uint64(v[4:]), le.Uint32(v[12:]), le.Uint32(v[16:])
 		if r.n == 0 || r.off >= math.MaxInt64/2 {
-			break
+			break // v is not empty, so the record is refused
 		}
 	}
 	if len(v) > 0 || len(body) == 0 || body.size() > maxValue || len(key) != 8 {

@@ -75,7 +75,7 @@ func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live
 	if r != nil {
 		defer r.stop()
 	}
-	src.ask(q)
+	src.selectQueue(q)
 	st := &storedLive{s: s.state, r: r, q: q, src: src, expander: &heads.expander}
 	cs := []*cursor{{fill: st.from}}
 	seqs := s.vol.seqs(q)
@@ -93,7 +93,7 @@ func (s *logStore) walkQueue(q QID, heads *headWalk, src *liveView, fn func(Live
 		seqs = seqs[n:]
 		return out, nil
 	}})
-	cs = append(cs, &cursor{fill: func(Seq) ([]Live, error) { return src.from(q) }})
+	cs = append(cs, &cursor{fill: func(Seq) ([]Live, error) { return src.next() }})
 	for {
 		var first *cursor
 		var at Live
@@ -156,7 +156,7 @@ func (l *storedLive) from(from Seq) ([]Live, error) {
 }
 
 func (l *storedLive) add(h *storedHead) error {
-	gone, head, err := l.src.hidden(l.q, h.s)
+	gone, head, err := l.src.hidden(h.s)
 	if err != nil || gone {
 		return err
 	}

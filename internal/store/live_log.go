@@ -8,6 +8,7 @@ import (
 // liveView shows the delta to walkLive.
 type liveView struct {
 	s    *logStore
+	q    QID
 	seqs []Seq
 	out  []Live
 
@@ -22,18 +23,18 @@ type liveView struct {
 
 const livePiece = 256 << 10
 
-// ask turns to another queue. It must precede from and hidden for that queue.
-func (v *liveView) ask(q QID) {
-	v.seqs = v.s.delta.seqs(q)
+// selectQueue sets the queue that the other methods describe.
+func (v *liveView) selectQueue(q QID) {
+	v.q, v.seqs = q, v.s.delta.seqs(q)
 	v.lowest, v.beyond = v.s.delta.touched(q)
 }
 
-// from returns the next messages of q that are in the log, and none at the end.
-func (v *liveView) from(q QID) ([]Live, error) {
+// next returns the next messages that are in the log, and none at the end.
+func (v *liveView) next() ([]Live, error) {
 	v.out = v.out[:0]
 	for len(v.seqs) > 0 && len(v.out) < chunkKeys {
 		sq := v.seqs[0]
-		where, e, _ := v.s.delta.find(q, sq)
+		where, e, _ := v.s.delta.find(v.q, sq)
 		if where == inLog && len(v.out) > 0 && !e.head.isPatch() && !v.holds(e.head) {
 			break // another piece takes the place of the one that out points into
 		}
@@ -45,7 +46,7 @@ func (v *liveView) from(q QID) ([]Live, error) {
 		if err != nil {
 			return nil, err
 		}
-		v.out = append(v.out, Live{Q: q, S: sq, Head: head, BodyLen: e.body.n, Persistent: true})
+		v.out = append(v.out, Live{Q: v.q, S: sq, Head: head, BodyLen: e.body.n, Persistent: true})
 	}
 	return v.out, nil
 }
@@ -75,11 +76,11 @@ func (v *liveView) head(r ref) ([]byte, error) {
 }
 
 // hidden reports whether the log has removed or replaced a message of the state file. Otherwise it returns its newer header, if any.
-func (v *liveView) hidden(q QID, sq Seq) (bool, []byte, error) {
+func (v *liveView) hidden(sq Seq) (bool, []byte, error) {
 	if sq < v.lowest || sq >= v.beyond {
 		return false, nil, nil
 	}
-	where, _, head := v.s.delta.find(q, sq)
+	where, _, head := v.s.delta.find(v.q, sq)
 	if where != inState || head == nil {
 		return where != inState, nil, nil
 	}

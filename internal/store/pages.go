@@ -502,7 +502,7 @@ type child struct {
 	at                  int64 // of the value in the page
 }
 
-// decode works in place, because copying the struct costs as much as checking the cell.
+// decode fills a zero child in place, because copying the struct costs as much as checking the cell.
 func (c *child) decode(b []byte, flags uint16) {
 	if flags == flagBranch {
 		c.pos, c.keyLen, c.page = int64(le.Uint32(b)), int64(le.Uint32(b[4:])), le.Uint64(b[8:])

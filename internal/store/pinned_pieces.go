@@ -10,10 +10,10 @@ type pinnedPiece struct {
 	length, references uint32
 }
 
-// pieceBlockSize is the range of offsets that a pieceBlock covers.
+// pieceBlockSize is the range of offsets that a pieceBlock covers. It must be the range of pinnedPiece.off.
 const pieceBlockSize = 1 << 16
 
-// pieceBlock is short, so an insertion is cheap at any position.
+// pieceBlock holds the pieces that start in one range of a file. They are a few hundred at most, so any insertion is cheap.
 type pieceBlock struct {
 	number uint64
 	pieces []pinnedPiece // ordered by offset
@@ -29,9 +29,9 @@ func (b *pieceBlock) index(off uint16) (i int, found bool) {
 
 func (b *pieceBlock) insert(i int, piece pinnedPiece) {
 	n := len(b.pieces)
-	if n == cap(b.pieces) { // expect more bodies of this length: doubling would leave more garbage than data
-		expected := min(int(pieceBlockSize/max(piece.length, 1)), 16*n)
-		b.pieces = slices.Grow(b.pieces, max(expected-n, 1))
+	if n == cap(b.pieces) { // doubling would leave as much garbage as data
+		fitting := int(pieceBlockSize / max(piece.length, 1))
+		b.pieces = slices.Grow(b.pieces, max(min(fitting, 4*n)-n, 1))
 	}
 	b.pieces = b.pieces[:n+1]
 	copy(b.pieces[i+1:], b.pieces[i:])
@@ -43,7 +43,7 @@ func (b *pieceBlock) insert(i int, piece pinnedPiece) {
 type pinnedPieces struct {
 	blocks map[uint64]*pieceBlock // by number; none is empty
 	last   *pieceBlock            // of the last change, or nil
-	count  int
+	count  int                    // of pieces
 }
 
 // blockFor creates the block if it is missing.

@@ -152,7 +152,7 @@ func (p *pins) countLocked(changes []pinChange) {
 			f.bytes -= int64(c.length)
 			p.removals.Add(1)
 		}
-		seqs = seqRange{min(seqs.first, c.s), max(seqs.last, c.s)}
+		seqs = seqRange{min(seqs.first, c.s), max(seqs.last, c.s)} // a removed message is in the range already
 	}
 	f.queues[q] = seqs
 }

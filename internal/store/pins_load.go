@@ -17,29 +17,29 @@ func (s *state) loadPins() error {
 		}
 		return nil
 	})
-	loader.flush()
-	loader.counter.Wait()
+	loader.startCounting()
+	loader.running.Wait()
 	return err
 }
 
 const pinBatchLen = 8192
 
-// pinLoader counts one batch of references on another goroutine while its caller reads the next. Both take about as long.
+// pinLoader counts one batch of references on another goroutine while its caller reads the next. The two take similar times.
 type pinLoader struct {
 	pins              *pins
 	filling, counting []pinChange
-	counter           sync.WaitGroup
+	running           sync.WaitGroup
 }
 
 func (l *pinLoader) add(b pinnedBody) {
 	l.filling = appendPinChanges(l.filling, b, true)
 	if len(l.filling) >= pinBatchLen {
-		l.flush()
+		l.startCounting()
 	}
 }
 
-func (l *pinLoader) flush() {
-	l.counter.Wait()
+func (l *pinLoader) startCounting() {
+	l.running.Wait()
 	l.filling, l.counting = l.counting[:0], l.filling
-	l.counter.Go(func() { l.pins.apply(l.counting) })
+	l.running.Go(func() { l.pins.apply(l.counting) })
 }

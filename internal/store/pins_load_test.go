@@ -29,6 +29,8 @@ func TestPinsMatchTheStoredReferences(t *testing.T) {
 			bodies = append(bodies, pinnedBody{QID(q), Seq(i), body})
 		}
 	}
+	last := bodies[len(bodies)-1].body[:1] // the queue changes here, but the file does not
+	bodies = append(bodies, pinnedBody{queues, 0, last}, pinnedBody{queues + 1, 0, last})
 	slices.SortStableFunc(bodies, func(a, b pinnedBody) int { return int(a.q) - int(b.q) })
 
 	o := Options{FS: vfs.OS(), Dir: t.TempDir()}

@@ -289,7 +289,7 @@ func (s *state) keepSpare() error {
 	}
 	name, key := []byte(bucketLog), []byte(spareKey)
 	err := s.update(func(t *stateTx) error {
-		if t.tx.Bucket(name) == nil { // with it comes the place where the log goes on
+		if t.tx.Bucket(name) == nil { // the log bucket must always hold a replay position
 			if err := t.setReplay(position{}); err != nil {
 				return err
 			}
