@@ -17,6 +17,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -174,10 +175,20 @@ func (e *env) send(cl *client, path string, q url.Values, f messageFlags, ack fu
 	})
 	pr.CloseWithError(errors.New("the queue manager stopped accepting messages"))
 	if err != nil {
-		return withCode(exitRefused, fmt.Errorf("%w (accepted before the error: %s)", err, counted(accepted, "message")))
+		_, refused := errors.AsType[*refusal](err)
+		return withCode(exitRefused, putFailure(err, accepted, !refused))
 	}
 	// Only a stream that was read to its end can have ended well.
 	return <-sent
+}
+
+// putFailure says how far a put or publish got. If it was interrupted, replies may be missing for messages that were stored.
+func putFailure(err error, accepted int, interrupted bool) error {
+	err = fmt.Errorf("%w (accepted before the error: %s)", err, counted(accepted, "message"))
+	if interrupted {
+		err = fmt.Errorf("%w; later messages may have been put too", err)
+	}
+	return err
 }
 
 // sendFrames frames lines, or the whole input, for the put stream. What is at hand is sent at once.
@@ -266,7 +277,7 @@ func (e *env) readSome(r io.Reader, fn func(line []byte) error, idle func() erro
 		}
 		line, err := in.ReadBytes('\n')
 		if err != nil {
-			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
+			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) {
 				err = errors.New("the queue manager closed the connection")
 			}
 			return withCode(exitRefused, err)

@@ -74,8 +74,12 @@ func (e *env) remotePut(c *cobra.Command, r *remoteFlags, qm string, f messageFl
 		err = p.all(f)
 	}
 	err = closeRemote(e.ctx, conn, err)
+	interrupted := errors.Is(err, mq.ConnectionBroken) || errors.Is(err, mq.CallInterrupted)
 	if err != nil && p.accepted > 0 {
-		err = withCode(exitRefused, fmt.Errorf("%w (accepted before the error: %s)", err, counted(p.accepted, "message")))
+		return withCode(exitRefused, putFailure(err, p.accepted, interrupted))
+	}
+	if interrupted && len(p.pending) > 0 { // the first commit may have succeeded
+		return putFailure(err, 0, true)
 	}
 	return err
 }
