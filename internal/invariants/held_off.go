@@ -19,9 +19,6 @@ type Ranked[R Rank] struct{ sync.Mutex }
 // RankedRW is a RWMutex with a place in the order of locks.
 type RankedRW[R Rank] struct{ sync.RWMutex }
 
-// Turn lets the users of one thing follow each other, and may be held over a wait; see the package comment.
-type Turn struct{ sync.Mutex }
-
 // Blocking is called where a goroutine is about to wait for a disk, a peer, or somebody who does.
 func Blocking(string) {}
 
@@ -30,3 +27,5 @@ func BlockingBut(sync.Locker, string) {}
 
 // Work is called by who does n steps of work while others may wait for a lock that he holds.
 func Work(int) {}
+
+func blocking(sync.Locker, string) {}

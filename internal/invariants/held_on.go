@@ -104,18 +104,6 @@ func placeOf[R Rank]() (int, string) {
 	return r.place()
 }
 
-// Turn lets the users of one thing follow each other, and may be held over a wait; see the package comment.
-type Turn struct{ mu sync.Mutex }
-
-// Lock waits for the turn. Whoever has it may be waiting for a disk or a peer.
-func (t *Turn) Lock() { blocking(nil, "a turn"); t.mu.Lock() }
-
-// TryLock takes the turn if nobody has it.
-func (t *Turn) TryLock() bool { return t.mu.TryLock() }
-
-// Unlock ends the turn.
-func (t *Turn) Unlock() { t.mu.Unlock() }
-
 // Blocking is called where a goroutine is about to wait for a disk, a peer, or somebody who does: it must hold no lock.
 func Blocking(what string) { blocking(nil, what) }
 
