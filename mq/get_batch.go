@@ -14,7 +14,7 @@ const (
 	minRound = 2
 	// maxRound keeps a round's write within the socket's buffer, because the client does not read while it writes.
 	maxRound = 32
-	// batchBytes ends a batch. The lengths of the messages so far limit each round.
+	// batchBytes ends a batch. The gets of a round share what is left of it, so only a get that is sent alone can exceed it.
 	batchBytes = 4 << 20
 )
 
@@ -24,7 +24,8 @@ var errBatchOptions = errors.New("a batch cannot browse, truncate, convert or ge
 // as [Queue.GetInto] does. The messages join the unit of work, whatever o.Syncpoint says, so call [Conn.Commit] afterwards.
 //
 // o.Wait applies only to the first message; without one the error is NoMsgAvailable. The batch ends when the queue is empty,
-// or at about 4 MiB. So a program that keeps up with single messages is better served by GetInto.
+// or at about 4 MiB, which only its last message can exceed.
+// So a program that keeps up with single messages is better served by GetInto.
 //
 // If n > 0, process messages[:n] even if there is an error: the next commit removes them.
 // Truncate, Convert, UnderCursor and browse flags are refused, because their warnings concern single messages.
@@ -41,12 +42,13 @@ func (q *Queue) GetBatch(ctx context.Context, messages []Message, o GetOptions) 
 		return 0, publicError(err)
 	}
 	defer q.c.core.Unlock()
-	b := batch{q: q, messages: messages}
+	b := batch{q: q, messages: messages, longest: q.longest / 2}
 	err = b.fill(ctx, o)
 	for i := 0; o.Properties && i < b.n; i++ {
 		messages[i].splitProperties()
 	}
 	q.lastBatch = b.n
+	q.longest = b.longest
 	return b.n, publicError(err)
 }
 
@@ -55,7 +57,11 @@ type batch struct {
 	q        *Queue
 	messages []Message
 	n, bytes int
+	longest  int   // see Queue.longest
 	ended    error // the first warning or failure of a get in a round
+
+	shortened bool // the gets of this round accept less than the caller does
+	heldBack  bool // so a message has stayed on the queue
 }
 
 // next returns the emptied place for the next message.
@@ -68,7 +74,9 @@ func (b *batch) next() *Message {
 // count keeps the message that a get has returned, if it has.
 func (b *batch) count(err error) {
 	if !isFailed(err) && !stays(err) {
-		b.bytes += len(b.messages[b.n].Body)
+		length := len(b.messages[b.n].Body)
+		b.bytes += length
+		b.longest = max(b.longest, length)
 		b.n++
 	}
 }
@@ -80,6 +88,8 @@ func (b *batch) record(err error) {
 	switch {
 	case hasReason(err, BackedOut):
 		b.n, b.ended = 0, err
+	case b.shortened && stays(err):
+		b.heldBack = true
 	case b.ended == nil, err != nil && hasReason(b.ended, NoMsgAvailable):
 		b.ended = err
 	}
@@ -93,12 +103,18 @@ func (b *batch) fill(ctx context.Context, o GetOptions) error {
 	}
 	o.Wait, o.Flags = 0, o.Flags&^mqi.MQGMO_WAIT
 	request := q.getRequest(&o)
+	accepted := request.MaxLength
 	for b.ended == nil && ctx.Err() == nil {
-		fitting := (batchBytes - b.bytes) / (b.bytes/b.n + 1)
-		size := min(max(minRound, q.lastBatch-b.n+1, 2*(b.n-q.lastBatch)), maxRound, len(b.messages)-b.n, fitting)
+		size := b.roundSize()
 		if size <= 0 {
 			break
 		}
+		request.MaxLength = accepted
+		if size > 1 {
+			request.MaxLength = min(accepted, int32((batchBytes-b.bytes)/size))
+		}
+		b.shortened = request.MaxLength < accepted
+		b.heldBack = false
 		if err := b.round(ctx, request, size); err != nil {
 			b.n = 0
 			if q.c.core.Again(ctx, "MQGET", q.name, true, &err) {
@@ -111,6 +127,18 @@ func (b *batch) fill(ctx context.Context, o GetOptions) error {
 		return nil
 	}
 	return b.ended
+}
+
+// roundSize returns the number of gets to send next. The batch is complete unless that is positive.
+func (b *batch) roundSize() int {
+	left, last := batchBytes-b.bytes, b.q.lastBatch
+	fitting := left / (b.bytes/b.n + 1)
+	size := min(max(minRound, last-b.n+1, 2*(b.n-last)), maxRound, len(b.messages)-b.n, fitting)
+	if b.heldBack {
+		return min(size, 1)
+	}
+	// The queue manager reads a message again for each get that is too short for it, so leave room for the longest.
+	return min(size, max(left/(b.longest+1), 1))
 }
 
 // round sends a get several times, and reads all replies. An error means that the connection has ended.

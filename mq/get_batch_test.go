@@ -74,6 +74,26 @@ func TestBatchOfLongMessagesEndsEarly(t *testing.T) {
 	wantBatch(t, ctx, q, 50, mq.GetOptions{}, texts[4:], nil)
 }
 
+func TestLongMessagesAfterShortOnesEndABatch(t *testing.T) {
+	q := open(t, serve(t, nil, "DEFINE QLOCAL(Q)").connect(t), "Q", mq.Input|mq.Output)
+	texts := numbered(70)
+	for i := 65; i < len(texts); i++ {
+		texts[i] += strings.Repeat("x", 3<<20)
+	}
+	put(t, q, mq.PutOptions{}, texts...)
+	wantBatch(t, ctx, q, 64, mq.GetOptions{}, texts[:64], nil)
+	wantBatch(t, ctx, q, 64, mq.GetOptions{}, texts[64:66], nil)
+	wantBatch(t, ctx, q, 64, mq.GetOptions{}, texts[66:67], nil)
+}
+
+func TestBatchContinuesAfterAMessageThatExceedsItsShareOfARound(t *testing.T) {
+	c, texts := serve(t, nil, "DEFINE QLOCAL(Q)").connect(t), numbered(120)
+	texts[50], texts[100] = strings.Repeat("x", 300<<10), strings.Repeat("y", 2<<20)
+	q := open(t, c, "Q", mq.Input|mq.Output)
+	put(t, q, mq.PutOptions{}, texts...)
+	wantBatch(t, ctx, q, 200, mq.GetOptions{MaxLength: 1 << 20}, texts[:100], mq.TruncatedFailed)
+}
+
 // writeCounter calls onWrite before each write, with the number of that write.
 type writeCounter struct {
 	net.Conn

@@ -46,6 +46,7 @@ type Queue struct {
 	ahead *readAhead
 
 	lastBatch int // messages that GetBatch returned last
+	longest   int // length of the longest message in recent batches; it halves with each batch
 }
 
 // Open opens a queue (MQOPEN).
