@@ -37,6 +37,7 @@ type messageFlags struct {
 	json       bool
 	file       bool
 	decode     bool
+	raw        bool
 	format     string
 	properties []string
 }
@@ -69,6 +70,13 @@ func (f *messageFlags) contentFlags(c *cobra.Command) {
 		"TYPE is string (default), boolean, byte, short, int, long, float or double")
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"MQSTR", "none"}, cobra.ShellCompDirectiveNoFileComp))
 }
+
+func (f *messageFlags) rawFlag(c *cobra.Command) {
+	c.Flags().BoolVar(&f.raw, "raw", false, "print as qmgrd 0.5.0 does: text is not converted, and a body may begin with an MQRFH2")
+}
+
+// converts reports whether bodies are printed for reading: without properties, and on a terminal in UTF-8.
+func (f *messageFlags) converts() bool { return !f.file && !f.raw }
 
 // sendsText reports whether put and publish use the format MQSTR.
 func (f *messageFlags) sendsText() bool {
@@ -364,7 +372,7 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 				return err
 			}
 			q := url.Values{"queue": {args[1]}, "browse": {browse}}
-			if !f.file && !f.decode {
+			if f.converts() && !f.decode {
 				q.Set("properties", "yes")
 			}
 			cl, err := connect(dir, args[0])
@@ -385,9 +393,11 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 	c.Flags().Float64Var(&f.wait, "wait", 0, "wait this many `seconds` for a message")
 	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one message per line")
 	c.Flags().BoolVar(&f.file, "file", false, "print the message data unchanged, including any MQRFH2, without adding newlines")
+	f.rawFlag(c)
 	if browse == "yes" {
 		c.Flags().BoolVar(&f.decode, "decode", false, "explain headers, trigger messages, events and statistics by name")
 		c.MarkFlagsMutuallyExclusive("decode", "file")
+		c.MarkFlagsMutuallyExclusive("decode", "raw")
 	}
 	r.remote(c)
 	return c
@@ -463,8 +473,11 @@ func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
 	if f.decode {
 		return e.printDecoded(m, b, f.json)
 	}
+	if f.converts() {
+		b = e.convertOnTerminal(b, m.Format, m.CodedCharSetID, m.Encoding)
+	}
 	if !f.file {
-		b = append(e.convertOnTerminal(b, m.Format, m.CodedCharSetID, m.Encoding), '\n')
+		b = append(b, '\n')
 	}
 	_, err = e.messageOutput(false).Write(b)
 	return err

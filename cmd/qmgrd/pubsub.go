@@ -106,6 +106,7 @@ func (e *env) subscribeCmd() *cobra.Command {
 	c.Flags().Float64Var(&f.wait, "wait", 0, "stop after this many `seconds` without a publication (default: never)")
 	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one publication per line")
 	c.Flags().BoolVar(&f.file, "file", false, "print bodies unchanged, without adding newlines")
+	f.rawFlag(c)
 	r.remote(c)
 	return c
 }

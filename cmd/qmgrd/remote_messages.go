@@ -227,7 +227,7 @@ func (e *env) remoteTake(r *remoteFlags, qm, what string, f messageFlags, o mq.G
 	if o.CorrelID, err = f.id(); err != nil {
 		return err
 	}
-	o.Properties = !f.decode && (f.json || !f.file)
+	o.Properties = !f.decode && (f.json || f.converts())
 	c, err := e.session(r, qm)
 	if err != nil {
 		return err
@@ -333,8 +333,11 @@ func (t *remoteTaker) print(m *mq.Message) error {
 		return j.Encode(jsonMessage(m))
 	}
 	body := m.Body
+	if t.f.converts() {
+		body = t.e.convertOnTerminal(body, m.Format, m.CCSID, m.Encoding)
+	}
 	if !t.f.file {
-		body = append(t.e.convertOnTerminal(body, m.Format, m.CCSID, m.Encoding), '\n')
+		body = append(body, '\n')
 	}
 	_, err := t.e.escapeOnTerminal(t.out, false).Write(body)
 	return err
