@@ -91,12 +91,21 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	if mechanismOf(r) != "" && reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
 		return mqi.E(cmd.Verb+" "+cmd.Object, cmd.Name, mqi.MQRC_NOT_AUTHORIZED)
 	}
-	out := replyOf(cmd, reply, asJSON)
-	if statusAsText && !reply.Failed() { // libraries reject parameters that IBM MQ does not return for this command
-		out.CommandResponse = []oneReply{{Message: []string{fmt.Sprint("Command server status: ", out.CommandResponse[0].Parameters["cmdserv"])}}}
+	list := s.newJSONList("commandResponse")
+	defer list.free()
+	eachEntry(cmd, reply, asJSON, func(entry oneReply) {
+		switch {
+		case !statusAsText || reply.Failed():
+			list.add(entry)
+		case list.length == 0: // libraries reject parameters that IBM MQ does not return for this command
+			list.add(oneReply{Message: []string{fmt.Sprint("Command server status: ", entry.Parameters["cmdserv"])}})
+		}
+	})
+	overallReason := 0
+	if reply.CC != int32(mqi.CCOK) {
+		overallReason = mqi.MQRCCF_COMMAND_FAILED
 	}
-	writeJSON(w, http.StatusOK, out)
-	return nil
+	return list.send(w, fmt.Sprintf(`,"overallCompletionCode":%d,"overallReasonCode":%d`, reply.CC, overallReason))
 }
 
 // onlyResponseParametersFail reports whether a command with a syntax error is valid without its response parameters.
@@ -118,13 +127,11 @@ func syntaxReply(e *mqsc.SyntaxError, asJSON bool) *commandReply {
 	return &commandReply{[]oneReply{one}, one.CompletionCode, one.ReasonCode}
 }
 
-// replyOf gives each object shown its own entry, and the messages behind them.
-func replyOf(cmd *attr.Command, r *attr.Reply, asJSON bool) *commandReply {
-	out := &commandReply{CommandResponse: []oneReply{}, OverallCompletionCode: r.CC}
-	if r.CC != int32(mqi.CCOK) {
-		out.OverallReasonCode = mqi.MQRCCF_COMMAND_FAILED
+// eachEntry calls add for each object shown, and then for the messages.
+func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(oneReply)) {
+	for _, entry := range remoteEntries(cmd, r, asJSON) {
+		add(entry)
 	}
-	out.CommandResponse = append(out.CommandResponse, remoteEntries(cmd, r, asJSON)...)
 	if r.Rows != nil {
 		for row := range r.Rows {
 			one := oneReply{}
@@ -133,11 +140,11 @@ func replyOf(cmd *attr.Command, r *attr.Reply, asJSON bool) *commandReply {
 			} else {
 				one.Text = textOf(cmd, &attr.Reply{Rows: func(yield func(attr.Row) bool) { yield(row) }})
 			}
-			out.CommandResponse = append(out.CommandResponse, one)
+			add(one)
 		}
 	}
 	if len(r.Msgs) == 0 {
-		return out
+		return
 	}
 	one := oneReply{CompletionCode: r.CC, ReasonCode: r.RC}
 	text := textOf(cmd, &attr.Reply{CC: r.CC, RC: r.RC, Msgs: r.Msgs})
@@ -146,8 +153,7 @@ func replyOf(cmd *attr.Command, r *attr.Reply, asJSON bool) *commandReply {
 	} else {
 		one.Text = text
 	}
-	out.CommandResponse = append(out.CommandResponse, one)
-	return out
+	add(one)
 }
 
 func textOf(cmd *attr.Command, r *attr.Reply) []string {

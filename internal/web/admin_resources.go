@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"net/http"
 	"slices"
@@ -15,30 +16,31 @@ import (
 
 // The read-only qmgr and queue resources of IBM's REST API. They run DISPLAY commands as the caller, whose authority applies.
 
-// display returns the rows of a DISPLAY command. It returns none if nothing matches.
-func (s *Server) display(r *http.Request, object, name string, parameters map[string]any, attributes ...string) (rows []displayRow, err error) {
-	cmd, syntaxErr := mqsc.FromJSON(mqsc.JSONCommand{Command: "display", Qualifier: object, Name: name, Parameters: parameters,
-		ResponseParameters: attributes})
+// display calls visit for each row of a DISPLAY command. A row is valid only during that call.
+func (s *Server) display(r *http.Request, c mqsc.JSONCommand, visit func(displayRow)) error {
+	c.Command = "display"
+	cmd, syntaxErr := mqsc.FromJSON(c)
 	if syntaxErr != nil {
-		return nil, refuse("MQWB9104E", "%s", syntaxErr.Text)
+		return refuse("MQWB9104E", "%s", syntaxErr.Text)
 	}
 	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
 	switch rc := mqi.RC(reply.RC); {
 	case rc == mqi.MQRC_UNKNOWN_OBJECT_NAME, rc == mqi.MQRCCF_Q_STATUS_NOT_FOUND:
-		return nil, nil
+		return nil
 	case reply.Failed():
-		return nil, mqi.E(cmd.Verb+" "+cmd.Object, name, rc)
+		return mqi.E(cmd.Verb+" "+cmd.Object, c.Name, rc)
 	case reply.Rows == nil:
-		return nil, nil
+		return nil
 	}
+	values := displayRow{}
 	for row := range reply.Rows {
-		values := make(displayRow, len(row.Items))
+		clear(values)
 		for _, item := range row.Items {
 			values[item.Key] = strings.TrimSpace(item.Val)
 		}
-		rows = append(rows, values)
+		visit(values)
 	}
-	return rows, nil
+	return nil
 }
 
 var qmgrStates = strings.Fields(`running ended endedImmediately endedPreemptively endedUnexpectedly starting quiescing endingImmediately
@@ -76,17 +78,11 @@ func (s *Server) getQmgr(w http.ResponseWriter, r *http.Request) error {
 
 // qmgrStatus returns the row of DISPLAY QMSTATUS, but with the STATUS of publish/subscribe.
 func (s *Server) qmgrStatus(r *http.Request) (displayRow, error) {
-	manager, err := s.display(r, "qmstatus", "", nil)
-	if err != nil {
-		return nil, err
-	}
-	pubsub, err := s.display(r, "pubsub", "", map[string]any{"type": "local"})
-	if err != nil {
-		return nil, err
-	}
 	row := displayRow{}
-	for _, part := range slices.Concat(manager, pubsub) {
-		maps.Copy(row, part)
+	for _, c := range []mqsc.JSONCommand{{Qualifier: "qmstatus"}, {Qualifier: "pubsub", Parameters: map[string]any{"type": "local"}}} {
+		if err := s.display(r, c, func(part displayRow) { maps.Copy(row, part) }); err != nil {
+			return nil, err
+		}
 	}
 	return row, nil
 }
@@ -120,29 +116,48 @@ func (s *Server) getQueueResource(w http.ResponseWriter, r *http.Request) error 
 	if len(attributes) > 0 {
 		shown = "all"
 	}
-	queues, err := s.display(r, object, pattern, nil, shown)
-	if err != nil {
+	list := s.newJSONList("queue")
+	defer list.free()
+	var statusOf map[string]json.RawMessage
+	var statusErr error
+	err = s.display(r, mqsc.JSONCommand{Qualifier: object, Name: pattern, ResponseParameters: []string{shown}}, func(row displayRow) {
+		if list.length == 0 && len(status) > 0 {
+			statusOf, statusErr = s.queueStatuses(r, pattern, status)
+		}
+		queue := resource{"name": row["QUEUE"], "type": strings.ToLower(strings.TrimPrefix(row["TYPE"], "Q"))}
+		queue.fill(attributes, row)
+		if encoded, found := statusOf[row["QUEUE"]]; found {
+			queue["status"] = encoded
+		}
+		list.add(queue)
+	})
+	if err := cmp.Or(err, statusErr); err != nil {
 		return err
 	}
-	if len(queues) == 0 && named != "" {
+	if list.length == 0 && named != "" {
 		return mqi.E("DISPLAY QUEUE", clip(named), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
-	statusOf := map[string]displayRow{}
-	if len(status) > 0 && len(queues) > 0 {
-		rows, err := s.display(r, "qstatus", pattern, nil, "all")
-		if err != nil {
-			return err
-		}
-		for _, row := range rows {
-			statusOf[row["QUEUE"]] = row
+	return list.send(w, "")
+}
+
+// queueStatuses returns the status object of each matching queue. DISPLAY QSTATUS holds all its rows at once, so requests with a
+// generic name take turns.
+func (s *Server) queueStatuses(r *http.Request, pattern string, fields []field) (map[string]json.RawMessage, error) {
+	if strings.Contains(pattern, "*") {
+		select {
+		case s.statusTurn <- struct{}{}:
+			defer func() { <-s.statusTurn }()
+		case <-r.Context().Done():
+			return nil, r.Context().Err()
 		}
 	}
-	list := make([]resource, len(queues))
-	for i, row := range queues {
-		list[i] = resource{"name": row["QUEUE"], "type": strings.ToLower(strings.TrimPrefix(row["TYPE"], "Q"))}
-		list[i].fill(attributes, row)
-		list[i].fill(status, statusOf[row["QUEUE"]])
-	}
-	writeJSON(w, http.StatusOK, map[string][]resource{"queue": list})
-	return nil
+	statusOf := map[string]json.RawMessage{}
+	err := s.display(r, mqsc.JSONCommand{Qualifier: "qstatus", Name: pattern, ResponseParameters: []string{"all"}}, func(row displayRow) {
+		queue := resource{}
+		queue.fill(fields, row)
+		if status, found := queue["status"]; found {
+			statusOf[row["QUEUE"]], _ = json.Marshal(status) // it has only strings and integers
+		}
+	})
+	return statusOf, err
 }

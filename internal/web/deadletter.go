@@ -49,7 +49,7 @@ func (s *Server) postUndeliverable(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
-	body, err := s.readMessageBody(r)
+	body, err := s.readMessageBody(r, nil)
 	if err != nil {
 		return err
 	}

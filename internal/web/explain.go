@@ -2,9 +2,11 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 )
 
 // maxExplainedSize is more than any MAXMSGL allows.
@@ -23,8 +25,9 @@ func (s *Server) getExplanation(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	props, err := ParseAssignments(q["property"])
+	var header []byte
 	if err == nil {
-		req.Body, err = JoinProperties(md, make([]byte, size), props)
+		header, err = JoinProperties(md, nil, props)
 	}
 	if err != nil {
 		return refuse("MQWB9104E", "%v", err)
@@ -33,6 +36,31 @@ func (s *Server) getExplanation(w http.ResponseWriter, r *http.Request) error {
 	if user := q.Get("user"); user != "" {
 		req.User = *s.opt.Manager.Access().ContextIdentity(user)
 	}
-	writeJSON(w, http.StatusOK, explain.Put(r.Context(), s.opt.Manager, req))
+	result, err := s.explainPut(r.Context(), req, header, len(header)+int(size))
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, result)
 	return nil
+}
+
+// explainPut explains a message of the given length that begins with header. It takes memory only as a real put would.
+func (s *Server) explainPut(ctx context.Context, req explain.Request, header []byte, length int) (*explain.Result, error) {
+	if s.tooLongToLoad(req.Queue, req.QMgr, length) {
+		body, err := blankBody(length)
+		if err != nil {
+			return nil, err
+		}
+		req.Body = body
+		req.MD.Format = "" // the zeros have no MQRFH2
+		return explain.Put(ctx, s.opt.Manager, req), nil
+	}
+	var room membudget.Reservation
+	if err := room.Reserve(ctx, length); err != nil {
+		return nil, err
+	}
+	defer room.Release()
+	req.Body = make([]byte, length)
+	copy(req.Body, header)
+	return explain.Put(ctx, s.opt.Manager, req), nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -24,18 +25,35 @@ const (
 
 func (s *Server) newSpool() *spool.Spool { return spool.New(store.SpillerOf(s.opt.Store)) }
 
-// readMessageBody is readBody for a message. A large one is spooled as it arrives, then waits for room in the memory
-// budget, which it holds until the request ends.
-func (s *Server) readMessageBody(r *http.Request) ([]byte, error) {
+func withHeader(header, body []byte) []byte {
+	if len(header) == 0 {
+		return body
+	}
+	return slices.Concat(header, body)
+}
+
+// readMessageBody returns header and then the request's body. A large one is spooled as it arrives, then waits for room in the
+// memory budget, which it holds until the request ends.
+func (s *Server) readMessageBody(r *http.Request, header []byte) ([]byte, error) {
 	if n := r.ContentLength; n >= 0 && n <= membudget.Large || n > maxMessage {
-		return readBody(r, maxMessage)
+		body, err := readBody(r, maxMessage)
+		return withHeader(header, body), err
 	}
 	arriving := s.newSpool()
 	defer arriving.Free()
+	arriving.Append(header)
 	if err := arriving.Receive(r.Context(), io.LimitReader(r.Body, maxMessage+1)); err != nil {
 		return nil, fmt.Errorf("reading the body: %w", err)
-	} else if arriving.Len() > maxMessage {
+	}
+	length := arriving.Len() - len(header)
+	if length > maxMessage {
 		return nil, refuse("MQWB9106E", "the body has more than %d bytes", maxMessage)
+	}
+	isRESTPut := r.PathValue("qm") != ""
+	if isRESTPut && s.tooLongToLoad(r.PathValue("q"), "", length) { // a chunked request has not told its length before
+		if err := s.checkLength(r, int64(length)); err != nil {
+			return nil, err
+		}
 	}
 	var room membudget.Reservation
 	body, err := arriving.Load(r.Context(), &room)

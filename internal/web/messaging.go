@@ -250,15 +250,3 @@ func (s *Server) getMessageList(w http.ResponseWriter, r *http.Request) error {
 	writeJSON(w, http.StatusOK, map[string][]listedMessage{"messages": list})
 	return nil
 }
-
-// readText reads the body of a request that puts or publishes one text message.
-func (s *Server) readText(r *http.Request) ([]byte, error) {
-	body, err := s.readMessageBody(r)
-	if err != nil {
-		return nil, err
-	}
-	if !isText(body) {
-		return nil, refuse("MQWB9105E", "the body is not UTF-8")
-	}
-	return body, nil
-}

@@ -151,6 +151,7 @@ type Server struct {
 	limiter    *loginLimiter
 	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
 
+	statusTurn   chan struct{} // see queueStatuses
 	topicCounts  console.History
 	queueHistory console.QueueHistory
 }
@@ -160,6 +161,7 @@ func New(o Options) *Server {
 	s := &Server{opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
 		slots: make(chan struct{}, maxRequests), urgent: make(chan struct{}, maxUrgent), timeout: paceTimeout}
 	s.limiter, s.loginSlots = newLoginLimiter(o.Clock), make(chan struct{}, maxRequests)
+	s.statusTurn = make(chan struct{}, 1)
 	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
 	s.http = &http.Server{
 		Handler:           s.guard(s.routes()),

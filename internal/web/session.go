@@ -27,6 +27,8 @@ type session struct {
 	c    *qmgr.Conn
 	h    qmgr.Handle
 	room membudget.Reservation // for the last message, until it is spooled or put
+
+	queue, target string // as the caller named them; blank for a topic
 }
 
 // newSession connects so that gets of large messages wait for the memory budget.
@@ -47,6 +49,7 @@ func (s *Server) openQueueAt(r *http.Request, queue, target, appl string, option
 	if err != nil {
 		return nil, err
 	}
+	x.queue, x.target = queue, target
 	c := x.c
 	od := mqi.DefaultOD()
 	od.ObjectName, od.ObjectQMgrName = queue, target

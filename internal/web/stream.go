@@ -189,6 +189,10 @@ func (s *Server) putFrames(w http.ResponseWriter, r *http.Request, x *session, m
 	if err != nil {
 		return refuse("MQWB9104E", "%v", err)
 	}
+	header, err := JoinProperties(md, nil, props)
+	if err != nil {
+		return err
+	}
 	out, err := s.newLines(w)
 	if err != nil {
 		return err
@@ -197,7 +201,7 @@ func (s *Server) putFrames(w http.ResponseWriter, r *http.Request, x *session, m
 		return nil // nobody reads
 	}
 	defer s.endReads(w, x.c.Done())()
-	p := &putter{s: s, x: x, r: r, md: md, props: props, options: options, in: bufio.NewReaderSize(r.Body, 64<<10), out: out}
+	p := &putter{s: s, x: x, r: r, md: md, header: header, options: options, in: bufio.NewReaderSize(r.Body, 64<<10), out: out}
 	n, err := p.run()
 	if err == nil {
 		x.end(r.Context())
@@ -218,7 +222,7 @@ type putter struct {
 	x       *session
 	r       *http.Request
 	md      *mqi.MD
-	props   []mqi.Property
+	header  []byte // the MQRFH2 before each body, if there are properties
 	options int32
 	in      *bufio.Reader
 	out     *lines
@@ -255,7 +259,7 @@ func (p *putter) run() (int, error) {
 	}
 }
 
-// next is readFrame, but a large message waits for room in the memory budget.
+// next returns the header and the next frame. A large message waits for room in the memory budget.
 func (p *putter) next() ([]byte, error) {
 	head, err := p.in.Peek(4)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -266,11 +270,16 @@ func (p *putter) next() ([]byte, error) {
 		n = int(binary.BigEndian.Uint32(head))
 	}
 	if n <= membudget.Large || n > maxMessage {
-		return readFrame(p.in)
+		body, err := readFrame(p.in)
+		return withHeader(p.header, body), err
 	}
 	_, _ = p.in.Discard(len(head)) // they are buffered
+	if err := p.refuseTooLong(n); err != nil {
+		return nil, err
+	}
 	arriving := p.s.newSpool()
 	defer arriving.Free()
+	arriving.Append(p.header)
 	if _, err := io.CopyN(arriving, p.in, int64(n)); errors.Is(err, io.EOF) {
 		return nil, refuse("MQWB9103E", "the stream ends inside a message")
 	} else if err != nil {
@@ -283,10 +292,6 @@ func (p *putter) next() ([]byte, error) {
 func (p *putter) one(body []byte) error {
 	md, pmo := *p.md, mqi.DefaultPMO()
 	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_NEW_MSG_ID | mqi.MQPMO_FAIL_IF_QUIESCING | p.options
-	body, err := JoinProperties(&md, body, p.props)
-	if err != nil {
-		return err
-	}
 	if err := p.x.c.Put(p.r.Context(), p.x.h, &md, &pmo, body); err != nil && !isWarning(err) {
 		return err
 	}

@@ -103,28 +103,35 @@ func (s *Server) readMessage(r *http.Request, md *mqi.MD) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkLength(r); err != nil {
+	if err := s.checkLength(r, r.ContentLength); err != nil {
 		return nil, err
 	}
-	body, err := s.readText(r)
+	header, err := mqi.JoinProps(md, nil, props)
 	if err != nil {
 		return nil, err
 	}
-	return mqi.JoinProps(md, body, props)
+	data, err := s.readMessageBody(r, header)
+	if err != nil {
+		return nil, err
+	}
+	if !isText(data[len(header):]) {
+		return nil, refuse("MQWB9105E", "the body is not UTF-8")
+	}
+	return data, nil
 }
 
 // checkLength refuses a message that exceeds MAXMSGL before its body is read.
-func (s *Server) checkLength(r *http.Request) error {
-	if r.ContentLength > maxMessage {
+func (s *Server) checkLength(r *http.Request, length int64) error {
+	if length > maxMessage {
 		return nil // readBody replies with 413
 	}
 	queue := r.PathValue("q")
 	if o := s.opt.Manager.Lookup(qmgr.ClassQueue, queue); o != nil {
-		if def := o.Def(); def != nil && def.Kind == "QLOCAL" && r.ContentLength > int64(def.Int("MAXMSGL")) {
+		if def := o.Def(); def != nil && def.Kind == "QLOCAL" && length > int64(def.Int("MAXMSGL")) {
 			return mqi.E("MQPUT", queue, mqi.MQRC_MSG_TOO_BIG_FOR_Q)
 		}
 	}
-	if r.ContentLength > int64(s.opt.Manager.QmgrDef().Int("MAXMSGL")) {
+	if length > int64(s.opt.Manager.QmgrDef().Int("MAXMSGL")) {
 		return mqi.E("MQPUT", queue, mqi.MQRC_MSG_TOO_BIG_FOR_Q_MGR)
 	}
 	return nil
