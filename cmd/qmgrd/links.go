@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sort"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -256,7 +257,7 @@ func findFlag(flags []mqFlag, a string) (f *mqFlag, val string, joined bool) {
 	}
 	for i := range flags {
 		n := flags[i].name
-		if len(n) == 3 && n[2] == '=' && a[:2] == n[:2] {
+		if len(n) == 3 && n[2] == '=' && strings.HasPrefix(a, n[:2]) {
 			return &flags[i], a[2:], true
 		}
 	}
