@@ -65,7 +65,7 @@ func (e *env) exportCCDT(dir, qm, file string) error {
 	if table = append(table, '\n'); file != "" {
 		return replaceExport(file, bytes.NewReader(table), 0o644)
 	}
-	_, err = e.stdout.Write(table)
+	_, err = e.messageOutput(true).Write(table)
 	return err
 }
 

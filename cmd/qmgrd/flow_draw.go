@@ -28,7 +28,7 @@ func (e *env) flowDrawCmd() *cobra.Command {
 			if file != "" {
 				return os.WriteFile(file, flow.SVG(), 0o666)
 			}
-			_, err = e.stdout.Write(flow.SVG())
+			_, err = e.messageOutput(false).Write(flow.SVG())
 			return err
 		},
 	}

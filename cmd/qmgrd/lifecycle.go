@@ -398,7 +398,7 @@ func (e *env) statusCmd() *cobra.Command {
 				return err
 			}
 			if asJSON {
-				return json.NewEncoder(e.stdout).Encode(list)
+				return json.NewEncoder(e.messageOutput(true)).Encode(list)
 			}
 			e.printStatuses(list)
 			return nil

@@ -113,7 +113,7 @@ const topLimit = 64 << 20
 
 // topPlain prints pictures one after the other; the first needs two answers, since rates are differences.
 func (e *env) topPlain(v *top.View, f topFlags, fetch func(context.Context) (*web.Top, error)) error {
-	enc := json.NewEncoder(e.stdout)
+	enc := json.NewEncoder(e.messageOutput(true))
 	for first := true; ; first = false {
 		t, err := fetch(e.ctx)
 		if err != nil {

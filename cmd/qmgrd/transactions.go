@@ -40,7 +40,7 @@ func (e *env) trnListCmd() *cobra.Command {
 				return err
 			}
 			if asJSON {
-				return json.NewEncoder(e.stdout).Encode(list)
+				return json.NewEncoder(e.messageOutput(true)).Encode(list)
 			}
 			return e.printTransactions(list, false)
 		}}
