@@ -18,4 +18,4 @@ bench-hosts: build $(BIN)/hosts.test e2e-package ## time a JMS client after the 
 	$(HOSTS) -test.run '^$$' -test.bench JMSFailover -test.benchtime 3x
 
 bench-ha-limits: ## time a start with 2 GB queued, and commits beside a 600 MB unit of work
-	$(GO) test -vet=off -timeout 60m -run '^$$' -bench 'ColdStart|HugeUnitOfWork' -benchtime 1x ./internal/nativeha
+	$(GO) test -vet=off -timeout 60m -run '^$$' -bench 'ColdStart|HugeUnitOfWork' -benchtime 1x ./internal/testnet/replicated

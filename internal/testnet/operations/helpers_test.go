@@ -1,0 +1,14 @@
+// Package operations_test tests backups, monitoring, the trace and the logs of running queue managers.
+package operations_test
+
+import (
+	"errors"
+	"testing"
+)
+
+func must(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
