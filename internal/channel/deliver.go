@@ -53,7 +53,7 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			return nil
 		case (class != mover.Refused || why == mqi.MQRC_STORAGE_NOT_AVAILABLE) && !fast && r.mayShorten():
 			return errBatchTooLong
-		case !(fast && r.ending()) && r.triesAgain(failed, &retries):
+		case !(fast && r.ending()) && r.triesAgain(class, failed, &retries):
 			if err := r.pauseWith(ctx, m); err != nil {
 				return err
 			}
@@ -69,22 +69,22 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 }
 
 // triesAgain reports whether to repeat a failed put, and counts the attempt unless the message must wait in any case.
-func (r *receiver) triesAgain(failed mover.FailedPut, retries *int) bool {
-	class, limit := mover.Classify(failed.Reason), r.def.number("MRRTY")
+func (r *receiver) triesAgain(class mover.Class, failed mover.FailedPut, retries *int) bool {
+	limit := r.def.number("MRRTY")
 	switch {
 	case class == mover.Outage:
 		return true
 	case class == mover.Refused || limit == 0:
 		return false
-	case class == mover.Interrupted: // of a fast message, which is in no unit of work
-		*retries++
-		return *retries <= limit
+	case failed.CopyWaits:
+		return true
 	}
-	verdict := r.blockages.Judge(failed, *retries >= limit, r.e.clk.Now())
-	if verdict == mover.Retry {
-		*retries++
+	draining := r.blockages.Draining(failed, r.e.clk.Now())
+	if draining {
+		return true
 	}
-	return verdict != mover.GiveUp
+	*retries++
+	return *retries <= limit
 }
 
 // waitsForCopy decides about a full subscriber queue when a message's destination is an alias of a topic.

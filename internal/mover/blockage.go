@@ -39,7 +39,7 @@ type FailedPut struct {
 }
 
 // Blockages judges the failed puts of a mover with a limited number of retries. A full queue that is draining uses none
-// of them. Once a destination has used them up, later messages do not wait for it. The zero value is ready to use.
+// of them. The zero value is ready to use.
 type Blockages struct{ known map[Destination]*blockage }
 
 type blockage struct {
@@ -49,7 +49,8 @@ type blockage struct {
 	givenUp         bool
 }
 
-// Judge decides about a failure. exhausted says that the message has had all its retries.
+// Judge decides about a failure. exhausted says that the message has had all its retries. Later messages for its
+// destination then get none, so a channel, which owes each message MRRTY retries, asks only Draining.
 func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
 	switch {
 	case Classify(f.Reason).MustWait(), f.CopyWaits:
@@ -57,6 +58,20 @@ func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
 	case f.Reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q, f.Reason == mqi.MQRC_PERSISTENT_NOT_ALLOWED: // the destination takes other messages
 		return GiveUp
 	}
+	draining := b.Draining(f, now)
+	if draining {
+		return Wait
+	}
+	k := b.known[f.To]
+	k.givenUp = k.givenUp || exhausted
+	if k.givenUp {
+		return GiveUp
+	}
+	return Retry
+}
+
+// Draining records a failure, and reports whether its queue is full but has recently had a message removed.
+func (b *Blockages) Draining(f FailedPut, now time.Time) bool {
 	k := b.known[f.To]
 	if k == nil || now.Sub(k.failed) > blockageTime {
 		if b.known == nil || len(b.known) >= maxBlockages {
@@ -69,19 +84,13 @@ func (b *Blockages) Judge(f FailedPut, exhausted bool, now time.Time) Verdict {
 	if k.stuck.IsZero() {
 		k.stuck = now
 	}
-	if Full(f.Reason) {
-		if f.Removed != k.removed {
-			k.removed, k.drained, k.stuck, k.givenUp = f.Removed, now, now, false
-		}
-		if now.Sub(k.drained) < drainTime {
-			return Wait
-		}
+	if !Full(f.Reason) {
+		return false
 	}
-	k.givenUp = k.givenUp || exhausted
-	if k.givenUp {
-		return GiveUp
+	if f.Removed != k.removed {
+		k.removed, k.drained, k.stuck, k.givenUp = f.Removed, now, now, false
 	}
-	return Retry
+	return now.Sub(k.drained) < drainTime
 }
 
 // Waits reports whether a mover without retry settings waits for a full queue. It does so while the queue drains, and

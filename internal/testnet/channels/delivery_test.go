@@ -182,13 +182,37 @@ func TestDrainingQueueUsesNoRetries(t *testing.T) {
 	}
 }
 
-// With retries for each message, this would take several minutes.
-func TestBlockedQueueHoldsUpOthersOnlyOnce(t *testing.T) {
-	p := newPair(t, "")
-	p.alterReceiver("MRRTY(5) MRTMR(100)\nDEFINE QLOCAL(STUCK) MAXDEPTH(1)")
-	p.a.MQSC("DEFINE QREMOTE(STUCK) RNAME(STUCK) RQMNAME(B)")
-	p.a.Put("STUCK", numbered(401)...)
-	p.a.Put("R", "passes")
-	p.delivered("passes")
-	p.b.WaitDepth("DLQ", 400)
+// The backlog would need 200 seconds to use up its retries, so most of it is still waiting when the queue is repaired.
+func TestEachMessageGetsItsOwnRetries(t *testing.T) {
+	const disabled, backlog = "\nALTER QLOCAL(Q) PUT(DISABLED)", 2000
+	for name, c := range map[string]struct {
+		fault      string
+		persistent bool
+		report     int32
+	}{
+		"dead-lettered":          {fault: disabled, persistent: true},
+		"full queue":             {fault: "\nALTER QLOCAL(Q) MAXDEPTH(1)"},
+		"no dead-letter queue":   {fault: disabled + "\nALTER QMGR DEADQ(' ')"},
+		"full dead-letter queue": {fault: disabled + "\nALTER QLOCAL(DLQ) MAXDEPTH(0)"},
+		"USEDLQ(NO)":             {fault: " USEDLQ(NO)" + disabled},
+		"MQRO_DISCARD_MSG":       {fault: disabled, persistent: true, report: mqi.MQRO_DISCARD_MSG},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t, "BATCHSZ(5)")
+			p.alterReceiver("MRRTY(2) MRTMR(50)" + c.fault)
+			var messages []*mq.Message
+			for _, text := range numbered(backlog) {
+				m := mq.NewText(text)
+				m.Persistence, m.Report = mq.NonPersistent, c.report
+				if c.persistent {
+					m.Persistence = mq.Persistent
+				}
+				messages = append(messages, m)
+			}
+			p.a.PutMessage("R", messages...)
+			p.b.WaitFor("DISPLAY CHSTATUS(A.B) WHERE(MSGS GT 4)", "STATUS(PAUSED)") // several have used up their retries
+			p.b.MQSC("ALTER QLOCAL(Q) PUT(ENABLED) MAXDEPTH(5000)")
+			p.b.WaitFor("DISPLAY QLOCAL(Q) WHERE(CURDEPTH GT 1000)", "QUEUE(Q)")
+		})
+	}
 }
