@@ -48,9 +48,9 @@ func (g *getter) handle(w *worker, a assembly) error {
 	if !found {
 		return w.propagate(g.node, "NOMSG", a)
 	}
-	mode := g.node.Get("TRANMODE")
-	if w.transactional && !g.node.Yes("BROWSE") && (mode == "NO" || mode == "AUTO" && request.MD.Persistence != mqi.MQPER_PERSISTENT) {
-		w.unrepeatable = true
+	if g.outsideSyncpoint(request) {
+		w.hadEffect = true
+		w.unrepeatable = w.unrepeatable || w.transactional
 	}
 	root, err := message.Parse(message.Message{MD: request.MD, Data: request.Data, Domain: g.domain(w.flow)})
 	if len(request.Data) <= shortMessage { // a loop can hold many
@@ -67,9 +67,25 @@ func (g *getter) handle(w *worker, a assembly) error {
 		return err
 	}
 	if request.Warning != nil {
-		return w.catch(g.node, "WARNING", a, request.Warning)
+		err = w.catch(g.node, "WARNING", a, request.Warning)
+	} else {
+		err = w.propagate(g.node, "OUT", a)
 	}
-	return w.propagate(g.node, "OUT", a)
+	if err != nil && g.stopWouldLose(w, request) {
+		g.setAside(w, request)
+	}
+	return err
+}
+
+// outsideSyncpoint reports whether the node has removed its message for good.
+func (g *getter) outsideSyncpoint(r *getRequest) bool {
+	mode := g.node.Get("TRANMODE")
+	automatic := mode == "AUTO" && r.MD.Persistence != mqi.MQPER_PERSISTENT
+	return !g.node.Yes("BROWSE") && (mode == "NO" || automatic)
+}
+
+func (g *getter) stopWouldLose(w *worker, r *getRequest) bool {
+	return w.stopping() && g.outsideSyncpoint(r) && w.survivesStop(unprotectedOf(r))
 }
 
 // domain does not let the MQRFH2 hide the BLOB that RESLOC names.

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // input is an MQINPUT node.
@@ -195,6 +196,8 @@ func (r *reader) awaitTurn(g *getRequest) (done func(), err error) {
 func (r *reader) process(g *getRequest) {
 	w := r.worker
 	r.flow.messagesIn.Add(1)
+	r.holdGet(g)
+	defer w.endHeldGet((*qmgr.Conn).CommitDetached)
 	err := w.begin(g.Queue, g.MD.Persistence == mqi.MQPER_PERSISTENT)
 	consumed := err == nil && (!w.transactional || r.node.Yes("BROWSE"))
 	moreInGroup := r.node.Yes("LOGORDER") && g.MoreInGroup

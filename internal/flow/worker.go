@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // Thread roles, as DISPLAY FLSTATUS TYPE(THREAD) shows them.
@@ -38,6 +39,7 @@ type worker struct {
 	replies []pendingReply
 
 	gaveWayTo *mover.Destination // of the put for whose full queue the last invocation was backed out
+	heldGet   *qmgr.Detached     // see holdGet
 
 	invocation
 }
@@ -59,6 +61,7 @@ type invocation struct {
 	putAgain                  bool   // a put to worker.gaveWayTo has succeeded
 	overLimit                 bool   // it has run out of time, memory or aggregation storage
 	accounted                 bool   // something was put or stored, or a discard was recorded
+	hadEffect                 bool   // it has put or removed a message other than its input, or changed an aggregation
 	current                   *node  // the node being charged for the time since mark
 	mark                      time.Time
 }
@@ -155,8 +158,10 @@ func (w *worker) aggregate(b *binding, change func(aggr.Aggregator)) error {
 	})
 	if err != nil {
 		w.overLimit = true
+		return err
 	}
-	return err
+	w.hadEffect = true
+	return nil
 }
 
 // retryDelay is the pause after a number of failures: 1 s, 2 s, 4 s and so on up to a minute.

@@ -1,0 +1,140 @@
+package flow
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// unprotected is a message that a backout would not return to its queue.
+type unprotected struct {
+	aggr.Reply
+	source string // the queue whose BOQNAME applies
+	held   bool   // its get is worker.heldGet
+}
+
+func unprotectedOf(r *getRequest) unprotected {
+	return unprotected{Reply: aggr.Reply{MD: r.MD, Data: r.Data}, source: r.Queue}
+}
+
+// inputQueue returns the queue from which a flow got the message. A stored reply has its own record of that.
+func (m *unprotected) inputQueue() string { return cmp.Or(m.Source, m.source) }
+
+// consumed notes messages that the invocation has taken. The first is its input message.
+func (w *worker) consumed(source string, messages ...aggr.Reply) {
+	if w.transactional {
+		return
+	}
+	for _, m := range messages {
+		held := w.heldGet != nil && len(w.unprotected) == 0
+		w.unprotected = append(w.unprotected, unprotected{Reply: m, source: source, held: held})
+	}
+}
+
+func (w *worker) stopping() bool { return w.flow.abort.Err() != nil }
+
+// survivesStop reports whether a clean stop would have kept the message on its queue.
+func (w *worker) survivesStop(m unprotected) bool {
+	return m.Persistent() || w.flow.engine.queueAttr(m.inputQueue(), "NPMCLASS") == "HIGH"
+}
+
+// holdGet leaves the nontransactional get of an NPMCLASS(HIGH) message uncommitted, apart from the flow's unit of work. A stop
+// can then return the message to its place, even if the queue is full. Persistent and shared messages are not held, because
+// a crash would deliver them again.
+func (r *reader) holdGet(g *getRequest) {
+	w, m := r.worker, unprotectedOf(g)
+	if m.Persistent() || r.node.Get("TRANMODE") == "YES" || r.node.Yes("BROWSE") || r.node.Yes("COMITGRP") {
+		return
+	}
+	if w.survivesStop(m) && !r.flow.engine.isShared(m.source) {
+		w.heldGet, _ = w.session.conn.Detach() // after an error, the commit of the get fails too
+	}
+}
+
+// endHeldGet commits or withdraws the held get, if there is one.
+func (w *worker) endHeldGet(end func(*qmgr.Conn, ...*qmgr.Detached) error) {
+	held := w.heldGet
+	w.heldGet = nil
+	if held == nil || w.session.conn == nil { // the end of a connection backs it out
+		return
+	}
+	if err := end(w.session.conn, held); err != nil {
+		w.flow.reportError(w.owner, err)
+	}
+}
+
+// dispose deals with the unprotected messages of an invocation that has been backed out. TRANMODE(NO) asks for them to
+// be discarded if the flow fails. interrupted says that the queue manager was the cause instead.
+func (w *worker) dispose(cause error, interrupted bool) {
+	for _, m := range w.unprotected {
+		kept := w.keep(m, interrupted)
+		switch {
+		case !kept:
+			w.flow.logf(zerolog.ErrorLevel, w.owner, "message %X is discarded, because it was not got under syncpoint: %v", m.MD.MsgID[:], cause)
+			w.flow.engine.qm.Discarded(discard.Event{Reason: discard.FlowFailed, Count: 1, Object: w.flow.graph.Name})
+		case mover.Reason(cause) == mqi.MQRC_CALL_INTERRUPTED:
+			w.flow.logf(zerolog.WarnLevel, w.owner, "message %X may also reach its destination; check before you retry it: %v", m.MD.MsgID[:], cause)
+		}
+	}
+	w.unprotected = nil
+}
+
+// keep saves a message if it must survive, and reports whether it did.
+func (w *worker) keep(m unprotected, interrupted bool) bool {
+	switch {
+	case m.held && w.session.conn == nil:
+		return true
+	case w.stopping() && w.survivesStop(m):
+		return w.keepOverStop(m)
+	}
+	return interrupted && m.Persistent() && w.rescue(m)
+}
+
+// keepOverStop prefers the backout queue for a message that is partly processed, because the flow would repeat that part.
+func (w *worker) keepOverStop(m unprotected) bool {
+	if w.hadEffect || !m.held {
+		rescued := w.rescue(m)
+		if rescued {
+			return true
+		}
+	}
+	if m.held {
+		w.endHeldGet((*qmgr.Conn).WithdrawDetached)
+		return true
+	}
+	return w.save(m, func(s *session) (string, error) {
+		return m.inputQueue(), mover.Put1(s.ctx, s.conn, mover.Destination{Queue: m.inputQueue()}, m.MD, m.Data, mover.PutOptions{})
+	})
+}
+
+// rescue moves a message to the backout or dead-letter queue.
+func (w *worker) rescue(m unprotected) bool {
+	return w.save(m, func(s *session) (string, error) { return s.sideline(m.source, m.MD, m.Data) })
+}
+
+// save commits the put of a message on a connection of its own, even while the flow is being stopped.
+func (w *worker) save(m unprotected, put func(*session) (queue string, err error)) bool {
+	s := w.flow.engine.newSession(context.WithoutCancel(w.flow.abort), w.flow.graph.Name)
+	s.internal = true
+	defer s.close()
+	if s.connect() != nil {
+		return false
+	}
+	queue, err := put(s)
+	if err == nil {
+		err = s.commit()
+	}
+	if err != nil {
+		return false
+	}
+	w.flow.logf(zerolog.ErrorLevel, w.owner, "message %X was not got under syncpoint and could not be processed; it is on %s",
+		m.MD.MsgID[:], queue)
+	return true
+}

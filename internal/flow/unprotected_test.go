@@ -1,0 +1,63 @@
+package flow_test
+
+import (
+	"strconv"
+	"testing"
+)
+
+func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {
+	const (
+		input    = "ADDINST(7); IN MQINPUT QNAME(F.IN) TRANMODE(AUTO); OUT MQOUTPUT QNAME(O.OUT)"
+		direct   = input + "; IN > OUT"
+		copying  = input + "; COPY MQOUTPUT QNAME(R.A); IN > COPY > OUT"
+		getting  = input + "; GET MQGET QNAME(HELD) TRANMODE(AUTO); IN > GET > OUT"
+		noBackup = "; ALTER QMGR DEADQ(' '); ALTER QLOCAL(BO) PUT(DISABLED)"
+	)
+	for name, c := range map[string]struct {
+		items, beforeStop       string
+		waiting, setAside, held int
+	}{
+		"unprocessed":                       {direct, "", 45, 0, 50},
+		"unprocessed, on a closed queue":    {direct, "; ALTER QLOCAL(F.IN) PUT(DISABLED)" + noBackup, 45, 0, 50},
+		"partly processed":                  {copying, "", 37, 8, 50},
+		"partly processed, without BOQNAME": {copying, noBackup, 45, 0, 50},
+		"of an MQGET node":                  {getting, "", 37, 16, 37},
+		"of an MQGET node, without BOQNAME": {getting, noBackup, 45, 0, 45},
+	} {
+		scenario(t, name, func(r *rig) {
+			r.useDisk()
+			r.makeHigh("F.IN", "O.OUT", "BO", "HELD")
+			r.mqsc("ALTER QLOCAL(O.OUT) MAXDEPTH(5)")
+			for i := range 50 {
+				r.send("F.IN", strconv.Itoa(i), nonpersistent)
+				r.send("HELD", strconv.Itoa(i), nonpersistent)
+			}
+			r.flow("F", c.items)
+			r.pass(2)
+			r.mqsc("ALTER QLOCAL(F.IN) GET(DISABLED)" + c.beforeStop)
+			r.restart()
+			r.equal("delivered", r.depth("O.OUT"), 5)
+			r.equal("on the input queue", r.depth("F.IN"), c.waiting)
+			r.equal("on the backout queue", r.depth("BO"), c.setAside)
+			r.equal("on the queue of the MQGET node", r.depth("HELD"), c.held)
+		})
+	}
+}
+
+func TestHighMessagesStayNontransactional(t *testing.T) {
+	scenario(t, "a failure is not retried", func(r *rig) {
+		r.makeHigh("F.IN")
+		r.mqsc("ALTER QLOCAL(O.OUT) PUT(DISABLED)")
+		r.flow("F", "IN MQINPUT QNAME(F.IN) TRANMODE(AUTO); COPY MQOUTPUT QNAME(R.A); OUT MQOUTPUT QNAME(O.OUT); IN > COPY > OUT")
+		r.put("F.IN", "once", nonpersistent)
+		r.mqsc("STOP FLOW(F)")
+		r.want("R.A", "once")
+		r.equal("kept", r.depth("F.IN")+r.depth("BO"), 0)
+	})
+}
+
+func (r *rig) makeHigh(queues ...string) {
+	for _, queue := range queues {
+		r.mqsc("ALTER QLOCAL(" + queue + ") NPMCLASS(HIGH)")
+	}
+}
