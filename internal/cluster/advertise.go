@@ -47,6 +47,8 @@ func (s *Service) checks() []executor.Check {
 		{Class: objdef.ClassTopic, Validate: s.validateTopic,
 			Concerns: func(_, next *objdef.Def) bool { return next != nil && clustered(next) }},
 		{Class: objdef.ClassQmgr, Validate: s.validateQmgr},
+		{Class: objdef.ClassQmgr, Validate: s.warnOfLostClass, Concerns: changes("DEFCLXQ")},
+		{Class: objdef.ClassQueue, Validate: s.warnOfLostClass, Concerns: changes("CLCHNAME")},
 	}
 }
 

@@ -25,11 +25,15 @@ const (
 
 // assignedQueue returns the transmission queue that CLCHNAME and DEFCLXQ give to a channel.
 func (s *Service) assignedQueue(channel string) string {
+	return assignedAmong(s.qm.QmgrDef(), s.definitions(objdef.ClassQueue), channel)
+}
+
+func assignedAmong(manager *objdef.Def, queues []*objdef.Def, channel string) string {
 	queue, best := transmitQueue, -1
-	if s.qm.QmgrDef().Get("DEFCLXQ") == "CHANNEL" {
+	if manager.Get("DEFCLXQ") == "CHANNEL" {
 		queue = transmitPrefix + channel
 	}
-	for _, d := range s.definitions(objdef.ClassQueue) {
+	for _, d := range queues {
 		if d.Kind == "QLOCAL" && d.Get("USAGE") == "XMITQ" {
 			if n := specificity(d.Get("CLCHNAME"), channel); n > best {
 				queue, best = d.Name, n
@@ -106,6 +110,7 @@ func (s *Service) switchTo(ctx context.Context, snd *sender, to string) error {
 		return err
 	}
 	from := snd.queue()
+	s.logLostClass(snd.name, from, to)
 	for attempt := 1; snd.queue() != to; attempt++ {
 		used := snd.lastUsed.Load()
 		s.pause(quietTime, nil)

@@ -23,6 +23,11 @@ func ruleNPMClass(x *Request, d, _ *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	default:
 		return nil
 	}
-	x.nameWarnings = append(x.nameWarnings, attr.Message{ID: msgClassIgnored, Inserts: []string{d.Name, why}})
+	x.WarnHighHasNoEffect(d.Name, why)
 	return nil
+}
+
+// WarnHighHasNoEffect adds to a successful reply that NPMCLASS(HIGH) will not keep the messages of a queue or a channel.
+func (x *Request) WarnHighHasNoEffect(on, because string) {
+	x.nameWarnings = append(x.nameWarnings, attr.Message{ID: msgClassIgnored, Inserts: []string{on, because}})
 }
