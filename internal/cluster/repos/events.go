@@ -74,10 +74,7 @@ type Remove struct{ QMID string }
 func (e Remove) apply(m *Machine) {
 	if s := m.sets[e.QMID]; s != nil && s != m.own && m.own.Full {
 		m.mark(e.QMID, Mark{Joins: s.Joins, By: m.own.Name})
-		if len(s.Receivers()) > 0 && !m.superseded(s.Member) { // tell the member, in case it is running
-			m.noteContact(s.Contact())
-			m.send(Address{QMID: e.QMID}, &Message{Type: Update})
-		}
+		m.tellRemoved(s)
 	}
 }
 

@@ -154,6 +154,26 @@ func TestSilentMemberIsRemovedAndRejoinsByItself(t *testing.T) {
 	w.wantConverged(w.nodes...)
 }
 
+func TestFullRepositoriesThatRemovedEachOtherForSilenceRejoin(t *testing.T) {
+	for _, partitions := range [][]int{{0, 1}, {0, 1, 0, 0}, {0, 1, 0, 1}, {0, 1, 1, 0}, {0, 1, 2, 3}} {
+		for seed := range uint64(3) {
+			w := newNetwork(t, len(partitions), seed)
+			w.settle()
+			for i, n := range w.nodes {
+				n.partition = partitions[i]
+			}
+			w.run(100*24, time.Hour)
+			w.wantLog(w.nodes[0], "removing M1_1")
+			w.wantLog(w.nodes[1], "removing M0_1")
+			for _, n := range w.nodes {
+				n.partition = 0
+			}
+			w.run(60, time.Minute)
+			w.wantConverged(w.nodes...)
+		}
+	}
+}
+
 func TestNothingExpiresWhileFullRepositoriesAreDown(t *testing.T) {
 	w, n := settled(t)
 	w.nodes[0].machine, w.nodes[1].machine = nil, nil

@@ -36,16 +36,34 @@ func (msg *Message) apply(m *Machine) {
 	}
 }
 
-// takeMarks merges the sender's removals. A removed member can only report its own.
+// takeMarks merges the sender's removals. A removed member can only report its own, and that it has removed this one for silence too.
 func (m *Machine) takeMarks(msg *Message) {
 	if maps.Equal(msg.Marks, m.local.Marks) {
 		return
 	}
+	var heard []*Set // members that are said to be silent, although this full repository hears them
 	for _, qmid := range slices.Sorted(maps.Keys(msg.Marks)) {
-		if qmid == msg.From.QMID || !m.removed(msg.From.Member) {
+		if s := m.sets[qmid]; s != nil && s != m.own && m.own.Full && msg.Marks[qmid].Silent && m.local.Silence[qmid] < warnSilence {
+			heard = append(heard, s)
+		}
+		mutual := qmid == m.own.QMID && msg.Marks[qmid].Silent && m.local.Marks[msg.From.QMID].Silent
+		if qmid == msg.From.QMID || mutual || !m.removed(msg.From.Member) {
 			m.noticeRemoval(m.sets[qmid], msg.Marks[qmid], msg.From)
 			m.mark(qmid, msg.Marks[qmid])
 		}
+	}
+	for _, s := range heard {
+		if m.removed(s.Member) {
+			m.tellRemoved(s) // it rejoins now, not with its daily digest
+		}
+	}
+}
+
+// tellRemoved sends the marks to a member that has been removed, in case it is running.
+func (m *Machine) tellRemoved(s *Set) {
+	if len(s.Receivers()) > 0 && !m.superseded(s.Member) {
+		m.noteContact(s.Contact())
+		m.send(Address{QMID: s.QMID}, &Message{Type: Update})
 	}
 }
 
