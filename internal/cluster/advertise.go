@@ -30,6 +30,9 @@ func (s *Service) hooks() []qmgr.ObjectHook {
 			s.changes.Add(1)
 			s.wake.raise()
 		}
+		if isSystemQueue(old) || isSystemQueue(next) {
+			s.updated.raise()
+		}
 	}
 	return []qmgr.ObjectHook{
 		{Class: objdef.ClassQueue, Changed: changed},

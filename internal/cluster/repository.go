@@ -41,6 +41,7 @@ func (s *Service) update(fn func(*repository) error) error {
 	if old != next {
 		s.announce(old, next)
 	}
+	s.updated.raise()
 	return err
 }
 
@@ -82,6 +83,7 @@ func (s *Service) announce(old, next *view) {
 			s.opt.Channels.StartSender(name) // the partner is back or its address has changed
 		}
 	}
+	s.senderChanged.raise()
 	s.notifyWatchers(old, next)
 }
 
@@ -143,7 +145,7 @@ func (r *repository) step(cluster string, e repos.Event) {
 func (r *repository) clusters() []string { return slices.Sorted(maps.Keys(r.machines)) }
 
 // tick reports channel starts and the passing of time to the machines.
-func (r *repository) tick() error {
+func (r *repository) tick() {
 	v := r.s.view.Load()
 	for _, def := range v.senders {
 		if def.connected.Swap(false) {
@@ -160,7 +162,18 @@ func (r *repository) tick() error {
 	}
 	r.checkQueues()
 	r.review()
-	return nil
+}
+
+// idleTime returns how long tick has nothing to do, up to an hour.
+func (r *repository) idleTime() time.Duration {
+	if !r.reviewed {
+		return 0
+	}
+	idle, now := time.Hour, r.s.now()
+	for _, m := range r.machines {
+		idle = min(idle, m.Due().Sub(now))
+	}
+	return idle
 }
 
 var errNotRunning = errors.New("the cluster repository is not running")

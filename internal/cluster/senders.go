@@ -171,6 +171,7 @@ func (s *Service) Changed(c channel.Change) {
 		return
 	}
 	def.health.Store(int32(healthOf(c)))
+	s.senderChanged.raise()
 	switch c.State {
 	case channel.Running:
 		// The digest that follows a start waits until a refusal is over. It would end the retry wait, and so cause the next start.

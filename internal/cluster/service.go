@@ -62,6 +62,10 @@ type Service struct {
 	sweep   signal        // for sweepSenders
 	workers sync.Once
 
+	// These end the sleep of an idle worker, which then resumes its ticks.
+	updated       signal // for maintain
+	senderChanged signal // for sweepSenders
+
 	turn        invariants.Turn // guards repo; held over commits
 	repo        *repository     // nil until loaded, and after a failed commit
 	queueStatus [2]mqi.RC       // of the system queues, as last logged; guarded by turn
@@ -87,9 +91,19 @@ func (s signal) raise() {
 	}
 }
 
+// take clears the signal, and reports whether it was raised.
+func (s signal) take() bool {
+	select {
+	case <-s:
+		return true
+	default:
+		return false
+	}
+}
+
 // New returns a service, which Register adds to a queue manager.
 func New(o Options) *Service {
-	s := &Service{opt: o, wake: make(signal, 1), sweep: make(signal, 1)}
+	s := &Service{opt: o, wake: make(signal, 1), sweep: make(signal, 1), updated: make(signal, 1), senderChanged: make(signal, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.view.Store(&view{replaced: make(chan struct{})})
 	return s
@@ -139,21 +153,45 @@ func (s *Service) current() *view {
 func (s *Service) maintain() {
 	for s.ctx.Err() == nil {
 		began := s.now()
-		s.report(s.update((*repository).tick))
+		idle := s.tick()
 		s.defineAutoSenders()
 		var tick <-chan time.Time
+		var updated signal
 		if v := s.view.Load(); len(v.clusters) > 0 || len(v.senders) > 0 || v.changes != s.changes.Load() {
 			s.workers.Do(s.startWorkers)
-			tick = s.qm.Clock().After(tickInterval)
+			tick = s.qm.Clock().After(max(idle, tickInterval))
+			if idle > tickInterval {
+				updated = s.updated
+			}
 		}
 		took := s.now().Sub(began)
 		select {
 		case <-s.wake:
 			s.pause(min(coalesceDelay+2*took, tickInterval), nil)
+		case <-updated:
+			s.updated.raise() // for tick
 		case <-tick:
 		case <-s.ctx.Done():
 		}
 	}
+}
+
+// tick runs the timers. It returns how long they have nothing to do, unless another update comes.
+func (s *Service) tick() (idle time.Duration) {
+	busy := s.updated.take()
+	old, next, err := s.updateInTurn(func(r *repository) error {
+		r.tick()
+		idle = r.idleTime()
+		return nil
+	})
+	if old != next {
+		s.announce(old, next)
+	}
+	s.report(err)
+	if busy || err != nil || s.opt.Auto.Uniform { // defineAutoSenders retries with each tick
+		return 0
+	}
+	return idle
 }
 
 func (s *Service) startWorkers() {

@@ -24,7 +24,7 @@ type sweeper struct {
 func (s *Service) sweepSenders() {
 	w := sweeper{s: s, empty: map[*sender]time.Time{}, stalls: map[*sender]stall{}}
 	defer w.disconnect()
-	for s.pause(tickInterval, s.sweep) {
+	for w.awaitWork() && s.pause(tickInterval, s.sweep) {
 		for name := range s.view.Load().senders {
 			if err := w.sweep(name); err != nil {
 				s.warn("moving messages that wait for cluster-sender %s failed and will be retried: %v", name, err)
@@ -32,6 +32,23 @@ func (s *Service) sweepSenders() {
 			}
 		}
 	}
+}
+
+// awaitWork sleeps while every sender is in order. It returns false if the service stops.
+func (w *sweeper) awaitWork() bool {
+	for len(w.stalls)+len(w.empty) == 0 {
+		for _, def := range w.s.view.Load().senders {
+			if !def.defined || !def.available() || len(def.Former) > 0 {
+				return true
+			}
+		}
+		select {
+		case <-w.s.senderChanged:
+		case <-w.s.ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // disconnect also backs out an unfinished move.

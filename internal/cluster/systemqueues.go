@@ -9,6 +9,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
+// isSystemQueue reports whether checkQueues looks at a definition, which may be nil.
+func isSystemQueue(d *objdef.Def) bool {
+	return d != nil && (d.Name == commandQueue || d.Name == transmitQueue)
+}
+
 // checkQueues logs how to repair an unavailable system queue. After the repair it makes up for lost repository messages.
 func (r *repository) checkQueues() {
 	s := r.s

@@ -21,9 +21,15 @@ func (s *Service) nameSenders() {
 				failed = !s.nameSender(m.def) || failed
 			}
 		}
-		s.await(s.ctx, delay, func(next *view) bool { return next.changes != v.changes })
-		if delay = min(2*delay, maxProbeDelay); !failed {
-			delay = tickInterval
+		if failed {
+			s.await(s.ctx, delay, func(next *view) bool { return next.changes != v.changes })
+			delay = min(2*delay, maxProbeDelay)
+			continue
+		}
+		delay = tickInterval
+		select {
+		case <-v.replaced:
+		case <-s.ctx.Done():
 		}
 	}
 }

@@ -141,7 +141,9 @@ func (w *network) deliver(limit int) {
 func (w *network) tick(d time.Duration) {
 	w.now = w.now.Add(d)
 	for _, n := range w.nodes {
-		w.step(n, Tick{Waiting: func(a Address) bool { return w.addresses[a].machine == nil }})
+		if n.machine != nil && !w.now.Before(n.machine.Due()) {
+			w.step(n, Tick{Waiting: func(a Address) bool { return w.addresses[a].machine == nil }})
+		}
 	}
 }
 

@@ -48,7 +48,29 @@ func (p *peer) retrySoon(now time.Time) {
 	}
 }
 
-// Tick lets time pass. The caller sends one about every second.
+// Due returns when the next Tick has work to do. Any step can change that. The time has passed if the machine needs every tick.
+func (m *Machine) Due() time.Time {
+	if m.leaving() || m.rivals && m.own.Full || m.deferred.blocks(m.own.Stamp) {
+		return m.now
+	}
+	for _, c := range m.contacts {
+		if m.removed(c.Member) {
+			return m.now
+		}
+	}
+	due := m.nextDigest
+	if m.own.Full && m.nextSilence.Before(due) {
+		due = m.nextSilence
+	}
+	for _, p := range m.order {
+		if p.pending != nil && p.pending.due.Before(due) {
+			due = p.pending.due
+		}
+	}
+	return due
+}
+
+// Tick lets time pass. The caller sends one about every second from the time that Machine.Due returns.
 type Tick struct {
 	// Waiting reports whether messages for an address are held up on the transmission queue. They are not repeated.
 	Waiting func(Address) bool
