@@ -102,7 +102,7 @@ func (e *Engine) dial(ctx context.Context, d *definition, remote address) (net.C
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	dialer := net.Dialer{KeepAlive: d.duration("KAINT", time.Second)}
-	nc, err := dialFrom(ctx, dialer, locals, net.JoinHostPort(remote.host, strconv.Itoa(cmp.Or(remote.low, defaultPort))))
+	nc, err := e.dialFrom(ctx, dialer, locals, net.JoinHostPort(remote.host, strconv.Itoa(cmp.Or(remote.low, defaultPort))))
 	if err != nil {
 		return nil, unreachable.because("%v", err)
 	}
@@ -131,7 +131,10 @@ func reuseAddress(_, _ string, c syscall.RawConn) error {
 }
 
 // dialFrom connects from the first usable local address and port.
-func dialFrom(ctx context.Context, dialer net.Dialer, locals []address, target string) (nc net.Conn, err error) {
+func (e *Engine) dialFrom(ctx context.Context, dialer net.Dialer, locals []address, target string) (nc net.Conn, err error) {
+	if e.opt.Dial != nil {
+		return e.opt.Dial(ctx, target)
+	}
 	if len(locals) == 0 {
 		return dialer.DialContext(ctx, "tcp", target)
 	}

@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -55,6 +56,8 @@ type Options struct {
 	Isolated error
 	// RecordMsgIDs makes receivers store the MsgIds of their last batch, for the export after a forced switch.
 	RecordMsgIDs bool
+	// Dial, unless it is nil, connects to a host:port in place of TCP. LOCLADDR and KAINT then have no effect.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Engine runs the message channels of a queue manager. It is a qmgr.Component.

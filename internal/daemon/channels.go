@@ -10,7 +10,8 @@ import (
 // addChannels adds the message channel engine.
 func (d *daemon) addChannels(f *features) error {
 	e := channel.New(channel.Options{Config: d.cfg.Channels, User: f.options.User, Keys: d.security.keys, Spiller: store.SpillerOf(d.store),
-		NoAutoStart: d.opt.NoAutoStart, LoopbackOnly: d.loopbackOnly(), Isolated: d.isolation(), RecordMsgIDs: d.ha.link() != nil})
+		NoAutoStart: d.opt.NoAutoStart, LoopbackOnly: d.loopbackOnly(), Isolated: d.isolation(), RecordMsgIDs: d.ha.link() != nil,
+		Dial: d.sim.Dial})
 	d.channels = e
 	d.metrics = append(d.metrics, d.channelSamples)
 	f.options.Components = append(f.options.Components, e)

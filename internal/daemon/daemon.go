@@ -59,6 +59,7 @@ type daemon struct {
 
 	multi    *multiInstance // nil unless a standby is permitted
 	ha       *replication   // nil unless the queue manager is replicated
+	sim      Simulation     // zero unless Simulate runs the daemon
 	socket   *adminSocket
 	security *security
 	startup  *startup

@@ -18,9 +18,8 @@ func Run(ctx context.Context, o Options) error {
 	return d.finish()
 }
 
-// start runs the steps until one fails or a stop comes. A step that takes something registers its release with atEnd.
 func (d *daemon) start(ctx context.Context) {
-	for _, step := range []func(context.Context) error{
+	started := d.runSteps(ctx,
 		d.findDirectory,
 		d.takeDirectory, // a standby waits here
 		d.readConfig,
@@ -31,21 +30,29 @@ func (d *daemon) start(ctx context.Context) {
 		d.startManager,
 		d.runStartupScripts,
 		d.startApplications,
+		d.prepareClients,
 		d.bindEndpoints,
 		d.endTrial,
-	} {
+	)
+	if started {
+		d.admit()
+		d.announce()
+	}
+}
+
+// runSteps runs the steps until one fails or a stop comes, and reports whether the queue manager is running.
+// A step that takes something registers its release with atEnd.
+func (d *daemon) runSteps(ctx context.Context, steps ...func(context.Context) error) bool {
+	for _, step := range steps {
 		err := step(ctx)
 		if err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) && !d.giveRoleBack(ctx, err) {
 			d.fail(lifecycle.Failure{Stop: StopRequest{Mode: store.Immediate, Why: "the start"}, Err: err})
 		}
 		if d.life.State().Leaving() {
-			return
+			return false
 		}
 	}
-	if d.life.Send(lifecycle.Started{}).Served {
-		d.admit()
-		d.announce()
-	}
+	return d.life.Send(lifecycle.Started{}).Served
 }
 
 // finish waits for a reason to end, and undoes the steps in reverse. It serves failed, cancelled and complete starts alike.

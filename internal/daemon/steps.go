@@ -214,13 +214,18 @@ func (d *daemon) startApplications(ctx context.Context) error {
 	return nil
 }
 
-// bindEndpoints binds the remaining ports and the local socket. Their peers wait until the start is complete.
-func (d *daemon) bindEndpoints(context.Context) error {
+// prepareClients creates the server for clients and for the channels of other queue managers.
+func (d *daemon) prepareClients(context.Context) error {
 	d.clients = clients.New(clients.Options{Manager: d.qm, Log: d.log, Clock: d.clk, Keys: d.security.keys, Channels: d.channels, Early: d.early,
 		Config: d.cfg, Dev: d.opt.Dev, Breakable: d.opt.Temporary != nil, AwaitedRule: d.security.awaitedRule,
 		Protocol: fap.Options{Spiller: store.SpillerOf(d.store), Arrived: d.lowLatency()}})
 	d.qm.Connections().SetClientHost(d.clients)
 	d.balanced.server.Store(d.clients.Remote())
+	return nil
+}
+
+// bindEndpoints binds the remaining ports and the local socket. Their peers wait until the start is complete.
+func (d *daemon) bindEndpoints(context.Context) error {
 	d.socket.holdRequests()
 	if d.ha != nil {
 		d.ha.stopMetrics()

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -39,8 +39,9 @@ type Job struct {
 type job struct {
 	Job // changes only once the job has started, and then belongs to Run
 
-	key    []byte
-	stored sync.Once
+	key     []byte
+	storing invariants.Turn
+	stored  atomic.Bool
 
 	// These are guarded by Service.mu.
 	started    bool            // it takes on no more work
@@ -83,7 +84,7 @@ func Load(m *qmgr.Manager, network Network) (*Service, error) {
 	s := &Service{m: m, network: network, wake: make(chan struct{}, 1), senders: map[pubsub.Peer]*sender{}, jobs: map[pubsub.Peer][]*job{}}
 	return s, m.RangeState(store.TableMeta, []byte(keyPrefix), func(key, value []byte) error {
 		j := &job{key: slices.Clone(key), started: true}
-		j.stored.Do(func() {})
+		j.stored.Store(true)
 		if number, err := strconv.ParseUint(string(key[len(keyPrefix):]), 16, 64); err == nil && json.Unmarshal(value, &j.Job) == nil {
 			s.lastKey, s.jobs[j.Peer] = number, append(s.jobs[j.Peer], j)
 		}
@@ -166,7 +167,17 @@ func (s *Service) announce(j *job) {
 }
 
 // store submits a new job. If the store refuses it, the job still runs until the queue manager stops.
-func (s *Service) store(j *job) { j.stored.Do(func() { s.m.SubmitState(j.entry(j.Job)) }) }
+func (s *Service) store(j *job) {
+	if j.stored.Load() {
+		return
+	}
+	j.storing.Lock()
+	defer j.storing.Unlock()
+	if !j.stored.Load() {
+		s.m.SubmitState(j.entry(j.Job))
+		j.stored.Store(true)
+	}
+}
 
 // start returns a peer's first job, which then takes on no more work. It returns nil until its publications all have numbers.
 func (s *Service) start(peer pubsub.Peer) *job {
