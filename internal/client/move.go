@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net/http/httptrace"
 	"strings"
 	"time"
 
@@ -54,8 +55,14 @@ func (c *Conn) followMove(ctx context.Context) bool {
 }
 
 func (c *Conn) connectIfTarget(ctx context.Context, o *Options, addr string, target int32) bool {
-	ctx, cancel := context.WithTimeout(ctx, moveProbeTime)
+	ctx, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
+	limit := time.AfterFunc(moveProbeTime, cancel)
+	defer limit.Stop()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ // package net calls these, so the limit leaves out the lookup
+		DNSStart: func(httptrace.DNSStartInfo) { limit.Stop() },
+		DNSDone:  func(httptrace.DNSDoneInfo) { limit.Reset(moveProbeTime) },
+	})
 	if c.connectTo(ctx, o, addr) != nil {
 		return false
 	}

@@ -32,7 +32,7 @@ const (
 	reconnectTime  = 30 * time.Minute
 	reconnectFirst = 50 * time.Millisecond
 	reconnectPause = 5 * time.Second
-	attemptTime    = 15 * time.Second
+	attemptTime    = 20 * time.Second // a silent name server can cost five seconds here, and ten at the queue manager
 )
 
 // unit is what is known of the unit of work.
@@ -262,9 +262,10 @@ func (c *Conn) awaitAttempt(ctx context.Context, pause time.Duration) bool {
 
 // attempt connects once, and opens what was open.
 func (c *Conn) attempt(ctx context.Context) error {
+	moved := c.followMove(ctx)
 	ctx, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
-	if !c.followMove(ctx) {
+	if !moved {
 		if err := c.establish(ctx); err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/resolve"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -122,10 +123,22 @@ func (l *Link) accept() {
 	}
 }
 
+// prepareCalls looks up the other group before this instance leads, so that a slow name server does not delay a takeover.
+func (l *Link) prepareCalls() {
+	resolve.Prepare(l.ctx, l.cfg.Addresses...)
+	l.resolvedAt.Store(new(l.clk.Now()))
+}
+
+// waitedForNews reports whether startWait has passed, not counting the lookup of the other group.
+func (l *Link) waitedForNews() bool {
+	now, resolved := l.clk.Now(), l.resolvedAt.Load()
+	return resolved != nil && min(now.Sub(l.began), now.Sub(*resolved)) >= startWait
+}
+
 func (l *Link) keepCalling(address string) {
 	for pause := time.Duration(0); l.sleep(l.ctx, pause); pause = min(max(2*pause, minRedial), maxRedial) {
 		if l.connected() == nil {
-			if raw, err := (&net.Dialer{Timeout: dialLimit}).DialContext(l.ctx, "tcp", address); err == nil {
+			if raw, err := resolve.Dial(l.ctx, address, dialLimit); err == nil {
 				l.open(raw, true)
 			} else if l.connected() == nil {
 				l.noteProblem(err)

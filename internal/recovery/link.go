@@ -75,6 +75,7 @@ type Link struct {
 	calls        chan func()
 	command      atomic.Bool // one is running
 	serving      atomic.Bool // applications are admitted
+	resolvedAt   atomic.Pointer[time.Time]
 	currentAt    atomic.Int64
 	rebases      atomic.Uint64
 	progress     progress
@@ -102,6 +103,9 @@ func New(c Config, node *replica.Node) (_ *Link, err error) {
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
 	if l.listener != nil {
 		l.running.Go(l.accept)
+	}
+	if c.Enabled {
+		l.running.Go(l.prepareCalls)
 	}
 	l.running.Go(l.removeStaleScratch)
 	l.running.Go(l.keepReadingRole)

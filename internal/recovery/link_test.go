@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type site struct {
 	store   store.Store
 	stopped chan struct{}
 	live    chan error
+	host    string // by which the other site calls it, if not by address
 }
 
 func must(t *testing.T, errs ...error) {
@@ -61,7 +63,8 @@ func startSiteWith(t *testing.T, o store.Options, name string, peer *site) *site
 	}
 	c.ReadRole = func() (history.Role, error) { return role, nil }
 	if peer != nil {
-		c.Addresses = []string{peer.listener.Addr().String()}
+		ip, port, _ := net.SplitHostPort(peer.listener.Addr().String())
+		c.Addresses = []string{net.JoinHostPort(cmp.Or(peer.host, ip), port)}
 	}
 	node, err := replica.Start(replica.Config{Name: name, Instances: []replica.Instance{{Name: name}}, Store: c.Store,
 		HeartbeatInterval: 50 * time.Millisecond,

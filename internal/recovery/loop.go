@@ -251,7 +251,7 @@ func (l *Link) changeSetting(state history.State) error {
 }
 
 func (l *Link) reviewStart() error {
-	decided := !l.cfg.Enabled || l.heard.Role != "" || l.clk.Now().Sub(l.began) >= startWait
+	decided := !l.cfg.Enabled || l.heard.Role != "" || l.waitedForNews()
 	switch {
 	case l.started:
 	case l.stored.Role == history.Live && decided:

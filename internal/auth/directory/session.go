@@ -2,7 +2,6 @@ package directory
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/resolve"
 )
 
 const (
@@ -105,16 +105,8 @@ func (d *Directory) dial(ctx context.Context, server string) (*ldap.Conn, error)
 	if d.opt.LoopbackOnly && !auth.IsLoopback(host) {
 		return nil, errors.New("not called because QMGRD_LOOPBACK_ONLY is set")
 	}
-	dialer, secure := &net.Dialer{Timeout: serverTimeout}, d.cfg.security != "NO"
-	dial := dialer.DialContext
-	if secure {
-		config, err := d.opt.TLS(host, d.cfg.security == "YES")
-		if err != nil {
-			return nil, err
-		}
-		dial = (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext
-	}
-	nc, err := dial(ctx, "tcp", server)
+	secure := d.cfg.security != "NO"
+	nc, err := d.connect(ctx, server, host, secure)
 	if secure && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
 		return nil, fmt.Errorf("the server ended the TLS handshake (%w); SECCOMM(%s) needs its ldaps port", err, d.cfg.security)
 	}
@@ -129,6 +121,17 @@ func (d *Directory) dial(ctx context.Context, server string) (*ldap.Conn, error)
 	conn.SetTimeout(serverTimeout)
 	conn.Start()
 	return conn, nil
+}
+
+func (d *Directory) connect(ctx context.Context, server, host string, secure bool) (net.Conn, error) {
+	if !secure {
+		return resolve.Dial(ctx, server, serverTimeout)
+	}
+	config, err := d.opt.TLS(host, d.cfg.security == "YES")
+	if err != nil {
+		return nil, err
+	}
+	return resolve.DialTLS(ctx, server, serverTimeout, config)
 }
 
 // The result codes that say something about the user. Any other is a failure of that server.
