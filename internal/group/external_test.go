@@ -58,7 +58,8 @@ func writeFile(t *testing.T, content string) string {
 func loopbackCertificate(t *testing.T) (certFile, keyFile string) {
 	_, private, err := ed25519.GenerateKey(rand.Reader)
 	check(t, err)
-	template := &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(time.Hour)}
+	template := &x509.Certificate{DNSNames: []string{"localhost"},
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(time.Hour)}
 	c, err := certtest.Issue(template, private, nil)
 	check(t, err)
 	return writeFile(t, c.CertPEM), writeFile(t, c.KeyPEM)

@@ -77,7 +77,7 @@ func newMember(t testing.TB, name string, c node.Config, o testnet.Options, earl
 	m := &member{Node: testnet.New(t, name, o), config: c}
 	m.config.Group, m.config.Member, m.config.Dir = "QSG1", name, filepath.Join(m.Dir(), daemon.GroupDir)
 	m.config.LeaseSeconds = cmp.Or(c.LeaseSeconds, longLease)
-	if !c.External() {
+	if !c.External() && c.Listen == "" {
 		m.config.Listen = testnet.FreeAddr(t)
 	}
 	var neighbors []node.Config

@@ -5,11 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,7 +21,7 @@ import (
 const (
 	keyLifetime      = 15 * time.Minute
 	fetchInterval    = 10 * time.Second // the least time between fetches
-	fetchTimeout     = 5 * time.Second
+	fetchTimeout     = 5 * time.Second  // for the connection, and again for the reply
 	maxSkippedLogged = 10
 	maxKeySet        = 1 << 20
 )
@@ -85,7 +82,7 @@ func (s *keySource) renew(ctx context.Context) *keySet {
 		return old
 	}
 	keys, err := s.fetch(ctx)
-	next := &keySet{keys: keys, fetched: now, tried: now}
+	next := &keySet{keys: keys, fetched: now, tried: s.opt.Clock.Now()} // the logins that have waited share a slow failure
 	if err != nil {
 		next.keys, next.fetched = old.keys, old.fetched
 		next.err = outage{fmt.Errorf("the keys of issuer %s cannot be fetched: %w", s.Name, err)}
@@ -96,14 +93,7 @@ func (s *keySource) renew(ctx context.Context) *keySet {
 }
 
 func (s *keySource) fetch(ctx context.Context) ([]jose.JSONWebKey, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
-	body, err := s.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	data, err := io.ReadAll(io.LimitReader(body, maxKeySet+1))
+	data, err := s.read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -124,32 +114,6 @@ func (i Issuer) CheckKeyFile() error {
 		return errors.New("the key set has no public signature key")
 	}
 	return err
-}
-
-// open follows no redirect and uses no proxy.
-func (s *keySource) open(ctx context.Context) (io.ReadCloser, error) {
-	u, _ := url.Parse(s.Endpoint) // Check has passed
-	if u.Scheme == "file" {
-		return os.Open(u.Path)
-	}
-	if s.opt.LoopbackOnly && !auth.IsLoopback(u.Hostname()) {
-		return nil, fmt.Errorf("%s is not called because QMGRD_LOOPBACK_ONLY is set", u.Hostname())
-	}
-	config, err := s.opt.TLS()
-	if err != nil {
-		return nil, err
-	}
-	request := &http.Request{Method: http.MethodGet, URL: u, Header: http.Header{}}
-	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true, TLSHandshakeTimeout: fetchTimeout}
-	response, err := transport.RoundTrip(request.WithContext(ctx))
-	if err != nil {
-		return nil, err
-	}
-	if response.StatusCode != http.StatusOK {
-		response.Body.Close()
-		return nil, fmt.Errorf("the endpoint replied with status %d", response.StatusCode)
-	}
-	return response.Body, nil
 }
 
 // parseKeys returns the public signature keys of a key set. RFC 7517 requires skipping the keys that are not understood.

@@ -116,6 +116,7 @@ func runChild() error {
 
 func (c *child) perform(ctx context.Context) error {
 	if c.Action != actionCheck {
+		c.Config.resolveNodes(ctx)
 		if err := c.Config.finishRecovery(); err != nil {
 			return err
 		}

@@ -3,12 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/url"
 	"strings"
 	"time"
@@ -19,7 +17,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/resolve"
 )
 
 const (
@@ -42,27 +40,26 @@ func misconfigured(err error) bool {
 }
 
 // dial returns a client of one node. It reconnects quickly, because a member has only its lease to get back in touch.
-func (c Config) dial(endpoint string) (_ *clientv3.Client, err error) {
+func (c Config) dial(r route) (_ *clientv3.Client, err error) {
 	var settings clientv3.Config
 	switch {
 	case c.External():
 		settings, err = c.externalSettings()
-	case endpoint == localEndpoint:
-		settings.DialOptions = []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return paths.DialUnix(ctx, c.Path(socketFile))
-		})}
-	default:
+	case r.endpoint != localEndpoint:
 		settings.DialOptions = []grpc.DialOption{grpc.WithAuthority(c.serverName())}
 		settings.TLS, err = c.groupTLS()
 	}
 	if err != nil {
 		return nil, err
 	}
+	if !r.proxied { // gRPC's own dialer uses HTTPS_PROXY
+		settings.DialOptions = append(settings.DialOptions, grpc.WithNoProxy(), grpc.WithContextDialer(c.dialDirectly))
+	}
 	if c.User != "" { // otherwise the client connects in the background
 		settings.DialTimeout = requestLimit
 	}
 	retry := backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second}
-	settings.Endpoints, settings.Logger = []string{endpoint}, zap.NewNop()
+	settings.Endpoints, settings.Logger = []string{r.endpoint}, zap.NewNop()
 	settings.DialOptions = append(settings.DialOptions, grpc.WithStaticStreamWindowSize(windowSize), grpc.WithStaticConnWindowSize(windowSize),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: requestLimit}))
 	return clientv3.New(settings)
@@ -77,8 +74,8 @@ func (c Config) checkQuorum(ctx context.Context, client *clientv3.Client) error 
 }
 
 // connectTo returns a client of one node if that node has a quorum.
-func (c Config) connectTo(ctx context.Context, endpoint string) (*clientv3.Client, error) {
-	client, err := c.dial(endpoint)
+func (c Config) connectTo(ctx context.Context, r route) (*clientv3.Client, error) {
+	client, err := c.dial(r)
 	if err == nil {
 		if err = c.checkQuorum(ctx, client); err == nil {
 			return client, nil
@@ -88,17 +85,18 @@ func (c Config) connectTo(ctx context.Context, endpoint string) (*clientv3.Clien
 	if misconfigured(err) {
 		return nil, err
 	}
-	return nil, cmp.Or(c.checkTLS(ctx, endpoint), sharing.NoQuorum(err))
+	return nil, cmp.Or(c.checkTLS(ctx, r.endpoint), sharing.NoQuorum(err))
 }
 
 // connect returns a client of the first node that proves to have a quorum.
 func (c Config) connect(ctx context.Context, endpoints []string) (*clientv3.Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	clients, failures := make(chan *clientv3.Client), make(chan error, len(endpoints))
-	for _, endpoint := range endpoints {
+	routes := c.routesTo(endpoints)
+	clients, failures := make(chan *clientv3.Client), make(chan error, len(routes))
+	for _, r := range routes {
 		go func() {
-			client, err := c.connectTo(ctx, endpoint)
+			client, err := c.connectTo(ctx, r)
 			if err != nil {
 				failures <- err
 				return
@@ -111,7 +109,7 @@ func (c Config) connect(ctx context.Context, endpoints []string) (*clientv3.Clie
 		}()
 	}
 	problem := sharing.NoQuorum(errors.New("no node is ready"))
-	for range endpoints {
+	for range routes {
 		select {
 		case client := <-clients:
 			return client, nil
@@ -143,7 +141,7 @@ func (c Config) checkTLS(ctx context.Context, endpoint string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkInterval)
 	defer cancel()
-	conn, err := (&tls.Dialer{Config: settings.TLS}).DialContext(ctx, "tcp", u.Host)
+	conn, err := resolve.DialTLS(ctx, u.Host, checkInterval, settings.TLS)
 	if err == nil {
 		defer conn.Close()
 		_ = conn.SetDeadline(time.Now().Add(checkInterval / 5))
@@ -160,6 +158,7 @@ func (c Config) checkTLS(ctx context.Context, endpoint string) error {
 
 // Connect returns a client for a command that runs beside the member. It waits out an election.
 func (c Config) Connect(ctx context.Context) (*clientv3.Client, error) {
+	c.resolveNodes(ctx)
 	for start := time.Now(); ; {
 		endpoints := c.Endpoints
 		if !c.External() {

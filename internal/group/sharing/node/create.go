@@ -94,6 +94,7 @@ func (c *Config) prepareEmbedded(ctx context.Context, keyFile string, neighbors 
 			return err
 		}
 	}
+	c.resolveNodes(ctx)
 	_, err := c.listNodes(ctx, c.Join)
 	if _, wrongKey := errors.AsType[*tls.CertificateVerificationError](err); wrongKey {
 		return fmt.Errorf("%s is not the key of the group at %s", keyFile, c.Join)

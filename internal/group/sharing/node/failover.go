@@ -50,7 +50,7 @@ func (f *failover) choose(ctx context.Context) {
 		current = f.client.Endpoints()[0]
 	}
 	if current != localEndpoint && slices.Contains(endpoints, localEndpoint) {
-		if client, err := f.config.connectTo(ctx, localEndpoint); err == nil {
+		if client, err := f.config.connectTo(ctx, route{endpoint: localEndpoint}); err == nil {
 			f.use(client, nil)
 			return
 		}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"io"
@@ -16,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/resolve"
 )
 
 const (
@@ -81,12 +81,12 @@ func (c Config) savePeers(addresses []string) error {
 
 func (c Config) peerClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{IdleConnTimeout: requestLimit,
-		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		DialTLSContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			settings, err := c.groupTLS()
 			if err != nil {
 				return nil, err
 			}
-			return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: requestLimit}, Config: settings}).DialContext(ctx, network, address)
+			return resolve.DialTLS(ctx, address, requestLimit, settings)
 		}}}
 }
 

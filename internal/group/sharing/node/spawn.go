@@ -40,7 +40,8 @@ func spawn(ctx context.Context, t task, receive func(report)) error {
 	}
 	var stderr firstBytes
 	cmd.Args, cmd.Stderr, cmd.WaitDelay = []string{childName, t.Config.Member}, &stderr, childStopLimit
-	cmd.Env = append(os.Environ(), "GOMEMLIMIT=off") // the budget is the queue manager's; etcd cannot spill
+	cmd.Env = append(os.Environ(), "GOMEMLIMIT=off")      // the budget is the queue manager's; etcd cannot spill
+	cmd.Env = append(cmd.Env, "NO_PROXY=*", "no_proxy=*") // members connect directly, and etcd has no setting for that
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return err
