@@ -12,8 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chzyer/readline"
-
+	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -139,10 +138,7 @@ func (d *messageDump) askPassword() (string, error) {
 	if !ok || !isTerminal(f) {
 		return d.password("-")
 	}
-	fmt.Fprint(d.stderr, "Password: ")
-	defer fmt.Fprintln(d.stderr)
-	password, err := readline.ReadPassword(int(f.Fd()))
-	return string(password), err
+	return password.Read(f, d.stderr, "Password: ")
 }
 
 func (d *messageDump) openQueues() (err error) {

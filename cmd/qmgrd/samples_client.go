@@ -15,6 +15,7 @@ import (
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/mq"
 )
@@ -58,10 +59,7 @@ func clientSampleError(err, otherwise error) error {
 
 func (e *env) samplePassword(in *bufio.Reader) (string, error) {
 	if f, ok := e.stdin.(*os.File); ok && readline.IsTerminal(int(f.Fd())) {
-		fmt.Fprint(e.stderr, "Enter password: ")
-		defer fmt.Fprintln(e.stderr)
-		password, err := readline.ReadPassword(int(f.Fd()))
-		return string(password), err
+		return password.Read(f, e.stderr, "Enter password: ")
 	}
 	line, err := readLine(in)
 	return string(bytes.TrimSuffix(line, []byte("\r"))), err

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"github.com/chzyer/readline"
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/textfile"
@@ -80,20 +80,18 @@ func (e *env) newPassword(name string) (string, error) {
 		}
 		return textfile.FirstLine([]byte(line))
 	}
-	var typed [2][]byte
+	var typed [2]string
 	for i, prompt := range [...]string{"Password for " + name + ": ", "Retype password: "} {
-		fmt.Fprint(e.stderr, prompt)
-		b, err := readline.ReadPassword(int(f.Fd()))
-		fmt.Fprintln(e.stderr)
+		line, err := password.Read(f, e.stderr, prompt)
 		if err != nil {
 			return "", err
 		}
-		typed[i] = b
+		typed[i] = line
 	}
-	if !bytes.Equal(typed[0], typed[1]) {
+	if typed[0] != typed[1] {
 		return "", errors.New("the passwords do not match; nothing was changed")
 	}
-	return string(typed[0]), nil
+	return typed[0], nil
 }
 
 func (e *env) userDeleteCmd() *cobra.Command {

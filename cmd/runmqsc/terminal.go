@@ -14,6 +14,7 @@ import (
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -39,14 +40,15 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 	if !isTerminal(in) {
 		return nil, false
 	}
+	file := in.(*os.File)
 	if os.Getenv("TERM") == "dumb" {
-		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
+		return &plainTerminal{file: file, in: bufio.NewReader(in), out: out}, true
 	}
-	t := &terminal{fd: int(in.(*os.File).Fd()), screen: out, input: newPasteReader(in)}
+	t := &terminal{fd: int(file.Fd()), screen: out, input: newPasteReader(in)}
 	if f, ok := out.(*os.File); !ok || !isTerminal(f) { // the report goes to a pipe or a file, and editing must not
 		screen, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
 		if err != nil {
-			return &plainTerminal{in: bufio.NewReader(in), out: s.err}, true
+			return &plainTerminal{file: file, in: bufio.NewReader(in), out: s.err}, true
 		}
 		t.screen, t.opened = screen, screen
 	}
@@ -58,7 +60,7 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 		AutoComplete: t, Listener: t}
 	rl, err := readline.NewEx(cfg)
 	if err != nil {
-		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
+		return &plainTerminal{file: file, in: bufio.NewReader(in), out: out}, true
 	}
 	t.rl = rl
 	_ = os.Chmod(cfg.HistoryFile, 0o600) // readline rewrites a long history with mode 0644; there may be none
@@ -204,8 +206,9 @@ func (t *terminal) Close() error {
 
 // plainTerminal is a terminal that cannot edit.
 type plainTerminal struct {
-	in  *bufio.Reader
-	out io.Writer
+	file *os.File
+	in   *bufio.Reader
+	out  io.Writer
 }
 
 func (t *plainTerminal) ReadLine(prompt string) (string, error) {
@@ -217,8 +220,11 @@ func (t *plainTerminal) ReadLine(prompt string) (string, error) {
 	return strings.TrimRight(line, "\r\n"), nil
 }
 
-func (t *plainTerminal) ReadPassword(prompt string) (string, error) { return t.ReadLine(prompt) }
-func (t *plainTerminal) Remember(string)                            {}
-func (t *plainTerminal) InScript() bool                             { return t.in.Buffered() > 0 }
-func (t *plainTerminal) Plain() bool                                { return true }
-func (t *plainTerminal) Close() error                               { return nil }
+func (t *plainTerminal) ReadPassword(prompt string) (string, error) {
+	return password.Read(t.file, t.out, prompt)
+}
+
+func (t *plainTerminal) Remember(string) {}
+func (t *plainTerminal) InScript() bool  { return t.in.Buffered() > 0 }
+func (t *plainTerminal) Plain() bool     { return true }
+func (t *plainTerminal) Close() error    { return nil }

@@ -80,6 +80,12 @@ type shell struct {
 }
 
 func startShell(t *testing.T, report io.Writer, check func(*http.Request) int, args ...string) *shell {
+	s := startShellOn(t, "xterm", report, check, args...)
+	s.expect(enablePasteMarks)
+	return s
+}
+
+func startShellOn(t *testing.T, term string, report io.Writer, check func(*http.Request) int, args ...string) *shell {
 	s := &shell{t: t, dir: t.TempDir(), manager: queues{silence: t.Context().Done()}}
 	serve(t, s.dir, "QM1", &s.manager, check)
 	self, err := os.Executable()
@@ -88,7 +94,7 @@ func startShell(t *testing.T, report io.Writer, check func(*http.Request) int, a
 	}
 	s.cmd = exec.Command(self)
 	s.cmd.Stdout = report
-	s.cmd.Env = []string{"TERM=xterm", "HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
+	s.cmd.Env = []string{"TERM=" + term, "HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
 		argsVariable + "=" + strings.Join(append(args, "--data", s.dir, "QM1"), "\n")}
 	if s.keys, err = pty.Start(s.cmd); err != nil {
 		t.Fatal(err)
@@ -101,7 +107,6 @@ func startShell(t *testing.T, report io.Writer, check func(*http.Request) int, a
 		copying.Wait()
 		s.keys.Close()
 	})
-	s.expect(enablePasteMarks)
 	return s
 }
 
@@ -240,6 +245,22 @@ func TestPasswordAtATerminalIsNotShown(t *testing.T) {
 	}
 	s.send("PING QMGR\r")
 	s.ran("AMQ8415I", "PING QMGR")
+}
+
+func TestDumbTerminalHidesOnlyThePassword(t *testing.T) {
+	s := startShellOn(t, "dumb", nil, func(r *http.Request) int {
+		if _, password, _ := r.BasicAuth(); password != "s3cret" {
+			return http.StatusUnauthorized
+		}
+		return 0
+	}, "-u", "app")
+	s.expect(passwordPrompt)
+	s.send("s3cret\r")
+	if shown := s.expect("QM1> "); strings.Contains(shown, "s3cret") {
+		t.Errorf("the screen shows %q", shown)
+	}
+	s.send("ping qmgr\r")
+	s.expect("ping qmgr", "AMQ8415I")
 }
 
 func TestStoppedQueueManagerIsReportedInOneLine(t *testing.T) {

@@ -1,0 +1,58 @@
+// Package password reads a password from a terminal without showing it.
+package password
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Read turns the echo off, prompts on out, and reads one line. It restores the terminal, also after Ctrl-C. The program must end
+// after an error, because the read may still be waiting.
+func Read(terminal *os.File, out io.Writer, prompt string) (string, error) {
+	fd := int(terminal.Fd())
+	before, err := unix.IoctlGetTermios(fd, getTermios)
+	if err != nil {
+		return "", err
+	}
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, unix.SIGTERM)
+	defer signal.Stop(signals)
+	silent := *before
+	silent.Lflag = silent.Lflag&^unix.ECHO | unix.ICANON | unix.ISIG
+	silent.Iflag |= unix.ICRNL
+	if err := unix.IoctlSetTermios(fd, setTermios, &silent); err != nil {
+		return "", err
+	}
+	defer func() {
+		_ = unix.IoctlSetTermios(fd, setTermios, before) // fails only if the terminal is gone
+		fmt.Fprintln(out)
+	}()
+	fmt.Fprint(out, prompt)
+
+	var line strings.Builder
+	done := make(chan error, 1)
+	go func() { done <- copyLine(&line, terminal) }()
+	select {
+	case err := <-done:
+		return strings.TrimRight(line.String(), "\r\n"), err
+	case <-signals:
+		return "", errors.New("interrupted")
+	}
+}
+
+// copyLine reads no further than the end of the line.
+func copyLine(line *strings.Builder, in io.Reader) (err error) {
+	for err == nil && !strings.HasSuffix(line.String(), "\n") {
+		_, err = io.CopyN(line, in, 1)
+	}
+	if errors.Is(err, io.EOF) && line.Len() > 0 {
+		return nil
+	}
+	return err
+}
