@@ -23,11 +23,11 @@ func (d *daemon) storeOptions() store.Options {
 	}
 	o.Clock, o.AcceptLoss, o.Progress = d.clk, d.opt.AcceptLoss, &d.progress
 	o.Notice = func(text string) {
-		log := d.log
+		warn := (*zerolog.Logger).Warn
 		if d.opt.AcceptLoss { // these warnings are the only record of what is discarded
-			log = new(log.Level(zerolog.WarnLevel))
+			warn = obs.WarnAlways
 		}
-		log.Warn().Str(obs.FieldAMQ, "AMQ7048W").Msg(text)
+		warn(d.log).Str(obs.FieldAMQ, "AMQ7048W").Msg(text)
 	}
 	return o
 }

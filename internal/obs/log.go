@@ -15,14 +15,20 @@ import (
 const FieldAMQ = "amq"
 
 // NewLogger returns the manager's logger: JSON lines to w, and every event that has an AMQ identifier or is an error
-// to errlog as well. errlog may be nil.
+// to errlog as well. errlog may be nil. A level above info limits only the JSON lines.
 func NewLogger(w io.Writer, level zerolog.Level, qmgr string, errlog *ErrorLog) *zerolog.Logger {
 	var out io.Writer = zerolog.SyncWriter(w)
 	if errlog != nil {
-		out = &tee{json: out, errlog: errlog}
+		out = &tee{json: out, level: level, errlog: errlog}
+		level = min(level, zerolog.InfoLevel)
 	}
 	l := zerolog.New(out).Level(level).With().Str("qmgr", qmgr).Logger().Hook(zerolog.HookFunc(addTime))
 	return &l
+}
+
+// WarnAlways starts a warning that is written at every log level.
+func WarnAlways(log *zerolog.Logger) *zerolog.Event {
+	return log.Log().Str(zerolog.LevelFieldName, zerolog.LevelWarnValue)
 }
 
 // TimeFormat is the layout of times in the JSON log.
@@ -36,13 +42,17 @@ func addTime(e *zerolog.Event, _ zerolog.Level, _ string) {
 // tee copies events to the error log. It looks at the encoded line, so that packages need only a *zerolog.Logger.
 type tee struct {
 	json   io.Writer
+	level  zerolog.Level // the lowest for json
 	errlog *ErrorLog
 }
 
 func (t *tee) Write(p []byte) (int, error) { return t.WriteLevel(zerolog.NoLevel, p) }
 
-func (t *tee) WriteLevel(level zerolog.Level, p []byte) (int, error) {
-	n, err := t.json.Write(p)
+func (t *tee) WriteLevel(level zerolog.Level, p []byte) (n int, err error) {
+	n = len(p)
+	if level >= t.level {
+		n, err = t.json.Write(p)
+	}
 	hasID := bytes.Contains(p, []byte(`"`+FieldAMQ+`":`))
 	if !hasID && (level < zerolog.ErrorLevel || level == zerolog.NoLevel) {
 		return n, err

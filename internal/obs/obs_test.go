@@ -120,3 +120,26 @@ func TestRegistryShowsSamples(t *testing.T) {
 	}
 	t.Error("ibmmq_queue_depth is missing")
 }
+
+func TestLogLevelDoesNotLimitTheErrorLog(t *testing.T) {
+	dir := t.TempDir()
+	el, err := OpenErrorLog(dir, "QM1", "9.4.1.0", 0, fixed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer el.Close()
+	var out bytes.Buffer
+	log := NewLogger(&out, zerolog.ErrorLevel, "QM1", el)
+	log.Info().Str(FieldAMQ, "AMQ5051I").Msg("ready")
+	log.Warn().Str(FieldAMQ, "AMQ9777E").Msg("refused")
+	WarnAlways(log).Str(FieldAMQ, "AMQ7048W").Msg("discarded")
+	if text := out.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, `"level":"warn","amq":"AMQ7048W"`) {
+		t.Errorf("the JSON log has %s", text)
+	}
+	text, err := os.ReadFile(filepath.Join(dir, "AMQERR01.LOG"))
+	for _, want := range []string{"AMQ5051I: ready", "AMQ9777E: refused", "AMQ7048W: discarded"} {
+		if !bytes.Contains(text, []byte(want)) {
+			t.Errorf("the error log lacks %q: %v", want, err)
+		}
+	}
+}
