@@ -113,7 +113,7 @@ func (x *exec) chlauthValues(profile string) *attr.Reply {
 		case errors.Is(err, auth.ErrAddressRange):
 			return command.Conflict(mqi.MQRCCF_IPADDR_RANGE_ERROR, profile, k+"("+v+"): "+err.Error())
 		}
-		return command.Conflict(mqi.MQRCCF_IPADDR_ERROR, profile, k+"("+v+"): "+err.Error()+"; examples: 10.1.2.3, 10.1.*, 10.1-9.*, fe80::*")
+		return command.Conflict(mqi.MQRCCF_IPADDR_ERROR, profile, k+"("+v+"): "+err.Error()+"; examples: 10.1.2.3, 10.1.*, 10.1-9.*, fe80:*")
 	}
 	if v := command.ParamOf(x.c, "ADDRESS"); v != "" {
 		if r := address("ADDRESS", v, true); r != nil {
@@ -164,6 +164,9 @@ func (x *exec) putChlauth(o *qmgr.Object, profile, typ, action string, t objdef.
 	}
 	if t.List != "" && len(objdef.Items(d.Get(t.List))) > maxBlockItems {
 		return command.Conflict(mqi.MQRCCF_CHLAUTH_MAX_EXCEEDED, profile, "a block list holds at most 256 entries")
+	}
+	if r := x.RunChecks(objdef.ClassChlauth, old, d); r != nil {
+		return r
 	}
 	d.StampAltered(x.m.Clock().Now())
 	x.Change().Put(o, d)
@@ -305,7 +308,10 @@ func (x *exec) runcheck() *attr.Reply {
 	if !q.Addr.IsValid() {
 		q.Hosts = []string{addr}
 	}
-	list := x.m.Access().RunCheck(x.Context(), q)
+	list, err := x.m.Access().RunCheck(x.Context(), q)
+	if err != nil {
+		return command.Conflict(mqi.MQRCCF_CHLAUTH_RUNCHECK_ERROR, x.c.Name, err.Error())
+	}
 	reply := command.OrElse(x.chlauthRows(list, nil), &attr.Reply{})
 	if !slices.ContainsFunc(list, func(d *objdef.Def) bool { return d.Get("WARN") != "YES" }) { // no record decides
 		user := q.User

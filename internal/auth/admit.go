@@ -66,7 +66,7 @@ type Outcome struct {
 	Refused     Stage
 	Why         string // of a refusal: what decided, with the name of the record or object
 	Wrong       bool   // credentials were given and are wrong: the answer is to be held up by FAILDLAY
-	Unavailable bool   // the credentials could not be checked, so the caller may try again
+	Unavailable bool   // the credentials or the host name could not be checked, so the caller may try again
 	Warn        []Warning
 }
 
@@ -98,6 +98,12 @@ func Admit(p *Policy, a *Attempt, dir Directory) Outcome {
 	if adopted && !p.LateAdopt {
 		q.User = a.Who
 	}
+	differs := func(current, other *Rule) bool { return p.admitsDifferently(current, other, a, verified, dir) }
+	if err := ResolveHosts(p.Rules, &q, differs); err != nil {
+		o.refuse(StageNoAccess, "%v", err)
+		o.Unavailable = true
+		return o
+	}
 	rule, warns := Mapping(p.Rules, &q)
 	if warns != nil {
 		o.Warn = append(o.Warn, Warning{StageNoAccess, warns.String() + " USERSRC(NOACCESS) WARN(YES)"})
@@ -106,11 +112,7 @@ func Admit(p *Policy, a *Attempt, dir Directory) Outcome {
 		o.refuse(StageNoAccess, "%s USERSRC(NOACCESS)", rule)
 		return o
 	}
-	mapping := rule
-	if adopted && p.LateAdopt {
-		mapping = nil
-	}
-	o.choose(a, mapping, adopted, verified)
+	o.choose(p, a, rule, verified)
 	if o.User == "" {
 		o.refuse(StageNobody, "neither the client nor CHANNEL(%s) MCAUSER, a CHLAUTH record or a password supplies a user ID", a.Channel)
 		return o
@@ -136,7 +138,11 @@ func (o *Outcome) refuse(s Stage, format string, args ...any) {
 }
 
 // choose finds the user.
-func (o *Outcome) choose(a *Attempt, rule *Rule, adopted, verified bool) {
+func (o *Outcome) choose(p *Policy, a *Attempt, rule *Rule, verified bool) {
+	adopted := verified && p.Adopt
+	if adopted && p.LateAdopt {
+		rule = nil
+	}
 	o.Proven = true
 	switch {
 	case rule != nil && rule.Source == "MAP":

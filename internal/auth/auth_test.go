@@ -22,6 +22,7 @@ func TestAddressPatterns(t *testing.T) {
 		{"fe80:*", "fe80::1", nil, true}, {"fe80::1", "fe80::1", nil, true}, {"fe80::1", "fe80::2", nil, false},
 		{"2001:0-ff:*", "2001:a::1", nil, true}, {"2001:0-ff:*", "2001:100::1", nil, false},
 		{"*.example.com", "10.1.2.3", []string{"a.Example.com."}, true}, {"*.example.com", "10.1.2.3", []string{"example.com"}, false},
+		{"a.example.", "10.1.2.3", []string{"a.example."}, true}, {"0:*", "10.1.2.3", nil, false},
 		{"host1", "10.1.2.3", nil, false}, {"300.1.1.1", "10.1.2.3", nil, false},
 	} {
 		if got := parseAddress(c.pattern).matches(ParseIP(c.addr), c.hosts); got != c.want {
@@ -31,7 +32,8 @@ func TestAddressPatterns(t *testing.T) {
 	if a := ParseIP("[fe80::1%eth0]:1414"); a.WithZone("") != netip.MustParseAddr("fe80::1") {
 		t.Error(a)
 	}
-	order := []string{"10.1.2.3", "10.1.2.1-9", "10.1.2.*", "10.1.*", "10.1-9.*", "10.*", "a.example.com", "*.example.com", "*", ""}
+	order := []string{"10.1.2.3", "::ffff:a01:203", "10.1.2.1-9", "10.1.2.*", "10.1.*", "::ffff:a01:*", "10.1-9.*", "10.*.2.3", "10.*.3",
+		"10.*", "0:0:0:0:0:ffff:*", "a.example.com", "*.eu.example.com", "*.example.com", "*", ""}
 	for i := 1; i < len(order); i++ {
 		if a, b := parseAddress(order[i-1]).rank(), parseAddress(order[i]).rank(); a <= b {
 			t.Errorf("%q (%d) is not before %q (%d)", order[i-1], a, order[i], b)
@@ -70,8 +72,9 @@ func TestMappingPrecedence(t *testing.T) {
 	if r, _ := Mapping(none, q); r != nil {
 		t.Errorf("%s maps", r)
 	}
-	if !NeedsHost([]Rule{{Channel: "APP.*", Type: "ADDRESSMAP", Address: "*.x"}}, "APP.ONE") || NeedsHost(none, "APP.ONE") {
-		t.Error("NeedsHost")
+	_, named := openHostRules([]Rule{{Channel: "APP.*", Type: "ADDRESSMAP", Address: "*.x"}}, q)
+	if _, others := openHostRules(none, q); len(named) != 1 || len(others) != 0 {
+		t.Error("the records that need a host name:", named, others)
 	}
 }
 
@@ -230,5 +233,7 @@ func FuzzPatterns(f *testing.F) {
 		a.matches(ParseIP("10.1.2.3"), nil)
 		a.matches(ParseIP("fe80::1"), nil)
 		a.rank()
+		AddressWarning(addr)
+		_ = CheckAddress(addr, true)
 	})
 }

@@ -46,20 +46,13 @@ type Query struct {
 	QMgr    string   // of a message channel: the other queue manager
 	Peer    DN       // of its certificate
 	Issuer  DN
+
+	// FindHosts looks up Hosts for ResolveHosts. It is nil if names are not looked up.
+	FindHosts func() ([]string, error)
 }
 
 // typeRank orders the mapping types: what is known more surely decides first.
 var typeRank = map[string]int{"SSLPEERMAP": 3, "USERMAP": 2, "QMGRMAP": 2, "ADDRESSMAP": 1}
-
-// NeedsHost reports whether a mapping of the channel asks for the name of the peer's host.
-func NeedsHost(rules []Rule, channel string) bool {
-	for i := range rules {
-		if typeRank[rules[i].Type] > 0 && MatchStars(rules[i].Channel, channel) && parseAddress(rules[i].Address).isHost() {
-			return true
-		}
-	}
-	return false
-}
 
 // Mapping finds the record that maps a channel, or nil: the most specific channel profile among those that fit, then the
 // type, then the most specific key, then the most specific address. When that one has USERSRC(NOACCESS) WARN(YES), it only

@@ -32,6 +32,9 @@ func MatchStars(pattern, name string) bool {
 	return p == len(pattern)
 }
 
+// exactRank is the highest result of specific.
+const exactRank = 1 << 30
+
 // specific ranks a pattern: an exact value above a generic one, a longer beginning above a shorter, what is said above
 // what is not.
 func specific(p string) int {
@@ -41,7 +44,7 @@ func specific(p string) int {
 	if i := strings.IndexByte(p, '*'); i >= 0 {
 		return i*4096 + len(p) // of two with the same beginning the one that says more
 	}
-	return 1 << 30
+	return exactRank
 }
 
 // addressPattern is one ADDRESS: parts of an IP address, each a value, a range or an asterisk; or a host name.
@@ -52,13 +55,14 @@ type addressPattern struct {
 }
 
 func parseAddress(text string) addressPattern {
+	text = unmapDotted(text)
 	a := addressPattern{text: text}
 	switch {
 	case text == "*" || text == "":
 	case strings.Contains(text, ":"):
-		a.sep, a.parts = ':', strings.Split(expandIPv6(text), ":")
+		a.sep, a.parts = ':', ipv6Parts(text)
 	case isIPv4Pattern(text):
-		a.sep, a.parts = '.', strings.Split(text, ".")
+		a.sep, a.parts = '.', ipv4Parts(text)
 	}
 	return a
 }
@@ -76,13 +80,14 @@ var (
 // CheckAddress looks at the ADDRESS of a record, or an entry of ADDRLIST, which is no host name. A pattern that nothing can fit would
 // let through whom it was made against.
 func CheckAddress(text string, hosts bool) error {
+	text = unmapDotted(text)
 	switch {
 	case text == "*":
 		return nil
 	case strings.Contains(text, ":"):
-		return checkParts(strings.Split(expandIPv6(text), ":"), 8, 16, 0xFFFF)
+		return checkParts(ipv6Parts(text), 8, 16, 0xFFFF)
 	case strings.Trim(text, "0123456789.*-") == "":
-		return checkParts(strings.Split(text, "."), 4, 10, 255)
+		return checkParts(ipv4Parts(text), 4, 10, 255)
 	}
 	for _, c := range []byte(text) {
 		if (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') && strings.IndexByte(".-_*", c) < 0 {
@@ -167,7 +172,7 @@ func (a addressPattern) matches(ip netip.Addr, hosts []string) bool {
 		return true
 	case a.isHost():
 		for _, h := range hosts {
-			if MatchStars(strings.ToLower(a.text), strings.ToLower(strings.TrimSuffix(h, "."))) {
+			if MatchStars(strings.ToLower(strings.TrimSuffix(a.text, ".")), strings.ToLower(strings.TrimSuffix(h, "."))) {
 				return true
 			}
 		}
@@ -183,10 +188,10 @@ func (a addressPattern) matches(ip netip.Addr, hosts []string) bool {
 		}
 		have = strings.Split(ip.String(), ".")
 	} else {
-		if !ip.Is6() {
+		if !ip.Is6() && !isMapped(a.parts) {
 			return false
 		}
-		have = strings.Split(ip.WithZone("").StringExpanded(), ":")
+		have = strings.Split(netip.AddrFrom16(ip.As16()).StringExpanded(), ":")
 		base = 16
 	}
 	for i, p := range a.parts {
@@ -232,7 +237,9 @@ func (a addressPattern) rank() int {
 	case a.text == "*":
 		return 0
 	case a.isHost():
-		return 1 + min(specific(a.text)>>10, 1<<20)
+		return 1 + specific(a.text)
+	case isMapped(a.parts): // just below the same pattern in dotted form
+		return addressPattern{text: a.text, sep: '.', parts: mappedShape(a.parts)}.rank() - 1
 	}
 	r, places := 0, 8
 	for i := range places {
@@ -247,7 +254,7 @@ func (a addressPattern) rank() int {
 			}
 		}
 	}
-	return 1<<21 + r
+	return exactRank + 3 + r
 }
 
 // ParseIP reads the address of a peer, with or without a port. IPv4 in IPv6 counts as IPv4.

@@ -46,7 +46,7 @@ func (s *security) addSecurity(f *features) error {
 	return nil
 }
 
-var warnedClasses = []objdef.Class{objdef.ClassQmgr, objdef.ClassAuthinfo, objdef.ClassChannel}
+var warnedClasses = []objdef.Class{objdef.ClassQmgr, objdef.ClassAuthinfo, objdef.ClassChannel, objdef.ClassChlauth}
 
 func (s *security) newKeys(qmgrDef func() *objdef.Def) *tlsconfig.Keys {
 	return &tlsconfig.Keys{Log: s.log, Home: s.dir, PasswordFile: s.cfg.KeyPasswordFile,
@@ -119,7 +119,8 @@ func (s *security) loadKeys() (warnings []string, err error) {
 		warnings = []string{advice}
 	}
 	if err == nil {
-		for _, f := range choiceFindings(s.keys, s.definitions(objdef.ClassQmgr, objdef.ClassChannel)) {
+		defs := s.definitions(objdef.ClassQmgr, objdef.ClassChannel)
+		for _, f := range append(choiceFindings(s.keys, defs), usageFindings(s.keys, s.qm.QmgrDef(), defs)...) {
 			warnings = append(warnings, f.Text)
 		}
 	}

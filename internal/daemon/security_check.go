@@ -206,6 +206,9 @@ func (s *security) keyFindings(in audit.Input) (list []audit.Finding) {
 			"give KeyRepository in the NativeHALocalInstance stanza a directory of its own, and restart"))
 	}
 	list = append(list, choiceFindings(stored, in.Definitions)...)
+	if !s.cfg.AnyKeyUsage { // otherwise the administrator has chosen such certificates
+		list = append(list, usageFindings(stored, in.QueueManager(), in.Definitions)...)
+	}
 	for _, text := range inUse.ExpiryWarnings(s.clk.Now()) {
 		list = append(list, finding(text, "replace the certificate", refreshKeys))
 	}

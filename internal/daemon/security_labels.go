@@ -40,3 +40,24 @@ func labelFindings(keys *tlsconfig.Keys, defs []*objdef.Def) (list []audit.Findi
 	}
 	return list
 }
+
+// usageFindings reports each certificate that a channel calls with, although it is only for servers.
+func usageFindings(keys *tlsconfig.Keys, qmgr *objdef.Def, defs []*objdef.Def) (list []audit.Finding) {
+	reported := map[string]bool{}
+	for _, def := range defs {
+		// A cluster-receiver implies automatically defined senders.
+		calls := def.Get("CHLTYPE") == "CLUSRCVR" || def.Get("CHLTYPE") != "CLNTCONN" && !objdef.Blank(def.Get("CONNAME"))
+		if !calls || objdef.Blank(def.Get("SSLCIPH")) {
+			continue
+		}
+		subject := keys.WithoutClientAuth(strings.TrimSpace(def.Get("CERTLABL")), strings.TrimSpace(qmgr.Get("CERTLABL")))
+		if subject == "" || reported[subject] {
+			continue
+		}
+		reported[subject] = true
+		list = append(list, finding(fmt.Sprintf("CHANNEL('%s'): certificate %s lacks the extended key usage clientAuth, so partners "+
+			"refuse its calls unless the SSL stanza of their qm.ini has RFC5280EKUChecks=FALSE", def.Name, subject),
+			"install a certificate with clientAuth, or set that key at both ends and restart them", refreshKeys))
+	}
+	return list
+}

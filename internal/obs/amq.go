@@ -96,6 +96,8 @@ var notices = map[string]Notice{
 		"To allow the connection, add a more specific record with SET CHLAUTH. DISPLAY CHLAUTH MATCH(RUNCHECK) shows which record applies."},
 	"AMQ8998": {"Changes take effect, but errors/changes.log lacks those that could not be written.",
 		"Check the free space and the permissions of the errors directory."},
+	"AMQ9788": {"The name servers did not answer. The caller is refused if a CHLAUTH record with a host name could have changed the result.",
+		"Repair the name servers, or use IP addresses in the records."},
 	"AMQ9786": {"A channel authentication record of type BLOCKADDR lists the address. Nothing was read from the peer.",
 		"To allow the connection, remove the address from the list: SET CHLAUTH('*') TYPE(BLOCKADDR) ACTION(REMOVE)."},
 	"AMQ9798": {"Passwords are sent over the network in plaintext.", "Use --dev for development only, or configure certificates (docs/dev-setup.md)."},

@@ -60,8 +60,8 @@ type Options struct {
 	// Identities supplies LDAP and tokens. It may be nil.
 	Identities access.IdentityHost
 	Access     access.Settings
-	// HostNames finds the names of an IP address that lead back to it, for MATCH(RUNCHECK); nil where there is no network.
-	HostNames func(ctx context.Context, ip string) []string
+	// HostNames finds the names of an IP address that lead back to it, for CHLAUTH; nil where there is no network.
+	HostNames func(ctx context.Context, ip string) ([]string, error)
 
 	// NoFlowControl stops persistent puts from waiting for getters that have fallen behind.
 	NoFlowControl bool

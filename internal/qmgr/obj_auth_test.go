@@ -91,7 +91,10 @@ func TestChlauthMatch(t *testing.T) {
 func TestRuncheckHost(t *testing.T) {
 	asked := ""
 	r := newObjRig(t, func(o *Options) {
-		o.HostNames = func(_ context.Context, ip string) []string { asked += ip + " "; return []string{"app.example.com"} }
+		o.HostNames = func(_ context.Context, ip string) ([]string, error) {
+			asked += ip + " "
+			return []string{"app.example.com"}, nil
+		}
 	})
 	run := "DISPLAY CHLAUTH(APP.ONE) MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('x')"
 	none := "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) DESCR( ) CUSTOM( ) ADDRESS(*) USERSRC(NOACCESS) WARN(NO) ALTDATE(2026-05-14) ALTTIME(14.38.28)"

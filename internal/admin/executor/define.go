@@ -318,7 +318,7 @@ func (x *Request) checkDelete(o *qmgr.Object) *attr.Reply {
 	if r := x.aloneIfBusy(o); r != nil {
 		return r
 	}
-	if r := x.runChecks(o.Class, o.Def(), nil); r != nil {
+	if r := x.RunChecks(o.Class, o.Def(), nil); r != nil {
 		return r
 	}
 	switch o.Class {

@@ -27,7 +27,7 @@ func (x *Request) check(d, old *objdef.Def, o *qmgr.Object) *attr.Reply {
 			return r
 		}
 	}
-	return x.runChecks(objdef.ClassOf(d.Kind), old, d)
+	return x.RunChecks(objdef.ClassOf(d.Kind), old, d)
 }
 
 // aloneIfBusy is runAlone for a local queue that messages are involved with. Changing it can put trigger messages, and the
@@ -39,8 +39,8 @@ func (x *Request) aloneIfBusy(o *qmgr.Object) *attr.Reply {
 	return nil
 }
 
-// runChecks runs the checks that features have registered for a class.
-func (x *Request) runChecks(class objdef.Class, old, next *objdef.Def) *attr.Reply {
+// RunChecks runs the checks that features have registered for a class.
+func (x *Request) RunChecks(class objdef.Class, old, next *objdef.Def) *attr.Reply {
 	for _, check := range x.registry.Checks {
 		if check.Class != class {
 			continue

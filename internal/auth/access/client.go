@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -29,8 +30,6 @@ type ClientAttempt struct {
 	// Unreadable says that the password came protected by an algorithm that is not known.
 	Unreadable bool
 	Peer       *x509.Certificate // nil without
-	// Hosts finds the names of its address; called only when a record asks for them.
-	Hosts func() []string
 }
 
 // chlauthInForce are the rules that decide: none with CHLAUTH(DISABLED).
@@ -59,13 +58,25 @@ func (ctl *Control) AddressBlocked(addr string) bool {
 	return true
 }
 
-// asksHost reports that the name of a peer's host is to be looked up.
-func (ctl *Control) asksHost(rules []auth.Rule, channel string) bool {
-	return ctl.host.QmgrDef().Get("REVDNS") != "DISABLED" && auth.NeedsHost(rules, channel)
+// hostFinder returns a query's FindHosts, which logs a failure.
+func (ctl *Control) hostFinder(ctx context.Context, q *auth.Query) func() ([]string, error) {
+	if ctl.opt.HostNames == nil || !q.Addr.IsValid() || ctl.host.QmgrDef().Get("REVDNS") == "DISABLED" {
+		return nil
+	}
+	return func() (names []string, err error) {
+		ip := q.Addr.WithZone("").String()
+		err = errors.New("too many commands are waiting") // unless Await runs the lookup
+		auth.Await(ctx, func() { names, err = ctl.opt.HostNames(ctx, ip) })
+		if err != nil && ctx.Err() == nil {
+			ctl.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ9788W").Str("address", ip).Str("channel", q.Channel).Err(err).
+				Msgf("the host name of %s cannot be looked up", ip)
+		}
+		return names, err
+	}
 }
 
 // AdmitClient decides who a client is, and whether it comes in. The error is 2035, or 2059 during an outage of the
-// directory. Its cause names the user and what decided, for the log and not for the peer.
+// directory or the name servers. Its cause names the user and what decided, for the log and not for the peer.
 func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Identity, error) {
 	conn := ctl.loaded.Load()
 	p := &auth.Policy{Rules: ctl.chlauthInForce(), ConnAuth: conn.ConnAuth, LateAdopt: ctl.opt.Settings.LateAdopt}
@@ -80,15 +91,14 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 	if a.Peer != nil {
 		at.Peer, at.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
 	}
-	if a.Hosts != nil && ctl.asksHost(p.Rules, a.Channel) {
-		at.Hosts = a.Hosts()
-	}
+	at.FindHosts = ctl.hostFinder(ctx, &at.Query)
 	var lookupErr error
 	o := auth.Admit(p, at, auth.DirectoryFunc(func(user string) (account auth.Account) {
 		if conn.AdminGroup == "" {
 			return conn.LocalAccount(user)
 		}
-		account, lookupErr = conn.AwaitAccount(ctx, user) // REQDADM and *MQADMIN cover the directory's administrators
+		account, err := conn.AwaitAccount(ctx, user) // REQDADM and *MQADMIN cover the directory's administrators
+		lookupErr = cmp.Or(lookupErr, err)
 		return account
 	}))
 	for _, w := range o.Warn {

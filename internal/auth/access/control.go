@@ -58,7 +58,7 @@ type Options struct {
 	Ledger     *discard.Ledger // counts refused connections; may be nil
 	Security   SecurityHost
 	Identities IdentityHost
-	HostNames  func(ctx context.Context, addr string) []string
+	HostNames  func(ctx context.Context, addr string) ([]string, error)
 	Settings   Settings
 }
 

@@ -24,10 +24,13 @@ func (ctl *Control) AdmitPartner(ctx context.Context, a PartnerAttempt) (auth.Id
 	if a.Peer != nil {
 		q.Peer, q.Issuer = auth.SubjectOf(a.Peer), auth.NameOf(a.Peer.Issuer)
 	}
-	if ctl.opt.HostNames != nil && ctl.asksHost(rules, a.Channel) {
-		q.Hosts = ctl.opt.HostNames(ctx, q.Addr.WithZone("").String())
-	}
 	caller := &ClientAttempt{Channel: a.Channel, Addr: a.Addr}
+	q.FindHosts = ctl.hostFinder(ctx, &q)
+	differs := func(current, other *auth.Rule) bool { return auth.MapsDifferently(current, other, a.MCAUser) }
+	if err := auth.ResolveHosts(rules, &q, differs); err != nil {
+		ctl.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", false)
+		return auth.Identity{}, err
+	}
 	rule, warning := auth.Mapping(rules, &q)
 	if warning != nil {
 		ctl.blockedEvent(caller, mqi.MQRQ_CHANNEL_BLOCKED_NOACCESS, "", true)

@@ -50,15 +50,22 @@ func (s *ruleSnap) def(r *auth.Rule) *objdef.Def {
 }
 
 // RunCheck returns the channel authentication records that would warn about an inbound channel, then the one that
-// would decide.
-func (ctl *Control) RunCheck(ctx context.Context, q auth.Query) []*objdef.Def {
+// would decide. It fails if the result depends on a host name that cannot be looked up.
+func (ctl *Control) RunCheck(ctx context.Context, q auth.Query) ([]*objdef.Def, error) {
 	rules := ctl.chlauthRules()
-	if q.Addr.IsValid() && ctl.opt.HostNames != nil && ctl.asksHost(rules.rules, q.Channel) {
-		q.Hosts = ctl.opt.HostNames(ctx, q.Addr.String())
+	if blocker, _ := auth.BlockedAddr(rules.rules, q.Addr); blocker == nil || blocker.Warn {
+		q.FindHosts = ctl.hostFinder(ctx, &q)
+	}
+	differs := func(current, other *auth.Rule) bool {
+		check := cmp.Or(current, &auth.Rule{Check: "ASQMGR"}).Check
+		return other.Check != check || auth.MapsDifferently(current, other, cmp.Or(ctl.host.MCAUser(q.Channel), q.User))
+	}
+	if err := auth.ResolveHosts(rules.rules, &q, differs); err != nil {
+		return nil, err
 	}
 	account := ctl.LocalAccount
 	if ctl.opt.Settings.AdminGroup != "" {
 		account = func(user string) auth.Account { return ctl.AccountFor(ctx, user) }
 	}
-	return rules.runcheck(&q, ctl.host.MCAUser(q.Channel), auth.DirectoryFunc(account))
+	return rules.runcheck(&q, ctl.host.MCAUser(q.Channel), auth.DirectoryFunc(account)), nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
@@ -32,6 +33,8 @@ func Warnings(d *objdef.Def, failOpen bool) []Finding {
 		w.channel()
 	case objdef.ClassOf(d.Kind) == objdef.ClassAuthinfo:
 		w.authInfo()
+	case objdef.ClassOf(d.Kind) == objdef.ClassChlauth:
+		w.addresses()
 	}
 	return w.list
 }
@@ -114,6 +117,20 @@ func (w *warnings) authInfo() {
 		w.add("it admits nobody: "+err.Error(), "")
 	} else if config.SendsPlaintext() {
 		w.add("SECCOMM(NO) sends plaintext passwords to another machine", "SECCOMM(ANON)")
+	}
+}
+
+func (w *warnings) addresses() {
+	rule := access.RuleOf(w.def)
+	patterns := []string{rule.Address}
+	if rule.Type == "BLOCKADDR" {
+		patterns = rule.List
+	}
+	for _, pattern := range patterns {
+		if text := auth.AddressWarning(pattern); text != "" {
+			fix := `set the address again without "::", and remove ` + pattern + " with ACTION(REMOVE)"
+			w.list = append(w.list, Finding{Text: rule.String() + ": " + text, Fix: []string{fix}})
+		}
 	}
 }
 

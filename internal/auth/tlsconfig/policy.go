@@ -68,9 +68,10 @@ func (k *Keys) server(channelOf func(serverName string) (string, bool), policyOf
 			return nil, err
 		}
 		rules := k.channelRules()
+		clientAuth, verify := rules.clientVerification(ring)
 		return rules.restrict(&tls.Config{MinVersion: spec.Min, MaxVersion: spec.Max, CipherSuites: spec.Suites, Certificates: []tls.Certificate{*cert},
 			DynamicRecordSizingDisabled: true, // IBM's .NET client 9.2 hangs on a segment that arrives in many short records
-			ClientAuth:                  tls.VerifyClientCertIfGiven, ClientCAs: ring.trust, VerifyConnection: rules.verifier(ring)}, cert, hi)
+			ClientAuth:                  clientAuth, ClientCAs: ring.trust, VerifyConnection: verify}, cert, hi)
 	}}
 }
 
@@ -108,6 +109,9 @@ func (k *Keys) Client(channel string, p Policy) (*tls.Config, error) {
 
 // verifyPeer checks the chain of a peer that sent at least one certificate.
 func (r *keyring) verifyPeer(st tls.ConnectionState, usage x509.ExtKeyUsage, rules Restrictions) error {
+	if rules.AnyKeyUsage {
+		usage = x509.ExtKeyUsageAny
+	}
 	opts := x509.VerifyOptions{Roots: r.trust, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 	for _, c := range st.PeerCertificates[1:] {
 		opts.Intermediates.AddCert(c)

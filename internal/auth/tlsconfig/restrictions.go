@@ -21,6 +21,7 @@ type Restrictions struct {
 
 	// The rest applies only to channels.
 	SuiteB128, SuiteB192 bool
+	AnyKeyUsage          bool     // RFC5280EKUChecks=FALSE
 	CipherSpecs          []string // AllowedCipherSpecs; nil allows all
 	RequiredBy           string   // a setting that forbids channels without TLS
 	Unsupported          string   // a setting that cannot be enforced

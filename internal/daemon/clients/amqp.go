@@ -66,7 +66,6 @@ func (g amqpGate) Identify(ctx context.Context, nc net.Conn, a *access.ClientAtt
 	if err != nil {
 		return auth.Identity{}, &amqp.Refusal{ID: "AMQ5540E", Err: err}
 	}
-	a.Hosts = func() []string { return HostNames(ctx, auth.ParseIP(a.Addr).WithZone("").String()) }
 	c.early.Asks(ports.PairOf(nc.LocalAddr(), nc.RemoteAddr()), c.clk.Now())
 	return c.qm.Access().AdmitClient(ctx, a)
 }

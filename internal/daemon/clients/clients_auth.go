@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
@@ -15,13 +14,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
-// lookupTime bounds the search for the name of a client's host.
-const lookupTime = 3 * time.Second
-
 // identify asks the queue manager who a client is.
 func (c *Server) identify(ctx context.Context, r fap.ConnectRequest) (auth.Identity, error) {
 	a := &access.ClientAttempt{Channel: r.Instance.Channel, Addr: r.Peer.Addr.String(), User: r.User, ApplName: r.ApplName,
-		ApplType: r.ApplType, Hosts: func() []string { return HostNames(ctx, auth.ParseIP(r.Peer.Addr.String()).WithZone("").String()) }}
+		ApplType: r.ApplType}
 	credentials(a, &r)
 	if t := r.Peer.TLS; t != nil && len(t.PeerCertificates) > 0 {
 		a.Peer = t.PeerCertificates[0]
@@ -73,30 +69,6 @@ func (c *Server) connected(r fap.ConnectRequest, id auth.Identity) {
 	if w := c.who[r.Instance]; w != nil {
 		w.user, w.appl = id.User, r.ApplName
 	}
-}
-
-// HostNames finds the names of an address, and keeps those that lead back to it.
-func HostNames(ctx context.Context, ip string) []string {
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	names, err := net.DefaultResolver.LookupAddr(ctx, ip)
-	if err != nil {
-		return nil // a host without a name fits no record with one
-	}
-	var out []string
-	for _, n := range names {
-		addrs, err := net.DefaultResolver.LookupIPAddr(ctx, n)
-		if err != nil {
-			continue
-		}
-		for _, back := range addrs {
-			if back.IP.Equal(net.ParseIP(ip)) {
-				out = append(out, n)
-				break
-			}
-		}
-	}
-	return out
 }
 
 // plainPasswords says whether a peer without TLS may send its password in clear: on this machine, and elsewhere when the

@@ -47,6 +47,7 @@ type Config struct {
 
 	FailOpen      bool           // Security: FailClosed=NO
 	Issuers       []token.Issuer // the JWKS stanzas
+	AnyKeyUsage   bool           // SSL: RFC5280EKUChecks=FALSE
 	HTTPSKeyStore string         // SSL: HTTPSKeyStore — the certificates that identify their endpoints
 	Protections   Protections
 }

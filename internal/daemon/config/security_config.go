@@ -39,6 +39,7 @@ var securityKeys = map[string]func(c *Config, v string){
 
 	"ssl.httpskeystore":       func(c *Config, v string) { c.HTTPSKeyStore = v },
 	"ssl.allowedcipherspecs":  func(c *Config, v string) { c.Protections.AllowCipherSpecs(v) },
+	"ssl.rfc5280ekuchecks":    func(c *Config, v string) { c.AnyKeyUsage = v != "" && isOff(v) },
 	"ssl.minimumrsakeysize":   setMinimumRSAKeySize,
 	"ssl.ocspauthentication":  func(c *Config, v string) { c.Protections.requireOCSP(!IsOneOf(v, "OPTIONAL", "WARN")) },
 	"ssl.ocspcheckextensions": func(c *Config, v string) { c.Protections.requireOCSP(!isOff(v)) },
@@ -149,9 +150,10 @@ func (c *Config) Enforced() Protections {
 // Restrictions combines qm.ini with the queue manager's attributes.
 func (c *Config) Restrictions(qmgr *objdef.Def) tlsconfig.Restrictions {
 	if c.FailOpen {
-		return tlsconfig.Restrictions{}
+		return tlsconfig.Restrictions{AnyKeyUsage: c.AnyKeyUsage}
 	}
 	r := c.Protections.TLS
+	r.AnyKeyUsage = c.AnyKeyUsage
 	r.FIPS = r.FIPS || qmgr.Get("SSLFIPS") == "YES"
 	r.SuiteB128, r.SuiteB192 = strings.Contains(qmgr.Get("SUITEB"), "128_BIT"), strings.Contains(qmgr.Get("SUITEB"), "192_BIT")
 	r.CRLForAll = !objdef.Blank(qmgr.Get("SSLCRLNL"))
