@@ -2,9 +2,12 @@ package resolve
 
 import (
 	"net"
+	"os"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/resolve/resolvetest"
 )
 
@@ -38,4 +41,21 @@ func TestEveryAddressIsTried(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn.Close()
+}
+
+func TestSilentServerIsSkippedOnlyWhileAnotherAnswers(t *testing.T) {
+	now := clock.NewFake(time.Now())
+	servers := &nameServers{clock: now, failedAt: map[string]time.Time{}}
+	after := func(server string, err error, want string) {
+		t.Helper()
+		servers.note(server, err)
+		if got := servers.choose("first"); got != want {
+			t.Fatalf("the %s server is asked", got)
+		}
+	}
+	after("first", os.ErrDeadlineExceeded, "first")
+	after("second", nil, "second")
+	after("second", os.ErrDeadlineExceeded, "first")
+	now.Advance(skipTime)
+	after("second", nil, "first")
 }

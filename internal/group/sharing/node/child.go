@@ -16,6 +16,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/qmgrd/qmgrd/internal/resolve"
 )
 
 // etcd exits or panics when its storage fails, so everything that opens its files runs in a child process.
@@ -73,7 +75,8 @@ func runChild() error {
 	// A signal to the process group is for the parent, which needs etcd until its applications have disconnected.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	nameProcess()
-	runtime.MemProfileRate = 0 // etcd links the heap profiler, but the node serves no profiles
+	resolve.SkipSilentServers() // etcd's limits for a connection include the lookup
+	runtime.MemProfileRate = 0  // etcd links the heap profiler, but the node serves no profiles
 	wal.SegmentSizeBytes = segmentSize
 	c, in := &child{reports: make(chan report, pendingReports)}, json.NewDecoder(os.Stdin)
 	if err := in.Decode(&c.task); err != nil {
