@@ -82,9 +82,7 @@ func tuneMemory(c config.Config, env func(string) string) {
 	if c.HeapLimit > 0 && env("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(c.HeapLimit)
 	}
-	if env("GOMEMLIMIT") == "" {
-		membudget.FollowCgroup()
-	}
+	membudget.FollowHost()
 }
 
 // loadingGC is the growth while objects and messages are loaded: they stay, so that looking through them often finds

@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -115,6 +116,7 @@ func (s *Server) create(ctx context.Context, o Options) error {
 	files := vfs.OS()
 	if o.Standalone {
 		files = vfs.Unsynced()
+		membudget.FollowHost() // the process is its own
 	}
 	if _, err := qmdir.Create(ctx, qmdir.CreateOptions{DataDir: s.Data, Name: s.QueueManager, SegmentSize: segmentSize, FS: files}); err != nil {
 		return err

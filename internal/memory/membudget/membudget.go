@@ -3,33 +3,33 @@
 package membudget
 
 import (
-	"math"
+	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget/hostlimit"
 )
 
 // Default is the budget of a process that has no memory limit.
 const Default = 2 << 30
 
-// FollowCgroup sets the runtime's memory limit to 80% of the cgroup's, unless a limit is already set. The rest is left
-// for mapped files and socket buffers.
-func FollowCgroup() {
-	if debug.SetMemoryLimit(-1) != math.MaxInt64 {
-		return
-	}
-	if n, err := memlimit.FromCgroup(); err == nil && n < math.MaxInt64 {
-		debug.SetMemoryLimit(int64(n / 5 * 4))
+var hostBudget = sync.OnceValue(func() int64 { return hostlimit.Read().Budget(Default) })
+
+// FollowHost makes the garbage collector keep to what the cgroup and the machine allow, unless it already has a limit or
+// GOMEMLIMIT is off. It affects the whole process, so a queue manager inside another program must not call it.
+func FollowHost() {
+	if os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == hostlimit.None {
+		debug.SetMemoryLimit(hostBudget())
 	}
 }
 
-// Limit returns the budget in bytes: the runtime's memory limit, or Default.
+// Limit returns the budget in bytes: the runtime's memory limit, or else Default if the host allows that much.
 func Limit() int64 {
-	if n := debug.SetMemoryLimit(-1); n != math.MaxInt64 {
+	if n := debug.SetMemoryLimit(-1); n != hostlimit.None {
 		return n
 	}
-	return Default
+	return min(hostBudget(), Default)
 }
 
 // Tight reports whether the last garbage collection found more than a third of the budget in use.
