@@ -74,7 +74,25 @@ func TestList(t *testing.T) {
 	}
 }
 
-func TestSocketsOfAnyLength(t *testing.T) {
+func TestSocketsOfAnyLength(t *testing.T) { testSocketsOfAnyLength(t) }
+
+func TestSocketsOfAnyLengthWithoutProc(t *testing.T) {
+	defer func(dir string) { openFilesDir = dir }(openFilesDir)
+	openFilesDir = filepath.Join(t.TempDir(), "missing")
+	testSocketsOfAnyLength(t)
+
+	const limitOfMacOS = 103
+	addr, release, err := shortAddr(LocalSocket(t.TempDir()+strings.Repeat("/long", 20), strings.Repeat("Q", MaxQMName)))
+	if err != nil || len(addr) > limitOfMacOS {
+		t.Fatal(addr, err)
+	}
+	release()
+	if _, err := os.Lstat(filepath.Dir(filepath.Dir(addr))); err == nil {
+		t.Errorf("the link of %s remains", addr)
+	}
+}
+
+func testSocketsOfAnyLength(t *testing.T) {
 	for _, sub := range []string{"s", strings.Repeat("long-", 30)} {
 		dir := filepath.Join(t.TempDir(), sub)
 		if err := os.MkdirAll(Dir(dir, "QM.1"), 0o700); err != nil {

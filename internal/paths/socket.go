@@ -1,7 +1,7 @@
 package paths
 
-// Sockets with paths of any length: the kernel takes 107 bytes in an address, so a longer path goes through an open
-// directory, as /proc/self/fd/N/NAME.
+// Sockets with paths of any length. An address holds 107 bytes on Linux and 103 on macOS, so a longer path goes through a short
+// name for its directory.
 
 import (
 	"context"
@@ -17,17 +17,18 @@ import (
 )
 
 // maxSocketPath is the longest path that a socket address holds (sun_path less its final NUL).
-const maxSocketPath = 107
+const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
+
+// openFilesDir names the open files of this process. macOS lacks it, and a test changes it to act the same.
+var openFilesDir = "/proc/self/fd"
 
 // DialUnix connects to the socket at path.
 func DialUnix(ctx context.Context, path string) (net.Conn, error) {
-	addr, dir, err := shortAddr(path)
+	addr, release, err := shortAddr(path)
 	if err != nil {
 		return nil, err
 	}
-	if dir != nil {
-		defer dir.Close()
-	}
+	defer release()
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "unix", addr)
 	if err != nil {
@@ -40,7 +41,6 @@ func DialUnix(ctx context.Context, path string) (net.Conn, error) {
 type Listener struct {
 	*net.UnixListener
 	path string
-	dir  *os.File // kept open while the address goes through it, or nil
 	once sync.Once
 	err  error
 }
@@ -51,19 +51,17 @@ func ListenUnix(path string) (*Listener, error) {
 	if err := removeStale(path); err != nil {
 		return nil, err
 	}
-	addr, dir, err := shortAddr(path)
+	addr, release, err := shortAddr(path)
 	if err != nil {
 		return nil, err
 	}
+	defer release()
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: addr, Net: "unix"})
 	if err != nil {
-		if dir != nil {
-			dir.Close()
-		}
 		return nil, fmt.Errorf("listen on %s: %w", path, unwrapOp(err))
 	}
 	l.SetUnlinkOnClose(false) // Close removes the file by its real path
-	return &Listener{UnixListener: l, path: path, dir: dir}, nil
+	return &Listener{UnixListener: l, path: path}, nil
 }
 
 // Close stops listening and removes the socket's file.
@@ -86,9 +84,6 @@ func (l *Listener) close(remove func(path string) error) error {
 			rm = nil
 		}
 		l.err = errors.Join(l.UnixListener.Close(), rm)
-		if l.dir != nil {
-			l.dir.Close()
-		}
 	})
 	return l.err
 }
@@ -118,21 +113,40 @@ func removeStale(path string) error {
 	return removeSocket(path)
 }
 
-// shortAddr gives an address for path that the kernel takes, and the directory to keep open while it is used.
-func shortAddr(path string) (string, *os.File, error) {
+// shortAddr returns an address for path that the kernel takes. It is valid until release is called.
+func shortAddr(path string) (addr string, release func(), err error) {
 	if len(path) <= maxSocketPath {
-		return path, nil, nil
+		return path, func() {}, nil
+	}
+	if _, err := os.Stat(openFilesDir); err != nil {
+		return linkedAddr(path)
 	}
 	dir, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return "", nil, err
 	}
-	if _, err := os.Stat("/proc/self/fd"); err != nil {
-		dir.Close()
-		return "", nil, fmt.Errorf("socket path %s has %d bytes, more than %d: use a shorter data directory",
-			path, len(path), maxSocketPath)
+	return fmt.Sprintf("%s/%d/%s", openFilesDir, dir.Fd(), filepath.Base(path)), func() { dir.Close() }, nil
+}
+
+// linkedAddr is shortAddr through a symbolic link, in a private directory so that no other user can redirect it. That directory is
+// in /tmp, because TMPDIR is itself long on macOS.
+func linkedAddr(path string) (addr string, release func(), err error) {
+	dir, err := filepath.Abs(filepath.Dir(path))
+	if err != nil {
+		return "", nil, err
 	}
-	return fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)), dir, nil
+	private, err := os.MkdirTemp("/tmp", "qmgrd-link-")
+	if err != nil { // not wrapped, because callers would take it for the state of the socket
+		return "", nil, fmt.Errorf("socket path %s has more than %d bytes, and a link to it cannot be created (%v): "+
+			"use a shorter data directory", path, maxSocketPath, err)
+	}
+	link := filepath.Join(private, "d")
+	release = func() { _ = errors.Join(os.Remove(link), os.Remove(private)) }
+	if err := os.Symlink(dir, link); err != nil {
+		release()
+		return "", nil, err
+	}
+	return filepath.Join(link, filepath.Base(path)), release, nil
 }
 
 // unwrapOp drops net's wrapper, which would name the address through the open directory.
