@@ -44,6 +44,7 @@ if ! /usr/bin/python3 -c 'import ensurepip' 2>/dev/null; then
   again apt install -qy --no-install-recommends python3-venv
 fi
 need mkfs.xfs xfsprogs
+need mkfs.btrfs btrfs-progs
 need mkfs.ext4 e2fsprogs
 need nft nftables
 need vde_switch vde-switch

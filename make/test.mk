@@ -74,6 +74,7 @@ test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount dis
 	BIN='$(abspath $(BIN))' e2e/full-volume
 	cd libmqm/test && MQM_PREBUILT='$(abspath $(BIN))/mqitest-mqm' '$(abspath $(BIN))/mqitest' -test.v -test.run 'TestOrdinaryUser|TestPrivileged'
 	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse|TestRestartAfterAFailedSync|TestSpaceUnderRandomWork|TestSpaceReturnsFromACompact'
+	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestSpaceOnFileSystems/btrfs/full_(at|disk)'
 
 $(BIN)/crashtest:
 	$(GO) test -c -o $@ ./internal/crashtest

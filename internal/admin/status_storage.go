@@ -3,9 +3,9 @@ package admin
 import (
 	"math"
 	"strconv"
-	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // storageStatus returns the log and file system attributes of DISPLAY QMSTATUS. Monitors read them without checking that
@@ -26,12 +26,11 @@ func storageStatus(st qmgr.Status) map[string]string {
 
 // fileSystem returns the size in megabytes and the percentage in use, as df computes it; zeros if they are unknown.
 func fileSystem(dir string) (size, use string) {
-	var st syscall.Statfs_t
-	if syscall.Statfs(dir, &st) != nil {
+	space, err := vfs.SpaceOf(dir)
+	if err != nil {
 		return "0", "0"
 	}
-	used := st.Blocks - st.Bfree
-	return megabytes(st.Blocks * uint64(st.Bsize)), percent(used, used+uint64(st.Bavail))
+	return megabytes(space.Total), percent(space.Used, space.Used+space.Free)
 }
 
 // megabytes rounds up, and stays within a PCF integer.

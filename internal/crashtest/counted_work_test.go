@@ -34,7 +34,11 @@ var noise = sync.OnceValue(func() []byte {
 })
 
 func newCountedWork(t *testing.T, instances int, size int64, subscribers int, o store.Options) *countedWork {
-	w := &countedWork{site: newSite(t, instances, size, o), queued: map[string][][]byte{}}
+	return countWorkOn(newSite(t, instances, size, o), subscribers)
+}
+
+func countWorkOn(s *site, subscribers int) *countedWork {
+	w := &countedWork{site: s, queued: map[string][][]byte{}}
 	for i := range subscribers {
 		w.subscribers = append(w.subscribers, fmt.Sprint("S", i))
 	}

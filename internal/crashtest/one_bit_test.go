@@ -174,7 +174,7 @@ func TestOneBitInEachKindOfRecord(t *testing.T) {
 
 func (c oneBitCase) salvage(t *testing.T, dir string, items []storedItem) {
 	var report string
-	o := store.Options{Dir: dir, SegmentSize: 1 << 20, Namer: qmgr.StoreNames{}, Notice: func(text string) { report += text + "\n" }}
+	o := store.Options{Dir: dir, SegmentSize: 1 << 20, Namer: qmgr.StoreNames{}, Notice: func(n store.Notice) { report += n.Text + "\n" }}
 	if c.part == "reference" {
 		requireNothingDeleted(t, o)
 	}

@@ -27,8 +27,16 @@ const diskEnv = "QMGRD_CRASHTEST_DISK"
 // diskMain serves a lossy disk at dir. A line of standard input with a seed is a power cut; the end of it is the end.
 func diskMain(dir string) int {
 	d := newLossyDisk()
+	var files fuse.RawFileSystem = d
+	if source := os.Getenv(bindSourceEnv); source != "" {
+		var err error
+		if files, err = newBindMount(source); err != nil {
+			fmt.Println("cannot mount:", err)
+			return 1
+		}
+	}
 	serve := func() (*fuse.Server, error) {
-		s, err := fuse.NewServer(d, dir, &fuse.MountOptions{SingleThreaded: true, DirectMountStrict: true, DisableXAttrs: true,
+		s, err := fuse.NewServer(files, dir, &fuse.MountOptions{SingleThreaded: true, DirectMountStrict: true, DisableXAttrs: true,
 			DisableReadDirPlus: true, FsName: "lossy", MaxWrite: 1 << 20})
 		if err != nil {
 			return nil, err
@@ -70,10 +78,10 @@ type disk struct {
 }
 
 // startDisk is nil where this process cannot mount one.
-func startDisk(t *testing.T, dir string) *disk {
+func startDisk(t *testing.T, dir string, env ...string) *disk {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), diskEnv+"="+dir)
+	cmd.Env = append(append(os.Environ(), env...), diskEnv+"="+dir)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	must(t, err)

@@ -49,19 +49,26 @@ type volume struct {
 
 // newSite uses real small file systems where it may mount them.
 func newSite(t *testing.T, instances int, size int64, o store.Options) *site {
+	return newSiteOn(t, mountSmall, instances, size, o)
+}
+
+// mounter mounts a file system at dir, and reports whether it could.
+type mounter func(t *testing.T, dir string, size int64) bool
+
+func newSiteOn(t *testing.T, mount mounter, instances int, size int64, o store.Options) *site {
 	o.JoinDelay = 200 * time.Microsecond
 	s := &site{t: t, size: size}
 	for i := range instances {
 		dir, v := t.TempDir(), &volume{fs: errfs.New(vfs.OS()), options: o}
-		if !mountSmall(t, dir, size) {
+		if !mount(t, dir, size) {
 			if os.Getenv("QMGRD_REQUIRE_MOUNTS") != "" {
-				t.Fatal("a tmpfs cannot be mounted")
+				t.Fatal("the file system cannot be mounted")
 			}
 			v.fs.SetRoom(size)
 			v.fs.SetInside(true)
 		}
 		v.options.FS, v.options.Dir = v.fs, filepath.Join(dir, "QM1")
-		v.options.Notice = func(text string) { s.note("disk %d: %s", i, text) }
+		v.options.Notice = func(n store.Notice) { s.note("disk %d: %s", i, n.Text) }
 		s.volumes = append(s.volumes, v)
 	}
 	t.Cleanup(func() {

@@ -50,10 +50,10 @@ func openWorldWith(fsys vfs.FS, dir string, segment int64) (*world, error) {
 	var mu sync.Mutex
 	var told []string
 	st, err := store.Open(store.Options{Dir: dir, FS: fsys, SegmentSize: segment, LogSegments: 8, Clock: clk,
-		Notice: func(text string) {
+		Notice: func(n store.Notice) {
 			mu.Lock()
 			defer mu.Unlock()
-			told = append(told, text)
+			told = append(told, n.Text)
 		}})
 	if err != nil {
 		return nil, err

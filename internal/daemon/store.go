@@ -22,12 +22,12 @@ func (d *daemon) storeOptions() store.Options {
 		o.FS = d.opt.FS
 	}
 	o.Clock, o.AcceptLoss, o.Progress = d.clk, d.opt.AcceptLoss, &d.progress
-	o.Notice = func(text string) {
+	o.Notice = func(n store.Notice) {
 		warn := (*zerolog.Logger).Warn
 		if d.opt.AcceptLoss { // these warnings are the only record of what is discarded
 			warn = obs.WarnAlways
 		}
-		warn(d.log).Str(obs.FieldAMQ, "AMQ7048W").Msg(text)
+		warn(d.log).Str(obs.FieldAMQ, "AMQ7048W").Msg(n.Text)
 	}
 	return o
 }

@@ -1,10 +1,9 @@
 package monitor
 
 import (
-	"golang.org/x/sys/unix"
-
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 func (s *scrape) writeManager() {
@@ -50,12 +49,8 @@ func (s *scrape) writeManager() {
 type fileSystem struct{ total, used, free int64 }
 
 func diskUsage(dir string) fileSystem {
-	var st unix.Statfs_t
-	if unix.Statfs(dir, &st) != nil {
-		return fileSystem{}
-	}
-	block := int64(st.Bsize)
-	return fileSystem{total: int64(st.Blocks) * block, used: int64(st.Blocks-st.Bfree) * block, free: int64(st.Bavail) * block}
+	space, _ := vfs.SpaceOf(dir) // zeros after an error
+	return fileSystem{total: int64(space.Total), used: int64(space.Used), free: int64(space.Free)}
 }
 
 // DiskSpace returns the size and the free space of a directory's file system, in bytes. Both are zero when unknown.

@@ -87,7 +87,8 @@ func newGroup(t *testing.T) *group {
 		}})
 		in.config = Config{QueueManager: "QM1", Name: in.name, Instances: instances, Version: "1.0-" + in.name, Log: &log,
 			HeartbeatInterval: 20 * time.Millisecond, HeartbeatTimeout: 200 * time.Millisecond, Dial: g.net.dialer(configured.Address),
-			Store: store.Options{Dir: "/qm", Clock: in.clock, SegmentSize: 64 << 10, Notice: func(text string) { log.Warn().Msg(text) }}}
+			Store: store.Options{Dir: "/qm", Clock: in.clock, SegmentSize: 64 << 10,
+				Notice: func(n store.Notice) { log.Warn().Msg(n.Text) }}}
 		in.useDisk(crashfs.New(t.TempDir()))
 		g.all = append(g.all, in)
 	}

@@ -285,7 +285,7 @@ func (s *logStore) writeFrozen() error {
 		}
 	}
 	if err != nil {
-		s.notice(fmt.Sprintf("cannot delete an obsolete file: %v", err))
+		s.notice(Housekeeping, fmt.Sprintf("cannot delete an obsolete file: %v", err))
 	}
 	s.makeReserve(0)
 	s.shrinkReserve(s.shortOfSpace())

@@ -153,7 +153,7 @@ func (s *logStore) releasePinned() {
 			}
 		}
 		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-			s.notice(fmt.Sprintf("cannot free the space of consumed messages: %v", err))
+			s.notice(Housekeeping, fmt.Sprintf("cannot free the space of consumed messages: %v", err))
 		}
 		if s.noReserve.Load() {
 			s.makeReserve(0) // before another program takes the space
@@ -236,7 +236,7 @@ func (s *logStore) unpinSparse() error {
 		case errors.Is(err, ErrCorrupt), errors.Is(err, errPinnedUnreadable):
 			f.damaged = true
 			s.examineFile(id)
-			s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
+			s.notice(Housekeeping, fmt.Sprintf("disk space cannot be reclaimed: %v", err))
 		case isFull(err), errors.Is(err, errInterrupted):
 			return nil
 		case err != nil:

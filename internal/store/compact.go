@@ -44,7 +44,7 @@ func (s *logStore) reclaim() error {
 	err := s.compact(s.worthReclaiming(), quit)
 	if errors.Is(err, ErrCorrupt) && s.rep == nil { // undamaged messages can still be served; a replicated store is rebuilt
 		s.compactSkipped = true
-		s.notice(fmt.Sprintf("disk space cannot be reclaimed: %v", err))
+		s.notice(Housekeeping, fmt.Sprintf("disk space cannot be reclaimed: %v", err))
 		return err
 	}
 	if err == nil {
@@ -108,7 +108,7 @@ func (s *logStore) compact(least int64, quit <-chan struct{}) error {
 		return err
 	case !errors.Is(err, ErrClosed) && !s.compactSkipped:
 		s.compactSkipped = true
-		s.notice(fmt.Sprintf("disk space cannot be reclaimed now, and this is retried after each checkpoint: %v", err))
+		s.notice(Housekeeping, fmt.Sprintf("disk space cannot be reclaimed now, and this is retried after each checkpoint: %v", err))
 	}
 	return nil
 }

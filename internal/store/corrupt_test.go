@@ -176,7 +176,7 @@ func TestCorruptLog(t *testing.T) {
 		t.Fatalf("check: %v, %v", ps, err)
 	}
 	said := ""
-	s, err = store.Open(store.Options{Dir: dir, AcceptLoss: true, Notice: func(text string) { said += text }})
+	s, err = store.Open(store.Options{Dir: dir, AcceptLoss: true, Notice: func(n store.Notice) { said += n.Text }})
 	if err != nil {
 		t.Fatalf("accept loss: %v", err)
 	}
@@ -308,7 +308,7 @@ func TestCorruptKeptFile(t *testing.T) {
 		}
 		for start := range 2 {
 			var said []string
-			s, err := store.Open(store.Options{Dir: dir, Notice: func(text string) { said = append(said, text) }})
+			s, err := store.Open(store.Options{Dir: dir, Notice: func(n store.Notice) { said = append(said, n.Text) }})
 			if err != nil {
 				t.Fatalf("%s: %v", what, err)
 			}
@@ -392,7 +392,7 @@ func TestCorruptMetaHeader(t *testing.T) {
 		t.Fatalf("check: %v, %v", ps, err)
 	}
 	said := ""
-	s, err = store.Open(store.Options{Dir: dir, Notice: func(text string) { said += text }})
+	s, err = store.Open(store.Options{Dir: dir, Notice: func(n store.Notice) { said += n.Text }})
 	if err != nil {
 		t.Fatal(err)
 	}

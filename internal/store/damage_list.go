@@ -141,7 +141,7 @@ func (s *logStore) noteDamaged(m messageKey, cause error) {
 	if s.rep != nil {
 		outcome = "it will be copied from another instance"
 	}
-	s.notice(fmt.Sprintf("%s is damaged, and %s: %v", s.describeStored(m), outcome, cause))
+	s.notice(RecordDamage, fmt.Sprintf("%s is damaged, and %s: %v", s.describeStored(m), outcome, cause))
 }
 
 // examine reads a message from the disk, and returns and notes any damage. A checkpoint that frees a body can look like damage to others.

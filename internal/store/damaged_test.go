@@ -109,7 +109,7 @@ func TestSkippedCompactionIsReportedOnce(t *testing.T) {
 	defer store.SetSmallFiles()()
 	disk := errfs.New(vfs.OS())
 	o, notices := opts(disk, t.TempDir()), ""
-	o.Notice = func(text string) { notices += text }
+	o.Notice = func(n store.Notice) { notices += n.Text }
 	s := openWithoutAutoCheckpoint(t, o)
 	defer s.Close(store.Preempt, nil)
 	backlog(t, s)
@@ -131,7 +131,7 @@ func TestSalvageReportsEveryDamagedBigFile(t *testing.T) {
 	names, _ := filepath.Glob(filepath.Join(o.Dir, "big", "*"))
 	noError(t, os.Remove(names[0]), os.Truncate(names[1], 10), os.WriteFile(names[2], make([]byte, 1<<20), 0o600))
 	report := ""
-	noError(t, store.Salvage(store.Options{Dir: o.Dir, Notice: func(text string) { report += text + "\n" }}))
+	noError(t, store.Salvage(store.Options{Dir: o.Dir, Notice: func(n store.Notice) { report += n.Text + "\n" }}))
 	for i, want := range []int{1, 1, 1, 0} {
 		if strings.Count(report, names[i]) != want || strings.Contains(report, "store: store:") {
 			t.Errorf("want %d plain entries for %s:\n%s", want, names[i], report)

@@ -14,7 +14,7 @@ import (
 type disk struct {
 	measure func() space.Measurement
 	classOf func(*Tx) space.Class
-	notice  func(string)
+	notice  func(NoticeKind, string)
 	// askReplicas refuses work for which no other instance has space. It is nil unless the store is replicated.
 	askReplicas func(*Tx, space.Class, space.Cost) error
 
@@ -41,7 +41,8 @@ func (d *disk) refresh() space.Ledger {
 	d.warned = (d.warned || warn) && l.WithoutRetained().Available(space.Producer) < 2*l.WarningLevel()
 	d.mu.Unlock()
 	if warn {
-		d.notice(fmt.Sprintf("disk space is low: puts will be refused after about %d MB more. Consume messages or free other space",
+		d.notice(Housekeeping, fmt.Sprintf("disk space is low: puts will be refused after about %d MB more. "+
+			"Consume messages or free other space",
 			l.ForPuts()/1e6))
 	}
 	return l

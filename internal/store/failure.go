@@ -1,9 +1,6 @@
 package store
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // fail makes the store refuse all further calls, because the contents of the disk are unknown. Only the first cause is kept.
 func (s *logStore) fail(cause error) error {
@@ -36,10 +33,4 @@ func (s *logStore) refuse() error {
 		return ErrClosed
 	}
 	return nil
-}
-
-func (s *logStore) notice(text string) {
-	if s.opt.Notice != nil {
-		s.opt.Notice("store: " + strings.TrimPrefix(text, "store: "))
-	}
 }

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // takeKept restores the messages that the last stop saved. It is the last step of a start, so a start that fails leaves them saved.
@@ -29,7 +31,8 @@ func (s *logStore) takeKept() error {
 	info, err := fsys.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		if said > 0 {
-			s.notice(fmt.Sprintf("%s is missing: the %d nonpersistent messages saved in it at the last shutdown are lost", name, said))
+			s.notice(WideDamage,
+				fmt.Sprintf("%s is missing: the %d nonpersistent messages saved in it at the last shutdown are lost", name, said))
 		}
 		return nil
 	}
@@ -38,7 +41,8 @@ func (s *logStore) takeKept() error {
 	}
 	if err := s.loadKept(info.Size() <= s.vol.limit/4); errors.Is(err, ErrCorrupt) {
 		n, _ := s.vol.stats()
-		s.notice(fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
+		s.notice(WideDamage,
+			fmt.Sprintf("%v: %d of the nonpersistent messages saved at the last shutdown were restored; damaged ones are discarded", err, n))
 	} else if err != nil {
 		return err
 	}
@@ -75,6 +79,7 @@ func (s *spill) adopt(kept string, size int64) error {
 	if err != nil {
 		return err
 	}
+	f = vfs.WithSmallExtents(f)
 	s.name = filepath.Join(s.dir, spillName)
 	if err = s.fs.Rename(kept, s.name); isFull(err) { // a directory on a full XFS volume may have no space for another name
 		err = s.fs.Remove(kept)

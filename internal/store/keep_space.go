@@ -4,6 +4,7 @@ import (
 	"os"
 
 	"github.com/qmgrd/qmgrd/internal/store/space"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // The space that a stop needs for NPMCLASS(HIGH) messages is promised when they are put.
@@ -175,12 +176,15 @@ func (s *logStore) allocateKept() {
 		return
 	}
 	defer f.Close()
-	if needs > has && f.Allocate(has, needs-has) == nil {
+	if needs > has && vfs.WithSmallExtents(f).Allocate(has, needs-has) == nil {
 		s.keptAllocated.Store(needs)
 		return
 	}
 	s.keptAllocated.Store(min(has, needs))
 	_ = f.Truncate(min(has, needs))
+	if needs < has && s.opt.replicated && s.disk.refresh().Available(space.Producer) < has { // a handover is about to ask for it
+		vfs.AwaitFreed(s.opt.Dir)
+	}
 }
 
 // ReleaseStopSpace frees what allocateKept holds, for work that the instance cannot go on without.
@@ -189,5 +193,6 @@ func (r *ReplicaLog) ReleaseStopSpace() {
 	defer r.s.allocating.Unlock()
 	if r.s.keptAllocated.Swap(0) > 0 {
 		_ = r.s.opt.FS.Remove(newKeptPath(r.s.opt.Dir)) // if the space does not return, that work reports it
+		vfs.AwaitFreed(r.s.opt.Dir)
 	}
 }

@@ -116,6 +116,7 @@ func (w *keptWriter) writeFile(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
+	w.f = vfs.WithSmallExtents(w.f) // it may become the next spill file
 	if err = w.write(0, []byte(keptMagic)); err == nil {
 		w.moveSpilled(spilled, spillFile)
 		w.add(inMemory, func() {})

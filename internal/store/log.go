@@ -137,11 +137,11 @@ func (s *logStore) recover() error {
 		if len(salvage.unproven) > 0 { // not even its length can be trusted
 			sc.pos = salvage.unproven[0].position()
 		}
-		s.notice(fmt.Sprintf("%v: it is discarded, with everything that was written after it: %s", err, sc.givenUp()))
+		s.notice(WideDamage, fmt.Sprintf("%v: it is discarded, with everything that was written after it: %s", err, sc.givenUp()))
 		sc.torn = err.Error()
 		s.reportLostLog(sc)
 	} else if sc.torn != "" {
-		s.notice(sc.torn + ": no later unit of work was acknowledged, so the log is truncated there")
+		s.notice(WideDamage, sc.torn+": no later unit of work was acknowledged, so the log is truncated there")
 	}
 	err = s.checkBig()
 	salvaged := salvage.used || s.opt.AcceptLoss && errors.Is(err, ErrCorrupt)

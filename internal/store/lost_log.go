@@ -90,22 +90,22 @@ func (s *logStore) reportLostLog(sc *scanner) {
 		for _, seq := range sortedKeys(changes.msgs) {
 			m := messageKey{q, seq}
 			if _, err := s.storedMessage(m); err != nil { // otherwise an interrupted checkpoint has saved it
-				s.notice(s.state.describe(m, lost.heads[m]) + " is discarded with the log")
+				s.notice(WideDamage, s.state.describe(m, lost.heads[m])+" is discarded with the log")
 			}
 		}
 		for _, seq := range sortedKeys(changes.removed) {
 			if stored, err := s.storedMessage(messageKey{q, seq}); err == nil {
-				s.notice(s.state.describe(messageKey{q, seq}, stored.head) + " was consumed, and will be delivered again")
+				s.notice(WideDamage, s.state.describe(messageKey{q, seq}, stored.head)+" was consumed, and will be delivered again")
 			}
 		}
 		if changes.dropped {
-			s.notice(fmt.Sprintf("queue %s was cleared or deleted, and gets its earlier messages back", s.state.queueName(q)))
+			s.notice(WideDamage, fmt.Sprintf("queue %s was cleared or deleted, and gets its earlier messages back", s.state.queueName(q)))
 		}
 	}
 	for _, table := range slices.Sorted(maps.Keys(lost.tables)) {
 		rows := lost.tables[table]
 		rows.each(func(r *entryRow) {
-			s.notice("the last change to " + s.state.describeEntry(table, rows.key(r)) + " is discarded with the log")
+			s.notice(WideDamage, "the last change to "+s.state.describeEntry(table, rows.key(r))+" is discarded with the log")
 		})
 	}
 }

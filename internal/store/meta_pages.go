@@ -15,7 +15,7 @@ type metaPages struct {
 	turn    chan struct{} // holds a token during a commit or a repair; nil if the pages are not looked after
 	known   [2][]byte     // nil if they could not be read after the last commit
 	repairs atomic.Uint64
-	notice  func(string)
+	notice  func(NoticeKind, string)
 }
 
 func intactMeta(page []byte, id int) bool {
@@ -37,7 +37,7 @@ func (s *state) readMetaPages() (pages [2][]byte) {
 }
 
 // watchMetaPages begins to look after the pages. Two commits replace any that a start has found damaged.
-func (s *state) watchMetaPages(damaged bool, notice func(string)) error {
+func (s *state) watchMetaPages(damaged bool, notice func(NoticeKind, string)) error {
 	for i := 0; damaged && i < 2; i++ {
 		if err := s.commitAgain(); err != nil {
 			return err
@@ -89,7 +89,7 @@ func (s *state) rewriteDamagedMeta() {
 		})
 		if err == nil {
 			s.meta.repairs.Add(1)
-			s.meta.notice("a meta page of " + s.path + " was damaged, and has been written again")
+			s.meta.notice(WideDamage, "a meta page of "+s.path+" was damaged, and has been written again")
 		}
 	}
 }

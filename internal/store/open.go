@@ -96,6 +96,7 @@ func (s *logStore) openFiles() (err error) {
 	if err := s.prepareDir(); err != nil {
 		return err
 	}
+	s.disableCopyOnWrite()
 	if s.state, err = openState(o); err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (s *logStore) recoverStateFile() error {
 		return err
 	}
 	for _, p := range faults {
-		s.notice(p.String())
+		s.notice(WideDamage, p.String())
 	}
 	if err := s.state.watchMetaPages(len(faults) > 0, s.notice); err != nil {
 		return err
@@ -191,6 +192,7 @@ func (s *logStore) prepareDir() error {
 			return err
 		}
 	}
+	_ = vfs.DisableCopyOnWrite(dir) // new files inherit this; disableCopyOnWrite reports a failure
 	if have < formatLog {
 		if err := makeLogDirs(fsys, dir); err != nil {
 			return err

@@ -50,7 +50,7 @@ func (r *ReplicaLog) Activate(l Leader) Store {
 func (r *ReplicaLog) RestoreSaved(ctx context.Context) error {
 	r.ReleaseStopSpace()
 	defer r.restored.Store(true)
-	return r.active.Load().checked(r.s.restoreSaved(ctx, func(discarded error) { r.s.notice(discarded.Error()) }))
+	return r.active.Load().checked(r.s.restoreSaved(ctx, func(discarded error) { r.s.notice(WideDamage, discarded.Error()) }))
 }
 
 // commitBatch replaces logStore.commitBatch. Once an entry is proposed the batch may still commit on the other instances, so the only

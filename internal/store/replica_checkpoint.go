@@ -111,7 +111,7 @@ func (r *ReplicaLog) releaseSegments() {
 		return
 	}
 	if err := r.s.dropBelow(r.trim()); err != nil {
-		r.s.notice(fmt.Sprintf("cannot delete an obsolete file: %v", err))
+		r.s.notice(Housekeeping, fmt.Sprintf("cannot delete an obsolete file: %v", err))
 	}
 	r.measureRetained()
 }

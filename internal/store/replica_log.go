@@ -364,3 +364,8 @@ func (r *ReplicaLog) Close() error {
 	s.vouch.close()
 	return errors.Join(err, s.files.close(), s.release(false))
 }
+
+// Range is Store.Range for the entries that have been applied. Entries that are applied during the call may be seen in part.
+func (r *ReplicaLog) Range(table Table, from, to []byte, fn func(k, v []byte) error) error {
+	return r.s.Range(table, from, to, fn)
+}

@@ -97,7 +97,7 @@ func (r *ReplicaLog) RepairBodies() {
 		case err == nil:
 			s.damage.repairs.Add(1)
 			if s.damage.set(m, false) {
-				s.notice(s.describeStored(m) + " has been repaired with the copy of another instance")
+				s.notice(RecordDamage, s.describeStored(m)+" has been repaired with the copy of another instance")
 			}
 		default:
 			failures++

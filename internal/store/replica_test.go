@@ -285,7 +285,7 @@ func TestSalvageMakesAReplicatedStoreOrdinary(t *testing.T) {
 		t.Fatal(problems, err)
 	}
 	var notices []string
-	h.ok(Salvage(Options{Dir: h.opt.Dir, Notice: func(text string) { notices = append(notices, text) }}))
+	h.ok(Salvage(Options{Dir: h.opt.Dir, Notice: func(n Notice) { notices = append(notices, n.Text) }}))
 	st, err := Open(h.opt)
 	h.ok(err)
 	defer st.Close(Preempt, nil)

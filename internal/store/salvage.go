@@ -109,7 +109,7 @@ func (s *state) findDamage(next func() error, visit func(d damagedRecord, first 
 // dropDamagedRecords reports each loss before it removes anything.
 func (s *logStore) dropDamagedRecords(log *delta) error {
 	if err := verifyPages(s.state.nat, s.state.path, salvaging, nil); err != nil { // intact messages can still be served
-		s.notice(fmt.Sprintf("damaged messages cannot be discarded: %v", err))
+		s.notice(WideDamage, fmt.Sprintf("damaged messages cannot be discarded: %v", err))
 		return nil
 	}
 	var all, losses []damagedRecord
@@ -123,7 +123,7 @@ func (s *logStore) dropDamagedRecords(log *delta) error {
 		return err
 	}
 	for _, d := range losses {
-		s.notice(fmt.Sprintf("%v: %s is discarded", d.cause, s.state.describeRecord(d)))
+		s.notice(RecordDamage, fmt.Sprintf("%v: %s is discarded", d.cause, s.state.describeRecord(d)))
 	}
 	for _, d := range all {
 		if err := s.state.update(d.remove); err != nil {

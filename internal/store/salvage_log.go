@@ -117,14 +117,14 @@ func (s *logStore) dropDamagedValues() (fatal error) {
 					head = make([]byte, e.head.n)
 					_, _ = s.files.readInto(head, e.head) // as far as it is readable
 				}
-				s.notice(fmt.Sprintf("%v: %s is discarded", err, s.state.describe(messageKey{q, seq}, head)))
+				s.notice(RecordDamage, fmt.Sprintf("%v: %s is discarded", err, s.state.describe(messageKey{q, seq}, head)))
 				g.apply(&logOp{kind: opRemove, q: q, s: seq})
 			}
 		}
 		for seq, head := range gq.heads {
 			if err := damage(head); err != nil {
 				delete(gq.heads, seq)
-				s.notice(fmt.Sprintf("%v: %s keeps its earlier backout count", err, s.describeStored(messageKey{q, seq})))
+				s.notice(RecordDamage, fmt.Sprintf("%v: %s keeps its earlier backout count", err, s.describeStored(messageKey{q, seq})))
 			}
 		}
 	}
@@ -133,7 +133,7 @@ func (s *logStore) dropDamagedValues() (fatal error) {
 			if err := damage(r.val); err != nil && !table.salvageable() {
 				fatal = unsalvageable{err}
 			} else if err != nil {
-				s.notice(fmt.Sprintf("%v: %s is discarded", err, s.state.describeEntry(table, rows.key(r))))
+				s.notice(RecordDamage, fmt.Sprintf("%v: %s is discarded", err, s.state.describeEntry(table, rows.key(r))))
 				g.apply(&logOp{kind: opUnset, table: table, key: rows.key(r)})
 			}
 		})

@@ -121,7 +121,7 @@ func TestSalvageReportsNoConsumedMessage(t *testing.T) {
 	h.ok(s.Submit(removalOf(1)).Wait(t.Context()))
 	h.ok(s.Close(Preempt, nil))
 	damageBody(t, h.opt, numberedBody(1, 100))
-	h.opt.Notice = func(text string) { t.Error(text) }
+	h.opt.Notice = func(n Notice) { t.Error(n.Text) }
 	h.ok(Salvage(h.opt))
 }
 

@@ -117,7 +117,7 @@ func (s *spill) open() error {
 	if err != nil {
 		return full(fmt.Errorf("open spill file: %w", err))
 	}
-	s.f, s.name = f, f.Name()
+	s.f, s.name = vfs.WithSmallExtents(f), f.Name()
 	s.files++
 	return nil
 }

@@ -42,6 +42,9 @@ func (v *volatile) trimSpill() bool {
 		pages := r.innerPages()
 		return pages.size == 0 || vfs.Deallocate(file, pages.off, pages.size) != nil
 	})
+	if len(returned) > 0 {
+		vfs.AwaitFreed(s.dir)
+	}
 
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -160,9 +160,8 @@ type Options struct {
 	JoinDelay time.Duration
 	// CopyBodies makes checkpoints copy all bodies to the state file, instead of pinning their files. It is for tests.
 	CopyBodies bool
-	// Notice is told in a sentence what an operator should know (an unfinished write at the end of the log); nil =
-	// nobody.
-	Notice func(string)
+	// Notice receives what an operator should know, such as an unfinished write at the end of the log; it may be nil.
+	Notice func(Notice)
 	// Namer makes reports of damage name queues and messages; it may be nil.
 	Namer Namer
 	// Progress observes the long steps of a start or of Receive; it may be nil.

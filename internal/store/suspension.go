@@ -122,7 +122,7 @@ func (s *logStore) resumeCheckpoints() {
 	}
 	s.ck.mu.Unlock()
 	if cancelled {
-		s.notice("a backup or the rebuild of an instance was in progress: " + ErrCopyCancelled.Error())
+		s.notice(Housekeeping, "a backup or the rebuild of an instance was in progress: "+ErrCopyCancelled.Error())
 	}
 }
 

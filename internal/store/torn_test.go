@@ -57,7 +57,7 @@ func TestTornTailIsCutOff(t *testing.T) {
 	f.Close()
 
 	notices := 0
-	o.Notice = func(string) { notices++ }
+	o.Notice = func(Notice) { notices++ }
 	if st, err = Open(o); err != nil {
 		t.Fatal(err)
 	}

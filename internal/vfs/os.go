@@ -116,11 +116,8 @@ func Locked(name string) (bool, error) {
 }
 
 func (osFS) Free(dir string) (uint64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
-	}
-	return uint64(st.Bavail) * uint64(st.Bsize), nil
+	space, err := SpaceOf(dir)
+	return space.Free, err
 }
 
 type osFile struct{ *os.File }

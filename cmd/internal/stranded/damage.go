@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // Damage is what Salvage has had to leave out.
@@ -30,6 +30,7 @@ type damageLog struct {
 
 	mu     invariants.Mutex
 	damage Damage
+	wide   error // the first damage that stops the export
 }
 
 func (l *damageLog) Message(head []byte) string {
@@ -41,16 +42,17 @@ func (l *damageLog) Message(head []byte) string {
 	return l.StoreNames.Message(head)
 }
 
-// housekeeping matches the store's notices about disk space, which say nothing about the data.
-var housekeeping = regexp.MustCompile(`^(disk space (is low|cannot be reclaimed)|cannot (delete an obsolete file|free the space))`)
-
-func (l *damageLog) notice(text string) {
-	if housekeeping.MatchString(text) {
+func (l *damageLog) notice(n store.Notice) {
+	if n.Kind == store.Housekeeping {
 		return
 	}
+	text := strings.ReplaceAll(n.Text, l.dir+string(filepath.Separator), "")
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.damage.Notices = append(l.damage.Notices, strings.ReplaceAll(text, l.dir+string(filepath.Separator), ""))
+	l.damage.Notices = append(l.damage.Notices, text)
+	if n.Kind != store.RecordDamage && l.wide == nil {
+		l.wide = fmt.Errorf("%w: %s", ErrWideDamage, text)
+	}
 }
 
 // Salvage unpacks the store of an archive into dir, without its damaged records. It returns ErrWideDamage if more is lost than those.
@@ -63,20 +65,17 @@ func Salvage(archive *backup.Reader, dir string) (Damage, error) {
 	if err := archive.Extract(dir); err != nil {
 		return Damage{}, err
 	}
-	return salvageDir(dir)
+	return salvageDir(vfs.OS(), dir)
 }
 
 // ErrWideDamage means that the intact data may have consumed messages again, or lack messages that cannot be named.
 var ErrWideDamage = errors.New("the damage is not confined to single messages")
 
-// confined matches the store's notices that concern one record. Any other notice stops the export.
-var confined = regexp.MustCompile(`(?s)( is discarded| keeps its earlier backout count)$| is damaged, and (gets will skip it|it will be copied)`)
-
-func salvageDir(dir string) (Damage, error) {
+func salvageDir(fsys vfs.FS, dir string) (Damage, error) {
 	log := &damageLog{dir: dir, damage: Damage{messages: map[recovery.Listed]bool{}}}
-	err := store.Salvage(store.Options{Dir: dir, Namer: log, Notice: log.notice})
-	if at := slices.IndexFunc(log.damage.Notices, func(text string) bool { return !confined.MatchString(text) }); at >= 0 {
-		err = errors.Join(fmt.Errorf("%w: %s", ErrWideDamage, log.damage.Notices[at]), err)
+	err := store.Salvage(store.Options{Dir: dir, FS: fsys, Namer: log, Notice: log.notice})
+	if log.wide != nil {
+		err = errors.Join(log.wide, err)
 	} else if errors.Is(err, store.ErrCorrupt) {
 		err = fmt.Errorf("%w: %w", ErrWideDamage, err)
 	}

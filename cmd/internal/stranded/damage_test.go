@@ -8,13 +8,16 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 func TestSalvageAcceptsOnlyDamageToSingleMessages(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		wide bool
-	}{{"body", false}, {"frame", true}} {
+		free int64
+	}{{"body", false, 1 << 30}, {"frame", true, 1 << 30}, {"body on a nearly full disk", false, 4 << 20}} {
 		t.Run(c.name, func(t *testing.T) {
 			must := func(errs ...error) {
 				t.Helper()
@@ -48,19 +51,17 @@ func TestSalvageAcceptsOnlyDamageToSingleMessages(t *testing.T) {
 					must(os.WriteFile(name, data, 0o600))
 				}
 			}
-			damage, err := salvageDir(dir)
+			disk := errfs.New(vfs.OS())
+			disk.SetRoom(c.free)
+			damage, err := salvageDir(disk, dir)
 			if c.wide && !errors.Is(err, ErrWideDamage) || !c.wide && (err != nil || len(damage.Notices) != 1) {
 				t.Errorf("%v\n%q", err, damage.Notices)
 			}
+			warned := false
+			must(store.Salvage(store.Options{Dir: dir, FS: disk, Notice: func(n store.Notice) { warned = n.Kind == store.Housekeeping }}))
+			if nearlyFull := c.free < 1<<30; warned != nearlyFull {
+				t.Errorf("with %d bytes free, the store warns of disk space: %v", c.free, warned)
+			}
 		})
-	}
-}
-
-func TestANoticeAboutDiskSpaceIsNoDamage(t *testing.T) {
-	log := &damageLog{}
-	log.notice("disk space is low: puts will be refused after about 3 MB more. Consume messages or free other space")
-	log.notice("message 7 is discarded")
-	if got := log.damage.Notices; len(got) != 1 || got[0] != "message 7 is discarded" {
-		t.Errorf("the damage is %q", got)
 	}
 }

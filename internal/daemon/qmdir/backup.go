@@ -151,7 +151,7 @@ func checkUnpacked(dir string, lost func(string)) error {
 		return fmt.Errorf("the store was already damaged when it was backed up: %s. restore --accept-loss recovers what it can",
 			relative(problems[0].String()))
 	}
-	err = store.Salvage(store.Options{Dir: dir, Namer: qmgr.StoreNames{}, Notice: func(text string) { lost(relative(text)) }})
+	err = store.Salvage(store.Options{Dir: dir, Namer: qmgr.StoreNames{}, Notice: func(n store.Notice) { lost(relative(n.Text)) }})
 	if errors.Is(err, store.ErrFull) || errors.Is(err, unix.ENOSPC) {
 		return fmt.Errorf("free some disk space and restore again: %s", relative(err.Error()))
 	}

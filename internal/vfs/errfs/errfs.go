@@ -376,3 +376,6 @@ func (f *file) Deallocate(off, size int64) error {
 	}
 	return f.change(Allocate, 0, 0, func() error { return vfs.Deallocate(f.File, off, size) })
 }
+
+// Unwrap is for vfs.WithSmallExtents.
+func (f *file) Unwrap() vfs.File { return f.File }
