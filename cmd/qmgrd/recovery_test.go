@@ -465,3 +465,18 @@ func TestRecoveryLinkNeverFillsTheLiveDisk(t *testing.T) {
 	east.links[0].DelayReplies(0)
 	east.awaitCopy()
 }
+
+func TestStandaloneIsRefusedForTheCopyOfARunningGroup(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startRegions(t)
+	live, copied := east.hosts[0], west.hosts[0]
+	copied.want(0, "", "qmgrd", "stop", "QM1", "-i", "-w")
+	copied.want(20, "copy of group east, which is running", "qmgrd", "standalone", "QM1", "--accept-loss")
+	copied.want(0, "", "qmgrd", "start", "QM1", "--detach")
+	east.awaitCopy()
+	for _, h := range []*haHost{live, copied} {
+		h.want(0, "", "qmgrd", "stop", "QM1", "-i", "-w")
+		h.want(0, "no longer replicated", "qmgrd", "standalone", "QM1", "--accept-loss")
+	}
+}

@@ -1,10 +1,14 @@
 package daemon
 
-import "path/filepath"
+import (
+	"path/filepath"
+
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
 
 // The directories and ports of IBM's container image.
 var (
-	containerScripts   = "/etc/mqm"
+	containerScripts   = paths.ImageConfigDir
 	containerKeys      = "/etc/mqm/pki/keys"
 	containerSecrets   = []string{"/run/secrets", "/var/run/secrets"}
 	containerPort      = 1414

@@ -30,6 +30,9 @@ const (
 	SharedImageDir = "/mnt/mqm-data"
 )
 
+// ImageConfigDir has the automatic configuration of a container.
+const ImageConfigDir = "/etc/mqm"
+
 // MultiInstance reports whether the environment asks a container to be one instance of a multi-instance queue manager.
 func MultiInstance() bool { return multiInstance(os.Getenv) }
 

@@ -69,8 +69,9 @@ type peer struct {
 	source *connection // of the report; nil once that is closed
 }
 
-func newTransport(c Config, inbox chan<- envelope, onSnapshot snapshotHandler) (t *transport, err error) {
-	t = &transport{cfg: c, clk: c.Store.Clock, listener: c.Listener, peers: map[string]*peer{}, inbox: inbox, onSnapshot: onSnapshot}
+// newCaller returns a transport that can only call the peers, once it has a context.
+func newCaller(c Config) (t *transport, err error) {
+	t = &transport{cfg: c, clk: c.Store.Clock, peers: map[string]*peer{}}
 	for _, in := range c.Instances {
 		if in.Name != c.Name {
 			t.names = append(t.names, in.Name)
@@ -82,6 +83,15 @@ func newTransport(c Config, inbox chan<- envelope, onSnapshot snapshotHandler) (
 			return nil, err
 		}
 	}
+	return t, nil
+}
+
+func newTransport(c Config, inbox chan<- envelope, onSnapshot snapshotHandler) (*transport, error) {
+	t, err := newCaller(c)
+	if err != nil {
+		return nil, err
+	}
+	t.listener, t.inbox, t.onSnapshot = c.Listener, inbox, onSnapshot
 	if t.listener == nil && !c.single() {
 		if t.listener, err = net.Listen("tcp", c.bindAddress()); err != nil {
 			return nil, fmt.Errorf("open the replication port: %w", err)
@@ -384,6 +394,9 @@ func (t *transport) serve(c *connection) error {
 		case frameSnapshot:
 			return t.serveSnapshot(c, name, payload)
 		case frameRequest:
+			if len(payload) == 0 { // see survey.go
+				return c.sendFrame(frameReport, *t.own.Load())
+			}
 			r, err := parseRequest(payload)
 			if err == nil {
 				t.onRequest(c, name, r)

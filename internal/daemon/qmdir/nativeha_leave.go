@@ -1,6 +1,7 @@
 package qmdir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,18 +11,37 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/replica"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
-// Standalone makes a stopped instance of a replicated queue manager an ordinary queue manager.
+// Standalone makes a stopped instance of a replicated queue manager an ordinary queue manager, unless other instances serve it.
 func Standalone(dataDir, qm string) error {
 	return WhileStopped(dataDir, qm, func() error {
 		dir, _ := Find(dataDir, qm)
 		if !IsReplicated(dir) {
 			return fmt.Errorf("queue manager %s is not replicated", qm)
 		}
+		if err := requireNotServed(dir, qm); err != nil {
+			return err
+		}
 		return leaveGroup(dir, hasReplicatedStore(dir))
 	})
+}
+
+// requireNotServed calls the other instances that qm.ini or a container's settings name.
+func requireNotServed(dir, qm string) error {
+	cfg, _ := config.Read(dir) // after an error it has what qm.ini itself says
+	if nativeha.ContainerInstance() != "" {
+		cfg, _ = config.Read(dir, paths.ImageConfigDir)
+		_ = cfg.NativeHA.ReadEnvironment() // RequireNotServed accepts incomplete settings
+	}
+	err := nativeha.RequireNotServed(context.Background(), cfg.NativeHA, qm, dir, cfg.KeyPasswordFile)
+	if errors.Is(err, replica.ErrGroupRuns) {
+		return fmt.Errorf("%w. Nothing was changed: stop the other instances, and use the one that was active last", err)
+	}
+	return err
 }
 
 // MarkRestored makes a stopped instance treat its directory as an old copy at its next start.

@@ -1,0 +1,42 @@
+package nativeha
+
+import (
+	"context"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/recovery"
+	"github.com/qmgrd/qmgrd/internal/replica"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// RequireNotServed returns an error if the queue manager of the stopped instance in dir runs on other instances. Without usable
+// settings or keys it cannot call them, and returns nil: the last copy of the data must stay within reach.
+func RequireNotServed(ctx context.Context, c Config, qm, dir, keyPasswordFile string) error {
+	if !replica.HasIdentity(dir) { // such a store is used to rescue messages while the group runs
+		return nil
+	}
+	log := new(zerolog.Nop())
+	o := Options{Config: c, QueueManager: qm, Log: log, Store: store.Options{Dir: dir, FS: vfs.OS(), Clock: clock.Real()},
+		Keys: &tlsconfig.Keys{Log: log, Home: dir, PasswordFile: keyPasswordFile}}
+	group, err := o.replicaConfig()
+	if err != nil {
+		return nil
+	}
+	if err := replica.RequireIdlePeers(ctx, group); err != nil || group.Link == nil {
+		return err
+	}
+	link, err := o.linkConfig()
+	if err != nil || !link.Enabled {
+		return nil
+	}
+	s, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
+	if err != nil {
+		return err
+	}
+	defer s.Close(store.Preempt, nil)
+	return recovery.RequireIdleSource(ctx, link, s)
+}
