@@ -142,10 +142,11 @@ func TestFailedSwitchGivesTheRoleBack(t *testing.T) {
 				east.runRelease(testnet.Released(t, release))
 			}
 			script := filepath.Join(t.TempDir(), "west.mqsc")
-			west.ok(os.WriteFile(script, []byte("ALTER QLOCAL(MISSING) MAXDEPTH(5)\n"), 0o600))
+			west.ok(os.WriteFile(script, []byte("DELETE QLOCAL(OLD)\n"), 0o600)) // the readiness check does not see its message
 			west.startFlags = []string{"--mqsc", script}
 			east.startBoth()
-			east.mqsc("DEFINE QLOCAL(HIGH) NPMCLASS(HIGH)")
+			east.mqsc("DEFINE QLOCAL(HIGH) NPMCLASS(HIGH)\nDEFINE QLOCAL(OLD) DEFPSIST(YES)")
+			east.do("obstacle", "qmgrd", "put", "QM1", "OLD")
 			east.do("kept", "qmgrd", "put", "QM1", "HIGH")
 			askers := []*region{west, east}
 			if release != "" { // its command cannot tell
@@ -160,7 +161,7 @@ func TestFailedSwitchGivesTheRoleBack(t *testing.T) {
 				west.awaitState(history.Recovery, recovery.Normal).awaitWarning("gave the role back", true)
 				east.wantQueue("HIGH", "kept")
 			}
-			east.mqsc("DEFINE QLOCAL(MISSING)")
+			east.mqsc("CLEAR QLOCAL(OLD)")
 			east.put("second")
 			west.recover("switch")
 			west.wantQueue("Q", "first second")
@@ -173,25 +174,7 @@ func TestFailedSwitchGivesTheRoleBack(t *testing.T) {
 func TestSwitchoverGoesOnlyToAReadyReplica(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	hosts := newHAHosts(t)
-	var stanzas string
-	for _, h := range hosts {
-		stanzas += fmt.Sprintf("NativeHAInstance:\n Name=%s\n ReplicationAddress=%s\n", h.name, h.addr)
-	}
-	for _, h := range hosts {
-		h.want(0, "", "crtmqm", "-lr", h.name, "QM1")
-		h.write("qm.ini", stanzas+"NativeHALocalInstance:\n HeartbeatTimeout=5000\n Name="+h.name+"\n")
-		h.want(0, "", "qmgrd", "start", "QM1", "--detach")
-	}
-	var active *haHost
-	testnet.Eventually(t, "a quorum of three", func() bool {
-		return slices.ContainsFunc(hosts, func(h *haHost) bool {
-			st := h.status()
-			active = h
-			return st.Status == lifecycle.StatusRunning && st.NativeHA.InSync() == 3
-		})
-	})
-	replicas := slices.DeleteFunc(slices.Clone(hosts), func(h *haHost) bool { return h == active })
+	active, replicas := startWithScripts(t)
 	active.installKeys()
 	if out, code := active.run("REFRESH SECURITY TYPE(SSL)\n", "runmqsc", "QM1"); code != 0 {
 		t.Fatal(out)
@@ -229,4 +212,100 @@ func TestStandbyTriesWhatTheActiveInstanceUses(t *testing.T) {
 	h.installKeys()
 	h.awaitWarning("could not take over", false)
 	h.want(0, "permitting switchover", "endmqm", "-s", "-i", "QM1")
+}
+
+// startWithScripts starts three instances, each with an empty start.mqsc.
+func startWithScripts(t *testing.T) (active *haHost, replicas []*haHost) {
+	hosts := newHAHosts(t)
+	var stanzas string
+	for _, h := range hosts {
+		stanzas += fmt.Sprintf("NativeHAInstance:\n Name=%s\n ReplicationAddress=%s\n", h.name, h.addr)
+	}
+	for _, h := range hosts {
+		h.want(0, "", "crtmqm", "-lr", h.name, "QM1")
+		h.write("start.mqsc", "")
+		h.write("qm.ini", stanzas+"NativeHALocalInstance:\n HeartbeatTimeout=5000\n Name="+h.name+"\n")
+		h.want(0, "", "qmgrd", "start", "QM1", "--detach", "--mqsc", h.path("start.mqsc"))
+	}
+	testnet.Eventually(t, "a quorum of three", func() bool {
+		return slices.ContainsFunc(hosts, func(h *haHost) bool {
+			st := h.status()
+			active = h
+			return st.Status == lifecycle.StatusRunning && st.NativeHA.InSync() == 3
+		})
+	})
+	return active, slices.DeleteFunc(slices.Clone(hosts), func(h *haHost) bool { return h == active })
+}
+
+const (
+	mistypedScript = "DEFINE QLOCAL(NEW)\nALTER QLOCAL(NEW) MAXDEPTH(9)\nALTER QLOCAL(TYPO) MAXDEPTH(9)\n"
+	mistypedFault  = "start.mqsc:3 would fail: AMQ8147E"
+)
+
+// switchAfterDefiningTheQueue requires that mistypedScript blocks a switchover only while its queue is missing.
+func (h *haHost) switchAfterDefiningTheQueue() {
+	h.t.Helper()
+	h.want(exitNoStandby, mistypedFault, "endmqm", "-s", "-i", "QM1")
+	if out, code := h.run("DEFINE QLOCAL(NEW)\nDEFINE QLOCAL(TYPO)\n", "runmqsc", "QM1"); code != 0 { // the trial has defined nothing
+		h.t.Fatal(out)
+	}
+	h.awaitWarning("could not take over", false)
+	h.want(0, "permitting switchover", "endmqm", "-s", "-i", "QM1")
+}
+
+func TestStandbyTriesItsScript(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	h := newHAHosts(t)[0]
+	h.want(0, "", "crtmqm", "QM1")
+	h.write("start.mqsc", "")
+	for range 2 {
+		h.want(0, "", "qmgrd", "start", "QM1", "--detach", "--standby", "--mqsc", h.path("start.mqsc"))
+	}
+	h.write("start.mqsc", mistypedScript)
+	h.awaitWarning(mistypedFault, true)
+
+	// A copy that another instance has left says nothing.
+	copied, err := os.ReadFile(h.path("standby.definitions"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.write("standby.definitions", "other"+string(copied))
+	h.awaitWarning(mistypedFault, false)
+	h.write("standby.definitions", string(copied))
+	h.awaitWarning(mistypedFault, true)
+
+	h.switchAfterDefiningTheQueue()
+	testnet.Eventually(t, "the standby to run its script", func() bool {
+		out, _ := h.run("DISPLAY QLOCAL(TYPO) MAXDEPTH\n", "runmqsc", "QM1")
+		return strings.Contains(out, "MAXDEPTH(9)")
+	})
+}
+
+func TestReplicaTriesItsScript(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	active, replicas := startWithScripts(t)
+	for _, h := range replicas {
+		h.write("start.mqsc", mistypedScript)
+		active.awaitWarning("instance "+h.name+" could not take over", true)
+	}
+	active.switchAfterDefiningTheQueue()
+}
+
+func TestRecoverySiteTriesItsScript(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := newRegions(t, 1)
+	script := filepath.Join(t.TempDir(), "start.mqsc")
+	west.ok(os.WriteFile(script, nil, 0o600))
+	west.startFlags = []string{"--mqsc", script}
+	east.startBoth()
+	west.ok(os.WriteFile(script, []byte(mistypedScript), 0o600))
+	east.hosts[0].awaitWarning(mistypedFault, true)
+	east.hosts[0].want(exitUnchanged, mistypedFault, "qmgrd", "recovery", "switch", "QM1")
+	east.mqsc("DEFINE QLOCAL(TYPO)")
+	east.hosts[0].awaitWarning(mistypedFault, false)
+	east.recover("switch")
+	west.wantQueue("Q", "first")
 }

@@ -71,7 +71,8 @@ func (m *multiInstance) fenceUnlessActive() {
 
 func (m *multiInstance) AwaitActive(ctx context.Context) (err error) {
 	options := standby.Options{Dir: m.dir, Clock: m.clk, TryLock: m.tryLock, Waiting: m.announce}
-	check := m.newStartCheck()
+	check := m.newStartCheck(m.ownLog)
+	defer check.trials.Close()
 	options.Check = func(active standby.Instance) string { return m.checkStandby(ctx, check, active) }
 	if !vfs.IsLocal(m.dir) {
 		options.ConfirmLock = vfs.ConfirmLock

@@ -46,10 +46,11 @@ func (r *replication) AwaitActive(ctx context.Context) error {
 	}
 	settings := r.cfg.NativeHA
 	settings.AssumeRestored = settings.AssumeRestored && !wasRestarted() // nothing was restored while this process ran
-	check := r.newStartCheck()
+	check := r.newStartCheck(r.log)
+	defer check.trials.Close()
 	instance, err := nativeha.Start(nativeha.Options{Config: settings, QueueManager: r.opt.Name, Version: Version, Store: r.storeOptions, Log: r.log,
 		Keys: &tlsconfig.Keys{Log: r.log, Home: r.dir, PasswordFile: r.cfg.KeyPasswordFile}, ReadUsers: r.usersToImport,
-		Readiness: check.run(ctx, r.cfg, readiness.Needs{}), ReadConfig: r.rereadSettings,
+		Readiness: check.run(ctx, r.cfg, readiness.Needs{}, r.copyDefinitions), ReadConfig: r.rereadSettings,
 		OnLeader: r.leadsWithoutServing, StopServing: func() { r.life.Send(lifecycle.GroupRoleEnded{}) }})
 	if err != nil {
 		return err

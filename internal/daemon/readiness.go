@@ -9,12 +9,14 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/trial"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/standby/readiness"
 )
@@ -25,26 +27,28 @@ import (
 type startCheck struct {
 	*process
 	checker readiness.Checker
+	trials  trial.Runner
 	next    config.Config // of the start
 }
 
-func (p *process) newStartCheck() *startCheck {
-	c := &startCheck{process: p}
+func (p *process) newStartCheck(log *zerolog.Logger) *startCheck {
+	c := &startCheck{process: p, trials: trial.Runner{Clock: p.clk, Log: log}}
 	c.checker = readiness.Checker{Host: standby.Host(), TryPort: p.act.Try, TryKeys: c.tryKeys}
 	return c
 }
 
 // run adds what a start with cfg would need to what the caller knows.
-func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness.Needs) readiness.Report {
+func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness.Needs, definitions trial.Source) readiness.Report {
 	c.next = cfg
 	needs.Lenient, needs.NoAutoStart = c.opt.Lenient, c.opt.NoAutoStart
-	for _, place := range append(c.automaticScripts(&cfg), c.opt.Scripts...) {
-		files, err := config.FilesIn(place, ".mqsc")
-		if err != nil {
-			needs.Missing = append(needs.Missing, fmt.Errorf("start-up script: %w", err))
-			continue
-		}
-		needs.Scripts = append(needs.Scripts, files...)
+	scripts, err := c.listScripts(&cfg)
+	if err == nil && c.canTryScripts() {
+		err = c.trials.Check(ctx, trial.Start{QueueManager: c.opt.Name, Dir: c.dir, Inserts: cfg.Inserts, Scripts: scripts,
+			Definitions: definitions, Fails: hasFailed})
+	}
+	needs.Missing = append(needs.Missing, err)
+	for _, script := range scripts {
+		needs.Scripts = append(needs.Scripts, script.Name)
 	}
 	for _, port := range []readiness.Port{{Setting: "--listen", Address: c.opt.Listen}, {Setting: "HTTP", Address: cmp.Or(c.opt.HTTP, cfg.HTTPSAddress)}} {
 		if port.Address != "" {
@@ -56,6 +60,36 @@ func (c *startCheck) run(ctx context.Context, cfg config.Config, needs readiness
 	}
 	needs.Missing = append(needs.Missing, c.tryDevPasswords(), c.trySecretUsers(needs.Serving))
 	return c.checker.Check(ctx, needs)
+}
+
+// listScripts returns the files in the order of runScripts, and the first place that cannot be read.
+func (c *startCheck) listScripts(cfg *config.Config) (scripts []trial.Script, failure error) {
+	automatic := c.automaticScripts(cfg)
+	for i, place := range slices.Concat(automatic, c.opt.Scripts) {
+		files, err := config.FilesIn(place, ".mqsc")
+		if err != nil {
+			failure = cmp.Or(failure, fmt.Errorf("start-up script: %w", err))
+			continue
+		}
+		explicit := i >= len(automatic)
+		for _, name := range files {
+			if explicit {
+				scripts = slices.DeleteFunc(scripts, func(s trial.Script) bool { return !s.Strict && sameFile(s.Name, name) })
+			}
+			scripts = append(scripts, trial.Script{Name: name, Strict: explicit})
+		}
+	}
+	return scripts, failure
+}
+
+// canTryScripts is false if no failure ends the start, or if the scripts can use objects that the copy lacks: those of --dev, or
+// of a queue-sharing group.
+func (c *startCheck) canTryScripts() bool {
+	if len(c.opt.Scripts) == 0 || c.opt.Lenient || c.opt.Dev {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(c.dir, GroupDir))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 func (c *startCheck) tryDevPasswords() error {
@@ -146,7 +180,7 @@ func (r *replication) keepChecking(ctx context.Context, check *startCheck) error
 		return instance.TryKeys(next.NativeHA, next.KeyPasswordFile)
 	}
 	for {
-		report := check.run(ctx, r.cfg, readiness.Needs{Serving: instance.Serving(), DiskFull: instance.DiskFull()})
+		report := check.run(ctx, r.cfg, readiness.Needs{Serving: instance.Serving(), DiskFull: instance.DiskFull()}, r.copyDefinitions)
 		if ctx.Err() == nil {
 			instance.SetReadiness(report)
 		}
@@ -171,7 +205,7 @@ func (m *multiInstance) checkStandby(ctx context.Context, check *startCheck, act
 			needs.Missing = append(needs.Missing, fmt.Errorf("qm.ini: AdminSocket: Group=%s: %w", cfg.AdminGroup, err))
 		}
 	}
-	return check.run(ctx, cfg, needs).Problem()
+	return check.run(ctx, cfg, needs, func(context.Context) ([]byte, error) { return m.readDefinitions(active) }).Problem()
 }
 
 // parsedConfig is the configuration for some contents of its files.

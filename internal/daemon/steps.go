@@ -258,6 +258,9 @@ func (d *daemon) admit() {
 	if d.ha != nil || d.multi != nil {
 		d.group.Go("readiness", d.keepDescribing)
 	}
+	if d.multi != nil {
+		d.group.Go("definitions", d.keepSharingDefinitions)
+	}
 }
 
 // announce tells the log, systemd and the caller that the queue manager is ready.

@@ -137,6 +137,18 @@ func (i *Instance) Serving() *readiness.Serving {
 	return serving
 }
 
+// ReadIfInSync calls read only if this instance has caught up with a queue manager that runs, in this group or the other.
+func (i *Instance) ReadIfInSync(ctx context.Context, read func(*store.ReplicaLog)) {
+	if link := i.Link(); link != nil {
+		if groups := link.Status(); !groups.Local.Serving && !groups.InSync() {
+			return
+		}
+	}
+	if i.node.Status().InSync && i.Serving() != nil {
+		i.node.ReadLog(ctx, read)
+	}
+}
+
 // DiskFull reports whether this instance's own disk has no space for puts.
 func (i *Instance) DiskFull() bool { return i.node.DiskFull() }
 

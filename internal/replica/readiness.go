@@ -2,8 +2,10 @@ package replica
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/qmgrd/qmgrd/internal/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // SetReadiness tells the other instances whether this one could start the queue manager.
@@ -27,6 +29,22 @@ func (n *Node) Serving() *readiness.Serving {
 
 // DiskFull reports whether this instance's own disk has no space for puts.
 func (n *Node) DiskFull() bool { return n.space.Load() != nil && n.room.Load() == 0 }
+
+// ReadLog keeps the store open while read runs. It does not call read if the instance has no open store.
+func (n *Node) ReadLog(ctx context.Context, read func(*store.ReplicaLog)) {
+	var log *store.ReplicaLog
+	n.call(ctx, func() error {
+		log = n.storage.log
+		if log != nil {
+			n.logUsers.Add(1)
+		}
+		return nil
+	})
+	if log != nil {
+		defer n.logUsers.Done()
+		read(log)
+	}
+}
 
 // notReady says why an instance could not take over, or returns "".
 func (r report) notReady() string {

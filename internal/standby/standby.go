@@ -200,6 +200,9 @@ func publishReadiness(dir string, role io.Closer, self Instance, notReady string
 	return next
 }
 
+// Token is that of this instance's description.
+func (a *Active) Token() string { return a.self.Token }
+
 // EndStandby makes the standby end instead of taking over.
 func (a *Active) EndStandby() error {
 	if err := a.Confirm(); err != nil {

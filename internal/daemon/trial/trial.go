@@ -1,0 +1,147 @@
+// Package trial runs the start-up scripts of a waiting instance on a copy of the definitions, to find a command that would end its
+// start. The daemon's readiness check calls it. Its only state is the last result, in a Runner.
+//
+// A false alarm would block a switchover, so a trial reports only what is certain. It knows nothing of messages, ports or clusters.
+package trial
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// Script is a file that the start runs.
+type Script struct {
+	Name   string
+	Strict bool // a command that fails ends the start
+}
+
+// Source returns a recent result of CopyDefinitions, or nil if there is none.
+type Source func(context.Context) ([]byte, error)
+
+// Start describes the start that is tried.
+type Start struct {
+	QueueManager, Dir string
+	Inserts           map[string]string
+	Scripts           []Script
+	Definitions       Source
+	// Fails reports whether a reply ends a strict script.
+	Fails func(*mqsc.Source, *attr.Reply) bool
+}
+
+// try returns the failure that would end the start, or err if it cannot tell.
+func (s Start) try(ctx context.Context, in input) (fault, err error) {
+	memory := store.OpenMem()
+	if err := loadDefinitions(ctx, memory, in.definitions); err != nil {
+		return nil, err
+	}
+	user, group := qmdir.Account()
+	options := qmgr.Options{Name: s.QueueManager, Dir: s.Dir, Store: memory, Clock: clock.Real(), Log: new(zerolog.Nop()),
+		User: user, Group: group}
+	executor.In(&options).Inserts = s.Inserts
+	m, err := qmgr.Open(options)
+	if err != nil {
+		return nil, err
+	}
+	defer m.Stop(context.Background(), store.Immediate)
+	definitions, err := definitionsAtStart(m)
+	if err != nil {
+		return nil, err
+	}
+	flows := flow.New(flow.Options{Identity: auth.System(user), LookupEnv: os.LookupEnv})
+	scratch, err := executor.OpenFreshScratch(m, slices.Concat(admin.Commands(), flows.ScratchCommands()), definitions)
+	if err != nil {
+		return nil, err
+	}
+	defer scratch.Close()
+	for i, script := range s.Scripts {
+		r := &scriptRun{start: s, script: script, scratch: scratch}
+		_, err := mqsc.Run(ctx, bytes.NewReader(in.scripts[i]), io.Discard, r, mqsc.RunOptions{QMgr: s.QueueManager, Each: r})
+		if r.fault != nil {
+			return r.fault, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// definitionsAtStart adds the missing SYSTEM objects, because a start may create them if the active instance has an older release.
+func definitionsAtStart(m *qmgr.Manager) (map[qmgr.Key]*objdef.Def, error) {
+	definitions := m.Catalog().Definitions()
+	initial, err := qmgr.InitialDefinitions(m)
+	for key, def := range initial {
+		isRule := key.Class == objdef.ClassChlauth || key.Class == objdef.ClassAuthrec
+		if definitions[key] == nil && !isRule && strings.HasPrefix(key.Name, "SYSTEM.") {
+			definitions[key] = def
+		}
+	}
+	return definitions, err
+}
+
+// scriptRun is the mqsc.Executor and mqsc.Watcher of one script.
+type scriptRun struct {
+	start   Start
+	script  Script
+	scratch *executor.Scratch
+	doubts  []string // about the reply that was read last
+	fault   error
+}
+
+type tried struct {
+	run     *scriptRun
+	outcome executor.Outcome
+}
+
+func (r *scriptRun) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	return tried{r, r.scratch.Try(ctx, c, auth.System(r.start.QueueManager))}
+}
+
+// Wait ends the script of a cancelled trial by returning no reply.
+func (t tried) Wait(ctx context.Context) *attr.Reply {
+	if ctx.Err() != nil {
+		return nil
+	}
+	t.run.doubts = t.outcome.Doubts
+	return t.outcome.Reply
+}
+
+// Command ends the trial at the first failure. Later commands may depend on that one, so it does so even if the failure is in doubt.
+func (r *scriptRun) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
+	line, _ := src.Place(0)
+	switch {
+	case syntax != nil: // package readiness reports it
+		return fmt.Errorf("%s:%d has a syntax error", r.script.Name, line)
+	case !r.start.Fails(src, reply):
+		return nil
+	case len(r.doubts) > 0:
+		return fmt.Errorf("%s:%d may fail: %s", r.script.Name, line, r.doubts[0])
+	case !r.script.Strict:
+		return nil
+	}
+	cause := qmdir.MessagesOf(reply)
+	if mqsc.MentionsPassword(src.Text) {
+		cause = "qmgrd diff shows why"
+	}
+	r.fault = fmt.Errorf("start-up script %s:%d would fail: %s", r.script.Name, line, cause)
+	return r.fault
+}
