@@ -38,7 +38,8 @@ func (w *worker) consumed(source string, messages ...aggr.Reply) {
 	}
 }
 
-func (w *worker) stopping() bool { return w.flow.abort.Err() != nil }
+// stopping includes the time for which a stop lets messages finish, because their consumers may have been stopped already.
+func (w *worker) stopping() bool { return w.flow.running.Err() != nil }
 
 // survivesStop reports whether a clean stop would have kept the message on its queue.
 func (w *worker) survivesStop(m unprotected) bool {

@@ -44,6 +44,21 @@ func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {
 	}
 }
 
+func TestWaitThatEndsDuringAStopLosesNothing(t *testing.T) {
+	scenario(t, "STOP FLOW", func(r *rig) {
+		r.makeHigh("F.IN")
+		r.mqsc("ALTER QLOCAL(O.OUT) MAXDEPTH(1)")
+		r.flow("F", "IN MQINPUT QNAME(F.IN) TRANMODE(AUTO); OUT MQOUTPUT QNAME(O.OUT); IN > OUT")
+		for _, body := range []string{"1", "2", "3"} {
+			r.put("F.IN", body, nonpersistent)
+		}
+		r.pass(8)
+		r.mqsc("STOP FLOW(F)")
+		r.pass(5)
+		r.want("F.IN", "2", "3")
+	})
+}
+
 func TestHighMessagesStayNontransactional(t *testing.T) {
 	scenario(t, "a failure is not retried", func(r *rig) {
 		r.makeHigh("F.IN")
