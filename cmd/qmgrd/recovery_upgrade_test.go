@@ -37,13 +37,14 @@ func TestRecoveryGroupOfEachRelease(t *testing.T) {
 		for _, how := range []string{"stopped", "killed", "recovery site first", "live site first"} {
 			t.Run(release+" "+how, func(t *testing.T) {
 				t.Parallel()
-				upgradeRegions(t, testnet.Released(t, release), how)
+				upgradeRegions(t, release, how)
 			})
 		}
 	}
 }
 
-func upgradeRegions(t *testing.T, released, how string) {
+func upgradeRegions(t *testing.T, release, how string) {
+	released := testnet.Released(t, release)
 	east, west := newRegions(t, 1)
 	east.runRelease(released)
 	west.runRelease(released)
@@ -79,7 +80,7 @@ func upgradeRegions(t *testing.T, released, how string) {
 		send("mixed")
 		send("still")
 		end(first)
-		if first.hasPatchedHeaders() {
+		if first.hasPatchedHeaders() && !testnet.IsSince(testnet.SixthRelease, release) {
 			t.Fatal("the newest format is in use beside the released program")
 		}
 		first.runRelease(released) // the upgrade can still be undone

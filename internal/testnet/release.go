@@ -20,16 +20,20 @@ const (
 	ThirdRelease  = "8deaa5d5" // 0.3.0: replication
 	FourthRelease = "6ca1858d" // 0.4.0: pinned files
 	FifthRelease  = "e7b11de1" // 0.5.0: shared bodies and recovery groups
+	SixthRelease  = "3809e7bf" // 0.6.0: patched headers
 )
 
 // Releases lists the commit of every release, oldest first. The compatibility tests range over it.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
 
 // PreviousRelease is the latest release.
 var PreviousRelease = Releases[len(Releases)-1]
 
 // ReleasesSince returns a release and all later ones.
 func ReleasesSince(first string) []string { return Releases[slices.Index(Releases, first):] }
+
+// IsSince reports whether a release is first or a later one.
+func IsSince(first, release string) bool { return slices.Contains(ReleasesSince(first), release) }
 
 // PartnersSince returns the releases that a test connects to the current code: the latest, or ReleasesSince(first) with
 // QMGRD_RELEASES=all or a full-size budget.
@@ -72,6 +76,17 @@ func Released(t testing.TB, commit string) string {
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
+	source, partial := ReleasedSource(t, commit, "."), fmt.Sprint(program, ".", os.Getpid())
+	run(t, source, "go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-o", partial, "./cmd/qmgrd")
+	if err := os.Rename(partial, program); err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+// ReleasedSource returns a temporary copy of a folder of a released commit.
+func ReleasedSource(t testing.TB, commit, folder string) string {
+	t.Helper()
 	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
 		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow, or set QMGRD_RELEASE_%[1]s", commit)
 		if os.Getenv("CI") != "" || testtier.FullSize() {
@@ -79,15 +94,11 @@ func Released(t testing.TB, commit string) string {
 		}
 		t.Skip(missing)
 	}
-	source, partial := t.TempDir(), fmt.Sprint(program, ".", os.Getpid())
+	source := t.TempDir()
 	archive := filepath.Join(source, "source.tar")
-	run(t, run(t, ".", "git", "rev-parse", "--show-toplevel"), "git", "archive", "-o", archive, commit)
+	run(t, run(t, ".", "git", "rev-parse", "--show-toplevel"), "git", "archive", "-o", archive, commit, folder)
 	run(t, source, "tar", "-xf", archive)
-	run(t, source, "go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-o", partial, "./cmd/qmgrd")
-	if err := os.Rename(partial, program); err != nil {
-		t.Fatal(err)
-	}
-	return program
+	return filepath.Join(source, folder)
 }
 
 // run runs a program that must succeed, and returns its output.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# open.sh OLD NEW stopped|killed|backup [pinned [shared]]: the qmgrd program NEW must find everything that OLD stored. It runs in an empty directory.
+# open.sh OLD NEW stopped|killed|backup [pinned [shared [patched]]]: the qmgrd program NEW must find everything that OLD stored.
+# It runs in an empty directory.
 # With "pinned", OLD must have left message bodies in pinned files. With "shared", it also has publications whose subscribers share
-# their bodies, and one subscriber has consumed a part.
+# their bodies, and one subscriber has consumed a part. With "patched", OLD must have stored their headers as patches.
 set -euxo pipefail
 old=$1 new=$2 how=$3 subscribers=${5:+1 2 3}
 export QMGRD_DATA=$PWD/d
@@ -35,6 +36,7 @@ start "$old" --create --mqsc define.mqsc
 fill "$old"
 stop "$old" # these messages are now in state.db, and the next ones will be in the log
 [ "${4:-}" != pinned ] || [ "$(cut -d' ' -f2 "$QMGRD_DATA/QM1/meta/format")" -ge 5 ]
+[ "${6:-}" != patched ] || grep -x 'qmgrd-store 7' "$QMGRD_DATA/QM1/meta/format"
 start "$old"
 fill "$old"
 case $how in

@@ -15,7 +15,7 @@ import (
 )
 
 func hasPinnedFiles(release string) bool {
-	return slices.Contains(testnet.ReleasesSince(testnet.FourthRelease), release)
+	return testnet.IsSince(testnet.FourthRelease, release)
 }
 
 // currentProgram returns the qmgrd that make has built, or builds one.
@@ -48,8 +48,11 @@ func TestDataOfEachRelease(t *testing.T) {
 				if hasPinnedFiles(release) {
 					cmd.Args = append(cmd.Args, "pinned")
 				}
-				if slices.Contains(testnet.ReleasesSince(testnet.FifthRelease), release) {
+				if testnet.IsSince(testnet.FifthRelease, release) {
 					cmd.Args = append(cmd.Args, "shared")
+				}
+				if testnet.IsSince(testnet.SixthRelease, release) {
+					cmd.Args = append(cmd.Args, "patched")
 				}
 				cmd.Dir = t.TempDir()
 				if out, err := cmd.CombinedOutput(); err != nil {
@@ -81,11 +84,19 @@ func openReplicated(t *testing.T, release string, end func(*node)) {
 		texts = append(texts, strings.Repeat(fmt.Sprint(i), size))
 	}
 	fill(t, r, "CHECKPOINTED", texts)
+	queues := []string{"CHECKPOINTED", "LOGGED"}
+	patches := testnet.IsSince(testnet.SixthRelease, release)
+	if patches {
+		queues = append(queues, fillSubscribers(t, r, texts)...)
+	}
 	for _, n := range r.Instances {
 		n.Stop()
 	}
-	if hasPinnedFiles(release) && !slices.ContainsFunc(r.Instances, pinsFiles) {
+	if hasPinnedFiles(release) && !slices.ContainsFunc(r.Instances, reachedFormat(6)) {
 		t.Fatal("the release has pinned no file")
+	}
+	if patches && !slices.ContainsFunc(r.Instances, reachedFormat(8)) {
+		t.Fatal("the release has patched no header")
 	}
 	r.Start()
 	fill(t, r, "LOGGED", texts)
@@ -95,9 +106,9 @@ func openReplicated(t *testing.T, release string, end func(*node)) {
 		}
 	}
 	active := r.AwaitInSync()
-	expectReplicated(t, r, texts)
+	expectReplicated(t, r, queues, texts)
 	active.Kill()
-	expectReplicated(t, r, texts)
+	expectReplicated(t, r, queues, texts)
 	for _, n := range r.Instances {
 		if strings.Contains(n.Log(), "AMQ3206E") {
 			t.Error("an instance has given up its data")
@@ -105,34 +116,55 @@ func openReplicated(t *testing.T, release string, end func(*node)) {
 	}
 }
 
-func pinsFiles(n *node) bool {
-	text, _ := os.ReadFile(filepath.Join(n.Dir(), "meta", "format"))
-	var format int
-	_, err := fmt.Sscanf(string(text), "qmgrd-store %d", &format)
-	return err == nil && format >= 6
+func reachedFormat(least int) func(*node) bool {
+	return func(n *node) bool {
+		text, _ := os.ReadFile(filepath.Join(n.Dir(), "meta", "format"))
+		var format int
+		_, err := fmt.Sscanf(string(text), "qmgrd-store %d", &format)
+		return err == nil && format >= least
+	}
 }
 
 // withQueue calls use with the open queue. It leaves a unit of work uncommitted, which backs it out.
-func withQueue(t *testing.T, n *node, queue string, use func(*mq.Queue) error) error {
+func withQueue(t *testing.T, n *node, queue string, mode mq.OpenMode, use func(*mq.Queue) error) error {
 	c, err := n.TryConnect(t.Context())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	q, err := c.Open(t.Context(), queue, mq.Output|mq.InputShared)
+	q, err := c.Open(t.Context(), queue, mode)
 	if err != nil {
 		return err
 	}
 	return use(q)
 }
 
-// fill creates a queue with persistent messages. It starts again if an election interrupts it.
+const emptyQueue = "DEFINE QLOCAL(%s) REPLACE\nCLEAR QLOCAL(%[1]s)\n"
+
+// fill creates a queue with persistent messages.
 func fill(t *testing.T, r *testnet.Replicated, queue string, texts []string) {
+	putAfter(t, r, fmt.Sprintf(emptyQueue, queue), queue, texts)
+}
+
+// fillSubscribers publishes to enough queues for their headers to be stored as patches, and returns the queues.
+func fillSubscribers(t *testing.T, r *testnet.Replicated, texts []string) []string {
+	queues := []string{"S1", "S2", "S3", "S4"}
+	script := "DEFINE TOPIC(NEWS) TOPICSTR('news') REPLACE\nDEFINE QALIAS(NEWS) TARGET(NEWS) TARGTYPE(TOPIC) REPLACE\n"
+	for _, queue := range queues {
+		script += fmt.Sprintf(emptyQueue+"DEFINE SUB(%[1]s) TOPICSTR('news') DEST(%[1]s) PSPROP(NONE) REPLACE\n", queue)
+	}
+	r.AwaitInSync() // patches need every instance's consent
+	putAfter(t, r, script, "NEWS", texts)
+	return queues
+}
+
+// putAfter runs a script and puts persistent messages. It starts again if an election interrupts it.
+func putAfter(t *testing.T, r *testnet.Replicated, script, queue string, texts []string) {
 	r.Retry("fill "+queue, func(n *node) error {
-		if _, err := n.TryMQSC(fmt.Sprintf("DEFINE QLOCAL(%s) REPLACE\nCLEAR QLOCAL(%[1]s)", queue)); err != nil {
+		if _, err := n.TryMQSC(script); err != nil {
 			return err
 		}
-		return withQueue(t, n, queue, func(q *mq.Queue) error {
+		return withQueue(t, n, queue, mq.Output, func(q *mq.Queue) error {
 			for _, text := range texts {
 				m := mq.NewText(text)
 				m.Persistence = mq.Persistent
@@ -145,11 +177,11 @@ func fill(t *testing.T, r *testnet.Replicated, queue string, texts []string) {
 	})
 }
 
-func expectReplicated(t *testing.T, r *testnet.Replicated, texts []string) {
-	for _, queue := range []string{"CHECKPOINTED", "LOGGED"} {
+func expectReplicated(t *testing.T, r *testnet.Replicated, queues, texts []string) {
+	for _, queue := range queues {
 		r.WaitFor("DISPLAY QLOCAL("+queue+") CURDEPTH", fmt.Sprintf("CURDEPTH(%d)", len(texts)))
 		r.Retry("read "+queue, func(n *node) error {
-			return withQueue(t, n, queue, func(q *mq.Queue) error {
+			return withQueue(t, n, queue, mq.InputShared, func(q *mq.Queue) error {
 				for i, text := range texts {
 					m, err := q.Get(t.Context(), mq.GetOptions{Syncpoint: true})
 					if err != nil {

@@ -49,15 +49,17 @@ func TestRetainedPublicationsBetweenReleases(t *testing.T) {
 	}
 	for name, join := range map[string]func(a, b *node){"hierarchy": hierarchy, "cluster": cluster} {
 		t.Run(name, func(t *testing.T) {
-			mixes(t, testnet.PreviousRelease, []string{"A", "B", "AB"}[:testnet.Rounds(t, 1, 3)], func(t *testing.T, a, b *node) {
-				join(a, b)
-				round := 0
-				throughUpgrades(a, b, func(from, to *node) {
-					round++
-					exchangeRetained(t, from, to, fmt.Sprint("DIRECT/", round))
-					exchangeRetained(t, from, to, fmt.Sprint("HOSTED/", round))
+			for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+				mixes(t, release, []string{"A", "B", "AB"}[:testnet.Rounds(t, 1, 3)], func(t *testing.T, a, b *node) {
+					join(a, b)
+					round := 0
+					throughUpgrades(a, b, func(from, to *node) {
+						round++
+						exchangeRetained(t, from, to, fmt.Sprint("DIRECT/", round))
+						exchangeRetained(t, from, to, fmt.Sprint("HOSTED/", round))
+					})
 				})
-			})
+			}
 		})
 	}
 }
@@ -65,7 +67,13 @@ func TestRetainedPublicationsBetweenReleases(t *testing.T) {
 func TestPreviousReleaseOpensVersionsAndAnUnfinishedReplay(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	a, b := testnet.Start(t, "A", testnet.Options{Release: testnet.PreviousRelease}), testnet.Start(t, "B", testnet.Options{})
+	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+		t.Run(release, func(t *testing.T) { goBackDuringAReplay(t, release) })
+	}
+}
+
+func goBackDuringAReplay(t *testing.T, release string) {
+	a, b := testnet.Start(t, "A", testnet.Options{Release: release}), testnet.Start(t, "B", testnet.Options{})
 	a.Upgrade()
 	for _, n := range []*node{a, b} {
 		n.MQSC("DEFINE QLOCAL(IN)\nALTER QMGR MAXMSGL(9000000)")
@@ -76,7 +84,7 @@ func TestPreviousReleaseOpensVersionsAndAnUnfinishedReplay(t *testing.T) {
 	b.MQSC("DEFINE SUB(S) TOPICSTR('kept') DEST(IN)")
 	a.WaitLog("AMQ5856E", "The replay goes on")
 	a.Stop()
-	earlier := testnet.Start(t, "A", testnet.Options{Release: testnet.PreviousRelease, DataDir: a.DataDir})
+	earlier := testnet.Start(t, "A", testnet.Options{Release: release, DataDir: a.DataDir})
 	earlier.MQSC("DEFINE SUB(S) TOPICSTR('kept') DEST(IN) PSPROP(NONE)")
 	expect(t, earlier, "IN", "with a version")
 }

@@ -144,7 +144,7 @@ func rollingUpgrade(t *testing.T, release string) {
 		last.Launch()
 		r.AwaitInSync()
 		progress()
-		if slices.ContainsFunc(r.Instances, hasPatchedHeaders) {
+		if slices.ContainsFunc(r.Instances, hasPatchedHeaders) && !testnet.IsSince(testnet.SixthRelease, release) {
 			t.Error("the newest format is in use beside the released program")
 		}
 		last.Upgrade()

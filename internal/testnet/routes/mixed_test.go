@@ -57,7 +57,13 @@ func mixedPlan(seed int, l leg) *plan {
 // A hierarchy inside a queue-sharing group replays through the shared transmission queue.
 func TestRetainedPublicationsInAGroupBetweenReleases(t *testing.T) {
 	testtier.Long(t)
-	current, old := testnet.New(t, "A", embedded), testnet.New(t, "B", testnet.Options{Release: testnet.PreviousRelease})
+	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+		t.Run(release, func(t *testing.T) { replayInAGroupWith(t, release) })
+	}
+}
+
+func replayInAGroupWith(t *testing.T, release string) {
+	current, old := testnet.New(t, "A", embedded), testnet.New(t, "B", testnet.Options{Release: release})
 	startGroup(t, current, old)
 	current.MQSC("ALTER QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) MAXDEPTH(100)")
 	old.MQSC("ALTER QMGR PARENT(A)")
