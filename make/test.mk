@@ -1,5 +1,5 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
+.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-previous test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -32,7 +32,7 @@ test-all: test ## make test, then the long Go tests, the guides, all clients and
 test-long: build ## run the part of test-all that make test leaves out
 	E2E_TIER=long $(TOGETHER) $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
 
-LONG_SUITES = test-go-long test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
+LONG_SUITES = test-go-long test-previous test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
 
 # Runs a suite and prints its time. Suites run at once, so the outer make builds what they share.
 timed-%: build
@@ -55,7 +55,12 @@ test-go-long: build $(JARS) ## run the long Go tests
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
 	@for tool in curl openssl; do command -v $$tool >/dev/null || echo "guides that use $$tool: SKIPPED, it is not installed (REQUIRE_TOOLS=1 makes this an error)"; done
 	@echo 'go test: the long tests'
-	@$(SEEDED) $(GOTEST) -run '^($(LONG_TESTS))$$' $(SLOWEST) $(LONG_PACKAGES)
+	@$(SEEDED) $(GOTEST) -run '^($(LONG_TESTS))$$' -skip '$(PREVIOUS_TESTS)' $(SLOWEST) $(LONG_PACKAGES)
+
+# The cases of the outage table mostly wait, so several run side by side.
+PREVIOUS_TESTS = ^(TestScriptsOfThePreviousRelease|TestOutageTable)$$
+test-previous: build ## run the previous release's scripts, and compare outages with earlier releases
+	$(SEEDED) $(GOTEST) -count 1 -parallel 4 -run '$(PREVIOUS_TESTS)' ./cmd/qmgrd ./internal/testnet/routes
 
 test-manual: build $(JARS) ## run the commands of every guide as printed
 	$(SEEDED) $(GO) test -count 1 -v -run AsPrinted ./cmd/qmgrd
@@ -98,7 +103,7 @@ race-long race-short: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_thres
 race-long race-short: export RAPID_CHECKS ?= 20
 race: race-long race-short ## run the Go tests of both tiers with the race detector and the lock checks
 race-long: build
-	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) $(filter $(RACE_LONG),$(RACE_PACKAGES))
+	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -skip '$(PREVIOUS_TESTS)' $(filter $(RACE_LONG),$(RACE_PACKAGES))
 race-short: build
 	$(if $(RACE_SHORT),CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -short $(RACE_SHORT))
 

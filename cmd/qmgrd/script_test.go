@@ -95,6 +95,10 @@ func TestLongScripts(t *testing.T) {
 func runScripts(t *testing.T, long bool) {
 	files, _ := filepath.Glob("../../testdata/script/*.txt")
 	files = slices.DeleteFunc(files, func(file string) bool { return slices.Contains(longScripts, filepath.Base(file)) != long })
+	runScriptFiles(t, files)
+}
+
+func runScriptFiles(t *testing.T, files []string) {
 	if len(files) == 0 {
 		t.Fatal("no scripts were found")
 	}

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"time"
@@ -17,7 +18,8 @@ type spiClient struct{ goClient }
 // spiConn is a connection that makes no further calls after an error.
 type spiConn struct {
 	net.Conn
-	err error
+	queue int32 // handle
+	err   error
 }
 
 func (c *spiConn) call(t wire.Type, hobj int32, body wire.Body) wire.API {
@@ -44,30 +46,46 @@ func (c *spiConn) call(t wire.Type, hobj int32, body wire.Body) wire.API {
 }
 
 func (spiClient) send(s *site, queue string, m *message) error {
-	put, err := delayedPut(m)
-	if err != nil {
-		return err
-	}
+	c := dialSPI(s, queue)
+	c.put(m, mqi.MQPMO_NO_SYNCPOINT)
+	return c.disconnect()
+}
+
+// dialSPI connects and opens a queue.
+func dialSPI(s *site, queue string) *spiConn {
 	nc, err := net.Dial("tcp", s.Addr)
 	if err != nil {
-		return err
+		return &spiConn{err: err}
 	}
-	defer nc.Close()
-	c := spiConn{Conn: nc, err: nc.SetDeadline(time.Now().Add(testnet.Timeout))}
+	c := &spiConn{Conn: nc, err: nc.SetDeadline(time.Now().Add(testnet.Timeout))}
 	c.call(wire.InitialData, 0, &wire.ID{Size: wire.IDSize(10), FAP: 10, Cap1: wire.Cap1MQRequest, MaxTransmission: wire.DefaultTransmission,
 		MaxMsgLength: 1 << 20, Channel: testnet.ClientChannel, CCSID: 1208, HeartbeatIv: 300})
 	c.call(wire.MQCONN, 0, &wire.Conn{ApplName: "routes", Version: 1})
 	od := mqi.DefaultOD()
 	od.ObjectName = queue
 	opened := c.call(wire.MQOPEN, 0, &wire.Open{OD: od, Options: mqi.MQOO_OUTPUT | mqi.MQOO_SET_ALL_CONTEXT})
-	c.call(wire.SPI, opened.Hobj, &wire.SPIBody{Verb: wire.SPIPut, OutVersion: 1, Part: put})
+	c.queue = opened.Hobj
+	return c
+}
+
+func (c *spiConn) put(m *message, syncpoint int32) {
+	put, err := delayedPut(m)
+	c.err = cmp.Or(c.err, err)
+	put.PMO.Options = syncpoint | mqi.MQPMO_SET_ALL_CONTEXT
+	c.call(wire.SPI, c.queue, &wire.SPIBody{Verb: wire.SPIPut, OutVersion: 1, Part: put})
+}
+
+// disconnect commits, and returns the connection's first error.
+func (c *spiConn) disconnect() error {
 	c.call(wire.MQDISC, 0, &wire.Empty{})
+	if c.Conn != nil {
+		c.Close()
+	}
 	return c.err
 }
 
 func delayedPut(m *message) (put *wire.SPIPutIn, err error) {
 	put = &wire.SPIPutIn{MD: mqi.DefaultMD(), PMO: mqi.DefaultPMO()}
-	put.PMO.Options = mqi.MQPMO_NO_SYNCPOINT | mqi.MQPMO_SET_ALL_CONTEXT
 	md := &put.MD
 	md.Version, md.MsgType, md.Report, md.Feedback, md.Priority = 2, m.Type, m.Report, m.Feedback, int32(m.Priority)
 	md.Format, md.CodedCharSetID, md.Encoding, md.MsgID, md.CorrelID = m.Format, m.CCSID, m.Encoding, mqi.ID(m.MsgID), mqi.ID(m.CorrelID)
