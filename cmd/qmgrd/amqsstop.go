@@ -3,12 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
-	"strings"
-)
 
-var connPattern = regexp.MustCompile(`\bCONN\([0-9A-F]{16}\)`)
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/api"
+)
 
 // amqsstop ends the connections of a local process. It is the usual STOPCMD of a trigger monitor service.
 func (e *env) amqsstop(args []string) error {
@@ -28,21 +28,22 @@ func (e *env) amqsstop(args []string) error {
 	if err != nil {
 		return err
 	}
-	found, err := cl.mqsc(e.ctx, fmt.Sprintf("DISPLAY CONN(*) WHERE(PID EQ %d)", pid))
+	rows, err := api.Display[struct{ Conn string }](e.ctx, cl,
+		mqsc.JSONCommand{Qualifier: "conn", Name: "*", Parameters: map[string]any{"where": fmt.Sprint("pid eq ", pid)}})
+	if errors.As(err, new(api.DisplayError)) {
+		return fmt.Errorf("no connection of process %d: %w", pid, err)
+	}
 	if err != nil {
 		return err
 	}
-	conns := connPattern.FindAllString(found.text(), -1)
-	if len(conns) == 0 {
-		return withCode(exitRefused, fmt.Errorf("no connection of process %d: %s", pid, strings.TrimSpace(found.text())))
-	}
-	for _, conn := range conns {
-		r, err := cl.mqsc(e.ctx, "STOP "+conn)
+	for _, row := range rows {
+		conn := "CONN(" + row.Conn + ")"
+		r, err := cl.Run(e.ctx, "STOP "+conn)
 		if err != nil {
 			return err
 		}
-		if r.CC != 0 && !strings.Contains(r.text(), "AMQ8277") { // it may have ended meanwhile
-			return withCode(exitRefused, errors.New(strings.TrimSpace(r.text())))
+		if r.Failed() && !r.HasReason(mqi.MQRC_HCONN_ERROR) { // it may have ended meanwhile
+			return withCode(exitRefused, errors.New(r.Text()))
 		}
 		fmt.Fprintf(e.stdout, "%s of process %d stopped\n", conn, pid)
 	}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // setmqaut and dspmqaut are SET AUTHREC and DISPLAY ENTAUTH in other words: what is shown of a user is what its groups may do, too.
@@ -31,13 +33,18 @@ func autError(code int, err error) error { return &exitError{code: code, err: er
 // autCodes are their codes for a queue manager that cannot be reached.
 var autCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 72, qmdir.ErrBadName: 72}
 
+// entity is a user or a group.
+type entity struct{ keyword, name string }
+
+func (e entity) String() string { return e.keyword + "(" + quote(e.name) + ")" }
+
 // authTarget is what both programs name: manager, profile, type and who.
 type authTarget struct {
-	cl      *client
+	cl      *api.Client
 	profile string
 	objType string
 	where   string // PROFILE(…) OBJTYPE(…)
-	who     []string
+	who     []entity
 	words   []string // +get -put
 	remove  bool
 
@@ -83,10 +90,10 @@ func (e *env) authArgs(prog string, args []string, dir func(*parsed) (string, st
 	}
 	for flag, key := range map[string]string{"-p": "PRINCIPAL", "-g": "GROUP"} {
 		for _, v := range slices.DeleteFunc(slices.Clone(p.all[flag]), func(v string) bool { return v == "" }) {
-			t.who = append(t.who, key+"("+quote(v)+")")
+			t.who = append(t.who, entity{key, v})
 		}
 	}
-	sort.Strings(t.who)
+	slices.SortFunc(t.who, func(a, b entity) int { return strings.Compare(a.String(), b.String()) })
 	if len(t.who) == 0 {
 		return nil, autError(149, errors.New("specify a user with -p or a group with -g"))
 	}
@@ -147,9 +154,9 @@ func (e *env) setAuthority(args []string, dir func(*parsed) (string, string, err
 		return autError(151, errors.New("-remove deletes the record; to replace its authorities use -all"))
 	}
 	for _, who := range t.who {
-		cmd := "SET AUTHREC " + t.where + " " + who
+		cmd := "SET AUTHREC " + t.where + " " + who.String()
 		if t.remove {
-			cmd = "DELETE AUTHREC " + t.where + " " + who
+			cmd = "DELETE AUTHREC " + t.where + " " + who.String()
 		} else {
 			if len(add) > 0 {
 				cmd += " AUTHADD(" + strings.Join(add, ",") + ")"
@@ -158,12 +165,12 @@ func (e *env) setAuthority(args []string, dir func(*parsed) (string, string, err
 				cmd += " AUTHRMV(" + strings.Join(rmv, ",") + ")"
 			}
 		}
-		r, err := t.cl.mqsc(e.ctx, cmd)
+		r, err := t.cl.Run(e.ctx, cmd)
 		if err != nil {
 			return coded(err, autCodes)
 		}
-		if r.CC != 0 {
-			return withCode(exitRefused, errors.New(strings.TrimSpace(r.text())))
+		if r.Failed() {
+			return withCode(exitRefused, errors.New(r.Text()))
 		}
 	}
 	if !t.remove {
@@ -178,10 +185,12 @@ func (e *env) setAuthority(args []string, dir func(*parsed) (string, string, err
 // unknownEntities lists the users and groups that neither the system nor the queue manager knows. They are not rejected,
 // because an MCAUSER needs no account.
 func (t *authTarget) unknownEntities(ctx context.Context) (unknown []string) {
-	if r, err := t.cl.mqsc(ctx, "DISPLAY QMSTATUS LDAPCONN"); err != nil || !strings.Contains(r.text(), "LDAPCONN(INACTIVE)") {
+	status, err := api.Display[struct{ LDAPConn string }](ctx, t.cl,
+		mqsc.JSONCommand{Qualifier: "qmstatus", ResponseParameters: []string{"ldapconn"}})
+	if err != nil || len(status) == 0 || status[0].LDAPConn != "INACTIVE" {
 		return nil // they may be in the directory
 	}
-	own, err := qmdir.ListUsers(t.dataDir, t.cl.qm)
+	own, err := qmdir.ListUsers(t.dataDir, t.cl.QM)
 	if err != nil {
 		return nil // this administrator may not read the password file
 	}
@@ -205,10 +214,26 @@ func (t *authTarget) unknownObject(ctx context.Context) []string {
 		return nil
 	}
 	object := strings.Replace(t.objType, "CLNTCONN", "CHANNEL", 1)
-	if r, err := t.cl.mqsc(ctx, "DISPLAY "+object+"("+quote(t.profile)+")"); err != nil || r.CC == 0 {
+	if r, err := t.cl.Run(ctx, "DISPLAY "+object+"("+quote(t.profile)+")"); err != nil || !r.Failed() {
 		return nil
 	}
 	return []string{strings.ToLower(object) + " " + t.profile}
+}
+
+// authoritiesOf lists what an entity may do with the object. An unknown entity has no authorities.
+func (t *authTarget) authoritiesOf(ctx context.Context, who entity) ([]string, error) {
+	parameters := map[string]any{"objtype": t.objType, who.keyword: who.name}
+	if t.objType != "QMGR" {
+		parameters["objname"] = t.profile
+	}
+	rows, err := api.Display[struct{ AuthList []string }](ctx, t.cl, mqsc.JSONCommand{Qualifier: "entauth", Parameters: parameters})
+	if errors.As(err, new(api.DisplayError)) {
+		return nil, nil
+	}
+	if len(rows) == 0 {
+		return nil, err
+	}
+	return rows[0].AuthList, nil
 }
 
 func (e *env) dspmqaut(args []string) error { return e.showAuthority(args, mqmName) }
@@ -222,20 +247,19 @@ func (e *env) showAuthority(args []string, dir func(*parsed) (string, string, er
 		return usageError(errors.New("dspmqaut changes no authority; use setmqaut"))
 	}
 	for _, who := range t.who {
-		list, err := t.cl.authList(e.ctx, "DISPLAY ENTAUTH "+strings.Replace(t.where, "PROFILE(", "OBJNAME(", 1)+" "+who)
+		list, err := t.authoritiesOf(e.ctx, who)
 		if err != nil {
 			return coded(err, autCodes)
 		}
-		entity := strings.SplitN(who, "'", 3)[1]
 		name := t.profile
 		if name == "" {
-			name = t.cl.qm
+			name = t.cl.QM
 		}
 		if len(list) == 0 {
-			fmt.Fprintf(e.stdout, "entity %s has no authorities for object %s\n", entity, name)
+			fmt.Fprintf(e.stdout, "entity %s has no authorities for object %s\n", who.name, name)
 			continue
 		}
-		fmt.Fprintf(e.stdout, "entity %s has the following authorities for object %s:\n", entity, name)
+		fmt.Fprintf(e.stdout, "entity %s has the following authorities for object %s:\n", who.name, name)
 		for _, a := range list {
 			fmt.Fprintf(e.stdout, "\t%s\n", strings.ToLower(a))
 		}

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -68,14 +65,11 @@ func openBackup(ctx context.Context, dir, qm string, acceptLoss bool) (io.ReadCl
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cl.do(ctx, http.MethodPost, "/qmgrd/backup", url.Values{"accept-loss": {strconv.FormatBool(acceptLoss)}}, nil)
+	archive, err := cl.Backup(ctx, acceptLoss)
 	if errors.Is(err, qmdir.ErrNotRunning) {
 		return pipeFrom(ctx, func(w io.Writer) error { return qmdir.BackupStopped(ctx, w, dir, qm, acceptLoss) }), nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	return archive, err
 }
 
 // pipeFrom returns what write produces. Reads fail as soon as ctx ends, even if write is blocked.

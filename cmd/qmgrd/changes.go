@@ -2,13 +2,10 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -83,14 +80,7 @@ func (e *env) readChanges(dataDir, qm string, q changelog.Query) (changelog.Page
 	if !errors.Is(err, fs.ErrPermission) {
 		return page, err
 	}
-	query := url.Values{"object": {q.Object}, "limit": {strconv.Itoa(q.Limit)}, "since": {strconv.FormatInt(max(q.Since.UnixMilli(), 0), 10)}}
-	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/changes", query, nil)
-	if err != nil {
-		return page, err
-	}
-	defer resp.Body.Close()
-	err = json.NewDecoder(resp.Body).Decode(&page)
-	return page, err
+	return cl.Changes(e.ctx, q)
 }
 
 func (e *env) printChanges(page changelog.Page, asJSON, replicated bool) (err error) {

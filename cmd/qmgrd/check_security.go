@@ -1,10 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -56,16 +54,12 @@ func (e *env) securityFindings(dir, qm string) (findings []audit.Finding, err er
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/security", nil, nil)
+	findings, err = cl.SecurityFindings(e.ctx)
 	if errors.Is(err, qmdir.ErrNotRunning) {
 		if err := e.actAsOwner(dir, qm); err != nil {
 			return nil, err
 		}
 		return daemon.CheckSecurity(dir, qm)
-	} else if err != nil {
-		return nil, err
 	}
-	defer resp.Body.Close()
-	err = json.NewDecoder(resp.Body).Decode(&findings)
 	return findings, err
 }

@@ -1,14 +1,14 @@
 package main
 
 import (
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // The programs that start, end and show the command server: strmqcsv, endmqcsv, dspmqcsv. On this platform MQSC has no
@@ -21,7 +21,7 @@ func (e *env) strmqcsv(args []string) error {
 	if err != nil {
 		return withCode(exitNothing, err)
 	}
-	return e.controlCommandServer(p, "start", "started", "is already running")
+	return e.controlCommandServer(p, (*api.Client).StartCommandServer, "started", "is already running")
 }
 
 func (e *env) endmqcsv(args []string) error {
@@ -29,12 +29,12 @@ func (e *env) endmqcsv(args []string) error {
 	if err != nil {
 		return withCode(exitNothing, err)
 	}
-	return e.controlCommandServer(p, "stop", "ended", "is not running")
+	return e.controlCommandServer(p, (*api.Client).StopCommandServer, "ended", "is not running")
 }
 
 // controlCommandServer says what was done; that nothing was to be done ends with 10, as the vendor's programs do.
-func (e *env) controlCommandServer(p *parsed, action, did, already string) error {
-	st, err := e.commandServer(p, http.MethodPost, url.Values{"action": {action}})
+func (e *env) controlCommandServer(p *parsed, action commandServerCall, did, already string) error {
+	st, err := e.commandServer(p, action)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (e *env) dspmqcsv(args []string) error {
 	if err != nil {
 		return withCode(exitNothing, err)
 	}
-	st, err := e.commandServer(p, http.MethodGet, url.Values{})
+	st, err := e.commandServer(p, (*api.Client).CommandServer)
 	if err != nil {
 		return err
 	}
@@ -59,13 +59,9 @@ func (e *env) dspmqcsv(args []string) error {
 	return err
 }
 
-type commandServerState struct {
-	Name    string
-	Status  string
-	Changed bool
-}
+type commandServerCall func(*api.Client, context.Context) (api.CommandServerState, error)
 
-func (e *env) commandServer(p *parsed, method string, q url.Values) (*commandServerState, error) {
+func (e *env) commandServer(p *parsed, call commandServerCall) (*api.CommandServerState, error) {
 	dir, qm, err := mqmName(p)
 	if err != nil {
 		return nil, coded(err, csvCodes)
@@ -74,15 +70,13 @@ func (e *env) commandServer(p *parsed, method string, q url.Values) (*commandSer
 	if err != nil {
 		return nil, coded(err, csvCodes)
 	}
-	resp, err := cl.do(e.ctx, method, "/qmgrd/cmdserv", q, nil)
-	var refused *refusal
+	st, err := call(cl, e.ctx)
+	var refused *adminsock.Refusal
 	switch {
 	case errors.As(err, &refused):
 		return nil, withCode(exitNothing, err)
 	case err != nil:
 		return nil, coded(err, csvCodes)
 	}
-	defer resp.Body.Close()
-	var st commandServerState
-	return &st, json.NewDecoder(resp.Body).Decode(&st)
+	return &st, nil
 }

@@ -2,14 +2,15 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // completionTimeout keeps a busy queue manager from blocking the shell.
@@ -77,13 +78,12 @@ func queueNames(c *cobra.Command, qm, prefix string) (names []string) {
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), completionTimeout)
 	defer cancel()
-	reply, err := cl.runCommand(ctx, map[string]string{"type": "runCommandJSON", "command": "display", "qualifier": "queue", "name": prefix + "*"})
+	queues, err := api.Display[struct{ Queue, Type string }](ctx, cl, mqsc.JSONCommand{Qualifier: "queue", Name: prefix + "*"})
 	if err != nil {
 		return nil
 	}
-	for _, r := range reply.Response {
-		var q struct{ Queue, Type string }
-		if json.Unmarshal(r.Parameters, &q) == nil && q.Type != "QMODEL" && (prefix != "" || !strings.HasPrefix(q.Queue, "SYSTEM.")) {
+	for _, q := range queues {
+		if q.Type != "QMODEL" && (prefix != "" || !strings.HasPrefix(q.Queue, "SYSTEM.")) {
 			names = append(names, q.Queue)
 		}
 	}

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"runtime"
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/export"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
@@ -25,14 +26,10 @@ func (e *env) dmpmqcfg(args []string) error {
 	if m, ok := p.flags["-m"]; ok {
 		p.args = append(p.args, m)
 	}
-	q := url.Values{"all": {strconv.FormatBool(p.has("-a"))}, "mq-only": {"true"}}
-	for flag, word := range map[string]string{"-x": "export", "-t": "type", "-n": "name", "-o": "format"} {
-		if v, ok := p.flags[flag]; ok {
-			q.Set(word, v)
-		}
-	}
-	if long, ok := authTypes[strings.ToLower(q.Get("type"))]; ok {
-		q.Set("type", strings.ToLower(long))
+	o := export.Options{All: p.has("-a"), MQOnly: true, Export: p.flags["-x"], Type: p.flags["-t"], Name: p.flags["-n"],
+		Format: p.flags["-o"]}
+	if long, ok := authTypes[strings.ToLower(o.Type)]; ok {
+		o.Type = strings.ToLower(long)
 	}
 	switch f := p.flags["-o"]; f {
 	case "", "mqsc", "1line", "setmqaut":
@@ -47,8 +44,8 @@ func (e *env) dmpmqcfg(args []string) error {
 	if err != nil {
 		return coded(err, dmpCodes)
 	}
-	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/export", q, nil)
-	var r *refusal
+	script, err := cl.Export(e.ctx, o)
+	var r *adminsock.Refusal
 	switch {
 	case errors.As(err, &r) && r.Status == http.StatusBadRequest:
 		return usageError(r)
@@ -57,8 +54,8 @@ func (e *env) dmpmqcfg(args []string) error {
 	case err != nil:
 		return coded(err, dmpCodes)
 	}
-	defer resp.Body.Close()
-	return e.printScript(resp.Body)
+	defer script.Close()
+	return e.printScript(script)
 }
 
 // dmpCodes: 10 is a command that failed, 20 nothing done [?].

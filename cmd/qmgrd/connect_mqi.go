@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
 	"github.com/qmgrd/qmgrd/internal/client/local"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -21,13 +22,12 @@ func connectLocal(ctx context.Context, o mq.Options) (*mq.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	cl, err := connect(dir, o.QueueManager)
-	if err != nil {
+	if _, err := connect(dir, o.QueueManager); err != nil {
 		return nil, err
 	}
 	conn, err := paths.DialSocket(ctx, paths.Socket(paths.Locate(dir, o.QueueManager), o.QueueManager))
 	if err != nil {
-		return nil, cl.unreachable(err)
+		return nil, unreachable(o.QueueManager, err)
 	}
 	if err := upgradeToMQI(conn); err != nil {
 		conn.Close()
@@ -43,7 +43,7 @@ func upgradeToMQI(conn net.Conn) error {
 	if err != nil || resp.StatusCode == http.StatusSwitchingProtocols {
 		return err
 	}
-	return readRefusal(resp)
+	return api.ReadFailure(resp)
 }
 
 // connectClient makes an MQI connection as MQSERVER or the channel definition table says.

@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // T-KILL (reliability.md §3.1): a real manager is killed at a random moment, again and again on the same data, while
@@ -304,7 +305,7 @@ func (c *crashRun) verify(drain bool) {
 	found := map[string]int{}
 	next := map[string]int{}
 	for line := range bytes.Lines(c.must(verb, "QM1", crashQueue, "--json")) {
-		var m received
+		var m api.Message
 		if err := json.Unmarshal(line, &m); err != nil || m.Body == nil {
 			c.t.Fatalf("round %d: a message that is not whole: %v %.200s", c.round, err, line)
 		}

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"regexp"
 	"strings"
 
@@ -100,17 +97,8 @@ func (e *env) dlqhandler(dir, qm, queue string) error {
 	if err != nil {
 		return err
 	}
-	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/deadletters", url.Values{"queue": {queue}}, e.stdin)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	return e.readLines(resp.Body, func(line []byte) error {
-		var m struct{ Text string }
-		if err := json.Unmarshal(line, &m); err != nil {
-			return err
-		}
-		_, err := fmt.Fprintln(e.stdout, m.Text)
+	return cl.HandleDeadLetters(e.ctx, queue, e.stdin, func(text string) error {
+		_, err := fmt.Fprintln(e.stdout, text)
 		return err
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,20 +16,11 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/decode"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
-func (m *received) coding() mqi.Coding {
-	return mqi.Coding{Encoding: m.Encoding, CCSID: m.CodedCharSetID}
-}
-
-// putTime is zero if the message has none.
-func (m *received) putTime() time.Time {
-	t, _ := time.Parse("20060102150405", m.PutDate+m.PutTime[:min(6, len(m.PutTime))])
-	return t
-}
-
 // printDecoded prints a message for browse --decode.
-func (e *env) printDecoded(m *received, body []byte, asJSON bool) error {
+func (e *env) printDecoded(m *api.Message, body []byte, asJSON bool) error {
 	fields := append(decode.Fields{{Name: "Message", Value: decode.Fields{
 		{Name: "MsgId", Value: strings.ToUpper(m.MessageID)}, {Name: "CorrelId", Value: strings.ToUpper(m.CorrelationID)},
 		{Name: "Format", Value: strings.TrimSpace(m.Format)}, {Name: "PutApplName", Value: m.PutApplName},
@@ -38,7 +28,7 @@ func (e *env) printDecoded(m *received, body []byte, asJSON bool) error {
 		{Name: "UserIdentifier", Value: m.UserIdentifier}, {Name: "Expiry", Value: int64(m.Expiry)}, {Name: "Priority", Value: int64(m.Priority)},
 		{Name: "Persistence", Value: decode.Constant{Name: mqi.Name("MQPER", m.Persistence), Value: m.Persistence}},
 		{Name: "ReplyToQ", Value: m.ReplyToQueue}, {Name: "ReplyToQMgr", Value: m.ReplyToQmgr},
-	}}}, decode.Message(m.Format, m.coding(), body)...)
+	}}}, decode.Message(m.Format, m.Coding(), body)...)
 	if asJSON {
 		return e.printJSON(fields, "")
 	}
@@ -64,10 +54,9 @@ const longestWait = math.MaxInt32 / 1000
 
 // recordReader reads the queues of amqsevt or amqsmon.
 type recordReader struct {
-	program string
 	manager string // set by read
 	*parsed
-	messageFlags
+	request api.GetRequest
 }
 
 func (e *env) newRecordReader(program string, flags []mqFlag, args []string, wait int) (*recordReader, error) {
@@ -81,23 +70,23 @@ func (e *env) newRecordReader(program string, flags []mqFlag, args []string, wai
 	if qm, ok := p.flags["-m"]; ok {
 		p.args = []string{qm}
 	}
-	r := &recordReader{program: program, parsed: p}
+	r := &recordReader{parsed: p, request: api.GetRequest{Appl: program, Browse: p.has("-b")}}
 	if p.has("-w") {
 		if wait, err = strconv.Atoi(p.flags["-w"]); err != nil || wait < 0 || wait > longestWait {
 			return nil, fmt.Errorf("flag -w needs 0 to %d seconds", longestWait)
 		}
 	}
 	if p.has("-d") {
-		if r.count, err = strconv.Atoi(p.flags["-d"]); err != nil || r.count < 1 {
+		if r.request.Count, err = strconv.Atoi(p.flags["-d"]); err != nil || r.request.Count < 1 {
 			return nil, errors.New("flag -d needs a positive number")
 		}
 	}
-	r.wait = float64(wait)
+	r.request.WaitMillis = int64(wait) * 1000
 	return r, nil
 }
 
 // read calls show for the messages of all queues, one at a time. A message is removed only after it has been shown.
-func (r *recordReader) read(e *env, queues []string, show func(queue string, m *received, body []byte) error) error {
+func (r *recordReader) read(e *env, queues []string, show func(queue string, m *api.Message, body []byte) error) error {
 	dir, qm, err := mqmName(r.parsed)
 	if err != nil {
 		return reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err)
@@ -109,16 +98,13 @@ func (r *recordReader) read(e *env, queues []string, show func(queue string, m *
 	r.manager = qm
 	ctx, cancel := context.WithCancel(e.ctx)
 	defer cancel()
-	reader, turn, results := *e, make(chan struct{}, 1), make(chan error)
-	reader.ctx = ctx
+	turn, results := make(chan struct{}, 1), make(chan error)
 	for _, queue := range queues {
 		go func() {
-			q := url.Values{"queue": {queue}, "browse": {map[bool]string{true: "yes", false: "no"}[r.has("-b")]}, "appl": {r.program}}
-			_, err := reader.take(cl, q, r.messageFlags, func(_ []byte, m *received) error {
-				body, err := m.bytes()
-				if err != nil {
-					return err
-				}
+			request := r.request
+			request.Queue = queue
+			_, err := cl.Get(ctx, request, func(_ []byte, m *api.Message) error {
+				body := m.Data()
 				turn <- struct{}{}
 				defer func() { <-turn }()
 				return show(queue, m, body)
@@ -137,20 +123,20 @@ func (r *recordReader) read(e *env, queues []string, show func(queue string, m *
 }
 
 // parsePCF reports false unless the whole message is PCF.
-func parsePCF(m *received, body []byte) (mqi.CFMsg, bool) {
-	msg, rest, err := mqi.ParseCF(body, m.coding())
+func parsePCF(m *api.Message, body []byte) (mqi.CFMsg, bool) {
+	msg, rest, err := mqi.ParseCF(body, m.Coding())
 	return msg, err == nil && len(rest) == 0 && slices.Contains([]string{"MQEVENT", "MQADMIN", "MQPCF"}, strings.TrimSpace(m.Format))
 }
 
 // eventFields has the layout of amqsevt. A message that is not PCF is shown whole, because it is about to be removed.
-func eventFields(manager, queue string, m *received, body []byte, asJSON bool) decode.Fields {
+func eventFields(manager, queue string, m *api.Message, body []byte, asJSON bool) decode.Fields {
 	fields := decode.Fields{
 		{Name: "EventSource", Value: decode.Fields{{Name: "ObjectName", Value: queue}, {Name: "ObjectType", Value: "Queue"},
 			{Name: "QueueMgr", Value: manager}}},
-		{Name: "EventCreation", Value: decode.Fields{{Name: "TimeStamp", Value: m.putTime().Format(time.RFC3339)}, {Name: "Epoch", Value: m.putTime().Unix()}}}}
+		{Name: "EventCreation", Value: decode.Fields{{Name: "TimeStamp", Value: m.Time().Format(time.RFC3339)}, {Name: "Epoch", Value: m.Time().Unix()}}}}
 	msg, ok := parsePCF(m, body)
 	if !ok {
-		return append(fields, decode.Message(m.Format, m.coding(), body)...)
+		return append(fields, decode.Message(m.Format, m.Coding(), body)...)
 	}
 	if strings.Trim(m.CorrelationID, "0") != "" {
 		fields = append(fields, decode.Field{Name: "CorrelationID", Value: strings.ToUpper(m.CorrelationID)})
@@ -186,7 +172,7 @@ func (e *env) amqsevt(args []string) error {
 	if len(queues) == 0 {
 		queues = eventQueues
 	}
-	return r.read(e, queues, func(queue string, m *received, body []byte) error {
+	return r.read(e, queues, func(queue string, m *api.Message, body []byte) error {
 		n++
 		fields := eventFields(r.manager, queue, m, body, format != "text")
 		if format != "text" {
@@ -208,9 +194,9 @@ func (e *env) amqsmon(args []string) error {
 		return usageError(errors.New("specify -t statistics or -t accounting"))
 	}
 	n := 0
-	err = r.read(e, []string{"SYSTEM.ADMIN." + strings.ToUpper(kind) + ".QUEUE"}, func(_ string, m *received, body []byte) error {
+	err = r.read(e, []string{"SYSTEM.ADMIN." + strings.ToUpper(kind) + ".QUEUE"}, func(_ string, m *api.Message, body []byte) error {
 		n++
-		fields := decode.Message(m.Format, m.coding(), body)
+		fields := decode.Message(m.Format, m.Coding(), body)
 		if msg, ok := parsePCF(m, body); ok {
 			fields = append(decode.Fields{{Name: "MonitoringType", Value: decode.Command(&msg)}}, decode.Parameters(msg.Params)...)
 		}

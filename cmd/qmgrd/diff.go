@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -29,11 +28,7 @@ func (e *env) diffCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			route := "/qmgrd/diff"
-			if drift {
-				route = "/qmgrd/drift"
-			}
-			report, err := e.predict(dir, args[0], route, args[1:])
+			report, err := e.predict(dir, args[0], drift, args[1:])
 			if err != nil {
 				return withCode(exitNothing, err)
 			}
@@ -65,7 +60,7 @@ func (e *env) printJSON(v any, indent string) error {
 	return err
 }
 
-func (e *env) predict(dir, qm, route string, files []string) (*diff.Report, error) {
+func (e *env) predict(dir, qm string, drift bool, files []string) (*diff.Report, error) {
 	var scripts []diff.Script
 	room := diff.MaxInput
 	for _, name := range files {
@@ -75,21 +70,14 @@ func (e *env) predict(dir, qm, route string, files []string) (*diff.Report, erro
 		}
 		scripts, room = append(scripts, diff.Script{Name: name, Text: text}), room-len(text)
 	}
-	body, err := json.Marshal(scripts)
-	if err != nil {
-		return nil, err
-	}
 	cl, err := connect(dir, qm)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cl.do(e.ctx, http.MethodPost, route, nil, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
+	if drift {
+		return cl.Drift(e.ctx, scripts)
 	}
-	defer resp.Body.Close()
-	var report diff.Report
-	return &report, json.NewDecoder(resp.Body).Decode(&report)
+	return cl.Diff(e.ctx, scripts)
 }
 
 // readDiffScript reads a script of at most room bytes, with the files that it names in SRCFILE.

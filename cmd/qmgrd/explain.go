@@ -4,21 +4,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/textfile"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 func (e *env) explainCmd() *cobra.Command {
-	var message messageFlags
-	var topic, target, user string
-	var size uint
+	var request api.ExplainRequest
+	var persistent bool
 	var asJSON bool
 	c := &cobra.Command{Use: "explain QM [QUEUE]", Short: "show what a put or a publication would do, and why",
 		Long: "Show how the name resolves, which authority records decide, which queues would get the message, and which\n" +
@@ -26,11 +23,11 @@ func (e *env) explainCmd() *cobra.Command {
 			"It exits with 10 if the put would fail.",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
-			queue := cmp.Or(args[1:]...)
-			if (queue == "") == (topic == "") {
+			request.Queue = cmp.Or(args[1:]...)
+			if (request.Queue == "") == (request.Topic == "") {
 				return errors.New("name either a queue or a topic string with --topic")
 			}
-			if _, err := web.ParseAssignments(message.properties); err != nil {
+			if _, err := proptext.ParseAssignments(request.Properties); err != nil {
 				return err
 			}
 			dir, err := dataDir(c)
@@ -41,19 +38,21 @@ func (e *env) explainCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			query := url.Values{"queue": {queue}, "qmgr": {target}, "topic": {topic}, "user": {user}, "size": {strconv.FormatUint(uint64(size), 10)}}
-			var result explain.Result
-			if err := cl.doJSON(e.ctx, http.MethodGet, "/qmgrd/explain", message.describe(c, query), &result); err != nil {
+			if c.Flags().Changed("persistent") {
+				request.Persistent = &persistent
+			}
+			result, err := cl.Explain(e.ctx, request)
+			if err != nil {
 				return err
 			}
-			return e.printExplanation(&result, asJSON)
+			return e.printExplanation(result, asJSON)
 		}}
-	c.Flags().StringVar(&topic, "topic", "", "explain a publication on this topic `string`")
-	c.Flags().StringVar(&target, "qmgr", "", "the `name` of the queue manager that has the queue, as in ReplyToQMgr")
-	c.Flags().StringVar(&user, "user", "", "check the authority of this `user` instead of yours")
-	c.Flags().BoolVar(&message.persistent, "persistent", false, "a persistent message; --persistent=false for a nonpersistent one (default: as DEFPSIST says)")
-	c.Flags().UintVar(&size, "size", 0, "the length of the body in `bytes`")
-	c.Flags().StringArrayVar(&message.properties, "property", nil, "a property of the message, as `NAME[:TYPE]=VALUE`; may be repeated")
+	c.Flags().StringVar(&request.Topic, "topic", "", "explain a publication on this topic `string`")
+	c.Flags().StringVar(&request.QMgr, "qmgr", "", "the `name` of the queue manager that has the queue, as in ReplyToQMgr")
+	c.Flags().StringVar(&request.User, "user", "", "check the authority of this `user` instead of yours")
+	c.Flags().BoolVar(&persistent, "persistent", false, "a persistent message; --persistent=false for a nonpersistent one (default: as DEFPSIST says)")
+	c.Flags().UintVar(&request.Size, "size", 0, "the length of the body in `bytes`")
+	c.Flags().StringArrayVar(&request.Properties, "property", nil, "a property of the message, as `NAME[:TYPE]=VALUE`; may be repeated")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return c
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -35,17 +36,13 @@ func (e *env) exportCCDT(dir, qm, file string) error {
 	if err != nil {
 		return err
 	}
-	rows, err := cl.displayJSON(e.ctx, mqsc.JSONCommand{Command: "display", Qualifier: "channel", Name: "*",
+	rows, err := api.Display[map[string]any](e.ctx, cl, mqsc.JSONCommand{Qualifier: "channel", Name: "*",
 		Parameters: map[string]any{"chltype": "clntconn"}, ResponseParameters: []string{"all"}})
 	if err != nil {
 		return err
 	}
 	entries := []map[string]any{}
-	for _, row := range rows {
-		var channel map[string]any
-		if err := json.Unmarshal(row, &channel); err != nil {
-			return err
-		}
+	for _, channel := range rows {
 		if channel["channel"] == "SYSTEM.DEF.CLNTCONN" && attributeText(channel["conname"]) == "" {
 			continue
 		}

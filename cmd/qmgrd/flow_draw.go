@@ -1,17 +1,15 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/flow/flowdraw"
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 func (e *env) flowDrawCmd() *cobra.Command {
@@ -45,30 +43,11 @@ func (e *env) loadFlow(c *cobra.Command, qm, name string) (*flowdraw.Flow, error
 	if err != nil {
 		return nil, err
 	}
-	flow, err := flowdraw.Load(func(command mqsc.JSONCommand) ([]json.RawMessage, error) { return cl.displayJSON(e.ctx, command) }, name)
+	flow, err := flowdraw.Load(func(command mqsc.JSONCommand) ([]json.RawMessage, error) {
+		return api.Display[json.RawMessage](e.ctx, cl, command)
+	}, name)
 	if errors.Is(err, flowdraw.ErrNoFlow) {
 		err = withCode(exitRefused, err)
 	}
 	return flow, err
-}
-
-// displayJSON runs a DISPLAY command and returns the attributes of each object that matches.
-func (c *client) displayJSON(ctx context.Context, command mqsc.JSONCommand) ([]json.RawMessage, error) {
-	reply, err := c.runCommand(ctx, struct {
-		Type string `json:"type"`
-		mqsc.JSONCommand
-	}{"runCommandJSON", command})
-	if err != nil {
-		return nil, err
-	}
-	var rows []json.RawMessage
-	for _, r := range reply.Response {
-		switch {
-		case r.Parameters != nil:
-			rows = append(rows, r.Parameters)
-		case r.CC != mqi.MQCC_OK && r.RC != mqi.MQRC_UNKNOWN_OBJECT_NAME:
-			return nil, withCode(exitRefused, errors.New(strings.Join(r.Message, " ")))
-		}
-	}
-	return rows, nil
 }

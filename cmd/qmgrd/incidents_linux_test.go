@@ -3,14 +3,15 @@ package main
 import (
 	"bufio"
 	"io"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/creack/pty"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -86,9 +87,9 @@ func TestTheUsualSearchesFindAnOpenUnitOfWork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.socket.Close()
-	rest, err := c.runCommand(t.Context(), map[string]any{"type": "runCommandJSON", "command": "display", "qualifier": "qstatus", "name": "WORK"})
-	if err != nil || !regexp.MustCompile(`"uncom": ?3`).Match(rest.Response[0].Parameters) {
+	defer c.Close()
+	rest, err := api.Display[struct{ Uncom int }](t.Context(), c, mqsc.JSONCommand{Qualifier: "qstatus", Name: "WORK"})
+	if err != nil || len(rest) != 1 || rest[0].Uncom != 3 {
 		t.Errorf("REST: %v, %+v", err, rest)
 	}
 	reply := n.PCF(mqi.MQCMD_INQUIRE_Q_STATUS, mqi.CFString(mqi.MQCA_Q_NAME, "WORK*"),

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -19,11 +17,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/export"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 func (e *env) createCmd() *cobra.Command {
@@ -321,7 +320,7 @@ func (e *env) stopCmd() *cobra.Command {
 			case switchover:
 				return e.switchOver(dir, args[0], mode, wait)
 			}
-			return e.stopWith(dir, args[0], stopQuery(mode, reconnect), wait)
+			return e.stopWith(dir, args[0], api.StopRequest{Mode: mode, Reconnect: reconnect}, wait)
 		}}
 	c.Flags().BoolVarP(&switchover, "switchover", "s", false, "let the standby instance or a replica take over")
 	c.Flags().BoolVarP(&standbyOnly, "standby", "x", false, "stop only the standby instance, or this replica")
@@ -351,19 +350,11 @@ func stopMode(quiesce, immediate, preempt bool) (string, error) {
 	return mode, nil
 }
 
-func stopQuery(mode string, reconnect bool) url.Values {
-	q := url.Values{"mode": {mode}}
-	if reconnect {
-		q.Set("reconnect", "true")
-	}
-	return q
-}
-
 func (e *env) stop(dir, qm, mode string, wait bool) error {
-	return e.stopWith(dir, qm, stopQuery(mode, false), wait)
+	return e.stopWith(dir, qm, api.StopRequest{Mode: mode}, wait)
 }
 
-func (e *env) stopWith(dir, qm string, how url.Values, wait bool) error {
+func (e *env) stopWith(dir, qm string, how api.StopRequest, wait bool) error {
 	if host := qmdir.ActiveElsewhere(dir, qm); host != "" {
 		return fmt.Errorf("the active instance of %s runs on %s; stop it there, or stop the standby with -x", qm, host)
 	}
@@ -372,12 +363,9 @@ func (e *env) stopWith(dir, qm string, how url.Values, wait bool) error {
 		return e.noteRestart(dir, qm, err)
 	}
 	ended := qmdir.EndWaiter(dir, qm)
-	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/stop", how, nil)
-	if err != nil {
+	if err := cl.Stop(e.ctx, how); err != nil {
 		return e.noteRestart(dir, qm, err)
 	}
-	_, _ = io.Copy(io.Discard, resp.Body) // the answer is its status
-	resp.Body.Close()
 	if wait {
 		defer e.reportQuiesce(dir, qm)()
 		return ended(e.ctx)
@@ -407,15 +395,15 @@ func (e *env) statusCmd() *cobra.Command {
 	return c
 }
 
-func (e *env) statuses(dir string, names []string) ([]web.Status, error) {
+func (e *env) statuses(dir string, names []string) ([]api.Status, error) {
 	if len(names) == 0 {
 		return qmdir.Statuses(e.ctx, dir)
 	}
 	st, err := qmdir.StatusOf(e.ctx, dir, names[0])
-	return []web.Status{st}, err
+	return []api.Status{st}, err
 }
 
-func (e *env) printStatuses(list []web.Status) {
+func (e *env) printStatuses(list []api.Status) {
 	for _, st := range list {
 		fmt.Fprintf(e.stdout, "QMNAME(%s) STATUS(%s)", st.Name, st.Status)
 		if st.NativeHA != nil {
@@ -500,16 +488,15 @@ func (e *env) export(dir, qm string, all, mqOnly bool, file string) error {
 	if err != nil {
 		return err
 	}
-	q := url.Values{"all": {fmt.Sprint(all)}, "mq-only": {fmt.Sprint(mqOnly)}}
-	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/export", q, nil)
+	script, err := cl.Export(e.ctx, export.Options{All: all, MQOnly: mqOnly})
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
+	defer script.Close()
 	if file == "" {
-		return e.printScript(resp.Body)
+		return e.printScript(script)
 	}
-	return replaceExport(file, resp.Body, 0o640)
+	return replaceExport(file, script, 0o640)
 }
 
 // replaceExport writes to a file under another name first, so that a failure leaves the old one.

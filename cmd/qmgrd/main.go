@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Exit codes of qmgrd's own commands (interface.md §1).
@@ -90,6 +91,9 @@ func (e *env) exit(name string, err error) int {
 		return exitDone
 	}
 	code := exitNothing
+	if errors.As(err, new(*api.Failure)) {
+		code = exitRefused
+	}
 	var x *exitError
 	if errors.As(err, &x) {
 		code = x.code

@@ -2,27 +2,20 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"net"
-	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // messageFlags are those of put, get and browse.
@@ -58,7 +51,7 @@ func (f *messageFlags) check(c *cobra.Command) error {
 	case changed("format") && !strings.EqualFold(f.format, mqi.MQFMT_STRING) && !strings.EqualFold(f.format, "none"):
 		return fmt.Errorf("--format %s: use MQSTR for text, or none for bytes", f.format)
 	}
-	_, err = web.ParseAssignments(f.properties)
+	_, err = proptext.ParseAssignments(f.properties)
 	return err
 }
 
@@ -83,28 +76,16 @@ func (f *messageFlags) sendsText() bool {
 	return strings.EqualFold(f.format, mqi.MQFMT_STRING) || f.format == "" && !f.file
 }
 
-// describe adds what the flags of put and publish say of each message to a query.
-func (f *messageFlags) describe(c *cobra.Command, q url.Values) url.Values {
+// describe returns what the flags of put and publish say of each message.
+func (f *messageFlags) describe(c *cobra.Command) api.Descriptor {
+	d := api.Descriptor{Expiry: f.expiry, CorrelID: f.correlID, ReplyTo: f.replyTo, Binary: !f.sendsText(), Properties: f.properties}
 	if c.Flags().Changed("persistent") {
-		q.Set("persistent", map[bool]string{true: "yes", false: "no"}[f.persistent])
+		d.Persistent = &f.persistent
 	}
 	if c.Flags().Changed("priority") {
-		q.Set("priority", strconv.Itoa(f.priority))
+		d.Priority = &f.priority
 	}
-	if c.Flags().Changed("expiry") {
-		q.Set("expiry", strconv.Itoa(f.expiry))
-	}
-	if f.correlID != "" {
-		q.Set("correlid", f.correlID)
-	}
-	if f.replyTo != "" {
-		q.Set("reply-to", f.replyTo)
-	}
-	if !f.sendsText() {
-		q.Set("format", "none")
-	}
-	q["property"] = f.properties
-	return q
+	return d
 }
 
 // maxLine bounds a line of standard input: the largest message there is.
@@ -132,7 +113,7 @@ func (e *env) putCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return e.put(cl, f.describe(c, url.Values{"queue": {args[1]}}), f, nil)
+			return e.send(cl.Put, api.PutRequest{Queue: args[1], Descriptor: f.describe(c)}, f)
 		}}
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "put persistent messages, or nonpersistent with =false (default: the queue's DEFPSIST)")
 	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the queue)")
@@ -146,12 +127,11 @@ func (e *env) putCmd() *cobra.Command {
 	return c
 }
 
-// put sends standard input and reports each message that was accepted. ack, when not nil, is told each identifier.
-func (e *env) put(cl *client, q url.Values, f messageFlags, ack func(id string)) error {
-	return e.send(cl, "/qmgrd/put", q, f, ack)
-}
+// putFunc is the Put or Publish method of a client.
+type putFunc func(context.Context, api.PutRequest, io.Reader) (*api.Lines, error)
 
-func (e *env) send(cl *client, path string, q url.Values, f messageFlags, ack func(id string)) error {
+// send puts standard input through the local socket.
+func (e *env) send(put putFunc, request api.PutRequest, f messageFlags) error {
 	pr, pw := io.Pipe()
 	sent := make(chan error, 1)
 	go func() {
@@ -159,22 +139,14 @@ func (e *env) send(cl *client, path string, q url.Values, f messageFlags, ack fu
 		pw.CloseWithError(err) // nil is io.EOF
 		sent <- err
 	}()
-	resp, err := cl.do(e.ctx, http.MethodPost, path, q, pr)
+	replies, err := put(e.ctx, request, pr)
 	if err != nil {
 		pr.CloseWithError(err)
 		return err
 	}
-	defer resp.Body.Close()
 	accepted := 0
-	err = e.readLines(resp.Body, func(line []byte) error {
-		var m struct{ MessageID string }
-		if err := json.Unmarshal(line, &m); err != nil {
-			return err
-		}
+	err = replies.Each(func(line []byte) error {
 		accepted++
-		if ack != nil {
-			ack(m.MessageID)
-		}
 		if f.json {
 			_, err := fmt.Fprintf(e.stdout, "%s\n", line)
 			return err
@@ -183,7 +155,7 @@ func (e *env) send(cl *client, path string, q url.Values, f messageFlags, ack fu
 	})
 	pr.CloseWithError(errors.New("the queue manager stopped accepting messages"))
 	if err != nil {
-		_, refused := errors.AsType[*refusal](err)
+		_, refused := errors.AsType[*adminsock.Refusal](err)
 		return withCode(exitRefused, putFailure(err, accepted, !refused))
 	}
 	// Only a stream that was read to its end can have ended well.
@@ -210,7 +182,7 @@ func (e *env) sendFrames(w io.Writer, f messageFlags) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(frame(out, b), out.Flush())
+		return errors.Join(api.WriteFrame(out, b), out.Flush())
 	}
 	in := bufio.NewReaderSize(e.stdin, 64<<10)
 	for n := 0; f.count == 0 || n < f.count; n++ {
@@ -226,7 +198,7 @@ func (e *env) sendFrames(w io.Writer, f messageFlags) error {
 		if err != nil {
 			return err
 		}
-		if err := frame(out, line); err != nil {
+		if err := api.WriteFrame(out, line); err != nil {
 			return err
 		}
 	}
@@ -259,96 +231,6 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 	}
 }
 
-func frame(w io.Writer, b []byte) error {
-	var head [4]byte
-	binary.BigEndian.PutUint32(head[:], uint32(len(b)))
-	if _, err := w.Write(head[:]); err != nil {
-		return err
-	}
-	_, err := w.Write(b)
-	return err
-}
-
-// readLines hands every line of a stream but the last to fn; the last says how it ended.
-func (e *env) readLines(r io.Reader, fn func(line []byte) error) error {
-	return e.readSome(r, fn, func() error { return nil })
-}
-
-// readSome is readLines with a function for the moment before it has to wait.
-func (e *env) readSome(r io.Reader, fn func(line []byte) error, idle func() error) error {
-	in := bufio.NewReaderSize(r, 64<<10)
-	for {
-		if in.Buffered() == 0 {
-			if err := idle(); err != nil {
-				return err
-			}
-		}
-		line, err := in.ReadBytes('\n')
-		if err != nil {
-			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) {
-				err = errors.New("the queue manager closed the connection")
-			}
-			return withCode(exitRefused, err)
-		}
-		if bytes.HasPrefix(line, []byte(`{"e`)) { // end or error: messages begin with messageId
-			var last struct {
-				End   *int
-				Error *refusal
-			}
-			if err := json.Unmarshal(line, &last); err == nil && last.Error != nil {
-				last.Error.Message = restID.ReplaceAllString(last.Error.Message, "")
-				return withCode(exitRefused, last.Error)
-			} else if err == nil && last.End != nil {
-				return nil
-			}
-		}
-		if err := fn(line[:len(line)-1]); err != nil {
-			return err
-		}
-	}
-}
-
-// received is a message as the get stream has it.
-type received struct {
-	MessageID      string
-	CorrelationID  string
-	GroupID        string
-	Persistence    int32
-	Priority       int32
-	Expiry         int32
-	Format         string
-	Encoding       int32
-	CodedCharSetID int32
-	MessageType    int32
-	ReplyToQueue   string
-	ReplyToQmgr    string
-	UserIdentifier string
-	PutDate        string
-	PutTime        string
-	BackoutCount   int32
-	Body           *string
-	BodyBase64     string
-
-	Report           int32
-	Feedback         int32
-	PutApplType      int32
-	PutApplName      string
-	AccountingToken  string
-	ApplIdentityData string
-	ApplOriginData   string
-	MsgSeqNumber     int32
-	Offset           int32
-	MsgFlags         int32
-	OriginalLength   int32
-}
-
-func (m *received) bytes() ([]byte, error) {
-	if m.Body != nil {
-		return []byte(*m.Body), nil
-	}
-	return base64.StdEncoding.DecodeString(m.BodyBase64)
-}
-
 func (e *env) getCmd() *cobra.Command {
 	return e.takeCmd("get", "get messages and print their bodies", "no")
 }
@@ -371,15 +253,13 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := url.Values{"queue": {args[1]}, "browse": {browse}}
-			if f.converts() && !f.decode {
-				q.Set("properties", "yes")
-			}
+			request := api.GetRequest{Queue: args[1], Browse: browse == "yes", Properties: f.converts() && !f.decode,
+				CorrelID: f.correlID, Count: f.count, WaitMillis: int64(f.wait * 1000)}
 			cl, err := connect(dir, args[0])
 			if err != nil {
 				return err
 			}
-			n, err := e.take(cl, q, f, func(line []byte, m *received) error { return e.printMessage(line, m, f) })
+			n, err := cl.Get(e.ctx, request, func(line []byte, m *api.Message) error { return e.printMessage(line, m, f) })
 			if err != nil {
 				return err
 			}
@@ -403,73 +283,12 @@ func (e *env) takeCmd(name, short, browse string) *cobra.Command {
 	return c
 }
 
-// take reads a get or browse stream; fn sees each message.
-func (e *env) take(cl *client, q url.Values, f messageFlags, fn func(line []byte, m *received) error) (int, error) {
-	return e.receive(cl, "/qmgrd/get", q, f, fn)
-}
-
-func (e *env) receive(cl *client, path string, q url.Values, f messageFlags, fn func(line []byte, m *received) error) (int, error) {
-	if f.count > 0 {
-		q.Set("count", strconv.Itoa(f.count))
-	}
-	if f.wait > 0 {
-		q.Set("wait", strconv.FormatInt(int64(f.wait*1000), 10))
-	}
-	if f.correlID != "" {
-		q.Set("correlationId", f.correlID)
-	}
-	var body io.Reader
-	acks := io.WriteCloser(nil)
-	if q.Get("browse") != "yes" {
-		q.Set("ack", "yes")
-		body, acks = io.Pipe()
-		defer acks.Close()
-		defer context.AfterFunc(e.ctx, func() { acks.Close() })() // a cancelled request waits for its body to end
-	}
-	resp, err := cl.do(e.ctx, http.MethodPost, path, q, body)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	n, told := 0, 0
-	ack := func() error { // what is printed is ours; the rest stays where it is
-		if acks == nil || told == n {
-			return nil
-		}
-		told = n
-		// When nobody takes it the queue manager has ended the stream, and its last line says why.
-		_, _ = fmt.Fprintf(acks, "%d\n", n)
-		return nil
-	}
-	err = e.readSome(resp.Body, func(line []byte) error {
-		var m received
-		if err := json.Unmarshal(line, &m); err != nil {
-			return err
-		}
-		if err := fn(line, &m); err != nil {
-			_ = ack() // those before it
-			return err
-		}
-		if n++; n-told >= ackEvery {
-			return ack()
-		}
-		return nil
-	}, ack)
-	return n, err
-}
-
-// ackEvery is how many messages share an acknowledgement when more are at hand.
-const ackEvery = 20
-
-func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
+func (e *env) printMessage(line []byte, m *api.Message, f messageFlags) error {
 	if f.json && !f.decode {
 		_, err := fmt.Fprintf(e.messageOutput(true), "%s\n", line)
 		return err
 	}
-	b, err := m.bytes()
-	if err != nil {
-		return err
-	}
+	b := m.Data()
 	if f.decode {
 		return e.printDecoded(m, b, f.json)
 	}
@@ -479,7 +298,7 @@ func (e *env) printMessage(line []byte, m *received, f messageFlags) error {
 	if !f.file {
 		b = append(b, '\n')
 	}
-	_, err = e.messageOutput(false).Write(b)
+	_, err := e.messageOutput(false).Write(b)
 	return err
 }
 

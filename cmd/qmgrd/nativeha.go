@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -17,7 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Exit codes of strmqm and chkmqready on a replica.
@@ -30,7 +29,7 @@ const (
 var errWrongInstance = errors.New("the instance was not stopped")
 
 // stopInstance stops the local instance if it has the given role and the other two can continue.
-func (e *env) stopInstance(dir, qm string, ha *web.NativeHA, active bool, mode string, wait bool) error {
+func (e *env) stopInstance(dir, qm string, ha *api.NativeHA, active bool, mode string, wait bool) error {
 	switch isActive := ha.Active().Name == ha.Instance; {
 	case ha.Started.IsZero():
 		return fmt.Errorf("%w: %s", qmdir.ErrNotRunning, qm)
@@ -44,11 +43,11 @@ func (e *env) stopInstance(dir, qm string, ha *web.NativeHA, active bool, mode s
 	case active && ha.NoSuccessor() != "":
 		return fmt.Errorf("%w: %s", errWrongInstance, ha.NoSuccessor())
 	}
-	return e.stopWith(dir, qm, url.Values{"mode": {mode}}, wait)
+	return e.stopWith(dir, qm, api.StopRequest{Mode: mode}, wait)
 }
 
 // endReplicated is endmqm -s and endmqm -x.
-func (e *env) endReplicated(p *parsed, dir, qm string, ha *web.NativeHA, mode string) error {
+func (e *env) endReplicated(p *parsed, dir, qm string, ha *api.NativeHA, mode string) error {
 	wait := p.has("-x") || p.has("-w") || mode != "quiesce"
 	err := e.stopInstance(dir, qm, ha, p.has("-s"), mode, wait)
 	switch {
@@ -77,7 +76,7 @@ func (e *env) isStarting(args []string) bool {
 }
 
 // inactiveInstance returns the status of the instance that a probe asks about, if it runs and is not serving as the active one.
-func (e *env) inactiveInstance(args []string) *web.Status {
+func (e *env) inactiveInstance(args []string) *api.Status {
 	dir, qm, err := mqmName(&parsed{args: args})
 	if err != nil {
 		return nil
@@ -93,7 +92,7 @@ func (e *env) inactiveInstance(args []string) *web.Status {
 const inSyncVariable = "MQ_NATIVE_HA_IN_SYNC_TIMEOUT"
 
 // replicaStarted succeeds when a replica is in sync, or has had its time. Otherwise a pod that waits for the others would be killed.
-func replicaStarted(ha *web.NativeHA) error {
+func replicaStarted(ha *api.NativeHA) error {
 	seconds, err := strconv.Atoi(cmp.Or(os.Getenv(inSyncVariable), "5"))
 	if err != nil || seconds < 0 {
 		return withCode(1, fmt.Errorf("%s=%s: use a number of seconds", inSyncVariable, os.Getenv(inSyncVariable)))
@@ -105,7 +104,7 @@ func replicaStarted(ha *web.NativeHA) error {
 }
 
 // nativeHAFields is what dspmq -o nativeha adds to a queue manager's line. word applies -n.
-func nativeHAFields(ha *web.NativeHA, word func(string) string) string {
+func nativeHAFields(ha *api.NativeHA, word func(string) string) string {
 	if ha == nil {
 		return " ROLE(" + word("Not configured") + ")"
 	}
@@ -115,12 +114,12 @@ func nativeHAFields(ha *web.NativeHA, word func(string) string) string {
 }
 
 // printInstances prints the lines of dspmq -x.
-func (e *env) printInstances(ha *web.NativeHA, word func(string) string) {
+func (e *env) printInstances(ha *api.NativeHA, word func(string) string) {
 	for _, each := range ha.Instances {
 		host, _, _ := net.SplitHostPort(each.Address)
 		backlog, date, clock := word("Unknown"), "", ""
 		if each.Connected {
-			backlog = strconv.FormatUint(web.Kilobytes(each.Backlog), 10)
+			backlog = strconv.FormatUint(api.Kilobytes(each.Backlog), 10)
 		}
 		if !each.Heard.IsZero() {
 			date, clock = objdef.MQDate(each.Heard.Local()), objdef.MQTime(each.Heard.Local())

@@ -3,13 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"slices"
@@ -19,7 +16,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // runmqchl, runmqlsr and endmqlsr. Channels and listeners run inside the queue manager; these programs ask it and wait.
@@ -33,7 +30,7 @@ var (
 const channelPollInterval = 200 * time.Millisecond
 
 // withManager parses a command line and calls run with the queue manager of -m. SIGINT and SIGTERM end the context.
-func (e *env) withManager(name string, flags []mqFlag, args []string, run func(context.Context, *parsed, *client) error) error {
+func (e *env) withManager(name string, flags []mqFlag, args []string, run func(context.Context, *parsed, *api.Client) error) error {
 	p, err := e.parseMQ(name, flags, args)
 	if err != nil {
 		return usageError(err)
@@ -43,7 +40,7 @@ func (e *env) withManager(name string, flags []mqFlag, args []string, run func(c
 	}
 	ctx, stop := signal.NotifyContext(e.ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	var cl *client
+	var cl *api.Client
 	dir, qm, err := mqmName(&parsed{args: p.all["-m"]})
 	if err == nil {
 		cl, err = connect(dir, qm)
@@ -51,42 +48,32 @@ func (e *env) withManager(name string, flags []mqFlag, args []string, run func(c
 	if err == nil {
 		err = run(ctx, p, cl)
 	}
-	if errors.As(err, new(*exitError)) {
+	if errors.As(err, new(*exitError)) || errors.As(err, new(*api.Failure)) {
 		return err
 	}
 	return coded(err, csvCodes)
 }
 
-// doJSON sends a request and decodes the response.
-func (c *client) doJSON(ctx context.Context, method, path string, query url.Values, response any) error {
-	resp, err := c.do(ctx, method, path, query, nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	return json.NewDecoder(resp.Body).Decode(response)
-}
-
 func (e *env) runmqchl(args []string) error {
-	return e.withManager("runmqchl", runmqchlFlags, args, func(ctx context.Context, p *parsed, cl *client) error {
+	return e.withManager("runmqchl", runmqchlFlags, args, func(ctx context.Context, p *parsed, cl *api.Client) error {
 		name := p.flags["-c"]
 		if paths.ValidName(name) != nil {
 			return usageError(errors.New("name a channel with -c"))
 		}
-		before, err := cl.channelSummary(ctx, name)
+		before, err := channelSummary(ctx, cl, name)
 		if err != nil {
 			return err
 		}
-		started, err := cl.mqsc(ctx, "START CHANNEL('"+name+"')")
+		started, err := cl.Run(ctx, "START CHANNEL('"+name+"')")
 		if err != nil {
 			return err
 		}
-		if started.CC != 0 {
-			return withCode(exitNothing, errors.New(strings.TrimSpace(started.text())))
+		if started.Failed() {
+			return withCode(exitNothing, errors.New(started.Text()))
 		}
 		fmt.Fprintf(e.stdout, "AMQ9002I: Channel '%s' is starting.\n", name)
-		if err = cl.followChannel(ctx, name, before.Failures); ctx.Err() != nil {
-			_, err = cl.mqsc(e.ctx, "STOP CHANNEL('"+name+"') STATUS(INACTIVE) IGNSTATE(YES)")
+		if err = followChannel(ctx, cl, name, before.Failures); ctx.Err() != nil {
+			_, err = cl.Run(e.ctx, "STOP CHANNEL('"+name+"') STATUS(INACTIVE) IGNSTATE(YES)")
 		}
 		if err == nil {
 			fmt.Fprintf(e.stdout, "AMQ9001I: Channel '%s' ended normally.\n", name)
@@ -95,23 +82,22 @@ func (e *env) runmqchl(args []string) error {
 	})
 }
 
-func (c *client) channelSummary(ctx context.Context, name string) (web.TopChannel, error) {
-	var list []web.TopChannel
-	err := c.doJSON(ctx, http.MethodGet, "/qmgrd/channels", nil, &list)
-	if i := slices.IndexFunc(list, func(ch web.TopChannel) bool { return ch.Name == name }); i >= 0 {
+func channelSummary(ctx context.Context, cl *api.Client, name string) (api.TopChannel, error) {
+	list, err := cl.Channels(ctx)
+	if i := slices.IndexFunc(list, func(ch api.TopChannel) bool { return ch.Name == name }); i >= 0 {
 		return list[i], err
 	}
-	return web.TopChannel{Status: "INACTIVE"}, err
+	return api.TopChannel{Status: "INACTIVE"}, err
 }
 
 // followChannel waits until a channel ends, or its count of failures rises.
-func (c *client) followChannel(ctx context.Context, name string, failures uint64) error {
+func followChannel(ctx context.Context, cl *api.Client, name string, failures uint64) error {
 	for ; ; time.Sleep(channelPollInterval) {
-		switch ch, err := c.channelSummary(ctx, name); {
+		switch ch, err := channelSummary(ctx, cl, name); {
 		case err != nil:
 			return err
 		case ch.Failures > failures:
-			return withCode(exitNothing, fmt.Errorf("AMQ9999E: channel %s ended abnormally; the error log of %s says why", name, c.qm))
+			return withCode(exitNothing, fmt.Errorf("AMQ9999E: channel %s ended abnormally; the error log of %s says why", name, cl.QM))
 		case ch.Status == "INACTIVE" || ch.Status == "STOPPED":
 			return nil
 		}
@@ -119,7 +105,7 @@ func (c *client) followChannel(ctx context.Context, name string, failures uint64
 }
 
 func (e *env) runmqlsr(args []string) error {
-	return e.withManager("runmqlsr", runmqlsrFlags, args, func(ctx context.Context, p *parsed, cl *client) error {
+	return e.withManager("runmqlsr", runmqlsrFlags, args, func(ctx context.Context, p *parsed, cl *api.Client) error {
 		port := cmp.Or(p.flags["-p"], "1414")
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 			return usageError(fmt.Errorf("-p %s: give a port from 1 to 65535", port))
@@ -128,24 +114,24 @@ func (e *env) runmqlsr(args []string) error {
 			return usageError(errors.New("-t tcp is required; there is no other transport"))
 		}
 		addr := net.JoinHostPort(p.flags["-i"], port)
-		resp, err := cl.do(ctx, http.MethodPost, "/qmgrd/listeners", url.Values{"address": {addr}, "backlog": {p.flags["-b"]}}, nil)
+		listening, err := cl.Listen(ctx, addr, p.flags["-b"])
 		if err != nil {
 			return err
 		}
-		defer resp.Body.Close()
-		fmt.Fprintf(e.stdout, "queue manager %s is listening on %s\n", cl.qm, addr)
-		_, _ = io.Copy(io.Discard, resp.Body) // however the response ends, the listener has ended
+		defer listening.Close()
+		fmt.Fprintf(e.stdout, "queue manager %s is listening on %s\n", cl.QM, addr)
+		_, _ = io.Copy(io.Discard, listening) // however the response ends, the listener has ended
 		return nil
 	})
 }
 
 func (e *env) endmqlsr(args []string) error {
-	return e.withManager("endmqlsr", endmqlsrFlags, args, func(ctx context.Context, _ *parsed, cl *client) error {
-		var result struct{ Ended int }
-		if err := cl.doJSON(ctx, http.MethodDelete, "/qmgrd/listeners", nil, &result); err != nil {
+	return e.withManager("endmqlsr", endmqlsrFlags, args, func(ctx context.Context, _ *parsed, cl *api.Client) error {
+		ended, err := cl.EndListeners(ctx)
+		if err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(e.stdout, "listeners of queue manager %s ended: %d\n", cl.qm, result.Ended)
+		_, err = fmt.Fprintf(e.stdout, "listeners of queue manager %s ended: %d\n", cl.QM, ended)
 		return err
 	})
 }

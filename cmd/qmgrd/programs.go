@@ -3,13 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,7 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // The exit codes of the MQ programs (interface.md §1, from general knowledge). 71 is everything else that failed, as
@@ -182,13 +179,14 @@ func (e *env) endmqm(args []string) error {
 	if p.has("-s") || p.has("-x") {
 		return e.endInstance(p, dir, qm, mode)
 	}
+	how := api.StopRequest{Mode: mode, Reconnect: p.has("-r")}
 	for _, flag := range []string{"-t", "-tp"} {
 		if v, ok := p.flags[flag]; ok {
 			n, err := strconv.Atoi(v)
 			if err != nil || n < 0 || p.has("-t") && p.has("-tp") {
 				return usageError(errors.New("specify one of -t and -tp, with a number of seconds"))
 			}
-			if err := e.stopWithin(dir, qm, stopQuery(mode, p.has("-r")), time.Duration(n)*time.Second, flag == "-tp"); err != nil {
+			if err := e.stopWithin(dir, qm, how, time.Duration(n)*time.Second, flag == "-tp"); err != nil {
 				return coded(err, endCodes)
 			}
 			fmt.Fprintf(e.stdout, endedLines, qm)
@@ -197,7 +195,7 @@ func (e *env) endmqm(args []string) error {
 	}
 	// endmqm -i and -p return when the end is there, -c and no flag at once; -w waits.
 	wait := p.has("-w") || mode != "quiesce"
-	if err := e.stopWith(dir, qm, stopQuery(mode, p.has("-r")), wait); err != nil {
+	if err := e.stopWith(dir, qm, how, wait); err != nil {
 		return coded(err, endCodes)
 	}
 	if wait {
@@ -215,7 +213,7 @@ const immediateGrace = 3 * time.Second
 
 // stopWithin asks for an end in one way, and for a harder one when the time is over: immediate, then with hard
 // preemptive.
-func (e *env) stopWithin(dir, qm string, how url.Values, limit time.Duration, hard bool) error {
+func (e *env) stopWithin(dir, qm string, how api.StopRequest, limit time.Duration, hard bool) error {
 	ended := qmdir.EndWaiter(dir, qm)
 	if err := e.stopWith(dir, qm, how, false); err != nil {
 		return err
@@ -316,7 +314,7 @@ func (e *env) dspmq(args []string) error {
 			continue
 		}
 		if len(st.Instances) == 0 && st.PID != 0 {
-			st.Instances = []web.Instance{{Host: standby.Host(), Mode: "Active"}}
+			st.Instances = []api.Instance{{Host: standby.Host(), Mode: "Active"}}
 		}
 		for _, instance := range st.Instances {
 			if p.has("-x") {
@@ -335,7 +333,7 @@ func yesNo(b bool) string {
 }
 
 // dspmqList finds one queue manager, those that a generic name fits, or all.
-func (e *env) dspmqList(dir, name string) ([]web.Status, error) {
+func (e *env) dspmqList(dir, name string) ([]api.Status, error) {
 	if name != "" && !strings.ContainsAny(name, "*?") {
 		return e.statuses(dir, []string{name})
 	}
@@ -379,7 +377,7 @@ func (e *env) dltmqm(args []string) error {
 }
 
 func (e *env) chkmqready(args []string) error {
-	err := e.probe("/readyz", args, hasPort)
+	err := e.probe((*api.Client).Ready, args, hasPort)
 	if err == nil {
 		return nil
 	}
@@ -397,24 +395,19 @@ func (e *env) chkmqstarted(args []string) error {
 		return replicaStarted(st.NativeHA)
 	}
 	if e.isStarting(args) { // a long recovery must not get the container killed
-		return e.probeInstance("/healthz", args)
+		return e.probeInstance((*api.Client).Healthy, args)
 	}
-	return e.probeInstance("/readyz", args)
+	return e.probeInstance((*api.Client).Ready, args)
 }
 
-func (e *env) chkmqhealthy(args []string) error { return e.probeInstance("/healthz", args) }
+func (e *env) chkmqhealthy(args []string) error { return e.probeInstance((*api.Client).Healthy, args) }
 
 // hasPort fails where clients find no port open, as the vendor's chkmqready does. Who may not ask for the status, is told
 // what /readyz says.
-func hasPort(ctx context.Context, cl *client) error {
-	resp, err := cl.do(ctx, http.MethodGet, "/qmgrd/status", url.Values{}, nil)
+func hasPort(ctx context.Context, cl *api.Client) error {
+	st, err := cl.Status(ctx)
 	if err != nil {
 		return nil
-	}
-	defer resp.Body.Close()
-	var st web.Status
-	if err := json.NewDecoder(resp.Body).Decode(&st); err != nil {
-		return err
 	}
 	if len(st.Listeners)+st.AMQPPorts == 0 {
 		return errors.New("no port is open for clients; use START LISTENER, or start with --listen")
@@ -422,8 +415,11 @@ func hasPort(ctx context.Context, cl *client) error {
 	return nil
 }
 
+// question is what a probe asks a queue manager.
+type question func(*api.Client, context.Context) error
+
 // probe ends with 0 or 1, as a container's probes expect. also is asked when the answer was yes.
-func (e *env) probe(path string, args []string, also func(context.Context, *client) error) error {
+func (e *env) probe(ask question, args []string, also func(context.Context, *api.Client) error) error {
 	dir, qm, err := mqmName(&parsed{args: args})
 	if err != nil {
 		return withCode(1, err)
@@ -432,12 +428,9 @@ func (e *env) probe(path string, args []string, also func(context.Context, *clie
 	if err != nil {
 		return withCode(1, err)
 	}
-	// On a full disk, consumers must still get through to free space.
-	resp, err := cl.do(e.ctx, http.MethodGet, path, url.Values{"consumers": {""}}, nil)
-	if err != nil {
+	if err := ask(cl, e.ctx); err != nil {
 		return withCode(1, err)
 	}
-	resp.Body.Close()
 	if also != nil {
 		if err := also(e.ctx, cl); err != nil {
 			return withCode(1, err)

@@ -3,12 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -31,15 +30,11 @@ func (e *env) publishCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := url.Values{"topic": {args[1]}}
-			if retain {
-				q.Set("retain", "yes")
-			}
 			cl, err := connect(dir, args[0])
 			if err != nil {
 				return err
 			}
-			return e.send(cl, "/qmgrd/publish", f.describe(c, q), f, nil)
+			return e.send(cl.Publish, api.PutRequest{Topic: args[1], Retain: retain, Descriptor: f.describe(c)}, f)
 		}}
 	c.Flags().BoolVar(&retain, "retain", false, "retain the last line for later subscribers")
 	c.Flags().BoolVar(&f.persistent, "persistent", false, "publish persistent messages, or nonpersistent with =false (default: the topic's DEFPSIST)")
@@ -78,19 +73,15 @@ func (e *env) subscribeCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := url.Values{"topic": {args[1]}, "name": {name}, "selector": {selector}}
-			if durable {
-				q.Set("durable", "yes")
-			}
+			request := api.SubscribeRequest{Topic: args[1], Name: name, Selector: selector, Durable: durable, Count: f.count}
 			if c.Flags().Changed("wait") {
-				q.Set("wait", strconv.FormatInt(int64(f.wait*1000), 10))
-				f.wait = 0
+				request.WaitMillis = new(int64(f.wait * 1000))
 			}
 			cl, err := connect(dir, args[0])
 			if err != nil {
 				return err
 			}
-			n, err := e.receive(cl, "/qmgrd/subscribe", q, f, func(line []byte, m *received) error { return e.printMessage(line, m, f) })
+			n, err := cl.Subscribe(e.ctx, request, func(line []byte, m *api.Message) error { return e.printMessage(line, m, f) })
 			if err != nil {
 				return err
 			}
@@ -123,7 +114,7 @@ func (e *env) amqspub(args []string) error {
 	fmt.Fprintf(e.stdout, "target topic is %s\n", topic)
 	in := *e
 	in.stdin = untilBlank(e.stdin)
-	if err := in.send(cl, "/qmgrd/publish", url.Values{"topic": {topic}, "appl": {"amqspub"}}, messageFlags{}, nil); err != nil {
+	if err := in.send(cl.Publish, api.PutRequest{Topic: topic, Appl: "amqspub"}, messageFlags{}); err != nil {
 		return sampleError(err)
 	}
 	fmt.Fprintln(e.stdout, "amqspub end\nSample AMQSPUBA end")
@@ -137,15 +128,8 @@ func (e *env) amqssub(args []string) error {
 		return err
 	}
 	fmt.Fprintf(e.stdout, "waiting %d seconds for each publication to %s\n", subscriberWait, topic)
-	q := url.Values{"topic": {topic}, "appl": {"amqssub"}, "wait": {strconv.Itoa(subscriberWait * 1000)}}
-	_, err = e.receive(cl, "/qmgrd/subscribe", q, messageFlags{}, func(_ []byte, m *received) error {
-		b, err := m.bytes()
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintf(e.messageOutput(false), "message <%s>\n", b)
-		return err
-	})
+	request := api.SubscribeRequest{Topic: topic, Appl: "amqssub", WaitMillis: new(int64(subscriberWait * 1000))}
+	_, err = cl.Subscribe(e.ctx, request, e.sampleReceiver())
 	if err != nil {
 		return sampleError(err)
 	}

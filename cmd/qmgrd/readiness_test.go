@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/standby/readiness"
@@ -59,11 +60,9 @@ func (h *haHost) awaitWarning(text string, shown bool) {
 // wantAlert requires a metric to be 0, for which the alert rules must have a condition.
 func (h *haHost) wantAlert(metric string) {
 	h.t.Helper()
-	cl, err := connect(h.data, "QM1")
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	resp, err := cl.socket.Do(h.t.Context(), adminsock.Request{Method: http.MethodGet, Path: "/metrics"})
+	socket := adminsock.New(paths.Socket(h.data, "QM1"))
+	defer socket.Close()
+	resp, err := socket.Do(h.t.Context(), adminsock.Request{Method: http.MethodGet, Path: "/metrics"})
 	if err != nil {
 		h.t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/stranded"
-	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/recovery"
@@ -27,7 +26,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // exitUnchanged is the exit code of a recovery command that was refused.
@@ -74,32 +73,12 @@ func (e *env) recoveryCmd() *cobra.Command {
 	return c
 }
 
-func (s *site) post(path string, query url.Values) (io.ReadCloser, error) {
-	cl, err := connect(s.dir, s.qm)
-	if err != nil {
-		return nil, err
+// unchangedIfRefused gives a request that was refused before it changed anything its own exit code.
+func unchangedIfRefused(err error) error {
+	if failure, ok := errors.AsType[*api.Failure](err); ok && failure.Status < http.StatusInternalServerError {
+		return withCode(exitUnchanged, err)
 	}
-	resp, err := cl.socket.Do(s.ctx, adminsock.Request{Method: http.MethodPost, Path: path, Query: query})
-	if err != nil {
-		return nil, cl.unreachable(err)
-	}
-	if resp.StatusCode == http.StatusOK {
-		return resp.Body, nil
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode < http.StatusInternalServerError {
-		return nil, withCode(exitUnchanged, readRefusal(resp))
-	}
-	return nil, withCode(exitRefused, readRefusal(resp))
-}
-
-func (s *site) command(query url.Values, result any) error {
-	body, err := s.post("/qmgrd/recovery", query)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	return json.NewDecoder(body).Decode(result)
+	return err
 }
 
 // await polls the status, because the instance may restart meanwhile.
@@ -130,9 +109,13 @@ func (s *site) await(done func(*recovery.Status) bool) error {
 }
 
 func (s *site) switchRoles() error {
-	var before recovery.Status
-	if err := s.command(url.Values{"action": {"switch"}}, &before); err != nil {
+	cl, err := connect(s.dir, s.qm)
+	if err != nil {
 		return err
+	}
+	before, err := cl.Switch(s.ctx)
+	if err != nil {
+		return unchangedIfRefused(err)
 	}
 	// roles returns the group that is to be live, and then the one that was.
 	roles := func(now *recovery.Status) (live, other recovery.Group) {
@@ -149,7 +132,7 @@ func (s *site) switchRoles() error {
 			"so check dspmq -g there before you force a switch", other.Name, live.Name)
 	}
 	var cancelled, gaveBack bool
-	err := s.await(func(now *recovery.Status) bool {
+	err = s.await(func(now *recovery.Status) bool {
 		cancelled = max(now.Local.Forced, now.Remote.Forced) > before.Local.Forced
 		live, other = roles(now)
 		gaveBack = live.GaveBack != "" && live.Takeovers > max(before.Local.Takeovers, before.Remote.Takeovers)
@@ -176,9 +159,13 @@ func (s *site) switchRoles() error {
 }
 
 func (s *site) failover(acceptLoss bool) error {
-	var before recovery.Status
-	if err := s.command(url.Values{"action": {"failover"}, "accept-loss": {fmt.Sprint(acceptLoss)}}, &before); err != nil {
+	cl, err := connect(s.dir, s.qm)
+	if err != nil {
 		return err
+	}
+	before, err := cl.Failover(s.ctx, acceptLoss)
+	if err != nil {
+		return unchangedIfRefused(err)
 	}
 	age := "the age of its data is unknown"
 	if at := before.Local.Time; !at.IsZero() {
@@ -196,32 +183,29 @@ func (s *site) failover(acceptLoss bool) error {
 	if err := s.await(func(now *recovery.Status) bool { return now.Local.Serving }); err != nil {
 		return err
 	}
-	if err := s.printFollowUp(); err != nil {
+	if err := s.printFollowUp(cl); err != nil {
 		fmt.Fprintf(s.stderr, "warning: check the channels, %s and dspmqtrn yourself: %v\n", daemon.HeldPublications, err)
 	}
 	return nil
 }
 
 // printFollowUp prints what a forced switch leaves to the operator.
-func (s *site) printFollowUp() error {
-	cl, err := connect(s.dir, s.qm)
-	if err != nil {
-		return err
-	}
+func (s *site) printFollowUp(cl *api.Client) error {
 	fmt.Fprint(s.stdout, "If a channel reports AMQ9507E or AMQ9526E, its error says how many messages were lost or will be repeated.\n"+
 		"First record the partner's DISPLAY CHSTATUS(name) SAVED ALL for the rejoin. Then run at the channel's sending end:\n"+
 		"  STOP CHANNEL(name)\n  RESOLVE CHANNEL(name) with the ACTION that AMQ9507E names, if it is in doubt\n  RESET CHANNEL(name)\n  START CHANNEL(name)\n"+
 		"Never resolve or reset a channel at the old site, whatever it reports.\n"+
 		"A partner can also send its last batch again without an error. The report of rejoin names that batch.\n")
-	held, err := cl.mqsc(s.ctx, "DISPLAY QLOCAL("+daemon.HeldPublications+") GET")
+	held, err := api.Display[struct{ Get string }](s.ctx, cl,
+		mqsc.JSONCommand{Qualifier: "qlocal", Name: daemon.HeldPublications, ResponseParameters: []string{"get"}})
 	if err != nil {
 		return err
 	}
-	if strings.Contains(held.text(), "GET(DISABLED)") {
+	if len(held) > 0 && held[0].Get == "DISABLED" {
 		fmt.Fprintf(s.stdout, "Publications from other queue managers are held. Define any missing subscriptions again. When\n"+
 			"DISPLAY SUB(*) SUBTYPE(ALL) shows them and the proxy subscriptions, run:\n  ALTER QLOCAL(%s) GET(ENABLED)\n", daemon.HeldPublications)
 	}
-	prepared, err := s.transactions(s.dir, s.qm, nil)
+	prepared, err := cl.Transactions(s.ctx, false)
 	if err != nil || len(prepared) == 0 {
 		return err
 	}
@@ -233,9 +217,13 @@ func (s *site) rejoin(to string) error {
 	if present, _ := os.ReadDir(to); to == "" || len(present) > 0 {
 		return withCode(exitUnchanged, errors.New("name a new or empty directory for the export with -o DIR"))
 	}
-	var diverged recovery.Divergence
-	if err := s.command(url.Values{"action": {"compare"}}, &diverged); err != nil {
+	cl, err := connect(s.dir, s.qm)
+	if err != nil {
 		return err
+	}
+	diverged, err := cl.Divergence(s.ctx)
+	if err != nil {
+		return unchangedIfRefused(err)
 	}
 	counts, damage, err := s.exportStranded(filepath.Clean(to), diverged)
 	if err != nil {
@@ -258,8 +246,8 @@ func (s *site) rejoin(to string) error {
 	if counts.InDoubt > 0 {
 		fmt.Fprintf(s.stdout, "puts in doubt at the forced switch: %d; check their outcome in the live group before you load them\n", counts.InDoubt)
 	}
-	if err := s.command(url.Values{"action": {"rejoin"}, "token": {diverged.Token}}, &struct{}{}); err != nil {
-		return err
+	if err := cl.Rejoin(s.ctx, diverged.Token); err != nil {
+		return unchangedIfRefused(err)
 	}
 	var last recovery.Status
 	err = s.await(func(now *recovery.Status) bool {
@@ -345,9 +333,13 @@ func (s *site) rehearse(to string) error {
 	if _, err := os.Lstat(paths.Dir(to, s.qm)); to == "" || err == nil {
 		return withCode(exitUnchanged, fmt.Errorf("name a data directory that has no %s with --to DIR", s.qm))
 	}
-	archive, err := s.post("/qmgrd/backup", nil)
+	cl, err := connect(s.dir, s.qm)
 	if err != nil {
 		return err
+	}
+	archive, err := cl.Backup(s.ctx, false)
+	if err != nil {
+		return unchangedIfRefused(err)
 	}
 	defer archive.Close()
 	if err := s.actAsOwner(to, ""); err != nil {
@@ -381,7 +373,7 @@ func (e *env) printGroups(s *recovery.Status, word func(string) string) {
 		}
 		line += fmt.Sprintf(" GRSTATUS(%s) RCOVLSN(%s) RCOVTIME(%s)", word(s.Status), nativeha.LogPosition(g.Index), at)
 		if g.Role != history.Live {
-			line += fmt.Sprintf(" BACKLOG(%d) INSYNC(%s) LAG(%.1f)", web.Kilobytes(s.Backlog), word(yesNo(s.Status == recovery.Normal)), s.Lag)
+			line += fmt.Sprintf(" BACKLOG(%d) INSYNC(%s) LAG(%.1f)", api.Kilobytes(s.Backlog), word(yesNo(s.Status == recovery.Normal)), s.Lag)
 		}
 		fmt.Fprintln(e.stdout, textfile.Escape(line))
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -89,7 +89,7 @@ func (r *region) startBoth() {
 
 func (h *haHost) path(name string) string { return filepath.Join(h.data, "QM1", name) }
 
-func (h *haHost) status() web.Status {
+func (h *haHost) status() api.Status {
 	st, _ := qmdir.StatusOf(context.Background(), h.data, "QM1")
 	return st
 }

@@ -23,10 +23,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/certtest"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
@@ -34,7 +38,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
-	"github.com/rs/zerolog"
 )
 
 // createOrdinary makes the first instance an ordinary queue manager with a message on Q, and a prepared put of another.
@@ -173,10 +176,9 @@ func TestRecoverySwitchesKeepEverything(t *testing.T) {
 }
 
 func (r *region) wantMetricsOfAlerts() {
-	cl, err := connect(r.hosts[0].data, "QM1")
-	r.ok(err)
-	defer cl.socket.Close()
-	resp, err := cl.do(r.t.Context(), http.MethodGet, "/metrics", nil, nil)
+	socket := adminsock.New(paths.Socket(r.hosts[0].data, "QM1"))
+	defer socket.Close()
+	resp, err := socket.Do(r.t.Context(), adminsock.Request{Method: http.MethodGet, Path: "/metrics"})
 	r.ok(err)
 	metrics, err := io.ReadAll(resp.Body)
 	rules, rulesErr := os.ReadFile("../../packaging/monitoring/alerts.yml")

@@ -15,7 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -60,7 +61,7 @@ func (e *env) remotePut(c *cobra.Command, r *remoteFlags, qm string, f messageFl
 	if err != nil {
 		return err
 	}
-	props, err := web.ParseAssignments(f.properties)
+	props, err := proptext.ParseAssignments(f.properties)
 	if err != nil {
 		return err
 	}
@@ -158,7 +159,7 @@ func (p *remotePutter) all(f messageFlags) error {
 
 func (p *remotePutter) one(body []byte) error {
 	md := mqi.MD{Format: p.m.Format, Encoding: mqi.MQENC_NATIVE, CodedCharSetID: p.m.CCSID}
-	body, err := web.JoinProperties(&md, body, p.props)
+	body, err := proptext.Join(&md, body, p.props)
 	if err != nil {
 		return err
 	}
@@ -274,9 +275,9 @@ func (t *remoteTaker) browse(ctx context.Context) error {
 }
 
 func (t *remoteTaker) get(ctx context.Context) error {
-	messages := make([]mq.Message, ackEvery)
+	messages := make([]mq.Message, api.AckEvery)
 	for !t.full() {
-		o, wanted := t.o, ackEvery-t.pending
+		o, wanted := t.o, api.AckEvery-t.pending
 		if t.f.count > 0 {
 			wanted = min(wanted, t.f.count-t.n)
 		}
@@ -297,7 +298,7 @@ func (t *remoteTaker) get(ctx context.Context) error {
 		case errors.Is(err, mq.NoMsgAvailable):
 			return nil
 		case err == nil:
-			if t.pending >= ackEvery {
+			if t.pending >= api.AckEvery {
 				err = t.commit(ctx)
 			}
 		case !errors.Is(err, mq.ConnectionBroken): // what was got before it is ours, printed or about to be
@@ -321,11 +322,7 @@ func (t *remoteTaker) commit(ctx context.Context) error {
 func (t *remoteTaker) print(m *mq.Message) error {
 	t.n++
 	if t.f.decode {
-		j := jsonMessage(m)
-		return t.e.printDecoded(&received{MessageID: j.MessageID, CorrelationID: j.CorrelationID, Format: j.Format, Encoding: j.Encoding,
-			CodedCharSetID: j.CodedCharSetID, PutApplName: j.PutApplName, PutDate: j.PutDate, PutTime: j.PutTime, BackoutCount: j.BackoutCount,
-			UserIdentifier: j.UserIdentifier, Expiry: j.Expiry, Priority: j.Priority, Persistence: j.Persistence, ReplyToQueue: j.ReplyToQueue, ReplyToQmgr: j.ReplyToQmgr},
-			m.Body, t.f.json)
+		return t.e.printDecoded(jsonMessage(m), m.Body, t.f.json)
 	}
 	if t.f.json {
 		j := json.NewEncoder(t.e.escapeOnTerminal(t.out, true))
@@ -347,8 +344,8 @@ func (t *remoteTaker) print(m *mq.Message) error {
 var knownProperties = map[string]string{"mqps.Top": "MQTopicString", "mqps.Sud": "MQSubUserData", "mqps.Ret": "MQIsRetained"}
 
 // jsonMessage is the message as get --json has it of a queue manager on this machine.
-func jsonMessage(m *mq.Message) *web.Message {
-	j := &web.Message{MessageID: hex.EncodeToString(m.MsgID[:]), CorrelationID: hex.EncodeToString(m.CorrelID[:]),
+func jsonMessage(m *mq.Message) *api.Message {
+	j := &api.Message{MessageID: hex.EncodeToString(m.MsgID[:]), CorrelationID: hex.EncodeToString(m.CorrelID[:]),
 		GroupID: hex.EncodeToString(m.GroupID[:]), Persistence: mqi.MQPER_NOT_PERSISTENT, Priority: int32(m.Priority),
 		Expiry: mqi.MQEI_UNLIMITED, Format: m.Format, Encoding: m.Encoding, CodedCharSetID: m.CCSID, MessageType: m.Type,
 		ReplyToQueue: m.ReplyTo, ReplyToQmgr: m.ReplyToQMgr, UserIdentifier: m.User, BackoutCount: m.BackoutCount,
@@ -371,9 +368,9 @@ func jsonMessage(m *mq.Message) *web.Message {
 		}
 		switch f := v.(type) {
 		case float64:
-			v = web.JSONFloat(f)
+			v = api.JSONFloat(f)
 		case float32:
-			v = web.JSONFloat(float64(f))
+			v = api.JSONFloat(float64(f))
 		}
 		j.Properties[name] = v
 	}

@@ -4,33 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 var dspmqrteFlags = []mqFlag{{name: "-m="}, {name: "-qm="}, {name: "-q="}, {name: "-ts="}, {name: "-w="}, {name: "-v=", inert: true},
 	{name: "-d=", refused: "the trace message is never delivered"}, {name: "-c", refused: noClient}}
 
 func (e *env) dspmqrte(args []string) error {
-	return e.withManager("dspmqrte", dspmqrteFlags, args, func(ctx context.Context, p *parsed, cl *client) error {
+	return e.withManager("dspmqrte", dspmqrteFlags, args, func(ctx context.Context, p *parsed, cl *api.Client) error {
 		queue, topic := p.flags["-q"], p.flags["-ts"]
 		if (queue == "") == (topic == "") || topic != "" && p.flags["-qm"] != "" {
 			return usageError(errors.New("name the target queue with -q and -qm, or a topic string with -ts"))
 		}
-		var trace route.Trace
-		query := url.Values{"queue": {queue}, "qmgr": {p.flags["-qm"]}, "topic": {topic}, "wait": {p.flags["-w"]}}
-		if err := cl.doJSON(ctx, http.MethodPost, "/qmgrd/route", query, &trace); err != nil {
+		trace, err := cl.Route(ctx, route.Target{Queue: queue, QMgr: p.flags["-qm"], Topic: topic}, p.flags["-w"])
+		if err != nil {
 			return err
 		}
-		if err := e.printRoute(trace.Hops, "", cl.qm); err != nil {
+		if err := e.printRoute(trace.Hops, "", cl.QM); err != nil {
 			return withCode(exitRefused, err)
 		}
-		_, err := fmt.Fprintln(e.stdout, "AMQ8652I: DSPMQRTE command has finished.")
+		_, err = fmt.Fprintln(e.stdout, "AMQ8652I: DSPMQRTE command has finished.")
 		return err
 	})
 }

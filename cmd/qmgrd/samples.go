@@ -6,14 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // The sample programs: QUEUE [QM]. They end with the reason code's low byte when a call fails, as the vendor's do
@@ -71,7 +72,7 @@ func checkSampleCommand(name string, args []string) error {
 }
 
 // sample finds queue and manager of a command line.
-func (e *env) sample(name string, args []string) (*client, string, error) {
+func (e *env) sample(name string, args []string) (*api.Client, string, error) {
 	if err := checkSampleCommand(name, args); err != nil {
 		return nil, "", err
 	}
@@ -104,7 +105,7 @@ func reasonCode(call string, rc mqi.RC, err error) error {
 
 // sampleError turns what a stream ended with into a sample's exit.
 func sampleError(err error) error {
-	var r *refusal
+	var r *adminsock.Refusal
 	switch {
 	case err == nil:
 		return nil
@@ -132,11 +133,11 @@ func (e *env) amqsput(args []string) error {
 	fmt.Fprintf(e.stdout, "target queue is %s\n", queue)
 	in := *e
 	in.stdin = untilBlank(e.stdin)
-	query := url.Values{"queue": {queue}, "appl": {"amqsput"}}
+	request := api.PutRequest{Queue: queue, Appl: "amqsput"}
 	if len(args) > 4 {
-		query.Set("targetQmgr", args[4])
+		request.QMgr = args[4]
 	}
-	if err := in.put(cl, query, messageFlags{}, nil); err != nil {
+	if err := in.send(cl.Put, request, messageFlags{}); err != nil {
 		return sampleError(err)
 	}
 	fmt.Fprintln(e.stdout, "amqsput end\nSample AMQSPUT0 end")
@@ -165,21 +166,21 @@ func untilBlank(r io.Reader) io.Reader {
 	return pr
 }
 
+// sampleReceiver prints messages as amqsget and amqssub do.
+func (e *env) sampleReceiver() api.Receiver {
+	return func(_ []byte, m *api.Message) error {
+		_, err := fmt.Fprintf(e.messageOutput(false), "message <%s>\n", m.Data())
+		return err
+	}
+}
+
 // amqsget prints messages until none has come for getterWait seconds.
 func (e *env) amqsget(args []string) error {
 	cl, queue, err := e.sample("amqsget", args)
 	if err != nil {
 		return err
 	}
-	q := url.Values{"queue": {queue}, "browse": {"no"}, "appl": {"amqsget"}}
-	_, err = e.take(cl, q, messageFlags{wait: getterWait}, func(_ []byte, m *received) error {
-		b, err := m.bytes()
-		if err != nil {
-			return err
-		}
-		_, err = fmt.Fprintf(e.messageOutput(false), "message <%s>\n", b)
-		return err
-	})
+	_, err = cl.Get(e.ctx, api.GetRequest{Queue: queue, Appl: "amqsget", WaitMillis: getterWait * 1000}, e.sampleReceiver())
 	if err != nil {
 		return sampleError(err)
 	}
@@ -194,9 +195,8 @@ func (e *env) amqsbcg(args []string) error {
 		return err
 	}
 	fmt.Fprintf(e.stdout, "\n MQOPEN - '%s'\n", queue)
-	q := url.Values{"queue": {queue}, "browse": {"yes"}, "appl": {"amqsbcg"}}
 	n := 0
-	_, err = e.take(cl, q, messageFlags{}, func(_ []byte, m *received) error {
+	_, err = cl.Get(e.ctx, api.GetRequest{Queue: queue, Appl: "amqsbcg", Browse: true}, func(_ []byte, m *api.Message) error {
 		n++
 		return e.dump(n, m)
 	})
@@ -208,14 +208,11 @@ func (e *env) amqsbcg(args []string) error {
 }
 
 // dump prints one message: its descriptor, then its body as hexadecimal digits and characters.
-func (e *env) dump(n int, m *received) error {
-	body, err := m.bytes()
-	if err != nil {
-		return err
-	}
+func (e *env) dump(n int, m *api.Message) error {
+	body := m.Data()
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "\n\n MQGET of message number %d, CompCode:0 Reason:0\n", n)
-	m.descriptor(&b)
+	printDescriptor(&b, m)
 	fmt.Fprintf(&b, "\n****   Message      ****\n\n length - %d of %d bytes\n\n", len(body), len(body))
 	for off := 0; off < len(body); off += 16 {
 		row := body[off:min(off+16, len(body))]
@@ -233,12 +230,12 @@ func (e *env) dump(n int, m *received) error {
 		fmt.Fprintf(&b, "%08X:  %-50s'%-16s'\n", off, hex.String(), text.String())
 	}
 	b.WriteByte('\n')
-	_, err = e.messageOutput(false).Write(b.Bytes())
+	_, err := e.messageOutput(false).Write(b.Bytes())
 	return err
 }
 
-// descriptor prints the whole MQMD under the names, and in the order, that scripts look for.
-func (m *received) descriptor(b *bytes.Buffer) {
+// printDescriptor prints the whole MQMD under the names, and in the order, that scripts look for.
+func printDescriptor(b *bytes.Buffer, m *api.Message) {
 	p := func(format string, args ...any) { fmt.Fprintf(b, format, args...) }
 	id := func(name, hex string) { p("  %s : X'%s'\n", name, strings.ToUpper(hex)) }
 	p("****Message descriptor****\n\n  StrucId  : 'MD  '  Version : 2\n")

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -114,15 +113,8 @@ func (e *env) amqsbcgc(args []string) error {
 			if err != nil {
 				return err
 			}
-			var shown received // the form in which amqsbcg receives a message
-			text, err := json.Marshal(jsonMessage(m))
-			if n++; err == nil {
-				err = json.Unmarshal(text, &shown)
-			}
-			if err == nil {
-				err = e.dump(n, &shown)
-			}
-			if err != nil {
+			n++
+			if err := e.dump(n, jsonMessage(m)); err != nil {
 				return err
 			}
 		}

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Exit codes of strmqm and endmqm for multi-instance queue managers.
@@ -27,7 +27,7 @@ func (e *env) switchOver(dir, qm, mode string, wait bool) error {
 	if err != nil {
 		return err
 	}
-	if err := e.stopWith(dir, qm, url.Values{"mode": {mode}, "switchover": {"true"}}, false); err != nil || !wait {
+	if err := e.stopWith(dir, qm, api.StopRequest{Mode: mode, Switchover: true}, false); err != nil || !wait {
 		return err
 	}
 	defer e.reportQuiesce(dir, qm)()
@@ -64,11 +64,11 @@ func (e *env) endInstance(p *parsed, dir, qm, mode string) (err error) {
 }
 
 // probeInstance is a probe that also succeeds on the standby's host. A failed liveness or startup probe would get the standby killed.
-func (e *env) probeInstance(path string, args []string) error {
+func (e *env) probeInstance(ask question, args []string) error {
 	if dir, qm, err := mqmName(&parsed{args: args}); err == nil && qmdir.StandbyHere(dir, qm) {
 		return nil
 	}
-	return e.probe(path, args, nil)
+	return e.probe(ask, args, nil)
 }
 
 // lateLog opens a log at its first entry. A standby must not open the active instance's log, which that one rotates.

@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"sync/atomic"
 	"time"
@@ -16,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/top"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // qmgrd top: what a queue manager does, on a screen that is drawn every second, or as text and JSON for scripts.
@@ -68,12 +65,12 @@ func (e *env) top(dir, qm string, f topFlags) error {
 	if err != nil {
 		return err
 	}
-	var last atomic.Pointer[web.Top]
-	last.Store(&web.Top{})
-	fetch := func(ctx context.Context) (*web.Top, error) {
+	var last atomic.Pointer[api.Top]
+	last.Store(&api.Top{})
+	fetch := func(ctx context.Context) (*api.Top, error) {
 		ctx, cancel := context.WithTimeout(ctx, topTimeout)
 		defer cancel()
-		t, err := cl.top(ctx, last.Load())
+		t, err := cl.Top(ctx, last.Load())
 		if err == nil {
 			last.Store(t)
 		}
@@ -93,26 +90,8 @@ func (e *env) top(dir, qm string, f topFlags) error {
 // topTimeout bounds one question; a manager that is busy for so long is shown as not answering.
 const topTimeout = 5 * time.Second
 
-// top fetches what has changed since the last reply.
-func (c *client) top(ctx context.Context, last *web.Top) (*web.Top, error) {
-	resp, err := c.do(ctx, http.MethodGet, "/qmgrd/top", url.Values{"known": {last.Sums}}, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	var t web.Top
-	if err := json.NewDecoder(io.LimitReader(resp.Body, topLimit)).Decode(&t); err != nil {
-		return nil, fmt.Errorf("queue manager %s: cannot read the reply: %w", c.qm, err)
-	}
-	t.Complete(last)
-	return &t, nil
-}
-
-// topLimit bounds an answer: that of some hundred thousand queues.
-const topLimit = 64 << 20
-
 // topPlain prints pictures one after the other; the first needs two answers, since rates are differences.
-func (e *env) topPlain(v *top.View, f topFlags, fetch func(context.Context) (*web.Top, error)) error {
+func (e *env) topPlain(v *top.View, f topFlags, fetch func(context.Context) (*api.Top, error)) error {
 	enc := json.NewEncoder(e.messageOutput(true))
 	for first := true; ; first = false {
 		t, err := fetch(e.ctx)

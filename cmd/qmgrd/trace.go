@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/textfile"
 	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // traceFilters are the flags of trace that are also parameters of its request.
@@ -59,15 +59,15 @@ func (e *env) traceCmd() *cobra.Command {
 	return c
 }
 
-func (e *env) printTrace(cl *client, query url.Values, count uint, asJSON bool) error {
-	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/trace", query, nil)
+func (e *env) printTrace(cl *api.Client, query url.Values, count uint, asJSON bool) error {
+	events, err := cl.Trace(e.ctx, query)
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
-	fmt.Fprintf(e.stderr, "Tracing %s; press Ctrl-C to stop.\n", cl.qm)
+	fmt.Fprintf(e.stderr, "Tracing %s; press Ctrl-C to stop.\n", cl.QM)
 	out, enough, printed := bufio.NewWriter(e.stdout), errors.New("enough events"), uint(0)
-	err = e.readSome(resp.Body, func(line []byte) error {
+	events.Idle = out.Flush
+	err = events.Each(func(line []byte) error {
 		text, err := traceLine(line, asJSON)
 		if err == nil {
 			_, err = fmt.Fprintln(out, text)
@@ -77,12 +77,12 @@ func (e *env) printTrace(cl *client, query url.Values, count uint, asJSON bool) 
 			return enough
 		}
 		return err
-	}, out.Flush)
+	})
 	switch {
 	case errors.Is(err, enough), e.ctx.Err() != nil:
 		err = nil
 	case err == nil:
-		err = withCode(exitRefused, fmt.Errorf("queue manager %s is stopping", cl.qm))
+		err = withCode(exitRefused, fmt.Errorf("queue manager %s is stopping", cl.QM))
 	}
 	return cmp.Or(err, out.Flush())
 }

@@ -4,14 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -35,7 +34,7 @@ func (e *env) trnListCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := e.transactions(dir, args[0], nil)
+			list, err := e.transactions(dir, args[0], false)
 			if err != nil {
 				return err
 			}
@@ -75,18 +74,12 @@ func trnNumber(s string) (uint64, error) {
 	return n, nil
 }
 
-func (e *env) transactions(dir, qm string, query url.Values) ([]qmgr.Transaction, error) {
+func (e *env) transactions(dir, qm string, active bool) ([]qmgr.Transaction, error) {
 	cl, err := connect(dir, qm)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := cl.do(e.ctx, http.MethodGet, "/qmgrd/transactions", query, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	var list []qmgr.Transaction
-	return list, json.NewDecoder(resp.Body).Decode(&list)
+	return cl.Transactions(e.ctx, active)
 }
 
 func (e *env) resolve(dir, qm string, n uint64, action string) error {
@@ -99,12 +92,7 @@ func (e *env) resolve(dir, qm string, n uint64, action string) error {
 	if err != nil {
 		return err
 	}
-	resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/transactions",
-		url.Values{"number": {strconv.FormatUint(n, 10)}, "action": {action}}, nil)
-	if err != nil {
-		return err
-	}
-	return resp.Body.Close()
+	return cl.Resolve(e.ctx, n, action)
 }
 
 // printTransactions always lists the queues of prepared units, and those of active ones with allQueues.
@@ -148,11 +136,7 @@ func (e *env) dspmqtrn(args []string) error {
 		return coded(err, trnCodes)
 	}
 	everything := p.has("-a") || p.has("-q") && !p.has("-e") && !p.has("-h") && !p.has("-i") // -q alone means -a -q
-	query := url.Values{}
-	if everything {
-		query.Set("active", "yes")
-	}
-	all, err := e.transactions(dir, qm, query)
+	all, err := e.transactions(dir, qm, everything)
 	if err != nil {
 		return coded(err, trnCodes)
 	}
@@ -203,7 +187,7 @@ func (e *env) rsvmqtrn(args []string) error {
 		return coded(err, trnCodes)
 	}
 	err = e.resolve(dir, qm, n, action)
-	var r *refusal
+	var r *adminsock.Refusal
 	if errors.As(err, &r) && r.RC == int32(mqi.MQRC_UOW_NOT_AVAILABLE) {
 		return withCode(exitUnknownTrn, err)
 	}

@@ -3,15 +3,14 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os/exec"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -74,15 +73,12 @@ func (e *env) runmqtrm(args []string) error {
 }
 
 // trigmon runs until the queue manager ends or the queue gives nothing any more.
-func (e *env) trigmon(cl *client, queue string) error {
-	fmt.Fprintf(e.stdout, "trigger monitor is waiting for trigger messages on %s of %s\n", queue, cl.qm)
+func (e *env) trigmon(cl *api.Client, queue string) error {
+	fmt.Fprintf(e.stdout, "trigger monitor is waiting for trigger messages on %s of %s\n", queue, cl.QM)
 	for {
-		q := url.Values{"queue": {queue}, "browse": {"no"}, "appl": {"runmqtrm"}}
-		_, err := e.take(cl, q, messageFlags{wait: initWait}, func(_ []byte, m *received) error {
-			body, err := m.bytes()
-			if err != nil {
-				return err
-			}
+		request := api.GetRequest{Queue: queue, Appl: "runmqtrm", WaitMillis: initWait * 1000}
+		_, err := cl.Get(e.ctx, request, func(_ []byte, m *api.Message) error {
+			body := m.Data()
 			return e.startTriggered(cl, queue, m, body)
 		})
 		if err != nil {
@@ -92,21 +88,16 @@ func (e *env) trigmon(cl *client, queue string) error {
 }
 
 // startTriggered starts what one trigger message asks for. Only an error of the connection ends the monitor.
-func (e *env) startTriggered(cl *client, queue string, m *received, body []byte) error {
+func (e *env) startTriggered(cl *api.Client, queue string, m *api.Message, body []byte) error {
 	message := &mq.Message{Format: m.Format, Encoding: m.Encoding, CCSID: m.CodedCharSetID, Body: body}
-	return e.runTrigger(cl.qm, queue, message, func(why int32) error {
-		q := url.Values{"queue": {queue}, "format": {m.Format},
-			"encoding": {strconv.Itoa(int(m.Encoding))}, "ccsid": {strconv.Itoa(int(m.CodedCharSetID))}, "reason": {strconv.Itoa(int(why))}, "appl": {"runmqtrm"}}
-		resp, err := cl.do(e.ctx, http.MethodPost, "/qmgrd/undeliverable", q, strings.NewReader(string(body)))
-		var refused *refusal
+	return e.runTrigger(cl.QM, queue, message, func(why int32) error {
+		err := cl.DeadLetter(e.ctx, "runmqtrm", queue, m, why)
+		var refused *adminsock.Refusal
 		if errors.As(err, &refused) {
 			fmt.Fprintf(e.stderr, "qmgrd: trigger message discarded: cannot put it on the dead-letter queue: %v\n", refused)
 			return nil
 		}
-		if err != nil {
-			return err
-		}
-		return resp.Body.Close()
+		return err
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // A trigger message is read as its descriptor says: one that came from a machine with EBCDIC and the other byte order starts
@@ -20,8 +21,8 @@ func TestTriggerMessageCoding(t *testing.T) {
 		}
 		var out, complaints bytes.Buffer
 		e := &env{ctx: context.Background(), stdout: &out, stderr: &complaints}
-		m := &received{Format: mqi.MQFMT_TRIGGER, Encoding: c.Encoding, CodedCharSetID: c.CCSID}
-		if err := e.startTriggered(&client{qm: "QM1"}, "INITQ", m, body); err != nil {
+		m := &api.Message{Format: mqi.MQFMT_TRIGGER, Encoding: c.Encoding, CodedCharSetID: c.CCSID}
+		if err := e.startTriggered(&api.Client{QM: "QM1"}, "INITQ", m, body); err != nil {
 			t.Fatal(err)
 		}
 		_, arg, _ := strings.Cut(out.String(), "\n")

@@ -16,7 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/systemd"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // exitRunsOutsideUnit is the unit's RestartPreventExitStatus.
@@ -56,7 +56,7 @@ func missingOptions(unit *systemd.Unit, f startFlags) (missing []string) {
 }
 
 // runsHere reports whether a process of the queue manager runs on this host.
-func runsHere(st web.Status) bool { return st.PID != 0 || st.Status == lifecycle.StatusStandby }
+func runsHere(st api.Status) bool { return st.PID != 0 || st.Status == lifecycle.StatusStandby }
 
 // startUnit returns what daemon.Detach would.
 func (e *env) startUnit(unit *systemd.Unit, f startFlags) error {
@@ -112,10 +112,10 @@ const (
 )
 
 // awaitRole returns the status once it is known whether this instance is the active one.
-func (e *env) awaitRole(dir, qm string) (web.Status, error) {
+func (e *env) awaitRole(dir, qm string) (api.Status, error) {
 	for waited := time.Duration(0); ; waited += unitPause {
 		st, err := qmdir.StatusOf(e.ctx, dir, qm)
-		electing := st.Status == lifecycle.StatusReplica && st.NativeHA != nil && st.NativeHA.Local().Role != web.RoleReplica && waited < electionWait
+		electing := st.Status == lifecycle.StatusReplica && st.NativeHA != nil && st.NativeHA.Local().Role != api.RoleReplica && waited < electionWait
 		if err != nil || !electing && st.Status != lifecycle.StatusStarting {
 			return st, err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -381,9 +384,9 @@ func TestUnitStatusShowsABusyAMQPPortUntilTheChannelBinds(t *testing.T) {
 
 func (h *unitHost) wantMetric(line string) {
 	h.t.Helper()
-	cl, err := connect(h.data, "QM1")
-	h.must(err)
-	resp, err := cl.do(h.t.Context(), "GET", "/metrics", nil, nil)
+	socket := adminsock.New(paths.Socket(h.data, "QM1"))
+	defer socket.Close()
+	resp, err := socket.Do(h.t.Context(), adminsock.Request{Method: http.MethodGet, Path: "/metrics"})
 	h.must(err)
 	defer resp.Body.Close()
 	if metrics, _ := io.ReadAll(resp.Body); !strings.Contains(string(metrics), line+"\n") {

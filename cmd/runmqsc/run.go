@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -282,10 +281,8 @@ func (s *session) piped(ctx context.Context) int {
 // broken reports a run that stopped in the middle.
 func (s *session) broken(err error) int {
 	m := attr.Message{ID: "AMQ8145E", Inserts: []string{s.qmgr}}
-	for _, closed := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET} {
-		if errors.Is(err, closed) {
-			err = errors.New("the queue manager closed the connection; it may have stopped or switched over")
-		}
+	if adminsock.ClosedByPeer(err) {
+		err = errors.New("the queue manager closed the connection; it may have stopped or switched over")
 	}
 	var no *refusedError
 	switch {

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"syscall"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
@@ -93,3 +95,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 
 // Close closes the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// ClosedByPeer reports whether a request failed because the queue manager closed the connection.
+func ClosedByPeer(err error) bool {
+	closed := []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET}
+	return slices.ContainsFunc(closed, func(target error) bool { return errors.Is(err, target) })
+}

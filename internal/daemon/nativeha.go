@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/standby/readiness"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // replication is the role of a replicated queue manager's instance. The process has already locked its own directory.
@@ -132,7 +133,7 @@ func (r *replication) addFeature(f *features) error {
 }
 
 // addStatus adds the instances, and what is wrong with them, to a status. r may be nil.
-func (r *replication) addStatus(st *web.Status) {
+func (r *replication) addStatus(st *api.Status) {
 	if r == nil {
 		return
 	}

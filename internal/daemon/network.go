@@ -14,15 +14,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/pcf"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // network implements web.Network.
 type network struct{ d *daemon }
 
-func (n network) Channels() (list []web.TopChannel) {
+func (n network) Channels() (list []api.TopChannel) {
 	for _, m := range n.d.channels.Metrics() {
-		list = append(list, web.TopChannel{Name: m.Name, Type: m.Type, Status: string(m.State),
+		list = append(list, api.TopChannel{Name: m.Name, Type: m.Type, Status: string(m.State),
 			Messages: uint64(m.Messages), Batches: uint64(m.Batches), Failures: uint64(m.Failures), LastError: m.LastError})
 	}
 	return list

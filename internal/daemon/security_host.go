@@ -9,7 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // securityHost implements access.SecurityHost.
@@ -60,7 +60,7 @@ func (securityHost) HasGroup(name string) bool {
 }
 
 // storedUsers is nil unless the queue manager is replicated.
-func (s *security) storedUsers() web.UserFile {
+func (s *security) storedUsers() api.UserFile {
 	if s.ha == nil {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/distpub"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 const progressLogEvery = 10 * time.Second
@@ -33,10 +33,10 @@ func (d *daemon) logProgress(ctx context.Context) error {
 }
 
 // startingStatus is the status until the start is complete.
-func (d *daemon) startingStatus() web.Status {
+func (d *daemon) startingStatus() api.Status {
 	s := d.life.State()
-	st := web.Status{Name: d.opt.Name, Status: s.Status(), PID: os.Getpid(),
-		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []web.Listener{}}
+	st := api.Status{Name: d.opt.Name, Status: s.Status(), PID: os.Getpid(),
+		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []api.Listener{}}
 	if d.multi != nil {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}
@@ -60,11 +60,11 @@ func (d *daemon) alive() bool {
 }
 
 // statusNow is what status shows.
-func (d *daemon) statusNow() web.Status {
-	st := web.Status{Name: d.opt.Name, Status: d.life.State().Status(), PID: os.Getpid(),
-		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []web.Listener{}, HTTP: d.httpAddr}
+func (d *daemon) statusNow() api.Status {
+	st := api.Status{Name: d.opt.Name, Status: d.life.State().Status(), PID: os.Getpid(),
+		Socket: paths.Socket(d.opt.DataDir, d.opt.Name), Listeners: []api.Listener{}, HTTP: d.httpAddr}
 	for _, b := range d.listeners.Bound() {
-		st.Listeners = append(st.Listeners, web.Listener(b))
+		st.Listeners = append(st.Listeners, api.Listener(b))
 	}
 	st.AMQPPorts = d.amqp.Listening()
 	if d.multi != nil {

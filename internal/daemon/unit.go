@@ -12,7 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/systemd"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // unit tells systemd the state of the process.
@@ -27,7 +27,7 @@ type unit struct {
 
 // unitView is what the state alone does not show.
 type unitView struct {
-	status func() web.Status
+	status func() api.Status
 	alive  func() bool // nil until the queue manager runs
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 )
 
 // statusText is the line that systemctl status shows: the state, the role and the warnings.
-func statusText(st web.Status) string {
+func statusText(st api.Status) string {
 	text := st.Status
 	if ha := st.NativeHA; ha != nil {
 		text += fmt.Sprintf(" ROLE(%s) INSTANCE(%s) QUORUM(%s)", ha.Local().Role, ha.Instance, ha.Quorum())

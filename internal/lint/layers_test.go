@@ -19,7 +19,7 @@ var layers = []struct {
 	{1, "internal/adminsock internal/stagger internal/resolve internal/systemd internal/amqp/codec internal/channel/route internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/changelog internal/trace internal/qmgr/attrvalue internal/qmgr/delaymsg internal/qmgr/mdcheck internal/qmgr/catalog internal/qmgr/index internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
 	{3, "internal/memory/spool internal/auth/tlsconfig internal/auth/directory internal/auth/token internal/qmgr internal/replica"},
-	{4, "internal/recovery internal/diagnosis internal/qmgr/qmgrtest internal/channel/tracer internal/auth/audit internal/web/console internal/flow/flowdraw internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/replay internal/distpub/topicroute"},
+	{4, "internal/recovery internal/diagnosis internal/qmgr/qmgrtest internal/channel/tracer internal/auth/audit internal/web/api internal/web/console internal/flow/flowdraw internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/replay internal/distpub/topicroute"},
 	{5, "cmd/internal/stranded internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
 	{6, "internal/flow/flowimport internal/daemon internal/client"},
 	{7, "internal/libmqm cmd/internal/clientenv cmd/internal/password"},
@@ -44,7 +44,7 @@ var within = map[string]string{
 	"internal/command":       "internal/objdef internal/attr internal/mqi",
 	"internal/esql":          "internal/mqi",
 	"internal/attr":          "internal/mqi",
-	"internal/nativeha":      "internal/web",
+	"internal/web/api":       "internal/recovery internal/diagnosis internal/diff internal/export internal/auth/audit",
 	"internal/cluster":       "internal/channel",
 	"internal/auth/authtest": "internal/testnet internal/testnet/guide",
 	"internal/channel":       "internal/fap",
@@ -161,6 +161,8 @@ func checkImport(t *testing.T, from, fromHome string, fromLevel int, imp string)
 	case !ok || toHome == fromHome:
 	case under(barred[fromHome], to):
 		t.Errorf("%s must not import %s", from, to)
+	case toHome == "internal/web" && from != "internal/daemon":
+		t.Errorf("%s imports the HTTP server; use internal/web/api", from)
 	case toLevel < fromLevel:
 	case under(within[from], to), under(within[fromHome], to):
 	default:

@@ -12,7 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Link returns nil unless the group is linked to one in another region.
@@ -54,15 +54,15 @@ func (i *Instance) ownEpoch(second int64) int64 {
 	return second
 }
 
-func (i *Instance) addGroups(status *web.NativeHA) {
+func (i *Instance) addGroups(status *api.NativeHA) {
 	link := i.Link()
 	if link == nil {
 		return
 	}
 	status.Groups = new(link.Status())
 	for n := range status.Instances {
-		if each := &status.Instances[n]; each.Role == web.RoleActive && status.Groups.Local.Role != history.Live {
-			each.Role = web.RoleLeader
+		if each := &status.Instances[n]; each.Role == api.RoleActive && status.Groups.Local.Role != history.Live {
+			each.Role = api.RoleLeader
 		}
 	}
 }
@@ -90,12 +90,12 @@ func (i *Instance) groupRows() []map[string]string {
 	}
 	remote := describe(now.Remote)
 	remote["CONNGRP"], remote["INSYNC"] = yesNo(now.Connected), yesNo(now.Status == recovery.Normal)
-	remote["BACKLOG"] = strconv.FormatUint(web.Kilobytes(now.Backlog), 10)
+	remote["BACKLOG"] = strconv.FormatUint(api.Kilobytes(now.Backlog), 10)
 	return []map[string]string{describe(now.Local), remote}
 }
 
 // GroupWarnings says what is wrong with the link in a status.
-func (i *Instance) GroupWarnings(status *web.NativeHA) []string {
+func (i *Instance) GroupWarnings(status *api.NativeHA) []string {
 	if status.Groups == nil {
 		return nil
 	}

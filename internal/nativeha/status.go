@@ -11,15 +11,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/replica"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Status returns the state of all instances as this one sees it.
-func (i *Instance) Status() *web.NativeHA {
+func (i *Instance) Status() *api.NativeHA {
 	now := i.node.Status()
-	status := &web.NativeHA{Instance: now.Name, Waiting: now.Waiting, Started: i.started}
+	status := &api.NativeHA{Instance: now.Name, Waiting: now.Waiting, Started: i.started}
 	for _, each := range now.Instances {
-		status.Instances = append(status.Instances, web.NativeHAInstance{Name: each.Name, Role: each.Role.String(), Address: each.Address,
+		status.Instances = append(status.Instances, api.NativeHAInstance{Name: each.Name, Role: each.Role.String(), Address: each.Address,
 			Connected: each.ConnectedActive, Reachable: each.Connected, InSync: each.InSync, Backlog: each.Backlog,
 			Progress: each.Progress, NotReady: each.NotReady, Damaged: each.Damaged, Repairs: each.Repairs, Version: each.Version, Heard: each.Heard})
 	}
@@ -39,13 +39,13 @@ func (i *Instance) CanElect() bool {
 }
 
 // StoppedStatus returns what an instance that is not running knows.
-func (c *Config) StoppedStatus() *web.NativeHA {
-	status := &web.NativeHA{Instance: c.Name}
+func (c *Config) StoppedStatus() *api.NativeHA {
+	status := &api.NativeHA{Instance: c.Name}
 	if link, _ := c.group.endpoints(); c.link() != nil && c.link().Required {
 		status.Groups = new(link.Unled())
 	}
 	for _, each := range c.members() {
-		status.Instances = append(status.Instances, web.NativeHAInstance{Name: each.Name, Role: web.RoleUnknown, Address: each.Address})
+		status.Instances = append(status.Instances, api.NativeHAInstance{Name: each.Name, Role: api.RoleUnknown, Address: each.Address})
 	}
 	return status
 }
@@ -75,7 +75,7 @@ func (i *Instance) display(r *executor.Request) *attr.Reply {
 			row["HAINITDA"], row["HAINITTI"] = objdef.MQDate(now.ActiveAt), objdef.MQTime(now.ActiveAt)
 			row["HAINITL"] = LogPosition(now.ActiveIndex)
 		} else {
-			row["BACKLOG"] = strconv.FormatUint(web.Kilobytes(each.Backlog), 10)
+			row["BACKLOG"] = strconv.FormatUint(api.Kilobytes(each.Backlog), 10)
 			row["CONNACTV"], row["INSYNC"] = yesNo(each.ConnectedActive), yesNo(each.InSync)
 		}
 		rows = append(rows, row)

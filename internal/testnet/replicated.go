@@ -11,7 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // InstanceNames are the names of a replicated queue manager's instances.
@@ -95,7 +95,7 @@ func (n *Node) Launch() {
 }
 
 // Status returns the node's status, which is zero if it does not answer.
-func (n *Node) Status() (st web.Status) {
+func (n *Node) Status() (st api.Status) {
 	if n.paused.Load() {
 		return st
 	}
@@ -120,7 +120,7 @@ func (n *Node) Recreate() {
 
 func (r *Replicated) active(inSync int) *Node {
 	for _, n := range r.Instances {
-		if st := n.Status(); st.Status == lifecycle.StatusRunning && st.NativeHA.Local().Role == web.RoleActive && st.NativeHA.InSync() >= inSync {
+		if st := n.Status(); st.Status == lifecycle.StatusRunning && st.NativeHA.Local().Role == api.RoleActive && st.NativeHA.InSync() >= inSync {
 			return n
 		}
 	}

@@ -10,23 +10,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
-
-// commandReply is the answer of the vendor's mqsc action.
-type commandReply struct {
-	CommandResponse       []oneReply `json:"commandResponse"`
-	OverallCompletionCode int32      `json:"overallCompletionCode"`
-	OverallReasonCode     int32      `json:"overallReasonCode"`
-}
-
-// oneReply is one object shown, or one message. Text is for runCommand, Parameters and Message for runCommandJSON.
-type oneReply struct {
-	CompletionCode int32          `json:"completionCode"`
-	ReasonCode     int32          `json:"reasonCode"`
-	Text           []string       `json:"text,omitempty"`
-	Parameters     map[string]any `json:"parameters,omitempty"`
-	Message        []string       `json:"message,omitempty"`
-}
 
 // runJSON runs one command, given as text or as JSON.
 func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
@@ -93,12 +78,12 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	}
 	list := s.newJSONList("commandResponse")
 	defer list.free()
-	eachEntry(cmd, reply, asJSON, func(entry oneReply) {
+	eachEntry(cmd, reply, asJSON, func(entry api.CommandEntry) {
 		switch {
 		case !statusAsText || reply.Failed():
 			list.add(entry)
 		case list.length == 0: // libraries reject parameters that IBM MQ does not return for this command
-			list.add(oneReply{Message: []string{fmt.Sprint("Command server status: ", entry.Parameters["cmdserv"])}})
+			list.add(api.CommandEntry{Message: []string{fmt.Sprint("Command server status: ", entry.Parameters["cmdserv"])}})
 		}
 	})
 	overallReason := 0
@@ -116,25 +101,26 @@ func onlyResponseParametersFail(c mqsc.JSONCommand) bool {
 }
 
 // syntaxReply is the answer to a command that could not be read.
-func syntaxReply(e *mqsc.SyntaxError, asJSON bool) *commandReply {
-	one := oneReply{CompletionCode: int32(mqi.CCFailed), ReasonCode: mqi.MQRCCF_COMMAND_FAILED}
+func syntaxReply(e *mqsc.SyntaxError, asJSON bool) *api.CommandReply {
+	one := api.CommandEntry{CompletionCode: int32(mqi.CCFailed), ReasonCode: mqi.MQRCCF_COMMAND_FAILED}
 	text := []string{e.Error(), e.Segment}
 	if asJSON {
 		one.Message = text
 	} else {
 		one.Text = text
 	}
-	return &commandReply{[]oneReply{one}, one.CompletionCode, one.ReasonCode}
+	return &api.CommandReply{CommandResponse: []api.CommandEntry{one}, OverallCompletionCode: one.CompletionCode,
+		OverallReasonCode: one.ReasonCode}
 }
 
 // eachEntry calls add for each object shown, and then for the messages.
-func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(oneReply)) {
+func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(api.CommandEntry)) {
 	for _, entry := range remoteEntries(cmd, r, asJSON) {
 		add(entry)
 	}
 	if r.Rows != nil {
 		for row := range r.Rows {
-			one := oneReply{}
+			one := api.CommandEntry{}
 			if asJSON {
 				one.Parameters = mqsc.JSONParameters(&row)
 			} else {
@@ -146,7 +132,7 @@ func eachEntry(cmd *attr.Command, r *attr.Reply, asJSON bool, add func(oneReply)
 	if len(r.Msgs) == 0 {
 		return
 	}
-	one := oneReply{CompletionCode: r.CC, ReasonCode: r.RC}
+	one := api.CommandEntry{CompletionCode: r.CC, ReasonCode: r.RC}
 	text := textOf(cmd, &attr.Reply{CC: r.CC, RC: r.RC, Msgs: r.Msgs})
 	if asJSON {
 		one.Message = text

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
@@ -18,7 +19,7 @@ func command(t *testing.T, s *Server, text string) {
 	if serr != nil {
 		t.Fatal(serr)
 	}
-	ex := executor.For(s.opt.Manager).NewScript(s.opt.Admins.Identify(Peer{}))
+	ex := executor.For(s.opt.Manager).NewScript(s.opt.Admins.Identify(peercred.Peer{}))
 	if r := ex.Submit(t.Context(), c).Wait(t.Context()); r.Failed() {
 		t.Fatalf("%s: %+v", text, r.Msgs)
 	}
@@ -62,7 +63,7 @@ func TestMessagingWithPassword(t *testing.T) {
 		if password != "" {
 			r.SetBasicAuth("someone", password)
 		}
-		r = r.WithContext(context.WithValue(r.Context(), identityKey{}, s.opt.Admins.Identify(Peer{})))
+		r = r.WithContext(context.WithValue(r.Context(), identityKey{}, s.opt.Admins.Identify(peercred.Peer{})))
 		w := httptest.NewRecorder()
 		s.http.Handler.ServeHTTP(w, r)
 		return w.Code

@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"net/http"
+
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // CommandServer is what reads commands in PCF from the command queue; the daemon's.
@@ -12,15 +14,8 @@ type CommandServer interface {
 	Running() bool
 }
 
-// commandServerState is the answer of /qmgrd/cmdserv.
-type commandServerState struct {
-	Name    string `json:"name"`
-	Status  string `json:"status"` // the words of DISPLAY QMSTATUS CMDSERV
-	Changed bool   `json:"changed"`
-}
-
-func (s *Server) commandServer(changed bool) commandServerState {
-	st := commandServerState{s.opt.Name, "STOPPED", changed}
+func (s *Server) commandServer(changed bool) api.CommandServerState {
+	st := api.CommandServerState{Name: s.opt.Name, Status: "STOPPED", Changed: changed}
 	if s.opt.Commands.Running() {
 		st.Status = "RUNNING"
 	}

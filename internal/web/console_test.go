@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/testtier"
@@ -16,7 +17,7 @@ import (
 
 // putter returns a function that does an MQPUT1 as an administrator.
 func (h *httpsRig) putter() func(mqi.OD, mqi.MD, []byte) {
-	c, err := h.opt.Manager.Connect(h.t.Context(), h.opt.Admins.Identify(Peer{}), qmgr.ConnectOptions{})
+	c, err := h.opt.Manager.Connect(h.t.Context(), h.opt.Admins.Identify(peercred.Peer{}), qmgr.ConnectOptions{})
 	check(h.t, err)
 	h.t.Cleanup(c.Break)
 	return func(od mqi.OD, md mqi.MD, data []byte) {

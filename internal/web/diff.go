@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/diff"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // maxDiffRequest leaves room for the base64 encoding of the scripts.
@@ -22,7 +23,7 @@ func (s *Server) postDiff(w http.ResponseWriter, r *http.Request) error {
 		return refuse("MQWB9103E", "the body must be a JSON array of scripts, each with a name and a text in base64: %v", err)
 	}
 	compare := s.opt.Diff.Predict
-	if r.URL.Path == "/qmgrd/drift" {
+	if r.URL.Path == api.DriftPath {
 		compare = s.opt.Diff.Drift
 	}
 	report, err := compare(r.Context(), identityOf(r), scripts)

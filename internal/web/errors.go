@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Problem is one error in the vendor's JSON form.
@@ -135,7 +136,7 @@ func ofError(err error) *Problem {
 // fail writes a Problem.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := ofError(err)
-	probe := r.URL.Path == "/readyz" || r.URL.Path == "/healthz" // it must not wait for a log on a disk that hangs
+	probe := r.URL.Path == api.ReadyPath || r.URL.Path == api.HealthPath // it must not wait for a log on a disk that hangs
 	if p.status >= http.StatusInternalServerError && p.status != http.StatusNotImplemented && !probe {
 		s.log.Warn().Err(err).Str("path", r.URL.Path).Str("user", identityOf(r).User).Msg("request failed")
 	}

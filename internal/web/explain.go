@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis/explain"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 )
 
 // maxExplainedSize is more than any MAXMSGL allows.
@@ -24,10 +25,10 @@ func (s *Server) getExplanation(w http.ResponseWriter, r *http.Request) error {
 	if err := cmp.Or(mdErr, sizeErr); err != nil {
 		return err
 	}
-	props, err := ParseAssignments(q["property"])
+	props, err := proptext.ParseAssignments(q["property"])
 	var header []byte
 	if err == nil {
-		header, err = JoinProperties(md, nil, props)
+		header, err = proptext.Join(md, nil, props)
 	}
 	if err != nil {
 		return refuse("MQWB9104E", "%v", err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // hdrGateway names the queue manager that forwards a command to the one in the path.
@@ -39,14 +40,14 @@ var (
 )
 
 // remoteEntries splits the MQSC text of a remote reply into one entry per object or message.
-func remoteEntries(cmd *attr.Command, reply *attr.Reply, asJSON bool) []oneReply {
+func remoteEntries(cmd *attr.Command, reply *attr.Reply, asJSON bool) []api.CommandEntry {
 	if len(reply.Text) == 0 {
 		return nil
 	}
-	var entries []oneReply
+	var entries []api.CommandEntry
 	for _, line := range textOf(cmd, &attr.Reply{Text: reply.Text}) {
 		if len(entries) == 0 || messageLine.MatchString(line) {
-			entries = append(entries, oneReply{CompletionCode: reply.CC, ReasonCode: reply.RC})
+			entries = append(entries, api.CommandEntry{CompletionCode: reply.CC, ReasonCode: reply.RC})
 		}
 		last := &entries[len(entries)-1]
 		last.Text = append(last.Text, line)

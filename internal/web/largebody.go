@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/memory/spool"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 const (
@@ -62,7 +63,7 @@ func (s *Server) readMessageBody(r *http.Request, header []byte) ([]byte, error)
 }
 
 // encodeInParts writes the JSON line of m with the given body, without holding a second copy of the body.
-func encodeInParts(w io.Writer, m *Message, body []byte) error {
+func encodeInParts(w io.Writer, m *api.Message, body []byte) error {
 	var encoded bytes.Buffer
 	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false)

@@ -13,11 +13,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/channel/route"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Network is what the daemon offers of its message channels and listeners.
 type Network interface {
-	Channels() []TopChannel
+	Channels() []api.TopChannel
 	Trace(ctx context.Context, c *qmgr.Conn, target route.Target, wait time.Duration) (route.Trace, error)
 	// Listen binds an address until ctx ends or EndListeners is called. It calls bound once the address is bound.
 	Listen(ctx context.Context, addr string, backlog int, bound func()) error
@@ -27,18 +28,6 @@ type Network interface {
 
 // RemoteFunc runs a command on another queue manager. The output is in the reply's Text.
 type RemoteFunc func(ctx context.Context, id auth.Identity, target string, cmd *attr.Command, wait time.Duration) *attr.Reply
-
-// TopChannel is a message channel.
-type TopChannel struct {
-	Name     string `json:"name"`
-	Type     string `json:"type"`
-	Status   string `json:"status"`
-	Messages uint64 `json:"messages"`
-	Batches  uint64 `json:"batches"`
-	Failures uint64 `json:"failures"`
-
-	LastError error `json:"-"`
-}
 
 func (s *Server) needsNetwork(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -61,7 +50,7 @@ func remoteWait(r *http.Request) (time.Duration, error) {
 
 // getChannels serves runmqchl.
 func (s *Server) getChannels(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, append([]TopChannel{}, s.opt.Network.Channels()...))
+	writeJSON(w, http.StatusOK, append([]api.TopChannel{}, s.opt.Network.Channels()...))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
@@ -119,11 +120,7 @@ func (t *tracked) Write(p []byte) (written int, err error) {
 
 // limitUnsent keeps the kernel from accepting megabytes that the peer is not reading, so that writes show its progress.
 func limitUnsent(c net.Conn) {
-	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
-		limitUnsent(wrapper.NetConn())
-		return
-	}
-	tcp, ok := c.(*net.TCPConn)
+	tcp, ok := peercred.Socket(c).(*net.TCPConn)
 	if !ok {
 		return
 	}

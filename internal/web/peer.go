@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 )
 
 type (
@@ -17,9 +18,6 @@ type (
 	connKey     struct{}
 )
 
-// Peer is what the kernel says of the other end of a local socket.
-type Peer struct{ UID, PID int }
-
 // Admins says who may do everything beside root: the uid the manager runs as and the members of a group.
 type Admins struct {
 	UID   int
@@ -27,7 +25,7 @@ type Admins struct {
 }
 
 // Identify makes an identity of a peer. A uid without an account is its number.
-func (a Admins) Identify(p Peer) auth.Identity {
+func (a Admins) Identify(p peercred.Peer) auth.Identity {
 	id := auth.Identity{User: strconv.Itoa(p.UID), UID: p.UID, PID: p.PID, Origin: "local"}
 	id.Admin = p.UID == 0 || p.UID == a.UID
 	u, err := user.LookupId(id.User)
@@ -58,37 +56,19 @@ func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
 	id := auth.Identity{User: "nobody", UID: -1, Origin: "http"}
 	if s.opt.LoopbackAdmin && c.LocalAddr().Network() == "tcp" {
 		// --http-insecure: everybody on this machine is the manager's own user, as the flag's help says.
-		id = s.opt.Admins.Identify(Peer{UID: os.Getuid()})
+		id = s.opt.Admins.Identify(peercred.Peer{UID: os.Getuid()})
 		id.Origin = "http"
 	}
-	if p, err := PeerOf(c); err == nil {
+	if p, err := peercred.Of(c); err == nil {
 		id = s.opt.Admins.Identify(p)
 		ctx = context.WithValue(ctx, pidKey{}, p.PID)
 	}
 	return context.WithValue(ctx, identityKey{}, id)
 }
 
-// PeerOf asks the kernel who is at the other end of a local socket.
-func PeerOf(c net.Conn) (Peer, error) {
-	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
-		return PeerOf(wrapper.NetConn())
-	}
-	return peerOf(c)
-}
-
-// LoggedIn tells a connection that counts against a limit on anonymous peers that its user is known.
-func LoggedIn(c net.Conn) {
-	switch c := c.(type) {
-	case interface{ LoggedIn() }:
-		c.LoggedIn()
-	case interface{ NetConn() net.Conn }:
-		LoggedIn(c.NetConn())
-	}
-}
-
 func loggedIn(r *http.Request) {
 	c, _ := r.Context().Value(connKey{}).(net.Conn)
-	LoggedIn(c)
+	peercred.LoggedIn(c)
 }
 
 func identityOf(r *http.Request) auth.Identity {

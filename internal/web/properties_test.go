@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 )
 
 // What ParseAssignments accepts comes back from a message.
@@ -12,12 +13,12 @@ func FuzzParseAssignments(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, assignment string) {
-		props, err := ParseAssignments([]string{assignment})
+		props, err := proptext.ParseAssignments([]string{assignment})
 		if err != nil {
 			return
 		}
 		md := mqi.MD{Format: formatString, Encoding: mqi.MQENC_NATIVE, CodedCharSetID: 1208}
-		data, err := JoinProperties(&md, []byte("body"), props)
+		data, err := proptext.Join(&md, []byte("body"), props)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,14 +1,13 @@
 package web
 
 import (
-	"math"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Publish/subscribe: the vendor's path for one publication, and the streams of qmgrd publish and subscribe.
@@ -208,7 +207,7 @@ func takeProps(md *mqi.MD, body []byte) (map[string]any, []byte) {
 		case mqi.MQTYPE_INT8, mqi.MQTYPE_INT16, mqi.MQTYPE_INT32, mqi.MQTYPE_INT64:
 			out[name] = v.Int
 		case mqi.MQTYPE_FLOAT32, mqi.MQTYPE_FLOAT64:
-			out[name] = JSONFloat(v.Float)
+			out[name] = api.JSONFloat(v.Float)
 		case mqi.MQTYPE_BYTE_STRING:
 			out[name] = v.Bytes
 		default:
@@ -216,12 +215,4 @@ func takeProps(md *mqi.MD, body []byte) (map[string]any, []byte) {
 		}
 	}
 	return out, rest
-}
-
-// JSONFloat is a number as JSON can hold it: what is none, or infinite, is text: NaN, +Inf, -Inf. A stream would end at it.
-func JSONFloat(f float64) any {
-	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return strconv.FormatFloat(f, 'g', -1, 64)
-	}
-	return f
 }

@@ -2,121 +2,14 @@ package web
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/prometheus/common/expfmt"
 
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/recovery"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
-
-// NativeHA is the state of a replicated queue manager, as one instance sees it.
-type NativeHA struct {
-	Instance  string             `json:"instance"`
-	Waiting   string             `json:"waiting,omitempty"` // why there is no active instance, or why this one is not in sync
-	Started   time.Time          `json:"started,omitzero"`  // zero if the instance is stopped
-	Instances []NativeHAInstance `json:"instances"`
-	Groups    *recovery.Status   `json:"groups,omitempty"` // only with a group in another region
-}
-
-// The roles of an instance, as dspmq prints them.
-const (
-	RoleActive  = "Active"
-	RoleLeader  = "Leader" // of a group that does not serve
-	RoleReplica = "Replica"
-	RoleUnknown = "Unknown"
-)
-
-// NativeHAInstance is one instance of a replicated queue manager.
-type NativeHAInstance struct {
-	Name      string    `json:"name"`
-	Role      string    `json:"role"`
-	Address   string    `json:"address"`   // host:port for replication
-	Connected bool      `json:"connected"` // to the active instance
-	Reachable bool      `json:"reachable"` // from the instance that reports
-	InSync    bool      `json:"inSync"`
-	Backlog   uint64    `json:"backlogBytes"`
-	Progress  string    `json:"progress,omitempty"` // what it is doing to catch up, or why it cannot
-	NotReady  string    `json:"notReady,omitempty"` // why it could not start the queue manager
-	Damaged   uint64    `json:"damagedRecords,omitempty"`
-	Repairs   uint64    `json:"repairs,omitempty"` // records and whole stores, since its start
-	Version   string    `json:"version,omitempty"`
-	Heard     time.Time `json:"heard,omitzero"` // of its last report
-}
-
-func (h *NativeHA) find(matches func(NativeHAInstance) bool) NativeHAInstance {
-	for _, instance := range h.Instances {
-		if matches(instance) {
-			return instance
-		}
-	}
-	return NativeHAInstance{Role: RoleUnknown}
-}
-
-// Local returns the instance that reports.
-func (h *NativeHA) Local() NativeHAInstance {
-	return h.find(func(i NativeHAInstance) bool { return i.Name == h.Instance })
-}
-
-// Active returns the active instance or the leader, which has no name if there is none.
-func (h *NativeHA) Active() NativeHAInstance {
-	return h.find(func(i NativeHAInstance) bool { return i.Role == RoleActive || i.Role == RoleLeader })
-}
-
-// InSync counts the instances that vote and have caught up.
-func (h *NativeHA) InSync() (n int) {
-	for _, instance := range h.Instances {
-		if instance.InSync {
-			n++
-		}
-	}
-	return n
-}
-
-// BreaksQuorum reports whether the queue manager would stop working without the local instance.
-func (h *NativeHA) BreaksQuorum() bool {
-	return len(h.Instances) == 1 || h.Local().InSync && h.InSync() < len(h.Instances)
-}
-
-// NoSuccessor says why no replica could take over from the active instance, or returns "".
-func (h *NativeHA) NoSuccessor() string {
-	var reasons []string
-	for _, instance := range h.Instances {
-		switch {
-		case instance.Role == RoleActive:
-		case instance.NotReady == "":
-			return ""
-		default:
-			reasons = append(reasons, "instance "+instance.Name+" could not take over: "+instance.NotReady)
-		}
-	}
-	return strings.Join(reasons, "; ")
-}
-
-// Kilobytes converts a backlog for display. It rounds up, so that 0 means none.
-func Kilobytes(bytes uint64) uint64 { return (bytes + 1023) >> 10 }
-
-// Quorum is the value of QUORUM.
-func (h *NativeHA) Quorum() string { return fmt.Sprintf("%d/%d", h.InSync(), len(h.Instances)) }
-
-// Refusal says why an instance that does not run the queue manager accepts no work.
-func (h *NativeHA) Refusal(qm string) string {
-	if leader := h.Active(); leader.Role == RoleLeader {
-		return fmt.Sprintf("group %s of queue manager %s has the role %s, and serves no applications; its leader is %s",
-			h.Groups.Local.Name, qm, h.Groups.Local.Role, leader.Name)
-	}
-	switch active := h.Active(); active.Name {
-	case "":
-		return fmt.Sprintf("queue manager %s has no active instance: %s", qm, h.Waiting)
-	case h.Instance:
-		return fmt.Sprintf("instance %s of queue manager %s is becoming active", h.Instance, qm)
-	default:
-		return fmt.Sprintf("instance %s of queue manager %s is a replica; the active instance is %s (%s)", h.Instance, qm, active.Name, active.Address)
-	}
-}
 
 // NewReplica returns the server of a process that does not run the queue manager, or not yet. It needs neither Manager nor Store.
 // With public, it serves only the metrics, and to anyone.
@@ -137,11 +30,11 @@ func NewReplica(o Options, public bool) *Server {
 		handle("GET /metrics", s.getReplicaMetrics)
 		return s
 	}
-	handle("GET /healthz", s.getHealth)
+	handle("GET "+api.HealthPath, s.getHealth)
 	handle("GET /metrics", s.admin(s.getReplicaMetrics))
-	handle("GET /qmgrd/status", s.admin(s.getStatus))
-	handle("POST /qmgrd/stop", s.admin(meant(s.postStop)))
-	handle("POST /qmgrd/recovery", s.admin(meant(s.postRecovery)))
+	handle("GET "+api.StatusPath, s.admin(s.getStatus))
+	handle("POST "+api.StopPath, s.admin(meant(s.postStop)))
+	handle("POST "+api.RecoveryPath, s.admin(meant(s.postRecovery)))
 	unavailable := func(w http.ResponseWriter, _ *http.Request) error {
 		// Reply at once, although runmqsc may still be waiting for its input.
 		_ = http.NewResponseController(w).EnableFullDuplex()
@@ -153,7 +46,7 @@ func NewReplica(o Options, public bool) *Server {
 		return refuse("MQWB9111E", "%s", st.NativeHA.Refusal(o.Name))
 	}
 	handle("/", unavailable)
-	handle("POST /qmgrd/backup", func(w http.ResponseWriter, r *http.Request) error {
+	handle("POST "+api.BackupPath, func(w http.ResponseWriter, r *http.Request) error {
 		link := s.link()
 		if link == nil {
 			return unavailable(w, r)
@@ -169,7 +62,7 @@ func (s *Server) ForwardTo(await func(context.Context) *Server) { s.successor.St
 
 func (s *Server) forwarding(own http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if await := s.successor.Load(); await != nil && r.URL.Path != "/qmgrd/stop" && r.URL.Path != "/healthz" {
+		if await := s.successor.Load(); await != nil && r.URL.Path != api.StopPath && r.URL.Path != api.HealthPath {
 			if next := (*await)(r.Context()); next != nil {
 				next.http.Handler.ServeHTTP(w, r)
 				return

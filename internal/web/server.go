@@ -30,6 +30,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/internal/web/console"
 )
 
@@ -44,35 +45,6 @@ const (
 	maxUrgent      = 64        // of those that have slots of their own
 )
 
-// Status is what qmgrd status --json shows.
-type Status struct {
-	Name      string     `json:"name"`
-	Status    string     `json:"status"`
-	PID       int        `json:"pid"`
-	Socket    string     `json:"socket"`
-	Listeners []Listener `json:"listeners"`
-	HTTP      string     `json:"http"`
-	Warnings  []string   `json:"warnings,omitempty"` // what should run and does not
-
-	AMQPPorts int `json:"amqpPorts,omitempty"` // the AMQP channels that are listening
-
-	Instances []Instance `json:"instances,omitempty"` // only if a standby is permitted
-	NativeHA  *NativeHA  `json:"nativeHA,omitempty"`  // only if the queue manager is replicated
-}
-
-// Instance is a process of a multi-instance queue manager.
-type Instance struct {
-	Host string `json:"host"`
-	PID  int    `json:"pid"`
-	Mode string `json:"mode"` // Active or Standby
-}
-
-// Listener is a bound port.
-type Listener struct {
-	Name    string `json:"name"`
-	Address string `json:"address"`
-}
-
 // Options of New. Status and Stop are the daemon's.
 type Options struct {
 	Manager *qmgr.Manager
@@ -81,7 +53,7 @@ type Options struct {
 	Clock   clock.Clock
 	Log     *zerolog.Logger
 	Admins  Admins
-	Status  func() Status
+	Status  func() api.Status
 	Stop    func(store.StopMode)
 	// Reconnect asks that clients which connect again by themselves are sent away when the queue manager ends.
 	Reconnect func()
@@ -119,7 +91,7 @@ type Options struct {
 	// Test is nil unless the queue manager is temporary.
 	Test *TestControls
 	// Users is nil unless the queue manager is replicated.
-	Users UserFile
+	Users api.UserFile
 	// Stuck returns why the process cannot go on, or nil. It may be nil.
 	Stuck func() error
 	// Link returns the link to a group in another region. It and its result may be nil. Dir is set with it.
@@ -241,38 +213,38 @@ func (s *Server) routes() http.Handler {
 	}
 	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue", s.forQM(s.getQueueResource))
 	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue/{q}", s.forQM(s.getQueueResource))
-	handle("GET /healthz", s.getHealth)
-	handle("GET /readyz", s.getReady)
+	handle("GET "+api.HealthPath, s.getHealth)
+	handle("GET "+api.ReadyPath, s.getReady)
 	handle("GET /metrics", s.getMetrics)
-	handle("GET /qmgrd/status", s.getStatus)
-	handle("POST /qmgrd/stop", meant(s.postStop))
-	handle("GET /qmgrd/top", s.getTop)
-	handle("GET /qmgrd/channels", s.needsNetwork(s.getChannels))
-	handle("POST /qmgrd/route", meant(s.needsNetwork(s.postRoute)))
-	handle("POST /qmgrd/listeners", meant(s.needsNetwork(s.postListener)))
-	handle("DELETE /qmgrd/listeners", meant(s.needsNetwork(s.deleteListeners)))
-	handle("GET /qmgrd/cmdserv", s.getCommandServer)
-	handle("POST /qmgrd/cmdserv", meant(s.postCommandServer))
-	handle("GET /qmgrd/transactions", s.getTransactions)
-	handle("POST /qmgrd/transactions", meant(s.postTransaction))
-	handle("GET /qmgrd/export", s.getExport)
-	handle("POST /qmgrd/diff", meant(s.postDiff))
-	handle("POST /qmgrd/drift", meant(s.postDiff))
-	handle("GET /qmgrd/changes", s.getChanges)
-	handle("POST /qmgrd/trace", meant(s.postTrace))
-	handle("GET /qmgrd/explain", s.getExplanation)
-	handle("GET /qmgrd/security", s.getSecurity)
-	handle("GET /qmgrd/users", s.storedUsers(s.getUsers))
-	handle("POST /qmgrd/users", meant(s.storedUsers(s.postUsers)))
-	handle("POST /qmgrd/backup", meant(s.postBackup))
-	handle("POST /qmgrd/recovery", meant(s.postRecovery))
+	handle("GET "+api.StatusPath, s.getStatus)
+	handle("POST "+api.StopPath, meant(s.postStop))
+	handle("GET "+api.TopPath, s.getTop)
+	handle("GET "+api.ChannelsPath, s.needsNetwork(s.getChannels))
+	handle("POST "+api.RoutePath, meant(s.needsNetwork(s.postRoute)))
+	handle("POST "+api.ListenersPath, meant(s.needsNetwork(s.postListener)))
+	handle("DELETE "+api.ListenersPath, meant(s.needsNetwork(s.deleteListeners)))
+	handle("GET "+api.CommandServerPath, s.getCommandServer)
+	handle("POST "+api.CommandServerPath, meant(s.postCommandServer))
+	handle("GET "+api.TransactionsPath, s.getTransactions)
+	handle("POST "+api.TransactionsPath, meant(s.postTransaction))
+	handle("GET "+api.ExportPath, s.getExport)
+	handle("POST "+api.DiffPath, meant(s.postDiff))
+	handle("POST "+api.DriftPath, meant(s.postDiff))
+	handle("GET "+api.ChangesPath, s.getChanges)
+	handle("POST "+api.TracePath, meant(s.postTrace))
+	handle("GET "+api.ExplainPath, s.getExplanation)
+	handle("GET "+api.SecurityPath, s.getSecurity)
+	handle("GET "+api.UsersPath, s.storedUsers(s.getUsers))
+	handle("POST "+api.UsersPath, meant(s.storedUsers(s.postUsers)))
+	handle("POST "+api.BackupPath, meant(s.postBackup))
+	handle("POST "+api.RecoveryPath, meant(s.postRecovery))
 	handle("POST /qmgrd/mqi", meant(s.postMQI))
-	handle("POST /qmgrd/put", meant(s.postPut))
-	handle("POST /qmgrd/get", meant(s.postGet))
-	handle("POST /qmgrd/deadletters", meant(s.postDeadLetters))
-	handle("POST /qmgrd/undeliverable", meant(s.postUndeliverable))
-	handle("POST /qmgrd/publish", meant(s.postPublish))
-	handle("POST /qmgrd/subscribe", meant(s.postSubscribe))
+	handle("POST "+api.PutPath, meant(s.postPut))
+	handle("POST "+api.GetPath, meant(s.postGet))
+	handle("POST "+api.DeadLettersPath, meant(s.postDeadLetters))
+	handle("POST "+api.UndeliverablePath, meant(s.postUndeliverable))
+	handle("POST "+api.PublishPath, meant(s.postPublish))
+	handle("POST "+api.SubscribePath, meant(s.postSubscribe))
 	handle("GET /flows/{path...}", s.callFlow)
 	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
 		handle(method+" /flows/{path...}", meant(s.callFlow))
@@ -345,7 +317,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 }
 
 // urgent are the paths that an operator needs most when everything else is busy: they have slots of their own.
-var urgent = map[string]bool{"/healthz": true, "/readyz": true, "/metrics": true, "/qmgrd/status": true, "/qmgrd/stop": true}
+var urgent = map[string]bool{api.HealthPath: true, api.ReadyPath: true, "/metrics": true, api.StatusPath: true, api.StopPath: true}
 
 // fromHere reports whether a request over TCP that needs no password (--http-insecure) was meant for this machine: a page in
 // a browser here must not be able to send one, be it from another origin or by a name that its owner lets resolve to

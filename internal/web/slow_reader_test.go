@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 func TestRESTGetNeedsProgressOnlyAndKeepsWhatWasNotSent(t *testing.T) {
@@ -80,7 +81,7 @@ func TestUnsentDataIsLimitedOverHTTPS(t *testing.T) {
 func TestLongStreamedMessageEqualsAShortOne(t *testing.T) {
 	for _, body := range []string{strings.Repeat("é\"€\n😀<", 30_000), strings.Repeat("\xff\x00a", 100_000) + "b"} {
 		var line bytes.Buffer
-		var got Message
+		var got api.Message
 		md := mqi.DefaultMD()
 		if err := encodeInParts(&line, messageOf(&md, nil), []byte(body)); err != nil {
 			t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // The paths of qmgrd put, get and browse: many messages a request, any bytes.
@@ -23,43 +25,8 @@ import (
 // batch is how many messages share a unit of work here, fewer where MAXUMSGS says so.
 const batch = 100
 
-// Message is a message as qmgrd get --json shows it. Numbers are those of the MQMD.
-type Message struct {
-	MessageID      string         `json:"messageId"`
-	CorrelationID  string         `json:"correlationId"`
-	GroupID        string         `json:"groupId"`
-	Persistence    int32          `json:"persistence"`
-	Priority       int32          `json:"priority"`
-	Expiry         int32          `json:"expiry"`
-	Format         string         `json:"format"`
-	MessageType    int32          `json:"messageType"`
-	ReplyToQueue   string         `json:"replyToQueue"`
-	ReplyToQmgr    string         `json:"replyToQmgr"`
-	UserIdentifier string         `json:"userIdentifier"`
-	PutDate        string         `json:"putDate"`
-	PutTime        string         `json:"putTime"`
-	BackoutCount   int32          `json:"backoutCount"`
-	Encoding       int32          `json:"encoding"`
-	CodedCharSetID int32          `json:"codedCharSetId"`
-	Properties     map[string]any `json:"properties"`
-	Body           *string        `json:"body,omitempty"`
-	BodyBase64     []byte         `json:"bodyBase64,omitempty"`
-
-	Report           int32  `json:"report"`
-	Feedback         int32  `json:"feedback"`
-	PutApplType      int32  `json:"putApplType"`
-	PutApplName      string `json:"putApplName"`
-	AccountingToken  string `json:"accountingToken"`
-	ApplIdentityData string `json:"applIdentityData"`
-	ApplOriginData   string `json:"applOriginData"`
-	MsgSeqNumber     int32  `json:"msgSeqNumber"`
-	Offset           int32  `json:"offset"`
-	MsgFlags         int32  `json:"msgFlags"`
-	OriginalLength   int32  `json:"originalLength"`
-}
-
-func messageOf(md *mqi.MD, body []byte) *Message {
-	m := &Message{
+func messageOf(md *mqi.MD, body []byte) *api.Message {
+	m := &api.Message{
 		MessageID: hex.EncodeToString(md.MsgID[:]), CorrelationID: hex.EncodeToString(md.CorrelID[:]),
 		GroupID: hex.EncodeToString(md.GroupID[:]), Persistence: md.Persistence, Priority: md.Priority,
 		Expiry: md.Expiry, Format: md.Format, Encoding: md.Encoding, CodedCharSetID: md.CodedCharSetID, MessageType: md.MsgType, ReplyToQueue: md.ReplyToQ,
@@ -185,11 +152,11 @@ func (s *Server) postPut(w http.ResponseWriter, r *http.Request) error {
 
 // putFrames puts frames as they arrive; options are further MQPMO_ options.
 func (s *Server) putFrames(w http.ResponseWriter, r *http.Request, x *session, md *mqi.MD, options int32) error {
-	props, err := ParseAssignments(r.URL.Query()["property"])
+	props, err := proptext.ParseAssignments(r.URL.Query()["property"])
 	if err != nil {
 		return refuse("MQWB9104E", "%v", err)
 	}
-	header, err := JoinProperties(md, nil, props)
+	header, err := proptext.Join(md, nil, props)
 	if err != nil {
 		return err
 	}

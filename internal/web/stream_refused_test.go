@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // runMQSC runs one command.
@@ -45,7 +46,7 @@ func drain(t *testing.T, c io.Writer, r *bufio.Reader, acked bool, n int, at fun
 		if strings.HasPrefix(line, `{"e`) {
 			return texts, line
 		}
-		var m Message
+		var m api.Message
 		if err := json.Unmarshal([]byte(line), &m); err != nil || m.Body == nil {
 			t.Fatalf("%q: %v", line, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -16,7 +17,6 @@ const (
 	maxCorrelationID = 256 // bytes of an application-specific correlation identifier
 
 	propCorrelationID = "jms.Cid"
-	propDomain        = "mcd.Msd"
 )
 
 func isV3(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/ibmmq/rest/v3/") }
@@ -88,7 +88,7 @@ func requestProperties(r *http.Request) ([]mqi.Property, error) {
 	if err != nil {
 		return nil, err
 	}
-	props := []mqi.Property{{Name: propDomain, Value: mqi.PropString("jms_text"), PD: mqi.DefaultPD()}}
+	props := []mqi.Property{{Name: proptext.Domain, Value: mqi.PropString("jms_text"), PD: mqi.DefaultPD()}}
 	if v := r.Header.Get(hdrCorrelID); isApplicationID(r, v) {
 		props = append(props, mqi.Property{Name: propCorrelationID, Value: mqi.PropString(v), PD: mqi.DefaultPD()})
 	} else if len(user) == 0 {
@@ -140,7 +140,7 @@ func (s *Server) checkLength(r *http.Request, length int64) error {
 // decodeText returns the UTF-8 text and the properties of an MQSTR message or a JMS TextMessage.
 func decodeText(md mqi.MD, data []byte) (text []byte, props []mqi.Property, err error) {
 	props, body, err := mqi.SplitProps(&md, data, false)
-	domain := stringProperty(props, propDomain)
+	domain := stringProperty(props, proptext.Domain)
 	if err != nil || md.Format != formatString && md.Format != "" || strings.HasPrefix(domain, "jms_") && domain != "jms_text" {
 		return nil, nil, errNotText(&md)
 	}

@@ -7,7 +7,9 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -19,7 +21,7 @@ const (
 func TestTextMessagesAreConvertedToUTF8(t *testing.T) {
 	s := newServer(t)
 	command(t, s, "DEFINE QLOCAL(Q)")
-	conn, err := s.opt.Manager.Connect(t.Context(), s.opt.Admins.Identify(Peer{}), qmgr.ConnectOptions{})
+	conn, err := s.opt.Manager.Connect(t.Context(), s.opt.Admins.Identify(peercred.Peer{}), qmgr.ConnectOptions{})
 	check(t, err)
 	defer conn.Break()
 	for _, c := range []struct {
@@ -35,7 +37,7 @@ func TestTextMessagesAreConvertedToUTF8(t *testing.T) {
 		od, md, pmo, body := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO(), []byte(c.body)
 		od.ObjectName, md.Format, md.CodedCharSetID = "Q", formatString, c.ccsid
 		if c.domain != "" {
-			body, err = mqi.JoinProps(&md, body, []mqi.Property{{Name: propDomain, Value: mqi.PropString(c.domain), PD: mqi.DefaultPD()}})
+			body, err = mqi.JoinProps(&md, body, []mqi.Property{{Name: proptext.Domain, Value: mqi.PropString(c.domain), PD: mqi.DefaultPD()}})
 			check(t, err)
 		}
 		check(t, conn.Put1(t.Context(), &od, &md, &pmo, body))

@@ -7,14 +7,16 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // The picture that qmgrd top draws, for administrators.
 func TestTop(t *testing.T) {
 	s := newServer(t)
-	get := func() (top Top) {
+	get := func() (top api.Top) {
 		t.Helper()
 		w := request(s, true, "GET", "/qmgrd/top", "", "")
 		if err := json.Unmarshal(w.Body.Bytes(), &top); err != nil || w.Code != http.StatusOK {
@@ -23,7 +25,7 @@ func TestTop(t *testing.T) {
 		return top
 	}
 	get()
-	c, err := s.opt.Manager.Connect(context.Background(), s.opt.Admins.Identify(Peer{}), qmgr.ConnectOptions{ApplName: "test"})
+	c, err := s.opt.Manager.Connect(context.Background(), s.opt.Admins.Identify(peercred.Peer{}), qmgr.ConnectOptions{ApplName: "test"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +41,7 @@ func TestTop(t *testing.T) {
 	if top.Name != "QM1" || top.Status != "Running" || top.Conns != 1 || top.Published != 3 || len(top.Queues) < 10 {
 		t.Errorf("%+v", top)
 	}
-	if len(top.ByTopic) != 2 || top.ByTopic[0] != (TopTopic{"y", 2}) {
+	if len(top.ByTopic) != 2 || top.ByTopic[0] != (api.TopTopic{"y", 2}) {
 		t.Errorf("topics %+v", top.ByTopic)
 	}
 	if w := request(s, false, "GET", "/qmgrd/top", "", ""); w.Code != http.StatusForbidden {
@@ -75,7 +77,7 @@ func TestCommandServer(t *testing.T) {
 		{"POST", "/qmgrd/cmdserv?action=stop", `{"name":"QM1","status":"STOPPED","changed":true}`},
 	} {
 		w := request(s, true, x.method, x.path, "", "")
-		var got, want commandServerState
+		var got, want api.CommandServerState
 		if err := errors.Join(json.Unmarshal(w.Body.Bytes(), &got), json.Unmarshal([]byte(x.status), &want)); err != nil || got != want {
 			t.Errorf("%s %s: %v %s", x.method, x.path, err, w.Body)
 		}

@@ -6,20 +6,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
-
-// UserFile is a password file that is kept in the store, because the queue manager is replicated.
-type UserFile interface {
-	Read() ([]byte, error)
-	// Replace fails unless the file still has the old content.
-	Replace(old, next []byte) error
-}
-
-// UsersChange is the body of POST /qmgrd/users.
-type UsersChange struct {
-	Old []byte `json:"old"`
-	New []byte `json:"new"`
-}
 
 const maxUsersChange = 16 << 20
 
@@ -46,7 +34,7 @@ func (s *Server) postUsers(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	var change UsersChange
+	var change api.UsersChange
 	if err = json.Unmarshal(body, &change); err == nil {
 		err = s.opt.Users.Replace(change.Old, change.New)
 	}

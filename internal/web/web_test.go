@@ -18,12 +18,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
@@ -39,7 +41,7 @@ func newServer(t testing.TB, adjust ...func(*qmgr.Options)) *Server {
 	}
 	m := qmgrtest.Start(t, o)
 	s := New(Options{Manager: m, Store: st, Name: "QM1", Clock: clock.Real(), Log: &log, Admins: Admins{UID: os.Getuid()},
-		Status: func() Status { return Status{Name: "QM1", Status: "Running"} }, Stop: func(store.StopMode) {}})
+		Status: func() api.Status { return api.Status{Name: "QM1", Status: "Running"} }, Stop: func(store.StopMode) {}})
 	return s
 }
 
@@ -90,18 +92,18 @@ func TestOthersAreRefused(t *testing.T) {
 
 // Administrators are root, the manager's own user, and the members of the group.
 func TestIdentify(t *testing.T) {
-	if id := (Admins{UID: 4711}).Identify(Peer{UID: 0}); !id.Admin || id.User != "root" {
+	if id := (Admins{UID: 4711}).Identify(peercred.Peer{UID: 0}); !id.Admin || id.User != "root" {
 		t.Errorf("root: %+v", id)
 	}
-	if id := (Admins{UID: 4711}).Identify(Peer{UID: 4711}); !id.Admin || id.User != "4711" {
+	if id := (Admins{UID: 4711}).Identify(peercred.Peer{UID: 4711}); !id.Admin || id.User != "4711" {
 		t.Errorf("own user: %+v", id)
 	}
-	if id := (Admins{UID: 1}).Identify(Peer{UID: 4711}); id.Admin {
+	if id := (Admins{UID: 1}).Identify(peercred.Peer{UID: 4711}); id.Admin {
 		t.Errorf("a stranger: %+v", id)
 	}
-	self := (Admins{UID: -1}).Identify(Peer{UID: os.Getuid()})
+	self := (Admins{UID: -1}).Identify(peercred.Peer{UID: os.Getuid()})
 	for _, g := range self.Groups {
-		if id := (Admins{UID: -1, Group: g}).Identify(Peer{UID: os.Getuid()}); !id.Admin {
+		if id := (Admins{UID: -1, Group: g}).Identify(peercred.Peer{UID: os.Getuid()}); !id.Admin {
 			t.Errorf("member of %s: %+v", g, id)
 		}
 	}

@@ -3,6 +3,8 @@ package clients
 import (
 	"net"
 	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 )
 
 // openSockets are the peers that CutSockets ends. A nil set remembers nothing.
@@ -23,14 +25,7 @@ func (s *openSockets) remove(nc net.Conn) {
 // CutSockets ends the connection of every peer without a word of its protocol. It needs Options.Breakable.
 func (c *Server) CutSockets() {
 	c.open.set.Range(func(key, _ any) bool {
-		nc := key.(net.Conn)
-		for {
-			wrapper, ok := nc.(interface{ NetConn() net.Conn })
-			if !ok {
-				break
-			}
-			nc = wrapper.NetConn()
-		}
+		nc := peercred.Socket(key.(net.Conn))
 		// The descriptor stays with the goroutine that reads it. These calls fail only if the peer has gone.
 		if socket, ok := nc.(interface {
 			CloseRead() error

@@ -6,9 +6,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/fap/engine"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // ServeLocal serves the client protocol to a program on the local socket. No channel is involved: CHCKLOCL applies.
@@ -26,7 +26,7 @@ func (c *Server) ServeLocal(ctx context.Context, conn net.Conn, peer auth.Identi
 			credentials(&attempt, &r)
 			return c.qm.Access().AdmitLocal(ctx, peer, attempt.Credentials)
 		},
-		Connected: func(fap.ConnectRequest, auth.Identity) { web.LoggedIn(conn) },
+		Connected: func(fap.ConnectRequest, auth.Identity) { peercred.LoggedIn(conn) },
 	}
 	c.open.add(conn)
 	defer c.open.remove(conn)

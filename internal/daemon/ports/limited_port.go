@@ -11,9 +11,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // descriptorLimit returns ulimit -n, or 0 if there is none.
@@ -113,7 +113,7 @@ func (l *limitedPort) Accept() (net.Conn, error) {
 
 // sourceOf includes the port's name, so that a host's idle sockets here do not keep its clients out of the channels.
 func (l *limitedPort) sourceOf(nc net.Conn) string {
-	if peer, err := web.PeerOf(nc); err == nil {
+	if peer, err := peercred.Of(nc); err == nil {
 		return fmt.Sprintf("uid %d", peer.UID)
 	}
 	return HostOf(nc.RemoteAddr().String()) + " to the " + l.name + " port"

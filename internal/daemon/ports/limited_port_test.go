@@ -8,8 +8,8 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 func TestHTTPPeersCountUntilTheyLogIn(t *testing.T) {
@@ -33,7 +33,7 @@ func TestHTTPPeersCountUntilTheyLogIn(t *testing.T) {
 		return client, server
 	}
 	_, user := connect()
-	web.LoggedIn(user)
+	peercred.LoggedIn(user)
 	oldest, newest := connect()
 	e.files = descriptorOf(newest.(*limitedConn).Conn) + 4*minEarly // the loop below comes close to this
 	for range 3 * minEarly {

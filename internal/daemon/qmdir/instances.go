@@ -10,7 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // RefuseIfStandby fails while a standby waits, because the lock is free for a moment before each takeover.
@@ -22,13 +22,13 @@ func RefuseIfStandby(dir, qm string) error {
 }
 
 // InstanceStatus lists the instances of a multi-instance queue manager, and gives its status if the active one is on another host.
-func InstanceStatus(dir string) (instances []web.Instance, elsewhere string) {
+func InstanceStatus(dir string) (instances []api.Instance, elsewhere string) {
 	active, waiting := standby.Instances(dir)
 	if active != nil {
-		instances = append(instances, web.Instance{Host: active.Host, PID: active.PID, Mode: "Active"})
+		instances = append(instances, api.Instance{Host: active.Host, PID: active.PID, Mode: "Active"})
 	}
 	if waiting != nil {
-		instances = append(instances, web.Instance{Host: waiting.Host, PID: waiting.PID, Mode: "Standby"})
+		instances = append(instances, api.Instance{Host: waiting.Host, PID: waiting.PID, Mode: "Standby"})
 	}
 	switch here := standby.Host(); {
 	case active != nil && active.Host == here:
@@ -88,7 +88,7 @@ func SwitchoverWaiter(dataDir, qm string) (wait func(context.Context) error, err
 }
 
 // stoppedInstance returns the instances that qm.ini names, or nil.
-func stoppedInstance(dir string) *web.NativeHA {
+func stoppedInstance(dir string) *api.NativeHA {
 	if c, _ := config.Read(dir); c.NativeHA.Enabled() {
 		return c.NativeHA.StoppedStatus()
 	}

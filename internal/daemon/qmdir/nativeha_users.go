@@ -1,16 +1,14 @@
 package qmdir
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // IsReplicated reports whether a queue manager is an instance of a replicated one, or is configured to become one.
@@ -18,7 +16,7 @@ func IsReplicated(dir string) bool {
 	return hasReplicatedStore(dir) || stoppedInstance(dir) != nil
 }
 
-func ReadStoredUsers(file web.UserFile) (*auth.Users, error) {
+func ReadStoredUsers(file api.UserFile) (*auth.Users, error) {
 	text, err := file.Read()
 	if err != nil {
 		return nil, err
@@ -26,7 +24,7 @@ func ReadStoredUsers(file web.UserFile) (*auth.Users, error) {
 	return auth.ParseUsers(text)
 }
 
-func EditStoredUsers(file web.UserFile, edit func(*auth.Users) error) error {
+func EditStoredUsers(file api.UserFile, edit func(*auth.Users) error) error {
 	old, err := file.Read()
 	if err != nil {
 		return err
@@ -44,31 +42,34 @@ func EditStoredUsers(file web.UserFile, edit func(*auth.Users) error) error {
 // activeUsers is the password file of a replicated queue manager, reached through the local instance's socket.
 type activeUsers struct{ dataDir, qm string }
 
-// Read implements web.UserFile.
-func (u activeUsers) Read() ([]byte, error) { return u.call(http.MethodGet, nil) }
-
-// Replace implements web.UserFile.
-func (u activeUsers) Replace(old, next []byte) error {
-	body, err := json.Marshal(web.UsersChange{Old: old, New: next})
-	if err == nil {
-		_, err = u.call(http.MethodPost, body)
-	}
-	return err
+// Read implements api.UserFile.
+func (u activeUsers) Read() ([]byte, error) {
+	client := u.client()
+	defer client.Close()
+	file, err := client.Users(context.Background())
+	return file, asFileError(err)
 }
 
-func (u activeUsers) call(method string, body []byte) (file []byte, err error) {
-	client := adminsock.New(paths.Socket(u.dataDir, u.qm))
+// Replace implements api.UserFile.
+func (u activeUsers) Replace(old, next []byte) error {
+	client := u.client()
 	defer client.Close()
-	resp, err := client.Do(context.Background(), adminsock.Request{Method: method, Path: "/qmgrd/users", Body: bytes.NewReader(body)})
-	if adminsock.NotConnected(err) {
-		return nil, fmt.Errorf("%w: %s is replicated; manage its users on the active instance", ErrNotRunning, u.qm)
-	} else if err != nil {
-		return nil, err
+	return asFileError(client.ReplaceUsers(context.Background(), api.UsersChange{Old: old, New: next}))
+}
+
+func (u activeUsers) client() *api.Client {
+	return api.NewClient(u.qm, adminsock.New(paths.Socket(u.dataDir, u.qm)), func(err error) error {
+		if adminsock.NotConnected(err) {
+			return fmt.Errorf("%w: %s is replicated; manage its users on the active instance", ErrNotRunning, u.qm)
+		}
+		return err
+	})
+}
+
+// asFileError hides that a request failed, so that a command has the same exit code as with an unusable password file.
+func asFileError(err error) error {
+	if failure, ok := errors.AsType[*api.Failure](err); ok {
+		return fmt.Errorf("%s%w", failure.ID, failure.Err)
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusOK {
-		err = json.NewDecoder(resp.Body).Decode(&file)
-		return file, err
-	}
-	return nil, adminsock.ReadRefusal(resp)
+	return err
 }

@@ -2,12 +2,9 @@ package qmdir
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -20,19 +17,19 @@ import (
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // askTimeout bounds how long a manager may take to say how it is.
 const askTimeout = 5 * time.Second
 
 // StatusOf says how a manager is: from the manager itself when it runs, from what it left behind when not.
-func StatusOf(ctx context.Context, dataDir, qm string) (web.Status, error) {
+func StatusOf(ctx context.Context, dataDir, qm string) (api.Status, error) {
 	dir, err := Find(dataDir, qm)
 	if err != nil {
-		return web.Status{}, err
+		return api.Status{}, err
 	}
-	st := web.Status{Name: qm, Socket: paths.Socket(dataDir, qm), Listeners: []web.Listener{}}
+	st := api.Status{Name: qm, Socket: paths.Socket(dataDir, qm), Listeners: []api.Listener{}}
 	if st.Instances, st.Status = InstanceStatus(dir); st.Status != "" {
 		st.Warnings = StandbyWarnings(dir)
 		return st, nil
@@ -81,44 +78,32 @@ func LeftBehind(dir string) string { return endedAs(readState(dir)) }
 // errNoAnswer: the socket is open, and nobody answered as expected or in time.
 var errNoAnswer = errors.New("the queue manager is busy")
 
-func ask(ctx context.Context, socket string) (web.Status, error) {
-	var st web.Status
+func ask(ctx context.Context, socket string) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	client := adminsock.New(socket)
+	client := api.NewClient("", adminsock.New(socket), func(err error) error { return err })
 	defer client.Close()
-	resp, err := client.Do(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/status"})
+	st, err := client.Status(ctx)
 	if err != nil && !adminsock.NotConnected(err) {
 		err = fmt.Errorf("%w: %v", errNoAnswer, err)
 	}
-	if err != nil {
-		return st, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%w: status: %s", errNoAnswer, resp.Status)
-	}
-	if err != nil {
-		return st, err
-	}
-	return st, json.Unmarshal(b, &st)
+	return st, err
 }
 
 // Statuses says how every manager of a data directory is.
-func Statuses(ctx context.Context, dataDir string) ([]web.Status, error) {
+func Statuses(ctx context.Context, dataDir string) ([]api.Status, error) {
 	names, err := paths.List(dataDir)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]web.Status, 0, len(names))
+	out := make([]api.Status, 0, len(names))
 	for _, n := range names {
 		st, err := StatusOf(ctx, dataDir, n)
 		if errors.Is(err, ErrNoSuch) {
 			continue // deleted since
 		}
 		if errors.Is(err, fs.ErrPermission) {
-			out = append(out, web.Status{Name: n, Status: lifecycle.StatusNotAvailable, Listeners: []web.Listener{},
+			out = append(out, api.Status{Name: n, Status: lifecycle.StatusNotAvailable, Listeners: []api.Listener{},
 				Warnings: []string{err.Error()}})
 			continue
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // waitLimit only keeps a broken test from hanging.
@@ -126,9 +126,9 @@ func (h *host) freeze() (thaw func()) {
 	return thaw
 }
 
-func (h *host) status() web.Status {
+func (h *host) status() api.Status {
 	st, _ := qmdir.StatusOf(h.t.Context(), h.data, "QM1")
-	st.NativeHA = cmp.Or(st.NativeHA, &web.NativeHA{})
+	st.NativeHA = cmp.Or(st.NativeHA, &api.NativeHA{})
 	return st
 }
 

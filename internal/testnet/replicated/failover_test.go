@@ -18,7 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
@@ -242,10 +242,10 @@ func TestNothingIsAcknowledgedWithoutAQuorum(t *testing.T) {
 	if err := c.Put1(t.Context(), "DLQ", persistent("alone"), mq.PutOptions{}); !errors.Is(err, mq.ConnectionBroken) {
 		t.Fatalf("a put without a quorum gave %v", err)
 	}
-	var st web.Status
+	var st api.Status
 	testnet.Eventually(t, "the survivor to wait", func() bool {
 		st = survivor.Status()
-		return st.Status == lifecycle.StatusReplica && st.NativeHA.Local().Role == web.RoleUnknown && st.NativeHA.Waiting != ""
+		return st.Status == lifecycle.StatusReplica && st.NativeHA.Local().Role == api.RoleUnknown && st.NativeHA.Waiting != ""
 	})
 	if st.PID != pid {
 		t.Errorf("the survivor has process id %d, and had %d", st.PID, pid)

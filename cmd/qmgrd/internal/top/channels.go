@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 type channelReport struct {
@@ -17,8 +17,8 @@ type channelReport struct {
 }
 
 // reportChannels lists the channels that are not inactive: first those that are not running, then the busiest.
-func (v *View) reportChannels(previous *web.Top, dt float64) []channelReport {
-	before := map[string]web.TopChannel{}
+func (v *View) reportChannels(previous *api.Top, dt float64) []channelReport {
+	before := map[string]api.TopChannel{}
 	for _, c := range previous.Channels {
 		before[c.Name] = c
 	}

@@ -9,14 +9,14 @@ import (
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // View is what top knows and how it is to be shown. It changes with pictures (feed) and keys (key), and is drawn by
 // render.
 type View struct {
-	prev, cur *web.Top
-	base      *web.Top // the first picture since the manager started: growth is counted from it
+	prev, cur *api.Top
+	base      *api.Top // the first picture since the manager started: growth is counted from it
 	failed    error    // why there is no newer picture
 
 	sort   int // place in SortWords
@@ -52,7 +52,7 @@ func (v *View) SetSort(word string) error {
 }
 
 // Feed takes a new picture. After a restart of the manager counting begins anew.
-func (v *View) Feed(t *web.Top) {
+func (v *View) Feed(t *api.Top) {
 	v.failed = nil
 	if v.paused {
 		return
@@ -145,8 +145,8 @@ func (v *View) Report() *Report {
 	}
 	r.Commits, r.Syncs = rate(p.Commits, t.Commits, dt), rate(p.Syncs, t.Syncs, dt)
 	r.Written, r.Published = rate(p.Written, t.Written, dt), rate(p.Published, t.Published, dt)
-	before := sync.OnceValue(func() map[string]*web.TopQueue {
-		byName := make(map[string]*web.TopQueue, len(p.Queues))
+	before := sync.OnceValue(func() map[string]*api.TopQueue {
+		byName := make(map[string]*api.TopQueue, len(p.Queues))
 		for i := range p.Queues {
 			byName[p.Queues[i].Name] = &p.Queues[i]
 		}
@@ -158,7 +158,7 @@ func (v *View) Report() *Report {
 			continue
 		}
 		row := topQueueReport{Name: q.Name, Depth: q.Depth, Max: q.Max, In: q.In, Out: q.Out}
-		var old web.TopQueue // zero if the queue is new
+		var old api.TopQueue // zero if the queue is new
 		if i < len(p.Queues) && p.Queues[i].Name == q.Name {
 			old = p.Queues[i]
 		} else if moved := before()[q.Name]; moved != nil {
@@ -174,7 +174,7 @@ func (v *View) Report() *Report {
 	return r
 }
 
-func (v *View) reportTopics(r *Report, p *web.Top, dt float64) {
+func (v *View) reportTopics(r *Report, p *api.Top, dt float64) {
 	before := make(map[string]uint64, len(p.ByTopic))
 	for _, x := range p.ByTopic {
 		before[x.Topic] = x.Published

@@ -12,7 +12,7 @@ import (
 
 	"github.com/chzyer/readline"
 
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // The terminal of top.
@@ -38,12 +38,12 @@ type topScreen struct {
 	keys    <-chan []byte // what was typed; closed at the end of input
 	ticks   <-chan time.Time
 	resized <-chan os.Signal
-	fetch   func(context.Context) (*web.Top, error)
+	fetch   func(context.Context) (*api.Top, error)
 	codes   map[topStyle]string
 }
 
 // Terminal runs the screen on a real terminal. Whatever ends it, the terminal is as it was before.
-func Terminal(ctx context.Context, v *View, interval time.Duration, in, out *os.File, fetch func(context.Context) (*web.Top, error)) error {
+func Terminal(ctx context.Context, v *View, interval time.Duration, in, out *os.File, fetch func(context.Context) (*api.Top, error)) error {
 	var raw readline.RawMode
 	if err := raw.Enter(); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (s *topScreen) run(ctx context.Context) (err error) {
 		}
 	}()
 	type answer struct {
-		top *web.Top
+		top *api.Top
 		err error
 	}
 	answers := make(chan answer, 1)

@@ -11,22 +11,22 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // picture is what a manager answers second n after its start.
-func picture(n float64) *web.Top {
-	return &web.Top{Name: "QM1", Status: "Running", Time: 1000 + n, Uptime: n, Conns: 3, Topics: 100 + int(10*n), Subs: 4,
+func picture(n float64) *api.Top {
+	return &api.Top{Name: "QM1", Status: "Running", Time: 1000 + n, Uptime: n, Conns: 3, Topics: 100 + int(10*n), Subs: 4,
 		Commits: uint64(500 * n), Syncs: uint64(50 * n), Written: uint64(2048 * n), LogBytes: 64 << 20, Published: uint64(30 * n),
-		Queues: []web.TopQueue{
+		Queues: []api.TopQueue{
 			{Name: "IDLE", Depth: 7, Max: 5000},
 			{Name: "NEARLY.FULL", Depth: 95, Max: 100, Puts: uint64(n), In: 1},
 			{Name: "ORDERS", Depth: 20, Max: 5000, Puts: uint64(200 * n), Gets: uint64(190 * n), In: 2, Out: 1},
 		},
-		ByTopic: []web.TopTopic{{Topic: "a/b", Published: uint64(10 * n)}, {Topic: "evil/\x1b[2J", Published: uint64(20 * n)}}}
+		ByTopic: []api.TopTopic{{Topic: "a/b", Published: uint64(10 * n)}, {Topic: "evil/\x1b[2J", Published: uint64(20 * n)}}}
 }
 
-func fedView(pictures ...*web.Top) *View {
+func fedView(pictures ...*api.Top) *View {
 	v := &View{}
 	for _, p := range pictures {
 		v.Feed(p)
@@ -58,7 +58,7 @@ func TestTopRates(t *testing.T) {
 		t.Errorf("after a restart: %+v", r)
 	}
 	made := picture(2)
-	made.Queues = append(made.Queues, web.TopQueue{Name: "NEW", Puts: 1000, Max: 5000})
+	made.Queues = append(made.Queues, api.TopQueue{Name: "NEW", Puts: 1000, Max: 5000})
 	if q := fedView(picture(1), made).Report().Queues[0]; q.Name != "NEW" || q.Puts != 1000 {
 		t.Errorf("a queue made since: %+v", q)
 	}
@@ -159,8 +159,8 @@ func TestTopRender(t *testing.T) {
 	}
 	big := picture(3)
 	for i := range 500 {
-		big.Queues = append(big.Queues, web.TopQueue{Name: fmt.Sprintf("Q.%048d", i), Depth: 1 << 29, Max: 999999999})
-		big.ByTopic = append(big.ByTopic, web.TopTopic{Topic: strings.Repeat("漢字/", 50), Published: uint64(i)})
+		big.Queues = append(big.Queues, api.TopQueue{Name: fmt.Sprintf("Q.%048d", i), Depth: 1 << 29, Max: 999999999})
+		big.ByTopic = append(big.ByTopic, api.TopTopic{Topic: strings.Repeat("漢字/", 50), Published: uint64(i)})
 	}
 	v.Feed(big)
 	for _, part := range []topPart{topBoth, topQueuesOnly, topTopicsOnly} {
@@ -213,7 +213,7 @@ func TestTopScreen(t *testing.T) {
 			var out strings.Builder
 			s := &topScreen{view: &View{}, out: &out, keys: keys, ticks: ticks, resized: winch, codes: styleCodes,
 				size: func() (int, int) { return 80, 24 },
-				fetch: func(context.Context) (*web.Top, error) {
+				fetch: func(context.Context) (*api.Top, error) {
 					n++
 					asked <- n
 					if n == 2 {

@@ -1,4 +1,4 @@
-package web
+package api
 
 import (
 	"fmt"
@@ -16,9 +16,9 @@ func TestTopSendsOnlyChangesAndTheClientRestoresTheRest(t *testing.T) {
 	for round := range 50 {
 		queues[r.IntN(len(queues))].Puts++
 		queues[r.IntN(len(queues))].Name = fmt.Sprint("Q", r.IntN(2000), ".", round) // one is deleted, and one defined
-		slices.SortFunc(queues, byQueueName)
+		slices.SortFunc(queues, ByQueueName)
 		reply := &Top{Queues: slices.Clone(queues)}
-		reply.omitKnown(last.Sums)
+		reply.OmitKnown(last.Sums)
 		if round > 0 && len(reply.Queues) > 50 {
 			t.Errorf("%d queues are sent", len(reply.Queues))
 		}

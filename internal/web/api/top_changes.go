@@ -1,4 +1,4 @@
-package web
+package api
 
 import (
 	"encoding/base64"
@@ -44,8 +44,8 @@ func sameBuckets(a, b string) (same [topBuckets]bool) {
 	return same
 }
 
-// omitKnown sets Sums, and removes the queues that a client with the given Sums has already.
-func (t *Top) omitKnown(known string) {
+// OmitKnown sets Sums, and removes the queues that a client with the given Sums has already.
+func (t *Top) OmitKnown(known string) {
 	var sums [topBuckets]uint64
 	for i := range t.Queues {
 		sums[bucketOf(t.Queues[i].Name)] += t.Queues[i].sum()
@@ -75,4 +75,5 @@ func (t *Top) Complete(last *Top) {
 	t.Queues = append(t.Queues, changed...)
 }
 
-func byQueueName(a, b TopQueue) int { return strings.Compare(a.Name, b.Name) }
+// ByQueueName is the order of Top.Queues.
+func ByQueueName(a, b TopQueue) int { return strings.Compare(a.Name, b.Name) }

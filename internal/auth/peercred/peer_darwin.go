@@ -1,4 +1,4 @@
-package web
+package peercred
 
 import (
 	"errors"
@@ -9,7 +9,7 @@ import (
 
 var errNoPeer = errors.New("the connection has no peer credentials")
 
-// peerOf asks the kernel (SO_PEERCRED).
+// peerOf asks the kernel (LOCAL_PEERCRED), which knows the user but here not the process.
 func peerOf(c net.Conn) (Peer, error) {
 	u, ok := c.(*net.UnixConn)
 	if !ok {
@@ -19,15 +19,15 @@ func peerOf(c net.Conn) (Peer, error) {
 	if err != nil {
 		return Peer{}, err
 	}
-	var cred *unix.Ucred
+	var cred *unix.Xucred
 	var cerr error
 	if err := raw.Control(func(fd uintptr) {
-		cred, cerr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
+		cred, cerr = unix.GetsockoptXucred(int(fd), unix.SOL_LOCAL, unix.LOCAL_PEERCRED)
 	}); err != nil {
 		return Peer{}, err
 	}
 	if cerr != nil {
 		return Peer{}, cerr
 	}
-	return Peer{UID: int(cred.Uid), PID: int(cred.Pid)}, nil
+	return Peer{UID: int(cred.Uid)}, nil
 }

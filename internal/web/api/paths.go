@@ -1,0 +1,34 @@
+// Package api is the administration interface of a queue manager: the paths that commands use, the types of their replies, and a
+// client with one method for each. The server in package web shares the paths and types. The only state is a client's connections.
+// The commands of qmgrd and package qmdir call it.
+package api
+
+// The paths. access.Routes says who may use each.
+const (
+	BackupPath        = "/qmgrd/backup"
+	ChangesPath       = "/qmgrd/changes"
+	ChannelsPath      = "/qmgrd/channels"
+	CommandServerPath = "/qmgrd/cmdserv"
+	DeadLettersPath   = "/qmgrd/deadletters"
+	DiffPath          = "/qmgrd/diff"
+	DriftPath         = "/qmgrd/drift"
+	ExplainPath       = "/qmgrd/explain"
+	ExportPath        = "/qmgrd/export"
+	GetPath           = "/qmgrd/get"
+	HealthPath        = "/healthz"
+	ListenersPath     = "/qmgrd/listeners"
+	PublishPath       = "/qmgrd/publish"
+	PutPath           = "/qmgrd/put"
+	ReadyPath         = "/readyz"
+	RecoveryPath      = "/qmgrd/recovery"
+	RoutePath         = "/qmgrd/route"
+	SecurityPath      = "/qmgrd/security"
+	StatusPath        = "/qmgrd/status"
+	StopPath          = "/qmgrd/stop"
+	SubscribePath     = "/qmgrd/subscribe"
+	TopPath           = "/qmgrd/top"
+	TracePath         = "/qmgrd/trace"
+	TransactionsPath  = "/qmgrd/transactions"
+	UndeliverablePath = "/qmgrd/undeliverable"
+	UsersPath         = "/qmgrd/users"
+)

@@ -1,0 +1,96 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/url"
+	"strconv"
+)
+
+// Descriptor describes each message of a put. The zero value is a text with the destination's defaults.
+type Descriptor struct {
+	Persistent *bool
+	Priority   *int
+	Expiry     int    // tenths of a second; 0 is unlimited
+	CorrelID   string // hexadecimal
+	ReplyTo    string // QUEUE or QUEUE@QMGR
+	Binary     bool
+	Properties []string // see proptext.ParseAssignments
+}
+
+func (d Descriptor) addTo(query url.Values) url.Values {
+	if d.Persistent != nil {
+		query.Set("persistent", yesNo(*d.Persistent))
+	}
+	if d.Priority != nil {
+		query.Set("priority", strconv.Itoa(*d.Priority))
+	}
+	if d.Expiry != 0 {
+		query.Set("expiry", strconv.Itoa(d.Expiry))
+	}
+	if d.Binary {
+		query.Set("format", "none")
+	}
+	query.Set("correlid", d.CorrelID)
+	query.Set("reply-to", d.ReplyTo)
+	query["property"] = d.Properties
+	return query
+}
+
+// PutRequest names the destination of messages.
+type PutRequest struct {
+	Queue, QMgr string // for Put
+	Topic       string // for Publish
+	Retain      bool   // for Publish
+	Appl        string
+	Descriptor
+}
+
+// Put puts a message for each frame, and returns a line with the messageId of each that is committed.
+func (c *Client) Put(ctx context.Context, r PutRequest, frames io.Reader) (*Lines, error) {
+	query := url.Values{"queue": {r.Queue}, "targetQmgr": {r.QMgr}, "appl": {r.Appl}}
+	return c.openLines(ctx, post(PutPath, r.addTo(query), frames))
+}
+
+// Publish is Put for a topic string.
+func (c *Client) Publish(ctx context.Context, r PutRequest, frames io.Reader) (*Lines, error) {
+	query := url.Values{"topic": {r.Topic}, "retain": {yesNo(r.Retain)}, "appl": {r.Appl}}
+	return c.openLines(ctx, post(PublishPath, r.addTo(query), frames))
+}
+
+// WriteFrame writes the body of one message for Put or Publish.
+func WriteFrame(w io.Writer, b []byte) error {
+	var head [4]byte
+	binary.BigEndian.PutUint32(head[:], uint32(len(b)))
+	if _, err := w.Write(head[:]); err != nil {
+		return err
+	}
+	_, err := w.Write(b)
+	return err
+}
+
+// DeadLetter puts a message that appl got from queue on the dead-letter queue.
+func (c *Client) DeadLetter(ctx context.Context, appl, queue string, m *Message, reason int32) error {
+	query := url.Values{"appl": {appl}, "queue": {queue}, "reason": {fmt.Sprint(reason)},
+		"format": {m.Format}, "encoding": {fmt.Sprint(m.Encoding)}, "ccsid": {fmt.Sprint(m.CodedCharSetID)}}
+	return c.call(ctx, post(UndeliverablePath, query, bytes.NewReader(m.Data())))
+}
+
+// HandleDeadLetters runs the dead-letter handler, and reports what it does with each message.
+func (c *Client) HandleDeadLetters(ctx context.Context, queue string, rules io.Reader, report func(text string) error) error {
+	lines, err := c.openLines(ctx, post(DeadLettersPath, url.Values{"queue": {queue}}, rules))
+	if err != nil {
+		return err
+	}
+	return lines.Each(func(line []byte) error {
+		var action struct{ Text string }
+		if err := json.Unmarshal(line, &action); err != nil {
+			return err
+		}
+		return report(action.Text)
+	})
+}

@@ -1,0 +1,30 @@
+package api
+
+// Status is what qmgrd status --json shows.
+type Status struct {
+	Name      string     `json:"name"`
+	Status    string     `json:"status"`
+	PID       int        `json:"pid"`
+	Socket    string     `json:"socket"`
+	Listeners []Listener `json:"listeners"`
+	HTTP      string     `json:"http"`
+	Warnings  []string   `json:"warnings,omitempty"` // what should run and does not
+
+	AMQPPorts int `json:"amqpPorts,omitempty"` // the AMQP channels that are listening
+
+	Instances []Instance `json:"instances,omitempty"` // only if a standby is permitted
+	NativeHA  *NativeHA  `json:"nativeHA,omitempty"`  // only if the queue manager is replicated
+}
+
+// Instance is a process of a multi-instance queue manager.
+type Instance struct {
+	Host string `json:"host"`
+	PID  int    `json:"pid"`
+	Mode string `json:"mode"` // Active or Standby
+}
+
+// Listener is a bound port.
+type Listener struct {
+	Name    string `json:"name"`
+	Address string `json:"address"`
+}
