@@ -1,5 +1,5 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long test-jms test-manual test-previous test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
+.PHONY: test test-all test-long test-go test-go-long check-changed test-manual test-previous test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -23,14 +23,13 @@ LONG_TESTS    = $(shell grep -hFB1 'testtier.Long(t)' $(LONG_FILES) | grep -oE '
 HAVE_JAVA = $(shell command -v java >/dev/null && command -v mvn >/dev/null && echo yes)
 SLAPD_NOTICE = PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
 
-test: build ## test every feature once, in a few minutes
-	$(TOGETHER) timed-test-go $(if $(HAVE_JAVA),timed-test-jms,no-java)
+test: timed-test-go ## test every feature once, in a few minutes
 
 test-all: test ## make test, then the long Go tests, the guides, all clients and the browser
 	$(MAKE) --no-print-directory -o build test-long
 
 test-long: build ## run the part of test-all that make test leaves out
-	E2E_TIER=long $(TOGETHER) $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
+	$(TOGETHER) $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
 
 LONG_SUITES = test-go-long test-previous test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
 
@@ -40,11 +39,12 @@ timed-%: build
 
 test-go: build ## run the Go tests of make test
 	@$(SLAPD_NOTICE)
-	$(SEEDED) $(GOTEST) -short $(SLOWEST) ./...
+	$(SEEDED) $(GOTEST) -short -parallel 4 $(SLOWEST) ./...
 
-test-jms: build
-	e2e/package -pl client -am
-	E2E_TIER=quick E2E_BUILT=1 E2E_BIN='$(abspath $(BIN))' e2e/clients
+# Quick feedback, and no gate: it does not follow imports.
+SINCE ?= HEAD
+check-changed: build ## vet and test the packages that differ from the commit SINCE, in both tiers
+	$(SEEDED) GO='$(GO)' make/check-changed.sh '$(SINCE)' -p $(TEST_JOBS) -skip '$(PREVIOUS_TESTS)'
 
 # Two guides run Java programs, with the libraries that e2e-package fetches.
 JARS = $(if $(HAVE_JAVA),e2e-package)

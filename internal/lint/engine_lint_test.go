@@ -145,12 +145,20 @@ func goFiles(t *testing.T) (names []string) {
 	return names
 }
 
+// The rules run one after another, and share the parsed files.
+var (
+	positions = token.NewFileSet()
+	parsed    = map[string]*ast.File{}
+)
+
 func parse(t *testing.T, name string) (*token.FileSet, *ast.File) {
 	t.Helper()
-	set := token.NewFileSet()
-	f, err := parser.ParseFile(set, name, nil, 0)
-	if err != nil {
-		t.Fatal(err)
+	if parsed[name] == nil {
+		f, err := parser.ParseFile(positions, name, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		parsed[name] = f
 	}
-	return set, f
+	return positions, parsed[name]
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
@@ -67,6 +68,7 @@ func (s *site) awaitProblem(text string) {
 }
 
 func TestFullCopyRecoversWhenTheLiveQueuesAreDrained(t *testing.T) {
+	testtier.Long(t)
 	east, west, disk := startPair(t)
 	disk.SetRoom(64e6) // the margins of a much smaller disk cannot hold even the copy of an empty store
 	east.fill(800, true)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestCopyWithADamagedTableStaysWhole(t *testing.T) {
@@ -43,6 +44,7 @@ func TestCopyWithADamagedTableStaysWhole(t *testing.T) {
 }
 
 func TestOnlyCopyIsKeptWhileItCannotBeOpened(t *testing.T) {
+	testtier.Long(t)
 	east, west, disk := startPair(t)
 	west.kill()
 	west = startSite(t, west.cfg.Store.Dir, "west", nil)

@@ -122,6 +122,7 @@ func (b *backlog) wantCopy(east, west *site) {
 }
 
 func TestSpaceOfEqualDisksIsEnoughForACopy(t *testing.T) {
+	testtier.Long(t)
 	type run struct {
 		disk    int64
 		message int

@@ -318,9 +318,10 @@ func (w *world) settle() {
 	}
 }
 
-func TestSimulatedHistories(t *testing.T) {
+// simulate checks one history for each seed, and counts the events in them.
+func simulate(t *testing.T, seeds int) map[string]int {
 	seen := map[string]int{}
-	for seed := range uint64(2000 / testtier.Stride(4)) {
+	for seed := range uint64(seeds) {
 		w := &world{t: t, rnd: rand.New(rand.NewPCG(seed, 0)), seed: seed, a: &site{name: "a"}, b: &site{name: "b"}, seen: seen}
 		w.a.other, w.b.other, w.b.skew = w.b, w.a, w.rnd.Int64N(200)-100
 		w.a.commit(New(Live, seed%2 == 0, w.moment(w.a)), "")
@@ -343,6 +344,14 @@ func TestSimulatedHistories(t *testing.T) {
 			}
 		}
 	}
+	return seen
+}
+
+func TestSampleOfSimulatedHistories(t *testing.T) { simulate(t, 100) }
+
+func TestSimulatedHistories(t *testing.T) {
+	testtier.Long(t)
+	seen := simulate(t, 2000/testtier.Stride(4))
 	t.Log(seen)
 	for _, event := range []string{"planned", "forced", "rebases", "entries", "rejoins", "restores", "resumes", "both live"} {
 		if seen[event] < 100 {

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# check-changed.sh COMMIT [FLAG …]: vets and tests the packages whose files differ from COMMIT. The flags are for go test.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# packages_of FILE prints the packages that test a file. Some features have their tests below testnet.
+packages_of() {
+  case $1 in
+  testdata/script/* | cmd/qmgrd/*) echo ./cmd/qmgrd ;;
+  internal/amqp/*) echo ./internal/testnet/amqpclients ;;
+  internal/channel/*) echo ./internal/testnet/channels ;;
+  internal/cluster/*) echo ./internal/testnet/clusters ;;
+  internal/nativeha/*) echo ./internal/testnet/replicated ;;
+  internal/backup/* | internal/changelog/* | internal/monitor/* | internal/trace/*) echo ./internal/testnet/operations ;;
+  esac
+  local dir=${1%%/testdata/*}
+  until [ "$dir" = . ] || compgen -G "$dir/*.go" >/dev/null; do dir=$(dirname "$dir"); done
+  case $dir in cmd/* | internal/* | mq | mq/*) echo "./$dir" ;; esac
+}
+
+changed=$(git diff --name-only --no-renames "$1" -- && git ls-files --others --exclude-standard)
+packages=$({ echo ./internal/lint; while read -r file; do packages_of "${file:-.}"; done <<<"$changed"; } | sort -u)
+set -x
+# shellcheck disable=SC2086 # one word for each package
+"${GO:-go}" vet $packages && "${GO:-go}" test -vet=off -timeout 40m "${@:2}" $packages
