@@ -37,13 +37,13 @@ settled
 settled
 #> endmqm -s
 settled
-#> standalone
 b$ qmgrd stop QM1 -i -w
-# A copy of a stopped instance's store stands in for the one that a rebuild has moved.
 c$ qmgrd stop QM1 -i -w
+#> standalone
 a$ qmgrd start QM1 --detach
 a$ prints '^kept$' qmgrd get QM1 KEPT
 a$ qmgrd stop QM1 -i -w
+# A copy of a stopped instance's store stands in for the one that a rebuild has moved.
 cd c/data
 mkdir -p QM1/damaged
 cp -a QM1/{log,meta,state.db} QM1/damaged/
