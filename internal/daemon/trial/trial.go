@@ -72,8 +72,9 @@ func (s Start) try(ctx context.Context, in input) (fault, err error) {
 		return nil, err
 	}
 	defer scratch.Close()
+	started := map[object]bool{}
 	for i, script := range s.Scripts {
-		r := &scriptRun{start: s, script: script, scratch: scratch}
+		r := &scriptRun{start: s, script: script, scratch: scratch, started: started}
 		_, err := mqsc.Run(ctx, bytes.NewReader(in.scripts[i]), io.Discard, r, mqsc.RunOptions{QMgr: s.QueueManager, Each: r})
 		if r.fault != nil {
 			return r.fault, nil
@@ -103,9 +104,12 @@ type scriptRun struct {
 	start   Start
 	script  Script
 	scratch *executor.Scratch
-	doubts  []string // about the reply that was read last
+	started map[object]bool // by this script or an earlier one
+	doubts  []string        // about the reply that was read last
 	fault   error
 }
+
+type object struct{ kind, name string }
 
 type tried struct {
 	run     *scriptRun
@@ -113,7 +117,14 @@ type tried struct {
 }
 
 func (r *scriptRun) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
-	return tried{r, r.scratch.Try(ctx, c, auth.System(r.start.QueueManager))}
+	outcome, target := r.scratch.Try(ctx, c, auth.System(r.start.QueueManager)), object{c.Object, c.Name}
+	if r.started[target] { // the copy takes it for running
+		outcome.Doubts = append(outcome.Doubts, "the object that an earlier command starts may have ended again")
+	}
+	if c.Verb == "START" {
+		r.started[target] = true
+	}
+	return tried{r, outcome}
 }
 
 // Wait ends the script of a cancelled trial by returning no reply.

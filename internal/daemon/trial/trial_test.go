@@ -87,6 +87,10 @@ func TestTrialThatCannotKnowWithdrawsItsFault(t *testing.T) {
 		"damaged copy": func(_ *testing.T, s *Start) { s.Definitions = fixed([]byte("{"), nil) },
 		"empty copy":   func(_ *testing.T, s *Start) { s.Definitions = fixed([]byte{}, nil) },
 		"too large":    func(_ *testing.T, s *Start) { s.Definitions = fixed(nil, ErrTooLarge) },
+		"service that may have ended": func(t *testing.T, s *Start) {
+			const script = "DEFINE SERVICE(S) STARTCMD('/bin/true')\nSTART SERVICE(S)\nDELETE SERVICE(S)\n"
+			must(t, os.WriteFile(s.Scripts[1].Name, []byte(script), 0o600))
+		},
 		"pipe": func(t *testing.T, s *Start) {
 			must(t, errors.Join(os.Remove(s.Scripts[0].Name), syscall.Mkfifo(s.Scripts[0].Name, 0o600)))
 		},
