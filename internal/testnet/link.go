@@ -1,22 +1,26 @@
 package testnet
 
 import (
+	"context"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
 // Link is a TCP proxy in front of one address. Its methods are safe for concurrent use.
 type Link struct {
 	Addr string
 
+	machine       *machine
 	target        string
 	wg            sync.WaitGroup
 	forward, back direction
 
-	mu    sync.Mutex
+	mu    invariants.Turn // held while the target is dialled
 	cut   bool
 	conns map[net.Conn]bool
 }
@@ -31,11 +35,11 @@ type direction struct {
 // NewLink starts a proxy for target, a loopback host:port.
 func NewLink(t testing.TB, target string) *Link {
 	t.Helper()
-	ln, err := net.Listen("tcp", FreeAddr(t))
+	ln, err := machineOf(t).listen(FreeAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &Link{Addr: ln.Addr().String(), target: target, conns: map[net.Conn]bool{}}
+	l := &Link{Addr: ln.Addr().String(), machine: machineOf(t), target: target, conns: map[net.Conn]bool{}}
 	l.wg.Go(func() {
 		for in, err := ln.Accept(); err == nil; in, err = ln.Accept() {
 			l.connect(in)
@@ -106,7 +110,7 @@ func (l *Link) connect(in net.Conn) {
 		in.Close()
 		return
 	}
-	out, err := net.Dial("tcp", l.target)
+	out, err := l.machine.dial(context.Background(), "tcp", l.target)
 	if err != nil {
 		in.Close()
 		return

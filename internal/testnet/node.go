@@ -23,6 +23,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // ClientChannel is the server-connection channel through which tests connect as an administrator.
@@ -60,6 +61,8 @@ type Node struct {
 	log        logBuffer
 	client     *http.Client
 	configured bool
+	machine    *machine // nil outside Simulate
+	adminAddr  string   // on that machine
 
 	process *os.Process // nil in-process
 	stop    func()      // nil while the node is down
@@ -79,6 +82,9 @@ func New(t testing.TB, name string, o Options) *Node {
 	n.writeINI()
 	// The limit only ends a hang. With the race detector on a busy machine, clearing a deep shared queue takes minutes.
 	n.client = &http.Client{Timeout: 10 * Timeout, Transport: adminsock.Transport(paths.Socket(n.DataDir, name))}
+	if m := machineOf(t); m != nil {
+		n.useMachine(m)
+	}
 	t.Cleanup(n.cleanup)
 	return n
 }
@@ -102,7 +108,11 @@ func (n *Node) create() {
 		run(n.t, ".", Released(n.t, n.opt.Release), args...)
 		return
 	}
-	_, err := qmdir.Create(context.Background(), qmdir.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance})
+	o := qmdir.CreateOptions{DataDir: n.DataDir, Name: n.Name, SegmentSize: 1 << 20, Instance: n.opt.instance}
+	if machineOf(n.t) != nil {
+		o.FS, o.SegmentSize = vfs.Unsynced(), simulatedSegmentSize
+	}
+	_, err := qmdir.Create(context.Background(), o)
 	n.check(err)
 }
 
@@ -157,7 +167,7 @@ func (n *Node) Start() {
 		ctx, cancel := context.WithCancel(context.Background())
 		n.stop = cancel
 		go func() {
-			n.exited <- serve(ctx, n.Name, n.DataDir, n.Addr, n.opt.Embedded, &n.log, func() { close(ready) }, nil)
+			n.exited <- n.serveInProcess(ctx, func() { close(ready) })
 		}()
 	}
 	select {

@@ -61,6 +61,9 @@ const firstPort, portCount = 61000, 4500
 // FreeAddr reserves a loopback address until the test ends.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
+	if m := machineOf(t); m != nil {
+		return m.freeAddr()
+	}
 	port, release, err := ReservePort()
 	if err != nil {
 		t.Fatal(err)
