@@ -2,12 +2,13 @@ package distpub_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -27,7 +28,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "12") // the tests mostly wait for retry intervals
+	debug.SetGCPercent(400)
 	testnet.Main(m)
 }
 
@@ -73,10 +74,9 @@ func chain(t testing.TB, length int) []node {
 	return nodes
 }
 
-// pair starts a parent and its child for a parallel test.
+// pair starts a parent and its child.
 func pair(t *testing.T) (parent, child node) {
 	t.Helper()
-	t.Parallel()
 	nodes := chain(t, 2)
 	return nodes[0], nodes[1]
 }
@@ -114,6 +114,7 @@ func settle(nodes ...node) {
 	nodes[0].t.Helper()
 	quiet := 0
 	testnet.Eventually(nodes[0].t, "empty system queues", func() bool {
+		time.Sleep(20 * time.Millisecond) // a queue manager collects changes for so long before it sends them
 		if quiet++; slices.ContainsFunc(nodes, node.busy) {
 			quiet = 0
 		}
@@ -285,8 +286,10 @@ func eachFault(t *testing.T, faults []fault, test func(t *testing.T, f fault, pa
 	t.Parallel()
 	for _, f := range faults {
 		t.Run(f.name, func(t *testing.T) {
-			parent, child := pair(t)
-			test(t, f, parent, child)
+			testnet.Simulate(t, func(t *testing.T) {
+				parent, child := pair(t)
+				test(t, f, parent, child)
+			})
 		})
 	}
 }

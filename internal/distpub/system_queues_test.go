@@ -7,12 +7,10 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 
 func TestSubscribingFailsWhenTheRequestCannotBePut(t *testing.T) {
-	testtier.Long(t)
 	eachFault(t, []fault{putDisabled, full, deleted, damaged}, func(t *testing.T, f fault, parent, child node) {
 		f.inject(child, fanreq)
 		settle(parent)
@@ -27,26 +25,28 @@ func TestSubscribingFailsWhenTheRequestCannotBePut(t *testing.T) {
 }
 
 func TestRemovalOfAProxyWaitsForTheRequestQueue(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	verifyFlow(parent, child)
-	putDisabled.inject(child, fanreq)
-	child.MQSC("DELETE SUB(VERIFY)")
-	child.WaitLog("AMQ5826E", "N/verify")
-	putDisabled.repair(child, fanreq)
-	parent.waitProxies()
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		verifyFlow(parent, child)
+		putDisabled.inject(child, fanreq)
+		child.MQSC("DELETE SUB(VERIFY)")
+		child.WaitLog("AMQ5826E", "N/verify")
+		putDisabled.repair(child, fanreq)
+		parent.waitProxies()
+	})
 }
 
 func TestRequestWaitsWhileGetIsDisabled(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	getDisabled.inject(child, fanreq)
-	child.mqsub("N/3", 0)
-	child.WaitLog("AMQ5810E", fanreq, "GET(ENABLED)")
-	child.WaitDepth(fanreq, 1)
-	parent.waitProxies()
-	getDisabled.repair(child, fanreq)
-	parent.waitProxies("N/3")
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		getDisabled.inject(child, fanreq)
+		child.mqsub("N/3", 0)
+		child.WaitLog("AMQ5810E", fanreq, "GET(ENABLED)")
+		child.WaitDepth(fanreq, 1)
+		parent.waitProxies()
+		getDisabled.repair(child, fanreq)
+		parent.waitProxies("N/3")
+	})
 }
 
 func verifyLocalFlow(n node) {
@@ -58,18 +58,17 @@ func verifyLocalFlow(n node) {
 }
 
 func TestRequestQueueIsNotNeededWithoutRelations(t *testing.T) {
-	testtier.Long(t)
-	t.Parallel()
-	n := start(t, "QM1")
-	for _, f := range allFaults {
-		f.inject(n, fanreq)
-		verifyLocalFlow(n)
-		f.repair(n, fanreq)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		n := start(t, "QM1")
+		for _, f := range allFaults {
+			f.inject(n, fanreq)
+			verifyLocalFlow(n)
+			f.repair(n, fanreq)
+		}
+	})
 }
 
 func TestUnavailableStateQueueCausesCompatMode(t *testing.T) {
-	testtier.Long(t)
 	eachFault(t, allFaults, func(t *testing.T, f fault, parent, child node) {
 		parent.subscribe("UP", "up")
 		child.waitProxies("up")
@@ -96,21 +95,21 @@ func TestUnavailableStateQueueCausesCompatMode(t *testing.T) {
 }
 
 func TestParentRecoversItsChildrenAfterLosingItsState(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	verifyFlow(parent, child)
-	parent.Drain(state)
-	parent.Put(state, "not a state")
-	parent.Restart()
-	parent.WaitLog("AMQ5819E", "CLEAR QLOCAL")
-	parent.WaitFor("CLEAR QLOCAL("+state+")", "AMQ8022")
-	parent.MQSC("ALTER QMGR PSMODE(ENABLED)")
-	parent.waitStatus("CHILD", "QM2", "ACTIVE")
-	parent.waitProxies("N/verify")
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		verifyFlow(parent, child)
+		parent.Drain(state)
+		parent.Put(state, "not a state")
+		parent.Restart()
+		parent.WaitLog("AMQ5819E", "CLEAR QLOCAL")
+		parent.WaitFor("CLEAR QLOCAL("+state+")", "AMQ8022")
+		parent.MQSC("ALTER QMGR PSMODE(ENABLED)")
+		parent.waitStatus("CHILD", "QM2", "ACTIVE")
+		parent.waitProxies("N/verify")
+	})
 }
 
 func TestUnavailableInputQueuesAreLoggedAndDisableNothing(t *testing.T) {
-	testtier.Long(t)
 	eachFault(t, allFaults, func(t *testing.T, f fault, parent, child node) {
 		child.MQSC("ALTER CHANNEL(QM1.QM2) CHLTYPE(RCVR) MRTMR(50) MRRTY(9999)")
 		for _, queue := range []string{pubs, control} {
@@ -137,100 +136,106 @@ func (n node) waitLogAfterRestart(text string) {
 }
 
 func TestPublicationsBuildUpAndThenArriveInOrder(t *testing.T) {
-	parent, child := pair(t)
-	verifyFlow(parent, child)
-	getDisabled.inject(child, pubs)
-	parent.publish("N/verify", "1", "2", "3", "4", "5")
-	child.WaitDepth(pubs, 5)
-	getDisabled.repair(child, pubs)
-	child.expect("VERIFY", "1", "2", "3", "4", "5")
-	child.WaitDepth(pubs, 0)
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		verifyFlow(parent, child)
+		getDisabled.inject(child, pubs)
+		parent.publish("N/verify", "1", "2", "3", "4", "5")
+		child.WaitDepth(pubs, 5)
+		getDisabled.repair(child, pubs)
+		child.expect("VERIFY", "1", "2", "3", "4", "5")
+		child.WaitDepth(pubs, 0)
+	})
 }
 
 func TestChannelDeadLettersPublicationsThatCannotBePut(t *testing.T) {
-	testtier.Long(t)
-	t.Parallel()
-	parent, child := start(t, "QM1"), start(t, "QM2")
-	connect(parent, child)
-	child.MQSC("ALTER CHANNEL(QM1.QM2) CHLTYPE(RCVR) MRRTY(0)")
-	child.join(parent)
-	verifyFlow(parent, child)
-	putDisabled.inject(child, pubs)
-	parent.publish("N/verify", "1", "2", "3", "4", "5")
-	child.WaitDepth("DLQ", 5)
-	putDisabled.repair(child, pubs)
-	child.Put(pubs, string(child.expectDeadLetter(pubs, 2051)))
-	child.expect("VERIFY", "1")
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := start(t, "QM1"), start(t, "QM2")
+		connect(parent, child)
+		child.MQSC("ALTER CHANNEL(QM1.QM2) CHLTYPE(RCVR) MRRTY(0)")
+		child.join(parent)
+		verifyFlow(parent, child)
+		putDisabled.inject(child, pubs)
+		parent.publish("N/verify", "1", "2", "3", "4", "5")
+		child.WaitDepth("DLQ", 5)
+		putDisabled.repair(child, pubs)
+		child.Put(pubs, string(child.expectDeadLetter(pubs, 2051)))
+		child.expect("VERIFY", "1")
+	})
 }
 
 func TestControlMessagesWaitWhileExistingFlowsContinue(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	verifyFlow(parent, child)
-	getDisabled.inject(parent, control)
-	child.mqsub("N/4", 0)
-	parent.WaitLog("AMQ5810E", control)
-	parent.WaitDepth(control, 1)
-	parent.publish("N/verify", "three")
-	child.expect("VERIFY", "three")
-	getDisabled.repair(parent, control)
-	parent.waitProxies("N/4", "N/verify")
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		verifyFlow(parent, child)
+		getDisabled.inject(parent, control)
+		child.mqsub("N/4", 0)
+		parent.WaitLog("AMQ5810E", control)
+		parent.WaitDepth(control, 1)
+		parent.publish("N/verify", "three")
+		child.expect("VERIFY", "three")
+		getDisabled.repair(parent, control)
+		parent.waitProxies("N/4", "N/verify")
+	})
 }
 
 func TestMalformedMessagesStopNothing(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	bad := []string{"", "text", "QPS1{", "QPS1{}\n", `QPS1{"from":"QM1","relation":{"kind":"join"}}` + "\n",
-		`QPS1{"from":"QM1","update":{"add":["CHAR:%x"]}}` + "\n", `QPS1{"from":"QM1","publication":{}}` + "\n\x00\x09\x01N\x02xx"}
-	for _, queue := range []string{control, fanreq, pubs} {
-		child.Put(queue, bad...)
-		for range bad {
-			child.expectDeadLetter(queue, mqi.MQRC_FORMAT_ERROR)
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		bad := []string{"", "text", "QPS1{", "QPS1{}\n", `QPS1{"from":"QM1","relation":{"kind":"join"}}` + "\n",
+			`QPS1{"from":"QM1","update":{"add":["CHAR:%x"]}}` + "\n", `QPS1{"from":"QM1","publication":{}}` + "\n\x00\x09\x01N\x02xx"}
+		for _, queue := range []string{control, fanreq, pubs} {
+			child.Put(queue, bad...)
+			for range bad {
+				child.expectDeadLetter(queue, mqi.MQRC_FORMAT_ERROR)
+			}
 		}
-	}
-	child.MQSC("ALTER QMGR DEADQ(' ')")
-	child.Put(pubs, bad...)
-	child.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", len(bad))
-	child.PutMessage(pubs, &mq.Message{Persistence: mq.NonPersistent})
-	child.WaitLog("AMQ5883E", "discarded")
-	verifyFlow(parent, child)
+		child.MQSC("ALTER QMGR DEADQ(' ')")
+		child.Put(pubs, bad...)
+		child.WaitDepth("SYSTEM.DEAD.LETTER.QUEUE", len(bad))
+		child.PutMessage(pubs, &mq.Message{Persistence: mq.NonPersistent})
+		child.WaitLog("AMQ5883E", "discarded")
+		verifyFlow(parent, child)
+	})
 }
 
 func TestRejectedPersistentMessageIsKeptWhenNoQueueTakesIt(t *testing.T) {
-	testtier.Long(t)
-	t.Parallel()
-	n := start(t, "QM1")
-	n.MQSC("ALTER QMGR DEADQ(' ') PSRTYCNT(1)\nDELETE QLOCAL(SYSTEM.DEAD.LETTER.QUEUE)")
-	n.Put(pubs, "foreign")
-	n.WaitLog("AMQ5883E", "is retried")
-	n.MQSC("ALTER QMGR DEADQ(DLQ)")
-	n.expectDeadLetter(pubs, mqi.MQRC_FORMAT_ERROR)
+	testnet.Simulate(t, func(t *testing.T) {
+		n := start(t, "QM1")
+		n.MQSC("ALTER QMGR DEADQ(' ') PSRTYCNT(1)\nDELETE QLOCAL(SYSTEM.DEAD.LETTER.QUEUE)")
+		n.Put(pubs, "foreign")
+		n.WaitLog("AMQ5883E", "is retried")
+		n.MQSC("ALTER QMGR DEADQ(DLQ)")
+		n.expectDeadLetter(pubs, mqi.MQRC_FORMAT_ERROR)
+	})
 }
 
 func TestLoopingAndUnrelatedPublicationsAreDeadLettered(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	verifyFlow(parent, child)
-	putDisabled.inject(parent, "QM2")
-	parent.publish("N/verify", "captured")
-	data := parent.expectDeadLetter(pubs, 2051)
-	child.Put(pubs, string(bytes.Replace(data, []byte(`"epoch"`), []byte(`"path":["QM2","QM9"],"epoch"`), 1)))
-	child.expectDeadLetter(pubs, mqi.MQRC_LOOPING_PUBLICATION)
-	child.WaitLog("QM2, QM9, QM1")
-	child.Put(pubs, string(bytes.Replace(data, []byte("QM1"), []byte("QM9"), 1)))
-	child.expectDeadLetter(pubs, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR)
-	child.expect("VERIFY")
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		verifyFlow(parent, child)
+		putDisabled.inject(parent, "QM2")
+		parent.publish("N/verify", "captured")
+		data := parent.expectDeadLetter(pubs, 2051)
+		child.Put(pubs, string(bytes.Replace(data, []byte(`"epoch"`), []byte(`"path":["QM2","QM9"],"epoch"`), 1)))
+		child.expectDeadLetter(pubs, mqi.MQRC_LOOPING_PUBLICATION)
+		child.WaitLog("QM2, QM9, QM1")
+		child.Put(pubs, string(bytes.Replace(data, []byte("QM1"), []byte("QM9"), 1)))
+		child.expectDeadLetter(pubs, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR)
+		child.expect("VERIFY")
+	})
 }
 
 func TestTheLastOfSeveralStatesCounts(t *testing.T) {
-	testtier.Long(t)
-	parent, child := pair(t)
-	verifyFlow(parent, child)
-	child.Stop()
-	withChild := parent.Drain(state)
-	parent.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(QM2)")
-	parent.WaitDepth(state, 1)
-	parent.Put(state, withChild...)
-	parent.Restart()
-	parent.waitStatus("CHILD", "QM2", "ACTIVE")
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		verifyFlow(parent, child)
+		child.Stop()
+		withChild := parent.Drain(state)
+		parent.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(QM2)")
+		parent.WaitDepth(state, 1)
+		parent.Put(state, withChild...)
+		parent.Restart()
+		parent.waitStatus("CHILD", "QM2", "ACTIVE")
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 func TestAMQPTransactionsOnAClusterQueue(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	c := newCluster(t)
 	addr := testnet.FreeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)

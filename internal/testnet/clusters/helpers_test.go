@@ -64,10 +64,7 @@ type fourMembers struct {
 	f1, f2, a, b *node
 }
 
-func newCluster(t *testing.T) *fourMembers {
-	t.Parallel()
-	return startCluster(t, inProcess)
-}
+func newCluster(t *testing.T) *fourMembers { return startCluster(t, inProcess) }
 
 func startCluster(t testing.TB, o testnet.Options) *fourMembers {
 	c := &fourMembers{t, testnet.Start(t, "F1", o), testnet.Start(t, "F2", o), testnet.Start(t, "A", o), testnet.Start(t, "B", o)}

@@ -41,6 +41,7 @@ func column(responses []mqi.CFMsg, id int32) (out []string) {
 }
 
 func TestAdministrationByPCFAndMetrics(t *testing.T) {
+	t.Parallel()
 	const memberName = mqi.MQCA_CLUSTER_Q_MGR_NAME
 	c := newCluster(t)
 	cluster := mqi.CFString(mqi.MQCA_CLUSTER_NAME, "C")
