@@ -9,6 +9,7 @@ demo-cluster: build ## balance messages over a cluster, kill a member and count 
 crash-cluster: ## kill cluster members 200 times, and move clients under load
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFiftyMembers ./internal/cluster/repos
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestMovesFailNoCall ./internal/testnet/clusters
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFullRepositoriesRejoin ./internal/testnet/sim
 	QMGRD_BUDGET=crash e2e/cluster
 
 bench-cluster: ## measure cluster routing and joining

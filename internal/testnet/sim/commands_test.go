@@ -1,0 +1,83 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+)
+
+var (
+	errDown        = errors.New("the queue manager is not running")
+	errInterrupted = errors.New("the queue manager stopped during the command")
+)
+
+// row is one object of a DISPLAY.
+type row map[string]string
+
+func (n *node) execute(text string) (rows []row, err error) {
+	command, syntax := mqsc.ParseCommand(text)
+	if syntax != nil {
+		panic(text + ": " + syntax.Error())
+	}
+	p := n.process.Load()
+	if p == nil {
+		return nil, errDown
+	}
+	reply := executor.For(p.manager).Execute(background, command, administrator)
+	if reply.Rows != nil {
+		for r := range reply.Rows {
+			values := row{}
+			for _, item := range r.Items {
+				values[item.Key] = item.Val
+			}
+			rows = append(rows, values)
+		}
+	}
+	switch {
+	case n.process.Load() != p:
+		return nil, errInterrupted
+	case reply.Failed():
+		return nil, fmt.Errorf("%v", reply.Msgs)
+	}
+	return rows, nil
+}
+
+func (n *node) display(format string, a ...any) []row {
+	rows, _ := n.execute("DISPLAY " + fmt.Sprintf(format, a...)) // it fails if nothing matches
+	return rows
+}
+
+// try runs a command that may fail.
+func (n *node) try(command string) error {
+	_, err := n.execute(command)
+	if err == nil || err == errInterrupted {
+		n.w.tell("%s: %s", n, command)
+	}
+	if err != nil {
+		n.w.trace("%s: %s: %v", n, command, err)
+	}
+	return err
+}
+
+// insist repeats commands until all succeed in a row.
+func (n *node) insist(commands ...string) {
+	err := n.tryAll(commands)
+	for began := time.Now(); err != nil && time.Since(began) < day/2; err = n.tryAll(commands) {
+		time.Sleep(max(5*time.Second, time.Since(began)/8))
+	}
+	if err != nil {
+		n.w.violate(failed, n, nil, "%v", err)
+	}
+}
+
+func (n *node) tryAll(commands []string) error {
+	for _, command := range commands {
+		if err := n.try(command); err != nil {
+			return fmt.Errorf("%s: %w", command, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package sim
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+)
+
+// excuse is a limit that the manual states.
+type excuse struct {
+	page, quote string
+	covers      func(violation) bool
+}
+
+const pubsubReference = "reference/distributed-pubsub.md"
+
+var (
+	stops     = []string{restart, crash, restore, recreate}
+	blockages = []string{blockQueue, blockSystemQueue, blockXmitQueue, blockFlowInput, blockResultQueue, fillDisk}
+	absences  = []string{leaveCluster, removeMember}
+)
+
+var excuses = []excuse{
+	// Nonpersistent and expiring messages.
+	{"persistence.md", "crash, power loss | kept | discarded | discarded", func(v violation) bool {
+		return v.isMissingNonpersistent() && v.inTransit(crash).onRoute(v).unrepairedAt(v.message.sent).exist()
+	}},
+	{"persistence.md", "only if **every queue that it can wait on** has NPMCLASS(HIGH)", func(v violation) bool {
+		return v.isMissingNonpersistent() && !v.w.shape.high && v.inTransit(restart).onRoute(v).unrepairedAt(v.message.sent).exist()
+	}},
+	{"persistence.md", "nonpersistent retained publications never survive", func(v violation) bool {
+		return v.is(notRetained) && !v.message.persistent && v.node == v.message.sender &&
+			v.sincePut(stops...).on(v.node).unrepairedAt(v.message.sent).exist()
+	}},
+	{"channels.md", "those of the current batch can be lost", func(v violation) bool {
+		return v.isMissingNonpersistent() && !v.w.shape.high && v.node != v.message.sender &&
+			v.inTransit(crash, cut, resetConnections, stopChannel, suspend).onRoute(v).exist()
+	}},
+	{"channels.md", "A fast nonpersistent message is dropped", func(v violation) bool {
+		return v.isMissingNonpersistent() && !v.w.shape.high && !v.w.shape.deadQueue &&
+			v.inTransit(blockages...).onRoute(v).unrepairedAt(v.message.sent).exist()
+	}},
+	{"routes.md", "Expiry counts down", func(v violation) bool {
+		return v.is(lost) && v.message.expires && v.inTransit().begunBy(v.message.ended.Add(lifetime)).exist()
+	}},
+
+	// Subscriptions that are not in place.
+	{"hierarchies.md", "Once a durable subscription's proxies are in place", func(v violation) bool {
+		return v.is(lost) && slices.Contains(v.message.noProxyYet, v.node)
+	}},
+	{"hierarchies.md", "To leave the hierarchy, run", func(v violation) bool {
+		return v.isLostPublication() && v.inTransit(leaveHierarchy).separating(v).begunBy(v.message.ended).exist()
+	}},
+	{"clusters.md", "To leave, suspend the member, let its messages arrive", func(v violation) bool {
+		return v.isLostPublication() && v.inTransit(absences...).separating(v).exist()
+	}},
+
+	// Retained publications.
+	{"hierarchies.md", "CLEAR TOPICSTR reaches only the queue manager on which you run it", func(v violation) bool {
+		return v.is(notRetained) && v.clears().on(v.node).exist()
+	}},
+	{"backup.md", "Messages put after the backup are gone", func(v violation) bool {
+		return v.is(notRetained) && v.node == v.message.sender && v.sincePut(restore, recreate).on(v.node).exist()
+	}},
+
+	// Order.
+	{"routes.md", "Later messages may overtake it", func(v violation) bool { return v.is(overtaken) && v.message.deadLettered }},
+	{"hierarchies.md", "several hosts can change the order", func(v violation) bool {
+		several := len(v.w.nodesWhere(func(n *node) bool { return n.topicHost })) > 1 ||
+			v.w.between(0, v.period, []string{toggleHost}).exist()
+		return v.is(overtaken) && v.message.isPublication() && v.w.shape.route == "TOPICHOST" && several
+	}},
+	{"reference/clusters.md", "is moved later and can be overtaken", func(v violation) bool {
+		return v.is(overtaken) && v.inTransit(switchXmitQueue).onRoute(v).exist()
+	}},
+	{"reference/clusters.md", "Round robin by CLWLWGHT", func(v violation) bool {
+		return v.is(overtaken) && v.inTransit(addReceiver).onRoute(v).exist()
+	}},
+	{pubsubReference, "publications made before the move still travel through A", func(v violation) bool {
+		return v.is(overtaken) && v.message.isPublication() && v.inTransit(move).separating(v).exist()
+	}},
+
+	// Dead letters. The operator retries them, and their messages are still owed.
+	{"routes.md", "The queue is disabled or stays full", func(v violation) bool {
+		return v.isDeadLetter(mqi.MQRC_PUT_INHIBITED, mqi.MQRC_Q_FULL, mqi.MQRC_Q_SPACE_NOT_AVAILABLE,
+			mqi.MQRC_BACKOUT_THRESHOLD_REACHED) && v.inPeriod(blockages...).on(v.node).exist()
+	}},
+	{"clusters.md", "Messages still bound for a member that left or was removed are dead-lettered", func(v violation) bool {
+		return v.isDeadLetter(281) && v.inPeriod(leaveCluster, removeMember, addReceiver).exist()
+	}},
+	{pubsubReference, "it is dead-lettered with reason 2428", func(v violation) bool {
+		return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) && v.inPeriod(move, mistypeParent, leaveHierarchy).exist()
+	}},
+	{"routes.md", "The queue does not exist, or will not take this message", func(v violation) bool {
+		if v.isDeadLetter(mqi.MQRC_BACKOUT_THRESHOLD_REACHED) && v.node.member && v.inPeriod(recreate).on(v.node).exist() {
+			return true // a flow sends to a member that is not known yet
+		}
+		return v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, mqi.MQRC_CLUSTER_RESOLUTION_ERROR, mqi.MQRC_BACKOUT_THRESHOLD_REACHED) &&
+			v.inPeriod(absences...).exist()
+	}},
+
+	// Channels and aggregation.
+	{"channels.md", "Intervene only if the partner is gone, or if one end was restored", func(v violation) bool {
+		return v.is(inDoubt) && v.inPeriod(restore, recreate, addReceiver).exist()
+	}},
+	{"reference/flows.md", "It stops waiting for those replies if the input node cannot get them", func(v violation) bool {
+		return v.is(replyIgnored) && v.inTransit(blockFlowInput).of("REPLY").unrepairedAt(v.message.sent).exist()
+	}},
+}
+
+func TestExcusesQuoteTheManual(t *testing.T) {
+	for _, e := range excuses {
+		page, err := os.ReadFile(filepath.Join("../../../docs", e.page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(strings.Join(strings.Fields(string(page)), " "), e.quote) {
+			t.Errorf("%s does not say %q: update the quote, or remove the excuse", e.page, e.quote)
+		}
+	}
+}

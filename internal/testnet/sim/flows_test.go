@@ -1,0 +1,102 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+)
+
+// A booking on A's queue BOOK fans out to queue ASK of every queue manager. Its result on DONE has the number of replies.
+
+const (
+	aggregationTimeout = time.Minute
+
+	resultModule = `CREATE COMPUTE MODULE Result CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN
+SET OutputRoot.MQMD.CorrelId = InputRoot.Properties.ReplyIdentifier;
+SET OutputRoot.XMLNSC.Replies = CARDINALITY(InputRoot.ComIbmAggregateReplyBody.*[]);
+RETURN TRUE; END; END MODULE;`
+
+	blockResultQueue = "block the result queue"
+	blockFlowInput   = "block a flow's input queue"
+	stopFlow         = "stop a flow"
+	redeploy         = "redeploy the fan-in"
+)
+
+func isFirst(n *node) bool { return n.index == 0 }
+
+var flowOperations = []operation{
+	{name: blockResultQueue, applies: isFirst, traffic: []traffic{booking}, run: func(a action) { a.block("DONE") }},
+	{name: blockFlowInput, traffic: []traffic{booking}, run: func(a action) {
+		if isFirst(a.node) {
+			a.block(pick(a.rand, "ASK", "REPLY"))
+		} else {
+			a.block("ASK")
+		}
+	}},
+	{name: stopFlow, claim: "flows", traffic: []traffic{booking}, run: func(a action) {
+		flow := "ANSWER"
+		if isFirst(a.node) {
+			flow = pick(a.rand, flow, "FANIN", "FANOUT")
+		}
+		a.change("STOP FLOW("+flow+")"+pick(a.rand, "", " MODE(FORCE)"), "START FLOW("+flow+") IGNSTATE(YES)")
+	}},
+	{name: redeploy, claim: "flows", applies: isFirst, traffic: []traffic{booking}, run: func(a action) {
+		stop := script{"STOP FLOW(FANIN) IGNSTATE(YES)"}
+		if a.rand.IntN(3) == 0 {
+			_ = a.node.tryAll(append(stop, fanIn("Misspelled", 0)...)) // its START FLOW fails
+			time.Sleep(a.lasts)
+		}
+		a.node.insist(append(stop, fanIn("Result", a.rand.IntN(4))...)...)
+	}},
+}
+
+// chain defines flow nodes, each given as "NAME TYPE ATTRIBUTES", and wires them in a row. from is blank, or an earlier node.
+func (s *script) chain(flow, from string, nodes ...string) {
+	for _, text := range nodes {
+		fields := strings.Fields(text)
+		s.add("DEFINE FNODE(%s) FLOW(%s) NTYPE(%s) %s", fields[0], flow, fields[1], strings.Join(fields[2:], " "))
+		if from != "" {
+			s.add("DEFINE FWIRE(%s) FROM(%s) TO(%s)", flow, from, fields[0])
+		}
+		from = fields[0]
+	}
+}
+
+func (n *node) defineFlows(s *script) {
+	s.add("DEFINE QLOCAL(ASK)")
+	s.add("DEFINE FLOW(ANSWER)")
+	s.chain("ANSWER", "", "IN MQINPUT QNAME(ASK)", "OUT MQREPLY")
+	s.add("START FLOW(ANSWER)")
+	if !isFirst(n) {
+		return
+	}
+	for _, queue := range []string{"BOOK", "DONE", "REPLY.COPY"} {
+		s.add("DEFINE QLOCAL(%s)", queue)
+	}
+	s.add("DEFINE QLOCAL(REPLY) STREAMQ(REPLY.COPY)") // the copies tell the oracle when the replies arrived
+	s.add("DEFINE ESQL(RESULT) SOURCE('%s')", strings.Join(mqsc.SourceLines([]byte(resultModule)), ""))
+	*s = append(*s, fanIn("Result", 2)...)
+	s.add("DEFINE FLOW(FANOUT) ADDINST(2)")
+	s.chain("FANOUT", "", "IN MQINPUT QNAME(BOOK)", fmt.Sprintf("CONTROL AGGRCTL AGGRNAME(G) TIMEOUT(%.0f)", aggregationTimeout.Seconds()))
+	for _, o := range n.w.nodes {
+		queue := "ASK"
+		if o != n {
+			queue += "." + o.name
+			s.add("DEFINE QREMOTE(%s) RNAME(ASK) RQMNAME(%s)", queue, o)
+		}
+		s.chain("FANOUT", "CONTROL", fmt.Sprintf("ASK.%s MQOUTPUT QNAME(%s) REQUEST(YES) REPLYQ(REPLY)", o, queue),
+			fmt.Sprintf("ASKED.%s AGGRREQ FOLDER('%[1]s')", o))
+	}
+	s.add("START FLOW(FANOUT)")
+}
+
+func fanIn(module string, additionalThreads int) (s script) {
+	s.add("DEFINE FLOW(FANIN) ESQL(RESULT) ADDINST(%d) REPLACE", additionalThreads)
+	s.chain("FANIN", "", "IN MQINPUT QNAME(REPLY)", "COLLECT AGGREPLY AGGRNAME(G)", "RESULT COMPUTE MODULE('"+module+"')",
+		"OUT MQOUTPUT QNAME(DONE) PERSIST(YES)")
+	s.add("DEFINE FWIRE(FANIN) FROM(COLLECT) FTERM(TIMEOUT) TO(RESULT)")
+	s.add("START FLOW(FANIN)")
+	return s
+}

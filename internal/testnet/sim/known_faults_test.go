@@ -1,0 +1,56 @@
+package sim
+
+import "github.com/qmgrd/qmgrd/internal/mqi"
+
+// knownFault is a wrong result that the product still has. Its fix removes the entry. SIM_STRICT makes entries fail.
+type knownFault struct {
+	name   string
+	covers func(violation) bool
+}
+
+var knownFaults = []knownFault{
+	// A new child and its hierarchy miss each other's publications until the publisher has heard of the join.
+	{"join-loses", func(v violation) bool {
+		return v.isLostPublication() && v.inTransit(join).separating(v).begunBy(v.message.ended).exist()
+	}},
+	// A retained publication that is in transit during a join does not cross the new relation.
+	{"join-retained", func(v violation) bool { return v.is(notRetained) && v.sincePut(join).separating(v).exist() }},
+	// A change of PARENT ends the old relation before the new one works.
+	{"move-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(move).separating(v).exist() }},
+	{"typo-loses", func(v violation) bool {
+		return v.isLostPublication() && v.inTransit(mistypeParent).separating(v).exist()
+	}},
+	{"move-retained", func(v violation) bool {
+		return v.is(notRetained) && v.sincePut(move, mistypeParent, leaveHierarchy).separating(v).exist()
+	}},
+	// A re-created or restored queue manager takes subscriptions and relations that it does not know yet for absent.
+	{"recreate-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(recreate).exist() }},
+	{"restore-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(restore).exist() }},
+	{"recovery-retained", func(v violation) bool {
+		return v.is(notRetained) && v.node != v.message.sender && v.inTransit(recreate, restore).exist()
+	}},
+	{"recovery-dead-letters", func(v violation) bool {
+		return v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, mqi.MQRC_CLUSTER_RESOLUTION_ERROR, mqi.MQRC_NO_SUBSCRIPTION) &&
+			v.inPeriod(recreate, restore).exist()
+	}},
+	// The version of a retained publication disappears with it, so a neighbor can bring an older one back.
+	{"restart-revives", func(v violation) bool {
+		return v.is(wentBack) && v.thisOrLater(func(m *message) bool {
+			return !m.persistent && v.sincePut(restart, crash).on(v.node).unrepairedAt(m.sent).exist()
+		})
+	}},
+	{"removal-revives", func(v violation) bool {
+		return v.is(wentBack) && (v.clears().on(v.node).exist() || v.thisOrLater(func(m *message) bool { return m.expires }))
+	}},
+	// A fan-in charges an outage of its output queue to the replies.
+	{"result-queue", func(v violation) bool {
+		return v.is(replyIgnored, lost) && v.message.kind == booking && v.inTransit(blockResultQueue).exist()
+	}},
+	// After a stop in the middle of a redeployment, the part of the flow that was defined starts, and drops replies and results.
+	{"half-deployed", func(v violation) bool {
+		interrupted := func(d *disturbance) bool {
+			return v.inTransit(restart, crash).on(d.node).begunBy(d.repaired).unrepairedAt(d.began).exist()
+		}
+		return v.is(replyIgnored, lost) && v.message.kind == booking && v.inTransit(redeploy).where(interrupted).exist()
+	}},
+}

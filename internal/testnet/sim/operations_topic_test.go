@@ -1,0 +1,52 @@
+package sim
+
+import (
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+const (
+	clearTopic   = "clear a retained publication"
+	disableTopic = "disable a topic"
+)
+
+var topicOperations = []operation{
+	{name: "subscribe for a while", traffic: []traffic{unwatched, unwatched}, run: action.subscribe},
+	{name: "define a subscription for a while", claim: "subscription", traffic: []traffic{unwatched}, run: func(a action) {
+		a.define("SUB(BRIEF)", "DEST(SINK) TOPICSTR('"+pick(a.rand, "#", "t/#", "t/news/#", "t/+/A/#", "t/unwatched/#")+"')")
+	}},
+	{name: "subscribe or unsubscribe", run: func(a action) {
+		a.once(pick(a.rand, "DEFINE SUB(OPTIONAL) TOPICSTR('t/optional') DEST(IN)", "DELETE SUB(OPTIONAL)"))
+	}},
+	{name: clearTopic, run: func(a action) {
+		a.object = pick(a.rand, a.w.retainedTopics()...)
+		a.once("CLEAR TOPICSTR('" + a.object + "') CLRTYPE(RETAINED)")
+	}},
+	{name: "change TREELIFE", run: func(a action) {
+		a.change("ALTER QMGR TREELIFE("+pick(a.rand, "0", "1", "60")+")", "ALTER QMGR TREELIFE("+pick(a.rand, "1", "1800")+")")
+	}},
+	{name: "refresh the proxy subscriptions", run: func(a action) { a.once("REFRESH QMGR TYPE(PROXYSUB)") }},
+	{name: "change PSMODE", run: func(a action) {
+		a.change("ALTER QMGR PSMODE("+pick(a.rand, "COMPAT", "DISABLED")+")", "ALTER QMGR PSMODE(ENABLED)")
+	}},
+	{name: "force a proxy subscription", claim: "topic", run: func(a action) {
+		a.define("TOPIC(FORCED)", "PROXYSUB(FORCE) TOPICSTR('t/"+pick(a.rand, "news", "state", "optional", "unwatched")+"')")
+	}},
+	{name: disableTopic, claim: "topic", run: func(a action) {
+		a.define("TOPIC(CLOSED)", "TOPICSTR('t/news') "+pick(a.rand, "PUB", "SUB")+"(DISABLED)")
+	}},
+}
+
+func (a action) subscribe() {
+	p := a.node.process.Load()
+	p.connect(func(c *qmgr.Conn) {
+		sd := mqi.DefaultSD()
+		sd.Options, sd.ObjectString = mqi.MQSO_CREATE|mqi.MQSO_MANAGED, pick(a.rand, "t/unwatched/#", "t/unwatched/#", "t/optional")
+		_, _, err := c.Subscribe(background, &sd, 0)
+		if err == nil {
+			a.w.tell("%s: an application subscribes to %s", a.node, sd.ObjectString)
+			p.sleep(a.lasts)
+			a.w.tell("%s: its subscription to %s ends", a.node, sd.ObjectString)
+		}
+	})
+}

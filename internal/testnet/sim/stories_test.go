@@ -1,0 +1,139 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
+
+// A story has fixed steps. The oracle judges it as it does a generated history.
+
+func network(nodes ...nodeShape) shape {
+	return shape{nodes: nodes, route: "DIRECT", high: true, deadQueue: true, latency: time.Millisecond, syncTime: time.Millisecond}
+}
+
+var (
+	parentAndChild = network(nodeShape{}, nodeShape{})
+	twoChildren    = network(nodeShape{}, nodeShape{}, nodeShape{})
+	newcomer       = network(nodeShape{}, nodeShape{}, nodeShape{late: true})
+	repositories   = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true})
+)
+
+// put sends one message, and gives it time to arrive.
+func (n *node) put(b burst) {
+	b.from, b.count = n.index, 1
+	check(n.w.send(b))
+	time.Sleep(time.Second)
+}
+
+// undergo starts an operation, whose repair comes later.
+func (n *node) undergo(operation string, lasts time.Duration) {
+	n.w.step(step{operation: operation, node: n.index, lasts: lasts, pause: time.Second})
+}
+
+func (n *node) subscribeOnce(topic string) {
+	n.insist("DEFINE SUB(BRIEF) DEST(SINK) TOPICSTR('" + topic + "')")
+	time.Sleep(time.Second)
+	n.insist("DELETE SUB(BRIEF)")
+	time.Sleep(time.Second)
+}
+
+var stories = []struct {
+	name  string
+	shape shape
+	steps func(w *world, a, b *node)
+}{
+	{"join-loses", newcomer, func(w *world, a, b *node) {
+		a.insist("STOP CHANNEL(A.B)")
+		w.nodes[2].undergo(join, 0)
+		b.put(burst{kind: published, persistent: true})
+		a.insist("START CHANNEL(A.B)")
+	}},
+	{"join-retained", newcomer, func(w *world, _, b *node) {
+		b.put(burst{kind: retained, persistent: true})
+		b.insist("STOP CHANNEL(B.A)")
+		time.Sleep(time.Second)
+		b.put(burst{kind: retained, persistent: true})
+		w.nodes[2].undergo(join, 0)
+		b.insist("START CHANNEL(B.A)")
+	}},
+	{"restart-revives", parentAndChild, func(_ *world, a, b *node) {
+		b.put(burst{kind: retained})
+		a.insist("ALTER QLOCAL(" + publicationQueue + ") GET(DISABLED)")
+		b.put(burst{kind: retained})
+		b.undergo(restart, 0)
+		time.Sleep(2 * time.Minute)
+		a.insist("ALTER QLOCAL(" + publicationQueue + ") GET(ENABLED)")
+	}},
+	{"removal-revives", parentAndChild, func(_ *world, a, b *node) {
+		a.put(burst{kind: unwatched, persistent: true})
+		b.subscribeOnce("t/unwatched/A")
+		a.put(burst{kind: unwatched, persistent: true, expires: true})
+		time.Sleep(2 * lifetime)
+		a.subscribeOnce("t/unwatched/A")
+	}},
+	{"recreate-loses", twoChildren, func(w *world, a, b *node) {
+		a.undergo(recreate, time.Minute)
+		b.put(burst{kind: published, persistent: true})
+		defer w.cut(w.nodes[2], a)()
+		time.Sleep(2 * time.Minute)
+	}},
+	{"typo-loses", parentAndChild, func(_ *world, a, b *node) {
+		b.undergo(mistypeParent, time.Minute)
+		a.put(burst{kind: published, persistent: true})
+	}},
+	{"result-queue", parentAndChild, func(w *world, a, b *node) {
+		outage := w.begin(operationNamed(blockResultQueue), a, b)
+		a.insist("ALTER QLOCAL(DONE) PUT(DISABLED)")
+		a.put(burst{kind: booking})
+		a.insist("ALTER QLOCAL(DONE) PUT(ENABLED)")
+		outage.repaired = time.Now()
+		time.Sleep(2 * aggregationTimeout)
+	}},
+}
+
+// A story with the name of a known fault must show it. Once that entry is removed, the story guards the fix.
+func TestStories(t *testing.T) {
+	for _, s := range stories {
+		t.Run(s.name, func(t *testing.T) {
+			w := simulate(t, s.shape, func(w *world) { s.steps(w, w.nodes[0], w.nodes[1]) })
+			used := w.mustPass(t, knownFaults)
+			if slices.ContainsFunc(knownFaults, func(f knownFault) bool { return f.name == s.name }) && !used["known fault: "+s.name] {
+				t.Errorf("the oracle does not see this fault; if it is fixed, remove it from knownFaults\n%s", w.history(false))
+			}
+		})
+	}
+}
+
+func (w *world) mustPass(t *testing.T, faults []knownFault) (used map[string]bool) {
+	t.Helper()
+	failures, used := w.judge(faults)
+	if len(failures) > 0 {
+		t.Errorf("%s\n%s", w.history(false), w.report(failures))
+	}
+	return used
+}
+
+func TestIdleClusterSetsNoShortTimers(t *testing.T) {
+	simulate(t, repositories, func(w *world) {
+		time.Sleep(time.Minute)
+		w.nodes[0].shortWaits.Store(0)
+		time.Sleep(time.Hour)
+		if count := w.nodes[0].shortWaits.Load(); count > 100 {
+			t.Errorf("A polled %d times in an hour", count)
+		}
+	}).mustPass(t, nil)
+}
+
+// After 90 days, each has removed the other.
+func TestFullRepositoriesRejoinAfterALongCut(t *testing.T) {
+	testtier.Long(t)
+	apart := time.Duration(testtier.Rounds(1, 92)) * day
+	simulate(t, repositories, func(w *world) {
+		w.limit.Reset(apart + 5*day)
+		defer w.cut(w.nodes[0], w.nodes[1])()
+		time.Sleep(apart)
+	}).mustPass(t, nil)
+}
