@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web/api"
@@ -53,7 +54,7 @@ func addCompletion(c *cobra.Command) {
 
 // localDataDir is false if the command goes to a queue manager elsewhere, whose names are not known here.
 func localDataDir(c *cobra.Command) (dir string, local bool) {
-	dir, err := dataDir(c)
+	dir, err := cli.DataDir(c)
 	return dir, err == nil && !c.Flags().Changed("connect")
 }
 
@@ -72,7 +73,7 @@ func queueNames(c *cobra.Command, qm, prefix string) (names []string) {
 	if !local {
 		return nil
 	}
-	cl, err := connect(dir, qm)
+	cl, err := cli.Connect(dir, qm)
 	if err != nil {
 		return nil
 	}

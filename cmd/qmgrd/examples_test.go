@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 )
 
 func TestEveryCommandHasAnExample(t *testing.T) {
@@ -17,24 +19,34 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 			check(sub)
 		}
 	}
-	check(new(env).root())
-	for name := range usages {
-		_, lines, _ := strings.Cut(helpOf(name), "\nExamples:\n")
+	check(newRoot(new(cli.Env)))
+	for _, program := range programs {
+		name := program.Name
+		_, lines, _ := strings.Cut(program.Help, "\nExamples:\n")
 		if !strings.Contains(lines, name) {
 			t.Errorf("%s has no example", name)
 		}
 	}
 }
 
+// examplesOf returns the examples of a command and of all below it.
+func examplesOf(c *cobra.Command) []string {
+	all := []string{c.Example}
+	for _, sub := range c.Commands() {
+		all = append(all, examplesOf(sub)...)
+	}
+	return all
+}
+
 func TestExamplesHaveValidFlagsAndArguments(t *testing.T) {
-	for _, lines := range examples {
-		for _, line := range lines {
+	for _, lines := range examplesOf(newRoot(new(cli.Env))) {
+		for line := range strings.Lines(lines) {
 			_, args, ok := strings.Cut(line, "qmgrd ")
 			if !ok {
 				continue
 			}
 			args, _, _ = strings.Cut(args, "<")
-			root := new(env).root()
+			root := newRoot(new(cli.Env))
 			nameArgs(root)
 			c, rest, err := root.Find(strings.Fields(args))
 			if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/creack/pty"
 
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -83,7 +84,7 @@ func TestTheUsualSearchesFindAnOpenUnitOfWork(t *testing.T) {
 		t.Error(&out)
 	}
 
-	c, err := connect(n.DataDir, "QM1")
+	c, err := cli.Connect(n.DataDir, "QM1")
 	if err != nil {
 		t.Fatal(err)
 	}

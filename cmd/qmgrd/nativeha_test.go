@@ -145,9 +145,9 @@ func TestNativeHACommands(t *testing.T) {
 	testnet.Eventually(t, "gamma to name alpha", func() bool { return gamma.shows("alpha", "qmgrd", "status") })
 	gamma.want(exitNotActive, "no active instance", "chkmqready", "QM1")
 	gamma.want(0, "", "chkmqhealthy", "QM1")
-	gamma.env = []string{inSyncVariable + "=100000"}
+	gamma.env = []string{"MQ_NATIVE_HA_IN_SYNC_TIMEOUT=100000"}
 	gamma.want(1, "not in sync", "chkmqstarted", "QM1")
-	gamma.env = []string{inSyncVariable + "=0"}
+	gamma.env = []string{"MQ_NATIVE_HA_IN_SYNC_TIMEOUT=0"}
 	gamma.want(0, "", "chkmqstarted", "QM1")
 	gamma.env = nil
 
@@ -333,7 +333,7 @@ func TestInitContainerPreparesTheVolume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if owner := info.Sys().(*syscall.Stat_t).Uid; os.Geteuid() == 0 && owner != imageUser {
+	if owner := info.Sys().(*syscall.Stat_t).Uid; os.Geteuid() == 0 && owner != 1001 {
 		t.Errorf("the volume belongs to uid %d", owner)
 	}
 }

@@ -4,11 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -52,12 +50,5 @@ func TestSurvivesItsLogReaderAndHangup(t *testing.T) {
 			check(cmd.Process.Signal(syscall.SIGTERM))
 			check(cmd.Wait())
 		})
-	}
-}
-
-func TestExportToATerminalMasksControls(t *testing.T) {
-	got, err := io.ReadAll(maskControls(strings.NewReader("SUB('é\x1b[2J\u009b')\n")))
-	if string(got) != "SUB('é.[2J.')\n" || err != nil {
-		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,11 +22,12 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 			}
 		}
 	}
-	for name, flags := range map[string][]mqFlag{"crtmqm": crtFlags, "strmqm": strFlags, "endmqm": endFlags, "dltmqm": dltFlags,
-		"dspmq": dspmqFlags, "dmpmqcfg": cfgFlags, "dspmqver": verFlags, "setmqaut": autFlags, "dspmqaut": autFlags,
-		"dspmqtrn": dspmqtrnFlags, "rsvmqtrn": rsvmqtrnFlags, "runmqchl": runmqchlFlags, "runmqlsr": runmqlsrFlags,
-		"endmqlsr": endmqlsrFlags, "dspmqrte": dspmqrteFlags, "dmpmqmsg": dmpmqmsgFlags,
-		"amqsevt": evtFlags, "amqsmon": monFlags} {
+	notCompared := strings.Fields("amqsstop runmqtmc runmqtrm runmqdlq strmqcsv endmqcsv")
+	for _, program := range programs {
+		name, flags := program.Name, program.Flags
+		if len(flags) == 0 || slices.Contains(notCompared, name) {
+			continue
+		}
 		c := rows[name]
 		if c == nil {
 			t.Errorf("no row for %s", name)
@@ -34,26 +36,27 @@ func TestCommandFlagsAreDocumented(t *testing.T) {
 		for _, f := range flags {
 			col := 2
 			switch {
-			case f.refused != "":
+			case f.Refused != "":
 				col = 4
-			case f.inert:
+			case f.Ignored:
 				col = 3
-			case name == "dspmqaut" && f.name == "-remove": // only setmqaut uses it
-			case !regexp.MustCompile(`(?m)^  (\S.*, )?` + trimEq(f.name) + `[ ,]`).MatchString(helpOf(name)):
-				t.Errorf("help.txt does not explain %s %s", name, trimEq(f.name))
+			case name == "dspmqaut" && f.Name == "-remove": // only setmqaut uses it
+			case !regexp.MustCompile(`(?m)^  (\S.*, )?` + f.Name + `[ ,]`).MatchString(program.Help):
+				t.Errorf("the help does not explain %s %s", name, f.Name)
 			}
-			flag := "`" + trimEq(f.name)
+			flag := "`" + f.Name
 			if !strings.Contains(c[col], flag+"`") && !strings.Contains(c[col], flag+" ") {
-				t.Errorf("%s %s is not in column %d: %s", name, trimEq(f.name), col, c[col])
+				t.Errorf("%s %s is not in column %d: %s", name, f.Name, col, c[col])
 			}
 		}
 	}
-	for name := range programs {
-		if usages[name] == "" {
+	for _, program := range programs {
+		name := program.Name
+		if program.Usage == "" {
 			t.Errorf("%s has no usage", name)
 		}
-		if !regexp.MustCompile(`^[A-Z].*\.\n\n`).MatchString(helpOf(name)) {
-			t.Errorf("help.txt does not begin with the purpose of %s", name)
+		if !regexp.MustCompile(`^[A-Z].*\.\n\n`).MatchString(program.Help) {
+			t.Errorf("the help does not begin with the purpose of %s", name)
 		}
 	}
 }

@@ -1,33 +1,93 @@
 package main
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/spf13/cobra"
 
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/configure"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/diagnose"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/messaging"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/restore"
 	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
-// root builds the command tree.
-func (e *env) root() *cobra.Command {
+// programs are the MQ programs. qmgrd links creates a link for each.
+var programs = []*cli.Program{
+	control.Crtmqm, control.Strmqm, control.Endmqm, control.Dspmq, control.Dltmqm, control.Dspmqver, control.Runmqserver,
+	control.Amqsstop, control.Chkmqready, control.Chkmqhealthy, control.Chkmqstarted, control.Strmqcsv, control.Dspmqcsv,
+	control.Endmqcsv,
+	configure.Dmpmqcfg, configure.Setmqaut, configure.Dspmqaut, configure.Runmqchl, configure.Runmqlsr, configure.Endmqlsr,
+	messaging.Dmpmqmsg, messaging.Amqsput, messaging.Amqsget, messaging.Amqsbcg, messaging.Amqsputc, messaging.Amqsgetc,
+	messaging.Amqsbcgc, messaging.Amqsevt, messaging.Amqsmon, messaging.Amqspub, messaging.Amqssub, messaging.Runmqtmc,
+	messaging.Runmqtrm, messaging.Runmqdlq,
+	diagnose.Dspmqrte, diagnose.Mqrc,
+	restore.Dspmqtrn, restore.Rsvmqtrn,
+}
+
+// newRoot builds the command tree.
+func newRoot(e *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "qmgrd",
 		Short: "a queue manager for unchanged MQ programs and MQSC scripts",
 		Long: "qmgrd runs queue managers for unchanged MQ client applications and MQSC scripts.\n" +
 			"Exit codes: 0 success, 10 the queue manager rejected a request, 20 the command could not run.",
+		Example: cli.Examples(
+			"qmgrd start QM1 --create --detach",
+			"echo 'DEFINE QLOCAL(ORDERS)' | runmqsc QM1",
+			"echo hello | qmgrd put QM1 ORDERS",
+			"qmgrd get QM1 ORDERS"),
 		Version:      daemon.Version,
 		SilenceUsage: true, SilenceErrors: true,
 	}
-	c.SetOut(e.stdout)
-	c.SetErr(e.stderr)
-	c.SetIn(e.stdin)
+	c.SetOut(e.Stdout)
+	c.SetErr(e.Stderr)
+	c.SetIn(e.Stdin)
 	c.PersistentFlags().String("data", "", "data `directory` (default $QMGRD_DATA, else /var/lib/qmgrd or ~/.local/state/qmgrd)")
-	addGroup(c, "Queue Manager", e.createCmd(), e.startCmd(), e.stopCmd(), e.statusCmd(), e.deleteCmd())
-	addGroup(c, "Messaging", e.putCmd(), e.getCmd(), e.browseCmd(), e.publishCmd(), e.subscribeCmd(), e.trigmonCmd(), e.dlqhandlerCmd())
-	addGroup(c, "Configuration", e.exportCmd(), e.diffCmd(), e.flowCmd(), e.userCmd(), e.setmqautCmd(), e.dspmqautCmd())
-	addGroup(c, "Diagnostic", e.topCmd(), e.explainCmd(), e.traceCmd(), e.changesCmd(), e.withSecurityCheck(e.checkCmd()))
-	addGroup(c, "Recovery", e.backupCmd(), e.restoreCmd(), e.trnCmd(), e.groupCmd(), e.recoveryCmd(), e.standaloneCmd(), e.markRestoredCmd())
-	c.AddCommand(e.linksCmd(), e.versionCmd())
-	addExamples(c)
+	addGroup(c, "Queue Manager",
+		control.CreateCommand(e),
+		control.StartCommand(e),
+		control.StopCommand(e),
+		control.StatusCommand(e),
+		control.DeleteCommand(e),
+	)
+	addGroup(c, "Messaging",
+		messaging.PutCommand(e),
+		messaging.GetCommand(e),
+		messaging.BrowseCommand(e),
+		messaging.PublishCommand(e),
+		messaging.SubscribeCommand(e),
+		messaging.TrigmonCommand(e),
+		messaging.DlqhandlerCommand(e),
+	)
+	addGroup(c, "Configuration",
+		configure.ExportCommand(e),
+		configure.DiffCommand(e),
+		configure.FlowCommand(e),
+		configure.UserCommand(e),
+		configure.SetmqautCommand(e),
+		configure.DspmqautCommand(e),
+	)
+	addGroup(c, "Diagnostic",
+		diagnose.TopCommand(e),
+		diagnose.ExplainCommand(e),
+		diagnose.TraceCommand(e),
+		diagnose.ChangesCommand(e),
+		diagnose.CheckCommand(e),
+	)
+	addGroup(c, "Recovery",
+		restore.BackupCommand(e),
+		restore.RestoreCommand(e),
+		restore.TrnCommand(e),
+		restore.GroupCommand(e),
+		restore.RecoveryCommand(e),
+		restore.StandaloneCommand(e),
+		restore.MarkRestoredCommand(e),
+	)
+	c.AddCommand(linksCommand(e), control.VersionCommand(e))
 	addCompletion(c)
 	return c
 }
@@ -41,11 +101,29 @@ func addGroup(root *cobra.Command, name string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// dataDir resolves --data.
-func dataDir(c *cobra.Command) (string, error) {
-	flag, err := c.Flags().GetString("data")
-	if err != nil {
-		return "", err
+// nameArgs makes every command of qmgrd say which argument is missing or too many, by its Use line.
+func nameArgs(root *cobra.Command) {
+	root.InitDefaultCompletionCmd()
+	for _, c := range root.Commands() {
+		if c.HasSubCommands() {
+			c.Args, c.RunE = unknownSubcommand, func(c *cobra.Command, _ []string) error { return c.Help() }
+			continue
+		}
+		if c.Args == nil || c.DisableFlagParsing {
+			continue
+		}
+		c.Args = cli.ArgsOf(c.Use)
 	}
-	return paths.DataDir(flag)
+}
+
+// unknownSubcommand rejects a mistyped subcommand, for which cobra would print help and report success.
+func unknownSubcommand(c *cobra.Command, args []string) error {
+	if len(args) == 0 || args[0] == "help" {
+		return nil
+	}
+	var names []string
+	for _, sub := range c.Commands() {
+		names = append(names, sub.Name())
+	}
+	return fmt.Errorf("unknown command %q; %s takes one of: %s", args[0], c.CommandPath(), strings.Join(names, ", "))
 }

@@ -141,12 +141,22 @@ type DetachError struct {
 	Code int
 	Text string
 	kind error
+
+	denied bool // the cause is EACCES
 }
 
 func (e *DetachError) Error() string { return e.Text }
 
 // Is lets a detached failure be told like one in the foreground.
-func (e *DetachError) Is(target error) bool { return target != nil && target == e.kind }
+func (e *DetachError) Is(target error) bool {
+	if target == syscall.EACCES {
+		return e.denied
+	}
+	return target != nil && target == e.kind
+}
+
+// deniedMark follows the code of a failure whose cause is EACCES.
+const deniedMark = ",denied"
 
 // failures are what a detached start may fail with that a command wants to tell, by the code it is written with.
 var failures = map[string]error{"running": qmdir.ErrRunning, "script": ErrScript, "missing": qmdir.ErrNoSuch, "name": qmdir.ErrBadName,
@@ -155,11 +165,12 @@ var failures = map[string]error{"running": qmdir.ErrRunning, "script": ErrScript
 // newDetachError takes what Failed wrote apart: a code, a colon, the text.
 func newDetachError(exit int, said string) *DetachError {
 	if code, text, ok := strings.Cut(said, ": "); ok {
+		code, denied := strings.CutSuffix(code, deniedMark)
 		if kind, ok := failures[code]; ok {
-			return &DetachError{exit, text, kind}
+			return &DetachError{exit, text, kind, denied}
 		}
 		if code == otherFailure {
-			return &DetachError{Code: exit, Text: text}
+			return &DetachError{Code: exit, Text: text, denied: denied}
 		}
 	}
 	return &DetachError{Code: exit, Text: said}
@@ -212,6 +223,9 @@ func (d *Detached) Failed(err error) {
 		if errors.Is(err, kind) {
 			code = c
 		}
+	}
+	if errors.Is(err, syscall.EACCES) {
+		code += deniedMark
 	}
 	d.say(code + ": " + err.Error())
 }

@@ -130,7 +130,7 @@ func (s *script) run(ctx context.Context, in io.Reader) error {
 		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s})
 	s.n = res.Commands
 	if err != nil && !errors.Is(err, ErrScript) {
-		err = fmt.Errorf("%w %s: %v", ErrScript, s.name, err)
+		err = fmt.Errorf("%w %s: %w", ErrScript, s.name, err)
 	}
 	return err
 }

@@ -148,7 +148,7 @@ func (o *CreateOptions) check() error {
 		return fmt.Errorf("%w: -p %d is not a port, use 1 to 65535", ErrBadOption, o.Port)
 	}
 	if err := nativeha.ValidName(o.Instance); err != nil && o.Instance != "" {
-		return fmt.Errorf("%w: %v", ErrBadOption, err)
+		return fmt.Errorf("%w: %w", ErrBadOption, err)
 	}
 	for flag, name := range map[string]string{"-u": o.DeadQ, "-d": o.DefXmitQ} {
 		if name == "" {
@@ -210,7 +210,7 @@ func (o CreateOptions) writeIni(dir string) error {
 			_, err = os.Stat(path)
 		}
 		if err != nil {
-			return fmt.Errorf("%w: %v", ErrBadOption, err)
+			return fmt.Errorf("%w: %w", ErrBadOption, err)
 		}
 		auto = append(auto, key[0]+"="+path)
 	}

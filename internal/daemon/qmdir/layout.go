@@ -35,6 +35,15 @@ var (
 	ErrStore = errors.New("the store failed")
 )
 
+// AdvisedError is an error with advice to create or start the queue manager, which not every command wants to give.
+type AdvisedError struct {
+	Err    error
+	Advice string
+}
+
+func (e *AdvisedError) Error() string { return e.Err.Error() + "; " + e.Advice }
+func (e *AdvisedError) Unwrap() error { return e.Err }
+
 const (
 	LockName  = "lock"
 	StateName = "qmstatus.json"
@@ -92,7 +101,7 @@ func Find(dataDir, qm string) (string, error) {
 	case err == nil:
 		return dir, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return "", fmt.Errorf("%w: %s in %s; create it with qmgrd create %s", ErrNoSuch, qm, dataDir, qm)
+		return "", &AdvisedError{Err: fmt.Errorf("%w: %s in %s", ErrNoSuch, qm, dataDir), Advice: "create it with qmgrd create " + qm}
 	case errors.Is(err, fs.ErrPermission):
 		return "", fmt.Errorf("%w: run the command as root, as the user of queue manager %s, or as a member of its administrators' "+
 			"group (qm.ini)", err, qm)

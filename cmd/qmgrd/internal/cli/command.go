@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+// Examples formats command lines for the help and the man page of a command.
+func Examples(lines ...string) string { return "  " + strings.Join(lines, "\n  ") }
+
+// DataDir resolves --data.
+func DataDir(c *cobra.Command) (string, error) {
+	flag, err := c.Flags().GetString("data")
+	if err != nil {
+		return "", err
+	}
+	return paths.DataDir(flag)
+}
+
+// InDataDir adapts a command whose first argument is a queue manager.
+func (e *Env) InDataDir(do func(dir, qm string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		dir, err := DataDir(c)
+		if err != nil {
+			return err
+		}
+		if err := e.ActAsOwner(dir, args[0]); err != nil {
+			return err
+		}
+		return do(dir, args[0])
+	}
+}
+
+// ArgsOf checks arguments against a usage such as "put QM QUEUE", "status [QM]" or "diff QM FILE...".
+func ArgsOf(use string) cobra.PositionalArgs {
+	var need []string
+	most := 0
+	for _, w := range strings.Fields(use)[1:] {
+		most++
+		if !strings.HasPrefix(w, "[") {
+			need = append(need, w)
+		}
+	}
+	return func(c *cobra.Command, args []string) error {
+		usage := "usage: qmgrd " + use + " (flags: qmgrd " + c.Name() + " --help)"
+		switch {
+		case len(args) < len(need):
+			return fmt.Errorf("%s is missing; %s", strings.Join(need[len(args):], " and "), usage)
+		case len(args) > most && !strings.Contains(use, "..."):
+			return fmt.Errorf("unexpected argument %q; %s", args[most], usage)
+		}
+		return nil
+	}
+}

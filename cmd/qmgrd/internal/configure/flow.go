@@ -1,0 +1,87 @@
+package configure
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/flow/flowimport"
+)
+
+// FlowCommand returns qmgrd flow.
+func FlowCommand(e *cli.Env) *cobra.Command {
+	c := &cobra.Command{Use: "flow", Short: "check, import and draw message flows"}
+	c.AddCommand(flowCheckCommand(e), flowImportCommand(e), flowDrawCommand(e))
+	return c
+}
+
+func flowCheckCommand(e *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:     "check PATH...",
+		Short:   "check ESQL and flow files without a queue manager",
+		Example: cli.Examples("qmgrd flow check booking.esql"),
+		Long: "Checks .esql, .msgflow, .subflow and .mqsc files, project folders, and .zip and .bar archives.\n" +
+			"Prints each problem as file:line:column. Exit codes: 0 no errors, 10 errors, 20 the input could not be read.",
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, paths []string) error {
+			problems, files, err := flowimport.Check(paths...)
+			if err != nil {
+				return err
+			}
+			err = reportProblems(e.Stdout, problems)
+			fmt.Fprintf(e.Stdout, "Files checked: %d. Errors: %d. Warnings: %d.\n", files, problems.Errors(), len(problems)-problems.Errors())
+			return err
+		},
+	}
+}
+
+func flowImportCommand(e *cli.Env) *cobra.Command {
+	var dir string
+	c := &cobra.Command{
+		Use:     "import PATH",
+		Short:   "convert an IBM toolkit project to an MQSC script",
+		Example: cli.Examples("qmgrd flow import Booking.zip -o booking", "runmqsc -f booking/flows.mqsc QM1"),
+		Long: "Converts a .msgflow file, a project folder, an interchange .zip or a source .bar to flows.mqsc and ESQL files.\n" +
+			"Exit codes: 0 all flows imported, 10 some were left out, 20 the input could not be read.",
+		Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error { return importFlows(e, args[0], dir) },
+	}
+	c.Flags().StringVarP(&dir, "output", "o", "", "`directory` to write to (required)")
+	_ = c.MarkFlagRequired("output") // fails only for an undefined flag
+	return c
+}
+
+func importFlows(e *cli.Env, path, dir string) error {
+	result, err := flowimport.Import(path)
+	if err != nil {
+		return err
+	}
+	if err := result.Write(dir); err != nil {
+		return err
+	}
+	err = reportProblems(e.Stderr, result.Problems)
+	for _, f := range result.LeftOut {
+		fmt.Fprintf(e.Stdout, "Left out flow %s.\n", f.Name)
+	}
+	for _, f := range result.Imported {
+		fmt.Fprintf(e.Stdout, "Imported flow %s.\n", f.Name)
+	}
+	if len(result.Imported) > 0 {
+		fmt.Fprintf(e.Stdout, "To define and start the flows: runmqsc -f %s QMGR\n", filepath.Join(dir, flowimport.ScriptName))
+	}
+	return err
+}
+
+// reportProblems prints problems and returns exit code 10 if any is an error.
+func reportProblems(w io.Writer, problems flowimport.Problems) error {
+	for _, p := range problems {
+		fmt.Fprintln(w, p)
+	}
+	if problems.Errors() > 0 {
+		return &cli.ExitError{Code: cli.ExitRefused}
+	}
+	return nil
+}

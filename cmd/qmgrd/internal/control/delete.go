@@ -1,0 +1,101 @@
+package control
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/group"
+	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/systemd"
+)
+
+// DeleteCommand returns qmgrd delete.
+func DeleteCommand(e *cli.Env) *cobra.Command {
+	var force bool
+	c := &cobra.Command{Use: "delete QM", Short: "delete a stopped queue manager and all its messages",
+		Example: cli.Examples("qmgrd delete QM1"),
+		Args:    cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			return withoutAdvice(remove(e, dir, args[0], force))
+		}}
+	c.Flags().BoolVar(&force, "force", false, "delete it even if its queue-sharing group may depend on it")
+	return c
+}
+
+func remove(e *cli.Env, dir, qm string, force bool) error {
+	member, notMember := LoadMember(dir, qm)
+	if notMember == nil && !force {
+		if err := group.CheckDelete(member); err != nil {
+			return cli.WithCode(cli.ExitRefused, err)
+		}
+	}
+	unit, _ := systemd.Find(e.Ctx, dir, qm) // only for advice
+	if err := qmdir.Delete(dir, qm); err != nil {
+		return err
+	}
+	if unit != nil && unit.HasFlag("--create") {
+		fmt.Fprintf(e.Stderr, "warning: the next start of its systemd unit creates %s again; run %s\n", qm, unit.Command("sudo systemctl disable --now"))
+	} else if unit != nil {
+		fmt.Fprintf(e.Stderr, "warning: %s still has a systemd unit; run %s\n", qm, unit.Command("sudo systemctl disable --now"))
+	}
+	if def, err := paths.Default(dir); err == nil && def == qm {
+		if err := paths.SetDefault(dir, ""); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(e.Stdout, "queue manager %s deleted\n", qm)
+	if notMember == nil {
+		fmt.Fprintf(e.Stdout, "group %s still lists it; if the group has other members, run qmgrd group evict %s\n", member.Group, qm)
+	}
+	return nil
+}
+
+var dltCodes = map[error]int{qmdir.ErrRunning: 5, qmdir.ErrNoSuch: 16, qmdir.ErrBadName: 72}
+
+// Dltmqm is the MQ program dltmqm.
+var Dltmqm = &cli.Program{
+	Name:  "dltmqm",
+	Usage: "dltmqm [-z] QM",
+	Flags: []cli.Flag{{Name: "-z", Quiet: true}},
+	Run:   dltmqm,
+	Help: `Delete a stopped queue manager.
+
+This removes its directory, with all messages, definitions, users and keys. It does
+not ask for confirmation.
+
+Options:
+  -z  print only errors
+
+Exit codes:
+  5   the queue manager is running
+  16  it does not exist
+  36  the arguments are invalid
+  71  any other failure
+  72  the name is invalid
+
+Examples:
+  dltmqm QM1`,
+}
+
+func dltmqm(e *cli.Env, p *cli.Parsed) error {
+	if len(p.Args) != 1 {
+		return cli.UsageError(errors.New("specify one queue manager"))
+	}
+	dir, err := paths.DataDir("")
+	if err != nil {
+		return cli.Coded(err, nil)
+	}
+	if err := remove(e, dir, p.Args[0], false); err != nil {
+		return cli.Coded(withoutAdvice(err), dltCodes)
+	}
+	fmt.Fprintf(e.Stdout, "IBM MQ queue manager '%s' deleted.\n", p.Args[0])
+	return nil
+}

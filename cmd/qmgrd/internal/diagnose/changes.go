@@ -1,0 +1,111 @@
+package diagnose
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/paths"
+)
+
+// ChangesCommand returns qmgrd changes.
+func ChangesCommand(e *cli.Env) *cobra.Command {
+	var since string
+	var asJSON bool
+	var q changelog.Query
+	c := &cobra.Command{Use: "changes QM [OBJECT]", Short: "show who changed definitions or discarded messages",
+		Example: cli.Examples("qmgrd changes QM1 --since 1h", "qmgrd changes QM1 'ORDERS*' --json"),
+		Long: "Show the change log, oldest entry first. The queue manager need not be running.\n" +
+			"OBJECT is the name of an object or user, or the profile of a record. It may end in *.",
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			if q.Limit < 1 || q.Limit > changelog.MaxEntries {
+				return fmt.Errorf("--limit %d: use 1 to %d", q.Limit, changelog.MaxEntries)
+			}
+			q.Object = cmp.Or(args[1:]...)
+			if q.Since, err = parseSince(since); err != nil {
+				return err
+			}
+			page, err := readChanges(e, dir, args[0], q)
+			if err != nil {
+				return err
+			}
+			return printChanges(e, page, asJSON, qmdir.IsReplicated(paths.Dir(paths.Locate(dir, args[0]), args[0])))
+		}}
+	c.Flags().StringVar(&since, "since", "", "only changes since this `time`: 90m, 1h, 7d, 2026-01-31 or '2026-01-31 14:00:00'")
+	c.Flags().IntVar(&q.Limit, "limit", 1000, "show the newest `N` changes")
+	c.Flags().BoolVar(&asJSON, "json", false, "print one line of JSON for each change")
+	return c
+}
+
+func parseSince(text string) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
+		return time.Now().AddDate(0, 0, -int(days)), nil
+	}
+	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
+		return time.Now().Add(-age), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("--since %s: use an age such as 1h or 7d, or a time such as '2026-01-31 14:00:00'", text)
+}
+
+// readChanges reads the files. An administrator who may not open them asks the queue manager.
+func readChanges(e *cli.Env, dataDir, qm string, q changelog.Query) (changelog.Page, error) {
+	cl, err := cli.Connect(dataDir, qm)
+	if err != nil {
+		return changelog.Page{}, err
+	}
+	page, err := changelog.Read(filepath.Join(paths.Dir(paths.Locate(dataDir, qm), qm), qmdir.ErrorsDir), q)
+	if !errors.Is(err, fs.ErrPermission) {
+		return page, err
+	}
+	return cl.Changes(e.Ctx, q)
+}
+
+func printChanges(e *cli.Env, page changelog.Page, asJSON, replicated bool) (err error) {
+	for _, entry := range page.Entries {
+		if asJSON {
+			err = e.PrintJSON(entry, "")
+		} else {
+			_, err = io.WriteString(e.Stdout, entry.Text())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(page.Entries) == 0 && !asJSON {
+		fmt.Fprintln(e.Stderr, "No recorded change matches.")
+		if replicated {
+			fmt.Fprintln(e.Stderr, "Each instance has its own log of the changes made while it was active; run this command on the other instances too.")
+		}
+	}
+	if page.More {
+		fmt.Fprintln(e.Stderr, "There are older changes; raise --limit to see them.")
+	}
+	if page.Damaged > 0 {
+		fmt.Fprintf(e.Stderr, "warning: %s of the change log could not be read\n", cli.Counted(page.Damaged, "line"))
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package diagnose
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/chzyer/readline"
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/top"
+	"github.com/qmgrd/qmgrd/internal/web/api"
+)
+
+// qmgrd top: what a queue manager does, on a screen that is drawn every second, or as text and JSON for scripts.
+
+// topFlags are the options of top.
+type topFlags struct {
+	once, json   bool
+	interval     time.Duration
+	sort, filter string
+}
+
+// TopCommand returns qmgrd top.
+func TopCommand(e *cli.Env) *cobra.Command {
+	var f topFlags
+	c := &cobra.Command{Use: "top QM", Short: "watch the busiest queues, topics and connections",
+		Example: cli.Examples("qmgrd top QM1", "qmgrd top QM1 --once --sort depth"),
+		Long: "top shows connections, commits and disk syncs per second, the number of topics and its growth rate,\n" +
+			"what needs attention and why, and the busiest queues and topics. It refreshes every second.\n" +
+			"Empty, idle SYSTEM queues appear only with a filter or --json.\n\n" +
+			top.Keys + "\n\nWith --once it prints one snapshot and exits; with --json it prints one line of JSON per interval.",
+		Args: cobra.ExactArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			return runTop(e, dir, args[0], f)
+		}}
+	c.Flags().BoolVar(&f.once, "once", false, "print one snapshot after one interval, then exit")
+	c.Flags().BoolVar(&f.json, "json", false, "print JSON instead of the interactive display")
+	c.Flags().DurationVar(&f.interval, "interval", time.Second, "refresh interval")
+	c.Flags().StringVar(&f.sort, "sort", top.SortWords[0], "sort queues by busy, depth, full or name")
+	c.Flags().StringVar(&f.filter, "filter", "", "show only queues and topics whose name contains `text`")
+	return c
+}
+
+const (
+	minTopInterval = 100 * time.Millisecond
+	onceWidth      = 80
+)
+
+func runTop(e *cli.Env, dir, qm string, f topFlags) error {
+	v := top.NewView(f.filter)
+	if err := v.SetSort(f.sort); err != nil {
+		return err
+	}
+	if f.interval < minTopInterval {
+		return fmt.Errorf("--interval %v: the minimum is %v", f.interval, minTopInterval)
+	}
+	cl, err := cli.Connect(dir, qm)
+	if err != nil {
+		return err
+	}
+	var last atomic.Pointer[api.Top]
+	last.Store(&api.Top{})
+	fetch := func(ctx context.Context) (*api.Top, error) {
+		ctx, cancel := context.WithTimeout(ctx, topTimeout)
+		defer cancel()
+		t, err := cl.Top(ctx, last.Load())
+		if err == nil {
+			last.Store(t)
+		}
+		return t, err
+	}
+	if f.once || f.json {
+		return topPlain(e, v, f, fetch)
+	}
+	in, inOK := e.Stdin.(*os.File)
+	out, outOK := e.Stdout.(*os.File)
+	if !inOK || !outOK || !readline.IsTerminal(int(in.Fd())) || !readline.IsTerminal(int(out.Fd())) {
+		return errors.New("top requires a terminal: use --once or --json")
+	}
+	return top.Terminal(e.Ctx, v, f.interval, in, out, fetch)
+}
+
+// topTimeout bounds one question; a manager that is busy for so long is shown as not answering.
+const topTimeout = 5 * time.Second
+
+// topPlain prints pictures one after the other; the first needs two answers, since rates are differences.
+func topPlain(e *cli.Env, v *top.View, f topFlags, fetch func(context.Context) (*api.Top, error)) error {
+	enc := json.NewEncoder(e.MessageOutput(true))
+	for first := true; ; first = false {
+		t, err := fetch(e.Ctx)
+		if err != nil {
+			return err
+		}
+		v.Feed(t)
+		switch {
+		case first:
+		case f.json:
+			err = enc.Encode(v.Report())
+		default:
+			for _, l := range v.Text(onceWidth) {
+				if _, err = fmt.Fprintln(e.Stdout, l); err != nil {
+					break
+				}
+			}
+		}
+		if err != nil || f.once && !first {
+			return err
+		}
+		select {
+		case <-time.After(f.interval):
+		case <-e.Ctx.Done():
+			return nil
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package messaging
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
+	"github.com/qmgrd/qmgrd/internal/web/api"
+)
+
+// messageFlags are those of put, get and browse.
+type messageFlags struct {
+	persistent bool
+	priority   int
+	expiry     int
+	correlID   string
+	replyTo    string
+	count      int
+	wait       float64
+	json       bool
+	file       bool
+	decode     bool
+	raw        bool
+	format     string
+	properties []string
+}
+
+// check looks at what was typed before anything is asked of a queue manager.
+func (f *messageFlags) check(c *cobra.Command) error {
+	changed := func(name string) bool { return c.Flags().Lookup(name) != nil && c.Flags().Changed(name) }
+	id, err := hex.DecodeString(f.correlID)
+	switch {
+	case f.count < 0 || f.wait < 0:
+		return errors.New("--count and --wait must not be negative")
+	case changed("priority") && (f.priority < 0 || f.priority > 9):
+		return fmt.Errorf("--priority %d: use 0 to 9", f.priority)
+	case changed("expiry") && (f.expiry < 1 || f.expiry > math.MaxInt32):
+		return fmt.Errorf("--expiry %d: use a positive number of tenths of a second", f.expiry)
+	case err != nil || len(id) > 24:
+		return fmt.Errorf("--correlid %s: use up to 48 hexadecimal digits, two per byte", f.correlID)
+	case changed("format") && !strings.EqualFold(f.format, mqi.MQFMT_STRING) && !strings.EqualFold(f.format, "none"):
+		return fmt.Errorf("--format %s: use MQSTR for text, or none for bytes", f.format)
+	}
+	_, err = proptext.ParseAssignments(f.properties)
+	return err
+}
+
+// contentFlags adds the flags that put and publish share.
+func (f *messageFlags) contentFlags(c *cobra.Command) {
+	c.Flags().BoolVar(&f.file, "file", false, "send the whole input as one message, instead of one for each line")
+	c.Flags().StringVar(&f.format, "format", "", "`MQSTR` for text (a JMS TextMessage), or none for bytes (default: MQSTR, but none with --file)")
+	c.Flags().StringArrayVar(&f.properties, "property", nil, "set a property, as `NAME[:TYPE]=VALUE`; may be repeated. "+
+		"TYPE is string (default), boolean, byte, short, int, long, float or double")
+	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"MQSTR", "none"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+func (f *messageFlags) rawFlag(c *cobra.Command) {
+	c.Flags().BoolVar(&f.raw, "raw", false, "print as qmgrd 0.5.0 does: text is not converted, and a body may begin with an MQRFH2")
+}
+
+// converts reports whether bodies are printed for reading: without properties, and on a terminal in UTF-8.
+func (f *messageFlags) converts() bool { return !f.file && !f.raw }
+
+// sendsText reports whether put and publish use the format MQSTR.
+func (f *messageFlags) sendsText() bool {
+	return strings.EqualFold(f.format, mqi.MQFMT_STRING) || f.format == "" && !f.file
+}
+
+// describe returns what the flags of put and publish say of each message.
+func (f *messageFlags) describe(c *cobra.Command) api.Descriptor {
+	d := api.Descriptor{Expiry: f.expiry, CorrelID: f.correlID, ReplyTo: f.replyTo, Binary: !f.sendsText(), Properties: f.properties}
+	if c.Flags().Changed("persistent") {
+		d.Persistent = &f.persistent
+	}
+	if c.Flags().Changed("priority") {
+		d.Priority = &f.priority
+	}
+	return d
+}

@@ -1,0 +1,173 @@
+package messaging
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// publish and subscribe, and the sample programs amqspub and amqssub.
+
+// PublishCommand returns qmgrd publish.
+func PublishCommand(e *cli.Env) *cobra.Command {
+	var f messageFlags
+	var r remoteFlags
+	var retain bool
+	c := &cobra.Command{Use: "publish QM TOPIC", Short: "publish each line of standard input to a topic string",
+		Example: cli.Examples("echo 42 | qmgrd publish QM1 prices/apples --retain"),
+		Args:    cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := errors.Join(f.check(c), r.check()); err != nil {
+				return err
+			}
+			if r.on() {
+				return remotePut(e, c, &r, args[0], f, target{topic: args[1], retain: retain})
+			}
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			cl, err := cli.Connect(dir, args[0])
+			if err != nil {
+				return err
+			}
+			return send(e, cl.Publish, api.PutRequest{Topic: args[1], Retain: retain, Descriptor: f.describe(c)}, f)
+		}}
+	c.Flags().BoolVar(&retain, "retain", false, "retain the last line for later subscribers")
+	c.Flags().BoolVar(&f.persistent, "persistent", false, "publish persistent messages, or nonpersistent with =false (default: the topic's DEFPSIST)")
+	c.Flags().IntVar(&f.priority, "priority", 0, "priority, 0 to 9 (default: DEFPRTY of the topic)")
+	c.Flags().IntVar(&f.expiry, "expiry", 0, "expiry time in tenths of a second (default: unlimited)")
+	c.Flags().BoolVar(&f.json, "json", false, "print a JSON line with the messageId of each publication")
+	f.contentFlags(c)
+	r.remote(c)
+	return c
+}
+
+// SubscribeCommand returns qmgrd subscribe.
+func SubscribeCommand(e *cli.Env) *cobra.Command {
+	var f messageFlags
+	var r remoteFlags
+	var durable bool
+	var name, selector string
+	c := &cobra.Command{Use: "subscribe QM TOPIC", Short: "print a line for each publication to a topic string",
+		Example: cli.Examples("qmgrd subscribe QM1 'prices/#'", "qmgrd subscribe QM1 'prices/#' --durable --name WATCH --wait 5"),
+		Long: "Prints a line for each publication. TOPIC may contain wildcards: + matches one level, # any number.\n" +
+			"With --durable the subscription is created or resumed, and remains after the command exits.",
+		Args: cobra.ExactArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := errors.Join(f.check(c), r.check()); err != nil {
+				return err
+			}
+			if durable && name == "" {
+				return errors.New("--durable needs the subscription's --name")
+			}
+			if r.on() {
+				wait := mq.Forever
+				if c.Flags().Changed("wait") {
+					wait = time.Duration(f.wait * float64(time.Second))
+				}
+				return remoteSubscribe(e, &r, args[0], mq.SubOptions{Topic: args[1], Name: name, Durable: durable, Selector: selector}, f, wait)
+			}
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			request := api.SubscribeRequest{Topic: args[1], Name: name, Selector: selector, Durable: durable, Count: f.count}
+			if c.Flags().Changed("wait") {
+				request.WaitMillis = new(int64(f.wait * 1000))
+			}
+			cl, err := cli.Connect(dir, args[0])
+			if err != nil {
+				return err
+			}
+			n, err := cl.Subscribe(e.Ctx, request, func(line []byte, m *api.Message) error { return printMessage(e, line, m, f) })
+			if err != nil {
+				return err
+			}
+			if n < f.count {
+				return cli.WithCode(cli.ExitRefused, fmt.Errorf("%d of %d publications received on %s", n, f.count, args[1]))
+			}
+			return nil
+		}}
+	c.Flags().BoolVar(&durable, "durable", false, "create or resume a durable subscription")
+	c.Flags().StringVar(&name, "name", "", "subscription name")
+	c.Flags().StringVar(&selector, "selector", "", "only publications that match this SQL `condition`")
+	c.Flags().IntVar(&f.count, "count", 0, "stop after `N` publications")
+	c.Flags().Float64Var(&f.wait, "wait", 0, "stop after this many `seconds` without a publication (default: never)")
+	c.Flags().BoolVar(&f.json, "json", false, "print descriptor, properties and body as JSON, one publication per line")
+	c.Flags().BoolVar(&f.file, "file", false, "print bodies unchanged, without adding newlines")
+	f.rawFlag(c)
+	r.remote(c)
+	return c
+}
+
+// subscriberWait is how long amqssub waits for another publication, in seconds.
+const subscriberWait = 30
+
+// Amqspub is the MQ program amqspub.
+var Amqspub = &cli.Program{
+	Name:       "amqspub",
+	Usage:      "amqspub TOPIC [QM]",
+	Positional: true,
+	Run:        amqspub,
+	Help: `Publish each line of standard input to a topic string.
+
+An empty line ends the input. If an MQI call fails, the exit code is the low byte of
+its reason code.
+
+Examples:
+  echo 42 | amqspub prices/apples QM1`,
+}
+
+// amqspub publishes lines until an empty one or the end of input.
+func amqspub(e *cli.Env, p *cli.Parsed) error {
+	cl, topic, err := sample(e, "amqspub", p.Args)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(e.Stdout, "target topic is %s\n", topic)
+	in := *e
+	in.Stdin = untilBlank(e.Stdin)
+	if err := send(&in, cl.Publish, api.PutRequest{Topic: topic, Appl: "amqspub"}, messageFlags{}); err != nil {
+		return sampleError(err)
+	}
+	fmt.Fprintln(e.Stdout, "amqspub end\nSample AMQSPUBA end")
+	return nil
+}
+
+// Amqssub is the MQ program amqssub.
+var Amqssub = &cli.Program{
+	Name:       "amqssub",
+	Usage:      "amqssub TOPIC [QM]",
+	Positional: true,
+	Run:        amqssub,
+	Help: `Subscribe to a topic string and print the publications.
+
+It ends after 30 seconds without one. If an MQI call fails, the exit code is the low
+byte of its reason code.
+
+Examples:
+  amqssub 'prices/#' QM1`,
+}
+
+// amqssub prints publications until none has come for subscriberWait seconds.
+func amqssub(e *cli.Env, p *cli.Parsed) error {
+	cl, topic, err := sample(e, "amqssub", p.Args)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(e.Stdout, "waiting %d seconds for each publication to %s\n", subscriberWait, topic)
+	request := api.SubscribeRequest{Topic: topic, Appl: "amqssub", WaitMillis: new(int64(subscriberWait * 1000))}
+	_, err = cl.Subscribe(e.Ctx, request, sampleReceiver(e))
+	if err != nil {
+		return sampleError(err)
+	}
+	fmt.Fprintf(e.Stdout, "no more publications\namqssub end\nSample AMQSSUBA end\n")
+	return nil
+}

@@ -1,0 +1,176 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/vfs"
+)
+
+// BackupCommand returns qmgrd backup.
+func BackupCommand(e *cli.Env) *cobra.Command {
+	var output string
+	var acceptLoss bool
+	c := &cobra.Command{Use: "backup QM", Short: "write a consistent copy of a queue manager", Args: cobra.ExactArgs(1),
+		Example: cli.Examples("qmgrd backup QM1 -o qm1.bak"),
+		Long: "backup copies the definitions, persistent messages, users and keys of a running or stopped queue manager.\n" +
+			"It checks the store as restore does. An existing file is replaced only when the new backup is complete.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			if output == "" || output == "-" && cli.IsTerminal(e.Stdout) {
+				return errors.New("name the backup with -o FILE, or pipe it with -o -")
+			}
+			ctx, stop := signal.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			write := func(w io.Writer) error { return writeBackup(e, ctx, w, dir, args[0], acceptLoss) }
+			if output == "-" {
+				return write(e.Stdout)
+			}
+			if err := replaceFile(output, write); err != nil {
+				return err
+			}
+			fmt.Fprintf(e.Stdout, "queue manager %s backed up to %s\n", args[0], output)
+			return nil
+		}}
+	c.Flags().StringVarP(&output, "output", "o", "", "write to `file`, or - for standard output")
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "do not check the store, so that a damaged one is backed up too")
+	return c
+}
+
+// writeBackup verifies the archive as it writes it.
+func writeBackup(e *cli.Env, ctx context.Context, w io.Writer, dir, qm string, acceptLoss bool) error {
+	in, err := openBackup(ctx, dir, qm, acceptLoss)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	_, err = readArchive(e, io.TeeReader(in, w), (*backup.Reader).Verify)
+	return err
+}
+
+func openBackup(ctx context.Context, dir, qm string, acceptLoss bool) (io.ReadCloser, error) {
+	cl, err := cli.Connect(dir, qm)
+	if err != nil {
+		return nil, err
+	}
+	archive, err := cl.Backup(ctx, acceptLoss)
+	if errors.Is(err, qmdir.ErrNotRunning) {
+		return pipeFrom(ctx, func(w io.Writer) error { return qmdir.BackupStopped(ctx, w, dir, qm, acceptLoss) }), nil
+	}
+	return archive, err
+}
+
+// pipeFrom returns what write produces. Reads fail as soon as ctx ends, even if write is blocked.
+func pipeFrom(ctx context.Context, write func(io.Writer) error) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() {
+		defer context.AfterFunc(ctx, func() { w.CloseWithError(context.Cause(ctx)) })()
+		w.CloseWithError(write(w))
+	}()
+	return r
+}
+
+// replaceFile writes a private file that takes its name only when it is complete and on disk.
+func replaceFile(name string, write func(io.Writer) error) error {
+	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", name)
+	}
+	return vfs.Replace(name, 0o600, func(f *os.File) error { return write(vfs.SyncInSteps(f)) })
+}
+
+// RestoreCommand returns qmgrd restore.
+func RestoreCommand(e *cli.Env) *cobra.Command {
+	var verifyOnly, acceptLoss bool
+	c := &cobra.Command{Use: "restore FILE", Short: "re-create a queue manager from a backup", Args: cobra.ExactArgs(1),
+		Example: cli.Examples("qmgrd restore qm1.bak --verify", "qmgrd restore qm1.bak"),
+		Long: "restore re-creates the queue manager in FILE (- for standard input) in the data directory.\n" +
+			"It never overwrites a queue manager, and does not start the new one.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			use, outcome := func(r *backup.Reader) error { return qmdir.Restore(dir, r) }, "restored in "+dir
+			if verifyOnly {
+				use, outcome = func(r *backup.Reader) error { return qmdir.VerifyBackup(dir, r) }, "is intact"
+			} else if acceptLoss {
+				use = func(r *backup.Reader) error {
+					return qmdir.RestoreAcceptingLoss(dir, r, func(loss string) { fmt.Fprintln(e.Stderr, loss) })
+				}
+			}
+			ctx, stop := signal.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			in := pipeFrom(ctx, func(w io.Writer) error { return copyInput(e, w, args[0]) })
+			if !verifyOnly { // by then the file, which may be root's alone, is open
+				restore := use
+				use = func(r *backup.Reader) error {
+					if err := e.ActAsOwner(dir, ""); err != nil {
+						return err
+					}
+					return restore(r)
+				}
+			}
+			defer in.Close()
+			manifest, err := readArchive(e, in, use)
+			if err == nil {
+				fmt.Fprintf(e.Stdout, "backup of queue manager %s from %s %s\n", manifest.QueueManager, manifest.Created.Format(time.RFC3339), outcome)
+			}
+			if err == nil && !verifyOnly {
+				for _, name := range qmdir.MissingFiles(dir, manifest.QueueManager) {
+					fmt.Fprintf(e.Stderr, "warning: qm.ini names %s, which is not in the backup and cannot be read here; provide it before starting\n", name)
+				}
+			}
+			return err
+		}}
+	c.Flags().BoolVar(&verifyOnly, "verify", false, "check the backup in a temporary directory and restore nothing")
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "discard damaged messages, and the log from the first damage on")
+	c.MarkFlagsMutuallyExclusive("verify", "accept-loss")
+	return c
+}
+
+func copyInput(e *cli.Env, w io.Writer, name string) error {
+	in := e.Stdin
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		in = f
+	}
+	_, err := io.Copy(w, in)
+	return err
+}
+
+// readArchive passes an archive to use, and shows the progress on a terminal.
+func readArchive(e *cli.Env, in io.Reader, use func(*backup.Reader) error) (backup.Manifest, error) {
+	archive, err := backup.NewReader(in)
+	if err != nil {
+		return backup.Manifest{}, err
+	}
+	if cli.IsTerminal(e.Stderr) {
+		archive.Progress = func(done, total int64) {
+			fmt.Fprintf(e.Stderr, "\r%s: %3d%% of %.1f MiB", archive.QueueManager, 100*done/max(total, 1), float64(total)/(1<<20))
+		}
+		defer fmt.Fprintln(e.Stderr)
+	}
+	if err = use(archive); err == nil && archive.GroupMember {
+		fmt.Fprintf(e.Stderr, "note: this backup has no shared messages (see qmgrd group backup); after a restore, run qmgrd group join %s --qsg GROUP\n",
+			archive.QueueManager)
+	}
+	return archive.Manifest, err
+}

@@ -1,0 +1,88 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
+	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/group"
+	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+const evictLimit = 20 * time.Second
+
+// GroupCommand returns qmgrd group.
+func GroupCommand(e *cli.Env) *cobra.Command {
+	var force bool
+	leave := &cobra.Command{Use: "leave QM", Short: "take a stopped queue manager out of its group", Args: cobra.ExactArgs(1),
+		Example: cli.Examples("qmgrd group leave QM2"),
+		RunE:    e.InDataDir(func(dir, qm string) error { return leaveGroup(e, dir, qm, force) })}
+	leave.Flags().BoolVar(&force, "force", false, "leave even if the group is unreachable or shared messages would be lost")
+	var via string
+	evict := &cobra.Command{Use: "evict QM", Short: "remove a member that will not come back", Args: cobra.ExactArgs(1),
+		Example: cli.Examples("qmgrd group evict QM3 --via QM1"),
+		RunE:    e.InDataDir(func(dir, qm string) error { return evictMember(e, dir, qm, via) })}
+	evict.Flags().StringVar(&via, "via", "", "use the group and credentials of this local `member`")
+	c := &cobra.Command{Use: "group", Short: "manage and recover a queue-sharing group"}
+	c.AddCommand(control.GroupJoinCommand(e), leave, evict,
+		groupRecoverCommand(e), groupBackupCommand(e), groupRestoreCommand(e), groupRekeyCommand(e))
+	return c
+}
+
+// leaveGroup runs the queue manager briefly, without listeners, to resolve its work and hand over its etcd node.
+func leaveGroup(e *cli.Env, dataDir, qm string, force bool) error {
+	c, err := control.LoadMember(dataDir, qm)
+	if err != nil {
+		return err
+	}
+	stops := make(chan daemon.StopRequest, 1)
+	var service *group.Service
+	refused := daemon.ErrCancelled
+	err = daemon.Run(e.Ctx, daemon.Options{Name: qm, Stops: stops, DataDir: dataDir, NoAutoStart: true, Log: io.Discard, LogLevel: zerolog.InfoLevel,
+		OpenGroup: func(dir string, o *qmgr.Options) (_ obs.Source, err error) {
+			service, err = group.New(dir, o)
+			return service.Samples, err
+		},
+		Ready: func() {
+			refused = service.Leave(changelog.WithActor(e.Ctx, e.Actor("qmgrd group leave")), force)
+			stops <- daemon.StopRequest{Mode: store.Quiesce, Why: "a command"}
+		}})
+	if err = cmp.Or(err, cli.WithCode(cli.ExitRefused, refused)); err == nil {
+		fmt.Fprintf(e.Stdout, "%s has left queue-sharing group %s\n", qm, c.Group)
+	}
+	return err
+}
+
+func evictMember(e *cli.Env, dataDir, qm, via string) error {
+	c, err := control.LoadMember(dataDir, cmp.Or(via, qm))
+	if err != nil && via == "" {
+		members := control.GroupMembers(dataDir)
+		if len(members) == 0 || slices.ContainsFunc(members, func(m node.Config) bool { return m.Group != members[0].Group }) {
+			return fmt.Errorf("cannot tell the group of %s: name one of its members in %s with --via", qm, dataDir)
+		}
+		c, err = members[0], nil
+	}
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(e.Ctx, evictLimit)
+	defer cancel()
+	if err := node.Evict(ctx, c, qm); err != nil {
+		return cli.WithCode(cli.ExitRefused, err)
+	}
+	fmt.Fprintf(e.Stdout, "%s was evicted from queue-sharing group %s\n", qm, c.Group)
+	return nil
+}

@@ -1,0 +1,67 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+)
+
+// StandaloneCommand returns qmgrd standalone.
+func StandaloneCommand(e *cli.Env) *cobra.Command {
+	var acceptLoss bool
+	c := &cobra.Command{Use: "standalone QM", Short: "make an instance of a replicated queue manager an ordinary one", Args: cobra.ExactArgs(1),
+		Example: cli.Examples("qmgrd standalone QM1 --accept-loss"),
+		Long: "standalone takes a stopped instance out of its group, as after the loss of the other two disks. It applies the\n" +
+			"instance's whole log and comments out the NativeHA stanzas of qm.ini. Commits that only the other instances\n" +
+			"have are lost. Delete those instances: they must never run as the same queue manager again.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			if !acceptLoss {
+				return errors.New("this instance may lack commits that the other two acknowledged; repeat the command with --accept-loss")
+			}
+			if err := e.ActAsOwner(dir, args[0]); err != nil {
+				return err
+			}
+			advice := "delete its other instances before you start it"
+			if qmdir.NeverJoined(dir, args[0]) {
+				advice = "it is empty, because it never received the group's data. Do not delete the other instances if you need that data"
+			}
+			if err := qmdir.Standalone(dir, args[0]); err != nil {
+				return err
+			}
+			fmt.Fprintf(e.Stdout, "queue manager %s is no longer replicated; %s\n", args[0], advice)
+			return nil
+		}}
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "confirm that the newest commits may be lost")
+	return c
+}
+
+// MarkRestoredCommand returns qmgrd mark-restored.
+func MarkRestoredCommand(e *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "mark-restored QM", Short: "tell a replicated instance that its disk was restored", Args: cobra.ExactArgs(1),
+		Example: cli.Examples("qmgrd mark-restored QM1"),
+		Long: "mark-restored is for a stopped instance whose disk, file system or virtual machine was restored from a snapshot,\n" +
+			"which it cannot always detect. It then votes only after it has heard both other instances, so that it cannot\n" +
+			"help to elect one that lacks commits.",
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			if err := e.ActAsOwner(dir, args[0]); err != nil {
+				return err
+			}
+			if err := qmdir.MarkRestored(dir, args[0]); err != nil {
+				return err
+			}
+			fmt.Fprintf(e.Stdout, "this instance of %s is marked as restored; its next start needs both other instances\n", args[0])
+			return nil
+		}}
+}
