@@ -29,7 +29,8 @@ func TestRawGivesTheOutputOfTheFifthRelease(t *testing.T) {
 	testtier.Long(t)
 	released, addr := testnet.Released(t, testnet.FifthRelease), testnet.FreeAddr(t)
 	data := startWithScript(t, "DEFINE QLOCAL(Q)\nDEFINE QLOCAL(HIDING) PROPCTL(NONE)\n"+
-		"DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('mqm')\nALTER QMGR CHLAUTH(DISABLED) CONNAUTH(' ')", "--listen", addr)
+		"DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MCAUSER('mqm')\nALTER QMGR CHLAUTH(DISABLED) CONNAUTH(' ')\nREFRESH SECURITY",
+		"--listen", addr)
 	output := func(program, command string) string {
 		cmd := exec.Command(program, append(strings.Fields(command), "--data", data)...)
 		cmd.Stdin = strings.NewReader("hello\n")
