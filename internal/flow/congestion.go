@@ -45,6 +45,7 @@ func (w *worker) put(to mover.Destination, length int, call func() error) error 
 		failed := w.session.conn.FailedPut(to, mover.Reason(err), length)
 		if !failed.CopyWaits && !w.flow.waitsFor(failed) {
 			w.gaveWayTo = nil
+			w.queueStayedFull = true
 			return err
 		}
 		if w.givesWay(failed) {

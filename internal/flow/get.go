@@ -85,7 +85,7 @@ func (g *getter) outsideSyncpoint(r *getRequest) bool {
 }
 
 func (g *getter) stopWouldLose(w *worker, r *getRequest) bool {
-	return w.stopping() && g.outsideSyncpoint(r) && w.survivesStop(unprotectedOf(r))
+	return w.endedByStop() && g.outsideSyncpoint(r) && w.survivesStop(unprotectedOf(r))
 }
 
 // domain does not let the MQRFH2 hide the BLOB that RESLOC names.

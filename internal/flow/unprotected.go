@@ -3,6 +3,7 @@ package flow
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/rs/zerolog"
 
@@ -38,12 +39,17 @@ func (w *worker) consumed(source string, messages ...aggr.Reply) {
 	}
 }
 
-// stopping includes the time for which a stop lets messages finish, because their consumers may have been stopped already.
-func (w *worker) stopping() bool { return w.flow.running.Err() != nil }
+// endedByStop reports whether a stop is to blame for the invocation's failure. It may have ended the consumer of a full queue.
+func (w *worker) endedByStop() bool {
+	interrupted := w.flow.abort.Err() != nil || w.outage != nil || w.queueStayedFull
+	return interrupted && w.flow.running.Err() != nil
+}
 
 // survivesStop reports whether a clean stop would have kept the message on its queue.
-func (w *worker) survivesStop(m unprotected) bool {
-	return m.Persistent() || w.flow.engine.queueAttr(m.inputQueue(), "NPMCLASS") == "HIGH"
+func (w *worker) survivesStop(m unprotected) bool { return m.survivesOn(w.flow.engine, m.inputQueue()) }
+
+func (m *unprotected) survivesOn(e *Engine, queue string) bool {
+	return m.Persistent() || e.queueAttr(queue, "NPMCLASS") == "HIGH"
 }
 
 // holdGet leaves the nontransactional get of an NPMCLASS(HIGH) message uncommitted, apart from the flow's unit of work. A stop
@@ -92,7 +98,7 @@ func (w *worker) keep(m unprotected, interrupted bool) bool {
 	switch {
 	case m.held && w.session.conn == nil:
 		return true
-	case w.stopping() && w.survivesStop(m):
+	case w.endedByStop() && w.survivesStop(m):
 		return w.keepOverStop(m)
 	}
 	return interrupted && m.Persistent() && w.rescue(m)
@@ -101,7 +107,7 @@ func (w *worker) keep(m unprotected, interrupted bool) bool {
 // keepOverStop prefers the backout queue for a message that is partly processed, because the flow would repeat that part.
 func (w *worker) keepOverStop(m unprotected) bool {
 	if w.hadEffect || !m.held {
-		rescued := w.rescue(m)
+		rescued := w.save(m, m.sidelineOverStop)
 		if rescued {
 			return true
 		}
@@ -113,6 +119,15 @@ func (w *worker) keepOverStop(m unprotected) bool {
 	return w.save(m, func(s *session) (string, error) {
 		return m.inputQueue(), mover.Put1(s.ctx, s.conn, mover.Destination{Queue: m.inputQueue()}, m.MD, m.Data, mover.PutOptions{})
 	})
+}
+
+// sidelineOverStop fails if a stop would discard the message from the backout or dead-letter queue.
+func (m *unprotected) sidelineOverStop(s *session) (queue string, err error) {
+	queue, err = s.sideline(m.source, m.MD, m.Data)
+	if err == nil && !m.survivesOn(s.engine, queue) {
+		return "", fmt.Errorf("queue %s does not have NPMCLASS(HIGH)", queue)
+	}
+	return queue, err
 }
 
 // rescue moves a message to the backout or dead-letter queue.

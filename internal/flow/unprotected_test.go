@@ -21,6 +21,7 @@ func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {
 		"unprocessed, on a closed queue":    {direct, "; ALTER QLOCAL(F.IN) PUT(DISABLED)" + noBackup, 45, 0, 50},
 		"partly processed":                  {copying, "", 37, 8, 50},
 		"partly processed, without BOQNAME": {copying, noBackup, 45, 0, 50},
+		"with a NORMAL backout queue":       {getting, "; ALTER QLOCAL(BO) NPMCLASS(NORMAL)", 45, 0, 45},
 		"of an MQGET node":                  {getting, "", 37, 16, 37},
 		"of an MQGET node, without BOQNAME": {getting, noBackup, 45, 0, 45},
 	} {

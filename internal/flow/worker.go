@@ -61,6 +61,7 @@ type invocation struct {
 	putAgain                  bool   // a put to worker.gaveWayTo has succeeded
 	overLimit                 bool   // it has run out of time, memory or aggregation storage
 	accounted                 bool   // something was put or stored, or a discard was recorded
+	queueStayedFull           bool   // it has given up waiting for an output queue
 	hadEffect                 bool   // it has put or removed a message other than its input, or changed an aggregation
 	current                   *node  // the node being charged for the time since mark
 	mark                      time.Time
