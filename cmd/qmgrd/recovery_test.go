@@ -468,6 +468,16 @@ func TestRecoveryLinkNeverFillsTheLiveDisk(t *testing.T) {
 	east.awaitCopy()
 }
 
+func TestStandaloneIsRefusedAfterTheOtherGroupHasTakenOver(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startRegions(t)
+	east.kill()
+	west.awaitState(history.Recovery, recovery.Disconnected)
+	west.recover("failover", "--accept-loss")
+	east.hosts[0].want(20, "group west has taken over", "qmgrd", "standalone", "QM1", "--accept-loss")
+}
+
 func TestStandaloneIsRefusedForTheCopyOfARunningGroup(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

@@ -2,6 +2,7 @@ package nativeha
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/rs/zerolog"
 
@@ -14,8 +15,8 @@ import (
 )
 
 // RequireNotServed returns an error if the queue manager of the stopped instance in dir runs on other instances. Without usable
-// settings or keys it cannot call them, and returns nil: the last copy of the data must stay within reach.
-func RequireNotServed(ctx context.Context, c Config, qm, dir, keyPasswordFile string) error {
+// settings or keys it cannot call them, and only warns: the last copy of the data must stay within reach.
+func RequireNotServed(ctx context.Context, c Config, qm, dir, keyPasswordFile string, warn func(error)) error {
 	if !replica.HasIdentity(dir) { // such a store is used to rescue messages while the group runs
 		return nil
 	}
@@ -24,13 +25,18 @@ func RequireNotServed(ctx context.Context, c Config, qm, dir, keyPasswordFile st
 		Keys: &tlsconfig.Keys{Log: log, Home: dir, PasswordFile: keyPasswordFile}}
 	group, err := o.replicaConfig()
 	if err != nil {
+		warn(fmt.Errorf("the other instances cannot be called: %w", err))
 		return nil
 	}
-	if err := replica.RequireIdlePeers(ctx, group); err != nil || group.Link == nil {
+	if err := replica.RequireIdlePeers(ctx, group, warn); err != nil || group.Link == nil {
 		return err
 	}
 	link, err := o.linkConfig()
-	if err != nil || !link.Enabled {
+	if err != nil {
+		warn(fmt.Errorf("the other group cannot be called: %w", err))
+		return nil
+	}
+	if !link.Enabled {
 		return nil
 	}
 	s, err := store.Open(store.Options{Dir: dir, ReadOnly: true})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/resolve"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -185,7 +186,9 @@ func (l *Link) open(raw net.Conn, calling bool) {
 }
 
 func (l *Link) greet(c *connection, calling bool) error {
-	own := encode(hello{protocolVersion, l.cfg.QueueManager, l.cfg.Name, l.cfg.Peer, l.cfg.Version, store.EntryFormatPatched, l.id})
+	state := l.record.Load()
+	live := state != nil && state.Role == history.Live
+	own := encode(hello{protocolVersion, l.cfg.QueueManager, l.cfg.Name, l.cfg.Peer, l.cfg.Version, store.EntryFormatPatched, l.id, live})
 	if calling {
 		if err := c.sendNow(frameHello, own); err != nil {
 			return err

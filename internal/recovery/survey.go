@@ -11,25 +11,31 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// RequireIdleSource returns replica.ErrGroupRuns if the store of a stopped instance is a copy, and the other group has a leader.
+// RequireIdleSource returns replica.ErrGroupRuns if the other group has a leader, and that group is live or the store of this
+// stopped instance is its copy.
 func RequireIdleSource(ctx context.Context, c Config, s store.Store) error {
 	own, err := readRecord(s)
-	if err != nil || own.IsSource() {
+	if err != nil {
 		return err
 	}
 	for _, address := range c.Addresses {
-		if leaderAnswers(ctx, c, address) {
+		leader := greetLeader(ctx, c, address)
+		switch {
+		case leader == nil:
+		case !own.IsSource():
 			return fmt.Errorf("this is a copy of group %s, which is running, so %w", c.Peer, replica.ErrGroupRuns)
+		case leader.Live:
+			return fmt.Errorf("group %s has taken over, so %w", c.Peer, replica.ErrGroupRuns)
 		}
 	}
 	return ctx.Err()
 }
 
-// leaderAnswers exchanges only the greetings, because a report could change the roles.
-func leaderAnswers(ctx context.Context, cfg Config, address string) bool {
+// greetLeader returns nil if no leader answers. It exchanges only the greetings, because a report could change the roles.
+func greetLeader(ctx context.Context, cfg Config, address string) *hello {
 	raw, err := resolve.Dial(ctx, address, dialLimit)
 	if err != nil {
-		return false
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, silenceLimit)
 	defer cancel()
@@ -39,5 +45,8 @@ func leaderAnswers(ctx context.Context, cfg Config, address string) bool {
 		c.Conn = tls.Client(raw, cfg.TLS)
 	}
 	c.in = bufio.NewReader(c)
-	return (&Link{cfg: cfg}).greet(c, true) == nil
+	if err := (&Link{cfg: cfg}).greet(c, true); err != nil {
+		return nil
+	}
+	return &c.hello
 }

@@ -77,8 +77,9 @@ type hello struct {
 	From         string `json:"from"`
 	To           string `json:"to"`
 	Version      string `json:"version"`
-	Reads        int    `json:"reads"`  // the newest entry format
-	Leader       uint64 `json:"leader"` // random for each leadership
+	Reads        int    `json:"reads"`          // the newest entry format
+	Leader       uint64 `json:"leader"`         // random for each leadership
+	Live         bool   `json:"live,omitempty"` // for a caller that must not send a report
 }
 
 // report describes a group. Only the first of a connection has the eras.

@@ -21,12 +21,15 @@ func HasIdentity(dir string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// peerState is what a peer has answered. One that cannot be reached has the zero value.
-type peerState struct{ active, canElect bool }
+// peerState is what a peer has answered.
+type peerState struct {
+	active, canElect bool
+	unreachable      error
+}
 
 // RequireIdlePeers returns ErrGroupRuns if one of the peers of a stopped instance is active, or if they can elect one. A peer that
-// does not answer counts as lost. c must be valid.
-func RequireIdlePeers(ctx context.Context, c Config) error {
+// does not answer counts as lost, and is reported to warn. c must be valid.
+func RequireIdlePeers(ctx context.Context, c Config, warn func(error)) error {
 	c.Store.Clock = clock.Real()
 	t, err := newCaller(c)
 	if err != nil {
@@ -44,6 +47,9 @@ func RequireIdlePeers(ctx context.Context, c Config) error {
 		if state.active {
 			return fmt.Errorf("instance %s is active, so %w", t.names[i], ErrGroupRuns)
 		}
+		if state.unreachable != nil {
+			warn(fmt.Errorf("instance %s cannot be called: %w", t.names[i], state.unreachable))
+		}
 		if state.canElect {
 			electors++
 		}
@@ -55,12 +61,12 @@ func RequireIdlePeers(ctx context.Context, c Config) error {
 }
 
 func (t *transport) askState(name string) peerState {
-	if t.lookUp(name) != nil {
-		return peerState{}
+	if err := t.lookUp(name); err != nil {
+		return peerState{unreachable: err}
 	}
 	c, err := t.dial(t.ctx, name)
 	if err != nil {
-		return peerState{}
+		return peerState{unreachable: err}
 	}
 	defer c.close()
 	r, err := c.requestReport()

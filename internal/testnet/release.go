@@ -88,7 +88,7 @@ func Released(t testing.TB, commit string) string {
 func ReleasedSource(t testing.TB, commit, folder string) string {
 	t.Helper()
 	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
-		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow, or set QMGRD_RELEASE_%[1]s", commit)
+		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow", commit)
 		if os.Getenv("CI") != "" || testtier.FullSize() {
 			t.Fatal(missing)
 		}

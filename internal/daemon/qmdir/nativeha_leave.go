@@ -17,13 +17,14 @@ import (
 )
 
 // Standalone makes a stopped instance of a replicated queue manager an ordinary queue manager, unless other instances serve it.
-func Standalone(dataDir, qm string) error {
+// It tells warn about the instances that it cannot ask.
+func Standalone(dataDir, qm string, warn func(error)) error {
 	return WhileStopped(dataDir, qm, func() error {
 		dir, _ := Find(dataDir, qm)
 		if !IsReplicated(dir) {
 			return fmt.Errorf("queue manager %s is not replicated", qm)
 		}
-		if err := requireNotServed(dir, qm); err != nil {
+		if err := requireNotServed(dir, qm, warn); err != nil {
 			return err
 		}
 		return leaveGroup(dir, hasReplicatedStore(dir))
@@ -31,13 +32,13 @@ func Standalone(dataDir, qm string) error {
 }
 
 // requireNotServed calls the other instances that qm.ini or a container's settings name.
-func requireNotServed(dir, qm string) error {
+func requireNotServed(dir, qm string, warn func(error)) error {
 	cfg, _ := config.Read(dir) // after an error it has what qm.ini itself says
 	if nativeha.ContainerInstance() != "" {
 		cfg, _ = config.Read(dir, paths.ImageConfigDir)
 		_ = cfg.NativeHA.ReadEnvironment() // RequireNotServed accepts incomplete settings
 	}
-	err := nativeha.RequireNotServed(context.Background(), cfg.NativeHA, qm, dir, cfg.KeyPasswordFile)
+	err := nativeha.RequireNotServed(context.Background(), cfg.NativeHA, qm, dir, cfg.KeyPasswordFile, warn)
 	if errors.Is(err, replica.ErrGroupRuns) {
 		return fmt.Errorf("%w. Nothing was changed: stop the other instances, and use the one that was active last", err)
 	}

@@ -157,7 +157,7 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		archive, err = request(n, http.MethodPost, "/qmgrd/backup")
 		return err
 	})
-	if err := qmdir.Standalone(survivor.DataDir, "QM1"); err == nil {
+	if err := standalone(t, survivor.DataDir); err == nil {
 		t.Fatal("a running instance was made standalone")
 	}
 	for _, n := range r.Instances {
@@ -175,7 +175,7 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		aside, rescue := t.TempDir(), filepath.Join(t.TempDir(), "QM1")
 		must(t, os.RemoveAll(filepath.Join(survivor.Dir(), paths.SocketName)), os.CopyFS(aside, os.DirFS(survivor.Dir())))
 		must(t, store.SetAside(vfs.OS(), aside), os.Rename(filepath.Join(aside, store.DamagedDir), rescue))
-		must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), qmdir.Standalone(filepath.Dir(rescue), "QM1"))
+		must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), standalone(t, filepath.Dir(rescue)))
 		if n := testnet.Start(t, "QM1", testnet.Options{Process: true, DataDir: filepath.Dir(rescue)}); n.Get("Q") == nil {
 			t.Fatal("the message is missing")
 		}
@@ -184,7 +184,7 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		if problems, err := qmdir.Check(survivor.DataDir, "QM1"); err != nil || len(problems) > 0 {
 			t.Fatal(problems, err)
 		}
-		must(t, qmdir.Standalone(survivor.DataDir, "QM1"))
+		must(t, standalone(t, survivor.DataDir))
 		wantNewGroup(t, survivor.DataDir)
 	})
 }

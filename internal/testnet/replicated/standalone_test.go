@@ -17,7 +17,7 @@ import (
 
 func wantStandaloneRefused(t *testing.T, n *testnet.Node) {
 	t.Helper()
-	if err := qmdir.Standalone(n.DataDir, "QM1"); !errors.Is(err, replica.ErrGroupRuns) {
+	if err := standalone(t, n.DataDir); !errors.Is(err, replica.ErrGroupRuns) {
 		t.Fatalf("beside running peers: %v", err)
 	}
 }
@@ -37,7 +37,7 @@ func TestStandaloneIsRefusedWhileThePeersServe(t *testing.T) {
 	aside, rescue := t.TempDir(), filepath.Join(t.TempDir(), "QM1")
 	must(t, os.RemoveAll(filepath.Join(stopped.Dir(), paths.SocketName)), os.CopyFS(aside, os.DirFS(stopped.Dir())))
 	must(t, store.SetAside(vfs.OS(), aside), os.Rename(filepath.Join(aside, store.DamagedDir), rescue))
-	must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), qmdir.Standalone(filepath.Dir(rescue), "QM1"))
+	must(t, os.Rename(filepath.Join(aside, "qm.ini"), filepath.Join(rescue, "qm.ini")), standalone(t, filepath.Dir(rescue)))
 
 	// The instance is unchanged. Peers that have lost their disks do not hold it back.
 	stopped.Launch()
@@ -50,7 +50,7 @@ func TestStandaloneIsRefusedWhileThePeersServe(t *testing.T) {
 		n.Launch()
 		testnet.Eventually(t, "an empty instance to run", func() bool { return n.Status().Status == "Replica" })
 	}
-	must(t, qmdir.Standalone(stopped.DataDir, "QM1"))
+	must(t, standalone(t, stopped.DataDir))
 }
 
 func TestStandaloneIsRefusedBesidePeersOfAnEarlierRelease(t *testing.T) {
@@ -61,5 +61,9 @@ func TestStandaloneIsRefusedBesidePeersOfAnEarlierRelease(t *testing.T) {
 	stopped.Kill()
 	wantStandaloneRefused(t, stopped)
 	r.others(stopped)[0].Kill()
-	must(t, qmdir.Standalone(stopped.DataDir, "QM1"))
+	must(t, standalone(t, stopped.DataDir))
+}
+
+func standalone(t *testing.T, dataDir string) error {
+	return qmdir.Standalone(dataDir, "QM1", func(warning error) { t.Log(warning) })
 }
