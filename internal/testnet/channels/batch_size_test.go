@@ -61,76 +61,83 @@ func TestBatchEndsBeforeItFillsAQueue(t *testing.T) {
 
 func TestSlowConsumerDoesNotMultiplyTheTraffic(t *testing.T) {
 	testtier.Long(t)
-	const count, wireSize = 2000, 500
-	p := newPair(t, "")
-	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(60)")
-	p.a.Put("R", numbered(count)...)
-	for left := count; left > 0; left -= 50 {
-		c := p.b.Connect()
-		q, err := c.Open(t.Context(), "Q", mq.InputShared)
-		must(t, err)
-		for i := range 50 {
-			m, err := q.Get(t.Context(), mq.GetOptions{Syncpoint: true, Wait: testnet.Timeout})
+	testnet.Simulate(t, func(t *testing.T) {
+		const count, wireSize = 2000, 500
+		p := newPairWith(t, testnet.Options{}, "")
+		p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(60)")
+		p.a.Put("R", numbered(count)...)
+		for left := count; left > 0; left -= 50 {
+			c := p.b.Connect()
+			q, err := c.Open(t.Context(), "Q", mq.InputShared)
 			must(t, err)
-			if want := fmt.Sprint(count - left + i); string(m.Body) != want {
-				t.Fatalf("got %s, want %s", m.Body, want)
+			for i := range 50 {
+				m, err := q.Get(t.Context(), mq.GetOptions{Syncpoint: true, Wait: testnet.Timeout})
+				must(t, err)
+				if want := fmt.Sprint(count - left + i); string(m.Body) != want {
+					t.Fatalf("got %s, want %s", m.Body, want)
+				}
 			}
+			must(t, c.Disconnect(t.Context()))
 		}
-		must(t, c.Disconnect(t.Context()))
-	}
-	// The first batch is sent in vain, and at worst one of 50 to 100 messages before each that fits.
-	if limit := (2*count + 100*p.batches()) * wireSize; p.link.Bytes() > int64(limit) {
-		t.Errorf("%d bytes crossed the link, want at most %d", p.link.Bytes(), limit)
-	}
+		// The first batch is sent in vain, and at worst one of 50 to 100 messages before each that fits.
+		if limit := (2*count + 100*p.batches()) * wireSize; p.link.Bytes() > int64(limit) {
+			t.Errorf("%d bytes crossed the link, want at most %d", p.link.Bytes(), limit)
+		}
+	})
 }
 
 func TestMessagesAheadOfABlockedOneArriveInOneBatch(t *testing.T) {
-	p := newPair(t, "")
-	p.stop()
-	p.alterReceiver("MRRTY(999999) MRTMR(5)\nDEFINE QLOCAL(CLOSED) PUT(DISABLED)")
-	p.a.MQSC("DEFINE QREMOTE(CLOSED) RNAME(CLOSED) RQMNAME(B)")
-	p.a.Put("R", numbered(300)...)
-	p.a.Put("CLOSED", "waits")
-	p.start()
-	p.b.WaitFor(chstatus, "STATUS(PAUSED)", "BATCHES(1)")
-	holds(t, p.b, "Q", numbered(300)...)
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "")
+		p.stop()
+		p.alterReceiver("MRRTY(999999) MRTMR(5)\nDEFINE QLOCAL(CLOSED) PUT(DISABLED)")
+		p.a.MQSC("DEFINE QREMOTE(CLOSED) RNAME(CLOSED) RQMNAME(B)")
+		p.a.Put("R", numbered(300)...)
+		p.a.Put("CLOSED", "waits")
+		p.start()
+		p.b.WaitFor(chstatus, "STATUS(PAUSED)", "BATCHES(1)")
+		holds(t, p.b, "Q", numbered(300)...)
+	})
 }
 
 func TestBrokenLinkLosesOneBatchOfFastMessages(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		attrs, unlimited string // the ends that have the qm.ini of an earlier release
-		lost             int
-	}{{"", "", 50}, {"BATCHSZ(120)", "A", 50}, {"", "B", 50}, {"BATCHSZ(120)", "AB", 120}, {"", "AB", 200}} {
-		p, lost := newPairWith(t, testnet.Options{}, c.attrs), c.lost
-		for _, n := range []*testnet.Node{p.a, p.b} {
-			if strings.Contains(c.unlimited, n.Name) {
-				must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte("Log:\n SegmentSize=4M\n"), 0o600))
-				n.Restart()
+	testnet.Simulate(t, func(t *testing.T) {
+		for _, c := range []struct {
+			attrs, unlimited string // the ends that have the qm.ini of an earlier release
+			lost             int
+		}{{"", "", 50}, {"BATCHSZ(120)", "A", 50}, {"", "B", 50}, {"BATCHSZ(120)", "AB", 120}, {"", "AB", 200}} {
+			p, lost := newPairWith(t, testnet.Options{}, c.attrs), c.lost
+			for _, n := range []*testnet.Node{p.a, p.b} {
+				if strings.Contains(c.unlimited, n.Name) {
+					must(t, os.WriteFile(filepath.Join(n.Dir(), "qm.ini"), []byte("Log:\n SegmentSize=4M\n"), 0o600))
+					n.Restart()
+				}
 			}
+			p.start()
+			p.link.Mute(true, true)
+			p.putFast(numbered(200)...)
+			p.a.WaitDepth("B", 200-lost)
+			p.a.WaitFor(chstatus, fmt.Sprintf(" MSGS(%d)", lost))
+			p.reconnect()
+			p.b.WaitDepth("Q", 200-lost)
 		}
-		p.start()
-		p.link.Mute(true, true)
-		p.putFast(numbered(200)...)
-		p.a.WaitDepth("B", 200-lost)
-		p.a.WaitFor(chstatus, fmt.Sprintf(" MSGS(%d)", lost))
-		p.reconnect()
-		p.b.WaitDepth("Q", 200-lost)
-	}
+	})
 }
 
 func TestBacklogThatWaitsOnRoundTripsIsLoggedOnce(t *testing.T) {
 	testtier.Long(t)
-	p := newPair(t, "BATCHSZ(1)")
-	p.link.DelayReplies(50 * time.Millisecond)
-	p.putFast(numbered(2000)...)
-	p.a.WaitLog("AMQ9797W", "Raise BATCHSZ(1) at both ends")
-	p.reconnect()
-	arrived := p.b.Depth("Q")
-	testnet.Eventually(t, "further batches", func() bool { return p.b.Depth("Q") > arrived+30 })
-	if n := strings.Count(p.a.Log(), "AMQ9797W"); n != 1 {
-		t.Errorf("%d entries", n)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "BATCHSZ(1)")
+		p.link.DelayReplies(50 * time.Millisecond)
+		p.putFast(numbered(2000)...)
+		p.a.WaitLog("AMQ9797W", "Raise BATCHSZ(1) at both ends")
+		p.reconnect()
+		arrived := p.b.Depth("Q")
+		testnet.Eventually(t, "further batches", func() bool { return p.b.Depth("Q") > arrived+30 })
+		if n := strings.Count(p.a.Log(), "AMQ9797W"); n != 1 {
+			t.Errorf("%d entries", n)
+		}
+	})
 }
 
 func TestSenderThatIsShortOfMemorySendsSmallBatches(t *testing.T) {
@@ -147,20 +154,22 @@ func TestSenderThatIsShortOfMemorySendsSmallBatches(t *testing.T) {
 }
 
 func TestDeadLettersOfAShortenedBatchAreLoggedOnce(t *testing.T) {
-	p := newPair(t, "MAXMSGL(1000)")
-	p.stop()
-	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(1)")
-	p.a.MQSC("DEFINE QREMOTE(NOWHERE) RNAME(NOWHERE) RQMNAME(B)")
-	p.a.Put("NOWHERE", "for the receiver's dead-letter queue", strings.Repeat("too long for the sender", 100))
-	p.a.Put("R", "first", "second")
-	p.start()
-	p.b.WaitFor(chstatus, "STATUS(PAUSED)")
-	p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(2)")
-	p.delivered("first", "second")
-	for _, n := range []*testnet.Node{p.a, p.b} {
-		n.WaitDepth("DLQ", 1)
-		if entries := strings.Count(n.Log(), "AMQ9544W"); entries != 1 {
-			t.Errorf("%s has logged %d dead letters", n.Name, entries)
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "MAXMSGL(1000)")
+		p.stop()
+		p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(1)")
+		p.a.MQSC("DEFINE QREMOTE(NOWHERE) RNAME(NOWHERE) RQMNAME(B)")
+		p.a.Put("NOWHERE", "for the receiver's dead-letter queue", strings.Repeat("too long for the sender", 100))
+		p.a.Put("R", "first", "second")
+		p.start()
+		p.b.WaitFor(chstatus, "STATUS(PAUSED)")
+		p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(2)")
+		p.delivered("first", "second")
+		for _, n := range []*testnet.Node{p.a, p.b} {
+			n.WaitDepth("DLQ", 1)
+			if entries := strings.Count(n.Log(), "AMQ9544W"); entries != 1 {
+				t.Errorf("%s has logged %d dead letters", n.Name, entries)
+			}
 		}
-	}
+	})
 }

@@ -37,16 +37,18 @@ func TestDescriptorAndPropertiesArriveUnchanged(t *testing.T) {
 }
 
 func TestExpiryRunsOnTheTransmissionQueue(t *testing.T) {
-	p := newPair(t, "")
-	p.stop()
-	m := persistent("ages")
-	m.Expiry = time.Hour
-	p.a.PutMessage("R", m)
-	time.Sleep(400 * time.Millisecond)
-	p.start()
-	if left := p.b.Get("Q").Expiry; left <= 0 || left > time.Hour-300*time.Millisecond {
-		t.Errorf("expiry is %v", left)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "")
+		p.stop()
+		m := persistent("ages")
+		m.Expiry = time.Hour
+		p.a.PutMessage("R", m)
+		time.Sleep(400 * time.Millisecond)
+		p.start()
+		if left := p.b.Get("Q").Expiry; left <= 0 || left > time.Hour-300*time.Millisecond {
+			t.Errorf("expiry is %v", left)
+		}
+	})
 }
 
 func TestUndeliverableMessagesAreDeadLettered(t *testing.T) {
@@ -64,52 +66,57 @@ func TestUndeliverableMessagesAreDeadLettered(t *testing.T) {
 }
 
 func TestFullQueuePausesReceiver(t *testing.T) {
-	p := newPair(t, "")
-	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(3)")
-	p.a.Put("R", numbered(10)...) // one batch, larger than the queue
-	p.b.WaitFor(chstatus, "STATUS(PAUSED)")
-	for _, want := range numbered(10) {
-		if got := string(p.b.Get("Q").Body); got != want {
-			t.Fatalf("got %s, want %s", got, want)
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "")
+		p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXDEPTH(3)")
+		p.a.Put("R", numbered(10)...) // one batch, larger than the queue
+		p.b.WaitFor(chstatus, "STATUS(PAUSED)")
+		for _, want := range numbered(10) {
+			if got := string(p.b.Get("Q").Body); got != want {
+				t.Fatalf("got %s, want %s", got, want)
+			}
 		}
-	}
-	p.delivered()
-	p.stop()
-	p.alterReceiver("MRRTY(2)")
-	p.start()
-	p.a.Put("R", numbered(4)...)
-	deadLetter(t, p.b, mqi.MQRC_Q_FULL)
-	p.delivered(numbered(3)...)
+		p.delivered()
+		p.stop()
+		p.alterReceiver("MRRTY(2)")
+		p.start()
+		p.a.Put("R", numbered(4)...)
+		deadLetter(t, p.b, mqi.MQRC_Q_FULL)
+		p.delivered(numbered(3)...)
+	})
 }
 
 func TestReceiverTreatsMAXFSIZEAsAFullQueue(t *testing.T) {
-	p := newPair(t, "")
-	p.stop()
-	p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXFSIZE(20)")
-	filler := strings.Repeat("x", 4<<20-512)
-	p.b.Put("Q", filler, filler, filler, filler, filler[2000:]) // room for three short messages
-	p.a.Put("R", numbered(4)...)
-	p.start()
-	p.b.WaitFor(chstatus, "STATUS(PAUSED)", " MSGS(3)", "BATCHES(1)") // the part that fits is committed
-	for range 5 {
-		p.b.Get("Q")
-	}
-	p.delivered(numbered(4)...)
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "")
+		p.stop()
+		p.alterReceiver("MRRTY(999999) MRTMR(5)\nALTER QLOCAL(Q) MAXFSIZE(20)")
+		filler := strings.Repeat("x", 4<<20-512)
+		p.b.Put("Q", filler, filler, filler, filler, filler[2000:]) // room for three short messages
+		p.a.Put("R", numbered(4)...)
+		p.start()
+		p.b.WaitFor(chstatus, "STATUS(PAUSED)", " MSGS(3)", "BATCHES(1)") // the part that fits is committed
+		for range 5 {
+			p.b.Get("Q")
+		}
+		p.delivered(numbered(4)...)
+	})
 }
 
 func TestBatchIsRefusedWithoutDeadLetterQueue(t *testing.T) {
-	t.Parallel()
-	for _, change := range []string{"ALTER QMGR DEADQ(' ')", "ALTER CHANNEL(A.B) CHLTYPE(RCVR) USEDLQ(NO)"} {
-		p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
-		p.b.MQSC("DELETE QLOCAL(Q)\n%s", change)
-		p.a.PutMessage("R", mq.NewText("nonpersistent"))
-		p.b.WaitLog("AMQ9544", "dropped")
-		p.a.Put("R", numbered(5)...)
-		p.a.WaitLog("AMQ9506", "2085")
-		p.a.WaitFor(chstatus, "STATUS(RETRYING)", "INDOUBT(NO)")
-		p.b.MQSC("DEFINE QLOCAL(Q)")
-		p.delivered(numbered(5)...)
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		for _, change := range []string{"ALTER QMGR DEADQ(' ')", "ALTER CHANNEL(A.B) CHLTYPE(RCVR) USEDLQ(NO)"} {
+			p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
+			p.b.MQSC("DELETE QLOCAL(Q)\n%s", change)
+			p.a.PutMessage("R", mq.NewText("nonpersistent"))
+			p.b.WaitLog("AMQ9544", "dropped")
+			p.a.Put("R", numbered(5)...)
+			p.a.WaitLog("AMQ9506", "2085")
+			p.a.WaitFor(chstatus, "STATUS(RETRYING)", "INDOUBT(NO)")
+			p.b.MQSC("DEFINE QLOCAL(Q)")
+			p.delivered(numbered(5)...)
+		}
+	})
 }
 
 func TestSenderDeadLettersWhatItCannotSend(t *testing.T) {
@@ -168,18 +175,20 @@ func TestMultiHopWithReports(t *testing.T) {
 
 func TestDrainingQueueUsesNoRetries(t *testing.T) {
 	testtier.Long(t)
-	p := newPair(t, "")
-	p.alterReceiver("MRRTY(6) MRTMR(500)\nALTER QLOCAL(Q) MAXDEPTH(1)")
-	p.a.Put("R", numbered(4)...)
-	p.b.WaitFor(chstatus, "STATUS(PAUSED)") // only gets after the first refusal show that the queue drains
-	for i, want := range numbered(4) {
-		if i == 2 {
-			time.Sleep(4 * time.Second) // longer than all retries
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "")
+		p.alterReceiver("MRRTY(6) MRTMR(500)\nALTER QLOCAL(Q) MAXDEPTH(1)")
+		p.a.Put("R", numbered(4)...)
+		p.b.WaitFor(chstatus, "STATUS(PAUSED)") // only gets after the first refusal show that the queue drains
+		for i, want := range numbered(4) {
+			if i == 2 {
+				time.Sleep(4 * time.Second) // longer than all retries
+			}
+			if got := string(p.b.Get("Q").Body); got != want {
+				t.Fatalf("got %s, want %s", got, want)
+			}
 		}
-		if got := string(p.b.Get("Q").Body); got != want {
-			t.Fatalf("got %s, want %s", got, want)
-		}
-	}
+	})
 }
 
 // The backlog would need 200 seconds to use up its retries, so most of it is still waiting when the queue is repaired.

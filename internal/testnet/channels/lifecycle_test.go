@@ -73,45 +73,53 @@ func TestInitiatorDiscardsNoPersistentMessage(t *testing.T) {
 }
 
 func TestIdleChannelDisconnectsAndRestarts(t *testing.T) {
-	p := newPair(t, "DISCINT(1)")
-	p.transfer("one")
-	p.a.WaitLog("AMQ9545")
-	p.a.WaitFor(chstatus, "AMQ8420I")
-	p.b.WaitFor("DISPLAY CHSTATUS(A.B) SAVED ALL", "SAVED", "STATUS(INACTIVE)", "LSTSEQNO(1)")
-	p.transfer("two")
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "DISCINT(1)")
+		p.transfer("one")
+		p.a.WaitLog("AMQ9545")
+		p.a.WaitFor(chstatus, "AMQ8420I")
+		p.b.WaitFor("DISPLAY CHSTATUS(A.B) SAVED ALL", "SAVED", "STATUS(INACTIVE)", "LSTSEQNO(1)")
+		p.transfer("two")
+	})
 }
 
 func TestEndsNegotiate(t *testing.T) {
-	p := newPair(t, "BATCHSZ(50) HBINT(5) COMPMSG(ZLIBFAST)")
-	p.alterReceiver("BATCHSZ(10) HBINT(30) NPMSPEED(NORMAL)")
-	p.start()
-	for _, n := range []*testnet.Node{p.a, p.b} {
-		n.WaitFor(chstatus, "BATCHSZ(10)", "HBINT(30)", "NPMSPEED(NORMAL)", "COMPMSG(NONE,NONE)")
-	}
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "BATCHSZ(50) HBINT(5) COMPMSG(ZLIBFAST)")
+		p.alterReceiver("BATCHSZ(10) HBINT(30) NPMSPEED(NORMAL)")
+		p.start()
+		for _, n := range []*testnet.Node{p.a, p.b} {
+			n.WaitFor(chstatus, "BATCHSZ(10)", "HBINT(30)", "NPMSPEED(NORMAL)", "COMPMSG(NONE,NONE)")
+		}
+	})
 }
 
 func TestSenderRetriesUntilPartnerStarts(t *testing.T) {
-	p := newPair(t, "SHORTTMR(0)")
-	p.alterSender("CONNAME('%s')", p.b.ConnName())
-	p.b.Stop()
-	p.a.MQSC("ALTER QLOCAL(B) NOTRIGGER\nSTART CHANNEL(A.B)")
-	p.a.Put("R", "late")
-	p.a.WaitLog("AMQ9202", "A.B", p.b.ConnName(), "refused", "listener")
-	p.a.WaitLog("AMQ9999E", "A.B", "ended abnormally")
-	p.a.Restart()
-	p.a.WaitFor(chstatus, "STATUS(RETRYING)", "BYTSSENT(0)", "XQTIME(0,0)", "NETTIME(0,0)")
-	p.b.Start()
-	p.delivered("late")
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
+		p.alterSender("CONNAME('%s')", p.b.ConnName())
+		p.b.Stop()
+		p.a.MQSC("ALTER QLOCAL(B) NOTRIGGER\nSTART CHANNEL(A.B)")
+		p.a.Put("R", "late")
+		p.a.WaitLog("AMQ9202", "A.B", p.b.ConnName(), "refused", "listener")
+		p.a.WaitLog("AMQ9999E", "A.B", "ended abnormally")
+		p.a.Restart()
+		p.a.WaitFor(chstatus, "STATUS(RETRYING)", "BYTSSENT(0)", "XQTIME(0,0)", "NETTIME(0,0)")
+		p.b.Start()
+		p.delivered("late")
+	})
 }
 
 func TestExhaustedRetriesStopChannel(t *testing.T) {
-	p := newPair(t, "SHORTRTY(2) SHORTTMR(0) LONGRTY(0)")
-	p.b.Stop()
-	p.a.MQSC("START CHANNEL(A.B)")
-	p.a.WaitFor(chstatus, "STATUS(STOPPED)")
-	p.a.WaitFor("DISPLAY QLOCAL(B)", "GET(DISABLED)", "NOTRIGGER")
-	p.a.MQSC("DELETE CHANNEL(A.B)")
-	p.a.WaitFor("DISPLAY QLOCAL(B)", "GET(ENABLED)", " TRIGGER")
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "SHORTRTY(2) SHORTTMR(0) LONGRTY(0)")
+		p.b.Stop()
+		p.a.MQSC("START CHANNEL(A.B)")
+		p.a.WaitFor(chstatus, "STATUS(STOPPED)")
+		p.a.WaitFor("DISPLAY QLOCAL(B)", "GET(DISABLED)", "NOTRIGGER")
+		p.a.MQSC("DELETE CHANNEL(A.B)")
+		p.a.WaitFor("DISPLAY QLOCAL(B)", "GET(ENABLED)", " TRIGGER")
+	})
 }
 
 func TestStoppedChannelStaysStoppedOverRestart(t *testing.T) {
@@ -129,22 +137,26 @@ func TestStoppedChannelStaysStoppedOverRestart(t *testing.T) {
 }
 
 func TestQuiesceFinishesTheBatch(t *testing.T) {
-	p := newPair(t, "BATCHINT(999999) BATCHHB(1)")
-	p.a.Put("R", "one", "two")
-	p.b.WaitFor(chstatus, "CURMSGS(2)")
-	holds(t, p.b, "Q")
-	p.a.MQSC("STOP CHANNEL(A.B)")
-	p.delivered("one", "two")
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "BATCHINT(999999) BATCHHB(1)")
+		p.a.Put("R", "one", "two")
+		p.b.WaitFor(chstatus, "CURMSGS(2)")
+		holds(t, p.b, "Q")
+		p.a.MQSC("STOP CHANNEL(A.B)")
+		p.delivered("one", "two")
+	})
 }
 
 func TestStoppingTheReceiverMakesTheSenderRetry(t *testing.T) {
-	p := newPair(t, "SHORTTMR(0)")
-	p.start()
-	refused(t, p.b, "STOP CHANNEL(A.B) QMNAME(OTHER)", "AMQ9533")
-	p.b.MQSC("STOP CHANNEL(A.B)")
-	p.a.WaitFor(chstatus, "STATUS(RETRYING)")
-	p.b.MQSC("START CHANNEL(A.B)")
-	p.transfer("again")
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "SHORTTMR(0)")
+		p.start()
+		refused(t, p.b, "STOP CHANNEL(A.B) QMNAME(OTHER)", "AMQ9533")
+		p.b.MQSC("STOP CHANNEL(A.B)")
+		p.a.WaitFor(chstatus, "STATUS(RETRYING)")
+		p.b.MQSC("START CHANNEL(A.B)")
+		p.transfer("again")
+	})
 }
 
 func TestRefusalsNameTheirCause(t *testing.T) {
@@ -269,15 +281,17 @@ func TestUnknownAdoptionValueDoesNotPreventAStart(t *testing.T) {
 
 func TestBothEndsNoticeSilence(t *testing.T) {
 	testtier.Long(t)
-	p := newPair(t, "HBINT(1)")
-	p.alterReceiver("HBINT(1)")
-	p.start()
-	idle := p.link.Bytes()
-	testnet.Eventually(t, "a heartbeat", func() bool { return p.link.Bytes() > idle })
-	p.link.Mute(true, true)
-	p.a.WaitLog("AMQ9259")
-	p.b.WaitLog("AMQ9259")
-	p.link.Cut()
+	testnet.Simulate(t, func(t *testing.T) {
+		p := newPairWith(t, testnet.Options{}, "HBINT(1)")
+		p.alterReceiver("HBINT(1)")
+		p.start()
+		idle := p.link.Bytes()
+		testnet.Eventually(t, "a heartbeat", func() bool { return p.link.Bytes() > idle })
+		p.link.Mute(true, true)
+		p.a.WaitLog("AMQ9259")
+		p.b.WaitLog("AMQ9259")
+		p.link.Cut()
+	})
 }
 
 func TestQuiesceNamesTheChannelThatItWaitsFor(t *testing.T) {
