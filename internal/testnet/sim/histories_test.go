@@ -51,10 +51,15 @@ func (w *world) judge(faults []knownFault) (failures []violation, used map[strin
 	for _, v := range w.violations {
 		if i := slices.IndexFunc(excuses, func(e excuse) bool { return e.covers(v) }); i >= 0 {
 			used["excuse: "+excuses[i].quote] = true
-		} else if i := slices.IndexFunc(faults, func(f knownFault) bool { return f.covers(v) }); i >= 0 {
-			used["known fault: "+faults[i].name] = true
-		} else {
+			continue
+		}
+		switch causes := slices.DeleteFunc(slices.Clone(faults), func(f knownFault) bool { return !f.covers(v) }); len(causes) {
+		case 0:
 			failures = append(failures, v)
+		case 1:
+			used["known fault: "+causes[0].name] = true
+		default:
+			used["one of several known faults"] = true
 		}
 	}
 	return failures, used

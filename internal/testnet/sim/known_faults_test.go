@@ -27,7 +27,7 @@ var knownFaults = []knownFault{
 	{"recreate-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(recreate).exist() }},
 	{"restore-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(restore).exist() }},
 	{"recovery-retained", func(v violation) bool {
-		return v.is(notRetained) && v.node != v.message.sender && v.inTransit(recreate, restore).exist()
+		return v.is(notRetained) && v.node != v.message.sender && v.sincePut(recreate, restore).exist()
 	}},
 	{"recovery-dead-letters", func(v violation) bool {
 		return v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, mqi.MQRC_CLUSTER_RESOLUTION_ERROR, mqi.MQRC_NO_SUBSCRIPTION) &&

@@ -83,11 +83,23 @@ func generate(seed uint64) plan {
 	}
 	for i, n := range p.nodes {
 		if n.late {
-			s := &p.steps[r.IntN(stepsPerPlan)]
-			s.operation, s.node = join, i
+			p.addJoin(r, i)
 		}
 	}
 	return p
+}
+
+// addJoin changes three steps in a row. A queue manager joins only once, so the join is made to meet an outage and publications.
+func (p plan) addJoin(r *rand.Rand, child int) {
+	steps := p.steps[r.IntN(stepsPerPlan-2):][:3]
+	steps[0].operation, steps[0].lasts = pick(r, stopChannel, stopChannel, blockSystemQueue, cut), time.Minute
+	steps[1].operation, steps[1].node = join, child
+	for i := range steps {
+		steps[i].pause, steps[i].settle = time.Second, false
+		for from := range p.nodes {
+			steps[i].bursts = append(steps[i].bursts, burst{kind: pick(r, published, retained), from: from, count: 1, persistent: true})
+		}
+	}
 }
 
 func generateShape(r *rand.Rand) shape {
