@@ -84,7 +84,24 @@ func bestMapping(rules []Rule, q *Query, warners bool) int {
 			best, bestScore = i, s
 		}
 	}
+	if best < 0 {
+		return best
+	}
+	for i := range rules {
+		if rules[i].blocksSameCallers(&rules[best]) {
+			return i
+		}
+	}
 	return best
+}
+
+// blocksSameCallers reports whether r is a block that differs from other at most in the spelling of its address.
+func (r *Rule) blocksSameCallers(other *Rule) bool {
+	if r.Source != "NOACCESS" || r.Warn || r.Channel != other.Channel || r.Type != other.Type {
+		return false
+	}
+	sameKey := r.User == other.User && r.QMgr == other.QMgr && r.Peer == other.Peer && r.Issuer == other.Issuer
+	return sameKey && canonicalAddress(r.Address) == canonicalAddress(other.Address)
 }
 
 func (r *Rule) maps(q *Query) bool {

@@ -2,6 +2,8 @@ package auth
 
 import (
 	"fmt"
+	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,6 +62,21 @@ func mappedShape(parts []string) (shape []string) {
 		}
 	}
 	return shape
+}
+
+var leadingZeros = regexp.MustCompile(`\b0+\B`)
+
+// canonicalAddress gives the spellings of a pattern, such as ::1 and 0:0:0:0:0:0:0:1, the same text.
+func canonicalAddress(text string) string {
+	a := parseAddress(strings.ToLower(text))
+	if a.parts == nil {
+		return strings.TrimSuffix(a.text, ".")
+	}
+	text = leadingZeros.ReplaceAllString(strings.Join(a.parts, string(a.sep)), "")
+	if ip, err := netip.ParseAddr(text); err == nil {
+		return ip.Unmap().String()
+	}
+	return text
 }
 
 // AddressWarning explains a pattern in which both "::" and an asterisk could stand for the missing parts. It is blank for any other.
