@@ -123,7 +123,7 @@ func (w *worker) keepOverStop(m unprotected) bool {
 
 // sidelineOverStop fails if a stop would discard the message from the backout or dead-letter queue.
 func (m *unprotected) sidelineOverStop(s *session) (queue string, err error) {
-	queue, err = s.sideline(m.source, m.MD, m.Data)
+	queue, err = s.sideline(m.inputQueue(), m.MD, m.Data)
 	if err == nil && !m.survivesOn(s.engine, queue) {
 		return "", fmt.Errorf("queue %s does not have NPMCLASS(HIGH)", queue)
 	}

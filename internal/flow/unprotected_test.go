@@ -2,6 +2,7 @@ package flow_test
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -43,6 +44,21 @@ func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {
 			r.equal("on the queue of the MQGET node", r.depth("HELD"), c.held)
 		})
 	}
+}
+
+func TestCleanStopKeepsTheHighRepliesOfAWaitingFanIn(t *testing.T) {
+	scenario(t, "on the backout queue of their input queue", func(r *rig) {
+		r.useDisk()
+		r.makeHigh("F.REPLY", "BO")
+		r.mqsc("ALTER QLOCAL(O.OUT) MAXDEPTH(1)")
+		r.put("O.OUT", "in the way")
+		r.flow("FI", strings.Replace(fanIn(0), "QNAME(F.REPLY)", "QNAME(F.REPLY) TRANMODE(AUTO)", 1))
+		r.flow("FO", fanOut(600))
+		r.put("F.IN", "<Order/>")
+		r.reply("ABC", nonpersistent)
+		r.restart()
+		r.equal("replies", r.depth("BO"), 3)
+	})
 }
 
 func TestWaitThatEndsDuringAStopLosesNothing(t *testing.T) {
