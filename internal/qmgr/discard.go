@@ -8,7 +8,7 @@ func (m *Manager) Discards() *discard.Ledger { return m.discards }
 // Discarded records messages that are already gone.
 func (m *Manager) Discarded(e discard.Event) {
 	m.discards.Record(e)
-	traceDiscard(m, e)
+	m.tracer.discarded(e)
 }
 
 // DiscardOnCommit records messages that are gone once the connection's unit of work commits.

@@ -279,7 +279,7 @@ func (g *getting) removeVolatile(f *found) error {
 	if g.c.m.noteStore(nil, err); err == nil {
 		g.volatile = false
 		if e := g.traceEvent(); e != nil {
-			emit(g.c.m, e)
+			g.c.m.tracer.emit(e)
 		}
 		g.q.under(func() { g.q.remove(f.slot) })
 	}

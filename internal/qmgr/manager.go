@@ -92,6 +92,7 @@ type Manager struct {
 
 	stamps   msghead.Stamps
 	discards *discard.Ledger
+	tracer   tracer
 	keyQuota *membudget.Quota // for the selector indexes of all queues
 
 	units  atomic.Uint64 // of work that connections began
@@ -213,6 +214,7 @@ func newManager(o Options) (*Manager, error) {
 	}
 	m.discards = discard.NewLedger(o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop }),
 		o.Clock.Now)
+	m.tracer = tracer{hub: o.Trace, clock: o.Clock, discards: m.discards}
 	m.access = newAccess(m)
 	m.instrument()
 	m.hosted = m.newSupervisor()

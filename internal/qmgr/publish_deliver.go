@@ -202,7 +202,8 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	if rc == 0 {
 		return 0
 	}
-	refusedCopy(m, p.dry, *p.traceSource(s).describe(&trace.Event{Queue: cfg.dest}), "subscription "+ShownSub(objectName(s)), &p.head.MD, rc)
+	refused := p.traceSource(s).describe(&trace.Event{Queue: cfg.dest})
+	m.tracer.refusedCopy(p.dry, *refused, "subscription "+ShownSub(objectName(s)), &p.head.MD, rc)
 	return m.deadLetterCopy(u, p, rc, cfg.dest, cfg.destQMgr, head, body)
 }
 

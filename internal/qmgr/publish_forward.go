@@ -107,7 +107,8 @@ func (m *Manager) putForward(u *uow, p *publication, f Forward) mqi.RC {
 		return rc
 	}
 	if rc != 0 {
-		refusedCopy(m, p.dry, trace.Event{Topic: p.topic, Destination: PublicationQueue, DestinationQMgr: f.QMgr}, "publication", &p.head.MD, rc)
+		refused := trace.Event{Topic: p.topic, Destination: PublicationQueue, DestinationQMgr: f.QMgr}
+		m.tracer.refusedCopy(p.dry, refused, "publication", &p.head.MD, rc)
 		if p.dry == nil {
 			m.opt.Distributor.ForwardFailed(p.topic, f.QMgr, rc)
 		}

@@ -87,11 +87,11 @@ func (m *Manager) finishShared(w *sharedWork, outcome error) {
 		q.under(func() { q.shared.dropUncommitted(w.unit.Puts[i].ID) })
 	}
 	if outcome != nil {
-		traceOutcome(m, trace.Backout, nil, w.targets)
+		m.tracer.outcome(trace.Backout, nil, w.targets)
 		m.giveBack(&uow{gets: w.gets})
 		return
 	}
-	traceOutcome(m, trace.Commit, w.gets, w.targets)
+	m.tracer.outcome(trace.Commit, w.gets, w.targets)
 	for _, g := range w.gets {
 		g.q.under(func() { g.q.remove(g.slot) })
 	}

@@ -34,7 +34,7 @@ func (m *Manager) enqueueStreamed(u *uow, q *Queue, cfg *queueCfg, head *msghead
 	} else {
 		m.withdraw(dup)
 		u.later = append(u.later, dup.later...)
-		refusedCopy(m, u.dry, trace.Event{Queue: cfg.streamQ, Opened: q.obj.Name}, "STREAMQ of "+q.obj.Name, &head.MD, rc)
+		m.tracer.refusedCopy(u.dry, trace.Event{Queue: cfg.streamQ, Opened: q.obj.Name}, "STREAMQ of "+q.obj.Name, &head.MD, rc)
 		if cfg.mustDup {
 			m.withdraw(both)
 			u.later = append(u.later, both.later...)

@@ -4,24 +4,12 @@ import (
 	"cmp"
 
 	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // What the core reports to package trace. While a trace runs, each put and get of a unit of work carries an event. Under syncpoint
 // the event is emitted at the end of the call, and again with the outcome. Otherwise it is emitted once, when the unit commits.
-
-func emit(m *Manager, e *trace.Event) { m.opt.Trace.Emit(m.opt.Clock.Now(), e) }
-
-// emitTo is emit for code that a dry run also passes.
-func emitTo(m *Manager, dry *DryRun, e *trace.Event) {
-	if dry != nil {
-		dry.Events = append(dry.Events, *e)
-		return
-	}
-	emit(m, e)
-}
 
 func (c *Conn) party() trace.Party {
 	return trace.Party{Application: c.opt.ApplName, User: c.who.User, Channel: c.opt.Channel, Address: c.opt.ConnName, PID: c.opt.PID,
@@ -96,7 +84,7 @@ func (g *getting) traceBrowse() {
 	}
 	if e := g.traceEvent(); e != nil {
 		e.Op = trace.Browse
-		emit(g.c.m, e)
+		g.c.m.tracer.emit(e)
 	}
 }
 
@@ -104,31 +92,7 @@ func (g *getting) traceBrowse() {
 func (c *Conn) traceInWork(e *trace.Event) {
 	if e != nil && e.Unit == 0 {
 		e.Unit = c.work.num
-		emit(c.m, traceSource{conn: c}.describe(e))
-	}
-}
-
-// traceOutcome reports the commit or backout of gets and puts.
-func traceOutcome(m *Manager, outcome trace.Op, gets []getRef, puts []putRef) {
-	if !m.opt.Trace.Active() {
-		return
-	}
-	report := func(e *trace.Event) {
-		switch {
-		case e == nil:
-		case e.Unit != 0:
-			ended := *e
-			ended.Op, ended.Of = outcome, string(e.Op)
-			emit(m, &ended)
-		case outcome == trace.Commit:
-			emit(m, e)
-		}
-	}
-	for i := range gets {
-		report(gets[i].traced)
-	}
-	for _, p := range puts {
-		report(p.traced)
+		c.m.tracer.emit(traceSource{conn: c}.describe(e))
 	}
 }
 
@@ -136,8 +100,8 @@ func traceOutcome(m *Manager, outcome trace.Op, gets []getRef, puts []putRef) {
 func (h *handoff) traceHandoff(from traceSource) {
 	g := &h.getter.g
 	if got := g.traceEvent(); got != nil {
-		emit(h.q.m, from.describe(trace.OfMessage(trace.Put, h.q.obj.Name, &g.msg.head.MD, g.msg.body)))
-		emit(h.q.m, got)
+		h.q.m.tracer.emit(from.describe(trace.OfMessage(trace.Put, h.q.obj.Name, &g.msg.head.MD, g.msg.body)))
+		h.q.m.tracer.emit(got)
 	}
 }
 
@@ -154,23 +118,11 @@ func (q *Queue) traceRemovals(u *uow, op trace.Op, by trace.Party) {
 	}
 }
 
-// traceDiscard reports discarded messages that have no event of their own.
-func traceDiscard(m *Manager, d discard.Event) {
-	if !m.opt.Trace.Active() || d.Count == 0 {
-		return
-	}
-	switch d.Reason {
-	case discard.Expired, discard.Cleared, discard.NoSubscriber, discard.SubscriberUnavailable:
-	default:
-		emit(m, (&trace.Event{Op: trace.Discard, Queue: d.Object, Count: d.Count}).Because(d.Reason, ""))
-	}
-}
-
 // traceNewTopics accounts for the topics that an open has created. MQPUT1 has the line of its publication.
 func traceNewTopics(c *Conn, op, topic string, n int) {
 	c.m.subs.tree.Grown(topic, n, c.opt.ApplName)
 	if n > 0 && op == "MQOPEN" && c.m.opt.Trace.Active() {
-		emit(c.m, &trace.Event{Op: trace.Open, Topic: topic, Created: n, Party: c.party()})
+		c.m.tracer.emit(&trace.Event{Op: trace.Open, Topic: topic, Created: n, Party: c.party()})
 	}
 }
 
@@ -185,6 +137,6 @@ func (subs *Subscriptions) traceSubscription(c *Conn, s *pubsub.Sub) {
 	}
 	subs.tree.Grown(topic, n, by)
 	if subs.m.opt.Trace.Active() {
-		emit(subs.m, traceSource{c, "", s.Topic, objectName(s)}.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
+		subs.m.tracer.emit(traceSource{c, "", s.Topic, objectName(s)}.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
 	}
 }

@@ -25,7 +25,7 @@ func (p *publication) traceMatched(n int, recipients []*pubsub.Sub) {
 	if n == 0 {
 		e.Because(discard.NoSubscriber, "")
 	}
-	emitTo(p.m, p.dry, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
+	p.m.tracer.emitTo(p.dry, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
 	p.traceExclusions(recipients)
 }
 
@@ -74,19 +74,7 @@ func (p *publication) traceExcluded(s *pubsub.Sub, why discard.Reason, detail st
 	if s != nil {
 		e.Subscription, e.DestinationQMgr = ShownSub(objectName(s)), subscriptionOf(s).Peer.QMgr
 	}
-	emitTo(p.m, p.dry, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
-}
-
-// refusedCopy reports that a queue has not taken a copy that the queue manager made for a subscription, a STREAMQ or another
-// queue manager.
-func refusedCopy(m *Manager, dry *DryRun, e trace.Event, madeFor string, md *mqi.MD, rc mqi.RC) {
-	e.Refused(string(trace.Put), rc)
-	if dry == nil {
-		m.discards.Refused(discard.Decision{Reason: e.Cause, Code: int32(rc), Call: discard.Copy, Object: cmp.Or(e.Queue, e.DestinationQMgr), Application: madeFor}, "")
-	}
-	if dry != nil || m.opt.Trace.Active() {
-		emitTo(m, dry, e.Identify(md))
-	}
+	p.m.tracer.emitTo(p.dry, traceSource{conn: p.publisher, topic: p.topic}.describe(e))
 }
 
 // traceRefusal counts and traces a call if it has failed. md may be nil.
@@ -108,7 +96,7 @@ func (c *Conn) traceRefusal(call string, e trace.Event, md *mqi.MD, err error) {
 	}
 	if c.m.opt.Trace.Active() {
 		e.Party = c.party()
-		emit(c.m, e.Identify(md))
+		c.m.tracer.emit(e.Identify(md))
 	}
 }
 
@@ -136,6 +124,6 @@ func traceNoTrigger(q *Queue, why discard.Reason) {
 	}
 	q.m.discards.Refused(discard.Decision{Reason: why, Call: "trigger message", Object: q.obj.Name}, "")
 	if q.m.opt.Trace.Active() {
-		emit(q.m, (&trace.Event{Op: trace.NoTrigger, Queue: q.obj.Name}).Because(why, ""))
+		q.m.tracer.emit((&trace.Event{Op: trace.NoTrigger, Queue: q.obj.Name}).Because(why, ""))
 	}
 }

@@ -65,7 +65,7 @@ func (m *Manager) giveBack(u *uow) {
 		u.dry.release(u.puts)
 		return
 	}
-	traceOutcome(m, trace.Backout, u.gets, u.puts)
+	m.tracer.outcome(trace.Backout, u.gets, u.puts)
 	u.tx.FreeSpilled()
 	m.releaseShared(u, false)
 	var late store.Tx

@@ -82,7 +82,7 @@ func (m *Manager) reveal(u *uow) {
 		m.totals.delivered.Add(uint64(len(u.sent)))
 	}
 	m.recordDiscards(u)
-	traceOutcome(m, trace.Commit, u.gets, u.puts)
+	m.tracer.outcome(trace.Commit, u.gets, u.puts)
 	m.notifyObservers(u)
 	var late store.Tx // what was put on a queue that has been deleted meanwhile
 	m.revealAll(u, u.batches(), now, &late)
