@@ -139,7 +139,7 @@ func needsQuotes(name string) bool { return !plainName.MatchString(name) }
 
 func spell(name string, quoted bool) string {
 	if quoted {
-		return "'" + strings.ReplaceAll(name, "'", "''") + "'"
+		return mqsc.QuoteString(name)
 	}
 	return name
 }

@@ -46,8 +46,7 @@ func (e *Engine) commandTarget(name string) *definition {
 	if d := e.lookup(objdef.ClassChannel, name); d != nil && chlType(d.Get("CHLTYPE")) == typeClusterSender {
 		return &definition{name: name, typ: typeClusterSender, attrs: d}
 	}
-	var ch *channel
-	if e.locked(func() { ch = e.channels[name] }); ch != nil {
+	if ch := e.known(name); ch != nil {
 		if r, inDoubt := e.inDoubt(ch); inDoubt {
 			return &definition{name: name, typ: r.Type, attrs: AttributeMap{}}
 		}

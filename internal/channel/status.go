@@ -125,10 +125,15 @@ func (e *Engine) worstState(ch *channel) (state State, lastErr error) {
 	return state, lastErr
 }
 
+// known returns the state of a channel, or nil if it has none.
+func (e *Engine) known(name string) (ch *channel) {
+	e.locked(func() { ch = e.channels[name] })
+	return ch
+}
+
 // ChannelStatus is worstState by name, for package diagnosis.
 func (e *Engine) ChannelStatus(name string) (status string, lastError error) {
-	var ch *channel
-	e.locked(func() { ch = e.channels[name] })
+	ch := e.known(name)
 	if ch == nil {
 		return string(Inactive), nil
 	}
@@ -138,9 +143,7 @@ func (e *Engine) ChannelStatus(name string) (status string, lastError error) {
 
 // PartnerOf returns the queue manager that a sender is connected to, and its address. They are blank if it is not running.
 func (e *Engine) PartnerOf(name string) (manager, connName string) {
-	var ch *channel
-	e.locked(func() { ch = e.channels[name] })
-	if ch != nil {
+	if ch := e.known(name); ch != nil {
 		for _, i := range e.instances(ch) {
 			if i.state == Running {
 				return i.partner.QMgr, i.connName

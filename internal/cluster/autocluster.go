@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
@@ -44,8 +44,6 @@ func (s *Service) AmendStatus(_ *executor.Request, row map[string]string) {
 	}
 }
 
-func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-
 // becomeAutoRepository sets REPOS if the stanza names this queue manager.
 func (s *Service) becomeAutoRepository() {
 	auto, present := s.opt.Auto, s.repositoryFor()
@@ -55,7 +53,7 @@ func (s *Service) becomeAutoRepository() {
 	case len(present) > 0:
 		s.warn("AutoCluster names this queue manager as a full repository, but it is one for %s; list both clusters in REPOSNL", present[0])
 	default:
-		if err := s.execute("ALTER QMGR REPOS(" + quote(auto.Name) + ")"); err != nil {
+		if err := s.execute("ALTER QMGR REPOS(" + mqsc.QuoteString(auto.Name) + ")"); err != nil {
 			s.warn("AutoCluster: %v", err)
 		}
 	}
@@ -77,7 +75,8 @@ func (s *Service) defineAutoSenders() {
 			s.warn("AutoCluster cannot name the cluster-senders: put +QMNAME+ in the name of cluster-receiver %s", receivers[0].Name())
 		case r.Name != s.qm.Name() && s.definition(objdef.ClassChannel, name) == nil:
 			err := s.execute(fmt.Sprintf("DEFINE CHANNEL(%s) CHLTYPE(CLUSSDR) CLUSTER(%s) CONNAME(%s) SSLCIPH(%s) SSLPEER(%s) SHORTTMR(%s) SHORTRTY(%s)",
-				quote(name), quote(auto.Name), quote(r.ConnName), quote(attrs["SSLCIPH"]), quote(attrs["SSLPEER"]), attrs["SHORTTMR"], attrs["SHORTRTY"]))
+				mqsc.QuoteString(name), mqsc.QuoteString(auto.Name), mqsc.QuoteString(r.ConnName),
+				mqsc.QuoteString(attrs["SSLCIPH"]), mqsc.QuoteString(attrs["SSLPEER"]), attrs["SHORTTMR"], attrs["SHORTRTY"]))
 			if err != nil {
 				s.warn("AutoCluster cannot define cluster-sender %s: %v", name, err)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -112,7 +113,7 @@ func (r *reallocation) consider(m *message) error {
 		return nil // the channel dead-letters it
 	}
 	p := &parcel{header: header, binding: binding(m.MD.ApplOriginData), seq: 1}
-	if p.binding != grouped || header.MD.MsgFlags&(groupFlags|segmentFlags) == 0 {
+	if p.binding != grouped || header.MD.MsgFlags&(mdcheck.GroupFlags|mdcheck.SegmentFlags) == 0 {
 		p.tokens = []mqi.Token{m.Token}
 		return r.place(p)
 	}
@@ -133,9 +134,9 @@ func (p *parcel) extend(md *mqi.MD, token mqi.Token) bool {
 	switch {
 	case md.MsgSeqNumber != p.seq || md.Offset != p.offset:
 		p.seq = -1 // a gap
-	case md.MsgFlags&segmentFlags == mqi.MQMF_SEGMENT:
+	case md.MsgFlags&mdcheck.SegmentFlags == mqi.MQMF_SEGMENT:
 		p.offset += md.OriginalLength
-	case md.MsgFlags&groupFlags == mqi.MQMF_MSG_IN_GROUP:
+	case md.MsgFlags&mdcheck.GroupFlags == mqi.MQMF_MSG_IN_GROUP:
 		p.seq, p.offset = p.seq+1, 0
 	default:
 		return true

@@ -8,6 +8,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 )
 
 // binding says whether a waiting message may be reallocated. It is stored in ApplOriginData of the outer descriptor.
@@ -21,9 +22,6 @@ const (
 )
 
 const (
-	groupFlags   = mqi.MQMF_MSG_IN_GROUP | mqi.MQMF_LAST_MSG_IN_GROUP
-	segmentFlags = mqi.MQMF_SEGMENT | mqi.MQMF_LAST_SEGMENT
-
 	// maxHops limits how often an unbound message is passed on because its queue is unusable on arrival.
 	maxHops = 8
 )
@@ -81,9 +79,9 @@ func (r *route) Choose(m qmgr.RouteMessage) (qmgr.Hop, mqi.RC) {
 
 // bindingFor keeps segments together whatever the handle's binding is.
 func (r *route) bindingFor(md *mqi.MD) binding {
-	together := int32(segmentFlags | mqi.MQMF_SEGMENTATION_ALLOWED)
+	together := int32(mdcheck.SegmentFlags | mqi.MQMF_SEGMENTATION_ALLOWED)
 	if r.binding == grouped {
-		together |= groupFlags
+		together |= mdcheck.GroupFlags
 	}
 	switch {
 	case r.binding == bound:
@@ -100,7 +98,7 @@ func (r *route) pick(m qmgr.RouteMessage, b binding) (d destination, ok bool) {
 	case b != grouped:
 	case m.Logical && m.Continues:
 		c.fixed = r.group
-	case !m.Logical && !m.MD.GroupID.IsZero() && m.MD.MsgFlags&(groupFlags|segmentFlags) != 0:
+	case !m.Logical && !m.MD.GroupID.IsZero() && m.MD.MsgFlags&(mdcheck.GroupFlags|mdcheck.SegmentFlags) != 0:
 		if m.MD.MsgSeqNumber > 1 || m.MD.Offset > 0 {
 			c.fixed = r.group // the group's first message may have had its GroupId generated
 		}

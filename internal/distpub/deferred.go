@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -96,7 +97,7 @@ func (r *reader) next(ctx context.Context, wait int32) (*message, error) {
 	for ctx.Err() == nil {
 		in, left := r.in, d.due.Sub(r.m.Clock().Now())
 		if left <= 0 || r.orderKey == nil || len(d.list) >= maxDeferred {
-			r.sleep(ctx, left)
+			clock.Sleep(ctx, r.m.Clock(), left)
 			break
 		}
 		in.waitMillis = int32(min(left, retryDelay).Milliseconds()) + 1

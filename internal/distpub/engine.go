@@ -153,16 +153,6 @@ func spawn(ctx context.Context, tasks ...func(context.Context)) (stop func()) {
 
 func (e *Engine) mode() string { return e.m.QmgrDef().Get("PSMODE") }
 
-// sleep returns false if ctx ends first.
-func (e *Engine) sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-e.m.Clock().After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 func (e *Engine) connect(ctx context.Context, reserve func(int) error, waitsFor func(mover.FailedPut) bool) (*qmgr.Conn, error) {
 	return e.m.Connect(ctx, e.identity, qmgr.ConnectOptions{ApplName: "qmgrd pubsub", ApplType: mqi.MQAT_QMGR,
 		ApplDesc: "Distributed publish/subscribe", PID: os.Getpid(), Internal: true, Reserve: reserve, WaitsFor: waitsFor})

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -67,7 +68,7 @@ func (e *Engine) run(ctx context.Context) {
 		stop := spawn(ctx, readers...)
 		for disabled == (e.mode() == "DISABLED") && e.awaitWork(ctx, &failures) {
 			e.maintain(ctx)
-			e.sleep(ctx, maintenancePause)
+			clock.Sleep(ctx, e.m.Clock(), maintenancePause)
 		}
 		stop()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mover"
@@ -87,7 +88,7 @@ func (r *reader) run(ctx context.Context) {
 			r.reported = rc
 			r.log.queueUnavailable(r.queue, rc)
 		}
-		if !r.sleep(ctx, retryDelay) {
+		if !clock.Sleep(ctx, r.m.Clock(), retryDelay) {
 			return
 		}
 	}

@@ -74,7 +74,7 @@ func (in *input) awaitTaken(target int64) {
 		if !busy && taken >= target || now.Sub(active) > idleStall || now.Sub(progress) > busyStall {
 			return
 		}
-		f.sleep(f.running, poolPoll)
+		clock.Sleep(f.running, f.clock, poolPoll)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/message"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -141,6 +142,6 @@ func (h *host) Sleep(d time.Duration) error {
 		return bip(0, "one message cannot SLEEP for more than %v in total", maxSleep)
 	}
 	w.slept += max(d, 0)
-	w.idle(func(ctx context.Context) { w.flow.sleep(ctx, d) })
+	w.idle(func(ctx context.Context) { clock.Sleep(ctx, w.flow.clock, d) })
 	return w.interrupted()
 }

@@ -3,6 +3,7 @@ package flow
 import (
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mover"
 )
@@ -53,7 +54,7 @@ func (w *worker) put(to mover.Destination, length int, call func() error) error 
 			return errCongested
 		}
 		resume := w.waiting()
-		w.flow.sleep(w.flow.abort, mover.DrainInterval)
+		clock.Sleep(w.flow.abort, w.flow.clock, mover.DrainInterval)
 		resume()
 		if err := w.aborted(); err != nil {
 			return err

@@ -162,14 +162,6 @@ func (f *flow) spawn(owner *node, role string, serve func(*worker)) bool {
 	return true
 }
 
-// sleep waits for a duration, or until ctx ends.
-func (f *flow) sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-f.clock.After(d):
-	case <-ctx.Done():
-	}
-}
-
 // logf logs an event of a node. A flood of events with one format is summarised.
 func (f *flow) logf(level zerolog.Level, n *node, format string, args ...any) {
 	summarise := func(left int) {

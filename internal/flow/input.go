@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
 	"github.com/qmgrd/qmgrd/internal/mover"
@@ -105,17 +106,17 @@ func (r *reader) serve() {
 			r.worker.sendReplies(false)
 			f.reportError(r.node, err)
 			r.failing.Add(1)
-			f.sleep(f.running, time.Second)
+			clock.Sleep(f.running, f.clock, time.Second)
 			r.failing.Add(-1)
 		}
 		if !found && r.mayLeave() {
 			return
 		}
 		if found && r.failures > 0 {
-			f.sleep(f.running, retryDelay(r.failures))
+			clock.Sleep(f.running, f.clock, retryDelay(r.failures))
 			r.stuck.Store(false)
 		} else if found && r.worker.gaveWayTo != nil {
-			f.sleep(f.running, mover.DrainInterval)
+			clock.Sleep(f.running, f.clock, mover.DrainInterval)
 		}
 	}
 }

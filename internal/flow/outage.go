@@ -24,7 +24,7 @@ func (w *worker) outlast(call func() error) error {
 		}
 		w.flow.reportError(w.current, err)
 		began := w.flow.clock.Now()
-		w.flow.sleep(w.flow.running, outageInterval)
+		clock.Sleep(w.flow.running, w.flow.clock, outageInterval)
 		w.deadline = w.deadline.Add(w.flow.clock.Now().Sub(began)) // MAXTIME limits the flow's own work
 		if w.flow.running.Err() != nil {
 			w.outage = err // no node may catch it, and a persistent message is kept

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
 )
@@ -55,7 +56,7 @@ func (w *worker) idle(wait func(context.Context)) {
 	left := w.deadline.Sub(mark)
 	go func() {
 		for watching := true; watching; watching = left > 0 && ctx.Err() == nil {
-			f.sleep(ctx, time.Second)
+			clock.Sleep(ctx, f.clock, time.Second)
 			now := f.clock.Now()
 			if f.engine.budget.large.BlockedBy(&w.thread) {
 				left -= now.Sub(mark)

@@ -66,8 +66,11 @@ func quoteText(v string) string {
 	if v == "" {
 		return "' '"
 	}
-	return "'" + strings.NewReplacer("'", "''", "\n", " ", "\x00", " ").Replace(v) + "'"
+	return QuoteString(strings.NewReplacer("\n", " ", "\x00", " ").Replace(v))
 }
+
+// QuoteString returns a value as a quoted MQSC string, which keeps its case.
+func QuoteString(value string) string { return "'" + strings.ReplaceAll(value, "'", "''") + "'" }
 
 // FormatOptions of FormatDefine.
 type FormatOptions struct {

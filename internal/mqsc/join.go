@@ -74,9 +74,6 @@ type Joiner struct {
 // Pending reports whether a command has begun and waits for its continuation.
 func (j *Joiner) Pending() bool { return len(j.buf) > 0 }
 
-// InQuote reports whether the pending command stands inside a quoted string.
-func (j *Joiner) InQuote() bool { return j.quote }
-
 // Add takes the next physical line.
 func (j *Joiner) Add(text string) Line { return j.add(text, false, 0) }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -97,7 +98,7 @@ func (g *getting) readFailed(f *found, err error) error {
 }
 
 // joined is for the head of the first of several segments that are given as one: that is the only segment.
-func joined(h *msghead.Head) { h.MD.MsgFlags |= segmentFlags }
+func joined(h *msghead.Head) { h.MD.MsgFlags |= mdcheck.SegmentFlags }
 
 // decode decodes the header of the nth part. A parked get and one with a selector use two headers in turn, so that a
 // message shares its strings with the previous one.

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 )
 
 // Groups and segments in logical order (MQPMO_LOGICAL_ORDER, MQGMO_LOGICAL_ORDER). The handle remembers where it is in a
@@ -30,7 +31,7 @@ func (g *groupPos) unfinished() mqi.RC {
 // astray is the reason, for a warning, of a put or get that is not in the logical order that has been begun: for a message of a group,
 // or a segment, that it is not like those before.
 func (g *groupPos) astray(md *mqi.MD, sync bool) mqi.RC {
-	if member := md.Version >= 2 && md.MsgFlags&(groupFlags|segmentFlags) != 0; member && g.Inside() {
+	if member := md.Version >= 2 && md.MsgFlags&(mdcheck.GroupFlags|mdcheck.SegmentFlags) != 0; member && g.Inside() {
 		switch {
 		case g.pers != md.Persistence:
 			return mqi.MQRC_INCONSISTENT_PERSISTENCE
@@ -50,7 +51,7 @@ func (m *Manager) putInGroup(g groupPos, md *mqi.MD, n int, logical, sync bool) 
 	if md.Version < 2 {
 		return g, 0, mqi.MQRC_WRONG_MD_VERSION
 	}
-	inGroup, segment := md.MsgFlags&groupFlags != 0, md.MsgFlags&segmentFlags != 0
+	inGroup, segment := md.MsgFlags&mdcheck.GroupFlags != 0, md.MsgFlags&mdcheck.SegmentFlags != 0
 	last := md.MsgFlags&mqi.MQMF_LAST_MSG_IN_GROUP != 0
 	switch {
 	case g.InMsg && (!segment || inGroup != (g.InGroup || g.lastMsg) || last != g.lastMsg):
@@ -118,14 +119,9 @@ func (g *groupPos) got(p *index.Part, pers int32, sync bool) {
 	}
 }
 
-const (
-	groupFlags   = mqi.MQMF_MSG_IN_GROUP | mqi.MQMF_LAST_MSG_IN_GROUP
-	segmentFlags = mqi.MQMF_SEGMENT | mqi.MQMF_LAST_SEGMENT
-)
-
 // partOf returns a message's position in its group and logical message, or nil if it has none.
 func partOf(md *mqi.MD, size int) *index.Part {
-	const flags = groupFlags | segmentFlags | mqi.MQMF_SEGMENTATION_ALLOWED
+	const flags = mdcheck.GroupFlags | mdcheck.SegmentFlags | mqi.MQMF_SEGMENTATION_ALLOWED
 	if md.Version < 2 || md.MsgFlags&flags == 0 && md.GroupID.IsZero() && md.MsgSeqNumber == 1 && md.Offset == 0 {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 )
 
 // Message properties. Those of an MQRFH2 that the application put stay in the data; those of a message handle are kept beside it
@@ -104,7 +105,7 @@ func (c *Conn) putProps(head *msghead.Head, pmo *mqi.PMO, body []byte, local boo
 		head.Props = mqi.EncodeProps(props)
 	}
 	md := &head.MD
-	if len(props) > 0 && md.MsgFlags&segmentFlags != 0 {
+	if len(props) > 0 && md.MsgFlags&mdcheck.SegmentFlags != 0 {
 		return mqi.MQRC_SEGMENTATION_NOT_ALLOWED
 	}
 	limit := -1

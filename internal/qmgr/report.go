@@ -5,6 +5,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -86,7 +87,7 @@ func (m *Manager) reports(h *msghead.Head, body []byte, want, full, feedback int
 	}
 	to.Version, to.GroupID, to.MsgSeqNumber, to.Offset = md.Version, md.GroupID, md.MsgSeqNumber, md.Offset
 	to.MsgFlags, to.OriginalLength = md.MsgFlags, md.OriginalLength
-	if md.MsgFlags&segmentFlags != 0 && to.OriginalLength < 0 { // so that who sent the segments knows which are confirmed
+	if md.MsgFlags&mdcheck.SegmentFlags != 0 && to.OriginalLength < 0 { // so that who sent the segments knows which are confirmed
 		to.OriginalLength = int32(len(body))
 	}
 	to.UserIdentifier, to.AccountingToken, to.ApplIdentityData = md.UserIdentifier, md.AccountingToken,

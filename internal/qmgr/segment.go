@@ -3,6 +3,7 @@ package qmgr
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 )
 
 // Segments that the queue manager makes of a message that is too long for its queue (MQMF_SEGMENTATION_ALLOWED).
@@ -23,13 +24,13 @@ func cutUp(head *msghead.Head, body []byte, limit int) []piece {
 		return []piece{{head: head, body: body}}
 	}
 	limit -= limit % segmentUnit
-	last := head.MD.MsgFlags&segmentFlags != mqi.MQMF_SEGMENT // the message is no segment, or the last one
+	last := head.MD.MsgFlags&mdcheck.SegmentFlags != mqi.MQMF_SEGMENT // the message is no segment, or the last one
 	out := make([]piece, 0, len(body)/limit+1)
 	for at := 0; at < len(body); at += limit {
 		end := min(at+limit, len(body))
 		p := *head
 		p.MD.Offset += int32(at)
-		p.MD.MsgFlags = p.MD.MsgFlags&^segmentFlags | mqi.MQMF_SEGMENT
+		p.MD.MsgFlags = p.MD.MsgFlags&^mdcheck.SegmentFlags | mqi.MQMF_SEGMENT
 		if last && end == len(body) {
 			p.MD.MsgFlags |= mqi.MQMF_LAST_SEGMENT
 		}

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"cmp"
 
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/trace"
@@ -110,10 +111,7 @@ func (q *Queue) traceRemovals(u *uow, op trace.Op, by trace.Party) {
 	for i := 0; i < len(u.gets) && q.m.opt.Trace.Active(); i++ {
 		g := &u.gets[i]
 		g.traced = &trace.Event{Op: op, Queue: q.obj.Name}
-		rec, readErr := q.read(g.slot, g.seq)
-		if head, err := msghead.Decode(rec.Head); readErr == nil && err == nil {
-			g.traced = trace.OfMessage(op, q.obj.Name, &head.MD, rec.Body)
-		}
+		q.inspect(g.slot, g.seq, func(md *mqi.MD, body []byte) { g.traced = trace.OfMessage(op, q.obj.Name, md, body) })
 		g.traced.Party = by
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -49,7 +50,7 @@ func (l *Link) Switch(ctx context.Context, accepted func(before Status)) error {
 		for began := l.clk.Now(); l.clk.Now().Sub(began) < catchUpWait; {
 			before = l.Status()
 			hasLive := before.Local.Role == history.Live || before.Remote.Role == history.Live
-			if before.Status != Synchronizing || !hasLive || !l.sleep(ctx, tick) {
+			if before.Status != Synchronizing || !hasLive || !clock.Sleep(ctx, l.clk, tick) {
 				break
 			}
 		}

@@ -104,7 +104,7 @@ func (l *Link) accept() {
 	for l.ctx.Err() == nil {
 		raw, err := l.listener.Accept()
 		if err != nil {
-			l.sleep(l.ctx, minRedial)
+			clock.Sleep(l.ctx, l.clk, minRedial)
 			continue
 		}
 		if l.record.Load() == nil { // only the leader answers
@@ -137,7 +137,7 @@ func (l *Link) waitedForNews() bool {
 }
 
 func (l *Link) keepCalling(address string) {
-	for pause := time.Duration(0); l.sleep(l.ctx, pause); pause = min(max(2*pause, minRedial), maxRedial) {
+	for pause := time.Duration(0); clock.Sleep(l.ctx, l.clk, pause); pause = min(max(2*pause, minRedial), maxRedial) {
 		if l.connected() == nil {
 			if raw, err := resolve.Dial(l.ctx, address, dialLimit); err == nil {
 				l.open(raw, true)

@@ -148,7 +148,7 @@ func (l *Link) Finish(ctx context.Context) (err error) {
 	}
 	l.serving.Store(false)
 	err = l.call(ctx, l.finish)
-	for began := l.clk.Now(); err == nil && l.clk.Now().Sub(began) < stopWait && l.sleep(ctx, tick/10); {
+	for began := l.clk.Now(); err == nil && l.clk.Now().Sub(began) < stopWait && clock.Sleep(ctx, l.clk, tick/10); {
 		if !l.command.Load() && !l.copyIsBehind() {
 			return nil
 		}
@@ -191,14 +191,6 @@ func (l *Link) call(ctx context.Context, fn func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-func (l *Link) sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-l.clk.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 func (l *Link) state() history.State { return l.record.Load().At(l.lead.Log.Applied().Index) }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/replica"
@@ -114,7 +115,7 @@ func (l *Link) awaitAllInstances() (history.Role, error) {
 		if role := l.majorityRole(); role != "" && l.node.AllLinked() {
 			return role, nil
 		}
-		if !l.sleep(l.ctx, tick/4) {
+		if !clock.Sleep(l.ctx, l.clk, tick/4) {
 			return "", context.Cause(l.ctx)
 		}
 	}

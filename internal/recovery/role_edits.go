@@ -1,6 +1,10 @@
 package recovery
 
-import "time"
+import (
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
+)
 
 // A change of GroupRole acts at the next start, which may come after a command has changed the roles again. So an edit that only
 // states the group's present role is taken over at once, while it still has no effect.
@@ -8,7 +12,7 @@ import "time"
 const rereadEvery = 500 * time.Millisecond
 
 func (l *Link) keepReadingRole() {
-	for l.sleep(l.ctx, rereadEvery) {
+	for clock.Sleep(l.ctx, l.clk, rereadEvery) {
 		l.adoptEditedRole()
 	}
 }

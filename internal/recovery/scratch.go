@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -45,7 +46,7 @@ func (l *Link) removeStaleScratch() {
 	if !slices.ContainsFunc([]string{dir, dir + nextScratchSuffix, dir + oldScratchSuffix}, exists) {
 		return
 	}
-	for l.sleep(l.ctx, tick) && l.record.Load() == nil {
+	for clock.Sleep(l.ctx, l.clk, tick) && l.record.Load() == nil {
 		if s := l.Status(); s.InSync() || s.Local.Serving {
 			l.ownScratch.Do(func() { _ = l.removeScratchFiles() }) // the next start tries again
 			return

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -62,7 +63,7 @@ func (l *Link) send(c *connection, own history.State, asked report) (err error) 
 	}
 	prev, _ := log.Bounds()
 	if inLog && from.Resume <= prev {
-		for !log.Indexed() && l.sleep(c.ctx, maxPoll) {
+		for !log.Indexed() && clock.Sleep(c.ctx, l.clk, maxPoll) {
 		}
 		prev, _ = log.Bounds()
 	}
@@ -82,7 +83,7 @@ func (l *Link) send(c *connection, own history.State, asked report) (err error) 
 		l.progress.confirm(from.Index, asked.Time)
 	}
 	c.streaming.Store(true)
-	for sent, pause := from.Resume, minPoll; l.sleep(c.ctx, pause); pause = min(2*pause, maxPoll) {
+	for sent, pause := from.Resume, minPoll; clock.Sleep(c.ctx, l.clk, pause); pause = min(2*pause, maxPoll) {
 		for applied := log.Applied().Index; sent < applied; sent++ {
 			e, err := log.Entry(sent + 1)
 			if errors.Is(err, store.ErrNoEntry) {
@@ -106,7 +107,7 @@ func (l *Link) send(c *connection, own history.State, asked report) (err error) 
 // sendCopy returns the index of the copy.
 func (l *Link) sendCopy(c *connection, asked report) (index uint64, err error) {
 	c.rebasing.Store(true)
-	for l.state().Role == history.Live && !l.serving.Load() && l.sleep(c.ctx, maxPoll) { // loading the queues would interrupt it
+	for l.state().Role == history.Live && !l.serving.Load() && clock.Sleep(c.ctx, l.clk, maxPoll) { // loading the queues would interrupt it
 	}
 	if err := c.ctx.Err(); err != nil {
 		return 0, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -37,7 +38,7 @@ var errStampLater = errors.New("no stamp can be committed yet")
 
 // renewStamp makes c.stamp cover all applied entries. Only the goroutine that sends the stream calls it.
 func (l *Link) renewStamp(c *connection) error {
-	for pause := min(stampEvery-l.clk.Now().Sub(c.stamp.at), stampEvery); l.sleep(c.ctx, pause); {
+	for pause := min(stampEvery-l.clk.Now().Sub(c.stamp.at), stampEvery); clock.Sleep(c.ctx, l.clk, pause); {
 		switch err := l.call(c.ctx, func() error { return l.commitStamp(c) }); {
 		case errors.Is(err, errStampLater), errors.Is(err, store.ErrClosed): // during a stop, commits work again after finish
 			pause = stampEvery

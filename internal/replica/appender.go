@@ -102,7 +102,7 @@ func (a *appender) writeBatch(ctx context.Context, batch []write) error {
 			if !a.full.Swap(true) {
 				a.n.log.Error().Err(err).Msg("the disk is full; this instance stops acknowledging until there is space")
 			}
-			if !a.n.sleep(ctx, a.n.cfg.tick()) {
+			if !clock.Sleep(ctx, a.n.clk, a.n.cfg.tick()) {
 				return ctx.Err()
 			}
 		}

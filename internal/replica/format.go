@@ -55,7 +55,8 @@ func (n *Node) agreeOnFormat() error {
 	return nil
 }
 
-// allRead reports whether the programs of all instances read a format.
+// allRead reports whether the programs of all instances read a format. It serves the founding of a group, when every peer is new.
+// So, unlike allReadPatches, it has no foreign instance to exclude.
 func (n *Node) allRead(format uint16) bool {
 	for _, name := range n.net.names {
 		if r, heard := n.net.reportOf(name); !heard || r.Reads < format {

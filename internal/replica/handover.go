@@ -6,6 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
 // handOverTimeouts is how many heartbeat timeouts HandOver waits for a successor.
@@ -34,7 +36,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 		if n.now() > deadline {
 			return ErrNoSuccessor
 		}
-		n.sleep(ctx, n.cfg.tick()/10)
+		clock.Sleep(ctx, n.clk, n.cfg.tick()/10)
 	}
 }
 

@@ -334,16 +334,4 @@ func (n *Node) call(ctx context.Context, fn func() error) bool {
 	return false
 }
 
-// sleep reports whether d has passed before the end of ctx.
-func (n *Node) sleep(ctx context.Context, d time.Duration) bool { return sleep(ctx, n.clk, d) }
-
-func sleep(ctx context.Context, clk clock.Clock, d time.Duration) bool {
-	select {
-	case <-clk.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 func (n *Node) now() int64 { return clock.Ticks(n.clk.Now()) }

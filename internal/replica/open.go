@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -111,7 +112,7 @@ func (n *Node) openLog() error {
 
 // measureRoom keeps file system calls out of the loop.
 func (n *Node) measureRoom(ctx context.Context, log *store.ReplicaLog) {
-	for n.sleep(ctx, n.cfg.tick()) {
+	for clock.Sleep(ctx, n.clk, n.cfg.tick()) {
 		n.noteSpace(log)
 	}
 }

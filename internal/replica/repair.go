@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -42,7 +43,7 @@ func (n *Node) copySource(ctx context.Context, group uint64) store.CopySource {
 }
 
 func (n *Node) repairBodies(ctx context.Context, log *store.ReplicaLog) {
-	for n.sleep(ctx, time.Duration(n.tenthsOfTimeout(10))) {
+	for clock.Sleep(ctx, n.clk, time.Duration(n.tenthsOfTimeout(10))) {
 		log.RepairBodies()
 		if damaged, _ := log.DamageCounts(); damaged > 0 && n.othersInSync() && !slices.ContainsFunc(n.net.names, n.answers) {
 			log.Fail(fmt.Errorf("%w: it is damaged, and the programs of the other instances cannot supply single messages", errUnusable))
@@ -57,7 +58,7 @@ func (n *Node) answers(peer string) bool {
 
 // scrub finds damage while the other instances can still repair it.
 func (n *Node) scrub(ctx context.Context, log *store.ReplicaLog) {
-	for again := true; again; again = n.sleep(ctx, store.ScrubEvery) {
+	for again := true; again; again = clock.Sleep(ctx, n.clk, store.ScrubEvery) {
 		if damage := log.Scrub(ctx); damage != nil {
 			n.rebuildLater(ctx, log, damage)
 			return
@@ -68,7 +69,7 @@ func (n *Node) scrub(ctx context.Context, log *store.ReplicaLog) {
 
 // followUpDamage acts on what a backup has found, without waiting for the scrub.
 func (n *Node) followUpDamage(ctx context.Context, log *store.ReplicaLog) {
-	for n.sleep(ctx, n.cfg.tick()) {
+	for clock.Sleep(ctx, n.clk, n.cfg.tick()) {
 		select {
 		case <-ctx.Done():
 		case <-log.Damaged():
@@ -87,7 +88,7 @@ func (n *Node) rebuildLater(ctx context.Context, log *store.ReplicaLog, damage e
 		return
 	}
 	n.log.Error().Err(damage).Msg("the store is damaged; it will be rebuilt as soon as both other instances are in sync")
-	for n.sleep(ctx, n.cfg.tick()) && !n.othersInSync() {
+	for clock.Sleep(ctx, n.clk, n.cfg.tick()) && !n.othersInSync() {
 	}
 	log.Fail(damage)
 }
@@ -123,7 +124,7 @@ func (n *Node) replaceOrDiscard(damage error) error {
 // fetchReplacement asks the peers in turn until one has supplied an intact copy.
 func (n *Node) fetchReplacement(ctx context.Context, group uint64, r *replacement) {
 	var result error
-	for sawDamage := false; result == nil && n.sleep(ctx, time.Duration(n.tenthsOfTimeout(10))); {
+	for sawDamage := false; result == nil && clock.Sleep(ctx, n.clk, time.Duration(n.tenthsOfTimeout(10))); {
 		// Damaged bodies are accepted only after each peer has had a chance to supply a copy without any.
 		terms, impossible := store.Terms{Tail: r.tail, DamagedBodies: sawDamage, SawDamage: &r.keepOld}, true
 		for _, peer := range n.sources() {

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -31,7 +32,7 @@ func (n *Node) sendSnapshot(name string, m *pb.Message) {
 			if errors.Is(err, errSnapshotDamaged) {
 				log.Verify()
 			}
-			n.sleep(ctx, time.Duration(n.tenthsOfTimeout(10)))
+			clock.Sleep(ctx, n.clk, time.Duration(n.tenthsOfTimeout(10)))
 		}
 		n.call(ctx, func() error {
 			delete(n.sending, to)

@@ -280,7 +280,7 @@ func (t *transport) keepConnected(name string) {
 		} else {
 			t.warnOnce(name, "the connection to a replication peer has ended", t.stream(c, t.peers[name]))
 		}
-		if !sleep(t.ctx, t.clk, t.cfg.tick()) {
+		if !clock.Sleep(t.ctx, t.clk, t.cfg.tick()) {
 			return
 		}
 	}
@@ -326,7 +326,8 @@ func (t *transport) accept() {
 	for {
 		raw, err := t.listener.Accept()
 		if err != nil {
-			if t.warnOnce("", "the replication port cannot accept a connection", err); !sleep(t.ctx, t.clk, t.cfg.tick()) {
+			t.warnOnce("", "the replication port cannot accept a connection", err)
+			if !clock.Sleep(t.ctx, t.clk, t.cfg.tick()) {
 				return
 			}
 			continue

@@ -100,8 +100,8 @@ func AwaitEnd(ctx context.Context, dir string, clk clock.Clock, active, standby 
 		case clk.Now().After(deadline):
 			return stuck(standby)
 		}
-		if err := pause(ctx, clk, PollInterval/10); err != nil {
-			return err
+		if !clock.Sleep(ctx, clk, PollInterval/10) {
+			return context.Cause(ctx)
 		}
 	}
 }

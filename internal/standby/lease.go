@@ -83,14 +83,14 @@ func (a *Active) Confirm() error {
 
 // KeepConfirming renews the lease until it is lost or ctx ends.
 func (a *Active) KeepConfirming(ctx context.Context) {
-	for pause(ctx, a.clk, confirmInterval) == nil && a.Confirm() == nil {
+	for clock.Sleep(ctx, a.clk, confirmInterval) && a.Confirm() == nil {
 	}
 }
 
 // AwaitLoss returns true when Err is no longer nil, and false when ctx ends. It does no I/O, so a hung file system does not delay it.
 func (a *Active) AwaitLoss(ctx context.Context) bool {
 	for a.Err() == nil {
-		if pause(ctx, a.clk, PollInterval) != nil {
+		if !clock.Sleep(ctx, a.clk, PollInterval) {
 			return false
 		}
 	}

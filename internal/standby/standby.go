@@ -116,18 +116,9 @@ func takeRole(ctx context.Context, o Options, file string) (io.Closer, error) {
 		if attempt == startAttempts {
 			return nil, ErrThird
 		}
-		if err := pause(ctx, o.Clock, PollInterval); err != nil {
-			return nil, err
+		if !clock.Sleep(ctx, o.Clock, PollInterval) {
+			return nil, context.Cause(ctx)
 		}
-	}
-}
-
-func pause(ctx context.Context, clk clock.Clock, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-clk.After(d):
-		return nil
 	}
 }
 
@@ -184,8 +175,8 @@ func await(ctx context.Context, o Options, role io.Closer, self Instance) (io.Cl
 			}
 			self = publishReadiness(o.Dir, role, self, check(last))
 		}
-		if err := pause(ctx, o.Clock, PollInterval); err != nil {
-			return nil, err
+		if !clock.Sleep(ctx, o.Clock, PollInterval) {
+			return nil, context.Cause(ctx)
 		}
 	}
 }

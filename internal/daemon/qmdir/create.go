@@ -272,7 +272,7 @@ func initialCommands(ctx context.Context, qm *qmgr.Manager, o CreateOptions) (in
 	var alter []string
 	text := func(key, v string) {
 		if v != "" {
-			alter = append(alter, key+"('"+strings.ReplaceAll(v, "'", "''")+"')")
+			alter = append(alter, key+"("+mqsc.QuoteString(v)+")")
 		}
 	}
 	number := func(key string, v int) {

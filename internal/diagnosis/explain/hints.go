@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -127,6 +128,7 @@ func (x *explanation) addAuthorityHints() {
 		profile = ""
 	}
 	if need.Name != pubsub.BaseTopic { // that would open every topic
-		x.add(hint, "to allow it: SET AUTHREC OBJTYPE(%s)%s PRINCIPAL('%s') AUTHADD(%s)", need.Type, profile, strings.ReplaceAll(x.req.User.User, "'", "''"), need.Auth)
+		x.add(hint, "to allow it: SET AUTHREC OBJTYPE(%s)%s PRINCIPAL(%s) AUTHADD(%s)",
+			need.Type, profile, mqsc.QuoteString(x.req.User.User), need.Auth)
 	}
 }

@@ -11,7 +11,11 @@ const knownReports = mqi.MQRO_EXCEPTION_WITH_FULL_DATA | mqi.MQRO_EXPIRATION_WIT
 const knownFlags = mqi.MQMF_SEGMENTATION_ALLOWED | mqi.MQMF_SEGMENT | mqi.MQMF_LAST_SEGMENT | mqi.MQMF_MSG_IN_GROUP |
 	mqi.MQMF_LAST_MSG_IN_GROUP
 
-const segmentFlags = mqi.MQMF_SEGMENT | mqi.MQMF_LAST_SEGMENT
+// A message is in a group, or is a segment, if MQMD.MsgFlags has either of the two flags.
+const (
+	GroupFlags   = mqi.MQMF_MSG_IN_GROUP | mqi.MQMF_LAST_MSG_IN_GROUP
+	SegmentFlags = mqi.MQMF_SEGMENT | mqi.MQMF_LAST_SEGMENT
+)
 
 // maxOffset is the highest MQMD.Offset, and the greatest length of a logical message.
 const maxOffset = 999999999
@@ -89,9 +93,9 @@ func Version2(md *mqi.MD, n int, remote bool) mqi.RC {
 		return mqi.MQRC_OFFSET_ERROR
 	case !originalLength(md, n):
 		return mqi.MQRC_ORIGINAL_LENGTH_ERROR
-	case n == 0 && md.MsgFlags&segmentFlags == mqi.MQMF_SEGMENT && md.MsgType != mqi.MQMT_REPORT: // a report need not have data
+	case n == 0 && md.MsgFlags&SegmentFlags == mqi.MQMF_SEGMENT && md.MsgType != mqi.MQMT_REPORT: // a report need not have data
 		return mqi.MQRC_SEGMENT_LENGTH_ZERO
-	case md.MsgFlags&segmentFlags != 0 && int64(md.Offset)+int64(n) > maxOffset:
+	case md.MsgFlags&SegmentFlags != 0 && int64(md.Offset)+int64(n) > maxOffset:
 		return mqi.MQRC_OFFSET_ERROR
 	}
 	return 0
@@ -99,7 +103,7 @@ func Version2(md *mqi.MD, n int, remote bool) mqi.RC {
 
 // originalLength sets OriginalLength to the length of a segment. For a report on a segment, it checks the given value.
 func originalLength(md *mqi.MD, n int) bool {
-	switch seg := md.MsgFlags & segmentFlags; {
+	switch seg := md.MsgFlags & SegmentFlags; {
 	case seg == 0:
 		md.OriginalLength = mqi.MQOL_UNDEFINED
 	case md.MsgType != mqi.MQMT_REPORT:

@@ -45,7 +45,7 @@ var autCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 72, qmdir
 // entity is a user or a group.
 type entity struct{ keyword, name string }
 
-func (e entity) String() string { return e.keyword + "(" + quote(e.name) + ")" }
+func (e entity) String() string { return e.keyword + "(" + mqsc.QuoteString(e.name) + ")" }
 
 // authTarget is what both programs name: manager, profile, type and who.
 type authTarget struct {
@@ -101,7 +101,7 @@ func authArgs(p *cli.Parsed, dir locator) (*authTarget, error) {
 	if objType == "QMGR" {
 		t.where = "OBJTYPE(QMGR)"
 	} else {
-		t.where = "PROFILE(" + quote(t.profile) + ") OBJTYPE(" + objType + ")"
+		t.where = "PROFILE(" + mqsc.QuoteString(t.profile) + ") OBJTYPE(" + objType + ")"
 	}
 	d, qm, err := dir(p)
 	if err != nil {
@@ -111,8 +111,6 @@ func authArgs(p *cli.Parsed, dir locator) (*authTarget, error) {
 	t.cl, err = cli.Connect(d, qm)
 	return t, cli.Coded(err, autCodes)
 }
-
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
 // authorities are the words there are, with and without effect on one kind of object.
 var authorities = strings.Fields("all alladm allmqi none altusr browse chg clr connect crt ctrl ctrlx dlt dsp get inq " +
@@ -253,7 +251,7 @@ func (t *authTarget) unknownObject(ctx context.Context) []string {
 		return nil
 	}
 	object := strings.Replace(t.objType, "CLNTCONN", "CHANNEL", 1)
-	if r, err := t.cl.Run(ctx, "DISPLAY "+object+"("+quote(t.profile)+")"); err != nil || !r.Failed() {
+	if r, err := t.cl.Run(ctx, "DISPLAY "+object+"("+mqsc.QuoteString(t.profile)+")"); err != nil || !r.Failed() {
 		return nil
 	}
 	return []string{strings.ToLower(object) + " " + t.profile}
