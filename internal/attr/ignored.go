@@ -30,6 +30,7 @@ func paramIs(key string, values ...string) func(*Command, string) bool {
 const useWhere = "a value selects nothing here; use WHERE"
 
 var ignored = []ignoredOption{
+	{"DISPLAY CHSTATUS", "SHORT", nil, "the current status is shown"},
 	{"", "CHLDISP", valueIs("SHARED", "FIXSHARED"), "all channels are private"},
 	{"", "INDISP", valueIs("GROUP"), "there are no group listeners"},
 	{"", "SERVCOMP", nil, "there is one authorization service"},
@@ -57,20 +58,31 @@ func (c *Command) ignoredOptions() (warnings []Message) {
 	if c.Verb == "DEFINE" || c.Verb == "ALTER" {
 		return nil
 	}
-	if c.Object == "CHSTATUS" && c.Has("SHORT") {
-		warnings = append(warnings, Message{ID: MsgOptionIgnored, Inserts: []string{"SHORT", "the current status is shown"}})
-	}
 	name := c.Verb + " " + c.Object
 	for _, o := range ignored {
 		if o.command != "" && o.command != name {
 			continue
 		}
 		for key := range strings.FieldsSeq(o.keywords) {
-			if value := c.Peek(key); strings.TrimSpace(value) != "" && (o.when == nil || o.when(c, value)) {
+			if !c.setsOption(key) {
+				continue
+			}
+			if o.when == nil || o.when(c, c.Peek(key)) {
 				c.MarkRead(key)
 				warnings = append(warnings, Message{ID: MsgOptionIgnored, Inserts: []string{key, o.why}})
 			}
 		}
 	}
 	return warnings
+}
+
+// setsOption reports whether the command has a keyword as a flag or with a value. A DISPLAY may also just ask for it.
+func (c *Command) setsOption(key string) bool {
+	for _, p := range c.Params {
+		if p.Key == key {
+			isFlag := p.Attr != nil && p.Attr.Type == TFlag
+			return isFlag || strings.TrimSpace(p.Val) != ""
+		}
+	}
+	return false
 }

@@ -69,14 +69,12 @@ func (c *Command) NoEffect() []Message {
 			warnings = append(warnings, Message{ID: MsgNoEffect, Inserts: []string{p.Attr.Name, e.remark}})
 		}
 	}
-	if why := unusedKinds[c.Kind]; why != "" && len(warnings) == 0 && c.Verb == "DEFINE" && !strings.HasPrefix(c.Name, "SYSTEM.") {
-		warnings = append(warnings, Message{ID: MsgNoEffect, Inserts: []string{"The object", why}})
+	whole := effects()[[2]string{string(c.Kind), "*"}]
+	if whole.storedOnly && len(warnings) == 0 && c.Verb == "DEFINE" && !strings.HasPrefix(c.Name, "SYSTEM.") {
+		warnings = append(warnings, Message{ID: MsgNoEffect, Inserts: []string{"The object", whole.remark}})
 	}
 	return warnings
 }
-
-// unusedKinds says why no object of a kind has an effect.
-var unusedKinds = map[Kind]string{"CHANNEL(MQTT)": "no MQTT channels", "COMMINFO": "no multicast"}
 
 // isSystemDefault reports whether the command gives a SYSTEM object the value that it has in a new queue manager.
 func (c *Command) isSystemDefault(p Param) bool {

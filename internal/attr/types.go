@@ -99,6 +99,8 @@ type Command struct {
 	Text    string // as written, joined to one line; for messages
 	Spec    *Verb
 
+	UnfoldedName string // as Param.Unfolded, for Name
+
 	read *sync.Map // the keywords that have been read; nil unless the command is Watched
 }
 
@@ -106,6 +108,7 @@ type Command struct {
 type Param struct {
 	Key      string // canonical
 	Val      string // canonical text; lists joined by ListSep; flags "YES"/"NO"; "" when HasValue is false
+	Unfolded string // a single value as it was typed, if MQSC has folded it to upper case
 	HasValue bool   // false in a DISPLAY's attribute list
 	Attr     *Attr  // nil for keywords that have no row (ALL, IGNSTATE, PURGE …)
 }

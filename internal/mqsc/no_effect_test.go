@@ -39,3 +39,20 @@ func TestVerifyListsStoredOnlyAttributes(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyOptionsThatAreSetAreReportedAsIgnored(t *testing.T) {
+	for text, want := range map[string]int{
+		"DISPLAY CHSTATUS(*) SHORT":          1,
+		"DISPLAY CHSTATUS(*) NPMSPEED(FAST)": 1,
+		"DISPLAY CHSTATUS(*) NPMSPEED":       0,
+		"DISPLAY SUB(*) REQONLY":             0,
+	} {
+		c, err := ParseCommand(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.NoEffect(); len(got) != want {
+			t.Errorf("%s: got %v, want %d warnings", text, got, want)
+		}
+	}
+}

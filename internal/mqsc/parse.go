@@ -240,6 +240,7 @@ func (c *checker) name() *SyntaxError {
 		return &SyntaxError{Pos: it.pos, End: w.end, Text: msg, Hint: hint}
 	}
 	c.cmd.Name, c.cmd.HasName = name, true
+	c.cmd.UnfoldedName = it.unfolded
 	return nil
 }
 
@@ -296,6 +297,9 @@ func (c *checker) param(p *rawParam) *SyntaxError {
 			return err
 		}
 		par.HasValue, par.Val = true, val
+		if len(p.items) == 1 {
+			par.Unfolded = p.items[0].unfolded
+		}
 	}
 	c.cmd.Params = append(c.cmd.Params, par)
 	return nil

@@ -1,6 +1,7 @@
 package mqsc
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -258,5 +259,19 @@ func TestHelpWord(t *testing.T) {
 	}
 	if _, ok := helpFor(&Source{Text: "HELPME"}); ok {
 		t.Error("HELPME is not HELP")
+	}
+}
+
+func TestParserKeepsTheSpellingOfFoldedValues(t *testing.T) {
+	c, err := ParseCommand("DEFINE QALIAS( Orders ) DESCR('(orders)') TARGET(orderS) CLUSTER(ORDERS)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := []string{c.UnfoldedName}
+	for _, p := range c.Params {
+		got = append(got, p.Unfolded)
+	}
+	if want := []string{"Orders", "", "orderS", ""}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -12,6 +12,7 @@ const maxDepth = 32
 // item is one value between brackets.
 type item struct {
 	text     string // quotes removed, doubled quotes made single; an unquoted one is folded to upper case
+	unfolded string // as written, if folding has changed it
 	quoted   bool
 	pos, end int // in the command's text, with its quotes
 }
@@ -208,6 +209,9 @@ func (c *scanner) bare() (item, *SyntaxError) {
 		return it, c.fail(it.pos+n, "an unrendered template", templateHint)
 	}
 	it.text = upper(text)
+	if it.text != text {
+		it.unfolded = text
+	}
 	return it, nil
 }
 

@@ -67,6 +67,9 @@ func TestRowsFit(t *testing.T) {
 	}
 	for _, k := range tab.order {
 		e := tab.rows[k]
+		if _, isKind := attr.SchemaOf(attr.Kind(k[0])); isKind && k[1] == "*" && e.State == Stored {
+			continue // the whole object has no effect
+		}
 		if !has[k] {
 			t.Errorf("effects.tsv: there is no %s of %s", k[1], k[0])
 		}

@@ -45,14 +45,20 @@ func caseWarning(keyword, name, known string) attr.Message {
 
 // profileWarnings warns if the profile of a record names no object, but did before it was folded.
 func (ctl *Control) profileWarnings(c *attr.Command, await func(objdef.Class, string)) []attr.Message {
-	keyword, class, name := "CHLAUTH", objdef.ClassChannel, c.Name
-	if c.Object == "AUTHREC" {
-		keyword, class, name = "PROFILE", objdef.Class(c.Peek("OBJTYPE")), c.Peek("PROFILE")
-	} else if c.Object != "CHLAUTH" {
-		return nil
+	if c.Object == "CHLAUTH" {
+		return ctl.foldingWarnings("CHLAUTH", objdef.ClassChannel, c.Name, c.UnfoldedName, await)
 	}
-	typed := asTyped(c, name)
-	if typed == name {
+	for _, p := range c.Params {
+		if c.Object == "AUTHREC" && p.Key == "PROFILE" {
+			return ctl.foldingWarnings(p.Key, objdef.Class(c.Peek("OBJTYPE")), p.Val, p.Unfolded, await)
+		}
+	}
+	return nil
+}
+
+func (ctl *Control) foldingWarnings(keyword string, class objdef.Class, name, typed string,
+	await func(objdef.Class, string)) []attr.Message {
+	if typed == "" {
 		return nil
 	}
 	await(class, name)
@@ -61,16 +67,6 @@ func (ctl *Control) profileWarnings(c *attr.Command, await func(objdef.Class, st
 		return nil
 	}
 	return []attr.Message{caseWarning(keyword, name, typed)}
-}
-
-// asTyped returns the spelling that an unquoted value has in the text of a command.
-func asTyped(c *attr.Command, value string) string {
-	for _, after := range strings.Split(c.Text, "(")[1:] {
-		if typed, _, _ := strings.Cut(after, ")"); strings.ToUpper(strings.TrimSpace(typed)) == value {
-			return strings.TrimSpace(typed)
-		}
-	}
-	return value
 }
 
 // spellings returns the known users or groups whose names equal name if case is ignored. Of the system's accounts and the
