@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
 // Warnings are shown by qmgrd top for warningWindow, up to maxWarnings of them.
@@ -64,4 +65,15 @@ func (s *Service) Findings(admin bool) (list []diagnosis.Finding) {
 		}
 	}
 	return list
+}
+
+// ReceiverClusters returns, in order, the clusters that the cluster-receiver channels name.
+func (s *Service) ReceiverClusters() (names []string) {
+	for _, d := range s.definitions(objdef.ClassChannel) {
+		if d.Get("CHLTYPE") == "CLUSRCVR" {
+			names = append(names, s.clustersOf(d)...)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

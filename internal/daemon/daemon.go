@@ -19,6 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/diff"
+	"github.com/qmgrd/qmgrd/internal/distpub"
 	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -70,6 +71,7 @@ type daemon struct {
 	channels *channel.Engine
 	amqp     *amqp.Engine
 	clusters *cluster.Service
+	pubsub   *distpub.Engine
 	balanced balancedClients
 	commands *commandServer
 	flows    *flow.Engine

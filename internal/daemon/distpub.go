@@ -8,6 +8,7 @@ import (
 // addDistributedPubSub adds hierarchies and clustered topics. It must follow the clusters in the list of features.
 func (d *daemon) addDistributedPubSub(f *features) error {
 	engine := distpub.New(&f.options, d.clusters)
+	d.pubsub = engine
 	d.channels.PartnerRecreated = engine.PartnerRecreated
 	f.providers = append(f.providers, admin.Provider{Object: "PUBSUB", Rows: engine.StatusRows})
 	d.metrics = append(d.metrics, engine.Metrics)

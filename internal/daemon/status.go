@@ -8,7 +8,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
-	"github.com/qmgrd/qmgrd/internal/distpub"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/web/api"
@@ -104,15 +103,9 @@ func (d *daemon) pubsubWarnings() (warnings []string) {
 	for _, f := range diagnosis.OfMode(d.qm) {
 		warnings = append(warnings, f.Problem+": "+f.Cause)
 	}
-	for _, c := range qmgr.Components(d.qm) {
-		engine, ok := c.(*distpub.Engine)
-		if !ok {
-			continue
-		}
-		for _, f := range engine.Findings(false) {
-			if f.Severe {
-				warnings = append(warnings, f.Problem+": "+f.Kind+" "+f.Name+": "+f.Cause)
-			}
+	for _, f := range d.pubsub.Findings(false) {
+		if f.Severe {
+			warnings = append(warnings, f.Problem+": "+f.Kind+" "+f.Name+": "+f.Cause)
 		}
 	}
 	return warnings

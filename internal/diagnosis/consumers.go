@@ -150,7 +150,8 @@ func describeUnused(m *qmgr.Manager, s *pubsub.Sub, lastGet time.Time) string {
 }
 
 // Outlook says what would keep another message on a queue, or returns "" if nothing is known.
-func Outlook(m *qmgr.Manager, name string) string {
+func (e *Examiner) Outlook(name string) string {
+	m := e.Manager
 	o := m.Lookup(qmgr.ClassQueue, name)
 	if o == nil || o.Queue == nil || o.Def() == nil {
 		return ""
@@ -159,7 +160,7 @@ func Outlook(m *qmgr.Manager, name string) string {
 	consumers, backouts := q.Consumers(), q.Backouts()
 	switch {
 	case d.Get("GET") == "DISABLED":
-		return cmp.Or(stoppedSenders(m, d), because(discard.GetDisabled, ""))
+		return cmp.Or(e.stoppedSenders(d), because(discard.GetDisabled, ""))
 	case backouts != nil:
 		return describeBackouts(m, d, backouts)
 	case q.Use().Depth > 0 && idleConsumers(consumers) == discard.ConsumerBuffer:
@@ -167,7 +168,7 @@ func Outlook(m *qmgr.Manager, name string) string {
 	case ConsumingMembers(m, d) > 0:
 		return ""
 	case d.Get("USAGE") == "XMITQ":
-		return whyUnsent(m, q, d, 1, true)
+		return e.whyUnsent(q, d, 1, true)
 	case len(consumers) == 0:
 		return whyUnread(m, q, d, 1)
 	}

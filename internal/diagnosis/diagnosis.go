@@ -36,14 +36,12 @@ type Finding struct {
 // Channel is the state of a message channel.
 type Channel struct{ Name, Status, LastError string }
 
-// Source is a qmgr.Component that has findings of its own.
-type Source interface{ Findings(admin bool) []Finding }
-
 // Examine returns the findings, the severe ones first. Only an administrator sees selectors, identifiers and the rules that
 // refused a user.
-func Examine(m *qmgr.Manager, channels []Channel, admin bool) []Finding {
-	all := slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), ofFlows(m), ofChannels(channels), OfMode(m), ofSources(m, admin),
-		ofQueues(m, admin), ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m))
+func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
+	m := e.Manager
+	all := slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
+		e.ofFeatures(admin), e.ofQueues(admin), ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m))
 	var severe, others []Finding
 	counts := map[string]int{}
 	for _, f := range all {
@@ -94,26 +92,6 @@ func OfMode(m *qmgr.Manager) []Finding {
 		return nil
 	}
 	return []Finding{{false, "queue manager", m.Name(), "PSMODE(" + mode + ")", effect + "; set PSMODE(ENABLED)"}}
-}
-
-func ofSources(m *qmgr.Manager, admin bool) (list []Finding) {
-	for _, c := range qmgr.Components(m) {
-		if source, ok := c.(Source); ok {
-			list = append(list, source.Findings(admin)...)
-		}
-	}
-	return list
-}
-
-func ofFlows(m *qmgr.Manager) (list []Finding) {
-	for _, c := range qmgr.Components(m) {
-		if engine, ok := c.(interface{ FailedFlows() []string }); ok {
-			for _, name := range engine.FailedFlows() {
-				list = append(list, Finding{true, "flow", name, "Failed to start", "DISPLAY FLSTATUS('" + name + "') LASTERR shows why"})
-			}
-		}
-	}
-	return list
 }
 
 func ofChannels(channels []Channel) (list []Finding) {

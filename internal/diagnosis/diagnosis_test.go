@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -22,7 +23,7 @@ func examineProblems(t *testing.T) {
 		"ALTER QMGR MAXMSGL(20000000)", "DEFINE QLOCAL(BIG) MAXFSIZE(20) MAXMSGL(20000000)")
 	expect := func(channels []Channel, want ...string) {
 		t.Helper()
-		got := Examine(m, channels, true)
+		got := (&Examiner{Manager: m}).Examine(channels, true)
 		if !slices.EqualFunc(got, want, func(f Finding, pattern string) bool { return regexp.MustCompile(pattern).MatchString(fmt.Sprint(f)) }) {
 			t.Errorf("got %v, want %q", got, want)
 		}
@@ -64,6 +65,24 @@ func TestProblemsOfTheStore(t *testing.T) {
 	} {
 		if got := fmt.Sprint(ofStore("QM1", c.stats, c.putRefused)); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}
+
+func TestDetailOfAnUnknownName(t *testing.T) {
+	m := qmgrtest.Start(t, qmgr.Options{}, "DEFINE QLOCAL('Orders')", "DEFINE QALIAS(TO.QUEUE) TARGET(ORDERS)",
+		"DEFINE QALIAS(TO.TOPIC) TARGTYPE(TOPIC) TARGET(NEWS)")
+	for _, c := range []struct {
+		reason       discard.Reason
+		opened, want string
+	}{
+		{discard.UnknownObject, "ORDERS", "ORDERS, but there is a queue Orders"},
+		{discard.UnknownObject, "ORDER", "ORDER"},
+		{discard.UnknownAliasTarget, "TO.QUEUE", "ORDERS, but there is a queue Orders"},
+		{discard.UnknownAliasTarget, "TO.TOPIC", "NEWS"},
+	} {
+		if got := NameDetail(m, c.reason, "", c.opened); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.opened, got, c.want)
 		}
 	}
 }

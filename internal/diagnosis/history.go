@@ -17,6 +17,7 @@ import (
 const manyTopics = 100
 
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
+	listed := map[string]int{}
 	for _, t := range m.Discards().Refusals() {
 		if t.Code == 0 { // a missing trigger message, which the queue's finding explains
 			continue
@@ -28,6 +29,12 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 			}
 			continue
 		}
+		f.Kind, f.Name = "object", cmp.Or(t.Object, m.Name())
+		listed[f.Problem]++
+		if listed[f.Problem] > maxPerProblem { // it is only counted, and its detail could take a search of all queues
+			list = append(list, f)
+			continue
+		}
 		call := fmt.Sprintf("%s by %s", t.Call, cmp.Or(t.Application, unnamed))
 		if t.Call == discard.Copy {
 			call = "the copy for " + t.Application
@@ -35,7 +42,6 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		if t.Detail == "" {
 			t.Detail = NameDetail(m, t.Reason, "", t.Object)
 		}
-		f.Kind, f.Name = "object", cmp.Or(t.Object, m.Name())
 		f.Cause = fmt.Sprintf("%s got %s, count %d, last %s: %s", call, mqi.RC(t.Code).Name(), t.Count, ago(m, t.Last), because(t.Reason, t.Detail))
 		list = append(list, f)
 	}

@@ -15,7 +15,11 @@ func NameDetail(m *qmgr.Manager, reason discard.Reason, manager, queue string) s
 	target := m.TraceName(manager, queue)
 	switch reason {
 	case discard.UnknownObject, discard.UnknownAliasTarget:
-		return target.QName + whyUnknown(m, target.QName)
+		missing := target.QName
+		if reason == discard.UnknownAliasTarget && target.Named != nil && target.Named.Kind == "QALIAS" {
+			missing = target.Named.Get("TARGET") // TraceName does not follow an alias to a topic
+		}
+		return missing + whyUnknown(m, missing)
 	case discard.UnknownRemoteQMgr:
 		return target.QMgrName
 	case discard.UnknownXmitQ, discard.NotXmitQ:
@@ -40,10 +44,14 @@ func NameDetail(m *qmgr.Manager, reason discard.Reason, manager, queue string) s
 }
 
 func whyUnknown(m *qmgr.Manager, queue string) string {
-	for _, other := range []string{strings.ToUpper(queue), strings.ToLower(queue)} {
-		if other != queue && m.Lookup(qmgr.ClassQueue, other) != nil {
-			return ", but there is a queue " + other
+	var others []string
+	for _, o := range m.Catalog().AppendMatching(nil, qmgr.ClassQueue, "") {
+		if o.Name != queue && strings.EqualFold(o.Name, queue) {
+			others = append(others, o.Name)
 		}
+	}
+	if others != nil {
+		return ", but there is a queue " + slices.Min(others)
 	}
 	if strings.HasPrefix(queue, "AMQ.") {
 		return ", probably a temporary queue, which is deleted when its creator closes it"

@@ -37,18 +37,19 @@ type problem struct {
 }
 
 // OfQueue returns every problem of a queue, the most important first. admin is as for Examine.
-func OfQueue(m *qmgr.Manager, q *qmgr.QueueMetrics, admin bool) []Finding {
+func (e *Examiner) OfQueue(q *qmgr.QueueMetrics, admin bool) []Finding {
 	list := []Finding{}
-	for _, p := range problemsOf(m, q, admin) {
+	for _, p := range e.problemsOf(q, admin) {
 		list = append(list, Finding{p.severe, "queue", q.Name, p.name, p.cause()})
 	}
-	if expired, found := m.Discards().Lost(discard.Expired, q.Name); found {
-		list = append(list, lossFinding(m, expired))
+	if expired, found := e.Manager.Discards().Lost(discard.Expired, q.Name); found {
+		list = append(list, lossFinding(e.Manager, expired))
 	}
 	return list
 }
 
-func problemsOf(m *qmgr.Manager, q *qmgr.QueueMetrics, admin bool) (list []problem) {
+func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem) {
+	m := e.Manager
 	o := m.Lookup(qmgr.ClassQueue, q.Name)
 	if o == nil || o.Queue == nil {
 		return nil // deleted meanwhile
@@ -67,7 +68,7 @@ func problemsOf(m *qmgr.Manager, q *qmgr.QueueMetrics, admin bool) (list []probl
 	if waiting && q.In > 0 && q.OldestAge > 0 && (old || !recentlyRead) && !readElsewhere && q.Def.Get("USAGE") != "XMITQ" {
 		idle = idleConsumers(o.Queue.Consumers())
 	}
-	why := func() string { return whyMessagesStay(m, o.Queue, q, consumed, idle, admin) }
+	why := func() string { return e.whyMessagesStay(o.Queue, q, consumed, idle, admin) }
 	depthAndWhy := func() string { return fmt.Sprintf("depth %d of %d; %s", q.Depth, q.Max, why()) }
 	percent, averageSize := 100*q.Bytes/max(q.MaxBytes, 1), q.Bytes/int64(max(q.Depth, 1))
 
@@ -95,12 +96,12 @@ func holdsState(q *qmgr.QueueMetrics) bool {
 		q.Name != "SYSTEM.DEFAULT.LOCAL.QUEUE" && q.Name != "SYSTEM.ADMIN.COMMAND.QUEUE"
 }
 
-func whyMessagesStay(m *qmgr.Manager, queue *qmgr.Queue, q *qmgr.QueueMetrics, consumed bool, idle discard.Reason, admin bool) string {
+func (e *Examiner) whyMessagesStay(queue *qmgr.Queue, q *qmgr.QueueMetrics, consumed bool, idle discard.Reason, admin bool) string {
 	switch {
 	case q.Def.Get("GET") == "DISABLED":
-		return cmp.Or(stoppedSenders(m, q.Def), discard.GetDisabled.Text())
+		return cmp.Or(e.stoppedSenders(q.Def), discard.GetDisabled.Text())
 	case q.Def.Get("USAGE") == "XMITQ" && q.Depth > q.Uncommitted:
-		return whyUnsent(m, queue, q.Def, 0, admin)
+		return e.whyUnsent(queue, q.Def, 0, admin)
 	case q.Uncommitted > 0 && q.Uncommitted >= q.Depth:
 		return fmt.Sprintf("%d puts and gets are uncommitted", q.Uncommitted)
 	case idle != discard.None:
@@ -110,7 +111,7 @@ func whyMessagesStay(m *qmgr.Manager, queue *qmgr.Queue, q *qmgr.QueueMetrics, c
 	case consumed:
 		return "its consumers are slow, or select other messages"
 	}
-	return whyUnread(m, queue, q.Def, 0)
+	return whyUnread(e.Manager, queue, q.Def, 0)
 }
 
 // ConsumingMembers counts the other members that have a shared queue open for input. It never waits for them.
@@ -123,12 +124,12 @@ func ConsumingMembers(m *qmgr.Manager, queue *qmgr.Def) int {
 }
 
 // ofQueues returns the main problem of each queue that has messages, the deepest queue first.
-func ofQueues(m *qmgr.Manager, admin bool) (list []Finding) {
-	queues := qmgr.OccupiedQueues(m)
+func (e *Examiner) ofQueues(admin bool) (list []Finding) {
+	queues := qmgr.OccupiedQueues(e.Manager)
 	slices.SortStableFunc(queues, func(a, b qmgr.QueueMetrics) int { return cmp.Compare(b.Depth, a.Depth) })
 	listed := map[string]int{}
 	for i := range queues {
-		found := problemsOf(m, &queues[i], admin)
+		found := e.problemsOf(&queues[i], admin)
 		if len(found) == 0 || found[0].name == uncommitted { // ofUnits reports the old units
 			continue
 		}

@@ -11,31 +11,13 @@ import (
 
 const clusterTransmitPrefix = "SYSTEM.CLUSTER.TRANSMIT."
 
-// channelEngine is the qmgr.Component that runs the message channels.
-type channelEngine interface {
-	// ChannelStatus returns a channel's STATUS, and its last error until it recovers.
-	ChannelStatus(name string) (status string, lastError error)
-	PartnerOf(name string) (manager, connName string)
-	StalledSenders(queue string) []string
-}
-
-// engineOf returns nil if the queue manager has no message channels.
-func engineOf(m *qmgr.Manager) channelEngine {
-	for _, c := range qmgr.Components(m) {
-		if engine, ok := c.(channelEngine); ok {
-			return engine
-		}
-	}
-	return nil
-}
-
 // NextHop says which queue manager a transmission queue's running channel has reached, or returns "".
-func NextHop(m *qmgr.Manager, queue, destination string) string {
+func (e *Examiner) NextHop(queue, destination string) string {
 	if destination == "" {
 		return ""
 	}
-	for _, c := range senders(m, queue, false) {
-		switch partner, address := engineOf(m).PartnerOf(c.Name); partner {
+	for _, c := range e.senders(queue, false) {
+		switch partner, address := e.Channels.PartnerOf(c.Name); partner {
 		case "":
 		case destination:
 			return fmt.Sprintf("channel %s is connected to %s at %s; qmgrd explain there shows the rest", c.Name, partner, address)
@@ -57,13 +39,12 @@ func ChannelError(err error) string {
 
 // senders returns, in no order, the channels that are defined for a transmission queue. For a cluster's, they are the
 // cluster senders that have a problem. Only an administrator sees their errors.
-func senders(m *qmgr.Manager, queue string, admin bool) (list []Channel) {
-	engine := engineOf(m)
-	if engine == nil {
+func (e *Examiner) senders(queue string, admin bool) (list []Channel) {
+	if e.Channels == nil {
 		return nil
 	}
 	add := func(name string) {
-		status, err := engine.ChannelStatus(name)
+		status, err := e.Channels.ChannelStatus(name)
 		c := Channel{Name: name, Status: status}
 		if err != nil && admin {
 			c.LastError = ChannelError(err)
@@ -71,12 +52,12 @@ func senders(m *qmgr.Manager, queue string, admin bool) (list []Channel) {
 		list = append(list, c)
 	}
 	if strings.HasPrefix(queue, clusterTransmitPrefix) {
-		for _, name := range engine.StalledSenders(queue) {
+		for _, name := range e.Channels.StalledSenders(queue) {
 			add(name)
 		}
 		return list
 	}
-	for _, o := range m.Catalog().AppendMatching(nil, qmgr.ClassChannel, "") {
+	for _, o := range e.Manager.Catalog().AppendMatching(nil, qmgr.ClassChannel, "") {
 		if d := o.Def(); d != nil && d.Get("XMITQ") == queue {
 			add(d.Name)
 		}
@@ -85,8 +66,8 @@ func senders(m *qmgr.Manager, queue string, admin bool) (list []Channel) {
 }
 
 // whyUnsent says what keeps messages on a transmission queue. more is as for whyUnread. It returns "" if a new message would move.
-func whyUnsent(m *qmgr.Manager, q *qmgr.Queue, d *qmgr.Def, more int, admin bool) string {
-	channels := senders(m, d.Name, admin)
+func (e *Examiner) whyUnsent(q *qmgr.Queue, d *qmgr.Def, more int, admin bool) string {
+	channels := e.senders(d.Name, admin)
 	running := slices.IndexFunc(channels, func(c Channel) bool { return c.Status == "RUNNING" })
 	switch served := len(channels) == 0 && (strings.HasPrefix(d.Name, "SYSTEM.") || q.Use().Inputs > 0); {
 	case more > 0 && (served || running >= 0):
@@ -96,7 +77,7 @@ func whyUnsent(m *qmgr.Manager, q *qmgr.Queue, d *qmgr.Def, more int, admin bool
 	case running >= 0:
 		return "channel " + channels[running].Name + " is slow, or waits for its partner; run qmgrd top there"
 	case len(channels) == 0:
-		return "no channel names it in XMITQ" + senderInOtherCase(m, d.Name)
+		return "no channel names it in XMITQ" + senderInOtherCase(e.Manager, d.Name)
 	}
 	var states []string
 	for _, c := range channels {
@@ -141,10 +122,10 @@ func whyNotTriggered(q *qmgr.Queue, d *qmgr.Def, more int) string {
 }
 
 // stoppedSenders names the stopped channels of a queue whose gets are disabled, or returns "".
-func stoppedSenders(m *qmgr.Manager, d *qmgr.Def) string {
+func (e *Examiner) stoppedSenders(d *qmgr.Def) string {
 	var stopped []string
 	if d.Get("USAGE") == "XMITQ" {
-		for _, c := range senders(m, d.Name, false) {
+		for _, c := range e.senders(d.Name, false) {
 			if c.Status == "STOPPED" {
 				stopped = append(stopped, c.Name)
 			}

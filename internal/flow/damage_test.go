@@ -6,7 +6,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -184,8 +183,8 @@ func TestFailedStartNeedsAttention(t *testing.T) {
 		r.pair(0, 0)
 		r.put("SYSTEM.BROKER.AGGR.CONTROL", "\x02", func(md *mqi.MD) { md.Format = "QMGDAGGR" })
 		r.restart()
-		r.contains(fmt.Sprint(diagnosis.Examine(r.qm, nil, true)), "true flow FI Failed to start")
+		r.contains(r.findings(), "true flow FI Failed to start")
 		r.mqsc("CLEAR QLOCAL(SYSTEM.BROKER.AGGR.CONTROL); START FLOW(FI); START FLOW(FO); STOP FLOW(FO)")
-		r.equal("findings", diagnosis.Examine(r.qm, nil, true), "[]")
+		r.equal("findings", r.findings(), "[]")
 	})
 }

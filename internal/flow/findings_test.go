@@ -15,10 +15,15 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 		r.restart()
 		r.pass(10)
 		r.mqsc("DISPLAY AGGRSTATUS(T) TYPE(OPEN)", "AWAITED(B)")
-		r.contains(fmt.Sprint(diagnosis.Examine(r.qm, nil, true)), "aggregation T Awaiting replies", "by folder: B:1}")
+		r.contains(r.findings(), "aggregation T Awaiting replies", "by folder: B:1}")
 		r.pass(51)
 		r.mqsc("DISPLAY AGGRSTATUS(T) ALL", "TMOFOLDER(B:1)")
-		r.contains(fmt.Sprint(diagnosis.Examine(r.qm, nil, true)), "aggregation T Timed out", "by folder: B:1}")
+		r.contains(r.findings(), "aggregation T Timed out", "by folder: B:1}")
 		r.logged("timed out; missing replies")
 	})
+}
+
+func (r *rig) findings() string {
+	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
+	return fmt.Sprint(examiner.Examine(nil, true))
 }

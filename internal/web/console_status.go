@@ -30,7 +30,7 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
 		console.Overview
 		Version  string              `json:"version"`
 		Findings []diagnosis.Finding `json:"findings,omitempty"`
-	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version, s.diagnose(r)})
+	}{console.Summarize(s.opt.Manager, s.opt.Metrics, monitor.DiskSpace), version.Version, s.diagnose(r, s.opt.Status(), s.channelStatuses())})
 	return nil
 }
 
@@ -46,7 +46,7 @@ func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 	if order != "name" && order != "depth" && order != "bytes" && order != "age" && order != "rate" {
 		return refuse("MQWB9104E", "sort=%s: use name, depth, bytes, age or rate", clip(order))
 	}
-	writeJSON(w, http.StatusOK, console.Queues(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
+	writeJSON(w, http.StatusOK, console.Queues(s.opt.Examiner, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
 		System: system, Sort: order, History: &s.queueHistory, Offset: int(offset), Limit: limit, Admin: identityOf(r).Admin}))
 	return nil
 }

@@ -54,7 +54,7 @@ func (s *Server) explainPut(ctx context.Context, req explain.Request, header []b
 		}
 		req.Body = body
 		req.MD.Format = "" // the zeros have no MQRFH2
-		return explain.Put(ctx, s.opt.Manager, req), nil
+		return explain.Put(ctx, s.opt.Examiner, req), nil
 	}
 	var room membudget.Reservation
 	if err := room.Reserve(ctx, length); err != nil {
@@ -63,5 +63,5 @@ func (s *Server) explainPut(ctx context.Context, req explain.Request, header []b
 	defer room.Release()
 	req.Body = make([]byte, length)
 	copy(req.Body, header)
-	return explain.Put(ctx, s.opt.Manager, req), nil
+	return explain.Put(ctx, s.opt.Examiner, req), nil
 }

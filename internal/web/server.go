@@ -24,6 +24,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -81,6 +82,8 @@ type Options struct {
 	Metrics []obs.Source
 	// Flows is nil where there are no message flows.
 	Flows FlowFunc
+	// Examiner serves qmgrd top, qmgrd explain and the findings of the console. It is required with Manager.
+	Examiner *diagnosis.Examiner
 	// Diff serves qmgrd diff. It may be nil.
 	Diff *diff.Service
 	// Changes and Trace are those of the Manager. They may be nil.

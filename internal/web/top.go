@@ -42,29 +42,32 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 			t.OtherTopics += x.Published
 		}
 	}
-	if s.opt.Network != nil {
-		t.Channels = s.opt.Network.Channels()
-	}
-	t.Findings = append(s.diagnose(r), replicationFindings(status.NativeHA)...)
+	t.Channels = s.channelStatuses()
+	t.Findings = append(s.diagnose(r, status, t.Channels), replicationFindings(status.NativeHA)...)
 	writeJSON(w, http.StatusOK, &t)
 	return nil
 }
 
-// diagnose shows a channel's error only to administrators, like the error log that also has it.
-func (s *Server) diagnose(r *http.Request) []diagnosis.Finding {
+func (s *Server) channelStatuses() []api.TopChannel {
 	if s.opt.Network == nil {
-		return diagnosis.Examine(s.opt.Manager, nil, identityOf(r).Admin)
+		return nil
 	}
+	return s.opt.Network.Channels()
+}
+
+// diagnose shows a channel's error only to administrators, like the error log that also has it.
+func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
+	admin := identityOf(r).Admin
 	var channels []diagnosis.Channel
-	for _, c := range s.opt.Network.Channels() {
+	for _, c := range statuses {
 		channel := diagnosis.Channel{Name: c.Name, Status: c.Status}
-		if c.LastError != nil && identityOf(r).Admin {
+		if c.LastError != nil && admin {
 			channel.LastError = diagnosis.ChannelError(c.LastError)
 		}
 		channels = append(channels, channel)
 	}
-	findings := diagnosis.Examine(s.opt.Manager, channels, identityOf(r).Admin)
-	if len(s.opt.Status().Listeners) == 0 {
+	findings := s.opt.Examiner.Examine(channels, admin)
+	if s.opt.Network != nil && len(status.Listeners) == 0 {
 		findings = append(findings, diagnosis.WithoutListener(s.opt.Manager)...)
 	}
 	return findings

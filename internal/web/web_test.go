@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/leaks"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -41,7 +42,8 @@ func newServer(t testing.TB, adjust ...func(*qmgr.Options)) *Server {
 	}
 	m := qmgrtest.Start(t, o)
 	s := New(Options{Manager: m, Store: st, Name: "QM1", Clock: clock.Real(), Log: &log, Admins: Admins{UID: os.Getuid()},
-		Status: func() api.Status { return api.Status{Name: "QM1", Status: "Running"} }, Stop: func(store.StopMode) {}})
+		Examiner: &diagnosis.Examiner{Manager: m},
+		Status:   func() api.Status { return api.Status{Name: "QM1", Status: "Running"} }, Stop: func(store.StopMode) {}})
 	return s
 }
 

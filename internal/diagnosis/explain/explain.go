@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
@@ -76,14 +75,16 @@ const (
 
 type explanation struct {
 	Result
-	m   *qmgr.Manager
-	req *Request
-	run qmgr.DryRun
+	examiner *diagnosis.Examiner
+	m        *qmgr.Manager
+	req      *Request
+	run      qmgr.DryRun
 }
 
 // Put explains a put. It changes nothing.
-func Put(ctx context.Context, m *qmgr.Manager, req Request) *Result {
-	x := &explanation{m: m, req: &req, Result: Result{Destinations: []Destination{}, Excluded: []Exclusion{}}}
+func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result {
+	m := examiner.Manager
+	x := &explanation{examiner: examiner, m: m, req: &req, Result: Result{Destinations: []Destination{}, Excluded: []Exclusion{}}}
 	od := mqi.DefaultOD()
 	od.ObjectName, od.ObjectQMgrName = req.Queue, req.QMgr
 	if req.Topic != "" {
@@ -117,7 +118,6 @@ func Put(ctx context.Context, m *qmgr.Manager, req Request) *Result {
 	default:
 		x.add(result, "the put would succeed")
 	}
-	x.Steps = slices.Compact(x.Steps)
 	return &x.Result
 }
 
@@ -203,10 +203,10 @@ func (x *explanation) addOutlook() {
 			continue
 		}
 		seen[d.Queue] = true
-		if text := diagnosis.Outlook(x.m, d.Queue); text != "" {
+		if text := x.examiner.Outlook(d.Queue); text != "" {
 			x.add(outlook, "queue %s: %s", d.Queue, text)
 		}
-		if text := diagnosis.NextHop(x.m, d.Queue, d.RemoteQMgr); text != "" {
+		if text := x.examiner.NextHop(d.Queue, d.RemoteQMgr); text != "" {
 			x.add(outlook, "%s", text)
 		}
 		if o := x.m.Lookup(qmgr.ClassQueue, d.Queue); o != nil && o.Queue != nil && o.Queue.Use().Uncommitted && d.RemoteQueue == "" {

@@ -10,7 +10,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -46,7 +45,10 @@ func (x *explanation) addUnjoinedClusters() {
 	} else if len(path) > 0 && x.req.QMgr == "" && path[0].Name == x.req.Queue && path[0].Get("TYPE") != "QCLUSTER" && strings.TrimSpace(path[0].Get("CLUSNL")) == "" {
 		what, cluster = path[0].Name, strings.TrimSpace(path[0].Get("CLUSTER"))
 	}
-	joined := x.clusters()
+	var joined []string
+	if x.examiner.Clusters != nil {
+		joined = x.examiner.Clusters.ReceiverClusters()
+	}
 	switch {
 	case cluster != "" && !slices.Contains(joined, cluster):
 		x.add(hint, "%s has CLUSTER(%s), but the cluster-receivers here are in %s, so no other member knows it", what, cluster,
@@ -54,23 +56,6 @@ func (x *explanation) addUnjoinedClusters() {
 	case cluster == "" && what != "" && x.run.Topic == "" && joined != nil:
 		x.add(hint, "%s has no CLUSTER, so other members of %s cannot put to it by its name alone", what, strings.Join(joined, ", "))
 	}
-}
-
-// clusters returns those that the cluster-receiver channels name.
-func (x *explanation) clusters() (names []string) {
-	for _, d := range x.m.Definitions("*", qmgr.ClassChannel) {
-		if d.Get("CHLTYPE") != "CLUSRCVR" {
-			continue
-		}
-		names = append(names, strings.Fields(d.Get("CLUSTER"))...)
-		if o := x.m.Lookup(qmgr.ClassNamelist, d.Get("CLUSNL")); o != nil {
-			if list := o.Def(); list != nil {
-				names = append(names, objdef.Items(list.Get("NAMES"))...)
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // addLocalSubscriptions names what keeps publications of other queue managers from the subscriptions here.

@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/diagnosis/explain"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -160,7 +161,8 @@ func TestExplainPredictsThePutAndChangesNothing(t *testing.T) {
 			for range 20 {
 				request := g.request(t)
 				before, want := state(m, log), copies(m)
-				got := explain.Put(t.Context(), m, request)
+				got := explain.Put(t.Context(), &diagnosis.Examiner{Manager: m}, request)
+				checkSteps(t, got)
 				if state(m, log) != before || !reader.Idle() {
 					t.Fatalf("explain has changed the queue manager: %v", got.Steps)
 				}
@@ -182,5 +184,32 @@ func TestExplainPredictsThePutAndChangesNothing(t *testing.T) {
 	}
 	if t.Log(reasons, exclusions); len(reasons) < 10 || len(exclusions) < 5 {
 		t.Error("the configurations are not varied enough")
+	}
+}
+
+// checkSteps wants a line for each copy, and no other line twice.
+func checkSteps(t *testing.T, got *explain.Result) {
+	t.Helper()
+	copies := 0
+	for i, step := range got.Steps {
+		switch {
+		case step.Stage == "Deliver":
+			copies++
+		case step.Stage != "Exclude" && i > 0 && step == got.Steps[i-1]:
+			t.Fatalf("a step is repeated: %v", got.Steps)
+		}
+	}
+	if copies != len(got.Destinations) {
+		t.Fatalf("there are %d copies, but the steps are %v", len(got.Destinations), got.Steps)
+	}
+}
+
+func TestExpiryOfAQueueIsExplainedOnce(t *testing.T) {
+	m := qmgrtest.Start(t, qmgr.Options{}, "DEFINE QLOCAL(Q) CAPEXPRY(100)",
+		"DEFINE SUB(A) TOPICSTR('t') DEST(Q)", "DEFINE SUB(B) TOPICSTR('t') DEST(Q)")
+	request := explain.Request{Topic: "t", User: auth.System("root"), MD: mqi.DefaultMD()}
+	got := explain.Put(t.Context(), &diagnosis.Examiner{Manager: m}, request)
+	if strings.Count(fmt.Sprint(got.Steps), "CAPEXPRY(100)") != 1 || len(got.Destinations) != 2 {
+		t.Errorf("the steps are %v", got.Steps)
 	}
 }

@@ -54,8 +54,10 @@ func (x *explanation) addDefaults() {
 			x.add(message, "it expires: the topic has %s, in tenths of a second", limit)
 		}
 	}
+	seen := map[*qmgr.Def]bool{} // subscriptions may share a queue
 	for _, e := range x.run.Events {
-		if d := x.queue(e.Queue); d != nil && e.Op == trace.Put && x.run.Topic != "" {
+		if d := x.queue(e.Queue); d != nil && e.Op == trace.Put && x.run.Topic != "" && !seen[d] {
+			seen[d] = true
 			path = append(path, d)
 		}
 	}
@@ -125,15 +127,8 @@ func (x *explanation) refuser(rc mqi.RC) string {
 		return "STRMQOS(MUSTDUP) requires the copy on " + refused.Queue
 	case cause == discard.NotAuthorized:
 		return x.run.Authority[len(x.run.Authority)-1]
-	case cause == discard.UnknownObject:
-		if other := x.otherCase(x.req.Queue); other != "" {
-			return x.req.Queue + other
-		}
-		return diagnosis.NameDetail(x.m, cause, x.req.QMgr, x.req.Queue)
-	case cause == discard.UnknownAliasTarget && x.queue(x.req.Queue) != nil:
-		target := x.queue(x.req.Queue).Get("TARGET")
-		return target + x.otherCase(target)
-	case cause == discard.UnknownRemoteQMgr, cause == discard.UnknownXmitQ, cause == discard.NotXmitQ:
+	case cause == discard.UnknownObject, cause == discard.UnknownAliasTarget,
+		cause == discard.UnknownRemoteQMgr, cause == discard.UnknownXmitQ, cause == discard.NotXmitQ:
 		return diagnosis.NameDetail(x.m, cause, x.req.QMgr, x.req.Queue)
 	case cause == discard.TooBigForQMgr:
 		return fmt.Sprintf("%d bytes, and MAXMSGL(%s)", len(x.req.Body), x.m.QmgrDef().Get("MAXMSGL"))
@@ -163,14 +158,4 @@ func (x *explanation) limit(cause discard.Reason, path []*qmgr.Def) string {
 	}
 	last := path[len(path)-1]
 	return fmt.Sprintf("%s has %s(%s)", last.Name, keyword, last.Get(keyword))
-}
-
-// otherCase mentions a queue whose name differs only in case.
-func (x *explanation) otherCase(name string) string {
-	for _, o := range x.m.List("*", qmgr.ClassQueue) {
-		if o.Name != name && strings.EqualFold(o.Name, name) {
-			return ", but there is a queue " + o.Name
-		}
-	}
-	return ""
 }

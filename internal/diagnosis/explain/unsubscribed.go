@@ -41,12 +41,10 @@ func resembles(pattern, topic string) bool {
 func (x *explanation) addNeighbors() {
 	var reached []string
 	cluster := strings.TrimSpace(x.m.Topics().Resolve(x.run.Topic, pubsub.CLUSTER))
-	for _, c := range qmgr.Components(x.m) {
-		if network, ok := c.(interface{ Peers() []pubsub.Peer }); ok {
-			for _, peer := range network.Peers() {
-				if peer.Cluster == "" || peer.Cluster == cluster {
-					reached = append(reached, peer.QMgr)
-				}
+	if network := x.examiner.PubSub; network != nil {
+		for _, peer := range network.Peers() {
+			if peer.Cluster == "" || peer.Cluster == cluster {
+				reached = append(reached, peer.QMgr)
 			}
 		}
 	}

@@ -60,7 +60,8 @@ type QueuePage struct {
 }
 
 // Queues returns a page of the local queues.
-func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
+func Queues(examiner *diagnosis.Examiner, query QueueQuery) QueuePage {
+	m := examiner.Manager
 	deadQueue := deadQueueOf(m)
 	all := m.QueueMetrics(nil)
 	backout := backoutQueues(all)
@@ -90,7 +91,7 @@ func Queues(m *qmgr.Manager, query QueueQuery) QueuePage {
 			PutDisabled: q.Def.Get("PUT") == "DISABLED", GetDisabled: q.Def.Get("GET") == "DISABLED",
 			Transmission: q.Def.Get("USAGE") == "XMITQ", DeadLetter: q.Name == deadQueue,
 			Shared: qmgr.IsShared(q.Def), Cluster: strings.TrimSpace(q.Def.Get("CLUSTER")+q.Def.Get("CLUSNL")) != "",
-			Backout: backout[q.Name], ConsumingMembers: diagnosis.ConsumingMembers(m, q.Def), Findings: diagnosis.OfQueue(m, &q, query.Admin)})
+			Backout: backout[q.Name], ConsumingMembers: diagnosis.ConsumingMembers(m, q.Def), Findings: examiner.OfQueue(&q, query.Admin)})
 	}
 	return page
 }
