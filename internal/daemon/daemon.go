@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/notify"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/diff"
@@ -32,7 +33,7 @@ type process struct {
 	opt  Options
 	clk  clock.Clock
 	life *lifecycle.Machine
-	unit *unit
+	unit *notify.Unit
 	act  *ports.Activation
 
 	dir       string
@@ -93,15 +94,14 @@ func newDaemon(ctx context.Context, o Options) (*daemon, context.Context) {
 		o.Exit = os.Exit
 	}
 	p := &process{opt: o, clk: clock.Real(), act: &ports.Activation{}, early: ports.NewEarly()}
-	var n notifier
 	if !o.Embedded { // otherwise systemd's variables and sockets belong to the embedding program
-		n, p.act = newNotifier(p.clk), ports.NewActivation()
+		p.act = ports.NewActivation()
 	}
 	if o.Temporary != nil {
 		p.act = ports.Borrow(o.Temporary.Sockets)
 	}
 	p.life, ctx = lifecycle.Start(ctx, o.Stops)
-	p.unit = newUnit(n, p.life)
+	p.unit = notify.New(p.life, p.clk, o.Embedded)
 	s := &security{process: p}
 	return &daemon{process: p, security: s, startup: &startup{process: p, security: s}}, ctx
 }

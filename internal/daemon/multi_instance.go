@@ -121,7 +121,7 @@ func (m *multiInstance) tryLock() (io.Closer, error) {
 func (m *multiInstance) announce() {
 	m.life.Send(lifecycle.Wait{As: lifecycle.StatusStandby})
 	m.ownLog.Info().Str(obs.FieldAMQ, "AMQ8060I").Msgf("queue manager %s started as a standby instance", m.opt.Name)
-	m.unit.ready()
+	m.unit.Ready()
 	if m.opt.OnStandby != nil {
 		m.opt.OnStandby()
 	}

@@ -62,7 +62,7 @@ func (r *replication) AwaitActive(ctx context.Context) error {
 	r.life.Send(lifecycle.Wait{As: lifecycle.StatusReplica})
 	r.stopMetrics = r.serveMetrics()
 	r.act.RefuseIdle(true)
-	r.unit.ready()
+	r.unit.Ready()
 
 	waiting := obs.NewGroup(ctx, r.log)
 	waiting.Go("role", r.announceReplica)

@@ -2,13 +2,10 @@ package daemon
 
 import (
 	"io"
-	"runtime/debug"
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
@@ -72,30 +69,6 @@ type Options struct {
 	Stops <-chan StopRequest
 	// Exit ends the process at once; a preemptive stop calls it. Tests put something else here.
 	Exit func(code int)
-}
-
-// tuneMemory keeps a resting manager small, and a busy one from collecting garbage all the time. An operator's GOGC and GOMEMLIMIT win, because the runtime read them.
-func tuneMemory(c config.Config, env func(string) string) {
-	if env("GOGC") == "" {
-		startPacer()
-	}
-	if c.HeapLimit > 0 && env("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(c.HeapLimit)
-	}
-	membudget.FollowHost()
-}
-
-// loadingGC is the growth while objects and messages are loaded: they stay, so that looking through them often finds
-// nothing.
-const loadingGC = 400
-
-// loading makes collections rare until the result is called.
-func loading(env func(string) string) (done func()) {
-	if env("GOGC") != "" {
-		return func() {}
-	}
-	before := debug.SetGCPercent(loadingGC)
-	return func() { debug.SetGCPercent(before) }
 }
 
 // Creation is how a start makes the manager that is missing. One that a container brings, or that has no developer objects though it

@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/notify"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -28,7 +29,7 @@ func TestFaultEndsWithItsCode(t *testing.T) {
 		dir := t.TempDir()
 		h := services.New(new(zerolog.Nop()), dir, clock.Real())
 		code := -1
-		d := &daemon{process: &process{dir: dir, unit: &unit{}, services: h, opt: Options{Exit: func(c int) { code = c }}}}
+		d := &daemon{process: &process{dir: dir, unit: &notify.Unit{}, services: h, opt: Options{Exit: func(c int) { code = c }}}}
 		d.exit(lifecycle.State{Phase: lifecycle.Stopping, Fault: fault})
 		b, err := os.ReadFile(filepath.Join(dir, qmdir.StateName))
 		if err != nil {

@@ -64,14 +64,14 @@ func (d *daemon) finish() error {
 		d.restart()
 	}
 	if s := d.life.State(); s.StartAborted() && !s.StartFailed() {
-		d.unit.ready()
+		d.unit.Ready()
 	}
 	for _, release := range slices.Backward(d.releases) {
 		d.multi.fenceUnlessActive()
 		d.releaseErr = errors.Join(d.releaseErr, release())
 	}
 	err := paths.ExplainDenied(errors.Join(d.failure, d.releaseErr))
-	d.unit.ended(err)
+	d.unit.Ended(err)
 	return err
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
+	"github.com/qmgrd/qmgrd/internal/daemon/tuning"
 	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -63,7 +64,7 @@ func (d *daemon) readConfig(context.Context) (err error) {
 		}
 	}
 	if !d.opt.Embedded {
-		tuneMemory(d.cfg, os.Getenv)
+		tuning.Memory(d.cfg.HeapLimit, os.Getenv)
 	}
 	if d.cfg.NativeHA.Enabled() {
 		d.ha = &replication{process: d.process, began: d.clk.Now(), lost: make(chan struct{})}
@@ -141,7 +142,7 @@ func (d *daemon) serveWhileStarting(context.Context) error {
 	d.atEnd(func() error {
 		d.life.Send(lifecycle.Closed{})
 		d.stopper.Wait()
-		d.unit.stopping()
+		d.unit.Stopping()
 		d.group.Stop()
 		return d.socket.close()
 	})
@@ -150,7 +151,7 @@ func (d *daemon) serveWhileStarting(context.Context) error {
 	}
 	d.socket.serveEarly(d.earlyWebOptions())
 	d.services.BeforeStart = d.socket.holdRequests
-	d.unit.view.Store(&unitView{status: d.startingStatus})
+	d.unit.Follow(d.startingStatus, nil)
 	d.group.Go("progress", d.logProgress)
 	return nil
 }
@@ -187,7 +188,7 @@ func (d *daemon) startManager(ctx context.Context) (err error) {
 	}
 	loaded := func() {}
 	if !d.opt.Embedded {
-		loaded = loading(os.Getenv)
+		loaded = tuning.Loading(os.Getenv)
 	}
 	d.qm, err = d.openManager()
 	loaded()
@@ -251,7 +252,7 @@ func (d *daemon) admit() {
 	d.amqp.Ready(d.clients.AMQPGate())
 	d.socket.handOver(web.New(d.webOptions(false)))
 	d.group.Go("store files", d.watchStore)
-	d.unit.view.Store(&unitView{status: d.statusNow, alive: d.alive})
+	d.unit.Follow(d.statusNow, d.alive)
 	if link := d.ha.link(); link != nil {
 		link.Admitted()
 	}
@@ -277,7 +278,7 @@ func (d *daemon) announce() {
 		Msgf("queue manager %s is ready", d.opt.Name)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
 	d.act.RefuseIdle(true)
-	d.unit.ready()
+	d.unit.Ready()
 	if d.opt.Temporary != nil {
 		d.opt.Temporary.Attach(Controls{d})
 	}
@@ -314,3 +315,11 @@ func (d *daemon) logCreation() {
 
 // commandLineListener is the name of what --listen binds; no LISTENER object can have it.
 const commandLineListener = "--listen"
+
+// lowLatency returns nil unless the operator has asked for low latency.
+func (d *daemon) lowLatency() (arrived func()) {
+	if !d.cfg.LowLatency && !d.opt.LowLatency {
+		return nil
+	}
+	return tuning.LowLatency(d.group, d.clk, d.log)
+}

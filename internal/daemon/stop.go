@@ -37,7 +37,7 @@ func (d *daemon) awaitEnd() {
 		case <-d.group.Context().Done():
 			err := context.Cause(d.group.Context())
 			if d.fail(lifecycle.Failure{Stop: StopRequest{Mode: store.Immediate, Why: "a loop"}, Err: err}) {
-				d.unit.stopping() // so that systemd limits this stop
+				d.unit.Stopping() // so that systemd limits this stop
 				d.log.Error().Str(obs.FieldAMQ, "AMQ5008E").Err(err).Msg("a queue manager component ended")
 			}
 		}
@@ -173,7 +173,7 @@ func (d *daemon) exit(s lifecycle.State) {
 	}
 	d.multi.fenceUnlessActive()
 	_ = qmdir.WriteState(d.dir, state) // the process ends in any case
-	d.unit.sendStopping(status)
+	d.unit.Exiting(status)
 	d.opt.Exit(code)
 }
 

@@ -27,7 +27,7 @@ func memoryScale(full int) int {
 	return testtier.Rounds(full/25, full)
 }
 
-// wantMemory allows the live heap to grow by two thirds of limit, because the daemon lets garbage add half (daemon/heap.go).
+// wantMemory allows the live heap to grow by two thirds of limit, because the daemon lets garbage add half (daemon/tuning).
 func wantMemory(t *testing.T, when string, before, limit int) {
 	t.Helper()
 	grown := liveHeap() - before

@@ -1,4 +1,4 @@
-package daemon
+package tuning
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // A processor that has nothing to do for a few microseconds goes to sleep, and a virtual one takes tens of microseconds to wake up:
@@ -113,15 +114,13 @@ func (a *awake) traffic(ctx context.Context) bool {
 	return true
 }
 
-// lowLatency keeps the processors awake while clients send much, if that is wanted. The result is told of what they send.
-func (d *daemon) lowLatency() (arrived func()) {
-	if !d.cfg.LowLatency && !d.opt.LowLatency {
-		return nil
-	}
-	a := newAwake(d.clk, d.log, keepAwake)
+// LowLatency keeps the CPUs out of idle states under heavy traffic, until the group stops. The caller reports each arrival to the
+// result, which is nil if the system does not permit this.
+func LowLatency(group *obs.Group, clk clock.Clock, log *zerolog.Logger) (arrived func()) {
+	a := newAwake(clk, log, keepAwake)
 	if !a.possible() {
 		return nil
 	}
-	d.group.Go("low latency", a.watch)
+	group.Go("low latency", a.watch)
 	return a.note
 }

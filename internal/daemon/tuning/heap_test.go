@@ -1,4 +1,4 @@
-package daemon
+package tuning
 
 import (
 	"runtime"
@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/daemon/config"
 )
 
 // A busy heap may grow by a fixed size between collections, a resting one and one that starts by half at most.
@@ -62,7 +61,7 @@ func TestConcurrentStartsTuneMemory(t *testing.T) {
 	unset := func(string) string { return "" }
 	var starts sync.WaitGroup
 	for range 4 {
-		starts.Go(func() { tuneMemory(config.Config{}, unset) })
+		starts.Go(func() { Memory(0, unset) })
 	}
 	starts.Wait()
 	if runtime.MemProfileRate != 0 {

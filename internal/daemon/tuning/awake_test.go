@@ -1,4 +1,4 @@
-package daemon
+package tuning
 
 import (
 	"bytes"
@@ -14,6 +14,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 )
+
+const testTimeout = 2 * time.Minute
 
 // holds counts who keeps the processors awake.
 type holds struct {

@@ -1,4 +1,4 @@
-package daemon
+package tuning
 
 import (
 	"runtime"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 )
 
 // Memory behaviour. At rest a small heap is collected at a growth of half, which keeps it small and costs nothing. Under load
@@ -91,4 +92,29 @@ func (p *pacer) next(live, scanned, stacks int64) int {
 		p.release.Reset(quietAfter)
 	}
 	return percent
+}
+
+// Memory keeps a resting manager small, and a busy one from collecting garbage all the time.
+// An operator's GOGC and GOMEMLIMIT win, because the runtime read them.
+func Memory(heapLimit int64, env func(string) string) {
+	if env("GOGC") == "" {
+		startPacer()
+	}
+	if heapLimit > 0 && env("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(heapLimit)
+	}
+	membudget.FollowHost()
+}
+
+// loadingGC is the growth while objects and messages are loaded: they stay, so that looking through them often finds
+// nothing.
+const loadingGC = 400
+
+// Loading makes collections rare until the result is called.
+func Loading(env func(string) string) (done func()) {
+	if env("GOGC") != "" {
+		return func() {}
+	}
+	before := debug.SetGCPercent(loadingGC)
+	return func() { debug.SetGCPercent(before) }
 }

@@ -1,4 +1,6 @@
-package daemon
+// Package notify sends systemd the daemon's readiness, status line and watchdog answers. A Unit holds the socket's address and the
+// last status that it sent. Only the daemon calls it.
+package notify
 
 import (
 	"context"
@@ -9,14 +11,15 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
-// unit tells systemd the state of the process.
-type unit struct {
+// Unit tells systemd the state of the process.
+type Unit struct {
 	notifier
 	life  *lifecycle.Machine
 	loops *obs.Group
@@ -31,8 +34,13 @@ type unitView struct {
 	alive  func() bool // nil until the queue manager runs
 }
 
-func newUnit(n notifier, life *lifecycle.Machine) *unit {
-	u := &unit{notifier: n, life: life, loops: obs.NewGroup(context.Background(), new(zerolog.Nop()))}
+// New starts to follow the state. An embedded queue manager sends nothing, because systemd's variables belong to its host program.
+func New(life *lifecycle.Machine, clk clock.Clock, embedded bool) *Unit {
+	var n notifier
+	if !embedded {
+		n = newNotifier(clk)
+	}
+	u := &Unit{notifier: n, life: life, loops: obs.NewGroup(context.Background(), new(zerolog.Nop()))}
 	if n.addr != "" {
 		u.loops.Go("watchdog", func(ctx context.Context) error { return n.watchdog(ctx, u.alive) })
 		u.loops.Go("status", u.followStatus)
@@ -40,8 +48,13 @@ func newUnit(n notifier, life *lifecycle.Machine) *unit {
 	return u
 }
 
+// Follow sets the sources of the status line and of the watchdog's answer. alive is nil until the queue manager runs.
+func (u *Unit) Follow(status func() api.Status, alive func() bool) {
+	u.view.Store(&unitView{status: status, alive: alive})
+}
+
 // alive decides whether the watchdog is answered. It never cuts a recovery or a stop short, because both may take long.
-func (u *unit) alive() bool {
+func (u *Unit) alive() bool {
 	s, view := u.life.State(), u.view.Load()
 	if s.Phase < lifecycle.Stopping && view != nil && view.alive != nil {
 		return view.alive()
@@ -49,21 +62,21 @@ func (u *unit) alive() bool {
 	return s.Supervised()
 }
 
-func (u *unit) text() string {
+func (u *Unit) text() string {
 	if view := u.view.Load(); view != nil {
 		return statusText(view.status())
 	}
 	return u.life.State().Status()
 }
 
-// ready is called when the state has become Supervised, and when applications can connect.
-func (u *unit) ready() {
+// Ready is called when the state has become Supervised, and when applications can connect.
+func (u *Unit) Ready() {
 	text := u.text()
 	u.send("READY=1\n" + statusField(text) + "\nMAINPID=" + strconv.Itoa(os.Getpid()))
 	u.told.Store(&text)
 }
 
-func (u *unit) followStatus(ctx context.Context) error {
+func (u *Unit) followStatus(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -81,19 +94,19 @@ func (u *unit) followStatus(ctx context.Context) error {
 	}
 }
 
-// stopping ends the watchdog and the status updates.
-func (u *unit) stopping() {
+// Stopping ends the watchdog and the status updates.
+func (u *Unit) Stopping() {
 	u.once.Do(func() {
 		u.loops.Stop()
 		if s := u.life.State(); !s.StartFailed() {
-			u.sendStopping(s.Status())
+			u.Exiting(s.Status())
 		}
 	})
 }
 
-// ended sends the last status.
-func (u *unit) ended(err error) {
-	u.stopping()
+// Ended sends the last status.
+func (u *Unit) Ended(err error) {
+	u.Stopping()
 	_ = u.loops.Wait() // neither loop fails
 	text := u.life.Send(lifecycle.Finished{Err: err}).Status()
 	if err != nil {

@@ -1,4 +1,4 @@
-package daemon
+package tuning
 
 import (
 	"encoding/binary"
