@@ -1,9 +1,12 @@
 package qmgr
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 // ASTATE of connection and handle, as the consumers come, start, stop and go.
@@ -48,4 +51,30 @@ func TestConsumers(t *testing.T) {
 	}
 	step("deregistered", "STOPPED", "NONE")
 	wantRC(t, c.Close(bg, other, 0), 0)
+}
+
+// The open objects of connections are named without being asked for.
+func TestConnHandlesAreNamed(t *testing.T) {
+	r := newRig(t)
+	r.define("QLOCAL", "Q")
+	r.openQ(r.c, "Q", inOut)
+	rows := r.m.Execute(bg, parseOK(t, "DISPLAY CONN(*) TYPE(HANDLE)"), admin)
+	text := ""
+	for row := range rows.Rows {
+		for i := range row.Items {
+			text += row.Items[i].Key + "(" + row.Items[i].Val + ") "
+		}
+	}
+	if !strings.Contains(text, "OBJNAME(Q) OBJTYPE(QUEUE)") {
+		t.Errorf("handles: %s", text)
+	}
+}
+
+func parseOK(t *testing.T, text string) *attr.Command {
+	t.Helper()
+	c, err := mqsc.ParseCommand(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }

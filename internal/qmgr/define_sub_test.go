@@ -91,10 +91,10 @@ func TestExportTurnsSwitchesBehindSubs(t *testing.T) {
 		first := r.export(o)
 		fresh := newObjRig(t)
 		if out, res := fresh.script(first); res.Failed+res.SyntaxErrors > 0 {
-			t.Fatalf("%+v: %+v\n%s", o, res, failedOnly(out))
+			t.Fatalf("%+v: %+v\n%s", o, res, out)
 		}
 		if second := fresh.export(o); second != first {
-			t.Errorf("%+v: %s", o, firstDifference(first, second))
+			t.Errorf("%+v: the exports differ:\n%s\n---\n%s", o, first, second)
 		}
 	}
 	if got := r.export(ExportOptions{Export: "object"}); strings.Contains(got, "ALTER TOPIC") {
@@ -115,7 +115,7 @@ func TestSubOutlivesItsTopicObject(t *testing.T) {
 		r.refuse("AMQ8208E", "DEFINE SUB(S) TOPICOBJ(STAYS) TOPICSTR('#') DEST(Q) REPLACE")
 		fresh := newObjRig(t)
 		if out, res := fresh.script(r.export(ExportOptions{})); res.Failed+res.SyntaxErrors > 0 {
-			t.Fatal(failedOnly(out))
+			t.Fatal(out)
 		}
 		for m, obj := range map[*objRig]string{r: "T", fresh: " "} {
 			m.want("DISPLAY SUB(S) TOPICOBJ TOPICSTR WHERE(TOPICSTR EQ 'a/b/#')", idOfSub(m, "S")+" SUB(S) TOPICSTR(a/b/#) TOPICOBJ("+obj+")")

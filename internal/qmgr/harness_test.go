@@ -23,13 +23,9 @@ var testTime = time.Date(2026, 5, 14, 14, 38, 28, 0, time.UTC)
 // fakePorts stands in for the network.
 type fakePorts struct {
 	started map[string]string
-	fail    error
 }
 
 func (p *fakePorts) Start(name, addr string, _ int) (string, error) {
-	if p.fail != nil {
-		return "", p.fail
-	}
 	if p.started == nil {
 		p.started = map[string]string{}
 	}
@@ -172,4 +168,15 @@ func replyText(r *attr.Reply) string {
 		return "no message"
 	}
 	return r.Msgs[0].ID + " " + r.Msgs[0].Text()
+}
+
+// eventually waits for what a loop of the manager does after the clock moved.
+func eventually(t *testing.T, what string, f func() bool) {
+	t.Helper()
+	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
+		if f() {
+			return
+		}
+	}
+	t.Fatal("never: " + what)
 }

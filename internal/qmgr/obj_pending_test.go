@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	goruntime "runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -19,8 +17,6 @@ import (
 )
 
 var errTest = errors.New("made to fail")
-
-func pidText() string { return strconv.Itoa(os.Getpid()) }
 
 // slowStore holds every unit until it is let go, or refuses it.
 type slowStore struct {

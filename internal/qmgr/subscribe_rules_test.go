@@ -108,7 +108,7 @@ func TestDestCorrelationComesAgain(t *testing.T) {
 	r.ok("ALTER SUB(S) DESTCORL(" + zeros + ")")
 	fresh := newObjRig(t)
 	if out, res := fresh.script(r.export(ExportOptions{})); res.Failed+res.SyntaxErrors > 0 {
-		t.Fatal(failedOnly(out))
+		t.Fatal(out)
 	}
 	fresh.refuse("AMQ8147E", "DISPLAY SUB(*) DESTCORL WHERE(DESTCORL NE "+zeros+")")
 }

@@ -3,13 +3,11 @@ package qmgr_test
 import (
 	"context"
 	"io"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/dlq"
 	"github.com/qmgrd/qmgrd/internal/export"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -17,9 +15,6 @@ import (
 
 func init() {
 	qmgr.AdminCommands = executor.With(admin.Commands())
-	qmgr.WithInserts = func(inserts map[string]string) []qmgr.Component {
-		return []qmgr.Component{&executor.Registry{Commands: admin.Commands(), Inserts: inserts}}
-	}
 	qmgr.Execute = func(ctx context.Context, m *qmgr.Manager, c *attr.Command, id auth.Identity) *attr.Reply {
 		return executor.For(m).Execute(ctx, c, id)
 	}
@@ -29,12 +24,5 @@ func init() {
 	qmgr.NewScript = func(m *qmgr.Manager, id auth.Identity) mqsc.Executor { return executor.For(m).NewScript(id) }
 	qmgr.Export = func(m *qmgr.Manager, w io.Writer, o qmgr.ExportOptions) error {
 		return export.Write(m, w, export.Options{All: o.All, Export: o.Export, Format: o.Format})
-	}
-	qmgr.HandleDeadLetters = func(ctx context.Context, m *qmgr.Manager, id auth.Identity, rules string, say func(string, ...any)) error {
-		table, err := dlq.ParseTable(strings.NewReader(rules))
-		if err != nil {
-			return err
-		}
-		return dlq.Run(ctx, m, id, "", table, say)
 	}
 }

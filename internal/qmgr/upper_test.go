@@ -3,6 +3,7 @@ package qmgr
 import (
 	"context"
 	"io"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -11,13 +12,11 @@ import (
 
 // Tests in this package cannot import the packages above it, so upper_init_test.go sets these.
 var (
-	AdminCommands     []Component
-	WithInserts       func(inserts map[string]string) []Component
-	Execute           func(ctx context.Context, m *Manager, c *attr.Command, id auth.Identity) *attr.Reply
-	ResetQStats       func(*Manager, *attr.Command, auth.Identity) *attr.Reply
-	NewScript         func(*Manager, auth.Identity) mqsc.Executor
-	Export            func(*Manager, io.Writer, ExportOptions) error
-	HandleDeadLetters func(ctx context.Context, m *Manager, id auth.Identity, rules string, say func(string, ...any)) error
+	AdminCommands []Component
+	Execute       func(ctx context.Context, m *Manager, c *attr.Command, id auth.Identity) *attr.Reply
+	ResetQStats   func(*Manager, *attr.Command, auth.Identity) *attr.Reply
+	NewScript     func(*Manager, auth.Identity) mqsc.Executor
+	Export        func(*Manager, io.Writer, ExportOptions) error
 )
 
 func (m *Manager) Execute(ctx context.Context, c *attr.Command, id auth.Identity) *attr.Reply {
@@ -31,4 +30,13 @@ func storeKey(class Class, name string) []byte { return []byte(string(class) + "
 type ExportOptions struct {
 	All            bool
 	Export, Format string
+}
+
+func (r *objRig) export(o ExportOptions) string {
+	r.t.Helper()
+	var b strings.Builder
+	if err := Export(r.m, &b, o); err != nil {
+		r.t.Fatal(err)
+	}
+	return b.String()
 }

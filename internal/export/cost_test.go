@@ -1,22 +1,25 @@
-package qmgr
+package export_test
 
 import (
 	"fmt"
-	goruntime "runtime"
+	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/export"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 func TestExportAllocatesInProportionToSubscriptions(t *testing.T) {
 	allocated := func(subs int) uint64 {
-		r := newObjRig(t)
+		r := qmgrtest.NewRig(t)
 		for i := range subs {
-			r.ok(fmt.Sprintf("DEFINE SUB(S%d) TOPICSTR('t/%[1]d') DESTCLAS(MANAGED)", i))
+			r.OK(fmt.Sprintf("DEFINE SUB(S%d) TOPICSTR('t/%[1]d') DESTCLAS(MANAGED)", i))
 		}
-		var before, after goruntime.MemStats
-		goruntime.ReadMemStats(&before)
-		script := r.export(ExportOptions{})
-		goruntime.ReadMemStats(&after)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		script := exported(r, export.Options{})
+		runtime.ReadMemStats(&after)
 		if n := strings.Count(script, "DEFINE SUB("); n != subs {
 			t.Fatalf("%d of %d subscriptions were exported", n, subs)
 		}

@@ -1,4 +1,4 @@
-package qmgr
+package admin_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 var corpusHeader = regexp.MustCompile(`commands: (\d+|\?), syntax errors: (\d+|\?), failed: (\d+|\?)`)
@@ -34,7 +36,7 @@ func TestCorpus(t *testing.T) {
 			if w, ok := pinned[filepath.Base(f)]; ok {
 				want = w
 			}
-			out, res := newObjRig(t).script(string(text))
+			out, res := qmgrtest.NewRig(t).Script(string(text))
 			if got := fmt.Sprintf("%d %d %d", res.Commands, res.SyntaxErrors, res.Failed); got != want {
 				t.Errorf("commands, syntax errors, failed: %s, want %s\n%s", got, want, out)
 			}

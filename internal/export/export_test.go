@@ -1,4 +1,4 @@
-package qmgr
+package export_test
 
 import (
 	"fmt"
@@ -8,22 +8,25 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/export"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
-func (r *objRig) export(o ExportOptions) string {
-	r.t.Helper()
+func exported(r *qmgrtest.Rig, o export.Options) string {
+	r.T.Helper()
 	var b strings.Builder
-	if err := Export(r.m, &b, o); err != nil {
-		r.t.Fatal(err)
+	if err := export.Write(r.Manager, &b, o); err != nil {
+		r.T.Fatal(err)
 	}
 	return b.String()
 }
 
 // A new queue manager has nothing to export.
 func TestExportNew(t *testing.T) {
-	if got := newObjRig(t).export(ExportOptions{}); strings.Count(got, "\n") != 1 {
+	if got := exported(qmgrtest.NewRig(t), export.Options{}); strings.Count(got, "\n") != 1 {
 		t.Errorf("export of a new queue manager:\n%s", got)
 	}
 }
@@ -79,7 +82,7 @@ func otherWord(a *attr.Attr) string {
 var leftOut = regexp.MustCompile(`^(QSGDISP|CFSTRUCT|CHLTYPE|AUTHTYPE|TYPE|CLUSNL|TOPICSTR|TOPICOBJ|DEST|DESTCLAS|SELECTOR|USAGE|REPOSNL|LOGGEREV|DEFXMITQ|LDAPPWD|PASSWORD|KEYRPWD|INITKEY|SSLKEYP|QDEPTHLO|CONNAME|TRPTYPE|NAMES|STREAMQ|MAXPROPL|CCSID)$`)
 
 // fill gives every attribute of a definition another value than its default.
-func (r *objRig) fill(d *Def) {
+func fill(d *qmgr.Def) {
 	for i := range d.Schema.Attrs {
 		a := &d.Schema.Attrs[i]
 		if a.Positional || leftOut.MatchString(a.Name) {
@@ -97,15 +100,15 @@ func (r *objRig) fill(d *Def) {
 // Objects of every kind with every attribute at another value than its default: export, replay on a new queue manager,
 // export again, equal.
 func TestExportRoundTrip(t *testing.T) {
-	r := newObjRig(t)
+	r := qmgrtest.NewRig(t)
 	var script strings.Builder
 	must := map[string]string{"CONNAME": "host(1414)", "XMITQ": "X", "TOPICSTR": "some/topic", "DEST": "EXP.QLOCAL", "OCSPURL": "http://h", "SSLPEER": "CN=app",
 		"QDEPTHLO": "0", "SELECTOR": "colour = 'blue' AND n > 3"}
 	kinds := 0
 	for _, k := range attr.Kinds() {
 		switch objdef.ClassOf(k) {
-		case ClassQueue, ClassTopic, ClassSub, ClassChannel, ClassClntconn, ClassProcess, ClassNamelist, ClassAuthinfo, ClassComminfo,
-			ClassListener, ClassService:
+		case qmgr.ClassQueue, qmgr.ClassTopic, qmgr.ClassSub, qmgr.ClassChannel, qmgr.ClassClntconn, qmgr.ClassProcess, qmgr.ClassNamelist, qmgr.ClassAuthinfo, qmgr.ClassComminfo,
+			qmgr.ClassListener, qmgr.ClassService:
 		default:
 			continue
 		}
@@ -114,7 +117,7 @@ func TestExportRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.fill(d)
+		fill(d)
 		for key, v := range must {
 			if i, ok := d.Schema.Index(key); ok && d.Schema.Attrs[i].Define == attr.Yes {
 				d.SetVal(i, v)
@@ -136,7 +139,7 @@ func TestExportRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.fill(qm)
+	fill(qm)
 	var items []attr.Item
 	for i := range qm.Schema.Attrs {
 		if a := &qm.Schema.Attrs[i]; a.Alter == attr.Yes && !a.Hidden {
@@ -158,25 +161,25 @@ ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) MAXDEPTH(77)
 DEFINE QLOCAL(FROM.TEMPLATE)
 DEFINE QLOCAL(A.BEFORE.TEMPLATE) MAXDEPTH(5000)
 `)
-	if out, res := r.script(script.String()); res.Failed+res.SyntaxErrors > 0 {
+	if out, res := r.Script(script.String()); res.Failed+res.SyntaxErrors > 0 {
 		t.Fatalf("%+v\n%s", res, out)
 	}
-	for _, o := range []ExportOptions{{}, {All: true}} {
-		first := r.export(o)
-		fresh := newObjRig(t)
-		if out, res := fresh.script(first); res.Failed+res.SyntaxErrors > 0 {
+	for _, o := range []export.Options{{}, {All: true}} {
+		first := exported(r, o)
+		fresh := qmgrtest.NewRig(t)
+		if out, res := fresh.Script(first); res.Failed+res.SyntaxErrors > 0 {
 			t.Fatalf("replay %+v: %+v\n%s", o, res, failedOnly(out))
 		}
-		if second := fresh.export(o); second != first {
+		if second := exported(fresh, o); second != first {
 			t.Errorf("exports differ with %+v:\n%s", o, firstDifference(first, second))
 		}
 	}
-	before := r.export(ExportOptions{All: true})
-	r.open()
-	if after := r.export(ExportOptions{All: true}); after != before {
+	before := exported(r, export.Options{All: true})
+	r.Restart()
+	if after := exported(r, export.Options{All: true}); after != before {
 		t.Errorf("a restart changes definitions:\n%s", firstDifference(before, after))
 	}
-	if all := r.export(ExportOptions{All: true}); strings.Contains(all, "argon2") {
+	if all := exported(r, export.Options{All: true}); strings.Contains(all, "argon2") {
 		t.Error("the export holds what is kept of a password")
 	}
 }
@@ -200,4 +203,92 @@ func firstDifference(a, b string) string {
 		}
 	}
 	return fmt.Sprintf("%d lines and %d lines", len(x), len(y))
+}
+
+// SELF is a name of any queue; an entity's name may hold a quote.
+func TestAuthrecOfOddNames(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE QLOCAL(SELF)")
+	r.OK("SET AUTHREC PROFILE(SELF) OBJTYPE(QUEUE) PRINCIPAL('o''brien') AUTHADD(GET)")
+	r.OK("SET AUTHREC PROFILE('self') OBJTYPE(QUEUE) PRINCIPAL('u') AUTHADD(PUT)")
+	r.Want("DISPLAY ENTAUTH OBJNAME(SELF) OBJTYPE(QUEUE) PRINCIPAL('o''brien') AUTHLIST", "ENTITY(o'brien) ENTTYPE(PRINCIPAL) OBJTYPE(QUEUE) AUTHLIST(GET)")
+	want := "setmqaut -m 'QM1' -n 'SELF' -t queue -p 'o'\\''brien' +get\nsetmqaut -m 'QM1' -n 'self' -t queue -p 'u' +put\n"
+	if got := exported(r, export.Options{Format: "setmqaut"}); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	first := exported(r, export.Options{Export: "authrec"})
+	fresh := qmgrtest.NewRig(t)
+	if out, res := fresh.Script(first); res.Failed+res.SyntaxErrors > 0 || res.Commands != 2 {
+		t.Fatalf("%+v\n%s", res, out)
+	}
+	if again := exported(fresh, export.Options{Export: "authrec"}); again != first {
+		t.Error(firstDifference(first, again))
+	}
+}
+
+// What export writes with every attribute is what DISPLAY ALL shows, for each kind of object.
+func TestExportAllIsShown(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE QLOCAL(Q)")
+	r.OK("DEFINE TOPIC(T) TOPICSTR('t')")
+	var out strings.Builder
+	if err := export.Write(r.Manager, &out, export.Options{All: true}); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ define, display string }{
+		{"DEFINE QLOCAL('Q')", "DISPLAY QLOCAL(Q) ALL"}, {"ALTER QMGR", "DISPLAY QMGR ALL"},
+		{"DEFINE TOPIC('T')", "DISPLAY TOPIC(T) ALL"}, {"DEFINE QALIAS('SYSTEM.DEFAULT.ALIAS.QUEUE')", "DISPLAY QALIAS(SYSTEM.DEFAULT.ALIAS.QUEUE) ALL"},
+		{"DEFINE QMODEL('SYSTEM.DEFAULT.MODEL.QUEUE')", "DISPLAY QUEUE(SYSTEM.DEFAULT.MODEL.QUEUE) ALL"},
+		{"DEFINE CHANNEL('SYSTEM.DEF.SVRCONN')", "DISPLAY CHANNEL(SYSTEM.DEF.SVRCONN) ALL"},
+	} {
+		_, rest, ok := strings.Cut(out.String(), c.define)
+		if !ok {
+			t.Errorf("export lacks %s", c.define)
+			continue
+		}
+		shown := " " + strings.Join(r.Show(c.display), " ") + " "
+		n := 0
+		for i, l := range strings.Split(rest, "\n") {
+			l = strings.TrimSuffix(strings.TrimSpace(l), " +")
+			if i > 0 && (l == "" || strings.HasPrefix(l, "DEFINE") || strings.HasPrefix(l, "*")) {
+				break
+			}
+			for _, w := range strings.Fields(l) {
+				key, _, ok := strings.Cut(w, "(")
+				if !ok || strings.Trim(key, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") != "" {
+					continue
+				}
+				n++
+				if !strings.Contains(shown, " "+key+"(") {
+					t.Errorf("%s writes %s, %s does not show it", c.define, key, c.display)
+				}
+			}
+		}
+		if n < 10 {
+			t.Errorf("%s: %d attributes looked at", c.define, n)
+		}
+	}
+}
+
+// A password that is set is a comment of the export, with the command that sets it again, and no attribute.
+func TestExportNamesSecrets(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE AUTHINFO(A) AUTHTYPE(IDPWLDAP) CONNAME('h(389)') SHORTUSR('uid') LDAPUSER('u') LDAPPWD('geheim')")
+	r.OK("DEFINE CHANNEL(C) CHLTYPE(SDR) CONNAME(h) XMITQ(X) USERID('u') PASSWORD('geheim')")
+	r.OK("ALTER QMGR KEYRPWD('geheim')")
+	var out strings.Builder
+	if err := export.Write(r.Manager, &out, export.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"* LDAPPWD of AUTHINFO(A) is set", "ALTER AUTHINFO(A) AUTHTYPE(IDPWLDAP) LDAPPWD('...')",
+		"* PASSWORD of CHANNEL(C) is set", "ALTER CHANNEL(C) CHLTYPE(SDR) PASSWORD('...')", "* KEYRPWD of QMGR is set"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("export lacks %q", want)
+		}
+	}
+	for _, no := range []string{"geheim", "********", "sha256:"} {
+		if strings.Contains(out.String(), no) {
+			t.Errorf("export holds %q", no)
+		}
+	}
 }

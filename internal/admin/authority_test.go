@@ -1,4 +1,4 @@
-package qmgr
+package admin_test
 
 import (
 	"context"
@@ -8,11 +8,13 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 func TestChlauth(t *testing.T) {
-	r := newObjRig(t)
-	r.steps([]step{
+	r := qmgrtest.NewRig(t)
+	runSteps(r, []step{
 		{cmd: "SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('10.*') USERSRC(CHANNEL) CHCKCLNT(REQUIRED)", show: "DISPLAY CHLAUTH(C) CHCKCLNT", want: "CHLAUTH(C) TYPE(ADDRESSMAP) CHCKCLNT(REQUIRED)"},
 		{cmd: "SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('10.*') USERSRC(NOACCESS)", id: "AMQ8879E"},
 		{cmd: "SET CHLAUTH(C) TYPE(ADDRESSMAP) ADDRESS('10.*') USERSRC(NOACCESS) WARN(YES) ACTION(REPLACE)", show: "DISPLAY CHLAUTH(C) WARN USERSRC", want: "CHLAUTH(C) TYPE(ADDRESSMAP) USERSRC(NOACCESS) WARN(YES)"},
@@ -42,10 +44,10 @@ func TestChlauth(t *testing.T) {
 }
 
 func TestChlauthMatch(t *testing.T) {
-	r := newObjRig(t)
-	r.ok("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('10.0.0.*') USERSRC(CHANNEL)")
-	r.ok("SET CHLAUTH('APP.*') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)")
-	r.ok("SET CHLAUTH('APP.*') TYPE(USERMAP) CLNTUSER('joe') USERSRC(MAP) MCAUSER('app')")
+	r := qmgrtest.NewRig(t)
+	r.OK("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('10.0.0.*') USERSRC(CHANNEL)")
+	r.OK("SET CHLAUTH('APP.*') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)")
+	r.OK("SET CHLAUTH('APP.*') TYPE(USERMAP) CLNTUSER('joe') USERSRC(MAP) MCAUSER('app')")
 	for _, c := range []struct{ cmd, want string }{
 		{"DISPLAY CHLAUTH('APP.*')", "APP.* APP.* APP.ONE"},
 		{"DISPLAY CHLAUTH('APP.*') MATCH(EXACT)", "APP.* APP.*"},
@@ -54,21 +56,21 @@ func TestChlauthMatch(t *testing.T) {
 		{"DISPLAY CHLAUTH(APP.ONE) MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('x')", "APP.ONE"},
 		{"DISPLAY CHLAUTH(APP.TWO) MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('joe')", "APP.*"},
 	} {
-		if got := namesIn(r.show(c.cmd), "CHLAUTH"); got != c.want {
+		if got := namesIn(r.Show(c.cmd), "CHLAUTH"); got != c.want {
 			t.Errorf("%s shows %s, want %s", c.cmd, got, c.want)
 		}
 	}
-	r.want("DISPLAY CHLAUTH(APP.TWO) MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('joe')",
+	r.Want("DISPLAY CHLAUTH(APP.TWO) MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER('joe')",
 		"CHLAUTH(APP.*) TYPE(USERMAP) DESCR( ) CUSTOM( ) ADDRESS( ) CLNTUSER(joe) MCAUSER(app) USERSRC(MAP) CHCKCLNT(ASQMGR) "+
 			"ALTDATE(2026-05-14) ALTTIME(14.38.28)")
 	// The user is MCAUSER of the channel where no record gives one, and is blocked whoever asks.
-	r.ok("DEFINE CHANNEL(APP.ONE) CHLTYPE(SVRCONN) MCAUSER('root')")
-	r.ok("DEFINE CHANNEL(APP.TWO) CHLTYPE(SVRCONN) MCAUSER('root')")
-	r.ok("DEFINE CHANNEL(FREE) CHLTYPE(SVRCONN)")
-	r.ok("SET CHLAUTH('WARNS') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS) WARN(YES)")
-	r.ok("SET CHLAUTH('WARNS') TYPE(BLOCKUSER) USERLIST('eve')")
-	r.ok("SET CHLAUTH('TRIAL') TYPE(USERMAP) CLNTUSER('joe') USERSRC(NOACCESS) WARN(YES)")
-	r.ok("SET CHLAUTH('TRIAL') TYPE(ADDRESSMAP) ADDRESS('10.*') USERSRC(MAP) MCAUSER('root')")
+	r.OK("DEFINE CHANNEL(APP.ONE) CHLTYPE(SVRCONN) MCAUSER('root')")
+	r.OK("DEFINE CHANNEL(APP.TWO) CHLTYPE(SVRCONN) MCAUSER('root')")
+	r.OK("DEFINE CHANNEL(FREE) CHLTYPE(SVRCONN)")
+	r.OK("SET CHLAUTH('WARNS') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS) WARN(YES)")
+	r.OK("SET CHLAUTH('WARNS') TYPE(BLOCKUSER) USERLIST('eve')")
+	r.OK("SET CHLAUTH('TRIAL') TYPE(USERMAP) CLNTUSER('joe') USERSRC(NOACCESS) WARN(YES)")
+	r.OK("SET CHLAUTH('TRIAL') TYPE(ADDRESSMAP) ADDRESS('10.*') USERSRC(MAP) MCAUSER('root')")
 	run := " MATCH(RUNCHECK) ADDRESS('10.0.0.9') CLNTUSER"
 	for cmd, want := range map[string]string{
 		"(APP.ONE)" + run + "('x')":   "BLOCKUSER",
@@ -79,18 +81,18 @@ func TestChlauthMatch(t *testing.T) {
 		"(TRIAL)" + run + "('joe')":   "USERMAP BLOCKUSER", // root, by the record that is not on trial
 		"(TRIAL)" + run + "('eve')":   "BLOCKUSER",
 	} {
-		if got := namesIn(r.show("DISPLAY CHLAUTH"+cmd), " TYPE"); got != want {
+		if got := namesIn(r.Show("DISPLAY CHLAUTH"+cmd), " TYPE"); got != want {
 			t.Errorf("%s shows %s, want %s", cmd, got, want)
 		}
 	}
-	r.ok("DISPLAY CHLAUTH(FREE)" + run + "('joe')")
-	r.refuse("AMQ8203E", "DISPLAY CHLAUTH('APP.*') MATCH(RUNCHECK) ADDRESS('1.1.1.1') CLNTUSER('x')")
+	r.OK("DISPLAY CHLAUTH(FREE)" + run + "('joe')")
+	r.Refuse("AMQ8203E", "DISPLAY CHLAUTH('APP.*') MATCH(RUNCHECK) ADDRESS('1.1.1.1') CLNTUSER('x')")
 }
 
 // MATCH(RUNCHECK) of an address knows the names of its host, as a client from there would be judged.
 func TestRuncheckHost(t *testing.T) {
 	asked := ""
-	r := newObjRig(t, func(o *Options) {
+	r := qmgrtest.NewRig(t, func(o *qmgr.Options) {
 		o.HostNames = func(_ context.Context, ip string) ([]string, error) {
 			asked += ip + " "
 			return []string{"app.example.com"}, nil
@@ -100,21 +102,21 @@ func TestRuncheckHost(t *testing.T) {
 	none := "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) DESCR( ) CUSTOM( ) ADDRESS(*) USERSRC(NOACCESS) WARN(NO) ALTDATE(2026-05-14) ALTTIME(14.38.28)"
 	mapped := "CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) DESCR( ) CUSTOM( ) ADDRESS(*.example.com) MCAUSER(app) USERSRC(MAP) CHCKCLNT(ASQMGR) " +
 		"ALTDATE(2026-05-14) ALTTIME(14.38.28)"
-	r.ok("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)")
-	if r.want(run, none); asked != "" {
+	r.OK("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS)")
+	if r.Want(run, none); asked != "" {
 		t.Errorf("%s looked up, no record asks for it", asked)
 	}
-	r.ok("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('*.example.com') USERSRC(MAP) MCAUSER('app')")
-	if r.want(run, mapped); asked != "10.0.0.9 " {
+	r.OK("SET CHLAUTH(APP.ONE) TYPE(ADDRESSMAP) ADDRESS('*.example.com') USERSRC(MAP) MCAUSER('app')")
+	if r.Want(run, mapped); asked != "10.0.0.9 " {
 		t.Errorf("looked up: %q", asked)
 	}
-	r.ok("ALTER QMGR REVDNS(DISABLED)")
-	r.want(run, none)
+	r.OK("ALTER QMGR REVDNS(DISABLED)")
+	r.Want(run, none)
 }
 
 // A record that nothing can fit looks like a rule and is none: it is refused, with the vendor's reason.
 func TestChlauthValues(t *testing.T) {
-	r := newObjRig(t)
+	r := qmgrtest.NewRig(t)
 	mapped := "SET CHLAUTH('C') TYPE(ADDRESSMAP) MCAUSER('u') ADDRESS('%s')"
 	blocked := "SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('%s')"
 	for _, x := range []struct {
@@ -139,20 +141,20 @@ func TestChlauthValues(t *testing.T) {
 	} {
 		for _, v := range strings.Fields(x.vals) {
 			text := fmt.Sprintf(x.text, v)
-			if rep := r.cmd(text); mqi.RC(rep.RC) != x.rc {
+			if rep := r.Command(text); mqi.RC(rep.RC) != x.rc {
 				t.Errorf("%s: %d %v, want %d", text, rep.RC, rep.Msgs, x.rc)
 			}
 		}
 	}
 	// What an earlier build let in can be taken away.
-	r.ok("SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.*','10.0.0.0/8') ACTION(REMOVE)")
+	r.OK("SET CHLAUTH('*') TYPE(BLOCKADDR) ADDRLIST('10.*','10.0.0.0/8') ACTION(REMOVE)")
 }
 
 func TestAuthrec(t *testing.T) {
-	r := newObjRig(t)
+	r := qmgrtest.NewRig(t)
 	q := "DISPLAY AUTHREC PROFILE(A) OBJTYPE(QUEUE)"
 	row := "PROFILE(A) ENTITY(u) ENTTYPE(PRINCIPAL) OBJTYPE(QUEUE) AUTHLIST("
-	r.steps([]step{
+	runSteps(r, []step{
 		{cmd: "SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) PRINCIPAL('u') AUTHADD(PUT,BROWSE,GET)", show: q, want: row + "BROWSE,GET,PUT)"},
 		{cmd: "SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) PRINCIPAL('u') AUTHADD(INQ) AUTHRMV(GET)", show: q, want: row + "BROWSE,INQ,PUT)"},
 		{cmd: "SET AUTHREC PROFILE(A) OBJTYPE(QUEUE) PRINCIPAL('u') AUTHRMV(ALL)", show: q, want: row + "NONE)"},
@@ -173,12 +175,12 @@ func TestAuthrec(t *testing.T) {
 		{cmd: "DELETE QLOCAL(B)"},
 		{cmd: "DISPLAY AUTHREC PROFILE(B) OBJTYPE(QUEUE)", id: "AMQ8867E"},
 	})
-	r.ok("SET AUTHREC PROFILE('SAFE.**') OBJTYPE(QUEUE) GROUP('g') AUTHADD(DSP)")
-	r.want("DISPLAY AUTHREC PROFILE(SAFE.X.Y) OBJTYPE(QUEUE)", "PROFILE(SAFE.**) ENTITY(g) ENTTYPE(GROUP) OBJTYPE(QUEUE) AUTHLIST(DSP)")
-	r.refuse("AMQ8867E", "DISPLAY AUTHREC PROFILE(SAFE.X.Y) OBJTYPE(QUEUE) MATCH(EXACT)")
-	r.want("DISPLAY ENTAUTH GROUP('g') OBJTYPE(QUEUE) OBJNAME(SAFE.Q)", "ENTITY(g) ENTTYPE(GROUP) OBJTYPE(QUEUE) AUTHLIST(DSP)")
-	r.refuse("AMQ8871E", "DISPLAY ENTAUTH GROUP('none') OBJTYPE(QUEUE) OBJNAME(SAFE.Q)")
-	r.want("DISPLAY AUTHREC PROFILE(SYSTEM.DEAD.LETTER.QUEUE) OBJTYPE(QUEUE) GROUP('mqm')",
+	r.OK("SET AUTHREC PROFILE('SAFE.**') OBJTYPE(QUEUE) GROUP('g') AUTHADD(DSP)")
+	r.Want("DISPLAY AUTHREC PROFILE(SAFE.X.Y) OBJTYPE(QUEUE)", "PROFILE(SAFE.**) ENTITY(g) ENTTYPE(GROUP) OBJTYPE(QUEUE) AUTHLIST(DSP)")
+	r.Refuse("AMQ8867E", "DISPLAY AUTHREC PROFILE(SAFE.X.Y) OBJTYPE(QUEUE) MATCH(EXACT)")
+	r.Want("DISPLAY ENTAUTH GROUP('g') OBJTYPE(QUEUE) OBJNAME(SAFE.Q)", "ENTITY(g) ENTTYPE(GROUP) OBJTYPE(QUEUE) AUTHLIST(DSP)")
+	r.Refuse("AMQ8871E", "DISPLAY ENTAUTH GROUP('none') OBJTYPE(QUEUE) OBJNAME(SAFE.Q)")
+	r.Want("DISPLAY AUTHREC PROFILE(SYSTEM.DEAD.LETTER.QUEUE) OBJTYPE(QUEUE) GROUP('mqm')",
 		"PROFILE(SYSTEM.DEAD.LETTER.QUEUE) ENTITY(mqm) ENTTYPE(GROUP) OBJTYPE(QUEUE) AUTHLIST(BROWSE,CHG,CLR,DLT,DSP,GET,INQ,PUT,PASSALL,PASSID,SET,SETALL,SETID)")
 }
 
@@ -193,6 +195,36 @@ func TestProfileMatches(t *testing.T) {
 	} {
 		if got := auth.MatchProfile(c.profile, c.name); got != c.want {
 			t.Errorf("profile %q on %q: %v", c.profile, c.name, got)
+		}
+	}
+}
+
+// Words of the language in PROFILE name the same record with and without quotes.
+func TestAuthrecProfileWords(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	r.OK("SET AUTHREC PROFILE(SELF) OBJTYPE(QMGR) GROUP('g') AUTHADD(CONNECT)")
+	r.OK("SET AUTHREC PROFILE('self') OBJTYPE(QMGR) GROUP('g') AUTHADD(INQ)")
+	r.Want("DISPLAY AUTHREC PROFILE(SELF) OBJTYPE(QMGR) GROUP('g') AUTHLIST",
+		"PROFILE(self) ENTITY(g) ENTTYPE(GROUP) OBJTYPE(QMGR) AUTHLIST(CONNECT,INQ)")
+	r.OK("SET AUTHREC PROFILE(@CLASS) OBJTYPE(QUEUE) GROUP('g') AUTHADD(CRT)")
+	r.OK("SET AUTHREC PROFILE('@class') OBJTYPE(QUEUE) GROUP('g') AUTHRMV(CRT)")
+	r.Want("DISPLAY AUTHREC PROFILE('@class') OBJTYPE(QUEUE) GROUP('g')",
+		"PROFILE(@class) ENTITY(g) ENTTYPE(GROUP) OBJTYPE(QUEUE) AUTHLIST(NONE)")
+	r.OK("DELETE AUTHREC PROFILE(@CLASS) OBJTYPE(QUEUE) GROUP('g')")
+	r.OK("DELETE AUTHREC PROFILE(SELF) OBJTYPE(QMGR) GROUP('g')")
+	r.Refuse("AMQ8867E", "DELETE AUTHREC PROFILE('self') OBJTYPE(QMGR) GROUP('g')")
+}
+
+// An administrator may do everything, records or not; DISPLAY ENTAUTH says so.
+func TestEntauthOfAdministrator(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE QLOCAL(Q)")
+	for _, who := range []string{"PRINCIPAL('root')", "GROUP('mqm')"} {
+		got := strings.Join(r.Show("DISPLAY ENTAUTH "+who+" OBJTYPE(QUEUE) OBJNAME(Q)"), "")
+		for _, a := range []string{"BROWSE", "GET", "PUT", "DLT", "SETALL"} {
+			if !strings.Contains(got, a) {
+				t.Errorf("%s: %s lacks %s", who, got, a)
+			}
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package qmgr
+package admin_test
 
 import (
 	"fmt"
@@ -6,9 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 // A command of a table: what must come of it. id "" means success; show is checked after it when not empty.
@@ -16,22 +20,22 @@ type step struct {
 	cmd, id, show, want string
 }
 
-func (r *objRig) steps(list []step) {
-	r.t.Helper()
+func runSteps(r *qmgrtest.Rig, list []step) {
+	r.T.Helper()
 	for _, s := range list {
 		if s.id == "" {
-			r.ok(s.cmd)
+			r.OK(s.cmd)
 		} else {
-			r.refuse(s.id, s.cmd)
+			r.Refuse(s.id, s.cmd)
 		}
 		if s.show != "" {
-			r.want(s.show, s.want)
+			r.Want(s.show, s.want)
 		}
 	}
 }
 
 func TestQueueCommands(t *testing.T) {
-	newObjRig(t).steps([]step{
+	runSteps(qmgrtest.NewRig(t), []step{
 		{cmd: "DEFINE QLOCAL(A) MAXDEPTH(42) DESCR('x')", show: "DISPLAY QLOCAL(A) MAXDEPTH DESCR", want: "QUEUE(A) TYPE(QLOCAL) DESCR(x) MAXDEPTH(42)"},
 		{cmd: "DEFINE QLOCAL(A)", id: "AMQ8150E", show: "DISPLAY QLOCAL(A) MAXDEPTH", want: "QUEUE(A) TYPE(QLOCAL) MAXDEPTH(42)"},
 		{cmd: "DEFINE QLOCAL(B) LIKE(A)", show: "DISPLAY QLOCAL(B) MAXDEPTH DESCR", want: "QUEUE(B) TYPE(QLOCAL) DESCR(x) MAXDEPTH(42)"},
@@ -70,7 +74,7 @@ func TestQueueCommands(t *testing.T) {
 }
 
 func TestChannelCommands(t *testing.T) {
-	newObjRig(t).steps([]step{
+	runSteps(qmgrtest.NewRig(t), []step{
 		{cmd: "DEFINE CHANNEL(C) CHLTYPE(SVRCONN) MAXINST(5)", show: "DISPLAY CHANNEL(C) MAXINST", want: "CHANNEL(C) CHLTYPE(SVRCONN) MAXINST(5)"},
 		{cmd: "DEFINE CHANNEL(C) CHLTYPE(SVRCONN)", id: "AMQ8226E"},
 		{cmd: "DEFINE CHANNEL(C) CHLTYPE(RCVR) REPLACE", id: "AMQ8207E"},
@@ -101,8 +105,8 @@ func TestChannelCommands(t *testing.T) {
 }
 
 func TestTopicAndSubCommands(t *testing.T) {
-	r := newObjRig(t)
-	r.steps([]step{
+	r := qmgrtest.NewRig(t)
+	runSteps(r, []step{
 		{cmd: "DEFINE TOPIC(T) TOPICSTR('a/b') DEFPSIST(YES)", show: "DISPLAY TPSTATUS('a/b') ADMIN DEFPSIST", want: "TOPICSTR(a/b) ADMIN(T) DEFPSIST(YES)"},
 		{cmd: "DISPLAY TPSTATUS('a/b') WHERE(DURABLE EQ NO)", id: "AMQ8203E"},
 		{cmd: "DISPLAY TPSTATUS('a/b') TYPE(SUB) WHERE(RETAINED EQ NO)", id: "AMQ8203E"},
@@ -124,51 +128,51 @@ func TestTopicAndSubCommands(t *testing.T) {
 		{cmd: "DELETE SUB(NONE)", id: "AMQ8147E"},
 		{cmd: "CLEAR TOPICSTR('a/#') CLRTYPE(RETAINED)"},
 	})
-	r.want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(1) TPCOUNT(7)")
-	r.ok("DELETE SUB(S)")
-	r.ok("DELETE TOPIC(T)")
-	r.want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(0) TPCOUNT(7)")
+	r.Want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(1) TPCOUNT(7)")
+	r.OK("DELETE SUB(S)")
+	r.OK("DELETE TOPIC(T)")
+	r.Want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(0) TPCOUNT(7)")
 	// The topic string is free again, and its unused nodes end with TREELIFE.
-	r.ok("DEFINE TOPIC(T3) TOPICSTR('a/b')")
-	r.clk.Advance(31 * time.Minute)
+	r.OK("DEFINE TOPIC(T3) TOPICSTR('a/b')")
+	r.Clock.Advance(31 * time.Minute)
 	eventually(t, "the unused nodes end", func() bool {
-		r.clk.Advance(time.Minute) // the loop may have set its timer only now, from what the clock said before
-		return r.m.subs.tree.Count() == 6
+		r.Clock.Advance(time.Minute) // the loop may have set its timer only now, from what the clock said before
+		return r.Manager.Topics().Count() == 6
 	})
-	r.want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(0) TPCOUNT(6)")
+	r.Want("DISPLAY PUBSUB TYPE(LOCAL)", "QMNAME(QM1) TYPE(LOCAL) STATUS(ACTIVE) SUBCOUNT(0) TPCOUNT(6)")
 }
 
 // subIDOf is the SUBID that the n-th subscription of a rig gets.
-func subIDOf(_ *objRig, n uint64) string {
-	return strings.ToUpper(fmt.Sprintf("%x%016x", "AMQ QM1         ", uint64(testTime.UnixNano())+n))
+func subIDOf(_ *qmgrtest.Rig, n uint64) string {
+	return strings.ToUpper(fmt.Sprintf("%x%016x", "AMQ QM1         ", uint64(qmgrtest.Created.UnixNano())+n))
 }
 
 func TestManagedSubscription(t *testing.T) {
-	r := newObjRig(t)
-	r.ok("DEFINE SUB(M) TOPICSTR('a') DESTCLAS(MANAGED)")
-	q := r.m.Lookup(ClassSub, "M").Def().Get("DEST")
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE SUB(M) TOPICSTR('a') DESTCLAS(MANAGED)")
+	q := r.Manager.Lookup(qmgr.ClassSub, "M").Def().Get("DEST")
 	if !strings.HasPrefix(q, "SYSTEM.MANAGED.DURABLE.") {
 		t.Fatalf("managed queue %q", q)
 	}
-	r.want("DISPLAY QLOCAL('"+q+"') DEFTYPE MAXDEPTH", "QUEUE("+q+") TYPE(QLOCAL) DEFTYPE(PERMDYN) MAXDEPTH(999999999)")
-	r.open() // both are durable
-	if r.m.Lookup(ClassQueue, q) == nil || r.m.Lookup(ClassSub, "M") == nil || r.m.subs.tree.SubCount() != 1 {
+	r.Want("DISPLAY QLOCAL('"+q+"') DEFTYPE MAXDEPTH", "QUEUE("+q+") TYPE(QLOCAL) DEFTYPE(PERMDYN) MAXDEPTH(999999999)")
+	r.Restart() // both are durable
+	if r.Manager.Lookup(qmgr.ClassQueue, q) == nil || r.Manager.Lookup(qmgr.ClassSub, "M") == nil || r.Manager.Topics().SubCount() != 1 {
 		t.Fatal("managed subscription lost by a restart")
 	}
-	r.ok("DELETE SUB(M)")
-	if r.m.Lookup(ClassQueue, q) != nil {
+	r.OK("DELETE SUB(M)")
+	if r.Manager.Lookup(qmgr.ClassQueue, q) != nil {
 		t.Fatal("managed queue stays behind its subscription")
 	}
-	r.ok("DEFINE TOPIC(NOMODEL) TOPICSTR('n') MDURMDL(SYSTEM.DEFAULT.MODEL.QUEUE)")
-	r.refuse("AMQ8203E", "DEFINE SUB(N) TOPICSTR('n/x') DESTCLAS(MANAGED)")
-	if r.m.Lookup(ClassSub, "N") != nil {
+	r.OK("DEFINE TOPIC(NOMODEL) TOPICSTR('n') MDURMDL(SYSTEM.DEFAULT.MODEL.QUEUE)")
+	r.Refuse("AMQ8203E", "DEFINE SUB(N) TOPICSTR('n/x') DESTCLAS(MANAGED)")
+	if r.Manager.Lookup(qmgr.ClassSub, "N") != nil {
 		t.Fatal("a refused subscription is there")
 	}
 }
 
 func TestOtherObjects(t *testing.T) {
-	r := newObjRig(t)
-	r.steps([]step{
+	r := qmgrtest.NewRig(t)
+	runSteps(r, []step{
 		{cmd: "DEFINE NAMELIST(N) NAMES(A,B)", show: "DISPLAY NAMELIST(N) NAMES NAMCOUNT", want: "NAMELIST(N) NAMCOUNT(2) NAMES(A,B)"},
 		{cmd: "ALTER NAMELIST(N) NAMES( )", show: "DISPLAY NAMELIST(N) NAMCOUNT", want: "NAMELIST(N) NAMCOUNT(0)"},
 		{cmd: "DEFINE PROCESS(P) APPLTYPE(UNIX) APPLICID('/bin/true')", show: "DISPLAY PROCESS(P) APPLICID", want: "PROCESS(P) APPLICID(/bin/true)"},
@@ -203,37 +207,38 @@ func TestOtherObjects(t *testing.T) {
 		{cmd: "ALTER QMGR PARENT(HQ)", show: "DISPLAY QMGR PARENT", want: "QMNAME(QM1) PARENT(HQ)"},
 		{cmd: "ALTER QMGR PARENT(QM1)", id: "AMQ8203E"},
 	})
-	for _, o := range r.m.List("*", ClassAuthinfo) {
-		if strings.Contains(strings.Join(vals(o.Def()), " "), "secret") {
-			t.Fatal("a password is kept in clear")
+	for _, o := range r.Manager.List("*", qmgr.ClassAuthinfo) {
+		for i := range o.Def().Schema.Attrs {
+			if strings.Contains(o.Def().Val(i), "secret") {
+				t.Fatal("a password is kept in clear")
+			}
 		}
 	}
 }
 
 // Dates are those of the clock: CRDATE stays, ALTDATE moves.
 func TestTimes(t *testing.T) {
-	r := newObjRig(t)
-	r.ok("DEFINE QLOCAL(A)")
-	r.clk.Advance(25 * time.Hour)
-	r.ok("ALTER QLOCAL(A) MAXDEPTH(1)")
-	r.want("DISPLAY QLOCAL(A) CRDATE CRTIME ALTDATE ALTTIME",
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE QLOCAL(A)")
+	r.Clock.Advance(25 * time.Hour)
+	r.OK("ALTER QLOCAL(A) MAXDEPTH(1)")
+	r.Want("DISPLAY QLOCAL(A) CRDATE CRTIME ALTDATE ALTTIME",
 		"QUEUE(A) TYPE(QLOCAL) ALTDATE(2026-05-15) ALTTIME(15.38.28) CRDATE(2026-05-14) CRTIME(14.38.28)")
-	r.clk.Advance(time.Hour)
-	r.ok("DEFINE QLOCAL(A) REPLACE")
-	r.want("DISPLAY QLOCAL(A) CRDATE ALTTIME", "QUEUE(A) TYPE(QLOCAL) ALTTIME(16.38.28) CRDATE(2026-05-14)")
+	r.Clock.Advance(time.Hour)
+	r.OK("DEFINE QLOCAL(A) REPLACE")
+	r.Want("DISPLAY QLOCAL(A) CRDATE ALTTIME", "QUEUE(A) TYPE(QLOCAL) ALTTIME(16.38.28) CRDATE(2026-05-14)")
 }
 
 // Only an administrator may give commands.
 func TestNotAuthorized(t *testing.T) {
-	r := newObjRig(t)
+	r := qmgrtest.NewRig(t)
 	c, _ := mqsc.ParseCommand("DEFINE QLOCAL(A)")
-	id := admin
-	id.Admin = false
-	rep := r.m.Execute(t.Context(), c, id)
+	id := auth.Identity{User: "root"}
+	rep := executor.For(r.Manager).Execute(t.Context(), c, id)
 	if !rep.Failed() || rep.RC != 2035 || rep.Msgs[0].ID != "AMQ8135E" {
 		t.Fatalf("reply %+v", rep)
 	}
-	if r.m.Lookup(ClassQueue, "A") != nil {
+	if r.Manager.Lookup(qmgr.ClassQueue, "A") != nil {
 		t.Fatal("a refused command left something behind")
 	}
 }
@@ -265,60 +270,76 @@ func eventually(t *testing.T, what string, f func() bool) {
 
 // A subscription ends EXPIRY tenths of a second after its creation, with its managed queue, also after a restart.
 func TestSubExpiry(t *testing.T) {
-	r := newObjRig(t)
-	r.ok("DEFINE SUB(SHORT) TOPICSTR('a') DESTCLAS(MANAGED) EXPIRY(100)")
-	r.ok("DEFINE SUB(LONG) TOPICSTR('a') DESTCLAS(MANAGED) EXPIRY(600)")
-	r.ok("DEFINE SUB(EVER) TOPICSTR('a') DESTCLAS(MANAGED)")
-	r.clk.Advance(9 * time.Second)
-	if r.m.Lookup(ClassSub, "SHORT") == nil {
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE SUB(SHORT) TOPICSTR('a') DESTCLAS(MANAGED) EXPIRY(100)")
+	r.OK("DEFINE SUB(LONG) TOPICSTR('a') DESTCLAS(MANAGED) EXPIRY(600)")
+	r.OK("DEFINE SUB(EVER) TOPICSTR('a') DESTCLAS(MANAGED)")
+	r.Clock.Advance(9 * time.Second)
+	if r.Manager.Lookup(qmgr.ClassSub, "SHORT") == nil {
 		t.Fatal("ended too early")
 	}
-	r.clk.Advance(time.Second)
+	r.Clock.Advance(time.Second)
 	ends := func(name string) {
 		eventually(t, name+" ends", func() bool {
-			r.clk.Advance(50 * time.Millisecond) // the loop may have read the clock before, and set its timer after, the step above
-			return r.m.Lookup(ClassSub, name) == nil
+			r.Clock.Advance(50 * time.Millisecond) // the loop may have read the clock before, and set its timer after, the step above
+			return r.Manager.Lookup(qmgr.ClassSub, name) == nil
 		})
 	}
 	ends("SHORT")
-	eventually(t, "its queue goes", func() bool { return len(r.show("DISPLAY QLOCAL(SYSTEM.MANAGED*)")) == 2 })
-	if n := r.m.subs.tree.SubCount(); n != 2 {
+	eventually(t, "its queue goes", func() bool { return len(r.Show("DISPLAY QLOCAL(SYSTEM.MANAGED*)")) == 2 })
+	if n := r.Manager.Topics().SubCount(); n != 2 {
 		t.Errorf("%d subscriptions", n)
 	}
-	r.m.cancel() // the first manager's loops
-	r.open()
-	r.clk.Advance(50 * time.Second)
+	r.Restart()
+	r.Clock.Advance(50 * time.Second)
 	ends("LONG")
-	if r.m.Lookup(ClassSub, "EVER") == nil {
+	if r.Manager.Lookup(qmgr.ClassSub, "EVER") == nil {
 		t.Error("EXPIRY(UNLIMITED) ended")
 	}
 }
 
 // Seed 000, examples 6 to 12: a topic object pins its topic; TREELIFE decides when the rest goes.
 func TestTreeLife(t *testing.T) {
-	r := newObjRig(t)
-	r.want("DISPLAY QMGR TREELIFE", "QMNAME(QM1) TREELIFE(1800)")
-	start := r.m.subs.tree.Count()
-	r.ok("DEFINE TOPIC(ALABAMA) TOPICSTR('USA/Alabama')")
-	r.want("DISPLAY TPSTATUS('USA/Alabama') ADMIN", "TOPICSTR(USA/Alabama) ADMIN(ALABAMA)")
-	r.want("DISPLAY TPSTATUS('USA') ADMIN", "TOPICSTR(USA) ADMIN( )")
-	r.ok("ALTER QMGR TREELIFE(2)")
-	r.clk.Advance(20 * time.Second)
-	r.want("DISPLAY TPSTATUS('USA/+') ADMIN", "TOPICSTR(USA/Alabama) ADMIN(ALABAMA)")
-	r.ok("DELETE TOPIC(ALABAMA)")
+	r := qmgrtest.NewRig(t)
+	r.Want("DISPLAY QMGR TREELIFE", "QMNAME(QM1) TREELIFE(1800)")
+	start := r.Manager.Topics().Count()
+	r.OK("DEFINE TOPIC(ALABAMA) TOPICSTR('USA/Alabama')")
+	r.Want("DISPLAY TPSTATUS('USA/Alabama') ADMIN", "TOPICSTR(USA/Alabama) ADMIN(ALABAMA)")
+	r.Want("DISPLAY TPSTATUS('USA') ADMIN", "TOPICSTR(USA) ADMIN( )")
+	r.OK("ALTER QMGR TREELIFE(2)")
+	r.Clock.Advance(20 * time.Second)
+	r.Want("DISPLAY TPSTATUS('USA/+') ADMIN", "TOPICSTR(USA/Alabama) ADMIN(ALABAMA)")
+	r.OK("DELETE TOPIC(ALABAMA)")
 	for range 4 { // each level has its own life
-		r.clk.Advance(3 * time.Second)
+		r.Clock.Advance(3 * time.Second)
 		time.Sleep(5 * time.Millisecond)
 	}
-	eventually(t, "the unused topics go", func() bool { r.clk.Advance(time.Second); return r.m.subs.tree.Count() == start })
-	r.ok("ALTER QMGR TREELIFE(0)")
-	r.ok("DEFINE TOPIC(Z) TOPICSTR('z')")
-	r.ok("DELETE TOPIC(Z)")
-	r.clk.Advance(time.Hour)
+	eventually(t, "the unused topics go", func() bool { r.Clock.Advance(time.Second); return r.Manager.Topics().Count() == start })
+	r.OK("ALTER QMGR TREELIFE(0)")
+	r.OK("DEFINE TOPIC(Z) TOPICSTR('z')")
+	r.OK("DELETE TOPIC(Z)")
+	r.Clock.Advance(time.Hour)
 	time.Sleep(5 * time.Millisecond)
-	r.want("DISPLAY TPSTATUS('z') ADMIN", "TOPICSTR(z) ADMIN( )")
+	r.Want("DISPLAY TPSTATUS('z') ADMIN", "TOPICSTR(z) ADMIN( )")
 	// Seed 000, example 43: TPCOUNT is the number of blocks of TPSTATUS('#').
-	if n := len(r.show("DISPLAY TPSTATUS('#')")); n != r.m.subs.tree.Count() {
-		t.Errorf("%d topics shown, TPCOUNT is %d", n, r.m.subs.tree.Count())
+	if n := len(r.Show("DISPLAY TPSTATUS('#')")); n != r.Manager.Topics().Count() {
+		t.Errorf("%d topics shown, TPCOUNT is %d", n, r.Manager.Topics().Count())
+	}
+}
+
+// TestAlterAgain: an attribute that goes to the table's default and away from it again has each value, for the channel's clients
+// too, whatever the definition keeps.
+func TestAlterAgain(t *testing.T) {
+	r := qmgrtest.NewRig(t, func(*qmgr.Options) {})
+	r.OK("DEFINE CHANNEL(X) CHLTYPE(SVRCONN)")
+	r.OK("DEFINE CHANNEL(OTHER) CHLTYPE(SVRCONN)") // with the same attributes
+	for _, n := range []int32{104857600, 50000, 4194304, 104857600, 4194304, 1000, 104857600} {
+		r.OK(fmt.Sprintf("ALTER CHANNEL(X) CHLTYPE(SVRCONN) MAXMSGL(%d)", n))
+		if sc, _ := r.Manager.ServerConn("X"); sc.MaxMsg != n {
+			t.Errorf("MAXMSGL %d after ALTER to %d", sc.MaxMsg, n)
+		}
+		if sc, _ := r.Manager.ServerConn("OTHER"); sc.MaxMsg != 4194304 {
+			t.Errorf("MAXMSGL of the other channel is %d", sc.MaxMsg)
+		}
 	}
 }

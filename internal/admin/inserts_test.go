@@ -1,15 +1,19 @@
-package qmgr
+package admin_test
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 )
 
 // A definition without what it must have is refused, and leaves nothing.
 func TestIncompleteDefinitions(t *testing.T) {
-	r := newObjRig(t)
-	r.ok("DEFINE QLOCAL(Q)")
-	r.steps([]step{
+	r := qmgrtest.NewRig(t)
+	r.OK("DEFINE QLOCAL(Q)")
+	runSteps(r, []step{
 		{cmd: "DEFINE CHANNEL(C) CHLTYPE(SDR) XMITQ(Q)", id: "AMQ8214E"},
 		{cmd: "DEFINE CHANNEL(C) CHLTYPE(RQSTR)", id: "AMQ8214E"},
 		{cmd: "DEFINE CHANNEL(C) CHLTYPE(CLUSSDR) CLUSTER(CL)", id: "AMQ8214E"},
@@ -33,8 +37,8 @@ func TestIncompleteDefinitions(t *testing.T) {
 
 // DEFINE … REPLACE of a topic or subscription need not repeat what it may not change.
 func TestReplaceKeepsTheTopicString(t *testing.T) {
-	r := newObjRig(t)
-	r.steps([]step{
+	r := qmgrtest.NewRig(t)
+	runSteps(r, []step{
 		{cmd: "DEFINE QLOCAL(Q)"},
 		{cmd: "DEFINE TOPIC(T) TOPICSTR('a/b') DEFPRTY(3) PUB(DISABLED)"},
 		{cmd: "DEFINE TOPIC(T) DEFPRTY(5) REPLACE", show: "DISPLAY TOPIC(T) TOPICSTR DEFPRTY PUB", want: "TOPIC(T) TYPE(LOCAL) TOPICSTR(a/b) PUB(ASPARENT) DEFPRTY(5)"},
@@ -43,16 +47,16 @@ func TestReplaceKeepsTheTopicString(t *testing.T) {
 		{cmd: "DEFINE SUB(S) PUBPRTY(5) REPLACE"},
 	})
 	const want = "SUB(S) TOPICSTR(a/b/c) TOPICOBJ(T) DEST(Q) SELECTOR(x = 1) USERDATA( ) PUBPRTY(5)"
-	if rows := r.show("DISPLAY SUB(S) TOPICSTR TOPICOBJ DEST SELECTOR PUBPRTY USERDATA"); len(rows) != 1 || !strings.HasSuffix(rows[0], want) {
+	if rows := r.Show("DISPLAY SUB(S) TOPICSTR TOPICOBJ DEST SELECTOR PUBPRTY USERDATA"); len(rows) != 1 || !strings.HasSuffix(rows[0], want) {
 		t.Errorf("the replaced subscription is %q, want %q", rows, want)
 	}
 }
 
 func TestInserts(t *testing.T) {
-	r := newObjRig(t, func(o *Options) {
-		o.Components = WithInserts(map[string]string{"CONNAME": "host.example(1415)", "LONG": "A.NAME.OF.TWENTY.ONE."})
+	r := qmgrtest.NewRig(t, func(o *qmgr.Options) {
+		executor.In(o).Inserts = map[string]string{"CONNAME": "host.example(1415)", "LONG": "A.NAME.OF.TWENTY.ONE."}
 	})
-	r.steps([]step{
+	runSteps(r, []step{
 		{cmd: "DEFINE CHANNEL(UC.+QMNAME+) CHLTYPE(CLUSRCVR) CONNAME(+CONNAME+) CLUSTER('UC') DESCR('+QMNAME+')",
 			show: "DISPLAY CHANNEL(UC.+QMNAME+) CONNAME CLUSTER DESCR", want: "CHANNEL(UC.QM1) CHLTYPE(CLUSRCVR) CLUSTER(UC) CONNAME(host.example(1415)) DESCR(+QMNAME+)"},
 		{cmd: "DEFINE QREMOTE(+QMNAME+.OUT) RNAME('x.+qmname+') RQMNAME(QM2)",
@@ -63,7 +67,7 @@ func TestInserts(t *testing.T) {
 		{cmd: "DEFINE QLOCAL(+CONNAME+)", id: "AMQ8203E"},
 		{cmd: "DEFINE TOPIC(T) TOPICSTR('a/+QMNAME+')", show: "DISPLAY TOPIC(T) TOPICSTR", want: "TOPIC(T) TYPE(LOCAL) TOPICSTR(a/+QMNAME+)"},
 	})
-	rep := r.cmd("DEFINE CHANNEL('+AUTOCL+_+QMNAME+') CHLTYPE(CLUSRCVR)")
+	rep := r.Command("DEFINE CHANNEL('+AUTOCL+_+QMNAME+') CHLTYPE(CLUSRCVR)")
 	const want = "Insert +AUTOCL+ in CHANNEL(+AUTOCL+_+QMNAME+) has no value here: specify the cluster name, or set it in qm.ini (AutoCluster: ClusterName)."
 	if got := rep.Msgs[0].Text(); got != want {
 		t.Errorf("the refusal says %q, want %q", got, want)

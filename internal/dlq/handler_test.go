@@ -1,4 +1,4 @@
-package qmgr
+package dlq_test
 
 import (
 	"context"
@@ -8,32 +8,42 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
+var bg = context.Background()
+
+const inOut = mqi.MQOO_INPUT_SHARED | mqi.MQOO_OUTPUT
+
 // deadRig has a dead-letter queue with messages of several kinds on it.
 type deadRig struct {
-	*rig
+	*qmgrtest.Rig
+	c    *qmgr.Conn
 	said []string // of the handler, until it has ended
 	n    byte
 }
 
 func newDeadRig(t testing.TB) *deadRig {
-	r := &deadRig{rig: newRig(t)}
+	r := &deadRig{Rig: qmgrtest.NewRig(t, func(o *qmgr.Options) { o.User = "app" })}
+	var err error
+	r.c, err = r.Manager.Connect(bg, auth.Identity{User: "app", Admin: true}, qmgr.ConnectOptions{})
+	wantRC(t, err, 0)
 	for _, q := range []string{"DLQ", "A", "B", "REPLY", "KEPT"} {
-		r.define("QLOCAL", q)
+		r.OK("DEFINE QLOCAL(" + q + ")")
 	}
-	r.define("QLOCAL", "FULL", "MAXDEPTH", "0")
-	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "DLQ")
+	r.OK("DEFINE QLOCAL(FULL) MAXDEPTH(0)")
+	r.OK("ALTER QMGR DEADQ(DLQ)")
 	return r
 }
 
 // bury puts a message on the dead-letter queue.
 func (r *deadRig) bury(text, queue string, why mqi.RC, change ...func(*mqi.MD)) mqi.MD {
-	r.t.Helper()
+	r.T.Helper()
 	md := mqi.DefaultMD()
 	md.Format, md.Priority, md.Persistence = mqi.MQFMT_STRING, 0, 0
 	r.n++
@@ -43,27 +53,63 @@ func (r *deadRig) bury(text, queue string, why mqi.RC, change ...func(*mqi.MD)) 
 	for _, f := range change {
 		f(&md)
 	}
-	wantRC(r.t, r.c.Undeliverable(bg, &md, []byte(text), queue, "", why, false), 0)
+	wantRC(r.T, r.c.Undeliverable(bg, &md, []byte(text), queue, "", why, false), 0)
 	return md
 }
 
 // handle runs the handler with a rule table that ends by itself.
 func (r *deadRig) handle(rules string) {
-	r.t.Helper()
-	wantRC(r.t, r.run(bg, "WAIT(NO)\n"+rules), 0)
+	r.T.Helper()
+	wantRC(r.T, r.run(bg, "WAIT(NO)\n"+rules), 0)
 }
 
 func (r *deadRig) run(ctx context.Context, rules string) error {
-	return HandleDeadLetters(ctx, r.m, auth.Identity{User: "op", Admin: true}, rules, func(f string, a ...any) {
+	return runHandler(ctx, r.Manager, rules, func(f string, a ...any) {
 		r.said = append(r.said, fmt.Sprintf(f, a...))
 	})
 }
 
+func runHandler(ctx context.Context, m *qmgr.Manager, rules string, say func(string, ...any)) error {
+	table, err := dlq.ParseTable(strings.NewReader(rules))
+	if err != nil {
+		return err
+	}
+	return dlq.Run(ctx, m, auth.Identity{User: "op", Admin: true}, "", table, say)
+}
+
+func wantRC(t testing.TB, err error, want mqi.RC) {
+	t.Helper()
+	if _, got := mqi.Reason(err); got != want {
+		t.Fatalf("reason %d, want %d (%v)", got, want, err)
+	}
+}
+
+func (r *deadRig) openQ(name string, options int32) qmgr.Handle {
+	r.T.Helper()
+	od := mqi.DefaultOD()
+	od.ObjectName = name
+	h, err := r.c.Open(bg, &od, options)
+	wantRC(r.T, err, 0)
+	return h
+}
+
+func (r *deadRig) get(h qmgr.Handle) (string, mqi.MD) {
+	r.T.Helper()
+	md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+	body, _, err := r.c.Get(bg, h, &md, &gmo, 1<<20)
+	wantRC(r.T, err, 0)
+	return string(body), md
+}
+
+func (r *deadRig) depth(name string) int {
+	return r.Manager.Lookup(qmgr.ClassQueue, name).Queue.Use().Depth
+}
+
 func (r *deadRig) wantDepths(want map[string]int) {
-	r.t.Helper()
+	r.T.Helper()
 	for q, n := range want {
 		if d := r.depth(q); d != n {
-			r.t.Errorf("%s holds %d messages, want %d (%s)", q, d, n, strings.Join(r.said, "; "))
+			r.T.Errorf("%s holds %d messages, want %d (%s)", q, d, n, strings.Join(r.said, "; "))
 		}
 	}
 }
@@ -71,10 +117,10 @@ func (r *deadRig) wantDepths(want map[string]int) {
 func TestDeadLetterForwardedToItsOwnQueueStays(t *testing.T) {
 	for _, target := range []string{"FWDQ(DLQ)", "FWDQ(DLQ) FWDQM(QM1)", "FWDQ(ALIAS)"} {
 		r := newDeadRig(t)
-		r.define("QALIAS", "ALIAS", "TARGET", "DLQ")
+		r.OK("DEFINE QALIAS(ALIAS) TARGET(DLQ)")
 		r.bury("text", "A", mqi.MQRC_Q_FULL)
 		ctx, cancel := context.WithCancel(bg)
-		err := HandleDeadLetters(ctx, r.m, auth.Identity{User: "op", Admin: true}, "WAIT(NO)\nACTION(FWD) "+target+"\nACTION(DISCARD)",
+		err := runHandler(ctx, r.Manager, "WAIT(NO)\nACTION(FWD) "+target+"\nACTION(DISCARD)",
 			func(format string, _ ...any) {
 				if r.said = append(r.said, format); len(r.said) > 1 {
 					cancel()
@@ -127,14 +173,14 @@ func TestDeadLetterMessage(t *testing.T) {
 	r := newDeadRig(t)
 	sent := r.bury("the text", "A", mqi.MQRC_Q_FULL)
 	r.handle("ACTION(RETRY)")
-	s, md := r.get(r.c, r.openQ(r.c, "A", inOut), 0)
+	s, md := r.get(r.openQ("A", inOut))
 	if s != "the text" || md.Format != mqi.MQFMT_STRING || md.MsgID != sent.MsgID || md.CorrelID != sent.CorrelID ||
 		md.UserIdentifier != "sender" || md.PutApplName != "prog" || md.PutDate != "20260101" || md.Encoding != sent.Encoding {
 		t.Errorf("%q %+v", s, md)
 	}
 	r.bury("the text", "A", mqi.MQRC_Q_FULL)
 	r.handle("ACTION(FWD) FWDQ(B)")
-	s, md = r.get(r.c, r.openQ(r.c, "B", inOut), 0)
+	s, md = r.get(r.openQ("B", inOut))
 	inner, d, body, err := xmitq.Exhume(&md, []byte(s))
 	if err != nil || string(body) != "the text" || d.DestQName != "A" || d.Reason != 2053 || inner.Format != mqi.MQFMT_STRING ||
 		md.UserIdentifier != "sender" {
@@ -150,7 +196,7 @@ func TestDiscardRuleIsCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.handle("ACTION(DISCARD)")
-	if n := r.m.Discards().Count(discard.DeadLetterRule); n != 1 {
+	if n := r.Manager.Discards().Count(discard.DeadLetterRule); n != 1 {
 		t.Errorf("%d are counted", n)
 	}
 }
@@ -158,7 +204,8 @@ func TestDiscardRuleIsCounted(t *testing.T) {
 // A message without MQDLH stays, and so does one in use.
 func TestDeadLetterForeign(t *testing.T) {
 	r := newDeadRig(t)
-	r.put(r.c, r.openQ(r.c, "DLQ", inOut), "no header", 0)
+	md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+	wantRC(t, r.c.Put(bg, r.openQ("DLQ", inOut), &md, &pmo, []byte("no header")), 0)
 	r.handle("ACTION(DISCARD)")
 	r.wantDepths(map[string]int{"DLQ": 1})
 }
@@ -188,7 +235,7 @@ func TestDeadLetterRetries(t *testing.T) {
 			}
 			return
 		case <-time.After(time.Millisecond):
-			r.clk.Advance(time.Second)
+			r.Clock.Advance(time.Second)
 		}
 	}
 }
@@ -217,7 +264,7 @@ func TestDeadLetterWait(t *testing.T) {
 			wantRC(t, err, 0)
 			return
 		case <-time.After(time.Millisecond):
-			r.clk.Advance(time.Second)
+			r.Clock.Advance(time.Second)
 		}
 	}
 }
@@ -226,27 +273,27 @@ func TestDeadLetterHandlerRefusals(t *testing.T) {
 	r := newDeadRig(t)
 	wantRC(t, r.run(bg, "INPUTQM(OTHER)\nACTION(DISCARD)"), mqi.MQRC_Q_MGR_NAME_ERROR)
 	wantRC(t, r.run(bg, "INPUTQ(NONE)\nACTION(DISCARD)"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
-	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "")
+	r.OK("ALTER QMGR DEADQ(' ')")
 	wantRC(t, r.run(bg, "ACTION(DISCARD)"), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 }
 
 // Undeliverable: exception report, DISCARD_MSG, unit of work, nowhere to put it.
 func TestUndeliverable(t *testing.T) {
 	r := newDeadRig(t)
-	reply := r.openQ(r.c, "REPLY", inOut)
+	reply := r.openQ("REPLY", inOut)
 	ask := func(report int32) func(*mqi.MD) {
 		return func(md *mqi.MD) {
 			md.Report, md.ReplyToQ, md.ReplyToQMgr, md.UserIdentifier = report, "REPLY", "QM1", "app"
 		}
 	}
 	sent := r.bury("text", "A", mqi.MQRC_Q_FULL, ask(mqi.MQRO_EXCEPTION_WITH_DATA))
-	s, md := r.get(r.c, reply, 0)
+	s, md := r.get(reply)
 	if s != "text" || md.Feedback != int32(mqi.MQRC_Q_FULL) || md.MsgType != mqi.MQMT_REPORT || md.CorrelID != sent.MsgID {
 		t.Errorf("%q %+v", s, md)
 	}
 	r.wantDepths(map[string]int{"DLQ": 1})
 	r.bury("text", "A", mqi.MQRC_Q_FULL, ask(mqi.MQRO_EXCEPTION|mqi.MQRO_DISCARD_MSG))
-	if s, md = r.get(r.c, reply, 0); s != "" || md.Feedback != int32(mqi.MQRC_Q_FULL) {
+	if s, md = r.get(reply); s != "" || md.Feedback != int32(mqi.MQRC_Q_FULL) {
 		t.Errorf("%q %+v", s, md)
 	}
 	r.bury("text", "A", mqi.MQRC_Q_FULL, ask(mqi.MQRO_DISCARD_MSG))
@@ -258,22 +305,22 @@ func TestUndeliverable(t *testing.T) {
 	r.wantDepths(map[string]int{"DLQ": 2})
 	wantRC(t, r.c.Backout(bg), 0)
 	r.wantDepths(map[string]int{"DLQ": 1})
-	r.alter(ClassQueue, "DLQ", "PUT", "DISABLED")
+	r.OK("ALTER QLOCAL(DLQ) PUT(DISABLED)")
 	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_PUT_INHIBITED)
-	r.alter(ClassQmgr, objdef.QmgrName, "DEADQ", "")
+	r.OK("ALTER QMGR DEADQ(' ')")
 	wantRC(t, r.c.Undeliverable(bg, &m, nil, "A", "", mqi.MQRC_Q_FULL, false), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 }
 
 // PUTAUT(CTX): what the message's user may not put stays, or goes by the next rule. The handler must itself have the right to act
 // for others.
 func TestDeadLetterPutAuthority(t *testing.T) {
-	r := newAuthRig(t)
+	r := qmgrtest.NewRig(t)
 	for _, q := range []string{"DLQ", "OPEN", "CLOSED"} {
-		r.ok("DEFINE QLOCAL(" + q + ")")
+		r.OK("DEFINE QLOCAL(" + q + ")")
 	}
-	r.ok("ALTER QMGR DEADQ(DLQ)")
-	r.ok("SET AUTHREC PROFILE(OPEN) OBJTYPE(QUEUE) PRINCIPAL('joe') AUTHADD(PUT,PASSALL)")
-	admin, err := r.m.Connect(bg, auth.Identity{User: "op", Admin: true}, ConnectOptions{})
+	r.OK("ALTER QMGR DEADQ(DLQ)")
+	r.OK("SET AUTHREC PROFILE(OPEN) OBJTYPE(QUEUE) PRINCIPAL('joe') AUTHADD(PUT,PASSALL)")
+	admin, err := r.Manager.Connect(bg, auth.Identity{User: "op", Admin: true}, qmgr.ConnectOptions{})
 	wantRC(t, err, 0)
 	defer admin.Break()
 	bury := func() {
@@ -284,9 +331,9 @@ func TestDeadLetterPutAuthority(t *testing.T) {
 	}
 	handle := func(rules string) {
 		t.Helper()
-		wantRC(t, HandleDeadLetters(bg, r.m, admin.who, "WAIT(NO)\n"+rules, func(string, ...any) {}), 0)
+		wantRC(t, runHandler(bg, r.Manager, "WAIT(NO)\n"+rules, func(string, ...any) {}), 0)
 	}
-	depth := func(q string) int { return r.m.Lookup(ClassQueue, q).Queue.depth() }
+	depth := func(q string) int { return r.Manager.Lookup(qmgr.ClassQueue, q).Queue.Use().Depth }
 	bury()
 	handle("ACTION(FWD) FWDQ(CLOSED) PUTAUT(CTX)")
 	if depth("DLQ") != 1 || depth("CLOSED") != 0 {
@@ -306,9 +353,9 @@ func TestDeadLetterPutAuthority(t *testing.T) {
 // The dead-letter queue is opened as it says itself: DEFSOPT(EXCL) or NOSHARE keep a second handler, and applications, away.
 func TestDeadLetterOpen(t *testing.T) {
 	r := newDeadRig(t)
-	in := r.openQ(r.c, "DLQ", mqi.MQOO_INPUT_SHARED)
+	in := r.openQ("DLQ", mqi.MQOO_INPUT_SHARED)
 	r.handle("ACTION(DISCARD)")
-	r.alter(ClassQueue, "DLQ", "DEFSOPT", "EXCL")
+	r.OK("ALTER QLOCAL(DLQ) DEFSOPT(EXCL)")
 	wantRC(t, r.run(bg, "WAIT(NO)\nACTION(DISCARD)"), mqi.MQRC_OBJECT_IN_USE)
 	wantRC(t, r.c.Close(bg, in, 0), 0)
 	r.handle("ACTION(DISCARD)")

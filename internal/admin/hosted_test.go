@@ -1,0 +1,38 @@
+package admin_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/hosted"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+)
+
+// START and STOP LISTENER without a name mean the default listener, as the MQSC reference says.
+func TestDefaultListener(t *testing.T) {
+	r := qmgrtest.NewRig(t)
+	r.OK("START LISTENER")
+	r.Refuse("AMQ8730W", "START LISTENER")
+	rows := strings.Join(r.Show("DISPLAY LSSTATUS(*) ALL"), "\n")
+	if !strings.Contains(rows, "SYSTEM.DEFAULT.LISTENER.TCP") || !strings.Contains(rows, "CONTROL(MANUAL)") || r.Ports.Started["SYSTEM.DEFAULT.LISTENER.TCP"] != ":1414" {
+		t.Errorf("status: %s", rows)
+	}
+	r.OK("STOP LISTENER")
+	r.Refuse("AMQ8731W", "STOP LISTENER")
+}
+
+// slowPrograms take their time to end.
+type slowPrograms struct{ fakePrograms }
+
+func (*slowPrograms) Stop(hosted.ServiceSpec) error { return nil }
+
+// A service that was told to stop is not told twice.
+func TestStopServiceTwice(t *testing.T) {
+	r := qmgrtest.NewRig(t, func(o *qmgr.Options) { o.Services = &slowPrograms{} })
+	r.OK("DEFINE SERVICE(S) SERVTYPE(SERVER) STARTCMD('/bin/prog') STOPCMD('/bin/stop')")
+	r.OK("START SERVICE(S)")
+	r.OK("STOP SERVICE(S)")
+	r.Refuse("AMQ8736E", "STOP SERVICE(S)")
+	r.OK("STOP SERVICE(S) IGNSTATE(YES)")
+}
