@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/detach"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/group"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -110,11 +111,11 @@ func start(e *cli.Env, f startFlags) error {
 	f.opt.Standby = f.opt.Standby || (f.opt.Container || f.opt.Dev) && paths.MultiInstance()
 	if f.detach {
 		err := startInBackground(e, f)
-		if errors.Is(err, daemon.ErrIsStandby) && !f.asMQ {
+		if errors.Is(err, detach.ErrIsStandby) && !f.asMQ {
 			fmt.Fprintf(e.Stdout, "a standby instance of queue manager %s was started\n", f.opt.Name)
 			return nil
 		}
-		if errors.Is(err, daemon.ErrIsReplica) && !f.asMQ {
+		if errors.Is(err, detach.ErrIsReplica) && !f.asMQ {
 			fmt.Fprintf(e.Stdout, "a replica instance of queue manager %s was started\n", f.opt.Name)
 			return nil
 		}
@@ -125,7 +126,7 @@ func start(e *cli.Env, f startFlags) error {
 	}
 	f.opt.Unit = os.Getenv(systemd.UnitVariable)
 	os.Unsetenv(systemd.UnitVariable) // the programs of services are not the unit
-	parent := daemon.NewDetached()
+	parent := detach.NewDetached()
 	signals := daemon.CatchStopSignals()
 	defer signals.Release()
 	ctx, cancel := context.WithCancel(e.Ctx)
@@ -156,7 +157,7 @@ func start(e *cli.Env, f startFlags) error {
 		variables := []string{"QMGRD_DATA=" + f.opt.DataDir} // the default depends on the user, which may have changed
 		if parent != nil {
 			parent.Replica() // it may still be waiting
-			variables = append(variables, daemon.RestartedDetached)
+			variables = append(variables, detach.RestartedDetached)
 		}
 		return signals.RestartProcess(variables...)
 	}
@@ -211,7 +212,7 @@ func startDetached(e *cli.Env, f startFlags) error {
 	if err != nil {
 		return err
 	}
-	scripts, err := daemon.AbsArgs(f.opt.Scripts)
+	scripts, err := detach.AbsArgs(f.opt.Scripts)
 	if err != nil {
 		return err
 	}
@@ -253,9 +254,9 @@ func startDetached(e *cli.Env, f startFlags) error {
 	if f.opt.Standby {
 		args = append(args, "--standby")
 	}
-	err = daemon.Detach(e.Ctx, f.opt.DataDir, f.opt.Name, self, args, f.opt.Standby)
+	err = detach.Detach(e.Ctx, f.opt.DataDir, f.opt.Name, self, args, f.opt.Standby)
 	if err == nil && f.opt.AcceptLoss {
-		fmt.Fprintf(e.Stderr, "Any data that was discarded is listed as AMQ7048W in %s\n", daemon.DetachedLog(f.opt.DataDir, f.opt.Name))
+		fmt.Fprintf(e.Stderr, "Any data that was discarded is listed as AMQ7048W in %s\n", detach.DetachedLog(f.opt.DataDir, f.opt.Name))
 	}
 	return err
 }
@@ -333,10 +334,10 @@ func strmqm(e *cli.Env, p *cli.Parsed) error {
 	err = start(e, startFlags{opt: daemon.Options{Name: qm, DataDir: dir, NoAutoStart: p.Has("-ns"), Standby: p.Has("-x")},
 		detach: true, asMQ: true, level: "info"})
 	switch {
-	case errors.Is(err, daemon.ErrIsStandby):
+	case errors.Is(err, detach.ErrIsStandby):
 		fmt.Fprintf(e.Stdout, "A standby instance of queue manager '%s' has been started.\n", qm)
 		return &cli.ExitError{Code: exitIsStandby}
-	case errors.Is(err, daemon.ErrIsReplica):
+	case errors.Is(err, detach.ErrIsReplica):
 		fmt.Fprintf(e.Stdout, "A replica instance of queue manager '%s' has been started.\n", qm)
 		return &cli.ExitError{Code: exitIsReplica}
 	case errors.Is(err, standby.ErrThird):

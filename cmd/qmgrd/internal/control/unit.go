@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/detach"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/standby"
@@ -59,7 +60,7 @@ func missingOptions(unit *systemd.Unit, f startFlags) (missing []string) {
 // runsHere reports whether a process of the queue manager runs on this host.
 func runsHere(st api.Status) bool { return st.PID != 0 || st.Status == lifecycle.StatusStandby }
 
-// startUnit returns what daemon.Detach would.
+// startUnit returns what detach.Detach would.
 func startUnit(e *cli.Env, unit *systemd.Unit, f startFlags) error {
 	dir, qm := f.opt.DataDir, f.opt.Name
 	switch st, err := qmdir.StatusOf(e.Ctx, dir, qm); {
@@ -92,9 +93,9 @@ func startUnit(e *cli.Env, unit *systemd.Unit, f startFlags) error {
 		case err != nil:
 			return err
 		case st.Status == lifecycle.StatusStandby:
-			return daemon.ErrIsStandby
+			return detach.ErrIsStandby
 		case st.Status == lifecycle.StatusReplica, st.Status == lifecycle.StatusLeader:
-			return daemon.ErrIsReplica
+			return detach.ErrIsReplica
 		case runsHere(st), st.Status == lifecycle.StatusNotAvailable:
 			return nil
 		case st.Status != lifecycle.StatusElsewhere && st.Status != lifecycle.StatusEndedCrashed && !qmdir.StateChanged(dir, qm).Equal(before):

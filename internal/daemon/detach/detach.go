@@ -1,4 +1,6 @@
-package daemon
+// Package detach starts a queue manager in the background. Its only state is the pipe on which the child reports its start.
+// The start commands use both ends.
+package detach
 
 import (
 	"bufio"
@@ -13,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/obs"
@@ -159,8 +162,8 @@ func (e *DetachError) Is(target error) bool {
 const deniedMark = ",denied"
 
 // failures are what a detached start may fail with that a command wants to tell, by the code it is written with.
-var failures = map[string]error{"running": qmdir.ErrRunning, "script": ErrScript, "missing": qmdir.ErrNoSuch, "name": qmdir.ErrBadName,
-	"store": qmdir.ErrStore, "third": standby.ErrThird}
+var failures = map[string]error{"running": qmdir.ErrRunning, "script": daemon.ErrScript, "missing": qmdir.ErrNoSuch,
+	"name": qmdir.ErrBadName, "store": qmdir.ErrStore, "third": standby.ErrThird}
 
 // newDetachError takes what Failed wrote apart: a code, a colon, the text.
 func newDetachError(exit int, said string) *DetachError {
