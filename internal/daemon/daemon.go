@@ -71,6 +71,7 @@ type daemon struct {
 	clients  *clients.Server
 	channels *channel.Engine
 	amqp     *amqp.Engine
+	serving  servingChannels
 	clusters *cluster.Service
 	pubsub   *distpub.Engine
 	balanced balancedClients

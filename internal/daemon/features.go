@@ -29,6 +29,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		d.addAudit,
 		d.multi.addFeature,
 		d.ha.addFeature,
+		d.serving.addFeature,
 		d.addFlows,
 		d.addRehearsal,
 		d.addGroup,

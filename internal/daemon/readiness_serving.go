@@ -45,7 +45,7 @@ func (d *daemon) keepDescribing(ctx context.Context) error {
 }
 
 func (d *daemon) describeServing() *readiness.Serving {
-	channels := d.definitions(objdef.ClassChannel)
+	channels := d.serving.list(d.qm)
 	s := readiness.Serving{Host: standby.Host(), Keys: d.security.describeKeys(channels), SecretUsers: len(d.security.secretUsers.previous()) > 0,
 		DiskFull: d.ha != nil && d.ha.instance.Load().DiskFull()}
 	if d.httpAddr != "" {

@@ -59,13 +59,24 @@ type Checker struct {
 	// TryReplicationKeys may be nil.
 	TryReplicationKeys func() error
 
-	scripts  map[string]script
-	keys     Keys
-	keyFault error
-	keyAge   int // in checks; 0 if the keys are to be read again
+	scripts          map[string]script
+	keys             Keys // that keyCheck has tried
+	keyCheck         slowCheck
+	replicationCheck slowCheck
+}
 
-	replicationFault error
-	replicationAge   int // like keyAge
+// slowCheck keeps a result for checksPerKeyCheck calls. The zero value has none.
+type slowCheck struct {
+	fault error
+	age   int
+}
+
+func (s *slowCheck) result(try func() error) error {
+	if s.age == 0 {
+		s.fault = try()
+	}
+	s.age = (s.age + 1) % checksPerKeyCheck
+	return s.fault
 }
 
 // Check changes nothing.
@@ -122,20 +133,16 @@ func (c *Checker) checkStarted(serving *Serving, set settings) (faults []error) 
 }
 
 func (c *Checker) checkKeys(keys Keys) error {
-	if c.keyAge == 0 || !keys.equal(c.keys) {
-		c.keys, c.keyFault, c.keyAge = keys, c.TryKeys(keys), 0
+	if !keys.equal(c.keys) {
+		c.keys = keys
+		c.keyCheck = slowCheck{}
 	}
-	c.keyAge = (c.keyAge + 1) % checksPerKeyCheck
-	return c.keyFault
+	return c.keyCheck.result(func() error { return c.TryKeys(keys) })
 }
 
 func (c *Checker) checkReplicationKeys() error {
 	if c.TryReplicationKeys == nil {
 		return nil
 	}
-	if c.replicationAge == 0 {
-		c.replicationFault = c.TryReplicationKeys()
-	}
-	c.replicationAge = (c.replicationAge + 1) % checksPerKeyCheck
-	return c.replicationFault
+	return c.replicationCheck.result(c.TryReplicationKeys)
 }
