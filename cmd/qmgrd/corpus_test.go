@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
@@ -57,7 +58,7 @@ func runCorpusFile(t *testing.T, file string) {
 	if _, err := qmgrd(data, nil, "start", "QM1", "--create", "--detach"); err != nil {
 		t.Fatal(err)
 	}
-	defer killAll(data)
+	defer testnet.KillAll(data)
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -63,7 +63,7 @@ func TestCrash(t *testing.T) {
 	t.Logf("%d rounds; to repeat: QMGRD_CRASH_SEED=%d", rounds, seed)
 	c := &crashRun{t: t, data: t.TempDir(), rnd: rand.New(rand.NewPCG(uint64(seed), 1)), sent: map[string]bool{},
 		acked: map[string]bool{}, triedDefs: map[string]bool{}, ackedDefs: map[string]bool{}}
-	defer killAll(c.data)
+	defer testnet.KillAll(c.data)
 	c.must("create", "QM1")
 	c.start()
 	if _, err := tool("runmqsc", c.data, strings.NewReader("DEFINE QLOCAL("+crashQueue+") MAXDEPTH(999999)\n"), "QM1"); err != nil {
@@ -368,7 +368,7 @@ func (c *crashRun) verifyDefs() {
 // TestCrashedManagerSaysSo: after a kill, status tells it from an orderly end.
 func TestCrashedManagerSaysSo(t *testing.T) {
 	data := t.TempDir()
-	defer killAll(data)
+	defer testnet.KillAll(data)
 	if _, err := qmgrd(data, nil, "start", "QM1", "--create", "--detach"); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testnet/guide"
 )
 
@@ -134,7 +135,7 @@ func (s *guideShell) run() string {
 	t.Cleanup(func() {
 		hosts, _ := filepath.Glob(filepath.Join(s.dir, "*", "data"))
 		for _, data := range append(hosts, filepath.Join(s.dir, "data")) {
-			killAll(data)
+			testnet.KillAll(data)
 		}
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // background jobs, if there are any
 	})

@@ -15,7 +15,7 @@ import (
 func startWithScript(t *testing.T, script string, flags ...string) (data string) {
 	t.Helper()
 	data = t.TempDir()
-	t.Cleanup(func() { killAll(data) })
+	t.Cleanup(func() { testnet.KillAll(data) })
 	if _, err := qmgrd(data, nil, append([]string{"start", "QM1", "--create", "--detach"}, flags...)...); err != nil {
 		t.Fatal(err)
 	}

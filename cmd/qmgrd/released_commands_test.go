@@ -51,7 +51,7 @@ type installation struct{ dir, mqserver string }
 
 func install(t *testing.T, program, mqserver string) installation {
 	in := installation{t.TempDir(), mqserver}
-	t.Cleanup(func() { killAll(filepath.Join(in.dir, "data")) })
+	t.Cleanup(func() { testnet.KillAll(filepath.Join(in.dir, "data")) })
 	bin := filepath.Join(in.dir, "bin")
 	const setup = "DEFINE QLOCAL(Q)\nDEFINE QLOCAL(Q2)\nDEFINE QLOCAL(Q3)\nDEFINE TOPIC(T) TOPICSTR('closed') PUB(DISABLED) SUB(DISABLED)\n"
 	err := errors.Join(exec.Command(program, "links", bin).Run(), os.Symlink(program, filepath.Join(bin, "qmgrd")),

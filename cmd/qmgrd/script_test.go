@@ -37,48 +37,7 @@ func TestMain(m *testing.M) {
 		standIn(os.Args[1:])
 		os.Exit(0)
 	}
-	os.Exit(runTests(m))
-}
-
-// providePrograms puts qmgrd and runmqsc in dir: those in the directory $BIN if it is set, and otherwise newly built ones.
-func providePrograms(dir string) error {
-	built := os.Getenv("BIN")
-	if built == "" {
-		cmd := exec.Command("go", "build", "-buildvcs=false", "-o", dir+string(filepath.Separator), "../qmgrd", "../runmqsc")
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("building the programs: %w\n%s", err, out)
-		}
-		return nil
-	}
-	for _, name := range []string{"qmgrd", "runmqsc"} { // copied, so that nothing else in $BIN is on the tests' PATH
-		program, err := os.ReadFile(filepath.Join(built, name))
-		if err != nil {
-			return fmt.Errorf("BIN must be the absolute path of the built programs: %w", err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), program, 0o755); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func runTests(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "qmgrd-bin-")
-	if err == nil {
-		defer os.RemoveAll(dir)
-		err = providePrograms(dir)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	binDir = dir
-	os.Setenv("QMGRD_LOOPBACK_ONLY", "1") // scripts name foreign hosts in CONNAME
-	for _, v := range []string{"QMGRD_DATA", "QMGRD_QM", "MQ_QMGR_NAME", "STATE_DIRECTORY", "NOTIFY_SOCKET"} {
-		os.Unsetenv(v)
-	}
-	return m.Run()
+	os.Exit(testnet.RunWithPrograms(m, &binDir))
 }
 
 // longScripts restart the members of a queue-sharing group many times.
@@ -111,7 +70,7 @@ func runScriptFiles(t *testing.T, files []string) {
 			data := filepath.Join(e.WorkDir, "d")
 			e.Setenv("QMGRD_DATA", data)
 			e.Setenv("QMGRD_LOOPBACK_ONLY", "1")
-			e.Defer(func() { killAll(data) })
+			e.Defer(func() { testnet.KillAll(data) })
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -137,22 +96,6 @@ func runScriptFiles(t *testing.T, files []string) {
 			"notintree": cmdNotInTree,
 		},
 	})
-}
-
-// killAll ends what a script left running.
-func killAll(data string) {
-	list, err := qmdir.Statuses(context.Background(), data)
-	if err != nil {
-		return
-	}
-	for _, st := range list {
-		for _, instance := range slices.Backward(st.Instances) { // the standby first
-			_ = syscall.Kill(instance.PID, syscall.SIGKILL)
-		}
-		if st.PID > 0 && strings.HasPrefix(st.Socket, data) {
-			_ = syscall.Kill(st.PID, syscall.SIGKILL) // gone already is fine
-		}
-	}
 }
 
 // cmdCode runs a program and wants its exit code: code 10 qmgrd get QM1 Q.
@@ -343,7 +286,6 @@ func statusJSON(t *testing.T, data, qm string) daemonStatus {
 type daemonStatus struct {
 	Name, Status, Socket, HTTP string
 	PID                        int
-	Listeners                  []struct{ Name, Address string }
 }
 
 // qmgrd runs the binary with a data directory.

@@ -1,4 +1,4 @@
-package main
+package programs
 
 import (
 	"encoding/json"
@@ -21,6 +21,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // fakeSystemctl runs one unit, whose state is in the script's directory. make test-systemd covers the same ground with the real one.
@@ -77,7 +78,7 @@ func newUnitHost(t *testing.T) *unitHost {
 	h.env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "PROGRAM=" + filepath.Join(binDir, "qmgrd"),
 		"UNIT_NOTIFY=" + notify.LocalAddr().String(), fmt.Sprintf("UNIT_JOURNAL=%d:%d", journal.Dev, journal.Ino)}
 	t.Cleanup(func() {
-		testnet.Eventually(t, "the queue manager to end", func() bool { killAll(h.data); return h.shows("Ended|^$", "dspmq") })
+		testnet.Eventually(t, "the queue manager to end", func() bool { testnet.KillAll(h.data); return h.shows("Ended|^$", "dspmq") })
 		notify.Close()
 		if reader.Wait(); t.Failed() {
 			t.Logf("notifications: %q\njournal:\n%s", h.told, h.read("journal"))
@@ -173,7 +174,7 @@ func TestUnitQuiesceIsNotAStopForSystemd(t *testing.T) {
 			h.must(h.startUnit())
 			h.mqsc("DEFINE QLOCAL(H) NPMCLASS(HIGH)")
 			h.run("one\ntwo\n", "qmgrd", "put", "QM1", "H")
-			disconnect, pid := h.connectApplication(), statusJSON(t, h.data, "QM1").PID
+			disconnect, pid := h.connectApplication(), h.printedStatus().PID
 			h.want(0, "Quiesce request accepted", "endmqm", "QM1")
 			waiting := `waiting for applications to disconnect: "qmgrd" \(user ".+", process \d+\)`
 			h.awaitStatus("^Quiescing; " + waiting + "$")
@@ -223,7 +224,7 @@ func TestUnitIsStartedByStrmqm(t *testing.T) {
 	for _, start := range [][]string{{"strmqm", "QM1"}, {"qmgrd", "start", "QM1", "--detach"}} {
 		h.want(0, "ended", "endmqm", "-i", "QM1")
 		h.want(0, "", start...)
-		pid := fmt.Sprint(statusJSON(t, h.data, "QM1").PID)
+		pid := fmt.Sprint(h.printedStatus().PID)
 		testnet.Eventually(t, "the queue manager to be the unit's process", func() bool { return h.last("MAINPID") == pid })
 	}
 	h.want(0, "ended", "endmqm", "-p", "QM1")
@@ -264,7 +265,7 @@ func TestUnitStartIsNotRetriedWhileRunningOutside(t *testing.T) {
 	}
 	h.awaitExit(exitRunsOutsideUnit)
 	h.awaitStatus("^Failed: the queue manager is running")
-	unit, err := os.ReadFile("../../packaging/systemd/qmgrd@.service")
+	unit, err := os.ReadFile("../../../packaging/systemd/qmgrd@.service")
 	h.must(err)
 	for _, line := range []string{fmt.Sprint("RestartPreventExitStatus=", exitRunsOutsideUnit), "Environment=QMGRD_UNIT=%n"} {
 		if !strings.Contains(string(unit), "\n"+line+"\n") {
@@ -332,6 +333,17 @@ func TestUnitsOfAReplicatedQueueManager(t *testing.T) {
 	}
 }
 
+// printedStatus is what qmgrd status --json prints.
+func (h *unitHost) printedStatus() api.Status {
+	h.t.Helper()
+	out, code := h.run("", "qmgrd", "status", "QM1", "--json")
+	var list []api.Status
+	if err := json.Unmarshal([]byte(out), &list); err != nil || code != 0 || len(list) != 1 {
+		h.t.Fatalf("status --json exited with %d: %v: %s", code, err, out)
+	}
+	return list[0]
+}
+
 func (h *unitHost) appendIni(text string) {
 	name := filepath.Join(h.data, "QM1", "qm.ini")
 	ini, err := os.ReadFile(name)
@@ -358,7 +370,7 @@ func TestUnitStatusShowsABusyPortUntilTheListenerBinds(t *testing.T) {
 	holder.Close()
 	h.awaitStatus("^Running$")
 	h.wantMetric(`qmgrd_listener_bind_failed{listener="L",qmgr="QM1",type="TCP"} 0`)
-	if got := statusJSON(t, h.data, "QM1").Listeners; len(got) != 1 || got[0].Name != "L" {
+	if got := h.printedStatus().Listeners; len(got) != 1 || got[0].Name != "L" {
 		t.Errorf("listening: %v", got)
 	}
 }

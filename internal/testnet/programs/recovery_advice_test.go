@@ -1,6 +1,6 @@
 //go:build !race && !invariants
 
-package main
+package programs
 
 import (
 	"bytes"

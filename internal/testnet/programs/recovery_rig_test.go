@@ -1,6 +1,6 @@
 //go:build !race && !invariants
 
-package main
+package programs
 
 import (
 	"context"
@@ -123,7 +123,7 @@ func (r *region) start() {
 
 func (h *haHost) powerOff() {
 	h.t.Helper()
-	testnet.Eventually(h.t, "the process to end", func() bool { killAll(h.data); return strings.HasPrefix(h.status().Status, "Ended") })
+	testnet.Eventually(h.t, "the process to end", func() bool { testnet.KillAll(h.data); return strings.HasPrefix(h.status().Status, "Ended") })
 }
 
 func (r *region) kill() {

@@ -2,7 +2,7 @@
 
 // These tests drive only the built programs, which those tags do not change.
 
-package main
+package programs
 
 import (
 	"bytes"
@@ -181,7 +181,7 @@ func (r *region) wantMetricsOfAlerts() {
 	resp, err := socket.Do(r.t.Context(), adminsock.Request{Method: http.MethodGet, Path: "/metrics"})
 	r.ok(err)
 	metrics, err := io.ReadAll(resp.Body)
-	rules, rulesErr := os.ReadFile("../../packaging/monitoring/alerts.yml")
+	rules, rulesErr := os.ReadFile("../../../packaging/monitoring/alerts.yml")
 	r.ok(err, rulesErr, resp.Body.Close())
 	for _, name := range regexp.MustCompile(`qmgrd_recovery_\w+`).FindAllString(string(rules), -1) {
 		if !bytes.Contains(metrics, []byte(name+"{")) {
@@ -389,7 +389,8 @@ func TestRecoveryRehearsalReachesNobody(t *testing.T) {
 	t.Parallel()
 	east, west := startRegions(t)
 	partner, drill, listener := east.withPartner(), newHAHosts(t)[0], testnet.FreeAddr(t)
-	east.mqsc("DEFINE SERVICE(S) STARTCMD('/bin/true') CONTROL(QMGR)\nDEFINE LISTENER(L) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(" + freePort(t) + ") CONTROL(QMGR)")
+	_, port, _ := strings.Cut(testnet.FreeAddr(t), ":")
+	east.mqsc("DEFINE SERVICE(S) STARTCMD('/bin/true') CONTROL(QMGR)\nDEFINE LISTENER(L) TRPTYPE(TCP) IPADDR('127.0.0.1') PORT(" + port + ") CONTROL(QMGR)")
 	east.awaitCopy()
 	west.hosts[0].want(0, "ready", "qmgrd", "recovery", "rehearse", "QM1", "--to", drill.data)
 	west.hosts[0].want(exitUnchanged, "", "qmgrd", "recovery", "rehearse", "QM1", "--to", drill.data)

@@ -1,4 +1,4 @@
-package main
+package programs
 
 import (
 	"bytes"
@@ -35,7 +35,7 @@ func newHAHosts(t *testing.T) (hosts []*haHost) {
 		h := &haHost{t: t, name: name, data: t.TempDir(), addr: testnet.ConnName(testnet.FreeAddr(t))}
 		hosts = append(hosts, h)
 		t.Cleanup(func() {
-			testnet.Eventually(t, name+" to end", func() bool { killAll(h.data); return h.shows("Ended|^$", "dspmq") })
+			testnet.Eventually(t, name+" to end", func() bool { testnet.KillAll(h.data); return h.shows("Ended|^$", "dspmq") })
 		})
 	}
 	return hosts
@@ -222,7 +222,7 @@ func TestNativeHACommands(t *testing.T) {
 	})
 	for _, h := range hosts {
 		if h != survivor {
-			testnet.Eventually(t, h.name+" to end", func() bool { killAll(h.data); return h.shows("Ended", "dspmq") })
+			testnet.Eventually(t, h.name+" to end", func() bool { testnet.KillAll(h.data); return h.shows("Ended", "dspmq") })
 		}
 	}
 	testnet.Eventually(t, "the survivor to restart", func() bool {

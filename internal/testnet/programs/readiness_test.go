@@ -1,6 +1,6 @@
 //go:build !race && !invariants
 
-package main
+package programs
 
 import (
 	"crypto/x509"
@@ -42,7 +42,7 @@ func (h *haHost) write(name, text string) {
 func (h *haHost) installKeys() {
 	h.t.Helper()
 	for to, from := range map[string]string{"own.crt": "one.pem", "own.key": "one.key"} {
-		text, err := os.ReadFile("../../internal/auth/tlsconfig/testdata/" + from)
+		text, err := os.ReadFile("../../auth/tlsconfig/testdata/" + from)
 		if err != nil {
 			h.t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func (h *haHost) wantAlert(metric string) {
 	}
 	defer resp.Body.Close()
 	metrics, _ := io.ReadAll(resp.Body)
-	rules, _ := os.ReadFile("../../packaging/monitoring/alerts.yml")
+	rules, _ := os.ReadFile("../../../packaging/monitoring/alerts.yml")
 	if !regexp.MustCompile(`(?m)^`+metric+`\{.*\} 0$`).Match(metrics) || !strings.Contains(string(rules), metric+" == 0") {
 		h.t.Errorf("%s raises no alert", metric)
 	}

@@ -1,4 +1,4 @@
-package main
+package programs
 
 import (
 	"fmt"
@@ -27,7 +27,7 @@ func TestUnitStopDuringALargeGetStaysWithinMemoryMax(t *testing.T) {
 			t.Fatal(out)
 		}
 	}
-	pid := statusJSON(t, h.data, "QM1").PID
+	pid := h.printedStatus().PID
 	get := exec.Command(filepath.Join(binDir, "qmgrd"), "get", "QM1", "Q", "--file", "--data", h.data)
 	_, err := get.StdoutPipe() // it is not read, so nothing is acknowledged
 	h.must(err)

@@ -1,4 +1,4 @@
-package main
+package programs
 
 // The exit codes that the manual promises.
 const (
