@@ -17,6 +17,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // putTexts puts n numbered messages on A.
@@ -26,11 +27,24 @@ func putTexts(t *testing.T, s *Server, n int) {
 	defer x.close()
 	for i := range n {
 		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
-		md.Format = formatString
+		md.Format = mqi.MQFMT_STRING
 		if err := x.c.Put(context.Background(), x.h, &md, &pmo, fmt.Appendf(nil, "m%d", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+// session is an application with one open queue.
+type session struct {
+	c *qmgr.Conn
+	h qmgr.Handle
+}
+
+func (x *session) close() { x.c.Break() }
+
+func (x *session) get(ctx context.Context, md *mqi.MD, gmo *mqi.GMO) ([]byte, error) {
+	body, _, err := x.c.Get(ctx, x.h, md, gmo, 100<<20)
+	return body, err
 }
 
 func appConn(t *testing.T, s *Server, options int32) *session {
@@ -66,7 +80,7 @@ func leftOn(t *testing.T, s *Server, want int) (texts []string) {
 	for {
 		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
 		body, err := x.get(context.Background(), &md, &gmo)
-		if isReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+		if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
 			return texts
 		}
 		if err != nil {

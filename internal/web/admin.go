@@ -11,25 +11,26 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // runJSON runs one command, given as text or as JSON.
 func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
-	body, err := readJSON(r, maxJSON)
+	body, err := exchange.ReadJSON(r, exchange.MaxJSON)
 	if err != nil {
 		return err
 	}
-	c, err := s.commandSession(r, applREST)
+	c, err := s.commandSession(r, exchange.ApplREST)
 	if err != nil {
 		return err
 	}
-	defer leave(r, c)
+	defer exchange.Leave(r, c)
 	var typ struct {
 		Type       string          `json:"type"`
 		Parameters json.RawMessage `json:"parameters"`
 	}
 	if err := json.Unmarshal(body, &typ); err != nil {
-		return refuse("MQWB9103E", "the body is not JSON: %v", err)
+		return exchange.Refuse("MQWB9103E", "the body is not JSON: %v", err)
 	}
 	var cmd *attr.Command
 	var serr *mqsc.SyntaxError
@@ -41,7 +42,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 			Command *string `json:"command"`
 		}
 		if err := json.Unmarshal(typ.Parameters, &p); err != nil || p.Command == nil {
-			return refuse("MQWB9103E", "runCommand needs parameters.command, a string with one MQSC command")
+			return exchange.Refuse("MQWB9103E", "runCommand needs parameters.command, a string with one MQSC command")
 		}
 		cmd, serr = mqsc.ParseCommand(*p.Command)
 	case "runCommandJSON":
@@ -49,7 +50,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		dec := json.NewDecoder(bytes.NewReader(body))
 		dec.UseNumber()
 		if err := dec.Decode(&c); err != nil {
-			return refuse("MQWB9103E", "the command cannot be read: %v", err)
+			return exchange.Refuse("MQWB9103E", "the command cannot be read: %v", err)
 		}
 		if commandTarget(r) == s.opt.Name {
 			statusAsText = strings.EqualFold(c.Command+" "+c.Qualifier, "DISPLAY CMDSERV")
@@ -59,13 +60,13 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 			cmd.Text = mqsc.CommandText(cmd)
 		}
 		if serr != nil && onlyResponseParametersFail(c) {
-			return refuse("MQWB0120E", "%s", serr.Text)
+			return exchange.Refuse("MQWB0120E", "%s", serr.Text)
 		}
 	default:
-		return refuse("MQWB9103E", "type %q is not known: use runCommand or runCommandJSON", clip(typ.Type))
+		return exchange.Refuse("MQWB9103E", "type %q is not known: use runCommand or runCommandJSON", exchange.Clip(typ.Type))
 	}
 	if serr != nil {
-		writeJSON(w, http.StatusOK, syntaxReply(serr, asJSON))
+		exchange.WriteJSON(w, http.StatusOK, syntaxReply(serr, asJSON))
 		return nil
 	}
 	executor, err := s.scriptExecutor(r, c.Identity())
@@ -73,7 +74,7 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	reply := executor.Submit(r.Context(), cmd).Wait(r.Context())
-	if mechanismOf(r) != "" && reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
+	if exchange.MechanismOf(r) != "" && reply.RC == int32(mqi.MQRC_NOT_AUTHORIZED) {
 		return mqi.E(cmd.Verb+" "+cmd.Object, cmd.Name, mqi.MQRC_NOT_AUTHORIZED)
 	}
 	list := s.newJSONList("commandResponse")

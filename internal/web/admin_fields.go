@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // How the attributes of DISPLAY commands appear in the resources of IBM's REST API.
@@ -46,7 +47,7 @@ func selectFields(all []field, parameter, list string) ([]field, error) {
 	paths := strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
 	for _, path := range paths {
 		if !slices.ContainsFunc(all, func(f field) bool { return f.within(path) }) {
-			return nil, refuse("MQWB9104E", "%s=%s is not available; %[1]s=* shows what is", parameter, clip(path))
+			return nil, exchange.Refuse("MQWB9104E", "%s=%s is not available; %[1]s=* shows what is", parameter, exchange.Clip(path))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(f field) bool { return !slices.ContainsFunc(paths, f.within) }), nil

@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // The read-only qmgr and queue resources of IBM's REST API. They run DISPLAY commands as the caller, whose authority applies.
@@ -21,9 +22,9 @@ func (s *Server) display(r *http.Request, c mqsc.JSONCommand, visit func(display
 	c.Command = "display"
 	cmd, syntaxErr := mqsc.FromJSON(c)
 	if syntaxErr != nil {
-		return refuse("MQWB9104E", "%s", syntaxErr.Text)
+		return exchange.Refuse("MQWB9104E", "%s", syntaxErr.Text)
 	}
-	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
+	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, exchange.IdentityOf(r))
 	switch rc := mqi.RC(reply.RC); {
 	case rc == mqi.MQRC_UNKNOWN_OBJECT_NAME, rc == mqi.MQRCCF_Q_STATUS_NOT_FOUND:
 		return nil
@@ -55,10 +56,10 @@ func (s *Server) getQmgr(w http.ResponseWriter, r *http.Request) error {
 	}
 	wanted, state := query.Get("state"), lowerCamel(status.Status)
 	if wanted != "" && !slices.Contains(qmgrStates, wanted) {
-		return refuse("MQWB9104E", "state=%s: use one of %s", clip(wanted), strings.Join(qmgrStates, ", "))
+		return exchange.Refuse("MQWB9104E", "state=%s: use one of %s", exchange.Clip(wanted), strings.Join(qmgrStates, ", "))
 	}
 	if wanted != "" && wanted != state {
-		writeJSON(w, http.StatusOK, map[string][]resource{"qmgr": {}})
+		exchange.WriteJSON(w, http.StatusOK, map[string][]resource{"qmgr": {}})
 		return nil
 	}
 	entry := resource{"name": s.opt.Name, "state": state}
@@ -72,7 +73,7 @@ func (s *Server) getQmgr(w http.ResponseWriter, r *http.Request) error {
 		}
 		entry.fill(fields, row)
 	}
-	writeJSON(w, http.StatusOK, map[string][]resource{"qmgr": {entry}})
+	exchange.WriteJSON(w, http.StatusOK, map[string][]resource{"qmgr": {entry}})
 	return nil
 }
 
@@ -94,15 +95,17 @@ func (s *Server) getQueueResource(w http.ResponseWriter, r *http.Request) error 
 	query, named := r.URL.Query(), r.PathValue("q")
 	for key := range query {
 		if !slices.Contains([]string{"name", "type", "status", "attributes"}, key) {
-			return refuse("MQWB9104E", "the query parameter %s is not supported: use name, type, status and attributes, or runCommandJSON", clip(key))
+			return exchange.Refuse("MQWB9104E", "the query parameter %s is not supported: use name, type, status and attributes, or runCommandJSON",
+				exchange.Clip(key))
 		}
 	}
 	object, known := queueTypes[cmp.Or(query.Get("type"), "all")]
 	switch {
 	case !known:
-		return refuse("MQWB9104E", "type=%s: use one of %s", clip(query.Get("type")), strings.Join(slices.Sorted(maps.Keys(queueTypes)), ", "))
+		return exchange.Refuse("MQWB9104E", "type=%s: use one of %s",
+			exchange.Clip(query.Get("type")), strings.Join(slices.Sorted(maps.Keys(queueTypes)), ", "))
 	case named != "" && (query.Has("name") || strings.Contains(named, "*")):
-		return refuse("MQWB9104E", "give either a full name in the path, or a pattern in the query parameter name")
+		return exchange.Refuse("MQWB9104E", "give either a full name in the path, or a pattern in the query parameter name")
 	}
 	attributes, err := selectFields(queueFields, "attributes", query.Get("attributes"))
 	if err != nil {
@@ -135,7 +138,7 @@ func (s *Server) getQueueResource(w http.ResponseWriter, r *http.Request) error 
 		return err
 	}
 	if list.length == 0 && named != "" {
-		return mqi.E("DISPLAY QUEUE", clip(named), mqi.MQRC_UNKNOWN_OBJECT_NAME)
+		return mqi.E("DISPLAY QUEUE", exchange.Clip(named), mqi.MQRC_UNKNOWN_OBJECT_NAME)
 	}
 	return list.send(w, "")
 }

@@ -3,69 +3,14 @@ package web
 import (
 	"context"
 	"net/http"
-	"net/netip"
 	"strings"
-	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	reply "github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
-
-const (
-	// Credentials that come with every request are logged once in this time for each user and address.
-	loginLogInterval = time.Hour
-	maxRecentLogins  = 4096
-)
-
-type recentLogin struct {
-	user, mechanism string
-	source          netip.Prefix
-}
-
-// recentLogins remembers which logins were logged. The zero value is ready to use.
-type recentLogins struct {
-	mu     invariants.Mutex
-	logged map[recentLogin]time.Time
-}
-
-func (l *recentLogins) due(login recentLogin, now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now.Sub(l.logged[login]) < loginLogInterval {
-		return false
-	}
-	if l.logged == nil || len(l.logged) >= maxRecentLogins {
-		l.logged = map[recentLogin]time.Time{}
-	}
-	l.logged[login] = now
-	return true
-}
-
-func (s *Server) auditEntry(r *http.Request, user string) *zerolog.Event {
-	return s.log.Info().Str(obs.FieldAMQ, "AMQ8997I").Str("user", user).Str("address", r.RemoteAddr)
-}
-
-func (s *Server) logLogin(r *http.Request, user, mechanism string) {
-	if mechanism == "form" || s.recent.due(recentLogin{user, mechanism, sourceOf(r.RemoteAddr)}, s.opt.Clock.Now()) {
-		s.auditEntry(r, user).Msgf("user %q logged in over HTTP from %s (%s)", user, r.RemoteAddr, mechanism)
-	}
-}
-
-// audited reports whether a request came through the HTTP port rather than from a local program.
-func audited(r *http.Request) bool { return identityOf(r).Origin == "http" }
-
-// logAdminRequest records a change that is not an MQSC command.
-func (s *Server) logAdminRequest(r *http.Request) {
-	if user := identityOf(r).User; audited(r) && r.Method != http.MethodGet && !strings.HasSuffix(r.Pattern, "/mqsc") {
-		s.auditEntry(r, user).Msgf("user %q at %s requested %s %.300s", user, r.RemoteAddr, r.Method, r.URL.RequestURI())
-	}
-}
 
 // auditedExecutor checks the caller again before each command, and logs the commands that can change something.
 type auditedExecutor struct {
@@ -76,11 +21,12 @@ type auditedExecutor struct {
 }
 
 func (e auditedExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
-	if err := e.s.revoked(e.r); err != nil {
+	if err := e.s.signIn.Revoked(e.r); err != nil {
 		return remoteReply{reply.Failed(mqi.MQRC_NOT_AUTHORIZED, "AMQ8985E", "the login is no longer valid")}
 	}
-	if audited(e.r) && c.Verb != "DISPLAY" && c.Verb != "PING" {
-		e.s.auditEntry(e.r, e.user).Msgf("user %q at %s submitted to %s: %s", e.user, e.r.RemoteAddr, clip(commandTarget(e.r)), summary(c))
+	if exchange.Audited(e.r) && c.Verb != "DISPLAY" && c.Verb != "PING" {
+		exchange.AuditEntry(e.s.log, e.r, e.user).Msgf("user %q at %s submitted to %s: %s",
+			e.user, e.r.RemoteAddr, exchange.Clip(commandTarget(e.r)), summary(c))
 	}
 	return e.next.Submit(ctx, c)
 }
@@ -89,7 +35,7 @@ func (e auditedExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pendi
 func summary(c *attr.Command) string {
 	words := []string{c.Verb, c.Object}
 	if c.HasName {
-		words[1] += "(" + clip(c.Name) + ")"
+		words[1] += "(" + exchange.Clip(c.Name) + ")"
 	}
 	for _, p := range c.Params {
 		switch {
@@ -98,7 +44,7 @@ func summary(c *attr.Command) string {
 		case mqsc.HoldsPassword(p.Attr):
 			words = append(words, p.Key+"("+mqsc.HiddenMask+")")
 		default:
-			words = append(words, p.Key+"("+clip(strings.ReplaceAll(p.Val, attr.ListSep, ","))+")")
+			words = append(words, p.Key+"("+exchange.Clip(strings.ReplaceAll(p.Val, attr.ListSep, ","))+")")
 		}
 	}
 	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
@@ -107,8 +53,8 @@ func summary(c *attr.Command) string {
 // getSecurity serves qmgrd check --security.
 func (s *Server) getSecurity(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.SecurityFindings == nil {
-		return refuse("MQWB9110E", "this queue manager has no security check")
+		return exchange.Refuse("MQWB9110E", "this queue manager has no security check")
 	}
-	writeJSON(w, http.StatusOK, s.opt.SecurityFindings())
+	exchange.WriteJSON(w, http.StatusOK, s.opt.SecurityFindings())
 	return nil
 }

@@ -11,8 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,14 +49,18 @@ func (h *httpsRig) Account(string) auth.Account  { return auth.Account{} }
 func (h *httpsRig) HasGroup(string) bool         { return false }
 func (h *httpsRig) ReloadTLS() ([]string, error) { return nil, h.keys.Load(h.keyDir, "") }
 
-func newHTTPS(t *testing.T) *httpsRig {
+func newHTTPS(t *testing.T) *httpsRig { return newHTTPSAt(t, clock.Real()) }
+
+func newHTTPSAt(t *testing.T, now clock.Clock) *httpsRig {
 	h := &httpsRig{t: t, users: auth.NewUsers(), keyDir: t.TempDir(), client: &tls.Config{InsecureSkipVerify: true}}
 	for user, group := range map[string]string{"admin": "mqm", "app": "apps", "monitor": "apps"} {
 		check(t, h.users.Set(user, testPassword, []string{group}))
 	}
 	options := newServer(t, func(o *qmgr.Options) { o.Security = h }).opt
 	options.RequireLogin = true
+	options.Clock = now
 	h.Server, h.keys = New(options), &tlsconfig.Keys{Log: options.Log}
+	h.pacer.Clock = clock.Real() // the sockets are real
 	command(t, h.Server, "DEFINE QLOCAL(Q)")
 	command(t, h.Server, "SET AUTHREC OBJTYPE(QMGR) GROUP('apps') AUTHADD(CONNECT)")
 	command(t, h.Server, "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('monitor') AUTHADD(CONNECT,DSP)")
@@ -196,7 +198,10 @@ func TestMonitoringUserIsReadOnly(t *testing.T) {
 }
 
 func TestLoginEnds(t *testing.T) {
-	h := newHTTPS(t)
+	now := clock.NewFake(time.Now())
+	h := newHTTPSAt(t, now)
+	expired := h.logIn("admin")
+	now.Advance(loginLifetime)
 	loggedOut, changed, deleted, kept := h.logIn("admin"), h.logIn("app"), h.logIn("monitor"), h.logIn("admin")
 	if _, text := h.want(200, "", "GET", loginPath, "", "Cookie", changed); !strings.Contains(text, `"name":"app"`) {
 		t.Error(text)
@@ -205,22 +210,15 @@ func TestLoginEnds(t *testing.T) {
 	check(t, h.users.Set("app", "another password", []string{"apps"}))
 	h.users.Delete("monitor")
 	command(t, h.Server, "REFRESH SECURITY")
-	admin, _ := h.opt.Manager.Access().LoginOf("admin")
-	expired := loginCookie + "=" + h.logins.add(login{user: admin}, time.Now().Add(-loginLifetime))
 	for _, cookie := range []string{loggedOut, changed, deleted, expired, loginCookie + "=unknown"} {
 		h.want(401, "", "GET", loginPath, "", "Cookie", cookie)
 	}
 	h.want(200, "", "GET", "/qmgrd/export", "", "Cookie", kept)
-	for range maxLoginsPerUser {
-		h.logins.add(login{user: admin}, time.Now())
-	}
-	h.want(401, "", "GET", loginPath, "", "Cookie", kept)
 }
 
 func TestWrongPasswordsAreRefusedThenLimited(t *testing.T) {
-	h := newHTTPS(t)
 	now := clock.NewFake(time.Now())
-	h.limiter.clock = now
+	h := newHTTPSAt(t, now)
 	command(t, h.Server, "ALTER QMGR CONNAUTH(' ')")
 	command(t, h.Server, "REFRESH SECURITY")
 	for range maxUserFailures / 2 {
@@ -235,21 +233,6 @@ func TestWrongPasswordsAreRefusedThenLimited(t *testing.T) {
 	h.want(200, "admin", "GET", loginPath, "")
 	now.Advance(failureWindow)
 	h.want(200, "app", "GET", loginPath, "")
-}
-
-func TestParallelFailuresFromOneNetworkShareALimit(t *testing.T) {
-	limiter := newLoginLimiter(clock.NewFake(time.Now()))
-	var checks atomic.Int32
-	var wg sync.WaitGroup
-	for i := range 500 {
-		wg.Go(func() {
-			limiter.attempt(t.Context(), fmt.Sprintf("[2001:db8::%x]:1", i), fmt.Sprint(i), func() error { checks.Add(1); return auth.ErrNoEntry })
-		})
-	}
-	wg.Wait()
-	if n := checks.Load(); n != maxAddressFailures {
-		t.Errorf("%d passwords were checked", n)
-	}
 }
 
 func TestClientCertificateNamesTheUser(t *testing.T) {

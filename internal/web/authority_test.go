@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // command runs one command as an administrator.
@@ -63,7 +63,7 @@ func TestMessagingWithPassword(t *testing.T) {
 		if password != "" {
 			r.SetBasicAuth("someone", password)
 		}
-		r = r.WithContext(context.WithValue(r.Context(), identityKey{}, s.opt.Admins.Identify(peercred.Peer{})))
+		r = r.WithContext(exchange.WithIdentity(r.Context(), s.opt.Admins.Identify(peercred.Peer{})))
 		w := httptest.NewRecorder()
 		s.http.Handler.ServeHTTP(w, r)
 		return w.Code

@@ -7,13 +7,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // postBackup streams a backup archive.
 func (s *Server) postBackup(w http.ResponseWriter, r *http.Request) error {
 	snapshotter, ok := s.opt.Store.(store.Snapshotter)
 	if !ok {
-		return refuse("MQWB9110E", "this queue manager's store cannot be backed up while it runs")
+		return exchange.Refuse("MQWB9110E", "this queue manager's store cannot be backed up while it runs")
 	}
 	return s.writeBackup(w, r, s.opt.Manager.Status().Dir, snapshotter)
 }
@@ -27,15 +28,15 @@ func (s *Server) writeBackup(w http.ResponseWriter, r *http.Request, dir string,
 	source := backup.Source{Name: s.opt.Name, Dir: dir, Store: snapshotter, AcceptDamage: acceptLoss}
 	err = backup.Write(r.Context(), w, source, s.opt.Clock.Now())
 	if err == nil {
-		s.log.Info().Str("user", identityOf(r).User).Msg("backup completed")
+		s.log.Info().Str("user", exchange.IdentityOf(r).User).Msg("backup completed")
 		return nil
 	}
 	s.log.Warn().Err(err).Msg("backup failed")
-	if t, ok := w.(*tracked); ok && t.begun {
+	if exchange.Begun(w) {
 		panic(http.ErrAbortHandler)
 	}
 	if _, refused := errors.AsType[recovery.Refusal](err); refused {
-		return refuse("MQWB9140E", "%v", err)
+		return exchange.Refuse("MQWB9140E", "%v", err)
 	}
-	return refuse("MQWB9112E", "backup failed: %v", err)
+	return exchange.Refuse("MQWB9112E", "backup failed: %v", err)
 }

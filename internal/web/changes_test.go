@@ -16,6 +16,7 @@ import (
 func TestManualBackoutIsInTheChangeLog(t *testing.T) {
 	s, ctx := newServer(t), t.Context()
 	s.opt.Changes = changelog.New(t.TempDir(), changelog.FileSize, time.Now, func(err error) { t.Error(err) })
+	s = New(s.opt)
 	defer s.opt.Changes.Close()
 	c, err := s.opt.Manager.Connect(ctx, auth.System("app"), qmgr.ConnectOptions{})
 	if err != nil {

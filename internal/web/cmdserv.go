@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // CommandServer is what reads commands in PCF from the command queue; the daemon's.
@@ -25,9 +26,9 @@ func (s *Server) commandServer(changed bool) api.CommandServerState {
 // getCommandServer is dspmqcsv.
 func (s *Server) getCommandServer(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.Commands == nil {
-		return refuse("MQWB9110E", "the command server is not available")
+		return exchange.Refuse("MQWB9110E", "the command server is not available")
 	}
-	writeJSON(w, http.StatusOK, s.commandServer(false))
+	exchange.WriteJSON(w, http.StatusOK, s.commandServer(false))
 	return nil
 }
 
@@ -35,7 +36,7 @@ func (s *Server) getCommandServer(w http.ResponseWriter, _ *http.Request) error 
 func (s *Server) postCommandServer(w http.ResponseWriter, r *http.Request) error {
 	c := s.opt.Commands
 	if c == nil {
-		return refuse("MQWB9110E", "the command server is not available")
+		return exchange.Refuse("MQWB9110E", "the command server is not available")
 	}
 	var want bool
 	switch action := r.URL.Query().Get("action"); action {
@@ -43,10 +44,10 @@ func (s *Server) postCommandServer(w http.ResponseWriter, r *http.Request) error
 		want = true
 	case "stop":
 	default:
-		return refuse("MQWB9104E", "action=%s: use start or stop", clip(action))
+		return exchange.Refuse("MQWB9104E", "action=%s: use start or stop", exchange.Clip(action))
 	}
 	if c.Running() == want {
-		writeJSON(w, http.StatusOK, s.commandServer(false))
+		exchange.WriteJSON(w, http.StatusOK, s.commandServer(false))
 		return nil
 	}
 	act := c.Stop
@@ -56,6 +57,6 @@ func (s *Server) postCommandServer(w http.ResponseWriter, r *http.Request) error
 	if err := act(r.Context()); err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, s.commandServer(true))
+	exchange.WriteJSON(w, http.StatusOK, s.commandServer(true))
 	return nil
 }

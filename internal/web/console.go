@@ -4,10 +4,11 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/web/console"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // consoleRoutes adds the pages of the web console and the API that only they need.
-func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
+func (s *Server) consoleRoutes(handle func(pattern string, h exchange.Handler)) {
 	handle("GET /console/{$}", s.getConsole)
 	handle("GET /ibmmq/console/{$}", redirectToConsole) // the address in IBM MQ tutorials
 	if s.opt.RequireLogin {
@@ -24,11 +25,6 @@ func (s *Server) consoleRoutes(handle func(pattern string, h handler)) {
 	handle("GET /qmgrd/attributes", getAttributes)
 	handle("GET /qmgrd/topics", s.getTopics)
 	handle("GET /qmgrd/topics/history", s.getTopicHistory)
-	handle("GET /qmgrd/messages", s.getBrowsedMessages)
-	handle("GET /qmgrd/message", s.getDecodedMessage)
-	handle("GET /qmgrd/message/data", s.getMessageData)
-	s.bulkRoutes(handle)
-	handle("POST /qmgrd/message/retry", meant(s.postRetry))
 	handle("GET /qmgrd/flow.svg", s.getFlowDrawing)
 	handle("GET /qmgrd/log", s.getErrorLog)
 }
@@ -40,7 +36,7 @@ func redirectToConsole(w http.ResponseWriter, r *http.Request) error {
 
 // getConsole serves the login page at the console's own address, so that a link survives the login.
 func (s *Server) getConsole(w http.ResponseWriter, r *http.Request) error {
-	if _, _, err := s.authenticate(w, r); err != nil {
+	if !s.signIn.Accepts(w, r) {
 		return writeAsset(w, console.Login, "index.html")
 	}
 	return writeAsset(w, console.App, "index.html")
@@ -49,7 +45,7 @@ func (s *Server) getConsole(w http.ResponseWriter, r *http.Request) error {
 func writeAsset(w http.ResponseWriter, dir, name string) error {
 	data, contentType, found := console.Asset(dir, name)
 	if !found {
-		return refuse("MQWB9107E", "the console has no file %s", clip(name))
+		return exchange.Refuse("MQWB9107E", "the console has no file %s", exchange.Clip(name))
 	}
 	w.Header().Set("Content-Security-Policy", console.Policy)
 	w.Header().Set("Content-Type", contentType)

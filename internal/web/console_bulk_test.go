@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
@@ -15,7 +16,7 @@ func (h *httpsRig) putLetters(letters string) {
 	put := h.putter()
 	for _, letter := range letters {
 		od, md, header := mqi.DefaultOD(), mqi.DefaultMD(), []byte(nil)
-		od.ObjectName, md.Format, md.MsgID = "Q", formatString, mqi.ID{1}
+		od.ObjectName, md.Format, md.MsgID = "Q", mqi.MQFMT_STRING, mqi.ID{1}
 		if letter <= 'Z' {
 			md, header = xmitq.Bury(&md, xmitq.DeadLetter{Reason: 2085, DestQName: string(letter)}, 1208)
 		}
@@ -127,7 +128,7 @@ func TestPartOfAMessageIsNotTakenForAllOfIt(t *testing.T) {
 	h.putter()(od, md, []byte("ab"))
 	x := appConn(t, h.Server, mqi.MQOO_INPUT_SHARED)
 	defer x.close()
-	if body, _, err := x.c.Get(t.Context(), x.h, &md, &gmo, 1); !getFailed(err) {
+	if body, _, err := x.c.Get(t.Context(), x.h, &md, &gmo, 1); !exchange.IsReason(err, mqi.MQRC_TRUNCATED_MSG_FAILED) {
 		t.Fatalf("got %q, %v", body, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // steppingClock makes a bulk action report its progress after every hundred messages.
@@ -49,12 +50,13 @@ func TestConsoleSearchBlocksNoGetterAndCanBeCancelled(t *testing.T) {
 	}
 	s := newServer(t)
 	s.opt.Clock = &steppingClock{Clock: s.opt.Clock, now: time.Now()}
+	s = New(s.opt)
 	command(t, s, "DEFINE QLOCAL(A) MAXDEPTH(1000000) REPLACE")
 	app := appConn(t, s, mqi.MQOO_OUTPUT|mqi.MQOO_INPUT_SHARED)
 	defer app.close()
 	for range total {
 		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
-		md.Format = formatString
+		md.Format = mqi.MQFMT_STRING
 		check(t, app.c.Put(t.Context(), app.h, &md, &pmo, []byte(`{"order":1,"customer":"somebody"}`)))
 	}
 
@@ -71,7 +73,7 @@ func TestConsoleSearchBlocksNoGetterAndCanBeCancelled(t *testing.T) {
 			got <- err
 		}
 	})
-	ctx, cancel := context.WithCancel(context.WithValue(t.Context(), identityKey{}, auth.Identity{User: "admin", Admin: true, Origin: "local"}))
+	ctx, cancel := context.WithCancel(exchange.WithIdentity(t.Context(), auth.Identity{User: "admin", Admin: true, Origin: "local"}))
 	defer cancel()
 	cancelledAt := 0
 	w := progressReader{httptest.NewRecorder(), func(p progress) {

@@ -18,15 +18,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/version"
 	"github.com/qmgrd/qmgrd/internal/web/console"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
-func pageLimit(r *http.Request) (int, error) {
-	limit, err := parseInt("limit", cmp.Or(r.URL.Query().Get("limit"), "50"), 1, pubsub.PageRows)
-	return int(limit), err
-}
-
 func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
-	writeJSON(w, http.StatusOK, struct {
+	exchange.WriteJSON(w, http.StatusOK, struct {
 		console.Overview
 		Version  string              `json:"version"`
 		Findings []diagnosis.Finding `json:"findings,omitempty"`
@@ -36,28 +32,30 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) getQueues(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	limit, limitErr := pageLimit(r)
-	offset, offsetErr := parseInt("from", cmp.Or(q.Get("from"), "0"), 0, math.MaxInt32)
-	system, systemErr := yesNoOf("system", q)
+	limit, limitErr := exchange.PageLimit(r)
+	offset, offsetErr := exchange.ParseInt("from", cmp.Or(q.Get("from"), "0"), 0, math.MaxInt32)
+	system, systemErr := exchange.YesNoOf("system", q)
 	if err := cmp.Or(limitErr, offsetErr, systemErr); err != nil {
 		return err
 	}
 	order := cmp.Or(q.Get("sort"), "name")
 	if order != "name" && order != "depth" && order != "bytes" && order != "age" && order != "rate" {
-		return refuse("MQWB9104E", "sort=%s: use name, depth, bytes, age or rate", clip(order))
+		return exchange.Refuse("MQWB9104E", "sort=%s: use name, depth, bytes, age or rate", exchange.Clip(order))
 	}
-	writeJSON(w, http.StatusOK, console.Queues(s.opt.Examiner, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")),
-		System: system, Sort: order, History: &s.queueHistory, Offset: int(offset), Limit: limit, Admin: identityOf(r).Admin}))
+	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")),
+		System: system, Sort: order, History: &s.queueHistory, Offset: int(offset), Limit: limit, Admin: exchange.IdentityOf(r).Admin}
+	exchange.WriteJSON(w, http.StatusOK, console.Queues(s.opt.Examiner, query))
 	return nil
 }
 
 func (s *Server) getQueueHistory(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	system, err := yesNoOf("system", q)
+	system, err := exchange.YesNoOf("system", q)
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, s.queueHistory.Traffic(s.opt.Manager, console.QueueQuery{Name: q.Get("name"), Match: clip(q.Get("match")), System: system}))
+	query := console.QueueQuery{Name: q.Get("name"), Match: exchange.Clip(q.Get("match")), System: system}
+	exchange.WriteJSON(w, http.StatusOK, s.queueHistory.Traffic(s.opt.Manager, query))
 	return nil
 }
 
@@ -65,9 +63,9 @@ func getAttributes(w http.ResponseWriter, r *http.Request) error {
 	kind := r.URL.Query().Get("kind")
 	attributes, found := console.Attributes(kind)
 	if !found {
-		return refuse("MQWB9104E", "kind=%s: use a kind of object, such as QLOCAL or CHANNEL(SDR)", clip(kind))
+		return exchange.Refuse("MQWB9104E", "kind=%s: use a kind of object, such as QLOCAL or CHANNEL(SDR)", exchange.Clip(kind))
 	}
-	writeJSON(w, http.StatusOK, attributes)
+	exchange.WriteJSON(w, http.StatusOK, attributes)
 	return nil
 }
 
@@ -81,19 +79,19 @@ type topicPage struct {
 }
 
 func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
-	limit, err := pageLimit(r)
+	limit, err := exchange.PageLimit(r)
 	if err != nil {
 		return err
 	}
 	q, m := r.URL.Query(), s.opt.Manager
 	level, found := m.Topics().Level(pubsub.LevelQuery{Topic: q.Get("topic"), Root: !q.Has("topic"), From: q.Get("from"), Limit: limit})
 	if !found {
-		return refuse("MQWB9130E", "topic %s is not in the topic tree", clip(q.Get("topic")))
+		return exchange.Refuse("MQWB9130E", "topic %s is not in the topic tree", exchange.Clip(q.Get("topic")))
 	}
 	level.Explain(s.opt.Clock.Now())
 	page := topicPage{Level: level, Time: s.opt.Clock.Now().UnixMilli(), TreeLife: int(m.QmgrDef().Int("TREELIFE"))}
 	page.Topics, page.Subscriptions = m.TreeCounts()
-	writeJSON(w, http.StatusOK, page)
+	exchange.WriteJSON(w, http.StatusOK, page)
 	return nil
 }
 
@@ -117,26 +115,26 @@ func (s *Server) recordHistory() (stop func()) {
 }
 
 func (s *Server) getTopicHistory(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, s.topicCounts.Samples())
+	exchange.WriteJSON(w, http.StatusOK, s.topicCounts.Samples())
 	return nil
 }
 
 func (s *Server) getErrorLog(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	limit, limitErr := pageLimit(r)
-	before, beforeErr := parseInt("from", cmp.Or(q.Get("from"), "0"), 0, math.MaxInt64)
-	problemsOnly, problemsErr := yesNoOf("problems", q)
+	limit, limitErr := exchange.PageLimit(r)
+	before, beforeErr := exchange.ParseInt("from", cmp.Or(q.Get("from"), "0"), 0, math.MaxInt64)
+	problemsOnly, problemsErr := exchange.YesNoOf("problems", q)
 	if err := cmp.Or(limitErr, beforeErr, problemsErr); err != nil {
 		return err
 	}
 	page, err := console.ReadLog(s.opt.ErrorLog, console.LogQuery{Before: before, Match: q.Get("match"), Problems: problemsOnly, Limit: limit})
 	if errors.Is(err, fs.ErrNotExist) {
-		return refuse("MQWB9130E", "the error log does not exist")
+		return exchange.Refuse("MQWB9130E", "the error log does not exist")
 	}
 	if err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, page)
+	exchange.WriteJSON(w, http.StatusOK, page)
 	return nil
 }
 
@@ -144,7 +142,7 @@ func (s *Server) getFlowDrawing(w http.ResponseWriter, r *http.Request) error {
 	name := r.URL.Query().Get("name")
 	flow, err := flowdraw.Load(func(c mqsc.JSONCommand) ([]json.RawMessage, error) { return s.displayRows(r, c) }, name)
 	if errors.Is(err, flowdraw.ErrNoFlow) {
-		return refuse("MQWB9130E", "flow %s is not defined", clip(name))
+		return exchange.Refuse("MQWB9130E", "flow %s is not defined", exchange.Clip(name))
 	}
 	if err != nil {
 		return err
@@ -158,9 +156,9 @@ func (s *Server) getFlowDrawing(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) displayRows(r *http.Request, c mqsc.JSONCommand) (rows []json.RawMessage, err error) {
 	cmd, syntaxErr := mqsc.FromJSON(c)
 	if syntaxErr != nil {
-		return nil, refuse("MQWB9104E", "%v", syntaxErr)
+		return nil, exchange.Refuse("MQWB9104E", "%v", syntaxErr)
 	}
-	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, identityOf(r))
+	reply := executor.For(s.opt.Manager).Execute(r.Context(), cmd, exchange.IdentityOf(r))
 	if reply.Rows == nil {
 		return nil, nil
 	}

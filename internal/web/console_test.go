@@ -43,7 +43,7 @@ func (h *httpsRig) wantBrowsed(query, bodies string) (page messagePage) {
 func TestConsoleRetriesOnlyTheChosenMessage(t *testing.T) {
 	h := newHTTPS(t)
 	put, od, md := h.putter(), mqi.DefaultOD(), mqi.DefaultMD()
-	od.ObjectName, md.Format, md.MsgID = "Q", formatString, mqi.ID{1}
+	od.ObjectName, md.Format, md.MsgID = "Q", mqi.MQFMT_STRING, mqi.ID{1}
 	md, dlh := xmitq.Bury(&md, xmitq.DeadLetter{Reason: 2085, DestQName: "TARGET"}, 1208)
 	for _, body := range []byte("abcd") {
 		put(od, md, append(dlh[:len(dlh):len(dlh)], body))

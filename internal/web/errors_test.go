@@ -1,9 +1,6 @@
 package web
 
 import (
-	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -30,20 +27,6 @@ func TestErrorsHaveIBMsIdentifiers(t *testing.T) {
 	} {
 		if _, text := h.want(c.status, c.user, c.method, c.path, c.body, "Cookie", c.cookie); !strings.Contains(text, c.want) {
 			t.Errorf("want %s: %s", c.want, text)
-		}
-	}
-}
-
-func TestEveryRefusalHasARow(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	check(t, err)
-	for _, name := range files {
-		text, err := os.ReadFile(name)
-		check(t, err)
-		for _, match := range regexp.MustCompile(`refuse\("(MQWB\w+)"`).FindAllSubmatch(text, -1) {
-			if _, listed := problems[string(match[1])]; !listed {
-				t.Errorf("%s uses %s", name, match[1])
-			}
 		}
 	}
 }

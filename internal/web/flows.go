@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // FlowFunc runs the message flow that serves a path, and decides whether the user may call it.
@@ -12,7 +13,7 @@ type FlowFunc func(w http.ResponseWriter, r *http.Request, path string, id auth.
 
 // callFlow serves /flows/ to users who have logged in, and to administrators who are known by their connection.
 func (s *Server) callFlow(w http.ResponseWriter, r *http.Request) error {
-	if mechanismOf(r) == "" || s.opt.Flows == nil {
+	if exchange.MechanismOf(r) == "" || s.opt.Flows == nil {
 		return s.admin(s.runFlow)(w, r)
 	}
 	return s.runFlow(w, r)
@@ -20,11 +21,11 @@ func (s *Server) callFlow(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) runFlow(w http.ResponseWriter, r *http.Request) error {
 	if s.opt.Flows == nil {
-		return refuse("MQWB9107E", "this queue manager has no message flows")
+		return exchange.Refuse("MQWB9107E", "this queue manager has no message flows")
 	}
 	// Even a GET can make a flow put messages, so another site must not send one with the browser's credentials.
 	if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
-		return refuse("MQWB9122E", "cross-origin request for a flow")
+		return exchange.Refuse("MQWB9122E", "cross-origin request for a flow")
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -35,6 +36,6 @@ func (s *Server) runFlow(w http.ResponseWriter, r *http.Request) error {
 		case <-ctx.Done():
 		}
 	})
-	s.opt.Flows(w, r.WithContext(ctx), "/"+r.PathValue("path"), identityOf(r))
+	s.opt.Flows(w, r.WithContext(ctx), "/"+r.PathValue("path"), exchange.IdentityOf(r))
 	return nil
 }

@@ -22,6 +22,7 @@ func TestReplyThatCannotBeSpilledKeepsItsPartOfTheBudget(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(128 << 20))
 	s := newServer(t)
 	s.opt.Store = fullDisk{s.opt.Store}
+	s = New(s.opt)
 	addr := serveTCP(t, s, time.Minute)
 	define(t, addr, "ALTER QMGR MAXMSGL(20000000)\nDEFINE QLOCAL(A) MAXMSGL(20000000)")
 	put, _ := http.NewRequest("POST", "http://"+addr+path, strings.NewReader(strings.Repeat("x", 16<<20)))

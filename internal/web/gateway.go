@@ -9,19 +9,20 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // hdrGateway names the queue manager that forwards a command to the one in the path.
 const hdrGateway = "ibm-mq-rest-gateway-qmgr"
 
 // viaGateway accepts another queue manager in the path if the request names this one as its gateway.
-func (s *Server) viaGateway(next handler) handler {
+func (s *Server) viaGateway(next exchange.Handler) exchange.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		switch gateway := r.Header.Get(hdrGateway); {
 		case gateway == "" || r.PathValue("qm") == s.opt.Name:
-			return s.forQM(next)(w, r)
+			return exchange.ForQM(s.opt.Name, next)(w, r)
 		case gateway != s.opt.Name:
-			return refuse("MQWB0009E", "the gateway queue manager %q is not here, this is %s", clip(gateway), s.opt.Name)
+			return exchange.Refuse("MQWB0009E", "the gateway queue manager %q is not here, this is %s", exchange.Clip(gateway), s.opt.Name)
 		}
 		w.Header()[hdrGateway] = []string{s.opt.Name}
 		return next(w, r)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 type installation struct {
@@ -17,10 +18,10 @@ type installation struct {
 // getInstallation reports the version of IBM MQ whose commands the queue manager implements.
 func (s *Server) getInstallation(w http.ResponseWriter, r *http.Request) error {
 	if name := r.PathValue("name"); name != "" && !strings.EqualFold(name, paths.InstallationName) {
-		return refuse("MQWB9107E", "no installation %s: this one is %s", clip(name), paths.InstallationName)
+		return exchange.Refuse("MQWB9107E", "no installation %s: this one is %s", exchange.Clip(name), paths.InstallationName)
 	}
 	version := dottedVersion(s.opt.Manager.QmgrDef().Get("VERSION"))
-	writeJSON(w, http.StatusOK, map[string][]installation{"installation": {{paths.InstallationName, "unix", version}}})
+	exchange.WriteJSON(w, http.StatusOK, map[string][]installation{"installation": {{paths.InstallationName, "unix", version}}})
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/memory/spool"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 // jsonList is a reply with an array of any length. Each element is encoded at once and spooled, because the maps of
@@ -19,7 +20,7 @@ type jsonList struct {
 
 // newJSONList begins an object whose first member is the array with the given name. The caller must call free.
 func (s *Server) newJSONList(name string) *jsonList {
-	l := &jsonList{text: s.newSpool()}
+	l := &jsonList{text: spool.New(store.SpillerOf(s.opt.Store))}
 	fmt.Fprintf(l.text, "{%q:[", name)
 	return l
 }

@@ -1,13 +1,13 @@
 package web
 
 import (
-	"context"
 	"io"
 	"net/http/httptest"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // goneClient fails every write of a reply.
@@ -19,7 +19,7 @@ func TestReplyThatFailsAfterItsCommitIsCounted(t *testing.T) {
 	const path = "/ibmmq/rest/v2/messaging/qmgr/QM1/queue/SYSTEM.DEFAULT.LOCAL.QUEUE/message"
 	s := newServer(t)
 	request(s, true, "POST", path, "text/plain", "x")
-	r := httptest.NewRequestWithContext(context.WithValue(t.Context(), identityKey{}, auth.System("root")), "DELETE", path, nil)
+	r := httptest.NewRequestWithContext(exchange.WithIdentity(t.Context(), auth.System("root")), "DELETE", path, nil)
 	r.Host = "localhost"
 	r.Header.Set("ibm-mq-rest-csrf-token", "")
 	s.http.Handler.ServeHTTP(goneClient{httptest.NewRecorder()}, r)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/monitor"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // scrapedQueues reads the query of GET /metrics. Parameters other than queue only get a warning, because released versions
@@ -21,10 +22,10 @@ func scrapedQueues(response http.Header, query string) (queues monitor.Selection
 		}
 		list, err := url.QueryUnescape(value)
 		if err != nil {
-			return queues, refuse("MQWB9104E", "queue=%s: write %% as %%25", clip(value))
+			return queues, exchange.Refuse("MQWB9104E", "queue=%s: write %% as %%25", exchange.Clip(value))
 		}
 		if err := queues.Add(list); err != nil {
-			return queues, refuse("MQWB9104E", "queue: %v", err)
+			return queues, exchange.Refuse("MQWB9104E", "queue: %v", err)
 		}
 	}
 	return queues, nil

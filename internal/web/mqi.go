@@ -6,12 +6,13 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // postMQI switches the connection to the client protocol, so that local tools get the whole MQI without a listener.
 func (s *Server) postMQI(w http.ResponseWriter, r *http.Request) error {
-	if s.opt.ServeMQI == nil || identityOf(r).Origin != "local" || r.Header.Get("Upgrade") != paths.MQIProtocol {
-		return refuse("MQWB9104E", "this path needs the local socket and the header Upgrade: %s", paths.MQIProtocol)
+	if s.opt.ServeMQI == nil || exchange.IdentityOf(r).Origin != "local" || r.Header.Get("Upgrade") != paths.MQIProtocol {
+		return exchange.Refuse("MQWB9104E", "this path needs the local socket and the header Upgrade: %s", paths.MQIProtocol)
 	}
 	conn, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -20,7 +21,7 @@ func (s *Server) postMQI(w http.ResponseWriter, r *http.Request) error {
 	defer conn.Close()
 	ccsid := paths.CCSIDHeader + ": " + strconv.Itoa(int(s.opt.Manager.CCSID()))
 	if _, err := io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+paths.MQIProtocol+"\r\n"+ccsid+"\r\n\r\n"); err == nil {
-		s.opt.ServeMQI(conn, identityOf(r), programPID(r))
+		s.opt.ServeMQI(conn, exchange.IdentityOf(r), programPID(r))
 	}
 	return nil
 }
@@ -31,5 +32,5 @@ func programPID(r *http.Request) int {
 	if pid, err := strconv.ParseInt(r.Header.Get(paths.ProgramHeader), 10, 32); err == nil && pid > 0 {
 		return int(pid)
 	}
-	return identityOf(r).PID
+	return exchange.IdentityOf(r).PID
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // Network is what the daemon offers of its message channels and listeners.
@@ -29,10 +30,10 @@ type Network interface {
 // RemoteFunc runs a command on another queue manager. The output is in the reply's Text.
 type RemoteFunc func(ctx context.Context, id auth.Identity, target string, cmd *attr.Command, wait time.Duration) *attr.Reply
 
-func (s *Server) needsNetwork(next handler) handler {
+func (s *Server) needsNetwork(next exchange.Handler) exchange.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if s.opt.Network == nil {
-			return refuse("MQWB9110E", "this queue manager has no channels or listeners")
+			return exchange.Refuse("MQWB9110E", "this queue manager has no channels or listeners")
 		}
 		return next(w, r)
 	}
@@ -43,14 +44,14 @@ func remoteWait(r *http.Request) (time.Duration, error) {
 	text := cmp.Or(r.URL.Query().Get("wait"), "60")
 	seconds, err := strconv.Atoi(text)
 	if err != nil || seconds < 1 || seconds > 999999 {
-		return 0, refuse("MQWB9104E", "wait=%s: give seconds from 1 to 999999", clip(text))
+		return 0, exchange.Refuse("MQWB9104E", "wait=%s: give seconds from 1 to 999999", exchange.Clip(text))
 	}
 	return time.Duration(seconds) * time.Second, nil
 }
 
 // getChannels serves runmqchl.
 func (s *Server) getChannels(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, append([]api.TopChannel{}, s.opt.Network.Channels()...))
+	exchange.WriteJSON(w, http.StatusOK, append([]api.TopChannel{}, s.opt.Network.Channels()...))
 	return nil
 }
 
@@ -64,11 +65,11 @@ func (s *Server) postRoute(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	defer leave(r, c)
+	defer exchange.Leave(r, c)
 	q := r.URL.Query()
 	trace, err := s.opt.Network.Trace(r.Context(), c, route.Target{Queue: q.Get("queue"), QMgr: q.Get("qmgr"), Topic: q.Get("topic")}, wait)
 	if err == nil {
-		writeJSON(w, http.StatusOK, trace)
+		exchange.WriteJSON(w, http.StatusOK, trace)
 	}
 	return err
 }
@@ -78,23 +79,23 @@ func (s *Server) postListener(w http.ResponseWriter, r *http.Request) error {
 	addr := r.URL.Query().Get("address")
 	backlog, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("backlog"), "0"))
 	if err != nil || backlog < 0 || addr == "" {
-		return refuse("MQWB9104E", "give address as host:port, and backlog as a number")
+		return exchange.Refuse("MQWB9104E", "give address as host:port, and backlog as a number")
 	}
 	err = s.opt.Network.Listen(r.Context(), addr, backlog, func() {
 		w.WriteHeader(http.StatusOK)
 		_ = http.NewResponseController(w).Flush() // if the caller is gone, the context ends
 	})
 	if err != nil {
-		return refuse("MQWB9104E", "AMQ9218E: %v", err)
+		return exchange.Refuse("MQWB9104E", "AMQ9218E: %v", err)
 	}
 	return nil
 }
 
 // deleteListeners serves endmqlsr.
 func (s *Server) deleteListeners(w http.ResponseWriter, r *http.Request) error {
-	n, err := s.opt.Network.EndListeners(r.Context(), identityOf(r))
+	n, err := s.opt.Network.EndListeners(r.Context(), exchange.IdentityOf(r))
 	if err == nil {
-		writeJSON(w, http.StatusOK, map[string]int{"ended": n})
+		exchange.WriteJSON(w, http.StatusOK, map[string]int{"ended": n})
 	}
 	return err
 }
@@ -106,7 +107,7 @@ func (s *Server) scriptExecutor(r *http.Request, id auth.Identity) (mqsc.Executo
 	case target == s.opt.Name:
 		return auditedExecutor{executor.For(s.opt.Manager).NewScript(id), s, r, id.User}, nil
 	case s.opt.Remote == nil:
-		return nil, refuse("MQWB9110E", "this queue manager cannot reach others")
+		return nil, exchange.Refuse("MQWB9110E", "this queue manager cannot reach others")
 	}
 	wait, err := remoteWait(r)
 	return auditedExecutor{remoteExecutor{s.opt.Remote, id, target, wait}, s, r, id.User}, err

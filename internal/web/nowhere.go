@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // nowhere answers what no path takes: 405 and the methods there are when the path is one, else 404.
@@ -17,10 +19,10 @@ func nowhere(mux *http.ServeMux, w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if len(allow) == 0 {
-		return refuse("MQWB9107E", "no resource for %s %s", r.Method, clip(r.URL.Path))
+		return exchange.Refuse("MQWB9107E", "no resource for %s %s", r.Method, exchange.Clip(r.URL.Path))
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
-	return refuse("MQWB9115E", "%s is not allowed for %s, use %s", r.Method, clip(r.URL.Path), strings.Join(allow, ", "))
+	return exchange.Refuse("MQWB9115E", "%s is not allowed for %s, use %s", r.Method, exchange.Clip(r.URL.Path), strings.Join(allow, ", "))
 }
 
 // dropFinalSlash makes a path of the REST API mean the same with and without a final slash. An encoded slash is data.

@@ -34,14 +34,15 @@ func TestLoginsDuringAnOutageLeaveSlotsForOthers(t *testing.T) {
 	var logins sync.WaitGroup
 	defer logins.Wait()
 	defer cancel()
-	ended := make(chan error, maxOutageLogins+1)
+	ended := make(chan string, maxOutageLogins+1)
 	for range cap(ended) {
 		logins.Go(func() {
-			_, err := s.checkPassword(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil), "buyer", testPassword)
-			ended <- err
+			w, credentials := httptest.NewRecorder(), strings.NewReader(`{"username":"buyer","password":"secret"}`)
+			s.http.Handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "POST", loginPath, credentials))
+			ended <- w.Body.String()
 		})
 	}
-	if err := <-ended; err == nil || !strings.Contains(err.Error(), "the directory is unavailable") {
-		t.Errorf("no login was refused at once: %v", err)
+	if reply := <-ended; !strings.Contains(reply, "the directory is unavailable") {
+		t.Errorf("no login was refused at once: %s", reply)
 	}
 }

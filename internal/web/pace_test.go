@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // serveTCP opens s on a port, with its own user's rights for everybody.
 func serveTCP(t *testing.T, s *Server, timeout time.Duration) string {
 	t.Helper()
-	s.opt.LoopbackAdmin, s.timeout = true, timeout
+	s.opt.LoopbackAdmin, s.pacer.Timeout = true, timeout
 	ts := httptest.NewUnstartedServer(nil)
 	ts.Config = s.http
 	ts.Start()
@@ -55,7 +56,7 @@ func servePipes(t *testing.T, s *Server) func(request string) (net.Conn, *bufio.
 		client, server := net.Pipe()
 		t.Cleanup(func() { client.Close() })
 		l <- loopbackPipe{server}
-		_ = client.SetReadDeadline(time.Now().Add(100 * paceTimeout))
+		_ = client.SetReadDeadline(time.Now().Add(100 * exchange.PaceTimeout))
 		if _, err := io.WriteString(client, request); err != nil {
 			t.Fatal(err)
 		}
@@ -121,7 +122,7 @@ func TestHalfBodiesEnd(t *testing.T) {
 		c1, r1 := dial("POST /qmgrd/put?queue=A HTTP/1.1\r\n" + headers + "Transfer-Encoding: chunked\r\n\r\n5\r\n\x00\x00\x00\x01a\r\n")
 		c2, r2 := dial(mqsc + "Content-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n8\r\nDISPLAY \r\n")
 		replies := map[string]chan string{`"end":2`: readAll(r1), "QUEUE(A)": readAll(r2)}
-		time.Sleep(5 * paceTimeout)
+		time.Sleep(5 * exchange.PaceTimeout)
 		fmt.Fprint(c1, "5\r\n\x00\x00\x00\x01b\r\n0\r\n\r\n")
 		fmt.Fprint(c2, "5\r\nQL(A)\r\n0\r\n\r\n")
 		for want, reply := range replies {
@@ -150,13 +151,13 @@ func TestIdleStreamsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)
 		dial := servePipes(t, s)
-		s.idle.Store(maxIdle)
+		s.pacer.Idle.Store(exchange.MaxIdle)
 		_, r := dial("POST /qmgrd/put?queue=A HTTP/1.1\r\n" + headers + "Transfer-Encoding: chunked\r\n\r\n")
 		if _, err := io.Copy(io.Discard, r); err != nil {
 			t.Fatal(err)
 		}
-		if n := s.idle.Load(); n != maxIdle {
-			t.Fatalf("%d idle streams are counted, want %d", n, maxIdle)
+		if n := s.pacer.Idle.Load(); n != exchange.MaxIdle {
+			t.Fatalf("%d idle streams are counted, want %d", n, exchange.MaxIdle)
 		}
 	})
 }
@@ -176,7 +177,7 @@ func TestReaderThatTakesNothingIsCut(t *testing.T) {
 		if resp, err := http.ReadResponse(r, nil); err != nil || resp.StatusCode != http.StatusOK { // it has begun; its body is not read
 			t.Fatal(resp, err)
 		}
-		time.Sleep(2 * paceTimeout)
+		time.Sleep(2 * exchange.PaceTimeout)
 		if len(s.slots) > 0 {
 			t.Fatal("the browse still holds its slot")
 		}

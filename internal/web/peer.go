@@ -3,19 +3,13 @@ package web
 import (
 	"context"
 	"net"
-	"net/http"
 	"os"
 	"os/user"
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
-)
-
-type (
-	identityKey struct{}
-	pidKey      struct{}
-	connKey     struct{}
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // Admins says who may do everything beside root: the uid the manager runs as and the members of a group.
@@ -51,8 +45,8 @@ func (a Admins) Identify(p peercred.Peer) auth.Identity {
 // connContext stores who is at the other end, once for a connection. A connection whose peer cannot be told, such as
 // one over TCP, has an identity without rights.
 func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
-	limitUnsent(c)
-	ctx = context.WithValue(ctx, connKey{}, c)
+	exchange.LimitUnsent(c)
+	pid := 0
 	id := auth.Identity{User: "nobody", UID: -1, Origin: "http"}
 	if s.opt.LoopbackAdmin && c.LocalAddr().Network() == "tcp" {
 		// --http-insecure: everybody on this machine is the manager's own user, as the flag's help says.
@@ -61,23 +55,7 @@ func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
 	}
 	if p, err := peercred.Of(c); err == nil {
 		id = s.opt.Admins.Identify(p)
-		ctx = context.WithValue(ctx, pidKey{}, p.PID)
+		pid = p.PID
 	}
-	return context.WithValue(ctx, identityKey{}, id)
-}
-
-func loggedIn(r *http.Request) {
-	c, _ := r.Context().Value(connKey{}).(net.Conn)
-	peercred.LoggedIn(c)
-}
-
-func identityOf(r *http.Request) auth.Identity {
-	id, _ := r.Context().Value(identityKey{}).(auth.Identity)
-	return id
-}
-
-// pidOf is the process at the other end of a local socket, 0 when that is not known.
-func pidOf(r *http.Request) int {
-	pid, _ := r.Context().Value(pidKey{}).(int)
-	return pid
+	return exchange.WithIdentity(exchange.WithConn(ctx, c, pid), id)
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/qmgrd/qmgrd/internal/recovery"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // link is nil unless the queue manager has a group in another region.
@@ -19,12 +20,12 @@ func (s *Server) link() *recovery.Link {
 func (s *Server) postRecovery(w http.ResponseWriter, r *http.Request) (err error) {
 	link, query := s.link(), r.URL.Query()
 	if link == nil {
-		return refuse("MQWB9140E", "queue manager %s has no recovery group", s.opt.Name)
+		return exchange.Refuse("MQWB9140E", "queue manager %s has no recovery group", s.opt.Name)
 	}
 	action := query.Get("action")
 	reply := func(result any) {
-		s.log.Info().Str("user", identityOf(r).User).Msgf("recovery command accepted: %s", action)
-		writeJSON(w, http.StatusOK, result)
+		s.log.Info().Str("user", exchange.IdentityOf(r).User).Msgf("recovery command accepted: %s", action)
+		exchange.WriteJSON(w, http.StatusOK, result)
 		_ = http.NewResponseController(w).Flush() // the process may be about to restart
 	}
 	var result any
@@ -33,7 +34,7 @@ func (s *Server) postRecovery(w http.ResponseWriter, r *http.Request) (err error
 		err = link.Switch(r.Context(), func(before recovery.Status) { reply(before) })
 	case "failover":
 		if query.Get("accept-loss") != "true" {
-			return refuse("MQWB9140E", "a forced switch loses the commits that have not arrived; repeat it with --accept-loss")
+			return exchange.Refuse("MQWB9140E", "a forced switch loses the commits that have not arrived; repeat it with --accept-loss")
 		}
 		result, err = link.Failover(r.Context())
 	case "compare":
@@ -41,13 +42,13 @@ func (s *Server) postRecovery(w http.ResponseWriter, r *http.Request) (err error
 	case "rejoin":
 		result, err = struct{}{}, link.Rejoin(r.Context(), query.Get("token"))
 	default:
-		return refuse("MQWB9104E", "action=%s: use switch, failover, compare or rejoin", clip(action))
+		return exchange.Refuse("MQWB9104E", "action=%s: use switch, failover, compare or rejoin", exchange.Clip(action))
 	}
 	if _, refused := errors.AsType[recovery.Refusal](err); refused {
-		return refuse("MQWB9140E", "%v", err)
+		return exchange.Refuse("MQWB9140E", "%v", err)
 	}
 	if err != nil {
-		return refuse("MQWB9111E", "%v", err)
+		return exchange.Refuse("MQWB9111E", "%v", err)
 	}
 	if result != nil {
 		reply(result)

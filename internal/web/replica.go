@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // NewReplica returns the server of a process that does not run the queue manager, or not yet. It needs neither Manager nor Store.
@@ -17,11 +18,11 @@ func NewReplica(o Options, public bool) *Server {
 	s := New(o)
 	s.metrics = obs.NewRegistry(o.Metrics...)
 	mux := http.NewServeMux()
-	handle := func(pattern string, h handler) {
+	handle := func(pattern string, h exchange.Handler) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if err := h(w, r); err != nil {
-				p := ofError(err) // not logged: a readiness probe fails here every few seconds
-				writeJSON(w, p.status, map[string][]*Problem{"error": {p}})
+				p := exchange.ProblemOf(err) // not logged: a readiness probe fails here every few seconds
+				exchange.WriteJSON(w, p.Status, map[string][]*exchange.Problem{"error": {p}})
 			}
 		})
 	}
@@ -33,17 +34,18 @@ func NewReplica(o Options, public bool) *Server {
 	handle("GET "+api.HealthPath, s.getHealth)
 	handle("GET /metrics", s.admin(s.getReplicaMetrics))
 	handle("GET "+api.StatusPath, s.admin(s.getStatus))
-	handle("POST "+api.StopPath, s.admin(meant(s.postStop)))
-	handle("POST "+api.RecoveryPath, s.admin(meant(s.postRecovery)))
+	handle("POST "+api.StopPath, s.admin(exchange.RequireCSRFHeader(s.postStop)))
+	handle("POST "+api.RecoveryPath, s.admin(exchange.RequireCSRFHeader(s.postRecovery)))
 	unavailable := func(w http.ResponseWriter, _ *http.Request) error {
 		// Reply at once, although runmqsc may still be waiting for its input.
 		_ = http.NewResponseController(w).EnableFullDuplex()
 		w.Header().Set("Connection", "close")
 		st := o.Status()
 		if st.NativeHA == nil {
-			return refuse("MQWB9111E", "%s", strings.Join(append([]string{"queue manager " + o.Name + " is starting"}, st.Warnings...), ": "))
+			return exchange.Refuse("MQWB9111E", "%s",
+				strings.Join(append([]string{"queue manager " + o.Name + " is starting"}, st.Warnings...), ": "))
 		}
-		return refuse("MQWB9111E", "%s", st.NativeHA.Refusal(o.Name))
+		return exchange.Refuse("MQWB9111E", "%s", st.NativeHA.Refusal(o.Name))
 	}
 	handle("/", unavailable)
 	handle("POST "+api.BackupPath, func(w http.ResponseWriter, r *http.Request) error {
@@ -51,7 +53,9 @@ func NewReplica(o Options, public bool) *Server {
 		if link == nil {
 			return unavailable(w, r)
 		}
-		return s.admin(meant(func(w http.ResponseWriter, r *http.Request) error { return s.writeBackup(w, r, o.Dir, link) }))(w, r)
+		return s.admin(exchange.RequireCSRFHeader(func(w http.ResponseWriter, r *http.Request) error {
+			return s.writeBackup(w, r, o.Dir, link)
+		}))(w, r)
 	})
 	return s
 }

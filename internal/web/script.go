@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // scriptPart is the name of the form part that holds the script.
@@ -19,9 +20,9 @@ const scriptPart = "script"
 // postMQSC takes one command as JSON, or a script as text or as a part of a form.
 func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	if _, ok := r.Header[http.CanonicalHeaderKey("ibm-mq-rest-csrf-token")]; !ok {
-		return refuse("MQWB0100E", "the header ibm-mq-rest-csrf-token is missing")
+		return exchange.Refuse("MQWB0100E", "the header ibm-mq-rest-csrf-token is missing")
 	}
-	r = r.WithContext(changelog.WithActor(r.Context(), actorOf(r)))
+	r = r.WithContext(changelog.WithActor(r.Context(), exchange.ActorOf(r)))
 	typ, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil {
 		typ = "application/json" // what the vendor's path takes
@@ -34,26 +35,26 @@ func (s *Server) postMQSC(w http.ResponseWriter, r *http.Request) error {
 	case "application/json":
 		return s.runJSON(w, r)
 	}
-	return refuse("MQWB9114E", "content type %s is not supported for this path", clip(typ))
+	return exchange.Refuse("MQWB9114E", "content type %s is not supported for this path", exchange.Clip(typ))
 }
 
 // runScript runs a script as it arrives and sends its report as it comes to be.
 func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Reader) error {
 	o, err := mqsc.OptionsOf(r.URL.Query())
 	if err != nil {
-		return refuse("MQWB9104E", "%v", err)
+		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
 	o.QMgr = s.opt.Name
 	c, err := s.commandSession(r, "runmqsc")
 	if err != nil {
 		return err
 	}
-	defer leave(r, c)
+	defer exchange.Leave(r, c)
 	ex, err := s.scriptExecutor(r, c.Identity())
 	if err != nil {
 		return err
 	}
-	out, err := newStream(w)
+	out, err := exchange.NewStream(w)
 	if err != nil {
 		return err
 	}
@@ -61,11 +62,9 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("Trailer", mqsc.TrailerNames)
 	w.WriteHeader(http.StatusOK)
-	if b, ok := r.Body.(*pacedBody); ok {
-		b.always = true // somebody may be typing
-	}
-	defer s.endReads(w, s.ending)()
-	defer s.endReads(w, c.Done())() // STOP CONN
+	exchange.AllowIdle(r) // somebody may be typing
+	defer exchange.EndReads(w, s.ending)()
+	defer exchange.EndReads(w, c.Done())() // STOP CONN
 	res, err := mqsc.Run(r.Context(), script, out, ex, o)
 	if err != nil {
 		// The report has begun, so a status can no longer say it: a response without trailers is a broken one.
@@ -80,11 +79,11 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 // it unless the request does.
 func (s *Server) commandSession(r *http.Request, appl string) (*qmgr.Conn, error) {
 	if a := r.URL.Query().Get("appl"); a != "" {
-		appl = clip(a)
+		appl = exchange.Clip(a)
 	}
-	c, err := s.connectAs(r, qmgr.ConnectOptions{ApplName: appl, Commands: true})
-	if id := identityOf(r); !id.Admin && isReason(err, mqi.MQRC_NOT_AUTHORIZED) {
-		p := ofError(err)
+	c, err := exchange.Connect(s.opt.Manager, r, qmgr.ConnectOptions{ApplName: appl, Commands: true})
+	if id := exchange.IdentityOf(r); !id.Admin && exchange.IsReason(err, mqi.MQRC_NOT_AUTHORIZED) {
+		p := exchange.ProblemOf(err)
 		p.Message += ": user " + id.User + " may not connect; the error log has the cause"
 		return nil, p
 	}
@@ -95,16 +94,16 @@ func (s *Server) commandSession(r *http.Request, appl string) (*qmgr.Conn, error
 // in its place is refused rather than dropped.
 func (s *Server) runForm(w http.ResponseWriter, r *http.Request, boundary string) error {
 	if boundary == "" {
-		return refuse("MQWB9103E", "multipart/form-data without a boundary")
+		return exchange.Refuse("MQWB9103E", "multipart/form-data without a boundary")
 	}
 	p, err := multipart.NewReader(r.Body, boundary).NextPart()
 	switch {
 	case errors.Is(err, io.EOF):
-		return refuse("MQWB9103E", "the form has no part named %s", scriptPart)
+		return exchange.Refuse("MQWB9103E", "the form has no part named %s", scriptPart)
 	case err != nil:
-		return refuse("MQWB9103E", "the form cannot be read: %v", err)
+		return exchange.Refuse("MQWB9103E", "the form cannot be read: %v", err)
 	case p.FormName() != scriptPart:
-		return refuse("MQWB9110E", "part %q: SRCFILE attachments are not supported here; this request "+
+		return exchange.Refuse("MQWB9110E", "part %q: SRCFILE attachments are not supported here; this request "+
 			"accepts only the part %s", p.FormName(), scriptPart)
 	}
 	return s.runScript(w, r, p)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	stdlog "log"
 	"net"
@@ -33,6 +32,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/trace"
 	"github.com/qmgrd/qmgrd/internal/web/api"
 	"github.com/qmgrd/qmgrd/internal/web/console"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
+	"github.com/qmgrd/qmgrd/internal/web/messaging"
+	"github.com/qmgrd/qmgrd/internal/web/signin"
 )
 
 // Bounds of the door.
@@ -40,10 +42,7 @@ const (
 	headerTimeout  = 10 * time.Second
 	idleTimeout    = 2 * time.Minute
 	maxHeaderBytes = 64 << 10
-	maxMessage     = 100 << 20 // the largest MAXMSGL
-	maxJSON        = 1 << 20   // a command and its parameters
-	maxRequests    = 1024      // at a time
-	maxUrgent      = 64        // of those that have slots of their own
+	maxUrgent      = 64 // of those that have slots of their own
 )
 
 // Options of New. Status and Stop are the daemon's.
@@ -114,16 +113,12 @@ type Server struct {
 	open    sync.WaitGroup
 	slots   chan struct{} // one for each request under way
 	urgent  chan struct{} // one for each of an urgent path
-	timeout time.Duration // paceTimeout; tests make it short
-	idle    atomic.Int64  // streams whose sender is idle
+	pacer   exchange.Pacer
 	ending  chan struct{} // closed by Shutdown and Close
 	once    sync.Once
 
 	patterns   []string // of all routes
-	logins     loginTable
-	recent     recentLogins
-	checking   atomic.Int64 // password checks in progress
-	limiter    *loginLimiter
+	signIn     *signin.Service
 	loginSlots chan struct{} // separate, so that slow anonymous callers cannot use up the others
 
 	statusTurn   chan struct{} // see queueStatuses
@@ -134,8 +129,10 @@ type Server struct {
 // New makes the door; Serve opens it.
 func New(o Options) *Server {
 	s := &Server{opt: o, log: o.Log, started: o.Clock.Now(), ending: make(chan struct{}),
-		slots: make(chan struct{}, maxRequests), urgent: make(chan struct{}, maxUrgent), timeout: paceTimeout}
-	s.limiter, s.loginSlots = newLoginLimiter(o.Clock), make(chan struct{}, maxRequests)
+		slots: make(chan struct{}, exchange.MaxRequests), urgent: make(chan struct{}, maxUrgent),
+		loginSlots: make(chan struct{}, exchange.MaxRequests), pacer: exchange.Pacer{Clock: o.Clock, Timeout: exchange.PaceTimeout}}
+	s.signIn = signin.New(signin.Options{Manager: o.Manager, Clock: o.Clock, Log: o.Log,
+		RequireLogin: o.RequireLogin, CheckCertificate: o.CheckCertificate})
 	s.statusTurn = make(chan struct{}, 1)
 	s.metrics = obs.NewRegistry(append([]obs.Source{s.qmgrSamples, s.storeSamples, s.discardSamples}, o.Metrics...)...)
 	s.http = &http.Server{
@@ -176,13 +173,10 @@ func (s *Server) Close() error {
 	return s.http.Close()
 }
 
-// handler is a request handler whose error becomes the reply; it must not have written anything then.
-type handler func(w http.ResponseWriter, r *http.Request) error
-
 // newMux makes a mux, to which handle adds routes; any other answers as nowhere does.
-func (s *Server) newMux(ruleOf func(pattern string) access.Rule) (mux *http.ServeMux, handle func(pattern string, h handler)) {
+func (s *Server) newMux(ruleOf func(pattern string) access.Rule) (mux *http.ServeMux, handle func(pattern string, h exchange.Handler)) {
 	mux = http.NewServeMux()
-	handle = func(pattern string, h handler) {
+	handle = func(pattern string, h exchange.Handler) {
 		s.patterns = append(s.patterns, pattern)
 		h = s.protect(ruleOf(pattern), h)
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -197,92 +191,59 @@ func (s *Server) newMux(ruleOf func(pattern string) access.Rule) (mux *http.Serv
 
 func (s *Server) routes() http.Handler {
 	mux, handle := s.newMux(s.ruleOf)
-	for _, v := range []string{"v1", "v2", "v3"} {
-		base := "/ibmmq/rest/" + v
-		handle("POST "+base+"/login", s.postLogin)
-		handle("GET "+base+"/login", s.getLogin)
-		handle("DELETE "+base+"/login", meant(s.deleteLogin))
+	s.signIn.Routes(handle)
+	messaging.New(messaging.Options{Manager: s.opt.Manager, Clock: s.opt.Clock, Log: s.log,
+		Name: s.opt.Name, Store: s.opt.Store, Changes: s.opt.Changes, Examiner: s.opt.Examiner}).Routes(handle)
+	for _, base := range exchange.RESTBases {
 		handle("POST "+base+"/admin/action/qmgr/{qm}/mqsc", s.viaGateway(s.postMQSC))
 		handle("GET "+base+"/admin/qmgr", s.getQmgr)
-		handle("GET "+base+"/admin/qmgr/{qm}", s.forQM(s.getQmgr))
+		handle("GET "+base+"/admin/qmgr/{qm}", exchange.ForQM(s.opt.Name, s.getQmgr))
 		handle("GET "+base+"/admin/installation", s.getInstallation)
 		handle("GET "+base+"/admin/installation/{name}", s.getInstallation)
-		msg := base + "/messaging/qmgr/{qm}/queue/{q}/message"
-		handle("POST "+msg, s.forQM(meant(s.postMessage)))
-		handle("DELETE "+msg, s.forQM(meant(s.deleteMessage)))
-		handle("GET "+msg, s.forQM(s.getMessage))
-		handle("GET "+msg+"list", s.forQM(s.getMessageList))
-		handle("POST "+base+"/messaging/qmgr/{qm}/topic/{topic}/message", s.forQM(meant(s.postPublication)))
 	}
-	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue", s.forQM(s.getQueueResource))
-	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue/{q}", s.forQM(s.getQueueResource))
+	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue", exchange.ForQM(s.opt.Name, s.getQueueResource))
+	handle("GET /ibmmq/rest/v1/admin/qmgr/{qm}/queue/{q}", exchange.ForQM(s.opt.Name, s.getQueueResource))
 	handle("GET "+api.HealthPath, s.getHealth)
 	handle("GET "+api.ReadyPath, s.getReady)
 	handle("GET /metrics", s.getMetrics)
 	handle("GET "+api.StatusPath, s.getStatus)
-	handle("POST "+api.StopPath, meant(s.postStop))
+	handle("POST "+api.StopPath, exchange.RequireCSRFHeader(s.postStop))
 	handle("GET "+api.TopPath, s.getTop)
 	handle("GET "+api.ChannelsPath, s.needsNetwork(s.getChannels))
-	handle("POST "+api.RoutePath, meant(s.needsNetwork(s.postRoute)))
-	handle("POST "+api.ListenersPath, meant(s.needsNetwork(s.postListener)))
-	handle("DELETE "+api.ListenersPath, meant(s.needsNetwork(s.deleteListeners)))
+	handle("POST "+api.RoutePath, exchange.RequireCSRFHeader(s.needsNetwork(s.postRoute)))
+	handle("POST "+api.ListenersPath, exchange.RequireCSRFHeader(s.needsNetwork(s.postListener)))
+	handle("DELETE "+api.ListenersPath, exchange.RequireCSRFHeader(s.needsNetwork(s.deleteListeners)))
 	handle("GET "+api.CommandServerPath, s.getCommandServer)
-	handle("POST "+api.CommandServerPath, meant(s.postCommandServer))
+	handle("POST "+api.CommandServerPath, exchange.RequireCSRFHeader(s.postCommandServer))
 	handle("GET "+api.TransactionsPath, s.getTransactions)
-	handle("POST "+api.TransactionsPath, meant(s.postTransaction))
+	handle("POST "+api.TransactionsPath, exchange.RequireCSRFHeader(s.postTransaction))
 	handle("GET "+api.ExportPath, s.getExport)
-	handle("POST "+api.DiffPath, meant(s.postDiff))
-	handle("POST "+api.DriftPath, meant(s.postDiff))
+	handle("POST "+api.DiffPath, exchange.RequireCSRFHeader(s.postDiff))
+	handle("POST "+api.DriftPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("GET "+api.ChangesPath, s.getChanges)
-	handle("POST "+api.TracePath, meant(s.postTrace))
-	handle("GET "+api.ExplainPath, s.getExplanation)
+	handle("POST "+api.TracePath, exchange.RequireCSRFHeader(s.postTrace))
 	handle("GET "+api.SecurityPath, s.getSecurity)
 	handle("GET "+api.UsersPath, s.storedUsers(s.getUsers))
-	handle("POST "+api.UsersPath, meant(s.storedUsers(s.postUsers)))
-	handle("POST "+api.BackupPath, meant(s.postBackup))
-	handle("POST "+api.RecoveryPath, meant(s.postRecovery))
-	handle("POST /qmgrd/mqi", meant(s.postMQI))
-	handle("POST "+api.PutPath, meant(s.postPut))
-	handle("POST "+api.GetPath, meant(s.postGet))
-	handle("POST "+api.DeadLettersPath, meant(s.postDeadLetters))
-	handle("POST "+api.UndeliverablePath, meant(s.postUndeliverable))
-	handle("POST "+api.PublishPath, meant(s.postPublish))
-	handle("POST "+api.SubscribePath, meant(s.postSubscribe))
+	handle("POST "+api.UsersPath, exchange.RequireCSRFHeader(s.storedUsers(s.postUsers)))
+	handle("POST "+api.BackupPath, exchange.RequireCSRFHeader(s.postBackup))
+	handle("POST "+api.RecoveryPath, exchange.RequireCSRFHeader(s.postRecovery))
+	handle("POST /qmgrd/mqi", exchange.RequireCSRFHeader(s.postMQI))
 	handle("GET /flows/{path...}", s.callFlow)
 	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
-		handle(method+" /flows/{path...}", meant(s.callFlow))
+		handle(method+" /flows/{path...}", exchange.RequireCSRFHeader(s.callFlow))
 	}
 	s.consoleRoutes(handle)
 	s.testRoutes(handle)
 	return mux
 }
 
-// tracked knows whether a reply has begun.
-type tracked struct {
-	http.ResponseWriter
-	begun   bool
-	rc      *http.ResponseController
-	clk     clock.Clock
-	timeout time.Duration
-	body    *pacedBody
-}
-
-func (t *tracked) WriteHeader(code int) {
-	t.begun = true
-	t.ResponseWriter.WriteHeader(code)
-}
-
-// Unwrap is for http.ResponseController.
-func (t *tracked) Unwrap() http.ResponseWriter { return t.ResponseWriter }
-
 // guard bounds and counts requests, and keeps a panic to its request.
 func (s *Server) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		w := &tracked{ResponseWriter: rw}
-		s.pace(w, r)
+		w := s.pacer.Pace(rw, r)
 		dropFinalSlash(r.URL)
 		if s.opt.LoopbackAdmin && (!fromHere(r) || s.opt.Test != nil && fromForeignPage(r)) {
-			s.fail(w, r, refuse("MQWB9119E", "Host %s, Origin %s", clip(r.Host), clip(r.Header.Get("Origin"))))
+			s.fail(w, r, exchange.Refuse("MQWB9119E", "Host %s, Origin %s", exchange.Clip(r.Host), exchange.Clip(r.Header.Get("Origin"))))
 			return
 		}
 		slots := s.slots
@@ -295,7 +256,7 @@ func (s *Server) guard(next http.Handler) http.Handler {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 		default:
-			s.fail(w, r, refuse("MQWB9111E", "queue manager %s has %d requests in progress, which is the maximum",
+			s.fail(w, r, exchange.Refuse("MQWB9111E", "queue manager %s has %d requests in progress, which is the maximum",
 				s.opt.Name, cap(slots)))
 			return
 		}
@@ -310,10 +271,10 @@ func (s *Server) guard(next http.Handler) http.Handler {
 				s.log.Error().Str(obs.FieldAMQ, "AMQ6125E").Str("path", r.URL.Path).Str("stack", string(debug.Stack())).
 					Msgf("internal error in a request: %v", p)
 			}
-			if w.begun || p == http.ErrAbortHandler {
+			if exchange.Begun(w) || p == http.ErrAbortHandler {
 				panic(http.ErrAbortHandler) // the reader must not take what it has for the whole
 			}
-			s.fail(w, r, refuse("MQWB9112E", "internal error"))
+			s.fail(w, r, exchange.Refuse("MQWB9112E", "internal error"))
 		}()
 		next.ServeHTTP(w, r)
 	})
@@ -347,39 +308,6 @@ func loopbackHost(hostport string) bool {
 	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
 }
 
-// admin lets administrators through.
-func (s *Server) admin(h handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if id := identityOf(r); !id.Admin {
-			s.log.Warn().Str(obs.FieldAMQ, "AMQ7077W").Str("user", id.User).Str("path", r.URL.Path).
-				Msgf("user %s is not an administrator of this queue manager", id.User)
-			return refuse("MQWB0103E", "user %s is not an administrator of queue manager %s", id.User, s.opt.Name)
-		}
-		s.logAdminRequest(r)
-		return h(w, r)
-	}
-}
-
-// forQM checks the queue manager in the path.
-func (s *Server) forQM(h handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if qm := r.PathValue("qm"); qm != s.opt.Name {
-			return refuse("MQWB0009E", "queue manager %q not found; this is %s", qm, s.opt.Name)
-		}
-		return h(w, r)
-	}
-}
-
-// meant asks for the header that a page in a browser cannot send by accident.
-func meant(h handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if _, ok := r.Header[http.CanonicalHeaderKey("ibm-mq-rest-csrf-token")]; !ok {
-			return refuse("MQWB0100E", "the header ibm-mq-rest-csrf-token is missing")
-		}
-		return h(w, r)
-	}
-}
-
 // stopModes are the words of POST /qmgrd/stop.
 var stopModes = map[string]store.StopMode{
 	"": store.Quiesce, "quiesce": store.Quiesce, "immediate": store.Immediate, "preemptive": store.Preempt,
@@ -389,19 +317,19 @@ func (s *Server) postStop(w http.ResponseWriter, r *http.Request) error {
 	word := r.URL.Query().Get("mode")
 	mode, ok := stopModes[word]
 	if !ok {
-		return refuse("MQWB9104E", "mode=%s: use quiesce, immediate or preemptive", word)
+		return exchange.Refuse("MQWB9104E", "mode=%s: use quiesce, immediate or preemptive", word)
 	}
 	stop := s.opt.Stop
 	if r.URL.Query().Get("switchover") == "true" {
 		if s.opt.Switchover == nil {
-			return refuse("MQWB9104E", "switchover=true: queue manager %s has no standby instance", s.opt.Name)
+			return exchange.Refuse("MQWB9104E", "switchover=true: queue manager %s has no standby instance", s.opt.Name)
 		}
 		var err error
 		if stop, err = s.opt.Switchover(); err != nil {
-			return refuse("MQWB9104E", "switchover=true: %v", err)
+			return exchange.Refuse("MQWB9104E", "switchover=true: %v", err)
 		}
 	}
-	writeJSON(w, http.StatusAccepted, map[string]string{"name": s.opt.Name, "status": "stopping"})
+	exchange.WriteJSON(w, http.StatusAccepted, map[string]string{"name": s.opt.Name, "status": "stopping"})
 	_ = http.NewResponseController(w).Flush() // the caller may have gone; the stop stands
 	if s.opt.Reconnect != nil && r.URL.Query().Get("reconnect") == "true" {
 		s.opt.Reconnect()
@@ -411,7 +339,7 @@ func (s *Server) postStop(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) getStatus(w http.ResponseWriter, _ *http.Request) error {
-	writeJSON(w, http.StatusOK, s.opt.Status())
+	exchange.WriteJSON(w, http.StatusOK, s.opt.Status())
 	return nil
 }
 
@@ -419,86 +347,47 @@ func (s *Server) getStatus(w http.ResponseWriter, _ *http.Request) error {
 func (s *Server) getHealth(w http.ResponseWriter, _ *http.Request) error {
 	if s.opt.Stuck != nil {
 		if err := s.opt.Stuck(); err != nil {
-			return refuse("MQWB9111E", "%v", err)
+			return exchange.Refuse("MQWB9111E", "%v", err)
 		}
 	}
-	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "live"})
+	exchange.WriteJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "live"})
 	return nil
 }
 
 // getReady says that work is accepted.
 func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
 	if st := s.opt.Status().Status; st != "Running" {
-		return refuse("MQWB9111E", "queue manager %s is %s", s.opt.Name, st)
+		return exchange.Refuse("MQWB9111E", "queue manager %s is %s", s.opt.Name, st)
 	}
 	if r.URL.Query().Has("group") {
 		if s.opt.Manager.GroupProblem() != nil { // the route is public, so the cause is left to the status
-			return refuse("MQWB9111E", "queue manager %s is running without its queue-sharing group", s.opt.Name)
+			return exchange.Refuse("MQWB9111E", "queue manager %s is running without its queue-sharing group", s.opt.Name)
 		}
 	}
 	if s.opt.Manager.DiskFull() && !r.URL.Query().Has("consumers") {
-		return refuse("MQWB9113E", "queue manager %s is running, but its disk is full: operations that need space are refused", s.opt.Name)
+		return exchange.Refuse("MQWB9113E", "queue manager %s is running, but its disk is full: operations that need space are refused",
+			s.opt.Name)
 	}
-	writeJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "ready"})
+	exchange.WriteJSON(w, http.StatusOK, map[string]string{"name": s.opt.Name, "status": "ready"})
 	return nil
 }
 
-// readBody reads a body of at most limit bytes.
-func readBody(r *http.Request, limit int64) ([]byte, error) {
-	if r.ContentLength > limit {
-		return nil, refuse("MQWB9106E", "the body has %d bytes, at most %d are allowed", r.ContentLength, limit)
+// fail writes a Problem.
+func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
+	p := exchange.ProblemOf(err)
+	probe := r.URL.Path == api.ReadyPath || r.URL.Path == api.HealthPath // it must not wait for a log on a disk that hangs
+	if p.Status >= http.StatusInternalServerError && p.Status != http.StatusNotImplemented && !probe {
+		s.log.Warn().Err(err).Str("path", r.URL.Path).Str("user", exchange.IdentityOf(r).User).Msg("request failed")
 	}
-	b, err := io.ReadAll(io.LimitReader(r.Body, limit+1))
-	if err != nil {
-		return nil, fmt.Errorf("reading the body: %w", err)
+	if p.Status == http.StatusUnauthorized {
+		challenge(w, r)
 	}
-	if int64(len(b)) > limit {
-		return nil, refuse("MQWB9106E", "the body is longer than %d bytes", limit)
-	}
-	return b, nil
+	exchange.WriteJSON(w, p.Status, map[string][]*exchange.Problem{"error": {p}})
 }
 
-// stream is a response that is sent piece by piece.
-type stream struct {
-	http.ResponseWriter
-	rc *http.ResponseController
-}
-
-// newStream begins one. The connection is closed behind it: when a full duplex handler leaves some of the request's body
-// unread, net/http reads it to its end and then watches the connection for the reader's going away, beside the reading of
-// the next request.
-func newStream(w http.ResponseWriter) (*stream, error) {
-	rc := http.NewResponseController(w)
-	if err := rc.EnableFullDuplex(); err != nil {
-		return nil, err
-	}
-	w.Header().Set("Connection", "close")
-	return &stream{w, rc}, nil
-}
-
-// FlushError sends what was written.
-func (s *stream) FlushError() error { return s.rc.Flush() }
-
-// endReads ends the reading of a request's body when ch is closed, so that a stream whose sender is idle does not
-// outlive what it is for. The caller must call the result.
-func (s *Server) endReads(w http.ResponseWriter, ch <-chan struct{}) (stop func()) {
-	done := make(chan struct{})
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		select {
-		case <-done:
-		case <-ch:
-			if t, ok := w.(*tracked); ok && t.body != nil {
-				t.body.end()
-				return
-			}
-			// Where it cannot be set the connection is cut a little later.
-			_ = http.NewResponseController(w).SetReadDeadline(s.opt.Clock.Now())
-		}
-	}()
-	return func() {
-		close(done)
-		<-ended
+// challenge asks for Basic credentials, except from a script in a page, where the browser would open a dialog.
+func challenge(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Sec-Fetch-Dest") != "empty" {
+		w.Header().Set("WWW-Authenticate", `Basic realm="qmgrd", charset="UTF-8"`)
 	}
 }

@@ -1,14 +1,11 @@
 package web
 
 import (
-	"bytes"
 	"crypto/tls"
-	"encoding/json"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -18,9 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 func TestRESTGetNeedsProgressOnlyAndKeepsWhatWasNotSent(t *testing.T) {
@@ -73,23 +69,8 @@ func TestUnsentDataIsLimitedOverHTTPS(t *testing.T) {
 	raw, _ := tcp.(*net.TCPConn).SyscallConn()
 	limit := 0
 	_ = raw.Control(func(fd uintptr) { limit, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT) })
-	if limit != paceBytes {
+	if limit != exchange.PaceBytes {
 		t.Errorf("the limit is %d: %v", limit, err)
-	}
-}
-
-func TestLongStreamedMessageEqualsAShortOne(t *testing.T) {
-	for _, body := range []string{strings.Repeat("é\"€\n😀<", 30_000), strings.Repeat("\xff\x00a", 100_000) + "b"} {
-		var line bytes.Buffer
-		var got api.Message
-		md := mqi.DefaultMD()
-		if err := encodeInParts(&line, messageOf(&md, nil), []byte(body)); err != nil {
-			t.Fatal(err)
-		}
-		err := json.Unmarshal(line.Bytes(), &got)
-		if err != nil || !reflect.DeepEqual(&got, messageOf(&md, []byte(body))) || strings.Count(line.String(), "\n") != 1 {
-			t.Errorf("%.20q has changed: %v", body, err)
-		}
 	}
 }
 

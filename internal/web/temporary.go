@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // TestControls are the routes that only a temporary queue manager has.
@@ -17,7 +19,7 @@ type TestControls struct {
 }
 
 // testRoutes need no CSRF header, to keep fixtures short: guard refuses every request from a foreign page.
-func (s *Server) testRoutes(handle func(string, handler)) {
+func (s *Server) testRoutes(handle func(string, exchange.Handler)) {
 	if s.opt.Test == nil {
 		return
 	}
@@ -38,7 +40,7 @@ func (s *Server) testRoutes(handle func(string, handler)) {
 
 // postRestart takes the connection from this server, which ends before the reply is known.
 func (s *Server) postRestart(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readBody(r, maxJSON); err != nil { // unread data would turn the close into a reset
+	if _, err := exchange.ReadBody(r, exchange.MaxJSON); err != nil { // unread data would turn the close into a reset
 		return err
 	}
 	conn, _, err := http.NewResponseController(w).Hijack()
@@ -49,9 +51,9 @@ func (s *Server) postRestart(w http.ResponseWriter, r *http.Request) error {
 		defer conn.Close()
 		reply := http.Response{StatusCode: http.StatusNoContent, ProtoMajor: 1, ProtoMinor: 1, Close: true}
 		if err != nil {
-			p := refuse("MQWB9111E", "the restart failed: %v", err)
-			body, _ := json.Marshal(map[string][]*Problem{"error": {p}})
-			reply.StatusCode, reply.Header = p.status, http.Header{"Content-Type": {"application/json"}}
+			p := exchange.Refuse("MQWB9111E", "the restart failed: %v", err)
+			body, _ := json.Marshal(map[string][]*exchange.Problem{"error": {p}})
+			reply.StatusCode, reply.Header = p.Status, http.Header{"Content-Type": {"application/json"}}
 			reply.Body, reply.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 		}
 		_ = conn.SetDeadline(time.Time{})

@@ -7,10 +7,12 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 const (
@@ -35,7 +37,7 @@ func TestTextMessagesAreConvertedToUTF8(t *testing.T) {
 		{1208, "jms_map", "<map/>", 422},
 	} {
 		od, md, pmo, body := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO(), []byte(c.body)
-		od.ObjectName, md.Format, md.CodedCharSetID = "Q", formatString, c.ccsid
+		od.ObjectName, md.Format, md.CodedCharSetID = "Q", mqi.MQFMT_STRING, c.ccsid
 		if c.domain != "" {
 			body, err = mqi.JoinProps(&md, body, []mqi.Property{{Name: proptext.Domain, Value: mqi.PropString(c.domain), PD: mqi.DefaultPD()}})
 			check(t, err)
@@ -82,11 +84,13 @@ func TestVersion3KeepsPropertiesAndIdentifiers(t *testing.T) {
 func TestOversizedMessageIsRefusedUnread(t *testing.T) {
 	s := newServer(t)
 	command(t, s, "DEFINE QLOCAL(Q) MAXMSGL(10)")
-	r := httptest.NewRequest("POST", messageV2, iotest.ErrReader(iotest.ErrTimeout))
-	r.SetPathValue("q", "Q")
+	ctx, w := exchange.WithIdentity(t.Context(), auth.System("root")), httptest.NewRecorder()
+	r := httptest.NewRequestWithContext(ctx, "POST", messageV2, iotest.ErrReader(iotest.ErrTimeout))
+	r.Header.Set("ibm-mq-rest-csrf-token", "")
 	r.ContentLength = 11
-	if _, err := s.readMessage(r, &mqi.MD{}); !isReason(err, mqi.MQRC_MSG_TOO_BIG_FOR_Q) {
-		t.Error(err)
+	s.http.Handler.ServeHTTP(w, r)
+	if !strings.Contains(w.Body.String(), `"reasonCode":2030`) {
+		t.Error(w.Body)
 	}
 }
 
@@ -101,33 +105,6 @@ func TestJSONCommandsAsToolsSendThem(t *testing.T) {
 	} {
 		if w := request(s, true, "POST", mqscPath, "application/json", c[0]); !strings.Contains(w.Body.String(), c[1]) {
 			t.Errorf("%s: %s", c[0], w.Body)
-		}
-	}
-}
-
-func FuzzPropertyHeader(f *testing.F) {
-	f.Add("a;\"x\\\"\r\n\";string, b;1.5;double,c;true;boolean")
-	f.Fuzz(func(t *testing.T, header string) {
-		props, err := parseProperties([]string{header})
-		if err != nil {
-			return
-		}
-		out := formatProperties(props)
-		if again, err := parseProperties(out); err != nil || len(again) != len(props) || !isHeaderText(strings.Join(out, "")) {
-			t.Fatalf("%q became %q: %v", header, out, err)
-		}
-	})
-}
-
-func TestIdentifiersInRepliesSelectTheirMessage(t *testing.T) {
-	for _, c := range []struct{ scheme, id, prefix string }{
-		{"https", "order-7", "order-7"}, {"https", "1234", "ID:31323334"}, {"http", "1234", "31323334"}, {"http", "order-7", "6f72"},
-	} {
-		r, md := httptest.NewRequest("GET", c.scheme+"://qm"+messageV3, nil), mqi.MD{}
-		copy(md.CorrelID[:], c.id)
-		text := formatCorrelationID(r, &md, []mqi.Property{{Name: propCorrelationID, Value: mqi.PropString(c.id)}})
-		if id, err := parseCorrelationID(r, "", text); err != nil || id != md.CorrelID || !strings.HasPrefix(text, c.prefix) {
-			t.Errorf("%+v: %s, %v", c, text, err)
 		}
 	}
 }

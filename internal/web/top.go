@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // topTopics is how many topics one answer names: the most published ones.
@@ -44,7 +45,7 @@ func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
 	}
 	t.Channels = s.channelStatuses()
 	t.Findings = append(s.diagnose(r, status, t.Channels), replicationFindings(status.NativeHA)...)
-	writeJSON(w, http.StatusOK, &t)
+	exchange.WriteJSON(w, http.StatusOK, &t)
 	return nil
 }
 
@@ -57,7 +58,7 @@ func (s *Server) channelStatuses() []api.TopChannel {
 
 // diagnose shows a channel's error only to administrators, like the error log that also has it.
 func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
-	admin := identityOf(r).Admin
+	admin := exchange.IdentityOf(r).Admin
 	var channels []diagnosis.Channel
 	for _, c := range statuses {
 		channel := diagnosis.Channel{Name: c.Name, Status: c.Status}

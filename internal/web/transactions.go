@@ -7,11 +7,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 // getTransactions lists the prepared units of work (dspmqtrn), and with active=yes also the others.
 func (s *Server) getTransactions(w http.ResponseWriter, r *http.Request) error {
-	active, err := yesNoOf("active", r.URL.Query())
+	active, err := exchange.YesNoOf("active", r.URL.Query())
 	if err != nil {
 		return err
 	}
@@ -19,14 +20,14 @@ func (s *Server) getTransactions(w http.ResponseWriter, r *http.Request) error {
 	if active {
 		list = append(list, qmgr.ActiveUnits(s.opt.Manager)...)
 	}
-	writeJSON(w, http.StatusOK, list)
+	exchange.WriteJSON(w, http.StatusOK, list)
 	return nil
 }
 
 // postTransaction settles one of them (rsvmqtrn): number, and action commit, backout or forget.
 func (s *Server) postTransaction(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	n, err := parseInt("number", q.Get("number"), 1, 1<<53)
+	n, err := exchange.ParseInt("number", q.Get("number"), 1, 1<<53)
 	if err != nil {
 		return err
 	}
@@ -34,11 +35,11 @@ func (s *Server) postTransaction(w http.ResponseWriter, r *http.Request) error {
 	switch action {
 	case qmgr.ResolveCommit, qmgr.ResolveBack, qmgr.ResolveForget:
 	default:
-		return refuse("MQWB9104E", "action=%s: use commit, backout or forget", clip(action))
+		return exchange.Refuse("MQWB9104E", "action=%s: use commit, backout or forget", exchange.Clip(action))
 	}
 	prepared := s.opt.Manager.Transactions()
-	if err := s.opt.Manager.ResolveTransaction(uint64(n), action, identityOf(r).User); err != nil {
-		p := ofError(err)
+	if err := s.opt.Manager.ResolveTransaction(uint64(n), action, exchange.IdentityOf(r).User); err != nil {
+		p := exchange.ProblemOf(err)
 		if e := (*mqi.Error)(nil); errors.As(err, &e) && e.RC == mqi.MQRC_UOW_NOT_AVAILABLE {
 			p.Message += ": " + e.Err.Error()
 		}
@@ -47,7 +48,7 @@ func (s *Server) postTransaction(w http.ResponseWriter, r *http.Request) error {
 	for _, t := range prepared {
 		if t.Number == uint64(n) { // a backout removes the messages that were put, and a commit those that were got
 			removed := map[string]int{qmgr.ResolveBack: t.Puts, qmgr.ResolveCommit: t.Gets}[action]
-			s.opt.Changes.Discarded(actorOf(r), "TRANSACTION", fmt.Sprintf("0.%d", n), removed)
+			s.opt.Changes.Discarded(exchange.ActorOf(r), "TRANSACTION", fmt.Sprintf("0.%d", n), removed)
 		}
 	}
 	w.WriteHeader(http.StatusNoContent)

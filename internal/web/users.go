@@ -7,15 +7,16 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 const maxUsersChange = 16 << 20
 
 // storedUsers admits only the local socket, because the file holds password hashes.
-func (s *Server) storedUsers(next handler) handler {
+func (s *Server) storedUsers(next exchange.Handler) exchange.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if s.opt.Users == nil || identityOf(r).Origin != "local" {
-			return refuse("MQWB9107E", "%s is served only on the local socket of a replicated queue manager", r.URL.Path)
+		if s.opt.Users == nil || exchange.IdentityOf(r).Origin != "local" {
+			return exchange.Refuse("MQWB9107E", "%s is served only on the local socket of a replicated queue manager", r.URL.Path)
 		}
 		return next(w, r)
 	}
@@ -24,13 +25,13 @@ func (s *Server) storedUsers(next handler) handler {
 func (s *Server) getUsers(w http.ResponseWriter, _ *http.Request) error {
 	file, err := s.opt.Users.Read()
 	if err == nil {
-		writeJSON(w, http.StatusOK, file)
+		exchange.WriteJSON(w, http.StatusOK, file)
 	}
 	return err
 }
 
 func (s *Server) postUsers(w http.ResponseWriter, r *http.Request) error {
-	body, err := readBody(r, maxUsersChange)
+	body, err := exchange.ReadBody(r, maxUsersChange)
 	if err != nil {
 		return err
 	}
@@ -39,14 +40,14 @@ func (s *Server) postUsers(w http.ResponseWriter, r *http.Request) error {
 		err = s.opt.Users.Replace(change.Old, change.New)
 	}
 	if err != nil {
-		return refuse("MQWB9103E", "cannot change the users: %v", err)
+		return exchange.Refuse("MQWB9103E", "cannot change the users: %v", err)
 	}
 	before, beforeErr := auth.ParseUsers(change.Old)
 	after, afterErr := auth.ParseUsers(change.New)
 	if beforeErr == nil && afterErr == nil {
-		by := changelog.Actor{User: identityOf(r).User, Origin: "qmgrd user", PID: pidOf(r)}
+		by := changelog.Actor{User: exchange.IdentityOf(r).User, Origin: "qmgrd user", PID: exchange.PIDOf(r)}
 		s.opt.Changes.Record(by, changelog.OfUsers(before.List(), after.List())...)
 	}
-	writeJSON(w, http.StatusOK, change.New)
+	exchange.WriteJSON(w, http.StatusOK, change.New)
 	return nil
 }

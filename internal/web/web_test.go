@@ -1,11 +1,7 @@
 package web
 
 import (
-	"bufio"
-	"bytes"
-	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -22,11 +18,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/leaks"
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/web/exchange"
 )
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }
@@ -54,7 +50,7 @@ func request(s *Server, admin bool, method, path, ctype, body string) *httptest.
 	r.Header.Set("Content-Type", ctype)
 	id := auth.Identity{User: "someone", UID: 4711, Admin: admin, Origin: "local"}
 	r.Host = "localhost"
-	r = r.WithContext(context.WithValue(r.Context(), identityKey{}, id))
+	r = r.WithContext(exchange.WithIdentity(r.Context(), id))
 	w := httptest.NewRecorder()
 	s.http.Handler.ServeHTTP(w, r)
 	return w
@@ -69,7 +65,7 @@ func TestOthersAreRefused(t *testing.T) {
 	for _, c := range [][3]string{{"POST", mqscPath, command}, {"GET", "/metrics", ""}, {"GET", "/qmgrd/export", ""},
 		{"POST", "/qmgrd/stop", ""}, {"GET", "/qmgrd/status", ""}} {
 		w := request(s, false, c[0], c[1], "application/json", c[2])
-		var e struct{ Error []Problem }
+		var e struct{ Error []exchange.Problem }
 		if err := json.Unmarshal(w.Body.Bytes(), &e); err != nil || len(e.Error) != 1 {
 			t.Fatalf("%s: %v %s", c[1], err, w.Body)
 		}
@@ -135,7 +131,7 @@ func TestPanicStaysInItsRequest(t *testing.T) {
 // More requests than there are slots are told so at once; an administrator can still see how it is, and end it.
 func TestRequestsAreBounded(t *testing.T) {
 	s := newServer(t)
-	for range maxRequests {
+	for range exchange.MaxRequests {
 		s.slots <- struct{}{}
 	}
 	if w := request(s, true, "GET", "/ibmmq/rest/v2/admin/qmgr", "", ""); w.Code != http.StatusServiceUnavailable {
@@ -223,63 +219,5 @@ func TestForms(t *testing.T) {
 	}
 	if code, b := post("--B--\r\n"); code != 400 {
 		t.Errorf("%d %s", code, b)
-	}
-}
-
-func TestFrames(t *testing.T) {
-	in := func(s string) *bufio.Reader { return bufio.NewReaderSize(strings.NewReader(s), 16) }
-	r := in("\x00\x00\x00\x02ab\x00\x00\x00\x00\x00\x00\x00\x14" + strings.Repeat("c", 20))
-	for _, want := range []string{"ab", "", strings.Repeat("c", 20)} {
-		if b, err := readFrame(r); err != nil || string(b) != want {
-			t.Fatalf("%q %v, want %q", b, err, want)
-		}
-	}
-	if _, err := readFrame(r); !errors.Is(err, io.EOF) {
-		t.Errorf("end: %v", err)
-	}
-	for _, bad := range []string{"\x00\x00", "\x00\x00\x00\x05abc", "\xff\xff\xff\xff", "\x00\x10\x00\x00short"} {
-		var p *Problem
-		if _, err := readFrame(in(bad)); !errors.As(err, &p) {
-			t.Errorf("%q: %v", bad, err)
-		}
-	}
-}
-
-// FuzzFrames: no input panics, and none makes more memory than it has bytes.
-func FuzzFrames(f *testing.F) {
-	f.Add([]byte("\x00\x00\x00\x02ab"))
-	f.Add([]byte("\x06\x40\x00\x00"))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		r := bufio.NewReaderSize(bytes.NewReader(b), 16)
-		for n := 0; ; {
-			body, err := readFrame(r)
-			if err != nil {
-				return
-			}
-			if n += 4 + len(body); n > len(b) {
-				t.Fatalf("%d bytes out of %d", n, len(b))
-			}
-		}
-	})
-}
-
-// What the door says of an error never holds its cause: that is for the log.
-func TestErrorsHideCauses(t *testing.T) {
-	p := ofError(mqi.Wrap("MQPUT", "Q", mqi.MQRC_RESOURCE_PROBLEM, errors.New("/secret/path: no space")))
-	if strings.Contains(p.Message, "secret") || p.RC != mqi.MQRC_RESOURCE_PROBLEM || p.status != http.StatusInsufficientStorage {
-		t.Errorf("%+v %d", p, p.status)
-	}
-	for object, want := range map[string]string{"Q": "MQPUT of Q ended", "": "MQPUT ended"} { // of a broken connection none is known
-		if p := ofError(mqi.E("MQPUT", object, mqi.MQRC_CONNECTION_BROKEN)); !strings.Contains(p.Message, want) {
-			t.Errorf("%q: %s", object, p.Message)
-		}
-	}
-	if p := ofError(errors.New("/secret/path")); strings.Contains(p.Message, "secret") || p.status != 500 {
-		t.Errorf("%+v", p)
-	}
-	for id, row := range problems {
-		if row.status == 0 || row.explanation == "" || row.action == "" {
-			t.Errorf("%s has an empty cell", id)
-		}
 	}
 }
