@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
-	"github.com/qmgrd/qmgrd/internal/resolve/resolvetest"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve/resolvetest"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )

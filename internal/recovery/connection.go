@@ -16,8 +16,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 	"github.com/qmgrd/qmgrd/internal/recovery/history"
-	"github.com/qmgrd/qmgrd/internal/resolve"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -3,7 +3,7 @@ package recovery
 import (
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/resolve/resolvetest"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve/resolvetest"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 

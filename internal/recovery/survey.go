@@ -6,8 +6,8 @@ import (
 	"crypto/tls"
 	"fmt"
 
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 	"github.com/qmgrd/qmgrd/internal/replica"
-	"github.com/qmgrd/qmgrd/internal/resolve"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

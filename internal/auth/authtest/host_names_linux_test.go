@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/resolve/resolvetest"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve/resolvetest"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"

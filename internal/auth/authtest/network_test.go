@@ -11,7 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/resolve/resolvetest"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve/resolvetest"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/resolve"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 	"github.com/qmgrd/qmgrd/internal/stagger"
 )
 

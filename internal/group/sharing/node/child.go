@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/qmgrd/qmgrd/internal/resolve"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 )
 
 // etcd exits or panics when its storage fails, so everything that opens its files runs in a child process.

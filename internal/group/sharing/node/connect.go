@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
-	"github.com/qmgrd/qmgrd/internal/resolve"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
-	"github.com/qmgrd/qmgrd/internal/resolve"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 )
 
 const (

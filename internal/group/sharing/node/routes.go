@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/resolve"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve"
 )
 
 // route is one way to reach a node.

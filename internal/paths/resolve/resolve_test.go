@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/resolve/resolvetest"
+	"github.com/qmgrd/qmgrd/internal/paths/resolve/resolvetest"
 )
 
 func TestLastAddressesOutlastAFailureButNotAnAnswer(t *testing.T) {
