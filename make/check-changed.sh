@@ -6,7 +6,8 @@ cd "$(dirname "$0")/.."
 # packages_of FILE prints the packages that test a file. Some features have their tests below testnet.
 packages_of() {
   case $1 in
-  testdata/script/* | cmd/qmgrd/*) echo ./cmd/qmgrd ;;
+  testdata/script/*) echo ./cmd/qmgrd ;;
+  cmd/qmgrd/*) printf '%s\n' ./cmd/qmgrd ./internal/testnet/programs ;;
   internal/amqp/*) echo ./internal/testnet/amqpclients ;;
   internal/channel/*) echo ./internal/testnet/channels ;;
   internal/cluster/*) echo ./internal/testnet/clusters ;;

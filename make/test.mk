@@ -13,7 +13,7 @@ TOGETHER = $(MAKE) --no-print-directory -k -j$(TEST_JOBS) $(if $(filter output-s
 GOTEST = $(GO) test -vet=off -timeout 40m -p $(TEST_JOBS)
 
 # The slowest packages start first.
-SLOWEST = ./internal/group ./cmd/qmgrd ./internal/store ./internal/qmgr
+SLOWEST = ./internal/group ./cmd/qmgrd ./internal/testnet/programs ./internal/store ./internal/qmgr
 
 # A long test begins with testtier.Long(t), which skips it under -short.
 LONG_FILES    = $(shell grep -rlF --include='*_test.go' 'testtier.Long(t)' cmd internal mq | grep -v '^internal/lint/')
@@ -58,7 +58,7 @@ test-go-long: build $(JARS) ## run the long Go tests
 	@$(SEEDED) $(GOTEST) -run '^($(LONG_TESTS))$$' -skip '$(PREVIOUS_TESTS)' $(SLOWEST) $(LONG_PACKAGES)
 
 # The cases of the outage table mostly wait, so several run side by side.
-PREVIOUS_TESTS = ^(TestScriptsOfThePreviousRelease|TestOutageTable)$$
+PREVIOUS_TESTS = ^(TestScriptsOfThePreviousRelease|TestCommandsBehaveAsReleased|TestRoutesAdmitTheReleasedCallers|TestOutageTable)$$
 test-previous: build ## run the previous release's scripts, and compare outages with earlier releases
 	$(SEEDED) $(GOTEST) -count 1 -parallel 4 -run '$(PREVIOUS_TESTS)' ./cmd/qmgrd ./internal/testnet/routes
 

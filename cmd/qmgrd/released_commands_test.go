@@ -16,9 +16,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
-// comparedRelease is 0.6.0.
-const comparedRelease = "3809e7bf"
-
 // usesOfAQueueManager are run with a queue manager that is missing, badly named, stopped and running in place of QM.
 const usesOfAQueueManager = `qmgrd status QM; dspmq -m QM; dspmq -m QM -o status -o default -n; strmqm -e CMDLEVEL=800 -x QM
 chkmqready QM; chkmqhealthy QM; chkmqstarted QM; dspmqcsv QM; strmqcsv -a QM; endmqcsv QM
@@ -108,7 +105,7 @@ func onlyAdds(old, text string) bool {
 func TestCommandsBehaveAsReleased(t *testing.T) {
 	testtier.Long(t)
 	nobodyListens := "C/TCP/127.0.0.1(" + freePort(t) + ")"
-	released := install(t, testnet.Released(t, comparedRelease), nobodyListens)
+	released := install(t, testnet.Released(t, testnet.SixthRelease), nobodyListens)
 	current := install(t, filepath.Join(binDir, "qmgrd"), nobodyListens)
 	compared := 0
 	compare := func(qm, lines string) {

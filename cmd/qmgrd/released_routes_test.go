@@ -144,13 +144,13 @@ func everyRoute() []string {
 
 func TestRoutesAdmitTheReleasedCallers(t *testing.T) {
 	testtier.Long(t)
-	released, current := startHTTPS(t, testnet.Released(t, comparedRelease)), startHTTPS(t, filepath.Join(binDir, "qmgrd"))
+	released, current := startHTTPS(t, testnet.Released(t, testnet.SixthRelease)), startHTTPS(t, filepath.Join(binDir, "qmgrd"))
 	callers := []routeCaller{{"", "none"}, {"", "unknown cookie"},
 		{"admin", "cookie without the CSRF header"}, {"admin", "cookie from another site"}}
 	for _, user := range routeUsers {
 		callers = append(callers, routeCaller{user, "password"}, routeCaller{user, "cookie"})
 	}
-	routes, successes := everyRoute(), map[string]int{}
+	routes, successes := everyRoute(), map[routeCaller]int{}
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
 		for _, caller := range callers {
@@ -158,15 +158,18 @@ func TestRoutesAdmitTheReleasedCallers(t *testing.T) {
 			if got != want {
 				t.Errorf("%s as %v: %s, but the release replies %s", route, caller, got, want)
 			}
-			if got[0] == '2' && caller.credentials == "cookie" {
-				successes[caller.user]++
+			if got[0] == '2' {
+				successes[caller]++
 			}
 		}
 	}
-	t.Logf("%d routes and %d callers; successes by cookie: %v", len(routes), len(callers), successes)
-	for _, user := range []string{"messaging", "readonly"} {
-		if successes[user] <= successes["stranger"] || successes[user] >= successes["admin"] {
-			t.Errorf("the authority of %s has no effect", user)
+	t.Logf("%d routes and %d callers; successes: %v", len(routes), len(callers), successes)
+	for _, credentials := range []string{"cookie", "password"} {
+		least, most := successes[routeCaller{"stranger", credentials}], successes[routeCaller{"admin", credentials}]
+		for _, user := range []string{"messaging", "readonly"} {
+			if n := successes[routeCaller{user, credentials}]; n <= least || n >= most {
+				t.Errorf("the authority of %s has no effect with a %s", user, credentials)
+			}
 		}
 	}
 }
