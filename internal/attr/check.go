@@ -10,9 +10,21 @@ import (
 )
 
 // ValueError says why a value of an attribute is refused. Text stands alone; Error puts the keyword before it.
-type ValueError struct{ Key, Text string }
+type ValueError struct {
+	Key, Text string
+	Advice    string // what to write instead, or blank
+}
 
-func (e *ValueError) Error() string { return e.Key + ": " + e.Text }
+func (e *ValueError) Error() string {
+	if e.Advice == "" {
+		return e.Key + ": " + e.Text
+	}
+	return e.Key + ": " + e.Text + "; " + e.Advice
+}
+
+func (a *Attr) refuseWithAdvice(text, advice string) error {
+	return &ValueError{Key: a.Name, Text: text, Advice: advice}
+}
 
 func (a *Attr) refuse(format string, args ...any) error {
 	return &ValueError{Key: a.Name, Text: fmt.Sprintf(format, args...)}
@@ -63,11 +75,11 @@ func (a *Attr) check(raw []string, quoted, shown bool) (string, error) {
 	}
 	switch len(raw) {
 	case 0:
-		return "", a.refuse("a value is missing; use ' ' for blank")
+		return "", a.refuseWithAdvice("a value is missing", "use ' ' for blank")
 	case 1:
 		return a.checkItem(raw[0], quoted, shown)
 	}
-	return "", a.refuse("takes one value, %d were given; put a value with blanks or commas in quotes", len(raw))
+	return "", a.refuseWithAdvice(fmt.Sprintf("takes one value, %d were given", len(raw)), "put a value with blanks or commas in quotes")
 }
 
 func (a *Attr) checkList(raw []string, quoted, shown bool) (string, error) {
@@ -88,7 +100,7 @@ func (a *Attr) checkList(raw []string, quoted, shown bool) (string, error) {
 		return "", a.refuse("too many items: %d, at most %d", len(items), a.MaxItems)
 	}
 	if a.Type == TListEnum && len(items) == 0 {
-		return "", a.refuse("a value is missing; use %s", a.enumWords(shown))
+		return "", a.refuseWithAdvice("a value is missing", "use "+a.enumWords(shown))
 	}
 	return strings.Join(items, ListSep), nil
 }
@@ -96,7 +108,7 @@ func (a *Attr) checkList(raw []string, quoted, shown bool) (string, error) {
 // checkOne refuses an item that would become several where the list is read.
 func (a *Attr) checkOne(item string) error {
 	if strings.Contains(item, ListSep) {
-		return a.refuse("%q contains the control character X'1F'; remove it", item)
+		return a.refuseWithAdvice(fmt.Sprintf("%q contains the control character X'1F'", item), "remove it")
 	}
 	return nil
 }
@@ -125,7 +137,7 @@ func (a *Attr) checkItem(v string, quoted, shown bool) (string, error) {
 			return v, nil
 		}
 		if _, err := strconv.ParseInt(v, 10, 64); err != nil {
-			return "", a.refuse("%q is neither a number nor %s%s", v, a.enumWords(shown), a.hint(v, shown))
+			return "", a.refuseWithAdvice(fmt.Sprintf("%q is neither a number nor %s", v, a.enumWords(shown)), a.hint(v, shown))
 		}
 		return a.checkInt(v)
 	case THex:
@@ -159,7 +171,7 @@ func (a *Attr) checkName(v string) error {
 			continue
 		}
 		if !nameChar(v[i]) {
-			return a.refuse("%q contains %q; a name may contain only A-Z a-z 0-9 . / _ %%", v, v[i:i+1])
+			return a.refuseWithAdvice(fmt.Sprintf("%q contains %q", v, v[i:i+1]), "a name may contain only A-Z a-z 0-9 . / _ %")
 		}
 	}
 	return nil
@@ -210,7 +222,7 @@ func (a *Attr) checkWord(v string, shown bool) (string, error) {
 	if e, ok := a.EnumByWord(v); ok && (shown || !e.ShowOnly) {
 		return v, nil
 	}
-	return "", a.refuse("%q is not %s%s", v, a.enumWords(shown), a.hint(v, shown))
+	return "", a.refuseWithAdvice(fmt.Sprintf("%q is not %s", v, a.enumWords(shown)), a.hint(v, shown))
 }
 
 func (a *Attr) words(shown bool) []string {
@@ -233,7 +245,7 @@ func (a *Attr) enumWords(shown bool) string {
 
 func (a *Attr) hint(v string, shown bool) string {
 	if n := Nearest(strings.ToUpper(v), a.words(shown)); n != "" {
-		return "; did you mean " + n + "?"
+		return "did you mean " + n + "?"
 	}
 	return ""
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
-// QuiesceWarning begins the warning that lists the connections that a quiesce waits for.
-const QuiesceWarning = "waiting for applications to disconnect: "
+// applicationWarning begins the warning that lists the connections that a quiesce waits for.
+const applicationWarning = "waiting for applications to disconnect: "
 
-// ChannelWarning begins the warning that lists the channels that a quiesce waits for.
-const ChannelWarning = "waiting for channels to end their batches: "
+// channelWarning begins the warning that lists the channels that a quiesce waits for.
+const channelWarning = "waiting for channels to end their batches: "
 
 // maxAwaitedShown bounds the connections that the warning names.
 const maxAwaitedShown = 10
@@ -39,10 +39,10 @@ func (d *daemon) quiesceWarnings() []string {
 	}
 	var warnings []string
 	if len(names) > 0 {
-		warnings = append(warnings, QuiesceWarning+strings.Join(names, ", "))
+		warnings = append(warnings, applicationWarning+strings.Join(names, ", "))
 	}
 	if channels := d.channels.Stopping(); len(channels) > 0 {
-		warnings = append(warnings, ChannelWarning+strings.Join(channels[:min(len(channels), maxAwaitedShown)], ", "))
+		warnings = append(warnings, channelWarning+strings.Join(channels[:min(len(channels), maxAwaitedShown)], ", "))
 	}
 	return warnings
 }

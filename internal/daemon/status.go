@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
@@ -69,7 +70,8 @@ func (d *daemon) statusNow() api.Status {
 	if d.multi != nil {
 		st.Instances, _ = qmdir.InstanceStatus(d.dir)
 	}
-	st.Warnings = append(d.quiesceWarnings(), d.listenerWarnings()...)
+	st.Awaited = d.quiesceWarnings()
+	st.Warnings = slices.Concat(st.Awaited, d.listenerWarnings())
 	if keys := d.security.keyWarnings.Load(); keys != nil {
 		st.Warnings = append(st.Warnings, *keys...)
 	}

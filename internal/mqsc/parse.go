@@ -3,6 +3,7 @@ package mqsc
 // Turns a command's shape into an attr.Command: every keyword known, every value canonical.
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -385,12 +386,13 @@ func (c *checker) value(p *rawParam, k *keyword) (string, *SyntaxError) {
 func (c *checker) badValue(p *rawParam, k *keyword, err error) *SyntaxError {
 	e := &SyntaxError{Pos: p.items[0].pos, End: p.end, Text: err.Error()}
 	first := p.items[0].text
+	refusal, _ := errors.AsType[*attr.ValueError](err)
 	switch {
 	case templateAt(first) >= 0:
 		e.Hint = templateHint
 	case p.items[0].quoted && isWord(k.row.Type) && upper(first) != first:
 		e.Hint = "quoted values are not folded to upper case: remove the quotes"
-	case !strings.Contains(e.Text, "; "): // the text has a hint of its own
+	case refusal == nil || refusal.Advice == "":
 		e.Hint = "write " + syntaxOf(k)
 	}
 	return e

@@ -162,12 +162,21 @@ func (u *Unit) Start(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	p, _ := show(ctx, u.Name, "StatusText")
+	p, _ := show(ctx, u.Name, "StatusText,StatusErrno")
+	if p["StatusErrno"] == BusyErrno && !isDenied(err) {
+		return ErrBusy
+	}
 	if cause, ok := strings.CutPrefix(p["StatusText"], FailedStatus); ok && !isDenied(err) {
 		return fmt.Errorf("its unit did not start: %s; see %s", cause, u.Command("journalctl -u"))
 	}
 	return fmt.Errorf("it belongs to a systemd unit; run %s (%w)", u.Command("sudo systemctl start"), err)
 }
+
+// BusyErrno is EBUSY, which a unit reports as its ERRNO if another process has the queue manager.
+const BusyErrno = "16"
+
+// ErrBusy is the result of Start for that report.
+var ErrBusy = errors.New("another process has the queue manager")
 
 // FailedStatus begins the status text of a queue manager that ends with an error.
 const FailedStatus = "Failed: "

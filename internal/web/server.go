@@ -304,8 +304,7 @@ func loopbackHost(hostport string) bool {
 	if err != nil {
 		host = strings.TrimSuffix(strings.TrimPrefix(hostport, "["), "]")
 	}
-	ip := net.ParseIP(host)
-	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
+	return auth.IsLoopback(host)
 }
 
 // stopModes are the words of POST /qmgrd/stop.

@@ -4,6 +4,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strconv"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/web/api"
@@ -109,6 +111,9 @@ func (u *Unit) Ended(err error) {
 	u.Stopping()
 	_ = u.loops.Wait() // neither loop fails
 	text := u.life.Send(lifecycle.Finished{Err: err}).Status()
+	if errors.Is(err, qmdir.ErrRunning) {
+		u.send("ERRNO=" + systemd.BusyErrno)
+	}
 	if err != nil {
 		text = systemd.FailedStatus + err.Error()
 	}

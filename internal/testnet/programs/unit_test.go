@@ -18,6 +18,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/internal/vfs"
@@ -265,6 +266,9 @@ func TestUnitStartIsNotRetriedWhileRunningOutside(t *testing.T) {
 	}
 	h.awaitExit(exitRunsOutsideUnit)
 	h.awaitStatus("^Failed: the queue manager is running")
+	if errno := h.last("ERRNO"); errno != systemd.BusyErrno {
+		t.Errorf("the unit reports ERRNO=%s", errno)
+	}
 	unit, err := os.ReadFile("../../../packaging/systemd/qmgrd@.service")
 	h.must(err)
 	for _, line := range []string{fmt.Sprint("RestartPreventExitStatus=", exitRunsOutsideUnit), "Environment=QMGRD_UNIT=%n"} {

@@ -9,6 +9,7 @@ type Status struct {
 	Listeners []Listener `json:"listeners"`
 	HTTP      string     `json:"http"`
 	Warnings  []string   `json:"warnings,omitempty"` // what should run and does not
+	Awaited   []string   `json:"awaited,omitempty"`  // the warnings that say what holds up a quiesce
 
 	AMQPPorts int `json:"amqpPorts,omitempty"` // the AMQP channels that are listening
 

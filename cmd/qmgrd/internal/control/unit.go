@@ -83,7 +83,7 @@ func startUnit(e *cli.Env, unit *systemd.Unit, f startFlags) error {
 	before := qmdir.StateChanged(dir, qm)
 	// If the previous process has only just ended, systemd still counts the unit as active, and a start does nothing.
 	for range unitAttempts {
-		if err := unit.Start(e.Ctx); err != nil && strings.Contains(err.Error(), qmdir.ErrRunning.Error()) { // from the unit's status text
+		if err := unit.Start(e.Ctx); errors.Is(err, systemd.ErrBusy) {
 			return fmt.Errorf("%w: %s", qmdir.ErrRunning, qm)
 		} else if err != nil {
 			return fmt.Errorf("queue manager %s: %w", qm, err)
@@ -150,11 +150,9 @@ func reportQuiesce(e *cli.Env, dir, qm string) (stop func()) {
 			case <-clock.Real().After(quiesceReportDelay):
 			}
 			st, _ := qmdir.StatusOf(ctx, dir, qm) // the wait reports any error
-			for _, w := range st.Warnings {
-				if strings.HasPrefix(w, daemon.QuiesceWarning) || strings.HasPrefix(w, daemon.ChannelWarning) {
-					fmt.Fprintf(e.Stderr, "%s: %s\n", qm, w)
-					return
-				}
+			if len(st.Awaited) > 0 {
+				fmt.Fprintf(e.Stderr, "%s: %s\n", qm, st.Awaited[0])
+				return
 			}
 		}
 	})

@@ -7,10 +7,11 @@ export const REST = 'ibmmq/rest/v2';
 export const session = { manager: '', user: '', admin: false, canLogOut: false };
 
 export class ApiError extends Error {
-  /** @param {string} message @param {number} status */
-  constructor(message, status) {
+  /** @param {string} message @param {number} status @param {number} [reasonCode] */
+  constructor(message, status, reasonCode) {
     super(message);
     this.status = status;
+    this.reasonCode = reasonCode;
   }
 }
 
@@ -30,7 +31,7 @@ export async function send(method, path, body, type = 'application/json', cancel
   if (response.ok) return response;
   const problem = (await response.json().catch(() => undefined))?.error?.[0];
   if (response.status === 401 && session.canLogOut) location.reload(); // shows the login page
-  throw new ApiError(problem?.message ?? `HTTP status ${response.status}`, response.status);
+  throw new ApiError(problem?.message ?? `HTTP status ${response.status}`, response.status, problem?.reasonCode);
 }
 
 /**

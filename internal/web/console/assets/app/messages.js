@@ -1,5 +1,5 @@
 // The messages of a queue: browsing, searching and selecting.
-import { get } from './api.js';
+import { ApiError, get } from './api.js';
 import { bulkButtons, runBulk } from './bulk.js';
 import { h, update } from './dom.js';
 import { count, number } from './format.js';
@@ -9,10 +9,12 @@ import { badge, bar, button, form, link, searchBox, select, stack, table, timest
 /** @import { Message } from './message.js' */
 
 const MAX_FOUND = 1000;
+const MQRC_GET_INHIBITED = 2016;
 
 /** @param {Error} error @returns {never} */
 function explainInhibited(error) {
-  throw error.message.includes('MQRC_GET_INHIBITED') ? new Error('The messages cannot be browsed while gets are disabled.') : error;
+  const inhibited = error instanceof ApiError && error.reasonCode === MQRC_GET_INHIBITED;
+  throw inhibited ? new Error('The messages cannot be browsed while gets are disabled.') : error;
 }
 
 /** @param {string} queue @param {Message[]} messages */
