@@ -58,11 +58,15 @@ func (w *world) checkRetainedOrder() {
 func (w *world) checkRetainedAgreement() {
 	for _, publisher := range w.nodes {
 		topic := "t/state/" + publisher.name
-		publisher.requireRetained(w.lastAcknowledged(topic))
+		last, held := w.lastAcknowledged(topic), publisher.retainedOn(topic)
+		publisher.requireRetained(last)
+		if last != nil && held != nil && held.id < last.id {
+			continue // the subscribers must not follow it back to a replaced publication
+		}
 		for _, n := range publisher.others() {
 			apart := slices.ContainsFunc(w.nodes, func(o *node) bool { return !o.joined && o.isAbove(n) != o.isAbove(publisher) })
 			if !apart {
-				n.requireRetained(publisher.retainedOn(topic))
+				n.requireRetained(held)
 			}
 		}
 	}
