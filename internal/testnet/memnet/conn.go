@@ -21,6 +21,7 @@ type conn struct {
 	changed         *sync.Cond
 	incoming        []packet
 	err             error
+	abandoned       bool
 	readBy, writeBy time.Time
 }
 
@@ -119,6 +120,7 @@ func (c *conn) fail(err error) {
 // abandon ends the connection without telling the peer.
 func (c *conn) abandon(err error) {
 	c.fail(err)
+	c.abandoned = true
 	c.after(keepAlive, func() { c.peer.fail(syscall.ETIMEDOUT) })
 }
 

@@ -59,6 +59,18 @@ func (n *Network) Reset(at, peer string) {
 	}
 }
 
+// HalfOpen reports whether a connection has broken, and one of its ends does not know yet.
+func (n *Network) HalfOpen() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.conns {
+		if c.peer.abandoned {
+			return true
+		}
+	}
+	return false
+}
+
 // Host is the sockets of one process.
 type Host struct {
 	net  *Network

@@ -42,7 +42,7 @@ func (w *world) settle() {
 
 func (w *world) endPeriodIfSettled() bool {
 	busy := func(n *node) bool { return n.unsettled() != "" }
-	if slices.ContainsFunc(w.nodes, busy) {
+	if w.net.HalfOpen() || slices.ContainsFunc(w.nodes, busy) {
 		return false
 	}
 	time.Sleep(quietTime)
