@@ -41,7 +41,7 @@ func TestTop(t *testing.T) {
 	if top.Name != "QM1" || top.Status != "Running" || top.Conns != 1 || top.Published != 3 || len(top.Queues) < 10 {
 		t.Errorf("%+v", top)
 	}
-	if len(top.ByTopic) != 2 || top.ByTopic[0] != (api.TopTopic{"y", 2}) {
+	if len(top.ByTopic) != 2 || top.ByTopic[0] != (api.TopTopic{Topic: "y", Published: 2}) {
 		t.Errorf("topics %+v", top.ByTopic)
 	}
 	if w := request(s, false, "GET", "/qmgrd/top", "", ""); w.Code != http.StatusForbidden {

@@ -33,7 +33,9 @@ func StandaloneCommand(e *cli.Env) *cobra.Command {
 			if qmdir.NeverJoined(dir, args[0]) {
 				advice = "it is empty, because it never received the group's data. Do not delete the other instances if you need that data"
 			}
-			warn := func(err error) { fmt.Fprintf(e.Stderr, "warning: %v; make sure that %s does not run there\n", err, args[0]) }
+			warn := func(err error) {
+				fmt.Fprintf(e.Stderr, "warning: %v; make sure that %s does not run there\n", err, args[0])
+			}
 			if err := qmdir.Standalone(dir, args[0], warn); err != nil {
 				return err
 			}
