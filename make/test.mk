@@ -45,6 +45,7 @@ test-go: build ## run the Go tests of make test
 SINCE ?= HEAD
 check-changed: build ## vet and test the packages that differ from the commit SINCE, in both tiers
 	$(SEEDED) GO='$(GO)' make/check-changed.sh '$(SINCE)' -p $(TEST_JOBS) -skip '$(PREVIOUS_TESTS)'
+	SIM_COUNT=20 $(GOTEST) -run TestGeneratedHistories ./internal/testnet/sim
 
 # Two guides run Java programs, with the libraries that e2e-package fetches.
 JARS = $(if $(HAVE_JAVA),e2e-package)
