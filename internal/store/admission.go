@@ -52,7 +52,12 @@ func (s *logStore) mayRelieve(err error) bool {
 		return false
 	}
 	shortage, local := errors.AsType[space.Shortage](err)
-	return local && shortage.Needed-s.disk.estimate().Disk().Checkpoint.Needed <= s.disk.estimate().Capacity()
+	if !local {
+		return false
+	}
+	couldFit := func(l space.Ledger) bool { return shortage.Needed-l.Disk().Checkpoint.Needed <= l.Capacity() }
+	// The pinned files that a checkpoint is about to delete count as neither stored nor free, and the estimate may be from that time.
+	return couldFit(s.disk.estimate()) || s.ck.isWorking() || couldFit(s.disk.refresh())
 }
 
 // relieve runs as the committer, between two batches. It reports whether it may have freed space for a refused unit of work.

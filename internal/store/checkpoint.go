@@ -80,6 +80,13 @@ func (c *checkpointer) endAttemptLocked(err error) {
 	c.attempt = make(chan struct{})
 }
 
+// isWorking reports whether a checkpoint is being written, or its files are being freed.
+func (c *checkpointer) isWorking() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.working
+}
+
 // stop ends the background goroutine and waits for it.
 func (c *checkpointer) stop() {
 	c.once.Do(func() { close(c.quit) })
