@@ -64,6 +64,9 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 		return nil
 	}
 	x := e.exchangeWith(from)
+	if u.Part > 0 && (u.Series == 0 || u.Series >= x.receiver.Receipt().Series) {
+		e.levels.Store(from, u.Level)
+	}
 	wasLost := x.receiver.Receipt().Lost
 	snapshot, err := x.receiver.Receive(u, peerProxies{e, ctx, from})
 	if snapshot || u.Series == 0 && x.sender.Backlogged() { // updates may have expired, and that release reports no loss

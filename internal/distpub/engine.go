@@ -53,6 +53,7 @@ type Engine struct {
 	stamps    stamps
 	losses    losses
 	view      atomic.Pointer[view]
+	levels    sync.Map // the int that each pubsub.Peer has announced
 	stop      func()
 
 	wake          chan struct{}

@@ -31,6 +31,7 @@ type exchange struct {
 type received struct {
 	Relation hierarchy.Serial `json:"relation,omitempty"`
 	Updates  proxysub.Receipt `json:"updates,omitzero"`
+	Level    int              `json:"level,omitempty"`
 }
 
 func (e *Engine) exchangeWith(peer pubsub.Peer) *exchange {
@@ -40,11 +41,19 @@ func (e *Engine) exchangeWith(peer pubsub.Peer) *exchange {
 	return e.exchanges[peer]
 }
 
+// levelOf returns the hierarchy.Level that a peer last announced, or 0. It needs no lock.
+func (e *Engine) levelOf(peer pubsub.Peer) int {
+	stored, _ := e.levels.Load(peer)
+	level, _ := stored.(int)
+	return level
+}
+
 func (e *Engine) loadExchanges() error {
 	stored := map[pubsub.Peer]received{}
 	err := loadByMember(e, receivedKey, stored)
 	for peer, r := range stored {
 		e.exchanges[peer] = &exchange{relation: hierarchy.Order{Seen: r.Relation}, receiver: proxysub.NewReceiver(r.Updates)}
+		e.levels.Store(peer, r.Level)
 	}
 	return err
 }
@@ -52,7 +61,7 @@ func (e *Engine) loadExchanges() error {
 // storeReceived records what has been applied, in the unit of work that removes a control message.
 func (e *Engine) storeReceived(d delivery) error {
 	x := e.exchangeWith(d.Sender())
-	value, _ := json.Marshal(received{x.relation.Seen, x.receiver.Stored()}) // numbers always encode
+	value, _ := json.Marshal(received{x.relation.Seen, x.receiver.Stored(), e.levelOf(d.Sender())}) // numbers always encode
 	return d.conn.SetState(store.TableMeta, memberKey(receivedKey, d.Sender()), value)
 }
 
@@ -68,6 +77,7 @@ func (e *Engine) pruneExchanges(ctx context.Context) error {
 			return err
 		}
 		delete(e.exchanges, peer)
+		e.levels.Delete(peer)
 		e.forgetRequest(peer)
 	}
 	return nil

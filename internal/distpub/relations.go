@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
 // relations is the hierarchy state machine with what is needed to drive it.
@@ -199,6 +200,9 @@ func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 // applyRelation handles a relationship message. While relations are frozen only the epoch is followed; the
 // announcement after PSMODE(ENABLED) makes up for the rest.
 func (e *Engine) applyRelation(ctx context.Context, from string, m hierarchy.Message) error {
+	if m.Kind == hierarchy.Join || m.Kind == hierarchy.Accept {
+		e.levels.Store(pubsub.Peer{QMgr: from}, m.Level)
+	}
 	if e.relations.enabled && e.mode() == "ENABLED" {
 		return e.step(ctx, hierarchy.Receive{From: from, Message: m})
 	}

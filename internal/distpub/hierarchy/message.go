@@ -20,6 +20,9 @@ const (
 	Receipt Kind = "receipt" // confirms a serial; only for partners that number their messages
 )
 
+// Level is the set of rules that this release follows. Releases up to 0.6.0 announce none.
+const Level = 2
+
 // maxText bounds the QMID and the reason in a message, in bytes.
 const maxText = 512
 
@@ -32,6 +35,7 @@ type Message struct {
 	QMID      string   `json:"qmid,omitempty"`
 	Ancestors []string `json:"ancestors,omitempty"` // of the sender
 	Reason    string   `json:"reason,omitempty"`
+	Level     int      `json:"level,omitempty"` // in Join and Accept
 }
 
 // Validate checks a message from another queue manager.

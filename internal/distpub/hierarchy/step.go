@@ -82,12 +82,12 @@ func (s *step) send(to string, m Message) {
 
 func (s *step) sendJoin() {
 	if s.Parent.Since != 0 {
-		s.send(s.Parent.Name, Message{Kind: Join, Since: s.Parent.Since, QMID: s.self.QMID})
+		s.send(s.Parent.Name, Message{Kind: Join, Since: s.Parent.Since, QMID: s.self.QMID, Level: Level})
 	}
 }
 
 func (s *step) sendAccept(c Child) {
-	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors})
+	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors, Level: Level})
 }
 
 func (s *step) sendLeave(f Former) {

@@ -27,6 +27,8 @@ type Update struct {
 	// Part numbers the messages of a snapshot from 1. With the Last one, proxies that no part named are removed.
 	Part int  `json:"part,omitempty"`
 	Last bool `json:"last,omitempty"`
+	// Level, in each part, is the sender's hierarchy.Level.
+	Level int `json:"level,omitempty"`
 	// Ask requests the receiver's snapshot in return.
 	Ask bool `json:"ask,omitempty"`
 	// Asked, in the last part, is the latest series that had Ask. It repeats the request in case that series is lost.
@@ -89,7 +91,7 @@ func Snapshot(patterns []pubsub.Pattern, ask bool) []Update {
 		updates = []Update{{}}
 	}
 	for i := range updates {
-		updates[i].Part = i + 1
+		updates[i].Part, updates[i].Level = i+1, hierarchy.Level
 	}
 	last := &updates[len(updates)-1]
 	last.Last, last.Ask = true, ask
