@@ -76,10 +76,12 @@ func TestAMessageOverMAXMSGLTakesNoMemory(t *testing.T) {
 	if out, err := qmgrd(data, nil, "top", "QM1", "--once", "--json", "--interval", "100ms"); !bytes.Contains(out, []byte("TOO_BIG")) {
 		t.Errorf("top does not report the refusals: %s, %v", out, err)
 	}
-	chunked := adminsock.Request{Method: "POST", Path: "/ibmmq/rest/v3/messaging/qmgr/QM1/queue/Q/message",
-		Body: io.MultiReader(bytes.NewReader(body))}
-	if reply := restReply(t, data, chunked); !strings.Contains(reply, "2030") {
-		t.Errorf("a chunked put: %s", reply)
+	for destination, want := range map[string]string{"queue/Q": "2030", "queue/ALIAS": "2030", "topic/t": "2031"} {
+		chunked := adminsock.Request{Method: "POST", Path: "/ibmmq/rest/v3/messaging/qmgr/QM1/" + destination + "/message",
+			Body: io.MultiReader(bytes.NewReader(body))}
+		if reply := restReply(t, data, chunked); !strings.Contains(reply, want) || strings.Contains(reply, `"call"`) {
+			t.Errorf("a chunked put to %s: %s", destination, reply)
+		}
 	}
 	checkGrowth(40)
 }

@@ -50,7 +50,7 @@ func (s *Service) postUndeliverable(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	body, err := s.readMessageBody(r, nil)
+	body, err := s.readMessageBody(r, nil, nil)
 	if err != nil {
 		return err
 	}

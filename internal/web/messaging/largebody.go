@@ -35,8 +35,8 @@ func withHeader(header, body []byte) []byte {
 }
 
 // readMessageBody returns header and then the request's body. A large one is spooled as it arrives, then waits for room in the
-// memory budget, which it holds until the request ends.
-func (s *Service) readMessageBody(r *http.Request, header []byte) ([]byte, error) {
+// memory budget, which it holds until the request ends. checkLength, if not nil, can refuse it before that.
+func (s *Service) readMessageBody(r *http.Request, header []byte, checkLength func(int) error) ([]byte, error) {
 	if n := r.ContentLength; n >= 0 && n <= membudget.Large || n > maxMessage {
 		body, err := exchange.ReadBody(r, maxMessage)
 		return withHeader(header, body), err
@@ -51,9 +51,8 @@ func (s *Service) readMessageBody(r *http.Request, header []byte) ([]byte, error
 	if length > maxMessage {
 		return nil, exchange.Refuse("MQWB9106E", "the body has more than %d bytes", maxMessage)
 	}
-	isRESTPut := r.PathValue("qm") != ""
-	if isRESTPut && s.tooLongToLoad(r.PathValue("q"), "", length) { // a chunked request has not told its length before
-		if err := s.checkLength(r, int64(length)); err != nil {
+	if checkLength != nil {
+		if err := checkLength(arriving.Len()); err != nil {
 			return nil, err
 		}
 	}

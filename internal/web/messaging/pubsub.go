@@ -56,7 +56,7 @@ func (s *Service) postPublication(w http.ResponseWriter, r *http.Request) error 
 		return err
 	}
 	defer x.close()
-	body, err := s.readMessage(r, md)
+	body, err := s.readMessage(r, x, md)
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (s *Service) postMessage(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer x.close()
-	body, err := s.readMessage(r, md)
+	body, err := s.readMessage(r, x, md)
 	if err != nil {
 		return err
 	}

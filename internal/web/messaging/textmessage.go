@@ -99,19 +99,24 @@ func requestProperties(r *http.Request) ([]mqi.Property, error) {
 }
 
 // readMessage returns the message data of a put or publish, and updates md to describe it.
-func (s *Service) readMessage(r *http.Request, md *mqi.MD) ([]byte, error) {
+func (s *Service) readMessage(r *http.Request, x *session, md *mqi.MD) ([]byte, error) {
 	props, err := requestProperties(r)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkLength(r, r.ContentLength); err != nil {
+	if err := s.checkLength(r); err != nil {
 		return nil, err
 	}
 	header, err := mqi.JoinProps(md, nil, props)
 	if err != nil {
 		return nil, err
 	}
-	data, err := s.readMessageBody(r, header)
+	data, err := s.readMessageBody(r, header, func(length int) error { // a chunked request has not told its length before
+		if !s.tooLongToLoad(x.queue, x.target, length) {
+			return nil
+		}
+		return x.refusalOfLength(r.Context(), *md, length)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +127,8 @@ func (s *Service) readMessage(r *http.Request, md *mqi.MD) ([]byte, error) {
 }
 
 // checkLength refuses a message that exceeds MAXMSGL before its body is read.
-func (s *Service) checkLength(r *http.Request, length int64) error {
+func (s *Service) checkLength(r *http.Request) error {
+	length := r.ContentLength
 	if length > maxMessage {
 		return nil // readBody replies with 413
 	}

@@ -1,6 +1,7 @@
 package messaging
 
 import (
+	"context"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -57,20 +58,28 @@ func (p *putter) refuseTooLong(n int) error {
 	if !p.s.tooLongToLoad(p.x.queue, p.x.target, length) {
 		return nil
 	}
+	if err := p.commit(); err != nil { // so that the unit of work holds nothing else
+		return err
+	}
+	refusal := p.x.refusalOfLength(p.r.Context(), *p.md, length)
+	if refusal != nil {
+		_, _ = p.in.Discard(n) // a sender that is still writing could miss the reply
+	}
+	return refusal
+}
+
+// refusalOfLength returns the error of a put of that length, and puts nothing. The session must have no unit of work.
+func (x *session) refusalOfLength(ctx context.Context, md mqi.MD, length int) error {
 	body, err := blankBody(length)
 	if err != nil {
 		return err
 	}
-	if err := p.commit(); err != nil { // so that the unit of work holds nothing else
-		return err
-	}
-	md, pmo := *p.md, mqi.DefaultPMO()
 	md.Format = "" // the zeros have no MQRFH2
+	pmo := mqi.DefaultPMO()
 	pmo.Options = mqi.MQPMO_SYNCPOINT | mqi.MQPMO_FAIL_IF_QUIESCING
-	refusal := p.x.c.Put(p.r.Context(), p.x.h, &md, &pmo, body)
+	refusal := x.c.Put(ctx, x.h, &md, &pmo, body)
 	if refusal == nil || isWarning(refusal) { // MAXMSGL was raised just now
-		return p.x.c.Backout(p.r.Context())
+		return x.c.Backout(ctx)
 	}
-	_, _ = p.in.Discard(n) // a sender that is still writing could miss the reply
 	return refusal
 }
