@@ -15,7 +15,8 @@ const maxRefusal = 1 << 20
 type Refusal struct {
 	Message string `json:"message"`
 	RC      int32  `json:"reasonCode"`
-	Status  int    `json:"-"` // of the HTTP response
+	Call    string `json:"call"` // the MQI call that failed
+	Status  int    `json:"-"`    // of the HTTP response
 }
 
 func (r *Refusal) Error() string { return r.Message }

@@ -381,6 +381,9 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if p.Status == http.StatusUnauthorized {
 		challenge(w, r)
 	}
+	if p.Call != "" && !strings.HasPrefix(r.URL.Path, "/qmgrd/") { // libraries reject members that IBM MQ does not send
+		p.Call = ""
+	}
 	exchange.WriteJSON(w, p.Status, map[string][]*exchange.Problem{"error": {p}})
 }
 

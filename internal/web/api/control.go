@@ -12,7 +12,9 @@ import (
 
 // Status returns the state of the process.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	return fetch[Status](ctx, c, get(StatusPath, nil))
+	status, err := fetch[Status](ctx, c, get(StatusPath, nil))
+	completeStatus(&status)
+	return status, err
 }
 
 // Healthy fails if the process cannot go on.

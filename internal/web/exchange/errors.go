@@ -20,6 +20,7 @@ type Problem struct {
 	Action      string `json:"action"`
 	CC          int32  `json:"completionCode,omitempty"`
 	RC          int32  `json:"reasonCode,omitempty"`
+	Call        string `json:"call,omitempty"` // the MQI call that failed; only on qmgrd's own routes
 
 	Status int `json:"-"` // of the HTTP response
 }
@@ -115,7 +116,7 @@ func ProblemOf(err error) *Problem {
 	if e.Object != "" {
 		what += " of " + e.Object
 	}
-	p = &Problem{Type: "qmgr", MsgID: "MQWB9300E", Status: status, CC: int32(e.CC), RC: int32(e.RC),
+	p = &Problem{Type: "qmgr", MsgID: "MQWB9300E", Status: status, CC: int32(e.CC), RC: int32(e.RC), Call: e.Op,
 		Message:     fmt.Sprintf("MQWB9300E: %s ended with reason %d (%s)", what, e.RC, e.RC.Name()),
 		Explanation: "The queue manager refused the request with an MQ reason code.",
 		Action:      "Look up the reason code with mqrc, or in docs/troubleshooting.md."}

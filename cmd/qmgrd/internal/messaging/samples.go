@@ -3,6 +3,7 @@ package messaging
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -111,11 +112,7 @@ func sampleError(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &r) && r.RC != 0:
-		call, _, ok := strings.Cut(strings.TrimPrefix(r.Message, "MQWB9300E: "), " of ")
-		if !ok {
-			call = "the call"
-		}
-		rc := mqi.RC(r.RC)
+		call, rc := cmp.Or(r.Call, "the call"), mqi.RC(r.RC)
 		repeated := fmt.Sprintf(" ended with reason %d (%s)", rc, rc.Name())
 		detail := strings.NewReplacer("MQWB9300E: "+call+" of ", "", repeated, "").Replace(err.Error())
 		return reasonCode(call, rc, cli.Reword(detail, err))
