@@ -37,6 +37,7 @@ func RequireNotServed(ctx context.Context, c Config, qm, dir, keyPasswordFile st
 		return nil
 	}
 	if !link.Enabled {
+		warn(fmt.Errorf("group %s was not called, because the link is disabled", link.Peer))
 		return nil
 	}
 	s, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
@@ -44,5 +45,5 @@ func RequireNotServed(ctx context.Context, c Config, qm, dir, keyPasswordFile st
 		return err
 	}
 	defer s.Close(store.Preempt, nil)
-	return recovery.RequireIdleSource(ctx, link, s)
+	return recovery.RequireIdleSource(ctx, link, s, warn)
 }

@@ -188,7 +188,7 @@ func (l *Link) open(raw net.Conn, calling bool) {
 func (l *Link) greet(c *connection, calling bool) error {
 	state := l.record.Load()
 	live := state != nil && state.Role == history.Live
-	own := encode(hello{protocolVersion, l.cfg.QueueManager, l.cfg.Name, l.cfg.Peer, l.cfg.Version, store.EntryFormatPatched, l.id, live})
+	own := encode(hello{protocolVersion, l.cfg.QueueManager, l.cfg.Name, l.cfg.Peer, l.cfg.Version, store.EntryFormatPatched, l.id, &live})
 	if calling {
 		if err := c.sendNow(frameHello, own); err != nil {
 			return err

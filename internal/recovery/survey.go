@@ -12,21 +12,29 @@ import (
 )
 
 // RequireIdleSource returns replica.ErrGroupRuns if the other group has a leader, and that group is live or the store of this
-// stopped instance is its copy.
-func RequireIdleSource(ctx context.Context, c Config, s store.Store) error {
+// stopped instance is its copy. It warns if it cannot find that out.
+func RequireIdleSource(ctx context.Context, c Config, s store.Store, warn func(error)) error {
 	own, err := readRecord(s)
 	if err != nil {
 		return err
 	}
+	doubt := fmt.Errorf("no leader of group %s answers", c.Peer)
 	for _, address := range c.Addresses {
 		leader := greetLeader(ctx, c, address)
 		switch {
 		case leader == nil:
 		case !own.IsSource():
 			return fmt.Errorf("this is a copy of group %s, which is running, so %w", c.Peer, replica.ErrGroupRuns)
-		case leader.Live:
+		case leader.Live == nil:
+			doubt = fmt.Errorf("group %s runs version %q, which does not say whether it has taken over", c.Peer, leader.Version)
+		case *leader.Live:
 			return fmt.Errorf("group %s has taken over, so %w", c.Peer, replica.ErrGroupRuns)
+		default:
+			doubt = nil
 		}
+	}
+	if doubt != nil {
+		warn(doubt)
 	}
 	return ctx.Err()
 }

@@ -77,9 +77,9 @@ type hello struct {
 	From         string `json:"from"`
 	To           string `json:"to"`
 	Version      string `json:"version"`
-	Reads        int    `json:"reads"`          // the newest entry format
-	Leader       uint64 `json:"leader"`         // random for each leadership
-	Live         bool   `json:"live,omitempty"` // for a caller that must not send a report
+	Reads        int    `json:"reads"`  // the newest entry format
+	Leader       uint64 `json:"leader"` // random for each leadership
+	Live         *bool  `json:"live"`   // for a caller that must not send a report; absent up to 0.6.0
 }
 
 // report describes a group. Only the first of a connection has the eras.

@@ -479,6 +479,15 @@ func TestStandaloneIsRefusedAfterTheOtherGroupHasTakenOver(t *testing.T) {
 	east.hosts[0].want(20, "group west has taken over", "qmgrd", "standalone", "QM1", "--accept-loss")
 }
 
+func TestStandaloneWarnsOfAGroupThatDoesNotAnswer(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	east, west := startRegions(t)
+	east.kill()
+	west.kill()
+	east.hosts[0].want(0, "warning: no leader of group west answers", "qmgrd", "standalone", "QM1", "--accept-loss")
+}
+
 func TestStandaloneIsRefusedForTheCopyOfARunningGroup(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
