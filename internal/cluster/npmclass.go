@@ -28,6 +28,11 @@ func changes(keyword string) func(old, next *objdef.Def) bool {
 
 // warnOfLostClass warns of each sender that will leave an NPMCLASS(HIGH) queue for a NORMAL one after a command. It refuses nothing.
 func (s *Service) warnOfLostClass(r *executor.Request, old, next *objdef.Def) *attr.Reply {
+	senders := s.view.Load().senders
+	usesHigh := func(d *senderDef) bool { return isHigh(s.definition(objdef.ClassQueue, d.queue())) }
+	if !isHigh(next) && !slices.ContainsFunc(slices.Collect(maps.Values(senders)), usesHigh) {
+		return nil
+	}
 	manager, queues := r.Manager().QmgrDef(), map[string]*objdef.Def{}
 	for _, d := range r.Manager().Definitions("*", objdef.ClassQueue) {
 		if d.Get("USAGE") == "XMITQ" && d.Name != objdef.TemplateOf(d.Kind) {
@@ -43,7 +48,6 @@ func (s *Service) warnOfLostClass(r *executor.Request, old, next *objdef.Def) *a
 		queues[next.Name] = next
 	}
 	byName := slices.SortedFunc(maps.Values(queues), func(a, b *objdef.Def) int { return cmp.Compare(a.Name, b.Name) })
-	senders := s.view.Load().senders
 	for _, name := range slices.Sorted(maps.Keys(senders)) {
 		from := senders[name].queue()
 		if !isHigh(queues[from]) {
