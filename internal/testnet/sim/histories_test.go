@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -85,27 +87,36 @@ func TestGeneratedHistories(t *testing.T) {
 		t.Skip("set SIM_COUNT to run generated histories with the race detector or the lock checks")
 	}
 	from, count, faults := setting(t, "SIM_FROM", 0), setting(t, "SIM_COUNT", 3), toleratedFaults(t)
-	toShrink := setting(t, "SIM_SHRINK", 3)
+	var toShrink atomic.Int64
+	toShrink.Store(int64(setting(t, "SIM_SHRINK", 3)))
+	var mu sync.Mutex
 	seeds := map[string][]uint64{} // by rare state, excuse and known fault
+	t.Cleanup(func() { reportCoverage(t, seeds, count) })
 	for seed := from; seed < from+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
 			p := generate(seed)
 			w := p.run(t)
 			failures, used := w.judge(faults)
+			mu.Lock()
 			for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(used)), maps.Keys(w.reached)) {
 				seeds[name] = append(seeds[name], seed)
 			}
+			mu.Unlock()
 			if len(failures) == 0 {
 				return
 			}
-			report := w.report(failures)
-			if toShrink > 0 {
-				toShrink--
+			report, left := w.report(failures), toShrink.Add(-1)
+			if left >= 0 {
 				report += shrunkReport(t, p, failures[0], faults)
 			}
 			t.Errorf("make crash-sim SIM_FROM=%d SIM_COUNT=1: %s", seed, report)
 		})
 	}
+}
+
+// reportCoverage logs what the histories reached. A long run must reach each rare state.
+func reportCoverage(t *testing.T, seeds map[string][]uint64, count uint64) {
 	for _, name := range slices.Sorted(maps.Keys(seeds)) {
 		t.Logf("%5d histories, such as %v: %s", len(seeds[name]), seeds[name][:min(len(seeds[name]), 4)], name)
 	}

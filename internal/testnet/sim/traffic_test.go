@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -193,12 +194,12 @@ func (p *process) noteOutcome(err error, unit ...*message) {
 	})
 }
 
-var numbered = regexp.MustCompile(`#(\d+)#\.*\x00*$`)
+var numbered = regexp.MustCompile(`#(\d+)#$`)
 
 // identify returns the message whose number ends one of the texts, or nil.
 func (w *world) identify(texts ...[]byte) (m *message) {
 	for _, text := range texts {
-		if found := numbered.FindSubmatch(text); found != nil {
+		if found := numbered.FindSubmatch(bytes.TrimRight(text, ".\x00")); found != nil {
 			w.locked(func() { m = w.messages[must(strconv.Atoi(string(found[1])))] })
 			break
 		}
