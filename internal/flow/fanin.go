@@ -42,10 +42,28 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 	f.account(w, outcome)
 	if outcome.Result == aggr.Completed {
 		w.persistent = w.persistent || outcome.Persistent()
-		w.consumed(f.timeoutQueue(), outcome.Replies[:len(outcome.Replies)-1]...)
+		f.consumed(w, outcome.Replies[:len(outcome.Replies)-1])
 		a.root = outcomeMessage(outcome)
 	}
 	return w.propagate(f.node, resultTerminals[outcome.Result], a.withRequest(outcome.Caller))
+}
+
+// consumed notes stored replies that the invocation has taken.
+func (f *fanIn) consumed(w *worker, replies []aggr.Reply) {
+	if w.transactional {
+		return
+	}
+	for _, r := range replies {
+		w.consumed(f.timeoutQueue(), f.withSource(r))
+	}
+}
+
+// withSource gives a reply the node's first input queue, unless its record names one. Persistent records do not.
+func (f *fanIn) withSource(r aggr.Reply) aggr.Reply {
+	if inputs := f.backlog.inputs; r.Source == "" && len(inputs) > 0 {
+		r.Source = inputs[0].queue.name
+	}
+	return r
 }
 
 func (f *fanIn) handleControl(w *worker, a assembly) error {

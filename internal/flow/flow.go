@@ -143,6 +143,7 @@ func (f *flow) spawn(owner *node, role string, serve func(*worker)) bool {
 	f.lastThread++
 	w := &worker{flow: f, owner: owner, role: role, number: f.lastThread,
 		session: f.engine.newSession(f.abort, f.graph.Name), side: f.engine.newSession(f.abort, f.graph.Name)}
+	w.holder = f.internalSession()
 	w.releaseMemory()
 	w.session.user, w.session.waitsFor = f.user, f.waitsFor
 	w.session.tx.AwaitPrepared = w.awaitPrepared
@@ -154,12 +155,20 @@ func (f *flow) spawn(owner *node, role string, serve func(*worker)) bool {
 		serve(w)
 		w.session.close()
 		w.side.close()
+		w.holder.close()
 		w.sendReplies(false)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.workers = slices.DeleteFunc(f.workers, func(other *worker) bool { return other == w })
 	})
 	return true
+}
+
+// internalSession returns a session that works even while the flow or the queue manager is being stopped.
+func (f *flow) internalSession() *session {
+	s := f.engine.newSession(context.WithoutCancel(f.abort), f.graph.Name)
+	s.internal = true
+	return s
 }
 
 // logf logs an event of a node. A flood of events with one format is summarised.

@@ -91,6 +91,7 @@ func (in *input) addThread(role string) {
 type reader struct {
 	*input
 	worker   *worker
+	source   sourceQueue
 	inGroup  bool // the handle is inside a message group, so the thread must stay for the rest
 	failures int  // consecutive failures that retrying at once cannot cure
 }

@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -176,6 +177,13 @@ func (s *session) close() {
 
 // sideline puts a poison message on the backout queue of its source queue, or else on the dead-letter queue.
 func (s *session) sideline(source string, md mqi.MD, data []byte) (destination string, err error) {
+	return s.sidelineReply(source, aggr.Reply{MD: md, Data: data})
+}
+
+// sidelineReply is sideline for a message that may come from a storage queue. Its dead letter names its input queue, because
+// no flow would read a message that is retried to a storage queue.
+func (s *session) sidelineReply(source string, r aggr.Reply) (destination string, err error) {
+	md, data, origin := r.MD, r.Data, mover.Destination{Queue: cmp.Or(r.Source, source)}
 	if queue := s.engine.queueAttr(source, "BOQNAME"); queue != "" && queue != source {
 		if err = mover.Put1(s.ctx, s.conn, mover.Destination{Queue: queue}, md, data, mover.PutOptions{}); err == nil {
 			return queue, nil
@@ -189,7 +197,7 @@ func (s *session) sideline(source string, md mqi.MD, data []byte) (destination s
 		return "", errors.Join(err, errors.New("the message is already on the dead-letter queue"))
 	}
 	md.Report &^= mqi.MQRO_DISCARD_MSG // the message was delivered; only its processing failed
-	poison := mover.Undelivered{MD: md, Data: data, To: mover.Destination{Queue: source}, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED}
+	poison := mover.Undelivered{MD: md, Data: data, To: origin, Reason: mqi.MQRC_BACKOUT_THRESHOLD_REACHED}
 	if _, deadErr := mover.DeadLetter(s.ctx, s.conn, poison); deadErr != nil {
 		return "", errors.Join(err, deadErr)
 	}

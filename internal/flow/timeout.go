@@ -84,7 +84,7 @@ func (f *fanIn) deliver(w *worker, outcome *aggr.Outcome, earlier error) error {
 	if err != nil {
 		return err
 	}
-	w.consumed(w.source, outcome.Replies...)
+	f.consumed(w, outcome.Replies)
 	a := newAssembly(outcomeMessage(outcome)).withRequest(outcome.Caller)
 	if earlier != nil {
 		w.environment = environment
@@ -129,7 +129,7 @@ func (f *fanIn) isPoison(o *aggr.Outcome) bool {
 // If it cannot, it backs out and returns nil.
 func (f *fanIn) sideline(w *worker, consume event) *aggr.Outcome {
 	w.session.tx.OnReply = func(r *aggr.Reply) error {
-		_, err := w.session.sideline(f.timeoutQueue(), r.MD, r.Data)
+		_, err := w.session.sidelineReply(f.timeoutQueue(), f.withSource(*r))
 		r.Data = nil
 		return err
 	}

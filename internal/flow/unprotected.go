@@ -2,7 +2,6 @@ package flow
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 
 	"github.com/rs/zerolog"
@@ -10,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -54,26 +54,65 @@ func (m *unprotected) survivesOn(e *Engine, queue string) bool {
 
 // holdGet leaves the nontransactional get of an NPMCLASS(HIGH) message uncommitted, apart from the flow's unit of work. A stop
 // can then return the message to its place, even if the queue is full. Persistent and shared messages are not held, because
-// a crash would deliver them again.
+// a crash would deliver them again. A second connection holds the get, because STOP CONN would do the same.
 func (r *reader) holdGet(g *getRequest) {
 	w, m := r.worker, unprotectedOf(g)
 	if m.Persistent() || r.node.Get("TRANMODE") == "YES" || r.node.Yes("BROWSE") || r.node.Yes("COMITGRP") {
 		return
 	}
-	if w.survivesStop(m) && !r.flow.engine.isShared(m.source) {
-		w.heldGet, _ = w.session.conn.Detach() // after an error, the commit of the get fails too
+	if !r.source.isPrivateAndHigh(r.flow.engine, m.source) || w.holder.connect() != nil {
+		return
 	}
+	get, err := w.session.conn.Detach()
+	if err != nil { // the commit of the get fails too
+		return
+	}
+	w.heldGet, err = w.holder.conn.Adopt(get)
+	if err != nil {
+		w.holder.close()
+		_ = w.session.conn.Attach(get) // after an error, the commit of the get fails too
+	}
+}
+
+// sourceQueue remembers a thread's input queue until its definition changes.
+type sourceQueue struct {
+	object         *qmgr.Object
+	def            *objdef.Def
+	privateAndHigh bool
+}
+
+func (q *sourceQueue) isPrivateAndHigh(e *Engine, name string) bool {
+	if q.def != nil && q.def.Name == name && q.object.Def() == q.def {
+		return q.privateAndHigh
+	}
+	*q = sourceQueue{object: e.qm.Lookup(objdef.ClassQueue, name)}
+	if q.object != nil {
+		q.def = q.object.Def()
+	}
+	q.privateAndHigh = q.def != nil && q.def.Get("NPMCLASS") == "HIGH" && !qmgr.IsShared(q.def)
+	return q.privateAndHigh
 }
 
 // endHeldGet commits or withdraws the held get, if there is one.
 func (w *worker) endHeldGet(end func(*qmgr.Conn, ...*qmgr.Detached) error) {
 	held := w.heldGet
 	w.heldGet = nil
-	if held == nil || w.session.conn == nil { // the end of a connection backs it out
+	if held == nil {
 		return
 	}
-	if err := end(w.session.conn, held); err != nil {
-		w.flow.reportError(w.owner, err)
+	if err := end(w.holder.conn, held); err != nil {
+		w.holder.close()
+		w.flow.reportError(w.owner, fmt.Errorf("a message has returned to %s, so its outputs may be repeated: %w", w.source, err))
+	}
+}
+
+// heldGetIsUndone reports whether STOP CONN has ended the holder too. endHeldGet warns of that.
+func (w *worker) heldGetIsUndone() bool {
+	select {
+	case <-w.holder.conn.Done():
+		return true
+	default:
+		return false
 	}
 }
 
@@ -96,10 +135,10 @@ func (w *worker) dispose(cause error, interrupted bool) {
 // keep saves a message if it must survive, and reports whether it did.
 func (w *worker) keep(m unprotected, interrupted bool) bool {
 	switch {
-	case m.held && w.session.conn == nil:
-		return true
 	case w.endedByStop() && w.survivesStop(m):
 		return w.keepOverStop(m)
+	case m.held && w.session.conn == nil: // STOP CONN
+		return w.heldGetIsUndone() || w.rescue(m)
 	}
 	return interrupted && m.Persistent() && w.rescue(m)
 }
@@ -132,20 +171,25 @@ func (m *unprotected) sidelineOverStop(s *session) (queue string, err error) {
 
 // rescue moves a message to the backout or dead-letter queue.
 func (w *worker) rescue(m unprotected) bool {
-	return w.save(m, func(s *session) (string, error) { return s.sideline(m.source, m.MD, m.Data) })
+	return w.save(m, func(s *session) (string, error) { return s.sidelineReply(m.source, m.Reply) })
 }
 
 // save commits the put of a message on a connection of its own, even while the flow is being stopped.
 func (w *worker) save(m unprotected, put func(*session) (queue string, err error)) bool {
-	s := w.flow.engine.newSession(context.WithoutCancel(w.flow.abort), w.flow.graph.Name)
-	s.internal = true
+	s := w.flow.internalSession()
 	defer s.close()
 	if s.connect() != nil {
 		return false
 	}
 	queue, err := put(s)
-	if err == nil {
-		err = s.commit()
+	if err != nil {
+		return false
+	}
+	err = s.commit()
+	if mover.Reason(err) == mqi.MQRC_CALL_INTERRUPTED { // another put could double it
+		w.flow.logf(zerolog.ErrorLevel, w.owner, "message %X could not be processed; check whether it has reached %s: %v",
+			m.MD.MsgID[:], queue, err)
+		return true
 	}
 	if err != nil {
 		return false

@@ -1,9 +1,14 @@
 package flow_test
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/dlq"
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
 func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {
@@ -85,6 +90,40 @@ func TestHighMessagesStayNontransactional(t *testing.T) {
 		r.mqsc("STOP FLOW(F)")
 		r.want("R.A", "once")
 		r.equal("kept", r.depth("F.IN")+r.depth("BO"), 0)
+	})
+}
+
+func TestStopConnRepeatsNoOutputOfAHighMessage(t *testing.T) {
+	scenario(t, "the message is set aside", func(r *rig) {
+		r.flow("F", "IN MQINPUT QNAME(F.IN) TRANMODE(AUTO); COPY MQOUTPUT QNAME(R.A); G "+gate+"; IN > COPY > G")
+		r.put("GATE", "open")
+		r.put("F.IN", "before the ALTER", nonpersistent)
+		r.makeHigh("F.IN")
+		r.put("F.IN", "once", nonpersistent)
+		reader := r.mqsc("DISPLAY CONN(*) TYPE(HANDLE) WHERE(OBJNAME EQ GATE)")
+		r.mqsc("STOP" + regexp.MustCompile(` CONN\(\w+\)`).FindString(reader))
+		r.pass(10)
+		r.want("R.A", "before the ALTER", "once")
+		r.want("BO", "once")
+		r.want("F.IN")
+	})
+}
+
+func TestDeadLetterOfAStoredReplyNamesItsInputQueue(t *testing.T) {
+	scenario(t, "after a failing timeout", func(r *rig) {
+		r.pair(30, 0, "BOOM THROW; TMOQ > BOOM")
+		r.start()
+		r.reply("A")
+		r.pass(200)
+		h, err := r.conn.Open(r.Context(), mover.Destination{Queue: "DLQ"}.Descriptor(),
+			mqi.MQOO_INPUT_SHARED|mqi.MQOO_BROWSE|mqi.MQOO_SAVE_ALL_CONTEXT)
+		r.check(err)
+		_, err = mover.Get(r.Context(), r.conn, h, mover.Request{Options: mqi.MQGMO_BROWSE_NEXT})
+		r.check(err)
+		r.check(dlq.Retry(r.Context(), r.conn, h))
+		r.pass(0)
+		r.want("O.UNK", replyBody("A"))
+		r.finished()
 	})
 }
 

@@ -29,6 +29,7 @@ type worker struct {
 	number    int64
 	session   *session
 	side      *session                  // commits aggregation state for nontransactional messages
+	holder    *session                  // holds heldGet
 	busySince atomic.Pointer[time.Time] // nil while idle
 	messages  atomic.Int64
 

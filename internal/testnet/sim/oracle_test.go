@@ -208,8 +208,7 @@ func (w *world) checkDeadLetter(n *node, letter *mover.Message) (retry bool) {
 		w.firstRetry[key] = time.Now()
 	}
 	mayHaveArrived := header.Reason == mqi.MQRC_NO_SUBSCRIPTION || header.Reason == mqi.MQRC_LOOPING_PUBLICATION
-	aggregationEnded := header.DestQName == "SYSTEM.BROKER.AGGR.TIMEOUT"
-	return !mayHaveArrived && !aggregationEnded && time.Since(w.firstRetry[key]) < settleLimit/3
+	return !mayHaveArrived && time.Since(w.firstRetry[key]) < settleLimit/3
 }
 
 func (w *world) checkLogEntry(n *node, entry string) {
