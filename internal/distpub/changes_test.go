@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -178,7 +177,11 @@ func TestPublicationOverAnEndedRelationIsDeadLettered(t *testing.T) {
 		child.stopChannel("CHILD.F1")
 		child.MQSC("ALTER QMGR PARENT(' ')")
 		child.WaitFor("DISPLAY QLOCAL(F1) WHERE(CURDEPTH GT 0)", "QUEUE(F1)") // the request to leave
-		time.Sleep(5 * time.Millisecond)                                      // epochs are in milliseconds
+		f1.publish("N/verify", "in time")
+		child.expect("VERIFY", "in time")
+		other := start(t, "OTHER")
+		connect(f1, other)
+		other.join(f1) // which starts a later epoch
 		f1.publish("N/verify", "late")
 		child.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION)
 		child.WaitLog("AMQ5882E", "after the relation ended")

@@ -67,6 +67,9 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 	if u.Part > 0 && (u.Series == 0 || u.Series >= x.receiver.Receipt().Series) {
 		e.levels.Store(from, u.Level)
 	}
+	if err := e.followEpoch(ctx, from, u.Epoch); err != nil {
+		return err
+	}
 	wasLost := x.receiver.Receipt().Lost
 	snapshot, err := x.receiver.Receive(u, peerProxies{e, ctx, from})
 	if snapshot || u.Series == 0 && x.sender.Backlogged() { // updates may have expired, and that release reports no loss
@@ -82,6 +85,21 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 	x.sender.Heard(u, e.m.Clock().Now())
 	x.receiptDue = x.receiptDue || u.Series != 0
 	return err
+}
+
+// followEpoch adopts the epoch of a peer's update. Only a topic host passes it on within the cluster, because otherwise the
+// sender tells every member itself.
+func (e *Engine) followEpoch(ctx context.Context, from pubsub.Peer, epoch hierarchy.Epoch) error {
+	if epoch <= e.relations.state.Epoch {
+		return nil
+	}
+	isHost := len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
+	for peer, l := range e.links {
+		if peer == from || peer.Cluster == from.Cluster && !isHost {
+			l.epoch = epoch
+		}
+	}
+	return e.step(ctx, hierarchy.Observe(epoch))
 }
 
 func (e *Engine) receiveReceipt(from pubsub.Peer, r proxysub.Receipt) {

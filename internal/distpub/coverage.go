@@ -82,7 +82,7 @@ func storeByMember[M ~map[pubsub.Peer]T, T any](ctx context.Context, e *Engine, 
 
 // setEpoch notes that a member may want earlier publications for a child that has since moved.
 func (e *Engine) setEpoch(ctx context.Context, member pubsub.Peer, epoch hierarchy.Epoch) error {
-	if epoch == e.clusters.epochs[member] {
+	if member.Cluster == "" || epoch == e.clusters.epochs[member] {
 		return nil
 	}
 	return storeByMember(ctx, e, epochKey, &e.clusters.epochs, member, epoch, epoch != 0)

@@ -87,15 +87,17 @@ type Engine struct {
 
 // view is an immutable snapshot of the topology, read by publishers without a lock.
 type view struct {
-	state       hierarchy.State
-	provisional bool // the stored state is unreadable: the neighbors are those that have proxy subscriptions here
-	neighbors   map[string]hierarchy.Epoch
-	topics      *topicroute.Table
-	peers       []pubsub.Peer
-	linked      map[pubsub.Peer]bool // the same, for lookups
-	coverage    coverage
-	epochs      map[pubsub.Peer]hierarchy.Epoch
-	awaited     sync.Map // members that logAwaited has named
+	state        hierarchy.State
+	provisional  bool // the stored state is unreadable: the neighbors are those that have proxy subscriptions here
+	neighbors    map[string]hierarchy.Epoch
+	topics       *topicroute.Table
+	peers        []pubsub.Peer
+	linked       map[pubsub.Peer]bool // the same, for lookups
+	coverage     coverage
+	epochs       map[pubsub.Peer]hierarchy.Epoch
+	olderMembers bool      // a peer in a cluster runs a release that shares no epochs
+	rerouted     time.Time // when the routes last changed
+	awaited      sync.Map  // members that logAwaited has named
 }
 
 // New creates an engine and adds it to the options of a queue manager. dir may be nil; otherwise its component must

@@ -48,12 +48,20 @@ func (e *Engine) levelOf(peer pubsub.Peer) int {
 	return level
 }
 
+// isOlder reports whether a peer is known to run a release up to 0.6.0.
+func (e *Engine) isOlder(peer pubsub.Peer) bool {
+	_, announced := e.levels.Load(peer)
+	return announced && e.levelOf(peer) < hierarchy.Level
+}
+
 func (e *Engine) loadExchanges() error {
 	stored := map[pubsub.Peer]received{}
 	err := loadByMember(e, receivedKey, stored)
 	for peer, r := range stored {
 		e.exchanges[peer] = &exchange{relation: hierarchy.Order{Seen: r.Relation}, receiver: proxysub.NewReceiver(r.Updates)}
-		e.levels.Store(peer, r.Level)
+		if r.Level != 0 || r.Updates.Series != 0 {
+			e.levels.Store(peer, r.Level)
+		}
 	}
 	return err
 }

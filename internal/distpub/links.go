@@ -21,6 +21,7 @@ type link struct {
 	sent       map[pubsub.Pattern]bool // the proxy subscriptions at the peer; nil while a snapshot is due
 	asked      bool                    // the peer's snapshot has been requested
 	waiting    map[pubsub.Pattern]bool // changes that wait until the peer has confirmed earlier ones
+	epoch      hierarchy.Epoch         // the latest that a cluster member has been told
 
 	restarted *proxysub.ReplayRequest // asks for what the last stop has lost, until that is confirmed
 	served    proxysub.ReplayRequest  // the peer's last request
@@ -61,6 +62,12 @@ func (e *Engine) updateView() {
 		if v.peers, v.linked[peer] = append(v.peers, peer), true; e.links[peer] == nil {
 			e.links[peer] = e.newLink(peer, generation)
 		}
+		v.olderMembers = v.olderMembers || peer.Cluster != "" && e.isOlder(peer)
+	}
+	old := e.view.Load()
+	v.rerouted = old.rerouted
+	if v.state.Epoch != old.state.Epoch {
+		v.rerouted = e.m.Clock().Now()
 	}
 	e.view.Store(v)
 }
@@ -137,6 +144,9 @@ func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bo
 	if peer.Cluster == "" {
 		delete(e.relations.outbox, peer.QMgr)
 	}
+	if len(updates) > 0 {
+		e.links[peer].epoch = e.relations.state.Epoch
+	}
 	sent()
 	return nil
 }
@@ -153,7 +163,11 @@ func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) (updates 
 		updates = sender.Check(now)
 	}
 	switch {
-	case backlogged && len(updates) == 0, l.sent != nil && len(l.waiting) == 0:
+	case backlogged && len(updates) == 0:
+		return nil, func() {}
+	case l.sent != nil && len(l.waiting) == 0 && peer.Cluster != "" && l.epoch < e.relations.state.Epoch:
+		return append(updates, sender.Number([]proxysub.Update{{}}, now)...), func() {} // every update carries the epoch
+	case l.sent != nil && len(l.waiting) == 0:
 		return updates, func() {}
 	case l.sent != nil:
 		e.mu.Lock()
@@ -198,7 +212,7 @@ func (e *Engine) send(ctx context.Context, out []outgoing) error {
 	err := e.transact(ctx, func(c *qmgr.Conn) error {
 		for _, o := range out {
 			o.message.From = e.m.Name()
-			if o.message.Cluster != "" && o.message.Update != nil {
+			if o.message.Update != nil {
 				o.message.Update.Epoch = e.relations.state.Epoch
 			}
 			expiry := int32(mqi.MQEI_UNLIMITED)

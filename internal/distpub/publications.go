@@ -59,7 +59,7 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 		return malformed(err)
 	}
 	r := routing{e: e, from: d.Sender(), in: *d.Publication, published: hierarchy.Epoch(publication.PutMillis())}
-	r.in.Path = append(r.in.Path, d.From)
+	r.in.Path, r.replay = append(r.in.Path, d.From), r.published == 0
 	admitted, err := e.admit(ctx, d, &r)
 	if admitted && r.in.Relay && e.optedOut(publication.Topic) {
 		err = rejection{errors.New("this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on"), mqi.MQRC_PUBLICATION_FAILURE}
@@ -91,9 +91,12 @@ func (e *Engine) optedOut(topic string) bool {
 
 // admit reports whether a received publication is to be delivered. Without an error, false means to discard it.
 func (e *Engine) admit(ctx context.Context, d delivery, r *routing) (_ bool, err error) {
+	if err := e.observe(ctx, d); err != nil {
+		return false, err
+	}
 	if d.Cluster == "" {
 		// This comes first: a publication that returns over an ended relation is no sign of a loop.
-		if admitted, err := e.admitFromHierarchy(ctx, d); !admitted {
+		if admitted, err := e.admitFromHierarchy(d, r.replay); !admitted {
 			return false, err
 		}
 	} else if r.members, err = e.admitFromCluster(d); err != nil {
@@ -120,15 +123,24 @@ func (e *Engine) admitFromCluster(d delivery) (members []directory.Member, err e
 	return members, err
 }
 
-func (e *Engine) admitFromHierarchy(ctx context.Context, d delivery) (bool, error) {
-	from, epoch := d.From, d.Publication.Epoch
-	if epoch > e.view.Load().state.Epoch { // no change of parent may come between judging the epoch and recording it
-		e.turn.Lock()
-		defer e.turn.Unlock()
-	}
+// observe adopts the epoch of a publication before it is judged, so that no later change of parent affects that epoch.
+func (e *Engine) observe(ctx context.Context, d delivery) error {
 	v := e.view.Load()
-	switch admission := v.state.AdmitAt(from, epoch, d.Publication.At); {
-	case admission == hierarchy.Early, admission != hierarchy.Admitted && d.Publication.Spare && !v.provisional:
+	if d.Publication.Epoch <= v.state.Epoch || !v.linked[d.Sender()] && !v.state.Knows(d.From) {
+		return nil
+	}
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	return e.step(ctx, hierarchy.Observe(d.Publication.Epoch))
+}
+
+func (e *Engine) admitFromHierarchy(d delivery, replay bool) (bool, error) {
+	from, v := d.From, e.view.Load()
+	_, current := v.neighbors[from]
+	switch admission := v.state.Admit(from, d.Publication.RouteEpoch(), d.Publication.Down); {
+	case admission == hierarchy.Admitted, v.provisional, replay && current:
+		return true, nil
+	case admission == hierarchy.Redundant, d.Publication.Spare, replay && admission == hierarchy.Superseded:
 		d.conn.DiscardOnCommit(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: from})
 		return false, nil
 	case admission == hierarchy.Superseded && d.md.Persistence == mqi.MQPER_PERSISTENT:
@@ -137,11 +149,7 @@ func (e *Engine) admitFromHierarchy(ctx context.Context, d delivery) (bool, erro
 		d.conn.DiscardOnCommit(discard.Event{Reason: discard.RelationEnded, Count: 1, Object: from})
 		e.log.logf(zerolog.WarnLevel, msgDiscarded, from, "a publication from %s is discarded, because it was published after the relation ended", from)
 		return false, nil
-	case admission == hierarchy.Unrelated && !v.provisional:
-		return false, rejection{fmt.Errorf("%[1]s is neither parent nor child; run REFRESH QMGR TYPE(PROXYSUB) on %[1]s", from), mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
-	case epoch > v.state.Epoch:
-		err := e.step(ctx, hierarchy.Observe(epoch))
-		return err == nil, err
 	}
-	return true, nil
+	return false, rejection{fmt.Errorf("%[1]s is neither parent nor child; run REFRESH QMGR TYPE(PROXYSUB) on %[1]s", from),
+		mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
 }

@@ -3,6 +3,7 @@ package distpub
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
@@ -11,6 +12,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
+// rematchTime is how long after a change of routes the proxy subscriptions are matched again. The caller matches them before the
+// view is read, and may have missed those of the new route.
+const rematchTime = 10 * time.Second
+
 // routing decides where one publication goes: at most one copy to each queue manager, and none to the sender.
 type routing struct {
 	e         *Engine
@@ -18,6 +23,7 @@ type routing struct {
 	in        proxysub.Publication // its path includes the sender
 	members   []directory.Member   // of the sender's cluster, when the publication was admitted
 	published hierarchy.Epoch      // 0 for now
+	replay    bool                 // it was sent from the retained publications, and takes the current routes
 	dry       bool                 // nothing is sent, so nothing may change
 
 	v      *view
@@ -27,12 +33,30 @@ type routing struct {
 // route is a qmgr.ForwardFunc.
 func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	r.v = r.e.view.Load()
-	if r.from == proxysub.Local || r.from.Cluster != "" { // it enters the hierarchy here
+	if !r.keepsEpoch() {
 		r.in.Epoch = r.v.state.Epoch
+	}
+	if r.replay {
+		r.in.At = 0
+	}
+	if r.e.m.Clock().Now().Sub(r.v.rerouted) < rematchTime {
+		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
 	}
 	r.throughCluster(topic, interested)
 	r.throughHierarchy(interested)
 	return r.copies
+}
+
+// keepsEpoch reports whether the publication has arrived with an epoch that is valid here.
+func (r *routing) keepsEpoch() bool {
+	switch {
+	case r.from == proxysub.Local, r.replay:
+		return false
+	case r.from.Cluster == "":
+		return true
+	}
+	fromNewMember := r.in.Relay && r.in.Epoch == 0
+	return r.in.At == 0 && !r.v.olderMembers && !fromNewMember
 }
 
 // Preview implements qmgr.Distributor.
@@ -56,6 +80,7 @@ func (e *Engine) Preview(topic string, interested []pubsub.Peer, arrived []byte)
 func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
 	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f qmgr.Forward) bool { return f.QMgr == to.QMgr }) {
 		p.Path, p.Epoch, p.At = r.in.Path, r.in.Epoch, r.in.At
+		p.Down = to.Cluster == "" && !r.v.provisional && to.QMgr != r.v.state.Owner(p.RouteEpoch())
 		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, Publication: &p}
 		r.copies = append(r.copies, qmgr.Forward{Peer: to, Header: m.Encode(), Optional: p.Spare})
 	}
@@ -63,7 +88,7 @@ func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
 
 func (r *routing) throughCluster(topic string, interested []pubsub.Peer) {
 	t, viaHost := r.v.topics.Find(topic)
-	if t != nil && r.in.At == 0 {
+	if t != nil && r.in.At == 0 && r.v.olderMembers {
 		r.in.At = max(r.in.Epoch, cmp.Or(r.published, r.e.now())-1) // before a change in the same millisecond
 	}
 	switch {
@@ -117,7 +142,7 @@ func (r *routing) toAll(cluster string, members []directory.Member) {
 
 func (r *routing) toInterested(cluster string, interested []pubsub.Peer) {
 	for peer, epoch := range r.v.epochs {
-		if r.in.At < epoch {
+		if r.in.RouteEpoch() < epoch {
 			interested = append(slices.Clip(interested), peer)
 		}
 	}
@@ -129,11 +154,12 @@ func (r *routing) toInterested(cluster string, interested []pubsub.Peer) {
 }
 
 func (r *routing) throughHierarchy(interested []pubsub.Peer) {
-	epoch := cmp.Or(r.in.At, r.in.Epoch)
+	epoch := r.in.RouteEpoch()
 	for _, peer := range interested {
 		since, related := r.v.neighbors[peer.QMgr]
-		if related && peer.Cluster == "" && since <= max(epoch, r.in.Epoch) && !r.v.state.Replaces(peer.QMgr, epoch) {
-			r.add(peer, proxysub.Publication{})
+		if related && peer.Cluster == "" && r.v.state.Carries(peer.QMgr, epoch) {
+			// An older release would dead-letter a copy from before the relation, but counts and discards a spare one.
+			r.add(peer, proxysub.Publication{Spare: max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level})
 		}
 	}
 	if epoch >= r.v.state.Epoch {

@@ -33,7 +33,7 @@ func decodeState(data []byte) (*hierarchy.State, error) {
 	if json.Unmarshal(data, &stored) != nil || stored.Version != stateVersion || !stored.Epoch.Valid() {
 		return nil, mqi.Wrap("MQGET", stateQueue, mqi.MQRC_FORMAT_ERROR, errors.New("its message is not a hierarchy state of version 1"))
 	}
-	return &stored.State, nil
+	return new(stored.WithOwners()), nil
 }
 
 // stateCopy is the entry that keeps the relations if the state queue is cleared, deleted or damaged.
@@ -97,6 +97,7 @@ func (e *Engine) recoverState() {
 			s.Children = append(s.Children, hierarchy.Child{Name: peer.QMgr, Since: 1})
 		}
 	}
+	*s = s.WithOwners()
 	if names := slices.Sorted(maps.Keys(s.Neighbors())); len(names) > 0 {
 		e.log.logf(zerolog.WarnLevel, msgStateLost, stateQueue, "the state on %s was lost. The relations to %.500s and their proxy subscriptions "+
 			"are kept. To end one, use RESET QMGR TYPE(PUBSUB)", stateQueue, strings.Join(names, ", "))

@@ -14,6 +14,7 @@ type packet struct {
 	message  Message
 	id       int
 	epoch    Epoch
+	down     bool
 }
 
 // network floods publications through simulated queue managers. Between two of them, messages keep their order, and so
@@ -25,6 +26,9 @@ type network struct {
 	states  map[string]State
 	packets []packet
 	seen    map[int][]string
+	// overlapping changes can put a former descendant above a queue manager before it has heard that it is none. The manual
+	// states that limit.
+	overlapping bool
 }
 
 func newNetwork(t *testing.T, seed uint64) *network {
@@ -51,16 +55,26 @@ func (n *network) publish(name string) int {
 
 func (n *network) flood(p packet) {
 	if slices.Contains(n.seen[p.id], p.to) {
+		if n.overlapping && n.loopsIn(p.epoch, p.to) {
+			return
+		}
 		n.t.Fatalf("%s received publication %d twice", p.to, p.id)
 	}
 	n.seen[p.id] = append(n.seen[p.id], p.to)
 	state := n.states[p.to]
-	neighbors := state.Neighbors()
-	for _, r := range state.Relations() {
-		if r.Status == "ACTIVE" && r.Name != p.from && neighbors[r.Name] <= p.epoch {
-			n.packets = append(n.packets, packet{from: p.to, to: r.Name, id: p.id, epoch: p.epoch})
+	for _, to := range slices.Compact(slices.Sorted(slices.Values(state.NeighborsIn(p.epoch)))) {
+		if to != p.from {
+			n.packets = append(n.packets, packet{from: p.to, to: to, id: p.id, epoch: p.epoch, down: to != state.Owner(p.epoch)})
 		}
 	}
+}
+
+// loopsIn reports whether the owners of an epoch form a loop at or above a queue manager.
+func (n *network) loopsIn(epoch Epoch, name string) bool {
+	for range len(n.states) {
+		name = n.states[name].Owner(epoch)
+	}
+	return name != ""
 }
 
 func (n *network) deliverOne() {
@@ -72,7 +86,7 @@ func (n *network) deliverOne() {
 	n.packets = slices.Delete(n.packets, i, i+1)
 	if p.id == 0 {
 		n.step(p.to, Receive{p.from, p.message})
-	} else if n.states[p.to].Admit(p.from, p.epoch) == Admitted {
+	} else if n.states[p.to].Admit(p.from, p.epoch, p.down) == Admitted {
 		n.step(p.to, Observe(p.epoch))
 		n.flood(p)
 	}
@@ -102,10 +116,24 @@ func (n *network) expect(name, want string) {
 	}
 }
 
+// awaitEarlierChanges delivers the relationship messages, and leaves the publications in transit.
+func (n *network) awaitEarlierChanges() {
+	for !n.overlapping {
+		i := slices.IndexFunc(n.packets, func(p packet) bool { return p.id == 0 })
+		if i < 0 {
+			return
+		}
+		p := n.packets[i]
+		n.packets = slices.Delete(n.packets, i, i+1)
+		n.step(p.to, Receive{p.from, p.message})
+	}
+}
+
 func (n *network) disturb(names []string) {
 	name, other := names[n.rand.IntN(len(names))], names[n.rand.IntN(len(names))]
 	switch k := n.rand.IntN(100); {
 	case k < 4 && !n.reaches(other, name):
+		n.awaitEarlierChanges()
 		n.step(name, SetParent(other))
 	case k == 4:
 		n.step(name, SetParent(""))
@@ -125,6 +153,7 @@ func TestReparentingConvergesWithoutDuplicates(t *testing.T) {
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			n := newNetwork(t, seed)
+			n.overlapping = seed%2 == 0
 			for range 1000 {
 				n.disturb(names)
 			}

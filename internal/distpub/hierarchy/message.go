@@ -35,7 +35,9 @@ type Message struct {
 	QMID      string   `json:"qmid,omitempty"`
 	Ancestors []string `json:"ancestors,omitempty"` // of the sender
 	Reason    string   `json:"reason,omitempty"`
-	Level     int      `json:"level,omitempty"` // in Join and Accept
+	Level     int      `json:"level,omitempty"`    // in Join and Accept
+	Resumed   bool     `json:"resumed,omitempty"`  // in Join: the relation was accepted before
+	Departed  Epoch    `json:"departed,omitempty"` // in Accept: when the sender or an ancestor last left a parent
 }
 
 // Validate checks a message from another queue manager.
@@ -54,7 +56,7 @@ func (m *Message) Validate() error {
 		return fmt.Errorf("unknown kind %.20q", m.Kind)
 	}
 	switch {
-	case !m.Epoch.Valid() || !m.Since.Valid():
+	case !m.Epoch.Valid() || !m.Since.Valid() || !m.Departed.Valid():
 		return errors.New("epoch out of range")
 	case !m.Serial.Valid():
 		return errors.New("serial out of range")

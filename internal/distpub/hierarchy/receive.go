@@ -15,7 +15,11 @@ func (r Receive) apply(s *step) {
 	}
 	switch m.Kind {
 	case Join:
-		s.onJoin(Child{Name: from, QMID: m.QMID, Since: m.Since}, m.Epoch)
+		s.onJoin(from, m)
+	case Advance:
+		if child >= 0 {
+			s.Children[child].Pending = false
+		}
 	case Accept, Refuse, Defer:
 		s.onReply(from, m)
 	case Leave:
@@ -36,19 +40,24 @@ func (r Receive) apply(s *step) {
 	}
 }
 
-func (s *step) onJoin(c Child, epoch Epoch) {
-	i := s.childIndex(c.Name)
-	if i < 0 || s.Children[i] != c {
+func (s *step) onJoin(from string, m Message) {
+	c, i := Child{Name: from, QMID: m.QMID, Since: m.Since}, s.childIndex(from)
+	c.Pending = !m.Resumed && (i < 0 || s.Children[i].Pending)
+	if i < 0 || s.Children[i].QMID != c.QMID || s.Children[i].Since != c.Since {
 		if reason := s.objection(c); reason != "" {
-			s.send(c.Name, Message{Kind: Refuse, Since: c.Since, Reason: reason})
+			s.send(from, Message{Kind: Refuse, Since: c.Since, Reason: reason})
 			return
 		}
-		if i >= 0 {
-			s.dropChild(i, c.Since)
-		}
-		s.Children = append(s.Children, c)
 	}
-	s.Epoch = max(s.Epoch, epoch, c.Since)
+	if i < 0 {
+		s.Children = append(s.Children, c)
+	} else {
+		if old := s.Children[i]; old.Since != c.Since && !old.Pending {
+			s.remember(Former{Name: from, Since: old.Since, Until: c.Since})
+		}
+		s.Children[i] = c
+	}
+	s.Epoch = max(s.Epoch, m.Epoch, c.Since)
 	s.sendAccept(c)
 }
 
@@ -75,7 +84,7 @@ func (s *step) onReply(from string, m Message) {
 			s.onStaleAccept(from, m.Since)
 		}
 	case m.Kind == Accept:
-		s.onAccept(append([]string{from}, m.Ancestors...))
+		s.onAccept(from, m)
 	case m.Kind == Refuse:
 		s.refused(m.Reason)
 	default:
@@ -91,7 +100,8 @@ func (s *step) onStaleAccept(from string, since Epoch) {
 	}
 }
 
-func (s *step) onAccept(ancestors []string) {
+func (s *step) onAccept(from string, m Message) {
+	ancestors := append([]string{from}, m.Ancestors...)
 	// Simultaneous joins can close a loop that no parent could see. Its member with the lowest name opens it.
 	if i := slices.Index(ancestors, s.self.Name); i >= 0 {
 		if slices.Min(ancestors[:i+1]) == s.self.Name {
@@ -104,5 +114,19 @@ func (s *step) onAccept(ancestors []string) {
 		s.refused(tooDeep)
 		return
 	}
-	s.Parent = Parent{Name: s.Parent.Name, Since: s.Parent.Since, Active: true, Ancestors: ancestors}
+	if !s.Parent.Active {
+		s.fillGap(from, s.firstWithoutLoop(m))
+	}
+	s.Parent = Parent{Name: from, Since: m.Since, Active: true, Ancestors: ancestors, Departed: m.Departed}
+}
+
+// firstWithoutLoop returns the epoch since which an accepting parent cannot have been a descendant.
+func (s *step) firstWithoutLoop(accept Message) Epoch {
+	switch {
+	case len(s.Children) == 0 && !slices.ContainsFunc(s.Former, func(f Former) bool { return !f.Parent }):
+		return 0
+	case accept.Level < Level && len(s.Former) > 0:
+		return accept.Since
+	}
+	return accept.Departed
 }

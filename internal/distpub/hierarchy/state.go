@@ -3,9 +3,8 @@
 // A child asks to join, and the parent accepts or refuses. Every message may be repeated, so a queue manager recovers
 // from a crash by announcing its stored state again.
 //
-// Re-parenting must not let a publication arrive over both the old and the new route. Each change of parent therefore
-// starts a new epoch, a relation is valid for a range of epochs, and a publication crosses only the relations that are
-// valid in the epoch in which it was published. In any one epoch a queue manager has at most one parent.
+// Each change of parent starts a new epoch, and a publication keeps the epoch of its publisher. See
+// docs/internals/distributed-pubsub.md for the rules.
 package hierarchy
 
 import "slices"
@@ -31,13 +30,15 @@ type Parent struct {
 	Retry     bool     `json:"retry,omitempty"` // the request is to be repeated later
 	Refusal   string   `json:"refusal,omitempty"`
 	Ancestors []string `json:"ancestors,omitempty"` // the parent first
+	Departed  Epoch    `json:"departed,omitempty"`  // when one of the ancestors last left a parent
 }
 
 // Child is the relation to an accepted child.
 type Child struct {
-	Name  string `json:"name"`
-	QMID  string `json:"qmid"`
-	Since Epoch  `json:"since"`
+	Name    string `json:"name"`
+	QMID    string `json:"qmid"`
+	Since   Epoch  `json:"since"`
+	Pending bool   `json:"pending,omitempty"` // it has not shown that it got the acceptance
 }
 
 // Former is a relation that was valid from Since until just before Until.
@@ -56,9 +57,11 @@ type State struct {
 	Parent   Parent   `json:"parent,omitzero"`
 	Children []Child  `json:"children,omitempty"`
 	Former   []Former `json:"former,omitempty"`
+	Owners   []Owner  `json:"owners,omitempty"`
+	Departed Epoch    `json:"departed,omitempty"` // when it last left a parent
 }
 
-// Neighbors maps the active parent and the children to the first epoch whose publications they are sent.
+// Neighbors maps the active parent and the children to the epoch that identifies the relation.
 func (s State) Neighbors() map[string]Epoch {
 	since := make(map[string]Epoch, len(s.Children)+1)
 	if s.Parent.Active {
@@ -70,20 +73,8 @@ func (s State) Neighbors() map[string]Epoch {
 	return since
 }
 
-// NeighborsIn lists the queue managers that were parent or child in an epoch, unless they are gone for good.
-func (s State) NeighborsIn(epoch Epoch) (names []string) {
-	for name, since := range s.Neighbors() {
-		if since <= epoch {
-			names = append(names, name)
-		}
-	}
-	for _, f := range s.Former {
-		if f.Since <= epoch && epoch < f.Until && !f.Gone {
-			names = append(names, f.Name)
-		}
-	}
-	return names
-}
+// isParent reports whether a queue manager has accepted this child, and has not been left.
+func (s State) isParent(name string) bool { return s.Parent.Active && s.Parent.Name == name }
 
 // AwaitsReply reports whether a request to join or leave is unanswered.
 func (s State) AwaitsReply() bool {
@@ -92,64 +83,6 @@ func (s State) AwaitsReply() bool {
 
 func (s State) childIndex(name string) int {
 	return slices.IndexFunc(s.Children, func(c Child) bool { return c.Name == name })
-}
-
-// Admission says what to do with a received publication.
-type Admission int
-
-const (
-	Admitted   Admission = iota
-	Superseded           // published after the relation ended: it may also arrive over the new route
-	Unrelated            // no relation to the sender is known for its epoch
-	Early                // published before the relation began: it takes the old route
-)
-
-// Admit judges a publication by its sender and the epoch in which it was published.
-func (s State) Admit(sender string, epoch Epoch) Admission {
-	if p := s.Parent; p.Name == sender && p.Since != 0 && p.Since <= epoch {
-		return Admitted
-	}
-	if i := s.childIndex(sender); i >= 0 && s.Children[i].Since <= epoch {
-		return Admitted
-	}
-	result := Unrelated
-	for _, f := range s.Former {
-		if f.Name != sender || epoch < f.Since {
-			continue
-		}
-		if epoch < f.Until {
-			return Admitted
-		}
-		result = Superseded
-	}
-	return result
-}
-
-// Replaces reports whether a queue manager has become the parent since a time, after an earlier parent that lasted beyond it.
-func (s State) Replaces(name string, at Epoch) bool {
-	moved := false
-	for _, f := range s.Former {
-		if f.Parent && f.Until > at {
-			if moved && f.Name == name {
-				return true
-			}
-			moved = true
-		}
-	}
-	return moved && s.Parent.Name == name
-}
-
-// AdmitAt is Admit for a publication that may also carry the time at which it was published. The epoch decides only if
-// that time is before the relation and there was no other route, so that a slow clock costs a new child nothing.
-func (s State) AdmitAt(sender string, epoch, at Epoch) Admission {
-	switch byTime := s.Admit(sender, at); {
-	case at == 0:
-	case byTime != Unrelated:
-		return byTime
-	case s.Replaces(sender, at):
-		return Early
-	}
-	return s.Admit(sender, epoch)
 }
 
 // Relation is one block of DISPLAY PUBSUB, in MQSC words.

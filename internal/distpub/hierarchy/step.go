@@ -82,12 +82,13 @@ func (s *step) send(to string, m Message) {
 
 func (s *step) sendJoin() {
 	if s.Parent.Since != 0 {
-		s.send(s.Parent.Name, Message{Kind: Join, Since: s.Parent.Since, QMID: s.self.QMID, Level: Level})
+		s.send(s.Parent.Name, Message{Kind: Join, Since: s.Parent.Since, QMID: s.self.QMID, Level: Level, Resumed: s.Parent.Active})
 	}
 }
 
 func (s *step) sendAccept(c Child) {
-	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors, Level: Level})
+	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors, Level: Level,
+		Departed: max(s.Departed, s.Parent.Departed)})
 }
 
 func (s *step) sendLeave(f Former) {
@@ -126,14 +127,20 @@ func (s *step) join() {
 	s.sendJoin()
 }
 
+// unused is the end of a relation that has owned no epoch.
+const unused Epoch = 1
+
 // leave ends the parent relation or withdraws the request.
 func (s *step) leave() {
 	p := s.Parent
 	if p.Since == 0 {
 		return
 	}
-	f := Former{Name: p.Name, Since: p.Since, Until: s.newEpoch(), Parent: true, Leaving: p.Active}
+	f := Former{Name: p.Name, Since: p.Since, Until: unused, Parent: true, Leaving: p.Active}
 	if p.Active {
+		f.Until = s.newEpoch()
+		s.Departed = f.Until
+		s.assign(Owner{From: f.Until})
 		s.remember(f)
 	}
 	s.sendLeave(f)

@@ -2,6 +2,7 @@ package proxysub
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,14 +35,18 @@ type Message struct {
 type Publication struct {
 	Path  []string        `json:"path,omitempty"` // queue managers passed before the sender
 	Epoch hierarchy.Epoch `json:"epoch,omitempty"`
-	// At is when a publication on a clustered topic was published. The members of a cluster share no epoch, so this
-	// chooses between the routes to a child that moves from one to another.
+	// At is when a publication on a clustered topic was published. It takes the place of the epoch in a cluster that has
+	// members with a release up to 0.6.0, which share no epoch.
 	At    hierarchy.Epoch `json:"at,omitempty"`
 	Relay bool            `json:"relay,omitempty"` // the receiver is to pass it on as the topic host
 	Spare bool            `json:"spare,omitempty"` // no proxy subscription asked for this copy in a hierarchy
+	Down  bool            `json:"down,omitempty"`  // the sender acts as the receiver's parent
 	// Repair marks a replay for proxy subscriptions that existed before, whose subscribers may have had it.
 	Repair bool `json:"repair,omitempty"`
 }
+
+// RouteEpoch returns the epoch that chooses the route.
+func (p *Publication) RouteEpoch() hierarchy.Epoch { return cmp.Or(p.At, p.Epoch) }
 
 // Sender is the peer that sent the message.
 func (m *Message) Sender() pubsub.Peer { return pubsub.Peer{QMgr: m.From, Cluster: m.Cluster} }
@@ -87,6 +92,8 @@ func (m *Message) validate() error {
 		return errors.Join(err, m.Relation.Validate(), checkNames(m.Relation.Ancestors...))
 	case m.Receipt != nil && !m.Receipt.Series.Valid(), m.Update != nil && !m.Update.Series.Valid():
 		return errors.New("series out of range")
+	case m.Update != nil && !m.Update.Epoch.Valid():
+		return errors.New("epoch out of range")
 	case m.Update != nil && (m.Update.Series == 0) != (m.Update.Seq == 0):
 		return errors.New("an update must have both series and seq, or neither")
 	case m.Update != nil && m.Update.Replay != nil && checkNames(m.Update.Replay.Origin) != nil:

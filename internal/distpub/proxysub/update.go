@@ -35,7 +35,7 @@ type Update struct {
 	Asked hierarchy.Serial `json:"asked,omitempty"`
 	// Covers, in the last part, has a Digest of the topic strings for which the sender takes the receiver for a host.
 	Covers []uint64 `json:"covers,omitempty"`
-	// Epoch is that of the sender's hierarchy. Earlier publications may still be wanted despite a removal.
+	// Epoch is the sender's. Earlier publications may still be wanted despite a removal.
 	Epoch hierarchy.Epoch `json:"epoch,omitempty"`
 	// Replay, in the last part, asks for the retained publications again. It is repeated until a series is confirmed.
 	Replay *ReplayRequest `json:"replay,omitempty"`

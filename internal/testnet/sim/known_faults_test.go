@@ -9,12 +9,6 @@ type knownFault struct {
 }
 
 var knownFaults = []knownFault{
-	// A new child and its hierarchy miss each other's publications until the publisher has heard of the join.
-	{"join-loses", func(v violation) bool {
-		return v.isLostPublication() && v.inTransit(join).separating(v).begunBy(v.message.ended).exist()
-	}},
-	// A retained publication that is in transit during a join does not cross the new relation.
-	{"join-retained", func(v violation) bool { return v.is(notRetained) && v.sincePut(join).separating(v).exist() }},
 	// A change of PARENT ends the old relation before the new one works.
 	{"move-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(move).separating(v).exist() }},
 	{"typo-loses", func(v violation) bool {
