@@ -9,6 +9,7 @@ import (
 func (d *daemon) addDistributedPubSub(f *features) error {
 	engine := distpub.New(&f.options, d.clusters)
 	d.pubsub = engine
+	engine.ReceiverClusters = d.clusters.ReceiverClusters
 	d.channels.PartnerRecreated = engine.PartnerRecreated
 	f.providers = append(f.providers, admin.Provider{Object: "PUBSUB", Rows: engine.StatusRows})
 	d.metrics = append(d.metrics, engine.Metrics)

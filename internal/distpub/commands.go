@@ -49,8 +49,16 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	if e.maintainRelations(ctx) != nil || !e.relations.enabled {
 		return command.Conflict(mqi.MQRCCF_PUBSUB_INHIBITED, e.m.Name(), "relations can change only with PSMODE(ENABLED) and a usable "+stateQueue)
 	}
-	if !slices.ContainsFunc(e.status(), func(r hierarchy.Relation) bool { return r.Type == typ && r.Name == name }) {
+	awaited := e.recovery.awaits(name)
+	if !(awaited && typ == "CHILD") && !slices.ContainsFunc(e.status(), func(r hierarchy.Relation) bool { return r.Type == typ && r.Name == name }) {
 		return command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, name)
+	}
+	if awaited {
+		next := e.recovery.Recovery
+		next.Dismissed = append(slices.Clip(next.Dismissed), name)
+		if err := e.storeRecovery(ctx, next); err != nil {
+			return command.Conflict(reasonOf(err), e.m.Name(), "the change cannot be stored: "+err.Error())
+		}
 	}
 	if typ == "PARENT" && name == e.configuredParent() {
 		if reply := e.alterManager(ctx, "PARENT", ""); reply.Failed() {
@@ -81,6 +89,14 @@ func (e *Engine) status() []hierarchy.Relation {
 		state, _ = hierarchy.Node{Name: e.m.Name()}.Step(state, 0, hierarchy.SetParent(parent))
 	}
 	list, enabled := state.Relations(), e.mode() == "ENABLED"
+	for _, peer := range e.view.Load().recovery.awaited {
+		i := slices.IndexFunc(list, func(r hierarchy.Relation) bool { return r.Name == peer.QMgr })
+		if i >= 0 && list[i].Status == "ACTIVE" {
+			list[i].Status = "STARTING"
+		} else if i < 0 && peer.QMgr != "" {
+			list = append(list, hierarchy.Relation{Type: "CHILD", Name: peer.QMgr, Status: "STARTING"})
+		}
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, r := range list {

@@ -24,9 +24,14 @@ func (e *Engine) controlReader() *reader {
 func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	switch {
-	case d.From == e.m.Name():
+	if d.From == e.m.Name() {
 		return malformed(errors.New("the sender has this queue manager's name; check the queue manager names and aliases"))
+	}
+	if err := e.checkAddressee(ctx, d.Message); err != nil {
+		return err
+	}
+	e.checkSender(d.Message)
+	switch {
 	case d.Relation != nil:
 		err = e.receiveRelation(ctx, d)
 	case d.Update != nil:
@@ -139,6 +144,8 @@ func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error
 		if err := p.e.setCoverage(p.ctx, p.peer, u.Covers); err != nil {
 			return err
 		}
+		l := p.e.links[p.peer]
+		l.reported, l.members = true, u.Members
 	}
 	if len(patterns) == 0 {
 		return nil

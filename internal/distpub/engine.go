@@ -44,17 +44,22 @@ const (
 
 // Engine is the distributed publish/subscribe of one queue manager.
 type Engine struct {
-	identity  auth.Identity
-	directory directory.Directory // nil without clusters
-	m         *qmgr.Manager
-	log       logger
-	counters  counters
-	replays   *replay.Service
-	stamps    stamps
-	losses    losses
-	view      atomic.Pointer[view]
-	levels    sync.Map // the int that each pubsub.Peer has announced
-	stop      func()
+	// ReceiverClusters lists the clusters to which the queue manager belongs. It may be replaced before Start.
+	ReceiverClusters func() []string
+
+	dir          string
+	identity     auth.Identity
+	directory    directory.Directory // nil without clusters
+	m            *qmgr.Manager
+	log          logger
+	counters     counters
+	replays      *replay.Service
+	stamps       stamps
+	losses       losses
+	view         atomic.Pointer[view]
+	levels       sync.Map // the int that each pubsub.Peer has announced
+	incarnations sync.Map // the proxysub.Incarnation of each pubsub.Peer
+	stop         func()
 
 	wake          chan struct{}
 	retrying      atomic.Bool // the last maintenance run failed
@@ -70,6 +75,7 @@ type Engine struct {
 	passedOn    map[pubsub.Pattern]bool // new interest that is not an application's, until it has been fanned out
 	unreachable map[pubsub.Peer]mqi.RC
 	restored    map[string]bool           // see PartnerRecreated
+	deleted     map[pubsub.Peer]bool      // an operator has deleted one of their proxy subscriptions
 	silent      map[pubsub.Peer]time.Time // since when each has owed a receipt for proxy subscriptions
 
 	// turn orders all changes of relations and proxy subscriptions, and guards the fields below.
@@ -82,7 +88,9 @@ type Engine struct {
 	standing  []qmgr.Subscription // interest that no subscription accounts for
 	branches  branches
 	repairs   repairs
-	putStatus map[string]mqi.RC // of the system queues, as last logged
+	recovery  recovery
+	inquiries map[string]inquiry // by partner, while publications are held
+	putStatus map[string]mqi.RC  // of the system queues, as last logged
 }
 
 // view is an immutable snapshot of the topology, read by publishers without a lock.
@@ -95,6 +103,7 @@ type view struct {
 	linked       map[pubsub.Peer]bool // the same, for lookups
 	coverage     coverage
 	epochs       map[pubsub.Peer]hierarchy.Epoch
+	recovery     recovery
 	olderMembers bool      // a peer in a cluster runs a release that shares no epochs
 	rerouted     time.Time // when the routes last changed
 	awaited      sync.Map  // members that logAwaited has named
@@ -104,6 +113,7 @@ type view struct {
 // already be in the options, so that it starts first.
 func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e := &Engine{
+		ReceiverClusters: func() []string { return nil }, dir: o.Dir, deleted: map[pubsub.Peer]bool{},
 		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
 		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
 		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
@@ -115,6 +125,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	o.Distributor = e
 	o.Components = append(o.Components, e)
 	executor.In(o).Add(e.commands()...)
+	executor.In(o).Checks = append(executor.In(o).Checks, e.checks()...)
 	o.Hooks = append(o.Hooks, e.hooks()...)
 	return e
 }
@@ -124,6 +135,9 @@ func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	e.m = m
 	e.replays, err = replay.Load(m, replayNetwork{e})
 	if err := errors.Join(err, e.loadMembers(), e.loadStamp(), e.loadLosses(), e.loadRequests()); err != nil {
+		return err
+	}
+	if err := e.loadRecovery(ctx); err != nil {
 		return err
 	}
 	if e.directory != nil {

@@ -29,9 +29,10 @@ type exchange struct {
 
 // received is the stored part of an exchange.
 type received struct {
-	Relation hierarchy.Serial `json:"relation,omitempty"`
-	Updates  proxysub.Receipt `json:"updates,omitzero"`
-	Level    int              `json:"level,omitempty"`
+	Relation    hierarchy.Serial     `json:"relation,omitempty"`
+	Updates     proxysub.Receipt     `json:"updates,omitzero"`
+	Level       int                  `json:"level,omitempty"`
+	Incarnation proxysub.Incarnation `json:"incarnation,omitempty"`
 }
 
 func (e *Engine) exchangeWith(peer pubsub.Peer) *exchange {
@@ -54,11 +55,35 @@ func (e *Engine) isOlder(peer pubsub.Peer) bool {
 	return announced && e.levelOf(peer) < hierarchy.Level
 }
 
+// incarnationOf returns the incarnation to which a peer's messages are addressed. It needs no lock.
+func (e *Engine) incarnationOf(peer pubsub.Peer) proxysub.Incarnation {
+	stored, _ := e.incarnations.Load(peer)
+	incarnation, _ := stored.(proxysub.Incarnation)
+	return incarnation
+}
+
+// checkSender notices that a peer has been restored or re-created. Its messages are addressed to the former incarnation until
+// it confirms one, which has told it to recover. Until then its snapshots may be incomplete without saying so.
+func (e *Engine) checkSender(m *proxysub.Message) {
+	peer := m.Sender()
+	switch known, l := e.incarnationOf(peer), e.links[peer]; {
+	case known == m.Self, l == nil:
+	case known == 0, m.Self == 0:
+		e.incarnations.Store(peer, m.Self)
+	case m.Receipt != nil:
+		e.incarnations.Store(peer, m.Self)
+		l.sent, l.asked = nil, false
+	case m.Update != nil && m.Update.Last:
+		m.Update.Last, l.sent = false, nil
+	}
+}
+
 func (e *Engine) loadExchanges() error {
 	stored := map[pubsub.Peer]received{}
 	err := loadByMember(e, receivedKey, stored)
 	for peer, r := range stored {
 		e.exchanges[peer] = &exchange{relation: hierarchy.Order{Seen: r.Relation}, receiver: proxysub.NewReceiver(r.Updates)}
+		e.incarnations.Store(peer, r.Incarnation)
 		if r.Level != 0 || r.Updates.Series != 0 {
 			e.levels.Store(peer, r.Level)
 		}
@@ -69,7 +94,8 @@ func (e *Engine) loadExchanges() error {
 // storeReceived records what has been applied, in the unit of work that removes a control message.
 func (e *Engine) storeReceived(d delivery) error {
 	x := e.exchangeWith(d.Sender())
-	value, _ := json.Marshal(received{x.relation.Seen, x.receiver.Stored(), e.levelOf(d.Sender())}) // numbers always encode
+	r := received{x.relation.Seen, x.receiver.Stored(), e.levelOf(d.Sender()), e.incarnationOf(d.Sender())}
+	value, _ := json.Marshal(r) // numbers always encode
 	return d.conn.SetState(store.TableMeta, memberKey(receivedKey, d.Sender()), value)
 }
 
@@ -85,6 +111,7 @@ func (e *Engine) pruneExchanges(ctx context.Context) error {
 			return err
 		}
 		delete(e.exchanges, peer)
+		e.incarnations.Delete(peer)
 		e.levels.Delete(peer)
 		e.forgetRequest(peer)
 	}

@@ -60,7 +60,7 @@ func (e *Engine) differenceAt(peer pubsub.Peer, patterns map[pubsub.Pattern]bool
 			delete(l.waiting, p) // its changes have cancelled each other
 		case needed[p]:
 			d.add = append(d.add, p)
-		default:
+		case !l.partial:
 			d.remove = append(d.remove, p)
 		}
 	}

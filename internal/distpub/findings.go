@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -17,7 +18,20 @@ const longSilence = 3 * time.Second
 
 // Findings implements diagnosis.Source.
 func (e *Engine) Findings(admin bool) []diagnosis.Finding {
-	return append(e.relationFindings(admin), e.silenceFindings()...)
+	return slices.Concat(e.recoveryFindings(), e.relationFindings(admin), e.silenceFindings())
+}
+
+func (e *Engine) recoveryFindings() []diagnosis.Finding {
+	r := &e.view.Load().recovery
+	if len(r.awaited) == 0 {
+		return nil
+	}
+	effect := fmt.Sprintf("publications from and for other queue managers wait for up to %v", maxHold)
+	if r.Phase == proxysub.Overdue {
+		effect = "each of those is sent all publications"
+	}
+	return []diagnosis.Finding{{Severe: !r.deadline().IsZero(), Kind: "queue manager", Name: e.m.Name(), Problem: "Recovering subscriptions",
+		Cause: fmt.Sprintf("it was restored or re-created, and awaits %.500s; %s. %s", describePeers(r.awaited), effect, awaitedRemedy)}}
 }
 
 // Peers returns the queue managers with which proxy subscriptions are exchanged. The caller must not change the list.
@@ -61,7 +75,7 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 		rc := e.unreachable[pubsub.Peer{QMgr: r.Name}]
 		e.mu.Unlock()
 		switch {
-		case r.Status == "ACTIVE":
+		case r.Status == "ACTIVE", r.Status == "STARTING" && e.view.Load().recovery.awaits(r.Name):
 			continue
 		case rc != 0:
 			f.Cause = "no message can be put for it: " + describe(rc) + "; it needs a transmission queue or alias with its name"

@@ -22,6 +22,9 @@ type link struct {
 	asked      bool                    // the peer's snapshot has been requested
 	waiting    map[pubsub.Pattern]bool // changes that wait until the peer has confirmed earlier ones
 	epoch      hierarchy.Epoch         // the latest that a cluster member has been told
+	partial    bool                    // the last snapshot sent was incomplete, so nothing may be removed at the peer
+	reported   bool                    // a complete snapshot has arrived
+	members    int                     // see proxysub.Update
 
 	restarted *proxysub.ReplayRequest // asks for what the last stop has lost, until that is confirmed
 	served    proxysub.ReplayRequest  // the peer's last request
@@ -44,7 +47,7 @@ func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
 func (e *Engine) updateView() {
 	r := &e.relations
 	v := &view{state: r.state, provisional: !r.loaded && !r.copied, coverage: e.clusters.coverage, epochs: e.clusters.epochs,
-		neighbors: r.state.Neighbors(), topics: e.clusters.table, linked: map[pubsub.Peer]bool{}}
+		neighbors: r.state.Neighbors(), topics: e.clusters.table, linked: map[pubsub.Peer]bool{}, recovery: e.recovery}
 	if v.provisional {
 		for _, peer := range slices.AppendSeq(e.proxyOwners(), maps.Keys(e.links)) {
 			if peer.Cluster == "" {
@@ -66,7 +69,7 @@ func (e *Engine) updateView() {
 	}
 	old := e.view.Load()
 	v.rerouted = old.rerouted
-	if v.state.Epoch != old.state.Epoch {
+	if v.state.Epoch != old.state.Epoch || v.recovery.Phase != old.recovery.Phase {
 		v.rerouted = e.m.Clock().Now()
 	}
 	e.view.Store(v)
@@ -116,8 +119,9 @@ func (e *Engine) sendFailed(peer pubsub.Peer, rc mqi.RC) {
 			"transmission queue or queue manager alias named %[1]s, or make the existing transmission queue accept messages",
 			peer.QMgr, describe(rc))
 	}
-	if !slices.ContainsFunc(e.relations.state.Relations(), func(r hierarchy.Relation) bool { return r.Name == peer.QMgr }) {
-		delete(e.relations.outbox, peer.QMgr) // only relations are retried, which bounds the outbox
+	related := slices.ContainsFunc(e.relations.state.Relations(), func(r hierarchy.Relation) bool { return r.Name == peer.QMgr })
+	if !related && e.inquiries[peer.QMgr] != asked {
+		delete(e.relations.outbox, peer.QMgr) // only these are retried, which bounds the outbox
 	}
 }
 
@@ -158,6 +162,10 @@ func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) (updates 
 	if l == nil {
 		return nil, func() {}
 	}
+	complete := e.recovery.knowsAllFor(peer)
+	if l.partial && complete {
+		l.sent = nil
+	}
 	backlogged := sender.Backlogged()
 	if l.sent != nil || backlogged {
 		updates = sender.Check(now)
@@ -183,8 +191,12 @@ func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) (updates 
 	updates = append(updates, sender.Number(proxysub.Snapshot(slices.Collect(maps.Keys(needed)), !l.asked), now)...)
 	last := &updates[len(updates)-1]
 	last.Covers, last.Replay = e.hostedBy(peer), e.requestFor(peer)
+	last.Last = complete
+	if peer.Cluster != "" {
+		last.Members = len(e.directory.Members(peer.Cluster))
+	}
 	return updates, func() {
-		l.sent, l.asked = needed, true
+		l.sent, l.asked, l.partial = needed, true, !complete
 		clear(l.waiting)
 	}
 }
@@ -211,7 +223,8 @@ func (e *Engine) send(ctx context.Context, out []outgoing) error {
 	allPut := false
 	err := e.transact(ctx, func(c *qmgr.Conn) error {
 		for _, o := range out {
-			o.message.From = e.m.Name()
+			o.message.From, o.message.Self = e.m.Name(), e.recovery.Self
+			o.message.To = e.incarnationOf(pubsub.Peer{QMgr: o.to, Cluster: o.message.Cluster})
 			if o.message.Update != nil {
 				o.message.Update.Epoch = e.relations.state.Epoch
 			}

@@ -17,6 +17,10 @@ const (
 	msgStateLost         = "AMQ5820W"
 	msgAwaited           = "AMQ5827I"
 	msgResynchronized    = "AMQ5828W"
+	msgRecovering        = "AMQ5830W"
+	msgRecovered         = "AMQ5831I"
+	msgRecoveryOverdue   = "AMQ5832W"
+	msgProxyDeleted      = "AMQ5833W"
 	msgUnreachable       = "AMQ5821E"
 	msgRefused           = "AMQ5822E"
 	msgProxyFailed       = "AMQ5826E"
@@ -42,6 +46,11 @@ func (l logger) logf(level zerolog.Level, id, subject, format string, args ...an
 	if l.repeats.Allow(id+subject, func(n int) { entry().Msgf("%d more entries about %s were suppressed", n, subject) }) {
 		entry().Msgf(format, args...)
 	}
+}
+
+// eventf logs a change of state, which is never suppressed.
+func (l logger) eventf(level zerolog.Level, id, format string, args ...any) {
+	l.out.WithLevel(level).Str(obs.FieldAMQ, id).Msgf(format, args...)
 }
 
 func describe(rc mqi.RC) string { return fmt.Sprintf("reason %d (%s)", int32(rc), rc.Name()) }

@@ -91,6 +91,7 @@ func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
 		*failures = 0
 	case <-retry:
 	case <-e.reminderTimer():
+	case <-e.recoveryTimer():
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
@@ -128,7 +129,8 @@ func (e *Engine) maintain(ctx context.Context) {
 		e.readTopics()
 	}
 	e.repairRestored()
-	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
+	e.requestDeleted()
+	err = errors.Join(err, e.maintainRecovery(ctx), e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
 	e.retrying.Store(err != nil)
 	e.noteSilence()
 	if len(e.links) == 0 {

@@ -21,10 +21,16 @@ import (
 const publicationBatch = 100
 
 // Distributing implements qmgr.Distributor.
-func (e *Engine) Distributing() bool { return len(e.view.Load().peers) > 0 }
+func (e *Engine) Distributing() bool {
+	v := e.view.Load()
+	return len(v.peers) > 0 || v.recovery.hold != nil
+}
 
 // Route implements qmgr.Distributor.
 func (e *Engine) Route(topic string, interested []pubsub.Peer) []qmgr.Forward {
+	if e.view.Load().recovery.hold != nil && !pubsub.IsAdminTopic(topic) {
+		return e.heldCopy()
+	}
 	return routing{e: e}.route(topic, interested)
 }
 
@@ -58,11 +64,20 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if err != nil {
 		return malformed(err)
 	}
+	if err := e.checkHold(ctx, d.Message); err != nil {
+		return err
+	}
+	if d.Publication.Held && d.From == e.m.Name() {
+		return e.forwardHeld(d, publication)
+	}
 	r := routing{e: e, from: d.Sender(), in: *d.Publication, published: hierarchy.Epoch(publication.PutMillis())}
 	r.in.Path, r.replay = append(r.in.Path, d.From), r.published == 0
 	admitted, err := e.admit(ctx, d, &r)
 	if admitted && r.in.Relay && e.optedOut(publication.Topic) {
 		err = rejection{errors.New("this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on"), mqi.MQRC_PUBLICATION_FAILURE}
+	} else if admitted && r.stranded(publication.Topic) {
+		err = rejection{errors.New("its subscribers are still unknown after a recovery; retry it once all neighbors are ACTIVE"),
+			mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
 	} else if admitted {
 		attempt := qmgr.Attempt{Route: r.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted,
 			Origin: r.in.Path[0], Repair: r.in.Repair}
@@ -79,6 +94,15 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if publication.DeadLettered != nil {
 		e.log.errorf(msgDeadLettered, d.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
 			publication.Topic, d.From, publication.DeadLettered)
+	}
+	return nil
+}
+
+// forwardHeld sends a local publication to other queue managers, as if it were published now.
+func (e *Engine) forwardHeld(d delivery, p *qmgr.RemotePublication) error {
+	attempt := qmgr.Attempt{Route: routing{e: e}.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted, Held: true}
+	if err := d.conn.ReceivePublication(p, attempt); err != nil {
+		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, judged{err, p.Verdict, p.Refuser})
 	}
 	return nil
 }

@@ -82,7 +82,12 @@ func (r *reader) run(ctx context.Context) {
 	for {
 		rc, _ := r.availability(r.queue)
 		if rc == 0 {
-			rc = reasonOf(r.serve(ctx))
+			err := r.serve(ctx)
+			if errors.Is(err, errHeld) && ctx.Err() == nil {
+				r.awaitEndOfHold(ctx)
+				continue
+			}
+			rc = reasonOf(err)
 		}
 		if ctx.Err() == nil && rc != r.reported {
 			r.reported = rc
@@ -150,7 +155,7 @@ func (r *reader) process(ctx context.Context, batch []*message, exhausted bool) 
 
 // dispose dead-letters a message that has failed for the last time. Otherwise it returns cause.
 func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause error) error {
-	if cause == nil || ctx.Err() != nil {
+	if cause == nil || ctx.Err() != nil || errors.Is(cause, errHeld) {
 		return cause
 	}
 	if verdict := verdictOn(cause); verdict == mover.Wait || verdict == mover.Retry && !exhausted {
@@ -198,6 +203,8 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 	case failure == nil:
 		r.singly = max(r.singly-1, 0)
 		return r.in.conn.Commit(ctx)
+	case errors.Is(failure, errHeld):
+		return errors.Join(failure, r.in.conn.Backout(ctx))
 	case len(batch) > 1 || ctx.Err() != nil:
 		r.singly = len(batch)
 		return r.in.conn.Backout(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -139,6 +140,7 @@ func (e *Engine) alterManager(ctx context.Context, keyword, value string) *attr.
 // step applies events, stores each new state and queues the resulting messages for flush.
 func (e *Engine) step(ctx context.Context, events ...hierarchy.Event) error {
 	r, self := &e.relations, hierarchy.Node{Name: e.m.Name(), QMID: e.m.QmgrDef().Get("QMID")}
+	self.Recovering, self.Remembers = e.recovery.Phase == proxysub.Holding, e.recovery.Remembers
 	for _, event := range events {
 		next, effects := self.Step(r.state, e.now(), event)
 		if err := e.adopt(ctx, next); err != nil {
@@ -190,8 +192,13 @@ func (r *relations) enqueue(to string, m hierarchy.Message) {
 // receiveRelation applies and confirms a relationship message, unless a later one has overtaken it.
 func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 	apply := func() error { return e.applyRelation(ctx, d.From, *d.Relation) }
-	receipt, err := e.exchangeWith(d.Sender()).relation.Receive(*d.Relation, e.m.Clock().Now(), apply)
+	order := &e.exchangeWith(d.Sender()).relation
+	if e.inquiries[d.From] == asked && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {
+		e.inquiries[d.From] = unrelated
+	}
+	receipt, err := order.Receive(*d.Relation, e.m.Clock().Now(), apply)
 	if receipt != nil {
+		receipt.Related = e.relations.state.Related(d.From)
 		e.relations.enqueue(d.From, *receipt)
 	}
 	return err

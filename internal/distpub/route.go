@@ -42,6 +42,9 @@ func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	if r.e.m.Clock().Now().Sub(r.v.rerouted) < rematchTime {
 		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
 	}
+	if r.v.recovery.Phase == proxysub.Overdue && !pubsub.IsAdminTopic(topic) {
+		interested = slices.Concat(interested, r.v.recovery.awaited)
+	}
 	r.throughCluster(topic, interested)
 	r.throughHierarchy(interested)
 	return r.copies
@@ -81,7 +84,7 @@ func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
 	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f qmgr.Forward) bool { return f.QMgr == to.QMgr }) {
 		p.Path, p.Epoch, p.At = r.in.Path, r.in.Epoch, r.in.At
 		p.Down = to.Cluster == "" && !r.v.provisional && to.QMgr != r.v.state.Owner(p.RouteEpoch())
-		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, Publication: &p}
+		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, To: r.e.incarnationOf(to), Publication: &p}
 		r.copies = append(r.copies, qmgr.Forward{Peer: to, Header: m.Encode(), Optional: p.Spare})
 	}
 }

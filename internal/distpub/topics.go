@@ -18,6 +18,7 @@ type clusters struct {
 	topics   []directory.Topic
 	table    *topicroute.Table
 	members  map[pubsub.Peer]string // the generations of the members that are peers
+	off      map[pubsub.Peer]bool   // peers that take no part in publish/subscribe
 	coverage coverage
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
 }
@@ -62,11 +63,12 @@ func (e *Engine) readClusters() {
 			}
 		}
 	}
-	c.members = map[pubsub.Peer]string{}
+	c.members, c.off = map[pubsub.Peer]string{}, map[pubsub.Peer]bool{}
 	for _, cluster := range c.table.Clusters() {
 		for _, member := range e.directory.Members(cluster) {
 			if peer := (pubsub.Peer{QMgr: member.Name, Cluster: cluster}); c.table.Exchanges(peer) {
 				c.members[peer] = fmt.Sprintf("%s %d %s", member.QMID, member.Joins, member.PubSub)
+				c.off[peer] = member.PubSub == directory.PubSubOff
 			}
 		}
 	}

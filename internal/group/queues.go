@@ -2,6 +2,7 @@ package group
 
 import (
 	"hash/fnv"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/group/igq"
 	"github.com/qmgrd/qmgrd/internal/group/sharing"
@@ -115,6 +116,11 @@ func (w wakingIndex) SetState(id string, state backend.State) {
 
 // IsPeer implements igq.Group.
 func (s *Service) IsPeer(name string) bool { return s.manager != nil && s.isPeer(name) }
+
+// Peers implements qmgr.Sharing.
+func (s *Service) Peers() []string {
+	return slices.DeleteFunc(slices.Clone(s.members()), func(name string) bool { return name == s.config.Member })
+}
 
 // Damaged implements igq.Group.
 func (s *Service) Damaged(queue string) bool {

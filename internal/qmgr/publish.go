@@ -221,7 +221,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 	if rc != 0 {
 		return rc
 	}
-	if p.matched = len(subs) + forwarded; p.matched+len(u.retained) == 0 {
+	if p.matched = len(subs) + forwarded; p.matched+len(u.retained) == 0 && !pub.held() {
 		u.discardOne(discard.NoSubscriber, pub.topic)
 	}
 	pub.traceMatched(p.matched, subs)

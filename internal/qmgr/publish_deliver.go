@@ -56,6 +56,8 @@ func newPublication(m *Manager, topic string, head *msghead.Head, body []byte) *
 
 func (p *publication) persistent() bool { return p.head.MD.Persistence == mqi.MQPER_PERSISTENT }
 
+func (p *publication) held() bool { return p.arrival != nil && p.arrival.Held }
+
 func (c *Conn) waitsForGroup() bool { return c.opt.Internal || c.opt.WaitsForGroup }
 
 // mustWait reports whether a copy's failure fails the whole publication, because its publisher will repeat it.
@@ -90,7 +92,7 @@ func (p *publication) recipients(matched []*pubsub.Sub) []*pubsub.Sub {
 	for _, s := range matched {
 		if s.Type == pubsub.SubProxy {
 			p.proxies = append(p.proxies, s)
-		} else if cfgOf(s) != nil && p.excludes(s, now) == discard.None {
+		} else if cfgOf(s) != nil && !p.held() && p.excludes(s, now) == discard.None {
 			out = append(out, s)
 		}
 	}

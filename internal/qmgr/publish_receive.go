@@ -48,6 +48,7 @@ type Attempt struct {
 	Blockages *mover.Blockages
 	Exhausted bool // it has reached the backout threshold
 
+	Held   bool   // it was published here, and only its copies for other queue managers remain to be sent
 	Origin string // the first queue manager on its path
 	Repair bool   // it is a replay for proxy subscriptions that existed before
 	// DeliveredUpTo, if not 0, is the Subscriptions.Serial up to which subscriptions may have had this replay.
@@ -115,14 +116,16 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	defer c.verb.Unlock()
 	tree := c.m.subs.tree
 	attrs := tree.ResolveAll(r.Topic)
-	if attrs[pubsub.SUBSCOPE] == "QMGR" {
+	if attrs[pubsub.SUBSCOPE] == "QMGR" && !a.Held {
 		c.begun().discardOne(discard.NoSubscriber, r.Topic)
 		newPublication(c.m, r.Topic, r.head, r.body).traceExcluded(nil, discard.SubscriptionScope, "")
 		return nil
 	}
 	p := c.arrivedPublication(r, a.Expiry, &attrs)
 	p.arrival = &arrival{Attempt: a, nanos: c.m.opt.Clock.Now().UnixNano()}
-	if isNew, err := p.compareWithRetained(r.version, c.begun()); !isNew || err != nil {
+	if a.Held {
+		p.version, p.arrival.superseded = r.version, true
+	} else if isNew, err := p.compareWithRetained(r.version, c.begun()); !isNew || err != nil {
 		return storeReason(op, r.Topic, err)
 	}
 	pub, err := tree.OpenBriefly(r.Topic)

@@ -21,6 +21,8 @@ type Sharing interface {
 	IsLocal(qmgrName, queue string) bool
 	// IsAbsent reports whether intra-group queuing would hold messages for a member because it is not active.
 	IsAbsent(member string) bool
+	// Peers lists the other members, as last seen.
+	Peers() []string
 	// Usable returns why shared objects cannot be used now.
 	Usable() error
 	// Settle waits until the messages that members have delivered from a queue are deleted from it.

@@ -49,7 +49,12 @@ func Restore(dataDir string, archive *backup.Reader) error {
 
 // RestoreAcceptingLoss is Restore, but if lost is not nil it discards damaged data and describes each loss to lost.
 func RestoreAcceptingLoss(dataDir string, archive *backup.Reader, lost func(string)) error {
-	return restore(dataDir, archive, func(dir string) error { return unpack(dir, archive, lost) })
+	return restore(dataDir, archive, func(dir string) error {
+		if err := unpack(dir, archive, lost); err != nil {
+			return err
+		}
+		return backup.MarkRestored(dir)
+	})
 }
 
 func restore(dataDir string, archive *backup.Reader, fill func(dir string) error) error {

@@ -37,7 +37,7 @@ func newNetwork(t *testing.T, seed uint64) *network {
 
 func (n *network) step(name string, event Event) {
 	n.now += 10
-	state, effects := Node{name, name + "_id"}.Step(n.states[name], n.now, event)
+	state, effects := Node{Name: name, QMID: name + "_id"}.Step(n.states[name], n.now, event)
 	n.states[name] = state
 	for _, s := range effects.Sends {
 		if err := s.Message.Validate(); err != nil {

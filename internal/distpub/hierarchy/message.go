@@ -38,6 +38,8 @@ type Message struct {
 	Level     int      `json:"level,omitempty"`    // in Join and Accept
 	Resumed   bool     `json:"resumed,omitempty"`  // in Join: the relation was accepted before
 	Departed  Epoch    `json:"departed,omitempty"` // in Accept: when the sender or an ancestor last left a parent
+	First     Epoch    `json:"first,omitempty"`    // in Accept: see Child
+	Related   bool     `json:"related,omitempty"`  // in Receipt: the sender takes the receiver for its parent or child
 }
 
 // Validate checks a message from another queue manager.
@@ -56,7 +58,7 @@ func (m *Message) Validate() error {
 		return fmt.Errorf("unknown kind %.20q", m.Kind)
 	}
 	switch {
-	case !m.Epoch.Valid() || !m.Since.Valid() || !m.Departed.Valid():
+	case !m.Epoch.Valid() || !m.Since.Valid() || !m.Departed.Valid() || !m.First.Valid():
 		return errors.New("epoch out of range")
 	case !m.Serial.Valid():
 		return errors.New("serial out of range")

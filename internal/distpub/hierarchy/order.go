@@ -115,6 +115,9 @@ func (o *Order) Receive(m Message, now time.Time, apply func() error) (*Message,
 	return &Message{Kind: Receipt, Serial: o.Seen}, nil
 }
 
+// ConfirmsLatest reports whether a message is the receipt for the last one sent.
+func (o *Order) ConfirmsLatest(m Message) bool { return m.Kind == Receipt && m.Serial == o.last }
+
 func (o *Order) confirm(receipt Message, now time.Time) {
 	if receipt.Serial > o.last && o.last != 0 { // the clock was set back, and the partner ignores what is sent
 		o.last, o.Reminder = receipt.Serial.Skip(now), Reminder{At: now}

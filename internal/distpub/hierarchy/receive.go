@@ -1,6 +1,7 @@
 package hierarchy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -29,6 +30,9 @@ func (r Receive) apply(s *step) {
 		}
 		if child >= 0 && s.Children[child].Since == m.Since {
 			s.dropChild(child, m.Epoch)
+		} else if s.self.Recovering && m.Epoch > max(s.self.Remembers, unused) { // a forgotten child has moved away meanwhile
+			s.Epoch = max(s.Epoch, m.Epoch)
+			s.remember(Former{Name: from, Since: m.Since, Until: m.Epoch})
 		}
 		s.send(from, Message{Kind: Left, Since: m.Since})
 	case Left:
@@ -43,6 +47,13 @@ func (r Receive) apply(s *step) {
 func (s *step) onJoin(from string, m Message) {
 	c, i := Child{Name: from, QMID: m.QMID, Since: m.Since}, s.childIndex(from)
 	c.Pending = !m.Resumed && (i < 0 || s.Children[i].Pending)
+	if i >= 0 && s.Children[i].QMID != c.QMID && m.Level >= Level {
+		if m.Resumed && s.Children[i].Since == c.Since {
+			s.Children[i].QMID = c.QMID // it has been re-created, and has had the acceptance below
+		} else {
+			s.sendAccept(s.Children[i])
+		}
+	}
 	if i < 0 || s.Children[i].QMID != c.QMID || s.Children[i].Since != c.Since {
 		if reason := s.objection(c); reason != "" {
 			s.send(from, Message{Kind: Refuse, Since: c.Since, Reason: reason})
@@ -52,7 +63,9 @@ func (s *step) onJoin(from string, m Message) {
 	if i < 0 {
 		s.Children = append(s.Children, c)
 	} else {
+		c.First = s.Children[i].First
 		if old := s.Children[i]; old.Since != c.Since && !old.Pending {
+			c.First = max(old.First, old.Since)
 			s.remember(Former{Name: from, Since: old.Since, Until: c.Since})
 		}
 		s.Children[i] = c
@@ -79,6 +92,8 @@ func (s *step) objection(c Child) string {
 
 func (s *step) onReply(from string, m Message) {
 	switch {
+	case m.Kind == Accept && s.hasForgotten(from, m):
+		s.resume(from, m)
 	case from != s.Parent.Name || m.Since != s.Parent.Since:
 		if m.Kind == Accept {
 			s.onStaleAccept(from, m.Since)
@@ -90,6 +105,30 @@ func (s *step) onReply(from string, m Message) {
 	default:
 		s.Parent.Retry = true
 	}
+}
+
+// hasForgotten reports whether an acceptance is of a relation that was lost in a restore or re-creation.
+func (s *step) hasForgotten(from string, m Message) bool {
+	first := cmp.Or(m.First, m.Since)
+	ended := func(f Former) bool { return f.Name == from && f.Since == m.Since }
+	requested := from == s.Parent.Name && first == s.Parent.Since
+	return s.self.Recovering && first > s.self.Remembers && !s.isParent(from) && !requested && !slices.ContainsFunc(s.Former, ended)
+}
+
+// resume takes up a forgotten relation. That parent has delivered everything since, whatever the restored state says.
+func (s *step) resume(from string, m Message) {
+	first, since := cmp.Or(m.First, m.Since), m.Since
+	if len(s.Owners) == 0 {
+		first = 0
+	}
+	s.Epoch = max(s.Epoch, m.Epoch)
+	if s.Parent.Name != from {
+		s.leave()
+	}
+	s.assign(Owner{From: first, Name: from})
+	s.Parent = Parent{Name: from, Since: since, Active: true}
+	s.onAccept(from, m)
+	s.sendJoin()
 }
 
 // onStaleAccept corrects a parent that holds a relation which has ended here.

@@ -39,6 +39,7 @@ type Child struct {
 	QMID    string `json:"qmid"`
 	Since   Epoch  `json:"since"`
 	Pending bool   `json:"pending,omitempty"` // it has not shown that it got the acceptance
+	First   Epoch  `json:"first,omitempty"`   // Since of an earlier relation that the child has replaced without leaving
 }
 
 // Former is a relation that was valid from Since until just before Until.
@@ -75,6 +76,16 @@ func (s State) Neighbors() map[string]Epoch {
 
 // isParent reports whether a queue manager has accepted this child, and has not been left.
 func (s State) isParent(name string) bool { return s.Parent.Active && s.Parent.Name == name }
+
+// Related reports whether a queue manager is a child, or has been asked to be the parent.
+func (s State) Related(name string) bool {
+	return s.childIndex(name) >= 0 || s.Parent.Name == name && s.Parent.Since != 0
+}
+
+// IsGone reports whether a former relation was removed by RESET QMGR.
+func (s State) IsGone(name string) bool {
+	return slices.ContainsFunc(s.Former, func(f Former) bool { return f.Name == name && f.Gone })
+}
 
 // AwaitsReply reports whether a request to join or leave is unanswered.
 func (s State) AwaitsReply() bool {

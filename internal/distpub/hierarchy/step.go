@@ -6,7 +6,12 @@ import (
 )
 
 // Node identifies the local queue manager.
-type Node struct{ Name, QMID string }
+type Node struct {
+	Name, QMID string
+	// Recovering says that it holds all publications, and may have forgotten the relations that began after Remembers.
+	Recovering bool
+	Remembers  Epoch
+}
 
 // Event is an input of the state machine.
 type Event interface{ apply(*step) }
@@ -88,7 +93,7 @@ func (s *step) sendJoin() {
 
 func (s *step) sendAccept(c Child) {
 	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors, Level: Level,
-		Departed: max(s.Departed, s.Parent.Departed)})
+		Departed: max(s.Departed, s.Parent.Departed), First: c.First})
 }
 
 func (s *step) sendLeave(f Former) {
@@ -177,7 +182,7 @@ func (name Repeat) apply(s *step) {
 		s.sendAccept(s.Children[i])
 	} else if string(name) == s.Parent.Name {
 		s.sendJoin()
-	} else if !slices.ContainsFunc(s.Former, func(f Former) bool { return f.Name == string(name) && f.Gone }) {
+	} else if !s.IsGone(string(name)) {
 		s.send(string(name), Message{Kind: Unknown})
 	}
 }

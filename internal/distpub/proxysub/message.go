@@ -23,6 +23,9 @@ const (
 type Message struct {
 	From    string `json:"from"`
 	Cluster string `json:"cluster,omitempty"`
+	// Self, in a control message, is the sender's incarnation. To is the receiver's, as the sender knows it.
+	Self Incarnation `json:"self,omitempty"`
+	To   Incarnation `json:"to,omitempty"`
 
 	Relation    *hierarchy.Message `json:"relation,omitempty"`
 	Update      *Update            `json:"update,omitempty"`
@@ -41,6 +44,7 @@ type Publication struct {
 	Relay bool            `json:"relay,omitempty"` // the receiver is to pass it on as the topic host
 	Spare bool            `json:"spare,omitempty"` // no proxy subscription asked for this copy in a hierarchy
 	Down  bool            `json:"down,omitempty"`  // the sender acts as the receiver's parent
+	Held  bool            `json:"held,omitempty"`  // published here during a recovery, and already delivered locally
 	// Repair marks a replay for proxy subscriptions that existed before, whose subscribers may have had it.
 	Repair bool `json:"repair,omitempty"`
 }

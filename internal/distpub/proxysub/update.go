@@ -35,6 +35,8 @@ type Update struct {
 	Asked hierarchy.Serial `json:"asked,omitempty"`
 	// Covers, in the last part, has a Digest of the topic strings for which the sender takes the receiver for a host.
 	Covers []uint64 `json:"covers,omitempty"`
+	// Members, in the last part, is how many other members of the cluster the sender knows.
+	Members int `json:"members,omitempty"`
 	// Epoch is the sender's. Earlier publications may still be wanted despite a removal.
 	Epoch hierarchy.Epoch `json:"epoch,omitempty"`
 	// Replay, in the last part, asks for the retained publications again. It is repeated until a series is confirmed.

@@ -59,6 +59,18 @@ var excuses = []excuse{
 		return v.isLostPublication() && v.inTransit(absences...).separating(v).exist()
 	}},
 
+	// Moves and recoveries.
+	{"hierarchies.md", "Until a neighbor has contacted it, its own publications stay local", func(v violation) bool {
+		return v.isLostPublication() && v.publishedBeforeFirstContact()
+	}},
+	{pubsubReference, "A forgotten neighbor misses publications until it reports", func(v violation) bool {
+		return v.isLostPublication() && v.missedTheBound()
+	}},
+	{pubsubReference, "A held publication without a known sender or destination is dead-lettered", func(v violation) bool {
+		return v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, mqi.MQRC_CLUSTER_RESOLUTION_ERROR) &&
+			v.w.loggedIn(v.period, neighborForgotten).on(v.node).exist()
+	}},
+
 	// Retained publications.
 	{"hierarchies.md", "CLEAR TOPICSTR reaches only the queue manager on which you run it", func(v violation) bool {
 		return v.is(notRetained) && v.clears().on(v.node).exist()

@@ -1,7 +1,5 @@
 package sim
 
-import "github.com/qmgrd/qmgrd/internal/mqi"
-
 // knownFault is a wrong result that the product still has. Its fix removes the entry. SIM_STRICT makes entries fail.
 type knownFault struct {
 	name   string
@@ -16,16 +14,6 @@ var knownFaults = []knownFault{
 	}},
 	{"move-retained", func(v violation) bool {
 		return v.is(notRetained) && v.sincePut(move, mistypeParent, leaveHierarchy).separating(v).exist()
-	}},
-	// A re-created or restored queue manager takes subscriptions and relations that it does not know yet for absent.
-	{"recreate-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(recreate).exist() }},
-	{"restore-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(restore).exist() }},
-	{"recovery-retained", func(v violation) bool {
-		return v.is(notRetained) && v.node != v.message.sender && v.sincePut(recreate, restore).exist()
-	}},
-	{"recovery-dead-letters", func(v violation) bool {
-		return v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, mqi.MQRC_CLUSTER_RESOLUTION_ERROR, mqi.MQRC_NO_SUBSCRIPTION) &&
-			v.inPeriod(recreate, restore).exist()
 	}},
 	// The version of a retained publication disappears with it, so a neighbor can bring an older one back.
 	{"restart-revives", func(v violation) bool {

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/export"
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 const (
@@ -74,6 +76,7 @@ func (a action) backUpOrRestore() {
 	time.Sleep(2*quietTime + a.lasts)
 	a.w.tell("%s: qmgrd restore", n)
 	n.data = n.copyOf(n.backup)
+	check(backup.MarkRestored(paths.Dir(a.w.dir, n.name)))
 	var changes script
 	a.w.locked(func() {
 		if n.parent != nil && n.joined {

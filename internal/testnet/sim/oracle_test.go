@@ -216,6 +216,7 @@ func (w *world) checkLogEntry(n *node, entry string) {
 	if strings.Contains(entry, "panic") || strings.Contains(entry, "runtime error") {
 		w.violate(failed, n, nil, "%s", entry)
 	}
+	w.noteChange(n, entry)
 	for state, text := range loggedStates {
 		w.reach(state, strings.Contains(entry, text))
 	}

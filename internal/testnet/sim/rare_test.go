@@ -20,6 +20,8 @@ var loggedStates = map[string]string{
 	"a lost control message was sent again":        "AMQ5828W",
 	"a new topic host awaited subscriptions":       "AMQ5827I",
 	"a received publication was dead-lettered":     "AMQ5882E",
+	"a recovery was ended by snapshots":            recoveryEnded,
+	"a recovery reached its time limit":            recoveryOverdue,
 	"a removed member rejoined":                    "has rejoined after its removal",
 	"a re-created member replaced its former self": "two queue managers are named",
 }

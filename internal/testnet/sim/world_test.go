@@ -33,6 +33,7 @@ type world struct {
 	telling      bool // false during the start and the end, which are the same in every history
 	period       int  // counts the moments at which the network was found settled
 	disturbances []*disturbance
+	logged       disturbances // see noteChange
 	messages     []*message
 	violations   []violation
 	reached      map[string]int       // rare states

@@ -1,0 +1,145 @@
+package distpub
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Whom a recovering queue manager awaits: its known neighbors, and the partners that may be forgotten ones.
+
+const awaitedRemedy = "Start the channels in both directions, or end the wait for one with RESET QMGR TYPE(PUBSUB) CHILD(name)"
+
+// inquiry is the progress of asking a partner whether it is a parent or child.
+type inquiry int
+
+const (
+	unasked inquiry = iota
+	asked
+	unrelated
+)
+
+// partners lists the queue managers to which there is a route by name.
+func (e *Engine) partners() (names []string) {
+	for _, d := range e.m.Definitions("*", qmgr.ClassQueue) {
+		switch {
+		case strings.HasPrefix(d.Name, "SYSTEM."):
+		case d.Kind == "QLOCAL" && d.Get("USAGE") == "XMITQ" && objdef.Blank(d.Get("CLCHNAME")):
+			names = append(names, d.Name)
+		case d.Kind == "QREMOTE" && objdef.Blank(d.Get("RNAME")) && d.Get("RQMNAME") == d.Name:
+			names = append(names, d.Name)
+		}
+	}
+	for _, cluster := range e.clusters.table.Clusters() {
+		for _, m := range e.directory.Members(cluster) {
+			if m.PubSub != directory.PubSubOff {
+				names = append(names, m.Name)
+			}
+		}
+	}
+	if group := e.m.Group(); group != nil && e.m.QmgrDef().Get("IGQ") == "ENABLED" {
+		names = append(names, group.Peers()...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == e.m.Name() })
+}
+
+// inquire asks each partner once. A parent or child answers by announcing its relation, and any other with a bare receipt.
+func (e *Engine) inquire(ctx context.Context) error {
+	if e.recovery.Phase != proxysub.Holding {
+		return nil
+	}
+	for _, name := range e.partners() {
+		e.inquiries[name] = max(e.inquiries[name], unasked)
+	}
+	var events []hierarchy.Event
+	for name, progress := range e.inquiries {
+		switch {
+		case progress == unrelated:
+		case !e.relations.enabled:
+			e.inquiries[name] = unasked
+		case progress == unasked:
+			e.inquiries[name], events = asked, append(events, hierarchy.Repeat(name))
+		}
+	}
+	return e.step(ctx, events...)
+}
+
+// endInquiries stops the reminders to partners that have not answered.
+func (e *Engine) endInquiries() {
+	for name := range e.inquiries {
+		if x := e.exchanges[pubsub.Peer{QMgr: name}]; x != nil && !e.relations.state.Knows(name) {
+			x.relation.Reminder = hierarchy.Reminder{}
+		}
+	}
+	e.inquiries = nil
+}
+
+// findAwaited lists the peers whose subscriptions are unknown.
+func (e *Engine) findAwaited() (awaited []pubsub.Peer) {
+	for peer, l := range e.links {
+		if !l.reported && !e.clusters.off[peer] {
+			awaited = append(awaited, peer)
+		}
+	}
+	if e.recovery.Phase == proxysub.Holding {
+		awaited = append(awaited, e.possiblePeers()...)
+	}
+	slices.SortFunc(awaited, func(a, b pubsub.Peer) int {
+		return cmp.Or(cmp.Compare(a.QMgr, b.QMgr), cmp.Compare(a.Cluster, b.Cluster))
+	})
+	return slices.DeleteFunc(slices.Compact(awaited), func(p pubsub.Peer) bool {
+		return slices.Contains(e.recovery.Dismissed, cmp.Or(p.QMgr, p.Cluster))
+	})
+}
+
+// possiblePeers lists those that may yet get a link.
+func (e *Engine) possiblePeers() (peers []pubsub.Peer) {
+	names := slices.AppendSeq(e.partners(), maps.Keys(e.inquiries))
+	names = slices.DeleteFunc(names, func(name string) bool { return e.inquiries[name] == unrelated || e.relations.state.IsGone(name) })
+	if parent := e.configuredParent(); parent != "" && e.relations.state.Parent.Refusal == "" {
+		names = append(names, parent)
+	}
+	for _, name := range names {
+		if peer := (pubsub.Peer{QMgr: name}); e.links[peer] == nil {
+			peers = append(peers, peer)
+		}
+	}
+	for _, cluster := range e.ReceiverClusters() {
+		expected := 1
+		for peer, l := range e.links {
+			if peer.Cluster == cluster {
+				expected = max(expected, l.members)
+			}
+		}
+		if !e.directory.Complete(cluster) || len(e.directory.Members(cluster)) < expected {
+			peers = append(peers, pubsub.Peer{Cluster: cluster})
+		}
+	}
+	return peers
+}
+
+// knowsAllFor reports whether all the subscriptions are known that are passed on to a peer. Otherwise it must remove none.
+func (r *recovery) knowsAllFor(peer pubsub.Peer) bool {
+	return !slices.ContainsFunc(r.awaited, func(source pubsub.Peer) bool { return proxysub.Passes(source, peer) })
+}
+
+func (r *recovery) awaits(name string) bool {
+	return slices.ContainsFunc(r.awaited, func(p pubsub.Peer) bool { return cmp.Or(p.QMgr, p.Cluster) == name })
+}
+
+func describePeers(peers []pubsub.Peer) string {
+	var names []string
+	for _, p := range peers {
+		names = append(names, cmp.Or(p.QMgr, "the members of cluster "+p.Cluster))
+	}
+	return strings.Join(slices.Compact(names), ", ")
+}

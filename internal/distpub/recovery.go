@@ -1,0 +1,244 @@
+package distpub
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// A restored or re-created queue manager holds publications until its neighbors have told it their subscriptions.
+
+const (
+	recoveryKey = "pubsub.1.recovery"
+	// maxHold is the longest that a publication waits for a neighbor to report.
+	maxHold = 5 * time.Minute
+	// drainPoll is the interval between checks whether the held publications have left.
+	drainPoll = 100 * time.Millisecond
+)
+
+// errHeld stops the reader of publications until the hold ends.
+var errHeld = errors.New("publications are held during a recovery")
+
+// recovery is the state of a recovery. The turn guards it, and each view has a copy.
+type recovery struct {
+	proxysub.Recovery
+	awaited []pubsub.Peer // immutable; one without a name stands for the unknown members of its cluster
+	hold    *hold         // nil once the held publications have left
+	// drainBy is set when the hold ends. New publications follow the held ones through the queue until it is empty, or until then.
+	drainBy time.Time
+	expired bool // the hold was ended by maxHold, and a neighbor may still be unknown
+}
+
+type hold struct {
+	ended  chan struct{}
+	first  atomic.Pointer[time.Time] // when the first publication was held
+	logged bool                      // guarded by the turn
+}
+
+// loadRecovery resumes a recovery, or starts one after a restore.
+func (e *Engine) loadRecovery(ctx context.Context) error {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	stored := proxysub.Recovery{Self: proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))}
+	err := e.m.RangeState(store.TableMeta, []byte(recoveryKey), func(_, data []byte) error { return json.Unmarshal(data, &stored) })
+	if err != nil {
+		return err
+	}
+	if !backup.IsMarkedRestored(e.dir) {
+		e.enterPhase(stored)
+		return nil
+	}
+	_ = e.loadState(ctx) // maintainRelations repeats and reports a failure
+	next := stored.Restored(e.relations.state.Epoch, e.m.Clock().Now())
+	if e.configuredParent() != "" || len(e.relations.state.Neighbors()) > 0 || e.directory != nil && len(e.directory.Topics()) > 0 {
+		next = next.Begin(stored.Self)
+	}
+	if err := e.storeRecovery(ctx, next); err != nil {
+		return err
+	}
+	return backup.UnmarkRestored(e.dir)
+}
+
+// checkAddressee starts a recovery if a message was meant for an earlier incarnation. The caller holds the turn.
+func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error {
+	if !e.recovery.IsNews(m.To) {
+		return nil
+	}
+	if err := e.storeRecovery(ctx, e.recovery.Begin(m.To)); err != nil {
+		return err
+	}
+	if m.Cluster == "" {
+		e.inquiries[m.From] = unasked
+	}
+	e.recovery.awaited = e.findAwaited()
+	e.updateView()
+	e.schedule()
+	return nil
+}
+
+func (e *Engine) storeRecovery(ctx context.Context, next proxysub.Recovery) error {
+	value, _ := json.Marshal(next) // plain data always encodes
+	err := e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: []byte(recoveryKey), Value: value}).Wait(context.WithoutCancel(ctx))
+	if err == nil {
+		e.enterPhase(next)
+	}
+	return err
+}
+
+// enterPhase begins or ends the hold.
+func (e *Engine) enterPhase(next proxysub.Recovery) {
+	r := &e.recovery
+	switch was := r.Phase; {
+	case next.Phase == proxysub.Holding && was != proxysub.Holding:
+		*r = recovery{Recovery: next, hold: &hold{ended: make(chan struct{})}}
+		e.inquiries = map[string]inquiry{}
+		e.resyncAll()
+	case next.Phase != proxysub.Holding && was == proxysub.Holding:
+		r.Recovery, r.drainBy = next, e.m.Clock().Now().Add(maxHold)
+		r.expired = slices.ContainsFunc(r.awaited, func(p pubsub.Peer) bool { return !e.isLinked(p) })
+		e.endInquiries()
+		r.awaited = e.findAwaited()
+		e.updateView()
+		close(r.hold.ended)
+		e.schedule()
+	default:
+		r.Recovery = next
+	}
+}
+
+// maintainRecovery finds out who is still awaited, and moves on to the next phase.
+func (e *Engine) maintainRecovery(ctx context.Context) error {
+	r, now := &e.recovery, e.m.Clock().Now()
+	if r.Phase == "" && r.hold == nil {
+		return nil
+	}
+	defer e.updateView()
+	if r.Phase != proxysub.Holding && r.hold != nil && (e.drained() || now.After(r.drainBy)) {
+		r.hold, r.expired = nil, false
+		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
+	}
+	if r.Phase == "" {
+		return nil
+	}
+	if err := e.inquire(ctx); err != nil {
+		return err
+	}
+	awaited := e.findAwaited()
+	if e.clustersDue.Load() && len(r.awaited) > 0 { // the links do not reflect the directory yet, and another run follows
+		return nil
+	}
+	r.awaited = awaited
+	deadline := r.deadline()
+	next := r.Advance(len(awaited), !deadline.IsZero() && !now.Before(deadline), e.relations.state.Epoch)
+	e.logRecovery(next.Phase)
+	if next.Phase == r.Phase {
+		return nil
+	}
+	return e.storeRecovery(ctx, next)
+}
+
+func (e *Engine) drained() bool {
+	o := e.m.Lookup(qmgr.ClassQueue, qmgr.PublicationQueue)
+	if o == nil || o.Queue == nil {
+		return true
+	}
+	use := o.Queue.Use()
+	return use.Depth == 0 && !use.Uncommitted
+}
+
+// deadline returns when the hold ends at the latest. It is zero unless a publication is being held.
+func (r *recovery) deadline() time.Time {
+	if r.Phase != proxysub.Holding || r.hold.first.Load() == nil {
+		return time.Time{}
+	}
+	return r.hold.first.Load().Add(maxHold)
+}
+
+// recoveryTimer fires when maintainRecovery has work that no message announces.
+func (e *Engine) recoveryTimer() <-chan time.Time {
+	switch r := &e.view.Load().recovery; {
+	case !r.deadline().IsZero():
+		return e.m.Clock().After(max(r.deadline().Sub(e.m.Clock().Now()), retryDelay))
+	case r.hold != nil && r.Phase != proxysub.Holding:
+		return e.m.Clock().After(drainPoll)
+	}
+	return nil
+}
+
+func (e *Engine) logRecovery(next proxysub.Phase) {
+	r := &e.recovery
+	switch names := describePeers(r.awaited); {
+	case next == "":
+		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
+	case next != r.Phase:
+		effect := "Each gets all publications until it reports"
+		if unknown := slices.DeleteFunc(slices.Clone(r.awaited), e.isLinked); len(unknown) > 0 {
+			effect = fmt.Sprintf("These may be forgotten neighbors, whose subscribers now miss publications: %.500s", describePeers(unknown))
+		}
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s did not report within %v. %s",
+			names, maxHold, effect)
+	case next == proxysub.Holding && !r.hold.logged:
+		r.hold.logged = true
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager was restored or re-created, so publications from and for others "+
+			"wait on %s for up to %v. It awaits the subscriptions of %.500s. %s", qmgr.PublicationQueue, maxHold, names, awaitedRemedy)
+	}
+}
+
+// isLinked reports whether there is a link to a peer's queue manager, in the hierarchy or in a cluster.
+func (e *Engine) isLinked(peer pubsub.Peer) bool {
+	return slices.ContainsFunc(e.Peers(), func(p pubsub.Peer) bool { return p.QMgr == peer.QMgr })
+}
+
+// checkHold returns errHeld if a publication must stay on its queue.
+func (e *Engine) checkHold(ctx context.Context, m *proxysub.Message) (err error) {
+	if e.view.Load().recovery.IsNews(m.To) {
+		e.turn.Lock()
+		err = e.checkAddressee(ctx, m)
+		e.turn.Unlock()
+	}
+	if r := &e.view.Load().recovery; r.Phase == proxysub.Holding {
+		r.hold.first.CompareAndSwap(nil, new(e.m.Clock().Now()))
+		e.schedule()
+		return errHeld
+	}
+	return err
+}
+
+func (e *Engine) awaitEndOfHold(ctx context.Context) {
+	if h := e.view.Load().recovery.hold; h != nil {
+		select {
+		case <-h.ended:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// heldCopy returns the copy with which a local publication waits on this queue manager's own publication queue.
+func (e *Engine) heldCopy() []qmgr.Forward {
+	m := proxysub.Message{From: e.m.Name(), Publication: &proxysub.Publication{Held: true}}
+	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode()}}
+}
+
+// stranded reports whether a publication that was held until the time was up has no destination, although its sender knew of one.
+func (r routing) stranded(topic string) bool {
+	if !r.e.view.Load().recovery.expired || r.in.Spare || r.replay {
+		return false
+	}
+	r.dry = true
+	interested := r.e.m.Subscriptions().InterestedPeers(topic)
+	isLocal := func(s *pubsub.Sub) bool { return s.Type != pubsub.SubProxy }
+	isWanted := func(f qmgr.Forward) bool { return !f.Optional }
+	return !slices.ContainsFunc(r.e.m.Topics().Match(nil, topic), isLocal) && !slices.ContainsFunc(r.route(topic, interested), isWanted)
+}
