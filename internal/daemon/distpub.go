@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"slices"
+
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/distpub"
 )
@@ -10,6 +12,12 @@ func (d *daemon) addDistributedPubSub(f *features) error {
 	engine := distpub.New(&f.options, d.clusters)
 	d.pubsub = engine
 	engine.ReceiverClusters = d.clusters.ReceiverClusters
+	engine.SenderDown = func(queue string) bool {
+		return slices.ContainsFunc(d.channels.StalledSenders(queue), func(name string) bool {
+			status, _ := d.channels.ChannelStatus(name)
+			return status == "STOPPED" || status == "RETRYING"
+		})
+	}
 	d.channels.PartnerRecreated = engine.PartnerRecreated
 	f.providers = append(f.providers, admin.Provider{Object: "PUBSUB", Rows: engine.StatusRows})
 	d.metrics = append(d.metrics, engine.Metrics)

@@ -61,7 +61,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 		}
 	}
 	if typ == "PARENT" && name == e.configuredParent() {
-		if reply := e.alterManager(ctx, "PARENT", ""); reply.Failed() {
+		if reply := e.alterManager(ctx, "PARENT", e.relations.state.Old.Name); reply.Failed() {
 			return reply
 		}
 	}

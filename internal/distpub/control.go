@@ -122,6 +122,7 @@ func (e *Engine) receiveReceipt(from pubsub.Peer, r proxysub.Receipt) {
 		e.log.logf(zerolog.WarnLevel, msgResynchronized, from.QMgr, "%s has missed a change of its proxy subscriptions, so they are sent again", from.QMgr)
 	case sender.Confirmed() && l.sent != nil:
 		l.restarted = nil
+		e.noteConfirmedProbes(l)
 		e.forgetRequest(from)
 	}
 }
@@ -136,10 +137,17 @@ type peerProxies struct {
 func (p peerProxies) List() []pubsub.Pattern { return p.e.proxiesOf(p.peer) }
 
 func (p peerProxies) Add(patterns []pubsub.Pattern) error {
-	return p.e.m.Subscriptions().AddProxies(p.ctx, p.peer, patterns)
+	others, _ := proxysub.SplitProbes(patterns)
+	return p.e.m.Subscriptions().AddProxies(p.ctx, p.peer, others)
 }
 
+// Remove also adds the probes, which like removals must wait for all earlier updates.
 func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error {
+	if _, probes := proxysub.SplitProbes(u.Add); len(probes) > 0 {
+		if err := p.e.m.Subscriptions().AddProxies(p.ctx, p.peer, probes); err != nil {
+			return err
+		}
+	}
 	if u.Last {
 		if err := p.e.setCoverage(p.ctx, p.peer, u.Covers); err != nil {
 			return err

@@ -46,6 +46,8 @@ const (
 type Engine struct {
 	// ReceiverClusters lists the clusters to which the queue manager belongs. It may be replaced before Start.
 	ReceiverClusters func() []string
+	// SenderDown reports whether the channel of a transmission queue is stopped or retrying. It may be replaced before Start.
+	SenderDown func(queue string) bool
 
 	dir          string
 	identity     auth.Identity
@@ -73,6 +75,7 @@ type Engine struct {
 	interest    proxysub.Interest
 	changed     map[pubsub.Pattern]bool // requests not yet on the request queue
 	passedOn    map[pubsub.Pattern]bool // new interest that is not an application's, until it has been fanned out
+	asking      map[pubsub.Pattern]bool // the probes in interest that a root answers
 	unreachable map[pubsub.Peer]mqi.RC
 	restored    map[string]bool           // see PartnerRecreated
 	deleted     map[pubsub.Peer]bool      // an operator has deleted one of their proxy subscriptions
@@ -89,6 +92,7 @@ type Engine struct {
 	branches  branches
 	repairs   repairs
 	recovery  recovery
+	move      move
 	inquiries map[string]inquiry // by partner, while publications are held
 	putStatus map[string]mqi.RC  // of the system queues, as last logged
 }
@@ -114,6 +118,7 @@ type view struct {
 func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e := &Engine{
 		ReceiverClusters: func() []string { return nil }, dir: o.Dir, deleted: map[pubsub.Peer]bool{},
+		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{},
 		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
 		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
 		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},

@@ -69,6 +69,7 @@ func (e *Engine) silenceFindings() (list []diagnosis.Finding) {
 
 // relationFindings explains each parent and child that is not ACTIVE.
 func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
+	state := e.view.Load().state
 	for _, r := range e.status() {
 		f := diagnosis.Finding{Severe: true, Kind: strings.ToLower(r.Type), Name: r.Name, Problem: "Hierarchy " + r.Status}
 		e.mu.Lock()
@@ -79,10 +80,16 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 			continue
 		case rc != 0:
 			f.Cause = "no message can be put for it: " + describe(rc) + "; it needs a transmission queue or alias with its name"
+		case r.Status == "STOPPING" && r.Name == state.Old.Name:
+			f.Severe, f.Problem = false, "Move waits"
+			f.Cause = "it carries the publications until the route through " + state.Parent.Name + " works; naming it in PARENT cancels the move"
+		case r.Status == "STARTING" && r.Name == state.Candidate():
+			f.Severe = false
+			f.Cause = "it has accepted, but the route between it and " + state.Old.Name + " is not confirmed; check the channels along it"
 		case r.Status == "ERROR":
 			f.Cause = "this queue manager has PSMODE(" + e.mode() + "); set PSMODE(ENABLED)"
 		case r.Status == "REFUSED" && admin:
-			f.Cause = "it has refused this child: " + e.view.Load().state.Parent.Refusal
+			f.Cause = "it has refused this child: " + state.Parent.Refusal
 		case r.Status == "REFUSED":
 			f.Cause = "it has refused this child; the error log has the cause"
 		default:

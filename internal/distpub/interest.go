@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -16,6 +17,9 @@ import (
 func (e *Engine) Subscribed(s qmgr.Subscription, put func(queue string, body []byte) mqi.RC) mqi.RC {
 	e.mu.Lock()
 	e.interest.Add(s.Peer, s.Pattern)
+	if hierarchy.AnswerTo(s.Pattern.Topic) != "" {
+		e.asking[s.Pattern] = true
+	}
 	e.mu.Unlock()
 	if s.Peer.QMgr != "" {
 		e.counters.proxies.Add(1)
@@ -44,6 +48,7 @@ func (e *Engine) Unsubscribed(s qmgr.Subscription) {
 	last := e.interest.Remove(s.Peer, s.Pattern)
 	if !e.interest.Has(s.Pattern) {
 		delete(e.passedOn, s.Pattern)
+		delete(e.asking, s.Pattern)
 	}
 	e.mu.Unlock()
 	if s.Peer.QMgr != "" {
@@ -61,26 +66,34 @@ func (e *Engine) propagates(s qmgr.Subscription) bool {
 }
 
 func (e *Engine) inScope(v *view, to pubsub.Peer, p pubsub.Pattern) bool {
+	if hierarchy.IsProbe(p.Topic) {
+		return v.passesProbe(to, p.Topic)
+	}
 	return (to.Cluster == "" || v.topics.Concerns(to, p)) && e.m.Topics().Resolve(p.Topic, pubsub.SUBSCOPE) != "QMGR"
 }
 
 // needed returns those candidates for which a peer should hold a proxy subscription. nil stands for all patterns.
 func (e *Engine) needed(to pubsub.Peer, candidates iter.Seq[pubsub.Pattern]) map[pubsub.Pattern]bool {
-	needed := map[pubsub.Pattern]bool{}
+	needed, v, otherParent := map[pubsub.Pattern]bool{}, e.view.Load(), ""
+	if to.Cluster == "" {
+		otherParent = v.state.OtherParent(to.QMgr)
+		if probe := e.move.probes[to.QMgr]; probe != "" {
+			needed[probePattern(probe)] = true
+		}
+	}
 	e.mu.Lock()
 	if candidates == nil {
 		candidates = e.interest.Patterns()
 	}
 	for p := range candidates {
-		if e.interest.Needs(to, p) {
+		if e.interest.Needs(to, p, otherParent) {
 			needed[p] = true
 		}
 	}
 	e.mu.Unlock()
-	v := e.view.Load()
 	maps.DeleteFunc(needed, func(p pubsub.Pattern, _ bool) bool {
 		branch, forced := e.branches.forcedAbove(p)
-		return !e.inScope(v, to, p) || forced && e.inScope(v, to, branch)
+		return !e.inScope(v, to, p) || forced && !hierarchy.IsProbe(p.Topic) && e.inScope(v, to, branch)
 	})
 	return needed
 }

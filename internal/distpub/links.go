@@ -25,6 +25,7 @@ type link struct {
 	partial    bool                    // the last snapshot sent was incomplete, so nothing may be removed at the peer
 	reported   bool                    // a complete snapshot has arrived
 	members    int                     // see proxysub.Update
+	probed     []pubsub.Pattern        // the probes that it has confirmed
 
 	restarted *proxysub.ReplayRequest // asks for what the last stop has lost, until that is confirmed
 	served    proxysub.ReplayRequest  // the peer's last request
@@ -59,6 +60,9 @@ func (e *Engine) updateView() {
 	maps.Copy(generations, e.clusters.members)
 	for name, since := range v.neighbors {
 		generations[pubsub.Peer{QMgr: name}] = fmt.Sprint(since)
+	}
+	if name := r.state.Candidate(); name != "" {
+		generations[pubsub.Peer{QMgr: name}] = fmt.Sprint(r.state.Parent.Since)
 	}
 	maps.DeleteFunc(e.links, func(peer pubsub.Peer, l *link) bool { return l.generation != generations[peer] })
 	for peer, generation := range generations {

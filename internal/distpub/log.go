@@ -21,6 +21,8 @@ const (
 	msgRecovered         = "AMQ5831I"
 	msgRecoveryOverdue   = "AMQ5832W"
 	msgProxyDeleted      = "AMQ5833W"
+	msgRelationChanged   = "AMQ5834I"
+	msgUnconfirmed       = "AMQ5835W"
 	msgUnreachable       = "AMQ5821E"
 	msgRefused           = "AMQ5822E"
 	msgProxyFailed       = "AMQ5826E"

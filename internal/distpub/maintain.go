@@ -92,6 +92,7 @@ func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
 	case <-retry:
 	case <-e.reminderTimer():
 	case <-e.recoveryTimer():
+	case <-e.moveTimer():
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
@@ -130,7 +131,9 @@ func (e *Engine) maintain(ctx context.Context) {
 	}
 	e.repairRestored()
 	e.requestDeleted()
-	err = errors.Join(err, e.maintainRecovery(ctx), e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
+	err = errors.Join(err, e.maintainRecovery(ctx), e.maintainMove(ctx))
+	e.answerProbes()
+	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
 	e.retrying.Store(err != nil)
 	e.noteSilence()
 	if len(e.links) == 0 {

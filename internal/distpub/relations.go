@@ -3,10 +3,13 @@ package distpub
 import (
 	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
@@ -40,7 +43,7 @@ func (e *Engine) now() hierarchy.Epoch { return hierarchy.Epoch(e.m.Clock().Now(
 // PartnerRecreated announces the relations again if a parent or child was re-created or restored, and so may have forgotten them.
 // Either end may also have lost retained publications.
 func (e *Engine) PartnerRecreated(name string) {
-	if _, related := e.view.Load().neighbors[name]; related {
+	if e.view.Load().state.Related(name) {
 		e.announceDue.Store(true)
 	}
 	e.mu.Lock()
@@ -137,10 +140,14 @@ func (e *Engine) alterManager(ctx context.Context, keyword, value string) *attr.
 		Params: []attr.Param{{Key: keyword, Val: value, HasValue: true, Attr: &schema.Attrs[i]}}}, e.identity)
 }
 
+func (e *Engine) node() hierarchy.Node {
+	return hierarchy.Node{Name: e.m.Name(), QMID: e.m.QmgrDef().Get("QMID"), Clustered: len(e.clusters.topics) > 0,
+		Recovering: e.recovery.Phase == proxysub.Holding, Remembers: e.recovery.Remembers}
+}
+
 // step applies events, stores each new state and queues the resulting messages for flush.
 func (e *Engine) step(ctx context.Context, events ...hierarchy.Event) error {
-	r, self := &e.relations, hierarchy.Node{Name: e.m.Name(), QMID: e.m.QmgrDef().Get("QMID")}
-	self.Recovering, self.Remembers = e.recovery.Phase == proxysub.Holding, e.recovery.Remembers
+	r, self := &e.relations, e.node()
 	for _, event := range events {
 		next, effects := self.Step(r.state, e.now(), event)
 		if err := e.adopt(ctx, next); err != nil {
@@ -148,6 +155,12 @@ func (e *Engine) step(ctx context.Context, events ...hierarchy.Event) error {
 		}
 		for _, s := range effects.Sends {
 			r.enqueue(s.To, s.Message)
+		}
+		for _, text := range effects.Notes {
+			e.log.eventf(zerolog.InfoLevel, msgRelationChanged, "%s", text)
+		}
+		for _, text := range effects.Warnings {
+			e.log.eventf(zerolog.WarnLevel, msgUnconfirmed, "%s", text)
 		}
 		if effects.Refusal != "" {
 			e.log.errorf(msgRefused, next.Parent.Name, "the relation to parent %s is refused: %s. The request is repeated "+
@@ -174,8 +187,12 @@ func (e *Engine) adopt(ctx context.Context, next hierarchy.State) error {
 	if next.Parent.Retry && !r.state.Parent.Retry {
 		r.retryAt = e.m.Clock().Now().Add(r.retries.next())
 	}
+	switched := r.state.Candidate() != "" && r.state.Candidate() == next.Serving().Name
 	r.state = next
 	e.updateView()
+	if switched { // its replays have been ignored so far
+		e.repairLinks(e.newRequest(), func(p pubsub.Peer) bool { return p == pubsub.Peer{QMgr: next.Parent.Name} })
+	}
 	e.schedule()
 	return nil
 }
@@ -211,7 +228,7 @@ func (e *Engine) applyRelation(ctx context.Context, from string, m hierarchy.Mes
 		e.levels.Store(pubsub.Peer{QMgr: from}, m.Level)
 	}
 	if e.relations.enabled && e.mode() == "ENABLED" {
-		return e.step(ctx, hierarchy.Receive{From: from, Message: m})
+		return errors.Join(e.step(ctx, hierarchy.Receive{From: from, Message: m}), e.maintainMove(ctx))
 	}
 	e.schedule(&e.announceDue)
 	if m.Kind == hierarchy.Join {

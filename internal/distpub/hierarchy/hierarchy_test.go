@@ -29,6 +29,7 @@ type network struct {
 	// overlapping changes can put a former descendant above a queue manager before it has heard that it is none. The manual
 	// states that limit.
 	overlapping bool
+	lingering   bool // a move may wait after its acceptance
 }
 
 func newNetwork(t *testing.T, seed uint64) *network {
@@ -44,6 +45,9 @@ func (n *network) step(name string, event Event) {
 			n.t.Fatalf("%s sends %+v: %v", name, s, err)
 		}
 		n.packets = append(n.packets, packet{from: name, to: s.To, message: s.Message})
+	}
+	if state.Candidate() != "" && (!n.lingering || n.rand.IntN(3) == 0) {
+		n.step(name, Switch{})
 	}
 }
 
@@ -153,12 +157,13 @@ func TestReparentingConvergesWithoutDuplicates(t *testing.T) {
 	for seed := range uint64(300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			n := newNetwork(t, seed)
-			n.overlapping = seed%2 == 0
+			n.overlapping, n.lingering = seed%2 == 0, seed%4 == 0
 			for range 1000 {
 				n.disturb(names)
 			}
+			n.lingering = false
 			n.drain()
-			for _, name := range names {
+			for _, name := range slices.Repeat(names, len(names)) { // one move can wait for another
 				n.step(name, Retry{})
 				n.drain()
 			}

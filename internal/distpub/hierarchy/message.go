@@ -35,11 +35,13 @@ type Message struct {
 	QMID      string   `json:"qmid,omitempty"`
 	Ancestors []string `json:"ancestors,omitempty"` // of the sender
 	Reason    string   `json:"reason,omitempty"`
-	Level     int      `json:"level,omitempty"`    // in Join and Accept
-	Resumed   bool     `json:"resumed,omitempty"`  // in Join: the relation was accepted before
-	Departed  Epoch    `json:"departed,omitempty"` // in Accept: when the sender or an ancestor last left a parent
-	First     Epoch    `json:"first,omitempty"`    // in Accept: see Child
-	Related   bool     `json:"related,omitempty"`  // in Receipt: the sender takes the receiver for its parent or child
+	Level     int      `json:"level,omitempty"`     // in Join and Accept
+	Resumed   bool     `json:"resumed,omitempty"`   // in Join: the relation was accepted before
+	Departed  Epoch    `json:"departed,omitempty"`  // in Accept: when the sender or an ancestor last left a parent
+	First     Epoch    `json:"first,omitempty"`     // in Accept: see Child
+	Ended     Epoch    `json:"ended,omitempty"`     // in Accept: see Child
+	Clustered bool     `json:"clustered,omitempty"` // in Accept: see Parent
+	Related   bool     `json:"related,omitempty"`   // in Receipt: the sender takes the receiver for its parent or child
 }
 
 // Validate checks a message from another queue manager.
@@ -58,7 +60,7 @@ func (m *Message) Validate() error {
 		return fmt.Errorf("unknown kind %.20q", m.Kind)
 	}
 	switch {
-	case !m.Epoch.Valid() || !m.Since.Valid() || !m.Departed.Valid() || !m.First.Valid():
+	case !m.Epoch.Valid() || !m.Since.Valid() || !m.Departed.Valid() || !m.First.Valid() || m.Ended < 0 || m.Ended > m.Epoch:
 		return errors.New("epoch out of range")
 	case !m.Serial.Valid():
 		return errors.New("serial out of range")

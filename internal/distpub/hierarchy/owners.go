@@ -6,8 +6,9 @@ import "slices"
 
 // Owner is the parent of the epochs from From up to those of the next Owner. A blank name is a gap without a parent.
 type Owner struct {
-	From Epoch  `json:"from"`
-	Name string `json:"name,omitempty"`
+	From      Epoch  `json:"from"`
+	Name      string `json:"name,omitempty"`
+	Confirmed bool   `json:"confirmed,omitempty"` // its route was known to work when it took over
 }
 
 func (s State) ownerIndex(epoch Epoch) int {
@@ -114,7 +115,7 @@ func (s State) Admit(sender string, epoch Epoch, down bool) Admission {
 func (s State) leftUnconfirmed(parent string, epoch Epoch) bool {
 	i := s.ownerIndex(epoch)
 	returned := func(f Former) bool { return f.Name == parent && f.Since > s.Owners[i].From }
-	return i > 0 && s.Owners[i-1].Name == parent && !slices.ContainsFunc(s.Former, returned)
+	return i > 0 && !s.Owners[i].Confirmed && s.Owners[i-1].Name == parent && !slices.ContainsFunc(s.Former, returned)
 }
 
 // Knows reports whether a queue manager is or was a parent or child.

@@ -11,7 +11,7 @@ var tooDeep = fmt.Sprintf("a queue manager can have at most %d ancestors", MaxDe
 func (r Receive) apply(s *step) {
 	from, m := r.From, r.Message
 	child := s.childIndex(from)
-	if child >= 0 || from == s.Parent.Name {
+	if s.Related(from) {
 		s.Epoch = max(s.Epoch, m.Epoch)
 	}
 	switch m.Kind {
@@ -30,6 +30,7 @@ func (r Receive) apply(s *step) {
 		}
 		if child >= 0 && s.Children[child].Since == m.Since {
 			s.dropChild(child, m.Epoch)
+			s.note("child %s has left", from)
 		} else if s.self.Recovering && m.Epoch > max(s.self.Remembers, unused) { // a forgotten child has moved away meanwhile
 			s.Epoch = max(s.Epoch, m.Epoch)
 			s.remember(Former{Name: from, Since: m.Since, Until: m.Epoch})
@@ -38,7 +39,7 @@ func (r Receive) apply(s *step) {
 	case Left:
 		s.confirmLeft(from, m.Since)
 	case Unknown:
-		if child >= 0 || from == s.Parent.Name {
+		if s.Related(from) {
 			Repeat(from).apply(s)
 		}
 	}
@@ -61,9 +62,13 @@ func (s *step) onJoin(from string, m Message) {
 		}
 	}
 	if i < 0 {
+		if f := slices.IndexFunc(s.Former, func(f Former) bool { return f.Name == from && f.Since == c.Since && !f.Gone }); f >= 0 {
+			c.Ended = min(s.Former[f].Until, s.Epoch)
+		}
 		s.Children = append(s.Children, c)
+		s.note("child %s has joined", from)
 	} else {
-		c.First = s.Children[i].First
+		c.First, c.Ended = s.Children[i].First, s.Children[i].Ended
 		if old := s.Children[i]; old.Since != c.Since && !old.Pending {
 			c.First = max(old.First, old.Since)
 			s.remember(Former{Name: from, Since: old.Since, Until: c.Since})
@@ -77,14 +82,14 @@ func (s *step) onJoin(from string, m Message) {
 // objection says why c cannot become a child, or returns "".
 func (s *step) objection(c Child) string {
 	switch i := s.childIndex(c.Name); {
-	case c.Name == s.Parent.Name && s.Parent.Since != 0, slices.Contains(s.Parent.Ancestors, c.Name):
+	case c.Name == s.Parent.Name && s.Parent.Since != 0, slices.Contains(s.Parent.Ancestors, c.Name), slices.Contains(s.Old.Ancestors, c.Name):
 		return loopReason(c.Name, s.self.Name)
 	case i >= 0 && s.Children[i].QMID != c.QMID && s.Children[i].QMID != "":
 		return fmt.Sprintf("%[1]s has another child named %[2]s; if that one no longer exists, run RESET QMGR TYPE(PUBSUB) CHILD(%[2]s) on %[1]s",
 			s.self.Name, c.Name)
 	case i < 0 && len(s.Children) >= MaxChildren:
 		return fmt.Sprintf("%s has the maximum of %d children", s.self.Name, MaxChildren)
-	case len(s.Parent.Ancestors) >= MaxDepth:
+	case len(s.Serving().Ancestors) >= MaxDepth:
 		return tooDeep
 	}
 	return ""
@@ -94,6 +99,8 @@ func (s *step) onReply(from string, m Message) {
 	switch {
 	case m.Kind == Accept && s.hasForgotten(from, m):
 		s.resume(from, m)
+	case from == s.Old.Name && m.Since == s.Old.Since:
+		s.onOldReply(m)
 	case from != s.Parent.Name || m.Since != s.Parent.Since:
 		if m.Kind == Accept {
 			s.onStaleAccept(from, m.Since)
@@ -117,46 +124,54 @@ func (s *step) hasForgotten(from string, m Message) bool {
 
 // resume takes up a forgotten relation. That parent has delivered everything since, whatever the restored state says.
 func (s *step) resume(from string, m Message) {
-	first, since := cmp.Or(m.First, m.Since), m.Since
+	first := cmp.Or(m.First, m.Since)
 	if len(s.Owners) == 0 {
 		first = 0
 	}
 	s.Epoch = max(s.Epoch, m.Epoch)
-	if s.Parent.Name != from {
+	if p := s.Serving(); p.Active {
+		s.end(p, s.newEpoch())
+	}
+	if s.Parent.Name != from && (s.Moving() || !s.Parent.Active) {
 		s.leave()
 	}
+	s.note("the forgotten relation to parent %s is resumed", from)
 	s.assign(Owner{From: first, Name: from})
-	s.Parent = Parent{Name: from, Since: since, Active: true}
+	s.Parent, s.Old = Parent{Name: from, Since: m.Since, Active: true}, Parent{}
 	s.onAccept(from, m)
-	s.sendJoin()
+	s.sendJoin(from)
 }
 
 // onStaleAccept corrects a parent that holds a relation which has ended here.
 func (s *step) onStaleAccept(from string, since Epoch) {
 	s.send(from, Message{Kind: Leave, Since: since})
-	if from == s.Parent.Name {
-		s.sendJoin()
-	}
+	s.sendJoin(from)
+}
+
+func accepted(from string, m Message) Parent {
+	return Parent{Name: from, Since: m.Since, Active: true, Ancestors: append([]string{from}, m.Ancestors...),
+		Departed: m.Departed, Clustered: m.Clustered}
 }
 
 func (s *step) onAccept(from string, m Message) {
-	ancestors := append([]string{from}, m.Ancestors...)
+	p := accepted(from, m)
 	// Simultaneous joins can close a loop that no parent could see. Its member with the lowest name opens it.
-	if i := slices.Index(ancestors, s.self.Name); i >= 0 {
-		if slices.Min(ancestors[:i+1]) == s.self.Name {
-			s.refused(loopReason(s.self.Name, s.Parent.Name))
+	if i := slices.Index(p.Ancestors, s.self.Name); i >= 0 {
+		if s.Moving() || slices.Min(p.Ancestors[:i+1]) == s.self.Name {
+			s.refused(loopReason(s.self.Name, from))
 			return
 		}
-		ancestors = ancestors[:i]
+		p.Ancestors = p.Ancestors[:i]
 	}
-	if len(ancestors) > MaxDepth {
+	if len(p.Ancestors) > MaxDepth {
 		s.refused(tooDeep)
 		return
 	}
-	if !s.Parent.Active {
+	if !s.Serving().Active {
 		s.fillGap(from, s.firstWithoutLoop(m))
+		s.note("parent %s has accepted this queue manager", from)
 	}
-	s.Parent = Parent{Name: from, Since: m.Since, Active: true, Ancestors: ancestors, Departed: m.Departed}
+	s.Parent = p
 }
 
 // firstWithoutLoop returns the epoch since which an accepting parent cannot have been a descendant.

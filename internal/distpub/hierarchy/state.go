@@ -31,6 +31,7 @@ type Parent struct {
 	Refusal   string   `json:"refusal,omitempty"`
 	Ancestors []string `json:"ancestors,omitempty"` // the parent first
 	Departed  Epoch    `json:"departed,omitempty"`  // when one of the ancestors last left a parent
+	Clustered bool     `json:"clustered,omitempty"` // the root has clustered topics, and answers probes
 }
 
 // Child is the relation to an accepted child.
@@ -40,6 +41,7 @@ type Child struct {
 	Since   Epoch  `json:"since"`
 	Pending bool   `json:"pending,omitempty"` // it has not shown that it got the acceptance
 	First   Epoch  `json:"first,omitempty"`   // Since of an earlier relation that the child has replaced without leaving
+	Ended   Epoch  `json:"ended,omitempty"`   // when the child had left this relation, before it was restored
 }
 
 // Former is a relation that was valid from Since until just before Until.
@@ -54,19 +56,21 @@ type Former struct {
 
 // State is what a queue manager stores about its relations. Step never modifies one, so it can be shared.
 type State struct {
-	Epoch    Epoch    `json:"epoch"`
-	Parent   Parent   `json:"parent,omitzero"`
-	Children []Child  `json:"children,omitempty"`
-	Former   []Former `json:"former,omitempty"`
-	Owners   []Owner  `json:"owners,omitempty"`
-	Departed Epoch    `json:"departed,omitempty"` // when it last left a parent
+	Epoch     Epoch    `json:"epoch"`
+	Parent    Parent   `json:"parent,omitzero"`
+	Old       Parent   `json:"old,omitzero"`        // serves until the move to Parent is complete
+	Clustered bool     `json:"clustered,omitempty"` // it has children and clustered topics
+	Children  []Child  `json:"children,omitempty"`
+	Former    []Former `json:"former,omitempty"`
+	Owners    []Owner  `json:"owners,omitempty"`
+	Departed  Epoch    `json:"departed,omitempty"` // when it last left a parent
 }
 
-// Neighbors maps the active parent and the children to the epoch that identifies the relation.
+// Neighbors maps the serving parent and the children to the epoch that identifies the relation.
 func (s State) Neighbors() map[string]Epoch {
 	since := make(map[string]Epoch, len(s.Children)+1)
-	if s.Parent.Active {
-		since[s.Parent.Name] = s.Parent.Since
+	if p := s.Serving(); p.Active {
+		since[p.Name] = p.Since
 	}
 	for _, c := range s.Children {
 		since[c.Name] = c.Since
@@ -75,11 +79,13 @@ func (s State) Neighbors() map[string]Epoch {
 }
 
 // isParent reports whether a queue manager has accepted this child, and has not been left.
-func (s State) isParent(name string) bool { return s.Parent.Active && s.Parent.Name == name }
+func (s State) isParent(name string) bool {
+	return s.Parent.Active && s.Parent.Name == name || s.Moving() && s.Old.Name == name
+}
 
 // Related reports whether a queue manager is a child, or has been asked to be the parent.
 func (s State) Related(name string) bool {
-	return s.childIndex(name) >= 0 || s.Parent.Name == name && s.Parent.Since != 0
+	return s.childIndex(name) >= 0 || s.isParent(name) || s.Parent.Name == name && s.Parent.Since != 0
 }
 
 // IsGone reports whether a former relation was removed by RESET QMGR.
@@ -103,15 +109,18 @@ type Relation struct{ Type, Name, Status string }
 func (s State) Relations() []Relation {
 	var list []Relation
 	switch p := s.Parent; {
-	case p.Active:
+	case p.Active && !s.Moving():
 		list = append(list, Relation{"PARENT", p.Name, "ACTIVE"})
 	case p.Refusal != "":
 		list = append(list, Relation{"PARENT", p.Name, "REFUSED"})
 	case p.Name != "":
 		list = append(list, Relation{"PARENT", p.Name, "STARTING"})
 	}
+	if s.Moving() {
+		list = append(list, Relation{"PARENT", s.Old.Name, "STOPPING"})
+	}
 	for _, f := range s.Former {
-		if f.Leaving && f.Name != s.Parent.Name {
+		if f.Leaving && f.Name != s.Parent.Name && f.Name != s.Old.Name {
 			list = append(list, Relation{"PARENT", f.Name, "STOPPING"})
 		}
 	}

@@ -2,12 +2,14 @@ package hierarchy
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 )
 
 // Node identifies the local queue manager.
 type Node struct {
 	Name, QMID string
+	Clustered  bool // it has clustered topics
 	// Recovering says that it holds all publications, and may have forgotten the relations that began after Remembers.
 	Recovering bool
 	Remembers  Epoch
@@ -47,6 +49,8 @@ type Effects struct {
 	Sends []Send
 	// Refusal says why the parent relation was refused. Retries with the same result do not repeat it.
 	Refusal string
+	// Notes describe changes of relations, and Warnings those after which publications may be missing.
+	Notes, Warnings []string
 }
 
 type step struct {
@@ -61,6 +65,7 @@ func (n Node) Step(old State, now Epoch, event Event) (State, Effects) {
 	s := step{State: old, self: n, now: now}
 	s.Children, s.Former = slices.Clone(old.Children), slices.Clone(old.Former)
 	event.apply(&s)
+	s.Clustered = n.Clustered && len(s.Children) > 0
 	s.propagate(old)
 	return s.State, s.Effects
 }
@@ -71,7 +76,10 @@ func (s *step) propagate(old State) {
 	if s.Parent.Active && (advanced || !old.Parent.Active) {
 		s.send(s.Parent.Name, Message{Kind: Advance})
 	}
-	if advanced || !slices.Equal(s.Parent.Ancestors, old.Parent.Ancestors) {
+	if s.Moving() && advanced {
+		s.send(s.Old.Name, Message{Kind: Advance})
+	}
+	if advanced || !reflect.DeepEqual(s.acceptance(), old.acceptance()) {
 		for _, c := range s.Children {
 			s.sendAccept(c)
 		}
@@ -85,15 +93,33 @@ func (s *step) send(to string, m Message) {
 	s.Sends = append(s.Sends, Send{to, m})
 }
 
-func (s *step) sendJoin() {
-	if s.Parent.Since != 0 {
-		s.send(s.Parent.Name, Message{Kind: Join, Since: s.Parent.Since, QMID: s.self.QMID, Level: Level, Resumed: s.Parent.Active})
+func (s *step) note(format string, a ...any) { s.Notes = append(s.Notes, fmt.Sprintf(format, a...)) }
+
+func (s *step) warn(format string, a ...any) {
+	s.Warnings = append(s.Warnings, fmt.Sprintf(format, a...))
+}
+
+// sendJoin sends the request for the relation to a parent, if there is one.
+func (s *step) sendJoin(to string) {
+	for _, p := range []Parent{s.Parent, s.Old} {
+		if p.Name == to && p.Since != 0 {
+			s.send(to, Message{Kind: Join, Since: p.Since, QMID: s.self.QMID, Level: Level, Resumed: p.Active})
+		}
 	}
 }
 
+// acceptance is what all children are told.
+func (s State) acceptance() Message {
+	p := s.Serving()
+	return Message{Kind: Accept, Level: Level, Ancestors: p.Ancestors, Departed: max(s.Departed, p.Departed),
+		Clustered: p.Clustered || !p.Active && s.Clustered}
+}
+
 func (s *step) sendAccept(c Child) {
-	s.send(c.Name, Message{Kind: Accept, Since: c.Since, Ancestors: s.Parent.Ancestors, Level: Level,
-		Departed: max(s.Departed, s.Parent.Departed), First: c.First})
+	s.Clustered = s.self.Clustered
+	m := s.acceptance()
+	m.Since, m.First, m.Ended = c.Since, c.First, c.Ended
+	s.send(c.Name, m)
 }
 
 func (s *step) sendLeave(f Former) {
@@ -114,9 +140,27 @@ func (name SetParent) apply(s *step) {
 	if string(name) == s.Parent.Name {
 		return
 	}
-	s.leave()
-	if s.Parent = (Parent{Name: string(name)}); name != "" {
+	s.cancelMove()
+	switch {
+	case string(name) == s.Parent.Name:
+		s.note("the move is cancelled, and %s remains the parent", name)
+		return
+	case s.Parent.Active && name != "":
+		s.Old = s.Parent
+		s.note("moving to parent %s; publications travel through %s until the new route works", name, s.Old.Name)
+	default:
+		s.leave()
+	}
+	s.Parent = Parent{Name: string(name)}
+	if name != "" {
 		s.join()
+	}
+}
+
+func (s *step) cancelMove() {
+	if s.Moving() {
+		s.leave()
+		s.Parent, s.Old = s.Old, Parent{}
 	}
 }
 
@@ -129,25 +173,33 @@ func (s *step) join() {
 		s.Parent.Since = s.newEpoch()
 	}
 	s.Parent.Retry = false
-	s.sendJoin()
+	s.sendJoin(s.Parent.Name)
 }
 
 // unused is the end of a relation that has owned no epoch.
 const unused Epoch = 1
 
-// leave ends the parent relation or withdraws the request.
+// leave ends the relation to the queue manager that PARENT names, or withdraws the request.
 func (s *step) leave() {
-	p := s.Parent
-	if p.Since == 0 {
-		return
+	switch p := s.Parent; {
+	case p.Active && s.Moving():
+		s.end(p, unused)
+	case p.Active:
+		s.end(p, s.newEpoch())
+		s.warn("parent %s is left, so publications no longer travel to or from it", p.Name)
+	case p.Since != 0:
+		s.sendLeave(Former{Name: p.Name, Since: p.Since, Until: unused})
 	}
-	f := Former{Name: p.Name, Since: p.Since, Until: unused, Parent: true, Leaving: p.Active}
-	if p.Active {
-		f.Until = s.newEpoch()
-		s.Departed = f.Until
-		s.assign(Owner{From: f.Until})
-		s.remember(f)
+}
+
+// end ends an accepted relation to a parent.
+func (s *step) end(p Parent, until Epoch) {
+	f := Former{Name: p.Name, Since: p.Since, Until: until, Parent: true, Leaving: true}
+	if until != unused {
+		s.Departed = until
+		s.assign(Owner{From: until})
 	}
+	s.remember(f)
 	s.sendLeave(f)
 }
 
@@ -169,6 +221,7 @@ func (Announce) apply(s *step) {
 			s.sendLeave(f)
 		}
 	}
+	s.sendJoin(s.Old.Name)
 	if s.Parent.Name != "" {
 		s.join()
 	}
@@ -180,8 +233,8 @@ func (Announce) apply(s *step) {
 func (name Repeat) apply(s *step) {
 	if i := s.childIndex(string(name)); i >= 0 {
 		s.sendAccept(s.Children[i])
-	} else if string(name) == s.Parent.Name {
-		s.sendJoin()
+	} else if string(name) == s.Parent.Name || string(name) == s.Old.Name {
+		s.sendJoin(string(name))
 	} else if !s.IsGone(string(name)) {
 		s.send(string(name), Message{Kind: Unknown})
 	}
@@ -198,6 +251,10 @@ func (epoch Observe) apply(s *step) { s.Epoch = max(s.Epoch, Epoch(epoch)) }
 func (name Forget) apply(s *step) {
 	if i := s.childIndex(string(name)); i >= 0 {
 		s.dropChild(i, s.newEpoch())
+		s.warn("child %s is removed, so publications no longer travel to or from it", name)
+	}
+	if s.Moving() && string(name) == s.Old.Name {
+		s.leaveOld(s.newEpoch(), "RESET QMGR has removed it")
 	}
 	s.confirmLeft(string(name), s.Epoch)
 	for i, f := range s.Former {

@@ -56,10 +56,16 @@ func Passes(source, to pubsub.Peer) bool {
 	return source.QMgr != to.QMgr && (source.Cluster == "" || to.Cluster == "")
 }
 
-// Needs reports whether a peer should hold a proxy subscription for the pattern.
-func (t *Interest) Needs(to pubsub.Peer, p pubsub.Pattern) bool {
-	return slices.ContainsFunc(t.sources[p], func(source pubsub.Peer) bool { return Passes(source, to) })
+// Needs reports whether a peer should hold a proxy subscription for the pattern. The interest of the neighbor named except
+// does not count.
+func (t *Interest) Needs(to pubsub.Peer, p pubsub.Pattern, except string) bool {
+	return slices.ContainsFunc(t.sources[p], func(source pubsub.Peer) bool {
+		return Passes(source, to) && (except == "" || source != pubsub.Peer{QMgr: except})
+	})
 }
+
+// Sources lists who is interested in a pattern. The list is valid until the next change.
+func (t *Interest) Sources(p pubsub.Pattern) []pubsub.Peer { return t.sources[p] }
 
 // Has reports whether any source is interested in a pattern.
 func (t *Interest) Has(p pubsub.Pattern) bool { return len(t.sources[p]) > 0 }

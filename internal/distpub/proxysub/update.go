@@ -2,6 +2,7 @@ package proxysub
 
 import (
 	"hash/fnv"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -74,10 +75,22 @@ func Chunks(patterns []pubsub.Pattern) [][]pubsub.Pattern {
 	return chunks
 }
 
-// Changes returns the updates that add and remove proxy subscriptions.
+// SplitProbes separates the probes of moves from other patterns.
+func SplitProbes(patterns []pubsub.Pattern) (others, probes []pubsub.Pattern) {
+	for _, p := range patterns {
+		if hierarchy.IsProbe(p.Topic) {
+			probes = append(probes, p)
+		} else {
+			others = append(others, p)
+		}
+	}
+	return others, probes
+}
+
+// Changes returns the updates that add and remove proxy subscriptions. Probes follow the other additions.
 func Changes(add, remove []pubsub.Pattern) []Update {
 	var updates []Update
-	for _, chunk := range Chunks(add) {
+	for _, chunk := range Chunks(slices.Concat(SplitProbes(add))) {
 		updates = append(updates, Update{Add: chunk})
 	}
 	for _, chunk := range Chunks(remove) {

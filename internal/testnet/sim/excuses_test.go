@@ -60,6 +60,9 @@ var excuses = []excuse{
 	}},
 
 	// Moves and recoveries.
+	{pubsubReference, "After an unconfirmed switch, subscribers can miss publications", func(v violation) bool {
+		return v.isLostPublication() && v.afterUnconfirmedSwitch()
+	}},
 	{"hierarchies.md", "Until a neighbor has contacted it, its own publications stay local", func(v violation) bool {
 		return v.isLostPublication() && v.publishedBeforeFirstContact()
 	}},
@@ -105,7 +108,8 @@ var excuses = []excuse{
 		return v.isDeadLetter(281) && v.inPeriod(leaveCluster, removeMember, addReceiver).exist()
 	}},
 	{pubsubReference, "it is dead-lettered with reason 2428", func(v violation) bool {
-		return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) && v.inPeriod(move, mistypeParent, leaveHierarchy).exist()
+		return v.isDeadLetter(mqi.MQRC_NO_SUBSCRIPTION) &&
+			(v.inPeriod(leaveHierarchy).on(v.node).exist() || v.w.loggedIn(v.period, unconfirmedSwitch).on(v.node).exist())
 	}},
 	{"routes.md", "The queue does not exist, or will not take this message", func(v violation) bool {
 		if v.isDeadLetter(mqi.MQRC_BACKOUT_THRESHOLD_REACHED) && v.node.member && v.inPeriod(recreate).on(v.node).exist() {

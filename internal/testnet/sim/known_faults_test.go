@@ -7,14 +7,6 @@ type knownFault struct {
 }
 
 var knownFaults = []knownFault{
-	// A change of PARENT ends the old relation before the new one works.
-	{"move-loses", func(v violation) bool { return v.isLostPublication() && v.inTransit(move).separating(v).exist() }},
-	{"typo-loses", func(v violation) bool {
-		return v.isLostPublication() && v.inTransit(mistypeParent).separating(v).exist()
-	}},
-	{"move-retained", func(v violation) bool {
-		return v.is(notRetained) && v.sincePut(move, mistypeParent, leaveHierarchy).separating(v).exist()
-	}},
 	// The version of a retained publication disappears with it, so a neighbor can bring an older one back.
 	{"restart-revives", func(v violation) bool {
 		return v.is(wentBack) && v.thisOrLater(func(m *message) bool {

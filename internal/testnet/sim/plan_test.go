@@ -3,6 +3,8 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"strings"
 	"time"
 )
 
@@ -69,6 +71,9 @@ func generate(seed uint64) plan {
 			name = pick(r, operationNames(hierarchyOperations)...)
 		}
 		names = append(names, name)
+	}
+	if extra := os.Getenv("SIM_WITH"); extra != "" {
+		names = append(names, strings.Split(extra, ",")...)
 	}
 	kinds := []traffic{published, retained}
 	for range 1 + r.IntN(4) {

@@ -22,6 +22,8 @@ var loggedStates = map[string]string{
 	"a received publication was dead-lettered":     "AMQ5882E",
 	"a recovery was ended by snapshots":            recoveryEnded,
 	"a recovery reached its time limit":            recoveryOverdue,
+	"a move was confirmed":                         confirmedSwitch,
+	"a move switched unconfirmed":                  unconfirmedSwitch,
 	"a removed member rejoined":                    "has rejoined after its removal",
 	"a re-created member replaced its former self": "two queue managers are named",
 }
