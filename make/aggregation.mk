@@ -1,4 +1,4 @@
-.PHONY: demo-aggregation crash-aggregation bench-aggregation e2e-aggregation
+.PHONY: demo-aggregation crash-aggregation bench-aggregation bench-deploy e2e-aggregation
 CRASH_TARGETS += crash-aggregation
 BENCH_TARGETS += bench-aggregation
 E2E_TARGETS += e2e-aggregation
@@ -9,13 +9,16 @@ AGGREGATIONS ?= 100000
 demo-aggregation: build ## aggregate a four-leg booking, with a timeout, a late reply and a kill -9
 	@PATH='$(abspath $(BIN))':"$$PATH" examples/aggregation/demo.sh
 
-crash-aggregation: ## kill aggregating flows 500 times
+crash-aggregation: ## kill aggregating flows 500 times, and run 10,000 bookings through 50 deployments
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/flow
 
 bench-aggregation: ## measure aggregation beside Apache Camel
 	cd bench/camel && mvn -q -B -ntp package
 	QMGRD_AGGREGATIONS=$(AGGREGATIONS) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 60m ./internal/flow
 	$(GO) test -run '^$$' -bench . ./internal/flow/aggr
+
+bench-deploy: ## measure the pause of a deployment, and the rate of bookings beside the previous release
+	$(GO) test -run '^$$' -bench 'Deployment|Bookings' -benchtime 1x ./internal/flow
 
 e2e-aggregation:
 	e2e/aggregation

@@ -1738,6 +1738,7 @@ var enum265 = []EnumVal{
 var enum266 = []EnumVal{
 	{Word: "TIMEOUT"},
 	{Word: "DISCARD"},
+	{Word: "MOVE"},
 }
 
 var enum267 = []EnumVal{
@@ -3723,10 +3724,11 @@ var attrs54 = []Attr{
 	{Name: "UNKSTORED", Type: TInt, Doc: "unknown replies held now", Max: 9223372036854775807, Display: Yes},
 	{Name: "UNKPROP", Type: TInt, Doc: "replies sent to the UNKNOWN terminal", Max: 9223372036854775807, Display: Yes},
 	{Name: "POISON", Type: TInt, Doc: "timeouts abandoned after repeated failures", Max: 9223372036854775807, Display: Yes},
-	{Name: "STALLED", Type: TInt, Doc: "open aggregations that can neither complete nor time out", Max: 9223372036854775807, Display: Yes},
+	{Name: "STALLED", Type: TInt, Doc: "open aggregations that can neither complete nor time out, as when no fan-in is running", Max: 9223372036854775807, Display: Yes},
 	{Name: "OLDEST", Type: TInt, Doc: "age of the oldest open aggregation, in seconds", Max: 9223372036854775807, Display: Yes},
 	{Name: "TMOQDEPTH", Type: TInt, Doc: "pending timers", Max: 9223372036854775807, Display: Yes},
 	{Name: "TMOFOLDER", Type: TString, Doc: "replies that were missing at timeouts, as FOLDER:COUNT for the ten most frequent folders", MaxLen: 4096, Display: Yes},
+	{Name: "PENDING", Type: TInt, Doc: "replies that the open aggregations await", Max: 9223372036854775807, Display: Yes},
 	{Name: "AGGRID", Type: THex, MaxLen: 48, Display: Yes},
 	{Name: "STATE", Type: TEnum, Enum: enum264, Display: Yes},
 	{Name: "EXPECT", Type: TInt, Doc: "requests sent", Max: 9223372036854775807, Display: Yes},
@@ -3747,6 +3749,7 @@ var attrs56 = []Attr{
 	{Name: "ACTION", Type: TEnum, Enum: enum266, Define: Option, Alter: Option, Display: Selector, Required: true},
 	{Name: "AGGRNAME", Type: TString, MaxLen: 256, Define: Option, Alter: Option, Display: Selector, Required: true},
 	{Name: "OLDER", Type: TInt, Doc: "only aggregations at least this many seconds old", Default: "0", Max: 999999999, Define: Option, Alter: Option, Display: Selector},
+	{Name: "QNAME", Type: TName, Doc: "queue on which ACTION(MOVE) puts the stored replies", MaxLen: 48, Define: Option, Alter: Option, Display: Selector},
 }
 
 // *
@@ -3983,7 +3986,7 @@ var verbs = [...]Verb{
 	{Verb: "DELETE", Object: "SUB", NeedName: NameOptional, Priority: 1, Optional: []string{"CMDSCOPE", "IGNSTATE", "SUBID"}, Success: "AMQ8097I", PCF: "MQCMD_DELETE_SUBSCRIPTION", PCFNum: mqi.MQCMD_DELETE_SUBSCRIPTION},
 	{Verb: "DELETE", Object: "TOPIC", NeedName: NameRequired, Priority: 1, Optional: []string{"AUTHREC", "CMDSCOPE", "IGNSTATE", "QSGDISP"}, Success: "AMQ8692I", PCF: "MQCMD_DELETE_TOPIC", PCFNum: mqi.MQCMD_DELETE_TOPIC},
 	{Verb: "DISPLAY", Object: "AGGRPOL", NeedName: NameGeneric, Priority: 2, Display: []string{"ALTDATE", "ALTTIME", "DESCR", "QPREFIX", "TIMEOUT", "TMOTHRDS"}, Success: "AMQ8983I"},
-	{Verb: "DISPLAY", Object: "AGGRSTATUS", NeedName: NameGeneric, Priority: 2, Display: []string{"AGGRID", "AWAITED", "COMPLETED", "CREATED", "DEADLINE", "EXPECT", "FLOW", "LOST", "OLDEST", "OPEN", "POISON", "QPREFIX", "RECVD", "STALLED", "STATE", "TIMEDOUT", "TMOFOLDER", "TMOQDEPTH", "TYPE", "UNKPROP", "UNKSTORED"}, Success: "AMQ8983I"},
+	{Verb: "DISPLAY", Object: "AGGRSTATUS", NeedName: NameGeneric, Priority: 2, Optional: []string{"CMDSCOPE"}, Display: []string{"AGGRID", "AWAITED", "COMPLETED", "CREATED", "DEADLINE", "EXPECT", "FLOW", "LOST", "OLDEST", "OPEN", "PENDING", "POISON", "QPREFIX", "RECVD", "STALLED", "STATE", "TIMEDOUT", "TMOFOLDER", "TMOQDEPTH", "TYPE", "UNKPROP", "UNKSTORED"}, Success: "AMQ8983I"},
 	{Verb: "DISPLAY", Object: "APSTATUS", NeedName: NameGeneric, Priority: 2, Optional: []string{"TYPE"}, Display: []string{"ACTIVE", "BALANCED", "BALOPTS", "BALSTATE", "BALTMOUT", "BALTYPE", "CLUSTER", "CONNS", "CONNTAG", "COUNT", "IMMCOUNT", "IMMDATE", "IMMREASN", "IMMTIME", "LMSGDATE", "LMSGTIME", "MOVABLE", "MOVCOUNT", "QMID", "QMNAME"}, Success: "AMQ8932I", PCF: "MQCMD_INQUIRE_APPL_STATUS", PCFNum: mqi.MQCMD_INQUIRE_APPL_STATUS},
 	{Verb: "DISPLAY", Object: "ARCHIVE", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, PCF: "MQCMD_INQUIRE_ARCHIVE", PCFNum: mqi.MQCMD_INQUIRE_ARCHIVE},
 	{Verb: "DISPLAY", Object: "AUTHINFO", NeedName: NameGeneric, Priority: 1, Optional: []string{"AUTHTYPE", "CMDSCOPE", "QSGDISP"}, Display: []string{"ADOPTCTX", "ALTDATE", "ALTTIME", "AUTHENMD", "AUTHORMD", "AUTHTYPE", "BASEDNG", "BASEDNU", "CHCKCLNT", "CHCKLOCL", "CLASSGRP", "CLASSUSR", "CONNAME", "DESCR", "FAILDLAY", "FINDGRP", "GRPFIELD", "LDAPPWD", "LDAPUSER", "NESTGRP", "OCSPURL", "QSGDISP", "SECCOMM", "SHORTUSR", "USRFIELD"}, Success: "AMQ8566I", PCF: "MQCMD_INQUIRE_AUTH_INFO", PCFNum: mqi.MQCMD_INQUIRE_AUTH_INFO},
@@ -4055,7 +4058,7 @@ var verbs = [...]Verb{
 	{Verb: "RESET", Object: "QSTATS", NeedName: NameOptional, Priority: 3, Optional: []string{"CMDSCOPE"}, PCF: "MQCMD_RESET_Q_STATS", PCFNum: mqi.MQCMD_RESET_Q_STATS},
 	{Verb: "RESET", Object: "SMDS", NeedName: NameOptional, Priority: 3, Optional: []string{"ACCESS", "CFSTRUCT", "STATUS"}, PCF: "MQCMD_RESET_SMDS", PCFNum: mqi.MQCMD_RESET_SMDS},
 	{Verb: "RESET", Object: "TPIPE", NeedName: NameOptional, Priority: 3, Optional: []string{"ACTION", "CMDSCOPE", "RCVSEQ", "SENDSEQ", "XCFGNAME", "XCFMNAME"}},
-	{Verb: "RESOLVE", Object: "AGGR", NeedName: NameGeneric, Priority: 2, Required: []string{"ACTION", "AGGRNAME"}, Optional: []string{"ACTION", "AGGRNAME", "OLDER"}, Success: "AMQ8984I"},
+	{Verb: "RESOLVE", Object: "AGGR", NeedName: NameGeneric, Priority: 2, Required: []string{"ACTION", "AGGRNAME", "QNAME?ACTION=MOVE"}, Optional: []string{"ACTION", "AGGRNAME", "OLDER", "QNAME"}, Success: "AMQ8984I"},
 	{Verb: "RESOLVE", Object: "CHANNEL", NeedName: NameRequired, Priority: 1, Required: []string{"ACTION"}, Optional: []string{"ACTION", "CHLDISP", "CMDSCOPE"}, Success: "AMQ8025I", PCF: "MQCMD_RESOLVE_CHANNEL", PCFNum: mqi.MQCMD_RESOLVE_CHANNEL},
 	{Verb: "RESOLVE", Object: "INDOUBT", NeedName: NameOptional, Priority: 3, Optional: []string{"ACTION", "CMDSCOPE", "NID", "QMNAME"}, PCF: "MQCMD_RESOLVE_INDOUBT", PCFNum: mqi.MQCMD_RESOLVE_INDOUBT},
 	{Verb: "RESUME", Object: "QMGR", NeedName: NameNone, Priority: 2, Required: []string{"CLUSTER|CLUSNL"}, Optional: []string{"CLUSNL", "CLUSTER", "CMDSCOPE", "FACILITY", "LOG"}, Success: "AMQ8557I", PCF: "MQCMD_RESUME_Q_MGR", PCFNum: mqi.MQCMD_RESUME_Q_MGR},

@@ -19,6 +19,7 @@ func (d *daemon) addFlows(f *features) error {
 	d.flows = flow.New(flow.Options{
 		Identity:    auth.System(f.options.User),
 		LookupEnv:   os.LookupEnv,
+		Forbidden:   d.isolation(),
 		NoAutoStart: d.opt.NoAutoStart,
 		OpenTrace:   func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },
 	})

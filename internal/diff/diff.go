@@ -158,8 +158,6 @@ func (p *pending) Wait(context.Context) *attr.Reply {
 // Command files the outcome of a command. mqsc.Run calls it directly after that command's Wait.
 func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
 	r := t.report
-	line, _ := src.Place(0)
-	note := Note{Place: Place{t.file, line}}
 	r.Commands++
 	if r.Commands%commandsPerCheck == 0 {
 		if err := t.service.checkMemory(0); err != nil {
@@ -167,21 +165,11 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 		}
 	}
 	if syntax != nil {
-		note.Command, note.Messages = clip(withoutValues(src.Text)), []string{syntax.Error()}
-		if mqsc.MentionsPassword(src.Text) {
-			note.Command, note.Messages = "(not shown, because it may contain a password)", []string{syntax.ID + ": syntax error; runmqsc -v explains it"}
-		}
-		r.Failures = append(r.Failures, note)
+		r.Failures = append(r.Failures, SyntaxNote(t.file, src, syntax))
 		return nil
 	}
 	p := t.current
-	note.Command = clip(mqsc.ShownText(p.command))
-	var messages []string
-	for _, m := range reply.Msgs {
-		if reply.Failed() || len(m.ID) > 0 && m.ID[len(m.ID)-1] == 'W' {
-			messages = append(messages, mqsc.MessageLine(m, false))
-		}
-	}
+	note, messages := CommandNote(t.file, src, p.command), Problems(reply)
 	add := func(list *[]Note, messages []string) {
 		note.Messages = messages
 		*list = append(*list, note)
@@ -206,6 +194,33 @@ func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.Syntax
 		t.follow(change, p.command, note.Place)
 	}
 	return nil
+}
+
+// CommandNote returns a note without messages.
+func CommandNote(file string, src *mqsc.Source, c *attr.Command) Note {
+	line, _ := src.Place(0)
+	return Note{Place: Place{file, line}, Command: clip(mqsc.ShownText(c))}
+}
+
+// SyntaxNote describes a malformed command.
+func SyntaxNote(file string, src *mqsc.Source, syntax *mqsc.SyntaxError) Note {
+	line, _ := src.Place(0)
+	note := Note{Place: Place{file, line}, Command: clip(withoutValues(src.Text)), Messages: []string{syntax.Error()}}
+	if mqsc.MentionsPassword(src.Text) {
+		note.Command = "(not shown, because it may contain a password)"
+		note.Messages = []string{syntax.ID + ": syntax error; runmqsc -v explains it"}
+	}
+	return note
+}
+
+// Problems returns all messages of a failed command, or the warnings of another.
+func Problems(reply *attr.Reply) (messages []string) {
+	for _, m := range reply.Msgs {
+		if reply.Failed() || strings.HasSuffix(m.ID, "W") {
+			messages = append(messages, mqsc.MessageLine(m, false))
+		}
+	}
+	return messages
 }
 
 // withoutValues returns a malformed command up to its object's name. A misspelt keyword may hide a password, so no value is shown.

@@ -50,7 +50,9 @@ func (p *parser) stateCondition() expr {
 
 func (s *guardedStmt) exec(m *machine) (flow, error) {
 	for _, statement := range s.body {
+		m.guards++
 		f, err := m.execOne(statement)
+		m.guards--
 		exit := false
 		if _, ok := errors.AsType[*Exception](err); ok {
 			f, exit, err = s.handle(m, err)

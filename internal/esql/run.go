@@ -53,6 +53,7 @@ type Propagation struct {
 	Label                                    string // set instead of Terminal by PROPAGATE TO LABEL
 	Message, LocalEnvironment, ExceptionList *Node
 	Finalize                                 bool // bring headers and Properties into line first
+	Guarded                                  bool // a handler may catch an exception of the path
 }
 
 // LogKind says where a record came from.
@@ -148,6 +149,7 @@ type machine struct {
 	mod    *Module
 	lim    Limits
 	rt     *routine
+	guards int        // blocks with handlers that are running
 	vars   []variable // of all frames
 	base   int        // where the current one begins
 	module []variable

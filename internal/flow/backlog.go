@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 )
 
 // Timeouts stop waiting for queued replies if an input node makes no progress for this long.
@@ -18,6 +19,7 @@ const (
 type backlog struct {
 	turn    chan struct{} // held by the timeout thread that uses the other fields
 	at      int64         // clock.Ticks
+	delays  int64         // flow.delays at that time
 	inputs  []*input
 	targets []int64 // the value of taken at which each input has got them all
 }
@@ -30,11 +32,15 @@ func (f *fanIn) noteBacklog(starting bool) {
 		b.turn = make(chan struct{}, 1)
 		b.inputs = slices.DeleteFunc(slices.Clone(f.flow.inputs), func(in *input) bool { return !names[in.node.Name] || in.node.Yes("BROWSE") })
 	}
-	b.at, b.targets = clock.Ticks(f.flow.clock.Now()), nil
+	behind := starting || f.flow.blocked.triedSince(b.at-int64(blockedExpiry))
+	b.at, b.delays, b.targets = clock.Ticks(f.flow.clock.Now()), f.flow.delays.Load(), nil
 	for _, in := range b.inputs {
 		depth := int64(e.queueDepth(in.queue.name))
 		if e.isShared(in.queue.name) { // its depth is not known here
-			depth = either(starting, f.outstanding, 0)
+			depth = 0
+			if behind {
+				f.store.Each(f.name, func(s aggr.Status) { depth += int64(s.Expect - s.Received) })
+			}
 		}
 		b.targets = append(b.targets, in.taken.Load()+depth)
 	}
@@ -48,15 +54,27 @@ func (f *fanIn) awaitBacklog(deadline int64) (measured int64) {
 	if deadline > b.at {
 		f.noteBacklog(false)
 	}
-	for i, target := range b.targets {
-		b.inputs[i].awaitTaken(target)
+	for !b.awaitInputs() {
+		clock.Sleep(f.flow.running, f.flow.clock, maxBlockedPause/2)
+		f.noteBacklog(false)
 	}
 	b.targets = nil
 	return b.at
 }
 
-// awaitTaken waits until the node has got a number of messages, and has finished with them.
-func (in *input) awaitTaken(target int64) {
+// awaitInputs reports false if the backlog must be measured again.
+func (b *backlog) awaitInputs() bool {
+	for i, target := range b.targets {
+		if !b.inputs[i].awaitTaken(target, b.delays) {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitTaken waits until the node has got a number of messages, and has finished with them. It reports false if an output queue
+// or a full disk has held them up.
+func (in *input) awaitTaken(target, delays int64) bool {
 	f := in.flow
 	var progress, reached, active time.Time
 	for last := int64(-1); f.running.Err() == nil && !in.stuck.Load(); {
@@ -68,14 +86,18 @@ func (in *input) awaitTaken(target int64) {
 			}
 		}
 		busy := in.busyAt(reached)
+		if in.postponed.Load() > 0 || f.delays.Load() != delays {
+			return false
+		}
 		if busy || progress.After(active) {
 			active = now
 		}
 		if !busy && taken >= target || now.Sub(active) > idleStall || now.Sub(progress) > busyStall {
-			return
+			break
 		}
 		clock.Sleep(f.running, f.clock, poolPoll)
 	}
+	return true
 }
 
 // busyAt reports whether a thread still has a message that it had at some time.

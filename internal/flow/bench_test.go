@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -91,6 +92,51 @@ func BenchmarkOpenAggregations(b *testing.B) {
 			b.ReportMetric(float64(max(opening, s.PeakMemory())), "peak-MiB")
 			b.ReportMetric(s.metric("go_memstats_heap_inuse_bytes")/(1<<20), "heap-MiB")
 			s.WaitFor("DISPLAY AGGRSTATUS(BOOKING)", "OPEN("+size+")")
+		})
+	}
+}
+
+// BenchmarkDeployment measures the pause of the booking flows. The CPU time is that of a whole deployment, with its checks.
+func BenchmarkDeployment(b *testing.B) {
+	const deployments = 30
+	for _, open := range []int{100, 20_000} {
+		b.Run(strconv.Itoa(open), func(b *testing.B) {
+			s := startServer(b)
+			s.runExample("booking.mqsc")
+			s.openUnanswered(open)
+			s.runExample("suppliers.mqsc")
+			s.Restart() // so that no checkpoint of those is measured
+			before := s.metric("process_cpu_seconds_total")
+			var idle, busy []float64
+			for i := range deployments {
+				idle = append(idle, s.deploy(s.bookingVersion(i), false).Pause.Seconds()*1000)
+			}
+			b.ReportMetric((s.metric("process_cpu_seconds_total")-before)*1000/deployments, "cpu-ms/deployment")
+			for i := range deployments {
+				s.book(1, 100, oneDay)
+				busy = append(busy, s.deploy(s.bookingVersion(i), false).Pause.Seconds()*1000)
+			}
+			slices.Sort(idle)
+			b.ReportMetric(idle[deployments/2], "idle-median-pause-ms")
+			b.ReportMetric(slices.Max(busy), "busy-max-pause-ms")
+		})
+	}
+}
+
+// BenchmarkBookings runs the whole example, in this release and in the previous one.
+func BenchmarkBookings(b *testing.B) {
+	const n = 4000
+	for _, release := range []string{testnet.PreviousRelease, ""} {
+		b.Run(cmp.Or(release, "current"), func(b *testing.B) {
+			s := server{testnet.Start(b, "QM1", testnet.Options{Process: true, Release: release}), b}
+			s.runExample("booking.mqsc", "suppliers.mqsc")
+			s.MQSC("STOP FLOW(FANOUT)")
+			s.book(1, n, oneDay)
+			before, start := s.metric("process_cpu_seconds_total"), time.Now()
+			s.MQSC("START FLOW(FANOUT)")
+			s.awaitDepth("BOOKING.DONE", n)
+			b.ReportMetric(n/time.Since(start).Seconds(), "bookings/s")
+			b.ReportMetric((s.metric("process_cpu_seconds_total")-before)*1e6/n, "cpu-µs/booking")
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 var findingLevels = map[graph.Severity]zerolog.Level{
@@ -21,8 +22,36 @@ var findingLevels = map[graph.Severity]zerolog.Level{
 
 // startFlow validates a flow and, if there is no error, starts it. The caller holds e.admin.
 func (e *Engine) startFlow(ctx context.Context, d *objdef.Def) graph.Findings {
-	f := e.newFlow(d)
+	p := e.prepare(d)
+	p.checkAgainst(e.activeFlows())
+	p.attach(ctx)
+	p.launch()
+	return p.found
+}
+
+// prepared is a flow that has been compiled, but has not started.
+type prepared struct {
+	*flow
+	found graph.Findings
+	lease *lease // set by attach
+}
+
+// prepare compiles and validates a flow. It reads only definitions, and changes nothing.
+func (e *Engine) prepare(d *objdef.Def) *prepared {
 	modules, found := e.link(d, "")
+	p := e.prepareWith(d, modules, found)
+	p.sources = map[string]string{}
+	for _, source := range e.qm.Definitions("*", graph.ClassESQL) {
+		if linksESQL(d, source.Name) {
+			p.sources[source.Name] = digestOf(source)
+		}
+	}
+	return p
+}
+
+func (e *Engine) prepareWith(d *objdef.Def, modules *esql.Program, found graph.Findings) *prepared {
+	f := e.newFlow(d)
+	f.modules = modules
 	found = append(found, f.graph.Validate(graph.Options{FindModule: modules.Find, Compat: e.compat})...)
 	for _, n := range f.graph.Nodes {
 		if err := f.implement(f.nodes[n.Name], modules, &found); err != nil {
@@ -30,40 +59,59 @@ func (e *Engine) startFlow(ctx context.Context, d *objdef.Def) graph.Findings {
 		}
 	}
 	f.checkInputs(&found)
-	f.checkPaths(&found)
-	f.checkAggregateNames(&found)
 	f.checkReplyQueues(&found)
-	if e.stopped {
-		found.Errorf("", "the queue manager is stopping")
-	}
-	lease := e.newLease(ctx, d.Name)
 	for _, b := range f.bindings {
-		if !found.Failed() {
-			b.attach(lease, &found)
+		b.checkPrivate(e, &found)
+	}
+	return &prepared{flow: f, found: found}
+}
+
+// checkAgainst looks for conflicts with the other flows that run.
+func (p *prepared) checkAgainst(others []*flow) {
+	p.checkPaths(&p.found, others)
+	p.checkAggregateNames(&p.found, others)
+}
+
+// attach creates and loads the storage queues. The caller then calls launch, or releases the lease.
+func (p *prepared) attach(ctx context.Context) {
+	if p.engine.running.Err() != nil {
+		p.found.Errorf("", "%v", errEnding)
+	}
+	p.lease = p.engine.newLease(ctx, p.graph.Name)
+	for _, b := range p.bindings {
+		if !p.found.Failed() {
+			b.attach(p.lease, &p.found)
 		}
 	}
-	f.record(found)
-	if found.Failed() {
-		lease.release()
+}
+
+// launch makes this the flow's latest run, and starts it unless it has an error.
+func (p *prepared) launch() {
+	p.record(p.found)
+	if p.found.Failed() {
+		p.lease.release()
 	} else {
-		f.log.Info().Msgf("flow %s started", d.Name)
-		f.start(lease.release)
+		p.log.Info().Str(obs.FieldAMQ, msgStarted).Msgf("flow %s started", p.graph.Name)
+		p.start(p.lease.release)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.flows[d.Name] = f
-	return found
+	p.engine.remember(p.flow)
+}
+
+// setEngine is also for a flow that was prepared on a scratch copy, and is to run.
+func (f *flow) setEngine(e *Engine) {
+	f.engine, f.clock, f.log = e, e.qm.Clock(), e.qm.Log().With().Str("flow", f.graph.Name).Logger()
+	f.shared.Memory.Resize = e.budget.sharedResizer()
 }
 
 // newFlow reads the definitions of a flow. Its nodes have no handlers yet.
 func (e *Engine) newFlow(d *objdef.Def) *flow {
 	f := &flow{
-		engine: e, clock: e.qm.Clock(), log: e.qm.Log().With().Str("flow", d.Name).Logger(), application: d.Get("APPLNAME"),
+		def: d, application: d.Get("APPLNAME"), sharedLock: waits.NewLock(),
 		graph: &graph.Graph{Name: d.Name, Instances: int(d.Int("ADDINST"))}, nodes: map[string]*node{}, labels: map[string]*node{},
 	}
 	f.user, f.maxTime = strings.TrimSpace(d.Get("USERID")), time.Duration(d.Int("MAXTIME"))*time.Second
 	f.httpUsers, f.httpGroups = objdef.Items(d.Get("HTTPUSER")), objdef.Items(d.Get("HTTPGRP"))
-	f.sharedLock, f.shared.Memory.Resize = waits.NewLock(), e.budget.sharedResizer()
+	f.setEngine(e)
 	f.pool = &pool{flow: f, free: f.graph.Instances, wake: make(chan struct{}, 1)}
 	for _, def := range e.parts(d.Name, graph.ClassNode) {
 		n := graph.NodeOf(def)
@@ -89,9 +137,8 @@ func (e *Engine) parts(flow string, class objdef.Class) []*objdef.Def {
 func (e *Engine) link(flow *objdef.Def, without string) (*esql.Program, graph.Findings) {
 	var sources []esql.Source
 	var found graph.Findings
-	patterns := objdef.Items(cmp.Or(flow.Get("ESQL"), "*"))
 	for _, d := range e.qm.Definitions("*", graph.ClassESQL) {
-		if d.Name == without || !slices.ContainsFunc(patterns, func(p string) bool { return objdef.Generic(p, d.Name) }) {
+		if d.Name == without || !linksESQL(flow, d.Name) {
 			continue
 		}
 		source, _, err := sourceOf(d)
@@ -101,6 +148,10 @@ func (e *Engine) link(flow *objdef.Def, without string) (*esql.Program, graph.Fi
 		sources = append(sources, source)
 	}
 	return esql.Link(sources, esql.Options{Lenient: true}), found
+}
+
+func linksESQL(flow *objdef.Def, name string) bool {
+	return slices.ContainsFunc(objdef.Items(cmp.Or(flow.Get("ESQL"), "*")), func(p string) bool { return objdef.Generic(p, name) })
 }
 
 // implement gives a node the behaviour of its type.
@@ -174,9 +225,9 @@ func (f *flow) checkInputs(found *graph.Findings) {
 	}
 }
 
-func (f *flow) checkAggregateNames(found *graph.Findings) {
+func (f *flow) checkAggregateNames(found *graph.Findings, others []*flow) {
 	for _, b := range f.bindings {
-		other := f.engine.fanInOf(b.name)
+		other := fanInAmong(others, b.name)
 		switch {
 		case other != nil && b.node.Type == "AGGREPLY":
 			found.Errorf(b.node.Name, "flow %s already runs an AGGREPLY node with AGGRNAME(%s)", other.flow.graph.Name, b.name)

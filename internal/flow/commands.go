@@ -11,9 +11,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
-const msgRejected = "AMQ8985E"
+const (
+	msgStarted  = "AMQ8978I"
+	msgStopped  = "AMQ8979I"
+	msgRejected = "AMQ8985E"
+	msgWarning  = "AMQ8986W"
+)
 
-var findingMessages = map[graph.Severity]string{graph.Error: msgRejected, graph.Warning: "AMQ8986W", graph.Info: "AMQ8987I"}
+var findingMessages = map[graph.Severity]string{graph.Error: msgRejected, graph.Warning: msgWarning, graph.Info: "AMQ8987I"}
 
 // Commands returns the MQSC handlers.
 func (e *Engine) Commands() []executor.Command {
@@ -76,7 +81,9 @@ func (e *Engine) startCommand(r *executor.Request) *attr.Reply {
 	case "STOPPING":
 		return rejectf("flow %s is still stopping; wait, or use STOP FLOW MODE(FORCE)", o.Name)
 	}
+	e.markFinished(o.Name)
 	reply := findingsReply(e.startFlow(r.Context(), o.Def()))
+	reply.Msgs = append(reply.Msgs, e.warnOfStalled(func(s stalled) bool { return !e.definesFanIn(s.aggregate) })...)
 	if !reply.Failed() {
 		reply.Msgs = append(reply.Msgs, r.Success(fmt.Sprintf("flow %s started.", o.Name)).Msgs...)
 	}
@@ -92,8 +99,13 @@ func (e *Engine) stopCommand(r *executor.Request) *attr.Reply {
 	if command.ParamOf(r.Command(), "MODE") == "FORCE" {
 		deadline = e.qm.Clock().After(forceDelay)
 	}
-	if f := e.flow(name); f.active() && !f.stop(r.Context(), deadline) {
+	f, stopped := e.flow(name), r.Success(fmt.Sprintf("flow %s stopped.", name))
+	if !f.active() {
+		return stopped
+	}
+	finished := f.stop(r.Context(), deadline)
+	if !finished {
 		return r.Success(fmt.Sprintf("flow %s is stopping.", name))
 	}
-	return r.Success(fmt.Sprintf("flow %s stopped.", name))
+	return command.WithWarnings(stopped, e.warnOfStalled(func(s stalled) bool { return s.hasFanInAmong([]*flow{f}) }))
 }

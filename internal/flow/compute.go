@@ -114,6 +114,10 @@ func (h *host) Propagate(p esql.Propagation) error {
 	mode.local = mode.local || p.LocalEnvironment != h.run.OutputLocalEnvironment
 	mode.exceptions = mode.exceptions || p.ExceptionList != h.run.OutputExceptionList
 	a := mode.choose(h.input, assembly{p.Message, p.LocalEnvironment, p.ExceptionList})
+	if p.Guarded {
+		h.worker.catchers++
+		defer func() { h.worker.catchers-- }()
+	}
 	if p.Terminal == "" {
 		return h.worker.routeToLabel(p.Label, a)
 	}

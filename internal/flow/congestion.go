@@ -2,6 +2,7 @@ package flow
 
 import (
 	"errors"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -9,7 +10,7 @@ import (
 )
 
 // errCongested backs an invocation out without counting against its message.
-var errCongested = errors.New("an output queue is full, and the message waits for it")
+var errCongested = errors.New("an output queue is full or disabled, and the message waits for it")
 
 // congestion is what the threads of a flow know about its full output queues.
 type congestion struct {
@@ -30,35 +31,57 @@ func (f *flow) accepted(to mover.Destination) {
 	f.full.blockages.Accepted(to)
 }
 
-// put runs the put of an output node, and repeats it while its queue is full but draining.
-func (w *worker) put(to mover.Destination, length int, call func() error) error {
+// put runs the put of an output node, and repeats it while its queue is full but draining. A fan-in waits longer; see
+// blocked.go. chosen says that the message has named the destination.
+func (w *worker) put(to mover.Destination, chosen bool, length int, call func() error) error {
 	for waited := false; ; waited = true {
 		err := w.outlast(call)
-		if mover.Reason(err) == 0 && waited {
+		reason := mover.Reason(err)
+		if reason == 0 && waited {
 			w.flow.accepted(to)
 		}
-		if mover.Reason(err) == 0 && w.gaveWayTo != nil && *w.gaveWayTo == to {
+		if reason == 0 && w.gaveWayTo != nil && *w.gaveWayTo == to {
 			w.putAgain = true
 		}
-		if !mover.Full(mover.Reason(err)) {
+		if !isBlockage(reason) {
 			return err
 		}
-		failed := w.session.conn.FailedPut(to, mover.Reason(err), length)
-		if !failed.CopyWaits && !w.flow.waitsFor(failed) {
+		failed := w.session.conn.FailedPut(to, reason, length)
+		draining := mover.Full(reason) && (failed.CopyWaits || w.flow.waitsFor(failed))
+		switch {
+		case !chosen && w.keepsResult(failed):
+			err = w.awaitResultQueue(to, failed, draining)
+		case draining:
+			err = w.awaitQueue(to, failed, mover.DrainInterval)
+		case mover.Full(reason):
 			w.gaveWayTo = nil
 			w.queueStayedFull = true
+		}
+		if err != nil {
 			return err
 		}
-		if w.givesWay(failed) {
-			w.outage, w.gaveWayTo = errCongested, new(to)
-			return errCongested
-		}
-		resume := w.waiting()
-		clock.Sleep(w.flow.abort, w.flow.clock, mover.DrainInterval)
-		resume()
-		if err := w.aborted(); err != nil {
-			return err
-		}
+	}
+}
+
+// awaitQueue returns nil when it is time to repeat a put.
+func (w *worker) awaitQueue(to mover.Destination, failed mover.FailedPut, pause time.Duration) error {
+	if w.givesWay(failed) {
+		return w.giveWay(to, pause)
+	}
+	defer w.waiting()()
+	clock.Sleep(either(w.flow.running.Err() == nil, w.flow.running, w.flow.abort), w.flow.clock, pause)
+	return w.aborted()
+}
+
+func (w *worker) giveWay(to mover.Destination, pause time.Duration) error {
+	w.outage, w.gaveWayTo, w.retryAfter = errCongested, new(to), pause
+	return errCongested
+}
+
+func (w *worker) pauseAfterGivingWay() {
+	if w.retryAfter > 0 {
+		clock.Sleep(w.flow.running, w.flow.clock, w.retryAfter)
+		w.retryAfter = 0
 	}
 }
 

@@ -27,6 +27,7 @@ func (r *rig) consumeSlowly(n int) (bodies []string) {
 }
 
 func TestFullOutputQueue(t *testing.T) {
+	t.Parallel()
 	const input, small = "IN MQINPUT QNAME(F.IN)", "ALTER QLOCAL(O.OUT) MAXDEPTH(4)"
 	const output = "; OUT MQOUTPUT QNAME(O.OUT); IN > OUT"
 	const twice = output + "; AGAIN MQOUTPUT QNAME(O.OUT); OUT > AGAIN"

@@ -78,6 +78,7 @@ func checkMixedWork(r *rig) {
 
 func TestKillAtEveryCommit(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	if killAt, err := strconv.Atoi(os.Getenv("FLOW_TEST_KILL_AT")); err == nil {
 		resume(t, os.Getenv("FLOW_TEST_DIR"), killAt, func(*rig) {})
 		return

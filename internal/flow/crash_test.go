@@ -39,12 +39,16 @@ func (s server) run(script string) {
 	s.MQSC("%s", text)
 }
 
-func (s server) runExample(names ...string) {
+func (s server) example(name string) string {
 	const dir = "../../examples/aggregation/"
+	script, err := os.ReadFile(dir + name)
+	s.check(err)
+	return strings.ReplaceAll(string(script), "SRCFILE('", "SRCFILE('"+dir)
+}
+
+func (s server) runExample(names ...string) {
 	for _, name := range names {
-		script, err := os.ReadFile(dir + name)
-		s.check(err)
-		s.run(strings.ReplaceAll(string(script), "SRCFILE('", "SRCFILE('"+dir))
+		s.run(s.example(name))
 	}
 }
 
@@ -96,6 +100,7 @@ func (s server) awaitEmpty(queues string) {
 
 func TestEachAggregationEndsOnceDespiteKills(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	const perKill = 20
 	kills, random := testnet.Rounds(t, 10, 500), testnet.Rand(t)
 	s := startServer(t)
@@ -148,6 +153,7 @@ func checkBookings(t *testing.T, s server, total int) {
 
 func TestKillInsideAUnitOfWork(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	s := startServer(t)
 	s.run(fixtureObjects() + flowScript("BACK", backEnds))
 	const timesOut = "CTL AGGRCTL AGGRNAME(T) TIMEOUT(1); AQ MQOUTPUT QNAME(HELD); BR PASSTHRU; CR PASSTHRU; BQ PASSTHRU; CQ PASSTHRU;"

@@ -89,6 +89,7 @@ func (s *damagedStore) repair(r *rig) {
 }
 
 func TestDamagedState(t *testing.T) {
+	t.Parallel()
 	for _, when := range []string{"running", "browsed", "stopped", "discarded"} {
 		for _, mode := range []string{"YES", "NO"} {
 			testDamagedState(t, when, mode)

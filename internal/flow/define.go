@@ -108,11 +108,7 @@ func (ed *editor) runs(flow string) bool {
 func (ed *editor) checkUnused() *attr.Reply {
 	for _, d := range ed.qm.Definitions("*", graph.ClassFlow) {
 		f := ed.flow(d.Name)
-		if !ed.runs(d.Name) {
-			continue
-		}
-		if !f.active() { // only on a scratch copy, where START does not run
-			ed.request.Scratch().Doubt("the command fails if flow " + d.Name + " needs this source")
+		if f == nil || !ed.runs(d.Name) {
 			continue
 		}
 		before, _ := ed.link(d, "")
@@ -263,13 +259,18 @@ func (ed *editor) submit() *attr.Reply {
 	if refusal != nil {
 		return refusal
 	}
-	change := ed.request.Change()
-	for i, o := range objects {
-		if d := ed.changes[keys[i]]; d != nil {
+	putAll(ed.request.Change(), objects, ed.changes)
+	ed.markUnfinished()
+	return ed.request.Submit(command.WithWarnings(ed.request.Success(ed.title), ed.warnOfLostFanIns()))
+}
+
+// putAll gives latched objects their definitions, and deletes those that have none.
+func putAll(change *qmgr.Change, objects []*qmgr.Object, definitions map[qmgr.Key]*objdef.Def) {
+	for _, o := range objects {
+		if d := definitions[o.Key()]; d != nil {
 			change.Put(o, d)
 		} else {
 			change.Drop(o)
 		}
 	}
-	return ed.request.Submit(ed.request.Success(ed.title))
 }

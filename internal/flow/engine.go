@@ -8,6 +8,7 @@ package flow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,11 +16,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -31,6 +34,8 @@ const (
 	defaultMaxSteps = 50_000_000
 )
 
+var errEnding = errors.New("the queue manager is stopping")
+
 // Options configure an Engine.
 type Options struct {
 	Identity    auth.Identity // under which flows run
@@ -38,6 +43,7 @@ type Options struct {
 	OpenTrace   func() (io.WriteCloser, error) // the file for TRDEST(FILE)
 	MaxSteps    int64                          // of one ESQL module call; 0 is the default
 	Memory      int64                          // the queue manager's budget; 0 is membudget.Limit
+	Forbidden   error                          // if set, Deploy fails with it
 	NoAutoStart bool                           // Autostart does nothing (strmqm -ns)
 }
 
@@ -50,8 +56,12 @@ type Engine struct {
 	calls  callTable
 
 	// admin serialises definition changes with starts. It comes before storageMu, which comes before mu.
-	admin   invariants.Turn
-	stopped bool
+	admin        invariants.Turn
+	startupEdits map[string]bool // the flows that start-up scripts have defined; nil after Autostart
+
+	running    context.Context // ends when Stop is called
+	end        context.CancelFunc
+	httpSwitch atomic.Pointer[chan struct{}] // closed when the latest deployment of HTTPINPUT nodes has switched
 
 	storageMu invariants.Turn // held while storage queues are loaded
 
@@ -67,8 +77,9 @@ type Engine struct {
 func New(o Options) *Engine {
 	o.MaxSteps = cmp.Or(o.MaxSteps, defaultMaxSteps)
 	b := newBudget(cmp.Or(o.Memory, membudget.Limit()))
-	return &Engine{opt: o, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
-		flows: map[string]*flow{}, storages: map[string]*storage{}}
+	running, end := context.WithCancel(context.Background())
+	return &Engine{opt: o, running: running, end: end, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
+		flows: map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}}
 }
 
 // Start implements qmgr.Component. It starts no flows, so that start-up scripts can still replace them; see Autostart.
@@ -88,23 +99,37 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 func (e *Engine) Autostart(ctx context.Context) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
+	for name := range e.startupEdits {
+		e.markFinished(name)
+	}
+	e.startupEdits = nil
+	if e.opt.NoAutoStart {
+		return
+	}
 	for _, d := range e.qm.Definitions("*", graph.ClassFlow) {
-		if d.Yes("AUTOSTART") && !e.opt.NoAutoStart && e.flow(d.Name) == nil {
+		switch {
+		case !d.Yes("AUTOSTART") || e.flow(d.Name) != nil:
+		case e.isUnfinished(d):
+			e.holdBack(d)
+		default:
 			e.startFlow(ctx, d)
 		}
 	}
+	if err := e.loadStorage(ctx); err != nil {
+		e.qm.Log().Warn().Err(err).Msg("cannot look for aggregations without a fan-in")
+	}
+	e.warnOfStalled(func(stalled) bool { return true })
 }
 
 // Stop implements qmgr.Component. Running messages get a few seconds to finish.
 func (e *Engine) Stop(ctx context.Context, _ store.StopMode) {
-	e.admin.Lock()
-	e.stopped = true
+	e.end()
+	e.admin.Lock() // waits for a start or a deployment
+	flows := e.activeFlows()
 	e.admin.Unlock()
 	var stopping sync.WaitGroup
-	for _, f := range e.allFlows() {
-		if f.active() {
-			stopping.Go(func() { f.stop(ctx, f.clock.After(forceDelay)) })
-		}
+	for _, f := range flows {
+		stopping.Go(func() { f.stop(ctx, f.clock.After(forceDelay)) })
 	}
 	stopping.Wait()
 	if e.trace != nil {
@@ -120,6 +145,12 @@ func (e *Engine) flow(name string) *flow {
 	return e.flows[name]
 }
 
+func (e *Engine) remember(f *flow) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.flows[f.graph.Name] = f
+}
+
 // forget drops the counters of a stopped flow whose definition changes.
 func (e *Engine) forget(name string) {
 	e.mu.Lock()
@@ -133,11 +164,20 @@ func (e *Engine) allFlows() []*flow {
 	return slices.Collect(maps.Values(e.flows))
 }
 
+// activeFlows returns the flows that are running or stopping, in name order.
+func (e *Engine) activeFlows() []*flow {
+	flows := slices.DeleteFunc(e.allFlows(), func(f *flow) bool { return !f.active() })
+	slices.SortFunc(flows, func(a, b *flow) int { return cmp.Compare(a.graph.Name, b.graph.Name) })
+	return flows
+}
+
 // fanInOf returns the running AGGREPLY node for an aggregate name, or nil.
-func (e *Engine) fanInOf(name string) *fanIn {
-	for _, f := range e.allFlows() {
+func (e *Engine) fanInOf(name string) *fanIn { return fanInAmong(e.activeFlows(), name) }
+
+func fanInAmong(flows []*flow, name string) *fanIn {
+	for _, f := range flows {
 		for _, fan := range f.fanIns {
-			if fan.name == name && f.active() {
+			if fan.name == name {
 				return fan
 			}
 		}
@@ -188,6 +228,11 @@ func (e *Engine) queueDepth(name string) int {
 		return q.CurrentDepth()
 	}
 	return 0
+}
+
+// isDiskFull reports whether a put or a commit has failed for that reason.
+func (e *Engine) isDiskFull(err error) bool {
+	return errors.Is(err, store.ErrFull) || mover.ClassOf(err) == mover.NoStorage && e.qm.DiskFull()
 }
 
 func (e *Engine) writeTrace(text string) error {

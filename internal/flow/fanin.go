@@ -45,7 +45,15 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 		f.consumed(w, outcome.Replies[:len(outcome.Replies)-1])
 		a.root = outcomeMessage(outcome)
 	}
-	return w.propagate(f.node, resultTerminals[outcome.Result], a.withRequest(outcome.Caller))
+	return f.propagate(w, outcome, a.withRequest(outcome.Caller))
+}
+
+// propagate runs the paths of an outcome's terminal.
+func (f *fanIn) propagate(w *worker, o *aggr.Outcome, a assembly) error {
+	outer := w.hasResult
+	defer func() { w.hasResult = outer }()
+	w.hasResult = outer || o.Result != aggr.Unknown
+	return w.propagate(f.node, resultTerminals[o.Result], a)
 }
 
 // consumed notes stored replies that the invocation has taken.

@@ -33,6 +33,7 @@ func TestNontransactionalFanOut(t *testing.T) {
 }
 
 func TestTransactionalFanOut(t *testing.T) {
+	t.Parallel()
 	n := testnet.Rounds(t, 300, 20_000)
 	scenario(t, "is never overtaken by a reply", func(r *rig) {
 		r.flow("FI", fanIn(0), "ADDINST(8)")

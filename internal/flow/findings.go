@@ -18,13 +18,18 @@ const (
 // Findings implements diagnosis.Source. It names the back ends that aggregations wait for, by their folders.
 func (e *Engine) Findings(bool) (list []diagnosis.Finding) {
 	now, fanIns := e.qm.Clock().Now(), map[string]*aggr.Store{}
-	for _, f := range e.allFlows() {
-		if !f.active() {
-			continue
+	for _, f := range e.activeFlows() {
+		if blockage := f.blockage(); blockage != "" {
+			list = append(list, diagnosis.Finding{Severe: true, Kind: "flow", Name: f.graph.Name, Problem: "Output blocked",
+				Cause: "results and timeouts wait: " + blockage})
+			continue // the replies that it lacks may be on its input queue
 		}
 		for _, fan := range f.fanIns {
 			fanIns[fan.name] = fan.store
 		}
+	}
+	for _, s := range e.stalled() {
+		list = append(list, diagnosis.Finding{Severe: true, Kind: "aggregation", Name: s.name, Problem: "No fan-in", Cause: s.advice()})
 	}
 	for _, name := range slices.Sorted(maps.Keys(fanIns)) {
 		store := fanIns[name]

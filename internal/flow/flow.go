@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
 	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
@@ -28,6 +29,9 @@ var errStopped = errors.New("the flow was stopped")
 type flow struct {
 	engine      *Engine
 	graph       *graph.Graph
+	def         *objdef.Def
+	modules     *esql.Program
+	sources     map[string]string // the digests of the ESQL objects in modules
 	application string
 	user        string // USERID
 	httpUsers   []string
@@ -50,6 +54,8 @@ type flow struct {
 	shared     esql.Shared
 	sharedLock *waits.Lock
 	full       congestion
+	blocked    blockedQueues
+	delays     atomic.Int64 // how often a blocked queue or a full disk has held messages up
 
 	running  context.Context // ends when the flow takes no more messages
 	quiesce  context.CancelFunc
@@ -91,7 +97,7 @@ func (f *flow) start(release func()) {
 		f.shared = esql.Shared{}
 		f.repeats.Close()
 		f.force(errStopped)
-		f.log.Info().Msgf("flow %s stopped", f.graph.Name)
+		f.log.Info().Str(obs.FieldAMQ, msgStopped).Msgf("flow %s stopped", f.graph.Name)
 		close(f.finished)
 	}()
 }
@@ -173,11 +179,20 @@ func (f *flow) internalSession() *session {
 
 // logf logs an event of a node. A flood of events with one format is summarised.
 func (f *flow) logf(level zerolog.Level, n *node, format string, args ...any) {
+	f.logAs("", level, n, format, args...)
+}
+
+// logAs is logf with a message identifier, which puts the event in the error log too.
+func (f *flow) logAs(id string, level zerolog.Level, n *node, format string, args ...any) {
 	summarise := func(left int) {
 		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %d similar entries were suppressed", f.graph.Name, n.Name, left)
 	}
 	if f.repeats.Allow(n.Name+format, summarise) {
-		f.log.WithLevel(level).Str("node", n.Name).Msgf("flow %s node %s: %.2000s", f.graph.Name, n.Name, fmt.Sprintf(format, args...))
+		event := f.log.WithLevel(level).Str("node", n.Name)
+		if id != "" {
+			event.Str(obs.FieldAMQ, id)
+		}
+		event.Msgf("flow %s node %s: %.2000s", f.graph.Name, n.Name, fmt.Sprintf(format, args...))
 	}
 }
 

@@ -28,10 +28,12 @@ func newHTTPInput(f *flow, n *node) *httpInput {
 	return &httpInput{f, n, n.Get("URLPATH"), make(chan *call), make(chan *call)}
 }
 
-func (f *flow) checkPaths(found *graph.Findings) {
+func (f *flow) checkPaths(found *graph.Findings, others []*flow) {
 	for _, in := range f.httpInputs {
-		if other := f.engine.httpInputFor(in.path); other != nil && other.path == in.path {
-			found.Errorf(in.node.Name, "flow %s already serves URLPATH(%s)", other.flow.graph.Name, in.path)
+		for _, other := range others {
+			if other.status() != "STOPPING" && slices.ContainsFunc(other.httpInputs, func(o *httpInput) bool { return o.path == in.path }) {
+				found.Errorf(in.node.Name, "flow %s already serves URLPATH(%s)", other.graph.Name, in.path)
+			}
 		}
 	}
 }

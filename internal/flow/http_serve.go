@@ -74,7 +74,7 @@ func (e *Engine) ServeFlow(w http.ResponseWriter, r *http.Request, path string, 
 }
 
 func (e *Engine) serve(r *http.Request, path string, id auth.Identity) *httpmsg.Reply {
-	in := e.httpInputFor(path)
+	in := e.awaitHTTPInput(r.Context(), path)
 	switch {
 	case in == nil:
 		return httpmsg.Fault(http.StatusNotFound, "no running flow serves this path")
@@ -91,6 +91,20 @@ func (e *Engine) serve(r *http.Request, path string, id auth.Identity) *httpmsg.
 		return httpmsg.Fault(http.StatusServiceUnavailable, "%d requests are already waiting", maxWaitingRequests)
 	}
 	return in.exchange(r, c)
+}
+
+// awaitHTTPInput is httpInputFor, but waits for a deployment that may have stopped the path's flow.
+func (e *Engine) awaitHTTPInput(ctx context.Context, path string) *httpInput {
+	if in := e.httpInputFor(path); in != nil && in.path == path {
+		return in
+	}
+	if switched := e.httpSwitch.Load(); switched != nil {
+		select {
+		case <-*switched:
+		case <-ctx.Done():
+		}
+	}
+	return e.httpInputFor(path)
 }
 
 // httpInputFor prefers an exact path, and then the longest that ends in *.

@@ -25,6 +25,7 @@ type input struct {
 
 	threads, inFlight atomic.Int64
 	taken             atomic.Int64 // messages got and not backed out
+	postponed         atomic.Int64 // messages that were backed out for lack of space, and whose threads are pausing
 	exclusive         bool         // the queue admits only one thread
 	stuck             atomic.Bool  // a thread is waiting to retry a poison message that has nowhere to go
 	failing           atomic.Int64 // threads that are waiting to retry a failed open or get
@@ -90,10 +91,11 @@ func (in *input) addThread(role string) {
 // reader is one thread of an input node.
 type reader struct {
 	*input
-	worker   *worker
-	source   sourceQueue
-	inGroup  bool // the handle is inside a message group, so the thread must stay for the rest
-	failures int  // consecutive failures that retrying at once cannot cure
+	worker     *worker
+	source     sourceQueue
+	inGroup    bool // the handle is inside a message group, so the thread must stay for the rest
+	postponing bool // input.postponed counts its last message
+	failures   int  // consecutive failures that retrying at once cannot cure
 }
 
 func (r *reader) mayLeave() bool { return r.worker.role == rolePool && !r.inGroup }
@@ -116,8 +118,12 @@ func (r *reader) serve() {
 		if found && r.failures > 0 {
 			clock.Sleep(f.running, f.clock, retryDelay(r.failures))
 			r.stuck.Store(false)
-		} else if found && r.worker.gaveWayTo != nil {
-			clock.Sleep(f.running, f.clock, mover.DrainInterval)
+		}
+		r.worker.pauseAfterGivingWay()
+		if r.postponing {
+			r.postponing = false
+			f.delays.Add(1)
+			r.postponed.Add(-1)
 		}
 	}
 }
@@ -223,6 +229,10 @@ func (r *reader) process(g *getRequest) {
 		r.inGroup = false
 	}
 	if err != nil && !consumed {
+		r.postponing = w.outage == errCongested || r.flow.engine.isDiskFull(err)
+		if r.postponing {
+			r.postponed.Add(1)
+		}
 		r.taken.Add(-1)
 	}
 	gaveWay := errors.Is(w.aborted(), waits.ErrDeadlock) || errors.Is(w.aborted(), errUndecided) || w.outage == errCongested

@@ -53,7 +53,7 @@ func (o *output) handle(w *worker, a assembly) error {
 		md := m.MD
 		o.adjust(&md, d)
 		call := func() error { return w.session.put(d.queue, d.manager, &md, o.putOptions(w, &md, d), m.Data) }
-		if err := w.put(mover.Destination{Queue: d.queue, QMgr: d.manager}, len(m.Data), call); err != nil {
+		if err := w.put(mover.Destination{Queue: d.queue, QMgr: d.manager}, o.mode != "QUEUE", len(m.Data), call); err != nil {
 			return w.catchable(2667, err)
 		}
 		w.unrepeatable = w.unrepeatable || w.transactional && !w.inSyncpoint(d.transaction)

@@ -26,6 +26,7 @@ func (s server) allowLarge() {
 }
 
 func TestMessageHasATimeLimit(t *testing.T) {
+	t.Parallel()
 	s := startServer(t)
 	s.run(fixtureObjects() + moduleScript("COMPUTE", "M", `DECLARE CONTINUE HANDLER FOR SQLSTATE LIKE '%' BEGIN END;
 		DECLARE s CHAR SPACE(1000000); LOOP SET s = UPPER('a' || s); END LOOP;`) + flowScript("F", simple+"; MAXTIME(1); N.FAILURE > OUT"))
@@ -35,6 +36,7 @@ func TestMessageHasATimeLimit(t *testing.T) {
 
 func TestOpenAggregationsSurviveAnUpgrade(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	s := server{testnet.Start(t, "QM1", testnet.Options{Process: true, Release: testnet.SecondRelease}), t}
 	s.runExample("booking.mqsc", "suppliers.mqsc")
 	s.MQSC("STOP FLOW(TAXI)")

@@ -34,7 +34,7 @@ func (n *node) publish(w *worker, a assembly) error {
 	}
 	pmo.Options = mqi.MQPMO_WARN_IF_NO_SUBS_MATCHED | mqi.MQPMO_SYNC_RESPONSE | either[int32](w.transactional, mqi.MQPMO_SYNCPOINT, mqi.MQPMO_NO_SYNCPOINT)
 	call := func() error { return w.session.conn.Put1(w.session.ctx, &od, &m.MD, &pmo, m.Data) }
-	err = w.put(mover.Destination{Topic: resolved.ResObjectString}, len(m.Data), call)
+	err = w.put(mover.Destination{Topic: resolved.ResObjectString}, od.ObjectString != n.Get("TOPIC"), len(m.Data), call)
 	cc, rc := mqi.Reason(err)
 	if cc == mqi.CCFailed {
 		return w.catchable(2667, err)

@@ -39,3 +39,23 @@ func TestRefusedCommitKeepsTheConsumedInput(t *testing.T) {
 		r.want("BO", "sound")
 	})
 }
+
+func TestTimeoutWaitsForAReplyThatAFullDiskRefused(t *testing.T) {
+	scenario(t, "three times", func(r *rig) {
+		disk := &refusingStore{Store: r.store}
+		r.store = disk
+		r.restart()
+		r.pair(4, 0)
+		r.start()
+		r.mqsc("STOP FLOW(FI)")
+		r.reply("A")
+		disk.armed.Store(true)
+		r.mqsc("START FLOW(FI)")
+		for _, pause := range []float64{1, 2} {
+			disk.armed.Store(true)
+			r.pass(pause)
+		}
+		r.pass(10)
+		r.want("O.TMO", "A=a")
+	})
+}

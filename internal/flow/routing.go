@@ -17,7 +17,13 @@ import (
 func (n *node) passThrough(w *worker, a assembly) error { return w.propagate(n, "OUT", a) }
 
 func (n *node) tryCatch(w *worker, a assembly) error {
-	return w.catch(n, "CATCH", a, w.propagate(n, "TRY", a))
+	outer := w.catchers
+	if n.wired("CATCH") {
+		w.catchers++
+	}
+	err := w.propagate(n, "TRY", a)
+	w.catchers = outer
+	return w.catch(n, "CATCH", a, err)
 }
 
 func (n *node) throw(*worker, assembly) error {

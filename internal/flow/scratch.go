@@ -2,27 +2,55 @@ package flow
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// ScratchCommands returns the handlers that edit flows on one executor.Scratch. They know which flows run now.
-func (e *Engine) ScratchCommands() (list []executor.Command) {
-	scratch := New(e.opt)
+// ScratchCommands returns the handlers that edit flows, and check their starts, on one executor.Scratch. They know which flows run now.
+func (e *Engine) ScratchCommands() []executor.Command {
+	scratch := e.newScratch()
 	e.mu.Lock()
 	scratch.flows = maps.Clone(e.flows)
 	e.mu.Unlock()
-	for _, c := range scratch.Commands() {
-		if c.Verb == "DEFINE" || c.Verb == "ALTER" || c.Verb == "DELETE" {
+	return scratch.commandsOnCopy()
+}
+
+// newScratch returns an engine for a copy of the definitions. It starts no flow.
+func (e *Engine) newScratch() *Engine {
+	scratch := New(e.opt)
+	scratch.compat = e.compat
+	return scratch
+}
+
+func (e *Engine) commandsOnCopy() (list []executor.Command) {
+	handlers := map[string]func(*executor.Request) *attr.Reply{"DEFINE": e.edit, "ALTER": e.edit, "DELETE": e.edit, "START": e.tryStart}
+	for _, c := range e.Commands() {
+		if run := handlers[c.Verb]; run != nil {
 			c.Run = func(r *executor.Request) *attr.Reply {
-				e.admin.Lock() // no flow starts while its state is read
-				defer e.admin.Unlock()
-				scratch.qm = r.Manager()
-				return scratch.edit(r)
+				e.qm = r.Manager()
+				return run(r)
 			}
 			list = append(list, c)
 		}
 	}
 	return list
+}
+
+// tryStart returns the errors of START FLOW for a flow that is defined. It cannot tell whether the storage queues can be loaded.
+func (e *Engine) tryStart(r *executor.Request) *attr.Reply {
+	name := r.Command().Name
+	running := slices.DeleteFunc(e.allFlows(), func(f *flow) bool {
+		return !r.Runs(qmgr.Key{Class: graph.ClassFlow, Name: f.graph.Name}, f.active())
+	})
+	if slices.Contains(running, e.flow(name)) {
+		return findingsReply(nil)
+	}
+	p := e.prepare(e.definition(graph.ClassFlow, name))
+	p.checkAgainst(running)
+	e.remember(p.flow)
+	return findingsReply(slices.DeleteFunc(p.found, func(f graph.Finding) bool { return f.Severity != graph.Error }))
 }

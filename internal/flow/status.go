@@ -2,6 +2,7 @@ package flow
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -85,6 +86,9 @@ func (f *flow) summaryRows() []row {
 
 // errorFor is LASTERR. Its text can quote any message that the flow has read, so only administrators see all of it.
 func (f *flow) errorFor(id auth.Identity) string {
+	if blockage := f.blockage(); blockage != "" {
+		return fmt.Sprintf("results and timeouts wait: %.900s", blockage)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	text := either(id.Admin, f.lastError, cmp.Or(f.lastPlace, f.lastError))
@@ -98,6 +102,9 @@ func (f *flow) currentWarnings() []string {
 	}
 	if slices.ContainsFunc(f.inputs, func(in *input) bool { return in.failing.Load() > 0 }) {
 		warnings = append(warnings, "INPUT")
+	}
+	if f.blockage() != "" {
+		warnings = append(warnings, "OUTPUT")
 	}
 	return warnings
 }

@@ -48,8 +48,9 @@ func (e *Engine) displayAggregations(r *executor.Request) *attr.Reply {
 
 func (e *Engine) aggregateRow(store *aggr.Store, c aggr.Counters) row {
 	now := e.qm.Clock().Now().UnixMilli()
-	oldest, stalled := now, 0
+	oldest, stalled, pending := now, 0, int64(0)
 	store.Each(c.Name, func(s aggr.Status) {
+		pending += int64(max(0, s.Expect-s.Received-s.Lost))
 		if s.Created != 0 {
 			oldest = min(oldest, s.Created)
 		}
@@ -60,12 +61,14 @@ func (e *Engine) aggregateRow(store *aggr.Store, c aggr.Counters) row {
 	flow := "NONE"
 	if fan := e.fanInOf(c.Name); fan != nil && fan.store == store {
 		flow = fan.flow.graph.Name
+	} else {
+		stalled = int(c.Open)
 	}
 	return row{
 		"AGGRNAME": c.Name, "TYPE": "SUMMARY", "FLOW": flow, "QPREFIX": store.Prefix(), "OPEN": itoa(c.Open),
 		"COMPLETED": itoa(c.Ended[aggr.Completed]), "TIMEDOUT": itoa(c.Ended[aggr.TimedOut]), "UNKSTORED": itoa(c.UnknownStored),
 		"UNKPROP": itoa(c.Ended[aggr.Unknown]), "POISON": itoa(c.Ended[aggr.Poisoned]), "STALLED": itoa(stalled),
-		"OLDEST": itoa((now - oldest) / 1000), "TMOQDEPTH": itoa(c.Timers), "TMOFOLDER": folderCounts(c.Missing),
+		"OLDEST": itoa((now - oldest) / 1000), "TMOQDEPTH": itoa(c.Timers), "TMOFOLDER": folderCounts(c.Missing), "PENDING": itoa(pending),
 	}
 }
 

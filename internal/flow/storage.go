@@ -24,17 +24,21 @@ type binding struct {
 	name, prefix     string
 	timeout, threads int
 	store            *aggr.Store
-	outstanding      int64 // replies that were missing when the flow started
 }
 
 func (f *flow) bind(n *node) *binding {
 	b := &binding{node: n, name: n.Get("AGGRNAME"), timeout: n.Int("TIMEOUT"), threads: 1}
-	if policy := cmp.Or(f.engine.definition(graph.ClassPolicy, b.name), f.engine.definition(graph.ClassPolicy, "DEFAULT")); policy != nil {
+	if policy := f.engine.policyOf(b.name); policy != nil {
 		b.prefix, b.threads = policy.Get("QPREFIX"), int(policy.Int("TMOTHRDS"))
 		b.timeout = objdef.NumAttr(policy, "TIMEOUT", b.timeout)
 	}
 	f.bindings = append(f.bindings, b)
 	return b
+}
+
+// policyOf returns the AGGRPOL for an aggregate name, or nil.
+func (e *Engine) policyOf(name string) *objdef.Def {
+	return cmp.Or(e.definition(graph.ClassPolicy, name), e.definition(graph.ClassPolicy, "DEFAULT"))
 }
 
 func (b *binding) in(s *session) aggr.Aggregator { return s.tx.Aggregator(b.store, b.name) }
@@ -51,12 +55,12 @@ func (b *binding) attach(l *lease, found *graph.Findings) {
 	}
 	b.store.Register(b.name)
 	b.checkStranded(l, found)
-	if b.node.Type != "AGGREPLY" {
+	if b.node.Type != "AGGREPLY" || l.engine.fanInOf(b.name) != nil { // a deployment replaces a running one
 		return
 	}
 	overdue := 0
 	b.store.Each(b.name, func(s aggr.Status) {
-		if b.outstanding += int64(s.Expect - s.Received); s.State == "TIMINGOUT" {
+		if s.State == "TIMINGOUT" {
 			overdue++
 		}
 	})
@@ -108,13 +112,18 @@ func (l *lease) release() {
 	l.close()
 }
 
-func (l *lease) createQueues(prefix string) error {
-	e := l.engine
+func (b *binding) checkPrivate(e *Engine, found *graph.Findings) {
+	for _, kind := range aggr.Kinds {
+		if name := aggr.QueueName(b.prefix, kind); e.isShared(name) {
+			found.Errorf(b.node.Name, "queue %s is shared; aggregation state must be private to one queue manager", name)
+		}
+	}
+}
+
+// missingQueues returns the commands that create the storage queues of a prefix.
+func (e *Engine) missingQueues(prefix string) (defines []string) {
 	for _, kind := range aggr.Kinds {
 		name := aggr.QueueName(prefix, kind)
-		if e.isShared(name) {
-			return fmt.Errorf("queue %s is shared; aggregation state must be private to one queue manager", name)
-		}
 		if e.localQueue(name) != nil {
 			continue
 		}
@@ -123,12 +132,20 @@ func (l *lease) createQueues(prefix string) error {
 		if kind == aggr.TimeoutQueue {
 			text += " BOTHRESH(5)"
 		}
+		defines = append(defines, text)
+	}
+	return defines
+}
+
+func (l *lease) createQueues(prefix string) error {
+	e := l.engine
+	for _, text := range e.missingQueues(prefix) {
 		define, syntaxErr := mqsc.ParseCommand(text)
 		if syntaxErr != nil {
 			return syntaxErr
 		}
 		if reply := executor.For(e.qm).Execute(l.ctx, define, e.opt.Identity); reply.Failed() {
-			return fmt.Errorf("cannot create queue %s (reason %d): %s", name, reply.RC, reply.Msgs[0].Text())
+			return fmt.Errorf("cannot create queue %s (reason %d): %s", define.Name, reply.RC, reply.Msgs[0].Text())
 		}
 	}
 	return nil

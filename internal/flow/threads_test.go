@@ -104,6 +104,7 @@ func TestTimeoutThreads(t *testing.T) {
 }
 
 func TestRaces(t *testing.T) {
+	t.Parallel()
 	for name, fails := range map[string]string{"commits": "FALSE", "backs out": "InputRoot.MQMD.BackoutCount = 0 AND InputBody.Reply = 'b'"} {
 		scenario(t, "two last replies, the first "+name, func(r *rig) {
 			r.module("COMPUTE", "M", "IF "+fails+" THEN THROW USER EXCEPTION; END IF;")

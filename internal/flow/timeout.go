@@ -41,6 +41,7 @@ func (f *fanIn) serveTimers(w *worker) {
 			return outcome
 		})
 		f.store.ReleaseTimer(timer, retryDelay(outcome.Backouts+1))
+		w.pauseAfterGivingWay()
 	}
 }
 
@@ -92,7 +93,8 @@ func (f *fanIn) deliver(w *worker, outcome *aggr.Outcome, earlier error) error {
 	} else {
 		f.logOutcome(outcome)
 		f.account(w, outcome)
-		if err = w.propagate(f.node, terminal, a); !w.transactional {
+		err = f.propagate(w, outcome, a)
+		if !w.transactional {
 			err = w.catch(f.node, "CATCH", a, err)
 		}
 	}

@@ -137,6 +137,8 @@ func (w *worker) keep(m unprotected, interrupted bool) bool {
 	switch {
 	case w.endedByStop() && w.survivesStop(m):
 		return w.keepOverStop(m)
+	case w.endedByStop() && w.awaited != nil:
+		return w.rescue(m) || w.requeue(m)
 	case m.held && w.session.conn == nil: // STOP CONN
 		return w.heldGetIsUndone() || w.rescue(m)
 	}
@@ -155,6 +157,11 @@ func (w *worker) keepOverStop(m unprotected) bool {
 		w.endHeldGet((*qmgr.Conn).WithdrawDetached)
 		return true
 	}
+	return w.requeue(m)
+}
+
+// requeue puts a message on its input queue again.
+func (w *worker) requeue(m unprotected) bool {
 	return w.save(m, func(s *session) (string, error) {
 		return m.inputQueue(), mover.Put1(s.ctx, s.conn, mover.Destination{Queue: m.inputQueue()}, m.MD, m.Data, mover.PutOptions{})
 	})

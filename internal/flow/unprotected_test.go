@@ -12,6 +12,7 @@ import (
 )
 
 func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {
+	t.Parallel()
 	const (
 		input    = "ADDINST(7); IN MQINPUT QNAME(F.IN) TRANMODE(AUTO); OUT MQOUTPUT QNAME(O.OUT)"
 		direct   = input + "; IN > OUT"

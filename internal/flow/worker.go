@@ -39,8 +39,10 @@ type worker struct {
 	grant   grant
 	replies []pendingReply
 
-	gaveWayTo *mover.Destination // of the put for whose full queue the last invocation was backed out
-	heldGet   *qmgr.Detached     // see holdGet
+	gaveWayTo  *mover.Destination // of the put for whose full queue the last invocation was backed out
+	retryAfter time.Duration      // the pause that is due for that
+	resolving  bool               // it runs RESOLVE AGGR, which reports a blocked queue instead of waiting
+	heldGet    *qmgr.Detached     // see holdGet
 
 	invocation
 }
@@ -52,6 +54,9 @@ type invocation struct {
 	environment               *esql.Node
 	fanOuts                   []*aggr.Control // of the AGGRCTL nodes on the call stack
 	depth, visits             int
+	catchers                  int                // TRYCATCH nodes and ESQL handlers on the call stack
+	hasResult                 bool               // the current path carries the result or the timeout of an aggregation
+	awaited                   *mover.Destination // the queue for which such a path has waited
 	slept                     time.Duration
 	deadline                  time.Time // of MAXTIME
 	unprotected               []unprotected
@@ -121,6 +126,9 @@ func (w *worker) commit() error {
 		return w.raise(w.owner, err)
 	}
 	w.sendReplies(true)
+	if w.awaited != nil {
+		w.flow.blocked.remove(*w.awaited)
+	}
 	if w.gaveWayTo != nil && w.putAgain {
 		w.flow.accepted(*w.gaveWayTo)
 	}

@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,6 +75,32 @@ START FLOW(F)`)
 	wantTexts(t, slices.Concat(a.Drain("BO"), a.Drain("DLQ"), a.Drain("OUT")), "kept")
 }
 
+func TestRescueWithAnUnknownOutcomeIsNotRepeated(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	a := startGroup(t, 1, node.Config{}, testnet.Options{})[0]
+	a.share("BO", "")
+	a.MQSC(`DEFINE QLOCAL(EMPTY)
+DEFINE QLOCAL(IN) BOQNAME(BO)
+DEFINE FLOW(F) AUTOSTART(NO)
+DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(IN) TRANMODE(NO)
+DEFINE FNODE(WAIT) FLOW(F) NTYPE(MQGET) QNAME(EMPTY) WAITINT(-1)
+DEFINE FWIRE(F) FROM(IN) TO(WAIT)
+START FLOW(F)`)
+	a.Put("IN", "once")
+	a.WaitFor("DISPLAY QSTATUS(EMPTY) IPPROCS", "IPPROCS(1)")
+	a.faults.once("/m/BO/", func(write *txn) (*clientv3.TxnResponse, error) {
+		_, err := write.apply()
+		a.cutOff()
+		return nil, cmp.Or(err, errInjected)
+	})
+	a.MQSC("STOP FLOW(F) MODE(FORCE)")
+	a.WaitLog("check whether it has reached BO", "2549")
+	a.reconnect()
+	a.Restart()
+	wantTexts(t, slices.Concat(a.Drain("BO"), a.Drain("DLQ"), a.Drain("IN")), "once")
+}
+
 const aggregationFlow = `DEFINE FLOW(F) REPLACE
 DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(IN)
 DEFINE FNODE(CONTROL) FLOW(F) NTYPE(AGGRCTL) AGGRNAME(A) TIMEOUT(600)
@@ -110,5 +137,15 @@ START FLOW(BACKEND)`)
 	for _, m := range []*member{a, b} {
 		m.Put("IN", slices.Repeat([]string{"booking"}, 5)...)
 		m.WaitFor("DISPLAY AGGRSTATUS(A) COMPLETED", "COMPLETED(5)")
+	}
+	a.MQSC("STOP FLOW(BACKEND)")
+	b.Put("IN", "unanswered")
+	a.WaitFor("DISPLAY AGGRSTATUS(A) CMDSCOPE(*)", "OPEN(0)", "OPEN(1)", "QMNAME("+b.Name+")")
+	a.WaitFor("DISPLAY AGGRSTATUS(A) TYPE(OPEN) CMDSCOPE("+b.Name+")", "AWAITED(Leg)")
+	if err := b.service.Leave(t.Context(), false); err == nil || !strings.Contains(err.Error(), "1 open aggregations of AGGRNAME(A)") {
+		t.Errorf("leaving with an open aggregation: %v", err)
+	}
+	if err := b.service.Leave(t.Context(), true); err != nil {
+		t.Errorf("leaving with force: %v", err)
 	}
 }

@@ -73,7 +73,7 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 		return fmt.Errorf("%w; start its other members, or leave with --force", s.Usable())
 	}
 	if !evicted() {
-		if err := cmp.Or(s.DeleteDelivered(), s.checkLeave()); err != nil && !force {
+		if err := cmp.Or(s.DeleteDelivered(), s.checkLeave(), s.askComponents(ctx)); err != nil && !force {
 			return err
 		}
 		s.disconnect()
@@ -87,6 +87,16 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 		return errors.New("the other members have not taken over this member's etcd node; start them and try again")
 	}
 	return nil
+}
+
+// askComponents returns the objections of features whose unfinished work may need the group.
+func (s *Service) askComponents(ctx context.Context) (err error) {
+	for _, component := range qmgr.Components(s.manager) {
+		if feature, ok := component.(interface{ CheckLeave(context.Context) error }); ok {
+			err = errors.Join(err, feature.CheckLeave(ctx))
+		}
+	}
+	return err
 }
 
 func (s *Service) checkLeave() error {

@@ -157,6 +157,10 @@ var notices = map[string]Notice{
 	"AMQ9218": {"A listener could not bind its address.",
 		"Check whether another program is using the port (ss -ltnp) and that the address belongs to this machine. " +
 			"A listener that starts with the queue manager is tried again every five seconds."},
+	"AMQ8978": {"A message flow has started.", "None."},
+	"AMQ8979": {"A message flow has stopped. Messages wait on its input queues.", "None if this was requested."},
+	"AMQ8986": {"Aggregations cannot end, because their fan-in is not running or cannot put its results.",
+		"Start the fan-in, or enable or drain the queue. DISPLAY AGGRSTATUS and DISPLAY FLSTATUS show the state."},
 }
 
 // Explain finds the row of an identifier, with or without its severity letter.

@@ -65,12 +65,17 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 	exchange.AllowIdle(r) // somebody may be typing
 	defer exchange.EndReads(w, s.ending)()
 	defer exchange.EndReads(w, c.Done())() // STOP CONN
-	res, err := mqsc.Run(r.Context(), script, out, ex, o)
+	ctx, finished := r.Context(), func() {}
+	if s.opt.FlowAdmin != nil {
+		ctx, finished = s.opt.FlowAdmin.BeginScript(ctx)
+	}
+	res, err := mqsc.Run(ctx, script, out, ex, o)
 	if err != nil {
 		// The report has begun, so a status can no longer say it: a response without trailers is a broken one.
 		s.log.Warn().Err(err).Int("commands", res.Commands).Msg("a script was truncated")
 		panic(http.ErrAbortHandler)
 	}
+	finished()
 	res.SetTrailers(h.Set)
 	return nil
 }

@@ -79,8 +79,9 @@ type Options struct {
 	ServeMQI func(conn net.Conn, peer auth.Identity, pid int)
 	// Metrics are the sources that features add to /metrics.
 	Metrics []obs.Source
-	// Flows is nil where there are no message flows.
-	Flows FlowFunc
+	// Flows and FlowAdmin are nil where there are no message flows.
+	Flows     FlowFunc
+	FlowAdmin FlowAdmin
 	// Examiner serves qmgrd top, qmgrd explain and the findings of the console. It is required with Manager.
 	Examiner *diagnosis.Examiner
 	// Diff serves qmgrd diff. It may be nil.
@@ -220,6 +221,7 @@ func (s *Server) routes() http.Handler {
 	handle("GET "+api.ExportPath, s.getExport)
 	handle("POST "+api.DiffPath, exchange.RequireCSRFHeader(s.postDiff))
 	handle("POST "+api.DriftPath, exchange.RequireCSRFHeader(s.postDiff))
+	handle("POST "+api.DeployPath, exchange.RequireCSRFHeader(s.postDeploy))
 	handle("GET "+api.ChangesPath, s.getChanges)
 	handle("POST "+api.TracePath, exchange.RequireCSRFHeader(s.postTrace))
 	handle("GET "+api.SecurityPath, s.getSecurity)

@@ -98,6 +98,9 @@ func (s *Scratch) adaptChecks(checks []Check) (adapted []Check) {
 	return adapted
 }
 
+// Manager returns the copy, for reading its definitions.
+func (s *Scratch) Manager() *qmgr.Manager { return s.m }
+
 // Close frees the copy.
 func (s *Scratch) Close() error { return s.m.Stop(context.Background(), store.Immediate) }
 
@@ -256,6 +259,11 @@ func (s *Scratch) startOrStop(x *Request) *attr.Reply {
 	case k.Class == objdef.ClassChannel && !objdef.Blank(o.Def().Get("XMITQ")):
 		s.Doubt("this can change GET and TRIGGER of transmission queue " + o.Def().Get("XMITQ") + ", and whether it is open")
 	case c.Object == "FLOW":
+		if x.handler != nil { // it only checks
+			if reply := x.handler.Run(x); reply.Failed() {
+				return reply
+			}
+		}
 		s.Doubt("later commands are checked against the queues that the flow has open now")
 	}
 	// Starting a channel that waits for its partner leaves it as idle as it was.

@@ -99,7 +99,7 @@ func (s *Scratch) runs(k qmgr.Key, now bool) bool {
 		return started
 	case !asked:
 		return now && !s.deleted[k]
-	case started && !now:
+	case started && !now && k.Class != "FLOW": // START FLOW is checked
 		s.Doubt("this assumes that the earlier START succeeds")
 	case !started && now && k.Class != objdef.ClassListener && k.Class != "FLOW": // STOP waits for those
 		s.Doubt("this assumes that the earlier STOP has taken effect")

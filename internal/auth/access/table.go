@@ -94,7 +94,7 @@ var Routes = []Row{
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/changes|/qmgrd/explain",
-		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners",
+		"GET|POST /qmgrd/cmdserv|/qmgrd/transactions|/qmgrd/users", "POST|DELETE /qmgrd/listeners", "POST /qmgrd/deploy",
 		"POST /qmgrd/stop|/qmgrd/route|/qmgrd/backup|/qmgrd/recovery|/qmgrd/diff|/qmgrd/drift|/qmgrd/trace|/qmgrd/deadletters|/qmgrd/undeliverable"),
 }
 

@@ -21,6 +21,8 @@ import (
 
 const typo = "ALTER QLOCAL(TYPO) MAXDEPTH(9)\n"
 
+const flowInput = "DEFINE FNODE(IN) FLOW(F) NTYPE(MQINPUT) QNAME(SYSTEM.DEFAULT.LOCAL.QUEUE)"
+
 func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
@@ -57,7 +59,8 @@ func TestTrialFindsTheCommandThatEndsAStart(t *testing.T) {
 		"automatic failure": {typo, "", ""},
 		"earlier script":    {"DEFINE QLOCAL(TYPO)", typo, ""},
 		"inserts":           {"", "DEFINE QLOCAL(+QMNAME+.+SITE+)\nALTER QLOCAL(QM1.EAST) MAXDEPTH(9)", ""},
-		"flow":              {"", "DEFINE FLOW(F)\nALTER FLOW(F) DESCR('x')\nSTART FLOW(F)", ""},
+		"flow":              {"", "DEFINE FLOW(F)\nALTER FLOW(F) DESCR('x')\n" + flowInput + "\nSTART FLOW(F)", ""},
+		"faulty flow":       {"", "DEFINE FLOW(F)\nSTART FLOW(F)", "strict:2"},
 		"actions": {"", "DEFINE SERVICE(S) STARTCMD('/missing')\nSTART SERVICE(S)\nREFRESH SECURITY\nDISPLAY CHSTATUS(*)\n" +
 			"START CHINIT\nREFRESH CLUSTER(C)\nCLEAR QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)", ""},
 		"security": {"", "SET AUTHREC OBJTYPE(QMGR) PRINCIPAL('app') AUTHADD(CONNECT)\nALTER QMGR CONNAUTH(' ')\n" +

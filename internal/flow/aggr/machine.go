@@ -252,3 +252,14 @@ func (a Aggregator) Fire(t *Timer) *Outcome {
 	}
 	return o
 }
+
+// TakeUnknown removes the reply of a timer from Store.UnknownTimers, without matching it again.
+func (a Aggregator) TakeUnknown(t *Timer) *Outcome {
+	o := a.newOutcome()
+	a.lockUnknown(*t.replyID)
+	a.takeTimer(o, t.id)
+	if stored := a.take(UnknownQueue, t.id, anyID); stored != nil {
+		o.Result, o.Replies = Unknown, []Reply{a.replyOf(stored)}
+	}
+	return o
+}

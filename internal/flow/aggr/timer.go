@@ -154,3 +154,15 @@ func (s *Store) ReleaseTimer(t *Timer, delay time.Duration) {
 		s.schedule(t, delay)
 	}
 }
+
+// UnknownTimers returns the timers of the stored unknown replies of a name, in no particular order.
+func (s *Store) UnknownTimers(name string) (list []*Timer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.timers {
+		if t.replyID != nil && t.group.Name == name {
+			list = append(list, t)
+		}
+	}
+	return list
+}

@@ -29,6 +29,16 @@ type Node struct {
 	Label       string `json:"label"`
 	Messages    int64  `json:"msgs"`
 	Exceptions  int64  `json:"excs"`
+
+	Aggregations *Aggregations `json:"-"` // of an AGGREPLY node
+}
+
+// Aggregations are the counts of an aggregate name.
+type Aggregations struct {
+	Name     string `json:"aggrname"`
+	Open     int64  `json:"open"`
+	Awaited  int64  `json:"pending"`
+	TimedOut int64  `json:"timedout"`
 }
 
 // Wire is an FWIRE with its count.
@@ -66,8 +76,28 @@ func Load(display Display, name string) (*Flow, error) {
 	}
 	for i, n := range f.Nodes {
 		f.Nodes[i].Messages, f.Nodes[i].Exceptions = byName[n.Name].Messages, byName[n.Name].Exceptions
+		if n.Type == "AGGREPLY" && err == nil {
+			f.Nodes[i].Aggregations = loadAggregations(display, n.Aggregate)
+		}
 	}
 	return f, err
+}
+
+// loadAggregations adds up the counts under every QPREFIX. It returns nil if they are not available; the flow can be drawn without.
+func loadAggregations(display Display, name string) *Aggregations {
+	rows, err := query[Aggregations](display, "aggrstatus", "*", "type", "summary")
+	if err != nil {
+		return nil
+	}
+	total := &Aggregations{Name: name}
+	for _, row := range rows {
+		if row.Name == name {
+			total.Open += row.Open
+			total.Awaited += row.Awaited
+			total.TimedOut += row.TimedOut
+		}
+	}
+	return total
 }
 
 // ErrNoFlow is returned by Load for a flow that is not defined.

@@ -8,6 +8,7 @@ const (
 	titleHeight = 36
 	nodeWidth   = 180
 	nodeHeight  = 76
+	lineHeight  = 15
 	columnGap   = 120
 	rowGap      = 20
 	portGap     = 18
@@ -47,12 +48,15 @@ func arrange(f *Flow) layout {
 	l, byName := layout{width: 2 * (nodeWidth + columnGap), height: margin + titleHeight}, map[string]*box{}
 	for i := range f.Nodes {
 		b := &box{node: &f.Nodes[i], height: nodeHeight}
+		if b.node.Aggregations != nil {
+			b.height += 3 * lineHeight
+		}
 		l.nodes, byName[b.node.Name] = append(l.nodes, b), b
 	}
 	for _, w := range f.Wires {
 		if from, to := byName[w.From], byName[w.To]; from != nil && to != nil {
 			from.out = append(from.out, &route{w, []*box{to}})
-			from.height = max(nodeHeight, (len(from.out)+1)*portGap)
+			from.height = max(from.height, (len(from.out)+1)*portGap)
 		}
 	}
 	for _, column := range columns(topological(l.nodes)) {

@@ -74,6 +74,12 @@ func writeNode(b *bytes.Buffer, at *box) {
 	writeText(b, x+8, at.y+34, `font-size="10"`, n.Type)
 	writeText(b, x+8, at.y+49, `font-size="10"`, shorten(detail, 25))
 	writeText(b, x+8, at.y+67, `fill="`+stroke+`"`, counts)
+	if a := n.Aggregations; a != nil {
+		lines := []string{fmt.Sprint("Open: ", a.Open), fmt.Sprint("Replies awaited: ", a.Awaited), fmt.Sprint("Timed out: ", a.TimedOut)}
+		for i, line := range lines {
+			writeText(b, x+8, at.y+67+(i+1)*lineHeight, `class="aggregations"`, line)
+		}
+	}
 	b.WriteString("</g>\n")
 }
 

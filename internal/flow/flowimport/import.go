@@ -1,11 +1,16 @@
 package flowimport
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 // ScriptName is the name of the script that Write creates.
@@ -107,4 +112,24 @@ func (r *Result) Write(dir string) error {
 		}
 	}
 	return root.WriteFile(ScriptName, []byte(r.Script()), 0o666)
+}
+
+// IsProject reports whether a path is a folder, an archive or a flow file, rather than an MQSC script.
+func IsProject(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir() || hasType(path, ".msgflow", ".subflow", ".cmf") || hasType(path, archiveTypes...)
+}
+
+// ScriptWithSources returns the script with its ESQL attached, as runmqsc would send it.
+func (r *Result) ScriptWithSources() ([]byte, error) {
+	open := func(name string) (io.ReadCloser, error) {
+		i := slices.IndexFunc(r.sources, func(o esqlObject) bool { return o.fileName() == name })
+		if i < 0 {
+			return nil, os.ErrNotExist
+		}
+		return io.NopCloser(strings.NewReader(r.sources[i].file.text)), nil
+	}
+	var errs []error
+	text, err := io.ReadAll(mqsc.AttachSources(strings.NewReader(r.Script()), open, func(err error) { errs = append(errs, err) }))
+	return text, errors.Join(append(errs, err)...)
 }

@@ -2,10 +2,15 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/diff"
+	"github.com/qmgrd/qmgrd/internal/flow"
+	"github.com/qmgrd/qmgrd/internal/flow/deploy"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // A booking on A's queue BOOK fans out to queue ASK of every queue manager. Its result on DONE has the number of replies.
@@ -22,6 +27,7 @@ RETURN TRUE; END; END MODULE;`
 	blockFlowInput   = "block a flow's input queue"
 	stopFlow         = "stop a flow"
 	redeploy         = "redeploy the fan-in"
+	deployFanIn      = "deploy the fan-in in one step"
 )
 
 func isFirst(n *node) bool { return n.index == 0 }
@@ -44,12 +50,59 @@ var flowOperations = []operation{
 	}},
 	{name: redeploy, claim: "flows", applies: isFirst, traffic: []traffic{booking}, run: func(a action) {
 		stop := script{"STOP FLOW(FANIN) IGNSTATE(YES)"}
+		if a.rand.IntN(4) == 0 {
+			a.crashAfter(time.Duration(a.rand.Int64N(int64(15 * a.w.shape.syncTime))))
+		}
 		if a.rand.IntN(3) == 0 {
 			_ = a.node.tryAll(append(stop, fanIn("Misspelled", 0)...)) // its START FLOW fails
 			time.Sleep(a.lasts)
 		}
 		a.node.insist(append(stop, fanIn("Result", a.rand.IntN(4))...)...)
 	}},
+	{name: deployFanIn, claim: "flows", applies: isFirst, traffic: []traffic{booking}, run: action.deploy},
+}
+
+// deploy needs no repair: whatever happens to it, a whole fan-in must run afterwards, or bookings get stuck or lost.
+func (a action) deploy() {
+	p := a.node.process.Load()
+	if p == nil {
+		return
+	}
+	text := fanIn("Result", a.rand.IntN(4)).String()
+	fault := pick(a.rand, [2]string{}, [2]string{}, [2]string{}, [2]string{}, [2]string{"'Result'", "'Misspelled'"},
+		[2]string{"AGGRNAME(G)", "AGGRNAME(H)"}, [2]string{"TO(OUT)", "TO(NOWHERE)"})
+	request := deploy.Request{Scripts: []diff.Script{{Name: "fan-in", Text: []byte(strings.Replace(text, fault[0], fault[1], 1))}}}
+	if a.rand.IntN(3) == 0 {
+		a.crashAfter(time.Duration(a.rand.Int64N(int64(3 * a.w.shape.syncTime))))
+	}
+	a.w.tell("%s: qmgrd flow deploy %s", a.node, fault[1])
+	report, err := p.flows().Deploy(background, administrator, request)
+	a.w.trace("%s: the deployment has ended: %+v, %v", a.node, report, err)
+	if err == nil && a.node.process.Load() == p && report.Failed() != (fault[0] != "") {
+		a.w.violate(failed, a.node, nil, "a deployment with the fault %q: %v", fault[1], report.Lines())
+	}
+}
+
+// crashAfter starts a crash of the same queue manager, unless another operation has its machine.
+func (a action) crashAfter(delay time.Duration) {
+	o := hostFaults[slices.IndexFunc(hostFaults, func(o operation) bool { return o.name == crash })]
+	r := newRand(a.rand.Uint64())
+	a.w.spawn(func() {
+		time.Sleep(delay)
+		if d := a.w.begin(o, a.node, a.other); d != nil {
+			o.run(action{d, a.w, r, a.lasts})
+			a.w.locked(func() { d.repaired = time.Now() })
+		}
+	})
+}
+
+func (p *process) flows() *flow.Engine {
+	for _, component := range qmgr.Components(p.manager) {
+		if engine, ok := component.(*flow.Engine); ok {
+			return engine
+		}
+	}
+	panic("the queue manager has no flows")
 }
 
 // chain defines flow nodes, each given as "NAME TYPE ATTRIBUTES", and wires them in a row. from is blank, or an earlier node.

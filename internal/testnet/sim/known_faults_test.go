@@ -16,15 +16,4 @@ var knownFaults = []knownFault{
 	{"removal-revives", func(v violation) bool {
 		return v.is(wentBack) && (v.clears().on(v.node).exist() || v.thisOrLater(func(m *message) bool { return m.expires }))
 	}},
-	// A fan-in charges an outage of its output queue to the replies.
-	{"result-queue", func(v violation) bool {
-		return v.is(replyIgnored, lost) && v.message.kind == booking && v.inTransit(blockResultQueue).exist()
-	}},
-	// After a stop in the middle of a redeployment, the part of the flow that was defined starts, and drops replies and results.
-	{"half-deployed", func(v violation) bool {
-		interrupted := func(d *disturbance) bool {
-			return v.inTransit(restart, crash).on(d.node).begunBy(d.repaired).unrepairedAt(d.began).exist()
-		}
-		return v.is(replyIgnored, lost) && v.message.kind == booking && v.inTransit(redeploy).where(interrupted).exist()
-	}},
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/export"
+	"github.com/qmgrd/qmgrd/internal/flow/deploy"
 )
 
 // Export returns the definitions as a script.
@@ -24,6 +25,11 @@ func (c *Client) Diff(ctx context.Context, scripts []diff.Script) (*diff.Report,
 // Drift compares the queue manager with a new one that has run the scripts.
 func (c *Client) Drift(ctx context.Context, scripts []diff.Script) (*diff.Report, error) {
 	return postJSON[*diff.Report](ctx, c, DriftPath, scripts)
+}
+
+// Deploy replaces message flows.
+func (c *Client) Deploy(ctx context.Context, request deploy.Request) (*deploy.Report, error) {
+	return postJSON[*deploy.Report](ctx, c, DeployPath, request)
 }
 
 // UserFile is a password file that is kept in the store, because the queue manager is replicated.

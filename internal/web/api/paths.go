@@ -10,6 +10,7 @@ const (
 	ChannelsPath      = "/qmgrd/channels"
 	CommandServerPath = "/qmgrd/cmdserv"
 	DeadLettersPath   = "/qmgrd/deadletters"
+	DeployPath        = "/qmgrd/deploy"
 	DiffPath          = "/qmgrd/diff"
 	DriftPath         = "/qmgrd/drift"
 	ExplainPath       = "/qmgrd/explain"

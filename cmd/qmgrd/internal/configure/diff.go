@@ -49,15 +49,24 @@ func DiffCommand(e *cli.Env) *cobra.Command {
 	return c
 }
 
-func predict(e *cli.Env, dir, qm string, drift bool, files []string) (*diff.Report, error) {
+// readScripts reads the files of one request.
+func readScripts(e *cli.Env, files []string, read func(e *cli.Env, name string, room int) ([]byte, error)) ([]diff.Script, error) {
 	var scripts []diff.Script
 	room := diff.MaxInput
 	for _, name := range files {
-		text, err := readDiffScript(e, name, room)
+		text, err := read(e, name, room)
 		if err != nil {
 			return nil, err
 		}
 		scripts, room = append(scripts, diff.Script{Name: name, Text: text}), room-len(text)
+	}
+	return scripts, nil
+}
+
+func predict(e *cli.Env, dir, qm string, drift bool, files []string) (*diff.Report, error) {
+	scripts, err := readScripts(e, files, readDiffScript)
+	if err != nil {
+		return nil, err
 	}
 	cl, err := cli.Connect(dir, qm)
 	if err != nil {

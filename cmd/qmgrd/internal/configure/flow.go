@@ -13,8 +13,8 @@ import (
 
 // FlowCommand returns qmgrd flow.
 func FlowCommand(e *cli.Env) *cobra.Command {
-	c := &cobra.Command{Use: "flow", Short: "check, import and draw message flows"}
-	c.AddCommand(flowCheckCommand(e), flowImportCommand(e), flowDrawCommand(e))
+	c := &cobra.Command{Use: "flow", Short: "check, deploy, import and draw message flows"}
+	c.AddCommand(flowCheckCommand(e), flowDeployCommand(e), flowImportCommand(e), flowDrawCommand(e))
 	return c
 }
 

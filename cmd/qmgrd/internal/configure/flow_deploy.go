@@ -1,0 +1,74 @@
+package configure
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/flow/deploy"
+	"github.com/qmgrd/qmgrd/internal/flow/flowimport"
+)
+
+func flowDeployCommand(e *cli.Env) *cobra.Command {
+	var force bool
+	c := &cobra.Command{
+		Use:     "deploy QM FILE...",
+		Short:   "replace flows and their ESQL in one step",
+		Example: cli.Examples("qmgrd flow deploy QM1 booking.mqsc", "qmgrd flow deploy QM1 Booking.bar"),
+		Long: "Checks and compiles the flows, lets the current messages finish, and switches. After an error the old flows run on.\n" +
+			"A FILE is an MQSC script, - for standard input, or anything that qmgrd flow import reads.\n" +
+			"Exit codes: 0 deployed, 10 refused, 20 the input could not be read or the request failed.",
+		Args: cobra.MinimumNArgs(2),
+		RunE: func(c *cobra.Command, args []string) error {
+			dir, err := cli.DataDir(c)
+			if err != nil {
+				return err
+			}
+			scripts, err := readScripts(e, args[1:], readDeployment)
+			if err != nil {
+				return err
+			}
+			return deployFlows(e, dir, args[0], deploy.Request{Scripts: scripts, Force: force})
+		},
+	}
+	c.Flags().BoolVar(&force, "force", false, "deploy even if aggregations are left without a fan-in")
+	return c
+}
+
+func deployFlows(e *cli.Env, dir, qm string, request deploy.Request) error {
+	cl, err := cli.Connect(dir, qm)
+	if err != nil {
+		return cli.WithCode(cli.ExitNothing, err)
+	}
+	report, err := cl.Deploy(e.Ctx, request)
+	if err != nil {
+		return cli.WithCode(cli.ExitNothing, err)
+	}
+	fmt.Fprintln(e.Stdout, strings.Join(report.Lines(), "\n"))
+	if report.Failed() {
+		return &cli.ExitError{Code: cli.ExitRefused}
+	}
+	return nil
+}
+
+// readDeployment returns a script with its sources, or converts a toolkit project to one.
+func readDeployment(e *cli.Env, name string, room int) ([]byte, error) {
+	if strings.EqualFold(filepath.Ext(name), ".esql") {
+		return nil, fmt.Errorf("%s: deploy the script that names this file in DEFINE ESQL, or its project folder", name)
+	}
+	if !flowimport.IsProject(name) {
+		return readDiffScript(e, name, room)
+	}
+	result, err := flowimport.Import(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := reportProblems(e.Stderr, result.Problems); err != nil {
+		fmt.Fprintln(e.Stdout, "Nothing was changed.")
+		return nil, err
+	}
+	return result.ScriptWithSources()
+}

@@ -1,0 +1,350 @@
+package flow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/flow/deploy"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// drainLimit is how long a deployment lets the current messages of the old flows finish, before it backs them out.
+const drainLimit = 30 * time.Second
+
+// deployment replaces flows in one step. Everything that can fail happens before its one change of the catalog. A running flow does
+// not read its definition, so the old flows run on until that change is durable. After a crash, the definitions decide.
+type deployment struct {
+	*deploy.Plan
+	live, scratch *Engine
+	force         bool
+
+	retiring []*flow     // in the order in which they stop
+	starting []*prepared // those that have not been launched
+	before   []*flow     // all that run now
+	after    []*flow     // all that will run
+	states   []deploy.Flow
+}
+
+// Deploy applies scripts to the flows. If it returns an error or a report that has Failed, the old flows run on.
+func (e *Engine) Deploy(ctx context.Context, id auth.Identity, request deploy.Request) (_ *deploy.Report, err error) {
+	if e.opt.Forbidden != nil {
+		return nil, e.opt.Forbidden
+	}
+	e.admin.Lock()
+	defer e.admin.Unlock()
+	d := &deployment{live: e, scratch: e.newScratch(), force: request.Force, before: e.activeFlows()}
+	defer func() {
+		for _, p := range d.starting {
+			if p.lease != nil {
+				p.lease.release()
+			}
+		}
+	}()
+	if err := d.check(ctx, id, request); err != nil {
+		return nil, err
+	}
+	if !d.Failed() {
+		d.RunOthers(ctx, e.qm)
+	}
+	if !d.Failed() {
+		d.attach(ctx)
+	}
+	if !d.Failed() {
+		err = d.switchOver(context.WithoutCancel(ctx), id)
+	}
+	return &d.Report, err
+}
+
+// check plans the deployment and compiles its flows. It changes nothing.
+func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy.Request) error {
+	for _, def := range d.live.qm.Definitions("*", graph.ClassFlow) { // a command may have submitted a change
+		if _, err := d.live.qm.Catalog().Await(ctx, graph.ClassFlow, def.Name); err != nil {
+			return err
+		}
+	}
+	scratch, err := executor.OpenScratch(d.live.qm, slices.Concat(admin.Commands(), d.scratch.commandsOnCopy()))
+	if err != nil {
+		return fmt.Errorf("copying the definitions: %w", err)
+	}
+	defer scratch.Close()
+	d.scratch.qm = scratch.Manager()
+	d.Plan, err = deploy.Trial{Scratch: scratch, Storage: d.scratch.storageOf}.Plan(ctx, id, request)
+	if err != nil || d.Failed() {
+		return err
+	}
+	d.chooseFlows()
+	if d.Failed() {
+		return nil
+	}
+	if err := d.live.loadStorage(ctx); err != nil {
+		d.objectTo("open aggregations cannot be counted: %v", err)
+	}
+	d.checkFanOuts()
+	d.checkOpenAggregations()
+	return nil
+}
+
+// storageOf implements deploy.Trial.Storage.
+func (e *Engine) storageOf(name string) (defines []string) {
+	if f := e.flow(name); f != nil {
+		for _, b := range f.bindings {
+			defines = append(defines, e.missingQueues(b.prefix)...)
+		}
+	}
+	return defines
+}
+
+// affectedFlows returns the flows to stop, change or start. Those that the scripts stop come first, in their order.
+func (d *deployment) affectedFlows() (names []string) {
+	affected := map[string]bool{}
+	for key := range d.Changes {
+		if key.Class == graph.ClassFlow {
+			affected[key.Name] = true
+		}
+	}
+	for name := range d.Runs {
+		if d.live.flow(name).status() != "RUNNING" {
+			affected[name] = true
+		}
+	}
+	for _, f := range d.before {
+		if d.changesWhatItUses(f) {
+			affected[f.graph.Name] = true
+		}
+	}
+	for _, name := range slices.Concat(d.Stops, slices.Sorted(maps.Keys(affected))) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// changesWhatItUses reports whether the deployment changes the ESQL or an aggregation policy of a running flow.
+func (d *deployment) changesWhatItUses(f *flow) bool {
+	runsESQL := slices.ContainsFunc(f.graph.Nodes, func(n graph.Node) bool { return n.Get("MODULE") != "" })
+	for key, next := range d.Changes {
+		switch key.Class {
+		case graph.ClassESQL:
+			if runsESQL && linksESQL(f.def, key.Name) && f.sources[key.Name] != digestOf(next) {
+				return true
+			}
+		case graph.ClassPolicy:
+			if slices.ContainsFunc(f.bindings, func(b *binding) bool { return key.Name == b.name || key.Name == "DEFAULT" }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// digestOf identifies the source of an ESQL object. It is blank for nil.
+func digestOf(d *objdef.Def) string {
+	if d == nil {
+		return ""
+	}
+	return d.Get("SHA256")
+}
+
+// chooseFlows decides which flows stop and start, and compiles the new ones.
+func (d *deployment) chooseFlows() {
+	names := d.affectedFlows()
+	d.after = slices.DeleteFunc(slices.Clone(d.before), func(f *flow) bool { return slices.Contains(names, f.graph.Name) })
+	for _, name := range names {
+		d.choose(name)
+	}
+	for _, p := range d.starting {
+		p.checkAgainst(slices.DeleteFunc(slices.Clone(d.after), func(f *flow) bool { return f == p.flow }))
+		d.report(p, graph.Error)
+	}
+}
+
+// choose leaves a flow running or stopped unless the scripts say otherwise.
+func (d *deployment) choose(name string) {
+	old, def := d.live.flow(name), d.scratch.definition(graph.ClassFlow, name)
+	if old.active() {
+		d.retiring = append(d.retiring, old)
+	}
+	runs, asked := d.Runs[name]
+	_, changed := d.Changes[qmgr.Key{Class: graph.ClassFlow, Name: name}]
+	state := "stopped"
+	switch {
+	case def == nil && !changed: // STOP FLOW with IGNSTATE(YES)
+		return
+	case def == nil:
+		state = "deleted"
+	case runs || !asked && old.status() == "RUNNING":
+		p := d.scratch.prepare(def)
+		d.starting, d.after, state = append(d.starting, p), append(d.after, p.flow), "running"
+	case changed:
+		d.report(d.scratch.prepare(def), graph.Error)
+	}
+	d.states = append(d.states, deploy.Flow{Name: name, State: state})
+}
+
+// report adds a flow's findings, down to a severity.
+func (d *deployment) report(p *prepared, least graph.Severity) {
+	for _, finding := range p.found {
+		if finding.Severity <= least {
+			d.Add(finding.Severity == graph.Error, "flow %s: %s", p.graph.Name, finding)
+		}
+	}
+}
+
+// objectTo adds an error that --force turns into a warning.
+func (d *deployment) objectTo(format string, args ...any) {
+	d.Add(!d.force, format+either(d.force, "", "; --force deploys anyway"), args...)
+}
+
+// checkFanOuts objects to a fan-out that would lose its fan-in, or start without one being defined.
+func (d *deployment) checkFanOuts() {
+	for _, f := range d.after {
+		for _, b := range f.bindings {
+			a, isNew := aggregate{b.name, b.prefix}, !slices.Contains(d.before, f)
+			stoppedFanIn := fanInAmong(d.after, a.name) == nil && d.scratch.definesFanIn(a)
+			if !a.hasFanInAmong(d.after) && (a.hasFanInAmong(d.before) || isNew && !stoppedFanIn) {
+				d.objectTo("flow %s would open aggregations of %v, which would have no running fan-in", f.graph.Name, a)
+			}
+		}
+	}
+}
+
+// checkOpenAggregations objects if open aggregations would lose their fan-in, even a stopped one.
+func (d *deployment) checkOpenAggregations() {
+	for _, s := range d.live.stalledWith(d.after) {
+		if s.hasFanInAmong(d.before) || d.live.definesFanIn(s.aggregate) && !d.scratch.definesFanIn(s.aggregate) {
+			d.objectTo("%v would have no running fan-in; let them end, or use %s", s, s.moveCommand())
+		} else {
+			d.Add(false, "%s", s.advice())
+		}
+	}
+}
+
+func (d *deployment) attach(ctx context.Context) {
+	for _, p := range d.starting {
+		p.setEngine(d.live)
+		p.attach(ctx)
+		d.report(p, graph.Warning)
+	}
+}
+
+// endangered returns the aggregates of the old flows that will have no running fan-in. Their fan-outs can add to them until they stop.
+func (d *deployment) endangered() (list []aggregate) {
+	for _, f := range d.retiring {
+		for _, fan := range f.fanIns {
+			if a := (aggregate{fan.name, fan.prefix}); !a.hasFanInAmong(d.after) {
+				list = append(list, a)
+			}
+		}
+	}
+	return list
+}
+
+// switchOver changes the definitions, and replaces the flows. If a fan-in goes away, it stops the old flows first, and counts again.
+func (d *deployment) switchOver(ctx context.Context, id auth.Identity) error {
+	e, endangered := d.live, d.endangered()
+	stopFirst := len(endangered) > 0 && !d.force
+	if !stopFirst {
+		if err := d.commit(ctx, id); err != nil {
+			return err
+		}
+	}
+	defer d.pause()()
+	if stopFirst {
+		for _, s := range e.stalledWith(d.after) {
+			if slices.Contains(endangered, s.aggregate) {
+				d.objectTo("%v have just arrived, and would have no running fan-in", s)
+			}
+		}
+		var err error
+		if !d.Failed() {
+			err = d.commit(ctx, id)
+		}
+		if err != nil || d.Failed() {
+			d.resume(ctx)
+			return err
+		}
+	}
+	for _, f := range d.states {
+		if f.State != "running" {
+			e.forget(f.Name)
+		}
+	}
+	for _, p := range slices.Backward(d.starting) {
+		p.launch()
+	}
+	d.starting, d.Flows = nil, d.states
+	e.warnOfStalled(func(stalled) bool { return true })
+	return nil
+}
+
+// pause stops the old flows one after another, because the messages of one may need the next. Web requests wait until end is called.
+func (d *deployment) pause() (end func()) {
+	e, switched := d.live, make(chan struct{})
+	if slices.ContainsFunc(d.retiring, func(f *flow) bool { return len(f.httpInputs) > 0 }) {
+		e.httpSwitch.Store(&switched)
+	}
+	began := e.qm.Clock().Now()
+	for _, f := range d.retiring {
+		asked := f.clock.Now()
+		f.stop(e.running, f.clock.After(drainLimit))
+		if f.clock.Now().Sub(asked) >= drainLimit {
+			d.Add(false, "flow %s: the messages that still ran after %v were backed out", f.graph.Name, drainLimit)
+		}
+	}
+	return func() {
+		close(switched)
+		d.Pause = e.qm.Clock().Now().Sub(began)
+	}
+}
+
+// resume starts the old flows again, with the ESQL and the policies that they had.
+func (d *deployment) resume(ctx context.Context) {
+	for _, old := range slices.Backward(d.retiring) {
+		p := d.live.prepareWith(old.def, old.modules, nil)
+		p.sources = old.sources
+		for i, b := range old.bindings {
+			p.bindings[i].prefix, p.bindings[i].timeout, p.bindings[i].threads = b.prefix, b.timeout, b.threads
+		}
+		p.attach(ctx)
+		p.launch()
+		d.report(p, graph.Error)
+	}
+}
+
+// commit stores all definitions atomically.
+func (d *deployment) commit(ctx context.Context, id auth.Identity) error {
+	qm := d.live.qm
+	if !qm.Serving() {
+		return errEnding
+	}
+	change := qm.Catalog().Begin()
+	defer change.End()
+	keys := slices.SortedFunc(maps.Keys(d.Changes), func(a, b qmgr.Key) int { return cmp.Compare(a.Name, b.Name) })
+	objects, err := change.Latch(ctx, keys...)
+	if err != nil {
+		return err
+	}
+	putAll(change, objects, d.Changes)
+	for _, f := range d.states {
+		if _, changed := d.Changes[qmgr.Key{Class: graph.ClassFlow, Name: f.Name}]; changed || f.State == "running" {
+			change.Tx.Unset(store.TableFlows, markKey(f.Name))
+		}
+	}
+	change.Actor, change.Source = new(qm.Actor(ctx, id)), qm.EventSource(id.User, mqi.MQEVO_CONSOLE)
+	if err := change.Commit(ctx); err != nil {
+		return fmt.Errorf("cannot store the definitions, so the old flows run on: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package flow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/flow/aggr"
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/obs"
+)
+
+// An aggregation can end only while an AGGREPLY node runs with its AGGRNAME and QPREFIX. This file finds those without one.
+
+// aggregate identifies the aggregations that one fan-in can end.
+type aggregate struct{ name, prefix string }
+
+func (a aggregate) String() string {
+	return fmt.Sprintf("AGGRNAME(%s)", a.name) + either(a.prefix == "", "", " under QPREFIX("+a.prefix+")")
+}
+
+func (a aggregate) hasFanInAmong(flows []*flow) bool {
+	fan := fanInAmong(flows, a.name)
+	return fan != nil && fan.prefix == a.prefix
+}
+
+// stalled is the stored state of an aggregate that has no fan-in.
+type stalled struct {
+	aggregate
+	open, unknown int64
+}
+
+func (s stalled) String() string {
+	unknown := either(s.unknown == 0, "", fmt.Sprintf(" and %d unknown replies", s.unknown))
+	return fmt.Sprintf("%d open aggregations%s of %v", s.open, unknown, s.aggregate)
+}
+
+func (s stalled) moveCommand() string {
+	return fmt.Sprintf("RESOLVE AGGR(*) AGGRNAME(%s) ACTION(MOVE) QNAME(queue)", mqsc.Quote(s.name, nil))
+}
+
+func (s stalled) advice() string {
+	return fmt.Sprintf("%v have no running fan-in; start one, or use %s", s, s.moveCommand())
+}
+
+// loadStorage indexes all storage queues, including those that no flow uses.
+func (e *Engine) loadStorage(ctx context.Context) error {
+	lease := e.newLease(ctx, "aggregation")
+	defer lease.release()
+	_, err := lease.acquireAll()
+	return err
+}
+
+func (e *Engine) stalled() []stalled { return e.stalledWith(e.activeFlows()) }
+
+// stalledWith returns what would be stalled if only these flows ran. It sees the storage queues that have been loaded.
+func (e *Engine) stalledWith(flows []*flow) (list []stalled) {
+	e.mu.Lock()
+	storages := maps.Clone(e.storages)
+	e.mu.Unlock()
+	for _, prefix := range slices.Sorted(maps.Keys(storages)) {
+		s := storages[prefix]
+		clearedOrDeleted := s.stale.Load() || s.queues[0] != e.localQueue(aggr.QueueName(prefix, aggr.Kinds[0]))
+		if clearedOrDeleted && s.users.Load() == 0 {
+			continue
+		}
+		for _, c := range s.store.Counters() {
+			if a := (aggregate{c.Name, prefix}); c.Open+c.UnknownStored > 0 && !a.hasFanInAmong(flows) {
+				list = append(list, stalled{a, c.Open, c.UnknownStored})
+			}
+		}
+	}
+	return list
+}
+
+// warnOfStalled logs some of the stalled aggregates, and returns the warnings for a command's reply.
+func (e *Engine) warnOfStalled(concerns func(stalled) bool) (warnings []attr.Message) {
+	for _, s := range e.stalled() {
+		if concerns(s) {
+			e.qm.Log().Warn().Str(obs.FieldAMQ, msgWarning).Msg(s.advice())
+			warnings = append(warnings, attr.Message{ID: msgWarning, Inserts: []string{s.advice()}})
+		}
+	}
+	return warnings
+}
+
+// collects reports whether a definition, which may be nil, is an AGGREPLY node for an aggregate name.
+func collects(d *objdef.Def, name string) bool {
+	return d != nil && d.Kind == "FNODE" && d.Get("NTYPE") == "AGGREPLY" && d.Get("AGGRNAME") == name
+}
+
+// definesFanIn reports whether a flow, once it is started, would end the aggregations.
+func (e *Engine) definesFanIn(a aggregate) bool {
+	prefix := ""
+	if policy := e.policyOf(a.name); policy != nil {
+		prefix = policy.Get("QPREFIX")
+	}
+	nodes := e.qm.Definitions("*", graph.ClassNode)
+	return prefix == a.prefix && slices.ContainsFunc(nodes, func(d *objdef.Def) bool { return collects(d, a.name) })
+}
+
+// warnOfLostFanIns is for a command that deletes or renames AGGREPLY nodes. After DEFINE FLOW the script may define them again, so
+// START FLOW warns instead.
+func (ed *editor) warnOfLostFanIns() []attr.Message {
+	if ed.cmd.Verb == "DEFINE" && !ed.isPart() {
+		return nil
+	}
+	return ed.warnOfStalled(func(s stalled) bool {
+		for key, next := range ed.changes {
+			if collects(ed.definition(key.Class, key.Name), s.name) && !collects(next, s.name) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// CheckLeave fails if aggregations are open. Their requests and replies may need the queue-sharing group.
+func (e *Engine) CheckLeave(ctx context.Context) error {
+	if err := e.loadStorage(ctx); err != nil {
+		return fmt.Errorf("cannot look for open aggregations; --force leaves anyway: %w", err)
+	}
+	var errs []error
+	for _, s := range e.stalledWith(nil) {
+		if s.open > 0 {
+			errs = append(errs, fmt.Errorf("this member has %v; start it and let them end, use %s, or leave with --force", s, s.moveCommand()))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,113 @@
+package flow
+
+import (
+	"context"
+	"errors"
+
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// MQSC defines a flow with many commands. If the queue manager ends between them, the part that exists must not start, because it
+// would discard messages. Those commands therefore mark the flow, and START FLOW or the end of their script removes the mark.
+
+const markVersion = 1
+
+// mark is the record of a flow that is being defined. docs/format/aggregation.md describes it.
+type mark struct {
+	inScript bool // otherwise single commands define it, and nothing says which is the last
+	wires    int  // of the flow that it replaces
+}
+
+func markKey(flow string) []byte { return []byte("unfinished/" + flow + "\x00") }
+
+func (m mark) encode() []byte {
+	return []byte{markVersion, either[byte](m.inScript, 1, 0), byte(m.wires >> 8), byte(m.wires)}
+}
+
+// markOf takes a mark that cannot be read for that of a script.
+func (e *Engine) markOf(flow string) (m mark, found bool) {
+	err := e.qm.RangeState(store.TableFlows, markKey(flow), func(_, value []byte) error {
+		if len(value) != 4 || value[0] != markVersion {
+			return errors.ErrUnsupported
+		}
+		m, found = mark{inScript: value[1] == 1, wires: int(value[2])<<8 | int(value[3])}, true
+		return nil
+	})
+	if err != nil {
+		return mark{inScript: true}, true
+	}
+	return m, found
+}
+
+// markUnfinished adds the flow's mark to the command's change.
+func (ed *editor) markUnfinished() {
+	if ed.owner == "" || ed.cmd.Verb == "ALTER" || ed.request.Scratch() != nil {
+		return
+	}
+	tx := &ed.request.Change().Tx
+	if !ed.isPart() && ed.cmd.Verb == "DELETE" {
+		tx.Unset(store.TableFlows, markKey(ed.owner))
+		return
+	}
+	edits, _ := ed.request.Context().Value(scriptKey{}).(map[string]bool)
+	if edits == nil {
+		edits = ed.startupEdits
+	}
+	if edits == nil && ed.isPart() {
+		return
+	}
+	m, _ := ed.markOf(ed.owner)
+	m.inScript = edits != nil
+	if m.inScript {
+		edits[ed.owner] = true
+	}
+	if !ed.isPart() {
+		m.wires = max(m.wires, len(ed.parts(ed.owner, graph.ClassWire)))
+	}
+	tx.Set(store.TableFlows, markKey(ed.owner), m.encode())
+}
+
+type scriptKey struct{}
+
+// BeginScript returns the context for the commands of a script. The caller calls finished if the script has run to its end.
+func (e *Engine) BeginScript(ctx context.Context) (_ context.Context, finished func()) {
+	edits := map[string]bool{}
+	return context.WithValue(ctx, scriptKey{}, edits), func() {
+		for name := range edits {
+			e.markFinished(name)
+		}
+	}
+}
+
+// markFinished does nothing once the queue manager is ending, because it then refuses the rest of a script.
+func (e *Engine) markFinished(flow string) {
+	if _, found := e.markOf(flow); !found || !e.qm.Serving() {
+		return
+	}
+	err := e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(flow)}).Wait(context.Background())
+	if err != nil {
+		e.qm.Log().Error().Err(err).Msgf("flow %s may need START FLOW after the next restart", flow)
+	}
+}
+
+// isUnfinished judges a flow of single commands by its shape, because it may be complete and only wait for a restart.
+func (e *Engine) isUnfinished(d *objdef.Def) bool {
+	m, found := e.markOf(d.Name)
+	if !found {
+		return false
+	}
+	g := e.newFlow(d).graph
+	return m.inScript || len(g.Wires) < m.wires || g.HasLooseEnd()
+}
+
+// holdBack records a failed start.
+func (e *Engine) holdBack(d *objdef.Def) {
+	var found graph.Findings
+	found.Errorf("", "its definition was interrupted; run its script again, or use START FLOW if it is complete")
+	f := e.newFlow(d)
+	f.record(found)
+	e.remember(f)
+}
