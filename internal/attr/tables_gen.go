@@ -1779,6 +1779,7 @@ var enum273 = []EnumVal{
 
 var enum274 = []EnumVal{
 	{Word: "LOCAL", Const: "MQCLRS_LOCAL", Num: mqi.MQCLRS_LOCAL, HasNum: true},
+	{Word: "GLOBAL", Const: "MQCLRS_GLOBAL", Num: mqi.MQCLRS_GLOBAL, HasNum: true},
 }
 
 var enum275 = []EnumVal{

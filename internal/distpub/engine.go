@@ -150,6 +150,7 @@ func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 		e.clustersDue.Store(true)
 	}
 	e.maintain(ctx)
+	e.replayLosses()
 	e.stop = spawn(context.WithoutCancel(ctx), e.run)
 	return nil
 }

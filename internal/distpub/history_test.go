@@ -3,6 +3,7 @@ package distpub_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,6 +142,9 @@ func (h *history) verify() (checked int) {
 			for name, s := range h.sites {
 				if newest == "" || h.origins[newest] == name || !s.subscribesTo(topic) {
 					continue
+				}
+				if strings.HasSuffix(newest, "n") && h.sites[h.origins[newest]].retained(topic) == "" && s.retained(topic) == "" {
+					continue // after a crash, an origin passes on only the version of a nonpersistent publication of its own
 				}
 				if checked++; s.retained(topic) < newest {
 					h.Fatalf("%s retains %q on %s, want %q from %s (refreshed: %v)", name, s.retained(topic), topic, newest, h.origins[newest], refreshed)

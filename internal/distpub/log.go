@@ -29,6 +29,8 @@ const (
 	msgPublicationFailed = "AMQ5856E"
 	msgControlFailed     = "AMQ5857E"
 	msgDiscarded         = "AMQ5866W"
+	msgClearStopped      = "AMQ5867W"
+	msgNotRetained       = "AMQ5868W"
 	msgDeadLettered      = "AMQ5882E"
 	msgNotDeadLettered   = "AMQ5883E"
 )

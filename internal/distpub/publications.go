@@ -71,7 +71,7 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 		return e.forwardHeld(d, publication)
 	}
 	r := routing{e: e, from: d.Sender(), in: *d.Publication, published: hierarchy.Epoch(publication.PutMillis())}
-	r.in.Path, r.replay = append(r.in.Path, d.From), r.published == 0
+	r.in.Path, r.replay = append(r.in.Path, d.From), publication.Replay()
 	admitted, err := e.admit(ctx, d, &r)
 	if admitted && r.in.Relay && e.optedOut(publication.Topic) {
 		err = rejection{errors.New("this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on"), mqi.MQRC_PUBLICATION_FAILURE}
@@ -79,7 +79,7 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 		err = rejection{errors.New("its subscribers are still unknown after a recovery; retry it once all neighbors are ACTIVE"),
 			mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
 	} else if admitted {
-		attempt := qmgr.Attempt{Route: r.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted,
+		attempt := qmgr.Attempt{Route: r.routeFor(publication), Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted,
 			Origin: r.in.Path[0], Repair: r.in.Repair}
 		if attempt.Repair {
 			attempt.DeliveredUpTo = e.losses.deliveredUpTo(publication, d.md.Persistence == mqi.MQPER_PERSISTENT)
@@ -90,6 +90,9 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	}
 	if err != nil {
 		return fmt.Errorf("the publication on %.200q from %s was not delivered: %w", publication.Topic, d.From, err)
+	}
+	if publication.NotRetained {
+		e.logNotRetained(publication.Topic)
 	}
 	if publication.DeadLettered != nil {
 		e.log.errorf(msgDeadLettered, d.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",

@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/distpub/replay"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -35,6 +39,49 @@ func (e *Engine) ProxiesAdded(peer pubsub.Peer, patterns []pubsub.Pattern) {
 // Owe implements qmgr.Distributor.
 func (e *Engine) Owe(peer pubsub.Peer, topic string, repair bool) (submitted func()) {
 	return e.replays.Owe(peer, topic, repair)
+}
+
+// Reach implements qmgr.Distributor. replayNetwork.Header leaves out the members that the topic's routing does not use.
+func (e *Engine) Reach(topic string) []pubsub.Peer {
+	v := e.view.Load()
+	t, _ := v.topics.Find(topic)
+	return slices.DeleteFunc(slices.Clone(v.peers), func(p pubsub.Peer) bool { return p.Cluster != "" && (t == nil || t.Cluster != p.Cluster) })
+}
+
+// routeFor returns the routing of a received publication.
+func (r routing) routeFor(p *qmgr.RemotePublication) qmgr.ForwardFunc {
+	switch v := p.Version(); {
+	case v.Cleared:
+		return r.routeClear
+	case p.Replay() && v.Origin == r.e.m.Name(): // its origin had lost it, and with it the copies that were still to be sent
+		return r.e.Route
+	}
+	return r.route
+}
+
+// routeClear passes a global clear on, whether or not the peers subscribe.
+func (r routing) routeClear(topic string, _ []pubsub.Peer) (owed []qmgr.Forward) {
+	for _, to := range r.e.Reach(topic) {
+		if proxysub.Passes(r.from, to) || r.in.Relay && to != r.from {
+			owed = append(owed, qmgr.Forward{Peer: to})
+		}
+	}
+	return owed
+}
+
+// replayLosses sends the records of the publications that have not survived the last stop. Their copies may have been lost too.
+func (e *Engine) replayLosses() {
+	if first := e.m.Subscriptions().Retained().FirstLost(); first > 0 {
+		for _, peer := range e.view.Load().peers {
+			e.replays.Add(replay.Job{Peer: peer, After: first - 1, Repair: true, Removed: true})
+		}
+	}
+}
+
+func (e *Engine) logNotRetained(topic string) {
+	e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but not retained here, "+
+		"because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run REFRESH QMGR TYPE(PROXYSUB)",
+		topic, qmgr.RetainedQueue)
 }
 
 func (e *Engine) newRequest() proxysub.ReplayRequest {
@@ -132,7 +179,7 @@ func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {
 	return patterns
 }
 
-func (n replayNetwork) Header(to pubsub.Peer, topic string, subscribed, repair bool) []byte {
+func (n replayNetwork) Header(to pubsub.Peer, topic string, held *record.Record, subscribed, repair bool) []byte {
 	r := routing{e: n.e, v: n.e.view.Load()}
 	r.in.Epoch = r.v.state.Epoch
 	t, viaHost := r.v.topics.Find(topic)
@@ -143,12 +190,19 @@ func (n replayNetwork) Header(to pubsub.Peer, topic string, subscribed, repair b
 	switch {
 	case inCluster && viaHost && slices.Contains(t.Hosts, to.QMgr):
 		r.add(to, proxysub.Publication{Repair: repair, Relay: true})
-	case subscribed && (to.Cluster == "" || inCluster && !viaHost):
+	case (subscribed || held.Cleared) && (to.Cluster == "" || inCluster && !viaHost):
 		r.add(to, proxysub.Publication{Repair: repair})
 	default:
 		return nil
 	}
-	return r.copies[0].Header
+	if held.Body || n.e.levelOf(to) >= hierarchy.Level {
+		return r.copies[0].Header
+	}
+	if held.Cleared {
+		n.e.log.logf(zerolog.WarnLevel, msgClearStopped, to.QMgr, "the global clear of %.200q does not reach %s, which has version 0.6.0 "+
+			"or earlier, or has not answered yet. Run CLEAR TOPICSTR there and on the queue managers beyond it", topic, to.QMgr)
+	}
+	return nil
 }
 
 func (n replayNetwork) Failed(peer pubsub.Peer, err error) {

@@ -29,7 +29,7 @@ var layers = []struct {
 // within holds the arrows inside one layer: L1's, fakes to what they stand for, and those ARCHITECTURE.md names.
 var within = map[string]string{
 	"cmd/internal/stranded":  "internal/channel",
-	"internal/pubsub/retain": "internal/pubsub internal/store",
+	"internal/pubsub/retain": "internal/pubsub internal/pubsub/record internal/store",
 	"internal/changelog":     "internal/auth",
 	"internal/trace":         "internal/pubsub",
 	"internal/web/console":   "internal/diagnosis",

@@ -92,6 +92,9 @@ func (f *Filter) String() string { return f.text }
 // Wild reports whether there is a wildcard in it.
 func (f *Filter) Wild() bool { return f.wild }
 
+// Literal returns the only topic string that a filter without wildcards matches.
+func (f *Filter) Literal() (topic string, ok bool) { return f.exact, !f.wild }
+
 // AboveWildcard returns the topic whose authority a subscription needs: the levels of its filter before the first that is, or with
 // character wildcards contains, a wildcard. A longer one would not do, because open* also matches opensecret.
 // It takes the text, because authority is checked before the filter is parsed.

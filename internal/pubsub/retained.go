@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"container/heap"
+	"iter"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -187,6 +188,21 @@ func (t *Tree) RetainedCount() int {
 // empty and not the last; go on until Page.Done.
 func (t *Tree) RetainedMatching(f *Filter, p Page) ([]RetainedAt, Page) {
 	return t.retainedPage(f, p, false)
+}
+
+// AllRetained yields the publications of all pages of RetainedMatching. It holds no lock while it yields.
+func (t *Tree) AllRetained(f *Filter) iter.Seq[RetainedAt] {
+	return func(yield func(RetainedAt) bool) {
+		for p := (Page{}); !p.Done(); {
+			var page []RetainedAt
+			page, p = t.RetainedMatching(f, p)
+			for _, at := range page {
+				if !yield(at) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // RetainedForSub is RetainedMatching without what a WILDCARD(BLOCK) keeps from the filter: what a new subscription,

@@ -415,6 +415,7 @@ func TestCommandAuthorities(t *testing.T) {
 		{"DISPLAY CHANNEL(A.CH)", "CHANNEL", "A.CH", "DSP"},
 		{"START LISTENER(A.L)", "LISTENER", "A.L", "CTRL"},
 		{"CLEAR TOPICSTR('one/#') CLRTYPE(RETAINED)", "TOPIC", "T.ONE", "CLR"},
+		{"CLEAR TOPICSTR('one/#') CLRTYPE(RETAINED) SCOPE(GLOBAL)", "TOPIC", "T.ONE", "CLR,PUB"},
 		{"DEFINE SUB(S1) TOPICSTR('one') DESTCLAS(MANAGED)", "TOPIC", "T.ONE", "CTRL"},
 		{"DISPLAY SUB(S1)", "TOPIC", "T.ONE", "DSP"},
 		{"ALTER QMGR DESCR('x')", "QMGR", "self", "CHG"},

@@ -27,15 +27,15 @@ type Distributor interface {
 
 	// The remaining methods concern retained publications. They may wait for space in the store, but not for a sync.
 
-	// Stamp returns the next retain.Mark stamp of this queue manager, which is at least the given one.
+	// Stamp returns the next record.Mark stamp of this queue manager, which is at least the given one.
 	Stamp(atLeast int64) int64
 	// ProxiesAdded reports new proxy subscriptions before they are stored. The peer is owed their retained publications.
 	ProxiesAdded(peer pubsub.Peer, patterns []pubsub.Pattern)
 	// Owe reports a retained publication that is about to be submitted without its copy for a peer. The caller calls
 	// submitted afterwards.
 	Owe(peer pubsub.Peer, topic string, repair bool) (submitted func())
-	// Clearing reports a CLEAR TOPICSTR that is about to remove publications.
-	Clearing(f *pubsub.Filter)
+	// Reach lists the peers that a global clear of a topic goes to.
+	Reach(topic string) []pubsub.Peer
 }
 
 // Subscription is a subscription as a Distributor sees it. Peer is zero unless it is a proxy subscription.
@@ -49,6 +49,7 @@ type Subscription struct {
 type ForwardFunc func(topic string, interested []pubsub.Peer) []Forward
 
 // Forward is one copy of a publication for another queue manager. Header precedes the encoded publication.
+// Without a Header no copy is sent, but the peer is owed a replay if the publication is retained.
 type Forward struct {
 	pubsub.Peer
 	Header []byte

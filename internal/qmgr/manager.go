@@ -242,7 +242,9 @@ func (m *Manager) loadObjects() error {
 // Start opens the doors that objects name: listeners and services with CONTROL(QMGR) or CONTROL(STARTONLY). One that
 // cannot start is logged and does not keep the others from it, as in the vendor's product.
 func (m *Manager) Start(ctx context.Context) error {
+	m.subs.logUnsaved(m.subs.retain.OpenRecords())
 	m.state.Store(stateRunning)
+	m.wg.Go(m.subs.runSaves)
 	m.wg.Go(m.subs.runTopics)
 	m.wg.Go(m.subs.runSweeps)
 	m.wg.Go(m.subs.runExpiry)
@@ -300,6 +302,9 @@ func (m *Manager) Stop(ctx context.Context, mode store.StopMode) error {
 	m.delay.applyNPMClass(mode)
 	if m.opt.Sharing != nil {
 		m.sharing().Close()
+	}
+	if mode != store.Preempt {
+		m.subs.logUnsaved(m.subs.retain.CloseRecords())
 	}
 	m.cancel()
 	recordStopLosses(m, mode)

@@ -221,7 +221,7 @@ func (p *putting) stageOnTopic() mqi.RC {
 	if rc != 0 {
 		return rc
 	}
-	if p.matched = len(subs) + forwarded; p.matched+len(u.retained) == 0 && !pub.held() {
+	if p.matched = len(subs) + forwarded; p.matched+len(u.retained) == 0 && !pub.held() && !pub.arrival.repeated() {
 		u.discardOne(discard.NoSubscriber, pub.topic)
 	}
 	pub.traceMatched(p.matched, subs)
@@ -233,15 +233,19 @@ func (p *putting) stageRetained() mqi.RC {
 	if pub.arrival != nil && pub.arrival.superseded {
 		return 0
 	}
-	if rc := m.subs.mayRetain(publisher); rc != 0 {
+	if rc := m.subs.mayRetain(publisher); rc != 0 && pub.inTransit() {
+		pub.arrival.notRetained = true
+		pub.stageRecord(p.unit)
+		return 0
+	} else if rc != 0 {
 		return rc
 	}
-	if pub.arrival == nil && pub.dry == nil && m.distributing() {
+	if pub.arrival == nil && pub.dry == nil && m.subs.versioned() {
 		pub.assignVersion()
 	}
 	change := &retain.Change{Topic: pub.topic, Head: pub.retainedHead(), Body: pub.kept(pub.body), Persistent: pub.persistent(),
 		Expires: pub.head.Expire, Publication: pub, Seen: m.subs.retain.Subscriptions(), Serial: m.subs.serial.Load(), Resets: m.subs.retain.Resets(),
-		Version: pub.version, Compared: pub.compared}
+		Record: pub.record, Compared: pub.compared}
 	if !p.syncpoint() {
 		change.Handle = publisher // open until the change is applied
 	} else if rc := p.c.mayHoldRetained(len(pub.body)); rc != 0 {

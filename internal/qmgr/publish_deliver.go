@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/trace"
@@ -42,7 +43,7 @@ type publication struct {
 	proxies   []*pubsub.Sub // matching proxy subscriptions, set by recipients
 	refusal   mqi.RC        // of the copy that made the publication fail
 
-	version  *retain.Version    // of a retained publication, if other queue managers may see it
+	record   *record.Record     // of a retained publication, if other queue managers may see it
 	compared pubsub.RetainedRef // see retain.Change
 	owed     []pubsub.Peer      // get it from the retained publications, in place of a copy
 
@@ -113,7 +114,7 @@ func (p *publication) excludes(s *pubsub.Sub, nowMillis int64) discard.Reason {
 		return discard.SubscriptionScope
 	case p.arrival != nil && p.retained && state.newOnly:
 		return discard.NewOnly
-	case p.arrival != nil && state.existedAt(p.arrival.DeliveredUpTo):
+	case p.arrival != nil && state.existedAt(p.arrival.DeliveredUpTo) && !(p.arrival.afterReplay && state.newOnly):
 		return discard.RetainedEarlier
 	case !p.selected(cfg.sel):
 		return discard.SelectorMismatch
@@ -180,7 +181,7 @@ func (m *Manager) fanOut(u *uow, p *publication, subs []*pubsub.Sub) mqi.RC {
 // reason code says why neither took it.
 func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	p.handed = false
-	if p.head.Deliver&retainedFromPeer != 0 && s.Scope == "QMGR" {
+	if p.head.Deliver&retain.FromPeer != 0 && s.Scope == "QMGR" {
 		return 0
 	}
 	if p.traced() {

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
@@ -16,31 +17,26 @@ import (
 
 // Flags of a forwarded publication.
 const (
-	forwardRetain = 1 << iota // the receiver retains it
-	forwardReplay             // it was retained before the proxy subscription existed
-)
-
-// Flags in the delivery priority of a stored retained publication. Every copy gets a delivery priority of its own.
-const (
-	retainedLocalScope = 0x80 // published with MQPMO_SCOPE_QMGR
-	retainedFromPeer   = 0x40
+	forwardRetain  = 1 << iota // the receiver retains it
+	forwardReplay              // it was retained before the proxy subscription existed
+	forwardRemoved             // a replay of a record without a body
 )
 
 // retainedHead encodes the header with which the publication is retained.
 func (p *publication) retainedHead() []byte {
 	head := *p.head
 	if p.opts&mqi.MQPMO_SCOPE_QMGR != 0 {
-		head.Deliver |= retainedLocalScope
+		head.Deliver |= retain.LocalScope
 	}
 	if p.arrival != nil {
-		head.Deliver |= retainedFromPeer
+		head.Deliver |= retain.FromPeer
 	}
-	return p.version.AppendTo(msghead.Encode(&head))
+	return p.version().AppendTo(msghead.Encode(&head))
 }
 
 // staysLocal reports whether the publication's scope is this queue manager.
 func (p *publication) staysLocal() bool {
-	return p.opts&mqi.MQPMO_SCOPE_QMGR != 0 || p.head.Deliver&retainedLocalScope != 0 || p.m.Topics().Resolve(p.topic, pubsub.PUBSCOPE) == "QMGR"
+	return p.opts&mqi.MQPMO_SCOPE_QMGR != 0 || p.head.Deliver&retain.LocalScope != 0 || p.m.Topics().Resolve(p.topic, pubsub.PUBSCOPE) == "QMGR"
 }
 
 // forwards returns the copies for other queue managers, given the matching proxy subscriptions.
@@ -56,8 +52,7 @@ func (p *publication) forwards(proxies []*pubsub.Sub) []Forward {
 	if p.dry != nil {
 		return p.dry.route(m, p.topic, interested)
 	}
-	// A replay can return a publication that its origin had lost, and with it the copies that were still to be sent.
-	if returned := p.retained && p.version != nil && p.version.Origin == m.opt.Name; p.arrival != nil && !returned {
+	if p.arrival != nil {
 		return p.arrival.Route(p.topic, interested)
 	}
 	return m.opt.Distributor.Route(p.topic, interested)
@@ -71,10 +66,8 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 	}
 	list := p.forwards(p.proxies)
 	for _, f := range list {
-		if p.retained { // a replay goes on as the transmission queue has space
-			if !f.Optional {
-				p.owed = append(p.owed, f.Peer)
-			}
+		if f.Header == nil || p.retained && (p.arrival == nil || !p.arrival.notRetained) {
+			p.owed = append(p.owed, f.Peer) // a replay goes on as the transmission queue has space
 			continue
 		}
 		switch rc := m.putForward(u, p, f); {
@@ -138,11 +131,14 @@ func (p *publication) appendTo(b []byte) []byte {
 	} else if p.opts&mqi.MQPMO_RETAIN != 0 {
 		flags = forwardRetain
 	}
+	if p.record != nil && !p.record.Body {
+		flags |= forwardRemoved
+	}
 	head := *p.head
 	if p.opts&mqi.MQPMO_SUPPRESS_REPLYTO != 0 {
 		head.MD.ReplyToQ, head.MD.ReplyToQMgr = "", ""
 	}
 	b = objdef.AppendText(append(b, flags, p.level), p.topic)
-	b = objdef.AppendText(b, string(p.version.AppendTo(msghead.Encode(&head))))
+	b = objdef.AppendText(b, string(p.version().AppendTo(msghead.Encode(&head))))
 	return append(b, p.body...)
 }

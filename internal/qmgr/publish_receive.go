@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 )
 
@@ -23,8 +24,10 @@ type RemotePublication struct {
 	Verdict mover.Verdict
 	// Refuser is then the destination of the last copy that failed.
 	Refuser mover.Destination
+	// NotRetained is set by ReceivePublication if it passes on a retained publication of which it cannot keep a copy.
+	NotRetained bool
 
-	version      *retain.Version // nil from an earlier release
+	version      *record.Version // nil from an earlier release
 	head         *msghead.Head
 	body         []byte
 	flags, level byte
@@ -32,7 +35,7 @@ type RemotePublication struct {
 
 // PutMillis returns when it was published in Unix milliseconds, or 0 if it was sent from the retained publications.
 func (r *RemotePublication) PutMillis() int64 {
-	if r.flags&forwardReplay != 0 {
+	if r.Replay() {
 		return 0
 	}
 	return r.head.PutNanos / 1e6
@@ -40,6 +43,12 @@ func (r *RemotePublication) PutMillis() int64 {
 
 // PutNanos returns when it was published, by the clock of the publisher's queue manager.
 func (r *RemotePublication) PutNanos() int64 { return r.head.PutNanos }
+
+// Replay reports whether it was sent from the retained publications.
+func (r *RemotePublication) Replay() bool { return r.flags&forwardReplay != 0 }
+
+// Version returns the version of a retained publication. It is zero if there is none.
+func (r *RemotePublication) Version() record.Version { return *cmp.Or(r.version, &record.Version{}) }
 
 // Attempt is one attempt to deliver a publication from another queue manager.
 type Attempt struct {
@@ -59,15 +68,21 @@ type Attempt struct {
 type arrival struct {
 	Attempt
 	nanos        int64 // local time; the header keeps the publisher's
-	superseded   bool  // a later publication of its topic is retained
+	superseded   bool  // the record of its topic stays
+	afterReplay  bool  // see record.Outcome
+	notRetained  bool  // see RemotePublication
 	deadLettered error
 	verdict      mover.Verdict     // on the last copy that failed
 	refuser      mover.Destination // of that copy
 }
 
+// repeated reports whether the publication has arrived before. a may be nil.
+func (a *arrival) repeated() bool { return a != nil && a.DeliveredUpTo == record.AllSubscriptions }
+
 // DecodePublication reads what follows Forward.Header in a message.
 func DecodePublication(data []byte) (*RemotePublication, error) {
-	if len(data) < 2 || data[0] > forwardRetain|forwardReplay || data[1] > pubsub.MaxSubLevel {
+	const removal = forwardRetain | forwardReplay | forwardRemoved
+	if len(data) < 2 || data[0] >= forwardRemoved && data[0] != removal || data[1] > pubsub.MaxSubLevel {
 		return nil, errors.New("invalid publication options")
 	}
 	topic, rest, ok := objdef.TakeText(data[2:])
@@ -85,7 +100,11 @@ func DecodePublication(data []byte) (*RemotePublication, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &RemotePublication{Topic: topic, version: retain.VersionIn([]byte(encoded)), head: head, body: body, flags: data[0], level: data[1]}, nil
+	version := record.VersionIn([]byte(encoded))
+	if version == nil && data[0] == removal || version != nil && version.Cleared && data[0] != removal {
+		return nil, errors.New("invalid version of a retained publication")
+	}
+	return &RemotePublication{Topic: topic, version: version, head: head, body: body, flags: data[0], level: data[1]}, nil
 }
 
 // checkRemoteHead refuses a header that no publisher could have produced, and resets the fields that are local.
@@ -123,9 +142,8 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	}
 	p := c.arrivedPublication(r, a.Expiry, &attrs)
 	p.arrival = &arrival{Attempt: a, nanos: c.m.opt.Clock.Now().UnixNano()}
-	if a.Held {
-		p.version, p.arrival.superseded = r.version, true
-	} else if isNew, err := p.compareWithRetained(r.version, c.begun()); !isNew || err != nil {
+	publish, err := p.compareWithRetained(r, c.begun())
+	if !publish || err != nil {
 		return storeReason(op, r.Topic, err)
 	}
 	pub, err := tree.OpenBriefly(r.Topic)
@@ -139,7 +157,7 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	err = put.send()          // the publisher's queue manager has validated and admitted it
 	p.arrival.Blockages = nil // a retained publication outlives the attempt
 	c.noteWork()
-	r.DeadLettered = p.arrival.deadLettered
+	r.DeadLettered, r.NotRetained = p.arrival.deadLettered, p.arrival.notRetained
 	if p.refusal != 0 || p.arrival.verdict == mover.Wait {
 		r.Verdict, r.Refuser = p.arrival.verdict, p.arrival.refuser
 	}

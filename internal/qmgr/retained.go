@@ -1,6 +1,7 @@
 package qmgr
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -13,9 +14,6 @@ import (
 // This file ties package retain to units of work, subscriptions and the queue that stands for its store.
 
 const RetainedQueue = "SYSTEM.RETAINED.PUB.QUEUE"
-
-// clearOneByOne is the most publications that CLEAR TOPICSTR removes in an ordinary unit of work.
-var clearOneByOne = 5 * pubsub.PageRows
 
 // submitUnit hands a unit to the store, with the retained publications it changes.
 func (m *Manager) submitUnit(u *uow) (t store.Ticket) {
@@ -35,7 +33,7 @@ func (m *Manager) submitUnit(u *uow) (t store.Ticket) {
 	return t
 }
 
-// publicationOf returns nil if a change removes a publication, or has been submitted.
+// publicationOf returns nil for a local clear, and may do so for a change that has been submitted.
 func publicationOf(c *retain.Change) *publication {
 	p, _ := c.Publication.(*publication)
 	return p
@@ -47,6 +45,10 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 	for _, c := range u.retained {
 		pub := publicationOf(c)
 		if pub == nil || c.Seen == newest && !c.Recovered {
+			continue
+		}
+		if c.Head == nil {
+			pub.owed, c.Seen = append(pub.owed, subs.lateProxies(c)...), newest
 			continue
 		}
 		pub.late = true
@@ -68,6 +70,16 @@ func (subs *Subscriptions) lateCopies(u *uow, newest uint64) {
 	}
 }
 
+// lateProxies returns the peers whose matching proxy subscriptions are newer than a change.
+func (subs *Subscriptions) lateProxies(c *retain.Change) (peers []pubsub.Peer) {
+	for _, s := range subs.tree.Match(nil, c.Topic) {
+		if s.Type == pubsub.SubProxy && s.Owner.(*subState).createdAfter(c) {
+			peers = append(peers, subscriptionOf(s).Peer)
+		}
+	}
+	return peers
+}
+
 func (st *subState) createdAfter(c *retain.Change) bool {
 	if st.born > c.Seen {
 		return true
@@ -83,34 +95,10 @@ func (st *subState) createdAfter(c *retain.Change) bool {
 	return ok && n > c.Serial
 }
 
-// ClearRetained removes the retained publications of the topics that match a filter.
-func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
-	u := &uow{}
-	for p := (pubsub.Page{}); !p.Done(); {
-		var page []pubsub.RetainedAt
-		page, p = subs.tree.RetainedMatching(f, p)
-		if len(page) > 0 && len(u.retained) == 0 && subs.m.distributing() {
-			subs.m.opt.Distributor.Clearing(f)
-		}
-		for i := range page {
-			u.retained = append(u.retained, &retain.Change{Topic: page[i].Topic})
-		}
-		if len(u.retained) > clearOneByOne {
-			err := subs.retain.ClearMany(f, u.retained[0].Topic)
-			subs.m.noteStore(nil, err)
-			return err
-		}
-	}
-	if len(u.retained) == 0 {
-		return nil
-	}
-	return subs.m.commit(u)
-}
-
 // runTopics removes unused topics and expired retained publications, until the manager ends.
 func (subs *Subscriptions) runTopics() {
 	subs.tree.Run(subs.m.ctx, func(gone []pubsub.RetainedAt) {
-		if err := subs.retain.Expired(gone); err != nil && subs.m.ctx.Err() == nil {
+		if err := errors.Join(subs.announceExpired(gone), subs.retain.Expired(gone)); err != nil && subs.m.ctx.Err() == nil {
 			subs.m.opt.Log.Error().Err(err).Int("topics", len(gone)).Msg("expired retained publications not removed from the store")
 		}
 	})
@@ -120,6 +108,17 @@ func (subs *Subscriptions) runSweeps() {
 	subs.retain.RunSweeps(subs.m.ctx, func(err error) {
 		subs.m.opt.Log.Warn().Err(err).Msg("retained publications that were cleared are still in the store; the next clear or start removes them")
 	})
+}
+
+func (subs *Subscriptions) runSaves() {
+	subs.retain.RunSaves(subs.m.ctx, subs.m.opt.Clock, subs.logUnsaved)
+}
+
+func (subs *Subscriptions) logUnsaved(err error) {
+	if err != nil {
+		subs.m.opt.Log.Warn().Err(err).
+			Msg("the versions of retained publications cannot be saved; after a restart, a neighbor can bring back a replaced one")
+	}
 }
 
 // mayRetain returns why a publication cannot be retained now, or 0. As in IBM MQ, SYSTEM.RETAINED.PUB.QUEUE must exist, accept puts
@@ -169,10 +168,8 @@ func (subs *Subscriptions) RetainedReadable() mqi.RC {
 
 // CountRetained returns the number of retained publications that a filter matches.
 func (subs *Subscriptions) CountRetained(f *pubsub.Filter) (n int) {
-	for p := (pubsub.Page{}); !p.Done(); {
-		var page []pubsub.RetainedAt
-		page, p = subs.tree.RetainedMatching(f, p)
-		n += len(page)
+	for range subs.tree.AllRetained(f) {
+		n++
 	}
 	return n
 }

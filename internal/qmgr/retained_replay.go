@@ -7,6 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -30,6 +31,26 @@ func (subs *Subscriptions) reportOwed(u *uow) (submitted []func()) {
 		}
 	}
 	return submitted
+}
+
+// announceExpired owes the interested peers the records of expired publications. If a copy has expired on its way, the peer still
+// retains the publication before it.
+func (subs *Subscriptions) announceExpired(expired []pubsub.RetainedAt) error {
+	m, u := subs.m, &uow{}
+	if !m.distributing() {
+		return nil
+	}
+	for _, at := range expired {
+		p := &publication{m: m, topic: at.Topic}
+		p.record, p.compared, _ = subs.retain.Held(at.Topic) // only a later publication can be unreadable
+		for _, f := range m.opt.Distributor.Preview(at.Topic, subs.InterestedPeers(at.Topic), nil) {
+			p.owed = append(p.owed, f.Peer)
+		}
+		if p.compared == at.Ref && len(p.owed) > 0 {
+			p.stageRecord(u)
+		}
+	}
+	return m.commit(u)
 }
 
 // Replayer sends retained publications to one peer. It leaves half of the transmission queue to applications. It also keeps
@@ -87,9 +108,12 @@ func (q *Queue) takesReplay() (takes bool) {
 	return takes
 }
 
+// ReplayHeader returns the Forward.Header for a topic's record, or nil if that does not go to the peer.
+type ReplayHeader func(topic string, r *record.Record, subscribed bool) []byte
+
 // Send puts as many of the publications as have space, and commits them with the entry that progress returns for their number.
-// It skips those that have been replaced or removed, and those for which header returns nil.
-func (r *Replayer) Send(part []pubsub.RetainedAt, header func(topic string, subscribed bool) []byte, progress func(n int) StateEntry) (n int, err error) {
+// It skips those that have been replaced, and those for which header returns nil.
+func (r *Replayer) Send(part []pubsub.RetainedAt, header ReplayHeader, progress func(n int) StateEntry) (n int, err error) {
 	m, u, batch := r.subs.m, &uow{}, &retain.Batch{At: slices.Clone(part)}
 	defer m.leftover(u)
 	defer batch.Free()
@@ -98,8 +122,8 @@ func (r *Replayer) Send(part []pubsub.RetainedAt, header func(topic string, subs
 	}
 	var last queued
 	for ; n < len(part) && last.q.takesReplay(); n++ {
-		if stored := &batch.Messages[n]; stored.Found && batch.At[n].Ref == part[n].Ref {
-			if rc := r.put(u, part[n].Topic, stored, header, &last); rc != 0 {
+		if p := r.publicationAt(part[n], batch.At[n].Ref, &batch.Messages[n]); p != nil {
+			if rc := r.put(u, p, header, &last); rc != 0 {
 				err = mqi.E("replay", r.peer.QMgr, rc)
 				break
 			}
@@ -118,14 +142,37 @@ func (r *Replayer) Send(part []pubsub.RetainedAt, header func(topic string, subs
 	return n, err
 }
 
+// publicationAt returns what is to be sent for a listed record, given what was read for its topic. It returns nil if it was replaced.
+func (r *Replayer) publicationAt(listed pubsub.RetainedAt, read pubsub.RetainedRef, stored *retain.Message) *publication {
+	retained := r.subs.retain
+	retained.KeepRecords()
+	p := newPublication(r.subs.m, listed.Topic, &stored.Head, stored.Body)
+	p.retained = true
+	if stored.Found {
+		p.record = retained.RecordOf(p.head, stored.Version)
+		if stored.Version == nil && !p.persistent() { // it was put before the first neighbor came
+			retained.Remember(p.topic)
+		}
+	} else {
+		p.record, read, _ = retained.Held(p.topic) // only a body can be unreadable, and that would be a later one
+		p.head = r.subs.m.distributorHead()
+		p.head.MD.Persistence = mqi.MQPER_PERSISTENT
+	}
+	if read != listed.Ref || p.record.Body != stored.Found {
+		return nil
+	}
+	return p
+}
+
 // put adds one publication to u, and notes its message in last. If no waiting can help, it follows USEDLQ.
-func (r *Replayer) put(u *uow, topic string, stored *retain.Message, header func(string, bool) []byte, last *queued) mqi.RC {
-	m := r.subs.m
-	p := newPublication(m, topic, &stored.Head, stored.Body)
-	p.retained, p.version = true, r.subs.versionOf(stored)
+func (r *Replayer) put(u *uow, p *publication, header ReplayHeader, last *queued) mqi.RC {
+	m, topic := r.subs.m, p.topic
+	if p.record.Local || p.staysLocal() {
+		return 0
+	}
 	proxies := slices.DeleteFunc(m.subs.tree.Match(nil, topic), func(s *pubsub.Sub) bool { return subscriptionOf(s).Peer != r.peer })
-	f := Forward{Peer: r.peer, Header: header(topic, len(proxies) > 0)}
-	if f.Header == nil || p.staysLocal() {
+	f := Forward{Peer: r.peer, Header: header(topic, p.record, len(proxies) > 0)}
+	if f.Header == nil {
 		return 0
 	}
 	head, body := p.messageFor(f)

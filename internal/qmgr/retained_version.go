@@ -4,93 +4,116 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 )
 
-// Which retained publication stays when several queue managers publish. retain.Version has the rules.
+// This file applies the rules of package record to publications.
 
-// versionOf returns a stored publication's version. Without one, it derives one from the put time.
-func (subs *Subscriptions) versionOf(stored *retain.Message) *retain.Version {
-	if stored.Version != nil {
-		return stored.Version
+// versioned reports whether retained publications need versions. They still do once the last neighbor has left, since it may return.
+func (subs *Subscriptions) versioned() bool {
+	if subs.m.distributing() {
+		subs.retain.KeepRecords()
 	}
-	v := &retain.Version{Mark: retain.Mark{Stamp: stored.Head.PutNanos}}
-	if stored.Head.Deliver&retainedFromPeer == 0 {
-		v.Origin = subs.m.opt.Name
-	}
-	return v
+	return subs.retain.KeepsRecords() && subs.m.opt.Distributor != nil
 }
 
-// readHeld returns the retained publication of p's topic, or nils if there is none.
-func (p *publication) readHeld() (*msghead.Head, *retain.Version, error) {
-	at, held := pubsub.RetainedAt{Topic: p.topic}, retain.Message{}
-	if err := p.m.subs.retain.ReadCurrent(&at, &held); err != nil || !held.Found {
-		return nil, nil, err
+// version returns nil if the publication has none.
+func (p *publication) version() *record.Version {
+	if p.record == nil {
+		return nil
 	}
-	p.compared = at.Ref
-	return &held.Head, p.m.subs.versionOf(&held), nil
+	return &p.record.Version
+}
+
+// nextVersion returns the version of a local publication or a global clear.
+func (p *publication) nextVersion(now int64, cleared bool) record.Version {
+	var held *record.Record
+	held, p.compared, _ = p.m.subs.retain.Held(p.topic) // an unreadable one is simply replaced
+	v := record.Successor(held, p.m.opt.Name, now, cleared)
+	v.Stamp = p.m.opt.Distributor.Stamp(v.Stamp)
+	return v
 }
 
 // assignVersion makes a local publication follow the one that it replaces.
 func (p *publication) assignVersion() {
-	name, atLeast := p.m.opt.Name, p.head.PutNanos
-	p.version = &retain.Version{Mark: retain.Mark{Origin: name}}
-	if _, held, _ := p.readHeld(); held != nil { // an unreadable one is simply replaced
-		p.version.Follow(held)
-		atLeast = max(atLeast, held.StampOf(name)+1)
-	}
-	p.version.Stamp = p.m.opt.Distributor.Stamp(atLeast)
-	p.version.Informed = slices.ContainsFunc(p.m.subs.tree.Match(nil, p.topic), func(s *pubsub.Sub) bool {
+	v := p.nextVersion(p.head.PutNanos, false)
+	v.Informed = p.hasNetworkSubscriber()
+	p.record = p.m.subs.retain.RecordOf(p.head, &v)
+	p.record.Local = p.opts&mqi.MQPMO_SCOPE_QMGR != 0
+}
+
+// hasNetworkSubscriber reports whether a local subscription takes the topic's publications from other queue managers.
+func (p *publication) hasNetworkSubscriber() bool {
+	return slices.ContainsFunc(p.m.subs.tree.Match(nil, p.topic), func(s *pubsub.Sub) bool {
 		return s.Type != pubsub.SubProxy && s.Scope != "QMGR"
 	})
 }
 
-// compareWithRetained decides whether a received publication is retained, and reports whether subscribers are to get it.
-// They get a late one, but no replay that is out of date, and none twice. sent is nil if an earlier release has passed it on.
-func (p *publication) compareWithRetained(sent *retain.Version, work *uow) (isNew bool, err error) {
+// compareWithRetained applies record.Receive to a received publication. It reports whether a body remains to be published.
+func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publish bool, err error) {
 	if p.opts&mqi.MQPMO_RETAIN == 0 {
 		return true, nil
 	}
-	v := retain.Version{Mark: retain.Mark{Stamp: p.head.PutNanos}}
-	if sent != nil {
-		v = *sent
-	} else if !p.retained { // the path of a replay begins where it was stored
-		v.Origin = p.arrival.Origin
+	subs, a, sent := &p.m.subs, p.arrival, r.version
+	subs.retain.KeepRecords()
+	if sent == nil { // an earlier release has passed it on
+		sent = &record.Version{Mark: record.Mark{Stamp: p.head.PutNanos}}
+		if !p.retained { // the path of a replay begins where it was stored
+			sent.Origin = a.Origin
+		}
 	}
-	if p.version, v.Replayed = &v, (retain.Mark{}); p.retained {
-		v.Replayed = v.Mark
-	}
-	head, held, err := p.heldIn(work)
-	switch {
-	case held == nil:
-		return true, err
-	case head.PutNanos == p.head.PutNanos && head.MD.MsgID == p.head.MD.MsgID:
-		return false, nil
-	case v.Contradicts(held) && v.Replaces(held) && (p.retained || held.Replayed == v.Mark):
-		p.arrival.DeliveredUpTo = p.m.subs.Serial() // it was retained here before
-		v.Follow(held)
-		return true, nil
-	case held.Replayed == v.Mark:
-		return false, nil
-	case v.Replaces(held):
-		v.Follow(held)
+	p.record = subs.retain.RecordOf(p.head, sent)
+	p.record.Body = r.flags&forwardRemoved == 0
+	if a.Held { // its put has retained it
+		a.superseded = true
 		return true, nil
 	}
-	p.arrival.superseded = true
-	return !p.retained, nil
+	held, err := p.heldIn(work)
+	if err != nil {
+		return false, err
+	}
+	in := record.Arrival{Record: *p.record, Replay: p.retained, Persistent: p.persistent(), Own: sent.Origin == p.m.opt.Name}
+	out := record.Receive(held, in)
+	a.superseded, a.afterReplay, a.DeliveredUpTo = out.Next == nil, out.AfterReplay, max(a.DeliveredUpTo, out.DeliveredUpTo)
+	if out.Next == nil {
+		return out.Forward, nil
+	}
+	p.record = out.Next
+	if p.record.Body {
+		return true, nil
+	}
+	for _, f := range a.Route(p.topic, subs.InterestedPeers(p.topic)) {
+		p.owed = append(p.owed, f.Peer)
+	}
+	p.stageRecord(work)
+	return false, nil
 }
 
-// heldIn is readHeld as a unit of work sees it.
-func (p *publication) heldIn(work *uow) (*msghead.Head, *retain.Version, error) {
+// heldIn returns the record of p's topic as a unit of work sees it, or nil.
+func (p *publication) heldIn(work *uow) (held *record.Record, err error) {
 	for _, c := range slices.Backward(work.retained) {
 		if c.Topic == p.topic {
 			p.compared = c.Compared
-			return publicationOf(c).head, c.Version, nil
+			return c.Record, nil
 		}
 	}
-	return p.readHeld()
+	held, p.compared, err = p.m.subs.retain.Held(p.topic)
+	return held, err
+}
+
+// stageRecord makes a unit of work replace the topic's retained publication by p's record, without a body.
+func (p *publication) stageRecord(u *uow) {
+	r := *p.record
+	r.Body = false
+	change := &retain.Change{Topic: p.topic, Record: &r, Compared: p.compared, Publication: p, Seen: p.m.subs.retain.Subscriptions()}
+	u.retained = append(u.retained, change)
+}
+
+// inTransit reports whether a received publication is wanted only by other queue managers.
+func (p *publication) inTransit() bool {
+	return p.arrival != nil && !p.hasNetworkSubscriber() && !p.staysLocal() && len(p.m.subs.InterestedPeers(p.topic)) > 0
 }
 
 // Serial returns the number in the newest SUBID. Later subscriptions have higher ones.

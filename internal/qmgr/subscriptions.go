@@ -37,7 +37,7 @@ func (m *Manager) Topics() *pubsub.Tree { return m.subs.tree }
 func (subs *Subscriptions) init(m *Manager) {
 	subs.m = m
 	subs.tree = pubsub.New(pubsub.Options{Clock: m.opt.Clock, Life: pubsub.DefaultTreeLife})
-	subs.retain = retain.New(subs.tree, m.opt.Store)
+	subs.retain = retain.New(subs.tree, m.opt.Store, m.opt.Name, subs.Serial)
 	subs.ends.init()
 	subs.serial.Store(uint64(m.epoch().UnixNano()))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -218,7 +219,10 @@ func (s *xaState) revive(b *branch) error {
 		if err != nil {
 			return fmt.Errorf("%w: retained publication on %q: %w", errXARecord, mqi.Cut(op.Topic, 100), err)
 		}
-		p.m, p.head, p.body, op.Version = s.m, head, op.Body, retain.VersionIn(op.Head)
+		p.m, p.head, p.body = s.m, head, op.Body
+		if v := record.VersionIn(op.Head); v != nil {
+			op.Record = s.m.subs.retain.RecordOf(head, v)
+		}
 		op.Seen = s.m.subs.retain.Subscriptions()
 		if s.m.subs.serial.Load() < op.Serial { // the newest ones may have gone
 			s.m.subs.serial.Store(op.Serial)

@@ -25,6 +25,9 @@ func (x *Request) needs(rule access.Rule) []access.Need {
 	case access.Listed:
 		return nil // Request.List leaves out what the user may not display
 	case access.Topic:
+		if x.clearsGlobally() {
+			return append(x.topicNeeds(rule.Auth), x.topicNeeds(auth.Publish)...)
+		}
 		return x.topicNeeds(rule.Auth)
 	case access.QueueManager:
 		return []access.Need{{Type: "QMGR", Name: objdef.SelfProfile, Auth: rule.Auth}}

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
@@ -67,17 +68,33 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	if err != nil {
 		return TopicRefused(err, x.c.Name)
 	}
-	if s := x.Scratch(); s != nil {
-		s.outcome.Discarded = s.live.Subscriptions().CountRetained(filter)
+	subs, scratch := x.m.Subscriptions(), x.Scratch()
+	live := subs
+	if scratch != nil {
+		live = scratch.live.Subscriptions()
+	}
+	remove := func() error { return subs.ClearRetained(filter) }
+	if x.clearsGlobally() {
+		topics := live.KnownTopics(filter)
+		if e := subs.MayClearGlobally(topics); e != nil {
+			return command.Conflict(mqi.RC(e.RC), x.c.Name, fmt.Sprintf("SCOPE(GLOBAL) cannot publish on topic %.200q: %s", e.Topic, e.Why))
+		}
+		remove = func() error { return subs.ClearGlobally(filter, topics) }
+	}
+	n := live.CountRetained(filter)
+	if scratch != nil {
+		scratch.outcome.Discarded = n
 		return x.Success(x.c.Name)
 	}
-	subs := x.m.Subscriptions()
-	n := subs.CountRetained(filter)
-	if err := subs.ClearRetained(filter); err != nil {
+	if err := remove(); err != nil {
 		return x.changeFailed(err)
 	}
 	x.LogDiscard("TOPICSTR", x.c.Name, n)
 	return x.Success(x.c.Name)
+}
+
+func (x *Request) clearsGlobally() bool {
+	return x.c.Object == "TOPICSTR" && command.ParamOf(x.c, "SCOPE") == "GLOBAL"
 }
 
 // TopicRefused returns the reply for an invalid topic string.

@@ -94,7 +94,8 @@ func TestManualMatchesTheTables(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(introduction)
 	writeRows(&b, "Commands", "Commands", Commands)
-	b.WriteString("\nDELETE with PURGE also needs CLR. RESET QSTATS is available only in PCF. Only administrators see the SOURCE of ESQL.\n")
+	b.WriteString("\nDELETE with PURGE also needs CLR, and CLEAR TOPICSTR with SCOPE(GLOBAL) also needs PUB.\n" +
+		"RESET QSTATS is available only in PCF. Only administrators see the SOURCE of ESQL.\n")
 	b.WriteString("\n## Attributes with a target\n\nThe queue manager acts on these attributes with its own authority, so a user who changes one needs authority " +
 		"for its target too.\nA new object may keep the values of its SYSTEM.DEFAULT object. To name a dynamic queue as a target also needs CRT on queues,\nbecause its creator could delete it and leave the attribute pointing to another queue. " +
 		"[Subscriptions](security.md#authority-records) have similar rules.\n\n| Objects | Attributes | Authority |\n|---|---|---|\n")

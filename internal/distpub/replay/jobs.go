@@ -13,6 +13,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
@@ -34,6 +35,7 @@ type Job struct {
 	// Repair says that the peer's proxy subscriptions are not new, so that it may have had the publications before.
 	Repair        bool `json:"repair,omitempty"`
 	Nonpersistent bool `json:"nonpersistent,omitempty"` // only those
+	Removed       bool `json:"removed,omitempty"`       // only the records without a body
 }
 
 type job struct {
@@ -62,7 +64,7 @@ type Network interface {
 	// Wanted lists the patterns of the publications that go to a peer.
 	Wanted(peer pubsub.Peer) []pubsub.Pattern
 	// Header returns the qmgr.Forward header of a replayed publication, or nil if it does not go to the peer.
-	Header(to pubsub.Peer, topic string, subscribed, repair bool) []byte
+	Header(to pubsub.Peer, topic string, r *record.Record, subscribed, repair bool) []byte
 	// Failed reports an error after which the replay is retried.
 	Failed(peer pubsub.Peer, err error)
 }
@@ -95,7 +97,7 @@ func Load(m *qmgr.Manager, network Network) (*Service, error) {
 // Add adds a job. It is stored no later than any transaction that is submitted afterwards.
 func (s *Service) Add(wanted Job) {
 	retained := s.m.Subscriptions().Retained()
-	if retained.Pending() == 0 && s.m.Topics().RetainedCount() == 0 {
+	if retained.Empty() {
 		return
 	}
 	last := retained.Last()
@@ -143,7 +145,8 @@ func (s *Service) Owe(peer pubsub.Peer, topic string, repair bool) (submitted fu
 // waiting returns a job without patterns that has not started and has the same options, or nil. The caller holds mu.
 func (s *Service) waiting(wanted Job, collects bool) *job {
 	for _, j := range slices.Backward(s.jobs[wanted.Peer]) {
-		if !j.started && j.Patterns == nil && j.collects == collects && j.Repair == wanted.Repair && j.Nonpersistent == wanted.Nonpersistent {
+		sameOptions := j.Repair == wanted.Repair && j.Nonpersistent == wanted.Nonpersistent && j.Removed == wanted.Removed
+		if !j.started && j.Patterns == nil && j.collects == collects && sameOptions {
 			return j
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -23,6 +24,8 @@ const (
 	maxListed = 1 << 21
 	// maxIdleSenders limits the senders without jobs. They are kept because they know their messages that are still queued.
 	maxIdleSenders = 2000
+	// maxWildcards limits the patterns with which each record without a body is compared. Beyond it, all that the peer wants are sent.
+	maxWildcards = 16
 )
 
 // sender works through the jobs of one peer.
@@ -54,7 +57,12 @@ func (s *Service) Run(ctx context.Context) {
 
 // round reports whether there were jobs, and the time until one can go on.
 func (s *Service) round() (wait time.Duration, pending bool) {
+	retained := s.m.Subscriptions().Retained()
+	last := retained.Last() // a change has its jobs before it has a number
 	peers, clock := s.Peers(), s.m.Clock()
+	if len(peers) == 0 {
+		retained.TrimClears(last)
+	}
 	if len(peers) == 0 && len(s.senders) > maxIdleSenders {
 		clear(s.senders)
 	}
@@ -119,8 +127,8 @@ func (s *Service) sendPart(j *job, d *sender) (advanced bool, err error) {
 	if d.singly > 0 {
 		part = part[:1]
 	}
-	header := func(topic string, subscribed bool) []byte {
-		return s.network.Header(j.Peer, topic, subscribed, j.Repair)
+	header := func(topic string, r *record.Record, subscribed bool) []byte {
+		return s.network.Header(j.Peer, topic, r, subscribed, j.Repair)
 	}
 	n, err := d.Send(part, header, func(n int) qmgr.StateEntry {
 		if n == len(d.list) {
@@ -164,11 +172,9 @@ func (s *Service) list(j *job) []pubsub.RetainedAt {
 	j.UpTo = cmp.Or(j.UpTo, retained.Last())
 	retained.Await(j.UpTo)
 	found := map[pubsub.RetainedRef]pubsub.RetainedAt{}
-	add := func(list ...pubsub.RetainedAt) {
-		for _, at := range list {
-			if n := retain.Number(at.Ref); n > j.After && n <= j.UpTo && !(j.Nonpersistent && retain.Persistent(at.Ref)) {
-				found[at.Ref] = at
-			}
+	add := func(at pubsub.RetainedAt) {
+		if n := retain.Number(at.Ref); n > j.After && n <= j.UpTo && !(j.Nonpersistent && retain.Persistent(at.Ref)) {
+			found[at.Ref] = at
 		}
 	}
 	topics, patterns := j.topics, j.Patterns
@@ -180,13 +186,50 @@ func (s *Service) list(j *job) []pubsub.RetainedAt {
 			add(at)
 		}
 	}
+	var filters []*pubsub.Filter
 	for _, pattern := range patterns {
-		filter, err := pubsub.ParseFilter(pattern.Topic, pattern.Scheme)
-		for page := (pubsub.Page{}); err == nil && !page.Done(); { // patterns are checked when they arrive
-			var matching []pubsub.RetainedAt
-			matching, page = tree.RetainedMatching(filter, page)
-			add(matching...)
+		if filter, err := pubsub.ParseFilter(pattern.Topic, pattern.Scheme); err == nil { // patterns are checked when they arrive
+			filters = append(filters, filter)
 		}
 	}
+	if !j.Removed {
+		for _, filter := range filters {
+			for at := range tree.AllRetained(filter) {
+				add(at)
+			}
+		}
+	}
+	for _, removed := range s.listRemoved(j, topics, filters) {
+		add(removed.RetainedAt)
+	}
 	return slices.SortedFunc(maps.Values(found), func(a, b pubsub.RetainedAt) int { return cmp.Compare(a.Ref, b.Ref) })
+}
+
+// listRemoved returns a job's records without a body. A job for everything includes the global clears that the peer has no interest in.
+func (s *Service) listRemoved(j *job, topics map[string]bool, filters []*pubsub.Filter) (list []retain.Removed) {
+	if j.Nonpersistent { // the peer's records have survived its restart
+		return nil
+	}
+	retained, everything := s.m.Subscriptions().Retained(), topics == nil && j.Patterns == nil
+	for topic := range topics {
+		list = append(list, retained.RemovedOn(topic)...)
+	}
+	var wildcards []*pubsub.Filter
+	for _, f := range filters {
+		if topic, ok := f.Literal(); ok {
+			list = append(list, retained.RemovedOn(topic)...)
+		} else {
+			wildcards = append(wildcards, f)
+		}
+	}
+	if !everything && len(wildcards) == 0 {
+		return list
+	}
+	for _, r := range retained.RemovedAfter(j.After) {
+		matches := func(f *pubsub.Filter) bool { return f.Match(r.Topic) }
+		if everything && r.Cleared || len(wildcards) > maxWildcards || slices.ContainsFunc(wildcards, matches) {
+			list = append(list, r)
+		}
+	}
+	return list
 }

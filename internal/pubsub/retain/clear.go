@@ -2,6 +2,7 @@ package retain
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -67,6 +68,13 @@ func (s *Store) applyClear(c *bulkClear) {
 				s.mem.remove(ref)
 			}
 		})
+	}
+	var topics []string
+	s.locked(func() { topics = slices.Collect(maps.Keys(s.records.byTopic)) })
+	for _, topic := range topics {
+		if c.filter.Match(topic) {
+			s.locked(func() { s.bodyRemoved(topic, c.upTo) })
+		}
 	}
 }
 

@@ -92,6 +92,9 @@ func decode(k, v []byte) (Change, error) {
 
 // Load enters the persistent publications in the tree, and deletes those that have expired.
 func (s *Store) Load(now time.Time) error {
+	if err := s.loadRecords(); err != nil {
+		return err
+	}
 	var tx store.Tx
 	err := s.disk.Range(table, nil, nil, func(k, v []byte) error {
 		if IsClearKey(k) { // these sort first
@@ -106,10 +109,13 @@ func (s *Store) Load(now time.Time) error {
 		if err != nil {
 			return fmt.Errorf("%q: %w", k, err)
 		}
+		s.loadVersion(&c)
 		switch s.last = max(s.last, Number(c.ref)); {
 		case c.clearedBy(s.cleared):
 		case c.Expires != 0 && c.Expires <= now.UnixMilli():
 			tx.Unset(table, slices.Clone(k))
+			s.recordUnapplied(&c)
+			s.noteLost(c.ref)
 		default:
 			s.noteSize(len(c.Body))
 			s.apply(&c)
@@ -122,6 +128,6 @@ func (s *Store) Load(now time.Time) error {
 	if err != nil || tx.Len() == 0 {
 		return err
 	}
-	err = s.disk.Commit(context.Background(), &tx)
-	return err
+	_ = s.SaveRecords() // as in Expired
+	return s.disk.Commit(context.Background(), &tx)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -17,7 +18,7 @@ type Message struct {
 	Found   bool
 	Head    msghead.Head
 	Body    []byte
-	Version *Version // nil if it was published without one
+	Version *record.Version // nil if it was published without one
 }
 
 func (msg *Message) set(head, body []byte) error {
@@ -25,7 +26,7 @@ func (msg *Message) set(head, body []byte) error {
 	if err := msg.Head.Decode(head, true, nil); err != nil {
 		return err
 	}
-	msg.Version = VersionIn(head)
+	msg.Version = record.VersionIn(head)
 	return nil
 }
 
@@ -98,7 +99,7 @@ func (s *Store) readReferenced(b *Batch) error {
 			return fmt.Errorf("%q: %w", at.Topic, err)
 		}
 		at.Ref, msg.Body, msg.Found, previous = c.ref, bodies.Copy(c.Body), true, &msg.Head
-		msg.Version = VersionIn(c.Head)
+		msg.Version = record.VersionIn(c.Head)
 		return nil
 	})
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -34,9 +35,9 @@ type Change struct {
 	Resets     uint64            // Store.Resets at the time of the put
 	Handle     *pubsub.PubHandle // optional; saves looking up the topic, and must stay open until the change is applied
 
-	// With other queue managers, versions decide which publication stays. Head ends with the same version.
-	Version  *Version
-	Compared pubsub.RetainedRef // the publication that Version was found to replace, if any
+	// With other queue managers, records decide which publication stays. Head, if any, ends with the same version.
+	Record   *record.Record
+	Compared pubsub.RetainedRef // the record that this one was found to replace, if any
 
 	// The caller uses these to send copies to subscriptions that are created between the put and the commit.
 	Publication any    // dropped with the body once the store has that
@@ -44,14 +45,23 @@ type Change struct {
 	Serial      uint64 // the newest SUBID at that time, which outlives a restart
 	Recovered   bool   // read from a prepared branch, so Serial counts and Seen does not
 
-	ref   pubsub.RetainedRef
-	entry []byte
+	ref         pubsub.RetainedRef
+	entry       []byte
+	recordSaved bool // Record is written in the same transaction
 }
 
 // Store holds the retained publications of one queue manager.
 type Store struct {
-	tree *pubsub.Tree
-	disk store.Store
+	tree   *pubsub.Tree
+	disk   store.Store
+	name   string        // of the queue manager
+	serial func() uint64 // of the newest subscription
+
+	firstLost    uint64 // set by Load
+	keepsRecords atomic.Bool
+	saving       invariants.Turn // orders the saves of records, and guards the next two fields
+	recordsOpen  bool
+	savedState   string
 
 	subscriptions atomic.Uint64 // changes under mu
 	resets        atomic.Uint64 // changes under mu
@@ -62,6 +72,7 @@ type Store struct {
 	applied  *sync.Cond
 	last     uint64 // number of the last change
 	mem      memory
+	records  records
 	pending  map[string][]*Change // submitted but not applied, by topic and in order
 	clearing []*bulkClear         // submitted but not applied
 	cleared  []*bulkClear         // applied, with entries left in the store
@@ -69,10 +80,11 @@ type Store struct {
 }
 
 // New returns a store that is empty until Load is called.
-func New(tree *pubsub.Tree, disk store.Store) *Store {
-	s := &Store{tree: tree, disk: disk, pending: map[string][]*Change{}, sweepDue: make(chan struct{}, 1)}
+func New(tree *pubsub.Tree, disk store.Store, name string, serial func() uint64) *Store {
+	s := &Store{tree: tree, disk: disk, name: name, serial: serial, pending: map[string][]*Change{}, sweepDue: make(chan struct{}, 1)}
 	s.applied = sync.NewCond(&s.mu)
 	s.mem.init()
+	s.records = records{byTopic: map[string]*keptRecord{}, unsaved: map[string]bool{}, saveDue: make(chan struct{}, 1)}
 	return s
 }
 
@@ -106,6 +118,8 @@ func (s *Store) Submit(tx *store.Tx, changes []*Change, catchUp func(subscriptio
 	for _, c := range changes {
 		if c.stored() {
 			c.entry = c.encode()
+		} else if c.Record != nil {
+			size += recordSize(c.Topic)
 		}
 		size += maxKeySize(c.Topic) + len(c.entry)
 	}
@@ -121,7 +135,7 @@ func (s *Store) Submit(tx *store.Tx, changes []*Change, catchUp func(subscriptio
 	}
 	defer s.mu.Unlock()
 	changes = slices.DeleteFunc(changes, func(c *Change) bool { return s.Stale(c) || s.overtaken(c) })
-	if tx.Len() == 0 && !slices.ContainsFunc(changes, func(c *Change) bool { return c.stored() || s.mayHaveEntry(c) }) {
+	if tx.Len() == 0 && !slices.ContainsFunc(changes, func(c *Change) bool { return c.stored() || c.onlyRecord() || s.mayHaveEntry(c) }) {
 		s.applyNow(changes)
 		return s.disk.Submit(tx), nil
 	}
@@ -132,6 +146,8 @@ func (s *Store) Submit(tx *store.Tx, changes []*Change, catchUp func(subscriptio
 }
 
 func (c *Change) stored() bool { return c.Head != nil && c.Persistent }
+
+func (c *Change) onlyRecord() bool { return c.Head == nil && c.Record != nil }
 
 func (s *Store) number(c *Change) {
 	s.last++
@@ -166,6 +182,12 @@ func (s *Store) stage(tx *store.Tx, c *Change) {
 		c.Head, c.Body, c.Publication, c.entry = []byte{}, nil, nil, nil
 	case s.mayHaveEntry(c):
 		tx.Unset(table, Key(c.Topic))
+		c.recordSaved = c.Record != nil
+	default:
+		c.recordSaved = c.onlyRecord()
+	}
+	if c.recordSaved {
+		tx.Set(store.TableMeta, recordKey(c.Topic), encodeRecord(c.Topic, c.ref, c.Record))
 	}
 	s.pending[c.Topic] = append(s.pending[c.Topic], c)
 }
@@ -198,6 +220,8 @@ func (s *Store) Committed(changes []*Change) {
 				if i := slices.Index(list, c); i >= 0 {
 					s.setPending(c.Topic, list[i+1:])
 					s.apply(c)
+				} else {
+					s.recordUnapplied(c)
 				}
 			}
 			s.applied.Broadcast()
@@ -286,6 +310,7 @@ func (s *Store) apply(c *Change) {
 		s.noteSize(len(c.Body))
 		s.mem.put(c.ref, c.Head, c.Body, c.Spilled)
 	}
+	s.updateRecord(c)
 }
 
 // noteSize records the length of a body. The caller holds mu, or is loading.
@@ -293,9 +318,17 @@ func (s *Store) noteSize(n int) { s.largest.Store(max(s.largest.Load(), int64(n)
 
 // Expired removes publications that the tree has dropped. A topic that has received a new one meanwhile keeps it.
 func (s *Store) Expired(dropped []pubsub.RetainedAt) error {
-	size := 0
-	for i := range dropped {
-		size += maxKeySize(dropped[i].Topic)
+	size, unsaved := 0, false
+	s.locked(func() {
+		for _, d := range dropped {
+			size += maxKeySize(d.Topic)
+			_, changed := s.records.unsaved[d.Topic]
+			unsaved = unsaved || changed && Persistent(d.Ref)
+			s.bodyRemoved(d.Topic, Number(d.Ref))
+		}
+	})
+	if unsaved {
+		_ = s.SaveRecords() // RunSaves retries; a full disk must not prevent the removal
 	}
 	return s.write(size, func(tx *store.Tx) {
 		invariants.Work(len(dropped))

@@ -88,3 +88,35 @@ func goBackDuringAReplay(t *testing.T, release string) {
 	earlier.MQSC("DEFINE SUB(S) TOPICSTR('kept') DEST(IN) PSPROP(NONE)")
 	expect(t, earlier, "IN", "with a version")
 }
+
+func TestRecordsWithoutBodiesAndAnEarlierNeighbor(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+		mixes(t, release, []string{"AB"}, func(t *testing.T, a, b *node) {
+			hierarchy(a, b)
+			b.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN) PSPROP(NONE)")
+			for _, topic := range []string{"t/local", "t/global"} {
+				retain(t, a, topic, "old")
+				expect(t, b, "IN", "old")
+			}
+			a.MQSC("DEFINE TOPIC(T) TOPICSTR('t') PUBSCOPE(QMGR)")
+			retain(t, a, "t/local", "new")
+			a.MQSC("DELETE TOPIC(T)")
+			b.MQSC("DELETE SUB(S)")
+			a.WaitFor("DISPLAY TPSTATUS('t/local') SUBCOUNT", "SUBCOUNT(0)")
+
+			a.Upgrade()
+			a.MQSC("CLEAR TOPICSTR('t/local') CLRTYPE(RETAINED)\nCLEAR TOPICSTR('t/global') CLRTYPE(RETAINED) SCOPE(GLOBAL)")
+			a.WaitLog("AMQ5867W", "does not reach B")
+			retain(t, b, "t/marker", "marker")
+			a.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN) PSPROP(NONE)")
+			expect(t, a, "IN", "marker")
+			retain(t, b, "t/marker", "after the replay")
+			expect(t, a, "IN", "after the replay")
+
+			b.Upgrade()
+			b.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN)")
+			b.WaitFor("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH", "CURDEPTH(1)")
+		})
+	}
+}

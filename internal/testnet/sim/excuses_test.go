@@ -78,6 +78,30 @@ var excuses = []excuse{
 	{"hierarchies.md", "CLEAR TOPICSTR reaches only the queue manager on which you run it", func(v violation) bool {
 		return v.is(notRetained) && v.clears().on(v.node).exist()
 	}},
+	{pubsubReference, "cannot replay it to those beyond it", func(v violation) bool {
+		if !v.is(notRetained) {
+			return false
+		}
+		relays := v.w.nodesWhere(func(n *node) bool { return n != v.message.sender })
+		needsReplay := v.sincePut(slices.Concat(stops, absences, []string{join, move, leaveHierarchy, toggleHost})...).exist()
+		return v.node != v.message.sender && v.clears().on(relays...).exist() && needsReplay
+	}},
+	{pubsubReference, "A crash can lose the versions of the last second", func(v violation) bool {
+		return v.is(wentBack) && v.crashedBeforeSaving(v.node) ||
+			v.is(outdated) && !v.message.persistent && v.crashedBeforeSaving(v.message.sender)
+	}},
+	{pubsubReference, "A restore loses the versions and global clears since the backup", func(v violation) bool {
+		return v.is(outdated) && v.sincePut(restore, recreate).on(v.message.sender).exist() ||
+			v.is(notCleared) && v.message.globalClears(v.period).where(func(d *disturbance) bool {
+				return v.w.between(d.period, v.period, []string{restore, recreate}).on(d.node).exist()
+			}).exist()
+	}},
+	{pubsubReference, "forgets a version whose time is in the future", func(v violation) bool {
+		return v.is(wentBack) && v.clearsOfFutureVersions().on(v.node).exist() || v.is(outdated, notCleared) && v.clearsOfFutureVersions().exist()
+	}},
+	{pubsubReference, "the clocks decide whether the clear removes it", func(v violation) bool {
+		return v.is(notRetained, notCleared, outdated, wentBack) && v.closeToGlobalClear()
+	}},
 	{"backup.md", "Messages put after the backup are gone", func(v violation) bool {
 		return v.is(notRetained) && v.node == v.message.sender && v.sincePut(restore, recreate).on(v.node).exist()
 	}},

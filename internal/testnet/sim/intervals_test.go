@@ -85,7 +85,7 @@ func (v violation) isLostPublication() bool {
 
 // isMissingNonpersistent includes a retained publication that is missing.
 func (v violation) isMissingNonpersistent() bool {
-	return v.is(lost, notRetained) && !v.message.persistent
+	return v.is(lost, notRetained, outdated) && !v.message.persistent
 }
 
 func (list disturbances) of(object string) disturbances {

@@ -6,14 +6,4 @@ type knownFault struct {
 	covers func(violation) bool
 }
 
-var knownFaults = []knownFault{
-	// The version of a retained publication disappears with it, so a neighbor can bring an older one back.
-	{"restart-revives", func(v violation) bool {
-		return v.is(wentBack) && v.thisOrLater(func(m *message) bool {
-			return !m.persistent && v.sincePut(restart, crash).on(v.node).unrepairedAt(m.sent).exist()
-		})
-	}},
-	{"removal-revives", func(v violation) bool {
-		return v.is(wentBack) && (v.clears().on(v.node).exist() || v.thisOrLater(func(m *message) bool { return m.expires }))
-	}},
-}
+var knownFaults []knownFault

@@ -24,6 +24,7 @@ type disturbance struct {
 	period          int
 	began, repaired time.Time
 	object          string // the queue or topic, for some operations
+	mustSpread      bool   // a global clear has succeeded
 }
 
 // action is an operation in progress.

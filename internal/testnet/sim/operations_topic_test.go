@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	clearTopic   = "clear a retained publication"
-	disableTopic = "disable a topic"
+	clearTopic    = "clear a retained publication"
+	clearGlobally = "clear a retained publication everywhere"
+	disableTopic  = "disable a topic"
 )
 
 var topicOperations = []operation{
@@ -18,10 +19,7 @@ var topicOperations = []operation{
 	{name: "subscribe or unsubscribe", run: func(a action) {
 		a.once(pick(a.rand, "DEFINE SUB(OPTIONAL) TOPICSTR('t/optional') DEST(IN)", "DELETE SUB(OPTIONAL)"))
 	}},
-	{name: clearTopic, run: func(a action) {
-		a.object = pick(a.rand, a.w.retainedTopics()...)
-		a.once("CLEAR TOPICSTR('" + a.object + "') CLRTYPE(RETAINED)")
-	}},
+	{name: clearTopic, run: action.clear},
 	{name: "change TREELIFE", run: func(a action) {
 		a.change("ALTER QMGR TREELIFE("+pick(a.rand, "0", "1", "60")+")", "ALTER QMGR TREELIFE("+pick(a.rand, "1", "1800")+")")
 	}},
@@ -47,6 +45,21 @@ func (a action) subscribe() {
 			a.w.tell("%s: an application subscribes to %s", a.node, sd.ObjectString)
 			p.sleep(a.lasts)
 			a.w.tell("%s: its subscription to %s ends", a.node, sd.ObjectString)
+		}
+	})
+}
+
+func (a action) clear() {
+	topic, scope := pick(a.rand, a.w.retainedTopics()...), pick(a.rand, "LOCAL", "GLOBAL")
+	p := a.node.process.Load()
+	hasHadNeighbors := p != nil && p.manager.Subscriptions().Retained().KeepsRecords()
+	err := a.node.try("CLEAR TOPICSTR('" + topic + "') CLRTYPE(RETAINED) SCOPE(" + scope + ")")
+	a.w.locked(func() {
+		if err == nil || err == errInterrupted {
+			a.object = topic
+		}
+		if scope == "GLOBAL" {
+			a.name, a.mustSpread = clearGlobally, err == nil && hasHadNeighbors
 		}
 	})
 }

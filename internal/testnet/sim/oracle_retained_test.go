@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
@@ -45,6 +46,9 @@ func (w *world) checkRetainedOrder() {
 				w.violate(wentBack, n, newest, "it retains #%d#", held.id)
 			}
 			w.locked(func() {
+				if held != newest {
+					held.firstHeld[n] = time.Now()
+				}
 				if n.newest[topic] == newest {
 					n.newest[topic] = held
 				}
@@ -54,7 +58,7 @@ func (w *world) checkRetainedOrder() {
 }
 
 // checkRetainedAgreement requires of a settled network that each publisher retains its last publication, and that all subscribers
-// retain what it does.
+// retain what it does. If it retains nothing, they must have that last publication or none.
 func (w *world) checkRetainedAgreement() {
 	for _, publisher := range w.nodes {
 		topic := "t/state/" + publisher.name
@@ -64,12 +68,40 @@ func (w *world) checkRetainedAgreement() {
 			continue // the subscribers must not follow it back to a replaced publication
 		}
 		for _, n := range publisher.others() {
-			apart := slices.ContainsFunc(w.nodes, func(o *node) bool { return !o.joined && o.isAbove(n) != o.isAbove(publisher) })
-			if !apart {
-				n.requireRetained(held)
+			if n.isApartFrom(publisher) {
+				continue
+			}
+			n.requireRetained(held)
+			if kept := n.retainedOn(topic); held == nil && last != nil && kept != nil && kept.id < last.id {
+				w.violate(outdated, n, last, "it retains #%d#", kept.id)
 			}
 		}
 	}
+	w.checkGlobalClears()
+}
+
+func (n *node) isApartFrom(other *node) bool {
+	return slices.ContainsFunc(n.w.nodes, func(o *node) bool { return !o.joined && o.isAbove(n) != o.isAbove(other) })
+}
+
+// checkGlobalClears requires that no queue manager retains anything on a topic whose last change is a global clear.
+func (w *world) checkGlobalClears() {
+	for _, d := range w.disturbances {
+		later := func(m *message) bool { return m.destination.Topic == d.object && !m.ended.Before(d.began) }
+		if !d.mustSpread || slices.ContainsFunc(w.messages, later) {
+			continue
+		}
+		for _, n := range w.nodes {
+			if held := n.retainedOn(d.object); held != nil && !n.isApartFrom(d.node) {
+				w.violate(notCleared, n, held, "")
+			}
+		}
+	}
+}
+
+// globalClears selects those of a publication's topic, up to a period.
+func (m *message) globalClears(period int) disturbances {
+	return m.sender.w.between(0, period, []string{clearGlobally}).of(m.destination.Topic)
 }
 
 // lastAcknowledged returns nil if a crash has left it open which publication is the last.
@@ -85,7 +117,7 @@ func (w *world) lastAcknowledged(topic string) (last *message) {
 }
 
 func (n *node) requireRetained(want *message) {
-	if want == nil || want.expires {
+	if want == nil || want.expires || want.globalClears(n.w.period).unrepairedAt(want.sent).exist() {
 		return
 	}
 	if held := n.retainedOn(want.destination.Topic); held == nil {
@@ -93,4 +125,48 @@ func (n *node) requireRetained(want *message) {
 	} else if held.id < want.id {
 		n.w.violate(notRetained, n, want, "it retains #%d#", held.id)
 	}
+}
+
+// The remaining functions delimit excuses.
+
+// saveTime is how long the version of a nonpersistent publication may take to reach the disk, including slow syncs.
+const saveTime = 2 * time.Second
+
+// crashedBeforeSaving reports whether n crashed before it had to have stored the publication's version.
+func (v violation) crashedBeforeSaving(n *node) bool {
+	due := v.message.firstHeld[n].Add(saveTime)
+	for _, full := range v.sincePut(fillDisk).on(n) {
+		if full.began.Before(due) && full.repaired.Add(saveTime).After(due) {
+			due = full.repaired.Add(saveTime)
+		}
+	}
+	return v.sincePut(crash).on(n).begunBy(due).unrepairedAt(v.message.sent).exist()
+}
+
+// stampLead is how far a stamp can be ahead of a clock. A start adds up to two seconds to stamps that are ahead.
+func (w *world) stampLead() (lead time.Duration) {
+	for _, n := range w.nodes {
+		if n.skew > 0 {
+			lead = max(lead, n.skew+5*time.Second)
+		}
+	}
+	return lead
+}
+
+// closeToGlobalClear reports whether clocks that differ may have put a global clear and the publication in the wrong order.
+func (v violation) closeToGlobalClear() bool {
+	lead := v.w.stampLead()
+	return lead > 0 && v.thisOrLater(func(m *message) bool {
+		return m.globalClears(v.period).begunBy(m.ended.Add(lead)).unrepairedAt(m.sent.Add(-lead)).exist()
+	})
+}
+
+// clearsOfFutureVersions selects the local clears that may have met a version from a faster clock.
+func (v violation) clearsOfFutureVersions() disturbances {
+	lead := v.w.stampLead()
+	return v.clears().where(func(d *disturbance) bool {
+		since := d.began.Add(d.node.skew - lead)
+		recent := func(m *message) bool { return m.ended.After(since) && !m.sent.After(d.repaired) }
+		return lead > 0 && (v.thisOrLater(recent) || v.message.globalClears(v.period).begunBy(d.repaired).unrepairedAt(since).exist())
+	})
 }

@@ -27,6 +27,8 @@ const (
 	deadLetter   breach = "dead letter"
 	replyIgnored breach = "reply ignored"
 	notRetained  breach = "not retained"
+	notCleared   breach = "retained despite a global clear"
+	outdated     breach = "an older publication stays"
 	wentBack     breach = "replaced by an older publication"
 	stuck        breach = "stuck"
 	inDoubt      breach = "in doubt until RESOLVE CHANNEL"

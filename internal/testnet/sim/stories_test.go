@@ -67,6 +67,22 @@ var stories = []struct {
 		time.Sleep(2 * time.Minute)
 		a.insist("ALTER QLOCAL(" + publicationQueue + ") GET(ENABLED)")
 	}},
+	{"restart-revives-from-a-former-subscriber", parentAndChild, func(w *world, a, b *node) {
+		a.put(burst{kind: unwatched})
+		b.subscribeOnce("t/unwatched/A")
+		a.put(burst{kind: unwatched})
+		a.undergo(restart, 0)
+		w.settle()
+		a.subscribeOnce("t/unwatched/A")
+	}},
+	{"publisher-gets-its-publication-back", parentAndChild, func(w *world, a, _ *node) {
+		a.put(burst{kind: retained})
+		a.undergo(restart, 0)
+		w.settle()
+		if a.retainedOn("t/state/A") == nil {
+			w.violate(failed, a, nil, "its neighbor's copy has not returned")
+		}
+	}},
 	{"removal-revives", parentAndChild, func(_ *world, a, b *node) {
 		a.put(burst{kind: unwatched, persistent: true})
 		b.subscribeOnce("t/unwatched/A")

@@ -46,6 +46,7 @@ type message struct {
 	acknowledged bool
 	uncertain    bool // a crash cut the call
 	deadLettered bool
+	firstHeld    map[*node]time.Time // when the oracle first found it retained
 	received     map[*node]int
 	perhaps      map[*node]bool  // a crash cut the commit of a get
 	timely       map[mqi.ID]bool // the replies to a booking that arrived before its timeout
@@ -131,6 +132,7 @@ func (w *world) number(model message) (list []*message) {
 			m := model
 			m.first, m.id, m.period, m.sent = len(w.messages), len(w.messages)+i, w.period, time.Now()
 			m.received, m.perhaps, m.timely = map[*node]int{}, map[*node]bool{}, map[mqi.ID]bool{}
+			m.firstHeld = map[*node]time.Time{m.sender: m.sent}
 			list = append(list, &m)
 		}
 		w.messages = append(w.messages, list...)

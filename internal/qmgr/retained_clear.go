@@ -1,0 +1,99 @@
+package qmgr
+
+import (
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
+	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+)
+
+// clearOneByOne is the most publications that CLEAR TOPICSTR removes in an ordinary unit of work.
+var clearOneByOne = 5 * pubsub.PageRows
+
+// ClearRetained removes the retained publications of the topics that match a filter. Their versions stay.
+func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
+	if !subs.versioned() {
+		return subs.removeBodies(f)
+	}
+	for at := range subs.tree.AllRetained(f) {
+		subs.retain.Remember(at.Topic)
+	}
+	_ = subs.retain.SaveRecords() // it is retried and logged in the background; a full disk must not prevent the clear
+	if err := subs.removeBodies(f); err != nil {
+		return err
+	}
+	subs.retain.ForgetFuture(f, subs.m.opt.Clock.Now().UnixNano())
+	return nil
+}
+
+func (subs *Subscriptions) removeBodies(f *pubsub.Filter) error {
+	u := &uow{}
+	for at := range subs.tree.AllRetained(f) {
+		u.retained = append(u.retained, &retain.Change{Topic: at.Topic})
+		if len(u.retained) > clearOneByOne {
+			err := subs.retain.ClearMany(f, u.retained[0].Topic)
+			subs.m.noteStore(nil, err)
+			return err
+		}
+	}
+	if len(u.retained) == 0 {
+		return nil
+	}
+	return subs.m.commit(u)
+}
+
+// KnownTopics lists the topics of a global clear: the one that a filter names, or those that it matches and that have a record.
+func (subs *Subscriptions) KnownTopics(f *pubsub.Filter) (topics []string) {
+	if topic, ok := f.Literal(); ok {
+		return []string{topic}
+	}
+	for at := range subs.tree.AllRetained(f) {
+		topics = append(topics, at.Topic)
+	}
+	for _, removed := range subs.retain.RemovedMatching(f) {
+		topics = append(topics, removed.Topic)
+	}
+	return topics
+}
+
+// MayClearGlobally returns why a publication on one of the topics would be refused, or nil.
+func (subs *Subscriptions) MayClearGlobally(topics []string) *pubsub.Error {
+	for _, topic := range topics {
+		switch {
+		case subs.m.pubsubOff():
+			return &pubsub.Error{RC: mqi.MQRC_PUBSUB_INHIBITED, Topic: topic, Why: "the queue manager has PSMODE(DISABLED)"}
+		case topic == "" || pubsub.IsAdminTopic(topic):
+			return &pubsub.Error{RC: mqi.MQRC_ADMIN_TOPIC_STRING_ERROR, Topic: topic, Why: "applications cannot publish there"}
+		case subs.tree.Resolve(topic, pubsub.PUB) == "DISABLED":
+			return &pubsub.Error{RC: mqi.MQRC_PUT_INHIBITED, Topic: topic, Why: "it has PUB(DISABLED)"}
+		}
+	}
+	return nil
+}
+
+// ClearGlobally gives each of a filter's KnownTopics a new record without a body, which replays carry to the other queue managers.
+// It commits in parts.
+func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, topics []string) error {
+	m := subs.m
+	if !subs.versioned() {
+		return subs.removeBodies(f)
+	}
+	for part := range slices.Chunk(topics, clearOneByOne) {
+		u := &uow{}
+		for _, topic := range part {
+			p := &publication{m: m, topic: topic}
+			p.record = &record.Record{Version: p.nextVersion(m.opt.Clock.Now().UnixNano(), true)}
+			p.record.Local = subs.tree.Resolve(topic, pubsub.PUBSCOPE) == "QMGR"
+			if !p.record.Local {
+				p.owed = m.opt.Distributor.Reach(topic)
+			}
+			p.stageRecord(u)
+		}
+		if err := m.commit(u); err != nil {
+			return err
+		}
+	}
+	return nil
+}
