@@ -5,7 +5,7 @@ SIM_FROM ?= 0
 SIM_COUNT ?= 500
 
 crash-sim: ## run SIM_COUNT generated histories of a network in virtual time, from seed SIM_FROM
-	SIM_FROM=$(SIM_FROM) SIM_COUNT=$(SIM_COUNT) $(GO) test -count 1 -timeout $$((1800 + 20 * $(SIM_COUNT)))s -v \
+	SIM_FROM=$(SIM_FROM) SIM_COUNT=$(SIM_COUNT) $(GO) test -vet=off -count 1 -timeout $$((1800 + 20 * $(SIM_COUNT)))s -v \
 		-run TestGeneratedHistories ./internal/testnet/sim
 
 crash-admin: ## change and repair 200 networks at random, under numbered traffic

@@ -1,5 +1,5 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long check-changed test-manual test-previous test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
+.PHONY: test test-all test-long test-go test-go-long check-changed test-manual test-previous test-sim test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -31,7 +31,7 @@ test-all: test ## make test, then the long Go tests, the guides, all clients and
 test-long: build ## run the part of test-all that make test leaves out
 	$(TOGETHER) $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
 
-LONG_SUITES = test-go-long test-previous test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
+LONG_SUITES = test-go-long test-previous test-sim test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
 
 # Runs a suite and prints its time. Suites run at once, so the outer make builds what they share.
 timed-%: build
@@ -63,6 +63,9 @@ PREVIOUS_TESTS = ^(TestScriptsOfThePreviousRelease|TestCommandsBehaveAsReleased|
 test-previous: build ## run the previous release's scripts, and compare outages with earlier releases
 	$(SEEDED) $(GOTEST) -count 1 -parallel 4 -run '$(PREVIOUS_TESTS)' ./cmd/qmgrd ./internal/testnet/routes
 
+test-sim: ## run the generated histories that make test leaves out, up to seed 100
+	SIM_FROM=10 SIM_COUNT=90 $(GOTEST) -run TestGeneratedHistories ./internal/testnet/sim
+
 test-manual: build $(JARS) ## run the commands of every guide as printed
 	$(SEEDED) $(GO) test -count 1 -v -run AsPrinted ./cmd/qmgrd
 
@@ -83,7 +86,7 @@ test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount dis
 	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestSpaceOnFileSystems/btrfs/full_(at|disk)'
 
 $(BIN)/crashtest:
-	$(GO) test -c -o $@ ./internal/crashtest
+	$(GO) test -vet=off -c -o $@ ./internal/crashtest
 
 $(BIN)/mqitest:
 	$(GO) test -vet=off -c -o $@ ./libmqm/test
@@ -93,7 +96,11 @@ RACE_FLAGS = -race -tags invariants
 
 # make race runs the long tests only of the directories that match a pattern in RACE_LONG.
 RACE_LONG ?= %
-RACE_PACKAGES = $(SLOWEST) $(patsubst github.com/qmgrd/qmgrd%,.%,$(shell $(GO) list -e -buildvcs=false -tags race,invariants ./...))
+# The slow tests of these packages run on one goroutine, so the race detector has nothing to find there.
+SEQUENTIAL = $(addprefix ./internal/,cluster/repos distpub/hierarchy distpub/proxysub flow/flowimport flow/message libmqm/gen mqsc \
+	qmgr/index recovery/history) ./cmd/internal/qload
+ALL_PACKAGES = $(patsubst github.com/qmgrd/qmgrd%,.%,$(shell $(GO) list -e -buildvcs=false -tags race,invariants ./...))
+RACE_PACKAGES = $(SLOWEST) $(filter-out $(SEQUENTIAL) ./internal/lint,$(ALL_PACKAGES))
 RACE_SHORT = $(filter-out $(RACE_LONG),$(RACE_PACKAGES))
 
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.
@@ -110,6 +117,6 @@ race-short: build
 
 # Fills the build cache for race, and runs nothing.
 race-compile:
-	CGO_ENABLED=1 $(GO) list -buildvcs=false -test -export $(RACE_FLAGS) ./... >/dev/null
+	CGO_ENABLED=1 $(GO) list -buildvcs=false -test -export $(RACE_FLAGS) $(RACE_PACKAGES) >/dev/null
 
 locks: race

@@ -125,7 +125,7 @@ func TestMatchIsBounded(t *testing.T) {
 			}
 			words = 0
 		}
-		for i := range 8 {
+		for i := range 8 / testtier.Stride(8) {
 			sub := &Sub{Topic: c.filter(i), Scheme: c.scheme, Level: 1}
 			must(t, tr.Subscribe(sub))
 			count(sub.filter)
@@ -133,7 +133,7 @@ func TestMatchIsBounded(t *testing.T) {
 		if got := tr.Match(nil, c.topic+"x"); len(got) != 0 {
 			t.Errorf("%s: %d match", name, len(got))
 		}
-		check("match", 8)
+		check("match", 8/testtier.Stride(8))
 		must(t, use(tr, c.topic))
 		f := filter(t, c.filter(0), c.scheme)
 		count(f)
@@ -155,7 +155,7 @@ func TestCharIndex(t *testing.T) {
 		}
 		return b.String()
 	}
-	for range 50 {
+	for range 50 / testtier.Stride(10) {
 		tr, _ := newTree(t, time.Minute)
 		texts := map[string]bool{}
 		for range 100 {

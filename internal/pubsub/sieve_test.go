@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestCandidatesIncludeEverySelectingSubscription(t *testing.T) {
@@ -15,7 +16,7 @@ func TestCandidatesIncludeEverySelectingSubscription(t *testing.T) {
 	formats := []string{"n = %d", "n = %d.0 AND m = 1", "n BETWEEN %d AND 20", "%d > n", "n = %d OR m = 0", "NOT n = %d", ""}
 	var subs []*Sub
 	fewer := 0
-	for step := range 3000 {
+	for step := range 3000 / testtier.Stride(3) {
 		if growing := step/500%2 == 0; len(subs) == 0 || growing == (rng.IntN(4) > 0) {
 			s := &Sub{Name: fmt.Sprint(step), Topic: []string{"a/b", "a/+", "#"}[rng.IntN(3)], Level: uint8(rng.IntN(2))}
 			if format := formats[rng.IntN(len(formats))]; format != "" {

@@ -179,6 +179,7 @@ func TestOrphansDropped(t *testing.T) {
 // A queue of NPMCLASS(HIGH) that is full comes back full: every message, none over, in order, with its properties and its place in a
 // group; and so after a second restart. What was got in between stays away.
 func TestNPMClassFullQueue(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []store.StopMode{store.Quiesce, store.Immediate} {
 		r := newBoltRig(t)
 		r.define("QLOCAL", "Q", "NPMCLASS", "HIGH", "MAXDEPTH", "3", "PROPCTL", "ALL")

@@ -162,11 +162,9 @@ func (r *crashRun) crash(disk *crashfs.FS, i int) *crashfs.FS {
 // the power fails and whatever the disk kept.
 func TestCrashPublications(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	dir := shm(t)
-	points, step := 60, 3
-	if testing.Short() {
-		points, step = 20, 9
-	}
+	points, step := 60/testtier.Stride(3), 3*testtier.Stride(3)
 	for i := range points {
 		r, disk, m := crashPoint(t, dir, i)
 		for _, q := range [...]string{"1", "2"} {

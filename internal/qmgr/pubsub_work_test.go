@@ -32,14 +32,15 @@ func TestAcceptance000ManyTopics(t *testing.T) {
 		})
 	}
 	alone, base := publish(), r.count()
-	for i := range 100_000 {
+	many := 100_000 / testtier.Stride(10)
+	for i := range many {
 		r.pub(fmt.Sprint("many/", i), "x", 0)
 	}
-	if n := r.count(); n != base+100_001 {
+	if n := r.count(); n != base+many+1 {
 		t.Fatalf("%d topics, %d at first", n, base)
 	}
 	if n := publish(); n > 1.2*alone+1 {
-		t.Errorf("000/41: %v allocations beside 100,000 topics, %v alone", n, alone)
+		t.Errorf("000/41: %v allocations beside %d topics, %v alone", n, many, alone)
 	}
 	for r.count() != base {
 		r.pass(1801 * time.Second)

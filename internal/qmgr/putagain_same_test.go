@@ -13,6 +13,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // twin is one of two queue managers that are given the same calls: of one the puts are repeated where that can be.
@@ -216,7 +217,7 @@ func TestPutAgainAsPut(t *testing.T) {
 	slices.Sort(names)
 	slices.Sort(kinds)
 	repeated := 0
-	for seed := range uint64(60) {
+	for seed := range uint64(60 / testtier.Stride(6)) {
 		repeated += sameDeeds(t, seed, kinds, names)
 	}
 	if repeated == 0 {

@@ -32,6 +32,7 @@ func openReleased(t *testing.T, name string) *psRig {
 }
 
 func TestReleasedDataOpensWhole(t *testing.T) {
+	t.Parallel()
 	for name, nonpersistent := range map[string]string{"stopped": "nonpersistent", "killed": ""} {
 		t.Run(name, func(t *testing.T) {
 			r := openReleased(t, name)

@@ -74,8 +74,9 @@ type selectorHistory struct {
 }
 
 func TestSelectorsAgreeWithAPlainScan(t *testing.T) {
+	t.Parallel()
 	got := 0
-	for seed := range uint64(testtier.Rounds(40, 1000)) {
+	for seed := range uint64(testtier.Rounds(40, 1000) / testtier.Stride(4)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := newSelectorHistory(t, seed)
 			for range h.rng.IntN(3) * 40 {

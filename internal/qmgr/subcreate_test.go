@@ -95,6 +95,7 @@ func TestDefineSubRetainedThroughItsScript(t *testing.T) {
 
 // The power fails while DEFINE SUB works: the subscription is there with its retained publications, or neither is.
 func TestCrashDefineSub(t *testing.T) {
+	t.Parallel()
 	dir := shm(t)
 	with, without := 0, 0
 	for i := range 24 {

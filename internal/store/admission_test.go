@@ -176,6 +176,7 @@ func TestAppendGetsTheSpaceThatAReplicaHoldsForAStop(t *testing.T) {
 }
 
 func TestConversionThatDoesNotFitChangesNothing(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []StopMode{Immediate, Preempt} {
 		h, disk := smallDisk(t)
 		s, tx, body := h.openOrdinary(), &Tx{}, numberedBody(1, 400_000)
@@ -240,6 +241,7 @@ func TestStopAfterAFailureReportsUnsavedMessages(t *testing.T) {
 }
 
 func TestConversionWithoutSharedBodiesNeedsLittleSpace(t *testing.T) {
+	t.Parallel()
 	h, _ := smallDisk(t)
 	s := h.openOrdinary()
 	for seq := range Seq(240) {
@@ -275,6 +277,7 @@ func TestMessagesAreUnsavedFromTheirRestoreUntilTheyAreSaved(t *testing.T) {
 }
 
 func TestUnreplicateKeepsSavedMessagesOrIsRefused(t *testing.T) {
+	t.Parallel()
 	h, disk := smallDisk(t)
 	h.saveHigh(60, 100_000)
 	h.ok(h.convert())

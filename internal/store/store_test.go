@@ -22,6 +22,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestMem(t *testing.T) {
+	t.Parallel()
 	storetest.Run(t, storetest.Opener{Forgets: true, Open: func(testing.TB, string) store.Store { return store.OpenMem() }})
 }
 
@@ -34,11 +35,15 @@ func openLog(t testing.TB, dir string) store.Store {
 	return s
 }
 
-func TestLog(t *testing.T) { storetest.Run(t, storetest.Opener{Open: openLog}) }
+func TestLog(t *testing.T) {
+	t.Parallel()
+	storetest.Run(t, storetest.Opener{Open: openLog})
+}
 
 // Small segments: every unit meets the borders between them, parts and big files are common.
 func TestLogSmall(t *testing.T) {
 	testtier.Long(t)
+	t.Parallel()
 	storetest.Run(t, storetest.Opener{Open: func(t testing.TB, dir string) store.Store {
 		t.Helper()
 		s, err := store.Open(store.Options{Dir: dir, SegmentSize: 64 << 10, LogSegments: 4, CacheBytes: 32 << 10})

@@ -86,7 +86,7 @@ func TestGeneratedHistories(t *testing.T) {
 	if invariants.Enabled && os.Getenv("SIM_COUNT") == "" {
 		t.Skip("set SIM_COUNT to run generated histories with the race detector or the lock checks")
 	}
-	from, count, faults := setting(t, "SIM_FROM", 0), setting(t, "SIM_COUNT", 3), toleratedFaults(t)
+	from, count, faults := setting(t, "SIM_FROM", 0), setting(t, "SIM_COUNT", 10), toleratedFaults(t)
 	var toShrink atomic.Int64
 	toShrink.Store(int64(setting(t, "SIM_SHRINK", 3)))
 	var mu sync.Mutex
