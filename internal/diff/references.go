@@ -26,6 +26,9 @@ func (t *trial) warnOfMissingNames() {
 	inCluster := t.scratch.InCluster()
 	for _, class := range []objdef.Class{objdef.ClassQmgr, objdef.ClassQueue, objdef.ClassChannel, objdef.ClassTopic, objdef.ClassSub} {
 		for _, d := range t.scratch.Definitions(class) {
+			if parent := strings.TrimSpace(d.Get("PARENT")); parent != "" && !t.hasRoute(d, parent) {
+				t.warnOfMissing(d, "PARENT", qmgr.Key{Class: objdef.ClassQueue, Name: parent}, inCluster)
+			}
 			for _, ref := range references {
 				target := qmgr.Key{Class: ref.class, Name: strings.TrimSpace(d.Get(ref.keyword))}
 				if ref.keyword == "TARGET" && d.Get("TARGTYPE") == "TOPIC" {
@@ -38,6 +41,16 @@ func (t *trial) warnOfMissingNames() {
 			}
 		}
 	}
+}
+
+// hasRoute reports whether a queue manager's name resolves without a cluster or DEFXMITQ, which would take a mistyped name too.
+func (t *trial) hasRoute(manager *objdef.Def, name string) bool {
+	if group := t.service.manager.Group(); group != nil && manager.Get("IGQ") == "ENABLED" && slices.Contains(group.Peers(), name) {
+		return true
+	}
+	return slices.ContainsFunc(t.scratch.Definitions(objdef.ClassQueue), func(q *objdef.Def) bool {
+		return q.Name == name && (q.Get("USAGE") == "XMITQ" || q.Kind == "QREMOTE" && objdef.Blank(q.Get("RNAME")))
+	})
 }
 
 func (t *trial) warnOfMissing(d *objdef.Def, keyword string, target qmgr.Key, inCluster bool) {
@@ -53,7 +66,13 @@ func (t *trial) warnOfMissing(d *objdef.Def, keyword string, target qmgr.Key, in
 		return
 	}
 	text := fmt.Sprintf("%s(%s) names no %s on this queue manager", keyword, target.Name, strings.ToLower(string(target.Class)))
-	if inCluster && slices.Contains([]string{"TARGET", "BOQNAME", "STREAMQ", "DEST"}, keyword) {
+	if keyword == "PARENT" {
+		text = fmt.Sprintf("PARENT(%s) has no route: no transmission queue or queue manager alias has that name", target.Name)
+		if !objdef.Blank(d.Get("DEFXMITQ")) {
+			text += "; DEFXMITQ may lead to it"
+		}
+	}
+	if inCluster && slices.Contains([]string{"TARGET", "BOQNAME", "STREAMQ", "DEST", "PARENT"}, keyword) {
 		text += "; a cluster may have it"
 	}
 	t.report.Warnings = append(t.report.Warnings, Note{cause.place, changelog.Title(string(d.Kind), d.Name), []string{text}})

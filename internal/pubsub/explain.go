@@ -51,6 +51,9 @@ func (u *Usage) explain(now time.Time) {
 const connDigits = 16
 
 func (s SubUsage) describe(topic string) string {
+	if s.ProxyFor != "" {
+		return fmt.Sprintf("subscribers to '%s' on or beyond %s", s.Filter, s.ProxyFor)
+	}
 	var words []string
 	if s.Durable {
 		words = append(words, "durable")
@@ -72,4 +75,13 @@ func counted(n int, noun string) string {
 		noun += "s"
 	}
 	return fmt.Sprint(n, " ", noun)
+}
+
+// proxyFor returns the queue manager in the name of a proxy subscription, SYSTEM.PROXY.qmgr.hash, or "" for another subscription.
+func proxyFor(s *Sub) string {
+	if s.Type != SubProxy {
+		return ""
+	}
+	name := strings.TrimPrefix(s.Name, "SYSTEM.PROXY.")
+	return name[:max(0, strings.LastIndexByte(name, '.'))]
 }

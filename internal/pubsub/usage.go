@@ -34,10 +34,11 @@ type Usage struct {
 
 // SubUsage is a subscription that keeps a topic in use.
 type SubUsage struct {
-	Name    string `json:"name"`
-	Filter  string `json:"filter"`
-	Durable bool   `json:"durable"`
-	Open    bool   `json:"open"`
+	Name     string `json:"name"`
+	Filter   string `json:"filter"`
+	Durable  bool   `json:"durable"`
+	Open     bool   `json:"open"`
+	ProxyFor string `json:"proxyFor,omitempty"` // the queue manager that has asked for a proxy subscription
 }
 
 // LevelQuery selects a page of the children of one topic.
@@ -124,7 +125,7 @@ func (t *Tree) usage(n *Node) Usage {
 	}
 	for _, subs := range [][]*Sub{e.subs, e.wild} {
 		for _, s := range subs[:min(len(subs), namedHolders-len(u.Subscriptions))] {
-			u.Subscriptions = append(u.Subscriptions, SubUsage{s.Name, s.Topic, s.Durable, s.Conn() != ""})
+			u.Subscriptions = append(u.Subscriptions, SubUsage{s.Name, s.Topic, s.Durable, s.Conn() != "", proxyFor(s)})
 		}
 	}
 	return u

@@ -57,7 +57,7 @@ func (s State) OtherParent(name string) string {
 	switch {
 	case !s.Moving():
 	case name == s.Old.Name:
-		return s.Parent.Name
+		return s.Candidate()
 	case name == s.Candidate():
 		return s.Old.Name
 	}

@@ -31,21 +31,23 @@ func mixes(t *testing.T, release string, lists []string, test func(t *testing.T,
 	for _, old := range lists {
 		t.Run(old+" at "+release, func(t *testing.T) {
 			t.Parallel()
-			start := func(name string) *node {
-				o := testnet.Options{Process: true}
-				if strings.Contains(old, name) {
-					o.Release = release
-				}
-				n := testnet.Start(t, name, o)
-				n.MQSC("DEFINE QLOCAL(IN) MAXMSGL(9000000)\nALTER QMGR MAXMSGL(9000000)")
-				return n
-			}
-			a, b := start("A"), start("B")
+			a, b := startAt(t, "A", old, release), startAt(t, "B", old, release)
 			test(t, a, b)
 			expect(t, a, "DLQ")
 			expect(t, b, "DLQ")
 		})
 	}
+}
+
+// startAt starts a queue manager, at a release if its name is in old.
+func startAt(t *testing.T, name, old, release string) *node {
+	o := testnet.Options{Process: true}
+	if strings.Contains(old, name) {
+		o.Release = release
+	}
+	n := testnet.Start(t, name, o)
+	n.MQSC("DEFINE QLOCAL(IN) MAXMSGL(9000000)\nALTER QMGR MAXMSGL(9000000)")
+	return n
 }
 
 func expect(t *testing.T, n *node, queue string, want ...string) {

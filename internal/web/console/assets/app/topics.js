@@ -9,7 +9,7 @@ import { explainButton, publishButton } from './put.js';
 import { card, columns, fields, form, link, searchBox, stack, table } from './widgets.js';
 
 /**
- * @typedef {{name: string, filter: string, durable: boolean, open: boolean}} Subscription
+ * @typedef {{name: string, filter: string, durable: boolean, open: boolean, proxyFor?: string}} Subscription
  * @typedef {{topic: string, children?: number, object?: string, retained?: boolean, retainedUntil?: string, publishers?: number,
  *   connections?: string[], subscribers?: number, subscriptions?: Subscription[], unused?: boolean,
  *   keptBy?: string[], removal?: string}} Usage
@@ -79,8 +79,12 @@ const withCommand = (text, action) => h('div', { class: 'bar' }, text, action &&
 const holders = (named = [], total = 0) => total > 0 && h('div', {}, ...named, total > named.length && `and ${number(total - named.length)} more`);
 
 /** @param {Subscription} s */
-const subscription = s => withCommand(`${s.filter} (${s.durable ? 'durable' : 'nondurable'}, ${s.open ? 'open' : 'not open'})`,
-  s.durable && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
+const subscriptionUse = s => s.proxyFor ? `subscribers on or beyond ${s.proxyFor}`
+  : `${s.durable ? 'durable' : 'nondurable'}, ${s.open ? 'open' : 'not open'}`;
+
+/** @param {Subscription} s */
+const subscription = s => withCommand(`${s.filter} (${subscriptionUse(s)})`,
+  s.durable && !s.proxyFor && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
     { warning: 'The subscription is deleted, with the publications on its managed queue.' }));
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */

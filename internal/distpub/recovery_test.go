@@ -1,0 +1,163 @@
+package distpub_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/testnet"
+)
+
+const pastTheHold = 5*time.Minute + 10*time.Second
+
+// eachReplacement runs a test for a restore and a re-creation. prepare takes the backup; the function that it returns takes the
+// export and stops the queue manager.
+func eachReplacement(t *testing.T, test func(t *testing.T, prepare func(node) (stop func() (replace func())))) {
+	t.Parallel()
+	for _, how := range []string{"restored", "re-created"} {
+		t.Run(how, func(t *testing.T) {
+			testnet.Simulate(t, func(t *testing.T) {
+				test(t, func(n node) func() func() {
+					replace := n.BackUp()
+					return func() func() {
+						time.Sleep(5 * time.Second)
+						if how == "re-created" {
+							replace = n.Export()
+						}
+						n.Stop()
+						time.Sleep(time.Second)
+						return replace
+					}
+				})
+			})
+		})
+	}
+}
+
+func TestReplacedHubDeliversWhatWaitedForIt(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		hub, a, b := star(t)
+		hub.subscribe("LQ", "N/B")
+		stop := prepare(hub)
+		listen(b)
+		b.subscribe("ONLY", "only")
+		replace := stop()
+		a.publish("only", twenty...)
+		replace()
+		testnet.ResetChannels(a.Node, hub.Node)
+		hub.WaitDepth(pubs, len(twenty))
+		hub.WaitLog("AMQ5830W")
+		hub.waitStatus("CHILD", "B", "STARTING")
+		hub.waitFinding("awaits B;")
+		hub.publish("N/B", "local")
+		hub.expect("LQ", "local")
+		hub.Restart()
+		time.Sleep(6 * time.Second) // longer than the retries of a publication
+		a.publish("only", "later")
+		testnet.ResetChannels(b.Node, hub.Node)
+		b.expect("ONLY", append(twenty, "later")...)
+		b.expect("LQ", "local")
+		hub.WaitLog("AMQ5831I")
+		hub.expect("LQ")
+		hub.expect("DLQ")
+	})
+}
+
+func TestReplacedChildGetsWhatWaitedAtItsLatestParent(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		hub, a, b := star(t)
+		connect(a, b)
+		listen(hub, b)
+		stop := prepare(b)
+		b.join(a)
+		replace := stop()
+		hub.publish("N/B", twenty...)
+		replace()
+		testnet.ResetChannels(hub.Node, b.Node)
+		time.Sleep(time.Second)
+		hub.publish("N/B", "x")
+		testnet.ResetChannels(a.Node, b.Node)
+		b.expect("LQ", append(twenty, "x")...)
+		converse(hub, b)
+	})
+}
+
+func TestChildRestoredIntoAMoveThatHasSinceEnded(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		hub, a, b := star(t)
+		connect(a, b)
+		listen(hub, b)
+		a.stopChannel("A.HUB")
+		b.MQSC("ALTER QMGR PARENT(A)")
+		time.Sleep(time.Second)
+		restore := b.BackUp()
+		a.MQSC("START CHANNEL(A.HUB)")
+		b.WaitLog("is complete")
+		settle(hub, a, b)
+		b.Stop()
+		time.Sleep(time.Second)
+		hub.publish("N/B", twenty...)
+		restore()
+		testnet.ResetChannels(hub.Node, b.Node)
+		testnet.ResetChannels(a.Node, b.Node)
+		b.expect("LQ", twenty...)
+	})
+}
+
+func TestReplacedTopicHostDeliversWhatWaitedForIt(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		host, a, b := start(t, "F1"), start(t, "A"), start(t, "B") // the host is the only full repository
+		host.MQSC("ALTER QMGR REPOS(C)\nDEFINE CHANNEL(C.F1) CHLTYPE(CLUSRCVR) CLUSTER(C) SHORTTMR(1) CONNAME('%s')", host.ConnName())
+		host.MQSC(clusterTopic, topicHost)
+		a.joinCluster(host)
+		time.Sleep(5 * time.Second)
+		stop := prepare(host)
+		b.joinCluster(host)
+		listen(b)
+		replace := stop()
+		b.stopChannel("C.F1")
+		a.publish("N/B", twenty...)
+		replace()
+		time.Sleep(time.Minute)
+		b.MQSC("START CHANNEL(C.F1)")
+		b.expect("LQ", twenty...)
+		host.expect("DLQ")
+	})
+}
+
+func TestHoldEndsWithoutASilentChild(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		hub, a, b := star(t)
+		for _, ends := range [][2]node{{hub, b}, {b, hub}} {
+			ends[0].MQSC("ALTER CHANNEL(%s.%s) CHLTYPE(SDR) SHORTTMR(60)", ends[0].Name, ends[1].Name)
+		}
+		stop := prepare(hub)
+		listen(b)
+		replace := stop()
+		a.publish("N/B", "held")
+		replace()
+		testnet.ResetChannels(a.Node, hub.Node)
+		time.Sleep(pastTheHold)
+		hub.WaitLog("AMQ5832W")
+		testnet.ResetChannels(b.Node, hub.Node)
+		hub.waitProxies("N/B")
+		if strings.HasSuffix(t.Name(), "re-created") {
+			hub.Put(pubs, string(hub.expectDeadLetter(pubs, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR)))
+		}
+		b.expect("LQ", "held")
+	})
+}
+
+func TestResetEndsTheWaitForAPartner(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		parent, child := pair(t)
+		parent.MQSC("DEFINE QLOCAL(ELSEWHERE) USAGE(XMITQ)\nDEFINE CHANNEL(E) CHLTYPE(SVR) XMITQ(ELSEWHERE)")
+		listen(parent, child)
+		prepare(parent)()()
+		testnet.ResetChannels(parent.Node, child.Node)
+		parent.waitStatus("CHILD", "ELSEWHERE", "STARTING")
+		parent.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(ELSEWHERE)")
+		converse(parent, child)
+	})
+}
