@@ -77,6 +77,16 @@ func (a DNAttr) matches(have DNAttr) bool {
 	return MatchStars(strings.ToLower(a.Value), strings.ToLower(have.Value))
 }
 
+// OID returns the object identifier of the attribute's type, in dotted form.
+func (a DNAttr) OID() string {
+	for oid, name := range dnOIDs {
+		if name == a.Type {
+			return oid
+		}
+	}
+	return ""
+}
+
 // ParseDN reads TYPE=value, separated by commas or semicolons; values may be in quotes, and \ takes the next character as
 // it is.
 func ParseDN(s string) (DN, bool) {

@@ -32,6 +32,13 @@ type LabelledKey struct {
 
 // ReadPKCS12 reads a key store with any number of keys and certificates.
 func ReadPKCS12(data []byte, password string) (*KeyStore, error) {
+	if IsOwnKeyDB(data) {
+		entries, err := DecodeKeyDB(data, password)
+		if err != nil {
+			return nil, err
+		}
+		return KeyStoreOf(entries), nil
+	}
 	parts, err := splitPKCS12(data, password)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"encoding/asn1"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strings"
 	"unicode/utf16"
 
@@ -38,7 +39,8 @@ type pfx struct {
 			Algorithm pkix.AlgorithmIdentifier
 			Sum       []byte
 		}
-		Salt []byte
+		Salt   []byte
+		Rounds int `asn1:"optional"`
 	} `asn1:"optional"`
 }
 
@@ -46,18 +48,25 @@ type safeBag struct {
 	Raw        asn1.RawContent
 	Type       asn1.ObjectIdentifier
 	Value      asn1.RawValue
-	Attributes []struct {
-		Type   asn1.ObjectIdentifier
-		Values asn1.RawValue
-	} `asn1:"set,optional"`
+	Attributes []bagAttribute `asn1:"set,optional"`
+}
+
+type bagAttribute struct {
+	Type   asn1.ObjectIdentifier
+	Values asn1.RawValue
+}
+
+// readAttribute leaves value unchanged if the bag lacks the attribute.
+func (b safeBag) readAttribute(kind asn1.ObjectIdentifier, value any) {
+	for _, a := range b.Attributes {
+		if a.Type.Equal(kind) && parsesAs(a.Values.Bytes, value) {
+			return
+		}
+	}
 }
 
 func (b safeBag) friendlyName() (name string) {
-	for _, a := range b.Attributes {
-		if a.Type.Equal(oidFriendlyName) && parsesAs(a.Values.Bytes, &name) {
-			break
-		}
-	}
+	b.readAttribute(oidFriendlyName, &name)
 	return name
 }
 
@@ -91,7 +100,7 @@ func layoutOf(data []byte) (l storeLayout, err error) {
 			l.encrypted = append(l.encrypted, safe)
 		}
 		for _, bag := range bags {
-			if bag.Type.Equal(oidShroudedKey) {
+			if bag.Type.Equal(oidShroudedKey) || bag.Type.Equal(oidKeyBag) {
 				l.keys = append(l.keys, bag)
 			} else {
 				l.otherBags = append(l.otherBags, bag)
@@ -131,26 +140,41 @@ func (l storeLayout) withOnly(key safeBag, password string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	safes, err := asn1.Marshal(append([]any{plainContent{oidData, bags}}, l.encrypted...))
+	// This MAC needs no salt: it only satisfies the library, and never leaves memory.
+	return sealPKCS12(append([]any{plainContent{oidData, bags}}, l.encrypted...), password, nil, 1)
+}
+
+// sealPKCS12 encodes a file with its MAC.
+func sealPKCS12(safes []any, password string, salt []byte, rounds int) ([]byte, error) {
+	content, err := asn1.Marshal(safes)
 	if err != nil {
 		return nil, err
 	}
-	mac := hmac.New(sha256.New, macKey(password))
-	mac.Write(safes)
-	file := pfx{Version: 3, Safes: plainContent{oidData, safes}}
-	file.MAC.Digest.Algorithm.Algorithm, file.MAC.Digest.Sum = oidSHA256, mac.Sum(nil)
+	file := pfx{Version: 3, Safes: plainContent{oidData, content}}
+	file.MAC.Salt, file.MAC.Rounds = salt, rounds
+	file.MAC.Digest.Algorithm.Algorithm, file.MAC.Digest.Sum = oidSHA256, file.sum(password)
 	return asn1.Marshal(file)
 }
 
-// macKey is the derivation of RFC 7292 appendix B with one iteration and no salt. This MAC only satisfies the library;
-// it never leaves memory.
-func macKey(password string) []byte {
+// sum computes the MAC with SHA-256, and the key derivation of RFC 7292 appendix B.
+func (file *pfx) sum(password string) []byte {
 	const purposeMAC = 3
-	input := bytes.Repeat([]byte{purposeMAC}, sha256.BlockSize)
-	units := append(utf16.Encode([]rune(password)), 0)
-	for i := 0; i < len(units) || len(input)%sha256.BlockSize != 0; i++ {
-		input = binary.BigEndian.AppendUint16(input, units[i%len(units)])
+	wholeBlocks := func(b []byte) []byte {
+		blocks := (len(b) + sha256.BlockSize - 1) / sha256.BlockSize
+		return bytes.Repeat(b, sha256.BlockSize/max(len(b), 1)+2)[:blocks*sha256.BlockSize]
 	}
-	sum := sha256.Sum256(input)
-	return sum[:]
+	key := sha256.Sum256(slices.Concat(wholeBlocks([]byte{purposeMAC}), wholeBlocks(file.MAC.Salt), wholeBlocks(bmpString(password+"\x00"))))
+	for range file.MAC.Rounds - 1 {
+		key = sha256.Sum256(key[:])
+	}
+	mac := hmac.New(sha256.New, key[:])
+	mac.Write(file.Safes.Data)
+	return mac.Sum(nil)
+}
+
+func bmpString(text string) (b []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		b = binary.BigEndian.AppendUint16(b, unit)
+	}
+	return b
 }

@@ -83,13 +83,17 @@ func isExtractOf(pemFile []byte, database, password string) bool {
 		return false
 	}
 	b, _ := keyfile.Read(database) // after an error, the next call fails
-	keys, err := auth.ReadKeyStore(database, b, password)
+	keys, err := keyfile.Decode(database, b, password)
 	return err == nil && slices.ContainsFunc(keys.Keys, func(k auth.LabelledKey) bool { return bytes.Equal(k.Pair.Leaf.Raw, block.Bytes) })
 }
 
 // readRepository finds the file that name leads to.
 func readRepository(name string) (string, []byte, error) {
-	for _, path := range []string{name, name + ".p12", name + ".pem", name + ".kdb"} {
+	candidates := []string{name, name + ".p12", name + ".pem", name + ".kdb"}
+	if keyfile.IsOwnDatabase(name + ".kdb") {
+		candidates = []string{name, name + ".kdb"}
+	}
+	for _, path := range candidates {
 		b, err := keyfile.Read(path)
 		switch st, _ := os.Stat(path); {
 		case err == nil:
@@ -121,13 +125,13 @@ func pemRepository(c *tls.Config, b []byte) error {
 
 // storeRepository reads keys with their chains, and trusted certificates.
 func storeRepository(c *tls.Config, path string, b []byte, password, label string) error {
-	keys, err := auth.ReadKeyStore(path, b, password)
+	keys, err := keyfile.Decode(path, b, password)
 	if errors.Is(err, auth.ErrPassword) {
 		problem := "the password is wrong"
 		if password == "" {
 			problem = "it needs a password"
 		}
-		return fmt.Errorf("%s: give it in MQKEYRPWD, the MQSCO or mqclient.ini%s", problem, keyfile.StashNote(path))
+		return fmt.Errorf("%s: give it in MQKEYRPWD, the MQSCO or mqclient.ini%s", problem, keyfile.StashNote(path, password))
 	}
 	if err != nil {
 		return err

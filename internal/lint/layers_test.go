@@ -22,7 +22,7 @@ var layers = []struct {
 	{4, "internal/recovery internal/diagnosis internal/qmgr/qmgrtest internal/channel/tracer internal/auth/audit internal/web/api internal/web/console internal/flow/flowdraw internal/flow/deploy internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/replay internal/distpub/topicroute"},
 	{5, "cmd/internal/stranded internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
 	{6, "internal/flow/flowimport internal/daemon internal/client"},
-	{7, "internal/libmqm cmd/internal/clientenv cmd/internal/password cmd/qmgrd/internal/cli"},
+	{7, "internal/libmqm cmd/internal/clientenv cmd/internal/keydb cmd/internal/password cmd/qmgrd/internal/cli"},
 	{8, "cmd/qmgrd-mqi libmqm/test internal/auth/authtest internal/testnet/guide internal/testnet/soak internal/testnet/routes internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 )
@@ -28,6 +29,7 @@ func SharedWithGroup(dir string) bool {
 // RequirePrivate refuses a file with secrets in a queue manager's directory if other users can read it.
 //
 // Access for a group that can write the directory is accepted, because that group could replace the file anyway.
+// So is access for the group mqm in IBM's layout: its members are administrators, and can take a backup.
 // If only the file was left group-writable, by a recursive chmod, and this process owns it, it is made private again.
 func RequirePrivate(dir string, f *os.File) error {
 	info, err := f.Stat()
@@ -35,10 +37,13 @@ func RequirePrivate(dir string, f *os.File) error {
 		return err
 	}
 	mode := info.Mode().Perm()
+	_, gid := Owner(info)
 	switch {
 	case mode&0o077 == 0:
 		return nil
 	case mode&0o007 != 0:
+	case InMQMLayout(filepath.Dir(dir)) && isMQMGroup(gid):
+		return nil
 	case sameGroup(dir, info) && SharedWithGroup(dir), mode&0o020 != 0 && f.Chmod(mode&^0o077) == nil:
 		return nil
 	}
@@ -57,7 +62,7 @@ func sameGroup(dir string, file fs.FileInfo) bool {
 
 // ownsSystemDir reports whether this process runs as the user that the packages create.
 func ownsSystemDir() bool {
-	info, err := os.Stat(systemDir)
+	info, err := os.Stat(SystemDir)
 	if err != nil {
 		return false
 	}

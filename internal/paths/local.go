@@ -22,25 +22,33 @@ const (
 func LocalSocket(dir, qm string) string { return LocalSocketOf(Dir(dir, qm)) }
 
 // LocalSocketOf is LocalSocket for a queue manager's folder.
-func LocalSocketOf(folder string) string { return folder + localSuffix }
+func LocalSocketOf(folder string) string {
+	if dir := filepath.Dir(folder); InMQMLayout(dir) { // hidden, because scripts take every name there for a queue manager
+		return filepath.Join(dir, "."+filepath.Base(folder)+localSuffix)
+	}
+	return folder + localSuffix
+}
 
 // DialSocket connects to a queue manager's Socket or, if this user may not, to its LocalSocket.
 func DialSocket(ctx context.Context, socket string) (net.Conn, error) {
 	conn, err := DialUnix(ctx, socket)
 	if errors.Is(err, fs.ErrPermission) {
-		return DialUnix(ctx, filepath.Dir(socket)+localSuffix)
+		return DialUnix(ctx, LocalSocketOf(filepath.Dir(socket)))
 	}
 	return conn, err
 }
 
 // Locate returns the data directory in which to reach a queue manager. That is dir, unless dir is only this user's default and
 // the system's data directory has the queue manager instead.
-func Locate(dir, qm string) string { return locate(dir, systemDir, qm) }
+func Locate(dir, qm string) string { return locate(dir, SystemDir, qm) }
 
 // SearchDirs returns, in order, the data directories in which a program with this environment finds a queue manager.
-func SearchDirs(getenv func(string) string) []string { return searchDirs(getenv, systemDir) }
+func SearchDirs(getenv func(string) string) []string { return searchDirs(getenv, SystemDir) }
 
 func searchDirs(getenv func(string) string, system string) []string {
+	if HasMQMLayout() {
+		system = MQMDataDir
+	}
 	dir, err := dataDir("", getenv)
 	switch explicit := getenv("QMGRD_DATA") != ""; {
 	case explicit && err != nil:
@@ -59,7 +67,7 @@ func locate(dir, system, qm string) string {
 		return dir
 	}
 	for _, candidate := range dirs {
-		if _, err := os.Stat(Dir(candidate, qm)); err == nil {
+		if _, err := os.Lstat(Dir(candidate, qm)); err == nil {
 			return candidate
 		}
 	}

@@ -21,8 +21,8 @@ const MaxQMName = 48
 // SocketName is the file name of a manager's socket in its folder.
 const SocketName = "admin.sock"
 
-// systemDir is the data directory of root and of system services.
-const systemDir = "/var/lib/qmgrd"
+// SystemDir is the data directory of root and of system services.
+const SystemDir = "/var/lib/qmgrd"
 
 // The data directory of the container image, and the volume that IBM's Helm chart shares between two pods.
 const (
@@ -60,6 +60,7 @@ func multiInstanceDir(own, shared string) (string, error) {
 
 // DataDir resolves the data directory: the flag, QMGRD_DATA, systemd's state directory, /var/lib/qmgrd for root, else
 // the user's state directory. The owner of /var/lib/qmgrd gets that too, unless it has queue managers of its own.
+// In IBM's layout, /var/mqm/qmgrs takes its place for root and the group mqm.
 // The result is absolute; the directory need not exist.
 func DataDir(flag string) (string, error) { return dataDir(flag, os.Getenv) }
 
@@ -74,8 +75,12 @@ func dataDir(flag string, getenv func(string) string) (string, error) {
 		// systemd joins several directories with colons; ours is the first.
 		dir, _, _ = strings.Cut(getenv("STATE_DIRECTORY"), ":")
 	}
+	host := ""
+	if dir == "" {
+		host = hostDir()
+	}
 	if dir == "" && os.Geteuid() == 0 {
-		dir = systemDir
+		dir = host
 	}
 	personal := dir == ""
 	if dir == "" {
@@ -85,17 +90,17 @@ func dataDir(flag string, getenv func(string) string) (string, error) {
 	}
 	if dir == "" {
 		home := getenv("HOME")
-		if home == "" && ownsSystemDir() {
-			return systemDir, nil
+		if home == "" && host != "" {
+			return host, nil
 		}
 		if home == "" {
 			return "", errors.New("no data directory: $HOME is not defined; specify --data or set QMGRD_DATA")
 		}
 		dir = filepath.Join(home, ".local", "state", "qmgrd")
 	}
-	if personal && ownsSystemDir() {
+	if personal && host != "" {
 		if names, _ := List(dir); len(names) == 0 {
-			return systemDir, nil
+			return host, nil
 		}
 	}
 	abs, err := filepath.Abs(dir)
@@ -103,6 +108,17 @@ func dataDir(flag string, getenv func(string) string) (string, error) {
 		return "", fmt.Errorf("data directory %s: %w", dir, err)
 	}
 	return abs, nil
+}
+
+// hostDir returns the host's data directory if this user administers it, and otherwise "".
+func hostDir() string {
+	switch {
+	case administersMQM():
+		return MQMDataDir
+	case os.Geteuid() == 0 || ownsSystemDir():
+		return SystemDir
+	}
+	return ""
 }
 
 // ValidName reports what is wrong with a queue manager's name, nil when it is a good one.
@@ -142,7 +158,7 @@ func Dir(dir, qm string) string { return filepath.Join(dir, Folder(qm)) }
 func Socket(dir, qm string) string { return filepath.Join(dir, Folder(qm), SocketName) }
 
 // List gives the names of the managers in a data directory, sorted. A folder counts when its name is a manager's
-// name and it holds a qm.ini. No directory means no manager.
+// name and it holds a qm.ini, or when it is a link to a missing volume. No directory means no manager.
 func List(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -158,7 +174,8 @@ func List(dir string) ([]string, error) {
 			continue
 		}
 		// A folder that may not be looked into is one: who may not see it must not take it for absent.
-		if _, err := os.Stat(filepath.Join(dir, e.Name(), "qm.ini")); err == nil || errors.Is(err, fs.ErrPermission) {
+		_, err := os.Stat(filepath.Join(dir, e.Name(), "qm.ini"))
+		if err == nil || errors.Is(err, fs.ErrPermission) || CheckLink(dir, name) != nil {
 			names = append(names, name)
 		}
 	}

@@ -30,7 +30,7 @@ func TestDataDirOrder(t *testing.T) {
 	check("", "/sysd/a")
 	t.Setenv("STATE_DIRECTORY", "")
 	if os.Geteuid() == 0 {
-		check("", systemDir)
+		check("", SystemDir)
 	} else {
 		check("", "/xdg/qmgrd")
 	}

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"crypto"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/authtest"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/testnet"
@@ -106,6 +108,11 @@ func TestTLSIsVerifiedOrRefused(t *testing.T) {
 	store, err := pkcs12.Modern.Encode(own.PrivateKey, own.Leaf, authorities, "secret")
 	r.check(err)
 	r.write("store.p12", string(store))
+	database, err := auth.EncodeKeyDB([]auth.KeyEntry{{Label: "ca", Cert: authorities[0]},
+		{Label: "own", Role: auth.RolePersonal, Cert: own.Leaf, Key: own.PrivateKey.(crypto.Signer)}}, "stashed secret")
+	r.check(err)
+	r.write("stashed.kdb", string(database))
+	r.write("stashed.sth", string(keyfile.EncodeStash("stashed secret")))
 	r.write("keys.pem", own.PEM+ca.PEM())
 	r.write("keys.kdb", own.PEM+ca.PEM())
 	r.write("distrusting.pem", own.PEM)

@@ -101,6 +101,9 @@ func (k *Keys) read(place string) (*keyring, error) {
 	if place == "" {
 		return nil, nil
 	}
+	if keyfile.IsOwnDatabase(databaseName(place)) {
+		return k.readDatabase(place)
+	}
 	r := newKeyring()
 	if err := k.readPlace(r, withoutForeignExtension(place)); err != nil {
 		return nil, err
@@ -392,7 +395,7 @@ func (k *Keys) openStore(name string, data []byte) (*auth.KeyStore, error) {
 	} else if k.Password != nil && k.Password() != "" {
 		password, complaint = k.Password(), "the password from KEYRPWD is wrong"
 	}
-	content, err := auth.ReadKeyStore(name, data, password)
+	content, err := keyfile.Decode(name, data, password)
 	if err == nil {
 		return content, nil
 	}
@@ -400,7 +403,7 @@ func (k *Keys) openStore(name string, data []byte) (*auth.KeyStore, error) {
 		return unprotected, nil
 	}
 	if errors.Is(err, auth.ErrPassword) {
-		err = errors.New(complaint + keyfile.StashNote(name))
+		err = errors.New(complaint + keyfile.StashNote(name, password))
 	}
 	return nil, fmt.Errorf("%s: %w", name, err)
 }

@@ -130,6 +130,8 @@ SCENARIO(tls) {
     p.sco.FipsRequired = MQSSL_FIPS_YES;
     REFUSED(MQRC_SSL_INITIALIZATION_ERROR);
 
+    reset_tls("SECURE", "stashed");
+    USES("SECURE");
     reset_tls("SECURE", "store.p12");
     REFUSED(MQRC_KEY_REPOSITORY_ERROR);
     p.sco.KeyRepoPasswordPtr = "secret";

@@ -2,11 +2,10 @@
 package keyfile
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 )
@@ -18,17 +17,34 @@ func Read(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	return ReadOpen(f)
+}
+
+// ReadOpen is Read for an open file.
+func ReadOpen(f *os.File) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(f, auth.MaxKeyStoreSize+1))
 	if len(data) > auth.MaxKeyStoreSize {
-		return nil, fmt.Errorf("key repository %s exceeds the limit of %d MiB", name, auth.MaxKeyStoreSize>>20)
+		return nil, fmt.Errorf("key repository %s exceeds the limit of %d MiB", f.Name(), auth.MaxKeyStoreSize>>20)
 	}
 	return data, err
 }
 
-// StashNote returns an addition to an error about a password, if the key store has a stash file.
-func StashNote(name string) string {
-	if _, err := os.Stat(strings.TrimSuffix(name, filepath.Ext(name)) + ".sth"); err != nil {
-		return ""
+// Decode opens the content of the named key store. Without a password it uses the stash file.
+func Decode(name string, data []byte, password string) (*auth.KeyStore, error) {
+	content, err := auth.ReadKeyStore(name, data, password)
+	if password != "" || !errors.Is(err, auth.ErrPassword) {
+		return content, err
 	}
-	return "; stash files (.sth) are not read"
+	stashed, unread := Stashed(name)
+	if unread != nil {
+		return nil, err // StashNote has the cause
+	}
+	return auth.ReadKeyStore(name, data, stashed)
+}
+
+// IsOwnDatabase reports whether qmgrd's runmqakm wrote a file. Such a .kdb file takes precedence over the PEM and PKCS#12 files that
+// scripts leave beside it.
+func IsOwnDatabase(name string) bool {
+	data, err := Read(name)
+	return err == nil && auth.IsOwnKeyDB(data)
 }

@@ -1,0 +1,105 @@
+package keydb
+
+import (
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/textfile"
+)
+
+// The PEM types.
+const (
+	Certificate = "CERTIFICATE"
+	Request     = "CERTIFICATE REQUEST"
+)
+
+// maxBlocks is the most certificates in one file.
+const maxBlocks = 1000
+
+// pemBlock is used in place of encoding/pem, which skips a damaged or indented block without an error.
+var pemBlock = regexp.MustCompile(`-----BEGIN\s+(?:NEW |X509 )?([A-Z0-9 ]+)-----([^-]*)(-----END)?`)
+
+// decodeBlocks returns the PEM blocks of one type, or else the whole file as DER.
+func decodeBlocks(data []byte, kind string) (blocks [][]byte, err error) {
+	text := strings.Join(strings.FieldsFunc(textfile.Normalize(data), func(r rune) bool { return r == '\n' || textfile.IsSpace(r) }), " ")
+	matches := pemBlock.FindAllStringSubmatch(text, -1)
+	if matches == nil {
+		return [][]byte{data}, nil
+	}
+	for _, match := range matches {
+		if match[1] != kind {
+			continue
+		}
+		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(match[2]), ""))
+		if err != nil || match[3] == "" {
+			return nil, fmt.Errorf("%s number %d is damaged or incomplete", kind, len(blocks)+1)
+		}
+		blocks = append(blocks, der)
+	}
+	if len(blocks) == 0 {
+		return nil, fmt.Errorf("it has a %s, but no %s", matches[0][1], kind)
+	}
+	if len(blocks) > maxBlocks {
+		return nil, fmt.Errorf("it has more than the limit of %d entries", maxBlocks)
+	}
+	return blocks, nil
+}
+
+func parseCertificates(data []byte) (certs []*x509.Certificate, err error) {
+	blocks, err := decodeBlocks(data, Certificate)
+	for _, der := range blocks {
+		cert, err := x509.ParseCertificate(der)
+		if err != nil {
+			return nil, fmt.Errorf("expected a certificate in PEM or DER format: %w", err)
+		}
+		certs = append(certs, cert)
+	}
+	return certs, err
+}
+
+// ReadCertificates returns the certificates of a PEM or DER file. There is at least one.
+func ReadCertificates(name string) ([]*x509.Certificate, error) {
+	data, _, err := readFile(name)
+	if err != nil {
+		return nil, err
+	}
+	certs, err := parseCertificates(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return certs, nil
+}
+
+// WritePublic writes a certificate or a request. It replaces only a file of the same kind, so that a slip cannot destroy a key.
+func WritePublic(name, kind string, der []byte, binary bool) error {
+	old, _, err := readFile(name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if len(old) > 0 && !holdsOnly(old, kind) {
+		return fmt.Errorf("%s exists and is not just a %s; remove it first", name, strings.ToLower(kind))
+	}
+	if !binary {
+		der = pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+	}
+	return writeFile(name, der, 0o644, nil)
+}
+
+func holdsOnly(data []byte, kind string) bool {
+	blocks, err := decodeBlocks(data, kind)
+	if err != nil || strings.Count(textfile.Normalize(data), "-----BEGIN") > 1 {
+		return false
+	}
+	if kind == Request {
+		_, err = x509.ParseCertificateRequest(blocks[0])
+	} else {
+		_, err = x509.ParseCertificate(blocks[0])
+	}
+	return err == nil
+}
