@@ -39,6 +39,7 @@ type Request struct {
 	hidden       []*qmgr.Object // what DISPLAY left out for lack of authority
 	nameWarnings []attr.Message // found before the command runs, so that later commands do not affect them
 	warnings     []string       // for the reply of a successful command
+	effects      []attr.Message // warnings of what it does to other objects, for its reply and the log
 }
 
 // Command returns the parsed command.
@@ -77,7 +78,7 @@ func (x *Request) RaiseRefresh(class objdef.Class, d *objdef.Def) {
 	x.m.Events().Refreshed(*x.eventSource(), class, d)
 }
 
-// Success returns the command's own success message, with its security warnings.
+// Success returns the command's own success message, with its warnings.
 func (x *Request) Success(inserts ...string) *attr.Reply {
 	id := ""
 	if x.c.Spec != nil {
@@ -90,6 +91,10 @@ func (x *Request) Success(inserts ...string) *attr.Reply {
 	for _, text := range x.warnings {
 		x.m.Log().Warn().Str(obs.FieldAMQ, MsgSecurityWarning).Msg(text)
 		reply.Msgs = append(reply.Msgs, attr.Message{ID: MsgSecurityWarning, Inserts: []string{text}})
+	}
+	for _, effect := range x.effects {
+		x.m.Log().Warn().Str(obs.FieldAMQ, effect.ID).Msg(effect.Text())
+		reply.Msgs = append(reply.Msgs, effect)
 	}
 	return reply
 }

@@ -78,7 +78,7 @@ func rulesOf(k attr.Kind) []rule {
 	}
 	switch k {
 	case "TOPIC":
-		return []rule{ruleGroup, ruleTopic}
+		return []rule{ruleGroup, ruleTopic, warnOfBlock}
 	case "SUB":
 		return []rule{ruleSub}
 	case "CFSTRUCT":
