@@ -79,6 +79,7 @@ no-java:
 test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount disks and change users (needs root)
 	BIN='$(abspath $(BIN))' e2e/ownership
 	BIN='$(abspath $(BIN))' e2e/access
+	BIN='$(abspath $(BIN))' e2e/scripts/run
 	BIN='$(abspath $(BIN))' e2e/idle-sockets
 	BIN='$(abspath $(BIN))' e2e/full-volume
 	cd libmqm/test && MQM_PREBUILT='$(abspath $(BIN))/mqitest-mqm' '$(abspath $(BIN))/mqitest' -test.v -test.run 'TestOrdinaryUser|TestPrivileged'

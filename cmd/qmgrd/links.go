@@ -63,6 +63,5 @@ func linkPrefix(e *cli.Env, prefix string) error {
 	if err := os.Symlink("../bin", samples); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	quoted := "'" + strings.ReplaceAll(prefix, "'", `'\''`) + "'"
-	return os.WriteFile(script, []byte(strings.Replace(setmqenv, "/opt/mqm", quoted, 1)), 0o644)
+	return os.WriteFile(script, []byte(strings.Replace(setmqenv, "/opt/mqm", cli.ShellQuote(prefix), 1)), 0o644)
 }

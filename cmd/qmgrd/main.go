@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	_ "time/tzdata" // the container image has no zone files
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
@@ -19,8 +20,12 @@ func main() { os.Exit(run(context.Background(), os.Args, os.Stdin, os.Stdout, os
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	e := &cli.Env{Ctx: ctx, Stdin: stdin, Stdout: stdout, Stderr: stderr, Programs: programs}
 	defer e.Flush()
+	name := filepath.Base(args[0])
+	if slices.Contains(gskitNames, name) {
+		name = "runmqakm"
+	}
 	for _, program := range programs {
-		if program.Name == filepath.Base(args[0]) {
+		if program.Name == name {
 			return program.Main(e, args[1:])
 		}
 	}

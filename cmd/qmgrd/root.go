@@ -10,6 +10,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/configure"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/diagnose"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/keys"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/messaging"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/restore"
 	"github.com/qmgrd/qmgrd/internal/daemon"
@@ -19,12 +20,14 @@ import (
 var programs = []*cli.Program{
 	control.Crtmqm, control.Strmqm, control.Endmqm, control.Dspmq, control.Dltmqm, control.Dspmqver, control.Runmqserver,
 	control.Amqsstop, control.Chkmqready, control.Chkmqhealthy, control.Chkmqstarted, control.Strmqcsv, control.Dspmqcsv,
-	control.Endmqcsv,
+	control.Endmqcsv, control.Dspmqinf, control.Addmqinf, control.Rmvmqinf, control.Dspmqinst, control.Setmqinst, control.Crtmqdir,
+	control.Amqicdir,
 	configure.Dmpmqcfg, configure.Setmqaut, configure.Dspmqaut, configure.Runmqchl, configure.Runmqlsr, configure.Endmqlsr,
+	configure.Dmpmqaut, configure.Amqoamd, keys.Runmqakm, keys.Runmqckm,
 	messaging.Dmpmqmsg, messaging.Amqsput, messaging.Amqsget, messaging.Amqsbcg, messaging.Amqsputc, messaging.Amqsgetc,
 	messaging.Amqsbcgc, messaging.Amqsevt, messaging.Amqsmon, messaging.Amqspub, messaging.Amqssub, messaging.Runmqtmc,
 	messaging.Runmqtrm, messaging.Runmqdlq,
-	diagnose.Dspmqrte, diagnose.Mqrc,
+	diagnose.Dspmqrte, diagnose.Mqrc, diagnose.Amqmfsck,
 	restore.Dspmqtrn, restore.Rsvmqtrn,
 }
 
@@ -87,7 +90,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 		restore.StandaloneCommand(e),
 		restore.MarkRestoredCommand(e),
 	)
-	c.AddCommand(linksCommand(e), control.VersionCommand(e))
+	c.AddCommand(linksCommand(e), setupMQMCommand(e), control.VersionCommand(e))
 	addCompletion(c)
 	return c
 }

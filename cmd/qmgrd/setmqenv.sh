@@ -29,8 +29,10 @@ _qmgrd_setmqenv() {
 	if [ -n "$_qmgrd_remove" ]; then
 		PATH=$_qmgrd_rest
 		unset MQ_INSTALLATION_PATH
+		[ ! -e /etc/qmgrd/mqm-layout ] || unset MQ_DATA_PATH MQ_INSTALLATION_NAME
 	else
 		export PATH="$_qmgrd_home/bin${_qmgrd_rest:+:$_qmgrd_rest}" MQ_INSTALLATION_PATH="$_qmgrd_home"
+		[ ! -e /etc/qmgrd/mqm-layout ] || export MQ_DATA_PATH=/var/mqm MQ_INSTALLATION_NAME=Installation1
 	fi
 	_qmgrd_without "${LD_LIBRARY_PATH-}" "$_qmgrd_home/lib64"
 	case $_qmgrd_remove$_qmgrd_libraries in

@@ -138,6 +138,9 @@ func (s *session) open() error {
 		return err
 	}
 	s.dir = paths.Locate(s.dir, s.qmgr)
+	if err := paths.CheckLink(s.dir, s.qmgr); err != nil {
+		return err
+	}
 	s.door = newDoor(paths.Socket(s.dir, s.qmgr), s.qmgr)
 	return s.useGateway()
 }

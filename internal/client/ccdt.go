@@ -155,7 +155,7 @@ func ParseCCDT(data []byte) (*CCDT, error) {
 		Channel []ccdtChannel `json:"channel"`
 	}
 	if err := json.Unmarshal(data, &file); err != nil {
-		return nil, fmt.Errorf("expected a channel definition table in JSON: %w", err)
+		return nil, fmt.Errorf("expected a channel definition table in JSON: %w", withLine(data, err))
 	}
 	if file.Channel == nil {
 		return nil, errors.New(`a channel definition table requires an array "channel"`)
@@ -328,4 +328,19 @@ func (c *Channel) tls(base *tls.Config) (*tls.Config, error) {
 		}
 	}
 	return t, nil
+}
+
+// withLine adds the line number to an error of encoding/json.
+func withLine(data []byte, err error) error {
+	var offset int64
+	switch cause := err.(type) {
+	case *json.SyntaxError:
+		offset = cause.Offset
+	case *json.UnmarshalTypeError:
+		offset = cause.Offset
+	default:
+		return err
+	}
+	before := data[:min(max(offset-1, 0), int64(len(data)))]
+	return fmt.Errorf("%w (line %d)", err, 1+bytes.Count(before, []byte("\n")))
 }

@@ -31,7 +31,7 @@ func Places(env func(string) string) ([]mq.Options, error) {
 	}
 	t, err := mq.ReadCCDT(name)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", variable, err)
+		return nil, TableError{fmt.Errorf("%s: %w", variable, err)}
 	}
 	o := mq.Options{CCDT: t}
 	if keys := env(client.KeysVariable); keys != "" {
@@ -41,6 +41,11 @@ func Places(env func(string) string) ([]mq.Options, error) {
 	}
 	return []mq.Options{o}, nil
 }
+
+// TableError is a channel definition table that cannot be read.
+type TableError struct{ error }
+
+func (e TableError) Unwrap() error { return e.error }
 
 // KeysVariable names the key repository for definitions with TLS.
 const KeysVariable = client.KeysVariable

@@ -50,7 +50,10 @@ func Find(getenv func(string) string, name string) (socket string, err error) {
 		if paths.ValidName(qm) != nil {
 			continue
 		}
-		switch _, cause := os.Stat(paths.Dir(dir, qm)); {
+		if err := paths.CheckLink(dir, qm); err != nil {
+			return "", mqi.Wrap("MQCONN", name, mqi.MQRC_Q_MGR_NOT_AVAILABLE, err)
+		}
+		switch _, cause := os.Lstat(paths.Dir(dir, qm)); {
 		case cause == nil:
 			return paths.Socket(dir, qm), nil
 		case !errors.Is(cause, fs.ErrNotExist):

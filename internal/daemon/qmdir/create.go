@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +35,7 @@ import (
 // CreateOptions of Create.
 type CreateOptions struct {
 	DataDir, Name string
+	Parent        string // crtmqm -md: the absolute directory in which to create the queue manager's own, if not DataDir
 	DeadQ         string // -u
 	DefXmitQ      string // -d
 	Port          int    // -p: a listener that starts with the manager, 0 for none
@@ -74,17 +74,30 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	if err := usable(o.DataDir); err != nil {
 		return 0, err
 	}
-	dir := paths.Dir(o.DataDir, o.Name)
-	if _, err := os.Lstat(dir); err == nil {
-		return 0, fmt.Errorf("%w: %s in %s", ErrExists, o.Name, o.DataDir)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return 0, err
-	}
-	if err := os.MkdirAll(o.DataDir, dataDirMode); err != nil {
+	if err := requireUnused(o.DataDir, o.Name); err != nil {
 		return 0, err
 	}
 	sweep(o.DataDir)
-	tmp, err := os.MkdirTemp(o.DataDir, createPrefix)
+	if o.Parent == "" || sameFile(o.Parent, o.DataDir) {
+		return createIn(ctx, o.DataDir, o)
+	}
+	if err := checkParent(o.Parent); err != nil {
+		return 0, fmt.Errorf("-md %s: %w", o.Parent, err)
+	}
+	target := paths.Dir(o.Parent, o.Name)
+	if exists(target) {
+		return 0, adopt(o.DataDir, o.Name, target)
+	}
+	objects, err = createIn(ctx, o.Parent, o)
+	if err != nil {
+		return 0, err
+	}
+	return objects, link(o.DataDir, o.Name, target)
+}
+
+// createIn creates the queue manager's directory in parent.
+func createIn(ctx context.Context, parent string, o CreateOptions) (objects int, err error) {
+	tmp, err := os.MkdirTemp(parent, createPrefix)
 	if err != nil {
 		return 0, err
 	}
@@ -101,6 +114,9 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	if objects, err = fill(ctx, tmp, o); err != nil {
 		return 0, err
 	}
+	if err = o.addIBMFiles(tmp); err != nil {
+		return 0, err
+	}
 	spare.Fill(tmp)
 	if o.Instance != "" {
 		if err = nativeha.MarkNew(tmp); err != nil {
@@ -110,13 +126,28 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	if err = o.FS.SyncDir(tmp); err != nil {
 		return 0, err
 	}
-	if err = os.Rename(tmp, dir); err != nil {
+	if err = os.Rename(tmp, paths.Dir(parent, o.Name)); err != nil {
 		if errors.Is(err, syscall.ENOTEMPTY) || errors.Is(err, syscall.EEXIST) {
-			err = fmt.Errorf("%w: %s in %s", ErrExists, o.Name, o.DataDir)
+			err = fmt.Errorf("%w: %s in %s", ErrExists, o.Name, parent)
 		}
 		return 0, err
 	}
-	return objects, o.FS.SyncDir(o.DataDir)
+	return objects, o.FS.SyncDir(parent)
+}
+
+// addIBMFiles adds what -md and IBM's layout need. Other queue managers get no ssl directory, because existing scripts create it.
+func (o CreateOptions) addIBMFiles(dir string) error {
+	var errs []error
+	if o.Parent != "" {
+		errs = append(errs, os.WriteFile(filepath.Join(dir, ownDirMark(o.Name)), nil, 0o640))
+	}
+	if o.Parent != "" || paths.InMQMLayout(o.DataDir) {
+		errs = append(errs, os.Mkdir(filepath.Join(dir, "ssl"), 0o750))
+	}
+	if paths.InMQMLayout(o.DataDir) {
+		errs = append(errs, showToMQMGroup(dir))
+	}
+	return errors.Join(errs...)
 }
 
 // usable makes the data directory, or says that it is the trouble and how to choose another.
@@ -224,6 +255,9 @@ func (o CreateOptions) writeIni(dir string) error {
 		return err
 	}
 	text := fmt.Sprintf(config.Initial, o.Name) + iniStanza("AutoConfig", auto) + iniStanza("Variables", o.Variables)
+	if paths.InMQMLayout(o.DataDir) {
+		text += iniStanza("AdminSocket", []string{"Group=" + paths.MQMUser})
+	}
 	if o.Instance != "" {
 		text += iniStanza(nativeha.LocalStanza, []string{"Name=" + o.Instance})
 	}

@@ -95,6 +95,9 @@ func Find(dataDir, qm string) (string, error) {
 	if err := paths.ValidName(qm); err != nil {
 		return "", fmt.Errorf("%w: %v", ErrBadName, err)
 	}
+	if err := paths.CheckLink(dataDir, qm); err != nil {
+		return "", err
+	}
 	dir := paths.Dir(dataDir, qm)
 	_, err := os.Stat(filepath.Join(dir, config.FileName))
 	switch {
@@ -146,6 +149,9 @@ func Delete(dataDir, qm string) error {
 	socket := paths.LocalSocket(dataDir, qm) // a process that was killed leaves it beside the directory
 	if info, err := os.Lstat(socket); err == nil && info.Mode().Type() == os.ModeSocket {
 		_ = os.Remove(socket) // it is harmless if it stays
+	}
+	if paths.DataPath(dataDir, qm) != "" {
+		return deleteLinked(dataDir, qm)
 	}
 	// Under another name first: a removal that is cut short leaves no half manager.
 	gone := filepath.Join(dataDir, fmt.Sprintf("%s%s-%d", deletePrefix, paths.Folder(qm), os.Getpid()))

@@ -16,6 +16,9 @@ import (
 // BecomeOwner makes a process of root continue as the owner of a queue manager's directory or, if there is none yet, of the
 // data directory. Otherwise it would leave files that the owner cannot use. It returns the new user's name, or "" for no change.
 func BecomeOwner(dataDir, qm string) (string, error) {
+	if paths.InMQMLayout(dataDir) {
+		return becomeMQM(qm)
+	}
 	if os.Geteuid() != 0 {
 		return "", nil
 	}
@@ -23,7 +26,11 @@ func BecomeOwner(dataDir, qm string) (string, error) {
 	info, err := os.Lstat(dir)
 	exists := err == nil && qm != ""
 	if exists && info.Mode()&fs.ModeSymlink != 0 {
-		if info, err = followOwnLink(dir, info); err != nil {
+		if err := paths.CheckLink(dataDir, qm); err != nil {
+			return "", err
+		}
+		_, info, err = paths.FollowOwnLinks(dir)
+		if err != nil {
 			return "", err
 		}
 	}
@@ -44,6 +51,11 @@ func BecomeOwner(dataDir, qm string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "qm.ini")); exists && err == nil && owner != 0 { // a mistyped name may be any directory
 		returnTo(owner, dir, ".")
 	}
+	return become(uid, gid, shared, dataDir)
+}
+
+// become gives up root for good. gid applies if the user has no account, and shared are groups in addition to the user's own.
+func become(uid, gid int, shared []int, dataDir string) (string, error) {
 	name, groups := strconv.Itoa(uid), []int{}
 	if account, err := user.LookupId(name); err == nil {
 		name, groups = account.Username, groupsOf(account)
@@ -64,29 +76,20 @@ func ReturnToOwner(dataDir, qm string) error {
 	if err != nil || os.Geteuid() != 0 {
 		return err
 	}
+	if paths.InMQMLayout(dataDir) {
+		uid, _, err := MQMAccount()
+		returnTo(uid, dir, ".")
+		return err
+	}
 	info, err := os.Lstat(dir)
 	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
-		info, err = followOwnLink(dir, info)
+		_, info, err = paths.FollowOwnLinks(dir)
 	}
 	if err == nil {
 		owner, _ := paths.Owner(info)
 		returnTo(owner, dir, ".")
 	}
 	return err
-}
-
-// followOwnLink describes the target of a link. A user's link to somebody else's directory is refused, because that user
-// would choose whom root acts as.
-func followOwnLink(name string, link fs.FileInfo) (fs.FileInfo, error) {
-	target, err := os.Stat(name)
-	if err != nil {
-		return nil, err
-	}
-	linkUID, _ := paths.Owner(link)
-	if uid, _ := paths.Owner(target); linkUID != 0 && linkUID != uid {
-		return nil, fmt.Errorf("the link %s belongs to uid %d and its target to uid %d; if it is correct, run chown -h root on it", name, linkUID, uid)
-	}
-	return target, nil
 }
 
 func groupsOf(account *user.User) (groups []int) {
@@ -157,7 +160,8 @@ func SetMode(dir string, mode fs.FileMode, container bool) error {
 	if !container {
 		return nil
 	}
-	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+	// The slash makes the walk follow a link to the directory.
+	return filepath.WalkDir(dir+"/", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() {
 			if info, err := entry.Info(); err == nil && info.Mode()&0o010 == 0 {
 				_ = os.Chmod(path, info.Mode()|0o010) // fails for a directory of another user

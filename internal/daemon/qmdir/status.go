@@ -102,7 +102,7 @@ func Statuses(ctx context.Context, dataDir string) ([]api.Status, error) {
 		if errors.Is(err, ErrNoSuch) {
 			continue // deleted since
 		}
-		if errors.Is(err, fs.ErrPermission) {
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, paths.ErrUnavailable) {
 			out = append(out, api.Status{Name: n, Status: lifecycle.StatusNotAvailable, Listeners: []api.Listener{},
 				Warnings: []string{err.Error()}})
 			continue

@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
@@ -16,7 +18,7 @@ import (
 // service.env of the data directory, then that of the queue manager.
 func (h *Host) environment() (map[string]string, error) {
 	env := map[string]string{"QMGRD_DATA": filepath.Dir(h.dir)}
-	for _, dir := range []string{filepath.Dir(h.dir), h.dir} {
+	for _, dir := range slices.Compact([]string{h.dataPath(), filepath.Dir(h.dir), h.dir}) {
 		err := config.ReadSettings(filepath.Join(dir, "service.env"), nil, func(line textfile.INILine) error {
 			if line.Kind != textfile.INISetting {
 				return errors.New("NAME=value is expected")
@@ -36,7 +38,7 @@ var qmgrsBelowDataPath = regexp.MustCompile(`\+MQ_DATA_PATH\+/*qmgrs/`)
 // replaceInserts replaces the inserts that the core does not know. Unknown ones stay as they are.
 func (h *Host) replaceInserts(text, service string, env map[string]string) string {
 	// IBM MQ keeps queue managers in qmgrs below the data path. A directory of that name that the site has created still applies.
-	if _, err := os.Stat(filepath.Join(filepath.Dir(h.dir), "qmgrs", filepath.Base(h.dir))); err != nil {
+	if _, err := os.Stat(filepath.Join(h.dataPath(), "qmgrs", filepath.Base(h.dir))); err != nil {
 		text = qmgrsBelowDataPath.ReplaceAllLiteralString(text, "+MQ_DATA_PATH+/")
 	}
 	return attr.ReplaceInserts(text, func(word string) (string, bool) {
@@ -44,7 +46,7 @@ func (h *Host) replaceInserts(text, service string, env map[string]string) strin
 		case word == "MQ_SERVICE_NAME":
 			return service, true
 		case word == "MQ_DATA_PATH":
-			return filepath.Dir(h.dir), true
+			return h.dataPath(), true
 		case word == "MQ_INSTALL_PATH" && h.InstallPath != nil:
 			return h.InstallPath() + "/", true
 		}
@@ -52,3 +54,6 @@ func (h *Host) replaceInserts(text, service string, env map[string]string) strin
 		return value, ok
 	})
 }
+
+// dataPath is +MQ_DATA_PATH+, which also has the service.env of all queue managers.
+func (h *Host) dataPath() string { return paths.Prefix(filepath.Dir(h.dir)) }

@@ -56,3 +56,6 @@ func ArgsOf(use string) cobra.PositionalArgs {
 		return nil
 	}
 }
+
+// ShellQuote makes one word of a text for a shell script.
+func ShellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -23,6 +23,9 @@ func Connect(data, qm string) (*api.Client, error) {
 		return nil, fmt.Errorf("%w: %v", qmdir.ErrBadName, err)
 	}
 	data = paths.Locate(data, qm)
+	if err := paths.CheckLink(data, qm); err != nil {
+		return nil, err
+	}
 	if _, err := os.Stat(filepath.Join(paths.Dir(data, qm), "qm.ini")); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s in %s", qmdir.ErrNoSuch, qm, data)
 	} else if err != nil && !errors.Is(err, fs.ErrPermission) {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"sort"
 	"syscall"
+
+	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // Links creates a link for each MQ program. It replaces only what is a link to a qmgrd: a real crtmqm stays.
@@ -64,15 +66,14 @@ func isRegular(name string) bool {
 }
 
 // InstallPath returns a directory whose bin holds the MQ names: the prefix of this program if qmgrd links was run there,
-// else .install in the data directory, where the links are created on demand.
+// else .install in the data directory, where the links are created on demand. In IBM's layout it is /opt/mqm.
 func (e *Env) InstallPath(dataDir string) string {
+	if paths.InMQMLayout(dataDir) {
+		return paths.MQMInstallation
+	}
 	self, _ := os.Executable() // without it, neither place is verified below
 	prefix, private := filepath.Dir(filepath.Dir(self)), filepath.Join(dataDir, ".install")
-	linked := func(dir string) bool {
-		target, err := filepath.EvalSymlinks(filepath.Join(dir, "bin", "amqsstop"))
-		return err == nil && target == self
-	}
-	if linked(prefix) {
+	if IsInstalledIn(prefix) {
 		return prefix
 	}
 	// Only the owner creates it: a directory made by root could not be updated by the queue manager.
@@ -80,8 +81,15 @@ func (e *Env) InstallPath(dataDir string) string {
 	if syscall.Stat(dataDir, &st) == nil && (os.Getuid() != 0 || st.Uid == 0) {
 		_ = (&Env{Stdout: io.Discard, Programs: e.Programs}).Links(filepath.Join(private, "bin")) // checked next
 	}
-	if linked(private) {
+	if IsInstalledIn(private) {
 		return private
 	}
 	return prefix
+}
+
+// IsInstalledIn reports whether the bin directory of prefix has the links to this program.
+func IsInstalledIn(prefix string) bool {
+	self, _ := os.Executable()
+	target, err := filepath.EvalSymlinks(filepath.Join(prefix, "bin", "amqsstop"))
+	return err == nil && target == self
 }

@@ -103,6 +103,18 @@ func (prog *Program) flagOf(arg string) (joined *Flag) {
 	return joined
 }
 
+// splitLetters returns -x and -f for -xf, or nil unless each letter is a flag without a value.
+func (prog *Program) splitLetters(arg string) (flags []string) {
+	for _, letter := range arg[1:] {
+		f := prog.flagOf("-" + string(letter))
+		if f == nil || f.HasValue {
+			return nil
+		}
+		flags = append(flags, f.Name)
+	}
+	return flags
+}
+
 // Parse reads a command line in MQ's style: flags have one dash and one or more letters, and may stand anywhere.
 // It warns of those that have no effect. A Quiet flag discards the standard output of e.
 func (prog *Program) Parse(e *Env, args []string) (*Parsed, error) {
@@ -120,6 +132,10 @@ func (prog *Program) Parse(e *Env, args []string) (*Parsed, error) {
 			continue
 		}
 		f := prog.flagOf(arg)
+		if letters := prog.splitLetters(arg); f == nil && letters != nil {
+			args = slices.Concat(args[:i+1], letters, args[i+1:])
+			continue
+		}
 		if f == nil {
 			return nil, fmt.Errorf("flag %s is not valid for %s", arg, prog.Name)
 		}

@@ -39,6 +39,10 @@ func autError(code int, err error) error {
 	return &cli.ExitError{Code: code, Err: err, ShowUsage: true}
 }
 
+func badObjectType(p *cli.Parsed) error {
+	return autError(148, fmt.Errorf("-t %q is not an object type: use queue, qmgr, topic, channel …", p.Flags["-t"]))
+}
+
 // autCodes are their codes for a queue manager that cannot be reached.
 var autCodes = map[error]int{qmdir.ErrNotRunning: 40, qmdir.ErrNoSuch: 72, qmdir.ErrBadName: 72}
 
@@ -83,7 +87,7 @@ func authArgs(p *cli.Parsed, dir locator) (*authTarget, error) {
 		if p.Flags["-t"] == "" {
 			return nil, autError(147, errors.New("the object type (-t) is missing"))
 		}
-		return nil, autError(148, fmt.Errorf("-t %q is not an object type: use queue, qmgr, topic, channel …", p.Flags["-t"]))
+		return nil, badObjectType(p)
 	}
 	t := &authTarget{profile: p.Flags["-n"], objType: objType, words: p.Words, remove: p.Has("-remove")}
 	if t.profile == "" && objType != "QMGR" {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/web/api"
 )
@@ -107,8 +108,11 @@ var Runmqlsr = &cli.Program{
 The running queue manager listens until this program ends. For a listener that starts
 with the queue manager, use DEFINE LISTENER with CONTROL(QMGR).
 
+After qmgrd setup-mqm, this program also waits for a stopped queue manager, and opens
+the port after each start until endmqlsr ends it.
+
 Options:
-  -t tcp      the transport; required
+  -t tcp      the transport; required (optional after qmgrd setup-mqm)
   -p PORT     the port (default 1414)
   -i ADDRESS  listen on this address only
   -b BACKLOG  the most connections that wait to be accepted
@@ -128,19 +132,35 @@ func runmqlsr(e *cli.Env, p *cli.Parsed) error {
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 			return cli.UsageError(fmt.Errorf("-p %s: give a port from 1 to 65535", port))
 		}
-		if !strings.EqualFold(p.Flags["-t"], "tcp") {
-			return cli.UsageError(errors.New("-t tcp is required; there is no other transport"))
-		}
-		addr := net.JoinHostPort(p.Flags["-i"], port)
-		listening, err := cl.Listen(ctx, addr, p.Flags["-b"])
+		lasting, err := listenersLast(e, cl.QM)
 		if err != nil {
 			return err
 		}
-		defer listening.Close()
-		fmt.Fprintf(e.Stdout, "queue manager %s is listening on %s\n", cl.QM, addr)
-		_, _ = io.Copy(io.Discard, listening) // however the response ends, the listener has ended
-		return nil
+		if !strings.EqualFold(p.Flags["-t"], "tcp") && (p.Has("-t") || !lasting) {
+			return cli.UsageError(errors.New("-t tcp is required; there is no other transport"))
+		}
+		addr := net.JoinHostPort(p.Flags["-i"], port)
+		if lasting {
+			return keepListening(ctx, e, cl, addr, p.Flags["-b"])
+		}
+		err = listenOnce(ctx, e, cl, addr, p.Flags["-b"])
+		if err == nil && ctx.Err() == nil {
+			fmt.Fprintf(e.Stderr, "runmqlsr: %s no longer listens on %s; a LISTENER with CONTROL(QMGR) would open it at every start\n", cl.QM, addr)
+		}
+		return err
 	})
+}
+
+// listenOnce makes the running queue manager listen, and returns when it no longer does.
+func listenOnce(ctx context.Context, e *cli.Env, cl *api.Client, addr, backlog string) error {
+	listening, err := cl.Listen(ctx, addr, backlog)
+	if err != nil {
+		return err
+	}
+	defer listening.Close()
+	fmt.Fprintf(e.Stdout, "queue manager %s is listening on %s\n", cl.QM, addr)
+	_, _ = io.Copy(io.Discard, listening) // however the response ends, the listener has ended
+	return nil
 }
 
 // Endmqlsr is the MQ program endmqlsr.
@@ -164,7 +184,17 @@ Examples:
 func endmqlsr(e *cli.Env, p *cli.Parsed) error {
 	return e.WithManager(p, func(ctx context.Context, cl *api.Client) error {
 		ended, err := cl.EndListeners(ctx)
+		stopped := errors.Is(err, qmdir.ErrNotRunning)
+		if err != nil && !stopped {
+			return err
+		}
+		programs, err := endLastingListeners(ctx, e, cl.QM)
 		if err != nil {
+			return err
+		}
+		ended = max(ended, programs) // a running queue manager has counted them
+		if stopped && ended == 0 {
+			_, err = fmt.Fprintf(e.Stdout, "queue manager %s is not running, and has no listeners to end\n", cl.QM)
 			return err
 		}
 		_, err = fmt.Fprintf(e.Stdout, "listeners of queue manager %s ended: %d\n", cl.QM, ended)

@@ -207,6 +207,9 @@ func runmqserver(e *cli.Env, p *cli.Parsed) error {
 	if err != nil {
 		return err
 	}
+	if paths.InMQMLayout(dir) {
+		return qmdir.CreateDataDir(dir)
+	}
 	if err := os.MkdirAll(dir, 0o770); err != nil {
 		return err
 	}

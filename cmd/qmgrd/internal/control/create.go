@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -47,7 +48,7 @@ func create(e *cli.Env, o qmdir.CreateOptions) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(e.Stdout, "queue manager %s created in %s\n", o.Name, o.DataDir)
+	fmt.Fprintf(e.Stdout, "queue manager %s created in %s\n", o.Name, cmp.Or(o.Parent, o.DataDir))
 	fmt.Fprintf(e.Stdout, "default objects of %s: %d created. 0 replaced. 0 failed.\n", o.Name, n)
 	if o.Instance != "" {
 		fmt.Fprintf(e.Stdout, "before you start it, add a NativeHAInstance stanza for each of the three instances to %s\n",
@@ -65,14 +66,14 @@ var crtCodes = map[error]int{qmdir.ErrExists: 8, qmdir.ErrBadName: 72, qmdir.Err
 var Crtmqm = &cli.Program{
 	Name: "crtmqm",
 	Usage: "crtmqm [-q] [-u DEADQ] [-d XMITQ] [-p PORT] [-c TEXT] [-h HANDLES] [-x MESSAGES] [-t MILLISECONDS]\n" +
-		"       [-ic MQSC] [-ii INI] [-iv NAME=VALUE]... [-lr INSTANCE] [-z] QM",
+		"       [-ic MQSC] [-ii INI] [-iv NAME=VALUE]... [-lr INSTANCE] [-md DIR] [-z] QM",
 	Flags: []cli.Flag{
 		{Name: "-u", HasValue: true}, {Name: "-d", HasValue: true}, {Name: "-p", HasValue: true}, {Name: "-c", HasValue: true},
 		{Name: "-x", HasValue: true}, {Name: "-h", HasValue: true}, {Name: "-q"}, {Name: "-z", Quiet: true},
 		{Name: "-lc", Ignored: true}, {Name: "-ll", Ignored: true}, {Name: "-lla", Ignored: true}, {Name: "-lln", Ignored: true},
 		{Name: "-lf", HasValue: true, Ignored: true}, {Name: "-lp", HasValue: true, Ignored: true},
 		{Name: "-ls", HasValue: true, Ignored: true}, {Name: "-ld", HasValue: true, Ignored: true},
-		{Name: "-md", HasValue: true, Ignored: true}, {Name: "-g", HasValue: true, Ignored: true}, {Name: "-t", HasValue: true},
+		{Name: "-md", HasValue: true}, {Name: "-g", HasValue: true, Ignored: true}, {Name: "-t", HasValue: true},
 		{Name: "-oa", HasValue: true, Ignored: true}, {Name: "-sa", Ignored: true}, {Name: "-sax", Ignored: true},
 		{Name: "-si", Ignored: true}, {Name: "-ss", Ignored: true}, {Name: "-ic", HasValue: true}, {Name: "-ii", HasValue: true},
 		{Name: "-iv", HasValue: true, Repeats: true}, {Name: "-sx", Refused: noRDQM}, {Name: "-sxs", Refused: noRDQM},
@@ -97,9 +98,11 @@ Options:
   -ii INI          override qm.ini with this file or directory at every start
   -iv NAME=VALUE   set the value of +NAME+ in those scripts; may be repeated
   -lr INSTANCE     create this instance of a replicated queue manager (Native HA)
+  -md DIR          keep its data and log in DIR/QM; DIR must exist. If it already has
+                   this queue manager, that one is used unchanged
   -z               print only errors
 
-IBM's options for logs, directories and Windows services are ignored with a warning.
+IBM's other options for logs, directories and Windows services are ignored with a warning.
 
 Exit codes:
   8   the queue manager already exists
@@ -135,10 +138,23 @@ func crtmqm(e *cli.Env, p *cli.Parsed) error {
 			}
 		}
 	}
-	if err := create(e, o); err != nil {
-		return cli.Coded(err, crtCodes)
+	if p.Has("-md") {
+		o.Parent, err = filepath.Abs(p.Flags["-md"])
+		if err != nil || p.Flags["-md"] == "" {
+			return cli.UsageError(cmp.Or(err, errors.New("flag -md needs a directory")))
+		}
 	}
-	fmt.Fprintf(e.Stdout, "IBM MQ queue manager '%s' created.\n", o.Name)
+	switch err := create(e, o); {
+	case errors.Is(err, qmdir.ErrAdopted):
+		fmt.Fprintf(e.Stderr, "crtmqm: %s already has queue manager %s; %v, and the options for a new one are ignored\n", o.Parent, o.Name, err)
+	case err != nil:
+		return cli.Coded(err, crtCodes)
+	default:
+		fmt.Fprintf(e.Stdout, "IBM MQ queue manager '%s' created.\n", o.Name)
+	}
+	if p.Has("-ld") && !p.Has("-z") {
+		fmt.Fprintf(e.Stderr, "crtmqm: the log is with the data in %s, not in %s\n", dataPath(dir, o.Name), p.Flags["-ld"])
+	}
 	if p.Has("-q") {
 		return cli.Coded(paths.SetDefault(dir, o.Name), nil)
 	}

@@ -3,6 +3,7 @@ package control
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -37,8 +38,29 @@ func remove(e *cli.Env, dir, qm string, force bool) error {
 			return cli.WithCode(cli.ExitRefused, err)
 		}
 	}
+	target := paths.DataPath(dir, qm)
+	if err := removeFromList(e, dir, qm, qmdir.Delete); err != nil {
+		return err
+	}
+	if _, err := os.Stat(target); err == nil {
+		fmt.Fprintf(e.Stderr, "warning: only the link to %s was deleted, because crtmqm -md did not create that directory for %s\n", target, qm)
+	}
+	fmt.Fprintf(e.Stdout, "queue manager %s deleted\n", qm)
+	if notMember == nil {
+		fmt.Fprintf(e.Stdout, "group %s still lists it; if the group has other members, run qmgrd group evict %s\n", member.Group, qm)
+	}
+	return nil
+}
+
+// removeFromList deletes or forgets a queue manager, and deals with what still refers to it.
+func removeFromList(e *cli.Env, dir, qm string, remove func(dir, qm string) error) error {
 	unit, _ := systemd.Find(e.Ctx, dir, qm) // only for advice
-	if err := qmdir.Delete(dir, qm); err != nil {
+	if paths.InMQMLayout(dir) {
+		if err := e.ActAsOwner(dir, qm); err != nil {
+			return err
+		}
+	}
+	if err := remove(dir, qm); err != nil {
 		return err
 	}
 	if unit != nil && unit.HasFlag("--create") {
@@ -47,13 +69,7 @@ func remove(e *cli.Env, dir, qm string, force bool) error {
 		fmt.Fprintf(e.Stderr, "warning: %s still has a systemd unit; run %s\n", qm, unit.Command("sudo systemctl disable --now"))
 	}
 	if def, err := paths.Default(dir); err == nil && def == qm {
-		if err := paths.SetDefault(dir, ""); err != nil {
-			return err
-		}
-	}
-	fmt.Fprintf(e.Stdout, "queue manager %s deleted\n", qm)
-	if notMember == nil {
-		fmt.Fprintf(e.Stdout, "group %s still lists it; if the group has other members, run qmgrd group evict %s\n", member.Group, qm)
+		return paths.SetDefault(dir, "")
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -64,9 +65,13 @@ func printStatuses(e *cli.Env, list []api.Status) {
 			fmt.Fprint(e.Stdout, nativeHAFields(st.NativeHA, func(word string) string { return word }))
 		}
 		fmt.Fprintln(e.Stdout)
-		for _, w := range st.Warnings {
-			fmt.Fprintf(e.Stderr, "%s: %s\n", st.Name, w)
-		}
+		printStatusWarnings(e, st)
+	}
+}
+
+func printStatusWarnings(e *cli.Env, st api.Status) {
+	for _, w := range st.Warnings {
+		fmt.Fprintf(e.Stderr, "%s: %s\n", st.Name, w)
 	}
 }
 
@@ -147,6 +152,9 @@ func dspmq(e *cli.Env, p *cli.Parsed) error {
 	for _, st := range list {
 		if p.Has("-a") && st.PID == 0 && len(st.Instances) == 0 {
 			continue
+		}
+		if st.Status == lifecycle.StatusNotAvailable && paths.DataPath(dir, st.Name) != "" {
+			printStatusWarnings(e, st)
 		}
 		permitted := "Not permitted"
 		if len(st.Instances) > 0 {

@@ -40,7 +40,7 @@ func versionRows(e *cli.Env) []versionRow {
 		{8, "BuildType", "Production"}, {16, "Platform", "qmgrd for " + runtime.GOOS + " (" + runtime.GOARCH + ")"},
 		{32, "Mode", strconv.Itoa(strconv.IntSize) + "-bit"}, {64, "O/S", runtime.GOOS},
 		{512, "InstName", paths.InstallationName}, {256, "InstDesc", ""}, {2048, "Primary", "Yes"},
-		{128, "InstPath", e.InstallPath(dir)}, {4096, "DataPath", dir}, {1024, "MaxCmdLevel", commandLevel()},
+		{128, "InstPath", e.InstallPath(dir)}, {4096, "DataPath", paths.Prefix(dir)}, {1024, "MaxCmdLevel", commandLevel()},
 		{8192, "LicenseType", "Apache-2.0"}}
 }
 

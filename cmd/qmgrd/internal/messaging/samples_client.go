@@ -14,6 +14,7 @@ import (
 
 	"github.com/chzyer/readline"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
 	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -36,6 +37,9 @@ func clientSample(e *cli.Env, name string, args []string, mode mq.OpenMode,
 		}
 	}
 	conn, err := connectClient(e.Ctx, o)
+	if errors.As(err, new(clientenv.TableError)) {
+		return reasonCode("MQCONN", mqi.MQRC_CCDT_URL_ERROR, err)
+	}
 	if err != nil {
 		return clientSampleError(err, reasonCode("MQCONN", mqi.MQRC_Q_MGR_NAME_ERROR, err))
 	}

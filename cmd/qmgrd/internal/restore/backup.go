@@ -1,12 +1,15 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -15,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -69,9 +73,30 @@ func openBackup(ctx context.Context, dir, qm string, acceptLoss bool) (io.ReadCl
 	}
 	archive, err := cl.Backup(ctx, acceptLoss)
 	if errors.Is(err, qmdir.ErrNotRunning) {
-		return pipeFrom(ctx, func(w io.Writer) error { return qmdir.BackupStopped(ctx, w, dir, qm, acceptLoss) }), nil
+		return pipeFrom(ctx, func(w io.Writer) error { return backupStopped(ctx, w, dir, qm, acceptLoss) }), nil
 	}
 	return archive, err
+}
+
+// backupStopped reads the files as mqm if root runs it in IBM's layout, because a backup follows the links that mqm has made.
+// That takes another process: this one may need root to write the archive.
+func backupStopped(ctx context.Context, w io.Writer, dir, qm string, acceptLoss bool) error {
+	if os.Geteuid() != 0 || !paths.InMQMLayout(dir) {
+		return qmdir.BackupStopped(ctx, w, dir, qm, acceptLoss)
+	}
+	uid, gid, noAccount := qmdir.MQMAccount()
+	self, err := os.Executable()
+	if err := cmp.Or(noAccount, err, qmdir.ReturnToOwner(dir, qm)); err != nil {
+		return err
+	}
+	var said strings.Builder
+	child := exec.CommandContext(ctx, self, "backup", qm, "--data", dir, "-o", "-", fmt.Sprint("--accept-loss=", acceptLoss))
+	child.Stdout, child.Stderr = w, &said
+	child.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+	if err := child.Run(); err != nil {
+		return fmt.Errorf("as user mqm: %s", cmp.Or(strings.TrimSpace(said.String()), err.Error()))
+	}
+	return nil
 }
 
 // pipeFrom returns what write produces. Reads fail as soon as ctx ends, even if write is blocked.

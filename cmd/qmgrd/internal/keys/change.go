@@ -1,0 +1,140 @@
+package keys
+
+// The forms that write files.
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/qmgrd/qmgrd/cmd/internal/keydb"
+	"github.com/qmgrd/qmgrd/internal/auth"
+)
+
+func createDatabase(c *call) error {
+	secret, err := c.password(c.Flags["-db"], "-")
+	if err != nil {
+		return err
+	}
+	return keydb.Create(c.Flags["-db"], secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
+}
+
+func stashPassword(c *call) error {
+	db, err := c.open(c.Flags["-db"])
+	if err != nil {
+		return err
+	}
+	return db.Stash()
+}
+
+func createCertificate(c *call) error {
+	entry, err := c.newKey()
+	if err != nil {
+		return err
+	}
+	return c.update(func(db *keydb.DB) error {
+		if err := db.Add(entry); err != nil || c.Flags["-default_cert"] != "yes" {
+			return err
+		}
+		return db.SetDefault(entry.Label)
+	})
+}
+
+func createRequest(c *call) error {
+	file, err := c.either("-file", "-target")
+	if err != nil {
+		return err
+	}
+	entry, err := c.newKey()
+	if err != nil {
+		return err
+	}
+	entry.Role = auth.RoleRequest
+	request, err := keydb.RequestFor(entry)
+	if err != nil {
+		return err
+	}
+	return c.update(func(db *keydb.DB) error {
+		if err := db.Add(entry); err != nil {
+			return err
+		}
+		return keydb.WritePublic(file, keydb.Request, request, false)
+	})
+}
+
+func receive(c *call) error {
+	certs, err := keydb.ReadCertificates(c.Flags["-file"])
+	if err != nil {
+		return err
+	}
+	return c.update(func(db *keydb.DB) error {
+		label, err := db.Receive(certs)
+		if err != nil || c.Flags["-default_cert"] != "yes" {
+			return err
+		}
+		return db.SetDefault(label)
+	})
+}
+
+func add(c *call) error {
+	certs, err := keydb.ReadCertificates(c.Flags["-file"])
+	if err != nil {
+		return err
+	}
+	return c.update(c.adding(func(db *keydb.DB) error { return db.Trust(c.Flags["-label"], certs) }))
+}
+
+// adding makes a change say so if it finds nothing to add.
+func (c *call) adding(change func(*keydb.DB) error) func(*keydb.DB) error {
+	return func(db *keydb.DB) error {
+		before := len(db.Entries)
+		err := change(db)
+		if err == nil && len(db.Entries) == before {
+			fmt.Fprintln(c.Stdout, "there are no new certificates to add")
+		}
+		return err
+	}
+}
+
+func extract(c *call) error {
+	entry, err := c.labelled()
+	if err != nil {
+		return err
+	}
+	return keydb.WritePublic(c.Flags["-target"], keydb.Certificate, entry.Cert.Raw, c.Flags["-format"] == "binary")
+}
+
+// transfer is -import and -export. It creates a target that does not exist.
+func transfer(c *call) error {
+	source, err := c.either("-file", "-db")
+	if err != nil {
+		return err
+	}
+	from, err := c.open(source)
+	if err != nil {
+		return err
+	}
+	target := c.Flags["-target"]
+	secret, err := c.password(target, "-target_")
+	if err != nil {
+		return err
+	}
+	change := c.adding(func(db *keydb.DB) error { return db.Import(from, c.Flags["-label"], c.Flags["-new_label"]) })
+	if _, err := os.Stat(target); errors.Is(err, fs.ErrNotExist) {
+		return keydb.Create(target, secret, false, change)
+	}
+	return keydb.Update(target, secret, change)
+}
+
+func rename(c *call) error {
+	return c.update(func(db *keydb.DB) error { return db.Rename(c.Flags["-label"], c.Flags["-new_label"]) })
+}
+
+func setDefault(c *call) error {
+	return c.update(func(db *keydb.DB) error { return db.SetDefault(c.Flags["-label"]) })
+}
+
+func remove(c *call) error {
+	return c.update(func(db *keydb.DB) error { return db.Delete(c.Flags["-label"], c.object == "-certreq") })
+}
