@@ -27,7 +27,8 @@ func (t *Tree) WouldBlock(topic string) (subs []*Sub) {
 // reaches reports whether a wildcard filter matches a topic or any topic below it.
 func (f *Filter) reaches(topic string) bool {
 	if f.scheme == SchemeChar {
-		return f.Match(topic) || canBeginWith([]rune(topic+"/"), len(f.glob), func(i int) (levelKind, rune) { return f.glob[i].kind, f.glob[i].r })
+		token := func(i int) (levelKind, rune) { return f.glob[i].kind, f.glob[i].r }
+		return f.Match(topic) || canBeginWith([]rune(topic+"/"), len(f.glob), token)
 	}
 	return canBeginWith(strings.Split(topic, "/"), len(f.kind), func(i int) (levelKind, string) { return f.kind[i], f.level[i] })
 }

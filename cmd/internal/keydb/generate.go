@@ -38,7 +38,8 @@ type Spec struct {
 }
 
 func (s Spec) newKey() (crypto.Signer, error) {
-	curveBits, isEC := map[x509.SignatureAlgorithm]int{x509.ECDSAWithSHA256: 256, x509.ECDSAWithSHA384: 384, x509.ECDSAWithSHA512: 521}[s.Algorithm]
+	defaultBits := map[x509.SignatureAlgorithm]int{x509.ECDSAWithSHA256: 256, x509.ECDSAWithSHA384: 384, x509.ECDSAWithSHA512: 521}
+	curveBits, isEC := defaultBits[s.Algorithm]
 	if isEC {
 		curves := map[int]elliptic.Curve{256: elliptic.P256(), 384: elliptic.P384(), 512: elliptic.P521(), 521: elliptic.P521()}
 		curve := curves[cmp.Or(s.Bits, curveBits)]

@@ -78,7 +78,8 @@ func TestIBMDatabaseIsReadButNeverChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	nothing := func(*DB) error { return nil }
-	if Update(name, "secret", nothing) == nil || Create(name, "secret", false, nothing) == nil || WritePublic(name, Certificate, nil, true) == nil {
+	if Update(name, "secret", nothing) == nil || Create(name, "secret", false, nothing) == nil ||
+		WritePublic(name, Certificate, nil, true) == nil {
 		t.Error("a change was accepted")
 	}
 	db, err := Open(name, "secret")

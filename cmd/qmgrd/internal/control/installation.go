@@ -99,7 +99,7 @@ func setmqinst(e *cli.Env, p *cli.Parsed) error {
 	if len(p.Flags) == 0 {
 		return cli.UsageError(errors.New("specify -i"))
 	}
-	fmt.Fprintf(e.Stdout, "%s (%s) is the only installation, and is always the primary one; nothing was changed\n", paths.InstallationName, path)
+	fmt.Fprintf(e.Stdout, "%s (%s) is always the primary installation; nothing was changed\n", paths.InstallationName, path)
 	return nil
 }
 

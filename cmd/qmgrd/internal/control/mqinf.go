@@ -131,7 +131,8 @@ func addmqinf(e *cli.Env, p *cli.Parsed) error {
 		values[name] = value
 	}
 	qm := values["name"]
-	target := filepath.Clean(cmp.Or(values["datapath"], filepath.Join(values["prefix"], "qmgrs", cmp.Or(values["directory"], paths.Folder(qm)))))
+	belowPrefix := filepath.Join(values["prefix"], "qmgrs", cmp.Or(values["directory"], paths.Folder(qm)))
+	target := filepath.Clean(cmp.Or(values["datapath"], belowPrefix))
 	if qm == "" || !filepath.IsAbs(target) {
 		return cli.UsageError(errors.New("specify Name, and DataPath or Prefix as an absolute path"))
 	}

@@ -29,7 +29,10 @@ func EncodeStash(password string) []byte {
 // DecodeStash returns the password in a stash file.
 func DecodeStash(data []byte) (string, error) {
 	words := strings.Fields(textfile.Normalize(data))
-	if len(words) == 0 || words[0] != stashHeading {
+	if len(words) == 0 {
+		return "", errors.New("stash files (.sth) must not be empty: write it again with runmqakm -keydb -stashpw")
+	}
+	if words[0] != stashHeading {
 		return "", ErrForeignStash
 	}
 	password, err := base64.StdEncoding.DecodeString(strings.Join(words[1:], ""))
