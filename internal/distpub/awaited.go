@@ -30,7 +30,11 @@ const (
 
 // partners lists the queue managers to which there is a route by name.
 func (e *Engine) partners() (names []string) {
+	decorated := map[string]bool{} // transmission queues such as TO.B, which is for queue manager B
 	for _, d := range e.m.Definitions("*", qmgr.ClassQueue) {
+		if d.Kind == "QREMOTE" && decorates(d.Get("XMITQ"), d.Get("RQMNAME")) {
+			decorated[d.Get("XMITQ")] = true
+		}
 		switch {
 		case strings.HasPrefix(d.Name, "SYSTEM."):
 		case d.Kind == "QLOCAL" && d.Get("USAGE") == "XMITQ" && objdef.Blank(d.Get("CLCHNAME")):
@@ -49,7 +53,13 @@ func (e *Engine) partners() (names []string) {
 	if group := e.m.Group(); group != nil && e.m.QmgrDef().Get("IGQ") == "ENABLED" {
 		names = append(names, group.Peers()...)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return name == e.m.Name() })
+	return slices.DeleteFunc(names, func(name string) bool { return name == e.m.Name() || decorated[name] })
+}
+
+// decorates reports whether a queue's name is that of a queue manager with qualifiers before or after it.
+func decorates(queue, manager string) bool {
+	qualified := func(name string) string { return "." + strings.ReplaceAll(name, "_", ".") + "." }
+	return len(queue) > len(manager) && strings.Contains(qualified(queue), qualified(manager))
 }
 
 // inquire asks each partner once. A parent or child answers by announcing its relation, and any other with a bare receipt.

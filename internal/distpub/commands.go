@@ -50,7 +50,10 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 		return command.Conflict(mqi.MQRCCF_PUBSUB_INHIBITED, e.m.Name(), "relations can change only with PSMODE(ENABLED) and a usable "+stateQueue)
 	}
 	awaited := e.recovery.awaits(name)
-	if !(awaited && typ == "CHILD") && !slices.ContainsFunc(e.status(), func(r hierarchy.Relation) bool { return r.Type == typ && r.Name == name }) {
+	shown := func(r hierarchy.Relation) bool { return r.Type == typ && r.Name == name }
+	ended := func(f hierarchy.Former) bool { return f.Name == name && f.Parent == (typ == "PARENT") && !f.Gone }
+	former := !e.relations.state.Related(name) && slices.ContainsFunc(e.relations.state.Former, ended)
+	if found := awaited && typ == "CHILD" || former || slices.ContainsFunc(e.status(), shown); !found {
 		return command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, name)
 	}
 	if awaited {

@@ -232,11 +232,14 @@ func (e *Engine) send(ctx context.Context, out []outgoing) error {
 			if o.message.Update != nil {
 				o.message.Update.Epoch = e.relations.state.Epoch
 			}
-			expiry := int32(mqi.MQEI_UNLIMITED)
+			expiry, report := int32(mqi.MQEI_UNLIMITED), int32(mqi.MQRO_NONE)
 			if o.expires {
 				expiry = reminderLifetime
 			}
-			if err := putExpiring(ctx, c, controlQueue, o.to, o.message.Encode(), expiry); err != nil {
+			if m := o.message.Relation; m != nil && m.Kind == hierarchy.Unknown {
+				expiry, report = reminderLifetime, mqi.MQRO_DISCARD_MSG // the name may be no queue manager's, which must not stop a channel
+			}
+			if err := putWith(ctx, c, controlQueue, o.to, o.message.Encode(), expiry, report); err != nil {
 				return fmt.Errorf("the transmission queue to %s is unavailable: %w", o.to, err)
 			}
 		}

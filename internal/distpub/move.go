@@ -40,9 +40,8 @@ func (e *Engine) maintainMove(ctx context.Context) error {
 	if m.relation != state.Parent.Since {
 		m.relation, m.accepted = state.Parent.Since, now
 	}
-	newReady := e.links[next].reported && !e.isDown(next.QMgr)
 	due, probes := e.node().Move(state, hierarchy.Progress{Subscribes: e.subscribes, Waited: now.Sub(m.accepted),
-		OldDown: e.isDown(state.Old.Name) && !e.isDown(next.QMgr), NewReady: newReady})
+		OldDown: e.isDown(state.Old.Name), NewDown: e.isDown(next.QMgr)})
 	e.setProbes(probes)
 	if due == nil {
 		return nil

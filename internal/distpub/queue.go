@@ -44,13 +44,13 @@ func (e *Engine) disconnect(ctx context.Context) {
 
 // put puts a message under syncpoint. Requests are nonpersistent, because the snapshots after a restart replace them.
 func put(ctx context.Context, c *qmgr.Conn, queue, manager string, body []byte) error {
-	return putExpiring(ctx, c, queue, manager, body, mqi.MQEI_UNLIMITED)
+	return putWith(ctx, c, queue, manager, body, mqi.MQEI_UNLIMITED, mqi.MQRO_NONE)
 }
 
-func putExpiring(ctx context.Context, c *qmgr.Conn, queue, manager string, body []byte, expiry int32) error {
+func putWith(ctx context.Context, c *qmgr.Conn, queue, manager string, body []byte, expiry, report int32) error {
 	od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
 	od.ObjectName, od.ObjectQMgrName = queue, manager
-	md.Priority, md.Persistence, md.Expiry = 0, mqi.MQPER_PERSISTENT, expiry
+	md.Priority, md.Persistence, md.Expiry, md.Report = 0, mqi.MQPER_PERSISTENT, expiry, report
 	if queue == requestQueue {
 		md.Persistence = mqi.MQPER_NOT_PERSISTENT
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -62,13 +63,19 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 	}
 	_ = e.loadState(ctx) // maintainRelations repeats and reports a failure
 	next := stored.Restored(e.relations.state.Epoch, e.m.Clock().Now())
-	if e.configuredParent() != "" || len(e.relations.state.Neighbors()) > 0 || e.directory != nil && len(e.directory.Topics()) > 0 {
+	if e.configuredParent() != "" || len(e.relations.state.Neighbors()) > 0 || e.sharesTopics() {
 		next = next.Begin(stored.Self)
 	}
 	if err := e.storeRecovery(ctx, next); err != nil {
 		return err
 	}
 	return backup.UnmarkRestored(e.dir)
+}
+
+// sharesTopics reports whether a cluster with other members has a topic.
+func (e *Engine) sharesTopics() bool {
+	shared := func(t directory.Topic) bool { return len(e.directory.Members(t.Cluster)) > 0 }
+	return e.directory != nil && slices.ContainsFunc(e.directory.Topics(), shared)
 }
 
 // checkAddressee starts a recovery if a message was meant for an earlier incarnation. The caller holds the turn.
@@ -113,6 +120,9 @@ func (e *Engine) enterPhase(next proxysub.Recovery) {
 		e.updateView()
 		close(r.hold.ended)
 		e.schedule()
+	case next.Backlog && r.hold == nil: // after a restart
+		*r = recovery{Recovery: next, hold: &hold{ended: make(chan struct{})}, drainBy: e.m.Clock().Now().Add(maxHold)}
+		close(r.hold.ended)
 	default:
 		r.Recovery = next
 	}
@@ -126,6 +136,11 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 	}
 	defer e.updateView()
 	if r.Phase != proxysub.Holding && r.hold != nil && (e.drained() || now.After(r.drainBy)) {
+		next := r.Recovery
+		next.Backlog = false
+		if err := e.storeRecovery(ctx, next); err != nil {
+			return err
+		}
 		r.hold, r.expired = nil, false
 		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
 	}

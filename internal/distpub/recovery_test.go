@@ -161,3 +161,23 @@ func TestResetEndsTheWaitForAPartner(t *testing.T) {
 		converse(parent, child)
 	})
 }
+
+func TestRecoveryNeedsNoTransmissionQueuesNamedAfterPartners(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		parent, child := pair(t)
+		bank := start(t, "BANK")
+		bank.MQSC("ALTER QMGR DEADQ(' ')\nDEFINE QLOCAL(IN)\nDEFINE CHANNEL(PAY) CHLTYPE(RCVR)")
+		parent.MQSC(`DEFINE QLOCAL(OUT) USAGE(XMITQ) TRIGGER INITQ(SYSTEM.CHANNEL.INITQ)
+DEFINE CHANNEL(PAY) CHLTYPE(SDR) XMITQ(OUT) CONNAME('%s')
+DEFINE QREMOTE(PAY) RNAME(IN) RQMNAME(BANK) XMITQ(OUT)
+DEFINE QLOCAL(TO.SHOP) USAGE(XMITQ)
+DEFINE QREMOTE(ORDERS) RNAME(IN) RQMNAME(SHOP) XMITQ(TO.SHOP)`, bank.ConnName())
+		prepare(parent)()()
+		testnet.ResetChannels(parent.Node, child.Node)
+		parent.WaitLog("AMQ5830W")
+		parent.publish("N/1", "held")
+		parent.waitFinding("awaits OUT;")
+		parent.Put("PAY", "not held up")
+		bank.expect("IN", "not held up")
+	})
+}

@@ -54,7 +54,7 @@ func (r routing) routeFor(p *qmgr.RemotePublication) qmgr.ForwardFunc {
 	case v.Cleared:
 		return r.routeClear
 	case p.Replay() && v.Origin == r.e.m.Name(): // its origin had lost it, and with it the copies that were still to be sent
-		return r.e.Route
+		return routing{e: r.e}.route
 	}
 	return r.route
 }

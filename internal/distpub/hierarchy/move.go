@@ -68,7 +68,7 @@ func (s State) OtherParent(name string) string {
 type Progress struct {
 	Subscribes func(parent, topic string) bool // whether a parent has that proxy subscription here
 	OldDown    bool                            // the old parent cannot be reached
-	NewReady   bool                            // the new parent has sent its subscriptions, and still answers
+	NewDown    bool
 	Waited     time.Duration
 }
 
@@ -98,9 +98,10 @@ func (n Node) Move(s State, p Progress) (due *Switch, probes map[string]string) 
 	switch {
 	case confirmed:
 		return &Switch{}, nil
+	case p.NewDown:
 	case p.OldDown:
 		return &Switch{old + " cannot be reached"}, nil
-	case p.NewReady && p.Waited >= MaxMove:
+	case p.Waited >= MaxMove:
 		return &Switch{fmt.Sprintf("the route between them has not answered for %v", MaxMove)}, nil
 	}
 	return nil, probes

@@ -31,6 +31,7 @@ type Recovery struct {
 	Predecessors []Incarnation   `json:"predecessors,omitempty"` // for which a recovery has been started
 	Remembers    hierarchy.Epoch `json:"remembers,omitempty"`    // later relations may have been forgotten
 	Phase        Phase           `json:"phase,omitempty"`
+	Backlog      bool            `json:"backlog,omitempty"`   // held publications may still be on their queue
 	Dismissed    []string        `json:"dismissed,omitempty"` // by RESET QMGR
 }
 
@@ -51,7 +52,7 @@ func (r Recovery) IsNews(to Incarnation) bool {
 // Begin starts to recover what a predecessor knew.
 func (r Recovery) Begin(predecessor Incarnation) Recovery {
 	r.Predecessors = append(slices.Clone(r.Predecessors[max(0, len(r.Predecessors)-maxPredecessors):]), predecessor)
-	r.Phase = Holding
+	r.Phase, r.Backlog = Holding, true
 	return r
 }
 

@@ -13,7 +13,6 @@ import (
 
 // eachTrio runs a test with A, B and C, once for each list of those that begin at an earlier release.
 func eachTrio(t *testing.T, lists []string, test func(t *testing.T, a, b, c *node)) {
-	testtier.Long(t)
 	t.Parallel()
 	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
 		for _, old := range lists {
@@ -60,6 +59,7 @@ func siblings(a, b, c *node) {
 }
 
 func TestNetworkChangesLoseNothingBelowEarlierParents(t *testing.T) {
+	testtier.Long(t)
 	eachTrio(t, []string{"A", "B", "AB"}, func(t *testing.T, a, b, c *node) {
 		siblings(a, b, c)
 		var want []string
@@ -87,6 +87,7 @@ func TestNetworkChangesLoseNothingBelowEarlierParents(t *testing.T) {
 
 // An earlier child has left A, and B has not accepted it. A publication is in transit in each direction.
 func TestNetworkChangesSurviveAnUpgradeInTheMiddle(t *testing.T) {
+	testtier.Long(t)
 	const publications, control = "ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(%s)", "ALTER QLOCAL(SYSTEM.INTER.QMGR.CONTROL) GET(%s)"
 	eachTrio(t, []string{"ABC"}, func(t *testing.T, a, b, c *node) {
 		siblings(a, b, c)
@@ -110,6 +111,7 @@ func TestNetworkChangesSurviveAnUpgradeInTheMiddle(t *testing.T) {
 }
 
 func TestNetworkChangesBelowAnEarlierTopicHost(t *testing.T) {
+	testtier.Long(t)
 	const channel = "DEFINE CHANNEL(TO.%s) CHLTYPE(%s) CLUSTER(C) CONNAME('%s') SHORTTMR(1) SHORTRTY(999)"
 	eachTrio(t, []string{"A", "B", "C"}, func(t *testing.T, a, b, c *node) {
 		a.MQSC("ALTER QMGR REPOS(C)\n"+channel, a.Name, "CLUSRCVR", a.ConnName())
@@ -129,6 +131,7 @@ func TestNetworkChangesBelowAnEarlierTopicHost(t *testing.T) {
 
 // The same steps must work with and without earlier releases. The log has their times.
 func TestNetworkChangesThatWorkedBefore(t *testing.T) {
+	testtier.Long(t)
 	eachTrio(t, []string{"ABC", "C", "none"}, func(t *testing.T, a, b, c *node) {
 		timed := func(what string, step func()) {
 			began := time.Now()

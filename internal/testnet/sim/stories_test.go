@@ -18,7 +18,9 @@ var (
 	parentAndChild = network(nodeShape{}, nodeShape{})
 	twoChildren    = network(nodeShape{}, nodeShape{}, nodeShape{})
 	newcomer       = network(nodeShape{}, nodeShape{}, nodeShape{late: true})
-	repositories   = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true})
+	skewedMembers  = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true, skew: 2 * time.Minute},
+		nodeShape{member: true}, nodeShape{skew: time.Minute})
+	repositories = network(nodeShape{member: true, topicHost: true}, nodeShape{member: true})
 )
 
 // put sends one message, and gives it time to arrive.
@@ -95,6 +97,13 @@ var stories = []struct {
 		b.put(burst{kind: published, persistent: true})
 		defer w.cut(w.nodes[2], a)()
 		time.Sleep(2 * time.Minute)
+	}},
+	{"move with slow and fast clocks", skewedMembers, func(w *world, _, _ *node) {
+		w.operate(step{operation: move, node: 3})
+		for i := range 60 {
+			check(w.send(burst{kind: published, from: i % len(w.nodes), count: 1, persistent: true}))
+			time.Sleep(10 * time.Millisecond)
+		}
 	}},
 	{"typo-loses", parentAndChild, func(_ *world, a, b *node) {
 		b.undergo(mistypeParent, time.Minute)
