@@ -70,6 +70,9 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if d.Publication.Held && d.From == e.m.Name() {
 		return e.forwardHeld(d, publication)
 	}
+	if e.view.Load().inGap(d.Sender(), d.Publication.RouteEpoch()) {
+		publication.TreatAsReplay()
+	}
 	r := routing{e: e, from: d.Sender(), in: *d.Publication, published: hierarchy.Epoch(publication.PutMillis())}
 	r.in.Path, r.replay = append(r.in.Path, d.From), publication.Replay()
 	admitted, err := e.admit(ctx, d, &r)

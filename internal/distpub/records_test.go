@@ -235,3 +235,28 @@ func TestGlobalClear(t *testing.T) {
 		}
 	})
 }
+
+// B has children, so it gives its parent D no epoch from before D's own departure.
+func TestRetainedPublicationsCrossAnEpochWithoutAParent(t *testing.T) {
+	simulate(t, tree, 0, func(w *simulation) {
+		a, b, c, d := w.sites["A"], w.sites["B"], w.sites["C"], w.sites["D"]
+		setParent := func(s *site, name string) {
+			s.mqsc("ALTER QMGR PARENT('" + name + "')")
+			w.settle()
+		}
+		b.subscribe("S", "N/#")
+		d.subscribe("S", "N/#")
+		setParent(b, " ")
+		setParent(d, " ")
+		setParent(d, "A")
+		up := w.intercept("C", "B", func() { c.retain("N/up", "up", persistently) })
+		down := w.intercept("A", "D", func() { a.retain("N/down", "down", persistently) })
+		w.stopped[[2]string{"A", "D"}] = true
+		setParent(d, " ")
+		setParent(b, "D")
+		w.transit = append(up, down...)
+		w.settle()
+		w.allRetain("N/up", "up", "B", "D")
+		w.allRetain("N/down", "down", "B", "D")
+	})
+}

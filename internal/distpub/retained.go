@@ -69,6 +69,25 @@ func (r routing) routeClear(topic string, _ []pubsub.Peer) (owed []qmgr.Forward)
 	return owed
 }
 
+// inGap reports whether a peer is the parent, and no parent owns an epoch. Its retained publications then cross as replays.
+func (v *view) inGap(peer pubsub.Peer, epoch hierarchy.Epoch) bool {
+	return peer.Cluster == "" && !v.state.Carries(peer.QMgr, epoch) && v.state.Owner(epoch) == ""
+}
+
+// oweWithheld adds a replay for each interested neighbor that cannot take the publication because of its epoch.
+func (r *routing) oweWithheld(interested []pubsub.Peer) {
+	epoch := r.in.RouteEpoch()
+	for _, peer := range interested {
+		since, related := r.v.neighbors[peer.QMgr]
+		if r.dry || !related || peer.Cluster != "" || peer == r.from {
+			continue
+		}
+		if r.v.inGap(peer, epoch) || max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level {
+			r.copies = append(r.copies, qmgr.Forward{Peer: peer})
+		}
+	}
+}
+
 // replayLosses sends the records of the publications that have not survived the last stop. Their copies may have been lost too.
 func (e *Engine) replayLosses() {
 	if first := e.m.Subscriptions().Retained().FirstLost(); first > 0 {

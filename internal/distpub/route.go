@@ -47,6 +47,7 @@ func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	}
 	r.throughCluster(topic, interested)
 	r.throughHierarchy(interested)
+	r.oweWithheld(interested)
 	return r.copies
 }
 

@@ -65,6 +65,9 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 		return 0, 0
 	}
 	list := p.forwards(p.proxies)
+	if p.opts&mqi.MQPMO_RETAIN == 0 {
+		list = slices.DeleteFunc(list, func(f Forward) bool { return f.Header == nil })
+	}
 	for _, f := range list {
 		if f.Header == nil || p.retained && (p.arrival == nil || !p.arrival.notRetained) {
 			p.owed = append(p.owed, f.Peer) // a replay goes on as the transmission queue has space

@@ -47,6 +47,13 @@ func (r *RemotePublication) PutNanos() int64 { return r.head.PutNanos }
 // Replay reports whether it was sent from the retained publications.
 func (r *RemotePublication) Replay() bool { return r.flags&forwardReplay != 0 }
 
+// TreatAsReplay makes a retained publication a replay. It has no effect on others.
+func (r *RemotePublication) TreatAsReplay() {
+	if r.flags&forwardRetain != 0 {
+		r.flags |= forwardReplay
+	}
+}
+
 // Version returns the version of a retained publication. It is zero if there is none.
 func (r *RemotePublication) Version() record.Version { return *cmp.Or(r.version, &record.Version{}) }
 
