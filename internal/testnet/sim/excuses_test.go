@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -98,6 +99,20 @@ var excuses = []excuse{
 	}},
 	{pubsubReference, "forgets a version whose time is in the future", func(v violation) bool {
 		return v.is(wentBack) && v.clearsOfFutureVersions().on(v.node).exist() || v.is(outdated, notCleared) && v.clearsOfFutureVersions().exist()
+	}},
+	{pubsubReference, "gets the clear when it subscribes, or with a refresh", func(v violation) bool {
+		missed := func(d *disturbance) bool {
+			changes := slices.Concat(absences, []string{leaveHierarchy, refreshCluster, toggleHost, restore, recreate})
+			return v.w.between(d.period, d.period, changes).exist() || v.w.between(d.period, v.period, []string{join}).exist()
+		}
+		return v.is(notCleared) && v.message.kind == unwatched && v.message.globalClears(v.period).where(missed).exist()
+	}},
+	{pubsubReference, "If a copy expires on its way", func(v violation) bool {
+		if !v.is(outdated) || !v.message.expires {
+			return false
+		}
+		causes := append(v.inTransit(fillDisk), v.clears()...)
+		return causes.begunBy(v.message.ended.Add(lifetime + time.Second)).unrepairedAt(v.message.sent).exist()
 	}},
 	{pubsubReference, "the clocks decide whether the clear removes it", func(v violation) bool {
 		return v.is(notRetained, notCleared, outdated, wentBack) && v.closeToGlobalClear()

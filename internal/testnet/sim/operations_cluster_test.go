@@ -8,6 +8,7 @@ import (
 const (
 	leaveCluster    = "leave the cluster"
 	removeMember    = "remove a member"
+	refreshCluster  = "refresh the cluster"
 	suspend         = "suspend a member"
 	switchXmitQueue = "switch the transmission queues"
 	addReceiver     = "add a cluster-receiver"
@@ -20,7 +21,7 @@ func isMember(n *node) bool { return n.member }
 func isLaterMember(n *node) bool { return n.member && !isFirst(n) }
 
 var clusterOperations = []operation{
-	{name: "refresh the cluster", applies: isMember, run: func(a action) {
+	{name: refreshCluster, applies: isMember, run: func(a action) {
 		a.once("REFRESH CLUSTER(C)" + pick(a.rand, "", " REPOS(YES)"))
 	}},
 	{name: suspend, applies: isMember, traffic: []traffic{clustered}, run: func(a action) {
