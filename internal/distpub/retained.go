@@ -45,7 +45,8 @@ func (e *Engine) Owe(peer pubsub.Peer, topic string, repair bool) (submitted fun
 func (e *Engine) Reach(topic string) []pubsub.Peer {
 	v := e.view.Load()
 	t, _ := v.topics.Find(topic)
-	return slices.DeleteFunc(slices.Clone(v.peers), func(p pubsub.Peer) bool { return p.Cluster != "" && (t == nil || t.Cluster != p.Cluster) })
+	inOtherCluster := func(p pubsub.Peer) bool { return p.Cluster != "" && (t == nil || t.Cluster != p.Cluster) }
+	return slices.DeleteFunc(slices.Clone(v.peers), inOtherCluster)
 }
 
 // routeFor returns the routing of a received publication.

@@ -36,7 +36,8 @@ func (p *publication) retainedHead() []byte {
 
 // staysLocal reports whether the publication's scope is this queue manager.
 func (p *publication) staysLocal() bool {
-	return p.opts&mqi.MQPMO_SCOPE_QMGR != 0 || p.head.Deliver&retain.LocalScope != 0 || p.m.Topics().Resolve(p.topic, pubsub.PUBSCOPE) == "QMGR"
+	return p.opts&mqi.MQPMO_SCOPE_QMGR != 0 || p.head.Deliver&retain.LocalScope != 0 ||
+		p.m.Topics().Resolve(p.topic, pubsub.PUBSCOPE) == "QMGR"
 }
 
 // forwards returns the copies for other queue managers, given the matching proxy subscriptions.

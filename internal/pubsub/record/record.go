@@ -35,6 +35,8 @@ func (r *Record) Supersedes(held *Record) bool {
 		return r.after(held.Mark)
 	case r.Body && (held.Body || r.Origin == ""), r.follows(held.Mark), held.follows(r.Mark):
 		return r.replaces(&held.Version)
+	case !r.Body && held.Body && held.Origin == "":
+		return r.after(held.Mark)
 	}
 	return r.Body // only clocks could order these two, and a slow clock must not cost the only value
 }
