@@ -170,7 +170,7 @@ func (e *Engine) admitFromHierarchy(d delivery, replay bool) (bool, error) {
 	switch admission := v.state.Admit(from, d.Publication.RouteEpoch(), d.Publication.Down); {
 	case admission == hierarchy.Admitted, v.provisional, replay && current:
 		return true, nil
-	case admission == hierarchy.Redundant, d.Publication.Spare, replay && admission == hierarchy.Superseded:
+	case admission == hierarchy.Redundant, d.Publication.Spare, replay:
 		d.conn.DiscardOnCommit(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: from})
 		return false, nil
 	case admission == hierarchy.Superseded && d.md.Persistence == mqi.MQPER_PERSISTENT:

@@ -91,6 +91,7 @@ func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error 
 	}
 	e.recovery.awaited = e.findAwaited()
 	e.updateView()
+	e.logRecovery(proxysub.Holding)
 	e.schedule()
 	return nil
 }
@@ -204,7 +205,7 @@ func (e *Engine) logRecovery(next proxysub.Phase) {
 		}
 		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s did not report within %v. %s",
 			names, maxHold, effect)
-	case next == proxysub.Holding && !r.hold.logged:
+	case next == proxysub.Holding && !r.hold.logged && names != "":
 		r.hold.logged = true
 		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager was restored or re-created, so publications from and for others "+
 			"wait on %s for up to %v. It awaits the subscriptions of %.500s. %s", qmgr.PublicationQueue, maxHold, names, awaitedRemedy)
