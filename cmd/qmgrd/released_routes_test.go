@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -142,6 +143,9 @@ func everyRoute() []string {
 	return slices.Compact(routes)
 }
 
+// releasedEquivalents gives each path that is newer than the release one that must admit the same callers.
+var releasedEquivalents = map[string]string{api.DeployPath: api.DiffPath}
+
 func TestRoutesAdmitTheReleasedCallers(t *testing.T) {
 	testtier.Long(t)
 	released, current := startHTTPS(t, testnet.Released(t, testnet.SixthRelease)), startHTTPS(t, filepath.Join(binDir, "qmgrd"))
@@ -154,7 +158,7 @@ func TestRoutesAdmitTheReleasedCallers(t *testing.T) {
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
 		for _, caller := range callers {
-			want, got := released.outcome(method, path, caller), current.outcome(method, path, caller)
+			want, got := released.outcome(method, cmp.Or(releasedEquivalents[path], path), caller), current.outcome(method, path, caller)
 			if got != want {
 				t.Errorf("%s as %v: %s, but the release replies %s", route, caller, got, want)
 			}

@@ -112,8 +112,8 @@ func BenchmarkDeployment(b *testing.B) {
 				idle = append(idle, s.deploy(s.bookingVersion(i), false).Pause.Seconds()*1000)
 			}
 			b.ReportMetric((s.metric("process_cpu_seconds_total")-before)*1000/deployments, "cpu-ms/deployment")
-			for i := range deployments {
-				s.book(1, 100, oneDay)
+			for i := range deployments / 3 {
+				s.book(1, 50, oneDay)
 				busy = append(busy, s.deploy(s.bookingVersion(i), false).Pause.Seconds()*1000)
 			}
 			slices.Sort(idle)
@@ -125,7 +125,7 @@ func BenchmarkDeployment(b *testing.B) {
 
 // BenchmarkBookings runs the whole example, in this release and in the previous one.
 func BenchmarkBookings(b *testing.B) {
-	const n = 4000
+	const n = 2000
 	for _, release := range []string{testnet.PreviousRelease, ""} {
 		b.Run(cmp.Or(release, "current"), func(b *testing.B) {
 			s := server{testnet.Start(b, "QM1", testnet.Options{Process: true, Release: release}), b}

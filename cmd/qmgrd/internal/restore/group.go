@@ -30,7 +30,8 @@ func GroupCommand(e *cli.Env) *cobra.Command {
 	leave := &cobra.Command{Use: "leave QM", Short: "take a stopped queue manager out of its group", Args: cobra.ExactArgs(1),
 		Example: cli.Examples("qmgrd group leave QM2"),
 		RunE:    e.InDataDir(func(dir, qm string) error { return leaveGroup(e, dir, qm, force) })}
-	leave.Flags().BoolVar(&force, "force", false, "leave even if aggregations are open, the group is unreachable or shared messages would be lost")
+	leave.Flags().BoolVar(&force, "force", false,
+		"leave even if aggregations are open, the group is unreachable or shared messages would be lost")
 	var via string
 	evict := &cobra.Command{Use: "evict QM", Short: "remove a member that will not come back", Args: cobra.ExactArgs(1),
 		Example: cli.Examples("qmgrd group evict QM3 --via QM1"),
