@@ -187,11 +187,12 @@ func (e *Engine) adopt(ctx context.Context, next hierarchy.State) error {
 	if next.Parent.Retry && !r.state.Parent.Retry {
 		r.retryAt = e.m.Clock().Now().Add(r.retries.next())
 	}
-	switched := r.state.Candidate() != "" && r.state.Candidate() == next.Serving().Name
+	was, parent := r.state.Serving(), next.Serving()
+	takesOver := parent.Active && (!was.Active || was.Name != parent.Name) && r.state.Knows(parent.Name)
 	r.state = next
 	e.updateView()
-	if switched { // its replays have been ignored so far
-		e.repairLinks(e.newRequest(), func(p pubsub.Peer) bool { return p == pubsub.Peer{QMgr: next.Parent.Name} })
+	if takesOver { // it may have proxy subscriptions already, and what it sent for them was not accepted
+		e.repairLinks(e.newRequest(), func(p pubsub.Peer) bool { return p == pubsub.Peer{QMgr: parent.Name} })
 	}
 	e.schedule()
 	return nil
