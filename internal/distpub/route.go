@@ -43,7 +43,7 @@ func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
 	}
 	if r.v.recovery.Phase == proxysub.Overdue && !pubsub.IsAdminTopic(topic) {
-		interested = slices.Concat(interested, r.v.recovery.awaited)
+		interested = append(r.v.silentPeers(), interested...)
 	}
 	r.throughCluster(topic, interested)
 	r.throughHierarchy(interested)
