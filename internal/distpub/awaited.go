@@ -43,6 +43,9 @@ func (e *Engine) partners() (names []string) {
 			names = append(names, d.Name)
 		}
 	}
+	if parent := e.configuredParent(); parent != "" {
+		names = append(names, parent)
+	}
 	for _, cluster := range e.clusters.table.Clusters() {
 		for _, m := range e.directory.Members(cluster) {
 			if m.PubSub != directory.PubSubOff {
@@ -115,8 +118,8 @@ func (e *Engine) findAwaited() (awaited []pubsub.Peer) {
 func (e *Engine) possiblePeers() (peers []pubsub.Peer) {
 	names := slices.AppendSeq(e.partners(), maps.Keys(e.inquiries))
 	names = slices.DeleteFunc(names, func(name string) bool { return e.inquiries[name] == unrelated || e.relations.state.IsGone(name) })
-	if parent := e.configuredParent(); parent != "" && e.relations.state.Parent.Refusal == "" {
-		names = append(names, parent)
+	if p := e.relations.state.Parent; p.Name == e.configuredParent() && p.Since != 0 {
+		names = append(names, p.Name)
 	}
 	for _, name := range names {
 		if peer := (pubsub.Peer{QMgr: name}); e.links[peer] == nil {

@@ -83,7 +83,11 @@ func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error 
 	if !e.recovery.IsNews(m.To) {
 		return nil
 	}
-	if err := e.storeRecovery(ctx, e.recovery.Begin(m.To)); err != nil {
+	next := e.recovery.Begin(m.To)
+	if state := e.relations.state; e.recovery.Phase != proxysub.Holding && state.Serving().Active {
+		next.Remembers = state.Epoch // this parent has delivered publications, so no forgotten one can take over their epochs
+	}
+	if err := e.storeRecovery(ctx, next); err != nil {
 		return err
 	}
 	if m.Cluster == "" {
@@ -215,6 +219,18 @@ func (e *Engine) logRecovery(next proxysub.Phase) {
 // isLinked reports whether there is a link to a peer's queue manager, in the hierarchy or in a cluster.
 func (e *Engine) isLinked(peer pubsub.Peer) bool {
 	return slices.ContainsFunc(e.Peers(), func(p pubsub.Peer) bool { return p.QMgr == peer.QMgr })
+}
+
+// parentToFollow returns PARENT, unless its change must wait until the present parent is known. That wait has the limit of a hold.
+func (e *Engine) parentToFollow() string {
+	present, configured := e.relations.state.Parent.Name, e.configuredParent()
+	if e.recovery.Phase != proxysub.Holding {
+		return configured
+	}
+	if present != configured || e.relations.state.Moving() {
+		e.recovery.hold.first.CompareAndSwap(nil, new(e.m.Clock().Now()))
+	}
+	return present
 }
 
 // checkHold returns errHeld if a publication must stay on its queue.

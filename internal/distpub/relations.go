@@ -68,7 +68,7 @@ func (e *Engine) maintainRelations(ctx context.Context) error {
 		e.stateCheckDue.Store(true)
 		return e.stateFailed(ctx, err)
 	}
-	events := []hierarchy.Event{hierarchy.SetParent(e.configuredParent())}
+	events := []hierarchy.Event{hierarchy.SetParent(e.parentToFollow())}
 	if remind := r.reminderDue(e.m.Clock().Now()); e.announceDue.Swap(false) || remind || !r.enabled {
 		events, r.retries = append(events, hierarchy.Announce{}), 0
 	} else if !e.m.Clock().Now().Before(r.retryAt) {

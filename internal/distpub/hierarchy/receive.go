@@ -31,7 +31,7 @@ func (r Receive) apply(s *step) {
 		if child >= 0 && s.Children[child].Since == m.Since {
 			s.dropChild(child, m.Epoch)
 			s.note("child %s has left", from)
-		} else if s.self.Recovering && m.Epoch > max(s.self.Remembers, unused) { // a forgotten child has moved away meanwhile
+		} else if s.self.Recovering && m.Epoch > unused { // a forgotten child has moved away meanwhile
 			s.Epoch = max(s.Epoch, m.Epoch)
 			s.remember(Former{Name: from, Since: m.Since, Until: m.Epoch})
 		}
@@ -136,7 +136,7 @@ func (s *step) resume(from string, m Message) {
 		s.leave()
 	}
 	s.note("the forgotten relation to parent %s is resumed", from)
-	s.assign(Owner{From: first, Name: from})
+	s.assign(Owner{From: first, Name: from, Confirmed: true})
 	s.Parent, s.Old = Parent{Name: from, Since: m.Since, Active: true}, Parent{}
 	s.onAccept(from, m)
 	s.sendJoin(from)

@@ -188,7 +188,11 @@ func (s *step) leave() {
 		s.end(p, s.newEpoch())
 		s.warn("parent %s is left, so publications no longer travel to or from it", p.Name)
 	case p.Since != 0:
-		s.sendLeave(Former{Name: p.Name, Since: p.Since, Until: unused})
+		f := Former{Name: p.Name, Since: p.Since, Until: unused, Parent: true}
+		if s.self.Recovering { // a late acceptance must not pass for that of a forgotten relation
+			s.remember(f)
+		}
+		s.sendLeave(f)
 	}
 }
 

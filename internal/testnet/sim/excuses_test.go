@@ -65,7 +65,12 @@ var excuses = []excuse{
 		return v.isLostPublication() && v.afterUnconfirmedSwitch()
 	}},
 	{"hierarchies.md", "Until a neighbor has contacted it, its own publications stay local", func(v violation) bool {
-		return v.isLostPublication() && v.publishedBeforeFirstContact()
+		withoutVersion := v.is(wentBack) && v.node == v.message.sender
+		return (v.isLostPublication() || withoutVersion) && v.publishedBeforeFirstContact()
+	}},
+	{"hierarchies.md", "If it joins another first, it misses what waited at the old one", func(v violation) bool {
+		return v.isLostPublication() && v.w.movedBeforeFirstContact(v.message.period).separating(v).exist() ||
+			v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR) && v.w.movedBeforeFirstContact(v.period).on(v.node).exist()
 	}},
 	{pubsubReference, "A forgotten neighbor misses publications until it reports", func(v violation) bool {
 		return v.isLostPublication() && v.missedTheBound()

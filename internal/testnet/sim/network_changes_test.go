@@ -47,3 +47,11 @@ func (v violation) missedTheBound() bool {
 func (v violation) afterUnconfirmedSwitch() bool {
 	return v.w.loggedIn(v.message.period, unconfirmedSwitch).separating(v).begunBy(v.message.ended).exist()
 }
+
+// movedBeforeFirstContact selects the changes of PARENT on re-created queue managers that did not know yet that they were.
+func (w *world) movedBeforeFirstContact(period int) disturbances {
+	return w.between(period, period, []string{move}).where(func(d *disturbance) bool {
+		return w.between(period, period, []string{recreate}).on(d.node).exist() &&
+			!w.loggedIn(period, recoveryBegan).on(d.node).begunBy(d.repaired).exist()
+	})
+}
