@@ -110,7 +110,8 @@ func (e *Engine) noteConfirmedProbes(l *link) {
 func (e *Engine) askingProbes() []pubsub.Pattern {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(e.asking)), func(p pubsub.Pattern) bool { return !e.interest.Needs(unknownMembers, p, "") })
+	fromCluster := func(p pubsub.Pattern) bool { return !e.interest.Needs(unknownMembers, p, "") }
+	return slices.DeleteFunc(slices.Collect(maps.Keys(e.asking)), fromCluster)
 }
 
 // answerProbes makes a root answer each probe that all its peers in clusters have confirmed.

@@ -125,7 +125,8 @@ func (s *step) leaveOld(until Epoch, doubt string) {
 		s.note("the move from parent %s to %s is complete", old.Name, s.Parent.Name)
 		return
 	}
-	s.warn("parent %s is left for %s before the new route is confirmed, because %s. Publications may be missing", old.Name, s.Parent.Name, doubt)
+	s.warn("parent %s is left for %s before the new route is confirmed, because %s. Publications may be missing",
+		old.Name, s.Parent.Name, doubt)
 }
 
 // onOldReply handles a reply of the parent that is being left.

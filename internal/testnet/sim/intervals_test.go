@@ -57,11 +57,17 @@ func (list disturbances) onRoute(v violation) disturbances {
 	return list
 }
 
-// separating keeps those whose subtree has either the sender or the receiver.
+// separating keeps those whose subtree has either the sender or the receiver. One that was moving into or out of the subtree
+// may have been on either side.
 func (list disturbances) separating(v violation) disturbances {
 	return list.where(func(d *disturbance) bool {
-		return slices.Contains(d.subtree, v.message.sender) != slices.Contains(d.subtree, v.node)
+		crosses := func(m *disturbance) bool { return d.divides(m.from, m.to) && m.divides(v.message.sender, v.node) }
+		return d.divides(v.message.sender, v.node) || v.w.between(d.period, d.period, []string{move}).where(crosses).exist()
 	})
+}
+
+func (d *disturbance) divides(a, b *node) bool {
+	return slices.Contains(d.subtree, a) != slices.Contains(d.subtree, b)
 }
 
 func (list disturbances) begunBy(t time.Time) disturbances {

@@ -21,7 +21,10 @@ var hierarchyOperations = []operation{
 		a.node.insist(setParent(a.node.parent.name))
 	}},
 	{name: move, claim: "parent", applies: func(n *node) bool { return len(n.newParents()) > 0 }, run: func(a action) {
-		a.w.locked(func() { a.node.parent = pick(a.rand, a.node.newParents()...) })
+		a.w.locked(func() {
+			a.from, a.to = a.node.parent, pick(a.rand, a.node.newParents()...)
+			a.node.parent = a.to
+		})
 		a.node.insist(setParent(a.node.parent.name))
 	}},
 	{name: mistypeParent, claim: "parent", applies: hasParent, run: func(a action) {

@@ -21,6 +21,7 @@ type disturbance struct {
 	name, claim     string
 	node, other     *node
 	subtree         []*node // node and its descendants
+	from, to        *node   // the parents of a move
 	period          int
 	began, repaired time.Time
 	object          string // the queue or topic, for some operations
