@@ -145,13 +145,6 @@ func (r *recovery) knowsAllFor(peer pubsub.Peer) bool {
 	return !slices.ContainsFunc(r.awaited, func(source pubsub.Peer) bool { return proxysub.Passes(source, peer) })
 }
 
-// silentPeers lists the awaited peers, except children that would not know the sender yet.
-func (v *view) silentPeers() []pubsub.Peer {
-	return slices.DeleteFunc(slices.Clone(v.recovery.awaited), func(p pubsub.Peer) bool {
-		return p.Cluster == "" && slices.ContainsFunc(v.state.Children, func(c hierarchy.Child) bool { return c.Name == p.QMgr && c.Pending })
-	})
-}
-
 func (r *recovery) awaits(name string) bool {
 	return slices.ContainsFunc(r.awaited, func(p pubsub.Peer) bool { return cmp.Or(p.QMgr, p.Cluster) == name })
 }

@@ -43,7 +43,7 @@ func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
 	}
 	if r.v.recovery.Phase == proxysub.Overdue && !pubsub.IsAdminTopic(topic) {
-		interested = append(r.v.silentPeers(), interested...)
+		interested = slices.Concat(interested, r.v.recovery.awaited)
 	}
 	r.throughCluster(topic, interested)
 	r.throughHierarchy(interested)
@@ -85,8 +85,10 @@ func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
 	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f qmgr.Forward) bool { return f.QMgr == to.QMgr }) {
 		p.Path, p.Epoch, p.At = r.in.Path, r.in.Epoch, r.in.At
 		p.Down = to.Cluster == "" && !r.v.provisional && to.QMgr != r.v.state.Owner(p.RouteEpoch())
+		optional := p.Spare
+		p.Spare = p.Spare || to.Cluster == "" && slices.Contains(r.v.recovery.awaited, to) // the relation may not exist there
 		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, To: r.e.incarnationOf(to), Publication: &p}
-		r.copies = append(r.copies, qmgr.Forward{Peer: to, Header: m.Encode(), Optional: p.Spare})
+		r.copies = append(r.copies, qmgr.Forward{Peer: to, Header: m.Encode(), Optional: optional})
 	}
 }
 

@@ -54,7 +54,7 @@ var excuses = []excuse{
 		return v.is(lost) && slices.Contains(v.message.noProxyYet, v.node)
 	}},
 	{"hierarchies.md", "To leave the hierarchy, run", func(v violation) bool {
-		return v.isLostPublication() && v.inTransit(leaveHierarchy).separating(v).begunBy(v.message.ended).exist()
+		return v.isLostPublication() && v.inTransit(leaveHierarchy).separating(v).begunBy(v.latestEpoch()).exist()
 	}},
 	{"clusters.md", "To leave, suspend the member, let its messages arrive", func(v violation) bool {
 		return v.isLostPublication() && v.inTransit(absences...).separating(v).exist()

@@ -45,7 +45,7 @@ func (v violation) missedTheBound() bool {
 
 // afterUnconfirmedSwitch reports whether the publication may have had the epoch of such a switch, and had to cross it.
 func (v violation) afterUnconfirmedSwitch() bool {
-	return v.w.loggedIn(v.message.period, unconfirmedSwitch).separating(v).begunBy(v.message.ended).exist()
+	return v.w.loggedIn(v.message.period, unconfirmedSwitch).separating(v).begunBy(v.latestEpoch()).exist()
 }
 
 // movedBeforeFirstContact selects the changes of PARENT on re-created queue managers that did not know yet that they were.
@@ -55,3 +55,6 @@ func (w *world) movedBeforeFirstContact(period int) disturbances {
 			!w.loggedIn(period, recoveryBegan).on(d.node).begunBy(d.repaired).exist()
 	})
 }
+
+// latestEpoch returns the time up to which a child with a slow clock can take the publication for a later one.
+func (v violation) latestEpoch() time.Time { return v.message.ended.Add(v.w.stampLead()) }
