@@ -2,7 +2,6 @@ package retain
 
 import (
 	"encoding/binary"
-	"maps"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -70,7 +69,7 @@ func (s *Store) applyClear(c *bulkClear) {
 		})
 	}
 	var topics []string
-	s.locked(func() { topics = slices.Collect(maps.Keys(s.records.byTopic)) })
+	walkInBatches(s, s.records.byTopic, func(topic string, _ *keptRecord) { topics = append(topics, topic) })
 	for _, topic := range topics {
 		if c.filter.Match(topic) {
 			s.locked(func() { s.bodyRemoved(topic, c.upTo) })

@@ -2,8 +2,10 @@ package retain
 
 import (
 	"container/list"
+	"runtime"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
@@ -65,7 +67,7 @@ func (t *records) requestSave() {
 }
 
 func (t *records) set(topic string, ref pubsub.RetainedRef, r record.Record) {
-	t.remove(topic)
+	t.unlink(topic) // the key stays, so that a walk of byTopic does not miss it
 	k := &keptRecord{Record: r, topic: topic, ref: ref}
 	l := t.listOf(k)
 	k.place, t.byTopic[topic] = l.PushBack(k), k
@@ -79,6 +81,11 @@ func (t *records) set(topic string, ref pubsub.RetainedRef, r record.Record) {
 }
 
 func (t *records) remove(topic string) {
+	t.unlink(topic)
+	delete(t.byTopic, topic)
+}
+
+func (t *records) unlink(topic string) {
 	k := t.byTopic[topic]
 	if k == nil {
 		return
@@ -86,7 +93,6 @@ func (t *records) remove(topic string) {
 	l := t.listOf(k)
 	l.Remove(k.place)
 	l.weight -= k.weight()
-	delete(t.byTopic, topic)
 	if onDisk, changed := t.unsaved[topic]; changed && !onDisk {
 		delete(t.unsaved, topic)
 		return
@@ -252,14 +258,29 @@ func (s *Store) RemovedOn(topic string) []Removed {
 
 // RemovedAfter lists the records without a body whose numbers are above one.
 func (s *Store) RemovedAfter(number uint64) (list []Removed) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, k := range s.records.byTopic {
+	walkInBatches(s, s.records.byTopic, func(_ string, k *keptRecord) {
 		if Number(k.ref) > number {
 			list = k.appendIfRemoved(list)
 		}
-	}
+	})
 	return list
+}
+
+// walkInBatches visits a map that mu guards, and releases mu between batches. It may miss the keys that are added meanwhile.
+func walkInBatches[V any](s *Store, m map[string]V, visit func(topic string, value V)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	visited := 0
+	for topic, value := range m {
+		invariants.Work(1)
+		visit(topic, value)
+		visited++
+		if visited%sweepUnit == 0 {
+			s.mu.Unlock()
+			runtime.Gosched()
+			s.mu.Lock()
+		}
+	}
 }
 
 // RemovedMatching lists the records without a body whose topics match a filter.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -154,7 +153,7 @@ func (s *Store) saveState(state string) error {
 
 func (s *Store) saveChanged() error {
 	var topics []string
-	s.locked(func() { topics = slices.Collect(maps.Keys(s.records.unsaved)) })
+	walkInBatches(s, s.records.unsaved, func(topic string, _ bool) { topics = append(topics, topic) })
 	for part := range slices.Chunk(topics, sweepUnit) {
 		size := 0
 		for _, topic := range part {
