@@ -3,6 +3,7 @@ package retain
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/invariants"
@@ -92,13 +93,16 @@ func (s *Store) readReferenced(b *Batch) error {
 	return s.disk.GetMany(table, keys, func(k int, v []byte) error {
 		at, msg := &b.At[positions[k]], &b.Messages[positions[k]]
 		c, err := decodeValue(v)
+		if err == nil && c.ref != at.Ref {
+			return nil // it may not be committed yet, which ReadCurrent finds out
+		}
 		if err == nil {
 			err = msg.Head.Decode(c.Head, true, previous)
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", at.Topic, err)
 		}
-		at.Ref, msg.Body, msg.Found, previous = c.ref, bodies.Copy(c.Body), true, &msg.Head
+		msg.Body, msg.Found, previous = bodies.Copy(c.Body), true, &msg.Head
 		msg.Version = record.VersionIn(c.Head)
 		return nil
 	})
@@ -112,12 +116,25 @@ func (s *Store) readMemory(ref pubsub.RetainedRef, msg *Message) (err error) {
 	return msg.set(head, body)
 }
 
-// ReadCurrent reads the publication of at.Topic, and updates at. If a pending change has already deleted the topic's entry,
-// it waits until that change is applied.
+// ReadCurrent reads the publication of at.Topic, and updates at. If a pending change has already replaced or deleted
+// the topic's entry, it waits for the outcome of that change.
 func (s *Store) ReadCurrent(at *pubsub.RetainedAt, msg *Message) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.readLocked(at, msg)
+	for {
+		failures := s.failures
+		if err := s.readLocked(at, msg); err != nil {
+			return err
+		}
+		for slices.ContainsFunc(s.pending[at.Topic], func(c *Change) bool { return c.ref == at.Ref }) {
+			invariants.BlockingBut(&s.mu, "waiting for the commit of a retained publication")
+			s.applied.Wait()
+		}
+		if s.failures == failures {
+			return nil
+		}
+		*msg = Message{}
+	}
 }
 
 func (s *Store) readLocked(at *pubsub.RetainedAt, msg *Message) error {
