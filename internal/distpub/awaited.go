@@ -17,7 +17,7 @@ import (
 
 // Whom a recovering queue manager awaits: its known neighbors, and the partners that may be forgotten ones.
 
-const awaitedRemedy = "Start the channels in both directions, or end the wait for one with RESET QMGR TYPE(PUBSUB) CHILD(name)"
+const awaitedRemedy = "Reset and start the channels in both directions, or end the wait for one with RESET QMGR TYPE(PUBSUB) CHILD(name)"
 
 // inquiry is the progress of asking a partner whether it is a parent or child.
 type inquiry int

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -60,7 +61,7 @@ func (e *Engine) differenceAt(peer pubsub.Peer, patterns map[pubsub.Pattern]bool
 			delete(l.waiting, p) // its changes have cancelled each other
 		case needed[p]:
 			d.add = append(d.add, p)
-		case !l.partial:
+		case !l.partial, hierarchy.IsProbe(p.Topic):
 			d.remove = append(d.remove, p)
 		}
 	}

@@ -98,7 +98,8 @@ func (e *Engine) moveTimer() <-chan time.Time {
 
 // passesProbe reports whether a probe goes on to a peer. It must not overtake the subscriptions that a recovery still awaits.
 func (v *view) passesProbe(to pubsub.Peer, probe string) bool {
-	return v.recovery.knowsAllFor(to) && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.state.Serving().Active)
+	known := v.recovery.Phase == proxysub.Overdue || v.recovery.knowsAllFor(to)
+	return known && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.state.Serving().Active)
 }
 
 // noteConfirmedProbes is called when a peer has confirmed all updates.

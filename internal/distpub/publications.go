@@ -29,7 +29,7 @@ func (e *Engine) Distributing() bool {
 // Route implements qmgr.Distributor.
 func (e *Engine) Route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	if e.view.Load().recovery.hold != nil && !pubsub.IsAdminTopic(topic) {
-		return e.heldCopy()
+		return e.heldCopy(topic, interested)
 	}
 	return routing{e: e}.route(topic, interested)
 }
@@ -79,8 +79,7 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if admitted && r.in.Relay && e.optedOut(publication.Topic) {
 		err = rejection{errors.New("this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on"), mqi.MQRC_PUBLICATION_FAILURE}
 	} else if admitted && r.stranded(publication.Topic) {
-		err = rejection{errors.New("its subscribers are still unknown after a recovery; retry it once all neighbors are ACTIVE"),
-			mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
+		err = errStranded
 	} else if admitted {
 		attempt := qmgr.Attempt{Route: r.routeFor(publication), Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted,
 			Origin: r.in.Path[0], Repair: r.in.Repair}
@@ -106,6 +105,9 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 
 // forwardHeld sends a local publication to other queue managers, as if it were published now.
 func (e *Engine) forwardHeld(d delivery, p *qmgr.RemotePublication) error {
+	if (routing{e: e}).stranded(p.Topic) {
+		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, errStranded)
+	}
 	attempt := qmgr.Attempt{Route: routing{e: e}.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted, Held: true}
 	if err := d.conn.ReceivePublication(p, attempt); err != nil {
 		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, judged{err, p.Verdict, p.Refuser})
@@ -170,7 +172,10 @@ func (e *Engine) admitFromHierarchy(d delivery, replay bool) (bool, error) {
 	switch admission := v.state.Admit(from, d.Publication.RouteEpoch(), d.Publication.Down); {
 	case admission == hierarchy.Admitted, v.provisional, replay && current:
 		return true, nil
-	case admission == hierarchy.Redundant, d.Publication.Spare, replay:
+	case admission == hierarchy.Redundant, d.Publication.Spare, replay, slices.Contains(d.Publication.Path, e.m.Name()):
+		if current && !d.Publication.Spare && v.state.Owner(d.Publication.RouteEpoch()) == "" {
+			e.logUnowned(from)
+		}
 		d.conn.DiscardOnCommit(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: from})
 		return false, nil
 	case admission == hierarchy.Superseded && d.md.Persistence == mqi.MQPER_PERSISTENT:
@@ -182,4 +187,10 @@ func (e *Engine) admitFromHierarchy(d delivery, replay bool) (bool, error) {
 	}
 	return false, rejection{fmt.Errorf("%[1]s is neither parent nor child; run REFRESH QMGR TYPE(PROXYSUB) on %[1]s", from),
 		mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
+}
+
+// logUnowned reports a publication that is not exchanged with a parent, although no other parent owns its epoch.
+func (e *Engine) logUnowned(parent string) {
+	e.log.logf(zerolog.WarnLevel, msgUnconfirmed, parent, "a publication does not cross the relation to parent %s, because its publisher "+
+		"had not heard of an earlier change of that hierarchy, and it could loop. Subscribers beyond the relation miss it", parent)
 }

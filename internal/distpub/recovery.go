@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -44,7 +45,7 @@ type recovery struct {
 
 type hold struct {
 	ended  chan struct{}
-	first  atomic.Pointer[time.Time] // when the first publication was held
+	first  atomic.Pointer[time.Time] // when the limited wait began
 	logged bool                      // guarded by the turn
 }
 
@@ -121,6 +122,7 @@ func (e *Engine) enterPhase(next proxysub.Recovery) {
 		r.Recovery, r.drainBy = next, e.m.Clock().Now().Add(maxHold)
 		r.expired = slices.ContainsFunc(r.awaited, func(p pubsub.Peer) bool { return !e.isLinked(p) })
 		e.endInquiries()
+		e.resendAll() // with the probes that have waited
 		r.awaited = e.findAwaited()
 		e.updateView()
 		close(r.hold.ended)
@@ -141,13 +143,12 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 	}
 	defer e.updateView()
 	if r.Phase != proxysub.Holding && r.hold != nil && (e.drained() || now.After(r.drainBy)) {
-		next := r.Recovery
-		next.Backlog = false
-		if err := e.storeRecovery(ctx, next); err != nil {
+		r.hold, r.expired, r.Backlog = nil, false, false
+		e.updateView() // at once, so that publishers add nothing to the queue that later publications would overtake
+		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
+		if err := e.storeRecovery(ctx, r.Recovery); err != nil {
 			return err
 		}
-		r.hold, r.expired = nil, false
-		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
 	}
 	if r.Phase == "" {
 		return nil
@@ -160,6 +161,9 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 		return nil
 	}
 	r.awaited = awaited
+	if r.Phase == proxysub.Holding && len(e.links) > 0 && !slices.ContainsFunc(awaited, e.isLinked) {
+		r.hold.first.CompareAndSwap(nil, &now) // only partners remain, which may never answer
+	}
 	deadline := r.deadline()
 	next := r.Advance(len(awaited), !deadline.IsZero() && !now.Before(deadline), e.relations.state.Epoch)
 	e.logRecovery(next.Phase)
@@ -178,7 +182,7 @@ func (e *Engine) drained() bool {
 	return use.Depth == 0 && !use.Uncommitted
 }
 
-// deadline returns when the hold ends at the latest. It is zero unless a publication is being held.
+// deadline returns when the hold ends at the latest. It is zero while nothing has to wait.
 func (r *recovery) deadline() time.Time {
 	if r.Phase != proxysub.Holding || r.hold.first.Load() == nil {
 		return time.Time{}
@@ -258,19 +262,52 @@ func (e *Engine) awaitEndOfHold(ctx context.Context) {
 }
 
 // heldCopy returns the copy with which a local publication waits on this queue manager's own publication queue.
-func (e *Engine) heldCopy() []qmgr.Forward {
+func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	m := proxysub.Message{From: e.m.Name(), Publication: &proxysub.Publication{Held: true}}
-	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode()}}
+	instead := func() []qmgr.Forward {
+		e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, qmgr.PublicationQueue, "a publication on %.200q cannot be held, because %s does "+
+			"not accept it. It is sent to the known neighbors, and forgotten ones miss it", topic, qmgr.PublicationQueue)
+		return routing{e: e}.route(topic, interested)
+	}
+	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode(), Instead: instead}}
 }
 
-// stranded reports whether a publication that was held until the time was up has no destination, although its sender knew of one.
+// toAwaited adds copies for the neighbors whose subscriptions are unknown. They must not hold up a publisher or a known
+// subscriber, so they are required only for a received publication that has no other destination.
+func (r *routing) toAwaited(topic string) {
+	e, dry, known := r.e, r.dry, len(r.copies)
+	if t, viaHost := r.v.topics.Find(topic); t != nil && !viaHost && (r.in.Relay || r.from.Cluster == "") {
+		r.toInterested(t.Cluster, r.v.recovery.awaited)
+	}
+	r.throughHierarchy(r.v.recovery.awaited)
+	if r.from != proxysub.Local && known == 0 && !r.in.Spare && !e.hasLocalSubscriber(topic) {
+		return
+	}
+	for i := known; i < len(r.copies); i++ {
+		name := r.copies[i].QMgr
+		r.copies[i].Instead = func() []qmgr.Forward {
+			if !dry {
+				e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, name, "%s has not reported its subscriptions, and its transmission queue "+
+					"is unavailable or half full. It misses the publications for which it has no proxy subscription here", name)
+			}
+			return nil
+		}
+	}
+}
+
+func (e *Engine) hasLocalSubscriber(topic string) bool {
+	return slices.ContainsFunc(e.m.Topics().Match(nil, topic), func(s *pubsub.Sub) bool { return s.Type != pubsub.SubProxy })
+}
+
+var errStranded = rejection{errors.New("its subscribers are still unknown after a recovery; retry it once all neighbors are ACTIVE"),
+	mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
+
+// stranded reports whether a publication that was held until the time was up has no destination.
 func (r routing) stranded(topic string) bool {
 	if !r.e.view.Load().recovery.expired || r.in.Spare || r.replay {
 		return false
 	}
 	r.dry = true
-	interested := r.e.m.Subscriptions().InterestedPeers(topic)
-	isLocal := func(s *pubsub.Sub) bool { return s.Type != pubsub.SubProxy }
 	isWanted := func(f qmgr.Forward) bool { return !f.Optional }
-	return !slices.ContainsFunc(r.e.m.Topics().Match(nil, topic), isLocal) && !slices.ContainsFunc(r.route(topic, interested), isWanted)
+	return !r.e.hasLocalSubscriber(topic) && !slices.ContainsFunc(r.route(topic, r.e.m.Subscriptions().InterestedPeers(topic)), isWanted)
 }

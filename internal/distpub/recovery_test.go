@@ -50,14 +50,17 @@ func TestReplacedHubDeliversWhatWaitedForIt(t *testing.T) {
 		hub.WaitLog("AMQ5830W")
 		hub.waitStatus("CHILD", "B", "STARTING")
 		hub.waitFinding("awaits B;")
-		hub.publish("N/B", "local")
-		hub.expect("LQ", "local")
+		versions := []string{"v1", "v2", "v3"}
+		for _, text := range versions {
+			must(t, hub.tryPublish("N/B", persistent(text), mqi.MQPMO_RETAIN))
+		}
+		hub.expect("LQ", versions...)
 		hub.Restart()
 		time.Sleep(6 * time.Second) // longer than the retries of a publication
 		a.publish("only", "later")
 		testnet.ResetChannels(b.Node, hub.Node)
 		b.expect("ONLY", append(twenty, "later")...)
-		b.expect("LQ", "local")
+		b.expect("LQ", versions...)
 		hub.WaitLog("AMQ5831I")
 		hub.expect("LQ")
 		hub.expect("DLQ")
@@ -138,14 +141,19 @@ func TestHoldEndsWithoutASilentChild(t *testing.T) {
 		a.publish("N/B", "held")
 		replace()
 		testnet.ResetChannels(a.Node, hub.Node)
+		hub.WaitLog("AMQ5830W")
+		hub.WaitDepth(pubs, 1)
+		hub.publish("N/B", "local")
 		time.Sleep(pastTheHold)
 		hub.WaitLog("AMQ5832W")
 		testnet.ResetChannels(b.Node, hub.Node)
 		hub.waitProxies("N/B")
 		if strings.HasSuffix(t.Name(), "re-created") {
-			hub.Put(pubs, string(hub.expectDeadLetter(pubs, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR)))
+			for range 2 {
+				hub.Put(pubs, string(hub.expectDeadLetter(pubs, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR)))
+			}
 		}
-		b.expect("LQ", "held")
+		b.expect("LQ", "held", "local")
 	})
 }
 
@@ -179,5 +187,28 @@ DEFINE QREMOTE(ORDERS) RNAME(IN) RQMNAME(SHOP) XMITQ(TO.SHOP)`, bank.ConnName())
 		parent.waitFinding("awaits OUT;")
 		parent.Put("PAY", "not held up")
 		bank.expect("IN", "not held up")
+	})
+}
+
+func TestRecoveryFailsNoLocalPublication(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		parent.subscribe("LQ", "local")
+		settle(parent, child)
+		parent.stopChannel("QM1.QM2")
+		parent.MQSC("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(QM2) MAXDEPTH(40)")
+		child.Stop()
+		parent.BackUp()()
+		parent.publish("local", "held")
+		putDisabled.inject(parent, pubs)
+		parent.publish("local", "not held")
+		parent.expect("LQ", "held", "not held")
+		parent.WaitLog("AMQ5832W", "cannot be held")
+		time.Sleep(pastTheHold)
+		for range 3 {
+			parent.publish("local", twenty...)
+			parent.expect("LQ", twenty...)
+		}
+		parent.WaitLog("AMQ5832W", "half full")
 	})
 }

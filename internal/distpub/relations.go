@@ -215,6 +215,9 @@ func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 		e.inquiries[d.From] = unrelated
 	}
 	receipt, err := order.Receive(*d.Relation, e.m.Clock().Now(), apply)
+	if kind := d.Relation.Kind; (kind == hierarchy.Leave || kind == hierarchy.Left) && !e.relations.state.Related(d.From) {
+		e.incarnations.Delete(d.Sender()) // a later relation is no reason for a recovery
+	}
 	if receipt != nil {
 		receipt.Related = e.relations.state.Related(d.From)
 		e.relations.enqueue(d.From, *receipt)

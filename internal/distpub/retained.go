@@ -187,6 +187,8 @@ func (e *Engine) repairRestored() {
 // replayNetwork implements replay.Network.
 type replayNetwork struct{ e *Engine }
 
+func (n replayNetwork) Holding() bool { return n.e.view.Load().recovery.hold != nil }
+
 func (n replayNetwork) Linked(peer pubsub.Peer) bool { return n.e.view.Load().linked[peer] }
 
 func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {

@@ -42,12 +42,12 @@ func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	if r.e.m.Clock().Now().Sub(r.v.rerouted) < rematchTime {
 		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
 	}
-	if r.v.recovery.Phase == proxysub.Overdue && !pubsub.IsAdminTopic(topic) {
-		interested = slices.Concat(interested, r.v.recovery.awaited)
-	}
 	r.throughCluster(topic, interested)
 	r.throughHierarchy(interested)
 	r.oweWithheld(interested)
+	if r.v.recovery.Phase != "" && !pubsub.IsAdminTopic(topic) {
+		r.toAwaited(topic)
+	}
 	return r.copies
 }
 
@@ -166,6 +166,8 @@ func (r *routing) throughHierarchy(interested []pubsub.Peer) {
 		if related && peer.Cluster == "" && r.v.state.Carries(peer.QMgr, epoch) {
 			// An older release would dead-letter a copy from before the relation, but counts and discards a spare one.
 			r.add(peer, proxysub.Publication{Spare: max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level})
+		} else if related && peer.Cluster == "" && peer != r.from && r.v.state.Owner(epoch) == "" && !r.dry {
+			r.e.logUnowned(peer.QMgr)
 		}
 	}
 	if epoch >= r.v.state.Epoch {

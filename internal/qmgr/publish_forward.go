@@ -65,13 +65,22 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 	if len(local) > 0 && local[0].Level > 1 {
 		return 0, 0
 	}
-	list := p.forwards(p.proxies)
+	return m.forwardTo(u, p, p.forwards(p.proxies))
+}
+
+func (m *Manager) forwardTo(u *uow, p *publication, list []Forward) (int, mqi.RC) {
 	if p.opts&mqi.MQPMO_RETAIN == 0 {
 		list = slices.DeleteFunc(list, func(f Forward) bool { return f.Header == nil })
 	}
 	for _, f := range list {
 		if f.Header == nil || p.retained && (p.arrival == nil || !p.arrival.notRetained) {
 			p.owed = append(p.owed, f.Peer) // a replay goes on as the transmission queue has space
+			continue
+		}
+		if f.Instead != nil {
+			if rc := m.offerForward(u, p, f); rc != 0 {
+				return 0, rc
+			}
 			continue
 		}
 		switch rc := m.putForward(u, p, f); {
@@ -91,6 +100,24 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 		}
 	}
 	return len(list), 0
+}
+
+// offerForward puts a copy that has Instead, or its replacements.
+func (m *Manager) offerForward(u *uow, p *publication, f Forward) mqi.RC {
+	head, body := p.messageFor(f)
+	r, rc := m.resolveMessage(u.dry, f.QMgr, PublicationQueue, head, body)
+	if rc == 0 && r.base != nil && (!r.remote || r.base.Queue.takesReplay()) {
+		rc = m.putAs(u, PublicationQueue, f.QMgr, head, body)
+		if rc == 0 {
+			return 0
+		}
+	}
+	u.discardOne(discard.SubscriberUnavailable, p.topic)
+	if f.QMgr != m.opt.Name {
+		p.owed = append(p.owed, f.Peer) // if it is retained
+	}
+	_, rc = m.forwardTo(u, p, f.Instead())
+	return rc
 }
 
 // putForward puts one copy on its transmission queue, or on the dead-letter queue with USEDLQ(YES).

@@ -59,6 +59,8 @@ func (j *job) entry(state Job) qmgr.StateEntry {
 
 // Network is what a Service needs to know about the other queue managers.
 type Network interface {
+	// Holding reports whether publications are held back, which no replay may overtake.
+	Holding() bool
 	// Linked reports whether publications can be routed to a peer.
 	Linked(peer pubsub.Peer) bool
 	// Wanted lists the patterns of the publications that go to a peer.

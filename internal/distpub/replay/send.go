@@ -90,6 +90,9 @@ func (s *Service) round() (wait time.Duration, pending bool) {
 
 // step sends one part of a peer's first job, if it can.
 func (s *Service) step(peer pubsub.Peer, d *sender) (advanced bool, err error) {
+	if s.network.Holding() {
+		return false, nil
+	}
 	linked := s.network.Linked(peer)
 	if !linked && len(s.network.Wanted(peer)) > 0 { // its cluster is being refreshed
 		return false, nil

@@ -72,6 +72,14 @@ var excuses = []excuse{
 		return v.isLostPublication() && v.w.movedBeforeFirstContact(v.message.period).separating(v).exist() ||
 			v.isDeadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR) && v.w.movedBeforeFirstContact(v.period).on(v.node).exist()
 	}},
+	{pubsubReference, "A local publication that this queue refuses is sent at once", func(v violation) bool {
+		return (v.isLostPublication() || v.is(overtaken)) && v.w.loggedIn(v.message.period, notHeld).on(v.message.sender).exist() &&
+			v.inTransit(blockSystemQueue, fillDisk).on(v.message.sender).unrepairedAt(v.message.sent).exist()
+	}},
+	{pubsubReference, "Copies without a proxy subscription are skipped", func(v violation) bool {
+		return v.isLostPublication() && v.w.loggedIn(v.message.period, copySkipped).exist() &&
+			v.inTransit(blockages...).unrepairedAt(v.message.sent).exist()
+	}},
 	{pubsubReference, "A forgotten neighbor misses publications until it reports", func(v violation) bool {
 		return v.isLostPublication() && v.missedTheBound()
 	}},

@@ -13,12 +13,14 @@ const (
 	recoveryEnded     = "AMQ5831I"
 	recoveryOverdue   = "AMQ5832W"
 	neighborForgotten = "may be forgotten neighbors"
+	notHeld           = "cannot be held, because"
+	copySkipped       = "is unavailable or half full"
 	confirmedSwitch   = "the move from parent"
 	unconfirmedSwitch = "before the new route is confirmed"
 )
 
 func (w *world) noteChange(n *node, entry string) {
-	for _, name := range []string{recoveryBegan, recoveryEnded, neighborForgotten, confirmedSwitch, unconfirmedSwitch} {
+	for _, name := range []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch} {
 		if strings.Contains(entry, name) {
 			w.locked(func() {
 				w.logged = append(w.logged, &disturbance{name: name, node: n, subtree: w.nodesWhere(n.isAbove), period: w.period, began: time.Now()})
@@ -45,13 +47,14 @@ func (v violation) missedTheBound() bool {
 
 // afterUnconfirmedSwitch reports whether the publication may have had the epoch of such a switch, and had to cross it.
 func (v violation) afterUnconfirmedSwitch() bool {
-	return v.w.loggedIn(v.message.period, unconfirmedSwitch).separating(v).begunBy(v.latestEpoch()).exist()
+	disturbed := len(v.inTransit()) > 1 // a move alone must be confirmed
+	return disturbed && v.w.loggedIn(v.message.period, unconfirmedSwitch).separating(v).begunBy(v.latestEpoch()).exist()
 }
 
 // movedBeforeFirstContact selects the changes of PARENT on re-created queue managers that did not know yet that they were.
 func (w *world) movedBeforeFirstContact(period int) disturbances {
 	return w.between(period, period, []string{move}).where(func(d *disturbance) bool {
-		return w.between(period, period, []string{recreate}).on(d.node).exist() &&
+		return w.between(period, period, []string{recreate}).on(d.node).begunBy(d.repaired).exist() &&
 			!w.loggedIn(period, recoveryBegan).on(d.node).begunBy(d.repaired).exist()
 	})
 }
