@@ -20,6 +20,7 @@ import (
 const (
 	maxBlockedPause = time.Second         // between the tries of a put; it must be less than idleStall
 	blockedExpiry   = 5 * maxBlockedPause // after which a queue that no thread has tried is forgotten
+	deferredPause   = 5 * time.Second     // between the tries of a deferred result
 )
 
 // blockages names the states that a fan-in waits out.
@@ -41,7 +42,7 @@ func (w *worker) keepsResult(failed mover.FailedPut) bool {
 func (w *worker) awaitResultQueue(to mover.Destination, failed mover.FailedPut, draining bool) error {
 	f, pause := w.flow, mover.DrainInterval
 	w.awaited = new(to)
-	queue := f.blocked.note(to, failed.Reason, f.clock.Now())
+	queue := f.blocked.note(to, failed.Reason, !w.transactional, f.clock.Now())
 	if queue.tries == 1 {
 		f.logAs(msgWarning, zerolog.WarnLevel, w.current, "results and timeouts wait: %s", queue.text)
 	}
@@ -55,6 +56,15 @@ func (w *worker) awaitResultQueue(to mover.Destination, failed mover.FailedPut, 
 	return w.awaitQueue(to, failed, pause)
 }
 
+// deferResult is for a put that keepsResult, but whose destination the message has named. Waiting for one requester's queue would
+// hold up all others. The work is backed out instead, the last reply is stored, and a timeout thread tries the result again.
+func (w *worker) deferResult(cause error) error {
+	w.flow.reportError(w.current, fmt.Errorf("a complete aggregation stays open until its result can be put: %w", cause))
+	w.onDeferral()
+	w.outage, w.gaveWayTo = errCongested, nil
+	return errCongested
+}
+
 // blockedQueues are the destinations for which the results of a flow wait. There is at most one for each output node.
 type blockedQueues struct {
 	mu     invariants.Mutex
@@ -65,11 +75,12 @@ type blockedQueues struct {
 type blockedQueue struct {
 	text        string
 	tries       int
+	unprotected bool // a result waits outside syncpoint
 	first, last time.Time
 }
 
 // note records a failed put.
-func (b *blockedQueues) note(to mover.Destination, reason mqi.RC, now time.Time) blockedQueue {
+func (b *blockedQueues) note(to mover.Destination, reason mqi.RC, unprotected bool, now time.Time) blockedQueue {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	q := b.queues[to]
@@ -78,6 +89,7 @@ func (b *blockedQueues) note(to mover.Destination, reason mqi.RC, now time.Time)
 	}
 	q.text = fmt.Sprintf("%s is %s (reason %d)", either(to.Topic == "", "queue "+to.Queue, "topic "+to.Topic), blockages[reason], reason)
 	q.tries++
+	q.unprotected = q.unprotected || unprotected
 	q.last = now
 	if b.queues == nil {
 		b.queues = map[mover.Destination]blockedQueue{}
@@ -101,12 +113,14 @@ func (b *blockedQueues) remove(to mover.Destination) {
 }
 
 // blockage describes the queues for which the flow's results wait now, or is blank.
-func (f *flow) blockage() string {
+func (f *flow) blockage() string { return f.blockageOf(func(blockedQueue) bool { return true }) }
+
+func (f *flow) blockageOf(concerns func(blockedQueue) bool) string {
 	f.blocked.mu.Lock()
 	defer f.blocked.mu.Unlock()
 	var texts []string
 	for _, q := range f.blocked.queues {
-		if f.active() && f.clock.Now().Sub(q.last) <= blockedExpiry {
+		if concerns(q) && f.active() && f.clock.Now().Sub(q.last) <= blockedExpiry {
 			texts = append(texts, q.text)
 		}
 	}

@@ -103,3 +103,40 @@ func TestErrorPathsTakeABlockedResult(t *testing.T) {
 		r.completes()
 	})
 }
+
+func TestResultWaitsForItsRequesterAlone(t *testing.T) {
+	t.Parallel()
+	block := func(r *rig, blockage string) {
+		r.mqsc("ALTER QLOCAL(F.REPLY) BOTHRESH(0); ALTER QLOCAL(HELD) " + blockage)
+		r.module("COMPUTE", "M", `SET OutputRoot = InputRoot;
+			SET OutputRoot.MQMD.ReplyToQ = CASE SUBSTRING(InputRoot.BLOB.BLOB FROM 1 FOR 1) WHEN X'41' THEN 'HELD' ELSE 'O.OUT' END;`)
+		r.flow("FI", strings.Replace(fanIn(0), "MAP > OUTQ", "MAP > DEST > OUTQ; DEST COMPUTE MODULE(M); OUTQ MQREPLY", 1))
+		r.flow("FO", fanOut(200))
+		r.start()
+		r.reply("ABC")
+		r.pass(100)
+		r.mqsc("DISPLAY FLSTATUS(FI)", "stays open", "HELD")
+		r.start()
+		r.reply("BAC")
+		r.want("O.OUT", "B=b A=a C=c")
+	}
+	for _, blockage := range []string{"PUT(DISABLED)", "MAXDEPTH(0)"} {
+		for name, meanwhile := range map[string]func(*rig){"": func(*rig) {}, " over a restart": (*rig).restart} {
+			scenario(t, blockage+name, func(r *rig) {
+				block(r, blockage)
+				meanwhile(r)
+				r.mqsc("ALTER QLOCAL(HELD) " + unblocked)
+				r.pass(6)
+				r.want("HELD", "A=a B=b C=c")
+				r.pass(200)
+				r.finished()
+			})
+		}
+		scenario(t, blockage+" past the deadline", func(r *rig) {
+			block(r, blockage)
+			r.pass(300)
+			r.equal("dead letters", len(r.drain("DLQ")), 3)
+			r.finished()
+		})
+	}
+}

@@ -53,6 +53,8 @@ func (w *worker) put(to mover.Destination, chosen bool, length int, call func() 
 			err = w.awaitResultQueue(to, failed, draining)
 		case draining:
 			err = w.awaitQueue(to, failed, mover.DrainInterval)
+		case w.keepsResult(failed) && w.onDeferral != nil && w.transactional && !w.unrepeatable:
+			err = w.deferResult(err)
 		case mover.Full(reason):
 			w.gaveWayTo = nil
 			w.queueStayedFull = true

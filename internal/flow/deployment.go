@@ -92,6 +92,7 @@ func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy
 	}
 	d.checkFanOuts()
 	d.checkOpenAggregations()
+	d.checkWaitingResults()
 	return nil
 }
 
@@ -231,6 +232,15 @@ func (d *deployment) checkOpenAggregations() {
 	}
 }
 
+// checkWaitingResults objects to stopping a fan-in whose waiting results cannot be backed out.
+func (d *deployment) checkWaitingResults() {
+	for _, f := range d.retiring {
+		if blockage := f.blockageOf(func(q blockedQueue) bool { return q.unprotected }); blockage != "" {
+			d.objectTo("flow %s: aggregations would end without their results, which wait outside syncpoint because %s", f.graph.Name, blockage)
+		}
+	}
+}
+
 func (d *deployment) attach(ctx context.Context) {
 	for _, p := range d.starting {
 		p.setEngine(d.live)
@@ -291,10 +301,13 @@ func (d *deployment) switchOver(ctx context.Context, id auth.Identity) error {
 
 // pause stops the old flows one after another, because the messages of one may need the next. Web requests wait until end is called.
 func (d *deployment) pause() (end func()) {
-	e, switched := d.live, make(chan struct{})
-	if slices.ContainsFunc(d.retiring, func(f *flow) bool { return len(f.httpInputs) > 0 }) {
-		e.httpSwitch.Store(&switched)
+	e, switched := d.live, &httpSwitch{done: make(chan struct{})}
+	for _, f := range d.retiring {
+		for _, in := range f.httpInputs {
+			switched.paths = append(switched.paths, in.path)
+		}
 	}
+	e.httpSwitch.Store(switched)
 	began := e.qm.Clock().Now()
 	for _, f := range d.retiring {
 		asked := f.clock.Now()
@@ -304,7 +317,7 @@ func (d *deployment) pause() (end func()) {
 		}
 	}
 	return func() {
-		close(switched)
+		close(switched.done)
 		d.Pause = e.qm.Clock().Now().Sub(began)
 	}
 }
@@ -338,7 +351,7 @@ func (d *deployment) commit(ctx context.Context, id auth.Identity) error {
 	}
 	putAll(change, objects, d.Changes)
 	for _, f := range d.states {
-		if _, changed := d.Changes[qmgr.Key{Class: graph.ClassFlow, Name: f.Name}]; changed || f.State == "running" {
+		if f.State != "stopped" || d.Defined[f.Name] {
 			change.Tx.Unset(store.TableFlows, markKey(f.Name))
 		}
 	}

@@ -181,3 +181,32 @@ func TestAggregationsWithoutAFanInAreShown(t *testing.T) {
 		})
 	}
 }
+
+func TestDeploymentSparesOtherWork(t *testing.T) {
+	t.Parallel()
+	scenario(t, "a result that waits outside syncpoint", func(r *rig) {
+		r.mqsc("ALTER QLOCAL(O.OUT) PUT(DISABLED)")
+		r.pair(8, 0, "RIN MQINPUT QNAME(F.REPLY) DOMAIN(XMLNSC) TRANMODE(NO)")
+		r.start()
+		r.reply("ABC")
+		r.contains(r.deploy(newFanIn, false), "queue O.OUT is disabled", "Nothing was changed")
+		r.mqsc("ALTER QLOCAL(O.OUT) PUT(ENABLED)")
+		r.pass(2)
+		r.want("O.OUT", "A=a B=b C=c")
+		r.contains(r.deploy(newFanIn, false), "Deployed")
+	})
+	scenario(t, "web requests of another flow", func(r *rig) {
+		r.flow("OTHER", "IN HTTPINPUT URLPATH('/*'); OUT HTTPREPLY; IN > OUT")
+		r.flow("F", "IN HTTPINPUT URLPATH('/a/*'); G "+gate+"; OUT HTTPREPLY; IN > G > OUT")
+		current := r.request("/a/1", "1")
+		report := r.deployLater("DEFINE FNODE(G) FLOW(F) NTYPE(PASSTHRU) REPLACE")
+		waiting, other := r.request("/a/2", "2"), r.request("/b", "3")
+		r.mqsc("DISPLAY FLSTATUS(OTHER)", "MSGSIN(1)")
+		r.put("GATE", "open")
+		r.contains(<-report, "Deployed")
+		current(200)
+		waiting(200)
+		other(200)
+		r.mqsc("DISPLAY FLSTATUS(F)", "MSGSIN(1)")
+	})
+}

@@ -58,10 +58,11 @@ type Engine struct {
 	// admin serialises definition changes with starts. It comes before storageMu, which comes before mu.
 	admin        invariants.Turn
 	startupEdits map[string]bool // the flows that start-up scripts have defined; nil after Autostart
+	singleEdits  map[string]bool // the flows that single commands have defined since the queue manager started
 
 	running    context.Context // ends when Stop is called
 	end        context.CancelFunc
-	httpSwitch atomic.Pointer[chan struct{}] // closed when the latest deployment of HTTPINPUT nodes has switched
+	httpSwitch atomic.Pointer[httpSwitch] // of the latest deployment
 
 	storageMu invariants.Turn // held while storage queues are loaded
 
@@ -79,7 +80,7 @@ func New(o Options) *Engine {
 	b := newBudget(cmp.Or(o.Memory, membudget.Limit()))
 	running, end := context.WithCancel(context.Background())
 	return &Engine{opt: o, running: running, end: end, budget: b, calls: callTable{memory: &b.http, calls: map[mqi.ID]*call{}},
-		flows: map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}}
+		flows: map[string]*flow{}, storages: map[string]*storage{}, startupEdits: map[string]bool{}, singleEdits: map[string]bool{}}
 }
 
 // Start implements qmgr.Component. It starts no flows, so that start-up scripts can still replace them; see Autostart.
@@ -112,7 +113,10 @@ func (e *Engine) Autostart(ctx context.Context) {
 		case e.isUnfinished(d):
 			e.holdBack(d)
 		default:
-			e.startFlow(ctx, d)
+			found := e.startFlow(ctx, d)
+			if !found.Failed() {
+				e.markFinished(d.Name)
+			}
 		}
 	}
 	if err := e.loadStorage(ctx); err != nil {
@@ -122,10 +126,13 @@ func (e *Engine) Autostart(ctx context.Context) {
 }
 
 // Stop implements qmgr.Component. Running messages get a few seconds to finish.
-func (e *Engine) Stop(ctx context.Context, _ store.StopMode) {
+func (e *Engine) Stop(ctx context.Context, mode store.StopMode) {
 	e.end()
 	e.admin.Lock() // waits for a start or a deployment
 	flows := e.activeFlows()
+	if mode != store.Preempt {
+		e.finishSingleEdits()
+	}
 	e.admin.Unlock()
 	var stopping sync.WaitGroup
 	for _, f := range flows {

@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -14,8 +15,9 @@ import (
 // fanIn is an AGGREPLY node. This file has the work that runs in the unit of work of an input node.
 type fanIn struct {
 	*binding
-	flow    *flow
-	backlog backlog
+	flow     *flow
+	backlog  backlog
+	deferred sync.Map // the CorrelIds of the replies that deferResult has backed out
 }
 
 var resultTerminals = map[aggr.Result]string{aggr.Completed: "OUT", aggr.TimedOut: "TIMEOUT", aggr.Unknown: "UNKNOWN"}
@@ -31,8 +33,11 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 		return bip(4435, "reply %X from queue %s has no CorrelId; the back end must copy it from the request's MsgId", m.MD.MsgID[:], w.source)
 	}
 	var outcome *aggr.Outcome
+	_, deferred := f.deferred.LoadAndDelete(m.MD.CorrelID)
+	match := either(deferred, aggr.Aggregator.ReplyLater, aggr.Aggregator.Reply)
+	reply := aggr.Reply{MD: m.MD, Data: m.Data, Domain: m.Domain, Source: w.source}
 	err = w.aggregate(f.binding, func(state aggr.Aggregator) {
-		outcome = state.Reply(aggr.Reply{MD: m.MD, Data: m.Data, Domain: m.Domain, Source: w.source}, time.Duration(f.node.Int("UNKTMO"))*time.Second)
+		outcome = match(state, reply, time.Duration(f.node.Int("UNKTMO"))*time.Second)
 	})
 	if err != nil {
 		return err
@@ -44,6 +49,11 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 		w.persistent = w.persistent || outcome.Persistent()
 		f.consumed(w, outcome.Replies[:len(outcome.Replies)-1])
 		a.root = outcomeMessage(outcome)
+		if f.node.Get("TRANMODE") == "YES" {
+			outer, id := w.onDeferral, m.MD.CorrelID
+			w.onDeferral = func() { f.deferred.Store(id, true) }
+			defer func() { w.onDeferral = outer }()
+		}
 	}
 	return f.propagate(w, outcome, a.withRequest(outcome.Caller))
 }

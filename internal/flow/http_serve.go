@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,14 +94,29 @@ func (e *Engine) serve(r *http.Request, path string, id auth.Identity) *httpmsg.
 	return in.exchange(r, c)
 }
 
+// httpSwitch is the pause of a deployment.
+type httpSwitch struct {
+	paths []string // the URLPATHs of the flows that it stops
+	done  chan struct{}
+}
+
+// concerns reports whether a flow that the deployment stops would take a request from the running node, which may be nil.
+func (s *httpSwitch) concerns(path string, running *httpInput) bool {
+	return slices.ContainsFunc(s.paths, func(stopped string) bool {
+		prefix, generic := strings.CutSuffix(stopped, "*")
+		return stopped == path || generic && strings.HasPrefix(path, prefix) && (running == nil || len(stopped) >= len(running.path))
+	})
+}
+
 // awaitHTTPInput is httpInputFor, but waits for a deployment that may have stopped the path's flow.
 func (e *Engine) awaitHTTPInput(ctx context.Context, path string) *httpInput {
-	if in := e.httpInputFor(path); in != nil && in.path == path {
+	in := e.httpInputFor(path)
+	if in != nil && in.path == path {
 		return in
 	}
-	if switched := e.httpSwitch.Load(); switched != nil {
+	if switched := e.httpSwitch.Load(); switched != nil && switched.concerns(path, in) {
 		select {
-		case <-*switched:
+		case <-switched.done:
 		case <-ctx.Done():
 		}
 	}

@@ -2,6 +2,7 @@ package flow
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -28,6 +29,11 @@ func (f *fanIn) serveTimers(w *worker) {
 			f.store.ReleaseTimer(timer, 0)
 			return
 		}
+		var minDelay time.Duration
+		w.onDeferral = nil
+		if timer.Completes() {
+			w.onDeferral = func() { minDelay = deferredPause }
+		}
 		// An error has been logged, and leaves the timer's record queued for another try.
 		outcome, _ := f.own(w, func(state aggr.Aggregator) *aggr.Outcome {
 			outcome := state.Fire(timer)
@@ -40,7 +46,7 @@ func (f *fanIn) serveTimers(w *worker) {
 			}
 			return outcome
 		})
-		f.store.ReleaseTimer(timer, retryDelay(outcome.Backouts+1))
+		f.store.ReleaseTimer(timer, max(minDelay, retryDelay(outcome.Backouts+1)))
 		w.pauseAfterGivingWay()
 	}
 }

@@ -3,6 +3,7 @@ package flow
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -12,19 +13,27 @@ import (
 
 // MQSC defines a flow with many commands. If the queue manager ends between them, the part that exists must not start, because it
 // would discard messages. Those commands therefore mark the flow, and START FLOW or the end of their script removes the mark.
+// Single commands have no end of script, so a clean stop stands in for it.
 
-const markVersion = 1
+const (
+	markVersion = 1
+
+	flagInScript = 1
+	flagFanIn    = 2
+)
 
 // mark is the record of a flow that is being defined. docs/format/aggregation.md describes it.
 type mark struct {
 	inScript bool // otherwise single commands define it, and nothing says which is the last
 	wires    int  // of the flow that it replaces
+	fanIn    bool // that flow had an AGGREPLY node
 }
 
 func markKey(flow string) []byte { return []byte("unfinished/" + flow + "\x00") }
 
 func (m mark) encode() []byte {
-	return []byte{markVersion, either[byte](m.inScript, 1, 0), byte(m.wires >> 8), byte(m.wires)}
+	flags := either[byte](m.inScript, flagInScript, 0) | either[byte](m.fanIn, flagFanIn, 0)
+	return []byte{markVersion, flags, byte(m.wires >> 8), byte(m.wires)}
 }
 
 // markOf takes a mark that cannot be read for that of a script.
@@ -33,7 +42,7 @@ func (e *Engine) markOf(flow string) (m mark, found bool) {
 		if len(value) != 4 || value[0] != markVersion {
 			return errors.ErrUnsupported
 		}
-		m, found = mark{inScript: value[1] == 1, wires: int(value[2])<<8 | int(value[3])}, true
+		m, found = mark{inScript: value[1]&flagInScript != 0, fanIn: value[1]&flagFanIn != 0, wires: int(value[2])<<8 | int(value[3])}, true
 		return nil
 	})
 	if err != nil {
@@ -63,9 +72,13 @@ func (ed *editor) markUnfinished() {
 	m.inScript = edits != nil
 	if m.inScript {
 		edits[ed.owner] = true
+	} else {
+		ed.singleEdits[ed.owner] = true
 	}
 	if !ed.isPart() {
 		m.wires = max(m.wires, len(ed.parts(ed.owner, graph.ClassWire)))
+		isFanIn := func(d *objdef.Def) bool { return d.Get("NTYPE") == "AGGREPLY" }
+		m.fanIn = m.fanIn || slices.ContainsFunc(ed.parts(ed.owner, graph.ClassNode), isFanIn)
 	}
 	tx.Set(store.TableFlows, markKey(ed.owner), m.encode())
 }
@@ -90,6 +103,21 @@ func (e *Engine) markFinished(flow string) {
 	err := e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(flow)}).Wait(context.Background())
 	if err != nil {
 		e.qm.Log().Error().Err(err).Msgf("flow %s may need START FLOW after the next restart", flow)
+	}
+}
+
+// finishSingleEdits runs at a clean stop, because a program may define a flow and then restart the queue manager to start it. The mark
+// stays where a fan-in was replaced, or where the flow has both lost wires and has a loose end.
+func (e *Engine) finishSingleEdits() {
+	for name := range e.singleEdits {
+		m, found := e.markOf(name)
+		d := e.definition(graph.ClassFlow, name)
+		if !found || d == nil || m.inScript || m.fanIn {
+			continue
+		}
+		if g := e.newFlow(d).graph; len(g.Wires) >= m.wires || !g.HasLooseEnd() {
+			e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(name)}) // closing the store writes it
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/store"
 )
 
 func TestRestartStartsNoHalfDefinedFlow(t *testing.T) {
@@ -39,10 +40,38 @@ func TestRestartStartsNoHalfDefinedFlow(t *testing.T) {
 	}
 	scenario(t, "until START FLOW", func(r *rig) {
 		r.mqsc("DEFINE FLOW(SINK); DEFINE FNODE(IN) FLOW(SINK) NTYPE(MQINPUT) QNAME(F.IN)")
+		r.conn.Break()
+		r.check(r.qm.Stop(r.Context(), store.Preempt))
+		r.open()
+		r.contains(r.deploy("ALTER FLOW(SINK) ADDINST(1)", false), "Deployed")
 		r.restart()
 		r.equal("failed", r.engine.FailedFlows(), "[SINK]")
 		r.mqsc("START FLOW(SINK)")
 		r.restart()
 		r.mqsc("DISPLAY FLSTATUS(SINK)", "RUNNING")
 	})
+}
+
+func TestRestartStartsAFlowOfSingleCommands(t *testing.T) {
+	t.Parallel()
+	const sink = "IN MQINPUT QNAME(F.IN)"
+	const copies = sink + "; OUT MQOUTPUT QNAME(O.OUT); IN > OUT"
+	define := func(r *rig, items string) { r.mqsc(strings.TrimSuffix(flowScript("F", items), "START FLOW(F)\n")) }
+	for name, edit := range map[string]func(*rig){
+		"without output":    func(r *rig) { r.useDisk(); define(r, sink) },
+		"with a spare node": func(r *rig) { define(r, copies+"; SPARE PASSTHRU") },
+		"with fewer wires":  func(r *rig) { r.flow("F", copies, "P PASSTHRU; OUT > P"); define(r, copies) },
+		"that has run": func(r *rig) {
+			r.flow("F", fanIn(0))
+			define(r, fanIn(0))
+			r.restart()
+			r.mqsc("STOP FLOW(F); DELETE FNODE(UNKQ) FLOW(F)")
+		},
+	} {
+		scenario(t, name, func(r *rig) {
+			edit(r)
+			r.restart()
+			r.mqsc("DISPLAY FLSTATUS(F)", "RUNNING")
+		})
+	}
 }

@@ -42,6 +42,7 @@ type worker struct {
 	gaveWayTo  *mover.Destination // of the put for whose full queue the last invocation was backed out
 	retryAfter time.Duration      // the pause that is due for that
 	resolving  bool               // it runs RESOLVE AGGR, which reports a blocked queue instead of waiting
+	onDeferral func()             // arranges another try of the current result; nil if deferResult cannot be used
 	heldGet    *qmgr.Detached     // see holdGet
 
 	invocation

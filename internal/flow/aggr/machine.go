@@ -112,6 +112,23 @@ func (a Aggregator) Reply(reply Reply, hold time.Duration) *Outcome {
 	return o
 }
 
+// ReplyLater is Reply, but stores even the last reply. A timer that is due at once then completes the aggregation.
+func (a Aggregator) ReplyLater(reply Reply, hold time.Duration) *Outcome {
+	w := a.lockRequester(reply.MD.CorrelID)
+	if w == nil {
+		return a.Reply(reply, hold)
+	}
+	w.completesLater = true
+	a.tx.onCommit(func() {
+		a.store.mu.Lock()
+		defer a.store.mu.Unlock()
+		if stored := a.store.aggregations[w.id]; stored != nil {
+			a.store.recheck(stored)
+		}
+	})
+	return a.Reply(reply, hold)
+}
+
 // lockRequester locks the aggregation that waits for a reply. It returns nil if there is none.
 func (a Aggregator) lockRequester(replyID mqi.ID) *working {
 	a.tx.awaitPrepared(replyID)
@@ -145,7 +162,7 @@ func (a Aggregator) accept(o *Outcome, w *working, reply Reply) {
 // complete ends an aggregation that has all its replies. If a record proves unreadable, the aggregation stays open for
 // a repair, and Flush stores the other replies again.
 func (a Aggregator) complete(o *Outcome, w *working) {
-	if !w.control || int(w.received)+len(w.replies) < int(w.expect) {
+	if !w.control || w.completesLater || int(w.received)+len(w.replies) < int(w.expect) {
 		return
 	}
 	a.takeReplies(o, w)

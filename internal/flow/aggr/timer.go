@@ -24,6 +24,9 @@ type Timer struct {
 // Deadline returns when an aggregation is due, in clock.Ticks. ok is false for other timers.
 func (t *Timer) Deadline() (ticks int64, ok bool) { return t.due, t.replyID == nil && !t.recheck }
 
+// Completes reports whether the timer is an attempt to complete an aggregation that has all its replies.
+func (t *Timer) Completes() bool { return t.recheck }
+
 type timerHeap struct {
 	items []*Timer
 	added int64

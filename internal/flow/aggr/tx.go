@@ -66,7 +66,8 @@ type working struct {
 	// replies are written by Flush, because a unit of work cannot get back what it has put.
 	replies []Reply
 	// controlIsNew means that this unit of work put the control record, and so cannot consume it.
-	controlIsNew bool
+	completesLater bool // see ReplyLater
+	controlIsNew   bool
 }
 
 // Begin starts a Tx. ctx ends its waits for locks.

@@ -27,6 +27,7 @@ type Plan struct {
 	Report
 	Changes map[qmgr.Key]*objdef.Def // of flows, their parts, ESQL and policies; nil deletes
 	Runs    map[string]bool          // by flow: its last START (true) or STOP (false)
+	Defined map[string]bool          // the flows that the scripts define from the beginning
 	Stops   []string                 // the flows that the scripts stop, in order
 
 	others []step // the commands for other objects
@@ -47,7 +48,7 @@ type Trial struct {
 
 // Plan tries the scripts. The report has every command that would fail.
 func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Plan, error) {
-	plan := &Plan{Changes: map[qmgr.Key]*objdef.Def{}, Runs: map[string]bool{}, id: id}
+	plan := &Plan{Changes: map[qmgr.Key]*objdef.Def{}, Runs: map[string]bool{}, Defined: map[string]bool{}, id: id}
 	for _, script := range request.Scripts {
 		p := &planner{Trial: t, plan: plan, file: script.Name}
 		var run mqsc.Executor = p
@@ -153,6 +154,10 @@ func (p *Plan) follow(t *tried, note diff.Note) {
 		p.others = append(p.others, step{note, define})
 	}
 	switch c := t.command; c.Verb {
+	case "DEFINE":
+		if c.Object == "FLOW" {
+			p.Defined[c.Name] = true
+		}
 	case "START":
 		p.Runs[c.Name] = true
 	case "STOP":
