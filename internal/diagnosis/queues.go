@@ -72,7 +72,8 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	depthAndWhy := func() string { return fmt.Sprintf("depth %d of %d; %s", q.Depth, q.Max, why()) }
 	percent, averageSize := 100*q.Bytes/max(q.MaxBytes, 1), q.Bytes/int64(max(q.Depth, 1))
 
-	add(backouts != nil, consumed, poisonMessage, func() string { return describeBackouts(m, q.Def, backouts) })
+	storesAggregations := strings.HasPrefix(q.Name, "SYSTEM.BROKER.AGGR.") // their records are backed out with a flow's message
+	add(backouts != nil && !storesAggregations, consumed, poisonMessage, func() string { return describeBackouts(m, q.Def, backouts) })
 	add(q.Depth >= q.Max, true, full, depthAndWhy)
 	add(percent >= nearlyFullPercent, q.Bytes+averageSize > q.MaxBytes, sizeLimit, func() string { return fmt.Sprintf("%d%% of MAXFSIZE; %s", percent, why()) })
 	add(dead, false, deadLetters, func() string {

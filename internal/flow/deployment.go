@@ -93,6 +93,7 @@ func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy
 	d.checkFanOuts()
 	d.checkOpenAggregations()
 	d.checkWaitingResults()
+	d.checkQueues(scratch.InCluster())
 	return nil
 }
 

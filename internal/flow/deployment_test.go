@@ -103,6 +103,9 @@ func TestFaultyDeploymentChangesNothing(t *testing.T) {
 	for cause, script := range map[string]string{
 		"Misspelled":                   strings.ReplaceAll(newFanIn, "Summary", "'Misspelled'"),
 		"NOWHERE is not defined":       "ALTER FNODE(RIN) FLOW(FI) QNAME(NOWHERE)",
+		"queue DOEN is not defined":    "ALTER FNODE(OUTQ) FLOW(FI) QNAME(DOEN)",
+		"queue RPLY is not defined":    "ALTER FNODE(AQ) FLOW(FO) REPLYQ(RPLY)",
+		"would read queue F.REPLY":     "ALTER FNODE(RIN) FLOW(FI) QNAME(NEW)",
 		"script:2":                     "NONSENSE\n" + newFanIn,
 		"already runs an AGGREPLY":     "DEFINE FLOW(TWIN) LIKE(FI); START FLOW(TWIN)",
 		"flow FO: node A":              "DELETE ESQL(FIXTURE)",

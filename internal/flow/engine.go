@@ -70,6 +70,8 @@ type Engine struct {
 	flows    map[string]*flow    // the latest run of each flow
 	storages map[string]*storage // by QPREFIX
 
+	owned []stalled // on a scratch copy: the live aggregations for which a fan-in was defined
+
 	traceMu invariants.Mutex
 	trace   io.WriteCloser
 }

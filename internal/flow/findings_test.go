@@ -2,6 +2,7 @@ package flow_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
@@ -26,4 +27,15 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 func (r *rig) findings() string {
 	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
 	return fmt.Sprint(examiner.Examine(nil, true))
+}
+
+func TestStoredRecordsAreNoPoisonMessages(t *testing.T) {
+	scenario(t, "when a result fails", func(r *rig) {
+		r.mqsc("ALTER QLOCAL(F.REPLY) BOTHRESH(20)")
+		r.pair(600, 0, "OUTQ MQOUTPUT QNAME(DOEN)")
+		r.start()
+		r.reply("ABC")
+		r.contains(r.findings(), "DOEN")
+		r.equal("storage queues are blamed", strings.Contains(r.findings(), "SYSTEM.BROKER"), false)
+	})
 }

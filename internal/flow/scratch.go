@@ -16,6 +16,7 @@ func (e *Engine) ScratchCommands() []executor.Command {
 	e.mu.Lock()
 	scratch.flows = maps.Clone(e.flows)
 	e.mu.Unlock()
+	scratch.owned = slices.DeleteFunc(e.stalledWith(nil), func(s stalled) bool { return !e.definesFanIn(s.aggregate) })
 	return scratch.commandsOnCopy()
 }
 
@@ -52,5 +53,10 @@ func (e *Engine) tryStart(r *executor.Request) *attr.Reply {
 	p := e.prepare(e.definition(graph.ClassFlow, name))
 	p.checkAgainst(running)
 	e.remember(p.flow)
+	for _, s := range e.owned {
+		if !e.definesFanIn(s.aggregate) {
+			r.Scratch().Doubt(s.String() + " would have no fan-in")
+		}
+	}
 	return findingsReply(slices.DeleteFunc(p.found, func(f graph.Finding) bool { return f.Severity != graph.Error }))
 }

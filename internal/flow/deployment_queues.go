@@ -1,0 +1,77 @@
+package flow
+
+import (
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/objdef"
+)
+
+// A deployment checks queue names that START FLOW does not, because a wrong one would replace a flow that works.
+
+// localNames returns the queues that a node names without a queue manager.
+func localNames(n graph.Node) (names []string) {
+	if n.Type == "MQGET" || n.Type == "MQOUTPUT" && n.Get("DESTMODE") == "QUEUE" && objdef.Blank(n.Get("QMNAME")) {
+		names = append(names, n.Get("QNAME"))
+	}
+	if n.Type == "MQOUTPUT" && n.Yes("REQUEST") && objdef.Blank(n.Get("REPLYQM")) {
+		names = append(names, n.Get("REPLYQ"))
+	}
+	return slices.DeleteFunc(names, objdef.Blank)
+}
+
+// checkQueueNames objects to an undefined queue. It only warns if the old flow names it too, or if a cluster may have it.
+func (d *deployment) checkQueueNames(f *flow, inCluster bool) {
+	var oldNames []string
+	if old := d.live.flow(f.graph.Name); old.active() {
+		for _, n := range old.graph.Nodes {
+			oldNames = append(oldNames, localNames(n)...)
+		}
+	}
+	const undefined = "flow %s: node %s: queue %s is not defined on this queue manager"
+	for _, n := range f.graph.Nodes {
+		for _, queue := range localNames(n) {
+			switch {
+			case d.scratch.definition(objdef.ClassQueue, queue) != nil:
+			case inCluster || slices.Contains(oldNames, queue):
+				d.Add(false, undefined, f.graph.Name, n.Name, queue)
+			default:
+				d.objectTo(undefined, f.graph.Name, n.Name, queue)
+			}
+		}
+	}
+}
+
+// checkReplyInputs objects if no flow would read a queue to which the replies of open aggregations may be on their way.
+func (d *deployment) checkReplyInputs(old *fanIn) {
+	a := aggregate{old.name, old.prefix}
+	if !a.hasFanInAmong(d.after) {
+		return // see checkOpenAggregations
+	}
+	isOpen := slices.ContainsFunc(d.live.stalledWith(nil), func(s stalled) bool { return s.aggregate == a && s.open > 0 })
+	for _, in := range old.backlog.inputs {
+		switch queue := in.queue.name; {
+		case d.willRead(queue):
+		case isOpen:
+			d.objectTo("no flow would read queue %s, where open aggregations of %v expect replies; let them end first", queue, a)
+		default:
+			d.Add(false, "no flow will read replies for %v from queue %s", a, queue)
+		}
+	}
+}
+
+func (d *deployment) willRead(queue string) bool {
+	reads := func(in *input) bool { return d.scratch.baseQueue(in.queue.name) == d.scratch.baseQueue(queue) }
+	return slices.ContainsFunc(d.after, func(f *flow) bool { return slices.ContainsFunc(f.inputs, reads) })
+}
+
+func (d *deployment) checkQueues(inCluster bool) {
+	for _, p := range d.starting {
+		d.checkQueueNames(p.flow, inCluster)
+	}
+	for _, f := range d.retiring {
+		for _, fan := range f.fanIns {
+			d.checkReplyInputs(fan)
+		}
+	}
+}
