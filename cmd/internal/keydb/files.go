@@ -67,7 +67,8 @@ func readFile(name string) (data []byte, info fs.FileInfo, err error) {
 // writeFile replaces a file atomically. Root gives it to the owner of like or, if that is nil, of its directory.
 func writeFile(name string, data []byte, mode fs.FileMode, like fs.FileInfo) error {
 	return atFile(name, func(at string) error {
-		if old, err := os.Lstat(at); err == nil && !old.Mode().IsRegular() {
+		old, err := os.Lstat(at)
+		if err == nil && !old.Mode().IsRegular() {
 			return fmt.Errorf("%s is not a regular file", name)
 		}
 		if like == nil {
@@ -77,18 +78,38 @@ func writeFile(name string, data []byte, mode fs.FileMode, like fs.FileInfo) err
 			}
 			like = dir
 		}
-		err := vfs.Replace(at, mode, func(f *os.File) error {
+		err = vfs.Replace(at, mode, func(f *os.File) error {
 			_, err := f.Write(data)
 			if uid, gid := paths.Owner(like); err == nil && os.Geteuid() == 0 && uid != 0 {
-				return f.Chown(uid, gid)
+				err = f.Chown(uid, gid)
 			}
-			return err
+			if err != nil || old == nil {
+				return err
+			}
+			return keepGroupAccess(f, old)
 		})
 		if errors.Is(err, vfs.ErrCannotSyncDir) {
 			return nil
 		}
 		return err
 	})
+}
+
+// keepGroupAccess lets a group go on reading a file that its owner has shared with that group alone, such as the queue manager's.
+func keepGroupAccess(f *os.File, old fs.FileInfo) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	owner, _ := paths.Owner(info)
+	oldOwner, group := paths.Owner(old)
+	if owner != oldOwner || old.Mode()&0o047 != 0o040 {
+		return nil
+	}
+	if err := f.Chown(-1, group); err != nil {
+		return fmt.Errorf("%s would lose its group %d; run the command as root or as a member: %w", old.Name(), group, errors.Unwrap(err))
+	}
+	return f.Chmod(0o640)
 }
 
 // lockTimeout bounds the wait for other commands that change a database in the same directory.
