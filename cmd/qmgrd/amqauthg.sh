@@ -4,11 +4,11 @@
 	[ $# = 2 ] || { echo 'usage: amqauthg.sh QM GROUP' >&2; exit 36; }
 	qm=$1 group=$2
 	grant() { /opt/mqm/bin/setmqaut -m "$qm" -g "$group" "$@" >/dev/null || exit; }
-	grant -t qmgr +connect +inq +alladm
+	grant -t qmgr +alladm
 	for type in queue topic channel clntconn listener service process namelist authinfo comminfo; do
 		grant -t $type -n '**' +alladm +crt
 	done
 	grant -t queue -n SYSTEM.ADMIN.COMMAND.QUEUE +dsp +inq +put
 	grant -t queue -n SYSTEM.MQEXPLORER.REPLY.MODEL +dsp +inq +get
-	echo "group $group now administers queue manager $qm"
+	echo "group $group now administers queue manager $qm; to connect, it also needs +connect +inq from setmqaut -t qmgr"
 )

@@ -121,10 +121,14 @@ func checkHost(self string) error {
 	if _, err := os.Lstat(paths.MQMPrefix + "/mqs.ini"); err == nil {
 		return fmt.Errorf("%s has the mqs.ini of IBM MQ: move that directory away first", paths.MQMPrefix)
 	}
-	if info, err := os.Stat(paths.MQMDataDir); err == nil {
+	for _, dir := range []string{paths.MQMPrefix, paths.MQMDataDir} {
+		info, err := os.Stat(dir)
+		if err != nil || dir == paths.MQMPrefix && paths.RequireRootOnly(dir) == nil { // CreateDataDir gives it to mqm
+			continue
+		}
 		owner, _ := paths.Owner(info)
 		if uid, _, err := qmdir.MQMAccount(); err != nil || owner != uid {
-			return fmt.Errorf("%s exists and does not belong to mqm", paths.MQMDataDir)
+			return fmt.Errorf("%s exists and does not belong to mqm", dir)
 		}
 	}
 	if err := requireNoOtherManagers(); err != nil {
@@ -141,9 +145,10 @@ func checkHost(self string) error {
 	return nil
 }
 
-// requireNoOtherManagers fails if root or mqm has queue managers in its present default directory.
+// requireNoOtherManagers fails if root or mqm has queue managers in its present default directory, or if /var/mqm, which mqm
+// will own, is a data directory.
 func requireNoOtherManagers() error {
-	dirs := []string{paths.SystemDir}
+	dirs := []string{paths.SystemDir, paths.MQMPrefix}
 	if account, err := user.Lookup(paths.MQMUser); err == nil {
 		dirs = append(dirs, filepath.Join(account.HomeDir, ".local", "state", "qmgrd"))
 	}

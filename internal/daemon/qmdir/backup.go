@@ -1,6 +1,7 @@
 package qmdir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,35 +50,72 @@ func Restore(dataDir string, archive *backup.Reader) error {
 
 // RestoreAcceptingLoss is Restore, but if lost is not nil it discards damaged data and describes each loss to lost.
 func RestoreAcceptingLoss(dataDir string, archive *backup.Reader, lost func(string)) error {
-	return restore(dataDir, archive, func(dir string) error {
-		if err := unpack(dir, archive, lost); err != nil {
+	return restore(dataDir, archive, func(dir string) error { return unpackAsRestored(dir, archive, lost) })
+}
+
+// RestoreOnVolume is RestoreAcceptingLoss, but keeps the data in parent, an absolute path, as crtmqm -md does.
+func RestoreOnVolume(dataDir, parent string, archive *backup.Reader, lost func(string)) error {
+	if sameFile(parent, dataDir) {
+		return RestoreAcceptingLoss(dataDir, archive, lost)
+	}
+	qm := archive.QueueManager
+	target := paths.Dir(parent, qm)
+	if err := cmp.Or(requireUnused(dataDir, qm), checkParent(parent), requireWritable(parent)); err != nil {
+		return err
+	}
+	if exists(target) {
+		return fmt.Errorf("%w: %s; move it away first", ErrExists, target)
+	}
+	if err := usable(dataDir); err != nil {
+		return err
+	}
+	err := restoreIn(parent, qm, func(dir string) error {
+		if err := markOwnDir(dir, qm); err != nil {
 			return err
 		}
-		return backup.MarkRestored(dir)
+		return unpackAsRestored(dir, archive, lost)
 	})
+	if err != nil {
+		return err
+	}
+	return link(dataDir, qm, target)
+}
+
+func unpackAsRestored(dir string, archive *backup.Reader, lost func(string)) error {
+	if err := unpack(dir, archive, lost); err != nil {
+		return err
+	}
+	return backup.MarkRestored(dir)
 }
 
 func restore(dataDir string, archive *backup.Reader, fill func(dir string) error) error {
-	dir := paths.Dir(dataDir, archive.QueueManager)
-	if _, err := os.Lstat(dir); err == nil {
-		return fmt.Errorf("%w: %s in %s; delete it first, or choose another directory with --data", ErrExists, archive.QueueManager, dataDir)
+	switch err := requireUnused(dataDir, archive.QueueManager); { // usable explains the other errors
+	case errors.Is(err, ErrExists):
+		return fmt.Errorf("%w; delete it first, or choose another directory with --data", err)
+	case errors.Is(err, paths.ErrUnavailable):
+		return err
 	}
 	defer removeEmpty(missingDirs(dataDir))
 	if err := usable(dataDir); err != nil {
 		return err
 	}
 	sweep(dataDir)
-	staging, err := os.MkdirTemp(dataDir, createPrefix)
+	return restoreIn(dataDir, archive.QueueManager, fill)
+}
+
+// restoreIn creates the queue manager's directory in parent.
+func restoreIn(parent, qm string, fill func(dir string) error) error {
+	staging, err := os.MkdirTemp(parent, createPrefix)
 	if err != nil {
 		return err
 	}
 	if err = fill(staging); err == nil {
-		err = os.Rename(staging, dir) // fails if the name was taken meanwhile
+		err = os.Rename(staging, paths.Dir(parent, qm)) // fails if the name was taken meanwhile
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(staging))
 	}
-	return vfs.OS().SyncDir(dataDir)
+	return vfs.OS().SyncDir(parent)
 }
 
 // MissingFiles lists the files that a queue manager's qm.ini names and that cannot be read.

@@ -88,6 +88,9 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 	if exists(target) {
 		return 0, adopt(o.DataDir, o.Name, target)
 	}
+	if err := requireWritable(o.Parent); err != nil {
+		return 0, err
+	}
 	objects, err = createIn(ctx, o.Parent, o)
 	if err != nil {
 		return 0, err
@@ -139,7 +142,7 @@ func createIn(ctx context.Context, parent string, o CreateOptions) (objects int,
 func (o CreateOptions) addIBMFiles(dir string) error {
 	var errs []error
 	if o.Parent != "" {
-		errs = append(errs, os.WriteFile(filepath.Join(dir, ownDirMark(o.Name)), nil, 0o640))
+		errs = append(errs, markOwnDir(dir, o.Name))
 	}
 	if o.Parent != "" || paths.InMQMLayout(o.DataDir) {
 		errs = append(errs, os.Mkdir(filepath.Join(dir, "ssl"), 0o750))

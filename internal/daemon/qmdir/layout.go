@@ -95,7 +95,7 @@ func Find(dataDir, qm string) (string, error) {
 	if err := paths.ValidName(qm); err != nil {
 		return "", fmt.Errorf("%w: %v", ErrBadName, err)
 	}
-	if err := paths.CheckLink(dataDir, qm); err != nil {
+	if err := checkLink(dataDir, qm); err != nil {
 		return "", err
 	}
 	dir := paths.Dir(dataDir, qm)

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -25,6 +27,25 @@ var ErrAdopted = errors.New("its existing data is used")
 // ownDirMark names an empty file which says that crtmqm -md created its directory for this queue manager. Delete follows a link
 // only to such a directory.
 func ownDirMark(qm string) string { return "created-for-" + paths.Folder(qm) }
+
+func markOwnDir(dir, qm string) error {
+	return os.WriteFile(filepath.Join(dir, ownDirMark(qm)), nil, 0o640)
+}
+
+// checkLink is paths.CheckLink, and also refuses a link to a directory that has only other files, such as lost+found.
+func checkLink(dataDir, qm string) error {
+	target := paths.DataPath(dataDir, qm)
+	if target == "" {
+		return nil
+	}
+	if err := paths.CheckLink(dataDir, qm); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(paths.Dir(dataDir, qm), config.FileName)); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %s has no qm.ini; mount its volume, or forget %s with rmvmqinf", paths.ErrUnavailable, target, qm)
+	}
+	return nil
+}
 
 func exists(name string) bool {
 	_, err := os.Lstat(name)
@@ -45,7 +66,7 @@ func requireUnused(dataDir, qm string) error {
 	} else if err != nil {
 		return err
 	}
-	if err := paths.CheckLink(dataDir, qm); err != nil {
+	if err := checkLink(dataDir, qm); err != nil {
 		return err
 	}
 	taken := fmt.Errorf("%w: %s in %s", ErrExists, qm, dataDir)
@@ -60,12 +81,19 @@ func checkParent(parent string) error {
 	if info, err := os.Stat(parent); err != nil {
 		return fmt.Errorf("%w; mount or create it first", err)
 	} else if !info.IsDir() {
-		return errors.New("it is not a directory")
+		return fmt.Errorf("%s is not a directory", parent)
 	}
 	if err := requireOutsideManagers(parent); err != nil {
 		return err
 	}
 	return requireSafeForRoot(parent)
+}
+
+func requireWritable(parent string) error {
+	if err := unix.Access(parent, unix.W_OK|unix.X_OK); err != nil {
+		return fmt.Errorf("%s cannot be written: %w (%s); give it to the queue manager's user", parent, err, ownership(parent))
+	}
+	return nil
 }
 
 // requireOutsideManagers refuses a directory that would be deleted with another queue manager.
@@ -95,10 +123,26 @@ func adopt(dataDir, qm, target string) error {
 	if !exists(filepath.Join(target, StateName)) {
 		return fmt.Errorf("%s exists, but has no queue manager that this user can open; mount its volume, or remove it", target)
 	}
+	if err := requireTrustedOwner(target); err != nil {
+		return err
+	}
 	if _, err := Register(dataDir, qm, target); err != nil {
 		return err
 	}
 	return ErrAdopted
+}
+
+// requireTrustedOwner refuses what another user has put in a directory that everyone can write, such as /tmp.
+func requireTrustedOwner(target string) error {
+	parent, noParent := os.Stat(filepath.Dir(target))
+	info, err := os.Lstat(target)
+	if err := errors.Join(noParent, err); err != nil {
+		return err
+	}
+	if uid, _ := paths.Owner(info); parent.Mode()&0o002 != 0 && uid != 0 && uid != os.Geteuid() {
+		return fmt.Errorf("%s belongs to uid %d, and any user could have created it; if it is correct, use addmqinf", target, uid)
+	}
+	return nil
 }
 
 func link(dataDir, qm, target string) error {
@@ -119,6 +163,9 @@ func Register(dataDir, qm, target string) (changed bool, err error) {
 		return false, err
 	}
 	if !sameFile(paths.Dir(dataDir, qm), target) {
+		if err := checkPlace(target); err != nil {
+			return false, err
+		}
 		if err := usable(dataDir); err != nil {
 			return false, err
 		}
@@ -130,15 +177,11 @@ func Register(dataDir, qm, target string) (changed bool, err error) {
 	if exists(filepath.Join(target, config.FileName)) {
 		return changed, nil
 	}
-	return true, renameIn(target, forgottenIni, config.FileName)
+	return true, renameIn(paths.Dir(dataDir, qm), forgottenIni, config.FileName)
 }
 
 func checkTarget(qm, target string) error {
 	has := func(name string) bool { return exists(filepath.Join(target, name)) }
-	_, info, err := paths.FollowOwnLinks(target)
-	if err != nil {
-		return err
-	}
 	if _, err := os.Stat(filepath.Join(target, StateName)); errors.Is(err, fs.ErrPermission) {
 		return err
 	}
@@ -147,6 +190,15 @@ func checkTarget(qm, target string) error {
 	}
 	if filepath.Base(target) != paths.Folder(qm) && !has(ownDirMark(qm)) {
 		return fmt.Errorf("%s is not the directory of %s, whose name is %s", target, qm, paths.Folder(qm))
+	}
+	return nil
+}
+
+// checkPlace refuses a directory that a new link must not lead to.
+func checkPlace(target string) error {
+	_, info, err := paths.FollowOwnLinks(target)
+	if err != nil {
+		return err
 	}
 	if owner, _ := paths.Owner(info); owner == 0 {
 		if err := requireSafeForRoot(target); err != nil {

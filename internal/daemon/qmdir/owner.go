@@ -29,7 +29,7 @@ func BecomeOwner(dataDir, qm string) (string, error) {
 		if err := paths.CheckLink(dataDir, qm); err != nil {
 			return "", err
 		}
-		_, info, err = paths.FollowOwnLinks(dir)
+		info, err = linkTarget(dataDir, qm)
 		if err != nil {
 			return "", err
 		}
@@ -83,13 +83,24 @@ func ReturnToOwner(dataDir, qm string) error {
 	}
 	info, err := os.Lstat(dir)
 	if err == nil && info.Mode()&fs.ModeSymlink != 0 {
-		_, info, err = paths.FollowOwnLinks(dir)
+		info, err = linkTarget(dataDir, qm)
 	}
 	if err == nil {
 		owner, _ := paths.Owner(info)
 		returnTo(owner, dir, ".")
 	}
 	return err
+}
+
+// linkTarget describes the directory that a queue manager's link leads to. The caller has chosen the data directory, so links on the
+// way to that are trusted, as they are for a queue manager without a link.
+func linkTarget(dataDir, qm string) (fs.FileInfo, error) {
+	resolved, err := filepath.EvalSymlinks(dataDir)
+	if err != nil {
+		return nil, err
+	}
+	_, info, err := paths.FollowOwnLinks(paths.Dir(resolved, qm))
+	return info, err
 }
 
 func groupsOf(account *user.User) (groups []int) {

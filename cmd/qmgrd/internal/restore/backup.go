@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -120,6 +121,7 @@ func replaceFile(name string, write func(io.Writer) error) error {
 // RestoreCommand returns qmgrd restore.
 func RestoreCommand(e *cli.Env) *cobra.Command {
 	var verifyOnly, acceptLoss bool
+	var volume string
 	c := &cobra.Command{Use: "restore FILE", Short: "re-create a queue manager from a backup", Args: cobra.ExactArgs(1),
 		Example: cli.Examples("qmgrd restore qm1.bak --verify", "qmgrd restore qm1.bak"),
 		Long: "restore re-creates the queue manager in FILE (- for standard input) in the data directory.\n" +
@@ -129,13 +131,20 @@ func RestoreCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			var lost func(string)
 			use, outcome := func(r *backup.Reader) error { return qmdir.Restore(dir, r) }, "restored in "+dir
 			if verifyOnly {
 				use, outcome = func(r *backup.Reader) error { return qmdir.VerifyBackup(dir, r) }, "is intact"
 			} else if acceptLoss {
-				use = func(r *backup.Reader) error {
-					return qmdir.RestoreAcceptingLoss(dir, r, func(loss string) { fmt.Fprintln(e.Stderr, loss) })
+				lost = func(loss string) { fmt.Fprintln(e.Stderr, loss) }
+				use = func(r *backup.Reader) error { return qmdir.RestoreAcceptingLoss(dir, r, lost) }
+			}
+			if c.Flags().Changed("volume") {
+				parent, err := filepath.Abs(volume)
+				if err != nil || volume == "" {
+					return cmp.Or(err, errors.New("--volume needs a directory"))
 				}
+				use, outcome = func(r *backup.Reader) error { return qmdir.RestoreOnVolume(dir, parent, r, lost) }, "restored in "+parent
 			}
 			ctx, stop := signal.NotifyContext(e.Ctx, os.Interrupt, syscall.SIGTERM)
 			defer stop()
@@ -163,7 +172,9 @@ func RestoreCommand(e *cli.Env) *cobra.Command {
 		}}
 	c.Flags().BoolVar(&verifyOnly, "verify", false, "check the backup in a temporary directory and restore nothing")
 	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "discard damaged messages, and the log from the first damage on")
+	c.Flags().StringVar(&volume, "volume", "", "keep the data in this `directory`, as crtmqm -md does")
 	c.MarkFlagsMutuallyExclusive("verify", "accept-loss")
+	c.MarkFlagsMutuallyExclusive("verify", "volume")
 	return c
 }
 
