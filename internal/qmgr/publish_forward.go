@@ -65,10 +65,11 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 	if len(local) > 0 && local[0].Level > 1 {
 		return 0, 0
 	}
-	return m.forwardTo(u, p, p.forwards(p.proxies))
+	return p.forwardTo(u, p.forwards(p.proxies))
 }
 
-func (m *Manager) forwardTo(u *uow, p *publication, list []Forward) (int, mqi.RC) {
+func (p *publication) forwardTo(u *uow, list []Forward) (int, mqi.RC) {
+	m := p.m
 	if p.opts&mqi.MQPMO_RETAIN == 0 {
 		list = slices.DeleteFunc(list, func(f Forward) bool { return f.Header == nil })
 	}
@@ -78,7 +79,7 @@ func (m *Manager) forwardTo(u *uow, p *publication, list []Forward) (int, mqi.RC
 			continue
 		}
 		if f.Instead != nil {
-			if rc := m.offerForward(u, p, f); rc != 0 {
+			if rc := p.offerForward(u, f); rc != 0 {
 				return 0, rc
 			}
 			continue
@@ -103,7 +104,8 @@ func (m *Manager) forwardTo(u *uow, p *publication, list []Forward) (int, mqi.RC
 }
 
 // offerForward puts a copy that has Instead, or its replacements.
-func (m *Manager) offerForward(u *uow, p *publication, f Forward) mqi.RC {
+func (p *publication) offerForward(u *uow, f Forward) mqi.RC {
+	m := p.m
 	head, body := p.messageFor(f)
 	r, rc := m.resolveMessage(u.dry, f.QMgr, PublicationQueue, head, body)
 	if rc == 0 && r.base != nil && (!r.remote || r.base.Queue.takesReplay()) {
@@ -116,7 +118,7 @@ func (m *Manager) offerForward(u *uow, p *publication, f Forward) mqi.RC {
 	if f.QMgr != m.opt.Name {
 		p.owed = append(p.owed, f.Peer) // if it is retained
 	}
-	_, rc = m.forwardTo(u, p, f.Instead())
+	_, rc = p.forwardTo(u, f.Instead())
 	return rc
 }
 
