@@ -37,7 +37,7 @@ func TestRequestAndRefusal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	want := Refusal{"app:secret /ibmmq/rest/v3/admin/action/qmgr/A%2F%25/mqsc?wait=1", 2035, http.StatusForbidden}
+	want := Refusal{"app:secret /ibmmq/rest/v3/admin/action/qmgr/A%2F%25/mqsc?wait=1", 2035, "", http.StatusForbidden}
 	if got, ok := errors.AsType[*Refusal](ReadRefusal(resp)); !ok || *got != want {
 		t.Errorf("%#v", got)
 	}
