@@ -1,0 +1,63 @@
+package qmgr
+
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+func TestSavedMessagesStayUntilTheStartUpScriptsAreComplete(t *testing.T) {
+	r := newPSBoltRig(t)
+	put := func(queue string) { r.put(r.c, openFor(t, r.c, queue, mqi.MQOO_OUTPUT), 0) }
+	wantDepth := func(queue string, want int) {
+		t.Helper()
+		if got := r.m.Lookup(ClassQueue, queue).Queue.depth(); got != want {
+			t.Fatalf("%s has %d messages, want %d", queue, got, want)
+		}
+	}
+	r.ok("DEFINE QLOCAL(SAVED) NPMCLASS(HIGH)")
+	r.ok("DEFINE QLOCAL(NORMAL)")
+	put("SAVED")
+	r.opt.Configured = func() bool { return false }
+	r.restart(store.Immediate)
+
+	// This run stops before its script sets NPMCLASS(HIGH) again.
+	r.ok("DEFINE QLOCAL(SAVED) REPLACE")
+	put("NORMAL")
+	r.opt.Configured = func() bool { return true }
+	r.restart(store.Immediate)
+	wantDepth("SAVED", 1)
+	wantDepth("NORMAL", 0)
+
+	// This run has completed its scripts, so NPMCLASS(NORMAL) applies.
+	r.restart(store.Immediate)
+	wantDepth("SAVED", 0)
+}
+
+func TestStoreReservesSpaceForEachMessageThatAStopMaySave(t *testing.T) {
+	for _, c := range []struct {
+		name, queue, class string
+		delayed, reserved  bool
+	}{
+		{name: "NORMAL", queue: "Q", class: "NORMAL"},
+		{name: "HIGH", queue: "Q", class: "HIGH", reserved: true},
+		{name: "delayed", queue: "Q", class: "HIGH", delayed: true, reserved: true},
+		{name: "stored reply", queue: "SYSTEM.BROKER.AGGR.P.REPLY", class: "NORMAL", reserved: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newPSBoltRig(t)
+			r.ok("DEFINE QLOCAL(" + c.queue + ") NPMCLASS(" + c.class + ")")
+			h := openFor(t, r.c, c.queue, mqi.MQOO_OUTPUT)
+			if c.delayed {
+				_, err := tryDelayed(r.c, h, 5000, "delayed", 0)
+				wantRC(t, err, 0)
+			} else {
+				r.put(r.c, h, 0)
+			}
+			if reserved := r.st.(store.Keeper).Unsaved(); reserved != c.reserved {
+				t.Errorf("space is reserved: %t, want %t", reserved, c.reserved)
+			}
+		})
+	}
+}
