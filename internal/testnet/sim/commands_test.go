@@ -3,16 +3,22 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 var (
 	errDown        = errors.New("the queue manager is not running")
 	errInterrupted = errors.New("the queue manager stopped during the command")
+	errNoMatch     = errors.New("nothing matches")
 )
+
+var noMatchReasons = []int32{mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_NO_SUBSCRIPTION, mqi.MQRCCF_CHL_STATUS_NOT_FOUND, mqi.MQRCCF_NONE_FOUND,
+	mqi.MQRCCF_TOPIC_STRING_NOT_FOUND}
 
 // row is one object of a DISPLAY.
 type row map[string]string
@@ -39,14 +45,20 @@ func (n *node) execute(text string) (rows []row, err error) {
 	switch {
 	case n.process.Load() != p:
 		return nil, errInterrupted
+	case reply.Failed() && slices.Contains(noMatchReasons, reply.RC):
+		return nil, fmt.Errorf("%w: %v", errNoMatch, reply.Msgs)
 	case reply.Failed():
-		return nil, fmt.Errorf("%v", reply.Msgs)
+		return nil, fmt.Errorf("reason %d: %v", reply.RC, reply.Msgs)
 	}
 	return rows, nil
 }
 
 func (n *node) display(format string, a ...any) []row {
-	rows, _ := n.execute("DISPLAY " + fmt.Sprintf(format, a...)) // it fails if nothing matches
+	command := "DISPLAY " + fmt.Sprintf(format, a...)
+	rows, err := n.execute(command)
+	if err != nil && err != errDown && err != errInterrupted && !errors.Is(err, errNoMatch) {
+		n.w.violate(failed, n, nil, "%s: %v", command, err)
+	}
 	return rows
 }
 

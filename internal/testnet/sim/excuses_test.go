@@ -23,6 +23,8 @@ var (
 	stops     = []string{restart, crash, restore, recreate}
 	blockages = []string{blockQueue, blockSystemQueue, blockXmitQueue, blockFlowInput, blockResultQueue, fillDisk}
 	absences  = []string{leaveCluster, removeMember}
+	delays    = append(operationNames(hostFaults, queueOperations, clusterOperations, hierarchyOperations), changePSMode, disableTopic,
+		blockFlowInput)
 )
 
 var excuses = []excuse{
@@ -46,7 +48,7 @@ var excuses = []excuse{
 			v.inTransit(blockages...).onRoute(v).unrepairedAt(v.message.sent).exist()
 	}},
 	{"routes.md", "Expiry counts down", func(v violation) bool {
-		return v.is(lost) && v.message.expires && v.inTransit().begunBy(v.message.ended.Add(lifetime)).exist()
+		return v.is(lost) && v.message.expires && v.inTransit(delays...).begunBy(v.message.ended.Add(lifetime)).exist()
 	}},
 
 	// Subscriptions that are not in place.

@@ -6,6 +6,7 @@ import (
 )
 
 const (
+	changePSMode  = "change PSMODE"
 	clearTopic    = "clear a retained publication"
 	clearGlobally = "clear a retained publication everywhere"
 	disableTopic  = "disable a topic"
@@ -24,7 +25,7 @@ var topicOperations = []operation{
 		a.change("ALTER QMGR TREELIFE("+pick(a.rand, "0", "1", "60")+")", "ALTER QMGR TREELIFE("+pick(a.rand, "1", "1800")+")")
 	}},
 	{name: "refresh the proxy subscriptions", run: func(a action) { a.once("REFRESH QMGR TYPE(PROXYSUB)") }},
-	{name: "change PSMODE", run: func(a action) {
+	{name: changePSMode, run: func(a action) {
 		a.change("ALTER QMGR PSMODE("+pick(a.rand, "COMPAT", "DISABLED")+")", "ALTER QMGR PSMODE(ENABLED)")
 	}},
 	{name: "force a proxy subscription", claim: "topic", run: func(a action) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"slices"
@@ -87,7 +88,12 @@ func (w *world) verify() {
 	}
 	w.settle()
 	for _, m := range w.messages {
-		w.checkDeliveries(m)
+		if !m.retains() {
+			w.checkDeliveries(m)
+		}
+		if !w.between(m.period, m.period, nil).exist() {
+			w.checkUndisturbed(m)
+		}
 	}
 }
 
@@ -142,6 +148,27 @@ func (w *world) checkDeliveries(m *message) {
 	}
 }
 
+// checkUndisturbed has the further demands on a message from a period without faults or changes.
+func (w *world) checkUndisturbed(m *message) {
+	if m.timedOut {
+		w.violate(failed, m.sender, m, "it timed out without a cause")
+	}
+	if m.kind == retained {
+		m.owedTo = w.nodes
+		w.checkDeliveries(m)
+	}
+}
+
+// noteRetainedDelivery leaves out later periods, in which a new or restored subscription may get the publication again.
+func (w *world) noteRetainedDelivery(n *node, got *mover.Message) {
+	m := w.identify(got.Data)
+	w.locked(func() {
+		if m != nil && m.kind == retained && m.period == w.period {
+			m.received[n]++
+		}
+	})
+}
+
 // checkArrival records a get. It is not certain if a crash cut its commit.
 func (w *world) checkArrival(n *node, queue string, got *mover.Message, certain bool) {
 	m := w.identify(got.Data, got.MD.CorrelID[:])
@@ -150,6 +177,9 @@ func (w *world) checkArrival(n *node, queue string, got *mover.Message, certain 
 		return
 	}
 	w.trace("%s: got #%d# from %s, certain: %t", n, m.id, queue, certain)
+	if m.kind != booking && !bytes.HasSuffix(got.Data, m.body()) {
+		w.violate(unexpected, n, m, "its body is %.100q", got.Data)
+	}
 	if m.kind == clustered {
 		n = nil
 	}
@@ -181,7 +211,7 @@ var replyCount = regexp.MustCompile(`<Replies>(\d+)<`)
 
 func (w *world) checkResult(n *node, m *message, result []byte) {
 	replies, timely := must(strconv.Atoi(string(replyCount.FindSubmatch(result)[1]))), 0
-	w.locked(func() { timely = len(m.timely) })
+	w.locked(func() { timely, m.timedOut = len(m.timely), replies < len(w.nodes) })
 	w.reach(aggregationTimedOut, replies < len(w.nodes))
 	switch age := time.Since(m.sent); {
 	case replies > len(w.nodes):

@@ -46,6 +46,7 @@ type message struct {
 	acknowledged bool
 	uncertain    bool // a crash cut the call
 	deadLettered bool
+	timedOut     bool                // a booking
 	firstHeld    map[*node]time.Time // when the oracle first found it retained
 	received     map[*node]int
 	perhaps      map[*node]bool  // a crash cut the commit of a get
@@ -92,6 +93,7 @@ func (w *world) address(b burst) message {
 		m.noProxyYet = m.sender.awaitingProxies()
 	case retained:
 		m.destination.Topic = "t/state/" + m.sender.name
+		m.noProxyYet = m.sender.awaitingProxies()
 	case unwatched:
 		m.destination.Topic = "t/unwatched/" + m.sender.name
 	case optional:
@@ -161,8 +163,12 @@ func (p *process) putAll(c *qmgr.Conn, h qmgr.Handle, list []*message) error {
 	return err
 }
 
+func (m *message) body() []byte {
+	return fmt.Appendf(nil, "#%d#%s", m.id, strings.Repeat(".", m.padding))
+}
+
 func (m *message) put(c *qmgr.Conn, h qmgr.Handle) error {
-	md, pmo, body := mqi.DefaultMD(), mqi.DefaultPMO(), fmt.Appendf(nil, "#%d#%s", m.id, strings.Repeat(".", m.padding))
+	md, pmo, body := mqi.DefaultMD(), mqi.DefaultPMO(), m.body()
 	copy(md.CorrelID[:], body)
 	md.Persistence, pmo.Options = mqi.MQPER_NOT_PERSISTENT, mqi.MQPMO_FAIL_IF_QUIESCING
 	if m.persistent {
@@ -231,7 +237,9 @@ func (p *process) consume(c *qmgr.Conn, queue string) {
 			continue
 		}
 		err = c.Commit(background)
-		if crashed := p.crashed.Load(); queue != "SINK" && (err == nil || crashed) {
+		if crashed := p.crashed.Load(); queue == "SINK" && err == nil && !crashed {
+			p.node.w.noteRetainedDelivery(p.node, got)
+		} else if queue != "SINK" && (err == nil || crashed) {
 			p.node.w.checkArrival(p.node, queue, got, !crashed)
 		}
 	}
