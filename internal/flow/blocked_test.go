@@ -140,3 +140,22 @@ func TestResultWaitsForItsRequesterAlone(t *testing.T) {
 		})
 	}
 }
+
+func TestResultIsNotRetriedWithoutItsVariables(t *testing.T) {
+	t.Parallel()
+	for _, variable := range []string{"Environment.Requester", "InputLocalEnvironment.Requester"} {
+		scenario(t, variable, func(r *rig) {
+			r.mqsc("ALTER QLOCAL(F.REPLY) BOTHRESH(0); ALTER QLOCAL(HELD) PUT(DISABLED)")
+			r.module("COMPUTE", "M", "SET OutputRoot = InputRoot; SET OutputRoot.MQMD.ReplyToQ = COALESCE("+variable+", 'O.OUT');"+
+				"SET "+strings.Replace(variable, "Input", "Output", 1)+" = 'HELD';")
+			r.flow("FI", strings.NewReplacer("STEP PASSTHRU", "STEP COMPUTE MODULE(M) CMPMODE(LEMSG)",
+				"MAP > OUTQ", "MAP > DEST > OUTQ; DEST COMPUTE MODULE(M); OUTQ MQREPLY").Replace(fanIn(0)))
+			r.flow("FO", fanOut(200))
+			r.start()
+			r.reply("ABC")
+			r.pass(100)
+			r.equal("results for the wrong requester", len(r.drain("O.OUT")), 0)
+			r.equal("replies on the backout queue", len(r.drain("BO")), 1)
+		})
+	}
+}

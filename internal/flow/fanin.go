@@ -49,7 +49,8 @@ func (f *fanIn) handleReply(w *worker, a assembly) error {
 		w.persistent = w.persistent || outcome.Persistent()
 		f.consumed(w, outcome.Replies[:len(outcome.Replies)-1])
 		a.root = outcomeMessage(outcome)
-		if f.node.Get("TRANMODE") == "YES" {
+		hasVariables := w.environment.First() != nil || a.local.First() != nil // a timeout thread would not have them
+		if f.node.Get("TRANMODE") == "YES" && !hasVariables {
 			outer, id := w.onDeferral, m.MD.CorrelID
 			w.onDeferral = func() { f.deferred.Store(id, true) }
 			defer func() { w.onDeferral = outer }()
