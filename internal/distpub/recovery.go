@@ -280,7 +280,8 @@ func (r *routing) toAwaited(topic string) {
 		r.toInterested(t.Cluster, r.v.recovery.awaited)
 	}
 	r.throughHierarchy(r.v.recovery.awaited)
-	if r.from != proxysub.Local && known == 0 && !r.in.Spare && !e.hasLocalSubscriber(topic) {
+	hasOther := slices.ContainsFunc(r.copies[:known], func(f qmgr.Forward) bool { return f.Header != nil && !f.Optional })
+	if r.from != proxysub.Local && !hasOther && !r.in.Spare && !e.hasLocalSubscriber(topic) {
 		return
 	}
 	for i := known; i < len(r.copies); i++ {
