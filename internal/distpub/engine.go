@@ -10,6 +10,7 @@ package distpub
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -62,6 +63,10 @@ type Engine struct {
 	levels       sync.Map // the int that each pubsub.Peer has announced
 	incarnations sync.Map // the proxysub.Incarnation of each pubsub.Peer
 	stop         func()
+
+	runID    uint32             // see hierarchy.Entry
+	entries  atomic.Uint64      // the last number in this run
+	arrivals hierarchy.Arrivals // used only by the reader of publications
 
 	wake          chan struct{}
 	retrying      atomic.Bool // the last maintenance run failed
@@ -118,7 +123,7 @@ type view struct {
 func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e := &Engine{
 		ReceiverClusters: func() []string { return nil }, dir: o.Dir, deleted: map[pubsub.Peer]bool{},
-		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{},
+		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{}, runID: rand.Uint32() | 1<<31,
 		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
 		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
 		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 )
 
@@ -167,5 +169,28 @@ func TestProxyIsShownAsSuchAndReturnsAfterItsDeletion(t *testing.T) {
 		parent.WaitLog("AMQ5833W", "N/QM2")
 		parent.waitProxies("N/QM2")
 		converse(parent, child)
+	})
+}
+
+// The relations form the loop A, D, C, B, although the PARENT attributes never do.
+func TestOverlappingMovesDuplicateNothing(t *testing.T) {
+	simulate(t, topology{parents: map[string]string{"B": "A", "D": "C"}}, 1, func(w *simulation) {
+		for _, s := range w.sites {
+			s.subscribe("S", "N/1")
+		}
+		w.settle()
+		w.stopped[[2]string{"C", "D"}] = true // so D does not hear of its new ancestors
+		for _, change := range [][2]string{{"C", "B"}, {"C", "ABSENT"}, {"A", "D"}} {
+			w.sites[change[0]].mqsc("ALTER QMGR PARENT(" + change[1] + ")")
+			w.settle()
+		}
+		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+		must(w, w.sites["A"].conn.Put1(w.Context(), mover.Destination{Topic: "N/1"}.Descriptor(), &md, &pmo, []byte("once")))
+		w.settle()
+		clear(w.stopped)
+		w.settle()
+		for name, s := range w.sites {
+			w.equal(name, s.received(), "once")
+		}
 	})
 }

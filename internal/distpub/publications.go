@@ -138,7 +138,16 @@ func (e *Engine) admit(ctx context.Context, d delivery, r *routing) (_ bool, err
 		return false, rejection{fmt.Errorf("it has returned through %s; remove one of the hierarchy or cluster connections of this loop",
 			strings.Join(r.in.Path, ", ")), mqi.MQRC_LOOPING_PUBLICATION}
 	}
-	return true, nil
+	if r.replay {
+		return true, nil
+	}
+	other := e.arrivals.Record(d.From, r.in.Path[0], r.in.RouteEpoch(), r.in.Entry)
+	if other != "" {
+		d.conn.DiscardOnCommit(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: d.From})
+		e.log.logf(zerolog.WarnLevel, msgUnconfirmed, d.From, "publications of %s arrive from both %s and %s, because overlapping changes "+
+			"of PARENT have formed a temporary loop. The later copies are discarded, and publications may be missing", r.in.Path[0], other, d.From)
+	}
+	return other == "", nil
 }
 
 // admitFromCluster returns the members of the sender's cluster.

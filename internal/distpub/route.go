@@ -37,7 +37,9 @@ func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 		r.in.Epoch = r.v.state.Epoch
 	}
 	if r.replay {
-		r.in.At = 0
+		r.in.At, r.in.Entry = 0, hierarchy.Entry{}
+	} else if !r.dry && (r.from == proxysub.Local || r.from.Cluster != "") {
+		r.in.Entry = hierarchy.Entry{Run: r.e.runID, Number: r.e.entries.Add(1)}
 	}
 	if r.e.m.Clock().Now().Sub(r.v.rerouted) < rematchTime {
 		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
@@ -85,6 +87,9 @@ func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
 	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f qmgr.Forward) bool { return f.QMgr == to.QMgr }) {
 		p.Path, p.Epoch, p.At = r.in.Path, r.in.Epoch, r.in.At
 		p.Down = to.Cluster == "" && !r.v.provisional && to.QMgr != r.v.state.Owner(p.RouteEpoch())
+		if to.Cluster == "" {
+			p.Entry = r.in.Entry
+		}
 		optional := p.Spare
 		p.Spare = p.Spare || to.Cluster == "" && slices.Contains(r.v.recovery.awaited, to) // the relation may not exist there
 		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, To: r.e.incarnationOf(to), Publication: &p}

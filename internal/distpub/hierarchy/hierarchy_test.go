@@ -1,12 +1,15 @@
 package hierarchy
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 )
+
+var reparentingSeeds = flag.Uint64("reparenting-seeds", 300, "histories in TestReparentingConvergesWithoutDuplicates")
 
 // packet is a relationship message, or a publication if id is not 0.
 type packet struct {
@@ -15,25 +18,25 @@ type packet struct {
 	id       int
 	epoch    Epoch
 	down     bool
+	path     []string
 }
 
 // network floods publications through simulated queue managers. Between two of them, messages keep their order, and so
 // do publications, but either kind can overtake the other.
 type network struct {
-	t       *testing.T
-	rand    *rand.Rand
-	now     Epoch
-	states  map[string]State
-	packets []packet
-	seen    map[int][]string
-	// overlapping changes can put a former descendant above a queue manager before it has heard that it is none. The manual
-	// states that limit.
-	overlapping bool
-	lingering   bool // a move may wait after its acceptance
+	t         *testing.T
+	rand      *rand.Rand
+	now       Epoch
+	states    map[string]State
+	packets   []packet
+	seen      map[int][]string
+	arrivals  map[string]*Arrivals
+	lingering bool // a move may wait after its acceptance
 }
 
 func newNetwork(t *testing.T, seed uint64) *network {
-	return &network{t: t, rand: rand.New(rand.NewPCG(seed, 0)), states: map[string]State{}, seen: map[int][]string{}}
+	return &network{t: t, rand: rand.New(rand.NewPCG(seed, 0)), states: map[string]State{}, seen: map[int][]string{},
+		arrivals: map[string]*Arrivals{}}
 }
 
 func (n *network) step(name string, event Event) {
@@ -59,26 +62,35 @@ func (n *network) publish(name string) int {
 
 func (n *network) flood(p packet) {
 	if slices.Contains(n.seen[p.id], p.to) {
-		if n.overlapping && n.loopsIn(p.epoch, p.to) {
-			return
-		}
 		n.t.Fatalf("%s received publication %d twice", p.to, p.id)
 	}
 	n.seen[p.id] = append(n.seen[p.id], p.to)
 	state := n.states[p.to]
 	for _, to := range slices.Compact(slices.Sorted(slices.Values(state.NeighborsIn(p.epoch)))) {
 		if to != p.from {
-			n.packets = append(n.packets, packet{from: p.to, to: to, id: p.id, epoch: p.epoch, down: to != state.Owner(p.epoch)})
+			n.packets = append(n.packets, packet{from: p.to, to: to, id: p.id, epoch: p.epoch, down: to != state.Owner(p.epoch),
+				path: append(slices.Clip(p.path), p.to)})
 		}
 	}
 }
 
-// loopsIn reports whether the owners of an epoch form a loop at or above a queue manager.
-func (n *network) loopsIn(epoch Epoch, name string) bool {
-	for range len(n.states) {
-		name = n.states[name].Owner(epoch)
+// receive makes the checks that the engine makes.
+func (n *network) receive(p packet) {
+	if n.states[p.to].Knows(p.from) {
+		n.step(p.to, Observe(p.epoch))
 	}
-	return name != ""
+	if n.states[p.to].Admit(p.from, p.epoch, p.down) != Admitted || slices.Contains(p.path, p.to) {
+		return
+	}
+	if n.arrivals[p.to] == nil {
+		n.arrivals[p.to] = &Arrivals{}
+	}
+	other := n.arrivals[p.to].Record(p.from, p.path[0], p.epoch, Entry{Number: uint64(p.id)})
+	if other == "" {
+		n.flood(p)
+	} else if !slices.Contains(n.seen[p.id], p.to) {
+		n.t.Fatalf("%s takes publication %d for one that came from %s", p.to, p.id, other)
+	}
 }
 
 func (n *network) deliverOne() {
@@ -90,9 +102,8 @@ func (n *network) deliverOne() {
 	n.packets = slices.Delete(n.packets, i, i+1)
 	if p.id == 0 {
 		n.step(p.to, Receive{p.from, p.message})
-	} else if n.states[p.to].Admit(p.from, p.epoch, p.down) == Admitted {
-		n.step(p.to, Observe(p.epoch))
-		n.flood(p)
+	} else {
+		n.receive(p)
 	}
 }
 
@@ -120,24 +131,10 @@ func (n *network) expect(name, want string) {
 	}
 }
 
-// awaitEarlierChanges delivers the relationship messages, and leaves the publications in transit.
-func (n *network) awaitEarlierChanges() {
-	for !n.overlapping {
-		i := slices.IndexFunc(n.packets, func(p packet) bool { return p.id == 0 })
-		if i < 0 {
-			return
-		}
-		p := n.packets[i]
-		n.packets = slices.Delete(n.packets, i, i+1)
-		n.step(p.to, Receive{p.from, p.message})
-	}
-}
-
 func (n *network) disturb(names []string) {
 	name, other := names[n.rand.IntN(len(names))], names[n.rand.IntN(len(names))]
 	switch k := n.rand.IntN(100); {
 	case k < 4 && !n.reaches(other, name):
-		n.awaitEarlierChanges()
 		n.step(name, SetParent(other))
 	case k == 4:
 		n.step(name, SetParent(""))
@@ -154,10 +151,10 @@ func (n *network) disturb(names []string) {
 
 func TestReparentingConvergesWithoutDuplicates(t *testing.T) {
 	names := strings.Fields("A B C D E F G")
-	for seed := range uint64(300) {
+	for seed := range *reparentingSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			n := newNetwork(t, seed)
-			n.overlapping, n.lingering = seed%2 == 0, seed%4 == 0
+			n.lingering = seed%2 == 0
 			for range 1000 {
 				n.disturb(names)
 			}

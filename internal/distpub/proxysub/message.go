@@ -47,6 +47,8 @@ type Publication struct {
 	Held  bool            `json:"held,omitempty"`  // published here during a recovery, and already delivered locally
 	// Repair marks a replay for proxy subscriptions that existed before, whose subscribers may have had it.
 	Repair bool `json:"repair,omitempty"`
+
+	hierarchy.Entry // not in replays, or between cluster members
 }
 
 // RouteEpoch returns the epoch that chooses the route.
