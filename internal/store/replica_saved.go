@@ -64,37 +64,62 @@ func parseSaved(key, value []byte) (q QID, s Seq, rec Rec, ok bool) {
 	return QID(be.Uint32(key)), Seq(be.Uint64(key[4:])), Rec{Head: value[4:n], Body: value[n:]}.clone(), true
 }
 
-// restoreSaved deletes the table's entries and puts their messages in the same unit of work, so that none can return twice.
-// It calls report for the messages that find no space.
+// savedMessage is an entry of the table.
+type savedMessage struct {
+	key []byte
+	q   QID
+	seq Seq
+	rec Rec
+}
+
+// restoreSaved moves the table's messages to their queues. It calls report for those that find no space.
 func (s *logStore) restoreSaved(ctx context.Context, report func(discarded error)) error {
-	t := &Tx{}
-	commit := func() error {
-		entries := t.Entries()
-		err := s.Commit(ctx, t)
-		if errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) {
-			report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(entries), err))
-			t = &Tx{}
-			t.Apply(entries)
-			err = s.Commit(ctx, t)
-		}
-		t = &Tx{}
-		return err
-	}
+	var batch []savedMessage
+	size := 0
 	err := s.Range(tableSaved, nil, nil, func(key, value []byte) error {
 		q, seq, rec, ok := parseSaved(key, value)
 		if !ok {
 			return fmt.Errorf("store: the saved message %x cannot be read", key)
 		}
-		t.Unset(tableSaved, slices.Clone(key))
-		t.Put(q, seq, rec)
+		batch = append(batch, savedMessage{slices.Clone(key), q, seq, rec})
+		size += len(key) + len(value)
 		s.vol.noteRestored(q)
-		if t.bytes < savedBatchBytes && t.Len() < 2*savedBatchMessages {
+		if size < savedBatchBytes && len(batch) < savedBatchMessages {
 			return nil
 		}
-		return commit()
+		err := s.restoreBatch(ctx, batch, report)
+		batch, size = nil, 0
+		return err
 	})
-	if err == nil && t.Len() > 0 {
-		err = commit()
+	if err == nil && len(batch) > 0 {
+		err = s.restoreBatch(ctx, batch, report)
+	}
+	return err
+}
+
+// restoreBatch deletes the table's entries and puts their messages in the same unit of work, so that none can return twice.
+func (s *logStore) restoreBatch(ctx context.Context, batch []savedMessage, report func(discarded error)) error {
+	commit := func(withMessages bool) error {
+		t := &Tx{}
+		for _, m := range batch {
+			t.Unset(tableSaved, m.key)
+			if withMessages {
+				t.Put(m.q, m.seq, m.rec)
+			}
+		}
+		return s.Commit(ctx, t)
+	}
+	noSpace := func(err error) bool { return errors.Is(err, ErrFull) && !errors.Is(err, ErrFailed) }
+	err := commit(true)
+	if noSpace(err) {
+		// A running checkpoint may be about to return space, and the next one frees that of earlier batches.
+		s.resumeCheckpoints()
+		_ = s.Checkpoint(ctx) // if it fails, the second attempt finds no space either, or reports the failure
+		err = commit(true)
+	}
+	if noSpace(err) {
+		report(fmt.Errorf("%d saved nonpersistent messages are discarded: %w", len(batch), err))
+		err = commit(false)
 	}
 	return err
 }

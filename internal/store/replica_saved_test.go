@@ -4,7 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {
@@ -27,5 +31,22 @@ func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {
 	err = s.saveMessages(func(QID) bool { return true }, func(tx *Tx) error { saved += tx.Len(); return nil })
 	if lost, ok := errors.AsType[*KeepError](err); !ok || !slices.Equal(lost.Queues, []QID{2}) || saved != 8 {
 		t.Errorf("%d of 8 intact messages were saved: %v", saved, err)
+	}
+}
+
+func TestBriefShortageDiscardsNoSavedMessage(t *testing.T) {
+	h, disk := smallDisk(t)
+	h.saveHigh(40, 100_000)
+	h.ok(h.convert())
+	s := h.activateWith(ampleReplicaSpace())
+	isSpill := func(name string) bool { return strings.Contains(name, spillName) }
+	disk.Set(&errfs.Rule{Kind: errfs.Write, N: 15, Err: syscall.ENOSPC, Match: isSpill})
+	h.ok(h.RestoreSaved(t.Context()))
+	if disk.Hits() != 1 {
+		t.Fatalf("%d writes have failed", disk.Hits())
+	}
+	for i := range 40 {
+		_, err := s.Read(QID(1+i%2), Seq(i+1))
+		h.ok(err)
 	}
 }
