@@ -19,20 +19,20 @@ const (
 	markVersion = 1
 
 	flagInScript = 1
-	flagFanIn    = 2
+	flagTimeouts = 2
 )
 
 // mark is the record of a flow that is being defined. docs/format/aggregation.md describes it.
 type mark struct {
 	inScript bool // otherwise single commands define it, and nothing says which is the last
 	wires    int  // of the flow that it replaces
-	fanIn    bool // that flow had an AGGREPLY node
+	timeouts bool // that flow had a wire from a TIMEOUT terminal
 }
 
 func markKey(flow string) []byte { return []byte("unfinished/" + flow + "\x00") }
 
 func (m mark) encode() []byte {
-	flags := either[byte](m.inScript, flagInScript, 0) | either[byte](m.fanIn, flagFanIn, 0)
+	flags := either[byte](m.inScript, flagInScript, 0) | either[byte](m.timeouts, flagTimeouts, 0)
 	return []byte{markVersion, flags, byte(m.wires >> 8), byte(m.wires)}
 }
 
@@ -42,7 +42,8 @@ func (e *Engine) markOf(flow string) (m mark, found bool) {
 		if len(value) != 4 || value[0] != markVersion {
 			return errors.ErrUnsupported
 		}
-		m, found = mark{inScript: value[1]&flagInScript != 0, fanIn: value[1]&flagFanIn != 0, wires: int(value[2])<<8 | int(value[3])}, true
+		m = mark{inScript: value[1]&flagInScript != 0, timeouts: value[1]&flagTimeouts != 0, wires: int(value[2])<<8 | int(value[3])}
+		found = true
 		return nil
 	})
 	if err != nil {
@@ -76,12 +77,14 @@ func (ed *editor) markUnfinished() {
 		ed.singleEdits[ed.owner] = true
 	}
 	if !ed.isPart() {
-		m.wires = max(m.wires, len(ed.parts(ed.owner, graph.ClassWire)))
-		isFanIn := func(d *objdef.Def) bool { return d.Get("NTYPE") == "AGGREPLY" }
-		m.fanIn = m.fanIn || slices.ContainsFunc(ed.parts(ed.owner, graph.ClassNode), isFanIn)
+		wires := ed.parts(ed.owner, graph.ClassWire)
+		m.wires = max(m.wires, len(wires))
+		m.timeouts = m.timeouts || slices.ContainsFunc(wires, func(d *objdef.Def) bool { return takesTimeouts(graph.WireOf(d)) })
 	}
 	tx.Set(store.TableFlows, markKey(ed.owner), m.encode())
 }
+
+func takesTimeouts(w graph.Wire) bool { return w.FromTerm == "TIMEOUT" }
 
 type scriptKey struct{}
 
@@ -107,15 +110,17 @@ func (e *Engine) markFinished(flow string) {
 }
 
 // finishSingleEdits runs at a clean stop, because a program may define a flow and then restart the queue manager to start it. The mark
-// stays where a fan-in was replaced, or where the flow has both lost wires and has a loose end.
+// stays only if the flow has lost wires, and would discard what the replaced flow delivered.
 func (e *Engine) finishSingleEdits() {
 	for name := range e.singleEdits {
 		m, found := e.markOf(name)
 		d := e.definition(graph.ClassFlow, name)
-		if !found || d == nil || m.inScript || m.fanIn {
+		if !found || d == nil || m.inScript {
 			continue
 		}
-		if g := e.newFlow(d).graph; len(g.Wires) >= m.wires || !g.HasLooseEnd() {
+		g := e.newFlow(d).graph
+		discards := g.HasLooseEnd() || m.timeouts && !slices.ContainsFunc(g.Wires, takesTimeouts)
+		if len(g.Wires) >= m.wires || !discards {
 			e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(name)}) // closing the store writes it
 		}
 	}

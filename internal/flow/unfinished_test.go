@@ -58,9 +58,11 @@ func TestRestartStartsAFlowOfSingleCommands(t *testing.T) {
 	const copies = sink + "; OUT MQOUTPUT QNAME(O.OUT); IN > OUT"
 	define := func(r *rig, items string) { r.mqsc(strings.TrimSuffix(flowScript("F", items), "START FLOW(F)\n")) }
 	for name, edit := range map[string]func(*rig){
-		"without output":    func(r *rig) { r.useDisk(); define(r, sink) },
-		"with a spare node": func(r *rig) { define(r, copies+"; SPARE PASSTHRU") },
-		"with fewer wires":  func(r *rig) { r.flow("F", copies, "P PASSTHRU; OUT > P"); define(r, copies) },
+		"without output":             func(r *rig) { r.useDisk(); define(r, sink) },
+		"with a spare node":          func(r *rig) { define(r, copies+"; SPARE PASSTHRU") },
+		"with fewer wires":           func(r *rig) { r.flow("F", copies, "P PASSTHRU; OUT > P"); define(r, copies) },
+		"a fan-in with a spare node": func(r *rig) { r.flow("F", fanIn(0)); define(r, fanIn(0)+"; SPARE PASSTHRU") },
+		"a fan-in with fewer wires":  func(r *rig) { r.flow("F", fanIn(0), "P PASSTHRU; OUTQ > P"); define(r, fanIn(0)) },
 		"that has run": func(r *rig) {
 			r.flow("F", fanIn(0))
 			define(r, fanIn(0))
@@ -74,4 +76,15 @@ func TestRestartStartsAFlowOfSingleCommands(t *testing.T) {
 			r.mqsc("DISPLAY FLSTATUS(F)", "RUNNING")
 		})
 	}
+}
+
+func TestRestartStartsNoFanInThatStillLacksItsTimeoutWire(t *testing.T) {
+	t.Parallel()
+	scenario(t, "single commands", func(r *rig) {
+		const results = "IN MQINPUT QNAME(F.REPLY); AGG AGGREPLY AGGRNAME(T); OUT MQOUTPUT QNAME(O.OUT); IN > AGG > OUT"
+		r.flow("F", results, "AGG.TIMEOUT > OUT")
+		r.mqsc(strings.TrimSuffix(flowScript("F", results), "START FLOW(F)\n"))
+		r.restart()
+		r.mqsc("DISPLAY FLSTATUS(F)", "was interrupted")
+	})
 }
