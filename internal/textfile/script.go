@@ -3,12 +3,17 @@ package textfile
 import (
 	"bufio"
 	"io"
+	"strings"
 )
 
 // NewScriptReader is NewReader for MQSC, where a carriage return inside a quoted string is data. That does not apply
 // before a line feed, or in a script whose lines end with carriage returns.
 func NewScriptReader(in io.Reader) io.Reader {
-	return &reader{in: bufio.NewReaderSize(in, maxChunk), script: &scriptState{}}
+	size := maxChunk
+	if text, inMemory := in.(*strings.Reader); inMemory { // usually one short command
+		size = min(size, text.Len()+1)
+	}
+	return &reader{in: bufio.NewReaderSize(in, size), script: &scriptState{}}
 }
 
 // scriptState follows the strings, comments and continuations of MQSC.
