@@ -180,10 +180,13 @@ func TestOverlappingMovesDuplicateNothing(t *testing.T) {
 		}
 		w.settle()
 		w.stopped[[2]string{"C", "D"}] = true // so D does not hear of its new ancestors
-		for _, change := range [][2]string{{"C", "B"}, {"C", "ABSENT"}, {"A", "D"}} {
+		for _, change := range [][2]string{{"C", "B"}, {"C", "ABSENT"}} {
 			w.sites[change[0]].mqsc("ALTER QMGR PARENT(" + change[1] + ")")
 			w.settle()
 		}
+		w.stopped[[2]string{"B", "C"}] = true // so C does not hear of the loop
+		w.sites["A"].mqsc("ALTER QMGR PARENT(D)")
+		w.settle()
 		md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
 		must(w, w.sites["A"].conn.Put1(w.Context(), mover.Destination{Topic: "N/1"}.Descriptor(), &md, &pmo, []byte("once")))
 		w.settle()
@@ -192,5 +195,18 @@ func TestOverlappingMovesDuplicateNothing(t *testing.T) {
 		for name, s := range w.sites {
 			w.equal(name, s.received(), "once")
 		}
+	})
+}
+
+func TestApplicationTopicsBesideTheProbesAreOrdinary(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		f1, _, a, b := cluster(t, "CLROUTE(DIRECT)")
+		f1.MQSC("DEFINE TOPIC(M) TOPICSTR('SYSTEM.MOVE') CLUSTER(C)")
+		const topic = "SYSTEM.MOVE/B/1/new"
+		b.subscribe("LQ", topic)
+		a.waitProxies(topic)
+		a.WaitFor("DISPLAY TCLUSTER(M)", "CLUSQMGR(F1)")
+		a.publish(topic, "x")
+		b.expect("LQ", "x")
 	})
 }

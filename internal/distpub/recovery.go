@@ -49,6 +49,9 @@ type hold struct {
 	logged bool                      // guarded by the turn
 }
 
+// startLimit starts the time of maxHold, unless it is running.
+func (h *hold) startLimit(now time.Time) { h.first.CompareAndSwap(nil, &now) }
+
 // loadRecovery resumes a recovery, or starts one after a restore.
 func (e *Engine) loadRecovery(ctx context.Context) error {
 	e.turn.Lock()
@@ -162,15 +165,25 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 	}
 	r.awaited = awaited
 	if r.Phase == proxysub.Holding && len(e.links) > 0 && !slices.ContainsFunc(awaited, e.isLinked) {
-		r.hold.first.CompareAndSwap(nil, &now) // only partners remain, which may never answer
+		r.hold.startLimit(now) // only partners remain, which may never answer
 	}
 	deadline := r.deadline()
-	next := r.Advance(len(awaited), !deadline.IsZero() && !now.Before(deadline), e.relations.state.Epoch)
+	timeUp := !deadline.IsZero() && !now.Before(deadline)
+	next := r.Advance(len(awaited), timeUp || e.awaitsOnlyDeadParent(), e.relations.state.Epoch)
 	e.logRecovery(next.Phase)
 	if next.Phase == r.Phase {
 		return nil
 	}
 	return e.storeRecovery(ctx, next)
+}
+
+// awaitsOnlyDeadParent reports whether a change of PARENT waits only for the backup's parent, which cannot be reached. All other
+// partners have then answered, so none is a forgotten neighbor, and the hold can end without a loss.
+func (e *Engine) awaitsOnlyDeadParent() bool {
+	r, state := &e.recovery, e.relations.state
+	p := state.Parent
+	leaving := p.Active && !state.Moving() && p.Since <= r.Remembers && p.Name != e.configuredParent()
+	return leaving && slices.Equal(r.awaited, []pubsub.Peer{{QMgr: p.Name}}) && e.isDown(p.Name)
 }
 
 func (e *Engine) drained() bool {
@@ -192,7 +205,10 @@ func (r *recovery) deadline() time.Time {
 
 // recoveryTimer fires when maintainRecovery has work that no message announces.
 func (e *Engine) recoveryTimer() <-chan time.Time {
-	switch r := &e.view.Load().recovery; {
+	v := e.view.Load()
+	switch r := &v.recovery; {
+	case r.Phase == proxysub.Holding && v.state.Parent.Name != e.configuredParent(): // see awaitsOnlyDeadParent
+		return e.m.Clock().After(retryDelay)
 	case !r.deadline().IsZero():
 		return e.m.Clock().After(max(r.deadline().Sub(e.m.Clock().Now()), retryDelay))
 	case r.hold != nil && r.Phase != proxysub.Holding:
@@ -211,8 +227,7 @@ func (e *Engine) logRecovery(next proxysub.Phase) {
 		if unknown := slices.DeleteFunc(slices.Clone(r.awaited), e.isLinked); len(unknown) > 0 {
 			effect = fmt.Sprintf("These may be forgotten neighbors, whose subscribers now miss publications: %.500s", describePeers(unknown))
 		}
-		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s did not report within %v. %s",
-			names, maxHold, effect)
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. %s", names, effect)
 	case next == proxysub.Holding && !r.hold.logged && names != "":
 		r.hold.logged = true
 		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager was restored or re-created, so publications from and for others "+
@@ -232,7 +247,7 @@ func (e *Engine) parentToFollow() string {
 		return configured
 	}
 	if present != configured || e.relations.state.Moving() {
-		e.recovery.hold.first.CompareAndSwap(nil, new(e.m.Clock().Now()))
+		e.recovery.hold.startLimit(e.m.Clock().Now())
 	}
 	return present
 }
@@ -245,7 +260,7 @@ func (e *Engine) checkHold(ctx context.Context, m *proxysub.Message) (err error)
 		e.turn.Unlock()
 	}
 	if r := &e.view.Load().recovery; r.Phase == proxysub.Holding {
-		r.hold.first.CompareAndSwap(nil, new(e.m.Clock().Now()))
+		r.hold.startLimit(e.m.Clock().Now())
 		e.schedule()
 		return errHeld
 	}
@@ -280,7 +295,7 @@ func (r *routing) toAwaited(topic string) {
 		r.toInterested(t.Cluster, r.v.recovery.awaited)
 	}
 	r.throughHierarchy(r.v.recovery.awaited)
-	hasOther := slices.ContainsFunc(r.copies[:known], func(f qmgr.Forward) bool { return f.Header != nil && !f.Optional })
+	hasOther := slices.ContainsFunc(r.copies[:known], isDestination)
 	if r.from != proxysub.Local && !hasOther && !r.in.Spare && !e.hasLocalSubscriber(topic) {
 		return
 	}
@@ -296,6 +311,9 @@ func (r *routing) toAwaited(topic string) {
 	}
 }
 
+// isDestination reports whether an entry of a route is neither a spare copy nor only a note that a replay is owed.
+func isDestination(f qmgr.Forward) bool { return f.Header != nil && !f.Optional }
+
 func (e *Engine) hasLocalSubscriber(topic string) bool {
 	return slices.ContainsFunc(e.m.Topics().Match(nil, topic), func(s *pubsub.Sub) bool { return s.Type != pubsub.SubProxy })
 }
@@ -309,6 +327,5 @@ func (r routing) stranded(topic string) bool {
 		return false
 	}
 	r.dry = true
-	isWanted := func(f qmgr.Forward) bool { return !f.Optional }
-	return !r.e.hasLocalSubscriber(topic) && !slices.ContainsFunc(r.route(topic, r.e.m.Subscriptions().InterestedPeers(topic)), isWanted)
+	return !r.e.hasLocalSubscriber(topic) && !slices.ContainsFunc(r.route(topic, r.e.m.Subscriptions().InterestedPeers(topic)), isDestination)
 }

@@ -212,3 +212,112 @@ func TestRecoveryFailsNoLocalPublication(t *testing.T) {
 		parent.WaitLog("AMQ5832W", "half full")
 	})
 }
+
+func TestRestoredChildLeavesADeadParentWithoutWaiting(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		hub, a, b := star(t)
+		connect(a, b)
+		restore := b.BackUp()
+		listen(hub, a)
+		hub.Stop()
+		restore()
+		testnet.ResetChannels(a.Node, b.Node)
+		listen(b)
+		b.publish("N/HUB", "held")
+		b.MQSC("ALTER QMGR PARENT(A)")
+		time.Sleep(2 * time.Second)
+		b.wantLogged("AMQ5831I", true)
+		converse(a, b)
+		hub.Start()
+		testnet.ResetChannels(hub.Node, b.Node)
+		hub.expect("LQ", "held")
+	})
+}
+
+func TestResetEndsTheWaitForADeadParent(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		qm := chain(t, 3)
+		listen(qm[1], qm[2])
+		replace := prepare(qm[1])()
+		qm[0].Stop()
+		replace()
+		testnet.ResetChannels(qm[1].Node, qm[2].Node)
+		qm[1].WaitLog("AMQ5830W")
+		qm[1].waitStatus("PARENT", "QM1", "STARTING")
+		qm[1].MQSC("RESET QMGR TYPE(PUBSUB) PARENT(QM1)")
+		time.Sleep(time.Second)
+		qm[1].wantLogged("AMQ5831I", true)
+		converse(qm[1], qm[2])
+	})
+}
+
+// wantLogged does not wait for the entry.
+func (n node) wantLogged(id string, want bool) {
+	n.t.Helper()
+	if got := strings.Contains(n.Log(), id); got != want {
+		n.t.Fatalf("%s has logged %s: %v, want %v", n.Name, id, got, want)
+	}
+}
+
+func TestSilentPartnerDelaysNothingOutsideARecovery(t *testing.T) {
+	for name, change := range map[string]func(parent, child node){
+		"first join": func(parent, child node) { child.join(parent) },
+		"ordinary restart": func(parent, child node) {
+			child.join(parent)
+			parent.Restart()
+			child.Restart()
+		},
+		"restore without neighbors": func(parent, child node) {
+			child.BackUp()()
+			child.publish("N/QM2", "local")
+			child.expect("LQ", "local")
+			child.join(parent)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testnet.Simulate(t, func(t *testing.T) {
+				parent, child := start(t, "QM1"), start(t, "QM2")
+				connect(parent, child)
+				listen(parent, child)
+				parent.MQSC("DEFINE QLOCAL(SILENT) USAGE(XMITQ)")
+				child.MQSC("DEFINE QLOCAL(SILENT) USAGE(XMITQ)")
+				change(parent, child)
+				parent.waitProxies("N/QM2")
+				child.waitProxies("N/QM1")
+				converse(parent, child)
+				for _, n := range []node{parent, child} {
+					n.wantLogged("AMQ5830W", false)
+					n.expect("SILENT")
+				}
+			})
+		})
+	}
+}
+
+func TestSpareCopyDoesNotReplaceThatForAnAwaitedNeighbor(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		host, a, b, child := start(t, "F1"), start(t, "A"), start(t, "B"), start(t, "CHILD")
+		host.MQSC("ALTER QMGR REPOS(C)\nDEFINE CHANNEL(C.F1) CHLTYPE(CLUSRCVR) CLUSTER(C) CONNAME('%s')", host.ConnName())
+		host.MQSC(clusterTopic, "CLROUTE(DIRECT)")
+		connect(host, a)
+		connect(host, child)
+		a.join(host)
+		b.joinCluster(host)
+		listen(host)
+		getDisabled.inject(host, pubs)
+		a.publish("N/F1", "x")
+		host.WaitDepth(pubs, 1)
+		host.MQSC("DELETE SUB(LQ)")
+		child.join(host) // in a later epoch, so it gets a spare copy
+		time.Sleep(time.Second)
+		b.Stop()
+		host.BackUp()()
+		testnet.ResetChannels(host.Node, a.Node)
+		testnet.ResetChannels(host.Node, child.Node)
+		getDisabled.repair(host, pubs)
+		host.waitFinding("awaits B;")
+		putDisabled.inject(host, "SYSTEM.CLUSTER.TRANSMIT.QUEUE")
+		time.Sleep(pastTheHold)
+		host.WaitDepth("DLQ", 1)
+	})
+}

@@ -16,7 +16,7 @@ const (
 	// MaxSilence is how long a parent may owe a receipt before a move takes it for unreachable.
 	MaxSilence = 10 * time.Second
 
-	probePrefix  = "SYSTEM.MOVE/"
+	probePrefix  = "SYSTEM.MOVE/qmgrd.probe/"
 	askSuffix    = "/ask"
 	answerSuffix = "/answer"
 )
