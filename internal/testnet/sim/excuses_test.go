@@ -79,8 +79,7 @@ var excuses = []excuse{
 			v.inTransit(blockSystemQueue, fillDisk).on(v.message.sender).unrepairedAt(v.message.sent).exist()
 	}},
 	{pubsubReference, "Copies without a proxy subscription are skipped", func(v violation) bool {
-		return v.isLostPublication() && v.w.loggedIn(v.message.period, copySkipped).exist() &&
-			v.inTransit(blockages...).unrepairedAt(v.message.sent).exist()
+		return v.isLostPublication() && v.skippedByBlockedSender()
 	}},
 	{pubsubReference, "A forgotten neighbor misses publications until it reports", func(v violation) bool {
 		return v.isLostPublication() && v.missedTheBound()

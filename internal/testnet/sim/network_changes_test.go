@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
 // The limits of moves and recoveries apply only where a queue manager has logged that they do.
@@ -19,7 +22,13 @@ const (
 	unconfirmedSwitch = "before the new route is confirmed"
 )
 
+// forgottenLink is logged for each queue manager that a neighborForgotten entry names. Its subtree is one side of that link.
+const forgottenLink = "forgotten link"
+
 func (w *world) noteChange(n *node, entry string) {
+	if _, names, found := strings.Cut(entry, neighborForgotten); found {
+		w.locked(func() { w.noteForgotten(n, names) })
+	}
 	for _, name := range []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch} {
 		if strings.Contains(entry, name) {
 			w.locked(func() {
@@ -27,6 +36,39 @@ func (w *world) noteChange(n *node, entry string) {
 			})
 		}
 	}
+}
+
+func (w *world) noteForgotten(n *node, names string) {
+	named := func(o *node) bool {
+		return o != n && (strings.Contains(names, o.name) || o.member && strings.Contains(names, "the members of cluster"))
+	}
+	for _, other := range w.nodesWhere(named) {
+		lower := other
+		if other.isAbove(n) {
+			lower = n
+		}
+		w.logged = append(w.logged, &disturbance{name: forgottenLink, node: n, other: other, subtree: w.nodesWhere(lower.isAbove),
+			period: w.period, began: time.Now()})
+	}
+}
+
+// noteReports marks the forgotten links as repaired whose proxy subscriptions are in place again, in both directions.
+func (w *world) noteReports() {
+	var open disturbances
+	w.locked(func() {
+		open = w.loggedIn(w.period, forgottenLink).where(func(d *disturbance) bool { return d.repaired.IsZero() })
+	})
+	for _, d := range open {
+		if d.node.forwardsTo(d.other) && d.other.forwardsTo(d.node) {
+			w.locked(func() { d.repaired = time.Now() })
+		}
+	}
+}
+
+// forwardsTo reports whether n has the other's proxy subscription, in the hierarchy or the cluster.
+func (n *node) forwardsTo(other *node) bool {
+	p, isOther := n.process.Load(), func(p pubsub.Peer) bool { return p.QMgr == other.name }
+	return p != nil && slices.ContainsFunc(p.manager.Subscriptions().InterestedPeers("t/news/any"), isOther)
 }
 
 func (w *world) loggedIn(period int, names ...string) disturbances {
@@ -40,9 +82,19 @@ func (v violation) publishedBeforeFirstContact() bool {
 		!v.w.loggedIn(m.period, recoveryBegan, recoveryEnded).on(m.sender).begunBy(m.sent).exist()
 }
 
-// missedTheBound reports whether a replaced queue manager has stopped waiting for a neighbor that it had forgotten.
+// missedTheBound reports whether the publication had to cross a forgotten link, and was sent before that was repaired.
 func (v violation) missedTheBound() bool {
-	return v.w.loggedIn(v.message.period, neighborForgotten).exist()
+	return v.w.loggedIn(v.message.period, forgottenLink).separating(v).where(func(d *disturbance) bool {
+		// Only some subscribe to the optional topic, so its proxy subscriptions may still be spreading beyond the link.
+		return d.repaired.IsZero() || v.message.sent.Before(d.repaired) || v.message.kind == optional
+	}).exist()
+}
+
+// skippedByBlockedSender reports whether a queue manager has skipped copies, and had a blockage since the put.
+func (v violation) skippedByBlockedSender() bool {
+	return v.w.loggedIn(v.message.period, copySkipped).where(func(d *disturbance) bool {
+		return v.inTransit(blockages...).on(d.node).unrepairedAt(v.message.sent).exist()
+	}).exist()
 }
 
 // afterUnconfirmedSwitch reports whether the publication may have had the epoch of such a switch, and had to cross it.

@@ -91,6 +91,7 @@ func (w *world) address(b burst) message {
 	case published:
 		m.destination.Topic, m.owedTo = fmt.Sprintf("t/news/%s/%d", m.sender, b.to), w.nodes
 		m.noProxyYet = m.sender.awaitingProxies()
+		w.noteReports()
 	case retained:
 		m.destination.Topic = "t/state/" + m.sender.name
 		m.noProxyYet = m.sender.awaitingProxies()
