@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"github.com/petermattis/goid"
 )
 
 // Tracked reports whether locks are tracked.
@@ -116,27 +114,15 @@ type held struct {
 	pc    uintptr
 	place int // in the order; 0: none
 	name  string
-	steps int // that its holder has done under it (Work)
-}
-
-// shard holds the locks of some of the goroutines. A goroutine without any has no entry.
-type shard struct {
-	mu sync.Mutex
-	of map[uint64][]held
+	steps int   // that its holder has done under it (Work)
+	outer *held // the lock that was taken before it
 }
 
 var (
-	shards  [64]shard
 	waits   atomic.Uint64 // checks made
 	offence atomic.Pointer[func(text string)]
 	fault   atomic.Pointer[func()]
 )
-
-func init() {
-	for i := range shards {
-		shards[i].of = map[uint64][]held{}
-	}
-}
 
 // rise is called before a lock is waited for: what the goroutine holds must stand before it. A lock without a place may be taken
 // under any but a leaf.
@@ -144,17 +130,13 @@ func rise(place int, name string) {
 	if f := fault.Load(); f != nil {
 		(*f)()
 	}
-	g := uint64(goid.Get())
-	s := &shards[g%uint64(len(shards))]
-	s.mu.Lock()
-	var before held
-	for _, h := range s.of[g] {
+	var before *held
+	for h := *ownLocks(); h != nil && before == nil; h = h.outer {
 		if h.place == leaf || place != 0 && h.place >= place {
 			before = h
 		}
 	}
-	s.mu.Unlock()
-	if before.place == 0 {
+	if before == nil {
 		return
 	}
 	if name == "" {
@@ -167,47 +149,28 @@ func rise(place int, name string) {
 func note(lock any, place int, name string) {
 	var pc [1]uintptr
 	runtime.Callers(3, pc[:])
-	g := uint64(goid.Get())
-	s := &shards[g%uint64(len(shards))]
-	s.mu.Lock()
-	s.of[g] = append(s.of[g], held{lock: lock, pc: pc[0], place: place, name: name})
-	s.mu.Unlock()
+	newest := ownLocks()
+	*newest = &held{lock: lock, pc: pc[0], place: place, name: name, outer: *newest}
 }
 
 func forget(lock any) {
-	g := uint64(goid.Get())
-	s := &shards[g%uint64(len(shards))]
-	s.mu.Lock()
-	list := s.of[g]
-	i := len(list) - 1
-	for i >= 0 && list[i].lock != lock {
-		i--
+	for link := ownLocks(); *link != nil; link = &(*link).outer {
+		if (*link).lock == lock {
+			*link = (*link).outer
+			return
+		}
 	}
-	switch {
-	case i < 0:
-	case len(list) == 1:
-		delete(s.of, g)
-	default:
-		s.of[g] = append(list[:i], list[i+1:]...)
-	}
-	s.mu.Unlock()
-	if i < 0 {
-		report("a lock is released by a goroutine that does not hold it, at " + where(callerOf(3)))
-	}
+	report("a lock is released by a goroutine that does not hold it, at " + where(callerOf(3)))
 }
 
 func blocking(given sync.Locker, what string) {
 	waits.Add(1)
-	g := uint64(goid.Get())
-	s := &shards[g%uint64(len(shards))]
-	s.mu.Lock()
 	var at []string
-	for _, h := range s.of[g] {
+	for h := *ownLocks(); h != nil; h = h.outer {
 		if h.lock != any(given) {
 			at = append(at, where(h.pc))
 		}
 	}
-	s.mu.Unlock()
 	if len(at) > 0 {
 		report(fmt.Sprintf("%s at %s while a lock is held: taken at %s", what, where(callerOf(3)), strings.Join(at, ", ")))
 	}
@@ -218,13 +181,8 @@ const MostSteps = 50_000
 
 // Work counts n steps for each lock that the goroutine holds: an entry that is looked at, moved or removed is one.
 func Work(n int) {
-	g := uint64(goid.Get())
-	s := &shards[g%uint64(len(shards))]
-	s.mu.Lock()
 	var over held
-	list := s.of[g]
-	for i := range list {
-		h := &list[i]
+	for h := *ownLocks(); h != nil; h = h.outer {
 		if h.steps += n; h.steps > MostSteps && h.steps-n <= MostSteps {
 			over = *h
 		}
@@ -237,7 +195,6 @@ func Work(n int) {
 			}
 		}
 	}
-	s.mu.Unlock()
 	if over.lock != nil {
 		report(fmt.Sprintf("%d steps of work at %s while a lock is held: taken at %s", over.steps, where(callerOf(2)), where(over.pc)))
 	}
