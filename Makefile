@@ -102,7 +102,6 @@ e2e: $(E2E_CORE) $(E2E_TARGETS) ## test with IBM's Java clients (E2E_CLIENTS=all
 $(E2E_CORE) $(E2E_TARGETS): export E2E_BUILT = 1
 $(E2E_CORE) $(E2E_TARGETS): export E2E_BIN = $(abspath $(BIN))
 $(E2E_CORE) $(E2E_TARGETS): build e2e-package
-$(addprefix timed-,$(E2E_CORE) $(E2E_TARGETS)): e2e-package
 $(E2E_CORE) e2e-package: e2e-%:
 	e2e/$*
 

@@ -28,8 +28,11 @@ test: timed-test-go ## test every feature once, in a few minutes
 test-all: test ## make test, then the long Go tests, the guides, all clients and the browser
 	$(MAKE) --no-print-directory -o build test-long
 
-test-long: build ## run the part of test-all that make test leaves out
-	$(TOGETHER) $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
+# Two guides run Java programs, with the libraries that e2e-package fetches. That comes first, or the longest suite would start last.
+JARS = $(if $(HAVE_JAVA),e2e-package)
+
+test-long: build $(JARS) ## run the part of test-all that make test leaves out
+	$(TOGETHER) -o e2e-package $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
 
 LONG_SUITES = test-go-long test-previous test-sim test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
 
@@ -47,10 +50,6 @@ check-changed: build ## vet and test the packages that differ from the commit SI
 	$(SEEDED) GO='$(GO)' make/check-changed.sh '$(SINCE)' -p $(TEST_JOBS) -skip '$(PREVIOUS_TESTS)'
 	SIM_COUNT=20 $(GOTEST) -run TestGeneratedHistories ./internal/testnet/sim
 
-# Two guides run Java programs, with the libraries that e2e-package fetches.
-JARS = $(if $(HAVE_JAVA),e2e-package)
-
-timed-test-go-long: $(JARS)
 test-go-long: build $(JARS) ## run the long Go tests
 	@$(SLAPD_NOTICE)
 	@command -v prometheus >/dev/null || echo 'Prometheus test: SKIPPED, prometheus is not installed (REQUIRE_PROMTOOL=1 makes this an error)'
