@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
@@ -22,6 +23,8 @@ type history struct {
 	topics  []string
 	origins map[string]string // by the text of each publication; the texts rise
 	subs    int
+	texts   map[record.Mark]string
+	crashes map[string]string // by queue manager, the text of the first publication after its last crash or restore
 }
 
 const sharedTopic = "N/shared"
@@ -48,6 +51,7 @@ func TestRetainedPublicationsConvergeInSeededHistories(t *testing.T) {
 }
 
 func (h *history) begin() {
+	h.crashes, h.texts = map[string]string{}, map[record.Mark]string{}
 	for _, name := range simulatedNames {
 		s := h.sites[name]
 		for _, other := range simulatedNames {
@@ -73,8 +77,10 @@ func (h *history) disturb(s *site) {
 	switch k := h.random.IntN(100); {
 	case k < 2:
 		s.crash()
+		h.crashes[s.name] = h.nextText()
 	case k < 3 && !h.orderly:
 		s.restore(h.backups[s.name])
+		h.crashes[s.name] = h.nextText()
 	case k < 5:
 		h.backups[s.name] = s.backUp()
 	case k < 6:
@@ -100,8 +106,10 @@ func (h *history) subscribe(s *site) {
 	s.subscribe(fmt.Sprint("S", h.subs), pattern)
 }
 
+func (h *history) nextText() string { return fmt.Sprintf("%04d", len(h.origins)) }
+
 func (h *history) publish(s *site) {
-	topic, text := fmt.Sprintf("N/%s/%d", s.name, h.random.IntN(3)), fmt.Sprintf("%04d", len(h.origins))
+	topic, text := fmt.Sprintf("N/%s/%d", s.name, h.random.IntN(3)), h.nextText()
 	if h.random.IntN(5) == 0 && !h.skewed {
 		topic = sharedTopic
 	}
@@ -110,6 +118,7 @@ func (h *history) publish(s *site) {
 	err := s.tryRetain(s.conn, topic, text, persistence, mqi.MQPMO_NO_SYNCPOINT)
 	if h.origins[text] = s.name; mover.Reason(err) != mqi.MQRC_PUBLICATION_FAILURE { // a transmission queue is full
 		must(h, err)
+		h.texts[s.markOn(topic)] = text
 	}
 }
 
@@ -143,8 +152,8 @@ func (h *history) verify() (checked int) {
 				if newest == "" || h.origins[newest] == name || !s.subscribesTo(topic) {
 					continue
 				}
-				if strings.HasSuffix(newest, "n") && h.sites[h.origins[newest]].retained(topic) == "" && s.retained(topic) == "" {
-					continue // after a crash, an origin passes on only the version of a nonpersistent publication of its own
+				if s.retained(topic) == "" && (h.knowsLostSuccessor(s, topic, newest) || h.stopsAtOrigin(topic, newest, name)) {
+					continue
 				}
 				if checked++; s.retained(topic) < newest {
 					h.Fatalf("%s retains %q on %s, want %q from %s (refreshed: %v)", name, s.retained(topic), topic, newest, h.origins[newest], refreshed)
@@ -159,6 +168,53 @@ func (h *history) verify() (checked int) {
 		}
 	}
 	return checked
+}
+
+// markOn returns the zero Mark if the topic has no record.
+func (s *site) markOn(topic string) record.Mark {
+	held, _, err := s.m.Subscriptions().Retained().Held(topic)
+	must(s.sim, err)
+	if held == nil {
+		return record.Mark{}
+	}
+	return held.Mark
+}
+
+// lostAtOrigin reports whether a publication is nonpersistent, and its origin has crashed or was restored since.
+func (h *history) lostAtOrigin(text string) bool {
+	return strings.HasSuffix(text, "n") && text < h.crashes[h.origins[text]]
+}
+
+// knowsLostSuccessor reports whether s has the version of a later publication that is lost. It must not return to the replaced one.
+func (h *history) knowsLostSuccessor(s *site, topic, text string) bool {
+	known := h.texts[s.markOn(topic)]
+	return known > text && h.lostAtOrigin(known)
+}
+
+// stopsAtOrigin reports whether a nonpersistent publication could reach a subscriber only through its origin, which has crashed since.
+// The origin refuses it, because it may have replaced it without a stored trace: see TestReplacedPublicationDoesNotReturn.
+func (h *history) stopsAtOrigin(topic, text, subscriber string) bool {
+	origin := h.origins[text]
+	if !h.lostAtOrigin(text) || h.sites[origin].retained(topic) != "" {
+		return false
+	}
+	reached := []string{subscriber}
+	for i := 0; i < len(reached); i++ {
+		for _, name := range simulatedNames {
+			if name != origin && h.adjacent(reached[i], name) && !slices.Contains(reached, name) {
+				reached = append(reached, name)
+			}
+		}
+	}
+	return !slices.ContainsFunc(reached, func(name string) bool { return h.sites[name].retained(topic) == text })
+}
+
+// adjacent reports whether publications travel directly between two queue managers.
+func (t topology) adjacent(a, b string) bool {
+	if slices.Contains(t.members, a) && slices.Contains(t.members, b) {
+		return t.hosts == nil || slices.Contains(t.hosts, a) || slices.Contains(t.hosts, b)
+	}
+	return t.parents[a] == b || t.parents[b] == a
 }
 
 func (s *site) subscribesTo(topic string) bool {
