@@ -70,7 +70,7 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 	}
 	x := e.exchangeWith(from)
 	if u.Part > 0 && (u.Series == 0 || u.Series >= x.receiver.Receipt().Series) {
-		e.levels.Store(from, u.Level)
+		e.setLevel(from, u.Level)
 	}
 	if err := e.followEpoch(ctx, from, u.Epoch); err != nil {
 		return err

@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 var clearedTopics = flag.Int("cleared-topics", 500, "topics that TestGlobalClearOfABranch clears")
@@ -86,6 +88,34 @@ func TestRecordsWithoutBodies(t *testing.T) {
 		w.allRetain("N/1", "", "A", "C")
 		w.equal("subscriber", c.received(), "old")
 	})
+	inEachTopology(t, "also if its publisher has cleared it and crashed", func(w *simulation, a, c *site) {
+		c.subscribe("S", "N/#")
+		a.retain("N/1", "old", persistently)
+		w.settle()
+		a.retainForASecond("N/1", "new")
+		a.clearTopic("N/1", "LOCAL")
+		a.crash()
+		w.pass(2 * time.Second)
+		w.settle()
+		w.allRetain("N/1", "", "A", "C")
+	})
+	for _, command := range []string{"CLEAR TOPICSTR('N/1') CLRTYPE(RETAINED)", "ALTER QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) PUT(DISABLED)"} {
+		inTree(t, "also if a hub has run "+command, func(w *simulation, a, b, c *site) {
+			c.subscribe("S", "N/#")
+			a.retain("N/1", "old", persistently)
+			w.settle()
+			b.mqsc(command)
+			w.stopped[[2]string{"B", "C"}] = true
+			a.retainForASecond("N/1", "new")
+			w.exchange()
+			w.pass(100 * time.Millisecond)
+			b.mqsc(command)
+			w.settle()
+			clear(w.stopped)
+			w.settle()
+			w.allRetain("N/1", "", "C")
+		})
+	}
 	inEachTopology(t, "a local clear leaves the other copies", func(w *simulation, a, c *site) {
 		c.subscribe("S", "N/#")
 		a.retain("N/1", "x", persistently)
@@ -202,6 +232,50 @@ func TestGlobalClear(t *testing.T) {
 		w.settle()
 		w.allRetain("N/1", "", simulatedNames...)
 		w.allRetain("N/2", "after", "A", "C")
+	})
+	inTree(t, "does not spread a fast clock to other topics", func(w *simulation, a, b, c *site) {
+		b.subscribe("S", "N/#")
+		c.skew.Store(int64(time.Hour))
+		c.clearTopic("N/1", "GLOBAL")
+		w.settle()
+		a.retain("N/1", "after the clear", persistently)
+		a.crash()
+		a.retain("N/2", "before the clear", persistently)
+		w.pass(time.Millisecond)
+		b.clearTopic("N/2", "GLOBAL")
+		w.settle()
+		w.allRetain("N/1", "after the clear", "A", "B")
+		w.allRetain("N/2", "", "A", "B")
+	})
+	inTree(t, "with a fast clock keeps later publications in order", func(w *simulation, a, b, c *site) {
+		b.subscribe("S", "N/#")
+		c.skew.Store(int64(time.Hour))
+		c.clearTopic("N/1", "GLOBAL")
+		w.settle()
+		for _, text := range []string{"1", "2"} {
+			must(w, a.tryRetain(a.conn, "N/1", text, nonpersistently, mqi.MQPMO_SYNCPOINT))
+		}
+		must(w, a.conn.Commit(w.Context()))
+		w.exchange()
+		a.crash() // before their versions are saved
+		a.retain("N/1", "3", nonpersistently)
+		w.settle()
+		w.allRetain("N/1", "3", "A", "B")
+		w.equal("subscriber", b.received(), "1", "2", "3")
+	})
+	inTree(t, "continues once a neighbor is upgraded", func(w *simulation, a, b, c *site) {
+		a.retain("N/1", "x", persistently)
+		c.readOnce()
+		withoutLevel := proxysub.Message{From: "B", Update: &proxysub.Update{Part: 1, Last: true}}
+		w.deliver(transmission{"B", "A", xmitq.Header{RemoteQName: control, MD: mqi.DefaultMD()}, withoutLevel.Encode()})
+		w.stopped[[2]string{"B", "A"}] = true
+		a.clearTopic("N/1", "GLOBAL")
+		w.settle()
+		w.allRetain("N/1", "x", "B", "C")
+		b.crash()
+		clear(w.stopped)
+		w.settle()
+		w.allRetain("N/1", "", "B", "C")
 	})
 	for scope, onHub := range map[string]string{"PUBSCOPE": "", "SUBSCOPE": "x"} {
 		inTree(t, "stops at "+scope+"(QMGR)", func(w *simulation, a, b, c *site) {

@@ -229,7 +229,7 @@ func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 // announcement after PSMODE(ENABLED) makes up for the rest.
 func (e *Engine) applyRelation(ctx context.Context, from string, m hierarchy.Message) error {
 	if m.Kind == hierarchy.Join || m.Kind == hierarchy.Accept {
-		e.levels.Store(pubsub.Peer{QMgr: from}, m.Level)
+		e.setLevel(pubsub.Peer{QMgr: from}, m.Level)
 	}
 	if e.relations.enabled && e.mode() == "ENABLED" {
 		return errors.Join(e.step(ctx, hierarchy.Receive{From: from, Message: m}), e.maintainMove(ctx))

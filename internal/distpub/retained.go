@@ -41,6 +41,20 @@ func (e *Engine) Owe(peer pubsub.Peer, topic string, repair bool) (submitted fun
 	return e.replays.Owe(peer, topic, repair)
 }
 
+// OweRecord implements qmgr.Distributor.
+func (e *Engine) OweRecord(peer pubsub.Peer, topic string) (removed func()) {
+	return e.replays.OweRecord(peer, topic)
+}
+
+// setLevel notes the level that a peer has announced. If that has risen, it sends the records that replayNetwork.Header has withheld.
+func (e *Engine) setLevel(peer pubsub.Peer, level int) {
+	risen := e.levelOf(peer) < hierarchy.Level && level >= hierarchy.Level
+	e.levels.Store(peer, level)
+	if risen && e.links[peer] != nil {
+		e.replays.Add(replay.Job{Peer: peer, Repair: true, Removed: true})
+	}
+}
+
 // Reach implements qmgr.Distributor. replayNetwork.Header leaves out the members that the topic's routing does not use.
 func (e *Engine) Reach(topic string) []pubsub.Peer {
 	v := e.view.Load()
@@ -222,7 +236,8 @@ func (n replayNetwork) Header(to pubsub.Peer, topic string, held *record.Record,
 	}
 	if held.Cleared {
 		n.e.log.logf(zerolog.WarnLevel, msgClearStopped, to.QMgr, "the global clear of %.200q does not reach %s, which has version 0.6.0 "+
-			"or earlier, or has not answered yet. Run CLEAR TOPICSTR there and on the queue managers beyond it", topic, to.QMgr)
+			"or earlier, or has not answered yet. It is sent once that changes. Until then, run CLEAR TOPICSTR there and on the queue "+
+			"managers beyond it", topic, to.QMgr)
 	}
 	return nil
 }

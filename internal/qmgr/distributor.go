@@ -25,15 +25,17 @@ type Distributor interface {
 	// ForwardFailed reports a copy that its transmission queue did not accept.
 	ForwardFailed(topic, qmgr string, rc mqi.RC)
 
-	// The remaining methods concern retained publications. They may wait for space in the store, but not for a sync.
+	// The remaining methods concern retained publications. They may wait for space in the store, but only OweRecord for a sync.
 
-	// Stamp returns the next record.Mark stamp of this queue manager, which is at least the given one.
-	Stamp(atLeast int64) int64
+	// Stamp returns the stamp of a local retained publication. atLeast is the lowest that its topic's record allows.
+	Stamp(now, atLeast int64) int64
 	// ProxiesAdded reports new proxy subscriptions before they are stored. The peer is owed their retained publications.
 	ProxiesAdded(peer pubsub.Peer, patterns []pubsub.Pattern)
 	// Owe reports a retained publication that is about to be submitted without its copy for a peer. The caller calls
 	// submitted afterwards.
 	Owe(peer pubsub.Peer, topic string, repair bool) (submitted func())
+	// OweRecord has a topic's record replayed to a peer, if it has no body by the time that removed is called.
+	OweRecord(peer pubsub.Peer, topic string) (removed func())
 	// Reach lists the peers that a global clear of a topic goes to.
 	Reach(topic string) []pubsub.Peer
 }

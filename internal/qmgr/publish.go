@@ -235,6 +235,9 @@ func (p *putting) stageRetained() mqi.RC {
 	}
 	if rc := m.subs.mayRetain(publisher); rc != 0 && pub.inTransit() {
 		pub.arrival.notRetained = true
+		if pub.head.Expire != 0 { // announceExpired will not see it
+			pub.owed = m.subs.nextHops(pub.topic)
+		}
 		pub.stageRecord(p.unit)
 		return 0
 	} else if rc != 0 {

@@ -1,7 +1,6 @@
 package qmgr
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -98,7 +97,11 @@ func (st *subState) createdAfter(c *retain.Change) bool {
 // runTopics removes unused topics and expired retained publications, until the manager ends.
 func (subs *Subscriptions) runTopics() {
 	subs.tree.Run(subs.m.ctx, func(gone []pubsub.RetainedAt) {
-		if err := errors.Join(subs.announceExpired(gone), subs.retain.Expired(gone)); err != nil && subs.m.ctx.Err() == nil {
+		if err := subs.announceExpired(gone); err != nil {
+			removed := subs.oweRecords(gone)
+			defer removed()
+		}
+		if err := subs.retain.Expired(gone); err != nil && subs.m.ctx.Err() == nil {
 			subs.m.opt.Log.Error().Err(err).Int("topics", len(gone)).Msg("expired retained publications not removed from the store")
 		}
 	})

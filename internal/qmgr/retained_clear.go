@@ -17,9 +17,15 @@ func (subs *Subscriptions) ClearRetained(f *pubsub.Filter) error {
 	if !subs.versioned() {
 		return subs.removeBodies(f)
 	}
+	var expiring []pubsub.RetainedAt // their copies can still expire on the way, which nothing would announce after the clear
 	for at := range subs.tree.AllRetained(f) {
 		subs.retain.Remember(at.Topic)
+		if !at.Expires.IsZero() {
+			expiring = append(expiring, at)
+		}
 	}
+	removed := subs.oweRecords(expiring)
+	defer removed()
 	_ = subs.retain.SaveRecords() // it is retried and logged in the background; a full disk must not prevent the clear
 	if err := subs.removeBodies(f); err != nil {
 		return err

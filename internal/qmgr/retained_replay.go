@@ -43,14 +43,38 @@ func (subs *Subscriptions) announceExpired(expired []pubsub.RetainedAt) error {
 	for _, at := range expired {
 		p := &publication{m: m, topic: at.Topic}
 		p.record, p.compared, _ = subs.retain.Held(at.Topic) // only a later publication can be unreadable
-		for _, f := range m.opt.Distributor.Preview(at.Topic, subs.InterestedPeers(at.Topic), nil) {
-			p.owed = append(p.owed, f.Peer)
-		}
+		p.owed = subs.nextHops(at.Topic)
 		if p.compared == at.Ref && len(p.owed) > 0 {
 			p.stageRecord(u)
 		}
 	}
 	return m.commit(u)
+}
+
+// oweRecords is like announceExpired, but also works before the expiry and on a full disk. Call removed once the bodies are gone.
+func (subs *Subscriptions) oweRecords(expiring []pubsub.RetainedAt) (removed func()) {
+	var owed []func()
+	for _, at := range expiring {
+		for _, peer := range subs.nextHops(at.Topic) {
+			owed = append(owed, subs.m.opt.Distributor.OweRecord(peer, at.Topic))
+		}
+	}
+	return func() {
+		for _, release := range owed {
+			release()
+		}
+	}
+}
+
+// nextHops lists the peers that a local publication on a topic would go to.
+func (subs *Subscriptions) nextHops(topic string) (peers []pubsub.Peer) {
+	if !subs.m.distributing() {
+		return nil
+	}
+	for _, f := range subs.m.opt.Distributor.Preview(topic, subs.InterestedPeers(topic), nil) {
+		peers = append(peers, f.Peer)
+	}
+	return peers
 }
 
 // Replayer sends retained publications to one peer. It leaves half of the transmission queue to applications. It also keeps

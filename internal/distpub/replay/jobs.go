@@ -47,7 +47,7 @@ type job struct {
 
 	// These are guarded by Service.mu.
 	started    bool            // it takes on no more work
-	collects   bool            // it was created by Owe
+	collects   bool            // it was created by collect
 	topics     map[string]bool // if not nil, they save a search
 	submitting int             // publications that it is owed and that have no number yet
 }
@@ -122,7 +122,16 @@ func (s *Service) Add(wanted Job) {
 
 // Owe implements qmgr.Distributor.
 func (s *Service) Owe(peer pubsub.Peer, topic string, repair bool) (submitted func()) {
-	wanted := Job{Peer: peer, After: s.m.Subscriptions().Retained().Last(), Repair: repair}
+	return s.collect(Job{Peer: peer, After: s.m.Subscriptions().Retained().Last(), Repair: repair}, topic)
+}
+
+// OweRecord implements qmgr.Distributor.
+func (s *Service) OweRecord(peer pubsub.Peer, topic string) (removed func()) {
+	return s.collect(Job{Peer: peer, Repair: true, Removed: true}, topic)
+}
+
+// collect adds a topic to a job, which does not run until release is called.
+func (s *Service) collect(wanted Job, topic string) (release func()) {
 	s.mu.Lock()
 	j := s.waiting(wanted, true)
 	if j == nil {
@@ -144,11 +153,11 @@ func (s *Service) Owe(peer pubsub.Peer, topic string, repair bool) (submitted fu
 	}
 }
 
-// waiting returns a job without patterns that has not started and has the same options, or nil. The caller holds mu.
+// waiting returns a job without patterns that has not started and includes the wanted one, or nil. The caller holds mu.
 func (s *Service) waiting(wanted Job, collects bool) *job {
 	for _, j := range slices.Backward(s.jobs[wanted.Peer]) {
 		sameOptions := j.Repair == wanted.Repair && j.Nonpersistent == wanted.Nonpersistent && j.Removed == wanted.Removed
-		if !j.started && j.Patterns == nil && j.collects == collects && sameOptions {
+		if !j.started && j.Patterns == nil && j.collects == collects && sameOptions && j.After <= wanted.After {
 			return j
 		}
 	}
@@ -178,10 +187,14 @@ func (s *Service) store(j *job) {
 	}
 	j.storing.Lock()
 	defer j.storing.Unlock()
-	if !j.stored.Load() {
+	switch {
+	case j.stored.Load():
+	case j.collects && j.Removed: // it belongs to a removal, which a full disk accepts too
+		_ = s.m.SetSmallState(j.entry(j.Job))
+	default:
 		s.m.SubmitState(j.entry(j.Job))
-		j.stored.Store(true)
 	}
+	j.stored.Store(true)
 }
 
 // start returns a peer's first job, which then takes on no more work. It returns nil until its publications all have numbers.

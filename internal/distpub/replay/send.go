@@ -185,7 +185,7 @@ func (s *Service) list(j *job) []pubsub.RetainedAt {
 		patterns = s.network.Wanted(j.Peer)
 	}
 	for topic := range topics {
-		if at, ok := tree.Retained(topic); ok {
+		if at, ok := tree.Retained(topic); ok && !j.Removed {
 			add(at)
 		}
 	}

@@ -115,6 +115,7 @@ func TestRecordsWithoutBodiesAndAnEarlierNeighbor(t *testing.T) {
 			expect(t, a, "IN", "after the replay")
 
 			b.Upgrade()
+			b.WaitFor("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH", "CURDEPTH(2)") // the global clear needs no subscription
 			b.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN)")
 			b.WaitFor("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH", "CURDEPTH(1)")
 		})

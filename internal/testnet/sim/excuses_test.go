@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
@@ -91,10 +90,10 @@ var excuses = []excuse{
 
 	// Retained publications.
 	{"hierarchies.md", "CLEAR TOPICSTR reaches only the queue manager on which you run it", func(v violation) bool {
-		return v.is(notRetained) && v.clears().on(v.node).exist()
+		return v.retainsNothing() && v.clears().on(v.node).exist()
 	}},
 	{pubsubReference, "cannot replay it to those beyond it", func(v violation) bool {
-		if !v.is(notRetained) {
+		if !v.retainsNothing() {
 			return false
 		}
 		relays := v.w.nodesWhere(func(n *node) bool { return n != v.message.sender })
@@ -112,7 +111,8 @@ var excuses = []excuse{
 			}).exist()
 	}},
 	{pubsubReference, "forgets a version whose time is in the future", func(v violation) bool {
-		return v.is(wentBack) && v.clearsOfFutureVersions().on(v.node).exist() || v.is(outdated, notCleared) && v.clearsOfFutureVersions().exist()
+		keepsOlder := v.is(outdated, notCleared, notRetained) && !v.retainsNothing()
+		return v.is(wentBack) && v.clearsOfFutureVersions().on(v.node).exist() || keepsOlder && v.clearsOfFutureVersions().exist()
 	}},
 	{pubsubReference, "gets the clear when it subscribes, or with a refresh", func(v violation) bool {
 		missed := func(d *disturbance) bool {
@@ -120,13 +120,6 @@ var excuses = []excuse{
 			return v.w.between(d.period, d.period, changes).exist() || v.w.between(d.period, v.period, []string{join}).exist()
 		}
 		return v.is(notCleared) && v.message.kind == unwatched && v.message.globalClears(v.period).where(missed).exist()
-	}},
-	{pubsubReference, "If a copy expires on its way", func(v violation) bool {
-		if !v.is(outdated) || !v.message.expires {
-			return false
-		}
-		causes := append(v.inTransit(fillDisk), v.clears()...)
-		return causes.begunBy(v.message.ended.Add(lifetime + time.Second)).unrepairedAt(v.message.sent).exist()
 	}},
 	{pubsubReference, "the clocks decide whether the clear removes it", func(v violation) bool {
 		return v.is(notRetained, notCleared, outdated, wentBack) && v.closeToGlobalClear()

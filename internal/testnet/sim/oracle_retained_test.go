@@ -121,13 +121,18 @@ func (n *node) requireRetained(want *message) {
 		return
 	}
 	if held := n.retainedOn(want.destination.Topic); held == nil {
-		n.w.violate(notRetained, n, want, "it retains nothing")
+		n.w.violate(notRetained, n, want, nothingRetained)
 	} else if held.id < want.id {
 		n.w.violate(notRetained, n, want, "it retains #%d#", held.id)
 	}
 }
 
 // The remaining functions delimit excuses.
+
+const nothingRetained = "it retains nothing"
+
+// retainsNothing tells a missing publication from an older one in its place.
+func (v violation) retainsNothing() bool { return v.is(notRetained) && v.text == nothingRetained }
 
 // saveTime is how long the version of a nonpersistent publication may take to reach the disk, including slow syncs.
 const saveTime = 2 * time.Second

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,6 +92,22 @@ var stories = []struct {
 		a.put(burst{kind: unwatched, persistent: true, expires: true})
 		time.Sleep(2 * lifetime)
 		a.subscribeOnce("t/unwatched/A")
+	}},
+	{"a copy expires while its sender's disk is full", parentAndChild, func(_ *world, a, _ *node) {
+		a.put(burst{kind: retained, persistent: true})
+		a.insist("STOP CHANNEL(A.B)")
+		time.Sleep(time.Second)
+		a.put(burst{kind: retained, persistent: true, expires: true})
+		a.process.Load().disk.setFree(0)
+		for names := 200; names > 0; { // uses up the log's allocated space
+			if err := a.try("DEFINE NAMELIST(FILLER) REPLACE NAMES(" + strings.Repeat("A.NAME.THAT.TAKES.SPACE,", names-1) + "A)"); err != nil {
+				names /= 2
+			}
+		}
+		time.Sleep(2 * lifetime)
+		a.process.Load().disk.setFree(-1)
+		a.undergo(crash, 0)
+		a.insist("START CHANNEL(A.B)")
 	}},
 	{"recreate-loses", twoChildren, func(w *world, a, b *node) {
 		a.undergo(recreate, time.Minute)
