@@ -131,10 +131,11 @@ func readKDB(data []byte, password string) (*KeyStore, error) {
 }
 
 func (s *KeyStore) addRecord(record kdbRecord, keys *keyDecrypter) error {
+	label := string(bytes.TrimRight(record.Label.Bytes, "\x00"))
 	if record.Content.Tag == kdbTagCertificate {
 		cert, err := x509.ParseCertificate(record.Content.Bytes)
 		if err == nil {
-			s.Trusted = append(s.Trusted, cert)
+			s.Trusted, s.TrustedLabels = append(s.Trusted, cert), append(s.TrustedLabels, label)
 		}
 		return err
 	}
@@ -154,7 +155,6 @@ func (s *KeyStore) addRecord(record kdbRecord, keys *keyDecrypter) error {
 	if !ok {
 		return errors.New("its certificate does not match its key")
 	}
-	label := string(bytes.TrimRight(record.Label.Bytes, "\x00"))
 	s.Keys = append(s.Keys, LabelledKey{label, pair})
 	if record.Flags.At(kdbBitDefault) == 1 {
 		s.DefaultLabel = label

@@ -180,7 +180,7 @@ func KeyStoreOf(entries []KeyEntry) *KeyStore {
 	s := &KeyStore{}
 	for _, e := range entries {
 		if e.Key == nil {
-			s.Trusted = append(s.Trusted, e.Cert)
+			s.Trusted, s.TrustedLabels = append(s.Trusted, e.Cert), append(s.TrustedLabels, e.Label)
 			continue
 		}
 		pair, _ := pairFor(e.Key, append([]*x509.Certificate{e.Cert}, certs...))

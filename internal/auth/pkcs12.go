@@ -22,6 +22,8 @@ type KeyStore struct {
 	Keys         []LabelledKey
 	Trusted      []*x509.Certificate // the certificates without a private key
 	DefaultLabel string              // of the key that a key database marks as its default
+
+	TrustedLabels []string // of Trusted; only those of a key database are read
 }
 
 // LabelledKey is a private key with its certificate chain.

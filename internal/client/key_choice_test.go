@@ -1,6 +1,7 @@
 package client
 
 import (
+	"crypto"
 	"encoding/pem"
 	"errors"
 	"os"
@@ -95,6 +96,35 @@ func TestKeyDatabaseIsFoundBesideACertificate(t *testing.T) {
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("with %s: %s, want %s", about, got, c.want)
+		}
+	}
+}
+
+func TestLabelOfATrustedCertificateChoosesNoKey(t *testing.T) {
+	own, err := KeyRepository("../auth/tlsconfig/testdata/two-keys", "secret", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert := own.Certificates[0].Leaf
+	entries := []auth.KeyEntry{{Label: "server", Cert: cert},
+		{Label: "own", Role: auth.RoleDefault, Cert: cert, Key: own.Certificates[0].PrivateKey.(crypto.Signer)}}
+	trusting, trustingErr := auth.EncodeKeyDB(entries[:1], "secret")
+	mixed, mixedErr := auth.EncodeKeyDB(entries, "secret")
+	store, storeErr := pkcs12.Modern.EncodeTrustStoreEntries([]pkcs12.TrustStoreEntry{{Cert: cert, FriendlyName: "server"}}, "secret")
+	if err := errors.Join(trustingErr, mixedErr, storeErr); err != nil {
+		t.Fatal(err)
+	}
+	for name, content := range map[string][]byte{"trust.kdb": trusting, "mixed.kdb": mixed, "trust.p12": store,
+		"trust.pem": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})} {
+		path := filepath.Join(t.TempDir(), name)
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := KeyRepository(path, "secret", "SERVER"); err != nil || len(c.Certificates) > 0 || c.VerifyConnection == nil {
+			t.Errorf("%s: %+v, %v", name, c, err)
+		}
+		if _, err := KeyRepository(path, "secret", "missing"); err == nil && auth.IsKDBName(name) {
+			t.Errorf("%s accepts a label that it does not have", name)
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // KeyRepository is mq.KeyRepository with a label, which chooses among the keys of a PKCS#12 file or a key database.
-// A PEM file has at most one key, which matches every label.
+// A PEM file has at most one key, which matches every label. The label of a trusted certificate chooses no key.
 func KeyRepository(name, password, label string) (*tls.Config, error) {
 	path, b, err := readRepository(name)
 	if err != nil {
@@ -31,7 +31,7 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 	if path == name+".pem" && !strings.Contains(textfile.Normalize(b), "PRIVATE KEY-----") {
 		switch database, problem := openDatabase(name+".kdb", password, label); {
 		case errors.Is(problem, fs.ErrNotExist):
-		case err != nil, problem == nil && isExtractOf(b, name+".kdb", password):
+		case err != nil, label != "", problem == nil && isExtractOf(b, name+".kdb", password):
 			c, err = database, problem
 		default:
 			unread = problem
@@ -57,9 +57,6 @@ func openRepository(path string, b []byte, password, label string) (c *tls.Confi
 		err = pemRepository(c, []byte(text))
 	} else {
 		err = storeRepository(c, path, b, password, label)
-	}
-	if err == nil && label != "" && len(c.Certificates) == 0 {
-		err = fmt.Errorf("no private key has the label %q", label)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("key repository %s: %w", path, err)
@@ -138,6 +135,8 @@ func storeRepository(c *tls.Config, path string, b []byte, password, label strin
 	}
 	if label == "" {
 		label = defaultLabel(keys)
+	} else if !hasLabel(keys, label) {
+		return fmt.Errorf("no private key has the label %q", label)
 	}
 	for _, k := range keys.Keys {
 		anotherUsers := len(keys.Keys) > 1 && strings.HasPrefix(strings.ToLower(k.Label), labelPrefix)
@@ -150,6 +149,18 @@ func storeRepository(c *tls.Config, path string, b []byte, password, label strin
 		c.RootCAs.AddCert(x)
 	}
 	return nil
+}
+
+// hasLabel reports whether a label names a key or a trusted certificate. Any label matches a trust store whose labels are unknown.
+func hasLabel(keys *auth.KeyStore, label string) bool {
+	labels := slices.Clone(keys.TrustedLabels)
+	for _, k := range keys.Keys {
+		labels = append(labels, k.Label)
+	}
+	if len(labels) == 0 {
+		return len(keys.Trusted) > 0
+	}
+	return slices.ContainsFunc(labels, func(other string) bool { return strings.EqualFold(label, other) })
 }
 
 // labelPrefix and a user ID make the label of that user's certificate.
