@@ -32,6 +32,9 @@ func cmdMQClient(ts *testscript.TestScript, neg bool, args []string) {
 		a[k] = v
 	}
 	o.User, o.Password = a["user"], a["password"]
+	if from := a["from"]; from != "" {
+		o.Dial = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).DialContext
+	}
 	if dir := a["tls"]; dir != "" {
 		o.TLS = clientTLS(ts, dir, a)
 	}

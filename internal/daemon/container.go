@@ -32,6 +32,9 @@ func (e startupExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pendi
 			e.startup.yieldPort(ctx, listener)
 		}
 	}
+	if exception := e.startup.temporaryAccess(); exception != nil && c.Verb == "ALTER" && c.Peek("CHLAUTH") == "DISABLED" {
+		exception.DisableRules()
+	}
 	return e.Executor.Submit(ctx, c)
 }
 

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -24,8 +26,8 @@ type devUser struct {
 }
 
 var devUsers = []devUser{
-	{"app", "mqclient", "MQ_APP_PASSWORD", "mqAppPassword"},
-	{"admin", auth.AdminGroup, "MQ_ADMIN_PASSWORD", "mqAdminPassword"},
+	{devaccess.AppUser, devaccess.AppGroup, "MQ_APP_PASSWORD", "mqAppPassword"},
+	{devaccess.AdminUser, auth.AdminGroup, "MQ_ADMIN_PASSWORD", "mqAdminPassword"},
 }
 
 // dev is what was found of the set-up before the manager starts.
@@ -33,6 +35,7 @@ type dev struct {
 	objects bool // not with MQ_DEV=false
 	appPass bool
 	tls     bool
+	scope   devaccess.Scope // blank unless the environment chooses one
 }
 
 // devObjects reports that a start with --dev makes the objects.
@@ -46,6 +49,10 @@ func (up *startup) devSetup() (*dev, error) {
 	v := &dev{objects: devObjects()}
 	if !v.objects {
 		return v, nil
+	}
+	var err error
+	if v.scope, err = devaccess.ChosenScope(); err != nil {
+		return nil, err
 	}
 	given := map[string]string{}
 	for _, u := range devUsers {
@@ -84,21 +91,18 @@ func (up *startup) devSetup() (*dev, error) {
 		if err != nil {
 			return nil, err
 		}
-		if users, err = up.security.readUsers(); err != nil {
-			return nil, err
-		}
 	}
-	for _, hint := range DevHints(users.List()) {
-		up.log.Warn().Msg(hint)
-	}
-	_, v.appPass = users.Find("app")
 	return v, nil
 }
 
-// DevHints says what to set for each developer user that is not among users.
-func DevHints(users []auth.User) (hints []string) {
+// DevHints says what to set for each developer user that is not among users. dir is the queue manager's directory.
+func DevHints(dir string, users []auth.User) (hints []string) {
 	for _, u := range devUsers {
-		if devObjects() && !slices.ContainsFunc(users, func(have auth.User) bool { return have.Name == u.name }) {
+		switch {
+		case !devObjects(), slices.ContainsFunc(users, func(have auth.User) bool { return have.Name == u.name }):
+		case u.name == devaccess.AppUser:
+			hints = append(hints, anonymousHint(dir))
+		default:
 			hints = append(hints, fmt.Sprintf("clients cannot connect as %s: set %s and restart with --dev", u.name, u.env))
 		}
 	}
@@ -111,11 +115,9 @@ func devPassword(u devUser) (string, error) {
 	if p := os.Getenv(u.env); p != "" {
 		return p, os.Unsetenv(u.env) // so that programs of SERVICE objects do not have it
 	}
-	name := os.Getenv(u.env + "_FILE")
+	name := u.passwordFile()
 	if name == "" {
-		if name = findSecret(u.secret); name == "" {
-			return "", nil
-		}
+		return "", nil
 	}
 	text, err := textfile.ReadFile(name)
 	if err != nil {
@@ -123,6 +125,8 @@ func devPassword(u devUser) (string, error) {
 	}
 	return strings.TrimRight(text, "\n"), nil
 }
+
+func (u devUser) passwordFile() string { return cmp.Or(os.Getenv(u.env+"_FILE"), findSecret(u.secret)) }
 
 // devScript is the set-up as a script; %LISTEN%, %APPCHECK% and %TLS% are replaced.
 const devScript = `
@@ -139,7 +143,7 @@ DEFINE CHANNEL('DEV.ADMIN.SVRCONN') CHLTYPE(SVRCONN) %TLS% REPLACE
 DEFINE CHANNEL('DEV.APP.SVRCONN') CHLTYPE(SVRCONN) MCAUSER('app') %TLS% REPLACE
 SET CHLAUTH('*') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(NOACCESS) DESCR('Block clients that no other rule allows') ACTION(REPLACE)
 SET CHLAUTH('DEV.APP.SVRCONN') TYPE(ADDRESSMAP) ADDRESS('*') USERSRC(CHANNEL) CHCKCLNT(%APPCHECK%) +
-    DESCR('Allow applications') ACTION(REPLACE)
+    DESCR('` + devaccess.AppRule + `') ACTION(REPLACE)
 SET CHLAUTH('DEV.ADMIN.SVRCONN') TYPE(BLOCKUSER) USERLIST('nobody') +
     DESCR('Allow administrators on this channel') ACTION(REPLACE)
 SET CHLAUTH('DEV.ADMIN.SVRCONN') TYPE(USERMAP) CLNTUSER('admin') USERSRC(CHANNEL) +
@@ -163,12 +167,23 @@ START LISTENER('DEV.LISTENER.TCP') IGNSTATE(YES)
 
 // runDev creates the developer objects.
 func (up *startup) runDev(ctx context.Context, v *dev) error {
+	if (v == nil || !v.objects) && up.opt.Temporary == nil && up.qm.Defined(qmgr.ClassChannel, devaccess.AppChannel) {
+		up.guardAppChannel(devaccess.None)
+	}
 	if v == nil {
 		return nil
 	}
 	if v.objects {
 		if err := up.devKeys(v); err != nil {
 			return err
+		}
+		users := up.qm.Access().Users() // includes those from secrets
+		_, v.appPass = users.Find(devaccess.AppUser)
+		if err := up.admitAnonymous(v); err != nil {
+			return err
+		}
+		for _, hint := range DevHints(up.dir, users.List()) {
+			up.log.Warn().Msg(hint)
 		}
 		s := &script{startup: up, name: "--dev", id: auth.System(up.opt.Name)}
 		if err := s.run(ctx, strings.NewReader(up.devText(v))); err != nil {
@@ -185,7 +200,14 @@ func (up *startup) runDev(ctx context.Context, v *dev) error {
 	}
 	// Scripts written for IBM's image alter or stop this listener.
 	s := &script{startup: up, name: "--dev", id: auth.System(up.opt.Name)}
-	return s.run(ctx, strings.NewReader(fmt.Sprintf("DEFINE LISTENER(%s) TRPTYPE(TCP) PORT(%d) CONTROL(MANUAL)", qmdir.PortListener, containerPort)))
+	return s.run(ctx, strings.NewReader(idleListener(qmdir.PortListener)))
+}
+
+// imageListeners are the names that the listener has had in IBM's image.
+var imageListeners = []string{"DEV.LISTENER.TCP", qmdir.PortListener}
+
+func idleListener(name string) string {
+	return fmt.Sprintf("DEFINE LISTENER(%s) TRPTYPE(TCP) PORT(%d) CONTROL(MANUAL)\n", name, containerPort)
 }
 
 // devText fills the script in. With --listen that port is the clients', and no listener is made.

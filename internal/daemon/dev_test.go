@@ -60,7 +60,7 @@ func TestDevListener(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				shared := &process{opt: Options{Name: "QM1", Dev: true}, qm: qm, log: &log}
+				shared := &process{opt: Options{Name: "QM1", Dev: true}, dir: dir, qm: qm, log: &log}
 				d := &startup{process: shared, security: &security{process: shared, keys: &tlsconfig.Keys{Log: &log, Home: o.Dir}}}
 				if start == 0 && script != "" {
 					qmgrtest.MustRun(t, qm, "QM1", script)

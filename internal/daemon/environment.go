@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
@@ -61,5 +62,5 @@ func (o *Options) ignoresVariable(name string) bool {
 			return !o.Dev || !devObjects()
 		}
 	}
-	return false
+	return name == devaccess.Variable && !(o.Dev && devObjects())
 }

@@ -81,7 +81,7 @@ func (r *replication) restart() {
 	r.services.SignalAll() // a start may have added some
 	r.act.KeepAcrossExec()
 	err := r.opt.Restart()
-	if errors.Is(err, errStopSignalled) {
+	if errors.Is(err, ErrStopSignalled) {
 		r.life.Send(StopRequest{Mode: store.Immediate, Why: "a signal"})
 		return
 	}

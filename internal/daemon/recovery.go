@@ -38,7 +38,7 @@ func (r *replication) restartInNewRole() error {
 	}
 	r.services.SignalAll()
 	r.act.KeepAcrossExec()
-	if err := r.opt.Restart(); !errors.Is(err, errStopSignalled) {
+	if err := r.opt.Restart(); !errors.Is(err, ErrStopSignalled) {
 		return fmt.Errorf("the instance cannot restart itself: %w", err)
 	}
 	return nil

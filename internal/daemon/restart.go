@@ -36,7 +36,8 @@ func (s StopSignals) Release() {
 	signal.Stop(s.seen)
 }
 
-var errStopSignalled = errors.New("a signal has asked the process to stop")
+// ErrStopSignalled is why RestartProcess returns after a signal.
+var ErrStopSignalled = errors.New("a signal has asked the process to stop")
 
 // restartedVariable holds the id of a process that RestartProcess has replaced.
 const restartedVariable = "QMGRD_RESTARTED"
@@ -47,7 +48,7 @@ func wasRestarted() bool { return os.Getenv(restartedVariable) == strconv.Itoa(o
 // replace those that the process started with. It returns only if it fails, or if a stop signal has come.
 func (s StopSignals) RestartProcess(variables ...string) error {
 	if s.Release(); len(s.seen) > 0 {
-		return errStopSignalled
+		return ErrStopSignalled
 	}
 	self, err := os.Executable()
 	if err != nil {

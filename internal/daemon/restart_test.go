@@ -15,7 +15,7 @@ func TestRestartDoesNotLoseASignal(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-signals.C
-	if err := signals.RestartProcess("INVALID=\x00"); !errors.Is(err, errStopSignalled) { // the variable makes an exec fail
+	if err := signals.RestartProcess("INVALID=\x00"); !errors.Is(err, ErrStopSignalled) { // the variable makes an exec fail
 		t.Fatalf("RestartProcess: %v", err)
 	}
 }

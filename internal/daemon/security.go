@@ -29,6 +29,8 @@ type security struct {
 	keyWarnings atomic.Pointer[[]string] // from the last reading of the key repository
 	secretUsers secretUsers
 	missing     atomic.Pointer[[]missingRule]
+
+	appHasPassword atomic.Bool // see noteAppPassword
 }
 
 // addSecurity adds the key repository, the sources of identities and the warnings about security attributes.

@@ -21,6 +21,9 @@ func (h securityHost) Users() (*auth.Users, error) {
 	if err == nil && h.s.opt.inContainer() {
 		err = h.s.secretUsers.addTo(users, h.s.changes)
 	}
+	if err == nil {
+		err = h.s.noteAppPassword(users)
+	}
 	return users, paths.ExplainDenied(err)
 }
 

@@ -267,7 +267,11 @@ func (d *daemon) admit() {
 // announce tells the log, systemd and the caller that the queue manager is ready.
 func (d *daemon) announce() {
 	// Test frameworks wait for these entries, and then expect everything to work.
-	d.listeners.Announce()
+	var aliases []string
+	if d.opt.Dev || d.temporaryDev() {
+		aliases = imageListeners
+	}
+	d.listeners.Announce(aliases)
 	d.warnOfNoListener()
 	if d.httpAddr != "" {
 		d.log.Info().Str("address", d.httpAddr).Msg("Started web server")
@@ -276,7 +280,11 @@ func (d *daemon) announce() {
 	d.log.Info().Str(obs.FieldAMQ, "AMQ8003I").Msgf("queue manager %s started using V%s", d.opt.Name, VRMF)
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5051I").Int("pid", os.Getpid()).Str("version", Version).
 		Msgf("queue manager %s is ready", d.opt.Name)
-	d.log.Info().Str(obs.FieldAMQ, "AMQ5806I").Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
+	ready := d.log.Info().Str(obs.FieldAMQ, "AMQ5806I")
+	if len(d.listeners.Bound()) > 0 {
+		ready.Str(ports.FieldMQText, "AMQ5806I: Queued Publish/Subscribe Daemon started for queue manager "+d.opt.Name+".")
+	}
+	ready.Msgf("AMQ5806I: queue manager %s is ready for clients", d.opt.Name)
 	d.act.RefuseIdle(true)
 	d.unit.Ready()
 	if d.opt.Temporary != nil {

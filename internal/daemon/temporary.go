@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -24,6 +26,8 @@ type Temporary struct {
 	Confined bool
 	// Setup is MQSC that runs before Options.Scripts.
 	Setup string
+	// Access admits clients on every channel. It may be nil.
+	Access *devaccess.Temporary
 	// Restart is web.TestControls.Restart.
 	Restart func(done func(error))
 	// Attach is called before Options.Ready.
@@ -65,7 +69,41 @@ func (up *startup) runSetup(ctx context.Context) error {
 		return nil
 	}
 	s := &script{startup: up, name: "built-in configuration", id: auth.System(up.opt.Name)}
-	return s.run(ctx, strings.NewReader(up.opt.Temporary.Setup))
+	setup := up.opt.Temporary.Setup
+	if up.temporaryDev() && setup != "" { // it is blank at a restart
+		setup = up.devText(&dev{}) + setup
+		for _, name := range imageListeners {
+			setup += idleListener(name)
+		}
+		up.warnOfDevVariables()
+	}
+	err := s.run(ctx, strings.NewReader(setup))
+	if exception := up.temporaryAccess(); exception != nil {
+		exception.Attach(up.qm.Access())
+	}
+	return err
+}
+
+func (p *process) temporaryAccess() *devaccess.Temporary {
+	if p.opt.Temporary == nil {
+		return nil
+	}
+	return p.opt.Temporary.Access
+}
+
+// temporaryDev reports --temporary --dev. That leaves Options.Dev off, which would read /etc/mqm and let variables open ports.
+func (p *process) temporaryDev() bool { return p.temporaryAccess() != nil && p.temporaryAccess().Dev }
+
+func (up *startup) warnOfDevVariables() {
+	names := []string{devaccess.Variable, "MQ_DEV", "MQ_ENABLE_METRICS"}
+	for _, u := range devUsers {
+		names = append(names, u.env, u.env+"_FILE")
+	}
+	for _, name := range names {
+		if os.Getenv(name) != "" {
+			up.log.Warn().Msgf("%s is ignored: with --temporary, --dev only adds the developer objects, and any password is accepted", name)
+		}
+	}
 }
 
 // skipsPort reports a command of a script that failed only because it would open another port. Scripts for real queue managers

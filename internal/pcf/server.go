@@ -211,7 +211,7 @@ func (s *Server) identity(ctx context.Context, md *mqi.MD) auth.Identity {
 			Msgf("command from user %s: the sender's name has more than %d characters, or is not known", qmgr.UnknownUser, mqi.MQ_USER_ID_LENGTH)
 		return id
 	}
-	a := s.m.Access().AccountFor(ctx, md.UserIdentifier)
+	a := s.m.Access().MessageAccount(ctx, md.UserIdentifier)
 	id.Groups, id.Admin = a.Groups, a.Admin
 	return id
 }

@@ -93,7 +93,7 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 	}
 	at.FindHosts = ctl.hostFinder(ctx, &at.Query)
 	var lookupErr error
-	o := auth.Admit(p, at, auth.DirectoryFunc(func(user string) (account auth.Account) {
+	o, extra := ctl.exception().Admit(a, p, at, auth.DirectoryFunc(func(user string) (account auth.Account) {
 		if conn.AdminGroup == "" {
 			return conn.LocalAccount(user)
 		}
@@ -112,7 +112,7 @@ func (ctl *Control) AdmitClient(ctx context.Context, a *ClientAttempt) (auth.Ide
 			account, err = conn.AwaitAccount(ctx, o.User)
 		}
 		if err == nil {
-			return o.Identity(a.Channel, auth.DirectoryFunc(func(string) auth.Account { return account })), nil
+			return o.Identity(a.Channel, auth.DirectoryFunc(func(string) auth.Account { return extend(account, extra) })), nil
 		}
 		o.Refused, o.Why, o.Unavailable = auth.StagePassword, err.Error(), errors.Is(err, auth.ErrUnavailable)
 	}

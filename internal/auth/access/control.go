@@ -76,6 +76,7 @@ type Control struct {
 	rules atomic.Pointer[ruleSnap]
 
 	loaded    atomic.Pointer[loginSources]
+	excepted  atomic.Pointer[Exception]
 	refreshed atomic.Pointer[chan struct{}]
 }
 

@@ -26,6 +26,7 @@ func (ctl *Control) ContextIdentity(user string) *auth.Identity {
 		return &auth.Identity{UID: -1}
 	}
 	a, _, err := ctl.sources().KnownAccount(user)
+	a = extend(a, ctl.exception().ForMessage(user))
 	return &auth.Identity{User: user, UID: -1, Groups: a.Groups, Admin: a.Admin, GroupsUnknown: errors.Is(err, auth.ErrUnavailable)}
 }
 

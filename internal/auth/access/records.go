@@ -29,6 +29,7 @@ type ruleSnap struct {
 // old is nil for a new record, and next for a deleted one.
 func (ctl *Control) RecordChanged(old, next *objdef.Def) {
 	d := cmp.Or(next, old)
+	ctl.exception().RecordChanged(d)
 	if objdef.ClassOf(d.Kind) == objdef.ClassChlauth {
 		ctl.gen.Add(1)
 		return

@@ -1,4 +1,4 @@
-// Package detach starts a queue manager in the background. Its only state is the pipe on which the child reports its start.
+// Package detach starts a queue manager in the background. A new child reports its start on a pipe, and a Resident on its socket.
 // The start commands use both ends.
 package detach
 

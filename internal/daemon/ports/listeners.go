@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"sort"
+	"strings"
 	"sync"
 
 	"github.com/rs/zerolog"
@@ -80,17 +82,27 @@ func (h *Listeners) Start(name, addr string, backlog int) (string, error) {
 }
 
 // Announce logs the listeners that were bound during the start. They serve clients only now.
-func (h *Listeners) Announce() {
+// The first entry also speaks for those of the aliases that are not running.
+func (h *Listeners) Announce(aliases []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.announced = true
+	aliases = slices.DeleteFunc(slices.Clone(aliases), func(name string) bool { return h.all[name] != nil })
 	for _, name := range slices.Sorted(maps.Keys(h.all)) {
-		h.logListening(name, h.all[name].Addr().String())
+		h.logListening(name, h.all[name].Addr().String(), aliases...)
+		aliases = nil
 	}
 }
 
-func (h *Listeners) logListening(name, address string) {
-	h.log.Info().Str(obs.FieldAMQ, "AMQ5026I").Str("listener", name).Str("address", address).
+// FieldMQText is the log field with IBM MQ's wording of an entry. Test fixtures wait for that text, so it is an interface.
+const FieldMQText = "mqtext"
+
+func (h *Listeners) logListening(name, address string, aliases ...string) {
+	var texts []string
+	for _, known := range append([]string{name}, aliases...) {
+		texts = append(texts, fmt.Sprintf("AMQ5026I: The listener '%s' has started. ProcessId(%d).", known, os.Getpid()))
+	}
+	h.log.Info().Str(obs.FieldAMQ, "AMQ5026I").Str("listener", name).Str("address", address).Str(FieldMQText, strings.Join(texts, " ")).
 		Msgf("listener %s is listening on %s", name, address)
 }
 

@@ -26,9 +26,15 @@ func must(t *testing.T, errs ...error) {
 
 func start(t *testing.T, script string) *Server {
 	t.Helper()
+	return startWith(t, Options{Standalone: true}, script)
+}
+
+func startWith(t *testing.T, o Options, script string) *Server {
+	t.Helper()
 	file := filepath.Join(t.TempDir(), "test.mqsc")
 	must(t, os.WriteFile(file, []byte(script), 0o600))
-	s, err := Start(t.Context(), Options{Standalone: true, Scripts: []string{file}, Log: io.Discard})
+	o.Scripts, o.Log = []string{file}, io.Discard
+	s, err := Start(t.Context(), o)
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s

@@ -9,14 +9,17 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -48,8 +51,11 @@ type Options struct {
 	Name    string   // QM1 if empty
 	Scripts []string // files or directories of MQSC, which run once
 	Lenient bool     // as daemon.Options.Lenient
-	// Standalone adds AMQP and HTTP, skips disk syncs, and confines the queue manager as daemon.Temporary describes.
+	Listen  string   // a loopback address for clients; a free port if empty
+	// Standalone adds AMQP and HTTP, admits clients on every channel, skips disk syncs, and confines the queue manager as
+	// daemon.Temporary describes.
 	Standalone bool
+	Dev        bool // adds the developer objects; needs Standalone
 	Log        io.Writer
 	LogLevel   zerolog.Level
 	// Exit, if set, ends the process for a preemptive stop that takes too long. The data has been deleted by then.
@@ -113,6 +119,10 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 
 func (s *Server) create(ctx context.Context, o Options) error {
 	s.Endpoints = Endpoints{QueueManager: cmp.Or(o.Name, defaultName), Channel: Channel, Data: s.dir.path}
+	client, err := s.bind(cmp.Or(o.Listen, "127.0.0.1:0"))
+	if err != nil {
+		return err
+	}
 	files := vfs.OS()
 	if o.Standalone {
 		files = vfs.Unsynced()
@@ -126,10 +136,6 @@ func (s *Server) create(ctx context.Context, o Options) error {
 		return err
 	}
 	if err := os.WriteFile(filepath.Join(qmDir, config.FileName), fmt.Appendf(nil, "Log:\n SegmentSize=%dM\n", segmentSize>>20), 0o600); err != nil {
-		return err
-	}
-	client, err := s.bind("127.0.0.1:0")
-	if err != nil {
 		return err
 	}
 	s.Address, s.Host, s.Port = client.String(), client.IP.String(), client.Port
@@ -149,6 +155,7 @@ func (s *Server) create(ctx context.Context, o Options) error {
 			return err
 		}
 		s.AMQP, s.HTTP = "amqp://"+amqp.String(), "http://"+web.String()
+		temporary.Access = &devaccess.Temporary{Dev: o.Dev}
 		s.options.HTTP, s.options.HTTPInsecure = web.String(), true
 		temporary.AMQP, temporary.Setup = amqp.String(), clientSetup+fmt.Sprintf(amqpSetup, amqp.Port)
 	}
@@ -157,8 +164,14 @@ func (s *Server) create(ctx context.Context, o Options) error {
 	return err
 }
 
+// bind looks up no name, because a name could lead to any address.
 func (s *Server) bind(address string) (*net.TCPAddr, error) {
-	l, err := net.Listen("tcp", address)
+	parsed, err := netip.ParseAddrPort(strings.Replace(address, "localhost:", "127.0.0.1:", 1))
+	if err != nil || !parsed.Addr().IsLoopback() {
+		return nil, fmt.Errorf("cannot listen on %q: a temporary queue manager admits every client, so it needs a loopback address "+
+			"and a port, such as 127.0.0.1:1414", address)
+	}
+	l, err := net.Listen("tcp", parsed.String())
 	if err != nil {
 		return nil, err
 	}

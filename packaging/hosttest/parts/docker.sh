@@ -7,6 +7,8 @@ qmgrd restore --verify qm1.bak
 (umask 077 && echo passw0rd >/tmp/password)
 client() { qmgrd "$1" QM1 DEV.QUEUE.1 --connect localhost:1414 --channel DEV.APP.SVRCONN --user app --password-file /tmp/password "${@:2}"; }
 echo kept | client put --persistent
+follow containers.md 'endmqm -i'
+prints kept client browse
 docker stop -t 60 qm1 >/dev/null
 prints '^0$' docker inspect -f '{{.State.ExitCode}}' qm1
 docker start qm1 >/dev/null

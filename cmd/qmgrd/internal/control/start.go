@@ -49,7 +49,8 @@ func StartCommand(e *cli.Env) *cobra.Command {
 			"QM defaults to $MQ_QMGR_NAME, which is created if necessary (for containers). --dev creates the objects and\n" +
 			"users that tutorials assume, and runs the scripts in /etc/mqm; see docs/dev-setup.md.\n\n" +
 			"--temporary runs a new queue manager for tests, on free loopback ports and without passwords. It prints its\n" +
-			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see docs/testing.md.",
+			"addresses as one line of JSON, and deletes its data when standard input closes or on a signal; see docs/testing.md.\n" +
+			"With --dev and a loopback --listen, it serves tests that were written for IBM's developer image.",
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.temporary {
 				return startTemporary(e, c, args, f)
@@ -126,6 +127,10 @@ func start(e *cli.Env, f startFlags) error {
 	}
 	f.opt.Unit = os.Getenv(systemd.UnitVariable)
 	os.Unsetenv(systemd.UnitVariable) // the programs of services are not the unit
+	resident, err := outlivesEndmqm(&f.opt)
+	if err != nil {
+		return err
+	}
 	parent := detach.NewDetached()
 	signals := daemon.CatchStopSignals()
 	defer signals.Release()
@@ -172,7 +177,6 @@ func start(e *cli.Env, f startFlags) error {
 		defer log.Close()
 		f.opt.Log = log
 	}
-	f.opt.Stops = daemon.ForwardSignals(ctx, signals.C)
 	started := false
 	f.opt.Ready = func() {
 		started = true
@@ -184,7 +188,11 @@ func start(e *cli.Env, f startFlags) error {
 		fmt.Fprintln(e.Stdout, "ready")
 	}
 	f.opt.OpenGroup = group.Open
-	err = daemon.Run(ctx, f.opt)
+	if resident && parent == nil {
+		err = runResident(ctx, e, f.opt, signals)
+	} else {
+		err = runWithSignals(ctx, f.opt, signals)
+	}
 	switch {
 	case err == nil && parent != nil && !started:
 		parent.Failed(daemon.ErrCancelled)
@@ -268,7 +276,7 @@ func printWarnings(e *cli.Env, f startFlags, err error) error {
 	}
 	st, err := qmdir.StatusOf(e.Ctx, f.opt.DataDir, f.opt.Name)
 	if users, err := qmdir.ListUsers(f.opt.DataDir, f.opt.Name); f.opt.Dev && err == nil {
-		st.Warnings = append(st.Warnings, daemon.DevHints(users)...)
+		st.Warnings = append(st.Warnings, daemon.DevHints(paths.Dir(f.opt.DataDir, f.opt.Name), users)...)
 	}
 	if cfg, err := config.Read(paths.Dir(f.opt.DataDir, f.opt.Name)); err == nil {
 		st.Warnings = append(st.Warnings, cfg.Warnings...)

@@ -23,19 +23,33 @@ import (
 )
 
 // temporaryFlags are the flags of start that a temporary queue manager accepts.
-var temporaryFlags = []string{"temporary", "mqsc", "mqsc-lenient", "log-level"}
+var temporaryFlags = []string{"temporary", "mqsc", "mqsc-lenient", "log-level", "dev", "listen"}
+
+func checkTemporaryFlags(flags *pflag.FlagSet) error {
+	var given, refused []string
+	flags.Visit(func(flag *pflag.Flag) {
+		accepted := slices.Contains(temporaryFlags, flag.Name)
+		if !accepted {
+			refused = append(refused, "--"+flag.Name)
+		}
+		if !accepted || flag.Name == "dev" || flag.Name == "listen" { // scripts match the list that earlier releases printed
+			given = append(given, "--"+flag.Name)
+		}
+	})
+	const reason = "with --temporary, which runs in the foreground with a new directory and loopback ports of its own"
+	switch len(refused) {
+	case 0:
+		return nil
+	case len(given):
+		return fmt.Errorf("%s cannot be used %s", strings.Join(refused, ", "), reason)
+	}
+	return fmt.Errorf("%s cannot be used in this combination: omit %s %s", strings.Join(given, ", "), strings.Join(refused, ", "), reason)
+}
 
 // startTemporary runs a queue manager for tests until standard input closes or a signal comes.
 func startTemporary(e *cli.Env, c *cobra.Command, args []string, f startFlags) error {
-	var others []string
-	c.Flags().Visit(func(flag *pflag.Flag) {
-		if !slices.Contains(temporaryFlags, flag.Name) {
-			others = append(others, "--"+flag.Name)
-		}
-	})
-	if len(others) > 0 {
-		return fmt.Errorf("%s cannot be used with --temporary, which runs in the foreground with a new directory and loopback ports of its own",
-			strings.Join(others, ", "))
+	if err := checkTemporaryFlags(c.Flags()); err != nil {
+		return err
 	}
 	if !c.Flags().Changed("log-level") {
 		f.level = "warn"
@@ -52,7 +66,7 @@ func startTemporary(e *cli.Env, c *cobra.Command, args []string, f startFlags) e
 	defer stop()
 	e.OutliveReaders()
 	server, err := temporary.Start(ctx, temporary.Options{Name: name, Scripts: f.opt.Scripts, Lenient: f.opt.Lenient, Standalone: true,
-		Log: e.Stderr, LogLevel: level, Exit: func(code int) { e.Flush(); os.Exit(code) }})
+		Dev: f.opt.Dev, Listen: f.opt.Listen, Log: e.Stderr, LogLevel: level, Exit: func(code int) { e.Flush(); os.Exit(code) }})
 	if ctx.Err() != nil && (errors.Is(err, daemon.ErrCancelled) || errors.Is(err, context.Canceled)) {
 		return nil
 	}

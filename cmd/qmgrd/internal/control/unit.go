@@ -16,6 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/detach"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/standby"
 	"github.com/qmgrd/qmgrd/internal/systemd"
 	"github.com/qmgrd/qmgrd/internal/web/api"
@@ -24,7 +25,7 @@ import (
 // exitRunsOutsideUnit is the unit's RestartPreventExitStatus.
 const exitRunsOutsideUnit = 21
 
-// startInBackground starts the queue manager's systemd unit if it has one, and otherwise a detached process.
+// startInBackground starts the queue manager's systemd unit or asks its container, if it has one. Otherwise it starts a detached process.
 func startInBackground(e *cli.Env, f startFlags) error {
 	unit, err := systemd.Find(e.Ctx, f.opt.DataDir, f.opt.Name)
 	if err != nil {
@@ -36,12 +37,15 @@ func startInBackground(e *cli.Env, f startFlags) error {
 	if err := e.ActAsOwner(f.opt.DataDir, f.opt.Name); err != nil {
 		return err
 	}
+	if conn := detach.DialResident(e.Ctx, paths.Dir(f.opt.DataDir, f.opt.Name)); conn != nil {
+		return startResident(conn, f)
+	}
 	return startDetached(e, f)
 }
 
-// missingOptions returns the options of a start that the unit would not apply.
-func missingOptions(unit *systemd.Unit, f startFlags) (missing []string) {
-	o, command := f.opt, strings.ReplaceAll(strings.Join(unit.Args, " "), "=", " ")+" "
+// missingOptions returns the options of a start that a command line lacks.
+func missingOptions(args []string, f startFlags) (missing []string) {
+	o, command := f.opt, strings.ReplaceAll(strings.Join(args, " "), "=", " ")+" "
 	given := map[string]bool{"--no-autostart": o.NoAutoStart, "--standby": o.Standby, "--dev": o.Dev, "--low-latency": o.LowLatency,
 		"--accept-loss": o.AcceptLoss, "--http-insecure": o.HTTPInsecure, "--mqsc-lenient": o.Lenient,
 		"--listen " + o.Listen: o.Listen != "", "--http " + o.HTTP: o.HTTP != "", "--log-level " + f.level: f.level != "info"}
@@ -76,7 +80,7 @@ func startUnit(e *cli.Env, unit *systemd.Unit, f startFlags) error {
 			return err
 		}
 	}
-	if missing := strings.Join(missingOptions(unit, f), " "); missing != "" {
+	if missing := strings.Join(missingOptions(unit.Args, f), " "); missing != "" {
 		return fmt.Errorf("queue manager %s belongs to a systemd unit that does not have %s; add that with %s, or run it once in the "+
 			"foreground with qmgrd start %s %[1]s", qm, missing, unit.Command("sudo systemctl edit"), missing)
 	}
