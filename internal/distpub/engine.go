@@ -10,7 +10,6 @@ package distpub
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -123,7 +122,7 @@ type view struct {
 func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e := &Engine{
 		ReceiverClusters: func() []string { return nil }, dir: o.Dir, deleted: map[pubsub.Peer]bool{},
-		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{}, runID: rand.Uint32() | 1<<31,
+		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{},
 		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
 		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
 		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
@@ -143,6 +142,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 // Start loads the topology and starts serving the system queues. Unavailable queues are logged and retried.
 func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	e.m = m
+	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
 	e.replays, err = replay.Load(m, replayNetwork{e})
 	if err := errors.Join(err, e.loadMembers(), e.loadStamp(), e.loadLosses(), e.loadRequests()); err != nil {
 		return err

@@ -227,7 +227,8 @@ func (e *Engine) logRecovery(next proxysub.Phase) {
 		if unknown := slices.DeleteFunc(slices.Clone(r.awaited), e.isLinked); len(unknown) > 0 {
 			effect = fmt.Sprintf("These may be forgotten neighbors, whose subscribers now miss publications: %.500s", describePeers(unknown))
 		}
-		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. %s", names, effect)
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. %s",
+			names, effect)
 	case next == proxysub.Holding && !r.hold.logged && names != "":
 		r.hold.logged = true
 		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager was restored or re-created, so publications from and for others "+

@@ -8,7 +8,7 @@ const maxStreams = 10_000
 
 // Entry identifies a publication by where it entered the hierarchy. Releases up to 0.6.0 neither set it nor pass it on.
 type Entry struct {
-	Run    uint32 `json:"run,omitempty"`    // chosen at random when that queue manager starts
+	Run    uint32 `json:"run,omitempty"`    // a hash of that queue manager's name and start time
 	Number uint64 `json:"number,omitempty"` // from 1 within the run
 }
 
