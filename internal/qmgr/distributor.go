@@ -27,8 +27,8 @@ type Distributor interface {
 
 	// The remaining methods concern retained publications. They may wait for space in the store, but only OweRecord for a sync.
 
-	// Stamp returns the stamp of a local retained publication. atLeast is the lowest that its topic's record allows.
-	Stamp(now, atLeast int64) int64
+	// Stamp returns the next record.Mark stamp of this queue manager, which is at least the given one.
+	Stamp(atLeast int64) int64
 	// ProxiesAdded reports new proxy subscriptions before they are stored. The peer is owed their retained publications.
 	ProxiesAdded(peer pubsub.Peer, patterns []pubsub.Pattern)
 	// Owe reports a retained publication that is about to be submitted without its copy for a peer. The caller calls

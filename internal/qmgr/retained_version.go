@@ -32,7 +32,7 @@ func (p *publication) nextVersion(now int64, cleared bool) record.Version {
 	var held *record.Record
 	held, p.compared, _ = p.m.subs.retain.Held(p.topic) // an unreadable one is simply replaced
 	v := record.Successor(held, p.m.opt.Name, now, cleared)
-	v.Stamp = p.m.opt.Distributor.Stamp(now, v.Stamp)
+	v.Stamp = p.m.opt.Distributor.Stamp(v.Stamp)
 	return v
 }
 
