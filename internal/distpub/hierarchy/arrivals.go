@@ -3,8 +3,11 @@ package hierarchy
 // Overlapping moves can close a loop before any of its members can know, because each keeps its old parent for a while. A
 // publication then travels around the loop in both directions. The second copy is discarded where the two meet.
 
-// maxStreams is the number of recent streams that Arrivals remembers at least.
-const maxStreams = 10_000
+const (
+	blockSize = 64
+	// maxBlocks is the number of recent blocks that Arrivals remembers at least.
+	maxBlocks = 10_000
+)
 
 // Entry identifies a publication by where it entered the hierarchy. Releases up to 0.6.0 neither set it nor pass it on.
 type Entry struct {
@@ -12,54 +15,56 @@ type Entry struct {
 	Number uint64 `json:"number,omitempty"` // from 1 within the run
 }
 
-// stream is the publications that take the same route, and so come from one neighbor unless there is a loop.
-type stream struct {
+// block is consecutive publications that take the same route, and so come from one neighbor unless there is a loop.
+type block struct {
 	origin string
 	run    uint32
 	epoch  Epoch
+	index  uint64
 }
 
-// span covers the numbers of a stream that were accepted from one neighbor.
-type span struct {
-	sender      string
-	first, last uint64
+// arrived has a bit for each publication of a block that was accepted from one neighbor.
+type arrived struct {
+	sender string
+	bits   uint64
 }
 
 // Arrivals remembers from which neighbors publications have come. The zero value is ready to use.
-type Arrivals struct{ recent, older map[stream][]span }
+type Arrivals struct{ recent, older map[block][]arrived }
 
-// Record notes an admitted publication and returns "", unless another neighbor may have delivered it. Then it returns that one.
+// Record notes an admitted publication and returns "", unless it has come from another neighbor. Then it returns that one.
+// The first neighbor's copy stays acceptable, because it returns after a backout, or from the dead-letter queue.
 func (a *Arrivals) Record(sender, origin string, epoch Epoch, entry Entry) (other string) {
 	if entry.Number == 0 {
 		return ""
 	}
-	key, n := stream{origin, entry.Run, epoch}, entry.Number
-	spans := a.spansOf(key)
-	var own *span
-	for i, s := range spans {
+	key, bit := block{origin, entry.Run, epoch, entry.Number / blockSize}, uint64(1)<<(entry.Number%blockSize)
+	senders := a.sendersOf(key)
+	var own *arrived
+	for i, s := range senders {
 		if s.sender == sender {
-			own = &spans[i]
-		} else if s.first <= n && n <= s.last {
+			own = &senders[i]
+		} else if s.bits&bit != 0 {
 			return s.sender
 		}
 	}
 	if own == nil {
-		a.recent[key] = append(spans, span{sender, n, n})
+		a.recent[key] = append(senders, arrived{sender, bit})
 	} else {
-		own.first, own.last = min(own.first, n), max(own.last, n)
+		own.bits |= bit
 	}
 	return ""
 }
 
-// spansOf makes a stream a recent one, and returns its spans.
-func (a *Arrivals) spansOf(key stream) []span {
-	if spans, found := a.recent[key]; found {
-		return spans
+// sendersOf makes a block a recent one, and returns what was accepted of it.
+func (a *Arrivals) sendersOf(key block) []arrived {
+	if senders, found := a.recent[key]; found {
+		return senders
 	}
-	spans := a.older[key]
-	if a.recent == nil || len(a.recent) >= maxStreams {
-		a.older, a.recent = a.recent, map[stream][]span{}
+	senders := a.older[key]
+	if a.recent == nil || len(a.recent) >= maxBlocks {
+		a.older, a.recent = a.recent, map[block][]arrived{}
 	}
-	a.recent[key] = spans
-	return spans
+	a.recent[key] = senders
+	return senders
 }
