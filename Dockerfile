@@ -17,7 +17,7 @@ RUN make build BIN=/usr/bin \
 
 FROM scratch
 COPY --from=build /image/ /
-ENV PATH=/usr/bin QMGRD_DATA=/mnt/mqm MQ_QMGR_NAME=QM1 MQ_ENABLE_EMBEDDED_WEB_SERVER=true QMGRD_DEV_OUTLIVE_ENDMQM=true
+ENV PATH=/usr/bin QMGRD_DATA=/mnt/mqm MQ_QMGR_NAME=QM1 MQ_ENABLE_EMBEDDED_WEB_SERVER=true
 USER 1001:0
 VOLUME /mnt/mqm
 EXPOSE 1414/tcp 9157/tcp 9443/tcp

@@ -114,6 +114,14 @@ func TestLabelOfATrustedCertificateChoosesNoKey(t *testing.T) {
 	if err := errors.Join(trustingErr, mixedErr, storeErr); err != nil {
 		t.Fatal(err)
 	}
+	both := filepath.Join(t.TempDir(), "both")
+	database, err := os.ReadFile("../auth/tlsconfig/testdata/two-keys.kdb")
+	if err := errors.Join(err, os.WriteFile(both+".kdb", database, 0o600), os.WriteFile(both+".p12", store, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if c, err := KeyRepository(both, "secret", "first"); err != nil || len(c.Certificates) != 1 {
+		t.Errorf("a trust store hides the key database beside it: %v", err)
+	}
 	for name, content := range map[string][]byte{"trust.kdb": trusting, "mixed.kdb": mixed, "trust.p12": store,
 		"trust.pem": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})} {
 		path := filepath.Join(t.TempDir(), name)

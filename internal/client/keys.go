@@ -27,8 +27,9 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 		return nil, err
 	}
 	c, err := openRepository(path, b, password, label)
-	var unread error // why a key database beside the PEM file was not used
-	if path == name+".pem" && !strings.Contains(textfile.Normalize(b), "PRIVATE KEY-----") {
+	var unread error // why a key database beside the file was not used
+	lacksLabelledKey := path == name+".p12" && err == nil && label != "" && len(c.Certificates) == 0
+	if lacksLabelledKey || path == name+".pem" && !strings.Contains(textfile.Normalize(b), "PRIVATE KEY-----") {
 		switch database, problem := openDatabase(name+".kdb", password, label); {
 		case errors.Is(problem, fs.ErrNotExist):
 		case err != nil, label != "", problem == nil && isExtractOf(b, name+".kdb", password):

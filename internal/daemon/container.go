@@ -32,9 +32,7 @@ func (e startupExecutor) Submit(ctx context.Context, c *attr.Command) mqsc.Pendi
 			e.startup.yieldPort(ctx, listener)
 		}
 	}
-	if exception := e.startup.temporaryAccess(); exception != nil && c.Verb == "ALTER" && c.Peek("CHLAUTH") == "DISABLED" {
-		exception.DisableRules()
-	}
+	e.startup.noteTestSecurity(c)
 	return e.Executor.Submit(ctx, c)
 }
 

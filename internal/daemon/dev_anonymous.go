@@ -3,14 +3,14 @@ package daemon
 import (
 	"cmp"
 	"fmt"
+	"os"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// admitAnonymous lets clients connect as app while that user has no password. It runs before the developer objects are defined.
+// admitAnonymous lets clients connect as app while that user has no password.
 func (up *startup) admitAnonymous(v *dev) error {
 	if v.appPass {
 		if v.scope != "" && v.scope != devaccess.None {
@@ -18,19 +18,24 @@ func (up *startup) admitAnonymous(v *dev) error {
 		}
 		return nil
 	}
-	var err error
-	switch {
-	case v.scope == devaccess.None, devUsers[0].passwordFile() != "": // an empty secret is a mistake, not a wish for open access
-		err = devaccess.CloseByDefault(up.dir)
-	case up.security.ha != nil: // the other instances would not share the default
-	case !up.qm.Defined(qmgr.ClassChannel, devaccess.AppChannel) && !up.qm.Defined(objdef.ClassAuthinfo, "DEV.AUTHINFO"):
-		err = devaccess.OpenByDefault(up.dir)
+	replicated := up.security.ha != nil // the other instances would not share the default
+	if v.scope == devaccess.None || replicated || up.expectsPasswords() {
+		if err := devaccess.CloseByDefault(up.dir); err != nil {
+			return fmt.Errorf("--dev: %w", err)
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("--dev: %w", err)
-	}
-	up.guardAppChannel(anonymousScope(up.dir))
+	scope := anonymousScope(up.dir)
+	up.security.anonymous.Store(scope != devaccess.None)
+	up.guardAppChannel(scope)
 	return nil
+}
+
+// expectsPasswords reports a sign that open access is unwanted: app's password is given but empty, or its group has other users.
+func (up *startup) expectsPasswords() bool {
+	app := devUsers[0]
+	_, given := os.LookupEnv(app.env)
+	isMember := func(u auth.User) bool { return slices.Contains(u.Groups, app.group) }
+	return given || app.passwordFile() != "" || slices.ContainsFunc(up.qm.Access().Users().List(), isMember)
 }
 
 // guardAppChannel admits the scope's clients until app has a password, and requires that from then on.
@@ -49,13 +54,18 @@ func (s *security) noteAppPassword(users *auth.Users) error {
 	if _, found := users.Find(devaccess.AppUser); !found {
 		return nil
 	}
+	wasOpen := s.anonymous.Swap(false)
+	if wasOpen {
+		s.warn("user app now has a password, which " + devaccess.AppChannel + " requires unless you have replaced its CHLAUTH rule or " +
+			"turned CHLAUTH or CONNAUTH off; in that case it admits every address without one")
+	}
 	s.appHasPassword.Store(true)
 	return devaccess.CloseByDefault(s.dir)
 }
 
 // anonymousHint says who can connect as app while that user has no password.
 func anonymousHint(dir string) string {
-	const admitted = " can use the DEV objects as app without a password: set MQ_APP_PASSWORD to require one"
+	const admitted = " get the authority of app and mqclient without a password: set MQ_APP_PASSWORD to require one"
 	switch anonymousScope(dir) {
 	case devaccess.Any:
 		return "clients from any address" + admitted

@@ -1,12 +1,15 @@
 package daemon
 
 import (
+	"context"
 	"io"
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/nativeha"
+	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
@@ -71,11 +74,22 @@ type Options struct {
 	Exit func(code int)
 }
 
+// HasDevObjects reports whether the start defines the developer objects.
+func (o *Options) HasDevObjects() bool { return o.Dev && devObjects() }
+
+// CreateManager creates the queue manager that a start has found missing.
+func (o *Options) CreateManager(ctx context.Context) error {
+	if _, err := qmdir.Create(ctx, o.Creation()); err != nil || !o.HasDevObjects() {
+		return err
+	}
+	return devaccess.OpenByDefault(paths.Dir(o.DataDir, o.Name))
+}
+
 // Creation is how a start makes the manager that is missing. One that a container brings, or that has no developer objects though it
 // was started with --dev, listens; developer objects have a listener of their own.
 func (o *Options) Creation() qmdir.CreateOptions {
 	c := qmdir.CreateOptions{DataDir: o.DataDir, Name: o.Name}
-	if o.Listen == "" && (o.Container || o.Dev) && !(o.Dev && devObjects()) {
+	if o.Listen == "" && (o.Container || o.Dev) && !o.HasDevObjects() {
 		c.Port = containerPort
 	}
 	if o.Container || o.Dev {

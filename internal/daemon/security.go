@@ -31,6 +31,7 @@ type security struct {
 	missing     atomic.Pointer[[]missingRule]
 
 	appHasPassword atomic.Bool // see noteAppPassword
+	anonymous      atomic.Bool // some clients may connect as app without a password
 }
 
 // addSecurity adds the key repository, the sources of identities and the warnings about security attributes.

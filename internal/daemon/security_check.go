@@ -132,6 +132,8 @@ func (s *security) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
 			list = append(list, finding(text, fix))
 		}
 	}
+	add(s.anonymous.Load(), "DEV.APP.SVRCONN admits clients without credentials (addresses: "+string(anonymousScope(s.dir))+")",
+		"restart with MQ_APP_PASSWORD")
 	add(s.opt.Dev, "--dev accepts plaintext passwords and creates the developer objects", "restart without --dev")
 	add(s.opt.HTTPInsecure, "every local user is an administrator over HTTP", "restart without --http-insecure")
 	add(s.metricsAt != "", "the metrics at "+s.metricsAt+" need no credentials", "restart without MQ_ENABLE_METRICS, and scrape the HTTPS port")

@@ -302,7 +302,7 @@ func (d *daemon) announce() {
 func prepare(ctx context.Context, o Options) (string, error) {
 	dir, err := qmdir.Find(o.DataDir, o.Name)
 	if errors.Is(err, qmdir.ErrNoSuch) && o.Create {
-		_, err = qmdir.Create(ctx, o.Creation())
+		err = o.CreateManager(ctx)
 		if err != nil && !errors.Is(err, qmdir.ErrExists) {
 			return "", err
 		}

@@ -79,7 +79,7 @@ func (up *startup) runSetup(ctx context.Context) error {
 	}
 	err := s.run(ctx, strings.NewReader(setup))
 	if exception := up.temporaryAccess(); exception != nil {
-		exception.Attach(up.qm.Access())
+		exception.Attach(up.qm.Access(), up.log)
 	}
 	return err
 }
@@ -93,6 +93,17 @@ func (p *process) temporaryAccess() *devaccess.Temporary {
 
 // temporaryDev reports --temporary --dev. That leaves Options.Dev off, which would read /etc/mqm and let variables open ports.
 func (p *process) temporaryDev() bool { return p.temporaryAccess() != nil && p.temporaryAccess().Dev }
+
+// noteTestSecurity looks at a script's command before it runs.
+func (up *startup) noteTestSecurity(c *attr.Command) {
+	switch exception := up.temporaryAccess(); {
+	case exception == nil:
+	case c.Verb == "ALTER" && c.Peek("CHLAUTH") == "DISABLED":
+		exception.DisableRules()
+	case exception.Dev && c.Name == "DEV.AUTHINFO" && c.Peek("CHCKCLNT") == auth.CheckAll:
+		up.log.Warn().Msg("a temporary queue manager uses DEV.AUTHINFO only after ALTER QMGR CONNAUTH(DEV.AUTHINFO)")
+	}
+}
 
 func (up *startup) warnOfDevVariables() {
 	names := []string{devaccess.Variable, "MQ_DEV", "MQ_ENABLE_METRICS"}

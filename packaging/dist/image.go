@@ -33,8 +33,7 @@ func (r *release) imageTags() []string {
 func (r *release) imageConfig() v1.Config {
 	return v1.Config{
 		User: "1001:0", Entrypoint: []string{"qmgrd"}, Cmd: []string{"start", "--dev"},
-		Env: []string{"PATH=/usr/bin", "QMGRD_DATA=/mnt/mqm", "MQ_QMGR_NAME=QM1", "MQ_ENABLE_EMBEDDED_WEB_SERVER=true",
-			"QMGRD_DEV_OUTLIVE_ENDMQM=true"},
+		Env:          []string{"PATH=/usr/bin", "QMGRD_DATA=/mnt/mqm", "MQ_QMGR_NAME=QM1", "MQ_ENABLE_EMBEDDED_WEB_SERVER=true"},
 		ExposedPorts: map[string]struct{}{"1414/tcp": {}, "9157/tcp": {}, "9443/tcp": {}},
 		Volumes:      map[string]struct{}{"/mnt/mqm": {}},
 		Healthcheck:  &v1.HealthConfig{Test: []string{"CMD", "chkmqhealthy"}, Interval: 5 * time.Second, StartPeriod: 5 * time.Minute},

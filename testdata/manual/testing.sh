@@ -1,4 +1,6 @@
 requires REQUIRE_TOOLS command -v curl jq
+#> dev.json
+grep -q QM1 dev.json
 #> QLOCAL(SMALL)
 examples=$REPOSITORY/examples/testing
 diff queues.mqsc "$examples/queues.mqsc"

@@ -51,6 +51,7 @@ func TestClientsAreAdmittedUnlessTheScriptRefusesThem(t *testing.T) {
 		"rules":             {plain, backstop + allowB + " CHCKCLNT(REQUIRED)", "B Q app, TEST.SVRCONN Q", "A Q, B Q"},
 		"enabled rules":     {plain, backstop + allowB + "\nALTER QMGR CHLAUTH(ENABLED)", "B Q", "A Q, TEST.SVRCONN Q"},
 		"disabled rules":    {plain, backstop + "ALTER QMGR CHLAUTH(DISABLED)", "A Q", "OFF Q"},
+		"a mapped user":     {plain, "SET CHLAUTH(A) TYPE(ADDRESSMAP) ADDRESS(*) USERSRC(MAP) MCAUSER('guest')", "B Q", "A Q"},
 		"a blocked user":    {plain, "SET CHLAUTH(*) TYPE(BLOCKUSER) USERLIST('app') ACTION(REPLACE)", "A Q", "B Q"},
 		"a blocked address": {plain, "SET CHLAUTH(*) TYPE(BLOCKADDR) ADDRLIST('127.0.0.1')", "TEST.SVRCONN Q", "A Q"},
 		"records":           {plain, grant + connect, "B Q, TEST.SVRCONN CLOSED", "A Q, A Q app, B CLOSED"},

@@ -28,7 +28,7 @@ import (
 
 const (
 	// Channel is the server-connection channel that admits every client as an administrator.
-	Channel = "TEST.SVRCONN"
+	Channel = devaccess.TestChannel
 
 	defaultName = "QM1"
 	segmentSize = 4 << 20

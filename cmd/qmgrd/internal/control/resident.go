@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
-// residentVariable is set by the image, because under docker run --init its command is not process 1.
+// residentVariable overrides the choice of outlivesEndmqm. The image must not set it, because a script there may wait for qmgrd.
 const residentVariable = "QMGRD_DEV_OUTLIVE_ENDMQM"
 
 // outlivesEndmqm reports whether a start in the foreground is the main process of a developer's container.
@@ -29,13 +30,22 @@ func outlivesEndmqm(o *daemon.Options) (bool, error) {
 	}
 	value := os.Getenv(residentVariable)
 	if value == "" {
-		return os.Getpid() == 1, nil
+		return isMainProcess() && o.HasDevObjects(), nil
 	}
 	outlives, err := strconv.ParseBool(value)
 	if err != nil {
 		return false, fmt.Errorf("%s=%q: use true or false", residentVariable, value)
 	}
 	return outlives, nil
+}
+
+// isMainProcess reports whether a container ends with this process.
+func isMainProcess() bool {
+	if os.Getppid() != 1 {
+		return os.Getpid() == 1
+	}
+	parent, _ := os.ReadFile("/proc/1/comm") // without /proc, it is no container
+	return slices.Contains([]string{"docker-init", "podman-init", "tini", "catatonit", "dumb-init"}, strings.TrimSpace(string(parent)))
 }
 
 // runWithSignals runs the queue manager until a signal, a command or a failure ends it.
@@ -89,8 +99,8 @@ func runResident(ctx context.Context, e *cli.Env, o daemon.Options, signals daem
 // startResident has the container's main process start the queue manager.
 func startResident(conn net.Conn, f startFlags) error {
 	defer conn.Close()
-	if missing := missingOptions([]string{"start", "--dev", "--no-autostart"}, f); len(missing) > 0 {
-		return fmt.Errorf("%s cannot be used, because the container starts queue manager %s with its own options",
+	if missing := missingOptions([]string{"start", "--no-autostart"}, f); len(missing) > 0 {
+		return fmt.Errorf("%s cannot be used, because the container starts queue manager %s with its own options and variables",
 			strings.Join(missing, " "), f.opt.Name)
 	}
 	return detach.AskResident(conn, paths.Dir(f.opt.DataDir, f.opt.Name), f.opt.Name, f.opt.NoAutoStart)

@@ -212,7 +212,7 @@ func start(e *cli.Env, f startFlags) error {
 func startDetached(e *cli.Env, f startFlags) error {
 	_, err := qmdir.StatusOf(e.Ctx, f.opt.DataDir, f.opt.Name)
 	if errors.Is(err, qmdir.ErrNoSuch) && f.opt.Create {
-		_, err = qmdir.Create(e.Ctx, f.opt.Creation())
+		err = f.opt.CreateManager(e.Ctx)
 		if errors.Is(err, qmdir.ErrExists) {
 			err = nil // somebody else has just made it; whose start came first is told below
 		}

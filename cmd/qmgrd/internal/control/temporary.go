@@ -36,14 +36,14 @@ func checkTemporaryFlags(flags *pflag.FlagSet) error {
 			given = append(given, "--"+flag.Name)
 		}
 	})
-	const reason = "with --temporary, which runs in the foreground with a new directory and loopback ports of its own"
+	const reason = "--temporary, which runs in the foreground with a new directory and loopback ports of its own"
 	switch len(refused) {
 	case 0:
 		return nil
 	case len(given):
-		return fmt.Errorf("%s cannot be used %s", strings.Join(refused, ", "), reason)
+		return fmt.Errorf("%s cannot be used with %s", strings.Join(refused, ", "), reason)
 	}
-	return fmt.Errorf("%s cannot be used in this combination: omit %s %s", strings.Join(given, ", "), strings.Join(refused, ", "), reason)
+	return fmt.Errorf("%s cannot be used all together with %s; remove %s", strings.Join(given, ", "), reason, strings.Join(refused, ", "))
 }
 
 // startTemporary runs a queue manager for tests until standard input closes or a signal comes.
