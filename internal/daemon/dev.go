@@ -162,7 +162,6 @@ const stopPortListener = "STOP LISTENER('SYSTEM.LISTENER.TCP.1') IGNSTATE(YES)\n
 
 const devListener = `
 DEFINE LISTENER('DEV.LISTENER.TCP') TRPTYPE(TCP) PORT(%d) CONTROL(QMGR) REPLACE
-START LISTENER('DEV.LISTENER.TCP') IGNSTATE(YES)
 `
 
 // runDev creates the developer objects.
@@ -213,6 +212,9 @@ func idleListener(name string) string {
 // devText fills the script in. With --listen that port is the clients', and no listener is made.
 func (up *startup) devText(v *dev) string {
 	check, tls, listen := "ASQMGR", "", fmt.Sprintf(devListener, containerPort)
+	if !up.opt.NoAutoStart {
+		listen += "START LISTENER('DEV.LISTENER.TCP') IGNSTATE(YES)\n"
+	}
 	if v.appPass {
 		check = "REQUIRED"
 	}

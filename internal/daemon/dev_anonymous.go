@@ -51,13 +51,17 @@ func anonymousScope(dir string) devaccess.Scope {
 
 // noteAppPassword ends anonymous access once app has a password. Deleting the user does not bring it back.
 func (s *security) noteAppPassword(users *auth.Users) error {
-	if _, found := users.Find(devaccess.AppUser); !found {
+	app, found := users.Find(devaccess.AppUser)
+	if !found {
 		return nil
 	}
 	wasOpen := s.anonymous.Swap(false)
 	if wasOpen {
 		s.warn("user app now has a password, which " + devaccess.AppChannel + " requires unless you have replaced its CHLAUTH rule or " +
 			"turned CHLAUTH or CONNAUTH off; in that case it admits every address without one")
+	}
+	if wasOpen && !slices.Contains(app.Groups, devaccess.AppGroup) {
+		s.warn("user app cannot use the DEV objects: add it with --group " + devaccess.AppGroup)
 	}
 	s.appHasPassword.Store(true)
 	return devaccess.CloseByDefault(s.dir)

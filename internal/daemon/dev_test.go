@@ -88,6 +88,17 @@ func TestDevListener(t *testing.T) {
 	}
 }
 
+func TestDevStartsNoListenerWithoutAutoStart(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var log strings.Builder
+	err := Run(ctx, Options{DataDir: t.TempDir(), Name: "QM1", Create: true, Dev: true, NoAutoStart: true, Embedded: true,
+		Log: &log, Ready: stop})
+	if text := log.String(); err != nil || !strings.Contains(text, "AMQ5806I") || strings.Contains(text, "AMQ5026I") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}
+
 func shown(t *testing.T, qm *qmgr.Manager, text string) string {
 	t.Helper()
 	c, serr := mqsc.ParseCommand(text)

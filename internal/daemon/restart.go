@@ -36,6 +36,9 @@ func (s StopSignals) Release() {
 	signal.Stop(s.seen)
 }
 
+// Caught reports whether a signal has come.
+func (s StopSignals) Caught() bool { return len(s.seen) > 0 }
+
 // ErrStopSignalled is why RestartProcess returns after a signal.
 var ErrStopSignalled = errors.New("a signal has asked the process to stop")
 
@@ -47,7 +50,7 @@ func wasRestarted() bool { return os.Getenv(restartedVariable) == strconv.Itoa(o
 // RestartProcess replaces the process with a new run of its program, under the same process id. variables, as NAME=value,
 // replace those that the process started with. It returns only if it fails, or if a stop signal has come.
 func (s StopSignals) RestartProcess(variables ...string) error {
-	if s.Release(); len(s.seen) > 0 {
+	if s.Release(); s.Caught() {
 		return ErrStopSignalled
 	}
 	self, err := os.Executable()

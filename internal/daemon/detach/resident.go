@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -23,10 +25,11 @@ import (
 const (
 	residentSocket = "start.sock"
 	// residentEnv holds the descriptor of that socket, for the program that Outlive runs.
-	residentEnv     = "QMGRD_RESIDENT"
-	startWord       = "start"
-	noAutoStartWord = "start -ns"
-	requestTimeout  = 10 * time.Second
+	residentEnv       = "QMGRD_RESIDENT"
+	startWord         = "start"
+	noAutoStartWord   = "start -ns"
+	requestTimeout    = 10 * time.Second
+	signalCheckMillis = 100
 )
 
 // Resident is a container's main process, which outlives endmqm. It runs the queue manager again when strmqm asks,
@@ -64,12 +67,23 @@ func (r *Resident) Listen() error {
 	return err
 }
 
-// Outlive runs the program again in this process, which releases whatever a preemptive stop has left.
-// It returns nil if the process should end instead: after a signal, or without Listen.
-func (r *Resident) Outlive(signals daemon.StopSignals, variables ...string) error {
-	if r.socket == nil {
-		return nil
+// Listening reports whether the process can outlive its queue manager.
+func (r *Resident) Listening() bool { return r.socket != nil }
+
+// Idle returns when a request is waiting or a signal has come. Calling it before Outlive keeps a signal that follows endmqm
+// from arriving while the program has no handlers.
+func (r *Resident) Idle(signals daemon.StopSignals) {
+	for !signals.Caught() {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(r.socket.Fd()), Events: unix.POLLIN}}, signalCheckMillis)
+		if n > 0 || err != nil && !errors.Is(err, unix.EINTR) {
+			return
+		}
 	}
+}
+
+// Outlive runs the program again in this process, which releases whatever a preemptive stop has left.
+// It returns nil if a signal has asked the process to end instead.
+func (r *Resident) Outlive(signals daemon.StopSignals, variables ...string) error {
 	fd, err := syscall.Dup(int(r.socket.Fd())) // the copy survives exec
 	if err != nil {
 		return err

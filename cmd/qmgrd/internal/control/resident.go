@@ -60,14 +60,20 @@ func runResident(ctx context.Context, e *cli.Env, o daemon.Options, signals daem
 	resident, stopped := detach.NewResident(dir)
 	request := &detach.StartRequest{Detached: &detach.Detached{}} // no command waits for the first start
 	if stopped {
-		log.Info().Msgf("the container keeps running; strmqm %s starts the queue manager again", o.Name)
 		if request, err = resident.AwaitStart(signals.C); request == nil || err != nil {
 			return err
 		}
 		o.NoAutoStart = o.NoAutoStart || request.NoAutoStart
 	}
-	outlive := func() error {
+	outlive := func(released bool) error { // a preemptive stop has not released the lock and the ports
+		if !resident.Listening() || signals.Caught() {
+			return nil
+		}
+		log.Info().Msgf("the container keeps running; strmqm %s starts the queue manager again", o.Name)
 		e.Flush()
+		if released {
+			resident.Idle(signals)
+		}
 		return resident.Outlive(signals, "QMGRD_DATA="+o.DataDir)
 	}
 	ready, exit := o.Ready, o.Exit
@@ -82,7 +88,7 @@ func runResident(ctx context.Context, e *cli.Env, o daemon.Options, signals daem
 	}
 	o.Exit = func(code int) {
 		if code == 0 {
-			if err := outlive(); err != nil {
+			if err := outlive(false); err != nil {
 				log.Error().Err(err).Msg("the container cannot keep running")
 			}
 		}
@@ -91,7 +97,7 @@ func runResident(ctx context.Context, e *cli.Env, o daemon.Options, signals daem
 	err = runWithSignals(ctx, o, signals)
 	request.Failed(cmp.Or(err, daemon.ErrCancelled)) // has no effect after Ready
 	if err == nil || stopped && errors.Is(err, qmdir.ErrRunning) {
-		return outlive()
+		return outlive(true)
 	}
 	return err
 }
