@@ -10,13 +10,14 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // Trace sends a trace message towards a queue or topic, and returns the route as it is reported within wait. A branch is complete
 // unless its last hop is Forwarded. The message is never put on the target queue.
 func (e *Engine) Trace(ctx context.Context, c *qmgr.Conn, target route.Target, wait time.Duration) (route.Trace, error) {
 	model := descriptor("SYSTEM.DEFAULT.MODEL.QUEUE", "")
-	model.DynamicQName = "AMQ.DSPMQRTE.*"
+	model.DynamicQName = tracer.ReplyPrefix + "*"
 	replies, err := c.Open(ctx, model, mqi.MQOO_INPUT_EXCLUSIVE)
 	if err != nil {
 		return route.Trace{}, err
@@ -69,8 +70,11 @@ func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) err
 	}
 	od, options := r.openArguments(m)
 	t = r.e.traceHop(ctx, r.conn, od, options, m.MD, t, r.name)
-	report := Message{tracer.ReportHeader(m.MD), t.Encode()}
-	if _, why := r.put(ctx, &report, true); why != 0 {
+	why := tracer.Report(ctx, r.e.qm, m.MD, t, func(h xmitq.Header, data []byte) mqi.RC {
+		_, why := r.put(ctx, &Message{h, data}, true)
+		return why
+	})
+	if why != 0 {
 		r.e.logf(r.endpoint, "AMQ9599W", "cannot report a trace to %s: %s. Define a route back to it", m.MD.ReplyToQMgr, reasonText(why))
 	}
 	return nil

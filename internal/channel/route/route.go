@@ -12,6 +12,8 @@ const Format = "QDTRACE"
 
 const (
 	version = 1
+	// returningVersion marks a report on its way back. An older queue manager discards it, instead of taking it for a trace.
+	returningVersion = 2
 	// MaxHops ends the trace of a routing loop.
 	MaxHops = 32
 	// MaxSize limits an encoded trace.
@@ -57,6 +59,23 @@ type Trace struct {
 	// Before counts the hops before the copy that this trace follows. Budget is how many more copies may be followed.
 	Before int `json:"before,omitempty"`
 	Budget int `json:"budget,omitempty"`
+	// Passed lists the queue managers through which a report can return. One that is too old for that drops the list.
+	Passed []string `json:"passed,omitempty"`
+}
+
+// Returning reports whether t is a report that is being passed back to the origin.
+func (t Trace) Returning() bool { return t.Version == returningVersion }
+
+// Back returns the last of Passed, and the report to send there.
+func (t Trace) Back() (manager string, report Trace) {
+	last := len(t.Passed) - 1
+	return t.Passed[last], Trace{Version: returningVersion, Hops: t.Hops, Passed: t.Passed[:last]}
+}
+
+// Arrived returns a report as its origin reads it.
+func (t Trace) Arrived() Trace {
+	t.Version, t.Passed = version, nil
+	return t
 }
 
 // With returns the trace extended by a hop.
@@ -82,7 +101,7 @@ func Decode(b []byte) (t Trace, err error) {
 	if err := json.Unmarshal(b, &t); err != nil {
 		return t, err
 	}
-	if t.Version != version || len(t.Hops) == 0 || len(t.Hops) > MaxHops {
+	if t.Version != version && !t.Returning() || len(t.Hops) == 0 || max(len(t.Hops), len(t.Passed)) > MaxHops {
 		return t, fmt.Errorf("unsupported trace: version %d with %d hops", t.Version, len(t.Hops))
 	}
 	t.Before, t.Budget = min(max(t.Before, 0), MaxHops), min(t.Budget, MaxBranches)

@@ -32,6 +32,15 @@ func (s *step) publish(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 func (s *step) receive(t route.Trace, hop route.Hop) route.Hop {
 	var run qmgr.DryRun
 	hop.Topic = t.Topic
+	for _, q := range s.m.QueueMetrics(func(name string) bool { return name == qmgr.PublicationQueue }) {
+		if q.Def.Get("GET") == "DISABLED" {
+			hop.Error = "publications wait on " + q.Name + ", which has GET(DISABLED)"
+			return hop
+		}
+		if q.OldestAge > 1 {
+			hop.Notes = append(hop.Notes, fmt.Sprintf("%d publications wait here, the oldest for %d seconds; run qmgrd top", q.Depth, q.OldestAge))
+		}
+	}
 	return s.follow(&run, run.Receive(s.m, t.Topic, t.Header), t, hop)
 }
 
@@ -66,7 +75,7 @@ func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop)
 		case remote > t.Budget:
 			first.Error = "the route has too many branches, or has passed an older queue manager"
 		default:
-			next := route.Trace{Before: t.Before + len(t.Hops) + 1, Budget: (t.Budget - remote) / remote}
+			next := route.Trace{Before: t.Before + len(t.Hops) + 1, Budget: (t.Budget - remote) / remote, Passed: t.Passed}
 			for _, f := range run.Forwards {
 				if e.Destination == qmgr.PublicationQueue && f.QMgr == e.DestinationQMgr {
 					next.Topic, next.Header = hop.Topic, f.Header

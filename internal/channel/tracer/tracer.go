@@ -5,13 +5,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // AdministratorOrigin is the ApplOriginData of the trace messages of dspmqrte. Only those learn of subscriptions: any application
@@ -29,8 +29,11 @@ type step struct {
 }
 
 // Step completes hop with what the queue or topic resolves to, and adds it to the trace. It forwards the trace if the queue
-// is remote, and follows each copy of a publication.
+// is remote, and follows each copy of a publication. A returning report stays as it is.
 func Step(ctx context.Context, m *qmgr.Manager, c *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace, hop route.Hop) route.Trace {
+	if t.Returning() {
+		return t
+	}
 	s := &step{ctx, m, c, options, od.AlternateUserID, md}
 	if od.ObjectType == mqi.MQOT_TOPIC { // an open would create the topic
 		hop.QMgr = m.Name()
@@ -56,6 +59,8 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 		hop.Error = describe(mqi.MQRC_PUT_INHIBITED)
 	case showsCopies && od.UnknownDestCount == 0 && hop.Queue == qmgr.PublicationQueue && t.Topic != "":
 		hop = s.receive(t, hop)
+	case showsCopies && od.UnknownDestCount == 0 && len(defs) > 0 && defs[0].Get("GET") == "DISABLED":
+		hop.Notes = append(hop.Notes, "messages wait here, because the queue has GET(DISABLED)")
 	case od.UnknownDestCount == 0: // the queue is local
 	case t.Before+len(t.Hops)+1 >= route.MaxHops:
 		hop.Error = fmt.Sprintf("no end after %d hops; the route is probably a loop", route.MaxHops)
@@ -72,6 +77,7 @@ func (s *step) forward(h qmgr.Handle, t route.Trace, hop route.Hop) route.Hop {
 	if s.options&mqi.MQOO_SET_ALL_CONTEXT != 0 {
 		pmo.Options |= mqi.MQPMO_SET_ALL_CONTEXT
 	}
+	t.Passed = append(slices.Clip(t.Passed), s.m.Name())
 	hop.Forwarded, hop.Class = true, s.classOf(hop.Queue)
 	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
 		hop.Forwarded, hop.Error = false, describe(why)
@@ -87,12 +93,6 @@ func (s *step) classOf(queue string) string {
 		return ""
 	}
 	return defs[0].Get("NPMCLASS")
-}
-
-// ReportHeader addresses the report on a trace message to its origin.
-func ReportHeader(md mqi.MD) xmitq.Header {
-	md.Format, md.MsgType = "", mqi.MQMT_REPLY
-	return xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: md.ReplyToQMgr, MD: md}
 }
 
 func describe(rc mqi.RC) string { return fmt.Sprintf("reason %d (%s)", rc, rc.Name()) }

@@ -96,7 +96,8 @@ func destination(h *xmitq.Header) mover.Destination {
 	return mover.Destination{Queue: h.RemoteQName, QMgr: h.RemoteQMgrName}
 }
 
-func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
+// refusal returns why the agent may not put a message, or 0.
+func (b *batch) refusal(h *xmitq.Header) mqi.RC {
 	if b.member != b.manager.Name() {
 		return mqi.MQRC_UNKNOWN_REMOTE_Q_MGR
 	}
@@ -104,6 +105,13 @@ func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
 		if rc := b.manager.MayPutAs("intra-group queuing", user, h.RemoteQName, h.RemoteQMgrName); rc != 0 {
 			return rc
 		}
+	}
+	return 0
+}
+
+func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
+	if rc := b.refusal(&h); rc != 0 {
+		return rc
 	}
 	if h.MD.Format == traceroute.Format {
 		return b.continueTrace(ctx, h, body)
@@ -119,7 +127,12 @@ func (b *batch) continueTrace(ctx context.Context, h xmitq.Header, body []byte) 
 	}
 	t = tracer.Step(ctx, b.manager, b.conn, destination(&h).Descriptor(), mqi.MQOO_OUTPUT|mqi.MQOO_SET_ALL_CONTEXT, h.MD, t,
 		traceroute.Hop{Notes: []string{"reached by intra-group queuing"}})
-	return b.put(ctx, tracer.ReportHeader(h.MD), t.Encode())
+	return tracer.Report(ctx, b.manager, h.MD, t, func(report xmitq.Header, data []byte) mqi.RC {
+		if rc := b.refusal(&report); rc != 0 {
+			return rc
+		}
+		return mover.Reason(mover.Put1(ctx, b.conn, destination(&report), report.MD, data, mover.PutOptions{}))
+	})
 }
 
 // checkedUsers returns who needs authority to put to the destination under IGQAUT. The sending member is trusted.

@@ -27,6 +27,7 @@ var Dspmqrte = &cli.Program{
 
 It lists each queue manager, channel and queue with its NPMCLASS, and delivers no
 message. Each queue manager on the route needs a route back to this one.
+If it has none, its report returns through the queue managers before it.
 
 Options:
   -m QM       the queue manager at which the route begins
