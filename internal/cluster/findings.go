@@ -61,7 +61,7 @@ func (s *Service) Findings(admin bool) (list []diagnosis.Finding) {
 	}
 	for _, recent := range slices.Backward(w.recent) {
 		if age := now.Sub(recent.at); age < warningWindow {
-			add("Cluster warning", fmt.Sprintf("%v ago: %s", age.Truncate(time.Second), recent.text))
+			add(diagnosis.ClusterWarning, fmt.Sprintf("%v ago: %s", age.Truncate(time.Second), recent.text))
 		}
 	}
 	return list

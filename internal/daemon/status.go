@@ -100,12 +100,12 @@ func (d *daemon) statusNow() api.Status {
 	return st
 }
 
-// pubsubWarnings reports PSMODE, and a parent or child that cannot be reached.
+// pubsubWarnings reports PSMODE, unusable system queues, and a parent or child that cannot be reached.
 func (d *daemon) pubsubWarnings() (warnings []string) {
 	for _, f := range diagnosis.OfMode(d.qm) {
 		warnings = append(warnings, f.Problem+": "+f.Cause)
 	}
-	for _, f := range d.pubsub.Findings(false) {
+	for _, f := range append(diagnosis.OfSystemQueues(d.qm), d.pubsub.Findings(false)...) {
 		if f.Severe {
 			warnings = append(warnings, f.Problem+": "+f.Kind+" "+f.Name+": "+f.Cause)
 		}

@@ -22,6 +22,9 @@ type Channels interface {
 	// ChannelStatus returns a channel's STATUS, and its last error until it recovers.
 	ChannelStatus(name string) (status string, lastError error)
 	PartnerOf(name string) (manager, connName string)
+	SendersTo(queue, manager string) []string
+	MaxLength(name string) (limit int, agreed bool)
+	Disposal(name string) (useDLQ, fast bool)
 	StalledSenders(queue string) []string
 }
 

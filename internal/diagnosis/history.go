@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
@@ -16,13 +17,28 @@ import (
 // manyTopics is how many topics an application adds to a branch before that is reported.
 const manyTopics = 100
 
+// The problems that are about the past.
+const (
+	refusedWith = "Refused with "
+	discarded   = "Discarded"
+	expired     = "Expired"
+	growing     = "Growing"
+	// ClusterWarning repeats an entry of the error log.
+	ClusterWarning = "Cluster warning"
+)
+
+// IsPast reports whether a finding tells of recent events. It then stays for a while after a repair.
+func (f Finding) IsPast() bool {
+	return strings.HasPrefix(f.Problem, refusedWith) || slices.Contains([]string{discarded, expired, growing, ClusterWarning}, f.Problem)
+}
+
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 	listed := map[string]int{}
 	for _, t := range m.Discards().Refusals() {
 		if t.Code == 0 { // a missing trigger message, which the queue's finding explains
 			continue
 		}
-		f := Finding{Kind: "queue manager", Name: m.Name(), Problem: fmt.Sprint("Refused with ", t.Code), Cause: because(t.Reason, "")}
+		f := Finding{Kind: "queue manager", Name: m.Name(), Problem: fmt.Sprint(refusedWith, t.Code), Cause: because(t.Reason, "")}
 		if !admin { // the rest names other users' objects, applications, rules and selectors
 			if !slices.Contains(list, f) {
 				list = append(list, f)
@@ -56,9 +72,9 @@ func ofLosses(m *qmgr.Manager) (list []Finding) {
 }
 
 func lossFinding(m *qmgr.Manager, t discard.Tally) Finding {
-	kind, problem := "object", "Discarded"
+	kind, problem := "object", discarded
 	if t.Reason == discard.Expired {
-		kind, problem = "queue", "Expired"
+		kind, problem = "queue", expired
 	}
 	detail := ""
 	if o := m.Lookup(qmgr.ClassQueue, t.Object); t.Reason == discard.Expired && o != nil {
@@ -74,7 +90,7 @@ func expiryDetail(d *qmgr.Def) string {
 	case objdef.CapTenths(d) > 0:
 		return fmt.Sprintf("the queue has CAPEXPRY(%d)", objdef.CapTenths(d))
 	case d.Get("USAGE") == "XMITQ":
-		return "the count includes the messages of dspmqrte and of distributed publish/subscribe"
+		return "the count includes the messages of dspmqrte, qmgrd network and distributed publish/subscribe"
 	}
 	return ""
 }
@@ -82,7 +98,7 @@ func expiryDetail(d *qmgr.Def) string {
 func ofTopics(m *qmgr.Manager) (list []Finding) {
 	for _, g := range m.Topics().Growths() {
 		if g.Topics >= manyTopics {
-			list = append(list, Finding{false, "topic", fmt.Sprintf("%.300s", cmp.Or(g.Branch, "(root)")), "Growing",
+			list = append(list, Finding{false, "topic", fmt.Sprintf("%.300s", cmp.Or(g.Branch, "(root)")), growing,
 				fmt.Sprintf("%s has added %d topics below it, the first %s and the last %s; unused ones stay for TREELIFE(%s)",
 					cmp.Or(g.By, unnamed), g.Topics, ago(m, g.First), ago(m, g.Last), m.QmgrDef().Get("TREELIFE"))})
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // The problems of a queue. The console's diagnosis.js has the remedy for each.
@@ -21,6 +22,7 @@ const (
 	noConsumer  = "No consumer"
 	oldMessages = "Old messages"
 	putDisabled = "Put disabled"
+	heldUp      = "Held up"
 	uncommitted = "Uncommitted"
 
 	poisonMessage = "Poison message"
@@ -61,9 +63,10 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	}
 	recentlyRead := q.LastGet != 0 && m.Clock().Now().Sub(time.Unix(0, q.LastGet)) < recentGet
 	readElsewhere, old := ConsumingMembers(m, q.Def) > 0, q.OldestAge >= int64(oldAge.Seconds())
-	consumed := recentlyRead || q.In > 0 || readElsewhere
+	intraGroup := q.Name == xmitq.IGQQueue && m.Group() != nil // the agents open it only while they deliver
+	consumed := recentlyRead || q.In > 0 || readElsewhere || intraGroup
 	dead := q.Depth > 0 && (q.Name == strings.TrimSpace(m.QmgrDef().Get("DEADQ")) || q.Name == "SYSTEM.DEAD.LETTER.QUEUE")
-	waiting := q.Depth > q.Uncommitted && !dead && !holdsState(q)
+	waiting := backlog(q) > 0 && !dead && !holdsState(q)
 	backouts, idle := o.Queue.Backouts(), discard.None
 	if waiting && q.In > 0 && q.OldestAge > 0 && (old || !recentlyRead) && !readElsewhere && q.Def.Get("USAGE") != "XMITQ" {
 		idle = idleConsumers(o.Queue.Consumers())
@@ -79,8 +82,9 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	add(dead, false, deadLetters, func() string {
 		return fmt.Sprintf("depth %d of %d; %s", q.Depth, q.Max, whyDead(o.Queue, q.Def, admin))
 	})
-	add(q.Depth < q.Max && 100*int64(q.Depth) >= nearlyFullPercent*int64(q.Max), false, nearlyFull, depthAndWhy)
+	add(q.Depth < q.Max && isNearlyFull(q), false, nearlyFull, depthAndWhy)
 	add(q.Def.Get("GET") == "DISABLED", true, getDisabled, depthAndWhy)
+	add((intraGroup || q.Name == qmgr.PublicationQueue) && backlog(q) > 0 && q.OldestAge >= int64(heldAge.Seconds()), false, heldUp, depthAndWhy)
 	add(waiting && !consumed, false, noConsumer, depthAndWhy)
 	add(idle == discard.ConsumerNotStarted, false, notStarted, depthAndWhy)
 	add(idle == discard.ConsumerSelects, false, notSelected, depthAndWhy)
@@ -89,6 +93,19 @@ func (e *Examiner) problemsOf(q *qmgr.QueueMetrics, admin bool) (list []problem)
 	add(q.Def.Get("PUT") == "DISABLED", false, putDisabled, func() string { return "puts fail with reason 2051" })
 	add(q.Uncommitted > 0 && !recentlyRead, false, uncommitted, func() string { return "a unit of work holds messages" })
 	return list
+}
+
+// backlog counts the committed messages that wait. On a transmission queue, those of an unconfirmed batch still do.
+func backlog(q *qmgr.QueueMetrics) int {
+	available := q.Depth - (q.Uncommitted - q.UncommittedGets)
+	if q.Def.Get("USAGE") == "XMITQ" {
+		return available + q.UncommittedGets
+	}
+	return available
+}
+
+func isNearlyFull(q *qmgr.QueueMetrics) bool {
+	return 100*int64(q.Depth) >= nearlyFullPercent*int64(q.Max)
 }
 
 // holdsState reports whether a queue keeps the queue manager's state or events, for which no consumer is expected.
@@ -101,9 +118,13 @@ func (e *Examiner) whyMessagesStay(queue *qmgr.Queue, q *qmgr.QueueMetrics, cons
 	switch {
 	case q.Def.Get("GET") == "DISABLED":
 		return cmp.Or(e.stoppedSenders(q.Def), discard.GetDisabled.Text())
-	case q.Def.Get("USAGE") == "XMITQ" && q.Depth > q.Uncommitted:
+	case q.Name == qmgr.PublicationQueue && backlog(q) > 0:
+		return whyPublicationsWait(e.Manager, admin)
+	case q.Def.Get("USAGE") == "XMITQ" && q.UncommittedGets > 0:
+		return fmt.Sprintf("%d more are in an unconfirmed batch; %s", q.UncommittedGets, e.whyUnsent(queue, q.Def, 0, admin))
+	case q.Def.Get("USAGE") == "XMITQ" && backlog(q) > 0:
 		return e.whyUnsent(queue, q.Def, 0, admin)
-	case q.Uncommitted > 0 && q.Uncommitted >= q.Depth:
+	case q.Uncommitted > 0 && backlog(q) <= 0:
 		return fmt.Sprintf("%d puts and gets are uncommitted", q.Uncommitted)
 	case idle != discard.None:
 		return because(idle, describeConsumers(queue.Consumers(), admin))

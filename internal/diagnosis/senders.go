@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 const clusterTransmitPrefix = "SYSTEM.CLUSTER.TRANSMIT."
@@ -15,6 +16,9 @@ const clusterTransmitPrefix = "SYSTEM.CLUSTER.TRANSMIT."
 func (e *Examiner) NextHop(queue, destination string) string {
 	if destination == "" {
 		return ""
+	}
+	if group := e.Manager.Group(); queue == xmitq.IGQQueue && group != nil && group.IsAbsent(destination) {
+		return fmt.Sprintf("member %s is not active, so the message waits for it", destination)
 	}
 	for _, c := range e.senders(queue, false) {
 		switch partner, address := e.Channels.PartnerOf(c.Name); partner {
@@ -67,6 +71,11 @@ func (e *Examiner) senders(queue string, admin bool) (list []Channel) {
 
 // whyUnsent says what keeps messages on a transmission queue. more is as for whyUnread. It returns "" if a new message would move.
 func (e *Examiner) whyUnsent(q *qmgr.Queue, d *qmgr.Def, more int, admin bool) string {
+	if d.Name == xmitq.IGQQueue && more == 0 {
+		if members := WaitingMembers(e.Manager); members != "" {
+			return members
+		}
+	}
 	channels := e.senders(d.Name, admin)
 	running := slices.IndexFunc(channels, func(c Channel) bool { return c.Status == "RUNNING" })
 	switch served := len(channels) == 0 && (strings.HasPrefix(d.Name, "SYSTEM.") || q.Use().Inputs > 0); {

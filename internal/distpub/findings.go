@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -60,11 +61,19 @@ func (e *Engine) silenceFindings() (list []diagnosis.Finding) {
 		if age := now.Sub(since); age >= longSilence {
 			list = append(list, diagnosis.Finding{Kind: "queue manager", Name: peer.QMgr, Problem: "Subscriptions not confirmed",
 				Cause: fmt.Sprintf("it has not confirmed the latest proxy subscriptions for %v, and forwards no publications for those that it lacks; "+
-					"check the channels in both directions", age.Truncate(time.Second))})
+					"%s", age.Truncate(time.Second), e.silenceRemedy(peer))})
 		}
 	}
 	slices.SortFunc(list, func(a, b diagnosis.Finding) int { return cmp.Compare(a.Name, b.Name) })
 	return list
+}
+
+func (e *Engine) silenceRemedy(peer pubsub.Peer) string {
+	optedOut := func(m directory.Member) bool { return m.Name == peer.QMgr && m.PubSub == directory.PubSubOff }
+	if peer.Cluster != "" && e.directory != nil && slices.ContainsFunc(e.directory.Members(peer.Cluster), optedOut) {
+		return "it has PSCLUS(DISABLED) or PSMODE(DISABLED)"
+	}
+	return "check the channels in both directions"
 }
 
 // relationFindings explains each parent and child that is not ACTIVE.

@@ -9,7 +9,8 @@ import (
 type QueueMetrics struct {
 	QueueActivity
 	Def              *Def
-	Uncommitted      int
+	Uncommitted      int   // puts and gets
+	UncommittedGets  int   // which Depth leaves out
 	Bytes, MaxBytes  int64 // CURFSIZE and CURMAXFS, in bytes
 	OldestAge        int64 // seconds
 	LastPut, LastGet int64 // Unix nanoseconds; 0 if there was none since the start
@@ -43,7 +44,7 @@ func metricsOf(m *Manager, wanted func(*Queue) bool) []QueueMetrics {
 		}
 		q.under(func() {
 			s.Bytes, s.MaxBytes = q.msgs.Bytes(), q.cfg.Load().maxBytes
-			s.Uncommitted, s.OldestAge = q.msgs.Uncommitted(), q.oldestAge(now)
+			s.Uncommitted, s.UncommittedGets, s.OldestAge = q.msgs.Uncommitted(), q.msgs.Got(), q.oldestAge(now)
 			s.LastPut, s.LastGet, s.TimeShort, s.TimeLong = q.stats.lastPut, q.stats.lastGet, q.stats.qtShort, q.stats.qtLong
 		})
 		all = append(all, s)

@@ -21,6 +21,7 @@ type Request struct {
 	User               auth.Identity
 	MD                 mqi.MD
 	Body               []byte
+	Properties         []mqi.Property // those in Body, for hints
 }
 
 // Result is the answer of qmgrd explain.
@@ -75,10 +76,12 @@ const (
 
 type explanation struct {
 	Result
-	examiner *diagnosis.Examiner
-	m        *qmgr.Manager
-	req      *Request
-	run      qmgr.DryRun
+	examiner   *diagnosis.Examiner
+	m          *qmgr.Manager
+	req        *Request
+	run        qmgr.DryRun
+	puts       []*trace.Event // one for each destination
+	unsendable bool           // a channel would refuse a copy
 }
 
 // Put explains a put. It changes nothing.
@@ -115,6 +118,9 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 		x.fail(rc, x.refuser(rc))
 	case len(x.Destinations) == 0:
 		x.succeedInVain()
+	case x.unsendable:
+		x.add(result, "the put would succeed, but the message is too long for a channel")
+		x.add(remedy, "raise MAXMSGL at both ends of the channel, and restart it")
 	default:
 		x.add(result, "the put would succeed")
 	}
@@ -143,7 +149,6 @@ func (x *explanation) succeedInVain() {
 	}
 	x.because(cause, "")
 	if cause == discard.NoSubscriber && len(x.Excluded) == 0 {
-		x.addSimilarSubscriptions()
 		x.addNeighbors()
 	}
 	x.add(result, "the put would succeed, but the message would be discarded: %s", x.Why)
@@ -188,7 +193,7 @@ func (x *explanation) addDestination(e *trace.Event) {
 	}
 	var restart string
 	d.SurvivesRestart, restart = survival(x.queue(d.Queue), d.Persistent)
-	x.Destinations = append(x.Destinations, d)
+	x.Destinations, x.puts = append(x.Destinations, d), append(x.puts, e)
 	x.add(deliver, "%s; %s", text, restart)
 }
 
@@ -198,7 +203,7 @@ const maxOutlooks = 20
 // addOutlook says what would keep the message on its queues.
 func (x *explanation) addOutlook() {
 	seen := map[string]bool{}
-	for _, d := range x.Destinations {
+	for i, d := range x.Destinations {
 		if d.DeadLetter || seen[d.Queue] || len(seen) == maxOutlooks {
 			continue
 		}
@@ -206,12 +211,20 @@ func (x *explanation) addOutlook() {
 		if text := x.examiner.Outlook(d.Queue); text != "" {
 			x.add(outlook, "queue %s: %s", d.Queue, text)
 		}
-		if text := x.examiner.NextHop(d.Queue, d.RemoteQMgr); text != "" {
-			x.add(outlook, "%s", text)
+		if d.RemoteQueue != "" {
+			x.addNextHop(x.puts[i])
 		}
 		if o := x.m.Lookup(qmgr.ClassQueue, d.Queue); o != nil && o.Queue != nil && o.Queue.Use().Uncommitted && d.RemoteQueue == "" {
 			x.add(outlook, "queue %s: an uncommitted unit of work holds messages; dspmqtrn -a -q names it", d.Queue)
 		}
+	}
+}
+
+func (x *explanation) addNextHop(put *trace.Event) {
+	text, tooLong := x.examiner.LengthLimit(put)
+	x.unsendable = x.unsendable || tooLong
+	if text = cmp.Or(text, x.examiner.NextHop(put.Queue, put.DestinationQMgr)); text != "" {
+		x.add(outlook, "%s", text)
 	}
 }
 

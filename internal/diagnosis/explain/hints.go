@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
@@ -13,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
 // Hints about what a dry run does not decide: other names, clients and consumers.
@@ -24,7 +27,16 @@ func (x *explanation) addHints(rc mqi.RC) {
 	x.addClientLimits()
 	x.addUnjoinedClusters()
 	x.addLocalSubscriptions()
+	if x.run.Topic != "" && x.ignoresClusteredTopics() {
+		x.add(hint, "the queue manager has PSCLUS(DISABLED), so it exchanges no publications with its clusters, even on a clustered topic")
+	}
+	if x.run.Topic != "" {
+		x.addNearMisses()
+		x.addPropertyTypes()
+	}
 	switch discard.OfCode(int32(rc)) {
+	case discard.QueueFull, discard.NoSpace:
+		x.addWaitingMembers()
 	case discard.NotAuthorized:
 		x.addAuthorityHints()
 	case discard.UnknownObject, discard.UnknownAliasTarget:
@@ -35,6 +47,48 @@ func (x *explanation) addHints(rc mqi.RC) {
 	if path := x.path(); rc == 0 && len(path) > 0 && path[0].Kind == "QALIAS" && path[0].Get("GET") == "DISABLED" {
 		x.add(hint, "gets through QALIAS(%s) fail, because it has GET(DISABLED)", path[0].Name)
 	}
+}
+
+// addWaitingMembers says whose messages fill the transmission queue that all members of a group share.
+func (x *explanation) addWaitingMembers() {
+	if !slices.ContainsFunc(x.path(), func(d *qmgr.Def) bool { return d.Name == xmitq.IGQQueue }) {
+		return
+	}
+	if members := diagnosis.WaitingMembers(x.m); members != "" {
+		x.add(hint, "on %s, %s", xmitq.IGQQueue, members)
+	}
+}
+
+// addPropertyTypes names the strings that look like a number or a boolean, if a selector that rejects the message reads them.
+func (x *explanation) addPropertyTypes() {
+	read := map[string]bool{}
+	separates := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '$' }
+	for _, e := range x.Excluded {
+		if e.Cause == discard.SelectorMismatch.String() {
+			for word := range strings.FieldsFuncSeq(strings.TrimPrefix(e.Why, discard.SelectorMismatch.Text()), separates) {
+				read[word] = true
+			}
+		}
+	}
+	for _, p := range x.req.Properties {
+		if kind := apparentType(p.Value.Text); p.Value.Type == mqi.MQTYPE_STRING && kind != "" && read[p.Name] {
+			x.add(hint, "property %s is a string, which a selector does not compare with a number or a boolean; for that type, give %[1]s:%s=%s",
+				p.Name, kind, p.Value.Text)
+		}
+	}
+}
+
+func apparentType(text string) string {
+	if _, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return "long"
+	}
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
+		return "double"
+	}
+	if text == "true" || text == "false" {
+		return "boolean"
+	}
+	return ""
 }
 
 // addUnjoinedClusters warns of a queue or topic whose CLUSTER this queue manager is not in, and of a queue that has none.

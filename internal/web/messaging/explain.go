@@ -34,7 +34,7 @@ func (s *Service) getExplanation(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return exchange.Refuse("MQWB9104E", "%v", err)
 	}
-	req.MD = *md
+	req.MD, req.Properties = *md, props
 	if user := q.Get("user"); user != "" {
 		req.User = *s.opt.Manager.Access().ContextIdentity(user)
 	}
