@@ -44,7 +44,7 @@ func (v *View) render(w, h int) []topLine {
 	} else {
 		lines = append(v.summary(r), topLine{})
 		if v.part == topBoth {
-			lines = append(lines, findingLines(r.Findings, w, h/4)...)
+			lines = append(lines, findingLines(r.Findings, w, h/4, h/2)...)
 			lines = append(lines, channelTable(r.Channels, w, h/5)...)
 		}
 		lines = append(lines, v.tables(r, w, max(h-len(lines)-1, 0))...)
@@ -67,7 +67,7 @@ func (v *View) Text(w int) []string {
 	r := v.Report()
 	lines := v.summary(r)
 	lines = append(lines, topLine{})
-	lines = append(lines, findingLines(r.Findings, w, math.MaxInt)...)
+	lines = append(lines, findingLines(r.Findings, w, math.MaxInt, math.MaxInt)...)
 	lines = append(lines, channelTable(r.Channels, w, len(r.Channels))...)
 	lines = append(lines, queueTable(v.listed(r.Queues), w)...)
 	if len(r.ByTopic) > 0 {
