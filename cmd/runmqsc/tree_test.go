@@ -35,7 +35,7 @@ func TestTreeSaysWhatKeepsEachTopic(t *testing.T) {
 			t.Errorf("%s: %v\n%s", arg, err, &out)
 		}
 	}
-	draw("'usa/#'", `^usa  kept by topic object USA, 3 topics below
+	draw("'usa/#'", `^usa  kept by topic object USA, 5 topics below
 ├─ a  kept by 2 topics below
 │  ├─ idle  unused, removed in \d+m\d+s
 │  └─ kept  kept by retained publication

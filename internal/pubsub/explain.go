@@ -37,8 +37,10 @@ func (u *Usage) explain(now time.Time) {
 	if more := u.Subscribers - len(u.Subscriptions); more > 0 {
 		add("%s", counted(more, "more subscription"))
 	}
-	if u.Children > 0 {
-		add("%s below", counted(u.Children, "topic"))
+	if u.BelowAtLeast {
+		add("at least %s below", counted(u.Below, "topic"))
+	} else if u.Children > 0 {
+		add("%s below", counted(max(u.Below, u.Children), "topic"))
 	}
 	if !u.RemoveAt.IsZero() {
 		u.Removal = fmt.Sprintf("removed in %v", until(u.RemoveAt))

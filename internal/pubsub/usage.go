@@ -15,6 +15,10 @@ type Usage struct {
 	Children int    `json:"children,omitempty"`
 	Object   string `json:"object,omitempty"`
 
+	// Below counts all levels, and is set by CountBranches. BelowAtLeast says that the branch is too large to count.
+	Below        int  `json:"below,omitempty"`
+	BelowAtLeast bool `json:"belowAtLeast,omitempty"`
+
 	Retained      bool      `json:"retained,omitempty"`
 	RetainedUntil time.Time `json:"retainedUntil,omitzero"`
 

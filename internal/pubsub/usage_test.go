@@ -45,3 +45,18 @@ func TestLevelListsLastingTopicsOnceWhileOthersGo(t *testing.T) {
 		}
 	}
 }
+
+func TestBranchesAreCountedWholeOrMarked(t *testing.T) {
+	tr, _ := newTree(t, time.Minute)
+	for i := range maxCounted {
+		touch(t, tr, fmt.Sprint("a/big/", i%10, "/", i))
+	}
+	touch(t, tr, "a/small/x/y")
+	page, _ := tr.Level(LevelQuery{Topic: "a", Limit: 10})
+	tr.CountBranches(&page, false)
+	page.Explain(time.Time{})
+	got := fmt.Sprint(page.Self.KeptBy, page.Children[0].KeptBy, page.Children[1].KeptBy)
+	if got != "[at least 50014 topics below] [at least 50010 topics below] [2 topics below]" {
+		t.Error(got)
+	}
+}
