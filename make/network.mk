@@ -1,5 +1,5 @@
-.PHONY: crash-admin crash-mixed crash-sim
-CRASH_TARGETS += crash-admin crash-mixed crash-sim
+.PHONY: crash-admin crash-mixed crash-sim crash-network-view
+CRASH_TARGETS += crash-admin crash-mixed crash-sim crash-network-view
 
 SIM_FROM ?= 0
 SIM_COUNT ?= 500
@@ -7,6 +7,9 @@ SIM_COUNT ?= 500
 crash-sim: ## run SIM_COUNT generated histories of a network in virtual time, from seed SIM_FROM
 	SIM_FROM=$(SIM_FROM) SIM_COUNT=$(SIM_COUNT) $(GO) test -vet=off -count 1 -timeout $$((1800 + 20 * $(SIM_COUNT)))s -v \
 		-run TestGeneratedHistories ./internal/testnet/sim
+
+crash-network-view: ## view 500 simulated networks, each with one lasting fault
+	$(GO) test -vet=off -count 1 -timeout 60m -run TestEveryViewShowsALastingFault ./internal/testnet/operations -networks 500
 
 crash-admin: ## change and repair 200 networks at random, under numbered traffic
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m -parallel 16 ./internal/testnet/administration

@@ -146,6 +146,17 @@ func everyRoute() []string {
 // releasedEquivalents gives each path that is newer than the release one that must admit the same callers.
 var releasedEquivalents = map[string]string{api.DeployPath: api.DiffPath}
 
+// equivalentOutcome is outcome for the release. The network view admits the callers of top, but is protected like any POST.
+func (p *httpsPort) equivalentOutcome(method, path string, caller routeCaller) string {
+	switch forged := strings.HasPrefix(caller.credentials, "cookie "); {
+	case path == api.NetworkPath && forged:
+		path = api.RoutePath
+	case path == api.NetworkPath:
+		method, path = http.MethodGet, api.TopPath
+	}
+	return p.outcome(method, cmp.Or(releasedEquivalents[path], path), caller)
+}
+
 func TestRoutesAdmitTheReleasedCallers(t *testing.T) {
 	testtier.Long(t)
 	released, current := startHTTPS(t, testnet.Released(t, testnet.SixthRelease)), startHTTPS(t, filepath.Join(binDir, "qmgrd"))
@@ -158,7 +169,7 @@ func TestRoutesAdmitTheReleasedCallers(t *testing.T) {
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
 		for _, caller := range callers {
-			want, got := released.outcome(method, cmp.Or(releasedEquivalents[path], path), caller), current.outcome(method, path, caller)
+			want, got := released.equivalentOutcome(method, path, caller), current.outcome(method, path, caller)
 			if got != want {
 				t.Errorf("%s as %v: %s, but the release replies %s", route, caller, got, want)
 			}

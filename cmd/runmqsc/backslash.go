@@ -31,6 +31,8 @@ const shellHelp = `\table [on|off]            show one row per object
 \watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
 \tree [TOPIC]              draw a branch of the topic tree, with what keeps each topic
 \explain QUEUE|--topic STR show what a put would do; the options are those of qmgrd explain
+\network [SECONDS]         draw the queue managers around this one, with their problems
+\connect QM                switch to another local queue manager
 \i FILE                    run a script
 \?                         show this list; ? alone explains MQSC
 \q                         quit
@@ -124,6 +126,13 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 		s.paged(tt, func() { err = s.tree(ctx, arg) })
 	case name == "explain":
 		s.paged(tt, func() { err = s.explain(ctx, arg) })
+	case name == "network":
+		s.paged(tt, func() { err = s.network(ctx, arg) })
+	case name == "connect":
+		err = s.connect(ctx, arg)
+		if err != nil && tt.InScript() { // the commands that follow are meant for the other queue manager
+			total.Ended, err = true, fmt.Errorf("%w. The rest of the pasted text was not run", err)
+		}
 	case name == "watch":
 		err = s.watch(ctx, arg)
 	case name == "i" && arg != "":
@@ -133,7 +142,7 @@ func (s *session) backslash(ctx context.Context, tt lineReader, line string, tot
 	}
 	if err != nil {
 		fmt.Fprintf(s.err, "runmqsc: %v\n", err)
-		return total.Add(mqsc.Result{Commands: 1, SyntaxErrors: 1})
+		return total.Add(mqsc.Result{Commands: 1, SyntaxErrors: 1, Ended: total.Ended})
 	}
 	return total
 }

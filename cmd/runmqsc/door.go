@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -79,6 +80,19 @@ func (d *door) script(ctx context.Context, in io.Reader, out io.Writer, o mqsc.R
 		return res, fmt.Errorf("queue manager %s closed the connection before the script finished", d.qmgr)
 	}
 	return res, nil
+}
+
+// fetch decodes the JSON reply to a request into result.
+func (d *door) fetch(ctx context.Context, request adminsock.Request, result any) error {
+	resp, err := d.client.Do(ctx, request)
+	if err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("queue manager %s is not available", d.qmgr))
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return refusal(resp)
+	}
+	return json.NewDecoder(resp.Body).Decode(result)
 }
 
 // because prefers the reason of a cancelled context to what the transport makes of it.

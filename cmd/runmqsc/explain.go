@@ -3,9 +3,7 @@ package main
 // \explain shows what a put would do, as qmgrd explain does.
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -65,19 +63,11 @@ func (s *session) explain(ctx context.Context, arg string) error {
 	if err != nil {
 		return fmt.Errorf(`\explain: %w`, err)
 	}
-	resp, err := d.client.Do(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/explain", Query: query})
-	if err != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("queue manager %s is not available", d.qmgr))
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf(`\explain: %w`, refusal(resp))
-	}
 	var result struct {
 		Steps []struct{ Stage, Text string }
 	}
-	if err := json.NewDecoder(resp.Body).Decode(&result); err != nil {
-		return err
+	if err := d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/explain", Query: query}, &result); err != nil {
+		return fmt.Errorf(`\explain: %w`, err)
 	}
 	for _, step := range result.Steps {
 		fmt.Fprintf(s.out, "%-10s %s\n", step.Stage, cellText(step.Text))

@@ -94,7 +94,7 @@ func (s *session) run(ctx context.Context) int {
 	if err := s.open(); err != nil {
 		return s.refuse(err.Error())
 	}
-	defer s.door.close()
+	defer func() { s.door.close() }() // \connect replaces it
 	var tt lineReader
 	if s.openTT != nil && s.f.readsInput() && !s.f.json {
 		tt, _ = s.openTT(s.in, s.out, s)

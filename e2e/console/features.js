@@ -172,8 +172,11 @@ test('the overview warns of what is running out', async t => {
   }
 });
 
+/** @type {Manager | undefined} */
+let hub;
+
 test('the network picture shows channels, hierarchy, cluster and group', async () => {
-  const hub = new Manager('HUB');
+  hub = new Manager('HUB');
   qm.connect(hub, 'SALES');
   hub.connect(qm, 'SALES');
   qm.mqsc(`ALTER QMGR PARENT(HUB)
@@ -193,6 +196,51 @@ test('the network picture shows channels, hierarchy, cluster and group', async (
   await see(page, 'tr', '{"order":3}', 'IN at BANK');
   await open(page, 'queue?name=HUB');
   await see(page, '[aria-label=Applications] tr', 'input');
+});
+
+test('the whole network shows a fault beyond a partner, by keyboard and in the dark theme', async t => {
+  t.after(() => page.emulateMedia({ colorScheme: 'light' }));
+  await page.emulateMedia({ colorScheme: 'dark' });
+  assert.ok(hub);
+  await open(page, 'network');
+  await see(page, '[aria-live]', 'as of');
+  hub.mqsc(`DEFINE QLOCAL(DEPOT) USAGE(XMITQ)
+    DEFINE QREMOTE(STOCK) RNAME(IN) RQMNAME(DEPOT)
+    DEFINE CHANNEL(HUB.DEPOT) CHLTYPE(SDR) XMITQ(DEPOT) CONNAME('${hub.conname}')
+    STOP CHANNEL(HUB.DEPOT)
+    DEFINE SUB('${MARKUP}') TOPICSTR('unread') DESTCLAS(MANAGED) SUBSCOPE(QMGR)`);
+  hub.putOrders('STOCK', 2);
+  hub.qmgrd('publish', ['unread'], '1');
+  // A busy machine needs a longer wait.
+  await page.route('**/qmgrd/network', route => route.continue({ url: `${route.request().url()}?wait=30` }), { times: 1 });
+  await tabTo('button:text-is("Ask again")');
+  await enter();
+  await see(page, '[aria-label="Queue managers"] tr', 'parent of SHOP', 'problem', 'DEPOT: HUB.DEPOT', '2 waiting, oldest', MARKUP);
+  await see(page, '.whole-network .state-unknown', 'DEPOT', 'channel HUB.DEPOT is STOPPED');
+  await see(page, '.whole-network .bad', 'STOPPED · 2');
+  assert.equal(await page.locator('#injected').count(), 0);
+});
+
+test('an idle receiver is drawn with its last partner', async () => {
+  hub?.mqsc('STOP CHANNEL(HUB.SHOP)');
+  waitUntil('the channel to stop', () => /STOPPED/.test(hub?.mqsc('DISPLAY CHSTATUS(HUB.SHOP)') ?? ''));
+  await page.reload();
+  await see(page, '.network > g', 'Hierarchy parent', 'HUB.SHOP · INACTIVE');
+  hub?.mqsc('START CHANNEL(HUB.SHOP)');
+});
+
+test('branches of the topic tree open by keyboard, and show their whole size', async () => {
+  qm.mqsc(Array.from({ length: 52 }, (_, i) => `DEFINE TOPIC(TOWN${i}) TOPICSTR('world/europe/uk/town${i}')`).join('\n'));
+  await open(page, 'topics?topic=world');
+  await see(page, 'tr', 'europe', '53 topics below');
+  for (const branch of ['world/europe', 'world/europe/uk']) {
+    await tabTo(`[data-branch="${branch}"]`);
+    await enter();
+  }
+  await see(page, 'tr', 'town0', 'topic object TOWN0');
+  await see(page, 'td a', '2 more');
+  await enter();
+  await page.locator('td a:text-is("town0")').waitFor({ state: 'detached' });
 });
 
 test('a route through the cluster is not taken for a fault', async () => {

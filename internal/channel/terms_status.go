@@ -23,7 +23,8 @@ func (e *Engine) SendersTo(queue, manager string) (names []string) {
 	return names
 }
 
-// MaxLength returns the MAXMSGL that the ends of a running channel have agreed on, or else that of this end. It is 0 for an unknown channel.
+// MaxLength returns the MAXMSGL that the ends of a running channel have agreed on, or else that of this end.
+// It is 0 for an unknown channel.
 func (e *Engine) MaxLength(name string) (limit int, agreed bool) {
 	if s := e.runningSession(name); s != nil {
 		return s.maxMessage, true

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/inquiry"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/pcf"
 )
@@ -13,7 +14,8 @@ import (
 // manager without it is of use, so what keeps it from starting is logged and no more.
 func (d *daemon) startCommandServer(ctx context.Context) {
 	name, _ := qmdir.Account()
-	d.commands = &commandServer{d: d, srv: pcf.NewServer(d.qm, d.clk, d.log, name)}
+	d.commands = &commandServer{d: d, srv: pcf.NewServer(d.qm, d.clk, d.log, name), inquiries: d.newInquiries()}
+	d.commands.srv.Extensions = map[int32]pcf.Extension{inquiry.Command: d.commands.inquiries.Serve}
 	if d.qm.QmgrDef().Get("SCMDSERV") == "MANUAL" || d.opt.NoAutoStart && !d.cfg.Rehearsal {
 		return
 	}
@@ -25,8 +27,9 @@ func (d *daemon) startCommandServer(ctx context.Context) {
 
 // commandServer implements web.CommandServer: strmqcsv, endmqcsv and dspmqcsv come through the socket.
 type commandServer struct {
-	d   *daemon
-	srv *pcf.Server
+	d         *daemon
+	srv       *pcf.Server
+	inquiries *inquiry.Service
 }
 
 // Start starts it; its loop ends with the daemon's group.

@@ -8,7 +8,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -38,7 +37,7 @@ func (d *daemon) webOptions(loopbackAdmin bool) web.Options {
 	o.CheckCertificate, o.SecurityFindings, o.Users = d.security.keys.Recheck, d.security.checkSecurity, d.security.storedUsers()
 	o.ServeMQI = func(c net.Conn, peer auth.Identity, pid int) { d.clients.ServeLocal(d.group.Context(), c, peer, pid) }
 	o.Flows, o.FlowAdmin, o.Diff = d.flows.ServeFlow, d.flows, d.diffs
-	o.Examiner = &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows}
+	o.Examiner = d.examiner()
 	o.ErrorLog = filepath.Join(d.dir, qmdir.ErrorsDir, "AMQERR01.LOG")
 	o.Changes, o.Trace = d.changes, &d.traces
 	o.LoopbackAdmin, o.Test = loopbackAdmin, d.testControls()

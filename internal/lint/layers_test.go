@@ -16,11 +16,11 @@ var layers = []struct {
 	pkgs  string
 }{
 	{0, "internal/auth/tlsconfig/publicroots internal/certtest internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/testtier internal/memory/buffers internal/memory/membudget internal/textfile internal/version"},
-	{1, "internal/adminsock internal/stagger internal/paths/resolve internal/systemd internal/amqp/codec internal/channel/route internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
+	{1, "internal/adminsock internal/stagger internal/paths/resolve internal/systemd internal/amqp/codec internal/channel/route internal/diagnosis/netview internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/changelog internal/trace internal/qmgr/attrvalue internal/qmgr/delaymsg internal/qmgr/mdcheck internal/qmgr/catalog internal/qmgr/index internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
 	{3, "internal/memory/spool internal/auth/tlsconfig internal/auth/directory internal/auth/token internal/qmgr internal/replica"},
 	{4, "internal/recovery internal/diagnosis internal/qmgr/qmgrtest internal/channel/tracer internal/auth/audit internal/web/api internal/web/console internal/flow/flowdraw internal/flow/deploy internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/replay internal/distpub/topicroute"},
-	{5, "cmd/internal/stranded internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
+	{5, "internal/diagnosis/inquiry cmd/internal/stranded internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
 	{6, "internal/flow/flowimport internal/daemon internal/client"},
 	{7, "internal/libmqm cmd/internal/clientenv cmd/internal/keydb cmd/internal/password cmd/qmgrd/internal/cli"},
 	{8, "cmd/qmgrd-mqi libmqm/test internal/auth/authtest internal/testnet/guide internal/testnet/soak internal/testnet/routes internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
@@ -57,6 +57,8 @@ var within = map[string]string{
 	"internal/testtier":      "internal/invariants",
 	"internal/vfs/crashfs":   "internal/vfs",
 	"internal/vfs/errfs":     "internal/vfs",
+
+	"internal/diagnosis/inquiry": "internal/channel",
 }
 
 // barred is what a package must not import although its layer would allow it.

@@ -31,6 +31,9 @@ const (
 // authority of the user in the message, and replies. A command, its replies and the get are one unit of work; long
 // answers are committed in parts.
 type Server struct {
+	// Extensions serve PCF commands that have no MQSC form, by number. Set them before Start.
+	Extensions map[int32]Extension
+
 	m    *qmgr.Manager
 	clk  clock.Clock
 	log  *zerolog.Logger
@@ -41,6 +44,10 @@ type Server struct {
 	stop    context.CancelFunc
 	stopped chan struct{}
 }
+
+// Extension serves a request for the user in its message, and checks that user's authority. If it returns an error, the command
+// server replies with that. Otherwise the reply is the extension's task.
+type Extension func(ctx context.Context, id auth.Identity, md mqi.MD, command *mqi.CFMsg) error
 
 // NewServer makes a command server that connects as user, the queue manager's own.
 func NewServer(m *qmgr.Manager, clk clock.Clock, log *zerolog.Logger, user string) *Server {

@@ -74,6 +74,11 @@ func (j *job) run() {
 	var q *Request
 	var err error
 	q, j.head, err = Parse(j.md.Format, j.body, mqi.Coding{Encoding: j.md.Encoding, CCSID: j.md.CodedCharSetID}, j.s.m.KindOf)
+	// Parse reports an unknown command only after it has accepted the format and the header.
+	if serve := j.s.Extensions[j.head.Command]; serve != nil && mover.Reason(err) == mqi.MQRCCF_CFH_COMMAND_ERROR && j.wantsReply() {
+		j.runExtension(serve)
+		return
+	}
 	if err != nil {
 		j.refuse(err)
 		return
@@ -85,6 +90,16 @@ func (j *job) run() {
 		j.reply(&m)
 		return j.err == nil
 	})
+}
+
+func (j *job) runExtension(serve Extension) {
+	if j.turnedAway {
+		j.refuse(mqi.E("PCF", "", mqi.MQRC_SECURITY_ERROR))
+		return
+	}
+	if err := serve(j.ctx, j.s.identity(j.ctx, j.md), *j.md, &j.head); err != nil {
+		j.refuse(err)
+	}
 }
 
 func (j *job) execute(q *Request) *attr.Reply {
@@ -223,13 +238,13 @@ func (j *job) openReply() error {
 
 // bury puts what has no other place on the dead-letter queue. Without one it is gone, and the log says so: the command was
 // executed, so it must not come again for the sake of its reply.
-func (j *job) bury(md *mqi.MD, body []byte, queue, qmgr string, rc mqi.RC, why string) {
-	err := j.c.Undeliverable(j.ctx, md, body, strings.TrimSpace(queue), strings.TrimSpace(qmgr), rc, true)
+func (j *job) bury(md *mqi.MD, body []byte, queue, manager string, rc mqi.RC, why string) {
+	err := j.c.Undeliverable(j.ctx, md, body, strings.TrimSpace(queue), strings.TrimSpace(manager), rc, true)
 	if _, full := mqi.Reason(err); full == mqi.MQRC_SYNCPOINT_LIMIT_REACHED && j.pending > 0 {
 		if j.commit(); j.err != nil {
 			return
 		}
-		err = j.c.Undeliverable(j.ctx, md, body, strings.TrimSpace(queue), strings.TrimSpace(qmgr), rc, true)
+		err = j.c.Undeliverable(j.ctx, md, body, strings.TrimSpace(queue), strings.TrimSpace(manager), rc, true)
 	}
 	switch {
 	case err != nil && ended(j.c): // nothing is lost: all of it is backed out
@@ -246,6 +261,10 @@ func (j *job) bury(md *mqi.MD, body []byte, queue, qmgr string, rc mqi.RC, why s
 	if err != nil {
 		ev.Str(obs.FieldAMQ, "AMQ8507E").Err(err).Msg("a command server message was discarded: " +
 			"it could not be put on its destination or on the dead-letter queue")
+		return
+	}
+	if qmgr.MayDiscard(md, rc) {
+		ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a command server message was discarded, as its report options ask")
 		return
 	}
 	ev.Str(obs.FieldAMQ, "AMQ8505W").Msg("a command server message was put on the dead-letter queue")

@@ -9,7 +9,12 @@ import (
 
 // TryConnect connects as an administrator. The caller closes the connection.
 func (n *Node) TryConnect(ctx context.Context) (*mq.Conn, error) {
-	return mq.Connect(ctx, mq.Options{Addr: n.Addr, Channel: ClientChannel, Dial: n.machine.dial})
+	return mq.Connect(ctx, n.ClientOptions(ClientChannel))
+}
+
+// ClientOptions connect through a server-connection channel.
+func (n *Node) ClientOptions(channel string) mq.Options {
+	return mq.Options{Addr: n.Addr, Channel: channel, Dial: n.machine.dial}
 }
 
 // Connect connects as an administrator. The connection is closed when the test ends.

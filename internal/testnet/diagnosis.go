@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 )
 
@@ -33,6 +34,37 @@ func (n *Node) Explain(query string) (result explain.Result) {
 	n.t.Helper()
 	n.check(json.Unmarshal(n.Request(http.MethodGet, "/qmgrd/explain?"+query), &result))
 	return result
+}
+
+// Network returns the result of qmgrd network.
+func (n *Node) Network() (view *netview.View) {
+	n.t.Helper()
+	n.check(json.Unmarshal(n.Request(http.MethodPost, "/qmgrd/network"), &view))
+	return view
+}
+
+// WaitNetwork waits until the drawing of qmgrd network contains all the texts.
+func (n *Node) WaitNetwork(texts ...string) {
+	n.t.Helper()
+	n.waitText(func() string { return n.Network().Text() }, texts)
+}
+
+// WaitTop waits until the findings of qmgrd top contain all the texts.
+func (n *Node) WaitTop(texts ...string) {
+	n.t.Helper()
+	n.waitText(func() string {
+		var top struct{ Findings []netview.Finding }
+		n.check(json.Unmarshal(n.Request(http.MethodGet, "/qmgrd/top"), &top))
+		return fmt.Sprint(top.Findings)
+	}, texts)
+}
+
+func (n *Node) waitText(read func() string, texts []string) {
+	n.t.Helper()
+	var text string
+	if !poll(func() bool { text = read(); return containsAll(text, texts) }) {
+		n.t.Fatalf("%s never showed %q:\n%s", n.Name, texts, text)
+	}
 }
 
 // WaitDiscard waits until the queue manager has discarded a message for a reason.

@@ -136,7 +136,8 @@ func runCommand(text string) string {
 var (
 	openToAnyone  = regexp.MustCompile(`^(GET /\{\$\}|GET /healthz|GET /readyz|GET (/ibmmq)?/console/(\{\$\}|login/.*)|POST .*/login)$`)
 	openToApp     = regexp.MustCompile(`^/$|/login$|/admin/qmgr|/admin/installation|/console/app/`)
-	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top|qmgrd/queues.*|qmgrd/topics.*|qmgrd/attributes|qmgrd/overview)$`)
+	openToMonitor = regexp.MustCompile(`^GET /(metrics|qmgrd/status|qmgrd/top|qmgrd/queues.*|qmgrd/topics.*|qmgrd/attributes|qmgrd/overview)$` +
+		`|^POST /qmgrd/network$`)
 )
 
 func TestEveryRouteChecksItsCaller(t *testing.T) {

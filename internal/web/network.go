@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/web/api"
@@ -21,6 +22,7 @@ import (
 type Network interface {
 	Channels() []api.TopChannel
 	Trace(ctx context.Context, c *qmgr.Conn, target route.Target, wait time.Duration) (route.Trace, error)
+	View(ctx context.Context, id auth.Identity, seconds int) (*netview.View, error)
 	// Listen binds an address until ctx ends or EndListeners is called. It calls bound once the address is bound.
 	Listen(ctx context.Context, addr string, backlog int, bound func()) error
 	// EndListeners ends every listener and returns how many there were.
@@ -70,6 +72,19 @@ func (s *Server) postRoute(w http.ResponseWriter, r *http.Request) error {
 	trace, err := s.opt.Network.Trace(r.Context(), c, route.Target{Queue: q.Get("queue"), QMgr: q.Get("qmgr"), Topic: q.Get("topic")}, wait)
 	if err == nil {
 		exchange.WriteJSON(w, http.StatusOK, trace)
+	}
+	return err
+}
+
+// postNetwork serves qmgrd network, the shell and the console. It is a POST because it sends messages.
+func (s *Server) postNetwork(w http.ResponseWriter, r *http.Request) error {
+	wait, err := exchange.ParseInt("wait", cmp.Or(r.URL.Query().Get("wait"), strconv.Itoa(netview.DefaultWait)), 1, netview.MaxWait)
+	if err != nil {
+		return err
+	}
+	view, err := s.opt.Network.View(r.Context(), exchange.IdentityOf(r), int(wait))
+	if err == nil {
+		exchange.WriteJSON(w, http.StatusOK, view)
 	}
 	return err
 }

@@ -212,6 +212,7 @@ func (s *Server) routes() http.Handler {
 	handle("GET "+api.TopPath, s.getTop)
 	handle("GET "+api.ChannelsPath, s.needsNetwork(s.getChannels))
 	handle("POST "+api.RoutePath, exchange.RequireCSRFHeader(s.needsNetwork(s.postRoute)))
+	handle("POST "+api.NetworkPath, exchange.RequireCSRFHeader(s.needsNetwork(s.postNetwork)))
 	handle("POST "+api.ListenersPath, exchange.RequireCSRFHeader(s.needsNetwork(s.postListener)))
 	handle("DELETE "+api.ListenersPath, exchange.RequireCSRFHeader(s.needsNetwork(s.deleteListeners)))
 	handle("GET "+api.CommandServerPath, s.getCommandServer)

@@ -56,9 +56,17 @@ func (s *Server) channelStatuses() []api.TopChannel {
 	return s.opt.Network.Channels()
 }
 
-// diagnose shows a channel's error only to administrators, like the error log that also has it.
 func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
-	admin := exchange.IdentityOf(r).Admin
+	return examine(s.opt.Examiner, statuses, s.opt.Network == nil || len(status.Listeners) > 0, exchange.IdentityOf(r).Admin)
+}
+
+// Findings returns what qmgrd top reports. ha may be nil.
+func Findings(e *diagnosis.Examiner, statuses []api.TopChannel, ha *api.NativeHA, listens, admin bool) []diagnosis.Finding {
+	return append(examine(e, statuses, listens, admin), replicationFindings(ha)...)
+}
+
+// examine shows a channel's error only to administrators, like the error log that also has it.
+func examine(e *diagnosis.Examiner, statuses []api.TopChannel, listens, admin bool) []diagnosis.Finding {
 	var channels []diagnosis.Channel
 	for _, c := range statuses {
 		channel := diagnosis.Channel{Name: c.Name, Status: c.Status}
@@ -67,9 +75,9 @@ func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.Top
 		}
 		channels = append(channels, channel)
 	}
-	findings := s.opt.Examiner.Examine(channels, admin)
-	if s.opt.Network != nil && len(status.Listeners) == 0 {
-		findings = append(findings, diagnosis.WithoutListener(s.opt.Manager)...)
+	findings := e.Examine(channels, admin)
+	if !listens {
+		findings = append(findings, diagnosis.WithoutListener(e.Manager)...)
 	}
 	return findings
 }

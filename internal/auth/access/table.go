@@ -85,7 +85,7 @@ var Routes = []Row{
 	row(QueueManager, auth.Connect, "GET "+rest+"/admin/qmgr/{qm}/queue", "GET "+rest+"/admin/qmgr/{qm}/queue/{q}"),
 	local(row(QueueManager, auth.Connect, "POST "+rest+"/admin/action/qmgr/{qm}/mqsc")),
 	row(QueueManager, auth.Connect|auth.Display, "GET /metrics|/qmgrd/status|/qmgrd/top|/qmgrd/attributes|/qmgrd/overview",
-		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history"),
+		"GET /qmgrd/queues|/qmgrd/queues/history|/qmgrd/topics|/qmgrd/topics/history", "POST /qmgrd/network"),
 	row(Opened, 0, "GET|POST|DELETE "+rest+"/messaging/qmgr/{qm}/queue/{q}/message", "GET "+rest+"/messaging/qmgr/{qm}/queue/{q}/messagelist",
 		"POST "+rest+"/messaging/qmgr/{qm}/topic/{topic}/message", "GET /qmgrd/messages|/qmgrd/message|/qmgrd/message/data",
 		"POST /qmgrd/messages/search|/qmgrd/messages/download",

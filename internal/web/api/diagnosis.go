@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/channel/route"
 	"github.com/qmgrd/qmgrd/internal/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
 )
 
 // topLimit bounds an answer: that of some hundred thousand queues.
@@ -60,6 +61,11 @@ func (c *Client) Explain(ctx context.Context, r ExplainRequest) (*explain.Result
 func (c *Client) Route(ctx context.Context, to route.Target, seconds string) (route.Trace, error) {
 	query := url.Values{"queue": {to.Queue}, "qmgr": {to.QMgr}, "topic": {to.Topic}, "wait": {seconds}}
 	return fetch[route.Trace](ctx, c, post(RoutePath, query, nil))
+}
+
+// Network asks the queue managers around this one. Each has the given seconds to answer.
+func (c *Client) Network(ctx context.Context, seconds int) (*netview.View, error) {
+	return fetch[*netview.View](ctx, c, post(NetworkPath, url.Values{"wait": {fmt.Sprint(seconds)}}, nil))
 }
 
 // SecurityFindings lists the weaknesses of the configuration.

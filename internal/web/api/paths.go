@@ -18,6 +18,7 @@ const (
 	GetPath           = "/qmgrd/get"
 	HealthPath        = "/healthz"
 	ListenersPath     = "/qmgrd/listeners"
+	NetworkPath       = "/qmgrd/network"
 	PublishPath       = "/qmgrd/publish"
 	PutPath           = "/qmgrd/put"
 	ReadyPath         = "/readyz"

@@ -5,6 +5,7 @@ import { loadEndpoints } from './endpoints.js';
 import { number } from './format.js';
 import { Pager } from './pager.js';
 import { loadTopology } from './topology.js';
+import { wholeNetwork } from './whole-network.js';
 import { badge, link, queueLink, stack, statusBadge, statusTone, table } from './widgets.js';
 
 /** @import { Channel, Manager } from './topology.js' */
@@ -16,7 +17,8 @@ export function networkView(view) {
   const content = stack(), shared = stack(), endpoints = stack(), pager = new Pager('Partners'), sharedPager = new Pager();
   /** @type {Set<string>} */
   const denied = new Set();
-  view.show('Network', content, pager.element, endpoints, shared, sharedPager.element);
+  view.show('Network', wholeNetwork(view), h('h2', {}, 'Channels of this queue manager'),
+    content, pager.element, endpoints, shared, sharedPager.element);
   pager.reload = sharedPager.reload = view.poll(async () => {
     const { local, partners, defined, sharedQueues } = await loadTopology(denied);
     const tables = await loadEndpoints(denied, defined);

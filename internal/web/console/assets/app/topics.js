@@ -1,5 +1,5 @@
-// The topic tree, one level at a time.
-import { get, queryString } from './api.js';
+// The topic tree. Branches load when they are opened.
+import { ApiError, get, queryString } from './api.js';
 import { chart } from './chart.js';
 import { closeConnection, commandButton, quote } from './command.js';
 import { h, update } from './dom.js';
@@ -17,7 +17,9 @@ import { card, columns, fields, form, link, searchBox, stack, table } from './wi
  *   subscriptions: number, treeLife: number}} TopicPage
  */
 
-const MAX_POINTS = 3000;
+/** @typedef {{usage: Usage, depth: number, more?: number}} TreeRow With more, it stands for the children that are not listed. */
+
+const MAX_POINTS = 3000, BRANCH_ROWS = 50;
 
 /** @param {import('./view.js').View} view */
 export function topicsView(view) {
@@ -28,21 +30,58 @@ export function topicsView(view) {
     list, pager.element);
   /** @type {import('./chart.js').Point[]} */
   let points = [];
+  /** @type {Set<string>} */
+  const opened = new Set();
+  list.onclick = ({ target: clicked }) => {
+    const branch = clicked instanceof HTMLElement ? clicked.dataset.branch : undefined;
+    if (branch === undefined) return;
+    if (opened.has(branch)) opened.delete(branch);
+    else opened.add(branch);
+    pager.reload();
+  };
   pager.reload = view.poll(async () => {
     if (!points.length || points.length > MAX_POINTS) points = await get('qmgrd/topics/history');
     /** @type {TopicPage} */
     const page = await get('qmgrd/topics', { topic, ...pager.query });
+    const rows = await treeRows(page.children, opened, 0);
     return () => {
       points.push([page.time, page.topics]);
       update(summary, columns(chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), topic === null ? treeCard(page) : topicCard(page)));
-      update(list, table('Topics', page.children, [
-        [page.sorted ? 'Topic' : 'Topic (too many to sort)', u => link('topics', { topic: u.topic }, levelName(u.topic))],
-        ['Kept by', u => reasons(u).map(reason => h('div', {}, reason))],
-        ['Removal', removal],
+      update(list, table('Topics', rows, [
+        [page.sorted ? 'Topic' : 'Topic (too many to sort)', row => treeCell(row, opened)],
+        ['Kept by', row => !row.more && reasons(row.usage).map(reason => h('div', {}, reason))],
+        ['Removal', row => !row.more && removal(row.usage)],
       ], 'There are no topics below this one.'));
       pager.show(page.children.length, page.next, page.self.children);
     };
   });
+}
+
+/** Lists topics, each followed by its branch if that is open. @param {Usage[]} topics @param {Set<string>} opened @param {number} depth */
+async function treeRows(topics, opened, depth) {
+  /** @type {TreeRow[]} */
+  const rows = [];
+  for (const usage of topics) {
+    rows.push({ usage, depth });
+    if (!usage.children || !opened.has(usage.topic)) continue;
+    /** @type {TopicPage | undefined} */
+    const branch = await get('qmgrd/topics', { topic: usage.topic, limit: BRANCH_ROWS }).catch(error => {
+      if (!(error instanceof ApiError) || error.status !== 404) throw error; // it may have been removed meanwhile
+    });
+    rows.push(...await treeRows(branch?.children ?? [], opened, depth + 1));
+    if (branch?.next) rows.push({ usage, depth: depth + 1, more: (branch.self.children ?? 0) - branch.children.length });
+  }
+  return rows;
+}
+
+/** @param {TreeRow} row @param {Set<string>} opened */
+function treeCell({ usage: { topic, children }, depth, more }, opened) {
+  const indent = () => h('span', { class: 'branch' });
+  const toggle = children && !more && h('button', {
+    type: 'button', class: 'branch', 'data-branch': topic, 'aria-expanded': String(opened.has(topic)), 'aria-label': `Branch ${topic}`,
+  });
+  return [...Array.from({ length: depth }, indent), toggle || indent(),
+    link('topics', { topic }, more ? `${number(more)} more…` : levelName(topic))];
 }
 
 /** @param {string} topic */

@@ -33,8 +33,13 @@ export async function loadChannels(denied) {
 /** @param {Set<string>} denied */
 export async function loadTopology(denied) {
   const permitted = displayIfPermitted(denied);
-  const [{ links, defined, cluster }, relations, group] = await Promise.all([
-    loadChannels(denied), permitted('pubsub', undefined, { type: 'all' }), permitted('group')]);
+  const [{ links, defined, cluster }, relations, group, saved] = await Promise.all([
+    loadChannels(denied), permitted('pubsub', undefined, { type: 'all' }), permitted('group'),
+    permitted('chstatus', '*', { saved: 'yes' }, ['rqmname'])]);
+  for (const link of links.filter(c => c.partner === NO_PARTNER)) {
+    const former = saved.filter(c => c.channel === link.name);
+    if (former.length === 1 && former[0].rqmname) link.partner = former[0].rqmname;
+  }
   const sharedQueues = group.length ? await permitted('qlocal', '*', { qsgdisp: 'shared' }, ['curdepth', 'cfstruct']) : [];
   return { ...managers(links, relations, cluster, group), defined, sharedQueues };
 }

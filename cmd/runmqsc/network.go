@@ -1,0 +1,32 @@
+package main
+
+// \network draws the queue managers around this one, as qmgrd network does.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/signal"
+
+	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
+)
+
+func (s *session) network(ctx context.Context, seconds string) error {
+	d, ok := s.door.(*door)
+	if !ok || d.target != "" {
+		return errors.New(`\network needs a local queue manager`)
+	}
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	var view netview.View
+	request := adminsock.Request{Method: http.MethodPost, Path: "/qmgrd/network", Query: url.Values{"wait": {seconds}}}
+	if err := d.fetch(ctx, request, &view); err != nil {
+		return fmt.Errorf(`\network: %w`, err)
+	}
+	_, err := fmt.Fprint(s.out, view.Text())
+	return err
+}

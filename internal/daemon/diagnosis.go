@@ -1,0 +1,37 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/inquiry"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/web/api"
+)
+
+func (d *daemon) examiner() *diagnosis.Examiner {
+	return &diagnosis.Examiner{Manager: d.qm, Channels: d.channels, Clusters: d.clusters, PubSub: d.pubsub, Flows: d.flows}
+}
+
+func (d *daemon) newInquiries() *inquiry.Service {
+	return inquiry.New(inquiry.Options{Manager: d.qm, Findings: d.findings, Go: d.group.Go, ForeignPartners: d.cfg.Channels.ForeignPartners})
+}
+
+// findings does without statusNow, because the command server runs before the start is complete.
+func (d *daemon) findings(admin bool) []diagnosis.Finding {
+	var status api.Status
+	d.ha.addStatus(&status)
+	listens := len(d.listeners.Bound()) > 0 || d.sim.Listener != nil
+	list := web.Findings(d.examiner(), network{d}.Channels(), status.NativeHA, listens, admin)
+	if !d.commands.Running() {
+		list = append(list, diagnosis.Finding{Kind: "queue manager", Name: d.opt.Name, Problem: "Command server stopped",
+			Cause: "other queue managers show this one as unknown; run strmqcsv"})
+	}
+	return list
+}
+
+func (n network) View(ctx context.Context, id auth.Identity, seconds int) (*netview.View, error) {
+	return n.d.commands.inquiries.View(ctx, id, seconds)
+}

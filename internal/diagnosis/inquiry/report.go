@@ -1,0 +1,212 @@
+package inquiry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// ownProduct is the RPRODUCT of a partner that runs qmgrd.
+const ownProduct = "QMGD"
+
+// row is one object of a DISPLAY, by keyword.
+type row = map[string]string
+
+// reporter collects what one user may display.
+type reporter struct {
+	netview.Report
+	s       *Service
+	ctx     context.Context
+	id      auth.Identity
+	current map[string]row // channel status, by name
+}
+
+func (s *Service) report(ctx context.Context, id auth.Identity) *netview.Report {
+	r := &reporter{Report: netview.Report{Name: s.m.Name(), Partial: !id.Admin}, s: s, ctx: ctx, id: id, current: map[string]row{}}
+	for _, status := range r.display("CHSTATUS(*) WHERE(CHLTYPE NE SVRCONN) ALL") {
+		r.current[status["CHANNEL"]] = status
+	}
+	r.addHierarchy()
+	r.addChannels()
+	r.addClusters()
+	r.addGroup()
+	r.addQueues()
+	r.addFindings()
+	return &r.Report
+}
+
+func (s *Service) execute(ctx context.Context, id auth.Identity, text string) *attr.Reply {
+	parsed, err := mqsc.ParseCommand(text)
+	if err != nil {
+		return command.Failed(mqi.MQRC_UNEXPECTED_ERROR, command.MsgUnexpected, err.Error())
+	}
+	return executor.For(s.m).Execute(ctx, parsed, id)
+}
+
+// display has no rows if nothing matches, or the feature is not in use.
+func (r *reporter) display(what string) (rows []row) {
+	reply := r.s.execute(r.ctx, r.id, "DISPLAY "+what)
+	if reply.Rows == nil {
+		return nil
+	}
+	for shown := range reply.Rows {
+		values := row{}
+		for _, item := range shown.Items {
+			values[item.Key] = strings.TrimSpace(item.Val)
+		}
+		rows = append(rows, values)
+	}
+	return rows
+}
+
+func (r *reporter) mayDisplay(objectType, name string) bool {
+	lacks, _ := r.s.m.Access().Missing(&r.id, &access.Need{Type: objectType, Name: name, Auth: auth.Display})
+	return lacks == 0
+}
+
+func (r *reporter) relate(kind, manager, in, status string) {
+	r.Relations = append(r.Relations, netview.Relation{Kind: kind, QMgr: manager, In: in, Status: status})
+}
+
+func (r *reporter) addHierarchy() {
+	for _, relation := range r.display("PUBSUB TYPE(ALL)") {
+		if kind := strings.ToLower(relation["TYPE"]); kind == netview.Parent || kind == netview.Child {
+			r.relate(kind, relation["QMNAME"], "", relation["STATUS"])
+		}
+	}
+}
+
+// addChannels takes the name of the transmission queue for a partner that has never been reached.
+func (r *reporter) addChannels() {
+	partners := map[string][]row{}
+	for _, saved := range r.display("CHSTATUS(*) SAVED ALL") {
+		partners[saved["CHANNEL"]] = append(partners[saved["CHANNEL"]], saved)
+	}
+	for _, d := range r.display("CHANNEL(*) XMITQ") {
+		name := d["CHANNEL"]
+		partner := r.current[name]["RQMNAME"]
+		if saved := partners[name]; len(saved) == 1 {
+			partner = cmp.Or(partner, saved[0]["RQMNAME"])
+		}
+		switch kind := d["CHLTYPE"]; {
+		case strings.HasPrefix(name, "SYSTEM.DEF."):
+		case (kind == "SDR" || kind == "SVR") && d["XMITQ"] != "":
+			r.Links = append(r.Links, r.channelLink(cmp.Or(partner, d["XMITQ"]), name, r.current[name]["STATUS"], d["XMITQ"]))
+		case (kind == "RCVR" || kind == "RQSTR") && partner != "":
+			r.relate(netview.Sender, partner, "", "")
+		}
+	}
+}
+
+func (r *reporter) channelLink(to, name, status, queue string) netview.Link {
+	link := netview.Link{To: to, Channel: name, Status: cmp.Or(status, "INACTIVE"), Queue: queue}
+	switch {
+	case status == "STOPPED", status == "RETRYING":
+		link.Down, link.Obstacle = true, fmt.Sprintf("channel %s is %s", name, status)
+	case r.s.opt.ForeignPartners && r.current[name]["RPRODUCT"] != ownProduct:
+		link.Obstacle = fmt.Sprintf("channel %s may lead to IBM MQ, which is not asked", name)
+	}
+	return link
+}
+
+func (r *reporter) addClusters() {
+	linked := map[string]bool{} // a channel can serve several clusters
+	for _, member := range r.display("CLUSQMGR(*) QMTYPE STATUS SUSPEND XMITQ") {
+		name, sender, role := member["CLUSQMGR"], member["CHANNEL"], ""
+		if member["SUSPEND"] == "YES" {
+			role = "suspended"
+		} else if member["QMTYPE"] == "REPOS" {
+			role = "full repository"
+		}
+		r.relate(netview.Cluster, name, member["CLUSTER"], role)
+		if name == r.Name || linked[sender] {
+			continue
+		}
+		linked[sender] = true
+		link := r.channelLink(name, sender, member["STATUS"], cmp.Or(member["XMITQ"], "SYSTEM.CLUSTER.TRANSMIT.QUEUE"))
+		unconfirmed, _ := strconv.Atoi(r.current[sender]["CURMSGS"]) // blank while the channel is inactive
+		link.Shared, link.Backlog = true, unconfirmed+r.s.m.Backlog(link.Queue, channel.CorrelID(sender)).Messages
+		r.Links = append(r.Links, link)
+	}
+}
+
+func (r *reporter) addGroup() {
+	m := r.s.m
+	if m.Group() == nil {
+		return
+	}
+	for _, member := range r.display("GROUP") {
+		name, status := member["QMNAME"], member["STATUS"]
+		r.relate(netview.Group, name, member["QSGNAME"], status)
+		if name == r.Name || m.QmgrDef().Get("IGQ") != "ENABLED" {
+			continue
+		}
+		link := netview.Link{To: name, Channel: "intra-group queuing", Status: status, Queue: xmitq.IGQQueue, Shared: true,
+			Backlog: m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(name)).Messages}
+		if status != "ACTIVE" {
+			link.Down, link.Obstacle = true, fmt.Sprintf("group member %s is %s", name, status)
+		}
+		r.Links = append(r.Links, link)
+	}
+}
+
+// addQueues completes each link with the state of its transmission queue.
+func (r *reporter) addQueues() {
+	wanted := map[string]bool{}
+	for _, link := range r.Links {
+		wanted[link.Queue] = r.mayDisplay("QUEUE", link.Queue)
+	}
+	queues := r.s.m.QueueMetrics(func(name string) bool { return wanted[name] })
+	for i := range r.Links {
+		link := &r.Links[i]
+		at, found := slices.BinarySearchFunc(queues, link.Queue, func(q qmgr.QueueMetrics, name string) int { return cmp.Compare(q.Name, name) })
+		if !found {
+			link.Backlog = -1
+			continue
+		}
+		q := &queues[at]
+		if !link.Shared {
+			link.Backlog = q.Depth + q.UncommittedGets
+		}
+		if link.Backlog > 0 {
+			link.Oldest = q.OldestAge
+		}
+		if !link.Shared && link.Status == "INACTIVE" && !q.Def.Yes("TRIGGER") {
+			link.Obstacle = fmt.Sprintf("channel %s is INACTIVE, and is not triggered", link.Channel)
+		}
+	}
+}
+
+// addFindings gives other users than administrators no more than DISPLAY does. A cause can name any object, so they get none.
+func (r *reporter) addFindings() {
+	for _, f := range r.s.opt.Findings(r.id.Admin) {
+		if !r.id.Admin {
+			isObject := (f.Kind == "queue" || f.Kind == "channel") && f.Name != ""
+			visible := f.Kind == netview.Parent || f.Kind == netview.Child || isObject && r.mayDisplay(strings.ToUpper(f.Kind), f.Name)
+			if !visible || f.IsPast() {
+				continue
+			}
+			f.Cause = ""
+		}
+		if f.IsPast() {
+			r.Recent = append(r.Recent, netview.Finding(f))
+		} else {
+			r.Findings = append(r.Findings, netview.Finding(f))
+		}
+	}
+}

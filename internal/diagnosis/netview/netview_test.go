@@ -1,0 +1,94 @@
+package netview
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"unicode"
+)
+
+func linked(name string, partners ...string) *Report {
+	r := &Report{Name: name}
+	for _, to := range partners {
+		r.Links = append(r.Links, Link{To: to, Channel: name + "." + to, Status: "RUNNING"})
+	}
+	return r
+}
+
+func TestAnotherRouteIsTriedAndTheSilentOneIsNamed(t *testing.T) {
+	view := Explore(linked("A", "B", "C", "D"), func(path []string) Answer {
+		return map[string]Answer{"B": {Report: linked("B", "C")}, "C": {Reason: "lost", Silent: true}, "BC": {Report: linked("C")},
+			"D": {Report: linked("B")}}[strings.Join(path, "")]
+	})
+	const want = `A  OK
+│  → B: A.B RUNNING
+│  → C: A.C RUNNING
+│  → D: A.D RUNNING
+├─ B  OK
+│  │  → C: B.C RUNNING
+│  └─ C  WARNING
+│        ! No answer: route from A: lost
+└─ D  UNKNOWN
+      ? on A, that name leads to queue manager B
+
+Queue managers: 2 ok, 1 warning, 1 unknown
+`
+	if got := view.Text(); got != want {
+		t.Error(got)
+	}
+}
+
+func TestEndlessNetworksStopAtTheLimits(t *testing.T) {
+	chain := Explore(linked("0", "1"), func(path []string) Answer {
+		return Answer{Report: linked(fmt.Sprint(len(path)), fmt.Sprint(len(path)+1))}
+	})
+	if chain.Count(OK) != MaxHops+1 || chain.Count(Unknown) != 1 {
+		t.Error(chain.summary())
+	}
+	var asked atomic.Int32
+	tree := Explore(linked("Q", "Q0"), func(path []string) Answer {
+		asked.Add(1)
+		name := path[len(path)-1]
+		return Answer{Report: linked(name, "Q", "Q0", name+"0", name+"1")}
+	})
+	if !tree.Truncated || len(tree.Managers) != MaxManagers || asked.Load() != MaxManagers-1 {
+		t.Error(tree.summary(), asked.Load())
+	}
+}
+
+func TestBadRequestsAreRefused(t *testing.T) {
+	for _, text := range []string{``, `{}`, `{"wait":31}`, `{"wait":1,"path":["A"]}`, `{"wait":1,"path":["B","C","B"]}`,
+		`{"wait":1,"path":[""]}`, `{"wait":1,"path":["B "]}`} {
+		if _, err := DecodeRequest([]byte(text), "A"); err == nil {
+			t.Errorf("accepted %s", text)
+		}
+	}
+}
+
+// FuzzMessages also checks that nothing from another queue manager controls the terminal.
+func FuzzMessages(f *testing.F) {
+	f.Add(`{"wait":1,"path":["B"]}`)
+	f.Add(`{"reason":"\u001b[2J\n"}`)
+	f.Add(strings.ReplaceAll(`{"report":{"name":"B","relations":[{"kind":X,"qmgr":X,"in":X,"status":X},{}],
+		"links":[{"to":X,"channel":X,"status":X,"obstacle":X}],"findings":[{"name":X,"cause":X}],"recent":[{"problem":X}]}}`,
+		"X", `"\u001b[2J\u009b\u202e\r\n"`))
+	f.Fuzz(func(t *testing.T, data string) {
+		if r, err := DecodeRequest([]byte(data), "A"); err == nil && (len(r.Path) > MaxHops || r.Wait > MaxWait) {
+			t.Fatal(r)
+		}
+		var answer Answer
+		if json.Unmarshal([]byte(data), &answer) != nil {
+			return
+		}
+		view := Explore(linked("A", "B"), func([]string) Answer { return answer })
+		lines, text := 2, view.Text()
+		for _, m := range view.Managers {
+			lines += 1 + len(m.details())
+		}
+		if strings.Count(text, "\n") != lines || strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && !unicode.IsGraphic(r) }) {
+			t.Errorf("%q", text)
+		}
+	})
+}

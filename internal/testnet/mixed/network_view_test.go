@@ -1,0 +1,31 @@
+package mixed_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/testtier"
+)
+
+// mixes also checks that the dead-letter queues are empty.
+func TestOlderPartnerIsUnknownAndKeepsNoInquiry(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
+		mixes(t, release, []string{"B"}, func(t *testing.T, a, b *node) {
+			testnet.Channel(a, b, "")
+			a.MQSC("START CHANNEL(A.B)")
+			a.WaitFor("DISPLAY CHSTATUS(A.B)", "STATUS(RUNNING)")
+			a.Request(http.MethodPost, "/qmgrd/network?wait=1") // without a route back
+			testnet.Channel(b, a, "")
+			a.WaitNetwork("B  UNKNOWN", "B is too old")
+			b.MQSC("STOP CHANNEL(B.A)")
+			b.WaitFor("DISPLAY CHSTATUS(B.A)", "STATUS(STOPPED)")
+			a.Request(http.MethodPost, "/qmgrd/network?wait=1")
+			b.MQSC("START CHANNEL(B.A)")
+			b.WaitDepth("A", 0)
+			b.WaitDepth("SYSTEM.ADMIN.COMMAND.QUEUE", 0)
+		})
+	}
+}
