@@ -335,7 +335,7 @@ test('a remote, alias or cluster queue leads to the channel that holds its messa
   qm.mqsc(`DEFINE CHANNEL(SALES.SHOP) CHLTYPE(CLUSRCVR) CLUSTER(SALES) CONNAME('${qm.conname}')
     DEFINE QREMOTE(TO.HUB) RNAME(IN) RQMNAME(HUB)\nDEFINE QALIAS(APP.OUT) TARGET(TO.HUB)`);
   await act('network', press('Stop channel', 'tr:has-text("SHOP.HUB"):has-text("RUNNING")'), "STOP CHANNEL('SHOP.HUB')", 'AMQ8019I');
-  await see(admin, 'tr', 'SHOP.HUB', 'STOPPED');
+  await see(admin, '[aria-label=Channels] tr', 'SHOP.HUB', 'STOPPED');
   await see(admin, '[aria-label=Listeners] tr', 'RUNNING', '127.0.0.1');
   qm.putOrders('APP.OUT', 2);
   await visit(admin, 'queues?match=app.o');
@@ -375,10 +375,10 @@ test('a remote, alias or cluster queue leads to the channel that holds its messa
   assert.match(await refused.text(), /NOT_AUTHORIZED|AMQ8135E/);
 
   await visit(admin, 'network');
-  for (const channel of ['SALES.HUB', 'SALES.SHOP']) await see(admin, 'tr', channel, 'RUNNING');
+  for (const channel of ['SALES.HUB', 'SALES.SHOP']) await see(admin, '[aria-label=Channels] tr', channel, 'RUNNING');
   qm.putOrders('PRICES', 1);
   hub.kill();
-  await see(admin, 'tr', 'SALES.HUB', 'RETRYING');
+  await see(admin, '[aria-label=Channels] tr', 'SALES.HUB', 'RETRYING');
   qm.putOrders('PRICES', 1);
   await visit(admin, 'queues?match=p*i*s');
   await admin.click('[aria-label="Other queues"] a:text-is("SYSTEM.CLUSTER.TRANSMIT.QUEUE")');

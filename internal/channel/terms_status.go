@@ -6,7 +6,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
-// What a sender would do with a message, for qmgrd explain.
+// What a sender would do with a message, for qmgrd explain and qmgrd network.
 
 // SendersTo returns the channels that take the messages for a queue manager from a transmission queue.
 func (e *Engine) SendersTo(queue, manager string) (names []string) {
@@ -42,6 +42,12 @@ func (e *Engine) Disposal(name string) (useDLQ, fast bool) {
 	}
 	d := e.definition(name)
 	return d != nil && d.text("USEDLQ") != "NO", d != nil && d.text("NPMSPEED") == "FAST"
+}
+
+// MayBeForeign reports whether a channel could lead to another product.
+func (e *Engine) MayBeForeign(name string) bool {
+	s := e.runningSession(name)
+	return e.opt.ForeignPartners && (s == nil || s.peer.foreign)
 }
 
 func (e *Engine) runningSession(name string) *session {

@@ -16,7 +16,7 @@ func (d *daemon) examiner() *diagnosis.Examiner {
 }
 
 func (d *daemon) newInquiries() *inquiry.Service {
-	return inquiry.New(inquiry.Options{Manager: d.qm, Findings: d.findings, Go: d.group.Go, ForeignPartners: d.cfg.Channels.ForeignPartners})
+	return inquiry.New(inquiry.Options{Manager: d.qm, Findings: d.findings, Go: d.group.Go, Channels: d.channels})
 }
 
 // findings does without statusNow, because the command server runs before the start is complete.

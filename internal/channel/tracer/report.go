@@ -16,22 +16,40 @@ import (
 // ReplyPrefix begins the name of the reply queue of dspmqrte.
 const ReplyPrefix = "AMQ.DSPMQRTE."
 
+// maxReturnExpiry limits the life of a report that is passed back, in tenths of a second.
+const maxReturnExpiry = 6000
+
+// isProbe reports whether a trace message comes from qmgrd network, or from anything else but dspmqrte.
+func isProbe(md *mqi.MD) bool { return !strings.HasPrefix(md.ReplyToQ, ReplyPrefix) }
+
+// transient keeps a report that is passed back from staying on any queue, whatever its sender has asked for.
+func transient(md mqi.MD) mqi.MD {
+	md.Persistence, md.Report = mqi.MQPER_NOT_PERSISTENT, mqi.MQRO_DISCARD_MSG
+	if md.Expiry <= 0 || md.Expiry > maxReturnExpiry {
+		md.Expiry = maxReturnExpiry
+	}
+	return md
+}
+
 // Report sends the report on a trace message to its origin. If no route leads there, a report for dspmqrte goes to the queue manager
 // that the trace came from, which does the same. put checks the authority of the channel or agent.
 func Report(ctx context.Context, m *qmgr.Manager, md mqi.MD, t route.Trace, put func(xmitq.Header, []byte) mqi.RC) mqi.RC {
 	md.Format, md.MsgType = "", mqi.MQMT_REPLY
+	if t.Returning() {
+		md = transient(md)
+	}
 	direct := xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: md.ReplyToQMgr, MD: md}
-	forDspmqrte := md.ApplOriginData == AdministratorOrigin && strings.HasPrefix(md.ReplyToQ, ReplyPrefix)
+	forDspmqrte := md.ApplOriginData == AdministratorOrigin && !isProbe(&md)
 	queue, rc := TransmissionQueue(ctx, m, auth.System(""), mover.Destination{Queue: md.ReplyToQ, QMgr: md.ReplyToQMgr})
 	switch {
 	case !forDspmqrte && t.Returning():
 		return mqi.MQRC_NOT_AUTHORIZED
-	case !strings.HasPrefix(md.ReplyToQ, ReplyPrefix) && Congested(m, queue): // the probes of qmgrd network must not fill it
+	case isProbe(&md) && Congested(m, queue): // the probes of qmgrd network must not fill it
 		return 0
 	case forDspmqrte && rc != 0 && len(t.Passed) > 0:
 		previous, returning := t.Back()
-		back := direct
-		back.RemoteQMgrName, back.MD.Format = previous, route.Format
+		back := xmitq.Header{RemoteQName: md.ReplyToQ, RemoteQMgrName: previous, MD: transient(md)}
+		back.MD.Format = route.Format
 		if previous != m.Name() && previous != md.ReplyToQMgr {
 			rc = put(back, returning.Encode())
 		}

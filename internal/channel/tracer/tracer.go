@@ -57,6 +57,8 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 		return s.publish(od, t, hop)
 	case len(defs) > 0 && defs[0].Get("PUT") == "DISABLED":
 		hop.Error = describe(mqi.MQRC_PUT_INHIBITED)
+	case isProbe(&s.md) && od.UnknownDestCount == 0 && Congested(s.m, hop.Queue): // the command that follows could pause the channel
+		hop.Error = "it has gets disabled, or is at least half full"
 	case showsCopies && od.UnknownDestCount == 0 && hop.Queue == qmgr.PublicationQueue && t.Topic != "":
 		hop = s.receive(t, hop)
 	case showsCopies && od.UnknownDestCount == 0 && len(defs) > 0 && defs[0].Get("GET") == "DISABLED":

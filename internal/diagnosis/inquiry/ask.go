@@ -2,8 +2,10 @@ package inquiry
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -31,6 +33,7 @@ type exchange struct {
 	to       mover.Destination
 	replies  qmgr.Handle
 	replyTo  string
+	id       mqi.ID // random, so that only a reader of the inquiry can answer it
 	life     time.Duration
 	deadline time.Time
 }
@@ -65,6 +68,7 @@ func (s *Service) tryAsk(ctx context.Context, id auth.Identity, request netview.
 	}
 	defer x.c.Close(context.WithoutCancel(ctx), x.replies, mqi.MQCO_DELETE_PURGE)
 	x.replyTo, x.deadline = model.ObjectName, s.m.Clock().Now().Add(x.life)
+	rand.Read(x.id[:])
 	if len(request.Path) == 1 { // a relay has just answered for itself
 		if err := x.probe(ctx); err != nil {
 			return answer, err
@@ -84,8 +88,35 @@ func (s *Service) checkRoute(ctx context.Context, id auth.Identity, to mover.Des
 		return fmt.Errorf("a put for %s fails with reason %s", to.QMgr, trace.ReasonText(rc))
 	case tracer.Congested(s.m, queue):
 		return fmt.Errorf("the transmission queue for %s has gets disabled, or is at least half full", to.QMgr)
+	default:
+		return s.checkSenders(queue, to.QMgr)
+	}
+}
+
+// checkSenders looks at the channels of the queue that a name resolves to, which need not be those of a link to that name. The errors
+// name no channel, because the caller may lack the authority to display it.
+func (s *Service) checkSenders(queue, manager string) error {
+	senders := s.opt.Channels.SendersTo(queue, manager)
+	canSend := func(name string) bool {
+		status, _ := s.opt.Channels.ChannelStatus(name)
+		return !isDown(status) && (status != "INACTIVE" || s.startsOnDemand(name, queue))
+	}
+	switch {
+	case slices.ContainsFunc(senders, s.opt.Channels.MayBeForeign):
+		return fmt.Errorf("the channel for %s may lead to another product, which is not asked", manager)
+	case len(senders) > 0 && !slices.ContainsFunc(senders, canSend):
+		return fmt.Errorf("the channel for %s is stopped, retrying or not triggered", manager)
 	}
 	return nil
+}
+
+func isDown(status string) bool {
+	return status == "STOPPING" || status == "STOPPED" || status == "RETRYING"
+}
+
+func (s *Service) startsOnDemand(channel, queue string) bool {
+	clustered := !slices.ContainsFunc(s.m.Definitions(channel, qmgr.ClassChannel), func(d *qmgr.Def) bool { return d.Get("XMITQ") == queue })
+	return clustered || slices.ContainsFunc(s.m.Definitions(queue, qmgr.ClassQueue), func(d *qmgr.Def) bool { return d.Yes("TRIGGER") })
 }
 
 // probe traces the route to the command queue. A trace is never delivered, whereas a command for a queue with PUT(DISABLED) would
@@ -129,13 +160,14 @@ func (x *exchange) inquire(ctx context.Context, request netview.Request) (netvie
 
 func (x *exchange) send(ctx context.Context, format string, data []byte) error {
 	md := descriptor(mqi.MQMT_REQUEST, format, x.life)
-	md.ReplyToQ = x.replyTo
-	return put(ctx, x.c, x.to, md, data)
+	md.ReplyToQ, md.MsgID, md.CorrelID = x.replyTo, x.id, x.id // the report on a trace keeps the CorrelId
+	return put(ctx, x.c, x.to, &md, data)
 }
 
 func (x *exchange) receive(ctx context.Context) (*mqi.MD, []byte, error) {
 	if left := min(x.deadline.Sub(x.m.Clock().Now()), x.life); left > 0 {
 		md, gmo := mqi.DefaultMD(), mqi.DefaultGMO()
+		md.CorrelID = x.id
 		gmo.Options, gmo.WaitInterval = mqi.MQGMO_WAIT, int32(left.Milliseconds())
 		data, _, err := x.c.Get(ctx, x.replies, &md, &gmo, maxReplySize)
 		if !mover.IsEmpty(err) {

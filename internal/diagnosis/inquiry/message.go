@@ -44,8 +44,8 @@ func descriptor(msgType int32, format string, life time.Duration) mqi.MD {
 }
 
 // put sends a message with the identity of the connection's user.
-func put(ctx context.Context, c *qmgr.Conn, to mover.Destination, md mqi.MD, data []byte) error {
-	return mover.Failure(c.Put1(ctx, to.Descriptor(), &md, new(mqi.DefaultPMO()), data))
+func put(ctx context.Context, c *qmgr.Conn, to mover.Destination, md *mqi.MD, data []byte) error {
+	return mover.Failure(c.Put1(ctx, to.Descriptor(), md, new(mqi.DefaultPMO()), data))
 }
 
 func encode(content any) []byte {

@@ -18,11 +18,13 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/trace"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 
-// ownProduct is the RPRODUCT of a partner that runs qmgrd.
-const ownProduct = "QMGD"
+// nothingToShow are the reasons of a DISPLAY that finds nothing for its user.
+var nothingToShow = []mqi.RC{mqi.MQRCCF_CHL_STATUS_NOT_FOUND, mqi.MQRCCF_NONE_FOUND, mqi.MQRCCF_CHANNEL_NOT_FOUND,
+	mqi.MQRC_UNKNOWN_OBJECT_NAME, mqi.MQRC_NOT_AUTHORIZED}
 
 // row is one object of a DISPLAY, by keyword.
 type row = map[string]string
@@ -40,6 +42,7 @@ func (s *Service) report(ctx context.Context, id auth.Identity) *netview.Report 
 	r := &reporter{Report: netview.Report{Name: s.m.Name(), Partial: !id.Admin}, s: s, ctx: ctx, id: id, current: map[string]row{}}
 	for _, status := range r.display("CHSTATUS(*) WHERE(CHLTYPE NE SVRCONN) ALL") {
 		r.current[status["CHANNEL"]] = status
+		r.addSender(status)
 	}
 	r.addHierarchy()
 	r.addChannels()
@@ -58,9 +61,13 @@ func (s *Service) execute(ctx context.Context, id auth.Identity, text string) *a
 	return executor.For(s.m).Execute(ctx, parsed, id)
 }
 
-// display has no rows if nothing matches, or the feature is not in use.
+// display adds a finding if it fails, so that a missing part does not look healthy.
 func (r *reporter) display(what string) (rows []row) {
 	reply := r.s.execute(r.ctx, r.id, "DISPLAY "+what)
+	if rc := mqi.RC(reply.RC); reply.Failed() && !slices.Contains(nothingToShow, rc) {
+		r.Findings = append(r.Findings, netview.Finding{Kind: "queue manager", Name: r.Name, Problem: "Incomplete report",
+			Cause: "DISPLAY " + what + " failed with reason " + trace.ReasonText(rc)})
+	}
 	if reply.Rows == nil {
 		return nil
 	}
@@ -83,6 +90,14 @@ func (r *reporter) relate(kind, manager, in, status string) {
 	r.Relations = append(r.Relations, netview.Relation{Kind: kind, QMgr: manager, In: in, Status: status})
 }
 
+// addSender relates the partner in the status of a receiver, which several can share.
+func (r *reporter) addSender(status row) {
+	relation := netview.Relation{Kind: netview.Sender, QMgr: status["RQMNAME"]}
+	if kind := status["CHLTYPE"]; (kind == "RCVR" || kind == "RQSTR") && relation.QMgr != "" && !slices.Contains(r.Relations, relation) {
+		r.Relations = append(r.Relations, relation)
+	}
+}
+
 func (r *reporter) addHierarchy() {
 	for _, relation := range r.display("PUBSUB TYPE(ALL)") {
 		if kind := strings.ToLower(relation["TYPE"]); kind == netview.Parent || kind == netview.Child {
@@ -96,6 +111,7 @@ func (r *reporter) addChannels() {
 	partners := map[string][]row{}
 	for _, saved := range r.display("CHSTATUS(*) SAVED ALL") {
 		partners[saved["CHANNEL"]] = append(partners[saved["CHANNEL"]], saved)
+		r.addSender(saved)
 	}
 	for _, d := range r.display("CHANNEL(*) XMITQ") {
 		name := d["CHANNEL"]
@@ -103,23 +119,16 @@ func (r *reporter) addChannels() {
 		if saved := partners[name]; len(saved) == 1 {
 			partner = cmp.Or(partner, saved[0]["RQMNAME"])
 		}
-		switch kind := d["CHLTYPE"]; {
-		case strings.HasPrefix(name, "SYSTEM.DEF."):
-		case (kind == "SDR" || kind == "SVR") && d["XMITQ"] != "":
-			r.Links = append(r.Links, r.channelLink(cmp.Or(partner, d["XMITQ"]), name, r.current[name]["STATUS"], d["XMITQ"]))
-		case (kind == "RCVR" || kind == "RQSTR") && partner != "":
-			r.relate(netview.Sender, partner, "", "")
+		if d["XMITQ"] != "" && !strings.HasPrefix(name, "SYSTEM.DEF.") {
+			r.Links = append(r.Links, channelLink(cmp.Or(partner, d["XMITQ"]), name, r.current[name]["STATUS"], d["XMITQ"]))
 		}
 	}
 }
 
-func (r *reporter) channelLink(to, name, status, queue string) netview.Link {
+func channelLink(to, name, status, queue string) netview.Link {
 	link := netview.Link{To: to, Channel: name, Status: cmp.Or(status, "INACTIVE"), Queue: queue}
-	switch {
-	case status == "STOPPED", status == "RETRYING":
+	if isDown(status) {
 		link.Down, link.Obstacle = true, fmt.Sprintf("channel %s is %s", name, status)
-	case r.s.opt.ForeignPartners && r.current[name]["RPRODUCT"] != ownProduct:
-		link.Obstacle = fmt.Sprintf("channel %s may lead to IBM MQ, which is not asked", name)
 	}
 	return link
 }
@@ -138,7 +147,7 @@ func (r *reporter) addClusters() {
 			continue
 		}
 		linked[sender] = true
-		link := r.channelLink(name, sender, member["STATUS"], cmp.Or(member["XMITQ"], "SYSTEM.CLUSTER.TRANSMIT.QUEUE"))
+		link := channelLink(name, sender, member["STATUS"], cmp.Or(member["XMITQ"], "SYSTEM.CLUSTER.TRANSMIT.QUEUE"))
 		unconfirmed, _ := strconv.Atoi(r.current[sender]["CURMSGS"]) // blank while the channel is inactive
 		link.Shared, link.Backlog = true, unconfirmed+r.s.m.Backlog(link.Queue, channel.CorrelID(sender)).Messages
 		r.Links = append(r.Links, link)
@@ -197,7 +206,8 @@ func (r *reporter) addFindings() {
 	for _, f := range r.s.opt.Findings(r.id.Admin) {
 		if !r.id.Admin {
 			isObject := (f.Kind == "queue" || f.Kind == "channel") && f.Name != ""
-			visible := f.Kind == netview.Parent || f.Kind == netview.Child || isObject && r.mayDisplay(strings.ToUpper(f.Kind), f.Name)
+			visible := slices.Contains([]string{"queue manager", netview.Parent, netview.Child}, f.Kind) ||
+				isObject && r.mayDisplay(strings.ToUpper(f.Kind), f.Name)
 			if !visible || f.IsPast() {
 				continue
 			}

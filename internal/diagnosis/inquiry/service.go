@@ -9,16 +9,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
@@ -27,37 +31,36 @@ const (
 	maxViewTime  = time.Minute // after which a view sends no more inquiries
 	maxViewSize  = 32 << 20    // likewise, in bytes of answers
 	maxServed    = 256         // inquiries that are answered or relayed at a time
+	maxReports   = 2           // that are collected for them at a time
 )
 
 // Options connect a Service to its queue manager.
 type Options struct {
 	Manager  *qmgr.Manager
+	Channels *channel.Engine
 	Findings func(admin bool) []diagnosis.Finding // those of qmgrd top
 	// Go runs a task until its context ends with the queue manager.
 	Go func(name string, task func(context.Context) error)
-	// ForeignPartners says that channels may lead to IBM MQ.
-	ForeignPartners bool
 }
 
 // Service handles the inquiries of one queue manager.
 type Service struct {
-	opt         Options
-	m           *qmgr.Manager
-	turn, slots *semaphore.Weighted
+	opt                  Options
+	m                    *qmgr.Manager
+	turn, slots, reports *semaphore.Weighted
 }
 
 // New returns a service. It has no goroutine while it is idle.
 func New(o Options) *Service {
-	return &Service{opt: o, m: o.Manager, turn: semaphore.NewWeighted(1), slots: semaphore.NewWeighted(maxServed)}
+	return &Service{opt: o, m: o.Manager, turn: semaphore.NewWeighted(1), slots: semaphore.NewWeighted(maxServed),
+		reports: semaphore.NewWeighted(maxReports)}
 }
 
 // View explores the network for a user. wait is the number of seconds that each queue manager has to answer.
 func (s *Service) View(ctx context.Context, id auth.Identity, wait int) (*netview.View, error) {
-	c, err := s.admit(ctx, id)
-	if err != nil {
+	if err := s.admit(ctx, id); err != nil {
 		return nil, err
 	}
-	defer c.Break()
 	if err := s.turn.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
@@ -69,19 +72,23 @@ func (s *Service) View(ctx context.Context, id auth.Identity, wait int) (*netvie
 		if size.Load() > maxViewSize || clk.Now().After(deadline) {
 			return failure("it was not asked, because the view has reached its limit of %v or %d MiB", maxViewTime, maxViewSize>>20)
 		}
-		answer := s.ask(ctx, id, netview.Request{Path: path, Wait: wait})
+		answer := s.answer(ctx, id, netview.Request{Path: path, Wait: wait})
 		size.Add(int64(len(encode(answer))))
 		return answer
 	})
 	return view, ctx.Err()
 }
 
-// admit connects a user who has CONNECT and DSP authority over the queue manager. A refusal is logged like any other.
-func (s *Service) admit(ctx context.Context, id auth.Identity) (*qmgr.Conn, error) {
+// admit checks that a user has CONNECT and DSP authority over the queue manager. A refusal is logged like any other.
+func (s *Service) admit(ctx context.Context, id auth.Identity) error {
 	if reply := s.execute(ctx, id, "DISPLAY QMGR QMNAME"); reply.Failed() {
-		return nil, mqi.E(applName, s.m.Name(), mqi.RC(reply.RC))
+		return mqi.E(applName, s.m.Name(), mqi.RC(reply.RC))
 	}
-	return s.connect(ctx, id)
+	c, err := s.connect(ctx, id)
+	if err == nil {
+		c.Break()
+	}
+	return err
 }
 
 const applName = "qmgrd network"
@@ -100,38 +107,57 @@ func (s *Service) Serve(ctx context.Context, id auth.Identity, md mqi.MD, comman
 	if err != nil {
 		return mqi.Wrap(applName, s.m.Name(), mqi.MQRCCF_PARM_VALUE_ERROR, err)
 	}
-	c, err := s.admit(ctx, id)
-	if err != nil {
+	if err := s.admit(ctx, id); err != nil {
 		return err
 	}
 	admitted := s.slots.TryAcquire(1)
 	if !admitted {
-		c.Break()
 		return mqi.Wrap(applName, s.m.Name(), mqi.MQRC_RESOURCE_PROBLEM, errors.New("too many inquiries"))
 	}
 	s.opt.Go("network inquiry", func(ctx context.Context) error {
 		defer s.slots.Release(1)
-		defer c.Break()
-		reply := descriptor(mqi.MQMT_REPLY, mqi.MQFMT_ADMIN, lifetime(request))
-		reply.CorrelID = md.MsgID
-		to := mover.Destination{Queue: md.ReplyToQ, QMgr: md.ReplyToQMgr}
-		_ = put(ctx, c, to, reply, pcfMessage(mqi.MQCFT_RESPONSE, s.answer(ctx, id, request))) // the caller reports the silence
+		s.reply(ctx, id, &md, lifetime(request), s.answer(ctx, id, request))
 		return nil
 	})
 	return nil
 }
 
-func (s *Service) answer(ctx context.Context, id auth.Identity, request netview.Request) []byte {
-	var answer netview.Answer
+// answer survives a panic, as the command server does for other commands.
+func (s *Service) answer(ctx context.Context, id auth.Identity, request netview.Request) (answer netview.Answer) {
+	defer func() {
+		if p := recover(); p != nil {
+			s.m.Log().Error().Str(obs.FieldAMQ, "AMQ6125E").Str("stack", string(debug.Stack())).Msgf("internal error in a network inquiry: %v", p)
+			answer = failure("%s had an internal error; see its error log", s.m.Name())
+		}
+	}()
 	if len(request.Path) > 0 {
-		answer = s.ask(ctx, id, request)
-	} else {
-		answer.Report = s.report(ctx, id)
+		return s.ask(ctx, id, request)
 	}
-	if data := encode(answer); len(data) <= netview.MaxAnswerSize {
-		return data
+	if err := s.reports.Acquire(ctx, 1); err != nil {
+		return failure("%s is ending", s.m.Name())
 	}
-	return encode(failure("its report is longer than %d bytes; run qmgrd network there", netview.MaxAnswerSize))
+	defer s.reports.Release(1)
+	return netview.Answer{Report: s.report(ctx, id)}
+}
+
+// reply sends an answer if the way back has room. Otherwise the caller reports the silence.
+func (s *Service) reply(ctx context.Context, id auth.Identity, request *mqi.MD, life time.Duration, answer netview.Answer) {
+	to := mover.Destination{Queue: request.ReplyToQ, QMgr: request.ReplyToQMgr}
+	if queue, _ := tracer.TransmissionQueue(ctx, s.m, id, to); tracer.Congested(s.m, queue) {
+		return
+	}
+	c, err := s.connect(ctx, id)
+	if err != nil {
+		return
+	}
+	defer c.Break()
+	data := encode(answer)
+	if len(data) > netview.MaxAnswerSize {
+		data = encode(failure("its report is longer than %d bytes; run qmgrd network there", netview.MaxAnswerSize))
+	}
+	md := descriptor(mqi.MQMT_REPLY, mqi.MQFMT_ADMIN, life)
+	md.CorrelID = request.MsgID
+	_ = put(ctx, c, to, &md, pcfMessage(mqi.MQCFT_RESPONSE, data)) // the put logs a refusal
 }
 
 func failure(format string, args ...any) netview.Answer {

@@ -22,7 +22,11 @@ func TestOlderPartnerIsUnknownAndKeepsNoInquiry(t *testing.T) {
 			a.WaitNetwork("B  UNKNOWN", "B is too old")
 			b.MQSC("STOP CHANNEL(B.A)")
 			b.WaitFor("DISPLAY CHSTATUS(B.A)", "STATUS(STOPPED)")
+			before := b.Depth("A")
 			a.Request(http.MethodPost, "/qmgrd/network?wait=1")
+			if n := b.Depth("A"); n > before+1 {
+				t.Errorf("one view has left %d messages", n-before)
+			}
 			b.MQSC("START CHANNEL(B.A)")
 			b.WaitDepth("A", 0)
 			b.WaitDepth("SYSTEM.ADMIN.COMMAND.QUEUE", 0)

@@ -76,6 +76,9 @@ func TestInquiriesLeaveRoomAndDoNotPauseAChannel(t *testing.T) {
 		if time.Since(began) < 2*time.Second {
 			t.Error("more than one view began in a second")
 		}
+		b.MQSC("ALTER QLOCAL(SYSTEM.ADMIN.COMMAND.QUEUE) PUT(ENABLED) MAXDEPTH(0)")
+		wantTexts(t, a.Network().Text(), "B  UNKNOWN", "at least half full")
+		wantTexts(t, b.MQSC("DISPLAY CHSTATUS(A.B)"), "STATUS(RUNNING)")
 		back.link.Cut()
 		for range 6 {
 			a.Network()
@@ -86,6 +89,37 @@ func TestInquiriesLeaveRoomAndDoNotPauseAChannel(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.WaitDepth("A", 0)
 		b.WaitDepth("DLQ", 0)
+	})
+}
+
+func TestSendersOfOneReceiverAreNotAskedOverAnUnusableDefaultRoute(t *testing.T) {
+	for ini, why := range map[string]string{"": "is stopped, retrying or not", "Channels:\n ForeignPartners=YES\n": "may lead to another"} {
+		t.Run(why, func(t *testing.T) {
+			testnet.Simulate(t, func(t *testing.T) {
+				const sender = "DEFINE QLOCAL(X) USAGE(XMITQ)\nDEFINE CHANNEL(%s) CHLTYPE(SDR) XMITQ(X) CONNAME('%s')\n"
+				hub := testnet.Start(t, "HUB", testnet.Options{INI: ini})
+				hub.MQSC(sender+"DEFINE CHANNEL(IN) CHLTYPE(RCVR)\nALTER QMGR DEFXMITQ(X)", "OUT", hub.ConnName())
+				for _, name := range []string{"A", "B"} {
+					start(t, name).MQSC(sender+"START CHANNEL(IN)", "IN", hub.ConnName())
+				}
+				hub.WaitNetwork("the channel for A "+why, "the channel for B "+why)
+				if n := hub.Depth("X"); n != 0 {
+					t.Errorf("%d messages wait", n)
+				}
+			})
+		})
+	}
+}
+
+func TestUnrelatedMessageIsNotTakenForAnAnswer(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b := start(t, "A"), start(t, "B")
+		testnet.Channel(a, b, "")
+		view := make(chan string)
+		go func() { view <- a.Network().Text() }()
+		time.Sleep(time.Second)
+		a.PutMessage(a.Attr("DISPLAY QLOCAL(AMQ.MQSC.*)", "QUEUE"), mq.NewText("x"))
+		wantTexts(t, <-view, "no answer within 5s")
 	})
 }
 
