@@ -84,7 +84,8 @@ func TestReadOnlyUserDisplaysEverythingAndChangesNothing(t *testing.T) {
 	for _, row := range access.Routes {
 		for _, route := range row.Expand() {
 			if row.Auth&auth.Display != 0 {
-				r.send(200, console, r.request("", "GET", strings.TrimPrefix(route, "GET ")+"?kind=QLOCAL", nil))
+				method, path, _ := strings.Cut(route, " ")
+				r.send(200, console, r.request("", method, path+"?kind=QLOCAL", nil))
 			}
 		}
 	}
