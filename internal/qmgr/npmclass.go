@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
@@ -88,7 +87,7 @@ func (d *delays) survives(rec store.Rec) bool {
 	isHigh := func(queue, manager string) bool {
 		r, rc := d.m.resolveMessage(nil, manager, queue, head, body)
 		if rc != 0 {
-			return mover.Classify(rc) != mover.Refused // the route is unavailable, and its class unknown
+			return true // its class is unknown, and the route may return, as when a member rejoins its cluster
 		}
 		return r.base != nil && r.base.Queue != nil && r.base.Queue.savesNonpersistent()
 	}

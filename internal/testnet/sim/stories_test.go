@@ -122,6 +122,12 @@ var stories = []struct {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}},
+	{"a delayed message has no route at a stop", repositories, func(w *world, _, b *node) {
+		b.put(burst{kind: delayed})
+		b.undergo(leaveCluster, 20*time.Second)
+		time.Sleep(10 * time.Second)
+		b.undergo(restart, 0)
+	}},
 	{"typo-loses", parentAndChild, func(_ *world, a, b *node) {
 		b.undergo(mistypeParent, time.Minute)
 		a.put(burst{kind: published, persistent: true})
