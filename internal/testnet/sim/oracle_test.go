@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -236,11 +237,14 @@ func (w *world) checkDeadLetter(n *node, letter *mover.Message) (retry bool) {
 		m.deadLettered = true
 	}
 	key := fmt.Sprint(n, letter.MD.MsgID, header.Reason, header.DestQName, header.DestQMgrName)
-	if w.firstRetry[key].IsZero() || w.active.Load() > 0 {
-		w.firstRetry[key] = time.Now()
+	first := cmp.Or(w.firstRetry[key], time.Now())
+	w.firstRetry[key] = first
+	if w.active.Load() > 0 { // a retry before the repairs does not count
+		first = time.Now()
+		delete(w.firstRetry, key)
 	}
 	mayHaveArrived := header.Reason == mqi.MQRC_NO_SUBSCRIPTION || header.Reason == mqi.MQRC_LOOPING_PUBLICATION
-	return !mayHaveArrived && time.Since(w.firstRetry[key]) < settleLimit/3
+	return !mayHaveArrived && time.Since(first) < settleLimit/3
 }
 
 func (w *world) checkLogEntry(n *node, entry string) {
