@@ -52,6 +52,9 @@ var excuses = []excuse{
 	{"A subscription misses what is published elsewhere before its proxy subscriptions are in place", func(v violation) bool {
 		return v.is(lost) && slices.Contains(v.message.noProxyYet, v.node)
 	}},
+	{"A subtree that joins exchanges no publications whose publisher has not heard of an earlier change of parent", func(v violation) bool {
+		return v.isLostPublication() && v.withheldAfterAJoin()
+	}},
 	{"Publications do not pass between a hierarchy and a child that has left it", func(v violation) bool {
 		return v.isLostPublication() && v.inTransit(leaveHierarchy).separating(v).begunBy(v.latestEpoch()).exist()
 	}},

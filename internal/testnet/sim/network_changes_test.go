@@ -18,6 +18,7 @@ const (
 	neighborForgotten = "may be forgotten neighbors"
 	notHeld           = "cannot be held, because"
 	copySkipped       = "is unavailable or half full"
+	unownedEpoch      = "had not heard of an earlier change"
 	confirmedSwitch   = "the move from parent"
 	unconfirmedSwitch = "before the new route is confirmed"
 )
@@ -29,7 +30,7 @@ func (w *world) noteChange(n *node, entry string) {
 	if _, names, found := strings.Cut(entry, neighborForgotten); found {
 		w.locked(func() { w.noteForgotten(n, names) })
 	}
-	for _, name := range []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch} {
+	for _, name := range []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch, unownedEpoch} {
 		if strings.Contains(entry, name) {
 			w.locked(func() {
 				w.logged = append(w.logged, &disturbance{name: name, node: n, subtree: w.nodesWhere(n.isAbove), period: w.period, began: time.Now()})
@@ -113,3 +114,12 @@ func (w *world) movedBeforeFirstContact(period int) disturbances {
 
 // latestEpoch returns the time up to which a child with a slow clock can take the publication for a later one.
 func (v violation) latestEpoch() time.Time { return v.message.ended.Add(v.w.stampLead()) }
+
+// withheldAfterAJoin reports whether a subtree had just joined, after an earlier departure, and its top has withheld publications
+// since the put.
+func (v violation) withheldAfterAJoin() bool {
+	departures := v.w.between(0, v.message.period, []string{leaveHierarchy, move})
+	return v.w.loggedIn(v.message.period, unownedEpoch).separating(v).where(func(d *disturbance) bool {
+		return !d.began.Before(v.message.sent) && v.inTransit(join).on(d.node).exist() && departures.begunBy(d.began).exist()
+	}).exist()
+}
