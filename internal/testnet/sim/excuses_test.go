@@ -44,6 +44,9 @@ var excuses = []excuse{
 		return v.isMissingNonpersistent() && !v.w.shape.high && !v.w.shape.deadQueue &&
 			v.inTransit(blockages...).onRoute(v).unrepairedAt(v.message.sent).exist()
 	}},
+	{"Without a dead-letter queue, a topic host that has left its cluster discards nonpersistent publications", func(v violation) bool {
+		return v.isLostPublication() && !v.message.persistent && !v.w.shape.deadQueue && v.discardedByFormerHost()
+	}},
 	{"A message that expires on its way is discarded", func(v violation) bool {
 		return v.is(lost) && v.message.expires && v.inTransit(delays...).begunBy(v.message.ended.Add(lifetime)).exist()
 	}},

@@ -19,9 +19,13 @@ const (
 	notHeld           = "cannot be held, because"
 	copySkipped       = "is unavailable or half full"
 	unownedEpoch      = "had not heard of an earlier change"
+	notDeadLettered   = "could be neither processed nor dead-lettered"
 	confirmedSwitch   = "the move from parent"
 	unconfirmedSwitch = "before the new route is confirmed"
 )
+
+var notedEntries = []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch, unownedEpoch,
+	notDeadLettered}
 
 // forgottenLink is logged for each queue manager that a neighborForgotten entry names. Its subtree is one side of that link.
 const forgottenLink = "forgotten link"
@@ -30,7 +34,7 @@ func (w *world) noteChange(n *node, entry string) {
 	if _, names, found := strings.Cut(entry, neighborForgotten); found {
 		w.locked(func() { w.noteForgotten(n, names) })
 	}
-	for _, name := range []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch, unownedEpoch} {
+	for _, name := range notedEntries {
 		if strings.Contains(entry, name) {
 			w.locked(func() {
 				w.logged = append(w.logged, &disturbance{name: name, node: n, subtree: w.nodesWhere(n.isAbove), period: w.period, began: time.Now()})
@@ -121,5 +125,12 @@ func (v violation) withheldAfterAJoin() bool {
 	departures := v.w.between(0, v.message.period, []string{leaveHierarchy, move})
 	return v.w.loggedIn(v.message.period, unownedEpoch).separating(v).where(func(d *disturbance) bool {
 		return !d.began.Before(v.message.sent) && v.inTransit(join).on(d.node).exist() && departures.begunBy(d.began).exist()
+	}).exist()
+}
+
+// discardedByFormerHost reports whether a member that had left its cluster has discarded publications since the put.
+func (v violation) discardedByFormerHost() bool {
+	return v.w.shape.route == "TOPICHOST" && v.w.loggedIn(v.message.period, notDeadLettered).where(func(d *disturbance) bool {
+		return !d.began.Before(v.message.sent) && v.inTransit(absences...).on(d.node).begunBy(d.began).exist()
 	}).exist()
 }
