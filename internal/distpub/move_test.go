@@ -205,7 +205,8 @@ func TestApplicationTopicsBesideTheProbesAreOrdinary(t *testing.T) {
 		const topic = "SYSTEM.MOVE/B/1/new"
 		b.subscribe("LQ", topic)
 		a.waitProxies(topic)
-		a.WaitFor("DISPLAY TCLUSTER(M)", "CLUSQMGR(F1)")
+		a.WaitFor("DISPLAY TPSTATUS('SYSTEM.MOVE') CLUSTER", "CLUSTER(C)")
+		settle(f1, a, b)
 		a.publish(topic, "x")
 		b.expect("LQ", "x")
 	})
