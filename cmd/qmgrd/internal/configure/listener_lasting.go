@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"net/url"
 	"os"
 	"os/signal"
@@ -68,13 +69,15 @@ func keepListening(ctx context.Context, e *cli.Env, cl *api.Client, addr, backlo
 		err := listenOnce(ctx, e, cl, addr, backlog)
 		state, pause := "waiting for queue manager "+cl.QM, listenerPollInterval
 		_, missing := qmdir.Find(paths.MQMDataDir, cl.QM)
+		failure, refused := errors.AsType[*api.Failure](err)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(missing, qmdir.ErrNoSuch):
 			return missing
 		case err == nil, errors.Is(err, qmdir.ErrNotRunning):
-		case reported == "" && errors.As(err, new(*api.Failure)): // such as a port that is taken
+		case refused && failure.Status == http.StatusServiceUnavailable: // it is still starting
+		case reported == "" && refused: // such as a port that is taken
 			return err
 		default:
 			state, pause = err.Error()+"; trying again", listenerRetryPause
