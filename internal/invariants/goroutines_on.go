@@ -25,3 +25,12 @@ func ownLocks() **held {
 	}
 	return &page[id%pageSize]
 }
+
+// newestLock and setNewestLock are hidden from the race detector. It takes each cleanup of runtime.AddCleanup for a goroutine of its
+// own, although they share one, and so its entry.
+//
+//go:norace
+func newestLock() *held { return *ownLocks() }
+
+//go:norace
+func setNewestLock(h *held) { *ownLocks() = h }

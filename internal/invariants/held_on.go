@@ -131,7 +131,7 @@ func rise(place int, name string) {
 		(*f)()
 	}
 	var before *held
-	for h := *ownLocks(); h != nil && before == nil; h = h.outer {
+	for h := newestLock(); h != nil && before == nil; h = h.outer {
 		if h.place == leaf || place != 0 && h.place >= place {
 			before = h
 		}
@@ -149,14 +149,15 @@ func rise(place int, name string) {
 func note(lock any, place int, name string) {
 	var pc [1]uintptr
 	runtime.Callers(3, pc[:])
-	newest := ownLocks()
-	*newest = &held{lock: lock, pc: pc[0], place: place, name: name, outer: *newest}
+	setNewestLock(&held{lock: lock, pc: pc[0], place: place, name: name, outer: newestLock()})
 }
 
 func forget(lock any) {
-	for link := ownLocks(); *link != nil; link = &(*link).outer {
+	newest := newestLock()
+	for link := &newest; *link != nil; link = &(*link).outer {
 		if (*link).lock == lock {
 			*link = (*link).outer
+			setNewestLock(newest)
 			return
 		}
 	}
@@ -166,7 +167,7 @@ func forget(lock any) {
 func blocking(given sync.Locker, what string) {
 	waits.Add(1)
 	var at []string
-	for h := *ownLocks(); h != nil; h = h.outer {
+	for h := newestLock(); h != nil; h = h.outer {
 		if h.lock != any(given) {
 			at = append(at, where(h.pc))
 		}
@@ -182,7 +183,7 @@ const MostSteps = 50_000
 // Work counts n steps for each lock that the goroutine holds: an entry that is looked at, moved or removed is one.
 func Work(n int) {
 	var over held
-	for h := *ownLocks(); h != nil; h = h.outer {
+	for h := newestLock(); h != nil; h = h.outer {
 		if h.steps += n; h.steps > MostSteps && h.steps-n <= MostSteps {
 			over = *h
 		}

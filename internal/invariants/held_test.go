@@ -3,6 +3,7 @@
 package invariants
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -88,5 +89,25 @@ func BenchmarkTrackedLock(b *testing.B) {
 	for b.Loop() {
 		m.Lock()
 		m.Unlock()
+	}
+}
+
+// The race detector checks this test too.
+func TestCleanupsCanTakeLocks(t *testing.T) {
+	found := offences(t, func() {
+		var cleanups sync.WaitGroup
+		for range 100 {
+			cleanups.Add(1)
+			runtime.AddCleanup(new([64]byte), func(m *Mutex) {
+				defer cleanups.Done()
+				m.Lock()
+				defer m.Unlock()
+			}, new(Mutex))
+		}
+		runtime.GC()
+		cleanups.Wait()
+	})
+	if len(found) > 0 {
+		t.Error(found)
 	}
 }
