@@ -51,17 +51,20 @@ func TestConnections(t *testing.T) {
 	time.Sleep(500 * time.Millisecond)
 	idle := rss(t, qm.pid)
 	var used time.Duration
-	for try := range 5 { // what it still does for those who have just come ends; what idle ones need does not
+	limit := processMiB<<20 + int64(n)*idleEach
+	// Connecting can count as load, whose garbage is released ten seconds after it ends. What idle connections need stays.
+	for try := range 6 {
 		cpu0, at := cpuTime(t, qm.pid), time.Now()
 		time.Sleep(3 * time.Second)
 		used = cpuTime(t, qm.pid) - cpu0
+		idle = min(idle, rss(t, qm.pid))
 		t.Logf("idle: %d MiB, %d bytes each; %.2f %% of a processor", idle>>20, (idle-qm.rss)/int64(n), 100*used.Seconds()/time.Since(at).Seconds())
-		if idle = min(idle, rss(t, qm.pid)); used <= idleLimit {
+		if used <= idleLimit && idle <= limit {
 			break
 		}
 		t.Logf("try %d: not yet at rest", try+1)
 	}
-	if limit := processMiB<<20 + int64(n)*idleEach; idle > limit {
+	if idle > limit {
 		t.Errorf("%d idle connections take %d MiB, more than %d", n, idle>>20, limit>>20)
 	}
 	if used > idleLimit {
