@@ -2,6 +2,8 @@ package qmgr
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
@@ -35,9 +37,6 @@ func (m *Manager) expireTick() {
 	x.busy.Add(1)
 	x.mu.Unlock()
 	m.expireAll()
-	for _, o := range m.localQueues() {
-		o.Queue.trim()
-	}
 	m.warnLongUnits()
 	x.busy.Done()
 	x.mu.Lock()
@@ -59,10 +58,22 @@ func (m *Manager) stopExpirer() {
 	x.busy.Wait()
 }
 
-// expireAll discards what has expired, queue by queue.
+// expireAll trims every queue, and discards what has expired. Most queues have nothing due, so only the others are sorted and scanned.
 func (m *Manager) expireAll() {
 	now := m.opt.Clock.Now().UnixMilli()
-	for _, o := range m.localQueues() {
+	var due []*Object
+	for _, o := range m.catalog.AppendMatching(nil, ClassQueue, "") {
+		if o.Queue == nil {
+			continue
+		}
+		trimmed := o.Queue.trimUnlessDue(now)
+		if !trimmed {
+			due = append(due, o)
+		}
+	}
+	slices.SortFunc(due, func(a, b *Object) int { return strings.Compare(a.Name, b.Name) })
+	for _, o := range due {
+		defer o.Queue.trim()
 		q, fresh := o.Queue, true
 		if q.shared != nil && q.checkShared() != nil {
 			continue
@@ -78,6 +89,17 @@ func (m *Manager) expireAll() {
 			}
 		}
 	}
+}
+
+// trimUnlessDue trims the queue and returns true, unless a message may have expired.
+func (q *Queue) trimUnlessDue(now int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.msgs.ExpiryDue(now) {
+		return false
+	}
+	q.trimLocked()
+	return true
 }
 
 // expired runs one step of the scan for expired messages.

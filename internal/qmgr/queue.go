@@ -205,6 +205,10 @@ func (q *Queue) remove(slot uint32) {
 func (q *Queue) trim() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.trimLocked()
+}
+
+func (q *Queue) trimLocked() {
 	q.msgs.Trim()
 	q.selective.Store(q.selectors > 0 || q.msgs.Keyed())
 }

@@ -23,10 +23,13 @@ type expiryScan struct {
 // NextExpiry returns a time before which no message expires, or 0 if none expires.
 func (x *Index) NextExpiry() int64 { return x.soonest }
 
+// ExpiryDue reports whether a message may have expired by now.
+func (x *Index) ExpiryDue(now int64) bool { return x.soonest != 0 && x.soonest <= now }
+
 // ScanExpired claims the next batch of expired messages. fresh starts a scan, and more says that it is unfinished.
 func (x *Index) ScanExpired(now int64, fresh bool) (expired []Expired, more bool) {
 	if fresh {
-		if x.soonest == 0 || x.soonest > now {
+		if !x.ExpiryDue(now) {
 			return nil, false
 		}
 		x.scan = expiryScan{active: true, priority: Priorities - 1}
