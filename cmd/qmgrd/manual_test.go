@@ -21,11 +21,16 @@ import (
 	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
-// guidePages returns the README and the pages in docs. bench.md is a report of measurements, which make bench-page writes.
+// guidePages returns the README and the pages in docs and docs/reference.
+// bench.md is a report of measurements, which make bench-page writes.
 func guidePages(t *testing.T) []string {
-	pages, err := fs.Glob(os.DirFS("../../docs"), "*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("no guides: %v", err)
+	var pages []string
+	for _, pattern := range []string{"*.md", "reference/*.md"} {
+		found, err := fs.Glob(os.DirFS("../../docs"), pattern)
+		if err != nil || len(found) == 0 {
+			t.Fatalf("no page matches %s: %v", pattern, err)
+		}
+		pages = append(pages, found...)
 	}
 	return append(slices.DeleteFunc(pages, func(page string) bool { return page == "bench.md" }), "../README.md")
 }
@@ -51,7 +56,7 @@ func TestGuidesRunAsPrinted(t *testing.T) {
 				inventory["listing"]++
 			}
 		}
-		name := strings.TrimSuffix(strings.Replace(page, "../README", "quick-start", 1), ".md")
+		name := strings.NewReplacer("../README", "quick-start", "/", "-", ".md", "").Replace(page)
 		path := "../../testdata/manual/" + name + ".sh"
 		drivers = slices.DeleteFunc(drivers, func(driver string) bool { return driver == path })
 		driver, err := os.ReadFile(path)

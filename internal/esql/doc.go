@@ -2,7 +2,7 @@
 // text to modules and runs a module on a message tree.
 //
 // Link reads sources and resolves every name once: variables become slots, labels numbers, functions pointers. A
-// Module then runs on an Invocation, which holds the trees, the time and whatever else the program may see. docs/esql.md
+// Module then runs on an Invocation, which holds the trees, the time and whatever else the program may see. docs/reference/esql.md
 // lists what the language offers and what it refuses.
 //
 // Invariants

@@ -22,7 +22,7 @@ var (
 	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
-// compatibilityProse holds parts of docs/compatibility.md. Their links are checked in that page.
+// compatibilityProse holds parts of docs/reference/compatibility.md. Their links are checked in that page.
 const compatibilityProse = "internal/attr/effects/prose"
 
 // pageText returns a Markdown page without its fenced code.
@@ -121,7 +121,11 @@ func TestIndexLinksToEveryGuide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, page := range pages {
+	reference, err := fs.Glob(docs, "reference/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range append(pages, reference...) {
 		if page != "README.md" && !strings.Contains(index, "]("+page+")") {
 			t.Errorf("docs/README.md has no link to %s", page)
 		}

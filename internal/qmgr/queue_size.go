@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The size of a queue, and its limit MAXFSIZE (docs/limits.md).
+// The size of a queue, and its limit MAXFSIZE (docs/reference/limits.md).
 
 const (
 	megabyte        = 1 << 20

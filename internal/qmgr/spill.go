@@ -7,7 +7,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
-// Units of work and retained publications keep within the memory budget (docs/limits.md).
+// Units of work and retained publications keep within the memory budget (docs/reference/limits.md).
 
 const (
 	spillFrom   = 256 << 10 // a unit of work that holds this much spills if memory is tight

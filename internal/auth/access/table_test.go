@@ -12,7 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/authority.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/authority.md")
 
 func TestEveryCommandHasOneRow(t *testing.T) {
 	const zOSOnly = 3
@@ -61,7 +61,7 @@ const introduction = `<!-- Written by "go test ./internal/auth/access -update" f
 # Authority for commands and HTTP routes
 
 Administrators may do everything. Other users need CONNECT on the queue manager and what is listed here, in MQSC, PCF, REST and the
-console alike. [Security](security.md#authority-records) explains the records, and lists what MQI calls need.
+console alike. [Security](../security.md#authority-records) explains the records, and lists what MQI calls need.
 `
 
 var scopeTexts = map[Scope]string{
@@ -71,7 +71,7 @@ var scopeTexts = map[Scope]string{
 	NewObject:     "%s on the type (`@class`), DSP on the LIKE object, and CHG on a replaced object",
 	Listed:        "%s on each object, or on a subscription's topic; the reply omits the others",
 	Topic:         "%s on a topic object at or above the topic, or above its first wildcard",
-	Opened:        "What the [opens](security.md#authority-records) need",
+	Opened:        "What the [opens](../security.md#authority-records) need",
 	FlowList:      "The flow's HTTPUSER names the user, or its HTTPGRP one of the user's groups",
 	LoggedIn:      "A login",
 	Public:        "Nothing",
@@ -82,9 +82,9 @@ func writeRows(b *strings.Builder, heading, column string, rows []Row) {
 	for _, row := range rows {
 		text := strings.Replace(scopeTexts[row.Scope], "%s", strings.ReplaceAll(row.Auth.String(), " ", " and "), 1)
 		if row.Local && row.Scope == Administrator {
-			text = "Administrators, and [local users](security.md#local-users) within their authority"
+			text = "Administrators, and [local users](../security.md#local-users) within their authority"
 		} else if row.Local {
-			text += ". Also for [local users](security.md#local-users), within their authority"
+			text += ". Also for [local users](../security.md#local-users), within their authority"
 		}
 		fmt.Fprintf(b, "| `%s` | %s |\n", strings.Join(row.Expand(), "`, `"), text)
 	}
@@ -98,13 +98,13 @@ func TestManualMatchesTheTables(t *testing.T) {
 		"RESET QSTATS is available only in PCF. Only administrators see the SOURCE of ESQL.\n")
 	b.WriteString("\n## Attributes with a target\n\nThe queue manager acts on these attributes with its own authority, so a user who changes one needs authority " +
 		"for its target too.\nA new object may keep the values of its SYSTEM.DEFAULT object. To name a dynamic queue as a target also needs CRT on queues,\nbecause its creator could delete it and leave the attribute pointing to another queue. " +
-		"[Subscriptions](security.md#authority-records) have similar rules.\n\n| Objects | Attributes | Authority |\n|---|---|---|\n")
+		"[Subscriptions](../security.md#authority-records) have similar rules.\n\n| Objects | Attributes | Authority |\n|---|---|---|\n")
 	for _, target := range Targets {
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", strings.Join(target.Kinds, ", "), strings.Join(target.Attributes, ", "), target.Needs)
 	}
 	writeRows(&b, "HTTP routes", "Routes (`vN` is v1, v2 or v3)", Routes)
 	b.WriteString("\nMoving and retrying messages open the destination with MQOO_PASS_ALL_CONTEXT, which needs PASSALL.\n")
-	const page = "../../../docs/authority.md"
+	const page = "../../../docs/reference/authority.md"
 	if *update {
 		if err := os.WriteFile(page, []byte(b.String()), 0o644); err != nil {
 			t.Fatal(err)

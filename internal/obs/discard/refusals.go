@@ -1,6 +1,6 @@
 package discard
 
-// The reasons for which a call fails. docs/reasons.md is generated from them.
+// The reasons for which a call fails. docs/reference/reasons.md is generated from them.
 var (
 	// Name resolution.
 	UnknownObject      = refusal("unknown_object", "no object has this name", "check the name and its case, or define the object", 2085)

@@ -13,7 +13,7 @@ import (
 	"unicode"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/reasons.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/reasons.md")
 
 func TestEveryReasonHasItsTexts(t *testing.T) {
 	seen := map[any]bool{}
@@ -32,10 +32,11 @@ func TestEveryReasonHasItsTexts(t *testing.T) {
 }
 
 func TestManualShowsTheTable(t *testing.T) {
-	const path = "../../../docs/reasons.md"
+	const path = "../../../docs/reference/reasons.md"
 	var page strings.Builder
 	page.WriteString("# Reasons\n\n<!-- Written by go test ./internal/obs/discard -update. Do not edit. -->\n\n" +
-		"[`qmgrd top`, `qmgrd explain` and `qmgrd trace`](troubleshooting.md) give these reasons. [Discards](message-loss.md#discards) have their own page.\n")
+		"[`qmgrd top`, `qmgrd explain` and `qmgrd trace`](../troubleshooting.md) give these reasons. " +
+		"[Discards](../message-loss.md#discards) have their own page.\n")
 	for kind, title := range []string{Refusal: "A call fails", Exclusion: "A subscription gets no copy", NoTrigger: "A queue does not trigger",
 		Waiting: "Messages stay on a queue"} {
 		if title != "" {
@@ -54,7 +55,7 @@ func TestManualShowsTheTable(t *testing.T) {
 		}
 	}
 	if have, err := os.ReadFile(path); err != nil || string(have) != page.String() {
-		t.Errorf("docs/reasons.md is out of date; run this test with -update (%v)", err)
+		t.Errorf("docs/reference/reasons.md is out of date; run this test with -update (%v)", err)
 	}
 }
 

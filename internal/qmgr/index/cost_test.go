@@ -18,7 +18,7 @@ func find(x *Index, t Match) uint32 { return x.Find(&Search{Match: &t}) }
 
 func TestEntrySize(t *testing.T) {
 	if size := reflect.TypeFor[Entry]().Size(); size != 48 {
-		t.Errorf("an entry takes %d bytes, but docs/limits.md says 48", size)
+		t.Errorf("an entry takes %d bytes, but docs/reference/limits.md says 48", size)
 	}
 }
 

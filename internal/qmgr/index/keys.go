@@ -11,7 +11,7 @@ import (
 // Nothing builds it under the queue's lock: a put describes its message, and each older message is a candidate for
 // every search until a get has read it and called Learn.
 
-// Limits of one queue, which docs/limits.md states.
+// Limits of one queue, which docs/reference/limits.md states.
 const (
 	MaxKeyTables = 8
 	KeyBytes     = 64 // what a table takes from the quota for each slot
