@@ -29,7 +29,7 @@ func (e *Engine) Distributing() bool {
 // Route implements qmgr.Distributor.
 func (e *Engine) Route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	if e.view.Load().recovery.hold != nil && !pubsub.IsAdminTopic(topic) {
-		return e.heldCopy(topic, interested)
+		return e.heldCopy()
 	}
 	return routing{e: e}.route(topic, interested)
 }
@@ -37,8 +37,16 @@ func (e *Engine) Route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 // ForwardFailed implements qmgr.Distributor.
 func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
 	e.counters.forwardFailures.Add(1)
+	if manager == e.m.Name() {
+		e.holdFailed(topic, rc)
+		return
+	}
+	remedy := "Repair the transmission queue"
+	if e.view.Load().recovery.awaits(manager) {
+		remedy += ". That queue manager gets all publications until it reports its subscriptions. " + awaitedRemedy
+	}
 	e.log.errorf(msgPublicationFailed, manager, "a publication on %.200q cannot be sent to queue manager %s: %s. It is handled as "+
-		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue", topic, manager, describe(rc))
+		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. %s", topic, manager, describe(rc), remedy)
 }
 
 func (e *Engine) publicationReader() *reader {
@@ -167,12 +175,13 @@ func (e *Engine) admitFromCluster(d delivery) (members []directory.Member, err e
 // observe adopts the epoch of a publication before it is judged, so that no later change of parent affects that epoch.
 func (e *Engine) observe(ctx context.Context, d delivery) error {
 	v := e.view.Load()
-	if d.Publication.Epoch <= v.state.Epoch || !v.linked[d.Sender()] && !v.state.Knows(d.From) {
+	use := hierarchy.Use(d.Publication.RouteEpoch())
+	if d.Publication.Epoch <= v.state.Epoch && !use.Changes(v.state) || !v.linked[d.Sender()] && !v.state.Knows(d.From) {
 		return nil
 	}
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	return e.step(ctx, hierarchy.Observe(d.Publication.Epoch))
+	return e.step(ctx, hierarchy.Observe(d.Publication.Epoch), use)
 }
 
 func (e *Engine) admitFromHierarchy(d delivery, replay bool) (bool, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -89,7 +90,7 @@ func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error 
 	}
 	next := e.recovery.Begin(m.To)
 	if state := e.relations.state; e.recovery.Phase != proxysub.Holding && state.Serving().Active {
-		next.Remembers = state.Epoch // this parent has delivered publications, so no forgotten one can take over their epochs
+		next.Remembers = state.Epoch // this parent may have delivered publications, so a forgotten one is left instead of resumed
 	}
 	if err := e.storeRecovery(ctx, next); err != nil {
 		return err
@@ -223,7 +224,7 @@ func (e *Engine) logRecovery(next proxysub.Phase) {
 	case next == "":
 		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
 	case next != r.Phase:
-		effect := "Each gets all publications until it reports"
+		effect := "Each gets all publications until it reports. " + awaitedRemedy
 		if unknown := slices.DeleteFunc(slices.Clone(r.awaited), e.isLinked); len(unknown) > 0 {
 			effect = fmt.Sprintf("These may be forgotten neighbors, whose subscribers now miss publications: %.500s", describePeers(unknown))
 		}
@@ -278,38 +279,28 @@ func (e *Engine) awaitEndOfHold(ctx context.Context) {
 }
 
 // heldCopy returns the copy with which a local publication waits on this queue manager's own publication queue.
-func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []qmgr.Forward {
+func (e *Engine) heldCopy() []qmgr.Forward {
 	m := proxysub.Message{From: e.m.Name(), Publication: &proxysub.Publication{Held: true}}
-	instead := func() []qmgr.Forward {
-		e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, qmgr.PublicationQueue, "a publication on %.200q cannot be held, because %s does "+
-			"not accept it. It is sent to the known neighbors, and forgotten ones miss it", topic, qmgr.PublicationQueue)
-		return routing{e: e}.route(topic, interested)
-	}
-	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode(), Instead: instead}}
+	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode()}}
 }
 
-// toAwaited adds copies for the neighbors whose subscriptions are unknown. They must not hold up a publisher or a known
-// subscriber, so they are required only for a received publication that has no other destination.
+// holdFailed reports a held copy that its queue has refused. That starts the time limit too, or the hold might never end.
+func (e *Engine) holdFailed(topic string, rc mqi.RC) {
+	if h := e.view.Load().recovery.hold; h != nil {
+		h.startLimit(e.m.Clock().Now())
+		e.schedule()
+	}
+	e.log.errorf(msgPublicationFailed, e.m.Name(), "a publication on %.200q cannot be held on %s during the recovery: %s. It is handled as "+
+		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. %s", topic, qmgr.PublicationQueue, describe(rc),
+		objdef.Repair(qmgr.PublicationQueue, rc))
+}
+
+// toAwaited adds copies for the neighbors whose subscriptions are unknown, as if they subscribed to everything.
 func (r *routing) toAwaited(topic string) {
-	e, dry, known := r.e, r.dry, len(r.copies)
 	if t, viaHost := r.v.topics.Find(topic); t != nil && !viaHost && (r.in.Relay || r.from.Cluster == "") {
 		r.toInterested(t.Cluster, r.v.recovery.awaited)
 	}
 	r.throughHierarchy(r.v.recovery.awaited)
-	hasOther := slices.ContainsFunc(r.copies[:known], isDestination)
-	if r.from != proxysub.Local && !hasOther && !r.in.Spare && !e.hasLocalSubscriber(topic) {
-		return
-	}
-	for i := known; i < len(r.copies); i++ {
-		name := r.copies[i].QMgr
-		r.copies[i].Instead = func() []qmgr.Forward {
-			if !dry {
-				e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, name, "%s has not reported its subscriptions, and its transmission queue "+
-					"is unavailable or half full. It misses the publications for which it has no proxy subscription here", name)
-			}
-			return nil
-		}
-	}
 }
 
 // isDestination reports whether an entry of a route is neither a spare copy nor only a note that a replay is owed.

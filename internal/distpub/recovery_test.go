@@ -190,26 +190,118 @@ DEFINE QREMOTE(ORDERS) RNAME(IN) RQMNAME(SHOP) XMITQ(TO.SHOP)`, bank.ConnName())
 	})
 }
 
-func TestRecoveryFailsNoLocalPublication(t *testing.T) {
+func TestPublicationThatCannotBeHeldIsDeadLetteredOrRefused(t *testing.T) {
+	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
+		hub, a, b := star(t)
+		hub.subscribe("LQ", "N/B")
+		stop := prepare(hub)
+		listen(b)
+		stop()()
+		testnet.ResetChannels(a.Node, hub.Node)
+		hub.WaitLog("AMQ5830W")
+		putDisabled.inject(hub, pubs)
+		hub.publish("N/B", "retried")
+		hub.WaitLog("AMQ5856E", "cannot be held")
+		hub.MQSC("ALTER QMGR DEADQ(' ')")
+		wantReason(t, hub.tryPublish("N/B", persistent("refused"), 0), mqi.MQRC_PUBLICATION_FAILURE)
+		hub.expect("LQ", "retried")
+		putDisabled.repair(hub, pubs)
+		testnet.ResetChannels(b.Node, hub.Node)
+		hub.WaitLog("AMQ5831I")
+		hub.Put(pubs, string(hub.expectDeadLetter(pubs, mqi.MQRC_PUT_INHIBITED)))
+		b.expect("LQ", "retried")
+		hub.expect("LQ")
+	})
+}
+
+func TestSilentNeighborCountsAsADurableSubscriber(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		parent.subscribe("LQ", "N/QM2")
+		restore := parent.BackUp()
+		listen(child)
+		child.Stop()
+		restore()
+		parent.stopChannel("QM1.QM2")
+		parent.publish("N/QM2", "held")
+		time.Sleep(pastTheHold)
+		full.inject(parent, "QM2")
+		parent.publish("N/QM2", "retried")
+		parent.expect("LQ", "held", "retried")
+		full.repair(parent, "QM2")
+		child.Start()
+		testnet.ResetChannels(parent.Node, child.Node)
+		child.expect("LQ", "held")
+		child.Put(pubs, string(parent.expectDeadLetter(pubs, mqi.MQRC_Q_FULL)))
+		child.expect("LQ", "retried")
+	})
+}
+
+func TestDeadNeighborStopsPublishersOnlyUntilItIsReset(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		parent, child := pair(t)
 		parent.subscribe("LQ", "local")
-		settle(parent, child)
 		parent.stopChannel("QM1.QM2")
-		parent.MQSC("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(QM2) MAXDEPTH(40)")
+		parent.MQSC("ALTER QMGR DEADQ(' ')")
 		child.Stop()
 		parent.BackUp()()
-		parent.publish("local", "held")
 		putDisabled.inject(parent, pubs)
-		parent.publish("local", "not held")
-		parent.expect("LQ", "held", "not held")
-		parent.WaitLog("AMQ5832W", "cannot be held")
+		wantReason(t, parent.tryPublish("local", persistent("not held"), 0), mqi.MQRC_PUBLICATION_FAILURE)
 		time.Sleep(pastTheHold)
-		for range 3 {
-			parent.publish("local", twenty...)
-			parent.expect("LQ", twenty...)
+		parent.publish("local", "after the hold")
+		full.inject(parent, "QM2")
+		wantReason(t, parent.tryPublish("local", persistent("not sent"), 0), mqi.MQRC_PUBLICATION_FAILURE)
+		parent.WaitLog("AMQ5856E", "RESET QMGR TYPE(PUBSUB)")
+		parent.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(QM2)")
+		parent.publish("local", "after the reset")
+		parent.expect("LQ", "after the hold", "after the reset")
+	})
+}
+
+// recreateBelowSibling re-creates B, which joins A while a publication waits for it at HUB.
+func recreateBelowSibling(t *testing.T, beforeJoin func(hub node)) (hub, b node) {
+	hub, a, b := star(t)
+	a.subscribe("LQ", "N/B")
+	connect(a, b)
+	listen(hub, b)
+	recreate := b.Export()
+	hub.stopChannel("HUB.B")
+	hub.publish("N/B", "waited")
+	recreate()
+	beforeJoin(hub)
+	b.join(a)
+	time.Sleep(time.Second)
+	return hub, b
+}
+
+func TestRecreatedChildWithAnotherParentGetsWhatWaitedAtTheOldOne(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		hub, b := recreateBelowSibling(t, func(node) {})
+		hub.publish("N/B", "by both routes")
+		b.expect("LQ", "by both routes")
+		b.Restart()
+		testnet.ResetChannels(hub.Node, b.Node)
+		b.WaitLog("AMQ5835W", "parent HUB is left for A before the new route is confirmed")
+		b.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION)
+		b.expect("LQ", "waited")
+		converse(hub, b)
+	})
+}
+
+func TestForgottenParentRepeatsNoEpochThatTheNewOneHasDelivered(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		hub, b := recreateBelowSibling(t, func(hub node) {
+			getDisabled.inject(hub, control) // it stays in the old epoch
+		})
+		hub.publish("N/B", "by both routes")
+		b.expect("LQ", "by both routes")
+		b.Restart()
+		getDisabled.repair(hub, control)
+		testnet.ResetChannels(hub.Node, b.Node)
+		for range 2 {
+			b.expectDeadLetter(pubs, mqi.MQRC_NO_SUBSCRIPTION)
 		}
-		parent.WaitLog("AMQ5832W", "half full")
+		converse(hub, b)
 	})
 }
 

@@ -209,7 +209,7 @@ func (r *relations) enqueue(to string, m hierarchy.Message) {
 
 // receiveRelation applies and confirms a relationship message, unless a later one has overtaken it.
 func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
-	apply := func() error { return e.applyRelation(ctx, d.From, *d.Relation) }
+	apply := func() error { return e.applyRelation(ctx, d) }
 	order := &e.exchangeWith(d.Sender()).relation
 	if e.inquiries[d.From] == asked && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {
 		e.inquiries[d.From] = unrelated
@@ -227,12 +227,14 @@ func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 
 // applyRelation handles a relationship message. While relations are frozen only the epoch is followed; the
 // announcement after PSMODE(ENABLED) makes up for the rest.
-func (e *Engine) applyRelation(ctx context.Context, from string, m hierarchy.Message) error {
+func (e *Engine) applyRelation(ctx context.Context, d delivery) error {
+	from, m := d.From, *d.Relation
 	if m.Kind == hierarchy.Join || m.Kind == hierarchy.Accept {
 		e.setLevel(pubsub.Peer{QMgr: from}, m.Level)
 	}
 	if e.relations.enabled && e.mode() == "ENABLED" {
-		return errors.Join(e.step(ctx, hierarchy.Receive{From: from, Message: m}), e.maintainMove(ctx))
+		event := hierarchy.Receive{From: from, Message: m, ToPredecessor: d.To != 0 && d.To != e.recovery.Self}
+		return errors.Join(e.step(ctx, event), e.maintainMove(ctx))
 	}
 	e.schedule(&e.announceDue)
 	if m.Kind == hierarchy.Join {

@@ -22,7 +22,7 @@ func (r Receive) apply(s *step) {
 			s.Children[child].Pending = false
 		}
 	case Accept, Refuse, Defer:
-		s.onReply(from, m)
+		s.onReply(r)
 	case Leave:
 		if child >= 0 && s.Children[child].Since < m.Since { // the end of that earlier relation was missed
 			s.sendAccept(s.Children[child])
@@ -95,10 +95,13 @@ func (s *step) objection(c Child) string {
 	return ""
 }
 
-func (s *step) onReply(from string, m Message) {
+func (s *step) onReply(r Receive) {
+	from, m := r.From, r.Message
 	switch {
 	case m.Kind == Accept && s.hasForgotten(from, m):
 		s.resume(from, m)
+	case m.Kind == Accept && s.hasReplaced(r):
+		s.leaveReplaced(from, m.Since)
 	case from == s.Old.Name && m.Since == s.Old.Since:
 		s.onOldReply(m)
 	case from != s.Parent.Name || m.Since != s.Parent.Since:
@@ -168,6 +171,9 @@ func (s *step) onAccept(from string, m Message) {
 		return
 	}
 	if !s.Serving().Active {
+		if len(s.Owners) == 0 {
+			s.FirstUsed = m.Since
+		}
 		s.fillGap(from, s.firstWithoutLoop(m))
 		s.note("parent %s has accepted this queue manager", from)
 	}

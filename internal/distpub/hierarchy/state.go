@@ -63,7 +63,8 @@ type State struct {
 	Children  []Child  `json:"children,omitempty"`
 	Former    []Former `json:"former,omitempty"`
 	Owners    []Owner  `json:"owners,omitempty"`
-	Departed  Epoch    `json:"departed,omitempty"` // when it last left a parent
+	Departed  Epoch    `json:"departed,omitempty"`  // when it last left a parent
+	FirstUsed Epoch    `json:"firstUsed,omitempty"` // a forgotten parent can own only earlier epochs; 0 if none
 }
 
 // Neighbors maps the serving parent and the children to the epoch that identifies the relation.

@@ -35,6 +35,8 @@ type (
 	Receive struct {
 		From    string
 		Message Message
+		// ToPredecessor says that it is addressed to the queue manager that this one has replaced.
+		ToPredecessor bool
 	}
 )
 

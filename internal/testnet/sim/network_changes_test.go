@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,16 +17,13 @@ const (
 	recoveryEnded     = "AMQ5831I"
 	recoveryOverdue   = "AMQ5832W"
 	neighborForgotten = "may be forgotten neighbors"
-	notHeld           = "cannot be held, because"
-	copySkipped       = "is unavailable or half full"
 	unownedEpoch      = "had not heard of an earlier change"
 	notDeadLettered   = "could be neither processed nor dead-lettered"
 	confirmedSwitch   = "the move from parent"
 	unconfirmedSwitch = "before the new route is confirmed"
 )
 
-var notedEntries = []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch, unownedEpoch,
-	notDeadLettered}
+var notedEntries = []string{recoveryBegan, recoveryEnded, neighborForgotten, unconfirmedSwitch, unownedEpoch, notDeadLettered}
 
 // forgottenLink is logged for each queue manager that a neighborForgotten entry names. Its subtree is one side of that link.
 const forgottenLink = "forgotten link"
@@ -37,10 +35,21 @@ func (w *world) noteChange(n *node, entry string) {
 	for _, name := range notedEntries {
 		if strings.Contains(entry, name) {
 			w.locked(func() {
-				w.logged = append(w.logged, &disturbance{name: name, node: n, subtree: w.nodesWhere(n.isAbove), period: w.period, began: time.Now()})
+				w.logged = append(w.logged, &disturbance{name: name, node: n, subtree: w.nodesWhere(n.isAbove), period: w.period,
+					began: timeOfChange(entry)})
 			})
 		}
 	}
+}
+
+var earlierSwitch = regexp.MustCompile(unconfirmedSwitch + `.* since (\S+?Z)`)
+
+// timeOfChange returns the present time, unless the entry gives the epoch of a switch that was noticed later.
+func timeOfChange(entry string) time.Time {
+	if found := earlierSwitch.FindStringSubmatch(entry); found != nil {
+		return must(time.Parse(time.RFC3339Nano, found[1]))
+	}
+	return time.Now()
 }
 
 func (w *world) noteForgotten(n *node, names string) {
@@ -95,25 +104,10 @@ func (v violation) missedTheBound() bool {
 	}).exist()
 }
 
-// skippedByBlockedSender reports whether a queue manager has skipped copies, and had a blockage since the put.
-func (v violation) skippedByBlockedSender() bool {
-	return v.w.loggedIn(v.message.period, copySkipped).where(func(d *disturbance) bool {
-		return v.inTransit(blockages...).on(d.node).unrepairedAt(v.message.sent).exist()
-	}).exist()
-}
-
 // afterUnconfirmedSwitch reports whether the publication may have had the epoch of such a switch, and had to cross it.
 func (v violation) afterUnconfirmedSwitch() bool {
 	disturbed := len(v.inTransit()) > 1 // a move alone must be confirmed
 	return disturbed && v.w.loggedIn(v.message.period, unconfirmedSwitch).separating(v).begunBy(v.latestEpoch()).exist()
-}
-
-// movedBeforeFirstContact selects the changes of PARENT on re-created queue managers that did not know yet that they were.
-func (w *world) movedBeforeFirstContact(period int) disturbances {
-	return w.between(period, period, []string{move}).where(func(d *disturbance) bool {
-		return w.between(period, period, []string{recreate}).on(d.node).begunBy(d.repaired).exist() &&
-			!w.loggedIn(period, recoveryBegan).on(d.node).begunBy(d.repaired).exist()
-	})
 }
 
 // latestEpoch returns the time up to which a child with a slow clock can take the publication for a later one.
