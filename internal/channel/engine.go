@@ -104,7 +104,10 @@ type channel struct {
 }
 
 // totals count since the queue manager started.
-type totals struct{ messages, batches, deadLetters, failures atomic.Int64 }
+type totals struct {
+	messages, batches, deadLetters, failures atomic.Int64
+	lastUndelivered                          atomic.Pointer[time.Time] // by the partner
+}
 
 // New returns an engine that is not started.
 func New(o Options) *Engine {

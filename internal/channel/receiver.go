@@ -73,15 +73,19 @@ func (r *receiver) handle(ctx context.Context, f *frame.Frame) error {
 	case f.Type == wire.StatusData && confirm:
 		return r.endBatch(ctx, f.LUWID)
 	case f.Type == wire.Heartbeat:
-		return r.accept(0)
+		return r.accept(0, false)
 	case f.Type == wire.Reset && r.received == 0:
 		return r.agreeSequence(f)
 	}
 	return unexpected(f)
 }
 
-func (r *receiver) accept(luwid frame.LUWID) error {
-	return r.link.send(&frame.Frame{Type: wire.StatusData, Flags: wire.FlagAccepted, LUWID: luwid})
+func (r *receiver) accept(luwid frame.LUWID, undelivered bool) error {
+	reply := frame.Frame{Type: wire.StatusData, Flags: wire.FlagAccepted, LUWID: luwid}
+	if undelivered && !r.peer.foreign { // how another product reacts to the flag is not known
+		reply.Flags |= wire.FlagDLQUsed
+	}
+	return r.link.send(&reply)
 }
 
 // resynchronize tells the sender which batch was committed last, and checks its next sequence number.
@@ -214,8 +218,8 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 	// From here on a failure may leave the batch committed, so the sender must not be told to back it out.
 	r.open, r.received, r.fitted, r.uncommitted = batchMark{}, 0, 0, 0
 	r.closeTargets(ctx)
-	last, deadLetters := r.record.Last, r.deadLetters
-	r.deadLetters = nil
+	last, deadLetters, undelivered := r.record.Last, r.deadLetters, r.undeliveredInBatch || r.undeliveredFast
+	r.deadLetters, r.undeliveredInBatch = nil, false
 	switch {
 	case fitted > 0:
 		return r.askForShorter(luwid, fitted)
@@ -245,5 +249,6 @@ func (r *receiver) endBatch(ctx context.Context, luwid frame.LUWID) error {
 		r.e.remember(r.agent.ch, r.record)
 	}
 	r.countBatch(received)
-	return r.accept(luwid)
+	r.undeliveredFast = false
+	return r.accept(luwid, undelivered)
 }

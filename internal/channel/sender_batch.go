@@ -221,6 +221,9 @@ func (s *sender) confirm(b *outgoing) error {
 		return protocolError.because("the partner answered a batch with status %d", reply.Code)
 	}
 	s.confirmed = b.Messages > 0
+	if reply.Flags&wire.FlagDLQUsed != 0 {
+		s.noteUndelivered()
+	}
 	s.agent.limit.confirmed(b.taken)
 	if s.agent.singleBatches > 0 && !b.urgent {
 		s.agent.singleBatches--

@@ -47,6 +47,8 @@ type session struct {
 	recreated bool            // the saved status has another QMID for the partner, or its sequence number was reset
 
 	deadLetters []string // log entries that wait for the outcome of the batch
+	// A receiver tells the sender of messages that it has dead-lettered or dropped. A backout does not undo that for fast ones.
+	undeliveredInBatch, undeliveredFast bool
 }
 
 func (e *Engine) newSession(nc net.Conn, d *definition) *session {
@@ -201,6 +203,11 @@ func (s *session) deadLetter(ctx context.Context, m *Message, why mqi.RC, fast b
 	var err error
 	if !qmgr.MayDiscard(&m.MD, why) {
 		outcome, err = "put on the dead-letter queue", s.mayUseDeadLetterQueue(ctx)
+		if fast {
+			s.undeliveredFast = true
+		} else {
+			s.undeliveredInBatch = true
+		}
 	}
 	if err == nil {
 		to := mover.Destination{Queue: m.RemoteQName, QMgr: m.RemoteQMgrName}

@@ -3,6 +3,7 @@ package channel
 import (
 	"context"
 	"encoding/hex"
+	"fmt"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
@@ -59,7 +60,32 @@ func (e *Engine) traceHop(ctx context.Context, c *qmgr.Conn, od *mqi.OD, options
 	if e.cluster != nil && od.ObjectType != mqi.MQOT_TOPIC {
 		hop.Notes = e.cluster.Explain(od.ObjectName, od.ObjectQMgrName)
 	}
-	return tracer.Step(ctx, e.qm, c, od, options, md, t, hop)
+	t = tracer.Step(ctx, e.qm, c, od, options, md, t, hop)
+	if !t.Returning() && md.ApplOriginData == tracer.AdministratorOrigin {
+		e.addStalled(&t.Hops[len(t.Hops)-1])
+	}
+	return t
+}
+
+// maxStalled limits the channels that a trace names for one transmission queue.
+const maxStalled = 5
+
+// addStalled names the channels that may keep a trace message, or those that follow its copies, from leaving.
+func (e *Engine) addStalled(hop *route.Hop) {
+	byQueue := map[string][]string{}
+	for _, ch := range e.all() {
+		state, _ := e.worstState(ch)
+		if state != Stopped && state != Retrying {
+			continue
+		}
+		if d := e.commandTarget(ch.name); d != nil && d.xmitQ != "" && len(byQueue[d.xmitQ]) < maxStalled {
+			byQueue[d.xmitQ] = append(byQueue[d.xmitQ], fmt.Sprintf("channel %s is %s", ch.name, state))
+		}
+	}
+	hop.Stalled = byQueue[hop.Queue]
+	for _, c := range hop.Copies {
+		c.Hops[0].Stalled = byQueue[c.Hops[0].Queue]
+	}
 }
 
 // continueTrace handles a trace message that has arrived, and reports the route so far to its origin.

@@ -42,7 +42,7 @@ func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
 	m := e.Manager
 	all := slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
 		ofGroup(m), OfSystemQueues(m), e.ofFeatures(admin), e.ofQueues(admin), e.ofIdleTransmissionQueues(),
-		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m))
+		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered())
 	var severe, others []Finding
 	counts := map[string]int{}
 	for _, f := range all {

@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"time"
+
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -26,6 +28,7 @@ type Channels interface {
 	MaxLength(name string) (limit int, agreed bool)
 	Disposal(name string) (useDLQ, fast bool)
 	StalledSenders(queue string) []string
+	LastUndelivered() map[string]time.Time
 }
 
 // Clusters is the cluster service.

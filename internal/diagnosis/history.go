@@ -3,9 +3,11 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -23,13 +25,15 @@ const (
 	discarded   = "Discarded"
 	expired     = "Expired"
 	growing     = "Growing"
+	undelivered = "Not delivered"
 	// ClusterWarning repeats an entry of the error log.
 	ClusterWarning = "Cluster warning"
 )
 
 // IsPast reports whether a finding tells of recent events. It then stays for a while after a repair.
 func (f Finding) IsPast() bool {
-	return strings.HasPrefix(f.Problem, refusedWith) || slices.Contains([]string{discarded, expired, growing, ClusterWarning}, f.Problem)
+	return strings.HasPrefix(f.Problem, refusedWith) ||
+		slices.Contains([]string{discarded, expired, growing, undelivered, ClusterWarning}, f.Problem)
 }
 
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
@@ -58,8 +62,32 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		if t.Detail == "" {
 			t.Detail = NameDetail(m, t.Reason, "", t.Object)
 		}
-		f.Cause = fmt.Sprintf("%s got %s, count %d, last %s: %s", call, mqi.RC(t.Code).Name(), t.Count, ago(m, t.Last), because(t.Reason, t.Detail))
+		why := because(t.Reason, t.Detail)
+		if isLateReply(t) {
+			why = "a reply came after dspmqrte, runmqsc or qmgrd network had stopped waiting; nothing needs to be defined"
+		}
+		f.Cause = fmt.Sprintf("%s got %s, count %d, last %s: %s", call, mqi.RC(t.Code).Name(), t.Count, ago(m, t.Last), why)
 		list = append(list, f)
+	}
+	return list
+}
+
+// isLateReply reports whether a refusal concerns the temporary queue of a tool that has stopped waiting.
+func isLateReply(t discard.Tally) bool {
+	return mqi.RC(t.Code) == mqi.MQRC_UNKNOWN_OBJECT_NAME &&
+		(strings.HasPrefix(t.Object, tracer.ReplyPrefix) || strings.HasPrefix(t.Object, "AMQ.MQSC."))
+}
+
+func (e *Examiner) ofUndelivered() (list []Finding) {
+	if e.Channels == nil {
+		return nil
+	}
+	times := e.Channels.LastUndelivered()
+	for _, name := range slices.Sorted(maps.Keys(times)) {
+		if e.Manager.Clock().Now().Sub(times[name]) <= discard.RefusalWindow {
+			list = append(list, Finding{false, "channel", name, undelivered,
+				"its partner has dead-lettered or dropped messages, last " + ago(e.Manager, times[name]) + "; run qmgrd top there"})
+		}
 	}
 	return list
 }

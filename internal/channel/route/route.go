@@ -32,6 +32,11 @@ type Hop struct {
 	Notes     []string `json:"notes,omitempty"`    // how a cluster chose the destination
 	Class     string   `json:"npmclass,omitempty"` // of Queue; older releases do not report it
 
+	// Stalled describes the stopped and retrying channels of a transmission queue.
+	Stalled []string `json:"stalled,omitempty"`
+	// HasRoom tells qmgrd network that Queue can take its inquiry. Releases that cannot answer one never set it.
+	HasRoom bool `json:"hasRoom,omitempty"`
+
 	// Topic is set if the message is published here, instead of being put on Queue.
 	Topic  string `json:"topic,omitempty"`
 	Copies []Copy `json:"copies,omitempty"`

@@ -44,6 +44,8 @@ func Report(ctx context.Context, m *qmgr.Manager, md mqi.MD, t route.Trace, put 
 	switch {
 	case !forDspmqrte && t.Returning():
 		return mqi.MQRC_NOT_AUTHORIZED
+	case t.Returning() && md.ReplyToQMgr == m.Name() && rc == mqi.MQRC_UNKNOWN_OBJECT_NAME: // dspmqrte has stopped waiting
+		return 0
 	case isProbe(&md) && Congested(m, queue): // the probes of qmgrd network must not fill it
 		return 0
 	case forDspmqrte && rc != 0 && len(t.Passed) > 0:

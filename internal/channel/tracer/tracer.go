@@ -64,6 +64,7 @@ func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
 	case showsCopies && od.UnknownDestCount == 0 && len(defs) > 0 && defs[0].Get("GET") == "DISABLED":
 		hop.Notes = append(hop.Notes, "messages wait here, because the queue has GET(DISABLED)")
 	case od.UnknownDestCount == 0: // the queue is local
+		hop.HasRoom = isProbe(&s.md)
 	case t.Before+len(t.Hops)+1 >= route.MaxHops:
 		hop.Error = fmt.Sprintf("no end after %d hops; the route is probably a loop", route.MaxHops)
 	default:

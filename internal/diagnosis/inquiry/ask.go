@@ -119,7 +119,7 @@ func (s *Service) startsOnDemand(channel, queue string) bool {
 	return clustered || slices.ContainsFunc(s.m.Definitions(queue, qmgr.ClassQueue), func(d *qmgr.Def) bool { return d.Yes("TRIGGER") })
 }
 
-// probe traces the route to the command queue. A trace is never delivered, whereas a command for a queue with PUT(DISABLED) would
+// probe traces the route to the command queue. A trace is never delivered, whereas a command for a full or disabled queue would
 // pause the receiving channel for its retries. It also tells a fault of the channels from one of the command server.
 func (x *exchange) probe(ctx context.Context) error {
 	start := route.Trace{}.With(route.Hop{QMgr: x.m.Name(), Forwarded: true})
@@ -136,8 +136,10 @@ func (x *exchange) probe(ctx context.Context) error {
 			return fmt.Errorf("%s does not answer as qmgrd does", x.to.QMgr)
 		case report.Last().Error != "":
 			return fmt.Errorf("queue %s on %s cannot be reached: %s", report.Last().Queue, report.Last().QMgr, report.Last().Error)
-		case !report.Last().Forwarded:
+		case report.Last().HasRoom:
 			return nil
+		case !report.Last().Forwarded:
+			return fmt.Errorf("%s is too old to answer; run qmgrd top there", x.to.QMgr)
 		}
 	}
 }

@@ -66,8 +66,6 @@ func decodeAnswer(partner, user string, md *mqi.MD, data []byte) (answer netview
 	content := response.Find(contentParameter)
 	switch {
 	case err != nil:
-	case response.Reason == mqi.MQRCCF_CFH_COMMAND_ERROR:
-		return failure("%s is too old to answer; run qmgrd top there", partner)
 	case response.Reason == mqi.MQRC_NOT_AUTHORIZED:
 		return failure("%s refuses user %s, who needs CONNECT and DSP authority there", partner, user)
 	case response.Reason != 0:

@@ -165,9 +165,10 @@ func TestDeadLettersOfAShortenedBatchAreLoggedOnce(t *testing.T) {
 		p.b.WaitFor(chstatus, "STATUS(PAUSED)")
 		p.b.MQSC("ALTER QLOCAL(Q) MAXDEPTH(2)")
 		p.delivered("first", "second")
-		for _, n := range []*testnet.Node{p.a, p.b} {
+		p.a.WaitLog("AMQ9544W", "the partner could not deliver")
+		for n, want := range map[*testnet.Node]int{p.a: 2, p.b: 1} { // the sender also logs the receiver's
 			n.WaitDepth("DLQ", 1)
-			if entries := strings.Count(n.Log(), "AMQ9544W"); entries != 1 {
+			if entries := strings.Count(n.Log(), "AMQ9544W"); entries != want {
 				t.Errorf("%s has logged %d dead letters", n.Name, entries)
 			}
 		}

@@ -20,6 +20,8 @@ func TestOlderPartnerIsUnknownAndKeepsNoInquiry(t *testing.T) {
 			a.Request(http.MethodPost, "/qmgrd/network?wait=1") // without a route back
 			testnet.Channel(b, a, "")
 			a.WaitNetwork("B  UNKNOWN", "B is too old")
+			b.MQSC("ALTER QLOCAL(SYSTEM.ADMIN.COMMAND.QUEUE) MAXDEPTH(0)") // a command would pause the receiver, and get no reply
+			a.WaitNetwork("B  UNKNOWN", "B is too old")
 			b.MQSC("STOP CHANNEL(B.A)")
 			b.WaitFor("DISPLAY CHSTATUS(B.A)", "STATUS(STOPPED)")
 			before := b.Depth("A")
@@ -30,6 +32,22 @@ func TestOlderPartnerIsUnknownAndKeepsNoInquiry(t *testing.T) {
 			b.MQSC("START CHANNEL(B.A)")
 			b.WaitDepth("A", 0)
 			b.WaitDepth("SYSTEM.ADMIN.COMMAND.QUEUE", 0)
+		})
+	}
+}
+
+func TestOlderSenderIgnoresTheDeadLetterFlag(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
+		mixes(t, release, []string{"A"}, func(t *testing.T, a, b *node) {
+			testnet.Channel(a, b, "")
+			a.MQSC("DEFINE QREMOTE(R) RNAME(MISSING) RQMNAME(B) DEFPSIST(YES)")
+			for _, batches := range []string{"BATCHES(1)", "BATCHES(2)"} {
+				a.Put("R", "x")
+				b.Get("DLQ")
+				a.WaitFor("DISPLAY CHSTATUS(A.B) ALL", "STATUS(RUNNING)", "INDOUBT(NO)", batches)
+			}
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/channel/route"
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/testnet"
 	"github.com/qmgrd/qmgrd/mq"
@@ -68,6 +69,56 @@ func TestTraceReportsReturnAlongTheHierarchy(t *testing.T) {
 		wantTexts(t, side.Network().Text(), "4 ok\n", "!Recently")
 		low.MQSC("ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(DISABLED)")
 		wantTexts(t, follow(), `"error":"publications wait on SYSTEM.INTER.QMGR.PUBS`, `!"IN"`)
+	})
+}
+
+func TestTraceNamesAStoppedChannel(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		top, mid, _ := threeLevels(t)
+		mid.MQSC("STOP CHANNEL(MID.LOW)")
+		mid.WaitFor("DISPLAY CHSTATUS(MID.LOW)", "STOPPED")
+		wantTexts(t, string(top.Request(http.MethodPost, "/qmgrd/route?topic=news&wait=2")), `"stalled":["channel MID.LOW is STOPPED"]`)
+	})
+}
+
+func TestLateTraceReportsAskForNoDefinition(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		top, mid, _ := threeLevels(t)
+		mid.MQSC("STOP CHANNEL(MID.TOP)")
+		mid.WaitFor("DISPLAY CHSTATUS(MID.TOP)", "STOPPED")
+		top.Request(http.MethodPost, "/qmgrd/route?topic=news&wait=2")
+		mid.MQSC("START CHANNEL(MID.TOP)")
+		time.Sleep(time.Second)
+		wantTexts(t, top.Network().Text(), "had stopped waiting", "!define the object")
+		wantTexts(t, top.Log(), "!Define a route back")
+	})
+}
+
+func TestSenderReportsWhatItsPartnerCannotDeliver(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b := start(t, "A"), start(t, "B")
+		connectBoth(a, b)
+		a.MQSC("DEFINE QREMOTE(GOOD) RNAME(Q) RQMNAME(B)\nDEFINE QREMOTE(BAD) RNAME(MISSING) RQMNAME(B)")
+		b.MQSC("DEFINE QLOCAL(Q)")
+		send := func(queue string, m mq.Message, entries int) {
+			t.Helper()
+			a.PutMessage(queue, &m)
+			time.Sleep(time.Second)
+			if got := strings.Count(a.Log(), "AMQ9544W"); got != entries {
+				t.Fatalf("%d entries instead of %d:\n%s", got, entries, a.Log())
+			}
+		}
+		send("BAD", mq.Message{Report: mqi.MQRO_DISCARD_MSG}, 0)
+		send("BAD", mq.Message{Persistence: mq.Persistent}, 1)
+		send("BAD", mq.Message{Persistence: mq.NonPersistent}, 2)
+		send("GOOD", mq.Message{Persistence: mq.Persistent}, 2)
+		b.WaitDepth("DLQ", 2)
+		b.MQSC("ALTER QMGR DEADQ(' ')")
+		send("BAD", mq.Message{Persistence: mq.NonPersistent}, 3)
+		a.WaitTop("channel A.B Not delivered", "run qmgrd top there")
+		wantTexts(t, a.Network().Text(), "A  OK", "Recently: Not delivered")
+		time.Sleep(discard.RefusalWindow)
+		wantTexts(t, a.Network().Text(), "!Not delivered")
 	})
 }
 
