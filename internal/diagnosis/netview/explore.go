@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -112,7 +113,8 @@ func (n *node) tryNextRoute(ask Ask) {
 	case answer.Report == nil:
 		n.reason = cmp.Or(n.reason, answer.Reason, "its answer is empty")
 		if answer.Silent {
-			n.silent = append(n.silent, Finding{Kind: "route from", Name: via.name, Problem: "No answer", Cause: answer.Reason})
+			cause := strings.TrimPrefix(answer.Reason, "from "+via.name+": ")
+			n.silent = append(n.silent, Finding{Kind: "route from", Name: via.name, Problem: "No answer", Cause: cause})
 		}
 	case answer.Report.Name != n.name:
 		n.reason = cmp.Or(n.reason, fmt.Sprintf("on %s, that name leads to queue manager %s", via.name, answer.Report.Name))
@@ -127,7 +129,7 @@ func (x *exploration) appendBranch(view *View, n *node, hops int) {
 		m.Via = n.via.name
 	}
 	if n.report != nil {
-		m.Report = *n.report
+		m.Report, m.Roles = *n.report, n.report.withOwnRoles(m.Roles)
 		m.Findings = slices.Concat(m.Findings, n.silent)
 		m.State, m.Reason = m.state(), ""
 	}

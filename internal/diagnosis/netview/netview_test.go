@@ -19,7 +19,7 @@ func linked(name string, partners ...string) *Report {
 
 func TestAnotherRouteIsTriedAndTheSilentOneIsNamed(t *testing.T) {
 	view := Explore(linked("A", "B", "C", "D"), func(path []string) Answer {
-		return map[string]Answer{"B": {Report: linked("B", "C")}, "C": {Reason: "lost", Silent: true}, "BC": {Report: linked("C")},
+		return map[string]Answer{"B": {Report: linked("B", "C")}, "C": {Reason: "from A: lost", Silent: true}, "BC": {Report: linked("C")},
 			"D": {Report: linked("B")}}[strings.Join(path, "")]
 	})
 	const want = `A  OK
@@ -37,6 +37,16 @@ Queue managers: 2 ok, 1 warning, 1 unknown
 `
 	if got := view.Text(); got != want {
 		t.Error(got)
+	}
+}
+
+func TestRelationsBesideTheRouteAreShown(t *testing.T) {
+	local := &Report{Name: "A", Relations: []Relation{{Kind: Child, QMgr: "B"}}}
+	moving := &Report{Name: "B", Relations: []Relation{{Kind: Parent, QMgr: "A", Status: "STOPPING"},
+		{Kind: Parent, QMgr: "C", Status: "STARTING"}, {Kind: Cluster, QMgr: "B", In: "SALES"}}}
+	text := Explore(local, func([]string) Answer { return Answer{Report: moving} }).Text()
+	if !strings.Contains(text, "B  OK  (child of A, child of C: STARTING, cluster SALES)") {
+		t.Error(text)
 	}
 }
 

@@ -5,6 +5,7 @@ package netview
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // View is the network as one queue manager sees it.
@@ -33,7 +34,7 @@ type Manager struct {
 	Reason string   `json:"reason,omitempty"` // why it is unknown
 	Via    string   `json:"via,omitempty"`    // the queue manager before it
 	Hops   int      `json:"hops"`
-	Roles  []string `json:"roles,omitempty"` // its relations to Via, in words
+	Roles  []string `json:"roles,omitempty"` // its relations to Via, and its parent, clusters and group, in words
 }
 
 // Report is what a queue manager says about itself. Its text must be escaped for display.
@@ -138,17 +139,38 @@ func (r *Report) obstacle(partner string) (why string) {
 
 func (r *Report) rolesOf(partner string) (roles []string) {
 	for _, relation := range r.Relations {
-		if relation.QMgr != partner || relation.Kind == Sender {
-			continue
+		if relation.QMgr == partner && relation.Kind != Sender {
+			roles = append(roles, relation.role(r.Name))
 		}
-		role := relation.Kind + " of " + r.Name
-		if relation.In != "" {
-			role = relation.Kind + " " + relation.In
-		}
-		if relation.Status != "" && relation.Status != "ACTIVE" {
-			role += ": " + relation.Status
-		}
-		roles = append(roles, role)
 	}
 	return slices.Compact(roles)
+}
+
+// withOwnRoles adds the parent, clusters and group that roles lacks. The route of an inquiry need not follow them.
+func (r *Report) withOwnRoles(roles []string) []string {
+	var own []string
+	for _, relation := range r.Relations {
+		if relation.Kind == Parent {
+			own = append(own, Relation{Kind: Child, Status: relation.Status}.role(relation.QMgr))
+		}
+	}
+	known := map[string]bool{}
+	return slices.DeleteFunc(slices.Concat(roles, own, r.rolesOf(r.Name)), func(role string) bool {
+		withoutStatus, _, _ := strings.Cut(role, ":")
+		repeated := known[withoutStatus]
+		known[withoutStatus] = true
+		return repeated
+	})
+}
+
+// role words what the partner is to the queue manager that has the relation.
+func (r Relation) role(owner string) string {
+	role := r.Kind + " of " + owner
+	if r.In != "" {
+		role = r.Kind + " " + r.In
+	}
+	if r.Status != "" && r.Status != "ACTIVE" {
+		role += ": " + r.Status
+	}
+	return role
 }
