@@ -20,17 +20,19 @@ func (e *Examiner) NextHop(queue, destination string) string {
 	if group := e.Manager.Group(); queue == xmitq.IGQQueue && group != nil && group.IsAbsent(destination) {
 		return fmt.Sprintf("member %s is not active, so the message waits for it", destination)
 	}
-	for _, c := range e.senders(queue, false) {
-		switch partner, address := e.Channels.PartnerOf(c.Name); partner {
-		case "":
-		case destination:
-			return fmt.Sprintf("channel %s is connected to %s at %s; qmgrd explain there shows the rest", c.Name, partner, address)
-		default:
-			return fmt.Sprintf("channel %s is connected to %s at %s, not to %s; unless %[2]s is to forward the message or has an alias of that name, "+
-				"correct CONNAME, RQMNAME or XMITQ", c.Name, partner, address, destination)
-		}
+	name := e.senderFor(queue, destination)
+	if name == "" {
+		return ""
 	}
-	return ""
+	switch partner, address := e.Channels.PartnerOf(name); partner {
+	case "":
+		return ""
+	case destination:
+		return fmt.Sprintf("channel %s is connected to %s at %s; qmgrd explain there shows the rest", name, partner, address)
+	default:
+		return fmt.Sprintf("channel %s is connected to %s at %s, not to %s; unless %[2]s is to forward the message or has an alias of "+
+			"that name, correct CONNAME, RQMNAME or XMITQ", name, partner, address, destination)
+	}
 }
 
 // ChannelError words the error of a message channel, with its remedy.

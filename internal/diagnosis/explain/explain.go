@@ -202,15 +202,17 @@ const maxOutlooks = 20
 
 // addOutlook says what would keep the message on its queues.
 func (x *explanation) addOutlook() {
-	seen := map[string]bool{}
+	type way struct{ queue, manager string } // a cluster's or group's transmission queue leads to several
+	seen, described := map[way]bool{}, map[string]bool{}
 	for i, d := range x.Destinations {
-		if d.DeadLetter || seen[d.Queue] || len(seen) == maxOutlooks {
+		to := way{d.Queue, d.RemoteQMgr}
+		if d.DeadLetter || seen[to] || len(seen) == maxOutlooks {
 			continue
 		}
-		seen[d.Queue] = true
-		if text := x.examiner.Outlook(d.Queue); text != "" {
+		if text := x.examiner.Outlook(d.Queue); text != "" && !described[d.Queue] {
 			x.add(outlook, "queue %s: %s", d.Queue, text)
 		}
+		seen[to], described[d.Queue] = true, true
 		if d.RemoteQueue != "" {
 			x.addNextHop(x.puts[i])
 		}

@@ -162,6 +162,20 @@ func TestExplainKnowsTheLimitOfAChannel(t *testing.T) {
 	})
 }
 
+func TestExplainFollowsTheChannelToEachClusterMember(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		a, b, c := start(t, "A"), start(t, "B"), start(t, "C")
+		c.MQSC("ALTER CHANNEL(SYSTEM.DEF.CLUSRCVR) CHLTYPE(CLUSRCVR) MAXMSGL(100000)")
+		a.MQSC("DEFINE TOPIC(T) TOPICSTR('t') CLUSTER(A)")
+		for _, member := range []*testnet.Node{b, c} {
+			joinCluster(t, member, a)
+			member.MQSC("DEFINE SUB(S) TOPICSTR('t') DESTCLAS(MANAGED)")
+		}
+		a.WaitFor("DISPLAY SUB(*) SUBTYPE(PROXY) DESTQMGR", "DESTQMGR(B)", "DESTQMGR(C)")
+		wantTexts(t, explained(a, "topic=t&size=100000"), "channel CA.B is connected to B", "channel CA.C cannot send it")
+	})
+}
+
 func TestClusterMemberWithoutPublishSubscribe(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		a, b := start(t, "A"), start(t, "B")
