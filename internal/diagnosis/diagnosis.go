@@ -36,23 +36,30 @@ type Finding struct {
 // Channel is the state of a message channel.
 type Channel struct{ Name, Status, LastError string }
 
-// Examine returns the findings, the severe ones first. Only an administrator sees selectors, identifiers and the rules that
-// refused a user.
+// Examine returns all findings. Those that Abridge would only count may have no cause. Only an administrator sees selectors,
+// identifiers and the rules that refused a user.
 func (e *Examiner) Examine(channels []Channel, admin bool) []Finding {
 	m := e.Manager
-	all := slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
+	return slices.Concat(ofStore(m.Name(), m.Status().Store, m.DiskFull()), e.ofFailedFlows(), ofChannels(channels), OfMode(m),
 		ofGroup(m), OfSystemQueues(m), e.ofFeatures(admin), e.ofQueues(admin), e.ofIdleTransmissionQueues(),
 		ofUnits(m), ofRefusals(m, admin), ofTopics(m), ofApplications(m), ofLosses(m), e.ofUndelivered())
+}
+
+// Abridge lists the first findings of each problem and counts the rest. The severe ones come first.
+func Abridge(all []Finding) []Finding {
 	var severe, others []Finding
-	counts := map[string]int{}
+	counts, severeUnlisted := map[string]int{}, map[string]bool{}
 	for _, f := range all {
 		counts[f.Problem]++
+		if f.Severe && counts[f.Problem] > maxPerProblem {
+			severeUnlisted[f.Problem] = true
+		}
 	}
 	listed := map[string]int{}
 	for _, f := range all {
 		listed[f.Problem]++
 		if listed[f.Problem] == maxPerProblem+1 {
-			f.Name, f.Cause = "", fmt.Sprintf("%d more", counts[f.Problem]-maxPerProblem)
+			f.Severe, f.Name, f.Cause = severeUnlisted[f.Problem], "", fmt.Sprintf("%d more", counts[f.Problem]-maxPerProblem)
 		}
 		switch {
 		case listed[f.Problem] > maxPerProblem+1:

@@ -23,13 +23,15 @@ func examineProblems(t *testing.T) {
 		"ALTER QMGR MAXMSGL(20000000)", "DEFINE QLOCAL(BIG) MAXFSIZE(20) MAXMSGL(20000000)")
 	expect := func(channels []Channel, want ...string) {
 		t.Helper()
-		got := (&Examiner{Manager: m}).Examine(channels, true)
+		got := Abridge((&Examiner{Manager: m}).Examine(channels, true))
 		if !slices.EqualFunc(got, want, func(f Finding, pattern string) bool { return regexp.MustCompile(pattern).MatchString(fmt.Sprint(f)) }) {
 			t.Errorf("got %v, want %q", got, want)
 		}
 	}
 	expect([]Channel{{"A", "RUNNING", ""}})
 	expect(slices.Repeat([]Channel{{"A", "STOPPED", ""}}, maxPerProblem+3), append(slices.Repeat([]string{"A Stopped"}, maxPerProblem), "3 more")...)
+	expect(append(slices.Repeat([]Channel{{"A", "STOPPED", ""}}, maxPerProblem+1), Channel{"B", "STOPPED", "failed"}),
+		append([]string{"true channel  Stopped 2 more"}, slices.Repeat([]string{"A Stopped"}, maxPerProblem)...)...)
 	var c *qmgr.Conn
 	for range manyConnections {
 		var err error

@@ -26,7 +26,7 @@ func TestTheAwaitedBackEndIsNamed(t *testing.T) {
 
 func (r *rig) findings() string {
 	examiner := diagnosis.Examiner{Manager: r.qm, Flows: r.engine}
-	return fmt.Sprint(examiner.Examine(nil, true))
+	return fmt.Sprint(diagnosis.Abridge(examiner.Examine(nil, true)))
 }
 
 func TestStoredRecordsAreNoPoisonMessages(t *testing.T) {

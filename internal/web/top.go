@@ -57,10 +57,11 @@ func (s *Server) channelStatuses() []api.TopChannel {
 }
 
 func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
-	return examine(s.opt.Examiner, statuses, s.opt.Network == nil || len(status.Listeners) > 0, exchange.IdentityOf(r).Admin)
+	listens := s.opt.Network == nil || len(status.Listeners) > 0
+	return diagnosis.Abridge(examine(s.opt.Examiner, statuses, listens, exchange.IdentityOf(r).Admin))
 }
 
-// Findings returns what qmgrd top reports. ha may be nil.
+// Findings returns what qmgrd top reports, unabridged. ha may be nil.
 func Findings(e *diagnosis.Examiner, statuses []api.TopChannel, ha *api.NativeHA, listens, admin bool) []diagnosis.Finding {
 	return append(examine(e, statuses, listens, admin), replicationFindings(ha)...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/channel"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -201,18 +202,25 @@ func (r *reporter) addQueues() {
 	}
 }
 
-// addFindings gives other users than administrators no more than DISPLAY does. A cause can name any object, so they get none.
-func (r *reporter) addFindings() {
-	for _, f := range r.s.opt.Findings(r.id.Admin) {
-		if !r.id.Admin {
-			isObject := (f.Kind == "queue" || f.Kind == "channel") && f.Name != ""
-			visible := slices.Contains([]string{"queue manager", netview.Parent, netview.Child}, f.Kind) ||
-				isObject && r.mayDisplay(strings.ToUpper(f.Kind), f.Name)
-			if !visible || f.IsPast() {
-				continue
-			}
+// displayable gives other users than administrators no more than DISPLAY does. A cause can name any object, so they get none.
+func (r *reporter) displayable(all []diagnosis.Finding) (list []diagnosis.Finding) {
+	if r.id.Admin {
+		return all
+	}
+	for _, f := range all {
+		visible := slices.Contains([]string{"queue manager", netview.Parent, netview.Child}, f.Kind) ||
+			(f.Kind == "queue" || f.Kind == "channel") && r.mayDisplay(strings.ToUpper(f.Kind), f.Name)
+		if visible && !f.IsPast() {
 			f.Cause = ""
+			list = append(list, f)
 		}
+	}
+	return list
+}
+
+// addFindings abridges last, so that hidden objects neither displace others nor are counted.
+func (r *reporter) addFindings() {
+	for _, f := range diagnosis.Abridge(r.displayable(r.s.opt.Findings(r.id.Admin))) {
 		if f.IsPast() {
 			r.Recent = append(r.Recent, netview.Finding(f))
 		} else {

@@ -38,7 +38,7 @@ const (
 type Options struct {
 	Manager  *qmgr.Manager
 	Channels *channel.Engine
-	Findings func(admin bool) []diagnosis.Finding // those of qmgrd top
+	Findings func(admin bool) []diagnosis.Finding // those of qmgrd top, unabridged
 	// Go runs a task until its context ends with the queue manager.
 	Go func(name string, task func(context.Context) error)
 }

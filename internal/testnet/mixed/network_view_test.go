@@ -36,11 +36,11 @@ func TestOlderPartnerIsUnknownAndKeepsNoInquiry(t *testing.T) {
 	}
 }
 
-func TestOlderSenderIgnoresTheDeadLetterFlag(t *testing.T) {
+func TestChannelWithAnOlderEndRunsOnAfterDeadLetters(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
-		mixes(t, release, []string{"A"}, func(t *testing.T, a, b *node) {
+		mixes(t, release, []string{"A", "B"}, func(t *testing.T, a, b *node) {
 			testnet.Channel(a, b, "")
 			a.MQSC("DEFINE QREMOTE(R) RNAME(MISSING) RQMNAME(B) DEFPSIST(YES)")
 			for _, batches := range []string{"BATCHES(1)", "BATCHES(2)"} {

@@ -150,6 +150,11 @@ func TestEachHopChecksTheCallersAuthority(t *testing.T) {
 		top, mid, low := threeLevels(t)
 		low.MQSC("DEFINE QLOCAL(SECRET) MAXDEPTH(1)\nDEFINE QLOCAL(OPEN) MAXDEPTH(1)")
 		low.Put("SECRET", "x")
+		for i := range 11 { // more than are listed, and ahead of OPEN by name and by depth
+			name := fmt.Sprint("A.SECRET", i)
+			low.MQSC("DEFINE QLOCAL(%s) MAXDEPTH(2)", name)
+			low.Put(name, "x", "x")
+		}
 		low.Put("OPEN", "x")
 		const manager, model = "OBJTYPE(QMGR)", "OBJTYPE(QUEUE) PROFILE(SYSTEM.DEFAULT.MODEL.QUEUE)"
 		queue := func(name string) string { return "OBJTYPE(QUEUE) PROFILE(" + name + ")" }
@@ -190,9 +195,9 @@ func TestEachHopChecksTheCallersAuthority(t *testing.T) {
 			set(need.at, need.object, "AUTHADD", need.authority)
 		}
 		set(low, "OBJTYPE(CHANNEL) PROFILE(LOW.MID)", "AUTHADD", "DSP")
-		wantTexts(t, inquireAs(t, top, request), "LOW.MID", `"backlog":-1`)
+		wantTexts(t, inquireAs(t, top, request), "LOW.MID", `"backlog":-1`, "! more")
 		wantTexts(t, inquireAs(t, top, `{"wait":1,"path":["MID","TOP"]}`), fmt.Sprintf("code %d", mqi.MQRCCF_PARM_VALUE_ERROR))
-		wantTexts(t, top.Network().Text(), "SECRET", "!Dead letters")
+		wantTexts(t, top.Network().Text(), "SECRET", "Full: 3 more", "!Dead letters")
 
 		// An administrator gets no further than the channel's user.
 		low.MQSC("ALTER CHANNEL(MID.LOW) CHLTYPE(RCVR) MCAUSER('viewer')")
