@@ -101,7 +101,7 @@ func (n *network) deliverOne() {
 	p := n.packets[i]
 	n.packets = slices.Delete(n.packets, i, i+1)
 	if p.id == 0 {
-		n.step(p.to, Receive{p.from, p.message})
+		n.step(p.to, Receive{From: p.from, Message: p.message})
 	} else {
 		n.receive(p)
 	}
@@ -203,7 +203,7 @@ func TestSimultaneousJoinsLeaveNoLoop(t *testing.T) {
 func TestChildOfTheSameNameIsRefusedUntilForgotten(t *testing.T) {
 	n := newNetwork(t, 1)
 	n.states["A"] = State{Epoch: 1, Children: []Child{{Name: "B", QMID: "older", Since: 1}}}
-	_, effects := Node{Name: "A"}.Step(n.states["A"], 5, Receive{"B", Message{Kind: Join, Since: 5, Epoch: 5, QMID: "newer"}})
+	_, effects := Node{Name: "A"}.Step(n.states["A"], 5, Receive{From: "B", Message: Message{Kind: Join, Since: 5, Epoch: 5, QMID: "newer"}})
 	if m := effects.Sends[0].Message; m.Kind != Refuse || !strings.Contains(m.Reason, "CHILD(B)") {
 		t.Fatalf("reply %+v", m)
 	}

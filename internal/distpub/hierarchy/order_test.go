@@ -58,7 +58,7 @@ func (n *lossyNetwork) deliver() {
 			n.t.Fatalf("%+v is applied after a newer message", p)
 		}
 		n.applied[key] = p.id
-		n.apply(p.to, Receive{p.from, p.message})
+		n.apply(p.to, Receive{From: p.from, Message: p.message})
 		return nil
 	})
 	if receipt != nil {
