@@ -2,12 +2,14 @@ package discard
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -31,22 +33,46 @@ func TestEveryReasonHasItsTexts(t *testing.T) {
 	}
 }
 
+// withOtherCodes adds the common reason codes that have no Reason of their own, and sorts the rows by code. Those without one come last.
+func withOtherCodes(t *testing.T, rows [][]string) [][]string {
+	text, err := os.ReadFile("testdata/other_codes.tsv")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		rows = append(rows, strings.Split(strings.TrimSpace(line), "\t"))
+	}
+	codes := func(row []string) string {
+		_, numbers, _ := strings.Cut(row[0], " ")
+		return cmp.Or(numbers, "none")
+	}
+	slices.SortStableFunc(rows, func(a, b []string) int { return cmp.Compare(codes(a), codes(b)) })
+	return rows
+}
+
 func TestManualShowsTheTable(t *testing.T) {
 	const path = "../../../docs/reference/reasons.md"
 	var page strings.Builder
 	page.WriteString("# Reasons\n\n<!-- Written by go test ./internal/obs/discard -update. Do not edit. -->\n\n" +
-		"[`qmgrd top`, `qmgrd explain` and `qmgrd trace`](../troubleshooting.md) give these reasons. " +
+		"[`qmgrd top`, `qmgrd explain` and `qmgrd trace`](../troubleshooting.md) give the reasons in lower case.\n" +
 		"[Discards](../message-loss.md#discards) have their own page.\n")
 	for kind, title := range []string{Refusal: "A call fails", Exclusion: "A subscription gets no copy", NoTrigger: "A queue does not trigger",
 		Waiting: "Messages stay on a queue"} {
 		if title != "" {
 			fmt.Fprintf(&page, "\n## %s\n\n| Reason | Meaning | Remedy |\n|---|---|---|\n", title)
 		}
+		var rows [][]string
 		for _, d := range definitions {
 			if title != "" && d.kind == Kind(kind) {
 				name := strings.TrimSpace(fmt.Sprintf("`%s` %s", d.label, strings.Trim(fmt.Sprint(d.codes), "[]")))
-				fmt.Fprintf(&page, "| %s | %s | %s |\n", name, d.text, d.remedy)
+				rows = append(rows, []string{name, d.text, d.remedy})
 			}
+		}
+		if Kind(kind) == Refusal {
+			rows = withOtherCodes(t, rows)
+		}
+		for _, row := range rows {
+			fmt.Fprintf(&page, "| %s |\n", strings.Join(row, " | "))
 		}
 	}
 	if *update {

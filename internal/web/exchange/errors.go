@@ -119,7 +119,7 @@ func ProblemOf(err error) *Problem {
 	p = &Problem{Type: "qmgr", MsgID: "MQWB9300E", Status: status, CC: int32(e.CC), RC: int32(e.RC), Call: e.Op,
 		Message:     fmt.Sprintf("MQWB9300E: %s ended with reason %d (%s)", what, e.RC, e.RC.Name()),
 		Explanation: "The queue manager refused the request with an MQ reason code.",
-		Action:      "Look up the reason code with mqrc, or in docs/troubleshooting.md."}
+		Action:      "Look up the reason code with mqrc, or in docs/reference/reasons.md."}
 	if errors.Is(err, ErrModel) {
 		p.Message += ": " + ErrModel.Error()
 	}
