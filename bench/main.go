@@ -58,7 +58,7 @@ func main() {
 	work := flag.String("work", "W1,W2,W3,W4,W5,W6", "workloads")
 	d := flag.Duration("d", 2*time.Second, "length of one measurement")
 	reps := flag.Int("reps", 3, "rounds; the median counts")
-	big := flag.Int("big", 1_000_000, "messages or topics of W7, W8 and W9")
+	big := flag.Int("big", 1_000_000, "messages of W8 and W9")
 	size := flag.Int("size", msgSize, "bytes in a message")
 	dir := flag.String("dir", os.TempDir(), "folder for data files")
 	out := flag.String("json", "", "file for the results as JSON")
@@ -78,6 +78,12 @@ func main() {
 		os.Exit(1)
 	}
 	switch {
+	case *partNames != "" && (*pageFile != "" || slices.ContainsFunc([]string{"work", "d", "big", "size", "tls", "round-trip"}, flagGiven)):
+		err = errors.New("-parts cannot be combined with -page, -work, -d, -big, -size, -tls or -round-trip")
+	case *partNames != "" && flagGiven("peers"):
+		rs, err = runParts(*dir, *reps, strings.Split(*names, ","))
+	case *partNames != "":
+		rs, err = runParts(*dir, *reps, nil)
 	case *pageFile != "":
 		rs, err = runSections(*dir, *d, *reps)
 	case *names == "limits":
@@ -91,7 +97,8 @@ func main() {
 			return err
 		})
 	}
-	if stop(); *pageFile == "" {
+	stop()
+	if *pageFile == "" && *partNames == "" {
 		table(rs)
 	}
 	if *out != "" {
@@ -102,6 +109,11 @@ func main() {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
+}
+
+func flagGiven(name string) (given bool) {
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+	return given
 }
 
 // programs are those that a peer needs, in -servers or on PATH.
@@ -117,6 +129,10 @@ func available(name string) error {
 	if name == "earlier" && *baseline == "" {
 		return errors.New("-baseline names no program")
 	}
+	if name == "camel" {
+		_, _, err := camelBuild()
+		return err
+	}
 	prog := programs[name]
 	if prog == "" {
 		return nil
@@ -126,6 +142,15 @@ func available(name string) error {
 	}
 	_, err := exec.LookPath(prog)
 	return err
+}
+
+func allAvailable(names []string) error {
+	for _, peer := range names {
+		if err := available(peer); err != nil {
+			return fmt.Errorf("%s: %w", peer, err)
+		}
+	}
+	return nil
 }
 
 // runPeers goes reps times through the peers. A workload that fails is

@@ -96,6 +96,8 @@ type matrix struct {
 	reps  int
 	cells []cell // measured so far
 	out   results
+
+	partRows []partRow // measured so far
 }
 
 func comparedPeers() []string {

@@ -23,20 +23,24 @@ func (c *qmgrdConn) SubscribeDurably(name string, selective bool, fn func()) err
 	if err != nil {
 		return err
 	}
-	go func() {
-		messages := make([]mq.Message, getsPerCommit)
-		for err == nil {
-			n, failure := s.GetBatch(bg, messages, mq.GetOptions{Wait: mq.Forever})
-			for range n {
-				fn()
-			}
-			err = cmp.Or(failure, c.c.Commit(bg))
-		}
-		if !errors.Is(err, mq.ConnectionBroken) {
-			fmt.Fprintln(os.Stderr, "  qmgrd: get:", err)
-		}
-	}()
+	go getBatches(c.c, &s.Queue, getsPerCommit, func([]byte) { fn() })
 	return nil
+}
+
+// getBatches hands every message to fn, and commits each batch, until the connection ends.
+func getBatches(c *mq.Conn, q *mq.Queue, size int, fn func([]byte)) {
+	messages := make([]mq.Message, size)
+	var err error
+	for err == nil {
+		n, failure := q.GetBatch(bg, messages, mq.GetOptions{Wait: mq.Forever})
+		for i := range n {
+			fn(messages[i].Body)
+		}
+		err = cmp.Or(failure, c.Commit(bg))
+	}
+	if !errors.Is(err, mq.ConnectionBroken) {
+		fmt.Fprintln(os.Stderr, "  qmgrd: get:", err)
+	}
 }
 
 func (c *qmgrdConn) PublishDurably(body []byte, batched bool) error {

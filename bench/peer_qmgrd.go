@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/mq"
@@ -23,6 +24,9 @@ type qmgrdPeer struct {
 	data string // directory of the last Start
 
 	earlier string // the program of an earlier release, instead of -qmgrd
+	manager string // its name, if that is not qmgrdName
+
+	retainOnDisk bool // retained publications are persistent
 }
 
 const (
@@ -35,8 +39,6 @@ var (
 	qmgrdBin   = flag.String("qmgrd", "../bin/qmgrd", "the qmgrd program")
 	qmgrdFlags = flag.String("qmgrd-flags", "", "further flags of qmgrd start")
 	qmgrdIni   = flag.String("qmgrd-ini", "", "text added to qm.ini")
-
-	qmgrdRetain = flag.String("qmgrd-retain", "durable", "retained publications of W7: durable, or memory (they end with the queue manager)")
 )
 
 func freeAddr() string {
@@ -64,6 +66,12 @@ func (p *qmgrdPeer) Name() string {
 }
 
 func (p *qmgrdPeer) program() string { return cmp.Or(p.earlier, *qmgrdBin) }
+
+func (p *qmgrdPeer) runmqsc() string { return filepath.Join(filepath.Dir(p.program()), "runmqsc") }
+
+func (p *qmgrdPeer) mqsc(commands ...string) error {
+	return runIn(p.data, strings.Join(commands, "\n")+"\n", p.runmqsc(), cmp.Or(p.manager, qmgrdName))
+}
 
 // runIn runs one of the programs on the queue managers of a directory.
 func runIn(dir, stdin string, argv ...string) error {
@@ -103,12 +111,12 @@ func (p *qmgrdPeer) Prepare(dir string) error {
 			"ALTER CHANNEL(BENCH.SVRCONN) CHLTYPE(SVRCONN) SSLCIPH(ANY_TLS13) SSLCAUTH(OPTIONAL)\n"
 	}
 	return errors.Join(run("", p.program(), "start", qmgrdName, "--create", "--detach"),
-		run(script, filepath.Join(filepath.Dir(p.program()), "runmqsc"), qmgrdName),
-		run("", p.program(), "stop", qmgrdName, "-w"), extendIni(dir))
+		run(script, p.runmqsc(), qmgrdName),
+		run("", p.program(), "stop", qmgrdName, "-w"), extendIni(dir, qmgrdName))
 }
 
-func extendIni(dir string) error {
-	f, err := os.OpenFile(filepath.Join(dir, qmgrdName, "qm.ini"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+func extendIni(dir, name string) error {
+	f, err := os.OpenFile(filepath.Join(dir, name, "qm.ini"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
@@ -122,8 +130,12 @@ func (p *qmgrdPeer) Start(dir string) error {
 			return err
 		}
 	}
+	return p.startWith(dir)
+}
+
+func (p *qmgrdPeer) startWith(dir string, flags ...string) error {
 	p.data = dir
-	argv := append([]string{p.program(), "start", qmgrdName, "--listen", p.addr}, strings.Fields(*qmgrdFlags)...)
+	argv := slices.Concat([]string{p.program(), "start", cmp.Or(p.manager, qmgrdName), "--listen", p.addr}, flags, strings.Fields(*qmgrdFlags))
 	return p.run(dir, p.addr, []string{"QMGRD_DATA=" + dir}, argv...)
 }
 
@@ -136,14 +148,14 @@ func (p *qmgrdPeer) Connect() (Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &qmgrdConn{c: c, addr: p.addr, dir: p.data, out: map[string]*mq.Queue{}, topics: map[string]*mq.Topic{}}, nil
+	return &qmgrdConn{c: c, addr: p.addr, peer: p, out: map[string]*mq.Queue{}, topics: map[string]*mq.Topic{}}, nil
 }
 
 // qmgrdConn puts on one connection, and has another for each consumer: verbs of one connection run in turn.
 type qmgrdConn struct {
 	c       *mq.Conn
 	addr    string
-	dir     string // of the queue manager
+	peer    *qmgrdPeer
 	in      []*mq.Conn
 	out     map[string]*mq.Queue
 	topics  map[string]*mq.Topic
@@ -259,9 +271,9 @@ func (c *qmgrdConn) topic(name string) (t *mq.Topic, err error) {
 	return t, err
 }
 
-// retain publishes without opening the topic: there are a million. Persistent, in units of work, unless -qmgrd-retain=memory.
+// retain publishes without opening the topic: there are a million. Persistent publications go in units of work.
 func (c *qmgrdConn) retain(topic string, body []byte) error {
-	durable := *qmgrdRetain == "durable"
+	durable := c.peer.retainOnDisk
 	err := c.c.Publish(bg, topic, qmgrdMessage(body, durable),
 		mq.PubOptions{Retain: true, PutOptions: mq.PutOptions{Async: true, Syncpoint: durable}})
 	if err != nil || !durable {
@@ -274,9 +286,9 @@ func (c *qmgrdConn) retain(topic string, body []byte) error {
 	return c.c.Commit(bg)
 }
 
-// Clear is the operator's CLEAR TOPICSTR of the whole tree of W7.
+// Clear is the operator's CLEAR TOPICSTR of the whole tree of retained publications.
 func (c *qmgrdConn) Clear() error {
-	return runIn(c.dir, "CLEAR TOPICSTR('a/#') CLRTYPE(RETAINED)\n", filepath.Join(filepath.Dir(*qmgrdBin), "runmqsc"), qmgrdName)
+	return c.peer.mqsc("CLEAR TOPICSTR('a/#') CLRTYPE(RETAINED)")
 }
 
 func (c *qmgrdConn) Subscribe(filter string, fn func(string, []byte)) error {
@@ -284,9 +296,13 @@ func (c *qmgrdConn) Subscribe(filter string, fn func(string, []byte)) error {
 	if err != nil {
 		return err
 	}
-	s, err := in.Subscribe(bg, mq.SubOptions{Topic: filter, ReadAhead: true})
+	s, err := in.Subscribe(bg, mq.SubOptions{Topic: filter, ReadAhead: !c.peer.retainOnDisk})
 	if err != nil {
 		return err
+	}
+	if c.peer.retainOnDisk { // persistent messages are not read ahead
+		go getBatches(in, &s.Queue, unit, func(body []byte) { fn("", body) })
+		return nil
 	}
 	return c.loop(&s.Queue, func(m *mq.Message) { fn("", m.Body) })
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-var sectionNames = flag.String("sections", "rates,distance,disk,selectors,scaling", "with -page: the sections to measure")
+var sectionNames = flag.String("sections", "rates,parts,distance,disk,selectors,scaling", "with -page: the sections to measure")
 
 // A section is a part of the performance page that can be measured and rewritten alone.
 type section struct {
@@ -20,6 +20,7 @@ type section struct {
 
 var sections = map[string]section{
 	"rates":     {comparedPeers(), (*matrix).compareRates, func(m *matrix) string { return m.rateTable(m.d.String()) + m.backlogTable() }},
+	"parts":     {peersOf(parts), func(m *matrix) error { return m.measureParts("all", nil) }, (*matrix).partTables},
 	"distance":  {distantPeers, (*matrix).compareDistant, func(m *matrix) string { return m.rateTable(rounded(channelBacklog) + " messages") }},
 	"disk":      {diskPeers, (*matrix).compareDisk, (*matrix).diskTable},
 	"selectors": {nil, (*matrix).compareSelectors, func(m *matrix) string { return m.rateTable(m.d.String()) }},
@@ -30,12 +31,10 @@ var sections = map[string]section{
 func checkSection(name string) error {
 	s, ok := sections[name]
 	if !ok {
-		return fmt.Errorf("no section %q: choose rates, distance, disk, selectors or scaling", name)
+		return fmt.Errorf("no section %q: choose rates, parts, distance, disk, selectors or scaling", name)
 	}
-	for _, peer := range s.peers {
-		if err := available(peer); err != nil {
-			return fmt.Errorf("%s: %w", peer, err)
-		}
+	if err := allAvailable(s.peers); err != nil {
+		return err
 	}
 	_, _, err := splitPage(*pageFile, name)
 	return err

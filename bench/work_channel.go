@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -69,7 +68,7 @@ func (p *qmgrdPeer) forChannels(n int, script string) error {
 	for i := range n {
 		all.WriteString(strings.ReplaceAll(script, "#", strconv.Itoa(i)) + "\n")
 	}
-	return runIn(p.data, all.String(), filepath.Join(filepath.Dir(p.program()), "runmqsc"), qmgrdName)
+	return p.mqsc(all.String())
 }
 
 // withPartner starts two queue managers with n channels C#. Remote queue R# leads through C# to queue W1.
@@ -199,8 +198,5 @@ func (b *bench) shovel(kind string, roundTrip time.Duration, s *sample) error {
 	if err = errors.Join(err, source.Flush(), ctl.Start()); err != nil {
 		return err
 	}
-	return errors.Join(s.timeArrival(func() (int, error) {
-		q, err := target.plain.QueueDeclarePassive(queue, true, false, false, false, nil)
-		return q.Messages, err
-	}), ctl.Wait())
+	return errors.Join(s.timeArrival(target.depth(queue)), ctl.Wait())
 }

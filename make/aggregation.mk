@@ -12,8 +12,7 @@ demo-aggregation: build ## aggregate a four-leg booking, with a timeout, a late 
 crash-aggregation: ## kill aggregating flows 500 times, and run 10,000 bookings through 50 deployments
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/flow
 
-bench-aggregation: ## measure aggregation beside Apache Camel
-	cd bench/camel && mvn -q -B -ntp package
+bench-aggregation: ## measure flows with many open aggregations, and with large messages
 	QMGRD_AGGREGATIONS=$(AGGREGATIONS) $(GO) test -run '^$$' -bench . -benchtime 1x -timeout 60m ./internal/flow
 	$(GO) test -run '^$$' -bench . ./internal/flow/aggr
 

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -36,37 +34,6 @@ func (s server) fanInRate(n int) float64 {
 	done, start := s.Depth("BOOKING.DONE"), time.Now()
 	s.awaitDepth("BOOKING.DONE", n)
 	return float64(n-done) / time.Since(start).Seconds()
-}
-
-// BenchmarkFanIn gives a flow and Apache Camel the same queued replies, and eight threads each.
-func BenchmarkFanIn(b *testing.B) {
-	const n = 5000
-	for name, start := range map[string]func(server){"qmgrd": func(s server) { s.MQSC("START FLOW(FANIN)") }, "camel": startCamel} {
-		b.Run(name, func(b *testing.B) {
-			s := startServer(b)
-			s.runExample("booking.mqsc")
-			s.queueReplies(n)
-			start(s)
-			b.ReportMetric(s.fanInRate(n), "aggregations/s")
-		})
-	}
-}
-
-func startCamel(s server) {
-	target, err := filepath.Abs("../../bench/camel/target")
-	s.check(err)
-	if _, err := os.Stat(target); err != nil {
-		s.t.Skip("Camel is not built; use make bench-aggregation")
-	}
-	java := exec.CommandContext(s.t.Context(), "java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", target+"/classes:"+target+"/lib/*",
-		"qmgrd.bench.FanIn", s.ConnName(), testnet.ClientChannel)
-	java.Dir, java.Stderr = s.t.TempDir(), os.Stderr
-	s.check(java.Start())
-	s.t.Cleanup(func() { _ = java.Wait() }) // the end of the context has killed it
-	// On a busy machine the JVM takes longer to start than awaitDepth waits.
-	for deadline := time.Now().Add(3 * time.Minute); s.Depth("BOOKING.DONE") == 0 && time.Now().Before(deadline); {
-		time.Sleep(100 * time.Millisecond)
-	}
 }
 
 // BenchmarkOpenAggregations measures recovery, memory and the fan-in rate with many aggregations open. Memory is that

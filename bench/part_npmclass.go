@@ -1,0 +1,88 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// startWithClass gives queue IN the class of the trial's peer.
+func (t *trial) startWithClass() (*qmgrdConn, error) {
+	c, err := t.startQmgrd(qmgrdName)
+	if err == nil && t.peer != withNormalClass && t.peer != withPersistence {
+		err = c.peer.mqsc("ALTER QLOCAL(IN) NPMCLASS(HIGH)")
+	}
+	t.markIdle()
+	return c, err
+}
+
+// drain gets all the trial's messages from IN: persistent ones in batches, and others by read-ahead.
+func (t *trial) drain(p *qmgrdPeer) error {
+	c, err := dialQmgrd(p.addr)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	mode, wait := mq.InputShared, mq.GetOptions{Wait: stallLimit}
+	if t.peer != withPersistence {
+		mode |= mq.ReadAhead
+	}
+	q, err := c.Open(bg, "IN", mode)
+	batch := make([]mq.Message, unit)
+	for left := t.items; left > 0 && err == nil; {
+		n := 1
+		if t.peer == withPersistence {
+			n, err = q.GetBatch(bg, batch[:min(left, unit)], wait)
+			err = cmp.Or(err, c.Commit(bg))
+		} else {
+			err = q.GetInto(bg, &batch[0], wait)
+		}
+		left -= n
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := q.Get(bg, mq.GetOptions{}); !errors.Is(err, mq.NoMsgAvailable) {
+		return cmp.Or(err, errors.New("more messages arrived than were put"))
+	}
+	return nil
+}
+
+func (t *trial) fill(c *qmgrdConn) error {
+	return c.putAll("IN", t.items, make([]byte, msgSize), t.peer == withPersistence)
+}
+
+func (t *trial) npmClassRate() error {
+	c, err := t.startWithClass()
+	if err != nil {
+		return err
+	}
+	return t.timed("NPMCLASS(HIGH): streamed, 1+1", t.items, func() error {
+		done := make(chan error, 2)
+		go func() { done <- t.drain(c.peer) }()
+		go func() { done <- t.fill(c) }()
+		if err := <-done; err != nil {
+			return err
+		}
+		return <-done
+	}, nil)
+}
+
+func (t *trial) npmClassRestart() error {
+	c, err := t.startWithClass()
+	if err != nil {
+		return err
+	}
+	if err := t.timed("NPMCLASS(HIGH): fill", t.items, func() error { return t.fill(c) }, nil, c.depth("IN")); err != nil {
+		return err
+	}
+	c.Close()
+	return t.timed("NPMCLASS(HIGH): stop and start", t.items, func() error {
+		if err := t.stop(&c.peer.proc); err != nil {
+			return err
+		}
+		_, err := t.runQmgrd(c.peer)
+		return err
+	}, func() error { return t.drain(c.peer) })
+}
