@@ -77,6 +77,7 @@ type daemon struct {
 	balanced balancedClients
 	commands *commandServer
 	flows    *flow.Engine
+	spans    spanExport
 	diffs    *diff.Service
 	// foreground maps the listeners of runmqlsr to channels that endmqlsr closes.
 	foreground sync.Map

@@ -27,6 +27,7 @@ func (d *daemon) openManager() (*qmgr.Manager, error) {
 		d.addDistributedPubSub,
 		addMonitor,
 		d.addAudit,
+		d.spans.addFeature,
 		d.multi.addFeature,
 		d.ha.addFeature,
 		d.serving.addFeature,

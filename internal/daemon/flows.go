@@ -21,6 +21,8 @@ func (d *daemon) addFlows(f *features) error {
 		LookupEnv:   os.LookupEnv,
 		Forbidden:   d.isolation(),
 		NoAutoStart: d.opt.NoAutoStart,
+		Traces:      &d.traces,
+		Observer:    d.spans.observer(),
 		OpenTrace:   func() (io.WriteCloser, error) { return obs.OpenRotating(obs.MaxErrorLog, trace, trace+".1") },
 	})
 	executor.In(&f.options).Add(d.flows.Commands()...)

@@ -25,6 +25,7 @@ func (d *daemon) start(ctx context.Context) {
 		d.readConfig,
 		d.openLogs,
 		d.prepareHosts,
+		d.openSpans,
 		d.serveWhileStarting,
 		d.openStore, // a replica waits here
 		d.startManager,

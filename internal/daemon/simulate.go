@@ -31,7 +31,7 @@ func Simulate(ctx context.Context, o Options, sim Simulation) error {
 	o.Embedded, o.Exit = true, func(int) {}
 	d, ctx := newDaemon(ctx, o)
 	d.sim, d.clk = sim, cmp.Or(sim.Clock, d.clk)
-	started := d.runSteps(ctx, d.findDirectory, d.readConfig, d.openLogs, d.prepareHosts, d.openSimulatedStore, d.startManager,
+	started := d.runSteps(ctx, d.findDirectory, d.readConfig, d.openLogs, d.prepareHosts, d.openSpans, d.openSimulatedStore, d.startManager,
 		d.runStartupScripts, d.startApplications, d.prepareClients)
 	if started {
 		d.admitSimulated()

@@ -197,6 +197,7 @@ func (d *daemon) startManager(ctx context.Context) (err error) {
 	}
 	d.log.Info().Str(obs.FieldAMQ, "AMQ5041I").Msgf("queue manager %s is starting", d.opt.Name)
 	d.security.startSecurity()
+	d.spans.start(d.security.definitions(spanClasses...))
 	err = d.qm.Start(ctx)
 	return cmp.Or(ctx.Err(), err)
 }

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
@@ -27,6 +28,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 const (
@@ -45,6 +47,8 @@ type Options struct {
 	Memory      int64                          // the queue manager's budget; 0 is membudget.Limit
 	Forbidden   error                          // if set, Deploy fails with it
 	NoAutoStart bool                           // Autostart does nothing (strmqm -ns)
+	Traces      *trace.Hub                     // its Follower finds the context of an input message; may be nil
+	Observer    aggr.Observer                  // may be nil
 }
 
 // Engine runs the flows of one queue manager. It is a qmgr.Component.

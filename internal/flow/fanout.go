@@ -75,7 +75,8 @@ func (f *fanOut) newControl(w *worker, a assembly) (*aggr.Control, error) {
 			return nil, fmt.Errorf("%s is %.40q; it must be 0 to %d seconds", f.node.Get("TMOLOC"), text, maxTimeout)
 		}
 	}
-	control := &aggr.Control{ID: aggr.NewID(), Created: w.flow.clock.Now().UnixMilli()}
+	origin := aggr.Origin{Context: w.traceContext, Queue: w.source, Began: w.flow.clock.Now()}
+	control := &aggr.Control{ID: aggr.NewID(), Created: origin.Began.UnixMilli(), Origin: origin}
 	if seconds > 0 {
 		control.Deadline = control.Created + int64(math.Ceil(seconds*1000))
 	}

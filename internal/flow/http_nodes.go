@@ -83,7 +83,7 @@ func (in *httpInput) route(w *worker, c *call, terminal string) error {
 	if err = cmp.Or(err, w.begin("", false), w.admit(len(c.Body))); err != nil {
 		return err
 	}
-	w.request = c.ID
+	w.request, w.traceContext = c.ID, c.TraceContext()
 	a := assembly{root, local, esql.NewRoot()}
 	if _, err = w.track(a); err == nil {
 		err = w.catch(n, "CATCH", a, w.propagate(n, terminal, a))

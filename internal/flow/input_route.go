@@ -26,6 +26,9 @@ func (r *reader) route(g *getRequest, consumed bool) error {
 	if backouts >= 2*threshold || backouts >= threshold && !n.wired("FAILURE") {
 		return r.giveUp(g)
 	}
+	if follower := r.flow.engine.opt.Traces.Follower(); follower != nil {
+		w.traceContext, _ = follower.ContextOf(g.Queue, g.MD, nil, g.Data)
+	}
 	a, err := r.parse(g)
 	_, trackErr := w.track(a) // until the message ends
 	switch err = cmp.Or(err, trackErr); {

@@ -33,7 +33,7 @@ type openQueue struct {
 func (e *Engine) newSession(ctx context.Context, appl string) *session {
 	s := &session{ctx: ctx, engine: e, appl: appl}
 	s.tx = aggr.Begin(ctx, s)
-	s.tx.AwaitPrepared = s.awaitPrepared
+	s.tx.AwaitPrepared, s.tx.Observer = s.awaitPrepared, e.opt.Observer
 	return s
 }
 

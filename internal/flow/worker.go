@@ -12,6 +12,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // Thread roles, as DISPLAY FLSTATUS TYPE(THREAD) shows them.
@@ -51,7 +52,8 @@ type worker struct {
 // invocation is the state of a worker for one input message.
 type invocation struct {
 	transactional, persistent bool
-	source                    string // input queue
+	source                    string        // input queue
+	traceContext              trace.Context // of the input
 	environment               *esql.Node
 	fanOuts                   []*aggr.Control // of the AGGRCTL nodes on the call stack
 	depth, visits             int

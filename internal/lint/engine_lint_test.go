@@ -45,7 +45,8 @@ func TestFilesComeFromVFS(t *testing.T) {
 	names := "Open OpenFile Create CreateTemp ReadFile WriteFile Mkdir MkdirAll MkdirTemp Remove RemoveAll Rename ReadDir Stat Lstat Truncate"
 	rule{"os", names, "use vfs", map[string]string{
 		"internal/vfs": "it implements the file system",
-		"cmd internal/daemon internal/paths internal/standby internal/backup internal/systemd":   "they lay out, lock and copy the host's directories",
+		"cmd internal/daemon internal/paths internal/standby internal/backup internal/systemd": "they lay out, lock and copy the host's directories",
+		"internal/trace/spans/settings.go": "it checks the certificates that the SDK will read",
 		"internal/textfile internal/auth/tlsconfig internal/auth/token internal/flow/flowimport": "they read files that an operator provides",
 		"internal/client internal/libmqm":                                               "an application's configuration and keys",
 		"internal/obs internal/web/console/errorlog.go internal/changelog/read.go":      "the error log and the change log",

@@ -20,7 +20,7 @@ var layers = []struct {
 	{2, "internal/changelog internal/trace internal/qmgr/attrvalue internal/qmgr/delaymsg internal/qmgr/mdcheck internal/qmgr/catalog internal/qmgr/index internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
 	{3, "internal/memory/spool internal/auth/tlsconfig internal/auth/directory internal/auth/token internal/qmgr internal/replica"},
 	{4, "internal/recovery internal/diagnosis internal/qmgr/qmgrtest internal/channel/tracer internal/auth/audit internal/web/api internal/web/console internal/flow/flowdraw internal/flow/deploy internal/admin internal/diff internal/export internal/monitor internal/backup cmd/internal/qload internal/dlq internal/distpub/proxysub internal/distpub/replay internal/distpub/topicroute"},
-	{5, "internal/diagnosis/inquiry cmd/internal/stranded internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
+	{5, "internal/trace/spans internal/diagnosis/inquiry cmd/internal/stranded internal/amqp internal/cluster internal/nativeha internal/group internal/distpub internal/web internal/fap internal/channel internal/pcf internal/flow internal/flow/aggr"},
 	{6, "internal/flow/flowimport internal/daemon internal/client"},
 	{7, "internal/libmqm cmd/internal/clientenv cmd/internal/keydb cmd/internal/password cmd/qmgrd/internal/cli"},
 	{8, "cmd/qmgrd-mqi libmqm/test internal/auth/authtest internal/testnet/guide internal/testnet/soak internal/testnet/routes internal/testnet internal/lint cmd/qmgrd cmd/runmqsc internal/crashtest internal/fap/testserver examples/go/send examples/go/receive"}, // programs
@@ -32,6 +32,7 @@ var within = map[string]string{
 	"internal/pubsub/retain": "internal/pubsub internal/pubsub/record internal/store",
 	"internal/changelog":     "internal/auth",
 	"internal/trace":         "internal/pubsub",
+	"internal/trace/spans":   "internal/flow/aggr",
 	"internal/web/console":   "internal/diagnosis",
 	"internal/diff":          "internal/export internal/admin/executor",
 	"internal/monitor":       "internal/admin internal/admin/executor",
@@ -77,6 +78,7 @@ var only = map[string]string{
 	"github.com/spf13/cobra":              "cmd/",
 	"github.com/chzyer/readline":          "cmd/",
 	"github.com/prometheus/client_golang": "internal/obs internal/web",
+	"go.opentelemetry.io":                 "internal/trace/spans",
 	"go.etcd.io/raft":                     "internal/replica",
 	"go.etcd.io/etcd":                     "internal/group/sharing",
 }

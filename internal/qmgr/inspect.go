@@ -103,18 +103,18 @@ func (q *Queue) Sample(n, maxBytes int, fn func(md *mqi.MD, body []byte)) {
 		})
 	})
 	for slot, seq := range chosen {
-		q.inspect(slot, seq, fn)
+		q.inspect(slot, seq, func(head *msghead.Head, body []byte) { fn(&head.MD, body) })
 	}
 }
 
 // inspect calls fn with a message, unless it has gone or cannot be read.
-func (q *Queue) inspect(slot uint32, seq store.Seq, fn func(md *mqi.MD, body []byte)) {
+func (q *Queue) inspect(slot uint32, seq store.Seq, fn func(head *msghead.Head, body []byte)) {
 	rec, err := q.read(slot, seq)
 	if err != nil {
 		return
 	}
 	if head, err := msghead.Decode(rec.Head); err == nil {
-		fn(&head.MD, rec.Body)
+		fn(head, rec.Body)
 	}
 }
 

@@ -184,7 +184,7 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	if p.head.Deliver&retain.FromPeer != 0 && s.Scope == "QMGR" {
 		return 0
 	}
-	if p.traced() {
+	if p.dry != nil || m.opt.Trace.Observed() {
 		first := len(u.puts)
 		defer func() { p.traceSource(s).describePuts(u.puts[first:]) }()
 	}

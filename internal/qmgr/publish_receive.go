@@ -44,6 +44,9 @@ func (r *RemotePublication) PutMillis() int64 {
 // PutNanos returns when it was published, by the clock of the publisher's queue manager.
 func (r *RemotePublication) PutNanos() int64 { return r.head.PutNanos }
 
+// Message returns what was published. The caller must not change it.
+func (r *RemotePublication) Message() (*msghead.Head, []byte) { return r.head, r.body }
+
 // Replay reports whether it was sent from the retained publications.
 func (r *RemotePublication) Replay() bool { return r.flags&forwardReplay != 0 }
 

@@ -50,10 +50,10 @@ type putting struct {
 func (p *putting) run() error {
 	defer p.c.spillAfterPut()
 	if rc := p.prepare(); rc != 0 {
-		return mqi.E(p.op, p.object(), rc)
+		return p.followRefusal(mqi.E(p.op, p.object(), rc))
 	}
 	if err := p.send(); err != nil {
-		return err
+		return p.followRefusal(err)
 	}
 	return p.result()
 }
@@ -77,7 +77,7 @@ func (p *putting) send() error {
 	if rc := p.stage(); rc != 0 {
 		return mqi.E(p.op, p.object(), rc)
 	}
-	if u := p.unit; u != nil && p.c.m.opt.Trace.Active() {
+	if u := p.unit; u != nil && p.c.m.opt.Trace.Observed() {
 		p.h.traceSource(p.c).describePuts(u.puts[u.notedPuts:])
 	}
 	if err := p.commit(); err != nil {

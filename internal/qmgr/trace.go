@@ -3,7 +3,6 @@ package qmgr
 import (
 	"cmp"
 
-	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/trace"
@@ -21,10 +20,11 @@ func (c *Conn) party() trace.Party {
 type traceSource struct {
 	conn                        *Conn
 	opened, topic, subscription string
+	res                         *resolved
 }
 
 func (h *handle) traceSource(c *Conn) traceSource {
-	s := traceSource{conn: c, opened: h.name}
+	s := traceSource{conn: c, opened: h.name, res: h.res}
 	if h.topic != nil {
 		s.topic = h.topic.topic
 	}
@@ -52,6 +52,9 @@ func (s traceSource) describe(e *trace.Event) *trace.Event {
 	if s.opened != "" && s.opened != e.Queue && s.opened != e.Topic {
 		e.Opened = s.opened
 	}
+	if e.Sampled != nil {
+		s.describeSampled(e)
+	}
 	return e
 }
 
@@ -65,22 +68,22 @@ func (s traceSource) describePuts(puts []putRef) {
 
 // traceLastPut gives an event to the put that has just been added to the unit.
 func (u *uow) traceLastPut(head *msghead.Head, body []byte) {
-	if p := &u.puts[len(u.puts)-1]; p.q.m.opt.Trace.Active() {
-		p.traced = trace.OfMessage(trace.Put, p.q.obj.Name, &head.MD, body)
-	}
+	p := &u.puts[len(u.puts)-1]
+	p.traced = p.q.m.tracer.ofMessage(trace.Put, p.q, head, body)
 }
 
-// traceEvent returns the event of the get, or nil if no trace is running.
+// traceEvent returns the event of the get, or nil if it needs none.
 func (g *getting) traceEvent() *trace.Event {
-	if !g.c.m.opt.Trace.Active() {
+	e := g.c.m.tracer.ofMessage(trace.Get, g.q, g.msg.head, g.msg.body)
+	if e == nil {
 		return nil
 	}
-	return g.h.traceSource(g.c).describe(trace.OfMessage(trace.Get, g.q.obj.Name, &g.msg.head.MD, g.msg.body))
+	return g.h.traceSource(g.c).describe(e)
 }
 
 // traceBrowse reports the get if it has browsed a message.
 func (g *getting) traceBrowse() {
-	if !g.browse || !g.fits {
+	if !g.browse || !g.fits || !g.c.m.opt.Trace.Active() {
 		return
 	}
 	if e := g.traceEvent(); e != nil {
@@ -100,19 +103,29 @@ func (c *Conn) traceInWork(e *trace.Event) {
 // traceHandoff reports the put and the get of a message that bypasses its queue.
 func (h *handoff) traceHandoff(from traceSource) {
 	g := &h.getter.g
+	put := h.q.m.tracer.ofMessage(trace.Put, h.q, g.msg.head, g.msg.body)
+	if put == nil {
+		return
+	}
+	if put.Sampled != nil {
+		put.Sampled.Began = put.Sampled.Arrived // its sync is over
+	}
+	h.q.m.tracer.emit(from.describe(put))
 	if got := g.traceEvent(); got != nil {
-		h.q.m.tracer.emit(from.describe(trace.OfMessage(trace.Put, h.q.obj.Name, &g.msg.head.MD, g.msg.body)))
 		h.q.m.tracer.emit(got)
 	}
 }
 
 // traceRemovals gives events to the messages that a unit removes without a getter. It has to read them.
 func (q *Queue) traceRemovals(u *uow, op trace.Op, by trace.Party) {
-	for i := 0; i < len(u.gets) && q.m.opt.Trace.Active(); i++ {
+	t := &q.m.tracer
+	for i := 0; i < len(u.gets) && (t.hub.Active() || op == trace.Expire && t.follows(q)); i++ {
 		g := &u.gets[i]
 		g.traced = &trace.Event{Op: op, Queue: q.obj.Name}
-		q.inspect(g.slot, g.seq, func(md *mqi.MD, body []byte) { g.traced = trace.OfMessage(op, q.obj.Name, md, body) })
-		g.traced.Party = by
+		q.inspect(g.slot, g.seq, func(head *msghead.Head, body []byte) { g.traced = t.ofMessage(op, q, head, body) })
+		if g.traced != nil {
+			g.traced.Party = by
+		}
 	}
 }
 
@@ -135,6 +148,7 @@ func (subs *Subscriptions) traceSubscription(c *Conn, s *pubsub.Sub) {
 	}
 	subs.tree.Grown(topic, n, by)
 	if subs.m.opt.Trace.Active() {
-		subs.m.tracer.emit(traceSource{c, "", s.Topic, objectName(s)}.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
+		source := traceSource{conn: c, topic: s.Topic, subscription: objectName(s)}
+		subs.m.tracer.emit(source.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
 	}
 }

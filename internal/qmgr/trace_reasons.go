@@ -17,10 +17,13 @@ func (p *publication) traced() bool { return p.dry != nil || p.m.opt.Trace.Activ
 
 // traceMatched reports for how many subscriptions and queue managers a publication is, and those that it is not for.
 func (p *publication) traceMatched(n int, recipients []*pubsub.Sub) {
-	if !p.traced() {
+	e := p.m.tracer.ofMessage(trace.Publish, nil, p.head, p.body)
+	if p.dry != nil {
+		e = trace.OfMessage(trace.Publish, "", &p.head.MD, p.body)
+	}
+	if e == nil {
 		return
 	}
-	e := trace.OfMessage(trace.Publish, "", &p.head.MD, p.body)
 	e.Matched = new(n)
 	if n == 0 {
 		e.Because(discard.NoSubscriber, "")

@@ -29,7 +29,7 @@ func (t *tracer) emitTo(dry *DryRun, e *trace.Event) {
 
 // outcome reports the commit or backout of gets and puts.
 func (t *tracer) outcome(outcome trace.Op, gets []getRef, puts []putRef) {
-	if !t.hub.Active() {
+	if !t.hub.Observed() {
 		return
 	}
 	report := func(e *trace.Event) {

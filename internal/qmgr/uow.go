@@ -81,7 +81,7 @@ type putRef struct {
 	slot uint32
 
 	cancelled bool         // the unit has got the message back
-	traced    *trace.Event // nil unless a trace was running
+	traced    *trace.Event // nil unless a trace was running or the message is sampled
 }
 
 type getRef struct {

@@ -71,6 +71,8 @@ type Event struct {
 
 	Cause discard.Reason `json:"-"`
 	Code  mqi.RC         `json:"-"`
+
+	Sampled *Sampled `json:"-"` // nil unless the event is for the Follower too
 }
 
 // Because gives the event a reason from the table. detail, which may be empty, names what decided.

@@ -18,13 +18,18 @@ const (
 type Hub struct {
 	running atomic.Int32
 	readers [MaxReaders]atomic.Pointer[Reader]
+
+	follower atomic.Pointer[Follower]
 }
 
 // Active reports whether a trace is running. The hub may be nil.
 func (h *Hub) Active() bool { return h != nil && h.running.Load() > 0 }
 
-// Emit passes a copy of the event to the readers that want it.
+// Emit passes a copy of the event to the readers that want it, and to the follower.
 func (h *Hub) Emit(now time.Time, e *Event) {
+	if e.Sampled != nil {
+		h.Follower().Record(now, *e)
+	}
 	for i := range h.readers {
 		r := h.readers[i].Load()
 		if r == nil || !r.filter.matches(e) {

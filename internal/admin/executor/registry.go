@@ -38,6 +38,8 @@ type Check struct {
 	Concerns func(old, next *objdef.Def) bool
 	// Warn returns security warnings for the reply and the log. It must read only its arguments.
 	Warn func(old, next *objdef.Def) []string
+	// Remark returns other warnings for a successful reply. It must read only its arguments.
+	Remark func(old, next *objdef.Def) []attr.Message
 }
 
 // Group is the part of a queue-sharing group that handles commands.

@@ -45,6 +45,9 @@ func (x *Request) RunChecks(class objdef.Class, old, next *objdef.Def) *attr.Rep
 		if check.Class != class {
 			continue
 		}
+		if check.Remark != nil {
+			x.nameWarnings = append(x.nameWarnings, check.Remark(old, next)...)
+		}
 		if check.Warn != nil {
 			x.warnings = append(x.warnings, check.Warn(old, next)...)
 		}

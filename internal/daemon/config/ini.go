@@ -28,6 +28,8 @@ type Config struct {
 	AutoCluster cluster.AutoCluster
 	NativeHA    nativeha.Config
 
+	Collector string // OpenTelemetry: Endpoint
+
 	GracePeriod time.Duration // MQ_GRACE_PERIOD
 
 	LockHeartbeat time.Duration // TuningParameters: FileLockHeartBeatLen; 0 is the default
@@ -86,6 +88,8 @@ var iniKeys = map[string]func(c *Config, v string) error{
 
 	"https.address":       func(c *Config, v string) error { c.HTTPSAddress = v; return nil },
 	"ssl.keypasswordfile": func(c *Config, v string) error { c.KeyPasswordFile = v; return nil },
+
+	"opentelemetry.endpoint": func(c *Config, v string) error { c.Collector = v; return nil },
 
 	"log.segmentsize":   sizeKey(func(c *Config) *int64 { return &c.SegmentSize }, 1<<20, 4<<30),
 	"store.memorylimit": sizeKey(func(c *Config) *int64 { return &c.MemoryLimit }, 1<<20, 1<<40),

@@ -59,6 +59,7 @@ type Control struct {
 	Caller            mqi.ID // the HTTP request that waits for the result, or zero
 	Created, Deadline int64  // Unix milliseconds; no deadline is 0
 	Requests          []Request
+	Origin            Origin
 }
 
 // NewID returns a unique identifier.
@@ -75,6 +76,7 @@ func (a Aggregator) newOutcome() *Outcome {
 
 // Request records the requests of a fan-out. Their replies are unknown until Control has run too.
 func (a Aggregator) Request(c *Control) {
+	a.observeOpen(c)
 	a.lock(c.ID).pending += int32(len(c.Requests))
 	for _, r := range c.Requests {
 		a.put(RequestQueue, c.ID, r.ReplyID, true, record{folder: r.Folder, created: c.Created})
@@ -145,6 +147,7 @@ func (a Aggregator) lockRequester(replyID mqi.ID) *working {
 
 // accept adds a reply to a locked aggregation, which may be nil.
 func (a Aggregator) accept(o *Outcome, w *working, reply Reply) {
+	a.observeReply(reply.MD.CorrelID)
 	var request *taken
 	if o.NoControl = w != nil && (!w.opened || w.controlIsNew); w != nil && !o.NoControl {
 		request = a.take(RequestQueue, w.id, reply.MD.CorrelID)
@@ -210,6 +213,7 @@ func (a Aggregator) finish(o *Outcome, w *working) {
 	if w.control && len(o.Replies) >= int(w.expect) {
 		o.Result = Completed
 	}
+	a.observeEnd(o)
 	*w = working{}
 }
 

@@ -40,12 +40,14 @@ type Tx struct {
 	// AwaitPrepared, if set, waits for the prepared units of work that change a record with this identifier. Such a unit may have
 	// released its locks, and its requests may have been answered already.
 	AwaitPrepared func(mqi.ID) error
+	// Observer may be nil.
+	Observer Observer
 
 	ctx         context.Context
 	queues      Queues
 	held        map[heldKey]*working
 	outcomes    []*Outcome
-	corrections []func() // of the index, after a commit
+	corrections []func() // of the index and the Observer, after a commit
 	err         error
 }
 

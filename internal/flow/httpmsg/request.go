@@ -18,6 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/esql/domain"
 	"github.com/qmgrd/qmgrd/internal/flow/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 const bigEndian = 273 // as an Encoding
@@ -30,6 +31,11 @@ type Request struct {
 	query  url.Values
 	line   [3]string // method, path and protocol
 	ccsid  int64
+}
+
+// TraceContext returns the W3C headers, unchecked.
+func (r *Request) TraceContext() trace.Context {
+	return trace.Context{Parent: r.header.Get("Traceparent"), State: r.header.Get("Tracestate")}
 }
 
 // NewRequest copies what a flow may see of r. path is the part after /flows.

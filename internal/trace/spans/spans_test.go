@@ -1,0 +1,82 @@
+package spans
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
+)
+
+const parent = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"
+
+func TestBadSettingsAreNamedWithoutTheirValues(t *testing.T) {
+	for setting := range strings.FieldsSeq(`EXPORTER_OTLP_ENDPOINT=hush:4318 EXPORTER_OTLP_ENDPOINT=http://me:1/hush@localhost
+		EXPORTER_OTLP_TRACES_ENDPOINT=http://localhost?hush EXPORTER_OTLP_ENDPOINT=http://me:%hush@localhost EXPORTER_OTLP_PROTOCOL=hush
+		EXPORTER_OTLP_HEADERS=hush EXPORTER_OTLP_HEADERS=a=hush%0A EXPORTER_OTLP_CERTIFICATE=hush EXPORTER_OTLP_CLIENT_KEY=hush
+		EXPORTER_OTLP_TIMEOUT=hush EXPORTER_OTLP_COMPRESSION=hush BSP_MAX_QUEUE_SIZE=99999999999 BSP_SCHEDULE_DELAY=0
+		TRACES_SAMPLER=hush TRACES_SAMPLER_ARG=2 TRACES_EXPORTER=none SDK_DISABLED=true SDK_DISABLED=hush`) {
+		name, value, _ := strings.Cut("OTEL_"+setting, "=")
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, value)
+			s, err := readSettings("https://localhost")
+			if err == nil {
+				err = fmt.Errorf("%s", s.warnings)
+			}
+			if !strings.Contains(err.Error(), name) || strings.Contains(err.Error(), "hush") {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func delayedMessage(t testing.TB) (mqi.MD, []byte) {
+	md := mqi.DefaultMD()
+	md.CodedCharSetID = mqi.DefaultCCSID
+	data, err := mqi.JoinProps(&md, nil, []mqi.Property{{Name: "usr.traceparent", PD: mqi.DefaultPD(), Value: mqi.PropString(parent)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	header := delaymsg.Header{Queue: "Q", Format: md.Format}
+	md.Format = delaymsg.Format
+	return md, append(header.Append(nil), data...)
+}
+
+func TestADelayedMessageKeepsItsContext(t *testing.T) {
+	md, body := delayedMessage(t)
+	if c, ok := new(Exporter).ContextOf(delaymsg.Queue, md, nil, body); !ok || c.Parent != parent {
+		t.Error(c, ok)
+	}
+}
+
+func TestAPlainMessageCostsNoAllocation(t *testing.T) {
+	x, body := new(Exporter), []byte(parent)
+	if n := testing.AllocsPerRun(10, func() { x.ContextOf("Q", mqi.DefaultMD(), nil, body) }); n != 0 {
+		t.Error(n)
+	}
+}
+
+func FuzzContextOf(f *testing.F) {
+	md, body := delayedMessage(f)
+	for _, format := range []string{md.Format, mqi.MQFMT_XMIT_Q_HEADER, mqi.MQFMT_DEAD_LETTER_HEADER, mqi.MQFMT_RF_HEADER_2, ""} {
+		f.Add(format, []byte("trace"), body)
+	}
+	f.Fuzz(func(t *testing.T, format string, props, body []byte) {
+		md.Format = format
+		if c, ok := new(Exporter).ContextOf(qmgr.PublicationQueue, md, props, body); ok && strings.Count(c.Parent, "-") < 3 {
+			t.Error(c)
+		}
+	})
+}
+
+func FuzzSettings(f *testing.F) {
+	f.Add("http://me:password@localhost:4318/path", "a=b%20c,d=")
+	f.Fuzz(func(t *testing.T, endpoint, headers string) {
+		s := &settings{headers: map[string]string{}}
+		if s.setEndpoint("", endpoint) == nil && s.setHeaders("", headers) == nil && strings.Contains(s.collector(), "@") {
+			t.Error(s.collector())
+		}
+	})
+}
