@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // Examples formats command lines for the help and the man page of a command.
@@ -19,6 +20,15 @@ func DataDir(c *cobra.Command) (string, error) {
 		return "", err
 	}
 	return paths.DataDir(flag)
+}
+
+// ClientOf is Connect for a queue manager in the directory of --data.
+func ClientOf(c *cobra.Command, qm string) (*api.Client, error) {
+	dir, err := DataDir(c)
+	if err != nil {
+		return nil, err
+	}
+	return Connect(dir, qm)
 }
 
 // InDataDir adapts a command whose first argument is a queue manager.

@@ -37,11 +37,7 @@ func flowDrawCommand(e *cli.Env) *cobra.Command {
 }
 
 func loadFlow(e *cli.Env, c *cobra.Command, qm, name string) (*flowdraw.Flow, error) {
-	data, err := cli.DataDir(c)
-	if err != nil {
-		return nil, err
-	}
-	cl, err := cli.Connect(data, qm)
+	cl, err := cli.ClientOf(c, qm)
 	if err != nil {
 		return nil, err
 	}

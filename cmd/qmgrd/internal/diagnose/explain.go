@@ -35,11 +35,7 @@ func ExplainCommand(e *cli.Env) *cobra.Command {
 			if _, err := proptext.ParseAssignments(request.Properties); err != nil {
 				return err
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}

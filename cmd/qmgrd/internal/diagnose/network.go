@@ -23,11 +23,7 @@ func NetworkCommand(e *cli.Env) *cobra.Command {
 			if err := request.Check(args[0]); err != nil {
 				return err
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}

@@ -37,11 +37,7 @@ func TopCommand(e *cli.Env) *cobra.Command {
 			top.Keys + "\n\nWith --once it prints one snapshot and exits; with --json it prints one line of JSON per interval.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			return runTop(e, dir, args[0], f)
+			return runTop(e, c, args[0], f)
 		}}
 	c.Flags().BoolVar(&f.once, "once", false, "print one snapshot after one interval, then exit")
 	c.Flags().BoolVar(&f.json, "json", false, "print JSON instead of the interactive display")
@@ -56,7 +52,7 @@ const (
 	onceWidth      = 80
 )
 
-func runTop(e *cli.Env, dir, qm string, f topFlags) error {
+func runTop(e *cli.Env, c *cobra.Command, qm string, f topFlags) error {
 	v := top.NewView(f.filter)
 	if err := v.SetSort(f.sort); err != nil {
 		return err
@@ -64,7 +60,7 @@ func runTop(e *cli.Env, dir, qm string, f topFlags) error {
 	if f.interval < minTopInterval {
 		return fmt.Errorf("--interval %v: the minimum is %v", f.interval, minTopInterval)
 	}
-	cl, err := cli.Connect(dir, qm)
+	cl, err := cli.ClientOf(c, qm)
 	if err != nil {
 		return err
 	}

@@ -44,11 +44,7 @@ func TraceCommand(e *cli.Env) *cobra.Command {
 			if _, err := trace.ParseFilter(query); err != nil {
 				return err
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}

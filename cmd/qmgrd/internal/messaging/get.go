@@ -35,13 +35,9 @@ func takeCommand(e *cli.Env, name, short, examples string) *cobra.Command {
 			if r.on() {
 				return remoteGet(e, &r, args[0], args[1], browse, f)
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
 			request := api.GetRequest{Queue: args[1], Browse: browse, Properties: f.converts() && !f.decode,
 				CorrelID: f.correlID, Count: f.count, WaitMillis: int64(f.wait * 1000)}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}

@@ -29,11 +29,7 @@ func PublishCommand(e *cli.Env) *cobra.Command {
 			if r.on() {
 				return remotePut(e, c, &r, args[0], f, target{topic: args[1], retain: retain})
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}
@@ -74,15 +70,11 @@ func SubscribeCommand(e *cli.Env) *cobra.Command {
 				}
 				return remoteSubscribe(e, &r, args[0], mq.SubOptions{Topic: args[1], Name: name, Durable: durable, Selector: selector}, f, wait)
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
 			request := api.SubscribeRequest{Topic: args[1], Name: name, Selector: selector, Durable: durable, Count: f.count}
 			if c.Flags().Changed("wait") {
 				request.WaitMillis = new(int64(f.wait * 1000))
 			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}

@@ -32,11 +32,7 @@ func PutCommand(e *cli.Env) *cobra.Command {
 			if r.on() {
 				return remotePut(e, c, &r, args[0], f, target{queue: args[1]})
 			}
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}

@@ -37,11 +37,7 @@ func TrigmonCommand(e *cli.Env) *cobra.Command {
 		Example: cli.Examples("qmgrd trigmon QM1 --queue APP.INITQ"),
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			dir, err := cli.DataDir(c)
-			if err != nil {
-				return err
-			}
-			cl, err := cli.Connect(dir, args[0])
+			cl, err := cli.ClientOf(c, args[0])
 			if err != nil {
 				return err
 			}
