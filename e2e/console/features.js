@@ -229,7 +229,9 @@ test('an idle receiver is drawn with its last partner', async () => {
   hub?.mqsc('START CHANNEL(HUB.SHOP)');
 });
 
-test('branches of the topic tree open by keyboard, and show their whole size', async () => {
+test('branches of the topic tree open by keyboard in the dark theme, and show their whole size', async t => {
+  t.after(() => page.emulateMedia({ colorScheme: 'light' }));
+  await page.emulateMedia({ colorScheme: 'dark' });
   qm.mqsc(Array.from({ length: 52 }, (_, i) => `DEFINE TOPIC(TOWN${i}) TOPICSTR('world/europe/uk/town${i}')`).join('\n'));
   await open(page, 'topics?topic=world');
   await see(page, 'tr', 'europe', '53 topics below');

@@ -42,18 +42,24 @@ func BenchmarkScrape(b *testing.B) {
 	}
 }
 
-func BenchmarkScrapeMillionTopics(b *testing.B) {
+func flatTopic(i int) string { return fmt.Sprint("orders/", i) }
+
+func withMillionTopics(b *testing.B, topic func(int) string) *Server {
 	s := newServer(b)
 	conn, err := s.opt.Manager.Connect(b.Context(), auth.System("mqm"), qmgr.ConnectOptions{})
 	for i := 0; err == nil && i < 1_000_000; i++ {
 		od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
-		od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, fmt.Sprint("orders/", i)
+		od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, topic(i)
 		err = conn.Put1(b.Context(), &od, &md, &pmo, nil)
 	}
 	if topics, _ := s.opt.Manager.TreeCounts(); err != nil || topics < 1_000_000 {
 		b.Fatalf("%d topics: %v", topics, err)
 	}
-	repeatScrape(s, "", http.Header{"Accept-Encoding": {"gzip"}})(b)
+	return s
+}
+
+func BenchmarkScrapeMillionTopics(b *testing.B) {
+	repeatScrape(withMillionTopics(b, flatTopic), "", http.Header{"Accept-Encoding": {"gzip"}})(b)
 }
 
 func repeatScrape(s *Server, query string, header http.Header) func(*testing.B) {

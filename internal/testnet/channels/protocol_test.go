@@ -98,3 +98,15 @@ func TestForeignPartnersNeedPermission(t *testing.T) {
 		}
 	}
 }
+
+func TestForeignSenderIsNotToldOfDeadLetters(t *testing.T) {
+	t.Parallel()
+	b := testnet.Start(t, "B", testnet.Options{INI: "Channels:\n ForeignPartners=YES\n"})
+	b.MQSC("DEFINE CHANNEL(A.B) CHLTYPE(RCVR)")
+	only := messageFrame(1, "for a missing queue")
+	only.Flags = wire.FlagConfirm
+	if reply := callAs(t, b, "OTHER", []frame.Frame{only}, ""); reply.Flags != wire.FlagAccepted {
+		t.Errorf("%+v", reply)
+	}
+	b.WaitDepth("DLQ", 1)
+}

@@ -4,7 +4,11 @@ package operations_test
 import (
 	"errors"
 	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/testnet"
 )
+
+func TestMain(m *testing.M) { testnet.Main(m) }
 
 func must(t testing.TB, errs ...error) {
 	t.Helper()

@@ -17,7 +17,10 @@ import (
 )
 
 func startChild(t *testing.T, name string, parent *testnet.Node) *testnet.Node {
-	n := start(t, name)
+	return makeChild(start(t, name), parent)
+}
+
+func makeChild(n, parent *testnet.Node) *testnet.Node {
 	connectBoth(parent, n)
 	n.MQSC("ALTER QMGR PARENT(%s)", parent.Name)
 	n.WaitFor("DISPLAY PUBSUB TYPE(PARENT)", "STATUS(ACTIVE)")
@@ -236,4 +239,21 @@ func TestViewOfFiftyQueueManagers(t *testing.T) {
 			t.Errorf("%d messages instead of %d for:\n%s", got, want, view.Text())
 		}
 	})
+}
+
+// BenchmarkViewOfFifty asks a hierarchy of processes, in which each parent has seven children.
+func BenchmarkViewOfFifty(b *testing.B) {
+	o := testnet.Options{Process: true}
+	nodes := []*testnet.Node{testnet.Start(b, "Q0", o)}
+	for i := 1; i < 50; i++ {
+		nodes = append(nodes, makeChild(testnet.Start(b, fmt.Sprint("Q", i), o), nodes[(i-1)/7]))
+	}
+	for b.Loop() {
+		b.StopTimer()
+		time.Sleep(time.Second) // the interval between views
+		b.StartTimer()
+		if view := nodes[0].Network(); len(view.Managers) != len(nodes) || view.Count(netview.Unknown) > 0 {
+			b.Fatal(view.Text())
+		}
+	}
 }

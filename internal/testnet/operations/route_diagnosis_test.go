@@ -44,6 +44,40 @@ func TestSlowSubscriberThatHoldsUpOthersIsNamed(t *testing.T) {
 	})
 }
 
+func TestChildrenAndFlowsAreLoggedAndOpenAggregationsDrawn(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		n := start(t, "A")
+		startChild(t, "B", n)
+		n.MQSC(`DEFINE QLOCAL(IN)
+DEFINE QLOCAL(OUT)
+DEFINE QLOCAL(REPLY)
+DEFINE FLOW(FANOUT)
+DEFINE FNODE(IN) FLOW(FANOUT) NTYPE(MQINPUT) QNAME(IN)
+DEFINE FNODE(CONTROL) FLOW(FANOUT) NTYPE(AGGRCTL) AGGRNAME(T) TIMEOUT(600)
+DEFINE FNODE(ASK) FLOW(FANOUT) NTYPE(MQOUTPUT) QNAME(OUT) REQUEST(YES) REPLYQ(REPLY)
+DEFINE FNODE(SENT) FLOW(FANOUT) NTYPE(AGGRREQ) FOLDER(F)
+DEFINE FWIRE(FANOUT) FROM(IN) TO(CONTROL)
+DEFINE FWIRE(FANOUT) FROM(CONTROL) TO(ASK)
+DEFINE FWIRE(FANOUT) FROM(ASK) TO(SENT)
+DEFINE FLOW(FANIN)
+DEFINE FNODE(IN) FLOW(FANIN) NTYPE(MQINPUT) QNAME(REPLY)
+DEFINE FNODE(COLLECT) FLOW(FANIN) NTYPE(AGGREPLY) AGGRNAME(T)
+DEFINE FWIRE(FANIN) FROM(IN) TO(COLLECT)
+START FLOW(FANIN)
+START FLOW(FANOUT)`)
+		n.Put("IN", "1", "2")
+		time.Sleep(time.Second)
+		wantTexts(t, string(n.Request(http.MethodGet, "/qmgrd/flow.svg?name=FANIN")), ">Open: 2<", ">Replies awaited: 2<")
+		n.MQSC("STOP FLOW(FANOUT)")
+		time.Sleep(time.Second)
+		for _, entry := range []string{"child B has joined", "flow FANOUT started", "flow FANOUT stopped"} {
+			if count := strings.Count(n.Log(), entry); count != 1 {
+				t.Errorf("%q is logged %d times", entry, count)
+			}
+		}
+	})
+}
+
 func TestUnconfirmedBatchCountsAsWaiting(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		a, b := start(t, "A"), start(t, "B")
