@@ -51,9 +51,9 @@ func (e *Examiner) senderFor(queue, manager string) string {
 
 func (e *Examiner) fateOfUnsent(channel string, put *trace.Event) string {
 	deadQueue := e.Manager.QmgrDef().Get("DEADQ")
-	_, refusal := objdef.Availability(queueDef(e.Manager, deadQueue))
+	_, refusal := objdef.Availability(QueueDef(e.Manager, deadQueue))
 	usesDeadQueue, fast := e.Channels.Disposal(channel)
-	switch source := queueDef(e.Manager, put.Queue); {
+	switch source := QueueDef(e.Manager, put.Queue); {
 	case usesDeadQueue && (refusal == 0 || refusal == mqi.MQRC_Q_TYPE_ERROR): // it may be an alias
 		return "it would go to the dead-letter queue " + deadQueue + " here, if that accepts it"
 	case fast && !put.Persistent && source != nil && source.Get("NPMCLASS") != "HIGH":
@@ -62,8 +62,8 @@ func (e *Examiner) fateOfUnsent(channel string, put *trace.Event) string {
 	return "it would block the channel, which has no usable dead-letter queue"
 }
 
-// queueDef returns the definition of a queue, or nil.
-func queueDef(m *qmgr.Manager, name string) *qmgr.Def {
+// QueueDef returns the definition of a queue, or nil.
+func QueueDef(m *qmgr.Manager, name string) *qmgr.Def {
 	if o := m.Lookup(qmgr.ClassQueue, name); o != nil {
 		return o.Def()
 	}

@@ -33,7 +33,7 @@ var routeQueues = []struct {
 // OfSystemQueues reports the routeQueues whose definition makes them unusable.
 func OfSystemQueues(m *qmgr.Manager) (list []Finding) {
 	for _, q := range routeQueues {
-		rc := cmp.Or(objdef.Availability(queueDef(m, q.name)))
+		rc := cmp.Or(objdef.Availability(QueueDef(m, q.name)))
 		if rc != 0 && (q.channelTypes == nil || hasChannel(m, q.channelTypes...)) {
 			list = append(list, Finding{true, "queue", q.name, "Unavailable",
 				fmt.Sprintf("%s need it, but get reason %s; restore its definition", q.serves, trace.ReasonText(rc))})

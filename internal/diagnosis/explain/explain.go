@@ -278,9 +278,4 @@ func (x *explanation) lastRefusal() (last *trace.Event) {
 }
 
 // queue returns the definition of a queue, or nil.
-func (x *explanation) queue(name string) *qmgr.Def {
-	if o := x.m.Lookup(qmgr.ClassQueue, name); o != nil {
-		return o.Def()
-	}
-	return nil
-}
+func (x *explanation) queue(name string) *qmgr.Def { return diagnosis.QueueDef(x.m, name) }
