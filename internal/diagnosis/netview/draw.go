@@ -64,6 +64,9 @@ func (m *Manager) details() (lines []string) {
 	if m.Reason != "" {
 		lines = append(lines, "? "+m.Reason)
 	}
+	if m.Partial && m.State != Partial {
+		lines = append(lines, "? you are not an administrator there, and see only what you may display")
+	}
 	for _, link := range m.Links {
 		lines = append(lines, "→ "+link.text())
 	}

@@ -50,6 +50,13 @@ func TestRelationsBesideTheRouteAreShown(t *testing.T) {
 	}
 }
 
+func TestFindingDoesNotHideThatAReportIsPartial(t *testing.T) {
+	text := Explore(&Report{Name: "A", Partial: true, Findings: []Finding{{Problem: "Full"}}}, nil).Text()
+	if !strings.Contains(text, "A  WARNING\n   ? you are not an administrator") {
+		t.Error(text)
+	}
+}
+
 func TestEndlessNetworksStopAtTheLimits(t *testing.T) {
 	chain := Explore(linked("0", "1"), func(path []string) Answer {
 		return Answer{Report: linked(fmt.Sprint(len(path)), fmt.Sprint(len(path)+1))}

@@ -10,7 +10,7 @@ import { badge, bar, button, stack, statusBadge, table } from './widgets.js';
  *   down?: boolean}} Link
  * @typedef {{severe: boolean, kind: string, name: string, problem: string, cause: string}} Finding
  * @typedef {{name: string, state: string, reason?: string, via?: string, hops: number, roles?: string[], links?: Link[],
- *   findings?: Finding[], recent?: Finding[]}} Manager
+ *   findings?: Finding[], recent?: Finding[], partial?: boolean}} Manager
  */
 
 /** By state, the most urgent first. @type {Record<string, import('./widgets.js').Tone>} */
@@ -105,7 +105,7 @@ function managerTable(managers) {
     ['Queue manager', m => [m.name, ...(m.roles ?? []).map(role => h('small', {}, role))]],
     ['State', m => badge(TONES[m.state], m.state)],
     ['Sends to', m => (m.links ?? []).map(l => h('div', {}, `${l.to}: ${l.channel} `, statusBadge(l.status), h('small', {}, backlog(l))))],
-    ['Findings', m => [m.reason, m.state === 'partial' && 'You are not an administrator there, and see only what you may display.',
+    ['Findings', m => [m.reason, m.partial && 'You are not an administrator there, and see only what you may display.',
       ...(m.findings ?? []).map(f => finding(f, f.severe ? 'bad' : 'warn')), ...(m.recent ?? []).map(f => finding(f, 'muted'))]],
   ], 'No more queue managers.');
 }
