@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/channel/tracer"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
@@ -75,7 +74,7 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 // isLateReply reports whether a refusal concerns the temporary queue of a tool that has stopped waiting.
 func isLateReply(t discard.Tally) bool {
 	return mqi.RC(t.Code) == mqi.MQRC_UNKNOWN_OBJECT_NAME &&
-		(strings.HasPrefix(t.Object, tracer.ReplyPrefix) || strings.HasPrefix(t.Object, "AMQ.MQSC."))
+		(strings.HasPrefix(t.Object, "AMQ.DSPMQRTE.") || strings.HasPrefix(t.Object, "AMQ.MQSC."))
 }
 
 func (e *Examiner) ofUndelivered() (list []Finding) {
