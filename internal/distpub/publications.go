@@ -29,7 +29,7 @@ func (e *Engine) Distributing() bool {
 // Route implements qmgr.Distributor.
 func (e *Engine) Route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	if e.view.Load().recovery.hold != nil && !pubsub.IsAdminTopic(topic) {
-		return e.heldCopy()
+		return e.heldCopy(topic, interested)
 	}
 	return routing{e: e}.route(topic, interested)
 }
@@ -37,16 +37,8 @@ func (e *Engine) Route(topic string, interested []pubsub.Peer) []qmgr.Forward {
 // ForwardFailed implements qmgr.Distributor.
 func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
 	e.counters.forwardFailures.Add(1)
-	if manager == e.m.Name() {
-		e.holdFailed(topic, rc)
-		return
-	}
-	remedy := "Repair the transmission queue"
-	if e.view.Load().recovery.awaits(manager) {
-		remedy += ". That queue manager gets all publications until it reports its subscriptions. " + awaitedRemedy
-	}
 	e.log.errorf(msgPublicationFailed, manager, "a publication on %.200q cannot be sent to queue manager %s: %s. It is handled as "+
-		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. %s", topic, manager, describe(rc), remedy)
+		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue", topic, manager, describe(rc))
 }
 
 func (e *Engine) publicationReader() *reader {

@@ -15,7 +15,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -279,28 +278,38 @@ func (e *Engine) awaitEndOfHold(ctx context.Context) {
 }
 
 // heldCopy returns the copy with which a local publication waits on this queue manager's own publication queue.
-func (e *Engine) heldCopy() []qmgr.Forward {
+func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []qmgr.Forward {
 	m := proxysub.Message{From: e.m.Name(), Publication: &proxysub.Publication{Held: true}}
-	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode()}}
-}
-
-// holdFailed reports a held copy that its queue has refused. That starts the time limit too, or the hold might never end.
-func (e *Engine) holdFailed(topic string, rc mqi.RC) {
-	if h := e.view.Load().recovery.hold; h != nil {
-		h.startLimit(e.m.Clock().Now())
-		e.schedule()
+	instead := func() []qmgr.Forward {
+		e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, qmgr.PublicationQueue, "a publication on %.200q cannot be held, because %s does "+
+			"not accept it. It is sent to the known neighbors, and forgotten ones miss it", topic, qmgr.PublicationQueue)
+		return routing{e: e}.route(topic, interested)
 	}
-	e.log.errorf(msgPublicationFailed, e.m.Name(), "a publication on %.200q cannot be held on %s during the recovery: %s. It is handled as "+
-		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. %s", topic, qmgr.PublicationQueue, describe(rc),
-		objdef.Repair(qmgr.PublicationQueue, rc))
+	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode(), Instead: instead}}
 }
 
-// toAwaited adds copies for the neighbors whose subscriptions are unknown, as if they subscribed to everything.
+// toAwaited adds copies for the neighbors whose subscriptions are unknown. They must not hold up a publisher or a known
+// subscriber, so they are required only for a received publication that has no other destination.
 func (r *routing) toAwaited(topic string) {
+	e, dry, known := r.e, r.dry, len(r.copies)
 	if t, viaHost := r.v.topics.Find(topic); t != nil && !viaHost && (r.in.Relay || r.from.Cluster == "") {
 		r.toInterested(t.Cluster, r.v.recovery.awaited)
 	}
 	r.throughHierarchy(r.v.recovery.awaited)
+	hasOther := slices.ContainsFunc(r.copies[:known], isDestination)
+	if r.from != proxysub.Local && !hasOther && !r.in.Spare && !e.hasLocalSubscriber(topic) {
+		return
+	}
+	for i := known; i < len(r.copies); i++ {
+		name := r.copies[i].QMgr
+		r.copies[i].Instead = func() []qmgr.Forward {
+			if !dry {
+				e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, name, "%s has not reported its subscriptions, and its transmission queue "+
+					"is unavailable or half full. It misses the publications for which it has no proxy subscription here", name)
+			}
+			return nil
+		}
+	}
 }
 
 // isDestination reports whether an entry of a route is neither a spare copy nor only a note that a replay is owed.

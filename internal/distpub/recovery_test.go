@@ -190,71 +190,26 @@ DEFINE QREMOTE(ORDERS) RNAME(IN) RQMNAME(SHOP) XMITQ(TO.SHOP)`, bank.ConnName())
 	})
 }
 
-func TestPublicationThatCannotBeHeldIsDeadLetteredOrRefused(t *testing.T) {
-	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
-		hub, a, b := star(t)
-		hub.subscribe("LQ", "N/B")
-		stop := prepare(hub)
-		listen(b)
-		stop()()
-		testnet.ResetChannels(a.Node, hub.Node)
-		hub.WaitLog("AMQ5830W")
-		putDisabled.inject(hub, pubs)
-		hub.publish("N/B", "retried")
-		hub.WaitLog("AMQ5856E", "cannot be held")
-		hub.MQSC("ALTER QMGR DEADQ(' ')")
-		wantReason(t, hub.tryPublish("N/B", persistent("refused"), 0), mqi.MQRC_PUBLICATION_FAILURE)
-		hub.expect("LQ", "retried")
-		putDisabled.repair(hub, pubs)
-		testnet.ResetChannels(b.Node, hub.Node)
-		hub.WaitLog("AMQ5831I")
-		hub.Put(pubs, string(hub.expectDeadLetter(pubs, mqi.MQRC_PUT_INHIBITED)))
-		b.expect("LQ", "retried")
-		hub.expect("LQ")
-	})
-}
-
-func TestSilentNeighborCountsAsADurableSubscriber(t *testing.T) {
-	testnet.Simulate(t, func(t *testing.T) {
-		parent, child := pair(t)
-		parent.subscribe("LQ", "N/QM2")
-		restore := parent.BackUp()
-		listen(child)
-		child.Stop()
-		restore()
-		parent.stopChannel("QM1.QM2")
-		parent.publish("N/QM2", "held")
-		time.Sleep(pastTheHold)
-		full.inject(parent, "QM2")
-		parent.publish("N/QM2", "retried")
-		parent.expect("LQ", "held", "retried")
-		full.repair(parent, "QM2")
-		child.Start()
-		testnet.ResetChannels(parent.Node, child.Node)
-		child.expect("LQ", "held")
-		child.Put(pubs, string(parent.expectDeadLetter(pubs, mqi.MQRC_Q_FULL)))
-		child.expect("LQ", "retried")
-	})
-}
-
-func TestDeadNeighborStopsPublishersOnlyUntilItIsReset(t *testing.T) {
+func TestRecoveryFailsNoLocalPublication(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		parent, child := pair(t)
 		parent.subscribe("LQ", "local")
+		settle(parent, child)
 		parent.stopChannel("QM1.QM2")
-		parent.MQSC("ALTER QMGR DEADQ(' ')")
+		parent.MQSC("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(QM2) MAXDEPTH(40)")
 		child.Stop()
 		parent.BackUp()()
+		parent.publish("local", "held")
 		putDisabled.inject(parent, pubs)
-		wantReason(t, parent.tryPublish("local", persistent("not held"), 0), mqi.MQRC_PUBLICATION_FAILURE)
+		parent.publish("local", "not held")
+		parent.expect("LQ", "held", "not held")
+		parent.WaitLog("AMQ5832W", "cannot be held")
 		time.Sleep(pastTheHold)
-		parent.publish("local", "after the hold")
-		full.inject(parent, "QM2")
-		wantReason(t, parent.tryPublish("local", persistent("not sent"), 0), mqi.MQRC_PUBLICATION_FAILURE)
-		parent.WaitLog("AMQ5856E", "RESET QMGR TYPE(PUBSUB)")
-		parent.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(QM2)")
-		parent.publish("local", "after the reset")
-		parent.expect("LQ", "after the hold", "after the reset")
+		for range 3 {
+			parent.publish("local", twenty...)
+			parent.expect("LQ", twenty...)
+		}
+		parent.WaitLog("AMQ5832W", "half full")
 	})
 }
 

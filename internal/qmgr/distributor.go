@@ -57,6 +57,9 @@ type Forward struct {
 	Header []byte
 	// Optional keeps a failure of this copy from failing a nonpersistent publication.
 	Optional bool
+	// Instead, if set, marks a copy that no subscription has asked for. It uses only half of a transmission queue.
+	// If it cannot be put, the publication does not fail: the copy is counted as discarded, and those that Instead returns are sent.
+	Instead func() []Forward
 }
 
 func (m *Manager) distributing() bool {

@@ -65,7 +65,11 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 	if len(local) > 0 && local[0].Level > 1 {
 		return 0, 0
 	}
-	list := p.forwards(p.proxies)
+	return p.forwardTo(u, p.forwards(p.proxies))
+}
+
+func (p *publication) forwardTo(u *uow, list []Forward) (int, mqi.RC) {
+	m := p.m
 	if p.opts&mqi.MQPMO_RETAIN == 0 {
 		list = slices.DeleteFunc(list, func(f Forward) bool { return f.Header == nil })
 	}
@@ -74,13 +78,19 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 			p.owed = append(p.owed, f.Peer) // a replay goes on as the transmission queue has space
 			continue
 		}
+		if f.Instead != nil {
+			if rc := p.offerForward(u, f); rc != 0 {
+				return 0, rc
+			}
+			continue
+		}
 		switch rc := m.putForward(u, p, f); {
 		case rc == 0:
 		case p.mustWait(rc):
 			return 0, rc
 		case p.rule == "ALLAVAIL":
 			u.discardOne(discard.SubscriberUnavailable, p.topic)
-			if mover.Classify(rc) != mover.Refused && f.QMgr != m.opt.Name {
+			if mover.Classify(rc) != mover.Refused {
 				p.owed = append(p.owed, f.Peer) // if it is retained
 			}
 		case f.Optional && p.head.MD.Persistence != mqi.MQPER_PERSISTENT:
@@ -91,6 +101,25 @@ func (m *Manager) forward(u *uow, p *publication, local []*pubsub.Sub) (int, mqi
 		}
 	}
 	return len(list), 0
+}
+
+// offerForward puts a copy that has Instead, or its replacements.
+func (p *publication) offerForward(u *uow, f Forward) mqi.RC {
+	m := p.m
+	head, body := p.messageFor(f)
+	r, rc := m.resolveMessage(u.dry, f.QMgr, PublicationQueue, head, body)
+	if rc == 0 && r.base != nil && (!r.remote || r.base.Queue.takesReplay()) {
+		rc = m.putAs(u, PublicationQueue, f.QMgr, head, body)
+		if rc == 0 {
+			return 0
+		}
+	}
+	u.discardOne(discard.SubscriberUnavailable, p.topic)
+	if f.QMgr != m.opt.Name {
+		p.owed = append(p.owed, f.Peer) // if it is retained
+	}
+	_, rc = p.forwardTo(u, f.Instead())
+	return rc
 }
 
 // putForward puts one copy on its transmission queue, or on the dead-letter queue with USEDLQ(YES).

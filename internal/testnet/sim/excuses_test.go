@@ -73,6 +73,13 @@ var excuses = []excuse{
 		withoutVersion := v.is(wentBack) && v.node == v.message.sender
 		return (v.isLostPublication() || withoutVersion) && v.publishedBeforeFirstContact()
 	}},
+	{"A publication that a recovering queue manager cannot hold goes at once, to known neighbors only", func(v violation) bool {
+		return (v.isLostPublication() || v.is(overtaken)) && v.w.loggedIn(v.message.period, notHeld).on(v.message.sender).exist() &&
+			v.inTransit(blockSystemQueue, fillDisk).on(v.message.sender).unrepairedAt(v.message.sent).exist()
+	}},
+	{"After a recovery times out, a silent neighbor can miss publications if its transmission queue is blocked", func(v violation) bool {
+		return v.isLostPublication() && v.skippedByBlockedSender()
+	}},
 	{"After a recovery times out, a forgotten neighbor misses publications until it reports", func(v violation) bool {
 		return v.isLostPublication() && v.missedTheBound()
 	}},

@@ -17,13 +17,16 @@ const (
 	recoveryEnded     = "AMQ5831I"
 	recoveryOverdue   = "AMQ5832W"
 	neighborForgotten = "may be forgotten neighbors"
+	notHeld           = "cannot be held, because"
+	copySkipped       = "is unavailable or half full"
 	unownedEpoch      = "had not heard of an earlier change"
 	notDeadLettered   = "could be neither processed nor dead-lettered"
 	confirmedSwitch   = "the move from parent"
 	unconfirmedSwitch = "before the new route is confirmed"
 )
 
-var notedEntries = []string{recoveryBegan, recoveryEnded, neighborForgotten, unconfirmedSwitch, unownedEpoch, notDeadLettered}
+var notedEntries = []string{recoveryBegan, recoveryEnded, neighborForgotten, notHeld, copySkipped, unconfirmedSwitch, unownedEpoch,
+	notDeadLettered}
 
 // forgottenLink is logged for each queue manager that a neighborForgotten entry names. Its subtree is one side of that link.
 const forgottenLink = "forgotten link"
@@ -101,6 +104,13 @@ func (v violation) missedTheBound() bool {
 	return v.w.loggedIn(v.message.period, forgottenLink).separating(v).where(func(d *disturbance) bool {
 		// Only some subscribe to the optional topic, so its proxy subscriptions may still be spreading beyond the link.
 		return d.repaired.IsZero() || v.message.sent.Before(d.repaired) || v.message.kind == optional
+	}).exist()
+}
+
+// skippedByBlockedSender reports whether a queue manager has skipped copies, and had a blockage since the put.
+func (v violation) skippedByBlockedSender() bool {
+	return v.w.loggedIn(v.message.period, copySkipped).where(func(d *disturbance) bool {
+		return v.inTransit(blockages...).on(d.node).unrepairedAt(v.message.sent).exist()
 	}).exist()
 }
 

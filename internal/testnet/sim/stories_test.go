@@ -128,19 +128,6 @@ var stories = []struct {
 		}
 		time.Sleep(2 * time.Minute)
 	}},
-	{"a recovering hub cannot hold publications", twoChildren, func(w *world, a, b *node) {
-		a.undergo(recreate, time.Minute)
-		defer w.cut(b, a)()
-		time.Sleep(3 * time.Minute)
-		outage := w.begin(operationNamed(blockSystemQueue), a, b)
-		a.insist("ALTER QLOCAL(" + publicationQueue + ") MAXDEPTH(3)")
-		for _, kind := range []traffic{published, retained} {
-			check(w.send(burst{kind: kind, count: 5, persistent: true}))
-			check(w.send(burst{kind: kind, count: 5}))
-		}
-		a.insist("ALTER QLOCAL(" + publicationQueue + ") MAXDEPTH(5000)")
-		outage.repaired = time.Now()
-	}},
 	{"move with slow and fast clocks", skewedMembers, func(w *world, _, _ *node) {
 		w.operate(step{operation: move, node: 3})
 		for i := range 60 {
