@@ -34,7 +34,7 @@ func (d *daemon) openSpans(context.Context) error {
 		d.metrics = append(d.metrics, x.Samples)
 		d.atEnd(func() error { x.Close(); return nil })
 	} else if !errors.Is(err, spans.ErrNoCollector) {
-		d.log.Warn().Msgf("no OpenTelemetry spans are exported: %v", err)
+		d.log.Warn().Str(obs.FieldAMQ, "AMQ7090W").Msgf("no OpenTelemetry spans are exported: %v", err)
 	}
 	return nil
 }

@@ -207,6 +207,10 @@ func (m *Manager) sendCopy(u *uow, p *publication, s *pubsub.Sub) mqi.RC {
 	}
 	refused := p.traceSource(s).describe(&trace.Event{Queue: cfg.dest})
 	m.tracer.refusedCopy(p.dry, *refused, "subscription "+ShownSub(objectName(s)), &p.head.MD, rc)
+	if from := p.traceSource(s); p.dry == nil {
+		from.opened = cfg.dest
+		m.tracer.refusedSampled(from, cfg.queue, head, body, rc)
+	}
 	return m.deadLetterCopy(u, p, rc, cfg.dest, cfg.destQMgr, head, body)
 }
 

@@ -63,6 +63,7 @@ func (c *Conn) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, b
 	h, err := c.open(ctx, "MQPUT1", od, opts)
 	if err != nil {
 		c.traceRefusal("MQPUT1", trace.Event{Opened: od.ObjectName, Topic: od.ObjectString}, md, err)
+		traceSource{conn: c, opened: od.ObjectName, topic: od.ObjectString}.followRefusal(nil, md, pmo, body, err)
 		c.countAsync(nil, od.ObjectType, od.ObjectName, md, pmo, err)
 		return err
 	}

@@ -68,16 +68,24 @@ func (s traceSource) describeSampled(e *trace.Event) {
 
 // followRefusal tells the follower that a put has failed, and returns err. A running trace learns it from traceRefusal.
 func (p *putting) followRefusal(err error) error {
-	t := &p.c.m.tracer
-	f := t.hub.Follower()
-	if f == nil || p.c.dry != nil {
-		return err
-	}
-	props, _, _ := p.c.propsToPut(p.pmo) // the put may have failed before it had a header
-	e := t.ofMessage(trace.Refuse, p.h.queue, &msghead.Head{MD: *p.md, Props: mqi.EncodeProps(props)}, p.body)
-	if e != nil && e.Sampled != nil {
-		_, rc := mqi.Reason(err)
-		f.Record(t.clock.Now(), *p.h.traceSource(p.c).describe(e.Refused(p.op, rc)))
-	}
+	p.h.traceSource(p.c).followRefusal(p.h.queue, p.md, p.pmo, p.body, err)
 	return err
+}
+
+// followRefusal leaves out the queue manager's own connections, which repeat their puts. q may be nil.
+func (s traceSource) followRefusal(q *Queue, md *mqi.MD, pmo *mqi.PMO, body []byte, err error) {
+	c := s.conn
+	if c.m.opt.Trace.Follower() == nil || c.dry != nil || c.opt.Internal && c.opt.Channel == "" {
+		return
+	}
+	props, _, _ := c.propsToPut(pmo) // the put may have failed before it had a header
+	_, rc := mqi.Reason(err)
+	c.m.tracer.refusedSampled(s, q, &msghead.Head{MD: *md, Props: mqi.EncodeProps(props)}, body, rc)
+}
+
+// refusedSampled tells the follower that a message or a subscriber's copy has not been put. q may be nil.
+func (t *tracer) refusedSampled(from traceSource, q *Queue, head *msghead.Head, body []byte, rc mqi.RC) {
+	if e := t.ofMessage(trace.Refuse, q, head, body); e != nil && e.Sampled != nil {
+		t.hub.Follower().Record(t.clock.Now(), *from.describe(e.Refused(string(trace.Put), rc)))
+	}
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
+// urlUser matches the credentials in a URL.
+var urlUser = regexp.MustCompile(`://.*@`)
+
 // Read reads dir/qm.ini, then the files that its AutoConfig stanza names, then the *.ini of overrides. An unknown
 // key is a warning, so that a file written for IBM MQ does not prevent a start; a known key with a bad value is an error.
 func Read(dir string, overrides ...string) (Config, error) {
@@ -60,12 +63,14 @@ func (c *Config) read(file string) error {
 			c.beginStanza(stanza)
 			c.NativeHA.BeginStanza(stanza)
 		case line.Kind != textfile.INISetting:
-			return fmt.Errorf("%q is neither a stanza (Name:) nor Key=Value", trimSpace(line.Raw))
+			return fmt.Errorf("%q is neither a stanza (Name:) nor Key=Value", urlUser.ReplaceAllString(trimSpace(line.Raw), "://***@"))
 		case strings.EqualFold(stanza, "Variables"):
 			c.addInsert(key, val)
 		case c.setSecurityKey(stanza, key, val):
 		case !known:
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d: key %s of stanza %s is unknown and is ignored", file, n, key, stanza))
+		case strings.EqualFold(stanza, "OpenTelemetry"): // the exporter checks it, and does not stop the start
+			return set(c, val)
 		case strings.EqualFold(stanza, "AutoCluster"): // a fault in it does not stop the start
 			if err := cmp.Or(set(c, val), checkIniValue(val)); err != nil {
 				c.AutoCluster.Err = fmt.Errorf("%s:%d: %s: %w", file, n, key, err)

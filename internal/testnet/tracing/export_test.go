@@ -66,9 +66,9 @@ func TestRejectedSpansAreCounted(t *testing.T) {
 }
 
 func TestCredentialsAreSentButNotLogged(t *testing.T) {
-	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "Api-Key=hush%201")
+	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "Api-Key=hush1%201")
 	url := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		if _, password, _ := r.BasicAuth(); password != "hush2" || r.Header.Get("Api-Key") != "hush 1" || r.URL.Path != "/hush3/v1/traces" {
+		if _, password, _ := r.BasicAuth(); password != "hush2" || r.Header.Get("Api-Key") != "hush1 1" || r.URL.Path != "/hush3/v1/traces" {
 			t.Error(r.URL, r.Header)
 		}
 		http.Error(w, "hush4", http.StatusUnauthorized)
@@ -79,6 +79,10 @@ func TestCredentialsAreSentButNotLogged(t *testing.T) {
 	if strings.Contains(n.Log(), "hush") {
 		t.Error(n.Log())
 	}
+}
+
+func TestAQuotedEndpointDoesNotStopTheStart(t *testing.T) {
+	start(t, "A", `"http://localhost"`).WaitLog("AMQ7090W", "Endpoint in qm.ini must be")
 }
 
 func TestWithoutACollectorTheAttributeWarns(t *testing.T) {

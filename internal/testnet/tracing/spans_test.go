@@ -25,7 +25,7 @@ func TestOnlySampledMessagesHaveSpans(t *testing.T) {
 	}
 	c.want("A: put Q", "A: get Q")
 	put, get := c.spans["A: put Q"], c.spans["A: get Q"]
-	if fmt.Sprintf("%x", get.ParentSpanId) != parent[36:52] || get.TraceState != "shop=1" || get.StartTimeUnixNano > put.StartTimeUnixNano ||
+	if fmt.Sprintf("%x", get.ParentSpanId) != parent[36:52] || get.TraceState != "shop=1" || get.StartTimeUnixNano > put.EndTimeUnixNano ||
 		value(get.Attributes, "qmgrd.wait_ms").GetDoubleValue() <= 0 || value(get.Attributes, "messaging.destination.name").GetStringValue() != "Q" {
 		t.Errorf("put %v\nget %v", put, get)
 	}
@@ -66,7 +66,13 @@ func TestFailuresAreErrors(t *testing.T) {
 	if err := conn.Put1(t.Context(), "Q", m, mq.PutOptions{}); !errors.Is(err, mq.PutInhibited) {
 		t.Fatal(err)
 	}
-	c.want("A: put Q (backout)", "A: put Q", "A: expire Q (expired)", "A: put Q (2051 MQRC_PUT_INHIBITED)")
+	if err := conn.Put1(t.Context(), "MISSING", m, mq.PutOptions{}); err == nil {
+		t.Fatal("the put has succeeded")
+	}
+	n.MQSC("DEFINE TOPIC(T) TOPICSTR('news') PMSGDLV(ALLAVAIL) USEDLQ(NO)\nDEFINE SUB(S) TOPICSTR('news') DEST(Q)")
+	check(t, conn.Publish(t.Context(), "news", message(t, parent), mq.PubOptions{}))
+	c.want("A: put Q (backout)", "A: put Q", "A: expire Q (expired)", "A: put Q (2051 MQRC_PUT_INHIBITED)",
+		"A: put MISSING (2085 MQRC_UNKNOWN_OBJECT_NAME)", "A: publish", "A: put Q (2051 MQRC_PUT_INHIBITED)")
 }
 
 func TestAWaitingGetHasSpans(t *testing.T) {

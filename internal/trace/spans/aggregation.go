@@ -128,14 +128,16 @@ func (x *Exporter) Ended(o *aggr.Outcome) {
 	a.ended = true
 	s := a.span("aggregate "+a.name, now, failures[o.Result])
 	for _, l := range a.legs {
-		end, failure := l.replied, ""
-		if end.IsZero() { // it is missing, or came before Opened or to another member of the group
-			end = now
-			if slices.Contains(o.Missing, l.Folder) {
-				failure = "timeout"
-			}
+		child := l.span("request", l.replied, "")
+		switch {
+		case !l.replied.IsZero():
+		case slices.Contains(o.Missing, l.Folder):
+			child.end, child.failure = now, s.failure
+		default: // the reply came before Opened, or to another member of the group
+			child.end = child.start
+			child.add(attribute.Bool("qmgrd.aggregation.time_unknown", true))
 		}
-		s.children = append(s.children, l.span("request", end, failure))
+		s.children = append(s.children, child)
 	}
 	x.submit(s)
 	if len(o.Missing) == 0 {
@@ -145,7 +147,7 @@ func (x *Exporter) Ended(o *aggr.Outcome) {
 	}
 }
 
-var failures = map[aggr.Result]string{aggr.TimedOut: "timeout", aggr.Poisoned: "backout", aggr.Discarded: "discarded"}
+var failures = map[aggr.Result]string{aggr.TimedOut: "timeout", aggr.Poisoned: "backout", aggr.Discarded: "resolved"}
 
 func (a *aggregation) span(name string, end time.Time, failure string) *span {
 	s := &span{context: a.context, name: name, start: a.began, end: end, failure: failure}

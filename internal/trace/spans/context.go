@@ -3,6 +3,7 @@ package spans
 import (
 	"bytes"
 	"context"
+	"strconv"
 	"strings"
 
 	"go.opentelemetry.io/otel/propagation"
@@ -17,11 +18,18 @@ import (
 const (
 	maxContext  = 512 // bytes of traceparent, and of tracestate
 	maxWrappers = 4   // headers around a forwarded publication or a delayed message
-	flagsDigit  = 54  // the position in traceparent of the digit that has the sampled flag
+	flagsAt     = 53  // the position of two hexadecimal digits in traceparent
 )
 
 // ContextOf implements trace.Follower.
-func (*Exporter) ContextOf(queue string, md mqi.MD, props, body []byte) (trace.Context, bool) {
+func (x *Exporter) ContextOf(queue string, md mqi.MD, props, body []byte) (trace.Context, bool) {
+	if !x.Wants("ON") { // the queue manager has OTELTRAC(NONE)
+		return trace.Context{}, false
+	}
+	return contextOf(queue, md, props, body)
+}
+
+func contextOf(queue string, md mqi.MD, props, body []byte) (trace.Context, bool) {
 	props, body = unwrap(queue, &md, props, body)
 	var list []mqi.Property
 	if bytes.Contains(props, []byte("trace")) {
@@ -82,11 +90,16 @@ func sampled(c trace.Context) (trace.Context, bool) {
 	if len(c.State) > maxContext {
 		c.State = ""
 	}
-	if len(c.Parent) <= flagsDigit || len(c.Parent) > maxContext || c.Parent[flagsDigit] == '0' ||
-		!oteltrace.SpanContextFromContext(parentOf(c)).IsSampled() {
+	if len(c.Parent) < flagsAt+2 || len(c.Parent) > maxContext {
 		return trace.Context{}, false
 	}
-	return trace.Context{Parent: strings.Clone(c.Parent), State: strings.Clone(c.State)}, true
+	flags, err := strconv.ParseUint(c.Parent[flagsAt:flagsAt+2], 16, 8)
+	if err != nil || !oteltrace.TraceFlags(flags).IsSampled() {
+		return trace.Context{}, false
+	}
+	known := oteltrace.TraceFlags(flags) & (oteltrace.FlagsSampled | oteltrace.FlagsRandom) // the SDK refuses a context with others
+	c = trace.Context{Parent: c.Parent[:flagsAt] + known.String() + c.Parent[flagsAt+2:], State: strings.Clone(c.State)}
+	return c, oteltrace.SpanContextFromContext(parentOf(c)).IsValid()
 }
 
 func parentOf(c trace.Context) context.Context {

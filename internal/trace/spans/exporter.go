@@ -80,7 +80,7 @@ func New(o Options) (*Exporter, error) {
 	go x.run(sdk.NewTracerProvider(sdk.WithResource(resourceOf(o, s)), sdk.WithBatcher(out, sdk.WithBlocking(), sdk.WithMaxQueueSize(s.batch),
 		sdk.WithMaxExportBatchSize(s.batch), sdk.WithBatchTimeout(s.delay), sdk.WithExportTimeout(s.batchTimeout))))
 	for _, warning := range s.warnings {
-		o.Log.Warn().Msg(warning)
+		o.Log.Warn().Str(obs.FieldAMQ, "AMQ7090W").Msg(warning)
 	}
 	o.Log.Info().Msgf("OpenTelemetry spans go to %s where OTELTRAC is ON", s.collector())
 	return x, nil
@@ -132,7 +132,7 @@ func (x *Exporter) Close() {
 	close(x.closing)
 	<-x.closed
 	if n := x.dropped.Load(); n > 0 {
-		x.opt.Log.Warn().Msgf("OpenTelemetry spans dropped since the start: %d", n)
+		x.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ6109W").Msgf("OpenTelemetry spans dropped since the start: %d", n)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 	oteltrace "go.opentelemetry.io/otel/trace"
 
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
@@ -28,7 +29,8 @@ func (x *Exporter) Record(now time.Time, e trace.Event) {
 	} else if e.Unit != 0 {
 		return
 	}
-	if !x.Wants(e.Sampled.Setting) {
+	held := e.Op == trace.Backout && op == trace.Get && e.Queue == qmgr.PublicationQueue // a publication waits in this way
+	if held || !x.Wants(e.Sampled.Setting) {
 		return
 	}
 	if s := spanOf(op, &e, now); s != nil {
@@ -42,6 +44,9 @@ func spanOf(op trace.Op, e *trace.Event, now time.Time) *span {
 	switch op {
 	case trace.Put, trace.Publish:
 		s.sends()
+		if e.Topic == "" && s.start.Sub(e.Sampled.Arrived) < time.Second { // an older put time is that of a message that is moved
+			s.start = e.Sampled.Arrived
+		}
 	case trace.DeadLetter, trace.Refuse:
 		s.sends()
 		s.failure = e.Reason
@@ -70,7 +75,7 @@ func (s *span) sends() {
 
 // includeWait makes the span begin when the message was put.
 func (s *span) includeWait(m *trace.Sampled) {
-	s.start = m.Arrived
+	s.start = m.Arrived.Add(time.Microsecond) // viewers sort by the start, and should show the put first
 	s.add(attribute.Float64("qmgrd.wait_ms", float64(max(0, m.Began.Sub(m.Arrived)).Microseconds())/1000),
 		attribute.Int("qmgrd.backout_count", m.Backouts))
 }
@@ -81,7 +86,7 @@ func (s *span) setName(op trace.Op, e *trace.Event) {
 	switch {
 	case op == trace.Get && e.Sampled.Partner != "":
 		operation, object = "hop", e.Channel
-	case e.Queue == "" && e.Topic != "":
+	case e.Queue == "" && e.Topic != "" && e.Subscription == "":
 		operation, object = "publish", ""
 	case op == trace.Refuse:
 		operation = "put"

@@ -12,9 +12,10 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
+	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
-// logInterval is the least time between two warnings of failed exports.
+// logInterval is the least time from the warning of a failed export to the next entry.
 const logInterval = time.Minute
 
 // sender counts and logs the results of the SDK's exporter. The SDK calls it from one goroutine.
@@ -57,22 +58,26 @@ func (s *sender) ExportSpans(ctx context.Context, batch []sdk.ReadOnlySpan) erro
 	s.owner.dropped.Add(int64(lost))
 	s.owner.exported.Add(int64(len(batch) - lost))
 	switch log, now := s.owner.opt.Log, s.owner.opt.Clock.Now(); {
+	case s.aborted.Err() != nil || now.Sub(s.warned) < logInterval:
 	case lost == 0 && s.failing:
 		s.failing = false
-		log.Info().Msgf("%s accepts OpenTelemetry spans again", s.settings.collector())
-	case lost > 0 && s.aborted.Err() == nil && now.Sub(s.warned) >= logInterval:
+		log.Info().Str(obs.FieldAMQ, "AMQ6109I").Msgf("%s accepts OpenTelemetry spans again", s.settings.collector())
+	case lost > 0:
 		s.failing, s.warned = true, now
-		log.Warn().Msgf("OpenTelemetry spans for %s are dropped: %q", s.settings.collector(), s.settings.redact(err))
+		log.Warn().Str(obs.FieldAMQ, "AMQ6109W").
+			Msgf("OpenTelemetry spans for %s are dropped: %q", s.settings.collector(), s.settings.redact(err))
 	}
 	return nil
 }
+
+var rejected = regexp.MustCompile(`\((\d{1,9}) spans rejected\)$`)
 
 // lostBy returns how many spans of a batch the collector has not accepted. The SDK reports a partial success only as text.
 func lostBy(err error, batch int) int {
 	if err == nil {
 		return 0
 	}
-	if match := regexp.MustCompile(`\((\d{1,9}) spans rejected\)$`).FindStringSubmatch(err.Error()); match != nil {
+	if match := rejected.FindStringSubmatch(err.Error()); match != nil {
 		n, _ := strconv.Atoi(match[1])
 		return min(n, batch)
 	}

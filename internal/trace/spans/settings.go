@@ -92,12 +92,21 @@ func (s *settings) setEndpoint(source, text string) error {
 		strings.Contains(u.Path, "@") {
 		return fmt.Errorf("%s must be an http or https URL without a query, such as http://localhost:4318", source)
 	}
+	if port, err := strconv.ParseUint(cmp.Or(u.Port(), "80"), 10, 16); err != nil || port == 0 {
+		return fmt.Errorf("the port of %s must be from 1 to 65535", source)
+	}
 	if u.User != nil {
 		password, _ := u.User.Password()
 		basic := base64.StdEncoding.EncodeToString([]byte(u.User.Username() + ":" + password))
 		s.headers["authorization"], s.secrets, u.User = "Basic "+basic, append(s.secrets, basic, password), nil
 	}
-	if !strings.Contains(source, "_TRACES_") {
+	switch path := strings.TrimRight(u.Path, "/"); {
+	case s.grpc && path != "":
+		s.ignore("the path of "+source, "none with grpc")
+	case !strings.Contains(source, "_TRACES_"):
+		if strings.HasSuffix(path, "/v1/traces") {
+			s.warnings = append(s.warnings, source+" should not end in /v1/traces, because that is added")
+		}
 		u = u.JoinPath("v1/traces")
 	}
 	s.endpoint = u
@@ -124,16 +133,16 @@ func (s *settings) checkCertificates() error {
 	for _, prefix := range []string{"OTEL_EXPORTER_OTLP_", "OTEL_EXPORTER_OTLP_TRACES_"} {
 		roots, certificate, key := variable(prefix+"CERTIFICATE"), variable(prefix+"CLIENT_CERTIFICATE"), variable(prefix+"CLIENT_KEY")
 		if roots+certificate+key != "" && s.endpoint.Scheme != "https" {
-			return fmt.Errorf("%sCERTIFICATE and %[1]sCLIENT_CERTIFICATE need an https endpoint", prefix)
+			return fmt.Errorf("%sCERTIFICATE, CLIENT_CERTIFICATE and CLIENT_KEY need an https endpoint", prefix)
 		}
 		if roots != "" {
 			if pem, err := os.ReadFile(roots); err != nil || !x509.NewCertPool().AppendCertsFromPEM(pem) {
-				return fmt.Errorf("%sCERTIFICATE must name a readable file of PEM certificates", prefix)
+				return fmt.Errorf("%sCERTIFICATE must be the absolute path of a readable file of PEM certificates", prefix)
 			}
 		}
 		if certificate+key != "" {
 			if _, err := tls.LoadX509KeyPair(certificate, key); err != nil { // err would show a key that is given instead of its file
-				return fmt.Errorf("%sCLIENT_CERTIFICATE and %[1]sCLIENT_KEY must name readable PEM files that match", prefix)
+				return fmt.Errorf("%sCLIENT_CERTIFICATE and %[1]sCLIENT_KEY must be the absolute paths of matching PEM files", prefix)
 			}
 		}
 	}
@@ -157,6 +166,10 @@ func (s *settings) readTuning() {
 	}
 	if ratio, err := strconv.ParseFloat(cmp.Or(variable("OTEL_TRACES_SAMPLER_ARG"), "1"), 64); err != nil || !(ratio >= 0 && ratio <= 1) {
 		s.ignore("OTEL_TRACES_SAMPLER_ARG", "a number from 0 to 1")
+	} else if sampler := strings.ToLower(variable("OTEL_TRACES_SAMPLER")); sampler == "parentbased_always_off" {
+		s.ignore("OTEL_TRACES_SAMPLER", "always_off, because every span has a sampled parent")
+	} else if ratio < 1 && sampler != "traceidratio" {
+		s.ignore("OTEL_TRACES_SAMPLER_ARG", "the sampler traceidratio, because every span has a sampled parent")
 	}
 	for name := range strings.FieldsSeq(`OTEL_ATTRIBUTE_COUNT_LIMIT OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT
 		OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT`) {
