@@ -80,6 +80,8 @@ func main() {
 	switch {
 	case *partNames != "" && (*pageFile != "" || slices.ContainsFunc([]string{"work", "d", "big", "size", "tls", "round-trip"}, flagGiven)):
 		err = errors.New("-parts cannot be combined with -page, -work, -d, -big, -size, -tls or -round-trip")
+	case *partNames == "" && *pageFile == "" && (flagGiven("scale") || flagGiven("children")):
+		err = errors.New("-scale and -children need -parts or -page")
 	case *partNames != "" && flagGiven("peers"):
 		rs, err = runParts(*dir, *reps, strings.Split(*names, ","))
 	case *partNames != "":
