@@ -37,6 +37,8 @@ var peers = map[string]func() Peer{
 	"mosquitto":      newMosquitto,
 	"rabbit-classic": func() Peer { return newRabbit("classic") },
 	"qmgrd-amqp":     newQmgrdAMQP,
+	"qmgrd-traced":   newTraced(false),
+	"qmgrd-contexts": newTraced(true),
 	"qmgrd-ha":       newQmgrdHA,
 	"qmgrd-group":    newQmgrdGroup,
 	"qmgrd-batched":  newBatchedGroup,
