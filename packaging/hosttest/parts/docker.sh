@@ -16,6 +16,13 @@ eventually prints '^healthy$' docker inspect -f '{{.State.Health.Status}}' qm1
 eventually prints '^kept$' client get
 docker rm -f qm1 >/dev/null
 
+# By default, endmqm ends the container.
+docker run -d --name plain -v qm1:/mnt/mqm qmgrd >/dev/null
+eventually docker exec plain chkmqready
+docker exec plain endmqm -i QM1 >/dev/null || true # the container may end first
+eventually prints '^exited 0$' docker inspect -f '{{.State.Status}} {{.State.ExitCode}}' plain
+docker rm plain >/dev/null
+
 new_key examples/compose tls 90
 (umask 077 && echo orders-secret >examples/compose/password.txt)
 chown -R reader: examples/compose

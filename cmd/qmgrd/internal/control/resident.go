@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -19,10 +18,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
-// residentVariable overrides the choice of outlivesEndmqm. The image must not set it, because a script there may wait for qmgrd.
+// residentVariable is off by default, also in the image, because scripts and restart policies wait for the container to end.
 const residentVariable = "QMGRD_DEV_OUTLIVE_ENDMQM"
 
-// outlivesEndmqm reports whether a start in the foreground is the main process of a developer's container.
+// outlivesEndmqm reports whether a start in the foreground waits for strmqm after endmqm.
 // A standby relies on being restarted after a switchover, and systemd's sockets cannot be taken twice.
 func outlivesEndmqm(o *daemon.Options) (bool, error) {
 	if !o.Dev || o.Standby || o.Unit != "" || os.Getenv("LISTEN_FDS") != "" {
@@ -30,22 +29,13 @@ func outlivesEndmqm(o *daemon.Options) (bool, error) {
 	}
 	value := os.Getenv(residentVariable)
 	if value == "" {
-		return isMainProcess() && o.HasDevObjects(), nil
+		return false, nil
 	}
 	outlives, err := strconv.ParseBool(value)
 	if err != nil {
 		return false, fmt.Errorf("%s=%q: use true or false", residentVariable, value)
 	}
 	return outlives, nil
-}
-
-// isMainProcess reports whether a container ends with this process.
-func isMainProcess() bool {
-	if os.Getppid() != 1 {
-		return os.Getpid() == 1
-	}
-	parent, _ := os.ReadFile("/proc/1/comm") // without /proc, it is no container
-	return slices.Contains([]string{"docker-init", "podman-init", "tini", "catatonit", "dumb-init"}, strings.TrimSpace(string(parent)))
 }
 
 // runWithSignals runs the queue manager until a signal, a command or a failure ends it.
