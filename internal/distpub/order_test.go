@@ -216,6 +216,26 @@ func TestBacklogDoesNotOverrunATransmissionQueueThatDrains(t *testing.T) {
 	})
 }
 
+// The batches of a backlog share units of work, so a failure also backs out batches that have succeeded.
+func TestFailureLateInABacklogAffectsOnlyItsPublication(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		publisher, middle, far := hub(t, 2)
+		middle.MQSC("%s\nALTER QLOCAL(LQ) MAXMSGL(2000)", strictTopic)
+		getDisabled.inject(middle, pubs)
+		var texts []string
+		for i := range 900 {
+			texts = append(texts, strconv.Itoa(i))
+		}
+		publisher.Put("V", slices.Concat(texts[:250], []string{string(make([]byte, 3000))}, texts[250:])...)
+		middle.WaitDepth(pubs, len(texts)+1)
+		getDisabled.repair(middle, pubs)
+		middle.expect("LQ", texts...)
+		far.expect("LQ", texts...)
+		middle.expectDeadLetter(pubs, 2030)
+		middle.expect("DLQ")
+	})
+}
+
 func TestReceivedPublicationWaitsForRoomUnderMAXFSIZE(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		publisher, middle, far := hub(t, 999)

@@ -18,7 +18,10 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-const publicationBatch = 100
+const (
+	publicationBatch = 100
+	publicationUnit  = 4 * publicationBatch
+)
 
 // Distributing implements qmgr.Distributor.
 func (e *Engine) Distributing() bool {
@@ -42,8 +45,9 @@ func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
 }
 
 func (e *Engine) publicationReader() *reader {
-	return &reader{Engine: e, queue: qmgr.PublicationQueue, batchSize: publicationBatch, handle: e.receivePublication, orderKey: topicOf,
-		failureID: msgPublicationFailed, remedy: "Repair the subscriber's queue or the transmission queue, then retry the message with runmqdlq"}
+	return &reader{Engine: e, queue: qmgr.PublicationQueue, batchSize: publicationBatch, unitSize: publicationUnit,
+		handle: e.receivePublication, orderKey: topicOf, failureID: msgPublicationFailed,
+		remedy: "Repair the subscriber's queue or the transmission queue, then retry the message with runmqdlq"}
 }
 
 // topicOf returns the topic string of a publication, or "" if it is malformed.

@@ -14,7 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// maxBatchBytes ends a batch early.
+// maxBatchBytes ends a batch and its unit of work early.
 const maxBatchBytes = 4 << 20
 
 // rejection is an error that no retry can cure.
@@ -63,6 +63,7 @@ type reader struct {
 	*Engine
 	queue     string
 	batchSize int
+	unitSize  int // in a backlog, batches share a unit of work up to this number of messages; may be 0
 	handle    func(context.Context, delivery) error
 	finish    func(context.Context) error // completes a batch before its commit; may be nil
 	giveUp    func()                      // called when a message is to be dead-lettered; may be nil
@@ -113,10 +114,7 @@ func (r *reader) serve(ctx context.Context) error {
 	defer r.memory.Release()
 	r.reported, r.deferred = 0, deferred{}
 	for err == nil && ctx.Err() == nil {
-		var batch []*message
-		if batch, err = r.readBatch(ctx); len(batch) > 0 {
-			err = r.settle(ctx, batch, r.process(ctx, batch, false))
-		}
+		err = r.serveUnit(ctx)
 		if r.memory.Release(); err == nil {
 			err = r.retryDeferred(ctx)
 		}
@@ -124,18 +122,39 @@ func (r *reader) serve(ctx context.Context) error {
 	return err
 }
 
-// readBatch waits for one message and takes those that follow it without waiting.
-func (r *reader) readBatch(ctx context.Context) ([]*message, error) {
+// serveUnit waits for a message, and processes it and those that follow it in one unit of work.
+func (r *reader) serveUnit(ctx context.Context) error {
+	unit, size, err := r.readBatch(ctx, mqi.MQGMO_WAIT, 0)
+	if len(unit) == 0 {
+		return err
+	}
+	batch, failure := unit, r.process(ctx, unit, false)
+	for failure == nil && len(batch) == r.batchSize && r.takesAnotherBatch(len(unit), size) {
+		batch, size, _ = r.readBatch(ctx, 0, size) // the commit or the next get reports a lasting error
+		if len(batch) > 0 {
+			unit, failure = append(unit, batch...), r.process(ctx, batch, false)
+		}
+	}
+	return r.settle(ctx, unit, failure)
+}
+
+// takesAnotherBatch reports whether a unit of work with n messages of size bytes may grow. That saves a sync, but
+// delays retries, and its uncommitted copies take memory and fill their queues.
+func (r *reader) takesAnotherBatch(n, size int) bool {
+	return n < r.unitSize && size < maxBatchBytes && len(r.deferred.list) == 0 && !r.in.conn.Crowds(qmgr.Mark{}, r.batchSize)
+}
+
+// readBatch takes the next messages, and adds their bytes to size. wait is MQGMO_WAIT or 0, and applies to the first.
+func (r *reader) readBatch(ctx context.Context, wait int32, size int) ([]*message, int, error) {
 	var batch []*message
-	wait, size := int32(mqi.MQGMO_WAIT), 0
 	for {
 		m, err := r.next(ctx, wait)
 		if m == nil {
-			return batch, err
+			return batch, size, err
 		}
 		batch, size, wait = append(batch, m), size+len(m.Data), 0
 		if r.singly > 0 || len(batch) == r.batchSize || size >= maxBatchBytes {
-			return batch, nil
+			return batch, size, nil
 		}
 	}
 }

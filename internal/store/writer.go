@@ -382,16 +382,21 @@ func (e *unitEncoder) reset() {
 	e.count, e.firstOp = 0, len(e.out)
 }
 
-// payloadKept is the largest payload whose memory is used again.
-const payloadKept = 128 << 10
+const (
+	payloadKept = 1 << 20 // the largest payload whose memory is used again
+	sameKept    = 1024    // the most operations after which the map same is used again: each later unit pays for clearing all of it
+)
 
 // release lets go of what the unit does not need any more; small memory is kept for the next.
 func (e *unitEncoder) release() {
 	clear(e.same)
 	e.patcher.reset()
+	if len(e.out) > sameKept {
+		e.same = nil
+	}
 	e.out, e.large, e.lastBody = nil, nil, nil
 	if cap(e.payload) > payloadKept {
-		e.payload, e.same = nil, nil
+		e.payload = nil
 	}
 }
 
