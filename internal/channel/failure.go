@@ -72,7 +72,7 @@ var reported = map[wire.Code]*kind{
 	frame.CodeBatchFailed:       batchRefused,
 	wire.CodeNoChannel:          {"AMQ9520E", 0, undefined.rc, undefined.remedy},
 	wire.CodeInvalidData:        {"AMQ9523E", 0, protocolError.rc, protocolError.remedy},
-	wire.CodeQMTerminating:      {"AMQ9524E", 0, mqi.MQRCCF_REMOTE_QM_TERMINATING, "Start the partner"},
+	wire.CodeQMTerminating:      {"AMQ9524E", 0, mqi.MQRCCF_REMOTE_QM_TERMINATING, "Once the partner runs, use START CHANNEL"},
 	wire.CodeWrongType:          {"AMQ9547E", 0, wrongType.rc, wrongType.remedy},
 	wire.CodeChannelUnavailable: partnerUnavailable,
 	wire.CodeUserClosed:         partnerUnavailable,

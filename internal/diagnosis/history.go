@@ -57,6 +57,8 @@ func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
 		call := fmt.Sprintf("%s by %s", t.Call, cmp.Or(t.Application, unnamed))
 		if t.Call == discard.Copy {
 			call = "the copy for " + t.Application
+		} else if t.Reason == discard.PartnerRefused {
+			call = "the channel from " + t.Application
 		}
 		if t.Detail == "" {
 			t.Detail = NameDetail(m, t.Reason, "", t.Object)

@@ -14,7 +14,8 @@ const (
 	RefusalWindow = 10 * time.Minute
 	DiscardWindow = 24 * time.Hour
 
-	maxNameBytes = 256 // longer names and details are cut
+	maxNameBytes   = 256 // longer names are cut
+	maxDetailBytes = 512 // enough for a cause and its remedy
 )
 
 // Copy is the Call of a copy that the queue manager puts. Its Application says what the copy is for.
@@ -48,6 +49,8 @@ type tallies struct {
 
 func clip(text string) string { return text[:min(len(text), maxNameBytes)] }
 
+func clipDetail(text string) string { return text[:min(len(text), maxDetailBytes)] }
+
 // add reports whether it has begun a new tally.
 func (t *tallies) add(d Decision, n int, detail string, now time.Time) (first bool) {
 	d.Object, d.Application = clip(d.Object), clip(d.Application)
@@ -72,7 +75,7 @@ func (t *tallies) add(d Decision, n int, detail string, now time.Time) (first bo
 		tally.Count = 0
 	}
 	tally.Count += int64(n)
-	tally.Last, tally.Detail = now, strings.Clone(clip(detail))
+	tally.Last, tally.Detail = now, strings.Clone(clipDetail(detail))
 	return first
 }
 
@@ -98,7 +101,7 @@ func (l *Ledger) Refused(d Decision, detail string) {
 	}
 	entry := l.log.Info().Stringer("reason", d.Reason)
 	if detail != "" {
-		entry = entry.Str("detail", clip(detail))
+		entry = entry.Str("detail", clipDetail(detail))
 	}
 	if d.Code == 0 {
 		entry.Msgf("no %s for %.256q: %s; %s", d.Call, d.Object, d.Reason.Text(), d.Reason.Remedy())
