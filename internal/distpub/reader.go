@@ -141,7 +141,7 @@ func (r *reader) serveUnit(ctx context.Context) error {
 // takesAnotherBatch reports whether a unit of work with n messages of size bytes may grow. That saves a sync, but
 // delays retries, and its uncommitted copies take memory and fill their queues.
 func (r *reader) takesAnotherBatch(n, size int) bool {
-	return n < r.unitSize && size < maxBatchBytes && len(r.deferred.list) == 0 && !r.in.conn.Crowds(qmgr.Mark{}, r.batchSize)
+	return n < r.unitSize && size < maxBatchBytes && len(r.deferred.list) == 0 && r.in.conn.CanDouble(r.unitSize)
 }
 
 // readBatch takes the next messages, and adds their bytes to size. wait is MQGMO_WAIT or 0, and applies to the first.

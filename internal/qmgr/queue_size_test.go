@@ -97,6 +97,27 @@ func TestBatchCrowdsAQueueNearMAXFSIZE(t *testing.T) {
 	}
 }
 
+func TestUnitOfWorkCanDoubleOnlyWithAmpleRoom(t *testing.T) {
+	for _, c := range []struct {
+		maxDepth        string
+		megabytes, puts int
+		want            bool
+	}{
+		{"15", 0, 10, false}, {"49", 0, 10, false}, {"50", 0, 10, true}, {"100", 0, 50, true}, {"100", 0, 51, false},
+		{"5000", 8, 1, true}, {"5000", 11, 1, false},
+	} {
+		r := newRig(t)
+		r.define("QLOCAL", "Q", "MAXFSIZE", "20", "MAXDEPTH", c.maxDepth)
+		h := r.fillMegabytes("Q", c.megabytes)
+		for range c.puts {
+			r.put(r.c, h, "x", mqi.MQPMO_SYNCPOINT)
+		}
+		if got := r.c.CanDouble(40); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
 func TestFullDiskNamesTheLargestQueues(t *testing.T) {
 	r := newRig(t)
 	for i, size := range []int{1, 3, 1, 2, 1, 1} {
