@@ -59,6 +59,8 @@ func (s *Service) suspendOrResume(req *executor.Request) *attr.Reply {
 			return notMember(cluster)
 		}
 	}
+	s.suspension.Lock()
+	defer s.suspension.Unlock()
 	var err error
 	for _, cluster := range clusters {
 		if c.Verb == "SUSPEND" {
@@ -103,18 +105,27 @@ func (s *Service) resume(cluster string) error {
 		for _, receiver := range s.view.Load().receivers(cluster) {
 			if name := receiver.Name(); r.halted[name] {
 				restart = append(restart, name)
-				delete(r.halted, name)
-				r.erase(keyHalted, name)
 			}
 		}
 		return nil
 	})
 	for _, name := range restart {
-		if e := s.execute("START CHANNEL('" + name + "')"); !hasReason(e, mqi.MQRCCF_CHANNEL_IN_USE) {
-			err = errors.Join(err, e)
-		}
+		err = errors.Join(err, s.restartReceiver(name))
 	}
 	return err
+}
+
+// restartReceiver keeps the record of a stopped receiver until it has started, so that an interrupted RESUME QMGR can be repeated.
+func (s *Service) restartReceiver(name string) error {
+	err := s.execute("START CHANNEL('" + name + "')")
+	if err != nil && !hasReason(err, mqi.MQRCCF_CHANNEL_IN_USE) {
+		return err
+	}
+	return s.update(func(r *repository) error {
+		delete(r.halted, name)
+		r.erase(keyHalted, name)
+		return nil
+	})
 }
 
 func (s *Service) refresh(req *executor.Request) *attr.Reply {

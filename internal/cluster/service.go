@@ -70,6 +70,9 @@ type Service struct {
 	repo        *repository     // nil until loaded, and after a failed commit
 	queueStatus [2]mqi.RC       // of the system queues, as last logged; guarded by turn
 
+	// suspension is held by SUSPEND and RESUME QMGR, so that a receiver is never stopped after the command that should start it.
+	suspension invariants.Turn
+
 	chooser  chooser
 	misses   recent // names that the full repositories did not know
 	logged   recent

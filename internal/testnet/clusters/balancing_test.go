@@ -214,6 +214,23 @@ func TestSuspendedMemberGetsOnlyWhatIsAddressedToIt(t *testing.T) {
 	})
 }
 
+func TestResumeDuringAForcedSuspensionStartsTheReceiver(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		c := newCluster(t)
+		suspended := make(chan struct{})
+		c.b.MQSC("STOP CHANNEL(C.F1)\nSTOP CHANNEL(C.F2)") // so SUSPEND waits for a full repository
+		go func() {
+			defer close(suspended)
+			c.b.TryMQSC("SUSPEND QMGR CLUSTER(C) MODE(FORCE)")
+		}()
+		c.b.WaitFor("DISPLAY CLUSQMGR(B)", "SUSPEND(YES)")
+		c.b.MQSC("RESUME QMGR CLUSTER(C)")
+		<-suspended
+		put(t, open(t, c.a, "Q", "B", 0), "addressed")
+		receive(t, c.b, 1)
+	})
+}
+
 // CL-25
 func TestGatewayBalancesForAnOutsideQueueManager(t *testing.T) {
 	testtier.Long(t)
