@@ -62,5 +62,5 @@ func (o *Options) ignoresVariable(name string) bool {
 			return !o.Dev || !devObjects()
 		}
 	}
-	return name == devaccess.Variable && !o.HasDevObjects()
+	return name == devaccess.Variable && !o.hasDevObjects()
 }

@@ -74,12 +74,12 @@ type Options struct {
 	Exit func(code int)
 }
 
-// HasDevObjects reports whether the start defines the developer objects.
-func (o *Options) HasDevObjects() bool { return o.Dev && devObjects() }
+// hasDevObjects reports whether the start defines the developer objects.
+func (o *Options) hasDevObjects() bool { return o.Dev && devObjects() }
 
 // CreateManager creates the queue manager that a start has found missing.
 func (o *Options) CreateManager(ctx context.Context) error {
-	if _, err := qmdir.Create(ctx, o.Creation()); err != nil || !o.HasDevObjects() {
+	if _, err := qmdir.Create(ctx, o.Creation()); err != nil || !o.hasDevObjects() {
 		return err
 	}
 	return devaccess.OpenByDefault(paths.Dir(o.DataDir, o.Name))
@@ -89,7 +89,7 @@ func (o *Options) CreateManager(ctx context.Context) error {
 // was started with --dev, listens; developer objects have a listener of their own.
 func (o *Options) Creation() qmdir.CreateOptions {
 	c := qmdir.CreateOptions{DataDir: o.DataDir, Name: o.Name}
-	if o.Listen == "" && (o.Container || o.Dev) && !o.HasDevObjects() {
+	if o.Listen == "" && (o.Container || o.Dev) && !o.hasDevObjects() {
 		c.Port = containerPort
 	}
 	if o.Container || o.Dev {
