@@ -115,12 +115,14 @@ func (e *Engine) maintain(ctx context.Context) {
 		e.resyncAll()
 		e.announceDue.Store(true)
 	}
-	clustersChanged := e.clustersDue.Swap(false)
+	clustersChanged, formerMembers := e.clustersDue.Swap(false), e.clusters.members
 	if clustersChanged {
 		e.readClusters()
 	}
 	err := e.maintainRelations(ctx)
-	if e.updateView(); clustersChanged {
+	e.updateView()
+	if clustersChanged {
+		e.replayAfterRejoin(formerMembers)
 		if failure := e.pruneCoverage(ctx); failure != nil {
 			e.clustersDue.Store(true)
 			err = failure

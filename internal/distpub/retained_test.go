@@ -289,6 +289,36 @@ func TestNewTopicHostFetchesRetainedPublications(t *testing.T) {
 	})
 }
 
+func TestMemberReplaysToAHostThatDidNotSeeItLeave(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		simulate(t, topology{members: []string{"A", "B", "C"}, hosts: []string{"B"}}, 0, func(w *simulation) {
+			a, c := w.sites["A"], w.sites["C"]
+			c.subscribe("S", "N/#")
+			w.settle()
+			a.retain("N/1", "unchanged", persistently)
+			a.retain("N/2", "old", persistently)
+			w.settle()
+			a.setOutside(true)
+			w.settle()
+			a.retain("N/2", "new", persistently)
+			if restart {
+				a.crash()
+			}
+			w.settle()
+			w.equal("while outside", c.received(), "unchanged", "old")
+			a.setOutside(false)
+			w.settle()
+			w.equal("after the return", c.received(), "new")
+
+			for _, m := range w.intercept("A", "B", a.crash) {
+				if m.RemoteQName == pubs {
+					w.Error("a mere restart replays publications")
+				}
+			}
+		})
+	}
+}
+
 func TestUpdatesForASilentNeighborAreMerged(t *testing.T) {
 	inTree(t, "stopped channel", func(w *simulation, a, b, _ *site) {
 		b.subscribe("S", "N/#")

@@ -74,11 +74,19 @@ type site struct {
 	m      *qmgr.Manager
 	engine *distpub.Engine
 	conn   *qmgr.Conn
+
+	outside          atomic.Bool // of the cluster, which the other members do not notice
+	directoryChanged func()
 }
 
 func (s *site) Now() time.Time       { return s.Clock.Now().Add(time.Duration(s.skew.Load())) }
 func (s *site) Complete(string) bool { return true }
-func (s *site) Watch(func())         {}
+func (s *site) Watch(changed func()) { s.directoryChanged = changed }
+
+func (s *site) setOutside(outside bool) {
+	s.outside.Store(outside)
+	s.directoryChanged()
+}
 
 func (s *site) Members(string) (others []directory.Member) {
 	for _, name := range s.sim.members {
@@ -90,6 +98,9 @@ func (s *site) Members(string) (others []directory.Member) {
 }
 
 func (s *site) Topics() []directory.Topic {
+	if s.outside.Load() {
+		return nil
+	}
 	t := directory.Topic{Name: "N", TopicString: "N", Cluster: "C", TopicHost: s.sim.hosts != nil, Hosts: s.sim.hosts}
 	if !t.TopicHost {
 		t.Hosts = s.sim.members[:1]
