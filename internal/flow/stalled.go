@@ -2,7 +2,6 @@ package flow
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -120,16 +119,16 @@ func (ed *editor) warnOfLostFanIns() []attr.Message {
 	})
 }
 
-// CheckLeave fails if aggregations are open. Their requests and replies may need the queue-sharing group.
-func (e *Engine) CheckLeave(ctx context.Context) error {
+// LeaveWarnings names the open aggregations. Their requests and replies may need the queue-sharing group.
+func (e *Engine) LeaveWarnings(ctx context.Context) (warnings []string) {
 	if err := e.loadStorage(ctx); err != nil {
-		return fmt.Errorf("cannot look for open aggregations; --force leaves anyway: %w", err)
+		return []string{fmt.Sprintf("cannot look for open aggregations: %v", err)}
 	}
-	var errs []error
 	for _, s := range e.stalledWith(nil) {
 		if s.open > 0 {
-			errs = append(errs, fmt.Errorf("this member has %v; start it and let them end, use %s, or leave with --force", s, s.moveCommand()))
+			warnings = append(warnings, fmt.Sprintf("%s keeps %v, whose replies can no longer come through the group; "+
+				"start it and let them end, or use %s", e.qm.Name(), s, s.moveCommand()))
 		}
 	}
-	return errors.Join(errs...)
+	return warnings
 }

@@ -73,7 +73,7 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 		return fmt.Errorf("%w; start its other members, or leave with --force", s.Usable())
 	}
 	if !evicted() {
-		if err := cmp.Or(s.DeleteDelivered(), s.checkLeave(), s.askComponents(ctx)); err != nil && !force {
+		if err := cmp.Or(s.DeleteDelivered(), s.checkLeave()); err != nil && !force {
 			return err
 		}
 		s.disconnect()
@@ -89,14 +89,17 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 	return nil
 }
 
-// askComponents returns the objections of features whose unfinished work may need the group.
-func (s *Service) askComponents(ctx context.Context) (err error) {
+// UnfinishedWork returns the warnings of features whose work may need the group.
+func (s *Service) UnfinishedWork(ctx context.Context) (warnings []string) {
+	type warner interface {
+		LeaveWarnings(context.Context) []string
+	}
 	for _, component := range qmgr.Components(s.manager) {
-		if feature, ok := component.(interface{ CheckLeave(context.Context) error }); ok {
-			err = errors.Join(err, feature.CheckLeave(ctx))
+		if feature, ok := component.(warner); ok {
+			warnings = append(warnings, feature.LeaveWarnings(ctx)...)
 		}
 	}
-	return err
+	return warnings
 }
 
 func (s *Service) checkLeave() error {

@@ -30,8 +30,7 @@ func GroupCommand(e *cli.Env) *cobra.Command {
 	leave := &cobra.Command{Use: "leave QM", Short: "take a stopped queue manager out of its group", Args: cobra.ExactArgs(1),
 		Example: cli.Examples("qmgrd group leave QM2"),
 		RunE:    e.InDataDir(func(dir, qm string) error { return leaveGroup(e, dir, qm, force) })}
-	leave.Flags().BoolVar(&force, "force", false,
-		"leave even if aggregations are open, the group is unreachable or shared messages would be lost")
+	leave.Flags().BoolVar(&force, "force", false, "leave even if the group is unreachable or shared messages would be lost")
 	var via string
 	evict := &cobra.Command{Use: "evict QM", Short: "remove a member that will not come back", Args: cobra.ExactArgs(1),
 		Example: cli.Examples("qmgrd group evict QM3 --via QM1"),
@@ -51,6 +50,7 @@ func leaveGroup(e *cli.Env, dataDir, qm string, force bool) error {
 	}
 	stops := make(chan daemon.StopRequest, 1)
 	var service *group.Service
+	var warnings []string
 	refused := daemon.ErrCancelled
 	err = daemon.Run(e.Ctx, daemon.Options{Name: qm, Stops: stops, DataDir: dataDir, NoAutoStart: true, Log: io.Discard, LogLevel: zerolog.InfoLevel,
 		OpenGroup: func(dir string, o *qmgr.Options) (_ obs.Source, err error) {
@@ -58,11 +58,15 @@ func leaveGroup(e *cli.Env, dataDir, qm string, force bool) error {
 			return service.Samples, err
 		},
 		Ready: func() {
+			warnings = service.UnfinishedWork(e.Ctx)
 			refused = service.Leave(changelog.WithActor(e.Ctx, e.Actor("qmgrd group leave")), force)
 			stops <- daemon.StopRequest{Mode: store.Quiesce, Why: "a command"}
 		}})
 	if err = cmp.Or(err, cli.WithCode(cli.ExitRefused, refused)); err == nil {
 		fmt.Fprintf(e.Stdout, "%s has left queue-sharing group %s\n", qm, c.Group)
+		for _, warning := range warnings {
+			fmt.Fprintln(e.Stderr, "warning:", warning)
+		}
 	}
 	return err
 }
