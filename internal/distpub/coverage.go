@@ -46,8 +46,9 @@ func (e *Engine) hostedBy(member pubsub.Peer) (digests []uint64) {
 
 func (e *Engine) loadMembers() error {
 	c := &e.clusters
-	c.coverage, c.epochs = coverage{}, map[pubsub.Peer]hierarchy.Epoch{}
-	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, epochKey, c.epochs), e.loadExchanges())
+	c.coverage, c.hosts, c.epochs = coverage{}, map[pubsub.Peer][]uint64{}, map[pubsub.Peer]hierarchy.Epoch{}
+	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, hostsKey, c.hosts), loadByMember(e, epochKey, c.epochs),
+		e.loadExchanges())
 }
 
 func memberKey(prefix string, member pubsub.Peer) []byte {

@@ -115,14 +115,14 @@ func (e *Engine) maintain(ctx context.Context) {
 		e.resyncAll()
 		e.announceDue.Store(true)
 	}
-	clustersChanged, formerMembers := e.clustersDue.Swap(false), e.clusters.members
+	clustersChanged := e.clustersDue.Swap(false)
 	if clustersChanged {
 		e.readClusters()
 	}
 	err := e.maintainRelations(ctx)
 	e.updateView()
 	if clustersChanged {
-		e.replayAfterRejoin(formerMembers)
+		e.followHosts()
 		if failure := e.pruneCoverage(ctx); failure != nil {
 			e.clustersDue.Store(true)
 			err = failure

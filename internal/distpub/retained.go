@@ -112,19 +112,6 @@ func (e *Engine) replayLosses() {
 	}
 }
 
-// replayAfterRejoin replays to the topic hosts that are peers again. One that has not seen this member leave asks for nothing.
-// Only the current level is sure to recognize what it already has. A host that has never been a peer has no level yet.
-func (e *Engine) replayAfterRejoin(formerMembers map[pubsub.Peer]string) {
-	if formerMembers == nil { // the queue manager is starting
-		return
-	}
-	for peer := range e.clusters.members {
-		if formerMembers[peer] == "" && e.levelOf(peer) >= hierarchy.Level && len(e.hostedBy(peer)) > 0 {
-			e.replays.Add(replay.Job{Peer: peer, Repair: true})
-		}
-	}
-}
-
 func (e *Engine) logNotRetained(topic string) {
 	e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but not retained here, "+
 		"because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run REFRESH QMGR TYPE(PROXYSUB)",

@@ -301,12 +301,14 @@ func TestMemberReplaysToAHostThatDidNotSeeItLeave(t *testing.T) {
 			a.setOutside(true)
 			w.settle()
 			a.retain("N/2", "new", persistently)
-			if restart {
-				a.crash()
-			}
 			w.settle()
 			w.equal("while outside", c.received(), "unchanged", "old")
-			a.setOutside(false)
+			if restart { // before the engine hears of the change
+				a.outside.Store(false)
+				a.crash()
+			} else {
+				a.setOutside(false)
+			}
 			w.settle()
 			w.equal("after the return", c.received(), "new")
 

@@ -20,6 +20,7 @@ type clusters struct {
 	members  map[pubsub.Peer]string // the generations of the members that are peers
 	off      map[pubsub.Peer]bool   // peers that take no part in publish/subscribe
 	coverage coverage
+	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
 }
 
