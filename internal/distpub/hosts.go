@@ -14,6 +14,7 @@ import (
 
 // A topic host asks a new member for its retained publications, but it may never see that a member has left and rejoined.
 // So a member stores which topics it sends to each host, and replays a topic whenever it begins to send it.
+// If the host asks as well, it drops the second copies.
 
 const hostsKey = "pubsub.1.hosts "
 
@@ -32,7 +33,7 @@ func (e *Engine) followHosts() {
 				begun = append(begun, pubsub.Branch(topic))
 			}
 		}
-		// An older host may deliver duplicates. One that has announced no level is new, and asks by itself.
+		// An older host may deliver duplicates. A new one has announced no level yet, and asks by itself.
 		if len(begun) > 0 && e.levelOf(member) >= hierarchy.Level {
 			e.replays.Add(replay.Job{Peer: member, Patterns: begun, Repair: true})
 		}

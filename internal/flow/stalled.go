@@ -127,7 +127,7 @@ func (e *Engine) LeaveWarnings(ctx context.Context) (warnings []string) {
 	for _, s := range e.stalledWith(nil) {
 		if s.open > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s keeps %v, whose replies can no longer come through the group; "+
-				"start it and let them end, or use %s", e.qm.Name(), s, s.moveCommand()))
+				"start it, then let them time out or use %s", e.qm.Name(), s, s.moveCommand()))
 		}
 	}
 	return warnings
