@@ -44,6 +44,11 @@ func (s *Service) Complete(cluster string) bool {
 	return v.number > 0 && (!v.clusters[cluster].joined || v.clusters[cluster].synced)
 }
 
+// AwaitsRepository implements directory.Directory.
+func (s *Service) AwaitsRepository(cluster string) bool {
+	return s.view.Load().clusters[cluster].awaitsRepository
+}
+
 // Topics implements directory.Directory.
 func (s *Service) Topics() []directory.Topic { return s.view.Load().topics }
 
@@ -61,7 +66,9 @@ func (s *Service) Watch(fn func()) {
 }
 
 func (s *Service) notifyWatchers(old, next *view) {
-	if maps.EqualFunc(old.others, next.others, slices.Equal) && old.synced() == next.synced() && reflect.DeepEqual(old.topics, next.topics) {
+	sameWait := func(a, b clusterState) bool { return a.awaitsRepository == b.awaitsRepository }
+	sameProgress := old.synced() == next.synced() && maps.EqualFunc(old.clusters, next.clusters, sameWait)
+	if sameProgress && maps.EqualFunc(old.others, next.others, slices.Equal) && reflect.DeepEqual(old.topics, next.topics) {
 		return
 	}
 	s.mu.Lock()

@@ -127,17 +127,25 @@ func (e *Engine) possiblePeers() (peers []pubsub.Peer) {
 		}
 	}
 	for _, cluster := range e.ReceiverClusters() {
-		expected := 1
-		for peer, l := range e.links {
-			if peer.Cluster == cluster {
-				expected = max(expected, l.members)
-			}
-		}
-		if !e.directory.Complete(cluster) || len(e.directory.Members(cluster)) < expected {
+		if !e.knowsMembers(cluster) {
 			peers = append(peers, pubsub.Peer{Cluster: cluster})
 		}
 	}
 	return peers
+}
+
+// knowsMembers reports whether nothing suggests that the directory lacks members or topics. A re-created full repository
+// learns of them one by one.
+func (e *Engine) knowsMembers(cluster string) bool {
+	expected := 1
+	for peer, l := range e.links {
+		if peer.Cluster == cluster {
+			expected = max(expected, l.members)
+		}
+	}
+	lacksTopics := cluster == e.recovery.reportedIn && !slices.Contains(e.clusters.table.Clusters(), cluster)
+	return !lacksTopics && e.directory.Complete(cluster) && !e.directory.AwaitsRepository(cluster) &&
+		len(e.directory.Members(cluster)) >= expected
 }
 
 // knowsAllFor reports whether all the subscriptions are known that are passed on to a peer. Otherwise it must remove none.

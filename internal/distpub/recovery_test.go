@@ -129,6 +129,45 @@ func TestReplacedTopicHostDeliversWhatWaitedForIt(t *testing.T) {
 	})
 }
 
+func TestRecreatedRepositoryAwaitsAnUnknownTopicHost(t *testing.T) {
+	t.Parallel()
+	for _, role := range []string{"full repository", "partial repository"} {
+		t.Run(role, func(t *testing.T) {
+			testnet.Simulate(t, func(t *testing.T) {
+				f1, host, other := start(t, "F1"), start(t, "H"), start(t, "A")
+				f1.MQSC("ALTER QMGR REPOS(C)")
+				if role == "full repository" {
+					host.MQSC("ALTER QMGR REPOS(C)")
+					f1.joinCluster(host)
+				} else {
+					f1.MQSC("DEFINE CHANNEL(C.F1) CHLTYPE(CLUSRCVR) CLUSTER(C) SHORTTMR(1) CONNAME('%s')", f1.ConnName())
+				}
+				host.joinCluster(f1)
+				other.joinCluster(f1)
+				host.MQSC(clusterTopic, topicHost)
+				host.subscribe("LQ", "N/1")
+				f1.subscribe("LQ", "N/2")
+				time.Sleep(time.Minute)
+				replace := f1.Export()
+				f1.Stop()
+				host.MQSC("STOP CHANNEL(C.H) MODE(FORCE)")
+				host.publish("N/2", "starts the recovery")
+				replace()
+				other.MQSC("REFRESH CLUSTER(C)")
+				time.Sleep(time.Minute)
+				if role == "full repository" {
+					f1.Restart()
+					time.Sleep(time.Minute)
+				}
+				f1.publish("N/1", twenty...)
+				host.MQSC("START CHANNEL(C.H)")
+				time.Sleep(time.Minute)
+				host.expect("LQ", twenty...)
+			})
+		})
+	}
+}
+
 func TestHoldEndsWithoutASilentChild(t *testing.T) {
 	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
 		hub, a, b := star(t)

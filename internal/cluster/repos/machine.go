@@ -131,6 +131,18 @@ func (m *Machine) Joined() bool { return m.Active(m.own) }
 // Synced reports whether the local copy has ever been complete.
 func (m *Machine) Synced() bool { return m.local.Synced || m.own.Full }
 
+// AwaitsRepository reports whether the first exchange with another full repository is outstanding. A full repository counts as
+// synced without it, because there may be no other.
+func (m *Machine) AwaitsRepository() bool {
+	return !m.local.Synced && slices.ContainsFunc(m.order, func(p *peer) bool {
+		if p.Sender != "" {
+			return !p.replied
+		}
+		set := m.sets[p.QMID]
+		return m.contacts[p.QMID].Full || set != nil && set.Full
+	})
+}
+
 // Confirmed returns the highest version of the own set that has reached a full repository.
 func (m *Machine) Confirmed() uint64 { return m.local.Confirmed }
 
