@@ -44,9 +44,9 @@ func (s *Service) Complete(cluster string) bool {
 	return v.number > 0 && (!v.clusters[cluster].joined || v.clusters[cluster].synced)
 }
 
-// AwaitsRepository implements directory.Directory.
-func (s *Service) AwaitsRepository(cluster string) bool {
-	return s.view.Load().clusters[cluster].awaitsRepository
+// Compared implements directory.Directory.
+func (s *Service) Compared(cluster string) bool {
+	return s.view.Load().clusters[cluster].compared
 }
 
 // Topics implements directory.Directory.
@@ -66,8 +66,8 @@ func (s *Service) Watch(fn func()) {
 }
 
 func (s *Service) notifyWatchers(old, next *view) {
-	sameWait := func(a, b clusterState) bool { return a.awaitsRepository == b.awaitsRepository }
-	sameProgress := old.synced() == next.synced() && maps.EqualFunc(old.clusters, next.clusters, sameWait)
+	sameState := func(a, b clusterState) bool { return a.compared == b.compared }
+	sameProgress := old.synced() == next.synced() && maps.EqualFunc(old.clusters, next.clusters, sameState)
 	if sameProgress && maps.EqualFunc(old.others, next.others, slices.Equal) && reflect.DeepEqual(old.topics, next.topics) {
 		return
 	}

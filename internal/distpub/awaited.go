@@ -134,18 +134,17 @@ func (e *Engine) possiblePeers() (peers []pubsub.Peer) {
 	return peers
 }
 
-// knowsMembers reports whether nothing suggests that the directory lacks members or topics. A re-created full repository
-// learns of them one by one.
+// knowsMembers reports whether the directory has all members of a cluster. A re-created full repository learns of them one by one,
+// so it needs the records of another full repository, or the count in a member's snapshot.
 func (e *Engine) knowsMembers(cluster string) bool {
-	expected := 1
+	restored := e.recovery.Self != proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
+	expected, informed := 1, restored || e.directory.Compared(cluster)
 	for peer, l := range e.links {
 		if peer.Cluster == cluster {
-			expected = max(expected, l.members)
+			expected, informed = max(expected, l.members), informed || l.reported
 		}
 	}
-	lacksTopics := cluster == e.recovery.reportedIn && !slices.Contains(e.clusters.table.Clusters(), cluster)
-	return !lacksTopics && e.directory.Complete(cluster) && !e.directory.AwaitsRepository(cluster) &&
-		len(e.directory.Members(cluster)) >= expected
+	return informed && e.directory.Complete(cluster) && len(e.directory.Members(cluster)) >= expected
 }
 
 // knowsAllFor reports whether all the subscriptions are known that are passed on to a peer. Otherwise it must remove none.

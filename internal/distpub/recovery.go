@@ -41,8 +41,6 @@ type recovery struct {
 	// drainBy is set when the hold ends. New publications follow the held ones through the queue until it is empty, or until then.
 	drainBy time.Time
 	expired bool // the hold was ended by maxHold, and a neighbor may still be unknown
-	// reportedIn is the cluster whose message began the recovery, and which therefore has a topic.
-	reportedIn string
 }
 
 type hold struct {
@@ -98,8 +96,6 @@ func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error 
 	}
 	if m.Cluster == "" {
 		e.inquiries[m.From] = unasked
-	} else {
-		e.recovery.reportedIn = m.Cluster
 	}
 	e.recovery.awaited = e.findAwaited()
 	e.updateView()

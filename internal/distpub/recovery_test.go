@@ -155,10 +155,8 @@ func TestRecreatedRepositoryAwaitsAnUnknownTopicHost(t *testing.T) {
 				replace()
 				other.MQSC("REFRESH CLUSTER(C)")
 				time.Sleep(time.Minute)
-				if role == "full repository" {
-					f1.Restart()
-					time.Sleep(time.Minute)
-				}
+				f1.Restart()
+				time.Sleep(time.Minute)
 				f1.publish("N/1", twenty...)
 				host.MQSC("START CHANNEL(C.H)")
 				time.Sleep(time.Minute)

@@ -81,9 +81,8 @@ type site struct {
 
 func (s *site) Now() time.Time       { return s.Clock.Now().Add(time.Duration(s.skew.Load())) }
 func (s *site) Complete(string) bool { return true }
+func (s *site) Compared(string) bool { return true }
 func (s *site) Watch(changed func()) { s.directoryChanged = changed }
-
-func (s *site) AwaitsRepository(string) bool { return false }
 
 func (s *site) setOutside(outside bool) {
 	s.outside.Store(outside)

@@ -34,8 +34,8 @@ type Directory interface {
 	Members(cluster string) []Member
 	// Complete reports whether the members and topics of a cluster are known. They are not while the queue manager joins.
 	Complete(cluster string) bool
-	// AwaitsRepository reports whether another full repository may know more, although this one counts its copy as complete.
-	AwaitsRepository(cluster string) bool
+	// Compared reports whether another full repository has supplied its records. A full repository is complete without that.
+	Compared(cluster string) bool
 	// Topics returns the clustered topics in effect.
 	Topics() []Topic
 	// ChooseHost picks the topic host for one publication. With peek it uses no turn.

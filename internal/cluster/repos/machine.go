@@ -131,17 +131,9 @@ func (m *Machine) Joined() bool { return m.Active(m.own) }
 // Synced reports whether the local copy has ever been complete.
 func (m *Machine) Synced() bool { return m.local.Synced || m.own.Full }
 
-// AwaitsRepository reports whether the first exchange with another full repository is outstanding. A full repository counts as
-// synced without it, because there may be no other.
-func (m *Machine) AwaitsRepository() bool {
-	return !m.local.Synced && slices.ContainsFunc(m.order, func(p *peer) bool {
-		if p.Sender != "" {
-			return !p.replied
-		}
-		set := m.sets[p.QMID]
-		return m.contacts[p.QMID].Full || set != nil && set.Full
-	})
-}
+// Compared reports whether an exchange with another full repository has completed. A full repository is synced without one,
+// because there may be no other.
+func (m *Machine) Compared() bool { return m.local.Synced }
 
 // Confirmed returns the highest version of the own set that has reached a full repository.
 func (m *Machine) Confirmed() uint64 { return m.local.Confirmed }
