@@ -3561,7 +3561,7 @@ var attrs47 = []Attr{
 // FLOW
 var attrs48 = []Attr{
 	{Name: "FLOW", Type: TName, MaxLen: 48, Define: Yes, Alter: Selector, Display: Yes, Positional: true, Required: true},
-	{Name: "ADDINST", Type: TInt, Doc: "extra threads, shared by the input nodes", Default: "0", Max: 255, Define: Yes, Alter: Yes, Display: Yes},
+	{Name: "ADDINST", Type: TInt, Doc: "extra threads, shared by the MQINPUT nodes; each HTTPINPUT node has as many of its own", Default: "0", Max: 255, Define: Yes, Alter: Yes, Display: Yes},
 	{Name: "APPLNAME", Type: TString, Doc: "value of ApplicationLabel in ESQL", MaxLen: 256, Define: Yes, Alter: Yes, Display: Yes},
 	{Name: "AUTOSTART", Type: TEnum, Doc: "start with the queue manager", Default: "YES", Enum: enum239, Define: Yes, Alter: Yes, Display: Yes},
 	{Name: "DESCR", Type: TString, MaxLen: 64, Define: Yes, Alter: Yes, Display: Yes},
@@ -3707,7 +3707,7 @@ var attrs53 = []Attr{
 	{Name: "INFLIGHT", Type: TInt, Doc: "messages being processed", Max: 9223372036854775807, Display: Yes},
 	{Name: "POOLUSE", Type: TInt, Doc: "pool threads held", Max: 9223372036854775807, Display: Yes},
 	{Name: "COMPAT", Type: TEnum, Doc: "whether MQSI_AGGR_COMPAT_MODE is set", Enum: enum262, Display: Yes},
-	{Name: "WARN", Type: TListString, Doc: "warnings from START FLOW", MaxLen: 16, Display: Yes},
+	{Name: "WARN", Type: TListString, Doc: "warnings from START FLOW, and INPUT, OUTPUT or POISON while that problem lasts", MaxLen: 16, Display: Yes},
 	{Name: "LASTERR", Type: TString, MaxLen: 1024, Display: Yes},
 	{Name: "LASTMSGD", Type: TDate, Display: Yes},
 	{Name: "LASTMSGT", Type: TTime, Display: Yes},
