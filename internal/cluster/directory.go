@@ -49,6 +49,11 @@ func (s *Service) Compared(cluster string) bool {
 	return s.view.Load().clusters[cluster].compared
 }
 
+// AwaitsRepository implements directory.Directory.
+func (s *Service) AwaitsRepository(cluster string) bool {
+	return s.view.Load().clusters[cluster].awaitsRepository
+}
+
 // Topics implements directory.Directory.
 func (s *Service) Topics() []directory.Topic { return s.view.Load().topics }
 
@@ -66,7 +71,9 @@ func (s *Service) Watch(fn func()) {
 }
 
 func (s *Service) notifyWatchers(old, next *view) {
-	sameState := func(a, b clusterState) bool { return a.compared == b.compared }
+	sameState := func(a, b clusterState) bool {
+		return a.compared == b.compared && a.awaitsRepository == b.awaitsRepository
+	}
 	sameProgress := old.synced() == next.synced() && maps.EqualFunc(old.clusters, next.clusters, sameState)
 	if sameProgress && maps.EqualFunc(old.others, next.others, slices.Equal) && reflect.DeepEqual(old.topics, next.topics) {
 		return

@@ -34,6 +34,7 @@ type clusterState struct {
 	own                 *repos.Set
 	joined, synced      bool
 	compared            bool
+	awaitsRepository    bool
 	confirmed, answered uint64
 	latest              map[string]string // by name: the QMID created last
 }
@@ -66,7 +67,8 @@ func (r *repository) buildView(old *view) *view {
 	}
 	for _, cluster := range r.clusters() {
 		m := r.machines[cluster]
-		v.clusters[cluster] = clusterState{m.Own(), m.Joined(), m.Synced(), m.Compared(), m.Confirmed(), m.Answered(), map[string]string{}}
+		v.clusters[cluster] = clusterState{m.Own(), m.Joined(), m.Synced(), m.Compared(), m.AwaitsRepository(),
+			m.Confirmed(), m.Answered(), map[string]string{}}
 		for _, set := range m.Sets() {
 			v.clusters[cluster].latest[set.Name] = set.QMID
 			if !m.Joined() || !m.Active(set) {

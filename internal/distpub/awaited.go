@@ -135,15 +135,16 @@ func (e *Engine) possiblePeers() (peers []pubsub.Peer) {
 }
 
 // knowsMembers reports whether the directory has all members of a cluster. A re-created full repository learns of them one by one,
-// so it needs the records of another full repository, or the count in a member's snapshot.
+// so it needs the records of another full repository. If there is none, it relies on the count in a member's snapshot.
 func (e *Engine) knowsMembers(cluster string) bool {
 	restored := e.recovery.Self != proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
-	expected, informed := 1, restored || e.directory.Compared(cluster)
+	expected, reported := 1, false
 	for peer, l := range e.links {
 		if peer.Cluster == cluster {
-			expected, informed = max(expected, l.members), informed || l.reported
+			expected, reported = max(expected, l.members), reported || l.reported
 		}
 	}
+	informed := restored || e.directory.Compared(cluster) || reported && !e.directory.AwaitsRepository(cluster)
 	return informed && e.directory.Complete(cluster) && len(e.directory.Members(cluster)) >= expected
 }
 

@@ -166,6 +166,32 @@ func TestRecreatedRepositoryAwaitsAnUnknownTopicHost(t *testing.T) {
 	}
 }
 
+func TestNewMemberDoesNotEndTheWaitForTheOtherRepository(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		f1, child := pair(t)
+		f2, newMember := start(t, "F2"), start(t, "A")
+		f1.MQSC("ALTER QMGR REPOS(C)")
+		f2.MQSC("ALTER QMGR REPOS(C)")
+		f1.joinCluster(f2)
+		f2.joinCluster(f1)
+		f1.MQSC(clusterTopic, "")
+		f2.subscribe("LQ", "N/1")
+		time.Sleep(time.Minute)
+		replace := f1.Export()
+		f2.Stop()
+		f1.Stop()
+		child.publish("N/1", twenty...)
+		replace()
+		testnet.ResetChannels(child.Node, f1.Node)
+		f1.WaitLog("AMQ5830W")
+		newMember.joinCluster(f1)
+		time.Sleep(time.Minute)
+		f2.Start()
+		time.Sleep(2 * time.Minute)
+		f2.expect("LQ", twenty...)
+	})
+}
+
 func TestHoldEndsWithoutASilentChild(t *testing.T) {
 	eachReplacement(t, func(t *testing.T, prepare func(node) func() func()) {
 		hub, a, b := star(t)

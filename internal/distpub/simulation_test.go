@@ -84,6 +84,8 @@ func (s *site) Complete(string) bool { return true }
 func (s *site) Compared(string) bool { return true }
 func (s *site) Watch(changed func()) { s.directoryChanged = changed }
 
+func (s *site) AwaitsRepository(string) bool { return false }
+
 func (s *site) setOutside(outside bool) {
 	s.outside.Store(outside)
 	s.directoryChanged()

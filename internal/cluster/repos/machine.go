@@ -135,6 +135,17 @@ func (m *Machine) Synced() bool { return m.local.Synced || m.own.Full }
 // because there may be no other.
 func (m *Machine) Compared() bool { return m.local.Synced }
 
+// AwaitsRepository reports whether the first exchange with another full repository is outstanding.
+func (m *Machine) AwaitsRepository() bool {
+	return !m.Compared() && slices.ContainsFunc(m.order, func(p *peer) bool {
+		if p.Sender != "" {
+			return !p.replied
+		}
+		set := m.sets[p.QMID]
+		return m.contacts[p.QMID].Full || set != nil && set.Full
+	})
+}
+
 // Confirmed returns the highest version of the own set that has reached a full repository.
 func (m *Machine) Confirmed() uint64 { return m.local.Confirmed }
 
