@@ -62,7 +62,7 @@ var notices = map[string]Notice{
 	"AMQ8077": {"No authority record grants the requested access to the user or the user's groups.",
 		"To allow access, run SET AUTHREC for the object and the authority that the user lacks. Records in parentheses are those that apply now; a generic one covers other objects too."},
 	"AMQ8505": {"The command server could not deliver a reply, or received a message that is not a valid command. " +
-		"The message is on the dead-letter queue; its dead-letter header contains the reason code.",
+		"Unless its report options asked for it to be discarded, it is on the dead-letter queue, with the reason code in its header.",
 		"Check that the reply-to queue exists and is not full, and that the sender has put authority."},
 	"AMQ8219": {"The command server, which processes messages on the command queue, started or stopped.",
 		"None if this was requested. Otherwise check the preceding entry, then run strmqcsv."},
