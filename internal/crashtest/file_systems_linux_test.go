@@ -152,6 +152,29 @@ func TestSpaceOnFileSystems(t *testing.T) {
 	}
 }
 
+func TestSpaceOnFileSystemsWithCompressionFlags(t *testing.T) {
+	testtier.Long(t)
+	requireMounts(t)
+	for _, command := range []string{`chattr +c "$0"`, `chattr +m "$0"`, `btrfs property set "$0" compression zstd`} {
+		flagged := func(t *testing.T, dir string, size int64) bool {
+			if !imageOf("btrfs")(t, dir, size) {
+				return false
+			}
+			runTool(t, "sh", "-c", command, dir)
+			return true
+		}
+		simulated(t, "btrfs/full disk after "+strings.ReplaceAll(command, ` "$0"`, ""), func(t *testing.T) {
+			w := countWorkOn(newSiteOn(t, flagged, 1, imageSize, store.Options{}), 0)
+			if vfs.CopiesOnWrite(filepath.Join(w.active.options.Dir, "state.db")) {
+				t.Error("state.db has copy-on-write")
+			}
+			w.consumeOnAFullDisk()
+			w.resume()
+			w.empty("HIGH", "A")
+		})
+	}
+}
+
 // Releases up to 0.6.0 created their files with copy-on-write, and so does cp.
 func TestSpaceOnFileSystemsWithCopyOnWriteFiles(t *testing.T) {
 	testtier.Long(t)

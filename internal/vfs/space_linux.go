@@ -10,8 +10,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/invariants"
 )
 
-// noCopyOnWrite is FS_NOCOW_FL of linux/fs.h, which chattr +C sets.
-const noCopyOnWrite = 0x00800000
+// Flags of linux/fs.h.
+const (
+	noCopyOnWrite    = 0x00800000  // FS_NOCOW_FL: chattr +C
+	compressionFlags = 0x4 | 0x400 // FS_COMPR_FL and FS_NOCOMP_FL: chattr +c and +m
+)
 
 // blockSize is the unit of the block counts. Bsize is only the preferred size of a transfer, and can be much larger.
 func blockSize(st *unix.Statfs_t) uint64 { return uint64(cmp.Or(st.Frsize, st.Bsize)) }
@@ -59,6 +62,10 @@ func DisableCopyOnWrite(dir string) error {
 	}
 	defer f.Close()
 	flags, err := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS)
+	if err == nil && flags&compressionFlags != 0 { // btrfs refuses to replace these with noCopyOnWrite in one call
+		flags &^= compressionFlags
+		err = unix.IoctlSetPointerInt(int(f.Fd()), unix.FS_IOC_SETFLAGS, int(flags))
+	}
 	if err == nil {
 		err = unix.IoctlSetPointerInt(int(f.Fd()), unix.FS_IOC_SETFLAGS, int(flags|noCopyOnWrite))
 	}
