@@ -69,6 +69,7 @@ func TestLocksAreWatched(t *testing.T) {
 	rule{"sync", "Mutex RWMutex", "use a lock of internal/invariants", map[string]string{
 		"internal/invariants":                "it implements the checked locks",
 		"internal/obs internal/clock":        "logging and reading the time are allowed under any lock, even a leaf",
+		"internal/store/bolt_panic.go":       "these locks belong to bbolt",
 		"mq internal/client internal/libmqm": "the client libraries run outside the queue manager",
 	}}.check(t)
 }

@@ -75,12 +75,15 @@ func (s *state) wasteful(least int64) (used int64, yes bool) {
 // releasePages makes bbolt free the pages that no reader needs, and count them. It returns the size of the file.
 func (s *state) releasePages() (size int64, err error) {
 	s.repairMetaPages()
-	tx, err := s.db.Load().Begin(true)
-	if err != nil {
+	rollBack := errors.New("nothing to commit")
+	err = s.transact(s.db.Load(), writeTx, func(tx *bolt.Tx) error {
+		size = tx.Size()
+		return rollBack
+	})
+	if err != rollBack {
 		return 0, err
 	}
-	size = tx.Size()
-	return size, tx.Rollback()
+	return size, nil
 }
 
 // compact replaces the state file by a copy if that frees least bytes. If the copy fails, or quit is closed, the file stays
@@ -202,7 +205,7 @@ func (s *state) copyBucket(to *bolt.DB, name []byte, from *bolt.Bucket, quit <-c
 		default:
 		}
 		size := 0
-		err := to.Update(func(tx *bolt.Tx) error {
+		err := s.transact(to, writeTx, func(tx *bolt.Tx) error {
 			b, err := tx.CreateBucketIfNotExists(name)
 			if err != nil {
 				return err

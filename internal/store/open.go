@@ -100,6 +100,7 @@ func (s *logStore) openFiles() (err error) {
 	if s.state, err = openState(o); err != nil {
 		return err
 	}
+	s.state.failStore = s.fail
 	if err := errors.Join(s.state.loadPins(), s.state.loadComplete()); err != nil {
 		return err
 	}

@@ -27,6 +27,9 @@ type state struct {
 	identity atomic.Pointer[fs.FileInfo] // of the open file; nil while it is being replaced
 	txid     atomic.Int64                // of the last commit
 
+	broken    atomic.Pointer[error] // see bolt_panic.go
+	failStore func(error) error     // nil if no store uses the file
+
 	page   int          // bytes of a page
 	mapped atomic.Int64 // bytes of bodies read since the last forget
 
@@ -151,7 +154,7 @@ func (s *state) open(path string, readOnly bool) (db *bolt.DB, info fs.FileInfo,
 func (s *state) use(db *bolt.DB, info fs.FileInfo) {
 	s.txid.Store(0)
 	s.db.Store(db)
-	_ = db.View(func(tx *bolt.Tx) error { s.txid.Store(int64(tx.ID())); return nil }) // it is open
+	_ = s.transact(db, readTx, func(tx *bolt.Tx) error { s.txid.Store(int64(tx.ID())); return nil }) // the next one would fail too
 	s.identity.Store(&info)
 }
 
@@ -211,13 +214,11 @@ var errOlderCommit = errors.New("bbolt uses the older meta page")
 func (s *state) view(fn func(*bolt.Tx) error) error {
 	for repaired := false; ; {
 		db, committed := s.db.Load(), s.txid.Load()
-		err := boltClosed(guard(s.fs, s.path, func() error {
-			return db.View(func(tx *bolt.Tx) error {
-				if !repaired && int64(tx.ID()) < committed {
-					return errOlderCommit
-				}
-				return fn(tx)
-			})
+		err := boltClosed(s.transact(db, readTx, func(tx *bolt.Tx) error {
+			if !repaired && int64(tx.ID()) < committed {
+				return errOlderCommit
+			}
+			return fn(tx)
 		}))
 		select {
 		case s.readEnded <- struct{}{}:
@@ -250,25 +251,23 @@ func (s *state) update(fn func(*stateTx) error) error {
 func (s *state) commit(fn func(*stateTx) error, list uint8) (listed bool, err error) {
 	defer s.changeMetaPages()()
 	err = boltClosed(s.nat.Durable(s.path, func() error {
-		return guard(s.fs, s.path, func() error {
-			return s.db.Load().Update(func(tx *bolt.Tx) error {
-				t := &stateTx{tx: tx, buckets: map[string]*bolt.Bucket{}}
-				id := int64(tx.ID())
-				tx.OnCommit(func() {
-					s.txid.Store(id)
-					s.pins.apply(t.pinChanges)
-				})
-				err := fn(t)
-				if err == nil {
-					err = t.storeBases()
-				}
-				if err == nil {
-					err = s.storeComplete(tx)
-				}
-				listed = listFree(list, t.last, s.freePages())
-				s.db.Load().NoFreelistSync = !listed // asked for at the end of Update, in this goroutine
-				return err
+		return s.transact(s.db.Load(), writeTx, func(tx *bolt.Tx) error {
+			t := &stateTx{tx: tx, buckets: map[string]*bolt.Bucket{}}
+			id := int64(tx.ID())
+			tx.OnCommit(func() {
+				s.txid.Store(id)
+				s.pins.apply(t.pinChanges)
 			})
+			err := fn(t)
+			if err == nil {
+				err = t.storeBases()
+			}
+			if err == nil {
+				err = s.storeComplete(tx)
+			}
+			listed = listFree(list, t.last, s.freePages())
+			s.db.Load().NoFreelistSync = !listed // asked for at the end of Update, in this goroutine
+			return err
 		})
 	}))
 	return listed, err

@@ -15,7 +15,7 @@ import (
 
 // Watcher is a store on real files.
 type Watcher interface {
-	// Watch fails the store, and returns the cause, when one of its files is removed or replaced. Writes to such a
+	// Watch fails the store, and returns the cause, when one of its files is removed, replaced or unusable. Writes to such a
 	// file would succeed and be lost. It returns nil when ctx ends or the store is closed.
 	Watch(ctx context.Context, interval time.Duration) error
 }
@@ -31,6 +31,9 @@ func (s *logStore) Watch(ctx context.Context, interval time.Duration) error {
 		lost := s.lostFile()
 		if s.closed.Load() {
 			return nil
+		}
+		if cause := s.state.broken.Load(); cause != nil {
+			return s.fail(*cause)
 		}
 		if lost != "" && lost == suspect { // seen only once, it may be the store's own rename
 			err := fmt.Errorf("%s was removed or replaced while the queue manager was running", lost)
