@@ -101,7 +101,11 @@ func (r *receiver) continueTrace(ctx context.Context, m *Message, fast bool) err
 		return why
 	})
 	if why != 0 {
-		r.e.logf(r.endpoint, "AMQ9599W", "cannot report a trace to %s: %s. Define a route back to it", m.MD.ReplyToQMgr, reasonText(why))
+		remedy := "Define a route back to it"
+		if why == mqi.MQRC_NOT_AUTHORIZED {
+			remedy = "If traces and inquiries are wanted, give this channel's user authority to put to the route back"
+		}
+		r.e.logf(r.endpoint, "AMQ9599W", "cannot report a trace to %s: %s. %s", m.MD.ReplyToQMgr, reasonText(why), remedy)
 	}
 	return nil
 }

@@ -129,7 +129,8 @@ func (x *exchange) probe(ctx context.Context) error {
 	for {
 		_, data, err := x.receive(ctx)
 		if err != nil {
-			return fmt.Errorf("%w; check the channels in both directions, and that %s has a route back", err, x.to.QMgr)
+			return fmt.Errorf("%w; check the channels in both directions, that %s has a route back, and the authority of the receivers' MCAUSER",
+				err, x.to.QMgr)
 		}
 		switch report, err := route.Decode(data); {
 		case err != nil:

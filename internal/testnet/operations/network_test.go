@@ -209,6 +209,10 @@ func TestEachHopChecksTheCallersAuthority(t *testing.T) {
 		set(low, queue("SYSTEM.INTER.QMGR.*"), "AUTHADD", "PUT,SETALL")
 		low.Restart()
 		top.WaitNetwork("LOW  UNKNOWN", "SYSTEM.ADMIN.COMMAND.QUEUE on LOW cannot be reached: reason 2035")
+		set(low, queue("MID"), "AUTHRMV", "PUT,SETALL")
+		low.Restart()
+		top.WaitNetwork("LOW  UNKNOWN", "MCAUSER")
+		low.WaitLog("AMQ9599W", "give this channel's user authority")
 		low.WaitDepth("DLQ", 0)
 	})
 }
