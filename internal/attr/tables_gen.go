@@ -4220,6 +4220,7 @@ var systemObjects = [...]SystemObject{
 // messages is in the order of the ids.
 var messages = [...]messageRow{
 	{"AMQ5776E", "A command in the automatic configuration file %1 failed at line %2; the queue manager was not started."},
+	{"AMQ5836W", "%1 was a neighbor, and is removed with its proxy subscriptions. It misses the held publications, and all others until it joins again."},
 	{"AMQ7017E", "Log %1 is not available."},
 	{"AMQ7463E", "The file system of queue manager %1 is full. Nothing was changed; free disk space, or get or clear messages, and try again."},
 	{"AMQ7496W", "The disk of queue manager %1 has no space to save all NPMCLASS(HIGH) messages. Free disk space or get messages before you stop it."},

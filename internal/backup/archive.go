@@ -27,6 +27,7 @@ type Manifest struct {
 	Created      time.Time `json:"created"`
 	Bytes        int64     `json:"bytes"`                 // total size of the files
 	GroupMember  bool      `json:"groupMember,omitempty"` // its queue-sharing group is not in the archive
+	Stopped      bool      `json:"stopped,omitempty"`     // it has the latest data of a stopped queue manager
 }
 
 // file is a member of an archive. Its name is relative to the queue manager's directory.

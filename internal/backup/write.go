@@ -25,6 +25,8 @@ type Source struct {
 	Store store.Snapshotter
 	// AcceptDamage skips the check of the store.
 	AcceptDamage bool
+	// Stopped is for the Manifest.
+	Stopped bool
 }
 
 // Write writes an archive. If it fails, the output lacks its checksum and no Reader accepts it.
@@ -61,7 +63,7 @@ func Write(ctx context.Context, w io.Writer, from Source, now time.Time) error {
 	}
 	_, noGroup := os.Stat(filepath.Join(from.Dir, paths.GroupDir))
 	return writeArchive(w, Manifest{Version: version, QueueManager: from.Name, Created: now.UTC().Truncate(time.Second),
-		GroupMember: noGroup == nil}, files)
+		GroupMember: noGroup == nil, Stopped: from.Stopped}, files)
 }
 
 // requireIntact fails if a restore would refuse the snapshot.

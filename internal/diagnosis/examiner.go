@@ -41,6 +41,8 @@ type Clusters interface {
 type PubSub interface {
 	Source
 	Peers() []pubsub.Peer
+	// Outlook says what would delay a local publication, or keep it from other queue managers.
+	Outlook(persistent bool) []string
 }
 
 // Flows runs the message flows.

@@ -12,6 +12,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
+const msgNeighborRemoved = "AMQ5836W"
+
 func (e *Engine) commands() []executor.Command {
 	return []executor.Command{
 		{Verb: "REFRESH", Object: "QMGR", Types: []string{"PROXYSUB"}, Run: e.refresh},
@@ -56,6 +58,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	if found := awaited && typ == "CHILD" || former || slices.ContainsFunc(e.status(), shown); !found {
 		return command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, name)
 	}
+	_, neighbor := e.view.Load().neighbors[name]
 	if awaited {
 		next := e.recovery.Recovery
 		next.Dismissed = append(slices.Clip(next.Dismissed), name)
@@ -71,7 +74,11 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	if err := e.step(ctx, hierarchy.SetParent(e.configuredParent()), hierarchy.Forget(name)); err != nil {
 		return command.Conflict(reasonOf(err), e.m.Name(), "the change cannot be stored: "+err.Error())
 	}
-	return r.Success(e.m.Name())
+	reply := r.Success(e.m.Name())
+	if awaited && neighbor && !e.relations.state.Related(name) { // the operator may have meant only to end the wait
+		return command.WithWarnings(reply, []attr.Message{{ID: msgNeighborRemoved, Inserts: []string{name}}})
+	}
+	return reply
 }
 
 // StatusRows returns the PARENT and CHILD blocks of DISPLAY PUBSUB.
@@ -92,11 +99,12 @@ func (e *Engine) status() []hierarchy.Relation {
 		state, _ = hierarchy.Node{Name: e.m.Name()}.Step(state, 0, hierarchy.SetParent(parent))
 	}
 	list, enabled := state.Relations(), e.mode() == "ENABLED"
-	for _, peer := range e.view.Load().recovery.awaited {
+	recovery := &e.view.Load().recovery
+	for _, peer := range recovery.awaited {
 		i := slices.IndexFunc(list, func(r hierarchy.Relation) bool { return r.Name == peer.QMgr })
 		if i >= 0 && list[i].Status == "ACTIVE" {
 			list[i].Status = "STARTING"
-		} else if i < 0 && peer.QMgr != "" {
+		} else if i < 0 && peer.QMgr != "" && !recovery.isDismissed(peer) {
 			list = append(list, hierarchy.Relation{Type: "CHILD", Name: peer.QMgr, Status: "STARTING"})
 		}
 	}

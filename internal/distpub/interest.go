@@ -15,6 +15,14 @@ import (
 
 // Subscribed implements qmgr.Distributor.
 func (e *Engine) Subscribed(s qmgr.Subscription, put func(queue string, body []byte) mqi.RC) mqi.RC {
+	if isReserved(s) {
+		e.log.errorf(msgProxyFailed, "reserved topics", "a subscription to %.200q can have no proxy subscriptions, because that branch "+
+			"is reserved for moves in a hierarchy. Use another topic string, or SUBSCOPE(QMGR) on the subscription", s.Pattern.Topic)
+		if put == nil { // it exists already
+			return 0
+		}
+		return mqi.MQRC_TOPIC_STRING_ERROR
+	}
 	e.mu.Lock()
 	e.interest.Add(s.Peer, s.Pattern)
 	if hierarchy.AnswerTo(s.Pattern.Topic) != "" {
@@ -42,8 +50,16 @@ func (e *Engine) Subscribed(s qmgr.Subscription, put func(queue string, body []b
 	return rc
 }
 
+// isReserved reports whether other queue managers would take a local subscription for a probe, which passes every SUBSCOPE.
+func isReserved(s qmgr.Subscription) bool {
+	return s.Peer == proxysub.Local && hierarchy.IsProbe(s.Pattern.Topic)
+}
+
 // Unsubscribed implements qmgr.Distributor.
 func (e *Engine) Unsubscribed(s qmgr.Subscription) {
+	if isReserved(s) {
+		return
+	}
 	e.mu.Lock()
 	last := e.interest.Remove(s.Peer, s.Pattern)
 	if !e.interest.Has(s.Pattern) {

@@ -25,6 +25,8 @@ type DryRun struct {
 	Authority []string     // each check, with the records that decided it
 	Denied    *access.Need // what the user lacks authority for
 	Forwards  []Forward    // the copies for other queue managers
+	// ForwardsPersistent is set for a persistent publication that may go to other queue managers.
+	ForwardsPersistent bool
 	// Events are those that a trace would show. The puts come last, and only if the call succeeds.
 	Events []trace.Event
 
@@ -86,12 +88,12 @@ func (d *DryRun) Receive(m *Manager, topic string, header []byte) error {
 }
 
 // route takes the place of Distributor.Route.
-func (d *DryRun) route(m *Manager, topic string, interested []pubsub.Peer) []Forward {
-	if m.opt.Distributor == nil {
+func (d *DryRun) route(p *publication, interested []pubsub.Peer) []Forward {
+	if p.m.opt.Distributor == nil {
 		return nil
 	}
-	list := m.opt.Distributor.Preview(topic, interested, d.arrived)
-	d.Forwards = append(d.Forwards, list...)
+	list := p.m.opt.Distributor.Preview(p.topic, interested, p.persistent(), d.arrived)
+	d.Forwards, d.ForwardsPersistent = append(d.Forwards, list...), p.persistent()
 	return list
 }
 

@@ -27,7 +27,7 @@ func TestHalfLoadedCopyIsNeitherBackedUpNorRestored(t *testing.T) {
 		t.Fatal(err)
 	}
 	for step, err := range map[string]error{"backup": qmdir.BackupStopped(t.Context(), io.Discard, data, "QM1", false),
-		"restore": qmdir.Restore(t.TempDir(), reader)} {
+		"restore": qmdir.Restore(t.TempDir(), reader, qmdir.RestoreOptions{})} {
 		if err == nil || !strings.Contains(err.Error(), "incomplete") {
 			t.Errorf("%s gave %v", step, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/trace"
 )
@@ -82,6 +83,7 @@ type explanation struct {
 	run        qmgr.DryRun
 	puts       []*trace.Event // one for each destination
 	unsendable bool           // a channel would refuse a copy
+	unsettled  bool           // subscriptions on other queue managers may be unknown here
 }
 
 // Put explains a put. It changes nothing.
@@ -110,6 +112,9 @@ func Put(ctx context.Context, examiner *diagnosis.Examiner, req Request) *Result
 	}
 	x.addExclusions()
 	x.addOutlook()
+	if rc == 0 {
+		x.addNetworkOutlook()
+	}
 	x.addHints(rc)
 	switch {
 	case diskFull:
@@ -148,6 +153,12 @@ func (x *explanation) succeedInVain() {
 		cause = discard.SubscriberUnavailable
 	}
 	x.because(cause, "")
+	if cause == discard.NoSubscriber && x.unsettled {
+		x.Remedy = "if the subscriber is on another queue manager, wait until DISPLAY PUBSUB shows all relations as ACTIVE; otherwise " + x.Remedy
+		x.add(result, "the put would succeed, but no matching subscription is known yet")
+		x.add(remedy, "%s", x.Remedy)
+		return
+	}
 	if cause == discard.NoSubscriber && len(x.Excluded) == 0 {
 		x.addNeighbors()
 	}
@@ -219,6 +230,18 @@ func (x *explanation) addOutlook() {
 		if o := x.m.Lookup(qmgr.ClassQueue, d.Queue); o != nil && o.Queue != nil && o.Queue.Use().Uncommitted && d.RemoteQueue == "" {
 			x.add(outlook, "queue %s: an uncommitted unit of work holds messages; dspmqtrn -a -q names it", d.Queue)
 		}
+	}
+}
+
+// addNetworkOutlook says how a recovery or a missing parent affects a publication.
+func (x *explanation) addNetworkOutlook() {
+	topic, network := x.run.Topic, x.examiner.PubSub
+	if topic == "" || network == nil || pubsub.IsAdminTopic(topic) || x.m.Topics().Resolve(topic, pubsub.PUBSCOPE) == "QMGR" {
+		return
+	}
+	for _, text := range network.Outlook(x.run.ForwardsPersistent) {
+		x.unsettled = true
+		x.add(outlook, "%s", text)
 	}
 }
 

@@ -64,6 +64,20 @@ func (s State) OtherParent(name string) string {
 	return ""
 }
 
+// UnconfirmedSwitch returns the last former parent, if the serving one took over from it without a confirmed route.
+func (s State) UnconfirmedSwitch() (left Former, found bool) {
+	if !s.Serving().Active || len(s.Owners) == 0 || s.Owners[len(s.Owners)-1].Confirmed {
+		return Former{}, false
+	}
+	for _, f := range s.Former {
+		served := slices.ContainsFunc(s.Owners, func(o Owner) bool { return o.Name == f.Name }) // a cancelled move's parent has not
+		if f.Parent && served && f.Until > left.Until {
+			left = f
+		}
+	}
+	return left, left.Name != "" && left.Name != s.Serving().Name
+}
+
 // Progress is what a child knows about a move whose new parent has accepted.
 type Progress struct {
 	Subscribes func(parent, topic string) bool // whether a parent has that proxy subscription here

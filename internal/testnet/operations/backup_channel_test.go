@@ -17,7 +17,7 @@ func TestRestoredSenderNeedsResetChannel(t *testing.T) {
 	a.WaitFor("DISPLAY CHSTATUS(A.B) ALL", "BATCHES(1)", "INDOUBT(NO)")
 	a.MQSC("DEFINE QLOCAL(SYNCED)") // durable after the end of the batch
 	dir := t.TempDir()
-	if err := qmdir.Restore(dir, startBackup(t, a)); err != nil {
+	if err := qmdir.Restore(dir, startBackup(t, a), qmdir.RestoreOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	a.Put("R", "after")

@@ -70,7 +70,8 @@ func judge(t *testing.T, source backup.Source) *bytes.Buffer {
 		must(t, backup.Write(t.Context(), &archive, source, time.Now()))
 	}
 	dataDir := t.TempDir()
-	verified, restored := qmdir.VerifyBackup(dataDir, reader(t, &archive)), qmdir.Restore(dataDir, reader(t, &archive))
+	verified := qmdir.VerifyBackup(dataDir, reader(t, &archive))
+	restored := qmdir.Restore(dataDir, reader(t, &archive), qmdir.RestoreOptions{})
 	if (backedUp == nil) != (restored == nil) || (verified == nil) != (restored == nil) {
 		t.Fatalf("backup: %v\nverify: %v\nrestore: %v", backedUp, verified, restored)
 	}
@@ -130,7 +131,7 @@ func TestAGoodArchiveAlwaysRestores(t *testing.T) {
 			if archive == nil {
 				t.Fatal("a damaged message was not found")
 			}
-			must(t, qmdir.RestoreAcceptingLoss(dataDir, reader(t, archive), func(string) { losses++ }))
+			must(t, qmdir.Restore(dataDir, reader(t, archive), qmdir.RestoreOptions{Lost: func(string) { losses++ }}))
 			if n := intactMessages(t, dataDir); n != c.salvaged || losses == 0 {
 				t.Errorf("%d messages recovered, want %d; %d losses reported", n, c.salvaged, losses)
 			}

@@ -136,7 +136,7 @@ func TestBackupUnderLoadHoldsWholeUnitsOfWork(t *testing.T) {
 				acknowledged[i] = workers[i].committed.Load()
 			}
 			dir := t.TempDir()
-			if err := qmdir.Restore(dir, startBackup(t, node)); err != nil {
+			if err := qmdir.Restore(dir, startBackup(t, node), qmdir.RestoreOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			restored := testnet.Start(t, "QM1", testnet.Options{DataDir: dir})

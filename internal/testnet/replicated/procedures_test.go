@@ -168,7 +168,7 @@ func TestBackupAndSurvivorEachFoundANewGroup(t *testing.T) {
 		reader, err := backup.NewReader(bytes.NewReader(archive))
 		dataDir := t.TempDir()
 		must(t, err)
-		must(t, qmdir.Restore(dataDir, reader))
+		must(t, qmdir.Restore(dataDir, reader, qmdir.RestoreOptions{}))
 		wantNewGroup(t, dataDir)
 	})
 	t.Run("damaged directory", func(t *testing.T) {
