@@ -15,16 +15,17 @@ import (
 
 // The commits of releases that a test names, because a feature or a fault begins or ends there.
 const (
-	FirstRelease  = "94ded9e"  // 0.1.0
-	SecondRelease = "2221eba"  // 0.2.0: channels, clusters, groups and backups
-	ThirdRelease  = "8deaa5d5" // 0.3.0: replication
-	FourthRelease = "6ca1858d" // 0.4.0: pinned files
-	FifthRelease  = "e7b11de1" // 0.5.0: shared bodies and recovery groups
-	SixthRelease  = "3809e7bf" // 0.6.0: patched headers
+	FirstRelease   = "94ded9e"  // 0.1.0
+	SecondRelease  = "2221eba"  // 0.2.0: channels, clusters, groups and backups
+	ThirdRelease   = "8deaa5d5" // 0.3.0: replication
+	FourthRelease  = "6ca1858d" // 0.4.0: pinned files
+	FifthRelease   = "e7b11de1" // 0.5.0: shared bodies and recovery groups
+	SixthRelease   = "3809e7bf" // 0.6.0: patched headers
+	SeventhRelease = "34e97826" // 0.7.0: retained versions, linked directories and key databases
 )
 
 // Releases lists the commit of every release, oldest first. The compatibility tests range over it.
-var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
 
 // PreviousRelease is the latest release.
 var PreviousRelease = Releases[len(Releases)-1]
@@ -37,11 +38,14 @@ func IsSince(first, release string) bool { return slices.Contains(ReleasesSince(
 
 // PartnersSince returns the releases that a test connects to the current code: the latest, or ReleasesSince(first) with
 // QMGRD_RELEASES=all or a full-size budget.
-func PartnersSince(first string) []string {
+func PartnersSince(first string) []string { return PartnersBetween(first, PreviousRelease) }
+
+// PartnersBetween is PartnersSince for a test of what the releases up to last lack.
+func PartnersBetween(first, last string) []string {
 	if os.Getenv("QMGRD_RELEASES") == "all" || testtier.FullSize() {
-		return ReleasesSince(first)
+		return Releases[slices.Index(Releases, first) : slices.Index(Releases, last)+1]
 	}
-	return []string{PreviousRelease}
+	return []string{last}
 }
 
 // lockDir creates a directory and waits until no other test, in any process, has it locked.

@@ -63,6 +63,25 @@ func TestDataOfEachRelease(t *testing.T) {
 	}
 }
 
+func TestLinkedDirectoryAndKeyDataOfEachRelease(t *testing.T) {
+	testtier.Long(t)
+	current := currentProgram(t)
+	script, err := filepath.Abs("../../../testdata/upgrade/linked.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, release := range testnet.ReleasesSince(testnet.SeventhRelease) {
+		t.Run(release, func(t *testing.T) {
+			cmd := exec.Command(script, testnet.Released(t, release), current)
+			cmd.Dir = t.TempDir()
+			defer testnet.KillAll(filepath.Join(cmd.Dir, "volume"))
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("%v\n%s", err, out)
+			}
+		})
+	}
+}
+
 // All three instances are down at once, so none can replace its data with a copy from the earlier release.
 func TestReplicatedDataOfEachRelease(t *testing.T) {
 	testtier.Long(t)

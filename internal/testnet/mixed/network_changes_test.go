@@ -13,8 +13,12 @@ import (
 
 // eachTrio runs a test with A, B and C, once for each list of those that begin at an earlier release.
 func eachTrio(t *testing.T, lists []string, test func(t *testing.T, a, b, c *node)) {
+	eachTrioUpTo(t, testnet.PreviousRelease, lists, test)
+}
+
+func eachTrioUpTo(t *testing.T, last string, lists []string, test func(t *testing.T, a, b, c *node)) {
 	t.Parallel()
-	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+	for _, release := range testnet.PartnersBetween(testnet.FifthRelease, last) {
 		for _, old := range lists {
 			t.Run(old+" at "+release, func(t *testing.T) {
 				t.Parallel()
@@ -85,11 +89,11 @@ func TestNetworkChangesLoseNothingBelowEarlierParents(t *testing.T) {
 	})
 }
 
-// An earlier child has left A, and B has not accepted it. A publication is in transit in each direction.
+// A child with 0.6.0 or earlier has left A, and B has not accepted it. A publication is in transit in each direction.
 func TestNetworkChangesSurviveAnUpgradeInTheMiddle(t *testing.T) {
 	testtier.Long(t)
 	const publications, control = "ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(%s)", "ALTER QLOCAL(SYSTEM.INTER.QMGR.CONTROL) GET(%s)"
-	eachTrio(t, []string{"ABC"}, func(t *testing.T, a, b, c *node) {
+	eachTrioUpTo(t, testnet.SixthRelease, []string{"ABC"}, func(t *testing.T, a, b, c *node) {
 		siblings(a, b, c)
 		a.MQSC(publications, "DISABLED")
 		c.MQSC(publications, "DISABLED")

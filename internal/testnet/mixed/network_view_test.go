@@ -12,7 +12,7 @@ import (
 func TestOlderPartnerIsUnknownAndKeepsNoInquiry(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for _, release := range testnet.PartnersSince(testnet.SecondRelease) {
+	for _, release := range testnet.PartnersBetween(testnet.SecondRelease, testnet.SixthRelease) {
 		mixes(t, release, []string{"B"}, func(t *testing.T, a, b *node) {
 			testnet.Channel(a, b, "")
 			a.MQSC("START CHANNEL(A.B)")

@@ -91,7 +91,7 @@ func goBackDuringAReplay(t *testing.T, release string) {
 
 func TestRecordsWithoutBodiesAndAnEarlierNeighbor(t *testing.T) {
 	testtier.Long(t)
-	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+	for _, release := range testnet.PartnersBetween(testnet.FifthRelease, testnet.SixthRelease) {
 		mixes(t, release, []string{"AB"}, func(t *testing.T, a, b *node) {
 			hierarchy(a, b)
 			b.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN) PSPROP(NONE)")

@@ -31,7 +31,7 @@ var tableRoutes = []struct{ name, origin string }{
 	{"CHANNEL", "C"}, {"CLUSTER", "C"}, {"HIERARCHY", "C"}, {"IGQ", "B"}, {"FLOW", "A"}, {"DELAY", "A"},
 }
 
-var outageSample = []string{"persistent full DEADQ=true", "NORMAL disabled DEADQ=false"}
+var outageSample = []string{"persistent full DEADQ=true", "NORMAL disabled DEADQ=false", "restore beside a stopped partner"}
 
 type outageCase struct {
 	fault string // an attribute of each destination
@@ -46,7 +46,7 @@ func (f fates) worseThan(other fates) bool {
 	return f.arrived < other.arrived-oneRetry || f.discarded > other.discarded+oneRetry
 }
 
-// TestOutageTable gives the current code and earlier releases the same outage of a destination, with default retries.
+// TestOutageTable gives the current code and earlier releases the same outage of a destination, with default retries, and the same restores.
 func TestOutageTable(t *testing.T) {
 	testtier.Long(t)
 	releases := slices.Concat(testnet.ReleasesSince(testnet.FifthRelease), []string{""})
@@ -54,17 +54,22 @@ func TestOutageTable(t *testing.T) {
 	if subject < 1 {
 		t.Fatalf("-outage-subject must be one of %q", releases[1:])
 	}
+	row := func(title string, compare func(*testing.T)) {
+		if os.Getenv("QMGRD_OUTAGES") != "sample" || slices.Contains(outageSample, title) {
+			t.Run(title, func(t *testing.T) {
+				t.Parallel()
+				compare(t)
+			})
+		}
+	}
+	for partner := range silentPartners {
+		row("restore beside a "+partner+" partner", func(t *testing.T) { compareRestores(t, partner, releases[:subject+1]) })
+	}
 	for _, class := range []string{"persistent", "HIGH", "NORMAL"} {
 		for _, deadq := range []bool{false, true} {
 			for name, fault := range map[string]string{"disabled": "PUT(DISABLED)", "full": "MAXDEPTH(5)"} {
 				title := fmt.Sprintf("%s %s DEADQ=%t", class, name, deadq)
-				if os.Getenv("QMGRD_OUTAGES") == "sample" && !slices.Contains(outageSample, title) {
-					continue
-				}
-				t.Run(title, func(t *testing.T) {
-					t.Parallel()
-					compareOutages(t, outageCase{fault, deadq, class}, releases[:subject+1])
-				})
+				row(title, func(t *testing.T) { compareOutages(t, outageCase{fault, deadq, class}, releases[:subject+1]) })
 			}
 		}
 	}
