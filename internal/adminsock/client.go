@@ -47,7 +47,7 @@ func transport(socket string, dial dialFunc) *http.Transport {
 		if err != nil {
 			return nil, dialError{err}
 		}
-		return conn, nil
+		return watch(conn), nil
 	}}
 }
 
@@ -88,7 +88,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		req.SetBasicAuth(c.User, c.Password)
 	}
 	if r.Body != nil && req.GetBody == nil {
-		req.ContentLength = -1 // a stream: send the header before its first byte is there
+		req = streamed(req)
 	}
 	return c.http.Do(req)
 }
@@ -98,6 +98,6 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // ClosedByPeer reports whether a request failed because the queue manager closed the connection.
 func ClosedByPeer(err error) bool {
-	closed := []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET}
+	closed := []error{errBroken, io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET}
 	return slices.ContainsFunc(closed, func(target error) bool { return errors.Is(err, target) })
 }

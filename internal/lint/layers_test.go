@@ -15,7 +15,7 @@ var layers = []struct {
 	level int
 	pkgs  string
 }{
-	{0, "internal/auth/tlsconfig/publicroots internal/certtest internal/clock internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/testtier internal/memory/buffers internal/memory/membudget internal/textfile internal/version"},
+	{0, "internal/auth/tlsconfig/publicroots internal/certtest internal/clock internal/ctxio internal/vfs internal/obs internal/invariants internal/paths internal/leaks internal/testtier internal/memory/buffers internal/memory/membudget internal/textfile internal/version"},
 	{1, "internal/adminsock internal/stagger internal/paths/resolve internal/systemd internal/amqp/codec internal/channel/route internal/diagnosis/netview internal/mqi internal/attr internal/mqsc internal/esql internal/objdef internal/msghead internal/command"},
 	{2, "internal/changelog internal/trace internal/qmgr/attrvalue internal/qmgr/delaymsg internal/qmgr/mdcheck internal/qmgr/catalog internal/qmgr/index internal/decode internal/instrument internal/hosted internal/standby internal/flow/graph internal/flow/waits internal/flow/message internal/distpub/hierarchy internal/cluster/directory internal/cluster/repos internal/cluster/workload internal/pubsub internal/xmitq internal/mover internal/auth internal/store internal/group/sharing"},
 	{3, "internal/memory/spool internal/auth/tlsconfig internal/auth/directory internal/auth/token internal/qmgr internal/replica"},

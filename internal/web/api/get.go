@@ -63,7 +63,6 @@ func (c *Client) receive(ctx context.Context, r adminsock.Request, count int, re
 	if remove {
 		body, writer := io.Pipe()
 		defer writer.Close()
-		defer context.AfterFunc(ctx, func() { writer.Close() })() // a cancelled request waits for its body to end
 		r.Query.Set("ack", "yes")
 		r.Body, acks = body, writer
 	}
