@@ -41,8 +41,8 @@ import (
 const (
 	headerTimeout  = 10 * time.Second
 	idleTimeout    = 2 * time.Minute
-	maxHeaderBytes = 64 << 10
-	maxUrgent      = 64 // of those that have slots of their own
+	maxHeaderBytes = 384 << 10 // a topic string, a selector and a subscription name can each take 120 KiB in a URL
+	maxUrgent      = 64        // of those that have slots of their own
 )
 
 // Options of New. Status and Stop are the daemon's.
