@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 var namesWait = 2 * time.Second // for the queue manager's reply; tests wait longer
@@ -160,7 +161,7 @@ func columns(list mqsc.NameList, width int) string {
 	var cells []string
 	cell := 1
 	for _, name := range list.Names[:min(len(list.Names), mqsc.MaxNames)] {
-		text := spell(name, needsQuotes(name))
+		text := textfile.Escape(spell(name, needsQuotes(name)))
 		cells, cell = append(cells, text), max(cell, utf8.RuneCountInString(text)+2)
 	}
 	var out strings.Builder

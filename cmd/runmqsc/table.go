@@ -19,6 +19,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // view holds the settings of tables. Attribute names are in lower case, as in the JSON replies.
@@ -60,7 +61,7 @@ func (v *view) addFilter(text string) error {
 	if operators[op] != nil && !canHaveValue(strings.ToUpper(key), value) {
 		return fmt.Errorf("filter %q: %q is not a possible value of %s", text, value, strings.ToUpper(key))
 	}
-	v.filters = append(v.filters, filter{strings.ToLower(key), op, value})
+	v.filters = append(v.filters, filter{strings.ToLower(key), op, textfile.Escape(value)}) // as in the cells
 	return nil
 }
 
@@ -167,6 +168,7 @@ func (w *tableWriter) Write(p []byte) (int, error) {
 }
 
 // cellText formats a value. Control characters would act on the terminal, so they become blanks.
+// Formatting characters, which can reverse a line, are escaped.
 func cellText(value any) string {
 	if list, ok := value.([]any); ok {
 		texts := make([]string, len(list))
@@ -175,12 +177,12 @@ func cellText(value any) string {
 		}
 		return strings.Join(texts, ",")
 	}
-	return strings.TrimSpace(strings.Map(func(r rune) rune {
+	return textfile.Escape(strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return ' '
 		}
 		return r
-	}, fmt.Sprint(value)))
+	}, fmt.Sprint(value))))
 }
 
 func (w *tableWriter) table(objects []map[string]any, named []string) []string {

@@ -44,3 +44,14 @@ func TestNarrowTablesKeepTheAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestTablesAndListsEscapeFormattingCharacters(t *testing.T) {
+	_, n := realSession(t)
+	n.MQSC("DEFINE TOPIC(T) TOPICSTR('a\u202eb')")
+	_, table, _ := call("DIS TOPIC(T) TOPICSTR", "--data", n.DataDir, "--filter", "TOPICSTR EQ 'a\u202eb'")
+	for _, shown := range []string{table, columns(mqsc.NameList{Names: []string{"a\u202eb"}}, 80)} {
+		if !strings.Contains(shown, `a\u202eb`) {
+			t.Errorf("%q", shown)
+		}
+	}
+}

@@ -47,6 +47,8 @@ $`)
 	draw("", `(?s)^\(root\).* idle  unused, removed at the next restart`)
 	publish("deep"+strings.Repeat("/x", maxTreeDepth+1), false)
 	draw("deep", `└─ \(1 more\)\n$`)
+	publish("bidi/a\u202eb", false)
+	draw("bidi", `└─ a\\u202eb  kept`)
 	if err := s.tree(t.Context(), "USA"); !errors.Is(err, errNoTopic) {
 		t.Errorf("a missing topic gives %v", err)
 	}
