@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ func TestConnectSwitchesTheQueueManager(t *testing.T) {
 	var problems strings.Builder
 	shell := func(tt lineReader) {
 		s := &session{f: &flags{qmgr: "QM1", data: dir, prompt: defaultPrompt}, out: io.Discard, err: &problems,
-			openTT: func(io.Reader, io.Writer, *session) (lineReader, bool) { return tt, true }}
+			openTT: func(context.Context, *session) (lineReader, bool) { return tt, true }}
 		s.run(t.Context())
 	}
 	typed := &fakeTerminal{lines: []string{`\connect QM2`, `\connect NONE`, "PING QMGR"}}

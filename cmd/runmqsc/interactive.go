@@ -37,7 +37,7 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 		lines []string       // of the pending command
 		ended []*mqsc.Source // the commands that have ended on those lines
 	)
-	for !total.Ended {
+	for !total.Ended && ctx.Err() == nil {
 		p := s.prompt()
 		if join.Pending() {
 			p = continuation
@@ -91,12 +91,9 @@ func (s *session) interactive(ctx context.Context, tt lineReader) int {
 			}
 		}
 		lines, ended = nil, nil
-		if ctx.Err() != nil {
-			break
-		}
 	}
 	mqsc.WriteSummary(s.out, total)
-	if s.incomplete {
+	if s.incomplete || ctx.Err() != nil {
 		return mqsc.Result{Failed: 1}.ExitCode()
 	}
 	return total.ExitCode()

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -10,13 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chzyer/readline"
-
 	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/ctxio"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/textfile"
 	"github.com/qmgrd/qmgrd/internal/version"
 )
 
@@ -47,7 +44,9 @@ type session struct {
 	dir    string // data directory
 	qmgr   string
 	door   scriptDoor
-	openTT func(in io.Reader, out io.Writer, s *session) (lineReader, bool) // nil: never a terminal
+	openTT func(context.Context, *session) (lineReader, bool) // nil: never a terminal
+
+	commands io.Reader // from the flags; standard input then has only the password
 
 	lastDisplay string // the command that \watch repeats
 	unread      string // a line that was entered at the pager's prompt
@@ -84,9 +83,9 @@ func (s *session) run(ctx context.Context) int {
 			return s.refuse(err.Error())
 		}
 		defer file.Close()
-		s.readFrom(file)
+		s.commands = file
 	} else if len(s.f.commands) > 0 {
-		s.readFrom(strings.NewReader(strings.Join(s.f.commands, "\n") + "\n"))
+		s.commands = strings.NewReader(strings.Join(s.f.commands, "\n") + "\n")
 	}
 	if s.f.verify {
 		return s.verify(ctx)
@@ -95,15 +94,15 @@ func (s *session) run(ctx context.Context) int {
 		return s.refuse(err.Error())
 	}
 	defer func() { s.door.close() }() // \connect replaces it
+	if err := s.login(ctx); err != nil {
+		return s.refuse(err.Error())
+	}
 	var tt lineReader
 	if s.openTT != nil && s.f.readsInput() && !s.f.json {
-		tt, _ = s.openTT(s.in, s.out, s)
+		tt, _ = s.openTT(ctx, s)
 	}
 	if tt != nil {
 		defer tt.Close()
-	}
-	if err := s.password(tt); err != nil {
-		return s.refuse(err.Error())
 	}
 	err := s.door.probe(ctx)
 	s.qmgr = s.door.name()
@@ -120,13 +119,12 @@ func (s *session) run(ctx context.Context) int {
 	return s.piped(ctx)
 }
 
-// readFrom takes the commands from a script. Standard input then has only the password, if there is one.
-func (s *session) readFrom(script io.Reader) {
-	if s.f.user == "" {
-		s.in = script
-	} else {
-		s.in = &passwordFirst{from: s.in, rest: script}
+// input returns the commands of a run that is not interactive.
+func (s *session) input(ctx context.Context) io.Reader {
+	if s.commands != nil {
+		return ctxio.NewReader(ctx, s.commands)
 	}
+	return ctxio.NewReader(ctx, s.in)
 }
 
 // open chooses the door.
@@ -255,12 +253,12 @@ func (s *session) verify(ctx context.Context) int {
 	s.start(second)
 	if s.openTT != nil && s.f.readsInput() && !s.f.json {
 		s.door, s.qmgr = verifier{s.f.qmgr}, s.f.qmgr
-		if tt, ok := s.openTT(s.in, s.out, s); ok {
+		if tt, ok := s.openTT(ctx, s); ok {
 			defer tt.Close()
 			return s.interactive(ctx, tt)
 		}
 	}
-	res, err := mqsc.Run(ctx, s.in, s.out, nil, mqsc.RunOptions{Echo: !s.f.noEcho, Verify: true, Summary: true,
+	res, err := mqsc.Run(ctx, s.input(ctx), s.out, nil, mqsc.RunOptions{Echo: !s.f.noEcho, Verify: true, Summary: true,
 		QMgr: s.f.qmgr, JSON: s.f.json, PlainIDs: plainIDs()})
 	if err != nil {
 		return s.refuse(err.Error())
@@ -273,8 +271,8 @@ func plainIDs() bool { return os.Getenv("AMQ_DIAGNOSTIC_MSG_SEVERITY") == "0" }
 
 // piped sends the whole input as one script.
 func (s *session) piped(ctx context.Context) int {
-	res, err := s.script(ctx, s.withSources(mqsc.UntilEnd(s.in)), mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true, JSON: s.f.json,
-		PlainIDs: plainIDs()})
+	res, err := s.script(ctx, s.withSources(mqsc.UntilEnd(s.input(ctx))), mqsc.RunOptions{Echo: !s.f.noEcho, Summary: true,
+		JSON: s.f.json, PlainIDs: plainIDs()})
 	if err != nil {
 		return s.broken(err)
 	}
@@ -301,46 +299,3 @@ func (s *session) broken(err error) int {
 	fmt.Fprintf(s.err, "runmqsc: %v\n", err)
 	return exitNothing
 }
-
-const passwordPrompt = "Enter password: "
-
-// password asks for the password of -u, or reads the input's first line.
-func (s *session) password(tt lineReader) error {
-	if s.f.user == "" {
-		return nil
-	}
-	var pw string
-	var err error
-	switch in := s.in.(type) {
-	case *passwordFirst:
-		s.in = in.rest
-		if isTerminal(in.from) {
-			var b []byte
-			b, err = readline.Password(passwordPrompt)
-			pw = string(b)
-			break
-		}
-		pw, err = bufio.NewReader(textfile.NewReader(in.from)).ReadString('\n')
-	default:
-		if tt != nil {
-			pw, err = tt.ReadPassword(passwordPrompt)
-			break
-		}
-		br := bufio.NewReader(textfile.NewScriptReader(s.in))
-		pw, err = br.ReadString('\n')
-		s.in = br
-	}
-	if err != nil && !(errors.Is(err, io.EOF) && pw != "") {
-		return fmt.Errorf("no password for user %s: %w", s.f.user, err)
-	}
-	s.door.login(s.f.user, strings.TrimRight(pw, "\r\n"))
-	return nil
-}
-
-// passwordFirst is a script in a file whose password comes from the standard input.
-type passwordFirst struct {
-	from io.Reader
-	rest io.Reader
-}
-
-func (p *passwordFirst) Read(b []byte) (int, error) { return p.rest.Read(b) }

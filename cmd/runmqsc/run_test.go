@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -380,11 +379,11 @@ func (f *fakeTerminal) ReadLine(prompt string) (string, error) {
 	}
 	return l, nil
 }
-func (f *fakeTerminal) ReadPassword(string) (string, error) { return "", errors.New("no") }
-func (f *fakeTerminal) Remember(l string)                   { f.history = append(f.history, l) }
-func (f *fakeTerminal) InScript() bool                      { return false }
-func (f *fakeTerminal) Plain() bool                         { return true }
-func (f *fakeTerminal) Close() error                        { return nil }
+
+func (f *fakeTerminal) Remember(l string) { f.history = append(f.history, l) }
+func (f *fakeTerminal) InScript() bool    { return false }
+func (f *fakeTerminal) Plain() bool       { return true }
+func (f *fakeTerminal) Close() error      { return nil }
 
 func TestInteractive(t *testing.T) {
 	dir := t.TempDir()
@@ -394,7 +393,7 @@ func TestInteractive(t *testing.T) {
 		"ALTER AUTHINFO(X) AUTHTYPE(IDPWLDAP) LDAPPWD('s3cret')", "PING QMGR", "DEF QL(FAIL.2)", "end"}}
 	var out bytes.Buffer
 	s := &session{f: &flags{qmgr: "QM1", data: dir, prompt: "+QMNAME+> "}, in: strings.NewReader(""), out: &out, err: io.Discard,
-		openTT: func(io.Reader, io.Writer, *session) (lineReader, bool) { return tt, true }}
+		openTT: func(context.Context, *session) (lineReader, bool) { return tt, true }}
 	code := s.run(context.Background())
 	want := banner + `
 Starting MQSC for queue manager QM1.

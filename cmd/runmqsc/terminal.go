@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,17 +15,16 @@ import (
 
 	"github.com/chzyer/readline"
 
-	"github.com/qmgrd/qmgrd/cmd/internal/password"
+	"github.com/qmgrd/qmgrd/internal/ctxio"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 
 // lineReader is what the interactive loop needs of a terminal.
 type lineReader interface {
 	ReadLine(prompt string) (string, error) // errInterrupt with what was typed so far, io.EOF
-	ReadPassword(prompt string) (string, error)
-	Remember(line string) // puts a line into the history
-	Plain() bool          // has no completion and no history
-	InScript() bool       // the last line came with others, as in a paste
+	Remember(line string)                   // puts a line into the history
+	Plain() bool                            // has no completion and no history
+	InScript() bool                         // the last line came with others, as in a paste
 	Close() error
 }
 
@@ -35,20 +35,20 @@ func isTerminal(in io.Reader) bool {
 	return ok && readline.IsTerminal(int(f.Fd()))
 }
 
-// openTerminal gives the terminal that in is, if it is one.
-func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
-	if !isTerminal(in) {
+// openTerminal returns the terminal of standard input, if that is one. Its input ends with ctx.
+func openTerminal(ctx context.Context, s *session) (lineReader, bool) {
+	if !isTerminal(s.in) {
 		return nil, false
 	}
-	file := in.(*os.File)
+	file, in, out := s.in.(*os.File), ctxio.NewReader(ctx, s.in), s.out
 	if os.Getenv("TERM") == "dumb" {
-		return &plainTerminal{file: file, in: bufio.NewReader(in), out: out}, true
+		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
 	}
 	t := &terminal{fd: int(file.Fd()), screen: out, input: newPasteReader(in)}
 	if f, ok := out.(*os.File); !ok || !isTerminal(f) { // the report goes to a pipe or a file, and editing must not
 		screen, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
 		if err != nil {
-			return &plainTerminal{file: file, in: bufio.NewReader(in), out: s.err}, true
+			return &plainTerminal{in: bufio.NewReader(in), out: s.err}, true
 		}
 		t.screen, t.opened = screen, screen
 	}
@@ -60,7 +60,7 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 		AutoComplete: t, Listener: t}
 	rl, err := readline.NewEx(cfg)
 	if err != nil {
-		return &plainTerminal{file: file, in: bufio.NewReader(in), out: out}, true
+		return &plainTerminal{in: bufio.NewReader(in), out: out}, true
 	}
 	t.rl = rl
 	_ = os.Chmod(cfg.HistoryFile, 0o600) // readline rewrites a long history with mode 0644; there may be none
@@ -72,6 +72,10 @@ func openTerminal(in io.Reader, out io.Writer, s *session) (lineReader, bool) {
 func (t *terminal) filter(r rune) (rune, bool) {
 	if r == 0 {
 		t.ended.Store(true)
+	}
+	if r == readline.CharCtrlZ {
+		t.suspend()
+		r = readline.CharBell
 	}
 	t.deleting = r == deleteKey
 	if t.deleting {
@@ -174,23 +178,10 @@ func (t *terminal) ReadLine(prompt string) (string, error) {
 	if errors.Is(err, readline.ErrInterrupt) {
 		return line, errInterrupt
 	}
+	// An empty line makes readline leave a recalled entry. Otherwise Remember would store that entry's last edit, not its argument.
+	_ = t.rl.SaveHistory("")
 	t.pending += strings.TrimRight(strings.TrimRight(line, " "), "+-") + " "
 	return line, err
-}
-
-func (t *terminal) ReadPassword(prompt string) (string, error) {
-	cfg := t.rl.GenPasswordConfig()
-	cfg.Prompt, cfg.Stdout, cfg.ForceUseInteractive = prompt, t.screen, true
-	b, err := t.rl.ReadPasswordWithConfig(cfg)
-	return strings.Map(func(r rune) rune {
-		if control, pasted := pastedControl(r); pasted {
-			return control
-		}
-		if r == deleteKey {
-			return -1
-		}
-		return r
-	}, string(b)), err
 }
 
 func (t *terminal) Remember(line string) { _ = t.rl.SaveHistory(line) } // without a history it goes on
@@ -206,9 +197,8 @@ func (t *terminal) Close() error {
 
 // plainTerminal is a terminal that cannot edit.
 type plainTerminal struct {
-	file *os.File
-	in   *bufio.Reader
-	out  io.Writer
+	in  *bufio.Reader
+	out io.Writer
 }
 
 func (t *plainTerminal) ReadLine(prompt string) (string, error) {
@@ -218,10 +208,6 @@ func (t *plainTerminal) ReadLine(prompt string) (string, error) {
 		return "", err
 	}
 	return strings.TrimRight(line, "\r\n"), nil
-}
-
-func (t *plainTerminal) ReadPassword(prompt string) (string, error) {
-	return password.Read(t.file, t.out, prompt)
 }
 
 func (t *plainTerminal) Remember(string) {}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +29,8 @@ const argsVariable = "RUNMQSC_TEST_ARGS"
 func init() {
 	if args := os.Getenv(argsVariable); args != "" {
 		namesWait = time.Minute // TestMain does not run
-		os.Exit(run(context.Background(), strings.Split(args, "\n"), os.Stdin, os.Stdout, os.Stderr))
+		os.Args = append(os.Args[:1], strings.Split(args, "\n")...)
+		main()
 	}
 }
 
@@ -86,16 +88,25 @@ func startShell(t *testing.T, report io.Writer, check func(*http.Request) int, a
 }
 
 func startShellOn(t *testing.T, term string, report io.Writer, check func(*http.Request) int, args ...string) *shell {
-	s := &shell{t: t, dir: t.TempDir(), manager: queues{silence: t.Context().Done()}}
-	serve(t, s.dir, "QM1", &s.manager, check)
+	cmd := exec.Command(testProgram(t))
+	cmd.Stdout = report
+	return startOnTerminal(t, cmd, term, check, args...)
+}
+
+func testProgram(t *testing.T) string {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.cmd = exec.Command(self)
-	s.cmd.Stdout = report
+	return self
+}
+
+func startOnTerminal(t *testing.T, cmd *exec.Cmd, term string, check func(*http.Request) int, args ...string) *shell {
+	s := &shell{t: t, dir: t.TempDir(), manager: queues{silence: t.Context().Done()}, cmd: cmd}
+	serve(t, s.dir, "QM1", &s.manager, check)
 	s.cmd.Env = []string{"TERM=" + term, "HOME=" + s.dir, "XDG_STATE_HOME=" + s.dir, "GORACE=atexit_sleep_ms=0",
 		argsVariable + "=" + strings.Join(append(args, "--data", s.dir, "QM1"), "\n")}
+	var err error
 	if s.keys, err = pty.Start(s.cmd); err != nil {
 		t.Fatal(err)
 	}
@@ -231,15 +242,38 @@ func TestEditingStaysOutOfARedirectedReport(t *testing.T) {
 	}
 }
 
-func TestPasswordAtATerminalIsNotShown(t *testing.T) {
-	s := startShell(t, nil, func(r *http.Request) int {
-		if _, password, _ := r.BasicAuth(); password != "s3cret" {
-			return http.StatusUnauthorized
+func requirePassword(r *http.Request) int {
+	if _, password, _ := r.BasicAuth(); password != "s3cret" {
+		return http.StatusUnauthorized
+	}
+	return 0
+}
+
+func TestPasswordPromptIsOnTheTerminalInEveryMode(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "script.mqsc")
+	if err := os.WriteFile(script, []byte("PING QMGR\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for term, flags := range map[string][]string{"xterm": {"--json"}, "vt100": {"-f", script}, "dumb": nil} {
+		var report bytes.Buffer
+		s := startShellOn(t, term, &report, requirePassword, append(flags, "-u", "app")...)
+		s.expect(passwordPrompt)
+		s.send("s3cret\rPING QMGR\rEND\r")
+		shown := s.expect("\n")
+		err := s.cmd.Wait()
+		if text := report.String(); err != nil || shown != "\r\n" || !strings.Contains(text, "AMQ8415I") ||
+			strings.Contains(text, passwordPrompt) || strings.ContainsAny(text, "\x00\x1b") {
+			t.Errorf("%v: %v, screen %q, report %q", flags, err, shown, text)
 		}
-		return 0
-	}, "-u", "app")
-	s.expect(passwordPrompt)
-	s.send(pasteStart + "s3cret" + pasteEnd + "\r")
+	}
+}
+
+func TestPasswordAtATerminalIsNotShown(t *testing.T) {
+	s := startShellOn(t, "xterm", nil, requirePassword, "-u", "app")
+	if shown := s.expect(passwordPrompt); strings.Contains(shown, enablePasteMarks) {
+		t.Error("a pasted password would have marks around it")
+	}
+	s.send("s3cret\r")
 	if shown := s.expect("QM1> "); strings.Contains(shown, "s3cret") {
 		t.Errorf("the screen shows %q", shown)
 	}
@@ -248,12 +282,7 @@ func TestPasswordAtATerminalIsNotShown(t *testing.T) {
 }
 
 func TestDumbTerminalHidesOnlyThePassword(t *testing.T) {
-	s := startShellOn(t, "dumb", nil, func(r *http.Request) int {
-		if _, password, _ := r.BasicAuth(); password != "s3cret" {
-			return http.StatusUnauthorized
-		}
-		return 0
-	}, "-u", "app")
+	s := startShellOn(t, "dumb", nil, requirePassword, "-u", "app")
 	s.expect(passwordPrompt)
 	s.send("s3cret\r")
 	if shown := s.expect("QM1> "); strings.Contains(shown, "s3cret") {

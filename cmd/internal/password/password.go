@@ -20,8 +20,8 @@ func Read(terminal *os.File, out io.Writer, prompt string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, unix.SIGTERM)
+	signals := make(chan os.Signal, 3)
+	signal.Notify(signals, os.Interrupt, unix.SIGTERM, unix.SIGCONT)
 	defer signal.Stop(signals)
 	silent := *before
 	silent.Lflag = silent.Lflag&^unix.ECHO | unix.ICANON | unix.ISIG
@@ -38,11 +38,20 @@ func Read(terminal *os.File, out io.Writer, prompt string) (string, error) {
 	var line strings.Builder
 	done := make(chan error, 1)
 	go func() { done <- copyLine(&line, terminal) }()
-	select {
-	case err := <-done:
-		return strings.TrimRight(line.String(), "\r\n"), err
-	case <-signals:
-		return "", errors.New("interrupted")
+	for {
+		select {
+		case err := <-done:
+			return strings.TrimRight(line.String(), "\r\n"), err
+		case received := <-signals:
+			if received != unix.SIGCONT {
+				return "", errors.New("interrupted")
+			}
+		}
+		// The shell has turned the echo on while the program was suspended.
+		if err := unix.IoctlSetTermios(fd, setTermios, &silent); err != nil {
+			return "", err
+		}
+		fmt.Fprint(out, "\r", prompt)
 	}
 }
 
