@@ -51,7 +51,7 @@ func spanOf(op trace.Op, e *trace.Event, now time.Time) *span {
 		s.sends()
 		s.failure = e.Reason
 	case trace.Get:
-		s.kind = oteltrace.SpanKindConsumer
+		s.kind = oteltrace.SpanKindConsumer // not CLIENT, as the conventions have it: see docs/tracing.md
 		s.add(semconv.MessagingOperationTypeReceive)
 		s.includeWait(e.Sampled)
 	case trace.Expire:

@@ -38,7 +38,7 @@ func newSender(owner *Exporter, s *settings) (out *sender, err error) {
 			otlptracegrpc.WithHeaders(s.headers), otlptracegrpc.WithTimeout(s.timeout))
 	} else {
 		out.SpanExporter, err = otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(s.endpoint.String()),
-			otlptracehttp.WithHeaders(s.headers), otlptracehttp.WithTimeout(s.timeout))
+			otlptracehttp.WithHeaders(s.headers), otlptracehttp.WithHTTPClient(newHTTPClient(s)))
 	}
 	if err != nil {
 		return nil, errors.New(s.redact(err))

@@ -32,6 +32,7 @@ type settings struct {
 	grpc     bool
 	headers  map[string]string
 	secrets  []string // never logged
+	tls      tls.Config
 
 	queue, batch                 int
 	delay, timeout, batchTimeout time.Duration
@@ -75,7 +76,7 @@ func readSettings(iniEndpoint string) (*settings, error) {
 		return nil, err
 	}
 	s.readTuning()
-	return s, cmp.Or(s.setHeaders(exporterVariable("HEADERS")), s.checkCertificates())
+	return s, cmp.Or(s.setHeaders(exporterVariable("HEADERS")), s.readCertificates())
 }
 
 func (s *settings) setEndpoint(source, text string) error {
@@ -129,21 +130,27 @@ func (s *settings) setHeaders(source, text string) error {
 	return nil
 }
 
-func (s *settings) checkCertificates() error {
+// readCertificates prefers the variables for traces, as the SDK does for gRPC.
+func (s *settings) readCertificates() error {
 	for _, prefix := range []string{"OTEL_EXPORTER_OTLP_", "OTEL_EXPORTER_OTLP_TRACES_"} {
 		roots, certificate, key := variable(prefix+"CERTIFICATE"), variable(prefix+"CLIENT_CERTIFICATE"), variable(prefix+"CLIENT_KEY")
 		if roots+certificate+key != "" && s.endpoint.Scheme != "https" {
 			return fmt.Errorf("%sCERTIFICATE, CLIENT_CERTIFICATE and CLIENT_KEY need an https endpoint", prefix)
 		}
 		if roots != "" {
-			if pem, err := os.ReadFile(roots); err != nil || !x509.NewCertPool().AppendCertsFromPEM(pem) {
+			pem, err := os.ReadFile(roots)
+			s.tls.RootCAs = x509.NewCertPool()
+			found := s.tls.RootCAs.AppendCertsFromPEM(pem)
+			if err != nil || !found {
 				return fmt.Errorf("%sCERTIFICATE must be the absolute path of a readable file of PEM certificates", prefix)
 			}
 		}
 		if certificate+key != "" {
-			if _, err := tls.LoadX509KeyPair(certificate, key); err != nil { // err would show a key that is given instead of its file
+			pair, err := tls.LoadX509KeyPair(certificate, key)
+			if err != nil { // err would show a key that is given instead of its file
 				return fmt.Errorf("%sCLIENT_CERTIFICATE and %[1]sCLIENT_KEY must be the absolute paths of matching PEM files", prefix)
 			}
+			s.tls.Certificates = []tls.Certificate{pair}
 		}
 	}
 	return nil
@@ -206,6 +213,9 @@ func (s *settings) redact(err error) string {
 	text, _, _ := strings.Cut(err.Error(), "body: ")
 	sent := url.URL{Scheme: s.endpoint.Scheme, Host: s.endpoint.Host, Path: s.endpoint.Path}
 	pairs := []string{sent.String(), s.collector()}
+	if failed, ok := errors.AsType[*url.Error](err); ok { // after a redirect, it has another URL
+		pairs = slices.Insert(pairs, 0, failed.URL, s.collector())
+	}
 	for _, secret := range slices.SortedFunc(slices.Values(s.secrets), func(a, b string) int { return len(b) - len(a) }) {
 		if len(secret) > 3 { // a value such as tenant=1 would garble status codes
 			pairs = append(pairs, secret, "***")
