@@ -3,6 +3,7 @@ package keydb
 import (
 	"bytes"
 	"crypto/x509"
+	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"os"
@@ -51,6 +52,13 @@ func FuzzCertificates(f *testing.F) {
 	cert, text := sample(f, "CN=a")
 	f.Add(cert.Raw)
 	f.Add([]byte(text + text))
+	f.Add([]byte(string(cert.Raw) + "\x30\x08\x30\x06\x06\x04\x55\x1d\x25\x00")) // trusted for any use
+	wrap := func(class, tag int, content string) string {
+		der, _ := asn1.Marshal(asn1.RawValue{Class: class, Tag: tag, IsCompound: true, Bytes: []byte(content)})
+		return string(der)
+	}
+	signed := wrap(asn1.ClassUniversal, asn1.TagSequence, "\x02\x01\x01\x31\x00\x30\x00"+wrap(asn1.ClassContextSpecific, 0, string(cert.Raw)))
+	f.Add([]byte(wrap(asn1.ClassUniversal, asn1.TagSequence, signedDataOID+wrap(asn1.ClassContextSpecific, 0, signed))))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		certs, err := parseCertificates(data)
 		if (err == nil) != (len(certs) > 0) || holdsOnly(data, Certificate) && len(certs) != 1 {

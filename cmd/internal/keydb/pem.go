@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/textfile"
@@ -23,47 +24,50 @@ const (
 const maxBlocks = 1000
 
 // pemBlock is used in place of encoding/pem, which skips a damaged or indented block without an error.
-var pemBlock = regexp.MustCompile(`-----BEGIN\s+(?:NEW |X509 )?([A-Z0-9 ]+)-----([^-]*)(-----END)?`)
+var pemBlock = regexp.MustCompile(`-----BEGIN\s+(?:NEW |X509 |X\.509 )?([A-Z0-9# ]+)-----([^-]*)(-----END)?`)
 
-// decodeBlocks returns the PEM blocks of one type, or else the whole file as DER.
-func decodeBlocks(data []byte, kind string) (blocks [][]byte, err error) {
+// certificateTypes are the PEM types that parseDER reads.
+var certificateTypes = []string{Certificate, "TRUSTED CERTIFICATE", "PKCS7", "PKCS #7 SIGNED DATA", "CMS"}
+
+// decodeBlocks returns the PEM blocks of the given types, or else the whole file as DER.
+func decodeBlocks(data []byte, kinds ...string) (blocks [][]byte, err error) {
 	text := strings.Join(strings.FieldsFunc(textfile.Normalize(data), func(r rune) bool { return r == '\n' || textfile.IsSpace(r) }), " ")
 	matches := pemBlock.FindAllStringSubmatch(text, -1)
 	if matches == nil {
 		return [][]byte{data}, nil
 	}
 	for _, match := range matches {
-		if match[1] != kind {
+		if !slices.Contains(kinds, match[1]) {
 			continue
 		}
 		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(match[2]), ""))
 		if err != nil || match[3] == "" {
-			return nil, fmt.Errorf("%s number %d is damaged or incomplete", kind, len(blocks)+1)
+			return nil, fmt.Errorf("%s number %d is damaged or incomplete", match[1], len(blocks)+1)
 		}
 		blocks = append(blocks, der)
 	}
 	if len(blocks) == 0 {
-		return nil, fmt.Errorf("it has a %s, but no %s", matches[0][1], kind)
-	}
-	if len(blocks) > maxBlocks {
-		return nil, fmt.Errorf("it has more than the limit of %d entries", maxBlocks)
+		return nil, fmt.Errorf("it has a %s, but no %s", matches[0][1], kinds[0])
 	}
 	return blocks, nil
 }
 
 func parseCertificates(data []byte) (certs []*x509.Certificate, err error) {
-	blocks, err := decodeBlocks(data, Certificate)
+	blocks, err := decodeBlocks(data, certificateTypes...)
 	for _, der := range blocks {
-		cert, err := x509.ParseCertificate(der)
+		found, err := parseDER(der)
 		if err != nil {
-			return nil, fmt.Errorf("expected a certificate in PEM or DER format: %w", err)
+			return nil, err
 		}
-		certs = append(certs, cert)
+		certs = append(certs, found...)
+		if len(certs) > maxBlocks {
+			return nil, fmt.Errorf("it has more than the limit of %d entries", maxBlocks)
+		}
 	}
 	return certs, err
 }
 
-// ReadCertificates returns the certificates of a PEM or DER file. There is at least one.
+// ReadCertificates returns the certificates of a PEM, DER or PKCS#7 file. There is at least one.
 func ReadCertificates(name string) ([]*x509.Certificate, error) {
 	data, _, err := readFile(name)
 	if err != nil {
