@@ -75,3 +75,21 @@ kubectl create secret generic qm1-users --from-file=orders=changed.txt
 put --user orders --password-file changed.txt
 { put --user orders --password-file password.txt 2>&1 || true; } | grep 'reason 2035'`, strings.ReplaceAll(string(refresh[1]), `\|`, "|")))
 }
+
+func TestImageServesKeysOfAnyName(t *testing.T) {
+	testtier.Long(t)
+	runContainerGuide(t, `pki=$TMPDIR/root/etc/mqm/pki
+mkdir -p $pki/keys/mykey $pki/trust/0
+for name in key client; do
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -addext subjectAltName=DNS:localhost \
+    -keyout $name.key -out $name.crt
+done
+cp key.key key.crt $pki/keys/mykey
+cp client.crt $pki/trust/0
+`+guide.Find(t, "containers.md", "docker run")+`(umask 077 && echo passw0rd >password)
+put() { qmgrd put QM1 DEV.QUEUE.1 --connect localhost:1414 --channel DEV.APP.SVRCONN --user app --password-file password "$@" <<<hi; }
+if put; then exit 1; fi
+docker exec -i qm1 runmqsc QM1 <<<'ALTER CHANNEL(DEV.APP.SVRCONN) CHLTYPE(SVRCONN) SSLCAUTH(REQUIRED)'
+sed 's/^/  /' key.crt >indented.crt
+put --tls-ca indented.crt --tls-cert client.crt --tls-key client.key`)
+}

@@ -54,8 +54,8 @@ func KeyRepository(name, password, label string) (*tls.Config, error) {
 
 func openRepository(path string, b []byte, password, label string) (c *tls.Config, err error) {
 	c = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
-	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") && !auth.IsKDBName(path) {
-		err = pemRepository(c, []byte(text))
+	if text, isPEM := keyfile.NormalizePEM(b); isPEM && !auth.IsKDBName(path) {
+		err = pemRepository(c, text)
 	} else {
 		err = storeRepository(c, path, b, password, label)
 	}
@@ -76,7 +76,8 @@ func openDatabase(path, password, label string) (*tls.Config, error) {
 // isExtractOf reports whether a PEM file holds only the certificate of a key in a database, as runmqakm -cert -extract writes it.
 // Such a file is meant for the peer, and is not a trust store.
 func isExtractOf(pemFile []byte, database, password string) bool {
-	block, rest := pem.Decode([]byte(textfile.Normalize(pemFile)))
+	text, _ := keyfile.NormalizePEM(pemFile)
+	block, rest := pem.Decode(text)
 	if block == nil || bytes.Contains(rest, []byte("-----BEGIN ")) {
 		return false
 	}

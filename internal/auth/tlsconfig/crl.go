@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 	"github.com/qmgrd/qmgrd/internal/clock"
 )
 
@@ -71,7 +72,7 @@ func (k *Keys) readCRLFile(r *keyring, name string) error {
 		return nil
 	}
 	required := ext == ".crl" || k.ring.Load().hasCRLFrom(name) && exists(name) // a failed download must not undo revocations
-	b, err := readPEM(name, derType)
+	b, err := keyfile.ReadPEM(name, derType)
 	if err != nil && !required {
 		k.Log.Warn().Err(err).Msg("a file in the key directory cannot be checked for revocation lists")
 		return nil

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -31,13 +32,18 @@ import (
 
 // keyring is what was found.
 type keyring struct {
-	caFiles  []string                    // the ca.crt files that had content
 	byLabel  map[string]*tls.Certificate // labels in small letters
 	standard *tls.Certificate
 	trust    *x509.CertPool
 	trusted  []*x509.Certificate // the contents of trust
 	crls     []*crl
 	unpaired []error // keys without a certificate
+
+	dir        string   // the directory whose PEM files were read
+	keyFiles   []string // the PEM files that yielded a key
+	trustFiles []string // the files that yielded trusted certificates
+	partlyRead []string // those of them with a certificate that was left out
+	mounted    []string // the files that addMounted added
 
 	database   bool             // the keys are from a .kdb file
 	marked     *tls.Certificate // its default key
@@ -72,10 +78,10 @@ func (k *Keys) Trusts() bool { return k.ring.Load() != nil }
 
 func (r *keyring) hasCertificate() bool { return r != nil && len(r.byLabel) > 0 }
 
-// choose sets the certificate of channels without CERTLABL: the queue manager's, else the first by name that is
-// valid now and is not the CA of another, else the first.
+// choose sets the certificate of channels without CERTLABL: the queue manager's, else the one chosen before, else the first by name
+// that is valid now and is not the CA of another, else the first.
 func (r *keyring) choose(label string) {
-	if r.standard = cmp.Or(r.byLabel[strings.ToLower(label)], r.marked); r.standard != nil {
+	if r.standard = cmp.Or(r.byLabel[strings.ToLower(label)], r.marked, r.standard); r.standard != nil {
 		return
 	}
 	for _, l := range slices.Sorted(maps.Keys(r.byLabel)) {
@@ -141,24 +147,13 @@ func (k *Keys) readPlace(r *keyring, place string) error {
 		}
 		r.besideName = true
 	}
+	r.dir = filepath.Clean(dir)
 	return errors.Join(k.readDir(r, dir), k.readCRLs(r, dir))
 }
 
 func isPKCS12(name string) bool {
 	ext := strings.ToLower(filepath.Ext(name))
 	return ext == ".p12" || ext == ".pfx"
-}
-
-// readPEM reads a PEM file, however an editor saved it. A DER file is returned as a PEM block of the given type.
-func readPEM(name, derType string) ([]byte, error) {
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	if text := textfile.Normalize(b); strings.Contains(text, "-----BEGIN ") {
-		return []byte(text), nil
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: derType, Bytes: b}), nil
 }
 
 func isDir(name string) (bool, error) {
@@ -210,7 +205,7 @@ func (k *Keys) readDir(r *keyring, dir string) error {
 
 // readPair reads a key with its certificates; files that are not there are no pair.
 func (k *Keys) readPair(r *keyring, label, crt, key, ca string) error {
-	keyPEM, err := readPEM(key, "UNKNOWN")
+	keyPEM, err := keyfile.ReadPEM(key, "UNKNOWN")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -223,7 +218,7 @@ func (k *Keys) readPair(r *keyring, label, crt, key, ca string) error {
 	if err := k.checkPrivate(key); err != nil {
 		return err
 	}
-	crtPEM, err := readPEM(crt, "CERTIFICATE")
+	crtPEM, err := keyfile.ReadPEM(crt, "CERTIFICATE")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("certificate of %s: %w", label, err)
 	}
@@ -242,21 +237,22 @@ func (k *Keys) readPair(r *keyring, label, crt, key, ca string) error {
 		return fmt.Errorf("%s and %s: %w", crt, key, err)
 	}
 	r.add(label, &pair)
-	if ca == "" {
-		return nil
-	}
-	// cert-manager leaves the file empty if the issuer has no CA. One that was emptied since the last load is an error.
-	if info, err := os.Stat(ca); err == nil && info.Size() == 0 && !k.ring.Load().readCA(ca) {
+	r.keyFiles = append(r.keyFiles, key)
+	if ca == "" || k.isPlaceholder(ca) {
 		return nil
 	}
 	if err := r.trustFile(ca); !errors.Is(err, fs.ErrNotExist) {
-		r.caFiles = append(r.caFiles, ca)
 		return err
 	}
 	return nil
 }
 
-func (r *keyring) readCA(name string) bool { return r != nil && slices.Contains(r.caFiles, name) }
+// isPlaceholder reports an empty file, which cert-manager writes if the issuer has no CA. One that was emptied since the last load is none.
+func (k *Keys) isPlaceholder(name string) bool {
+	info, err := os.Stat(name)
+	previous := k.ring.Load()
+	return err == nil && info.Size() == 0 && (previous == nil || !slices.Contains(previous.trustFiles, name))
+}
 
 // findChain returns the longest certificate file in dir that matches a key: cert.pem for key.pem, or fullchain.pem for
 // privkey.pem. Files that cannot be read do not match.
@@ -266,7 +262,7 @@ func findChain(dir string, keyPEM []byte) (best []byte) {
 		if !isCertificateFile(e.Name()) {
 			continue
 		}
-		chain, _ := readPEM(filepath.Join(dir, e.Name()), "CERTIFICATE")
+		chain, _ := keyfile.ReadPEM(filepath.Join(dir, e.Name()), "CERTIFICATE")
 		if _, err := tls.X509KeyPair(chain, keyPEM); err == nil && len(chain) > len(best) {
 			best = chain
 		}
@@ -343,20 +339,39 @@ func (r *keyring) addTrusted(cert *x509.Certificate) {
 }
 
 func (r *keyring) trustFile(name string) error {
-	b, err := readPEM(name, "CERTIFICATE")
+	b, err := keyfile.ReadPEM(name, "CERTIFICATE")
 	if err != nil {
 		return err
 	}
-	before := len(r.trusted)
-	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
-			r.addTrusted(cert)
-		}
-	}
-	if len(r.trusted) == before && !bytes.Contains(b, []byte(crlBlock)) {
+	certs := decodeCertificates(b)
+	if len(certs) == 0 && !bytes.Contains(b, []byte(crlBlock)) {
 		return fmt.Errorf("%s contains no certificate", name)
 	}
+	for _, cert := range certs {
+		r.addTrusted(cert)
+	}
+	r.trustFiles = append(r.trustFiles, name)
+	if len(certificateStart.FindAll(b, -1)) > len(certs) {
+		r.partlyRead = append(r.partlyRead, name)
+	}
 	return nil
+}
+
+var certificateStart = regexp.MustCompile(`(?m)^-----BEGIN (.*CERTIFICATE|PKCS7)-`)
+
+func decodeCertificates(text []byte) (certs []*x509.Certificate) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			certs = append(certs, cert)
+		}
+	}
+	return certs
+}
+
+// certificatesIn returns the certificates of a file, as far as it can be read.
+func certificatesIn(name string) []*x509.Certificate {
+	text, _ := keyfile.ReadPEM(name, "CERTIFICATE")
+	return decodeCertificates(text)
 }
 
 // readStore reads a key store, and the trusted certificates beside it.

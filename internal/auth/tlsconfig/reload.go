@@ -5,34 +5,20 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // Load reads the key repository at place, and selects the certificate with the label. An empty repository is no error,
 // unless it would replace keys that are in use. After an error, the previous keys remain.
 func (k *Keys) Load(place, label string, channelLabels ...string) error {
-	r, err := k.read(k.resolve(place))
+	r, isFallback, err := k.find(place, label)
 	if err != nil {
 		return err
 	}
-	own := r
-	if !r.hasCertificate() && k.Fallback != "" {
-		fallback, err := k.read(k.Fallback)
-		if err != nil {
-			return err
-		}
-		r = cmp.Or(fallback, r)
-	}
-	if r == nil {
-		r, err = k.readDatabase(k.resolve(place))
-		if err != nil {
-			return err
-		}
-		own = r
-	}
 	if r != nil {
 		r.choose(label)
-		r.substitute = k.describeSubstitute(r, place, r != own)
+		r.substitute = k.describeSubstitute(r, place, isFallback)
 	}
 	k.advice.Store(new(k.trustAdvice(r, place)))
 	if old := k.ring.Load(); old != nil && place != "" {
@@ -42,6 +28,64 @@ func (k *Keys) Load(place, label string, channelLabels ...string) error {
 	}
 	k.ring.Store(r)
 	return nil
+}
+
+// find reads the repository, and logs what it leaves unused. The result is nil if it is empty.
+func (k *Keys) find(place, label string) (r *keyring, isFallback bool, err error) {
+	r, isFallback, err = k.findByName(k.resolve(place))
+	if err != nil {
+		return nil, false, err
+	}
+	dir := k.directoryOf(place)
+	if r != nil {
+		r.choose(label) // so that addMounted does not change the default
+		dir = r.dir
+	}
+	mount := ""
+	switch {
+	case isMount(dir):
+		mount = dir
+	case !r.hasCertificate():
+		mount = k.Fallback
+	}
+	if mount != "" {
+		wasEmpty := r == nil
+		r, err = k.addMounted(r, mount)
+		if err != nil {
+			return nil, false, err
+		}
+		isFallback = isFallback || mount != dir && (wasEmpty || r.hasCertificate())
+	}
+	k.logUnused(cmp.Or(r, newKeyring()), slices.Compact([]string{dir, mount}))
+	return r, isFallback, nil
+}
+
+// findByName tries place, then Fallback, and then a key database of IBM's at place.
+func (k *Keys) findByName(place string) (r *keyring, isFallback bool, err error) {
+	r, err = k.read(place)
+	if err != nil || r.hasCertificate() {
+		return r, false, err
+	}
+	fallback, err := k.read(k.Fallback)
+	if err != nil || fallback != nil {
+		return fallback, true, err
+	}
+	if r == nil {
+		r, err = k.readDatabase(place)
+	}
+	return r, false, err
+}
+
+// directoryOf returns the directory that place names or is in. It is blank if place is.
+func (k *Keys) directoryOf(place string) string {
+	if place == "" {
+		return ""
+	}
+	place = k.resolve(place)
+	if is, _ := isDir(place); is {
+		return filepath.Clean(place)
+	}
+	return filepath.Dir(place)
 }
 
 // defaultStem is the file name in IBM's initial SSLKEYR. It stands for the directory that contains it.

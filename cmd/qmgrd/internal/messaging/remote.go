@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
 	"github.com/qmgrd/qmgrd/internal/textfile"
 	"github.com/qmgrd/qmgrd/mq"
@@ -92,7 +93,7 @@ func (f *remoteFlags) config() (*tls.Config, error) {
 	if f.ca == "" {
 		publicroots.Install()
 	} else {
-		pem, err := os.ReadFile(f.ca)
+		pem, err := keyfile.ReadPEM(f.ca, "CERTIFICATE")
 		if err != nil {
 			return nil, err
 		}
@@ -106,13 +107,25 @@ func (f *remoteFlags) config() (*tls.Config, error) {
 		if key == "" {
 			key = f.cert
 		}
-		pair, err := tls.LoadX509KeyPair(f.cert, key)
+		pair, err := readKeyPair(f.cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("--tls-cert %s: %w", f.cert, err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
+}
+
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := keyfile.ReadPEM(certFile, "CERTIFICATE")
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := keyfile.ReadPEM(keyFile, "PRIVATE KEY")
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // mayHoldPassword accepts a private file, and mode 0440: Kubernetes gives a secret to root, and lets the pod read it by its group.
