@@ -20,7 +20,7 @@ func TestFanInWaitsForItsResultQueue(t *testing.T) {
 				r.reply("ABC")
 				r.pass(90)
 				r.mqsc("DISPLAY FLSTATUS(FI)", "OUTPUT)", "queue O.OUT is", "EXCEPTIONS(0)")
-				r.contains(r.findings(), "Output blocked", "O.OUT")
+				r.contains(r.findings(), "Output blocked", "O.OUT", "all results", "wire FAILURE")
 				r.logged("results and timeouts wait: queue O.OUT")
 				r.mqsc("ALTER QLOCAL(O.OUT) " + unblocked)
 				r.pass(2)

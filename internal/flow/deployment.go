@@ -31,6 +31,7 @@ type deployment struct {
 
 	retiring []*flow     // in the order in which they stop
 	starting []*prepared // those that have not been launched
+	stopped  []*flow     // those that change, and will not run
 	before   []*flow     // all that run now
 	after    []*flow     // all that will run
 	states   []deploy.Flow
@@ -90,6 +91,8 @@ func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy
 	if err := d.live.loadStorage(ctx); err != nil {
 		d.objectTo("open aggregations cannot be counted: %v", err)
 	}
+	d.checkWiring()
+	d.checkAutostart()
 	d.checkFanOuts()
 	d.checkOpenAggregations()
 	d.checkWaitingResults()
@@ -190,7 +193,9 @@ func (d *deployment) choose(name string) {
 		p := d.scratch.prepare(def)
 		d.starting, d.after, state = append(d.starting, p), append(d.after, p.flow), "running"
 	case changed:
-		d.report(d.scratch.prepare(def), graph.Error)
+		p := d.scratch.prepare(def)
+		d.stopped = append(d.stopped, p.flow)
+		d.report(p, graph.Error)
 	}
 	d.states = append(d.states, deploy.Flow{Name: name, State: state})
 }
@@ -198,7 +203,11 @@ func (d *deployment) choose(name string) {
 // report adds a flow's findings, down to a severity.
 func (d *deployment) report(p *prepared, least graph.Severity) {
 	for _, finding := range p.found {
-		if finding.Severity <= least {
+		switch {
+		case finding.Severity > least:
+		case finding.Severity == graph.Info:
+			d.Notes = append(d.Notes, fmt.Sprintf("flow %s: %s", p.graph.Name, finding))
+		default:
 			d.Add(finding.Severity == graph.Error, "flow %s: %s", p.graph.Name, finding)
 		}
 	}
@@ -246,7 +255,7 @@ func (d *deployment) attach(ctx context.Context) {
 	for _, p := range d.starting {
 		p.setEngine(d.live)
 		p.attach(ctx)
-		d.report(p, graph.Warning)
+		d.report(p, graph.Info)
 	}
 }
 

@@ -48,7 +48,7 @@ func (d *deployment) checkReplyInputs(old *fanIn) {
 	if !a.hasFanInAmong(d.after) {
 		return // see checkOpenAggregations
 	}
-	isOpen := slices.ContainsFunc(d.live.stalledWith(nil), func(s stalled) bool { return s.aggregate == a && s.open > 0 })
+	isOpen := d.live.countOpen(a) > 0
 	for _, in := range old.backlog.inputs {
 		switch queue := in.queue.name; {
 		case d.willRead(queue):

@@ -213,3 +213,46 @@ func TestDeploymentSparesOtherWork(t *testing.T) {
 		r.mqsc("DISPLAY FLSTATUS(F)", "MSGSIN(1)")
 	})
 }
+
+func TestDeploymentKeepsInputsWired(t *testing.T) {
+	t.Parallel()
+	const nodes = "IN MQINPUT QNAME(F.IN); OUT MQOUTPUT QNAME(O.OUT); "
+	for name, script := range map[string]string{
+		"no wire":            flowScript("F", nodes),
+		"half a path":        flowScript("F", nodes+"P PASSTHRU; IN > P"),
+		"only a trace":       flowScript("F", nodes+"T TRACE; IN > T"),
+		"only error paths":   flowScript("F", nodes+"P FLOWORD; IN > P; IN.CATCH > OUT; P.FAILURE > OUT"),
+		"another flow":       "DELETE FLOW(F)\n" + flowScript("G", nodes),
+		"stopped until then": strings.TrimSuffix(flowScript("F", nodes), "START FLOW(F)\n"),
+	} {
+		scenario(t, name, func(r *rig) {
+			r.flow("F", nodes+"IN > OUT")
+			r.contains(r.deploy(script, false), "queue F.IN would no longer reach", "Nothing was changed")
+			r.put("F.IN", "kept")
+			r.want("O.OUT", "kept")
+			r.contains(r.deploy(script, true), "would no longer reach", "Deployed")
+		})
+	}
+	scenario(t, "other loose ends", func(r *rig) {
+		r.contains(r.deploy(flowScript("F", nodes), false), "Note: flow F: node IN: the OUT terminal", "reach no node", "Deployed")
+		r.contains(r.deploy(flowScript("F", nodes+"SPARE PASSTHRU; IN > OUT"), false), "no wire leads to these nodes: SPARE", "Deployed")
+		r.equal("through a label", r.deploy(flowScript("F", nodes+"R ROUTELBL; L LABEL LABEL(X); IN > R; L > OUT"), false),
+			"Flow F is running.\nDeployed, with a pause of 0 ms.")
+	})
+}
+
+func TestDeploymentWarnsOfLaterEffects(t *testing.T) {
+	t.Parallel()
+	scenario(t, "a lost TIMEOUT path", func(r *rig) {
+		r.halfOpen()
+		r.contains(r.deploy("DELETE FNODE(TMOQ) FLOW(FI)", false), "TIMEOUT terminal no longer", "1 open aggregations", "Deployed")
+	})
+	scenario(t, "a stopped flow that a restart brings back", func(r *rig) {
+		r.halfOpen()
+		r.contains(r.deploy("STOP FLOW(FI); DEFINE FLOW(FI2) LIKE(FI); START FLOW(FI2)", false),
+			"flows FI and FI2 both use AGGRNAME(T), and both have AUTOSTART(YES)", "ALTER FLOW(FI) AUTOSTART(NO)", "Deployed")
+		r.equal("the remedy", r.deploy("ALTER FLOW(FI) AUTOSTART(NO)", false), "Flow FI is stopped.\nDeployed, with a pause of 0 ms.")
+		r.restart()
+		r.mqsc("DISPLAY FLSTATUS(FI2)", "RUNNING")
+	})
+}

@@ -21,7 +21,7 @@ func (e *Engine) Findings(bool) (list []diagnosis.Finding) {
 	for _, f := range e.activeFlows() {
 		if blockage := f.blockage(); blockage != "" {
 			list = append(list, diagnosis.Finding{Severe: true, Kind: "flow", Name: f.graph.Name, Problem: "Output blocked",
-				Cause: "results and timeouts wait: " + blockage})
+				Cause: "all results and timeouts wait: " + blockage + "; wire FAILURE of its output node to let the others pass"})
 			continue // the replies that it lacks may be on its input queue
 		}
 		for _, fan := range f.fanIns {

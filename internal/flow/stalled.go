@@ -77,6 +77,16 @@ func (e *Engine) stalledWith(flows []*flow) (list []stalled) {
 	return list
 }
 
+// countOpen returns the number of open aggregations, with or without a fan-in.
+func (e *Engine) countOpen(a aggregate) int64 {
+	for _, s := range e.stalledWith(nil) {
+		if s.aggregate == a {
+			return s.open
+		}
+	}
+	return 0
+}
+
 // warnOfStalled logs some of the stalled aggregates, and returns the warnings for a command's reply.
 func (e *Engine) warnOfStalled(concerns func(stalled) bool) (warnings []attr.Message) {
 	for _, s := range e.stalled() {

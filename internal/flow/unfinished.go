@@ -119,7 +119,7 @@ func (e *Engine) finishSingleEdits() {
 			continue
 		}
 		g := e.newFlow(d).graph
-		discards := g.HasLooseEnd() || m.timeouts && !slices.ContainsFunc(g.Wires, takesTimeouts)
+		discards := g.HasDeadEnd() || len(g.SpareNodes()) > 0 || m.timeouts && !slices.ContainsFunc(g.Wires, takesTimeouts)
 		if len(g.Wires) >= m.wires || !discards {
 			e.qm.SubmitState(qmgr.StateEntry{Table: store.TableFlows, Key: markKey(name)}) // closing the store writes it
 		}
@@ -133,7 +133,7 @@ func (e *Engine) isUnfinished(d *objdef.Def) bool {
 		return false
 	}
 	g := e.newFlow(d).graph
-	return m.inScript || len(g.Wires) < m.wires || g.HasLooseEnd()
+	return m.inScript || len(g.Wires) < m.wires || g.HasDeadEnd()
 }
 
 // holdBack records a failed start.

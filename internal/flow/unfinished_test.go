@@ -88,3 +88,27 @@ func TestRestartStartsNoFanInThatStillLacksItsTimeoutWire(t *testing.T) {
 		r.mqsc("DISPLAY FLSTATUS(F)", "was interrupted")
 	})
 }
+
+func TestCrashHoldsBackOnlyIncompleteFlows(t *testing.T) {
+	t.Parallel()
+	const nodes = "IN MQINPUT QNAME(F.IN); OUT MQOUTPUT QNAME(O.OUT); "
+	for name, c := range map[string]struct{ old, items, want string }{
+		"a spare node":      {"", nodes + "SPARE PASSTHRU; IN > OUT", "RUNNING"},
+		"a flow for traces": {"", "IN MQINPUT QNAME(F.IN); T TRACE; IN > T", "RUNNING"},
+		"half a path":       {"", nodes + "T TRACE; IN > T", "was interrupted"},
+		"an unwired input":  {"", nodes + "IN2 MQINPUT QNAME(F.CTL); IN > OUT", "was interrupted"},
+		"a bare fan-in":     {"", "AGG AGGREPLY AGGRNAME(T)", "was interrupted"},
+		"a lost wire":       {nodes + "IN > OUT; IN.CATCH > OUT", nodes + "IN > OUT", "was interrupted"},
+	} {
+		scenario(t, name, func(r *rig) {
+			if c.old != "" {
+				r.flow("F", c.old)
+			}
+			r.mqsc(strings.TrimSuffix(flowScript("F", c.items), "START FLOW(F)\n"))
+			r.conn.Break()
+			r.check(r.qm.Stop(r.Context(), store.Preempt))
+			r.open()
+			r.mqsc("DISPLAY FLSTATUS(F)", c.want)
+		})
+	}
+}

@@ -15,7 +15,7 @@ import (
 // Request is the body of POST /qmgrd/deploy.
 type Request struct {
 	Scripts []diff.Script `json:"scripts"`
-	Force   bool          `json:"force,omitempty"` // even if aggregations are left without a fan-in
+	Force   bool          `json:"force,omitempty"` // even if aggregations are left without a fan-in, or an input without output
 
 	// Audit, if set, wraps the executor that is given each command of the scripts.
 	Audit func(mqsc.Executor) mqsc.Executor `json:"-"`
@@ -25,7 +25,8 @@ type Request struct {
 type Report struct {
 	Errors   []string      `json:"errors,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
-	Applied  int           `json:"applied"` // commands for other objects, such as queues, which an error does not undo
+	Notes    []string      `json:"notes,omitempty"` // as from START FLOW
+	Applied  int           `json:"applied"`         // commands for other objects, such as queues, which an error does not undo
 	Flows    []Flow        `json:"flows,omitempty"`
 	Pause    time.Duration `json:"pauseNanoseconds"` // from the first stop to the last start
 }
@@ -57,6 +58,9 @@ func (r *Report) addNote(isError bool, note diff.Note, messages ...string) {
 // Lines returns the report for a terminal.
 func (r *Report) Lines() (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, textfile.Escape(fmt.Sprintf(format, args...))) }
+	for _, text := range r.Notes {
+		add("Note: %s", text)
+	}
 	for _, text := range r.Warnings {
 		add("Warning: %s", text)
 	}

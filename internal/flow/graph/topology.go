@@ -66,16 +66,6 @@ func (g *Graph) ReplyInputs(node string) map[string]bool {
 	return names
 }
 
-// HasLooseEnd reports whether no wire leads to a node that needs one, or no node sends anything.
-func (g *Graph) HasLooseEnd() bool {
-	t := g.topology()
-	unreached := func(n Node) bool { return len(types[n.Type].Inputs) > 0 && len(t.incoming[n.Name]) == 0 }
-	sends := func(n Node) bool {
-		return n.isOutput() || n.Type == "PUBLISH" || n.Type == "HTTPREPLY" || n.Type == "TRACE"
-	}
-	return slices.ContainsFunc(g.Nodes, unreached) || !slices.ContainsFunc(g.Nodes, sends)
-}
-
 // checkCycles allows a loop through an MQGET node, which ends when the queue is empty.
 func (t *topology) checkCycles(found *Findings) {
 	done := map[string]bool{}

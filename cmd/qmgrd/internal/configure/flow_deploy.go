@@ -37,7 +37,7 @@ func flowDeployCommand(e *cli.Env) *cobra.Command {
 			return deployFlows(e, dir, args[0], deploy.Request{Scripts: scripts, Force: force})
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "deploy even if aggregations are left without a fan-in")
+	c.Flags().BoolVar(&force, "force", false, "deploy even if aggregations are left without a fan-in or an input loses its output")
 	return c
 }
 
