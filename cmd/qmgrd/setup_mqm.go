@@ -115,6 +115,9 @@ func checkHost(self string) error {
 			return fmt.Errorf("root will run the commands in %s, but %w", paths.MQMInstallation, err)
 		}
 	}
+	if err := requireUsableByMQM(self); err != nil {
+		return err
+	}
 	if paths.HasMQMLayout() {
 		return nil
 	}
@@ -140,6 +143,26 @@ func checkHost(self string) error {
 			if unit != unitDropIn {
 				return fmt.Errorf("the unit of %s would get another user and data directory: remove that file first", unit)
 			}
+		}
+	}
+	return nil
+}
+
+// requireUsableByMQM fails if mqm could not run the commands, as when they are below root's home directory.
+func requireUsableByMQM(self string) error {
+	denied := func(name string) bool {
+		_, err := os.Stat(name)
+		return err == nil && paths.DeniedToMQM(name)
+	}
+	for _, program := range []string{self, filepath.Join(filepath.Dir(self), "runmqsc")} {
+		if denied(program) {
+			return fmt.Errorf("the user mqm could not run %s: install qmgrd and runmqsc in /usr/local/bin with mode 755, and run that copy",
+				program)
+		}
+	}
+	for _, dir := range []string{filepath.Dir(paths.MQMInstallation), paths.MQMInstallation, paths.MQMInstallation + "/bin"} {
+		if denied(dir) {
+			return fmt.Errorf("the user mqm could not run the commands below %s: run chmod 755 on it", dir)
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func DataPath(dir, qm string) string {
 }
 
 // CheckLink returns ErrUnavailable if a queue manager's link leads to nothing or to an empty mount point. In IBM's layout it also
-// refuses a link that would lead root to another user's directory.
+// refuses a link that would lead root to another user's directory, unless mqm controls that directory as it does its own.
 func CheckLink(dir, qm string) error {
 	target := DataPath(dir, qm)
 	if target == "" {
@@ -37,7 +37,7 @@ func CheckLink(dir, qm string) error {
 		return fmt.Errorf("%w: %s is missing or empty; mount its volume, or forget %s with rmvmqinf", ErrUnavailable, target, qm)
 	}
 	if os.Geteuid() == 0 && InMQMLayout(dir) {
-		if _, _, err := FollowOwnLinks(Dir(dir, qm)); err != nil {
+		if _, _, err := FollowOwnLinks(Dir(dir, qm)); err != nil && !controlledByMQM(Dir(dir, qm)) {
 			return fmt.Errorf("%w: %v", ErrUnavailable, err)
 		}
 	}
