@@ -4372,6 +4372,7 @@ var messages = [...]messageRow{
 	{"AMQ8934I", "Cluster queue manager not found."},
 	{"AMQ8935I", "Service status not found."},
 	{"AMQ8936I", "Listener status not found."},
+	{"AMQ8977W", "No retained publication matched here. A wildcard clears only the topics that this queue manager knows, so run the command on the publisher's queue manager."},
 	{"AMQ8980I", "%1 defined."},
 	{"AMQ8981I", "%1 changed."},
 	{"AMQ8982I", "%1 deleted."},

@@ -95,3 +95,9 @@ func (l *Log) Discarded(by Actor, kind, name string, messages int) {
 		l.Record(by, Entry{Action: Discard, Type: kind, Name: name, Messages: messages})
 	}
 }
+
+// ClearedGlobally records a global clear even if it has discarded nothing here, because it may do so on other queue managers.
+func (l *Log) ClearedGlobally(by Actor, topic string, messages int) {
+	scope := []Attribute{{Name: "SCOPE", New: "GLOBAL"}}
+	l.Record(by, Entry{Action: Discard, Type: "TOPICSTR", Name: topic, Attributes: scope, Messages: messages})
+}

@@ -274,6 +274,17 @@ func TestGlobalClear(t *testing.T) {
 			w.allRetain("N/1", "x", "C")
 		})
 	}
+	inTree(t, "spares a private publication", func(w *simulation, a, b, _ *site) {
+		b.mqsc("DEFINE TOPIC(T) TOPICSTR('N/1') PUBSCOPE(QMGR)")
+		b.retain("N/1", "by topic", persistently)
+		must(w, b.tryRetain(b.conn, "N/2", "by option", persistently, mqi.MQPMO_SCOPE_QMGR))
+		w.settle()
+		a.clearTopic("N/1", "GLOBAL")
+		a.clearTopic("N/2", "GLOBAL")
+		w.settle()
+		w.allRetain("N/1", "by topic", "B")
+		w.allRetain("N/2", "by option", "B")
+	})
 	inTree(t, "is refused where a publication would be", func(w *simulation, a, _, _ *site) {
 		a.retainMany(2, persistently)
 		for _, setting := range [][2]string{{"DEFINE TOPIC(T) TOPICSTR('N/1') ", "PUB(DISABLED)"}, {"ALTER QMGR ", "PSMODE(DISABLED)"}} {

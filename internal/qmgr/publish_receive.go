@@ -26,6 +26,8 @@ type RemotePublication struct {
 	Refuser mover.Destination
 	// NotRetained is set by ReceivePublication if it passes on a retained publication of which it cannot keep a copy.
 	NotRetained bool
+	// ClearStopped is set by ReceivePublication if a publication with MQPMO_SCOPE_QMGR keeps a global clear from other queue managers.
+	ClearStopped bool
 
 	version      *record.Version // nil from an earlier release
 	head         *msghead.Head
@@ -81,6 +83,7 @@ type arrival struct {
 	superseded   bool  // the record of its topic stays
 	afterReplay  bool  // see record.Outcome
 	notRetained  bool  // see RemotePublication
+	clearsBody   bool  // it is a global clear that removes a publication
 	deadLettered error
 	verdict      mover.Verdict     // on the last copy that failed
 	refuser      mover.Destination // of that copy

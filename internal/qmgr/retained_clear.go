@@ -2,7 +2,9 @@ package qmgr
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
@@ -102,4 +104,40 @@ func (subs *Subscriptions) ClearGlobally(f *pubsub.Filter, topics []string) erro
 		}
 	}
 	return nil
+}
+
+// isPrivate reports whether the publication that p's topic retains was put here, for this queue manager only.
+func (p *publication) isPrivate(held *record.Record) bool {
+	return held.Local || held.Origin == p.m.opt.Name && p.m.Topics().Resolve(p.topic, pubsub.PUBSCOPE) == "QMGR"
+}
+
+// logReceivedClears records the publications that a unit of work has removed for other queue managers, in one entry for each of those.
+func (subs *Subscriptions) logReceivedClears(changes []*retain.Change) {
+	var byOrigin map[string][]string
+	for _, c := range changes {
+		if p := publicationOf(c); p != nil && p.arrival != nil && p.arrival.clearsBody {
+			if byOrigin == nil {
+				byOrigin = map[string][]string{}
+			}
+			byOrigin[c.Record.Origin] = append(byOrigin[c.Record.Origin], c.Topic)
+		}
+	}
+	for origin, topics := range byOrigin {
+		subs.m.opt.Changes.ClearedGlobally(changelog.Actor{User: origin, Origin: "global clear"}, commonBranch(topics), len(topics))
+	}
+}
+
+// commonBranch returns the only topic, or a wildcard for the lowest branch that has them all.
+func commonBranch(topics []string) string {
+	if len(topics) == 1 {
+		return topics[0]
+	}
+	prefix := topics[0] + "/"
+	for _, topic := range topics[1:] {
+		topic += "/"
+		for !strings.HasPrefix(topic, prefix) {
+			prefix = prefix[:strings.LastIndexByte(prefix[:len(prefix)-1], '/')+1]
+		}
+	}
+	return prefix + "#"
 }

@@ -80,6 +80,13 @@ func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publ
 	if out.Next == nil {
 		return out.Forward, nil
 	}
+	if out.Next.Cleared && held != nil && held.Body {
+		if p.isPrivate(held) {
+			r.ClearStopped = !p.staysLocal() && len(a.Route(p.topic, nil)) > 0
+			return false, nil
+		}
+		a.clearsBody = true
+	}
 	p.record = out.Next
 	if p.record.Body {
 		return true, nil

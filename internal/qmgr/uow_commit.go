@@ -66,6 +66,7 @@ func (m *Manager) submit(u *uow) store.Ticket {
 func (m *Manager) deliver(u *uow) {
 	defer m.reveal(u)
 	m.subs.retain.Committed(u.retained)
+	m.subs.logReceivedClears(u.retained)
 }
 
 // reveal lets everybody see a unit that is durable: its puts, and that what it got is gone. Where the puts lie nobody keeps: 16

@@ -12,6 +12,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
+const msgNothingMatched = "AMQ8977W"
+
 // ruleTopic requires a valid topic string, and refuses changes of what is fixed.
 func ruleTopic(_ *Request, d, old *objdef.Def, _ *qmgr.Object) *attr.Reply {
 	s := d.Get("TOPICSTR")
@@ -89,7 +91,14 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	if err := remove(); err != nil {
 		return x.changeFailed(err)
 	}
-	x.LogDiscard("TOPICSTR", x.c.Name, n)
+	if !x.clearsGlobally() {
+		x.LogDiscard("TOPICSTR", x.c.Name, n)
+		return x.Success(x.c.Name)
+	}
+	x.m.ChangeLog().ClearedGlobally(x.Actor(), x.c.Name, n)
+	if _, literal := filter.Literal(); !literal && n == 0 {
+		return command.WithWarnings(x.Success(x.c.Name), []attr.Message{{ID: msgNothingMatched}})
+	}
 	return x.Success(x.c.Name)
 }
 
