@@ -10,6 +10,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/objdef"
 	"github.com/qmgrd/qmgrd/internal/paths"
@@ -216,27 +217,36 @@ func wholeConnections(rows []map[string]string, where *attr.Filter) (kept []map[
 func (x *exec) displayLsstatus() *attr.Reply {
 	var rows []map[string]string
 	for _, o := range x.List(x.c.Name, objdef.ClassListener) {
-		run, active := o.RunStatus()
-		if !active {
-			continue
+		if run, active := o.RunStatus(); active {
+			rows = append(rows, listenerRow(o.Name, run, o.Def().Get))
 		}
-		d := o.Def()
-		host, port, err := net.SplitHostPort(run.Address)
-		if err != nil || objdef.Blank(d.Get("IPADDR")) || d.Get("IPADDR") == "*" {
-			host = "*"
+	}
+	run := x.Manager().Supervisor().CommandLine.Load()
+	if run != nil && x.Identity().Admin && objdef.Generic(x.c.Name, hosted.CommandLineListener) { // it has no authority records
+		attrs := map[string]string{"DESCR": "Opened by qmgrd start --listen", "TRPTYPE": "TCP", "CONTROL": "QMGR", "BACKLOG": "0"}
+		if host, _, _ := net.SplitHostPort(run.Address); !net.ParseIP(host).IsUnspecified() {
+			attrs["IPADDR"] = host
 		}
-		backlog := d.Get("BACKLOG")
-		if backlog == "0" {
-			backlog = "100"
-		}
-		rows = append(rows, map[string]string{
-			"LISTENER": o.Name, "STATUS": run.State, "PID": strconv.Itoa(run.PID), "STARTDA": objdef.DateOrBlank(run.Started),
-			"STARTTI": objdef.TimeOrBlank(run.Started), "DESCR": d.Get("DESCR"), "TRPTYPE": d.Get("TRPTYPE"), "CONTROL": d.Get("CONTROL"),
-			"IPADDR": host, "PORT": port, "BACKLOG": backlog,
-		})
+		rows = append(rows, listenerRow(hosted.CommandLineListener, *run, func(key string) string { return attrs[key] }))
 	}
 	q := command.Select(x.c, []string{"STATUS", "PID"}, nil)
 	return command.OrElse(x.showRows("LSSTATUS", q, rows), command.Failed(mqi.MQRCCF_LSTR_STATUS_NOT_FOUND, command.MsgNoListenerStatus, x.c.Name))
+}
+
+func listenerRow(name string, run hosted.Status, get func(key string) string) map[string]string {
+	host, port, err := net.SplitHostPort(run.Address)
+	if err != nil || objdef.Blank(get("IPADDR")) || get("IPADDR") == "*" {
+		host = "*"
+	}
+	backlog := get("BACKLOG")
+	if backlog == "0" {
+		backlog = "100"
+	}
+	return map[string]string{
+		"LISTENER": name, "STATUS": run.State, "PID": strconv.Itoa(run.PID), "STARTDA": objdef.DateOrBlank(run.Started),
+		"STARTTI": objdef.TimeOrBlank(run.Started), "DESCR": get("DESCR"), "TRPTYPE": get("TRPTYPE"), "CONTROL": get("CONTROL"),
+		"IPADDR": host, "PORT": port, "BACKLOG": backlog,
+	}
 }
 
 // displaySvstatus runs DISPLAY SVSTATUS: the servers that run.

@@ -97,3 +97,11 @@ func (o *Options) Creation() qmdir.CreateOptions {
 	}
 	return c
 }
+
+// ListenWarning is blank unless Listen opens a port that the operator may expect NoAutoStart to keep closed.
+func (o *Options) ListenWarning() string {
+	if !o.NoAutoStart || o.Listen == "" {
+		return ""
+	}
+	return "--listen opens " + o.Listen + " in spite of --no-autostart, so clients and other queue managers can connect"
+}

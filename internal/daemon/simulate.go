@@ -7,6 +7,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/web"
@@ -61,7 +62,7 @@ func (d *daemon) openSimulatedStore(context.Context) (err error) {
 func (d *daemon) admitSimulated() {
 	d.group.Go("listener", func(ctx context.Context) error {
 		context.AfterFunc(ctx, func() { d.sim.Listener.Close() })
-		return d.clients.Serve(ctx, commandLineListener, d.sim.Listener)
+		return d.clients.Serve(ctx, hosted.CommandLineListener, d.sim.Listener)
 	})
 	d.channels.Ready()
 	if d.sim.Admin != nil {

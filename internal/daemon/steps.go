@@ -20,6 +20,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/daemon/tuning"
 	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/paths/spare"
@@ -233,10 +234,8 @@ func (d *daemon) bindEndpoints(context.Context) error {
 		d.ha.stopMetrics()
 	}
 	d.act.RefuseIdle(false)
-	if d.opt.Listen != "" {
-		if _, err := d.listeners.Start(commandLineListener, d.opt.Listen, 0); err != nil {
-			return fmt.Errorf("--listen %s: %w", d.opt.Listen, err)
-		}
+	if err := d.bindCommandLineListener(); err != nil {
+		return err
 	}
 	if err := d.openHTTP(); err != nil {
 		return err
@@ -322,8 +321,21 @@ func (d *daemon) logCreation() {
 	entry.Str(obs.FieldAMQ, "AMQ8001I").Msgf("queue manager %s did not exist and was created in %s%s", d.opt.Name, d.opt.DataDir, others)
 }
 
-// commandLineListener is the name of what --listen binds; no LISTENER object can have it.
-const commandLineListener = "--listen"
+func (d *daemon) bindCommandLineListener() error {
+	if d.opt.Listen == "" {
+		return nil
+	}
+	bound, err := d.listeners.Start(hosted.CommandLineListener, d.opt.Listen, 0)
+	if err != nil {
+		return fmt.Errorf("--listen %s: %w", d.opt.Listen, err)
+	}
+	supervisor := d.qm.Supervisor()
+	supervisor.CommandLine.Store(new(supervisor.Listening(bound)))
+	if warning := d.opt.ListenWarning(); warning != "" && !d.cfg.Rehearsal {
+		d.log.Warn().Msg(warning)
+	}
+	return nil
+}
 
 // lowLatency returns nil unless the operator has asked for low latency.
 func (d *daemon) lowLatency() (arrived func()) {

@@ -47,6 +47,9 @@ type Supervisor struct {
 
 	QMgr, Dir, User string // for the inserts of services
 
+	// CommandLine is the status of the CommandLineListener, or nil. The owner of its port sets it.
+	CommandLine atomic.Pointer[Status]
+
 	retryOnce sync.Once
 	retries   chan struct{} // see retryWanted
 }

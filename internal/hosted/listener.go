@@ -17,6 +17,9 @@ import (
 // DefaultListener is meant by a START or STOP LISTENER that names none.
 const DefaultListener = "SYSTEM.DEFAULT.LISTENER.TCP"
 
+// CommandLineListener is the name of what --listen binds; no LISTENER object can have it.
+const CommandLineListener = "--listen"
+
 // defaultPort is used by a listener with PORT(0).
 const defaultPort = "1414"
 
@@ -143,8 +146,13 @@ func (s *Supervisor) bind(o Object) error {
 		}
 		return err
 	}
-	o.move(starting, Status{State: running, PID: os.Getpid(), Address: bound, Started: s.Clock.Now()})
+	o.move(starting, s.Listening(bound))
 	return nil
+}
+
+// Listening returns the status of a listener that has just bound an address.
+func (s *Supervisor) Listening(address string) Status {
+	return Status{State: running, PID: os.Getpid(), Address: address, Started: s.Clock.Now()}
 }
 
 // RetryInterval is the time between attempts to bind a listener that starts with the queue manager.

@@ -281,6 +281,9 @@ func printWarnings(e *cli.Env, f startFlags, err error) error {
 	if cfg, err := config.Read(paths.Dir(f.opt.DataDir, f.opt.Name)); err == nil {
 		st.Warnings = append(st.Warnings, cfg.Warnings...)
 	}
+	if warning := f.opt.ListenWarning(); warning != "" {
+		st.Warnings = append(st.Warnings, warning)
+	}
 	for _, w := range st.Warnings {
 		fmt.Fprintf(e.Stderr, "warning: %s\n", w)
 	}
