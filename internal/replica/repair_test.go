@@ -390,3 +390,23 @@ func FuzzRequests(f *testing.F) {
 		}
 	})
 }
+
+func TestInstanceThatLosesBothMetaPagesIsRebuilt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g, want := startGroupWithADefinition(t)
+		m := g.awaitQuorum()
+		synctest.Wait()
+		m.in.damage("/qm/state.db", damage{"clear both meta pages of", func(b []byte, _ *rand.Rand) []byte {
+			clear(b[:2*os.Getpagesize()])
+			return b
+		}}, nil)
+		if _, err := m.store.Get(store.TableMeta, []byte("absent")); !errors.Is(err, store.ErrFailed) {
+			t.Fatal(err)
+		}
+		<-m.node.Done()
+		g.awaitQuorum()
+		g.requireQueued(want)
+		g.requireEqualStores()
+	})
+}
