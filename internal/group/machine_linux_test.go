@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -83,10 +83,11 @@ func processField(pid int, field string) (n int) {
 func (m *member) etcdPID(t *testing.T) (pid int) {
 	parent := pidOf(t, m.Node)
 	testnet.Eventually(t, "the etcd process", func() bool {
-		entries, _ := os.ReadDir("/proc")
-		return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-			pid, _ = strconv.Atoi(e.Name())
-			return processField(pid, "PPid") == parent
+		lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", parent))
+		return slices.ContainsFunc(lists, func(list string) bool {
+			children, _ := os.ReadFile(list)
+			_, err := fmt.Sscan(string(children), &pid)
+			return err == nil
 		})
 	})
 	return pid
