@@ -97,7 +97,7 @@ func (r *runner) run(ctx context.Context, cluster string, listener net.Listener)
 		ConnState: new(handshakes).track}
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = front.ServeTLS(listener, "", "") }) // until the server stops
+	wg.Go(func() { _ = front.ServeTLS(writeLimitListener{listener}, "", "") }) // until the server stops
 	wg.Go(func() { _ = r.server.grpc.Serve(local) })
 	monitored := make(chan struct{})
 	go func() { r.monitor(ctx); cancel(); close(monitored) }()

@@ -79,7 +79,7 @@ func startServer(settings *embed.Config) (*server, error) {
 	rpc := v3rpc.Server(e.Server, nil, nil, grpc.StaticStreamWindowSize(windowSize), grpc.StaticConnWindowSize(windowSize),
 		grpc.NumStreamWorkers(uint32(2*runtime.GOMAXPROCS(0))))
 	s := &server{EtcdServer: e.Server, etcd: e, client: v3client.New(e.Server), grpc: rpc,
-		raft: etcdhttp.NewPeerHandler(e.GetLogger(), e.Server)}
+		raft: withReadLimit(etcdhttp.NewPeerHandler(e.GetLogger(), e.Server))}
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	return s, nil
 }
