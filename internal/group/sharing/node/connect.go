@@ -62,7 +62,11 @@ func (c Config) dial(r route) (_ *clientv3.Client, err error) {
 	settings.Endpoints, settings.Logger = []string{r.endpoint}, zap.NewNop()
 	settings.DialOptions = append(settings.DialOptions, grpc.WithStaticStreamWindowSize(windowSize), grpc.WithStaticConnWindowSize(windowSize),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: requestLimit}))
-	return clientv3.New(settings)
+	client, err := clientv3.New(settings)
+	if err == nil && c.User != "" {
+		client.Lease = &renewer{Lease: client.Lease, client: client}
+	}
+	return client, err
 }
 
 func (c Config) attemptLimit() time.Duration { return min(max(c.Lease()/5, time.Second), requestLimit) }
