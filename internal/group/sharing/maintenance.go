@@ -25,6 +25,7 @@ type maintenance struct {
 	*Member
 	compactTo               int64
 	compacted, defragmented time.Time
+	alarmLogged             time.Time
 }
 
 func (m *Member) runMaintenance() {
@@ -126,9 +127,20 @@ func (j *maintenance) shrink(ctx context.Context, c *clientv3.Client, s *space) 
 			if _, err := c.AlarmDisarm(ctx, (*clientv3.AlarmMember)(alarm)); err != nil {
 				return err
 			}
+			j.logAlarm(s, alarm.MemberID)
 		}
 	}
 	return nil
+}
+
+// logAlarm names the node of an external etcd that raised an alarm, because the member may have no way to shrink it.
+func (j *maintenance) logAlarm(s *space, node uint64) {
+	if s.embedded() || j.since(j.alarmLogged) < time.Minute {
+		return
+	}
+	j.alarmLogged = j.now()
+	j.opt.Log.Warn().Msgf("etcd node %x had reached its quota, and its alarm is now cleared; if this recurs, defragment that node, "+
+		"and check that it is among the group's endpoints and has the same quota as the others", node)
 }
 
 // defragment takes turns with the other members, because a node does not answer meanwhile. During an alarm none can write anyway.

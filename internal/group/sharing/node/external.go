@@ -60,21 +60,51 @@ func openExternal(c Config) Store {
 	return e
 }
 
-// Usage asks the node that the member is connected to.
+// Usage asks the node that the member is connected to. During an alarm it reports the largest file of any node,
+// because each node checks its own file and raises the alarm for all.
 func (e *external) Usage(ctx context.Context) (sharing.Usage, error) {
 	client, err := e.Client()
 	if err != nil {
 		return sharing.Usage{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	probe, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	status, err := clientv3.NewMaintenanceFromMaintenanceClient(clientv3.RetryMaintenanceClient(client, client.ActiveConnection()), client).Status(ctx, "")
+	connected := clientv3.NewMaintenanceFromMaintenanceClient(clientv3.RetryMaintenanceClient(client, client.ActiveConnection()), client)
+	status, err := connected.Status(probe, "")
 	if err != nil {
 		return sharing.Usage{}, err
 	}
 	quota := cmp.Or(max(status.DbSizeQuota, 0), e.config.QuotaBytes, externalQuota)
-	return sharing.Usage{File: status.DbSize, InUse: status.DbSizeInUse, Quota: min(quota, cmp.Or(e.config.QuotaBytes, quota)),
-		Revision: status.Header.Revision, Alarm: strings.Contains(strings.Join(status.Errors, " "), "NOSPACE")}, nil
+	usage := sharing.Usage{File: status.DbSize, InUse: status.DbSizeInUse, Quota: min(quota, cmp.Or(e.config.QuotaBytes, quota)),
+		Revision: status.Header.Revision, Alarm: strings.Contains(strings.Join(status.Errors, " "), "NOSPACE")}
+	if usage.Alarm {
+		usage.File = max(usage.File, e.largestFile(ctx, client))
+	}
+	return usage, nil
+}
+
+// largestFile leaves out the nodes that do not answer within a second.
+func (e *external) largestFile(ctx context.Context, client *clientv3.Client) (largest int64) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	sizes := make(chan int64, len(e.config.Endpoints))
+	for _, endpoint := range e.config.Endpoints {
+		e.wg.Go(func() { // dialing can outlast ctx
+			status, err := client.Status(ctx, endpoint)
+			if err == nil {
+				sizes <- status.DbSize
+			}
+		})
+	}
+	for range e.config.Endpoints {
+		select {
+		case size := <-sizes:
+			largest = max(largest, size)
+		case <-ctx.Done():
+			return largest
+		}
+	}
+	return largest
 }
 
 // Defragment takes one node at a time, because a node does not answer meanwhile.
