@@ -78,7 +78,7 @@ log-level: fatal
 `
 
 // startEtcd starts three etcd processes that require a client certificate and a password.
-func startEtcd(t *testing.T, links *network) (c node.Config, nodes []*member, processes []*os.Process) {
+func startEtcd(t *testing.T, links *network, settings ...string) (c node.Config, nodes []*member, processes []*os.Process) {
 	c.CertFile, c.CertKeyFile = loopbackCertificate(t)
 	c.CAFile, c.User, c.PasswordFile = c.CertFile, "root", writeFile(t, "secret\r\n")
 	var cluster []string
@@ -94,7 +94,7 @@ func startEtcd(t *testing.T, links *network) (c node.Config, nodes []*member, pr
 	for i := range 3 {
 		config := fmt.Sprintf(etcdConfig, i, t.TempDir(), "http://"+nodes[i].config.Listen, c.Endpoints[i], strings.Join(cluster, ","),
 			c.CertFile, c.CertKeyFile, nodes[i].config.Advertise)
-		cmd := exec.Command(self, etcdFlag, writeFile(t, config))
+		cmd := exec.Command(self, etcdFlag, writeFile(t, config+strings.Join(settings, "\n")))
 		cmd.Stderr = os.Stderr
 		stdin, err := cmd.StdinPipe()
 		check(t, err)
@@ -106,9 +106,14 @@ func startEtcd(t *testing.T, links *network) (c node.Config, nodes []*member, pr
 	return c, nodes, processes
 }
 
-func requirePassword(t *testing.T, c node.Config) {
+func etcdTLS(t *testing.T, c node.Config) *tls.Config {
 	settings, err := transport.TLSInfo{CertFile: c.CertFile, KeyFile: c.CertKeyFile, TrustedCAFile: c.CAFile}.ClientConfig()
 	check(t, err)
+	return settings
+}
+
+func requirePassword(t *testing.T, c node.Config) {
+	settings := etcdTLS(t, c)
 	client, err := clientv3.New(clientv3.Config{Endpoints: c.Endpoints, TLS: settings, Logger: zap.NewNop(), DialTimeout: testnet.Timeout})
 	check(t, err)
 	defer client.Close()

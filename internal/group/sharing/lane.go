@@ -5,11 +5,14 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -24,6 +27,9 @@ const (
 	gatherFrom = 3
 	maxGather  = 5 * time.Millisecond
 )
+
+// quietAttempts is how often a transaction may fail before the log names the error. An election takes fewer.
+const quietAttempts = 30
 
 // request is a set of writes that is applied atomically.
 type request struct {
@@ -270,13 +276,27 @@ func (l *lane) transact(b *batch) (*clientv3.TxnResponse, error) {
 		switch {
 		case err == nil:
 			return resp, nil
-		case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge), errors.Is(err, rpctypes.ErrDuplicateKey):
+		case rejected(err):
 			l.opt.Log.Error().Err(err).Msg("etcd rejected a transaction; its request limits must not be below the defaults")
+			if attempt > 1 { // a node with other limits may have applied it, and the next batch would take that commit for its own
+				l.loseFence(l.ownFence)
+				return nil, backend.ErrUnknown
+			}
 			return nil, &backend.Error{Reason: mqi.MQRC_CF_STRUC_ERROR, Text: err.Error()}
 		case !Sleep(l.ctx, retryPause):
 			return nil, backend.ErrUnknown
+		case attempt == quietAttempts:
+			l.opt.Log.Warn().Err(err).Msg("a transaction keeps failing in etcd; this member's shared puts and gets wait until it is decided")
 		}
 	}
+}
+
+// rejected reports whether a node has not run a request, and never will.
+func rejected(err error) bool {
+	// gRPC refuses a request far above the limit before etcd sees it. Its code alone can also mean an overload.
+	tooLarge := status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max")
+	return tooLarge || errors.Is(err, rpctypes.ErrRequestTooLarge) || errors.Is(err, rpctypes.ErrTooManyOps) ||
+		errors.Is(err, rpctypes.ErrDuplicateKey)
 }
 
 func formatFence(fence int64) string { return strconv.FormatInt(fence, 10) }
