@@ -33,6 +33,9 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 	if m.MD.Format == route.Format {
 		return r.continueTrace(ctx, m, fast)
 	}
+	if isReturnedInquiry(m, r.e.qm.Name()) {
+		return r.deadLetter(ctx, m, mqi.MQRC_UNKNOWN_REMOTE_Q_MGR, fast) // its report option discards it
+	}
 	for retries := 0; ; {
 		t, why := r.put(ctx, m, fast)
 		to := mover.Destination{Queue: m.RemoteQName, QMgr: m.RemoteQMgrName}
@@ -66,6 +69,13 @@ func (r *receiver) deliver(ctx context.Context, m *Message, fast bool) error {
 			return r.deadLetter(ctx, m, why, fast)
 		}
 	}
+}
+
+// isReturnedInquiry reports whether a recovering queue manager's inquiry has come back to it. It has guessed the addressee from the name
+// of a transmission queue, and a partner's DEFXMITQ would pass the message back and forth until it expires.
+func isReturnedInquiry(m *Message, self string) bool {
+	return m.RemoteQName == "SYSTEM.INTER.QMGR.CONTROL" && m.MD.Report == mqi.MQRO_DISCARD_MSG &&
+		m.MD.ReplyToQMgr == self && m.RemoteQMgrName != self
 }
 
 // triesAgain reports whether to repeat a failed put, and counts the attempt unless the message must wait in any case.

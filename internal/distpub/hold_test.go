@@ -86,7 +86,7 @@ func TestHoldFindsALaterMember(t *testing.T) {
 	})
 }
 
-// The operator inspects the restored queue manager for longer than an inquiry lasts.
+// The operator inspects the restored queue manager for half an hour before starting its channels.
 func TestHoldEndsAtOnceWhenChannelsStartLate(t *testing.T) {
 	eachBackupWithAHold(t, func(t *testing.T, backUp func(node) func()) {
 		parent, child := pair(t)
@@ -132,5 +132,28 @@ func TestHoldNeedsARecordedNeighbor(t *testing.T) {
 		time.Sleep(pastTheHold)
 		n.wantLogged("AMQ5830W", false)
 		n.expect("DLQ")
+	})
+}
+
+// B joins after the backup, through a gateway that is down until long after the hold. B sees no channel being reset.
+func TestInquiryOutlastsTheHold(t *testing.T) {
+	eachBackupWithAHold(t, func(t *testing.T, backUp func(node) func()) {
+		hub, gateway := pair(t)
+		b := start(t, "B")
+		connect(gateway, b)
+		hub.MQSC("DEFINE QREMOTE(B) RQMNAME(B) XMITQ(QM2)")
+		b.MQSC("DEFINE QREMOTE(QM1) RQMNAME(QM1) XMITQ(QM2)")
+		restore := backUp(hub)
+		b.join(hub)
+		listen(b)
+		time.Sleep(5 * time.Second)
+		gateway.stopChannel("QM2.B")
+		restore()
+		testnet.ResetChannels(hub.Node, gateway.Node)
+		time.Sleep(3 * pastTheHold)
+		gateway.MQSC("START CHANNEL(QM2.B)")
+		hub.waitProxies("N/B")
+		hub.publish("N/B", twenty...)
+		b.expectWithin(2*time.Second, "LQ", twenty...)
 	})
 }
