@@ -12,7 +12,11 @@ import (
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
-const msgNeighborRemoved = "AMQ5836W"
+// Warnings of RESET QMGR.
+const (
+	msgNeighborRemoved = "AMQ5836W"
+	msgStillAwaited    = "AMQ5837W"
+)
 
 func (e *Engine) commands() []executor.Command {
 	return []executor.Command{
@@ -75,8 +79,11 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 		return command.Conflict(reasonOf(err), e.m.Name(), "the change cannot be stored: "+err.Error())
 	}
 	reply := r.Success(e.m.Name())
-	if awaited && neighbor && !e.relations.state.Related(name) { // the operator may have meant only to end the wait
-		return command.WithWarnings(reply, []attr.Message{{ID: msgNeighborRemoved, Inserts: []string{name}}})
+	switch {
+	case awaited && neighbor && !e.relations.state.Related(name): // the operator may have meant only to end the wait
+		reply = command.WithWarnings(reply, []attr.Message{{ID: msgNeighborRemoved, Inserts: []string{name}}})
+	case slices.ContainsFunc(e.findAwaited(), func(p pubsub.Peer) bool { return p.QMgr == name }):
+		reply = command.WithWarnings(reply, []attr.Message{{ID: msgStillAwaited, Inserts: []string{name}}})
 	}
 	return reply
 }

@@ -105,7 +105,7 @@ func (b *blockedCopy) describe() string {
 	case b.reason == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
 		cause, remedy = "whose transmission queue "+b.queue+" has too little space", remedy+"MAXFSIZE"
 	case b.reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q:
-		remedy = "Raise MAXMSGL of that transmission queue and of its channel"
+		remedy = "Raise MAXMSGL of the neighbor, its " + qmgr.PublicationQueue + " and both ends of the channel, and then of that queue"
 	case b.reason == mqi.MQRC_PUT_INHIBITED:
 		remedy = objdef.Repair(b.queue, b.reason)
 	default:

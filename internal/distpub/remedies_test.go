@@ -114,7 +114,9 @@ func TestEndingTheWaitForAMemberKeepsItsCopies(t *testing.T) {
 		restore()
 		time.Sleep(70 * time.Second)
 		a.publish("N/B", twenty...)
-		a.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(B)")
+		if reply := a.MQSC("RESET QMGR TYPE(PUBSUB) CHILD(B)"); !strings.Contains(reply, "AMQ5837W") {
+			t.Errorf("the reply is %s", reply)
+		}
 		a.WaitDepth(pubs, 0)
 		b.Start()
 		b.expectWithin(2*time.Minute, "LQ", twenty...)
