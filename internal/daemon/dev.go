@@ -242,6 +242,9 @@ func (up *startup) devKeys(v *dev) error {
 		}
 		up.warn(up.security.keys.ExpiryWarnings(time.Now())...)
 	}
+	if err := up.security.keys.UnusableKey(); err != nil { // the channels would accept passwords without TLS
+		return fmt.Errorf("--dev: %w", err)
+	}
 	v.tls = up.security.keys.Loaded()
 	return nil
 }

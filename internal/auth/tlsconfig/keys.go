@@ -44,6 +44,7 @@ type keyring struct {
 	trustFiles []string // the files that yielded trusted certificates
 	partlyRead []string // those of them with a certificate that was left out
 	mounted    []string // the files that addMounted added
+	badKey     error    // why a mounted key was not loaded
 
 	database   bool             // the keys are from a .kdb file
 	marked     *tls.Certificate // its default key

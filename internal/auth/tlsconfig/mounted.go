@@ -35,6 +35,7 @@ func (k *Keys) addMounted(r *keyring, dir string) (*keyring, error) {
 			m.trust(name)
 		}
 	}
+	m.ring.badKey = m.badKey
 	switch {
 	case m.lost != nil:
 		return nil, m.lost
@@ -46,6 +47,14 @@ func (k *Keys) addMounted(r *keyring, dir string) (*keyring, error) {
 		return m.ring, nil
 	}
 	return m.ring, k.readCRLs(m.ring, dir)
+}
+
+// UnusableKey returns why a mounted key was not loaded, if that leaves only trusted certificates.
+func (k *Keys) UnusableKey() error {
+	if r := k.ring.Load(); r != nil && !r.hasCertificate() {
+		return r.badKey
+	}
+	return nil
 }
 
 // mount is the state of addMounted.

@@ -143,6 +143,10 @@ func TestADamagedMountedFileFailsTheLoadIfItIsNeeded(t *testing.T) {
 	if newImage(t).load("keys/a/a.key=A.key keys/a/a.crt=B", "ssl/key", "") == nil {
 		t.Error("the only key does not match its certificate, and that is no error")
 	}
+	trusting := newImage(t)
+	if err := trusting.load("keys/a/a.key=A.key keys/a/a.crt=B trust/0/tls.crt=C", "ssl/key", ""); err != nil || trusting.UnusableKey() == nil {
+		t.Errorf("beside a trusted certificate, the load gives %v, and the key %v", err, trusting.UnusableKey())
+	}
 	for _, damage := range []string{"keys/a/server.crt=junk", "keys/a/r.crt=", "trust/0/c.crt=junk"} {
 		m := newImage(t)
 		if err := m.load(keyA+fixedKeyB+"keys/a/r.crt=root trust/0/c.crt=C", "ssl/key", ""); err != nil {
