@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
@@ -28,9 +27,6 @@ type DB struct {
 func Create(name, password string, stash bool, fill func(*DB) error) error {
 	if password == "" {
 		return errors.New("a new key database needs a password")
-	}
-	if strings.ContainsFunc(password, func(r rune) bool { return r > 0xFFFF }) { // go-pkcs12 takes only UCS-2
-		return errors.New("the password has a character above U+FFFF, such as an emoji, and so cannot protect a key; choose another")
 	}
 	lock, err := lockDirectory(name)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/keydb"
 	"github.com/qmgrd/qmgrd/internal/auth"
@@ -16,6 +17,9 @@ func createDatabase(c *call) error {
 	secret, err := c.password(c.Flags["-db"], "-")
 	if err != nil {
 		return err
+	}
+	if strings.ContainsFunc(secret, func(r rune) bool { return r > 0xFFFF }) { // go-pkcs12 takes only UCS-2
+		fmt.Fprintln(c.Stderr, "warning: the password has a character above U+FFFF, such as an emoji, so this database can hold no keys")
 	}
 	return keydb.Create(c.Flags["-db"], secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
 }
