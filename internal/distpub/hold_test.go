@@ -82,7 +82,7 @@ func TestHoldFindsALaterMember(t *testing.T) {
 		for _, n := range away {
 			n.Start()
 		}
-		late.expectWithin(2*time.Minute, "LQ", series(1, 80)...)
+		late.expectWithin(2*time.Second, "LQ", series(1, 80)...)
 	})
 }
 

@@ -2,6 +2,7 @@ package distpub_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ func (n node) wantExplained(query string, texts ...string) {
 
 func (n node) wantNoFinding(text string) {
 	n.t.Helper()
-	if findings := fmt.Sprint(n.Status().Warnings); strings.Contains(findings, text) {
+	if findings := string(n.Request(http.MethodGet, "/qmgrd/top")); strings.Contains(findings, text) {
 		n.t.Errorf("%s reports %q: %s", n.Name, text, findings)
 	}
 }
