@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 // A booking on A's queue BOOK fans out to queue ASK of every queue manager. Its result on DONE has the number of replies.
 
 const (
-	aggregationTimeout = time.Minute
+	aggregationTimeout = time.Minute // unless the booking has its own
 
 	resultModule = `CREATE COMPUTE MODULE Result CREATE FUNCTION Main() RETURNS BOOLEAN BEGIN
 SET OutputRoot.MQMD.CorrelId = InputRoot.Properties.ReplyIdentifier;
@@ -29,6 +30,16 @@ RETURN TRUE; END; END MODULE;`
 	redeploy         = "redeploy the fan-in"
 	deployFanIn      = "deploy the fan-in in one step"
 )
+
+func (b burst) timeout() time.Duration { return cmp.Or(b.ownTimeout, aggregationTimeout) }
+
+func (m *message) bookingRequest() []byte {
+	timeout := ""
+	if m.ownTimeout > 0 {
+		timeout = fmt.Sprintf("<Timeout>%.0f</Timeout>", m.ownTimeout.Seconds())
+	}
+	return fmt.Appendf(nil, "<Booking>%s<Id>%s</Id></Booking>", timeout, m.body())
+}
 
 func isFirst(n *node) bool { return n.index == 0 }
 
@@ -54,10 +65,10 @@ var flowOperations = []operation{
 			a.crashAfter(time.Duration(a.rand.Int64N(int64(15 * a.w.shape.syncTime))))
 		}
 		if a.rand.IntN(3) == 0 {
-			_ = a.node.tryAll(append(stop, fanIn("Misspelled", 0)...)) // its START FLOW fails
+			_ = a.node.tryAll(append(stop, a.w.fanIn("Misspelled", 0)...)) // its START FLOW fails
 			time.Sleep(a.lasts)
 		}
-		a.node.insist(append(stop, fanIn("Result", a.rand.IntN(4))...)...)
+		a.node.insist(append(stop, a.w.fanIn("Result", a.rand.IntN(4))...)...)
 	}},
 	{name: deployFanIn, claim: "flows", applies: isFirst, traffic: []traffic{booking}, run: action.deploy},
 }
@@ -68,7 +79,7 @@ func (a action) deploy() {
 	if p == nil {
 		return
 	}
-	text := fanIn("Result", a.rand.IntN(4)).String()
+	text := a.w.fanIn("Result", a.rand.IntN(4)).String()
 	fault := pick(a.rand, [2]string{}, [2]string{}, [2]string{}, [2]string{}, [2]string{"'Result'", "'Misspelled'"},
 		[2]string{"AGGRNAME(G)", "AGGRNAME(H)"}, [2]string{"TO(OUT)", "TO(NOWHERE)"})
 	request := deploy.Request{Scripts: []diff.Script{{Name: "fan-in", Text: []byte(strings.Replace(text, fault[0], fault[1], 1))}}}
@@ -118,7 +129,7 @@ func (s *script) chain(flow, from string, nodes ...string) {
 }
 
 func (n *node) defineFlows(s *script) {
-	s.add("DEFINE QLOCAL(ASK)")
+	s.add("DEFINE QLOCAL(ASK) DEFPSIST(YES)")
 	s.add("DEFINE FLOW(ANSWER)")
 	s.chain("ANSWER", "", "IN MQINPUT QNAME(ASK)", "OUT MQREPLY")
 	s.add("START FLOW(ANSWER)")
@@ -126,29 +137,39 @@ func (n *node) defineFlows(s *script) {
 		return
 	}
 	for _, queue := range []string{"BOOK", "DONE", "REPLY.COPY"} {
-		s.add("DEFINE QLOCAL(%s)", queue)
+		s.add("DEFINE QLOCAL(%s) DEFPSIST(YES)", queue)
 	}
 	s.add("DEFINE QLOCAL(REPLY) STREAMQ(REPLY.COPY)") // the copies tell the oracle when the replies arrived
 	s.add("DEFINE ESQL(RESULT) SOURCE('%s')", strings.Join(mqsc.SourceLines([]byte(resultModule)), ""))
-	*s = append(*s, fanIn("Result", 2)...)
+	*s = append(*s, n.w.fanIn("Result", 2)...)
 	s.add("DEFINE FLOW(FANOUT) ADDINST(2)")
-	s.chain("FANOUT", "", "IN MQINPUT QNAME(BOOK)", fmt.Sprintf("CONTROL AGGRCTL AGGRNAME(G) TIMEOUT(%.0f)", aggregationTimeout.Seconds()))
+	s.chain("FANOUT", "", "IN MQINPUT QNAME(BOOK) DOMAIN(XMLNSC)",
+		fmt.Sprintf("CONTROL AGGRCTL AGGRNAME(G) TIMEOUT(%.0f) TMOLOC('InputRoot.XMLNSC.Booking.Timeout')", aggregationTimeout.Seconds()))
 	for _, o := range n.w.nodes {
 		queue := "ASK"
 		if o != n {
 			queue += "." + o.name
-			s.add("DEFINE QREMOTE(%s) RNAME(ASK) RQMNAME(%s)", queue, o)
+			s.add("DEFINE QREMOTE(%s) RNAME(ASK) RQMNAME(%s) DEFPSIST(YES)", queue, o)
 		}
-		s.chain("FANOUT", "CONTROL", fmt.Sprintf("ASK.%s MQOUTPUT QNAME(%s) REQUEST(YES) REPLYQ(REPLY)", o, queue),
+		s.chain("FANOUT", "CONTROL",
+			fmt.Sprintf("ASK.%s MQOUTPUT QNAME(%s) REQUEST(YES) REPLYQ(REPLY) %s", o, queue, n.w.shape.persist("AUTO")),
 			fmt.Sprintf("ASKED.%s AGGRREQ FOLDER('%[1]s')", o))
 	}
 	s.add("START FLOW(FANOUT)")
 }
 
-func fanIn(module string, additionalThreads int) (s script) {
+// persist returns the attribute with which an output node puts persistent messages.
+func (s shape) persist(otherwise string) string {
+	if s.persistentByDefault {
+		return "PERSIST(QDEF)"
+	}
+	return "PERSIST(" + otherwise + ")"
+}
+
+func (w *world) fanIn(module string, additionalThreads int) (s script) {
 	s.add("DEFINE FLOW(FANIN) ESQL(RESULT) ADDINST(%d) REPLACE", additionalThreads)
 	s.chain("FANIN", "", "IN MQINPUT QNAME(REPLY)", "COLLECT AGGREPLY AGGRNAME(G)", "RESULT COMPUTE MODULE('"+module+"')",
-		"OUT MQOUTPUT QNAME(DONE) PERSIST(YES)")
+		"OUT MQOUTPUT QNAME(DONE) "+w.shape.persist("YES"))
 	s.add("DEFINE FWIRE(FANIN) FROM(COLLECT) FTERM(TIMEOUT) TO(RESULT)")
 	s.add("START FLOW(FANIN)")
 	return s

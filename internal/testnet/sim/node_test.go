@@ -41,10 +41,13 @@ type node struct {
 	index                int
 	channels, xmitQueues []string
 
-	data, backup *crashfs.FS // belong to the operation that has claimed the machine
-	process      atomic.Pointer[process]
-	shortWaits   atomic.Int64    // of a second or less
-	retaining    invariants.Turn // keeps the numbers of its retained publications in the order of their puts
+	data       *crashfs.FS // belongs to the operation that has claimed the machine, as backup does
+	backup     *savedCopy
+	moves      atomic.Int32 // to another port
+	advice     sync.Map     // by queue: the command with which the log has advised to define it
+	process    atomic.Pointer[process]
+	shortWaits atomic.Int64    // of a second or less
+	retaining  invariants.Turn // keeps the numbers of its retained publications in the order of their puts
 
 	// Guarded by world.mu.
 	parent             *node // as the operator intends it, also before the join
@@ -68,6 +71,9 @@ type process struct {
 
 func (n *node) String() string { return n.name }
 func (n *node) Now() time.Time { return time.Now().Add(n.skew) }
+
+func (n *node) port() int32      { return 1414 + n.moves.Load() }
+func (n *node) connName() string { return fmt.Sprintf("%s(%d)", n.ip, n.port()) }
 
 func (n *node) After(d time.Duration) <-chan time.Time {
 	if d <= time.Second {
@@ -106,8 +112,8 @@ func (n *node) start(scripts ...string) {
 		o.Scripts = append(o.Scripts, name)
 	}
 	ready := make(chan *qmgr.Manager)
-	machine := daemon.Simulation{Listener: must(p.host.Listen(n.ip + ":1414")), Dial: p.host.Dial, Clock: n, Store: p.disk.configure,
-		Ready: func(m *qmgr.Manager) { ready <- m }}
+	machine := daemon.Simulation{Listener: must(p.host.Listen(fmt.Sprint(n.ip, ":", n.port()))), Dial: p.host.Dial, Clock: n,
+		Store: p.disk.configure, Ready: func(m *qmgr.Manager) { ready <- m }}
 	go func() {
 		err := daemon.Simulate(background, o, machine)
 		machine.Listener.Close()

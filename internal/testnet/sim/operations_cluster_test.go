@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -13,6 +14,7 @@ const (
 	switchXmitQueue = "switch the transmission queues"
 	addReceiver     = "add a cluster-receiver"
 	toggleHost      = "add or remove a topic host"
+	moveTopic       = "move the clustered topic"
 )
 
 func isMember(n *node) bool { return n.member }
@@ -30,12 +32,12 @@ var clusterOperations = []operation{
 	{name: switchXmitQueue, applies: isMember, run: func(a action) {
 		a.once("ALTER QMGR DEFCLXQ(" + pick(a.rand, "CHANNEL", "SCTQ") + ")")
 	}},
-	{name: toggleHost, applies: isLaterMember, run: func(a action) {
-		a.once(pick(a.rand, "DEFINE TOPIC(T) TOPICSTR('t') CLUSTER(C) CLROUTE("+a.w.shape.route+")", "DELETE TOPIC(T)"))
+	{name: moveTopic, applies: mayChangeTopic, claim: "membership", run: action.moveTopic},
+	{name: toggleHost, applies: mayChangeTopic, run: func(a action) {
+		a.once(pick(a.rand, a.w.shape.defineTopic(), "DELETE TOPIC(T)"))
 	}},
 	{name: leaveCluster, applies: isLaterMember, claim: "membership", run: func(a action) {
-		receiver := "ALTER CHANNEL(TO." + a.node.name + ") CHLTYPE(CLUSRCVR) "
-		a.change(receiver+"CLUSTER(' ')", receiver+"CLUSTER(C)")
+		a.change(a.node.setCluster(" "), a.node.setCluster("C"))
 	}},
 	{name: removeMember, applies: isLaterMember, claim: "membership", run: func(a action) {
 		_ = a.w.nodes[0].try("RESET CLUSTER(C) ACTION(FORCEREMOVE) QUEUES(YES) QMNAME(" + a.node.name + ")") // A may not know it now
@@ -55,4 +57,40 @@ var clusterOperations = []operation{
 			a.change("ALTER QMGR REPOS(C)", "ALTER QMGR REPOS(' ')")
 		}
 	}},
+}
+
+func (n *node) setCluster(name string) string {
+	return fmt.Sprintf("ALTER CHANNEL(TO.%s) CHLTYPE(CLUSRCVR) CLUSTER('%s')", n, name)
+}
+
+func (s shape) defineTopic() string {
+	return "DEFINE TOPIC(T) TOPICSTR('t') CLUSTER(C) CLROUTE(" + s.route + ")"
+}
+
+// mayChangeTopic keeps the last definition of the topic from being deleted during a move.
+func mayChangeTopic(n *node) bool {
+	moving := func(d *disturbance) bool { return d.is(moveTopic) && d.repaired.IsZero() }
+	return isLaterMember(n) && !slices.ContainsFunc(n.w.disturbances, moving)
+}
+
+// moveTopic moves A's definition to another member for a while.
+func (a action) moveTopic() {
+	a.w.nodes[0].passTopicTo(a.node)
+	time.Sleep(a.lasts)
+	a.node.passTopicTo(a.w.nodes[0])
+}
+
+// passTopicTo follows the manual: it deletes n's definition once n displays the new one.
+func (n *node) passTopicTo(successor *node) {
+	began := time.Now()
+	mark := fmt.Sprint(began.UnixNano())
+	successor.insist(n.w.shape.defineTopic() + " DESCR('" + mark + "') REPLACE")
+	for !slices.ContainsFunc(n.display("TCLUSTER(*) DESCR"), func(r row) bool { return r["DESCR"] == mark }) {
+		if time.Since(began) > shortRetries { // the operator gives up, and both definitions stay
+			return
+		}
+		time.Sleep(time.Second + time.Since(began)/2)
+	}
+	err := n.try("DELETE TOPIC(T)")
+	n.w.reach(directTopicMoved, err == nil && n.w.shape.route == "DIRECT")
 }

@@ -16,10 +16,7 @@ const (
 func setParent(name string) string { return "ALTER QMGR PARENT('" + name + "')" }
 
 var hierarchyOperations = []operation{
-	{name: join, claim: "parent", applies: func(n *node) bool { return !n.joined }, run: func(a action) {
-		a.w.locked(func() { a.node.joined = true })
-		a.node.insist(setParent(a.node.parent.name))
-	}},
+	{name: join, claim: "parent", applies: func(n *node) bool { return !n.joined }, run: action.join},
 	{name: move, claim: "parent", applies: func(n *node) bool { return len(n.newParents()) > 0 }, run: func(a action) {
 		a.w.locked(func() {
 			a.from, a.to = a.node.parent, pick(a.rand, a.node.newParents()...)
@@ -33,6 +30,11 @@ var hierarchyOperations = []operation{
 	{name: leaveHierarchy, claim: "parent", applies: hasParent, run: func(a action) {
 		a.change(setParent(" "), setParent(a.node.parent.name))
 	}},
+}
+
+func (a action) join() {
+	a.w.locked(func() { a.node.joined = true })
+	a.node.insist(setParent(a.node.parent.name))
 }
 
 // The callers of the functions below hold world.mu, except that of awaitingProxies.

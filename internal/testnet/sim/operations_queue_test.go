@@ -2,6 +2,7 @@ package sim
 
 const (
 	stopChannel      = "stop a channel"
+	stopTrigger      = "turn a trigger off"
 	blockQueue       = "block an application's queue"
 	blockSystemQueue = "block a system queue"
 	blockXmitQueue   = "block a transmission queue"
@@ -15,7 +16,7 @@ var queueOperations = []operation{
 		a.change("STOP CHANNEL("+name+")"+pick(a.rand, "", " MODE(FORCE)", " STATUS(INACTIVE)"), startChannel(name))
 	}},
 	{name: "reset a channel", run: func(a action) { a.once("RESET CHANNEL(" + a.node.channelTo(a.other) + ")") }},
-	{name: "turn a trigger off", applies: func(n *node) bool { return !n.member }, run: func(a action) {
+	{name: stopTrigger, applies: func(n *node) bool { return !n.member }, run: func(a action) {
 		a.change("ALTER QLOCAL("+a.other.name+") NOTRIGGER", "ALTER QLOCAL("+a.other.name+") TRIGGER")
 	}},
 	{name: blockQueue, traffic: []traffic{remote}, run: func(a action) {
@@ -24,10 +25,12 @@ var queueOperations = []operation{
 		} else {
 			a.block("IN")
 		}
+		if a.w.shape.trigger == "EVERY" {
+			a.node.startConsumer()
+		}
 	}},
 	{name: blockSystemQueue, run: func(a action) {
-		a.block(pick(a.rand, publicationQueue, publicationQueue, "SYSTEM.INTER.QMGR.CONTROL", "SYSTEM.INTER.QMGR.FANREQ",
-			"SYSTEM.CLUSTER.COMMAND.QUEUE"))
+		a.block(pick(a.rand, append([]string{publicationQueue, clusterCommandQueue}, interManagerQueues...)...))
 	}},
 	{name: blockXmitQueue, run: func(a action) { a.block(pick(a.rand, a.node.xmitQueues...)) }},
 	{name: "limit units of work", run: func(a action) { a.change("ALTER QMGR MAXUMSGS(20)", "ALTER QMGR MAXUMSGS(10000)") }},

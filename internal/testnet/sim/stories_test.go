@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,11 @@ import (
 
 func network(nodes ...nodeShape) shape {
 	return shape{nodes: nodes, route: "DIRECT", high: true, deadQueue: true, latency: time.Millisecond, syncTime: time.Millisecond}
+}
+
+func (s shape) beside(bystanders ...bystander) shape {
+	s.bystanders = bystanders
+	return s
 }
 
 var (
@@ -35,6 +41,9 @@ func (n *node) put(b burst) {
 func (n *node) undergo(operation string, lasts time.Duration) {
 	n.w.step(step{operation: operation, node: n.index, lasts: lasts, pause: time.Second})
 }
+
+// operator lets a story use the parts of drills.
+func (n *node) operator() action { return action{disturbance: &disturbance{node: n}, w: n.w} }
 
 func (n *node) subscribeOnce(topic string) {
 	n.insist("DEFINE SUB(BRIEF) DEST(SINK) TOPICSTR('" + topic + "')")
@@ -112,6 +121,7 @@ var stories = []struct {
 	{"recreate-loses", twoChildren, func(w *world, a, b *node) {
 		a.undergo(recreate, time.Minute)
 		b.put(burst{kind: published, persistent: true})
+		defer a.operator().part(cut, w.nodes[2]).end()
 		defer w.cut(w.nodes[2], a)()
 		time.Sleep(2 * time.Minute)
 	}},
@@ -127,6 +137,29 @@ var stories = []struct {
 			time.Sleep(10 * time.Millisecond)
 		}
 		time.Sleep(2 * time.Minute)
+	}},
+	{"a backup addresses a neighbor's earliest predecessor", parentAndChild.beside(silentPartner), func(w *world, a, b *node) {
+		b.undergo(restore, 0) // takes the backup
+		a.undergo(recreate, 0)
+		a.undergo(recreate, 0)
+		w.settle()
+		b.operator().stopAndRestore(b.backup, false)
+		time.Sleep(quietTime)
+		w.publishEverywhere()
+	}},
+	{"a backup addresses a neighbor's undone restore", parentAndChild.beside(silentPartner), func(w *world, a, b *node) {
+		a.undergo(restore, 0) // takes the backup
+		w.settle()
+		a.operator().stopAndRestore(a.backup, true)
+		b.undergo(restore, 0)
+		w.settle()
+		a.operator().stopAndRestore(a.backup, true)
+		w.settle()
+		a.operator().stopAndRestore(a.backup, true)
+		w.settle()
+		b.operator().stopAndRestore(b.backup, false)
+		time.Sleep(quietTime)
+		w.publishEverywhere()
 	}},
 	{"move with slow and fast clocks", skewedMembers, func(w *world, _, _ *node) {
 		w.operate(step{operation: move, node: 3})
@@ -197,4 +230,35 @@ func TestFullRepositoriesRejoinAfterALongCut(t *testing.T) {
 		defer w.cut(w.nodes[0], w.nodes[1])()
 		time.Sleep(apart)
 	}).mustPass(t, nil)
+}
+
+// Each drill runs with one choice after another, until it has shown these states and used these excuses. An excuse for the hold off
+// proves that the same steps would lose publications if the hold did not work.
+func TestDrills(t *testing.T) {
+	testtier.Long(t)
+	member := nodeShape{member: true}
+	for _, drill := range []struct {
+		name  string
+		shape shape
+		want  []string
+	}{
+		{rehostDrill, twoChildren.beside(allBystanders...),
+			[]string{punctualAfterRehost, restoredWithHold, restoredWithoutHold, guessDismissed}},
+		{crowdingDrill, twoChildren, []string{waitedForRoom, roomMade, "only a tenth", "a silent neighbor can miss"}},
+		{joinDrill, newcomer, []string{heldAfterJoin, "With the hold off, a forgotten child"}},
+		{memberDrill, network(nodeShape{member: true, topicHost: true}, member, member, member),
+			[]string{heldAfterMemberJoined, "With the hold off, a restored member"}},
+	} {
+		t.Run(drill.name, func(t *testing.T) {
+			t.Parallel()
+			for choice := 0; len(drill.want) > 0 && !t.Failed(); choice++ {
+				if choice == 20 {
+					t.Fatalf("the drill never shows %q", drill.want)
+				}
+				w := plan{drill.shape, []step{{operation: drill.name, node: choice, seed: uint64(choice)}}}.run(t)
+				shown := fmt.Sprint(w.mustPass(t, nil), w.reached)
+				drill.want = slices.DeleteFunc(drill.want, func(text string) bool { return strings.Contains(shown, text) })
+			}
+		})
+	}
 }
