@@ -11,8 +11,8 @@ crash-sim: ## run SIM_COUNT generated histories of a network in virtual time, fr
 crash-network-view: ## view 500 simulated networks, each with one lasting fault
 	$(GO) test -vet=off -count 1 -timeout 60m -run TestEveryViewShowsALastingFault ./internal/testnet/operations -networks 500
 
-crash-admin: ## change and repair 200 networks at random, under numbered traffic
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m -parallel 16 ./internal/testnet/administration
+crash-admin: ## balance real clients in a changing uniform cluster, for 200 rounds
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m ./internal/testnet/administration
 
 crash-mixed: ## connect each earlier release to this one, and upgrade it
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m ./internal/testnet/mixed
