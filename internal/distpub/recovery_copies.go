@@ -34,25 +34,19 @@ func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []qmgr.Forward
 // toAwaited adds copies for the neighbors whose subscriptions are unknown. They must not fail a publisher or a known
 // subscriber, so they are required only for a received persistent publication that has no other destination.
 func (r *routing) toAwaited(topic string) {
-	e, dry, known, share := r.e, r.dry, len(r.copies), nonpersistentShare
+	e, dry, known := r.e, r.dry, len(r.copies)
 	awaited := slices.DeleteFunc(slices.Clone(r.v.recovery.awaited), func(p pubsub.Peer) bool { return !r.v.linked[p] })
 	if t, viaHost := r.v.topics.Find(topic); t != nil && !viaHost && (r.in.Relay || r.from.Cluster == "") {
 		r.toInterested(t.Cluster, awaited)
 	}
 	r.throughHierarchy(awaited)
 	hasOther := slices.ContainsFunc(r.copies[:known], isDestination)
-	switch {
-	case !r.persistent:
-	case r.from != proxysub.Local && !hasOther && !r.in.Spare && !e.hasLocalSubscriber(topic):
+	if r.persistent && r.from != proxysub.Local && !hasOther && !r.in.Spare && !e.hasLocalSubscriber(topic) {
 		return
-	case r.v.recovery.Resumable && !r.unheld:
-		share = 1 // checkRoom has checked the share, and copies put since then must not displace this one
-	default:
-		share = persistentShare
 	}
 	for i := known; i < len(r.copies); i++ {
 		name := r.copies[i].QMgr
-		r.copies[i].Share = share
+		r.copies[i].Share = r.shareOf(r.copies[i].Peer)
 		r.copies[i].Instead = func() []qmgr.Forward {
 			if !dry {
 				e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, name, "%s has not reported its subscriptions, and its transmission queue "+
@@ -61,6 +55,17 @@ func (r *routing) toAwaited(topic string) {
 			return nil
 		}
 	}
+}
+
+// shareOf returns the qmgr.Forward.Share of a spare copy.
+func (r *routing) shareOf(peer pubsub.Peer) int {
+	switch {
+	case !r.persistent:
+		return nonpersistentShare
+	case !r.unheld && r.e.waitsForRoom(&r.v.recovery, peer):
+		return 1 // checkRoom has checked the share, and copies put since then must not displace this one
+	}
+	return persistentShare
 }
 
 // isDestination reports whether an entry of a route is neither a spare copy nor only a note that a replay is owed.

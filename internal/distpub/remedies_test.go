@@ -106,6 +106,20 @@ func TestEndingTheWaitForAParentKeepsTheRelation(t *testing.T) {
 	})
 }
 
+func TestEndingTheWaitForAParentLeavesHalfOfItsQueue(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		parent, child := pair(t)
+		parent.Stop()
+		child.BackUpOnline()()
+		child.MQSC("ALTER QLOCAL(QM1) MAXDEPTH(100)\nRESET QMGR TYPE(PUBSUB) CHILD(QM1)")
+		child.publish("nobody", series(1, 100)...)
+		child.WaitDepth(pubs, 0)
+		if depth := child.Depth("QM1"); depth < 50 || depth > 60 { // control messages are not limited
+			t.Errorf("the transmission queue has %d messages", depth)
+		}
+	})
+}
+
 func TestEndingTheWaitForAMemberKeepsItsCopies(t *testing.T) {
 	testnet.Simulate(t, func(t *testing.T) {
 		_, _, a, b := cluster(t, "CLROUTE(DIRECT)")
