@@ -2,6 +2,7 @@ package distpub_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -22,7 +23,11 @@ func TestGlobalClearIsRecordedWhereItDiscards(t *testing.T) {
 	settle(nodes...)
 
 	b.MQSC("ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(DISABLED)") // so that the clears arrive together
-	a.MQSC("CLEAR TOPICSTR('site/#') CLRTYPE(RETAINED) SCOPE(GLOBAL)")
+	a.MQSC("CLEAR TOPICSTR('site/#') CLRTYPE(RETAINED) SCOPE(LOCAL)")
+	reply := a.MQSC("CLEAR TOPICSTR('site/#') CLRTYPE(RETAINED) SCOPE(GLOBAL)")
+	if strings.Contains(reply, "AMQ8977W") {
+		t.Errorf("a warning although the versions are known: %s", reply)
+	}
 	b.WaitFor("DISPLAY QLOCAL(SYSTEM.INTER.QMGR.PUBS) CURDEPTH", fmt.Sprintf("CURDEPTH(%d)", topics))
 	b.MQSC("ALTER QLOCAL(SYSTEM.INTER.QMGR.PUBS) GET(ENABLED)")
 	settle(nodes...)
@@ -32,7 +37,7 @@ func TestGlobalClearIsRecordedWhereItDiscards(t *testing.T) {
 	}
 
 	a.MQSC("CLEAR TOPICSTR('private') CLRTYPE(RETAINED) SCOPE(GLOBAL)")
-	b.WaitLog("AMQ5867W", "MQPMO_SCOPE_QMGR")
+	settle(nodes...)
 	if here, there := a.Changes("private"), b.Changes("private"); len(here) != 1 || len(there) != 0 {
 		t.Errorf("the origin has recorded %+v, and the neighbor %+v", here, there)
 	}

@@ -285,6 +285,23 @@ func TestGlobalClear(t *testing.T) {
 		w.allRetain("N/1", "by topic", "B")
 		w.allRetain("N/2", "by option", "B")
 	})
+	inEachTopology(t, "passes a private publication", func(w *simulation, a, c *site) {
+		b := w.sites["B"]
+		c.subscribe("S", "N/#")
+		w.settle()
+		a.retain("N/1", "withdrawn", persistently)
+		w.settle()
+		w.allRetain("N/1", "withdrawn", "C")
+		must(w, b.tryRetain(b.conn, "N/1", "private", persistently, mqi.MQPMO_SCOPE_QMGR))
+		b.subscribe("S", "N/#")
+		w.settle()
+		a.clearTopic("N/1", "GLOBAL")
+		w.settle()
+		w.allRetain("N/1", "private", "B")
+		w.allRetain("N/1", "", "A", "C")
+		w.equal("subscriber on B", b.received(), "private")
+		w.equal("subscriber on C", c.received(), "withdrawn")
+	})
 	inTree(t, "is refused where a publication would be", func(w *simulation, a, _, _ *site) {
 		a.retainMany(2, persistently)
 		for _, setting := range [][2]string{{"DEFINE TOPIC(T) TOPICSTR('N/1') ", "PUB(DISABLED)"}, {"ALTER QMGR ", "PSMODE(DISABLED)"}} {

@@ -209,7 +209,12 @@ func (p *putting) stageOnTopic() mqi.RC {
 		return 0
 	}
 	u := &uow{dry: c.dry}
-	if p.unit = u; pub.opts&mqi.MQPMO_RETAIN != 0 {
+	p.unit = u
+	if a := pub.arrival; a != nil && a.passesClear {
+		_, rc := pub.forwardTo(u, a.PassClear(pub.topic))
+		return rc
+	}
+	if pub.opts&mqi.MQPMO_RETAIN != 0 {
 		if rc := p.stageRetained(); rc != 0 {
 			return rc
 		}

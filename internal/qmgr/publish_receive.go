@@ -26,8 +26,6 @@ type RemotePublication struct {
 	Refuser mover.Destination
 	// NotRetained is set by ReceivePublication if it passes on a retained publication of which it cannot keep a copy.
 	NotRetained bool
-	// ClearStopped is set by ReceivePublication if a publication with MQPMO_SCOPE_QMGR keeps a global clear from other queue managers.
-	ClearStopped bool
 
 	version      *record.Version // nil from an earlier release
 	head         *msghead.Head
@@ -65,7 +63,8 @@ func (r *RemotePublication) Version() record.Version { return *cmp.Or(r.version,
 // Attempt is one attempt to deliver a publication from another queue manager.
 type Attempt struct {
 	Route     ForwardFunc
-	Expiry    int32 // the remaining lifetime
+	PassClear func(topic string) []Forward // the copies of a global clear that leaves no record here to replay
+	Expiry    int32                        // the remaining lifetime
 	Blockages *mover.Blockages
 	Exhausted bool // it has reached the backout threshold
 
@@ -83,6 +82,7 @@ type arrival struct {
 	superseded   bool  // the record of its topic stays
 	afterReplay  bool  // see record.Outcome
 	notRetained  bool  // see RemotePublication
+	passesClear  bool  // it is a global clear that spares a private publication, and only goes on to other queue managers
 	clearsBody   bool  // it is a global clear that removes a publication
 	deadLettered error
 	verdict      mover.Verdict     // on the last copy that failed

@@ -51,7 +51,7 @@ func (p *publication) hasNetworkSubscriber() bool {
 	})
 }
 
-// compareWithRetained applies record.Receive to a received publication. It reports whether a body remains to be published.
+// compareWithRetained applies record.Receive to a received publication. It reports whether anything remains to be put.
 func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publish bool, err error) {
 	if p.opts&mqi.MQPMO_RETAIN == 0 {
 		return true, nil
@@ -74,19 +74,17 @@ func (p *publication) compareWithRetained(r *RemotePublication, work *uow) (publ
 	if err != nil {
 		return false, err
 	}
+	if sent.Cleared && held != nil && held.Body && p.isPrivate(held) {
+		a.passesClear = true
+		return !p.staysLocal(), nil
+	}
 	in := record.Arrival{Record: *p.record, Replay: p.retained, Persistent: p.persistent(), Own: sent.Origin == p.m.opt.Name}
 	out := record.Receive(held, in)
 	a.superseded, a.afterReplay, a.DeliveredUpTo = out.Next == nil, out.AfterReplay, max(a.DeliveredUpTo, out.DeliveredUpTo)
 	if out.Next == nil {
 		return out.Forward, nil
 	}
-	if out.Next.Cleared && held != nil && held.Body {
-		if p.isPrivate(held) {
-			r.ClearStopped = !p.staysLocal() && len(a.Route(p.topic, nil)) > 0
-			return false, nil
-		}
-		a.clearsBody = true
-	}
+	a.clearsBody = out.Next.Cleared && held != nil && held.Body
 	p.record = out.Next
 	if p.record.Body {
 		return true, nil

@@ -76,8 +76,9 @@ func (x *Request) clearTopicStr() *attr.Reply {
 		live = scratch.live.Subscriptions()
 	}
 	remove := func() error { return subs.ClearRetained(filter) }
+	var topics []string
 	if x.clearsGlobally() {
-		topics := live.KnownTopics(filter)
+		topics = live.KnownTopics(filter)
 		if e := subs.MayClearGlobally(topics); e != nil {
 			return command.Conflict(mqi.RC(e.RC), x.c.Name, fmt.Sprintf("SCOPE(GLOBAL) cannot publish on topic %.200q: %s", e.Topic, e.Why))
 		}
@@ -96,7 +97,7 @@ func (x *Request) clearTopicStr() *attr.Reply {
 		return x.Success(x.c.Name)
 	}
 	x.m.ChangeLog().ClearedGlobally(x.Actor(), x.c.Name, n)
-	if _, literal := filter.Literal(); !literal && n == 0 {
+	if len(topics) == 0 {
 		return command.WithWarnings(x.Success(x.c.Name), []attr.Message{{ID: msgNothingMatched}})
 	}
 	return x.Success(x.c.Name)
