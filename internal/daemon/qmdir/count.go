@@ -1,15 +1,16 @@
 package qmdir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
 	"github.com/qmgrd/qmgrd/internal/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -17,33 +18,78 @@ import (
 )
 
 // countLimit bounds the time for which counting delays the deletion of a large queue manager.
-const countLimit = 10 * time.Second
+const countLimit = 3 * time.Second
 
 // ownQueues are the name prefixes of the queues that hold a queue manager's own events, commands and state.
 var ownQueues = []string{"SYSTEM.ADMIN.", "SYSTEM.CHANNEL.", "SYSTEM.CLUSTER.COMMAND.", "SYSTEM.CLUSTER.REPOSITORY.", "SYSTEM.HIERARCHY.",
 	"SYSTEM.INTER.QMGR.CONTROL", "SYSTEM.INTER.QMGR.FANREQ"}
 
 // CountMessages returns the number of messages that a stopped queue manager stores, apart from those on ownQueues.
+// It is meant for a process that deletes the queue manager and exits: after countLimit the store may still be open.
 func CountMessages(dataDir, qm string) (count int, err error) {
 	dir := paths.Dir(dataDir, qm)
+	if os.Geteuid() == 0 && (ownedByUser(dir) || ownedByUser(filepath.Join(dir, "state.db"))) {
+		return 0, errors.New("root does not read another user's store")
+	}
 	err = WhileStopped(dataDir, qm, func() error {
 		if err := RefuseIfStandby(dir, qm); err != nil {
 			return err
 		}
-		if _, err := os.Stat(filepath.Join(dir, "state.db")); errors.Is(err, os.ErrNotExist) { // an instance that has never started
-			return nil
-		}
-		if info, err := os.Stat(filepath.Join(dir, "kept")); err == nil && info.Size() > membudget.Limit()/4 {
-			return errors.New("the saved NPMCLASS(HIGH) messages need too much memory") // a read-only store cannot spill them
-		}
-		st, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
-		if err != nil {
-			return err
-		}
-		count, err = countIn(st)
-		return errors.Join(err, st.Close(store.Preempt, nil))
+		count, err = countWithin(countLimit, func() (int, error) { return countStored(dir) })
+		return err
 	})
 	return count, err
+}
+
+// ownedByUser reports whether a file exists and does not belong to root.
+func ownedByUser(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	uid, _ := paths.Owner(info)
+	return uid != 0
+}
+
+// countWithin abandons a count that takes too long, and turns its panic into an error.
+func countWithin(limit time.Duration, count func() (int, error)) (int, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	var n int
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		defer func() {
+			cause := recover()
+			if cause != nil {
+				err = fmt.Errorf("the store is unreadable: %v", cause)
+			}
+			done <- err
+		}()
+		debug.SetPanicOnFault(true) // state.db is mapped into memory
+		n, err = count()
+	}()
+	select {
+	case err := <-done:
+		return n, err
+	case <-ctx.Done():
+		return 0, fmt.Errorf("counting took more than %v", limit)
+	}
+}
+
+func countStored(dir string) (int, error) {
+	if _, err := os.Stat(filepath.Join(dir, "state.db")); errors.Is(err, os.ErrNotExist) { // an instance that has never started
+		return 0, nil
+	}
+	if info, err := os.Stat(filepath.Join(dir, "kept")); err == nil && info.Size() > membudget.Limit()/4 {
+		return 0, errors.New("the saved NPMCLASS(HIGH) messages need too much memory") // a read-only store cannot spill them
+	}
+	st, err := store.Open(store.Options{Dir: dir, ReadOnly: true})
+	if err != nil {
+		return 0, err
+	}
+	count, err := countIn(st)
+	return count, errors.Join(err, st.Close(store.Preempt, nil))
 }
 
 func countIn(st store.Store) (count int, err error) {
@@ -57,13 +103,9 @@ func countIn(st store.Store) (count int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	deadline := clock.Real().Now().Add(countLimit)
 	err = st.Live(func(m store.Live) error {
 		if counted[m.Q] {
 			count++
-		}
-		if clock.Real().Now().After(deadline) {
-			return fmt.Errorf("counting stopped at %d, after %v", count, countLimit)
 		}
 		return nil
 	})

@@ -248,7 +248,7 @@ func unlink(dataDir, qm string) error {
 
 // deleteLinked removes a queue manager's link, and its directory if crtmqm -md created that.
 func deleteLinked(dataDir, qm string) error {
-	if !exists(filepath.Join(paths.Dir(dataDir, qm), ownDirMark(qm))) {
+	if DeleteKeepsData(dataDir, qm) {
 		return unlink(dataDir, qm)
 	}
 	target, checked, err := paths.FollowOwnLinks(paths.Dir(dataDir, qm))
@@ -274,4 +274,9 @@ func deleteLinked(dataDir, qm string) error {
 		return fmt.Errorf("%s cannot be deleted; rmvmqinf forgets the queue manager and keeps its data: %w", target, err)
 	}
 	return errors.Join(vfs.OS().SyncDir(parent.Name()), unlink(dataDir, qm), parent.RemoveAll(gone))
+}
+
+// DeleteKeepsData reports whether Delete removes only the queue manager's link.
+func DeleteKeepsData(dataDir, qm string) bool {
+	return paths.DataPath(dataDir, qm) != "" && !exists(filepath.Join(paths.Dir(dataDir, qm), ownDirMark(qm)))
 }

@@ -3,7 +3,6 @@ package control
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -26,14 +25,14 @@ func DeleteCommand(e *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return withoutAdvice(remove(e, dir, args[0], force, e.Stderr))
+			return withoutAdvice(remove(e, dir, args[0], force, false))
 		}}
 	c.Flags().BoolVar(&force, "force", false, "delete it even if its queue-sharing group may depend on it")
 	return c
 }
 
-// remove deletes a queue manager, and writes to notices how many messages it had.
-func remove(e *cli.Env, dir, qm string, force bool, notices io.Writer) error {
+// remove deletes a queue manager. Unless quiet, it says how many messages it had.
+func remove(e *cli.Env, dir, qm string, force, quiet bool) error {
 	member, notMember := LoadMember(dir, qm)
 	if notMember == nil && !force {
 		if err := group.CheckDelete(member); err != nil {
@@ -44,7 +43,9 @@ func remove(e *cli.Env, dir, qm string, force bool, notices io.Writer) error {
 	var messages int
 	var uncounted error
 	err := removeFromList(e, dir, qm, func(dir, qm string) error {
-		messages, uncounted = qmdir.CountMessages(dir, qm)
+		if !quiet && !qmdir.DeleteKeepsData(dir, qm) {
+			messages, uncounted = qmdir.CountMessages(dir, qm)
+		}
 		return qmdir.Delete(dir, qm)
 	})
 	if err != nil {
@@ -53,9 +54,9 @@ func remove(e *cli.Env, dir, qm string, force bool, notices io.Writer) error {
 	if _, err := os.Stat(target); err == nil {
 		fmt.Fprintf(e.Stderr, "warning: only the link to %s was deleted, because crtmqm -md did not create that directory for %s\n", target, qm)
 	} else if uncounted != nil {
-		fmt.Fprintf(notices, "warning: the messages deleted with %s could not be counted: %v\n", qm, uncounted)
+		fmt.Fprintf(e.Stderr, "warning: the messages deleted with %s could not be counted: %v\n", qm, uncounted)
 	} else if messages > 0 {
-		fmt.Fprintf(notices, "warning: queued messages deleted with %s: %d\n", qm, messages)
+		fmt.Fprintf(e.Stderr, "warning: queued messages deleted with %s: %d\n", qm, messages)
 	}
 	fmt.Fprintf(e.Stdout, "queue manager %s deleted\n", qm)
 	if notMember == nil {
@@ -121,11 +122,7 @@ func dltmqm(e *cli.Env, p *cli.Parsed) error {
 	if err != nil {
 		return cli.Coded(err, nil)
 	}
-	notices := e.Stderr
-	if p.Has("-z") {
-		notices = io.Discard
-	}
-	if err := remove(e, dir, p.Args[0], false, notices); err != nil {
+	if err := remove(e, dir, p.Args[0], false, p.Has("-z")); err != nil {
 		return cli.Coded(withoutAdvice(err), dltCodes)
 	}
 	fmt.Fprintf(e.Stdout, "IBM MQ queue manager '%s' deleted.\n", p.Args[0])
