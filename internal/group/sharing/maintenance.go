@@ -23,9 +23,9 @@ const (
 // maintenance frees the space of deleted messages, which etcd keeps until its history is compacted.
 type maintenance struct {
 	*Member
-	compactTo               int64
-	compacted, defragmented time.Time
-	alarmLogged             time.Time
+	compactTo                  int64
+	compacted, defragmented    time.Time
+	alarmLogged, failureLogged time.Time
 }
 
 func (m *Member) runMaintenance() {
@@ -158,7 +158,13 @@ func (j *maintenance) defragment(alarm bool) error {
 	// The node carries on if this member fails over meanwhile, so the turn must outlast the client.
 	ctx, cancel := context.WithTimeout(j.ctx, maintenanceLimit)
 	defer cancel()
-	return j.store.Defragment(ctx)
+	err := j.store.Defragment(ctx)
+	if err != nil && j.ctx.Err() == nil && j.since(j.failureLogged) >= time.Minute {
+		j.failureLogged = j.now()
+		j.opt.Log.Warn().Err(err).Msg("cannot defragment the group's store, which refuses puts while a node's file is near its quota; " +
+			"check that the node is running and has free disk space")
+	}
+	return err
 }
 
 func (j *maintenance) takeTurn(ctx context.Context, c *clientv3.Client) (clientv3.LeaseID, error) {

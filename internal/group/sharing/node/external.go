@@ -119,7 +119,9 @@ func (e *external) Defragment(ctx context.Context) error {
 		if cancel(); nodeErr == nil {
 			_, nodeErr = client.Defragment(ctx, endpoint)
 		}
-		err = errors.Join(err, nodeErr)
+		if nodeErr != nil {
+			err = errors.Join(err, fmt.Errorf("etcd node %s: %w", endpoint, nodeErr))
+		}
 	}
 	return err
 }
