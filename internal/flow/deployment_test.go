@@ -233,6 +233,11 @@ func TestDeploymentKeepsInputsWired(t *testing.T) {
 			r.contains(r.deploy(script, true), "would no longer reach", "Deployed")
 		})
 	}
+	scenario(t, "a browsing input", func(r *rig) {
+		const browsing = "IN MQINPUT QNAME(F.IN) BROWSE(YES); OUT MQOUTPUT QNAME(O.OUT); "
+		r.flow("F", browsing+"IN > OUT")
+		r.contains(r.deploy(flowScript("F", browsing), false), "reach no node", "Deployed")
+	})
 	scenario(t, "other loose ends", func(r *rig) {
 		r.contains(r.deploy(flowScript("F", nodes), false), "Note: flow F: node IN: the OUT terminal", "reach no node", "Deployed")
 		r.contains(r.deploy(flowScript("F", nodes+"SPARE PASSTHRU; IN > OUT"), false), "no wire leads to these nodes: SPARE", "Deployed")
