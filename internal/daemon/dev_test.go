@@ -2,8 +2,13 @@ package daemon
 
 import (
 	"context"
+	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -96,6 +101,39 @@ func TestDevStartsNoListenerWithoutAutoStart(t *testing.T) {
 		Log: &log, Ready: stop})
 	if text := log.String(); err != nil || !strings.Contains(text, "AMQ5806I") || strings.Contains(text, "AMQ5026I") {
 		t.Errorf("%v\n%s", err, text)
+	}
+}
+
+func TestDevRefusesAnUnusableKeyBesideATrustedCertificate(t *testing.T) {
+	server := httptest.NewTLSServer(nil) // for its certificate
+	server.Close()
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	pki := filepath.Join(t.TempDir(), "etc/mqm/pki")
+	for name, data := range map[string][]byte{"trust/0/tls.crt": cert, "keys/a/my.crt": cert, "keys/a/my.key": []byte("damaged")} {
+		path := filepath.Join(pki, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	log, dir := zerolog.Nop(), t.TempDir()
+	st, err := store.Open(qmdir.StoreOptions(dir, config.Config{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := qmgr.Options{Name: "QM1", Components: executor.With(admin.Commands()), Dir: dir, Store: st, Clock: clock.Real(), Log: &log, User: "x"}
+	if err := qmgr.Create(o); err != nil {
+		t.Fatal(err)
+	}
+	qm, err := qmgr.Open(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer qm.Stop(context.Background(), store.Immediate)
+	shared, keys := &process{qm: qm, log: &log}, &tlsconfig.Keys{Log: &log, Home: dir, Fallback: filepath.Join(pki, "keys")}
+	up := &startup{process: shared, security: &security{process: shared, keys: keys}}
+	err = up.devKeys(&dev{})
+	if !keys.Trusts() || err == nil || !errors.Is(err, keys.UnusableKey()) {
+		t.Errorf("trusted certificate loaded: %v; error: %v", keys.Trusts(), err)
 	}
 }
 
