@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 
@@ -50,6 +51,18 @@ func TestServerReasonCodes(t *testing.T) {
 		{mqi.MQRCCF_Q_WRONG_TYPE, command(mqi.MQCMD_CLEAR_Q, qname("AL"))},
 	} {
 		r.one(x.rc, x.m)
+	}
+}
+
+func TestStatusOfTheCommandLineListener(t *testing.T) {
+	r := newServerRig(t)
+	supervisor := r.m.Supervisor()
+	supervisor.CommandLine.Store(new(supervisor.Listening("127.0.0.1:14149")))
+	text := describe(r.one(0, command(mqi.MQCMD_INQUIRE_LISTENER_STATUS, str(mqi.MQCACH_LISTENER_NAME, "*"))))
+	for _, want := range []string{hosted.CommandLineListener, "127.0.0.1", "14149"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %s in %s", want, text)
+		}
 	}
 }
 
