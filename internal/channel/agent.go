@@ -77,12 +77,29 @@ func (e *Engine) launch(ch *channel, typ chlType, dormant bool) {
 // launchNow starts a calling agent, or ends the wait of the one there is.
 func (e *Engine) launchNow(ch *channel, typ chlType) {
 	for _, a := range e.agentsOf(ch) {
-		select {
-		case a.wake <- struct{}{}:
-		default:
-		}
+		a.endWait()
 	}
 	e.launch(ch, typ, false)
+}
+
+func (a *agent) endWait() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}
+
+// RetryNow brings forward the next attempt of the retrying channels that have sent messages to a queue manager.
+func (e *Engine) RetryNow(manager string) {
+	for _, ch := range e.all() {
+		var hasSent bool
+		e.locked(func() { _, hasSent = ch.saved[manager] })
+		for _, a := range e.agentsOf(ch) {
+			if hasSent && a.snapshot().state == Retrying {
+				a.endWait()
+			}
+		}
+	}
 }
 
 // keepCalling runs sessions until one ends normally or the retries are used up.

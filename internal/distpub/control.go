@@ -30,6 +30,7 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	if err := e.checkAddressee(ctx, d.Message); err != nil {
 		return err
 	}
+	e.hurryAnswer(d.Message)
 	e.checkSender(d.Message)
 	switch {
 	case d.Relation != nil:
@@ -50,6 +51,16 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	_ = e.flushPeer(ctx, d.Sender(), false)
 	e.schedule()
 	return e.storeReceived(d)
+}
+
+// hurryAnswer retries the channels to a neighbor that was restored or re-created. It holds publications until it has an answer, and
+// those channels have been retrying since it stopped. This happens once, because each attempt counts against SHORTRTY.
+func (e *Engine) hurryAnswer(m *proxysub.Message) {
+	known, l := e.incarnationOf(m.Sender()), e.links[m.Sender()]
+	if l != nil && known != 0 && known != m.Self && l.successor != m.Self {
+		l.successor = m.Self
+		e.RetrySenders(m.From)
+	}
 }
 
 // putSerial returns the put time of a message, or 0 if it has none.
