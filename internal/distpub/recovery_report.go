@@ -77,6 +77,9 @@ func (e *Engine) describeRecovery(awaited, holders []pubsub.Peer) string {
 		return fmt.Sprintf(recoveryCause+"; nothing is held, and each gets spare copies until it reports. "+channelRemedy, describePeers(awaited))
 	}
 	text := fmt.Sprintf(recoveryCause+"; "+heldEffect+". "+channelRemedy, describePeers(holders))
+	if e.holdsForAll(e.view.Load().recovery.Recovery) {
+		text += ", but first define the transmission queue and channels of any child that is newer than the backup"
+	}
 	if guesses := e.guessesAmong(holders); len(guesses) > 0 {
 		text += fmt.Sprintf(". If one of %.500s was never a neighbor, end the wait for it with RESET QMGR TYPE(PUBSUB) CHILD(name)",
 			describePeers(guesses))
@@ -101,7 +104,7 @@ func (b *blockedCopy) describe() string {
 	case b.queue == "":
 		cause, remedy = "for which no copy can be put: "+describe(b.reason), "Repair the transmission queue or alias with its name"
 	case b.reason == mqi.MQRC_Q_FULL:
-		cause, remedy = "whose transmission queue "+b.queue+" is half full", remedy+"MAXDEPTH"
+		cause, remedy = "whose transmission queue "+b.queue+" is at least half full", remedy+"MAXDEPTH"
 	case b.reason == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
 		cause, remedy = "whose transmission queue "+b.queue+" has too little space", remedy+"MAXFSIZE"
 	case b.reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q:

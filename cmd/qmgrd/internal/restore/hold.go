@@ -54,6 +54,7 @@ func printHoldNote(e *cli.Env, qm string, hold bool, why, since string) {
 	if hold {
 		format = "note: the publish/subscribe hold is on, %[2]s.\n" +
 			"  If %[1]s is in a hierarchy or shares clustered topics, a partner that does not answer delays publications by five minutes.\n" +
+			"  Define the transmission queue and channels of any newer child before other channels start, or it misses publications.\n" +
 			"  If no queue manager has joined or moved since %[3]s, and %[1]s had by then recovered from any earlier restore,\n" +
 			"  run this before the start: qmgrd mark-restored %[1]s --hold=false\n"
 	}
