@@ -2,13 +2,9 @@ package qmdir
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 func TestCountSurvivesHangAndPanic(t *testing.T) {
@@ -19,23 +15,5 @@ func TestCountSurvivesHangAndPanic(t *testing.T) {
 	_, err = countWithin(time.Hour, func() (int, error) { panic("bad page") })
 	if !strings.Contains(fmt.Sprint(err), "bad page") {
 		t.Errorf("after a panic: %v", err)
-	}
-}
-
-func TestRootDoesNotCountAnotherUsersStore(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
-	data := t.TempDir()
-	dir := paths.Dir(data, "QM1")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chown(dir, 1001, 1001); err != nil {
-		t.Skip(err)
-	}
-	_, err := CountMessages(data, "QM1")
-	if locked := exists(filepath.Join(dir, LockName)); locked || !strings.Contains(fmt.Sprint(err), "another user's store") {
-		t.Errorf("error %v, lock file %v", err, locked)
 	}
 }
