@@ -97,8 +97,29 @@ func (d *deployment) checkWiringOf(f *flow, old oldWiring, willRun bool) {
 			}
 		}
 	}
+	d.checkRemovedOutputs(f)
 	if spare := f.graph.SpareNodes(); len(spare) > 0 {
 		d.Add(false, "flow %s: no wire leads to these nodes: %s", name, strings.Join(spare, ", "))
+	}
+}
+
+// checkRemovedOutputs covers a script that was cut off after the first of several sending nodes.
+func (d *deployment) checkRemovedOutputs(f *flow) {
+	kept := map[string]bool{}
+	for _, n := range f.graph.Nodes {
+		if n.Sends() {
+			kept[n.Name] = true
+		}
+	}
+	var before []string
+	for _, part := range d.live.parts(f.graph.Name, graph.ClassNode) {
+		if n := graph.NodeOf(part); n.Sends() {
+			before = append(before, n.Name)
+		}
+	}
+	if len(kept) < len(before) { // otherwise they were renamed or replaced
+		removed := slices.DeleteFunc(before, func(name string) bool { return kept[name] })
+		d.Add(false, "flow %s: these sending nodes are removed: %s", f.graph.Name, strings.Join(removed, ", "))
 	}
 }
 

@@ -15,13 +15,14 @@ const (
 // Terminal is an output terminal of a node.
 type Terminal struct{ Node, Name string }
 
-func (n Node) sends() bool { return n.isOutput() || n.Type == "PUBLISH" || n.Type == "HTTPREPLY" }
+// Sends reports whether a node puts, publishes or replies.
+func (n Node) Sends() bool { return n.isOutput() || n.Type == "PUBLISH" || n.Type == "HTTPREPLY" }
 
 // Reaches returns the reach of every output terminal.
 func (g *Graph) Reaches() map[Terminal]Reach {
 	t, reaches := g.topology(), map[Terminal]Reach{}
-	t.markUpstream(reaches, SidePath, func(n Node) bool { return n.sends() || n.Type == "TRACE" || n.Type == "THROW" })
-	t.markUpstream(reaches, Sender, Node.sends)
+	t.markUpstream(reaches, SidePath, func(n Node) bool { return n.Sends() || n.Type == "TRACE" || n.Type == "THROW" })
+	t.markUpstream(reaches, Sender, Node.Sends)
 	return reaches
 }
 
