@@ -74,7 +74,7 @@ bench-servers:
 
 # The crash tests (docs/internals/testing.md). The same code runs a share in `make test-all`, the full counts in `make crash`,
 # and far more in `make release-check`. QMGRD_SEED repeats a run, and QMGRD_SCALE is a percentage of the budget.
-PROOF := $(GO) test -count 1 -v ./internal/crashtest
+PROOF := $(GO) test -count 1 -v ./internal/tests/crashtest
 
 # FUZZ_BUDGET is in seconds, for all targets together.
 FUZZ_BUDGET ?= 440

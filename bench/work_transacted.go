@@ -1,8 +1,8 @@
 package main
 
 import (
-	"github.com/qmgrd/qmgrd/internal/amqp/codec"
-	"github.com/qmgrd/qmgrd/internal/testnet/amqptxn"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/amqptxn"
+	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
 
 // An amqpServer is a peer with an AMQP 1.0 port.

@@ -4,4 +4,4 @@ e2e-ad: $(BIN)/authtest ## check logins, sessions and lockout with Samba as Acti
 	e2e/ad '$(abspath $(BIN))/authtest'
 
 $(BIN)/authtest:
-	$(GO) test -c -o $@ ./internal/auth/authtest
+	$(GO) test -c -o $@ ./internal/tests/authtest

@@ -6,7 +6,7 @@ demo-ha: build ## replicate a queue manager, destroy its active instance under l
 	@BIN='$(CURDIR)/$(BIN)' examples/demo-ha.sh
 
 crash-ha: ## destroy the active instance of a replicated queue manager 30 times under load
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestNothingIsLostWithTheActiveDisk ./internal/testnet/replicated
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestNothingIsLostWithTheActiveDisk ./internal/tests/testnet/replicated
 
 bench-ha: build bench-servers ## measure a replicated queue manager beside NATS and RabbitMQ, and time its failover
 	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .

@@ -3,7 +3,7 @@ CRASH_TARGETS += crash-channels
 BENCH_TARGETS += bench-channels
 
 crash-channels: ## kill a channel's ends or link 1,100 times, and send 100 MB messages
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'Kill|LargeMessages|QuiescedReceiver' ./internal/testnet/channels
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'Kill|LargeMessages|QuiescedReceiver' ./internal/tests/testnet/channels
 
 bench-channels: build ## measure a message channel beside a RabbitMQ shovel, on loopback and over 30 ms
 	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .

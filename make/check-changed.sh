@@ -7,12 +7,12 @@ cd "$(dirname "$0")/.."
 packages_of() {
   case $1 in
   testdata/script/*) echo ./cmd/qmgrd ;;
-  cmd/qmgrd/*) printf '%s\n' ./cmd/qmgrd ./internal/testnet/programs ;;
-  internal/amqp/*) echo ./internal/testnet/amqpclients ;;
-  internal/channel/*) echo ./internal/testnet/channels ;;
-  internal/cluster/*) echo ./internal/testnet/clusters ;;
-  internal/nativeha/*) echo ./internal/testnet/replicated ;;
-  internal/backup/* | internal/changelog/* | internal/monitor/* | internal/trace/*) echo ./internal/testnet/operations ;;
+  cmd/qmgrd/*) printf '%s\n' ./cmd/qmgrd ./internal/tests/testnet/programs ;;
+  internal/server/amqp/*) echo ./internal/tests/testnet/amqpclients ;;
+  internal/network/channel/*) echo ./internal/tests/testnet/channels ;;
+  internal/network/cluster/*) echo ./internal/tests/testnet/clusters ;;
+  internal/daemon/nativeha/*) echo ./internal/tests/testnet/replicated ;;
+  internal/store/backup/* | internal/qmgr/changelog/* | internal/admin/monitor/* | internal/qmgr/trace/*) echo ./internal/tests/testnet/operations ;;
   esac
   local dir=${1%%/testdata/*}
   until [ "$dir" = . ] || compgen -G "$dir/*.go" >/dev/null; do dir=$(dirname "$dir"); done
@@ -20,7 +20,7 @@ packages_of() {
 }
 
 changed=$(git diff --name-only --no-renames "$1" -- && git ls-files --others --exclude-standard)
-packages=$({ echo ./internal/lint; while read -r file; do packages_of "${file:-.}"; done <<<"$changed"; } | sort -u)
+packages=$({ echo ./internal/tests/lint; while read -r file; do packages_of "${file:-.}"; done <<<"$changed"; } | sort -u)
 set -x
 # shellcheck disable=SC2086 # one word for each package
 "${GO:-go}" vet $packages && "${GO:-go}" test -vet=off -timeout 40m "${@:2}" $packages

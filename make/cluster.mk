@@ -7,13 +7,13 @@ demo-cluster: build ## balance messages over a cluster, kill a member and count 
 	@BIN='$(CURDIR)/$(BIN)' examples/demo-cluster.sh
 
 crash-cluster: ## kill cluster members 200 times, and move clients under load
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFiftyMembers ./internal/cluster/repos
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestMovesFailNoCall ./internal/testnet/clusters
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFullRepositoriesRejoin ./internal/testnet/sim
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFiftyMembers ./internal/network/cluster/repos
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestMovesFailNoCall ./internal/tests/testnet/clusters
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestFullRepositoriesRejoin ./internal/tests/testnet/sim
 	QMGRD_BUDGET=crash e2e/cluster
 
 bench-cluster: ## measure cluster routing and joining
-	$(GO) test -run '^$$' -bench . -benchtime 1x ./internal/testnet/clusters
+	$(GO) test -run '^$$' -bench . -benchtime 1x ./internal/tests/testnet/clusters
 
 e2e-cluster:
 	e2e/cluster

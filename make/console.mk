@@ -11,7 +11,7 @@ e2e-console: build ## test the web console in headless Chromium
 	GO=$(GO) BIN='$(CURDIR)/$(BIN)' e2e/console/run features actions paging
 
 crash-console: ## page through a million topics and search a million messages in the web console
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run TestConsoleSearchBlocksNoGetter ./internal/web
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run TestConsoleSearchBlocksNoGetter ./internal/server/web
 	GO=$(GO) QMGRD_BUDGET=crash e2e/console/run paging
 
 bench-console: build ## compare throughput with and without an open console

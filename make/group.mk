@@ -7,16 +7,16 @@ demo-qsg: build ## run a queue-sharing group of three, kill a member and count t
 	@BIN='$(CURDIR)/$(BIN)' examples/demo-qsg.sh
 
 crash-qsg: ## check 100 histories of a group under kill, pause, partition, a full disk and a damaged copy
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 40m -v -run TestHistories ./internal/group
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestSharedQueues/large ./internal/group
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestLargeUnit|TestFillingDisk|TestDeepQueue' ./internal/group
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 40m -v -run TestHistories ./internal/network/group
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestSharedQueues/large ./internal/network/group
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestLargeUnit|TestFillingDisk|TestDeepQueue' ./internal/network/group
 
 # Adds 5 ms to every sync.
 SLOW_SYNC = strace -f -qq --seccomp-bpf -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=5000
 
 bench-qsg: build ## measure shared queues beside bare etcd and a RabbitMQ quorum queue
-	$(GO) test -run '^$$' -bench . -benchtime 1x ./internal/group
-	$(GO) test -run '^$$' -bench IGQLatency -benchtime 1x -exec '$(SLOW_SYNC)' ./internal/group
+	$(GO) test -run '^$$' -bench . -benchtime 1x ./internal/network/group
+	$(GO) test -run '^$$' -bench IGQLatency -benchtime 1x -exec '$(SLOW_SYNC)' ./internal/network/group
 	cd bench && $(GO) build -buildvcs=false -o ../$(BIN)/bench .
 	$(BIN)/bench -qmgrd $(BIN)/qmgrd -peers qmgrd-group,qmgrd-batched,rabbit-cluster -work W3 -reps 1
 

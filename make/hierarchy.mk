@@ -7,10 +7,10 @@ demo-network: build ## connect three queue managers, kill one and count the mess
 	@BIN='$(CURDIR)/$(BIN)' examples/demo-network.sh
 
 crash-hierarchy: ## kill and partition hierarchies, and replay retained publications through restarts and restores
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestSevenManagers|TestNetworkChanges|TestLongBacklog|TestRetainedPublications' ./internal/distpub ./internal/testnet/mixed
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestSevenManagers|TestNetworkChanges|TestLongBacklog|TestRetainedPublications' ./internal/network/distpub ./internal/tests/testnet/mixed
 
 bench-hierarchy: ## measure the exchange of proxy subscriptions
-	$(GO) test -run '^$$' -bench ProxySubscriptions -benchtime 1x ./internal/distpub
+	$(GO) test -run '^$$' -bench ProxySubscriptions -benchtime 1x ./internal/network/distpub
 
 e2e-hierarchy:
 	e2e/hierarchy

@@ -2,10 +2,10 @@
 CRASH_TARGETS += crash-hosts
 
 # These need root, nftables, vde-switch and vde-wirefilter.
-HOSTS = cd internal/testnet/hosts && PATH=$$PATH:/usr/sbin QMGRD_HOSTS='$(abspath $(BIN))' '$(abspath $(BIN))/hosts.test' -test.v
+HOSTS = cd internal/tests/testnet/hosts && PATH=$$PATH:/usr/sbin QMGRD_HOSTS='$(abspath $(BIN))' '$(abspath $(BIN))/hosts.test' -test.v
 
 $(BIN)/hosts.test:
-	$(GO) test -vet=off -c -o $@ ./internal/testnet/hosts
+	$(GO) test -vet=off -c -o $@ ./internal/tests/testnet/hosts
 
 test-hosts: build $(BIN)/hosts.test ## partition, freeze and power off the hosts of a replicated queue manager (needs root)
 	$(HOSTS) -test.timeout 20m -test.run EachFault
@@ -18,4 +18,4 @@ bench-hosts: build $(BIN)/hosts.test e2e-package ## time a JMS client after the 
 	$(HOSTS) -test.run '^$$' -test.bench JMSFailover -test.benchtime 3x
 
 bench-ha-limits: ## time a start with 2 GB queued, and commits beside a 600 MB unit of work
-	$(GO) test -vet=off -timeout 60m -run '^$$' -bench 'ColdStart|HugeUnitOfWork' -benchtime 1x ./internal/testnet/replicated
+	$(GO) test -vet=off -timeout 60m -run '^$$' -bench 'ColdStart|HugeUnitOfWork' -benchtime 1x ./internal/tests/testnet/replicated

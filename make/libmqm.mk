@@ -11,7 +11,7 @@ MQM_TARGETS   := $(addprefix library-,$(MQM_LIBRARIES))
 libmqm: libmqm-agent $(MQM_TARGETS) ## build the C library, its agent, headers and copybooks in bin/mqm
 
 libmqm-headers:
-	GOOS= GOARCH= $(GO) run ./internal/libmqm/gen -inc '$(MQM_DIR)/inc'
+	GOOS= GOARCH= $(GO) run ./internal/client/libmqm/gen -inc '$(MQM_DIR)/inc'
 	@mkdir -p '$(MQM_DIR)/lib'
 	@echo 'The libraries are in ../lib64. The MQSeries module for Perl requires this directory.' >'$(MQM_DIR)/lib/README.qmgrd'
 

@@ -2,8 +2,8 @@
 CRASH_TARGETS += crash-store crash-space
 
 crash-space: ## fill and drain small disks in 200 random histories; as root also on ext4, XFS and btrfs
-	QMGRD_BUDGET=crash QMGRD_REQUIRE_MOUNTS=$$([ $$(id -u) != 0 ] || echo 1) $(GO) test -count 1 -timeout 60m -v -run '^TestSpace' ./internal/crashtest
+	QMGRD_BUDGET=crash QMGRD_REQUIRE_MOUNTS=$$([ $$(id -u) != 0 ] || echo 1) $(GO) test -count 1 -timeout 60m -v -run '^TestSpace' ./internal/tests/crashtest
 
 crash-store: ## cut the power at every write of the store; load 800 MB against a 256 MiB memory limit
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m -run 'Crash|Error|Batch|ChangedByte|OneBit|LackOfDescriptors' ./internal/store
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v ./internal/memory/membudget
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v ./internal/base/memory/membudget

@@ -13,10 +13,10 @@ TOGETHER = $(MAKE) --no-print-directory -k -j$(TEST_JOBS) $(if $(filter output-s
 GOTEST = $(GO) test -vet=off -timeout 40m -p $(TEST_JOBS)
 
 # The slowest packages start first.
-SLOWEST = ./internal/group ./cmd/qmgrd ./internal/testnet/programs ./internal/store ./internal/qmgr
+SLOWEST = ./internal/network/group ./cmd/qmgrd ./internal/tests/testnet/programs ./internal/store ./internal/qmgr
 
 # A long test begins with testtier.Long(t), which skips it under -short.
-LONG_FILES    = $(shell grep -rlF --include='*_test.go' 'testtier.Long(t)' cmd internal mq | grep -v '^internal/lint/')
+LONG_FILES    = $(shell grep -rlF --include='*_test.go' 'testtier.Long(t)' cmd internal mq | grep -v '^internal/tests/lint/')
 LONG_PACKAGES = $(addprefix ./,$(sort $(dir $(LONG_FILES))))
 LONG_TESTS    = $(shell grep -hFB1 'testtier.Long(t)' $(LONG_FILES) | grep -oE '^func Test[A-Za-z0-9_]*' | cut -c6- | paste -sd'|' -)
 
@@ -48,7 +48,7 @@ test-go: build ## run the Go tests of make test
 SINCE ?= HEAD
 check-changed: build ## vet and test the packages that differ from the commit SINCE, in both tiers
 	$(SEEDED) GO='$(GO)' make/check-changed.sh '$(SINCE)' -p $(TEST_JOBS) -skip '$(PREVIOUS_TESTS)'
-	SIM_COUNT=20 $(GOTEST) -run TestGeneratedHistories ./internal/testnet/sim
+	SIM_COUNT=20 $(GOTEST) -run TestGeneratedHistories ./internal/tests/testnet/sim
 
 test-go-long: build $(JARS) ## run the long Go tests
 	@$(SLAPD_NOTICE)
@@ -60,16 +60,16 @@ test-go-long: build $(JARS) ## run the long Go tests
 # The cases of the outage table mostly wait, so several run side by side.
 PREVIOUS_TESTS = ^(TestScriptsOfThePreviousRelease|TestCommandsBehaveAsReleased|TestRoutesAdmitTheReleasedCallers|TestOutageTable)$$
 test-previous: build ## run the previous release's scripts, and compare outages with earlier releases
-	$(SEEDED) $(GOTEST) -count 1 -parallel 4 -run '$(PREVIOUS_TESTS)' ./cmd/qmgrd ./internal/testnet/routes
+	$(SEEDED) $(GOTEST) -count 1 -parallel 4 -run '$(PREVIOUS_TESTS)' ./cmd/qmgrd ./internal/tests/testnet/routes
 
 test-sim: ## run the generated histories that make test leaves out, up to seed 100
-	SIM_FROM=10 SIM_COUNT=90 $(GOTEST) -run TestGeneratedHistories ./internal/testnet/sim
+	SIM_FROM=10 SIM_COUNT=90 $(GOTEST) -run TestGeneratedHistories ./internal/tests/testnet/sim
 
 test-manual: build $(JARS) ## run the commands of every guide as printed
 	$(SEEDED) $(GO) test -count 1 -v -run AsPrinted ./cmd/qmgrd
 
 test-qsg: ## run all Go tests of queue-sharing groups
-	$(SEEDED) $(GOTEST) ./internal/group/...
+	$(SEEDED) $(GOTEST) ./internal/network/group/...
 
 no-java:
 	@if [ "$$REQUIRE_JAVA" = 1 ]; then echo 'e2e: REQUIRE_JAVA=1, but java or mvn is missing' >&2; exit 1; fi
@@ -82,11 +82,11 @@ test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount dis
 	BIN='$(abspath $(BIN))' e2e/idle-sockets
 	BIN='$(abspath $(BIN))' e2e/full-volume
 	cd libmqm/test && MQM_PREBUILT='$(abspath $(BIN))/mqitest-mqm' '$(abspath $(BIN))/mqitest' -test.v -test.run 'TestOrdinaryUser|TestPrivileged'
-	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse|TestRestartAfterAFailedSync|TestSpaceUnderRandomWork|TestSpaceReturnsFromACompact'
-	cd internal/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestSpaceOnFileSystems/btrfs/full_(at|disk)'
+	cd internal/tests/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestDiskFull|TestFullToTheLastBlock|TestPowerFuse|TestRestartAfterAFailedSync|TestSpaceUnderRandomWork|TestSpaceReturnsFromACompact'
+	cd internal/tests/crashtest && QMGRD_REQUIRE_MOUNTS=1 '$(abspath $(BIN))/crashtest' -test.v -test.run 'TestSpaceOnFileSystems/btrfs/full_(at|disk)'
 
 $(BIN)/crashtest:
-	$(GO) test -vet=off -c -o $@ ./internal/crashtest
+	$(GO) test -vet=off -c -o $@ ./internal/tests/crashtest
 
 $(BIN)/mqitest:
 	$(GO) test -vet=off -c -o $@ ./libmqm/test
@@ -97,10 +97,10 @@ RACE_FLAGS = -race -tags invariants
 # make race runs the long tests only of the directories that match a pattern in RACE_LONG.
 RACE_LONG ?= %
 # The slow tests of these packages run on one goroutine, so the race detector has nothing to find there.
-SEQUENTIAL = $(addprefix ./internal/,cluster/repos distpub/hierarchy distpub/proxysub flow/flowimport flow/message libmqm/gen mqsc \
-	qmgr/index recovery/history) ./cmd/internal/qload
+SEQUENTIAL = $(addprefix ./internal/,network/cluster/repos network/distpub/hierarchy network/distpub/proxysub flowdef/flowimport \
+	flowdef/message client/libmqm/gen mqsc qmgr/index ha/recovery/history) ./cmd/internal/qload
 ALL_PACKAGES = $(patsubst github.com/qmgrd/qmgrd%,.%,$(shell $(GO) list -e -buildvcs=false -tags race,invariants ./...))
-RACE_PACKAGES = $(SLOWEST) $(filter-out $(SEQUENTIAL) ./internal/lint,$(ALL_PACKAGES))
+RACE_PACKAGES = $(SLOWEST) $(filter-out $(SEQUENTIAL) ./internal/tests/lint,$(ALL_PACKAGES))
 RACE_SHORT = $(filter-out $(RACE_LONG),$(RACE_PACKAGES))
 
 # With the tag invariants, a lock that is taken out of order, or held over a sync or a wait for a peer, ends the test.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // readAhead is a queue whose messages are sent before they are asked for. It belongs to whoever has the connection's token.

@@ -3,8 +3,8 @@ package mq_test
 import (
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

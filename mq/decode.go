@@ -4,10 +4,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
-	"github.com/qmgrd/qmgrd/internal/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // seen is a character field that is nearly always the same from message to message: it is made a string once.

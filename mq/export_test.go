@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // EndWait ends the get that waits on another connection, as the vendor's clients do from another thread.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
-	"github.com/qmgrd/qmgrd/internal/fap/wire/wiretest"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
+	"github.com/qmgrd/qmgrd/internal/wire/wiretest"
 )
 
 // script is a server that says what it was given and takes whatever it is told.
@@ -41,7 +41,7 @@ func FuzzServer(f *testing.F) {
 	seed(wire.Notification, wire.FlagWhole, &wire.Notify{Hobj: 1, Code: wire.NoteQStateReply})
 	seed(wire.StatusData, wire.FlagWhole|wire.FlagClose, &wire.Status{Code: wire.CodeSecurity})
 	seed(wire.Heartbeat, wire.FlagWhole|wire.FlagConfirm, &wire.Empty{})
-	for _, list := range wiretest.Recorded(f, "../internal/fap/wire/testdata", wiretest.FromServer) {
+	for _, list := range wiretest.Recorded(f, "../internal/wire/testdata", wiretest.FromServer) {
 		f.Add(bytes.Join(list, nil))
 		for _, b := range list {
 			f.Add(b)

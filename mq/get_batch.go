@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // After its first message, a batch sends its MQGETs in rounds: several in one write, none of which waits.

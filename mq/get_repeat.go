@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // A get that a lost connection interrupts is repeated only if it cannot have removed a message. So that waiting gets

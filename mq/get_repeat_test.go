@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 	"github.com/qmgrd/qmgrd/mq"
 	"github.com/qmgrd/qmgrd/mq/mqtest"
 )

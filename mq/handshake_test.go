@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/fap/faptest"
+	"github.com/qmgrd/qmgrd/internal/tests/faptest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // Selector is an attribute of an object: an integer (MQIA_*) or text (MQCA_*). Any number of these may be converted to one.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
+	"github.com/qmgrd/qmgrd/internal/wire/coalesce"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/wire"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -6,8 +6,8 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // Properties are a message's properties: named values beside its body, which selectors look at. The zero value has none. Names

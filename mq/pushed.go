@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
-	"github.com/qmgrd/qmgrd/internal/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // pushed holds the messages that the server sent ahead, by handle, and who waits for them.

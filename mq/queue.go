@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // OpenMode says what a queue is opened for, MQOO_*; modes are combined with |.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/certtest"
+	"github.com/qmgrd/qmgrd/internal/tests/certtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

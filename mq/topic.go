@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // Topic is a topic that is open for publishing.

@@ -7,7 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/qmgrd/qmgrd/internal/libmqm/agent"
+	"github.com/qmgrd/qmgrd/internal/client/libmqm/agent"
 )
 
 // controlFD is where the library leaves the control socket.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // completionTimeout keeps a busy queue manager from blocking the shell.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 var corpusHeader = regexp.MustCompile(`commands: (\d+), syntax errors: (\d+), failed: (\d+)`)

@@ -11,8 +11,8 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -11,7 +11,7 @@ import (
 	_ "time/tzdata" // the container image has no zone files
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/systemd"
+	"github.com/qmgrd/qmgrd/internal/base/systemd"
 )
 
 func main() { os.Exit(run(context.Background(), os.Args, os.Stdin, os.Stdout, os.Stderr)) }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testnet/guide"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/guide"
 )
 
 // containerTools sets up the stand-ins of engine_test.go. The container runs as the test's user, so nothing changes owner.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testnet/guide"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/guide"
 )
 
 // mqscExampleSetup provides what some examples assume: a member of a group and of a cluster, with a client and the tutorial's flows.

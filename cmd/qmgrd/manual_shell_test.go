@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testnet/guide"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/guide"
 )
 
 // guideShell runs commands of the manual in one shell, in an empty directory, after testdata/manual/lib.sh.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testnet/guide"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/guide"
 )
 
 // adminGroupScript runs $SETUP and $USE. It changes no account: the group of an existing user stands in for mqm. Only root

@@ -16,9 +16,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/auth/authtest"
-	"github.com/qmgrd/qmgrd/internal/testnet/guide"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/authtest"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/guide"
 )
 
 // guidePages returns the README and the pages in docs and docs/reference.

@@ -10,7 +10,7 @@ import (
 
 // The page of commands names every flag of the MQ names in the column that says what it does.
 func TestCommandFlagsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../internal/attr/effects/prose/commands.md")
+	page, err := os.ReadFile("../../internal/mqsc/attr/effects/prose/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // startWithScript starts QM1 in a new data directory, and runs a script on it.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/qmgrd/qmgrd/internal/fap/faptest"
+	"github.com/qmgrd/qmgrd/internal/tests/faptest"
 )
 
 // cmdRefusing implements "refusing VAR ADDRESS": it sets VAR to a proxy for ADDRESS that refuses MULTIPLEX_SYNCGET.

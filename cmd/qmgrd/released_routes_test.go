@@ -16,9 +16,9 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // routeUsers all have the password that installation.run types. The first has no authority.

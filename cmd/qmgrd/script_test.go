@@ -22,11 +22,11 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // binDir holds both binaries as they are shipped: what these tests run are real processes.

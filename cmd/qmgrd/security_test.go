@@ -17,8 +17,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	pkcs12 "software.sslmate.com/src/go-pkcs12"
 
-	"github.com/qmgrd/qmgrd/internal/certtest"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/certtest"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon/temporary"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

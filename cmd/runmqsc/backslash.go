@@ -19,8 +19,8 @@ import (
 
 	"github.com/chzyer/readline"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 const shellHelp = `\table [on|off]            show one row per object

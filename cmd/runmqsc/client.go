@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 var namesWait = 2 * time.Second // for the queue manager's reply; tests wait longer

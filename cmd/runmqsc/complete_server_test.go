@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // realSession opens a session with a new queue manager.

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // errNoReply is the end of a -w.

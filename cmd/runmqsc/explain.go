@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 )
 
 var explainWord = regexp.MustCompile(`(?:'[^']*'|[^'\s])+`)

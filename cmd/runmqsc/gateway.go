@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 )
 
 // useGateway prepares indirect mode (-w), in which a local queue manager passes the commands to the named one. It applies

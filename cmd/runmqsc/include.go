@@ -13,9 +13,9 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // maxIncludedLine limits a line of a file that \i runs.

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/password"
-	"github.com/qmgrd/qmgrd/internal/ctxio"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/ctxio"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 const passwordPrompt = "Enter password: "

@@ -11,8 +11,8 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 )
 
 func (s *session) network(ctx context.Context, seconds string) error {

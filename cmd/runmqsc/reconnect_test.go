@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

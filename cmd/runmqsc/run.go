@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/ctxio"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/ctxio"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/version"
 )
 

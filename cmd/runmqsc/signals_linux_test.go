@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func (s *shell) echoes() bool {

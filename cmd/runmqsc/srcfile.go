@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // withSources adds the files that a script names in DEFINE ESQL SRCFILE.

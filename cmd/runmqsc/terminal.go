@@ -15,7 +15,7 @@ import (
 
 	"github.com/chzyer/readline"
 
-	"github.com/qmgrd/qmgrd/internal/ctxio"
+	"github.com/qmgrd/qmgrd/internal/base/ctxio"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 )
 

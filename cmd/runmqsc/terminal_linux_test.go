@@ -17,10 +17,10 @@ import (
 	"github.com/creack/pty"
 	"pgregory.net/rapid"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // argsVariable makes the test program run as runmqsc with these arguments.

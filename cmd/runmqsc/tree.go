@@ -16,7 +16,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 )
 
 // Limits of one drawing. The topics that they leave out are counted.

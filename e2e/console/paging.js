@@ -1,4 +1,4 @@
-// Usage: paging.js URL QUEUES TOPICS. TestConsolePagesInABrowser in internal/web fills the queue manager and runs this.
+// Usage: paging.js URL QUEUES TOPICS. TestConsolePagesInABrowser in internal/server/web fills the queue manager and runs this.
 import assert from 'node:assert/strict';
 import { launch, newPage, open, see, submitLogin } from './browser.js';
 

@@ -9,7 +9,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 func TestChlauth(t *testing.T) {

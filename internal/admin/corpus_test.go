@@ -7,13 +7,13 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 var corpusHeader = regexp.MustCompile(`commands: (\d+|\?), syntax errors: (\d+|\?), failed: (\d+|\?)`)
 
 // pinned are the counts of the scripts whose headers leave them open: 27 on a queue manager outside a group
-// (internal/attr/effects/prose/qsg.md), 31 by our decisions on what public sources do not settle.
+// (internal/mqsc/attr/effects/prose/qsg.md), 31 by our decisions on what public sources do not settle.
 var pinned = map[string]string{"27-queue-sharing-group.mqsc": "5 0 3", "31-uncertain.mqsc": "13 7 1"}
 
 // Every script of the corpus gives the counts of its header on a fresh queue manager.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 func TestWhere(t *testing.T) {

@@ -9,14 +9,14 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 func openWith(t *testing.T, o qmgr.Options) (*qmgr.Manager, error) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // DisplayWith answers a DISPLAY of objects from the queue manager's definitions and those of its queue-sharing group.

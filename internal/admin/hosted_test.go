@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 // START and STOP LISTENER without a name mean the default listener, as the MQSC reference says.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 // A definition without what it must have is refused, and leaves nothing.

@@ -3,7 +3,7 @@ package admin_test
 import (
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/leaks"
+	"github.com/qmgrd/qmgrd/internal/tests/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }

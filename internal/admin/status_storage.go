@@ -4,8 +4,8 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // storageStatus returns the log and file system attributes of DISPLAY QMSTATUS. Monitors read them without checking that

@@ -18,7 +18,7 @@ import (
 
 	pkcs12 "software.sslmate.com/src/go-pkcs12"
 
-	"github.com/qmgrd/qmgrd/internal/certtest"
+	"github.com/qmgrd/qmgrd/internal/tests/certtest"
 )
 
 const kdbPassword = "secret"

@@ -3,8 +3,8 @@ package client
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // Lock takes the token of verbs.

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // CCDT is a client channel definition table: where to find queue managers, for Options.CCDT. Tables are read in JSON; the

@@ -18,11 +18,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/stagger"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/stagger"
+	"github.com/qmgrd/qmgrd/internal/wire"
+	"github.com/qmgrd/qmgrd/internal/wire/coalesce"
 )
 
 // Options of Connect. mq.Options documents the first group of fields.

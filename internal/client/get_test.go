@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/client"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 	"github.com/qmgrd/qmgrd/mq/mqtest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // errNoSyncGet means that the server, as IBM MQ does, allows no plain MQGET on a shared conversation.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // KeyRepository is mq.KeyRepository with a label, which chooses among the keys of a PKCS#12 file or a key database.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // moveProbeTime limits the time spent on one address while looking for the target of a move.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
-	"github.com/qmgrd/qmgrd/internal/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // readBuffer is the first size of the buffer that is read into, readMost what a busy one grows to.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // A verb that waits for its answer reads it itself: nothing has to be handed from one goroutine to another. While no verb waits,

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire"
+	"github.com/qmgrd/qmgrd/internal/wire/coalesce"
 )
 
 // Puts that are not answered are gathered. The rule is: one that follows no other within closely leaves at once, so that a lone put

@@ -3,7 +3,7 @@ package daemon
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/amqp"
+	"github.com/qmgrd/qmgrd/internal/server/amqp"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/cluster"
-	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/network/cluster"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
 )
 
 // addClusters adds cluster support. It must follow the channels in the list of features.

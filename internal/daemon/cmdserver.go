@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/admin/pcf"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/diagnosis/inquiry"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/pcf"
+	"github.com/qmgrd/qmgrd/internal/network/inquiry"
 )
 
 // startCommandServer makes the command server, and starts it unless SCMDSERV(MANUAL) says that somebody else will. A queue

@@ -7,13 +7,13 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/diff"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 func TestContainersOwnListenerIsNotDrift(t *testing.T) {

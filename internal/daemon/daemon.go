@@ -8,24 +8,24 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/amqp"
-	"github.com/qmgrd/qmgrd/internal/changelog"
-	"github.com/qmgrd/qmgrd/internal/channel"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/cluster"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/notify"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
-	"github.com/qmgrd/qmgrd/internal/diff"
-	"github.com/qmgrd/qmgrd/internal/distpub"
 	"github.com/qmgrd/qmgrd/internal/flow"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/network/channel"
+	"github.com/qmgrd/qmgrd/internal/network/cluster"
+	"github.com/qmgrd/qmgrd/internal/network/distpub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
+	"github.com/qmgrd/qmgrd/internal/server/amqp"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // process is what the daemon and its parts share. The steps of the start fill it in.

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // resetDefaults re-creates missing SYSTEM objects and resets the attributes of the others. Messages are kept.

@@ -3,12 +3,12 @@ package daemon
 import (
 	"context"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
-	"github.com/qmgrd/qmgrd/internal/diagnosis/inquiry"
-	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
-	"github.com/qmgrd/qmgrd/internal/web"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/network/inquiry"
+	"github.com/qmgrd/qmgrd/internal/server/web"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 func (d *daemon) examiner() *diagnosis.Examiner {

@@ -4,9 +4,9 @@ import (
 	"net"
 	"os"
 
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
+	"github.com/qmgrd/qmgrd/internal/server/web"
 )
 
 // openLocalSocket opens the socket on which every local user is held to the authority records. Administrators do not need it, so a

@@ -6,16 +6,16 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/attr/effects"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr/effects"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // The compatibility page calls a command built when there is code for it, and not otherwise.
 func TestCommandsAreAsThePageSays(t *testing.T) {
-	f, err := os.Open("../attr/tables/effects.tsv")
+	f, err := os.Open("../mqsc/attr/tables/effects.tsv")
 	if err != nil {
 		t.Fatal(err)
 	}

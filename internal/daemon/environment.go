@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
-	"github.com/qmgrd/qmgrd/internal/nativeha"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 )
 
 // ignoredVariables are the variables of IBM's container image that have no effect, or the beginnings of their names.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 func TestMultiInstanceWarnsOfTheContainersOwnVolume(t *testing.T) {

@@ -2,10 +2,10 @@ package daemon
 
 import (
 	"github.com/qmgrd/qmgrd/internal/admin"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 

@@ -3,7 +3,7 @@ package daemon
 import (
 	"net"
 
-	"github.com/qmgrd/qmgrd/internal/hosted"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 )
 
 // hostRefusal says why commands may open no port and start no program, or is nil.

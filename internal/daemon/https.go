@@ -12,9 +12,9 @@ import (
 	"sync"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/server/web"
 )
 
 const httpsDir = "https" // holds the generated certificate

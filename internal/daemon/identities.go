@@ -11,7 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // identities implements access.IdentityHost.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 

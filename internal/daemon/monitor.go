@@ -1,6 +1,6 @@
 package daemon
 
-import "github.com/qmgrd/qmgrd/internal/monitor"
+import "github.com/qmgrd/qmgrd/internal/admin/monitor"
 
 // addMonitor adds the resource publications under $SYS/MQ/INFO.
 func addMonitor(f *features) error {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // multiInstance is the role of a process that shares its directory with another one (strmqm -x).

@@ -12,16 +12,16 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/admin"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/nativeha"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
+	"github.com/qmgrd/qmgrd/internal/ha/standby/readiness"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/server/web"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/web"
-	"github.com/qmgrd/qmgrd/internal/web/api"
 )
 
 // replication is the role of a replicated queue manager's instance. The process has already locked its own directory.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
-	"github.com/qmgrd/qmgrd/internal/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
-	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // applicationWarning begins the warning that lists the connections that a quiesce waits for.

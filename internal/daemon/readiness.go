@@ -17,8 +17,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/trial"
-	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
+	"github.com/qmgrd/qmgrd/internal/ha/standby/readiness"
 )
 
 // How a waiting instance tries the steps of the start that it has not reached. readiness_serving.go has the other side.

@@ -3,7 +3,7 @@ package daemon
 import (
 	"sync/atomic"
 
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 

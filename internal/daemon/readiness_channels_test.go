@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 func TestReadinessListsChannelsOnlyAfterAChange(t *testing.T) {

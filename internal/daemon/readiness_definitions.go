@@ -10,11 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/trial"
-	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
+	"github.com/qmgrd/qmgrd/internal/ha/standby/readiness"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // Where a waiting instance gets the definitions on which it tries its scripts. A replica has its own. A standby must not open a

@@ -13,13 +13,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
+	"github.com/qmgrd/qmgrd/internal/ha/standby/readiness"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
-	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/standby/readiness"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // How the active instance tells the waiting ones what the queue manager uses on its machine.

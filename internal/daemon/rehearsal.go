@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/nativeha"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 )
 
 // A rehearsal has the name, definitions and messages of a queue manager that is live elsewhere, so it must reach nobody.

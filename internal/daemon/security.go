@@ -12,9 +12,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 const expiryCheckInterval = 24 * time.Hour

@@ -7,9 +7,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
-	"github.com/qmgrd/qmgrd/internal/nativeha"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/replica"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
+	"github.com/qmgrd/qmgrd/internal/ha/replica"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 func TestEnvironmentOverridesAllowedCipherSpecs(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
-	"github.com/qmgrd/qmgrd/internal/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 )
 
 // missingRule is an access rule of a start-up script that is not in effect. The peers that it might refuse are refused.

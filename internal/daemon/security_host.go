@@ -6,10 +6,10 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // securityHost implements access.SecurityHost.

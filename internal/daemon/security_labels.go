@@ -6,7 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // initialLabelPrefix starts the CERTLABL of a new queue manager, which need not name a certificate.

@@ -5,12 +5,12 @@ import (
 	"context"
 	"net"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
-	"github.com/qmgrd/qmgrd/internal/hosted"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
+	"github.com/qmgrd/qmgrd/internal/server/web"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // Simulation replaces the machine's sockets and clock, so that a queue manager can run under testing/synctest.

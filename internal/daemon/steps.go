@@ -11,7 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
+	"github.com/qmgrd/qmgrd/internal/base/systemd"
 	"github.com/qmgrd/qmgrd/internal/daemon/clients"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
@@ -19,15 +22,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
 	"github.com/qmgrd/qmgrd/internal/daemon/tuning"
-	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/hosted"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
-	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/server/web"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/systemd"
-	"github.com/qmgrd/qmgrd/internal/web"
 )
 
 // The steps of a start, in the order in which run.go lists them.

@@ -8,8 +8,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/client/local"
-	"github.com/qmgrd/qmgrd/internal/paths"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

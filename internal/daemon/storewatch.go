@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -7,14 +7,14 @@ import (
 	"os"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/web"
+	"github.com/qmgrd/qmgrd/internal/server/web"
 )
 
 // Temporary are the options of a queue manager for tests, which package temporary runs.

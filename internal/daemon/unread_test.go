@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 const sender = "CHLTYPE(SDR) CONNAME('127.0.0.1(1)') XMITQ(XQ)"

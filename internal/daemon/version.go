@@ -1,7 +1,7 @@
 package daemon
 
 import (
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/version"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // Run these with -benchtime 1x. All messages are persistent, and every aggregation has four legs.

@@ -9,11 +9,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 var findingLevels = map[graph.Severity]zerolog.Level{

@@ -10,10 +10,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // treeMode says which trees a node builds. The others pass through unchanged.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 )
 
 // controlElement is the root element of a control message, and the marker of a fan-out in the LocalEnvironment.

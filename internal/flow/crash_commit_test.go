@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // killingStore kills the process when a commit is durable, before the queues and the aggregation index learn of it.

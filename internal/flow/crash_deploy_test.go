@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func (s server) tryDeploy(script string) (report deploy.Report, err error) {

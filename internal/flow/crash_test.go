@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

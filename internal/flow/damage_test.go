@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

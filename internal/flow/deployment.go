@@ -12,9 +12,9 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

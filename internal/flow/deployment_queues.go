@@ -3,8 +3,8 @@ package flow
 import (
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // A deployment checks queue names that START FLOW does not, because a wrong one would replace a flow that works.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/diff"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
 )
 

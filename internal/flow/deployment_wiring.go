@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 )
 
 // A script that was cut off is still valid MQSC. So a deployment compares where the old and the new wires lead.

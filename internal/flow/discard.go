@@ -1,8 +1,8 @@
 package flow
 
 import (
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 )
 
 // Every way in which a flow drops a message is recorded here or in unprotected.go. docs/message-loss.md lists them.

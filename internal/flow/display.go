@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // row is one object of a DISPLAY, by keyword.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/httpmsg"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 )
 
 const maxTimeout = 999_999_999 // seconds

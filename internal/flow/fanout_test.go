@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func TestNontransactionalFanOut(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 )
 
 func TestTheAwaitedBackEndIsNamed(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 )
 
 const webEcho = "IN HTTPINPUT URLPATH('/a/*') DOMAIN(JSON) CLNTWAIT(5) MAXMSGL(100); N COMPUTE MODULE(M) CMPMODE(LEMSG); OUT HTTPREPLY; IN > N > OUT"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // order is an XML document of about a size.

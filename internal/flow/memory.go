@@ -3,10 +3,10 @@ package flow
 import (
 	"fmt"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 )
 
 // memoryStep is what a message may hold without asking, and the unit in which it asks for more.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // Samples is an obs.Source for the flows that have been started and the aggregation state that has been loaded.

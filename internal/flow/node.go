@@ -11,12 +11,12 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // Limits on the processing of one input message.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // userOrder implements ORDMODE(USERID): the messages of one user run one after another, in the order they were got.

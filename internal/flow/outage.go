@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // outageInterval is how often a flow tries a shared queue while the queue-sharing group is not available.

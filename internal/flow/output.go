@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // output is an MQOUTPUT or MQREPLY node.

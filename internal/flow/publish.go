@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/flow/message"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // publish is the PUBLISH node.

@@ -3,10 +3,10 @@ package flow
 import (
 	"cmp"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
 	"github.com/qmgrd/qmgrd/internal/flow/httpmsg"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 )
 
 // The nodes that change a message without ESQL.

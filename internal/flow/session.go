@@ -6,9 +6,9 @@ import (
 	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/flow/aggr"
-	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // session is one thread's connection and unit of work. It connects on first use, and again after STOP CONN.

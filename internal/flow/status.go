@@ -9,11 +9,11 @@ import (
 	"unicode"
 
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 var statusRows = map[string]func(*flow) []row{

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func TestStorageQueues(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // Each message takes 20 ms of virtual time, so one thread handles exactly 50 a second.

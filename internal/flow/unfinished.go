@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/flow/graph"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/dlq"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/admin/dlq"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 func TestCleanStopKeepsHighMessagesOfAWaitingFlow(t *testing.T) {

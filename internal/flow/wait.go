@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/flow/waits"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 )
 
 // The cost of giving way in a deadlock.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // The queue manager never opens a SRCFILE. The program that reads the script sends the file in attachment lines, before

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // Characters that word processors and web pages put into scripts.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // CommandText writes a command as one line of MQSC. The Text of a command from FromJSON is only for error messages.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // maxWritten is the longest line written: what every MQSC reader takes.

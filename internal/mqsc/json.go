@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // JSONCommand is a command as runCommandJSON holds it.

@@ -7,7 +7,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // keyword is a word as one command takes it.

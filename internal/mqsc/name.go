@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 func runes(s string) int { return utf8.RuneCountInString(s) }

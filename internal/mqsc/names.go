@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // MaxNames is how many names a NameList holds in sequence.

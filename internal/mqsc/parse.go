@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // ParseCommand parses one command, as an HTTP request or an Escape PCF message holds it. A semicolon may follow it;

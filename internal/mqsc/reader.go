@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // Reader reads a script line by line.

@@ -10,7 +10,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // Executor runs parsed commands; executor.Script implements it.

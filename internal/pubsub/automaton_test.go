@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
 // Long filters with many wildcards get what the definition says, by the tree and by themselves.

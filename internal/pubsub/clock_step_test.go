@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock/clocktest"
+	"github.com/qmgrd/qmgrd/internal/base/clock/clocktest"
 )
 
 func TestClockStepLeavesTreeLife(t *testing.T) {

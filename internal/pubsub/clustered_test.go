@@ -3,7 +3,7 @@ package pubsub
 import (
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 func TestLocalObjectOverridesClusteredByNameOrString(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // longest is the most work that was done under one hold of the tree's lock during fn, in steps: topics looked at or removed, and

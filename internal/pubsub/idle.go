@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // The life of unused topics (TREELIFE). Unused nodes stand in a list in the order in which they became unused, so the

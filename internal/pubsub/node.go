@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Node is one level of one topic: 56 bytes without a pointer (slab). Whatever few nodes have is in ext.

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // The index of retained publications: which topics have one. The publications themselves are the caller's; a node

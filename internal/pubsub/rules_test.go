@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // Small rules, each of which could be turned round without any other test noticing.

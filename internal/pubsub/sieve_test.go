@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 func TestCandidatesIncludeEverySelectingSubscription(t *testing.T) {

@@ -3,7 +3,7 @@ package pubsub
 import (
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // namedHolders is how many subscriptions and publishers a Usage identifies.

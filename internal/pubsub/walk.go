@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Paged walks over the topics that fit a filter. A walk goes down only where the filter can still match, so it costs

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // Whatever comes and goes between the pages of a walk: what is there all the time is shown exactly once.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

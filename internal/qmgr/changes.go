@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/changelog"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/instrument/events"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock/clocktest"
+	"github.com/qmgrd/qmgrd/internal/base/clock/clocktest"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 

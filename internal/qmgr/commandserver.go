@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // What the command server needs from the core.

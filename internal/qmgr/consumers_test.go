@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // ASTATE of connection and handle, as the consumers come, start, stop and go.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // A queue whose counters nobody resets counts beyond what a PCF number holds: the highest stays there then, in RESET QSTATS as in

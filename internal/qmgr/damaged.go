@@ -1,8 +1,8 @@
 package qmgr
 
 import (
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // msgDamaged: a message cannot be read back.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // spoil changes a byte of text wherever the log of dir holds it.

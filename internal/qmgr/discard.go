@@ -1,6 +1,6 @@
 package qmgr
 
-import "github.com/qmgrd/qmgrd/internal/obs/discard"
+import "github.com/qmgrd/qmgrd/internal/base/obs/discard"
 
 // Discards returns the counts of discarded messages.
 func (m *Manager) Discards() *discard.Ledger { return m.discards }

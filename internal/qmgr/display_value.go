@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // DisplayValue is what DISPLAY shows for an attribute: as stored, or as it is at this moment.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Distribution lists: one handle for several queues, one put for all of them. Each destination is opened and put to by the

@@ -7,12 +7,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // DryRun is an MQPUT1 that passes the stages before commit and changes nothing. Its connection, units of work and

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -3,12 +3,12 @@ package qmgr
 import (
 	"bytes"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/events"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/events"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/events"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

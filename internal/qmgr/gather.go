@@ -3,8 +3,8 @@ package qmgr
 import (
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 

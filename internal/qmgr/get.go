@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 

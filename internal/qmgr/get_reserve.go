@@ -3,8 +3,8 @@ package qmgr
 import (
 	"cmp"
 
-	"github.com/qmgrd/qmgrd/internal/memory/buffers"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 

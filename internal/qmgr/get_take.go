@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

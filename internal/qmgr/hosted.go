@@ -3,7 +3,7 @@ package qmgr
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/hosted"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 )
 
 // Listeners and services: the core finds the objects, and package hosted runs them.

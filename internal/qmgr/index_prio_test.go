@@ -3,8 +3,8 @@ package qmgr
 import (
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // A get by identifier on a deep queue respects priorities.

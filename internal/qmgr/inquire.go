@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/attrvalue"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // maxSelectors is how many attributes one MQINQ or MQSET may name.

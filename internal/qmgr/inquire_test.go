@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 func TestInquire(t *testing.T) {

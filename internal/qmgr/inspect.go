@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

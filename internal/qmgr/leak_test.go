@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/leaks"
+	"github.com/qmgrd/qmgrd/internal/tests/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(wholeRun{m}) }

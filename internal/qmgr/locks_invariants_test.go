@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // No lock is held over a sync, nor over a wait for one. The instrument ends the test's process at the first one that is:

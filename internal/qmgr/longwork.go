@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 )
 
 // msgLongUnit warns of a unit of work that has not ended for long: its messages stay hidden and count in the depths of their

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"weak"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // liveHeap returns the bytes of reachable objects.

@@ -2,7 +2,7 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Message handles of a connection (MQCRTMH and what works on it). Clients of the wire keep theirs to themselves: their

@@ -3,10 +3,10 @@ package qmgr
 import (
 	"sync/atomic"
 
-	"github.com/qmgrd/qmgrd/internal/hosted"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 )
 
 // Def is an object's definition.

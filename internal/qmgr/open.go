@@ -3,10 +3,10 @@ package qmgr
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 const (

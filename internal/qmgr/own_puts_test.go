@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Until it is committed, a message is visible only to gets in the unit of work that put it. It counts in the depth meanwhile.

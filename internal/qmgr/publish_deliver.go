@@ -1,16 +1,16 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 // Who gets a publication, and how a copy reaches the queue of a subscription.

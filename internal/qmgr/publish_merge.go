@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 )
 
 // Subscribers get a publication with its topic merged into its MQRFH2, which costs more than the rest of a get. The

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 )
 
 // Publications with one MsgId share an entry, yet each getter gets what it would get without the cache.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // Acceptance 000/41, 42, counted: a publication beside 100,000 unused topics allocates what it does alone, and so it does

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 // Put puts a message (MQPUT). md gets the fields that the queue manager fills. The body must not be changed

@@ -1,10 +1,10 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/mover"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // What a mover needs to know to decide whether it waits for a full queue.

@@ -2,12 +2,12 @@ package qmgr
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mdcheck"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // The parts of a put that are specific to queues.

@@ -1,8 +1,8 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // queueCfg are the attributes of a local queue that verbs ask for, parsed once per definition.

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 // Clear removes all messages (CLEAR QLOCAL). The queue must not be open (2042), and nothing on it may be uncommitted

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -263,7 +263,7 @@ func reasonNames(t *testing.T, want func(file string) bool) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, dir := range []string{"command", "admin", "dlq"} {
+	for _, dir := range []string{"mqsc/command", "admin", "admin/dlq"} {
 		more, _ := filepath.Glob("../" + dir + "/*.go")
 		files = append(files, more...)
 	}

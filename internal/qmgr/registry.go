@@ -1,7 +1,7 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 )
 

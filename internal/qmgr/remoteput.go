@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

@@ -3,11 +3,11 @@ package qmgr
 import (
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
 // A report whose authority depends on groups that the directory has yet to supply is held on the staging queue of delayed

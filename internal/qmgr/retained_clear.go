@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // clearOneByOne is the most publications that CLEAR TOPICSTR removes in an ordinary unit of work.

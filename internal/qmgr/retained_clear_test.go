@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
 // setClearOneByOne makes CLEAR TOPICSTR of more than n publications one record, for the length of a test.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 var bg = context.Background()

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 )
 
 // Router extends queue name resolution. Routers are asked in order after local resolution, whether or not it succeeded,

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // putWith puts a message with the given elements in its usr folder.

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr/attrvalue"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // Set changes attributes of an open queue (MQSET): all of them, durably, or none.

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // A unit of work with shared and persistent local work prepares the local part as a transaction branch. The group's commit

@@ -3,9 +3,9 @@ package qmgr
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )
 

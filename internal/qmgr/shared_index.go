@@ -1,11 +1,11 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

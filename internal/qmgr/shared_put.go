@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
-	"github.com/qmgrd/qmgrd/internal/mover"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

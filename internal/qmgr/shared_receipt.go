@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -5,12 +5,12 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/instrument/events"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/events"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

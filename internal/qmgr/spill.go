@@ -1,7 +1,7 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"

@@ -1,8 +1,8 @@
 package qmgr
 
 import (
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // What the core reports to package statistics.

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"unique"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // watchedQueue implements statistics.Queue. Statistics and accounting hold it until their interval ends, so when the

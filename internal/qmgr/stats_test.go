@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // cfText is a parameter's value: numbers of a list separated by commas.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 // MQSUBRQ, and new subscriptions, beside a publisher that replaces the retained publications of a few topics: every topic has one all the

@@ -3,8 +3,8 @@ package qmgr
 import (
 	"sync/atomic"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // Traffic counts the messages of one or more local queues since the queue manager started.

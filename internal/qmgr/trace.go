@@ -3,9 +3,9 @@ package qmgr
 import (
 	"cmp"
 
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 // What the core reports to package trace. While a trace runs, each put and get of a unit of work carries an event. Under syncpoint

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr/attrvalue"
 	"github.com/qmgrd/qmgrd/internal/qmgr/index"
 )

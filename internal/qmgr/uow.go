@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
-	"github.com/qmgrd/qmgrd/internal/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/base/memory/buffers"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // uow is a unit of work: the intents for the store, and the entries whose state changes when it ends. A verb outside

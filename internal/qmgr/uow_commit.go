@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/trace"
 )
 
 // The commit and deliver stages of a unit of work, which puts, gets and MQCMIT share.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // A protocol that settles each message separately, in any order, detaches the connection's unit of work after each get.

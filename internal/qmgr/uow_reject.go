@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 )
 
 // RejectDetached moves the one message that a unit has got to its queue's BOQNAME, or else to DEADQ, and commits the

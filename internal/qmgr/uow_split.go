@@ -3,7 +3,7 @@ package qmgr
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 )
 
 // Mark is a place in a connection's unit of work: what was done before it can be committed alone (CommitTo). A door whose

@@ -5,9 +5,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // Tests in this package cannot import the packages above it, so upper_init_test.go sets these.

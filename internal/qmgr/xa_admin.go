@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // What operators see of two-phase units of work, and how they settle one whose transaction manager does not come back.

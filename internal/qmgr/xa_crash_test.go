@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
 )
 
 // xaUnits makes branches: each gets a number from IN, puts it on Q1 and Q2, is prepared, and then committed. It

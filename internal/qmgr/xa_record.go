@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/pubsub/retain"
 	"github.com/qmgrd/qmgrd/internal/store"

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"sort"
 
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
-	"github.com/qmgrd/qmgrd/internal/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
+	"github.com/qmgrd/qmgrd/internal/qmgr/instrument/statistics"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -1,6 +1,6 @@
 package store
 
-import "github.com/qmgrd/qmgrd/internal/invariants"
+import "github.com/qmgrd/qmgrd/internal/base/invariants"
 
 // cache keeps messages just put, so that a get that follows at once reads no file. First in, first out.
 type cache struct {

@@ -10,9 +10,9 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 )
 
 // changeState changes the records of a state file whose store is closed; its pages stay as bbolt makes them.

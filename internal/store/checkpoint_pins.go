@@ -7,8 +7,8 @@ import (
 	"os"
 	"slices"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store/space"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // When a checkpoint pins a file (pins.go), and how the file's space returns. All of this runs under ck.run.

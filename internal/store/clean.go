@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // What a commit of the state file leaves for the next start (docs/format/state.md): the free list in it, so that bbolt need not

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 const testJoin = time.Millisecond

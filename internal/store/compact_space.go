@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // On a full disk, compaction gets the space for its copy from the state file itself, by deallocating free pages.

@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/storetest"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 // kind is an implementation on some file system.

@@ -10,7 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // damageList has what a running store knows to be damaged. Reads, checkpoints and checks add to it. A message leaves it when it is

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // The delta is what the log holds and the state file does not. It has two generations: units go into cur; a

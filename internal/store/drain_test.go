@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 // Somebody else's file takes all that is left of the disk: everything that was accepted can be taken away, none of it is refused

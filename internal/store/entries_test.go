@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
 // The table of a generation agrees with a map: keys of every length, also none and ones that begin alike, set more than once.

@@ -6,10 +6,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/storetest"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 // survivesPowerLoss restarts with the page cache intact, works on, and then cuts the power. What the restart found must remain.

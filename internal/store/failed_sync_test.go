@@ -5,8 +5,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 // After its restart the instance tells the leader that it has the entries, so they must be on its disk.

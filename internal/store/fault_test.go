@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 // A fault in the map of the state file is damage, but on a full disk want of room.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
 // deepStore makes a store with n messages in its state file, of which every third is taken away in the log and every fifth has

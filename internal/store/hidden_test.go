@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // A changed byte of the state file must not hide records: of a small bucket that lies inside another page, by a name of a bucket or a

@@ -3,8 +3,8 @@ package store
 import (
 	"os"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store/space"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // The space that a stop needs for NPMCLASS(HIGH) messages is promised when they are put.

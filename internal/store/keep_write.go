@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // Writing the kept file. Spilled messages move from the end of the spill file, which shrinks as the kept file grows. A message that

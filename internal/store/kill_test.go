@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 const killEnv = "QMGRD_STORE_KILL_DIR"

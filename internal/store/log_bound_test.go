@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 )
 
 // A start replays the log after the checkpoint, so the log's bound is also that of a restart.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // OpenMem returns a store that keeps nothing: for tests, and the model of what a store does.

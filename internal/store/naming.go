@@ -3,7 +3,7 @@ package store
 import (
 	"fmt"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Namer interprets records for reports of damage. Its input may be damaged.

@@ -3,7 +3,7 @@ package store
 import (
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // overlay holds the table entries that are submitted but not yet in the state file, so that Get and Range see them.

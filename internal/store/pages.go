@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // The page walk reads the state file with plain reads and checks everything that bbolt, which maps the file, takes on

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 const subscribers = 5

@@ -3,8 +3,8 @@ package store
 import (
 	"os"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // Opening a pinned file costs more than reading a short body from it, so gets keep a few of them open. The store holds their

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // The references of several queues are interleaved in their files. Some are shared, and some have a piece in the next file too.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 )
 
 func TestANumberReusedWithinATermStaysConsumed(t *testing.T) {

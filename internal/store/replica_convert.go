@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store/space"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // Conversion between an ordinary store and a replicated one. Both directions can be repeated after a crash: the format file

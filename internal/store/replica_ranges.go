@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // An export begins with the ranges of the pinned segments that hold bodies (docs/format/replication.md). The receiver writes them at the

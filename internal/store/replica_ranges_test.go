@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 )
 
 var backlogSeqs = []Seq{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}

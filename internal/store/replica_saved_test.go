@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 func TestSavingToTheTableSkipsOnlyADamagedMessage(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
 )
 
 func newStagingLog(t *testing.T) (*handLog, Store) {

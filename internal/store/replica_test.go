@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/crashfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/crashfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 )
 
 // handLog is a replicated store whose consensus is the test.

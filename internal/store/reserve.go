@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store/space"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // The reserve is room that is allocated already, in the file log/reserve: when the disk is full, the log goes on in it, so that

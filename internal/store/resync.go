@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // A start can read data that is not on the disk. When a write fails, Linux keeps the pages readable and marks them clean, so a second

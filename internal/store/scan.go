@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // Reading the log: from where the last checkpoint says, to its end, and the verdict on how it ends.

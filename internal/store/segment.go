@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // The log's files: log/<number>.seg, and big/<number> for values too large for a segment.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // The spill file takes the nonpersistent messages, heads and all, that do not fit in memory. It is never synced and is

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 // slowDisk stops what it is told to stop, on spill files only, until it is let go.

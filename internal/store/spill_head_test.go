@@ -5,7 +5,7 @@ import (
 	"testing"
 	"weak"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // A unit of work keeps the head of every message that it has got.

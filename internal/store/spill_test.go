@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs/errfs"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/vfs/errfs"
 )
 
 // Bodies beyond the memory bound go to the spill file, come back right, and their room is used again. Nothing of it

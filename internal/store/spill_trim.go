@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // minTrim is how much must have been freed in the spill file before another trim is worth its cost.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // QID names a local queue for the life of the manager; 0 is never given out. qmgr keeps QID ↔ queue in its

@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/store/commit"
 )
 

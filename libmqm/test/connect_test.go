@@ -15,12 +15,12 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/auth/authtest"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/testnet"
-	"github.com/qmgrd/qmgrd/internal/testtier"
+	"github.com/qmgrd/qmgrd/internal/tests/authtest"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 func (r *rig) defineChannels() {

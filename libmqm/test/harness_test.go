@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/testnet"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
 // hangLimit only ends a scenario that hangs.

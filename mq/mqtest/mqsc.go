@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 )
 
 // MQSC runs a script and returns the report of runmqsc. If a command fails, the error contains the report too.

@@ -77,7 +77,7 @@ func TestClientPackageDoesNotLinkTheServer(t *testing.T) {
 	if err != nil || !strings.HasSuffix(string(deps), "/mq\n") {
 		t.Fatalf("%v: %s", err, deps)
 	}
-	for _, server := range []string{"internal/qmgr", "internal/daemon", "internal/store", "internal/web", "go.etcd.io", "prometheus"} {
+	for _, server := range []string{"internal/qmgr", "internal/daemon", "internal/store", "internal/server/web", "go.etcd.io", "prometheus"} {
 		if strings.Contains(string(deps), server) {
 			t.Errorf("mq depends on %s", server)
 		}

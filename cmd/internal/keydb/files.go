@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // atFile calls use with a name for the file that passes no symbolic link. Root works from within the file's directory meanwhile,

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/channel"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/xmitq"
 	"github.com/qmgrd/qmgrd/mq"

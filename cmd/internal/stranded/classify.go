@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
-	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -13,13 +13,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/delaymsg"
-	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
-	"github.com/qmgrd/qmgrd/internal/recovery"
 	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/command"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/backend"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/backend"
 )
 
 // Compose returns the definition that a DEFINE or ALTER describes, checked but not stored. A nil base stands for the defaults.

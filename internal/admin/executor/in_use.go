@@ -1,9 +1,9 @@
 package executor
 
 import (
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/command"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/command"
 )
 
 // listHandles tells how to find the applications that have a queue open. Only a local queue has a status.

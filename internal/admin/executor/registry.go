@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

@@ -9,11 +9,11 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Host is what a Control needs from its queue manager.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Earlier releases, like IBM MQ, gave the primary group of the user who created a queue manager full authority over it.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Exception widens the access to a queue manager for development or tests. It is never stored, so no export or backup carries it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
 )
 
 // AdmitLocal decides about a program on this machine, whose user the operating system has named. CHCKLOCL applies.

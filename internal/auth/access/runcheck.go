@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // runcheck finds the record that decides, in the order of auth.Admit: one that blocks the address, else the mapping, unless the

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Target is a group of attributes that direct the queue manager to another object, program or user. Whoever changes one of

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // UnsupportedTLS names a TLS attribute of the queue manager that cannot be enforced, and the value that clears it.

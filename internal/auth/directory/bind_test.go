@@ -11,8 +11,8 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/clock/clocktest"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock/clocktest"
 )
 
 var errWrongPassword = ldap.NewError(ldap.LDAPResultInvalidCredentials, errors.New("wrong"))

@@ -14,8 +14,8 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/paths/resolve"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
 )
 
 const (

@@ -4,7 +4,7 @@ package login
 
 import (
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // maxAccounts limits the local accounts that are cached.

@@ -21,9 +21,9 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // Keys and certificates, where SSLKEYR leads (docs/security.md). SSLKEYR is a directory, a PKCS#12 file, or as with the

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // isMount reports whether dir is a key directory of the image, below any root.

@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
-	"github.com/qmgrd/qmgrd/internal/certtest"
+	"github.com/qmgrd/qmgrd/internal/tests/certtest"
 )
 
 // image is a container's /etc/mqm/pki. The directory ssl in it stands for the queue manager's own.

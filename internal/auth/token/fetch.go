@@ -10,9 +10,9 @@ import (
 	"os"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/paths/resolve"
-	"github.com/qmgrd/qmgrd/internal/stagger"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
+	"github.com/qmgrd/qmgrd/internal/base/stagger"
 )
 
 // read returns the endpoint's key set. It tries HTTPS_PROXY only if a direct request fails or is slow, because many hosts have that

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 func TestEndpointsNeedTLSOrAFile(t *testing.T) {

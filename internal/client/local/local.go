@@ -16,8 +16,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // Addr and Channel fill the options of a connection that has neither.

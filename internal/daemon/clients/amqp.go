@@ -7,11 +7,11 @@ import (
 	"errors"
 	"net"
 
-	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/fap"
+	"github.com/qmgrd/qmgrd/internal/server/amqp"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
 )
 
 // amqpGate implements amqp.Gate with the checks and limits of client channels.

@@ -10,20 +10,20 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/amqp"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
-	"github.com/qmgrd/qmgrd/internal/channel"
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/engine"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
-	"github.com/qmgrd/qmgrd/internal/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/network/channel"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/amqp"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/server/fap/engine"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // Server serves the client protocol on every port that is bound.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
 )
 
 // identify asks the queue manager who a client is.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // Even an empty token is not taken for no credentials.

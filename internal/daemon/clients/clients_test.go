@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/qmgrtest"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
 )
 
 func limitedClients() *Server {

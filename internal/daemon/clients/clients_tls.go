@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
-	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/wire"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/wire"
 )
 
 // TLS of server-connection channels.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/fap/coalesce"
+	"github.com/qmgrd/qmgrd/internal/wire/coalesce"
 )
 
 const (

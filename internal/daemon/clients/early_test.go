@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/daemon/ports"
-	"github.com/qmgrd/qmgrd/internal/fap"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
 )
 
 // TestRefusedIsEarly: a peer has not connected until the queue manager has let it in, however well it is known who it is: who

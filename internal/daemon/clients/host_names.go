@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/paths/resolve"
+	"github.com/qmgrd/qmgrd/internal/base/paths/resolve"
 )
 
 // maxConfirming limits the names of one address that are looked up at once.

@@ -7,8 +7,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/auth/peercred"
-	"github.com/qmgrd/qmgrd/internal/fap"
-	"github.com/qmgrd/qmgrd/internal/fap/engine"
+	"github.com/qmgrd/qmgrd/internal/server/fap"
+	"github.com/qmgrd/qmgrd/internal/server/fap/engine"
 )
 
 // ServeLocal serves the client protocol to a program on the local socket. No channel is involved: CHCKLOCL applies.

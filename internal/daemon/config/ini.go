@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/auth/token"
-	"github.com/qmgrd/qmgrd/internal/channel"
-	"github.com/qmgrd/qmgrd/internal/cluster"
-	"github.com/qmgrd/qmgrd/internal/nativeha"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
+	"github.com/qmgrd/qmgrd/internal/network/channel"
+	"github.com/qmgrd/qmgrd/internal/network/cluster"
 )
 
 // Config is qm.ini. Flags of qmgrd start win over it.

@@ -14,7 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/directory"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/auth/token"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Protections are the settings of qm.ini and the environment that FailClosed=NO turns off.

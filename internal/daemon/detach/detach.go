@@ -15,13 +15,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/daemon/services"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
-	"github.com/qmgrd/qmgrd/internal/standby"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
 )
 
 // A detached manager is this program again in a session of its own. It writes to a pipe, descriptor 3: "ready", or why

@@ -16,10 +16,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/access"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Anonymous adds the clients of AppChannel to AppGroup while AppUser has no password. CHLAUTH and CONNAUTH still apply.

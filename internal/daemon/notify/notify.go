@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // notifier talks to systemd over NOTIFY_SOCKET. Without that variable every call does nothing.

@@ -6,7 +6,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 )
 
 // MQMAccount returns the IDs of the user mqm and of the group mqm.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/qmgrd/qmgrd/internal/adminsock"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // IsReplicated reports whether a queue manager is an instance of a replicated one, or is configured to become one.

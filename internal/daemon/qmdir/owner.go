@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 )
 
 // BecomeOwner makes a process of root continue as the owner of a queue manager's directory or, if there is none yet, of the

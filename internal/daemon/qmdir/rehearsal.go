@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/qmgrd/qmgrd/internal/backup"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
+	"github.com/qmgrd/qmgrd/internal/store/backup"
 )
 
 // RestoreRehearsal is Restore of a queue manager that reaches no partner. It never exists without that setting.

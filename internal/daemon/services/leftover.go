@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths/spare"
-	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths/spare"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
 )
 
 // The programs of SERVTYPE(SERVER) services outlive a queue manager that was killed. What runs is written down with its

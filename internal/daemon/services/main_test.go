@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/leaks"
+	"github.com/qmgrd/qmgrd/internal/tests/leaks"
 )
 
 func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }

@@ -8,10 +8,10 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // environment returns the variables that service programs get: QMGRD_DATA, so that they find this queue manager, then

@@ -12,10 +12,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/hosted"
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/qmgr/hosted"
 )
 
 // Host implements hosted.ServiceHost: it runs the programs of SERVICE objects as children of this process.

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 const (

@@ -17,13 +17,13 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/config"
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/invariants"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/qmgr/catalog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 )
 
 // Memory behaviour. At rest a small heap is collected at a growth of half, which keeps it small and costs nothing. Under load

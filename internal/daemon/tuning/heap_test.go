@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // A busy heap may grow by a fixed size between collections, a resting one and one that starts by half at most.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 // Origin describes the input of a fan-out to the Observer. It is not stored.

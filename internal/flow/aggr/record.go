@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 )
 
 // Kind is the last qualifier of a storage queue's name.

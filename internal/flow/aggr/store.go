@@ -4,8 +4,8 @@ import (
 	"slices"
 	"unique"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 

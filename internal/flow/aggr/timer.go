@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 )
 

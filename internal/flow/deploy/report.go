@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/textfile"
 )
 
 // Request is the body of POST /qmgrd/deploy.

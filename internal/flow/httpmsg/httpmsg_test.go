@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
 )
 
 // FuzzEcho models the most careless flow, which replies with the caller's own headers and body.

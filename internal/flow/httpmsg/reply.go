@@ -13,9 +13,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/esql/domain"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql/domain"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 )
 
 const maxHeaderBytes = 32 << 10

@@ -14,11 +14,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/esql"
-	"github.com/qmgrd/qmgrd/internal/esql/domain"
-	"github.com/qmgrd/qmgrd/internal/flow/message"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql/domain"
+	"github.com/qmgrd/qmgrd/internal/flowdef/message"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/trace"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
 )
 
 const bigEndian = 273 // as an Encoding

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/amqp/codec"
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/wire/amqp/codec"
 )
 
 // An AMQP consumer sees other JMS headers than an MQ application does: those that an AMQP producer sent, and identifiers

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 )
 
 // PropertiesOf returns a message's own properties by the names that selectors use. One that is stored beside the

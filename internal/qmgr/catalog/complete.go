@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // ErrAborted is the outcome of a change that ended without being submitted.

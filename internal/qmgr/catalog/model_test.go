@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/objdef"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/testtier"
 )
 
 type object struct {

@@ -2,7 +2,7 @@ package index
 
 import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/msghead"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 )
 
 // HashFrom is the number of messages from which a search by identifier builds a hash table.

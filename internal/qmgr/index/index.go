@@ -1,7 +1,7 @@
 package index
 
 import (
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

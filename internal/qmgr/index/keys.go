@@ -3,7 +3,7 @@ package index
 import (
 	"slices"
 
-	"github.com/qmgrd/qmgrd/internal/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
 	"github.com/qmgrd/qmgrd/internal/pubsub/selector"
 )
 

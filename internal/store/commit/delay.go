@@ -3,7 +3,7 @@ package commit
 import (
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/clock"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // A single producer and a single consumer tend to alternate, which costs two syncs per message. The first to arrive waits briefly, so

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 )
 
 // Request is the state of one transaction in a Queue. A request that was never queued counts as complete.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

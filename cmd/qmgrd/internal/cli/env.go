@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/qmgrd/qmgrd/internal/changelog"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // Env is what a command may use of its process.

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/textfile"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // Exit codes of qmgrd's own commands (interface.md §1).

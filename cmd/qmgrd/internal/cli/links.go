@@ -9,7 +9,7 @@ import (
 	"sort"
 	"syscall"
 
-	"github.com/qmgrd/qmgrd/internal/paths"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 )
 
 // Links creates a link for each MQ program. It replaces only what is a link to a qmgrd: a real crtmqm stays.

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // OutliveReaders keeps a queue manager running when its terminal or the reader of its log closes or stalls. The signals

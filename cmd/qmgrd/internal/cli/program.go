@@ -21,7 +21,7 @@ type Program struct {
 	BadFlagCode int                   // if set, the exit code after a wrong flag, which then shows no usage
 }
 
-// Flag is a flag of an MQ program. internal/attr/effects/prose/commands.md lists them too; a test compares both.
+// Flag is a flag of an MQ program. internal/mqsc/attr/effects/prose/commands.md lists them too; a test compares both.
 type Flag struct {
 	Name     string // with its dash
 	HasValue bool

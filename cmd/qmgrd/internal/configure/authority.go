@@ -15,7 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // setmqaut and dspmqaut are SET AUTHREC and DISPLAY ENTAUTH in other words: what is shown of a user is what its groups may do, too.

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/export"
-	"github.com/qmgrd/qmgrd/internal/vfs"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 )
 
 // ExportCommand returns qmgrd export.

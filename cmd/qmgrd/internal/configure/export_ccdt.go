@@ -14,7 +14,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/flow/flowimport"
+	"github.com/qmgrd/qmgrd/internal/flowdef/flowimport"
 )
 
 // FlowCommand returns qmgrd flow.

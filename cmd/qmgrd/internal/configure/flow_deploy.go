@@ -12,7 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/flow/deploy"
-	"github.com/qmgrd/qmgrd/internal/flow/flowimport"
+	"github.com/qmgrd/qmgrd/internal/flowdef/flowimport"
 )
 
 func flowDeployCommand(e *cli.Env) *cobra.Command {

@@ -16,9 +16,9 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/auth"
-	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 )
 
 // UserCommand keeps the users that CONNAUTH checks passwords of.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/adminsock"
-	"github.com/qmgrd/qmgrd/internal/attr"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/base/adminsock"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // The programs that start, end and show the command server: strmqcsv, endmqcsv, dspmqcsv. On this platform MQSC has no

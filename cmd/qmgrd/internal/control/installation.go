@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // Dspmqinst is the MQ program dspmqinst.

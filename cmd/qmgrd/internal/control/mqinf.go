@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 var infCodes = map[error]int{qmdir.ErrRunning: 5, qmdir.ErrExists: 8, qmdir.ErrNoSuch: 16, qmdir.ErrBadName: 72}

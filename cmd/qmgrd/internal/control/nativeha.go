@@ -6,7 +6,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // Exit codes of strmqm and chkmqready on a replica.

@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/detach"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/obs"
-	"github.com/qmgrd/qmgrd/internal/paths"
 )
 
 // residentVariable is off by default, also in the image, because scripts and restart policies wait for the container to end.

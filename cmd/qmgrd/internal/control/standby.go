@@ -8,8 +8,8 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // Exit codes of strmqm and endmqm for multi-instance queue managers.

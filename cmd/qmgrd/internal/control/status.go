@@ -13,17 +13,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
+	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/nativeha"
-	"github.com/qmgrd/qmgrd/internal/objdef"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/recovery"
-	"github.com/qmgrd/qmgrd/internal/recovery/history"
-	"github.com/qmgrd/qmgrd/internal/standby"
-	"github.com/qmgrd/qmgrd/internal/textfile"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery/history"
+	"github.com/qmgrd/qmgrd/internal/ha/standby"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // StatusCommand returns qmgrd status.

@@ -12,8 +12,8 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/group"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/network/group"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

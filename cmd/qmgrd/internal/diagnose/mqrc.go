@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/attr"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // Mqrc is the MQ program mqrc.

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 )
 
 // NetworkCommand returns qmgrd network.

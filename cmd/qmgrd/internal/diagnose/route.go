@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/channel/route"
-	"github.com/qmgrd/qmgrd/internal/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // Dspmqrte is the MQ program dspmqrte.

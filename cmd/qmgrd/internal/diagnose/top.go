@@ -14,7 +14,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/top"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // qmgrd top: what a queue manager does, on a screen that is drawn every second, or as text and JSON for scripts.

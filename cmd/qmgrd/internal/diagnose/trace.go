@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/textfile"
-	"github.com/qmgrd/qmgrd/internal/trace"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // traceFilters are the flags of trace that are also parameters of its request.

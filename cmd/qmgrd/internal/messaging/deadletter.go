@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/dlq"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/admin/dlq"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // DlqhandlerCommand returns qmgrd dlqhandler.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/decode"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/mqsc/decode"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // printDecoded prints a message for browse --decode.

@@ -15,8 +15,8 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/internal/password"
 	"github.com/qmgrd/qmgrd/cmd/internal/qload"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/vfs"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/publicroots"
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqi/proptext"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/mq"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // A trigger message is read as its descriptor says: one that came from a machine with EBCDIC and the other byte order starts

@@ -13,12 +13,12 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
-	"github.com/qmgrd/qmgrd/internal/changelog"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
-	"github.com/qmgrd/qmgrd/internal/group"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
-	"github.com/qmgrd/qmgrd/internal/obs"
+	"github.com/qmgrd/qmgrd/internal/network/group"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 

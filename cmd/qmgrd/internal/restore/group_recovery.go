@@ -13,9 +13,9 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
-	"github.com/qmgrd/qmgrd/internal/group"
-	"github.com/qmgrd/qmgrd/internal/group/sharing"
-	"github.com/qmgrd/qmgrd/internal/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/network/group"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 )
 
 // onStoppedMember adapts a command that needs its member stopped.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/store/backup"
 )
 
 // The --hold flag of restore and mark-restored.

@@ -16,17 +16,17 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/internal/stranded"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
-	"github.com/qmgrd/qmgrd/internal/backup"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery/history"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
-	"github.com/qmgrd/qmgrd/internal/paths"
-	"github.com/qmgrd/qmgrd/internal/recovery"
-	"github.com/qmgrd/qmgrd/internal/recovery/history"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/store"
-	"github.com/qmgrd/qmgrd/internal/textfile"
-	"github.com/qmgrd/qmgrd/internal/vfs"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/store/backup"
 )
 
 // exitUnchanged is the exit code of a recovery command that was refused.

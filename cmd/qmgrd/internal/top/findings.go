@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
 )
 
 // findingLines draws a heading, findings and a blank line, or nothing if there are none. A finding ends with its advice, so one that

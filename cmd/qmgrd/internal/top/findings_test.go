@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 func TestLongFindingKeepsItsAdviceOnASmallScreen(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/qmgrd/qmgrd/internal/diagnosis"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // View is what top knows and how it is to be shown. It changes with pictures (feed) and keys (key), and is drawn by

@@ -12,7 +12,7 @@ import (
 
 	"github.com/chzyer/readline"
 
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // The terminal of top.

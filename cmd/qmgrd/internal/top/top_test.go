@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/qmgrd/qmgrd/internal/testtier"
-	"github.com/qmgrd/qmgrd/internal/web/api"
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 )
 
 // picture is what a manager answers second n after its start.

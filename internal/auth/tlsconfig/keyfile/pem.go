@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/qmgrd/qmgrd/internal/textfile"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
 )
 
 // ReadPEM reads a PEM file, however an editor saved it. A DER file is returned as a PEM block of the given type.

@@ -22,7 +22,7 @@ import javax.jms.Session;
 import javax.jms.TextMessage;
 
 /**
- * The JMS sender and receiver of the Go test internal/testnet/routes. Each line of input is a request in the form of a URL's query:
+ * The JMS sender and receiver of the Go test internal/tests/testnet/routes. Each line of input is a request in the form of a URL's query:
  * one with a text sends it, and one without receives. The answer is a line of the same form.
  */
 public final class Routes {

@@ -1,0 +1,136 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// What has happened lately: refusals, discards and new topics.
+
+// manyTopics is how many topics an application adds to a branch before that is reported.
+const manyTopics = 100
+
+// The problems that are about the past.
+const (
+	refusedWith = "Refused with "
+	discarded   = "Discarded"
+	expired     = "Expired"
+	growing     = "Growing"
+	undelivered = "Not delivered"
+	// ClusterWarning repeats an entry of the error log.
+	ClusterWarning = "Cluster warning"
+)
+
+// IsPast reports whether a finding tells of recent events. It then stays for a while after a repair.
+func (f Finding) IsPast() bool {
+	return strings.HasPrefix(f.Problem, refusedWith) ||
+		slices.Contains([]string{discarded, expired, growing, undelivered, ClusterWarning}, f.Problem)
+}
+
+func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
+	listed := map[string]int{}
+	for _, t := range m.Discards().Refusals() {
+		if t.Code == 0 { // a missing trigger message, which the queue's finding explains
+			continue
+		}
+		f := Finding{Kind: "queue manager", Name: m.Name(), Problem: fmt.Sprint(refusedWith, t.Code), Cause: because(t.Reason, "")}
+		if !admin { // the rest names other users' objects, applications, rules and selectors
+			if !slices.Contains(list, f) {
+				list = append(list, f)
+			}
+			continue
+		}
+		f.Kind, f.Name = "object", cmp.Or(t.Object, m.Name())
+		listed[f.Problem]++
+		if listed[f.Problem] > maxPerProblem { // it is only counted, and its detail could take a search of all queues
+			list = append(list, f)
+			continue
+		}
+		call := fmt.Sprintf("%s by %s", t.Call, cmp.Or(t.Application, unnamed))
+		if t.Call == discard.Copy {
+			call = "the copy for " + t.Application
+		} else if t.Reason == discard.PartnerRefused {
+			call = "the channel from " + t.Application
+		}
+		if t.Detail == "" {
+			t.Detail = NameDetail(m, t.Reason, "", t.Object)
+		}
+		why := because(t.Reason, t.Detail)
+		if isLateReply(t) {
+			why = "a reply came after dspmqrte, runmqsc or qmgrd network had stopped waiting; nothing needs to be defined"
+		}
+		f.Cause = fmt.Sprintf("%s got %s, count %d, last %s: %s", call, mqi.RC(t.Code).Name(), t.Count, ago(m, t.Last), why)
+		list = append(list, f)
+	}
+	return list
+}
+
+// isLateReply reports whether a refusal concerns the temporary queue of a tool that has stopped waiting.
+func isLateReply(t discard.Tally) bool {
+	return mqi.RC(t.Code) == mqi.MQRC_UNKNOWN_OBJECT_NAME &&
+		(strings.HasPrefix(t.Object, "AMQ.DSPMQRTE.") || strings.HasPrefix(t.Object, "AMQ.MQSC."))
+}
+
+func (e *Examiner) ofUndelivered() (list []Finding) {
+	if e.Channels == nil {
+		return nil
+	}
+	times := e.Channels.LastUndelivered()
+	for _, name := range slices.Sorted(maps.Keys(times)) {
+		if e.Manager.Clock().Now().Sub(times[name]) <= discard.RefusalWindow {
+			list = append(list, Finding{false, "channel", name, undelivered,
+				"its partner has dead-lettered or dropped messages, last " + ago(e.Manager, times[name]) + "; run qmgrd top there"})
+		}
+	}
+	return list
+}
+
+func ofLosses(m *qmgr.Manager) (list []Finding) {
+	for _, t := range m.Discards().Losses() {
+		list = append(list, lossFinding(m, t))
+	}
+	return list
+}
+
+func lossFinding(m *qmgr.Manager, t discard.Tally) Finding {
+	kind, problem := "object", discarded
+	if t.Reason == discard.Expired {
+		kind, problem = "queue", expired
+	}
+	detail := ""
+	if o := m.Lookup(qmgr.ClassQueue, t.Object); t.Reason == discard.Expired && o != nil {
+		detail = expiryDetail(o.Def())
+	}
+	return Finding{false, kind, t.Object, problem, fmt.Sprintf("count %d, last %s: %s", t.Count, ago(m, t.Last), because(t.Reason, detail))}
+}
+
+// expiryDetail says what, apart from an application's Expiry, makes messages expire on a queue. d may be nil.
+func expiryDetail(d *qmgr.Def) string {
+	switch {
+	case d == nil:
+	case objdef.CapTenths(d) > 0:
+		return fmt.Sprintf("the queue has CAPEXPRY(%d)", objdef.CapTenths(d))
+	case d.Get("USAGE") == "XMITQ":
+		return "the count includes the messages of dspmqrte, qmgrd network and distributed publish/subscribe"
+	}
+	return ""
+}
+
+func ofTopics(m *qmgr.Manager) (list []Finding) {
+	for _, g := range m.Topics().Growths() {
+		if g.Topics >= manyTopics {
+			list = append(list, Finding{false, "topic", fmt.Sprintf("%.300s", cmp.Or(g.Branch, "(root)")), growing,
+				fmt.Sprintf("%s has added %d topics below it, the first %s and the last %s; unused ones stay for TREELIFE(%s)",
+					cmp.Or(g.By, unnamed), g.Topics, ago(m, g.First), ago(m, g.Last), m.QmgrDef().Get("TREELIFE"))})
+		}
+	}
+	return list
+}

@@ -1,0 +1,104 @@
+package netview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+)
+
+// Text draws the view as a tree. It is safe for a terminal.
+func (v *View) Text() string {
+	var out strings.Builder
+	indents := map[string]string{} // of what is below each queue manager
+	for i, m := range v.Managers {
+		continues := func(name string) bool {
+			return slices.ContainsFunc(v.Managers[i+1:], func(later Manager) bool { return later.Via == name })
+		}
+		branch, indent := "", indents[m.Via]
+		switch {
+		case i == 0:
+		case continues(m.Via):
+			branch, indent = indent+"├─ ", indent+"│  "
+		default:
+			branch, indent = indent+"└─ ", indent+"   "
+		}
+		indents[m.Name] = indent
+		margin := indent + "   "
+		if continues(m.Name) {
+			margin = indent + "│  "
+		}
+		fmt.Fprintln(&out, branch+textfile.Escape(m.heading()))
+		for _, line := range m.details() {
+			fmt.Fprintln(&out, margin+textfile.Escape(line))
+		}
+	}
+	fmt.Fprintf(&out, "\n%s\n", v.summary())
+	return out.String()
+}
+
+func (v *View) summary() string {
+	var counts []string
+	for _, state := range []State{OK, Partial, Warning, Problem, Unknown} {
+		if n := v.Count(state); n > 0 {
+			counts = append(counts, fmt.Sprint(n, " ", state))
+		}
+	}
+	if v.Truncated {
+		counts = append(counts, fmt.Sprintf("and more than the limit of %d", MaxManagers))
+	}
+	return "Queue managers: " + strings.Join(counts, ", ")
+}
+
+func (m *Manager) heading() string {
+	text := m.Name + "  " + strings.ToUpper(string(m.State))
+	if len(m.Roles) > 0 {
+		text += "  (" + strings.Join(m.Roles, ", ") + ")"
+	}
+	return text
+}
+
+func (m *Manager) details() (lines []string) {
+	if m.Reason != "" {
+		lines = append(lines, "? "+m.Reason)
+	}
+	if m.Partial && m.State != Partial {
+		lines = append(lines, "? you are not an administrator there, and see only what you may display")
+	}
+	for _, link := range m.Links {
+		lines = append(lines, "→ "+link.text())
+	}
+	for _, f := range m.Findings {
+		lines = append(lines, "! "+f.text())
+	}
+	for _, f := range m.Recent {
+		lines = append(lines, "· Recently: "+f.text())
+	}
+	return lines
+}
+
+func (l *Link) text() string {
+	text := fmt.Sprintf("%s: %s %s", l.To, l.Channel, l.Status)
+	switch oldest := time.Duration(l.Oldest) * time.Second; {
+	case l.Backlog < 0:
+		text += ", backlog unknown"
+	case l.Backlog > 0 && l.Shared:
+		text += fmt.Sprintf(", %d waiting, oldest at most %v", l.Backlog, oldest)
+	case l.Backlog > 0:
+		text += fmt.Sprintf(", %d waiting, oldest %v", l.Backlog, oldest)
+	}
+	return text
+}
+
+func (f *Finding) text() string {
+	text := f.Problem
+	if f.Name != "" {
+		text += ": " + f.Kind + " " + f.Name
+	}
+	if f.Cause != "" {
+		text += ": " + f.Cause
+	}
+	return text
+}

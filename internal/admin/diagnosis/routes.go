@@ -1,0 +1,115 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// What blocks the way between queue managers, whether or not a message is waiting yet.
+
+// heldAge is how long a message from another queue manager may wait on a system queue before that is reported.
+const heldAge = 5 * time.Second
+
+// routeQueues are the system queues that messages between queue managers need.
+var routeQueues = []struct {
+	name, serves string
+	channelTypes []string // if set, the queue matters only with such a channel
+}{
+	{qmgr.PublicationQueue, "publications from other queue managers", nil},
+	{"SYSTEM.INTER.QMGR.CONTROL", "hierarchies and clustered topics", nil},
+	{"SYSTEM.INTER.QMGR.FANREQ", "proxy subscriptions", nil},
+	{"SYSTEM.CLUSTER.COMMAND.QUEUE", "clusters", []string{"CLUSRCVR"}},
+	{"SYSTEM.CHANNEL.INITQ", "triggered channels", []string{"SDR", "SVR"}},
+}
+
+// OfSystemQueues reports the routeQueues whose definition makes them unusable.
+func OfSystemQueues(m *qmgr.Manager) (list []Finding) {
+	for _, q := range routeQueues {
+		rc := cmp.Or(objdef.Availability(QueueDef(m, q.name)))
+		if rc != 0 && (q.channelTypes == nil || hasChannel(m, q.channelTypes...)) {
+			list = append(list, Finding{true, "queue", q.name, "Unavailable",
+				fmt.Sprintf("%s need it, but get reason %s; restore its definition", q.serves, trace.ReasonText(rc))})
+		}
+	}
+	return list
+}
+
+// ofIdleTransmissionQueues reports the empty ones that would refuse or hold a message. ofQueues has the others.
+func (e *Examiner) ofIdleTransmissionQueues() (list []Finding) {
+	for _, o := range e.Manager.Catalog().AppendMatching(nil, qmgr.ClassQueue, "") {
+		d := o.Def()
+		if d == nil || o.Queue == nil || d.Get("USAGE") != "XMITQ" {
+			continue
+		}
+		switch use := o.Queue.Use(); {
+		case use.Depth > 0, use.Uncommitted:
+		case d.Get("PUT") == "DISABLED":
+			list = append(list, Finding{true, "queue", d.Name, putDisabled, "puts for other queue managers fail with reason 2051"})
+		case d.Get("GET") == "DISABLED" && e.stoppedSenders(d) == "": // a stopped channel has its own finding
+			list = append(list, Finding{true, "queue", d.Name, getDisabled, "no message for another queue manager can leave it"})
+		}
+	}
+	slices.SortFunc(list, func(a, b Finding) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
+// whyPublicationsWait names the queues of subscriptions, and the transmission queues, that have no space.
+func whyPublicationsWait(m *qmgr.Manager, admin bool) string {
+	var blockers []string
+	crowded := map[string]bool{}
+	for _, q := range qmgr.OccupiedQueues(m) {
+		crowded[q.Name] = isNearlyFull(&q)
+		if crowded[q.Name] && q.Def.Get("USAGE") == "XMITQ" {
+			blockers = append(blockers, "transmission queue "+q.Name)
+		}
+	}
+	for _, o := range m.Catalog().AppendMatching(nil, qmgr.ClassSub, "") {
+		switch d, s := o.Def(), o.Subscription(); {
+		case d == nil, s == nil, !crowded[d.Get("DEST")], d.Get("DEST") == qmgr.PublicationQueue:
+		case admin:
+			blockers = append(blockers, fmt.Sprintf("queue %s of subscription '%.100s' to '%.100s'", d.Get("DEST"), s.Name, s.Topic))
+		default:
+			blockers = append(blockers, "queue "+d.Get("DEST"))
+		}
+	}
+	if blockers == nil {
+		return "publications from or for other queue managers wait, and no subscriber's queue is full; see the other findings and the error log"
+	}
+	return "publications from other queue managers wait for a full queue, and so do all other subscribers to their topics; " +
+		"full or nearly full: " + Some(blockers)
+}
+
+// WaitingMembers says for whom the messages on the group's transmission queue wait, or returns "".
+func WaitingMembers(m *qmgr.Manager) string {
+	group := m.Group()
+	if group == nil {
+		return ""
+	}
+	var parts []string
+	for _, member := range append(group.Peers(), m.Name()) {
+		switch n := m.Backlog(xmitq.IGQQueue, xmitq.AgentKey(member)).Messages; {
+		case n == 0:
+		case group.IsAbsent(member):
+			parts = append(parts, fmt.Sprintf("%d wait for member %s, which is not active", n, member))
+		default:
+			parts = append(parts, fmt.Sprintf("%d wait for member %s, where one full queue holds up all others (qmgrd top there shows if one is)",
+				n, member))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+func ofGroup(m *qmgr.Manager) []Finding {
+	if err := m.GroupProblem(); err != nil {
+		return []Finding{{true, "queue manager", m.Name(), "Group unavailable", err.Error()}}
+	}
+	return nil
+}

@@ -1,0 +1,244 @@
+// Package diff predicts what MQSC scripts would do to a queue manager, by running them on a executor.Scratch.
+package diff
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+)
+
+// MaxInput limits the total size of the scripts of one request.
+const MaxInput = 128 << 20
+
+// maxCommandText is how many characters of a command a report repeats.
+const maxCommandText = 100
+
+// Script is a file, with its sources attached (mqsc.AttachSources).
+type Script struct {
+	Name string `json:"name"`
+	Text []byte `json:"text"`
+}
+
+// Service makes one prediction at a time, because each copies the whole registry.
+type Service struct {
+	// MemoryLimit returns the memory budget of the process.
+	MemoryLimit func() int64
+
+	// PartSize is that of each executor.Scratch.
+	PartSize int
+
+	// BuiltIn returns the MQSC that the queue manager runs by itself before any script. It may be nil.
+	BuiltIn func() string
+
+	manager  *qmgr.Manager
+	commands func() []executor.Command
+	changes  *changelog.Log
+	turn     chan struct{}
+}
+
+// New returns the service of a queue manager. commands returns the handlers for one scratch copy.
+func New(m *qmgr.Manager, changes *changelog.Log, commands func() []executor.Command) *Service {
+	return &Service{MemoryLimit: membudget.Limit, PartSize: executor.DefaultPartSize, manager: m, changes: changes, commands: commands,
+		turn: make(chan struct{}, 1)}
+}
+
+// Predict reports what the scripts would do if id ran them now, one after the other. For an export of this queue manager, it adds
+// the changes that running the export would not undo, except for added objects and records.
+func (s *Service) Predict(ctx context.Context, id auth.Identity, scripts []Script) (_ *Report, err error) {
+	if err := s.takeTurn(ctx); err != nil {
+		return nil, err
+	}
+	defer func() { <-s.turn }()
+	header := headerOf(scripts)
+	ownExport := header.QueueManager == s.manager.Name()
+	var expected *trial
+	if ownExport && !header.Partial { // first, so that only one copy exists at a time
+		if expected, err = s.buildNew(ctx, id, scripts); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.checkMemoryForCopy(); err != nil {
+		return nil, err
+	}
+	scratch, err := executor.OpenScratch(s.manager, s.commands())
+	if err != nil {
+		return nil, fmt.Errorf("copying the definitions: %w", err)
+	}
+	t := s.newTrial(scratch, id)
+	t.ownExport = ownExport
+	if err := t.run(ctx, scripts); err != nil {
+		return nil, err
+	}
+	if expected != nil {
+		if header.Legacy() {
+			t.keepLoggedDrift(expected, s.changes)
+		}
+		t.addDrift(expected)
+	}
+	t.report.Changes = append(t.report.Changes, t.changes()...)
+	return t.report, ctx.Err()
+}
+
+func (s *Service) takeTurn(ctx context.Context) error {
+	select {
+	case s.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *Service) newTrial(scratch *executor.Scratch, id auth.Identity) *trial {
+	scratch.PartSize = s.PartSize
+	return &trial{service: s, scratch: scratch, id: id, report: newReport(s.manager.Name()), objects: map[objectKey]*history{}}
+}
+
+// run tries the scripts, and then frees the scratch.
+func (t *trial) run(ctx context.Context, scripts []Script) (err error) {
+	defer func() {
+		err = errors.Join(err, t.scratch.Close())
+		t.scratch = nil
+	}()
+	for _, script := range scripts {
+		t.file = script.Name
+		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, mqsc.RunOptions{Each: t}); err != nil {
+			return fmt.Errorf("%s: %w", script.Name, err)
+		}
+	}
+	t.warnOfMissingNames()
+	t.wires = t.scratch.Definitions(graph.ClassWire)
+	return nil
+}
+
+// trial is the mqsc.Executor and mqsc.Watcher of one prediction.
+type trial struct {
+	service *Service
+	scratch *executor.Scratch // nil after run
+	wires   []*objdef.Def     // as the scripts leave them
+	id      auth.Identity
+	file    string
+	current *pending // whose reply was read last
+	report  *Report
+	objects map[objectKey]*history
+	order   []*history // by first change
+
+	ownExport bool // the scripts begin with an export of this queue manager
+}
+
+// pending is a command that has been tried.
+type pending struct {
+	t       *trial
+	command *attr.Command
+	executor.Outcome
+}
+
+func (t *trial) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
+	return &pending{t, c, t.scratch.Try(ctx, c, t.id)}
+}
+
+func (p *pending) Wait(context.Context) *attr.Reply {
+	p.t.current = p
+	return p.Reply
+}
+
+// Command files the outcome of a command. mqsc.Run calls it directly after that command's Wait.
+func (t *trial) Command(src *mqsc.Source, reply *attr.Reply, syntax *mqsc.SyntaxError) error {
+	r := t.report
+	r.Commands++
+	if r.Commands%commandsPerCheck == 0 {
+		if err := t.service.checkMemory(0); err != nil {
+			return err
+		}
+	}
+	if syntax != nil {
+		r.Failures = append(r.Failures, SyntaxNote(t.file, src, syntax))
+		return nil
+	}
+	p := t.current
+	note, messages := CommandNote(t.file, src, p.command), Problems(reply)
+	add := func(list *[]Note, messages []string) {
+		note.Messages = messages
+		*list = append(*list, note)
+	}
+	switch {
+	case t.ownExport && reply.RC == mqi.MQRCCF_CHLAUTH_NOT_FOUND: // the default rule is still absent
+	case reply.Failed():
+		add(&r.Failures, messages)
+	case p.Discarded > 0:
+		r.Discards = append(r.Discards, Discard{Note: note, Count: p.Discarded, AtMost: p.command.Verb == "RECOVER"})
+		fallthrough
+	case p.Action:
+		add(&r.NotRun, p.Doubts)
+		return nil
+	case len(messages) > 0:
+		add(&r.Warnings, messages)
+	}
+	if len(p.Doubts) > 0 {
+		add(&r.Uncertain, p.Doubts)
+	}
+	for _, change := range p.Changes {
+		t.follow(change, p.command, note.Place)
+	}
+	return nil
+}
+
+// CommandNote returns a note without messages.
+func CommandNote(file string, src *mqsc.Source, c *attr.Command) Note {
+	line, _ := src.Place(0)
+	return Note{Place: Place{file, line}, Command: clip(mqsc.ShownText(c))}
+}
+
+// SyntaxNote describes a malformed command.
+func SyntaxNote(file string, src *mqsc.Source, syntax *mqsc.SyntaxError) Note {
+	line, _ := src.Place(0)
+	note := Note{Place: Place{file, line}, Command: clip(withoutValues(src.Text)), Messages: []string{syntax.Error()}}
+	if mqsc.MentionsPassword(src.Text) {
+		note.Command = "(not shown, because it may contain a password)"
+		note.Messages = []string{syntax.ID + ": syntax error; runmqsc -v explains it"}
+	}
+	return note
+}
+
+// Problems returns all messages of a failed command, or the warnings of another.
+func Problems(reply *attr.Reply) (messages []string) {
+	for _, m := range reply.Msgs {
+		if reply.Failed() || strings.HasSuffix(m.ID, "W") {
+			messages = append(messages, mqsc.MessageLine(m, false))
+		}
+	}
+	return messages
+}
+
+// withoutValues returns a malformed command up to its object's name. A misspelt keyword may hide a password, so no value is shown.
+func withoutValues(text string) string {
+	head, rest, _ := strings.Cut(text, "(")
+	name, _, closed := strings.Cut(rest, ")")
+	if closed && len(strings.Fields(head)) == 2 && !strings.Contains(name, "(") {
+		return head + "(" + name + ")"
+	}
+	return head
+}
+
+func clip(text string) string {
+	n := 0
+	for i := range text {
+		if n++; n > maxCommandText {
+			return text[:i] + "..."
+		}
+	}
+	return text
+}

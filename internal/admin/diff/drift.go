@@ -1,0 +1,180 @@
+package diff
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// Drift reports what must change for the queue manager to equal a new one that has run the scripts.
+func (s *Service) Drift(ctx context.Context, id auth.Identity, scripts []Script) (*Report, error) {
+	if err := s.takeTurn(ctx); err != nil {
+		return nil, err
+	}
+	defer func() { <-s.turn }()
+	t, err := s.buildNew(ctx, id, scripts)
+	if err != nil {
+		return nil, err
+	}
+	r := t.report
+	r.Changes = append(r.Changes, t.changes()...)
+	// Nothing is going to run, so only the definitions decide the exit code.
+	r.Warnings, r.Uncertain, r.Discards = append(r.Warnings, r.Uncertain...), []Note{}, nil
+	return r, ctx.Err()
+}
+
+func headerOf(scripts []Script) export.Header {
+	if len(scripts) == 0 {
+		return export.Header{}
+	}
+	return export.ReadHeader(scripts[0].Text)
+}
+
+// buildNew runs the scripts on a new queue manager. The trial has a history for every object that differs, which leads from the
+// live definition to the expected one.
+func (s *Service) buildNew(ctx context.Context, id auth.Identity, scripts []Script) (*trial, error) {
+	if err := s.checkMemoryForCopy(); err != nil {
+		return nil, err
+	}
+	header := headerOf(scripts)
+	live, liveErr := s.liveDefinitions()
+	baseline, baselineErr := export.Baseline(s.manager)
+	if err := cmp.Or(liveErr, baselineErr); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(baseline, func(k qmgr.Key, _ *objdef.Def) bool { return header.Lacks(k) })
+	if header.Legacy() {
+		useLegacyDefaults(baseline, live)
+	}
+	scratch, err := executor.OpenFreshScratch(s.manager, s.commands(), baseline)
+	if err != nil {
+		return nil, fmt.Errorf("creating the default definitions: %w", err)
+	}
+	if s.BuiltIn != nil && header.QueueManager == "" { // an export has those objects
+		scripts = append([]Script{{Name: "built-in configuration", Text: []byte(s.BuiltIn())}}, scripts...)
+	}
+	t := s.newTrial(scratch, id)
+	if err := t.run(ctx, scripts); err != nil {
+		return nil, err
+	}
+	named := len(t.order)
+	for k, d := range baseline {
+		t.historyOf(objectKey{Key: k}, d)
+	}
+	for k := range live {
+		t.historyOf(k, nil)
+	}
+	slices.SortFunc(t.order[named:], func(a, b *history) int {
+		return cmp.Or(cmp.Compare(a.key.Class, b.key.Class), cmp.Compare(a.key.Name, b.key.Name))
+	})
+	for _, h := range t.order {
+		h.before, h.after, h.deleted = configured(live[h.key]), configured(h.after), false
+		clear(h.reset)
+		h.adoptGenerated()
+		if header.QueueManager != "" { // an export has no passwords
+			h.after = withPasswordsOf(h.before, h.after)
+		}
+	}
+	t.order = slices.DeleteFunc(t.order, func(h *history) bool { return len(t.describe(h)) == 0 })
+	maps.DeleteFunc(t.objects, func(k objectKey, _ *history) bool { return k.Class != graph.ClassWire }) // wiresReordered needs those
+	return t, nil
+}
+
+func (s *Service) liveDefinitions() (map[objectKey]*objdef.Def, error) {
+	live := map[objectKey]*objdef.Def{}
+	for k, d := range s.manager.Catalog().Definitions() {
+		live[objectKey{Key: k}] = d
+	}
+	if s.manager.Group() == nil {
+		return live, nil
+	}
+	shared, err := s.manager.Group().Definitions()
+	if err != nil {
+		return nil, fmt.Errorf("reading the definitions of the queue-sharing group: %w", err)
+	}
+	for _, d := range shared {
+		live[objectKey{qmgr.Key{Class: objdef.ClassOf(d.Kind), Name: d.Name}, true}] = d
+	}
+	return live, nil
+}
+
+// configured returns nil for an object that applications create as they run.
+func configured(d *objdef.Def) *objdef.Def {
+	if d == nil || !export.Includes(d) {
+		return nil
+	}
+	return d
+}
+
+// adoptGenerated gives the expected definition the live values of what the queue manager chooses itself.
+func (h *history) adoptGenerated() {
+	live := h.before
+	if live == nil || h.after == nil || live.Kind != h.after.Kind {
+		return
+	}
+	d := h.after.Clone()
+	adopt := func(applies bool, keywords ...string) {
+		for _, keyword := range keywords {
+			if applies {
+				d.Set(keyword, live.Get(keyword))
+			}
+		}
+	}
+	if d.Kind == "SUB" {
+		adopt(d.Get("DESTCORL") == d.Get("SUBID") && live.Get("DESTCORL") == live.Get("SUBID"), "DESTCORL")
+		adopt(objdef.ManagedQueue(d) != "" && objdef.ManagedQueue(live) != "", "DEST", "DESTQMGR")
+		adopt(d.SubExtra().Topic == live.SubExtra().Topic, "TOPICOBJ", "TOPICSTR")
+		adopt(!h.namedUser, "SUBUSER")
+		adopt(true, "SUBID")
+	}
+	for i := range d.Schema.Attrs {
+		a := &d.Schema.Attrs[i]
+		adopt(a.Define != attr.Yes && a.Alter != attr.Yes && a.Name != "AUTHLIST" && a.Name != "DEFORDER", a.Name)
+	}
+	h.after = d
+}
+
+// withPasswordsOf fills the passwords that d lacks from another definition.
+func withPasswordsOf(source, d *objdef.Def) *objdef.Def {
+	if source == nil || d == nil || source.Kind != d.Kind {
+		return d
+	}
+	d = d.Clone()
+	for i := range d.Schema.Attrs {
+		if d.Schema.Attrs[i].Hidden && d.Val(i) == "" {
+			d.SetVal(i, source.Val(i))
+		}
+	}
+	return d
+}
+
+// addDrift adds to a prediction the differences that the commands leave: values that they do not name, and defaults that are gone.
+func (t *trial) addDrift(expected *trial) {
+	for _, e := range expected.order {
+		if e.after == nil {
+			continue
+		}
+		h := t.historyOf(e.key, e.before)
+		switch {
+		case h.after == nil || h.after.Kind != e.after.Kind:
+			h.after = e.after
+		case e.before != nil && e.before.Kind == e.after.Kind:
+			h.after = h.after.Clone()
+			for _, a := range differences(e.before, e.after) {
+				if a.Name != "DEFORDER" {
+					h.after.Set(a.Name, e.after.Get(a.Name))
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,361 @@
+// Package dlq is the dead-letter queue handler (runmqdlq) and its rules table.
+package dlq
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// deadHandler works through a dead-letter queue by a rule table. Each message is looked at with a browse; what a rule
+// does with it is one unit of work.
+type deadHandler struct {
+	c     *qmgr.Conn
+	clock clock.Clock
+	t     *Table
+	queue string
+	qmgr  string
+	base  string // the local queue that queue resolves to
+	in    qmgr.Handle
+	say   func(format string, args ...any)
+	state map[mqi.Token]*deadState
+}
+
+// deadState is what is remembered of a message between passes.
+type deadState struct {
+	rule  int       // place in rules to go on at
+	tries int       // of that rule's action
+	next  time.Time // not before
+	done  bool      // no rule has anything to do with it: it stays
+	seen  bool      // in this pass
+}
+
+// deadLetter is one message of the queue, taken apart.
+type deadMessage struct {
+	md    mqi.MD // as it lies on the queue
+	body  []byte
+	inner mqi.MD // as it was
+	dlh   xmitq.DeadLetter
+	data  []byte
+}
+
+// removeUnderCursor gets the message that has been browsed, without reading it again.
+var removeUnderCursor = mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT, Limit: 1}
+
+// Run runs the dead-letter handler (runmqdlq) until its rule table lets it end, or ctx does. queue may be
+// blank: INPUTQ of the table, else DEADQ. say is told what is done with each message.
+func Run(ctx context.Context, m *qmgr.Manager, id auth.Identity, queue string, t *Table,
+	say func(format string, args ...any)) error {
+	if queue = strings.TrimSpace(queue); queue == "" {
+		queue = t.InputQ
+	}
+	if queue == "" {
+		queue = m.QmgrDef().Get("DEADQ")
+	}
+	if queue == "" {
+		return mqi.Wrap("MQOPEN", m.Name(), mqi.MQRC_UNKNOWN_OBJECT_NAME,
+			fmt.Errorf("no queue was specified, the rules table has no INPUTQ, and DEADQ is blank"))
+	}
+	if t.InputQM != "" && t.InputQM != m.Name() {
+		return mqi.Wrap("MQCONN", t.InputQM, mqi.MQRC_Q_MGR_NAME_ERROR, fmt.Errorf("INPUTQM is not this queue manager"))
+	}
+	c, err := m.Connect(ctx, id, qmgr.ConnectOptions{ApplName: "runmqdlq", PID: id.PID, SkipDamaged: true})
+	if err != nil {
+		return err
+	}
+	defer c.Break()
+	od := mqi.DefaultOD()
+	od.Version, od.ObjectName = mqi.MQOD_VERSION_3, queue
+	in, err := c.Open(ctx, &od, mqi.MQOO_INPUT_AS_Q_DEF|mqi.MQOO_BROWSE|mqi.MQOO_SAVE_ALL_CONTEXT|mqi.MQOO_FAIL_IF_QUIESCING)
+	if err != nil {
+		return err
+	}
+	h := &deadHandler{c: c, clock: m.Clock(), t: t, queue: queue, qmgr: m.Name(), base: od.ResolvedQName, in: in, say: say, state: map[mqi.Token]*deadState{}}
+	for {
+		if err := h.pass(ctx); err != nil {
+			return err
+		}
+		more, err := h.wait(ctx)
+		if err != nil || !more {
+			return err
+		}
+	}
+}
+
+// pass looks at every message once.
+func (h *deadHandler) pass(ctx context.Context) error {
+	for _, st := range h.state {
+		st.seen = false
+	}
+	opt := int32(mqi.MQGMO_BROWSE_FIRST)
+	for {
+		d, token, err := h.browse(ctx, opt, 0)
+		switch _, rc := mqi.Reason(err); {
+		case rc == mqi.MQRC_NO_MSG_AVAILABLE:
+			for tok, st := range h.state {
+				if !st.seen {
+					delete(h.state, tok)
+				}
+			}
+			return nil
+		case ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return err
+		}
+		opt = mqi.MQGMO_BROWSE_NEXT
+		st := h.state[token]
+		if st == nil {
+			st = &deadState{}
+			h.state[token] = st
+		}
+		st.seen = true
+		if err := h.treat(ctx, d, st); err != nil {
+			return err
+		}
+	}
+}
+
+// browse reads a message and leaves it.
+func (h *deadHandler) browse(ctx context.Context, opt int32, wait time.Duration) (*deadMessage, mqi.Token, error) {
+	r := mover.Request{Options: opt | mqi.MQGMO_FAIL_IF_QUIESCING}
+	if wait != 0 {
+		r.Options, r.WaitMillis = r.Options|mqi.MQGMO_WAIT, int32(min(wait/time.Millisecond, math.MaxInt32))
+	}
+	m, err := mover.Get(ctx, h.c, h.in, r)
+	if err != nil {
+		return nil, mqi.Token{}, err
+	}
+	return &deadMessage{md: m.MD, body: m.Data}, m.Token, nil
+}
+
+// treat does with the message under the cursor what its rules say.
+func (h *deadHandler) treat(ctx context.Context, d *deadMessage, st *deadState) error {
+	now := h.clock.Now()
+	if st.done || now.Before(st.next) {
+		return nil
+	}
+	var err error
+	if d.inner, d.dlh, d.data, err = takeApart(d); err != nil {
+		h.say("message %X left on the queue: it has no dead-letter header", d.md.MsgID[:])
+		st.done = true
+		return nil
+	}
+	for ; st.rule < len(h.t.rules); st.rule, st.tries = st.rule+1, 0 {
+		r := &h.t.rules[st.rule]
+		if !r.fits(d) {
+			continue
+		}
+		if r.action == deadIgnore {
+			h.say("message %X left on the queue: the rule at line %d ignores it", d.md.MsgID[:], r.line)
+			st.done = true
+			return nil
+		}
+		rc, err := h.act(ctx, d, r)
+		if err != nil || rc == 0 {
+			st.done = true
+			return err
+		}
+		if mover.Classify(rc).MustWait() { // the next rule might discard a sound message
+			h.say("message %X: the action at line %d failed with reason %d (%s), which does not count as an attempt", d.md.MsgID[:], r.line,
+				int32(rc), rc.Name())
+			st.next = now.Add(max(h.t.RetryInt, time.Second))
+			return nil
+		}
+		st.tries++
+		h.say("message %X: the action at line %d failed with reason %d (%s), attempt %d of %d", d.md.MsgID[:], r.line, int32(rc),
+			rc.Name(), st.tries, r.retry)
+		if st.tries < r.retry {
+			st.next = now.Add(h.t.RetryInt)
+			return nil
+		}
+	}
+	h.say("message %X left on the queue: no more rules match", d.md.MsgID[:])
+	st.done = true
+	return nil
+}
+
+func takeApart(d *deadMessage) (mqi.MD, xmitq.DeadLetter, []byte, error) {
+	if d.md.Format != mqi.MQFMT_DEAD_LETTER_HEADER {
+		return mqi.MD{}, xmitq.DeadLetter{}, nil, mqi.E("read", "MQDLH", mqi.MQRC_DLH_ERROR)
+	}
+	return xmitq.Exhume(&d.md, d.body)
+}
+
+// fits reports whether every pattern of the rule fits the message.
+func (r *deadRule) fits(d *deadMessage) bool {
+	for key, pattern := range r.patterns {
+		if !wild(pattern, strings.TrimRight(d.value(key), " ")) {
+			return false
+		}
+	}
+	return true
+}
+
+// value is what a pattern is compared with.
+func (d *deadMessage) value(key string) string {
+	num := func(n int32) string { return strconv.Itoa(int(n)) }
+	switch key {
+	case "APPLIDAT":
+		return d.md.ApplIdentityData
+	case "APPLNAME":
+		return d.md.PutApplName
+	case "APPLTYPE":
+		return num(d.md.PutApplType)
+	case "DESTQ":
+		return d.dlh.DestQName
+	case "DESTQM":
+		return d.dlh.DestQMgrName
+	case "FEEDBACK":
+		return num(d.md.Feedback)
+	case "FORMAT":
+		return d.dlh.Format
+	case "MSGTYPE":
+		return num(d.md.MsgType)
+	case "PERSIST":
+		return num(d.md.Persistence)
+	case "REASON":
+		return num(d.dlh.Reason)
+	case "REPLYQ":
+		return d.md.ReplyToQ
+	case "REPLYQM":
+		return d.md.ReplyToQMgr
+	}
+	return d.md.UserIdentifier
+}
+
+// target is where an action puts the message; ok is false when it puts it nowhere.
+func (r *deadRule) target(d *deadMessage) (queue, qmgr string, ok bool) {
+	if r.action == deadDiscard {
+		return "", "", false
+	}
+	if r.action == deadRetry {
+		return d.dlh.DestQName, d.dlh.DestQMgrName, true
+	}
+	words := func(v, dest, reply string) string {
+		switch v {
+		case "&DESTQ", "&DESTQM":
+			return dest
+		case "&REPLYQ", "&REPLYQM":
+			return reply
+		}
+		return v
+	}
+	return words(r.fwdQ, d.dlh.DestQName, d.md.ReplyToQ), words(r.fwdQM, d.dlh.DestQMgrName, d.md.ReplyToQMgr), true
+}
+
+// act takes the message under the cursor and puts it where the rule says, in one unit of work. The reason code says why
+// the message is still there; an error ends the handler.
+func (h *deadHandler) act(ctx context.Context, d *deadMessage, r *deadRule) (mqi.RC, error) {
+	if _, err := mover.Get(ctx, h.c, h.in, removeUnderCursor); mover.Reason(err) == mqi.MQRC_NO_MSG_UNDER_CURSOR {
+		return 0, nil // somebody else took it
+	} else if err != nil {
+		return mover.Reason(err), nil
+	}
+	queue, qmgr, ok := r.target(d)
+	if ok {
+		switch rc, loops := h.put(ctx, d, r, queue, qmgr); {
+		case mover.Classify(rc).MustWait():
+			return rc, h.c.Withdraw(ctx)
+		case rc != 0:
+			return rc, h.c.Backout(ctx)
+		case loops: // not a failure, or the next rule might discard a message that this one was meant to keep
+			h.say("message %X left on the queue: the rule at line %d forwards it to the input queue", d.md.MsgID[:], r.line)
+			return 0, h.c.Withdraw(ctx)
+		}
+	} else {
+		h.c.DiscardOnCommit(discard.Event{Reason: discard.DeadLetterRule, Count: 1, Object: h.queue})
+	}
+	if err := h.c.Commit(ctx); err != nil {
+		return 0, err
+	}
+	if ok {
+		h.say("message %X put on %s by the rule at line %d", d.md.MsgID[:], queueAt(queue, qmgr), r.line)
+	} else {
+		h.say("message %X discarded by the rule at line %d", d.md.MsgID[:], r.line)
+	}
+	return 0, nil
+}
+
+func queueAt(queue, qmgr string) string {
+	if qmgr == "" {
+		return queue
+	}
+	return queue + " at " + qmgr
+}
+
+// put puts the message on its new queue, with its context and by PUTAUT with the authority of its user, and without MQDLH when it goes to where it was meant for or
+// the rule says HEADER(NO). loops reports that the message went unchanged to the input queue, where the rule would match it again.
+func (h *deadHandler) put(ctx context.Context, d *deadMessage, r *deadRule, queue, qmgr string) (rc mqi.RC, loops bool) {
+	md, body := d.inner, d.data
+	unchanged := r.action == deadForward && !r.noHeader
+	if unchanged {
+		md, body = d.md, d.body
+	}
+	to := mover.Destination{Queue: queue, QMgr: qmgr}
+	c := &resolvingPutter{conn: h.c}
+	rc = mover.Reason(mover.Put1(ctx, c, to, md, body, mover.PutOptions{ContextOf: int32(h.in), AsSender: r.context}))
+	return rc, unchanged && c.queue == h.base && c.qmgr == h.qmgr
+}
+
+// resolvingPutter notes the names that a put resolved to.
+type resolvingPutter struct {
+	conn        *qmgr.Conn
+	queue, qmgr string
+}
+
+func (p *resolvingPutter) Put1(ctx context.Context, od *mqi.OD, md *mqi.MD, pmo *mqi.PMO, data []byte) error {
+	err := p.conn.Put1(ctx, od, md, pmo, data)
+	p.queue, p.qmgr = pmo.ResolvedQName, pmo.ResolvedQMgrName
+	return err
+}
+
+// wait waits for something to do; false: the handler ends.
+func (h *deadHandler) wait(ctx context.Context) (bool, error) {
+	now := h.clock.Now()
+	wait := h.t.Wait
+	for _, st := range h.state {
+		if !st.done {
+			// Only the interval between two tries is waited for then.
+			d := max(st.next.Sub(now), time.Millisecond)
+			if wait <= 0 || d < wait {
+				wait = d
+			}
+		}
+	}
+	switch {
+	case ctx.Err() != nil || wait == 0:
+		return false, nil
+	case wait < 0: // nothing to do: look again from the start at times, for a message may come before the cursor
+		wait = max(h.t.RetryInt, time.Second)
+	}
+	_, _, err := h.browse(ctx, mqi.MQGMO_BROWSE_NEXT, wait)
+	switch _, rc := mqi.Reason(err); {
+	case rc == mqi.MQRC_NO_MSG_AVAILABLE:
+		return h.t.Wait < 0 || h.retries(), nil
+	case rc == mqi.MQRC_Q_MGR_QUIESCING, rc == mqi.MQRC_Q_MGR_STOPPING, rc == mqi.MQRC_CONNECTION_BROKEN:
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// retries reports whether a message waits for another try.
+func (h *deadHandler) retries() bool {
+	for _, st := range h.state {
+		if !st.done {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,9 @@
+package export_test
+
+import (
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/tests/leaks"
+)
+
+func TestMain(m *testing.M) { leaks.VerifyTestMain(m) }

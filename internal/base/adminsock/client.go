@@ -1,0 +1,103 @@
+// Package adminsock is the HTTP client of a queue manager's Unix socket.
+package adminsock
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"syscall"
+
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+)
+
+// Client sends requests to one queue manager. It connects at the first request.
+type Client struct {
+	// User and Password are sent with each request, unless User is empty.
+	User, Password string
+
+	http http.Client
+}
+
+type dialFunc func(ctx context.Context, socket string) (net.Conn, error)
+
+// New returns a client of the administrators' socket.
+func New(socket string) *Client {
+	return &Client{http: http.Client{Transport: transport(socket, paths.DialUnix)}}
+}
+
+// NewForAnyUser is New, but uses the socket for local users if this user may not open that of the administrators.
+func NewForAnyUser(socket string) *Client {
+	return &Client{http: http.Client{Transport: transport(socket, paths.DialSocket)}}
+}
+
+// Transport is for callers that build their own requests. It keeps no connection open between them.
+func Transport(socket string) *http.Transport {
+	t := transport(socket, paths.DialUnix)
+	t.DisableKeepAlives, t.DisableCompression = true, false
+	return t
+}
+
+func transport(socket string, dial dialFunc) *http.Transport {
+	return &http.Transport{DisableCompression: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		conn, err := dial(ctx, socket)
+		if err != nil {
+			return nil, dialError{err}
+		}
+		return watch(conn), nil
+	}}
+}
+
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+// NotConnected reports whether a request failed because the socket could not be opened.
+func NotConnected(err error) bool { return errors.As(err, new(dialError)) }
+
+// Request is an HTTP request. Only Method and Path are required.
+type Request struct {
+	Method      string
+	Path        string // escaped
+	Query       url.Values
+	ContentType string
+	Body        io.Reader
+}
+
+// MQSCPath is the path that runs commands and scripts.
+func MQSCPath(qm string) string {
+	return "/ibmmq/rest/v3/admin/action/qmgr/" + url.PathEscape(qm) + "/mqsc"
+}
+
+// Do sends a request and returns the response, whatever its status. Only ctx limits the wait, because a script or a get may
+// take any time.
+func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, r.Method, "http://qmgrd"+r.Path, r.Body)
+	if err != nil {
+		return nil, err
+	}
+	req.URL.RawQuery = r.Query.Encode()
+	req.Header.Set("ibm-mq-rest-csrf-token", "qmgrd")
+	if r.ContentType != "" {
+		req.Header.Set("Content-Type", r.ContentType)
+	}
+	if c.User != "" {
+		req.SetBasicAuth(c.User, c.Password)
+	}
+	if r.Body != nil && req.GetBody == nil {
+		req = streamed(req)
+	}
+	return c.http.Do(req)
+}
+
+// Close closes the idle connections.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// ClosedByPeer reports whether a request failed because the queue manager closed the connection.
+func ClosedByPeer(err error) bool {
+	closed := []error{errBroken, io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET}
+	return slices.ContainsFunc(closed, func(target error) bool { return errors.Is(err, target) })
+}

@@ -1,0 +1,47 @@
+package adminsock
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+
+	"github.com/qmgrd/qmgrd/internal/base/ctxio"
+)
+
+var errBroken = errors.New("the connection broke before a reply arrived")
+
+// watchedConn is a connection with a context that ends when it is closed.
+type watchedConn struct {
+	net.Conn
+	open   context.Context
+	cancel context.CancelCauseFunc
+}
+
+func watch(conn net.Conn) *watchedConn {
+	open, cancel := context.WithCancelCause(context.Background())
+	return &watchedConn{conn, open, cancel}
+}
+
+func (c *watchedConn) Close() error {
+	defer c.cancel(errBroken)
+	return c.Conn.Close()
+}
+
+// streamed prepares a request whose body may wait for input. The body ends with the connection, because net/http reports a
+// failure or a cancellation only after its read of the body has returned.
+func streamed(req *http.Request) *http.Request {
+	source := req.Body
+	body := &struct {
+		io.Reader
+		io.Closer
+	}{source, source}
+	req = req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		body.Reader = ctxio.NewReader(got.Conn.(*watchedConn).open, source)
+	}}))
+	req.Body = body
+	req.ContentLength = -1 // send the header before the first byte is there
+	return req
+}

@@ -1,0 +1,40 @@
+// Package membudget is the process's single memory budget. Code that holds message data asks it when to spill to disk
+// or to wait.
+package membudget
+
+import (
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget/hostlimit"
+)
+
+// Default is the budget of a process that has no memory limit.
+const Default = 2 << 30
+
+var hostBudget = sync.OnceValue(func() int64 { return hostlimit.Read().Budget(Default) })
+
+// FollowHost makes the garbage collector keep to what the cgroup and the machine allow, unless it already has a limit or
+// GOMEMLIMIT is off. It affects the whole process, so a queue manager inside another program must not call it.
+func FollowHost() {
+	if os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == hostlimit.None {
+		debug.SetMemoryLimit(hostBudget())
+	}
+}
+
+// Limit returns the budget in bytes: the runtime's memory limit, or else Default if the host allows that much.
+func Limit() int64 {
+	if n := debug.SetMemoryLimit(-1); n != hostlimit.None {
+		return n
+	}
+	return min(hostBudget(), Default)
+}
+
+// Tight reports whether the last garbage collection found more than a third of the budget in use.
+func Tight() bool {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	return int64(live[0].Value.Uint64()) > Limit()/3
+}

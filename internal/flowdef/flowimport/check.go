@@ -1,0 +1,73 @@
+package flowimport
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+)
+
+// Check checks ESQL files, flow files, folders, archives and MQSC scripts, and returns the number of files checked. The error
+// means that the input could not be read.
+func Check(paths ...string) (problems Problems, files int, err error) {
+	isScript := func(path string) bool { return hasType(path, ".mqsc") }
+	w, err := load(slices.DeleteFunc(slices.Clone(paths), isScript)...)
+	if err != nil {
+		return nil, 0, err
+	}
+	problems, files = w.check()
+	scripts := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !isScript(path) })
+	found, err := checkScripts(scripts)
+	if err != nil {
+		return nil, 0, err
+	}
+	problems, files = append(problems, found...), files+len(scripts)
+	if files == 0 {
+		return nil, 0, fmt.Errorf("no ESQL or flow file in %s", strings.Join(paths, ", "))
+	}
+	return problems.sorted(), files, nil
+}
+
+func (w *workspace) check() (problems Problems, files int) {
+	problems = w.problems
+	flows := w.convertAll()
+	for _, f := range flows {
+		problems = append(problems, f.Problems...)
+	}
+	var unreached Problems // listed last, so that an error takes precedence over the same warning
+	for _, f := range w.files {
+		if !f.selected || !hasType(f.name, sourceTypes...) {
+			continue
+		}
+		files++
+		switch {
+		case hasType(f.name, ".esql"):
+			unreached.addFileFaults(f.project.link(), f)
+			if len(flows) == 0 {
+				problems.addModuleFaults(f)
+			}
+		case w.parseFlow(f).isSubflow() && !w.parseFlow(f).inlined:
+			problems = append(problems, w.convert(w.parseFlow(f), objectName(stem(f.name))).Problems...)
+		}
+	}
+	return append(problems, unreached...), files
+}
+
+// addFileFaults reports the errors in a file. Unsupported features are only warnings here.
+func (p *Problems) addFileFaults(program *esql.Program, f *file) {
+	for _, fault := range program.Faults() {
+		if fault.File == f.name {
+			p.addFaults(esql.Faults{fault}, fault.Kind == esql.UnsupportedFault || fault.Kind == esql.EmptyFault)
+		}
+	}
+}
+
+// addModuleFaults assumes that every COMPUTE and FILTER module in a file is run by a node.
+func (p *Problems) addModuleFaults(f *file) {
+	for _, m := range f.project.link().Modules() {
+		if m.File() == f.name && !m.Database {
+			p.addFaults(m.Faults(), false)
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package flowimport
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+)
+
+// scriptChecker collects the flows and ESQL that an MQSC script defines. Other commands are checked for syntax only.
+type scriptChecker struct {
+	*workspace
+	flows   map[string]*scriptFlow
+	sources map[string]*file
+}
+
+type scriptFlow struct {
+	graph.Graph
+	patterns  []string // of the ESQL attribute
+	positions map[string]Position
+}
+
+// checkScripts checks scripts as if they ran one after another.
+func checkScripts(paths []string) (Problems, error) {
+	s := &scriptChecker{newWorkspace(), map[string]*scriptFlow{}, map[string]*file{}}
+	for _, path := range paths {
+		if err := s.readScript(path); err != nil {
+			return nil, err
+		}
+		s.checkDefinitions()
+	}
+	return s.problems, nil
+}
+
+func (s *scriptChecker) readScript(path string) error {
+	data, err := s.readFile(path, maxFileSize)
+	if err != nil {
+		return err
+	}
+	reader := mqsc.NewReader(strings.NewReader(string(data)), nil)
+	for line, err := reader.Next(); err == nil; line, err = reader.Next() {
+		for _, source := range line.Commands {
+			s.command(path, source)
+		}
+	}
+	return nil
+}
+
+// checkDefinitions ends a script. Its ESQL stays defined for the next one.
+func (s *scriptChecker) checkDefinitions() {
+	for _, f := range s.flows {
+		s.validate(f)
+	}
+	for _, f := range s.sources {
+		if faults, ok := errors.AsType[esql.Faults](esql.CheckSyntax(esql.Source{File: f.name, Text: []byte(f.text)})); ok {
+			s.problems.addFaults(faults, false)
+		}
+	}
+	clear(s.flows)
+}
+
+func (s *scriptChecker) command(path string, source *mqsc.Source) {
+	if mqsc.IsEnd(source.Text) {
+		return
+	}
+	c, err := mqsc.ParseSource(source)
+	if err != nil {
+		s.problems.errorf(Position{path, err.Line, err.Col}, "%s", err.Text)
+		return
+	}
+	line, column := source.Place(0)
+	at, attrs := Position{path, line, column}, properties{}
+	for _, p := range c.Params {
+		attrs[p.Key] = p.Val
+	}
+	switch {
+	case !slices.Contains([]string{"ESQL", "FLOW", "FNODE", "FWIRE"}, c.Object):
+	case c.Verb == "ALTER", attrs["LIKE"] != "":
+		s.problems.warnf(at, "the effect of ALTER and LIKE is not checked")
+	case c.Verb != "DEFINE":
+	case c.Object == "ESQL":
+		s.defineESQL(at, c.Name, attrs)
+	case c.Object == "FLOW":
+		instances, _ := strconv.Atoi(attrs["ADDINST"]) // 0 if absent
+		s.flows[c.Name] = &scriptFlow{graph.Graph{Name: c.Name, Instances: instances},
+			strings.Split(cmp.Or(attrs["ESQL"], "*"), attr.ListSep), map[string]Position{"": at}}
+	default:
+		s.definePart(at, c, attrs)
+	}
+}
+
+func (s *scriptChecker) defineESQL(at Position, name string, attrs properties) {
+	if inline, ok := attrs["SOURCE"]; ok {
+		text, err := mqsc.UnescapeSource(inline)
+		if err != nil {
+			s.problems.errorf(at, "%v", err)
+		}
+		s.sources[name] = &file{name: cmp.Or(attrs["SRCFILE"], name), text: string(text)}
+		return
+	}
+	path := attrs["SRCFILE"]
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(filepath.Dir(at.File), path)
+	}
+	if err := s.loadFile(path, true); err != nil {
+		s.problems.errorf(at, "%v", err)
+		return
+	}
+	s.sources[name] = s.byPath[absolute(path)]
+}
+
+// definePart adds a node or wire to its flow.
+func (s *scriptChecker) definePart(at Position, c *attr.Command, attrs properties) {
+	name := cmp.Or(take(attrs, "FLOW"), c.Name)
+	switch f := s.flows[name]; {
+	case f == nil:
+		s.problems.warnf(at, "not checked, because this script does not define flow %s", name)
+	case c.Object == "FWIRE":
+		f.Wires = append(f.Wires, graph.Wire{From: attrs["FROM"], FromTerm: cmp.Or(attrs["FTERM"], "OUT"), To: attrs["TO"], ToTerm: cmp.Or(attrs["TTERM"], "IN")})
+	default:
+		replace := take(attrs, "REPLACE") == "YES"
+		if _, exists := f.positions[c.Name]; exists && !replace {
+			s.problems.errorf(at, "node %s is already defined", c.Name)
+		} else if exists {
+			f.Nodes = slices.DeleteFunc(f.Nodes, func(n graph.Node) bool { return n.Name == c.Name })
+		}
+		f.Nodes, f.positions[c.Name] = append(f.Nodes, graph.Node{Name: c.Name, Type: take(attrs, "NTYPE"), Attrs: attrs}), at
+	}
+}
+
+func (s *scriptChecker) validate(f *scriptFlow) {
+	var files []*file
+	for _, name := range slices.Sorted(maps.Keys(s.sources)) {
+		if slices.ContainsFunc(f.patterns, func(pattern string) bool {
+			prefix, generic := strings.CutSuffix(pattern, "*")
+			return name == pattern || generic && strings.HasPrefix(name, prefix)
+		}) {
+			files = append(files, s.sources[name])
+		}
+	}
+	s.problems.addFindings(f.Validate(graph.Options{FindModule: linkFiles(files).Find, Compat: true}), f.positions)
+}

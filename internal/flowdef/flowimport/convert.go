@@ -1,0 +1,273 @@
+package flowimport
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/flowdef/esql"
+	"github.com/qmgrd/qmgrd/internal/flowdef/graph"
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
+)
+
+// Limits of the FLOW and FNODE attributes that the importer derives.
+const (
+	maxInstances = 255
+	maxSources   = 256
+	maxLabel     = 256
+)
+
+// Flow is the translation of one flow file. It is left out of the script if Problems has errors.
+type Flow struct {
+	graph.Graph
+	Problems Problems
+
+	workspace *workspace
+	source    *flowFile
+	esqlFiles map[string]bool
+	externals map[string]bool // the properties that modules read
+	policies  []definition
+	manual    bool // not started automatically
+}
+
+func (w *workspace) convert(source *flowFile, name string) *Flow {
+	f := &Flow{Graph: graph.Graph{Name: name}, workspace: w, source: source, esqlFiles: map[string]bool{}, externals: map[string]bool{}}
+	x := &inliner{workspace: w, top: source, problems: &f.Problems}
+	if x.inline(&instance{flow: source}, nil) == nil {
+		return f
+	}
+	names, positions := namer{}, map[string]Position{"": source.start()}
+	for _, n := range x.nodes {
+		n.name = names.name(n.label)
+		positions[n.name] = n.Position
+		f.addNode(n)
+	}
+	f.addWires(x.wires(), names)
+	f.applyFlowProperties()
+	f.checkSources()
+	if f.Problems.Errors() == 0 && !source.isSubflow() {
+		f.Problems.addFindings(f.Validate(graph.Options{FindModule: source.project.link().Find, Compat: true}), positions)
+	}
+	f.Problems = f.Problems.sorted()
+	return f
+}
+
+func (p *Problems) addFindings(findings graph.Findings, positions map[string]Position) {
+	for _, x := range findings {
+		*p = append(*p, Problem{cmp.Or(positions[x.Node], positions[""]), x.Severity != graph.Error, x.String()})
+	}
+}
+
+// addWires routes a repeated wire, which inlining can produce, through a PASSTHRU node, because FWIREs are unique.
+func (f *Flow) addWires(wires []graph.Wire, names namer) {
+	seen := map[graph.Wire]bool{}
+	for _, w := range wires {
+		if seen[w] {
+			via := names.name(w.From)
+			f.Nodes = append(f.Nodes, graph.Node{Name: via, Type: "PASSTHRU"})
+			f.Wires = append(f.Wires, graph.Wire{From: w.From, FromTerm: w.FromTerm, To: via, ToTerm: "IN"})
+			w.From, w.FromTerm = via, "OUT"
+		}
+		seen[w] = true
+		f.Wires = append(f.Wires, w)
+	}
+}
+
+func (f *Flow) addNode(n *flatNode) {
+	f.prepare(n)
+	node := graph.Node{Name: n.name, Type: nodeTypes[n.kind], Attrs: map[string]string{}}
+	nodeType, ok := graph.TypeOf(node.Type)
+	if !ok {
+		kind := n.kind
+		if shown := paletteNames[kind]; shown != "" {
+			kind = shown + " (" + kind + ")"
+		}
+		f.Problems.errorf(n.Position, "node %q: %s nodes are not supported", n.label, kind)
+		return
+	}
+	f.translateHeaders(n, node.Attrs)
+	for _, key := range nodeType.Attrs {
+		if r, ok := rules[key]; ok {
+			f.translate(n.Position, r, take(n.props, r.property), node.Attrs, key)
+		}
+	}
+	if label := printable(n.label); label != n.name {
+		node.Attrs["DESCR"] = clip(label, maxLabel)
+	}
+	f.resolveModule(n, node.Attrs)
+	f.resolvePolicy(n, node.Attrs)
+	for name, value := range n.props {
+		if value != "" && value != harmless[name] {
+			f.Problems.warnf(n.Position, "node %q: property %s is ignored%s", n.label, name, ignoredBecause[name])
+		}
+	}
+	if err := f.nodeDefinition(node).check(); err != nil {
+		f.Problems.errorf(n.Position, "node %q: %v", n.label, err)
+	}
+	f.Nodes = append(f.Nodes, node)
+}
+
+func clip(text string, size int) string { return strings.ToValidUTF8(text[:min(len(text), size)], "") }
+
+func take(props properties, name string) string {
+	defer delete(props, name)
+	return props[name]
+}
+
+// prepare fills in the toolkit's defaults where they differ from FNODE's, and handles properties that have no rule.
+func (f *Flow) prepare(n *flatNode) {
+	switch n.kind {
+	case "MSLMapping":
+		f.resolveMap(n)
+	case "ResetContentDescriptor":
+		if domain := take(n.props, "messageDomain"); take(n.props, "resetMessageDomain") == "true" {
+			n.props["messageDomainProperty"] = domain
+		} else { // it changes nothing, and this node type has the same terminals
+			n.kind = "MQHeader"
+		}
+	case "MQInput":
+		n.props["logicalOrder"] = cmp.Or(n.props["logicalOrder"], "true")
+		fallthrough
+	case "WSInput":
+		_, flowHasPool := f.source.project.overridesOf(f.source.qualifiedName + "#")["additionalInstances"]
+		if count := take(n.props, "additionalInstances"); !flowHasPool || n.props["componentLevel"] == "node" {
+			f.addInstances(n.Position, count)
+		}
+	case "Compute", "Filter":
+		name := cmp.Or(n.props["computeExpression"], take(n.props, "filterExpression"))
+		if local := n.scope.flow.schemaPrefix + name; hasModule(f.source.project.link(), local) { // a bare name
+			name = local
+		}
+		n.props["computeExpression"] = name
+	case "Passthru":
+		delete(n.props, "label") // a version note
+	}
+}
+
+func (f *Flow) translate(at Position, r rule, value string, attrs map[string]string, key string) {
+	if strings.TrimSpace(value) == "" {
+		return
+	}
+	if translated, err := r.translate(value); err != nil {
+		f.Problems.errorf(at, "%s=%.80q: %v", r.property, value, err)
+	} else {
+		attrs[key] = translated
+	}
+}
+
+func (f *Flow) addInstances(at Position, count string) {
+	n, err := strconv.ParseUint(cmp.Or(count, "0"), 10, 16)
+	if err != nil {
+		f.Problems.errorf(at, "additionalInstances=%.80q: not a valid number", count)
+	} else if f.Instances += int(n); f.Instances > maxInstances {
+		f.Instances = maxInstances
+		f.Problems.warnf(at, "additionalInstances is reduced to the limit of %d", maxInstances)
+	}
+}
+
+// applyFlowProperties handles the BAR overrides of the flow itself.
+func (f *Flow) applyFlowProperties() {
+	for name, value := range f.source.project.overridesOf(f.source.qualifiedName + "#") {
+		switch {
+		case name == "additionalInstances":
+			f.addInstances(f.source.start(), value)
+		case name == "startMode":
+			f.manual = strings.EqualFold(value, "manual")
+		case !f.source.declared[name] && !f.externals[name]:
+			f.Problems.warnf(f.source.start(), "flow property %s is ignored", name)
+		}
+	}
+}
+
+// resolveModule finds a node's ESQL module and supplies its EXTERNAL variables.
+func (f *Flow) resolveModule(n *flatNode, attrs map[string]string) {
+	name := attrs["MODULE"]
+	if name == "" {
+		return
+	}
+	module := f.Problems.findModule(f.source.project.link(), name, n.Position)
+	if module == nil {
+		return
+	}
+	attrs["MODULE"] = module.FullName()
+	for _, name := range module.Files() {
+		f.esqlFiles[name] = true
+	}
+	var values []string
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(module.Externals()))) {
+		if value, ok := n.scope.external(name); ok {
+			values, f.externals[name] = append(values, printable(name+"="+value)), true
+		}
+	}
+	if len(values) > 0 {
+		attrs["EXTERNAL"] = strings.Join(values, attr.ListSep)
+	}
+}
+
+func hasModule(program *esql.Program, fullName string) bool {
+	return slices.ContainsFunc(program.Modules(), func(m *esql.Module) bool { return m.FullName() == fullName })
+}
+
+// findModule returns a module that can run, or reports why there is none.
+func (p *Problems) findModule(program *esql.Program, name string, at Position) *esql.Module {
+	module, err := program.Find(name)
+	if faults, ok := errors.AsType[esql.Faults](err); ok {
+		p.addFaults(faults, false)
+	} else if err != nil {
+		p.errorf(at, "%v", err)
+	}
+	return module
+}
+
+// checkSources reports what DEFINE ESQL and DEFINE FLOW would reject.
+func (f *Flow) checkSources() {
+	if len(f.esqlFiles) > maxSources {
+		f.Problems.errorf(f.source.start(), "the flow needs more than %d ESQL files", maxSources)
+	}
+	for _, fault := range f.source.project.link().Faults() {
+		if fault.Kind == esql.SyntaxFault && f.esqlFiles[fault.File] {
+			f.Problems.addFaults(esql.Faults{fault}, false)
+		}
+	}
+}
+
+// resolvePolicy turns the policy that an aggregate name refers to, as {Project}:Name or Name, into an AGGRPOL.
+func (f *Flow) resolvePolicy(n *flatNode, attrs map[string]string) {
+	projectName, name := "", attrs["AGGRNAME"]
+	if name == "" {
+		return
+	}
+	if before, after, ok := strings.Cut(name, "}:"); ok {
+		projectName, name = strings.TrimPrefix(before, "{"), after
+		attrs["AGGRNAME"] = objectName(name)
+	}
+	policy := f.workspace.findPolicy(projectName, name)
+	if policy == nil {
+		if projectName != "" {
+			f.Problems.warnf(n.Position, "policy {%s}:%s was not found: import it with the flow, or define AGGRPOL('%s')", projectName, name, objectName(name))
+		}
+		return
+	}
+	attrs["AGGRNAME"] = objectName(name)
+	f.addPolicy(attrs["AGGRNAME"], policy)
+}
+
+func (f *Flow) addPolicy(name string, policy *element) {
+	d := definition{kind: "AGGRPOL", name: name, attrs: map[string]string{}}
+	for _, e := range policy.children {
+		switch key := policyAttributes[e.name]; key {
+		case "":
+			f.Problems.warnf(e.Position, "policy property %s is ignored", e.name)
+		case "QPREFIX":
+			f.translate(e.Position, rule{e.name, trimmed}, e.value(), d.attrs, key)
+		default:
+			f.translate(e.Position, rule{e.name, number}, e.value(), d.attrs, key)
+		}
+	}
+	if err := d.check(); err != nil {
+		f.Problems.errorf(policy.Position, "%v", err)
+	}
+	f.policies = append(f.policies, d)
+}

@@ -1,0 +1,106 @@
+package tracer
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/qmgr/trace"
+)
+
+// Limits of one hop, which keep a report below route.MaxSize.
+const (
+	maxCopies = 1000
+	maxNotes  = 100
+)
+
+// publish completes hop with the copies that a publication would have here. The caller has checked the authority.
+func (s *step) publish(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
+	var run qmgr.DryRun
+	md := mqi.DefaultMD()
+	err := run.Put(s.ctx, s.m, auth.System(s.c.Identity().User), od, &md, nil)
+	hop.Topic = run.Topic
+	return s.follow(&run, err, t, hop)
+}
+
+// receive is publish for a publication from another queue manager.
+func (s *step) receive(t route.Trace, hop route.Hop) route.Hop {
+	var run qmgr.DryRun
+	hop.Topic = t.Topic
+	for _, q := range s.m.QueueMetrics(func(name string) bool { return name == qmgr.PublicationQueue }) {
+		if q.Def.Get("GET") == "DISABLED" {
+			hop.Error = "publications wait on " + q.Name + ", which has GET(DISABLED)"
+			return hop
+		}
+		if q.OldestAge > 1 {
+			hop.Notes = append(hop.Notes, fmt.Sprintf("%d publications wait here, the oldest for %d seconds; run qmgrd top", q.Depth, q.OldestAge))
+		}
+	}
+	return s.follow(&run, run.Receive(s.m, t.Topic, t.Header), t, hop)
+}
+
+// follow adds the outcome of a dry run to hop, and sends a trace message after each copy that leaves the queue manager.
+func (s *step) follow(run *qmgr.DryRun, err error, t route.Trace, hop route.Hop) route.Hop {
+	if err != nil {
+		hop.Error = describe(mover.Reason(err))
+	}
+	var puts []trace.Event
+	remote := 0
+	for _, e := range run.Events {
+		switch {
+		case e.Op == trace.Put || e.Op == trace.DeadLetter:
+			if puts = append(puts, e); e.Op == trace.Put && e.Destination != "" {
+				remote++
+			}
+		case len(hop.Notes) >= maxNotes:
+		case e.Op == trace.Exclude || e.Op == trace.Refuse: // Why may quote a selector, which is for local administrators only
+			hop.Notes = append(hop.Notes, fmt.Sprintf("no copy for %s: %s", receiverOf(&e), e.Cause.Text()))
+		}
+	}
+	if len(puts) > maxCopies {
+		hop.Error, puts = fmt.Sprintf("only %d of %d copies are shown", maxCopies, len(puts)), puts[:maxCopies]
+	}
+	for i, e := range puts {
+		c := route.Copy{Subscription: fmt.Sprintf("%.100s", e.Subscription)}
+		first := route.Hop{QMgr: s.m.Name(), Queue: e.Queue, Class: s.classOf(e.Queue)}
+		switch {
+		case e.Op == trace.DeadLetter:
+			first.Error = "the copy would be dead-lettered with reason " + e.Reason
+		case e.Destination == "":
+		case remote > t.Budget:
+			first.Error = "the route has too many branches, or has passed an older queue manager"
+		default:
+			next := route.Trace{Before: t.Before + len(t.Hops) + 1, Budget: (t.Budget - remote) / remote, Passed: t.Passed}
+			for _, f := range run.Forwards {
+				if e.Destination == qmgr.PublicationQueue && f.QMgr == e.DestinationQMgr {
+					next.Topic, next.Header = hop.Topic, f.Header
+				}
+			}
+			branch := *s
+			digest := sha256.Sum256(fmt.Append(s.md.MsgID[:len(s.md.MsgID):len(s.md.MsgID)], i))
+			copy(branch.md.MsgID[:], digest[:])
+			c.ID = hex.EncodeToString(branch.md.MsgID[:])
+			first = branch.run(mover.Destination{Queue: e.Destination, QMgr: e.DestinationQMgr}.Descriptor(), next, route.Hop{})
+		}
+		c.Hops = []route.Hop{first}
+		hop.Copies = append(hop.Copies, c)
+	}
+	return hop
+}
+
+func receiverOf(e *trace.Event) string {
+	switch {
+	case e.DestinationQMgr != "":
+		return "queue manager " + e.DestinationQMgr
+	case e.Subscription != "":
+		return fmt.Sprintf("subscription '%.100s'", e.Subscription)
+	case e.Queue != "":
+		return "queue " + e.Queue
+	}
+	return "any subscription"
+}

@@ -1,0 +1,101 @@
+// Package tracer handles a trace message of dspmqrte on one queue manager, for channels and intra-group queuing.
+package tracer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+)
+
+// AdministratorOrigin is the ApplOriginData of the trace messages of dspmqrte. Only those learn of subscriptions: any application
+// can put a message in their format, but it needs SETALL authority to set that field.
+const AdministratorOrigin = "QDTR"
+
+// step is a trace message on one queue manager.
+type step struct {
+	ctx           context.Context
+	m             *qmgr.Manager
+	c             *qmgr.Conn
+	options       int32
+	alternateUser string
+	md            mqi.MD
+}
+
+// Step completes hop with what the queue or topic resolves to, and adds it to the trace. It forwards the trace if the queue
+// is remote, and follows each copy of a publication. A returning report stays as it is.
+func Step(ctx context.Context, m *qmgr.Manager, c *qmgr.Conn, od *mqi.OD, options int32, md mqi.MD, t route.Trace, hop route.Hop) route.Trace {
+	if t.Returning() {
+		return t
+	}
+	s := &step{ctx, m, c, options, od.AlternateUserID, md}
+	if od.ObjectType == mqi.MQOT_TOPIC { // an open would create the topic
+		hop.QMgr = m.Name()
+		return t.With(s.publish(od, t, hop))
+	}
+	return t.With(s.run(od, t, hop))
+}
+
+func (s *step) run(od *mqi.OD, t route.Trace, hop route.Hop) route.Hop {
+	hop.QMgr, hop.Queue, od.AlternateUserID = s.m.Name(), od.ObjectName, s.alternateUser
+	h, err := s.c.Open(s.ctx, od, s.options|mqi.MQOO_RESOLVE_LOCAL_Q|mqi.MQOO_BIND_ON_OPEN)
+	if why := mover.Reason(err); why != 0 {
+		hop.Error = describe(why)
+		return hop
+	}
+	defer s.c.Close(s.ctx, h, mqi.MQCO_NONE)
+	hop.Queue = cmp.Or(od.ResolvedQName, hop.Queue)
+	showsCopies := s.md.ApplOriginData == AdministratorOrigin
+	switch defs := s.m.Definitions(hop.Queue, objdef.ClassQueue); {
+	case showsCopies && len(defs) > 0 && defs[0].Get("TARGTYPE") == "TOPIC":
+		return s.publish(od, t, hop)
+	case len(defs) > 0 && defs[0].Get("PUT") == "DISABLED":
+		hop.Error = describe(mqi.MQRC_PUT_INHIBITED)
+	case isProbe(&s.md) && od.UnknownDestCount == 0 && Congested(s.m, hop.Queue): // the command that follows could pause the channel
+		hop.Error = "it has gets disabled, or is at least half full"
+	case showsCopies && od.UnknownDestCount == 0 && hop.Queue == qmgr.PublicationQueue && t.Topic != "":
+		hop = s.receive(t, hop)
+	case showsCopies && od.UnknownDestCount == 0 && len(defs) > 0 && defs[0].Get("GET") == "DISABLED":
+		hop.Notes = append(hop.Notes, "messages wait here, because the queue has GET(DISABLED)")
+	case od.UnknownDestCount == 0: // the queue is local
+		hop.HasRoom = isProbe(&s.md)
+	case t.Before+len(t.Hops)+1 >= route.MaxHops:
+		hop.Error = fmt.Sprintf("no end after %d hops; the route is probably a loop", route.MaxHops)
+	default:
+		hop = s.forward(h, t, hop)
+	}
+	hop.Class = s.classOf(hop.Queue)
+	return hop
+}
+
+func (s *step) forward(h qmgr.Handle, t route.Trace, hop route.Hop) route.Hop {
+	md, pmo := s.md, mqi.DefaultPMO()
+	pmo.Options = mqi.MQPMO_RESOLVE_LOCAL_Q
+	if s.options&mqi.MQOO_SET_ALL_CONTEXT != 0 {
+		pmo.Options |= mqi.MQPMO_SET_ALL_CONTEXT
+	}
+	t.Passed = append(slices.Clip(t.Passed), s.m.Name())
+	hop.Forwarded, hop.Class = true, s.classOf(hop.Queue)
+	if why := mover.Reason(s.c.Put(s.ctx, h, &md, &pmo, t.With(hop).Encode())); why != 0 {
+		hop.Forwarded, hop.Error = false, describe(why)
+	}
+	hop.Queue = cmp.Or(pmo.ResolvedQName, hop.Queue) // intra-group queuing is chosen only now
+	return hop
+}
+
+// classOf returns the NPMCLASS of a local queue. A shared queue keeps nonpersistent messages whatever its class is.
+func (s *step) classOf(queue string) string {
+	defs := s.m.Definitions(queue, objdef.ClassQueue)
+	if len(defs) == 0 || qmgr.IsShared(defs[0]) {
+		return ""
+	}
+	return defs[0].Get("NPMCLASS")
+}
+
+func describe(rc mqi.RC) string { return fmt.Sprintf("reason %d (%s)", rc, rc.Name()) }

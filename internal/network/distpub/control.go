@@ -1,0 +1,210 @@
+package distpub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+)
+
+// controlReader takes one message at a time, so that a crash repeats only the latest.
+func (e *Engine) controlReader() *reader {
+	return &reader{Engine: e, queue: controlQueue, batchSize: 1, handle: e.receiveControl, failureID: msgControlFailed,
+		remedy: "Correct the cause. A sender with version 0.4.0 or earlier then needs REFRESH QMGR TYPE(PROXYSUB)"}
+}
+
+func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	if d.From == e.m.Name() {
+		return malformed(errors.New("the sender has this queue manager's name; check the queue manager names and aliases"))
+	}
+	if err := e.checkAddressee(ctx, d.Message); err != nil {
+		return err
+	}
+	e.hurryAnswer(d.Message)
+	e.checkSender(d.Message)
+	switch {
+	case d.Relation != nil:
+		err = e.receiveRelation(ctx, d)
+	case d.Update != nil:
+		d.Update.PutAt = putSerial(d.md)
+		err = e.receiveUpdate(ctx, d.Sender(), d.Update)
+	case d.Receipt != nil:
+		e.receiveReceipt(d.Sender(), *d.Receipt)
+	default:
+		return errWrongQueue
+	}
+	if err != nil {
+		return fmt.Errorf("control message from %s: %w", d.From, err)
+	}
+	// Replies are sent before the message is removed, so that a crash cannot lose them. The maintenance run repeats them
+	// after a failure, and sends one receipt for a burst of updates.
+	_ = e.flushPeer(ctx, d.Sender(), false)
+	e.schedule()
+	return e.storeReceived(d)
+}
+
+// hurryAnswer retries the channels to a neighbor that was restored or re-created. It holds publications until it has an answer, and
+// those channels have been retrying since it stopped. This happens once, because each attempt counts against SHORTRTY.
+func (e *Engine) hurryAnswer(m *proxysub.Message) {
+	known, l := e.incarnationOf(m.Sender()), e.links[m.Sender()]
+	if l != nil && known != 0 && known != m.Self && l.successor != m.Self {
+		l.successor = m.Self
+		e.RetrySenders(m.From)
+	}
+}
+
+// putSerial returns the put time of a message, or 0 if it has none.
+func putSerial(md *mqi.MD) hierarchy.Serial {
+	stamp := fmt.Sprintf("%-16s", md.PutDate+md.PutTime)
+	at, err := time.Parse("20060102150405.00", stamp[:14]+"."+stamp[14:])
+	if err != nil {
+		return 0
+	}
+	return hierarchy.Serial(max(at.UnixMicro(), 0))
+}
+
+func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysub.Update) error {
+	l := e.links[from]
+	if l == nil { // if the link comes into being later, it asks for a snapshot
+		e.disown(from)
+		return nil
+	}
+	x := e.exchangeWith(from)
+	if u.Part > 0 && (u.Series == 0 || u.Series >= x.receiver.Receipt().Series) {
+		e.setLevel(from, u.Level)
+	}
+	if err := e.followEpoch(ctx, from, u.Epoch); err != nil {
+		return err
+	}
+	wasLost := x.receiver.Receipt().Lost
+	snapshot, err := x.receiver.Receive(u, peerProxies{e, ctx, from})
+	if snapshot || u.Series == 0 && x.sender.Backlogged() { // updates may have expired, and that release reports no loss
+		l.sent = nil
+		x.sender.Resume()
+	}
+	if u.Replay != nil && err == nil {
+		e.serveRequest(from, *u.Replay)
+	}
+	if u.Series == 0 && !wasLost && x.receiver.Receipt().Lost { // every release understands this request
+		l.sent, l.asked = nil, false
+	}
+	x.sender.Heard(u, e.m.Clock().Now())
+	x.receiptDue = x.receiptDue || u.Series != 0
+	return err
+}
+
+// followEpoch adopts the epoch of a peer's update. Only a topic host passes it on within the cluster, because otherwise the
+// sender tells every member itself.
+func (e *Engine) followEpoch(ctx context.Context, from pubsub.Peer, epoch hierarchy.Epoch) error {
+	if epoch <= e.relations.state.Epoch {
+		return nil
+	}
+	isHost := len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
+	for peer, l := range e.links {
+		if peer == from || peer.Cluster == from.Cluster && !isHost {
+			l.epoch = epoch
+		}
+	}
+	return e.step(ctx, hierarchy.Observe(epoch))
+}
+
+func (e *Engine) receiveReceipt(from pubsub.Peer, r proxysub.Receipt) {
+	l := e.links[from]
+	if l == nil {
+		return
+	}
+	e.mu.Lock()
+	delete(e.silent, from)
+	e.mu.Unlock()
+	switch sender := &e.exchangeWith(from).sender; {
+	case sender.Confirm(r, e.m.Clock().Now()):
+		l.sent = nil
+		sender.Resume()
+		e.log.logf(zerolog.WarnLevel, msgResynchronized, from.QMgr, "%s has missed a change of its proxy subscriptions, so they are sent again", from.QMgr)
+	case sender.Confirmed() && l.sent != nil:
+		l.restarted = nil
+		e.noteConfirmedProbes(l)
+		e.forgetRequest(from)
+	}
+}
+
+// peerProxies implements proxysub.Proxies for the duration of one update.
+type peerProxies struct {
+	e    *Engine
+	ctx  context.Context
+	peer pubsub.Peer
+}
+
+func (p peerProxies) List() []pubsub.Pattern { return p.e.proxiesOf(p.peer) }
+
+func (p peerProxies) Add(patterns []pubsub.Pattern) error {
+	others, _ := proxysub.SplitProbes(patterns)
+	return p.e.m.Subscriptions().AddProxies(p.ctx, p.peer, others)
+}
+
+// Remove also adds the probes, which like removals must wait for all earlier updates.
+func (p peerProxies) Remove(u *proxysub.Update, patterns []pubsub.Pattern) error {
+	if _, probes := proxysub.SplitProbes(u.Add); len(probes) > 0 {
+		if err := p.e.m.Subscriptions().AddProxies(p.ctx, p.peer, probes); err != nil {
+			return err
+		}
+	}
+	if u.Last {
+		if err := p.e.setCoverage(p.ctx, p.peer, u.Covers); err != nil {
+			return err
+		}
+		l := p.e.links[p.peer]
+		l.reported, l.members = true, u.Members
+	}
+	if len(patterns) == 0 {
+		return nil
+	}
+	if err := p.e.setEpoch(p.ctx, p.peer, u.Epoch); err != nil {
+		return err
+	}
+	return p.e.removeProxies(p.ctx, p.peer, patterns)
+}
+
+// disown tells a queue manager that it is no parent or child. One that disagrees announces itself again, which restores
+// relations that were lost with the state queue.
+func (e *Engine) disown(peer pubsub.Peer) {
+	if peer.Cluster == "" && e.relations.enabled {
+		e.relations.enqueue(peer.QMgr, hierarchy.Message{Kind: hierarchy.Unknown})
+	}
+}
+
+func (e *Engine) removeProxies(ctx context.Context, peer pubsub.Peer, patterns []pubsub.Pattern) error {
+	for _, chunk := range proxysub.Chunks(patterns) {
+		if err := e.m.Subscriptions().RemoveProxies(ctx, peer, chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropOrphans removes the proxy subscriptions of queue managers that are no longer peers.
+func (e *Engine) dropOrphans(ctx context.Context) error {
+	for _, peer := range e.proxyOwners() {
+		if e.links[peer] != nil || e.clusters.coverage[peer] != nil || peer.Cluster != "" && e.directory != nil && !e.directory.Complete(peer.Cluster) {
+			continue
+		}
+		if !slices.ContainsFunc(e.relations.state.Former, func(f hierarchy.Former) bool { return f.Name == peer.QMgr }) {
+			e.disown(peer)
+		}
+		if err := e.removeProxies(ctx, peer, e.proxiesOf(peer)); err != nil {
+			e.log.errorf(msgProxyFailed, peer.QMgr, "the proxy subscriptions of %s cannot be removed yet: %v", peer.QMgr, err)
+			return err
+		}
+	}
+	return nil
+}

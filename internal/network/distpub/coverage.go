@@ -1,0 +1,144 @@
+package distpub
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// The members of a cluster learn of a new or removed topic host at different times. A host therefore relies on a member's
+// proxy subscriptions only while that member's latest snapshot covers the topic. Otherwise it sends the member everything.
+
+const (
+	coverageKey = "pubsub.1.covers "
+	epochKey    = "pubsub.1.epoch "
+)
+
+// coverage holds, for each member, the sorted digests of the topic strings that it covers. It is immutable.
+type coverage map[pubsub.Peer][]uint64
+
+// awaits reports whether a member may have subscriptions of which this host does not know.
+func (c coverage) awaits(m directory.Member, cluster string, topic uint64) bool {
+	_, covered := slices.BinarySearch(c[pubsub.Peer{QMgr: m.Name, Cluster: cluster}], topic)
+	return m.PubSub == directory.PubSubOn && !covered
+}
+
+// hostedBy returns the sorted digests of the topic strings that a member hosts.
+func (e *Engine) hostedBy(member pubsub.Peer) (digests []uint64) {
+	for _, topic := range e.clusters.table.HostedBy(member) {
+		digests = append(digests, proxysub.Digest(topic))
+	}
+	slices.Sort(digests)
+	return digests
+}
+
+func (e *Engine) loadMembers() error {
+	c := &e.clusters
+	c.coverage, c.hosts, c.epochs = coverage{}, map[pubsub.Peer][]uint64{}, map[pubsub.Peer]hierarchy.Epoch{}
+	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, hostsKey, c.hosts), loadByMember(e, epochKey, c.epochs),
+		e.loadExchanges())
+}
+
+func memberKey(prefix string, member pubsub.Peer) []byte {
+	return []byte(prefix + member.Cluster + " " + member.QMgr)
+}
+
+func loadByMember[T any](e *Engine, prefix string, into map[pubsub.Peer]T) error {
+	return e.m.RangeState(store.TableMeta, []byte(prefix), func(key, data []byte) error {
+		var value T
+		if cluster, name, _ := strings.Cut(string(key[len(prefix):]), " "); json.Unmarshal(data, &value) == nil {
+			into[pubsub.Peer{QMgr: name, Cluster: cluster}] = value
+		}
+		return nil
+	})
+}
+
+// storeByMember stores or deletes a member's value, and publishes a view with a changed copy of the map.
+func storeByMember[M ~map[pubsub.Peer]T, T any](ctx context.Context, e *Engine, prefix string, m *M, member pubsub.Peer, value T, keep bool) error {
+	next := maps.Clone(*m)
+	entry := qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(prefix, member)}
+	if delete(next, member); keep {
+		next[member] = value
+		entry.Value, _ = json.Marshal(value) // numbers always encode
+	}
+	if err := e.m.SubmitState(entry).Wait(context.WithoutCancel(ctx)); err != nil {
+		return err
+	}
+	*m = next
+	e.updateView()
+	return nil
+}
+
+// setEpoch notes that a member may want earlier publications for a child that has since moved.
+func (e *Engine) setEpoch(ctx context.Context, member pubsub.Peer, epoch hierarchy.Epoch) error {
+	if member.Cluster == "" || epoch == e.clusters.epochs[member] {
+		return nil
+	}
+	return storeByMember(ctx, e, epochKey, &e.clusters.epochs, member, epoch, epoch != 0)
+}
+
+// setCoverage stores which of the topics hosted here a member covers. Proxy subscriptions are added before it, and removed after it.
+func (e *Engine) setCoverage(ctx context.Context, member pubsub.Peer, claimed []uint64) error {
+	topics := slices.DeleteFunc(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: member.Cluster}), func(topic uint64) bool {
+		_, found := slices.BinarySearch(claimed, topic)
+		return !found || e.links[member] == nil
+	})
+	if slices.Equal(topics, e.clusters.coverage[member]) {
+		return nil
+	}
+	if slices.ContainsFunc(topics, func(topic uint64) bool { return !slices.Contains(e.clusters.coverage[member], topic) }) {
+		e.askForReplay(member, e.newRequest()) // a new host has none of the member's retained publications
+	}
+	e.schedule(&e.topicsDue)
+	return storeByMember(ctx, e, coverageKey, &e.clusters.coverage, member, topics, len(topics) > 0)
+}
+
+// pruneCoverage forgets the members that have left and the topics that are no longer hosted here.
+func (e *Engine) pruneCoverage(ctx context.Context) error {
+	for member, topics := range e.clusters.coverage {
+		if err := e.setCoverage(ctx, member, topics); err != nil {
+			return err
+		}
+	}
+	for member := range e.clusters.epochs {
+		if e.links[member] == nil {
+			if err := e.setEpoch(ctx, member, 0); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// uncovered lists the branches hosted here for which some member's subscriptions are still unknown.
+func (e *Engine) uncovered() (branches []pubsub.Pattern) {
+	for _, cluster := range e.clusters.table.Clusters() {
+		for _, topic := range e.clusters.table.HostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: cluster}) {
+			digest := proxysub.Digest(topic)
+			if slices.ContainsFunc(e.directory.Members(cluster), func(m directory.Member) bool { return e.clusters.coverage.awaits(m, cluster, digest) }) {
+				branches = append(branches, pubsub.Branch(topic))
+			}
+		}
+	}
+	return branches
+}
+
+// logAwaited explains, once for each view, why publications go to a member that may not want them.
+func (e *Engine) logAwaited(v *view, member, topic string) {
+	if _, logged := v.awaited.LoadOrStore(member, true); !logged {
+		e.log.logf(zerolog.InfoLevel, msgAwaited, member, "all publications under %.200q are sent to %s until it has told this topic host "+
+			"its subscriptions. If it is gone for good, remove it with RESET CLUSTER", topic, member)
+	}
+}

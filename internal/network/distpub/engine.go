@@ -1,0 +1,194 @@
+// Package distpub runs distributed publish/subscribe: it serves the SYSTEM.INTER.QMGR queues and carries out the decisions
+// of packages hierarchy, topicroute and proxysub.
+//
+// A publication moves in one unit of work from SYSTEM.INTER.QMGR.PUBS to its subscribers and transmission queues. All
+// other messages are idempotent: their effects are committed before they are removed from their queue, and after a
+// restart the queue manager exchanges a snapshot of the proxy subscriptions with each peer. They are numbered and confirmed,
+// so they can arrive late, twice, out of order or not at all. Package replay sends the retained publications.
+package distpub
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/replay"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/topicroute"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+const (
+	controlQueue = "SYSTEM.INTER.QMGR.CONTROL"
+	requestQueue = "SYSTEM.INTER.QMGR.FANREQ"
+	stateQueue   = "SYSTEM.HIERARCHY.STATE"
+
+	retryDelay    = time.Second
+	maxRetryDelay = 30 * time.Second
+	// maintenancePause lets a burst of changes share one maintenance run.
+	maintenancePause = 20 * time.Millisecond
+)
+
+// Engine is the distributed publish/subscribe of one queue manager.
+type Engine struct {
+	// ReceiverClusters lists the clusters to which the queue manager belongs. It may be replaced before Start.
+	ReceiverClusters func() []string
+	// SenderDown reports whether the channel of a transmission queue is stopped or retrying. It may be replaced before Start.
+	SenderDown func(queue string) bool
+	// ChannelPartner returns the queue manager to which a channel is connected, or "". It may be replaced before Start.
+	ChannelPartner func(channel string) string
+	// RetrySenders ends the retry interval of the channels to a queue manager. It may be replaced before Start.
+	RetrySenders func(manager string)
+
+	dir          string
+	identity     auth.Identity
+	directory    directory.Directory // nil without clusters
+	m            *qmgr.Manager
+	log          logger
+	counters     counters
+	replays      *replay.Service
+	stamps       stamps
+	losses       losses
+	view         atomic.Pointer[view]
+	levels       sync.Map // the int that each pubsub.Peer has announced
+	incarnations sync.Map // the proxysub.Incarnation of each pubsub.Peer
+	stop         func()
+
+	runID    uint32             // see hierarchy.Entry
+	entries  atomic.Uint64      // the last number in this run
+	arrivals hierarchy.Arrivals // used only by the reader of publications
+
+	wake          chan struct{}
+	retrying      atomic.Bool // the last maintenance run failed
+	announceDue   atomic.Bool
+	resyncDue     atomic.Bool // channels may have dead-lettered control messages
+	topicsDue     atomic.Bool
+	clustersDue   atomic.Bool
+	stateCheckDue atomic.Bool
+
+	blocked atomic.Pointer[blockedCopy] // nil unless publications wait for room
+
+	mu          invariants.Ranked[invariants.Leaf]
+	interest    proxysub.Interest
+	changed     map[pubsub.Pattern]bool // requests not yet on the request queue
+	passedOn    map[pubsub.Pattern]bool // new interest that is not an application's, until it has been fanned out
+	asking      map[pubsub.Pattern]bool // the probes in interest that a root answers
+	unreachable map[pubsub.Peer]mqi.RC
+	restored    map[string]bool           // see PartnerRecreated
+	deleted     map[pubsub.Peer]bool      // an operator has deleted one of their proxy subscriptions
+	silent      map[pubsub.Peer]time.Time // since when each has owed a receipt for proxy subscriptions
+
+	// turn orders all changes of relations and proxy subscriptions, and guards the fields below.
+	turn      invariants.Turn
+	conn      *qmgr.Conn // for transact
+	relations relations
+	clusters  clusters
+	links     map[pubsub.Peer]*link
+	exchanges map[pubsub.Peer]*exchange
+	standing  []qmgr.Subscription // interest that no subscription accounts for
+	branches  branches
+	repairs   repairs
+	recovery  recovery
+	move      move
+	inquiries map[string]inquiry // by partner, while publications are held
+	putStatus map[string]mqi.RC  // of the system queues, as last logged
+}
+
+// view is an immutable snapshot of the topology, read by publishers without a lock.
+type view struct {
+	state        hierarchy.State
+	provisional  bool // the stored state is unreadable: the neighbors are those that have proxy subscriptions here
+	neighbors    map[string]hierarchy.Epoch
+	topics       *topicroute.Table
+	peers        []pubsub.Peer
+	linked       map[pubsub.Peer]bool // the same, for lookups
+	coverage     coverage
+	epochs       map[pubsub.Peer]hierarchy.Epoch
+	recovery     recovery
+	olderMembers bool      // a peer in a cluster runs a release that shares no epochs
+	rerouted     time.Time // when the routes last changed
+	awaited      sync.Map  // members that logAwaited has named
+}
+
+// New creates an engine and adds it to the options of a queue manager. dir may be nil; otherwise its component must
+// already be in the options, so that it starts first.
+func New(o *qmgr.Options, dir directory.Directory) *Engine {
+	e := &Engine{
+		ReceiverClusters: func() []string { return nil }, dir: o.Dir, deleted: map[pubsub.Peer]bool{},
+		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{},
+		ChannelPartner: func(string) string { return "" }, RetrySenders: func(string) {},
+		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
+		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
+		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
+		restored: map[string]bool{}, silent: map[pubsub.Peer]time.Time{}, repairs: repairs{unconfirmed: map[pubsub.Peer]proxysub.ReplayRequest{}},
+		clusters: clusters{table: topicroute.New(o.Name, nil)},
+		links:    map[pubsub.Peer]*link{}, exchanges: map[pubsub.Peer]*exchange{}, putStatus: map[string]mqi.RC{},
+	}
+	e.view.Store(&view{topics: e.clusters.table})
+	o.Distributor = e
+	o.Components = append(o.Components, e)
+	executor.In(o).Add(e.commands()...)
+	executor.In(o).Checks = append(executor.In(o).Checks, e.checks()...)
+	o.Hooks = append(o.Hooks, e.hooks()...)
+	return e
+}
+
+// Start loads the topology and starts serving the system queues. Unavailable queues are logged and retried.
+func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
+	e.m = m
+	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
+	e.replays, err = replay.Load(m, replayNetwork{e})
+	if err := errors.Join(err, e.loadMembers(), e.loadStamp(), e.loadLosses(), e.loadRequests()); err != nil {
+		return err
+	}
+	if err := e.loadRecovery(ctx); err != nil {
+		return err
+	}
+	if e.directory != nil {
+		e.directory.Watch(func() { e.schedule(&e.clustersDue) })
+		e.clustersDue.Store(true)
+	}
+	e.maintain(ctx)
+	e.replayLosses()
+	e.stop = spawn(context.WithoutCancel(ctx), e.run)
+	return nil
+}
+
+// Stop ends the engine's goroutines. Applications that are still connected can go on publishing to transmission queues.
+func (e *Engine) Stop(context.Context, store.StopMode) {
+	e.stop()
+	e.log.repeats.Close()
+}
+
+// spawn runs each task in a goroutine. stop cancels them and waits.
+func spawn(ctx context.Context, tasks ...func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	for _, task := range tasks {
+		wg.Go(func() { task(ctx) })
+	}
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+func (e *Engine) mode() string { return e.m.QmgrDef().Get("PSMODE") }
+
+func (e *Engine) connect(ctx context.Context, reserve func(int) error, waitsFor func(mover.FailedPut) bool) (*qmgr.Conn, error) {
+	return e.m.Connect(ctx, e.identity, qmgr.ConnectOptions{ApplName: "qmgrd pubsub", ApplType: mqi.MQAT_QMGR,
+		ApplDesc: "Distributed publish/subscribe", PID: os.Getpid(), Internal: true, Reserve: reserve, WaitsFor: waitsFor})
+}

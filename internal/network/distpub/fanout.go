@@ -1,0 +1,173 @@
+package distpub
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// A request on SYSTEM.INTER.QMGR.FANREQ only names patterns. Whether their proxy subscriptions are added or removed is
+// decided when it is processed, so the order of requests does not matter.
+
+const requestBatch = 1000
+
+func (e *Engine) request(patterns []pubsub.Pattern) []byte {
+	return (&proxysub.Message{From: e.m.Name(), Request: patterns}).Encode()
+}
+
+// requestLater leaves a request to the next maintenance run, for callers that cannot fail.
+func (e *Engine) requestLater(p pubsub.Pattern) {
+	e.mu.Lock()
+	e.changed[p] = true
+	e.mu.Unlock()
+	e.schedule()
+}
+
+func (e *Engine) putRequests(ctx context.Context) error {
+	e.mu.Lock()
+	changed := e.changed
+	e.changed = map[pubsub.Pattern]bool{}
+	e.mu.Unlock()
+	for _, chunk := range proxysub.Chunks(e.outdated(changed)) {
+		err := e.transact(ctx, func(c *qmgr.Conn) error { return put(ctx, c, requestQueue, "", e.request(chunk)) })
+		if err != nil {
+			e.mu.Lock()
+			maps.Copy(e.changed, changed)
+			e.mu.Unlock()
+			e.log.errorf(msgProxyFailed, requestQueue, "the proxy subscription for %.200q is not updated until %s accepts requests: %s. %s",
+				chunk[0].Topic, requestQueue, describe(reasonOf(err)), objdef.Repair(requestQueue, reasonOf(err)))
+			return err
+		}
+	}
+	return nil
+}
+
+// difference is what a peer must be told.
+type difference struct{ add, remove []pubsub.Pattern }
+
+// differenceAt compares the interest in some patterns with what a peer was sent.
+func (e *Engine) differenceAt(peer pubsub.Peer, patterns map[pubsub.Pattern]bool) (d difference) {
+	l, needed := e.links[peer], e.needed(peer, maps.Keys(patterns))
+	for p := range patterns {
+		switch {
+		case needed[p] == l.sent[p]:
+			delete(l.waiting, p) // its changes have cancelled each other
+		case needed[p]:
+			d.add = append(d.add, p)
+		case !l.partial, hierarchy.IsProbe(p.Topic):
+			d.remove = append(d.remove, p)
+		}
+	}
+	return d
+}
+
+// apply notes that the peer has been told.
+func (l *link) apply(d difference) {
+	for _, p := range d.add {
+		l.sent[p] = true
+	}
+	for _, p := range d.remove {
+		delete(l.sent, p)
+	}
+}
+
+// differences compares the interest in some patterns with what the peers were sent. Peers that are due a snapshot are
+// left out.
+func (e *Engine) differences(patterns map[pubsub.Pattern]bool) map[pubsub.Peer]difference {
+	all := map[pubsub.Peer]difference{}
+	for peer, l := range e.links {
+		if l.sent != nil {
+			all[peer] = e.differenceAt(peer, patterns)
+		}
+	}
+	return all
+}
+
+// outdated reduces patterns, in place, to those about which some peer must be told, and returns them.
+func (e *Engine) outdated(patterns map[pubsub.Pattern]bool) []pubsub.Pattern {
+	differences := e.differences(patterns)
+	clear(patterns)
+	for _, d := range differences {
+		for _, p := range slices.Concat(d.add, d.remove) {
+			patterns[p] = true
+		}
+	}
+	return slices.Collect(maps.Keys(patterns))
+}
+
+func (e *Engine) requestReader() *reader {
+	patterns := map[pubsub.Pattern]bool{}
+	collect := func(_ context.Context, d delivery) error {
+		if len(d.Request) == 0 {
+			return errWrongQueue
+		}
+		for _, p := range d.Request {
+			patterns[p] = true
+		}
+		return nil
+	}
+	finish := func(ctx context.Context) error {
+		batch := patterns
+		patterns = map[pubsub.Pattern]bool{}
+		return e.fanOut(ctx, batch)
+	}
+	return &reader{Engine: e, queue: requestQueue, batchSize: requestBatch, handle: collect, finish: finish, giveUp: e.replaceRequests,
+		failureID: msgProxyFailed, remedy: "Repair the transmission queue. Each neighbor is resynchronized as soon as it can be reached"}
+}
+
+// replaceRequests sends snapshots in place of a request that cannot be fanned out. Those go to each peer separately, and a
+// peer whose snapshot is still due does not hold up later requests.
+func (e *Engine) replaceRequests() {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	e.resendAll()
+	e.schedule()
+}
+
+// fanOut updates the proxy subscriptions at all peers or at none, except that those with a backlog are told later.
+func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) error {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	// New interest may replace patterns of this batch, and must reach the peers before those are removed.
+	e.mu.Lock()
+	maps.Copy(patterns, e.passedOn)
+	e.mu.Unlock()
+	differences := e.differences(patterns)
+	var out []outgoing
+	senders := map[pubsub.Peer]proxysub.Sender{}
+	for peer, d := range differences {
+		sender := e.exchangeWith(peer).sender
+		if l := e.links[peer]; sender.Backlogged() || len(l.waiting) > 0 { // flushPeer sends them together
+			for _, p := range slices.Concat(d.add, d.remove) {
+				l.waiting[p] = true
+			}
+			delete(differences, peer)
+			e.schedule()
+			continue
+		}
+		out = appendUpdates(out, peer, sender.Number(proxysub.Changes(d.add, d.remove), e.m.Clock().Now()), false)
+		senders[peer] = sender
+	}
+	if len(out) > 0 {
+		defer e.schedule() // to await the receipts
+	}
+	if err := e.send(ctx, out); err != nil {
+		u := out[0].message.Update
+		return fmt.Errorf("the proxy subscription for %.200q was not delivered to any queue manager: %w", slices.Concat(u.Add, u.Remove)[0].Topic, err)
+	}
+	e.mu.Lock()
+	e.passedOn = map[pubsub.Pattern]bool{}
+	e.mu.Unlock()
+	for peer, d := range differences {
+		e.exchanges[peer].sender = senders[peer]
+		e.links[peer].apply(d)
+	}
+	return nil
+}

@@ -1,0 +1,28 @@
+package distpub_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+func TestFormerTopicHostSkipsOnlyMembersWithoutPublishSubscribe(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		f1, f2, a, b := hostedCluster(t)
+		f2.MQSC("ALTER QMGR PSMODE(DISABLED)")
+		b.MQSC("ALTER QMGR PSMODE(DISABLED)") // only a pause, because it has a durable subscription
+		time.Sleep(time.Minute)
+		a.stopChannel("C.F1")
+		a.publish("N/1", "on its way")
+		f1.MQSC("DELETE TOPIC(N)")
+		f1.waitProxies()
+		a.MQSC("START CHANNEL(C.F1)")
+		time.Sleep(time.Minute)
+		if copies := f2.Depth(pubs) + f2.Depth("DLQ"); copies != 0 {
+			t.Errorf("F2 was sent %d copies, want none", copies)
+		}
+		b.MQSC("ALTER QMGR PSMODE(ENABLED)")
+		b.expect("LQ", "on its way")
+	})
+}

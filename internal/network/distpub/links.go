@@ -1,0 +1,254 @@
+package distpub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// link is the exchange of proxy subscriptions with one peer.
+type link struct {
+	generation string                  // changes when the relation or the cluster member is a new one
+	sent       map[pubsub.Pattern]bool // the proxy subscriptions at the peer; nil while a snapshot is due
+	asked      bool                    // the peer's snapshot has been requested
+	waiting    map[pubsub.Pattern]bool // changes that wait until the peer has confirmed earlier ones
+	epoch      hierarchy.Epoch         // the latest that a cluster member has been told
+	partial    bool                    // the last snapshot sent was incomplete, so nothing may be removed at the peer
+	reported   bool                    // a complete snapshot has arrived
+	members    int                     // see proxysub.Update
+	probed     []pubsub.Pattern        // the probes that it has confirmed
+	successor  proxysub.Incarnation    // the last for which the channels to it were retried
+
+	restarted *proxysub.ReplayRequest // asks for what the last stop has lost, until that is confirmed
+	served    proxysub.ReplayRequest  // the peer's last request
+}
+
+// reminderLifetime, in tenths of a second, keeps receipts and the messages to a silent peer from piling up. It outlasts the
+// longest wait for the next reminder.
+const reminderLifetime = int32(2 * hierarchy.MaxReminder / (time.Second / 10))
+
+func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
+	l, x := &link{generation: generation, waiting: map[pubsub.Pattern]bool{}}, e.exchangeWith(peer)
+	if x.sender.Resume(); x.receiver.Receipt().Series != 0 {
+		l.restarted = new(e.newRequest())
+		l.restarted.Nonpersistent = true
+	}
+	return l
+}
+
+// updateView publishes the topology, and creates and drops links to match it.
+func (e *Engine) updateView() {
+	r := &e.relations
+	v := &view{state: r.state, provisional: !r.loaded && !r.copied, coverage: e.clusters.coverage, epochs: e.clusters.epochs,
+		neighbors: r.state.Neighbors(), topics: e.clusters.table, linked: map[pubsub.Peer]bool{}, recovery: e.recovery}
+	if v.provisional {
+		for _, peer := range slices.AppendSeq(e.proxyOwners(), maps.Keys(e.links)) {
+			if peer.Cluster == "" {
+				v.neighbors[peer.QMgr] = 0
+			}
+		}
+	}
+	generations := map[pubsub.Peer]string{}
+	maps.Copy(generations, e.clusters.members)
+	for name, since := range v.neighbors {
+		generations[pubsub.Peer{QMgr: name}] = fmt.Sprint(since)
+	}
+	if name := r.state.Candidate(); name != "" {
+		generations[pubsub.Peer{QMgr: name}] = fmt.Sprint(r.state.Parent.Since)
+	}
+	maps.DeleteFunc(e.links, func(peer pubsub.Peer, l *link) bool { return l.generation != generations[peer] })
+	for peer, generation := range generations {
+		if v.peers, v.linked[peer] = append(v.peers, peer), true; e.links[peer] == nil {
+			e.links[peer] = e.newLink(peer, generation)
+		}
+		v.olderMembers = v.olderMembers || peer.Cluster != "" && e.isOlder(peer)
+	}
+	old := e.view.Load()
+	v.rerouted = old.rerouted
+	if v.state.Epoch != old.state.Epoch || v.recovery.Phase != old.recovery.Phase {
+		v.rerouted = e.m.Clock().Now()
+	}
+	e.view.Store(v)
+}
+
+// resyncAll makes a snapshot due in both directions of every link.
+func (e *Engine) resyncAll() {
+	for peer, l := range e.links {
+		l.sent, l.asked = nil, false
+		e.exchangeWith(peer).sender.Resume()
+	}
+}
+
+// resendAll makes a snapshot due for every peer.
+func (e *Engine) resendAll() {
+	for _, l := range e.links {
+		l.sent = nil
+	}
+}
+
+// flush sends the outbox, and the snapshots, checks and receipts that are due. One unreachable peer does not hold up the others.
+func (e *Engine) flush(ctx context.Context) error {
+	due := map[pubsub.Peer]bool{}
+	for name := range e.relations.outbox {
+		due[pubsub.Peer{QMgr: name}] = true
+	}
+	for peer := range e.links {
+		due[peer] = true
+	}
+	var failures error
+	unreachable := map[pubsub.Peer]mqi.RC{}
+	for peer := range due {
+		if err := e.flushPeer(ctx, peer, true); err != nil {
+			failures, unreachable[peer] = errors.Join(failures, err), reasonOf(err)
+			e.sendFailed(peer, reasonOf(err))
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.unreachable = unreachable
+	return failures
+}
+
+func (e *Engine) sendFailed(peer pubsub.Peer, rc mqi.RC) {
+	if e.unreachable[peer] != rc { // written only by the holder of the turn
+		e.log.errorf(msgUnreachable, peer.QMgr, "publish/subscribe messages cannot be sent to queue manager %[1]s: %[2]s. Define a "+
+			"transmission queue or queue manager alias named %[1]s, or make the existing transmission queue accept messages",
+			peer.QMgr, describe(rc))
+	}
+	related := slices.ContainsFunc(e.relations.state.Relations(), func(r hierarchy.Relation) bool { return r.Name == peer.QMgr })
+	if !related && e.inquiries[peer.QMgr] != asked {
+		delete(e.relations.outbox, peer.QMgr) // only these are retried, which bounds the outbox
+	}
+}
+
+func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bool) error {
+	var out []outgoing
+	now, x := e.m.Clock().Now(), e.exchangeWith(peer)
+	next := *x // takes effect if the messages can be put
+	if peer.Cluster == "" {
+		for _, m := range e.relations.outbox[peer.QMgr] {
+			next.relation.Stamp(&m, now)
+			out = append(out, outgoing{peer.QMgr, proxysub.Message{Relation: &m}, x.relation.Reminder.Overdue() || m.Kind == hierarchy.Receipt})
+		}
+	}
+	updates, sent := e.dueUpdates(peer, &next.sender)
+	out = appendUpdates(out, peer, updates, x.sender.Backlogged())
+	if withReceipt && x.receiptDue {
+		next.receiptDue = false
+		out = append(out, outgoing{peer.QMgr, proxysub.Message{Cluster: peer.Cluster, Receipt: new(x.receiver.Receipt())}, true})
+	}
+	if err := e.send(ctx, out); err != nil {
+		return err
+	}
+	*x = next
+	if peer.Cluster == "" {
+		delete(e.relations.outbox, peer.QMgr)
+	}
+	if len(updates) > 0 {
+		e.links[peer].epoch = e.relations.state.Epoch
+	}
+	sent()
+	return nil
+}
+
+// dueUpdates numbers the check, and the snapshot or merged changes, that are due for a peer. While it has a backlog, they
+// go only with a check. The caller calls sent once they have been put.
+func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) (updates []proxysub.Update, sent func()) {
+	l, now := e.links[peer], e.m.Clock().Now()
+	if l == nil {
+		return nil, func() {}
+	}
+	complete := e.recovery.knowsAllFor(peer)
+	if l.partial && complete {
+		l.sent = nil
+	}
+	backlogged := sender.Backlogged()
+	if l.sent != nil || backlogged {
+		updates = sender.Check(now)
+	}
+	switch {
+	case backlogged && len(updates) == 0:
+		return nil, func() {}
+	case l.sent != nil && len(l.waiting) == 0 && peer.Cluster != "" && l.epoch < e.relations.state.Epoch:
+		return append(updates, sender.Number([]proxysub.Update{{}}, now)...), func() {} // every update carries the epoch
+	case l.sent != nil && len(l.waiting) == 0:
+		return updates, func() {}
+	case l.sent != nil:
+		e.mu.Lock()
+		maps.Copy(l.waiting, e.passedOn) // as in fanOut
+		e.mu.Unlock()
+		d := e.differenceAt(peer, l.waiting)
+		return append(updates, sender.Number(proxysub.Changes(d.add, d.remove), now)...), func() {
+			l.apply(d)
+			clear(l.waiting)
+		}
+	}
+	needed := e.needed(peer, nil)
+	updates = append(updates, sender.Number(proxysub.Snapshot(slices.Collect(maps.Keys(needed)), !l.asked), now)...)
+	last := &updates[len(updates)-1]
+	last.Covers, last.Replay = e.hostedBy(peer), e.requestFor(peer)
+	last.Last = complete
+	if peer.Cluster != "" {
+		last.Members = len(e.directory.Members(peer.Cluster))
+	}
+	return updates, func() {
+		l.sent, l.asked, l.partial = needed, true, !complete
+		clear(l.waiting)
+	}
+}
+
+// outgoing is a message for the control queue of another queue manager.
+type outgoing struct {
+	to      string
+	message proxysub.Message
+	expires bool // after reminderLifetime; the protocol makes up for its loss
+}
+
+func appendUpdates(out []outgoing, to pubsub.Peer, updates []proxysub.Update, expire bool) []outgoing {
+	for _, u := range updates {
+		out = append(out, outgoing{to.QMgr, proxysub.Message{Cluster: to.Cluster, Update: &u}, expire || u.Check})
+	}
+	return out
+}
+
+// send puts all messages or none.
+func (e *Engine) send(ctx context.Context, out []outgoing) error {
+	if len(out) == 0 {
+		return nil
+	}
+	allPut := false
+	err := e.transact(ctx, func(c *qmgr.Conn) error {
+		for _, o := range out {
+			o.message.From, o.message.Self = e.m.Name(), e.recovery.Self
+			o.message.To = e.incarnationOf(pubsub.Peer{QMgr: o.to, Cluster: o.message.Cluster})
+			if o.message.Update != nil {
+				o.message.Update.Epoch = e.relations.state.Epoch
+			}
+			expiry, report := int32(mqi.MQEI_UNLIMITED), int32(mqi.MQRO_NONE)
+			if o.expires {
+				expiry = reminderLifetime
+			}
+			if m := o.message.Relation; m != nil && m.Kind == hierarchy.Unknown {
+				expiry, report = reminderLifetime, mqi.MQRO_DISCARD_MSG // the name may be no queue manager's, which must not stop a channel
+			}
+			if err := putWith(ctx, c, controlQueue, o.to, o.message.Encode(), expiry, report); err != nil {
+				return fmt.Errorf("the transmission queue to %s is unavailable: %w", o.to, err)
+			}
+		}
+		allPut = true
+		return nil
+	})
+	if err != nil && allPut { // the commit may have succeeded, so its numbers must not be used again
+		e.resendAll()
+	}
+	return err
+}

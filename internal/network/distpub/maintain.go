@@ -1,0 +1,144 @@
+package distpub
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// schedule asks for a maintenance run that includes the given tasks.
+func (e *Engine) schedule(tasks ...*atomic.Bool) {
+	for _, due := range tasks {
+		due.Store(true)
+	}
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (e *Engine) hooks() []qmgr.ObjectHook {
+	return []qmgr.ObjectHook{{Class: qmgr.ClassQmgr, Changed: e.managerChanged}, {Class: qmgr.ClassQueue, Changed: e.queueChanged}}
+}
+
+func (e *Engine) managerChanged(old, next *qmgr.Def) {
+	if old != nil && old.Get("PARENT") != next.Get("PARENT") {
+		e.announceDue.Store(true)
+	}
+	e.schedule()
+}
+
+func (e *Engine) queueChanged(old, next *qmgr.Def) {
+	if next == nil {
+		next = old
+	}
+	if next.Name == controlQueue && (!acceptsPuts(old) || old.Int("MAXDEPTH") < next.Int("MAXDEPTH") || old.Get("MAXFSIZE") != next.Get("MAXFSIZE")) {
+		e.resyncDue.Store(true)
+	}
+	switch {
+	case next.Name == stateQueue:
+		e.schedule(&e.stateCheckDue)
+	case strings.HasPrefix(next.Name, "SYSTEM.INTER.QMGR."),
+		e.retrying.Load() && (next.Kind == "QREMOTE" || next.Get("USAGE") == "XMITQ"):
+		e.schedule()
+	}
+}
+
+func acceptsPuts(queue *qmgr.Def) bool {
+	_, rc := objdef.Availability(queue)
+	return rc == 0
+}
+
+// run serves the queues unless PSMODE is DISABLED, and runs the maintenance when it is due.
+func (e *Engine) run(ctx context.Context) {
+	var failures backoff
+	for ctx.Err() == nil {
+		disabled := e.mode() == "DISABLED"
+		var readers []func(context.Context)
+		if !disabled {
+			readers = append(readers, e.controlReader().run, e.requestReader().run, e.publicationReader().run, e.replays.Run)
+		}
+		stop := spawn(ctx, readers...)
+		for disabled == (e.mode() == "DISABLED") && e.awaitWork(ctx, &failures) {
+			e.maintain(ctx)
+			clock.Sleep(ctx, e.m.Clock(), maintenancePause)
+		}
+		stop()
+	}
+}
+
+func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
+	var retry <-chan time.Time
+	switch {
+	case e.view.Load().state.Parent.Retry:
+		retry = e.m.Clock().After(retryDelay)
+	case e.retrying.Load():
+		retry = e.m.Clock().After(failures.next())
+	case e.view.Load().state.AwaitsReply():
+		retry = e.m.Clock().After(hierarchy.FirstReminder)
+	default:
+		*failures = 0
+	}
+	select {
+	case <-e.wake:
+		*failures = 0
+	case <-retry:
+	case <-e.reminderTimer():
+	case <-e.recoveryTimer():
+	case <-e.moveTimer():
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// backoff is a delay that doubles with each use.
+type backoff time.Duration
+
+func (b *backoff) next() time.Duration {
+	d := min(max(2*time.Duration(*b), retryDelay), maxRetryDelay)
+	*b = backoff(d)
+	return d
+}
+
+// maintain brings relations and proxy subscriptions in line with the definitions. Each step logs its own failures.
+func (e *Engine) maintain(ctx context.Context) {
+	e.turn.Lock()
+	defer e.turn.Unlock()
+	if e.checkQueues(); e.putStatus[controlQueue] == 0 && e.resyncDue.Swap(false) {
+		e.resyncAll()
+		e.announceDue.Store(true)
+	}
+	clustersChanged := e.clustersDue.Swap(false)
+	if clustersChanged {
+		e.readClusters()
+	}
+	err := e.maintainRelations(ctx)
+	e.updateView()
+	if clustersChanged {
+		e.followHosts()
+		if failure := e.pruneCoverage(ctx); failure != nil {
+			e.clustersDue.Store(true)
+			err = failure
+		}
+	}
+	if len(e.links) > 0 && e.topicsDue.Swap(false) {
+		e.readTopics()
+	}
+	e.repairRestored()
+	e.requestDeleted()
+	err = errors.Join(err, e.maintainRecovery(ctx), e.maintainMove(ctx))
+	e.answerProbes()
+	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
+	e.retrying.Store(err != nil)
+	e.noteSilence()
+	if len(e.links) == 0 {
+		e.disconnect(ctx)
+	}
+}

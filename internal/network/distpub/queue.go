@@ -1,0 +1,114 @@
+package distpub
+
+import (
+	"context"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+)
+
+// transact runs work as one unit of work. The caller holds the turn.
+func (e *Engine) transact(ctx context.Context, work func(*qmgr.Conn) error) (err error) {
+	if e.conn != nil && isBroken(e.conn) {
+		e.conn = nil
+	}
+	if e.conn == nil {
+		if e.conn, err = e.connect(ctx, nil, nil); err != nil {
+			return err
+		}
+	}
+	if err = work(e.conn); err != nil {
+		_ = e.conn.Backout(ctx) // fails only on a broken connection, which is backed out too
+		return err
+	}
+	return e.conn.Commit(ctx)
+}
+
+func isBroken(c *qmgr.Conn) bool {
+	select {
+	case <-c.Done():
+		return true
+	default:
+		return false
+	}
+}
+
+func (e *Engine) disconnect(ctx context.Context) {
+	if e.conn != nil {
+		_ = e.conn.Disconnect(ctx) // nothing is uncommitted
+		e.conn = nil
+	}
+}
+
+// put puts a message under syncpoint. Requests are nonpersistent, because the snapshots after a restart replace them.
+func put(ctx context.Context, c *qmgr.Conn, queue, manager string, body []byte) error {
+	return putWith(ctx, c, queue, manager, body, mqi.MQEI_UNLIMITED, mqi.MQRO_NONE)
+}
+
+func putWith(ctx context.Context, c *qmgr.Conn, queue, manager string, body []byte, expiry, report int32) error {
+	od, md, pmo := mqi.DefaultOD(), mqi.DefaultMD(), mqi.DefaultPMO()
+	od.ObjectName, od.ObjectQMgrName = queue, manager
+	md.Priority, md.Persistence, md.Expiry, md.Report = 0, mqi.MQPER_PERSISTENT, expiry, report
+	if queue == requestQueue {
+		md.Persistence = mqi.MQPER_NOT_PERSISTENT
+	}
+	pmo.Options = mqi.MQPMO_SYNCPOINT
+	return c.Put1(ctx, &od, &md, &pmo, body)
+}
+
+// input is a queue that is open for getting and browsing.
+type input struct {
+	conn       *qmgr.Conn
+	handle     qmgr.Handle
+	waitMillis int32
+}
+
+func openInput(ctx context.Context, c *qmgr.Conn, queue string) (input, error) {
+	od := mqi.DefaultOD()
+	od.ObjectName = queue
+	h, err := c.Open(ctx, &od, mqi.MQOO_INPUT_SHARED|mqi.MQOO_BROWSE)
+	return input{c, h, mqi.MQWI_UNLIMITED}, err
+}
+
+type message = mover.Message
+
+// get returns nil if there is no such message. A zero token matches any.
+func (in input) get(ctx context.Context, options int32, token mqi.Token) (*message, error) {
+	m, err := mover.Get(ctx, in.conn, in.handle, mover.Request{Options: options, WaitMillis: in.waitMillis, Token: token})
+	if mover.IsEmpty(err) {
+		return nil, nil
+	}
+	return m, err
+}
+
+func reasonOf(err error) mqi.RC {
+	_, rc := mqi.Reason(err)
+	return rc
+}
+
+// queueDef returns nil for a queue that does not exist, or that is deleted during the call.
+func (e *Engine) queueDef(queue string) *qmgr.Def {
+	if o := e.m.Lookup(qmgr.ClassQueue, queue); o != nil {
+		return o.Def()
+	}
+	return nil
+}
+
+// availability returns the reason codes that a queue's definition causes for gets and puts. Unlike a failing MQI call,
+// it raises no event.
+func (e *Engine) availability(queue string) (get, put mqi.RC) {
+	return objdef.Availability(e.queueDef(queue))
+}
+
+// checkQueues logs the system queues that no longer accept messages. Their readers report what prevents gets.
+func (e *Engine) checkQueues() {
+	for _, queue := range []string{controlQueue, requestQueue, qmgr.PublicationQueue} {
+		get, put := e.availability(queue)
+		if put != 0 && put != get && put != e.putStatus[queue] {
+			e.log.queueUnavailable(queue, put)
+		}
+		e.putStatus[queue] = put
+	}
+}

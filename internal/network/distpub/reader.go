@@ -1,0 +1,271 @@
+package distpub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/memory/membudget"
+	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+)
+
+// maxBatchBytes ends a batch and its unit of work early.
+const maxBatchBytes = 4 << 20
+
+// rejection is an error that no retry can cure.
+type rejection struct {
+	error
+	reason mqi.RC
+}
+
+// judged is an error whose handler has decided whether to retry.
+type judged struct {
+	error
+	verdict mover.Verdict
+	refuser mover.Destination
+}
+
+func (j judged) Unwrap() error { return j.error }
+
+func verdictOn(err error) mover.Verdict {
+	if mover.ClassOf(err).MustWait() {
+		return mover.Wait
+	}
+	if j, ok := errors.AsType[judged](err); ok {
+		return j.verdict
+	}
+	return mover.Retry
+}
+
+func malformed(err error) error { return rejection{err, mqi.MQRC_FORMAT_ERROR} }
+
+var errWrongQueue = malformed(errors.New("this type of message does not belong on this queue"))
+
+// delivery is a decoded message in the unit of work of conn.
+type delivery struct {
+	*proxysub.Message
+	payload []byte
+	md      *mqi.MD
+	conn    *qmgr.Conn
+
+	blockages *mover.Blockages
+	exhausted bool // it has reached the backout threshold
+}
+
+func (d delivery) length() int { return len(d.payload) }
+
+// reader serves one system queue. A message that fails is backed out and retried, and at the backout threshold it is
+// put on the dead-letter queue.
+type reader struct {
+	*Engine
+	queue     string
+	batchSize int
+	unitSize  int // in a backlog, batches share a unit of work up to this number of messages; may be 0
+	handle    func(context.Context, delivery) error
+	finish    func(context.Context) error // completes a batch before its commit; may be nil
+	giveUp    func()                      // called when a message is to be dead-lettered; may be nil
+	orderKey  func(*message) string       // if set, a failed message holds up only those with the same key
+	failureID string                      // of the log entry for a failed message
+	remedy    string                      // for a message on the dead-letter queue
+
+	in        input
+	singly    int // messages of a failed batch that are still to be processed one at a time
+	deferred  deferred
+	blockages mover.Blockages
+	memory    membudget.Reservation
+	reported  mqi.RC // why the queue is unavailable, as last logged
+}
+
+func (r *reader) run(ctx context.Context) {
+	for {
+		rc, _ := r.availability(r.queue)
+		if rc == 0 {
+			err := r.serve(ctx)
+			if errors.Is(err, errHeld) && ctx.Err() == nil {
+				r.awaitEndOfHold(ctx)
+				continue
+			}
+			rc = reasonOf(err)
+		}
+		if ctx.Err() == nil && rc != r.reported {
+			r.reported = rc
+			r.log.queueUnavailable(r.queue, rc)
+		}
+		if !clock.Sleep(ctx, r.m.Clock(), retryDelay) {
+			return
+		}
+	}
+}
+
+// serve returns when the queue or the connection fails, or ctx ends.
+func (r *reader) serve(ctx context.Context) error {
+	waitsFor := func(f mover.FailedPut) bool { return r.blockages.Waits(f, r.m.Clock().Now()) }
+	conn, err := r.connect(ctx, func(n int) error { return r.memory.Reserve(ctx, n) }, waitsFor)
+	if err != nil {
+		return err
+	}
+	defer conn.Break()
+	if r.in, err = openInput(ctx, conn, r.queue); err != nil {
+		return err
+	}
+	defer r.memory.Release()
+	r.reported, r.deferred = 0, deferred{}
+	for err == nil && ctx.Err() == nil {
+		err = r.serveUnit(ctx)
+		if r.memory.Release(); err == nil {
+			err = r.retryDeferred(ctx)
+		}
+	}
+	return err
+}
+
+// serveUnit waits for a message, and processes it and those that follow it in one unit of work.
+func (r *reader) serveUnit(ctx context.Context) error {
+	unit, size, err := r.readBatch(ctx, mqi.MQGMO_WAIT, 0)
+	if len(unit) == 0 {
+		return err
+	}
+	batch, failure := unit, r.process(ctx, unit, false)
+	for failure == nil && len(batch) == r.batchSize && r.takesAnotherBatch(len(unit), size) {
+		batch, size, _ = r.readBatch(ctx, 0, size) // the commit or the next get reports a lasting error
+		if len(batch) > 0 {
+			unit, failure = append(unit, batch...), r.process(ctx, batch, false)
+		}
+	}
+	return r.settle(ctx, unit, failure)
+}
+
+// takesAnotherBatch reports whether a unit of work with n messages of size bytes may grow. That saves a sync, but
+// delays retries, and its uncommitted copies take memory and fill their queues.
+func (r *reader) takesAnotherBatch(n, size int) bool {
+	return n < r.unitSize && size < maxBatchBytes && len(r.deferred.list) == 0 && r.in.conn.CanDouble(r.unitSize)
+}
+
+// readBatch takes the next messages, and adds their bytes to size. wait is MQGMO_WAIT or 0, and applies to the first.
+func (r *reader) readBatch(ctx context.Context, wait int32, size int) ([]*message, int, error) {
+	var batch []*message
+	for {
+		m, err := r.next(ctx, wait)
+		if m == nil {
+			return batch, size, err
+		}
+		batch, size, wait = append(batch, m), size+len(m.Data), 0
+		if r.singly > 0 || len(batch) == r.batchSize || size >= maxBatchBytes {
+			return batch, size, nil
+		}
+	}
+}
+
+// process handles a batch. exhausted says that its only message has reached the backout threshold.
+func (r *reader) process(ctx context.Context, batch []*message, exhausted bool) error {
+	for _, m := range batch {
+		if err := r.dispose(ctx, m, exhausted, r.processOne(ctx, m, exhausted)); err != nil {
+			return err
+		}
+	}
+	if r.finish != nil {
+		return r.dispose(ctx, batch[0], exhausted, r.finish(ctx))
+	}
+	return nil
+}
+
+// dispose dead-letters a message that has failed for the last time. Otherwise it returns cause.
+func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause error) error {
+	if cause == nil || ctx.Err() != nil || errors.Is(cause, errHeld) {
+		return cause
+	}
+	if verdict := verdictOn(cause); verdict == mover.Wait || verdict == mover.Retry && !exhausted {
+		return cause
+	}
+	if r.giveUp != nil {
+		r.giveUp()
+	}
+	if _, err := mover.DeadLetter(ctx, r.in.conn, r.undelivered(m, reasonOf(cause))); err != nil {
+		r.log.notDeadLettered(r.queue, m, cause, err, "stays on its queue and is retried")
+		return cause
+	}
+	r.deadLettered(m, r.m.QmgrDef().Get("DEADQ"), reasonOf(cause), fmt.Errorf("after %d backouts, %w. %s", m.MD.BackoutCount, cause, r.remedy))
+	return nil
+}
+
+func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) error {
+	header, payload, err := proxysub.Decode(m.Data)
+	if err != nil {
+		err = malformed(err)
+	} else {
+		err = r.handle(ctx, delivery{header, payload, &m.MD, r.in.conn, &r.blockages, exhausted})
+	}
+	rejected, ok := errors.AsType[rejection](err)
+	if !ok {
+		return err
+	}
+	u := r.undelivered(m, rejected.reason)
+	u.SystemQueue, u.Drop = true, &discard.Event{Reason: discard.SystemQueue, Object: r.queue}
+	switch o, failure := mover.DeadLetter(ctx, r.in.conn, u); {
+	case failure != nil:
+		return mqi.Wrap("process", r.queue, rejected.reason, err)
+	case o.Dropped != nil:
+		r.log.notDeadLettered(r.queue, m, err, o.Dropped, "is discarded, being nonpersistent")
+	default:
+		r.deadLettered(m, o.Queue, rejected.reason, err)
+	}
+	return nil
+}
+
+// settle ends the unit of work of a batch. A backout counts only against a message that failed on its own.
+func (r *reader) settle(ctx context.Context, batch []*message, failure error) error {
+	defer r.memory.Release()
+	switch {
+	case failure == nil:
+		r.singly = max(r.singly-1, 0)
+		return r.in.conn.Commit(ctx)
+	case errors.Is(failure, errHeld) && (len(batch) == 1 || !errors.Is(failure, errNoRoom)): // a part of a batch may have room
+		return errors.Join(failure, r.in.conn.Backout(ctx))
+	case len(batch) > 1 || ctx.Err() != nil:
+		r.singly = len(batch)
+		return r.in.conn.Backout(ctx)
+	}
+	md, w := &batch[0].MD, waiting{token: batch[0].Token, key: r.keyOf(batch[0])}
+	w.due = r.m.Clock().Now().Add(retryDelay)
+	if verdictOn(failure) == mover.Wait {
+		if j, ok := errors.AsType[judged](failure); ok && mover.Full(reasonOf(failure)) {
+			w.due, w.draining = r.m.Clock().Now().Add(mover.DrainInterval), &j.refuser
+		}
+		if err := r.in.conn.Backout(ctx); err != nil { // it does not count
+			return err
+		}
+		return r.postpone(ctx, w)
+	}
+	r.counters.backouts.Add(1)
+	if md.BackoutCount == 0 {
+		r.log.errorf(r.failureID, r.queue, "message %X is backed out to %s and will be retried: %v", md.MsgID[:], r.queue, failure)
+	}
+	w.exhausted = int64(md.BackoutCount)+1 >= r.threshold()
+	if err := r.in.conn.BackoutCounted(); err != nil {
+		return err
+	}
+	return r.postpone(ctx, w)
+}
+
+// threshold is BOTHRESH of the queue, or PSRTYCNT if that is 0.
+func (r *reader) threshold() int64 {
+	if d := r.queueDef(r.queue); d != nil && d.Int("BOTHRESH") > 0 {
+		return d.Int("BOTHRESH")
+	}
+	return r.m.QmgrDef().Int("PSRTYCNT")
+}
+
+func (r *reader) undelivered(m *message, why mqi.RC) mover.Undelivered {
+	return mover.Undelivered{MD: m.MD, Data: m.Data, To: mover.Destination{Queue: r.queue}, Reason: why}
+}
+
+func (r *reader) deadLettered(m *message, dlq string, reason mqi.RC, cause error) {
+	r.counters.deadLetters.Add(1)
+	r.log.errorf(msgDeadLettered, r.queue, "message %X was moved from %s to dead-letter queue %s with %s: %v",
+		m.MD.MsgID[:], r.queue, dlq, describe(reason), cause)
+}

@@ -1,0 +1,126 @@
+package distpub
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// What the log, status, top and explain say about a recovery. No remedy that they offer may lose a message.
+
+const (
+	recoveryCause = "was restored or re-created, and awaits %.500s"
+	heldEffect    = "publications wait on " + qmgr.PublicationQueue + " for up to five minutes"
+	channelRemedy = "Reset and start the channels in both directions"
+)
+
+func (e *Engine) logRecovery(next proxysub.Phase) {
+	r := &e.recovery
+	switch unknown := e.unknown(r.holders); {
+	case next == "":
+		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
+	case next != r.Phase && len(unknown) > 0:
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held. These may be forgotten neighbors, "+
+			"whose subscribers now miss publications: %.500s", describePeers(unknown))
+	case next != r.Phase && len(r.holders) > 0:
+		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. "+
+			"Each gets spare copies until it reports. %s", describePeers(r.holders), channelRemedy)
+	case next != r.Phase:
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.awaited, nil))
+	case next == proxysub.Holding && (!r.hold.logged || len(unknown) > 0 && !r.hold.loggedUnknown):
+		r.hold.logged, r.hold.loggedUnknown = true, len(unknown) > 0
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.awaited, r.holders))
+	}
+}
+
+func (e *Engine) recoveryFindings() []diagnosis.Finding {
+	r := &e.view.Load().recovery
+	if len(r.awaited) == 0 {
+		return nil
+	}
+	f := diagnosis.Finding{Severe: !r.Resumable && !r.deadline().IsZero(), Kind: "queue manager", Name: e.m.Name(),
+		Problem: "Recovering subscriptions", Cause: "it " + e.describeRecovery(r.awaited, r.holders)}
+	if blocked := e.blocked.Load(); blocked != nil {
+		f.Severe, f.Cause = true, "it "+blocked.describe()
+	}
+	return []diagnosis.Finding{f}
+}
+
+// recoveryOutlook says what a recovery does to a local publication, or returns "".
+func (e *Engine) recoveryOutlook(persistent bool) string {
+	findings := e.recoveryFindings()
+	switch {
+	case len(findings) == 0:
+		return ""
+	case !e.holding():
+		return "the queue manager is recovering subscriptions: " + findings[0].Cause
+	case persistent:
+		return "the copies for other queue managers are held first, because this one is recovering subscriptions: " + findings[0].Cause
+	}
+	return "a nonpersistent publication is not held, so only the known neighbors get it. The queue manager is recovering subscriptions: " +
+		findings[0].Cause
+}
+
+// describeRecovery says what a recovering queue manager does, and what helps.
+func (e *Engine) describeRecovery(awaited, holders []pubsub.Peer) string {
+	if len(holders) == 0 {
+		return fmt.Sprintf(recoveryCause+"; nothing is held, and each gets spare copies until it reports. "+channelRemedy, describePeers(awaited))
+	}
+	text := fmt.Sprintf(recoveryCause+"; "+heldEffect+". "+channelRemedy, describePeers(holders))
+	if e.holdsForAll(e.view.Load().recovery.Recovery) {
+		text += ", but first define the transmission queue and channels of any child that is newer than the backup"
+	}
+	if guesses := e.guessesAmong(holders); len(guesses) > 0 {
+		text += fmt.Sprintf(". If one of %.500s was never a neighbor, end the wait for it with RESET QMGR TYPE(PUBSUB) CHILD(name)",
+			describePeers(guesses))
+	}
+	return text
+}
+
+// guessesAmong returns the holders that are awaited only because they may be forgotten children. RESET QMGR is offered for no
+// others: it would remove a recorded child, and a parent or member may know of a neighbor that the data lacks.
+func (e *Engine) guessesAmong(holders []pubsub.Peer) []pubsub.Peer {
+	v, known := e.view.Load(), map[string]bool{e.configuredParent(): true}
+	for _, p := range holders {
+		known[p.QMgr] = known[p.QMgr] || v.linked[p] || v.state.Related(p.QMgr)
+	}
+	return slices.DeleteFunc(slices.Clone(holders), func(p pubsub.Peer) bool { return p.QMgr == "" || known[p.QMgr] })
+}
+
+func (b *blockedCopy) describe() string {
+	cause := fmt.Sprintf("whose transmission queue %s refuses a copy with %s", b.queue, describe(b.reason))
+	remedy := channelRemedy + ", or raise that transmission queue's "
+	switch {
+	case b.queue == "":
+		cause, remedy = "for which no copy can be put: "+describe(b.reason), "Repair the transmission queue or alias with its name"
+	case b.reason == mqi.MQRC_Q_FULL:
+		cause, remedy = "whose transmission queue "+b.queue+" is at least half full", remedy+"MAXDEPTH"
+	case b.reason == mqi.MQRC_Q_SPACE_NOT_AVAILABLE:
+		cause, remedy = "whose transmission queue "+b.queue+" has too little space", remedy+"MAXFSIZE"
+	case b.reason == mqi.MQRC_MSG_TOO_BIG_FOR_Q:
+		remedy = "Raise MAXMSGL of the neighbor, its " + qmgr.PublicationQueue + " and both ends of the channel, and then of that queue"
+	case b.reason == mqi.MQRC_PUT_INHIBITED:
+		remedy = objdef.Repair(b.queue, b.reason)
+	default:
+		remedy = "Repair that transmission queue"
+	}
+	return fmt.Sprintf(recoveryCause+", %s; "+heldEffect+". %s", b.peer.QMgr, cause, remedy)
+}
+
+func describePeers(peers []pubsub.Peer) string {
+	var names []string
+	for _, p := range peers {
+		names = append(names, cmp.Or(p.QMgr, "the members of cluster "+p.Cluster))
+	}
+	return strings.Join(slices.Compact(names), ", ")
+}

@@ -1,0 +1,268 @@
+package distpub
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/replay"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/pubsub/record"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/store"
+)
+
+// When retained publications are replayed: for a new proxy subscription, and to repair a link after a start, a restore or
+// REFRESH QMGR TYPE(PROXYSUB).
+
+const (
+	requestKey = "pubsub.1.request "
+	// maxSpread limits the requests that are remembered, so that each is passed on once.
+	maxSpread = 100
+)
+
+// repairs is the state of the requests for replays. The turn guards it.
+type repairs struct {
+	unconfirmed map[pubsub.Peer]proxysub.ReplayRequest // stored
+	spread      []proxysub.ReplayRequest
+	last        proxysub.ReplayRequest // this queue manager's
+}
+
+// ProxiesAdded implements qmgr.Distributor.
+func (e *Engine) ProxiesAdded(peer pubsub.Peer, patterns []pubsub.Pattern) {
+	e.replays.Add(replay.Job{Peer: peer, Patterns: patterns})
+}
+
+// Owe implements qmgr.Distributor.
+func (e *Engine) Owe(peer pubsub.Peer, topic string, repair bool) (submitted func()) {
+	return e.replays.Owe(peer, topic, repair)
+}
+
+// OweRecord implements qmgr.Distributor.
+func (e *Engine) OweRecord(peer pubsub.Peer, topic string) (removed func()) {
+	return e.replays.OweRecord(peer, topic)
+}
+
+// setLevel notes the level that a peer has announced. If that has risen, it sends the records that replayNetwork.Header has withheld.
+func (e *Engine) setLevel(peer pubsub.Peer, level int) {
+	risen := e.levelOf(peer) < hierarchy.Level && level >= hierarchy.Level
+	e.levels.Store(peer, level)
+	if risen && e.links[peer] != nil {
+		e.replays.Add(replay.Job{Peer: peer, Repair: true, Removed: true})
+	}
+}
+
+// Reach implements qmgr.Distributor. replayNetwork.Header leaves out the members that the topic's routing does not use.
+func (e *Engine) Reach(topic string) []pubsub.Peer {
+	v := e.view.Load()
+	t, _ := v.topics.Find(topic)
+	inOtherCluster := func(p pubsub.Peer) bool { return p.Cluster != "" && (t == nil || t.Cluster != p.Cluster) }
+	return slices.DeleteFunc(slices.Clone(v.peers), inOtherCluster)
+}
+
+// routeFor returns the routing of a received publication.
+func (r routing) routeFor(p *qmgr.RemotePublication) qmgr.ForwardFunc {
+	switch v := p.Version(); {
+	case v.Cleared:
+		return r.routeClear
+	case p.Replay() && v.Origin == r.e.m.Name(): // its origin had lost it, and with it the copies that were still to be sent
+		return routing{e: r.e, persistent: r.persistent}.route
+	}
+	return r.route
+}
+
+// routeClear passes a global clear on, whether or not the peers subscribe.
+func (r routing) routeClear(topic string, _ []pubsub.Peer) (owed []qmgr.Forward) {
+	for _, to := range r.e.Reach(topic) {
+		if proxysub.Passes(r.from, to) || r.in.Relay && to != r.from {
+			owed = append(owed, qmgr.Forward{Peer: to})
+		}
+	}
+	return owed
+}
+
+// passClear returns the copies that replays would send for routeClear. No record here would end a loop, so they keep their path.
+func (r routing) passClear(topic string) (copies []qmgr.Forward) {
+	cleared := &record.Record{Version: record.Version{Cleared: true}}
+	for _, f := range r.routeClear(topic, nil) {
+		if slices.Contains(r.in.Path, f.QMgr) {
+			continue
+		}
+		f.Header = replayNetwork{r.e}.headerAfter(r.in.Path, f.Peer, topic, cleared, false, r.in.Repair)
+		if f.Header != nil {
+			copies = append(copies, f)
+		}
+	}
+	return copies
+}
+
+// inGap reports whether a peer is the parent, and no parent owns an epoch. Its retained publications then cross as replays.
+func (v *view) inGap(peer pubsub.Peer, epoch hierarchy.Epoch) bool {
+	return peer.Cluster == "" && !v.state.Carries(peer.QMgr, epoch) && v.state.Owner(epoch) == ""
+}
+
+// oweWithheld adds a replay for each interested neighbor that cannot take the publication because of its epoch.
+func (r *routing) oweWithheld(interested []pubsub.Peer) {
+	epoch := r.in.RouteEpoch()
+	for _, peer := range interested {
+		since, related := r.v.neighbors[peer.QMgr]
+		if r.dry || !related || peer.Cluster != "" || peer == r.from {
+			continue
+		}
+		if r.v.inGap(peer, epoch) || max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level {
+			r.copies = append(r.copies, qmgr.Forward{Peer: peer})
+		}
+	}
+}
+
+// replayLosses sends the records of the publications that have not survived the last stop. Their copies may have been lost too.
+func (e *Engine) replayLosses() {
+	if first := e.m.Subscriptions().Retained().FirstLost(); first > 0 {
+		for _, peer := range e.view.Load().peers {
+			e.replays.Add(replay.Job{Peer: peer, After: first - 1, Repair: true, Removed: true})
+		}
+	}
+}
+
+func (e *Engine) logNotRetained(topic string) {
+	e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but not retained here, "+
+		"because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run REFRESH QMGR TYPE(PROXYSUB)",
+		topic, qmgr.RetainedQueue)
+}
+
+func (e *Engine) newRequest() proxysub.ReplayRequest {
+	e.repairs.last = proxysub.ReplayRequest{Origin: e.m.Name(), Serial: e.repairs.last.Serial.Next(e.m.Clock().Now())}
+	return e.repairs.last
+}
+
+// loadRequests renews the unconfirmed requests. A peer may have served them before the stop, which has lost some of the replay.
+func (e *Engine) loadRequests() error {
+	err := loadByMember(e, requestKey, e.repairs.unconfirmed)
+	renewed := e.newRequest()
+	for peer, stored := range e.repairs.unconfirmed {
+		renewed.Spread = stored.Spread
+		e.repairs.unconfirmed[peer] = renewed
+	}
+	return err
+}
+
+// repairLinks replays the retained publications in both directions of some links.
+func (e *Engine) repairLinks(request proxysub.ReplayRequest, chosen func(pubsub.Peer) bool) {
+	if request.Spread {
+		e.repairs.spread = append(e.repairs.spread[max(0, len(e.repairs.spread)-maxSpread):], request)
+	}
+	for peer, l := range e.links {
+		if chosen(peer) {
+			l.served = request
+			e.replays.Add(replay.Job{Peer: peer, Repair: true})
+			e.askForReplay(peer, request)
+		}
+	}
+	e.schedule()
+}
+
+// askForReplay makes a snapshot due that carries a request.
+func (e *Engine) askForReplay(peer pubsub.Peer, request proxysub.ReplayRequest) {
+	request.Spread = request.Spread || e.repairs.unconfirmed[peer].Spread
+	e.repairs.unconfirmed[peer], e.links[peer].sent = request, nil
+	value, _ := json.Marshal(request) // plain data always encodes
+	e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(requestKey, peer), Value: value})
+}
+
+// requestFor returns the request that a snapshot for a peer carries, or nil.
+func (e *Engine) requestFor(peer pubsub.Peer) *proxysub.ReplayRequest {
+	if request, ok := e.repairs.unconfirmed[peer]; ok {
+		return &request
+	}
+	return e.links[peer].restarted
+}
+
+// forgetRequest is called once a peer has the latest request, or has gone.
+func (e *Engine) forgetRequest(peer pubsub.Peer) {
+	if _, ok := e.repairs.unconfirmed[peer]; ok {
+		delete(e.repairs.unconfirmed, peer)
+		e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(requestKey, peer)})
+	}
+}
+
+// serveRequest starts the replay that a peer has asked for.
+func (e *Engine) serveRequest(from pubsub.Peer, request proxysub.ReplayRequest) {
+	if l := e.links[from]; l.served != request {
+		l.served = request
+		e.replays.Add(replay.Job{Peer: from, Repair: true, Nonpersistent: request.Nonpersistent})
+	}
+	if request.Spread && !slices.Contains(e.repairs.spread, request) {
+		isHost := len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
+		e.repairLinks(request, func(to pubsub.Peer) bool {
+			return proxysub.Passes(from, to) || isHost && to != from && to.Cluster == from.Cluster
+		})
+	}
+}
+
+// repairRestored repairs the links over channels whose sequence numbers show that one end was restored.
+func (e *Engine) repairRestored() {
+	e.mu.Lock()
+	names := e.restored
+	e.restored = map[string]bool{}
+	e.mu.Unlock()
+	if len(names) > 0 {
+		e.repairLinks(e.newRequest(), func(peer pubsub.Peer) bool { return names[peer.QMgr] })
+	}
+}
+
+// replayNetwork implements replay.Network.
+type replayNetwork struct{ e *Engine }
+
+func (n replayNetwork) Holding() bool { return n.e.holding() }
+
+func (n replayNetwork) Linked(peer pubsub.Peer) bool { return n.e.view.Load().linked[peer] }
+
+func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {
+	patterns := n.e.proxiesOf(peer)
+	if v := n.e.view.Load(); v.linked[peer] {
+		for _, topic := range v.topics.HostedBy(peer) {
+			patterns = append(patterns, pubsub.Branch(topic))
+		}
+	}
+	return patterns
+}
+
+func (n replayNetwork) Header(to pubsub.Peer, topic string, held *record.Record, subscribed, repair bool) []byte {
+	return n.headerAfter(nil, to, topic, held, subscribed, repair)
+}
+
+// headerAfter returns the Header of a replay that has come along a path.
+func (n replayNetwork) headerAfter(path []string, to pubsub.Peer, topic string, held *record.Record, subscribed, repair bool) []byte {
+	r := routing{e: n.e, v: n.e.view.Load()}
+	r.in.Path, r.in.Epoch = path, r.v.state.Epoch
+	t, viaHost := r.v.topics.Find(topic)
+	if t != nil {
+		r.in.At = max(r.in.Epoch, n.e.now()-1)
+	}
+	inCluster := t != nil && t.Cluster == to.Cluster
+	switch {
+	case inCluster && viaHost && slices.Contains(t.Hosts, to.QMgr):
+		r.add(to, proxysub.Publication{Repair: repair, Relay: true})
+	case (subscribed || held.Cleared) && (to.Cluster == "" || inCluster && !viaHost):
+		r.add(to, proxysub.Publication{Repair: repair})
+	default:
+		return nil
+	}
+	if held.Body || n.e.levelOf(to) >= hierarchy.Level {
+		return r.copies[0].Header
+	}
+	if held.Cleared {
+		n.e.log.logf(zerolog.WarnLevel, msgClearStopped, to.QMgr, "the global clear of %.200q does not reach %s, which has version 0.6.0 "+
+			"or earlier, or has not answered yet. It is sent once that changes. Until then, run CLEAR TOPICSTR there and on the queue "+
+			"managers beyond it", topic, to.QMgr)
+	}
+	return nil
+}
+
+func (n replayNetwork) Failed(peer pubsub.Peer, err error) {
+	n.e.log.errorf(msgPublicationFailed, peer.QMgr, "retained publications cannot be sent to queue manager %s: %v. "+
+		"The replay goes on when the transmission queue and %s are available", peer.QMgr, err, qmgr.RetainedQueue)
+}

@@ -1,0 +1,118 @@
+package distpub
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/topicroute"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// clusters is what was last read from the cluster directory.
+type clusters struct {
+	topics   []directory.Topic
+	table    *topicroute.Table
+	members  map[pubsub.Peer]string // the generations of the members that are peers
+	off      map[pubsub.Peer]bool   // peers that take no part in publish/subscribe
+	coverage coverage
+	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
+	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
+}
+
+// branches holds the sorted topic strings of the topic objects that decide which proxy subscriptions are sent.
+type branches struct {
+	local, global []string // SUBSCOPE(QMGR) and SUBSCOPE(ALL)
+	forced        []string // PROXYSUB(FORCE)
+	blocked       []string // WILDCARD(BLOCK)
+}
+
+// forcedAbove returns the pattern of the nearest forced branch that matches all that p does, other than p itself.
+func (b *branches) forcedAbove(p pubsub.Pattern) (pubsub.Pattern, bool) {
+	for topic := p.Topic; len(b.forced) > 0; topic = topic[:max(0, strings.LastIndexByte(topic, '/'))] {
+		_, forced := slices.BinarySearch(b.forced, topic)
+		_, blocked := slices.BinarySearch(b.blocked, topic)
+		if forced && pubsub.Branch(topic) != p {
+			return pubsub.Branch(topic), true
+		}
+		if blocked || topic == "" {
+			break
+		}
+	}
+	return pubsub.Pattern{}, false
+}
+
+// unknownMembers is the source of interest for subscribers that only the topic hosts know.
+var unknownMembers = pubsub.Peer{Cluster: "*"}
+
+// TopicsChanged implements qmgr.Distributor.
+func (e *Engine) TopicsChanged() { e.schedule(&e.topicsDue) }
+
+func (e *Engine) readClusters() {
+	c := &e.clusters
+	e.topicsDue.Store(true)
+	if topics := e.directory.Topics(); !reflect.DeepEqual(topics, c.topics) {
+		c.topics, c.table = topics, topicroute.New(e.m.Name(), topics)
+		e.m.Topics().SetClustered(topicObjects(topics))
+		for peer, l := range e.links {
+			if self := (pubsub.Peer{QMgr: e.m.Name(), Cluster: peer.Cluster}); peer.Cluster != "" {
+				l.sent, l.asked = nil, l.asked && slices.Equal(e.hostedBy(self), c.coverage[peer])
+			}
+		}
+	}
+	c.members, c.off = map[pubsub.Peer]string{}, map[pubsub.Peer]bool{}
+	for _, cluster := range c.table.Clusters() {
+		for _, member := range e.directory.Members(cluster) {
+			if peer := (pubsub.Peer{QMgr: member.Name, Cluster: cluster}); c.table.Exchanges(peer) {
+				c.members[peer] = fmt.Sprintf("%s %d %s", member.QMID, member.Joins, member.PubSub)
+				c.off[peer] = member.PubSub == directory.PubSubOff
+			}
+		}
+	}
+}
+
+func topicObjects(topics []directory.Topic) []pubsub.Topic {
+	objects := make([]pubsub.Topic, len(topics))
+	for i, t := range topics {
+		o := &objects[i]
+		o.Name, o.TopicStr = t.Name, t.TopicString
+		for a := range pubsub.NumAttrs {
+			o.Attrs[a] = t.Attrs[a.String()]
+		}
+		if o.Attrs[pubsub.CLUSTER] = t.Cluster; t.TopicHost {
+			o.Attrs[pubsub.CLROUTE] = "TOPICHOST"
+		}
+	}
+	return objects
+}
+
+// readTopics follows SUBSCOPE and PROXYSUB of the topic objects.
+func (e *Engine) readTopics() {
+	b := branches{e.m.Topics().TopicsWith(pubsub.SUBSCOPE, "QMGR"), e.m.Topics().TopicsWith(pubsub.SUBSCOPE, "ALL"),
+		e.m.Topics().TopicsWith(pubsub.PROXYSUB, "FORCE"), e.m.Topics().TopicsWith(pubsub.WILDCARD, "BLOCK")}
+	if !reflect.DeepEqual(b, e.branches) {
+		e.branches = b
+		e.resendAll()
+	}
+	var standing []qmgr.Subscription
+	for _, topic := range b.forced {
+		standing = append(standing, qmgr.Subscription{Pattern: pubsub.Branch(topic)})
+	}
+	for _, branch := range append(e.clusters.table.HostedElsewhere(), e.uncovered()...) {
+		standing = append(standing, qmgr.Subscription{Pattern: branch, Peer: unknownMembers})
+	}
+	if slices.Equal(standing, e.standing) {
+		return
+	}
+	for _, s := range standing {
+		e.Subscribed(s, nil)
+	}
+	for _, s := range e.standing {
+		e.Unsubscribed(s)
+	}
+	e.standing = standing
+}

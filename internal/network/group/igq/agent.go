@@ -1,0 +1,156 @@
+package igq
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/store"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+// The retry schedule is IBM MQ's. A change to a queue or to the queue manager ends a wait early.
+const (
+	shortRetries  = 10
+	shortInterval = 60 * time.Second
+	longInterval  = 1200 * time.Second
+
+	startInterval  = 20 * time.Millisecond
+	outageInterval = 250 * time.Millisecond
+	idleInterval   = 5 * time.Second
+)
+
+// Agent moves this member's messages from the shared transmission queue to their destinations. It is a qmgr.Component.
+type Agent struct {
+	Delivered, Undelivered atomic.Uint64
+	Retries                atomic.Int64
+
+	group          Group
+	user           string
+	configured     func() bool
+	manager        *qmgr.Manager
+	conn           *qmgr.Conn
+	batchLimit     uint64
+	full           mover.Blockages
+	arrived, retry sharing.Signal
+	cancel         context.CancelFunc
+	wg             sync.WaitGroup
+}
+
+// NewAgent returns an agent that runs as the queue manager's user.
+func NewAgent(g Group, o *qmgr.Options) *Agent {
+	return &Agent{group: g, user: o.User, configured: o.Configured, batchLimit: batchMessages,
+		arrived: sharing.NewSignal(), retry: sharing.NewSignal()}
+}
+
+// Wake tells the agent that a message may have arrived.
+func (a *Agent) Wake() { a.arrived.Raise() }
+
+// Retry tells the agent that the cause of a failure may be gone.
+func (a *Agent) Retry() { a.retry.Raise() }
+
+// Start implements qmgr.Component.
+func (a *Agent) Start(ctx context.Context, m *qmgr.Manager) error {
+	a.manager = m
+	ctx, a.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	a.wg.Go(func() { a.run(ctx) })
+	return nil
+}
+
+// Stop implements qmgr.Component.
+func (a *Agent) Stop(context.Context, store.StopMode) {
+	a.cancel()
+	a.wg.Wait()
+}
+
+func (a *Agent) run(ctx context.Context) {
+	defer a.disconnect()
+	// The start-up scripts may define the destinations of waiting messages, or restrict access to them.
+	for a.configured != nil && !a.configured() && ctx.Err() == nil {
+		sharing.Sleep(ctx, startInterval)
+	}
+	for logged := ""; ctx.Err() == nil; {
+		err := a.drain(ctx)
+		switch class := mover.ClassOf(err); {
+		case err == nil:
+			logged = ""
+			a.Retries.Store(0)
+			a.arrived.Wait(ctx, idleInterval)
+		case errors.Is(err, errCongested):
+			sharing.Sleep(ctx, mover.DrainInterval)
+		case class.MustWait():
+			a.disconnect()
+			sharing.Sleep(ctx, outageInterval)
+		default:
+			if err.Error() != logged {
+				logged = err.Error()
+				a.manager.Log().Error().Str(obs.FieldAMQ, "AMQ8598E").Err(err).
+					Msgf("the intra-group queuing agent is retrying; its messages stay on %s", xmitq.IGQQueue)
+			}
+			interval := retryInterval(a.Retries.Add(1))
+			if class == mover.NoStorage { // nothing signals that space is free again
+				a.disconnect()
+				interval = outageInterval
+			}
+			a.retry.Wait(ctx, interval)
+		}
+	}
+}
+
+func retryInterval(failures int64) time.Duration {
+	if failures <= shortRetries {
+		return shortInterval
+	}
+	return longInterval
+}
+
+func (a *Agent) disconnect() {
+	if a.conn != nil {
+		a.conn.Break()
+		a.conn = nil
+	}
+}
+
+// drain delivers what is waiting. The queue is open only meanwhile, so that operators can clear or delete it.
+func (a *Agent) drain(ctx context.Context) (err error) {
+	o := a.manager.Lookup(qmgr.ClassQueue, xmitq.IGQQueue)
+	if o == nil {
+		return nil
+	}
+	if d := o.Def(); !qmgr.IsShared(d) || d.Get("USAGE") != "XMITQ" {
+		return errors.New("the queue must have QSGDISP(SHARED) and USAGE(XMITQ)")
+	}
+	if a.conn == nil {
+		options := qmgr.ConnectOptions{ApplName: "IGQ agent", ApplType: mqi.MQAT_QMGR, Internal: true, SoleReader: true, WaitsFor: a.waitsFor}
+		if a.conn, err = a.manager.Connect(ctx, auth.System(a.user), options); err != nil {
+			return err
+		}
+	}
+	source, err := a.conn.Open(ctx, &mqi.OD{Version: 1, ObjectType: mqi.MQOT_Q, ObjectName: xmitq.IGQQueue}, mqi.MQOO_INPUT_SHARED)
+	if err != nil {
+		return err
+	}
+	defer a.conn.Close(ctx, source, mqi.MQCO_NONE)
+	for _, member := range a.group.Departed() {
+		_ = a.moveAll(ctx, source, member) // without a dead-letter queue they stay, and must not hold up this member's own
+	}
+	return a.moveAll(ctx, source, a.manager.Name())
+}
+
+func (a *Agent) moveAll(ctx context.Context, source qmgr.Handle, member string) error {
+	for ctx.Err() == nil {
+		b := batch{Agent: a, source: source, member: member}
+		if err := b.run(ctx); err != nil || b.empty {
+			return err
+		}
+	}
+	return nil
+}

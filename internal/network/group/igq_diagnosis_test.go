@@ -1,0 +1,44 @@
+package group_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+func TestToolsNameTheMemberThatMessagesWaitFor(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	members := startGroup(t, 3, node.Config{}, testnet.Options{})
+	a, b := members[0], members[1]
+	p := &paths{TB: t, a: a, b: b}
+	p.reset()
+	p.runAgent()
+	a.MQSC("DELETE CHANNEL(QMG1.QMG2)")
+	for _, m := range members {
+		m.MQSC("ALTER QMGR IGQ(ENABLED)")
+	}
+	a.WaitNetwork("QMG2: intra-group queuing ACTIVE", "QMG3  OK  (group ", "3 ok\n")
+
+	b.MQSC("ALTER QMGR DEADQ(' ')\nALTER QLOCAL(LQ1) MAXDEPTH(0)")
+	check(t, p.sender.send(persistent("held")))
+	a.WaitTop("Held up", "1 wait for member QMG2, where one full queue holds up all others")
+
+	b.Stop()
+	p.put(small)
+	a.WaitTop("2 wait for member QMG2, which is not active")
+	a.WaitNetwork("QMG2: intra-group queuing INACTIVE, 2 waiting", "QMG2  UNKNOWN")
+	explains := func(query, want string) {
+		t.Helper()
+		if got := fmt.Sprint(a.Explain(query).Steps); !strings.Contains(got, want) {
+			t.Error(got)
+		}
+	}
+	explains("queue=RQ1", "member QMG2 is not active")
+	p.alterShared("MAXDEPTH(2)")
+	explains("queue=DLQ&qmgr=QMG3", "2 wait for member QMG2, which is not active")
+}

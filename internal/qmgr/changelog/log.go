@@ -1,0 +1,103 @@
+package changelog
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+)
+
+// The sizes at which a log rotates.
+const (
+	FileSize   = 16 << 20
+	NoRotation = math.MaxInt64 // for a program that appends while the queue manager may have the file open
+)
+
+// fileNames lists the files of a log, newest first.
+func fileNames(dir string) (names []string) {
+	for _, name := range []string{"changes.log", "changes.log.1", "changes.log.2", "changes.log.3"} {
+		names = append(names, filepath.Join(dir, name))
+	}
+	return names
+}
+
+// Log appends entries. It is safe for concurrent use, and a nil Log records nothing.
+type Log struct {
+	dir    string
+	file   *obs.Rotating
+	now    func() time.Time
+	report func(error)
+	lost   atomic.Int64 // entries since the last successful write
+}
+
+// New returns the log in a directory. report is told when writes begin to fail, and how many entries were lost when they work again.
+func New(dir string, fileSize int64, now func() time.Time, report func(error)) *Log {
+	return &Log{dir: dir, file: obs.NewRotating(fileSize, fileNames(dir)...), now: now, report: report}
+}
+
+// Close closes the file.
+func (l *Log) Close() error { return l.file.Close() }
+
+// Record writes entries, without a sync.
+func (l *Log) Record(by Actor, entries ...Entry) {
+	if l == nil || len(entries) == 0 {
+		return
+	}
+	var lines []byte
+	if l.lost.Load() > 0 { // the last line may be incomplete
+		lines = append(lines, '\n')
+	}
+	for _, e := range entries {
+		e.Version, e.Time, e.Actor = formatVersion, l.now().UTC().Truncate(time.Millisecond), by
+		lines = append(append(lines, encode(&e)...), '\n')
+	}
+	if _, err := l.file.Write(lines); err != nil {
+		if n := int64(len(entries)); l.lost.Add(n) == n {
+			l.report(fmt.Errorf("the change log cannot be written, so changes are not recorded: %w", err))
+		}
+		return
+	}
+	if lost := l.lost.Swap(0); lost > 0 {
+		l.report(fmt.Errorf("the change log is written again; changes that it lacks: %d", lost))
+	}
+}
+
+// encode returns JSON without control characters. The value is a string or an entry, which cannot fail.
+func encode(v any) []byte {
+	text, _ := json.Marshal(v)
+	if slices.ContainsFunc(text, func(c byte) bool { return c > '~' }) {
+		return []byte(textfile.EscapeJSON(string(text)))
+	}
+	return text
+}
+
+// Definition records a change of a definition, unless OfDefinition leaves it out.
+func (l *Log) Definition(by Actor, old, next *objdef.Def, discarded int) {
+	if l == nil {
+		return
+	}
+	if e, ok := OfDefinition(old, next); ok {
+		e.Messages = discarded
+		l.Record(by, e)
+	}
+}
+
+// Discarded records that a command has discarded messages, if it has.
+func (l *Log) Discarded(by Actor, kind, name string, messages int) {
+	if messages > 0 {
+		l.Record(by, Entry{Action: Discard, Type: kind, Name: name, Messages: messages})
+	}
+}
+
+// ClearedGlobally records a global clear even if it has discarded nothing here, because it may do so on other queue managers.
+func (l *Log) ClearedGlobally(by Actor, topic string, messages int) {
+	scope := []Attribute{{Name: "SCOPE", New: "GLOBAL"}}
+	l.Record(by, Entry{Action: Discard, Type: "TOPICSTR", Name: topic, Attributes: scope, Messages: messages})
+}

@@ -1,0 +1,100 @@
+package changelog
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
+)
+
+// MaxEntries is the largest Query.Limit.
+const MaxEntries = 100_000
+
+// Query selects the newest entries.
+type Query struct {
+	Object string // a name or a record's profile, which may end in an asterisk; blank selects all
+	Origin string // blank selects all
+	Since  time.Time
+	Limit  int
+}
+
+// Page is the result of a query.
+type Page struct {
+	Entries []Entry `json:"entries"` // oldest first
+	More    bool    `json:"more"`    // there are older ones
+	Damaged int     `json:"damaged"` // lines that could not be read
+}
+
+// Read queries the log's own files.
+func (l *Log) Read(q Query) (Page, error) {
+	if l == nil {
+		return Page{}, nil
+	}
+	return Read(l.dir, q)
+}
+
+// Read queries the log in a directory.
+func Read(dir string, q Query) (Page, error) {
+	page := Page{Entries: []Entry{}}
+	var files []*os.File // all are opened first, because a rotation renames them
+	for _, name := range fileNames(dir) {
+		f, err := os.Open(name)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return page, err
+		}
+		defer f.Close()
+		files = append(files, f)
+	}
+	for i := 0; i < len(files) && !page.More; i++ {
+		if err := page.prepend(files[i], q); err != nil {
+			return page, fmt.Errorf("%s: %w", files[i].Name(), err)
+		}
+	}
+	return page, nil
+}
+
+// prepend adds the entries of an older file.
+func (p *Page) prepend(file io.Reader, q Query) error {
+	var found []Entry
+	nameStart := bytes.TrimSuffix(encode(strings.TrimSuffix(q.Object, "*")), []byte(`"`))
+	originStart := bytes.TrimSuffix(encode(q.Origin), []byte(`"`))
+	lines := bufio.NewScanner(file)
+	lines.Buffer(nil, FileSize)
+	for lines.Scan() {
+		line := lines.Bytes()
+		if !bytes.Contains(line, nameStart) || !bytes.Contains(line, originStart) { // much cheaper than decoding
+			continue
+		}
+		if start := bytes.LastIndex(line, []byte(`{"v":`)); start > 0 { // after a line that a crash cut short
+			p.Damaged++
+			line = line[start:]
+		}
+		var e Entry
+		if json.Unmarshal(line, &e) != nil {
+			p.Damaged++
+			continue
+		}
+		if e.Time.Before(q.Since) || q.Origin != "" && e.Origin != q.Origin || q.Object != "" && !objdef.Generic(q.Object, cmp.Or(e.Object, e.Name)) {
+			continue
+		}
+		found = append(found, e)
+		if len(found)+len(p.Entries) > q.Limit {
+			found, p.More = found[1:], true
+		}
+	}
+	p.Entries = slices.Insert(p.Entries, 0, found...)
+	return lines.Err()
+}

@@ -1,0 +1,57 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diff"
+	"github.com/qmgrd/qmgrd/internal/admin/export"
+	"github.com/qmgrd/qmgrd/internal/flow/deploy"
+)
+
+// Export returns the definitions as a script.
+func (c *Client) Export(ctx context.Context, o export.Options) (io.ReadCloser, error) {
+	return c.open(ctx, get(ExportPath, url.Values{"all": {fmt.Sprint(o.All)}, "mq-only": {fmt.Sprint(o.MQOnly)},
+		"export": {o.Export}, "type": {o.Type}, "name": {o.Name}, "format": {o.Format}}))
+}
+
+// Diff reports what scripts would change.
+func (c *Client) Diff(ctx context.Context, scripts []diff.Script) (*diff.Report, error) {
+	return postJSON[*diff.Report](ctx, c, DiffPath, scripts)
+}
+
+// Drift compares the queue manager with a new one that has run the scripts.
+func (c *Client) Drift(ctx context.Context, scripts []diff.Script) (*diff.Report, error) {
+	return postJSON[*diff.Report](ctx, c, DriftPath, scripts)
+}
+
+// Deploy replaces message flows.
+func (c *Client) Deploy(ctx context.Context, request deploy.Request) (*deploy.Report, error) {
+	return postJSON[*deploy.Report](ctx, c, DeployPath, request)
+}
+
+// UserFile is a password file that is kept in the store, because the queue manager is replicated.
+type UserFile interface {
+	Read() ([]byte, error)
+	// Replace fails unless the file still has the old content.
+	Replace(old, next []byte) error
+}
+
+// UsersChange is the body of POST /qmgrd/users.
+type UsersChange struct {
+	Old []byte `json:"old"`
+	New []byte `json:"new"`
+}
+
+// Users returns the password file of a replicated queue manager.
+func (c *Client) Users(ctx context.Context) ([]byte, error) {
+	return fetch[[]byte](ctx, c, get(UsersPath, nil))
+}
+
+// ReplaceUsers replaces that file, unless it has changed since it was read.
+func (c *Client) ReplaceUsers(ctx context.Context, change UsersChange) error {
+	_, err := postJSON[[]byte](ctx, c, UsersPath, change)
+	return err
+}

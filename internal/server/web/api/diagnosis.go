@@ -1,0 +1,74 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/url"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
+	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/network/channel/route"
+	"github.com/qmgrd/qmgrd/internal/qmgr/changelog"
+)
+
+// topLimit bounds an answer: that of some hundred thousand queues.
+const topLimit = 64 << 20
+
+// Top returns the current activity. It fetches only the queues that have changed since the last result.
+func (c *Client) Top(ctx context.Context, last *Top) (*Top, error) {
+	body, err := c.open(ctx, get(TopPath, url.Values{"known": {last.Sums}}))
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	var t Top
+	if err := json.NewDecoder(io.LimitReader(body, topLimit)).Decode(&t); err != nil {
+		return nil, fmt.Errorf("queue manager %s: cannot read the reply: %w", c.QM, err)
+	}
+	t.Complete(last)
+	return &t, nil
+}
+
+// Changes reads the change log.
+func (c *Client) Changes(ctx context.Context, q changelog.Query) (changelog.Page, error) {
+	query := url.Values{"object": {q.Object}, "limit": {fmt.Sprint(q.Limit)}, "since": {fmt.Sprint(max(q.Since.UnixMilli(), 0))}}
+	return fetch[changelog.Page](ctx, c, get(ChangesPath, query))
+}
+
+// Trace returns a line for each trace.Event from now on. filter is in the form of trace.ParseFilter.
+func (c *Client) Trace(ctx context.Context, filter url.Values) (*Lines, error) {
+	return c.openLines(ctx, post(TracePath, filter, nil))
+}
+
+// ExplainRequest describes a put or a publication that is not to happen.
+type ExplainRequest struct {
+	Queue, QMgr, Topic string
+	User               string // blank for the caller
+	Size               uint
+	Descriptor
+}
+
+// Explain says what a put would do, and why.
+func (c *Client) Explain(ctx context.Context, r ExplainRequest) (*explain.Result, error) {
+	query := url.Values{"queue": {r.Queue}, "qmgr": {r.QMgr}, "topic": {r.Topic}, "user": {r.User}, "size": {fmt.Sprint(r.Size)}}
+	return fetch[*explain.Result](ctx, c, get(ExplainPath, r.addTo(query)))
+}
+
+// Route sends a trace-route message, and waits for its reports. Blank seconds mean the default.
+func (c *Client) Route(ctx context.Context, to route.Target, seconds string) (route.Trace, error) {
+	query := url.Values{"queue": {to.Queue}, "qmgr": {to.QMgr}, "topic": {to.Topic}, "wait": {seconds}}
+	return fetch[route.Trace](ctx, c, post(RoutePath, query, nil))
+}
+
+// Network asks the queue managers around this one. Each has the given seconds to answer.
+func (c *Client) Network(ctx context.Context, seconds int) (*netview.View, error) {
+	return fetch[*netview.View](ctx, c, post(NetworkPath, url.Values{"wait": {fmt.Sprint(seconds)}}, nil))
+}
+
+// SecurityFindings lists the weaknesses of the configuration.
+func (c *Client) SecurityFindings(ctx context.Context) ([]audit.Finding, error) {
+	return fetch[[]audit.Finding](ctx, c, get(SecurityPath, nil))
+}

@@ -1,0 +1,314 @@
+package messaging
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin/dlq"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
+	"github.com/qmgrd/qmgrd/internal/server/web/console"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+)
+
+const (
+	maxChosen        = 1000 // messages named in a request
+	maxSearchText    = 1024 // bytes
+	progressInterval = 250 * time.Millisecond
+	messageGone      = "the message is no longer on the queue"
+)
+
+// bulkRequest selects messages: those listed or, with All, every one that contains Text.
+type bulkRequest struct {
+	Messages []struct{ ID, Token string }
+	All      bool
+	Text     string
+	To       string // the destination of a move
+}
+
+// progress is a line of the reply. The last one has the totals.
+type progress struct {
+	Examined int    `json:"examined"`
+	Done     int    `json:"done"`
+	Failed   int    `json:"failed"`
+	Problem  string `json:"problem,omitempty"` // why the last of them failed
+}
+
+// bulk applies an action to the selected messages of a queue. Each change is a unit of work of its own, so a request
+// that is cut off leaves every message in exactly one place, and a failure raises only one backout count.
+type bulk struct {
+	*messageCursor
+	bulkRequest
+	progress
+	s        *Service
+	toXmitQ  bool // the destination of a move is a transmission queue, which needs an MQXQH
+	toRemote bool // it is on another queue manager, so the put adds an MQXQH
+	out      *exchange.Lines
+	reported time.Time
+}
+
+// bulkAction is what to do with the message under the browse cursor.
+type bulkAction struct {
+	options   int32 // of the open
+	size      int   // bytes of the message that apply needs
+	limit     int   // ends the action after this many messages; 0 is no limit
+	continues bool  // with the next message after a failure
+	apply     func(b *bulk, ctx context.Context, m console.Message) error
+}
+
+const removing = mqi.MQOO_BROWSE | mqi.MQOO_INPUT_SHARED | mqi.MQOO_SAVE_ALL_CONTEXT | mqi.MQOO_INQUIRE
+
+var bulkActions = map[string]bulkAction{
+	"search":   {options: mqi.MQOO_BROWSE, size: listedHeaderBytes, limit: maxChosen, apply: (*bulk).list},
+	"download": {options: mqi.MQOO_BROWSE, apply: (*bulk).download},
+	"delete":   {options: removing, apply: (*bulk).delete},
+	"move":     {options: removing, apply: (*bulk).move}, // stops at a failure, which keeps the order
+	"retry":    {options: removing, continues: true, apply: (*bulk).retry},
+}
+
+func (s *Service) bulkRoutes(handle func(pattern string, h exchange.Handler)) {
+	for name := range bulkActions {
+		handle("POST /qmgrd/messages/"+name, exchange.RequireCSRFHeader(func(w http.ResponseWriter, r *http.Request) error {
+			return s.postBulk(w, r, name)
+		}))
+	}
+}
+
+func (s *Service) readBulkRequest(r *http.Request, action string) (req bulkRequest, err error) {
+	body, err := exchange.ReadJSON(r, exchange.MaxJSON)
+	if err != nil {
+		return req, err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields() // a misspelled text would select every message
+	switch err = decoder.Decode(&req); {
+	case err != nil:
+		err = exchange.Refuse("MQWB9103E", "the selection cannot be read: %v", err)
+	case req.All == (len(req.Messages) > 0), req.Text != "" && !req.All:
+		err = exchange.Refuse("MQWB9104E", `select messages with either "messages", or "all" and optionally "text"`)
+	case len(req.Messages) > maxChosen || len(req.Text) > maxSearchText:
+		err = exchange.Refuse("MQWB9104E", "the limits are %d messages and %d bytes of text", maxChosen, maxSearchText)
+	case (action == "move") != (req.To != ""):
+		err = exchange.Refuse("MQWB9104E", `a move, and only a move, names its destination with "to"`)
+	}
+	req.Text = strings.ToLower(req.Text)
+	return req, err
+}
+
+// checkDestination refuses a move that would discard messages, or meet them again.
+func (b *bulk) checkDestination(ctx context.Context, from string) error {
+	m, to := b.s.opt.Manager, b.To
+	if m.IsModel(to) {
+		return mqi.Wrap("MQOPEN", to, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE, exchange.ErrModel)
+	}
+	source, err := b.resolve(ctx, from, mqi.MQOO_BROWSE)
+	if err != nil {
+		return err
+	}
+	target, err := b.resolve(ctx, to, mqi.MQOO_OUTPUT)
+	named := m.TraceName("", to) // before a cluster chooses an instance, which may differ for each message
+	switch {
+	case err != nil:
+		return err
+	case target.ResolvedType == mqi.MQOT_TOPIC:
+		return exchange.Refuse("MQWB9104E", "%s is an alias of a topic, which discards messages that have no subscriber; name a queue",
+			exchange.Clip(to))
+	case target.ResolvedQName == source.ResolvedQName && target.ResolvedQMgrName == source.ResolvedQMgrName,
+		named.QName == source.ResolvedQName && (named.QMgrName == "" || named.QMgrName == m.Name()):
+		return exchange.Refuse("MQWB9104E", "%s leads to the queue that holds the messages; name another queue", exchange.Clip(to))
+	}
+	b.toRemote = target.UnknownDestCount > 0
+	if q := m.Lookup(qmgr.ClassQueue, target.ResolvedQName); q != nil && !b.toRemote {
+		d := q.Def()
+		b.toXmitQ = d != nil && d.Get("USAGE") == "XMITQ"
+	}
+	return nil
+}
+
+func (s *Service) postBulk(w http.ResponseWriter, r *http.Request, name string) error {
+	action := bulkActions[name]
+	if action.options == removing {
+		exchange.LogAdminRequest(s.opt.Log, r)
+	}
+	x, err := s.openCursor(r, "", action.options)
+	if err != nil {
+		return err
+	}
+	defer x.close()
+	req, err := s.readBulkRequest(r, name)
+	b := &bulk{messageCursor: x, bulkRequest: req, s: s}
+	if err == nil && req.To != "" {
+		err = b.checkDestination(r.Context(), r.URL.Query().Get("queue"))
+	}
+	if err != nil {
+		return err
+	}
+	if b.out, err = exchange.NewLines(w); err != nil {
+		return err
+	}
+	if req.All {
+		err = b.scan(r.Context(), action)
+	} else {
+		err = b.eachChosen(r.Context(), action)
+	}
+	if err == nil {
+		x.end(r.Context())
+	}
+	if name == "delete" {
+		s.opt.Changes.Discarded(exchange.ActorOf(r), "QLOCAL", r.URL.Query().Get("queue"), b.Done)
+	}
+	if action.options == removing && exchange.Audited(r) {
+		exchange.AuditEntry(s.opt.Log, r, exchange.IdentityOf(r).User).Msgf("%s of messages on %q, destination %q: %d done, %d failed",
+			name, exchange.Clip(r.URL.Query().Get("queue")), exchange.Clip(req.To), b.Done, b.Failed)
+	}
+	_ = b.out.Encode(b.progress) // fails only if the browser has gone
+	return b.out.End(b.Done, err)
+}
+
+// scan browses the queue once.
+func (b *bulk) scan(ctx context.Context, action bulkAction) error {
+	depth := -1
+	if action.options == removing { // a message may be put back on this queue, so the scan needs an end
+		values, _, err := b.c.Inq(ctx, b.h, []int32{mqi.MQIA_CURRENT_Q_DEPTH}, 1, 0)
+		if err != nil {
+			return exchange.Refuse("MQWB9104E", "name the local queue that holds the messages, not an alias (%v)", err)
+		}
+		depth = int(values[0])
+	}
+	if b.Text != "" {
+		action.size = decodedBytes
+	}
+	for b.Examined != depth && (action.limit == 0 || b.Done < action.limit) {
+		m, err := b.next(ctx, action.size)
+		if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+			break
+		}
+		if err == nil && (b.Text == "" || m.Contains(b.Text)) {
+			err = b.attempt(ctx, action, m)
+		}
+		if err = cmp.Or(err, b.advance(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bulk) eachChosen(ctx context.Context, action bulkAction) error {
+	b.gmo.Options = b.gmo.Options&^mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_BROWSE_FIRST
+	for _, chosen := range b.Messages {
+		if err := b.choose(chosen.ID, chosen.Token); err != nil {
+			return err
+		}
+		m, err := b.next(ctx, action.size)
+		if err == nil {
+			err = b.attempt(ctx, action, m)
+		} else if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) {
+			b.Failed, b.Problem, err = b.Failed+1, messageGone, nil
+		}
+		if err = cmp.Or(err, b.advance(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// choose selects one message for the next browse.
+func (b *bulk) choose(hexID, hexToken string) error {
+	id, err := hex.DecodeString(hexID)
+	if err != nil || len(id) != len(b.md.MsgID) {
+		return exchange.Refuse("MQWB9104E", "%s is not a message's id", exchange.Clip(hexID))
+	}
+	if b.md.MsgID = mqi.ID(id); b.md.MsgID.IsZero() && hexToken == "" {
+		return exchange.Refuse("MQWB9104E", "a message without a MsgId needs a token") // it would match any message
+	}
+	b.gmo.MatchOptions = mqi.MQMO_MATCH_MSG_ID
+	return matchToken(&b.gmo, hexToken)
+}
+
+// attempt applies the action to one message. It returns an error if the action must stop.
+func (b *bulk) attempt(ctx context.Context, action bulkAction, m console.Message) error {
+	defer b.room.Release()
+	switch err := action.apply(b, ctx, m); {
+	case err == nil:
+		b.Done++
+	case exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR): // an application got it meanwhile
+		b.Failed, b.Problem = b.Failed+1, messageGone
+	default:
+		b.Failed, b.Problem = b.Failed+1, err.Error()
+		undo := b.c.Backout
+		if mover.ClassOf(err).MustWait() {
+			undo = b.c.Withdraw
+		}
+		if undo(ctx) != nil || !action.continues { // now, so that the message is back before the reply says so
+			return err
+		}
+	}
+	return nil
+}
+
+// advance counts a message, and reports the progress from time to time.
+func (b *bulk) advance(ctx context.Context) error {
+	b.Examined++
+	if now := b.s.opt.Clock.Now(); now.Sub(b.reported) >= progressInterval {
+		b.reported = now
+		return cmp.Or(ctx.Err(), b.out.Encode(b.progress), b.out.Flush())
+	}
+	return ctx.Err()
+}
+
+// underCursor returns the arguments of a get that reads the message under the cursor.
+func (b *bulk) underCursor(options int32) (*mqi.MD, *mqi.GMO) {
+	md, gmo := b.md, b.gmo
+	gmo.Options, gmo.MatchOptions = options|mqi.MQGMO_PROPERTIES_FORCE_MQRFH2|mqi.MQGMO_FAIL_IF_QUIESCING, mqi.MQMO_NONE
+	return &md, &gmo
+}
+
+func (b *bulk) list(_ context.Context, m console.Message) error {
+	return b.out.Encode(map[string]console.Message{"message": m.Preview()})
+}
+
+func (b *bulk) download(ctx context.Context, _ console.Message) error {
+	md, gmo := b.underCursor(mqi.MQGMO_BROWSE_MSG_UNDER_CURSOR)
+	body, err := b.get(ctx, md, gmo)
+	if err != nil {
+		return err
+	}
+	return b.s.writeLine(b.out, b.session, md, body, true)
+}
+
+func (b *bulk) delete(ctx context.Context, _ console.Message) error {
+	md, gmo := b.underCursor(mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_NO_SYNCPOINT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG)
+	if _, _, err := b.c.Get(ctx, b.h, md, gmo, 0); getFailed(err) {
+		return err
+	}
+	return nil
+}
+
+func (b *bulk) move(ctx context.Context, m console.Message) error {
+	switch hasXQH := m.Format == mqi.MQFMT_XMIT_Q_HEADER; {
+	case b.toXmitQ && !hasXQH:
+		return exchange.Refuse("MQWB9104E", "%s is a transmission queue, and the message has no MQXQH; move it to a remote queue",
+			exchange.Clip(b.To))
+	case b.toRemote && hasXQH:
+		return exchange.Refuse("MQWB9104E", "%s is a remote queue, and the message already has an MQXQH; move it to a transmission queue",
+			exchange.Clip(b.To))
+	}
+	b.room.Release()
+	got, err := mover.Get(ctx, b.c, b.h, mover.Request{Options: mqi.MQGMO_MSG_UNDER_CURSOR | mqi.MQGMO_SYNCPOINT | mqi.MQGMO_FAIL_IF_QUIESCING})
+	if err != nil {
+		return err
+	}
+	if err := mover.Put1(ctx, b.c, mover.Destination{Queue: b.To}, got.MD, got.Data, mover.PutOptions{ContextOf: int32(b.h)}); err != nil {
+		return err
+	}
+	return b.c.Commit(ctx)
+}
+
+func (b *bulk) retry(ctx context.Context, _ console.Message) error { return dlq.Retry(ctx, b.c, b.h) }

@@ -1,0 +1,194 @@
+package messaging
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/dlq"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/web/console"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+)
+
+const (
+	applConsole = "qmgrd console"
+	// decodedBytes is how much of one message the console shows.
+	decodedBytes = 256 << 10
+	// skipCursor precedes a number of messages to skip. It pages past a message that has no token.
+	skipCursor = "skip"
+)
+
+// messageCursor is an open queue and the selection of a request.
+type messageCursor struct {
+	*session
+	md  mqi.MD
+	gmo mqi.GMO
+}
+
+// openCursor opens the queue of a request. The optional token tells apart messages with equal identifiers.
+func (s *Service) openCursor(r *http.Request, hexToken string, options int32) (*messageCursor, error) {
+	md, gmo, err := selection(r, 0)
+	if err != nil {
+		return nil, err
+	}
+	md.Version, gmo.Version = 2, 3
+	gmo.Options = mqi.MQGMO_BROWSE_NEXT | mqi.MQGMO_ACCEPT_TRUNCATED_MSG | mqi.MQGMO_PROPERTIES_FORCE_MQRFH2 | mqi.MQGMO_FAIL_IF_QUIESCING
+	if err := matchToken(gmo, hexToken); err != nil {
+		return nil, err
+	}
+	queue := r.URL.Query().Get("queue")
+	if s.opt.Manager.IsModel(queue) { // opening it would create a queue
+		return nil, mqi.E("MQOPEN", queue, mqi.MQRC_OPTION_NOT_VALID_FOR_TYPE)
+	}
+	x, err := s.openQueue(r, queue, applConsole, options)
+	if err != nil {
+		return nil, err
+	}
+	return &messageCursor{x, *md, *gmo}, nil
+}
+
+// matchToken narrows a selection to the message with a token, unless that is blank.
+func matchToken(gmo *mqi.GMO, hexToken string) error {
+	token, err := hex.DecodeString(hexToken)
+	if err != nil || len(token) != 0 && len(token) != len(gmo.MsgToken) {
+		return exchange.Refuse("MQWB9104E", "%s is not a message token", exchange.Clip(hexToken))
+	}
+	if copy(gmo.MsgToken[:], token) > 0 {
+		gmo.MatchOptions |= mqi.MQMO_MATCH_MSG_TOKEN
+	}
+	return nil
+}
+
+// next browses up to size bytes of a message. The token applies to the first call only.
+func (x *messageCursor) next(ctx context.Context, size int) (console.Message, error) {
+	defer x.room.Release()
+	md, gmo := x.md, x.gmo
+	x.gmo.MatchOptions &^= mqi.MQMO_MATCH_MSG_TOKEN
+	data, length, err := x.c.Get(ctx, x.h, &md, &gmo, size)
+	if getFailed(err) {
+		return console.Message{}, err
+	}
+	return console.Decode(md, gmo.MsgToken, bytes.Clone(data), length), nil
+}
+
+// explainMissing replaces reasons 2033 and 2034 for a message that the caller named.
+func explainMissing(err error) error {
+	if exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE) || exchange.IsReason(err, mqi.MQRC_NO_MSG_UNDER_CURSOR) {
+		return exchange.Refuse("MQWB9130E", "the message is no longer on the queue, or the queue manager has restarted; list the messages again")
+	}
+	return err
+}
+
+// messagePage is the reply of /qmgrd/messages.
+type messagePage struct {
+	Messages []console.Message `json:"messages"`
+	Next     string            `json:"next"`
+}
+
+func (s *Service) getBrowsedMessages(w http.ResponseWriter, r *http.Request) error {
+	limit, err := exchange.PageLimit(r)
+	if err != nil {
+		return err
+	}
+	token, skip := r.URL.Query().Get("from"), int64(0)
+	if count, ok := strings.CutPrefix(token, skipCursor); ok {
+		token = ""
+		if skip, err = exchange.ParseInt("from", count, 0, maxListed); err != nil {
+			return err
+		}
+	}
+	x, err := s.openCursor(r, token, mqi.MQOO_BROWSE)
+	if err != nil {
+		return err
+	}
+	defer exchange.Leave(r, x.c)
+	page, err := x.page(r.Context(), int(skip), limit)
+	if err != nil {
+		return explainMissing(err)
+	}
+	exchange.WriteJSON(w, http.StatusOK, page)
+	return nil
+}
+
+func (x *messageCursor) page(ctx context.Context, skip, limit int) (messagePage, error) {
+	page := messagePage{Messages: []console.Message{}}
+	for n := 0; ; n++ {
+		named := x.gmo.MatchOptions&mqi.MQMO_MATCH_MSG_TOKEN != 0
+		m, err := x.next(ctx, listedHeaderBytes)
+		switch {
+		case !named && exchange.IsReason(err, mqi.MQRC_NO_MSG_AVAILABLE):
+			return page, nil
+		case err != nil:
+			return page, err
+		case n == skip+limit:
+			page.Next = cmp.Or(m.Token, skipCursor+strconv.Itoa(n))
+			return page, nil
+		case n >= skip:
+			page.Messages = append(page.Messages, m.Preview())
+		}
+	}
+}
+
+func (s *Service) getDecodedMessage(w http.ResponseWriter, r *http.Request) error {
+	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE)
+	if err != nil {
+		return err
+	}
+	defer exchange.Leave(r, x.c)
+	m, err := x.next(r.Context(), decodedBytes)
+	if err != nil {
+		return explainMissing(err)
+	}
+	exchange.WriteJSON(w, http.StatusOK, m)
+	return nil
+}
+
+// getMessageData sends a message's data, without its properties, as a file.
+func (s *Service) getMessageData(w http.ResponseWriter, r *http.Request) error {
+	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE)
+	if err != nil {
+		return err
+	}
+	defer x.close()
+	x.gmo.Options = mqi.MQGMO_BROWSE_FIRST | mqi.MQGMO_NO_PROPERTIES | mqi.MQGMO_FAIL_IF_QUIESCING
+	body, err := x.get(r.Context(), &x.md, &x.gmo)
+	if err != nil {
+		return explainMissing(err)
+	}
+	file := s.newSpool() // so that a slow reader holds no memory
+	defer file.Free()
+	file.Append(body)
+	file.TakeOver(&x.room)
+	x.end(r.Context())
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Disposition", "attachment; filename="+hex.EncodeToString(x.md.MsgID[:])+".bin")
+	w.Header().Set("Content-Length", strconv.Itoa(file.Len()))
+	_ = file.Drain(w) // the browser notices a short reply
+	return nil
+}
+
+func (s *Service) postRetry(w http.ResponseWriter, r *http.Request) error {
+	exchange.LogAdminRequest(s.opt.Log, r)
+	if r.URL.Query().Get("messageId") == "" { // a token alone can name another message after a restart
+		return exchange.Refuse("MQWB9104E", "name the message with messageId")
+	}
+	x, err := s.openCursor(r, r.URL.Query().Get("token"), mqi.MQOO_BROWSE|mqi.MQOO_INPUT_SHARED|mqi.MQOO_SAVE_ALL_CONTEXT)
+	if err != nil {
+		return err
+	}
+	defer x.close() // backs out a failed retry
+	if _, err = x.next(r.Context(), 0); err == nil {
+		err = dlq.Retry(r.Context(), x.c, x.h)
+	}
+	if err != nil {
+		return explainMissing(err)
+	}
+	x.end(r.Context())
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}

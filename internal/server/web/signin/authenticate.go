@@ -1,0 +1,112 @@
+package signin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/access"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+)
+
+// maxOutageLogins limits the requests that wait for a slow or failed directory, so that users who are logged in still get a slot.
+const maxOutageLogins = exchange.MaxRequests / 4
+
+func (s *Service) asUser(r *http.Request, login access.Login, mechanism string) *http.Request {
+	account := s.opt.Manager.Access().Account(login.User)
+	id := auth.Identity{User: login.User, UID: -1, Groups: account.Groups, Admin: account.Admin, Origin: "http"}
+	ctx := exchange.WithIdentity(r.Context(), id)
+	ctx = context.WithValue(ctx, loginKey{}, login)
+	return r.WithContext(exchange.WithMechanism(ctx, mechanism))
+}
+
+// authenticate tries Basic credentials, the login cookie and the client certificate, in that order.
+// An empty mechanism means that the identity of the connection applies.
+func (s *Service) authenticate(w http.ResponseWriter, r *http.Request) (user access.Login, mechanism string, err error) {
+	if err := s.checkCertificate(r); err != nil {
+		s.loginFailed(r, r.TLS.PeerCertificates[0].Subject.CommonName, err)
+		w.Header().Set("Connection", "close")
+		return user, "", exchange.Refuse("MQWB0104E", "the client certificate is no longer accepted")
+	}
+	if name, password, ok := r.BasicAuth(); ok {
+		if !s.opt.RequireLogin {
+			return user, "", nil // CHCKLOCL decides at MQCONN
+		}
+		user, err = s.checkPassword(w, r, name, password)
+		return user, "basic", err
+	}
+	if user, ok, err := s.cookieUser(r); ok {
+		return user, "form", nil
+	} else if err != nil {
+		return user, "", passwordProblem(err)
+	}
+	if !s.opt.RequireLogin {
+		return user, "", nil
+	}
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+		if len(r.CookiesNamed(loginCookie)) > 0 { // clients log in again after this identifier
+			return user, "", exchange.Refuse("MQWB0112E", "the login has expired")
+		}
+		return user, "", exchange.Refuse("MQWB0104E", "the request has no credentials")
+	}
+	name := r.TLS.VerifiedChains[0][0].Subject.CommonName
+	if user, err = s.opt.Manager.Access().LoginOf(name); err != nil {
+		if s.loginFailed(r, name, err); errors.Is(err, auth.ErrUnavailable) {
+			return user, "", passwordProblem(err)
+		}
+		return user, "", exchange.Refuse("MQWB0104E", "the certificate's common name %q is not a user of this queue manager", exchange.Clip(name))
+	}
+	return user, "clientCertificate", nil
+}
+
+// checkPassword verifies a password within the limits on failed logins. CONNAUTH cannot switch the check off.
+func (s *Service) checkPassword(w http.ResponseWriter, r *http.Request, name, password string) (user access.Login, err error) {
+	defer s.checking.Add(-1)
+	if s.checking.Add(1) > maxOutageLogins && s.opt.Manager.Access().DirectorySlow() {
+		err = fmt.Errorf("%w: %d other HTTP logins are waiting for it", auth.ErrUnavailable, maxOutageLogins)
+		s.loginFailed(r, name, err)
+		return user, passwordProblem(err)
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), auth.LoginTimeout)
+	defer cancel()
+	wait, err := s.limiter.attempt(ctx, r.RemoteAddr, strings.ToLower(exchange.Clip(name)), func() (err error) {
+		user, err = s.opt.Manager.Access().Verify(ctx, access.Credentials{Given: true, User: name, Password: password})
+		return err
+	})
+	if wait > 0 {
+		seconds := int(wait.Seconds()) + 1
+		w.Header().Set("Retry-After", strconv.Itoa(seconds))
+		return user, exchange.Refuse("MQWB9121E", "too many failed logins; try again in %d seconds", seconds)
+	}
+	if err != nil {
+		s.loginFailed(r, name, err)
+		return user, passwordProblem(err)
+	}
+	return user, nil
+}
+
+func (s *Service) loginFailed(r *http.Request, name string, cause error) {
+	name = exchange.Clip(name)
+	s.opt.Log.Warn().Str(obs.FieldAMQ, "AMQ5540E").Str("address", r.RemoteAddr).
+		Msgf("HTTP login of user %q from %s failed: %v", name, r.RemoteAddr, cause)
+	s.opt.Manager.RaiseEvent(mqi.Event{Reason: mqi.MQRC_NOT_AUTHORIZED, Qualifier: mqi.MQRQ_CSP_NOT_AUTHORIZED,
+		User: name, ClientUser: name, ApplName: exchange.ApplREST, ConnName: r.RemoteAddr})
+}
+
+// passwordProblem tells an outage from a wrong password, and leaves the details to the log.
+func passwordProblem(cause error) *exchange.Problem {
+	if errors.Is(cause, auth.ErrUnavailable) {
+		p := exchange.Refuse("MQWB9124E", "the login cannot be checked, because the directory is unavailable")
+		p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_Q_MGR_NOT_AVAILABLE)
+		return p
+	}
+	p := exchange.Refuse("MQWB0104E", "the user name or password is wrong")
+	p.CC, p.RC = int32(mqi.CCFailed), int32(mqi.MQRC_NOT_AUTHORIZED)
+	return p
+}

@@ -1,0 +1,106 @@
+package signin
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"net/netip"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+)
+
+// Limits on failed logins from one address within failureWindow.
+const (
+	failureWindow      = time.Minute
+	maxUserFailures    = 10
+	maxAddressFailures = 50
+)
+
+// loginLimiter limits password guesses. Addresses are hashed into a fixed table, which bounds its memory.
+type loginLimiter struct {
+	clock   clock.Clock
+	seed    maphash.Seed
+	buckets [1024]loginFailures
+}
+
+type loginFailures struct {
+	mu     invariants.Mutex
+	until  time.Time
+	total  int
+	byUser map[string]int
+
+	running int           // checks in progress, which count as failures so that parallel guesses cannot exceed the limits
+	ended   chan struct{} // closed when one of them ends
+}
+
+func newLoginLimiter(c clock.Clock) *loginLimiter {
+	return &loginLimiter{clock: c, seed: maphash.MakeSeed()}
+}
+
+// attempt returns the result of check, or how long the caller must wait before check is run again.
+func (l *loginLimiter) attempt(ctx context.Context, remoteAddr, user string, check func() error) (wait time.Duration, err error) {
+	b := &l.buckets[maphash.Comparable(l.seed, sourceOf(remoteAddr))%uint64(len(l.buckets))]
+	for {
+		wait, busy := b.begin(user, l.clock.Now())
+		if wait > 0 {
+			return wait, nil
+		}
+		if busy == nil {
+			break
+		}
+		select {
+		case <-busy:
+		case <-ctx.Done():
+			return 0, errors.New("earlier logins from this address are still being checked")
+		}
+	}
+	defer func() { b.end(user, l.clock.Now(), err != nil && !errors.Is(err, auth.ErrUnavailable)) }()
+	return 0, check()
+}
+
+// begin starts a check, unless it returns a time or a channel to wait for.
+func (b *loginFailures) begin(user string, now time.Time) (wait time.Duration, busy <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !now.Before(b.until) {
+		b.total, b.byUser = 0, nil
+	}
+	switch left := min(maxAddressFailures-b.total, maxUserFailures-b.byUser[user]); {
+	case left <= 0:
+		return b.until.Sub(now), nil
+	case left > b.running:
+		b.running++
+		return 0, nil
+	case b.ended == nil:
+		b.ended = make(chan struct{})
+	}
+	return 0, b.ended
+}
+
+func (b *loginFailures) end(user string, now time.Time, failed bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.running--; b.ended != nil {
+		close(b.ended)
+		b.ended = nil
+	}
+	if !failed {
+		return
+	}
+	if b.total == 0 {
+		b.until, b.byUser = now.Add(failureWindow), map[string]int{}
+	}
+	b.total++
+	b.byUser[user]++
+}
+
+// sourceOf is the IPv4 address or IPv6 /64 network of a peer. Peers on the local socket share the zero value.
+func sourceOf(remoteAddr string) netip.Prefix {
+	peer, _ := netip.ParseAddrPort(remoteAddr)
+	addr := peer.Addr().Unmap()
+	source, _ := addr.Prefix(min(64, addr.BitLen()))
+	return source
+}

@@ -1,0 +1,101 @@
+package web
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/ha/recovery"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
+	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
+)
+
+// topTopics is how many topics one answer names: the most published ones.
+const topTopics = 200
+
+func (s *Server) getTop(w http.ResponseWriter, r *http.Request) error {
+	a, st, now := s.opt.Manager.Activity(), s.opt.Store.Stats(), s.opt.Clock.Now()
+	status := s.opt.Status()
+	t := api.Top{Name: s.opt.Name, Status: status.Status, Time: float64(now.UnixMilli()) / 1000,
+		Uptime: now.Sub(s.started).Seconds(), Conns: a.Conns, Topics: a.Topics, Subs: a.Subs, Commits: st.Commits,
+		Syncs: st.Syncs, Written: st.BytesWritten, LogBytes: st.LogBytes, Published: a.Published,
+		Queues: make([]api.TopQueue, 0, len(a.Queues)), ByTopic: []api.TopTopic{}, OtherTopics: a.OtherTopics}
+	for _, q := range a.Queues {
+		t.Queues = append(t.Queues, api.TopQueue(q))
+	}
+	if query := r.URL.Query(); query.Has("known") {
+		t.OmitKnown(query.Get("known"))
+	}
+	slices.SortFunc(t.Queues, api.ByQueueName)
+	slices.SortFunc(a.ByTopic, func(x, y qmgr.TopicActivity) int {
+		if x.Published != y.Published {
+			return map[bool]int{true: -1, false: 1}[x.Published > y.Published]
+		}
+		return strings.Compare(x.Topic, y.Topic)
+	})
+	for i, x := range a.ByTopic {
+		if i < topTopics {
+			t.ByTopic = append(t.ByTopic, api.TopTopic(x))
+		} else {
+			t.OtherTopics += x.Published
+		}
+	}
+	t.Channels = s.channelStatuses()
+	t.Findings = append(s.diagnose(r, status, t.Channels), replicationFindings(status.NativeHA)...)
+	exchange.WriteJSON(w, http.StatusOK, &t)
+	return nil
+}
+
+func (s *Server) channelStatuses() []api.TopChannel {
+	if s.opt.Network == nil {
+		return nil
+	}
+	return s.opt.Network.Channels()
+}
+
+func (s *Server) diagnose(r *http.Request, status api.Status, statuses []api.TopChannel) []diagnosis.Finding {
+	listens := s.opt.Network == nil || len(status.Listeners) > 0
+	return diagnosis.Abridge(examine(s.opt.Examiner, statuses, listens, exchange.IdentityOf(r).Admin))
+}
+
+// Findings returns what qmgrd top reports, unabridged. ha may be nil.
+func Findings(e *diagnosis.Examiner, statuses []api.TopChannel, ha *api.NativeHA, listens, admin bool) []diagnosis.Finding {
+	return append(examine(e, statuses, listens, admin), replicationFindings(ha)...)
+}
+
+// examine shows a channel's error only to administrators, like the error log that also has it.
+func examine(e *diagnosis.Examiner, statuses []api.TopChannel, listens, admin bool) []diagnosis.Finding {
+	var channels []diagnosis.Channel
+	for _, c := range statuses {
+		channel := diagnosis.Channel{Name: c.Name, Status: c.Status}
+		if c.LastError != nil && admin {
+			channel.LastError = diagnosis.ChannelError(c.LastError)
+		}
+		channels = append(channels, channel)
+	}
+	findings := e.Examine(channels, admin)
+	if !listens {
+		findings = append(findings, diagnosis.WithoutListener(e.Manager)...)
+	}
+	return findings
+}
+
+// replicationFindings names the copies that could not take over. The console shows the same among the warnings of the status.
+func replicationFindings(ha *api.NativeHA) (findings []diagnosis.Finding) {
+	if ha == nil {
+		return nil
+	}
+	if groups := ha.Groups; groups != nil && groups.Status != recovery.Normal {
+		findings = append(findings, diagnosis.Finding{Kind: "recovery group", Name: groups.Remote.Name, Problem: groups.Status,
+			Cause: cmp.Or(groups.Problem, "the copy is not in sync")})
+	}
+	for _, instance := range ha.Instances {
+		if instance.NotReady != "" && len(ha.Instances) > 1 {
+			findings = append(findings, diagnosis.Finding{Kind: "instance", Name: instance.Name, Problem: recovery.NotReady, Cause: instance.NotReady})
+		}
+	}
+	return findings
+}

@@ -1,0 +1,123 @@
+package mixed_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+func retain(t *testing.T, n *node, topic, text string) {
+	t.Helper()
+	c := n.Connect()
+	defer c.Close()
+	m := mq.NewText(text)
+	m.Persistence = mq.Persistent
+	if err := c.Publish(t.Context(), topic, m, mq.PubOptions{PutOptions: mq.PutOptions{Flags: mqi.MQPMO_RETAIN}}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// exchangeRetained checks a replay, a replacement, and a refresh at each end. A marker shows that nothing came twice.
+func exchangeRetained(t *testing.T, from, to *node, branch string) {
+	t.Helper()
+	retain(t, from, branch+"/1", "replayed")
+	to.MQSC("DEFINE SUB(R) TOPICSTR('%s/#') DEST(IN) PSPROP(NONE)", branch)
+	expect(t, to, "IN", "replayed")
+	retain(t, from, branch+"/1", "replaced")
+	expect(t, to, "IN", "replaced")
+	from.MQSC("REFRESH QMGR TYPE(PROXYSUB)")
+	to.MQSC("REFRESH QMGR TYPE(PROXYSUB)")
+	retain(t, from, branch+"/2", "marker")
+	expect(t, to, "IN", "marker")
+	to.MQSC("DELETE SUB(R)")
+}
+
+func TestRetainedPublicationsBetweenReleases(t *testing.T) {
+	testtier.Long(t)
+	const channel = "DEFINE CHANNEL(C.%s) CHLTYPE(%s) CLUSTER(C) CONNAME('%s') SHORTTMR(1) SHORTRTY(999)"
+	cluster := func(a, b *node) {
+		a.MQSC("ALTER QMGR REPOS(C)\n"+channel, a.Name, "CLUSRCVR", a.ConnName())
+		a.MQSC("DEFINE TOPIC(DIRECT) TOPICSTR('DIRECT') CLUSTER(C)\nDEFINE TOPIC(HOSTED) TOPICSTR('HOSTED') CLUSTER(C) CLROUTE(TOPICHOST)")
+		b.MQSC(channel, b.Name, "CLUSRCVR", b.ConnName())
+		b.MQSC(channel, a.Name, "CLUSSDR", a.ConnName())
+		b.WaitFor("DISPLAY TPSTATUS('HOSTED') CLUSTER", "CLUSTER(C)")
+		b.WaitFor("DISPLAY TPSTATUS('DIRECT') CLUSTER", "CLUSTER(C)")
+	}
+	for name, join := range map[string]func(a, b *node){"hierarchy": hierarchy, "cluster": cluster} {
+		t.Run(name, func(t *testing.T) {
+			for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+				mixes(t, release, []string{"A", "B", "AB"}[:testnet.Rounds(t, 1, 3)], func(t *testing.T, a, b *node) {
+					join(a, b)
+					round := 0
+					throughUpgrades(a, b, func(from, to *node) {
+						round++
+						exchangeRetained(t, from, to, fmt.Sprint("DIRECT/", round))
+						exchangeRetained(t, from, to, fmt.Sprint("HOSTED/", round))
+					})
+				})
+			}
+		})
+	}
+}
+
+func TestPreviousReleaseOpensVersionsAndAnUnfinishedReplay(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+		t.Run(release, func(t *testing.T) { goBackDuringAReplay(t, release) })
+	}
+}
+
+func goBackDuringAReplay(t *testing.T, release string) {
+	a, b := testnet.Start(t, "A", testnet.Options{Release: release}), testnet.Start(t, "B", testnet.Options{})
+	a.Upgrade()
+	for _, n := range []*node{a, b} {
+		n.MQSC("DEFINE QLOCAL(IN)\nALTER QMGR MAXMSGL(9000000)")
+	}
+	hierarchy(a, b)
+	retain(t, a, "kept", "with a version")
+	a.MQSC("ALTER QLOCAL(B) PUT(DISABLED)")
+	b.MQSC("DEFINE SUB(S) TOPICSTR('kept') DEST(IN)")
+	a.WaitLog("AMQ5856E", "The replay goes on")
+	a.Stop()
+	earlier := testnet.Start(t, "A", testnet.Options{Release: release, DataDir: a.DataDir})
+	earlier.MQSC("DEFINE SUB(S) TOPICSTR('kept') DEST(IN) PSPROP(NONE)")
+	expect(t, earlier, "IN", "with a version")
+}
+
+func TestRecordsWithoutBodiesAndAnEarlierNeighbor(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range testnet.PartnersBetween(testnet.FifthRelease, testnet.SixthRelease) {
+		mixes(t, release, []string{"AB"}, func(t *testing.T, a, b *node) {
+			hierarchy(a, b)
+			b.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN) PSPROP(NONE)")
+			for _, topic := range []string{"t/local", "t/global"} {
+				retain(t, a, topic, "old")
+				expect(t, b, "IN", "old")
+			}
+			a.MQSC("DEFINE TOPIC(T) TOPICSTR('t') PUBSCOPE(QMGR)")
+			retain(t, a, "t/local", "new")
+			a.MQSC("DELETE TOPIC(T)")
+			b.MQSC("DELETE SUB(S)")
+			a.WaitFor("DISPLAY TPSTATUS('t/local') SUBCOUNT", "SUBCOUNT(0)")
+
+			a.Upgrade()
+			a.MQSC("CLEAR TOPICSTR('t/local') CLRTYPE(RETAINED)\nCLEAR TOPICSTR('t/global') CLRTYPE(RETAINED) SCOPE(GLOBAL)")
+			a.WaitLog("AMQ5867W", "does not reach B")
+			retain(t, b, "t/marker", "marker")
+			a.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN) PSPROP(NONE)")
+			expect(t, a, "IN", "marker")
+			retain(t, b, "t/marker", "after the replay")
+			expect(t, a, "IN", "after the replay")
+
+			b.Upgrade()
+			b.WaitFor("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH", "CURDEPTH(2)") // the global clear needs no subscription
+			b.MQSC("DEFINE SUB(S) TOPICSTR('t/#') DEST(IN)")
+			b.WaitFor("DISPLAY QLOCAL(SYSTEM.RETAINED.PUB.QUEUE) CURDEPTH", "CURDEPTH(1)")
+		})
+	}
+}

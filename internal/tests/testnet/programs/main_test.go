@@ -1,0 +1,14 @@
+// Package programs tests replication, recovery groups, stops and systemd units through the commands that an operator types.
+package programs
+
+import (
+	"os"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+)
+
+// binDir holds qmgrd and runmqsc.
+var binDir string
+
+func TestMain(m *testing.M) { os.Exit(testnet.RunWithPrograms(m, &binDir)) }

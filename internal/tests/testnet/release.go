@@ -1,0 +1,135 @@
+package testnet
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+)
+
+// The commits of releases that a test names, because a feature or a fault begins or ends there.
+const (
+	FirstRelease   = "94ded9e"  // 0.1.0
+	SecondRelease  = "2221eba"  // 0.2.0: channels, clusters, groups and backups
+	ThirdRelease   = "8deaa5d5" // 0.3.0: replication
+	FourthRelease  = "6ca1858d" // 0.4.0: pinned files
+	FifthRelease   = "e7b11de1" // 0.5.0: shared bodies and recovery groups
+	SixthRelease   = "3809e7bf" // 0.6.0: patched headers
+	SeventhRelease = "34e97826" // 0.7.0: retained versions, linked directories and key databases
+)
+
+// Releases lists the commit of every release, oldest first. The compatibility tests range over it.
+var Releases = []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease, SeventhRelease}
+
+// PreviousRelease is the latest release.
+var PreviousRelease = Releases[len(Releases)-1]
+
+// ReleasesSince returns a release and all later ones.
+func ReleasesSince(first string) []string { return Releases[slices.Index(Releases, first):] }
+
+// IsSince reports whether a release is first or a later one.
+func IsSince(first, release string) bool { return slices.Contains(ReleasesSince(first), release) }
+
+// PartnersSince returns the releases that a test connects to the current code: the latest, or ReleasesSince(first) with
+// QMGRD_RELEASES=all or a full-size budget.
+func PartnersSince(first string) []string { return PartnersBetween(first, PreviousRelease) }
+
+// PartnersBetween is PartnersSince for a test of what the releases up to last lack.
+func PartnersBetween(first, last string) []string {
+	if os.Getenv("QMGRD_RELEASES") == "all" || testtier.FullSize() {
+		return Releases[slices.Index(Releases, first) : slices.Index(Releases, last)+1]
+	}
+	return []string{last}
+}
+
+// lockDir creates a directory and waits until no other test, in any process, has it locked.
+func lockDir(t testing.TB, dir string) (unlock func()) {
+	t.Helper()
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	return func() { f.Close() }
+}
+
+// Released returns the path of the qmgrd program of a released commit. The environment variable QMGRD_RELEASE_<commit> may
+// name a directory that holds it. Otherwise it is built from the git history and kept in the user's cache directory.
+func Released(t testing.TB, commit string) string {
+	t.Helper()
+	if dir := os.Getenv("QMGRD_RELEASE_" + commit); dir != "" {
+		return filepath.Join(dir, "qmgrd")
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = t.TempDir()
+	}
+	program := filepath.Join(cache, "qmgrd-releases", commit, "qmgrd")
+	defer lockDir(t, filepath.Dir(program))()
+	if _, err := os.Stat(program); err == nil {
+		return program
+	}
+	source, partial := ReleasedSource(t, commit, "."), fmt.Sprint(program, ".", os.Getpid())
+	run(t, source, "go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-s -w", "-o", partial, "./cmd/qmgrd")
+	if err := os.Rename(partial, program); err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+// ReleasedSource returns a temporary copy of a folder of a released commit.
+func ReleasedSource(t testing.TB, commit, folder string) string {
+	t.Helper()
+	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
+		missing := fmt.Sprintf("the released commit %s is not in this checkout; run git fetch --unshallow", commit)
+		if os.Getenv("CI") != "" || testtier.FullSize() {
+			t.Fatal(missing)
+		}
+		t.Skip(missing)
+	}
+	source := t.TempDir()
+	archive := filepath.Join(source, "source.tar")
+	run(t, run(t, ".", "git", "rev-parse", "--show-toplevel"), "git", "archive", "-o", archive, commit, folder)
+	run(t, source, "tar", "-xf", archive)
+	return filepath.Join(source, folder)
+}
+
+// run runs a program that must succeed, and returns its output.
+func run(t testing.TB, dir, program string, args ...string) string {
+	t.Helper()
+	var out strings.Builder
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &out
+	forking.Lock()
+	err := cmd.Start()
+	forking.Unlock()
+	if err == nil {
+		err = cmd.Wait()
+	}
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", cmd, err, &out)
+	}
+	return strings.TrimSpace(out.String())
+}
+
+// Upgrade stops a node that has Options.Release, if it is running, and starts the current code on its data.
+func (n *Node) Upgrade() {
+	n.t.Helper()
+	n.Stop()
+	if n.opt.Release = ""; n.opt.instance != "" {
+		n.Launch()
+	} else {
+		n.Start()
+	}
+}

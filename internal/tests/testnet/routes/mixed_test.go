@@ -1,0 +1,87 @@
+package routes
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/qmgrd/qmgrd/internal/base/testtier"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet"
+	"github.com/qmgrd/qmgrd/mq"
+)
+
+// TestRoutesBetweenReleases takes every route between an old queue manager and a new one, in both directions.
+func TestRoutesBetweenReleases(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range testnet.PartnersSince(testnet.ThirdRelease) {
+		t.Run(release, func(t *testing.T) { routesWith(t, release) })
+	}
+}
+
+func routesWith(t *testing.T, release string) {
+	for _, old := range []string{"A", "B"}[:testnet.Rounds(t, 1, 2)] { // the voter, and another member
+		t.Run("old "+old, func(t *testing.T) {
+			var list []*plan
+			for _, r := range []route{channel, cluster, shared, igq, hierarchy, clusTopic} {
+				for _, hop := range r.hops() {
+					for range testnet.Rounds(t, 1, 5) {
+						if strings.Contains(hop, old) {
+							list = append(list, mixedPlan(len(allRoutes)+len(list), leg{r, hop[:1], hop[1:]}))
+						}
+					}
+				}
+			}
+			startNetwork(t, release, old).run(list)
+		})
+	}
+}
+
+// mixedPlan avoids two faults of 0.3.0: it dead-letters reports on segments, and intra-group queuing drops all
+// properties unless one of them is a user's.
+func mixedPlan(seed int, l leg) *plan {
+	r := rand.New(rand.NewPCG(uint64(seed), 2))
+	p := &plan{seed: seed, sender: mqClient, receiver: mqClient, legs: []leg{l}, blockage: unblocked, outage: noOutage}
+	p.messages = newMessages(r, p)
+	for i := range p.messages {
+		if m := &p.messages[i]; m.Flags&mq.Segment != 0 {
+			m.Report = 0
+		} else {
+			m.properties = append(m.properties, property{"user", "any"})
+		}
+	}
+	return p
+}
+
+// A hierarchy inside a queue-sharing group replays through the shared transmission queue.
+func TestRetainedPublicationsInAGroupBetweenReleases(t *testing.T) {
+	testtier.Long(t)
+	for _, release := range testnet.PartnersSince(testnet.FifthRelease) {
+		t.Run(release, func(t *testing.T) { replayInAGroupWith(t, release) })
+	}
+}
+
+func replayInAGroupWith(t *testing.T, release string) {
+	current, old := testnet.New(t, "A", embedded), testnet.New(t, "B", testnet.Options{Release: release})
+	startGroup(t, current, old)
+	current.MQSC("ALTER QLOCAL(SYSTEM.QSG.TRANSMIT.QUEUE) QSGDISP(SHARED) MAXDEPTH(100)")
+	old.MQSC("ALTER QMGR PARENT(A)")
+	old.WaitFor("DISPLAY PUBSUB TYPE(PARENT)", "STATUS(ACTIVE)")
+	for _, c := range []struct {
+		from, to *testnet.Node
+		count    int
+	}{{current, old, 300}, {old, current, 30}} {
+		conn := c.from.Connect()
+		for _, text := range numbered(c.count) {
+			m := mq.NewText(text)
+			m.Persistence = mq.Persistent
+			check(t, conn.Publish(t.Context(), c.from.Name+"/"+text, m, mq.PubOptions{PutOptions: mq.PutOptions{Flags: mqi.MQPMO_RETAIN}}))
+		}
+		c.to.MQSC("DEFINE QLOCAL(IN)\nDEFINE SUB(S) TOPICSTR('%s/#') DEST(IN) PSPROP(NONE)", c.from.Name)
+		c.to.WaitDepth("IN", c.count)
+		if got := slices.Sorted(slices.Values(c.to.Drain("IN"))); !slices.Equal(got, numbered(c.count)) {
+			t.Errorf("%s has received %q", c.to.Name, got)
+		}
+	}
+}
