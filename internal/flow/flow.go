@@ -78,7 +78,7 @@ func (f *flow) start(release func()) {
 	f.abort, f.force = context.WithCancelCause(context.Background())
 	f.running, f.quiesce = context.WithCancel(f.abort)
 	f.finished = make(chan struct{})
-	f.repeats = obs.NewRepeats(func(d time.Duration, fn func()) func() bool { return f.clock.AfterFunc(d, fn).Stop })
+	f.repeats = obs.NewRepeats(f.clock)
 	for _, fan := range f.fanIns {
 		fan.noteBacklog(true)
 		for range fan.threads {

@@ -212,7 +212,7 @@ func newManager(o Options) (*Manager, error) {
 	if m.noQmgr, err = objdef.New("QMGR", o.Name); err != nil {
 		return nil, err
 	}
-	m.discards = discard.NewLedger(o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop }),
+	m.discards = discard.NewLedger(o.Log, obs.NewRepeats(o.Clock),
 		o.Clock.Now)
 	m.tracer = tracer{hub: o.Trace, clock: o.Clock, discards: m.discards}
 	m.access = newAccess(m)

@@ -3,6 +3,8 @@ package obs
 import (
 	"sync"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 // Repeats keeps a flood of entries of one kind, such as refused connections, from filling the log: of each kind some are
 // written, and then in one entry how many were left out.
 type Repeats struct {
-	after func(d time.Duration, f func()) (stop func() bool)
+	clock clock.Clock
 
 	mu    sync.Mutex
 	kinds map[string]*repeat
@@ -27,9 +29,9 @@ type repeat struct {
 	stop          func() bool
 }
 
-// NewRepeats makes one; the zero value is not usable. after is a clock's AfterFunc.
-func NewRepeats(after func(d time.Duration, f func()) (stop func() bool)) *Repeats {
-	return &Repeats{after: after, kinds: map[string]*repeat{}}
+// NewRepeats makes one; the zero value is not usable.
+func NewRepeats(clk clock.Clock) *Repeats {
+	return &Repeats{clock: clk, kinds: map[string]*repeat{}}
 }
 
 // Allow reports whether an entry of a kind is to be written. When some were left out, sum is called with their number at the
@@ -44,7 +46,7 @@ func (r *Repeats) Allow(kind string, sum func(left int)) bool {
 	}
 	if k == nil {
 		k = &repeat{}
-		k.stop = r.after(repeatEvery, func() { r.end(kind, sum) })
+		k.stop = r.clock.AfterFunc(repeatEvery, func() { r.end(kind, sum) }).Stop
 		r.kinds[kind] = k
 	}
 	if k.written < repeatBurst {

@@ -4,26 +4,14 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
 // TestRepeats: of a flood ten entries of each kind a minute are written, and then how many were not.
 func TestRepeats(t *testing.T) {
-	var fire []func()
-	r := NewRepeats(func(d time.Duration, f func()) func() bool {
-		if d != repeatEvery {
-			t.Errorf("after %v", d)
-		}
-		i := len(fire)
-		fire = append(fire, f)
-		return func() bool { fire[i] = func() {}; return true }
-	})
-	advance := func() {
-		due := fire
-		fire = nil
-		for _, f := range due {
-			f()
-		}
-	}
+	clk := clock.NewFake(time.Now())
+	r := NewRepeats(clk)
 	sums := make(chan int, 8)
 	flood := func(kind string, n int) (written int) {
 		for range n {
@@ -39,7 +27,11 @@ func TestRepeats(t *testing.T) {
 	if n := flood("b", 3); n != 3 {
 		t.Errorf("another kind: %d of 3 written", n)
 	}
-	advance()
+	clk.Advance(repeatEvery - time.Second)
+	if len(sums) > 0 {
+		t.Error("the minute has ended early")
+	}
+	clk.Advance(time.Second)
 	if left := <-sums; left != 1000-repeatBurst {
 		t.Errorf("%d said to be left out", left)
 	}
@@ -47,7 +39,7 @@ func TestRepeats(t *testing.T) {
 		t.Errorf("after a minute %d of 11 written", n)
 	}
 	r.Close()
-	advance()
+	clk.Advance(repeatEvery)
 	select {
 	case left := <-sums:
 		t.Errorf("after Close %d summed up", left)

@@ -84,7 +84,7 @@ func New(o Options) *Server {
 	if o.Breakable {
 		c.open = &openSockets{}
 	}
-	c.repeats = obs.NewRepeats(func(d time.Duration, f func()) func() bool { return c.clk.AfterFunc(d, f).Stop })
+	c.repeats = obs.NewRepeats(c.clk)
 	protocol := o.Protocol
 	protocol.Clock, protocol.Log, protocol.Repeats, protocol.NoFlowControl = o.Clock, o.Log, c.repeats, o.Config.NoFlowControl
 	c.local = fap.New(nil, protocol) // each connection brings its backend

@@ -86,7 +86,7 @@ type limitedPort struct {
 
 // Limit counts the peers of an HTTP port until they log in.
 func (e *Early) Limit(name string, l net.Listener, clk clock.Clock, log *zerolog.Logger) net.Listener {
-	repeats := obs.NewRepeats(func(after time.Duration, f func()) func() bool { return clk.AfterFunc(after, f).Stop })
+	repeats := obs.NewRepeats(clk)
 	return &limitedPort{Listener: l, Log: NewLog(log, repeats, name), early: e, clk: clk}
 }
 

@@ -119,7 +119,7 @@ func New(o Options) *Engine {
 // Start loads the saved state, resumes channels that were active, and starts the channel initiator.
 func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 	e.qm, e.clk, e.log = m, m.Clock(), m.Log()
-	e.repeats = obs.NewRepeats(func(d time.Duration, f func()) func() bool { return e.clk.AfterFunc(d, f).Stop })
+	e.repeats = obs.NewRepeats(e.clk)
 	if err := e.load(); err != nil {
 		return err
 	}

@@ -131,7 +131,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{},
 		ChannelPartner: func(string) string { return "" }, RetrySenders: func(string) {},
 		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
-		log:      logger{o.Log, obs.NewRepeats(func(d time.Duration, f func()) func() bool { return o.Clock.AfterFunc(d, f).Stop })},
+		log:      logger{o.Log, obs.NewRepeats(o.Clock)},
 		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
 		restored: map[string]bool{}, silent: map[pubsub.Peer]time.Time{}, repairs: repairs{unconfirmed: map[pubsub.Peer]proxysub.ReplayRequest{}},
 		clusters: clusters{table: topicroute.New(o.Name, nil)},

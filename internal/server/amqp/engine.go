@@ -122,7 +122,7 @@ func (e *Engine) Start(_ context.Context, m *qmgr.Manager) error {
 	e.control.Lock()
 	defer e.control.Unlock()
 	e.qm, e.clock, e.running = m, m.Clock(), true
-	e.repeats = obs.NewRepeats(func(d time.Duration, f func()) func() bool { return e.clock.AfterFunc(d, f).Stop })
+	e.repeats = obs.NewRepeats(e.clock)
 	var names []string
 	err := m.RangeState(store.TableChannels, []byte(startedPrefix), func(key, _ []byte) error {
 		names = append(names, string(key[len(startedPrefix):]))

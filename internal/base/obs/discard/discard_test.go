@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/qmgrd/qmgrd/internal/base/clock"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 )
 
@@ -33,17 +34,14 @@ func TestManualListsEveryReason(t *testing.T) {
 
 func TestAllDiscardsAreCountedAndTheLogIsLimited(t *testing.T) {
 	var out strings.Builder
-	var endMinute func()
+	clk := clock.NewFake(time.Now())
 	log := zerolog.New(&out)
-	l := NewLedger(&log, obs.NewRepeats(func(_ time.Duration, f func()) func() bool {
-		endMinute = f
-		return nil
-	}), time.Now)
+	l := NewLedger(&log, obs.NewRepeats(clk), time.Now)
 	for range 25 {
 		l.Record(Event{Reason: Expired, Count: 1, Object: "Q"})
 		l.Record(Event{Reason: Generated, Count: 2, Object: "Q"})
 	}
-	endMinute()
+	clk.Advance(time.Minute)
 	if l.Count(Expired) != 25 || l.Count(Generated) != 50 {
 		t.Errorf("counts are %d and %d", l.Count(Expired), l.Count(Generated))
 	}
