@@ -28,6 +28,9 @@ func (d *daemon) addFlows(f *features) error {
 	executor.In(&f.options).Add(d.flows.Commands()...)
 	f.options.Components = append(f.options.Components, d.flows)
 	d.metrics = append(d.metrics, d.flows.Samples)
+	if d.opt.WithFlows != nil {
+		d.opt.WithFlows(d.flows)
+	}
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/daemon/devaccess"
 	"github.com/qmgrd/qmgrd/internal/daemon/nativeha"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/internal/flow"
 )
 
 // VRMF is the command level that clients and the error log see.
@@ -66,6 +67,8 @@ type Options struct {
 	LogLevel zerolog.Level
 	// OpenGroup is required for a member of a queue-sharing group.
 	OpenGroup GroupOpener
+	// WithFlows, if set, is given the flow engine before the start.
+	WithFlows func(*flow.Engine)
 	// Ready is called once, when work is accepted.
 	Ready func()
 	// Stops brings stop requests from outside (signals); may be nil.

@@ -142,8 +142,8 @@ START FLOW(BACKEND)`)
 	b.Put("IN", "unanswered")
 	a.WaitFor("DISPLAY AGGRSTATUS(A) CMDSCOPE(*)", "OPEN(0)", "OPEN(1)", "QMNAME("+b.Name+")")
 	a.WaitFor("DISPLAY AGGRSTATUS(A) TYPE(OPEN) CMDSCOPE("+b.Name+")", "AWAITED(Leg)")
-	equal(t, len(a.service.UnfinishedWork(t.Context())), 0)
-	if got := b.service.UnfinishedWork(t.Context()); len(got) != 1 || !strings.Contains(got[0], "1 open aggregations of AGGRNAME(A)") {
+	equal(t, len(a.flows.LeaveWarnings(t.Context())), 0)
+	if got := b.flows.LeaveWarnings(t.Context()); len(got) != 1 || !strings.Contains(got[0], "1 open aggregations of AGGRNAME(A)") {
 		t.Errorf("warnings: %q", got)
 	}
 	if err := b.service.Leave(t.Context(), false); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth/access"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/group"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
@@ -47,6 +48,11 @@ func TestMain(m *testing.M) {
 		s.SetAwaitLimit(longLease * time.Second / 3)
 		if inProcess {
 			found.(*member).service = s
+			for _, component := range o.Components {
+				if flows, ok := component.(*flow.Engine); ok {
+					found.(*member).flows = flows
+				}
+			}
 			s.WrapStore(found.(*member).faults.wrap)
 			if host := found.(*member).identities; host != nil {
 				o.Identities = host
@@ -65,6 +71,7 @@ type member struct {
 	*testnet.Node
 	config  node.Config
 	service *group.Service
+	flows   *flow.Engine
 	faults  faults
 	clock   leaseClock
 	disk    *disk // if set before the start

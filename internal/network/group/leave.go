@@ -89,19 +89,6 @@ func (s *Service) resign(ctx context.Context, force bool) error {
 	return nil
 }
 
-// UnfinishedWork returns the warnings of features whose work may need the group.
-func (s *Service) UnfinishedWork(ctx context.Context) (warnings []string) {
-	type warner interface {
-		LeaveWarnings(context.Context) []string
-	}
-	for _, component := range qmgr.Components(s.manager) {
-		if feature, ok := component.(warner); ok {
-			warnings = append(warnings, feature.LeaveWarnings(ctx)...)
-		}
-	}
-	return warnings
-}
-
 func (s *Service) checkLeave() error {
 	if s.config.External() {
 		return nil

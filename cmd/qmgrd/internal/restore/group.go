@@ -15,6 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/control"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/daemon"
+	"github.com/qmgrd/qmgrd/internal/flow"
 	"github.com/qmgrd/qmgrd/internal/network/group"
 	"github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -50,6 +51,7 @@ func leaveGroup(e *cli.Env, dataDir, qm string, force bool) error {
 	}
 	stops := make(chan daemon.StopRequest, 1)
 	var service *group.Service
+	var flows *flow.Engine
 	var warnings []string
 	refused := daemon.ErrCancelled
 	err = daemon.Run(e.Ctx, daemon.Options{Name: qm, Stops: stops, DataDir: dataDir, NoAutoStart: true, Log: io.Discard, LogLevel: zerolog.InfoLevel,
@@ -57,8 +59,9 @@ func leaveGroup(e *cli.Env, dataDir, qm string, force bool) error {
 			service, err = group.New(dir, o)
 			return service.Samples, err
 		},
+		WithFlows: func(engine *flow.Engine) { flows = engine },
 		Ready: func() {
-			warnings = service.UnfinishedWork(e.Ctx)
+			warnings = flows.LeaveWarnings(e.Ctx)
 			refused = service.Leave(changelog.WithActor(e.Ctx, e.Actor("qmgrd group leave")), force)
 			stops <- daemon.StopRequest{Mode: store.Quiesce, Why: "a command"}
 		}})
