@@ -15,7 +15,6 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// CL-36
 func TestFiftyMembersConvergeAfterRandomFaults(t *testing.T) {
 	seeds := uint64(testtier.Rounds(10, 1000))
 	for seed := range seeds {

@@ -10,7 +10,6 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// CL-4
 func TestMessagesAreSharedAndRepliesNeedNoDefinitions(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -27,7 +26,6 @@ func TestMessagesAreSharedAndRepliesNeedNoDefinitions(t *testing.T) {
 	wantEqual(t, []string{string(c.a.Get("REPLY").Body)}, "reply")
 }
 
-// CL-5
 func TestGetsAndUnknownNamesFail(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -59,7 +57,6 @@ DEFINE QALIAS(PUBLISHED) TARGTYPE(TOPIC) TARGET(T)`)
 	})
 }
 
-// CL-6
 func TestBindOnOpenKeepsAHandleOnOneInstance(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -71,7 +68,6 @@ func TestBindOnOpenKeepsAHandleOnOneInstance(t *testing.T) {
 	wantEqual(t, receive(t, c.f2, 10), numbers(10, 10)...)
 }
 
-// CL-7
 func TestBindOnGroupKeepsGroupsWhole(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -94,7 +90,6 @@ func TestBindOnGroupKeepsGroupsWhole(t *testing.T) {
 	})
 }
 
-// CL-8
 func TestLocalInstanceIsPreferredUnlessAnyIsAllowed(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -113,7 +108,6 @@ func TestLocalInstanceIsPreferredUnlessAnyIsAllowed(t *testing.T) {
 	})
 }
 
-// CL-9
 func TestWeightsSetTheShares(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -122,7 +116,6 @@ func TestWeightsSetTheShares(t *testing.T) {
 	c.wantShares(25, 75)
 }
 
-// CL-10, CL-11
 func TestPriorityFailsOverAndRankDoesNot(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -143,7 +136,6 @@ func TestPriorityFailsOverAndRankDoesNot(t *testing.T) {
 	})
 }
 
-// CL-12
 func TestHigherNetworkPriorityIsUsedUntilItStops(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -159,7 +151,6 @@ func TestHigherNetworkPriorityIsUsedUntilItStops(t *testing.T) {
 	})
 }
 
-// CL-13
 func TestMostRecentlyUsedLimitKeepsToOneMember(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -172,7 +163,6 @@ func TestMostRecentlyUsedLimitKeepsToOneMember(t *testing.T) {
 	})
 }
 
-// CL-14
 func TestPutDisabledInstancesAreAvoided(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -194,7 +184,6 @@ func TestPutDisabledInstancesAreAvoided(t *testing.T) {
 	})
 }
 
-// CL-15
 func TestSuspendedMemberGetsOnlyWhatIsAddressedToIt(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -231,7 +220,6 @@ func TestResumeDuringAForcedSuspensionStartsTheReceiver(t *testing.T) {
 	})
 }
 
-// CL-25
 func TestGatewayBalancesForAnOutsideQueueManager(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -250,7 +238,6 @@ func TestGatewayBalancesForAnOutsideQueueManager(t *testing.T) {
 	})
 }
 
-// CL-26
 func TestNamesCrossOverlappingClustersOnlyByAlias(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {

@@ -15,7 +15,6 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// CL-16
 func TestUnboundMessagesAndWholeGroupsAreReallocated(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -88,7 +87,6 @@ func TestBacklogThatCannotMoveIsCountedAndNotReadAgain(t *testing.T) {
 	})
 }
 
-// CL-17
 func TestBatchInDoubtIsNotReallocated(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -185,7 +183,6 @@ func TestMessageIsDeadLetteredAfterTooManyHops(t *testing.T) {
 	})
 }
 
-// CL-24
 func TestSwitchingTransmissionQueuesKeepsEveryMessageInOrder(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

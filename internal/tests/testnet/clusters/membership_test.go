@@ -10,7 +10,6 @@ import (
 	"github.com/qmgrd/qmgrd/mq"
 )
 
-// CL-1
 func TestMembersFindEachOtherWithoutStart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -23,7 +22,6 @@ func TestMembersFindEachOtherWithoutStart(t *testing.T) {
 	waitRows(t, c.b, "DISPLAY QUEUE(Q) CLUSINFO", 3)
 }
 
-// CL-2
 func TestNewMemberJoinsOnceItsRepositoryStarts(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -41,7 +39,6 @@ func TestNewMemberJoinsOnceItsRepositoryStarts(t *testing.T) {
 	})
 }
 
-// CL-3
 func TestSenderNameTakesTheRepositoryName(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -55,7 +52,6 @@ func TestSenderNameTakesTheRepositoryName(t *testing.T) {
 	})
 }
 
-// CL-18
 func TestRestartedMemberWorksWithoutFullRepositories(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -69,7 +65,6 @@ func TestRestartedMemberWorksWithoutFullRepositories(t *testing.T) {
 	})
 }
 
-// CL-19
 func TestDeletedQueueDoesNotReturnWithAStaleRepository(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -85,7 +80,6 @@ func TestDeletedQueueDoesNotReturnWithAStaleRepository(t *testing.T) {
 	})
 }
 
-// CL-20
 func TestRefreshDisturbsNoApplication(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -106,7 +100,6 @@ func TestRefreshDisturbsNoApplication(t *testing.T) {
 	})
 }
 
-// CL-21, CL-22
 func TestResetRemovesAMemberUntilItRefreshes(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -135,7 +128,6 @@ func TestResetRemovesAMemberUntilItRefreshes(t *testing.T) {
 	})
 }
 
-// CL-23
 func TestRestoredOrRecreatedMemberReplacesItsObjects(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/tests/testnet"
 )
 
-// CL-30
 func TestConflictingTopicRoutingIsRefusedOrInvalid(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {
@@ -35,7 +34,6 @@ func TestConflictingTopicRoutingIsRefusedOrInvalid(t *testing.T) {
 	})
 }
 
-// CL-31
 func TestDisabledClusterPubSubRefusesTopics(t *testing.T) {
 	testtier.Long(t)
 	testnet.Simulate(t, func(t *testing.T) {

@@ -44,7 +44,6 @@ Variables:
 	return nodes
 }
 
-// CL-35
 func TestUniformClusterSpreadsReconnectableClients(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
