@@ -1,5 +1,6 @@
 # The test tiers. `test` and `test-long` have no test in common, and `test-all` is both.
-.PHONY: test test-all test-long test-go test-go-long check-changed test-manual test-previous test-sim test-qsg test-root race race-long race-short race-compile locks no-java $(BIN)/crashtest $(BIN)/mqitest
+.PHONY: test-server test-clients
+.PHONY: test test-all test-long test-go test-go-long check-changed test-manual test-previous test-sim test-qsg test-root race race-long race-short locks no-java $(BIN)/crashtest $(BIN)/mqitest
 
 # Random tests have fixed seeds here, and fuzz targets run their seed inputs. QMGRD_SCALE is a percentage of the short crash loops.
 QMGRD_SCALE ?= 20
@@ -31,10 +32,17 @@ test-all: test ## make test, then the long Go tests, the guides, all clients and
 # Two guides run Java programs, with the libraries that e2e-package fetches. That comes first, or the longest suite would start last.
 JARS = $(if $(HAVE_JAVA),e2e-package)
 
-test-long: build $(JARS) ## run the part of test-all that make test leaves out
-	$(TOGETHER) -o e2e-package $(addprefix timed-,$(LONG_SUITES)) $(if $(HAVE_JAVA),,no-java)
+GO_SUITES     = timed-test-go-long timed-test-sim
+CLIENT_SUITES = $(addprefix timed-,test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console) $(if $(HAVE_JAVA),,no-java)
 
-LONG_SUITES = test-go-long test-previous test-sim test-libmqm e2e-mqi $(if $(HAVE_JAVA),$(E2E_CORE) $(E2E_TARGETS)) e2e-console
+test-long: build $(JARS) ## run the part of test-all that make test leaves out
+	$(TOGETHER) -o e2e-package $(GO_SUITES) timed-test-previous $(CLIENT_SUITES)
+
+test-server: build $(JARS) ## run the long Go tests, the guides and the generated histories
+	$(TOGETHER) -o e2e-package $(GO_SUITES)
+
+test-clients: build $(JARS) ## test with IBM's Java clients, the AMQP clients, the C library and the browser
+	$(TOGETHER) -o e2e-package $(CLIENT_SUITES)
 
 # Runs a suite and prints its time. Suites run at once, so the outer make builds what they share.
 timed-%: build
@@ -94,7 +102,7 @@ $(BIN)/mqitest:
 
 RACE_FLAGS = -race -tags invariants
 
-# make race runs the long tests only of the directories that match a pattern in RACE_LONG.
+# make race runs the long tests only of the directories that match a pattern in RACE_LONG. race-long leaves out those in RACE_EXCEPT.
 RACE_LONG ?= %
 # The slow tests of these packages run on one goroutine, so the race detector has nothing to find there.
 SEQUENTIAL = $(addprefix ./internal/,network/cluster/repos network/distpub/hierarchy network/distpub/proxysub flowdef/flowimport \
@@ -107,16 +115,12 @@ RACE_SHORT = $(filter-out $(RACE_LONG),$(RACE_PACKAGES))
 # The race detector would delay each process's exit by a second, and the tests start hundreds of processes. The plain tiers run
 # all 100 cases of each property test. By default the detector maps new shadow memory for each large allocation, which costs
 # more in page faults than clearing the old.
-race-long race-short: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
-race-long race-short: export RAPID_CHECKS ?= 20
+race-long race-short sample-race: export GORACE := atexit_sleep_ms=0 clear_shadow_mmap_threshold=33554432 $(GORACE)
+race-long race-short sample-race: export RAPID_CHECKS ?= 20
 race: race-long race-short ## run the Go tests of both tiers with the race detector and the lock checks
 race-long: build
-	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -skip '$(PREVIOUS_TESTS)' $(filter $(RACE_LONG),$(RACE_PACKAGES))
+	CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -skip '$(PREVIOUS_TESTS)' $(filter-out $(RACE_EXCEPT),$(filter $(RACE_LONG),$(RACE_PACKAGES)))
 race-short: build
 	$(if $(RACE_SHORT),CGO_ENABLED=1 $(SEEDED) $(GOTEST) $(RACE_FLAGS) -short $(RACE_SHORT))
-
-# Fills the build cache for race, and runs nothing.
-race-compile:
-	CGO_ENABLED=1 $(GO) list -buildvcs=false -test -export $(RACE_FLAGS) $(RACE_PACKAGES) >/dev/null
 
 locks: race

@@ -10,6 +10,10 @@ permissions:
 
 jobs:
   checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [lint, test, long, clients, previous, modules, root, race]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # .ci/run installs the packages of Debian 12, whose clang-format and cppcheck the C code satisfies.
@@ -25,4 +29,4 @@ jobs:
       - uses: actions/setup-node@v6 # Debian 12 has Node.js 18
         with:
           node-version: 20
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.step }}

@@ -10,8 +10,12 @@ permissions:
 
 jobs:
   checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [lint, test, long, clients, previous, modules, root, race, race-network, race-rest, servers]
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 90
     # .ci/run installs Debian's packages. Its root tests mount file systems and create network namespaces.
     container:
       image: golang:1.26-bookworm
@@ -24,4 +28,4 @@ jobs:
       - uses: actions/setup-node@v6 # Debian 12 has Node.js 18
         with:
           node-version: 20
-      - run: .ci/run full
+      - run: .ci/run full ${{ matrix.step }}
