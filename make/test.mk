@@ -24,7 +24,9 @@ LONG_TESTS    = $(shell grep -hFB1 'testtier.Long(t)' $(LONG_FILES) | grep -oE '
 HAVE_JAVA = $(shell command -v java >/dev/null && command -v mvn >/dev/null && echo yes)
 SLAPD_NOTICE = PATH=$$PATH:/usr/sbin command -v slapd >/dev/null || echo 'LDAP tests: SKIPPED, slapd is not installed (REQUIRE_SLAPD=1 makes this an error)'
 
-test: timed-test-go ## test every feature once, in a few minutes
+test: ## test every feature once, in a few minutes
+	@echo 'make test: compiling the programs and their tests first. The first time, that takes several minutes without output.'
+	@set -o pipefail; $(MAKE) --no-print-directory test-go 2>&1 | make/totals.sh
 
 test-all: test ## make test, then the long Go tests, the guides, all clients and the browser
 	$(MAKE) --no-print-directory -o build test-long
