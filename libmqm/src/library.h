@@ -1,4 +1,4 @@
-/* What the files of the library share. internal/client/libmqm/agent/protocol.go describes the protocol with the agent. */
+/* What the files of the library share. internal/client/libmqm/agent/protocol.go describes the agent's protocol. */
 #ifndef QMGRD_LIBRARY_H
 #define QMGRD_LIBRARY_H
 
