@@ -62,7 +62,7 @@ func FuzzSession(f *testing.F) {
 	f.Add(true, frame(wire.SPI, 1, 0, &wire.SPIBody{Verb: 6, Part: &wire.SPIReserveIn{TagSize: 24}}))
 	f.Add(true, frame(wire.MQDISC, 1, 0, &wire.Empty{}))
 	f.Add(false, frame(wire.InitialData, 1, 0, firstID()))
-	for name, list := range wiretest.Recorded(f, "wire/testdata", wiretest.FromClient) { // what a client sent in one go
+	for name, list := range wiretest.Recorded(f, "../../wire/testdata", wiretest.FromClient) { // what a client sent in one go
 		f.Add(!strings.HasPrefix(name, "01-"), bytes.Join(list, nil))
 		f.Add(strings.HasPrefix(name, "01-"), bytes.Join(list, nil))
 	}
