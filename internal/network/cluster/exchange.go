@@ -137,7 +137,8 @@ func (r *repository) receive(m *message) error {
 		return nil // sent before the other member learned that this one has left
 	}
 	carried := func(receiver repos.Record) bool { return origin(receiver.Name(), msg.From.Name) == from }
-	if machine == nil || !slices.ContainsFunc(machine.Own().Receivers(), carried) {
+	uninformed := machine != nil && r.s.formerReceivers.carried(msg, from) && machine.Contact(msg.From.QMID).QMID != ""
+	if machine == nil || !slices.ContainsFunc(machine.Own().Receivers(), carried) && !uninformed {
 		r.s.counters.rejected.Add(1)
 		r.s.warn("ignoring a repository message from %s for cluster %s: it did not come from that queue manager over a "+
 			"cluster-receiver of that cluster; check CLUSTER on the channels of both queue managers", msg.From.Name, msg.Cluster)

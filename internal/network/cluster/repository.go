@@ -126,7 +126,9 @@ func (r *repository) step(cluster string, e repos.Event) {
 	if m == nil {
 		return
 	}
+	receivers := m.Own().Receivers()
 	fx := m.Step(r.s.now(), e)
+	r.s.formerReceivers.note(cluster, receivers, m.Own().Receivers())
 	for _, change := range fx.Store {
 		r.storeSet(cluster, change)
 	}

@@ -82,6 +82,8 @@ type Service struct {
 
 	mu       invariants.Mutex
 	watchers []func()
+
+	formerReceivers formerReceivers // used by the repository in its turn, and kept when that is reloaded
 }
 
 // signal wakes one goroutine without blocking the sender.

@@ -2,7 +2,9 @@ package clusters_test
 
 import (
 	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/testtier"
 	"github.com/qmgrd/qmgrd/internal/mqi"
@@ -256,6 +258,27 @@ func TestInquireShowsWhatARemoteInstanceAdvertises(t *testing.T) {
 			if err != nil || got.Int(mqi.MQIA_Q_TYPE) != mqi.MQQT_CLUSTER || got.Int(mqi.MQIA_DEF_PRIORITY) != 7 {
 				t.Errorf("queue manager %q: got %v, %v", qmgr, got, err)
 			}
+		}
+	})
+}
+
+func TestMembersThatBothDeleteThePreferredReceiverStayInTouch(t *testing.T) {
+	testnet.Simulate(t, func(t *testing.T) {
+		f1 := found(start(t, "F1"), "C")
+		members := []*node{f1, join(start(t, "A"), f1, "C")}
+		onBoth := func(command string) {
+			for _, n := range members {
+				n.MQSC("%s", strings.ReplaceAll(command, "SELF", n.Name))
+			}
+			time.Sleep(5 * time.Second)
+		}
+		onBoth("DEFINE CHANNEL(FAST.SELF) CHLTYPE(CLUSRCVR) LIKE(C.SELF) NETPRTY(1)")
+		onBoth("REFRESH CLUSTER(C)") // this starts the new channels
+		onBoth("ALTER QLOCAL(SYSTEM.CLUSTER.COMMAND.QUEUE) GET(DISABLED)")
+		onBoth("DELETE CHANNEL(FAST.SELF)")
+		onBoth("ALTER QLOCAL(SYSTEM.CLUSTER.COMMAND.QUEUE) GET(ENABLED)")
+		for _, n := range members {
+			waitRows(t, n, "DISPLAY CLUSQMGR(*)", 2)
 		}
 	})
 }
