@@ -95,7 +95,7 @@ func (e *Engine) RetryNow(manager string) {
 		var hasSent bool
 		e.locked(func() { _, hasSent = ch.saved[manager] })
 		for _, a := range e.agentsOf(ch) {
-			if hasSent && a.snapshot().state == Retrying {
+			if state := a.snapshot().state; hasSent && (state == Retrying || state == Binding) { // that call may be to the old host
 				a.endWait()
 			}
 		}
