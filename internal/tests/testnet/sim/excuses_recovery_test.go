@@ -51,8 +51,12 @@ func (l link) timedOut() bool { return l.outwaitedBy(l.neighbor) }
 func (v violation) atPublisher(l link) bool { return l.node == v.message.sender }
 
 // isToNewerMember holds only with CLROUTE(DIRECT): otherwise a topic host chooses the members.
-func (l link) isToNewerMember() bool {
-	return l.is(restore) && !l.hold && l.child == nil && l.node.w.shape.route == "DIRECT"
+func (v violation) isToNewerMember(l link) bool {
+	top := v.message.sender
+	for top != nil && top != l.node {
+		top = l.parents[top]
+	}
+	return top == l.node && l.is(restore) && !l.hold && l.child == nil && l.node.w.shape.route == "DIRECT"
 }
 
 // publishedBeforeFirstContact reports whether the publisher had been replaced, and could not know that it had neighbors.
@@ -82,7 +86,9 @@ func (v violation) strandedByTimeout() bool {
 		forgotten := slices.ContainsFunc(d.forgotten(), link.timedOut)
 		guessed := d.awaitsBystander() || d.guesses() && d.outwaitedBy(d.node.others()...)
 		unwanted := m.persistent && (m.kind == unheard || m.kind == unwatched)
-		return unwanted && (forgotten || guessed) && d.mayHaveHeld(m) || m.sender != v.node && forgotten
+		membersUnknown := m.persistent && v.isDeadLetter(mqi.MQRC_CLUSTER_RESOLUTION_ERROR)
+		unknown := func(l link) bool { return l.timedOut() && (l.crossedBy(v) || l.child == nil && membersUnknown) }
+		return unwanted && (forgotten || guessed) && d.mayHaveHeld(m) || m.sender != v.node && slices.ContainsFunc(d.forgotten(), unknown)
 	}).exist()
 }
 

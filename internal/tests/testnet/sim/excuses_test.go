@@ -86,7 +86,7 @@ var excuses = []excuse{
 		return v.isLostPublication() && v.crossedForgotten(func(l link) bool { return !l.hold && l.unaware })
 	}},
 	{"With the hold off, a restored member that is no topic host can publish before it knows a newer member", func(v violation) bool {
-		return v.isLostPublication() && v.crossedForgotten(link.isToNewerMember)
+		return v.isLostPublication() && v.crossedForgotten(v.isToNewerMember)
 	}},
 	{"After a recovery times out, a silent neighbor can miss publications if its transmission queue is blocked", func(v violation) bool {
 		return v.lostForLackOfRoom() && v.skippedAfterTimeout()

@@ -82,6 +82,11 @@ func (n *node) isOffRoutes() bool {
 // flowDelays are the operations that can hold up the fan-out or the fan-in, if they run on that queue manager.
 var flowDelays = slices.Concat(stops, operationNames(flowOperations), []string{fillDisk, blockXmitQueue, deleteSystemQueue})
 
+// failsFanOut reports whether a request can be refused, so that no aggregation is opened. One of them goes to the local queue ASK.
+func (d *disturbance) failsFanOut() bool {
+	return d.is(blockXmitQueue, deleteSystemQueue, fillDisk) || d.is(blockFlowInput) && d.object == "ASK"
+}
+
 // checkDeadline requires a booking's result by its timeout, whatever happens to the other queue managers and the channels.
 func (w *world) checkDeadline(m *message) {
 	arrived, found := m.arrived[m.sender]
@@ -94,7 +99,7 @@ func (w *world) checkDeadline(m *message) {
 		case d.began.After(due):
 		case d.is(absences...), d.node == m.sender && d.node.member && d.is(refreshCluster, restore, recreate):
 			return // the fan-out waits until the cluster knows each member
-		case d.node == m.sender && !w.shape.deadQueue && d.is(blockXmitQueue, deleteSystemQueue, fillDisk):
+		case d.node == m.sender && !w.shape.deadQueue && d.failsFanOut():
 			return // a booking that has failed blocks the fan-out until DEADQ is set
 		case d.node == m.sender && d.is(flowDelays...):
 			due = later(due, d.repaired.Add(m.timeout()+retryTime))
