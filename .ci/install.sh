@@ -54,6 +54,10 @@ provide_java() {
 provide_node() {
   need node nodejs
   need npm npm
+  if ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)'; then
+    echo "ci: install Node.js 20 or later; this is $(node --version)" >&2
+    exit 1
+  fi
 }
 provide_browser() { need chromium chromium; }
 provide_linters() {

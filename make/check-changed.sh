@@ -8,7 +8,7 @@ packages_of() {
   case $1 in
   testdata/script/*) echo ./cmd/qmgrd ;;
   cmd/qmgrd/*) printf '%s\n' ./cmd/qmgrd ./internal/tests/testnet/programs ;;
-  internal/server/amqp/*) echo ./internal/tests/testnet/amqpclients ;;
+  internal/server/amqp/* | internal/wire/amqp/*) echo ./internal/tests/testnet/amqpclients ;;
   internal/network/channel/*) echo ./internal/tests/testnet/channels ;;
   internal/network/cluster/*) echo ./internal/tests/testnet/clusters ;;
   internal/daemon/nativeha/*) echo ./internal/tests/testnet/replicated ;;

@@ -32,6 +32,8 @@ const (
 
 // barred is what a package must not import although its layer would allow it.
 var barred = map[string]string{
+	"internal/store/backup":  "go.etcd.io/bbolt",
+	"internal/store/spool":   "go.etcd.io/bbolt",
 	"internal/qmgr/index":    "internal/base/clock internal/base/vfs internal/base/invariants internal/base/obs",
 	"internal/client":        "internal/qmgr internal/store internal/server/web",
 	"internal/client/libmqm": "internal/qmgr internal/store internal/server/web internal/daemon",
@@ -129,6 +131,11 @@ func TestLayersRefuseEachKindOfImport(t *testing.T) {
 // forbidden says why a package must not have an import, or returns "".
 func forbidden(from, imported string) string {
 	to, ours := strings.CutPrefix(imported, module)
+	for user, list := range barred {
+		if under(user, from) && under(list, to) {
+			return "which is barred for " + user
+		}
+	}
 	if !ours {
 		for library, users := range only {
 			if under(library, imported) && !under(users, from) {
@@ -136,11 +143,6 @@ func forbidden(from, imported string) string {
 			}
 		}
 		return ""
-	}
-	for user, list := range barred {
-		if under(user, from) && under(list, to) {
-			return "which is barred for " + user
-		}
 	}
 	fromFolder, fromRow := folderOf(from)
 	toFolder, toRow := folderOf(to)

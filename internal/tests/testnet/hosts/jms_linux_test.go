@@ -21,7 +21,7 @@ func BenchmarkJMSFailover(b *testing.B) {
 }
 
 func timeJMS(b *testing.B, g *group, interrupt, repair func(active *host)) {
-	client, err := filepath.Abs("../../../e2e/java/client/target")
+	client, err := filepath.Abs("../../../../e2e/java/client/target")
 	must(b, err)
 	var longest time.Duration
 	for b.Loop() {
