@@ -103,7 +103,14 @@ func TestCtrlZWithoutJobControlCarriesOn(t *testing.T) {
 
 // startJob runs a script with job control, in which $0 is runmqsc.
 func startJob(t *testing.T, script string, args ...string) *shell {
-	return startOnTerminal(t, exec.Command("/bin/sh", "-mc", script, testProgram(t)), "xterm", nil, args...)
+	s := startOnTerminal(t, exec.Command("/bin/sh", "-mc", script, testProgram(t)), "xterm", nil, args...)
+	t.Cleanup(func() { // the job would outlive its shell if SIGHUP is ignored, as under nohup
+		job, err := unix.IoctlGetUint32(int(s.keys.Fd()), unix.TIOCGPGRP)
+		if err == nil && job > 1 {
+			_ = syscall.Kill(-int(job), syscall.SIGKILL)
+		}
+	})
+	return s
 }
 
 func TestCtrlZSuspendsTheWholePipeline(t *testing.T) {
