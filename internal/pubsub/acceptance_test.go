@@ -27,7 +27,7 @@ func TestAncestorsAreMade(t *testing.T) {
 func TestEmptyLevels(t *testing.T) {
 	tr, _ := newTree(t, 0)
 	for _, s := range []string{"A//B", "/A"} {
-		_, err := tr.OpenPublisher(s, "c")
+		_, err := tr.OpenPublisher(s, "c", "app")
 		must(t, err)
 	}
 	wantTopics(t, tr, "A/#", "A", "A/", "A//B")
@@ -122,7 +122,7 @@ func TestTreeLife(t *testing.T) {
 // Acceptance 000/15–20, 22: a retained publication keeps its topic until it is cleared or expires.
 func TestRetainedKeepsTopic(t *testing.T) {
 	tr, clk := newTree(t, 2*time.Second)
-	_, _, err := tr.SetRetained("USA/Alabama", 7, time.Time{})
+	_, _, err := tr.SetRetained("USA/Alabama", Retention{Ref: 7})
 	must(t, err)
 	pass(tr, clk, 20*time.Second)
 	if !one(t, tr, "USA/Alabama").Retained || one(t, tr, "USA").Retained {
@@ -140,7 +140,7 @@ func TestRetainedKeepsTopic(t *testing.T) {
 	pass(tr, clk, 4*time.Second)
 	wantTopics(t, tr, "#")
 
-	_, _, err = tr.SetRetained("E", 9, clk.Now().Add(2*time.Second)) // 22
+	_, _, err = tr.SetRetained("E", Retention{Ref: 9, Expires: clk.Now().Add(2 * time.Second)}) // 22
 	must(t, err)
 	clk.Advance(2 * time.Second)
 	if one(t, tr, "E").Retained || hasRetained(tr, "E") {
@@ -160,7 +160,7 @@ func TestClearWithWildcard(t *testing.T) {
 	tr, _ := newTree(t, 0)
 	all := []string{"/a/b/z", "/a/b/c/z", "/a/b/c/y/z", "/a/b/q"}
 	for i, s := range all {
-		_, _, err := tr.SetRetained(s, RetainedRef(i), time.Time{})
+		_, _, err := tr.SetRetained(s, Retention{Ref: RetainedRef(i)})
 		must(t, err)
 	}
 	f := filter(t, "/a/b/#/z", SchemeTopic)
@@ -184,7 +184,7 @@ func TestClearWithWildcard(t *testing.T) {
 // Acceptance 000/23, 24: a child keeps its parents; then they go from the leaf up, one life each.
 func TestChildKeepsParents(t *testing.T) {
 	tr, clk := newTree(t, 2*time.Second)
-	p, err := tr.OpenPublisher("USA/Alabama/Auburn", "c1")
+	p, err := tr.OpenPublisher("USA/Alabama/Auburn", "c1", "app")
 	must(t, err)
 	pass(tr, clk, time.Minute)
 	wantTopics(t, tr, "#", "USA", "USA/Alabama", "USA/Alabama/Auburn")
@@ -211,9 +211,9 @@ func TestDisplayChildren(t *testing.T) {
 func TestPublishers(t *testing.T) {
 	tr, clk := newTree(t, 2*time.Second)
 	must(t, tr.SetTopic("ALABAMA", "USA/Alabama", &Attrs{}))
-	p1, err := tr.OpenPublisher("USA/Alabama", "AA")
+	p1, err := tr.OpenPublisher("USA/Alabama", "AA", "app")
 	must(t, err)
-	p2, err := tr.OpenPublisher("USA/Alabama", "BB")
+	p2, err := tr.OpenPublisher("USA/Alabama", "BB", "app")
 	must(t, err)
 	if n := one(t, tr, "USA/Alabama").PubCount; n != 2 {
 		t.Fatalf("PUBCOUNT(%d)", n)
@@ -222,7 +222,7 @@ func TestPublishers(t *testing.T) {
 	if n := one(t, tr, "USA/Alabama").PubCount; n != 1 {
 		t.Fatalf("PUBCOUNT(%d)", n)
 	}
-	_, err = tr.OpenPublisher("USA/Alabama/Auburn", "CC")
+	_, err = tr.OpenPublisher("USA/Alabama/Auburn", "CC", "app")
 	must(t, err)
 	p2.Published(clk.Now())
 	rows := status(t, tr, "USA/Alabama/#", StatusPub, 1)
@@ -268,17 +268,17 @@ func TestEachReasonAlone(t *testing.T) {
 			return func() { tr.DeleteTopic("O") }
 		},
 		"retained": func(tr *Tree) func() {
-			_, _, err := tr.SetRetained("N", 1, time.Time{})
+			_, _, err := tr.SetRetained("N", Retention{Ref: 1})
 			must(t, err)
 			return func() { tr.ClearRetained("N") }
 		},
 		"child": func(tr *Tree) func() {
-			p, err := tr.OpenPublisher("N/C", "c")
+			p, err := tr.OpenPublisher("N/C", "c", "app")
 			must(t, err)
 			return func() { tr.ClosePublisher(p); tr.ClosePublisher(p) }
 		},
 		"publisher": func(tr *Tree) func() {
-			p, err := tr.OpenPublisher("N", "c")
+			p, err := tr.OpenPublisher("N", "c", "app")
 			must(t, err)
 			return func() { tr.ClosePublisher(p) }
 		},

@@ -36,7 +36,7 @@ func BenchmarkMillionRetained(b *testing.B) {
 		tr := New(Options{Clock: clock.Real(), Life: DefaultTreeLife})
 		start := time.Now()
 		for i, s := range names {
-			if _, _, err := tr.SetRetained(s, RetainedRef(i), time.Time{}); err != nil {
+			if _, _, err := tr.SetRetained(s, Retention{Ref: RetainedRef(i)}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -82,7 +82,7 @@ func BenchmarkOpen(b *testing.B) {
 	b.ReportAllocs()
 	i := 0
 	for b.Loop() {
-		if _, err := tr.OpenPublisher(names[i%len(names)], "c"); err != nil {
+		if _, err := tr.OpenPublisher(names[i%len(names)], "c", "app"); err != nil {
 			b.Fatal(err)
 		}
 		i++

@@ -19,6 +19,13 @@ func (t *Tree) Check() error {
 		return fmt.Errorf("counted nodes %d subs %d retained %d idle %d expiring %d, noted %d %d %d %d %d", c.nodes-1, c.subs,
 			c.retained, c.idle, c.expiring, t.nodes, t.subs, t.retained, t.idle.n, len(t.expiry))
 	}
+	charged := 0
+	for _, a := range t.origins.byName {
+		charged += a.topics
+	}
+	if c.data != t.retainedData || charged != t.nodes {
+		return fmt.Errorf("%d retained bytes, noted %d; applications have %d of %d topics", c.data, t.retainedData, charged, t.nodes)
+	}
 	if c.durable != t.durable {
 		return fmt.Errorf("%d durable subscriptions, noted %d", c.durable, t.durable)
 	}
@@ -31,7 +38,7 @@ func (t *Tree) Check() error {
 	seen, last := 0, int64(0)
 	for i := t.idle.at(0).next; i != 0; i = t.idle.at(i).next {
 		e := t.idle.at(i)
-		if n := t.mem.at(e.node); n.idle != i || e.at < last {
+		if n := t.mem.at(e.node); n.detail != i || e.at < last {
 			return fmt.Errorf("idle list is broken at %q", t.mem.topic(n))
 		}
 		seen, last = seen+1, e.at
@@ -45,6 +52,7 @@ func (t *Tree) Check() error {
 type checker struct {
 	t                                           *Tree
 	nodes, subs, wild, retained, idle, expiring int
+	data                                        int64
 	brief, durable                              int
 }
 
@@ -61,6 +69,7 @@ func (c *checker) node(n, parent *Node) error {
 	if n.retained() {
 		want++
 		c.retained++
+		c.data += int64(n.detail)
 	}
 	if e := m.extOf(n); e != nil {
 		if e.empty() {
@@ -89,10 +98,10 @@ func (c *checker) node(n, parent *Node) error {
 	if got < want {
 		return fmt.Errorf("node %q counts %d uses, has %d", m.topic(n), got, want)
 	}
-	if (n.idle != 0) != (got == 0) {
-		return fmt.Errorf("node %q has %d uses and is idle: %t", m.topic(n), got, n.idle != 0)
+	if n.unused() != (got == 0) {
+		return fmt.Errorf("node %q has %d uses and is idle: %t", m.topic(n), got, n.unused())
 	}
-	if n.idle != 0 {
+	if n.unused() {
 		c.idle++
 	}
 	return c.kids(n)
@@ -109,12 +118,10 @@ func (c *checker) kids(n *Node) error {
 	var bad error
 	list.each(m, func(k *Node) bool {
 		seen++
-		switch {
-		case k.hash != c.t.hash(string(m.name(k))):
-			bad = fmt.Errorf("node %q has a wrong hash", m.topic(k))
-		case list.find(m, k.hash, string(m.name(k))) != k:
+		switch h := c.t.hashOf(k); {
+		case list.find(m, h, string(m.name(k))) != k:
 			bad = fmt.Errorf("node %q is not found", m.topic(k))
-		case last != nil && (last.hash > k.hash || last.hash == k.hash && bytes.Compare(m.name(last), m.name(k)) >= 0):
+		case last != nil && (c.t.hashOf(last) > h || c.t.hashOf(last) == h && bytes.Compare(m.name(last), m.name(k)) >= 0):
 			bad = fmt.Errorf("node %q is out of order", m.topic(k))
 		default:
 			last = k

@@ -30,7 +30,7 @@ func TestClockStepLeavesTreeLife(t *testing.T) {
 func TestClockStepMovesRetainedExpiry(t *testing.T) {
 	clocktest.BothWays(t, func(t *testing.T, clk *clocktest.Stepped, step time.Duration) {
 		tr := New(Options{Clock: clk})
-		_, _, err := tr.SetRetained("r", 1, clk.Now().Add(30*time.Minute))
+		_, _, err := tr.SetRetained("r", Retention{Ref: 1, Expires: clk.Now().Add(30 * time.Minute)})
 		must(t, err)
 		<-tr.wake
 		gone := make(chan struct{})

@@ -41,9 +41,9 @@ func (t *Tree) attachClustered(o *Topic) {
 	if o == nil || t.objects[o.Name] != nil || t.clusteredAt[o.TopicStr] != o {
 		return
 	}
-	if n := t.ensure(o.TopicStr); t.mem.object(n) == nil {
+	if n := t.find(o.TopicStr); n == nil || t.mem.object(n) == nil {
+		n, _ = t.hold(o.TopicStr, o.TopicStr != "", "a clustered topic object")
 		o.node, t.mem.needExt(n).object = n, o
-		t.use(n)
 	}
 }
 

@@ -146,14 +146,14 @@ func TestTopicStrings(t *testing.T) {
 	}
 	must(t, tr.Check())
 	too := long + "x"
-	_, _, err := tr.SetRetained(too, 1, clockZero)
+	_, _, err := tr.SetRetained(too, Retention{Ref: 1})
 	for _, err := range []error{err, use(tr, too), tr.SetTopic("O", too, &Attrs{}), tr.Subscribe(&Sub{Topic: too})} {
 		var e *Error
 		if !errors.As(err, &e) || e.RC != RCObjectString {
 			t.Errorf("too long: %v", err)
 		}
 	}
-	if _, err := tr.OpenPublisher(too, ""); err == nil {
+	if _, err := tr.OpenPublisher(too, "", "app"); err == nil {
 		t.Error("too long a topic is opened")
 	}
 	for s, want := range map[string]bool{"$SYS/MQ": true, "$SYS/MQ/INFO": true, "$SYS/MQX": false, "a": false} {

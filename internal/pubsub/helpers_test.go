@@ -9,8 +9,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/clock"
 )
 
-var clockZero time.Time
-
 func newTree(t testing.TB, life time.Duration) (*Tree, *clock.Fake) {
 	t.Helper()
 	clk := clock.NewFake(time.Unix(1_700_000_000, 0))
@@ -91,7 +89,7 @@ func touch(t testing.TB, tr *Tree, topics ...string) {
 
 // use makes a topic used for a moment, as MQPUT1 does.
 func use(tr *Tree, topic string) error {
-	p, err := tr.OpenBriefly(topic)
+	p, err := tr.OpenBriefly(topic, "app")
 	if err == nil {
 		tr.ClosePublisher(p)
 	}

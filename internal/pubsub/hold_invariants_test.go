@@ -29,7 +29,7 @@ func TestReapedInShortHolds(t *testing.T) {
 	for i := range first {
 		for j := range second {
 			for k := range third {
-				if _, _, err := tr.SetRetained(fmt.Sprintf("l%d/%d/%d", i, j, k), 2, clk.Now().Add(time.Minute)); err != nil {
+				if _, _, err := tr.SetRetained(fmt.Sprintf("l%d/%d/%d", i, j, k), Retention{Ref: 2, Expires: clk.Now().Add(time.Minute)}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -83,7 +83,7 @@ func TestWalksInShortHolds(t *testing.T) {
 	tr, _ := newTree(t, 0)
 	for i := range 30_000 {
 		for _, form := range []string{"wide%d", "a/%d/c"} {
-			if _, _, err := tr.SetRetained(fmt.Sprintf(form, i), 2, time.Time{}); err != nil {
+			if _, _, err := tr.SetRetained(fmt.Sprintf(form, i), Retention{Ref: 2}); err != nil {
 				t.Fatal(err)
 			}
 		}

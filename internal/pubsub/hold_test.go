@@ -3,7 +3,6 @@ package pubsub
 import (
 	"fmt"
 	"testing"
-	"time"
 )
 
 // A walk gives the lock up after pageVisits topics that it has looked at, also when none of them fits: of a character wildcard it is
@@ -19,7 +18,7 @@ func TestWalkHoldsAreBounded(t *testing.T) {
 	if err := use(tr, "flax"); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := tr.SetRetained("flax", 2, time.Time{}); err != nil {
+	if _, _, err := tr.SetRetained("flax", Retention{Ref: 2}); err != nil {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{"fla?": 1, "?lax": 1, "g*": 0, "*t19?99": 0} {

@@ -35,15 +35,15 @@ func (l *idleList) push(n *Node, at int64) {
 	}
 	*e = idleEntry{at: at, node: n.self, prev: last}
 	l.at(last).next, l.at(0).prev = i, i
-	n.idle = i
+	n.detail = i
 	l.n++
 }
 
 func (l *idleList) remove(n *Node) {
-	e := l.at(n.idle)
+	e := l.at(n.detail)
 	l.at(e.prev).next, l.at(e.next).prev = e.next, e.prev
-	l.slab.remove(n.idle)
-	n.idle = 0
+	l.slab.remove(n.detail)
+	n.detail = 0
 	l.n--
 }
 
@@ -111,19 +111,29 @@ func (t *Tree) reapSome(now int64, max int) int {
 		}
 		n := t.mem.at(e.node)
 		t.idle.remove(n)
-		p := t.mem.up(n)
-		k := t.mem.kidsOf(p)
-		if k.remove(&t.mem, n); k.n == 0 {
-			t.mem.kids.remove(p.kids)
-			p.kids = 0
-		}
-		t.mem.drop(n)
-		t.nodes--
-		if p.uses--; p.uses&usesMask == 0 {
-			t.goIdle(p, now)
+		parent := t.removeNode(n)
+		if parent.uses == 0 {
+			t.goIdle(parent, now)
 		}
 	}
 	return done
+}
+
+// removeNode removes a node that is neither used nor in the idle list. It returns the parent, which may now be such a node.
+func (t *Tree) removeNode(n *Node) *Node {
+	p, h := t.mem.up(n), t.hashOf(n)
+	k := t.mem.kidsOf(p)
+	k.remove(&t.mem, n, h)
+	if k.n == 0 {
+		t.mem.kids.remove(p.kids)
+		p.kids = 0
+	}
+	t.origins.release(n.origin, len(t.mem.name(n)))
+	t.mem.drop(n, h)
+	t.nodes--
+	t.changes++
+	p.uses--
+	return p
 }
 
 // NextDue says when the next unused topic goes, or the next retained publication ends, if nothing changes.
@@ -144,6 +154,7 @@ func (t *Tree) NextDue() (time.Time, bool) {
 // something is due. expired, if not nil, gets the retained publications that ended; it is called without a lock.
 func (t *Tree) Run(ctx context.Context, expired func([]RetainedAt)) {
 	for ctx.Err() == nil {
+		t.relieve()
 		now := t.clk.Now()
 		for t.Reap(now, reapChunk) == reapChunk && ctx.Err() == nil {
 		}

@@ -227,7 +227,7 @@ func (p *play) retain(t *rapid.T) {
 	if rapid.Bool().Draw(t, "expires") {
 		exp = p.now().Add(time.Duration(rapid.IntRange(1, 30).Draw(t, "tenths")) * time.Second / 10)
 	}
-	old, had, err := p.tr.SetRetained(s, RetainedRef(p.nref), exp)
+	old, had, err := p.tr.SetRetained(s, Retention{Ref: RetainedRef(p.nref), Expires: exp})
 	must2(t, err)
 	x := p.m.get(levelsOf(s), p.now())
 	if had != (x.retained != 0) || int(old) != x.retained {
@@ -266,7 +266,7 @@ func unkey(k string) []string {
 
 func (p *play) open(t *rapid.T) {
 	s := genTopic.Draw(t, "topic")
-	h, err := p.tr.OpenPublisher(s, "c")
+	h, err := p.tr.OpenPublisher(s, "c", "app")
 	must2(t, err)
 	p.pubs = append(p.pubs, h)
 	x := p.m.get(levelsOf(s), p.now())

@@ -10,15 +10,15 @@ import (
 )
 
 // Node is one level of one topic: 56 bytes without a pointer (slab). Whatever few nodes have is in ext.
-// self, parent, hash and the name never change; everything else is guarded by Tree.mu.
+// self, parent, origin and the name never change; everything else is guarded by Tree.mu.
 type Node struct {
 	ref    RetainedRef
 	self   uint32 // its number; the root's is 0
 	parent uint32
 	kids   uint32 // in nodes.kids
 	ext    uint32 // in nodes.exts
-	idle   uint32 // in the idle list, or 0
-	hash   uint32
+	detail uint32 // if unused, its entry in the idle list; if retained, the publication's size; else 0
+	origin uint32 // in Tree.origins
 	uses   uint32 // reasons to stay, children included; the highest bit says retained
 	size   uint8  // of the name
 	short  [shortName]byte
@@ -42,6 +42,8 @@ type nodes struct {
 	exts refs[ext]
 	long refs[longText]
 	last [internSlots]uint32 // of long, by hash
+
+	longBytes int64 // of the texts in long
 }
 
 // longText is a name that has no room in its node. Equal ones are shared as far as nodes.last still has them.
@@ -58,7 +60,7 @@ const (
 // make makes the node of a level, which has no place yet.
 func (m *nodes) make(level string, h uint32, parent *Node) *Node {
 	i, n := m.add()
-	n.self, n.hash, n.size = i, h, uint8(min(len(level), longName))
+	n.self, n.size = i, uint8(min(len(level), longName))
 	if parent != nil {
 		n.parent = parent.self
 	}
@@ -79,6 +81,7 @@ func (m *nodes) shared(level string, h uint32) uint32 {
 		return *last
 	}
 	i := m.long.add(&longText{text: []byte(level), uses: 1})
+	m.longBytes += int64(len(level))
 	if len(level) <= maxInternLen {
 		*last = i
 	}
@@ -93,13 +96,14 @@ func (m *nodes) unshare(i, h uint32) {
 	if last := &m.last[h%internSlots]; *last == i {
 		*last = 0
 	}
+	m.longBytes -= int64(len(l.text))
 	m.long.remove(i)
 }
 
 // drop forgets a node that has neither children nor an ext.
-func (m *nodes) drop(n *Node) {
+func (m *nodes) drop(n *Node, h uint32) {
 	if n.size == longName {
-		m.unshare(binary.LittleEndian.Uint32(n.short[:]), n.hash)
+		m.unshare(binary.LittleEndian.Uint32(n.short[:]), h)
 	}
 	m.remove(n.self)
 }
@@ -194,6 +198,9 @@ func (m *nodes) object(n *Node) *Topic {
 
 func (n *Node) retained() bool { return n.uses&retainedBit != 0 }
 
+// unused reports whether the node is in the idle list.
+func (n *Node) unused() bool { return n.uses == 0 && n.detail != 0 }
+
 const (
 	maxFlat    = 256 // children in one table before it is split, so that no insertion moves more
 	minSplit   = 64  // children in a split table before it becomes one again
@@ -253,19 +260,19 @@ func (k *kids) place(m *nodes, h uint32, name string) int {
 }
 
 // add inserts a node that is not in the set.
-func (k *kids) add(m *nodes, n *Node) {
+func (k *kids) add(m *nodes, n *Node, h uint32) {
 	k.n++
 	for k.sub != nil {
-		p := &k.sub[k.slot(n.hash)]
+		p := &k.sub[k.slot(h)]
 		if *p == nil {
 			*p = &kids{bits: k.bits + splitBits}
 		}
 		k = *p
 		k.n++
 	}
-	i := k.place(m, n.hash, string(m.name(n)))
+	i := k.place(m, h, string(m.name(n)))
 	invariants.Work(len(k.nodes) - i)
-	k.hashes = slices.Insert(k.hashes, i, n.hash)
+	k.hashes = slices.Insert(k.hashes, i, h)
 	k.nodes = slices.Insert(k.nodes, i, n.self)
 	if len(k.nodes) > maxFlat && k.bits < maxHashBit {
 		k.split()
@@ -288,17 +295,17 @@ func (k *kids) split() {
 }
 
 // remove takes out a node that is in the set.
-func (k *kids) remove(m *nodes, n *Node) {
+func (k *kids) remove(m *nodes, n *Node, h uint32) {
 	var merge *kids
 	k.n--
 	for k.sub != nil {
 		if merge == nil && k.n <= minSplit {
 			merge = k
 		}
-		k = k.sub[k.slot(n.hash)]
+		k = k.sub[k.slot(h)]
 		k.n--
 	}
-	i := k.lower(n.hash)
+	i := k.lower(h)
 	for k.nodes[i] != n.self {
 		i++
 	}
@@ -309,18 +316,27 @@ func (k *kids) remove(m *nodes, n *Node) {
 		k.hashes, k.nodes = slices.Clone(k.hashes), slices.Clone(k.nodes)
 	}
 	if merge != nil {
-		merge.merge(m)
+		merge.merge()
 	}
 }
 
-func (k *kids) merge(m *nodes) {
+func (k *kids) merge() {
 	invariants.Work(k.n)
-	hashes, all := make([]uint32, 0, k.n), make([]uint32, 0, k.n)
-	k.each(m, func(n *Node) bool {
-		hashes, all = append(hashes, n.hash), append(all, n.self)
-		return true
-	})
-	k.sub, k.nodes, k.hashes = nil, all, hashes
+	k.hashes, k.nodes = k.appendAll(make([]uint32, 0, k.n), make([]uint32, 0, k.n))
+	k.sub = nil
+}
+
+func (k *kids) appendAll(hashes, nodes []uint32) (_, _ []uint32) {
+	if k == nil {
+		return hashes, nodes
+	}
+	if k.sub == nil {
+		return append(hashes, k.hashes...), append(nodes, k.nodes...)
+	}
+	for _, s := range k.sub {
+		hashes, nodes = s.appendAll(hashes, nodes)
+	}
+	return hashes, nodes
 }
 
 // each calls fn for all children in order until it returns false.

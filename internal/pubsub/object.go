@@ -100,11 +100,11 @@ func (t *Tree) SetTopic(name, topicStr string, attrs *Attrs) error {
 				return refuse(RCObjectExists, topicStr, "topic object "+has.Name+" already has this topic string")
 			}
 		}
-		n := t.ensure(topicStr)
+		n, _ := t.hold(topicStr, topicStr != "", "DEFINE TOPIC")
 		o.node = n
 		t.mem.needExt(n).object = o
-		if old == nil {
-			t.use(n)
+		if old != nil {
+			t.unuse(n)
 		}
 	}
 	t.objects[name] = o

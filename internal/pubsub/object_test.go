@@ -111,7 +111,7 @@ func TestWildcardBlock(t *testing.T) {
 	}
 	// The same for what is retained; CLEAR is not held up.
 	for _, s := range []string{"sport/football/goal", "sport/tennis"} {
-		_, _, err := tr.SetRetained(s, 1, clockZero)
+		_, _, err := tr.SetRetained(s, Retention{Ref: 1})
 		must(t, err)
 	}
 	f := filter(t, "sport/#", SchemeTopic)

@@ -53,23 +53,33 @@ func (h *expiryHeap) Pop() any {
 	return e
 }
 
-// SetRetained notes a topic's retained publication, in place of an earlier one, whose number it returns. expires is
-// zero for one that stays.
-func (t *Tree) SetRetained(topic string, ref RetainedRef, expires time.Time) (old RetainedRef, had bool, err error) {
+// Retention is what the tree knows of a retained publication.
+type Retention struct {
+	Ref     RetainedRef
+	Expires time.Time // zero: never
+	Size    int       // of the body and the properties
+	By      string    // the publishing application; needed only if the topic may be missing
+}
+
+// SetRetained notes a topic's retained publication, in place of an earlier one, whose number it returns. The publication has been
+// accepted, so no limit of memory refuses it.
+func (t *Tree) SetRetained(topic string, r Retention) (old RetainedRef, had bool, err error) {
 	if err := CheckLen(topic); err != nil {
 		return 0, false, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	old, had = t.setRetained(t.ensure(topic), ref, expires)
+	n, _ := t.hold(topic, topic != "", r.By)
+	old, had = t.setRetained(n, r)
+	t.unuse(n)
 	return old, had, nil
 }
 
 // SetRetained is Tree.SetRetained for the topic that the handle is open on.
-func (p *PubHandle) SetRetained(t *Tree, ref RetainedRef, expires time.Time) (old RetainedRef, had bool) {
+func (p *PubHandle) SetRetained(t *Tree, r Retention) (old RetainedRef, had bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.setRetained(p.node, ref, expires)
+	return t.setRetained(p.node, r)
 }
 
 // RetainedRef is Tree.RetainedRefOf for the topic that the handle is open on.
@@ -80,15 +90,19 @@ func (p *PubHandle) RetainedRef(t *Tree) (RetainedRef, bool) {
 }
 
 // setRetained is called with mu held.
-func (t *Tree) setRetained(n *Node, ref RetainedRef, expires time.Time) (old RetainedRef, had bool) {
+func (t *Tree) setRetained(n *Node, r Retention) (old RetainedRef, had bool) {
 	old, had = n.ref, n.retained()
 	if !had {
 		t.use(n)
 		n.uses |= retainedBit
 		t.retained++
 	}
-	n.ref = ref
-	t.setExpiry(n, expires)
+	if !had || n.detail != uint32(r.Size) {
+		t.changes++
+	}
+	t.retainedData += int64(r.Size) - int64(n.detail)
+	n.ref, n.detail = r.Ref, uint32(r.Size)
+	t.setExpiry(n, r.Expires)
 	return old, had
 }
 
@@ -112,7 +126,9 @@ func (t *Tree) setExpiry(n *Node, expires time.Time) {
 // dropRetained is called with mu held, for a node that has one.
 func (t *Tree) dropRetained(n *Node) {
 	n.uses &^= retainedBit
-	n.ref = 0
+	t.retainedData -= int64(n.detail)
+	t.changes++
+	n.ref, n.detail = 0, 0
 	t.setExpiry(n, time.Time{})
 	t.retained--
 	t.unuse(n)

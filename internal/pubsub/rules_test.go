@@ -78,7 +78,7 @@ func TestBlockedRetained(t *testing.T) {
 	a[WILDCARD] = "BLOCK"
 	must(t, tr.SetTopic("OBJ", "a/b", &a))
 	for _, s := range []string{"a", "a/b", "a/b/c"} {
-		_, _, err := tr.SetRetained(s, 2, clockZero)
+		_, _, err := tr.SetRetained(s, Retention{Ref: 2})
 		must(t, err)
 	}
 	for text, want := range map[string]string{"#": "a", "a/#": "a", "a/+": "", "a/b/#": "a/b a/b/c", "a/b/+": "a/b/c", "a/b": "a/b",
@@ -100,9 +100,9 @@ func TestBlockedRetained(t *testing.T) {
 // A handle that is open within a call is closed once, however often it is closed.
 func TestBriefHandleClosesOnce(t *testing.T) {
 	tr, _ := newTree(t, time.Minute)
-	other, err := tr.OpenPublisher("a", "c")
+	other, err := tr.OpenPublisher("a", "c", "app")
 	must(t, err)
-	p, err := tr.OpenBriefly("a")
+	p, err := tr.OpenBriefly("a", "app")
 	must(t, err)
 	tr.ClosePublisher(p)
 	tr.ClosePublisher(p)
@@ -189,10 +189,10 @@ func TestAdminTopicInheritsNothing(t *testing.T) {
 // When there is no room for another retained publication, those that there are may still be replaced.
 func TestReplacedRetainedNeedsNoRoom(t *testing.T) {
 	tr, _ := newTree(t, 0)
-	_, _, err := tr.SetRetained("has", 2, clockZero)
+	_, _, err := tr.SetRetained("has", Retention{Ref: 2})
 	must(t, err)
 	for topic, want := range map[string]bool{"has": true, "has not": false} {
-		p, err := tr.OpenBriefly(topic)
+		p, err := tr.OpenBriefly(topic, "app")
 		must(t, err)
 		if got := p.MayRetain(tr, 1); got != want {
 			t.Errorf("%s: %v", topic, got)

@@ -95,3 +95,5 @@ func (r *refs[T]) remove(i uint32) {
 		r.list, r.free = nil, nil
 	}
 }
+
+func (r *refs[T]) len() int { return len(r.list) - len(r.free) }

@@ -44,6 +44,7 @@ type Sub struct {
 	Durable bool
 	Type    SubType
 	User    string
+	By      string // the application that adds its topics
 	Group   string // subscriptions of one group get a publication once; "" is no group
 	Owner   any    // the caller's part
 
@@ -116,23 +117,24 @@ func (t *Tree) Subscribe(s *Sub) error {
 	if s.Group != "" && t.inGroup(s, f) {
 		return refuse(RCDuplicateGroupSub, s.Topic, "its group already has a subscription to this topic string")
 	}
+	topic, more := f.keptTopic()
+	if s.Type != SubProxy { // another queue manager has already accepted the subscriber
+		if err := t.admit(topic, more); err != nil {
+			return err
+		}
+	}
 	s.filter = f
-	before := t.nodes
+	s.node, s.created = t.hold(topic, more, s.By)
+	e := t.mem.needExt(s.node)
 	if !f.wild {
-		s.node = t.ensure(f.exact)
-		e := t.mem.needExt(s.node)
 		s.counts, s.pos = true, len(e.subs)
 		e.subs = append(e.subs, s)
 		e.sieve = e.sieve.added(e.subs)
 	} else {
-		s.node = t.ensureLevels(f.lead, f.lits > 0)
-		e := t.mem.needExt(s.node)
 		s.counts, s.pos = f.matchesLead(), len(e.wild)
 		e.wild = append(e.wild, s)
 		t.wild.add(s)
 	}
-	s.created = uint16(t.nodes - before)
-	t.use(s.node)
 	t.subs++
 	if s.Durable {
 		t.durable++
@@ -141,13 +143,17 @@ func (t *Tree) Subscribe(s *Sub) error {
 	return nil
 }
 
+// keptTopic returns the topic that a subscription keeps in use, as findLevels takes it.
+func (f *Filter) keptTopic() (topic string, more bool) {
+	if f.wild {
+		return f.lead, f.lits > 0
+	}
+	return f.exact, f.exact != ""
+}
+
 // inGroup reports whether a subscription's group has one to the same topic string.
 func (t *Tree) inGroup(s *Sub, f *Filter) bool {
-	topic, more := f.exact, f.exact != ""
-	if f.wild {
-		topic, more = f.lead, f.lits > 0
-	}
-	n := t.findLevels(topic, more)
+	n := t.findLevels(f.keptTopic())
 	if n == nil || n.ext == 0 {
 		return false
 	}

@@ -20,6 +20,7 @@ const (
 	RCOptions           = 2046 // MQRC_OPTIONS_ERROR
 	RCDuplicateGroupSub = 2514 // MQRC_DUPLICATE_GROUP_SUB
 	RCObjectExists      = 2100 // MQRC_OBJECT_ALREADY_EXISTS
+	RCNoStorage         = 2071 // MQRC_STORAGE_NOT_AVAILABLE
 )
 
 // Error carries the reason code of a refused topic string, filter or topic object.

@@ -16,6 +16,8 @@ const DefaultTreeLife = 1800 * time.Second
 type Options struct {
 	Clock clock.Clock   // required
 	Life  time.Duration // TREELIFE; 0: unused topics stay. See SetLife
+
+	Limits Limits
 }
 
 // Tree is the topic tree with everything that hangs on it. All methods may be called by several goroutines.
@@ -43,6 +45,11 @@ type Tree struct {
 
 	growths growths
 
+	origins      origins
+	limit        limiter
+	retainedData int64  // the sum of the retained publications' sizes
+	changes      uint64 // counts added and removed topics, and changes of the number or size of retained publications
+
 	gen   atomic.Uint64 // changes with whatever may change a match; only under mu
 	cache [cacheSlots]cacheSlot
 }
@@ -59,10 +66,14 @@ func New(o Options) *Tree {
 	t.root.uses = 1 // it never goes
 	t.life.Store(int64(o.Life))
 	t.idle.init()
+	t.origins.init(t.clk.Now())
+	t.limit.Limits = o.Limits
 	return t
 }
 
 func (t *Tree) hash(level string) uint32 { return uint32(maphash.String(t.seed, level) >> 32) }
+
+func (t *Tree) hashOf(n *Node) uint32 { return uint32(maphash.Bytes(t.seed, t.mem.name(n)) >> 32) }
 
 // find returns the node of a topic string, or nil. Called with mu held.
 func (t *Tree) find(topic string) *Node { return t.findLevels(topic, topic != "") }
@@ -88,13 +99,11 @@ func (t *Tree) child(n *Node, level string) *Node {
 	return t.mem.kidsOf(n).find(&t.mem, t.hash(level), level)
 }
 
-// ensure returns the node of a topic string and makes it and its ancestors if they are missing. A node made is
-// unused; the caller uses it or lets it go idle. Called with mu held for writing.
-func (t *Tree) ensure(topic string) *Node { return t.ensureLevels(topic, topic != "") }
-
-// ensureLevels is ensure with findLevels' meaning of more.
-func (t *Tree) ensureLevels(topic string, more bool) *Node {
-	n := t.root
+// hold adds a use to the node of a topic string, with findLevels' meaning of more. It creates the missing levels on behalf of an
+// application, and returns how many those were. Called with mu held for writing.
+func (t *Tree) hold(topic string, more bool, by string) (n *Node, created uint16) {
+	size, origin := t.size(), uint32(0)
+	n = t.root
 	for more {
 		var level string
 		level, topic, more = nextLevel(topic)
@@ -106,19 +115,30 @@ func (t *Tree) ensureLevels(topic string, more bool) *Node {
 			c = t.mem.kidsOf(n).find(&t.mem, h, level)
 		}
 		if c == nil {
+			if created == 0 {
+				origin = t.origins.current(by, t.clk.Now())
+			}
 			c = t.mem.make(level, h, n)
-			t.mem.kidsOf(n).add(&t.mem, c)
+			c.origin = origin
+			t.origins.charge(origin, len(level))
+			t.mem.kidsOf(n).add(&t.mem, c, h)
 			t.use(n)
 			t.nodes++
+			created++
 		}
 		n = c
 	}
-	return n
+	t.use(n)
+	if created > 0 {
+		t.changes++
+		t.shed(size)
+	}
+	return n, created
 }
 
 // use counts a reason to stay.
 func (t *Tree) use(n *Node) {
-	if n.idle != 0 {
+	if n.unused() {
 		t.idle.remove(n)
 	}
 	n.uses++
@@ -173,35 +193,39 @@ type PubHandle struct {
 	lastPub atomic.Int64
 }
 
-// OpenPublisher counts a handle for output. conn is the hexadecimal connection id that DISPLAY shows as ACTCONN.
-func (t *Tree) OpenPublisher(topic, conn string) (*PubHandle, error) {
+// OpenPublisher counts a handle for output. conn is the hexadecimal connection id that DISPLAY shows as ACTCONN, and by the application.
+func (t *Tree) OpenPublisher(topic, conn, by string) (*PubHandle, error) {
 	if err := CheckLen(topic); err != nil {
 		return nil, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before := t.nodes
-	n := t.ensure(topic)
+	if err := t.admit(topic, topic != ""); err != nil {
+		return nil, err
+	}
+	n, created := t.hold(topic, topic != "", by)
 	e := t.mem.needExt(n)
-	p := &PubHandle{conn: conn, node: n, pos: len(e.pubs), created: uint16(t.nodes - before)}
+	p := &PubHandle{conn: conn, node: n, pos: len(e.pubs), created: created}
 	e.pubs = append(e.pubs, p)
-	t.use(n)
 	return p, nil
 }
 
 // OpenBriefly is OpenPublisher for a handle that is closed within the call that opens it, as MQPUT1 does: it keeps the
 // topic in use and is shown nowhere.
-func (t *Tree) OpenBriefly(topic string) (*PubHandle, error) {
+func (t *Tree) OpenBriefly(topic, by string) (*PubHandle, error) {
 	if err := CheckLen(topic); err != nil {
 		return nil, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	before := t.nodes
-	n := t.ensure(topic)
-	t.use(n)
+	if t.life.Load() <= 0 { // otherwise the next new topic can take its place
+		if err := t.admit(topic, topic != ""); err != nil {
+			return nil, err
+		}
+	}
+	n, created := t.hold(topic, topic != "", by)
 	t.brief++
-	return &PubHandle{node: n, brief: true, created: uint16(t.nodes - before)}, nil
+	return &PubHandle{node: n, brief: true, created: created}, nil
 }
 
 // Published counts one publication.

@@ -109,9 +109,9 @@ func (t *Tree) Level(q LevelQuery) (page Level, found bool) {
 
 // usage is called with mu held.
 func (t *Tree) usage(n *Node) Usage {
-	u := Usage{Topic: t.mem.topic(n), Children: t.mem.kidsOf(n).len(), Retained: n.retained(), Unused: n.idle != 0}
+	u := Usage{Topic: t.mem.topic(n), Children: t.mem.kidsOf(n).len(), Retained: n.retained(), Unused: n.unused()}
 	if life := t.life.Load(); u.Unused && life > 0 {
-		u.RemoveAt = clock.FromTicks(t.idle.at(n.idle).at+life, t.clk.Now())
+		u.RemoveAt = clock.FromTicks(t.idle.at(n.detail).at+life, t.clk.Now())
 	}
 	e := t.mem.extOf(n)
 	if e == nil {

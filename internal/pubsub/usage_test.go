@@ -10,7 +10,7 @@ func TestUsagePredictsRemoval(t *testing.T) {
 	tr, clk := newTree(t, time.Minute)
 	touch(t, tr, "/a")
 	subscribe(t, tr, "/b/+")
-	_, err := tr.OpenPublisher("/c", "CONN")
+	_, err := tr.OpenPublisher("/c", "CONN", "app")
 	must(t, err)
 	page, _ := tr.Level(LevelQuery{Topic: "", Limit: 10})
 	c := page.Children

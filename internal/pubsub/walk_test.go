@@ -37,7 +37,7 @@ func TestWalkWhileTreeChanges(t *testing.T) {
 				for b := range c.fanout {
 					s := fmt.Sprintf("t/a%d/b%d/c", a, b)
 					if b%2 == 1 {
-						_, err := tr.OpenPublisher(s, "c")
+						_, err := tr.OpenPublisher(s, "c", "app")
 						must(t, err)
 						if c.fits(a, b) {
 							want = append(want, s)
@@ -123,17 +123,17 @@ func TestKids(t *testing.T) {
 			}
 			if grow := i < 3000; n == nil && grow {
 				in[name] = m.make(name, h, nil)
-				k.add(m, in[name])
+				k.add(m, in[name], h)
 			} else if n != nil && !grow {
-				k.remove(m, n)
+				k.remove(m, n, h)
 				delete(in, name)
 			}
 			if i%500 == 0 {
-				checkKids(t, m, k, in, h, name)
+				checkKids(t, m, k, in, mask, h, name)
 			}
 		}
-		for _, n := range in {
-			k.remove(m, n)
+		for name, n := range in {
+			k.remove(m, n, fnv(name)&mask)
 		}
 		if k.len() != 0 || !k.each(m, func(*Node) bool { return false }) {
 			t.Fatalf("mask %x: %d children are left", mask, k.len())
@@ -149,20 +149,20 @@ func fnv(s string) uint32 {
 	return h
 }
 
-func checkKids(t *testing.T, m *nodes, k *kids, in map[string]*Node, h uint32, name string) {
+func checkKids(t *testing.T, m *nodes, k *kids, in map[string]*Node, mask, h uint32, name string) {
 	t.Helper()
 	if k.len() != len(in) || len(k.sorted(m)) != len(in) {
 		t.Fatalf("%d children, want %d", k.len(), len(in))
 	}
 	want := 0
 	for _, n := range in {
-		if n.hash > h || n.hash == h && string(m.name(n)) >= name {
+		if has := fnv(string(m.name(n))) & mask; has > h || has == h && string(m.name(n)) >= name {
 			want++
 		}
 	}
 	got := 0
 	k.from(m, h, name, func(n *Node) bool {
-		if n.hash < h || n.hash == h && string(m.name(n)) < name {
+		if has := fnv(string(m.name(n))) & mask; has < h || has == h && string(m.name(n)) < name {
 			t.Fatalf("%q is not behind %q", m.name(n), name)
 		}
 		got++
@@ -187,7 +187,7 @@ func TestConcurrentUse(t *testing.T) {
 				case 0:
 					_ = use(tr, s)
 				case 1:
-					if p, err := tr.OpenPublisher(s, "c"); err == nil {
+					if p, err := tr.OpenPublisher(s, "c", "app"); err == nil {
 						p.Published(clk.Now())
 						tr.ClosePublisher(p)
 					}
@@ -207,7 +207,7 @@ func TestConcurrentUse(t *testing.T) {
 						sub.Delivered(1, clk.Now())
 					}
 				case 5:
-					_, _, _ = tr.SetRetained(s, RetainedRef(r.Uint64()), clk.Now().Add(time.Second))
+					_, _, _ = tr.SetRetained(s, Retention{Ref: RetainedRef(r.Uint64()), Expires: clk.Now().Add(time.Second)})
 				case 6:
 					clk.Advance(50 * time.Millisecond)
 					tr.Reap(clk.Now(), 20)
@@ -274,7 +274,7 @@ func TestRunRemovesWhatIsDue(t *testing.T) {
 	touch(t, tr, "a")
 	tr.SetLife(2 * time.Second)
 	eventually("a stays", func() bool { return !tr.Has("a") })
-	_, _, err := tr.SetRetained("r", 1, clk.Now().Add(3*time.Second))
+	_, _, err := tr.SetRetained("r", Retention{Ref: 1, Expires: clk.Now().Add(3 * time.Second)})
 	must(t, err)
 	eventually("r stays", func() bool { return !tr.Has("r") })
 	cancel()
@@ -289,7 +289,7 @@ func TestRunMeetsEarlierExpiry(t *testing.T) {
 	clk := clock.NewFake(time.Unix(1_700_000_000, 0))
 	tr := New(Options{Clock: clk, Life: time.Hour})
 	touch(t, tr, "unused")
-	_, _, err := tr.SetRetained("r", 1, clk.Now().Add(30*time.Second))
+	_, _, err := tr.SetRetained("r", Retention{Ref: 1, Expires: clk.Now().Add(30 * time.Second)})
 	must(t, err)
 	due := clk.Now().Add(30 * time.Second)
 	if at, ok := tr.NextDue(); !ok || !at.Equal(due) {

@@ -42,7 +42,7 @@ func (t *Tree) steps(topic string) (n int) {
 // cost is what it was.
 func TestManyTopicsCostNothing(t *testing.T) {
 	tr, clk := newTree(t, 1800*time.Second)
-	if _, err := tr.OpenPublisher("one/topic", "c"); err != nil {
+	if _, err := tr.OpenPublisher("one/topic", "c", "app"); err != nil {
 		t.Fatal(err)
 	}
 	alone, base := tr.steps("one/topic"), tr.Count()

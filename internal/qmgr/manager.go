@@ -245,6 +245,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	m.subs.logUnsaved(m.subs.retain.OpenRecords())
 	m.state.Store(stateRunning)
 	m.wg.Go(m.subs.runSaves)
+	m.subs.tree.SetLoading(false)
 	m.wg.Go(m.subs.runTopics)
 	m.wg.Go(m.subs.runSweeps)
 	m.wg.Go(m.subs.runExpiry)

@@ -115,9 +115,9 @@ func (c *Conn) openTopic(op string, h *handle, od *mqi.OD, alias *Object) error 
 	case c.dry != nil: // no topic is created
 		c.dry.Topic, err = full, pubsub.CheckLen(full)
 	case op == "MQPUT1":
-		t.pub, err = m.subs.tree.OpenBriefly(full)
+		t.pub, err = m.subs.tree.OpenBriefly(full, c.opt.ApplName)
 	default:
-		t.pub, err = m.subs.tree.OpenPublisher(full, t.conn)
+		t.pub, err = m.subs.tree.OpenPublisher(full, t.conn, c.opt.ApplName)
 	}
 	if err != nil {
 		return mqi.Wrap(op, shown, pubsubRC(err), err)
@@ -238,7 +238,7 @@ func (p *putting) stageRetained() mqi.RC {
 	if pub.arrival != nil && pub.arrival.superseded {
 		return 0
 	}
-	if rc := m.subs.mayRetain(publisher); rc != 0 && pub.inTransit() {
+	if rc := m.subs.mayRetain(publisher, p.c.uncommittedTopics()); rc != 0 && pub.inTransit() {
 		pub.arrival.notRetained = true
 		if pub.head.Expire != 0 { // announceExpired will not see it
 			pub.owed = m.subs.nextHops(pub.topic)
@@ -262,7 +262,7 @@ func (p *putting) stageRetained() mqi.RC {
 	if rc := m.spillRetained(change); rc != 0 {
 		return rc
 	}
-	p.unit.retainedBytes = int64(len(pub.body))
+	p.unit.retainedBytes, p.unit.topicBytes = int64(len(pub.body)), publisher.TopicBytes()+int64(len(pub.topic))
 	p.unit.retained = append(p.unit.retained, change)
 	return 0
 }

@@ -159,7 +159,7 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	if !publish || err != nil {
 		return storeReason(op, r.Topic, err)
 	}
-	pub, err := tree.OpenBriefly(r.Topic)
+	pub, err := tree.OpenBriefly(r.Topic, r.head.MD.PutApplName)
 	if err != nil {
 		return mqi.Wrap(op, r.Topic, pubsubRC(err), err)
 	}

@@ -71,7 +71,7 @@ func (n *creation) add(ctx context.Context, o *Object, d *Def, opt subOptions) (
 	n.change.Put(o, d)
 	n.change.OnAbort(func() { subs.leaveTree(o) })
 	n.change.OnAbort(func() { subs.m.leftover(work) })
-	upTo, err := subs.enterTree(o, d, opt.newOnly)
+	upTo, err := subs.enterTree(o, d, opt)
 	if err != nil {
 		return nil, subError(d.Name, pubsubRC(err), err)
 	}

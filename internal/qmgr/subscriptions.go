@@ -36,7 +36,8 @@ func (m *Manager) Topics() *pubsub.Tree { return m.subs.tree }
 
 func (subs *Subscriptions) init(m *Manager) {
 	subs.m = m
-	subs.tree = pubsub.New(pubsub.Options{Clock: m.opt.Clock, Life: pubsub.DefaultTreeLife})
+	subs.tree = pubsub.New(pubsub.Options{Clock: m.opt.Clock, Life: pubsub.DefaultTreeLife, Limits: subs.treeLimits()})
+	subs.tree.SetLoading(true)
 	subs.retain = retain.New(subs.tree, m.opt.Store, m.opt.Name, subs.Serial)
 	subs.ends.init()
 	subs.serial.Store(uint64(m.epoch().UnixNano()))
@@ -113,7 +114,7 @@ func (subs *Subscriptions) applied(o *Object, old, next *Def) {
 	subs.ends.set(o, subEnd(next))
 	switch s := o.sub.Load(); {
 	case s == nil: // it was loaded from the store
-		if _, err := subs.enterTree(o, next, false); err != nil {
+		if _, err := subs.enterTree(o, next, subOptions{}); err != nil {
 			subs.m.opt.Log.Error().Err(err).Str("sub", next.Name).Msg("subscription not in the topic tree")
 			return
 		}
@@ -125,13 +126,13 @@ func (subs *Subscriptions) applied(o *Object, old, next *Def) {
 
 // enterTree makes a subscription receive publications. The caller sends it the retained publications up to the returned
 // number; later ones reach it by themselves.
-func (subs *Subscriptions) enterTree(o *Object, d *Def, newOnly bool) (upTo uint64, err error) {
+func (subs *Subscriptions) enterTree(o *Object, d *Def, opt subOptions) (upTo uint64, err error) {
 	s, err := subs.treeEntry(o, d)
 	if err != nil {
 		return 0, err
 	}
 	state := s.Owner.(*subState)
-	state.newOnly = newOnly
+	state.newOnly, s.By = opt.newOnly, addedBy(opt.by, s)
 	upTo, err = subs.retain.Subscribe(func(number uint64) error {
 		state.born = number
 		return subs.tree.Subscribe(s)

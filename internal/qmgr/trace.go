@@ -140,13 +140,7 @@ func traceNewTopics(c *Conn, op, topic string, n int) {
 // traceSubscription reports a new subscription and the topics that it has created. c is nil unless it comes from MQSUB.
 func (subs *Subscriptions) traceSubscription(c *Conn, s *pubsub.Sub) {
 	topic, n := s.Created()
-	by := "DEFINE SUB"
-	if c != nil {
-		by = c.opt.ApplName
-	} else if s.Type == pubsub.SubProxy {
-		by = "queue manager " + cfgOf(s).destQMgr
-	}
-	subs.tree.Grown(topic, n, by)
+	subs.tree.Grown(topic, n, s.By)
 	if subs.m.opt.Trace.Active() {
 		source := traceSource{conn: c, topic: s.Topic, subscription: objectName(s)}
 		subs.m.tracer.emit(source.describe(&trace.Event{Op: trace.Subscribe, Created: n}))

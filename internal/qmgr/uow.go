@@ -53,6 +53,7 @@ type uow struct {
 	sent     []*pubsub.Sub    // subscriptions that get a message by it, for NUMMSGS
 
 	retainedBytes int64 // of the bodies in retained
+	topicBytes    int64 // estimated, of the topics that they add
 
 	own map[*Queue]*ownPuts // see uow_own.go
 
@@ -136,6 +137,7 @@ func (u *uow) join(o *uow) {
 	u.cancelled = u.cancelled || o.cancelled
 	u.retained = append(u.retained, o.retained...)
 	u.retainedBytes += o.retainedBytes
+	u.topicBytes += o.topicBytes
 	u.sent = append(u.sent, o.sent...)
 	u.fired = append(u.fired, o.fired...)
 	u.later = append(u.later, o.later...)

@@ -146,6 +146,23 @@ func Extension(b []byte) []byte {
 	return p[4+int(binary.LittleEndian.Uint32(p)):]
 }
 
+// Publisher returns PutApplName and the length of the properties of an encoded head, or nothing if b is not one.
+func Publisher(b []byte) (application []byte, properties int) {
+	const putApplName = 5 // in texts
+	p := b[min(len(b), FixedSize+IDsSize):]
+	for i := range headTexts + 1 { // and the accounting token
+		field, rest, _ := shortField(p)
+		if i == putApplName {
+			application = field
+		}
+		p = rest
+	}
+	if len(p) < 4 {
+		return nil, 0
+	}
+	return application, int(binary.LittleEndian.Uint32(p))
+}
+
 func shortField(p []byte) (f, rest []byte, ok bool) {
 	if len(p) == 0 || len(p)-1 < int(p[0]) {
 		return nil, nil, false

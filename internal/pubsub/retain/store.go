@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/invariants"
+	"github.com/qmgrd/qmgrd/internal/mqi/msghead"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -47,6 +48,8 @@ type Change struct {
 
 	ref         pubsub.RetainedRef
 	entry       []byte
+	size        int // set by describe
+	by          string
 	recordSaved bool // Record is written in the same transaction
 }
 
@@ -77,6 +80,7 @@ type Store struct {
 	clearing []*bulkClear         // submitted but not applied
 	cleared  []*bulkClear         // applied, with entries left in the store
 	failures uint64               // units of work that the store refused
+	lastBy   string               // saves describe an allocation
 }
 
 // New returns a store that is empty until Load is called.
@@ -179,6 +183,7 @@ func (s *Store) stage(tx *store.Tx, c *Change) {
 		c.ref |= 1
 		setEntryRef(c.entry, c.ref)
 		tx.Set(table, Key(c.Topic), c.entry)
+		s.describe(c)
 		c.Head, c.Body, c.Publication, c.entry = []byte{}, nil, nil, nil
 	case s.mayHaveEntry(c):
 		tx.Unset(table, Key(c.Topic))
@@ -288,20 +293,33 @@ func (s *Store) anyPending(upTo uint64) bool {
 	return slices.ContainsFunc(s.clearing, func(c *bulkClear) bool { return c.upTo <= upTo })
 }
 
+// describe notes what the tree needs from a change's head and body, unless those have been dropped.
+func (s *Store) describe(c *Change) {
+	if len(c.Head) == 0 {
+		return
+	}
+	by, properties := msghead.Publisher(c.Head)
+	if c.Handle == nil && string(by) != s.lastBy {
+		s.lastBy = string(by)
+	}
+	c.size, c.by = len(c.Body)+properties, s.lastBy
+}
+
 // apply makes a change visible in the tree.
 func (s *Store) apply(c *Change) {
-	var expires time.Time
+	s.describe(c)
+	r := pubsub.Retention{Ref: c.ref, Size: c.size, By: c.by}
 	if c.Expires != 0 {
-		expires = time.UnixMilli(c.Expires)
+		r.Expires = time.UnixMilli(c.Expires)
 	}
 	old, replaced := pubsub.RetainedRef(0), false
 	switch {
 	case c.Head == nil:
 		old, replaced = s.tree.ClearRetained(c.Topic)
 	case c.Handle != nil:
-		old, replaced = c.Handle.SetRetained(s.tree, c.ref, expires)
+		old, replaced = c.Handle.SetRetained(s.tree, r)
 	default:
-		old, replaced, _ = s.tree.SetRetained(c.Topic, c.ref, expires) // the topic was checked when it was opened
+		old, replaced, _ = s.tree.SetRetained(c.Topic, r) // the topic was checked when it was opened
 	}
 	if replaced {
 		s.mem.remove(old)

@@ -14,7 +14,12 @@ import (
 // Default is the budget of a process that has no memory limit.
 const Default = 2 << 30
 
-var hostBudget = sync.OnceValue(func() int64 { return hostlimit.Read().Budget(Default) })
+var host = sync.OnceValue(func() hostlimit.Limits { return hostlimit.Read() })
+
+func hostBudget() int64 { return host().Budget(Default) }
+
+// Hard returns the memory beyond which the system kills or stalls the process. GOMEMLIMIT does not change it.
+func Hard() int64 { return min(host().CgroupMax, host().CgroupHigh, host().Machine) }
 
 // FollowHost makes the garbage collector keep to what the cgroup and the machine allow, unless it already has a limit or
 // GOMEMLIMIT is off. It affects the whole process, so a queue manager inside another program must not call it.
@@ -33,8 +38,11 @@ func Limit() int64 {
 }
 
 // Tight reports whether the last garbage collection found more than a third of the budget in use.
-func Tight() bool {
+func Tight() bool { return Live() > Limit()/3 }
+
+// Live returns the bytes that the last garbage collection found in use.
+func Live() int64 {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	return int64(live[0].Value.Uint64()) > Limit()/3
+	return int64(live[0].Value.Uint64())
 }
