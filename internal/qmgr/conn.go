@@ -114,6 +114,9 @@ type Conn struct {
 	parked  []*waiter     // gets that wait without a goroutine; under mu
 	paced   *pacedPut     // under verb
 
+	batch       *putBatch // see shared_batch.go
+	batchesPuts bool
+
 	consumes consuming
 	detached detachedUnits
 }

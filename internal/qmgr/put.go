@@ -73,6 +73,7 @@ func (p *putting) prepare() mqi.RC {
 // send runs the stages that change queues. If one fails or panics, nothing of the put remains.
 func (p *putting) send() error {
 	defer p.release()
+	p.commitEarlierBatch()
 	p.c.awaitedCopy = nil
 	if rc := p.stage(); rc != 0 {
 		return mqi.E(p.op, p.object(), rc)
@@ -145,6 +146,8 @@ func (p *putting) commit() (err error) {
 		work.n += p.counted
 	case p.list != nil:
 		p.list.join(u)
+	case p.batchable():
+		p.joinBatch()
 	default:
 		u.by = p.c.collector()
 		p.beginPacing()

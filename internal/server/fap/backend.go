@@ -176,6 +176,7 @@ type fastPuts interface {
 	Deliver(by any) error
 
 	Passer
+	PutBatcher
 }
 
 // Passer counts the messages that pass a connection's queues.

@@ -245,7 +245,7 @@ func (c *conv) work() error {
 		}
 		select {
 		case m := <-c.in:
-			if err := c.serveQueued(&m); err != nil {
+			if err := c.serveRun(&m); err != nil {
 				return err
 			}
 			c.servedRequest(m.seq)
