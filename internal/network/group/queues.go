@@ -128,6 +128,25 @@ func (s *Service) Damaged(queue string) bool {
 	return o != nil && o.Queue != nil && o.Queue.Damaged()
 }
 
+// transmitQueue is what each put needs from one definition of the shared transmission queue.
+type transmitQueue struct {
+	xmitq.SharedQueue
+	def *objdef.Def
+}
+
+func (s *Service) transmitQueueOf(d *objdef.Def) *transmitQueue {
+	if known := s.transmit.Load(); known != nil && known.def == d {
+		return known
+	}
+	version := fnv.New64a()
+	version.Write(d.Encode(0))
+	q := &transmitQueue{def: d}
+	q.SharedQueue = xmitq.SharedQueue{Version: version.Sum64(), Shared: qmgr.IsShared(d), XmitUsage: d.Get("USAGE") == "XMITQ",
+		MaxMsgL: int(d.Int("MAXMSGL")), MaxDepth: int(d.Int("MAXDEPTH")), Put: d.Get("PUT") == "ENABLED"}
+	s.transmit.Store(q)
+	return q
+}
+
 // Routing implements igq.Group. It leaves the depth at zero, because the put checks MAXDEPTH with the group.
 func (s *Service) Routing() xmitq.Group {
 	g := xmitq.Group{Member: s.isPeer, IGQ: s.manager.QmgrDef().Get("IGQ") == "ENABLED"}
@@ -135,10 +154,7 @@ func (s *Service) Routing() xmitq.Group {
 	if !g.IGQ || d == nil {
 		return g
 	}
-	version := fnv.New64a()
-	version.Write(d.Encode(0))
-	g.Queue = &xmitq.SharedQueue{Version: version.Sum64(), Shared: qmgr.IsShared(d), XmitUsage: d.Get("USAGE") == "XMITQ",
-		MaxMsgL: int(d.Int("MAXMSGL")), MaxDepth: int(d.Int("MAXDEPTH")), Put: d.Get("PUT") == "ENABLED"}
+	g.Queue = new(s.transmitQueueOf(d).SharedQueue)
 	if structure := s.definition(objdef.ClassCFStruct, d.Get("CFSTRUCT")); structure != nil {
 		g.Queue.Structure = xmitq.Structure{Level: int(structure.Int("CFLEVEL")), Recover: structure.Yes("RECOVER")}
 	}

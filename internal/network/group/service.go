@@ -49,6 +49,7 @@ type Service struct {
 	openStore func(node.Config, *zerolog.Logger) node.Store
 	store     node.Store
 	agent     *igq.Agent
+	transmit  atomic.Pointer[transmitQueue]
 
 	awaitLimit time.Duration
 

@@ -28,6 +28,7 @@ type batch struct {
 	*Agent
 	source qmgr.Handle
 	member string // whose messages it takes
+	out    output
 
 	delivered, undelivered uint64
 	bytes                  int
@@ -43,6 +44,7 @@ func (b *batch) run(ctx context.Context) (err error) {
 			done = b.conn.Mark()
 		}
 	}
+	b.out.close(ctx, b.conn)
 	if b.delivered+b.undelivered > 0 {
 		if b.member == b.manager.Name() {
 			b.conn.DeliverFirst()
@@ -116,7 +118,7 @@ func (b *batch) put(ctx context.Context, h xmitq.Header, body []byte) mqi.RC {
 	if h.MD.Format == traceroute.Format {
 		return b.continueTrace(ctx, h, body)
 	}
-	return mover.Reason(mover.Put1(ctx, b.conn, destination(&h), h.MD, body, mover.PutOptions{}))
+	return b.out.put(ctx, b.conn, destination(&h), h.MD, body)
 }
 
 // continueTrace reports a trace message of dspmqrte to its origin, instead of delivering it.
