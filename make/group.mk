@@ -1,5 +1,5 @@
-.PHONY: demo-qsg crash-qsg bench-qsg e2e-qsg
-CRASH_TARGETS += crash-qsg
+.PHONY: demo-qsg crash-qsg crash-sim-groups bench-qsg e2e-qsg
+CRASH_TARGETS += crash-qsg crash-sim-groups
 BENCH_TARGETS += bench-qsg
 E2E_TARGETS += e2e-qsg
 
@@ -10,6 +10,10 @@ crash-qsg: ## check 100 histories of a group under kill, pause, partition, a ful
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 40m -v -run TestHistories ./internal/network/group
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -run TestSharedQueues/large ./internal/network/group
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -run 'TestLargeUnit|TestFillingDisk|TestDeepQueue' ./internal/network/group
+
+crash-sim-groups: ## run SIM_COUNT generated histories of a group in virtual time, from seed SIM_FROM
+	SIM_FROM=$(SIM_FROM) SIM_COUNT=$(SIM_COUNT) $(GO) test -vet=off -count 1 -timeout $$((600 + 5 * $(SIM_COUNT)))s -v \
+		-run TestGroupHistories ./internal/tests/testnet/sim
 
 # Adds 5 ms to every sync.
 SLOW_SYNC = strace -f -qq --seccomp-bpf -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=5000

@@ -67,7 +67,10 @@ type Service struct {
 }
 
 // New reads a member's group directory and adds the membership to a queue manager's options.
-func New(dir string, o *qmgr.Options) (*Service, error) {
+func New(dir string, o *qmgr.Options) (*Service, error) { return NewOn(dir, o, node.Open) }
+
+// NewOn is New with another store than etcd.
+func NewOn(dir string, o *qmgr.Options, openStore func(node.Config, *zerolog.Logger) node.Store) (*Service, error) {
 	config, err := node.Load(dir)
 	if err != nil {
 		return nil, err
@@ -75,7 +78,7 @@ func New(dir string, o *qmgr.Options) (*Service, error) {
 	if config.Member != o.Name {
 		return nil, fmt.Errorf("%s belongs to queue manager %s, not to %s", dir, config.Member, o.Name)
 	}
-	s := &Service{config: config, log: o.Log, openStore: node.Open, awaitLimit: awaitLimit, savedMembers: readMembers(config),
+	s := &Service{config: config, log: o.Log, openStore: openStore, awaitLimit: awaitLimit, savedMembers: readMembers(config),
 		applied: map[qmgr.Key]inStep{}, changed: sharing.NewSignal(), requested: sharing.NewSignal()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Member = sharing.New(sharing.Options{Identity: config.Identity(), Lease: config.Lease(), Clock: o.Clock, Log: o.Log, Changed: s.tableChanged,

@@ -3,6 +3,7 @@ package sim
 import (
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -15,7 +16,8 @@ import (
 type disk struct {
 	*errfs.FS
 	clock.Clock
-	syncTime time.Duration
+	syncTime      time.Duration
+	extraSyncTime atomic.Int64
 
 	mu      sync.Mutex
 	changed time.Time
@@ -67,7 +69,7 @@ type slowFile struct {
 
 func (f slowFile) Sync() error {
 	f.disk.noteChange()
-	time.Sleep(f.disk.syncTime)
+	time.Sleep(f.disk.syncTime + time.Duration(f.disk.extraSyncTime.Load()))
 	return f.File.Sync()
 }
 

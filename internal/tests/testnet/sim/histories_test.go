@@ -91,7 +91,7 @@ func TestGeneratedHistories(t *testing.T) {
 	toShrink.Store(int64(setting(t, "SIM_SHRINK", 3)))
 	var mu sync.Mutex
 	seeds := map[string][]uint64{} // by rare state, excuse and known fault
-	t.Cleanup(func() { reportCoverage(t, seeds, count) })
+	t.Cleanup(func() { reportCoverage(t, seeds, count, rareStates()) })
 	for seed := from; seed < from+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -116,11 +116,11 @@ func TestGeneratedHistories(t *testing.T) {
 }
 
 // reportCoverage logs what the histories reached. A long run must reach each rare state.
-func reportCoverage(t *testing.T, seeds map[string][]uint64, count uint64) {
+func reportCoverage(t *testing.T, seeds map[string][]uint64, count uint64, rare []string) {
 	for _, name := range slices.Sorted(maps.Keys(seeds)) {
 		t.Logf("%5d histories, such as %v: %s", len(seeds[name]), seeds[name][:min(len(seeds[name]), 4)], name)
 	}
-	for _, state := range rareStates() {
+	for _, state := range rare {
 		if count >= longRun && seeds[state] == nil {
 			t.Errorf("no history reached this state: %s", state)
 		}

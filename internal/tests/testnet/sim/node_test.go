@@ -40,6 +40,7 @@ type node struct {
 	name, ip             string
 	index                int
 	channels, xmitQueues []string
+	inGroup              *member // nil outside a queue-sharing group
 
 	data       *crashfs.FS // belongs to the operation that has claimed the machine, as backup does
 	backup     *savedCopy
@@ -105,7 +106,7 @@ func (n *node) create() {
 func (n *node) start(scripts ...string) {
 	p := &process{node: n, host: n.w.net.Host(n.ip, n.skew), disk: n.mount(), stops: make(chan daemon.StopRequest, 1),
 		exited: make(chan error, 1), stopping: make(chan struct{})}
-	o := daemon.Options{Name: n.name, DataDir: n.w.dir, Log: p, LogLevel: zerolog.InfoLevel, Stops: p.stops}
+	o := daemon.Options{Name: n.name, DataDir: n.w.dir, Log: p, LogLevel: zerolog.InfoLevel, Stops: p.stops, OpenGroup: p.openGroup}
 	for _, script := range scripts {
 		name := filepath.Join(n.scratch(), "start.mqsc")
 		check(os.WriteFile(name, []byte(script), 0o600))
@@ -126,7 +127,11 @@ func (n *node) start(scripts ...string) {
 		panic(fmt.Sprintf("%s does not start: %v. The trace is in %s", n, err, n.w.saveTrace()))
 	}
 	n.w.tell("%s: strmqm", n)
-	p.startConsumers()
+	if n.inGroup != nil {
+		p.consumers.Go(p.consumeLive)
+	} else {
+		p.startConsumers()
+	}
 	n.process.Store(p)
 	n.w.reach(startedInDoubt, len(n.channelsInDoubt()) > 0)
 }

@@ -48,22 +48,28 @@ type entry struct {
 
 // simulate builds a network, lets the story use it, repairs it and runs the oracle.
 func simulate(t *testing.T, s shape, story func(*world)) *world {
+	return inVirtualTime(t, s, 5*day, func(w *world) {
+		w.build()
+		story(w)
+		w.verify()
+	})
+}
+
+func inVirtualTime(t *testing.T, s shape, limit time.Duration, run func(*world)) *world {
 	w := &world{shape: s, dir: must(os.MkdirTemp("", "sim")), reached: map[string]int{}, firstRetry: map[string]time.Time{}}
 	defer os.RemoveAll(w.dir)
 	synctest.Test(t, func(*testing.T) {
 		time.Sleep(27 * 365 * day) // the bubble starts in the year 2000
 		w.began, w.net = time.Now(), memnet.New(s.latency)
-		w.limit = time.AfterFunc(5*day, func() {
+		w.limit = time.AfterFunc(limit, func() {
 			debug.SetTraceback("all")
 			panic(fmt.Sprintf("%s does not end. The trace is in %s", t.Name(), w.saveTrace()))
 		})
-		defer w.limit.Stop()
-		w.build()
-		story(w)
-		w.verify()
+		run(w)
 		for _, n := range w.nodes {
 			n.stop(immediately, 0)
 		}
+		w.limit.Stop()
 		time.Sleep(time.Hour) // the last timers expire
 	})
 	return w

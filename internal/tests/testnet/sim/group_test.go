@@ -1,0 +1,132 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/base/obs"
+	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/daemon"
+	qsg "github.com/qmgrd/qmgrd/internal/network/group"
+	"github.com/qmgrd/qmgrd/internal/network/group/sharing"
+	qsgnode "github.com/qmgrd/qmgrd/internal/network/group/sharing/node"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/tests/testnet/memetcd"
+	"github.com/qmgrd/qmgrd/internal/xmitq"
+)
+
+const (
+	groupName = "QSG"
+	groupKeys = "qsg/" + groupName + "/v/"
+)
+
+// groupWorld is a queue-sharing group of three. It has its own plans and oracle, because a member's heartbeats make the days of
+// the other histories too costly.
+type groupWorld struct {
+	*world
+	etcd    *memetcd.Server
+	members []*member
+	ticks   atomic.Int64 // orders the calls of applications
+
+	// Guarded by world.mu.
+	sent      []*groupMessage
+	reordered bool // a reader of the transmission queue may have backed out a message
+}
+
+type member struct {
+	*node
+	g       *groupWorld
+	conn    atomic.Pointer[memetcd.Conn]
+	service atomic.Pointer[qsg.Service]
+	claimed atomic.Bool // by an operation that stops it
+	evicted atomic.Bool
+	failed  atomic.Int64 // the tick of its last start after a crash
+}
+
+// simulateGroup builds a group, lets the story use it, and runs the oracle.
+func simulateGroup(t *testing.T, s shape, story func(*groupWorld)) *world {
+	return inVirtualTime(t, s, time.Hour, func(w *world) {
+		g := &groupWorld{world: w, etcd: memetcd.New(2 * (s.latency + s.syncTime))}
+		g.build()
+		story(g)
+		g.verify()
+	})
+}
+
+func (g *groupWorld) build() {
+	for i := range 3 {
+		n := &node{Clock: clock.Real(), w: g.world, index: i, name: nodeName(i), ip: fmt.Sprint("127.0.0.", i+1)}
+		n.skew, n.inGroup = time.Duration(i)*time.Minute, &member{node: n, g: g}
+		g.nodes, g.members = append(g.nodes, n), append(g.members, n.inGroup)
+	}
+	for _, m := range g.members {
+		var s script
+		s.add("ALTER QMGR IGQ(ENABLED) DEADQ(%s)", deadLetterQueue)
+		s.add("ALTER CHANNEL(SYSTEM.DEF.SENDER) CHLTYPE(SDR) SHORTTMR(5) SHORTRTY(1000) HBINT(10)")
+		s.add("ALTER CHANNEL(SYSTEM.DEF.RECEIVER) CHLTYPE(RCVR) HBINT(10)")
+		for _, queue := range []string{keptQueue, liveQueue, takenQueue} {
+			s.add("DEFINE QLOCAL(%s) NPMCLASS(HIGH)", queue)
+		}
+		m.defineChannels(&s)
+		m.create()
+		c := qsgnode.Config{Group: groupName, Member: m.name, Listen: m.ip + ":2380", Dir: filepath.Join(paths.Dir(g.dir, m.name), daemon.GroupDir)}
+		check(qsgnode.Create(background, &c, "", nil))
+		m.start(s.String())
+	}
+	g.members[0].insist("DEFINE CFSTRUCT(APP) CFLEVEL(5) RECOVER(YES)", "DEFINE QLOCAL("+sharedQueue+") QSGDISP(SHARED) CFSTRUCT(APP)",
+		fmt.Sprintf("DEFINE QLOCAL(%s) QSGDISP(SHARED) CFSTRUCT(APP) USAGE(XMITQ) MAXMSGL(%d)", xmitq.IGQQueue, largeSize))
+	g.locked(func() { g.telling = true })
+}
+
+// openGroup is the daemon.GroupOpener of a member's process.
+func (p *process) openGroup(dir string, o *qmgr.Options) (obs.Source, error) {
+	m := p.node.inGroup
+	conn := m.g.etcd.Connect(m.g.shape.latency)
+	s := must(qsg.NewOn(dir, o, func(qsgnode.Config, *zerolog.Logger) qsgnode.Store { return memoryStore{m.g.etcd, conn} }))
+	m.conn.Store(conn)
+	m.service.Store(s)
+	return s.Samples, nil
+}
+
+// memoryStore is a store without nodes or a quota.
+type memoryStore struct {
+	etcd *memetcd.Server
+	conn *memetcd.Conn
+}
+
+func (s memoryStore) Client() (*clientv3.Client, error) { return s.conn.Client(), nil }
+func (memoryStore) Defragment(context.Context) error    { return nil }
+func (memoryStore) Verify()                             {}
+func (memoryStore) Settled() bool                       { return true }
+func (memoryStore) Replicas() int                       { return 0 }
+func (memoryStore) Roles() map[string]qsgnode.Role      { return nil }
+func (memoryStore) Problem() error                      { return nil }
+func (memoryStore) Close()                              {}
+
+func (s memoryStore) Usage(context.Context) (sharing.Usage, error) {
+	return sharing.Usage{Revision: s.etcd.Revision()}, nil
+}
+
+// outage stops the member, and starts it again after meanwhile.
+func (m *member) outage(how ending, seed uint64, meanwhile func()) {
+	if how == killed || how == powerCut {
+		m.conn.Load().Cut.Add(1)
+		defer func() { m.failed.Store(m.g.ticks.Add(1)) }()
+	}
+	m.stop(how, seed)
+	meanwhile()
+	m.start()
+}
+
+// count returns the number of the group's keys that have a prefix.
+func (g *groupWorld) count(prefix string) int64 {
+	return must(g.etcd.Connect(0).Client().Get(background, groupKeys+prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())).Count
+}
