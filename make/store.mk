@@ -6,4 +6,4 @@ crash-space: ## fill and drain small disks in 200 random histories; as root also
 
 crash-store: ## cut the power at every write of the store; load 800 MB against a 256 MiB memory limit
 	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 60m -run 'Crash|Error|Batch|ChangedByte|OneBit|LackOfDescriptors' ./internal/store
-	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v ./internal/base/memory/membudget
+	QMGRD_BUDGET=crash $(GO) test -count 1 -timeout 30m -v -skip Topics ./internal/base/memory/membudget

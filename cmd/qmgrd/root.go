@@ -76,6 +76,7 @@ func newRoot(e *cli.Env) *cobra.Command {
 	)
 	addGroup(c, "Diagnostic",
 		diagnose.TopCommand(e),
+		diagnose.TopicsCommand(e),
 		diagnose.NetworkCommand(e),
 		diagnose.ExplainCommand(e),
 		diagnose.TraceCommand(e),

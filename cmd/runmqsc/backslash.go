@@ -29,7 +29,7 @@ const shellHelp = `\table [on|off]            show one row per object
 \system on|off             show or hide SYSTEM objects in tables
 \pager on|off              pause long replies after each screen
 \watch [SECONDS]           repeat the last DISPLAY until Ctrl-C
-\tree [TOPIC]              draw a branch of the topic tree, with what keeps each topic
+\tree [TOPIC]              show the largest branches of a topic, and what keeps them
 \explain QUEUE|--topic STR show what a put would do; the options are those of qmgrd explain
 \network [SECONDS]         draw the queue managers around this one, with their problems
 \connect QM                switch to another local queue manager
@@ -70,6 +70,7 @@ func shellCompletion(text string) mqsc.Completion {
 
 // script runs commands, and writes their replies in IBM's layout or as tables.
 func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (mqsc.Result, error) {
+	o.Notes = !o.JSON && s.screen() != nil
 	if !s.f.view.on {
 		return s.door.script(ctx, in, s.out, o, s.f.wait)
 	}
@@ -82,13 +83,21 @@ func (s *session) script(ctx context.Context, in io.Reader, o mqsc.RunOptions) (
 	return res, err
 }
 
-// width is the width of the terminal that shows the report, or 0.
-func (s *session) width() int {
+// screen returns the terminal that shows the report, or nil.
+func (s *session) screen() *os.File {
 	out := s.out
 	if held, ok := out.(*heldOutput); ok {
 		out = held.screen
 	}
-	if f, ok := out.(*os.File); ok {
+	if f, ok := out.(*os.File); ok && isTerminal(f) {
+		return f
+	}
+	return nil
+}
+
+// width is the width of that terminal, or 0.
+func (s *session) width() int {
+	if f := s.screen(); f != nil {
 		if w, _, err := readline.GetSize(int(f.Fd())); err == nil {
 			return w
 		}

@@ -1,6 +1,6 @@
 package main
 
-// \tree draws a branch of the topic tree from the route that the web console uses.
+// \tree shows a branch of the topic tree as qmgrd topics does, and draws a small one. Both come from the routes that the web console uses.
 
 import (
 	"cmp"
@@ -19,12 +19,8 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/adminsock"
 )
 
-// Limits of one drawing. The topics that they leave out are counted.
-const (
-	maxTreeChildren = 50
-	maxTreeTopics   = 1000
-	maxTreeDepth    = 20
-)
+// maxDrawn is the most topics of a branch that is also drawn.
+const maxDrawn = 40
 
 type topicUsage struct {
 	Topic    string
@@ -38,11 +34,11 @@ type topicLevel struct {
 	Children []topicUsage
 }
 
-var errNoTopic = errors.New("no such topic in the topic tree; topic strings are case-sensitive and take no wildcards here")
+var errNoTopic = errors.New("the topic has been removed")
 
 // topicLevel fetches a topic and its first children. A nil topic is the root.
 func (d *door) topicLevel(ctx context.Context, topic *string) (level topicLevel, err error) {
-	query := url.Values{"limit": {strconv.Itoa(maxTreeChildren)}}
+	query := url.Values{"limit": {strconv.Itoa(maxDrawn)}}
 	if topic != nil {
 		query.Set("topic", *topic)
 	}
@@ -61,7 +57,7 @@ func (d *door) topicLevel(ctx context.Context, topic *string) (level topicLevel,
 	return level, refusal(resp)
 }
 
-// tree draws the branch at a topic string, which may be quoted and may end in /#. Without one it draws the whole tree.
+// tree shows the branch at a topic string, which may be quoted and may end in /#. Without one it shows the whole tree.
 func (s *session) tree(ctx context.Context, arg string) error {
 	d, ok := s.door.(*door)
 	if !ok || d.target != "" {
@@ -71,20 +67,34 @@ func (s *session) tree(ctx context.Context, arg string) error {
 		arg = strings.NewReplacer("''", "'", "'", "").Replace(inner)
 	}
 	var topic *string
+	query := url.Values{"text": {"yes"}, "limit": {"20"}}
 	if arg != "" && arg != "#" {
 		arg = strings.TrimSuffix(arg, "/#")
 		topic = &arg
+		query.Set("topic", arg)
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
+	var view struct {
+		Text   string
+		Topics int
+	}
+	if err := d.fetch(ctx, adminsock.Request{Method: http.MethodGet, Path: "/qmgrd/branches", Query: query}, &view); err != nil {
+		return fmt.Errorf(`\tree %s: %w`, arg, err)
+	}
+	fmt.Fprint(s.out, view.Text)
+	if view.Topics > maxDrawn {
+		return nil
+	}
 	level, err := d.topicLevel(ctx, topic)
 	if err == nil {
+		fmt.Fprintln(s.out)
 		drawing := treeDrawing{door: d, out: s.out}
 		drawing.line("", cmp.Or(arg, "(root)"), level.Self)
-		err = drawing.children(ctx, level, "", 1)
+		err = drawing.children(ctx, level, "")
 	}
 	if err != nil {
-		return fmt.Errorf(`\tree %s: %w`, arg, err)
+		return fmt.Errorf(`\tree %s: cannot draw the branch: %w`, arg, err)
 	}
 	return nil
 }
@@ -106,10 +116,10 @@ func (t *treeDrawing) line(branch, name string, u topicUsage) {
 	fmt.Fprintln(t.out, branch+cellText(name+"  "+note))
 }
 
-func (t *treeDrawing) children(ctx context.Context, level topicLevel, indent string, depth int) error {
+func (t *treeDrawing) children(ctx context.Context, level topicLevel, indent string) error {
 	left := level.Self.Children
 	for _, child := range level.Children {
-		if t.drawn >= maxTreeTopics || depth > maxTreeDepth {
+		if t.drawn >= maxDrawn { // the branch has grown meanwhile
 			break
 		}
 		branch, below := "├─ ", "│  "
@@ -122,7 +132,7 @@ func (t *treeDrawing) children(ctx context.Context, level topicLevel, indent str
 		}
 		next, err := t.door.topicLevel(ctx, &child.Topic)
 		if err == nil {
-			err = t.children(ctx, next, indent+below, depth+1)
+			err = t.children(ctx, next, indent+below)
 		}
 		if err != nil && !errors.Is(err, errNoTopic) { // it may have been removed meanwhile
 			return err

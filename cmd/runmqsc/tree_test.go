@@ -35,21 +35,21 @@ func TestTreeSaysWhatKeepsEachTopic(t *testing.T) {
 			t.Errorf("%s: %v\n%s", arg, err, &out)
 		}
 	}
-	draw("'usa/#'", `^usa  kept by topic object USA, 5 topics below
+	draw("'usa/#'", `\nusa  kept by topic object USA, 5 topics below
 ├─ a  kept by 2 topics below
 │  ├─ idle  unused, removed in \d+m\d+s
 │  └─ kept  kept by retained publication
 ├─ b  kept by durable subscription 'WATCH' to 'usa/b/#' \(not open\)
 └─ c  kept by publisher CONN\([0-9A-F]{16}\)
 $`)
-	draw("'usa/a", `^usa/a  kept by 2 topics below`)
+	draw("'usa/a", `\nusa/a  kept by 2 topics below`)
 	n.MQSC("ALTER QMGR TREELIFE(0)")
-	draw("", `(?s)^\(root\).* idle  unused, removed at the next restart`)
-	publish("deep"+strings.Repeat("/x", maxTreeDepth+1), false)
-	draw("deep", `└─ \(1 more\)\n$`)
+	draw("", `(?s)\n\(root\).* idle  unused, removed at the next restart`)
+	publish("deep"+strings.Repeat("/x", maxDrawn), false)
+	draw("deep", `^BRANCH.*\ndeep(/x){8}/# +40 [^└]*$`)
 	publish("bidi/a\u202eb", false)
 	draw("bidi", `└─ a\\u202eb  kept`)
-	if err := s.tree(t.Context(), "USA"); !errors.Is(err, errNoTopic) {
+	if err := s.tree(t.Context(), "USA"); err == nil || !strings.Contains(err.Error(), "case-sensitive") {
 		t.Errorf("a missing topic gives %v", err)
 	}
 }

@@ -99,6 +99,7 @@ test('topics say what keeps them, and the suggested commands release them', asyn
   qm.qmgrd('publish', ["price/farmer's", '--retain'], '1');
   qm.qmgrd('publish', ['price/old'], '1');
   await page.keyboard.press('2');
+  await page.selectOption('[name=sort]', 'name');
   await see(page, 'tr', 'price', '2 topics below');
   await see(page, 'section', 'TPCOUNT', `${qm.mqsc('DISPLAY PUBSUB ALL').match(/TPCOUNT\((\d+)/)?.[1]} topics`);
   await page.keyboard.press('/');
@@ -233,7 +234,7 @@ test('branches of the topic tree open by keyboard in the dark theme, and show th
   t.after(() => page.emulateMedia({ colorScheme: 'light' }));
   await page.emulateMedia({ colorScheme: 'dark' });
   qm.mqsc(Array.from({ length: 52 }, (_, i) => `DEFINE TOPIC(TOWN${i}) TOPICSTR('world/europe/uk/town${i}')`).join('\n'));
-  await open(page, 'topics?topic=world');
+  await open(page, 'topics?topic=world&sort=name');
   await see(page, 'tr', 'europe', '53 topics below');
   for (const branch of ['world/europe', 'world/europe/uk']) {
     await tabTo(`[data-branch="${branch}"]`);

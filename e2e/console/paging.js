@@ -48,7 +48,7 @@ try {
   await submitLogin(page, `${url}/console/#mqsc`);
   await see(page, 'h1', 'MQSC');
   await pageThrough('queues?match=MANY', Number(queues));
-  await pageThrough('topics?topic=many', Number(topics));
+  await pageThrough('topics?topic=many&sort=name', Number(topics));
 } finally {
   await browser.close();
 }

@@ -42,6 +42,7 @@ type RunOptions struct {
 	Summary     bool   // write the three closing lines
 	JSON        bool   // a JSON object for each command instead of the report
 	PlainIDs    bool   // message ids without their severity letter: AMQ8006
+	Notes       bool   // write the Note of each reply
 	Each        Watcher
 	Names       NameQuery // with a Key, each reply is written as a NameList
 }
@@ -285,11 +286,19 @@ func (r *runner) reply(e entry) error {
 	if r.o.Names.Key != "" {
 		return r.writeNames(reply)
 	}
+	noted := r.o.Notes && reply.Note != ""
 	if r.o.JSON {
+		if noted {
+			reply.Text = append(reply.Text, reply.Note)
+		}
 		_, err := r.w.WriteString(jsonReply(e.src, e.cmd, reply))
 		return err
 	}
 	writeReply(r.w, e.cmd, reply, r.o.PlainIDs) // r.w keeps the first error for flush
+	if noted {
+		_, err := r.w.WriteString(reply.Note + "\n")
+		return err
+	}
 	return nil
 }
 

@@ -24,14 +24,14 @@ const (
 var TrailerNames = strings.Join([]string{TrailerCommands, TrailerSyntaxErrors, TrailerFailed, TrailerEnded}, ", ")
 
 // OptionsOf reads the options of a request: echo=no, first=N, summary=no, json=yes, verify=yes, plainids=yes,
-// names=KEY, prefix=TEXT, anycase=yes.
+// names=KEY, prefix=TEXT, anycase=yes, notes=yes.
 func OptionsOf(q url.Values) (RunOptions, error) {
 	o := RunOptions{Echo: true, Summary: true, FirstNumber: 1, Names: NameQuery{Key: strings.ToUpper(q.Get("names")), Prefix: q.Get("prefix")}}
 	for _, p := range []struct {
 		key string
 		to  *bool
 	}{{"echo", &o.Echo}, {"summary", &o.Summary}, {"json", &o.JSON}, {"verify", &o.Verify}, {"plainids", &o.PlainIDs},
-		{"anycase", &o.Names.AnyCase}} {
+		{"anycase", &o.Names.AnyCase}, {"notes", &o.Notes}} {
 		switch v := q.Get(p.key); strings.ToLower(v) {
 		case "":
 		case "yes":
@@ -66,6 +66,9 @@ func (o RunOptions) Query() url.Values {
 	}
 	if o.Verify {
 		q.Set("verify", "yes")
+	}
+	if o.Notes {
+		q.Set("notes", "yes")
 	}
 	if o.PlainIDs {
 		q.Set("plainids", "yes")

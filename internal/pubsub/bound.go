@@ -57,15 +57,14 @@ type Pressure struct {
 	Bound        int64  `json:"boundBytes"`
 	RemovedEarly Effect `json:"removedEarly"` // counts topics
 	Refused      Effect `json:"refused"`      // counts calls
-
-	Largest       string `json:"largestApplication"` // whose topics take the most memory
-	LargestTopics int    `json:"largestApplicationTopics"`
 }
 
 // Effect counts one effect of a limit since the start.
 type Effect struct {
 	Count int64     `json:"count"`
 	Last  time.Time `json:"last,omitzero"`
+	// Application is the one whose topics took the most memory at about that time.
+	Application string `json:"application,omitempty"`
 
 	warned  time.Time
 	warnDue bool
@@ -82,12 +81,11 @@ type limiter struct {
 	collectDue       bool
 }
 
-// Pressure takes constant time.
+// Pressure returns the current values.
 func (t *Tree) Pressure() Pressure {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	most := t.origins.largest()
-	return Pressure{t.size(), t.limit.Bound, t.limit.removed, t.limit.refused, most.name, most.topics}
+	return Pressure{t.size(), t.limit.Bound, t.limit.removed, t.limit.refused}
 }
 
 // size estimates the tree's own memory. Called with mu held.
@@ -137,7 +135,11 @@ func (t *Tree) shed(size int64) {
 }
 
 func (t *Tree) note(e *Effect, n int) {
-	e.Count, e.Last = e.Count+int64(n), t.clk.Now()
+	now := t.clk.Now()
+	if now.Unix() != e.Last.Unix() {
+		e.Application = t.origins.largest().name
+	}
+	e.Count, e.Last = e.Count+int64(n), now
 	if e.warned.IsZero() || e.Last.Sub(e.warned) >= warnInterval {
 		e.warned, e.warnDue = e.Last, true
 		t.signal()

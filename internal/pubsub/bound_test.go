@@ -38,7 +38,8 @@ func TestBoundRemovesOnlyTheOldestUnusedTopics(t *testing.T) {
 			}
 			must(t, tr.Check())
 			p, added := tr.Pressure(), count*(1+strings.Count(suffix, "/"))
-			if p.Bytes > bound+idleBytes || p.Bytes < bound*3/4 || p.Largest != "app" || int(p.RemovedEarly.Count)+p.LargestTopics != added {
+			if p.Bytes > bound+idleBytes || p.Bytes < bound*3/4 || p.RemovedEarly.Application != "app" ||
+				int(p.RemovedEarly.Count)+tr.Count()-4 != added {
 				t.Errorf("%s, %d topics: %+v", route, added, p)
 			}
 			if warnings != 1 || tr.Has(topic(0)) || !tr.Has(topic(count-2)) || !tr.Has("a/subscribed") || !tr.Has("a/retained") {

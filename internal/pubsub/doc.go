@@ -10,5 +10,5 @@
 //   - One lock hold touches at most pageVisits nodes, or the levels of a few topics, so nobody waits behind a walk or a mass removal.
 //
 // What never happens here: queues, disk, sockets, MQSC. The engine returns who gets what; the queue manager does it.
-// Start at Tree (tree.go); publishing at Match (match.go); DISPLAY TPSTATUS at Status (status.go).
+// Start at Tree (tree.go); publishing at Match (match.go); DISPLAY TPSTATUS at Status (status.go); qmgrd topics at Survey (survey.go).
 package pubsub

@@ -26,7 +26,7 @@ func (u *Usage) explain(now time.Time) {
 		add("retained publication (expires in %v)", until(u.RetainedUntil))
 	}
 	for _, conn := range u.Connections {
-		add("publisher CONN(%s)", conn[max(len(conn)-connDigits, 0):])
+		add("publisher CONN(%s)", ShortConn(conn))
 	}
 	if more := u.Publishers - len(u.Connections); more > 0 {
 		add("%s", counted(more, "more publisher"))
@@ -49,8 +49,16 @@ func (u *Usage) explain(now time.Time) {
 	}
 }
 
-// connDigits is the part of a connection identifier that DISPLAY CONN takes.
-const connDigits = 16
+// ShortConn returns the part of a connection identifier that DISPLAY CONN takes.
+func ShortConn(id string) string { return id[max(len(id)-16, 0):] }
+
+// WhenUnusedGo explains a value of TREELIFE in a sentence.
+func WhenUnusedGo(treeLife int64) string {
+	if treeLife == 0 {
+		return "Unused topics stay until a restart, because TREELIFE is 0."
+	}
+	return fmt.Sprintf("Unused topics go after TREELIFE(%d) seconds for each level.", treeLife)
+}
 
 func (s SubUsage) describe(topic string) string {
 	if s.ProxyFor != "" {

@@ -39,6 +39,8 @@ const (
 
 // Filter is a parsed filter.
 type Filter struct {
+	only Subset // nil unless the filter comes from Within
+
 	text   string // as written
 	scheme Scheme
 	// exact is the topic string meant, when wild is false.

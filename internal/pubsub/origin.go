@@ -116,3 +116,9 @@ func (t *Tree) SetLoading(loading bool) {
 	defer t.mu.Unlock()
 	t.origins.loading = loading
 }
+
+// Created returns how many topics the handle's open has added to the tree.
+func (p *PubHandle) Created() int { return int(p.created) }
+
+// Created returns how many topics Subscribe has added to the tree.
+func (s *Sub) Created() int { return int(s.created) }

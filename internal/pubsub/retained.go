@@ -276,3 +276,13 @@ func (t *Tree) RetainedRefOf(topic string) (RetainedRef, bool) {
 	}
 	return 0, false
 }
+
+// RetainedSize returns Retention.Size of a topic's retained publication, or 0.
+func (t *Tree) RetainedSize(topic string) int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if n := t.find(topic); n != nil && n.retained() {
+		return int(n.detail)
+	}
+	return 0
+}

@@ -43,7 +43,7 @@ type Tree struct {
 	clustered   map[string]*Topic // objects of other cluster members, by name
 	clusteredAt map[string]*Topic // the same by topic string
 
-	growths growths
+	overview atomic.Pointer[Survey]
 
 	origins      origins
 	limit        limiter

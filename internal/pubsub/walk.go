@@ -49,6 +49,20 @@ func (p Page) rows() int {
 	return min(p.Limit, PageRows)
 }
 
+// Subset is a set of topic strings. Its methods are called under the tree's lock.
+type Subset interface {
+	Has(topic string) bool
+	MayBeginWith(prefix string) bool
+}
+
+// Within returns a filter for Status that leaves out the topics that are not in a subset, and does not enter their branches.
+// A nil subset has all topics.
+func Within(only Subset) *Filter {
+	f, _ := ParseFilter("#", SchemeTopic) // a valid constant
+	f.only = only
+	return f
+}
+
 // level is a step of a walk that goes on, while mu is held.
 type level struct {
 	n      *Node
@@ -136,7 +150,7 @@ func (w *walker) self(n *Node, matches bool) bool {
 		w.off = -2
 	}
 	w.visits--
-	if matches {
+	if matches && (w.f.only == nil || w.f.only.Has(w.t.mem.topic(n))) {
 		gave, more := w.emit(n, from, w.rows)
 		w.rows -= gave
 		if more {
@@ -166,7 +180,7 @@ func (w *walker) node(n *Node, set states) bool {
 			return false
 		}
 	}
-	if n.kids == 0 {
+	if n.kids == 0 || w.f.only != nil && n != w.t.root && !w.f.only.MayBeginWith(w.t.mem.topic(n)+"/") {
 		w.lost(depth)
 		return true
 	}

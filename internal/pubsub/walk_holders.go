@@ -9,7 +9,7 @@ func (t *Tree) walkHolders(f *Filter, ty StatusType, p Page, emit func(n *Node, 
 			return p
 		}
 		n := t.mem.exts.list[p.ext].nodeWith(ty)
-		if n == nil || !f.Match(t.mem.topic(n)) {
+		if n == nil || !f.Match(t.mem.topic(n)) || f.only != nil && !f.only.Has(t.mem.topic(n)) {
 			continue
 		}
 		gave, more := emit(n, p.off, rows)

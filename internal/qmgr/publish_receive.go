@@ -164,7 +164,6 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 		return mqi.Wrap(op, r.Topic, pubsubRC(err), err)
 	}
 	defer tree.ClosePublisher(pub)
-	tree.Grown(r.Topic, pub.Created(), "another queue manager")
 	h := &handle{name: r.Topic, topic: &topicHandle{topic: r.Topic, pub: pub}}
 	put := putting{c: c, op: op, h: h, to: h, pmo: &mqi.PMO{Options: p.opts}, head: p.head, pub: p}
 	err = put.send()          // the publisher's queue manager has validated and admitted it

@@ -14,13 +14,13 @@ func (subs *Subscriptions) treeLimits() pubsub.Limits {
 }
 
 func (subs *Subscriptions) warnOfTree(p pubsub.Pressure, refusing bool) {
-	e := subs.m.opt.Log.Warn().Str("application", p.Largest).Int("topics", p.LargestTopics)
+	e := subs.m.opt.Log.Warn()
 	if refusing {
-		e.Int64("refused", p.Refused.Count).Int64("limitBytes", membudget.Hard()).
+		e.Str("application", p.Refused.Application).Int64("refused", p.Refused.Count).Int64("limitBytes", membudget.Hard()).
 			Msg("memory is nearly exhausted, so new topics are refused with 2071; run qmgrd topics, or raise the memory limit")
 		return
 	}
-	e.Int64("removed", p.RemovedEarly.Count).Int64("boundBytes", p.Bound).
+	e.Str("application", p.RemovedEarly.Application).Int64("removed", p.RemovedEarly.Count).Int64("boundBytes", p.Bound).
 		Msg("the topic tree is too large, so unused topics are removed before TREELIFE ends; run qmgrd topics")
 }
 

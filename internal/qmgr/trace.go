@@ -129,9 +129,8 @@ func (q *Queue) traceRemovals(u *uow, op trace.Op, by trace.Party) {
 	}
 }
 
-// traceNewTopics accounts for the topics that an open has created. MQPUT1 has the line of its publication.
+// traceNewTopics reports the topics that an open has created. MQPUT1 has the line of its publication.
 func traceNewTopics(c *Conn, op, topic string, n int) {
-	c.m.subs.tree.Grown(topic, n, c.opt.ApplName)
 	if n > 0 && op == "MQOPEN" && c.m.opt.Trace.Active() {
 		c.m.tracer.emit(&trace.Event{Op: trace.Open, Topic: topic, Created: n, Party: c.party()})
 	}
@@ -139,10 +138,8 @@ func traceNewTopics(c *Conn, op, topic string, n int) {
 
 // traceSubscription reports a new subscription and the topics that it has created. c is nil unless it comes from MQSUB.
 func (subs *Subscriptions) traceSubscription(c *Conn, s *pubsub.Sub) {
-	topic, n := s.Created()
-	subs.tree.Grown(topic, n, s.By)
 	if subs.m.opt.Trace.Active() {
 		source := traceSource{conn: c, topic: s.Topic, subscription: objectName(s)}
-		subs.m.tracer.emit(source.describe(&trace.Event{Op: trace.Subscribe, Created: n}))
+		subs.m.tracer.emit(source.describe(&trace.Event{Op: trace.Subscribe, Created: s.Created()}))
 	}
 }

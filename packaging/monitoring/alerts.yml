@@ -81,6 +81,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Messages are not leaving {{ $labels.queue }} on {{ $labels.qmgr }}"
+      - alert: TopicBranchGrowing
+        expr: >-
+          qmgrd_topic_branch_nodes - min_over_time(qmgrd_topic_branch_nodes[1d]) > 100000
+          and delta(qmgrd_topic_branch_nodes[1h]) > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Topic branch {{ $labels.branch }} on {{ $labels.qmgr }} keeps growing; qmgrd topics names the application"
+      - alert: TopicTreeAtLimit
+        expr: increase(qmgrd_topic_removed_early_total[10m]) > 0 or increase(qmgrd_topic_refusals_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.qmgr }} removes topics before TREELIFE, or refuses new ones, to save memory; run qmgrd topics"
       - alert: DeadLetters
         expr: qmgrd_dead_letter_messages > 0
         for: 5m

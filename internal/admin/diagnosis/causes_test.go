@@ -233,7 +233,7 @@ func TestWhyMessagesStay(t *testing.T) {
 			x.check(x.put(fmt.Sprintf("orders/%d/new", i), 1))
 			x.check(x.put(fmt.Sprintf("orders/%d/paid", i), 1))
 		}
-		if got := x.findings(false); !strings.Contains(got, "topic orders Growing billing has added 398 topics") || strings.Count(got, "Growing") != 1 {
+		if got := x.findings(false); !strings.Contains(got, "topic orders Growing billing has added 601 topics") || strings.Count(got, "Growing") != 1 {
 			x.Error(got)
 		}
 		time.Sleep(time.Hour)

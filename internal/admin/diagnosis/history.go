@@ -13,18 +13,16 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// What has happened lately: refusals, discards and new topics.
-
-// manyTopics is how many topics an application adds to a branch before that is reported.
-const manyTopics = 100
+// What has happened lately: refusals and discards.
 
 // The problems that are about the past.
 const (
-	refusedWith = "Refused with "
-	discarded   = "Discarded"
-	expired     = "Expired"
-	growing     = "Growing"
-	undelivered = "Not delivered"
+	refusedWith  = "Refused with "
+	discarded    = "Discarded"
+	expired      = "Expired"
+	growing      = "Growing"
+	removedEarly = "Removed early"
+	undelivered  = "Not delivered"
 	// ClusterWarning repeats an entry of the error log.
 	ClusterWarning = "Cluster warning"
 )
@@ -32,7 +30,7 @@ const (
 // IsPast reports whether a finding tells of recent events. It then stays for a while after a repair.
 func (f Finding) IsPast() bool {
 	return strings.HasPrefix(f.Problem, refusedWith) ||
-		slices.Contains([]string{discarded, expired, growing, undelivered, ClusterWarning}, f.Problem)
+		slices.Contains([]string{discarded, expired, growing, removedEarly, undelivered, ClusterWarning}, f.Problem)
 }
 
 func ofRefusals(m *qmgr.Manager, admin bool) (list []Finding) {
@@ -122,15 +120,4 @@ func expiryDetail(d *qmgr.Def) string {
 		return "the count includes the messages of dspmqrte, qmgrd network and distributed publish/subscribe"
 	}
 	return ""
-}
-
-func ofTopics(m *qmgr.Manager) (list []Finding) {
-	for _, g := range m.Topics().Growths() {
-		if g.Topics >= manyTopics {
-			list = append(list, Finding{false, "topic", fmt.Sprintf("%.300s", cmp.Or(g.Branch, "(root)")), growing,
-				fmt.Sprintf("%s has added %d topics below it, the first %s and the last %s; unused ones stay for TREELIFE(%s)",
-					cmp.Or(g.By, unnamed), g.Topics, ago(m, g.First), ago(m, g.Last), m.QmgrDef().Get("TREELIFE"))})
-		}
-	}
-	return list
 }

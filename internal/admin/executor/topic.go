@@ -94,13 +94,13 @@ func (x *Request) clearTopicStr() *attr.Reply {
 	}
 	if !x.clearsGlobally() {
 		x.LogDiscard("TOPICSTR", x.c.Name, n)
-		return x.Success(x.c.Name)
+		return x.cleared(filter, n)
 	}
 	x.m.ChangeLog().ClearedGlobally(x.Actor(), x.c.Name, n)
 	if len(topics) == 0 {
-		return command.WithWarnings(x.Success(x.c.Name), []attr.Message{{ID: msgNothingMatched}})
+		return command.WithWarnings(x.cleared(filter, n), []attr.Message{{ID: msgNothingMatched}})
 	}
-	return x.Success(x.c.Name)
+	return x.cleared(filter, n)
 }
 
 func (x *Request) clearsGlobally() bool {

@@ -47,7 +47,8 @@ type encoder interface {
 // Options shape a scrape. The zero value gives all metrics in the text format.
 type Options struct {
 	Queues   Selection
-	Protobuf bool // the length-delimited format
+	Topics   Selection // also chooses subscriptions, by their topic strings
+	Protobuf bool      // the length-delimited format
 }
 
 // scrape is one run of WriteMetrics.
@@ -56,6 +57,7 @@ type scrape struct {
 	manager *qmgr.Manager
 	now     time.Time
 	encoder encoder
+	chosen  Selection // of topics
 
 	truncated bool // maxRows was exceeded
 }
@@ -63,13 +65,16 @@ type scrape struct {
 // WriteMetrics writes the metrics of queues, channels, topics and subscriptions.
 func WriteMetrics(ctx context.Context, w io.Writer, m *qmgr.Manager, o Options) error {
 	out := bufio.NewWriterSize(w, 64<<10) // keeps the first write error for Flush
-	s := &scrape{ctx: ctx, manager: m, now: m.Clock().Now(), encoder: textEncoder{out}}
+	s := &scrape{ctx: ctx, manager: m, now: m.Clock().Now(), encoder: textEncoder{out}, chosen: o.Topics}
 	if o.Protobuf {
 		s.encoder = protobufEncoder{out}
 	}
 	s.writeQueues(o.Queues)
-	s.writeTopics()
-	s.writeSubscriptions()
+	if o.Topics.MayBeginWith("") {
+		s.writeTopics()
+		s.writeSubscriptions()
+	}
+	s.writeBranches()
 	s.writeManager()
 	if err := s.writeChannels(); err != nil {
 		return err

@@ -18,10 +18,10 @@ func (s *scrape) writeQueues(selected Selection) {
 	}
 	// Dead letters are always reported, so that a selection does not silence their alert.
 	deadName := s.manager.QmgrDef().Get("DEADQ")
-	queues := s.manager.QueueMetrics(func(name string) bool { return name == deadName || selected.has(name) })
+	queues := s.manager.QueueMetrics(func(name string) bool { return name == deadName || selected.Has(name) })
 	var dead []queue
 	if i := slices.IndexFunc(queues, func(q queue) bool { return q.Name == deadName }); i >= 0 {
-		if dead = []queue{queues[i]}; !selected.has(deadName) {
+		if dead = []queue{queues[i]}; !selected.Has(deadName) {
 			queues = slices.Delete(queues, i, i+1)
 		}
 	}

@@ -57,11 +57,11 @@ func (s *scrape) topics(typ pubsub.StatusType) []topic {
 }
 
 func (s *scrape) sumTopics(typ pubsub.StatusType, page pubsub.Page) (topics []topic, complete bool) {
-	everything, _ := pubsub.ParseFilter("#", pubsub.SchemeTopic) // a valid constant
+	filter := s.chosen.topicFilter()
 	var rows []pubsub.Row
 	index, count := map[string]int{}, 0
 	for !page.Done() && s.ctx.Err() == nil {
-		rows, page = s.manager.TopicStatus(everything, typ, page)
+		rows, page = s.manager.TopicStatus(filter, typ, page)
 		for i := range rows {
 			if count++; count > maxRows {
 				return topics, false
@@ -94,7 +94,10 @@ type subscription struct {
 }
 
 func (s *scrape) writeSubscriptions() {
-	objects := s.manager.List("*", qmgr.ClassSub)
+	objects := slices.DeleteFunc(slices.Clone(s.manager.List("*", qmgr.ClassSub)), func(o *qmgr.Object) bool {
+		sub := o.Subscription()
+		return sub != nil && !s.chosen.Has(sub.Topic)
+	})
 	if len(objects) > maxRows {
 		objects, s.truncated = objects[:maxRows], true
 	}

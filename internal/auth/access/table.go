@@ -91,6 +91,8 @@ var Routes = []Row{
 		"POST /qmgrd/messages/search|/qmgrd/messages/download",
 		"POST /qmgrd/messages/move|/qmgrd/messages/retry|/qmgrd/messages/delete|/qmgrd/message/retry"),
 	local(row(Opened, 0, "POST /qmgrd/put|/qmgrd/get|/qmgrd/publish|/qmgrd/subscribe")),
+	local(row(Topic, auth.Display, "GET /qmgrd/branches")), // the handlers of these two connect and check the topic
+	row(Topic, auth.Subscribe, "GET /qmgrd/retained"),
 	row(FlowList, 0, "GET|POST|PUT|PATCH|DELETE /flows/{path...}"),
 	local(row(Administrator, 0, "POST /qmgrd/mqi")),
 	row(Administrator, 0, "GET /qmgrd/channels|/qmgrd/export|/qmgrd/security|/qmgrd/flow.svg|/qmgrd/log|/qmgrd/changes|/qmgrd/explain",

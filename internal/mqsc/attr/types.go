@@ -163,6 +163,7 @@ type Reply struct {
 	Msgs []Message // printed after the rows
 	Text []string  // lines as another queue manager wrote them, instead of both
 	Rows func(yield func(Row) bool)
+	Note string // a line for a user at a terminal; scripts and programs do not get it
 }
 
 // Failed reports whether the command counts as not processed.

@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/server/web/api"
 	"github.com/qmgrd/qmgrd/internal/server/web/console"
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
@@ -25,6 +26,8 @@ func (s *Server) consoleRoutes(handle func(pattern string, h exchange.Handler)) 
 	handle("GET /qmgrd/attributes", getAttributes)
 	handle("GET /qmgrd/topics", s.getTopics)
 	handle("GET /qmgrd/topics/history", s.getTopicHistory)
+	handle("GET "+api.BranchesPath, s.getBranches)
+	handle("GET /qmgrd/retained", s.getRetained)
 	handle("GET /qmgrd/flow.svg", s.getFlowDrawing)
 	handle("GET /qmgrd/log", s.getErrorLog)
 }

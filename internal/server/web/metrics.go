@@ -24,7 +24,7 @@ const platform = "UNIX"
 
 // getMetrics writes the metrics of the registry, then streams those of the objects.
 func (s *Server) getMetrics(w http.ResponseWriter, r *http.Request) error {
-	queues, err := scrapedQueues(w.Header(), r.URL.RawQuery)
+	options, err := scrapeOptions(w.Header(), r.URL.RawQuery)
 	if err != nil {
 		return err
 	}
@@ -51,9 +51,10 @@ func (s *Server) getMetrics(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if typ := format.FormatType(); typ == expfmt.TypeTextPlain || typ == expfmt.TypeProtoDelim {
-		err = monitor.WriteMetrics(r.Context(), out, s.opt.Manager, monitor.Options{Queues: queues, Protobuf: typ == expfmt.TypeProtoDelim})
+		options.Protobuf = typ == expfmt.TypeProtoDelim
+		err = monitor.WriteMetrics(r.Context(), out, s.opt.Manager, options)
 	} else {
-		err = s.encodeObjectMetrics(r.Context(), encoder, queues)
+		err = s.encodeObjectMetrics(r.Context(), encoder, options)
 	}
 	if err != nil {
 		panic(http.ErrAbortHandler)
@@ -62,9 +63,9 @@ func (s *Server) getMetrics(w http.ResponseWriter, r *http.Request) error {
 }
 
 // encodeObjectMetrics converts the metrics of the objects from text to a debugging format of protobuf. They are all in memory meanwhile.
-func (s *Server) encodeObjectMetrics(ctx context.Context, to expfmt.Encoder, queues monitor.Selection) error {
+func (s *Server) encodeObjectMetrics(ctx context.Context, to expfmt.Encoder, options monitor.Options) error {
 	var text bytes.Buffer
-	if err := monitor.WriteMetrics(ctx, &text, s.opt.Manager, monitor.Options{Queues: queues}); err != nil {
+	if err := monitor.WriteMetrics(ctx, &text, s.opt.Manager, options); err != nil {
 		return err
 	}
 	parser := expfmt.NewTextParser(model.UTF8Validation)

@@ -42,12 +42,12 @@ func TestScrapeRefusesBadQueueNames(t *testing.T) {
 }
 
 func FuzzScrapedQueues(f *testing.F) {
-	f.Add("queue=A*,!A.B&other=%&queue=%25")
+	f.Add("queue=A*,!A.B&other=%&queue=%25&topic=a/*,!a/b")
 	f.Fuzz(func(t *testing.T, query string) {
-		if _, err := scrapedQueues(http.Header{}, query); err != nil && len(err.Error()) > 1000 {
+		if _, err := scrapeOptions(http.Header{}, query); err != nil && len(err.Error()) > 1000 {
 			t.Errorf("the error has %d bytes", len(err.Error()))
 		}
-		if _, err := scrapedQueues(http.Header{}, query+"&queue=*A"); err == nil {
+		if _, err := scrapeOptions(http.Header{}, query+"&queue=*A"); err == nil {
 			t.Error("a bad name was accepted")
 		}
 	})

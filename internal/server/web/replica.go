@@ -77,7 +77,7 @@ func (s *Server) forwarding(own http.Handler) http.Handler {
 }
 
 func (s *Server) getReplicaMetrics(w http.ResponseWriter, r *http.Request) error {
-	if _, err := scrapedQueues(w.Header(), r.URL.RawQuery); err != nil { // a replica reports no queues
+	if _, err := scrapeOptions(w.Header(), r.URL.RawQuery); err != nil { // a replica reports no queues
 		return err
 	}
 	families, err := s.metrics.Gather()

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/branches"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/explain"
 	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/netview"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
@@ -71,4 +72,19 @@ func (c *Client) Network(ctx context.Context, seconds int) (*netview.View, error
 // SecurityFindings lists the weaknesses of the configuration.
 func (c *Client) SecurityFindings(ctx context.Context) ([]audit.Finding, error) {
 	return fetch[[]audit.Finding](ctx, c, get(SecurityPath, nil))
+}
+
+// Branches counts one level of the topic tree.
+func (c *Client) Branches(ctx context.Context, r branches.Request) (*branches.View, error) {
+	query := url.Values{"sort": {r.Sort}, "match": {r.Match}, "limit": {fmt.Sprint(r.Limit)}}
+	if !r.Root {
+		query.Set("topic", r.Topic)
+	}
+	if r.Unfolded {
+		query.Set("unfold", "yes")
+	}
+	if r.Commands {
+		query.Set("commands", "yes")
+	}
+	return fetch[*branches.View](ctx, c, get(BranchesPath, query))
 }

@@ -6,6 +6,7 @@ package api
 // The paths. access.Routes says who may use each.
 const (
 	BackupPath        = "/qmgrd/backup"
+	BranchesPath      = "/qmgrd/branches"
 	ChangesPath       = "/qmgrd/changes"
 	ChannelsPath      = "/qmgrd/channels"
 	CommandServerPath = "/qmgrd/cmdserv"

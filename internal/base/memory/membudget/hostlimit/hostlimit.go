@@ -18,8 +18,8 @@ const None = math.MaxInt64
 // Limits are in bytes, or None.
 type Limits struct{ CgroupMax, CgroupHigh, Machine int64 }
 
-// Read returns the limits of this process.
-func Read() Limits {
+// Read returns the limits of this process. A test program may replace it before the first call.
+var Read = func() Limits {
 	return Limits{limitFrom(memlimit.FromCgroup), memoryHigh(os.DirFS("/")), limitFrom(memlimit.FromSystem)}
 }
 

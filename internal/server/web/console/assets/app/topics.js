@@ -1,12 +1,13 @@
-// The topic tree. Branches load when they are opened.
+// The topic tree: its largest branches, or every topic by name with branches that open in place.
 import { ApiError, get, queryString } from './api.js';
+import { branchCard, branchTable, offerRemedy, retainedLoader } from './branches.js';
 import { chart } from './chart.js';
 import { closeConnection, commandButton, quote } from './command.js';
 import { h, update } from './dom.js';
 import { dateTime, duration, number } from './format.js';
 import { Pager } from './pager.js';
 import { explainButton, publishButton } from './put.js';
-import { card, columns, fields, form, link, searchBox, stack, table } from './widgets.js';
+import { card, columns, fields, filters, form, link, searchBox, select, stack, table } from './widgets.js';
 
 /**
  * @typedef {{name: string, filter: string, durable: boolean, open: boolean, proxyFor?: string}} Subscription
@@ -20,14 +21,29 @@ import { card, columns, fields, form, link, searchBox, stack, table } from './wi
 /** @typedef {{usage: Usage, depth: number, more?: number}} TreeRow With more, it stands for the children that are not listed. */
 
 const MAX_POINTS = 3000, BRANCH_ROWS = 50;
+const ORDERS = {
+  size: 'Size', topics: 'Topics', growth: 'Growth', retained: 'Retained publications', bytes: 'Retained bytes', subscriptions: 'Subscriptions',
+  unused: 'Unused topics', name: 'Name (every topic)',
+};
 
 /** @param {import('./view.js').View} view */
 export function topicsView(view) {
   const topic = view.params.get('topic'), target = searchBox('Go to a topic string', null);
   const summary = stack(), list = stack(), pager = new Pager();
-  const go = () => location.assign(`#topics${queryString({ topic: target.value || null })}`);
+  const sort = select(ORDERS, view.params.get('sort')), match = searchBox('Search this level', view.params.get('match'));
+  sort.name = 'sort';
+  match.name = 'match';
+  const query = () => ({ topic, sort: sort.value, match: match.value || null, unfold: view.params.get('unfold') });
+  const apply = () => {
+    view.remember(query());
+    pager.restart();
+  };
+  const go = () => location.assign(`#topics${queryString({ topic: target.value || null, sort: sort.value })}`);
   view.show('Topics', summary, form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
-    list, pager.element);
+    filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
+  summary.onclick = ({ target: clicked }) => {
+    if (clicked instanceof HTMLElement && clicked.dataset.remedy) view.attempt(() => offerRemedy(topic, Number(clicked.dataset.remedy)));
+  };
   /** @type {import('./chart.js').Point[]} */
   let points = [];
   /** @type {Set<string>} */
@@ -39,23 +55,52 @@ export function topicsView(view) {
     else opened.add(branch);
     pager.reload();
   };
+  const loadRetained = retainedLoader();
+  /** @returns {Promise<import('./branches.js').Survey | undefined>} Nothing for the list by name, which needs less authority. */
+  const loadSurvey = async () => {
+    try {
+      if (sort.value !== 'name') return await get('qmgrd/branches', query());
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.status !== 403) throw error;
+      sort.value = 'name';
+      sort.disabled = true;
+    }
+    return undefined;
+  };
   pager.reload = view.poll(async () => {
     if (!points.length || points.length > MAX_POINTS) points = await get('qmgrd/topics/history');
+    const survey = await loadSurvey();
     /** @type {TopicPage} */
-    const page = await get('qmgrd/topics', { topic, ...pager.query });
-    const rows = await treeRows(page.children, opened, 0);
+    const page = await get('qmgrd/topics', { topic, ...survey ? { limit: 1 } : pager.query });
+    const rows = survey ? [] : await treeRows(page.children, opened, 0), value = page.self.retained && await loadRetained(page.self.topic);
     return () => {
       points.push([page.time, page.topics]);
-      update(summary, columns(chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), topic === null ? treeCard(page) : topicCard(page)));
-      update(list, table('Topics', rows, [
-        [page.sorted ? 'Topic' : 'Topic (too many to sort)', row => treeCell(row, opened)],
-        ['Kept by', row => !row.more && reasons(row.usage).map(reason => h('div', {}, reason))],
-        ['Removal', row => !row.more && removal(row.usage)],
-      ], 'There are no topics below this one.'));
+      match.hidden = !survey;
+      update(summary, columns(...topic === null
+        ? [chart('TPCOUNT', { label: 'topics', tone: 'accent', points }), survey ? branchCard(survey) : treeCard(page)]
+        : topicCards(page, survey), value));
+      update(list, sort.disabled && h('p', { class: 'muted' }, 'Sizes and remedies need DSP authority over this topic.'),
+        survey ? branchTable(survey, query()) : nameTable(page, rows, opened));
       pager.show(page.children.length, page.next, page.self.children);
+      if (survey) pager.element.hidden = true;
     };
   });
 }
+
+/** Describes a branch, and its own topic if more than children keep that. @param {TopicPage} page @param {import('./branches.js').Survey} [survey] */
+function topicCards(page, survey) {
+  const u = page.self;
+  if (!survey || !u.children) return [topicCard(page)];
+  // The last reason counts the topics below, which the survey does exactly.
+  return [branchCard(survey), reasons(u).length > 1 && topicCard({ ...page, self: { ...u, keptBy: [...reasons(u).slice(0, -1), 'its children'] } })];
+}
+
+/** @param {TopicPage} page @param {TreeRow[]} rows @param {Set<string>} opened */
+const nameTable = (page, rows, opened) => table('Topics', rows, [
+  [page.sorted ? 'Topic' : 'Topic (too many to sort)', row => treeCell(row, opened)],
+  ['Kept by', row => !row.more && reasons(row.usage).map(reason => h('div', {}, reason))],
+  ['Removal', row => !row.more && removal(row.usage)],
+], 'There are no topics below this one.');
 
 /** Lists topics, each followed by its branch if that is open. @param {Usage[]} topics @param {Set<string>} opened @param {number} depth */
 async function treeRows(topics, opened, depth) {
@@ -81,7 +126,7 @@ function treeCell({ usage: { topic, children }, depth, more }, opened) {
     type: 'button', class: 'branch', 'data-branch': topic, 'aria-expanded': String(opened.has(topic)), 'aria-label': `Branch ${topic}`,
   });
   return [...Array.from({ length: depth }, indent), toggle || indent(),
-    link('topics', { topic }, more ? `${number(more)} more…` : levelName(topic))];
+    link('topics', { topic, sort: 'name' }, more ? `${number(more)} more…` : levelName(topic))];
 }
 
 /** @param {string} topic */
@@ -121,9 +166,9 @@ const holders = (named = [], total = 0) => total > 0 && h('div', {}, ...named, t
 const subscriptionUse = s => s.proxyFor ? `subscribers on or beyond ${s.proxyFor}`
   : `${s.durable ? 'durable' : 'nondurable'}, ${s.open ? 'open' : 'not open'}`;
 
-/** @param {Subscription} s */
-const subscription = s => withCommand(`${s.filter} (${subscriptionUse(s)})`,
-  s.durable && !s.proxyFor && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
+/** @param {Subscription} s @param {boolean} frees Deleting it can free its topic. */
+const subscription = (s, frees) => withCommand(`${s.filter} (${subscriptionUse(s)})`,
+  frees && s.durable && !s.proxyFor && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
     { warning: 'The subscription is deleted, with the publications on its managed queue.' }));
 
 /** Lists what keeps the topic, each with the command that ends it. @param {TopicPage} page */
@@ -136,7 +181,7 @@ function topicCard({ self: u }) {
     ['Retained publication', u.retained && withCommand(u.retainedUntil ? `Expires ${dateTime(u.retainedUntil)}` : 'Never expires',
       !wildcard && commandButton('Clear publication', `CLEAR TOPICSTR(${quote(u.topic)}) CLRTYPE(RETAINED)`,
         { warning: 'New subscribers will no longer receive it.' }))],
-    ['Subscriptions', holders(u.subscriptions?.map(subscription), u.subscribers)],
+    ['Subscriptions', holders(u.subscriptions?.map(s => subscription(s, !u.children)), u.subscribers)],
     ['Publishers', holders(publishers, u.publishers)],
     ['Child topics', !!u.children && number(u.children)],
     ['Removal', removal(u)],

@@ -1,0 +1,146 @@
+package branches
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/qmgrd/qmgrd/internal/base/textfile"
+	"github.com/qmgrd/qmgrd/internal/mqsc"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+)
+
+// shortTreeLife is the TREELIFE that the remedy for unused topics sets.
+const shortTreeLife = 10
+
+// Remedy is a way to shrink a branch. Without a Label and commands, it is only advice.
+type Remedy struct {
+	Label        string   `json:"label,omitempty"`
+	Effect       string   `json:"effect"` // how much it removes, and from where
+	CommandCount int      `json:"commandCount"`
+	Commands     []string `json:"commands,omitempty"` // more than one only on request
+}
+
+type planner struct {
+	m      *qmgr.Manager
+	branch pubsub.BranchID
+	total  *pubsub.BranchRow
+	where  string
+}
+
+func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, total *pubsub.BranchRow) []Remedy {
+	p := planner{m, branch, total, fmt.Sprintf("'%s' on %s", shorten(total.Pattern, 200), m.Name())}
+	if branch.Root && total.KeptBy != pubsub.KeptByTreeLife {
+		return []Remedy{{Effect: "Choose a branch to see its remedy."}}
+	}
+	list := []Remedy{p.main(ctx)}
+	if !branch.Root && total.Retained > 0 && total.KeptBy != pubsub.KeptByRetained {
+		list = append(list, p.clear())
+	}
+	return list
+}
+
+func (p *planner) main(ctx context.Context) Remedy {
+	switch p.total.KeptBy {
+	case pubsub.KeptByRetained:
+		return p.clear()
+	case pubsub.KeptByTreeLife:
+		return p.shortenTreeLife()
+	case pubsub.KeptByObject:
+		return Remedy{Effect: "Remove the topic objects that you no longer need with DELETE TOPIC."}
+	case pubsub.KeptByProxy:
+		return Remedy{Effect: "The subscribers are on other queue managers. Run qmgrd topics there."}
+	}
+	subs, publishers := p.m.Topics().LeafHolders(ctx, p.branch)
+	subs = slices.DeleteFunc(subs, func(s *pubsub.Sub) bool {
+		return s.Type == pubsub.SubProxy || s.Durable != (p.total.KeptBy == pubsub.KeptByDurable)
+	})
+	switch p.total.KeptBy {
+	case pubsub.KeptByDurable:
+		return p.deleteAbandoned(subs)
+	case pubsub.KeptByPublisher:
+		return p.disconnect(publishers, "publisher")
+	}
+	var conns []string
+	for _, s := range subs {
+		conns = append(conns, s.Conn())
+	}
+	return p.disconnect(conns, "nondurable subscription")
+}
+
+// naming returns a command with a quoted name, and whether it is printable and MQSC reads exactly that name from it.
+func naming(format, name string) (string, bool) {
+	text := fmt.Sprintf(format, mqsc.QuoteString(name))
+	c, err := mqsc.ParseCommand(text)
+	return text, err == nil && c.Name == name && textfile.Escape(name) == name
+}
+
+func (p *planner) clear() Remedy {
+	command, ok := naming("CLEAR TOPICSTR(%s) CLRTYPE(RETAINED)", p.total.Pattern)
+	if !ok || pubsub.AboveWildcard(p.branch.Topic, pubsub.SchemeTopic) != p.branch.Topic {
+		return Remedy{Effect: "CLEAR TOPICSTR cannot name only this branch, because of the characters in its topic string."}
+	}
+	what := counted(p.total.Retained, "retained publication")
+	return Remedy{Label: "Clear " + what, Commands: []string{command},
+		Effect: fmt.Sprintf("Removes %s (%s) from %s. New subscribers will not receive them. %s", what, size(p.total.Bytes), p.where, p.then())}
+}
+
+// then says when the topics go that a remedy leaves unused.
+func (p *planner) then() string { return pubsub.WhenUnusedGo(p.m.QmgrDef().Int("TREELIFE")) }
+
+func (p *planner) shortenTreeLife() Remedy {
+	life := p.m.QmgrDef().Int("TREELIFE")
+	if life > 0 && life <= shortTreeLife {
+		return Remedy{Effect: p.then()}
+	}
+	elsewhere := ""
+	if !p.branch.Root {
+		elsewhere = fmt.Sprintf(" and %s from the rest of the tree", number(max(int64(p.m.Topics().UnusedCount())-p.total.Unused, 0)))
+	}
+	return Remedy{Label: "Shorten TREELIFE", Commands: []string{fmt.Sprintf("ALTER QMGR TREELIFE(%d)", shortTreeLife)},
+		Effect: fmt.Sprintf("Removes %s from %s%s within %d seconds, and then their unused parents. No message is lost. "+
+			"The setting stays until you restore TREELIFE(%d).", counted(p.total.Unused, "unused topic"), p.where, elsewhere, shortTreeLife, life)}
+}
+
+func (p *planner) deleteAbandoned(subs []*pubsub.Sub) (r Remedy) {
+	var messages int64
+	for _, s := range subs {
+		depth, abandoned := p.m.Subscriptions().ManagedBacklog(s)
+		if !abandoned {
+			continue
+		}
+		command, ok := naming("DELETE SUB(%s)", s.Name)
+		if !ok {
+			command = "DELETE SUB SUBID(" + qmgr.HexID(s.ID) + ")"
+		}
+		r.Commands, messages = append(r.Commands, command), messages+int64(depth)
+	}
+	if len(r.Commands) == 0 {
+		return Remedy{Effect: "The subscriptions are open or deliver to named queues. Remove those that you no longer need with DELETE SUB."}
+	}
+	slices.Sort(r.Commands)
+	what := counted(int64(len(r.Commands)), "durable subscription")
+	r.Label = "Delete " + what
+	r.Effect = fmt.Sprintf("Removes %s that no application has open from %s, and discards %s. %s", what, p.where,
+		counted(messages, "waiting message"), p.then())
+	return r
+}
+
+// disconnect takes the connection of each holder.
+func (p *planner) disconnect(conns []string, holder string) (r Remedy) {
+	conns = slices.DeleteFunc(conns, func(id string) bool { return id == "" })
+	if len(conns) == 0 {
+		return Remedy{Effect: "The applications must close their handles."}
+	}
+	holders := counted(int64(len(conns)), holder)
+	slices.Sort(conns)
+	for _, id := range slices.Compact(conns) {
+		r.Commands = append(r.Commands, "STOP CONN("+pubsub.ShortConn(id)+")")
+	}
+	what := counted(int64(len(r.Commands)), "connection")
+	r.Label = "Close " + what
+	r.Effect = fmt.Sprintf("Removes %s from %s by ending %s, with all other handles. Uncommitted work is backed out. %s", holders, p.where,
+		what, p.then())
+	return r
+}

@@ -1,0 +1,185 @@
+package branches_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis"
+	"github.com/qmgrd/qmgrd/internal/admin/diagnosis/branches"
+	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/base/clock"
+	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
+	"github.com/qmgrd/qmgrd/internal/tests/qmgrtest"
+)
+
+type rig struct {
+	*qmgrtest.Rig
+	t     *testing.T
+	conns map[string]*qmgr.Conn
+}
+
+func withRig(t *testing.T, steps func(*rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		steps(&rig{qmgrtest.NewRig(t, func(o *qmgr.Options) { o.Clock = clock.Real() }), t, map[string]*qmgr.Conn{}})
+	})
+}
+
+func (r *rig) check(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *rig) as(application string) *qmgr.Conn {
+	if r.conns[application] == nil {
+		c, err := r.Manager.Connect(r.t.Context(), auth.System("ann"), qmgr.ConnectOptions{ApplName: application})
+		r.check(err)
+		r.conns[application] = c
+	}
+	return r.conns[application]
+}
+
+func descriptor(topic string) *mqi.OD {
+	od := mqi.DefaultOD()
+	od.Version, od.ObjectType, od.ObjectString = 4, mqi.MQOT_TOPIC, topic
+	return &od
+}
+
+// publish retains a publication that is not empty.
+func (r *rig) publish(application, topic string, size int, edits ...func(*mqi.MD, *mqi.PMO)) {
+	md, pmo := mqi.DefaultMD(), mqi.DefaultPMO()
+	if size > 0 {
+		pmo.Options |= mqi.MQPMO_RETAIN
+	}
+	for _, edit := range edits {
+		edit(&md, &pmo)
+	}
+	r.check(r.as(application).Put1(r.t.Context(), descriptor(topic), &md, &pmo, make([]byte, size)))
+}
+
+func (r *rig) subscribe(application, topic, durableName string) qmgr.Handle {
+	sd := mqi.DefaultSD()
+	sd.ObjectString, sd.SubName, sd.Options = topic, durableName, mqi.MQSO_CREATE|mqi.MQSO_MANAGED
+	if durableName != "" {
+		sd.Options |= mqi.MQSO_DURABLE
+	}
+	_, h, err := r.as(application).Subscribe(r.t.Context(), &sd, 0)
+	r.check(err)
+	return h
+}
+
+func (r *rig) disconnect(application string) {
+	r.check(r.as(application).Disconnect(r.t.Context()))
+	delete(r.conns, application)
+}
+
+func (r *rig) view(topic string) *branches.View {
+	synctest.Wait()
+	request := branches.Request{BranchID: pubsub.BranchID{Topic: topic, Root: topic == ""}, Limit: 20, Commands: true}
+	v, err := branches.Of(r.t.Context(), r.Manager, request)
+	r.check(err)
+	return v
+}
+
+// want ignores the width of columns.
+func (r *rig) want(text string, parts ...string) {
+	r.t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(regexp.MustCompile(" +").ReplaceAllString(text, " "), part) {
+			r.t.Errorf("no %q in\n%s", part, text)
+		}
+	}
+}
+
+func (r *rig) applyRemedy(topic string) {
+	for _, command := range r.view(topic).Remedies[0].Commands {
+		r.OK(command)
+	}
+}
+
+func (r *rig) findings() string {
+	return fmt.Sprint((&diagnosis.Examiner{Manager: r.Manager}).Examine(nil, true))
+}
+
+func TestRetainedBranchIsClearedAndKeepsItsSubscription(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.OK("DEFINE SUB(AUDIT) TOPICSTR('orders/#') DESTCLAS(MANAGED)")
+		for i := range 300 {
+			r.publish("batch", fmt.Sprintf("orders/%d/state", i), 200)
+		}
+		time.Sleep(10 * time.Hour)
+		r.want(r.view("orders").Text(), "orders/+/state (300) 600 0 300 59 KiB 0 0 retained batch\n",
+			"300 retained publications, 1 durable subscription, 0 unused", "Removes 300 retained publications (59 KiB) from 'orders/#' on QM1")
+		r.want(r.findings(), "batch has added 600 topics to orders/+/state, the last 10h0m0s ago; the branch is kept mainly by retained")
+		r.applyRemedy("orders")
+		r.want(r.view("orders").Text(), "1 durable subscription, 300 unused", "300 unused topics from 'orders/#' on QM1 and 0 from the rest")
+		r.applyRemedy("orders")
+		time.Sleep(20 * time.Second)
+		r.want(r.view("orders").Text(), "1 topic: 1 durable subscription", "discards 300 waiting messages")
+	})
+}
+
+func TestGrowthIsCountedWholeAndTheLargestComesFirst(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for i := range 100 {
+			r.publish("photo-cache", fmt.Sprint("photos/", i), 50_000)
+		}
+		for i := range 6000 {
+			r.publish("fleet-app", fmt.Sprintf("fleet/truck%d/trip%d", i%300, i), 0)
+		}
+		r.want(r.view("fleet").Text(), "fleet/+/+ (300) 6,300 6,300 0 0 B 0 6,000 treelife fleet-app\n")
+		time.Sleep(20 * time.Minute)
+		r.want(r.view("").Text(), "BY\nphotos/+ 101 0 100 4.8 MiB 0 0 retained photo-cache\nfleet/+/+ 6,301 0 0 0 B 0 6,000 treelife fleet-app\n")
+		r.want(r.findings(), "fleet Growing fleet-app has added 6301 topics")
+	})
+}
+
+func TestFoldingHidesNoOutlierAndNoApplication(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for i := range 120 {
+			r.publish("one", fmt.Sprint("t/a", i), 0)
+			r.publish("one", fmt.Sprint("t/big/deep/", i), 0)
+			r.publish("two", fmt.Sprint("t/b", i%30), 0)
+		}
+		r.publish("one", "t/big/other", 0)
+		r.publish("three", "t/alone", 0)
+		r.want(r.view("t").Text(), "t/big/+/+ 123", "t/+ (120) 120", "t/+ (30) 30", "t/alone 1", "Most of 't/big' is in 't/big/deep'")
+	})
+}
+
+func TestRemediesTouchOnlyWhatKeepsTheBranch(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.OK("DEFINE SUB(FEED) TOPICSTR('d/feed') DEST(SYSTEM.DEFAULT.LOCAL.QUEUE)")
+		r.subscribe("present", "d/open", "open")
+		r.subscribe("gone", "d/#", "above")
+		r.subscribe("gone", "d/1", "it's")
+		r.subscribe("gone", "d/2", "a\u202eb")
+		r.disconnect("gone")
+		r.applyRemedy("d")
+		r.want(r.view("d").Summary, "3 durable subscriptions, 2 unused")
+
+		r.subscribe("listener", "n/1", "")
+		r.subscribe("listener", "n/2", "")
+		_, err := r.as("holder").Open(t.Context(), descriptor("p/1"), mqi.MQOO_OUTPUT)
+		r.check(err)
+		for _, branch := range []string{"n", "p"} {
+			r.want(r.view(branch).Text(), "by ending 1 connection")
+			r.applyRemedy(branch)
+			r.want(r.view(branch).Summary, "mainly by TREELIFE")
+		}
+
+		for _, topic := range []string{"w/+", "w/#", "w/a\nDELETE QLOCAL(Q)", "w/\x1b[2J"} {
+			r.publish("\x1b", topic+"/x", 1)
+			if v := r.view(topic); len(v.Remedies[0].Commands) > 0 || strings.Contains(v.Text(), "\x1b") || strings.Contains(v.Text(), "\nDEL") {
+				t.Errorf("%q: %q", topic, v.Text())
+			}
+		}
+	})
+}

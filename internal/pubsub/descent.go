@@ -1,0 +1,127 @@
+package pubsub
+
+import (
+	"context"
+	"runtime"
+
+	"github.com/qmgrd/qmgrd/internal/base/invariants"
+)
+
+// descent visits all of a branch by recursion, so that its user can sum each subtree. It holds the read lock, and releases it at
+// intervals. A topic that exists throughout is visited exactly once.
+type descent struct {
+	t    *Tree
+	ctx  context.Context
+	from BranchID
+
+	path    []waypoint // from the branch's own topic to the current one
+	work    int        // since the last pause
+	resumed int        // counts the pauses in which the tree changed
+}
+
+// BranchID names a topic, to stand for it and all topics below it.
+type BranchID struct {
+	Topic string
+	Root  bool // tells the root from the empty first level of "/a"
+}
+
+// Prefix is what the topic strings below the branch's own begin with.
+func (b BranchID) Prefix() string {
+	if b.Root {
+		return ""
+	}
+	return b.Topic + "/"
+}
+
+type waypoint struct {
+	node *Node // nil if it was removed during a pause
+	name []byte
+}
+
+// run calls visit with the branch's own topic, if that exists.
+func (d *descent) run(visit func(*Node)) (found bool) {
+	d.t.mu.RLock()
+	defer d.t.mu.RUnlock()
+	n := d.t.findLevels(d.from.Topic, !d.from.Root)
+	if n == nil {
+		return false
+	}
+	d.path = []waypoint{{node: n}}
+	visit(n)
+	return true
+}
+
+// children calls visit for each child of the current topic. Afterwards, only the nodes in path are valid.
+func (d *descent) children(visit func(*Node)) {
+	m, depth := &d.t.mem, len(d.path)
+	if d.path[depth-1].node.kids == 0 {
+		return
+	}
+	if depth == cap(d.path) {
+		d.path = append(d.path, waypoint{})
+	}
+	d.path = d.path[:depth+1]
+	hash, from := uint32(0), ""
+	for d.path[depth-1].node != nil {
+		resumed := d.resumed
+		complete := m.kidsOf(d.path[depth-1].node).from(m, hash, from, func(child *Node) bool {
+			at := &d.path[depth]
+			at.node, at.name = child, append(at.name[:0], m.name(child)...)
+			visit(child)
+			d.work++
+			if d.work >= max(pageVisits, depth) {
+				d.pause()
+			}
+			return d.resumed == resumed
+		})
+		if complete {
+			break
+		}
+		last := string(d.path[depth].name)
+		hash, from = d.t.hash(last), last+"\x00"
+	}
+	d.path = d.path[:depth]
+}
+
+// pause lets writers in, and finds the path again if they have changed the tree.
+func (d *descent) pause() {
+	t := d.t
+	invariants.Work(d.work)
+	changes := t.changes + t.gen.Load()
+	t.mu.RUnlock()
+	runtime.Gosched()
+	cancelled := d.ctx.Err() != nil
+	t.mu.RLock()
+	d.work = 0
+	if t.changes+t.gen.Load() == changes && !cancelled {
+		return
+	}
+	d.resumed++
+	n := t.findLevels(d.from.Topic, !d.from.Root)
+	if cancelled {
+		n = nil
+	}
+	for i := range d.path {
+		if i > 0 && n != nil {
+			n = t.child(n, string(d.path[i].name))
+		}
+		d.path[i].node = n
+	}
+}
+
+// LeafHolders returns the subscriptions of the topics in a branch that have no children, and the connection of each of their publishers.
+func (t *Tree) LeafHolders(ctx context.Context, branch BranchID) (subs []*Sub, publishers []string) {
+	d := descent{t: t, ctx: ctx, from: branch}
+	var visit func(*Node)
+	visit = func(n *Node) {
+		if e := t.mem.extOf(n); e != nil && n.kids == 0 {
+			subs = append(append(subs, e.subs...), e.wild...)
+			for _, p := range e.pubs {
+				publishers = append(publishers, p.conn)
+			}
+		}
+		d.children(visit)
+	}
+	d.run(visit)
+	return subs, publishers
+}

@@ -1,0 +1,189 @@
+package pubsub
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The figures of a branch, and how they add up.
+
+// Keeper is a reason for a topic to be in the tree.
+type Keeper string
+
+// The reasons.
+const (
+	KeptByRetained   Keeper = "retained"
+	KeptByDurable    Keeper = "durable"
+	KeptByNondurable Keeper = "nondurable"
+	KeptByProxy      Keeper = "proxy"
+	KeptByPublisher  Keeper = "publishers"
+	KeptByObject     Keeper = "objects"
+	KeptByTreeLife   Keeper = "treelife"
+)
+
+// keepers is in the order of Counts.holders. Of equal reasons, the first is the main one.
+var keepers = [...]Keeper{KeptByRetained, KeptByDurable, KeptByNondurable, KeptByProxy, KeptByPublisher, KeptByObject, KeptByTreeLife}
+
+// Counts are those of a topic and of all topics below it. A wildcard subscription counts at the topic before its first wildcard.
+type Counts struct {
+	Topics     int64 `json:"topics"`
+	LastMinute int64 `json:"addedLastMinute"` // of Topics
+	LastDay    int64 `json:"addedLastDay"`    // likewise
+	Retained   int64 `json:"retained"`
+	Bytes      int64 `json:"retainedBytes"`
+	Durable    int64 `json:"durableSubscriptions"`
+	Nondurable int64 `json:"nondurableSubscriptions"`
+	Proxies    int64 `json:"proxySubscriptions"`
+	Publishers int64 `json:"publishers"`
+	Objects    int64 `json:"objects"`
+	Unused     int64 `json:"unused"`
+}
+
+// Subscriptions counts those of all kinds.
+func (c *Counts) Subscriptions() int64 { return c.Durable + c.Nondurable + c.Proxies }
+
+func (c *Counts) holders() [len(keepers)]int64 {
+	return [...]int64{c.Retained, c.Durable, c.Nondurable, c.Proxies, c.Publishers, c.Objects, c.Unused}
+}
+
+// Add adds the counts of another branch.
+func (c *Counts) Add(o *Counts) {
+	c.Topics += o.Topics
+	c.LastMinute += o.LastMinute
+	c.LastDay += o.LastDay
+	c.Retained += o.Retained
+	c.Bytes += o.Bytes
+	c.Durable += o.Durable
+	c.Nondurable += o.Nondurable
+	c.Proxies += o.Proxies
+	c.Publishers += o.Publishers
+	c.Objects += o.Objects
+	c.Unused += o.Unused
+}
+
+// Measure ranks branches. That of a sum must be the sum of the measures.
+type Measure func(*Counts) int64
+
+// BySize weighs topics, subscriptions and retained data by the space that they roughly take.
+func BySize(c *Counts) int64 {
+	return c.Topics*nodeBytes + c.Retained*retainedBytes + c.Subscriptions()*subBytes + c.Bytes
+}
+
+// Share is the topics of a branch that one application has added.
+type Share struct {
+	Application string    `json:"application"`
+	Topics      int64     `json:"topics"`
+	LastDay     int64     `json:"addedLastDay"`
+	Last        time.Time `json:"last,omitzero"` // zero if all were loaded at the start
+
+	second uint32
+}
+
+const (
+	// patternLevels is how many levels a pattern spells out.
+	patternLevels = 8
+	// searchedShares is the most shares that a tally has without an index.
+	searchedShares = 8
+)
+
+// commonName is what the topics at one depth are called.
+type commonName struct {
+	name   []byte
+	differ bool
+}
+
+// tally collects the figures of one branch or of several.
+type tally struct {
+	Counts
+	branches int
+	kept     [len(keepers)]int64 // topics that would go with each reason
+	shares   []Share
+	index    map[string]int // of shares
+	names    [patternLevels + 1]commonName
+	depth    int    // of the names that are set
+	focus    string // see BranchRow.MostlyIn
+	rank     int64
+}
+
+// reset keeps the memory.
+func (t *tally) reset() {
+	t.Counts, t.kept = Counts{}, [len(keepers)]int64{}
+	t.shares, t.index, t.depth, t.branches = t.shares[:0], nil, 0, 1
+}
+
+func (t *tally) addName(depth int, name []byte, differ bool) {
+	if depth > patternLevels {
+		return
+	}
+	c := &t.names[depth]
+	if depth == t.depth {
+		c.name, c.differ = append(c.name[:0], name...), differ
+		t.depth++
+		return
+	}
+	c.differ = c.differ || differ || !bytes.Equal(c.name, name)
+}
+
+func (t *tally) addShare(application string, topics, lastDay int64, second uint32) {
+	s := t.shareOf(application)
+	s.Topics, s.LastDay, s.second = s.Topics+topics, s.LastDay+lastDay, max(s.second, second)
+}
+
+func (t *tally) shareOf(application string) *Share {
+	for i := range min(len(t.shares), searchedShares) {
+		if t.shares[i].Application == application {
+			return &t.shares[i]
+		}
+	}
+	if i, ok := t.index[application]; ok {
+		return &t.shares[i]
+	}
+	if len(t.shares) == searchedShares {
+		t.index = map[string]int{}
+	}
+	if t.index != nil {
+		t.index[application] = len(t.shares)
+	}
+	t.shares = append(t.shares, Share{Application: application})
+	return &t.shares[len(t.shares)-1]
+}
+
+func (t *tally) merge(o *tally) {
+	t.Add(&o.Counts)
+	t.branches, t.rank = t.branches+o.branches, t.rank+o.rank
+	for i, n := range o.kept {
+		t.kept[i] += n
+	}
+	for i := range o.shares {
+		s := &o.shares[i]
+		t.addShare(s.Application, s.Topics, s.LastDay, s.second)
+	}
+	for i := range o.depth {
+		t.addName(i, o.names[i].name, o.names[i].differ)
+	}
+}
+
+func (t *tally) keeper() Keeper { return keepers[slices.Index(t.kept[:], slices.Max(t.kept[:]))] }
+
+func largerShare(a, b Share) int {
+	return cmp.Or(cmp.Compare(b.Topics, a.Topics), strings.Compare(a.Application, b.Application))
+}
+
+// pattern has + for each level whose names differ.
+func (t *tally) pattern() string {
+	levels := make([]string, t.depth)
+	for i := range levels {
+		switch {
+		case i == patternLevels:
+			levels[i] = "#"
+		case t.names[i].differ:
+			levels[i] = "+"
+		default:
+			levels[i] = string(t.names[i].name)
+		}
+	}
+	return strings.Join(levels, "/")
+}

@@ -1,0 +1,111 @@
+// What the branches of the topic tree cost, and their remedies. The queue manager counts and words both, as for qmgrd topics.
+import { ApiError, get } from './api.js';
+import { runCommand } from './command.js';
+import { ask } from './dialog.js';
+import { h } from './dom.js';
+import { bytes, count, duration, number } from './format.js';
+import { bar, card, fields, link, table } from './widgets.js';
+
+/**
+ * @typedef {{topic: string, branches: number, pattern: string, size: number, topics: number, addedLastMinute: number, retained: number,
+ *   retainedBytes: number, durableSubscriptions: number, nondurableSubscriptions: number, proxySubscriptions: number, unused: number,
+ *   keptBy: string, addedBy: {application: string, topics: number}[], applications: number, mostlyIn?: string}} Branch
+ * @typedef {{label?: string, effect: string, commands?: string[]}} Remedy
+ * @typedef {{exact: boolean, total: Branch, rows: Branch[], summary: string, remedies: Remedy[], warnings?: string[],
+ *   memory?: {estimatedBytes: number, boundBytes: number}}} Survey
+ * @typedef {{body: string, length: number, truncated: boolean, ageSeconds: number, application: string, user: string,
+ *   persistent: boolean}} Retained
+ */
+
+const SHOWN_COMMANDS = 8, SHOWN_APPLICATIONS = 3;
+
+/** @type {Record<string, string>} */
+const KEEPERS = {
+  retained: 'Retained publications', durable: 'Durable subscriptions', nondurable: 'Nondurable subscriptions', proxy: 'Proxy subscriptions',
+  publishers: 'Open publishers', objects: 'Topic objects', treelife: 'TREELIFE',
+};
+
+/** @param {Branch} b */
+function addedBy({ addedBy: shares, applications }) {
+  if (applications === 1) return shares[0].application;
+  const named = shares.slice(0, SHOWN_APPLICATIONS).map(share => `${share.application} (${number(share.topics)})`).join(', ');
+  return applications > SHOWN_APPLICATIONS ? `${named} and ${number(applications - SHOWN_APPLICATIONS)} more` : named;
+}
+
+/** A folded row opens its largest branches, and the remainder of those opens the whole list. @param {Branch} b @param {Query} query */
+function nameCell(b, { topic, sort, unfold, match }) {
+  if (b.branches > 1) {
+    return [link('topics', unfold || match ? { topic, sort: 'name' } : { topic, sort, unfold: 'yes' }, b.pattern),
+      h('small', {}, `${number(b.branches)} branches`)];
+  }
+  return [link('topics', { topic: b.topic, sort }, b.pattern || '(empty level)'),
+    b.mostlyIn && h('small', {}, 'mostly ', link('topics', { topic: b.mostlyIn, sort }, b.mostlyIn))];
+}
+
+/** @import { Query } from './api.js' */
+
+/** @param {Survey} survey @param {Query} query */
+export const branchTable = ({ rows, total }, query) => table('Branches', rows, [
+  ['Branch', b => nameCell(b, query)],
+  ['Share', b => h('meter', { class: 'share', max: total.size || 1, value: b.size, 'aria-label': `Share of ${b.pattern}` })],
+  ['Topics', b => number(b.topics), 'number'],
+  ['Last minute', b => `${b.addedLastMinute ? '+' : ''}${number(b.addedLastMinute)}`, 'number'],
+  ['Retained', b => number(b.retained), 'number'],
+  ['Bytes', b => bytes(b.retainedBytes), 'number'],
+  ['Subs', b => number(b.durableSubscriptions + b.nondurableSubscriptions + b.proxySubscriptions), 'number'],
+  ['Unused', b => number(b.unused), 'number'],
+  ['Kept mainly by', b => KEEPERS[b.keptBy]],
+  ['Added by', addedBy],
+], query.match ? 'No name on this level contains that text.' : 'There are no topics below this one.');
+
+/** @param {Survey} survey */
+export function branchCard({ summary, total, exact, remedies, warnings = [], memory }) {
+  return card(memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
+    fields([['Added by', addedBy(total)],
+      ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
+    ...warnings.map(text => h('p', { class: 'notice warn' }, `${text}.`)),
+    ...remedies.map(({ label, effect }, i) => label ? bar(h('button', { type: 'button', 'data-remedy': i }, label))
+      : h('p', { class: 'muted' }, effect)),
+    !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));
+}
+
+/** Counts the branch again, so that the dialog says what its commands would remove now. @param {string | null} topic @param {number} index */
+export async function offerRemedy(topic, index) {
+  /** @type {Survey} */
+  const { remedies } = await get('qmgrd/branches', { topic, limit: 1, commands: 'yes' });
+  const { label, effect, commands } = remedies[index] ?? {};
+  if (!label || !commands) throw new Error('The branch has changed, and this remedy no longer applies.');
+  /** @type {import('./dialog.js').Action['run']} */
+  const run = async (report, cancelled) => {
+    if (commands.length === 1) return runCommand(commands[0]);
+    let done = 0;
+    for (; done < commands.length && !cancelled.aborted; done++) {
+      report(`${number(done)} of ${number(commands.length)} done`);
+      await runCommand(commands[done]);
+    }
+    return `Ran ${count(done, 'command')}.`;
+  };
+  ask({ title: label, verb: 'Run', warning: effect, run }, h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
+    commands.length > SHOWN_COMMANDS && h('p', {}, `and ${number(commands.length - SHOWN_COMMANDS)} more`));
+}
+
+/** Returns a function that loads the card of a retained publication. It does not repeat a refused request, because each is logged. */
+export function retainedLoader() {
+  let refusal = '';
+  /** @param {string} text */
+  const without = text => card('Retained value', h('p', { class: 'muted wrap' }, text));
+  return async (/** @type {string} */ topic) => {
+    if (refusal) return without(refusal);
+    try {
+      /** @type {Retained} */
+      const r = await get('qmgrd/retained', { topic });
+      return card('Retained value', fields([['Age', duration(r.ageSeconds)], ['Publisher', r.application], ['User', r.user],
+        ['Size', `${bytes(r.length)}, ${r.persistent ? 'persistent' : 'nonpersistent'}${r.truncated ? '; the beginning is shown' : ''}`]]),
+      h('pre', { class: 'command value', tabindex: 0 }, r.body));
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      if (error.status === 403) refusal = `The value needs the authority to subscribe. ${error.message}`;
+      return without(refusal || error.message);
+    }
+  };
+}
