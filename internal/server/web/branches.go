@@ -64,7 +64,7 @@ type retainedReply struct {
 	console.Message
 	AgeSeconds  int64  `json:"ageSeconds"`
 	Application string `json:"application"`
-	User        string `json:"user"`
+	User        string `json:"user"` // only for an administrator
 	Persistent  bool   `json:"persistent"`
 }
 
@@ -95,6 +95,9 @@ func (s *Server) readRetained(r *http.Request) (*retainedReply, error) {
 	md := &msg.Head.MD
 	decoded := console.Decode(*md, mqi.Token{}, slices.Clone(msg.Body[:min(len(msg.Body), shownRetained)]), len(msg.Body))
 	decoded.ID, decoded.Headers = "", nil // a subscriber's copy has its own identifiers, and may lack the reply-to queue
+	if !exchange.IdentityOf(r).Admin {
+		md.UserIdentifier = ""
+	}
 	age := max(s.opt.Clock.Now().Sub(time.Unix(0, msg.Head.PutNanos)), 0)
 	return &retainedReply{decoded, int64(age.Seconds()), md.PutApplName, md.UserIdentifier, md.Persistence == mqi.MQPER_PERSISTENT}, nil
 }

@@ -47,7 +47,7 @@ func TestScrapeChoosesItsTopics(t *testing.T) {
 	s := newServer(t)
 	retainOn(t, s, "a/1/x", "a/2", "ab")
 	command(t, s, "DEFINE SUB(S) TOPICSTR('a/2') DESTCLAS(MANAGED)")
-	series := regexp.MustCompile(`(?m)^ibmmq_(?:topic_publisher_count|\w+_received){.*topic="(a.*?)"`)
+	series := regexp.MustCompile(`(?m)^ibmmq_(?:topic_publisher_count|\w+ages_received){.*topic="(a.*?)"`)
 	for query, want := range map[string]string{
 		"": "a a/1 a/1/x a/2 ab a/2 a/2", "topic=a/1/x": "a/1/x", "topic=a/*,!a/1*": "a/2 a/2 a/2", "topic=!a/*": "a ab", "topic=!*": "",
 	} {

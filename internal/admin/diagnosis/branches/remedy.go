@@ -31,11 +31,15 @@ type planner struct {
 
 func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, total *pubsub.BranchRow) []Remedy {
 	p := planner{m, branch, total, fmt.Sprintf("'%s' on %s", shorten(total.Pattern, 200), m.Name())}
-	if branch.Root && total.KeptBy != pubsub.KeptByTreeLife {
-		return []Remedy{{Effect: "Choose a branch to see its remedy."}}
+	if branch.Root {
+		choose := Remedy{Effect: "Choose a branch to see its remedy."}
+		if total.KeptBy == pubsub.KeptByTreeLife {
+			return []Remedy{p.shortenTreeLife(), choose}
+		}
+		return []Remedy{choose}
 	}
 	list := []Remedy{p.main(ctx)}
-	if !branch.Root && total.Retained > 0 && total.KeptBy != pubsub.KeptByRetained {
+	if total.Retained > 0 && total.KeptBy != pubsub.KeptByRetained {
 		list = append(list, p.clear())
 	}
 	return list
@@ -86,13 +90,20 @@ func (p *planner) clear() Remedy {
 		Effect: fmt.Sprintf("Removes %s (%s) from %s. New subscribers will not receive them. %s", what, size(p.total.Bytes), p.where, p.then())}
 }
 
-// then says when the topics go that a remedy leaves unused.
-func (p *planner) then() string { return pubsub.WhenUnusedGo(p.m.QmgrDef().Int("TREELIFE")) }
+// then says when the topics go that a remedy leaves unused, and warns if it may hit a second application.
+func (p *planner) then() string {
+	text := pubsub.WhenUnusedGo(p.m.QmgrDef().Int("TREELIFE"))
+	if shares := p.total.AddedBy; len(shares) > 1 && shares[1].Topics > 1 {
+		return fmt.Sprintf("The branch also has %s of %s: choose a lower branch to spare them. %s", counted(shares[1].Topics, "topic"),
+			shares[1].Application, text)
+	}
+	return text
+}
 
 func (p *planner) shortenTreeLife() Remedy {
 	life := p.m.QmgrDef().Int("TREELIFE")
 	if life > 0 && life <= shortTreeLife {
-		return Remedy{Effect: p.then()}
+		return Remedy{Effect: pubsub.WhenUnusedGo(life)}
 	}
 	elsewhere := ""
 	if !p.branch.Root {

@@ -123,16 +123,17 @@ func (v *View) Text() string {
 		notes = append(notes, "Warning: "+warning+".")
 	}
 	for _, r := range v.Remedies {
+		notes = append(notes, "")
 		switch {
 		case r.CommandCount == 1:
-			notes = append(notes, "", "Remedy: "+r.Commands[0])
+			notes = append(notes, "Remedy: "+r.Commands[0])
 		case r.CommandCount > 1:
-			notes = append(notes, "", "Remedy: "+r.Label+". qmgrd topics with --remedy prints the commands for runmqsc.")
+			notes = append(notes, "Remedy: "+r.Label+". qmgrd topics with --remedy prints the commands for runmqsc.")
 		}
-		notes = append(notes, r.Effect)
+		notes = append(notes, strings.SplitAfter(r.Effect, ". ")...)
 	}
 	for i := range notes {
-		notes[i] = textfile.Escape(notes[i])
+		notes[i] = textfile.Escape(strings.TrimSpace(notes[i]))
 	}
 	return align(append(table, cells("total", &v.Total))) + "\n" + strings.Join(notes, "\n") + "\n"
 }

@@ -151,6 +151,8 @@ func TestFoldingHidesNoOutlierAndNoApplication(t *testing.T) {
 		r.publish("one", "t/big/other", 0)
 		r.publish("three", "t/alone", 0)
 		r.want(r.view("t").Text(), "t/big/+/+ 123", "t/+ (120) 120", "t/+ (30) 30", "t/alone 1", "Most of 't/big' is in 't/big/deep'")
+		r.publish("one", "t/a1", 1)
+		r.want(r.view("t").Text(), "also has 30 topics of two")
 	})
 }
 

@@ -39,8 +39,8 @@ export function topicsView(view) {
     pager.restart();
   };
   const go = () => location.assign(`#topics${queryString({ topic: target.value || null, sort: sort.value })}`);
-  view.show('Topics', summary, form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
-    filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
+  view.show('Topics', form(go, breadcrumbs(topic), target, h('button', {}, 'Go'), publishButton(topic ?? ''), explainButton('topic', topic ?? '')),
+    summary, filters(apply, h('label', {}, 'Sort by ', sort), match), list, pager.element);
   summary.onclick = ({ target: clicked }) => {
     if (clicked instanceof HTMLElement && clicked.dataset.remedy) view.attempt(() => offerRemedy(topic, Number(clicked.dataset.remedy)));
   };
