@@ -17,6 +17,7 @@ type descent struct {
 	path    []waypoint // from the branch's own topic to the current one
 	work    int        // since the last pause
 	resumed int        // counts the pauses in which the tree changed
+	loaded  uint32     // keeps the compiler from dropping the reads of preload
 }
 
 // BranchID names a topic, to stand for it and all topics below it.
@@ -63,8 +64,12 @@ func (d *descent) children(visit func(*Node)) {
 	d.path = d.path[:depth+1]
 	hash, from := uint32(0), ""
 	for d.path[depth-1].node != nil {
-		resumed := d.resumed
-		complete := m.kidsOf(d.path[depth-1].node).from(m, hash, from, func(child *Node) bool {
+		resumed, list, visited := d.resumed, m.kidsOf(d.path[depth-1].node), 0
+		complete := list.from(m, hash, from, func(child *Node) bool {
+			if list.n >= preloaded && visited%preloaded == 0 {
+				d.preload(list, child)
+			}
+			visited++
 			at := &d.path[depth]
 			at.node, at.name = child, append(at.name[:0], m.name(child)...)
 			visit(child)
@@ -81,6 +86,33 @@ func (d *descent) children(visit func(*Node)) {
 		hash, from = d.t.hash(last), last+"\x00"
 	}
 	d.path = d.path[:depth]
+}
+
+// preloaded is how many siblings preload reads.
+const preloaded = 64
+
+// preload brings the next siblings into the CPU's cache. They are scattered in memory, so cache misses are most of a descent's time,
+// and only in short loops do those overlap.
+func (d *descent) preload(list *kids, first *Node) {
+	m, batch, sum := &d.t.mem, make([]*Node, 0, preloaded), uint32(0)
+	list.from(m, d.t.hashOf(first), "", func(n *Node) bool {
+		batch = append(batch, n)
+		return len(batch) < preloaded
+	})
+	for _, n := range batch {
+		sum += n.kids + uint32(n.size)
+	}
+	for _, n := range batch {
+		if n.size == longName {
+			sum += uint32(m.name(n)[0])
+		}
+	}
+	for _, n := range batch {
+		if k := m.kidsOf(n); k != nil && len(k.nodes) > 0 {
+			sum += k.hashes[0] + uint32(k.n) + m.at(k.nodes[0]).kids
+		}
+	}
+	d.loaded += sum
 }
 
 // pause lets writers in, and finds the path again if they have changed the tree.
