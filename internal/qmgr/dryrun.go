@@ -19,12 +19,12 @@ import (
 // publications point to it. They then record their decisions here, instead of taking places on queues, raising events,
 // logging or advancing a cluster's workload.
 type DryRun struct {
-	Path      []*Def       // the definitions that name resolution passed
-	Topic     string       // the full topic string, if the message is a publication
-	Routing   []string     // what routers decided
-	Authority []string     // each check, with the records that decided it
-	Denied    *access.Need // what the user lacks authority for
-	Forwards  []Forward    // the copies for other queue managers
+	Path      []*Def           // the definitions that name resolution passed
+	Topic     string           // the full topic string, if the message is a publication
+	Routing   []string         // what routers decided
+	Authority []string         // each check, with the records that decided it
+	Denied    *access.Need     // what the user lacks authority for
+	Forwards  []pubsub.Forward // the copies for other queue managers
 	// ForwardsPersistent is set for a persistent publication that may go to other queue managers.
 	ForwardsPersistent bool
 	// Events are those that a trace would show. The puts come last, and only if the call succeeds.
@@ -88,7 +88,7 @@ func (d *DryRun) Receive(m *Manager, topic string, header []byte) error {
 }
 
 // route takes the place of Distributor.Route.
-func (d *DryRun) route(p *publication, interested []pubsub.Peer) []Forward {
+func (d *DryRun) route(p *publication, interested []pubsub.Peer) []pubsub.Forward {
 	if p.m.opt.Distributor == nil {
 		return nil
 	}

@@ -18,14 +18,6 @@ import (
 // RemotePublication is a valid publication from another queue manager.
 type RemotePublication struct {
 	Topic string
-	// DeadLettered is set by ReceivePublication if it dead-letters a copy, and says why.
-	DeadLettered error
-	// Verdict is set by ReceivePublication if it fails, and says whether to try again.
-	Verdict mover.Verdict
-	// Refuser is then the destination of the last copy that failed.
-	Refuser mover.Destination
-	// NotRetained is set by ReceivePublication if it passes on a retained publication of which it cannot keep a copy.
-	NotRetained bool
 
 	version      *record.Version // nil from an earlier release
 	head         *msghead.Head
@@ -63,8 +55,8 @@ func (r *RemotePublication) Version() record.Version { return *cmp.Or(r.version,
 // Attempt is one attempt to deliver a publication from another queue manager.
 type Attempt struct {
 	Route     ForwardFunc
-	PassClear func(topic string) []Forward // the copies of a global clear that leaves no record here to replay
-	Expiry    int32                        // the remaining lifetime
+	PassClear func(topic string) []pubsub.Forward // the copies of a global clear that leaves no record here to replay
+	Expiry    int32                               // the remaining lifetime
 	Blockages *mover.Blockages
 	Exhausted bool // it has reached the backout threshold
 
@@ -75,13 +67,23 @@ type Attempt struct {
 	DeliveredUpTo uint64
 }
 
+// Reception is the result of an Attempt.
+type Reception struct {
+	DeadLettered error // why a copy was put on the dead-letter queue, or nil
+	NotRetained  bool  // a retained publication was passed on, but no copy of it can be kept here
+
+	// These two describe a failed attempt.
+	Verdict mover.Verdict     // whether to try again
+	Refuser mover.Destination // of the last copy that failed
+}
+
 // arrival is set in a publication that came from another queue manager.
 type arrival struct {
 	Attempt
 	nanos        int64 // local time; the header keeps the publisher's
 	superseded   bool  // the record of its topic stays
 	afterReplay  bool  // see record.Outcome
-	notRetained  bool  // see RemotePublication
+	notRetained  bool  // see Reception
 	passesClear  bool  // it is a global clear that spares a private publication, and only goes on to other queue managers
 	clearsBody   bool  // it is a global clear that removes a publication
 	deadLettered error
@@ -139,11 +141,11 @@ func checkRemoteHead(head *msghead.Head) error {
 
 // ReceivePublication delivers a publication to the local subscriptions and to the queue managers that a.Route chooses, in
 // the connection's unit of work. A failure has the reason code of the failed put.
-func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
+func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) (Reception, error) {
 	const op = "publish"
-	r.Verdict = mover.Retry
+	result := Reception{Verdict: mover.Retry}
 	if err := c.begin(op, r.Topic); err != nil {
-		return err
+		return result, err
 	}
 	defer c.verb.Unlock()
 	tree := c.m.subs.tree
@@ -151,17 +153,17 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	if attrs[pubsub.SUBSCOPE] == "QMGR" && !a.Held {
 		c.begun().discardOne(discard.NoSubscriber, r.Topic)
 		newPublication(c.m, r.Topic, r.head, r.body).traceExcluded(nil, discard.SubscriptionScope, "")
-		return nil
+		return result, nil
 	}
 	p := c.arrivedPublication(r, a.Expiry, &attrs)
 	p.arrival = &arrival{Attempt: a, nanos: c.m.opt.Clock.Now().UnixNano()}
 	publish, err := p.compareWithRetained(r, c.begun())
 	if !publish || err != nil {
-		return storeReason(op, r.Topic, err)
+		return result, storeReason(op, r.Topic, err)
 	}
 	pub, err := tree.OpenBriefly(r.Topic, r.head.MD.PutApplName)
 	if err != nil {
-		return mqi.Wrap(op, r.Topic, pubsubRC(err), err)
+		return result, mqi.Wrap(op, r.Topic, pubsubRC(err), err)
 	}
 	defer tree.ClosePublisher(pub)
 	h := &handle{name: r.Topic, topic: &topicHandle{topic: r.Topic, pub: pub}}
@@ -169,14 +171,14 @@ func (c *Conn) ReceivePublication(r *RemotePublication, a Attempt) error {
 	err = put.send()          // the publisher's queue manager has validated and admitted it
 	p.arrival.Blockages = nil // a retained publication outlives the attempt
 	c.noteWork()
-	r.DeadLettered, r.NotRetained = p.arrival.deadLettered, p.arrival.notRetained
+	result.DeadLettered, result.NotRetained = p.arrival.deadLettered, p.arrival.notRetained
 	if p.refusal != 0 || p.arrival.verdict == mover.Wait {
-		r.Verdict, r.Refuser = p.arrival.verdict, p.arrival.refuser
+		result.Verdict, result.Refuser = p.arrival.verdict, p.arrival.refuser
 	}
 	if p.refusal != 0 {
-		return mqi.E(op, r.Topic, p.refusal)
+		return result, mqi.E(op, r.Topic, p.refusal)
 	}
-	return err
+	return result, err
 }
 
 func (c *Conn) arrivedPublication(r *RemotePublication, expiry int32, attrs *pubsub.Attrs) *publication {

@@ -55,8 +55,9 @@ func (x *incident) replay(topic string, deliveredUpTo uint64) {
 	head.MD.Priority, head.MD.Persistence = 0, mqi.MQPER_NOT_PERSISTENT
 	p, err := qmgr.DecodePublication(objdef.AppendText(objdef.AppendText([]byte{3, pubsub.MaxSubLevel}, topic), string(msghead.Encode(&head))))
 	x.check(err)
-	x.check(x.c.ReceivePublication(p, qmgr.Attempt{Expiry: -1, DeliveredUpTo: deliveredUpTo,
-		Route: func(string, []pubsub.Peer) []qmgr.Forward { return nil }}))
+	_, err = x.c.ReceivePublication(p, qmgr.Attempt{Expiry: -1, DeliveredUpTo: deliveredUpTo,
+		Route: func(string, []pubsub.Peer) []pubsub.Forward { return nil }})
+	x.check(err)
 }
 
 func TestTraceSaysWhyASubscriberGetsNothing(t *testing.T) {

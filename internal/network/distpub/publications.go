@@ -30,7 +30,7 @@ func (e *Engine) Distributing() bool {
 }
 
 // Route implements qmgr.Distributor.
-func (e *Engine) Route(topic string, interested []pubsub.Peer, p qmgr.Outgoing) []qmgr.Forward {
+func (e *Engine) Route(topic string, interested []pubsub.Peer, p qmgr.Outgoing) []pubsub.Forward {
 	r := routing{e: e, persistent: p.Persistent()}
 	if r.persistent && e.holding() && !pubsub.IsAdminTopic(topic) { // a nonpersistent one would be lost there at a stop
 		return e.heldCopy(topic, interested)
@@ -91,13 +91,6 @@ func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if err != nil {
 		return fmt.Errorf("the publication on %.200q from %s was not delivered: %w", publication.Topic, d.From, err)
 	}
-	if publication.NotRetained {
-		e.logNotRetained(publication.Topic)
-	}
-	if publication.DeadLettered != nil {
-		e.log.errorf(msgDeadLettered, d.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
-			publication.Topic, d.From, publication.DeadLettered)
-	}
 	return nil
 }
 
@@ -121,8 +114,16 @@ func (r routing) deliver(d delivery, p *qmgr.RemotePublication) error {
 	if attempt.Repair {
 		attempt.DeliveredUpTo = r.e.losses.deliveredUpTo(p, r.persistent)
 	}
-	if err := d.conn.ReceivePublication(p, attempt); err != nil {
-		return judged{err, p.Verdict, p.Refuser}
+	result, err := d.conn.ReceivePublication(p, attempt)
+	if err != nil {
+		return judged{err, result.Verdict, result.Refuser}
+	}
+	if result.NotRetained {
+		r.e.logNotRetained(p.Topic)
+	}
+	if result.DeadLettered != nil {
+		r.e.log.errorf(msgDeadLettered, d.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
+			p.Topic, d.From, result.DeadLettered)
 	}
 	return nil
 }
@@ -137,8 +138,9 @@ func (e *Engine) forwardHeld(d delivery, p *qmgr.RemotePublication) error {
 		return err
 	}
 	attempt := qmgr.Attempt{Route: r.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted, Held: true}
-	if err := d.conn.ReceivePublication(p, attempt); err != nil {
-		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, judged{err, p.Verdict, p.Refuser})
+	result, err := d.conn.ReceivePublication(p, attempt)
+	if err != nil {
+		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, judged{err, result.Verdict, result.Refuser})
 	}
 	return nil
 }

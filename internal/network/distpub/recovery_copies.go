@@ -21,14 +21,14 @@ const (
 )
 
 // heldCopy returns the copy with which a local publication waits on this queue manager's own publication queue.
-func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []qmgr.Forward {
+func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []pubsub.Forward {
 	m := proxysub.Message{From: e.m.Name(), Publication: &proxysub.Publication{Held: true}}
-	instead := func() []qmgr.Forward {
+	instead := func() []pubsub.Forward {
 		e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, qmgr.PublicationQueue, "a publication on %.200q cannot be held, because %s does "+
 			"not accept it. It is sent to the known neighbors, and forgotten ones miss it", topic, qmgr.PublicationQueue)
 		return routing{e: e, persistent: true, unheld: true}.route(topic, interested)
 	}
-	return []qmgr.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Header: m.Encode(), Instead: instead}}
+	return []pubsub.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Kind: pubsub.Offered, Header: m.Encode(), Instead: instead}}
 }
 
 // toAwaited adds copies for the neighbors whose subscriptions are unknown. They must not fail a publisher or a known
@@ -46,8 +46,8 @@ func (r *routing) toAwaited(topic string) {
 	}
 	for i := known; i < len(r.copies); i++ {
 		name := r.copies[i].QMgr
-		r.copies[i].Share = r.shareOf(r.copies[i].Peer)
-		r.copies[i].Instead = func() []qmgr.Forward {
+		r.copies[i].Kind, r.copies[i].Share = pubsub.Offered, r.shareOf(r.copies[i].Peer)
+		r.copies[i].Instead = func() []pubsub.Forward {
 			if !dry {
 				e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, name, "%s has not reported its subscriptions, and its transmission queue "+
 					"has no room for spare copies. It misses the publications for which it has no proxy subscription here", name)
@@ -57,7 +57,7 @@ func (r *routing) toAwaited(topic string) {
 	}
 }
 
-// shareOf returns the qmgr.Forward.Share of a spare copy.
+// shareOf returns the pubsub.Forward.Share of a spare copy.
 func (r *routing) shareOf(peer pubsub.Peer) int {
 	switch {
 	case !r.persistent:
@@ -69,7 +69,9 @@ func (r *routing) shareOf(peer pubsub.Peer) int {
 }
 
 // isDestination reports whether an entry of a route is neither a spare copy nor only a note that a replay is owed.
-func isDestination(f qmgr.Forward) bool { return f.Header != nil && !f.Optional }
+func isDestination(f pubsub.Forward) bool {
+	return f.Kind == pubsub.Required || f.Kind == pubsub.Offered
+}
 
 func (e *Engine) hasLocalSubscriber(topic string) bool {
 	return slices.ContainsFunc(e.m.Topics().Match(nil, topic), func(s *pubsub.Sub) bool { return s.Type != pubsub.SubProxy })

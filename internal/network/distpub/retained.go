@@ -75,23 +75,23 @@ func (r routing) routeFor(p *qmgr.RemotePublication) qmgr.ForwardFunc {
 }
 
 // routeClear passes a global clear on, whether or not the peers subscribe.
-func (r routing) routeClear(topic string, _ []pubsub.Peer) (owed []qmgr.Forward) {
+func (r routing) routeClear(topic string, _ []pubsub.Peer) (owed []pubsub.Forward) {
 	for _, to := range r.e.Reach(topic) {
 		if proxysub.Passes(r.from, to) || r.in.Relay && to != r.from {
-			owed = append(owed, qmgr.Forward{Peer: to})
+			owed = append(owed, pubsub.Forward{Peer: to, Kind: pubsub.Owed})
 		}
 	}
 	return owed
 }
 
 // passClear returns the copies that replays would send for routeClear. No record here would end a loop, so they keep their path.
-func (r routing) passClear(topic string) (copies []qmgr.Forward) {
+func (r routing) passClear(topic string) (copies []pubsub.Forward) {
 	cleared := &record.Record{Version: record.Version{Cleared: true}}
 	for _, f := range r.routeClear(topic, nil) {
 		if slices.Contains(r.in.Path, f.QMgr) {
 			continue
 		}
-		f.Header = replayNetwork{r.e}.headerAfter(r.in.Path, f.Peer, topic, cleared, false, r.in.Repair)
+		f.Kind, f.Header = pubsub.Required, replayNetwork{r.e}.headerAfter(r.in.Path, f.Peer, topic, cleared, false, r.in.Repair)
 		if f.Header != nil {
 			copies = append(copies, f)
 		}
@@ -113,7 +113,7 @@ func (r *routing) oweWithheld(interested []pubsub.Peer) {
 			continue
 		}
 		if r.v.inGap(peer, epoch) || max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level {
-			r.copies = append(r.copies, qmgr.Forward{Peer: peer})
+			r.copies = append(r.copies, pubsub.Forward{Peer: peer, Kind: pubsub.Owed})
 		}
 	}
 }

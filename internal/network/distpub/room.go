@@ -44,7 +44,7 @@ func (r routing) checkRoom(topic string, length func() int) error {
 	r.dry = true
 	size := length() + copyGrowth
 	for _, f := range r.route(topic, e.m.Subscriptions().InterestedPeers(topic)) {
-		if f.Header == nil {
+		if f.Kind == pubsub.Owed {
 			continue
 		}
 		if blocked := e.findBlockage(recovery, f.Peer, len(f.Header)+size); blocked != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
-	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
 // rematchTime is how long after a change of routes the proxy subscriptions are matched again. The caller matches them before the
@@ -30,11 +29,11 @@ type routing struct {
 	unheld     bool // it should have waited, but the publication queue has refused it
 
 	v      *view
-	copies []qmgr.Forward
+	copies []pubsub.Forward
 }
 
 // route is a qmgr.ForwardFunc.
-func (r routing) route(topic string, interested []pubsub.Peer) []qmgr.Forward {
+func (r routing) route(topic string, interested []pubsub.Peer) []pubsub.Forward {
 	r.v = r.e.view.Load()
 	if !r.keepsEpoch() {
 		r.in.Epoch = r.v.state.Epoch
@@ -69,7 +68,7 @@ func (r *routing) keepsEpoch() bool {
 }
 
 // Preview implements qmgr.Distributor.
-func (e *Engine) Preview(topic string, interested []pubsub.Peer, persistent bool, arrived []byte) []qmgr.Forward {
+func (e *Engine) Preview(topic string, interested []pubsub.Peer, persistent bool, arrived []byte) []pubsub.Forward {
 	r := routing{e: e, dry: true, persistent: persistent}
 	if arrived != nil {
 		m, _, err := proxysub.Decode(arrived)
@@ -87,16 +86,19 @@ func (e *Engine) Preview(topic string, interested []pubsub.Peer, persistent bool
 
 // add adds a copy with the flags of p.
 func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
-	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f qmgr.Forward) bool { return f.QMgr == to.QMgr }) {
+	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f pubsub.Forward) bool { return f.QMgr == to.QMgr }) {
 		p.Path, p.Epoch, p.At = r.in.Path, r.in.Epoch, r.in.At
 		p.Down = to.Cluster == "" && !r.v.provisional && to.QMgr != r.v.state.Owner(p.RouteEpoch())
 		if to.Cluster == "" {
 			p.Entry = r.in.Entry
 		}
-		optional := p.Spare
+		kind := pubsub.Required
+		if p.Spare {
+			kind = pubsub.Spare
+		}
 		p.Spare = p.Spare || to.Cluster == "" && slices.Contains(r.v.recovery.awaited, to) // the relation may not exist there
 		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, To: r.e.incarnationOf(to), Publication: &p}
-		r.copies = append(r.copies, qmgr.Forward{Peer: to, Header: m.Encode(), Optional: optional})
+		r.copies = append(r.copies, pubsub.Forward{Peer: to, Header: m.Encode(), Kind: kind})
 	}
 }
 

@@ -65,7 +65,7 @@ type Network interface {
 	Linked(peer pubsub.Peer) bool
 	// Wanted lists the patterns of the publications that go to a peer.
 	Wanted(peer pubsub.Peer) []pubsub.Pattern
-	// Header returns the qmgr.Forward header of a replayed publication, or nil if it does not go to the peer.
+	// Header returns the pubsub.Forward header of a replayed publication, or nil if it does not go to the peer.
 	Header(to pubsub.Peer, topic string, r *record.Record, subscribed, repair bool) []byte
 	// Failed reports an error after which the replay is retried.
 	Failed(peer pubsub.Peer, err error)
