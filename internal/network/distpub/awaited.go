@@ -167,8 +167,8 @@ func (e *Engine) findHolders(awaited []pubsub.Peer) []pubsub.Peer {
 		return holders
 	}
 	return slices.DeleteFunc(holders, func(p pubsub.Peer) bool {
-		moving := v.state.Moving() && (p.QMgr == v.state.Parent.Name || p.QMgr == v.state.Old.Name)
-		return v.linked[p] && (p.Cluster != "" || v.neighbors[p.QMgr] <= r.Remembers && !moving)
+		moving := v.State.Moving() && (p.QMgr == v.State.Parent.Name || p.QMgr == v.State.Old.Name)
+		return v.Linked[p] && (p.Cluster != "" || v.Neighbors[p.QMgr] <= r.Remembers && !moving)
 	})
 }
 
@@ -222,7 +222,7 @@ func (r *recovery) awaits(name string) bool {
 
 // hasLink reports whether there is a link to a queue manager, in the hierarchy or in a cluster.
 func (v *view) hasLink(name string) bool {
-	return slices.ContainsFunc(v.peers, func(p pubsub.Peer) bool { return p.QMgr == name })
+	return slices.ContainsFunc(v.Peers, func(p pubsub.Peer) bool { return p.QMgr == name })
 }
 
 // unknown returns the peers to whose queue managers there is no link.

@@ -62,7 +62,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	if found := awaited && typ == "CHILD" || former || slices.ContainsFunc(e.status(), shown); !found {
 		return command.Failed(mqi.MQRCCF_NONE_FOUND, command.MsgNotFound, name)
 	}
-	_, neighbor := e.view.Load().neighbors[name]
+	_, neighbor := e.view.Load().Neighbors[name]
 	if awaited {
 		next := e.recovery.Recovery
 		next.Dismissed = append(slices.Clip(next.Dismissed), name)
@@ -101,7 +101,7 @@ func (e *Engine) StatusRows(r *executor.Request) []map[string]string {
 }
 
 func (e *Engine) status() []hierarchy.Relation {
-	state, parent := e.view.Load().state, e.configuredParent()
+	state, parent := e.view.Load().State, e.configuredParent()
 	if state.Parent.Name != parent { // show a change of PARENT that has not been processed yet
 		state, _ = hierarchy.Node{Name: e.m.Name()}.Step(state, 0, hierarchy.SetParent(parent))
 	}

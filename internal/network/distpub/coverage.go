@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rs/zerolog"
-
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
@@ -26,15 +25,6 @@ const (
 	epochKey    = "pubsub.1.epoch "
 )
 
-// coverage holds, for each member, the sorted digests of the topic strings that it covers. It is immutable.
-type coverage map[pubsub.Peer][]uint64
-
-// awaits reports whether a member may have subscriptions of which this host does not know.
-func (c coverage) awaits(m directory.Member, cluster string, topic uint64) bool {
-	_, covered := slices.BinarySearch(c[pubsub.Peer{QMgr: m.Name, Cluster: cluster}], topic)
-	return m.PubSub == directory.PubSubOn && !covered
-}
-
 // hostedBy returns the sorted digests of the topic strings that a member hosts.
 func (e *Engine) hostedBy(member pubsub.Peer) (digests []uint64) {
 	for _, topic := range e.clusters.table.HostedBy(member) {
@@ -46,7 +36,7 @@ func (e *Engine) hostedBy(member pubsub.Peer) (digests []uint64) {
 
 func (e *Engine) loadMembers() error {
 	c := &e.clusters
-	c.coverage, c.hosts, c.epochs = coverage{}, map[pubsub.Peer][]uint64{}, map[pubsub.Peer]hierarchy.Epoch{}
+	c.coverage, c.hosts, c.epochs = routing.Coverage{}, map[pubsub.Peer][]uint64{}, map[pubsub.Peer]hierarchy.Epoch{}
 	return errors.Join(loadByMember(e, coverageKey, c.coverage), loadByMember(e, hostsKey, c.hosts), loadByMember(e, epochKey, c.epochs),
 		e.loadExchanges())
 }
@@ -127,18 +117,10 @@ func (e *Engine) uncovered() (branches []pubsub.Pattern) {
 	for _, cluster := range e.clusters.table.Clusters() {
 		for _, topic := range e.clusters.table.HostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: cluster}) {
 			digest := proxysub.Digest(topic)
-			if slices.ContainsFunc(e.directory.Members(cluster), func(m directory.Member) bool { return e.clusters.coverage.awaits(m, cluster, digest) }) {
+			if slices.ContainsFunc(e.directory.Members(cluster), func(m directory.Member) bool { return e.clusters.coverage.Awaits(m, cluster, digest) }) {
 				branches = append(branches, pubsub.Branch(topic))
 			}
 		}
 	}
 	return branches
-}
-
-// logAwaited explains, once for each view, why publications go to a member that may not want them.
-func (e *Engine) logAwaited(v *view, member, topic string) {
-	if _, logged := v.awaited.LoadOrStore(member, true); !logged {
-		e.log.logf(zerolog.InfoLevel, msgAwaited, member, "all publications under %.200q are sent to %s until it has told this topic host "+
-			"its subscriptions. If it is gone for good, remove it with RESET CLUSTER", topic, member)
-	}
 }

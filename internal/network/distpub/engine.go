@@ -1,5 +1,5 @@
 // Package distpub runs distributed publish/subscribe: it serves the SYSTEM.INTER.QMGR queues and carries out the decisions
-// of packages hierarchy, topicroute and proxysub.
+// of packages routing, hierarchy, topicroute and proxysub.
 //
 // A publication moves in one unit of work from SYSTEM.INTER.QMGR.PUBS to its subscribers and transmission queues. All
 // other messages are idempotent: their effects are committed before they are removed from their queue, and after a
@@ -24,6 +24,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/replay"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/topicroute"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -109,18 +110,9 @@ type Engine struct {
 
 // view is an immutable snapshot of the topology, read by publishers without a lock.
 type view struct {
-	state        hierarchy.State
-	provisional  bool // the stored state is unreadable: the neighbors are those that have proxy subscriptions here
-	neighbors    map[string]hierarchy.Epoch
-	topics       *topicroute.Table
-	peers        []pubsub.Peer
-	linked       map[pubsub.Peer]bool // the same, for lookups
-	coverage     coverage
-	epochs       map[pubsub.Peer]hierarchy.Epoch
-	recovery     recovery
-	olderMembers bool      // a peer in a cluster runs a release that shares no epochs
-	rerouted     time.Time // when the routes last changed
-	awaited      sync.Map  // members that logAwaited has named
+	routing.View
+	recovery recovery
+	awaited  sync.Map // the members that a routing.Uncovered note has named in the log
 }
 
 // New creates an engine and adds it to the options of a queue manager. dir may be nil; otherwise its component must
@@ -137,7 +129,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 		clusters: clusters{table: topicroute.New(o.Name, nil)},
 		links:    map[pubsub.Peer]*link{}, exchanges: map[pubsub.Peer]*exchange{}, putStatus: map[string]mqi.RC{},
 	}
-	e.view.Store(&view{topics: e.clusters.table})
+	e.view.Store(&view{View: routing.View{Self: o.Name, Topics: e.clusters.table}})
 	o.Distributor = e
 	o.Components = append(o.Components, e)
 	executor.In(o).Add(e.commands()...)

@@ -32,7 +32,7 @@ func (e *Engine) Outlook(persistent bool) (texts []string) {
 	if text := e.recoveryOutlook(persistent); text != "" {
 		texts = append(texts, text)
 	}
-	if e.view.Load().state.Serving().Active || persistent && e.holding() {
+	if e.view.Load().State.Serving().Active || persistent && e.holding() {
 		return texts
 	}
 	for _, r := range e.status() {
@@ -45,7 +45,7 @@ func (e *Engine) Outlook(persistent bool) (texts []string) {
 
 // switchFindings reports a recent change of parent whose route was not confirmed.
 func (e *Engine) switchFindings() []diagnosis.Finding {
-	state := e.view.Load().state
+	state := e.view.Load().State
 	left, found := state.UnconfirmedSwitch()
 	at := time.UnixMilli(int64(left.Until))
 	if !found || e.m.Clock().Now().Sub(at) > switchReported {
@@ -59,7 +59,7 @@ func (e *Engine) switchFindings() []diagnosis.Finding {
 }
 
 // Peers returns the queue managers with which proxy subscriptions are exchanged. The caller must not change the list.
-func (e *Engine) Peers() []pubsub.Peer { return e.view.Load().peers }
+func (e *Engine) Peers() []pubsub.Peer { return e.view.Load().Peers }
 
 // noteSilence updates Engine.silent. The caller holds the turn.
 func (e *Engine) noteSilence() {
@@ -101,7 +101,7 @@ func (e *Engine) silenceRemedy(peer pubsub.Peer) string {
 
 // relationFindings explains each parent and child that is not ACTIVE.
 func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
-	state := e.view.Load().state
+	state := e.view.Load().State
 	for _, r := range e.status() {
 		f := diagnosis.Finding{Severe: true, Kind: strings.ToLower(r.Type), Name: r.Name, Problem: "Hierarchy " + r.Status}
 		e.mu.Lock()

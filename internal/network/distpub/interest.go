@@ -78,21 +78,21 @@ func (e *Engine) Unsubscribed(s qmgr.Subscription) {
 // propagates reports whether any peer is affected by a subscription.
 func (e *Engine) propagates(s qmgr.Subscription) bool {
 	v := e.view.Load()
-	return slices.ContainsFunc(v.peers, func(to pubsub.Peer) bool { return proxysub.Passes(s.Peer, to) && e.inScope(v, to, s.Pattern) })
+	return slices.ContainsFunc(v.Peers, func(to pubsub.Peer) bool { return proxysub.Passes(s.Peer, to) && e.inScope(v, to, s.Pattern) })
 }
 
 func (e *Engine) inScope(v *view, to pubsub.Peer, p pubsub.Pattern) bool {
 	if hierarchy.IsProbe(p.Topic) {
 		return v.passesProbe(to, p.Topic)
 	}
-	return (to.Cluster == "" || v.topics.Concerns(to, p)) && e.m.Topics().Resolve(p.Topic, pubsub.SUBSCOPE) != "QMGR"
+	return (to.Cluster == "" || v.Topics.Concerns(to, p)) && e.m.Topics().Resolve(p.Topic, pubsub.SUBSCOPE) != "QMGR"
 }
 
 // needed returns those candidates for which a peer should hold a proxy subscription. nil stands for all patterns.
 func (e *Engine) needed(to pubsub.Peer, candidates iter.Seq[pubsub.Pattern]) map[pubsub.Pattern]bool {
 	needed, v, otherParent := map[pubsub.Pattern]bool{}, e.view.Load(), ""
 	if to.Cluster == "" {
-		otherParent = v.state.OtherParent(to.QMgr)
+		otherParent = v.State.OtherParent(to.QMgr)
 		if probe := e.move.probes[to.QMgr]; probe != "" {
 			needed[probePattern(probe)] = true
 		}

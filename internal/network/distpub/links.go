@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
@@ -48,18 +49,21 @@ func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
 // updateView publishes the topology, and creates and drops links to match it.
 func (e *Engine) updateView() {
 	r := &e.relations
-	v := &view{state: r.state, provisional: !r.loaded && !r.copied, coverage: e.clusters.coverage, epochs: e.clusters.epochs,
-		neighbors: r.state.Neighbors(), topics: e.clusters.table, linked: map[pubsub.Peer]bool{}, recovery: e.recovery}
-	if v.provisional {
+	v := &view{recovery: e.recovery, View: routing.View{
+		Self: e.m.Name(), Linked: map[pubsub.Peer]bool{}, Recovery: e.routingRecovery(),
+		State: r.state, Neighbors: r.state.Neighbors(), Provisional: !r.loaded && !r.copied,
+		Topics: e.clusters.table, Coverage: e.clusters.coverage, Epochs: e.clusters.epochs,
+	}}
+	if v.Provisional {
 		for _, peer := range slices.AppendSeq(e.proxyOwners(), maps.Keys(e.links)) {
 			if peer.Cluster == "" {
-				v.neighbors[peer.QMgr] = 0
+				v.Neighbors[peer.QMgr] = 0
 			}
 		}
 	}
 	generations := map[pubsub.Peer]string{}
 	maps.Copy(generations, e.clusters.members)
-	for name, since := range v.neighbors {
+	for name, since := range v.Neighbors {
 		generations[pubsub.Peer{QMgr: name}] = fmt.Sprint(since)
 	}
 	if name := r.state.Candidate(); name != "" {
@@ -67,15 +71,17 @@ func (e *Engine) updateView() {
 	}
 	maps.DeleteFunc(e.links, func(peer pubsub.Peer, l *link) bool { return l.generation != generations[peer] })
 	for peer, generation := range generations {
-		if v.peers, v.linked[peer] = append(v.peers, peer), true; e.links[peer] == nil {
+		v.Peers = append(v.Peers, peer)
+		v.Linked[peer] = true
+		if e.links[peer] == nil {
 			e.links[peer] = e.newLink(peer, generation)
 		}
-		v.olderMembers = v.olderMembers || peer.Cluster != "" && e.isOlder(peer)
+		v.OlderMembers = v.OlderMembers || peer.Cluster != "" && e.isOlder(peer)
 	}
 	old := e.view.Load()
-	v.rerouted = old.rerouted
-	if v.state.Epoch != old.state.Epoch || v.recovery.Phase != old.recovery.Phase {
-		v.rerouted = e.m.Clock().Now()
+	v.Rerouted = old.Rerouted
+	if v.State.Epoch != old.State.Epoch || v.recovery.Phase != old.recovery.Phase {
+		v.Rerouted = e.m.Clock().Now()
 	}
 	e.view.Store(v)
 }

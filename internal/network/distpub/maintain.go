@@ -77,11 +77,11 @@ func (e *Engine) run(ctx context.Context) {
 func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
 	var retry <-chan time.Time
 	switch {
-	case e.view.Load().state.Parent.Retry:
+	case e.view.Load().State.Parent.Retry:
 		retry = e.m.Clock().After(retryDelay)
 	case e.retrying.Load():
 		retry = e.m.Clock().After(failures.next())
-	case e.view.Load().state.AwaitsReply():
+	case e.view.Load().State.AwaitsReply():
 		retry = e.m.Clock().After(hierarchy.FirstReminder)
 	default:
 		*failures = 0

@@ -99,7 +99,7 @@ func (e *Engine) moveTimer() <-chan time.Time {
 // passesProbe reports whether a probe goes on to a peer. It must not overtake the subscriptions that a recovery still awaits.
 func (v *view) passesProbe(to pubsub.Peer, probe string) bool {
 	known := v.recovery.Phase == proxysub.Overdue || v.recovery.knowsAllFor(to)
-	return known && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.state.Serving().Active)
+	return known && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.State.Serving().Active)
 }
 
 // noteConfirmedProbes is called when a peer has confirmed all updates.

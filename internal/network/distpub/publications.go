@@ -4,49 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/base/obs/discard"
 	"github.com/qmgrd/qmgrd/internal/mqi"
-	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
+
+// What happens to a publication on SYSTEM.INTER.QMGR.PUBS:
+//
+//  1. While a recovery holds publications, it stays on the queue. The publication itself starts a hold if it shows that this queue
+//     manager has lost data, for example because it is addressed to a predecessor.
+//  2. This queue manager adopts its epoch, the number that says which parents were in effect when it was published.
+//  3. routing.View.Admit judges the way that it has come. It is discarded if another parent delivers that epoch. It is
+//     dead-lettered if its sender is a stranger, or if it has looped. If its relation had ended before it was published, it is
+//     dead-lettered if persistent, and otherwise discarded. It is retried while this queue manager is joining the sender's cluster.
+//  4. It is discarded if another neighbor has delivered it already.
+//  5. routing.View.CheckOnward dead-letters it if it was meant for others that it can no longer reach. During a recovery, a
+//     persistent one stays on the queue while the transmission queue of an awaited neighbor has no room.
+//  6. The core retains it if it says so, and puts it for the local subscriptions and for the queue managers that
+//     routing.View.Copies chooses. Those puts and the get are one unit of work.
+//
+// A local publication that was held here skips steps 2 to 4, and goes only to other queue managers.
+//
+// The reader acts on the error of a step. nil commits. errHeld waits for the end of the hold. A rejection is dead-lettered at once.
+// Any other is retried, ahead of later publications on its topic, and dead-lettered at the backout threshold. Attempts do not count
+// while the core expects the cause to pass, as with a full queue that is being emptied.
+//
+// Each step reads the view again, because steps 1 and 2 can change it.
 
 const (
 	publicationBatch = 100
 	publicationUnit  = 4 * publicationBatch
 )
-
-// Distributing implements qmgr.Distributor.
-func (e *Engine) Distributing() bool {
-	v := e.view.Load()
-	return len(v.peers) > 0 || v.recovery.hold != nil
-}
-
-// Route implements qmgr.Distributor.
-func (e *Engine) Route(topic string, interested []pubsub.Peer, p qmgr.Outgoing) []pubsub.Forward {
-	r := routing{e: e, persistent: p.Persistent()}
-	if r.persistent && e.holding() && !pubsub.IsAdminTopic(topic) { // a nonpersistent one would be lost there at a stop
-		return e.heldCopy(topic, interested)
-	}
-	if err := r.checkRoom(topic, p.Length); err != nil {
-		return e.heldCopy(topic, interested)
-	}
-	return r.route(topic, interested)
-}
-
-// ForwardFailed implements qmgr.Distributor.
-func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
-	e.counters.forwardFailures.Add(1)
-	e.log.errorf(msgPublicationFailed, manager, "a publication on %.200q cannot be sent to queue manager %s: %s. It is handled as "+
-		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue", topic, manager, describe(rc))
-}
 
 func (e *Engine) publicationReader() *reader {
 	return &reader{Engine: e, queue: qmgr.PublicationQueue, batchSize: publicationBatch, unitSize: publicationUnit,
@@ -64,173 +59,181 @@ func topicOf(m *message) string {
 	return ""
 }
 
+// arrival is one attempt to deliver a publication from the queue.
+type arrival struct {
+	delivery
+	e       *Engine
+	content *qmgr.RemotePublication
+	routed  routing.Publication
+}
+
 func (e *Engine) receivePublication(ctx context.Context, d delivery) error {
 	if d.Publication == nil {
 		return errWrongQueue
 	}
-	publication, err := qmgr.DecodePublication(d.payload)
+	content, err := qmgr.DecodePublication(d.payload)
 	if err != nil {
 		return malformed(err)
 	}
-	if err := e.checkHold(ctx, d.Message); err != nil {
+	if err := e.checkHold(ctx, d.Message); err != nil { // step 1
 		return err
 	}
+	a := &arrival{delivery: d, e: e, content: content}
 	if d.Publication.Held && d.From == e.m.Name() {
-		return e.forwardHeld(d, publication)
+		return a.forwardHeld()
 	}
-	if e.view.Load().inGap(d.Sender(), d.Publication.RouteEpoch()) {
-		publication.TreatAsReplay()
-	}
-	r := routing{e: e, from: d.Sender(), in: *d.Publication, published: hierarchy.Epoch(publication.PutMillis())}
-	r.persistent = d.md.Persistence == mqi.MQPER_PERSISTENT
-	r.in.Path, r.replay = append(r.in.Path, d.From), publication.Replay()
-	admitted, err := e.admit(ctx, d, &r)
-	if admitted {
-		err = r.deliver(d, publication)
-	}
-	if err != nil {
-		return fmt.Errorf("the publication on %.200q from %s was not delivered: %w", publication.Topic, d.From, err)
+	if err := a.receive(ctx); err != nil {
+		return fmt.Errorf("the publication on %.200q from %s was not delivered: %w", content.Topic, d.From, err)
 	}
 	return nil
 }
 
-// deliver passes an admitted publication to its subscribers and transmission queues.
-func (r routing) deliver(d delivery, p *qmgr.RemotePublication) error {
-	if r.in.Relay && r.e.optedOut(p.Topic) {
-		cause := errors.New("this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on")
-		return rejection{cause, mqi.MQRC_PUBLICATION_FAILURE}
+// receive takes a publication from another queue manager through steps 2 to 6.
+func (a *arrival) receive(ctx context.Context) error {
+	if a.e.view.Load().InGap(a.Sender(), a.Publication.RouteEpoch()) {
+		a.content.TreatAsReplay() // no parent delivers its epoch, but a retained value must arrive all the same
 	}
-	if r.stranded(p.Topic) {
-		return errStranded
-	}
-	if err := r.checkRoom(p.Topic, d.length); err != nil {
+	a.routed = routing.Received(a.Message, a.content.Topic, a.persistent())
+	a.routed.Published, a.routed.Replay = hierarchy.Epoch(a.content.PutMillis()), a.content.Replay()
+
+	if err := a.adoptEpoch(ctx); err != nil {
 		return err
 	}
-	attempt := qmgr.Attempt{Route: r.routeFor(p), Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted,
-		Origin: r.in.Path[0], Repair: r.in.Repair}
-	if p.Version().Cleared {
-		attempt.PassClear = r.passClear
+	v := a.e.view.Load()
+	admission := v.Admit(live{a.e}, a.routed)
+	a.e.log.notes(v, admission.Notes)
+	if admission.Action != routing.Deliver {
+		return a.refuse(admission)
 	}
+	a.routed.Members = admission.Members
+
+	discarded := a.discardIfDuplicate()
+	if discarded {
+		return nil
+	}
+	if onward := a.checkOnward(); onward.Action != routing.Deliver {
+		return a.refuse(onward)
+	}
+	if err := a.e.checkRoom(a.routed, a.length); err != nil {
+		return err
+	}
+	return a.deliver()
+}
+
+// adoptEpoch is step 2. It precedes the judgment, so that no later change of parent affects the publication's epoch.
+func (a *arrival) adoptEpoch(ctx context.Context) error {
+	v, use := a.e.view.Load(), hierarchy.Use(a.Publication.RouteEpoch())
+	isNews := a.Publication.Epoch > v.State.Epoch || use.Changes(v.State)
+	if !isNews || !v.Linked[a.Sender()] && !v.State.Knows(a.From) {
+		return nil
+	}
+	a.e.turn.Lock()
+	defer a.e.turn.Unlock()
+	return a.e.step(ctx, hierarchy.Observe(a.Publication.Epoch), use)
+}
+
+// refuse carries out a decision other than routing.Deliver.
+func (a *arrival) refuse(d routing.Decision) error {
+	switch d.Action {
+	case routing.DiscardRedundant:
+		a.countDiscard(discard.NoSubscriber)
+		return nil
+	case routing.DiscardLate:
+		a.countDiscard(discard.RelationEnded)
+		a.e.log.logf(zerolog.WarnLevel, msgDiscarded, a.From,
+			"a publication from %s is discarded, because it was published after the relation ended", a.From)
+		return nil
+	case routing.Retry:
+		return mqi.Wrap("join", a.Cluster, d.Reason, errors.New(d.Cause))
+	}
+	return rejection{errors.New(d.Cause), d.Reason}
+}
+
+func (a *arrival) countDiscard(reason discard.Reason) {
+	a.conn.DiscardOnCommit(discard.Event{Reason: reason, Count: 1, Object: a.From})
+}
+
+// discardIfDuplicate is step 4. A replay is exempt, because the core recognizes it by its version.
+func (a *arrival) discardIfDuplicate() (discarded bool) {
+	if a.routed.Replay {
+		return false
+	}
+	h := &a.routed.Header
+	other := a.e.arrivals.Record(a.From, h.Path[0], h.RouteEpoch(), h.Entry)
+	if other == "" {
+		return false
+	}
+	a.countDiscard(discard.NoSubscriber)
+	a.e.log.logf(zerolog.WarnLevel, msgUnconfirmed, a.From, "publications of %s arrive from both %s and %s, because overlapping changes "+
+		"of PARENT have formed a temporary loop. The later copies are discarded, and publications may be missing", h.Path[0], other, a.From)
+	return true
+}
+
+func (a *arrival) checkOnward() routing.Decision {
+	return a.e.view.Load().CheckOnward(live{a.e}, a.routed, a.e.m.Clock().Now())
+}
+
+// deliver is step 6.
+func (a *arrival) deliver() error {
+	attempt, topic := a.attempt(), a.content.Topic
+	attempt.Origin, attempt.Repair = a.routed.Header.Path[0], a.routed.Header.Repair
 	if attempt.Repair {
-		attempt.DeliveredUpTo = r.e.losses.deliveredUpTo(p, r.persistent)
+		attempt.DeliveredUpTo = a.e.losses.deliveredUpTo(a.content, a.persistent())
 	}
-	result, err := d.conn.ReceivePublication(p, attempt)
+	switch version := a.content.Version(); {
+	case version.Cleared: // a global clear goes to all peers, not only to the interested ones
+		attempt.Route, attempt.PassClear = a.oweClear, a.passClear
+	case a.routed.Replay && version.Origin == a.e.m.Name():
+		// It was published here and lost, with the copies that were still to be sent. So it is routed like a new one.
+		a.routed = routing.Publication{Topic: topic, Persistent: a.persistent()}
+	}
+	result, err := a.conn.ReceivePublication(a.content, attempt)
 	if err != nil {
 		return judged{err, result.Verdict, result.Refuser}
 	}
 	if result.NotRetained {
-		r.e.logNotRetained(p.Topic)
+		a.e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but not retained here, "+
+			"because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run REFRESH QMGR TYPE(PROXYSUB)",
+			topic, qmgr.RetainedQueue)
 	}
 	if result.DeadLettered != nil {
-		r.e.log.errorf(msgDeadLettered, d.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
-			p.Topic, d.From, result.DeadLettered)
+		a.e.log.errorf(msgDeadLettered, a.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",
+			topic, a.From, result.DeadLettered)
 	}
 	return nil
+}
+
+func (a *arrival) attempt() qmgr.Attempt {
+	copies := func(_ string, interested []pubsub.Peer) []pubsub.Forward { return a.e.copies(a.routed, interested) }
+	return qmgr.Attempt{Route: copies, Expiry: a.md.Expiry, Blockages: a.blockages, Exhausted: a.exhausted}
+}
+
+func (a *arrival) oweClear(string, []pubsub.Peer) []pubsub.Forward {
+	return a.e.view.Load().OweClear(a.routed)
+}
+
+func (a *arrival) passClear(string) []pubsub.Forward {
+	v := a.e.view.Load()
+	copies, notes := v.PassClear(live{a.e}, a.routed, a.e.m.Clock().Now())
+	a.e.log.notes(v, notes)
+	return copies
 }
 
 // forwardHeld sends a local publication to other queue managers, as if it were published now.
-func (e *Engine) forwardHeld(d delivery, p *qmgr.RemotePublication) error {
-	r := routing{e: e, persistent: d.md.Persistence == mqi.MQPER_PERSISTENT}
-	if r.stranded(p.Topic) {
-		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, errStranded)
+func (a *arrival) forwardHeld() error {
+	const notSent = "the held publication on %.200q was not sent: %w"
+	a.routed = routing.Publication{Topic: a.content.Topic, Persistent: a.persistent()}
+	if onward := a.checkOnward(); onward.Action != routing.Deliver {
+		return fmt.Errorf(notSent, a.content.Topic, a.refuse(onward))
 	}
-	if err := r.checkRoom(p.Topic, d.length); err != nil {
+	if err := a.e.checkRoom(a.routed, a.length); err != nil {
 		return err
 	}
-	attempt := qmgr.Attempt{Route: r.route, Expiry: d.md.Expiry, Blockages: d.blockages, Exhausted: d.exhausted, Held: true}
-	result, err := d.conn.ReceivePublication(p, attempt)
+	attempt := a.attempt()
+	attempt.Held = true
+	result, err := a.conn.ReceivePublication(a.content, attempt)
 	if err != nil {
-		return fmt.Errorf("the held publication on %.200q was not sent: %w", p.Topic, judged{err, result.Verdict, result.Refuser})
+		return fmt.Errorf(notSent, a.content.Topic, judged{err, result.Verdict, result.Refuser})
 	}
 	return nil
-}
-
-// optedOut reports whether this queue manager neither hosts a topic nor forwards its publications.
-func (e *Engine) optedOut(topic string) bool {
-	t, viaHost := e.view.Load().topics.Find(topic)
-	return (t == nil || viaHost) && (e.m.Topics().Resolve(topic, pubsub.PUBSCOPE) == "QMGR" || e.m.Topics().Resolve(topic, pubsub.SUBSCOPE) == "QMGR")
-}
-
-// admit reports whether a received publication is to be delivered. Without an error, false means to discard it.
-func (e *Engine) admit(ctx context.Context, d delivery, r *routing) (_ bool, err error) {
-	if err := e.observe(ctx, d); err != nil {
-		return false, err
-	}
-	if d.Cluster == "" {
-		// This comes first: a publication that returns over an ended relation is no sign of a loop.
-		if admitted, err := e.admitFromHierarchy(d, r.replay); !admitted {
-			return false, err
-		}
-	} else if r.members, err = e.admitFromCluster(d); err != nil {
-		return false, err
-	}
-	if slices.Contains(r.in.Path, e.m.Name()) {
-		return false, rejection{fmt.Errorf("it has returned through %s; remove one of the hierarchy or cluster connections of this loop",
-			strings.Join(r.in.Path, ", ")), mqi.MQRC_LOOPING_PUBLICATION}
-	}
-	if r.replay {
-		return true, nil
-	}
-	other := e.arrivals.Record(d.From, r.in.Path[0], r.in.RouteEpoch(), r.in.Entry)
-	if other != "" {
-		d.conn.DiscardOnCommit(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: d.From})
-		e.log.logf(zerolog.WarnLevel, msgUnconfirmed, d.From, "publications of %s arrive from both %s and %s, because overlapping changes "+
-			"of PARENT have formed a temporary loop. The later copies are discarded, and publications may be missing", r.in.Path[0], other, d.From)
-	}
-	return other == "", nil
-}
-
-// admitFromCluster returns the members of the sender's cluster.
-func (e *Engine) admitFromCluster(d delivery) (members []directory.Member, err error) {
-	if e.directory != nil && e.m.QmgrDef().Get("PSCLUS") != "DISABLED" {
-		complete := e.directory.Complete(d.Cluster)
-		if members = e.directory.Members(d.Cluster); !complete && (d.Publication.Relay || len(members) == 0) {
-			return nil, mqi.Wrap("join", d.Cluster, mqi.MQRC_CLUSTER_RESOLUTION_ERROR, errors.New("no full repository has answered yet"))
-		}
-	}
-	if len(members) == 0 {
-		err = rejection{fmt.Errorf("this queue manager takes no part in the topics of cluster %s", d.Cluster), mqi.MQRC_CLUSTER_RESOLUTION_ERROR}
-	}
-	return members, err
-}
-
-// observe adopts the epoch of a publication before it is judged, so that no later change of parent affects that epoch.
-func (e *Engine) observe(ctx context.Context, d delivery) error {
-	v := e.view.Load()
-	use := hierarchy.Use(d.Publication.RouteEpoch())
-	if d.Publication.Epoch <= v.state.Epoch && !use.Changes(v.state) || !v.linked[d.Sender()] && !v.state.Knows(d.From) {
-		return nil
-	}
-	e.turn.Lock()
-	defer e.turn.Unlock()
-	return e.step(ctx, hierarchy.Observe(d.Publication.Epoch), use)
-}
-
-func (e *Engine) admitFromHierarchy(d delivery, replay bool) (bool, error) {
-	from, v := d.From, e.view.Load()
-	_, current := v.neighbors[from]
-	switch admission := v.state.Admit(from, d.Publication.RouteEpoch(), d.Publication.Down); {
-	case admission == hierarchy.Admitted, v.provisional, replay && current:
-		return true, nil
-	case admission == hierarchy.Redundant, d.Publication.Spare, replay, slices.Contains(d.Publication.Path, e.m.Name()):
-		if current && !d.Publication.Spare && v.state.Owner(d.Publication.RouteEpoch()) == "" {
-			e.logUnowned(from)
-		}
-		d.conn.DiscardOnCommit(discard.Event{Reason: discard.NoSubscriber, Count: 1, Object: from})
-		return false, nil
-	case admission == hierarchy.Superseded && d.md.Persistence == mqi.MQPER_PERSISTENT:
-		return false, rejection{errors.New("it was published after the relation ended, and may or may not arrive over a new one"), mqi.MQRC_NO_SUBSCRIPTION}
-	case admission == hierarchy.Superseded:
-		d.conn.DiscardOnCommit(discard.Event{Reason: discard.RelationEnded, Count: 1, Object: from})
-		e.log.logf(zerolog.WarnLevel, msgDiscarded, from, "a publication from %s is discarded, because it was published after the relation ended", from)
-		return false, nil
-	}
-	return false, rejection{fmt.Errorf("%[1]s is neither parent nor child; run REFRESH QMGR TYPE(PROXYSUB) on %[1]s", from),
-		mqi.MQRC_UNKNOWN_REMOTE_Q_MGR}
-}
-
-// logUnowned reports a publication that is not exchanged with a parent, although no other parent owns its epoch.
-func (e *Engine) logUnowned(parent string) {
-	e.log.logf(zerolog.WarnLevel, msgUnconfirmed, parent, "a publication does not cross the relation to parent %s, because its publisher "+
-		"had not heard of an earlier change of that hierarchy, and it could loop. Subscribers beyond the relation miss it", parent)
 }

@@ -59,6 +59,8 @@ type delivery struct {
 
 func (d delivery) length() int { return len(d.payload) }
 
+func (d delivery) persistent() bool { return d.md.Persistence == mqi.MQPER_PERSISTENT }
+
 // reader serves one system queue. A message that fails is backed out and retried, and at the backout threshold it is
 // put on the dead-letter queue.
 type reader struct {

@@ -124,8 +124,8 @@ func (e *Engine) sharesTopics() bool {
 // showsChange reports whether a message shows a relation or an epoch that the predecessor knew, and this queue manager does not.
 func (v *view) showsChange(m *proxysub.Message) bool {
 	toPredecessor := m.To != 0 && m.To != v.recovery.Self
-	laterEpoch := m.Epoch() > v.state.Epoch && (toPredecessor || v.recovery.awaits(m.From))
-	unknownRelation := toPredecessor && m.Cluster == "" && !v.state.Knows(m.From)
+	laterEpoch := m.Epoch() > v.State.Epoch && (toPredecessor || v.recovery.awaits(m.From))
+	unknownRelation := toPredecessor && m.Cluster == "" && !v.State.Knows(m.From)
 	return laterEpoch || unknownRelation
 }
 
@@ -148,7 +148,7 @@ func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error 
 			e.inquiries[m.From] = asked
 		}
 	}
-	if m.Receipt == nil && v.linked[m.Sender()] { // a receipt has no epoch, so it could not show a change
+	if m.Receipt == nil && v.Linked[m.Sender()] { // a receipt has no epoch, so it could not show a change
 		e.recovery.heard = true
 	}
 	return nil
@@ -158,7 +158,7 @@ func (e *Engine) beginHold(ctx context.Context, m *proxysub.Message, showsChange
 	next := e.recovery.Begin(m.To)
 	knowsNoHierarchy := e.recovery.Phase == "" && e.relations.state.Epoch == 0
 	// Once this queue manager has recovered, an unknown addressee comes from the sender's own backup. That is no reason to guess.
-	senderIsOutdated := e.recovery.Phase == "" && len(e.recovery.Predecessors) > 0 && !showsChange && e.view.Load().linked[m.Sender()]
+	senderIsOutdated := e.recovery.Phase == "" && len(e.recovery.Predecessors) > 0 && !showsChange && e.view.Load().Linked[m.Sender()]
 	next.Moved = next.Moved || senderIsOutdated
 	next.Trusted = (next.Trusted || knowsNoHierarchy || senderIsOutdated) && !showsChange && !e.holdsForAll(next)
 	if state := e.relations.state; e.recovery.Phase != proxysub.Holding && state.Serving().Active {

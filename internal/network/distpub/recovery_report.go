@@ -92,7 +92,7 @@ func (e *Engine) describeRecovery(awaited, holders []pubsub.Peer) string {
 func (e *Engine) guessesAmong(holders []pubsub.Peer) []pubsub.Peer {
 	v, known := e.view.Load(), map[string]bool{e.configuredParent(): true}
 	for _, p := range holders {
-		known[p.QMgr] = known[p.QMgr] || v.linked[p] || v.state.Related(p.QMgr)
+		known[p.QMgr] = known[p.QMgr] || v.Linked[p] || v.State.Related(p.QMgr)
 	}
 	return slices.DeleteFunc(slices.Clone(holders), func(p pubsub.Peer) bool { return p.QMgr == "" || known[p.QMgr] })
 }

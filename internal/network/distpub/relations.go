@@ -43,7 +43,7 @@ func (e *Engine) now() hierarchy.Epoch { return hierarchy.Epoch(e.m.Clock().Now(
 // PartnerRecreated announces the relations again if a parent or child was re-created or restored, and so may have forgotten them.
 // Either end may also have lost retained publications.
 func (e *Engine) PartnerRecreated(name string) {
-	if e.view.Load().state.Related(name) {
+	if e.view.Load().State.Related(name) {
 		e.announceDue.Store(true)
 	}
 	e.mu.Lock()
@@ -241,7 +241,7 @@ func (e *Engine) applyRelation(ctx context.Context, d delivery) error {
 		e.relations.enqueue(from, hierarchy.Message{Kind: hierarchy.Defer, Since: m.Since})
 		e.log.errorf(msgRefused, from, "the request of child %s waits while PSMODE is %s. Run ALTER QMGR PSMODE(ENABLED)", from, e.mode())
 	}
-	if _, related := e.view.Load().neighbors[from]; !related {
+	if _, related := e.view.Load().Neighbors[from]; !related {
 		return nil
 	}
 	return e.step(ctx, hierarchy.Observe(m.Epoch))

@@ -4,11 +4,10 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/rs/zerolog"
-
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/replay"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/pubsub/record"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -46,6 +45,9 @@ func (e *Engine) OweRecord(peer pubsub.Peer, topic string) (removed func()) {
 	return e.replays.OweRecord(peer, topic)
 }
 
+// Reach implements qmgr.Distributor.
+func (e *Engine) Reach(topic string) []pubsub.Peer { return e.view.Load().Reach(topic) }
+
 // setLevel notes the level that a peer has announced. If that has risen, it sends the records that replayNetwork.Header has withheld.
 func (e *Engine) setLevel(peer pubsub.Peer, level int) {
 	risen := e.levelOf(peer) < hierarchy.Level && level >= hierarchy.Level
@@ -55,82 +57,13 @@ func (e *Engine) setLevel(peer pubsub.Peer, level int) {
 	}
 }
 
-// Reach implements qmgr.Distributor. replayNetwork.Header leaves out the members that the topic's routing does not use.
-func (e *Engine) Reach(topic string) []pubsub.Peer {
-	v := e.view.Load()
-	t, _ := v.topics.Find(topic)
-	inOtherCluster := func(p pubsub.Peer) bool { return p.Cluster != "" && (t == nil || t.Cluster != p.Cluster) }
-	return slices.DeleteFunc(slices.Clone(v.peers), inOtherCluster)
-}
-
-// routeFor returns the routing of a received publication.
-func (r routing) routeFor(p *qmgr.RemotePublication) qmgr.ForwardFunc {
-	switch v := p.Version(); {
-	case v.Cleared:
-		return r.routeClear
-	case p.Replay() && v.Origin == r.e.m.Name(): // its origin had lost it, and with it the copies that were still to be sent
-		return routing{e: r.e, persistent: r.persistent}.route
-	}
-	return r.route
-}
-
-// routeClear passes a global clear on, whether or not the peers subscribe.
-func (r routing) routeClear(topic string, _ []pubsub.Peer) (owed []pubsub.Forward) {
-	for _, to := range r.e.Reach(topic) {
-		if proxysub.Passes(r.from, to) || r.in.Relay && to != r.from {
-			owed = append(owed, pubsub.Forward{Peer: to, Kind: pubsub.Owed})
-		}
-	}
-	return owed
-}
-
-// passClear returns the copies that replays would send for routeClear. No record here would end a loop, so they keep their path.
-func (r routing) passClear(topic string) (copies []pubsub.Forward) {
-	cleared := &record.Record{Version: record.Version{Cleared: true}}
-	for _, f := range r.routeClear(topic, nil) {
-		if slices.Contains(r.in.Path, f.QMgr) {
-			continue
-		}
-		f.Kind, f.Header = pubsub.Required, replayNetwork{r.e}.headerAfter(r.in.Path, f.Peer, topic, cleared, false, r.in.Repair)
-		if f.Header != nil {
-			copies = append(copies, f)
-		}
-	}
-	return copies
-}
-
-// inGap reports whether a peer is the parent, and no parent owns an epoch. Its retained publications then cross as replays.
-func (v *view) inGap(peer pubsub.Peer, epoch hierarchy.Epoch) bool {
-	return peer.Cluster == "" && !v.state.Carries(peer.QMgr, epoch) && v.state.Owner(epoch) == ""
-}
-
-// oweWithheld adds a replay for each interested neighbor that cannot take the publication because of its epoch.
-func (r *routing) oweWithheld(interested []pubsub.Peer) {
-	epoch := r.in.RouteEpoch()
-	for _, peer := range interested {
-		since, related := r.v.neighbors[peer.QMgr]
-		if r.dry || !related || peer.Cluster != "" || peer == r.from {
-			continue
-		}
-		if r.v.inGap(peer, epoch) || max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level {
-			r.copies = append(r.copies, pubsub.Forward{Peer: peer, Kind: pubsub.Owed})
-		}
-	}
-}
-
 // replayLosses sends the records of the publications that have not survived the last stop. Their copies may have been lost too.
 func (e *Engine) replayLosses() {
 	if first := e.m.Subscriptions().Retained().FirstLost(); first > 0 {
-		for _, peer := range e.view.Load().peers {
+		for _, peer := range e.view.Load().Peers {
 			e.replays.Add(replay.Job{Peer: peer, After: first - 1, Repair: true, Removed: true})
 		}
 	}
-}
-
-func (e *Engine) logNotRetained(topic string) {
-	e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but not retained here, "+
-		"because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run REFRESH QMGR TYPE(PROXYSUB)",
-		topic, qmgr.RetainedQueue)
 }
 
 func (e *Engine) newRequest() proxysub.ReplayRequest {
@@ -218,12 +151,12 @@ type replayNetwork struct{ e *Engine }
 
 func (n replayNetwork) Holding() bool { return n.e.holding() }
 
-func (n replayNetwork) Linked(peer pubsub.Peer) bool { return n.e.view.Load().linked[peer] }
+func (n replayNetwork) Linked(peer pubsub.Peer) bool { return n.e.view.Load().Linked[peer] }
 
 func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {
 	patterns := n.e.proxiesOf(peer)
-	if v := n.e.view.Load(); v.linked[peer] {
-		for _, topic := range v.topics.HostedBy(peer) {
+	if v := n.e.view.Load(); v.Linked[peer] {
+		for _, topic := range v.Topics.HostedBy(peer) {
 			patterns = append(patterns, pubsub.Branch(topic))
 		}
 	}
@@ -231,35 +164,11 @@ func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {
 }
 
 func (n replayNetwork) Header(to pubsub.Peer, topic string, held *record.Record, subscribed, repair bool) []byte {
-	return n.headerAfter(nil, to, topic, held, subscribed, repair)
-}
-
-// headerAfter returns the Header of a replay that has come along a path.
-func (n replayNetwork) headerAfter(path []string, to pubsub.Peer, topic string, held *record.Record, subscribed, repair bool) []byte {
-	r := routing{e: n.e, v: n.e.view.Load()}
-	r.in.Path, r.in.Epoch = path, r.v.state.Epoch
-	t, viaHost := r.v.topics.Find(topic)
-	if t != nil {
-		r.in.At = max(r.in.Epoch, n.e.now()-1)
-	}
-	inCluster := t != nil && t.Cluster == to.Cluster
-	switch {
-	case inCluster && viaHost && slices.Contains(t.Hosts, to.QMgr):
-		r.add(to, proxysub.Publication{Repair: repair, Relay: true})
-	case (subscribed || held.Cleared) && (to.Cluster == "" || inCluster && !viaHost):
-		r.add(to, proxysub.Publication{Repair: repair})
-	default:
-		return nil
-	}
-	if held.Body || n.e.levelOf(to) >= hierarchy.Level {
-		return r.copies[0].Header
-	}
-	if held.Cleared {
-		n.e.log.logf(zerolog.WarnLevel, msgClearStopped, to.QMgr, "the global clear of %.200q does not reach %s, which has version 0.6.0 "+
-			"or earlier, or has not answered yet. It is sent once that changes. Until then, run CLEAR TOPICSTR there and on the queue "+
-			"managers beyond it", topic, to.QMgr)
-	}
-	return nil
+	v := n.e.view.Load()
+	r := routing.Replay{To: to, Topic: topic, HasBody: held.Body, Cleared: held.Cleared, Subscribed: subscribed, Repair: repair}
+	header, notes := v.ReplayHeader(live{n.e}, r, n.e.m.Clock().Now())
+	n.e.log.notes(v, notes)
+	return header
 }
 
 func (n replayNetwork) Failed(peer pubsub.Peer, err error) {

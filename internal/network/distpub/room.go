@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
 
@@ -29,25 +30,21 @@ type blockedCopy struct {
 
 // checkRoom resumes the hold and returns errNoRoom if a publication must wait on the publication queue. Any publication starts the
 // time limit. length returns that of the encoded publication.
-func (r routing) checkRoom(topic string, length func() int) error {
-	e, recovery := r.e, &r.e.view.Load().recovery
-	if !recovery.mayWait() || pubsub.IsAdminTopic(topic) {
+func (e *Engine) checkRoom(p routing.Publication, length func() int) error {
+	r := &e.view.Load().recovery
+	if !r.mayWait() || pubsub.IsAdminTopic(p.Topic) {
 		return nil
 	}
-	started := recovery.limit.start(e.m.Clock().Now())
+	started := r.limit.start(e.m.Clock().Now())
 	if started {
 		e.schedule()
 	}
-	if !recovery.Resumable || !r.persistent || r.replay {
+	if !r.Resumable || !p.Persistent || p.Replay {
 		return nil
 	}
-	r.dry = true
-	size := length() + copyGrowth
-	for _, f := range r.route(topic, e.m.Subscriptions().InterestedPeers(topic)) {
-		if f.Kind == pubsub.Owed {
-			continue
-		}
-		if blocked := e.findBlockage(recovery, f.Peer, len(f.Header)+size); blocked != nil {
+	size, interested := length()+copyGrowth, e.m.Subscriptions().InterestedPeers(p.Topic)
+	for _, f := range e.view.Load().Preview(live{e}, p, interested, e.m.Clock().Now()) {
+		if blocked := e.findBlockage(r, f.Peer, len(f.Header)+size); blocked != nil {
 			e.blocked.Store(blocked)
 			e.schedule()
 			return errNoRoom
@@ -63,12 +60,18 @@ func (e *Engine) waitsForRoom(r *recovery, peer pubsub.Peer) bool {
 	return r.Resumable && slices.Contains(r.awaited, peer) && !dismissed
 }
 
+func (e *Engine) routingRecovery() routing.Recovery {
+	r := &e.recovery
+	needRoom := slices.DeleteFunc(slices.Clone(r.awaited), func(p pubsub.Peer) bool { return !e.waitsForRoom(r, p) })
+	return routing.Recovery{Active: r.Phase != "", Awaited: r.awaited, NeedRoom: needRoom, Expired: r.expired}
+}
+
 // findBlockage returns nil if a persistent copy for a peer need not wait.
 func (e *Engine) findBlockage(r *recovery, peer pubsub.Peer, length int) *blockedCopy {
 	if !e.waitsForRoom(r, peer) {
 		return nil
 	}
-	queue, reason := e.m.Subscriptions().ForwardRefusal(peer.QMgr, length, persistentShare)
+	queue, reason := e.m.Subscriptions().ForwardRefusal(peer.QMgr, length, routing.PersistentShare)
 	if reason == 0 {
 		return nil
 	}

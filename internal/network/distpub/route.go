@@ -1,192 +1,144 @@
 package distpub
 
 import (
-	"cmp"
 	"slices"
-	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
+	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// rematchTime is how long after a change of routes the proxy subscriptions are matched again. The caller matches them before the
-// view is read, and may have missed those of the new route.
-const rematchTime = 10 * time.Second
+// The engine's side of package routing: it supplies the facts, and logs the notes.
 
-// routing decides where one publication goes: at most one copy to each queue manager, and none to the sender.
-type routing struct {
-	e         *Engine
-	from      pubsub.Peer
-	in        proxysub.Publication // its path includes the sender
-	members   []directory.Member   // of the sender's cluster, when the publication was admitted
-	published hierarchy.Epoch      // 0 for now
-	replay    bool                 // it was sent from the retained publications, and takes the current routes
-	dry       bool                 // nothing is sent, so nothing may change
-
-	persistent bool
-	unheld     bool // it should have waited, but the publication queue has refused it
-
-	v      *view
-	copies []pubsub.Forward
+// Distributing implements qmgr.Distributor.
+func (e *Engine) Distributing() bool {
+	v := e.view.Load()
+	return len(v.Peers) > 0 || v.recovery.hold != nil
 }
 
-// route is a qmgr.ForwardFunc.
-func (r routing) route(topic string, interested []pubsub.Peer) []pubsub.Forward {
-	r.v = r.e.view.Load()
-	if !r.keepsEpoch() {
-		r.in.Epoch = r.v.state.Epoch
+// Route implements qmgr.Distributor.
+func (e *Engine) Route(topic string, interested []pubsub.Peer, out qmgr.Outgoing) []pubsub.Forward {
+	p := routing.Publication{Topic: topic, Persistent: out.Persistent()}
+	if p.Persistent && e.holding() && !pubsub.IsAdminTopic(topic) { // a nonpersistent one would be lost there at a stop
+		return e.heldCopy(topic, interested)
 	}
-	if r.replay {
-		r.in.At, r.in.Entry = 0, hierarchy.Entry{}
-	} else if !r.dry && (r.from == proxysub.Local || r.from.Cluster != "") {
-		r.in.Entry = hierarchy.Entry{Run: r.e.runID, Number: r.e.entries.Add(1)}
+	if err := e.checkRoom(p, out.Length); err != nil {
+		return e.heldCopy(topic, interested)
 	}
-	if r.e.m.Clock().Now().Sub(r.v.rerouted) < rematchTime {
-		interested = append(r.e.m.Subscriptions().InterestedPeers(topic), interested...)
-	}
-	r.throughCluster(topic, interested)
-	r.throughHierarchy(interested)
-	r.oweWithheld(interested)
-	if r.v.recovery.Phase != "" && !pubsub.IsAdminTopic(topic) {
-		r.toAwaited(topic)
-	}
-	return r.copies
+	return e.copies(p, interested)
 }
 
-// keepsEpoch reports whether the publication has arrived with an epoch that is valid here.
-func (r *routing) keepsEpoch() bool {
-	switch {
-	case r.from == proxysub.Local, r.replay:
-		return false
-	case r.from.Cluster == "":
-		return true
+// copies returns the copies of a publication that is being sent.
+func (e *Engine) copies(p routing.Publication, interested []pubsub.Peer) []pubsub.Forward {
+	v := e.view.Load()
+	if p.EntersHierarchy() {
+		p.Header.Entry = hierarchy.Entry{Run: e.runID, Number: e.entries.Add(1)}
 	}
-	fromNewMember := r.in.Relay && r.in.Epoch == 0
-	return r.in.At == 0 && !r.v.olderMembers && !fromNewMember
+	copies, notes := v.Copies(live{e}, p, interested, e.m.Clock().Now())
+	e.log.notes(v, notes)
+	for i, f := range copies {
+		if f.Kind != pubsub.Offered {
+			continue
+		}
+		name := f.QMgr
+		copies[i].Instead = func() []pubsub.Forward {
+			e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, name, "%s has not reported its subscriptions, and its transmission queue "+
+				"has no room for spare copies. It misses the publications for which it has no proxy subscription here", name)
+			return nil
+		}
+	}
+	return copies
+}
+
+// heldCopy returns the copy with which a local publication waits on this queue manager's own publication queue.
+func (e *Engine) heldCopy(topic string, interested []pubsub.Peer) []pubsub.Forward {
+	m := proxysub.Message{From: e.m.Name(), Publication: &proxysub.Publication{Held: true}}
+	instead := func() []pubsub.Forward {
+		e.log.logf(zerolog.WarnLevel, msgRecoveryOverdue, qmgr.PublicationQueue, "a publication on %.200q cannot be held, because %s does "+
+			"not accept it. It is sent to the known neighbors, and forgotten ones miss it", topic, qmgr.PublicationQueue)
+		return e.copies(routing.Publication{Topic: topic, Persistent: true, Unheld: true}, interested)
+	}
+	return []pubsub.Forward{{Peer: pubsub.Peer{QMgr: e.m.Name()}, Kind: pubsub.Offered, Header: m.Encode(), Instead: instead}}
 }
 
 // Preview implements qmgr.Distributor.
 func (e *Engine) Preview(topic string, interested []pubsub.Peer, persistent bool, arrived []byte) []pubsub.Forward {
-	r := routing{e: e, dry: true, persistent: persistent}
+	p := routing.Publication{Topic: topic, Persistent: persistent}
 	if arrived != nil {
 		m, _, err := proxysub.Decode(arrived)
 		if err != nil || m.Publication == nil || slices.Contains(m.Publication.Path, e.m.Name()) {
 			return nil
 		}
-		r.from, r.in = m.Sender(), *m.Publication
-		r.in.Path = append(r.in.Path, m.From)
+		p = routing.Received(m, topic, persistent)
 		if m.Cluster != "" && e.directory != nil {
-			r.members = e.directory.Members(m.Cluster)
+			p.Members = e.directory.Members(m.Cluster)
 		}
 	}
-	return r.route(topic, interested)
+	return e.view.Load().Preview(live{e}, p, interested, e.m.Clock().Now())
 }
 
-// add adds a copy with the flags of p.
-func (r *routing) add(to pubsub.Peer, p proxysub.Publication) {
-	if to.QMgr != r.from.QMgr && !slices.ContainsFunc(r.copies, func(f pubsub.Forward) bool { return f.QMgr == to.QMgr }) {
-		p.Path, p.Epoch, p.At = r.in.Path, r.in.Epoch, r.in.At
-		p.Down = to.Cluster == "" && !r.v.provisional && to.QMgr != r.v.state.Owner(p.RouteEpoch())
-		if to.Cluster == "" {
-			p.Entry = r.in.Entry
-		}
-		kind := pubsub.Required
-		if p.Spare {
-			kind = pubsub.Spare
-		}
-		p.Spare = p.Spare || to.Cluster == "" && slices.Contains(r.v.recovery.awaited, to) // the relation may not exist there
-		m := proxysub.Message{From: r.e.m.Name(), Cluster: to.Cluster, To: r.e.incarnationOf(to), Publication: &p}
-		r.copies = append(r.copies, pubsub.Forward{Peer: to, Header: m.Encode(), Kind: kind})
-	}
+// ForwardFailed implements qmgr.Distributor.
+func (e *Engine) ForwardFailed(topic, manager string, rc mqi.RC) {
+	e.counters.forwardFailures.Add(1)
+	e.log.errorf(msgPublicationFailed, manager, "a publication on %.200q cannot be sent to queue manager %s: %s. It is handled as "+
+		"PMSGDLV, NPMSGDLV and USEDLQ of the topic specify. Repair the transmission queue", topic, manager, describe(rc))
 }
 
-func (r *routing) throughCluster(topic string, interested []pubsub.Peer) {
-	t, viaHost := r.v.topics.Find(topic)
-	if t != nil && r.in.At == 0 && r.v.olderMembers {
-		r.in.At = max(r.in.Epoch, cmp.Or(r.published, r.e.now())-1) // before a change in the same millisecond
-	}
-	switch {
-	case r.in.Relay && (t == nil || viaHost || !t.TopicHost || t.Cluster != r.from.Cluster):
-		r.toAll(r.from.Cluster, r.members) // a former host no longer knows the subscribers
-	case r.in.Relay:
-		r.asHost(t, topic, r.members, interested)
-	case t == nil || r.from.Cluster != "":
-	case viaHost:
-		r.toHost(t)
-	case t.TopicHost:
-		r.asHost(t, topic, r.e.directory.Members(t.Cluster), interested)
-	default:
-		r.toInterested(t.Cluster, interested)
-	}
-}
-
-func (r *routing) toHost(t *directory.Topic) {
-	host, ok := r.e.directory.ChooseHost(*t, r.dry)
-	if !ok { // if this one cannot be reached either, the put fails and the delivery rules apply
-		host = t.Hosts[0]
-	}
-	if host == r.e.m.Name() { // it has just become a host
-		r.toAll(t.Cluster, r.e.directory.Members(t.Cluster))
-		return
-	}
-	r.add(pubsub.Peer{QMgr: host, Cluster: t.Cluster}, proxysub.Publication{Relay: true})
-}
-
-func (r *routing) asHost(t *directory.Topic, topic string, members []directory.Member, interested []pubsub.Peer) {
-	r.toInterested(t.Cluster, interested)
-	r.toInterested(t.Cluster, r.e.m.Subscriptions().InterestedPeers(topic)) // the view may cover proxies that are newer than the caller's match
-	digest := proxysub.Digest(t.TopicString)
-	for _, m := range members {
-		if r.v.coverage.awaits(m, t.Cluster, digest) && m.Name != r.from.QMgr {
-			if !r.dry {
-				r.e.logAwaited(r.v, m.Name, t.TopicString)
+// notes logs the notes of a decision that was made with a view.
+func (l logger) notes(v *view, notes []routing.Note) {
+	for _, n := range notes {
+		switch n.Kind {
+		case routing.Unowned:
+			l.logf(zerolog.WarnLevel, msgUnconfirmed, n.QMgr, "a publication does not cross the relation to parent %s, because its publisher "+
+				"had not heard of an earlier change of that hierarchy, and it could loop. Subscribers beyond the relation miss it", n.QMgr)
+		case routing.Uncovered:
+			_, logged := v.awaited.LoadOrStore(n.QMgr, true)
+			if !logged {
+				l.logf(zerolog.InfoLevel, msgAwaited, n.QMgr, "all publications under %.200q are sent to %s until it has told this topic host "+
+					"its subscriptions. If it is gone for good, remove it with RESET CLUSTER", n.Topic, n.QMgr)
 			}
-			r.add(pubsub.Peer{QMgr: m.Name, Cluster: t.Cluster}, proxysub.Publication{})
+		case routing.ClearWithheld:
+			l.logf(zerolog.WarnLevel, msgClearStopped, n.QMgr, "the global clear of %.200q does not reach %s, which has version 0.6.0 "+
+				"or earlier, or has not answered yet. It is sent once that changes. Until then, run CLEAR TOPICSTR there and on the queue "+
+				"managers beyond it", n.Topic, n.QMgr)
 		}
 	}
 }
 
-func (r *routing) toAll(cluster string, members []directory.Member) {
-	for _, m := range members {
-		if m.PubSub != directory.PubSubOff {
-			r.add(pubsub.Peer{QMgr: m.Name, Cluster: cluster}, proxysub.Publication{})
-		}
-	}
+// live implements routing.Live.
+type live struct{ e *Engine }
+
+func (l live) TakesPartInClusters() bool {
+	return l.e.directory != nil && l.e.m.QmgrDef().Get("PSCLUS") != "DISABLED"
 }
 
-func (r *routing) toInterested(cluster string, interested []pubsub.Peer) {
-	for peer, epoch := range r.v.epochs {
-		if r.in.RouteEpoch() < epoch {
-			interested = append(slices.Clip(interested), peer)
-		}
-	}
-	for _, peer := range interested {
-		if peer.Cluster == cluster {
-			r.add(peer, proxysub.Publication{})
-		}
-	}
+func (l live) Members(cluster string) []directory.Member { return l.e.directory.Members(cluster) }
+
+func (l live) Complete(cluster string) bool { return l.e.directory.Complete(cluster) }
+
+func (l live) ChooseHost(t directory.Topic, peek bool) (string, bool) {
+	return l.e.directory.ChooseHost(t, peek)
 }
 
-func (r *routing) throughHierarchy(interested []pubsub.Peer) {
-	epoch := r.in.RouteEpoch()
-	for _, peer := range interested {
-		since, related := r.v.neighbors[peer.QMgr]
-		if related && peer.Cluster == "" && r.v.state.Carries(peer.QMgr, epoch) {
-			// An older release would dead-letter a copy from before the relation, but counts and discards a spare one.
-			r.add(peer, proxysub.Publication{Spare: max(epoch, r.in.Epoch) < since && r.e.levelOf(peer) < hierarchy.Level})
-		} else if related && peer.Cluster == "" && peer != r.from && r.v.state.Owner(epoch) == "" && !r.dry {
-			r.e.logUnowned(peer.QMgr)
-		}
-	}
-	if epoch >= r.v.state.Epoch {
-		return
-	}
-	// The hierarchy has changed since this was published, and the proxy subscriptions of that time may be gone.
-	for _, name := range r.v.state.NeighborsIn(epoch) {
-		if !slices.Contains(r.in.Path, name) {
-			r.add(pubsub.Peer{QMgr: name}, proxysub.Publication{Spare: true})
-		}
-	}
+func (l live) InterestedPeers(topic string) []pubsub.Peer {
+	return l.e.m.Subscriptions().InterestedPeers(topic)
 }
+
+func (l live) HasLocalSubscriber(topic string) bool {
+	return slices.ContainsFunc(l.e.m.Topics().Match(nil, topic), func(s *pubsub.Sub) bool { return s.Type != pubsub.SubProxy })
+}
+
+func (l live) HasLocalScope(topic string) bool {
+	tree := l.e.m.Topics()
+	return tree.Resolve(topic, pubsub.PUBSCOPE) == "QMGR" || tree.Resolve(topic, pubsub.SUBSCOPE) == "QMGR"
+}
+
+func (l live) Level(peer pubsub.Peer) int { return l.e.levelOf(peer) }
+
+func (l live) Incarnation(peer pubsub.Peer) proxysub.Incarnation { return l.e.incarnationOf(peer) }

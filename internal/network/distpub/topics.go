@@ -8,6 +8,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/topicroute"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -19,7 +20,7 @@ type clusters struct {
 	table    *topicroute.Table
 	members  map[pubsub.Peer]string // the generations of the members that are peers
 	off      map[pubsub.Peer]bool   // peers that take no part in publish/subscribe
-	coverage coverage
+	coverage routing.Coverage
 	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
 }
