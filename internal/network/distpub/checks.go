@@ -40,7 +40,7 @@ func (e *Engine) requestDeleted() {
 	defer e.mu.Unlock()
 	for peer := range e.deleted {
 		if l := e.links[peer]; l != nil {
-			l.sent, l.asked = nil, false
+			l.Resync()
 		}
 	}
 	clear(e.deleted)

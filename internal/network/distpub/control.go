@@ -89,14 +89,14 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 	wasLost := x.receiver.Receipt().Lost
 	snapshot, err := x.receiver.Receive(u, peerProxies{e, ctx, from})
 	if snapshot || u.Series == 0 && x.sender.Backlogged() { // updates may have expired, and that release reports no loss
-		l.sent = nil
+		l.Resend()
 		x.sender.Resume()
 	}
 	if u.Replay != nil && err == nil {
 		e.serveRequest(from, *u.Replay)
 	}
 	if u.Series == 0 && !wasLost && x.receiver.Receipt().Lost { // every release understands this request
-		l.sent, l.asked = nil, false
+		l.Resync()
 	}
 	x.sender.Heard(u, e.m.Clock().Now())
 	x.receiptDue = x.receiptDue || u.Series != 0
@@ -112,7 +112,7 @@ func (e *Engine) followEpoch(ctx context.Context, from pubsub.Peer, epoch hierar
 	isHost := len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
 	for peer, l := range e.links {
 		if peer == from || peer.Cluster == from.Cluster && !isHost {
-			l.epoch = epoch
+			l.NoteEpoch(epoch)
 		}
 	}
 	return e.step(ctx, hierarchy.Observe(epoch))
@@ -128,10 +128,10 @@ func (e *Engine) receiveReceipt(from pubsub.Peer, r proxysub.Receipt) {
 	e.mu.Unlock()
 	switch sender := &e.exchangeWith(from).sender; {
 	case sender.Confirm(r, e.m.Clock().Now()):
-		l.sent = nil
+		l.Resend()
 		sender.Resume()
 		e.log.logf(zerolog.WarnLevel, msgResynchronized, from.QMgr, "%s has missed a change of its proxy subscriptions, so they are sent again", from.QMgr)
-	case sender.Confirmed() && l.sent != nil:
+	case sender.Confirmed() && !l.SnapshotDue():
 		l.restarted = nil
 		e.noteConfirmedProbes(l)
 		e.forgetRequest(from)

@@ -72,9 +72,10 @@ func (e *Engine) checkSender(m *proxysub.Message) {
 		e.incarnations.Store(peer, m.Self)
 	case m.Receipt != nil:
 		e.incarnations.Store(peer, m.Self)
-		l.sent, l.asked = nil, false
+		l.Resync()
 	case m.Update != nil && m.Update.Last:
-		m.Update.Last, l.sent = false, nil
+		m.Update.Last = false
+		l.Resend()
 	}
 }
 

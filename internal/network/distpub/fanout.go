@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
-	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -49,42 +48,20 @@ func (e *Engine) putRequests(ctx context.Context) error {
 	return nil
 }
 
-// difference is what a peer must be told.
-type difference struct{ add, remove []pubsub.Pattern }
-
-// differenceAt compares the interest in some patterns with what a peer was sent.
-func (e *Engine) differenceAt(peer pubsub.Peer, patterns map[pubsub.Pattern]bool) (d difference) {
-	l, needed := e.links[peer], e.needed(peer, maps.Keys(patterns))
-	for p := range patterns {
-		switch {
-		case needed[p] == l.sent[p]:
-			delete(l.waiting, p) // its changes have cancelled each other
-		case needed[p]:
-			d.add = append(d.add, p)
-		case !l.partial, hierarchy.IsProbe(p.Topic):
-			d.remove = append(d.remove, p)
-		}
-	}
-	return d
-}
-
-// apply notes that the peer has been told.
-func (l *link) apply(d difference) {
-	for _, p := range d.add {
-		l.sent[p] = true
-	}
-	for _, p := range d.remove {
-		delete(l.sent, p)
-	}
+// replacements is proxysub.Needs.Replacements.
+func (e *Engine) replacements() []pubsub.Pattern {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Collect(maps.Keys(e.passedOn))
 }
 
 // differences compares the interest in some patterns with what the peers were sent. Peers that are due a snapshot are
 // left out.
-func (e *Engine) differences(patterns map[pubsub.Pattern]bool) map[pubsub.Peer]difference {
-	all := map[pubsub.Peer]difference{}
+func (e *Engine) differences(patterns map[pubsub.Pattern]bool) map[pubsub.Peer]proxysub.Difference {
+	all := map[pubsub.Peer]proxysub.Difference{}
 	for peer, l := range e.links {
-		if l.sent != nil {
-			all[peer] = e.differenceAt(peer, patterns)
+		if !l.SnapshotDue() {
+			all[peer] = l.Compare(patterns, e.needed(peer, maps.Keys(patterns)))
 		}
 	}
 	return all
@@ -95,7 +72,7 @@ func (e *Engine) outdated(patterns map[pubsub.Pattern]bool) []pubsub.Pattern {
 	differences := e.differences(patterns)
 	clear(patterns)
 	for _, d := range differences {
-		for _, p := range slices.Concat(d.add, d.remove) {
+		for _, p := range d.Patterns() {
 			patterns[p] = true
 		}
 	}
@@ -135,24 +112,21 @@ func (e *Engine) replaceRequests() {
 func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) error {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	// New interest may replace patterns of this batch, and must reach the peers before those are removed.
-	e.mu.Lock()
-	maps.Copy(patterns, e.passedOn)
-	e.mu.Unlock()
+	for _, p := range e.replacements() {
+		patterns[p] = true
+	}
 	differences := e.differences(patterns)
 	var out []outgoing
 	senders := map[pubsub.Peer]proxysub.Sender{}
 	for peer, d := range differences {
 		sender := e.exchangeWith(peer).sender
-		if l := e.links[peer]; sender.Backlogged() || len(l.waiting) > 0 { // flushPeer sends them together
-			for _, p := range slices.Concat(d.add, d.remove) {
-				l.waiting[p] = true
-			}
+		if l := e.links[peer]; sender.Backlogged() || l.HasPostponed() { // flushPeer sends them together
+			l.Postpone(d.Patterns())
 			delete(differences, peer)
 			e.schedule()
 			continue
 		}
-		out = appendUpdates(out, peer, sender.Number(proxysub.Changes(d.add, d.remove), e.m.Clock().Now()), false)
+		out = appendUpdates(out, peer, sender.Number(proxysub.Changes(d.Add, d.Remove), e.m.Clock().Now()), false)
 		senders[peer] = sender
 	}
 	if len(out) > 0 {
@@ -167,7 +141,7 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 	e.mu.Unlock()
 	for peer, d := range differences {
 		e.exchanges[peer].sender = senders[peer]
-		e.links[peer].apply(d)
+		e.links[peer].Apply(d)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -18,16 +19,12 @@ import (
 
 // link is the exchange of proxy subscriptions with one peer.
 type link struct {
-	generation string                  // changes when the relation or the cluster member is a new one
-	sent       map[pubsub.Pattern]bool // the proxy subscriptions at the peer; nil while a snapshot is due
-	asked      bool                    // the peer's snapshot has been requested
-	waiting    map[pubsub.Pattern]bool // changes that wait until the peer has confirmed earlier ones
-	epoch      hierarchy.Epoch         // the latest that a cluster member has been told
-	partial    bool                    // the last snapshot sent was incomplete, so nothing may be removed at the peer
-	reported   bool                    // a complete snapshot has arrived
-	members    int                     // see proxysub.Update
-	probed     []pubsub.Pattern        // the probes that it has confirmed
-	successor  proxysub.Incarnation    // the last for which the channels to it were retried
+	proxysub.Link
+	generation string               // changes when the relation or the cluster member is a new one
+	reported   bool                 // a complete snapshot has arrived
+	members    int                  // see proxysub.Update
+	probed     []pubsub.Pattern     // the probes that it has confirmed
+	successor  proxysub.Incarnation // the last for which the channels to it were retried
 
 	restarted *proxysub.ReplayRequest // asks for what the last stop has lost, until that is confirmed
 	served    proxysub.ReplayRequest  // the peer's last request
@@ -38,8 +35,9 @@ type link struct {
 const reminderLifetime = int32(2 * hierarchy.MaxReminder / (time.Second / 10))
 
 func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
-	l, x := &link{generation: generation, waiting: map[pubsub.Pattern]bool{}}, e.exchangeWith(peer)
-	if x.sender.Resume(); x.receiver.Receipt().Series != 0 {
+	l, x := &link{generation: generation}, e.exchangeWith(peer)
+	x.sender.Resume()
+	if x.receiver.Receipt().Series != 0 {
 		l.restarted = new(e.newRequest())
 		l.restarted.Nonpersistent = true
 	}
@@ -89,7 +87,7 @@ func (e *Engine) updateView() {
 // resyncAll makes a snapshot due in both directions of every link.
 func (e *Engine) resyncAll() {
 	for peer, l := range e.links {
-		l.sent, l.asked = nil, false
+		l.Resync()
 		e.exchangeWith(peer).sender.Resume()
 	}
 }
@@ -97,7 +95,7 @@ func (e *Engine) resyncAll() {
 // resendAll makes a snapshot due for every peer.
 func (e *Engine) resendAll() {
 	for _, l := range e.links {
-		l.sent = nil
+		l.Resend()
 	}
 }
 
@@ -146,8 +144,12 @@ func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bo
 			out = append(out, outgoing{peer.QMgr, proxysub.Message{Relation: &m}, x.relation.Reminder.Overdue() || m.Kind == hierarchy.Receipt})
 		}
 	}
-	updates, sent := e.dueUpdates(peer, &next.sender)
-	out = appendUpdates(out, peer, updates, x.sender.Backlogged())
+	var batch proxysub.Batch
+	l := e.links[peer]
+	if l != nil {
+		batch = e.dueUpdates(peer, &next.sender)
+	}
+	out = appendUpdates(out, peer, batch.Updates, x.sender.Backlogged())
 	if withReceipt && x.receiptDue {
 		next.receiptDue = false
 		out = append(out, outgoing{peer.QMgr, proxysub.Message{Cluster: peer.Cluster, Receipt: new(x.receiver.Receipt())}, true})
@@ -159,57 +161,31 @@ func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bo
 	if peer.Cluster == "" {
 		delete(e.relations.outbox, peer.QMgr)
 	}
-	if len(updates) > 0 {
-		e.links[peer].epoch = e.relations.state.Epoch
+	if l != nil {
+		l.Sent(batch)
 	}
-	sent()
 	return nil
 }
 
-// dueUpdates numbers the check, and the snapshot or merged changes, that are due for a peer. While it has a backlog, they
-// go only with a check. The caller calls sent once they have been put.
-func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) (updates []proxysub.Update, sent func()) {
-	l, now := e.links[peer], e.m.Clock().Now()
-	if l == nil {
-		return nil, func() {}
+// dueUpdates numbers the updates that are due on a link, and adds what the end of a snapshot carries.
+func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) proxysub.Batch {
+	needs := proxysub.Needs{
+		Among:        func(candidates iter.Seq[pubsub.Pattern]) map[pubsub.Pattern]bool { return e.needed(peer, candidates) },
+		Replacements: e.replacements,
+		Complete:     e.recovery.knowsAllFor(peer),
 	}
-	complete := e.recovery.knowsAllFor(peer)
-	if l.partial && complete {
-		l.sent = nil
+	if peer.Cluster != "" {
+		needs.Epoch = e.relations.state.Epoch
 	}
-	backlogged := sender.Backlogged()
-	if l.sent != nil || backlogged {
-		updates = sender.Check(now)
-	}
-	switch {
-	case backlogged && len(updates) == 0:
-		return nil, func() {}
-	case l.sent != nil && len(l.waiting) == 0 && peer.Cluster != "" && l.epoch < e.relations.state.Epoch:
-		return append(updates, sender.Number([]proxysub.Update{{}}, now)...), func() {} // every update carries the epoch
-	case l.sent != nil && len(l.waiting) == 0:
-		return updates, func() {}
-	case l.sent != nil:
-		e.mu.Lock()
-		maps.Copy(l.waiting, e.passedOn) // as in fanOut
-		e.mu.Unlock()
-		d := e.differenceAt(peer, l.waiting)
-		return append(updates, sender.Number(proxysub.Changes(d.add, d.remove), now)...), func() {
-			l.apply(d)
-			clear(l.waiting)
+	batch := e.links[peer].Due(sender, needs, e.m.Clock().Now())
+	if batch.Snapshot {
+		last := &batch.Updates[len(batch.Updates)-1]
+		last.Covers, last.Replay = e.hostedBy(peer), e.requestFor(peer)
+		if peer.Cluster != "" {
+			last.Members = len(e.directory.Members(peer.Cluster))
 		}
 	}
-	needed := e.needed(peer, nil)
-	updates = append(updates, sender.Number(proxysub.Snapshot(slices.Collect(maps.Keys(needed)), !l.asked), now)...)
-	last := &updates[len(updates)-1]
-	last.Covers, last.Replay = e.hostedBy(peer), e.requestFor(peer)
-	last.Last = complete
-	if peer.Cluster != "" {
-		last.Members = len(e.directory.Members(peer.Cluster))
-	}
-	return updates, func() {
-		l.sent, l.asked, l.partial = needed, true, !complete
-		clear(l.waiting)
-	}
+	return batch
 }
 
 // outgoing is a message for the control queue of another queue manager.

@@ -104,7 +104,7 @@ func (v *view) passesProbe(to pubsub.Peer, probe string) bool {
 
 // noteConfirmedProbes is called when a peer has confirmed all updates.
 func (e *Engine) noteConfirmedProbes(l *link) {
-	l.probed = slices.DeleteFunc(e.askingProbes(), func(p pubsub.Pattern) bool { return !l.sent[p] })
+	l.probed = slices.DeleteFunc(e.askingProbes(), func(p pubsub.Pattern) bool { return !l.Told(p) })
 }
 
 // askingProbes lists the probes from this hierarchy that its root answers.

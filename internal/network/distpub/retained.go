@@ -100,7 +100,8 @@ func (e *Engine) repairLinks(request proxysub.ReplayRequest, chosen func(pubsub.
 // askForReplay makes a snapshot due that carries a request.
 func (e *Engine) askForReplay(peer pubsub.Peer, request proxysub.ReplayRequest) {
 	request.Spread = request.Spread || e.repairs.unconfirmed[peer].Spread
-	e.repairs.unconfirmed[peer], e.links[peer].sent = request, nil
+	e.repairs.unconfirmed[peer] = request
+	e.links[peer].Resend()
 	value, _ := json.Marshal(request) // plain data always encodes
 	e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(requestKey, peer), Value: value})
 }

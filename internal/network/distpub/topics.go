@@ -60,8 +60,13 @@ func (e *Engine) readClusters() {
 		c.topics, c.table = topics, topicroute.New(e.m.Name(), topics)
 		e.m.Topics().SetClustered(topicObjects(topics))
 		for peer, l := range e.links {
-			if self := (pubsub.Peer{QMgr: e.m.Name(), Cluster: peer.Cluster}); peer.Cluster != "" {
-				l.sent, l.asked = nil, l.asked && slices.Equal(e.hostedBy(self), c.coverage[peer])
+			self := pubsub.Peer{QMgr: e.m.Name(), Cluster: peer.Cluster}
+			switch {
+			case peer.Cluster == "":
+			case slices.Equal(e.hostedBy(self), c.coverage[peer]):
+				l.Resend()
+			default: // its last snapshot does not match the topics that are now hosted here
+				l.Resync()
 			}
 		}
 	}
