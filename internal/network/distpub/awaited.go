@@ -124,7 +124,7 @@ func (e *Engine) inquire(ctx context.Context) error {
 // endInquiries stops the reminders to partners that have not answered.
 func (e *Engine) endInquiries() {
 	for name := range e.inquiries {
-		if x := e.exchanges[pubsub.Peer{QMgr: name}]; x != nil && !e.relations.state.Knows(name) {
+		if x := e.exchanges.find(pubsub.Peer{QMgr: name}); x != nil && !e.relations.state.Knows(name) {
 			x.relation.Reminder = hierarchy.Reminder{}
 		}
 	}
@@ -137,7 +137,7 @@ func (e *Engine) findAwaited() (awaited []pubsub.Peer) {
 		return nil
 	}
 	for peer, l := range e.links {
-		if !l.reported && !e.clusters.off[peer] {
+		if !l.reported && !e.clusters.members[peer].off {
 			awaited = append(awaited, peer)
 		}
 	}

@@ -27,21 +27,16 @@ func (e *Engine) proxyDeleted(r *executor.Request, proxy, _ *objdef.Def) *attr.R
 	}
 	e.log.logf(zerolog.WarnLevel, msgProxyDeleted, peer.QMgr, "the proxy subscription of %[1]s to %.200[2]q is deleted. Subscribers on or "+
 		"beyond %[1]s miss publications until it has sent its subscriptions again, which is requested now", peer.QMgr, proxy.Get("TOPICSTR"))
-	e.mu.Lock()
-	e.deleted[peer] = true
-	e.mu.Unlock()
-	e.schedule()
+	e.pending.deleted.add(peer)
+	e.pending.schedule()
 	return nil
 }
 
 // requestDeleted asks for the snapshots that bring deleted proxy subscriptions back.
 func (e *Engine) requestDeleted() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for peer := range e.deleted {
+	for peer := range e.pending.deleted.take() {
 		if l := e.links[peer]; l != nil {
 			l.Resync()
 		}
 	}
-	clear(e.deleted)
 }

@@ -34,7 +34,7 @@ func (e *Engine) refresh(r *executor.Request) *attr.Reply {
 	request := e.newRequest()
 	request.Spread = true
 	e.repairLinks(request, func(pubsub.Peer) bool { return true })
-	e.schedule(&e.announceDue)
+	e.pending.schedule(taskAnnounce)
 	return r.Success(e.m.Name())
 }
 
@@ -50,7 +50,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	}
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	defer e.schedule()
+	defer e.pending.schedule()
 	ctx := r.Context()
 	if e.maintainRelations(ctx) != nil || !e.relations.enabled {
 		return command.Conflict(mqi.MQRCCF_PUBSUB_INHIBITED, e.m.Name(), "relations can change only with PSMODE(ENABLED) and a usable "+stateQueue)
@@ -115,10 +115,8 @@ func (e *Engine) status() []hierarchy.Relation {
 			list = append(list, hierarchy.Relation{Type: "CHILD", Name: peer.QMgr, Status: "STARTING"})
 		}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
 	for i, r := range list {
-		if e.unreachable[pubsub.Peer{QMgr: r.Name}] != 0 || !enabled && r.Status != "ACTIVE" {
+		if e.statuses.of(pubsub.Peer{QMgr: r.Name}).unreachable != 0 || !enabled && r.Status != "ACTIVE" {
 			list[i].Status = "ERROR"
 		}
 	}

@@ -49,14 +49,14 @@ func (e *Engine) receiveControl(ctx context.Context, d delivery) (err error) {
 	// Replies are sent before the message is removed, so that a crash cannot lose them. The maintenance run repeats them
 	// after a failure, and sends one receipt for a burst of updates.
 	_ = e.flushPeer(ctx, d.Sender(), false)
-	e.schedule()
+	e.pending.schedule()
 	return e.storeReceived(d)
 }
 
 // hurryAnswer retries the channels to a neighbor that was restored or re-created. It holds publications until it has an answer, and
 // those channels have been retrying since it stopped. This happens once, because each attempt counts against SHORTRTY.
 func (e *Engine) hurryAnswer(m *proxysub.Message) {
-	known, l := e.incarnationOf(m.Sender()), e.links[m.Sender()]
+	known, l := e.exchanges.incarnationOf(m.Sender()), e.links[m.Sender()]
 	if l != nil && known != 0 && known != m.Self && l.successor != m.Self {
 		l.successor = m.Self
 		e.RetrySenders(m.From)
@@ -79,7 +79,7 @@ func (e *Engine) receiveUpdate(ctx context.Context, from pubsub.Peer, u *proxysu
 		e.disown(from)
 		return nil
 	}
-	x := e.exchangeWith(from)
+	x := e.exchanges.with(from)
 	if u.Part > 0 && (u.Series == 0 || u.Series >= x.receiver.Receipt().Series) {
 		e.setLevel(from, u.Level)
 	}
@@ -123,10 +123,8 @@ func (e *Engine) receiveReceipt(from pubsub.Peer, r proxysub.Receipt) {
 	if l == nil {
 		return
 	}
-	e.mu.Lock()
-	delete(e.silent, from)
-	e.mu.Unlock()
-	switch sender := &e.exchangeWith(from).sender; {
+	e.statuses.noteReceipt(from)
+	switch sender := &e.exchanges.with(from).sender; {
 	case sender.Confirm(r, e.m.Clock().Now()):
 		l.Resend()
 		sender.Resume()

@@ -91,7 +91,7 @@ func (e *Engine) setCoverage(ctx context.Context, member pubsub.Peer, claimed []
 	if slices.ContainsFunc(topics, func(topic uint64) bool { return !slices.Contains(e.clusters.coverage[member], topic) }) {
 		e.askForReplay(member, e.newRequest()) // a new host has none of the member's retained publications
 	}
-	e.schedule(&e.topicsDue)
+	e.pending.schedule(taskReadTopics)
 	return storeByMember(ctx, e, coverageKey, &e.clusters.coverage, member, topics, len(topics) > 0)
 }
 

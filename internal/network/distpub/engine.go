@@ -54,43 +54,34 @@ type Engine struct {
 	// RetrySenders ends the retry interval of the channels to a queue manager. It may be replaced before Start.
 	RetrySenders func(manager string)
 
-	dir          string
-	identity     auth.Identity
-	directory    directory.Directory // nil without clusters
-	m            *qmgr.Manager
-	log          logger
-	counters     counters
-	replays      *replay.Service
-	stamps       stamps
-	losses       losses
-	view         atomic.Pointer[view]
-	levels       sync.Map // the int that each pubsub.Peer has announced
-	incarnations sync.Map // the proxysub.Incarnation of each pubsub.Peer
-	stop         func()
+	dir       string
+	identity  auth.Identity
+	directory directory.Directory // nil without clusters
+	m         *qmgr.Manager
+	log       logger
+	counters  counters
+	replays   *replay.Service
+	stamps    stamps
+	losses    losses
+	view      atomic.Pointer[view]
+	exchanges exchanges
+	statuses  peerStatuses
+	stop      func()
 
 	runID    uint32             // see hierarchy.Entry
 	entries  atomic.Uint64      // the last number in this run
 	arrivals hierarchy.Arrivals // used only by the reader of publications
 
-	wake          chan struct{}
-	retrying      atomic.Bool // the last maintenance run failed
-	announceDue   atomic.Bool
-	resyncDue     atomic.Bool // channels may have dead-lettered control messages
-	topicsDue     atomic.Bool
-	clustersDue   atomic.Bool
-	stateCheckDue atomic.Bool
+	pending  pending
+	retrying atomic.Bool // the last maintenance run failed
 
 	blocked atomic.Pointer[blockedCopy] // nil unless publications wait for room
 
-	mu          invariants.Ranked[invariants.Leaf]
-	interest    proxysub.Interest
-	changed     map[pubsub.Pattern]bool // requests not yet on the request queue
-	passedOn    map[pubsub.Pattern]bool // new interest that is not an application's, until it has been fanned out
-	asking      map[pubsub.Pattern]bool // the probes in interest that a root answers
-	unreachable map[pubsub.Peer]mqi.RC
-	restored    map[string]bool           // see PartnerRecreated
-	deleted     map[pubsub.Peer]bool      // an operator has deleted one of their proxy subscriptions
-	silent      map[pubsub.Peer]time.Time // since when each has owed a receipt for proxy subscriptions
+	mu       invariants.Ranked[invariants.Leaf]
+	interest proxysub.Interest
+	changed  map[pubsub.Pattern]bool // requests not yet on the request queue
+	passedOn map[pubsub.Pattern]bool // new interest that is not an application's, until it has been fanned out
+	asking   map[pubsub.Pattern]bool // the probes in interest that a root answers
 
 	// turn orders all changes of relations and proxy subscriptions, and guards the fields below.
 	turn      invariants.Turn
@@ -98,7 +89,6 @@ type Engine struct {
 	relations relations
 	clusters  clusters
 	links     map[pubsub.Peer]*link
-	exchanges map[pubsub.Peer]*exchange
 	standing  []qmgr.Subscription // interest that no subscription accounts for
 	branches  branches
 	repairs   repairs
@@ -119,15 +109,23 @@ type view struct {
 // already be in the options, so that it starts first.
 func New(o *qmgr.Options, dir directory.Directory) *Engine {
 	e := &Engine{
-		ReceiverClusters: func() []string { return nil }, dir: o.Dir, deleted: map[pubsub.Peer]bool{},
-		SenderDown: func(string) bool { return false }, asking: map[pubsub.Pattern]bool{},
-		ChannelPartner: func(string) string { return "" }, RetrySenders: func(string) {},
-		identity: auth.System(o.User), directory: dir, wake: make(chan struct{}, 1),
-		log:      logger{o.Log, obs.NewRepeats(o.Clock)},
-		passedOn: map[pubsub.Pattern]bool{}, changed: map[pubsub.Pattern]bool{}, unreachable: map[pubsub.Peer]mqi.RC{},
-		restored: map[string]bool{}, silent: map[pubsub.Peer]time.Time{}, repairs: repairs{unconfirmed: map[pubsub.Peer]proxysub.ReplayRequest{}},
-		clusters: clusters{table: topicroute.New(o.Name, nil)},
-		links:    map[pubsub.Peer]*link{}, exchanges: map[pubsub.Peer]*exchange{}, putStatus: map[string]mqi.RC{},
+		ReceiverClusters: func() []string { return nil },
+		SenderDown:       func(string) bool { return false },
+		ChannelPartner:   func(string) string { return "" },
+		RetrySenders:     func(string) {},
+
+		dir:       o.Dir,
+		identity:  auth.System(o.User),
+		directory: dir,
+		log:       logger{o.Log, obs.NewRepeats(o.Clock)},
+		pending:   pending{wake: make(chan struct{}, 1)},
+		changed:   map[pubsub.Pattern]bool{},
+		passedOn:  map[pubsub.Pattern]bool{},
+		asking:    map[pubsub.Pattern]bool{},
+		clusters:  clusters{table: topicroute.New(o.Name, nil)},
+		links:     map[pubsub.Peer]*link{},
+		repairs:   repairs{unconfirmed: map[pubsub.Peer]proxysub.ReplayRequest{}},
+		putStatus: map[string]mqi.RC{},
 	}
 	e.view.Store(&view{View: routing.View{Self: o.Name, Topics: e.clusters.table}})
 	o.Distributor = e
@@ -150,8 +148,8 @@ func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 		return err
 	}
 	if e.directory != nil {
-		e.directory.Watch(func() { e.schedule(&e.clustersDue) })
-		e.clustersDue.Store(true)
+		e.directory.Watch(func() { e.pending.schedule(taskReadClusters) })
+		e.pending.add(taskReadClusters)
 	}
 	e.maintain(ctx)
 	e.replayLosses()

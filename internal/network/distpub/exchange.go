@@ -3,6 +3,8 @@ package distpub
 import (
 	"context"
 	"encoding/json"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
@@ -18,9 +20,20 @@ const (
 	maxFormerPeers = 1000
 )
 
-// exchange is the numbering of the control messages to and from one queue manager. It outlives their link, because
-// messages of an ended link can still arrive.
+// exchange is the record of one queue manager that sends or gets control messages. It outlives their link, because messages of an
+// ended link can still arrive.
 type exchange struct {
+	numbering // the turn guards it
+
+	// Publishers read these without a lock.
+	level       atomic.Pointer[int] // the hierarchy.Level that it last announced; nil if it has announced none, which differs from 0
+	incarnation atomic.Uint32       // to which its messages are addressed
+}
+
+func (x *exchange) setIncarnation(i proxysub.Incarnation) { x.incarnation.Store(uint32(i)) }
+
+// numbering is the order of the control messages in both directions.
+type numbering struct {
 	relation   hierarchy.Order
 	sender     proxysub.Sender
 	receiver   proxysub.Receiver
@@ -35,43 +48,77 @@ type received struct {
 	Incarnation proxysub.Incarnation `json:"incarnation,omitempty"`
 }
 
-func (e *Engine) exchangeWith(peer pubsub.Peer) *exchange {
-	if e.exchanges[peer] == nil {
-		e.exchanges[peer] = &exchange{}
-	}
-	return e.exchanges[peer]
+// exchanges has the exchange of each peer. Only the holder of the turn adds and removes one.
+type exchanges struct {
+	byPeer sync.Map
+	count  int
 }
 
-// levelOf returns the hierarchy.Level that a peer last announced, or 0. It needs no lock.
-func (e *Engine) levelOf(peer pubsub.Peer) int {
-	stored, _ := e.levels.Load(peer)
-	level, _ := stored.(int)
-	return level
+// find returns nil for an unknown peer.
+func (t *exchanges) find(peer pubsub.Peer) *exchange {
+	stored, _ := t.byPeer.Load(peer)
+	x, _ := stored.(*exchange)
+	return x
+}
+
+// with adds the exchange if the peer is unknown.
+func (t *exchanges) with(peer pubsub.Peer) *exchange {
+	x := t.find(peer)
+	if x == nil {
+		x = &exchange{}
+		t.byPeer.Store(peer, x)
+		t.count++
+	}
+	return x
+}
+
+func (t *exchanges) remove(peer pubsub.Peer) {
+	t.byPeer.Delete(peer)
+	t.count--
+}
+
+func (t *exchanges) all(yield func(pubsub.Peer, *exchange) bool) {
+	t.byPeer.Range(func(peer, x any) bool { return yield(peer.(pubsub.Peer), x.(*exchange)) })
+}
+
+func (t *exchanges) announcedLevel(peer pubsub.Peer) *int {
+	if x := t.find(peer); x != nil {
+		return x.level.Load()
+	}
+	return nil
+}
+
+// levelOf returns the hierarchy.Level that a peer last announced, or 0.
+func (t *exchanges) levelOf(peer pubsub.Peer) int {
+	if level := t.announcedLevel(peer); level != nil {
+		return *level
+	}
+	return 0
 }
 
 // isOlder reports whether a peer is known to run a release up to 0.6.0.
-func (e *Engine) isOlder(peer pubsub.Peer) bool {
-	_, announced := e.levels.Load(peer)
-	return announced && e.levelOf(peer) < hierarchy.Level
+func (t *exchanges) isOlder(peer pubsub.Peer) bool {
+	level := t.announcedLevel(peer)
+	return level != nil && *level < hierarchy.Level
 }
 
-// incarnationOf returns the incarnation to which a peer's messages are addressed. It needs no lock.
-func (e *Engine) incarnationOf(peer pubsub.Peer) proxysub.Incarnation {
-	stored, _ := e.incarnations.Load(peer)
-	incarnation, _ := stored.(proxysub.Incarnation)
-	return incarnation
+func (t *exchanges) incarnationOf(peer pubsub.Peer) proxysub.Incarnation {
+	if x := t.find(peer); x != nil {
+		return proxysub.Incarnation(x.incarnation.Load())
+	}
+	return 0
 }
 
 // checkSender notices that a peer has been restored or re-created. Its messages are addressed to the former incarnation until
 // it confirms one, which has told it to recover. Until then its snapshots may be incomplete without saying so.
 func (e *Engine) checkSender(m *proxysub.Message) {
 	peer := m.Sender()
-	switch known, l := e.incarnationOf(peer), e.links[peer]; {
+	switch known, l := e.exchanges.incarnationOf(peer), e.links[peer]; {
 	case known == m.Self, l == nil:
 	case known == 0, m.Self == 0:
-		e.incarnations.Store(peer, m.Self)
+		e.exchanges.with(peer).setIncarnation(m.Self)
 	case m.Receipt != nil:
-		e.incarnations.Store(peer, m.Self)
+		e.exchanges.with(peer).setIncarnation(m.Self)
 		l.Resync()
 	case m.Update != nil && m.Update.Last:
 		m.Update.Last = false
@@ -83,10 +130,11 @@ func (e *Engine) loadExchanges() error {
 	stored := map[pubsub.Peer]received{}
 	err := loadByMember(e, receivedKey, stored)
 	for peer, r := range stored {
-		e.exchanges[peer] = &exchange{relation: hierarchy.Order{Seen: r.Relation}, receiver: proxysub.NewReceiver(r.Updates)}
-		e.incarnations.Store(peer, r.Incarnation)
+		x := e.exchanges.with(peer)
+		x.relation.Seen, x.receiver = r.Relation, proxysub.NewReceiver(r.Updates)
+		x.setIncarnation(r.Incarnation)
 		if r.Level != 0 || r.Updates.Series != 0 {
-			e.levels.Store(peer, r.Level)
+			x.level.Store(new(r.Level))
 		}
 	}
 	return err
@@ -94,15 +142,15 @@ func (e *Engine) loadExchanges() error {
 
 // storeReceived records what has been applied, in the unit of work that removes a control message.
 func (e *Engine) storeReceived(d delivery) error {
-	x := e.exchangeWith(d.Sender())
-	r := received{x.relation.Seen, x.receiver.Stored(), e.levelOf(d.Sender()), e.incarnationOf(d.Sender())}
+	x := e.exchanges.with(d.Sender())
+	r := received{x.relation.Seen, x.receiver.Stored(), e.exchanges.levelOf(d.Sender()), e.exchanges.incarnationOf(d.Sender())}
 	value, _ := json.Marshal(r) // numbers always encode
 	return d.conn.SetState(store.TableMeta, memberKey(receivedKey, d.Sender()), value)
 }
 
 func (e *Engine) pruneExchanges(ctx context.Context) error {
-	for peer := range e.exchanges {
-		if len(e.exchanges) <= len(e.links)+maxFormerPeers {
+	for peer := range e.exchanges.all {
+		if e.exchanges.count <= len(e.links)+maxFormerPeers {
 			break
 		}
 		if e.links[peer] != nil {
@@ -111,9 +159,7 @@ func (e *Engine) pruneExchanges(ctx context.Context) error {
 		if err := e.m.SubmitState(qmgr.StateEntry{Table: store.TableMeta, Key: memberKey(receivedKey, peer)}).Wait(ctx); err != nil {
 			return err
 		}
-		delete(e.exchanges, peer)
-		e.incarnations.Delete(peer)
-		e.levels.Delete(peer)
+		e.exchanges.remove(peer)
 		e.forgetRequest(peer)
 	}
 	return nil
@@ -122,7 +168,7 @@ func (e *Engine) pruneExchanges(ctx context.Context) error {
 // repeats returns an event for each queue manager that has not confirmed a relationship message in time.
 func (e *Engine) repeats() (events []hierarchy.Event) {
 	now := e.m.Clock().Now()
-	for peer, x := range e.exchanges {
+	for peer, x := range e.exchanges.all {
 		if x.relation.RepeatDue(now) {
 			events = append(events, hierarchy.Repeat(peer.QMgr))
 		}
@@ -140,11 +186,11 @@ func (e *Engine) reminderTimer() <-chan time.Time {
 			next = r.At
 		}
 	}
-	for peer, x := range e.exchanges {
+	for peer, x := range e.exchanges.all {
 		if e.relations.enabled {
 			consider(x.relation.Reminder)
 		}
-		if e.links[peer] != nil && e.unreachable[peer] == 0 {
+		if e.links[peer] != nil && e.statuses.of(peer).unreachable == 0 {
 			consider(x.sender.Reminder)
 		}
 	}

@@ -26,7 +26,7 @@ func (e *Engine) requestLater(p pubsub.Pattern) {
 	e.mu.Lock()
 	e.changed[p] = true
 	e.mu.Unlock()
-	e.schedule()
+	e.pending.schedule()
 }
 
 func (e *Engine) putRequests(ctx context.Context) error {
@@ -105,7 +105,7 @@ func (e *Engine) replaceRequests() {
 	e.turn.Lock()
 	defer e.turn.Unlock()
 	e.resendAll()
-	e.schedule()
+	e.pending.schedule()
 }
 
 // fanOut updates the proxy subscriptions at all peers or at none, except that those with a backlog are told later.
@@ -119,18 +119,18 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 	var out []outgoing
 	senders := map[pubsub.Peer]proxysub.Sender{}
 	for peer, d := range differences {
-		sender := e.exchangeWith(peer).sender
+		sender := e.exchanges.with(peer).sender
 		if l := e.links[peer]; sender.Backlogged() || l.HasPostponed() { // flushPeer sends them together
 			l.Postpone(d.Patterns())
 			delete(differences, peer)
-			e.schedule()
+			e.pending.schedule()
 			continue
 		}
 		out = appendUpdates(out, peer, sender.Number(proxysub.Changes(d.Add, d.Remove), e.m.Clock().Now()), false)
 		senders[peer] = sender
 	}
 	if len(out) > 0 {
-		defer e.schedule() // to await the receipts
+		defer e.pending.schedule() // to await the receipts
 	}
 	if err := e.send(ctx, out); err != nil {
 		u := out[0].message.Update
@@ -140,7 +140,7 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 	e.passedOn = map[pubsub.Pattern]bool{}
 	e.mu.Unlock()
 	for peer, d := range differences {
-		e.exchanges[peer].sender = senders[peer]
+		e.exchanges.find(peer).sender = senders[peer]
 		e.links[peer].Apply(d)
 	}
 	return nil

@@ -3,7 +3,6 @@ package distpub
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -61,27 +60,11 @@ func (e *Engine) switchFindings() []diagnosis.Finding {
 // Peers returns the queue managers with which proxy subscriptions are exchanged. The caller must not change the list.
 func (e *Engine) Peers() []pubsub.Peer { return e.view.Load().Peers }
 
-// noteSilence updates Engine.silent. The caller holds the turn.
-func (e *Engine) noteSilence() {
-	now, silent := e.m.Clock().Now(), map[pubsub.Peer]time.Time{}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for peer := range e.links {
-		if x := e.exchanges[peer]; x != nil && !x.sender.Confirmed() {
-			silent[peer] = cmp.Or(e.silent[peer], now)
-		}
-	}
-	e.silent = silent
-}
-
 // silenceFindings names the peers that may lack some of this queue manager's subscriptions.
 func (e *Engine) silenceFindings() (list []diagnosis.Finding) {
 	now := e.m.Clock().Now()
-	e.mu.Lock()
-	silent := maps.Clone(e.silent)
-	e.mu.Unlock()
-	for peer, since := range silent {
-		if age := now.Sub(since); age >= longSilence {
+	for peer, status := range e.statuses.all() {
+		if age := now.Sub(status.silentSince); !status.silentSince.IsZero() && age >= longSilence {
 			list = append(list, diagnosis.Finding{Kind: "queue manager", Name: peer.QMgr, Problem: "Subscriptions not confirmed",
 				Cause: fmt.Sprintf("it has not confirmed the latest proxy subscriptions for %v, and forwards no publications for those that it lacks; "+
 					"%s", age.Truncate(time.Second), e.silenceRemedy(peer))})
@@ -104,9 +87,7 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 	state := e.view.Load().State
 	for _, r := range e.status() {
 		f := diagnosis.Finding{Severe: true, Kind: strings.ToLower(r.Type), Name: r.Name, Problem: "Hierarchy " + r.Status}
-		e.mu.Lock()
-		rc := e.unreachable[pubsub.Peer{QMgr: r.Name}]
-		e.mu.Unlock()
+		rc := e.statuses.of(pubsub.Peer{QMgr: r.Name}).unreachable
 		switch {
 		case r.Status == "ACTIVE", r.Status == "STARTING" && e.view.Load().recovery.awaits(r.Name):
 			continue

@@ -34,7 +34,7 @@ func (e *Engine) followHosts() {
 			}
 		}
 		// An older host may deliver duplicates. A new one has announced no level yet, and asks by itself.
-		if len(begun) > 0 && e.levelOf(member) >= hierarchy.Level {
+		if len(begun) > 0 && e.exchanges.levelOf(member) >= hierarchy.Level {
 			e.replays.Add(replay.Job{Peer: member, Patterns: begun, Repair: true})
 		}
 		e.storeHosted(member, e.hostedBy(member))

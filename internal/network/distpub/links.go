@@ -1,6 +1,7 @@
 package distpub
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,7 @@ type link struct {
 const reminderLifetime = int32(2 * hierarchy.MaxReminder / (time.Second / 10))
 
 func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
-	l, x := &link{generation: generation}, e.exchangeWith(peer)
+	l, x := &link{generation: generation}, e.exchanges.with(peer)
 	x.sender.Resume()
 	if x.receiver.Receipt().Series != 0 {
 		l.restarted = new(e.newRequest())
@@ -60,7 +61,9 @@ func (e *Engine) updateView() {
 		}
 	}
 	generations := map[pubsub.Peer]string{}
-	maps.Copy(generations, e.clusters.members)
+	for peer, member := range e.clusters.members {
+		generations[peer] = member.generation
+	}
 	for name, since := range v.Neighbors {
 		generations[pubsub.Peer{QMgr: name}] = fmt.Sprint(since)
 	}
@@ -74,7 +77,7 @@ func (e *Engine) updateView() {
 		if e.links[peer] == nil {
 			e.links[peer] = e.newLink(peer, generation)
 		}
-		v.OlderMembers = v.OlderMembers || peer.Cluster != "" && e.isOlder(peer)
+		v.OlderMembers = v.OlderMembers || peer.Cluster != "" && e.exchanges.isOlder(peer)
 	}
 	old := e.view.Load()
 	v.Rerouted = old.Rerouted
@@ -88,7 +91,7 @@ func (e *Engine) updateView() {
 func (e *Engine) resyncAll() {
 	for peer, l := range e.links {
 		l.Resync()
-		e.exchangeWith(peer).sender.Resume()
+		e.exchanges.with(peer).sender.Resume()
 	}
 }
 
@@ -109,21 +112,26 @@ func (e *Engine) flush(ctx context.Context) error {
 		due[peer] = true
 	}
 	var failures error
-	unreachable := map[pubsub.Peer]mqi.RC{}
+	statuses := map[pubsub.Peer]peerStatus{}
 	for peer := range due {
+		var status peerStatus
 		if err := e.flushPeer(ctx, peer, true); err != nil {
-			failures, unreachable[peer] = errors.Join(failures, err), reasonOf(err)
+			failures, status.unreachable = errors.Join(failures, err), reasonOf(err)
 			e.sendFailed(peer, reasonOf(err))
 		}
+		if e.links[peer] != nil && !e.exchanges.with(peer).sender.Confirmed() {
+			status.silentSince = cmp.Or(e.statuses.of(peer).silentSince, e.m.Clock().Now())
+		}
+		if status != (peerStatus{}) {
+			statuses[peer] = status
+		}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.unreachable = unreachable
+	e.statuses.replace(statuses)
 	return failures
 }
 
 func (e *Engine) sendFailed(peer pubsub.Peer, rc mqi.RC) {
-	if e.unreachable[peer] != rc { // written only by the holder of the turn
+	if e.statuses.of(peer).unreachable != rc {
 		e.log.errorf(msgUnreachable, peer.QMgr, "publish/subscribe messages cannot be sent to queue manager %[1]s: %[2]s. Define a "+
 			"transmission queue or queue manager alias named %[1]s, or make the existing transmission queue accept messages",
 			peer.QMgr, describe(rc))
@@ -136,8 +144,8 @@ func (e *Engine) sendFailed(peer pubsub.Peer, rc mqi.RC) {
 
 func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bool) error {
 	var out []outgoing
-	now, x := e.m.Clock().Now(), e.exchangeWith(peer)
-	next := *x // takes effect if the messages can be put
+	now, x := e.m.Clock().Now(), e.exchanges.with(peer)
+	next := x.numbering // takes effect if the messages can be put
 	if peer.Cluster == "" {
 		for _, m := range e.relations.outbox[peer.QMgr] {
 			next.relation.Stamp(&m, now)
@@ -157,7 +165,7 @@ func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bo
 	if err := e.send(ctx, out); err != nil {
 		return err
 	}
-	*x = next
+	x.numbering = next
 	if peer.Cluster == "" {
 		delete(e.relations.outbox, peer.QMgr)
 	}
@@ -211,7 +219,7 @@ func (e *Engine) send(ctx context.Context, out []outgoing) error {
 	err := e.transact(ctx, func(c *qmgr.Conn) error {
 		for _, o := range out {
 			o.message.From, o.message.Self = e.m.Name(), e.recovery.Self
-			o.message.To = e.incarnationOf(pubsub.Peer{QMgr: o.to, Cluster: o.message.Cluster})
+			o.message.To = e.exchanges.incarnationOf(pubsub.Peer{QMgr: o.to, Cluster: o.message.Cluster})
 			if o.message.Update != nil {
 				o.message.Update.Epoch = e.relations.state.Epoch
 			}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/qmgrd/qmgrd/internal/base/clock"
@@ -13,26 +12,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// schedule asks for a maintenance run that includes the given tasks.
-func (e *Engine) schedule(tasks ...*atomic.Bool) {
-	for _, due := range tasks {
-		due.Store(true)
-	}
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
-}
-
 func (e *Engine) hooks() []qmgr.ObjectHook {
 	return []qmgr.ObjectHook{{Class: qmgr.ClassQmgr, Changed: e.managerChanged}, {Class: qmgr.ClassQueue, Changed: e.queueChanged}}
 }
 
 func (e *Engine) managerChanged(old, next *qmgr.Def) {
 	if old != nil && old.Get("PARENT") != next.Get("PARENT") {
-		e.announceDue.Store(true)
+		e.pending.add(taskAnnounce)
 	}
-	e.schedule()
+	e.pending.schedule()
 }
 
 func (e *Engine) queueChanged(old, next *qmgr.Def) {
@@ -40,14 +28,14 @@ func (e *Engine) queueChanged(old, next *qmgr.Def) {
 		next = old
 	}
 	if next.Name == controlQueue && (!acceptsPuts(old) || old.Int("MAXDEPTH") < next.Int("MAXDEPTH") || old.Get("MAXFSIZE") != next.Get("MAXFSIZE")) {
-		e.resyncDue.Store(true)
+		e.pending.add(taskResync)
 	}
 	switch {
 	case next.Name == stateQueue:
-		e.schedule(&e.stateCheckDue)
+		e.pending.schedule(taskCheckState)
 	case strings.HasPrefix(next.Name, "SYSTEM.INTER.QMGR."),
 		e.retrying.Load() && (next.Kind == "QREMOTE" || next.Get("USAGE") == "XMITQ"):
-		e.schedule()
+		e.pending.schedule()
 	}
 }
 
@@ -87,7 +75,7 @@ func (e *Engine) awaitWork(ctx context.Context, failures *backoff) bool {
 		*failures = 0
 	}
 	select {
-	case <-e.wake:
+	case <-e.pending.wake:
 		*failures = 0
 	case <-retry:
 	case <-e.reminderTimer():
@@ -111,11 +99,12 @@ func (b *backoff) next() time.Duration {
 func (e *Engine) maintain(ctx context.Context) {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	if e.checkQueues(); e.putStatus[controlQueue] == 0 && e.resyncDue.Swap(false) {
+	e.checkQueues()
+	if e.putStatus[controlQueue] == 0 && e.pending.take(taskResync) {
 		e.resyncAll()
-		e.announceDue.Store(true)
+		e.pending.add(taskAnnounce)
 	}
-	clustersChanged := e.clustersDue.Swap(false)
+	clustersChanged := e.pending.take(taskReadClusters)
 	if clustersChanged {
 		e.readClusters()
 	}
@@ -124,11 +113,11 @@ func (e *Engine) maintain(ctx context.Context) {
 	if clustersChanged {
 		e.followHosts()
 		if failure := e.pruneCoverage(ctx); failure != nil {
-			e.clustersDue.Store(true)
+			e.pending.add(taskReadClusters)
 			err = failure
 		}
 	}
-	if len(e.links) > 0 && e.topicsDue.Swap(false) {
+	if len(e.links) > 0 && e.pending.take(taskReadTopics) {
 		e.readTopics()
 	}
 	e.repairRestored()
@@ -137,7 +126,6 @@ func (e *Engine) maintain(ctx context.Context) {
 	e.answerProbes()
 	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
 	e.retrying.Store(err != nil)
-	e.noteSilence()
 	if len(e.links) == 0 {
 		e.disconnect(ctx)
 	}

@@ -68,12 +68,9 @@ func (e *Engine) subscribes(parent, topic string) bool {
 
 // isDown reports whether a parent cannot be reached, or has stopped answering.
 func (e *Engine) isDown(parent string) bool {
-	peer := pubsub.Peer{QMgr: parent}
-	e.mu.Lock()
-	since, silent := e.silent[peer]
-	rc := e.unreachable[peer]
-	e.mu.Unlock()
-	if rc == mqi.MQRC_UNKNOWN_REMOTE_Q_MGR || silent && e.m.Clock().Now().Sub(since) >= hierarchy.MaxSilence {
+	status := e.statuses.of(pubsub.Peer{QMgr: parent})
+	silent := !status.silentSince.IsZero() && e.m.Clock().Now().Sub(status.silentSince) >= hierarchy.MaxSilence
+	if status.unreachable == mqi.MQRC_UNKNOWN_REMOTE_Q_MGR || silent {
 		return true
 	}
 	route := e.m.TraceName(parent, controlQueue)
@@ -120,7 +117,7 @@ func (e *Engine) answerProbes() {
 	answers := map[string]bool{}
 	for _, probe := range e.askingProbes() {
 		lacks := func(p pubsub.Peer) bool {
-			return p.Cluster != "" && !e.clusters.off[p] && !slices.Contains(e.links[p].probed, probe)
+			return p.Cluster != "" && !e.clusters.members[p].off && !slices.Contains(e.links[p].probed, probe)
 		}
 		if !e.relations.state.Serving().Active && !slices.ContainsFunc(e.Peers(), lacks) {
 			answers[hierarchy.AnswerTo(probe.Topic)] = true

@@ -173,7 +173,7 @@ func (e *Engine) beginHold(ctx context.Context, m *proxysub.Message, showsChange
 	e.recovery.awaited = e.findAwaited()
 	e.recovery.holders = e.findHolders(e.recovery.awaited)
 	e.updateView()
-	e.schedule()
+	e.pending.schedule()
 	return nil
 }
 
@@ -202,7 +202,7 @@ func (e *Engine) enterPhase(next proxysub.Recovery) {
 		r.awaited = e.findAwaited()
 		e.updateView()
 		close(r.hold.ended)
-		e.schedule()
+		e.pending.schedule()
 	case next.Backlog && r.hold == nil: // after a restart
 		*r = recovery{Recovery: next, hold: endedHold(), limit: &limit{}, drainBy: e.m.Clock().Now().Add(maxHold)}
 	default:
@@ -233,7 +233,7 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 		return err
 	}
 	awaited := e.findAwaited()
-	if e.clustersDue.Load() && len(r.awaited) > 0 { // the links do not reflect the directory yet, and another run follows
+	if e.pending.has(taskReadClusters) && len(r.awaited) > 0 { // the links do not reflect the directory yet, and another run follows
 		return nil
 	}
 	r.awaited, r.holders = awaited, e.findHolders(awaited)
@@ -310,7 +310,7 @@ func (e *Engine) checkHold(ctx context.Context, m *proxysub.Message) (err error)
 	}
 	if r := &e.view.Load().recovery; r.Phase == proxysub.Holding {
 		r.limit.start(e.m.Clock().Now())
-		e.schedule()
+		e.pending.schedule()
 		return errHeld
 	}
 	return err

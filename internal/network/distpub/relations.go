@@ -44,12 +44,10 @@ func (e *Engine) now() hierarchy.Epoch { return hierarchy.Epoch(e.m.Clock().Now(
 // Either end may also have lost retained publications.
 func (e *Engine) PartnerRecreated(name string) {
 	if e.view.Load().State.Related(name) {
-		e.announceDue.Store(true)
+		e.pending.add(taskAnnounce)
 	}
-	e.mu.Lock()
-	e.restored[name] = true
-	e.mu.Unlock()
-	e.schedule()
+	e.pending.restored.add(name)
+	e.pending.schedule()
 }
 
 // maintainRelations follows PSMODE and PARENT.
@@ -61,15 +59,15 @@ func (e *Engine) maintainRelations(ctx context.Context) error {
 		e.reportBlockedParent()
 		return nil
 	}
-	if err == nil && (e.stateCheckDue.Swap(false) || !r.enabled) {
+	if err == nil && (e.pending.take(taskCheckState) || !r.enabled) {
 		err = e.checkStateQueue(ctx)
 	}
 	if err != nil {
-		e.stateCheckDue.Store(true)
+		e.pending.add(taskCheckState)
 		return e.stateFailed(ctx, err)
 	}
 	events := []hierarchy.Event{hierarchy.SetParent(e.parentToFollow())}
-	if remind := r.reminderDue(e.m.Clock().Now()); e.announceDue.Swap(false) || remind || !r.enabled {
+	if remind := r.reminderDue(e.m.Clock().Now()); e.pending.take(taskAnnounce) || remind || !r.enabled {
 		events, r.retries = append(events, hierarchy.Announce{}), 0
 	} else if !e.m.Clock().Now().Before(r.retryAt) {
 		events = append(events, hierarchy.Retry{})
@@ -80,7 +78,7 @@ func (e *Engine) maintainRelations(ctx context.Context) error {
 		e.resyncAll()
 	}
 	if err = e.step(ctx, events...); err != nil {
-		e.announceDue.Store(true)
+		e.pending.add(taskAnnounce)
 	}
 	return err
 }
@@ -194,7 +192,7 @@ func (e *Engine) adopt(ctx context.Context, next hierarchy.State) error {
 	if takesOver { // it may have proxy subscriptions already, and what it sent for them was not accepted
 		e.repairLinks(e.newRequest(), func(p pubsub.Peer) bool { return p == pubsub.Peer{QMgr: parent.Name} })
 	}
-	e.schedule()
+	e.pending.schedule()
 	return nil
 }
 
@@ -210,13 +208,13 @@ func (r *relations) enqueue(to string, m hierarchy.Message) {
 // receiveRelation applies and confirms a relationship message, unless a later one has overtaken it.
 func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 	apply := func() error { return e.applyRelation(ctx, d) }
-	order := &e.exchangeWith(d.Sender()).relation
+	order := &e.exchanges.with(d.Sender()).relation
 	if e.inquiries[d.From] == asked && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {
 		e.inquiries[d.From] = unrelated
 	}
 	receipt, err := order.Receive(*d.Relation, e.m.Clock().Now(), apply)
 	if kind := d.Relation.Kind; (kind == hierarchy.Leave || kind == hierarchy.Left) && !e.relations.state.Related(d.From) {
-		e.incarnations.Delete(d.Sender()) // a later relation is no reason for a recovery
+		e.exchanges.with(d.Sender()).setIncarnation(0) // a later relation is no reason for a recovery
 	}
 	if receipt != nil {
 		receipt.Related = e.relations.state.Related(d.From)
@@ -236,7 +234,7 @@ func (e *Engine) applyRelation(ctx context.Context, d delivery) error {
 		event := hierarchy.Receive{From: from, Message: m, ToPredecessor: d.To != 0 && d.To != e.recovery.Self}
 		return errors.Join(e.step(ctx, event), e.maintainMove(ctx))
 	}
-	e.schedule(&e.announceDue)
+	e.pending.schedule(taskAnnounce)
 	if m.Kind == hierarchy.Join {
 		e.relations.enqueue(from, hierarchy.Message{Kind: hierarchy.Defer, Since: m.Since})
 		e.log.errorf(msgRefused, from, "the request of child %s waits while PSMODE is %s. Run ALTER QMGR PSMODE(ENABLED)", from, e.mode())

@@ -50,8 +50,8 @@ func (e *Engine) Reach(topic string) []pubsub.Peer { return e.view.Load().Reach(
 
 // setLevel notes the level that a peer has announced. If that has risen, it sends the records that replayNetwork.Header has withheld.
 func (e *Engine) setLevel(peer pubsub.Peer, level int) {
-	risen := e.levelOf(peer) < hierarchy.Level && level >= hierarchy.Level
-	e.levels.Store(peer, level)
+	risen := e.exchanges.levelOf(peer) < hierarchy.Level && level >= hierarchy.Level
+	e.exchanges.with(peer).level.Store(&level)
 	if risen && e.links[peer] != nil {
 		e.replays.Add(replay.Job{Peer: peer, Repair: true, Removed: true})
 	}
@@ -94,7 +94,7 @@ func (e *Engine) repairLinks(request proxysub.ReplayRequest, chosen func(pubsub.
 			e.askForReplay(peer, request)
 		}
 	}
-	e.schedule()
+	e.pending.schedule()
 }
 
 // askForReplay makes a snapshot due that carries a request.
@@ -138,10 +138,7 @@ func (e *Engine) serveRequest(from pubsub.Peer, request proxysub.ReplayRequest) 
 
 // repairRestored repairs the links over channels whose sequence numbers show that one end was restored.
 func (e *Engine) repairRestored() {
-	e.mu.Lock()
-	names := e.restored
-	e.restored = map[string]bool{}
-	e.mu.Unlock()
+	names := e.pending.restored.take()
 	if len(names) > 0 {
 		e.repairLinks(e.newRequest(), func(peer pubsub.Peer) bool { return names[peer.QMgr] })
 	}

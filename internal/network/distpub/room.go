@@ -37,7 +37,7 @@ func (e *Engine) checkRoom(p routing.Publication, length func() int) error {
 	}
 	started := r.limit.start(e.m.Clock().Now())
 	if started {
-		e.schedule()
+		e.pending.schedule()
 	}
 	if !r.Resumable || !p.Persistent || p.Replay {
 		return nil
@@ -46,7 +46,7 @@ func (e *Engine) checkRoom(p routing.Publication, length func() int) error {
 	for _, f := range e.view.Load().Preview(live{e}, p, interested, e.m.Clock().Now()) {
 		if blocked := e.findBlockage(r, f.Peer, len(f.Header)+size); blocked != nil {
 			e.blocked.Store(blocked)
-			e.schedule()
+			e.pending.schedule()
 			return errNoRoom
 		}
 	}

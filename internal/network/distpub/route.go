@@ -139,6 +139,8 @@ func (l live) HasLocalScope(topic string) bool {
 	return tree.Resolve(topic, pubsub.PUBSCOPE) == "QMGR" || tree.Resolve(topic, pubsub.SUBSCOPE) == "QMGR"
 }
 
-func (l live) Level(peer pubsub.Peer) int { return l.e.levelOf(peer) }
+func (l live) Level(peer pubsub.Peer) int { return l.e.exchanges.levelOf(peer) }
 
-func (l live) Incarnation(peer pubsub.Peer) proxysub.Incarnation { return l.e.incarnationOf(peer) }
+func (l live) Incarnation(peer pubsub.Peer) proxysub.Incarnation {
+	return l.e.exchanges.incarnationOf(peer)
+}

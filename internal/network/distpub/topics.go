@@ -18,11 +18,15 @@ import (
 type clusters struct {
 	topics   []directory.Topic
 	table    *topicroute.Table
-	members  map[pubsub.Peer]string // the generations of the members that are peers
-	off      map[pubsub.Peer]bool   // peers that take no part in publish/subscribe
+	members  map[pubsub.Peer]clusterMember // those that are peers
 	coverage routing.Coverage
 	hosts    map[pubsub.Peer][]uint64        // the sorted digests of the topic strings that are sent to each host
 	epochs   map[pubsub.Peer]hierarchy.Epoch // of each member's hierarchy when it last removed a proxy subscription; immutable
+}
+
+type clusterMember struct {
+	generation string // changes when it is re-created, joins again, or changes its part in publish/subscribe
+	off        bool   // it takes no part in publish/subscribe
 }
 
 // branches holds the sorted topic strings of the topic objects that decide which proxy subscriptions are sent.
@@ -51,11 +55,11 @@ func (b *branches) forcedAbove(p pubsub.Pattern) (pubsub.Pattern, bool) {
 var unknownMembers = pubsub.Peer{Cluster: "*"}
 
 // TopicsChanged implements qmgr.Distributor.
-func (e *Engine) TopicsChanged() { e.schedule(&e.topicsDue) }
+func (e *Engine) TopicsChanged() { e.pending.schedule(taskReadTopics) }
 
 func (e *Engine) readClusters() {
 	c := &e.clusters
-	e.topicsDue.Store(true)
+	e.pending.add(taskReadTopics)
 	if topics := e.directory.Topics(); !reflect.DeepEqual(topics, c.topics) {
 		c.topics, c.table = topics, topicroute.New(e.m.Name(), topics)
 		e.m.Topics().SetClustered(topicObjects(topics))
@@ -70,12 +74,12 @@ func (e *Engine) readClusters() {
 			}
 		}
 	}
-	c.members, c.off = map[pubsub.Peer]string{}, map[pubsub.Peer]bool{}
+	c.members = map[pubsub.Peer]clusterMember{}
 	for _, cluster := range c.table.Clusters() {
 		for _, member := range e.directory.Members(cluster) {
 			if peer := (pubsub.Peer{QMgr: member.Name, Cluster: cluster}); c.table.Exchanges(peer) {
-				c.members[peer] = fmt.Sprintf("%s %d %s", member.QMID, member.Joins, member.PubSub)
-				c.off[peer] = member.PubSub == directory.PubSubOff
+				generation := fmt.Sprintf("%s %d %s", member.QMID, member.Joins, member.PubSub)
+				c.members[peer] = clusterMember{generation: generation, off: member.PubSub == directory.PubSubOff}
 			}
 		}
 	}
