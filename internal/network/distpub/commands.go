@@ -55,7 +55,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	if e.maintainRelations(ctx) != nil || !e.relations.enabled {
 		return command.Conflict(mqi.MQRCCF_PUBSUB_INHIBITED, e.m.Name(), "relations can change only with PSMODE(ENABLED) and a usable "+stateQueue)
 	}
-	awaited := e.recovery.awaits(name)
+	awaited := e.recovery.Awaits(name)
 	shown := func(r hierarchy.Relation) bool { return r.Type == typ && r.Name == name }
 	ended := func(f hierarchy.Former) bool { return f.Name == name && f.Parent == (typ == "PARENT") && !f.Gone }
 	former := !e.relations.state.Related(name) && slices.ContainsFunc(e.relations.state.Former, ended)
@@ -82,7 +82,7 @@ func (e *Engine) reset(r *executor.Request) *attr.Reply {
 	switch {
 	case awaited && neighbor && !e.relations.state.Related(name): // the operator may have meant only to end the wait
 		reply = command.WithWarnings(reply, []attr.Message{{ID: msgNeighborRemoved, Inserts: []string{name}}})
-	case slices.ContainsFunc(e.findAwaited(), func(p pubsub.Peer) bool { return p.QMgr == name }):
+	case slices.ContainsFunc(e.recovery.Survey(e.recoveryFacts()).Awaited, func(p pubsub.Peer) bool { return p.QMgr == name }):
 		reply = command.WithWarnings(reply, []attr.Message{{ID: msgStillAwaited, Inserts: []string{name}}})
 	}
 	return reply
@@ -106,12 +106,12 @@ func (e *Engine) status() []hierarchy.Relation {
 		state, _ = hierarchy.Node{Name: e.m.Name()}.Step(state, 0, hierarchy.SetParent(parent))
 	}
 	list, enabled := state.Relations(), e.mode() == "ENABLED"
-	recovery := &e.view.Load().recovery
-	for _, peer := range recovery.awaited {
+	recovering := &e.view.Load().recovery
+	for _, peer := range recovering.Awaited {
 		i := slices.IndexFunc(list, func(r hierarchy.Relation) bool { return r.Name == peer.QMgr })
 		if i >= 0 && list[i].Status == "ACTIVE" {
 			list[i].Status = "STARTING"
-		} else if i < 0 && peer.QMgr != "" && !recovery.isDismissed(peer) {
+		} else if i < 0 && peer.QMgr != "" && !recovering.IsDismissed(peer) {
 			list = append(list, hierarchy.Relation{Type: "CHILD", Name: peer.QMgr, Status: "STARTING"})
 		}
 	}

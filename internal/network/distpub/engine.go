@@ -1,5 +1,5 @@
 // Package distpub runs distributed publish/subscribe: it serves the SYSTEM.INTER.QMGR queues and carries out the decisions
-// of packages routing, hierarchy, topicroute and proxysub.
+// of packages routing, recovery, hierarchy, topicroute and proxysub.
 //
 // A publication moves in one unit of work from SYSTEM.INTER.QMGR.PUBS to its subscribers and transmission queues. All
 // other messages are idempotent: their effects are committed before they are removed from their queue, and after a
@@ -92,16 +92,15 @@ type Engine struct {
 	standing  []qmgr.Subscription // interest that no subscription accounts for
 	branches  branches
 	repairs   repairs
-	recovery  recovery
+	recovery  recovering
 	move      move
-	inquiries map[string]inquiry // by partner, while publications are held
-	putStatus map[string]mqi.RC  // of the system queues, as last logged
+	putStatus map[string]mqi.RC // of the system queues, as last logged
 }
 
 // view is an immutable snapshot of the topology, read by publishers without a lock.
 type view struct {
 	routing.View
-	recovery recovery
+	recovery recovering
 	awaited  sync.Map // the members that a routing.Uncovered note has named in the log
 }
 

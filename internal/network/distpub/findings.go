@@ -89,7 +89,7 @@ func (e *Engine) relationFindings(admin bool) (list []diagnosis.Finding) {
 		f := diagnosis.Finding{Severe: true, Kind: strings.ToLower(r.Type), Name: r.Name, Problem: "Hierarchy " + r.Status}
 		rc := e.statuses.of(pubsub.Peer{QMgr: r.Name}).unreachable
 		switch {
-		case r.Status == "ACTIVE", r.Status == "STARTING" && e.view.Load().recovery.awaits(r.Name):
+		case r.Status == "ACTIVE", r.Status == "STARTING" && e.view.Load().recovery.Awaits(r.Name):
 			continue
 		case mover.Full(rc):
 			f.Cause = "no message can be put for it: " + describe(rc) + "; start its channel, or raise the limit of its transmission queue"

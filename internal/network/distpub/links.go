@@ -49,7 +49,7 @@ func (e *Engine) newLink(peer pubsub.Peer, generation string) *link {
 func (e *Engine) updateView() {
 	r := &e.relations
 	v := &view{recovery: e.recovery, View: routing.View{
-		Self: e.m.Name(), Linked: map[pubsub.Peer]bool{}, Recovery: e.routingRecovery(),
+		Self: e.m.Name(), Linked: map[pubsub.Peer]bool{}, Recovery: e.recovery.forRouting(),
 		State: r.state, Neighbors: r.state.Neighbors(), Provisional: !r.loaded && !r.copied,
 		Topics: e.clusters.table, Coverage: e.clusters.coverage, Epochs: e.clusters.epochs,
 	}}
@@ -137,7 +137,7 @@ func (e *Engine) sendFailed(peer pubsub.Peer, rc mqi.RC) {
 			peer.QMgr, describe(rc))
 	}
 	related := slices.ContainsFunc(e.relations.state.Relations(), func(r hierarchy.Relation) bool { return r.Name == peer.QMgr })
-	if !related && e.inquiries[peer.QMgr] != asked {
+	if !related && !e.recovery.AwaitsAnswer(peer.QMgr) {
 		delete(e.relations.outbox, peer.QMgr) // only these are retried, which bounds the outbox
 	}
 }
@@ -180,7 +180,7 @@ func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) proxysub.
 	needs := proxysub.Needs{
 		Among:        func(candidates iter.Seq[pubsub.Pattern]) map[pubsub.Pattern]bool { return e.needed(peer, candidates) },
 		Replacements: e.replacements,
-		Complete:     e.recovery.knowsAllFor(peer),
+		Complete:     e.recovery.KnowsAllFor(peer),
 	}
 	if peer.Cluster != "" {
 		needs.Epoch = e.relations.state.Epoch

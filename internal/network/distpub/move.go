@@ -95,7 +95,7 @@ func (e *Engine) moveTimer() <-chan time.Time {
 
 // passesProbe reports whether a probe goes on to a peer. It must not overtake the subscriptions that a recovery still awaits.
 func (v *view) passesProbe(to pubsub.Peer, probe string) bool {
-	known := v.recovery.Phase == proxysub.Overdue || v.recovery.knowsAllFor(to)
+	known := v.recovery.Phase == proxysub.Overdue || v.recovery.KnowsAllFor(to)
 	return known && (to.Cluster == "" || hierarchy.AnswerTo(probe) != "" && !v.State.Serving().Active)
 }
 

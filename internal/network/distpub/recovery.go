@@ -8,22 +8,23 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/qmgrd/qmgrd/internal/base/clock"
-	"github.com/qmgrd/qmgrd/internal/network/cluster/directory"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/proxysub"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/store"
 	"github.com/qmgrd/qmgrd/internal/store/backup"
 )
 
-// A restored or re-created queue manager sends spare copies to the recorded neighbors that have not told it their subscriptions.
-// It holds publications only while it may have forgotten a neighbor, or has no room for a persistent copy.
+// The engine's side of package recovery: it stores the state, keeps the time, and holds the publications.
 
 const (
 	recoveryKey = "pubsub.1.recovery"
-	// maxHold is the longest that a publication waits for a neighbor to report.
-	maxHold = 5 * time.Minute
 	// drainPoll is the interval between checks whether the held publications have left.
 	drainPoll = 100 * time.Millisecond
 )
@@ -31,17 +32,16 @@ const (
 // errHeld stops the reader of publications until the hold ends.
 var errHeld = errors.New("publications are held during a recovery")
 
-// recovery is the state of a recovery. The turn guards it, and each view has a copy.
-type recovery struct {
-	proxysub.Recovery
-	awaited []pubsub.Peer // immutable; one without a name stands for the unknown members of its cluster
-	holders []pubsub.Peer // those of them for which publications are held
-	hold    *hold         // nil once the held publications have left
-	limit   *limit        // set while Holding or Resumable
-	// drainBy is set when the hold ends. New publications follow the held ones through the queue until it is empty, or until then.
-	drainBy time.Time
-	expired bool // the hold was ended by maxHold or RESET QMGR, and a neighbor may still be unknown
-	heard   bool // a neighbor's message has arrived during the hold
+// recovering is the state of a recovery, with what publishers and the reader share of it. The turn guards it, and each view has a copy.
+type recovering struct {
+	recovery.State
+	hold  *hold  // nil once the held publications have left
+	limit *limit // set while Holding or Resumable
+}
+
+func (r *recovering) forRouting() routing.Recovery {
+	needRoom := slices.DeleteFunc(slices.Clone(r.Awaited), func(p pubsub.Peer) bool { return !r.WaitsForRoom(p) })
+	return routing.Recovery{Active: r.Phase != "", Awaited: r.Awaited, NeedRoom: needRoom, Expired: r.Expired}
 }
 
 type hold struct {
@@ -50,7 +50,6 @@ type hold struct {
 	// The turn guards these.
 	logged, loggedUnknown bool
 	loggedRoom            string
-	senders               map[string]bool // the partners that have sent a message, and so exist
 }
 
 // endedHold returns a hold whose publications only have to leave.
@@ -60,7 +59,7 @@ func endedHold() *hold {
 	return h
 }
 
-// limit is the time of maxHold, which a hold shares with the waits for room that follow it.
+// limit is the time of recovery.MaxHold, which a hold shares with the waits for room that follow it.
 type limit struct{ began atomic.Pointer[time.Time] }
 
 // start reports false if the time is already running.
@@ -70,7 +69,8 @@ func (l *limit) start(now time.Time) bool { return l.began.CompareAndSwap(nil, &
 func (e *Engine) loadRecovery(ctx context.Context) error {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	stored := proxysub.Recovery{Self: proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))}
+	e.recovery.Original = proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
+	stored := proxysub.Recovery{Self: e.recovery.Original}
 	err := e.m.RangeState(store.TableMeta, []byte(recoveryKey), func(_, data []byte) error { return json.Unmarshal(data, &stored) })
 	if err != nil {
 		return err
@@ -79,7 +79,8 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 	usedByAnotherInstance := !mark.Time.IsZero() && stored.RestoredAt.After(mark.Time)
 	if marked && !usedByAnotherInstance {
 		_ = e.loadState(ctx) // maintainRelations repeats and reports a failure
-		err = e.storeRecovery(ctx, e.afterRestore(stored, mark.Mode))
+		inBackup := recovery.State{Recovery: stored, Original: e.recovery.Original}
+		err = e.storeRecovery(ctx, inBackup.AfterRestore(restoreOf(mark.Mode), e.sharesTopics(), e.recoveryFacts()))
 	} else {
 		stored.Backlog = stored.Backlog || stored.Resumable // a wait for room is not stored
 		e.enterPhase(stored)
@@ -90,90 +91,31 @@ func (e *Engine) loadRecovery(ctx context.Context) error {
 	return backup.UnmarkRestored(e.dir)
 }
 
-// afterRestore returns the recovery with which restored data starts. Without recorded neighbors it holds nothing until one makes
-// contact, because most such queue managers never had any.
-func (e *Engine) afterRestore(stored proxysub.Recovery, mode backup.Mode) proxysub.Recovery {
-	next := stored.Restored(e.relations.state.Epoch, e.m.Clock().Now())
-	next.Moved = mode == backup.Move || mode == backup.NoHold
-	trusted := next.Moved
-	if mode == backup.Move && stored.Phase == proxysub.Holding { // the move does not remove the cause of that hold
-		next.Moved, trusted = !e.holdsForAll(stored), stored.Trusted
+func restoreOf(mode backup.Mode) recovery.Restore {
+	switch mode {
+	case backup.Move:
+		return recovery.Move
+	case backup.NoHold:
+		return recovery.HoldOff
 	}
-	if e.configuredParent() != "" || len(e.relations.state.Neighbors()) > 0 || e.sharesTopics() {
-		next = next.Begin(stored.Self)
-		next.Trusted = trusted
-	} else {
-		next.Predecessors = nil // or beginHold would take an earlier recovery for this one
-	}
-	return next
+	return recovery.HoldOn
 }
 
-func (e *Engine) wasRestored(r proxysub.Recovery) bool {
-	return r.Self != proxysub.IncarnationOf(e.m.QmgrDef().Get("QMID"))
-}
-
-// holdsForAll reports whether the data was restored with the hold on, so that every neighbor and partner must answer.
-func (e *Engine) holdsForAll(r proxysub.Recovery) bool { return e.wasRestored(r) && !r.Moved }
-
-// sharesTopics reports whether a cluster with other members has a topic.
-func (e *Engine) sharesTopics() bool {
-	shared := func(t directory.Topic) bool { return len(e.directory.Members(t.Cluster)) > 0 }
-	return e.directory != nil && slices.ContainsFunc(e.directory.Topics(), shared)
-}
-
-// showsChange reports whether a message shows a relation or an epoch that the predecessor knew, and this queue manager does not.
-func (v *view) showsChange(m *proxysub.Message) bool {
-	toPredecessor := m.To != 0 && m.To != v.recovery.Self
-	laterEpoch := m.Epoch() > v.State.Epoch && (toPredecessor || v.recovery.awaits(m.From))
-	unknownRelation := toPredecessor && m.Cluster == "" && !v.State.Knows(m.From)
-	return laterEpoch || unknownRelation
-}
-
-// beginsHold reports whether a message shows that data was lost.
-func (v *view) beginsHold(m *proxysub.Message) bool {
-	return v.recovery.IsNews(m.To) || v.recovery.Trusted && v.showsChange(m)
-}
-
-// checkAddressee starts a hold if that is due. The caller holds the turn.
+// checkAddressee starts a hold if a message shows that one is due. The caller holds the turn.
 func (e *Engine) checkAddressee(ctx context.Context, m *proxysub.Message) error {
-	v := e.view.Load()
-	if v.beginsHold(m) {
-		if err := e.beginHold(ctx, m, v.showsChange(m)); err != nil {
+	r, v := &e.recovery, e.view.Load()
+	if v.recovery.ShowsLoss(m, &v.State) {
+		if err := e.storeRecovery(ctx, r.Hold(m, e.recoveryFacts())); err != nil {
 			return err
 		}
-	}
-	if progress, guessed := e.inquiries[m.From]; guessed && m.Cluster == "" {
-		e.recovery.hold.senders[m.From] = true
-		if progress == misnamed {
-			e.inquiries[m.From] = asked
+		if m.Cluster == "" {
+			r.State = r.AskAgain(m.From)
 		}
+		r.State = r.Survey(e.recoveryFacts())
+		e.updateView()
+		e.pending.schedule()
 	}
-	if m.Receipt == nil && v.Linked[m.Sender()] { // a receipt has no epoch, so it could not show a change
-		e.recovery.heard = true
-	}
-	return nil
-}
-
-func (e *Engine) beginHold(ctx context.Context, m *proxysub.Message, showsChange bool) error {
-	next := e.recovery.Begin(m.To)
-	knowsNoHierarchy := e.recovery.Phase == "" && e.relations.state.Epoch == 0
-	// Once this queue manager has recovered, an unknown addressee comes from the sender's own backup. That is no reason to guess.
-	senderIsOutdated := e.recovery.Phase == "" && len(e.recovery.Predecessors) > 0 && !showsChange && e.view.Load().Linked[m.Sender()]
-	next.Moved = next.Moved || senderIsOutdated
-	next.Trusted = (next.Trusted || knowsNoHierarchy || senderIsOutdated) && !showsChange && !e.holdsForAll(next)
-	if state := e.relations.state; e.recovery.Phase != proxysub.Holding && state.Serving().Active {
-		next.Remembers = state.Epoch // this parent may have delivered publications, so a forgotten one is left instead of resumed
-	}
-	if err := e.storeRecovery(ctx, next); err != nil {
-		return err
-	}
-	if m.Cluster == "" {
-		e.inquiries[m.From] = unasked
-	}
-	e.recovery.awaited = e.findAwaited()
-	e.recovery.holders = e.findHolders(e.recovery.awaited)
-	e.updateView()
-	e.pending.schedule()
+	r.State = r.Heard(m, v.Linked[m.Sender()])
 	return nil
 }
 
@@ -186,27 +128,27 @@ func (e *Engine) storeRecovery(ctx context.Context, next proxysub.Recovery) erro
 	return err
 }
 
-// enterPhase begins or ends the hold.
+// enterPhase adopts a recovery that has been stored.
 func (e *Engine) enterPhase(next proxysub.Recovery) {
-	r := &e.recovery
-	switch was := r.Phase; {
-	case next.Phase == proxysub.Holding && was != proxysub.Holding:
-		*r = recovery{Recovery: next, hold: &hold{ended: make(chan struct{}), senders: map[string]bool{}}, limit: &limit{}}
-		e.inquiries = map[string]inquiry{}
+	r, before := &e.recovery, e.recovery.State
+	var effect recovery.Effect
+	r.State, effect = before.Enter(next, e.recoveryFacts())
+	switch effect {
+	case recovery.BeginHold:
+		r.hold, r.limit = &hold{ended: make(chan struct{})}, &limit{}
 		e.resyncAll()
-	case next.Phase != proxysub.Holding && was == proxysub.Holding:
-		r.expired = len(e.unknown(r.holders)) > 0 || slices.ContainsFunc(r.Dismissed, e.isUnanswered)
-		r.Recovery, r.holders, r.drainBy = next, nil, e.m.Clock().Now().Add(maxHold)
-		e.endInquiries()
-		e.resendAll() // with the probes that have waited
-		r.awaited = e.findAwaited()
-		e.updateView()
+	case recovery.EndHold:
+		for name := range before.Inquired() { // a partner that has not answered gets no more reminders
+			if x := e.exchanges.find(pubsub.Peer{QMgr: name}); x != nil && !e.relations.state.Knows(name) {
+				x.relation.Reminder = hierarchy.Reminder{}
+			}
+		}
+		e.resendAll()  // with the probes that have waited
+		e.updateView() // first, because the released publications are routed by it
 		close(r.hold.ended)
 		e.pending.schedule()
-	case next.Backlog && r.hold == nil: // after a restart
-		*r = recovery{Recovery: next, hold: endedHold(), limit: &limit{}, drainBy: e.m.Clock().Now().Add(maxHold)}
-	default:
-		r.Recovery = next
+	case recovery.DrainBacklog:
+		r.hold, r.limit = endedHold(), &limit{}
 	}
 }
 
@@ -218,8 +160,8 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 		return nil
 	}
 	defer e.updateView()
-	if r.Phase != proxysub.Holding && r.hold != nil && e.blocked.Load() == nil && (e.drained() || now.After(r.drainBy)) {
-		r.hold, r.expired, r.Backlog = nil, false, false
+	if r.Phase != proxysub.Holding && r.hold != nil && e.blocked.Load() == nil && (e.drained() || now.After(r.DrainBy)) {
+		r.hold, r.Expired, r.Backlog = nil, false, false
 		e.updateView() // at once, so that publishers add nothing to the queue that later publications would overtake
 		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
 		if err := e.storeRecovery(ctx, r.Recovery); err != nil {
@@ -232,31 +174,45 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 	if err := e.inquire(ctx); err != nil {
 		return err
 	}
-	awaited := e.findAwaited()
-	if e.pending.has(taskReadClusters) && len(r.awaited) > 0 { // the links do not reflect the directory yet, and another run follows
+	facts := e.recoveryFacts()
+	if e.pending.has(taskReadClusters) && len(r.Awaited) > 0 { // the links do not reflect the directory yet, and another run follows
 		return nil
 	}
-	r.awaited, r.holders = awaited, e.findHolders(awaited)
-	if r.Phase == proxysub.Holding && len(e.links) > 0 && len(e.unknown(awaited)) == len(awaited) {
-		r.limit.start(now) // only partners remain, which may never answer
+	var outcome recovery.Outcome
+	r.State, outcome = r.Step(facts)
+	if outcome.StartLimit {
+		r.limit.start(now)
 	}
-	deadline := r.deadline()
-	timeUp := !deadline.IsZero() && !now.Before(deadline)
-	next := r.Advance(len(awaited), len(r.holders), timeUp || e.awaitsOnlyDeadParent(), e.relations.state.Epoch)
-	e.logRecovery(next.Phase)
-	if next.Phase == r.Phase && next.Resumable == r.Resumable {
+	e.logRecovery(outcome.Next.Phase, facts.Unknown(r.Holders))
+	if !outcome.Changed {
 		return nil
 	}
-	return e.storeRecovery(ctx, next)
+	return e.storeRecovery(ctx, outcome.Next)
 }
 
-// awaitsOnlyDeadParent reports whether a change of PARENT waits only for the backup's parent, which cannot be reached. All other
-// partners have then answered, so none is a forgotten neighbor, and the hold can end without a loss.
-func (e *Engine) awaitsOnlyDeadParent() bool {
-	r, state := &e.recovery, e.relations.state
-	p := state.Parent
-	leaving := p.Active && !state.Moving() && p.Since <= r.Remembers && p.Name != e.configuredParent()
-	return leaving && slices.Equal(r.holders, []pubsub.Peer{{QMgr: p.Name}}) && e.isDown(p.Name)
+// inquire asks the partners whether they are forgotten neighbors.
+func (e *Engine) inquire(ctx context.Context) error {
+	if e.recovery.Phase != proxysub.Holding {
+		return nil
+	}
+	facts := e.recoveryFacts()
+	state, ask := e.recovery.Inquire(facts, e.relations.enabled)
+	for _, d := range e.m.Definitions("*", qmgr.ClassChannel) {
+		queue, partner, dropped := d.Get("XMITQ"), e.ChannelPartner(d.Name), false
+		if partner != "" {
+			state, dropped = state.Reached(queue, partner, facts)
+		}
+		if dropped {
+			e.log.eventf(zerolog.WarnLevel, msgRecovering, "%s is not awaited, because its transmission queue leads to %s. If it is a child "+
+				"behind that queue manager, it misses publications until it has answered", queue, partner)
+		}
+	}
+	e.recovery.State = state
+	var events []hierarchy.Event
+	for _, name := range ask {
+		events = append(events, hierarchy.Repeat(name))
+	}
+	return e.step(ctx, events...)
 }
 
 func (e *Engine) drained() bool {
@@ -268,14 +224,14 @@ func (e *Engine) drained() bool {
 	return use.Depth == 0 && !use.Uncommitted
 }
 
-func (r *recovery) mayWait() bool { return r.Phase == proxysub.Holding || r.Resumable }
+func (r *recovering) mayWait() bool { return r.Phase == proxysub.Holding || r.Resumable }
 
 // deadline returns when all waiting ends. It is zero unless that time is running.
-func (r *recovery) deadline() time.Time {
+func (r *recovering) deadline() time.Time {
 	if !r.mayWait() || r.limit.began.Load() == nil {
 		return time.Time{}
 	}
-	return r.limit.began.Load().Add(maxHold)
+	return r.limit.began.Load().Add(recovery.MaxHold)
 }
 
 // recoveryTimer fires when maintainRecovery has work that no message announces.
@@ -303,7 +259,7 @@ func (e *Engine) parentToFollow() string {
 
 // checkHold returns errHeld if a publication must stay on its queue.
 func (e *Engine) checkHold(ctx context.Context, m *proxysub.Message) (err error) {
-	if v := e.view.Load(); v.beginsHold(m) || v.recovery.Phase == proxysub.Holding {
+	if v := e.view.Load(); v.recovery.ShowsLoss(m, &v.State) || v.recovery.Phase == proxysub.Holding {
 		e.turn.Lock()
 		err = e.checkAddressee(ctx, m)
 		e.turn.Unlock()

@@ -24,32 +24,32 @@ const (
 	channelRemedy = "Reset and start the channels in both directions"
 )
 
-func (e *Engine) logRecovery(next proxysub.Phase) {
+func (e *Engine) logRecovery(next proxysub.Phase, unknown []pubsub.Peer) {
 	r := &e.recovery
-	switch unknown := e.unknown(r.holders); {
+	switch {
 	case next == "":
 		e.log.eventf(zerolog.InfoLevel, msgRecovered, "publish/subscribe has recovered: no queue manager is awaited any longer")
 	case next != r.Phase && len(unknown) > 0:
 		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held. These may be forgotten neighbors, "+
 			"whose subscribers now miss publications: %.500s", describePeers(unknown))
-	case next != r.Phase && len(r.holders) > 0:
+	case next != r.Phase && len(r.Holders) > 0:
 		e.log.eventf(zerolog.WarnLevel, msgRecoveryOverdue, "publications are no longer held, although %.500s has not reported. "+
-			"Each gets spare copies until it reports. %s", describePeers(r.holders), channelRemedy)
+			"Each gets spare copies until it reports. %s", describePeers(r.Holders), channelRemedy)
 	case next != r.Phase:
-		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.awaited, nil))
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.Awaited, nil))
 	case next == proxysub.Holding && (!r.hold.logged || len(unknown) > 0 && !r.hold.loggedUnknown):
 		r.hold.logged, r.hold.loggedUnknown = true, len(unknown) > 0
-		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.awaited, r.holders))
+		e.log.eventf(zerolog.WarnLevel, msgRecovering, "this queue manager %s", e.describeRecovery(r.Awaited, r.Holders))
 	}
 }
 
 func (e *Engine) recoveryFindings() []diagnosis.Finding {
 	r := &e.view.Load().recovery
-	if len(r.awaited) == 0 {
+	if len(r.Awaited) == 0 {
 		return nil
 	}
 	f := diagnosis.Finding{Severe: !r.Resumable && !r.deadline().IsZero(), Kind: "queue manager", Name: e.m.Name(),
-		Problem: "Recovering subscriptions", Cause: "it " + e.describeRecovery(r.awaited, r.holders)}
+		Problem: "Recovering subscriptions", Cause: "it " + e.describeRecovery(r.Awaited, r.Holders)}
 	if blocked := e.blocked.Load(); blocked != nil {
 		f.Severe, f.Cause = true, "it "+blocked.describe()
 	}
@@ -77,7 +77,7 @@ func (e *Engine) describeRecovery(awaited, holders []pubsub.Peer) string {
 		return fmt.Sprintf(recoveryCause+"; nothing is held, and each gets spare copies until it reports. "+channelRemedy, describePeers(awaited))
 	}
 	text := fmt.Sprintf(recoveryCause+"; "+heldEffect+". "+channelRemedy, describePeers(holders))
-	if e.holdsForAll(e.view.Load().recovery.Recovery) {
+	if e.view.Load().recovery.HoldsForAll() {
 		text += ", but first define the transmission queue and channels of any child that is newer than the backup"
 	}
 	if guesses := e.guessesAmong(holders); len(guesses) > 0 {

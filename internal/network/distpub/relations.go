@@ -209,8 +209,8 @@ func (r *relations) enqueue(to string, m hierarchy.Message) {
 func (e *Engine) receiveRelation(ctx context.Context, d delivery) error {
 	apply := func() error { return e.applyRelation(ctx, d) }
 	order := &e.exchanges.with(d.Sender()).relation
-	if e.inquiries[d.From] == asked && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {
-		e.inquiries[d.From] = unrelated
+	if e.recovery.AwaitsAnswer(d.From) && order.ConfirmsLatest(*d.Relation) && !d.Relation.Related {
+		e.recovery.State = e.recovery.Denied(d.From)
 	}
 	receipt, err := order.Receive(*d.Relation, e.m.Clock().Now(), apply)
 	if kind := d.Relation.Kind; (kind == hierarchy.Leave || kind == hierarchy.Left) && !e.relations.state.Related(d.From) {

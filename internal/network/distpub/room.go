@@ -2,12 +2,12 @@ package distpub
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/qmgrd/qmgrd/internal/mqi"
+	"github.com/qmgrd/qmgrd/internal/network/distpub/recovery"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 )
@@ -53,22 +53,9 @@ func (e *Engine) checkRoom(p routing.Publication, length func() int) error {
 	return nil
 }
 
-// waitsForRoom reports whether a peer's transmission queue can resume the hold. With the hold on, RESET QMGR ends that too. With
-// the hold off it is meant for a guess, which may have the name of a cluster member.
-func (e *Engine) waitsForRoom(r *recovery, peer pubsub.Peer) bool {
-	dismissed := r.isDismissed(peer) && e.holdsForAll(r.Recovery)
-	return r.Resumable && slices.Contains(r.awaited, peer) && !dismissed
-}
-
-func (e *Engine) routingRecovery() routing.Recovery {
-	r := &e.recovery
-	needRoom := slices.DeleteFunc(slices.Clone(r.awaited), func(p pubsub.Peer) bool { return !e.waitsForRoom(r, p) })
-	return routing.Recovery{Active: r.Phase != "", Awaited: r.awaited, NeedRoom: needRoom, Expired: r.expired}
-}
-
 // findBlockage returns nil if a persistent copy for a peer need not wait.
-func (e *Engine) findBlockage(r *recovery, peer pubsub.Peer, length int) *blockedCopy {
-	if !e.waitsForRoom(r, peer) {
+func (e *Engine) findBlockage(r *recovering, peer pubsub.Peer, length int) *blockedCopy {
+	if !r.WaitsForRoom(peer) {
 		return nil
 	}
 	queue, reason := e.m.Subscriptions().ForwardRefusal(peer.QMgr, length, routing.PersistentShare)
@@ -90,7 +77,7 @@ func (e *Engine) maintainRoom() {
 	if was == nil {
 		return
 	}
-	r.Backlog, r.drainBy = true, e.m.Clock().Now().Add(maxHold)
+	r.Backlog, r.DrainBy = true, e.m.Clock().Now().Add(recovery.MaxHold)
 	if r.hold == nil {
 		r.hold = endedHold()
 		e.updateView()
