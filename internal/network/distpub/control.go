@@ -17,7 +17,7 @@ import (
 
 // controlReader takes one message at a time, so that a crash repeats only the latest.
 func (e *Engine) controlReader() *reader {
-	return &reader{Engine: e, queue: controlQueue, batchSize: 1, handle: e.receiveControl, failureID: msgControlFailed,
+	return &reader{queue: controlQueue, batchSize: 1, handle: e.receiveControl, failureID: msgControlFailed,
 		remedy: "Correct the cause. A sender with version 0.4.0 or earlier then needs REFRESH QMGR TYPE(PROXYSUB)"}
 }
 

@@ -95,9 +95,9 @@ func (r *reader) next(ctx context.Context, wait int32) (*message, error) {
 		return r.in.get(ctx, mqi.MQGMO_SYNCPOINT|wait, mqi.Token{})
 	}
 	for ctx.Err() == nil {
-		in, left := r.in, d.due.Sub(r.m.Clock().Now())
+		in, left := r.in, d.due.Sub(r.clock.Now())
 		if left <= 0 || r.orderKey == nil || len(d.list) >= maxDeferred {
-			clock.Sleep(ctx, r.m.Clock(), left)
+			clock.Sleep(ctx, r.clock, left)
 			break
 		}
 		in.waitMillis = int32(min(left, retryDelay).Milliseconds()) + 1
@@ -145,13 +145,13 @@ func senderOf(m *message) string {
 // retryDeferred processes the deferred messages, if that is due, up to the first failure for each key and for each
 // queue that is draining.
 func (r *reader) retryDeferred(ctx context.Context) error {
-	if len(r.deferred.list) == 0 || r.m.Clock().Now().Before(r.deferred.due) {
+	if len(r.deferred.list) == 0 || r.clock.Now().Before(r.deferred.due) {
 		return nil
 	}
 	d, list := &r.deferred, r.deferred.list
 	*d = deferred{}
 	for len(list) > 0 {
-		if w := list[0]; d.holdsUp(w) || w.draining == nil && r.m.Clock().Now().Before(w.due) {
+		if w := list[0]; d.holdsUp(w) || w.draining == nil && r.clock.Now().Before(w.due) {
 			d.add(w)
 			list = list[1:]
 			continue
@@ -162,7 +162,7 @@ func (r *reader) retryDeferred(ctx context.Context) error {
 		}
 		list = list[done:]
 	}
-	if earliest := r.m.Clock().Now().Add(d.pause()); d.due.Before(earliest) {
+	if earliest := r.clock.Now().Add(d.pause()); d.due.Before(earliest) {
 		d.due = earliest
 	}
 	return nil

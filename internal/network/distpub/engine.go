@@ -10,7 +10,6 @@ package distpub
 import (
 	"context"
 	"errors"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,7 +27,6 @@ import (
 	"github.com/qmgrd/qmgrd/internal/network/distpub/topicroute"
 	"github.com/qmgrd/qmgrd/internal/pubsub"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
-	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 	"github.com/qmgrd/qmgrd/internal/store"
 )
 
@@ -55,7 +53,7 @@ type Engine struct {
 	RetrySenders func(manager string)
 
 	dir       string
-	identity  auth.Identity
+	queues    systemQueues
 	directory directory.Directory // nil without clusters
 	m         *qmgr.Manager
 	log       logger
@@ -85,7 +83,6 @@ type Engine struct {
 
 	// turn orders all changes of relations and proxy subscriptions, and guards the fields below.
 	turn      invariants.Turn
-	conn      *qmgr.Conn // for transact
 	relations relations
 	clusters  clusters
 	links     map[pubsub.Peer]*link
@@ -94,7 +91,6 @@ type Engine struct {
 	repairs   repairs
 	recovery  recovering
 	move      move
-	putStatus map[string]mqi.RC // of the system queues, as last logged
 }
 
 // view is an immutable snapshot of the topology, read by publishers without a lock.
@@ -114,7 +110,6 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 		RetrySenders:     func(string) {},
 
 		dir:       o.Dir,
-		identity:  auth.System(o.User),
 		directory: dir,
 		log:       logger{o.Log, obs.NewRepeats(o.Clock)},
 		pending:   pending{wake: make(chan struct{}, 1)},
@@ -124,8 +119,8 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 		clusters:  clusters{table: topicroute.New(o.Name, nil)},
 		links:     map[pubsub.Peer]*link{},
 		repairs:   repairs{unconfirmed: map[pubsub.Peer]proxysub.ReplayRequest{}},
-		putStatus: map[string]mqi.RC{},
 	}
+	e.queues = systemQueues{identity: auth.System(o.User), log: e.log, putStatus: map[string]mqi.RC{}}
 	e.view.Store(&view{View: routing.View{Self: o.Name, Topics: e.clusters.table}})
 	o.Distributor = e
 	o.Components = append(o.Components, e)
@@ -137,7 +132,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 
 // Start loads the topology and starts serving the system queues. Unavailable queues are logged and retried.
 func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
-	e.m = m
+	e.m, e.queues.m = m, m
 	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
 	e.replays, err = replay.Load(m, replayNetwork{e})
 	if err := errors.Join(err, e.loadMembers(), e.loadStamp(), e.loadLosses(), e.loadRequests()); err != nil {
@@ -176,8 +171,3 @@ func spawn(ctx context.Context, tasks ...func(context.Context)) (stop func()) {
 }
 
 func (e *Engine) mode() string { return e.m.QmgrDef().Get("PSMODE") }
-
-func (e *Engine) connect(ctx context.Context, reserve func(int) error, waitsFor func(mover.FailedPut) bool) (*qmgr.Conn, error) {
-	return e.m.Connect(ctx, e.identity, qmgr.ConnectOptions{ApplName: "qmgrd pubsub", ApplType: mqi.MQAT_QMGR,
-		ApplDesc: "Distributed publish/subscribe", PID: os.Getpid(), Internal: true, Reserve: reserve, WaitsFor: waitsFor})
-}

@@ -35,7 +35,7 @@ func (e *Engine) putRequests(ctx context.Context) error {
 	e.changed = map[pubsub.Pattern]bool{}
 	e.mu.Unlock()
 	for _, chunk := range proxysub.Chunks(e.outdated(changed)) {
-		err := e.transact(ctx, func(c *qmgr.Conn) error { return put(ctx, c, requestQueue, "", e.request(chunk)) })
+		err := e.queues.transact(ctx, func(c *qmgr.Conn) error { return put(ctx, c, requestQueue, "", e.request(chunk)) })
 		if err != nil {
 			e.mu.Lock()
 			maps.Copy(e.changed, changed)
@@ -95,7 +95,7 @@ func (e *Engine) requestReader() *reader {
 		patterns = map[pubsub.Pattern]bool{}
 		return e.fanOut(ctx, batch)
 	}
-	return &reader{Engine: e, queue: requestQueue, batchSize: requestBatch, handle: collect, finish: finish, giveUp: e.replaceRequests,
+	return &reader{queue: requestQueue, batchSize: requestBatch, handle: collect, finish: finish, giveUp: e.replaceRequests,
 		failureID: msgProxyFailed, remedy: "Repair the transmission queue. Each neighbor is resynchronized as soon as it can be reached"}
 }
 

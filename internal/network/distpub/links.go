@@ -216,7 +216,7 @@ func (e *Engine) send(ctx context.Context, out []outgoing) error {
 		return nil
 	}
 	allPut := false
-	err := e.transact(ctx, func(c *qmgr.Conn) error {
+	err := e.queues.transact(ctx, func(c *qmgr.Conn) error {
 		for _, o := range out {
 			o.message.From, o.message.Self = e.m.Name(), e.recovery.Self
 			o.message.To = e.exchanges.incarnationOf(pubsub.Peer{QMgr: o.to, Cluster: o.message.Cluster})

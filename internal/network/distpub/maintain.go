@@ -51,7 +51,10 @@ func (e *Engine) run(ctx context.Context) {
 		disabled := e.mode() == "DISABLED"
 		var readers []func(context.Context)
 		if !disabled {
-			readers = append(readers, e.controlReader().run, e.requestReader().run, e.publicationReader().run, e.replays.Run)
+			for _, r := range []*reader{e.controlReader(), e.requestReader(), e.publicationReader()} {
+				readers = append(readers, r.task(&e.queues, e.m.Clock(), e.log, &e.counters))
+			}
+			readers = append(readers, e.replays.Run)
 		}
 		stop := spawn(ctx, readers...)
 		for disabled == (e.mode() == "DISABLED") && e.awaitWork(ctx, &failures) {
@@ -99,8 +102,8 @@ func (b *backoff) next() time.Duration {
 func (e *Engine) maintain(ctx context.Context) {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	e.checkQueues()
-	if e.putStatus[controlQueue] == 0 && e.pending.take(taskResync) {
+	e.queues.logRefusals()
+	if e.queues.putStatus[controlQueue] == 0 && e.pending.take(taskResync) {
 		e.resyncAll()
 		e.pending.add(taskAnnounce)
 	}
@@ -127,6 +130,6 @@ func (e *Engine) maintain(ctx context.Context) {
 	err = errors.Join(err, e.dropOrphans(ctx), e.flush(ctx), e.putRequests(ctx), e.pruneExchanges(ctx))
 	e.retrying.Store(err != nil)
 	if len(e.links) == 0 {
-		e.disconnect(ctx)
+		e.queues.disconnect(ctx)
 	}
 }

@@ -44,8 +44,8 @@ const (
 )
 
 func (e *Engine) publicationReader() *reader {
-	return &reader{Engine: e, queue: qmgr.PublicationQueue, batchSize: publicationBatch, unitSize: publicationUnit,
-		handle: e.receivePublication, orderKey: topicOf, failureID: msgPublicationFailed,
+	return &reader{queue: qmgr.PublicationQueue, batchSize: publicationBatch, unitSize: publicationUnit,
+		handle: e.receivePublication, orderKey: topicOf, awaitEndOfHold: e.awaitEndOfHold, failureID: msgPublicationFailed,
 		remedy: "Repair the subscriber's queue or the transmission queue, then retry the message with runmqdlq"}
 }
 

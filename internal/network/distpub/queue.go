@@ -2,28 +2,46 @@ package distpub
 
 import (
 	"context"
+	"os"
 
+	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc/objdef"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 	"github.com/qmgrd/qmgrd/internal/qmgr/mover"
 )
 
+// systemQueues is the access to the queues of distributed publish/subscribe.
+type systemQueues struct {
+	m        *qmgr.Manager
+	identity auth.Identity
+	log      logger
+
+	// The turn guards these.
+	conn      *qmgr.Conn        // for transact
+	putStatus map[string]mqi.RC // as last logged
+}
+
+func (q *systemQueues) connect(ctx context.Context, reserve func(int) error, waitsFor func(mover.FailedPut) bool) (*qmgr.Conn, error) {
+	return q.m.Connect(ctx, q.identity, qmgr.ConnectOptions{ApplName: "qmgrd pubsub", ApplType: mqi.MQAT_QMGR,
+		ApplDesc: "Distributed publish/subscribe", PID: os.Getpid(), Internal: true, Reserve: reserve, WaitsFor: waitsFor})
+}
+
 // transact runs work as one unit of work. The caller holds the turn.
-func (e *Engine) transact(ctx context.Context, work func(*qmgr.Conn) error) (err error) {
-	if e.conn != nil && isBroken(e.conn) {
-		e.conn = nil
+func (q *systemQueues) transact(ctx context.Context, work func(*qmgr.Conn) error) (err error) {
+	if q.conn != nil && isBroken(q.conn) {
+		q.conn = nil
 	}
-	if e.conn == nil {
-		if e.conn, err = e.connect(ctx, nil, nil); err != nil {
+	if q.conn == nil {
+		if q.conn, err = q.connect(ctx, nil, nil); err != nil {
 			return err
 		}
 	}
-	if err = work(e.conn); err != nil {
-		_ = e.conn.Backout(ctx) // fails only on a broken connection, which is backed out too
+	if err = work(q.conn); err != nil {
+		_ = q.conn.Backout(ctx) // fails only on a broken connection, which is backed out too
 		return err
 	}
-	return e.conn.Commit(ctx)
+	return q.conn.Commit(ctx)
 }
 
 func isBroken(c *qmgr.Conn) bool {
@@ -35,10 +53,10 @@ func isBroken(c *qmgr.Conn) bool {
 	}
 }
 
-func (e *Engine) disconnect(ctx context.Context) {
-	if e.conn != nil {
-		_ = e.conn.Disconnect(ctx) // nothing is uncommitted
-		e.conn = nil
+func (q *systemQueues) disconnect(ctx context.Context) {
+	if q.conn != nil {
+		_ = q.conn.Disconnect(ctx) // nothing is uncommitted
+		q.conn = nil
 	}
 }
 
@@ -89,8 +107,8 @@ func reasonOf(err error) mqi.RC {
 }
 
 // queueDef returns nil for a queue that does not exist, or that is deleted during the call.
-func (e *Engine) queueDef(queue string) *qmgr.Def {
-	if o := e.m.Lookup(qmgr.ClassQueue, queue); o != nil {
+func (q *systemQueues) queueDef(queue string) *qmgr.Def {
+	if o := q.m.Lookup(qmgr.ClassQueue, queue); o != nil {
 		return o.Def()
 	}
 	return nil
@@ -98,17 +116,27 @@ func (e *Engine) queueDef(queue string) *qmgr.Def {
 
 // availability returns the reason codes that a queue's definition causes for gets and puts. Unlike a failing MQI call,
 // it raises no event.
-func (e *Engine) availability(queue string) (get, put mqi.RC) {
-	return objdef.Availability(e.queueDef(queue))
+func (q *systemQueues) availability(queue string) (get, put mqi.RC) {
+	return objdef.Availability(q.queueDef(queue))
 }
 
-// checkQueues logs the system queues that no longer accept messages. Their readers report what prevents gets.
-func (e *Engine) checkQueues() {
+// logRefusals logs the system queues that no longer accept messages. Their readers report what prevents gets.
+func (q *systemQueues) logRefusals() {
 	for _, queue := range []string{controlQueue, requestQueue, qmgr.PublicationQueue} {
-		get, put := e.availability(queue)
-		if put != 0 && put != get && put != e.putStatus[queue] {
-			e.log.queueUnavailable(queue, put)
+		get, put := q.availability(queue)
+		if put != 0 && put != get && put != q.putStatus[queue] {
+			q.log.queueUnavailable(queue, put)
 		}
-		e.putStatus[queue] = put
+		q.putStatus[queue] = put
 	}
+}
+
+// drained reports whether the publication queue is empty.
+func (q *systemQueues) drained() bool {
+	o := q.m.Lookup(qmgr.ClassQueue, qmgr.PublicationQueue)
+	if o == nil || o.Queue == nil {
+		return true
+	}
+	use := o.Queue.Use()
+	return use.Depth == 0 && !use.Uncommitted
 }

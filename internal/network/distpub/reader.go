@@ -64,16 +64,22 @@ func (d delivery) persistent() bool { return d.md.Persistence == mqi.MQPER_PERSI
 // reader serves one system queue. A message that fails is backed out and retried, and at the backout threshold it is
 // put on the dead-letter queue.
 type reader struct {
-	*Engine
-	queue     string
-	batchSize int
-	unitSize  int // in a backlog, batches share a unit of work up to this number of messages; may be 0
-	handle    func(context.Context, delivery) error
-	finish    func(context.Context) error // completes a batch before its commit; may be nil
-	giveUp    func()                      // called when a message is to be dead-lettered; may be nil
-	orderKey  func(*message) string       // if set, a failed message holds up only those with the same key
-	failureID string                      // of the log entry for a failed message
-	remedy    string                      // for a message on the dead-letter queue
+	queue          string
+	batchSize      int
+	unitSize       int // in a backlog, batches share a unit of work up to this number of messages; may be 0
+	handle         func(context.Context, delivery) error
+	finish         func(context.Context) error // completes a batch before its commit; may be nil
+	giveUp         func()                      // called when a message is to be dead-lettered; may be nil
+	orderKey       func(*message) string       // if set, a failed message holds up only those with the same key
+	awaitEndOfHold func(context.Context)       // needed if handle can return errHeld
+	failureID      string                      // of the log entry for a failed message
+	remedy         string                      // for a message on the dead-letter queue
+
+	// task sets these.
+	queues   *systemQueues
+	clock    clock.Clock
+	log      logger
+	counters *counters
 
 	in        input
 	singly    int // messages of a failed batch that are still to be processed one at a time
@@ -83,9 +89,15 @@ type reader struct {
 	reported  mqi.RC // why the queue is unavailable, as last logged
 }
 
+// task returns the function that serves the queue until its context ends.
+func (r *reader) task(queues *systemQueues, c clock.Clock, log logger, counters *counters) func(context.Context) {
+	r.queues, r.clock, r.log, r.counters = queues, c, log, counters
+	return r.run
+}
+
 func (r *reader) run(ctx context.Context) {
 	for {
-		rc, _ := r.availability(r.queue)
+		rc, _ := r.queues.availability(r.queue)
 		if rc == 0 {
 			err := r.serve(ctx)
 			if errors.Is(err, errHeld) && ctx.Err() == nil {
@@ -98,7 +110,7 @@ func (r *reader) run(ctx context.Context) {
 			r.reported = rc
 			r.log.queueUnavailable(r.queue, rc)
 		}
-		if !clock.Sleep(ctx, r.m.Clock(), retryDelay) {
+		if !clock.Sleep(ctx, r.clock, retryDelay) {
 			return
 		}
 	}
@@ -106,8 +118,8 @@ func (r *reader) run(ctx context.Context) {
 
 // serve returns when the queue or the connection fails, or ctx ends.
 func (r *reader) serve(ctx context.Context) error {
-	waitsFor := func(f mover.FailedPut) bool { return r.blockages.Waits(f, r.m.Clock().Now()) }
-	conn, err := r.connect(ctx, func(n int) error { return r.memory.Reserve(ctx, n) }, waitsFor)
+	waitsFor := func(f mover.FailedPut) bool { return r.blockages.Waits(f, r.clock.Now()) }
+	conn, err := r.queues.connect(ctx, func(n int) error { return r.memory.Reserve(ctx, n) }, waitsFor)
 	if err != nil {
 		return err
 	}
@@ -119,7 +131,8 @@ func (r *reader) serve(ctx context.Context) error {
 	r.reported, r.deferred = 0, deferred{}
 	for err == nil && ctx.Err() == nil {
 		err = r.serveUnit(ctx)
-		if r.memory.Release(); err == nil {
+		r.memory.Release()
+		if err == nil {
 			err = r.retryDeferred(ctx)
 		}
 	}
@@ -191,7 +204,7 @@ func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause 
 		r.log.notDeadLettered(r.queue, m, cause, err, "stays on its queue and is retried")
 		return cause
 	}
-	r.deadLettered(m, r.m.QmgrDef().Get("DEADQ"), reasonOf(cause), fmt.Errorf("after %d backouts, %w. %s", m.MD.BackoutCount, cause, r.remedy))
+	r.deadLettered(m, r.queues.m.QmgrDef().Get("DEADQ"), reasonOf(cause), fmt.Errorf("after %d backouts, %w. %s", m.MD.BackoutCount, cause, r.remedy))
 	return nil
 }
 
@@ -233,10 +246,10 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 		return r.in.conn.Backout(ctx)
 	}
 	md, w := &batch[0].MD, waiting{token: batch[0].Token, key: r.keyOf(batch[0])}
-	w.due = r.m.Clock().Now().Add(retryDelay)
+	w.due = r.clock.Now().Add(retryDelay)
 	if verdictOn(failure) == mover.Wait {
 		if j, ok := errors.AsType[judged](failure); ok && mover.Full(reasonOf(failure)) {
-			w.due, w.draining = r.m.Clock().Now().Add(mover.DrainInterval), &j.refuser
+			w.due, w.draining = r.clock.Now().Add(mover.DrainInterval), &j.refuser
 		}
 		if err := r.in.conn.Backout(ctx); err != nil { // it does not count
 			return err
@@ -256,10 +269,10 @@ func (r *reader) settle(ctx context.Context, batch []*message, failure error) er
 
 // threshold is BOTHRESH of the queue, or PSRTYCNT if that is 0.
 func (r *reader) threshold() int64 {
-	if d := r.queueDef(r.queue); d != nil && d.Int("BOTHRESH") > 0 {
+	if d := r.queues.queueDef(r.queue); d != nil && d.Int("BOTHRESH") > 0 {
 		return d.Int("BOTHRESH")
 	}
-	return r.m.QmgrDef().Int("PSRTYCNT")
+	return r.queues.m.QmgrDef().Int("PSRTYCNT")
 }
 
 func (r *reader) undelivered(m *message, why mqi.RC) mover.Undelivered {

@@ -160,7 +160,7 @@ func (e *Engine) maintainRecovery(ctx context.Context) error {
 		return nil
 	}
 	defer e.updateView()
-	if r.Phase != proxysub.Holding && r.hold != nil && e.blocked.Load() == nil && (e.drained() || now.After(r.DrainBy)) {
+	if r.Phase != proxysub.Holding && r.hold != nil && e.blocked.Load() == nil && (e.queues.drained() || now.After(r.DrainBy)) {
 		r.hold, r.Expired, r.Backlog = nil, false, false
 		e.updateView() // at once, so that publishers add nothing to the queue that later publications would overtake
 		e.repairLinks(e.newRequest(), func(pubsub.Peer) bool { return true })
@@ -213,15 +213,6 @@ func (e *Engine) inquire(ctx context.Context) error {
 		events = append(events, hierarchy.Repeat(name))
 	}
 	return e.step(ctx, events...)
-}
-
-func (e *Engine) drained() bool {
-	o := e.m.Lookup(qmgr.ClassQueue, qmgr.PublicationQueue)
-	if o == nil || o.Queue == nil {
-		return true
-	}
-	use := o.Queue.Use()
-	return use.Depth == 0 && !use.Uncommitted
 }
 
 func (r *recovering) mayWait() bool { return r.Phase == proxysub.Holding || r.Resumable }

@@ -108,7 +108,7 @@ func (e *Engine) reportBlockedParent() {
 
 // checkStateQueue verifies that the state can be stored, and restores it if the queue was emptied.
 func (e *Engine) checkStateQueue(ctx context.Context) error {
-	if rc := cmp.Or(e.availability(stateQueue)); rc != 0 {
+	if rc := cmp.Or(e.queues.availability(stateQueue)); rc != 0 {
 		return mqi.E("MQOPEN", stateQueue, rc)
 	}
 	if e.relations.state.Epoch == 0 {
@@ -135,7 +135,7 @@ func (e *Engine) alterManager(ctx context.Context, keyword, value string) *attr.
 	schema := e.m.QmgrDef().Schema
 	i, _ := schema.Index(keyword)
 	return executor.For(e.m).Execute(ctx, &attr.Command{Verb: "ALTER", Object: "QMGR", Kind: "QMGR", Text: "ALTER QMGR " + keyword + "('" + value + "')",
-		Params: []attr.Param{{Key: keyword, Val: value, HasValue: true, Attr: &schema.Attrs[i]}}}, e.identity)
+		Params: []attr.Param{{Key: keyword, Val: value, HasValue: true, Attr: &schema.Attrs[i]}}}, e.queues.identity)
 }
 
 func (e *Engine) node() hierarchy.Node {

@@ -85,7 +85,7 @@ func (e *Engine) maintainRoom() {
 	still := e.findBlockage(r, was.peer, was.length)
 	switch {
 	case still == nil:
-	case e.drained() && still.since.Sub(was.since) > retryDelay: // the publication was refused or backed out, or has expired
+	case e.queues.drained() && still.since.Sub(was.since) > retryDelay: // the publication was refused or backed out, or has expired
 		still = nil
 	default:
 		still.since = was.since

@@ -120,10 +120,10 @@ func (e *Engine) saveState(ctx context.Context, state hierarchy.State) error {
 }
 
 func (e *Engine) withStateQueue(ctx context.Context, work func(input) error) error {
-	if rc, _ := e.availability(stateQueue); rc != 0 {
+	if rc, _ := e.queues.availability(stateQueue); rc != 0 {
 		return mqi.E("MQOPEN", stateQueue, rc)
 	}
-	return e.transact(ctx, func(c *qmgr.Conn) error {
+	return e.queues.transact(ctx, func(c *qmgr.Conn) error {
 		in, err := openInput(ctx, c, stateQueue)
 		if err != nil {
 			return err
