@@ -109,7 +109,7 @@ func (e *Engine) followEpoch(ctx context.Context, from pubsub.Peer, epoch hierar
 	if epoch <= e.relations.state.Epoch {
 		return nil
 	}
-	isHost := len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
+	isHost := len(e.clusters.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
 	for peer, l := range e.links {
 		if peer == from || peer.Cluster == from.Cluster && !isHost {
 			l.NoteEpoch(epoch)
@@ -143,7 +143,7 @@ type peerProxies struct {
 	peer pubsub.Peer
 }
 
-func (p peerProxies) List() []pubsub.Pattern { return p.e.proxiesOf(p.peer) }
+func (p peerProxies) List() []pubsub.Pattern { return p.e.interest.proxiesOf(p.peer) }
 
 func (p peerProxies) Add(patterns []pubsub.Pattern) error {
 	others, _ := proxysub.SplitProbes(patterns)
@@ -192,14 +192,14 @@ func (e *Engine) removeProxies(ctx context.Context, peer pubsub.Peer, patterns [
 
 // dropOrphans removes the proxy subscriptions of queue managers that are no longer peers.
 func (e *Engine) dropOrphans(ctx context.Context) error {
-	for _, peer := range e.proxyOwners() {
+	for _, peer := range e.interest.proxyOwners() {
 		if e.links[peer] != nil || e.clusters.coverage[peer] != nil || peer.Cluster != "" && e.directory != nil && !e.directory.Complete(peer.Cluster) {
 			continue
 		}
 		if !slices.ContainsFunc(e.relations.state.Former, func(f hierarchy.Former) bool { return f.Name == peer.QMgr }) {
 			e.disown(peer)
 		}
-		if err := e.removeProxies(ctx, peer, e.proxiesOf(peer)); err != nil {
+		if err := e.removeProxies(ctx, peer, e.interest.proxiesOf(peer)); err != nil {
 			e.log.errorf(msgProxyFailed, peer.QMgr, "the proxy subscriptions of %s cannot be removed yet: %v", peer.QMgr, err)
 			return err
 		}

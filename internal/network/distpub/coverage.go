@@ -26,8 +26,8 @@ const (
 )
 
 // hostedBy returns the sorted digests of the topic strings that a member hosts.
-func (e *Engine) hostedBy(member pubsub.Peer) (digests []uint64) {
-	for _, topic := range e.clusters.table.HostedBy(member) {
+func (c *clusters) hostedBy(member pubsub.Peer) (digests []uint64) {
+	for _, topic := range c.table.HostedBy(member) {
 		digests = append(digests, proxysub.Digest(topic))
 	}
 	slices.Sort(digests)
@@ -81,7 +81,7 @@ func (e *Engine) setEpoch(ctx context.Context, member pubsub.Peer, epoch hierarc
 
 // setCoverage stores which of the topics hosted here a member covers. Proxy subscriptions are added before it, and removed after it.
 func (e *Engine) setCoverage(ctx context.Context, member pubsub.Peer, claimed []uint64) error {
-	topics := slices.DeleteFunc(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: member.Cluster}), func(topic uint64) bool {
+	topics := slices.DeleteFunc(e.clusters.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: member.Cluster}), func(topic uint64) bool {
 		_, found := slices.BinarySearch(claimed, topic)
 		return !found || e.links[member] == nil
 	})

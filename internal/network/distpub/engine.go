@@ -75,11 +75,7 @@ type Engine struct {
 
 	blocked atomic.Pointer[blockedCopy] // nil unless publications wait for room
 
-	mu       invariants.Ranked[invariants.Leaf]
-	interest proxysub.Interest
-	changed  map[pubsub.Pattern]bool // requests not yet on the request queue
-	passedOn map[pubsub.Pattern]bool // new interest that is not an application's, until it has been fanned out
-	asking   map[pubsub.Pattern]bool // the probes in interest that a root answers
+	interest interestTable
 
 	// turn orders all changes of relations and proxy subscriptions, and guards the fields below.
 	turn      invariants.Turn
@@ -113,9 +109,7 @@ func New(o *qmgr.Options, dir directory.Directory) *Engine {
 		directory: dir,
 		log:       logger{o.Log, obs.NewRepeats(o.Clock)},
 		pending:   pending{wake: make(chan struct{}, 1)},
-		changed:   map[pubsub.Pattern]bool{},
-		passedOn:  map[pubsub.Pattern]bool{},
-		asking:    map[pubsub.Pattern]bool{},
+		interest:  newInterestTable(),
 		clusters:  clusters{table: topicroute.New(o.Name, nil)},
 		links:     map[pubsub.Peer]*link{},
 		repairs:   repairs{unconfirmed: map[pubsub.Peer]proxysub.ReplayRequest{}},
@@ -135,7 +129,7 @@ func (e *Engine) Start(ctx context.Context, m *qmgr.Manager) (err error) {
 	e.m, e.queues.m = m, m
 	e.runID = uint32(proxysub.Digest(m.Name() + m.Clock().Now().Format(time.RFC3339Nano)))
 	e.replays, err = replay.Load(m, replayNetwork{e})
-	if err := errors.Join(err, e.loadMembers(), e.loadStamp(), e.loadLosses(), e.loadRequests()); err != nil {
+	if err := errors.Join(err, e.loadMembers(), e.stamps.load(m), e.losses.load(m), e.loadRequests()); err != nil {
 		return err
 	}
 	if err := e.loadRecovery(ctx); err != nil {

@@ -23,36 +23,24 @@ func (e *Engine) request(patterns []pubsub.Pattern) []byte {
 
 // requestLater leaves a request to the next maintenance run, for callers that cannot fail.
 func (e *Engine) requestLater(p pubsub.Pattern) {
-	e.mu.Lock()
-	e.changed[p] = true
-	e.mu.Unlock()
+	e.pending.requests.add(p)
 	e.pending.schedule()
 }
 
 func (e *Engine) putRequests(ctx context.Context) error {
-	e.mu.Lock()
-	changed := e.changed
-	e.changed = map[pubsub.Pattern]bool{}
-	e.mu.Unlock()
+	changed := e.pending.requests.take()
 	for _, chunk := range proxysub.Chunks(e.outdated(changed)) {
 		err := e.queues.transact(ctx, func(c *qmgr.Conn) error { return put(ctx, c, requestQueue, "", e.request(chunk)) })
 		if err != nil {
-			e.mu.Lock()
-			maps.Copy(e.changed, changed)
-			e.mu.Unlock()
+			for p := range changed {
+				e.pending.requests.add(p)
+			}
 			e.log.errorf(msgProxyFailed, requestQueue, "the proxy subscription for %.200q is not updated until %s accepts requests: %s. %s",
 				chunk[0].Topic, requestQueue, describe(reasonOf(err)), objdef.Repair(requestQueue, reasonOf(err)))
 			return err
 		}
 	}
 	return nil
-}
-
-// replacements is proxysub.Needs.Replacements.
-func (e *Engine) replacements() []pubsub.Pattern {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Collect(maps.Keys(e.passedOn))
 }
 
 // differences compares the interest in some patterns with what the peers were sent. Peers that are due a snapshot are
@@ -112,7 +100,7 @@ func (e *Engine) replaceRequests() {
 func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) error {
 	e.turn.Lock()
 	defer e.turn.Unlock()
-	for _, p := range e.replacements() {
+	for _, p := range e.interest.replacements() {
 		patterns[p] = true
 	}
 	differences := e.differences(patterns)
@@ -136,9 +124,7 @@ func (e *Engine) fanOut(ctx context.Context, patterns map[pubsub.Pattern]bool) e
 		u := out[0].message.Update
 		return fmt.Errorf("the proxy subscription for %.200q was not delivered to any queue manager: %w", slices.Concat(u.Add, u.Remove)[0].Topic, err)
 	}
-	e.mu.Lock()
-	e.passedOn = map[pubsub.Pattern]bool{}
-	e.mu.Unlock()
+	e.interest.forgetReplacements()
 	for peer, d := range differences {
 		e.exchanges.find(peer).sender = senders[peer]
 		e.links[peer].Apply(d)

@@ -28,10 +28,9 @@ type losses struct {
 	clears []loss
 }
 
-func (e *Engine) loadLosses() error {
-	l := &e.losses
-	l.start = loss{At: e.m.Clock().Now().UnixNano(), Serial: e.m.Subscriptions().Serial()}
-	err := e.m.RangeState(store.TableMeta, []byte(clearKey), func(_, value []byte) (err error) {
+func (l *losses) load(m *qmgr.Manager) error {
+	l.start = loss{At: m.Clock().Now().UnixNano(), Serial: m.Subscriptions().Serial()}
+	err := m.RangeState(store.TableMeta, []byte(clearKey), func(_, value []byte) (err error) {
 		var cleared loss
 		if json.Unmarshal(value, &cleared) == nil {
 			cleared.filter, err = pubsub.ParseFilter(cleared.Pattern.Topic, cleared.Pattern.Scheme)

@@ -37,7 +37,7 @@ func (e *Engine) followHosts() {
 		if len(begun) > 0 && e.exchanges.levelOf(member) >= hierarchy.Level {
 			e.replays.Add(replay.Job{Peer: member, Patterns: begun, Repair: true})
 		}
-		e.storeHosted(member, e.hostedBy(member))
+		e.storeHosted(member, e.clusters.hostedBy(member))
 	}
 }
 

@@ -23,12 +23,7 @@ func (e *Engine) Subscribed(s qmgr.Subscription, put func(queue string, body []b
 		}
 		return mqi.MQRC_TOPIC_STRING_ERROR
 	}
-	e.mu.Lock()
-	e.interest.Add(s.Peer, s.Pattern)
-	if hierarchy.AnswerTo(s.Pattern.Topic) != "" {
-		e.asking[s.Pattern] = true
-	}
-	e.mu.Unlock()
+	e.interest.add(s)
 	if s.Peer.QMgr != "" {
 		e.counters.proxies.Add(1)
 	}
@@ -36,9 +31,7 @@ func (e *Engine) Subscribed(s qmgr.Subscription, put func(queue string, body []b
 		return 0
 	}
 	if put == nil {
-		e.mu.Lock()
-		e.passedOn[s.Pattern] = true
-		e.mu.Unlock()
+		e.interest.addReplacement(s.Pattern)
 		e.requestLater(s.Pattern)
 		return 0
 	}
@@ -60,13 +53,7 @@ func (e *Engine) Unsubscribed(s qmgr.Subscription) {
 	if isReserved(s) {
 		return
 	}
-	e.mu.Lock()
-	last := e.interest.Remove(s.Peer, s.Pattern)
-	if !e.interest.Has(s.Pattern) {
-		delete(e.passedOn, s.Pattern)
-		delete(e.asking, s.Pattern)
-	}
-	e.mu.Unlock()
+	last := e.interest.remove(s)
 	if s.Peer.QMgr != "" {
 		e.counters.proxies.Add(-1)
 	}
@@ -97,31 +84,10 @@ func (e *Engine) needed(to pubsub.Peer, candidates iter.Seq[pubsub.Pattern]) map
 			needed[probePattern(probe)] = true
 		}
 	}
-	e.mu.Lock()
-	if candidates == nil {
-		candidates = e.interest.Patterns()
-	}
-	for p := range candidates {
-		if e.interest.Needs(to, p, otherParent) {
-			needed[p] = true
-		}
-	}
-	e.mu.Unlock()
+	e.interest.collect(needed, to, candidates, otherParent)
 	maps.DeleteFunc(needed, func(p pubsub.Pattern, _ bool) bool {
 		branch, forced := e.branches.forcedAbove(p)
 		return !e.inScope(v, to, p) || forced && !hierarchy.IsProbe(p.Topic) && e.inScope(v, to, branch)
 	})
 	return needed
-}
-
-func (e *Engine) proxyOwners() []pubsub.Peer {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.interest.Peers()
-}
-
-func (e *Engine) proxiesOf(peer pubsub.Peer) []pubsub.Pattern {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Collect(e.interest.Of(peer))
 }

@@ -54,7 +54,7 @@ func (e *Engine) updateView() {
 		Topics: e.clusters.table, Coverage: e.clusters.coverage, Epochs: e.clusters.epochs,
 	}}
 	if v.Provisional {
-		for _, peer := range slices.AppendSeq(e.proxyOwners(), maps.Keys(e.links)) {
+		for _, peer := range slices.AppendSeq(e.interest.proxyOwners(), maps.Keys(e.links)) {
 			if peer.Cluster == "" {
 				v.Neighbors[peer.QMgr] = 0
 			}
@@ -179,7 +179,7 @@ func (e *Engine) flushPeer(ctx context.Context, peer pubsub.Peer, withReceipt bo
 func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) proxysub.Batch {
 	needs := proxysub.Needs{
 		Among:        func(candidates iter.Seq[pubsub.Pattern]) map[pubsub.Pattern]bool { return e.needed(peer, candidates) },
-		Replacements: e.replacements,
+		Replacements: e.interest.replacements,
 		Complete:     e.recovery.KnowsAllFor(peer),
 	}
 	if peer.Cluster != "" {
@@ -188,7 +188,7 @@ func (e *Engine) dueUpdates(peer pubsub.Peer, sender *proxysub.Sender) proxysub.
 	batch := e.links[peer].Due(sender, needs, e.m.Clock().Now())
 	if batch.Snapshot {
 		last := &batch.Updates[len(batch.Updates)-1]
-		last.Covers, last.Replay = e.hostedBy(peer), e.requestFor(peer)
+		last.Covers, last.Replay = e.clusters.hostedBy(peer), e.requestFor(peer)
 		if peer.Cluster != "" {
 			last.Members = len(e.directory.Members(peer.Cluster))
 		}

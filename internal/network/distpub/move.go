@@ -40,7 +40,7 @@ func (e *Engine) maintainMove(ctx context.Context) error {
 	if m.relation != state.Parent.Since {
 		m.relation, m.accepted = state.Parent.Since, now
 	}
-	due, probes := e.node().Move(state, hierarchy.Progress{Subscribes: e.subscribes, Waited: now.Sub(m.accepted),
+	due, probes := e.node().Move(state, hierarchy.Progress{Subscribes: e.interest.subscribes, Waited: now.Sub(m.accepted),
 		OldDown: e.isDown(state.Old.Name), NewDown: e.isDown(next.QMgr)})
 	e.setProbes(probes)
 	if due == nil {
@@ -58,12 +58,6 @@ func (e *Engine) setProbes(probes map[string]string) {
 		e.requestLater(probePattern(topic))
 	}
 	e.move.probes = probes
-}
-
-func (e *Engine) subscribes(parent, topic string) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Contains(e.interest.Sources(probePattern(topic)), pubsub.Peer{QMgr: parent})
 }
 
 // isDown reports whether a parent cannot be reached, or has stopped answering.
@@ -101,21 +95,13 @@ func (v *view) passesProbe(to pubsub.Peer, probe string) bool {
 
 // noteConfirmedProbes is called when a peer has confirmed all updates.
 func (e *Engine) noteConfirmedProbes(l *link) {
-	l.probed = slices.DeleteFunc(e.askingProbes(), func(p pubsub.Pattern) bool { return !l.Told(p) })
-}
-
-// askingProbes lists the probes from this hierarchy that its root answers.
-func (e *Engine) askingProbes() []pubsub.Pattern {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	fromCluster := func(p pubsub.Pattern) bool { return !e.interest.Needs(unknownMembers, p, "") }
-	return slices.DeleteFunc(slices.Collect(maps.Keys(e.asking)), fromCluster)
+	l.probed = slices.DeleteFunc(e.interest.askingProbes(), func(p pubsub.Pattern) bool { return !l.Told(p) })
 }
 
 // answerProbes makes a root answer each probe that all its peers in clusters have confirmed.
 func (e *Engine) answerProbes() {
 	answers := map[string]bool{}
-	for _, probe := range e.askingProbes() {
+	for _, probe := range e.interest.askingProbes() {
 		lacks := func(p pubsub.Peer) bool {
 			return p.Cluster != "" && !e.clusters.members[p].off && !slices.Contains(e.links[p].probed, probe)
 		}

@@ -23,8 +23,9 @@ type pending struct {
 	wake  chan struct{}
 	tasks atomic.Uint32 // hooks add tasks while they hold locks of their own
 
-	restored pendingSet[string]      // partners that were restored or re-created, and whose links need a replay
-	deleted  pendingSet[pubsub.Peer] // an operator has deleted one of their proxy subscriptions
+	restored pendingSet[string]         // partners that were restored or re-created, and whose links need a replay
+	requests pendingSet[pubsub.Pattern] // not yet on the request queue
+	deleted  pendingSet[pubsub.Peer]    // an operator has deleted one of their proxy subscriptions
 }
 
 // add leaves a task to the next run, whenever that is.

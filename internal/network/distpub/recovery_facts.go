@@ -33,7 +33,7 @@ func (e *Engine) recoveryFacts() recovery.Facts {
 			AwaitsRepository: e.directory.AwaitsRepository(name),
 			Complete:         e.directory.Complete(name),
 			Members:          len(e.directory.Members(name)),
-			HostsTopics:      len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: name})) > 0,
+			HostsTopics:      len(e.clusters.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: name})) > 0,
 		})
 	}
 	return f

@@ -129,7 +129,7 @@ func (e *Engine) serveRequest(from pubsub.Peer, request proxysub.ReplayRequest) 
 		e.replays.Add(replay.Job{Peer: from, Repair: true, Nonpersistent: request.Nonpersistent})
 	}
 	if request.Spread && !slices.Contains(e.repairs.spread, request) {
-		isHost := len(e.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
+		isHost := len(e.clusters.hostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: from.Cluster})) > 0
 		e.repairLinks(request, func(to pubsub.Peer) bool {
 			return proxysub.Passes(from, to) || isHost && to != from && to.Cluster == from.Cluster
 		})
@@ -152,7 +152,7 @@ func (n replayNetwork) Holding() bool { return n.e.holding() }
 func (n replayNetwork) Linked(peer pubsub.Peer) bool { return n.e.view.Load().Linked[peer] }
 
 func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {
-	patterns := n.e.proxiesOf(peer)
+	patterns := n.e.interest.proxiesOf(peer)
 	if v := n.e.view.Load(); v.Linked[peer] {
 		for _, topic := range v.Topics.HostedBy(peer) {
 			patterns = append(patterns, pubsub.Branch(topic))

@@ -21,10 +21,10 @@ type stamps struct {
 	last, stored int64
 }
 
-func (e *Engine) loadStamp() error {
-	return e.m.RangeState(store.TableMeta, []byte(stampKey), func(_, value []byte) error {
-		if stored, _ := strconv.ParseInt(string(value), 10, 64); stored > e.m.Clock().Now().UnixNano() {
-			e.stamps.last = stored + 2*stampGrain // a crash may have lost the latest write
+func (s *stamps) load(m *qmgr.Manager) error {
+	return m.RangeState(store.TableMeta, []byte(stampKey), func(_, value []byte) error {
+		if stored, _ := strconv.ParseInt(string(value), 10, 64); stored > m.Clock().Now().UnixNano() {
+			s.last = stored + 2*stampGrain // a crash may have lost the latest write
 		}
 		return nil
 	})

@@ -87,7 +87,7 @@ func (e *Engine) loadState(ctx context.Context) error {
 // proxy subscriptions then count as relations until they answer.
 func (e *Engine) recoverState() {
 	s := &e.relations.state
-	for _, peer := range e.proxyOwners() {
+	for _, peer := range e.interest.proxyOwners() {
 		if e.relations.copied || peer.Cluster != "" {
 			continue
 		}

@@ -67,7 +67,7 @@ func (e *Engine) readClusters() {
 			self := pubsub.Peer{QMgr: e.m.Name(), Cluster: peer.Cluster}
 			switch {
 			case peer.Cluster == "":
-			case slices.Equal(e.hostedBy(self), c.coverage[peer]):
+			case slices.Equal(e.clusters.hostedBy(self), c.coverage[peer]):
 				l.Resend()
 			default: // its last snapshot does not match the topics that are now hosted here
 				l.Resync()
