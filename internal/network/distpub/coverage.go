@@ -117,7 +117,8 @@ func (e *Engine) uncovered() (branches []pubsub.Pattern) {
 	for _, cluster := range e.clusters.table.Clusters() {
 		for _, topic := range e.clusters.table.HostedBy(pubsub.Peer{QMgr: e.m.Name(), Cluster: cluster}) {
 			digest := proxysub.Digest(topic)
-			if slices.ContainsFunc(e.directory.Members(cluster), func(m directory.Member) bool { return e.clusters.coverage.Awaits(m, cluster, digest) }) {
+			awaited := func(m directory.Member) bool { return e.clusters.coverage.Awaits(m, cluster, digest) }
+			if slices.ContainsFunc(e.directory.Members(cluster), awaited) {
 				branches = append(branches, pubsub.Branch(topic))
 			}
 		}

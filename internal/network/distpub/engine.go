@@ -1,5 +1,5 @@
 // Package distpub runs distributed publish/subscribe: it serves the SYSTEM.INTER.QMGR queues and carries out the decisions
-// of packages routing, recovery, hierarchy, topicroute and proxysub.
+// of packages routing, recovery, hierarchy, topicroute and proxysub. publications.go follows a received publication.
 //
 // A publication moves in one unit of work from SYSTEM.INTER.QMGR.PUBS to its subscribers and transmission queues. All
 // other messages are idempotent: their effects are committed before they are removed from their queue, and after a

@@ -192,9 +192,9 @@ func (a *arrival) deliver() error {
 		return judged{err, result.Verdict, result.Refuser}
 	}
 	if result.NotRetained {
-		a.e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but not retained here, "+
-			"because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run REFRESH QMGR TYPE(PROXYSUB)",
-			topic, qmgr.RetainedQueue)
+		a.e.log.logf(zerolog.WarnLevel, msgNotRetained, qmgr.RetainedQueue, "the publication on %.200q is passed on but "+
+			"not retained here, because %s is unavailable or full. New subscribers may miss it. Repair the queue, then run "+
+			"REFRESH QMGR TYPE(PROXYSUB)", topic, qmgr.RetainedQueue)
 	}
 	if result.DeadLettered != nil {
 		a.e.log.errorf(msgDeadLettered, a.From, "a copy of the publication on %.200q from %s is put on the dead-letter queue: %v",

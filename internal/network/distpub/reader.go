@@ -204,7 +204,8 @@ func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause 
 		r.log.notDeadLettered(r.queue, m, cause, err, "stays on its queue and is retried")
 		return cause
 	}
-	r.deadLettered(m, r.queues.m.QmgrDef().Get("DEADQ"), reasonOf(cause), fmt.Errorf("after %d backouts, %w. %s", m.MD.BackoutCount, cause, r.remedy))
+	r.deadLettered(m, r.queues.m.QmgrDef().Get("DEADQ"), reasonOf(cause),
+		fmt.Errorf("after %d backouts, %w. %s", m.MD.BackoutCount, cause, r.remedy))
 	return nil
 }
 

@@ -203,8 +203,8 @@ func (e *Engine) inquire(ctx context.Context) error {
 			state, dropped = state.Reached(queue, partner, facts)
 		}
 		if dropped {
-			e.log.eventf(zerolog.WarnLevel, msgRecovering, "%s is not awaited, because its transmission queue leads to %s. If it is a child "+
-				"behind that queue manager, it misses publications until it has answered", queue, partner)
+			e.log.eventf(zerolog.WarnLevel, msgRecovering, "%s is not awaited, because its transmission queue leads to %s. "+
+				"If it is a child behind that queue manager, it misses publications until it has answered", queue, partner)
 		}
 	}
 	e.recovery.State = state

@@ -95,13 +95,14 @@ func (l logger) notes(v *view, notes []routing.Note) {
 	for _, n := range notes {
 		switch n.Kind {
 		case routing.Unowned:
-			l.logf(zerolog.WarnLevel, msgUnconfirmed, n.QMgr, "a publication does not cross the relation to parent %s, because its publisher "+
-				"had not heard of an earlier change of that hierarchy, and it could loop. Subscribers beyond the relation miss it", n.QMgr)
+			l.logf(zerolog.WarnLevel, msgUnconfirmed, n.QMgr, "a publication does not cross the relation to parent %s, "+
+				"because its publisher had not heard of an earlier change of that hierarchy, and it could loop. "+
+				"Subscribers beyond the relation miss it", n.QMgr)
 		case routing.Uncovered:
 			_, logged := v.awaited.LoadOrStore(n.QMgr, true)
 			if !logged {
-				l.logf(zerolog.InfoLevel, msgAwaited, n.QMgr, "all publications under %.200q are sent to %s until it has told this topic host "+
-					"its subscriptions. If it is gone for good, remove it with RESET CLUSTER", n.Topic, n.QMgr)
+				l.logf(zerolog.InfoLevel, msgAwaited, n.QMgr, "all publications under %.200q are sent to %s until it has told "+
+					"this topic host its subscriptions. If it is gone for good, remove it with RESET CLUSTER", n.Topic, n.QMgr)
 			}
 		case routing.ClearWithheld:
 			l.logf(zerolog.WarnLevel, msgClearStopped, n.QMgr, "the global clear of %.200q does not reach %s, which has version 0.6.0 "+

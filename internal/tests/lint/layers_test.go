@@ -38,7 +38,14 @@ var barred = map[string]string{
 	"internal/client":        "internal/qmgr internal/store internal/server/web",
 	"internal/client/libmqm": "internal/qmgr internal/store internal/server/web internal/daemon",
 	"cmd/runmqsc":            "internal/qmgr internal/store internal/daemon internal/pubsub internal/xmitq",
+
+	"internal/network/distpub/routing":  effects,
+	"internal/network/distpub/recovery": effects,
+	"internal/network/distpub/proxysub": effects,
 }
+
+// effects are the packages that rules without I/O must not use.
+const effects = "internal/qmgr internal/store internal/base/clock internal/base/obs github.com/rs/zerolog"
 
 // only names third-party modules that one part of the tree alone may import.
 var only = map[string]string{

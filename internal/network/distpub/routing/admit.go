@@ -47,7 +47,8 @@ func (v *View) Admit(live Live, p Publication) Decision {
 	// This comes second, because a publication that returns over an ended relation is no sign of a loop.
 	if d.Action == Deliver && slices.Contains(p.Header.Path, v.Self) {
 		return deadLetter(mqi.MQRC_LOOPING_PUBLICATION,
-			"it has returned through %s; remove one of the hierarchy or cluster connections of this loop", strings.Join(p.Header.Path, ", "))
+			"it has returned through %s; remove one of the hierarchy or cluster connections of this loop",
+			strings.Join(p.Header.Path, ", "))
 	}
 	return d
 }
@@ -102,7 +103,8 @@ func admitFromCluster(live Live, p Publication) Decision {
 func (v *View) CheckOnward(live Live, p Publication, now time.Time) Decision {
 	switch {
 	case p.Header.Relay && v.optedOut(live, p.Topic):
-		return deadLetter(mqi.MQRC_PUBLICATION_FAILURE, "this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on")
+		return deadLetter(mqi.MQRC_PUBLICATION_FAILURE,
+			"this former topic host has PUBSCOPE(QMGR) or SUBSCOPE(QMGR), and cannot pass it on")
 	case v.stranded(live, p, now):
 		return deadLetter(mqi.MQRC_UNKNOWN_REMOTE_Q_MGR,
 			"its subscribers are still unknown after a recovery; retry it once all neighbors are ACTIVE")
