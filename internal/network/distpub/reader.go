@@ -82,6 +82,7 @@ type reader struct {
 	counters *counters
 
 	in        input
+	decoder   proxysub.Decoder
 	singly    int // messages of a failed batch that are still to be processed one at a time
 	deferred  deferred
 	blockages mover.Blockages
@@ -210,7 +211,7 @@ func (r *reader) dispose(ctx context.Context, m *message, exhausted bool, cause 
 }
 
 func (r *reader) processOne(ctx context.Context, m *message, exhausted bool) error {
-	header, payload, err := proxysub.Decode(m.Data)
+	header, payload, err := r.decoder.Decode(m.Data)
 	if err != nil {
 		err = malformed(err)
 	} else {
