@@ -38,7 +38,7 @@ func ParseHeader(msg []byte, encoding int32) (h Header, rest []byte, err error) 
 // front of its data. The caller gives the new descriptor its MsgID; its CorrelID is the message's MsgID. What it asks of reports
 // is the message's, but for arrival and delivery, which are its destination's: nothing of that kind may come from here.
 func Wrap(md *mqi.MD, remoteQ, remoteQMgr string, ccsid int32) (mqi.MD, []byte) {
-	hdr := AppendHeader(nil, &Header{RemoteQName: remoteQ, RemoteQMgrName: remoteQMgr, MD: *md}, ccsid)
+	hdr := AppendHeader(make([]byte, 0, HeaderLen(md)), &Header{RemoteQName: remoteQ, RemoteQMgrName: remoteQMgr, MD: *md}, ccsid)
 	out := mqi.DefaultMD()
 	out.Report, out.MsgType, out.Feedback = md.Report&^mqi.MQRO_ACCEPT_UNSUP_IF_XMIT_MASK, md.MsgType, md.Feedback
 	out.ReplyToQ, out.ReplyToQMgr = md.ReplyToQ, md.ReplyToQMgr
