@@ -27,7 +27,9 @@ func injectCgroup() {
 }
 
 // singleUseTopic is longer outside make crash, so that fewer fill the memory.
-func singleUseTopic(i int) string { return fmt.Sprintf("leak/%0*x/status", testtier.Rounds(2000, 32), i) }
+func singleUseTopic(i int) string {
+	return fmt.Sprintf("leak/%0*x/status", testtier.Rounds(2000, 32), i)
+}
 
 func deepTopic(i int) string { return fmt.Sprint("leak/", i, strings.Repeat("/x", 4998)) }
 
