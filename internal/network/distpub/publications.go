@@ -21,6 +21,7 @@ import (
 //  1. While a recovery holds publications, it stays on the queue. The publication itself starts a hold if it shows that this queue
 //     manager has lost data, for example because it is addressed to a predecessor.
 //  2. This queue manager adopts its epoch, the number that says which parents were in effect when it was published.
+//     If no parent delivers that epoch, a retained publication from the parent counts as a replay from here on.
 //  3. routing.View.Admit judges the way that it has come. It is discarded if another parent delivers that epoch. It is
 //     dead-lettered if its sender is a stranger, or if it has looped. If its relation had ended before it was published, it is
 //     dead-lettered if persistent, and otherwise discarded. It is retried while this queue manager is joining the sender's cluster.
@@ -28,7 +29,12 @@ import (
 //  5. routing.View.CheckOnward dead-letters it if it was meant for others that it can no longer reach. During a recovery, a
 //     persistent one stays on the queue while the transmission queue of an awaited neighbor has no room.
 //  6. The core retains it if it says so, and puts it for the local subscriptions and for the queue managers that
-//     routing.View.Copies chooses. Those puts and the get are one unit of work.
+//     routing.View.Copies chooses. Those puts and the get are one unit of work. It is discarded instead if its topic has
+//     SUBSCOPE(QMGR) here.
+//
+// A replay is a retained publication that is sent again from where it is stored. Step 3 accepts it from any present neighbor, whatever
+// its epoch, and step 4 is skipped: in step 6 the core compares versions, and drops it if it is not news. A global clear is a replay
+// that removes the retained publication, and goes on to peers whether or not they subscribe.
 //
 // A local publication that was held here skips steps 2 to 4, and goes only to other queue managers.
 //
@@ -122,14 +128,13 @@ func (a *arrival) receive(ctx context.Context) error {
 
 // adoptEpoch is step 2. It precedes the judgment, so that no later change of parent affects the publication's epoch.
 func (a *arrival) adoptEpoch(ctx context.Context) error {
-	v, use := a.e.view.Load(), hierarchy.Use(a.Publication.RouteEpoch())
-	isNews := a.Publication.Epoch > v.State.Epoch || use.Changes(v.State)
-	if !isNews || !v.Linked[a.Sender()] && !v.State.Knows(a.From) {
+	events := a.e.view.Load().AdoptEpoch(a.routed)
+	if len(events) == 0 {
 		return nil
 	}
 	a.e.turn.Lock()
 	defer a.e.turn.Unlock()
-	return a.e.step(ctx, hierarchy.Observe(a.Publication.Epoch), use)
+	return a.e.step(ctx, events...)
 }
 
 // refuse carries out a decision other than routing.Deliver.

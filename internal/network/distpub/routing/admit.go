@@ -36,6 +36,20 @@ func deadLetter(reason mqi.RC, format string, args ...any) Decision {
 	return Decision{Action: DeadLetter, Reason: reason, Cause: fmt.Sprintf(format, args...)}
 }
 
+// AdoptEpoch returns the events by which the hierarchy learns of a received publication's epoch. The caller applies them before
+// Admit. Usually there are none, so that it needs no lock.
+func (v *View) AdoptEpoch(p Publication) []hierarchy.Event {
+	use := hierarchy.Use(p.Header.RouteEpoch())
+	isNews := p.Header.Epoch > v.State.Epoch || use.Changes(v.State)
+	if !isNews {
+		return nil
+	}
+	if !v.Linked[p.From] && !v.State.Knows(p.From.QMgr) { // a stranger's epoch says nothing about this hierarchy
+		return nil
+	}
+	return []hierarchy.Event{hierarchy.Observe(p.Header.Epoch), use}
+}
+
 // Admit judges a received publication by the way that it has come.
 func (v *View) Admit(live Live, p Publication) Decision {
 	var d Decision

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/qmgrd/qmgrd/internal/network/distpub/hierarchy"
 	"github.com/qmgrd/qmgrd/internal/network/distpub/routing"
 )
 
@@ -23,6 +24,31 @@ func admit(t *testing.T, s *situation) string { return s.describeDecision(t, s.A
 
 func onward(t *testing.T, s *situation) string {
 	return s.describeDecision(t, s.CheckOnward(s, s.p, now))
+}
+
+func adopt(_ *testing.T, s *situation) string {
+	var list []string
+	for _, event := range s.AdoptEpoch(s.p) {
+		list = append(list, strings.TrimPrefix(fmt.Sprintf("%T %[1]v", event), "hierarchy."))
+	}
+	return strings.Join(list, ", ")
+}
+
+func firstUsed(epoch hierarchy.Epoch) change { return func(s *situation) { s.State.FirstUsed = epoch } }
+
+func TestAdoptEpoch(t *testing.T) {
+	check(t, adopt, []row{
+		{"the present epoch is no news", given(from("TOP", 30)), ""},
+		{"nor is a past one", given(from("TOP", 29)), ""},
+		{"a later one is", given(from("TOP", 31)), "Observe 31, Use 31"},
+		{"also from a cluster member", given(from("A@C", 31)), "Observe 31, Use 31"},
+		{"and from a former parent", given(from("OLD", 31)), "Observe 31, Use 31"},
+		{"but not from a stranger", given(from("X", 31)), ""},
+		{"a put time does not raise the epoch", given(from("TOP", 30), at(40)), ""},
+		{"a forgotten parent must not get an epoch that was received", given(from("TOP", 24), firstUsed(25)), "Observe 24, Use 24"},
+		{"which the put time replaces", given(from("TOP", 10), at(24), firstUsed(25)), "Observe 10, Use 24"},
+		{"only the earliest counts", given(from("TOP", 25), firstUsed(25)), ""},
+	})
 }
 
 func TestAdmitFromHierarchy(t *testing.T) {
