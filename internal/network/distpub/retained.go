@@ -164,7 +164,7 @@ func (n replayNetwork) Wanted(peer pubsub.Peer) []pubsub.Pattern {
 func (n replayNetwork) Header(to pubsub.Peer, topic string, held *record.Record, subscribed, repair bool) []byte {
 	v := n.e.view.Load()
 	r := routing.Replay{To: to, Topic: topic, HasBody: held.Body, Cleared: held.Cleared, Subscribed: subscribed, Repair: repair}
-	header, notes := v.ReplayHeader(live{n.e}, r, n.e.m.Clock().Now())
+	header, notes := v.ReplayHeader(live(n), r, n.e.m.Clock().Now())
 	n.e.log.notes(v, notes)
 	return header
 }
