@@ -57,7 +57,7 @@ var only = map[string]string{
 	"github.com/prometheus/client_golang": "internal/base/obs internal/server/web",
 	"go.opentelemetry.io":                 "internal/daemon/spans",
 	"go.etcd.io/raft":                     "internal/ha/replica",
-	"go.etcd.io/etcd":                     "internal/network/group/sharing",
+	"go.etcd.io/etcd":                     "internal/network/group/sharing internal/tests/testnet/memetcd",
 }
 
 type pkg struct {
