@@ -53,6 +53,14 @@ func CRLDatabase(data []byte) (is, empty bool) {
 	return true, binary.BigEndian.Uint32(data[20:]) == 0 && checkSize > 0 && len(data) == kdbHeaderSize+2*checkSize
 }
 
+// EmptyCRLDatabase returns a file that CRLDatabase recognizes as empty. Its checksums are zero, so IBM's tools do not read it.
+func EmptyCRLDatabase() []byte {
+	data := make([]byte, kdbHeaderSize+2*sha1.Size)
+	copy(data, "\x37\x48\x04")
+	copy(data[8:], "X509CRL")
+	return data
+}
+
 // ReadKeyStore decodes a CMS key database or a PKCS#12 file. The content decides which; the name only chooses the error.
 func ReadKeyStore(name string, data []byte, password string) (*KeyStore, error) {
 	if len(data) >= kdbHeaderSize && string(data[:2]) == "\x37\x48" && string(data[8:16]) == "X509KEY\x00" {

@@ -45,6 +45,9 @@ func Create(name, password string, stash bool, fill func(*DB) error) error {
 			return err
 		}
 	}
+	if err := db.addCompanions(); err != nil {
+		return err
+	}
 	return db.save()
 }
 
@@ -76,6 +79,7 @@ func foreignEntries(name string, data []byte, password string) ([]auth.KeyEntry,
 		return nil, err
 	}
 	var db DB
+	a := db.startAdding()
 	for _, key := range store.Keys {
 		signer, canSign := key.Pair.PrivateKey.(crypto.Signer)
 		if !canSign {
@@ -85,10 +89,10 @@ func foreignEntries(name string, data []byte, password string) ([]auth.KeyEntry,
 		if key.Label != "" && key.Label == store.DefaultLabel {
 			role = auth.RoleDefault
 		}
-		label := cmp.Or(key.Label, db.labelFor(key.Pair.Leaf))
-		db.Entries = append(db.Entries, auth.KeyEntry{Label: label, Role: role, Cert: key.Pair.Leaf, Key: signer})
+		label := cmp.Or(key.Label, a.labelFor(key.Pair.Leaf))
+		a.append(auth.KeyEntry{Label: label, Role: role, Cert: key.Pair.Leaf, Key: signer})
 	}
-	db.trustMissing(store.Trusted)
+	a.trustMissing(store.Trusted)
 	return db.Entries, nil
 }
 
@@ -111,6 +115,30 @@ func Update(name, password string, change func(*DB) error) error {
 		return err
 	}
 	return db.save()
+}
+
+// ChangePassword changes a database's password, and its stash file if that has the old password or stash is set. The stash file comes
+// last, so the new password is in no file if that step fails.
+func ChangePassword(name, old, next string, stash bool) error {
+	if next == "" {
+		return errors.New("a key database needs a password")
+	}
+	var changed *DB
+	err := Update(name, old, func(db *DB) error {
+		db.password, changed = next, db
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	stashed, noStash := Stashed(name)
+	if !stash && (noStash != nil || stashed != old) {
+		return nil
+	}
+	if err := changed.Stash(); err != nil {
+		return fmt.Errorf("%s has the new password, but its stash file does not: %w", name, err)
+	}
+	return nil
 }
 
 func (db *DB) save() error {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/qmgrd/qmgrd/internal/auth"
 )
@@ -31,45 +30,13 @@ func (db *DB) Find(label string) (*auth.KeyEntry, error) {
 }
 
 func (db *DB) checkNewLabel(label string) error {
-	if strings.TrimSpace(label) == "" || strings.ContainsFunc(label, unicode.IsControl) {
-		return fmt.Errorf("the label %q is blank or has a control character", label)
-	}
-	if db.index(label) >= 0 {
-		return fmt.Errorf("%s already has the label %q", db.name, label)
-	}
-	return nil
-}
-
-// labelFor returns an unused label from a certificate's subject.
-func (db *DB) labelFor(cert *x509.Certificate) string {
-	subject := cmp.Or(auth.NameOf(cert.Subject).String(), "certificate")
-	label := subject
-	for n := 2; db.index(label) >= 0; n++ {
-		label = fmt.Sprintf("%s (%d)", subject, n)
-	}
-	return label
+	return db.startAdding().checkNewLabel(label)
 }
 
 // Add adds an entry under a new label.
-func (db *DB) Add(entry auth.KeyEntry) error {
-	if err := db.checkNewLabel(entry.Label); err != nil {
-		return err
-	}
-	db.Entries = append(db.Entries, entry)
-	return nil
-}
+func (db *DB) Add(entry auth.KeyEntry) error { return db.startAdding().add(entry) }
 
-func (db *DB) has(cert *x509.Certificate) bool {
-	return slices.ContainsFunc(db.Entries, func(e auth.KeyEntry) bool { return e.Cert.Equal(cert) })
-}
-
-func (db *DB) trustMissing(certs []*x509.Certificate) {
-	for _, cert := range certs {
-		if !db.has(cert) {
-			db.Entries = append(db.Entries, auth.KeyEntry{Label: db.labelFor(cert), Cert: cert})
-		}
-	}
-}
+func (db *DB) trustMissing(certs []*x509.Certificate) { db.startAdding().trustMissing(certs) }
 
 // Trust adds trusted certificates. The label, which may be empty, is for the first.
 func (db *DB) Trust(label string, certs []*x509.Certificate) error {
@@ -188,17 +155,19 @@ func (db *DB) Import(from *DB, label, newLabel string) error {
 
 // addCopies skips the trusted certificates that the database has, and keeps its default.
 func (db *DB) addCopies(entries ...auth.KeyEntry) error {
+	a := db.startAdding()
 	for _, entry := range entries {
-		if entry.Key == nil && db.has(entry.Cert) {
+		if entry.Key == nil && a.has(entry.Cert) {
 			continue
 		}
-		if i := db.index(entry.Label); i >= 0 && db.Entries[i].Key == nil && db.Entries[i].Cert.Equal(entry.Cert) {
-			db.Entries[i].Label = db.labelFor(entry.Cert) // it stays trusted, and the key takes its label
+		i, taken := a.labels[folded(entry.Label)]
+		if taken && db.Entries[i].Key == nil && db.Entries[i].Cert.Equal(entry.Cert) {
+			a.relabel(i) // it stays trusted, and the key takes its label
 		}
 		if entry.Role == auth.RoleDefault && slices.ContainsFunc(db.Entries, func(e auth.KeyEntry) bool { return e.Role == auth.RoleDefault }) {
 			entry.Role = auth.RolePersonal
 		}
-		if err := db.Add(entry); err != nil {
+		if err := a.add(entry); err != nil {
 			return err
 		}
 	}

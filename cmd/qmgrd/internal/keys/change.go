@@ -3,25 +3,74 @@ package keys
 // The forms that write files.
 
 import (
+	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/keydb"
+	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/auth"
+	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig/keyfile"
 )
 
 func createDatabase(c *call) error {
-	secret, err := c.password(c.Flags["-db"], "-")
+	name := keydb.NewName(c.Flags["-db"], c.Flags["-type"])
+	secret, err := c.newPassword(name)
 	if err != nil {
 		return err
 	}
 	if strings.ContainsFunc(secret, func(r rune) bool { return r > 0xFFFF }) { // go-pkcs12 takes only UCS-2
 		fmt.Fprintln(c.Stderr, "warning: the password has a character above U+FFFF, such as an emoji, so this database can hold no keys")
 	}
-	return keydb.Create(c.Flags["-db"], secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
+	return keydb.Create(name, secret, c.Has("-stash"), func(*keydb.DB) error { return nil })
+}
+
+func (c *call) newPassword(db string) (string, error) {
+	switch {
+	case !c.Has("-genpw"):
+		return c.password(db, "-")
+	case !c.Has("-stash") || c.Has("-pw") || c.Has("-stashed"):
+		return "", cli.UsageError(errors.New("-genpw needs -stash, and excludes -pw and -stashed"))
+	}
+	return rand.Text(), nil
+}
+
+func changePassword(c *call) error {
+	old, err := c.password(c.Flags["-db"], "-")
+	if err != nil {
+		return err
+	}
+	return keydb.ChangePassword(c.Flags["-db"], old, c.Flags["-new_pw"], c.Has("-stash"))
+}
+
+// convert copies a database under the suffix of another type. All types have the same format here.
+func convert(c *call) error {
+	source := c.Flags["-db"]
+	secret, err := c.password(source, "-")
+	if err != nil {
+		return err
+	}
+	from, err := keydb.Open(source, secret)
+	if err != nil {
+		return err
+	}
+	if c.Flags["-target"] == "" && c.Flags["-new_format"] == "" {
+		return cli.UsageError(errors.New("specify -target or -new_format"))
+	}
+	target := keydb.NewName(cmp.Or(c.Flags["-target"], strings.TrimSuffix(source, filepath.Ext(source))), c.Flags["-new_format"])
+	next := cmp.Or(c.Flags["-new_pw"], secret)
+	if next != secret && c.Has("-stash") && keyfile.StashName(target) == keyfile.StashName(source) {
+		return fmt.Errorf("%s would no longer open %s; choose another -target, or keep the password", keyfile.StashName(source), source)
+	}
+	return keydb.Create(target, next, c.Has("-stash"), func(db *keydb.DB) error {
+		db.Entries = from.Entries
+		return nil
+	})
 }
 
 func stashPassword(c *call) error {
@@ -115,11 +164,11 @@ func transfer(c *call) error {
 	if err != nil {
 		return err
 	}
-	from, err := c.open(source)
+	from, err := c.open(keydb.Existing(source, c.Flags["-type"]))
 	if err != nil {
 		return err
 	}
-	target := c.Flags["-target"]
+	target := keydb.Existing(c.Flags["-target"], c.Flags["-target_type"])
 	secret, err := c.password(target, "-target_")
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/qmgrd/qmgrd/cmd/internal/keydb"
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 )
 
@@ -25,8 +26,10 @@ A new database is a private PKCS#12 file, whatever its name and -type. Its stash
 qmgrd's own format. Files that other tools wrote are read, but never changed.
 
 Forms:
-  -keydb -create      create a database; -stash also writes its stash file
+  -keydb -create      create a database; -stash also writes its stash file, with -genpw of a random password
   -keydb -stashpw     write the stash file
+  -keydb -changepw    change the password: -new_pw
+  -keydb -convert     copy a database: -target or -new_format
   -cert -create       generate a key and a self-signed certificate: -label, -dn
   -certreq -create    generate a key and a request: -label, -dn, -file
   -cert -receive      store the certificate for a request: -file
@@ -34,8 +37,10 @@ Forms:
   -cert -extract      write a certificate without its key: -label, -target
   -cert -import       copy keys and certificates: -file, -target, -target_pw
   -cert -export       the same, from -db
-  -cert -list         list the labels; also for -certreq
+  -cert -list         list the labels; also for -certreq. -expiry [DAYS] adds the dates
   -cert -details      show a certificate: -label
+  -cert -getdefault   show the default certificate
+  -cert -validate     check the dates and issuers of a certificate (-label), or of all
   -cert -rename       change a label: -label, -new_label
   -cert -setdefault   choose the default certificate: -label
   -cert -delete       remove a certificate and its key: -label; also for -certreq
@@ -61,21 +66,25 @@ type form struct {
 const (
 	commonFlags   = "-db -pw -stashed -type"
 	commonIgnored = "-fips"
-	switches      = "-stash -stashed -target_stashed -fips -strong -empty" // the flags without a value
+	switches      = "-stash -stashed -target_stashed -fips -strong -empty -genpw -expiry" // the flags without a value
 	newKeyFlags   = "-size -sig_alg -sigalg -san_dnsname -san_ipaddr"
 	transferFlags = "-file -target_pw -target_stashed -target_type -label -new_label"
 )
 
 var forms = map[string]form{
-	"-keydb -create":    {"-db", "-stash -empty", "-expire -strong", createDatabase},
+	"-keydb -create":    {"-db", "-stash -empty -genpw", "-expire -strong", createDatabase},
 	"-keydb -stashpw":   {"-db", "-stash", "-expire", stashPassword},
+	"-keydb -changepw":  {"-db -new_pw", "-stash", "-expire -strong", changePassword},
+	"-keydb -convert":   {"-db", "-target -old_format -new_format -new_pw -stash", "-expire -strong", convert},
+	"-cert -getdefault": {"-db", "", "", showDefault},
+	"-cert -validate":   {"-db", "-label", "", validate},
 	"-cert -create":     {"-db -label -dn", newKeyFlags + " -expire -x509version -default_cert -ca", "", createCertificate},
 	"-cert -receive":    {"-db -file", "-format -default_cert", "-label", receive},
 	"-cert -add":        {"-db -file", "-label -format -trust", "", add},
 	"-cert -extract":    {"-db -label -target", "-format", "", extract},
 	"-cert -import":     {"-target", transferFlags, "", transfer},
 	"-cert -export":     {"-target", transferFlags, "", transfer},
-	"-cert -list":       {"-db", "", "", list},
+	"-cert -list":       {"-db", "-expiry", "", list},
 	"-cert -details":    {"-db -label", "", "", details},
 	"-cert -rename":     {"-db -label -new_label", "", "", rename},
 	"-cert -setdefault": {"-db -label", "", "", setDefault},
@@ -89,7 +98,7 @@ const storeTypes = "cms kdb pkcs12 p12 jks"
 
 // choices are the values of the flags that take a keyword.
 var choices = map[string]string{"-type": storeTypes, "-target_type": storeTypes, "-format": "ascii binary", "-trust": "enable",
-	"-default_cert": "yes no", "-ca": "true false", "-x509version": "3"}
+	"-default_cert": "yes no", "-ca": "true false", "-x509version": "3", "-old_format": storeTypes, "-new_format": storeTypes}
 
 func isOneOf(word, list string) bool { return slices.Contains(strings.Fields(list), word) }
 
@@ -124,6 +133,9 @@ func run(e *cli.Env, name string, args []string) error {
 	}
 	if len(p.Args) > 0 && title != "-cert -list" {
 		return cli.UsageError(errors.New("an argument belongs to no flag; put quotes around values that have blanks"))
+	}
+	if title != "-keydb -create" {
+		p.Flags["-db"] = keydb.Existing(p.Flags["-db"], p.Flags["-type"])
 	}
 	return f.run(&call{Env: e, Parsed: p, object: args[0]})
 }

@@ -1,0 +1,61 @@
+package keydb
+
+// The names of a database and of the files beside it.
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/auth"
+)
+
+// suffixes are by the value of -type.
+var suffixes = map[string]string{"cms": ".kdb", "kdb": ".kdb", "pkcs12": ".p12", "p12": ".p12", "jks": ".jks"}
+
+func isFile(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && !info.IsDir()
+}
+
+// Existing returns the database that a name stands for. A file of exactly that name wins; otherwise the name may lack its suffix.
+// storeType may be blank.
+func Existing(name, storeType string) string {
+	if name == "" || isFile(name) {
+		return name
+	}
+	for _, suffix := range []string{suffixes[storeType], ".kdb", ".p12", ".jks"} {
+		if isFile(name + suffix) {
+			return name + suffix
+		}
+	}
+	return name
+}
+
+// NewName returns the name of a database to create. A name without a suffix gets that of its type.
+func NewName(name, storeType string) string {
+	if isFile(name) || filepath.Ext(name) != "" {
+		return name
+	}
+	return name + cmp.Or(suffixes[storeType], ".kdb")
+}
+
+// addCompanions creates the empty files that IBM's tools write beside a .kdb file, because scripts copy them and set their modes.
+func (db *DB) addCompanions() error {
+	if !auth.IsKDBName(db.name) {
+		return nil
+	}
+	stem := strings.TrimSuffix(db.name, filepath.Ext(db.name))
+	for name, content := range map[string][]byte{stem + ".rdb": nil, stem + ".crl": auth.EmptyCRLDatabase()} {
+		if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := writeFile(name, content, 0o644, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
