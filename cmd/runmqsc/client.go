@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/qmgrd/qmgrd/cmd/internal/clientenv"
@@ -110,7 +113,9 @@ func (d *clientDoor) script(ctx context.Context, in io.Reader, out io.Writer, o 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	o.QMgr = d.qmgr
-	res, err := mqsc.Run(ctx, in, out, &remote{d: d, fail: cancel}, o)
+	server := &remote{d: d, fail: cancel}
+	o.InGroup = sync.OnceValue(func() bool { return server.inGroup(ctx) })
+	res, err := mqsc.Run(ctx, in, out, server, o)
 	err = because(ctx, err)
 	_, d.lost = errors.AsType[*refusedError](err)
 	return res, err
@@ -138,6 +143,14 @@ func (r *remote) Submit(ctx context.Context, c *attr.Command) mqsc.Pending {
 	}
 	p.err = clientRefusal(err)
 	return p
+}
+
+var groupName = regexp.MustCompile(`QSGNAME\([^ )]`)
+
+// inGroup asks whether the queue manager is a member of a queue-sharing group.
+func (r *remote) inGroup(ctx context.Context) bool {
+	reply := r.Submit(ctx, &attr.Command{Text: "DISPLAY QMGR QSGNAME"}).Wait(ctx)
+	return reply != nil && !reply.Failed() && slices.ContainsFunc(reply.Text, groupName.MatchString)
 }
 
 var coding = mqi.Coding{Encoding: mqi.MQENC_NATIVE, CCSID: 1208}

@@ -51,7 +51,7 @@ func (s *script) deferForGroup(src *mqsc.Source, r *attr.Reply) bool {
 	if s.startup.qm.Group() == nil || !lacksGroup(r) && len(s.startup.deferred) == 0 {
 		return false
 	}
-	c, syntax := mqsc.ParseSource(src)
+	c, syntax := mqsc.ParseAccepted(src)
 	if syntax != nil || !lacksGroup(r) && !s.startup.followsDeferred(c, src, r) {
 		return false
 	}

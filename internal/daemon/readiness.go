@@ -33,7 +33,7 @@ type startCheck struct {
 
 func (p *process) newStartCheck(log *zerolog.Logger) *startCheck {
 	c := &startCheck{process: p, trials: trial.Runner{Clock: p.clk, Log: log}}
-	c.checker = readiness.Checker{Host: standby.Host(), TryPort: p.act.Try, TryKeys: c.tryKeys}
+	c.checker = readiness.Checker{Host: standby.Host(), TryPort: p.act.Try, TryKeys: c.tryKeys, InGroup: c.inGroup}
 	return c
 }
 
@@ -88,8 +88,12 @@ func (c *startCheck) canTryScripts() bool {
 	if len(c.opt.Scripts) == 0 || c.opt.Lenient || c.opt.Dev {
 		return false
 	}
+	return !c.inGroup()
+}
+
+func (c *startCheck) inGroup() bool {
 	_, err := os.Stat(filepath.Join(c.dir, GroupDir))
-	return errors.Is(err, os.ErrNotExist)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 func (c *startCheck) tryDevPasswords() error {

@@ -127,7 +127,7 @@ func (s *script) actor() changelog.Actor {
 func (s *script) run(ctx context.Context, in io.Reader) error {
 	ctx = changelog.WithActor(ctx, s.actor())
 	res, err := mqsc.Run(ctx, in, io.Discard, startupExecutor{executor.For(s.startup.qm).NewScript(s.id), s.startup},
-		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s})
+		mqsc.RunOptions{QMgr: s.startup.opt.Name, Each: s, InGroup: executor.For(s.startup.qm).InGroup})
 	s.n = res.Commands
 	if err != nil && !errors.Is(err, ErrScript) {
 		err = fmt.Errorf("%w %s: %w", ErrScript, s.name, err)

@@ -3,6 +3,8 @@ package mqsc
 import (
 	"fmt"
 	"strings"
+
+	"github.com/qmgrd/qmgrd/internal/mqsc/attr"
 )
 
 // SyntaxError says what is wrong with a command and where.
@@ -14,6 +16,10 @@ type SyntaxError struct {
 	Hint      string   // what to do
 	Segment   string   // the command up to End
 	Syntax    []string // lines of help: the command's form; with AMQ8426I the words that may stand here
+
+	// InGroup is set if the only errors are attributes that exist on z/OS alone. It is the command without them, which a member of a
+	// queue-sharing group runs, because every existing definition of a group comes from z/OS.
+	InGroup *attr.Command
 }
 
 // syntaxID is the message of every syntax error.

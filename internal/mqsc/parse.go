@@ -3,6 +3,7 @@ package mqsc
 // Turns a command's shape into an attr.Command: every keyword known, every value canonical.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -63,6 +64,15 @@ func ParseSource(s *Source) (*attr.Command, *SyntaxError) {
 	return c.cmd, nil
 }
 
+// ParseAccepted parses a command that a run has already accepted or refused, and so need not know about groups.
+func ParseAccepted(s *Source) (*attr.Command, *SyntaxError) {
+	c, err := ParseSource(s)
+	if err != nil && err.InGroup != nil {
+		return err.InGroup, nil
+	}
+	return c, err
+}
+
 // checker builds a command from its shape.
 type checker struct {
 	raw  *rawCommand
@@ -85,12 +95,41 @@ func (c *checker) run() *SyntaxError {
 		return err
 	}
 	c.seen = map[string]bool{}
+	var firstZOS *SyntaxError
 	for i := range c.raw.params {
-		if err := c.param(&c.raw.params[i]); err != nil {
+		p := &c.raw.params[i]
+		err := c.param(p)
+		if err == nil {
+			continue
+		}
+		if !c.onlyOnZOS(upper(p.key)) {
 			return err
 		}
+		firstZOS = cmp.Or(firstZOS, err)
+		if !slices.Contains(c.cmd.OnlyOnZOS, upper(p.key)) {
+			c.cmd.OnlyOnZOS = append(c.cmd.OnlyOnZOS, upper(p.key))
+		}
 	}
-	return c.required()
+	if err := c.required(); err != nil || firstZOS == nil {
+		return err
+	}
+	firstZOS.InGroup = c.cmd
+	return firstZOS
+}
+
+// foreignPlatform names the platform on which alone the command's object has a keyword.
+func (c *checker) foreignPlatform(word string) (platform string, foreign bool) {
+	if platform, foreign = attr.ForeignPlatform(c.cmd.Object, word); foreign {
+		return platform, true
+	}
+	return attr.ForeignPlatform(string(c.cmd.Kind), word)
+}
+
+// onlyOnZOS reports whether a word is an attribute that the command can have on z/OS, but not here.
+func (c *checker) onlyOnZOS(word string) bool {
+	_, known := c.lookup(word)
+	platform, _ := c.foreignPlatform(word)
+	return !known && platform == "z/OS" && (stores(c.cmd.Verb) || c.cmd.Verb == "DISPLAY")
 }
 
 func at(p *rawParam, text, hint string) *SyntaxError {
@@ -316,10 +355,12 @@ func (c *checker) saidNo(key string) bool {
 func (c *checker) unknown(p *rawParam, word string) *SyntaxError {
 	e := at(p, fmt.Sprintf("%s is not a keyword of %s %s", quoteWord(p.key), c.cmd.Verb, c.kindName()), "")
 	words := c.words()
-	platform, foreign := attr.ForeignPlatform(c.cmd.Object, word)
+	platform, foreign := c.foreignPlatform(word)
 	switch {
 	case foreign && platform == "release":
 		e.Hint = "it is not available at this command level"
+	case c.onlyOnZOS(word):
+		e.Hint = "it exists on z/OS only; a member of a queue-sharing group accepts and ignores it"
 	case foreign:
 		e.Hint = "it exists on " + platform + " only"
 	case templateAt(p.key) >= 0:

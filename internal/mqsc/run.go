@@ -45,6 +45,8 @@ type RunOptions struct {
 	Notes       bool   // write the Note of each reply
 	Each        Watcher
 	Names       NameQuery // with a Key, each reply is written as a NameList
+	// InGroup reports whether the commands go to a member of a queue-sharing group; see SyntaxError.InGroup. Nil means no.
+	InGroup func() bool
 }
 
 // Watcher is told of every command of a run in order: reply when it was executed, serr when it could not be read. Its error
@@ -161,6 +163,9 @@ func (r *runner) command(s *Source) error {
 		return r.write(r.helpText(s, text))
 	}
 	cmd, serr := ParseSource(s)
+	if serr != nil && serr.InGroup != nil && r.o.InGroup != nil && r.o.InGroup() {
+		cmd, serr = serr.InGroup, nil
+	}
 	if serr != nil {
 		r.res.SyntaxErrors++
 		if r.o.Each != nil {

@@ -221,7 +221,7 @@ func TestSummaryForms(t *testing.T) {
 func TestQueryRoundTrip(t *testing.T) {
 	for _, o := range []RunOptions{{Echo: true, Summary: true, FirstNumber: 1, PlainIDs: true}, {Echo: true, Summary: true, FirstNumber: 1}, {FirstNumber: 7, JSON: true, Verify: true}} {
 		got, err := OptionsOf(o.Query())
-		if err != nil || got != o {
+		if err != nil || !cmp.Equal(got, o) {
 			t.Errorf("%+v became %+v, %v", o, got, err)
 		}
 	}

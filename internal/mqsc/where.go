@@ -143,7 +143,7 @@ func (c *checker) required() *SyntaxError {
 		return &SyntaxError{Pos: end, End: end, Text: missing[0] + " is missing",
 			Hint: fmt.Sprintf("%s %s needs it", cmd.Verb, c.kindName())}
 	}
-	if cmd.Verb == "ALTER" && cmd.Object == "QMGR" && !slices.ContainsFunc(cmd.Params, func(p attr.Param) bool {
+	if cmd.Verb == "ALTER" && cmd.Object == "QMGR" && cmd.OnlyOnZOS == nil && !slices.ContainsFunc(cmd.Params, func(p attr.Param) bool {
 		return p.Attr == nil || p.Attr.Alter == attr.Yes
 	}) {
 		return &SyntaxError{Pos: end, End: end, Text: "nothing to alter", Hint: "specify at least one attribute with its value"}

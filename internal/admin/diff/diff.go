@@ -115,7 +115,8 @@ func (t *trial) run(ctx context.Context, scripts []Script) (err error) {
 	}()
 	for _, script := range scripts {
 		t.file = script.Name
-		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, mqsc.RunOptions{Each: t}); err != nil {
+		options := mqsc.RunOptions{Each: t, InGroup: executor.For(t.service.manager).InGroup}
+		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, t, options); err != nil {
 			return fmt.Errorf("%s: %w", script.Name, err)
 		}
 	}

@@ -41,6 +41,9 @@ func For(m *qmgr.Manager) Executor {
 	return Executor{m: m, registry: registry}
 }
 
+// InGroup reports whether the queue manager is a member of a queue-sharing group.
+func (e Executor) InGroup() bool { return e.registry.Group != nil }
+
 // Execute runs a command and waits for its reply.
 func (e Executor) Execute(ctx context.Context, c *attr.Command, id auth.Identity) *attr.Reply {
 	return e.newRequest(ctx, c, id).start((*Request).run).Wait(ctx)

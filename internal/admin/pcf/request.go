@@ -23,6 +23,8 @@ type Request struct {
 	// QMgr is the queue manager's name, which answers about authorities begin with.
 	QMgr string
 
+	inGroup *attr.Command // of the syntax error in Text
+
 	options int32 // MQAUTHOPT_ of a command about authorities
 	pcf     int32 // MQCMD_
 	escape  bool
@@ -103,11 +105,12 @@ func (q *Request) fromEscape(m *mqi.CFMsg) error {
 	}
 	q.Text = text.Text()
 	cmd, serr := mqsc.ParseCommand(q.Text)
-	switch {
-	case serr == nil:
+	if serr == nil {
 		q.Command = cmd
 		return nil
-	case mqsc.MentionsPassword(q.Text):
+	}
+	q.inGroup = serr.InGroup
+	if mqsc.MentionsPassword(q.Text) {
 		return mqi.Wrap("PCF", "MQCMD_ESCAPE", mqi.MQRCCF_COMMAND_FAILED, passwordSyntaxError{serr})
 	}
 	return mqi.Wrap("PCF", "MQCMD_ESCAPE", mqi.MQRCCF_COMMAND_FAILED, serr)

@@ -79,6 +79,9 @@ func (j *job) run() {
 		j.runExtension(serve)
 		return
 	}
+	if q != nil && q.inGroup != nil && j.s.m.Group() != nil {
+		q.Command, err = q.inGroup, nil
+	}
 	if err != nil {
 		j.refuse(err)
 		return

@@ -51,6 +51,9 @@ func Family(k Kind) string {
 // It also warns of ignored options. The warnings do not repeat the values, some of which are secret.
 func (c *Command) NoEffect() []Message {
 	warnings := c.ignoredOptions()
+	for _, keyword := range c.OnlyOnZOS {
+		warnings = append(warnings, Message{ID: MsgOptionIgnored, Inserts: []string{keyword, "it exists on z/OS only"}})
+	}
 	if c.Verb != "DEFINE" && c.Verb != "ALTER" && c.Verb != "SET" {
 		return warnings
 	}

@@ -4421,6 +4421,7 @@ var foreignWords = [...]foreignWord{
 	{"QMGR", "LUGROUP", "z/OS"},
 	{"QMGR", "LUNAME", "z/OS"},
 	{"QMGR", "MAXCHL", "z/OS"},
+	{"QMGR", "MULCCAPT", "z/OS"},
 	{"QMGR", "OPORTMAX", "z/OS"},
 	{"QMGR", "OPORTMIN", "z/OS"},
 	{"QMGR", "RCVTIME", "z/OS"},
@@ -4468,4 +4469,5 @@ var foreignWords = [...]foreignWord{
 	{"CONN", "URDISP", "z/OS"},
 	{"CHANNEL", "DEFCDISP", "z/OS"},
 	{"CHANNEL", "SPLPROT", "z/OS"},
+	{"CHANNEL(SVRCONN)", "PUTAUT", "z/OS"},
 }

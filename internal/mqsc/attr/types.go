@@ -101,6 +101,8 @@ type Command struct {
 
 	UnfoldedName string // as Param.Unfolded, for Name
 
+	OnlyOnZOS []string // attributes that Text has and Params lack; see mqsc.SyntaxError.InGroup
+
 	read *sync.Map // the keywords that have been read; nil unless the command is Watched
 }
 

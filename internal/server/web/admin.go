@@ -65,6 +65,9 @@ func (s *Server) runJSON(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return exchange.Refuse("MQWB9103E", "type %q is not known: use runCommand or runCommandJSON", exchange.Clip(typ.Type))
 	}
+	if serr != nil && serr.InGroup != nil && s.opt.Manager.Group() != nil {
+		cmd, serr = serr.InGroup, nil
+	}
 	if serr != nil {
 		exchange.WriteJSON(w, http.StatusOK, syntaxReply(serr, asJSON))
 		return nil

@@ -7,6 +7,7 @@ import (
 	"mime/multipart"
 	"net/http"
 
+	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/mqi"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
 	"github.com/qmgrd/qmgrd/internal/qmgr"
@@ -69,6 +70,7 @@ func (s *Server) runScript(w http.ResponseWriter, r *http.Request, script io.Rea
 	if s.opt.FlowAdmin != nil {
 		ctx, finished = s.opt.FlowAdmin.BeginScript(ctx)
 	}
+	o.InGroup = executor.For(s.opt.Manager).InGroup
 	res, err := mqsc.Run(ctx, script, out, ex, o)
 	if err != nil {
 		// The report has begun, so a status can no longer say it: a response without trailers is a broken one.

@@ -52,6 +52,8 @@ func (r Report) Problem() string {
 // Checker remembers the results of slow checks. One goroutine uses it.
 type Checker struct {
 	Host string
+	// InGroup is mqsc.RunOptions.InGroup.
+	InGroup func() bool
 	// TryPort binds an address without listening on it, and releases it.
 	TryPort func(address string) error
 	// TryKeys reads the key repository.

@@ -48,7 +48,7 @@ func (c *Checker) checkScript(ctx context.Context, name string, lenient bool, se
 	}
 	if version := (fileVersion{info.Size(), info.ModTime(), info.Mode()}); c.scripts[name].version != version {
 		s := script{version, lenient, settings{}}
-		if err := s.read(ctx, name); err != nil {
+		if err := s.read(ctx, name, c.InGroup); err != nil {
 			return err
 		}
 		if c.scripts == nil {
@@ -60,14 +60,14 @@ func (c *Checker) checkScript(ctx context.Context, name string, lenient bool, se
 	return nil
 }
 
-func (s script) read(ctx context.Context, name string) error {
+func (s script) read(ctx context.Context, name string, inGroup func() bool) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return fmt.Errorf("start-up script: %w", err)
 	}
 	defer f.Close()
 	text := mqsc.AttachSources(f, paths.OpenBeside(name), func(error) {}) // a missing source is a syntax error too
-	if _, err := mqsc.Run(ctx, text, io.Discard, s, mqsc.RunOptions{Each: s}); err != nil {
+	if _, err := mqsc.Run(ctx, text, io.Discard, s, mqsc.RunOptions{Each: s, InGroup: inGroup}); err != nil {
 		return fmt.Errorf("start-up script %s: %w", name, err)
 	}
 	return nil
