@@ -87,6 +87,7 @@ provide_disks() {
   need mkfs.btrfs btrfs-progs
   need mkfs.ext4 e2fsprogs
 }
+provide_saslauthd() { need saslauthd sasl2-bin; } # Debian does not start it
 provide_amqp() {
   need_python proton python3-qpid-proton
   need_python pytest python3-pytest

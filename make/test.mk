@@ -89,6 +89,7 @@ test-root: build $(BIN)/crashtest $(BIN)/mqitest ## run the tests that mount dis
 	BIN='$(abspath $(BIN))' e2e/ownership
 	BIN='$(abspath $(BIN))' e2e/access
 	BIN='$(abspath $(BIN))' e2e/scripts/run
+	BIN='$(abspath $(BIN))' e2e/os-passwords
 	BIN='$(abspath $(BIN))' e2e/idle-sockets
 	BIN='$(abspath $(BIN))' e2e/full-volume
 	cd libmqm/test && MQM_PREBUILT='$(abspath $(BIN))/mqitest-mqm' '$(abspath $(BIN))/mqitest' -test.v -test.run 'TestOrdinaryUser|TestPrivileged'

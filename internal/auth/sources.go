@@ -68,6 +68,12 @@ type UserDirectory interface {
 	Close()
 }
 
+// PasswordService checks the passwords of operating system users.
+type PasswordService interface {
+	// Check returns nil if the password is right and the account is open. It returns ErrUnavailable if it cannot tell.
+	Check(ctx context.Context, user, password string) error
+}
+
 // TokenVerifier checks authentication tokens.
 type TokenVerifier interface {
 	// Verify returns the token's user, which is blank if its issuer has no UserClaim.

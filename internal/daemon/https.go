@@ -72,7 +72,7 @@ func (d *daemon) listenHTTP(addr string, insecure bool) error {
 	} else {
 		l, options.RequireLogin = tlsconfig.NewListener(l, config), true
 		d.log.Info().Str("address", d.httpAddr).Msgf("serving HTTPS on %s", d.httpAddr)
-		if len(d.qm.Access().Users().List()) == 0 && d.qm.Access().DirectoryStatus() == "INACTIVE" {
+		if len(d.qm.Access().Users().List()) == 0 && d.qm.Access().DirectoryStatus() == "INACTIVE" && d.cfg.PasswordSocket == "" {
 			d.log.Warn().Msg("no user can log in over HTTPS yet; create one with qmgrd user add")
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/admin/executor"
 	"github.com/qmgrd/qmgrd/internal/auth"
 	"github.com/qmgrd/qmgrd/internal/auth/audit"
+	"github.com/qmgrd/qmgrd/internal/auth/saslauthd"
 	"github.com/qmgrd/qmgrd/internal/auth/tlsconfig"
 	"github.com/qmgrd/qmgrd/internal/base/obs"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
@@ -43,6 +44,11 @@ func (s *security) addSecurity(f *features) error {
 	s.metrics = append(s.metrics, s.certificateSamples)
 	f.options.Identities, f.options.Access = &identities{s: s}, s.cfg.Enforced().Access
 	f.options.Access.AwaitedRule = s.awaitedRule
+	if s.cfg.PasswordSocket != "" {
+		f.options.Access.Passwords, f.options.Access.PasswordAdmins = saslauthd.New(s.cfg.PasswordSocket, s.clk), s.cfg.PasswordSocketAdmins
+	} else if s.cfg.PasswordSocketAdmins {
+		s.warn("PasswordSocketAdmins has no effect without PasswordSocket")
+	}
 	for _, class := range warnedClasses {
 		executor.In(&f.options).AddChecks(executor.Check{Class: class, Warn: s.newWarnings})
 	}
@@ -60,10 +66,14 @@ func (s *security) newKeys(qmgrDef func() *objdef.Def) *tlsconfig.Keys {
 		}}
 }
 
+func (s *security) auditSettings() audit.Settings {
+	return audit.Settings{FailOpen: s.cfg.FailOpen, SystemPasswords: s.cfg.PasswordSocket != ""}
+}
+
 // newWarnings returns the warnings that a change of a definition adds.
 func (s *security) newWarnings(old, next *objdef.Def) (texts []string) {
-	known := audit.Warnings(old, s.cfg.FailOpen)
-	for _, w := range audit.Warnings(next, s.cfg.FailOpen) {
+	known := audit.Warnings(old, s.auditSettings())
+	for _, w := range audit.Warnings(next, s.auditSettings()) {
 		if !slices.ContainsFunc(known, func(k audit.Finding) bool { return k.Text == w.Text }) {
 			texts = append(texts, w.Text)
 		}

@@ -89,7 +89,7 @@ func (s *security) securityFindings(in audit.Input, users *auth.Users) []audit.F
 		}
 		return accounts[user]
 	}
-	in.FailOpen, in.TLSOnly = s.cfg.FailOpen, s.cfg.Enforced().TLS.RequiredBy != ""
+	in.Settings, in.TLSOnly = s.auditSettings(), s.cfg.Enforced().TLS.RequiredBy != ""
 	issuers, trustStore := s.cfg.Issuers, s.cfg.HTTPSKeyStore
 	if cfg, err := config.Read(s.dir, s.opt.containerConfig()...); err == nil {
 		issuers, trustStore = cfg.Issuers, cfg.HTTPSKeyStore
@@ -141,6 +141,8 @@ func (s *security) settingFindings(defs []*objdef.Def) (list []audit.Finding) {
 		"set PlainPasswords=NO in the Security stanza of qm.ini, and restart")
 	add(s.replicatesOpenly(), "replication has no TLS, so whoever reaches its port can read and replace the data",
 		"set KeyRepository and remove PlainReplication in the NativeHALocalInstance stanza of every instance, and restart them")
+	add(s.cfg.PasswordSocket != "" && s.cfg.PasswordSocketAdmins, "root and other administrators can log in with their operating system passwords",
+		"remove PasswordSocketAdmins from qm.ini, and restart")
 	add(s.cfg.FailOpen, "FailClosed=NO ignores protections that are configured", "set FailClosed=YES in qm.ini, and restart")
 	if err := s.cfg.Protections.Access.Refusal; err != nil {
 		list = append(list, finding(err.Error(), "remove its stanza from qm.ini, and restart"))

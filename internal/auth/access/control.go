@@ -75,6 +75,7 @@ type Control struct {
 	gen   atomic.Uint64 // counts the changes that outdate rules
 	rules atomic.Pointer[ruleSnap]
 
+	loads     atomic.Uint64
 	loaded    atomic.Pointer[loginSources]
 	excepted  atomic.Pointer[Exception]
 	refreshed atomic.Pointer[chan struct{}]

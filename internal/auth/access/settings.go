@@ -1,5 +1,7 @@
 package access
 
+import "github.com/qmgrd/qmgrd/internal/auth"
+
 // Settings are the qm.ini keys that decide about admission and authority.
 type Settings struct {
 	// Refusal, unless nil, refuses HTTP logins and message channels.
@@ -12,6 +14,9 @@ type Settings struct {
 	ClusterQueues string
 	// AdminGroup is the DN of the directory group whose members are administrators.
 	AdminGroup string
+	// Passwords is the service at PasswordSocket, or nil. PasswordAdmins is PasswordSocketAdmins.
+	Passwords      auth.PasswordService
+	PasswordAdmins bool
 }
 
 // refusal says why a message channel, or an HTTP login if channel is blank, is refused whatever its credentials.

@@ -30,6 +30,8 @@ func (ctl *Control) loadSources(users *auth.Users) *loginSources {
 	s, name := &loginSources{}, ctl.host.QmgrDef().Get("CONNAUTH")
 	s.Users, s.Owner, s.Connected = users, ctl.opt.User, ctl.host.ConnectedUsers
 	s.AdminGroup = ctl.opt.Settings.AdminGroup
+	s.Passwords, s.PasswordAdmins, s.IsCreatorGroup = ctl.opt.Settings.Passwords, ctl.opt.Settings.PasswordAdmins, ctl.IsCreatorGroup
+	s.Refresh = ctl.loads.Add(1)
 	if ctl.opt.Security != nil {
 		s.System = ctl.opt.Security.Account
 	}
@@ -129,6 +131,14 @@ func (ctl *Control) LoginOf(user string) (Login, error) {
 		return Login{}, err
 	}
 	return ctl.sources().LoginOf(user)
+}
+
+// CurrentLogin is LoginOf for an earlier login, which may also be that of an operating system user.
+func (ctl *Control) CurrentLogin(l Login) (Login, error) {
+	if err := ctl.opt.Settings.refusal(""); err != nil {
+		return Login{}, err
+	}
+	return ctl.sources().Current(l)
 }
 
 // LoginChanged returns a channel that is closed once the directory is known to have changed a login. A refresh outdates it.

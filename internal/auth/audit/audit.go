@@ -33,8 +33,14 @@ type Input struct {
 	Account     auth.DirectoryFunc
 	InEffect    *auth.ConnAuth // nil while the queue manager is stopped
 	Loaded      *objdef.Def    // the AUTHINFO object of InEffect, or nil
-	FailOpen    bool
-	TLSOnly     bool // SecureCommsOnly
+	TLSOnly     bool           // SecureCommsOnly
+	Settings
+}
+
+// Settings are the keys of qm.ini that decide what an attribute does.
+type Settings struct {
+	FailOpen        bool // FailClosed=NO
+	SystemPasswords bool // PasswordSocket is set
 }
 
 type checker struct {
@@ -65,7 +71,7 @@ func Check(in Input) []Finding {
 	c.checkConnAuth()
 	c.checkCreatorGroups()
 	for _, d := range in.Definitions {
-		for _, w := range Warnings(d, in.FailOpen) {
+		for _, w := range Warnings(d, in.Settings) {
 			if w.Fix != nil {
 				c.findings = append(c.findings, w)
 			}

@@ -23,8 +23,8 @@ func UnsupportedTLS(qmgr *objdef.Def) (setting, cleared string) {
 }
 
 // Warnings lists the security attributes of a definition that do not work as they do in IBM MQ.
-func Warnings(d *objdef.Def, failOpen bool) []Finding {
-	w := &warnings{def: d, failOpen: failOpen}
+func Warnings(d *objdef.Def, settings Settings) []Finding {
+	w := &warnings{def: d, Settings: settings}
 	switch {
 	case d == nil:
 	case d.Kind == "QMGR":
@@ -40,9 +40,9 @@ func Warnings(d *objdef.Def, failOpen bool) []Finding {
 }
 
 type warnings struct {
-	def      *objdef.Def
-	failOpen bool
-	list     []Finding
+	def *objdef.Def
+	Settings
+	list []Finding
 }
 
 func (w *warnings) add(text, attributes string) {
@@ -55,7 +55,7 @@ func (w *warnings) add(text, attributes string) {
 
 // refuses reports a setting that FailClosed=NO turns off.
 func (w *warnings) refuses(setting, effect, attributes string) {
-	if w.failOpen {
+	if w.FailOpen {
 		w.add(setting+" is ignored, because qm.ini has FailClosed=NO", attributes)
 	} else {
 		w.add(setting+" "+effect+"; "+auth.FailClosedHint, attributes)
@@ -107,8 +107,8 @@ func (w *warnings) channel() {
 
 func (w *warnings) authInfo() {
 	d := w.def
-	if d.Get("AUTHENMD") == "PAM" {
-		w.add("AUTHENMD(PAM) is not supported: only the passwords of qmgrd user add are accepted", "")
+	if d.Get("AUTHENMD") == "PAM" && !w.SystemPasswords {
+		w.add("AUTHENMD(PAM) needs PasswordSocket in qm.ini: only the passwords of qmgrd user add are accepted", "")
 	}
 	if d.Get("AUTHTYPE") != "IDPWLDAP" || !isSet(d, "CONNAME") {
 		return

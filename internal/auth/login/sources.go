@@ -24,6 +24,11 @@ type Sources struct {
 	// Connected returns the groups of each connected user whose groups were found by name.
 	Connected func() map[string][]string
 
+	Passwords      auth.PasswordService // for users who are not in the password file; may be nil
+	PasswordAdmins bool                 // it also admits administrators
+	IsCreatorGroup func(group string) bool
+	Refresh        uint64 // counts the refreshes
+
 	mu       invariants.Ranked[invariants.Leaf]
 	accounts map[string]auth.Account
 }

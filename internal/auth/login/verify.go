@@ -21,6 +21,7 @@ type Credentials struct {
 type Login struct {
 	User    string // blank for a token without a user
 	version string // of the user's entry in the password file, or its DN and stamp
+	refresh uint64 // Sources.Refresh, for an operating system user
 }
 
 // Verify checks credentials. The error is for the log, not for the peer.
@@ -37,20 +38,28 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
 	}
-	users := s.Users
-	right := users.Check(c.User, c.Password) // takes as long for an unknown user
-	user, err := fileLogin(users, c.User)
-	if err == nil && !right {
+	user, notInFile := fileLogin(s.Users, c.User)
+	if notInFile != nil && s.Passwords != nil {
+		return s.verifySystem(ctx, c)
+	}
+	right := s.Users.Check(c.User, c.Password) // takes as long for an unknown user
+	switch {
+	case notInFile != nil:
+		return Login{}, fmt.Errorf("%w; add the user with qmgrd user add, or accept operating system passwords with PasswordSocket "+
+			"in the Security stanza of qm.ini", notInFile)
+	case !right:
 		return Login{}, fmt.Errorf("the password of user %s is wrong", c.User)
 	}
-	return user, err
+	return user, nil
 }
 
-func directoryLogin(entry auth.Entry) Login { return Login{entry.User, entry.DN + " " + entry.Stamp} }
+func directoryLogin(entry auth.Entry) Login {
+	return Login{User: entry.User, version: entry.DN + " " + entry.Stamp}
+}
 
 func fileLogin(users *auth.Users, name string) (Login, error) {
 	if user, ok := users.Find(name); ok {
-		return Login{name, user.Version()}, nil
+		return Login{User: name, version: user.Version()}, nil
 	}
 	return Login{}, fmt.Errorf("there is no user %.64s in the password file (qmgrd user list)", name)
 }
@@ -95,6 +104,7 @@ func (s *Sources) checkExternalUser(user string, mayAdminister bool) error {
 }
 
 // LoginOf returns what Verify would for the user's right password. It differs once the user has been changed or replaced.
+// It knows no operating system users, because only a password check tells whether their accounts are open.
 func (s *Sources) LoginOf(user string) (Login, error) {
 	switch {
 	case s.Directory != nil:

@@ -47,6 +47,9 @@ type Config struct {
 	KeyPasswordFile string // SSL: KeyPasswordFile — holds the password of the PKCS#12 key repository
 	HTTPSAddress    string // HTTPS: Address — the default of --http
 
+	PasswordSocket       string // Security: the socket of saslauthd
+	PasswordSocketAdmins bool   // Security: it also admits administrators
+
 	FailOpen      bool           // Security: FailClosed=NO
 	Issuers       []token.Issuer // the JWKS stanzas
 	AnyKeyUsage   bool           // SSL: RFC5280EKUChecks=FALSE
@@ -78,6 +81,9 @@ var iniKeys = map[string]func(c *Config, v string) error{
 	"security.plainpasswords":    setPlainPasswords,
 	"channels.maxchannels":       sizeKey(func(c *Config) *int64 { return &c.MaxChannels }, 1, 65535),
 	"channels.maxactivechannels": sizeKey(func(c *Config) *int64 { return &c.MaxActiveChannels }, 1, 65535),
+
+	"security.passwordsocket":       setPasswordSocket,
+	"security.passwordsocketadmins": yesNoKey(func(c *Config) *bool { return &c.PasswordSocketAdmins }),
 
 	"autoconfig.mqscconfig":     func(c *Config, v string) error { c.MQSCConfig = v; return nil },
 	"autoconfig.iniconfig":      func(c *Config, v string) error { c.IniConfig = v; return nil },
@@ -189,6 +195,8 @@ Channels:
 #Security:
 #   ; YES: remote clients may send plaintext passwords without TLS
 #   PlainPasswords=NO
+#   ; socket of saslauthd, which checks the passwords of operating system users
+#   PasswordSocket=/run/saslauthd/mux
 
 #HTTPS:
 #   ; host:port of the REST API, metrics and web console (start --http)

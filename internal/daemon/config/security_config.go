@@ -111,6 +111,14 @@ func setPlainPasswords(c *Config, v string) error {
 	return yesNoKey(func(c *Config) *bool { return &c.PlainPasswords })(c, v)
 }
 
+func setPasswordSocket(c *Config, v string) error {
+	if v != "" && !filepath.IsAbs(v) {
+		return fmt.Errorf("%q: use the absolute path of saslauthd's socket, such as /run/saslauthd/mux", v)
+	}
+	c.PasswordSocket = v
+	return nil
+}
+
 // setDirectoryAdminGroup takes only a DN, because whoever can create a group could choose a short name.
 func setDirectoryAdminGroup(c *Config, v string) {
 	if c.Protections.Access.AdminGroup = ""; directory.IsFullDN(v) {

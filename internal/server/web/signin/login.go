@@ -92,7 +92,7 @@ func (s *Service) cookieUser(r *http.Request) (user access.Login, valid bool, ou
 		if !ok {
 			continue
 		}
-		if current, err := s.opt.Manager.Access().LoginOf(l.user.User); err == nil && current == l.user {
+		if current, err := s.opt.Manager.Access().CurrentLogin(l.user); err == nil && current == l.user {
 			return current, true, nil
 		} else if errors.Is(err, auth.ErrUnavailable) {
 			outage = err

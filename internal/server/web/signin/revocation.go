@@ -37,14 +37,14 @@ func (s *Service) Revoked(r *http.Request) error {
 	if err := s.checkCertificate(r); err != nil {
 		return err
 	}
-	current, err := s.opt.Manager.Access().LoginOf(login.User)
+	current, err := s.opt.Manager.Access().CurrentLogin(login)
 	if errors.Is(err, auth.ErrUnavailable) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 	id, account := exchange.IdentityOf(r), s.opt.Manager.Access().Account(login.User)
-	if current != login || id.Admin != account.Admin || !slices.Equal(id.Groups, account.Groups) {
+	if !current.SameCredentials(login) || id.Admin != account.Admin || !slices.Equal(id.Groups, account.Groups) {
 		return errors.New("the user's password, account state or groups have changed")
 	}
 	return nil
