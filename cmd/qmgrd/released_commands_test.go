@@ -120,6 +120,9 @@ func TestCommandsBehaveAsReleased(t *testing.T) {
 				want = "exit code 0\nstdout:\nqueue manager QM1 is marked as restored\n"
 				got, _, _ = strings.Cut(got, "stderr:\nnote:")
 			}
+			if strings.Contains(want, "stderr:\ndspmq: AMQ8118E") { // wrong: scripts look for IBM's identifier
+				want = strings.Replace(want, "stderr:\n", "stderr:\nAMQ7048E: No queue manager has this name.\n", 1)
+			}
 			helpHasGrown := strings.HasSuffix(line, " --help") && strings.HasPrefix(got, "exit code 0\n") && onlyAdds(want, got)
 			if got != want && !helpHasGrown {
 				t.Errorf("%s\n--- now:\n%s--- released:\n%s", line, got, want)

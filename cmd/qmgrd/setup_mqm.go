@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -17,12 +18,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/base/paths"
 	"github.com/qmgrd/qmgrd/internal/base/vfs"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
+	"github.com/qmgrd/qmgrd/packaging/systemd"
 )
 
 const (
 	gskitDir   = paths.MQMInstallation + "/gskit8/bin"
 	unitDir    = "/etc/systemd/system"
 	unitDropIn = unitDir + "/qmgrd@.service.d/10-mqm.conf"
+	// monitorHeading begins the copy of the unit under the name of IBM's sample, which scripts install.
+	monitorHeading = "# This is qmgrd@.service under the name of IBM's sample. Enable only one of them for a queue manager.\n"
 	// unitSettings omits --create, so that an unmounted /var/mqm does not lead to an empty queue manager.
 	unitSettings = `# Written by qmgrd setup-mqm.
 [Unit]
@@ -67,7 +71,7 @@ func setupMQM(e *cli.Env) error {
 	if err := linkPrefix(e, paths.MQMInstallation); err != nil {
 		return err
 	}
-	if err := addExtras(); err != nil {
+	if err := addExtras(self); err != nil {
 		return err
 	}
 	if err := addMQMAccount(); err != nil {
@@ -95,8 +99,8 @@ var amqauthg []byte
 // gskitNames are further names of runmqakm. They are only in gskitDir, because IBM's other products install them too.
 var gskitNames = []string{"gsk8capicmd", "gsk8capicmd_64"}
 
-// addExtras adds the commands that only IBM's layout has.
-func addExtras() error {
+// addExtras adds the commands and the unit that only IBM's layout has.
+func addExtras(self string) error {
 	if err := os.MkdirAll(gskitDir, 0o755); err != nil {
 		return err
 	}
@@ -104,6 +108,11 @@ func addExtras() error {
 		if err := os.Symlink("../../bin/runmqakm", filepath.Join(gskitDir, name)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
+	}
+	unit := strings.ReplaceAll(systemd.Unit, "@PREFIX@/bin/qmgrd", "qmgrd") + "\n" + fmt.Sprintf(unitSettings, self)
+	_, unit, _ = strings.Cut(unit, "\n") // its first line describes the packaged unit
+	if err := vfs.ReplaceBytes(paths.MQMInstallation+"/samp/mqmonitor@.service", 0o644, []byte(monitorHeading+unit)); err != nil {
+		return err
 	}
 	return vfs.ReplaceBytes(paths.MQMInstallation+"/samp/bin/amqauthg.sh", 0o755, amqauthg)
 }

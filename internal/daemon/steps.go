@@ -308,6 +308,9 @@ func prepare(ctx context.Context, o Options) (string, error) {
 		}
 		return qmdir.Find(o.DataDir, o.Name)
 	}
+	if err == nil {
+		qmdir.AddLogDirectory(o.DataDir, o.Name) // it may have been restored, or created by an earlier release
+	}
 	return dir, err
 }
 

@@ -141,7 +141,7 @@ var notices = map[string]Notice{
 		"Before the next shutdown, free disk space or raise MQ_GRACE_PERIOD. Keep a quorum until the active instance has ended. " +
 			"Use persistent messages for data that must not be lost."},
 	"AMQ7048": {"The store detected an unusual condition at startup or shutdown. No acknowledged data " +
-		"was lost unless the message text says so.",
+		"was lost unless the message text says so. From dspmq, AMQ7048E means that the queue manager does not exist.",
 		"None after a power failure or a killed process. If it recurs otherwise, check the disk."},
 	"AMQ7077": {"The request requires an administrator: root, the user that runs the queue " +
 		"manager, or a member of the administrators' group.",

@@ -78,6 +78,11 @@ func Create(ctx context.Context, o CreateOptions) (objects int, err error) {
 		return 0, err
 	}
 	sweep(o.DataDir)
+	defer func() {
+		if err == nil {
+			AddLogDirectory(o.DataDir, o.Name)
+		}
+	}()
 	if o.Parent == "" || sameFile(o.Parent, o.DataDir) {
 		return createIn(ctx, o.DataDir, o)
 	}

@@ -78,6 +78,26 @@ func createWithMode(dir string, gid int, mode fs.FileMode) error {
 	return errors.Join(os.Chown(dir, -1, gid), os.Chmod(dir, mode))
 }
 
+func logDirectory(qm string) string { return filepath.Join(paths.MQMPrefix, "log", paths.Folder(qm)) }
+
+// AddLogDirectory creates the queue manager's directory in /var/mqm/log, in IBM's layout. It stays empty, but scripts test for it and
+// copy it. The queue manager does not need it, so a failure is no error.
+func AddLogDirectory(dataDir, qm string) {
+	if !paths.InMQMLayout(dataDir) {
+		return
+	}
+	if _, gid, err := MQMAccount(); err == nil {
+		_ = createWithMode(logDirectory(qm), gid, dataDirMode)
+	}
+}
+
+// RemoveLogDirectory undoes AddLogDirectory, unless somebody has put files there.
+func RemoveLogDirectory(dataDir, qm string) {
+	if paths.InMQMLayout(dataDir) {
+		_ = os.Remove(logDirectory(qm))
+	}
+}
+
 // showToMQMGroup lets the group mqm read the status of a queue manager that has never started.
 func showToMQMGroup(dir string) error {
 	_, gid, err := MQMAccount()

@@ -21,7 +21,7 @@ var layers = []string{
 	"internal/qmgr internal/client",
 	"internal/pubsub internal/auth internal/flowdef",
 	"internal/store internal/mqsc internal/wire internal/xmitq",
-	"internal/mqi internal/base internal/version",
+	"internal/mqi internal/base internal/version packaging/systemd",
 }
 
 // Commands use the HTTP server through its API, so that they do not link it.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/qmgrd/qmgrd/cmd/qmgrd/internal/cli"
 	"github.com/qmgrd/qmgrd/internal/base/paths"
+	"github.com/qmgrd/qmgrd/internal/daemon"
 	"github.com/qmgrd/qmgrd/internal/daemon/lifecycle"
 	"github.com/qmgrd/qmgrd/internal/daemon/qmdir"
 	"github.com/qmgrd/qmgrd/internal/server/web/api"
@@ -189,7 +190,8 @@ var Runmqserver = &cli.Program{
 	Help: `Prepare a container's data volume.
 
 This is the init container of IBM's Helm chart. It does not run a queue manager; qmgrd
-start does.
+start does. So does runmqserver without -i, as the entry point of IBM's image: it runs
+the queue manager that MQ_QMGR_NAME names, and creates it if necessary.
 
 Options:
   -i  create the data directory; as root, give it to uid 1001 if it has no queue manager
@@ -200,6 +202,9 @@ Examples:
 
 // runmqserver -i is the init container of IBM's Helm chart. As root, it gives a new volume to the image's user.
 func runmqserver(e *cli.Env, p *cli.Parsed) error {
+	if len(p.Args) == 0 {
+		return startAsEntryPoint(e, false)
+	}
 	if strings.Join(p.Args, " ") != "-i" {
 		return cli.UsageError(errors.New("only -i is supported; qmgrd start runs the queue manager"))
 	}
@@ -217,4 +222,38 @@ func runmqserver(e *cli.Env, p *cli.Parsed) error {
 		return err
 	}
 	return errors.Join(os.Chown(dir, imageUser, 0), os.Chmod(dir, 0o770))
+}
+
+// Runmqdevserver is the MQ program runmqdevserver.
+var Runmqdevserver = &cli.Program{
+	Name:  "runmqdevserver",
+	Usage: "runmqdevserver",
+	Run:   runmqdevserver,
+	Help: `Run a queue manager with the developer objects.
+
+This is the entry point of IBM's developer image, and the same as qmgrd start --dev. It
+runs the queue manager that MQ_QMGR_NAME names, and creates it if necessary.
+
+Examples:
+  runmqdevserver`,
+}
+
+func runmqdevserver(e *cli.Env, p *cli.Parsed) error {
+	if len(p.Args) > 0 {
+		return cli.UsageError(fmt.Errorf("unexpected argument %q", p.Args[0]))
+	}
+	return startAsEntryPoint(e, true)
+}
+
+// startAsEntryPoint is qmgrd start without a name.
+func startAsEntryPoint(e *cli.Env, dev bool) error {
+	f := startFlags{opt: daemon.Options{Dev: dev}, level: "info"}
+	if err := nameFromEnv(&f.opt); err != nil {
+		return cli.UsageError(errors.New("set MQ_QMGR_NAME to the name of the queue manager to run"))
+	}
+	var err error
+	if f.opt.DataDir, err = paths.DataDir(""); err != nil {
+		return err
+	}
+	return start(e, f)
 }

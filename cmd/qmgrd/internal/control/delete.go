@@ -76,6 +76,7 @@ func removeFromList(e *cli.Env, dir, qm string, remove func(dir, qm string) erro
 	if err := remove(dir, qm); err != nil {
 		return err
 	}
+	qmdir.RemoveLogDirectory(dir, qm)
 	if unit != nil && unit.HasFlag("--create") {
 		fmt.Fprintf(e.Stderr, "warning: the next start of its systemd unit creates %s again; run %s\n", qm, unit.Command("sudo systemctl disable --now"))
 	} else if unit != nil {

@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"regexp"
@@ -135,6 +136,9 @@ func dspmq(e *cli.Env, p *cli.Parsed) error {
 		return cli.Coded(err, nil)
 	}
 	list, err := dspmqList(e, dir, cmp.Or(append(p.Args, p.Flags["-m"])...))
+	if errors.Is(err, qmdir.ErrNoSuch) { // scripts look for this identifier at the start of the output
+		fmt.Fprintln(e.Stderr, "AMQ7048E: No queue manager has this name.")
+	}
 	if err != nil {
 		return cli.Coded(err, dspCodes)
 	}

@@ -18,7 +18,7 @@ import (
 // The handles that FuzzRequests starts with.
 const (
 	testHconn       = 1<<generationShift | 1
-	testHobj        = 1
+	testHobj        = firstObject
 	testHmsg  int64 = 1<<48 + 1
 )
 

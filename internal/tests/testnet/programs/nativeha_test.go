@@ -327,7 +327,7 @@ func TestProbesAcceptAStartingQueueManager(t *testing.T) {
 
 func TestInitContainerPreparesTheVolume(t *testing.T) {
 	h := &haHost{t: t, data: filepath.Join(t.TempDir(), "volume")}
-	h.want(36, "only -i", "runmqserver")
+	h.want(36, "only -i", "runmqserver", "-info")
 	h.want(0, "^$", "runmqserver", "-i")
 	info, err := os.Stat(h.data)
 	if err != nil {
