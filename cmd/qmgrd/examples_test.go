@@ -46,6 +46,7 @@ func TestExamplesHaveValidFlagsAndArguments(t *testing.T) {
 				continue
 			}
 			args, _, _ = strings.Cut(args, "<")
+			args, _, _ = strings.Cut(args, " | ")
 			root := newRoot(new(cli.Env))
 			nameArgs(root)
 			c, rest, err := root.Find(strings.Fields(args))
