@@ -13,6 +13,7 @@ qm.mqsc(`DEFINE SUB(AUDIT) TOPICSTR('orders/#') DESTCLAS(MANAGED)
   ${range(25).map(i => `DEFINE SUB(S${i}) TOPICSTR('sessions/${i}') DESTCLAS(MANAGED)`).join('\n')}`);
 for (const i of range(30)) qm.qmgrd('publish', [`orders/${i}/state`, '--retain'], 'paid');
 qm.qmgrd('publish', [`photos/${MARKUP}`, '--retain'], MARKUP + ' pixel'.repeat(9000));
+qm.qmgrd('publish', ['photos/a\u202egnp.exe', '--retain'], 'x');
 await page.emulateMedia({ colorScheme: 'dark' });
 await submitLogin(page, `${qm.url}/console/#topics`);
 
@@ -46,6 +47,7 @@ test('branches are ranked, sorted and searched', async () => {
 
 test('a retained publication shows its value, age and publisher as text', async () => {
   await open(page, 'topics?topic=photos');
+  await see(page, 'td a', 'photos/a\\u202egnp.exe');
   await press('td a:has-text("injected")');
   await see(page, 'section', 'Retained value', MARKUP, /Age\d+ (s|min)/, /Publisherqmgrd/, 'the beginning is shown');
   await picture('value');

@@ -49,10 +49,10 @@ func (c *Conn) PeekRetained(topic string, reserve func(size int) error) (msg ret
 }
 
 // ManagedBacklog returns the depth of a subscription's managed queue. abandoned reports that no application has the subscription or that
-// queue open. It is false for an administrator's subscription to a named queue, which works without being opened.
+// queue open. It is false for a subscription to a named queue, which works without being opened.
 func (subs *Subscriptions) ManagedBacklog(s *pubsub.Sub) (depth int, abandoned bool) {
 	d := s.Owner.(*subState).obj.Def()
-	if d == nil || s.Conn() != "" {
+	if d == nil || s.Conn() != "" || objdef.ManagedQueue(d) == "" {
 		return 0, false
 	}
 	o := subs.m.Lookup(ClassQueue, objdef.ManagedQueue(d))

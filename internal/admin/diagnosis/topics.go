@@ -11,8 +11,15 @@ import (
 	"github.com/qmgrd/qmgrd/internal/qmgr"
 )
 
-// manyTopics is how many topics an application adds to a branch before that is reported.
-const manyTopics = 100
+const (
+	// manyTopics is how many topics an application adds to a branch before that is reported.
+	manyTopics = 100
+	// Fewer than lastingTopics are usually an application's fixed set, and are reported only for brieflyReported after the last.
+	lastingTopics   = 500
+	brieflyReported = 10 * time.Minute
+	// Less than one part in minGrowthShare of the whole tree's growth would only hide the leak.
+	minGrowthShare = 100
+)
 
 const rootTopic = "(root)"
 
@@ -28,7 +35,8 @@ func ofTopics(m *qmgr.Manager) (list []Finding) {
 	for i := range overview.Rows {
 		row := &overview.Rows[i]
 		for _, share := range row.AddedBy {
-			if share.LastDay >= manyTopics {
+			current := share.LastDay >= lastingTopics || m.Clock().Now().Sub(share.Last) <= brieflyReported
+			if current && share.LastDay >= max(manyTopics, overview.Total.LastDay/minGrowthShare) {
 				list = append(list, growthFinding(m, overview, row, share))
 			}
 		}
@@ -41,16 +49,25 @@ func growthFinding(m *qmgr.Manager, overview *pubsub.Survey, row *pubsub.BranchR
 	if !overview.Exact {
 		count = "about " + count
 	}
-	cause := fmt.Sprintf("%s has added %s topics to %.300s, the last %s; the branch is kept mainly by %s", share.Application, count,
-		row.Pattern, ago(m, share.Last), branches.KeptBy(row.KeptBy))
-	if row.KeptBy == pubsub.KeptByTreeLife {
-		cause += "(" + m.QmgrDef().Get("TREELIFE") + ")"
+	// The row's pattern and keeper describe the topics of its main application.
+	where, keeper := cmp.Or(row.Topic, row.Pattern), ""
+	if share.Application == row.AddedBy[0].Application {
+		where, keeper = row.Pattern, "; "+whatKeeps(m, row)
 	}
-	if row.MostlyIn != "" {
-		cause += fmt.Sprintf(", and most of it is in %.300s", row.MostlyIn)
-	}
+	cause := fmt.Sprintf("%s has added %s topics to %.300s, the last %s%s", share.Application, count, where, ago(m, share.Last), keeper)
 	if m.Clock().Now().Sub(overview.Time) >= time.Second {
 		cause += "; counted " + ago(m, overview.Time)
 	}
 	return Finding{false, "topic", fmt.Sprintf("%.300s", cmp.Or(row.Topic, rootTopic)), growing, cause + "; run qmgrd topics"}
+}
+
+func whatKeeps(m *qmgr.Manager, row *pubsub.BranchRow) string {
+	text := "the branch is kept mainly by " + branches.KeptBy(row.KeptBy)
+	if row.KeptBy == pubsub.KeptByTreeLife {
+		text += "(" + m.QmgrDef().Get("TREELIFE") + ")"
+	}
+	if row.MostlyIn != "" {
+		text += fmt.Sprintf(", and most of it is in %.300s", row.MostlyIn)
+	}
+	return text
 }

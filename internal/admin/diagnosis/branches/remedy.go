@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/qmgrd/qmgrd/internal/base/textfile"
 	"github.com/qmgrd/qmgrd/internal/mqsc"
@@ -13,6 +14,9 @@ import (
 
 // shortTreeLife is the TREELIFE that the remedy for unused topics sets.
 const shortTreeLife = 10
+
+// namedApplications is how many applications a remedy names.
+const namedApplications = 5
 
 // Remedy is a way to shrink a branch. Without a Label and commands, it is only advice.
 type Remedy struct {
@@ -32,11 +36,10 @@ type planner struct {
 func remedies(ctx context.Context, m *qmgr.Manager, branch pubsub.BranchID, total *pubsub.BranchRow) []Remedy {
 	p := planner{m, branch, total, fmt.Sprintf("'%s' on %s", shorten(total.Pattern, 200), m.Name())}
 	if branch.Root {
-		choose := Remedy{Effect: "Choose a branch to see its remedy."}
 		if total.KeptBy == pubsub.KeptByTreeLife {
-			return []Remedy{p.shortenTreeLife(), choose}
+			return []Remedy{p.shortenTreeLife(), {Effect: "Choose a branch to see the remedies for topics that are in use."}}
 		}
-		return []Remedy{choose}
+		return []Remedy{{Effect: "Choose a branch to see its remedy."}}
 	}
 	list := []Remedy{p.main(ctx)}
 	if total.Retained > 0 && total.KeptBy != pubsub.KeptByRetained {
@@ -92,13 +95,15 @@ func (p *planner) clear() Remedy {
 
 // then says when the topics go that a remedy leaves unused, and warns if it may hit a second application.
 func (p *planner) then() string {
-	text := pubsub.WhenUnusedGo(p.m.QmgrDef().Int("TREELIFE"))
+	text := p.whenUnusedGo()
 	if shares := p.total.AddedBy; len(shares) > 1 && shares[1].Topics > 1 {
 		return fmt.Sprintf("The branch also has %s of %s: choose a lower branch to spare them. %s", counted(shares[1].Topics, "topic"),
 			shares[1].Application, text)
 	}
 	return text
 }
+
+func (p *planner) whenUnusedGo() string { return pubsub.WhenUnusedGo(p.m.QmgrDef().Int("TREELIFE")) }
 
 func (p *planner) shortenTreeLife() Remedy {
 	life := p.m.QmgrDef().Int("TREELIFE")
@@ -145,13 +150,36 @@ func (p *planner) disconnect(conns []string, holder string) (r Remedy) {
 		return Remedy{Effect: "The applications must close their handles."}
 	}
 	holders := counted(int64(len(conns)), holder)
+	for i, id := range conns {
+		conns[i] = pubsub.ShortConn(id)
+	}
 	slices.Sort(conns)
-	for _, id := range slices.Compact(conns) {
-		r.Commands = append(r.Commands, "STOP CONN("+pubsub.ShortConn(id)+")")
+	conns = slices.Compact(conns)
+	for _, id := range conns {
+		r.Commands = append(r.Commands, "STOP CONN("+id+")")
 	}
 	what := counted(int64(len(r.Commands)), "connection")
 	r.Label = "Close " + what
-	r.Effect = fmt.Sprintf("Removes %s from %s by ending %s, with all other handles. Uncommitted work is backed out. %s", holders, p.where,
-		what, p.then())
+	r.Effect = fmt.Sprintf("Removes %s from %s by ending %s%s, with all other handles. Uncommitted work is backed out. %s", holders, p.where,
+		what, p.ofApplications(conns), p.whenUnusedGo())
 	return r
+}
+
+// ofApplications names the applications of a sorted list of connections. They need not be those that added the topics.
+func (p *planner) ofApplications(conns []string) string {
+	var names []string
+	for _, row := range p.m.ConnRows(qmgr.ConnFilter{}) {
+		if _, found := slices.BinarySearch(conns, row["CONN"]); found && row["APPLTAG"] != "" {
+			names = append(names, row["APPLTAG"])
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	switch more := len(names) - namedApplications; {
+	case len(names) == 0:
+		return ""
+	case more > 0:
+		return fmt.Sprintf(" of %s and %d more", strings.Join(names[:namedApplications], ", "), more)
+	}
+	return " of " + strings.Join(names, ", ")
 }

@@ -141,6 +141,32 @@ func TestGrowthIsCountedWholeAndTheLargestComesFirst(t *testing.T) {
 	})
 }
 
+func TestTopReportsOnlyGrowthThatMatters(t *testing.T) {
+	withRig(t, func(r *rig) {
+		publish := func(application, prefix string, count, size int) {
+			for i := range count {
+				r.publish(application, fmt.Sprint(prefix, i), size)
+			}
+		}
+		lacks := func(text string) {
+			t.Helper()
+			if got := r.findings(); strings.Contains(got, text) {
+				t.Errorf("%q in %s", text, got)
+			}
+		}
+		publish("settings", "config/", 100, 1)
+		r.want(r.findings(), "settings has added 101 topics")
+		time.Sleep(11 * time.Minute)
+		lacks("settings")
+
+		publish("prices", "shop/price/", 300, 1)
+		publish("stock", "stock/", 100, 1)
+		publish("leak", "shop/session/", 11_000, 0)
+		r.want(r.findings(), "leak has added 11001 topics to shop/+/+", "prices has added 302 topics to shop, the last 0s ago; run")
+		lacks("stock")
+	})
+}
+
 func TestFoldingHidesNoOutlierAndNoApplication(t *testing.T) {
 	withRig(t, func(r *rig) {
 		for i := range 120 {
@@ -160,19 +186,28 @@ func TestRemediesTouchOnlyWhatKeepsTheBranch(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.OK("DEFINE SUB(FEED) TOPICSTR('d/feed') DEST(SYSTEM.DEFAULT.LOCAL.QUEUE)")
 		r.subscribe("present", "d/open", "open")
+		queue := mqi.DefaultOD()
+		queue.ObjectName = "SYSTEM.DEFAULT.LOCAL.QUEUE"
+		destination, err := r.as("gone").Open(t.Context(), &queue, mqi.MQOO_OUTPUT)
+		r.check(err)
+		sd := mqi.DefaultSD()
+		sd.ObjectString, sd.SubName, sd.Options = "d/provided", "provided", mqi.MQSO_CREATE|mqi.MQSO_DURABLE
+		_, _, err = r.as("gone").Subscribe(t.Context(), &sd, destination)
+		r.check(err)
 		r.subscribe("gone", "d/#", "above")
 		r.subscribe("gone", "d/1", "it's")
 		r.subscribe("gone", "d/2", "a\u202eb")
 		r.disconnect("gone")
 		r.applyRemedy("d")
-		r.want(r.view("d").Summary, "3 durable subscriptions, 2 unused")
+		r.want(r.view("d").Summary, "4 durable subscriptions, 2 unused")
 
 		r.subscribe("listener", "n/1", "")
 		r.subscribe("listener", "n/2", "")
-		_, err := r.as("holder").Open(t.Context(), descriptor("p/1"), mqi.MQOO_OUTPUT)
+		r.publish("earlier", "p/1", 0)
+		_, err = r.as("holder").Open(t.Context(), descriptor("p/1"), mqi.MQOO_OUTPUT)
 		r.check(err)
-		for _, branch := range []string{"n", "p"} {
-			r.want(r.view(branch).Text(), "by ending 1 connection")
+		for branch, application := range map[string]string{"n": "listener", "p": "holder"} {
+			r.want(r.view(branch).Text(), "by ending 1 connection of "+application+", with")
 			r.applyRemedy(branch)
 			r.want(r.view(branch).Summary, "mainly by TREELIFE")
 		}

@@ -3,7 +3,7 @@ import { ApiError, get } from './api.js';
 import { runCommand } from './command.js';
 import { ask } from './dialog.js';
 import { h } from './dom.js';
-import { bytes, count, duration, number } from './format.js';
+import { bytes, count, duration, number, visible } from './format.js';
 import { bar, card, fields, link, table } from './widgets.js';
 
 /**
@@ -27,19 +27,19 @@ const KEEPERS = {
 
 /** @param {Branch} b */
 function addedBy({ addedBy: shares, applications }) {
-  if (applications === 1) return shares[0].application;
-  const named = shares.slice(0, SHOWN_APPLICATIONS).map(share => `${share.application} (${number(share.topics)})`).join(', ');
+  if (applications === 1) return visible(shares[0].application);
+  const named = shares.slice(0, SHOWN_APPLICATIONS).map(share => `${visible(share.application)} (${number(share.topics)})`).join(', ');
   return applications > SHOWN_APPLICATIONS ? `${named} and ${number(applications - SHOWN_APPLICATIONS)} more` : named;
 }
 
 /** A folded row opens its largest branches, and the remainder of those opens the whole list. @param {Branch} b @param {Query} query */
 function nameCell(b, { topic, sort, unfold, match }) {
   if (b.branches > 1) {
-    return [link('topics', unfold || match ? { topic, sort: 'name' } : { topic, sort, unfold: 'yes' }, b.pattern),
+    return [link('topics', unfold || match ? { topic, sort: 'name' } : { topic, sort, unfold: 'yes' }, visible(b.pattern)),
       h('small', {}, `${number(b.branches)} branches`)];
   }
-  return [link('topics', { topic: b.topic, sort }, b.pattern || '(empty level)'),
-    b.mostlyIn && h('small', {}, 'mostly ', link('topics', { topic: b.mostlyIn, sort }, b.mostlyIn))];
+  return [link('topics', { topic: b.topic, sort }, visible(b.pattern) || '(empty level)'),
+    b.mostlyIn && h('small', {}, 'mostly ', link('topics', { topic: b.mostlyIn, sort }, visible(b.mostlyIn)))];
 }
 
 /** @import { Query } from './api.js' */
@@ -63,7 +63,7 @@ export function branchCard({ summary, total, exact, remedies, warnings = [], mem
   return card(memory ? 'What keeps the tree' : 'What keeps this branch', h('p', {}, summary),
     fields([['Added by', addedBy(total)],
       ['Memory', memory && `about ${bytes(memory.estimatedBytes)}; unused topics go early beyond ${bytes(memory.boundBytes)}`]]),
-    ...warnings.map(text => h('p', { class: 'notice warn' }, `${text}.`)),
+    ...warnings.map(text => h('p', { class: 'notice warn' }, `${visible(text)}.`)),
     ...remedies.map(({ label, effect }, i) => label ? bar(h('button', { type: 'button', 'data-remedy': i }, label))
       : h('p', { class: 'muted' }, effect)),
     !exact && h('p', { class: 'muted' }, 'The figures are approximate, because the tree changed while it was counted.'));
@@ -85,7 +85,8 @@ export async function offerRemedy(topic, index) {
     }
     return `Ran ${count(done, 'command')}.`;
   };
-  ask({ title: label, verb: 'Run', warning: effect, run }, h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
+  ask({ title: label, verb: 'Run', warning: visible(effect), run },
+    h('pre', { class: 'command' }, commands.slice(0, SHOWN_COMMANDS).join('\n')),
     commands.length > SHOWN_COMMANDS && h('p', {}, `and ${number(commands.length - SHOWN_COMMANDS)} more`));
 }
 
@@ -99,7 +100,7 @@ export function retainedLoader() {
     try {
       /** @type {Retained} */
       const r = await get('qmgrd/retained', { topic });
-      return card('Retained value', fields([['Age', duration(r.ageSeconds)], ['Publisher', r.application], ['User', r.user],
+      return card('Retained value', fields([['Age', duration(r.ageSeconds)], ['Publisher', visible(r.application)], ['User', visible(r.user)],
         ['Size', `${bytes(r.length)}, ${r.persistent ? 'persistent' : 'nonpersistent'}${r.truncated ? '; the beginning is shown' : ''}`]]),
       h('pre', { class: 'command value', tabindex: 0 }, r.body));
     } catch (error) {

@@ -4,7 +4,7 @@ import { branchCard, branchTable, offerRemedy, retainedLoader } from './branches
 import { chart } from './chart.js';
 import { closeConnection, commandButton, quote } from './command.js';
 import { h, update } from './dom.js';
-import { dateTime, duration, number } from './format.js';
+import { dateTime, duration, number, visible } from './format.js';
 import { Pager } from './pager.js';
 import { explainButton, publishButton } from './put.js';
 import { card, columns, fields, filters, form, link, searchBox, select, stack, table } from './widgets.js';
@@ -130,7 +130,7 @@ function treeCell({ usage: { topic, children }, depth, more }, opened) {
 }
 
 /** @param {string} topic */
-const levelName = topic => topic.slice(topic.lastIndexOf('/') + 1) || '(empty level)';
+const levelName = topic => visible(topic.slice(topic.lastIndexOf('/') + 1)) || '(empty level)';
 
 /** @param {string | null} topic */
 function breadcrumbs(topic) {
@@ -140,7 +140,7 @@ function breadcrumbs(topic) {
 }
 
 /** The queue manager words the reasons, for this page and for \tree in runmqsc. @param {Usage} u */
-const reasons = u => u.keptBy ?? [u.unused ? 'nothing' : 'a publication in progress'];
+const reasons = u => u.keptBy?.map(visible) ?? [u.unused ? 'nothing' : 'a publication in progress'];
 
 /** @param {Usage} u */
 const removal = u => u.removal ?? 'not while in use';
@@ -167,7 +167,7 @@ const subscriptionUse = s => s.proxyFor ? `subscribers on or beyond ${s.proxyFor
   : `${s.durable ? 'durable' : 'nondurable'}, ${s.open ? 'open' : 'not open'}`;
 
 /** @param {Subscription} s @param {boolean} frees Deleting it can free its topic. */
-const subscription = (s, frees) => withCommand(`${s.filter} (${subscriptionUse(s)})`,
+const subscription = (s, frees) => withCommand(`${visible(s.filter)} (${subscriptionUse(s)})`,
   frees && s.durable && !s.proxyFor && commandButton('Delete subscription', `DELETE SUB(${quote(s.name)})`,
     { warning: 'The subscription is deleted, with the publications on its managed queue.' }));
 
