@@ -100,7 +100,8 @@ export function retainedLoader() {
     try {
       /** @type {Retained} */
       const r = await get('qmgrd/retained', { topic });
-      return card('Retained value', fields([['Age', duration(r.ageSeconds)], ['Publisher', visible(r.application)], ['User', visible(r.user)],
+      return card('Retained value', fields([['Age', duration(r.ageSeconds)], ['Publisher', visible(r.application)],
+        ['User', visible(r.user)],
         ['Size', `${bytes(r.length)}, ${r.persistent ? 'persistent' : 'nonpersistent'}${r.truncated ? '; the beginning is shown' : ''}`]]),
       h('pre', { class: 'command value', tabindex: 0 }, r.body));
     } catch (error) {
