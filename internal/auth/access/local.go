@@ -14,6 +14,7 @@ import (
 // AdmitLocal decides about a program on this machine, whose user the operating system has named. CHCKLOCL applies.
 func (ctl *Control) AdmitLocal(ctx context.Context, id auth.Identity, c Credentials) (auth.Identity, error) {
 	conn, proven := ctl.sources(), ""
+	c.OwnAccount = id.Admin && id.UID >= 0 && c.User == id.User
 	verify := func() (user string, err error) {
 		if user, err = ctl.verifyConnection(ctx, conn, c); err == nil {
 			proven = user

@@ -117,6 +117,9 @@ func (ctl *Control) DirectorySlow() bool {
 	return d != nil && !d.Responsive()
 }
 
+// IsSystemUser reports whether a user's login waits for the service at PasswordSocket.
+func (ctl *Control) IsSystemUser(user string) bool { return ctl.sources().IsSystemUser(user) }
+
 // Verify checks credentials for every interface. The error is for the log, not for the peer.
 func (ctl *Control) Verify(ctx context.Context, c Credentials) (Login, error) {
 	if err := ctl.opt.Settings.refusal(""); err != nil {

@@ -14,9 +14,18 @@ import (
 // systemVersion is the Login.version of them all, because a change of such a password cannot be seen.
 const systemVersion = "operating system"
 
+// IsSystemUser reports whether a user's password is for the password service to check.
+func (s *Sources) IsSystemUser(user string) bool {
+	if s.Passwords == nil || s.LDAP {
+		return false
+	}
+	_, inFile := s.Users.Find(user)
+	return !inFile
+}
+
 // verifySystem asks the password service only about a user who may log in, so that nobody can try out root's password or lock that account.
 func (s *Sources) verifySystem(ctx context.Context, c Credentials) (Login, error) {
-	login, err := s.systemLogin(c.User)
+	login, err := s.systemLogin(c.User, s.PasswordAdmins || c.OwnAccount)
 	if err == nil {
 		err = s.Passwords.Check(ctx, c.User, c.Password)
 	}
@@ -26,7 +35,7 @@ func (s *Sources) verifySystem(ctx context.Context, c Credentials) (Login, error
 	return login, nil
 }
 
-func (s *Sources) systemLogin(user string) (Login, error) {
+func (s *Sources) systemLogin(user string, mayAdminister bool) (Login, error) {
 	if err := auth.ValidUser(user); err != nil {
 		return Login{}, err
 	}
@@ -38,7 +47,7 @@ func (s *Sources) systemLogin(user string) (Login, error) {
 	if _, found := s.Users.Find(plain); found {
 		return Login{}, fmt.Errorf("user %s is in the password file, and must log in under exactly that name", plain)
 	}
-	if !s.PasswordAdmins && (s.privileged(user) || s.privileged(plain)) {
+	if !mayAdminister && (s.privileged(user) || s.privileged(plain)) {
 		return Login{}, fmt.Errorf("user %s has an administrator's authority, so its operating system password counts only with "+
 			"PasswordSocketAdmins=YES in the Security stanza of qm.ini", user)
 	}
@@ -54,7 +63,7 @@ func (s *Sources) privileged(user string) bool {
 // Current is LoginOf for an earlier login. That of an operating system user differs after each refresh.
 func (s *Sources) Current(l Login) (Login, error) {
 	if l.version == systemVersion && s.Passwords != nil && !s.LDAP {
-		return s.systemLogin(l.User)
+		return s.systemLogin(l.User, s.PasswordAdmins)
 	}
 	return s.LoginOf(l.User)
 }

@@ -15,6 +15,8 @@ type Credentials struct {
 	User, Password string
 	IsToken        bool
 	Token          string
+	// OwnAccount is set if the kernel names User as the caller, and that caller already administers the queue manager.
+	OwnAccount bool
 }
 
 // Login is a user whose credentials were right.
@@ -37,11 +39,10 @@ func (s *Sources) Verify(ctx context.Context, c Credentials) (Login, error) {
 		return directoryLogin(entry), s.checkExternalUser(entry.User, !s.DirectoryGroups)
 	case s.LDAP:
 		return Login{}, errors.New(s.Broken)
-	}
-	user, notInFile := fileLogin(s.Users, c.User)
-	if notInFile != nil && s.Passwords != nil {
+	case s.IsSystemUser(c.User):
 		return s.verifySystem(ctx, c)
 	}
+	user, notInFile := fileLogin(s.Users, c.User)
 	right := s.Users.Check(c.User, c.Password) // takes as long for an unknown user
 	switch {
 	case notInFile != nil:

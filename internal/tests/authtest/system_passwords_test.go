@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -101,6 +102,13 @@ func TestSystemPasswords(t *testing.T) {
 		if service.wasAsked(user) || service.wasAsked("clerk") {
 			t.Errorf("the service was asked about %s or clerk", user)
 		}
+	}
+
+	// On the local socket an administrator may give its own password, as CHCKLOCL can demand, but no other administrator's.
+	for user, status := range map[string]int{owner: 201, "ROOT": 403} {
+		put := r.request(user, "POST", ordersPath, strings.NewReader("local"))
+		put.URL.Scheme = "http"
+		r.send(status, r.HTTP(), put)
 	}
 
 	r.addINI("Security:\nPasswordSocketAdmins=YES")

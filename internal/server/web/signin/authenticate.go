@@ -15,7 +15,7 @@ import (
 	"github.com/qmgrd/qmgrd/internal/server/web/exchange"
 )
 
-// maxOutageLogins limits the requests that wait for a slow or failed directory, so that users who are logged in still get a slot.
+// maxOutageLogins limits the requests that wait for the password service or a slow directory, so that other users still get a slot.
 const maxOutageLogins = exchange.MaxRequests / 4
 
 func (s *Service) asUser(r *http.Request, login access.Login, mechanism string) *http.Request {
@@ -67,15 +67,20 @@ func (s *Service) authenticate(w http.ResponseWriter, r *http.Request) (user acc
 
 // checkPassword verifies a password within the limits on failed logins. CONNAUTH cannot switch the check off.
 func (s *Service) checkPassword(w http.ResponseWriter, r *http.Request, name, password string) (user access.Login, err error) {
-	defer s.checking.Add(-1)
-	if s.checking.Add(1) > maxOutageLogins && s.opt.Manager.Access().DirectorySlow() {
+	by := fileOrDirectory
+	if s.opt.Manager.Access().IsSystemUser(name) {
+		by = passwordService
+	}
+	checking := s.checking[by].Add(1)
+	defer s.checking[by].Add(-1)
+	if checking > maxOutageLogins && (by == passwordService || s.opt.Manager.Access().DirectorySlow()) {
 		err = fmt.Errorf("%w: %d other HTTP logins are waiting for it", auth.ErrUnavailable, maxOutageLogins)
 		s.loginFailed(r, name, err)
 		return user, passwordProblem(err)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), auth.LoginTimeout)
 	defer cancel()
-	wait, err := s.limiter.attempt(ctx, r.RemoteAddr, strings.ToLower(exchange.Clip(name)), func() (err error) {
+	wait, err := s.limiter.attempt(ctx, r.RemoteAddr, strings.ToLower(exchange.Clip(name)), by, func() (err error) {
 		user, err = s.opt.Manager.Access().Verify(ctx, access.Credentials{Given: true, User: name, Password: password})
 		return err
 	})

@@ -32,19 +32,29 @@ type loginFailures struct {
 	total  int
 	byUser map[string]int
 
-	running int           // checks in progress, which count as failures so that parallel guesses cannot exceed the limits
+	running [checkers]int // checks in progress, which count as failures so that parallel guesses cannot exceed a user's limit
 	ended   chan struct{} // closed when one of them ends
 }
+
+// checker is what checks a user's password. A login waits only for those with the same one, so that an outage delays nobody else.
+type checker int
+
+const (
+	fileOrDirectory checker = iota
+	passwordService
+	checkers
+)
 
 func newLoginLimiter(c clock.Clock) *loginLimiter {
 	return &loginLimiter{clock: c, seed: maphash.MakeSeed()}
 }
 
 // attempt returns the result of check, or how long the caller must wait before check is run again.
-func (l *loginLimiter) attempt(ctx context.Context, remoteAddr, user string, check func() error) (wait time.Duration, err error) {
+func (l *loginLimiter) attempt(ctx context.Context, remoteAddr, user string, by checker,
+	check func() error) (wait time.Duration, err error) {
 	b := &l.buckets[maphash.Comparable(l.seed, sourceOf(remoteAddr))%uint64(len(l.buckets))]
 	for {
-		wait, busy := b.begin(user, l.clock.Now())
+		wait, busy := b.begin(user, by, l.clock.Now())
 		if wait > 0 {
 			return wait, nil
 		}
@@ -57,12 +67,12 @@ func (l *loginLimiter) attempt(ctx context.Context, remoteAddr, user string, che
 			return 0, errors.New("earlier logins from this address are still being checked")
 		}
 	}
-	defer func() { b.end(user, l.clock.Now(), err != nil && !errors.Is(err, auth.ErrUnavailable)) }()
+	defer func() { b.end(user, by, l.clock.Now(), err != nil && !errors.Is(err, auth.ErrUnavailable)) }()
 	return 0, check()
 }
 
 // begin starts a check, unless it returns a time or a channel to wait for.
-func (b *loginFailures) begin(user string, now time.Time) (wait time.Duration, busy <-chan struct{}) {
+func (b *loginFailures) begin(user string, by checker, now time.Time) (wait time.Duration, busy <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !now.Before(b.until) {
@@ -71,8 +81,8 @@ func (b *loginFailures) begin(user string, now time.Time) (wait time.Duration, b
 	switch left := min(maxAddressFailures-b.total, maxUserFailures-b.byUser[user]); {
 	case left <= 0:
 		return b.until.Sub(now), nil
-	case left > b.running:
-		b.running++
+	case left > b.running[by]:
+		b.running[by]++
 		return 0, nil
 	case b.ended == nil:
 		b.ended = make(chan struct{})
@@ -80,10 +90,10 @@ func (b *loginFailures) begin(user string, now time.Time) (wait time.Duration, b
 	return 0, b.ended
 }
 
-func (b *loginFailures) end(user string, now time.Time, failed bool) {
+func (b *loginFailures) end(user string, by checker, now time.Time, failed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running--; b.ended != nil {
+	if b.running[by]--; b.ended != nil {
 		close(b.ended)
 		b.ended = nil
 	}

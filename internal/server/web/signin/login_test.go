@@ -17,12 +17,27 @@ func TestParallelFailuresFromOneNetworkShareALimit(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 500 {
 		wg.Go(func() {
-			limiter.attempt(t.Context(), fmt.Sprintf("[2001:db8::%x]:1", i), fmt.Sprint(i), func() error { checks.Add(1); return auth.ErrNoEntry })
+			limiter.attempt(t.Context(), fmt.Sprintf("[2001:db8::%x]:1", i), fmt.Sprint(i), fileOrDirectory,
+				func() error { checks.Add(1); return auth.ErrNoEntry })
 		})
 	}
 	wg.Wait()
 	if n := checks.Load(); n != maxAddressFailures {
 		t.Errorf("%d passwords were checked", n)
+	}
+}
+
+func TestASilentPasswordServiceDelaysOnlyItsOwnUsers(t *testing.T) {
+	now := time.Now()
+	var address loginFailures
+	for range maxUserFailures {
+		address.begin("shop", passwordService, now)
+	}
+	if _, busy := address.begin("shop", passwordService, now); busy == nil {
+		t.Error("one guess too many runs")
+	}
+	if wait, busy := address.begin("clerk", fileOrDirectory, now); wait > 0 || busy != nil {
+		t.Error("a user of the password file waits")
 	}
 }
 

@@ -31,7 +31,7 @@ type Service struct {
 	opt      Options
 	logins   loginTable
 	recent   recentLogins
-	checking atomic.Int64 // password checks in progress
+	checking [checkers]atomic.Int64 // password checks in progress
 	limiter  *loginLimiter
 }
 
