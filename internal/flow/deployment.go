@@ -80,7 +80,8 @@ func (d *deployment) check(ctx context.Context, id auth.Identity, request deploy
 	}
 	defer scratch.Close()
 	d.scratch.qm = scratch.Manager()
-	d.Plan, err = deploy.Trial{Scratch: scratch, Storage: d.scratch.storageOf}.Plan(ctx, id, request)
+	trial := deploy.Trial{Scratch: scratch, Storage: d.scratch.storageOf, InGroup: executor.For(d.live.qm).InGroup}
+	d.Plan, err = trial.Plan(ctx, id, request)
 	if err != nil || d.Failed() {
 		return err
 	}

@@ -44,6 +44,7 @@ type Trial struct {
 	Scratch *executor.Scratch
 	// Storage returns the commands that define the queues which the start of a flow would create.
 	Storage func(flow string) []string
+	InGroup func() bool // see mqsc.RunOptions
 }
 
 // Plan tries the scripts. The report has every command that would fail.
@@ -55,7 +56,8 @@ func (t Trial) Plan(ctx context.Context, id auth.Identity, request Request) (*Pl
 		if request.Audit != nil {
 			run = request.Audit(p)
 		}
-		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, run, mqsc.RunOptions{Each: p}); err != nil {
+		options := mqsc.RunOptions{Each: p, InGroup: t.InGroup}
+		if _, err := mqsc.Run(ctx, bytes.NewReader(script.Text), io.Discard, run, options); err != nil {
 			return nil, fmt.Errorf("%s: %w", script.Name, err)
 		}
 	}
