@@ -12,9 +12,12 @@ import (
 	"github.com/qmgrd/qmgrd/internal/auth"
 )
 
-// index ignores case, as CERTLABL and Java do.
+// index ignores case, as CERTLABL and Java do. It also finds a label in quotes, because scripts copy it from -cert -list.
 func (db *DB) index(label string) int {
-	return slices.IndexFunc(db.Entries, func(e auth.KeyEntry) bool { return strings.EqualFold(e.Label, label) })
+	if i := slices.IndexFunc(db.Entries, func(e auth.KeyEntry) bool { return strings.EqualFold(e.Label, label) }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(db.Entries, func(e auth.KeyEntry) bool { return strings.EqualFold(`"`+e.Label+`"`, label) })
 }
 
 // Find returns the certificate with a label.
@@ -52,7 +55,7 @@ func (db *DB) Trust(label string, certs []*x509.Certificate) error {
 // Rename changes a label.
 func (db *DB) Rename(label, to string) error {
 	entry, err := db.Find(label)
-	if err == nil && !strings.EqualFold(label, to) {
+	if err == nil && !strings.EqualFold(entry.Label, to) {
 		err = db.checkNewLabel(to)
 	}
 	if err == nil {

@@ -182,7 +182,7 @@ const Initial = `# Queue manager %s: qmgrd reads this file at startup. Sizes acc
 #   MaxSize=32M
 
 Channels:
-    ; YES: a broken link loses at most 50 NPMSPEED(FAST) messages, whatever BATCHSZ is
+#   ; YES: a broken link loses at most 50 NPMSPEED(FAST) messages, whatever BATCHSZ is
     LimitFastBatches=YES
 #   ; maximum number of channel instances
 #   MaxChannels=2000
