@@ -382,7 +382,8 @@ type routine struct {
 	result   declType
 	slots    int
 	body     stmt
-	calls    []*userCall
+	calls    []*userCall // until they are linked
+	callees  []*routine
 	uses     []use // correlation names, for the check of who may call it
 
 	declaration  bool

@@ -89,7 +89,7 @@ func integerBytes(n int64) Value {
 }
 
 func noCast(v Value, t declType) error {
-	return castFault("%s %s cannot be cast to %s", v.kind, v, t)
+	return castFault("%s cannot be cast to %s", v.withType(), t)
 }
 
 func castToCharacter(v Value, o castOptions) (Value, error) {

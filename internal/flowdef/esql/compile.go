@@ -38,8 +38,20 @@ type Options struct {
 // Program is a set of compiled sources.
 type Program struct {
 	modules []*Module
+	byName  map[string][]*Module // by the name without its schema, in upper case
 	faults  Faults
+	parts   []*part // keeps them in their Compiler
 }
+
+func (p *Program) add(modules []*Module) {
+	p.modules = append(p.modules, modules...)
+	for _, m := range modules {
+		key := moduleKey(m.Name)
+		p.byName[key] = append(p.byName[key], m)
+	}
+}
+
+func moduleKey(name string) string { return strings.ToUpper(name[strings.LastIndexByte(name, '.')+1:]) }
 
 // Module is what a Compute or Filter node runs.
 type Module struct {
@@ -58,10 +70,10 @@ type Module struct {
 	faults    Faults
 	warnings  Faults
 	bodies    bodyUse
-	inits     []stmt // declarations, each after those it uses
-	frame     int    // slots of the first stack frame
-	globals   int
-	shared    bool // uses SHARED variables or BEGIN ATOMIC
+	inits     []stmt               // declarations, each after those it uses
+	frame     int                  // slots of the first stack frame
+	globals   map[*variableRef]int // the slots of the variables of schemas
+	shared    bool                 // uses SHARED variables or BEGIN ATOMIC
 	files     []string
 	externals []string
 }
@@ -88,20 +100,20 @@ func CompileAll(sources []Source, o Options) (*Program, error) {
 
 // Link compiles sources, given in any order, as one program. An error disables only the modules that reach it.
 func Link(sources []Source, o Options) *Program {
-	// The first pass only collects the variables declared outside routines, so that a use may precede the declaration.
-	outer := newOuterScope()
-	newParser(o, outer).parseAll(sources)
-
-	p := newParser(o, outer)
-	p.parseAll(sources)
-	p.link()
-	p.prog.faults.sort()
-	return p.prog
+	c := &Compiler{Options: o}
+	var files []*File
+	for _, s := range sources {
+		files = append(files, c.scan(s))
+	}
+	return c.Link(files)
 }
 
 // CheckSyntax returns the syntax errors of one source as Faults. It accepts unsupported features and undefined names.
-func CheckSyntax(s Source) error {
-	faults := slices.DeleteFunc(Link([]Source{s}, Options{}).faults, func(f *Fault) bool { return f.Kind != SyntaxFault })
+func CheckSyntax(s Source) error { return Link([]Source{s}, Options{}).SyntaxError() }
+
+// SyntaxError returns the syntax errors of all sources as Faults, or nil.
+func (p *Program) SyntaxError() error {
+	faults := Faults(filter(p.faults, func(f *Fault) bool { return f.Kind == SyntaxFault }))
 	if len(faults) == 0 {
 		return nil
 	}
@@ -114,6 +126,11 @@ func (p *Program) Faults() Faults { return p.faults }
 // Modules are in the order of the source.
 func (p *Program) Modules() []*Module { return p.modules }
 
+// Defines reports whether there is a module with exactly this schema and name.
+func (p *Program) Defines(fullName string) bool {
+	return slices.ContainsFunc(p.byName[moduleKey(fullName)], func(m *Module) bool { return m.FullName() == fullName })
+}
+
 // Module is Find without the reason for a failure.
 func (p *Program) Module(name string) (*Module, bool) {
 	m, err := p.Find(name)
@@ -123,7 +140,7 @@ func (p *Program) Module(name string) (*Module, bool) {
 // Find returns a module that can run. The schema may be omitted from a unique name, and case matters only between modules
 // that differ in nothing else. If the module reaches code with errors, the error is of type Faults.
 func (p *Program) Find(name string) (*Module, error) {
-	found := filter(p.modules, func(m *Module) bool {
+	found := filter(p.byName[moduleKey(name)], func(m *Module) bool {
 		return strings.EqualFold(m.FullName(), name) || strings.EqualFold(m.Name, name)
 	})
 	found = prefer(found, func(m *Module) bool { return strings.EqualFold(m.FullName(), name) })

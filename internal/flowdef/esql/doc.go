@@ -1,6 +1,7 @@
 // Package esql is the subset of ESQL in which Compute and Filter nodes of message flows are programmed: it compiles source
 // text to modules and runs a module on a message tree.
 //
+// A Compiler (compiler.go) lets programs share the code of the files that they have in common.
 // Link reads sources and resolves every name once: variables become slots, labels numbers, functions pointers. A
 // Module then runs on an Invocation, which holds the trees, the time and whatever else the program may see. docs/reference/esql.md
 // lists what the language offers and what it refuses.

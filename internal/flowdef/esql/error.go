@@ -17,7 +17,7 @@ type Fault struct {
 	Text string
 	Kind FaultKind
 
-	order int // of the source in the program
+	order int // the id of the File
 }
 
 func (f *Fault) Error() string {

@@ -179,7 +179,7 @@ func (s *returnStmt) exec(m *machine) (flow, error) {
 		if m.mod.Kind == Filter {
 			number = NumFilterReturn
 		}
-		err = fail(number, "Main of module %s returns %s %s, a BOOLEAN is expected", m.mod.Name, v.kind, v)
+		err = fail(number, "Main of module %s returns %s, a BOOLEAN is expected", m.mod.Name, v.withType())
 	}
 	return flow{kind: flowReturn}, err
 }
@@ -265,7 +265,7 @@ func (s *propagateStmt) terminalName(m *machine) (string, error) {
 	case Integer:
 		name, ok = terminalNumbers[v.n]
 	default:
-		return "", fail(0, "TO TERMINAL is %s %s, a CHARACTER like 'out1' or an INTEGER is expected", v.kind, v)
+		return "", fail(0, "TO TERMINAL is %s, a CHARACTER like 'out1' or an INTEGER is expected", v.withType())
 	}
 	if !ok {
 		return "", fail(NumTerminal, "there is no terminal %s: use 'out', 'out1' to 'out4', 'failure' or 'nowhere'", v)

@@ -58,7 +58,7 @@ func (m *machine) setName(n *Node, part string, v Value) error {
 		n.setType(Type(v.n))
 		return nil
 	case v.kind != Character && !v.IsNull():
-		return fail(0, "%s is %s %s, a CHARACTER is expected", part, v.kind, v)
+		return fail(0, "%s is %s, a CHARACTER is expected", part, v.withType())
 	case part == "NAME":
 		return m.rename(n, n.Namespace, v.Unpadded())
 	}
@@ -350,7 +350,7 @@ func (m *machine) parseInto(n *Node, c *parseClause) error {
 		return err
 	}
 	if !v.kind.isString() {
-		return fail(0, "PARSE takes a BLOB, BIT or CHARACTER, not %s %s", v.kind, v)
+		return fail(0, "PARSE takes a BLOB, BIT or CHARACTER, not %s", v.withType())
 	}
 	o, err := m.parseOptions(c)
 	if err != nil {

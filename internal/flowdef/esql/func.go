@@ -85,7 +85,7 @@ func (x *builtinCall) coalesce(m *machine) (Value, error) {
 
 // wrongArg is the exception for an argument of the wrong type.
 func wrongArg(function string, v Value, want string) error {
-	return fail(0, "%s: %s %s, %s is expected", function, v.kind, v, want)
+	return fail(0, "%s: %s, %s is expected", function, v.withType(), want)
 }
 
 // syntaxFunctions parse what stands between the parentheses.

@@ -9,11 +9,14 @@ func (p *parser) link() {
 		p.file, p.mod, p.rt = r.src, r.module, r
 		for _, c := range r.calls {
 			p.linkCall(c)
+			r.callees = append(r.callees, c.routine)
 		}
+		r.calls, r.callees, r.outer = nil, distinct(r.callees), distinct(r.outer)
 	}
 	for _, m := range p.prog.modules {
 		p.file, p.mod, p.rt = m.src, m, nil
 		p.linkMain(m)
+		m.globals = map[*variableRef]int{}
 		seen := map[*routine]bool{}
 		for _, d := range m.vars {
 			p.reach(m, d, seen)
@@ -21,8 +24,19 @@ func (p *parser) link() {
 		p.reach(m, m.main, seen)
 		m.faults.sort()
 		slices.Sort(m.files)
-		m.files = slices.Compact(m.files)
+		m.files = slices.Clone(slices.Compact(m.files))
 	}
+}
+
+// distinct returns the first occurrence of each item, in order.
+func distinct[T comparable](list []T) (kept []T) {
+	seen := map[T]bool{}
+	for _, x := range list {
+		if !seen[x] {
+			seen[x], kept = true, append(kept, x)
+		}
+	}
+	return kept
 }
 
 func (p *parser) linkCall(c *userCall) {
@@ -31,6 +45,7 @@ func (p *parser) linkCall(c *userCall) {
 	case len(found) == 0:
 		p.report(c.Pos, "there is no function or procedure %s", c.name)
 	case len(found) > 1:
+		slices.SortStableFunc(found, func(a, b *routine) int { return a.src.id - b.src.id })
 		p.report(c.Pos, "%s is defined twice, at %s:%d and %s:%d", c.name, found[0].src.name, found[0].Line, found[1].src.name, found[1].Line)
 	default:
 		if c.routine = found[0]; c.routine.hasSignature {
@@ -69,7 +84,9 @@ func (p *parser) reach(m *Module, r *routine, seen map[*routine]bool) {
 	for _, w := range r.warnings {
 		m.warnings.add(w)
 	}
-	m.files = append(m.files, r.src.name)
+	if len(m.files) == 0 || m.files[len(m.files)-1] != r.src.name {
+		m.files = append(m.files, r.src.name)
+	}
 	m.externals = append(m.externals, r.externals...)
 	m.bodies |= r.bodies
 	m.shared = m.shared || r.shared
@@ -80,11 +97,13 @@ func (p *parser) reach(m *Module, r *routine, seen map[*routine]bool) {
 		}
 	}
 	for _, v := range r.outer {
-		m.globals = max(m.globals, -v.slot)
+		if _, placed := m.globals[v]; !placed && v.slot == schemaSlot {
+			m.globals[v] = len(m.globals)
+		}
 		p.reach(m, v.declaration, seen)
 	}
-	for _, c := range r.calls {
-		p.reach(m, c.routine, seen)
+	for _, callee := range r.callees {
+		p.reach(m, callee, seen)
 	}
 	if r.declaration {
 		m.inits = append(m.inits, r.body)
@@ -105,8 +124,6 @@ func (p *parser) checkArgs(c *userCall) {
 		par := r.params[i]
 		target, isPath := a.(*path)
 		switch {
-		case par.v.typ.kind == refKind && (!isPath || target.v != nil && target.v.typ.kind < rowKind):
-			p.report(a.at(), "parameter %s of %s is a REFERENCE: pass a field, not a value", par.v.name, r.name)
 		case par.out && !isPath:
 			p.report(a.at(), "parameter %s of %s returns a value: the argument must be a variable or a field", par.v.name, r.name)
 		case par.out:

@@ -108,7 +108,7 @@ func (m *machine) matcher(e *pathElem) (matcher, error) {
 			return w, err
 		}
 		if v = WholeAsInteger(v); v.kind != Integer {
-			return w, fail(NumIndex, "an index is %s %s: it must be an INTEGER, CAST it", v.kind, v)
+			return w, fail(NumIndex, "an index is %s: it must be an INTEGER, CAST it", v.withType())
 		}
 		if v.n < 1 {
 			return w, fail(NumIndex, "indexes start at 1; %d is not valid", v.n)
@@ -125,7 +125,7 @@ func (m *machine) text(x expr, what string) (string, error) {
 		return "", err
 	}
 	if v.kind != Character {
-		return "", fail(0, "%s is %s %s, a CHARACTER is expected", what, v.kind, v)
+		return "", fail(0, "%s is %s, a CHARACTER is expected", what, v.withType())
 	}
 	return v.Unpadded(), nil
 }

@@ -32,10 +32,13 @@ type parser struct {
 	routines    map[scopedName][]*routine
 	all         []*routine
 	moduleNames map[string]bool
+	wanted      map[*File]map[symbol]bool // see want
+	listed      map[faultList]Faults
 }
 
-func newParser(o Options, outer *outerScope) *parser {
-	return &parser{consts: o.Constant, lenient: o.Lenient, prog: &Program{}, outer: outer, routines: map[scopedName][]*routine{}, moduleNames: map[string]bool{}}
+func newParser(o Options) *parser {
+	return &parser{consts: o.Constant, lenient: o.Lenient, prog: &Program{}, outer: newOuterScope(), routines: map[scopedName][]*routine{},
+		moduleNames: map[string]bool{}, wanted: map[*File]map[symbol]bool{}, listed: map[faultList]Faults{}}
 }
 
 type labelled struct {
@@ -184,16 +187,14 @@ func (p *parser) name(what string) (string, Pos) {
 
 // Sources, modules, routines.
 
-func (p *parser) parseAll(sources []Source) {
-	for i, s := range sources {
-		p.file = &sourceFile{name: s.File, order: i}
-		if len(s.Text) > MaxSource {
-			p.record(SyntaxFault, Pos{1, 1}, fmt.Sprintf("the source has %d bytes, at most %d are allowed: split it", len(s.Text), MaxSource))
-			continue
-		}
-		p.open(string(s.Text))
-		p.source()
+func (p *parser) parseFile(f *File) {
+	p.file, p.wanted[f] = &sourceFile{File: f}, map[symbol]bool{}
+	if len(f.text) > MaxSource {
+		p.record(SyntaxFault, Pos{1, 1}, fmt.Sprintf("the source has %d bytes, at most %d are allowed: split it", len(f.text), MaxSource))
+		return
 	}
+	p.open(f.text)
+	p.source()
 }
 
 func (p *parser) open(text string) {
@@ -215,7 +216,7 @@ func (p *parser) source() {
 			p.resync(start)
 		}
 	}
-	if p.mod != nil && len(p.file.faults[SyntaxFault]) == 0 {
+	if p.mod != nil && len(p.listed[faultList{p.file.File, SyntaxFault}]) == 0 {
 		p.expected("END MODULE; of " + p.mod.Name)
 	}
 	p.mod = nil

@@ -323,7 +323,7 @@ func (p *parser) part(e *pathElem, ns *nsMode) {
 		}
 	case p.t.kind == tIdent:
 		e.name = p.t.text
-		if v := p.lookupBy(e.name, func(v *variableRef) bool { return v.typ.fieldName && v.name == e.name }); v != nil {
+		if v := p.lookupBy(fieldNameSymbol, e.name, func(v *variableRef) bool { return v.typ.fieldName && v.name == e.name }); v != nil {
 			e.nameOf = &path{Pos: p.t.pos, name: v.name, v: v}
 		}
 		p.advance()
@@ -369,7 +369,7 @@ func (p *parser) index(e *pathElem) {
 		case l.v.kind == Character && (l.v.s == "<" || l.v.s == ">"):
 			p.report(at, "an index in quotes is a CHARACTER (BIP2434): write [%s]", l.v.s)
 		case l.v.kind != Integer:
-			p.report(at, "an index is an INTEGER, not %s %s", l.v.kind, l.v)
+			p.report(at, "an index is an INTEGER, not %s", l.v.withType())
 		case l.v.n < 1:
 			p.report(at, "indexes start at 1; %d is not valid", l.v.n)
 		}
@@ -420,7 +420,9 @@ func (p *parser) valueOf(c *userCall) expr {
 
 // ownRoutine says that the source defines a routine of this name before: it hides a built-in function.
 func (p *parser) ownRoutine(name string) bool {
-	return slices.ContainsFunc(p.findRoutines(name), func(r *routine) bool { return r.src == p.file })
+	own := func(r *routine) bool { return r.src == p.file }
+	return slices.ContainsFunc(p.routines[p.ownScope().key(name)], own) ||
+		slices.ContainsFunc(p.routines[nameScope{schema: p.file.schema}.key(name)], own)
 }
 
 func (p *parser) builtinArgs(f *builtin, t token) expr {

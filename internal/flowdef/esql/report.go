@@ -45,16 +45,24 @@ func (p *parser) cannotRun(at Pos, text string) {
 
 // record adds an error to the program and to the routine or module being compiled.
 func (p *parser) record(kind FaultKind, at Pos, text string) {
-	f := &Fault{File: p.file.name, Pos: at, Text: text, Kind: kind, order: p.file.order}
+	f := &Fault{File: p.file.name, Pos: at, Text: text, Kind: kind, order: p.file.id}
 	switch {
 	case p.rt != nil:
 		p.rt.faults.add(f)
 	case p.mod != nil:
 		p.mod.faults.add(f)
 	}
-	if p.file.faults[kind].add(f) {
-		p.prog.faults = append(p.prog.faults, f)
+	key := faultList{p.file.File, kind}
+	list := p.listed[key]
+	if list.add(f) {
+		p.listed[key], p.prog.faults = list, append(p.prog.faults, f)
 	}
+}
+
+// faultList identifies errors that maxFaults limits together.
+type faultList struct {
+	file *File
+	kind FaultKind
 }
 
 func (f *Faults) add(x *Fault) bool {

@@ -1,6 +1,7 @@
 package esql
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -228,7 +229,7 @@ func (m *Module) newMachine(inv *Invocation) *machine {
 	_, offset := inv.Now.Zone()
 	x := &machine{inv: inv, mod: m, lim: inv.Limits.orDefault(), rt: m.main, zone: int64(offset) * usSecond,
 		rand: sequence(inv.Seed), uuids: sequence(^inv.Seed),
-		module: make([]variable, m.slots), global: make([]variable, m.globals), vars: make([]variable, m.frame)}
+		module: make([]variable, m.slots), global: make([]variable, len(m.globals)), vars: make([]variable, m.frame)}
 	if x.memory = inv.Memory; x.memory == nil {
 		x.memory = &Memory{Resize: x.lim.checkMemory}
 	}
@@ -345,8 +346,8 @@ func (m *machine) slot(v *variableRef) *variable {
 		return &m.sharedSlot(v).variable
 	case v.module:
 		return &m.module[v.slot]
-	case v.slot < 0:
-		return &m.global[-1-v.slot]
+	case v.slot == schemaSlot:
+		return &m.global[m.mod.globals[v]]
 	}
 	return &m.vars[m.base+v.slot]
 }
@@ -389,9 +390,11 @@ func (m *machine) call(c *userCall) (Value, error) {
 	args := make([]variable, len(r.params))
 	for i, par := range r.params {
 		if err := m.argument(par, c.args[i], &args[i]); err != nil {
+			m.releaseScalars(args)
 			return Value{}, err
 		}
 	}
+	scalars := scalarsAmong(args)
 	caller, base, ret, returned := m.rt, m.base, m.ret, m.returned
 	m.base, m.rt = len(m.vars), r
 	m.vars = append(m.vars, make([]variable, r.slots)...)
@@ -416,6 +419,10 @@ func (m *machine) call(c *userCall) (Value, error) {
 	m.depth--
 	clear(m.vars[m.base:])
 	m.vars, m.base, m.rt, m.ret, m.returned = m.vars[:m.base], base, caller, ret, returned
+	if scalars != nil {
+		err = cmp.Or(err, m.storeScalars(c, scalars))
+		m.releaseScalars(scalars)
+	}
 	if err != nil {
 		return Value{}, err
 	}
@@ -434,6 +441,9 @@ func (m *machine) call(c *userCall) (Value, error) {
 
 func (m *machine) argument(par param, x expr, to *variable) error {
 	if par.v.typ.kind == refKind {
+		if field, ok := x.(*path); !ok || field.scalar() || field.v != nil && field.v.typ.kind == nsKind {
+			return m.referToScalar(x, to)
+		}
 		n, err := m.find(x.(*path))
 		if n == nil && err == nil {
 			n, err = m.startOf(x.(*path))

@@ -10,12 +10,10 @@ import (
 
 // sourceFile is what the compiler knows about one source.
 type sourceFile struct {
-	name                         string
-	order                        int
+	*File
 	schema                       string
 	path                         []string
 	routines, modules, variables int
-	faults                       [EmptyFault + 1]Faults
 }
 
 // site identifies a definition in both passes of the compiler.
@@ -39,9 +37,8 @@ func (s nameScope) key(name string) scopedName { return scopedName{s, strings.To
 
 // outerScope holds the variables of modules and schemas.
 type outerScope struct {
-	byName  map[scopedName][]*variableRef
-	bySite  map[site]*variableRef
-	globals int // slots taken by the variables of schemas
+	byName map[scopedName][]*variableRef
+	bySite map[site]*variableRef
 }
 
 func newOuterScope() *outerScope {
@@ -50,30 +47,57 @@ func newOuterScope() *outerScope {
 
 func (p *parser) ownScope() nameScope {
 	if p.mod != nil {
-		return nameScope{module: site{p.file.order, p.mod.Pos}}
+		return nameScope{module: site{p.file.id, p.mod.Pos}}
 	}
 	return nameScope{schema: p.file.schema}
 }
 
-// visible returns the definitions of a name, which may be qualified, from the nearest scope that has any.
-func visible[T any](p *parser, table map[scopedName][]T, name string, match func(T) bool) []T {
-	scopes := []nameScope{p.ownScope(), {schema: p.file.schema}}
-	for _, schema := range p.file.path {
-		scopes = append(scopes, nameScope{schema: schema})
-	}
-	for _, s := range append(scopes, nameScope{}) {
-		if found := filter(table[s.key(name)], match); len(found) > 0 {
-			return found
+// definition is a routine, or a variable of a module or schema.
+type definition interface{ file() *File }
+
+func (r *routine) file() *File { return r.src.File }
+
+func (v *variableRef) file() *File { return v.declaration.file() }
+
+// visible returns the definitions of a name, which may be qualified, from the nearest scope that has any. In that scope, those of
+// the current file hide the others.
+func visible[T definition](p *parser, table map[scopedName][]T, kind symbolKind, name string, match func(T) bool) []T {
+	inSchema := func(schema, name string) []T {
+		found := filter(table[scopedName{nameScope{schema: schema}, name}], match)
+		if own := filter(found, func(d T) bool { return d.file() == p.file.File }); len(own) > 0 {
+			return own
 		}
+		p.want(symbol{kind, schema, name})
+		return found
 	}
-	if i := strings.LastIndexByte(name, '.'); i >= 0 {
-		return filter(table[nameScope{schema: name[:i]}.key(name[i+1:])], match)
+	upper := strings.ToUpper(name)
+	var found []T
+	if p.mod != nil {
+		found = filter(table[scopedName{p.ownScope(), upper}], match)
 	}
-	return nil
+	if len(found) == 0 {
+		found = inSchema(p.file.schema, upper)
+	}
+	for i := 0; len(found) == 0 && i < len(p.file.path); i++ {
+		found = inSchema(p.file.path[i], upper)
+	}
+	if len(found) == 0 && p.file.schema != "" {
+		found = inSchema("", upper)
+	}
+	if i := strings.LastIndexByte(name, '.'); len(found) == 0 && i >= 0 {
+		found = inSchema(name[:i], strings.ToUpper(name[i+1:]))
+	}
+	return found
 }
 
 func filter[T any](list []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(x T) bool { return !keep(x) })
+	var kept []T
+	for _, x := range list {
+		if keep(x) {
+			kept = append(kept, x)
+		}
+	}
+	return kept
 }
 
 // prefer narrows a list unless that would leave nothing.
@@ -85,34 +109,32 @@ func prefer[T any](list []T, keep func(T) bool) []T {
 }
 
 func (p *parser) findRoutines(name string) []*routine {
-	found := visible(p, p.routines, name, func(*routine) bool { return true })
-	return prefer(found, func(r *routine) bool { return r.src == p.file })
+	return visible(p, p.routines, routineSymbol, name, func(*routine) bool { return true })
 }
 
 // lookup finds a variable by its exact name, or else without regard to case.
 func (p *parser) lookup(name string) *variableRef {
-	if v := p.lookupBy(name, func(v *variableRef) bool { return v.name == name }); v != nil {
+	if v := p.lookupBy(variableSymbol, name, func(v *variableRef) bool { return v.name == name }); v != nil {
 		return v
 	}
 	if _, tree := correlation[strings.ToUpper(name)]; tree {
 		return nil // a variable inputRoot does not hide InputRoot
 	}
-	return p.lookupBy(name, func(v *variableRef) bool { return strings.EqualFold(v.name, name) })
+	return p.lookupBy(variableSymbol, name, func(v *variableRef) bool { return strings.EqualFold(v.name, name) })
 }
 
-func (p *parser) lookupBy(name string, match func(*variableRef) bool) *variableRef {
+func (p *parser) lookupBy(kind symbolKind, name string, match func(*variableRef) bool) *variableRef {
 	for _, v := range slices.Backward(p.vars) {
 		if match(v) {
 			return v
 		}
 	}
-	return p.lookupOuter(name, match)
+	return p.lookupOuter(kind, name, match)
 }
 
 // lookupOuter finds a variable of a module or schema and notes that the current routine depends on it.
-func (p *parser) lookupOuter(name string, match func(*variableRef) bool) *variableRef {
-	found := visible(p, p.outer.byName, name, match)
-	found = prefer(found, func(v *variableRef) bool { return v.declaration.src.order == p.file.order })
+func (p *parser) lookupOuter(kind symbolKind, name string, match func(*variableRef) bool) *variableRef {
+	found := visible(p, p.outer.byName, kind, name, match)
 	if len(found) == 0 {
 		return nil
 	}
@@ -134,7 +156,7 @@ func (p *parser) qualifiedVariable() *variableRef {
 	for n := 2; n < maxDepth && p.look(n-1).punct(".") && p.look(n).kind == tIdent; n += 2 {
 		last := p.look(n).text
 		name += "." + last
-		if v := p.lookupOuter(name, func(v *variableRef) bool { return v.name == last }); v != nil {
+		if v := p.lookupOuter(variableSymbol, name, func(v *variableRef) bool { return v.name == last }); v != nil {
 			p.back(p.i + n + 1)
 			return v
 		}
@@ -142,9 +164,12 @@ func (p *parser) qualifiedVariable() *variableRef {
 	return nil
 }
 
+// schemaSlot marks a variable of a schema. Each module that uses it gives it a slot, because programs share their code.
+const schemaSlot = -1
+
 // defineOuter defines a variable of the current module or schema. text is its declaration.
 func (p *parser) defineOuter(name string, at Pos, t declType, text string) *variableRef {
-	where := site{p.file.order, at}
+	where := site{p.file.id, at}
 	v := p.outer.bySite[where]
 	if p.file.variables++; p.file.variables > maxNames {
 		p.syntax(at, "too many variables")
@@ -152,10 +177,8 @@ func (p *parser) defineOuter(name string, at Pos, t declType, text string) *vari
 	}
 	if v == nil {
 		v = &variableRef{Pos: at, name: name, typ: t, text: strings.Join(strings.Fields(text), " "), module: p.mod != nil}
-		if v.slot = -1 - p.outer.globals; v.module {
+		if v.slot = schemaSlot; v.module {
 			v.slot = p.mod.slots
-		} else {
-			p.outer.globals++
 		}
 		key := p.ownScope().key(name)
 		p.outer.bySite[where], p.outer.byName[key] = v, append(p.outer.byName[key], v)

@@ -13,8 +13,8 @@ type Pattern struct {
 
 // CompilePattern compiles a pattern. The error is of type Faults.
 func CompilePattern(text string, o Options) (*Pattern, error) {
-	p := newParser(o, newOuterScope())
-	p.file, p.mod = &sourceFile{}, &Module{Kind: Filter}
+	p := newParser(o)
+	p.file, p.mod = &sourceFile{File: &File{}}, &Module{Kind: Filter}
 	p.mod.main = p.beginRoutine()
 	pattern := &Pattern{module: p.mod}
 	for {

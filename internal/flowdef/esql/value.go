@@ -189,6 +189,15 @@ func (v Value) display() string {
 	return formatMoment(v)
 }
 
+// withType is String after the name of the type, which the literal of a date, time or interval already has.
+func (v Value) withType() string {
+	text := v.String()
+	if strings.HasPrefix(text, v.kind.String()) {
+		return text
+	}
+	return v.kind.String() + " " + text
+}
+
 // Plain is the value as it stands in a text without types, such as XML: dates in the form of ISO 8601, truth values in small
 // letters, bytes as hexadecimal digits.
 func (v Value) Plain() string {
@@ -250,5 +259,5 @@ func truth(v Value) (val, known bool, err error) {
 			return b.n != 0, true, nil
 		}
 	}
-	return false, false, fail(0, "a condition is %s %s: a BOOLEAN is expected, write a comparison", v.kind, v)
+	return false, false, fail(0, "a condition is %s: a BOOLEAN is expected, write a comparison", v.withType())
 }
